@@ -18,10 +18,10 @@ enum { TOKEN_BYTES = 32, CN_APART = 100, CN_FROM = 10000 };
 
 static int make_rest(const char *dir, struct err *err)
 {
-	static const char *const folders[] = { "log", "run", "buckets/roost" };
+	static const char *const directories[] = { "log", "run", "buckets/roost" };
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(folders); i++) {
-		autofree char *path = xasprintf("%s/%s", dir, folders[i]);
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(directories); i++) {
+		autofree char *path = xasprintf("%s/%s", dir, directories[i]);
 		rc = fd_mkdir_p(path, 0700, err);
 	}
 	static const char *const secrets[] = { "token", "catalog.key" };

@@ -12,7 +12,7 @@
 
 #define SUPERVISOR "supervisor/main" /* apart from the parts' pid files */
 
-enum { LOOK_MS = 500, DELAY_MS = 1000, DELAY_MAX_MS = 60 * 1000, END_MS = 1000 };
+enum { POLL_MS = 500, DELAY_MS = 1000, DELAY_MAX_MS = 60 * 1000, END_MS = 1000 };
 
 struct watched {
 	struct local_part part;
@@ -67,7 +67,7 @@ static void supervise(const char *dir, const struct local_part *parts, size_t n)
 			                   .delay_ms = DELAY_MS };
 	for (;;) {
 		_cleanup_(fd_closep) int held = -1;
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 		(void)waitpid(-1, NULL, WNOHANG);
 		/* The directory was moved or deleted. */
 		if (local_lock(dir, &held, NULL) < 0 || local_running(dir, SUPERVISOR) != getpid())
@@ -80,9 +80,9 @@ static void supervise(const char *dir, const struct local_part *parts, size_t n)
 int local_supervisor_start(const char *dir, const struct local_part *parts, size_t n,
                            struct err *err)
 {
-	autofree char *folder = xasprintf("%s/run/supervisor", dir);
+	autofree char *directory = xasprintf("%s/run/supervisor", dir);
 	local_supervisor_stop(dir);
-	int rc = fd_mkdir_p(folder, 0700, err);
+	int rc = fd_mkdir_p(directory, 0700, err);
 	if (rc < 0)
 		return rc;
 	pid_t pid = fork();

@@ -102,14 +102,14 @@ json_t *data_fast_parse(struct str text)
 	return in.p == in.end ? TAKE_PTR(j) : NULL;
 }
 
-static int dump_piece(const char *data, size_t len, void *out)
+static int dump_chunk(const char *data, size_t len, void *out)
 {
 	return buf_add(out, data, len) < 0 ? -1 : 0;
 }
 
 static bool dump_slowly(const json_t *j, bool sorted, struct buf *out)
 {
-	return json_dump_callback(j, dump_piece, out,
+	return json_dump_callback(j, dump_chunk, out,
 	                          JSON_COMPACT | JSON_ENCODE_ANY | (sorted ? JSON_SORT_KEYS : 0)) ==
 	       0;
 }

@@ -12,11 +12,11 @@
 
 #include "lib/base/mem.h"
 
-enum { PIECE = 128 * 1024 };
+enum { CHUNK_BYTES = 128 * 1024 };
 /* bzip2 takes 4 MB for its largest blocks, zstd as much as its frame asks for, up to this. */
 enum { ZSTD_WINDOW_LOG = 27 };
 
-struct piece {
+struct chunk {
 	char *p;
 	size_t at, len;
 };
@@ -26,7 +26,7 @@ enum { MORE, MEMBER_END };
 struct codec {
 	const char *name;
 	void *(*open)(void);
-	int (*step)(void *state, struct piece *in, struct piece *out);
+	int (*step)(void *state, struct chunk *in, struct chunk *out);
 	void (*close)(void *state);
 };
 
@@ -50,16 +50,16 @@ static void *deflate_open(void)
 	return zlib_open(MAX_WBITS);
 }
 
-static int zlib_step(void *state, struct piece *in, struct piece *out)
+static int zlib_step(void *state, struct chunk *in, struct chunk *out)
 {
 	z_stream *z = state;
 	z->next_in = (Bytef *)in->p + in->at;
 	z->avail_in = (uInt)(in->len - in->at);
 	z->next_out = (Bytef *)out->p + out->len;
-	z->avail_out = (uInt)(PIECE - out->len);
+	z->avail_out = (uInt)(CHUNK_BYTES - out->len);
 	int rc = inflate(z, Z_NO_FLUSH);
 	in->at = in->len - z->avail_in;
-	out->len = PIECE - z->avail_out;
+	out->len = CHUNK_BYTES - z->avail_out;
 	if (rc == Z_STREAM_END)
 		return inflateReset(z) == Z_OK ? MEMBER_END : -1;
 	return rc == Z_OK || rc == Z_BUF_ERROR ? MORE : -1;
@@ -80,10 +80,10 @@ static void *zstd_open(void)
 	return d;
 }
 
-static int zstd_step(void *state, struct piece *in, struct piece *out)
+static int zstd_step(void *state, struct chunk *in, struct chunk *out)
 {
 	ZSTD_inBuffer i = { in->p, in->len, in->at };
-	ZSTD_outBuffer o = { out->p, PIECE, out->len };
+	ZSTD_outBuffer o = { out->p, CHUNK_BYTES, out->len };
 	size_t rc = ZSTD_decompressStream(state, &o, &i);
 	in->at = i.pos;
 	out->len = o.pos;
@@ -102,9 +102,9 @@ static void *lz4_open(void)
 	return LZ4F_isError(LZ4F_createDecompressionContext(&d, LZ4F_VERSION)) ? NULL : d;
 }
 
-static int lz4_step(void *state, struct piece *in, struct piece *out)
+static int lz4_step(void *state, struct chunk *in, struct chunk *out)
 {
-	size_t taken = in->len - in->at, made = PIECE - out->len;
+	size_t taken = in->len - in->at, made = CHUNK_BYTES - out->len;
 	size_t rc = LZ4F_decompress(state, out->p + out->len, &made, in->p + in->at, &taken, NULL);
 	in->at += taken;
 	out->len += made;
@@ -126,16 +126,16 @@ static void *bzip2_open(void)
 	return NULL;
 }
 
-static int bzip2_step(void *state, struct piece *in, struct piece *out)
+static int bzip2_step(void *state, struct chunk *in, struct chunk *out)
 {
 	bz_stream *b = state;
 	b->next_in = in->p + in->at;
 	b->avail_in = (unsigned)(in->len - in->at);
 	b->next_out = out->p + out->len;
-	b->avail_out = (unsigned)(PIECE - out->len);
+	b->avail_out = (unsigned)(CHUNK_BYTES - out->len);
 	int rc = BZ2_bzDecompress(b);
 	in->at = in->len - b->avail_in;
-	out->len = PIECE - b->avail_out;
+	out->len = CHUNK_BYTES - b->avail_out;
 	if (rc != BZ_STREAM_END)
 		return rc == BZ_OK ? MORE : -1;
 	(void)BZ2_bzDecompressEnd(b);
@@ -185,12 +185,12 @@ bool data_unpack_kind_of(const char *name, enum data_unpack *ret)
 struct data_unpacker {
 	const struct codec *codec;
 	void *state;
-	struct piece out;
+	struct chunk out;
 	data_unpack_to to;
 	void *arg;
 	int64_t left;
 	bool whole; /* a member has just ended */
-	char room[PIECE];
+	char room[CHUNK_BYTES];
 };
 
 struct data_unpacker *data_unpack_new(enum data_unpack kind, int64_t max, data_unpack_to to,
@@ -228,9 +228,9 @@ static int flush(struct data_unpacker *u, struct err *err)
 
 int data_unpack_add(struct data_unpacker *u, const char *data, size_t len, struct err *err)
 {
-	struct piece in = { (char *)(uintptr_t)data, 0, len };
-	while (in.at < in.len || u->out.len == PIECE) {
-		int rc = u->out.len == PIECE ? flush(u, err) : 0;
+	struct chunk in = { (char *)(uintptr_t)data, 0, len };
+	while (in.at < in.len || u->out.len == CHUNK_BYTES) {
+		int rc = u->out.len == CHUNK_BYTES ? flush(u, err) : 0;
 		if (rc < 0)
 			return rc;
 		if (u->whole && in.at == in.len)

@@ -10,7 +10,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/thread.h"
 
-enum { LOOK_EVERY_MS = 200 };
+enum { POLL_MS = 200 };
 
 /* Whoever is last to leave it frees it. */
 struct lookup {
@@ -85,7 +85,7 @@ static bool wait_for(struct lookup *l, struct deadline by, bool (*should_stop)(v
 {
 	while (!l->done && !deadline_passed(by) && !(should_stop && should_stop(arg))) {
 		int64_t left = deadline_left_ms(by);
-		int64_t ms = left < LOOK_EVERY_MS ? left : LOOK_EVERY_MS;
+		int64_t ms = left < POLL_MS ? left : POLL_MS;
 		struct timespec until;
 		(void)clock_gettime(CLOCK_MONOTONIC, &until);
 		int64_t ns = until.tv_nsec + ms * 1000000;

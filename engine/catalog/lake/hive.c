@@ -168,13 +168,13 @@ static int needed_partitions(const struct lake_table *t, const struct lake_wante
                              bool *ret_partial)
 {
 	_cleanup_json_ json_t *all = NULL, *left = json_array();
-	bool by_folders =
+	bool by_directories =
 		data_get_bool(t->is, "discover", false) || !data_get(t->is, "partition_columns.0");
-	int rc = !by_folders && is_set(t, "projection.enabled")
+	int rc = !by_directories && is_set(t, "projection.enabled")
 	                 ? lake_hive_project(t, &w->test, all = json_array())
-	                 : get_partitions(t,
-	                                  by_folders ? json_null() : lake_hive_filters(t, &w->test),
-	                                  &all);
+	                 : get_partitions(
+				   t, by_directories ? json_null() : lake_hive_filters(t, &w->test),
+				   &all);
 	if (rc < 0)
 		return rc;
 	DATA_EACH(p, all)

@@ -141,9 +141,9 @@ static int integers(struct projection *p)
 		return invalid(p, "interval", "a positive integer");
 	if (!number(p, "digits", DIGITS_MAX, &digits))
 		return invalid(p, "digits", "an integer from 1 to 100");
-	bool whole = types_is_integer(lake_type(p->field));
-	__int128 least = whole ? -reach(p->test, p->column, -1) : first,
-		 most = whole ? reach(p->test, p->column, 1) : last;
+	bool is_integer = types_is_integer(lake_type(p->field));
+	__int128 least = is_integer ? -reach(p->test, p->column, -1) : first,
+		 most = is_integer ? reach(p->test, p->column, 1) : last;
 	int rc = 0;
 	for (__int128 n = first + (least > first ? (least - first) / step * step : 0);
 	     rc == 0 && n <= last && n <= most; n += step) {

@@ -9,7 +9,7 @@ enum {
 	TRIES = 20,
 	PAUSE_MS = 50,
 	PAUSE_MAX_MS = 2000,
-	LOG_KEPT = 100
+	LOG_RETAINED = 100
 };
 
 static bool is_unwritable(const json_t *field)
@@ -56,21 +56,21 @@ static int rows_per_file(const struct lake_table *t)
 static char *data_directory(const struct lake_table *t)
 {
 	const char *own = lake_property(t, "write.data.path");
-	autofree char *folder = metastore_join(*own ? own : t->location, *own ? "" : "data/");
+	autofree char *directory = metastore_join(*own ? own : t->location, *own ? "" : "data/");
 	char spread[9];
 	fd_random_hex(spread, 4);
 	return strcasecmp(lake_property(t, "write.object-storage.enabled"), "true") == 0
-	               ? xasprintf("%s%s/", folder, spread)
-	               : TAKE_PTR(folder);
+	               ? xasprintf("%s%s/", directory, spread)
+	               : TAKE_PTR(directory);
 }
 
 int lake_output(struct lake_table *t, json_t **ret)
 {
-	autofree char *folder = data_directory(t);
+	autofree char *directory = data_directory(t);
 	struct str bucket, prefix;
 	int rc = check_writable(t);
 	if (rc == 0)
-		rc = metastore_split(t->m, str_of(folder), &bucket, &prefix);
+		rc = metastore_split(t->m, str_of(directory), &bucket, &prefix);
 	if (rc < 0)
 		return rc;
 	json_t *columns = json_array(), *s3 = json_deep_copy(t->m->s3);
@@ -145,9 +145,9 @@ static int publish(const struct lake_table *t, const json_t *table, json_t *next
 {
 	_cleanup_json_ json_t *expired = json_array();
 	json_t *log = json_object_get(next, "metadata-log");
-	autofree char *folder = metastore_metadata_path(next, "");
+	autofree char *directory = metastore_metadata_path(next, "");
 	while ((int64_t)json_array_size(log) >
-	       lake_number(t, "write.metadata.previous-versions-max", LOG_KEPT)) {
+	       lake_number(t, "write.metadata.previous-versions-max", LOG_RETAINED)) {
 		json_array_append(expired, data_get(log, "0.metadata-file"));
 		json_array_remove(log, 0);
 	}
@@ -156,7 +156,7 @@ static int publish(const struct lake_table *t, const json_t *table, json_t *next
 	    strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"), "true") != 0)
 		return rc;
 	DATA_EACH(path, expired)
-		if (str_starts(data_str(path), folder))
+		if (str_starts(data_str(path), directory))
 			(void)metastore_delete(t->m, data_str(path).p);
 	return 0;
 }

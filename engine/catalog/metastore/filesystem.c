@@ -22,10 +22,10 @@ static int location(struct metastore *m, const char *db, char **ret)
 static int tables(struct metastore *m, const char *db, json_t *names)
 {
 	_cleanup_json_ json_t *entries = json_array();
-	autofree char *folder = NULL;
-	int rc = location(m, db, &folder);
+	autofree char *directory = NULL;
+	int rc = location(m, db, &directory);
 	if (rc == 0)
-		rc = metastore_entries(m, folder, entries);
+		rc = metastore_entries(m, directory, entries);
 	DATA_EACH(entry, entries)
 		if (str_ends(data_str(entry), "/"))
 			json_array_append_new(
@@ -87,14 +87,14 @@ static int infer(struct metastore *m, const json_t *files, json_t **ret)
 	return 0;
 }
 
-static int parquet_table(struct metastore *m, const char *folder, json_t *t)
+static int parquet_table(struct metastore *m, const char *directory, json_t *t)
 {
 	_cleanup_json_ json_t *files = json_array(), *fields = NULL;
-	int rc = metastore_files(m, folder, S3_KEY_MAX, METASTORE_NAMES_MAX + 1, files);
+	int rc = metastore_files(m, directory, S3_KEY_MAX, METASTORE_NAMES_MAX + 1, files);
 	const json_t *first = json_array_get(files, 0);
 	if (rc == 0)
 		rc = first ? infer(m, files, &fields)
-		           : err_set(m->err, -ENOENT, "no files found in %s", folder);
+		           : err_set(m->err, -ENOENT, "no files found in %s", directory);
 	if (rc < 0)
 		return rc;
 	_cleanup_json_ json_t *values = metastore_partition_values(
@@ -109,21 +109,21 @@ static int parquet_table(struct metastore *m, const char *folder, json_t *t)
 	}
 	if (!*metastore_property(m, "enable_recursive_listing"))
 		json_object_set(t, "files", files);
-	return json_object_update_new(t,
-	                              json_pack("{s:O, s:o, s:b, s:{s:s, s:s}}", "fields", fields,
-	                                        "partition_columns", columns, "discover", 1,
-	                                        "storage", "location", folder, "serde", "parquet"));
+	return json_object_update_new(t, json_pack("{s:O, s:o, s:b, s:{s:s, s:s}}", "fields",
+	                                           fields, "partition_columns", columns, "discover",
+	                                           1, "storage", "location", directory, "serde",
+	                                           "parquet"));
 }
 
 static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *names = json_array(),
 			      *t = json_pack("{s:s, s:s}", "db", db, "name", name);
-	autofree char *folder = NULL;
-	int rc = path_of(m, db, name, &folder);
+	autofree char *directory = NULL;
+	int rc = path_of(m, db, name, &directory);
 	if (rc < 0)
 		return rc;
-	autofree char *metadata = metastore_join(folder, "metadata/");
+	autofree char *metadata = metastore_join(directory, "metadata/");
 	long newest = -1;
 	rc = metastore_entries(m, metadata, names);
 	DATA_EACH(file, names) {
@@ -134,7 +134,7 @@ static int table(struct metastore *m, const char *db, const char *name, json_t *
 		                    json_sprintf("%s%s", metadata, data_str(file).p));
 	}
 	if (rc == 0 && newest < 0)
-		rc = parquet_table(m, folder, t);
+		rc = parquet_table(m, directory, t);
 	return rc < 0 ? rc : metastore_finish(m, TAKE_PTR(t), ret);
 }
 
@@ -184,16 +184,16 @@ static int write_hint(struct metastore *m, const char *metadata, long version)
 static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 {
 	const char *before = strrchr(data_text(t, "metadata_location"), '/');
-	autofree char *folder = NULL, *text = data_json_text(metadata);
+	autofree char *directory = NULL, *text = data_json_text(metadata);
 	if (before && before[1] != 'v')
 		return err_set(
 			m->err, -ENOTSUP,
 			"it belongs to another catalog, which would not learn of the change");
-	int rc = path_of(m, data_text(t, "db"), data_text(t, "name"), &folder);
+	int rc = path_of(m, data_text(t, "db"), data_text(t, "name"), &directory);
 	if (rc < 0)
 		return rc;
 	long version = before ? strtol(before + 2, NULL, 10) + 1 : 1;
-	autofree char *inside = metastore_join(folder, "metadata/"),
+	autofree char *inside = metastore_join(directory, "metadata/"),
 		      *path = xasprintf("%sv%ld.metadata.json", inside, version);
 	rc = metastore_check_conditional(m, inside);
 	if (rc == -ENOTSUP)

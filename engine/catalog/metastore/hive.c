@@ -115,9 +115,9 @@ static int partitions(struct metastore *m, const json_t *t, const char *filter, 
 	}
 	int rc = names_of(m, "get_partition_names", about(t, "3h", json_integer(-1)), names);
 	DATA_EACH(name, names) {
-		autofree char *folder = metastore_join(data_str(name).p, "");
+		autofree char *directory = metastore_join(data_str(name).p, "");
 		json_array_append_new(list, json_pack("{s:O, s:o}", "name", name, "values",
-		                                      metastore_values_in(t, str_of(folder))));
+		                                      metastore_values_in(t, str_of(directory))));
 	}
 	return rc;
 }

@@ -59,15 +59,15 @@ int metastore_get(struct metastore *m, const char *path, struct buf *out);
 int metastore_put(struct metastore *m, const char *path, struct str bytes); /* -EEXIST */
 /* Appends {path, at (where its part below the folder begins), etag, bytes, archived?} of all files below; none that is hidden or empty.
  * levels: of partition directories. -ENOTSUP: it holds a Delta Lake or Hudi table. */
-int metastore_files(struct metastore *m, const char *folder, size_t levels, size_t most,
+int metastore_files(struct metastore *m, const char *directory, size_t levels, size_t most,
                     json_t *list);
 /* The same check without listing the data files. */
-int metastore_check_plain(struct metastore *m, const char *folder);
+int metastore_check_plain(struct metastore *m, const char *directory);
 /* A PARTITION's values, by the folders name=value in a file's path. */
 json_t *metastore_values_in(const json_t *table, struct str path);
 int metastore_delete(struct metastore *m, const char *path);
 /* Where a new metadata file of an Iceberg table goes. */
 char *metastore_metadata_path(const json_t *metadata, const char *name);
-char *metastore_join(const char *folder, const char *name);
+char *metastore_join(const char *directory, const char *name);
 
 #endif

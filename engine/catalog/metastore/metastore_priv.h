@@ -19,10 +19,10 @@ int metastore_call(struct metastore *m, const struct s3_service *service, struct
 int metastore_thrift(struct metastore *m, const char *method, json_t *arguments, json_t **ret);
 int metastore_bound(struct metastore *m, const json_t *list);
 /* What lies right in the folder; folders end with "/". */
-int metastore_entries(struct metastore *m, const char *folder, json_t *names);
+int metastore_entries(struct metastore *m, const char *directory, json_t *names);
 int metastore_overwrite(struct metastore *m, const char *path, struct str bytes);
 /* -ENOTSUP: metastore_put() would overwrite in that folder, which ends with "/". */
-int metastore_check_conditional(struct metastore *m, const char *folder);
+int metastore_check_conditional(struct metastore *m, const char *directory);
 int metastore_parquet_fields(struct metastore *m, const json_t *file, json_t **ret);
 /* "a=1/b=x%2Fy/file": {"a":"1", "b":"x/y"}, Hive's default partition as null. */
 json_t *metastore_partition_values(struct str path);

@@ -6,9 +6,9 @@
 #include "engine/common/s3/conditional.h"
 #include "lib/base/fd.h"
 
-char *metastore_join(const char *folder, const char *name)
+char *metastore_join(const char *directory, const char *name)
 {
-	return xasprintf("%s%s%s", folder, str_ends(str_of(folder), "/") ? "" : "/", name);
+	return xasprintf("%s%s%s", directory, str_ends(str_of(directory), "/") ? "" : "/", name);
 }
 
 char *metastore_metadata_path(const json_t *metadata, const char *name)
@@ -87,11 +87,11 @@ int metastore_overwrite(struct metastore *m, const char *path, struct str bytes)
 	return put(m, path, bytes, false);
 }
 
-int metastore_check_conditional(struct metastore *m, const char *folder)
+int metastore_check_conditional(struct metastore *m, const char *directory)
 {
 	_cleanup_s3_target_ struct s3_target t = { 0 };
 	const char *prefix = NULL;
-	int rc = target_of(m, folder, &t, &prefix);
+	int rc = target_of(m, directory, &t, &prefix);
 	return rc < 0 ? rc : s3_check_conditional(m->objects, &t, prefix, &m->wait, m->err);
 }
 
@@ -122,7 +122,7 @@ int metastore_parquet_fields(struct metastore *m, const json_t *file, json_t **r
 }
 
 struct listing {
-	const char *folder, *prefix;
+	const char *directory, *prefix;
 	json_t *list;
 	size_t most;
 	bool deep;
@@ -141,7 +141,7 @@ static int check_name(const struct listing *l, const char *name)
 		if (at && (at == name || at[-1] == '/'))
 			return err_set(l->err, -ENOTSUP,
 			               "a %s table is not supported (found %s in %s)", logs[i][1],
-			               logs[i][0], l->folder);
+			               logs[i][0], l->directory);
 	}
 	return 0;
 }
@@ -152,11 +152,11 @@ static int on_log(void *arg, const struct s3_xml_entry *e)
 }
 
 /* Hudi also marks each partition. The credentials need not cover the table's root. */
-int metastore_check_plain(struct metastore *m, const char *folder)
+int metastore_check_plain(struct metastore *m, const char *directory)
 {
 	_cleanup_s3_target_ struct s3_target t = { 0 };
-	autofree char *log = metastore_join(folder, logs[0][0]);
-	struct listing l = { .folder = folder, .err = m->err };
+	autofree char *log = metastore_join(directory, logs[0][0]);
+	struct listing l = { .directory = directory, .err = m->err };
 	int rc = target_of(m, log, &t, &l.prefix);
 	if (rc == 0)
 		rc = s3_list(m->objects, &t, l.prefix, &m->wait, on_log, &l, m->err);
@@ -188,33 +188,33 @@ static int on_entry(void *arg, const struct s3_xml_entry *e)
 		return 0;
 	char etag[S3_ETAG_MAX];
 	s3_request_etag(e->etag, etag);
-	json_array_append_new(l->list,
-	                      l->deep ? json_pack("{s:s+, s:I, s:s, s:I, s:o*}", "path", l->folder,
-	                                          name, "at", (json_int_t)strlen(l->folder), "etag",
-	                                          etag, "bytes", (json_int_t)e->bytes, "archived",
-	                                          e->archived ? json_true() : NULL)
-	                              : json_string(name));
+	json_array_append_new(
+		l->list, l->deep ? json_pack("{s:s+, s:I, s:s, s:I, s:o*}", "path", l->directory,
+	                                     name, "at", (json_int_t)strlen(l->directory), "etag",
+	                                     etag, "bytes", (json_int_t)e->bytes, "archived",
+	                                     e->archived ? json_true() : NULL)
+				 : json_string(name));
 	return json_array_size(l->list) >= l->most;
 }
 
 static int list_directory(struct metastore *m, const char *path, struct listing l)
 {
 	_cleanup_s3_target_ struct s3_target t = { 0 };
-	autofree char *folder = metastore_join(path, "");
-	l.folder = folder;
-	int rc = target_of(m, folder, &t, &l.prefix);
+	autofree char *directory = metastore_join(path, "");
+	l.directory = directory;
+	int rc = target_of(m, directory, &t, &l.prefix);
 	if (rc == 0)
 		rc = (l.deep ? s3_list : s3_list_folder)(m->objects, &t, l.prefix, &m->wait,
 		                                         on_entry, &l, m->err);
 	return rc < 0 ? rc : metastore_bound(m, l.list);
 }
 
-int metastore_files(struct metastore *m, const char *folder, size_t levels, size_t most,
+int metastore_files(struct metastore *m, const char *directory, size_t levels, size_t most,
                     json_t *list)
 {
 	bool recursive =
 		strcasecmp(metastore_property(m, "enable_recursive_listing"), "false") != 0;
-	return list_directory(m, folder,
+	return list_directory(m, directory,
 	                      (struct listing){ .list = list,
 	                                        .most = most,
 	                                        .deep = true,
@@ -222,9 +222,9 @@ int metastore_files(struct metastore *m, const char *folder, size_t levels, size
 	                                        .err = m->err });
 }
 
-int metastore_entries(struct metastore *m, const char *folder, json_t *names)
+int metastore_entries(struct metastore *m, const char *directory, json_t *names)
 {
-	return list_directory(m, folder,
+	return list_directory(m, directory,
 	                      (struct listing){ .list = names, .most = METASTORE_NAMES_MAX + 1 });
 }
 
@@ -244,14 +244,15 @@ static char *unescaped(struct str s)
 json_t *metastore_partition_values(struct str path)
 {
 	json_t *values = json_object();
-	struct str folder, name;
-	while (str_split(&path, '/', &folder) && path.p) {
-		if (!str_split(&folder, '=', &name) || !folder.p)
+	struct str directory, name;
+	while (str_split(&path, '/', &directory) && path.p) {
+		if (!str_split(&directory, '=', &name) || !directory.p)
 			continue;
-		autofree char *key = unescaped(name), *value = unescaped(folder);
+		autofree char *key = unescaped(name), *value = unescaped(directory);
 		json_object_set_new(values, key,
-		                    str_eqs(folder, METASTORE_NULL) ? json_null()
-		                                                    : data_json_string(value, "?"));
+		                    str_eqs(directory, METASTORE_NULL)
+		                            ? json_null()
+		                            : data_json_string(value, "?"));
 	}
 	return values;
 }

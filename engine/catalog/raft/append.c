@@ -147,7 +147,7 @@ void raft_lead(struct raft *r, int64_t now_ms)
 	r->led_since_ms = now_ms;
 	r->campaigns = 0;
 	r->heir = 0;
-	r->heir_told = false;
+	r->heir_notified = false;
 	r->peers.n = 0;
 	raft_reset_peers(r);
 	r->opening = raft_last(r) + 1;
@@ -188,7 +188,7 @@ static void hand_over(struct raft *r)
 	const struct raft_peer *p = r->heir ? raft_peer(r, r->heir) : NULL;
 	if (!p || p->match != raft_last(r))
 		return;
-	r->heir_told = true;
+	r->heir_notified = true;
 	raft_send(r,
 	          (struct raft_message){ .kind = RAFT_TIMEOUT_NOW, .to = p->id, .term = r->term });
 }

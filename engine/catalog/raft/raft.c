@@ -142,7 +142,7 @@ void raft_follow(struct raft *r, uint64_t leader, int64_t now_ms)
 	r->role = RAFT_FOLLOWER;
 	r->leader = leader;
 	r->heir = 0;
-	r->heir_told = false;
+	r->heir_notified = false;
 }
 
 void raft_reset_peers(struct raft *r)
@@ -250,7 +250,7 @@ void raft_tick(struct raft *r, int64_t now_ms)
 	if (r->role == RAFT_LEADER) {
 		/* Who cannot reach a majority must say so to clients, not hold them (6.2). */
 		bool late = r->heir && now_ms > r->heir_until_ms;
-		if (late && !r->heir_told)
+		if (late && !r->heir_notified)
 			r->heir = 0;
 		/* An heir that was told may still call an election, so this one cannot promise any more that it leads. */
 		int64_t unheard = now_ms - raft_quorum_ms(r, now_ms);

@@ -40,7 +40,7 @@ struct raft {
 	bool batching;
 	unsigned campaigns; /* as a candidate, since it last knew a leader */
 	uint64_t heir;      /* is to take over; 0: nobody */
-	bool heir_told;
+	bool heir_notified;
 	int64_t heir_until_ms;
 };
 

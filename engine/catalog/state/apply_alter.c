@@ -7,7 +7,7 @@
 #include "engine/catalog/state/open_txn.h"
 #include "lib/data/json.h"
 
-enum { ALTERS_MAX = 100, KEPT_ALTERS = 20, PAST_MAX = 1000, CONVERSIONS_MAX = 16 };
+enum { ALTERS_MAX = 100, RETAINED_ALTERS = 20, PAST_MAX = 1000, CONVERSIONS_MAX = 16 };
 
 struct alter {
 	const struct meta_table *t;
@@ -375,7 +375,7 @@ static void note(struct meta_state *s, struct meta_table *t, int64_t ts)
 {
 	if (!t->alters)
 		t->alters = json_array();
-	if (json_array_size(t->alters) >= KEPT_ALTERS)
+	if (json_array_size(t->alters) >= RETAINED_ALTERS)
 		(void)json_array_remove(t->alters, 0);
 	json_array_append_new(t->alters, json_pack("{s:I, s:I}", "id", (json_int_t)s->next_id++,
 	                                           "ts", (json_int_t)ts));

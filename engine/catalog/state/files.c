@@ -49,15 +49,16 @@ void meta_files_of(const struct meta_table *t, meta_files *out)
 		vec_push(out, meta_file_copy(&(struct meta_file){ .object = t->objects[i] }));
 }
 
-uint64_t meta_write_id(const json_t *pieces)
+uint64_t meta_write_id(const json_t *data_files)
 {
 	/* Not a counter: files move between tables and clusters. */
-	return str_hash(str_of(data_text(pieces, "0.key")), 0) >> 1 | 1;
+	return str_hash(str_of(data_text(data_files, "0.key")), 0) >> 1 | 1;
 }
 
-static int find_partition(struct meta_table *t, const json_t *piece, int64_t *ret, struct err *err)
+static int find_partition(struct meta_table *t, const json_t *data_file, int64_t *ret,
+                          struct err *err)
 {
-	const json_t *value = json_object_get(piece, "partition");
+	const json_t *value = json_object_get(data_file, "partition");
 	if (!t->partitions)
 		return 0;
 	if (json_is_integer(value) &&
@@ -69,22 +70,22 @@ static int find_partition(struct meta_table *t, const json_t *piece, int64_t *re
 	struct meta_state ids = { .next_id =
 		                          META_UNCOMMITTED_PARTITIONS + (int64_t)t->partitions->n };
 	*ret = meta_partition_of(&ids, t, value);
-	if (!meta_is_vector(piece))
-		meta_partition_widen(t, *ret, json_object_get(piece, "bounds"));
+	if (!meta_is_vector(data_file))
+		meta_partition_widen(t, *ret, json_object_get(data_file, "bounds"));
 	return 0;
 }
 
-int meta_files_decode(struct meta_table *t, const json_t *pieces, int64_t schema, meta_files *out,
-                      struct err *err)
+int meta_files_decode(struct meta_table *t, const json_t *data_files, int64_t schema,
+                      meta_files *out, struct err *err)
 {
-	DATA_EACH(piece, pieces) {
-		struct meta_file f = { .tablet = data_get_int(piece, "tablet", 0) };
+	DATA_EACH(data_file, data_files) {
+		struct meta_file f = { .tablet = data_get_int(data_file, "tablet", 0) };
 		int64_t partition = 0;
 		INVARIANT((t->storage == META_LOCAL) == (f.tablet != 0), err);
-		int rc = find_partition(t, piece, &partition, err);
+		int rc = find_partition(t, data_file, &partition, err);
 		if (rc == 0)
-			rc = f.tablet ? meta_rowset_decode(piece, &f.rowset, err)
-			              : meta_object_decode(piece, &f.object, err);
+			rc = f.tablet ? meta_rowset_decode(data_file, &f.rowset, err)
+			              : meta_object_decode(data_file, &f.object, err);
 		if (rc < 0)
 			return rc;
 		if (f.tablet) {
@@ -93,7 +94,7 @@ int meta_files_decode(struct meta_table *t, const json_t *pieces, int64_t schema
 		} else {
 			f.object.schema = schema;
 			f.object.partition = partition;
-			f.object.write = meta_write_id(pieces);
+			f.object.write = meta_write_id(data_files);
 		}
 		vec_push(out, f);
 	}

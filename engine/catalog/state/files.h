@@ -28,13 +28,13 @@ void meta_files_clear(meta_files *files);
 void meta_files_of(const struct meta_table *t, meta_files *out);
 /* Appends the uncommitted `pieces` (rpc.h) of one write. t must be the caller's copy with its own reference to the partitions:
  * those that the write would create are added to it, with ids that no stored one has. 1213: a partition is missing. */
-int meta_files_decode(struct meta_table *t, const json_t *pieces, int64_t schema, meta_files *out,
-                      struct err *err);
+int meta_files_decode(struct meta_table *t, const json_t *data_files, int64_t schema,
+                      meta_files *out, struct err *err);
 /* A shallow copy of t that has these files and borrows their strings. Free it with meta_table_slice_clear(). */
 struct meta_table meta_table_with(const struct meta_table *t, const meta_files *files);
 
 /* The `write` of the objects of one commit. */
-uint64_t meta_write_id(const json_t *pieces);
+uint64_t meta_write_id(const json_t *data_files);
 
 /* What a commit did to a table. One that only removes files leaves an entry without a file. */
 struct meta_written {

@@ -222,9 +222,9 @@ void meta_txns_move_partition(struct meta_state *s, int64_t from, int64_t to)
 	META_EACH_TXN(txn, s)
 	{
 		const json_t *rowsets = data_get(txn, "prepared.rowsets");
-		DATA_EACH(piece, rowsets ? rowsets : data_get(txn, "prepared.objects"))
-			if (data_get_int(piece, "partition", -1) == from)
-				json_object_set_new(piece, "partition", json_integer(to));
+		DATA_EACH(data_file, rowsets ? rowsets : data_get(txn, "prepared.objects"))
+			if (data_get_int(data_file, "partition", -1) == from)
+				json_object_set_new(data_file, "partition", json_integer(to));
 	}
 }
 

@@ -68,7 +68,7 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		               !data_get_bool(by, "booleans", false);
 		if (!dated &&
 		    (unit || refused ||
-		     (!meta_value_is_whole(type) && types_kind_of(type) != TYPES_VARCHAR)))
+		     (!meta_value_is_integer(type) && types_kind_of(type) != TYPES_VARCHAR)))
 			return err_set(err, SQL_ERR(1064),
 			               "Partition column '%s' has the type %s; use an integer, "
 			               "string or date column (date_trunc() requires a date)",
@@ -245,7 +245,7 @@ int meta_partitions_decode(const json_t *from, struct meta_table *t, struct err 
 	if (check_by(t, by, err) < 0)
 		return err->code;
 	const struct meta_partitions bare = { .by = json_deep_copy(by) };
-	t->partitions = meta_partitions_new(bare.by, meta_value_is_whole(type_of(t, &bare, 0)));
+	t->partitions = meta_partitions_new(bare.by, meta_value_is_integer(type_of(t, &bare, 0)));
 	json_array_foreach(json_object_get(from, "list"), i, one)
 	{
 		if (meta_partition_add(t, t->partitions, one, data_get_int(one, "id", 0), err) < 0)
@@ -263,14 +263,14 @@ static size_t find_value(const struct meta_partitions *p, const json_t *value)
 }
 
 int meta_partitions_check(const struct meta_state *s, const struct meta_table *t,
-                          const json_t *pieces, struct err *err)
+                          const json_t *data_files, struct err *err)
 {
 	const struct meta_partitions *p = t->partitions;
 	if (!p)
 		return 0;
 	_cleanup_json_ json_t *added = json_object();
-	DATA_EACH(piece, pieces) {
-		const json_t *value = json_object_get(piece, "partition");
+	DATA_EACH(data_file, data_files) {
+		const json_t *value = json_object_get(data_file, "partition");
 		if (json_is_integer(value) &&
 		    meta_partition_at(p, json_integer_value(value)) < p->n)
 			continue;

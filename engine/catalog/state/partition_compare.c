@@ -8,7 +8,7 @@
 
 enum { DATE_LEN = 10, DATETIME_LEN = 19, DAY = 86400 };
 
-bool meta_value_is_whole(const char *type)
+bool meta_value_is_integer(const char *type)
 {
 	const enum types_kind kind = types_kind_of(type);
 	return kind == TYPES_BOOLEAN || types_kind_is_machine_integer(kind);
@@ -55,7 +55,7 @@ bool meta_value_normal(const char *type, const char *text, char out[META_VALUE_M
 int meta_value_compare(const char *type, const char *a, const char *b)
 {
 	int64_t x = 0, y = 0;
-	if (!meta_value_is_whole(type))
+	if (!meta_value_is_integer(type))
 		return strcmp(a, b);
 	(void)str_to_i64(str_of(a), &x);
 	(void)str_to_i64(str_of(b), &y);
@@ -228,7 +228,7 @@ struct span { /* of values */
 static void close_end(struct span *s, const struct meta_condition *c)
 {
 	int64_t number = 0;
-	if (meta_value_is_whole(c->type) && str_to_i64(str_of(s->high), &number) == 0 &&
+	if (meta_value_is_integer(c->type) && str_to_i64(str_of(s->high), &number) == 0 &&
 	    number > INT64_MIN) {
 		(void)snprintf(s->high, sizeof(s->high), "%lld", (long long)number - 1);
 		s->open = false;

@@ -224,7 +224,7 @@ const struct meta_partition_order *meta_partitions_order(const struct meta_parti
 	if (there)
 		return there;
 	autofree struct meta_partition_order *made =
-		make_order(p, c->column, meta_value_is_whole(c->type));
+		make_order(p, c->column, meta_value_is_integer(c->type));
 	return atomic_compare_exchange_strong(&p->index->orders[c->column], &there, made)
 	               ? TAKE_PTR(made)
 	               : there;

@@ -147,7 +147,7 @@ int meta_partitions_fit(const struct meta_state *s, const struct meta_table *t, 
                         struct err *err);
 /* A piece names its partition by id, or by the values of a new one: whether all can be accepted, and the id for one. */
 int meta_partitions_check(const struct meta_state *s, const struct meta_table *t,
-                          const json_t *pieces, struct err *err);
+                          const json_t *data_files, struct err *err);
 int64_t meta_partition_of(struct meta_state *s, struct meta_table *t, const json_t *value);
 /* Widens its bounds by those of a piece; forgets them, when its rows are gone. */
 void meta_partition_widen(struct meta_table *t, int64_t id, const json_t *bounds);
@@ -167,7 +167,7 @@ int meta_partitions_read(struct str list, struct meta_table *t, struct err *err)
 /* The line, of a table without a partition, with all of them. */
 void meta_partitions_fill(const struct meta_partitions *p, struct str line, struct buf *out);
 /* partition_judge.c. */
-bool meta_value_is_whole(const char *type);
+bool meta_value_is_integer(const char *type);
 int meta_value_compare(const char *type, const char *a, const char *b);
 void meta_value_truncate(const char *unit, char text[META_VALUE_MAX]);
 /* partition_values.c. */

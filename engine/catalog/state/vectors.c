@@ -142,48 +142,50 @@ static bool add_files(const struct meta_table *t, const json_t *names, json_t *s
 }
 
 /* {name of a data file: [its vectors among the pieces…]}; only: those with this field in their marks. */
-static json_t *by_data_file(const json_t *pieces, const char *only)
+static json_t *by_data_file(const json_t *data_files, const char *only)
 {
 	json_t *all = json_object();
-	DATA_EACH(piece, pieces) {
-		const json_t *marks = json_object_get(piece, "marks");
+	DATA_EACH(data_file, data_files) {
+		const json_t *marks = json_object_get(data_file, "marks");
 		const char *of = data_get_str(marks, "of");
 		if (!of || !json_object_get(marks, only))
 			continue;
 		if (!json_object_get(all, of))
 			json_object_set_new(all, of, json_array());
-		json_array_append(json_object_get(all, of), piece);
+		json_array_append(json_object_get(all, of), data_file);
 	}
 	return all;
 }
 
-static bool are_as_seen(const struct meta_table *t, const json_t *pieces)
+static bool are_as_seen(const struct meta_table *t, const json_t *data_files)
 {
-	_cleanup_json_ json_t *marked = by_data_file(pieces, "seen");
+	_cleanup_json_ json_t *marked = by_data_file(data_files, "seen");
 	meta_file_places places = meta_files_named(t, marked);
 	bool same = places.n == json_object_size(marked);
 	for (size_t i = 0; i < places.n; i++) {
 		const struct meta_file_ref f = meta_file_at(t, places.v[i]);
-		DATA_EACH(piece, json_object_get(marked, f.name))
-			same &= !f.marks->vector && data_get_int(piece, "tablet", 0) == f.tablet &&
-			        data_get_int(piece, "marks.seen", -1) == (int64_t)f.marks->deleted;
+		DATA_EACH(data_file, json_object_get(marked, f.name))
+			same &= !f.marks->vector &&
+			        data_get_int(data_file, "tablet", 0) == f.tablet &&
+			        data_get_int(data_file, "marks.seen", -1) ==
+			                (int64_t)f.marks->deleted;
 	}
 	vec_free(&places);
 	return same;
 }
 
-bool meta_vectors_current(const struct meta_table *t, const json_t *pieces, const json_t *gone,
+bool meta_vectors_current(const struct meta_table *t, const json_t *data_files, const json_t *gone,
                           const json_t *resolved)
 {
 	_cleanup_json_ json_t *sums = json_object();
 	bool current = add_files(t, gone, sums) && add_files(t, resolved, sums);
-	DATA_EACH(piece, pieces)
-		if (meta_is_vector(piece) && !data_get(piece, "marks.of"))
-			add_to(sums, (uint64_t)data_get_int(piece, "marks.id", 0),
-			       -data_get_int(piece, "marks.deleted", 0));
+	DATA_EACH(data_file, data_files)
+		if (meta_is_vector(data_file) && !data_get(data_file, "marks.of"))
+			add_to(sums, (uint64_t)data_get_int(data_file, "marks.id", 0),
+			       -data_get_int(data_file, "marks.deleted", 0));
 	for (void *at = json_object_iter(sums); at; at = json_object_iter_next(sums, at))
 		current &= !json_integer_value(json_object_iter_value(at));
-	return current && are_as_seen(t, pieces);
+	return current && are_as_seen(t, data_files);
 }
 
 /* Returns the number of rows that the file loses. */
@@ -204,7 +206,7 @@ static uint64_t mark(struct meta_file_ref f, const json_t *vectors)
 	return before - *f.rows;
 }
 
-void meta_vectors_commit(struct meta_table *t, const json_t *pieces, const json_t *resolved,
+void meta_vectors_commit(struct meta_table *t, const json_t *data_files, const json_t *resolved,
                          uint64_t token, struct meta_file_change *change)
 {
 	meta_file_places places = meta_files_listed(t, resolved, NULL);
@@ -212,7 +214,7 @@ void meta_vectors_commit(struct meta_table *t, const json_t *pieces, const json_
 		*meta_file_at(t, places.v[i]).marks =
 			(struct meta_marks){ .resolved = token >> 1 | 1 };
 	vec_free(&places);
-	_cleanup_json_ json_t *marked = by_data_file(pieces, "vector");
+	_cleanup_json_ json_t *marked = by_data_file(data_files, "vector");
 	places = meta_files_named(t, marked);
 	for (size_t i = 0; i < places.n; i++) {
 		const struct meta_file_ref f = meta_file_at(t, places.v[i]);
@@ -221,9 +223,9 @@ void meta_vectors_commit(struct meta_table *t, const json_t *pieces, const json_
 	vec_free(&places);
 }
 
-bool meta_files_mark(meta_files *files, const json_t *pieces)
+bool meta_files_mark(meta_files *files, const json_t *data_files)
 {
-	_cleanup_json_ json_t *marked = by_data_file(pieces, "vector");
+	_cleanup_json_ json_t *marked = by_data_file(data_files, "vector");
 	size_t found = 0;
 	for (size_t i = 0; found < json_object_size(marked) && i < files->n; i++) {
 		struct meta_file *f = &files->v[i];

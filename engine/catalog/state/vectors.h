@@ -39,12 +39,12 @@ meta_file_places meta_files_with_vectors(const struct meta_table *t, const json_
                                          size_t *ret_named);
 
 /* Whether a commit has seen all vectors of the files that it marks, removes (`gone`) or resolves. The lists may be NULL. */
-bool meta_vectors_current(const struct meta_table *t, const json_t *pieces, const json_t *gone,
+bool meta_vectors_current(const struct meta_table *t, const json_t *data_files, const json_t *gone,
                           const json_t *resolved);
 /* Updates the data files for such a commit. token: unique to the commit. */
-void meta_vectors_commit(struct meta_table *t, const json_t *pieces, const json_t *resolved,
+void meta_vectors_commit(struct meta_table *t, const json_t *data_files, const json_t *resolved,
                          uint64_t token, struct meta_file_change *change);
 /* The same for a transaction's own vectors, in its list of a Duplicate Key table's files. False: a data file is missing. */
-bool meta_files_mark(meta_files *files, const json_t *pieces);
+bool meta_files_mark(meta_files *files, const json_t *data_files);
 
 #endif

@@ -12,7 +12,7 @@ enum {
 	ENTRY_BYTES = 46,
 	LOCAL_BYTES = 30,
 	DIRECTORY_MAX = 16 << 20,
-	PIECE = 64 << 10,
+	CHUNK_BYTES = 64 << 10,
 };
 
 struct member {
@@ -81,13 +81,13 @@ static int stream(const struct import_input *in, struct member m, XML_Parser par
                   struct err *err)
 {
 	_cleanup_(end_inflating) z_stream z = { 0 };
-	autofree uint8_t *raw = xmalloc(PIECE), *plain = xmalloc(PIECE);
+	autofree uint8_t *raw = xmalloc(CHUNK_BYTES), *plain = xmalloc(CHUNK_BYTES);
 	uLong crc = 0;
 	if ((m.method && m.method != Z_DEFLATED) || inflateInit2(&z, -MAX_WBITS) != Z_OK)
 		return damaged(err);
 	while (m.size > 0) {
 		if (!z.avail_in && m.packed) {
-			ssize_t got = pread(in->fd, raw, (size_t)MIN(m.packed, PIECE), m.at);
+			ssize_t got = pread(in->fd, raw, (size_t)MIN(m.packed, CHUNK_BYTES), m.at);
 			if (got <= 0)
 				return damaged(err);
 			m.at += got;
@@ -96,9 +96,9 @@ static int stream(const struct import_input *in, struct member m, XML_Parser par
 			z.avail_in = (uInt)got;
 		}
 		z.next_out = plain;
-		z.avail_out = PIECE;
+		z.avail_out = CHUNK_BYTES;
 		int rc = m.method ? inflate(&z, Z_NO_FLUSH) : Z_OK;
-		uInt n = m.method ? PIECE - z.avail_out : z.avail_in;
+		uInt n = m.method ? CHUNK_BYTES - z.avail_out : z.avail_in;
 		const uint8_t *text = m.method ? plain : raw;
 		z.avail_in = m.method ? z.avail_in : 0;
 		m.size -= n;

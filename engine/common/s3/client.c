@@ -103,7 +103,7 @@ int s3_head(struct s3_client *c, const struct s3_target *t, const char *key,
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	const struct s3_spec spec = { .method = "HEAD", .key = key };
 	if (s3_in_folder(t))
-		return s3_folder_head(c->folder, t, key, wait, ret, err);
+		return s3_local_head(c->folder, t, key, wait, ret, err);
 	int rc = s3_call(t, spec, wait, &reply, err);
 	if (rc < 0)
 		return rc;
@@ -149,7 +149,7 @@ static int list(struct s3_client *c, const struct s3_target *t, const char *pref
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(2048);
 	if (s3_in_folder(t))
-		return s3_folder_list(c->folder, t, prefix, wait, fn, arg, err);
+		return s3_local_list(c->folder, t, prefix, wait, fn, arg, err);
 	do {
 		_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 		_cleanup_buf_ struct buf query = BUF_INIT(8192);
@@ -191,7 +191,7 @@ int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	const struct s3_spec spec = { .method = "DELETE", .key = key };
 	if (s3_in_folder(t))
-		return s3_folder_delete(c->folder, t, key, err);
+		return s3_local_delete(c->folder, t, key, err);
 	int rc = s3_call(t, spec, wait, &reply, err);
 	if (rc < 0)
 		return rc;

@@ -257,7 +257,7 @@ int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *ke
 		         .n_ranges = n,
 		         .next = n ? ranges[0].at : 0 };
 	if (s3_in_folder(t))
-		return s3_folder_get(c->folder, t, key, known, ranges, n, fd, wait, err);
+		return s3_local_get(c->folder, t, key, known, ranges, n, fd, wait, err);
 	int rc = s3_pool_take(c, err);
 	if (rc < 0)
 		return rc;

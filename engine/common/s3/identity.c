@@ -17,7 +17,7 @@ enum {
 	EARLY_MS = 5 * 60 * 1000,
 	AGAIN_MS = 5000,
 	TEXT_MAX = 64 * 1024,
-	KEPT_MAX = 1000,
+	CACHED_MAX = 1000,
 	STACK_BYTES = 1024 * 1024
 };
 
@@ -221,7 +221,8 @@ static struct cached *entry_of(const char *name)
 	void *value;
 	all = all ? all : map_new(free);
 	struct cached *k = map_get(all, name);
-	for (size_t at = 0; !k && map_count(all) >= KEPT_MAX && map_next(all, &at, &key, &value);) {
+	for (size_t at = 0;
+	     !k && map_count(all) >= CACHED_MAX && map_next(all, &at, &key, &value);) {
 		autofree char *unused = ((struct cached *)value)->users ? NULL : xstrdup(key);
 		if (unused && map_del(all, unused))
 			break;

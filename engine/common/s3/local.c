@@ -24,8 +24,8 @@ static bool is_name(struct str part)
 	return part.len && part.len <= PART_MAX && !str_eqs(part, ".") && !str_eqs(part, "..");
 }
 
-int s3_folder_path(const char *root, const char *bucket, const char *key, bool prefix,
-                   struct buf *out, struct err *err)
+int s3_local_path(const char *root, const char *bucket, const char *key, bool prefix,
+                  struct buf *out, struct err *err)
 {
 	struct str rest = str_of(key), part;
 	if (!root)
@@ -89,8 +89,8 @@ static int give_name(const char *aside, const char *path, bool only_new, struct 
 		return S3_EXISTS;
 	if (rc < 0)
 		return err_errno(err, "%s", path);
-	autofree char *folder = xstrndup(path, (size_t)(strrchr(path, '/') - path));
-	return fd_sync_dir(folder, err);
+	autofree char *directory = xstrndup(path, (size_t)(strrchr(path, '/') - path));
+	return fd_sync_dir(directory, err);
 }
 
 /* A concurrent delete may remove a parent while it is still empty. */
@@ -111,30 +111,30 @@ static int write_aside(const char *from, const char *aside, const struct s3_wait
 {
 	struct stat st;
 	_cleanup_(fd_closep) int in = -1;
-	int rc = s3_folder_open(from, &st, &in, err);
+	int rc = s3_local_open(from, &st, &in, err);
 	if (rc < 0)
 		return rc;
 	_cleanup_(fd_closep) int out = open(aside, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (out < 0)
 		return err_errno(err, "%s", aside);
-	rc = s3_folder_copy(in, out, wait, ret->etag, &ret->bytes, err);
+	rc = s3_local_copy(in, out, wait, ret->etag, &ret->bytes, err);
 	return rc == 0 && fsync(out) < 0 ? err_errno(err, "%s", aside) : rc;
 }
 
-int s3_folder_put(const char *root, const struct s3_target *t, const char *key, const char *path,
-                  bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err)
+int s3_local_put(const char *root, const struct s3_target *t, const char *key, const char *path,
+                 bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err)
 {
 	_cleanup_buf_ struct buf to = BUF_INIT(PATH_MAX);
 	char name[2 * RANDOM_BYTES + 1];
 	struct s3_object object = { .bytes = 0 };
-	int rc = s3_folder_path(root, t->bucket, key, false, &to, err);
+	int rc = s3_local_path(root, t->bucket, key, false, &to, err);
 	if (rc < 0)
 		return err_wrap(err, "s3://%s/%s", t->bucket, key);
 	size_t bucket_len = strlen(root) + 1 + strlen(t->bucket);
 	fd_random_hex(name, RANDOM_BYTES);
-	autofree char *folder = xasprintf("%s/" S3_FOLDER_ASIDE, root);
-	autofree char *aside = xasprintf("%s/%s", folder, name);
-	rc = fd_mkdir_p(folder, 0700, err);
+	autofree char *directory = xasprintf("%s/" S3_LOCAL_STAGING, root);
+	autofree char *aside = xasprintf("%s/%s", directory, name);
+	rc = fd_mkdir_p(directory, 0700, err);
 	if (rc == 0)
 		rc = write_aside(path, aside, wait, &object, err);
 	if (rc == 0)
@@ -157,10 +157,10 @@ static void remove_empty_parents(const char *path, size_t bucket_len)
 	}
 }
 
-int s3_folder_delete(const char *root, const struct s3_target *t, const char *key, struct err *err)
+int s3_local_delete(const char *root, const struct s3_target *t, const char *key, struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(PATH_MAX);
-	int rc = s3_folder_path(root, t->bucket, key, false, &path, err);
+	int rc = s3_local_path(root, t->bucket, key, false, &path, err);
 	if (rc == 0 && unlink(buf_cstr(&path)) < 0 && errno != ENOENT && errno != ENOTDIR)
 		rc = err_errno(err, "%s", buf_cstr(&path));
 	if (rc == 0)
@@ -217,7 +217,7 @@ static int list_file(const struct list *l, const char *path)
 {
 	struct stat st;
 	char etag[S3_ETAG_MAX];
-	if (s3_folder_state(-1, path, &st, etag, NULL) < 0)
+	if (s3_local_state(-1, path, &st, etag, NULL) < 0)
 		return 0; /* gone meanwhile */
 	const struct s3_xml_entry entry = { path + l->bucket_len + 1, etag, st.st_size, false };
 	return l->fn(l->arg, &entry);
@@ -227,7 +227,7 @@ static int list_file(const struct list *l, const char *path)
 static int list_directory(const struct list *l, const char *path, struct err *err)
 {
 	names_of names = { 0 };
-	int rc = s3_folder_may_go_on(l->wait, err);
+	int rc = s3_local_may_go_on(l->wait, err);
 	if (rc == 0)
 		rc = read_names(path, &names, err);
 	for (size_t i = 0; rc == 0 && i < names.n; i++) {
@@ -248,11 +248,11 @@ static int list_directory(const struct list *l, const char *path, struct err *er
 	return rc;
 }
 
-int s3_folder_list(const char *root, const struct s3_target *t, const char *prefix,
-                   const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
+int s3_local_list(const char *root, const struct s3_target *t, const char *prefix,
+                  const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(PATH_MAX);
-	int rc = s3_folder_path(root, t->bucket, prefix, true, &path, err);
+	int rc = s3_local_path(root, t->bucket, prefix, true, &path, err);
 	if (rc < 0)
 		return err_wrap(err, "s3://%s/%s", t->bucket, prefix);
 	const struct list l = { prefix, wait, fn, arg, strlen(root) + 1 + strlen(t->bucket) };

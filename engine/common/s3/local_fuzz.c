@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	autofree char *key = xstrndup((const char *)data, size);
 	for (int prefix = 0; prefix < 2; prefix++) {
 		_cleanup_buf_ struct buf path = BUF_INIT(PATH_MAX);
-		if (s3_folder_path("/r", "bucket", key, prefix != 0, &path, NULL) < 0)
+		if (s3_local_path("/r", "bucket", key, prefix != 0, &path, NULL) < 0)
 			continue;
 		autofree char *closed = xasprintf("%s/", buf_cstr(&path));
 		if (strncmp(closed, "/r/bucket/", 10) != 0 || strstr(closed, "/../") ||

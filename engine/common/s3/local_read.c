@@ -15,14 +15,14 @@
 
 enum { CHUNK = 1024 * 1024, TICK_MS = 20, KNOWN = 4096 };
 
-int s3_folder_may_go_on(const struct s3_wait *wait, struct err *err)
+int s3_local_may_go_on(const struct s3_wait *wait, struct err *err)
 {
 	if (wait->should_stop && wait->should_stop(wait->arg))
 		return err_set(err, -ECANCELED, "cancelled");
 	return deadline_passed(wait->by) ? err_set(err, -ETIMEDOUT, "out of time") : 0;
 }
 
-int s3_folder_open(const char *path, struct stat *ret_st, int *ret_fd, struct err *err)
+int s3_local_open(const char *path, struct stat *ret_st, int *ret_fd, struct err *err)
 {
 	/* Opening a pipe would else wait for its writer. */
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -39,8 +39,8 @@ static int64_t ns(struct timespec t)
 	return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
 
-int s3_folder_state(int fd, const char *path, struct stat *ret_st, char out[S3_ETAG_MAX],
-                    struct err *err)
+int s3_local_state(int fd, const char *path, struct stat *ret_st, char out[S3_ETAG_MAX],
+                   struct err *err)
 {
 	for (int i = 0; i < 2; i++) {
 		if ((fd >= 0 ? fstat(fd, ret_st) : stat(path, ret_st)) < 0)
@@ -62,7 +62,7 @@ static struct str size_and_time(const char *etag)
 	return from ? (struct str){ from, (size_t)(strrchr(etag, '-') - from) } : STR_LIT("");
 }
 
-bool s3_folder_is_copy(const char *a, const char *b)
+bool s3_local_is_copy(const char *a, const char *b)
 {
 	return size_and_time(a).len && str_eq(size_and_time(a), size_and_time(b));
 }
@@ -72,8 +72,8 @@ static int write_all(int fd, const char *data, ssize_t len, struct err *err)
 	return fd < 0 ? 0 : fd_write_all(fd, data, (size_t)len, err);
 }
 
-int s3_folder_copy(int from, int to, const struct s3_wait *wait, char md5[S3_MD5_HEX],
-                   int64_t *ret_bytes, struct err *err)
+int s3_local_copy(int from, int to, const struct s3_wait *wait, char md5[S3_MD5_HEX],
+                  int64_t *ret_bytes, struct err *err)
 {
 	autofree char *chunk = xmalloc(CHUNK);
 	unsigned char digest[EVP_MAX_MD_SIZE];
@@ -89,7 +89,7 @@ int s3_folder_copy(int from, int to, const struct s3_wait *wait, char md5[S3_MD5
 		*ret_bytes += n;
 		rc = write_all(to, chunk, n, err);
 		if (rc == 0)
-			rc = s3_folder_may_go_on(wait, err);
+			rc = s3_local_may_go_on(wait, err);
 	}
 	if (rc == 0 && n < 0)
 		rc = err_errno(err, "reading");
@@ -134,14 +134,14 @@ static int content(int fd, const char *path, const struct s3_wait *wait, char st
 	struct stat st;
 	int64_t bytes = 0;
 	char after[S3_ETAG_MAX];
-	int rc = s3_folder_state(fd, path, &st, state, err);
+	int rc = s3_local_state(fd, path, &st, state, err);
 	if (rc < 0 || sum_known(state, md5))
 		return rc;
 	if (lseek(fd, 0, SEEK_SET) < 0)
 		return err_errno(err, "%s", path);
-	rc = s3_folder_copy(fd, -1, wait, md5, &bytes, err);
+	rc = s3_local_copy(fd, -1, wait, md5, &bytes, err);
 	if (rc == 0)
-		rc = s3_folder_state(fd, path, &st, after, err);
+		rc = s3_local_state(fd, path, &st, after, err);
 	if (rc == 0 && strcmp(state, after) != 0)
 		return err_set(err, -ESTALE, "%s: somebody writes into it", path);
 	if (rc == 0)
@@ -152,14 +152,14 @@ static int content(int fd, const char *path, const struct s3_wait *wait, char st
 static int locate(const char *root, const struct s3_target *t, const char *key, struct buf *path,
                   struct stat *st, int *ret_fd, struct err *err)
 {
-	int rc = s3_folder_path(root, t->bucket, key, false, path, err);
+	int rc = s3_local_path(root, t->bucket, key, false, path, err);
 	if (rc == 0)
-		rc = s3_folder_open(buf_cstr(path), st, ret_fd, err);
+		rc = s3_local_open(buf_cstr(path), st, ret_fd, err);
 	return rc == -ENOTDIR ? -ENOENT : rc;
 }
 
-int s3_folder_head(const char *root, const struct s3_target *t, const char *key,
-                   const struct s3_wait *wait, struct s3_object *ret, struct err *err)
+int s3_local_head(const char *root, const struct s3_target *t, const char *key,
+                  const struct s3_wait *wait, struct s3_object *ret, struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(PATH_MAX);
 	_cleanup_(fd_closep) int fd = -1;
@@ -191,7 +191,7 @@ static int copy_range(int from, int to, struct s3_range r, const struct s3_wait 
 			done += w;
 		}
 		r.at += n;
-		int rc = s3_folder_may_go_on(wait, err);
+		int rc = s3_local_may_go_on(wait, err);
 		if (rc < 0)
 			return rc;
 	}
@@ -205,7 +205,7 @@ static int unchanged(int fd, const char *path, const struct s3_object *known,
 	char md5[S3_MD5_HEX] = "";
 	struct stat st;
 	bool by_state = strncmp(known->etag, "file-", 5) == 0 || !*known->etag;
-	int rc = by_state ? s3_folder_state(fd, path, &st, ret_state, err)
+	int rc = by_state ? s3_local_state(fd, path, &st, ret_state, err)
 	                  : content(fd, path, wait, ret_state, md5, err);
 	const char *is = by_state ? ret_state : md5;
 	if (rc == 0 && *known->etag && strcmp(is, known->etag) != 0)
@@ -213,9 +213,9 @@ static int unchanged(int fd, const char *path, const struct s3_object *known,
 	return rc;
 }
 
-int s3_folder_get(const char *root, const struct s3_target *t, const char *key,
-                  const struct s3_object *known, const struct s3_range *ranges, size_t n, int fd,
-                  const struct s3_wait *wait, struct err *err)
+int s3_local_get(const char *root, const struct s3_target *t, const char *key,
+                 const struct s3_object *known, const struct s3_range *ranges, size_t n, int fd,
+                 const struct s3_wait *wait, struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(PATH_MAX);
 	_cleanup_(fd_closep) int from = -1;
@@ -226,13 +226,13 @@ int s3_folder_get(const char *root, const struct s3_target *t, const char *key,
 		rc = err_set(err, -ESTALE, "has %lld bytes, not %lld as the catalog says",
 		             (long long)st.st_size, (long long)known->bytes);
 	if (rc == 0)
-		rc = s3_folder_may_go_on(wait, err);
+		rc = s3_local_may_go_on(wait, err);
 	if (rc == 0)
 		rc = unchanged(from, buf_cstr(&path), known, wait, before, err);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = copy_range(from, fd, ranges[i], wait, err);
 	if (rc == 0)
-		rc = s3_folder_state(from, buf_cstr(&path), &st, after, err);
+		rc = s3_local_state(from, buf_cstr(&path), &st, after, err);
 	if (rc == 0 && strcmp(before, after) != 0)
 		rc = err_set(err, -ESTALE, "was changed while it was read");
 	return rc < 0 ? err_wrap(err, "s3://%s/%s", t->bucket, key) : 0;

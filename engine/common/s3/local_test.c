@@ -125,7 +125,7 @@ static void objects_come_back(void **state)
 		assert_int_equal(s3_delete(f->client, &f->target, KEY, &wait, NULL), 0);
 	assert_int_equal(s3_head(f->client, &f->target, KEY, &wait, &no, NULL), S3_NOT_FOUND);
 	/* Nothing is left aside, also of what was refused. */
-	autofree char *aside = xasprintf("%s/" S3_FOLDER_ASIDE, f->root);
+	autofree char *aside = xasprintf("%s/" S3_LOCAL_STAGING, f->root);
 	assert_int_equal(rmdir(aside), 0);
 }
 
@@ -236,7 +236,7 @@ static void nothing_outside_is_reached(void **state)
 	}
 	assert_int_equal(s3_list(f->client, &f->target, "../", &wait, collect, &seen, &err),
 	                 -EINVAL);
-	_cleanup_s3_target_ struct s3_target aside = target_of(S3_FOLDER_ASIDE),
+	_cleanup_s3_target_ struct s3_target aside = target_of(S3_LOCAL_STAGING),
 					     other = target_of("misspelt");
 	assert_int_equal(s3_list(f->client, &aside, "", &wait, collect, &seen, &err), -EINVAL);
 	assert_int_equal(s3_list(f->client, &other, "", &wait, collect, &seen, &err), -ENOENT);

@@ -248,7 +248,7 @@ int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key,
                 bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err)
 {
 	if (s3_in_folder(t))
-		return s3_folder_put(c->folder, t, key, path, only_new, wait, ret, err);
+		return s3_local_put(c->folder, t, key, path, only_new, wait, ret, err);
 	struct s3_spec spec = { .key = key, .only_new = only_new && !s3_rejects_conditions(t) };
 	int rc = put_object(c, t, spec, path, wait, ret, err);
 	if (rc != -ENOSYS || !spec.only_new)

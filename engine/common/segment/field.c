@@ -14,7 +14,7 @@ static int64_t power_of_ten(size_t n)
 }
 
 /* The digits of a valid JSON value. False unless it is a number that they and its scale reproduce. */
-static bool parse_number(struct str s, int64_t *ret, size_t *ret_whole, size_t *ret_scale)
+static bool parse_number(struct str s, int64_t *ret, size_t *ret_digits, size_t *ret_scale)
 {
 	size_t sign = *s.p == '-', point = s.len;
 	int64_t digits = 0;
@@ -29,7 +29,7 @@ static bool parse_number(struct str s, int64_t *ret, size_t *ret_whole, size_t *
 			return false;
 	}
 	*ret = sign ? -digits : digits;
-	*ret_whole = point - sign;
+	*ret_digits = point - sign;
 	*ret_scale = s.len - point - (point < s.len);
 	return digits || !sign;
 }
@@ -38,17 +38,17 @@ static bool convert_numbers(struct segment_field *f, const bool *nulls, const st
                             int64_t *ints, size_t rows)
 {
 	uint8_t scales[SEGMENT_GROUP_ROWS];
-	size_t whole_max = 0, scale_max = 0;
+	size_t digits_max = 0, scale_max = 0;
 	for (size_t i = 0; i < rows; i++) {
 		size_t whole = 0, scale = 0;
 		ints[i] = 0;
 		if (!nulls[i] && !parse_number(strings[i], &ints[i], &whole, &scale))
 			return false;
 		scales[i] = (uint8_t)scale;
-		whole_max = whole > whole_max ? whole : whole_max;
+		digits_max = whole > digits_max ? whole : digits_max;
 		scale_max = scale > scale_max ? scale : scale_max;
 	}
-	if (scale_max && whole_max + scale_max > SEGMENT_DECIMAL_DIGITS)
+	if (scale_max && digits_max + scale_max > SEGMENT_DECIMAL_DIGITS)
 		return false;
 	for (size_t i = 0; scale_max && i < rows; i++)
 		ints[i] = ints[i] * power_of_ten(scale_max - scales[i]) * (SCALE_MASK + 1) +

@@ -8,7 +8,7 @@ static const struct {
 	enum types_way way;
 } ways[] = {
 	{ '=', TYPES_AS_IT_IS },    { 'w', TYPES_WIDER },       { 'y', TYPES_TRY },
-	{ '/', TYPES_CUT },         { '1', TYPES_BOOL_TEXT },   { 'i', TYPES_TEXT_WHOLE },
+	{ '/', TYPES_CUT },         { '1', TYPES_BOOL_TEXT },   { 'i', TYPES_TEXT_INTEGER },
 	{ 'r', TYPES_TEXT_REAL },   { 'b', TYPES_TEXT_BOOL },   { 't', TYPES_TEXT_TIME },
 	{ '>', TYPES_NUMBER_TIME }, { '<', TYPES_TIME_NUMBER }, { 's', TYPES_TO_TEXT },
 	{ '-', TYPES_NEVER },

@@ -226,7 +226,8 @@ static struct types_type as_operand(struct types_type t)
 }
 
 /* ArithmeticExpr.getReturnTypeOfDecimal() */
-static struct types_type reckon_decimal(const char *op, struct types_type a, struct types_type b)
+static struct types_type decimal_arithmetic(const char *op, struct types_type a,
+                                            struct types_type b)
 {
 	const bool wide = a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
 	const int scale = larger(a.scale, b.scale);
@@ -243,8 +244,8 @@ static struct types_type reckon_decimal(const char *op, struct types_type a, str
 }
 
 /* ExpressionAnalyzer.visitArithmeticExpr() */
-struct types_type types_reckon(const char *op, struct types_type a, struct types_type b,
-                               struct types_type *ret_left, struct types_type *ret_right)
+struct types_type types_arithmetic(const char *op, struct types_type a, struct types_type b,
+                                   struct types_type *ret_left, struct types_type *ret_right)
 {
 	/* ArithmeticExpr.getBiggerType() */
 	static const enum types_kind bigger[TYPES_N] = { [TYPES_TINYINT] = TYPES_SMALLINT,
@@ -268,7 +269,7 @@ struct types_type types_reckon(const char *op, struct types_type a, struct types
 	if (!real && (types_is_decimal(x) || types_is_decimal(y)) && (!bits || *op == '/')) {
 		*ret_left = x;
 		*ret_right = y;
-		return reckon_decimal(op, as_operand(x), as_operand(y));
+		return decimal_arithmetic(op, as_operand(x), as_operand(y));
 	}
 	if (bits) {
 		if (!types_is_integer(common))
@@ -300,7 +301,7 @@ struct types_type types_avg(struct types_type t)
 {
 	if (!types_is_decimal(t))
 		return types_of(t.kind == TYPES_UNKNOWN ? TYPES_UNKNOWN : TYPES_DOUBLE);
-	return reckon_decimal("/", types_sum(t), as_operand(types_of(TYPES_BIGINT)));
+	return decimal_arithmetic("/", types_sum(t), as_operand(types_of(TYPES_BIGINT)));
 }
 
 /* DecimalV3FunctionAnalyzer.getFunctionOfRound(). Very many added zeros would only make ordinary values overflow. */

@@ -42,17 +42,18 @@ struct types_parts types_split(const char *duck, const char *declared)
 	          : str_starts(text, "MAP(")                               ? TYPES_MAP
 	          : str_starts(text, "STRUCT(\"") && types_is_nested(duck) ? TYPES_STRUCT
 	                                                                   : TYPES_LEAF;
-	const char *said = declared ? strchr(declared, '<') : NULL;
-	said = said ? said + 1 : NULL;
+	const char *arguments = declared ? strchr(declared, '<') : NULL;
+	arguments = arguments ? arguments + 1 : NULL;
 	if (p.shape == TYPES_ARRAY)
 		vec_push(&p.of, (struct types_part){ .type = xstrndup(duck, text.len - 2),
-		                                     .declared = said ? take_type(&said) : NULL });
+		                                     .declared = arguments ? take_type(&arguments)
+		                                                           : NULL });
 	for (const char *at = p.shape >= TYPES_MAP ? strchr(duck, '(') + 1 : ""; *at;) {
 		struct types_part one = { .name = p.shape == TYPES_STRUCT ? take_name(&at) : NULL };
 		one.type = take_type(&at);
-		if (said && one.name)
-			said += strnlen(said, strlen(one.name) + 1);
-		one.declared = said ? take_type(&said) : NULL;
+		if (arguments && one.name)
+			arguments += strnlen(arguments, strlen(one.name) + 1);
+		one.declared = arguments ? take_type(&arguments) : NULL;
 		vec_push(&p.of, one);
 	}
 	return p;

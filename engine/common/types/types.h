@@ -111,8 +111,8 @@ bool types_unify_all(enum types_use use, const struct types_type *t, size_t n,
 
 /* Result of a op b ("+", "-", "*", "/", "%", "//", "&", "|", "<<", ">>"); *ret_left and *ret_right: what the operands become.
  * Its `/` of decimals is exact, of others DOUBLE. */
-struct types_type types_reckon(const char *op, struct types_type a, struct types_type b,
-                               struct types_type *ret_left, struct types_type *ret_right);
+struct types_type types_arithmetic(const char *op, struct types_type a, struct types_type b,
+                                   struct types_type *ret_left, struct types_type *ret_right);
 /* sum() and avg() of a column. */
 struct types_type types_sum(struct types_type t);
 struct types_type types_avg(struct types_type t);
@@ -122,11 +122,11 @@ struct types_type types_round(struct types_type t, long long places);
 /* == cast.c ================================================================================================== */
 enum types_way {
 	TYPES_AS_IT_IS,
-	TYPES_WIDER,      /* a plain cast, which cannot fail */
-	TYPES_TRY,        /* NULL where the value does not fit */
-	TYPES_CUT,        /* the same after the fraction is gone */
-	TYPES_BOOL_TEXT,  /* 1 and 0 */
-	TYPES_TEXT_WHOLE, /* blanks, a sign, digits; anything else is NULL */
+	TYPES_WIDER,        /* a plain cast, which cannot fail */
+	TYPES_TRY,          /* NULL where the value does not fit */
+	TYPES_CUT,          /* the same after the fraction is gone */
+	TYPES_BOOL_TEXT,    /* 1 and 0 */
+	TYPES_TEXT_INTEGER, /* blanks, a sign, digits; anything else is NULL */
 	TYPES_TEXT_REAL,
 	TYPES_TEXT_BOOL,
 	TYPES_TEXT_TIME,   /* value.h */

@@ -102,8 +102,8 @@ static void arithmetic_has_room(void **state)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct types_type left, right;
 		char got[SHOWN];
-		types_print(types_reckon(cases[i].op, types_parse(cases[i].a),
-		                         types_parse(cases[i].b), &left, &right),
+		types_print(types_arithmetic(cases[i].op, types_parse(cases[i].a),
+		                             types_parse(cases[i].b), &left, &right),
 		            got, sizeof(got));
 		if (strcmp(got, cases[i].want) != 0)
 			fail_msg("%s %s %s: %s", cases[i].a, cases[i].op, cases[i].b, got);
@@ -120,7 +120,7 @@ static void casts_have_a_way(void **state)
 	assert_int_equal(types_cast(types_of(TYPES_BIGINT), types_of(TYPES_INT)), TYPES_TRY);
 	assert_int_equal(types_cast(types_of(TYPES_DOUBLE), types_of(TYPES_INT)), TYPES_CUT);
 	assert_int_equal(types_cast(types_of(TYPES_VARCHAR), types_of(TYPES_INT)),
-	                 TYPES_TEXT_WHOLE);
+	                 TYPES_TEXT_INTEGER);
 	assert_int_equal(types_cast(types_decimal(5, 1), types_decimal(5, 2)), TYPES_TRY);
 	assert_int_equal(types_cast(types_of(TYPES_VARBINARY), types_of(TYPES_INT)), TYPES_NEVER);
 	assert_int_equal(types_cast(types_of(TYPES_UNKNOWN), types_of(TYPES_INT)), TYPES_TRY);

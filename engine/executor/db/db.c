@@ -290,7 +290,7 @@ int duck_open(const struct duck_config *config, struct duck **ret, struct err *e
 	d->optimizers = xstrdup("");
 	atomic_store(&d->memory_limit, config->memory_limit);
 	d->attach = duck_attach_new();
-	d->ready = duck_ready_new();
+	d->ready = duck_prepared_new();
 	/* A tree is many times its text. */
 	d->parsed = duck_parsed_new((size_t)config->memory_limit / 4096);
 	duck_memory_balance(config->memory_limit);
@@ -306,7 +306,7 @@ void duck_close(struct duck *d)
 {
 	if (!d)
 		return;
-	duck_ready_free(d->ready);
+	duck_prepared_free(d->ready);
 	duck_parsed_free(d->parsed);
 	duck_attach_free(d->attach);
 	(void)duckdb_v2_instance_destroy(&(duckdb_v2_instance_handle){ d->instance });

@@ -35,7 +35,7 @@ struct duck {
 		plan_lock; /* disabled_optimizers is one for all connections: set and plan under it */
 	char *optimizers; /* what it is now */
 	struct duck_attach *attach;
-	struct duck_ready *ready;
+	struct duck_prepared *ready;
 	struct duck_parsed *parsed;
 	struct duck_meter *meter; /* of an executor */
 	atomic_bool broken;       /* DuckDB says that this instance is beyond use */
@@ -58,7 +58,7 @@ struct duck_session {
 	unsigned faults,
 		replans; /* internal errors of DuckDB; those that duck_session_replans() has seen */
 	atomic_bool open, cancelled;      /* open: con may be interrupted from another thread */
-	_Atomic(duckdb_connection) other; /* of duck_ready_select(): to be interrupted, too */
+	_Atomic(duckdb_connection) other; /* of duck_prepared_select(): to be interrupted, too */
 	bool emitted;                     /* duck_emit() has wrapped and run a statement */
 };
 int duck_session_open(struct duck *d, struct duck_session *s, struct err *err);

@@ -18,7 +18,7 @@ struct run {
 	pthread_mutex_t lock;
 	struct err err; /* the first of any thread */
 	int rc;
-	bool opened, odd;
+	bool opened, unsupported;
 	_Atomic int64_t rows;
 };
 
@@ -74,7 +74,7 @@ static bool may_be_renamed(const char *name)
 	return !*name || (*end && end > name && (end[-1] == '_' || end[-1] == ':'));
 }
 
-static bool is_odd(duckdb_logical_type rows, struct duck_columns *columns)
+static bool is_unsupported(duckdb_logical_type rows, struct duck_columns *columns)
 {
 	bool plain = duck_columns_of_struct(rows, columns);
 	for (size_t i = 0; plain && i < columns->n; i++)
@@ -103,13 +103,13 @@ static void emit_bind(duckdb_bind_info info)
 	duckdb_expression rows = duckdb_scalar_function_bind_get_argument(info, 1);
 	duckdb_logical_type type = duckdb_expression_return_type(rows);
 	duck_columns_clear(r->to->columns);
-	r->odd = is_odd(type, r->to->columns);
+	r->unsupported = is_unsupported(type, r->to->columns);
 	duckdb_destroy_logical_type(&type);
 	duckdb_destroy_expression(&rows);
-	int rc = r->odd ? 0 : r->to->open(r->to->arg, &err);
+	int rc = r->unsupported ? 0 : r->to->open(r->to->arg, &err);
 	if (rc < 0)
 		fail(r, rc, &err);
-	r->opened = rc == 0 && !r->odd;
+	r->opened = rc == 0 && !r->unsupported;
 	if (!r->opened)
 		duckdb_scalar_function_bind_set_error(info, "no reader");
 }
@@ -204,8 +204,8 @@ int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, s
 	s->emitted = rc == 0;
 	if (rc == 0)
 		return check(&r, sum, err);
-	if (r.odd)
-		return DUCK_EMIT_ODD;
+	if (r.unsupported)
+		return DUCK_EMIT_UNSUPPORTED;
 	if (r.rc < 0 && !atomic_load(&s->cancelled))
 		*err = r.err;
 	return r.rc < 0 ? r.rc : rc;

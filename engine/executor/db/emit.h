@@ -23,8 +23,8 @@ struct duck_emit {
 	int (*take_vector)(void *arg, duckdb_vector rows, size_t n, struct err *err);
 };
 
-/* DUCK_EMIT_ODD: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */
-enum { DUCK_EMIT_ODD = 1 };
+/* DUCK_EMIT_UNSUPPORTED: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */
+enum { DUCK_EMIT_UNSUPPORTED = 1 };
 int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, struct err *err);
 
 /* The constant first argument of a scalar function that is being bound, for duckdb_free(); or NULL. */

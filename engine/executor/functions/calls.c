@@ -251,7 +251,7 @@ static bool invalid(vectors v, idx_t at, vectors out)
 }
 
 #define TEXT DUCKDB_TYPE_VARCHAR
-#define WHOLE DUCKDB_TYPE_BIGINT
+#define BIGINT DUCKDB_TYPE_BIGINT
 #define TIME DUCKDB_TYPE_TIMESTAMP
 
 duckdb_state duck_calls_register(duckdb_connection con)
@@ -267,26 +267,26 @@ duckdb_state duck_calls_register(duckdb_connection con)
 		  { DUCK_ARRAY + DUCKDB_TYPE_DOUBLE } },
 		{ "roost_parse_time", parse_time, TIME, { TEXT, TEXT } },
 		{ "roost_to_tera_timestamp", parse_teradata, TIME, { TEXT, TEXT } },
-		{ "roost_make_day", make_day, TIME, { WHOLE, WHOLE } },
+		{ "roost_make_day", make_day, TIME, { BIGINT, BIGINT } },
 		{ "roost_next_day", next_day, TIME, { TIME, TEXT } },
 		{ "roost_previous_day", previous_day, TIME, { TIME, TEXT } },
-		{ "roost_slice", slice, TIME, { TIME, WHOLE, TEXT, TEXT } },
+		{ "roost_slice", slice, TIME, { TIME, BIGINT, TEXT, TEXT } },
 		{ "roost_time_between", time_between, TEXT, { TIME, TIME } },
-		{ "roost_seconds_text", seconds_text, TEXT, { WHOLE } },
-		{ "roost_split_part", split_part, TEXT, { TEXT, TEXT, WHOLE } },
-		{ "roost_substring_index", substring_index, TEXT, { TEXT, TEXT, WHOLE } },
-		{ "roost_locate", locate, WHOLE, { TEXT, TEXT, WHOLE } },
-		{ "roost_substring", substring, TEXT, { TEXT, WHOLE, WHOLE } },
-		{ "roost_locate_nth", locate_nth, WHOLE, { TEXT, TEXT, WHOLE } },
-		{ "roost_murmur", murmur, WHOLE, { TEXT, WHOLE } },
-		{ "roost_ngrams", ngrams, DUCKDB_TYPE_DOUBLE, { TEXT, TEXT, WHOLE, WHOLE } },
-		{ "roost_find_in_set", find_in_set, WHOLE, { TEXT, TEXT } },
-		{ "roost_compare", compare, WHOLE, { TEXT, TEXT } },
-		{ "roost_lpad", pad_left, TEXT, { TEXT, WHOLE, TEXT } },
-		{ "roost_rpad", pad_right, TEXT, { TEXT, WHOLE, TEXT } },
-		{ "roost_conv", conv, TEXT, { TEXT, WHOLE, WHOLE } },
+		{ "roost_seconds_text", seconds_text, TEXT, { BIGINT } },
+		{ "roost_split_part", split_part, TEXT, { TEXT, TEXT, BIGINT } },
+		{ "roost_substring_index", substring_index, TEXT, { TEXT, TEXT, BIGINT } },
+		{ "roost_locate", locate, BIGINT, { TEXT, TEXT, BIGINT } },
+		{ "roost_substring", substring, TEXT, { TEXT, BIGINT, BIGINT } },
+		{ "roost_locate_nth", locate_nth, BIGINT, { TEXT, TEXT, BIGINT } },
+		{ "roost_murmur", murmur, BIGINT, { TEXT, BIGINT } },
+		{ "roost_ngrams", ngrams, DUCKDB_TYPE_DOUBLE, { TEXT, TEXT, BIGINT, BIGINT } },
+		{ "roost_find_in_set", find_in_set, BIGINT, { TEXT, TEXT } },
+		{ "roost_compare", compare, BIGINT, { TEXT, TEXT } },
+		{ "roost_lpad", pad_left, TEXT, { TEXT, BIGINT, TEXT } },
+		{ "roost_rpad", pad_right, TEXT, { TEXT, BIGINT, TEXT } },
+		{ "roost_conv", conv, TEXT, { TEXT, BIGINT, BIGINT } },
 		{ "roost_invalid", invalid, DUCKDB_TYPE_BOOLEAN, { TEXT, TEXT } },
-		{ "roost_crc32", crc_32, WHOLE, { TEXT } },
+		{ "roost_crc32", crc_32, BIGINT, { TEXT } },
 	};
 	return duck_functions_add(con, functions, ARRAY_LEN(functions));
 }

@@ -131,13 +131,14 @@ static json_t *shaped(json_t *v, const json_t *shape, bool *changed)
 
 static bool fields(vectors v, idx_t at, vectors out)
 {
-	struct str text = duck_text_at(&v[0], at), said = duck_text_at(&v[1], at);
+	struct str text = duck_text_at(&v[0], at), shape_text = duck_text_at(&v[1], at);
 	bool changed = false;
 	struct buf *b = duck_scratch(out);
 	b->max = QUOTED_MAX;
 	_cleanup_json_ json_t *value =
 		types_json_quote(text, b) ? json_loadb(b->p, b->len, JSON_DECODE_ANY, NULL) : NULL;
-	_cleanup_json_ json_t *shape = json_loadb(said.p, said.len, JSON_DECODE_ANY, NULL);
+	_cleanup_json_ json_t *shape =
+		json_loadb(shape_text.p, shape_text.len, JSON_DECODE_ANY, NULL);
 	_cleanup_json_ json_t *made = value ? shaped(value, shape, &changed) : NULL;
 	autofree char *fresh = changed ? json_dumps(made, JSON_ENCODE_ANY) : NULL;
 	if (!fresh)

@@ -250,32 +250,32 @@ static bool sphere(vectors v, idx_t at, vectors out)
 
 #define TEXT DUCKDB_TYPE_VARCHAR
 #define REAL DUCKDB_TYPE_DOUBLE
-#define WHOLE DUCKDB_TYPE_BIGINT
+#define BIGINT DUCKDB_TYPE_BIGINT
 #define BYTES DUCKDB_TYPE_BLOB
 
 duckdb_state duck_words_register(duckdb_connection con)
 {
 	static const struct duck_function functions[] = {
 		{ "roost_url_parameter", url_parameter, TEXT, { TEXT, TEXT } },
-		{ "roost_xx3", xx3, WHOLE, { TEXT } },
+		{ "roost_xx3", xx3, BIGINT, { TEXT } },
 		{ "roost_xx3_large", xx3_large, DUCKDB_TYPE_HUGEINT, { TEXT } },
-		{ "roost_xx3_seeded", xx3_seeded, WHOLE, { TEXT, WHOLE } },
+		{ "roost_xx3_seeded", xx3_seeded, BIGINT, { TEXT, BIGINT } },
 		{ "roost_md5_number", md5_number, DUCKDB_TYPE_HUGEINT, { TEXT } },
-		{ "roost_shift_left", shift_left, WHOLE, { WHOLE, WHOLE } },
-		{ "roost_shift_logical", shift_logical, WHOLE, { WHOLE, WHOLE, WHOLE } },
-		{ "roost_percentile_place", percentile_place, WHOLE, { WHOLE, REAL } },
+		{ "roost_shift_left", shift_left, BIGINT, { BIGINT, BIGINT } },
+		{ "roost_shift_logical", shift_logical, BIGINT, { BIGINT, BIGINT, BIGINT } },
+		{ "roost_percentile_place", percentile_place, BIGINT, { BIGINT, REAL } },
 		{ "roost_point", point, TEXT, { REAL, REAL } },
 		{ "roost_sphere", sphere, REAL, { REAL, REAL, REAL, REAL } },
 		{ "roost_url_part", url_part, TEXT, { TEXT, TEXT } },
-		{ "roost_inet_aton", inet_aton_, WHOLE, { TEXT } },
+		{ "roost_inet_aton", inet_aton_, BIGINT, { TEXT } },
 		{ "roost_joda", joda, TEXT, { TEXT } },
 		{ "roost_initcap", initcap, TEXT, { TEXT } },
-		{ "roost_format_bytes", format_bytes, TEXT, { WHOLE } },
-		{ "roost_time_seconds", time_seconds, WHOLE, { TEXT } },
+		{ "roost_format_bytes", format_bytes, TEXT, { BIGINT } },
+		{ "roost_time_seconds", time_seconds, BIGINT, { TEXT } },
 		{ "roost_unhex", unhex, BYTES, { TEXT } },
 		{ "roost_unbase64", unbase64, BYTES, { TEXT } },
 		{ "roost_bytes64", bytes64, BYTES, { TEXT } },
-		{ "roost_sha2", sha2, TEXT, { TEXT, WHOLE } },
+		{ "roost_sha2", sha2, TEXT, { TEXT, BIGINT } },
 	};
 	return duck_functions_add(con, functions, ARRAY_LEN(functions));
 }

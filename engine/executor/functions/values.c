@@ -109,17 +109,17 @@ WRAPS(plus, +)
 WRAPS(minus, -)
 WRAPS(times, *)
 
-#define WHOLE DUCKDB_TYPE_BIGINT
+#define BIGINT DUCKDB_TYPE_BIGINT
 #define LARGE DUCKDB_TYPE_HUGEINT
 #define TEXT DUCKDB_TYPE_VARCHAR
 static const struct duck_function functions[] = {
-	{ "roost_rest", rest, WHOLE, { WHOLE, WHOLE } },
+	{ "roost_rest", rest, BIGINT, { BIGINT, BIGINT } },
 	{ "roost_rest_large", rest_large, LARGE, { LARGE, LARGE } },
-	{ "roost_plus", plus, WHOLE, { WHOLE, WHOLE } },
+	{ "roost_plus", plus, BIGINT, { BIGINT, BIGINT } },
 	{ "roost_plus_large", plus_large, LARGE, { LARGE, LARGE } },
-	{ "roost_minus", minus, WHOLE, { WHOLE, WHOLE } },
+	{ "roost_minus", minus, BIGINT, { BIGINT, BIGINT } },
 	{ "roost_minus_large", minus_large, LARGE, { LARGE, LARGE } },
-	{ "roost_times", times, WHOLE, { WHOLE, WHOLE } },
+	{ "roost_times", times, BIGINT, { BIGINT, BIGINT } },
 	{ "roost_times_large", times_large, LARGE, { LARGE, LARGE } },
 	{ "roost_whole", whole, DUCKDB_TYPE_HUGEINT, { TEXT } },
 	{ "roost_real", real, DUCKDB_TYPE_DOUBLE, { TEXT } },

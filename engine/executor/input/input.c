@@ -350,7 +350,7 @@ static int objects(struct duck_task *t, const json_t *input, const struct duck_c
 }
 
 /* == a key once ============================================================================================== */
-typedef VEC(struct duck_piece) pieces;
+typedef VEC(struct duck_data_file) pieces;
 
 static void pieces_clear(pieces *all)
 {
@@ -359,14 +359,14 @@ static void pieces_clear(pieces *all)
 	all->n = 0;
 }
 
-static int open_piece(struct duck_task *t, const json_t *input, size_t at, struct duck_piece *p,
+static int open_piece(struct duck_task *t, const json_t *input, size_t at, struct duck_data_file *p,
                       struct err *err)
 {
 	const json_t *files = json_object_get(input, "files"), *file = json_array_get(files, at);
 	bool parquet = strcmp(data_get_str(input, "kind"), "objects") == 0;
 	const char *path = NULL;
-	*p = (struct duck_piece){ .forms = duck_file_forms(input, file),
-		                  .deletes = data_get_bool(file, "deletes", false) };
+	*p = (struct duck_data_file){ .forms = duck_file_forms(input, file),
+		                      .deletes = data_get_bool(file, "deletes", false) };
 	int rc = file_needed(files, at, t, &path, err);
 	if (rc < 0)
 		return rc;

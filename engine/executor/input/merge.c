@@ -11,7 +11,7 @@ struct merge {
 	struct buf *sql;
 	const struct duck_columns *columns;
 	const json_t *keys, *how; /* names; column -> function, or NULL: the last row wins */
-	const struct duck_piece *pieces;
+	const struct duck_data_file *pieces;
 	size_t n, seen;
 	bool keep; /* keys that are gone are rows, too */
 };
@@ -42,9 +42,9 @@ static void add_seen(struct merge *m, const char *before)
 }
 
 /* SELECT the columns, or the keys alone, and whether the row is there, FROM the piece. */
-static void add_piece(struct merge *m, size_t at, bool only_keys)
+static void add_file(struct merge *m, size_t at, bool only_keys)
 {
-	const struct duck_piece *p = &m->pieces[at];
+	const struct duck_data_file *p = &m->pieces[at];
 	bool any = false;
 	(void)buf_adds(m->sql, "SELECT ");
 	for (size_t i = 0; i < m->columns->n; i++) {
@@ -64,12 +64,12 @@ static void add_piece(struct merge *m, size_t at, bool only_keys)
 	(void)buf_addf(m->sql, " FROM %s", p->from);
 }
 
-static void add_pieces(struct merge *m, size_t from, bool only_keys)
+static void add_files(struct merge *m, size_t from, bool only_keys)
 {
 	(void)buf_addc(m->sql, '(');
 	for (size_t i = from; i < m->n; i++) {
 		(void)buf_adds(m->sql, i > from ? " UNION ALL " : "");
-		add_piece(m, i, only_keys);
+		add_file(m, i, only_keys);
 	}
 	(void)buf_addc(m->sql, ')');
 }
@@ -82,11 +82,11 @@ static void add_last(struct merge *m, size_t at)
 	(void)buf_adds(m->sql, at ? " UNION ALL SELECT " : "SELECT ");
 	add_seen(m, "a.");
 	(void)buf_adds(m->sql, " FROM (");
-	add_piece(m, at, false);
+	add_file(m, at, false);
 	(void)buf_adds(m->sql, ") AS a");
 	if (at + 1 < m->n) {
 		(void)buf_adds(m->sql, " ANTI JOIN ");
-		add_pieces(m, at + 1, true);
+		add_files(m, at + 1, true);
 		(void)buf_adds(m->sql, " AS b ON ");
 		json_array_foreach((json_t *)(uintptr_t)m->keys, i, key)
 		{
@@ -106,7 +106,7 @@ static void add_ranked(struct merge *m, size_t from)
 	(void)buf_adds(m->sql, " FROM (SELECT *, row_number() OVER (PARTITION BY ");
 	add_keys(m, "");
 	(void)buf_adds(m->sql, " ORDER BY \"__roost_at\" DESC) AS \"__roost_rank\" FROM ");
-	add_pieces(m, from, false);
+	add_files(m, from, false);
 	(void)buf_addf(m->sql, ") WHERE \"__roost_rank\" = 1%s",
 	               m->keep ? "" : " AND " DUCK_OP " = 0");
 }
@@ -186,14 +186,14 @@ static struct merge merge_of(struct buf *sql, const struct duck_columns *columns
 
 /* The piece with the most rows is most often the oldest: it is never sorted. */
 void duck_merge_read(struct buf *sql, const struct duck_columns *columns, const json_t *merge,
-                     const struct duck_piece *pieces, size_t n)
+                     const struct duck_data_file *pieces, size_t n)
 {
 	struct merge m = merge_of(sql, columns, merge);
 	m.pieces = pieces;
 	m.n = n;
 	if (m.how && (n > 1 || pieces->versioned)) {
 		add_values(&m, m.seen, "\"__roost_at\"");
-		add_pieces(&m, 0, false);
+		add_files(&m, 0, false);
 		(void)buf_adds(sql, " GROUP BY ");
 		add_keys(&m, "");
 		return;

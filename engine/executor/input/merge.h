@@ -9,7 +9,7 @@
 
 #define DUCK_OP "\"__op\"" /* 0: the row is there, 1: its key is gone */
 
-struct duck_piece {          /* a rowset or object */
+struct duck_data_file {      /* a rowset or object */
 	char *from;          /* it as a table */
 	const json_t *forms; /* of its columns, or NULL */
 	bool deletes;        /* it has DUCK_OP */
@@ -18,7 +18,7 @@ struct duck_piece {          /* a rowset or object */
 
 /* Appends one SELECT of the first columns that the merge says are seen; pieces: of the same keys, oldest first, at least one. */
 void duck_merge_read(struct buf *sql, const struct duck_columns *columns, const json_t *merge,
-                     const struct duck_piece *pieces, size_t n);
+                     const struct duck_data_file *pieces, size_t n);
 /* rows: a SELECT of the columns. Appends one where each key is once: the last row's values, or all of them in one. */
 void duck_merge_write(struct buf *sql, const struct duck_columns *columns, const json_t *merge,
                       const char *rows);

@@ -53,7 +53,8 @@ static int select_key(void *arg, const json_t *key, const char *table, struct pr
 		                  .columns = &reader->columns };
 	name_table(t, PREAGG_DICTIONARY, table);
 	int rc = duck_emit(&t->session, data_text(key, "sql"), &emit, err);
-	return rc == DUCK_EMIT_ODD ? err_set(err, -EINVAL, "an attribute is not supported") : rc;
+	return rc == DUCK_EMIT_UNSUPPORTED ? err_set(err, -EINVAL, "an attribute is not supported")
+	                                   : rc;
 }
 
 /* A path identifies a segment's bytes. */

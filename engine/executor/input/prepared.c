@@ -13,13 +13,13 @@ struct duck_statement {
 	struct scan_source *source; /* of the task that prepared it */
 	duckdb_connection con;
 	duckdb_prepared_statement prepared; /* NULL: it cannot be, and is not tried again */
-	duckdb_type types[DUCK_READY_VALUES];
+	duckdb_type types[DUCK_PREPARED_VALUES];
 	size_t n;
 	bool busy;
 	uint64_t used;
 };
 
-struct duck_ready {
+struct duck_prepared {
 	pthread_mutex_t lock;
 	VEC(struct duck_statement *) all;
 	uint64_t clock;
@@ -35,14 +35,14 @@ static void statement_free(struct duck_statement *s)
 	free(s);
 }
 
-struct duck_ready *duck_ready_new(void)
+struct duck_prepared *duck_prepared_new(void)
 {
-	struct duck_ready *r = xcalloc(1, sizeof(*r));
+	struct duck_prepared *r = xcalloc(1, sizeof(*r));
 	(void)pthread_mutex_init(&r->lock, NULL);
 	return r;
 }
 
-void duck_ready_free(struct duck_ready *r)
+void duck_prepared_free(struct duck_prepared *r)
 {
 	if (!r)
 		return;
@@ -53,14 +53,14 @@ void duck_ready_free(struct duck_ready *r)
 	free(r);
 }
 
-static struct duck_statement *take_out(struct duck_ready *r, size_t at)
+static struct duck_statement *take_out(struct duck_prepared *r, size_t at)
 {
 	struct duck_statement *s = r->all.v[at];
 	r->all.v[at] = r->all.v[--r->all.n];
 	return s;
 }
 
-size_t duck_ready_count(struct duck_ready *r)
+size_t duck_prepared_count(struct duck_prepared *r)
 {
 	(void)pthread_mutex_lock(&r->lock);
 	size_t n = r->all.n;
@@ -83,7 +83,7 @@ static void prepare(struct duck *d, struct duck_statement *s, const char *sql)
 	bool good = sql && duck_connect(d, &s->con, NULL) == 0 && without_optimizer(s->con) &&
 	            duckdb_prepare(s->con, sql, &s->prepared) == DuckDBSuccess;
 	s->n = good ? duckdb_nparams(s->prepared) : 0;
-	good = good && s->n <= DUCK_READY_VALUES &&
+	good = good && s->n <= DUCK_PREPARED_VALUES &&
 	       duckdb_prepared_statement_type(s->prepared) == DUCKDB_STATEMENT_TYPE_SELECT;
 	for (size_t i = 0; good && i < s->n; i++)
 		s->types[i] = duckdb_param_type(s->prepared, i + 1);
@@ -95,14 +95,14 @@ static void prepare(struct duck *d, struct duck_statement *s, const char *sql)
 
 /* == turns =================================================================================================== */
 /* One that nobody uses; NULL: none. *ret_odd: such a statement cannot be prepared. */
-static struct duck_statement *find(struct duck_ready *r, const char *sql, uint64_t hash,
-                                   bool *ret_odd)
+static struct duck_statement *find(struct duck_prepared *r, const char *sql, uint64_t hash,
+                                   bool *ret_unsupported)
 {
 	for (size_t i = 0; i < r->all.n; i++) {
 		struct duck_statement *s = r->all.v[i];
 		if (s->hash != hash || s->busy || strcmp(s->sql, sql) != 0)
 			continue;
-		*ret_odd = !s->prepared;
+		*ret_unsupported = !s->prepared;
 		s->used = ++r->clock;
 		return s;
 	}
@@ -110,10 +110,10 @@ static struct duck_statement *find(struct duck_ready *r, const char *sql, uint64
 }
 
 /* Makes room for one more: false when all are in use. */
-static bool evict(struct duck_ready *r)
+static bool evict(struct duck_prepared *r)
 {
 	size_t oldest = r->all.n;
-	if (r->all.n < DUCK_READY_MAX)
+	if (r->all.n < DUCK_PREPARED_MAX)
 		return true;
 	for (size_t i = 0; i < r->all.n; i++)
 		if (!r->all.v[i]->busy &&
@@ -141,12 +141,12 @@ static uint64_t source_hash(const struct scan_source *s)
 }
 
 /* A statement for the caller alone; NULL: none. *ret_made: the caller is to prepare it. */
-static struct duck_statement *acquire(struct duck_ready *r, const char *sql, uint64_t hash,
+static struct duck_statement *acquire(struct duck_prepared *r, const char *sql, uint64_t hash,
                                       bool *ret_made)
 {
-	bool odd = false;
+	bool unsupported = false;
 	(void)pthread_mutex_lock(&r->lock);
-	struct duck_statement *s = find(r, sql, hash, &odd);
+	struct duck_statement *s = find(r, sql, hash, &unsupported);
 	*ret_made = !s && evict(r);
 	if (*ret_made) {
 		s = xcalloc(1, sizeof(*s));
@@ -155,13 +155,13 @@ static struct duck_statement *acquire(struct duck_ready *r, const char *sql, uin
 			                      .used = ++r->clock };
 		vec_push(&r->all, s);
 	}
-	if (s && !odd)
+	if (s && !unsupported)
 		s->busy = true;
 	(void)pthread_mutex_unlock(&r->lock);
-	return odd ? NULL : s;
+	return unsupported ? NULL : s;
 }
 
-static void release(struct duck_ready *r, struct duck_statement *s)
+static void release(struct duck_prepared *r, struct duck_statement *s)
 {
 	(void)pthread_mutex_lock(&r->lock);
 	s->busy = false;
@@ -172,8 +172,8 @@ static bool take_cached(struct duck_task *t, struct scan_source *source, int row
 {
 	const char *sql = data_get_str(t->kept, "sql");
 	bool made = false;
-	if (!sql || !source || !t->is_direct || source->rows > DUCK_READY_ROWS ||
-	    source->parts.n > DUCK_READY_FILES)
+	if (!sql || !source || !t->is_direct || source->rows > DUCK_PREPARED_ROWS ||
+	    source->parts.n > DUCK_PREPARED_FILES)
 		return false;
 	struct duck_statement *s = t->statement = acquire(
 		t->session.duck->ready, sql, str_hash(str_of(sql), 0) ^ source_hash(source), &made);
@@ -190,7 +190,7 @@ static bool take_cached(struct duck_task *t, struct scan_source *source, int row
 	return s != NULL;
 }
 
-void duck_ready_give(struct duck_task *t)
+void duck_prepared_give(struct duck_task *t)
 {
 	if (t->statement)
 		release(t->session.duck->ready, TAKE_PTR(t->statement));
@@ -230,7 +230,7 @@ static bool bind_all(const struct duck_statement *s, const json_t *values)
 	return good;
 }
 
-bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
+bool duck_prepared_select(struct duck_task *t, int rows, duckdb_result *ret)
 {
 	if (t->inputs.n != 1 || !take_cached(t, t->inputs.v->source, rows))
 		return false;
@@ -245,11 +245,11 @@ bool duck_ready_select(struct duck_task *t, int rows, duckdb_result *ret)
 	return false;
 }
 
-char *duck_ready_call(struct duck *d, const char *sql, struct str text)
+char *duck_prepared_call(struct duck *d, const char *sql, struct str text)
 {
 	bool made = false;
 	struct duck_statement *s =
-		text.len > DUCK_READY_BYTES ? NULL : acquire(d->ready, sql, 0, &made);
+		text.len > DUCK_PREPARED_BYTES ? NULL : acquire(d->ready, sql, 0, &made);
 	duckdb_result result = { 0 };
 	char *value = NULL;
 	if (!s)

@@ -85,19 +85,19 @@ static void values_of_the_same_kind_run_without_a_plan(void **state)
 			expect_rows(plain, kept, json_loads(cases[i].values, 0, NULL),
 			            cases[i].rows);
 		}
-	/* One for each condition, and that of duck_ready_call(). */
-	assert_int_equal(duck_ready_count(duck->ready), 10);
+	/* One for each condition, and that of duck_prepared_call(). */
+	assert_int_equal(duck_prepared_count(duck->ready), 10);
 }
 
 static void the_oldest_make_room(void **state)
 {
 	(void)state;
-	for (int i = 0; i < DUCK_READY_MAX + 20; i++) {
+	for (int i = 0; i < DUCK_PREPARED_MAX + 20; i++) {
 		autofree char *kept = xasprintf("SELECT max(k) + %d FROM t", i);
 		autofree char *rows = xasprintf("%d\n", 299 + i);
 		expect_rows("SELECT 1 FROM t", kept, json_array(), rows);
 	}
-	assert_int_equal(duck_ready_count(duck->ready), DUCK_READY_MAX);
+	assert_int_equal(duck_prepared_count(duck->ready), DUCK_PREPARED_MAX);
 }
 
 static void *ask_often(void *arg)

@@ -15,7 +15,7 @@ enum {
 
 static void apply_own_hints(const struct duck_task *t, struct scan_source *s, const json_t *hints)
 {
-	if (!s || s->rows <= DUCK_READY_ROWS)
+	if (!s || s->rows <= DUCK_PREPARED_ROWS)
 		return;
 	DATA_EACH(name, json_object_get(hints, "codes"))
 		if (scan_source_column(s, data_str(name).p) < s->columns.n)

@@ -344,14 +344,14 @@ static struct scan_source *whole_source(const struct reading *r)
 
 static void write_select(const struct reading *r, bool whole, struct buf *sql, struct buf *selected)
 {
-	VEC(struct duck_piece) pieces = { 0 };
+	VEC(struct duck_data_file) pieces = { 0 };
 	for (size_t k = 0; k < r->branches.n; k++) {
 		const struct branch *b = &r->branches.v[k];
 		autofree char *table = duck_source_table(b->source);
 		if (b->aggregated) {
-			vec_push(&pieces, (struct duck_piece){ .from = TAKE_PTR(table),
-			                                       .forms = b->forms,
-			                                       .versioned = true });
+			vec_push(&pieces, (struct duck_data_file){ .from = TAKE_PTR(table),
+			                                           .forms = b->forms,
+			                                           .versioned = true });
 			continue;
 		}
 		if (r->select && !whole) {

@@ -19,7 +19,7 @@ static int write_out(void *fd, const char *data, size_t len, struct err *err)
 
 static int decompress(struct duck_session *s, enum data_unpack kind, int *fd, struct err *err)
 {
-	autofree char *dir = NULL, *piece = xmalloc(READ_BYTES);
+	autofree char *dir = NULL, *chunk = xmalloc(READ_BYTES);
 	if (duck_value(s, "SELECT current_setting('temp_directory')", &dir, err) < 0)
 		return err->code;
 	autofree char *path = xasprintf("%s/load-XXXXXX", dir);
@@ -31,9 +31,9 @@ static int decompress(struct duck_session *s, enum data_unpack kind, int *fd, st
 	_cleanup_(data_unpack_freep) struct data_unpacker *u =
 		data_unpack_new(kind, DECOMPRESSED_MAX, write_out, fd);
 	int rc = 0;
-	for (ssize_t n; rc == 0 && !s->cancelled && (n = read(from, piece, READ_BYTES));)
+	for (ssize_t n; rc == 0 && !s->cancelled && (n = read(from, chunk, READ_BYTES));)
 		rc = n < 0 ? err_errno(err, "could not read the file")
-		           : data_unpack_add(u, piece, (size_t)n, err);
+		           : data_unpack_add(u, chunk, (size_t)n, err);
 	rc = rc < 0 ? rc : data_unpack_end(u, err);
 	return rc == -EBADMSG || rc == -E2BIG ? (err->code = -EINVAL) : rc;
 }

@@ -332,7 +332,7 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 	if (!t->is_select || t->input_bytes + t->input_rows * sizeof(int64_t) > AT_ONCE_INPUT)
 		return MANY;
 	duckdb_result result = { 0 };
-	bool was_ready = duck_ready_select(t, AT_ONCE_ROWS + 1, &result);
+	bool was_ready = duck_prepared_select(t, AT_ONCE_ROWS + 1, &result);
 	autofree char *sql =
 		was_ready ? NULL : duck_fragment_limited(t, t->fragment, AT_ONCE_ROWS + 1);
 	int rc = was_ready ? 0 : duck_select(&t->session, sql, &result, err);
@@ -358,10 +358,10 @@ static int run_emitted(struct duck_task *t, struct sink *s, struct err *err)
 	};
 	int rc = t->is_query && t->order != DUCK_PERHAPS_SORTED
 	                 ? duck_emit(&t->session, t->fragment, &e, err)
-	                 : DUCK_EMIT_ODD;
-	if (rc == DUCK_EMIT_ODD)
+	                 : DUCK_EMIT_UNSUPPORTED;
+	if (rc == DUCK_EMIT_UNSUPPORTED)
 		duck_columns_clear(&s->columns);
-	return rc == DUCK_EMIT_ODD ? MANY : rc;
+	return rc == DUCK_EMIT_UNSUPPORTED ? MANY : rc;
 }
 
 static int run_streamed(struct duck_task *t, struct sink *s, struct err *err)

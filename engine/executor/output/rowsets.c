@@ -17,28 +17,28 @@ enum { SMALL_ROWS = 4 * 122880, WRITERS_MAX = 16 };
 
 static int file_crc(const char *path, uint32_t *ret_crc, uint64_t *ret_bytes, struct err *err)
 {
-	enum { PIECE = 1024 * 1024 };
+	enum { CHUNK_BYTES = 1024 * 1024 };
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
 		return err_set(err, -EIO, "cannot read %s", path);
-	autofree char *piece = xmalloc(PIECE);
+	autofree char *chunk = xmalloc(CHUNK_BYTES);
 	*ret_crc = 0;
 	*ret_bytes = 0;
 	for (;;) {
-		ssize_t n = read(fd, piece, PIECE);
+		ssize_t n = read(fd, chunk, CHUNK_BYTES);
 		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
 			return err_set(err, -EIO, "cannot read %s", path);
 		if (n == 0)
 			return 0;
-		*ret_crc = crc32c(*ret_crc, piece, (size_t)n);
+		*ret_crc = crc32c(*ret_crc, chunk, (size_t)n);
 		*ret_bytes += (uint64_t)n;
 	}
 }
 
 /* Table t, checkpointed and closed. A log is of no use: the file counts only once it is whole. */
-static int write_rowset(const struct duck_stage *s, struct duck_session *by, const json_t *piece,
+static int write_rowset(const struct duck_stage *s, struct duck_session *by, const json_t *chunk,
                         const char *path, struct err *err)
 {
 	static atomic_ulong counter;
@@ -53,7 +53,7 @@ static int write_rowset(const struct duck_stage *s, struct duck_session *by, con
 		return rc;
 	buf_reset(&sql);
 	(void)buf_addf(&sql, "CREATE TABLE %s.main.t AS ", name);
-	duck_stage_piece(s, piece, &sql);
+	duck_stage_piece(s, chunk, &sql);
 	rc = duck_run(by, buf_cstr(&sql), err);
 	if (rc == 0)
 		rc = duck_index_write(by, s->output, name, err);
@@ -67,16 +67,16 @@ static int write_rowset(const struct duck_stage *s, struct duck_session *by, con
 static int add_rowset(const struct duck_stage *s, struct duck_session *by, size_t at, json_t **ret,
                       struct err *err)
 {
-	const json_t *piece = json_array_get(s->pieces, at);
-	json_int_t bucket = data_get_int(piece, "0", 0);
+	const json_t *chunk = json_array_get(s->pieces, at);
+	json_int_t bucket = data_get_int(chunk, "0", 0);
 	char part[24] = "";
-	if (json_is_string(json_array_get(piece, 2)))
+	if (json_is_string(json_array_get(chunk, 2)))
 		(void)snprintf(part, sizeof(part), "-%zu", at);
 	autofree char *path = xasprintf("%s/%s%lld%s.duckdb", data_get_str(s->output, "dir"),
 	                                data_get_str(s->output, "prefix"), bucket, part);
 	uint32_t crc = 0;
 	uint64_t bytes = 0;
-	int rc = write_rowset(s, by, piece, path, err);
+	int rc = write_rowset(s, by, chunk, path, err);
 	if (rc == 0)
 		rc = file_crc(path, &crc, &bytes, err);
 	if (rc < 0) {
@@ -84,9 +84,9 @@ static int add_rowset(const struct duck_stage *s, struct duck_session *by, size_
 		return rc;
 	}
 	*ret = json_pack("{s:I, s:s, s:O, s:I, s:o}", "bucket", bucket, "path", path, "rows",
-	                 json_array_get(piece, 1), "bytes", (json_int_t)bytes, "crc",
+	                 json_array_get(chunk, 1), "bytes", (json_int_t)bytes, "crc",
 	                 json_sprintf("%08x", crc));
-	duck_stage_describe(piece, *ret);
+	duck_stage_describe(chunk, *ret);
 	return 0;
 }
 

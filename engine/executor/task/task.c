@@ -49,7 +49,7 @@ int duck_task_sql(struct duck_task *t, const json_t *ast, char **ret, struct err
 	if (!data_fast_dump(ast, false, &text))
 		return err_set(err, -EINVAL, "ast: not JSON");
 	static const char sql[] = "SELECT json_deserialize_sql($1::VARCHAR::JSON)";
-	*ret = duck_ready_call(t->session.duck, sql, buf_str(&text));
+	*ret = duck_prepared_call(t->session.duck, sql, buf_str(&text));
 	int rc = *ret ? 0 : duck_call(&t->session, sql, text.p, ret, err);
 	if (rc == 0 && !*ret)
 		rc = err_set(err, -EINVAL, "ast: no statement");
@@ -269,7 +269,7 @@ void duck_task_cancel(struct duck_task *t)
 void duck_task_close(struct duck_task *t)
 {
 	duck_names_use(NULL);
-	duck_ready_give(t);
+	duck_prepared_give(t);
 	for (size_t i = 0; i < t->attached.n; i++)
 		duck_attach_drop(&t->session, t->attached.v[i]);
 	vec_free(&t->attached);

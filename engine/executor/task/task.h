@@ -27,7 +27,7 @@ struct duck_edit { /* replaces a part of the task's sql */
 
 struct duck_task {
 	struct duck_session session;
-	struct duck_statement *statement; /* of duck_ready_select() */
+	struct duck_statement *statement; /* of duck_prepared_select() */
 	VEC(struct duck_attached *) attached;
 	VEC(char *) tokens; /* of duck_scan_add() */
 	VEC(struct scan_source *) sources;

@@ -48,7 +48,7 @@ size_t duck_hashes_sort(const struct duck_hashes *h, uint64_t *out)
 	return kept;
 }
 
-bool duck_hashes_make_room(struct duck_hashes *h, size_t most)
+bool duck_hashes_reserve(struct duck_hashes *h, size_t most)
 {
 	h->n = h->n ? (uint32_t)duck_hashes_sort(h, h->v) : 0;
 	if (h->n > most)

@@ -25,12 +25,12 @@ struct duck_hashes { /* zeroed, it is empty; free(v) releases it */
  * are uniform. */
 size_t duck_hashes_sort(const struct duck_hashes *h, uint64_t *out);
 /* False: there are more than `most` distinct hashes. The capacity stays within twice that, and DUCK_HASHES_MAX. */
-bool duck_hashes_make_room(struct duck_hashes *h, size_t most);
+bool duck_hashes_reserve(struct duck_hashes *h, size_t most);
 
 /* False: the hash was not added, for that reason. */
 static inline bool duck_hashes_add(struct duck_hashes *h, uint64_t hash, size_t most)
 {
-	if (h->n == h->cap && !duck_hashes_make_room(h, most))
+	if (h->n == h->cap && !duck_hashes_reserve(h, most))
 		return false;
 	h->v[h->n++] = hash;
 	return true;

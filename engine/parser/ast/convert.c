@@ -145,7 +145,7 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 		return cast_to(ast_new_call1("trunc", e), to, true);
 	case TYPES_BOOL_TEXT:
 		return cast_to(cast_to(e, types_of(TYPES_TINYINT), false), to, false);
-	case TYPES_TEXT_WHOLE:
+	case TYPES_TEXT_INTEGER:
 		return cast_to(ast_new_call1("roost_whole", e), to, true);
 	case TYPES_TEXT_REAL:
 		fresh = ast_new_call1("roost_real", e);

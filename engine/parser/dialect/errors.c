@@ -51,7 +51,7 @@ static bool between(const char *msg, const char *before, const char *after, stru
 	return true;
 }
 
-static void add_signature(struct str said, struct buf *out)
+static void add_signature(struct str message, struct buf *out)
 {
 	static const char *const words[][2] = { { "roost_", "" },
 		                                { "list_", "array_" },
@@ -61,13 +61,14 @@ static void add_signature(struct str said, struct buf *out)
 		                                { "BLOB", "VARBINARY" },
 		                                { "TIMESTAMP", "DATETIME" },
 		                                { "INTEGER", "INT" } };
-	while (said.len) {
+	while (message.len) {
 		size_t i = 0;
-		while (i < ARRAY_LEN(words) && !str_starts(said, words[i][0]))
+		while (i < ARRAY_LEN(words) && !str_starts(message, words[i][0]))
 			i++;
 		size_t len = i < ARRAY_LEN(words) ? strlen(words[i][0]) : 1;
-		(void)(i < ARRAY_LEN(words) ? buf_adds(out, words[i][1]) : buf_addc(out, *said.p));
-		said = (struct str){ said.p + len, said.len - len };
+		(void)(i < ARRAY_LEN(words) ? buf_adds(out, words[i][1])
+		                            : buf_addc(out, *message.p));
+		message = (struct str){ message.p + len, message.len - len };
 	}
 }
 

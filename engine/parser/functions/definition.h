@@ -20,9 +20,9 @@ enum plan_time_use {
 	PLAN_TIME_UNIT,
 	PLAN_TIME_FORMAT,
 	PLAN_TIME_SLICE,
-	PLAN_TIME_KEPT,  /* it returns the time, unless that is out of range */
-	PLAN_TIME_ZONED, /* it moves the time; the other arguments are zones */
-	PLAN_TIME_UNIX,  /* likewise, as seconds since 1970 that are never negative */
+	PLAN_TIME_UNCHANGED, /* it returns the time, unless that is out of range */
+	PLAN_TIME_ZONED,     /* it moves the time; the other arguments are zones */
+	PLAN_TIME_UNIX,      /* likewise, as seconds since 1970 that are never negative */
 };
 
 struct plan_definition {

@@ -111,7 +111,7 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "roost_make_day(BIGINT, BIGINT) -> DATETIME" },
 	{ .signature = "roost_minus(BIGINT, BIGINT) -> BIGINT" },
 	{ .signature = "roost_minus_large(LARGEINT, LARGEINT) -> LARGEINT" },
-	{ .signature = "roost_moment(DATETIME) -> DATETIME", .time = PLAN_TIME_KEPT },
+	{ .signature = "roost_moment(DATETIME) -> DATETIME", .time = PLAN_TIME_UNCHANGED },
 	{ .signature = "roost_murmur(VARCHAR, BIGINT) -> BIGINT" },
 	{ .signature = "roost_natural(BIGINT) -> BIGINT" },
 	{ .signature = "roost_next_day(ANY_DATE, VARCHAR) -> DATETIME" },

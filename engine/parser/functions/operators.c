@@ -1,4 +1,4 @@
-/* Operators, and the calls that the parser makes of other syntax. types_reckon() gives the types of binary arithmetic. */
+/* Operators, and the calls that the parser makes of other syntax. types_arithmetic() gives the types of binary arithmetic. */
 #include "engine/parser/functions/definition.h"
 
 const struct plan_definition plan_operator_functions[] = {

@@ -15,11 +15,11 @@ struct check {
 	const char *path;
 	struct str file, statement;
 	enum verdict verdict;
-	json_t *told; /* each translation once a statement */
+	json_t *reported; /* each translation once a statement */
 	size_t counts[VERDICTS];
 };
 
-static void tell(const struct check *c, size_t at, const char *kind, const char *what)
+static void report(const struct check *c, size_t at, const char *kind, const char *what)
 {
 	size_t line = 1, column = 1;
 	for (const char *p = c->file.p; p < c->statement.p + at; p++) {
@@ -33,9 +33,9 @@ static void tell(const struct check *c, size_t at, const char *kind, const char 
 static void note(void *arg, size_t at, bool missing, const char *what)
 {
 	struct check *c = arg;
-	if (missing || !json_object_get(c->told, what))
-		tell(c, at, missing ? "missing: " : "translated: ", what);
-	json_object_set_nocheck(c->told, what, json_true());
+	if (missing || !json_object_get(c->reported, what))
+		report(c, at, missing ? "missing: " : "translated: ", what);
+	json_object_set_nocheck(c->reported, what, json_true());
 	c->verdict = missing || c->verdict == MISSING ? MISSING : TRANSLATED;
 }
 
@@ -57,13 +57,13 @@ static void check_statement(struct check *c)
 	_cleanup_buf_ struct buf ours = BUF_INIT(SQL_TEXT_MAX);
 	struct err err = ERR_INIT;
 	c->verdict = AS_IT_IS;
-	json_object_clear(c->told);
+	json_object_clear(c->reported);
 	if (trino_translate(c->statement, &(struct trino_notes){ note, c }, &ours, &err) == 0 &&
 	    is_ours(buf_str(&ours), &err) < 0)
 		note(c, 0, true,
 		     strstr(err.msg, detail) ? strstr(err.msg, detail) + strlen(detail) : err.msg);
 	if (c->verdict == AS_IT_IS)
-		tell(c, 0, "runs as it is", "");
+		report(c, 0, "runs as it is", "");
 	c->counts[c->verdict]++;
 }
 
@@ -90,7 +90,7 @@ static int by_name(const FTSENT **a, const FTSENT **b)
 
 int trino_check(char *const *paths, FILE *out)
 {
-	struct check c = { .out = out, .told = json_object() };
+	struct check c = { .out = out, .reported = json_object() };
 	struct err err = ERR_INIT;
 	int rc = 0;
 	FTS *tree = fts_open(paths, FTS_LOGICAL, by_name);
@@ -105,7 +105,7 @@ int trino_check(char *const *paths, FILE *out)
 	}
 	if (tree)
 		(void)fts_close(tree);
-	json_decref(c.told);
+	json_decref(c.reported);
 	if (rc < 0)
 		(void)fprintf(stderr, "check-dialect: %s\n", err.msg);
 	else

@@ -99,7 +99,7 @@ void bind_typed_unify_items(struct typed *t, const char *function, json_t *const
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret);
 
 /* An operator whose two operands have been looked at. */
-struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types);
+struct types_type bind_typed_arithmetic(struct typed *t, json_t *e, struct types_type *types);
 int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret);
 
 struct typed_call { /* whose arguments have their types */

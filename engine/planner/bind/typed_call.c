@@ -107,7 +107,7 @@ static void divide_by(json_t *e)
 	sql_evaluate_once(e, &inside, 1);
 }
 
-static struct types_type reckon(const struct typed_call *c, const char *op)
+static struct types_type arithmetic_type(const struct typed_call *c, const char *op)
 {
 	struct types_type left, right, result;
 	if (c->types[0].kind == TYPES_INTERVAL || c->types[1].kind == TYPES_INTERVAL)
@@ -116,7 +116,7 @@ static struct types_type reckon(const struct typed_call *c, const char *op)
 		if (c->types[i].kind == TYPES_BOOLEAN && c->types[!i].kind == TYPES_UNKNOWN)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
 	}
-	result = types_reckon(op, c->types[0], c->types[1], &left, &right);
+	result = types_arithmetic(op, c->types[0], c->types[1], &left, &right);
 	if (types_is_decimal(result))
 		return bind_typed_decimal_operator(c, op, result);
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[0]))
@@ -165,12 +165,12 @@ static bool may_wrap(const struct typed_call *c, const char *op, struct types_ty
 	return wide;
 }
 
-struct types_type bind_typed_reckon(struct typed *t, json_t *e, struct types_type *types)
+struct types_type bind_typed_arithmetic(struct typed *t, json_t *e, struct types_type *types)
 {
 	autofree char *op = xstrdup(ast_str(e, "function_name"));
 	const struct typed_call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) },
 		                      types, 2 };
-	struct types_type result = reckon(&c, op);
+	struct types_type result = arithmetic_type(&c, op);
 	if (t->wraps)
 		wrap(&c, op, result);
 	else
@@ -426,7 +426,7 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 	    bind_typed_overloaded(c, name, ret))
 		return 0;
 	if (c->n == 2 && is_reckoning(name))
-		*ret = bind_typed_reckon(c->t, c->e, c->types);
+		*ret = bind_typed_arithmetic(c->t, c->e, c->types);
 	else if (f && plan_defined(f)->is_direct)
 		*ret = function(c, f);
 	if (f && str_starts(str_of(f->name), PLAN_FN_DUCK))

@@ -378,11 +378,11 @@ static json_t *shape_of(const json_t *type)
 static void take_members(json_t *e)
 {
 	_cleanup_json_ json_t *shape = shape_of(json_object_get(e, "type_expr"));
-	autofree char *said = json_dumps(shape, JSON_COMPACT);
+	autofree char *shape_text = json_dumps(shape, JSON_COMPACT);
 	json_object_set_new(e, "child",
 	                    ast_new_call2("roost_json_fields",
 	                                  json_incref(json_object_get(e, "child")),
-	                                  ast_new_string(said ? said : "null")));
+	                                  ast_new_string(shape_text ? shape_text : "null")));
 }
 
 static int cast(struct typed *t, json_t *e, struct types_type *ret)

@@ -42,20 +42,20 @@ static json_t *tried(json_t *e, const char *type)
 	return cast;
 }
 
-static json_t *reckoned(struct call *c, const char *op)
+static json_t *arithmetic_call(struct call *c, const char *op)
 {
 	json_t *e = ast_new_operator(op, c->a, c->b);
-	c->result = bind_typed_reckon(c->t, e, (struct types_type[]){ c->x, c->y });
+	c->result = bind_typed_arithmetic(c->t, e, (struct types_type[]){ c->x, c->y });
 	return e;
 }
 
 /* DuckDB's // is Trino's / for what is no decimal. */
 static json_t *divide(struct call *c)
 {
-	bool whole = types_is_integer(c->x) && types_is_integer(c->y);
+	bool integers = types_is_integer(c->x) && types_is_integer(c->y);
 	if (c->x.kind == TYPES_UNKNOWN || c->y.kind == TYPES_UNKNOWN)
 		return ast_new_operator("//", c->a, ast_new_call2("nullif", c->b, ast_new_int(0)));
-	json_t *e = reckoned(c, whole ? "//" : "/");
+	json_t *e = arithmetic_call(c, integers ? "//" : "/");
 	const struct types_type quotient = c->result;
 	const int scale = c->x.scale > c->y.scale ? c->x.scale : c->y.scale;
 	if (quotient.kind == TYPES_DECIMAL256) {
@@ -74,7 +74,7 @@ static json_t *shift(struct call *c, const char *op)
 		return ast_new_operator(op, ast_new_cast(c->a, "TIMESTAMP"),
 		                        ast_new_cast(c->b, "TIMESTAMP"));
 	}
-	json_t *e = reckoned(c, op);
+	json_t *e = arithmetic_call(c, op);
 	bool day = (c->x.kind == TYPES_DATE || c->y.kind == TYPES_DATE) &&
 	           c->result.kind == TYPES_DATETIME;
 	return day ? cast_to(c, e, types_of(TYPES_DATE)) : e;

@@ -128,10 +128,10 @@ static void add_detail(const struct describer *d, const struct rel *n, struct bu
 static const char *name_of(const struct rel *n)
 {
 	static const char *const names[] = {
-		[REL_SCAN] = "SCAN",     [REL_VALUES] = "VALUES", [REL_FILTER] = "FILTER",
-		[REL_WINDOW] = "WINDOW", [REL_AGG] = "AGGREGATE", [REL_JOIN] = "JOIN",
-		[REL_SORT] = "SORT",     [REL_CTE] = "CTE",       [REL_REF] = "CTE_SCAN",
-		[REL_MOVE] = "EXCHANGE", [REL_UNNEST] = "UNNEST"
+		[REL_SCAN] = "SCAN",         [REL_VALUES] = "VALUES", [REL_FILTER] = "FILTER",
+		[REL_WINDOW] = "WINDOW",     [REL_AGG] = "AGGREGATE", [REL_JOIN] = "JOIN",
+		[REL_SORT] = "SORT",         [REL_CTE] = "CTE",       [REL_REF] = "CTE_SCAN",
+		[REL_EXCHANGE] = "EXCHANGE", [REL_UNNEST] = "UNNEST"
 	};
 	return n->op == REL_SETOP               ? n->setop
 	       : n->op == REL_SORT && !n->order ? "LIMIT"

@@ -48,7 +48,7 @@ json_t *plan_preaggregate(struct planner *p)
 	_cleanup_(rel_query_freep) struct rel_query *q = NULL;
 	char why[120];
 	return plan_may_preaggregate(p) && read_plan(p, &q, why, sizeof(why)) == 0
-	               ? plan_preagg_whole(p, q)
+	               ? plan_preagg_single_node(p, q)
 	               : NULL;
 }
 
@@ -58,7 +58,7 @@ json_t *plan_preaggregate_with(struct planner *p, const json_t *logical)
 	char why[120];
 	return p->in->preagg_rows && p->dag->cost.scan_rows >= p->in->preagg_rows &&
 	                       rel_read(logical, &q, why, sizeof(why)) == 0
-	               ? plan_preagg_whole(p, q)
+	               ? plan_preagg_single_node(p, q)
 	               : NULL;
 }
 
@@ -97,10 +97,10 @@ static int place_scans(struct distributor *s)
 	return 0;
 }
 
-static void find_everywhere(struct distributor *s)
+static void find_replicated(struct distributor *s)
 {
 	const struct planner *p = s->p;
-	s->everywhere = rel_alloc(s->q, p->q->n_scans + 1);
+	s->replicated = rel_alloc(s->q, p->q->n_scans + 1);
 	bool *involved = rel_alloc(s->q, p->in->n_nodes + 1);
 	int last = plan_final_node(p);
 	if (last >= 0)
@@ -109,22 +109,22 @@ static void find_everywhere(struct distributor *s)
 		involved[s->workers[i]] = true;
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
-		s->everywhere[i] = s->random ? plan_dice(s, 2) == 0 : plan_is_small(p, t);
-		s->everywhere[i] &= !p->pin || p->pin->scan != i;
+		s->replicated[i] = s->random ? plan_dice(s, 2) == 0 : plan_is_small(p, t);
+		s->replicated[i] &= !p->pin || p->pin->scan != i;
 		/* Each worker would read another snapshot. */
-		s->everywhere[i] &= !json_object_get(t->lake, "jdbc");
-		for (size_t k = 0; !s->everywhere[i] && k < s->places[i].n; k++)
+		s->replicated[i] &= !json_object_get(t->lake, "jdbc");
+		for (size_t k = 0; !s->replicated[i] && k < s->places[i].n; k++)
 			involved[s->places[i].of[k]] = true;
 	}
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
 		bool fetched = plan_is_fetched(p, t);
 		for (size_t node = 0; node < p->in->n_nodes; node++)
-			s->everywhere[i] &= !involved[node] || fetched || plan_reads(p, t, node);
+			s->replicated[i] &= !involved[node] || fetched || plan_reads(p, t, node);
 	}
 }
 
-static int spread_pinned(struct distributor *s, char *why, size_t why_size)
+static int distribute_pinned(struct distributor *s, char *why, size_t why_size)
 {
 	struct rel *root = plan_distribute_node(s, s->q->root);
 	if (!plan_is_pinned(s, root) || plan_cut(s, root, why, why_size) != 0)
@@ -170,7 +170,7 @@ static const struct {
 	{ plan_share_joins, true }, { sink_entries, true },
 };
 
-static int spread(struct distributor *s, char *why, size_t why_size)
+static int distribute(struct distributor *s, char *why, size_t why_size)
 {
 	bool sound = is_sound(s);
 	if (sound)
@@ -181,9 +181,9 @@ static int spread(struct distributor *s, char *why, size_t why_size)
 	int rc = place_scans(s);
 	if (rc < 0)
 		return rc;
-	find_everywhere(s);
+	find_replicated(s);
 	plan_choose_shuffle(s);
-	plan_look_at_tables(s);
+	plan_get_statistics(s);
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
 		if (s->p->pin && rules[i].unless_pinned)
 			continue;
@@ -192,8 +192,8 @@ static int spread(struct distributor *s, char *why, size_t why_size)
 			return not(why, why_size, "an invalid plan");
 	}
 	if (s->p->pin)
-		return spread_pinned(s, why, why_size);
-	if (plan_write_is_spread(s))
+		return distribute_pinned(s, why, why_size);
+	if (plan_write_is_distributed(s))
 		return plan_write(s, why, why_size) == 0 ? 0 : PLAN_NOT;
 	s->q->root = plan_distribute_tree(s, s->q->root);
 	return plan_cut(s, s->q->root, why, why_size) == 0 ? 0 : PLAN_NOT;
@@ -206,7 +206,7 @@ int plan_distribute(struct planner *p, char *why, size_t why_size)
 	if (rc != 0)
 		return rc;
 	struct distributor s = { .p = p, .q = q, .random = p->in->random };
-	rc = spread(&s, why, why_size);
+	rc = distribute(&s, why, why_size);
 	plan_forget_tables(&s);
 	for (size_t i = 0; s.places && i < p->q->n_scans; i++)
 		plan_place_free(&s.places[i]);

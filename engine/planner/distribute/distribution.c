@@ -28,18 +28,18 @@ size_t plan_dice(struct distributor *s, size_t n)
 }
 
 void plan_set_distribution(struct distributor *s, struct rel *n,
-                           const struct plan_distribution *spread)
+                           const struct plan_distribution *distribution)
 {
 	struct plan_distribution *copy = rel_alloc(s->q, sizeof(*copy));
-	*copy = *spread;
-	n->spread = copy;
+	*copy = *distribution;
+	n->distribution = copy;
 }
 
 static struct plan_distribution *part(struct distributor *s, size_t layout,
                                       const struct rel_cols *keys)
 {
 	struct plan_distribution *d = rel_alloc(s->q, sizeof(*d));
-	*d = (struct plan_distribution){ .lie = PLAN_PART,
+	*d = (struct plan_distribution){ .kind = PLAN_PART,
 		                         .layout = layout,
 		                         .role = s->p->in->nodes[s->workers[0]].role };
 	d->keys = rel_alloc(s->q, ((keys ? keys->n : 0) + 1) * sizeof(*d->keys));
@@ -48,46 +48,46 @@ static struct plan_distribution *part(struct distributor *s, size_t layout,
 	return d;
 }
 
-static const struct plan_distribution one = { .lie = PLAN_ONE }, everywhere = { .lie = PLAN_ALL };
+static const struct plan_distribution one = { .kind = PLAN_ONE }, replicated = { .kind = PLAN_ALL };
 
 /* What costs less to move than a stage costs, whatever it does. */
 static bool is_light(struct distributor *s, const struct rel *n)
 {
-	return s->random ? plan_dice(s, 2) : plan_bytes(n) < PLAN_MOVE_BYTES;
+	return s->random ? plan_dice(s, 2) : plan_bytes(n) < PLAN_EXCHANGE_BYTES;
 }
 
-struct rel *plan_move_to(struct distributor *s, struct rel *n, enum plan_distribution_kind to,
-                         const struct rel_cols *keys)
+struct rel *plan_add_exchange(struct distributor *s, struct rel *n, enum plan_distribution_kind to,
+                              const struct rel_cols *keys)
 {
-	const struct plan_distribution *from = n->spread;
+	const struct plan_distribution *from = n->distribution;
 	/* What is everywhere is also where one node wants it. */
-	if (to != PLAN_PART && (from->lie == to || from->lie == PLAN_ALL))
+	if (to != PLAN_PART && (from->kind == to || from->kind == PLAN_ALL))
 		return n;
 	if (to != PLAN_PART && n->op == REL_REF && is_light(s, s->q->ctes[n->number]->kids[0])) {
 		/* Its stage keeps its rows for whoever asks: no other needs to hand them on. */
-		n->spread = to == PLAN_ONE ? &one : &everywhere;
+		n->distribution = to == PLAN_ONE ? &one : &replicated;
 		return n;
 	}
-	struct rel *m = rel_new(s->q, REL_MOVE, 1);
+	struct rel *m = rel_new(s->q, REL_EXCHANGE, 1);
 	m->kids[0] = n;
 	m->cols = n->cols;
-	struct plan_move *move = rel_alloc(s->q, sizeof(*move));
-	*move = (struct plan_move){ .to = to,
-		                    .from = *from,
-		                    .stage = rel_alloc(s->q, sizeof(size_t)) };
+	struct plan_exchange *exchange = rel_alloc(s->q, sizeof(*exchange));
+	*exchange = (struct plan_exchange){ .to = to,
+		                            .from = *from,
+		                            .stage = rel_alloc(s->q, sizeof(size_t)) };
 	if (keys)
-		move->keys = *keys;
-	m->move = move;
+		exchange->keys = *keys;
+	m->exchange = exchange;
 	plan_estimate(s, m);
-	m->spread = to == PLAN_ONE   ? &one
-	            : to == PLAN_ALL ? &everywhere
-	                             : part(s, PLAN_HASHED, keys);
+	m->distribution = to == PLAN_ONE   ? &one
+	                  : to == PLAN_ALL ? &replicated
+	                                   : part(s, PLAN_HASHED, keys);
 	return m;
 }
 
 bool plan_is_together(const struct plan_distribution *d, const struct rel_cols *cols)
 {
-	if (d->lie != PLAN_PART)
+	if (d->kind != PLAN_PART)
 		return true;
 	for (size_t i = 0; i < d->n_keys; i++) {
 		bool any = false;
@@ -120,7 +120,7 @@ const struct plan_distribution *plan_scan_parts(struct distributor *s, const str
 static struct rel *sort(struct distributor *s, struct rel *n)
 {
 	struct rel *kid = plan_distribute_node(s, n->kids[0]);
-	if (kid->spread->lie == PLAN_PART) {
+	if (kid->distribution->kind == PLAN_PART) {
 		if (n->limit >= 0) {
 			struct rel *first = rel_new(s->q, REL_SORT, 1);
 			first->kids[0] = kid;
@@ -128,14 +128,14 @@ static struct rel *sort(struct distributor *s, struct rel *n)
 			first->order = n->order;
 			if (__builtin_add_overflow(n->limit, n->offset, &first->limit))
 				first->limit = -1;
-			first->spread = kid->spread;
+			first->distribution = kid->distribution;
 			plan_estimate(s, first);
 			kid = first;
 		}
-		kid = plan_move_to(s, kid, PLAN_ONE, NULL);
+		kid = plan_add_exchange(s, kid, PLAN_ONE, NULL);
 	}
 	n->kids[0] = kid;
-	n->spread = kid->spread;
+	n->distribution = kid->distribution;
 	return n;
 }
 
@@ -150,35 +150,35 @@ static struct rel *window(struct distributor *s, struct rel *n)
 		if (all)
 			rel_cols_push(&common, n->parts[0].v[i]);
 	}
-	if (kid->spread->lie == PLAN_PART && !plan_is_together(kid->spread, &common)) {
+	if (kid->distribution->kind == PLAN_PART && !plan_is_together(kid->distribution, &common)) {
 		bool few = s->random ? plan_dice(s, 2) : kid->rows < FEW_ROWS;
-		kid = common.n && !few ? plan_move_to(s, kid, PLAN_PART, &common)
-		                       : plan_move_to(s, kid, PLAN_ONE, NULL);
+		kid = common.n && !few ? plan_add_exchange(s, kid, PLAN_PART, &common)
+		                       : plan_add_exchange(s, kid, PLAN_ONE, NULL);
 	}
 	n->kids[0] = kid;
-	n->spread = kid->spread;
+	n->distribution = kid->distribution;
 	return n;
 }
 
-static bool all_lie(const struct rel *n, enum plan_distribution_kind lie)
+static bool all_have_kind(const struct rel *n, enum plan_distribution_kind kind)
 {
 	bool all = true;
 	for (size_t i = 0; i < n->n_kids; i++)
-		all &= n->kids[i]->spread->lie == lie;
+		all &= n->kids[i]->distribution->kind == kind;
 	return all;
 }
 
 double plan_table_rows(const struct distributor *s, const struct rel *n)
 {
 	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
-	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
 		rows += plan_table_rows(s, n->kids[i]);
 	return rows;
 }
 
 bool plan_is_pinned(const struct distributor *s, const struct rel *n)
 {
-	if (!s->p->pin || n->op == REL_MOVE || n->op == REL_CTE)
+	if (!s->p->pin || n->op == REL_EXCHANGE || n->op == REL_CTE)
 		return false;
 	bool pinned = n->op == REL_SCAN && n->number == s->p->pin->scan;
 	for (size_t i = 0; i < n->n_kids; i++)
@@ -189,12 +189,13 @@ bool plan_is_pinned(const struct distributor *s, const struct rel *n)
 /* What each node could make whole, each makes of its own pieces of the largest table. */
 static bool in_parts(struct distributor *s, struct rel *n)
 {
-	if (n->spread->lie != PLAN_ALL)
+	if (n->distribution->kind != PLAN_ALL)
 		return false;
 	if (n->op == REL_SCAN) {
 		const struct plan_distribution *d = plan_scan_parts(s, n);
-		n->spread = d->role == s->p->in->nodes[s->workers[0]].role ? d : n->spread;
-		return n->spread == d;
+		n->distribution =
+			d->role == s->p->in->nodes[s->workers[0]].role ? d : n->distribution;
+		return n->distribution == d;
 	}
 	bool join = n->op == REL_JOIN && n->join != REL_FULL;
 	if (!join && n->op != REL_FILTER && n->op != REL_PROJECT && n->op != REL_UNNEST)
@@ -204,7 +205,7 @@ static bool in_parts(struct distributor *s, struct rel *n)
 	                       plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0])));
 	if (!in_parts(s, n->kids[right]))
 		return false;
-	n->spread = n->kids[right]->spread;
+	n->distribution = n->kids[right]->distribution;
 	return true;
 }
 
@@ -218,9 +219,9 @@ void plan_make_once(struct distributor *s, struct rel *n)
 /* The place among its columns of the one by whose hash a kid lies; else their number. */
 static size_t hashed_at(const struct rel *n, size_t kid)
 {
-	const struct plan_distribution *d = n->kids[kid]->spread;
+	const struct plan_distribution *d = n->kids[kid]->distribution;
 	size_t at =
-		d->lie == PLAN_PART && d->layout == PLAN_HASHED && d->n_keys == 1 ? 0 : n->cols.n;
+		d->kind == PLAN_PART && d->layout == PLAN_HASHED && d->n_keys == 1 ? 0 : n->cols.n;
 	while (at < n->cols.n && !rel_cols_has(&d->keys[0], n->maps[kid].v[at]))
 		at++;
 	return at;
@@ -233,10 +234,11 @@ static void hash_kids(struct distributor *s, struct rel *n)
 	       count = at < n->cols.n ? 1 : n->cols.n;
 	for (size_t i = 0; i < n->n_kids; i++)
 		if (at == n->cols.n || hashed_at(n, i) != at)
-			n->kids[i] = plan_move_to(
+			n->kids[i] = plan_add_exchange(
 				s, n->kids[i], PLAN_PART,
 				&(struct rel_cols){ .v = n->maps[i].v + from, .n = count });
-	n->spread = part(s, PLAN_HASHED, &(struct rel_cols){ .v = n->cols.v + from, .n = count });
+	n->distribution =
+		part(s, PLAN_HASHED, &(struct rel_cols){ .v = n->cols.v + from, .n = count });
 }
 
 /* Whether each input of a UNION ALL is hashed like the first, or has to move anyway. Operators above it can then use that key. */
@@ -245,7 +247,7 @@ static bool keeps_key(const struct rel *n)
 	size_t at = hashed_at(n, 0);
 	bool keeps = at < n->cols.n;
 	for (size_t i = 1; keeps && i < n->n_kids; i++)
-		keeps = n->kids[i]->spread->lie != PLAN_PART || hashed_at(n, i) == at;
+		keeps = n->kids[i]->distribution->kind != PLAN_PART || hashed_at(n, i) == at;
 	return keeps;
 }
 
@@ -255,38 +257,38 @@ struct rel *plan_distribute_setop(struct distributor *s, struct rel *n)
 	double rows = 0;
 	for (size_t i = 0; i < n->n_kids; i++) {
 		n->kids[i] = plan_distribute_node(s, n->kids[i]);
-		part_of |= n->kids[i]->spread->lie == PLAN_PART;
+		part_of |= n->kids[i]->distribution->kind == PLAN_PART;
 		rows += n->kids[i]->rows;
 	}
-	if (all_lie(n, PLAN_ALL)) {
-		n->spread = &everywhere;
+	if (all_have_kind(n, PLAN_ALL)) {
+		n->distribution = &replicated;
 		return n;
 	}
 	struct plan_distribution *d = part(s, PLAN_HASHED, NULL);
 	for (size_t i = 0; stay && part_of && i < n->n_kids; i++)
 		(void)in_parts(s, n->kids[i]);
-	bool alike = stay && all_lie(n, PLAN_PART);
+	bool colocated = stay && all_have_kind(n, PLAN_PART);
 	for (size_t i = 0; i < n->n_kids; i++)
-		alike &= n->kids[i]->spread->role == n->kids[0]->spread->role;
-	if (alike && !keeps_key(n)) {
-		d->role = n->kids[0]->spread->role;
-		n->spread = d;
+		colocated &= n->kids[i]->distribution->role == n->kids[0]->distribution->role;
+	if (colocated && !keeps_key(n)) {
+		d->role = n->kids[0]->distribution->role;
+		n->distribution = d;
 		return n;
 	}
 	bool few = s->random ? plan_dice(s, 2) : rows < FEW_ROWS;
 	bool gather = !part_of || few || !n->cols.n;
-	if (alike || (!gather && (!stay || keeps_key(n)))) {
+	if (colocated || (!gather && (!stay || keeps_key(n)))) {
 		hash_kids(s, n);
 		return n;
 	}
 	for (size_t i = 0; i < n->n_kids; i++) {
 		struct rel *k = n->kids[i];
 		if (gather)
-			n->kids[i] = plan_move_to(s, k, PLAN_ONE, NULL);
-		else if (k->spread->lie != PLAN_PART || k->spread->role != d->role)
-			n->kids[i] = plan_move_to(s, k, PLAN_PART, &n->maps[i]);
+			n->kids[i] = plan_add_exchange(s, k, PLAN_ONE, NULL);
+		else if (k->distribution->kind != PLAN_PART || k->distribution->role != d->role)
+			n->kids[i] = plan_add_exchange(s, k, PLAN_PART, &n->maps[i]);
 	}
-	n->spread = gather ? &one : d;
+	n->distribution = gather ? &one : d;
 	return n;
 }
 
@@ -294,7 +296,7 @@ struct rel *plan_distribute_setop(struct distributor *s, struct rel *n)
 static bool has_scan_like(const struct distributor *s, const struct rel *n,
                           const struct plan_distribution *d)
 {
-	bool any = n->op == REL_SCAN && !s->everywhere[n->number] &&
+	bool any = n->op == REL_SCAN && !s->replicated[n->number] &&
 	           s->layouts[n->number] == d->layout;
 	for (size_t i = 0; !any && i < n->n_kids; i++)
 		any = has_scan_like(s, n->kids[i], d);
@@ -306,21 +308,21 @@ static bool has_scan_like(const struct distributor *s, const struct rel *n,
 static struct rel *cte(struct distributor *s, struct rel *n)
 {
 	n->kids[0] = plan_distribute_node(s, n->kids[0]);
-	const struct plan_distribution *d = n->kids[0]->spread;
+	const struct plan_distribution *d = n->kids[0]->distribution;
 	bool stays = !s->random && (n->kids[1]->op == REL_REF || /* its one reader decides */
 	                            (d->n_keys && has_scan_like(s, n->kids[1], d)));
-	if (d->lie == PLAN_PART && !stays && is_light(s, n->kids[0]))
-		n->kids[0] = plan_move_to(s, n->kids[0], PLAN_ONE, NULL);
+	if (d->kind == PLAN_PART && !stays && is_light(s, n->kids[0]))
+		n->kids[0] = plan_add_exchange(s, n->kids[0], PLAN_ONE, NULL);
 	n->kids[1] = plan_distribute_node(s, n->kids[1]);
-	n->spread = n->kids[1]->spread;
+	n->distribution = n->kids[1]->distribution;
 	return n;
 }
 
 static struct rel *ref(struct distributor *s, struct rel *n)
 {
-	const struct plan_distribution *from = s->q->ctes[n->number]->kids[0]->spread;
+	const struct plan_distribution *from = s->q->ctes[n->number]->kids[0]->distribution;
 	struct plan_distribution *d = part(s, from->layout, NULL);
-	d->lie = from->lie;
+	d->kind = from->kind;
 	d->role = from->role;
 	d->keys = rel_alloc(s->q, (from->n_keys + 1) * sizeof(*d->keys));
 	for (size_t i = 0; i < from->n_keys; i++) {
@@ -335,24 +337,24 @@ static struct rel *ref(struct distributor *s, struct rel *n)
 		}
 		d->keys[d->n_keys++] = key;
 	}
-	n->spread = d;
+	n->distribution = d;
 	return n;
 }
 
-static struct rel *spread_operator(struct distributor *s, struct rel *n)
+static struct rel *distribute_operator(struct distributor *s, struct rel *n)
 {
 	switch (n->op) {
 	case REL_SCAN:
-		n->spread = s->everywhere[n->number] ? &everywhere : plan_scan_parts(s, n);
+		n->distribution = s->replicated[n->number] ? &replicated : plan_scan_parts(s, n);
 		return n;
 	case REL_VALUES:
-		n->spread = &everywhere;
+		n->distribution = &replicated;
 		return n;
 	case REL_FILTER:
 	case REL_PROJECT:
 	case REL_UNNEST:
 		n->kids[0] = plan_distribute_node(s, n->kids[0]);
-		n->spread = n->kids[0]->spread;
+		n->distribution = n->kids[0]->distribution;
 		return n;
 	case REL_WINDOW:
 		return window(s, n);
@@ -368,7 +370,7 @@ static struct rel *spread_operator(struct distributor *s, struct rel *n)
 		return n->recursive ? plan_distribute_recursive(s, n) : cte(s, n);
 	case REL_REF:
 		return ref(s, n);
-	case REL_MOVE:
+	case REL_EXCHANGE:
 		break;
 	}
 	return n;
@@ -405,17 +407,17 @@ static bool may_differ(const struct rel *n)
 
 struct rel *plan_distribute_node(struct distributor *s, struct rel *n)
 {
-	if (n->spread)
+	if (n->distribution)
 		return n;
 	plan_estimate(s, n);
-	n = spread_operator(s, n);
-	if (n->spread->lie == PLAN_ALL && may_differ(n))
-		n->spread = &one;
+	n = distribute_operator(s, n);
+	if (n->distribution->kind == PLAN_ALL && may_differ(n))
+		n->distribution = &one;
 	return n;
 }
 
 struct rel *plan_distribute_tree(struct distributor *s, struct rel *n)
 {
 	n = plan_distribute_node(s, n);
-	return n->spread->lie == PLAN_PART ? plan_move_to(s, n, PLAN_ONE, NULL) : n;
+	return n->distribution->kind == PLAN_PART ? plan_add_exchange(s, n, PLAN_ONE, NULL) : n;
 }

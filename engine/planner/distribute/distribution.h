@@ -1,7 +1,7 @@
-/* A query's tree spread over nodes: what is estimated, in which order it joins, where its rows lie; plan/'s own.
+/* A query's tree distributed over nodes: what is estimated, in which order it joins, where its rows are; plan/'s own.
  *
- * The steps, in order: plan_reorder() (which estimates), plan_share_joins(), plan_distribution() (which puts MOVEs into the tree), plan_cut() (which
- * makes a stage of each part between MOVEs). Thread: one. Ownership: everything lives in the tree's memory. */
+ * The steps, in order: plan_reorder() (which estimates), plan_share_joins(), plan_distribution() (which puts EXCHANGEs into the tree), plan_cut() (which
+ * makes a stage of each part between EXCHANGEs). Thread: one. Ownership: everything lives in the tree's memory. */
 #ifndef ROOST_ENGINE_PLANNER_DISTRIBUTE_DISTRIBUTION_H
 #define ROOST_ENGINE_PLANNER_DISTRIBUTE_DISTRIBUTION_H
 
@@ -15,8 +15,8 @@ enum plan_distribution_kind {
 };
 
 struct plan_distribution {
-	enum plan_distribution_kind lie;
-	/* PART: rows that agree in all keys lie together; each key is a set of columns that are equal. No keys: anyhow. Rows of
+	enum plan_distribution_kind kind;
+	/* PART: rows that agree in all keys are on one node; each key is a set of columns that are equal. No keys: anyhow. Rows of
 	 * two inputs with equal keys meet when their layouts are the same. */
 	size_t layout, n_keys;
 	struct rel_cols *keys;
@@ -24,16 +24,16 @@ struct plan_distribution {
 		role; /* PART: of the nodes that have the rows; a stage runs on nodes of one role */
 };
 
-struct plan_move {
+struct plan_exchange {
 	enum plan_distribution_kind to; /* PART: by the hash of keys */
 	struct rel_cols keys;
 	struct plan_distribution from;
 	size_t *stage;          /* what makes these rows + 1, once it is cut; 0: not yet */
 	struct coord_side most; /* its stage's */
-	bool filters; /* its stage is another MOVE's: each reader takes all rows, for their keys */
+	bool filters; /* its stage is another EXCHANGE's: each reader takes all rows, for their keys */
 };
 
-enum { PLAN_HASHED = 0 /* the layout that a MOVE makes; tables follow */ };
+enum { PLAN_HASHED = 0 /* the layout that an EXCHANGE makes; tables follow */ };
 
 struct distributor {
 	struct planner *p;
@@ -41,9 +41,9 @@ struct distributor {
 	size_t *workers; /* nodes that share what is hashed */
 	size_t n_workers;
 	struct plan_place *places;        /* by scan */
-	size_t *layouts;                  /* by scan: equal numbers lie alike */
+	size_t *layouts;                  /* by scan: equal numbers are colocated */
 	const struct plan_place *buckets; /* of the tables that shuffles are to meet; or NULL */
-	bool *everywhere;                 /* by scan: each worker can read all of it */
+	bool *replicated;                 /* by scan: each worker can read all of it */
 	const struct stats_table **known; /* by scan: what is known of its table, or NULL */
 	double *kept;     /* by scan: the part that its filters keep, < 0: not known */
 	bool may_fan_out; /* see fanout.h */
@@ -53,7 +53,7 @@ struct distributor {
 
 /* ---- sample.c ---- */
 /* Fills known and kept; what is known is borrowed until plan_forget_tables(). */
-void plan_look_at_tables(struct distributor *s);
+void plan_get_statistics(struct distributor *s);
 void plan_forget_tables(struct distributor *s);
 
 /* ---- estimate.c ---- */
@@ -78,27 +78,27 @@ void plan_share_joins(struct distributor *s);
 /* A WITH entry with one reader goes right above it: then it is no stage of its own. */
 struct rel *plan_sink_entries(struct rel *n);
 
-/* ---- spread*.c ---- */
-/* Gives every operator its spread, with MOVEs where rows must go elsewhere; the result's rows are on one node. */
+/* ---- distribution*.c ---- */
+/* Gives every operator its distribution, with EXCHANGEs where rows must go elsewhere; the result's rows are on one node. */
 struct rel *plan_distribute_tree(struct distributor *s, struct rel *n);
 struct rel *plan_distribute_node(struct distributor *s, struct rel *n);
 struct rel *plan_distribute_join(struct distributor *s, struct rel *n);
 struct rel *plan_distribute_agg(struct distributor *s, struct rel *n);
 struct rel *plan_distribute_recursive(struct distributor *s, struct rel *n);
 struct rel *plan_distribute_setop(struct distributor *s, struct rel *n);
-/* n, or a MOVE over it when its rows do not lie so. */
-struct rel *plan_move_to(struct distributor *s, struct rel *n, enum plan_distribution_kind to,
-                         const struct rel_cols *keys);
+/* n, or an EXCHANGE over it when its rows are not distributed so. */
+struct rel *plan_add_exchange(struct distributor *s, struct rel *n, enum plan_distribution_kind to,
+                              const struct rel_cols *keys);
 /* What every node would make of much that it reads is made in parts instead, when little comes of it. */
 void plan_make_once(struct distributor *s, struct rel *n);
 void plan_set_distribution(struct distributor *s, struct rel *n,
-                           const struct plan_distribution *spread);
-/* How the rows of a scan lie when each node reads its own pieces of the table. */
+                           const struct plan_distribution *distribution);
+/* How the rows of a scan are distributed when each node reads its own scan ranges. */
 const struct plan_distribution *plan_scan_parts(struct distributor *s, const struct rel *n);
-/* Whether rows that agree in all of these columns lie on one node. */
-bool plan_is_together(const struct plan_distribution *spread, const struct rel_cols *cols);
-/* What a move costs however little it moves, in the bytes of plan_bytes(). */
-#define PLAN_MOVE_BYTES 2e6
+/* Whether rows that agree in all of these columns are on one node. */
+bool plan_is_together(const struct plan_distribution *distribution, const struct rel_cols *cols);
+/* What an exchange costs however little it moves, in the bytes of plan_bytes(). */
+#define PLAN_EXCHANGE_BYTES 2e6
 /* What moving n costs, roughly, in bytes. */
 double plan_bytes(const struct rel *n);
 double plan_row_bytes(const struct rel *n);
@@ -115,12 +115,12 @@ void plan_choose_shuffle(struct distributor *s);
 /* Whether such a shuffle puts rows with this key into the bucket that a table would. */
 bool plan_is_plain_key(const struct distributor *s, const struct plan_distribution *d);
 /* What each node's reading of all of n costs, in the bytes of plan_bytes(); negative: nodes cannot. */
-double plan_whole_cost(const struct distributor *s, const struct rel *n);
-void plan_read_whole(struct distributor *s, struct rel *n);
+double plan_replicated_cost(const struct distributor *s, const struct rel *n);
+void plan_read_replicated(struct distributor *s, struct rel *n);
 
 /* ---- filter.c ---- */
 /* A join whose sides both move: perhaps the keys of one go to the other first. */
-void plan_filter_moves(struct distributor *s, const struct rel *join);
+void plan_filter_exchanges(struct distributor *s, const struct rel *join);
 bool plan_needs_match(enum rel_join join, bool left);
 
 /* ---- stage_hints.c ---- */

@@ -91,7 +91,7 @@ static uint32_t add_group(struct distributor *s, struct rel *first, const struct
 		if (!rel_can_compute(kid, a->arg)) {
 			p = first->kids[0] = rel_new(s->q, REL_PROJECT, 1);
 			p->kids[0] = kid;
-			p->spread = kid->spread;
+			p->distribution = kid->distribution;
 			p->cols = rel_cols_new(s->q, kid->cols.v, kid->cols.n, 1);
 		}
 		rel_made_push(s->q, p, col, a->arg);
@@ -174,7 +174,7 @@ static struct rel *in_two_steps(struct distributor *s, struct rel *n, bool gathe
 	first->aggs = rel_alloc(s->q, (PARTIALS_MAX * n->n_aggs + 1) * sizeof(*first->aggs));
 	for (size_t i = 0; i < n->n_aggs; i++)
 		combine(s, first, &n->aggs[i]);
-	first->spread = kid->spread;
+	first->distribution = kid->distribution;
 	first->rows = n->rows * (double)s->n_workers;
 	for (size_t i = n->n_groups; i < first->n_groups; i++) /* values of DISTINCT aggregates */
 		first->rows *= plan_distinct(first->kids[0], first->groups[i].from);
@@ -182,8 +182,9 @@ static struct rel *in_two_steps(struct distributor *s, struct rel *n, bool gathe
 	first->known = kid->known;
 	first->distinct = kid->distinct;
 	struct rel_cols keys = gather ? (struct rel_cols){ 0 } : moving_keys(s, n, kid);
-	n->kids[0] = plan_move_to(s, first, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
-	n->spread = n->kids[0]->spread;
+	n->kids[0] =
+		plan_add_exchange(s, first, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
+	n->distribution = n->kids[0]->distribution;
 	return n;
 }
 
@@ -272,18 +273,18 @@ struct rel *plan_distribute_agg(struct distributor *s, struct rel *n)
 	for (size_t i = 0; i < n->n_groups; i++)
 		rel_cols_push(&groups, n->groups[i].from);
 	n->kids[0] = plan_distribute_node(s, n->kids[0]);
-	const struct plan_distribution *d = n->kids[0]->spread;
-	if (d->lie != PLAN_PART || n->partial || plan_is_pinned(s, n) ||
+	const struct plan_distribution *d = n->kids[0]->distribution;
+	if (d->kind != PLAN_PART || n->partial || plan_is_pinned(s, n) ||
 	    (!n->n_sets && plan_is_together(d, &groups))) {
-		n->spread = d;
+		n->distribution = d;
 		return n;
 	}
 	if (by_values(s, n))
 		n->kids[0] = plan_distribute_node(s, n->kids[0]);
 	struct rel *kid = n->kids[0];
-	if (kid->spread->lie != PLAN_PART ||
-	    (!n->n_sets && plan_is_together(kid->spread, &groups))) {
-		n->spread = kid->spread;
+	if (kid->distribution->kind != PLAN_PART ||
+	    (!n->n_sets && plan_is_together(kid->distribution, &groups))) {
+		n->distribution = kid->distribution;
 		return n;
 	}
 	bool few = s->random ? plan_dice(s, 2)
@@ -298,7 +299,8 @@ struct rel *plan_distribute_agg(struct distributor *s, struct rel *n)
 	if (splits)
 		return in_two_steps(s, n, gather);
 	struct rel_cols keys = gather ? (struct rel_cols){ 0 } : moving_keys(s, n, kid);
-	n->kids[0] = plan_move_to(s, kid, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
-	n->spread = n->kids[0]->spread;
+	n->kids[0] =
+		plan_add_exchange(s, kid, gather ? PLAN_ONE : PLAN_PART, gather ? NULL : &keys);
+	n->distribution = n->kids[0]->distribution;
 	return n;
 }

@@ -13,7 +13,7 @@
 #define FEW_KEYS 1000
 #define FILTERED_ROWS 50000
 /* What it costs to begin again, beside the side's own rows: once, and for each row that is read to make them. */
-#define AGAIN_BYTES (8 * PLAN_MOVE_BYTES)
+#define AGAIN_BYTES (8 * PLAN_EXCHANGE_BYTES)
 #define AGAIN_ROW_READ 2
 
 enum how {
@@ -29,8 +29,8 @@ struct way {
 	enum how how;
 	double cost;
 	struct rel_cols left, right; /* HASH, STAY: the keys, in pairs */
-	bool move_left, move_right;
-	bool whole; /* RIGHT, LEFT: each node reads that side itself */
+	bool exchange_left, exchange_right;
+	bool replicated; /* RIGHT, LEFT: each node reads that side itself */
 };
 
 struct joined {
@@ -44,17 +44,17 @@ struct joined {
 /* The bytes that travel when n goes to one node, to all, or by a hash. */
 static double far(const struct distributor *s, const struct rel *n, enum plan_distribution_kind to)
 {
-	if (n->spread->lie == PLAN_ALL || (n->spread->lie == to && to != PLAN_PART))
+	if (n->distribution->kind == PLAN_ALL || (n->distribution->kind == to && to != PLAN_PART))
 		return 0;
 	return plan_bytes(n) * (to == PLAN_ALL ? (double)(s->n_workers - 1) : 1);
 }
 
 static void add(struct joined *j, struct way way)
 {
-	bool moves_pinned =
+	bool exchanges_pinned =
 		way.how != HOW_STAY && ((way.how != HOW_RIGHT && plan_is_pinned(j->s, j->l)) ||
 	                                (way.how != HOW_LEFT && plan_is_pinned(j->s, j->r)));
-	if (moves_pinned) /* the query is then planned again, without the cache */
+	if (exchanges_pinned) /* the query is then planned again, without the cache */
 		way.cost = 2 * way.cost + AGAIN_BYTES;
 	j->ways[j->n_ways++] = way;
 }
@@ -62,8 +62,8 @@ static void add(struct joined *j, struct way way)
 /* The columns of the equalities that match the keys by which a side lies, in their order; false: not all do. */
 static bool match(const struct joined *j, bool left, struct way *ret)
 {
-	const struct plan_distribution *d = left ? j->l->spread : j->r->spread;
-	if (d->lie != PLAN_PART || !d->n_keys)
+	const struct plan_distribution *d = left ? j->l->distribution : j->r->distribution;
+	if (d->kind != PLAN_PART || !d->n_keys)
 		return false;
 	ret->left = rel_cols_new(j->s->q, NULL, 0, d->n_keys);
 	ret->right = rel_cols_new(j->s->q, NULL, 0, d->n_keys);
@@ -81,9 +81,9 @@ static bool match(const struct joined *j, bool left, struct way *ret)
 	return true;
 }
 
-static bool lies_by(const struct plan_distribution *d, const struct rel_cols *keys)
+static bool is_partitioned_by(const struct plan_distribution *d, const struct rel_cols *keys)
 {
-	if (d->lie != PLAN_PART || d->n_keys != keys->n)
+	if (d->kind != PLAN_PART || d->n_keys != keys->n)
 		return false;
 	for (size_t i = 0; i < keys->n; i++) {
 		if (!rel_cols_has(&d->keys[i], keys->v[i]))
@@ -95,21 +95,21 @@ static bool lies_by(const struct plan_distribution *d, const struct rel_cols *ke
 /* Both sides by these keys: what lies so already stays, if the other side can come to it. */
 static void add_hash(struct joined *j, struct way way)
 {
-	const struct plan_distribution *dl = j->l->spread, *dr = j->r->spread;
-	bool l = lies_by(dl, &way.left), r = lies_by(dr, &way.right);
+	const struct plan_distribution *dl = j->l->distribution, *dr = j->r->distribution;
+	bool l = is_partitioned_by(dl, &way.left), r = is_partitioned_by(dr, &way.right);
 	if (l && r && dl->layout == dr->layout) {
 		way.how = HOW_STAY;
-		way.cost = PLAN_MOVE_BYTES;
+		way.cost = PLAN_EXCHANGE_BYTES;
 		add(j, way);
 		return;
 	}
-	/* Only what a MOVE hashed can be met by another MOVE. */
+	/* Only what an EXCHANGE hashed can be met by another EXCHANGE. */
 	way.how = HOW_HASH;
-	way.move_left = !l || dl->layout != PLAN_HASHED;
-	way.move_right = !r || dr->layout != PLAN_HASHED;
-	way.cost = (way.move_left ? plan_bytes(j->l) : 0) +
-	           (way.move_right ? plan_bytes(j->r) : 0) +
-	           PLAN_MOVE_BYTES * (1 + way.move_left + way.move_right);
+	way.exchange_left = !l || dl->layout != PLAN_HASHED;
+	way.exchange_right = !r || dr->layout != PLAN_HASHED;
+	way.cost = (way.exchange_left ? plan_bytes(j->l) : 0) +
+	           (way.exchange_right ? plan_bytes(j->r) : 0) +
+	           PLAN_EXCHANGE_BYTES * (1 + way.exchange_left + way.exchange_right);
 	add(j, way);
 }
 
@@ -154,17 +154,18 @@ static void add_broadcast(struct joined *j, enum how how)
 	const struct distributor *s = j->s;
 	const struct rel *side = how == HOW_LEFT ? j->l : j->r,
 			 *other = how == HOW_LEFT ? j->r : j->l;
-	double w = (double)s->n_workers, whole = plan_whole_cost(s, side);
+	double w = (double)s->n_workers, replicated = plan_replicated_cost(s, side);
 	double row = (only_filters(j, side) ? FILTERING_ROW : REPEATED_ROW) * (w - 1);
 	double met = j->n->n_eq ? fmin(side->rows, other->rows / w) : side->rows;
-	if (side->spread->lie != PLAN_ALL)
+	if (side->distribution->kind != PLAN_ALL)
 		add(j, (struct way){ .how = how,
 		                     .cost = far(s, side, PLAN_ALL) + side->rows * row +
-		                             2 * PLAN_MOVE_BYTES });
-	if (whole >= 0 && (side->spread->lie == PLAN_ALL || other->spread->role == META_CN))
+		                             2 * PLAN_EXCHANGE_BYTES });
+	if (replicated >= 0 &&
+	    (side->distribution->kind == PLAN_ALL || other->distribution->role == META_CN))
 		add(j, (struct way){ .how = how,
-		                     .cost = whole * (w - 1) + met * row + PLAN_MOVE_BYTES,
-		                     .whole = true });
+		                     .cost = replicated * (w - 1) + met * row + PLAN_EXCHANGE_BYTES,
+		                     .replicated = true });
 }
 
 /* Rows that are not on one node yet will need another move. */
@@ -172,7 +173,8 @@ static void find_ways(struct joined *j)
 {
 	const struct rel *n = j->n, *l = j->l, *r = j->r;
 	double again = REPEATED_ROW * ((double)j->s->n_workers - 1);
-	bool part_l = l->spread->lie == PLAN_PART, part_r = r->spread->lie == PLAN_PART;
+	bool part_l = l->distribution->kind == PLAN_PART,
+	     part_r = r->distribution->kind == PLAN_PART;
 	bool null_decides = false; /* NOT IN: one NULL on the right counts for every row */
 	for (size_t i = 0; i < n->n_eq; i++)
 		null_decides |= n->join == REL_MARK && !n->eq[i].nulls;
@@ -183,7 +185,7 @@ static void find_ways(struct joined *j)
 	add(j, (struct way){ .how = HOW_GATHER,
 	                     .cost = far(j->s, l, PLAN_ONE) + far(j->s, r, PLAN_ONE) +
 	                             (l->rows + r->rows) * again +
-	                             PLAN_MOVE_BYTES * (part_l + part_r) });
+	                             PLAN_EXCHANGE_BYTES * (part_l + part_r) });
 	if (!n->n_eq || null_decides)
 		return;
 	struct way way = { 0 };
@@ -217,7 +219,8 @@ static int64_t most_rows(const struct joined *j, const struct way *way)
 	double again =
 		AGAIN_BYTES + plan_bytes(side) + AGAIN_ROW_READ * plan_table_rows(j->s, side);
 	for (const struct way *o = j->ways; !j->s->random && o < j->ways + j->n_ways; o++) {
-		double saves = sent - bytes - ((left ? o->move_left : o->move_right) ? bytes : 0);
+		double saves =
+			sent - bytes - ((left ? o->exchange_left : o->exchange_right) ? bytes : 0);
 		if ((o->how != HOW_HASH && o->how != HOW_STAY) || saves <= 0)
 			continue;
 		double rows = side->rows + (o->cost - way->cost + again) / saves;
@@ -230,20 +233,20 @@ static struct rel *to_all(const struct joined *j, const struct way *way)
 {
 	bool left = way->how == HOW_LEFT;
 	struct rel *side = left ? j->l : j->r;
-	if (way->whole)
-		plan_read_whole(j->s, side);
-	struct rel *moved = plan_move_to(j->s, side, PLAN_ALL, NULL);
-	if (moved == side)
+	if (way->replicated)
+		plan_read_replicated(j->s, side);
+	struct rel *exchanged = plan_add_exchange(j->s, side, PLAN_ALL, NULL);
+	if (exchanged == side)
 		return side;
-	struct plan_move *move = rel_alloc(j->s->q, sizeof(*move));
-	*move = *moved->move;
-	move->most = (struct coord_side){ j->sides + !left, most_rows(j, way) };
-	moved->move = move;
-	return moved;
+	struct plan_exchange *exchange = rel_alloc(j->s->q, sizeof(*exchange));
+	*exchange = *exchanged->exchange;
+	exchange->most = (struct coord_side){ j->sides + !left, most_rows(j, way) };
+	exchanged->exchange = exchange;
+	return exchanged;
 }
 
 /* A side with the rows that it really had, where a run has found that out. */
-static struct rel *spread_side(struct distributor *s, struct rel *side, size_t number)
+static struct rel *distribute_side(struct distributor *s, struct rel *side, size_t number)
 {
 	const struct plan_input *in = s->p->in;
 	side = plan_distribute_node(s, side);
@@ -257,9 +260,9 @@ static struct rel *spread_side(struct distributor *s, struct rel *side, size_t n
 static void keep_keys(struct joined *j, const struct way *way)
 {
 	struct distributor *s = j->s;
-	const struct plan_distribution *dl = j->l->spread, *dr = j->r->spread;
+	const struct plan_distribution *dl = j->l->distribution, *dr = j->r->distribution;
 	bool inner = j->n->join == REL_INNER, right = j->n->join == REL_RIGHT;
-	struct plan_distribution d = { .lie = PLAN_PART, .layout = dl->layout, .role = dl->role };
+	struct plan_distribution d = { .kind = PLAN_PART, .layout = dl->layout, .role = dl->role };
 	if (j->n->join != REL_FULL) {
 		d.keys = rel_alloc(s->q, (way->left.n + 1) * sizeof(*d.keys));
 		for (size_t i = 0; i < way->left.n; i++) {
@@ -277,8 +280,8 @@ static void keep_keys(struct joined *j, const struct way *way)
 /* An equal column of the other side is as good a key. */
 static void add_equal(struct joined *j)
 {
-	const struct plan_distribution *d = j->n->spread;
-	if (j->n->join != REL_INNER || d->lie != PLAN_PART || !d->n_keys)
+	const struct plan_distribution *d = j->n->distribution;
+	if (j->n->join != REL_INNER || d->kind != PLAN_PART || !d->n_keys)
 		return;
 	struct plan_distribution more = *d;
 	more.keys = rel_alloc(j->s->q, (d->n_keys + 1) * sizeof(*more.keys));
@@ -319,78 +322,79 @@ static bool read_parts(struct joined *j, struct rel *n, const struct plan_distri
                        bool left)
 {
 	const struct plan_distribution *d = NULL;
-	if (n->spread->lie != PLAN_ALL)
+	if (n->distribution->kind != PLAN_ALL)
 		return false;
 	if (n->op == REL_SCAN) {
 		d = plan_scan_parts(j->s, n);
 		d = meets(j, d, to, left) ? d : NULL;
 	} else if (n->op == REL_FILTER || n->op == REL_PROJECT) {
-		d = read_parts(j, n->kids[0], to, left) ? n->kids[0]->spread : NULL;
+		d = read_parts(j, n->kids[0], to, left) ? n->kids[0]->distribution : NULL;
 	} else if (n->op == REL_JOIN) {
 		if (n->join != REL_RIGHT && n->join != REL_FULL &&
 		    read_parts(j, n->kids[0], to, left))
-			d = n->kids[0]->spread;
+			d = n->kids[0]->distribution;
 		else if ((n->join == REL_INNER || n->join == REL_RIGHT) &&
 		         read_parts(j, n->kids[1], to, left))
-			d = n->kids[1]->spread;
+			d = n->kids[1]->distribution;
 	}
-	n->spread = d ? d : n->spread;
+	n->distribution = d ? d : n->distribution;
 	return d != NULL;
 }
 
 /* Where it only counts whether there is a match, equal rows of the right side move once. */
-static void move_distinct(struct distributor *s, const struct rel *join)
+static void exchange_distinct(struct distributor *s, const struct rel *join)
 {
-	struct rel *move = join->kids[1];
-	if (move->op != REL_MOVE ||
+	struct rel *exchange = join->kids[1];
+	if (exchange->op != REL_EXCHANGE ||
 	    (join->join != REL_SEMI && join->join != REL_ANTI && join->join != REL_MARK) ||
-	    !move->cols.n)
+	    !exchange->cols.n)
 		return;
 	struct rel *values = rel_new(s->q, REL_AGG, 1);
-	values->kids[0] = move->kids[0];
-	values->spread = move->kids[0]->spread;
-	values->cols = move->cols;
-	values->groups = rel_alloc(s->q, move->cols.n * sizeof(*values->groups));
-	for (size_t i = 0; i < move->cols.n; i++) {
-		const char *type = s->q->columns[move->cols.v[i]].type;
+	values->kids[0] = exchange->kids[0];
+	values->distribution = exchange->kids[0]->distribution;
+	values->cols = exchange->cols;
+	values->groups = rel_alloc(s->q, exchange->cols.n * sizeof(*values->groups));
+	for (size_t i = 0; i < exchange->cols.n; i++) {
+		const char *type = s->q->columns[exchange->cols.v[i]].type;
 		if (!type || types_parse(type).kind == TYPES_DOUBLE ||
 		    types_parse(type).kind == TYPES_FLOAT) /* 0 and -0 are one group */
 			return;
 		values->groups[values->n_groups++] =
-			(struct rel_group){ move->cols.v[i], move->cols.v[i] };
+			(struct rel_group){ exchange->cols.v[i], exchange->cols.v[i] };
 	}
 	plan_estimate(s, values);
 	if (s->random ? plan_dice(s, 2) > 0 : 3 * values->rows < values->kids[0]->rows)
-		move->kids[0] = values;
+		exchange->kids[0] = values;
 }
 
 /* A few computed keys, as of a scalar subquery, can filter the other side's scans only if an earlier stage makes them. */
 static struct rel *keys_first(struct distributor *s, const struct rel *join)
 {
 	struct rel *side = join->kids[1];
-	if (side->spread->lie != PLAN_ALL || !join->n_eq || side->rows > FEW_KEYS ||
+	if (side->distribution->kind != PLAN_ALL || !join->n_eq || side->rows > FEW_KEYS ||
 	    !plan_needs_match(join->join, true) ||
 	    plan_table_rows(s, join->kids[0]) < FILTERED_ROWS ||
 	    plan_is_filter_key(side, join->eq->right))
 		return side;
-	plan_set_distribution(s, side, &(struct plan_distribution){ .lie = PLAN_ONE });
-	return plan_move_to(s, side, PLAN_ALL, NULL);
+	plan_set_distribution(s, side, &(struct plan_distribution){ .kind = PLAN_ONE });
+	return plan_add_exchange(s, side, PLAN_ALL, NULL);
 }
 
 struct rel *plan_distribute_join(struct distributor *s, struct rel *n)
 {
 	struct joined j = { .s = s, .n = n, .sides = s->sides };
 	s->sides += 2;
-	j.l = n->kids[0] = spread_side(s, n->kids[0], j.sides);
-	j.r = n->kids[1] = spread_side(s, n->kids[1], j.sides + 1);
+	j.l = n->kids[0] = distribute_side(s, n->kids[0], j.sides);
+	j.r = n->kids[1] = distribute_side(s, n->kids[1], j.sides + 1);
 	j.r = n->kids[1] = keys_first(s, n);
 	/* Who asks NOT IN must see all rows, for the NULLs among them. */
 	if (n->join != REL_MARK && (!s->random || plan_dice(s, 2))) {
-		(void)read_parts(&j, j.l, j.r->spread, true);
-		(void)read_parts(&j, j.r, j.l->spread, false);
+		(void)read_parts(&j, j.l, j.r->distribution, true);
+		(void)read_parts(&j, j.r, j.l->distribution, false);
 	}
-	if (j.l->spread->lie != PLAN_PART && j.r->spread->lie != PLAN_PART) {
-		n->spread = j.l->spread->lie == PLAN_ONE ? j.l->spread : j.r->spread;
+	if (j.l->distribution->kind != PLAN_PART && j.r->distribution->kind != PLAN_PART) {
+		n->distribution =
+			j.l->distribution->kind == PLAN_ONE ? j.l->distribution : j.r->distribution;
 		return n;
 	}
 	plan_make_once(s, j.l);
@@ -399,23 +403,24 @@ struct rel *plan_distribute_join(struct distributor *s, struct rel *n)
 	const struct way *way = choose(&j);
 	if (way->how == HOW_RIGHT) {
 		j.r = to_all(&j, way);
-		n->spread = j.l->spread;
+		n->distribution = j.l->distribution;
 	} else if (way->how == HOW_LEFT) {
 		j.l = to_all(&j, way);
-		n->spread = j.r->spread;
+		n->distribution = j.r->distribution;
 	} else if (way->how == HOW_GATHER) {
-		j.l = plan_move_to(s, j.l, PLAN_ONE, NULL);
-		j.r = plan_move_to(s, j.r, PLAN_ONE, NULL);
-		n->spread = j.l->spread->lie == PLAN_ONE ? j.l->spread : j.r->spread;
+		j.l = plan_add_exchange(s, j.l, PLAN_ONE, NULL);
+		j.r = plan_add_exchange(s, j.r, PLAN_ONE, NULL);
+		n->distribution =
+			j.l->distribution->kind == PLAN_ONE ? j.l->distribution : j.r->distribution;
 	} else {
-		j.l = way->move_left ? plan_move_to(s, j.l, PLAN_PART, &way->left) : j.l;
-		j.r = way->move_right ? plan_move_to(s, j.r, PLAN_PART, &way->right) : j.r;
+		j.l = way->exchange_left ? plan_add_exchange(s, j.l, PLAN_PART, &way->left) : j.l;
+		j.r = way->exchange_right ? plan_add_exchange(s, j.r, PLAN_PART, &way->right) : j.r;
 		keep_keys(&j, way);
 	}
 	n->kids[0] = j.l;
 	n->kids[1] = j.r;
-	plan_filter_moves(s, n);
-	move_distinct(s, n);
+	plan_filter_exchanges(s, n);
+	exchange_distinct(s, n);
 	add_equal(&j);
 	return n;
 }

@@ -4,7 +4,7 @@
 /* iterated: by CTE, whether its rows change between iterations. Returns whether n's do. */
 static bool pin(struct rel *n, bool *iterated, bool pinned)
 {
-	static const struct plan_distribution one = { .lie = PLAN_ONE };
+	static const struct plan_distribution one = { .kind = PLAN_ONE };
 	pinned |= n->op == REL_REF && iterated[n->number];
 	for (size_t i = 0; i < n->n_kids; i++) {
 		pinned |= pin(n->kids[i], iterated, false);
@@ -12,18 +12,18 @@ static bool pin(struct rel *n, bool *iterated, bool pinned)
 			iterated[n->number] = pinned;
 	}
 	if (pinned)
-		n->spread = &one;
+		n->distribution = &one;
 	return pinned;
 }
 
 static void gather_inputs(struct distributor *s, struct rel *n)
 {
 	for (size_t i = 0; i < n->n_kids; i++) {
-		if (n->kids[i]->spread)
+		if (n->kids[i]->distribution)
 			gather_inputs(s, n->kids[i]);
 		else
-			n->kids[i] = plan_move_to(s, plan_distribute_node(s, n->kids[i]), PLAN_ONE,
-			                          NULL);
+			n->kids[i] = plan_add_exchange(s, plan_distribute_node(s, n->kids[i]),
+			                               PLAN_ONE, NULL);
 	}
 }
 
@@ -33,6 +33,6 @@ struct rel *plan_distribute_recursive(struct distributor *s, struct rel *n)
 	iterated[n->number] = true;
 	(void)pin(n->kids[0], iterated, true);
 	gather_inputs(s, n->kids[0]);
-	n->spread = n->kids[1]->spread = n->kids[0]->spread;
+	n->distribution = n->kids[1]->distribution = n->kids[0]->distribution;
 	return n;
 }

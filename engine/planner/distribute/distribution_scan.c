@@ -63,7 +63,7 @@ void plan_choose_shuffle(struct distributor *s)
 	for (size_t i = 0; i < q->n_scans; i++)
 		largest = q->scans[i].table->rows > q->scans[largest].table->rows ? i : largest;
 	for (size_t i = 0; i < q->n_scans; i++) {
-		if (s->everywhere[i] || !can_be_met(s, i))
+		if (s->replicated[i] || !can_be_met(s, i))
 			continue;
 		if (best == SIZE_MAX || s->layouts[best] == s->layouts[largest] ||
 		    (s->layouts[i] != s->layouts[largest] &&
@@ -107,18 +107,20 @@ static bool is_readable(const struct distributor *s, const struct rel *scan)
 	       t->bytes <= WHOLE_BYTES && !plan_is_pinned(s, scan);
 }
 
-double plan_whole_cost(const struct distributor *s, const struct rel *n)
+double plan_replicated_cost(const struct distributor *s, const struct rel *n)
 {
-	if (n->spread->lie == PLAN_ALL)
+	if (n->distribution->kind == PLAN_ALL)
 		return 0;
 	if (n->op == REL_SCAN)
-		return n->spread->lie == PLAN_PART && is_readable(s, n) ? scan_cost(s, n) : -1;
+		return n->distribution->kind == PLAN_PART && is_readable(s, n) ? scan_cost(s, n)
+		                                                               : -1;
 	if ((n->op != REL_FILTER && n->op != REL_PROJECT && n->op != REL_JOIN) ||
 	    rel_is_volatile(n))
 		return -1;
 	double cost = n->op == REL_JOIN ? JOIN_COST * n->rows : n->kids[0]->rows;
 	for (size_t i = 0; i < n->n_kids; i++) {
-		double below = n->kids[i]->op == REL_MOVE ? -1 : plan_whole_cost(s, n->kids[i]);
+		double below =
+			n->kids[i]->op == REL_EXCHANGE ? -1 : plan_replicated_cost(s, n->kids[i]);
 		if (below < 0)
 			return -1;
 		cost += below;
@@ -126,11 +128,11 @@ double plan_whole_cost(const struct distributor *s, const struct rel *n)
 	return cost;
 }
 
-void plan_read_whole(struct distributor *s, struct rel *n)
+void plan_read_replicated(struct distributor *s, struct rel *n)
 {
-	if (n->spread->lie == PLAN_ALL)
+	if (n->distribution->kind == PLAN_ALL)
 		return;
-	plan_set_distribution(s, n, &(struct plan_distribution){ .lie = PLAN_ALL });
+	plan_set_distribution(s, n, &(struct plan_distribution){ .kind = PLAN_ALL });
 	for (size_t i = 0; i < n->n_kids; i++)
-		plan_read_whole(s, n->kids[i]);
+		plan_read_replicated(s, n->kids[i]);
 }

@@ -401,7 +401,7 @@ void plan_estimate(struct distributor *s, struct rel *n)
 	case REL_REF:
 		reference(s, n);
 		break;
-	case REL_MOVE:
+	case REL_EXCHANGE:
 		renamed(s, n, kid, &n->cols);
 		break;
 	}

@@ -12,7 +12,7 @@ enum { OPERATORS_MAX = 256 };
 struct filter {
 	struct distributor *s;
 	const struct rel *join;
-	struct rel *large, *small; /* both MOVEs */
+	struct rel *large, *small; /* both EXCHANGEs */
 	bool left;                 /* the large side is the left one */
 };
 
@@ -59,7 +59,7 @@ static bool pays(const struct filter *f)
 		keeps = part < keeps ? part : keeps;
 	}
 	double saves = plan_bytes(f->large) * (1 - keeps);
-	double costs = plan_bytes(f->small) * (double)f->s->n_workers + PLAN_MOVE_BYTES;
+	double costs = plan_bytes(f->small) * (double)f->s->n_workers + PLAN_EXCHANGE_BYTES;
 	return keeps < KEEPS_MOST && saves > GAIN_LEAST * costs;
 }
 
@@ -75,7 +75,7 @@ static bool has_keys(const struct filter *f, const struct rel *n)
 static struct rel **input(const struct filter *f, struct rel *n)
 {
 	bool grouped = n->op == REL_AGG && !n->n_sets;
-	if (n->op == REL_FILTER || n->op == REL_PROJECT || n->op == REL_MOVE || grouped)
+	if (n->op == REL_FILTER || n->op == REL_PROJECT || n->op == REL_EXCHANGE || grouped)
 		return has_keys(f, n->kids[0]) ? &n->kids[0] : NULL;
 	if (n->op != REL_JOIN)
 		return NULL;
@@ -90,7 +90,7 @@ static struct rel **place(const struct filter *f)
 {
 	struct rel **best = &f->large->kids[0];
 	for (struct rel **at = best, **next; (next = input(f, *at)); at = next) {
-		if ((*at)->op == REL_MOVE)
+		if ((*at)->op == REL_EXCHANGE)
 			best = next;
 	}
 	return best;
@@ -100,18 +100,18 @@ static void put(struct filter *f)
 {
 	struct rel_query *q = f->s->q;
 	struct rel **at = place(f);
-	struct rel *semi = rel_new(q, REL_JOIN, 2), *keys = rel_new(q, REL_MOVE, 0);
-	struct plan_move *move = rel_alloc(q, sizeof(*move));
+	struct rel *semi = rel_new(q, REL_JOIN, 2), *keys = rel_new(q, REL_EXCHANGE, 0);
+	struct plan_exchange *exchange = rel_alloc(q, sizeof(*exchange));
 	*keys = *f->small;
-	*move = *f->small->move;
-	move->filters = true;
-	keys->move = move;
-	plan_set_distribution(f->s, keys, &(struct plan_distribution){ .lie = PLAN_ALL });
+	*exchange = *f->small->exchange;
+	exchange->filters = true;
+	keys->exchange = exchange;
+	plan_set_distribution(f->s, keys, &(struct plan_distribution){ .kind = PLAN_ALL });
 	semi->join = REL_SEMI;
 	semi->kids[0] = *at;
 	semi->kids[1] = keys;
 	semi->cols = (*at)->cols;
-	semi->spread = (*at)->spread;
+	semi->distribution = (*at)->distribution;
 	semi->eq = rel_alloc(q, f->join->n_eq * sizeof(*semi->eq));
 	for (; semi->n_eq < f->join->n_eq; semi->n_eq++)
 		semi->eq[semi->n_eq] =
@@ -126,7 +126,7 @@ static struct rel *keys_from(const struct rel *join, size_t side)
 {
 	const struct filter of_side = { .join = join, .left = side == 0 };
 	struct rel *const *at = &join->kids[side];
-	while (at && (*at)->op != REL_MOVE)
+	while (at && (*at)->op != REL_EXCHANGE)
 		at = input(&of_side, *at);
 	return at ? *at : NULL;
 }
@@ -141,7 +141,7 @@ static bool is_small_tree(const struct rel *n, size_t *budget)
 	return small;
 }
 
-void plan_filter_moves(struct distributor *s, const struct rel *join)
+void plan_filter_exchanges(struct distributor *s, const struct rel *join)
 {
 	for (size_t i = 0; i < 2; i++) {
 		struct filter f = { .s = s,
@@ -149,7 +149,7 @@ void plan_filter_moves(struct distributor *s, const struct rel *join)
 			            .large = join->kids[i],
 			            .small = keys_from(join, 1 - i),
 			            .left = i == 0 };
-		if (f.large->op == REL_MOVE && f.small && join->n_eq &&
+		if (f.large->op == REL_EXCHANGE && f.small && join->n_eq &&
 		    plan_needs_match(join->join, f.left) && pays(&f) &&
 		    is_small_tree(f.small, &(size_t){ OPERATORS_MAX })) {
 			put(&f);

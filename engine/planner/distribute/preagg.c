@@ -84,7 +84,7 @@ static const char *table_of(void *arg, const struct rel *n)
 static bool is_deterministic(const struct rel *n)
 {
 	bool all = !rel_is_volatile(n);
-	for (size_t i = 0; all && n->op != REL_MOVE && i < n->n_kids; i++)
+	for (size_t i = 0; all && n->op != REL_EXCHANGE && i < n->n_kids; i++)
 		all = is_deterministic(n->kids[i]);
 	return all;
 }
@@ -287,8 +287,8 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 /* The first input of n that is part of this stage; n_kids if none is. */
 static size_t first_own(const struct rewriting *r, const struct rel *n)
 {
-	return n->op == REL_MOVE ? n->n_kids
-	                         : n->op == REL_CTE && r->stage->input(r->stage->arg, n);
+	return n->op == REL_EXCHANGE ? n->n_kids
+	                             : n->op == REL_CTE && r->stage->input(r->stage->arg, n);
 }
 
 struct census {
@@ -352,7 +352,7 @@ static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const
 /* Whether an input could give others a runtime filter, which the hint's statement does not get. */
 static bool has_selective_input(const struct rewriting *r, const struct rel *n)
 {
-	bool any = n->op == REL_MOVE || n->op == REL_REF || (n->op == REL_SCAN && n->where.n) ||
+	bool any = n->op == REL_EXCHANGE || n->op == REL_REF || (n->op == REL_SCAN && n->where.n) ||
 	           (n->op == REL_FILTER && n->kids[0]->op == REL_SCAN);
 	for (size_t i = first_own(r, n); !any && i < n->n_kids; i++)
 		any = has_selective_input(r, n->kids[i]);
@@ -508,7 +508,7 @@ static const char *scan_name(void *arg, const struct rel *n)
 	return n->op == REL_SCAN ? q->scans[n->number].name : NULL;
 }
 
-json_t *plan_preagg_whole(const struct planner *p, struct rel_query *q)
+json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q)
 {
 	struct plan_input in = *p->in;
 	struct planner unsampled = *p;
@@ -516,7 +516,7 @@ json_t *plan_preagg_whole(const struct planner *p, struct rel_query *q)
 	in.count = NULL; /* the executor orders the joins that remain */
 	unsampled.in = &in;
 	rel_prune(q);
-	plan_look_at_tables(&s);
+	plan_get_statistics(&s);
 	q->root = plan_reorder(&s, q->root);
 	rel_prune(q);
 	plan_preagg_expose(&s);

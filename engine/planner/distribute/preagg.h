@@ -20,7 +20,7 @@ bool plan_may_preaggregate(const struct planner *p);
 json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct rel_cols *cols,
                     const struct rel_writer *stage);
 /* For a query that is one task; q is its tree, as it was read. */
-json_t *plan_preagg_whole(const struct planner *p, struct rel_query *q);
+json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q);
 json_t *plan_preaggregate(struct planner *p); /* both of these, in distribute.c */
 /* For a query that has qualified before, with its logical plan at hand. */
 json_t *plan_preaggregate_with(struct planner *p, const json_t *logical);

@@ -128,7 +128,7 @@ static void take_counts(struct samples *m, const char *text)
 	}
 }
 
-void plan_look_at_tables(struct distributor *s)
+void plan_get_statistics(struct distributor *s)
 {
 	const struct planner *p = s->p;
 	s->known = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->known));

@@ -207,7 +207,7 @@ static struct rel *define(struct rel_query *q, struct rel *def)
 static double reads(const struct distributor *s, const struct rel *n)
 {
 	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
-	if (n->op == REL_SCAN && s->everywhere[n->number])
+	if (n->op == REL_SCAN && s->replicated[n->number])
 		rows /= (double)s->n_workers;
 	for (size_t i = 0; i < n->n_kids; i++)
 		rows += reads(s, n->kids[i]);

@@ -45,7 +45,7 @@ static void find_origins(const struct rel *n, uint32_t col, struct origins *out)
 	const struct rel *entry = own_entry(out->stage, n);
 	if (entry && rel_cols_has(&n->cols, col) && out->entries++ < ORIGINS_MAX) {
 		find_origins(entry, n->maps[0].v[rel_cols_find(&n->cols, col)], out);
-	} else if (n->op == REL_SCAN || n->op == REL_MOVE || n->op == REL_REF) {
+	} else if (n->op == REL_SCAN || n->op == REL_EXCHANGE || n->op == REL_REF) {
 		if (rel_cols_has(&n->cols, col) && out->n < ORIGINS_MAX)
 			out->v[out->n++] = (struct origin){ n, col };
 	} else if (n->op == REL_JOIN) {
@@ -93,7 +93,7 @@ static bool adds_nulls(const struct rel *n)
 {
 	bool adds = n->op == REL_JOIN && n->join != REL_INNER && n->join != REL_SEMI &&
 	            n->join != REL_ANTI;
-	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
 		adds |= adds_nulls(n->kids[i]);
 	return adds;
 }
@@ -203,7 +203,7 @@ static void hint_codes(struct hinter *h, const struct rel *agg)
 
 static void visit(struct hinter *h, const struct rel *n)
 {
-	if (n->op == REL_MOVE)
+	if (n->op == REL_EXCHANGE)
 		return;
 	for (size_t i = 0; n->op == REL_JOIN && i < n->n_eq; i++) {
 		hint_join(h, n, &n->eq[i], true);

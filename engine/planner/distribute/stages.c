@@ -1,4 +1,4 @@
-/* The tree between two MOVEs is a stage: one statement, run by each node that has some of its rows. */
+/* The tree between two EXCHANGEs is a stage: one statement, run by each node that has some of its rows. */
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,7 +16,7 @@
 struct leaf { /* what a stage reads: a scan, or rows of an earlier stage */
 	const struct rel *n;
 	char name[16];
-	size_t stage;            /* of a MOVE or REF */
+	size_t stage;            /* of an EXCHANGE or REF */
 	struct plan_place split; /* of a scan, while a task is added that reads only this */
 };
 
@@ -42,7 +42,7 @@ struct body { /* one stage while it is made */
 };
 
 static int make_stage(struct cutter *c, const struct rel *top, const struct rel_cols *cols,
-                      const struct plan_move *move, size_t *ret);
+                      const struct plan_exchange *exchange, size_t *ret);
 
 static int cannot(struct cutter *c, const char *what)
 {
@@ -56,8 +56,9 @@ static bool is_apart(struct cutter *c, const struct rel *cte);
 static size_t count_refs(struct cutter *c, const struct rel *n, uint32_t number, bool here)
 {
 	size_t refs = n->op == REL_REF && n->number == number &&
-	              (!here || n->spread->lie == c->s->q->ctes[number]->kids[0]->spread->lie);
-	if (n->op == REL_MOVE && here)
+	              (!here ||
+	               n->distribution->kind == c->s->q->ctes[number]->kids[0]->distribution->kind);
+	if (n->op == REL_EXCHANGE && here)
 		return 0;
 	for (size_t i = here && n->op == REL_CTE && is_apart(c, n); i < n->n_kids; i++)
 		refs += count_refs(c, n->kids[i], number, here);
@@ -84,9 +85,9 @@ static int place_cte(struct cutter *c, const struct rel *n)
 	const struct rel *def = n->kids[0];
 	if (!is_apart(c, n))
 		return 0;
-	bool moves = def->op == REL_MOVE;
-	int rc = make_stage(c, moves ? def->kids[0] : def, &n->maps[0], moves ? def->move : NULL,
-	                    &stage);
+	bool is_exchange = def->op == REL_EXCHANGE;
+	int rc = make_stage(c, is_exchange ? def->kids[0] : def, &n->maps[0],
+	                    is_exchange ? def->exchange : NULL, &stage);
 	if (rc == 0)
 		c->ctes[n->number] = stage + 1;
 	return rc;
@@ -111,13 +112,15 @@ static int collect(struct body *b, const struct rel *n)
 			data_get_bool(c->s->p->q->scans[n->number].table->lake, "jdbc", false);
 		return add_leaf(b, n, 0);
 	}
-	if (n->op == REL_MOVE) {
-		size_t stage = *n->move->stage - 1;
-		int rc = *n->move->stage ? 0 : make_stage(c, n->kids[0], &n->cols, n->move, &stage);
-		if (rc == 0 && !*n->move->stage && n->spread->lie == PLAN_PART)
+	if (n->op == REL_EXCHANGE) {
+		size_t stage = *n->exchange->stage - 1;
+		int rc = *n->exchange->stage
+		                 ? 0
+		                 : make_stage(c, n->kids[0], &n->cols, n->exchange, &stage);
+		if (rc == 0 && !*n->exchange->stage && n->distribution->kind == PLAN_PART)
 			stage = plan_combine(c->s->p->dag, stage, c->s->workers, c->s->n_workers,
 			                     c->s->p->in->terms);
-		*n->move->stage = rc == 0 ? stage + 1 : 0;
+		*n->exchange->stage = rc == 0 ? stage + 1 : 0;
 		b->exchanged++;
 		return rc == 0 ? add_leaf(b, n, stage) : rc;
 	}
@@ -168,7 +171,7 @@ static const struct plan_place *place_of(const struct distributor *s, const stru
 {
 	if (scan->split.order)
 		return &scan->split;
-	return scan->n->spread->lie == PLAN_ALL ? NULL : &s->places[scan->n->number];
+	return scan->n->distribution->kind == PLAN_ALL ? NULL : &s->places[scan->n->number];
 }
 
 /* Whether the node has rows of the leaf; what is everywhere does not make a task. */
@@ -178,19 +181,19 @@ static bool makes_task(const struct body *b, const struct leaf *leaf, size_t nod
 	const struct coord_dag *d = s->p->dag;
 	if (leaf->n->op == REL_SCAN) {
 		int64_t bytes = 0;
-		return leaf->n->spread->lie == PLAN_PART &&
+		return leaf->n->distribution->kind == PLAN_PART &&
 		       plan_place_bytes(s->p->q->scans[leaf->n->number].table,
 		                        &s->places[leaf->n->number], node, &bytes);
 	}
-	if (leaf->n->op == REL_MOVE) {
-		for (size_t i = 0; leaf->n->spread->lie == PLAN_PART && i < s->n_workers; i++) {
+	if (leaf->n->op == REL_EXCHANGE) {
+		for (size_t i = 0; leaf->n->distribution->kind == PLAN_PART && i < s->n_workers;
+		     i++)
 			if (s->workers[i] == node)
 				return true;
-		}
 		return false;
 	}
 	const struct coord_stage *from = &d->stages[leaf->stage];
-	for (size_t i = 0; leaf->n->spread->lie == PLAN_PART && i < from->n_tasks; i++) {
+	for (size_t i = 0; leaf->n->distribution->kind == PLAN_PART && i < from->n_tasks; i++) {
 		if (from->tasks[i].node == node)
 			return true;
 	}
@@ -208,9 +211,9 @@ static int part_of(const struct distributor *s, size_t node)
 
 static enum coord_flow flow_of(const struct leaf *leaf)
 {
-	if (leaf->n->spread->lie != PLAN_PART)
+	if (leaf->n->distribution->kind != PLAN_PART)
 		return COORD_WHOLE;
-	return leaf->n->op == REL_MOVE ? COORD_SPLIT : COORD_OWN;
+	return leaf->n->op == REL_EXCHANGE ? COORD_SPLIT : COORD_OWN;
 }
 
 static int64_t add_scan(struct body *b, const struct leaf *leaf, struct coord_task *task,
@@ -278,13 +281,13 @@ static size_t count_splits(const struct body *b, size_t node)
 	double repeated = 0;
 	for (size_t i = 0; i < b->leaves.n; i++) {
 		const struct rel *n = b->leaves.v[i].n;
-		if (!b->may_split || (n->spread->lie == PLAN_PART && n->op != REL_SCAN))
+		if (!b->may_split || (n->distribution->kind == PLAN_PART && n->op != REL_SCAN))
 			return 1;
-		repeated += n->spread->lie == PLAN_PART ? 0 : n->rows;
+		repeated += n->distribution->kind == PLAN_PART ? 0 : n->rows;
 	}
 	for (size_t i = 0; i < b->leaves.n; i++) {
 		const struct rel *n = b->leaves.v[i].n;
-		size_t count = n->spread->lie != PLAN_PART ? 1
+		size_t count = n->distribution->kind != PLAN_PART ? 1
 		               : s->random
 		                       ? 1 + s->p->in->random % 2
 		                       : plan_split_count(s->p, &s->p->q->scans[n->number],
@@ -302,7 +305,7 @@ static void add_splits(struct body *b, struct coord_stage *stage, size_t node,
 	stage->splits |= n > 1;
 	for (size_t k = 0; k < n; k++) {
 		for (struct leaf *l = b->leaves.v; n > 1 && l < b->leaves.v + b->leaves.n; l++)
-			if (l->n->spread->lie == PLAN_PART)
+			if (l->n->distribution->kind == PLAN_PART)
 				l->split = plan_split_place(s->p->q->scans[l->n->number].table,
 				                            place_of(s, l), node, k, n);
 		add_task(b, stage, node, columns);
@@ -324,7 +327,8 @@ static void add_tasks(struct body *b, struct coord_stage *stage, size_t one)
 		columns[i] = scan_columns(b, leaf->n);
 		plan_note_reads(stage, leaf->name, &p->q->scans[leaf->n->number], columns[i]);
 	}
-	for (size_t node = 0; b->top->spread->lie == PLAN_PART && node < p->in->n_nodes; node++) {
+	for (size_t node = 0; b->top->distribution->kind == PLAN_PART && node < p->in->n_nodes;
+	     node++) {
 		bool any = false;
 		for (size_t i = 0; i < b->leaves.n && !any; i++)
 			any = makes_task(b, &b->leaves.v[i], node);
@@ -350,7 +354,7 @@ static size_t joined_inputs(const struct rel *n, size_t *exchanged)
 		n = n->kids[0];
 	if (n->op == REL_JOIN && n->join == REL_INNER)
 		return joined_inputs(n->kids[0], exchanged) + joined_inputs(n->kids[1], exchanged);
-	*exchanged += n->op == REL_MOVE || n->op == REL_REF;
+	*exchanged += n->op == REL_EXCHANGE || n->op == REL_REF;
 	return 1;
 }
 
@@ -376,7 +380,7 @@ static bool has_inequality(const struct rel *join)
 static bool keeps_order(const struct distributor *s, const struct rel *n)
 {
 	size_t exchanged = 0;
-	if (n->op == REL_MOVE)
+	if (n->op == REL_EXCHANGE)
 		return false;
 	if (n->op == REL_JOIN && n->join == REL_INNER && joined_inputs(n, &exchanged) > 2 &&
 	    (exchanged > 1 || s->may_fan_out ||
@@ -428,11 +432,11 @@ static bool can_travel(const struct cutter *c, const struct rel_cols *cols)
 }
 
 static json_t *output_of(const struct cutter *c, const struct rel_cols *cols,
-                         const struct plan_move *move)
+                         const struct plan_exchange *exchange)
 {
 	json_t *keys = json_array(), *o = plan_exchange_output();
-	for (size_t i = 0; move && move->to == PLAN_PART && i < move->keys.n; i++) {
-		autofree char *name = xasprintf("o%zu", rel_cols_find(cols, move->keys.v[i]));
+	for (size_t i = 0; exchange && exchange->to == PLAN_PART && i < exchange->keys.n; i++) {
+		autofree char *name = xasprintf("o%zu", rel_cols_find(cols, exchange->keys.v[i]));
 		json_array_append_new(keys, json_string(name));
 	}
 	if (json_array_size(keys))
@@ -448,13 +452,14 @@ static json_t *output_of(const struct cutter *c, const struct rel_cols *cols,
 	return o;
 }
 
-static void describe(const struct body *b, const struct plan_move *move, struct coord_stage *stage)
+static void describe(const struct body *b, const struct plan_exchange *exchange,
+                     struct coord_stage *stage)
 {
 	static const char *const ops[] = {
 		[REL_SCAN] = "scan",     [REL_VALUES] = "values", [REL_FILTER] = "filter",
 		[REL_PROJECT] = "scan",  [REL_WINDOW] = "window", [REL_AGG] = "aggregate",
 		[REL_JOIN] = "join",     [REL_SETOP] = "union",   [REL_SORT] = "sort",
-		[REL_CTE] = "with",      [REL_REF] = "with",      [REL_MOVE] = "collect",
+		[REL_CTE] = "with",      [REL_REF] = "with",      [REL_EXCHANGE] = "collect",
 		[REL_UNNEST] = "unnest",
 	};
 	const struct rel *n = b->top;
@@ -470,21 +475,21 @@ static void describe(const struct body *b, const struct plan_move *move, struct 
 	}
 	for (size_t i = 0; i < b->leaves.n; i++) {
 		const struct leaf *leaf = &b->leaves.v[i];
-		if (leaf->n->op == REL_MOVE && leaf->n->move->filters)
+		if (leaf->n->op == REL_EXCHANGE && leaf->n->exchange->filters)
 			(void)buf_addf(&text, "%sruntime filter from stage %zu",
 			               text.len ? "; " : "", leaf->stage);
 	}
-	if (move && move->to == PLAN_PART) {
+	if (exchange && exchange->to == PLAN_PART) {
 		(void)buf_addf(&text, "%sshuffle to %zu nodes by", text.len ? "; " : "",
 		               b->c->s->n_workers);
-		for (size_t i = 0; i < move->keys.n; i++) {
-			const char *name = b->c->s->q->columns[move->keys.v[i]].name;
+		for (size_t i = 0; i < exchange->keys.n; i++) {
+			const char *name = b->c->s->q->columns[exchange->keys.v[i]].name;
 			(void)buf_addf(&text, "%s %s", i ? "," : "", name ? name : "an expression");
 		}
-	} else if (move) {
+	} else if (exchange) {
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "",
-		               move->to == PLAN_ALL ? "broadcast: the other side is larger"
-		                                    : "to one node");
+		               exchange->to == PLAN_ALL ? "broadcast: the other side is larger"
+		                                        : "to one node");
 	}
 	(void)buf_addf(&text, "%s%s", text.len && stage->reason[0] ? "; " : "", stage->reason);
 	snprintf(stage->reason, sizeof(stage->reason), "%s", buf_cstr(&text));
@@ -518,8 +523,8 @@ static size_t find_equal(const struct coord_dag *d, size_t stage)
 	return stage;
 }
 
-static int fill_stage(struct body *b, const struct rel_cols *cols, const struct plan_move *move,
-                      size_t *ret)
+static int fill_stage(struct body *b, const struct rel_cols *cols,
+                      const struct plan_exchange *exchange, size_t *ret)
 {
 	struct coord_dag *d = b->c->s->p->dag;
 	struct coord_stage *stage = coord_dag_stage(d, META_BE);
@@ -527,13 +532,13 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 	if (rc != 0)
 		return rc;
 	stage->keep_join_order = keeps_order(b->c->s, b->top);
-	stage->output = output_of(b->c, cols, move);
+	stage->output = output_of(b->c, cols, exchange);
 	add_tasks(b, stage, b->c->one);
-	describe(b, move, stage);
-	if (move)
-		stage->most = move->most;
-	stage->is_volatile =
-		b->is_volatile || b->is_live || (b->by_order && !(move && move->to == PLAN_ONE));
+	describe(b, exchange, stage);
+	if (exchange)
+		stage->most = exchange->most;
+	stage->is_volatile = b->is_volatile || b->is_live ||
+	                     (b->by_order && !(exchange && exchange->to == PLAN_ONE));
 	*ret = b->is_volatile ? d->n_stages - 1 : find_equal(d, d->n_stages - 1);
 	if (*ret != d->n_stages - 1)
 		coord_dag_drop_last(d);
@@ -541,14 +546,14 @@ static int fill_stage(struct body *b, const struct rel_cols *cols, const struct 
 }
 
 static int make_stage(struct cutter *c, const struct rel *top, const struct rel_cols *cols,
-                      const struct plan_move *move, size_t *ret)
+                      const struct plan_exchange *exchange, size_t *ret)
 {
 	/* A LIMIT ends a node's scan early, but not its other splits. */
 	struct body b = { .c = c, .top = top, .may_split = top->op != REL_SORT || top->order };
 	int rc = can_travel(c, cols) ? collect(&b, top)
 	                             : cannot(c, "a column of a type that cannot be exchanged");
 	if (rc == 0)
-		rc = fill_stage(&b, cols, move, ret);
+		rc = fill_stage(&b, cols, exchange, ret);
 	vec_free(&b.leaves);
 	json_decref(b.hints);
 	return rc;
@@ -556,7 +561,7 @@ static int make_stage(struct cutter *c, const struct rel *top, const struct rel_
 
 static json_t *gathered_columns(const struct rel *root, const struct rel_cols *result)
 {
-	json_t *positions = root->op == REL_MOVE ? json_array() : NULL;
+	json_t *positions = root->op == REL_EXCHANGE ? json_array() : NULL;
 	for (size_t i = 0; positions && i < result->n; i++)
 		json_array_append_new(positions, json_integer((json_int_t)rel_cols_find(
 							 &root->cols, result->v[i])));

@@ -245,8 +245,8 @@ void plan_star_need(struct plan_star *x, uint32_t col)
 		append(x->q, &k->attributes, col);
 }
 
-uint32_t plan_star_look_up(struct plan_star *x, const struct plan_star_key *k,
-                           const struct rel_expr *e)
+uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
+                          const struct rel_expr *e)
 {
 	if (e->kind == REL_EXPR_COLUMN)
 		return e->column;
@@ -270,7 +270,7 @@ static const struct rel_expr *lift_parts(struct plan_star *x, const struct rel_e
 		return e;
 	const struct plan_star_key *k =
 		plan_star_type(e->type).type ? plan_star_lookup_of(x, &e->uses) : NULL;
-	return k ? rel_new_column(x->q, plan_star_look_up(x, k, e))
+	return k ? rel_new_column(x->q, plan_star_lookup(x, k, e))
 	         : plan_star_map(x, e, lift_parts);
 }
 
@@ -354,7 +354,7 @@ static void add_conditions(struct plan_star *x, const struct rel_exprs *list)
 static bool defines(const struct rel *n, uint32_t number)
 {
 	bool found = n->op == REL_CTE && n->number == number;
-	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
 		found |= defines(n->kids[i], number);
 	return found;
 }
@@ -364,7 +364,7 @@ static bool stands_alone(const struct plan_star *x, const struct rel *all, const
 {
 	bool alone =
 		n->op != REL_REF || defines(all, n->number) || x->stage->input(x->stage->arg, n);
-	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
 		alone &= stands_alone(x, all, n->kids[i]);
 	return alone;
 }

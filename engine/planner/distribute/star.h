@@ -80,8 +80,8 @@ bool plan_star_has_many_values(const struct plan_star *x,
 /* The key whose lookup has all these columns; NULL if there is none. */
 struct plan_star_key *plan_star_lookup_of(struct plan_star *x, const struct rel_cols *cols);
 /* The column of that lookup that has the expression's value. */
-uint32_t plan_star_look_up(struct plan_star *x, const struct plan_star_key *k,
-                           const struct rel_expr *e);
+uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
+                          const struct rel_expr *e);
 /* The column of the key with that source; the source itself if there are too many keys. */
 const struct rel_expr *plan_star_derive(struct plan_star *x, const struct rel_expr *source,
                                         int seconds);

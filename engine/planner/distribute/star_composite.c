@@ -124,11 +124,11 @@ const struct rel_expr *plan_star_composite(const struct plan_star *x, const stru
 	const struct rel_expr *zero = rel_new_constant(q, NULL, "0"),
 			      *products = merged(x, parts, XY);
 	if (c->kind == CORRELATION) {
-		const struct rel_expr *spread = rel_new_operator(
+		const struct rel_expr *scaled = rel_new_operator(
 			q, "*", root(q, merged(x, parts, XX)), root(q, merged(x, parts, YY)));
-		return plan_star_case(q, "DOUBLE", rel_new_compare(q, REL_EQUAL, spread, zero),
+		return plan_star_case(q, "DOUBLE", rel_new_compare(q, REL_EQUAL, scaled, zero),
 		                      rel_new_constant(q, "DOUBLE", "nan"),
-		                      rel_new_operator(q, "/", products, spread));
+		                      rel_new_operator(q, "/", products, scaled));
 	}
 	const struct rel_expr *n =
 		x->regrouped ? rel_new_aggregate(q, "sum", REL_ARGS(parts[COUNT]), NULL, 0)

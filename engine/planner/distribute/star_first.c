@@ -48,7 +48,7 @@ const struct rel *plan_star_ranked(const struct distributor *s, const struct rel
 	if (!rows || rows > PREAGG_FIRST_MAX)
 		return NULL;
 	for (const struct rel *n = window->kids[0]; n;
-	     n = n->op == REL_MOVE ? n->kids[0] : plan_star_below(s, n))
+	     n = n->op == REL_EXCHANGE ? n->kids[0] : plan_star_below(s, n))
 		if (n->op == REL_JOIN || n->op == REL_UNNEST)
 			return NULL;
 	return window->kids[0];
@@ -59,7 +59,7 @@ const struct rel *plan_star_ranking_of(const struct distributor *s, const struct
 {
 	const struct rel *input = plan_star_ranked(s, n);
 	const struct rel *found =
-		input && input->op == REL_MOVE && input->kids[0] == top ? n : NULL;
+		input && input->op == REL_EXCHANGE && input->kids[0] == top ? n : NULL;
 	for (size_t i = 0; !found && i < n->n_kids; i++)
 		found = plan_star_ranking_of(s, n->kids[i], top);
 	return found;

@@ -324,7 +324,7 @@ static size_t operand(struct plan_star *x, struct plan_star_key *k, const struct
 {
 	if (plan_star_type(e->type).type == XCHG_FLOAT)
 		e = rel_new_cast(x->q, e, "DOUBLE", 0);
-	uint32_t col = plan_star_look_up(x, k, e);
+	uint32_t col = plan_star_lookup(x, k, e);
 	size_t at = rel_cols_find(&k->operands, col);
 	if (at == k->operands.n) {
 		k->operands = rel_cols_new(x->q, k->operands.v, at, 1);

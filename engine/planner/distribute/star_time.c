@@ -139,7 +139,7 @@ static struct use of_call(const struct rel_expr *e, size_t at, int64_t period)
 	    (use == PLAN_TIME_SLICE && e->args.n < 3) || (use == PLAN_TIME_FORMAT && e->args.n < 2))
 		return (struct use){ UNKNOWN, 0 };
 	switch (use) {
-	case PLAN_TIME_KEPT:
+	case PLAN_TIME_UNCHANGED:
 		return with_period(TIME, period, 0);
 	case PLAN_TIME_UNIT:
 		return with_period(CONSTANT, period, seconds_of_unit(text_of(args[0])));
@@ -327,7 +327,7 @@ static const struct rel_expr *by_period(struct plan_star *x, const struct rel_ex
 	                                           .args = REL_ARGS(regular, key, error) });
 	const struct plan_star_key *k =
 		key->column == col ? NULL : plan_star_lookup_of(x, &checked->uses);
-	return k ? replaced(q, e, col, rel_new_column(q, plan_star_look_up(x, k, checked))) : e;
+	return k ? replaced(q, e, col, rel_new_column(q, plan_star_lookup(x, k, checked))) : e;
 }
 
 bool plan_star_is_instant(const struct plan_star *x, uint32_t col)

@@ -31,7 +31,7 @@ static bool only_marks(const json_t *output)
 	return data_is(output, "marks", "only");
 }
 
-bool plan_write_is_spread(struct distributor *s)
+bool plan_write_is_distributed(struct distributor *s)
 {
 	if (!s->p->in->output || s->p->in->one_writer)
 		return false;
@@ -81,18 +81,18 @@ static size_t count_buckets(const struct distributor *s, size_t layout)
 	if (layout != PLAN_HASHED)
 		return s->places[layout - PLAN_HASHED - 1].n;
 	/* Of other types than the table's keys, a shuffle has another hash. */
-	return s->buckets && plan_is_plain_key(s, s->q->root->spread) ? s->buckets->n : 0;
+	return s->buckets && plan_is_plain_key(s, s->q->root->distribution) ? s->buckets->n : 0;
 }
 
 /* Whether each task already has whole buckets of the target, as in an UPDATE. */
 static bool is_colocated(const struct distributor *s, const json_t *output)
 {
-	const struct plan_distribution *d = s->q->root->spread;
+	const struct plan_distribution *d = s->q->root->distribution;
 	const json_t *keys = json_object_get(output, "distribution");
 	size_t buckets = data_is(output, "kind", "tablets")
 	                         ? json_array_size(json_object_get(output, "tablets"))
 	                         : (size_t)data_get_int(output, "buckets", 0);
-	if (d->lie != PLAN_PART || !d->n_keys || d->n_keys != json_array_size(keys) ||
+	if (d->kind != PLAN_PART || !d->n_keys || d->n_keys != json_array_size(keys) ||
 	    count_buckets(s, d->layout) != buckets)
 		return false;
 	size_t matches = 0;
@@ -186,7 +186,7 @@ static void add_write_stage(struct distributor *s, bool tablets)
 	struct coord_stage *from = to - 1;
 	to->output = json_incref(from->output);
 	/* The last row of a key wins, and only rows from a single task have an order. */
-	bool ordered = data_get(to->output, "merge") && s->q->root->spread->lie != PLAN_PART;
+	bool ordered = data_get(to->output, "merge") && s->q->root->distribution->kind != PLAN_PART;
 	_cleanup_json_ json_t *route = json_pack(
 		"{s:O, s:b}", "columns", data_get(to->output, "columns"), "ordered", ordered);
 	size_t partitions = (tablets ? route_tablets : route_objects)(s->p, to, route);

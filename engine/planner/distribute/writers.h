@@ -7,7 +7,7 @@
 #include "engine/planner/distribute/distribution.h"
 
 /* Whether the statement is worth several writers. */
-bool plan_write_is_spread(struct distributor *s);
+bool plan_write_is_distributed(struct distributor *s);
 /* For such a statement, in place of plan_distribute_tree() and plan_cut(); outcomes as the latter's. */
 int plan_write(struct distributor *s, char *why, size_t why_size);
 

@@ -78,11 +78,11 @@ static bool open_tables(const struct plan_query *from, const struct bind_catalog
 	return true;
 }
 
-static void look_at_keys(const struct plan_generic *g, struct plan_scan *s)
+static void find_keys(const struct plan_generic *g, struct plan_scan *s)
 {
 	DATA_EACH(pair, g->conjuncts)
 		if (str_eqs(data_str(json_array_get(pair, 0)), s->name))
-			plan_look_at_keys(s, json_array_get(pair, 1));
+			plan_find_keys(s, json_array_get(pair, 1));
 }
 
 struct plan_query *plan_generic_query(const struct plan_generic *g,
@@ -111,7 +111,7 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
 		DATA_EACH(filter, old->filters)
 			json_array_append_new(s->filters, plan_generic_values(filter, parameters));
 		s->parameters = parameters;
-		look_at_keys(g, s);
+		find_keys(g, s);
 		plan_prune(s);
 	}
 	plan_skip_tablets(q);
@@ -180,7 +180,7 @@ static void prune(const struct plan_generic *g, struct plan_query *q, const stru
 			continue;
 		if (t->partitions && json_is_object(condition))
 			plan_prune_by(&q->scans[i], condition);
-		look_at_keys(g, &q->scans[i]);
+		find_keys(g, &q->scans[i]);
 	}
 }
 

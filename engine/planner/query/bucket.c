@@ -95,7 +95,7 @@ static void look(struct look *l, const char *relation, const char *column, bool 
 }
 
 /* The first indexed column of which the conjuncts name the values. */
-static void look_at_needles(struct plan_scan *s, const json_t *conjuncts)
+static void find_needles(struct plan_scan *s, const json_t *conjuncts)
 {
 	size_t i;
 	json_t *column;
@@ -118,11 +118,11 @@ static size_t bucket_count(const struct plan_table *t)
 	return t->storage == META_LOCAL ? t->n_tablets : t->buckets;
 }
 
-void plan_look_at_keys(struct plan_scan *s, const json_t *conjuncts)
+void plan_find_keys(struct plan_scan *s, const json_t *conjuncts)
 {
 	const struct plan_table *t = s->table;
 	size_t all = 1;
-	look_at_needles(s, conjuncts);
+	find_needles(s, conjuncts);
 	if (!t->n_distribution || t->n_distribution > COLUMNS_MAX || bucket_count(t) < 2 || s->keys)
 		return;
 	_cleanup_json_ json_t *keys = json_array();

@@ -428,7 +428,7 @@ void plan_query_collect(struct plan_query *q)
 		if (!s)
 			continue;
 		push_filters(s, json_array_get(pair, 1));
-		plan_look_at_keys(s, json_array_get(pair, 1));
+		plan_find_keys(s, json_array_get(pair, 1));
 	}
 	for (size_t i = 0; i < q->n_scans; i++)
 		plan_prune(&q->scans[i]);

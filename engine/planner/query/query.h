@@ -101,7 +101,7 @@ void plan_add_vector_names(const struct plan_table *t, const struct meta_marks *
 const char *plan_column_type(const struct plan_table *t, const char *column);
 json_t *plan_column_path(const struct plan_table *t, const char *column); /* borrowed, or NULL */
 /* [id of a rowset or key of an object…], of the data files and their delete vectors. */
-json_t *plan_piece_names(const struct plan_table *t);
+json_t *plan_file_names(const struct plan_table *t);
 void plan_keep_named(struct plan_table *t, const json_t *names); /* {name: true} */
 void plan_table_free(struct plan_table *t);
 
@@ -160,7 +160,7 @@ const char *plan_constant_text(const json_t *node);
 const char *plan_scan_constant(const struct plan_scan *s, const json_t *node);
 /* bucket.c: fills keys from what holds for each row of the scan; marks tablets as skipped once that is done for all scans;
  * "1/6", malloc'd, NULL: none is. */
-void plan_look_at_keys(struct plan_scan *s, const json_t *conjuncts); /* and needles */
+void plan_find_keys(struct plan_scan *s, const json_t *conjuncts); /* and needles */
 void plan_skip_tablets(struct plan_query *q);
 /* For each bucket of a shared-data table, whether the scan needs it; malloc'd. NULL: it needs all. */
 bool *plan_wanted_buckets(const struct plan_scan *s);

@@ -76,7 +76,7 @@ static int find_select(void *arg, json_t *node, struct err *err)
 	return c->select ? AST_SKIP : 0;
 }
 
-static int look_partial(void *arg, json_t *node, struct err *err)
+static int check_partial(void *arg, json_t *node, struct err *err)
 {
 	struct cached *c = arg;
 	const char *relation, *column;
@@ -137,7 +137,7 @@ static const char *split(struct cached *c)
 	c->why = c->select ? plan_split(c->p, c->select, &c->split)
 	                   : "its tables are not all in one FROM";
 	if (!c->why)
-		(void)ast_walk(c->split.partial, look_partial, c, NULL);
+		(void)ast_walk(c->split.partial, check_partial, c, NULL);
 	if (!c->why && least_groups(c) > (double)with->entry_rows)
 		return "it has more groups than query_cache_entry_max_rows";
 	c->fact = &q->scans[c->split.fact];
@@ -257,7 +257,7 @@ static struct cache_key key_of(const struct cached *c, size_t variant,
 	return key;
 }
 
-static const char *list_pieces(struct cached *c)
+static const char *list_ranges(struct cached *c)
 {
 	char statement[CACHE_DIGEST_LEN + 1];
 	c->pieces = plan_ranges(c->fact, &c->n);
@@ -481,7 +481,7 @@ int plan_cached(struct planner *p, int (*stages)(struct planner *p))
 		return PLAN_NOT;
 	d->cached.why = split(&c);
 	if (!d->cached.why)
-		d->cached.why = list_pieces(&c);
+		d->cached.why = list_ranges(&c);
 	if (d->cached.why)
 		return PLAN_NOT;
 	size_t hits = p->in->cache->verify ? 0 : look_up(&c);

@@ -10,10 +10,10 @@
 
 enum { ROWSET_NAME_MAX = 80 };
 
-typedef VEC(struct plan_cached_range) pieces;
+typedef VEC(struct plan_cached_range) range_list;
 
 /* merged: by partition, the position of the piece that all its files form. */
-static void add(pieces *all, json_t *merged, struct plan_cached_range one, const char *name)
+static void add(range_list *all, json_t *merged, struct plan_cached_range one, const char *name)
 {
 	const char *key = (const char *)&one.partition;
 	const json_t *at = json_object_getn(merged, key, sizeof(one.partition));
@@ -53,7 +53,7 @@ static char *object_name(const struct plan_object *o)
 
 /* As with tablets, `at` is the shard. A mixed object has a range in each bucket. Their origins are multiples of its own, so their sums
  * still survive compaction. */
-static void add_shards(pieces *all, const struct plan_scan *s)
+static void add_shards(range_list *all, const struct plan_scan *s)
 {
 	const struct plan_table *t = s->table;
 	for (size_t shard = 0; shard < t->shards->n; shard++) {
@@ -82,7 +82,7 @@ static void add_shards(pieces *all, const struct plan_scan *s)
 struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
 {
 	const struct plan_table *t = s->table;
-	pieces all = { 0 };
+	range_list all = { 0 };
 	_cleanup_json_ json_t *merged = json_object();
 	char name[ROWSET_NAME_MAX];
 	for (size_t i = 0; i < t->n_tablets; i++) {
@@ -150,21 +150,21 @@ uint64_t plan_scan_origin(const struct plan_scan *s)
 }
 
 /* What the files of one piece have in common. */
-struct piece_key {
+struct range_key {
 	int64_t tablet, part;
 };
 
-static struct piece_key key_of(const struct plan_table *t, size_t tablet, size_t file,
+static struct range_key key_of(const struct plan_table *t, size_t tablet, size_t file,
                                int64_t partition)
 {
-	return (struct piece_key){ (int64_t)tablet, t->merge ? partition : (int64_t)file };
+	return (struct range_key){ (int64_t)tablet, t->merge ? partition : (int64_t)file };
 }
 
 static json_t *set_of(const struct plan_table *t, const struct plan_cached_range *some, size_t n)
 {
 	json_t *set = json_object();
 	for (size_t i = 0; i < n; i++) {
-		struct piece_key key =
+		struct range_key key =
 			t->storage == META_LOCAL || t->shards
 				? key_of(t, some[i].at, some[i].rowset, some[i].partition)
 				: key_of(t, 0, some[i].at, some[i].partition);
@@ -173,7 +173,7 @@ static json_t *set_of(const struct plan_table *t, const struct plan_cached_range
 	return set;
 }
 
-static bool is_in(const json_t *set, struct piece_key key)
+static bool is_in(const json_t *set, struct range_key key)
 {
 	return json_object_getn(set, (const char *)&key, sizeof(key));
 }
@@ -236,7 +236,7 @@ static void add_names(const struct plan_table *t, const char *name, const struct
 	plan_add_vector_names(t, marks, partition, names);
 }
 
-json_t *plan_piece_names(const struct plan_table *t)
+json_t *plan_file_names(const struct plan_table *t)
 {
 	json_t *names = json_array();
 	for (size_t i = 0; i < t->n_tablets; i++) {

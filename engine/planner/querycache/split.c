@@ -115,7 +115,7 @@ static bool holds(const json_t *array, const json_t *e)
 }
 
 /* What stands in the way anywhere in the query; collects the aggregate calls. */
-static int look(void *arg, json_t *e, struct err *err)
+static int check_expression(void *arg, json_t *e, struct err *err)
 {
 	struct phases *f = arg;
 	(void)err;
@@ -140,7 +140,7 @@ static int look(void *arg, json_t *e, struct err *err)
 }
 
 /* Scans that may be split over nodes while the others are whole at each: those not on the NULL side of a join. */
-static bool look_from(struct phases *f, const json_t *ref, bool may, bool *distributable)
+static bool check_from(struct phases *f, const json_t *ref, bool may, bool *distributable)
 {
 	const char *type = ast_str(ref, "join_type");
 	if (strcmp(ast_type(ref), "BASE_TABLE") == 0) {
@@ -153,15 +153,15 @@ static bool look_from(struct phases *f, const json_t *ref, bool may, bool *distr
 	if (strcmp(ast_type(ref), "JOIN") != 0 || (!left && strcmp(type, "INNER") != 0))
 		return false;
 	left |= strcmp(ast_str(ref, "ref_type"), "ASOF") == 0; /* a row must see all candidates */
-	return look_from(f, json_object_get(ref, "left"), may, distributable) &&
-	       look_from(f, json_object_get(ref, "right"), may && !left, distributable);
+	return check_from(f, json_object_get(ref, "left"), may, distributable) &&
+	       check_from(f, json_object_get(ref, "right"), may && !left, distributable);
 }
 
 static int choose_fact(struct phases *f)
 {
 	const struct plan_query *q = f->p->q;
 	autofree bool *distributable = xcalloc(q->n_scans + 1, sizeof(bool));
-	if (!look_from(f, json_object_get(f->select, "from_table"), true, distributable))
+	if (!check_from(f, json_object_get(f->select, "from_table"), true, distributable))
 		return no(f, "FROM is not a join of tables");
 	f->fact = SIZE_MAX;
 	for (size_t i = 0; i < q->n_scans; i++) {
@@ -200,7 +200,7 @@ static void check(struct phases *f)
 	else if (json_is_object(json_object_get(node, "qualify")) || !modifiers_fit(f))
 		(void)no(f, "it has QUALIFY or DISTINCT ON");
 	if (!f->why)
-		(void)ast_walk(f->select, look, f, NULL);
+		(void)ast_walk(f->select, check_expression, f, NULL);
 	if (!f->why)
 		(void)choose_fact(f);
 }
@@ -257,7 +257,7 @@ static json_t *to_final(void *arg, json_t *e)
 	return NULL;
 }
 
-static int look_leftover(void *arg, json_t *e, struct err *err)
+static int check_leftover(void *arg, json_t *e, struct err *err)
 {
 	struct phases *f = arg;
 	const char *relation, *column;
@@ -300,7 +300,7 @@ static json_t *aggregate_final(struct phases *f)
 	json_object_set_new(last, "from_table", ast_new_table(PLAN_PARTIAL));
 	json_object_set_new(last, "where_clause", json_null());
 	ast_replace(last, to_final, f);
-	(void)ast_walk(last, look_leftover, f, NULL);
+	(void)ast_walk(last, check_leftover, f, NULL);
 	return last;
 }
 

@@ -174,7 +174,7 @@ void rel_form_condition(struct rel_writer *w, const struct rel *scan, const stru
 void rel_form_join(struct rel_writer *w, const struct rel *join, size_t at)
 {
 	const struct rel *right = join->kids[1];
-	bool leaf = right->op == REL_SCAN || right->op == REL_MOVE || right->op == REL_REF;
+	bool leaf = right->op == REL_SCAN || right->op == REL_EXCHANGE || right->op == REL_REF;
 	json_t *parts = leaf && (join->join == REL_INNER || join->join == REL_SEMI)
 	                        ? parts_of(w, right)
 	                        : NULL;
@@ -211,7 +211,7 @@ static json_t *top_of(struct rel_writer *w, const struct rel *sort, const struct
 static bool sorts(const struct rel *n)
 {
 	bool any = n->order != NULL;
-	for (size_t i = 0; n->op != REL_MOVE && i < n->n_kids; i++)
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
 		any |= sorts(n->kids[i]);
 	return any;
 }

@@ -243,7 +243,7 @@ static struct rel *prune(struct pruner *p, struct rel *n, const bool *want)
 		ref(p, n, want);
 		return n;
 	case REL_VALUES: /* its columns are named by position */
-	case REL_MOVE:
+	case REL_EXCHANGE:
 		return n;
 	}
 	if (instead == n)

@@ -23,13 +23,13 @@ enum rel_op {
 	REL_PROJECT, /* its kid's columns, and made */
 	REL_WINDOW,  /* its kid's columns, and made; parts */
 	REL_UNNEST, /* its input's columns, and made: the elements of arrays side by side, padded with NULLs */
-	REL_AGG,   /* groups, aggs, sets, groupings */
-	REL_JOIN,  /* join, eq, where; the last column of a MARK join is mark */
-	REL_SETOP, /* setop, maps by kid */
-	REL_SORT,  /* order, limit, offset */
-	REL_CTE,   /* its first kid's maps[0] under a number, for the second */
-	REL_REF,   /* those rows again, with columns of its own for maps[0] */
-	REL_MOVE,  /* rows go elsewhere: plan/'s */
+	REL_AGG,      /* groups, aggs, sets, groupings */
+	REL_JOIN,     /* join, eq, where; the last column of a MARK join is mark */
+	REL_SETOP,    /* setop, maps by kid */
+	REL_SORT,     /* order, limit, offset */
+	REL_CTE,      /* its first kid's maps[0] under a number, for the second */
+	REL_REF,      /* those rows again, with columns of its own for maps[0] */
+	REL_EXCHANGE, /* a shuffle, broadcast or gather, added by planner/distribute */
 };
 
 enum rel_join {
@@ -107,8 +107,8 @@ struct rel {
 	/* plan/'s: what it estimates (rows < 0: not yet; distinct values by column of `known`), and where rows lie. */
 	double rows, *distinct;
 	struct rel_cols known;
-	const struct plan_distribution *spread;
-	const struct plan_move *move;
+	const struct plan_distribution *distribution;
+	const struct plan_exchange *exchange;
 };
 
 struct rel_column {
@@ -171,14 +171,14 @@ struct rel_writer {
 	uint32_t n_names, n_tables;
 	bool *coded; /* by column, or NULL: its scan may return it as an ENUM, which only GROUP BY is to see */
 	const struct rel_query *q;
-	/* The name of the table that stands for a SCAN, a MOVE, a CTE that is elsewhere and a REF to it; NULL: the operator is in
+	/* The name of the table that stands for a SCAN, an EXCHANGE, a CTE that is elsewhere and a REF to it; NULL: the operator is in
 	 * this text, or a SCAN is called __s<number>. */
 	const char *(*input)(void *arg, const struct rel *n);
 	void *arg;
 	json_t *form; /* an object that rel_sql() fills (engine/common/exec/form.h), or NULL */
 };
 /* SELECT … whose result columns are cols, called o0, o1, …. The table of a SCAN has its sources as columns, in order, that
- * of a MOVE its cols, that of a REF the CTE's maps[0]. Equal trees over other numbers give equal texts. */
+ * of an EXCHANGE its cols, that of a REF the CTE's maps[0]. Equal trees over other numbers give equal texts. */
 void rel_sql(struct rel_writer *w, const struct rel *n, const struct rel_cols *cols);
 /* A condition on the scan as a FILTER of that form, owned by the caller; NULL if it has no such form. */
 json_t *rel_filter_json(const struct rel *scan, const struct rel_expr *e);

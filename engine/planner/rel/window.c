@@ -88,9 +88,10 @@ static int over(struct rel_reader *r, const json_t *e, const struct rel_cols *co
 int rel_window(struct rel_reader *r, const json_t *e, const struct rel_cols *cols,
                struct rel_expr *out)
 {
-	const char *name = name_of(e), *odd = strange(e);
-	if (odd || !*name)
-		return rel_unknown(r, "a window with", odd ? odd : rel_key_text(e, "type"));
+	const char *name = name_of(e), *unsupported = strange(e);
+	if (unsupported || !*name)
+		return rel_unknown(r, "a window with",
+		                   unsupported ? unsupported : rel_key_text(e, "type"));
 	out->kind = REL_EXPR_WINDOW;
 	out->name = name;
 	out->flags = is_set(e, "ignore_nulls") ? REL_IGNORE_NULLS : 0;

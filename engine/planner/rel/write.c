@@ -427,7 +427,7 @@ static void from_item(struct rel_writer *w, const struct rel *n)
 		values(w, n);
 	} else if (n->op == REL_REF) {
 		ref(w, n);
-	} else if (n->op == REL_MOVE) {
+	} else if (n->op == REL_EXCHANGE) {
 		named(w, w->input(w->arg, n), &n->cols);
 	} else {
 		add(w, "(");

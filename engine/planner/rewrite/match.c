@@ -49,9 +49,9 @@ static bool pair_scans(struct matcher *t)
 		if (s == end)
 			return false;
 		size_t n = 0;
-		autofree struct plan_cached_range *pieces = plan_ranges(s, &n);
+		autofree struct plan_cached_range *ranges = plan_ranges(s, &n);
 		while (n--)
-			t->m->rows += pieces[n].rows;
+			t->m->rows += ranges[n].rows;
 		json_object_set_new(t->taken, s->name, json_true());
 		json_object_set_new(names, its->name, json_string(s->name));
 	}

@@ -105,7 +105,7 @@ static size_t unit_called(struct rewrite_view *v, const char *key)
 	return v->units.n - 1;
 }
 
-static void deal_pieces(struct rewrite_view *v, const struct plan_cached_range *pieces, size_t n)
+static void assign_ranges(struct rewrite_view *v, const struct plan_cached_range *ranges, size_t n)
 {
 	const struct meta_partitions *p = v->fact->table->partitions;
 	const int letters = key_letters(v);
@@ -120,11 +120,11 @@ static void deal_pieces(struct rewrite_view *v, const struct plan_cached_range *
 	}
 	for (size_t i = 0; i < n; i++) {
 		size_t at = unit_called(
-			v, of_files ? data_str(json_array_get(of_files, pieces[i].at)).p
-				    : ast_str(keys, word_of((uint64_t)pieces[i].partition).text));
-		json_object_set_new(v->units.v[at].pieces, word_of(pieces[i].id).text,
+			v, of_files ? data_str(json_array_get(of_files, ranges[i].at)).p
+				    : ast_str(keys, word_of((uint64_t)ranges[i].partition).text));
+		json_object_set_new(v->units.v[at].pieces, word_of(ranges[i].id).text,
 		                    json_false());
-		v->units.v[at].all += pieces[i].id;
+		v->units.v[at].all += ranges[i].id;
 	}
 }
 
@@ -168,14 +168,14 @@ static json_t *lacking(const struct rewrite_view *v, const struct rewrite_unit *
 void rewrite_compare(struct rewrite_view *v)
 {
 	size_t n = 0;
-	_cleanup_json_ json_t *unclaimed = json_object(), *names = plan_piece_names(v->stored);
+	_cleanup_json_ json_t *unclaimed = json_object(), *names = plan_file_names(v->stored);
 	v->unsteady |= (rewrite_holds(v->def->node) & REWRITE_VOLATILE) != 0;
 	v->why = find_fact(v);
 	v->of = digest(v);
 	(void)unit_called(v, "");
-	autofree struct plan_cached_range *pieces = v->fact ? plan_ranges(v->fact, &n) : NULL;
+	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
 	if (v->fact)
-		deal_pieces(v, pieces, n);
+		assign_ranges(v, ranges, n);
 	DATA_EACH(name, names)
 		json_object_set_new(unclaimed, json_string_value(name), json_true());
 	for (size_t i = 0; i < v->units.n; i++)
@@ -188,7 +188,7 @@ void rewrite_compare(struct rewrite_view *v)
 	_cleanup_json_ json_t *tail = lacking(v, NULL);
 	for (size_t i = 0; i < n; i++)
 		v->tail_rows +=
-			json_object_get(tail, word_of(pieces[i].id).text) ? pieces[i].rows : 0;
+			json_object_get(tail, word_of(ranges[i].id).text) ? ranges[i].rows : 0;
 }
 
 void rewrite_view_clear(struct rewrite_view *v)
@@ -208,12 +208,12 @@ void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only)
 {
 	_cleanup_json_ json_t *tail = lacking(v, only), *right = json_object();
 	size_t n = 0, kept = 0;
-	autofree struct plan_cached_range *pieces = v->fact ? plan_ranges(v->fact, &n) : NULL;
+	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
 	for (size_t i = 0; i < n; i++)
-		if (json_object_get(tail, word_of(pieces[i].id).text))
-			pieces[kept++] = pieces[i];
+		if (json_object_get(tail, word_of(ranges[i].id).text))
+			ranges[kept++] = ranges[i];
 	if (kept < n)
-		plan_keep_ranges(v->fact->table, pieces, kept);
+		plan_keep_ranges(v->fact->table, ranges, kept);
 	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++)
 		if (u->state != REWRITE_STALE && (!only || u == only))
 			json_object_update(right, u->rows);
@@ -268,7 +268,7 @@ json_t *rewrite_refresh_state(const struct rewrite_view *v, const struct rewrite
 	_cleanup_json_ json_t *mark = json_pack(
 		"{s:I, s:I, s:o, s:o*}", "of", v->of, "all", (json_int_t)u->all, "rows", rows,
 		"read",
-		json_object_size(u->pieces) > REWRITE_PIECES_MAX ? NULL : data_keys(u->pieces));
+		json_object_size(u->pieces) > REWRITE_RANGES_MAX ? NULL : data_keys(u->pieces));
 	_cleanup_json_ json_t *names = data_keys(v->properties);
 	autofree char *text = data_json_text(mark);
 	DATA_EACH(name, names)

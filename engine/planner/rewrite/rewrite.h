@@ -3,7 +3,7 @@
  * A view's rows come in units, each made of some partitions of its largest table (the fact) and replaced alone. A unit's bookmark is
  * a property of the view that is committed with the rows: {of: digest of the query and the other tables, all: digest of the pieces,
  * read: [their ids], rows: [the view's own pieces]}. Pieces never change, so nothing has to invalidate a bookmark.
- * Thread: one owner. Limits: of a unit with over REWRITE_PIECES_MAX pieces it is known only whether it is fresh. */
+ * Thread: one owner. Limits: of a unit with over REWRITE_RANGES_MAX pieces it is known only whether it is fresh. */
 #ifndef ROOST_ENGINE_REWRITE_REWRITE_H
 #define ROOST_ENGINE_REWRITE_REWRITE_H
 
@@ -11,7 +11,7 @@
 #include "lib/base/vec.h"
 
 #define REWRITE_REFRESH_STATE "roost.mv_bookmark." /* and the unit's key */
-enum { REWRITE_PIECES_MAX = 4096 };
+enum { REWRITE_RANGES_MAX = 4096 };
 
 struct rewrite_unit {
 	char key[24]; /* "": the first, which also has all rows that no other claims */

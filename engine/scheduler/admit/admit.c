@@ -87,9 +87,9 @@ int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool u
 
 void admit_hold(struct admit_ticket *t, struct hold h)
 {
-	h.bytes = t->way == BY_LANE ? 0 : admit_bytes(t, h.node->memory);
+	h.bytes = t->way == BY_SHORT_SLOT ? 0 : admit_bytes(t, h.node->memory);
 	h.node->reserved += h.bytes;
-	h.node->in_lane += t->way == BY_LANE;
+	h.node->short_used += t->way == BY_SHORT_SLOT;
 	h.node->used += h.held;
 	h.node->refs++;
 	vec_push(&t->holds, h);
@@ -385,7 +385,7 @@ void admit_drop_holds(struct admit_ticket *t)
 	for (size_t i = 0; i < t->holds.n; i++) {
 		t->holds.v[i].node->used -= t->holds.v[i].held;
 		t->holds.v[i].node->reserved -= t->holds.v[i].bytes;
-		t->holds.v[i].node->in_lane -= t->way == BY_LANE;
+		t->holds.v[i].node->short_used -= t->way == BY_SHORT_SLOT;
 		t->holds.v[i].node->refs--;
 	}
 	t->holds.n = 0;

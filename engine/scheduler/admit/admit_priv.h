@@ -12,16 +12,22 @@
 
 enum { HISTORY = 256 };
 enum kind { BE, CN, KINDS };
-enum way { BY_SLOT, BY_LANE, BESIDE }; /* how it was admitted; the last two hold no slot */
+enum way { BY_SLOT, BY_SHORT_SLOT, BESIDE }; /* how it was admitted; the last two hold no slot */
 
 /* What a pending query needs to run without a slot. */
-enum beside_class { LANE_ON_BE = BE, LANE_ON_CN = CN, NO_LANE, NEVER_BESIDE, BESIDE_CLASSES };
+enum beside_class {
+	SHORT_ON_BE = BE,
+	SHORT_ON_CN = CN,
+	NO_SHORT_SLOT,
+	NEVER_BESIDE,
+	BESIDE_CLASSES
+};
 
 struct slots { /* of a node; kept while a ticket holds some */
 	int64_t id;
 	enum kind kind;
 	int slots; /* 0: it is gone, or draining */
-	int used, in_lane;
+	int used, short_used;
 	int64_t warehouse, memory, reserved;
 	int refs;     /* holds that name it */
 	int owed;     /* to tasks of admitted queries, which come before those that wait */
@@ -163,7 +169,7 @@ void admit_ticket_free(struct admit_ticket *t);
 
 /* host.c: the leader's side, with the lock. */
 void admit_host_clear(struct admit *a); /* it does not lead any more */
-void admit_host_look(
+void admit_host_expire(
 	struct admit
 		*a); /* who was silent for long is gone; whether all have said what they have */
 

@@ -1,7 +1,7 @@
 /* Admits queries within the limits of slots, memory and resource groups, in the order of fair.c. */
 #include "engine/scheduler/admit/admit_priv.h"
 
-enum { SLOTS_A_LANE = 4, MILLION = 1000000 };
+enum { SLOTS_PER_SHORT_SLOT = 4, MILLION = 1000000 };
 
 bool admit_is_free(const struct slots *n)
 {
@@ -54,9 +54,9 @@ static bool has_slot_for_group(const struct admit_ticket *t, const struct slots 
 }
 
 /* One slot says that queries are to run one at a time. */
-static bool has_lane(const struct slots *n)
+static bool has_short_slot(const struct slots *n)
 {
-	return n->slots > 1 && n->in_lane * SLOTS_A_LANE < n->slots;
+	return n->slots > 1 && n->short_used * SLOTS_PER_SHORT_SLOT < n->slots;
 }
 
 static bool has_capacity_beside(const struct admit_ticket *t, const struct slots *n)
@@ -65,7 +65,7 @@ static bool has_capacity_beside(const struct admit_ticket *t, const struct slots
 		return true;
 	if (t->terms.cores)
 		return group_has_capacity(t, n);
-	return has_lane(n);
+	return has_short_slot(n);
 }
 
 static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
@@ -183,11 +183,11 @@ static bool any_beside(const struct admit *a)
 {
 	for (size_t i = 0; i < a->queues.n; i++) {
 		const struct queue *q = a->queues.v[i];
-		if (q->beside[NO_LANE])
+		if (q->beside[NO_SHORT_SLOT])
 			return true;
 		for (size_t k = 0; q->account.pending && k < a->nodes.n; k++) {
 			const struct slots *n = a->nodes.v[k];
-			if (q->beside[n->kind] && has_lane(n) &&
+			if (q->beside[n->kind] && has_short_slot(n) &&
 			    (n->kind == BE || n->warehouse == q->warehouse))
 				return true;
 		}
@@ -247,6 +247,6 @@ void admit_dispatch(struct admit *a)
 	for (size_t i = 0; i < a->queues.n; i++)
 		a->queues.v[i]->full = false;
 	while (any_beside(a) && (t = admit_fair_next(a, may_run_beside)) != NULL)
-		grant(a, t, t->terms.unqueued || t->terms.cores ? BESIDE : BY_LANE,
+		grant(a, t, t->terms.unqueued || t->terms.cores ? BESIDE : BY_SHORT_SLOT,
 		      has_capacity_beside);
 }

@@ -8,12 +8,12 @@
 enum {
 	DOUBLING_US = 10000000, /* twice the work is due so much later */
 	DOUBLINGS_MAX = 15,
-	LOOK_MS =
+	LOOKAHEAD_MS =
 		1000, /* of a query's work counts before it has begun: a large one does not wait for others to catch up */
 	CHARGE_MS =
 		60000, /* of one query: nobody pays for hours for one that ran while nobody else asked */
-	CREDIT_MS = 10000, /* of one that its own limits held back */
-	QUEUES_KEPT = 256, /* empty ones, for their counts */
+	CREDIT_MS = 10000,     /* of one that its own limits held back */
+	QUEUES_RETAINED = 256, /* empty ones, for their counts */
 };
 
 static void queue_free(struct queue *q)
@@ -44,7 +44,7 @@ static struct queue *queue_of(struct admit *a, const struct admit_ticket *t)
 	memcpy(q->account.name, t->group, sizeof(q->account.name));
 	q->warehouse = t->terms.warehouse;
 	q->clock = clock;
-	if (a->queues.n >= QUEUES_KEPT && empty < a->queues.n) {
+	if (a->queues.n >= QUEUES_RETAINED && empty < a->queues.n) {
 		queue_free(a->queues.v[empty]);
 		a->queues.v[empty] = q;
 	} else {
@@ -75,10 +75,10 @@ static void arrive(struct account *account, double clock, bool pending)
 static enum beside_class beside_class_of(const struct admit_ticket *t)
 {
 	if (t->terms.unqueued || t->terms.cores)
-		return NO_LANE;
+		return NO_SHORT_SLOT;
 	if (t->terms.work_ms <= 0 || t->terms.work_ms >= ADMIT_SMALL_MS)
 		return NEVER_BESIDE;
-	return t->want[CN] ? LANE_ON_CN : t->want[BE] ? LANE_ON_BE : NO_LANE;
+	return t->want[CN] ? SHORT_ON_CN : t->want[BE] ? SHORT_ON_BE : NO_SHORT_SLOT;
 }
 
 static void count_pending(const struct admit_ticket *t, int change)
@@ -109,7 +109,7 @@ static double weight_of(const struct admit *a, const struct admit_ticket *t)
 /* The virtual time at which the account would have had that query. */
 static double finish(const struct account *account, const struct admit_ticket *t, double weight)
 {
-	return account->served + fmin((double)t->terms.work_ms + 1, LOOK_MS) / weight;
+	return account->served + fmin((double)t->terms.work_ms + 1, LOOKAHEAD_MS) / weight;
 }
 
 void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms)

@@ -60,7 +60,7 @@ static void settle(struct admit *a)
 	admit_dispatch(a);
 }
 
-void admit_host_look(struct admit *a)
+void admit_host_expire(struct admit *a)
 {
 	int64_t now = clock_mono_ms();
 	bool gone = false;

@@ -6,14 +6,14 @@
 #include "engine/scheduler/admit/watch.h"
 #include "lib/base/mem.h"
 
-enum { FIRST_WAIT_MS = ADMIT_GATE_MS / 2, OTHERS_WAIT_MS = 60 * 1000 };
+enum { FIRST_WAIT_MS = ADMIT_LIMITER_MS / 2, OTHERS_WAIT_MS = 60 * 1000 };
 
 struct waiter {
 	pthread_cond_t first;
 	TAILQ_ENTRY(waiter) link;
 };
 
-struct admit_gate {
+struct admit_limiter {
 	pthread_mutex_t lock;
 	TAILQ_HEAD(, waiter) line;
 	uint64_t last_pass;
@@ -24,41 +24,41 @@ struct admit_gate {
 	} inside[];
 };
 
-struct admit_gate *admit_gate_new(unsigned width)
+struct admit_limiter *admit_limiter_new(unsigned width)
 {
-	struct admit_gate *g = xcalloc(1, sizeof(*g) + width * sizeof(g->inside[0]));
+	struct admit_limiter *g = xcalloc(1, sizeof(*g) + width * sizeof(g->inside[0]));
 	g->width = width;
 	pthread_mutex_init(&g->lock, NULL);
 	TAILQ_INIT(&g->line);
 	return g;
 }
 
-void admit_gate_free(struct admit_gate *g)
+void admit_limiter_free(struct admit_limiter *g)
 {
 	if (g)
 		pthread_mutex_destroy(&g->lock);
 	free(g);
 }
 
-static uint64_t take_place(struct admit_gate *g)
+static uint64_t take_place(struct admit_limiter *g)
 {
 	int64_t now = clock_mono_ms();
 	for (size_t i = 0; i < g->width; i++) {
 		if (g->inside[i].until_ms > now)
 			continue;
-		g->inside[i].until_ms = now + ADMIT_GATE_MS;
+		g->inside[i].until_ms = now + ADMIT_LIMITER_MS;
 		return g->inside[i].pass = ++g->last_pass;
 	}
 	return 0;
 }
 
-static void wake_first(struct admit_gate *g)
+static void wake_first(struct admit_limiter *g)
 {
 	if (!TAILQ_EMPTY(&g->line))
 		pthread_cond_signal(&TAILQ_FIRST(&g->line)->first);
 }
 
-uint64_t admit_gate_enter(struct admit_gate *g, bool (*cancelled)(void *arg), void *arg)
+uint64_t admit_limiter_enter(struct admit_limiter *g, bool (*cancelled)(void *arg), void *arg)
 {
 	struct waiter me = { .first = PTHREAD_COND_INITIALIZER };
 	struct admit_watch watch = { &g->lock, &me.first, cancelled, .arg = arg };
@@ -81,7 +81,7 @@ uint64_t admit_gate_enter(struct admit_gate *g, bool (*cancelled)(void *arg), vo
 	return pass;
 }
 
-void admit_gate_leave(struct admit_gate *g, uint64_t pass)
+void admit_limiter_leave(struct admit_limiter *g, uint64_t pass)
 {
 	pthread_mutex_lock(&g->lock);
 	for (size_t i = 0; i < g->width; i++)

@@ -10,7 +10,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { TELL_MS = 2000, TASK_MS = 1000, ALIVE_MS = 1000, AGAIN_MS = 20, LISTEN_MS = 1000 };
+enum { REPORT_MS = 2000, TASK_MS = 1000, ALIVE_MS = 1000, AGAIN_MS = 20, LISTEN_MS = 1000 };
 
 /* ---- what is told ---- */
 
@@ -154,7 +154,7 @@ void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *fro
 	const json_t *list = json_object_get(from, "holds");
 	int64_t way = data_get_int(from, "way", BY_SLOT);
 	admit_drop_holds(t);
-	t->way = way == BY_LANE || way == BESIDE ? (enum way)way : BY_SLOT;
+	t->way = way == BY_SHORT_SLOT || way == BESIDE ? (enum way)way : BY_SLOT;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *j = json_array_get(list, i);
 		struct hold h = {
@@ -227,14 +227,14 @@ static void *report_main(void *arg)
 		int64_t now = clock_mono_ms();
 		bool quiet = a->synced && a->news.n == 0 && a->left.n == 0;
 		if (!a->follows) {
-			admit_host_look(a);
+			admit_host_expire(a);
 			wait_for(a, &a->some, a->settle_us ? AGAIN_MS : ALIVE_MS);
 		} else if (quiet && now - a->told_ms < ALIVE_MS) {
 			wait_for(a, &a->some, ALIVE_MS - (now - a->told_ms));
 		} else {
 			_cleanup_json_ json_t *answer = NULL;
 			a->told_ms = now;
-			if (exchange(a, take_news(a), TELL_MS, &answer) == FAILED)
+			if (exchange(a, take_news(a), REPORT_MS, &answer) == FAILED)
 				wait_for(a, &a->listen, AGAIN_MS);
 			else
 				pthread_cond_signal(&a->listen);
@@ -257,7 +257,7 @@ static void *listen_main(void *arg)
 		json_t *question =
 			json_pack("{s:I, s:I, s:i}", "fe", (json_int_t)a->self, "session",
 		                  (json_int_t)a->session, "wait_ms", LISTEN_MS);
-		if (exchange(a, question, LISTEN_MS + TELL_MS, &answer) == FAILED)
+		if (exchange(a, question, LISTEN_MS + REPORT_MS, &answer) == FAILED)
 			wait_for(a, &a->listen, AGAIN_MS);
 	}
 	pthread_mutex_unlock(&a->lock);
@@ -291,7 +291,7 @@ bool admit_share_queries(struct admit *a, struct admit_query *out, size_t max, s
 	_cleanup_json_ json_t *answer = NULL;
 	struct err err = ERR_INIT;
 	pthread_mutex_unlock(&a->lock);
-	int rc = a->share.ask(a->share.arg, json_pack("{s:I}", "list", (json_int_t)max), TELL_MS,
+	int rc = a->share.ask(a->share.arg, json_pack("{s:I}", "list", (json_int_t)max), REPORT_MS,
 	                      &answer, &err);
 	if (rc == 0)
 		*ret_n = admit_queries_decode(json_object_get(answer, "queries"), out, max);

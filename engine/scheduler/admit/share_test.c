@@ -232,7 +232,7 @@ static void a_new_leader_waits_for_who_is_silent(void **state)
 	lead(&f, 2);
 	atomic_fetch_add(&now_us, 1000LL * (ADMIT_GUEST_MS - 1));
 	pthread_mutex_lock(&f.a[2]->lock);
-	admit_host_look(f.a[2]);
+	admit_host_expire(f.a[2]);
 	bool settled = !f.a[2]->settle_us;
 	pthread_mutex_unlock(&f.a[2]->lock);
 	assert_false(settled);

@@ -34,7 +34,8 @@ struct profiles *profile_open(size_t capacity)
 {
 	struct profiles *p = xcalloc(1, sizeof(*p));
 	p->capacity = capacity;
-	p->bytes_max = (capacity + PROFILE_KEPT_MAX - 1) / PROFILE_KEPT_MAX * PROFILE_BYTES_MAX;
+	p->bytes_max =
+		(capacity + PROFILE_RETAINED_MAX - 1) / PROFILE_RETAINED_MAX * PROFILE_BYTES_MAX;
 	p->ring = xcalloc(capacity + 1, sizeof(*p->ring));
 	pthread_mutex_init(&p->lock, NULL);
 	return p;

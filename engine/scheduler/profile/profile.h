@@ -1,7 +1,7 @@
 /* Profiles of running and recent queries.
  *
  * Thread: safe. A query's struct profile_run is on its session's stack and belongs to that thread, except for fields read under the
- * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_KEPT_MAX of them; the oldest are evicted.
+ * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_RETAINED_MAX of them; the oldest are evicted.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
  * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored}…], cost: {gets, puts, hedged, bytes_read,
@@ -19,7 +19,7 @@
 #include "lib/base/str.h"
 
 enum {
-	PROFILE_KEPT_MAX = 500,
+	PROFILE_RETAINED_MAX = 500,
 	PROFILE_BYTES_MAX = 32 * 1024 * 1024,
 	PROFILE_SQL_MAX = 16 * 1024, /* of a statement's text */
 	PROFILE_ID_MAX = 40,

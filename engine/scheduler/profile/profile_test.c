@@ -14,7 +14,7 @@
 
 static int setup(void **state)
 {
-	*state = profile_open(PROFILE_KEPT_MAX);
+	*state = profile_open(PROFILE_RETAINED_MAX);
 	return 0;
 }
 
@@ -96,16 +96,16 @@ static void the_oldest_go_first(void **state)
 {
 	enum { MORE = 7 };
 	char id[PROFILE_ID_MAX];
-	for (int i = 0; i < PROFILE_KEPT_MAX + MORE; i++) {
+	for (int i = 0; i < PROFILE_RETAINED_MAX + MORE; i++) {
 		(void)snprintf(id, sizeof(id), "%032d", i);
 		pass(*state, id, "SELECT 1", (struct profile_end){ 0 });
 	}
-	autofree struct profile_row *rows = xcalloc(PROFILE_KEPT_MAX + MORE, sizeof(*rows));
-	assert_int_equal(profile_list(*state, PROFILE_ENDED, rows, PROFILE_KEPT_MAX + MORE),
-	                 PROFILE_KEPT_MAX);
+	autofree struct profile_row *rows = xcalloc(PROFILE_RETAINED_MAX + MORE, sizeof(*rows));
+	assert_int_equal(profile_list(*state, PROFILE_ENDED, rows, PROFILE_RETAINED_MAX + MORE),
+	                 PROFILE_RETAINED_MAX);
 	assert_string_equal(rows[0].query_id, id);
 	(void)snprintf(id, sizeof(id), "%032d", MORE);
-	assert_string_equal(rows[PROFILE_KEPT_MAX - 1].query_id, id);
+	assert_string_equal(rows[PROFILE_RETAINED_MAX - 1].query_id, id);
 }
 
 static void they_have_a_maximum_of_memory(void **state)

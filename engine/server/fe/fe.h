@@ -22,7 +22,7 @@ struct fe {
 	struct coord *coord;
 	struct profiles *profiles;
 	struct sql_server sql;
-	struct sql_maintenance *upkeep;
+	struct sql_maintenance *maintenance;
 	struct sql_reseal *reseal;
 	struct sql_refresher *refresher;
 	struct sql_continuous *continuous;

@@ -26,7 +26,7 @@ static void get_stats(void *arg, struct front_stats *ret)
 		                     .queries = s.queries,
 		                     .query_errors = s.query_errors,
 		                     .query_seconds = s.query_seconds };
-	const struct sql_compaction_stats c = sql_maintenance_stats(fe->upkeep);
+	const struct sql_compaction_stats c = sql_maintenance_stats(fe->maintenance);
 	ret->compaction = (struct front_compaction){ c.backlog_files, c.backlog_bytes, c.running,
 		                                     c.succeeded,     c.failed,        c.bytes };
 	ret->recovery_point_age_s = sql_continuous_age_ms() / 1000;

@@ -71,7 +71,7 @@ static void on_change(void *arg)
 }
 
 /* Signals are blocked; one that came while the cluster has not taken this FE yet ends the start. */
-static bool is_told_to_stop(void *arg)
+static bool is_stop_requested(void *arg)
 {
 	sigset_t waiting;
 	(void)arg;
@@ -104,7 +104,7 @@ static int open_catalog(struct fe *fe, struct err *err)
 		                          .labels_max = fe->conf.labels_max,
 		                          .prepared_timeout_ms = 1000 * fe->conf.prepared_timeout_s,
 		                          .helper = fe->helper,
-		                          .stop = is_told_to_stop };
+		                          .stop = is_stop_requested };
 	const struct backup_place place = place_of(fe);
 	int rc = fe->conf.restore && !fe->helper
 	                 ? backup_restore(&place, &meta, fe->conf.restore, err)
@@ -278,7 +278,7 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .no_password_reuse = !fe->conf.password_reuse,
 		                       .trash_ms = fe->conf.trash_s * 1000,
 		                       .history = admit_history_new(),
-		                       .planning = admit_gate_new(sizes.planners),
+		                       .planning = admit_limiter_new(sizes.planners),
 		                       .cache = open_cache(fe),
 		                       .refiner = sql_refiner_start(),
 		                       .task_runs = sql_task_runs_new(),
@@ -292,7 +292,7 @@ static int start_sql(struct fe *fe, struct err *err)
 	if (rc < 0)
 		return rc;
 	sql_startup_zone(fe->meta);
-	fe->upkeep = sql_maintenance_start(&fe->sql, (uint64_t)fe->conf.delete_vector_rows);
+	fe->maintenance = sql_maintenance_start(&fe->sql, (uint64_t)fe->conf.delete_vector_rows);
 	bool retains = !fe->conf.garbage_s || fe->conf.garbage_s > BACKUP_GARBAGE_S;
 	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
 	                                   retains ? (struct backup_place){ 0 } : place_of(fe));
@@ -346,7 +346,7 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	front_stop(fe->front, FE_STOP_MS);
 	wire_tls_close(fe->certificate);
 	sql_continuous_stop(fe->continuous);
-	sql_maintenance_stop(fe->upkeep);
+	sql_maintenance_stop(fe->maintenance);
 	sql_reseal_stop(fe->reseal);
 	sql_refresher_stop(fe->refresher); /* events come through the front */
 	sql_refiner_stop(fe->sql.refiner);
@@ -364,7 +364,7 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	sql_results_free(fe->sql.results);
 	admit_history_free(fe->sql.history);
 	cache_close(fe->sql.cache);
-	admit_gate_free(fe->sql.planning);
+	admit_limiter_free(fe->sql.planning);
 	sql_audit_close(fe->sql.audit);
 	profile_close(fe->profiles);
 	meta_close(fe->meta);

@@ -116,7 +116,7 @@ int flight_prepare(struct flight_request *r, struct str sql);
 struct flight_prepared *flight_prepared_find(struct flight_request *r, struct str handle);
 void flight_prepared_close(struct flight_session *s, struct flight_prepared *p);
 /* The bytes that the session's prepared statements may still take. */
-size_t flight_prepared_room(const struct flight_session *s);
+size_t flight_prepared_space(const struct flight_session *s);
 
 /* parameters.c. messages: a stream of FlightData. Appends as flight_prepared.bound has it. */
 int flight_bind(struct wire_stmt *s, struct str messages, struct buf *out, struct err *err);

@@ -6,7 +6,7 @@
 #include "engine/parser/dialect/errors.h"
 #include "lib/base/fd.h"
 
-enum { BATCH_BYTES = 1024 * 1024, PIECE_BYTES = 2 * BATCH_BYTES, WIDEST_VALUE = 32 };
+enum { BATCH_BYTES = 1024 * 1024, CHUNK_BYTES = 2 * BATCH_BYTES, WIDEST_VALUE = 32 };
 
 void flight_result_release(struct flight_result *result)
 {
@@ -179,7 +179,7 @@ static int add_block(struct flight_request *r, struct flight_result *result,
 {
 	for (uint32_t from = b->from, to = b->to; from < b->to; from = to, to = b->to) {
 		while (to - from > 1 &&
-		       row_bytes(b, result->cursor->n_columns, from, to) > PIECE_BYTES)
+		       row_bytes(b, result->cursor->n_columns, from, to) > CHUNK_BYTES)
 			to = from + (to - from) / 2;
 		*bytes = arrow_add(result->arrow, b->types, b->block, from, to);
 		if (*bytes < BATCH_BYTES)

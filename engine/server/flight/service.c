@@ -91,7 +91,7 @@ static int bind_parameters(struct flight_request *r, struct str handle)
 	if (!p)
 		return r->err->code;
 	buf_free(&p->bound);
-	p->bound.max = flight_prepared_room(r->session);
+	p->bound.max = flight_prepared_space(r->session);
 	int rc = flight_bind(p->stmt, buf_str(&r->call->request), &p->bound, r->err);
 	if (rc < 0)
 		buf_free(&p->bound);

@@ -72,7 +72,7 @@ static void set_string_schema(struct buf *out, size_t columns)
 	arrow_put_schema(a, out);
 }
 
-size_t flight_prepared_room(const struct flight_session *s)
+size_t flight_prepared_space(const struct flight_session *s)
 {
 	size_t room = WIRE_STMTS_BYTES_MAX;
 	for (size_t i = 0; i < s->prepared.n; i++)
@@ -91,7 +91,7 @@ int flight_prepare(struct flight_request *r, struct str sql)
 	if (only_statement(r, &sql) < 0 ||
 	    sql_session_translate(s->sql, &sql, &translated, r->err) < 0)
 		return r->err->code;
-	if (s->prepared.n == WIRE_STMTS_MAX || sql.len > flight_prepared_room(s))
+	if (s->prepared.n == WIRE_STMTS_MAX || sql.len > flight_prepared_space(s))
 		return err_set(r->err, -E2BIG, "Cannot prepare more than %d statements or %d bytes",
 		               WIRE_STMTS_MAX, WIRE_STMTS_BYTES_MAX);
 	if (wire_stmt_new(sql, 0, &p.stmt, r->err) < 0)

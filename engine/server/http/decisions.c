@@ -1,7 +1,7 @@
 /* The scaler's last decisions, for the page. It tells them when it next asks for the load; they end with this process. */
 #include "engine/server/http/front_priv.h"
 
-enum { KEPT = 20, TEXT_MAX = 400 };
+enum { RETAINED = 20, TEXT_MAX = 400 };
 
 void front_hear_decisions(struct front *f, const struct http_req *r)
 {
@@ -14,7 +14,7 @@ void front_hear_decisions(struct front *f, const struct http_req *r)
 		                      json_pack("{s:I, s:s%}", "at", (json_int_t)clock_real_ms(),
 		                                "text", one.p,
 		                                one.len < TEXT_MAX ? one.len : TEXT_MAX));
-		json_array_remove(f->decisions, KEPT);
+		json_array_remove(f->decisions, RETAINED);
 	}
 	pthread_mutex_unlock(&f->decisions_lock);
 }

@@ -7,7 +7,7 @@
 enum { RECORDS_MAX = 1000 };
 
 /* S3 writes a key as a form does, EventBridge as it is or so: both are tried. */
-static bool tell(struct front *f, const json_t *s3, json_t *views)
+static bool notify(struct front *f, const json_t *s3, json_t *views)
 {
 	autofree char *path =
 		xasprintf("%s/%s", data_text(s3, "bucket.name"), data_text(s3, "object.key"));
@@ -31,9 +31,9 @@ void front_event(void *front, struct http_req *r)
 		return;
 	(void)data_json_parse(http_req_body(r), &event, NULL);
 	const json_t *records = data_get(event, "Records");
-	bool any = tell(f, data_get(event, "detail"), views);
+	bool any = notify(f, data_get(event, "detail"), views);
 	DATA_EACH(record, json_array_size(records) > RECORDS_MAX ? NULL : records)
-		any |= tell(f, data_get(record, "s3"), views);
+		any |= notify(f, data_get(record, "s3"), views);
 	if (!any)
 		http_answer_error(
 			r, 400,

@@ -68,7 +68,7 @@ static int start_all(struct fixture *f, struct err *err)
 	};
 	if (rc == 0)
 		rc = cluster_start(&cluster, &f->c, err);
-	f->profiles = profile_open(PROFILE_KEPT_MAX);
+	f->profiles = profile_open(PROFILE_RETAINED_MAX);
 	struct front_config config = { .meta = f->m,
 		                       .cluster = f->c,
 		                       .admit = f->a,

@@ -8,7 +8,7 @@
 
 enum { CATCH_UP_MS = 200 };
 
-static void say(struct http_req *r, int status, const char *word, const char *message)
+static void respond(struct http_req *r, int status, const char *word, const char *message)
 {
 	front_answer(r, status, json_pack("{s:s, s:s}", "Status", word, "Message", message));
 }
@@ -48,13 +48,13 @@ static void answer_not_open(struct front *f, struct http_req *r, const struct me
 	bool leads = meta_leads(f->config.meta);
 	label_state(f, who, http_req_header(r, "db"), http_req_header(r, "label"), state);
 	if (str_eqs(http_req_tail(r), "commit") && strcmp(state, "FINISHED") == 0)
-		say(r, 200, "OK", "the transaction is already committed");
+		respond(r, 200, "OK", "the transaction is already committed");
 	else if (leads)
-		say(r, 200, "TXN_NOT_EXISTS", "no transaction of this db and label is open");
+		respond(r, 200, "TXN_NOT_EXISTS", "no transaction of this db and label is open");
 	else if (meta_leader(f->config.meta, &leader) && !leader.self)
 		front_route_load(f, r, leader.host, leader.http_port, 0, stream);
 	else
-		say(r, 503, "FAILED", "no front end leads; try again");
+		respond(r, 503, "FAILED", "no front end leads; try again");
 }
 
 /* No byte of a body is read here. */
@@ -68,8 +68,8 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	_cleanup_json_ json_t *groups = NULL;
 	int denied = front_login_online(f, r, &user, &groups, &err);
 	if (denied || !db || !label) {
-		say(r, denied ? denied : 200, "FAILED",
-		    denied ? err.msg : "the headers db and label are needed");
+		respond(r, denied ? denied : 200, "FAILED",
+		        denied ? err.msg : "the headers db and label are needed");
 		return;
 	}
 	(void)meta_catch_up(f->config.meta, deadline_in(CATCH_UP_MS), &err);
@@ -77,9 +77,10 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	bool prepared = json_object_get(txn, "prepared") != NULL;
 	bool anywhere = prepared || str_eqs(http_req_tail(r), "begin");
 	if (prepared && str_eqs(http_req_tail(r), "load"))
-		say(r, 200, "FAILED",
-		    "the transaction is prepared and accepts no more rows; commit it or roll it "
-		    "back");
+		respond(r, 200, "FAILED",
+		        "the transaction is prepared and accepts no more rows; commit it or roll "
+		        "it "
+		        "back");
 	else if (anywhere ? front_choose_worker(f, 0, &to)
 	                  : *data_text(txn, "worker") &&
 	                            find_worker(f, data_text(txn, "worker"), &to))
@@ -119,7 +120,7 @@ void front_label_state(void *front, struct http_req *r)
 	_cleanup_json_ json_t *groups = NULL;
 	int denied = front_login_online(f, r, &user, &groups, &err);
 	if (denied) {
-		say(r, denied, "FAILED", err.msg);
+		respond(r, denied, "FAILED", err.msg);
 		return;
 	}
 	autofree char *name = str_dup(db);

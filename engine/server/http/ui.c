@@ -275,8 +275,8 @@ void front_ui_history(void *arg, struct http_req *r)
 	enum front_who who = front_asks(f, r, http_req_query(r, "login") != NULL, &user);
 	if (who == FRONT_REFUSED)
 		return;
-	json_t *ended =
-		ended_json(f, user != NULL, who == FRONT_ANYBODY ? user : NULL, PROFILE_KEPT_MAX);
+	json_t *ended = ended_json(f, user != NULL, who == FRONT_ANYBODY ? user : NULL,
+	                           PROFILE_RETAINED_MAX);
 	http_answer_header(r, "Cache-Control", "no-store");
 	front_answer(r, 200,
 	             json_pack("{s:o, s:o}", "samples", front_history_samples(f->history), "ended",

@@ -16,7 +16,7 @@
 #include "lib/net/http_client.h"
 #include "lib/net/node_tls.h"
 
-enum { LOOK_MS = 50, AGAIN_MS = 10, CATCH_MS = 2000, LAG_MS = 10 * 1000 };
+enum { POLL_MS = 50, AGAIN_MS = 10, CATCH_MS = 2000, LAG_MS = 10 * 1000 };
 
 struct wire_follow {
 	struct wire_follow_config config;
@@ -133,7 +133,7 @@ static int ask_admit(void *arg, json_t *question, int64_t ms, json_t **ret, stru
 /* ---- who leads ---- */
 
 /* The queue is the leader's. Until the others had the time to answer a new one, all of them may have queries. */
-static void tell_queue(const struct wire_follow *f, bool led)
+static void update_queue(const struct wire_follow *f, bool led)
 {
 	struct meta *m = f->config.meta;
 	uint64_t term = meta_term(m);
@@ -147,7 +147,7 @@ static void tell_queue(const struct wire_follow *f, bool led)
 	admit_share_role(f->config.admit, follows, term, others);
 }
 
-static void tell_workers(const struct wire_follow *f, char **told)
+static void update_workers(const struct wire_follow *f, char **told)
 {
 	struct meta_frontend leader;
 	struct buf rpc = BUF_INIT(1024);
@@ -166,7 +166,7 @@ static void tell_workers(const struct wire_follow *f, char **told)
 }
 
 /* A node that another FE was told of is asked for its first heartbeat at once. */
-static void look_at_nodes(const struct wire_follow *f, size_t *known)
+static void check_nodes(const struct wire_follow *f, size_t *known)
 {
 	struct meta *m = f->config.meta;
 	size_t n = 0, at = 0;
@@ -189,11 +189,11 @@ static void *follow(void *arg)
 		bool leads = meta_leads(f->config.meta);
 		if (leads && !led)
 			f->config.leads(f->config.arg);
-		tell_queue(f, led);
-		tell_workers(f, &told);
-		look_at_nodes(f, &nodes);
+		update_queue(f, led);
+		update_workers(f, &told);
+		check_nodes(f, &nodes);
 		led = leads;
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	}
 	free(told);
 	return NULL;

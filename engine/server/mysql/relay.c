@@ -19,7 +19,7 @@ enum {
 	FIND_MS = 30 * 1000, /* a leader that takes it */
 	AGAIN_MS = 50,
 	HEAD_MAX = 4096,
-	PIECE = 64 * 1024,
+	CHUNK_BYTES = 64 * 1024,
 	QUIET_MS = 100, /* after an answer: then the client is idle */
 };
 
@@ -113,14 +113,14 @@ static int enter(const struct wire_conn *c, const struct wire_elsewhere *to,
 /* ---- both ways ---- */
 
 /* One piece from one side to the other; 0: that side has ended. Whoever does not read holds the other up, as without a relay. */
-static ssize_t move(int from, int to, char *piece)
+static ssize_t move(int from, int to, char *chunk)
 {
-	ssize_t n = recv(from, piece, PIECE, MSG_DONTWAIT);
+	ssize_t n = recv(from, chunk, CHUNK_BYTES, MSG_DONTWAIT);
 	if (n <= 0)
 		return n < 0 && (errno == EAGAIN || errno == EINTR) ? 1 : 0;
 	for (ssize_t sent = 0; sent < n;) {
 		ssize_t one =
-			send(to, piece + sent, (size_t)(n - sent), MSG_NOSIGNAL | MSG_DONTWAIT);
+			send(to, chunk + sent, (size_t)(n - sent), MSG_NOSIGNAL | MSG_DONTWAIT);
 		struct pollfd p = { .fd = to, .events = POLLOUT };
 		if (one < 0 && errno != EAGAIN && errno != EINTR)
 			return 0;
@@ -134,7 +134,7 @@ static ssize_t move(int from, int to, char *piece)
 
 static void pump(struct wire_conn *c, int leader)
 {
-	char *piece = xmalloc(PIECE);
+	char *chunk = xmalloc(CHUNK_BYTES);
 	struct pollfd p[2] = { { .fd = c->io.fd, .events = POLLIN },
 		               { .fd = leader, .events = POLLIN } };
 	bool busy = wire_conn_begin(c), answered = false;
@@ -149,20 +149,20 @@ static void pump(struct wire_conn *c, int leader)
 			continue;
 		}
 		if (p[0].revents) {
-			if (move(c->io.fd, leader, piece) == 0 || (!busy && !wire_conn_begin(c)))
+			if (move(c->io.fd, leader, chunk) == 0 || (!busy && !wire_conn_begin(c)))
 				break;
 			busy = true;
 			answered = false;
 		}
 		if (p[1].revents) {
-			if (move(leader, c->io.fd, piece) == 0)
+			if (move(leader, c->io.fd, chunk) == 0)
 				break;
 			answered = true;
 		}
 	}
 	if (busy)
 		wire_conn_end(c);
-	free(piece);
+	free(chunk);
 }
 
 static void refuse(struct wire_conn *c, const struct err *why)

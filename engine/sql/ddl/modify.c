@@ -30,7 +30,7 @@ struct modify {
 };
 
 /* == types =================================================================================================== */
-static int whole_digits(const char *type)
+static int integer_digits(const char *type)
 {
 	static const struct {
 		const char *type;
@@ -48,7 +48,7 @@ static int whole_digits(const char *type)
 static bool holds(const struct xchg_column *from, const char *from_name,
                   const struct xchg_column *to, const char *to_name)
 {
-	int digits = whole_digits(from_name), room = whole_digits(to_name);
+	int digits = integer_digits(from_name), room = integer_digits(to_name);
 	if (to->type == XCHG_VARCHAR)
 		return from->type != XCHG_BLOB && types_parse(from_name).kind != TYPES_DECIMAL256;
 	if (to->type == XCHG_DOUBLE)
@@ -74,7 +74,7 @@ static const char *pattern_of(const struct xchg_column *to, const char *to_name)
 		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}( [0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?)?$";
 	if (to->type == XCHG_DOUBLE || to->type == XCHG_FLOAT)
 		return "^[+-]?[0-9]{1,30}([.][0-9]{1,30})?$";
-	return whole_digits(to_name) > 1 ? "^[+-]?[0-9]{1,38}$" : NULL;
+	return integer_digits(to_name) > 1 ? "^[+-]?[0-9]{1,38}$" : NULL;
 }
 
 static int refuse(const struct modify *m)

@@ -351,7 +351,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 	if (rc == 0)
 		sql_expiry_warn(s, db, name, c->properties);
 	if (rc == 0 && json_object_get(c->properties, "dynamic_partition.time_unit"))
-		sql_partition_upkeep(s->server); /* the first load wants them */
+		sql_maintain_partitions(s->server); /* the first load wants them */
 	return rc;
 }
 

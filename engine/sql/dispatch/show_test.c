@@ -267,7 +267,7 @@ static void profiles(void **state)
 	struct fixture *f = *state;
 	check(f, "show profilelist", "QueryId,StartTime,Time,State,Statement\n");
 	check(f, "analyze profile from 'aa'", "error 1064 There is no profile of query 'aa'");
-	struct profiles *p = f->server.profiles = profile_open(PROFILE_KEPT_MAX);
+	struct profiles *p = f->server.profiles = profile_open(PROFILE_RETAINED_MAX);
 	static const char *const sqls[] = { "SELECT 1", "SELECT 2" };
 	for (size_t i = 0; i < ARRAY_LEN(sqls); i++) {
 		struct profile_run r = { .query_id = i ? "bb" : "aa",

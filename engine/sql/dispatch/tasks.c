@@ -9,7 +9,7 @@
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { LOOK_MS = 20, EXPIRY_MS = 1000, TRIES = 5, PAUSE_MS = 500 };
+enum { POLL_MS = 20, EXPIRY_MS = 1000, TRIES = 5, PAUSE_MS = 500 };
 
 struct run {
 	struct sql_sink sink;
@@ -106,7 +106,7 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 		bool passes = rc == SQL_ERR(1064) || rc == SQL_ERR(1213) || sql_err_no(rc) == 1105;
 		if (i == TRIES || !passes || data_get_bool(r->is, "unsafe", false))
 			return rc;
-		for (int ms = 0; ms < PAUSE_MS << i; ms += LOOK_MS, clock_sleep_ms(LOOK_MS))
+		for (int ms = 0; ms < PAUSE_MS << i; ms += POLL_MS, clock_sleep_ms(POLL_MS))
 			if (is_cancelled(&r->sink))
 				return rc;
 	}
@@ -249,7 +249,7 @@ static void *dispatch(void *arg)
 {
 	struct sql_tasks *t = arg;
 	bool news = false;
-	for (int64_t seen = 0, next = 0; !t->stop; clock_sleep_ms(LOOK_MS)) {
+	for (int64_t seen = 0, next = 0; !t->stop; clock_sleep_ms(POLL_MS)) {
 		size_t idle = reap(t, &news);
 		int64_t shaped = meta_last_shaped(t->server.meta);
 		bool late = clock_mono_ms() >= next;
@@ -266,7 +266,7 @@ static void *dispatch(void *arg)
 		expire(t, SQL_TEMPORARY);
 	}
 	while (reap(t, &news) < t->concurrency)
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	return NULL;
 }
 

@@ -39,11 +39,11 @@ int sql_ids_expression(int64_t first, json_t **ret, struct err *err)
 	return sql_own_expression(text, ret, err);
 }
 
-int sql_ids_extend(struct meta *m, struct sql_ids *ids, const json_t *pieces, uint64_t rows,
+int sql_ids_extend(struct meta *m, struct sql_ids *ids, const json_t *data_files, uint64_t rows,
                    struct err *err)
 {
 	/* Workers of format 12 do not report their greatest value. */
-	int64_t greatest = meta_greatest_id(pieces), end = ids->first + ids->reserved, next = 0;
+	int64_t greatest = meta_greatest_id(data_files), end = ids->first + ids->reserved, next = 0;
 	int64_t needed = greatest ? greatest - ids->first + 1 : (int64_t)rows;
 	if (needed <= ids->reserved)
 		return 0;
@@ -63,12 +63,12 @@ int sql_ids_extend(struct meta *m, struct sql_ids *ids, const json_t *pieces, ui
 	               "Could not reserve AUTO_INCREMENT values beside other writes; try again");
 }
 
-void sql_ids_declare(const struct sql_ids *ids, bool stated, json_t *pieces)
+void sql_ids_declare(const struct sql_ids *ids, bool stated, json_t *data_files)
 {
 	if (ids->reserved)
-		json_object_set_new(json_array_get(pieces, 0), "generated_ids",
+		json_object_set_new(json_array_get(data_files, 0), "generated_ids",
 		                    json_pack("[I,I]", (json_int_t)ids->first,
 		                              (json_int_t)(ids->first + ids->reserved - 1)));
 	if (!stated)
-		meta_clear_id_ranges(pieces);
+		meta_clear_id_ranges(data_files);
 }

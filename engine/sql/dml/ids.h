@@ -23,9 +23,9 @@ int sql_ids_reserve(struct meta *m, struct sql_ids *ids, int64_t table, int64_t 
 /* The expression that gives each row its value. */
 int sql_ids_expression(int64_t first, json_t **ret, struct err *err);
 /* For a write whose greatest value is a generated one. Error 1213: the range is too small, and cannot be extended. */
-int sql_ids_extend(struct meta *m, struct sql_ids *ids, const json_t *pieces, uint64_t rows,
+int sql_ids_extend(struct meta *m, struct sql_ids *ids, const json_t *data_files, uint64_t rows,
                    struct err *err);
 /* Adds the ranges to the pieces, for the leader to check at the commit (meta/ids_conflict.h). stated: the user has given values. */
-void sql_ids_declare(const struct sql_ids *ids, bool stated, json_t *pieces);
+void sql_ids_declare(const struct sql_ids *ids, bool stated, json_t *data_files);
 
 #endif

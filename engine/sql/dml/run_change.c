@@ -109,12 +109,12 @@ static int number_rows(struct change *c, const struct sql_query_context *cx,
 	return build(c, cx, txn, err);
 }
 
-static int written(void *arg, json_t *pieces, uint64_t rows, struct err *err)
+static int written(void *arg, json_t *data_files, uint64_t rows, struct err *err)
 {
 	const struct change *c = arg;
 	(void)rows;
 	(void)err;
-	sql_ids_declare(&c->ids, c->states_ids, pieces);
+	sql_ids_declare(&c->ids, c->states_ids, data_files);
 	return 0;
 }
 
@@ -197,7 +197,7 @@ static int parse(struct change *c, const struct sql_query_context *cx, struct er
 	return rc == 0 && c->st->kind == SQL_STATEMENT_MERGE ? may_merge(c, err) : rc;
 }
 
-static int look_at_target(struct change *c, enum meta_txn_kind *ret, struct err *err)
+static int check_target(struct change *c, enum meta_txn_kind *ret, struct err *err)
 {
 	struct meta *m = c->s->server->meta;
 	meta_rdlock(m);
@@ -229,7 +229,7 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 	if (rc == 0)
 		rc = parse(&c, &cx, err);
 	if (rc == 0)
-		rc = look_at_target(&c, &insert.kind, err);
+		rc = check_target(&c, &insert.kind, err);
 	insert.db = c.db;
 	insert.copies = data_is(c.statement, "kind", "DELETE");
 	if (rc == 0)

@@ -335,7 +335,7 @@ static int maintain(struct sql_server *server, const json_t *table, struct err *
 	return paused ? 0 : apply_condition(server, table, err);
 }
 
-void sql_partition_upkeep(struct sql_server *server)
+void sql_maintain_partitions(struct sql_server *server)
 {
 	_cleanup_json_ json_t *tables = json_array();
 	size_t at = 0;

@@ -21,6 +21,6 @@ void sql_expiry_pause(struct sql_session *s, const json_t *tables);
 /* Warns if the properties expire partitions by age, but the table's partitions have none; or if one rule overrides another. */
 void sql_expiry_warn(struct sql_session *s, const char *db, const char *name,
                      const json_t *properties);
-void sql_partition_upkeep(struct sql_server *server);
+void sql_maintain_partitions(struct sql_server *server);
 
 #endif

@@ -10,7 +10,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
-enum { IDLE_MS = 50, BUSY_MS = 5, LOOK_MS = 1000, PARTITIONS_MS = 60 * 1000 };
+enum { IDLE_MS = 50, BUSY_MS = 5, POLL_MS = 1000, PARTITIONS_MS = 60 * 1000 };
 enum { FREED_MS = 20 * 60 * 1000 }; /* from when a table is given up until its files are gone */
 
 struct sql_maintenance {
@@ -23,18 +23,18 @@ struct sql_maintenance {
 static void *run(void *arg)
 {
 	struct sql_maintenance *u = arg;
-	int64_t next = clock_mono_ms() + LOOK_MS, minute = 0, hurry = 0, seen = 0;
+	int64_t next = clock_mono_ms() + POLL_MS, minute = 0, hurry = 0, seen = 0;
 	while (!atomic_load(&u->stop)) {
 		clock_sleep_ms(sql_compaction_tick(u->compaction) ? BUSY_MS : IDLE_MS);
 		if (clock_mono_ms() < next)
 			continue;
-		next = clock_mono_ms() + LOOK_MS;
+		next = clock_mono_ms() + POLL_MS;
 		meta_txn_sweep_own(u->server->meta);
 		int64_t applied = meta_last_applied(u->server->meta);
 		if (applied != seen || clock_real_ms() / PARTITIONS_MS != minute) {
 			seen = applied;
 			minute = clock_real_ms() / PARTITIONS_MS;
-			sql_partition_upkeep(u->server);
+			sql_maintain_partitions(u->server);
 		}
 		if (sql_trash_maintenance(u->server, clock_mono_ms() >= hurry))
 			hurry = clock_mono_ms() + FREED_MS;

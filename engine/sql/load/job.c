@@ -7,7 +7,7 @@
 #include "engine/parser/dialect/seal.h"
 #include "lib/data/json.h"
 
-enum { LOOK_MS = 20 };
+enum { POLL_MS = 20 };
 
 bool sql_job_stops(void *job)
 {
@@ -17,7 +17,7 @@ bool sql_job_stops(void *job)
 bool sql_job_sleep(struct sql_job *j, int64_t ms)
 {
 	for (struct deadline by = deadline_in(ms); !j->stop && !deadline_passed(by);)
-		clock_sleep_ms(LOOK_MS);
+		clock_sleep_ms(POLL_MS);
 	return !j->stop;
 }
 

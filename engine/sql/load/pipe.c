@@ -199,7 +199,7 @@ static int recognize(struct sql_job *j, struct s3_client *client, const struct s
 	json_object_set_new(object, "md5", json_string(content.etag));
 	if (loaded && (same || data_is(state, "md5", content.etag) ||
 	               (!*data_text(state, "md5") &&
-	                s3_folder_is_copy(data_text(state, "etag"), listed.etag))))
+	                s3_local_is_copy(data_text(state, "etag"), listed.etag))))
 		json_object_set_new(
 			changes, key,
 			json_pack("{s:s, s:s}", "etag", listed.etag, "md5", content.etag));

@@ -8,7 +8,7 @@
 #include "lib/data/json.h"
 
 enum {
-	LOOK_MS = 20,
+	POLL_MS = 20,
 	RESCAN_MS = 1000,
 	BATCH_JOBS_MAX = 5,
 	HISTORY_MAX = 2000,
@@ -173,7 +173,7 @@ static void *dispatch(void *arg)
 {
 	struct sql_jobs *all = arg;
 	struct meta *m = all->server->meta;
-	for (int64_t seen = 0, next = 0; !all->stop || all->runs.n; clock_sleep_ms(LOOK_MS)) {
+	for (int64_t seen = 0, next = 0; !all->stop || all->runs.n; clock_sleep_ms(POLL_MS)) {
 		bool leads = !all->stop && meta_leads(m);
 		reap(all, !leads);
 		sql_scan_release(false);

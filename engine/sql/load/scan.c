@@ -169,7 +169,7 @@ static int plan(struct sql_query *q, const json_t *request, json_t *answer)
 	if (q->bound->scans->table->storage == META_BUCKET &&
 	    sql_await_worker(q->cx, 1U << META_BE | 1U << META_CN, "connector read", q->err) < 0)
 		return q->err->code;
-	sql_query_look_at_nodes(q);
+	sql_query_list_nodes(q);
 	if (split(q, columns, answer) < 0)
 		return q->err->code;
 	return json_object_update_new(json_object_get(answer, "plan"),

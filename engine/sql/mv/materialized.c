@@ -250,7 +250,7 @@ static void add_last_refresh(struct sql_server *server, const struct meta_table 
                              struct sql_rows *rows)
 {
 	const char *error = ast_str(t->properties, SQL_MV_ERROR);
-	int64_t began = 0, ended = 0, whole = sql_mv_number(t->properties, SQL_MV_WHOLE),
+	int64_t began = 0, ended = 0, whole = sql_mv_number(t->properties, SQL_MV_ALL_FRESH),
 		recorded = *error ? sql_mv_number(t->properties, SQL_MV_ERROR_TS) : whole;
 	bool ran = sql_task_runs_last(server->task_runs, t->id, &began, &ended) &&
 	           (!ended || (*error ? ended + 1000 : ended) >= recorded);
@@ -281,7 +281,7 @@ void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
 		                   : data_get_bool(t->partitions->by, "list", false) ? "LIST"
 		                                                                     : "RANGE");
 		sql_rows_addf(rows, "%lld", (long long)t->id);
-		sql_rows_add_time(rows, sql_mv_number(t->properties, SQL_MV_WHOLE));
+		sql_rows_add_time(rows, sql_mv_number(t->properties, SQL_MV_ALL_FRESH));
 		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
 		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
 		sql_materialized_ddl(&ddl, t);

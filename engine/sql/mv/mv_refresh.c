@@ -85,13 +85,13 @@ static int choose(const struct sql_refresh *r, const struct rewrite_view *v, boo
 	                  : sql_mv_choose_current(v, r->quiet, chosen, err);
 	if (rc < 0)
 		return rc;
-	if (r->range && rc == SQL_MV_WHOLE_VIEW)
+	if (r->range && rc == SQL_MV_FULL_REFRESH)
 		sql_warn(r->session, 1618,
 		         "The whole view is refreshed, because its partitions do not follow those "
 		         "of "
 		         "a base table");
 	for (size_t i = 0; i < v->units.n; i++) {
-		chosen[i] = (chosen[i] || rc == SQL_MV_WHOLE_VIEW) &&
+		chosen[i] = (chosen[i] || rc == SQL_MV_FULL_REFRESH) &&
 		            (r->force || v->units.v[i].state != REWRITE_FRESH);
 		*ret_n += chosen[i];
 	}

@@ -12,7 +12,7 @@
 #include "lib/data/json.h"
 
 enum {
-	LOOK_MS = 1000,
+	POLL_MS = 1000,
 	AGAIN_MS = 10 * 1000,
 	RECORDED_S = 60, /* more frequent refreshes are not worth a catalog change each */
 	EVENT_LOOKS = 5, /* a file is there before its table has it */
@@ -90,7 +90,7 @@ static bool may_be_due(struct meta *m, const struct meta_table *t, struct due *d
 		return true;
 	}
 	bool deferred = (uint64_t)sql_mv_number(t->properties, SQL_MV_DEFERRED) == l->state &&
-	                !sql_mv_number(t->properties, SQL_MV_WHOLE);
+	                !sql_mv_number(t->properties, SQL_MV_ALL_FRESH);
 	bool polled = meta_is_external(ast_str(t->properties, SQL_MV_READS)) &&
 	              age / 1000 >= LAKE_FRESH_S && (l->at_ms || !deferred);
 	if (deferred && !l->at_ms)
@@ -185,10 +185,10 @@ static void look(struct sql_refresher *r)
 static void *run(void *arg)
 {
 	struct sql_refresher *r = arg;
-	for (int64_t next = clock_mono_ms() + LOOK_MS; !r->stop; clock_sleep_ms(50)) {
+	for (int64_t next = clock_mono_ms() + POLL_MS; !r->stop; clock_sleep_ms(50)) {
 		if (!atomic_exchange(&r->woken, false) && clock_mono_ms() < next)
 			continue;
-		next = clock_mono_ms() + LOOK_MS;
+		next = clock_mono_ms() + POLL_MS;
 		look(r);
 	}
 	return NULL;

@@ -98,7 +98,7 @@ int sql_mv_choose_units(const struct rewrite_view *v, const json_t *range, bool 
 {
 	struct meta_condition source = { 0 };
 	if (!find_source(v, &source))
-		return SQL_MV_WHOLE_VIEW;
+		return SQL_MV_FULL_REFRESH;
 	choose_replacements(v, chosen);
 	DATA_EACH(value, json_object_get(range, "values"))
 		if (choose_span(v, source, META_EQUAL, json_string_value(value), NULL, chosen,
@@ -164,18 +164,18 @@ int sql_mv_choose_current(const struct rewrite_view *v, bool automatic, bool *ch
 {
 	struct meta_condition source = { 0 };
 	if (!find_source(v, &source))
-		return SQL_MV_WHOLE_VIEW;
+		return SQL_MV_FULL_REFRESH;
 	const char *start = types_is_time(types_parse(source.type))
 	                            ? ast_str(v->properties, SQL_MV_EXPIRED)
 	                            : "";
 	int64_t limit = sql_mv_number(v->properties, "auto_refresh_partitions_limit");
-	bool filled = *start || sql_mv_number(v->properties, SQL_MV_WHOLE);
+	bool filled = *start || sql_mv_number(v->properties, SQL_MV_ALL_FRESH);
 	autofree char *newest =
 		automatic && filled && limit > 0 ? nth_newest(v, &source, limit) : NULL;
 	if (newest && strcmp(newest, start) > 0)
 		start = newest;
 	if (!*start)
-		return SQL_MV_WHOLE_VIEW;
+		return SQL_MV_FULL_REFRESH;
 	choose_replacements(v, chosen);
 	/* NULL has no age. */
 	const struct meta_partitions *p = v->fact->table->partitions;

@@ -10,7 +10,7 @@
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-enum { TYPE_NAME = 32, DECIMAL_WHOLE = 15, DECIMAL_SCALE = 6 };
+enum { TYPE_NAME = 32, DECIMAL_INTEGER_DIGITS = 15, DECIMAL_SCALE = 6 };
 
 /* Stands for a parameter in a key. No text that has a key contains it. */
 #define PLACEHOLDER '\1'
@@ -31,14 +31,14 @@ enum types_kind sql_parameter_string_type(struct str value)
 /* Written as the parser keeps it: with digits on both sides of the point, and no leading zero. */
 static bool is_short_decimal(struct str text)
 {
-	size_t whole = 0, digits = 0;
-	while (whole < text.len && text.p[whole] != '.')
-		whole++;
+	size_t integer_digits = 0, digits = 0;
+	while (integer_digits < text.len && text.p[integer_digits] != '.')
+		integer_digits++;
 	for (size_t i = 0; i < text.len; i++)
 		digits += isdigit((unsigned char)text.p[i]) != 0;
-	return whole && whole < digits && digits + 1 == text.len &&
-	       (whole == 1 || *text.p != '0') && whole <= DECIMAL_WHOLE &&
-	       digits - whole <= DECIMAL_SCALE;
+	return integer_digits && integer_digits < digits && digits + 1 == text.len &&
+	       (integer_digits == 1 || *text.p != '0') &&
+	       integer_digits <= DECIMAL_INTEGER_DIGITS && digits - integer_digits <= DECIMAL_SCALE;
 }
 
 /* The text of the token's value; NULL: it cannot be a parameter. */
@@ -200,7 +200,8 @@ static void mark_constant(const struct sql_parameters *p, const json_t *located,
 		if (pinned)
 			continue;
 		types_print(p->v[i].type == TYPES_DECIMAL
-		                    ? types_decimal(DECIMAL_WHOLE + DECIMAL_SCALE, DECIMAL_SCALE)
+		                    ? types_decimal(DECIMAL_INTEGER_DIGITS + DECIMAL_SCALE,
+		                                    DECIMAL_SCALE)
 		                    : types_of(p->v[i].type),
 		            type, sizeof(type));
 		json_object_set_new(e, AST_CANDIDATE,

@@ -4,7 +4,7 @@
  * bound statement. Neither holds files, so both survive loads. The tasks of a run are reused for the same text while its tables and
  * workers are unchanged; the users of the cache check that, and that no definition has changed. Entries expire after SQL_PLANS_MS.
  * Thread: safe. Limits: SQL_PLANS_MAX plans with files, or SQL_PLANS_LIGHT times as many short ones; the least recently used goes first.
- * SQL_PLANS_TEXT bytes of text, and about SQL_PLANS_PIECES rowsets and objects, in one. */
+ * SQL_PLANS_TEXT bytes of text, and about SQL_PLANS_FILES rowsets and objects, in one. */
 #ifndef ROOST_ENGINE_SQL_PLANS_H
 #define ROOST_ENGINE_SQL_PLANS_H
 
@@ -19,7 +19,7 @@ enum {
 	SQL_PLANS_MAX = 512,
 	SQL_PLANS_LIGHT = 8,
 	SQL_PLANS_TEXT = 64 * 1024,
-	SQL_PLANS_PIECES = 10000,
+	SQL_PLANS_FILES = 10000,
 	SQL_PLANS_MS = 600000,
 };
 
@@ -37,7 +37,7 @@ struct sql_plan {
 	size_t scan_width; /* of the query that the dag was made for */
 	uint64_t affinity; /* likewise */
 	bool repeatable;   /* its result is the same each time */
-	int64_t shaped;    /* meta_last_shaped() when it was made */
+	int64_t ddl_index; /* meta_last_shaped() when it was made */
 	int64_t made_ms;   /* set by the cache */
 };
 struct sql_plan *sql_plan_use(struct sql_plan *p); /* one more user */

@@ -31,20 +31,20 @@ static void commit_clear(struct commit *c)
 }
 
 /* == the net effect ========================================================================================== */
-static const char *name_of(const json_t *piece)
+static const char *name_of(const json_t *data_file)
 {
-	return data_text(piece, json_object_get(piece, "tablet") ? "id" : "key");
+	return data_text(data_file, json_object_get(data_file, "tablet") ? "id" : "key");
 }
 
 /* Leaves out the files that a later statement has replaced, and takes their names out of `gone`. */
-static void keep_final_pieces(struct commit *c, size_t at, struct map *gone)
+static void keep_final_files(struct commit *c, size_t at, struct map *gone)
 {
 	const struct sql_txn_part *from = &c->txn->parts.v[at];
 	struct meta_txn_part *to = &c->parts[at];
 	json_t *kept = json_array();
 	_cleanup_json_ json_t *left = json_array();
-	DATA_EACH(piece, from->pieces)
-		json_array_append(map_del(gone, name_of(piece)) ? left : kept, piece);
+	DATA_EACH(data_file, from->pieces)
+		json_array_append(map_del(gone, name_of(data_file)) ? left : kept, data_file);
 	to->pieces = kept;
 	to->rows = from->rows;
 	to->bytes = from->bytes;
@@ -53,9 +53,9 @@ static void keep_final_pieces(struct commit *c, size_t at, struct map *gone)
 	if (!json_array_size(left))
 		return;
 	to->rows = to->bytes = 0;
-	DATA_EACH(piece, kept) {
-		to->rows += (uint64_t)data_get_int(piece, "rows", 0);
-		to->bytes += (uint64_t)data_get_int(piece, "bytes", 0);
+	DATA_EACH(data_file, kept) {
+		to->rows += (uint64_t)data_get_int(data_file, "rows", 0);
+		to->bytes += (uint64_t)data_get_int(data_file, "bytes", 0);
 	}
 	json_array_append_new(c->superseded, json_pack("{s:I, s:O}", "table",
 	                                               (json_int_t)from->table, "files", left));
@@ -106,7 +106,7 @@ static void assemble(struct commit *c)
 			map_put(gone, json_string_value(name), gone);
 	}
 	for (size_t i = 0; i < c->n; i++)
-		keep_final_pieces(c, i, gone);
+		keep_final_files(c, i, gone);
 	for (size_t i = 0; i < c->n; i++)
 		if (all[i].gone)
 			collect_gone(c, i, gone);

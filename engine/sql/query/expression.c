@@ -149,9 +149,10 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 	if (!expression)
 		return 0;
 	const struct sql_query_context cx = sql_session_context(s);
-	const char *said = data_text(expression, "text");
-	autofree char *text = declared ? xasprintf("SELECT CAST((%s) AS %s) FROM t", said, declared)
-	                               : xasprintf("SELECT (%s) FROM t", said);
+	const char *written = data_text(expression, "text");
+	autofree char *text =
+		declared ? xasprintf("SELECT CAST((%s) AS %s) FROM t", written, declared)
+			 : xasprintf("SELECT (%s) FROM t", written);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *own = json_deep_copy(columns);
 	bool zoned = false;
@@ -161,7 +162,7 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 		json_object_set_new(expression, "zone", json_string(cx.zone));
 	if (rc == 0)
 		rc = translate(&q, own, expression);
-	return rc < 0 ? err_wrap(err, "%.200s", said) : 0;
+	return rc < 0 ? err_wrap(err, "%.200s", written) : 0;
 }
 
 int sql_expressions_compile(struct sql_session *s, json_t *definition, struct err *err)

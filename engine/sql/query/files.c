@@ -60,7 +60,7 @@ static int ask(struct sql_query *q, const json_t *message, json_t **ret, struct 
 	const struct coord_node *node = NULL;
 	if (sql_await_worker(q->cx, 1U << META_BE | 1U << META_CN, "FILES()", err) < 0)
 		return err->code;
-	sql_query_look_at_nodes(q);
+	sql_query_list_nodes(q);
 	for (size_t i = 0; i < q->n_nodes; i++)
 		if (!node || q->nodes[i].role == META_CN)
 			node = &q->nodes[i];

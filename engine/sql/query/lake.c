@@ -110,12 +110,12 @@ static int no_table(void *arg, const char *db, const char *name, struct plan_tab
 }
 
 /* said: as parser/query/from.c writes it. *ret: a version's text, or a time's ms. */
-static int as_of(struct sql_query *q, const char *said, json_t **ret)
+static int as_of(struct sql_query *q, const char *period, json_t **ret)
 {
 	_cleanup_(plan_query_freep) struct plan_query *bound = NULL;
-	bool time = *said == 'T';
-	autofree char *select =
-		xasprintf("SELECT CAST(%s AS %s)", said + !!*said, time ? "DATETIME" : "VARCHAR");
+	bool time = *period == 'T';
+	autofree char *select = xasprintf("SELECT CAST(%s AS %s)", period + !!*period,
+	                                  time ? "DATETIME" : "VARCHAR");
 	json_t *node = NULL;
 	int rc = sql_query_parse_text(q, "", q->cx->modes, str_of(select), &node);
 	if (rc == 0)
@@ -124,7 +124,7 @@ static int as_of(struct sql_query *q, const char *said, json_t **ret)
 	if (rc < 0)
 		return rc;
 	json_t *e = ast_alias(json_incref(data_get(bound->node, "select_list.0")), "");
-	const char *zone = *q->cx->zone && !str_ends(str_of(said), " UTC'") ? q->cx->zone : "UTC";
+	const char *zone = *q->cx->zone && !str_ends(str_of(period), " UTC'") ? q->cx->zone : "UTC";
 	if (time)
 		e = ast_new_call1("epoch_ms",
 		                  ast_new_function("roost_convert_tz",
@@ -136,7 +136,7 @@ static int as_of(struct sql_query *q, const char *said, json_t **ret)
 	return data_get_str(*ret, "0") || data_get_int(*ret, "0", 0)
 	               ? 0
 	               : err_set(q->err, SQL_ERR(1064), "AS OF %s is not a valid %s",
-	                         said + !!*said, time ? "time" : "version");
+	                         period + !!*period, time ? "time" : "version");
 }
 
 /* == tables ================================================================================================== */

@@ -13,9 +13,9 @@
 #define SQL_MV_DB "roost.mv_db"       /* these three: of the session that made it */
 #define SQL_MV_MODE "roost.mv_mode"
 #define SQL_MV_ZONE "roost.mv_zone"
-#define SQL_MV_TYPES "roost.mv_types"   /* of the columns that it read then */
-#define SQL_MV_WHOLE "roost.mv_whole"   /* ms: when all of it was fresh last */
-#define SQL_MV_PLACES "roost.mv_places" /* "bucket/folder" of external tables, one a line */
+#define SQL_MV_TYPES "roost.mv_types"     /* of the columns that it read then */
+#define SQL_MV_ALL_FRESH "roost.mv_whole" /* ms: when all of it was fresh last */
+#define SQL_MV_PLACES "roost.mv_places"   /* "bucket/folder" of external tables, one a line */
 
 #define SQL_MV_INLINED "roost.mv_inlined" /* sql_query.inlined when its query last fitted */
 #define SQL_MV_ROUNDS "roost.mv_rounds"   /* not "": an upgrade changed the type of a result */

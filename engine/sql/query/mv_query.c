@@ -67,8 +67,8 @@ int sql_mv_step_plan(struct sql_query *q)
 		if (strcmp(v->units.v[i].key, s->key) == 0)
 			s->unit = &v->units.v[i];
 	s->last = v->due == (s->unit->state != REWRITE_FRESH);
-	bool merge = s->unit->state != REWRITE_STALE && v->fact && !s->r->force && !q->whole &&
-	             !rewrite_match(q->bound, v, true, &m);
+	bool merge = s->unit->state != REWRITE_STALE && v->fact && !s->r->force &&
+	             !q->single_node && !rewrite_match(q->bound, v, true, &m);
 	if (!merge)
 		s->unit->state = REWRITE_STALE;
 	rewrite_narrow(v, s->unit);
@@ -91,13 +91,14 @@ int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part 
 			"The materialized view was renamed during the refresh; refresh it again");
 	json_t *rows = json_array();
 	int64_t version;
-	DATA_EACH(piece, part.pieces)
-		json_array_append(rows, data_get(piece, data_get(piece, "key") ? "key" : "id"));
+	DATA_EACH(data_file, part.pieces)
+		json_array_append(rows,
+		                  data_get(data_file, data_get(data_file, "key") ? "key" : "id"));
 	_cleanup_json_ json_t *gone = data_keys(s->unit->rows),
 			      *set = rewrite_refresh_state(&s->v, s->unit, rows);
 	json_object_set(set, SQL_MV_PLACES, json_object_get(s->v.properties, SQL_MV_PLACES));
 	if (s->last)
-		json_object_set_new(set, SQL_MV_WHOLE, json_sprintf("%lld", (long long)s->ts));
+		json_object_set_new(set, SQL_MV_ALL_FRESH, json_sprintf("%lld", (long long)s->ts));
 	part.gone = gone;
 	part.properties = set;
 	part.read = s->version;

@@ -129,7 +129,7 @@ static const char *evaluate(const struct sql_query *q, struct choice *c)
 {
 	const json_t *p = c->v.properties;
 	struct str how = str_of(ast_str(p, "query_rewrite_consistency"));
-	int64_t whole = sql_mv_number(p, SQL_MV_WHOLE),
+	int64_t whole = sql_mv_number(p, SQL_MV_ALL_FRESH),
 		seconds = sql_mv_number(p, "mv_rewrite_staleness_second");
 	bool loose = str_caseeqs(how, "loose") || str_caseeqs(how, "force_mv") ||
 	             (seconds && (clock_real_ms() - whole) / 1000 < seconds);
@@ -210,6 +210,6 @@ void sql_query_rewrite(struct sql_query *q)
 		vec_push(&q->views.versions,
 		         ((struct coord_version){ q->bound->tables[i]->id,
 		                                  q->bound->tables[i]->version }));
-	free(q->views.told);
-	q->views.told = xasprintf("%s%s", buf_cstr(&used), buf_cstr(&others));
+	free(q->views.explanation);
+	q->views.explanation = xasprintf("%s%s", buf_cstr(&used), buf_cstr(&others));
 }

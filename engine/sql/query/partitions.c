@@ -164,11 +164,11 @@ static int choose_by_values(const struct plan_table *t, const json_t *values, bo
 	return 0;
 }
 
-static int choose(const struct plan_table *t, const json_t *said, bool *chosen, struct err *err)
+static int choose(const struct plan_table *t, const json_t *named, bool *chosen, struct err *err)
 {
-	if (json_is_object(json_array_get(said, 0)))
-		return choose_by_values(t, said, chosen, err);
-	DATA_EACH(name, said) {
+	if (json_is_object(json_array_get(named, 0)))
+		return choose_by_values(t, named, chosen, err);
+	DATA_EACH(name, named) {
 		size_t at = meta_partition_called(t->partitions, data_str(name));
 		if (at == t->partitions->n)
 			return err_set(err, SQL_ERR(1735), "Unknown partition '%.*s' in table '%s'",
@@ -178,8 +178,8 @@ static int choose(const struct plan_table *t, const json_t *said, bool *chosen, 
 	return 0;
 }
 
-int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, struct plan_table *t,
-                           json_t **ret_ids, struct err *err)
+int sql_partitions_written(const struct sql_insert *in, const json_t *data_files,
+                           struct plan_table *t, json_t **ret_ids, struct err *err)
 {
 	struct meta_partitions *p = meta_partitions_own(&t->partitions);
 	if (!p) /* it is one, of its own name */
@@ -187,13 +187,13 @@ int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, st
 		               ? 0
 		               : err_set(err, SQL_ERR(1747), "Table %s.%s is not partitioned",
 		                         t->db, t->name);
-	DATA_EACH(piece, pieces)
-		(void)meta_partition_holding(p, json_object_get(piece, "partition"));
+	DATA_EACH(data_file, data_files)
+		(void)meta_partition_holding(p, json_object_get(data_file, "partition"));
 	autofree bool *chosen = xcalloc(p->n + 1, sizeof(*chosen));
 	if (choose(t, in->partitions, chosen, err) < 0)
 		return err->code;
-	DATA_EACH(piece, pieces) {
-		size_t at = meta_partition_holding(p, json_object_get(piece, "partition"));
+	DATA_EACH(data_file, data_files) {
+		size_t at = meta_partition_holding(p, json_object_get(data_file, "partition"));
 		if (in->partitions && !chosen[at])
 			return err_set(err, SQL_ERR(1748),
 			               "A row belongs to partition %s, which is not in the "

@@ -16,8 +16,8 @@ int sql_partitions_classify(struct sql_query *q, struct str query, enum meta_row
 
 /* Of INSERT … PARTITION and dynamic_overwrite: refuses written pieces that lie elsewhere, and leaves in t what they replace.
  * *ret_ids: of the existing partitions that are replaced; NULL if the table has no partitions. */
-int sql_partitions_written(const struct sql_insert *in, const json_t *pieces, struct plan_table *t,
-                           json_t **ret_ids, struct err *err);
+int sql_partitions_written(const struct sql_insert *in, const json_t *data_files,
+                           struct plan_table *t, json_t **ret_ids, struct err *err);
 
 /* Under meta's lock: what holds for the rows of those and no others, in a session of that zone. */
 int sql_partitions_condition(const struct meta_table *t, const json_t *names, const char *zone,

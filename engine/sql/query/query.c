@@ -54,7 +54,7 @@ void sql_query_free(struct sql_query *q)
 	if (q->ticket)
 		admit_leave(q->ticket);
 	free(q->nodes);
-	free(q->views.told);
+	free(q->views.explanation);
 	vec_free(&q->views.versions);
 	sql_parameters_clear(&q->parameters);
 	sql_plan_drop(q->generic);
@@ -66,7 +66,7 @@ void sql_query_free(struct sql_query *q)
 
 int sql_query_normalise(struct sql_query *q, struct str sql)
 {
-	q->said = sql;
+	q->source = sql;
 	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX);
 	return qp_canonical(sql, &q->text, q->err);
 }
@@ -105,8 +105,8 @@ int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, st
 	_cleanup_json_ json_t *node = NULL;
 	int rc = qp_parse(text, &options, &node, q->err);
 	if (rc < 0 && text.p == q->text.p &&
-	    q->said.p) /* for the position in the user's own text */
-		(void)qp_parse(q->said, &options, &node, q->err);
+	    q->source.p) /* for the position in the user's own text */
+		(void)qp_parse(q->source, &options, &node, q->err);
 	if (rc < 0)
 		return rc;
 	rc = allow_tree(q, db, options.metadata, node);
@@ -117,7 +117,7 @@ int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, st
 int sql_query_take_tree(struct sql_query *q, struct str sql, const json_t *tree)
 {
 	const char *db = q->cx->db ? q->cx->db : "";
-	q->said = sql;
+	q->source = sql;
 	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX + 1);
 	q->ast = json_deep_copy(tree);
 	q->momentary = true;
@@ -236,7 +236,7 @@ void sql_query_add_volumes(struct sql_query *q)
 static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	q->shaped = meta_last_shaped(cx->server->meta);
+	q->ddl_index = meta_last_shaped(cx->server->meta);
 	coord_dag_free(TAKE_PTR(q->dag));
 	profile_set_stages(cx->server->profiles, &q->watch, NULL);
 	if (q->generic_state == SQL_GENERIC_CACHED)
@@ -250,12 +250,12 @@ static int plan(struct sql_query *q)
 	free(q->types);
 	q->types = sql_result_types(q->bound->types,
 	                            q->bound->n_names); /* planning takes the tree apart */
-	if (cx->rewrites && !q->whole && !(cx->txn && cx->txn->open))
+	if (cx->rewrites && !q->single_node && !(cx->txn && cx->txn->open))
 		sql_query_rewrite(q);
 	if (q->views.used)
 		sql_query_prune(q);
 	sql_query_add_volumes(q);
-	sql_query_look_at_nodes(q);
+	sql_query_list_nodes(q);
 	struct plan_input in = { .nodes = q->nodes,
 		                 .n_nodes = q->n_nodes,
 		                 .s3_json = cx->server->s3_json,
@@ -265,12 +265,13 @@ static int plan(struct sql_query *q)
 		                 .explains = q->explains,
 		                 .one_writer = q->output && sql_query_has_one_writer(q),
 		                 .auto_increment = q->auto_increment,
-		                 .optimise = q->whole ? NULL : sql_query_optimise,
+		                 .optimise = q->single_node ? NULL : sql_query_optimise,
 		                 .optimise_arg = q,
 		                 .count = count,
 		                 .terms = sql_query_exchange(q),
 		                 .stats = cx->server->stats,
-		                 .cache = cx->cached && !q->whole && !cx->txn ? &cx->cache : NULL,
+		                 .cache = cx->cached && !q->single_node && !cx->txn ? &cx->cache
+		                                                                    : NULL,
 		                 .everywhere_rows = cx->server->everywhere_rows,
 		                 .preagg_rows = meta_level_reached(cx->server->meta, META_LEVEL_13)
 		                                        ? cx->preagg_rows
@@ -283,7 +284,7 @@ static int plan(struct sql_query *q)
 	rc = plan_make(q->bound, &in, &q->dag, q->err);
 	if (rc < 0)
 		return rc;
-	q->dag->views = TAKE_PTR(q->views.told);
+	q->dag->views = TAKE_PTR(q->views.explanation);
 	for (size_t i = 0; i < q->views.versions.n; i++)
 		coord_dag_version(q->dag, q->views.versions.v[i].table,
 		                  q->views.versions.v[i].version);
@@ -320,8 +321,8 @@ int sql_query_plan(struct sql_query *q)
 	if (sql_lake_was_stale(q, rc))
 		rc = plan(q);
 	if (rc < 0 && q->views.used) { /* the view may lie on a node that is away */
-		q->whole = true;
-		free(TAKE_PTR(q->views.told));
+		q->single_node = true;
+		free(TAKE_PTR(q->views.explanation));
 		rc = plan(q);
 	}
 	if (rc == 0 && sql_query_shuffle_dominates(q))
@@ -334,7 +335,7 @@ int sql_query_plan(struct sql_query *q)
 		rc = plan(q);
 	}
 	if (rc == 0)
-		sql_query_tell_choice(q, &chosen);
+		sql_query_explain_choice(q, &chosen);
 	return rc;
 }
 
@@ -345,7 +346,7 @@ static bool is_refused(struct sql_query *q, int rc)
 	enum {
 		ONE_NODE_VALUES = 1000 * 1000 * 1000
 	}; /* a larger write would be gathered only to fail again */
-	if (rc != SQL_ERR(1064) || q->whole || !q->dag->n_stages)
+	if (rc != SQL_ERR(1064) || q->single_node || !q->dag->n_stages)
 		return false;
 	bool generic = q->planned && q->planned->generic;
 	bool refused = (q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
@@ -356,7 +357,7 @@ static bool is_refused(struct sql_query *q, int rc)
 	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
-	q->whole |= refused;
+	q->single_node |= refused;
 	q->refused |= refused;
 	return refused;
 }
@@ -519,7 +520,7 @@ static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql
 	if (!q.explains)
 		sql_query_watch(&q, sql, NULL);
 	if (kind == SQL_QUERY_SELECT) {
-		sql_query_look(&q);
+		sql_query_find_generic(&q);
 		return sql_query_watched(&q, run_select(&q, sql));
 	}
 	if (kind == SQL_QUERY_DISCARD) {

@@ -93,7 +93,7 @@ struct coord_node *sql_query_compute_nodes(const void *query, size_t *ret_n)
 	return nodes;
 }
 
-void sql_query_look_at_nodes(struct sql_query *q)
+void sql_query_list_nodes(struct sql_query *q)
 {
 	size_t n = 0;
 	struct cluster_node *all =
@@ -265,7 +265,7 @@ static void follow_grant(struct sql_query *q)
 static bool is_current(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	if (d->guessed || q->shaped != meta_last_shaped(q->cx->server->meta) ||
+	if (d->guessed || q->ddl_index != meta_last_shaped(q->cx->server->meta) ||
 	    !sql_query_is_current(q, d->versions, d->n_versions))
 		return false;
 	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));
@@ -311,7 +311,7 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 		follow_grant(q);
 		if (waits || (clock_mono_ms() - before > REPLAN_AFTER_MS && !is_current(q)) ||
 		    !is_as_planned(q)) {
-			sql_query_look_again(q);
+			sql_query_refresh_generic(q);
 			rc = sql_query_from_generic(q) ? 0 : sql_query_plan(q);
 		}
 		if (rc < 0 || !q->dag->needs_cn)
@@ -338,11 +338,11 @@ int sql_query_first_plan(struct sql_query *q)
 	if (!server->planning || known.work_ms < ADMIT_TINY_MS)
 		return sql_query_plan_shared(q);
 	int64_t from = begin_wait(q);
-	uint64_t pass = admit_gate_enter(server->planning, q->cancelled, q->cancelled_arg);
+	uint64_t pass = admit_limiter_enter(server->planning, q->cancelled, q->cancelled_arg);
 	end_wait(q, from);
 	if (!pass)
 		return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
 	rc = sql_query_plan_shared(q);
-	admit_gate_leave(server->planning, pass);
+	admit_limiter_leave(server->planning, pass);
 	return rc;
 }

@@ -2,7 +2,7 @@
 #include "engine/scheduler/admit/admit.h"
 #include "engine/sql/query/query_priv.h"
 
-enum { LOOK_MS = 200 };
+enum { POLL_MS = 200 };
 
 /* The first that it computes stands for all; NULL: none. */
 static const struct cache_key *first_entry(const struct coord_dag *d)
@@ -26,7 +26,7 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 	admit_used(q->ticket, 1);
 	admit_leave(TAKE_PTR(q->ticket));
 	profile_enter(&q->watch, PROFILE_QUEUED);
-	while (cache_wait(cache, key, LOOK_MS) && !deadline_passed(by))
+	while (cache_wait(cache, key, POLL_MS) && !deadline_passed(by))
 		if (q->cancelled && q->cancelled(q->cancelled_arg))
 			return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
 	profile_enter(&q->watch, PROFILE_PLANNING);

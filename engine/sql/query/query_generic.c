@@ -9,7 +9,7 @@
 static bool serves_now(const struct sql_server *server, const struct sql_plan *p,
                        const struct sql_parameters *parameters)
 {
-	return p && p->generic && p->shaped == meta_last_shaped(server->meta) &&
+	return p && p->generic && p->ddl_index == meta_last_shaped(server->meta) &&
 	       sql_generic_serves(p->generic, parameters);
 }
 
@@ -33,7 +33,7 @@ void sql_known_clear(struct sql_known *k)
 	sql_plan_drop(TAKE_PTR(k->plan));
 }
 
-void sql_query_look(struct sql_query *q)
+void sql_query_find_generic(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct sql_plans *plans = cx->server->plans;
@@ -44,7 +44,8 @@ void sql_query_look(struct sql_query *q)
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = sql_plans_get(plans, key);
 	if (!p) {
 		sql_plans_put(plans, key, &(struct sql_plan){ 0 });
-	} else if (p->shaped != meta_last_shaped(cx->server->meta) || !(p->generic || p->refused)) {
+	} else if (p->ddl_index != meta_last_shaped(cx->server->meta) ||
+	           !(p->generic || p->refused)) {
 		q->generic_state = SQL_GENERIC_DUE;
 	} else if (p->generic && sql_generic_serves(p->generic, &q->parameters)) {
 		q->generic_state = SQL_GENERIC_CACHED;
@@ -54,12 +55,12 @@ void sql_query_look(struct sql_query *q)
 	}
 }
 
-void sql_query_look_again(struct sql_query *q)
+void sql_query_refresh_generic(struct sql_query *q)
 {
 	const struct sql_server *server = q->cx->server;
 	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
 	if (!q->generic || q->planned != q->generic || q->bound || q->generic->generic->lookup ||
-	    q->generic->shaped == meta_last_shaped(server->meta))
+	    q->generic->ddl_index == meta_last_shaped(server->meta))
 		return;
 	_cleanup_(sql_plan_dropp) struct sql_plan *p =
 		sql_plans_get(server->plans, buf_cstr(&q->parameters.key));
@@ -86,7 +87,7 @@ static bool may_cache(const struct sql_query *q, int64_t rows)
 }
 
 /* A larger scan, or another session, may deserve hints or the query cache. */
-static bool is_outgrown(const struct sql_query *q, const struct sql_generic *g, int64_t rows)
+static bool needs_new_plan(const struct sql_query *q, const struct sql_generic *g, int64_t rows)
 {
 	enum { GROWTH = 4, FEW_ROWS = 100000 };
 	return rows / GROWTH > g->scan_rows + FEW_ROWS ||
@@ -123,7 +124,7 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 	if (g->shared_data)
 		sql_query_add_volumes(q);
 	if (!maker)
-		sql_query_look_at_nodes(q);
+		sql_query_list_nodes(q);
 	q->bound = bound;
 	const struct plan_input in = { .nodes = q->nodes,
 		                       .n_nodes = q->n_nodes,
@@ -161,8 +162,8 @@ bool sql_query_from_generic(struct sql_query *q)
 	if (q->reader.meta)
 		meta_reader_begin(q->reader.meta, &q->reader);
 	_cleanup_(coord_dag_freep) struct coord_dag *d = task_of(q, g, values, NULL);
-	if (!d || q->generic->shaped != meta_last_shaped(server->meta) ||
-	    is_outgrown(q, g, d->cost.scan_rows)) {
+	if (!d || q->generic->ddl_index != meta_last_shaped(server->meta) ||
+	    needs_new_plan(q, g, d->cost.scan_rows)) {
 		q->generic_state = SQL_GENERIC_DUE;
 		return false;
 	}
@@ -172,7 +173,7 @@ bool sql_query_from_generic(struct sql_query *q)
 	q->dag = TAKE_PTR(d);
 	sql_plan_drop(q->planned);
 	q->planned = sql_plan_use(q->generic);
-	q->shaped = q->generic->shaped;
+	q->ddl_index = q->generic->ddl_index;
 	sql_generic_used++;
 	return true;
 }
@@ -183,7 +184,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 		return false;
 	_cleanup_(plan_query_freep) struct plan_query *bound =
 		plan_generic_query(q->generic->generic->plan, catalog, q->parameters.texts);
-	if (!bound || q->generic->shaped != meta_last_shaped(q->cx->server->meta))
+	if (!bound || q->generic->ddl_index != meta_last_shaped(q->cx->server->meta))
 		return false;
 	q->bound = TAKE_PTR(bound);
 	q->is_volatile |= !q->generic->repeatable;
@@ -261,7 +262,7 @@ static bool was_made_meanwhile(const struct sql_query *q)
 {
 	_cleanup_(sql_plan_dropp) struct sql_plan *p =
 		sql_plans_get(q->cx->server->plans, buf_cstr(&q->parameters.key));
-	return p && p->shaped == q->shaped && (p->generic || p->refused);
+	return p && p->ddl_index == q->ddl_index && (p->generic || p->refused);
 }
 
 void sql_query_keep_generic(struct sql_query *q)
@@ -272,10 +273,10 @@ void sql_query_keep_generic(struct sql_query *q)
 	if (q->momentary || q->warned || q->refused || reads_external(q))
 		return;
 	const bool one_task = is_one_task(q);
-	if (q->generic && q->generic->shaped == q->shaped &&
+	if (q->generic && q->generic->ddl_index == q->ddl_index &&
 	    (!one_task || awaits_views(q, q->generic->generic)))
 		return;
-	if ((!q->generic || q->generic->shaped != q->shaped) && was_made_meanwhile(q))
+	if ((!q->generic || q->generic->ddl_index != q->ddl_index) && was_made_meanwhile(q))
 		return;
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;

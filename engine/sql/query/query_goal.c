@@ -179,7 +179,7 @@ void sql_query_narrow(struct sql_query *q)
 		keep_preferred(q, width, q->statement % (busy + 1));
 }
 
-void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w)
+void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w)
 {
 	const struct coord_terms *terms = sql_query_exchange(q);
 	struct coord_dag *d = q->dag;

@@ -232,7 +232,7 @@ int sql_insert_parse(struct sql_query *q, const struct sql_insert *in)
 	q->sources = in->sources;
 	q->subset = in->subset;
 	q->step = in->step;
-	q->whole = in->single_node;
+	q->single_node = in->single_node;
 	q->auto_increment = in->auto_increment && !in->partial;
 	q->momentary = in->sources != NULL;
 	q->cancelled = in->cancelled;

@@ -28,7 +28,7 @@ bool sql_query_is_current(const struct sql_query *q, const struct coord_version 
 
 struct sql_plan sql_query_entry(const struct sql_query *q)
 {
-	struct sql_plan p = { .shaped = q->shaped,
+	struct sql_plan p = { .ddl_index = q->ddl_index,
 		              .repeatable = sql_query_is_repeatable(q),
 		              .n_names = q->bound->n_names,
 		              .types = sql_result_types(q->types, q->bound->n_names),
@@ -93,8 +93,8 @@ bool sql_query_from_plans(struct sql_query *q)
 		return false;
 	q->scan_width = p->scan_width;
 	q->affinity = p->affinity;
-	sql_query_look_at_nodes(q);
-	if (p->shaped != meta_last_shaped(q->cx->server->meta) || !same_nodes(q, p->dag) ||
+	sql_query_list_nodes(q);
+	if (p->ddl_index != meta_last_shaped(q->cx->server->meta) || !same_nodes(q, p->dag) ||
 	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
 		sql_plan_drop(p);
 		return false;
@@ -103,11 +103,11 @@ bool sql_query_from_plans(struct sql_query *q)
 	q->dag = coord_dag_use(p->dag);
 	sql_plan_drop(q->planned);
 	q->planned = p;
-	q->shaped = p->shaped;
+	q->ddl_index = p->ddl_index;
 	return true;
 }
 
-static size_t pieces(const struct coord_dag *d)
+static size_t count_files(const struct coord_dag *d)
 {
 	enum { OBJECT_TEXT = 128 }; /* about */
 	size_t n = 0, k;
@@ -142,8 +142,8 @@ void sql_query_keep_plan(struct sql_query *q)
 	bool small = d->n_stages < 2 && !d->cached.pieces &&
 	             q->generic_state != SQL_GENERIC_REFUSED &&
 	             !q->views.used; /* it has, or may get, a generic plan */
-	if (q->momentary || q->warned || q->whole || d->guessed || !d->n_stages || small ||
-	    q->batch.partial || !outlasts_its_run(q) || pieces(d) > SQL_PLANS_PIECES)
+	if (q->momentary || q->warned || q->single_node || d->guessed || !d->n_stages || small ||
+	    q->batch.partial || !outlasts_its_run(q) || count_files(d) > SQL_PLANS_FILES)
 		return;
 	autofree char *key = key_of(q);
 	if (!key)
@@ -159,12 +159,12 @@ void sql_query_keep_plan(struct sql_query *q)
 
 int sql_query_plan_shared(struct sql_query *q)
 {
-	enum { SHAPES = 1024, WAIT_MS = 50 };
-	static _Atomic uint64_t cached_shapes[SHAPES]; /* no other statement waits */
+	enum { DIGESTS = 1024, WAIT_MS = 50 };
+	static _Atomic uint64_t cached_digests[DIGESTS]; /* no other statement waits */
 	struct cache *cache = q->cx->server->cache;
 	struct cache_key claim = { .pieces = &q->statement, .n = 1 };
 	bool expected = q->cx->cached && cache && !q->analyzes &&
-	                cached_shapes[q->statement % SHAPES] == q->statement;
+	                cached_digests[q->statement % DIGESTS] == q->statement;
 	autofree char *key = expected ? key_of(q) : NULL;
 	if (key)
 		cache_digest(cache, key, claim.digest);
@@ -173,7 +173,7 @@ int sql_query_plan_shared(struct sql_query *q)
 		(void)cache_wait(cache, &claim, WAIT_MS);
 	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
 	if (rc == 0 && !q->planned && q->dag->cached.pieces) {
-		cached_shapes[q->statement % SHAPES] = q->statement;
+		cached_digests[q->statement % DIGESTS] = q->statement;
 		if (mine)
 			sql_query_keep_plan(q);
 	}

@@ -28,7 +28,7 @@ enum sql_generic_state {
 struct sql_query {
 	const struct sql_query_context *cx;
 	struct sql_sink *sink; /* NULL: an INSERT */
-	struct str said;       /* as it came */
+	struct str source;     /* as it came */
 	struct buf text;       /* normalised */
 	json_t *ast;           /* allowed, not bound */
 	struct plan_query *bound;
@@ -44,7 +44,7 @@ struct sql_query {
 	struct sql_mv_step *step; /* of a refresh, or NULL */
 	struct {                  /* materialized ones */
 		bool used;
-		char *told;
+		char *explanation;
 		VEC(struct coord_version) versions; /* that the choice depends on */
 	} views;
 	struct buf redacted; /* the text of watch.sql */
@@ -55,7 +55,7 @@ struct sql_query {
 	struct sql_parameters parameters; /* of a SELECT */
 	enum sql_generic_state generic_state;
 	struct sql_plan *generic; /* that serves it, or NULL */
-	int64_t shaped;           /* meta_last_shaped() before it was planned */
+	int64_t ddl_index;        /* meta_last_shaped() before it was planned */
 	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
 	unsigned variant;         /* of its text's plans */
 	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
@@ -71,7 +71,7 @@ struct sql_query {
 	const struct sql_source *sources; /* or NULL */
 	const struct sql_subset *subset;  /* of its target, or NULL */
 	struct sql_txn *txn;              /* a snapshot of its own while it is bound, or NULL */
-	bool whole;                       /* no statement of the planner's own: one was refused */
+	bool single_node;                 /* no statement of the planner's own: one was refused */
 	bool refused;                     /* that was why */
 	uint64_t statement;               /* sql_statement_digest() */
 	int64_t warehouse, node_memory;   /* the second: for queries, of the largest of nodes */
@@ -108,7 +108,7 @@ static inline bool sql_query_is_profiled(const struct sql_query *q)
 void sql_query_free(struct sql_query *q); /* what it owns */
 int sql_query_normalise(struct sql_query *q, struct str sql);
 /* The workers that may be given tasks, as they are now. */
-void sql_query_look_at_nodes(struct sql_query *q);
+void sql_query_list_nodes(struct sql_query *q);
 struct coord_node *sql_query_compute_nodes(const void *query, size_t *ret_n); /* for coord_job */
 /* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
 int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
@@ -159,7 +159,7 @@ struct plan_width sql_query_width(struct sql_query *q); /* once it is planned fo
 /* Whether its plan exchanges so many rows between CNs that this costs more than all its other work. */
 bool sql_query_shuffle_dominates(const struct sql_query *q);
 void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->nodes */
-void sql_query_tell_choice(struct sql_query *q, const struct plan_width *w);
+void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w);
 
 /* query_admit.c. Its first plan, from what is kept or when it is its turn to plan. */
 int sql_query_first_plan(struct sql_query *q);
@@ -173,9 +173,9 @@ int sql_query_claim(struct sql_query *q, struct str sql);
 void sql_query_unclaim(struct sql_query *q);
 
 /* query_generic.c: looks up its key; sql_query_plan() from a generic plan, false if none serves; makes one after a run. */
-void sql_query_look(struct sql_query *q);
+void sql_query_find_generic(struct sql_query *q);
 /* After a wait. DDL, such as adding a node, outdates the plans of all waiting queries, and only the first need make a new one. */
-void sql_query_look_again(struct sql_query *q);
+void sql_query_refresh_generic(struct sql_query *q);
 bool sql_query_from_generic(struct sql_query *q);
 void sql_query_keep_generic(struct sql_query *q);
 /* sql_query_bind() from its generic plan; false: none serves. */

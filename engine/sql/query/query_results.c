@@ -27,7 +27,7 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	_cleanup_(sql_result_dropp) struct sql_result *r =
 		key ? sql_results_get(q->cx->server->results, key) : NULL;
 	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
-	*ret_found = r && r->shaped == meta_last_shaped(q->cx->server->meta) &&
+	*ret_found = r && r->ddl_index == meta_last_shaped(q->cx->server->meta) &&
 	             sql_query_is_current(q, r->versions, r->n_versions);
 	if (!*ret_found)
 		return 0;
@@ -65,6 +65,6 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 	r->n_versions = d->n_versions;
 	r->versions = xcalloc(d->n_versions + 1, sizeof(*r->versions));
 	memcpy(r->versions, d->versions, d->n_versions * sizeof(*r->versions));
-	r->shaped = q->planned ? q->planned->shaped : q->shaped;
+	r->ddl_index = q->planned ? q->planned->ddl_index : q->ddl_index;
 	sql_results_put(q->cx->server->results, key, r);
 }

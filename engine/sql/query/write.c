@@ -182,7 +182,7 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 		if (marking_of(in))
 			return sql_marks_name(w->cx.server->meta, q->bound->target, w->txn, part,
 			                      in->ret_replaced, w->err);
-		part->gone = plan_piece_names(q->bound->target);
+		part->gone = plan_file_names(q->bound->target);
 		part->scope = partitions_with_files(q->bound->target);
 		return 0;
 	}
@@ -193,7 +193,7 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 		rc = sql_partitions_written(in, part->pieces, seen, &chosen, w->err);
 	if (rc == 0 && in->kind == META_TXN_OVERWRITE) {
 		seen->derives = true; /* a key table may have other vectors by the commit */
-		part->gone = plan_piece_names(seen);
+		part->gone = plan_file_names(seen);
 		part->scope = TAKE_PTR(chosen);
 	}
 	return rc;
@@ -211,15 +211,15 @@ static int commit_maintenance(struct sql_query *q, const struct sql_insert *in,
 		                            .resolved = resolved };
 	if (in->step)
 		return sql_mv_step_commit(q, from->table, part);
-	DATA_EACH(piece, in->subset && !marking_of(in) ? from->pieces : NULL)
-		json_object_set_new(piece, "compacted", json_true());
+	DATA_EACH(data_file, in->subset && !marking_of(in) ? from->pieces : NULL)
+		json_object_set_new(data_file, "compacted", json_true());
 	return sql_subset_commit(q->cx->server->meta, q->bound->target, &part, q->err);
 }
 
 static int finish(struct write *w, struct sql_query *q, const struct sql_insert *in,
                   const struct meta_txn_begun *txn, const json_t *answer)
 {
-	json_t *pieces =
+	json_t *data_files =
 		json_object_get(answer, json_object_get(answer, "rowsets") ? "rowsets" : "objects");
 	size_t scans = count_scans(q->bound, txn->table);
 	struct sql_txn_part part = { .txn = txn->txn,
@@ -230,7 +230,7 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 		                     .kind = kind_of(in),
 		                     .rows = (uint64_t)data_get_int(answer, "rows", 0),
 		                     .bytes = (uint64_t)data_get_int(answer, "bytes", 0),
-		                     .pieces = pieces ? json_incref(pieces) : json_array(),
+		                     .pieces = data_files ? json_incref(data_files) : json_array(),
 		                     .properties = json_deep_copy(in->properties),
 		                     .broad = in->kind != META_TXN_APPEND &&
 		                              scans > (in->kind != META_TXN_OVERWRITE) };
@@ -247,7 +247,7 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 		rc = sql_rewrite_check(&w->cx, in, q->bound->target, &part, w->err);
 	/* The transaction's later statements must not generate this one's explicit values. */
 	if (rc == 0 && w->txn->open)
-		rc = meta_raise_ids(w->cx.server->meta, txn->table, meta_greatest_id(pieces),
+		rc = meta_raise_ids(w->cx.server->meta, txn->table, meta_greatest_id(data_files),
 		                    w->err);
 	if (rc == 0 && part.rows && !is_maintenance(in))
 		rc = sql_note_writer_zone(w->cx.server->meta, in->db, in->table, w->cx.zone,

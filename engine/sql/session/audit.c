@@ -19,7 +19,7 @@
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
-enum { TELL_MS = 60 * 1000, NAME_BYTES = 4096 };
+enum { REPORT_MS = 60 * 1000, NAME_BYTES = 4096 };
 
 struct sql_audit {
 	pthread_mutex_t lock;
@@ -27,7 +27,7 @@ struct sql_audit {
 	int fd, kept;
 	int64_t bytes, file_bytes;
 	uint64_t lost;
-	int64_t told_ms;
+	int64_t reported_ms;
 };
 
 struct entry {
@@ -104,8 +104,8 @@ static void write_line(struct sql_audit *a, const struct buf *line)
 		rotate(a);
 	if (a->fd >= 0 && fd_write_all(a->fd, line->p, line->len, &err) == 0) {
 		a->bytes += (int64_t)line->len;
-	} else if (++a->lost && clock_mono_ms() - a->told_ms > TELL_MS) {
-		a->told_ms = clock_mono_ms();
+	} else if (++a->lost && clock_mono_ms() - a->reported_ms > REPORT_MS) {
+		a->reported_ms = clock_mono_ms();
 		log_warn("%s: %llu lines are lost so far: %s", a->path, (unsigned long long)a->lost,
 		         err.msg);
 	}
@@ -323,16 +323,16 @@ static bool on_cancelled(struct sql_sink *sink)
 }
 
 /* Masking reads StarRocks' dialect, so the client's text is shown only if masking cannot misread it. */
-static struct str shown(bool ran, struct str said, struct str sql, struct buf *out)
+static struct str shown(bool ran, struct str original, struct str sql, struct buf *out)
 {
-	if (!str_eq(said, sql) && said.len && !memchr(said.p, '\\', said.len) &&
-	    str_eq(redacted(ran, said, out), said))
-		return said;
+	if (!str_eq(original, sql) && original.len && !memchr(original.p, '\\', original.len) &&
+	    str_eq(redacted(ran, original, out), original))
+		return original;
 	out->len = 0;
 	return redacted(ran, sql, out);
 }
 
-int sql_audit_run(struct sql_session *s, struct str said, struct str sql, struct sql_sink *sink,
+int sql_audit_run(struct sql_session *s, struct str original, struct str sql, struct sql_sink *sink,
                   sql_run_fn run, struct err *err)
 {
 	struct counter c = { { .columns = on_columns,
@@ -357,7 +357,7 @@ int sql_audit_run(struct sql_session *s, struct str said, struct str sql, struct
 		                 .peer = s->peer,
 		                 .db = s->db,
 		                 .query_id = strcmp(before, s->query_id) != 0 ? s->query_id : "",
-		                 .sql = shown(ran, said, sql, &text),
+		                 .sql = shown(ran, original, sql, &text),
 		                 .took_ms = clock_mono_ms() - from,
 		                 .spent = s->last,
 		                 .rows = c.rows,

@@ -18,7 +18,7 @@ void sql_audit_close(struct sql_audit *a); /* NULL is fine */
 typedef int (*sql_run_fn)(struct sql_session *s, struct str sql, struct sql_sink *sink,
                           struct err *err);
 /* Runs sql and logs it. said is the client's text, of which sql may be a translation. */
-int sql_audit_run(struct sql_session *s, struct str said, struct str sql, struct sql_sink *sink,
+int sql_audit_run(struct sql_session *s, struct str original, struct str sql, struct sql_sink *sink,
                   sql_run_fn run, struct err *err);
 /* Work on table data that is no statement of a session: a load, an export, a refresh or a connector's read. */
 struct sql_audit_work {

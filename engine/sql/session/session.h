@@ -31,9 +31,9 @@ struct sql_server {
 	struct meta *meta;
 	struct cluster *cluster;
 	struct admit *admit;
-	struct admit_history *history; /* NULL: the planner's estimates alone */
-	struct admit_gate *planning;   /* NULL: all plan at once */
-	struct exec *parser;           /* engine/common/exec in parse mode */
+	struct admit_history *history;  /* NULL: the planner's estimates alone */
+	struct admit_limiter *planning; /* NULL: all plan at once */
+	struct exec *parser;            /* engine/common/exec in parse mode */
 	struct coord *coord;
 	struct stats *stats; /* may be NULL */
 	struct lake *lake;   /* NULL: no external catalog is read */

@@ -129,7 +129,7 @@ static void add_root(struct sql_rows *rows)
 }
 
 /* Others' rights are for who may change them. */
-static int may_look(struct sql_session *s, const struct sql_show *q, struct err *err)
+static int authorize_show(struct sql_session *s, const struct sql_show *q, struct err *err)
 {
 	if (!q->all && !q->role && (!q->name || strcmp(q->name, s->user) == 0))
 		return 0;
@@ -143,7 +143,7 @@ int sql_show_grants(struct sql_session *s, const struct sql_show *q, struct sql_
 	const char *name = q->name ? q->name : s->user;
 	bool root = !q->role && strcmp(name, "root") == 0;
 	size_t at = 0;
-	int rc = may_look(s, q, err);
+	int rc = authorize_show(s, q, err);
 	if (rc < 0)
 		return rc;
 	sql_rows_init(rows, q->role ? "RoleName,Catalog,Grants" : "UserIdentity,Catalog,Grants");
@@ -293,7 +293,7 @@ int sql_show_authentication(struct sql_session *s, const struct sql_show *q, str
 	struct meta *m = s->server->meta;
 	const char *name = q->name ? q->name : s->user;
 	size_t at = 0;
-	int rc = may_look(s, q, err);
+	int rc = authorize_show(s, q, err);
 	if (rc < 0)
 		return rc;
 	sql_rows_init(rows, "UserIdentity,Password,AuthPlugin,UserForAuthPlugin");

@@ -235,7 +235,7 @@ static int load_piece(void *arg, struct http_req *req, void *state, const char *
 	if (deadline_passed(l->ctx.by))
 		return refuse(l, req, 200, "timeout: the body did not arrive in time");
 	if (l->member)
-		return node_member_piece(l->member, l->node->merged, data, len, &err) < 0
+		return node_member_chunk(l->member, l->node->merged, data, len, &err) < 0
 		               ? refuse(l, req, 200, err.msg)
 		               : 0;
 	(void)pthread_mutex_lock(&l->arrival.lock);

@@ -245,7 +245,7 @@ struct node_member *node_merged_join(struct node_merged *merged, const struct no
 	return m;
 }
 
-int node_member_piece(struct node_member *m, struct node_merged *merged, const char *data,
+int node_member_chunk(struct node_member *m, struct node_merged *merged, const char *data,
                       size_t len, struct err *err)
 {
 	if (m->fd < 0) {

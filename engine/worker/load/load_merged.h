@@ -20,7 +20,7 @@ void node_merged_free(struct node_merged *m);
 struct node_member; /* one of the loads */
 /* Holds the body of l's request until somebody has begun for it. NULL: too many run. */
 struct node_member *node_merged_join(struct node_merged *m, const struct node_load *l);
-int node_member_piece(struct node_member *m, struct node_merged *merged, const char *data,
+int node_member_chunk(struct node_member *m, struct node_merged *merged, const char *data,
                       size_t len, struct err *err);
 /* Its body is whole: its request is answered with the others'. */
 void node_member_end(struct node_member *m, struct node_merged *merged);

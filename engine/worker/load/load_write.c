@@ -11,7 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { ERROR_TEXT_MAX = 64 * 1024, PIECE = 256 * 1024, MEMORY_TRIES = 4, ERRORS_MAX = 1000 };
+enum { ERROR_TEXT_MAX = 64 * 1024, CHUNK_BYTES = 256 * 1024, MEMORY_TRIES = 4, ERRORS_MAX = 1000 };
 
 void node_load_cut(const struct node_load *l, struct node_cut *ret)
 {
@@ -196,7 +196,7 @@ int node_load_feed(struct node_load *l, const char *path)
 {
 	struct err err = ERR_INIT;
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-	autofree char *piece = xmalloc(PIECE);
+	autofree char *chunk = xmalloc(CHUNK_BYTES);
 	ssize_t n = 0;
 	if (!l->plain) {
 		struct node_cut cut;
@@ -209,9 +209,9 @@ int node_load_feed(struct node_load *l, const char *path)
 			                            l->node->config.load_max_bytes, add_plain, l);
 	}
 	int rc = fd < 0 ? err_errno(&err, "%s", path) : 0;
-	while (rc == 0 && (n = read(fd, piece, PIECE)) > 0)
-		rc = l->unpack ? data_unpack_add(l->unpack, piece, (size_t)n, &err)
-		               : add_plain(l, piece, (size_t)n, &err);
+	while (rc == 0 && (n = read(fd, chunk, CHUNK_BYTES)) > 0)
+		rc = l->unpack ? data_unpack_add(l->unpack, chunk, (size_t)n, &err)
+		               : add_plain(l, chunk, (size_t)n, &err);
 	if (rc == 0 && n < 0)
 		rc = err_errno(&err, "%s", path);
 	(void)unlink(path);

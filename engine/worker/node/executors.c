@@ -126,7 +126,7 @@ static void *control(void *arg)
 	struct node_executors *x = arg;
 	pthread_mutex_lock(&x->lock);
 	while (!x->stop) {
-		bool tight = node_share_look(x) > x->config.rss_limit / 10 * 9;
+		bool tight = node_share_measure(x) > x->config.rss_limit / 10 * 9;
 		(void)end_idle(x, tight ? 0 : NODE_EXECUTOR_IDLE_MS);
 		if (x->running)
 			node_share_memory(x);
@@ -377,7 +377,7 @@ void node_executors_stats(struct node_executors *x, struct exec_stats *ret)
 {
 	pthread_mutex_lock(&x->lock);
 	*ret = x->ended;
-	ret->rss = node_share_look(x);
+	ret->rss = node_share_measure(x);
 	ret->waiting = x->waiting;
 	for (size_t i = 0; i < x->all.n; i++) {
 		add_counts(ret, &x->all.v[i]->seen);
@@ -392,7 +392,7 @@ json_t *node_executors_usage(struct node_executors *x)
 {
 	json_t *list = json_array();
 	pthread_mutex_lock(&x->lock);
-	(void)node_share_look(x);
+	(void)node_share_measure(x);
 	for (size_t i = 0; i < x->groups.n; i++) {
 		const struct group *g = x->groups.v[i];
 		json_int_t rss = 0;

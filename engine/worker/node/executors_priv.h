@@ -59,7 +59,7 @@ struct node_executors {
 };
 
 /* Reads what each has used; returns their resident bytes. */
-int64_t node_share_look(struct node_executors *x);
+int64_t node_share_measure(struct node_executors *x);
 void node_share_memory(struct node_executors *x);
 void node_share_processors(struct node_executors *x);
 

@@ -12,7 +12,7 @@ enum {
 	RATE_MS = 1000,
 };
 
-int64_t node_share_look(struct node_executors *x)
+int64_t node_share_measure(struct node_executors *x)
 {
 	int64_t rss = 0, now = clock_mono_ms();
 	for (size_t i = 0; i < x->all.n; i++) {

@@ -143,13 +143,14 @@ int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err)
 static void rename_file(struct node_ctx *c, const json_t *input, const json_t *item)
 {
 	const char *path = data_text(item, "path");
-	autofree char *said = xstrdup(c->fail->message);
-	const char *at = *path ? strstr(said, path) : NULL;
+	autofree char *message = xstrdup(c->fail->message);
+	const char *at = *path ? strstr(message, path) : NULL;
 	if (at) {
 		c->fail->cause = RPC_CAUSE_LAKE;
 		(void)snprintf(c->fail->message, sizeof(c->fail->message),
 		               RPC_LAKE_TABLE "%s: %.*s%s%s", data_text(input, "lake.table"),
-		               (int)(at - said), said, data_text(item, "shown"), at + strlen(path));
+		               (int)(at - message), message, data_text(item, "shown"),
+		               at + strlen(path));
 	}
 	DATA_EACH(gone, json_object_get(item, "gone"))
 		rename_file(c, input, gone);

@@ -140,8 +140,8 @@ static int pin(struct load *l, bool whole, struct err *err)
 
 static struct s3_range aligned(int64_t at, int64_t end, int64_t size)
 {
-	return (struct s3_range){ MAX(at, 0) / STORE_SPARSE_PIECE * STORE_SPARSE_PIECE,
-		                  MIN(roundup(end, STORE_SPARSE_PIECE), size) };
+	return (struct s3_range){ MAX(at, 0) / STORE_SPARSE_BLOCK * STORE_SPARSE_BLOCK,
+		                  MIN(roundup(end, STORE_SPARSE_BLOCK), size) };
 }
 
 static void refresh_holes(struct load *l)

@@ -18,7 +18,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { PIECES_MAX = 10000, OBJECT_AGE_S = 24 * 3600, NAME_LEN_MAX = 80 };
+enum { FILES_MAX = 10000, OBJECT_AGE_S = 24 * 3600, NAME_LEN_MAX = 80 };
 enum {
 	COSTLY_BYTES = 512 * 1024, /* of a file whose statistics would slow down a statement */
 	YIELD_MS = 2000,           /* how long a request lets tasks go first */
@@ -48,14 +48,14 @@ static void object_name(const json_t *input, const json_t *object, char out[NAME
 }
 
 /* == one piece ================================================================================================ */
-struct piece {
+struct data_file {
 	json_t *input; /* the INPUT of this rowset or object alone */
 	char name[NAME_LEN_MAX];
 	const char *dir;
 	int64_t bytes;
 };
 
-static bool load(const struct piece *p, struct tally **ret)
+static bool load(const struct data_file *p, struct tally **ret)
 {
 	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
 	_cleanup_(tally_freep) struct tally *t = NULL;
@@ -74,7 +74,7 @@ static bool load(const struct piece *p, struct tally **ret)
 }
 
 /* Without it the next one who asks waits longer: no reason to fail. */
-static void keep(const struct piece *p, const struct tally *t)
+static void keep(const struct data_file *p, const struct tally *t)
 {
 	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
 	struct err err = ERR_INIT;
@@ -109,7 +109,7 @@ static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tal
 }
 
 /* Streams an object, since only a few of its row groups are read. A stream needs a directory of its own. */
-static int make(struct node_ctx *request, const struct piece *p, struct tally **ret)
+static int make(struct node_ctx *request, const struct data_file *p, struct tally **ret)
 {
 	autofree char *scratch = xasprintf("%s/%s", request->scratch, p->name);
 	struct node_ctx own = *request, *c = &own;
@@ -133,13 +133,13 @@ static int make(struct node_ctx *request, const struct piece *p, struct tally **
 }
 
 /* == a request ================================================================================================ */
-typedef VEC(struct piece) pieces;
+typedef VEC(struct data_file) data_files;
 
 /* Statistics of columns as they were are none of the columns as they are. */
-static void add_form(const json_t *input, const json_t *piece, char name[NAME_LEN_MAX])
+static void add_form(const json_t *input, const json_t *data_file, char name[NAME_LEN_MAX])
 {
 	char key[24];
-	(void)snprintf(key, sizeof(key), "%" PRId64, data_get_int(piece, "schema", 0));
+	(void)snprintf(key, sizeof(key), "%" PRId64, data_get_int(data_file, "schema", 0));
 	const json_t *form = json_object_get(json_object_get(input, "forms"), key);
 	autofree char *text = form ? data_json_text(form) : NULL;
 	size_t len = strlen(name);
@@ -148,16 +148,16 @@ static void add_form(const json_t *input, const json_t *piece, char name[NAME_LE
 		               str_hash(str_of(text), 1));
 }
 
-static void add_piece(pieces *all, const json_t *input, const char *key, int64_t bytes,
-                      json_t *item /* stolen */)
+static void add_file(data_files *all, const json_t *input, const char *key, int64_t bytes,
+                     json_t *item /* stolen */)
 {
-	struct piece *p = vec_more(all);
+	struct data_file *p = vec_more(all);
 	p->bytes = bytes;
 	p->input = json_copy((json_t *)(uintptr_t)input);
 	(void)json_object_set_new(p->input, key, json_pack("[o]", item));
 }
 
-static void list_pieces(const json_t *input, pieces *all)
+static void list_files(const json_t *input, data_files *all)
 {
 	size_t i;
 	json_t *tablet, *object;
@@ -167,7 +167,7 @@ static void list_pieces(const json_t *input, pieces *all)
 		int64_t id = data_get_int(tablet, "id", 0);
 		for (size_t at = 0; rowset_next(json_object_get(tablet, "rowsets"), &at, &ref);) {
 			_cleanup_json_ json_t *rowset = rowset_json(&ref);
-			add_piece(
+			add_file(
 				all, input, "tablets", ref.bytes,
 				json_pack("{s:I, s:[O]}", "id", (json_int_t)id, "rowsets", rowset));
 			rowset_name(id, data_get_str(rowset, "id"), all->v[all->n - 1].name);
@@ -176,8 +176,8 @@ static void list_pieces(const json_t *input, pieces *all)
 	}
 	json_array_foreach(json_object_get(input, "objects"), i, object)
 	{
-		add_piece(all, input, "objects", data_get_int(object, "bytes", 0),
-		          json_incref(object));
+		add_file(all, input, "objects", data_get_int(object, "bytes", 0),
+		         json_incref(object));
 		object_name(input, object, all->v[all->n - 1].name);
 		add_form(input, object, all->v[all->n - 1].name);
 	}
@@ -186,16 +186,16 @@ static void list_pieces(const json_t *input, pieces *all)
 static int answer(struct node_ctx *c, const struct node_ask *a, struct tally *const *parts,
                   size_t n)
 {
-	_cleanup_(tally_freep) struct tally *whole = NULL;
+	_cleanup_(tally_freep) struct tally *merged = NULL;
 	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
 	struct err err = ERR_INIT;
 	if (n == 0)
 		return node_ctx_fail(c, RPC_E_INTERNAL, false,
 		                     "input: no rowset and no object is named");
 	int rc = tally_merge(parts, n, data_get_bool(a->message, "part", false),
-	                     data_get_int(a->message, "sample", 0), &whole, &err);
+	                     data_get_int(a->message, "sample", 0), &merged, &err);
 	if (rc == 0)
-		rc = tally_encode(whole, &bytes);
+		rc = tally_encode(merged, &bytes);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);
 	http_answer(a->req, 200, "application/octet-stream", (struct str){ bytes.p, bytes.len });
@@ -203,7 +203,7 @@ static int answer(struct node_ctx *c, const struct node_ask *a, struct tally *co
 }
 
 /* The other objects were compacted or deleted, or are another node's now. */
-static void keep_only(const char *dir, const pieces *all)
+static void keep_only(const char *dir, const data_files *all)
 {
 	_cleanup_json_ json_t *names = json_object();
 	DIR *d = opendir(dir);
@@ -235,8 +235,8 @@ static void await_pause(struct node_ctx *c, struct pause *p)
 
 static int serve(struct node_ctx *c, const struct node_ask *a)
 {
-	pieces all = { 0 };
-	list_pieces(json_object_get(a->message, "input"), &all);
+	data_files all = { 0 };
+	list_files(json_object_get(a->message, "input"), &all);
 	/* Older FEs name no table. */
 	int64_t table =
 		data_get(a->message, "input.objects") ? data_get_int(a->message, "table", 0) : 0;

@@ -64,11 +64,11 @@ static void set_number(struct node_warmer *w, json_t *place, json_t *object, con
 static json_t *place_of(struct node_warmer *w, struct str file, bool creates)
 {
 	const char *slash = memrchr(file.p, '/', file.len);
-	const struct str folder = { file.p, slash ? (size_t)(slash - file.p) : 0 };
+	const struct str directory = { file.p, slash ? (size_t)(slash - file.p) : 0 };
 	if (creates && json_object_size(w->places) < PLACES_MAX &&
-	    !json_object_getn(w->places, folder.p, folder.len))
-		json_object_setn_new(w->places, folder.p, folder.len, json_object());
-	return json_object_getn(w->places, folder.p, folder.len);
+	    !json_object_getn(w->places, directory.p, directory.len))
+		json_object_setn_new(w->places, directory.p, directory.len, json_object());
+	return json_object_getn(w->places, directory.p, directory.len);
 }
 
 static void add_file(struct node_warmer *w, json_t *place, const char *path)
@@ -209,13 +209,13 @@ static json_t *recent_names(json_t *days)
 	return names;
 }
 
-static json_t *list_segments(const char *folder)
+static json_t *list_segments(const char *directory)
 {
 	json_t *files = json_object();
-	DIR *d = opendir(folder);
+	DIR *d = opendir(directory);
 	for (const struct dirent *e;
 	     d && json_object_size(files) < FILES_MAX && (e = readdir(d));) {
-		autofree char *path = xasprintf("%s/%s", folder, e->d_name);
+		autofree char *path = xasprintf("%s/%s", directory, e->d_name);
 		if (str_ends(str_of(path), SEGMENT_SUFFIX))
 			json_object_set_new(files, path, json_true());
 	}

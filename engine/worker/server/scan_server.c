@@ -13,7 +13,7 @@
 #include "lib/net/listen.h"
 #include "lib/net/node_tls.h"
 
-enum { CONNECTIONS_MAX = 256, LOOK_MS = 200, CALL_MS = 60000, KEEP_ALIVE_MINUTES = 10 };
+enum { CONNECTIONS_MAX = 256, POLL_MS = 200, CALL_MS = 60000, KEEP_ALIVE_MINUTES = 10 };
 
 struct connection {
 	struct node_scanner scanner;
@@ -102,7 +102,7 @@ static void *listen_main(void *arg)
 		if (s->connections.n)
 			node_executors_stats(s->node->executors, &executors);
 		s->slots.tasks_wait = executors.waiting && executors.running;
-		if (poll(&(struct pollfd){ .fd = s->fd, .events = POLLIN }, 1, LOOK_MS) > 0)
+		if (poll(&(struct pollfd){ .fd = s->fd, .events = POLLIN }, 1, POLL_MS) > 0)
 			admit(s);
 	}
 	reap(s, true);

@@ -71,7 +71,7 @@ static int by_use(const void *a, const void *b)
 int64_t store_cache_file_space(const struct stat *st)
 {
 	int64_t blocks = (int64_t)st->st_blocks * 512;
-	return st->st_size > STORE_SPARSE_PIECE && blocks < st->st_size ? blocks : st->st_size;
+	return st->st_size > STORE_SPARSE_BLOCK && blocks < st->st_size ? blocks : st->st_size;
 }
 
 /* Whether what a process left behind can be used by the next. */

@@ -47,12 +47,12 @@ static bool is_sound(int fd)
 
 bool store_sparse_works(const char *dir)
 {
-	enum { AT = 64 * STORE_SPARSE_PIECE };
+	enum { AT = 64 * STORE_SPARSE_BLOCK };
 	autofree char *path = xasprintf("%s/holes", dir);
 	_cleanup_(fd_closep) int fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, MODE);
 	bool works = fd >= 0 && ftruncate(fd, 2 * (off_t)AT) == 0 && pwrite(fd, "x", 1, AT) == 1 &&
 	             lseek(fd, 0, SEEK_DATA) == AT &&
-	             lseek(fd, AT, SEEK_HOLE) == AT + STORE_SPARSE_PIECE &&
+	             lseek(fd, AT, SEEK_HOLE) == AT + STORE_SPARSE_BLOCK &&
 	             lock_content(fd, F_WRLCK, (struct s3_range){ 0, 1 });
 	(void)unlink(path);
 	return works;
@@ -125,7 +125,7 @@ static bool punch(int fd, const struct store_holes *holes)
 	for (size_t i = 0; i < holes->ranges.n; i++) {
 		struct s3_range r = holes->ranges.v[i];
 		if (fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, r.at,
-		              roundup(r.end, STORE_SPARSE_PIECE) - r.at) < 0)
+		              roundup(r.end, STORE_SPARSE_BLOCK) - r.at) < 0)
 			return false;
 	}
 	return true;

@@ -2,7 +2,7 @@
  *
  * Thread: safe with one descriptor for each thread; they synchronize by byte-range locks,
  * and wait only while another thread copies into the same range.
- * Ranges begin and end at multiples of STORE_SPARSE_PIECE, or at the end of the file. */
+ * Ranges begin and end at multiples of STORE_SPARSE_BLOCK, or at the end of the file. */
 #ifndef ROOST_ENGINE_STORE_SPARSE_H
 #define ROOST_ENGINE_STORE_SPARSE_H
 
@@ -12,7 +12,7 @@
 #include "engine/common/s3/s3.h"
 #include "lib/base/vec.h"
 
-enum { STORE_SPARSE_PIECE = 4096 };
+enum { STORE_SPARSE_BLOCK = 4096 };
 
 struct store_holes {
 	VEC(struct s3_range) ranges;
