@@ -16,8 +16,8 @@
  *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int, damaged:int? (rowsets found so),
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   Both have segments:bool?: the worker reads them; from the FE, all do, so the worker may write them.
- *   From the FE also term:int? (of the leader that `fe` names; 0: it knows none), leads:bool? (the sender does), and
- *   probe:["host:port"…]?. From the worker also leader_ms:int? (since it last heard a leader), and
+ *   From the FE also term:int? (of the leader that `fe` names; 0: it knows none), leads:bool? (the sender does), probe:["host:port"…]?
+ *   and settled:int? (a commit index of seconds ago). From the worker also the last leader's settled, leader_ms:int? (since it heard one), and
  *   reach:{"host:port":{ok:bool, stalled_ms:int? (since a transfer of its own stalled), storage:bool?}}?.
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/catalog/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.
