@@ -15,6 +15,7 @@ from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
+soak = pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="restarts every FE: ROOST_SOAK=1")
 
 
 def refuses(q, fe):
@@ -57,6 +58,22 @@ def test_an_fe_that_was_down_learns_from_a_worker_that_it_is_behind():
         q.run_fe(2)
         q.wait("it knows that it is behind", (q.folder / "meta2/outlived").exists)
         assert refuses(q, 2)
+
+
+@soak
+def test_a_restarted_fe_tells_a_stale_one_that_it_is_behind_until_a_leader_is_back():
+    with Quorum(be=0) as q:
+        q.add_fe(3, "OBSERVER")
+        q.wait_together()
+        q.kill_fe(3, signal.SIGTERM)
+        q.sql("CREATE DATABASE missed")
+        for fe in range(3):
+            q.kill_fe(fe, signal.SIGTERM)
+        q.run_fe(0)
+        q.run_fe(3)
+        q.wait("it refuses", lambda: refuses(q, 3))
+        q.run_fe(1)
+        q.wait("it has caught up", lambda: ("missed",) in q.sql("SHOW DATABASES", fe=3))
 
 
 def test_the_socket_of_the_web_ui_closes():

@@ -130,6 +130,12 @@ static bool is_outlived(struct cluster *c)
 	       meta_is_outlived(c->meta);
 }
 
+/* An elected leader is not enough: with full disks it never takes office. */
+static bool catches_up(struct cluster *c)
+{
+	return meta_catch_up(c->meta, deadline_in(CONFIRM_MS), &(struct err)ERR_INIT) == 0;
+}
+
 /* Without evidence either way, meta_delay_toleration_second decides if it is set. */
 static bool is_in_minority(struct cluster *c, bool in_doubt)
 {
@@ -179,13 +185,9 @@ json_t *cluster_reached(struct cluster *c, const json_t *question)
 	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
 	json_t *r = json_pack("{s:i}", "workers", count_workers(c).heard);
 	size_t n = meta_frontends(c->meta, all);
-	if (data_get_bool(question, "census", false)) {
-		/* An elected leader is not enough: with full disks it never takes office. */
-		bool led =
-			meta_catch_up(c->meta, deadline_in(CONFIRM_MS), &(struct err)ERR_INIT) == 0;
-		json_object_update_new(r, json_pack("{s:b, s:I}", "led", led, "settled",
+	if (data_get_bool(question, "census", false))
+		json_object_update_new(r, json_pack("{s:b, s:I}", "led", catches_up(c), "settled",
 		                                    (json_int_t)atomic_load(&c->settled)));
-	}
 	/* Of two FEs, the first always leads. */
 	for (size_t i = 0; n > 2 && i < n; i++)
 		if (all[i].self && all[i].voter && !meta_unfit(c->meta))
@@ -236,7 +238,8 @@ void *cluster_standing_main(void *cluster)
 	struct cluster *c = cluster;
 	struct deadline probe = deadline_in(0), compare = deadline_in(COMPARE_EVERY_MS);
 	struct deadline settle = deadline_in(0);
-	int64_t committed = 0;
+	int64_t committed = meta_commit_index(c->meta);
+	atomic_store(&c->settled, committed);
 	for (; !atomic_load(&c->stopping); clock_sleep_ms(TICK_MS)) {
 		bool led = meta_leaderless_ms(c->meta) == 0;
 		if (led) {
@@ -247,16 +250,18 @@ void *cluster_standing_main(void *cluster)
 		}
 		if (led && deadline_passed(settle)) {
 			atomic_store(&c->settled, committed);
-			/* A forced recovery may have shortened the log. */
-			atomic_store(&c->others_settled, 0);
 			committed = meta_commit_index(c->meta);
 			settle = deadline_in(SETTLE_MS);
 		}
 		if (led && deadline_passed(compare)) {
-			meta_set_outlived(c->meta, false);
+			if (is_outlived(c) && catches_up(c)) {
+				meta_set_outlived(c->meta, false);
+				/* A forced recovery may have shortened the log. */
+				atomic_store(&c->others_settled, 0);
+			}
 			compare_workers(c);
 			compare = deadline_in(COMPARE_EVERY_MS);
-		} else if (!led && deadline_passed(probe)) {
+		} else if (!led && deadline_passed(probe) && !catches_up(c)) {
 			atomic_store(&c->behind, 0);
 			take_census(c);
 			if (meta_has_waited_out(c->meta))

@@ -91,7 +91,8 @@ static void learn_leader(struct node *n, const char *fe, const json_t *message)
 	int64_t now = clock_mono_ms(), term = data_get_int(message, "term", n->fe_term);
 	if (data_get_bool(message, "leads", false)) {
 		n->leader_ms = now;
-		n->settled = data_get_int(message, "settled", 0);
+		int64_t settled = data_get_int(message, "settled", 0);
+		n->settled = settled ? settled : n->settled;
 	}
 	if (term < n->fe_term && now - n->fe_ms < NAMED_MS)
 		return;
