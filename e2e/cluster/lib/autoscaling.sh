@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # KEDA, kwok and Karpenter, from the manifests of their own modules with images
-# of our making. Sourced.
+# of our making, and metrics-server. Sourced.
 
 ca_bundle=/etc/ssl/certs/ca-certificates.crt
 
@@ -59,6 +59,19 @@ EOF
   rolled_out keda deployment/keda-metrics-apiserver
   wait_for 60 kube get --raw /apis/external.metrics.k8s.io/v1beta1 || die "the API server does not reach KEDA's metrics adapter; see e2e/cluster/kubectl -n keda logs deploy/keda-metrics-apiserver"
   say "KEDA 2.21.0 runs in namespace keda"
+}
+
+# With the scrape interval of its own manifests.
+part_metrics() {
+  build_tool metrics-server
+  start metrics-server "$bin/metrics-server" --kubeconfig "$kubeconfig" \
+    --authentication-kubeconfig "$kubeconfig" --authorization-kubeconfig "$kubeconfig" \
+    --bind-address "$node_ip" --secure-port 4443 --cert-dir "$data/metrics-server" \
+    --kubelet-preferred-address-types InternalIP --metric-resolution 15s
+  sed "s|@ADDRESS@|$node_ip|" "$here/manifests/metrics.yaml" | apply
+  wait_for 120 kube get --raw /apis/metrics.k8s.io/v1beta1 ||
+    die "the API server does not reach metrics-server: $(reason_in "$log/metrics-server.log"); see $log/metrics-server.log"
+  say "metrics-server 0.8.1 serves metrics.k8s.io"
 }
 
 # kwok may overlook the stages that it lists at its start, and then does nothing until one changes.

@@ -23,6 +23,7 @@ tool_info() {
     scalerclient) echo "go-keda|./scalerclient||KEDA's scaler code as a client (go, 1 min after keda-operator, 8 min when cold)" ;;
     kstatus) echo "go-kstatus|./kstatus||kstatus as a program (go, 1 min when cold)" ;;
     kwok) echo "go-kwok|sigs.k8s.io/kwok/cmd/kwok||kwok (go, 2 min when cold)" ;;
+    metrics-server) echo "go-metrics-server|sigs.k8s.io/metrics-server/cmd/metrics-server||metrics-server (go, 3 min when cold)" ;;
     karpenter) echo "go-karpenter|sigs.k8s.io/karpenter/kwok||Karpenter with its kwok provider (go, 3 min when cold)" ;;
     source-controller | kustomize-controller | helm-controller)
       echo "go-flux/controllers|github.com/fluxcd/$1||Flux's $1 (go, 10 min for all three on 2 cores when cold)" ;;
@@ -30,7 +31,7 @@ tool_info() {
   esac
 }
 
-tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter kstatus kwok karpenter source-controller kustomize-controller helm-controller kubectl'
+tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter kstatus kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
 
 # module_dir GO-DIR MODULE: where the module's files lie; its manifests are used
 # from there, so that they always fit the program.
