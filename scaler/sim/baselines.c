@@ -148,9 +148,10 @@ static void cpu_sync(struct sim_scaling *s, struct sim_world *w)
 
 void sim_cpu_begin(struct sim_scaling *s, struct sim_world *w)
 {
-	s->hpa_config = sim_hpa_defaults(1, s->c.max); /* CPU of no pod says nothing: one stays */
+	int64_t least = within(s, 1); /* without a pod there is no CPU metric */
+	s->hpa_config = sim_hpa_defaults(least, s->c.max);
 	s->hpa_config.down.window_ms = patient(s, s->hpa_config.down.window_ms);
-	sim_world_scale(w, 1);
+	sim_world_scale(w, least);
 	sim_loop_add(s, SIM_SCRAPE_MS, 0, cpu_scrape);
 	sim_loop_add(s, SIM_HPA_SYNC_MS, phase(w, SIM_HPA_SYNC_MS), cpu_sync);
 }

@@ -19,9 +19,12 @@ struct sim_experiment sim_experiment_defaults(void)
 		              .boot_high_s = 300,
 		              .pod_new_s = 25,
 		              .pod_again_s = 5,
+		              .cold = 2,
+		              .warm_s = 240,
 		              .spot_mean_h = 50,
 		              .price_spot = 2.42,
 		              .price_on_demand = 6.048 },
+		.only = SIM_SCALERS,
 		.first_seed = 1,
 		.seeds = 30,
 	};
@@ -45,6 +48,11 @@ static void run_one(struct sim_experiment *x, enum sim_scaler kind, const struct
 	sim_world_release(w);
 }
 
+bool sim_experiment_has(const struct sim_experiment *x, enum sim_scaler s)
+{
+	return x->only == SIM_SCALERS || x->only == s;
+}
+
 void sim_experiment_run(struct sim_experiment *x)
 {
 	for (int kind = 0; kind < SIM_SCALERS; kind++)
@@ -56,7 +64,8 @@ void sim_experiment_run(struct sim_experiment *x)
 		const struct sim_trace *trace = x->csv ? x->csv : &made;
 		x->hours = (double)trace->length_ms / 3600000;
 		for (enum sim_scaler kind = 0; kind < SIM_SCALERS; kind++)
-			run_one(x, kind, trace, k);
+			if (sim_experiment_has(x, kind))
+				run_one(x, kind, trace, k);
 	}
 }
 
@@ -94,7 +103,7 @@ bool sim_experiment_pareto(const struct sim_experiment *x, enum sim_scaler s)
 	double wait = sim_experiment_mean(x, s, SIM_M_WAIT_P95).mean;
 	double hours = sim_experiment_mean(x, s, SIM_M_NODE_HOURS).mean;
 	for (enum sim_scaler k = 0; k < SIM_SCALERS; k++) {
-		if (k == s || k == SIM_ORACLE)
+		if (k == s || k == SIM_ORACLE || !sim_experiment_has(x, k))
 			continue;
 		if (sim_experiment_mean(x, k, SIM_M_WAIT_P95).mean < wait &&
 		    sim_experiment_mean(x, k, SIM_M_NODE_HOURS).mean < hours)

@@ -16,6 +16,7 @@ struct sim_experiment {
 	const struct sim_trace *csv; /* instead of load; NULL: none */
 	struct sim_scaler_config scaler;
 	struct sim_machines machines;
+	enum sim_scaler only; /* the others are not run; SIM_SCALERS: all are */
 	uint64_t first_seed;
 	size_t seeds;
 	/* filled by sim_experiment_run() */
@@ -26,6 +27,7 @@ struct sim_experiment {
 };
 
 struct sim_experiment sim_experiment_defaults(void);
+bool sim_experiment_has(const struct sim_experiment *x, enum sim_scaler s);
 void sim_experiment_run(struct sim_experiment *x);
 void sim_experiment_release(struct sim_experiment *x);
 

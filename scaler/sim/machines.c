@@ -60,26 +60,33 @@ void sim_machines_ask(struct sim_world *w)
 	sim_heap_push(w, w->now + SIM_BATCH_IDLE_MS, SIM_EV_BATCH, 0, 0);
 }
 
-static void launch(struct sim_world *w)
+static void launch(struct sim_world *w, enum sim_machine_state state)
 {
 	if (w->n_machines == SIM_MACHINES_MAX)
 		return;
 	struct sim_machine *m = &w->machines[w->n_machines];
 	struct sim_rng r;
 	sim_rng_init(&r, w->seed, PURPOSE_MACHINE + w->n_machines);
-	*m = (struct sim_machine){ .state = SIM_BOOTS,
+	*m = (struct sim_machine){ .state = state,
 		                   .pod = -1,
 		                   .spot = w->now >= w->spot_gone_until_ms,
 		                   .from_ms = w->now,
 		                   .to_ms = -1 };
 	double boot_s = sim_rng_between(&r, w->cfg.boot_low_s, w->cfg.boot_high_s);
-	sim_heap_push(w, w->now + (int64_t)(boot_s * 1000), SIM_EV_BOOTED, (uint32_t)w->n_machines,
-	              0);
+	if (state == SIM_BOOTS)
+		sim_heap_push(w, w->now + (int64_t)(boot_s * 1000), SIM_EV_BOOTED,
+		              (uint32_t)w->n_machines, 0);
 	double life_h = w->cfg.spot_mean_h > 0 ? sim_rng_exp(&r, w->cfg.spot_mean_h) : 0;
 	if (m->spot && w->cfg.spot_mean_h > 0)
 		sim_heap_push(w, w->now + (int64_t)((boot_s + life_h * 3600) * 1000), SIM_EV_NOTICE,
 		              (uint32_t)w->n_machines, 0);
 	w->n_machines++;
+}
+
+void sim_machines_begin(struct sim_world *w)
+{
+	for (int64_t i = 0; i < w->pool.min; i++)
+		launch(w, SIM_UP);
 }
 
 void sim_machines_batch(struct sim_world *w)
@@ -91,7 +98,7 @@ void sim_machines_batch(struct sim_world *w)
 		return; /* the event of the later pod closes it */
 	w->batch_from_ms = 0;
 	for (size_t n = booting(w), want = pending(w); n < want; n++)
-		launch(w);
+		launch(w, SIM_BOOTS);
 }
 
 static void off(struct sim_world *w, struct sim_machine *m)

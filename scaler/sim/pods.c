@@ -1,4 +1,5 @@
 /* Pods of the pool: what a StatefulSet or a Deployment makes and takes, and where the scheduler puts them. */
+#include <math.h>
 #include <string.h>
 
 #include "scaler/sim/world_priv.h"
@@ -37,6 +38,7 @@ static bool make(struct sim_world *w, int64_t ordinal)
 		                       .serial = ++w->pod_serial,
 		                       .ordinal = ordinal,
 		                       .machine = -1,
+		                       .created_ms = w->now,
 		                       .cpu_at_ms = w->now };
 	return true;
 }
@@ -49,6 +51,7 @@ void sim_pods_gone(struct sim_world *w, uint32_t pod)
 		sim_queries_lose(w, pod);
 	if (p->ready_ms && !p->used)
 		w->useless++;
+	w->pod_ms += w->now - p->created_ms;
 	*p = (struct sim_pod){ .state = SIM_POD_NONE, .machine = -1 };
 	if (m >= 0)
 		sim_machines_leave(w, (uint32_t)m);
@@ -189,6 +192,16 @@ void sim_pods_place(struct sim_world *w)
 	place_on(w, true);
 	sim_machines_hold(w);
 	sim_machines_ask(w);
+}
+
+void sim_pods_begin(struct sim_world *w)
+{
+	w->spec = w->pool.min;
+	sim_pods_reconcile(w);
+	for (size_t i = 0; i < w->n_pods; i++) {
+		w->pods[i].state = SIM_POD_READY;
+		w->pods[i].work_ms = (int64_t)ceil(w->cfg.warm_s * 1000);
+	}
 }
 
 void sim_pods_ready(struct sim_world *w, uint32_t pod, uint32_t serial)

@@ -1,4 +1,5 @@
 /* The queue, admission, running and ended queries. */
+#include <math.h>
 #include <string.h>
 
 #include "scaler/sim/world_priv.h"
@@ -12,14 +13,40 @@ static int64_t slots_of(const struct sim_world *w, uint32_t q)
 
 /* ---- the queue -------------------------------------------------------------------------------- */
 
+/* As in engine/scheduler/admit/fair.c: twice the work is due 10 s later. */
+static int64_t due_ms(const struct sim_arrival *a)
+{
+	enum { TINY_MS = 6, DOUBLINGS_MAX = 15, DOUBLING_MS = 10000 };
+	int64_t doublings = 0;
+	while (doublings < DOUBLINGS_MAX && a->service_ms * a->slots >= (int64_t)TINY_MS
+	                                                                        << doublings)
+		doublings++;
+	return a->at_ms + doublings * DOUBLING_MS;
+}
+
+static void insert(struct sim_world *w, uint32_t q)
+{
+	size_t at = w->queue_tail;
+	while (at != w->queue_head) {
+		size_t before = (at ? at : w->queue_cap) - 1;
+		if (w->queries[w->queue[before]].due_ms <= w->queries[q].due_ms)
+			break;
+		w->queue[at] = w->queue[before];
+		at = before;
+	}
+	w->queue[at] = q;
+	w->queue_tail = (w->queue_tail + 1) % w->queue_cap;
+}
+
 static void push(struct sim_world *w, uint32_t q, bool front)
 {
+	w->queries[q].due_ms = front ? 0 : due_ms(&w->trace->v[q]);
+	w->oldest = q < w->oldest ? q : w->oldest;
 	if (front) {
 		w->queue_head = (w->queue_head + w->queue_cap - 1) % w->queue_cap;
 		w->queue[w->queue_head] = q;
 	} else {
-		w->queue[w->queue_tail] = q;
-		w->queue_tail = (w->queue_tail + 1) % w->queue_cap;
+		insert(w, q);
 	}
 	w->waiting++;
 	w->waiting_slots += slots_of(w, q);
@@ -38,7 +65,7 @@ void sim_queries_arrive(struct sim_world *w)
 
 int64_t sim_world_oldest_ms(const struct sim_world *w)
 {
-	return w->waiting ? w->now - w->trace->v[w->queue[w->queue_head]].at_ms : 0;
+	return w->waiting ? w->now - w->trace->v[w->oldest].at_ms : 0;
 }
 
 /* ---- running ---------------------------------------------------------------------------------- */
@@ -56,10 +83,17 @@ static void take(struct sim_world *w, struct sim_pod *p, int64_t slots)
 	p->busy += slots;
 }
 
-/* Twice as long on a cold cache, as long as written on a warm one. */
-static double slowness(const struct sim_pod *p)
+static double slowness(const struct sim_world *w, const struct sim_pod *p)
 {
-	return p->work_ms >= SIM_WARM_MS ? 1 : 2 - (double)p->work_ms / (double)SIM_WARM_MS;
+	double left_s = w->cfg.warm_s - (double)p->work_ms / 1000;
+	return left_s > 0 ? 1 + (w->cfg.cold - 1) * left_s / w->cfg.warm_s : 1;
+}
+
+/* Amdahl's law, over the pods that the running queries would fill. */
+static double contention(const struct sim_world *w)
+{
+	return 1 +
+	       w->cfg.contention * fmax(0, (double)w->running_slots / (double)w->pool.slots - 1);
 }
 
 static uint32_t roomiest(const struct sim_world *w)
@@ -106,7 +140,7 @@ static void start(struct sim_world *w, uint32_t q)
 		place_one(r, pod);
 		take(w, &w->pods[pod], 1);
 		w->pods[pod].used = true;
-		slow = slowness(&w->pods[pod]) > slow ? slowness(&w->pods[pod]) : slow;
+		slow = fmax(slow, slowness(w, &w->pods[pod]));
 	}
 	query->run = (int32_t)w->n_runs++;
 	query->state = SIM_RUNS;
@@ -114,6 +148,7 @@ static void start(struct sim_world *w, uint32_t q)
 	if (query->start_ms < 0)
 		query->start_ms = w->now;
 	w->running_slots += slots_of(w, q);
+	slow *= contention(w);
 	sim_heap_push(w, w->now + (int64_t)((double)w->trace->v[q].service_ms * slow),
 	              SIM_EV_FINISH, q, query->attempt);
 }
@@ -134,6 +169,8 @@ void sim_queries_admit(struct sim_world *w)
 		w->waiting--;
 		w->waiting_slots -= slots;
 		start(w, q);
+		while (w->oldest < w->arrived && w->queries[w->oldest].state != SIM_WAITS)
+			w->oldest++;
 	}
 }
 

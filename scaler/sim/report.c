@@ -46,6 +46,8 @@ void sim_report_table(const struct sim_experiment *x, struct buf *out)
 		(void)buf_addf(out, " %14s", measures[m].title);
 	(void)buf_adds(out, "\n");
 	for (enum sim_scaler s = 0; s < SIM_SCALERS; s++) {
+		if (!sim_experiment_has(x, s))
+			continue;
 		(void)buf_addf(out, "%-24s%s", sim_scaler_name(s),
 		               sim_experiment_pareto(x, s) ? "*" : " ");
 		for (enum sim_measure m = 0; m < SIM_MEASURE_COUNT; m++) {
@@ -56,6 +58,8 @@ void sim_report_table(const struct sim_experiment *x, struct buf *out)
 		}
 		(void)buf_adds(out, "\n");
 	}
+	if (x->only != SIM_SCALERS)
+		return;
 	(void)buf_adds(
 		out,
 		"*: none has both a lower p95 and fewer node hours (the oracle is not asked)\n");
@@ -101,8 +105,10 @@ void sim_report_json(const struct sim_experiment *x, struct buf *out)
 	                  (json_int_t)x->seeds, "first_seed", (json_int_t)x->first_seed, "scalers",
 	                  "against");
 	for (enum sim_scaler s = 0; s < SIM_SCALERS; s++) {
-		(void)json_array_append_new(json_object_get(root, "scalers"), of_scaler(x, s));
-		if (s == SIM_OURS)
+		if (sim_experiment_has(x, s))
+			(void)json_array_append_new(json_object_get(root, "scalers"),
+			                            of_scaler(x, s));
+		if (s == SIM_OURS || x->only != SIM_SCALERS)
 			continue;
 		json_t *a = json_pack(
 			"{s:s, s:o, s:o}", "baseline", sim_scaler_name(s), "wait_p95_s",

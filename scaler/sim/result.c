@@ -60,6 +60,14 @@ static void machines(const struct sim_world *w, struct sim_result *ret)
 	}
 }
 
+static double pod_hours(const struct sim_world *w)
+{
+	int64_t ms = w->pod_ms;
+	for (size_t i = 0; i < w->n_pods; i++)
+		ms += w->pods[i].state == SIM_POD_NONE ? 0 : w->now - w->pods[i].created_ms;
+	return (double)ms / 3600000;
+}
+
 /* Work as it would be on warm nodes: what a node more or less must be judged by. */
 static double work_hours(const struct sim_world *w)
 {
@@ -77,6 +85,7 @@ void sim_result_of(struct sim_world *w, const struct sim_scaling *s, double wait
 	ret->queries = w->trace->n;
 	waits(w, ret);
 	machines(w, ret);
+	ret->v[SIM_M_POD_HOURS] = pod_hours(w);
 	ret->v[SIM_M_VIOLATION] = violation_min(w, wait_target_s);
 	ret->v[SIM_M_REVERSALS] = (double)w->reversals / ((double)w->now / 3600000);
 	ret->v[SIM_M_KILLED] = (double)w->killed;

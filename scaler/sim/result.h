@@ -16,6 +16,7 @@
 	X(WAIT_P95, "wait_p95_s", "p95 s", 1, "wait that 95% stay below")                        \
 	X(WAIT_P99, "wait_p99_s", "p99 s", 1, "wait that 99% stay below")                        \
 	X(NODE_HOURS, "node_hours", "node h", 2, "machines, from launch to end")                 \
+	X(POD_HOURS, "pod_hours", "pod h", 2, "pods, from creation to end")                      \
 	X(COST, "cost_usd", "cost $", 1, "machines at spot or on-demand price")                  \
 	X(VIOLATION, "slo_violation_min", "viol. min", 1, "minutes with a wait over the target") \
 	X(REVERSALS, "reversals_per_hour", "rev/h", 2, "turns between more and fewer nodes")     \

@@ -46,6 +46,7 @@ struct sim_pool sim_scaler_pool(enum sim_scaler s, const struct sim_scaler_confi
 		                          ours ? OUR_NOTICE_GRACE_MS : STARROCKS_GRACE_MS,
 		                  .consolidate_ms = kinds[s].consolidate_ms,
 		                  .slots = c->slots,
+		                  .min = c->min,
 		                  .max = c->max,
 		                  .spare = s == SIM_OURS ? c->spare : 0 };
 }

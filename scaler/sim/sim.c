@@ -27,9 +27,15 @@ static const char usage[] =
 	"  --target X          the baselines' target load, as a multiple of their default (1)\n"
 	"  --patience X        the baselines' scale-in delay, likewise (1)\n"
 	"  --boot LOW-HIGH     seconds until a machine is there (60-300)\n"
+	"  --pod-start LOW-HIGH  seconds until a pod serves, on a used and on a new machine "
+	"(5-25)\n"
+	"  --cold X            a new pod takes X times as long at first (2)\n"
+	"  --warm-up S         slot-seconds of work until it has full speed (240)\n"
+	"  --contention X      n busy pods do the work of n / (1 + X (n - 1)) (0)\n"
 	"  --spot-hours H      between reclaims of a machine; 0: never (50)\n"
 	"  --outage FROM-TO    seconds in which the FE is silent\n"
 	"  --no-pin            the operator leaves the ScaledObject's limits alone\n"
+	"  --only NAME         runs one scaler, named as in the table\n"
 	"  --json OUT          every figure of every run\n"
 	"  --plot OUT.svg      wait against node hours; nodes against demand\n";
 
@@ -92,6 +98,18 @@ static int set_number(const struct row *r, const char *text)
 	return 0;
 }
 
+static int set_only(struct sim_experiment *x, const char *name)
+{
+	for (x->only = 0; x->only < SIM_SCALERS; x->only++)
+		if (strcmp(sim_scaler_name(x->only), name) == 0)
+			return 0;
+	fprintf(stderr, "roost-scaler sim: --only \"%.100s\" is not known; allowed:", name);
+	for (enum sim_scaler s = 0; s < SIM_SCALERS; s++)
+		fprintf(stderr, " \"%s\"", sim_scaler_name(s));
+	fputc('\n', stderr);
+	return -EINVAL;
+}
+
 static int set_other(struct flags *f, int c, const char *text)
 {
 	struct err err = ERR_INIT;
@@ -103,6 +121,11 @@ static int set_other(struct flags *f, int c, const char *text)
 	if (c == 'b')
 		return range("boot", text, 86400, &f->x.machines.boot_low_s,
 		             &f->x.machines.boot_high_s);
+	if (c == 's')
+		return range("pod-start", text, 86400, &f->x.machines.pod_again_s,
+		             &f->x.machines.pod_new_s);
+	if (c == 'y')
+		return set_only(&f->x, text);
 	if (c == 'o') {
 		if (range("outage", text, SIM_SECONDS_MAX, &low, &high) < 0)
 			return -EINVAL;
@@ -130,6 +153,9 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "spare", 0, 200, true, NULL, &x->scaler.spare },
 		{ "target", 0.01, 100, false, &x->scaler.target, NULL },
 		{ "patience", 0.2, 4, false, &x->scaler.patience, NULL },
+		{ "cold", 1, 100, false, &x->machines.cold, NULL },
+		{ "warm-up", 0, 86400, false, &x->machines.warm_s, NULL },
+		{ "contention", 0, 1, false, &x->machines.contention, NULL },
 		{ "spot-hours", 0, 1e6, false, &x->machines.spot_mean_h, NULL },
 	};
 	static const struct option others[] = {
@@ -138,6 +164,8 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "plot", required_argument, NULL, 'g' },
 		{ "pattern", required_argument, NULL, 'p' },
 		{ "boot", required_argument, NULL, 'b' },
+		{ "pod-start", required_argument, NULL, 's' },
+		{ "only", required_argument, NULL, 'y' },
 		{ "outage", required_argument, NULL, 'o' },
 		{ "no-pin", no_argument, NULL, 'n' },
 		{ "help", no_argument, NULL, 'h' },
@@ -163,6 +191,8 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		        argv[optind]);
 	else if (x->scaler.min > x->scaler.max)
 		fprintf(stderr, "roost-scaler sim: --min is more than --max\n");
+	else if (f->plot && x->only != SIM_SCALERS)
+		fprintf(stderr, "roost-scaler sim: --plot cannot be combined with --only\n");
 	else
 		return 0;
 	return EXIT_USAGE + 1;
@@ -217,7 +247,8 @@ int sim_main(int argc, char **argv)
 	sim_experiment_run(&f.x);
 	sim_report_table(&f.x, &table);
 	sim_report_json(&f.x, &json);
-	sim_plot(&f.x, &plot);
+	if (f.plot)
+		sim_plot(&f.x, &plot);
 	sim_experiment_release(&f.x);
 	if (fputs(buf_cstr(&table), stdout) < 0 || fflush(stdout) != 0) {
 		perror("roost-scaler sim: cannot write the table");

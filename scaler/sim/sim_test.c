@@ -186,7 +186,7 @@ static void tasks_do_not_move(void **state)
 {
 	(void)state;
 	struct sim_trace t = { 0 };
-	const char *csv = "arrive_s,service_s,slots\n0,100,2\n0,100,2\n0,100,2\n0,100,2\n1,1,1\n";
+	const char *csv = "arrive_s,service_s,slots\n0,100,2\n0,100,2\n0,100,2\n0,100,2\n1,200,1\n";
 	assert_int_equal(sim_trace_csv(str_of(csv), &t, NULL), 0);
 	struct sim_pool pool = { .slots = 8, .max = 10, .retried = true, .grace_ms = 1000 };
 	struct sim_machines cfg = { 0 };
@@ -221,6 +221,42 @@ static void tasks_do_not_move(void **state)
 	busy_adds_up(w);
 	sim_world_release(w);
 	sim_trace_free(&t);
+}
+
+/* The longest wait of a trace on a fixed pool of pods with one slot. */
+static double longest_wait(const char *csv, int64_t pods, double contention)
+{
+	_cleanup_(sim_trace_free) struct sim_trace t = { 0 };
+	struct sim_experiment x = sim_experiment_defaults();
+	assert_int_equal(sim_trace_csv(str_of(csv), &t, NULL), 0);
+	x.csv = &t;
+	x.seeds = 1;
+	x.only = SIM_HPA_ON_CPU;
+	x.scaler.min = x.scaler.max = pods;
+	x.scaler.slots = 1;
+	x.machines.contention = contention;
+	sim_experiment_run(&x);
+	double wait = sim_experiment_mean(&x, x.only, SIM_M_WAIT_P99).mean;
+	assert_int_equal(x.results[SIM_OURS][0].queries, 0);
+	assert_float_equal(x.results[x.only][0].v[SIM_M_POD_HOURS],
+	                   x.results[x.only][0].v[SIM_M_NODE_HOURS], 1e-6);
+	sim_experiment_release(&x);
+	return wait;
+}
+
+static void busy_pods_slow_each_other(void **state)
+{
+	(void)state;
+	const char *csv = "arrive_s,service_s\n0,100\n1,100\n2,10\n2,10\n";
+	assert_float_equal(longest_wait(csv, 3, 0), 10, 0.01);
+	assert_float_equal(longest_wait(csv, 3, 0.25), 15, 0.01);
+}
+
+static void short_queries_overtake_for_a_while(void **state)
+{
+	(void)state;
+	assert_float_equal(longest_wait("arrive_s,service_s\n0,50\n1,8\n2,2\n", 1, 0), 51, 0.01);
+	assert_float_equal(longest_wait("arrive_s,service_s\n0,50\n1,8\n22,2\n", 1, 0), 49, 0.01);
 }
 
 static double mean(const struct sim_experiment *x, enum sim_scaler s, enum sim_measure m)
@@ -293,6 +329,8 @@ int main(void)
 		cmocka_unit_test(nothing_is_lost),
 		cmocka_unit_test(same_seed_same_bytes),
 		cmocka_unit_test(tasks_do_not_move),
+		cmocka_unit_test(busy_pods_slow_each_other),
+		cmocka_unit_test(short_queries_overtake_for_a_while),
 		cmocka_unit_test(no_useless_node),
 		cmocka_unit_test(the_hpa_writes_the_same_number),
 		cmocka_unit_test(silence_takes_no_node),

@@ -21,7 +21,8 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 	if (trace->n)
 		sim_heap_push(w, trace->v[0].at_ms, SIM_EV_ARRIVE, 0, 0);
 	sim_heap_push(w, 0, SIM_EV_SAMPLE, 0, 0);
-	sim_machines_ask(w);
+	sim_machines_begin(w);
+	sim_pods_begin(w);
 }
 
 void sim_world_release(struct sim_world *w)

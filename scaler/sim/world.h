@@ -1,9 +1,9 @@
 /* The cluster in virtual time: queries in a queue, slots on pods, pods on machines that Karpenter buys.
  *
  * Thread: one owner a world; no clock, no I/O: the same trace, seed and setup give the same outcome, byte for byte.
- * A query is admitted first come first served when its slots are free at once, spread over the pods with most room;
- * a task stays on its pod for good. A pod's cache is cold at first: its work takes twice as long, less and less until
- * SIM_WARM_MS of work were done there. */
+ * Queries wait in the FE's order, shortest first with ageing. One is admitted when its slots are free at once, spread over the pods with most room;
+ * a task stays on its pod for good. A pod's cache is cold at first: its work takes `cold` times as long, less and less until
+ * `warm_s` of work were done there. The pool's minimum is ready and warm from the start. */
 #ifndef ROOST_SCALER_SIM_WORLD_H
 #define ROOST_SCALER_SIM_WORLD_H
 
@@ -19,7 +19,6 @@
 enum {
 	SIM_PODS_MAX = 512,      /* at once, leaving ones too */
 	SIM_MACHINES_MAX = 4096, /* in one run */
-	SIM_WARM_MS = 240000,    /* work of all slots together until a pod's cache is warm */
 	SIM_BATCH_IDLE_MS = 1000,
 	SIM_BATCH_MAX_MS = 10000,
 	SIM_NOTICE_MS = 120000,           /* between a spot notice and the end of the machine */
@@ -36,7 +35,7 @@ struct sim_pool {
 	int64_t notice_grace_ms; /* the same after a spot notice */
 	int64_t consolidate_ms;  /* Karpenter: an empty machine leaves after so long */
 	int64_t slots;           /* of a pod */
-	int64_t max;             /* pods that may be asked for */
+	int64_t min, max;        /* pods that may be asked for */
 	int64_t spare; /* placeholder pods, each of which holds a machine until a pod needs it */
 };
 
@@ -44,6 +43,9 @@ struct sim_machines {
 	double boot_low_s, boot_high_s;
 	double pod_new_s,
 		pod_again_s; /* pod start on a fresh machine (image pull), on a used one */
+	double cold;         /* the slowdown of a new pod */
+	double warm_s;       /* work of all slots together until a pod's cache is warm */
+	double contention;   /* n busy pods do the work of n / (1 + contention * (n - 1)) */
 	double spot_mean_h;  /* between reclaims of one machine; 0: never */
 	double price_spot, price_on_demand; /* of an hour */
 };
@@ -52,7 +54,8 @@ enum sim_query_state { SIM_LATER, SIM_WAITS, SIM_RUNS, SIM_DONE, SIM_KILLED };
 struct sim_query {
 	int64_t start_ms; /* first start; -1: none yet */
 	int64_t end_ms;
-	int32_t run; /* in world's runs */
+	int64_t due_ms; /* its place in the queue */
+	int32_t run;    /* in world's runs */
 	uint16_t attempt;
 	uint8_t state;
 };
@@ -74,7 +77,7 @@ struct sim_pod {
 	bool used;
 	int64_t cpu_ms; /* busy slot time, up to cpu_at_ms */
 	int64_t cpu_at_ms;
-	int64_t ready_ms;
+	int64_t created_ms, ready_ms;
 };
 
 enum sim_machine_state { SIM_BOOTS, SIM_UP, SIM_OFF };
@@ -103,6 +106,7 @@ struct sim_world {
 	size_t arrived, finished, killed, waiting, retries;
 	uint32_t *queue; /* ring of query numbers, room for every query twice */
 	size_t queue_head, queue_tail, queue_cap;
+	size_t oldest; /* no earlier query waits */
 	int64_t waiting_slots, running_slots;
 	struct sim_run *runs;
 	size_t n_runs, cap_runs;
@@ -116,6 +120,7 @@ struct sim_world {
 	int64_t spec, status; /* replicas of the target */
 	int last_direction;
 	int64_t reversals, changes, useless;
+	int64_t pod_ms; /* lifetimes of the pods that are gone */
 	struct sim_event *heap;
 	size_t n_heap, cap_heap;
 	uint64_t heap_serial;
@@ -149,7 +154,7 @@ void sim_world_scale(struct sim_world *w, int64_t replicas);
 /* What the FE would say of its load at this moment. */
 void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret);
 int64_t sim_world_ready(const struct sim_world *w);
-int64_t sim_world_oldest_ms(const struct sim_world *w); /* wait of the first in the queue */
+int64_t sim_world_oldest_ms(const struct sim_world *w); /* the longest wait in the queue */
 /* Busy slot time of a pod up to now. */
 int64_t sim_world_cpu_ms(struct sim_world *w, struct sim_pod *p);
 

@@ -48,6 +48,7 @@ void sim_queries_left(struct sim_world *w);
 void sim_queries_lose(struct sim_world *w, uint32_t pod);
 
 /* pods.c */
+void sim_pods_begin(struct sim_world *w);
 void sim_pods_reconcile(struct sim_world *w);
 void sim_pods_place(struct sim_world *w);
 void sim_pods_ready(struct sim_world *w, uint32_t pod, uint32_t serial);
@@ -55,6 +56,7 @@ void sim_pods_take(struct sim_world *w, uint32_t pod, int64_t grace_ms);
 void sim_pods_gone(struct sim_world *w, uint32_t pod);
 
 /* machines.c */
+void sim_machines_begin(struct sim_world *w); /* those of the pool's minimum, booted */
 void sim_machines_batch(struct sim_world *w);
 void sim_machines_hold(struct sim_world *w); /* places pending placeholders */
 void sim_machines_ask(struct sim_world *w);
