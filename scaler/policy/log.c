@@ -39,6 +39,7 @@ static const struct data_field snap_rows[] = {
 	SNAP(slots_of_a_node, DATA_INT),
 	{ "blacklisted", DATA_INT, offsetof(struct source_snapshot, blacklisted), false },
 	{ "unqueued", DATA_BOOL, offsetof(struct source_snapshot, unqueued), false },
+	{ "overcommits", DATA_BOOL, offsetof(struct source_snapshot, overcommits), false },
 	{ "needs_node", DATA_BOOL, offsetof(struct source_snapshot, needs_node), false },
 };
 static const struct data_field state_rows[] = {

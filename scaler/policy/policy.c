@@ -104,15 +104,33 @@ static double worth_slots(const struct source_limits *l, const struct demand *d,
 	return fmin(waiting, waiting * d->service_s / span_s + grows);
 }
 
-/* Square-root staffing (Halfin and Whitt, 1981): a load of n slots varies by about its root, so a large pool needs a smaller share free. */
-static int64_t with_headroom(const struct source_limits *l, const struct demand *d,
-                             struct policy_state *s, int64_t now)
+static double smooth_busy(const struct demand *d, struct policy_state *s, int64_t now)
 {
 	double passed = fmax(0, (double)(now - s->last_ms) / (double)POLICY_BUSY_MS),
 	       busy = (double)s->busy_milli / 1000;
 	busy += (fmin(fmax((double)d->running, 0), 1e9) - busy) * (1 - exp(-passed));
-	s->busy_milli = l->headroom > 0 ? (int64_t)(busy * 1000) : 0;
-	if (s->busy_milli <= 1000) /* so that an idle pool reaches zero */
+	s->busy_milli = (int64_t)(busy * 1000);
+	return busy;
+}
+
+/* A query that finds no slot waits about one service time. Short queries can therefore take turns, and need slots for their average
+ * concurrency instead of its peaks. A queue that is worth a node shows that the average lags. */
+static double used_slots(const struct source_limits *l, const struct source_snapshot *snap,
+                         const struct demand *d, double busy)
+{
+	double running = (double)d->running;
+	bool take_turns = !snap->overcommits && d->running <= snap->slots &&
+	                  snap->slots <= snap->nodes * d->node_slots;
+	if (!take_turns || running <= busy || d->service_s <= 0 ||
+	    d->service_s >= l->wait_target_s || (d->waiting > 0 && d->worth))
+		return running;
+	return busy + (running - busy) * d->service_s / l->wait_target_s;
+}
+
+/* Square-root staffing (Halfin and Whitt, 1981): a load of n slots varies by about its root, so a large pool needs a smaller share free. */
+static int64_t with_headroom(const struct source_limits *l, const struct demand *d, double busy)
+{
+	if (l->headroom <= 0 || busy <= 1) /* so that an idle pool reaches zero */
 		return 0;
 	return nodes_for(fmin(busy + (double)l->headroom * sqrt(busy), 1e15), d->node_slots);
 }
@@ -133,16 +151,17 @@ static struct demand measure(const struct source_limits *l, const struct source_
 	else if (s->queue_since_ms == 0)
 		s->queue_since_ms = now;
 	d.panic = d.waiting > 0 && snap->oldest_wait_s > l->wait_target_s / 2;
-	double slots = worth_slots(l, &d, s, now);
-	d.need = nodes_for((double)d.running + slots, d.node_slots);
+	d.worth = d.waiting == 0 || worth_a_node(&d, snap, s, now);
+	double busy = smooth_busy(&d, s, now);
+	d.need =
+		nodes_for(used_slots(l, snap, &d, busy) + worth_slots(l, &d, s, now), d.node_slots);
 	if (d.need == 0 && (snap->running > 0 || snap->tasks > 0) && snap->nodes > 0)
 		d.need = 1; /* not idle: the last node stays */
 	if (snap->unqueued) /* nobody would wait for the first one: without a node queries fail */
 		d.need = at_least(d.need, 1);
-	d.worth = d.waiting == 0 || worth_a_node(&d, snap, s, now);
 	if (!d.worth && d.need > snap->nodes)
 		d.need = at_least(snap->nodes, nodes_for((double)d.running, d.node_slots));
-	d.need = at_least(d.need, with_headroom(l, &d, s, now));
+	d.need = at_least(d.need, with_headroom(l, &d, busy));
 	d.need += d.need ? snap->blacklisted : 0;
 	d.need = clamp(at_least(d.need, snap->needs_node), l);
 	return d;
@@ -258,7 +277,7 @@ static void raise(const struct source_limits *l, const struct demand *d,
 		    (long long)s->period_min, (long long)want);
 	else if (want > d->need)
 		say(ret, "forecast: prior days needed %lld nodes about now", (long long)want);
-	else if (d->waiting == 0 && s->busy_milli && want > l->min)
+	else if (d->waiting == 0 && l->headroom > 0 && s->busy_milli && want > l->min)
 		say(ret, "headroom: %.1f slots are busy on average", (double)s->busy_milli / 1000);
 	else if (d->waiting == 0)
 		say(ret, "floor: at least %lld", (long long)d->need);

@@ -18,7 +18,7 @@ enum {
 	POLICY_STEP_MS = 2000,     /* between two nodes less */
 	POLICY_GAP_MS = 10000,     /* no snapshot for so long: the window begins anew */
 	POLICY_GROWTH_MS = 60000,  /* the queue's growth is looked at over so long */
-	POLICY_BUSY_MS = 30000,    /* busy slots are smoothed over so long, for the headroom */
+	POLICY_BUSY_MS = 30000,    /* busy slots are smoothed over so long */
 	POLICY_YOUNG_MS = 10000,   /* of a queue as young as that as if it were so old */
 	POLICY_CALM_SLICES = 6,    /* of the window, that suffice when the cycles foresee a lull */
 	POLICY_MISSED_WINDOWS = 4, /* nodes ordered so soon after one was taken: it was missed … */
@@ -26,7 +26,6 @@ enum {
 	POLICY_SPARE_WINDOWS = 2,  /* a single node more than needed stays so much longer */
 	POLICY_STARTS = 2, /* work that is done within so many starts needs no node of its own */
 };
-/* This, too, comes from docs/benchmarks/sim.md. */
 #define POLICY_LULL 0.6 /* of the nodes that are ordered: what is more than that is no lull */
 
 struct policy_state { /* zeroed before the first step */
@@ -42,7 +41,7 @@ struct policy_state { /* zeroed before the first step */
 	int64_t warm_ms;    /* measured: from joining to work on every node while queries wait */
 	int64_t stepped_ms; /* when desired last shrank */
 	int64_t queued_ms; /* slot-milliseconds of work in the queue, smoothed; -1: not looked at yet */
-	int64_t busy_milli; /* thousandths of busy slots, smoothed; 0 without headroom */
+	int64_t busy_milli; /* thousandths of busy slots, smoothed */
 	int64_t missed_ms;  /* when nodes were ordered soon after one was taken; 0: never */
 	int64_t needed_ms;  /* when the window last needed all nodes that are ordered */
 	int64_t need;       /* of the last snapshot, without the forecast: what a history keeps */

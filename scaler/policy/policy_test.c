@@ -493,6 +493,38 @@ static void headroom_adds_nodes_under_load_only(void **state)
 	assert_int_equal(d.desired, 0);
 }
 
+/* All eight slots are taken for a moment every five seconds, with a query behind them. */
+static int64_t after_peaks(double service_s, bool overcommits)
+{
+	struct run r = { .now = 1000000, .l = limits };
+	struct source_snapshot peak = snap(4, 8, 1, 0.1, service_s);
+	peak.overcommits = overcommits;
+	step(&r, snap(4, 1, 0, 0, service_s), 500);
+	for (int i = 0; i < 40; i++) {
+		step(&r, peak, 500);
+		step(&r, snap(4, 1, 0, 0, service_s), 4500);
+	}
+	return r.d.desired;
+}
+
+/* While BEs do the work of missing CNs, queries ask for slots without waiting. */
+static void short_queries_without_slots_count_at_once(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	step(&r, snap(0, 0, 0, 0, 0.2), 500);
+	step(&r, snap(0, 8, 0, 0, 0.2), 500);
+	assert_int_equal(r.d.desired, 4);
+}
+
+static void peaks_of_short_queries_hold_no_node(void **state)
+{
+	(void)state;
+	assert_int_equal(after_peaks(0.2, false), 3);
+	assert_int_equal(after_peaks(0.2, true), 4);
+	assert_int_equal(after_peaks(4, false), 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -515,6 +547,8 @@ int main(void)
 		cmocka_unit_test(a_missed_node_is_kept),
 		cmocka_unit_test(a_young_queue_is_believed),
 		cmocka_unit_test(headroom_adds_nodes_under_load_only),
+		cmocka_unit_test(peaks_of_short_queries_hold_no_node),
+		cmocka_unit_test(short_queries_without_slots_count_at_once),
 		cmocka_unit_test(warmth_is_learnt),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

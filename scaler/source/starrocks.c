@@ -301,6 +301,7 @@ static int read_sql(struct source_starrocks *c, bool be, struct deadline by, str
 		s->epoch = cn->epoch;
 		s->ts = (double)now_ms;
 		s->unqueued = !c->queued;
+		s->overcommits = true;
 		rc = source_starrocks_queries(&queries, now_ms, cn->nodes + c->backends, s, err);
 	}
 	return rc;

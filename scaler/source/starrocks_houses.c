@@ -110,6 +110,7 @@ static int take_house(struct told *t, const struct mysqlc_result *nodes,
 		                    .of = { .ts = cluster->ts,
 		                            .epoch = cluster->epoch,
 		                            .needs_node = true,
+		                            .overcommits = true,
 		                            .service_p50_s = cluster->service_p50_s,
 		                            .service_p95_s = cluster->service_p95_s } };
 	if (!h->known)
