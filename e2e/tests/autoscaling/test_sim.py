@@ -1,4 +1,4 @@
-"""`roost-scaler sim`: its figures over a sample of seeds (30 in `make bench`), its files and its refusals."""
+"""`roost-scaler sim`: its figures over a sample of seeds (20 in `make bench`), its files and its refusals."""
 
 import json
 import subprocess
@@ -56,7 +56,7 @@ def test_nobody_is_killed_and_nothing_is_lost(run):
 
 
 def test_the_figures(run):
-    """Against AWS' ScaledObject: p95 halved at no more node hours (30 seeds: docs/benchmarks/sim.md), two turns an hour."""
+    """Against AWS' ScaledObject: p95 halved at no more node hours (20 seeds: docs/benchmarks/autoscaling.md), two turns an hour."""
     of = means(run[0])
     ours, aws = of["roost"], of["data-on-eks"]
     assert ours["wait_p95_s"] <= aws["wait_p95_s"] * 0.6
@@ -103,6 +103,8 @@ def test_a_wrong_trace_is_named(tmp_path, text, says):
     (["--pattern", "x"], "allowed: cab, sines"),
     (["--boot", "9-3"], "LOW-HIGH"),
     (["--min", "5", "--max", "2"], "--min is more than --max"),
+    (["--only", "x"], 'allowed: "roost"'),
+    (["--only", "roost", "--plot", "x.svg"], "--plot cannot be combined with --only"),
     (["x"], 'unexpected argument "x"'),
 ])
 def test_wrong_flags(args, says):

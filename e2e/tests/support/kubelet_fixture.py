@@ -1,5 +1,5 @@
 """A cluster of our engine on the real Kubernetes, from manifests/examples/quickstart.yaml in a namespace of one's own:
-tables in a bucket, so that compute nodes do all the work. Used by tests and by e2e/bench/kubelet_bench.py.
+tables in a bucket, so that compute nodes do all the work. Used by tests and by e2e/bench/autoscaling_bench.py.
 """
 
 import base64
