@@ -114,15 +114,15 @@ static double smooth_busy(const struct demand *d, struct policy_state *s, int64_
 }
 
 /* A query that finds no slot waits about one service time. Short queries can therefore take turns, and need slots for their average
- * concurrency instead of its peaks. A queue that is worth a node shows that the average lags. */
+ * concurrency instead of its peaks. A queue that is worth a node, or nears the wait target, shows that the average lags. */
 static double used_slots(const struct source_limits *l, const struct source_snapshot *snap,
                          const struct demand *d, double busy)
 {
 	double running = (double)d->running;
-	bool take_turns = !snap->overcommits && d->running <= snap->slots &&
+	bool take_turns = !snap->overcommits && !snap->unqueued && d->running <= snap->slots &&
 	                  snap->slots <= snap->nodes * d->node_slots;
 	if (!take_turns || running <= busy || d->service_s <= 0 ||
-	    d->service_s >= l->wait_target_s || (d->waiting > 0 && d->worth))
+	    d->service_s >= l->wait_target_s || (d->waiting > 0 && d->worth) || d->panic)
 		return running;
 	return busy + (running - busy) * d->service_s / l->wait_target_s;
 }

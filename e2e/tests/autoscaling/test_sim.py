@@ -115,3 +115,12 @@ def test_wrong_flags(args, says):
 def test_a_file_that_cannot_be_written(tmp_path):
     done = sim("--seeds", 1, "--hours", 0.1, "--json", tmp_path / "no" / "x.json")
     assert done.returncode == 1 and "no/x.json" in done.stderr
+
+
+def test_scale_in_keeps_bursts_of_short_queries_within_the_wait_target(tmp_path):
+    rows = (f"{t + i * 0.002:.3f},0.5\n" for t in range(10, 3 * 3600, 120) for i in range(200))
+    (tmp_path / "trace.csv").write_text("arrive_s,service_s\n" + "".join(rows))
+    done = sim("--trace", tmp_path / "trace.csv", "--seeds=1", "--spot-hours=0", "--wait-target=2", "--only=roost",
+               "--json", tmp_path / "out.json")
+    assert done.returncode == 0, done.stderr
+    assert json.loads((tmp_path / "out.json").read_text())["scalers"][0]["measures"]["wait_p95_s"]["mean"] <= 2
