@@ -5,6 +5,7 @@ set -u
 part=fe
 # shellcheck source=common.sh
 . "$(dirname "$(readlink -f "$0")")/common.sh"
+leave_when_told
 
 self=
 helper=()

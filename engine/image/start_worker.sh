@@ -5,6 +5,7 @@ part=$(basename "$0" .sh)
 part=${part#start_}
 # shellcheck source=common.sh
 . "$(dirname "$(readlink -f "$0")")/common.sh"
+leave_when_told
 
 self=
 while [ $# -gt 0 ]; do

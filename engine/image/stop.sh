@@ -26,7 +26,7 @@ case $(readlink "/proc/${pid:-none}/exe" 2>/dev/null) in
   */roost-fe | */roost-be) ;;
   *)
     # In a pod that still waits to join there is nothing to stop, and a hook that fails is a Warning.
-    case $(tr '\0' ' ' </proc/1/cmdline) in *_entrypoint.sh*) exit 0 ;; esac
+    case $(tr '\0' ' ' </proc/1/cmdline) in *_entrypoint.sh* | */start_"$part".sh*) exit 0 ;; esac
     fail "roost-$part does not run"
     ;;
 esac

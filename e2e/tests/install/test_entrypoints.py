@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from conftest import PATIENCE
+from conftest import PATIENCE, wait_until
 from engine_fixture import BUILD
 from image_layout import lay_out
 
@@ -202,6 +202,25 @@ def test_a_pod_that_waits_to_join_leaves_when_told(root, part):
     os.kill(int(first), signal.SIGTERM)
     assert process.wait(PATIENCE) == 0
     assert "before it joined" in process.stderr.read()
+
+
+@pytest.mark.parametrize("part", ["cn", "fe"])
+def test_a_pod_that_prepares_its_program_leaves_when_told(root, part):
+    if os.geteuid() != 0:
+        pytest.skip("a process namespace takes root")
+    fake = root.parent / "fake"
+    (fake / "hostname").write_text('#!/bin/sh\ntouch "$FAKE/asked"\nuntil [ -e "$FAKE/go" ]; do sleep 0.1; done\necho 10.0.0.1\n')
+    (fake / "hostname").chmod(0o755)
+    inside = ["unshare", "--pid", "--fork", "--kill-child=KILL", "--mount-proc", f"{root}/{part}/bin/start_{part}.sh"]
+    with subprocess.Popen(inside, env=environment(root), stderr=subprocess.PIPE, text=True) as process:
+        try:
+            wait_until("it asks for its address", (fake / "asked").exists)
+            first = subprocess.run(["pgrep", "-P", str(process.pid)], capture_output=True, text=True, check=True).stdout.split()[0]
+            hook = subprocess.run(["nsenter", "-t", first, "-p", "-m", f"{root}/{part}/bin/stop_{part}.sh", "-g"], env=environment(root))
+            os.kill(int(first), signal.SIGTERM)
+        finally:
+            (fake / "go").touch()
+        assert (hook.returncode, "before it joined" in process.stderr.read()) == (0, True)
 
 
 def test_a_hook_does_not_wait_for_process_1(root):
