@@ -68,6 +68,13 @@ static int survey(void *arg, json_t *node, struct err *err)
 	return AST_SKIP;
 }
 
+bool bind_has_aggregate(json_t *e)
+{
+	_cleanup_(grouping_release) struct grouping g = { .relations = map_new(NULL) };
+	(void)ast_walk(e, survey, &g, NULL);
+	return g.has_aggregate;
+}
+
 /* Whether two expressions differ only in their names and their places in the text. */
 static bool is_same(json_t *a, json_t *b)
 {

@@ -98,6 +98,8 @@ int bind_pivot(struct bind *b, const struct bind_cte *ctes, const struct bind_sc
 int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct bind_names *ret);
 /* grouping.c, for a SELECT whose expressions are bound. The keys become the items that have columns but no aggregates or windows. */
 void bind_group_by_all(const struct bind_scope *scope, json_t *node);
+/* Not counting those of subqueries. */
+bool bind_has_aggregate(json_t *e);
 /* If it aggregates, the columns that are neither grouped nor aggregated become calls of any_value. */
 void bind_ungrouped(const struct bind_scope *scope, json_t *node);
 /* Without any aggregation HAVING filters rows, as in MySQL. */

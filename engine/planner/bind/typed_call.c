@@ -5,6 +5,7 @@
 
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/json_call.h"
+#include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -399,6 +400,14 @@ static void each_percentile(json_t *e)
 	plan_become(e, ast_new_function("list_pack", calls));
 }
 
+/* The value of typeof(e). An aggregate stays in it, or the query could return a row for each of its input rows. */
+static json_t *type_name(json_t *e, const char *name)
+{
+	if (!bind_has_aggregate(e))
+		return ast_new_string(name);
+	return ast_new_case(ast_new_not_null(e), ast_new_string(name), ast_new_string(name));
+}
+
 /* For a function that DuckDB or a macro implements. */
 static int overloaded_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
@@ -406,7 +415,7 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 	autofree char *shown =
 		strcmp(name, "typeof") == 0 ? bind_typed_name(c->t, c->args[0], c->types[0]) : NULL;
 	if (shown) {
-		plan_become(c->e, ast_new_string(shown));
+		plan_become(c->e, type_name(c->args[0], shown));
 		*ret = types_of(TYPES_VARCHAR);
 		return 0;
 	}
