@@ -226,8 +226,7 @@ static void run_job(void *arg)
 	if (rc < 0 && atomic_load(&r->late)) {
 		fail = (struct node_fail){ .code = NULL };
 		(void)node_fail(&fail, RPC_E_TIMEOUT, false,
-		                "the task's time (%" PRId64 " ms) is over: query_timeout ends it",
-		                r->task.timeout_ms);
+		                "Query exceeded its time limit (query_timeout)");
 	} else if (rc < 0 && atomic_load(&r->cancelled)) {
 		fail = (struct node_fail){ .code = NULL };
 		(void)node_fail(&fail, RPC_E_CANCELLED, false, "cancelled");
