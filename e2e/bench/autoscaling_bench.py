@@ -218,7 +218,7 @@ def measure() -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--out", type=pathlib.Path, default=REPO / "docs/benchmarks/autoscaling.md")
+    parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("/dev/stdout"))
     parser.add_argument("--reuse", action="store_true", help="only simulate, with the last measurement")
     args = parser.parse_args()
     if not args.reuse:

@@ -111,7 +111,7 @@ def main() -> int:
     tpc_engine.enter_with(suite)
     lines = ["# The query cache", "",
              f"`ROOST_BENCH_SCALE={SCALE} make bench PART=cache`, {os.cpu_count()} cores for all processes: "
-             "one backend, one compute node. The "
+             "one BE, one CN. The "
              "Star Schema Benchmark's 13\nqueries over tables partitioned by quarter, result cache off, answers compared with DuckDB's. "
              f"Times faster than without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, "
              "the median of five ranges of dates that "
@@ -120,7 +120,7 @@ def main() -> int:
              "| table | first run | second range | warm | after a restart of all | first run after 1% was appended |",
              "|---|---|---|---|---|---|"]
     with tpc_engine.loaded(suite, 1, 1) as engine:
-        for title, flat, place in (("flat", True, LOCAL), ("star", False, LOCAL), ("star in the bucket", False, BUCKET)):
+        for title, flat, place in (("flat", True, LOCAL), ("star", False, LOCAL), ("star in object storage", False, BUCKET)):
             table = Table(engine, suite, title.replace(" ", "_"), flat, place)
             lines.append(f"| {title} | " + " | ".join(f"{statistics.geometric_mean(g):.1f} ({min(g):.1f})" for g in table.gains()) + " |")
             print(lines[-1], f"{table.wrong} wrong", flush=True)

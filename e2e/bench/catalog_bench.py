@@ -79,7 +79,7 @@ def main() -> None:
     args = parser.parse_args()
     tpc_engine.enter_namespace()
     lines = ["# A large catalog", "",
-             (f"`make bench PART=catalog`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores. {__doc__} The rowsets exist only in "
+             (f"`make bench PART=catalog`, {os.cpu_count()} cores. {__doc__} The rowsets exist only in "
               "the catalog. The first EXPLAIN of a table builds its indexes."), "", "| operation | median | maximum |", "|---|---|---|"]
     with Engine(be=1) as engine:
         engine.sql("CREATE DATABASE d")

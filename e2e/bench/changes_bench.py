@@ -219,7 +219,7 @@ def main() -> None:
         minio()  # its build needs the network
     tpc_engine.enter_namespace()
     lines = ["# Changes", "",
-             (f"`make bench PART=changes`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores for all nodes and MinIO. {__doc__} The "
+             (f"`make bench PART=changes`, {os.cpu_count()} cores for all nodes and MinIO. {__doc__} The "
               f"journal has {workloads.ROWS['ledger'] * float(args.scale):,.0f} rows. DuckDB runs each step on its own file, in turn "
               f"with Roost, and the results are compared. Runs of each step: {args.runs}. A change is the first statement on its table.")]
     for name in args.only:

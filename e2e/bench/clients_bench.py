@@ -70,7 +70,7 @@ def first_batch(engine: Any, table: str) -> float:
     return seconds
 
 
-def measure(new: Any, old: Any, cursor: Any, rounds: int) -> dict[str, list[tuple[float, float]]]:
+def measure(engine: Any, cursor: Any, rounds: int) -> dict[str, list[tuple[float, float]]]:
     sys.path += map(str, tool("venv", "polars").parents[1].glob("lib/*/site-packages"))
     polars = importlib.import_module("polars")
 
@@ -78,35 +78,31 @@ def measure(new: Any, old: Any, cursor: Any, rounds: int) -> dict[str, list[tupl
         cursor.execute("SELECT * FROM d.large")
         return polars.from_arrow(cursor.fetch_arrow_table())
 
-    for engine in new, old:
-        for sql in "CREATE DATABASE d", TABLE.format(name="large", rows=ROWS), TABLE.format(name="small", rows=ROWS // 10):
-            engine.sql(sql)
-    duck = duckdb.connect(new.folder / "peer.duckdb")
+    for sql in "CREATE DATABASE d", TABLE.format(name="large", rows=ROWS), TABLE.format(name="small", rows=ROWS // 10):
+        engine.sql(sql)
+    duck = duckdb.connect(engine.folder / "peer.duckdb")
     duck.from_arrow(by_flight().to_arrow()).create("large")
     duck.execute("CHECKPOINT")
     assert len(duck.table("large").pl()) == ROWS
     pairs = collections.defaultdict(list)
     for _ in range(rounds):
         pairs["CPU time of all processes, by Flight SQL into polars | DuckDB in process"].append(
-            (sum(cost(new, by_flight)), cost(new, lambda: duck.table("large").pl())[-1]))
-        pairs["CPU time of the FE, by the MySQL text protocol | The build in `--baseline`"].append((by_mysql(new), by_mysql(old)))
+            (sum(cost(engine, by_flight)), cost(engine, lambda: duck.table("large").pl())[-1]))
+        pairs["CPU time of the FE, by the MySQL text protocol | By Flight SQL"].append((by_mysql(engine), cost(engine, by_flight)[0]))
         pairs["Wall time to a connector's first batch | A tenth of the rows"] += [
-            (first_batch(new, "large"), first_batch(new, "small")) for _ in range(5)]
+            (first_batch(engine, "large"), first_batch(engine, "small")) for _ in range(5)]
     return pairs
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, required=True)
-    parser.add_argument("--baseline", type=pathlib.Path, default=fixture.BUILD, help="a directory with another release's programs")
     parser.add_argument("--rounds", type=int, default=5)
     args, (port,) = parser.parse_args(), fixture.free_ports(1)
-    with fixture.Engine(fe_conf=f"arrow_flight_port = {port}") as new:
-        fixture.BUILD = args.baseline
-        with (fixture.Engine() as old,
-              dbapi.connect(f"grpc://127.0.0.1:{port}", {"username": "root", "password": ""}, autocommit=True) as link,
-              link.cursor() as cursor):
-            pairs = measure(new, old, cursor, args.rounds)
+    with (fixture.Engine(fe_conf=f"arrow_flight_port = {port}") as engine,
+          dbapi.connect(f"grpc://127.0.0.1:{port}", {"username": "root", "password": ""}, autocommit=True) as link,
+          link.cursor() as cursor):
+        pairs = measure(engine, cursor, args.rounds)
     text = (f"# Fetching large results\n\n`make bench PART=clients`: {ROWS:,} rows of BIGINT, INT, DECIMAL, DOUBLE, DATE and VARCHAR "
             f"in one tablet. Medians of {args.rounds} interleaved rounds.\n\n"
             "| Measure | Baseline | Seconds | Baseline seconds | Ratio |\n|---|---|---|---|---|\n")

@@ -7,6 +7,8 @@ Every answer is compared with DuckDB's.
 import argparse
 import contextlib
 import dataclasses
+import datetime
+import itertools
 import json
 import os
 import pathlib
@@ -28,7 +30,6 @@ import tpc_engine
 ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "5"))
 SESSIONS = [int(n) for n in os.environ.get("ROOST_BENCH_SESSIONS", "10,50,200,1000").split(",")]
 WORKER_MB = 730
-VARIANTS = 20
 MONEY = "l_extendedprice * (1 - l_discount)"
 PATTERNS = {
     "filter": "SELECT l_returnflag, count(*), sum(l_extendedprice) FROM lineitem WHERE l_partkey IN ({keys}) GROUP BY 1 ORDER BY 1",
@@ -46,11 +47,19 @@ SMALL = ["SELECT c_name FROM customer WHERE c_custkey = 4711", "SELECT count(*) 
 UNCACHED = "SET enable_query_cache = false"
 
 
-def statements() -> list[str]:
-    chance = random.Random(1)
-    return [sql.format(keys=", ".join(str(chance.randrange(200000)) for _ in range(20)), n=chance.randint(5, 25),
-                       day=f"{chance.randint(1993, 1997)}-{chance.randint(1, 12):02}-{chance.randint(1, 28):02}")
-            for _ in range(VARIANTS) for sql in PATTERNS.values()]
+def statements() -> Iterator[str]:
+    """The patterns in turn. No text occurs twice."""
+    chance, seen = random.Random(1), set()
+    for pattern in itertools.cycle(PATTERNS.values()):
+        for _ in range(1000):
+            sql = pattern.format(keys=", ".join(str(chance.randrange(200000)) for _ in range(20)), n=chance.randint(5, 25),
+                                 day=datetime.date(1993, 1, 1) + datetime.timedelta(days=chance.randrange(5 * 365)))
+            if sql not in seen:
+                break
+        else:
+            sys.exit("crowd: the patterns have too few different literals for so many sessions")
+        seen.add(sql)
+        yield sql
 
 
 def quantile(values: list[float], part: float) -> float:
@@ -102,35 +111,41 @@ class Outcome:
 
 class Crowd:
     def __init__(self, engine: Any, suite: tpc_data.Suite) -> None:
-        self.engine, self.duck, self.queries = engine, tpc_data.oracle(suite), statements()
+        self.engine, self.duck, self.unused = engine, tpc_data.oracle(suite), statements()
         self.duck.execute("SET memory_limit = '1GB'")
-        self.right = {sql: self.duck.execute(sql).fetchall() for sql in self.queries + SMALL}
+        self.right: dict[str, list[tuple]] = {}
         self.bad = 0
+
+    def new(self, n: int) -> list[str]:
+        return list(itertools.islice(self.unused, n))
 
     def session(self, setting: str = UNCACHED) -> Any:
         return self.engine.client(init_command=setting).cursor()
 
-    def at_once(self, cursors: list[Any], gate: int) -> Outcome:
+    def at_once(self, cursors: list[Any], queries: list[str], gate: int) -> Outcome:
         out, go, began = Outcome(), threading.Event(), [0.0]
         with ThreadPoolExecutor(gate) as pool:
             def one(i: int) -> None:
                 go.wait()
-                out.ask(cursors[i], self.queries[i % len(self.queries)], began[0])
+                out.ask(cursors[i], queries[i], began[0])
             pool.map(one, range(len(cursors)))
             began[0] = time.perf_counter()
             go.set()
         return out
 
     def wrong(self, out: Outcome) -> int:
+        for sql, _ in out.answers:
+            if sql not in self.right:
+                self.right[sql] = self.duck.execute(sql).fetchall()
         return sum(ssb_oracle.difference(rows, self.right[sql]) is not None for sql, rows in out.answers)
 
-    def roost(self, n: int, setting: str = UNCACHED) -> Outcome:
-        out = self.at_once([self.session(setting) for _ in range(n)], n)
-        self.bad += self.wrong(out)
-        return out
+    def roost(self, queries: list[str]) -> Outcome:
+        return self.at_once([self.session() for _ in queries], queries, len(queries))
 
-    def native(self, n: int, gate: int) -> Outcome:
-        return self.at_once([self.duck.cursor() for _ in range(n)], gate)
+    def native(self, queries: list[str], gate: int) -> Outcome:
+        out = self.at_once([self.duck.cursor() for _ in queries], queries, gate)
+        self.right.update(out.answers)
+        return out
 
     def resident_mb(self) -> float:
         """Of the largest worker with its executors, without what is shared with files."""
@@ -149,18 +164,23 @@ class Crowd:
             memory.append(self.resident_mb())
             loads.append(json.loads(get(self.engine.http_port, "/api/roost/load")))
         with meanwhile(lambda: small.ask(cursor, SMALL[len(small.seconds) % 2]), look, pause=0.25):
-            out = self.roost(n)
+            out = self.roost(self.new(n))
         look()
-        self.bad += self.wrong(small) + (0 if title else len(out.failed + small.failed))
+        self.bad += self.wrong(out) + self.wrong(small) + (0 if title else len(out.failed + small.failed))
         print(*set(out.failed + small.failed), sep="\n", end="", file=sys.stderr)
         return (f"| {n:,}{title} | {len(out.failed)} | {self.wrong(out)} | {out.rate():.1f} | {quantile(out.seconds, 0.5):.1f}, "
-                f"{quantile(out.seconds, 1):.1f} | {quantile(small.seconds, 0.99):.2f} "
+                f"{quantile(out.seconds, 1):.1f} | {quantile(small.seconds, 1):.2f} "
                 f"({len(small.seconds)}) | {max(memory) / WORKER_MB:.0%} | {max(d['required_slots'] for d in loads):,} |")
 
     def throughput(self) -> str:
-        n = len(self.queries) // 2
-        gate = max((2, 4, 8), key=lambda g: self.native(n, g).rate())
-        rates = [(self.roost(n).rate(), self.native(n, gate).rate()) for _ in range(ROUNDS)]
+        n, rates = 50, []
+        trial = self.new(n)
+        gate = max((2, 4, 8), key=lambda g: self.native(trial, g).rate())
+        for _ in range(ROUNDS):
+            queries = self.new(n)
+            out = self.roost(queries)
+            rates.append((out.rate(), self.native(queries, gate).rate()))
+            self.bad += self.wrong(out) + len(out.failed)
         ours, theirs = map(statistics.median, zip(*rates, strict=True))
         return (f"| queries/s, {n} sessions, relative to DuckDB at its best concurrency limit ({gate}) "
                 f"| {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |")
@@ -174,8 +194,8 @@ class Crowd:
 
         def client(name: str) -> Callable[[], None]:
             cursor, chance = self.session(f"{UNCACHED}, resource_group = '{name}'"), random.Random(name)
-            return lambda: out.ask(cursor, chance.choice(self.queries))
-        out, ratios = Outcome(), []
+            return lambda: out.ask(cursor, chance.choice(queries))
+        out, ratios, queries = Outcome(), [], self.new(100)
         for name, weight in (("one", 1), ("three", 3)):
             self.engine.sql(f"CREATE RESOURCE GROUP {name} WITH ('cpu_weight' = '{weight}', 'mem_limit' = '50%')")
         with meanwhile(*[client(name) for name in ("one", "three") * 6]):
@@ -197,11 +217,11 @@ class Crowd:
 
     def lines(self) -> Iterator[str]:
         for _ in range(2):
-            self.roost(30)
+            self.bad += self.wrong(self.roost(self.new(30)))
             for sql in SMALL * 3:
                 self.session().execute(sql)
         yield ("| sessions | failed | wrong | queries/s | latency, median and maximum, s "
-               "| small queries, p99, s (count) | memory of a worker, of its limit | slots required |\n" + "|---" * 8 + "|")
+               "| slowest small query, s (count) | memory of a worker, of its limit | slots required |\n" + "|---" * 8 + "|")
         yield from map(self.burst, SESSIONS)
         self.engine.sql("SET GLOBAL enable_query_queue_select = false")
         yield self.burst(200, ", queue off")
@@ -210,7 +230,7 @@ class Crowd:
         yield self.throughput()
         yield self.idle()
         yield self.weights()
-        yield f"\nDuckDB without a concurrency limit fails {len(self.native(200, 200).failed)} of 200 at once."
+        yield f"\nDuckDB without a concurrency limit fails {len(self.native(self.new(200), 200).failed)} of 200 at once."
 
 
 def main() -> int:
@@ -223,7 +243,7 @@ def main() -> int:
              f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, shared-data fact tables, two CNs "
              f"with 1 GB for queries\ntogether, no query cache. Each session runs one query of five patterns ({', '.join(PATTERNS)}); "
              "one more\nruns small queries. Results are compared with DuckDB's. Each row is one run.",
-             f"The sessions repeat {len(statements())} fixed statements, which earlier rounds have run.", ""]
+             "The patterns are this project's own. Every session's statement has new literals, but data and generic plans are cached.", ""]
     with tpc_engine.loaded(suite, 1, 2, memory=f"{WORKER_MB}M") as engine:
         crowd = Crowd(engine, suite)
         for line in crowd.lines():

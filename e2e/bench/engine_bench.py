@@ -33,7 +33,7 @@ SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
 ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "5"))
 WARM = 2  # rounds before, in which workers make files of the columns that are read
 TICK = os.sysconf("SC_CLK_TCK")
-PARTS = ("front end", "parser", "workers", "executors")
+PARTS = ("FE", "parser", "workers", "executors")
 
 
 @dataclasses.dataclass
@@ -75,13 +75,13 @@ WORKS = [work for work in WORKS if re.search(os.environ.get("ROOST_BENCH_WORK", 
 
 def cpu(engine: Any) -> dict[str, float]:
     """Processor seconds so far of the front end, its parser, the workers and their executors."""
-    names = {p.popen.pid: "front end" if name == "fe" else "workers" for name, p in engine.processes.items() if name != "s3"}
+    names = {p.popen.pid: "FE" if name == "fe" else "workers" for name, p in engine.processes.items() if name != "s3"}
     total = dict.fromkeys(PARTS, 0.0)
     for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
         with contextlib.suppress(OSError):
             fields = path.read_text().rpartition(")")[2].split()
             pid, parent = int(path.parent.name), int(fields[1])
-            part = names.get(pid) or {"front end": "parser", "workers": "executors"}.get(names.get(parent, ""))
+            part = names.get(pid) or {"FE": "parser", "workers": "executors"}.get(names.get(parent, ""))
             if part:
                 total[part] += (int(fields[11]) + int(fields[12])) / TICK
     return total
@@ -239,7 +239,7 @@ def measure(work: Work, out: dict[str, list[str]]) -> None:
             print(out["works"][-1], flush=True)
             out["peers"] += peers_lines(run)
             out["wrong"] += [f"- {work.title}, {name}: {why}" for name, why in sorted(run.wrong.items())]
-            out["each"].append(each(run))
+            print(each(run), flush=True)
             if work.peers:
                 out["storage"] = storage(engine, suite, run.con)
                 out["small"] = small(engine, suite.name)
@@ -267,6 +267,7 @@ def storage(engine: Any, suite: tpc_data.Suite, con: Any) -> list[str]:
 
 
 def each(run: Run) -> str:
+    """Roost's and DuckDB's ms for each query."""
     cells = (f"{n} {statistics.median(t['Roost']):.0f}/{statistics.median(t['DuckDB']):.0f}" for n, t in run.times.items() if t)
     return f"- {run.work.title}: {', '.join(cells)}"
 
@@ -330,8 +331,8 @@ def planning() -> list[str]:
 
 def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
     path.write_text("\n".join([
-        "# TPC-H, TPC-DS, SSB and small queries through Roost and its peers", "",
-        f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {time.strftime('%Y-%m-%d')}, {os.cpu_count()} cores. A row is one run, "
+        "# Finance reports, TPC-H, TPC-DS and SSB", "",
+        f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {os.cpu_count()} cores. A row is one run, "
         f"interleaved, median of {ROUNDS} after {WARM} that are not counted; every answer compared with DuckDB's. 1.00 is DuckDB "
         f"{duckdb.__version__} on its own file with 2 threads. All of Roost's processes share the machine. "
         "Each round has new literals or, failing that, a new LIMIT; the query and result caches are off. The first round follows a "
@@ -339,17 +340,16 @@ def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
         "`lineitem` and `orders` in the shape named; DuckDB's tables are never partitioned.", "",
         "The ledger is this project's own workload, on which aggregation in the scan was developed: 17 finance reports over 6 million "
         "rows at scale 1.", "Data, plans and the results of [dimension lookups](../design/aggregation.md) stay cached.", "",
-        "| work | time, geometric mean (worst) | first round | equal answers | processor time of a round, to DuckDB's | where it went | "
-        "GB at most: all processes, DuckDB's |", "|---|---|---|---|---|---|---|", *out["works"], "",
+        "| work | time, geometric mean (worst) | first round | equal answers | CPU time of a round; relative to DuckDB | its shares | "
+        "peak GB: Roost, DuckDB |", "|---|---|---|---|---|---|---|", *out["works"], "",
         "On a shared machine, the ratios of the same programs differ by up to 0.2 between runs.", "",
         "| loading and storage | ratio |", "|---|---|", *out["storage"], "",
         "TPC-H through others, over Parquet files, with 2 threads:", "",
         "| engine | time, geometric mean | queries with equal answers |", "|---|---|---|", *out["peers"], "",
-        "Small queries on one backend:", "", "| query | Roost | DuckDB, in this process |", "|---|---|---|", *out["small"], "",
-        "Planning TPC-H Q8 when the largest table has so many pieces:", "", "| nodes | pieces | planning | of it DuckDB's |",
+        "Small queries on one BE:", "", "| query | Roost | DuckDB, in this process |", "|---|---|---|", *out["small"], "",
+        "Planning TPC-H Q8, by the size of the largest table:", "", "| nodes | scan ranges | planning | of it DuckDB's |",
         "|---|---|---|---|", *out["planning"], "",
-        *(["Not equal:", "", *out["wrong"], ""] if out["wrong"] else []),
-        "Each query, Roost's ms / DuckDB's ms:", "", *out["each"]]) + "\n")
+        *(["Not equal:", "", *out["wrong"], ""] if out["wrong"] else [])]))
 
 
 def main() -> int:
@@ -363,7 +363,7 @@ def main() -> int:
         tpc_data.environment("peers", tpc_data.PEERS)
         subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_namespace()
-    out: dict[str, list[str]] = {name: [] for name in ("works", "storage", "peers", "small", "planning", "wrong", "each")}
+    out: dict[str, list[str]] = {name: [] for name in ("works", "storage", "peers", "small", "planning", "wrong")}
     out["planning"] = planning()
     for work in WORKS:
         measure(work, out)

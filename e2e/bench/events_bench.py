@@ -9,7 +9,6 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -71,7 +70,7 @@ def measure(own: Run, peer: Run, ours: str, theirs: str) -> tuple[float, float]:
 
 def report(own: Run, peer: Run, rows: int) -> Iterator[str]:
     yield "# Funnels, arrays and distinct counts\n"
-    yield (f"`make bench PART=events`, {time.strftime('%F')}. CPU milliseconds of the whole query over {rows:,} events on one BE,\n"
+    yield (f"`make bench PART=events`. CPU milliseconds of the whole query over {rows:,} events on one BE,\n"
            f"without result caches: the least of {ROUNDS} interleaved runs. ClickHouse is chDB on a MergeTree table, with equal results.\n")
     yield "| Query | Roost | ClickHouse | Ratio |\n|---|---|---|---|"
     ratios = []
@@ -85,7 +84,7 @@ def report(own: Run, peer: Run, rows: int) -> Iterator[str]:
                  "GROUP BY floor(sqrt(x / 5000e0))")
     error = math.sqrt(statistics.mean((estimate / exact - 1) ** 2 for exact, estimate in counts))
     yield (f"The error of `approx_count_distinct` is {error:.2%}: the root mean square over {len(counts)} sets of {min(counts)[0]:,} to "
-           f"{max(counts)[0]:,} strings.\n[Functions](functions.md) has the times of bitmaps.")
+           f"{max(counts)[0]:,} strings.\n[Functions](queries.md#functions-json-paths-and-bitmaps) has the times of bitmaps.")
 
 
 def main() -> int:

@@ -162,7 +162,7 @@ def main() -> int:
         subprocess.run(["make", "--no-print-directory", "build/s3bench"], cwd=REPO, check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_with(suite)
     lines = ["# Exchange through object storage", "",
-             f"`make bench PART=exchange`, {time.strftime('%Y-%m-%d')}. TPC-H at scale 1 on {NODES} compute nodes, a backend and MinIO, "
+             f"`make bench PART=exchange`. TPC-H at scale 1 on {NODES} CNs, a BE and MinIO, "
              f"which share {os.cpu_count()} cores; interleaved, medians of {ROUNDS}, every answer compared with DuckDB's. {FAULTS}", "",
              "| Measure | Result |", "|---|---|"]
     with tpc_engine.loaded(suite, 1, NODES, memory="2G") as engine:

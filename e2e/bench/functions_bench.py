@@ -93,7 +93,7 @@ def main() -> int:
     parser.add_argument("--members", type=int, default=20_000_000)
     args = parser.parse_args()
     lines = ["# Functions, JSON paths and bitmaps", "",
-             f"`make bench PART=functions`, {time.strftime('%F')}. "
+             f"`make bench PART=functions`. "
              f"CPU milliseconds of the whole query over {args.rows:,} rows, without caches:",
              f"the least of {ROUNDS} interleaved runs. Each engine reads its own storage format, warm. "
              f"The four bitmaps have {args.members:,} members in all.",

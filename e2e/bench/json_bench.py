@@ -9,7 +9,6 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -95,7 +94,7 @@ def main() -> int:
         spent = cpu_ms() - before
         assert answer["Status"] == "Success", answer
         stored = sum(file.stat().st_size for file in e.folder.rglob("*.segment"))
-        lines = ["# JSON paths", "", f"`make bench PART=json`, {time.strftime('%F')}. "
+        lines = ["# JSON paths", "", f"`make bench PART=json`. "
                  f"A Stream Load of {args.rows:,} generated events ({path.stat().st_size >> 20} MiB) "
                  f"takes {spent / 1000:.2f} CPU seconds and stores {stored >> 20} MiB."]
         if not args.load_only:

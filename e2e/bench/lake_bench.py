@@ -125,8 +125,8 @@ def main() -> int:
         bench = Bench(engine, suite)
         rows = "".join(f"| {line} |\n" for part in args.parts for line in getattr(bench, part)())
     print(rows)
-    args.out.write_text(f"# Iceberg queries\n\n`make bench PART=lake`, {time.strftime('%Y-%m-%d')}. Scale 1, one Parquet file a "
-                        f"table; two compute nodes, a backend, MinIO and moto as Glue share {os.cpu_count()} cores. Interleaved, medians "
+    args.out.write_text(f"# Iceberg queries\n\n`make bench PART=lake`. Scale 1, one Parquet file a "
+                        f"table; two CNs, a BE, MinIO and moto as Glue share {os.cpu_count()} cores. Interleaved, medians "
                         f"of {ROUNDS}; TPC-H's answers are compared with DuckDB's.\n\n| Measure | Result |\n|---|---|\n{rows}")
     return 0
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The operator's figures on a real API server and controller-manager with kwok nodes; writes docs/benchmarks/operator.md.
+"""The operator's figures on a real API server and controller-manager with kwok nodes; writes build/bench/operator.md.
 
     operator_bench.py [--clusters 50,200] [--foreign 10000] [--idle 600] [--out FILE]
 
@@ -393,13 +393,7 @@ class Bench:
                 f"controller-manager, scheduler and kwok on the same {cpus} cores; load average before {load[0]:.1f}, after {os.getloadavg()[0]:.1f}",
                 "(times depend on the load; memory, CPU seconds and counts do not depend on it).\n",
                 "| Measure | Result | Target |", "|---|---|---|"]
-        return "\n".join(head + [f"| {m} | {v} | {r} |" for m, v, r in self.rows]) + "\n" + self.notes()
-
-    def notes(self):
-        """What people wrote below the table stays."""
-        old = pathlib.Path(self.args.out)
-        text = old.read_text() if old.exists() else ""
-        return text[text.index("\n## "):] if "\n## " in text else ""
+        return "\n".join(head + [f"| {m} | {v} | {r} |" for m, v, r in self.rows]) + "\n"
 
 
 def main():
@@ -408,7 +402,7 @@ def main():
     parser.add_argument("--clusters", default="50,200")
     parser.add_argument("--foreign", type=int, default=10000)
     parser.add_argument("--idle", type=int, default=600)
-    parser.add_argument("--out", default=str(ROOT / "docs/benchmarks/operator.md"))
+    parser.add_argument("--out", default=str(ROOT / "build/bench/operator.md"))
     args = parser.parse_args()
     load = os.getloadavg()
     with Plane(kwok=True) as plane:

@@ -3,7 +3,7 @@
 
 Beside each other on the same machine in the same run: roost-scaler, a Go net/http twin (gotwin/) and nginx with a static
 file. The server is held to one core, the client to another. CPU time of the server is what other programs cannot disturb.
-Usage: scaler_bench.py --out docs/benchmarks/scaler.md [--seconds N]
+Usage: scaler_bench.py --out FILE [--seconds N]
 """
 import argparse
 import json

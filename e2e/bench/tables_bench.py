@@ -111,7 +111,7 @@ def large(engine: Engine) -> Iterator[tuple[str, str]]:
 
     added: list[float] = []
     own = map(statistics.median, zip(*[(ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
-    for where, took in zip(("a backend", "object storage"), own, strict=True):
+    for where, took in zip(("a BE", "object storage"), own, strict=True):
         yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s"
     with Watch(engine, "be0") as watch:
         took = ours(LOCAL, TIMES)
@@ -167,7 +167,7 @@ def main() -> None:
     parser.add_argument("--only", choices=parts, nargs="+", default=parts)
     args = parser.parse_args()
     out = ["# Loads, upserts and schema change", "",
-           f"`make bench PART=tables`: a backend and a compute node with `mem_limit = 1G`; {os.cpu_count()} cores for them, FE, MinIO and "
+           f"`make bench PART=tables`: a BE and a CN with `mem_limit = 1G`; {os.cpu_count()} cores for them, FE, MinIO and "
            "clients.", "", "| work | result |", "|---|---|"]
     for name in args.only:
         with Faulty(be=1, cn=1, worker_conf="mem_limit = 1G") as engine:

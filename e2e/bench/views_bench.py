@@ -94,9 +94,9 @@ def main() -> int:
         e.sql("CREATE DATABASE d")
         rows = "".join(f"| {line} |\n" for part in (events, people) for line in part(e))
     print(rows)
-    args.out.write_text(f"# Materialized views and tasks\n\n`make bench PART=views`, {time.strftime('%Y-%m-%d')}. A backend, a compute "
-                        f"node, MinIO and the clients share {os.cpu_count()} cores; medians of {ROUNDS}.\n\n"
-                        f"| measure | seen |\n|---|---|\n{rows}")
+    args.out.write_text(f"# Materialized views and tasks\n\n`make bench PART=views`. A BE, a CN, "
+                        f"MinIO and the clients share {os.cpu_count()} cores; medians of {ROUNDS}.\n\n"
+                        f"| Measure | Result |\n|---|---|\n{rows}")
     return 0
 
 

@@ -1,6 +1,6 @@
 """Nodes that are alive and cannot work well: a full disk, a slow disk, a starved CPU, an old copy of a volume.
 
-With -s the ledger prints the figures of docs/benchmarks/faults.md.
+With -s the ledger prints its figures.
 """
 
 import contextlib
