@@ -56,7 +56,6 @@ NARROW = {
     "engine/common/exchange": ["lib/base", "engine/common/types"],
     "engine/common/rowset": LIB[:2] + ["engine/common"],
     "engine/common/segment": LIB[:2] + ["engine/common/types", "engine/common/exchange"],
-    "engine/common/tally": LIB[:2] + ["engine/common/exchange"],
     "engine/common/s3": LIB[:3] + ["engine/common/conf"],
     "engine/common/jdbc": LIB[:3] + ["lib/mysql"],
     "engine/catalog/raft": ["lib/base"],
@@ -92,7 +91,6 @@ PREFIXES = {
     "lib/kube": "kube_",
     "lib/mysql": "mysqlc_",
     "engine/common/exchange": "xchg_",
-    "engine/common/colstats": "tally_",
     "engine/common/formats": "avro_ bytes_ calendar_ csv_ datum_ debezium_ deletion_ field_ lines_ literal_ logical_ "
                              "orc_ parquet_ records_ serde_ thrift_ typed_",
     "engine/executor": "duck_",

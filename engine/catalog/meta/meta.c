@@ -48,7 +48,7 @@ int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t 
 	atomic_store(&m->cluster_id, m->state.cluster_id);
 	atomic_store(&m->level, m->state.level);
 	if (!shapes_nothing(command))
-		m->shaped = (int64_t)index;
+		m->ddl_index = (int64_t)index;
 	pthread_rwlock_unlock(&m->lock);
 	return rc;
 }
@@ -76,7 +76,7 @@ void meta_take_state(struct meta *m, struct meta_state *state)
 	struct meta_state old = m->state;
 	m->state = *state;
 	meta_written_ids_assume(m);
-	m->shaped = m->state.applied;
+	m->ddl_index = m->state.applied;
 	atomic_store(&m->cluster_id, m->state.cluster_id);
 	atomic_store(&m->level, m->state.level);
 	pthread_rwlock_unlock(&m->lock);
@@ -203,12 +203,12 @@ int64_t meta_last_applied(struct meta *m)
 	return applied;
 }
 
-int64_t meta_last_shaped(struct meta *m)
+int64_t meta_ddl_index(struct meta *m)
 {
 	meta_rdlock(m);
-	int64_t shaped = m->shaped;
+	int64_t ddl_index = m->ddl_index;
 	meta_rdunlock(m);
-	return shaped;
+	return ddl_index;
 }
 
 json_t *meta_storage_owner(struct meta *m)

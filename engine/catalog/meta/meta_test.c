@@ -346,16 +346,16 @@ static void the_sample_of_version_1_is_read(void **state)
 static void what_changes_rows_alone_is_told_apart(void **state)
 {
 	struct meta *m = open_meta(*state);
-	int64_t shaped = meta_last_shaped(m);
+	int64_t ddl_index = meta_ddl_index(m);
 	assert_int_equal(run(m, META_RESERVE_TXNS, "{'n':1}", NULL, NULL), 0);
 	assert_int_equal(run(m, META_ABORT_LOAD,
 	                     "{'txn':1,'db':'d','label':'l','reason':'','ts':1}", NULL, NULL),
 	                 0);
-	assert_true(meta_last_applied(m) > shaped);
-	assert_int_equal(meta_last_shaped(m), shaped);
+	assert_true(meta_last_applied(m) > ddl_index);
+	assert_int_equal(meta_ddl_index(m), ddl_index);
 	assert_int_equal(
 		run(m, META_CREATE_DATABASE, "{'name':'e','if_not_exists':false}", NULL, NULL), 0);
-	assert_int_equal(meta_last_shaped(m), meta_last_applied(m));
+	assert_int_equal(meta_ddl_index(m), meta_last_applied(m));
 	meta_close(m);
 }
 

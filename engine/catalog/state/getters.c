@@ -96,8 +96,8 @@ const struct meta_table *meta_next_table(struct meta *m, const char *db, size_t 
 const struct meta_table *meta_next_materialized(struct meta *m, size_t *at)
 {
 	pthread_mutex_lock(&m->materialized.lock);
-	if (m->materialized.shaped != m->shaped + 1) {
-		m->materialized.shaped = m->shaped + 1;
+	if (m->materialized.ddl_index != m->ddl_index + 1) {
+		m->materialized.ddl_index = m->ddl_index + 1;
 		m->materialized.ids.n = 0;
 		const struct meta_table *t;
 		for (size_t i = 0; (t = meta_next_table(m, NULL, &i));)

@@ -188,7 +188,7 @@ int64_t meta_cluster_id(const struct meta *m);
 int64_t meta_last_applied(struct meta *m); /* ReplayedJournalId */
 /* The last command that changed more than the rows of tables: while it and a table's version are the same, so is all that a
  * query of that table depends on. */
-int64_t meta_last_shaped(struct meta *m);
+int64_t meta_ddl_index(struct meta *m);
 
 void meta_rdlock(struct meta *m);
 void meta_rdunlock(struct meta *m);

@@ -58,7 +58,7 @@ struct meta {
 	pthread_rwlock_t lock;
 	atomic_bool writer_waits; /* for that lock */
 	struct meta_state state;
-	int64_t shaped; /* the last command since the start that changed more than rows */
+	int64_t ddl_index; /* the last command since the start that changed more than rows */
 	_Atomic int64_t cluster_id; /* as in state */
 	atomic_int level;           /* the same */
 	int snapshot_level;         /* of the newest snapshot, or of the last attempt */
@@ -67,7 +67,7 @@ struct meta {
 	struct meta_checkpoint *checkpoint; /* the snapshot in progress, or NULL */
 	struct {
 		pthread_mutex_t lock;
-		int64_t shaped; /* 1 + that for which ids holds */
+		int64_t ddl_index; /* 1 + that for which ids holds */
 		VEC(int64_t) ids;
 	} materialized;
 	struct meta_txns txns;

@@ -8,23 +8,23 @@
 
 struct stratum {
 	uint64_t rows, chosen_rows;
-	struct stats_piece largest;
+	struct stats_candidate largest;
 };
 
 static int by_rows(const void *a, const void *b)
 {
-	const struct stats_piece *x = a, *y = b;
+	const struct stats_candidate *x = a, *y = b;
 	return x->rows < y->rows ? 1 : x->rows > y->rows ? -1 : 0;
 }
 
 static int by_age(const void *a, const void *b)
 {
-	const struct stats_piece *x = a, *y = b;
+	const struct stats_candidate *x = a, *y = b;
 	return x->version < y->version ? 1 : x->version > y->version ? -1 : 0;
 }
 
 /* The largest and, of the rest, the newest: dates and keys that grow end there. */
-static void keep_largest_and_newest(stats_pieces *p)
+static void keep_largest_and_newest(stats_candidates *p)
 {
 	size_t half = STATS_FILES_MAX / 2, n = 0;
 	uint64_t rows = 0, bytes = 0;
@@ -45,7 +45,7 @@ static void keep_largest_and_newest(stats_pieces *p)
 }
 
 /* By partition. Strata double in size, so that a new partition rarely changes the files that workers have statistics of. */
-static size_t *assign_strata(const stats_pieces *p, size_t n_partitions)
+static size_t *assign_strata(const stats_candidates *p, size_t n_partitions)
 {
 	size_t *strata = xcalloc(n_partitions + 1, sizeof(*strata)), filled = 0, size = 1;
 	for (size_t i = 0; i < p->n; i++)
@@ -59,7 +59,7 @@ static size_t *assign_strata(const stats_pieces *p, size_t n_partitions)
 	return strata;
 }
 
-bool stats_choose(stats_pieces *p, size_t n_partitions)
+bool stats_choose(stats_candidates *p, size_t n_partitions)
 {
 	struct stratum strata[STATS_STRATA_MAX] = { 0 };
 	autofree size_t *of = assign_strata(p, n_partitions);
@@ -79,7 +79,7 @@ bool stats_choose(stats_pieces *p, size_t n_partitions)
 		vec_push(p, s->largest);
 		s->chosen_rows += s->largest.rows;
 	}
-	for (struct stats_piece *f = p->v; f && f < p->v + p->n; f++) {
+	for (struct stats_candidate *f = p->v; f && f < p->v + p->n; f++) {
 		const struct stratum *s = &strata[of[f->partition]];
 		f->weight =
 			f->rows ? (int64_t)((__uint128_t)f->rows * s->rows / s->chosen_rows) : 0;

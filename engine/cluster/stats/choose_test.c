@@ -13,14 +13,15 @@ static uint64_t file_rows(size_t partition)
 }
 
 /* Each partition has large files, and a tiny one that is newer. */
-static stats_pieces table_of(size_t partitions, size_t files)
+static stats_candidates table_of(size_t partitions, size_t files)
 {
-	stats_pieces all = { 0 };
+	stats_candidates all = { 0 };
 	for (size_t p = 0; p < partitions; p++)
 		for (size_t i = 0; i <= files; i++)
-			vec_push(&all, (struct stats_piece){ .rows = i < files ? file_rows(p) : 1,
-			                                     .version = (int64_t)i,
-			                                     .partition = p });
+			vec_push(&all,
+			         (struct stats_candidate){ .rows = i < files ? file_rows(p) : 1,
+			                                   .version = (int64_t)i,
+			                                   .partition = p });
 	return all;
 }
 
@@ -28,7 +29,7 @@ static void each_partition_weighs_its_rows(void **state)
 {
 	enum { MONTHS = 12, FILES = 64 };
 	int64_t weights[MONTHS] = { 0 };
-	stats_pieces chosen = table_of(MONTHS, FILES);
+	stats_candidates chosen = table_of(MONTHS, FILES);
 	(void)state;
 	assert_true(stats_choose(&chosen, 1000)); /* the other partitions are empty */
 	for (size_t i = 0; i < chosen.n; i++)
@@ -42,7 +43,7 @@ static void many_partitions_are_covered_evenly(void **state)
 {
 	enum { DAYS = 3650, YEARS = 10 };
 	size_t files[YEARS] = { 0 };
-	stats_pieces chosen = table_of(DAYS, 8);
+	stats_candidates chosen = table_of(DAYS, 8);
 	(void)state;
 	assert_true(stats_choose(&chosen, DAYS));
 	assert_true(chosen.n <= STATS_FILES_MAX + STATS_STRATA_MAX);
@@ -55,7 +56,7 @@ static void many_partitions_are_covered_evenly(void **state)
 
 static void a_small_table_is_read_whole(void **state)
 {
-	stats_pieces chosen = table_of(3, 2);
+	stats_candidates chosen = table_of(3, 2);
 	(void)state;
 	assert_false(stats_choose(&chosen, 3));
 	assert_int_equal(chosen.n, 9);

@@ -28,7 +28,7 @@ struct want { /* of one worker */
 	char *url, *body;
 	struct http_call call;
 	struct http_reply reply;
-	struct tally *tally;
+	struct colstats *colstats;
 };
 
 struct job {
@@ -39,7 +39,7 @@ struct job {
 	json_t *columns, *forms, *s3;
 	bool uncached;
 	size_t files;
-	stats_pieces pieces;
+	stats_candidates candidates;
 	VEC(struct want) wants;
 };
 
@@ -51,10 +51,10 @@ static void job_clear(struct job *j)
 		free(j->wants.v[i].url);
 		free(j->wants.v[i].body);
 		http_reply_free(&j->wants.v[i].reply);
-		tally_free(j->wants.v[i].tally);
+		colstats_free(j->wants.v[i].colstats);
 	}
 	vec_free(&j->wants);
-	vec_free(&j->pieces);
+	vec_free(&j->candidates);
 	json_decref(j->s3);
 	json_decref(j->columns);
 	json_decref(j->forms);
@@ -145,16 +145,16 @@ static bool ask_object(struct job *j, const struct meta_object *o, int64_t weigh
 static json_t *forms_of(const struct job *j, const struct meta_table *t)
 {
 	autofree struct meta_form *columns = xcalloc(t->n_columns + 1, sizeof(*columns));
-	autofree int64_t *schemas = xcalloc(j->pieces.n + 1, sizeof(*schemas));
+	autofree int64_t *schemas = xcalloc(j->candidates.n + 1, sizeof(*schemas));
 	for (size_t i = 0; i < t->n_columns; i++)
 		columns[i] = (struct meta_form){ t->columns[i].name, t->columns[i].type,
 			                         t->columns[i].past };
-	for (size_t i = 0; i < j->pieces.n; i++) {
-		const struct stats_piece *p = &j->pieces.v[i];
+	for (size_t i = 0; i < j->candidates.n; i++) {
+		const struct stats_candidate *p = &j->candidates.v[i];
 		schemas[i] = j->local ? t->tablets[p->tablet].rowsets[p->at].schema
 		                      : t->objects[p->at].schema;
 	}
-	return t->schema ? meta_forms(columns, t->n_columns, schemas, j->pieces.n) : NULL;
+	return t->schema ? meta_forms(columns, t->n_columns, schemas, j->candidates.n) : NULL;
 }
 
 static size_t position_of(const struct meta_table *t, int64_t partition)
@@ -192,15 +192,15 @@ static void list(struct job *j, const struct meta_table *t)
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
 			if (is_sampled(j, t, &r->marks, r->schema))
-				vec_push(&j->pieces,
-				         (struct stats_piece){
+				vec_push(&j->candidates,
+				         (struct stats_candidate){
 						 r->rows, 0, r->version, i, k,
 						 .partition = position_of(t, r->partition) });
 		}
 	for (size_t i = 0; i < t->n_objects; i++)
 		if (is_sampled(j, t, &t->objects[i].marks, t->objects[i].schema))
-			vec_push(&j->pieces,
-			         (struct stats_piece){
+			vec_push(&j->candidates,
+			         (struct stats_candidate){
 					 t->objects[i].rows, t->objects[i].bytes,
 					 t->objects[i].version, 0, i,
 					 .partition = position_of(t, t->objects[i].partition) });
@@ -227,12 +227,12 @@ static int split(struct job *j, struct err *err)
 	const struct meta_table *t = meta_table_by_id(j->f->meta, j->table);
 	if (t) {
 		list(j, t);
-		j->files = j->pieces.n;
-		j->part |= stats_choose(&j->pieces, t->partitions ? t->partitions->n : 0);
+		j->files = j->candidates.n;
+		j->part |= stats_choose(&j->candidates, t->partitions ? t->partitions->n : 0);
 		j->forms = forms_of(j, t);
 	}
-	for (size_t i = 0; t && i < j->pieces.n; i++) {
-		const struct stats_piece *p = &j->pieces.v[i];
+	for (size_t i = 0; t && i < j->candidates.n; i++) {
+		const struct stats_candidate *p = &j->candidates.v[i];
 		const struct meta_tablet *tablet = j->local ? &t->tablets[p->tablet] : NULL;
 		lost += !(j->local ? ask_rowset(j, tablet, &tablet->rowsets[p->at], p->weight,
 		                                nodes, n)
@@ -260,14 +260,15 @@ static json_t *message_of(const struct job *j, const struct want *w, int64_t row
 	(void)json_object_set(input, "s3", j->s3);
 	if (j->uncached)
 		(void)json_object_set_new(input, "uncached", json_true());
-	int64_t sample = rows ? w->rows * TALLY_SAMPLE_ROWS / rows + 1 : 0;
-	return json_pack("{s:i, s:I, s:I, s:I, s:b, s:O, s:o}", "v", RPC_VERSION, "table",
-	                 (json_int_t)j->table, "timeout_ms", (json_int_t)STATS_FETCH_MS, "sample",
-	                 (json_int_t)(sample > TALLY_SAMPLE_ROWS ? TALLY_SAMPLE_ROWS : sample),
-	                 "part", (int)j->part, "weights", w->weights, "input", input);
+	int64_t sample = rows ? w->rows * COLSTATS_SAMPLE_ROWS / rows + 1 : 0;
+	return json_pack(
+		"{s:i, s:I, s:I, s:I, s:b, s:O, s:o}", "v", RPC_VERSION, "table",
+		(json_int_t)j->table, "timeout_ms", (json_int_t)STATS_FETCH_MS, "sample",
+		(json_int_t)(sample > COLSTATS_SAMPLE_ROWS ? COLSTATS_SAMPLE_ROWS : sample), "part",
+		(int)j->part, "weights", w->weights, "input", input);
 }
 
-static void take_answer(const struct want *w, const struct http_done *done, struct tally **ret,
+static void take_answer(const struct want *w, const struct http_done *done, struct colstats **ret,
                         struct err *err)
 {
 	struct str body = { done->reply->body.p, done->reply->body.len };
@@ -278,7 +279,7 @@ static void take_answer(const struct want *w, const struct http_done *done, stru
 		(void)data_json_parse(body, &j, NULL);
 		const char *why = data_get_str(j, "error.message");
 		(void)err_set(err, -EIO, "%s", why ? why : "no reason given");
-	} else if (tally_decode(body, ret, err) == 0) {
+	} else if (colstats_decode(body, ret, err) == 0) {
 		return;
 	}
 	(void)err_wrap(err, "%s", w->node.rpc);
@@ -316,20 +317,20 @@ static int call_all(struct job *j, struct err *err)
 			                      .body = str_of(w->body),
 			                      .content_type = "application/json",
 			                      .by = by,
-			                      .body_max = TALLY_BYTES_MAX,
+			                      .body_max = COLSTATS_BYTES_MAX,
 			                      .should_stop = call_should_stop,
 			                      .arg = w };
 		w->f = j->f;
 		rc = http_batch_add(b, &w->call, &w->reply, w, err);
 	}
 	while (rc == 0 && http_batch_next(b, by, &done, err) == 0)
-		take_answer(done.tag, &done, &((struct want *)done.tag)->tally, err);
+		take_answer(done.tag, &done, &((struct want *)done.tag)->colstats, err);
 	explicit_bzero(token, sizeof(token));
 	return rc;
 }
 
 /* == what comes of them ======================================================================================= */
-static int keep_sample(const struct job *j, const struct tally *t, struct stats_table *to,
+static int keep_sample(const struct job *j, const struct colstats *t, struct stats_table *to,
                        struct err *err)
 {
 	_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
@@ -345,7 +346,8 @@ static int keep_sample(const struct job *j, const struct tally *t, struct stats_
 	return fd_write_file(to->sample_path, t->sample.p, t->sample.len, 0600, err);
 }
 
-static int table_of(const struct job *j, struct tally *t, struct stats_table **ret, struct err *err)
+static int table_of(const struct job *j, struct colstats *t, struct stats_table **ret,
+                    struct err *err)
 {
 	_cleanup_(stats_table_freep) struct stats_table *s = xcalloc(1, sizeof(*s));
 	s->table = j->table;
@@ -355,12 +357,12 @@ static int table_of(const struct job *j, struct tally *t, struct stats_table **r
 	s->taken_ts = clock_real_ms();
 	s->n_columns = json_array_size(j->columns);
 	s->columns = xcalloc(s->n_columns, sizeof(*s->columns));
-	if (t && !tally_is_of(t, j->columns))
+	if (t && !colstats_is_of(t, j->columns))
 		return err_set(err, -EBADMSG, "statistics of other columns");
 	for (size_t i = 0; t && i < s->n_columns; i++) {
 		struct stats_column *c = &s->columns[i];
-		c->distinct = tally_distinct(t, i, s->rows);
-		c->nulls = tally_nulls(t, i, s->rows);
+		c->distinct = colstats_distinct(t, i, s->rows);
+		c->nulls = colstats_nulls(t, i, s->rows);
 		c->min = TAKE_PTR(t->columns[i].min);
 		c->max = TAKE_PTR(t->columns[i].max);
 	}
@@ -376,7 +378,7 @@ int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table *
                 size_t *ret_files, struct err *err)
 {
 	__attribute__((cleanup(job_clear))) struct job j = { .f = f, .table = table };
-	_cleanup_(tally_freep) struct tally *whole = NULL;
+	_cleanup_(colstats_freep) struct colstats *whole = NULL;
 	struct err why = ERR_INIT;
 	int rc = split(&j, err);
 	*ret_files = j.files;
@@ -386,11 +388,11 @@ int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table *
 		*err = why;
 	if (rc < 0)
 		return rc;
-	struct tally **parts = xcalloc(j.wants.n + 1, sizeof(struct tally *));
+	struct colstats **parts = xcalloc(j.wants.n + 1, sizeof(struct colstats *));
 	size_t n = 0;
 	for (size_t i = 0; i < j.wants.n; i++)
-		if (j.wants.v[i].tally) {
-			parts[n] = j.wants.v[i].tally;
+		if (j.wants.v[i].colstats) {
+			parts[n] = j.wants.v[i].colstats;
 			parts[n++]->weight = j.wants.v[i].rows;
 		}
 	/* Some workers' are better than nothing: what they lack is estimated. */
@@ -398,7 +400,7 @@ int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table *
 		*err = why;
 		rc = why.code ? why.code : err_set(err, -ETIMEDOUT, "no worker answered in time");
 	} else if (n) {
-		rc = tally_merge(parts, n, j.part && n > 1, TALLY_SAMPLE_ROWS, &whole, err);
+		rc = colstats_merge(parts, n, j.part && n > 1, COLSTATS_SAMPLE_ROWS, &whole, err);
 	}
 	free(parts);
 	return rc < 0 ? rc : table_of(&j, whole, ret, err);

@@ -52,11 +52,11 @@ static void answer(struct http_req *req)
 {
 	_cleanup_json_ json_t *ask = NULL;
 	_cleanup_buf_ struct buf bytes = BUF_INIT(1 << 20);
-	struct tally_ndv none;
+	struct colstats_ndv none;
 	int64_t rows = 0;
 	size_t i;
 	json_t *tablet;
-	tally_ndv_init(&none);
+	colstats_ndv_init(&none);
 	assert_int_equal(data_json_parse(http_req_body(req), &ask, NULL), 0);
 	json_array_foreach(data_get(ask, "input.tablets"), i, tablet) rows +=
 		data_get_int(tablet, "rowsets.0.rows", 0);
@@ -64,7 +64,7 @@ static void answer(struct http_req *req)
 		"{\"rows\":%d,\"seen\":%d,\"columns\":[{\"name\":\"a\",\"type\":\"INTEGER\","
 		"\"nulls\":1,\"max\":\"%d\",\"ndv\":[\"%s\",\"%s\"]}]}",
 		(int)rows, (int)rows, (int)rows, none.text, none.text);
-	assert_int_equal(tally_seal(str_of(json), &bytes), 0);
+	assert_int_equal(colstats_seal(str_of(json), &bytes), 0);
 	http_answer(req, 200, "application/octet-stream", (struct str){ bytes.p, bytes.len });
 }
 

@@ -12,7 +12,7 @@
 
 enum { HEAD_MAX = 64, COLUMNS_MAX = 4096 };
 
-void tally_free(struct tally *t)
+void colstats_free(struct colstats *t)
 {
 	if (!t)
 		return;
@@ -33,7 +33,7 @@ static char *text_or_null(const json_t *from, const char *key)
 	return text ? xstrdup(text) : NULL;
 }
 
-static int column_from(const json_t *from, int64_t seen, struct tally_column *c, struct err *err)
+static int column_from(const json_t *from, int64_t seen, struct colstats_column *c, struct err *err)
 {
 	c->name = text_or_null(from, "name");
 	c->type = text_or_null(from, "type");
@@ -46,19 +46,20 @@ static int column_from(const json_t *from, int64_t seen, struct tally_column *c,
 		return err_set(err, -EBADMSG, "nulls: must be 0 to %" PRId64, seen);
 	const json_t *halves = json_object_get(from, "ndv");
 	for (size_t i = 0; i < 2; i++) {
-		tally_ndv_init(&c->ndv[i]);
-		if (!tally_ndv_merge_text(&c->ndv[i], json_string_value(json_array_get(halves, i))))
+		colstats_ndv_init(&c->ndv[i]);
+		if (!colstats_ndv_merge_text(&c->ndv[i],
+		                             json_string_value(json_array_get(halves, i))))
 			return err_set(err, -EBADMSG, "ndv[%zu]: no sketch", i);
 	}
 	return 0;
 }
 
-int tally_from_json(const json_t *from, struct tally **ret, struct err *err)
+int colstats_from_json(const json_t *from, struct colstats **ret, struct err *err)
 {
-	_cleanup_(tally_freep) struct tally *t = xcalloc(1, sizeof(*t));
+	_cleanup_(colstats_freep) struct colstats *t = xcalloc(1, sizeof(*t));
 	const json_t *columns = json_object_get(from, "columns");
 	size_t n = json_array_size(columns);
-	t->sample.max = TALLY_BYTES_MAX;
+	t->sample.max = COLSTATS_BYTES_MAX;
 	t->rows = data_get_int(from, "rows", -1);
 	t->seen = data_get_int(from, "seen", -1);
 	if (t->rows < 0 || t->seen < 0 || t->seen > t->rows)
@@ -78,11 +79,11 @@ int tally_from_json(const json_t *from, struct tally **ret, struct err *err)
 	return 0;
 }
 
-json_t *tally_json(const struct tally *t)
+json_t *colstats_json(const struct colstats *t)
 {
 	json_t *columns = json_array();
 	for (size_t i = 0; i < t->n_columns; i++) {
-		const struct tally_column *c = &t->columns[i];
+		const struct colstats_column *c = &t->columns[i];
 		(void)json_array_append_new(
 			columns,
 			json_pack("{s:s, s:s, s:I, s:s*, s:s*, s:[s,s]}", "name", c->name, "type",
@@ -102,14 +103,14 @@ static int seal(struct str json, struct str sample, struct buf *out)
 	return out->overflow ? -E2BIG : 0;
 }
 
-int tally_seal(struct str json, struct buf *out)
+int colstats_seal(struct str json, struct buf *out)
 {
 	return seal(json, (struct str){ "", 0 }, out);
 }
 
-int tally_encode(const struct tally *t, struct buf *out)
+int colstats_encode(const struct colstats *t, struct buf *out)
 {
-	_cleanup_json_ json_t *json = tally_json(t);
+	_cleanup_json_ json_t *json = colstats_json(t);
 	autofree char *text = data_json_text(json);
 	return seal(str_of(text), (struct str){ buf_cstr(&t->sample), t->sample.len }, out);
 }
@@ -132,21 +133,21 @@ static int head(struct str *rest, uint32_t *ret_crc, uint64_t *ret_len)
 	return *stop || *ret_len > rest->len ? -EBADMSG : 0;
 }
 
-int tally_decode(struct str bytes, struct tally **ret, struct err *err)
+int colstats_decode(struct str bytes, struct colstats **ret, struct err *err)
 {
 	_cleanup_json_ json_t *json = NULL;
-	_cleanup_(tally_freep) struct tally *t = NULL;
+	_cleanup_(colstats_freep) struct colstats *t = NULL;
 	uint32_t crc = 0;
 	uint64_t len = 0;
-	if (bytes.len > TALLY_BYTES_MAX)
-		return err_set(err, -E2BIG, "statistics: at most %d bytes", TALLY_BYTES_MAX);
+	if (bytes.len > COLSTATS_BYTES_MAX)
+		return err_set(err, -E2BIG, "statistics: at most %d bytes", COLSTATS_BYTES_MAX);
 	if (!bytes.len || head(&bytes, &crc, &len) < 0)
 		return err_set(err, -EBADMSG, "statistics: no known form");
 	if (crc32c(0, bytes.p, bytes.len) != crc)
 		return err_set(err, -EBADMSG, "statistics: wrong checksum");
 	int rc = data_json_parse((struct str){ bytes.p, (size_t)len }, &json, err);
 	if (rc == 0)
-		rc = tally_from_json(json, &t, err);
+		rc = colstats_from_json(json, &t, err);
 	if (rc < 0) {
 		autofree char *why = xstrdup(err ? err->msg : "");
 		return err_set(err, -EBADMSG, "statistics: %s", why);
@@ -156,7 +157,7 @@ int tally_decode(struct str bytes, struct tally **ret, struct err *err)
 	return 0;
 }
 
-bool tally_is_of(const struct tally *t, const json_t *columns)
+bool colstats_is_of(const struct colstats *t, const json_t *columns)
 {
 	if (json_array_size(columns) != t->n_columns)
 		return false;
@@ -172,23 +173,23 @@ bool tally_is_of(const struct tally *t, const json_t *columns)
 }
 
 /* NULL was hashed like a value. */
-static double count(const struct tally_column *c, const struct tally_ndv *s)
+static double count(const struct colstats_column *c, const struct colstats_ndv *s)
 {
-	double n = tally_ndv_count(s) - (c->nulls > 0);
+	double n = colstats_ndv_count(s) - (c->nulls > 0);
 	return n > 0 ? n : 0;
 }
 
 /* Rows that were not seen hold values that were not seen: as many as the halves have of their own. What both have
  * in common says how many there are in all (capture and recapture); nearly nothing in common means that values are as
  * many as rows, so many to each. */
-double tally_distinct(const struct tally *t, size_t column, int64_t rows)
+double colstats_distinct(const struct colstats *t, size_t column, int64_t rows)
 {
 	static const double noise = 0.08; /* two sketches' */
-	const struct tally_column *c = &t->columns[column];
-	struct tally_ndv both = c->ndv[0];
-	tally_ndv_merge(&both, &c->ndv[1]);
+	const struct colstats_column *c = &t->columns[column];
+	struct colstats_ndv both = c->ndv[0];
+	colstats_ndv_merge(&both, &c->ndv[1]);
 	double a = count(c, &c->ndv[0]), b = count(c, &c->ndv[1]);
-	double seen = count(c, &both), most = (double)rows - tally_nulls(t, column, rows);
+	double seen = count(c, &both), most = (double)rows - colstats_nulls(t, column, rows);
 	double all = seen;
 	if (t->seen < rows && t->seen > 0 && a > 0 && b > 0) {
 		double shared = a + b - seen, grown = seen * (double)rows / (double)t->seen;
@@ -199,7 +200,7 @@ double tally_distinct(const struct tally *t, size_t column, int64_t rows)
 	return all > most ? most : all;
 }
 
-double tally_nulls(const struct tally *t, size_t column, int64_t rows)
+double colstats_nulls(const struct colstats *t, size_t column, int64_t rows)
 {
 	double nulls = (double)t->columns[column].nulls;
 	return t->seen && rows > t->seen ? nulls * (double)rows / (double)t->seen : nulls;

@@ -24,7 +24,7 @@ static uint64_t hash(uint64_t x) /* splitmix64's */
 }
 
 /* An exchange file of one BIGINT column: from, from + 1, … */
-static void add_sample(struct tally *t, int64_t from, uint32_t rows)
+static void add_sample(struct colstats *t, int64_t from, uint32_t rows)
 {
 	struct xchg_column c = { .name = t->columns[0].name, .type = XCHG_BIGINT };
 	_cleanup_(xchg_writer_freep) struct xchg_writer *w = NULL;
@@ -45,44 +45,44 @@ static void add_sample(struct tally *t, int64_t from, uint32_t rows)
 }
 
 /* A part with the values [from, to), seen once each, alternately in either half. */
-static struct tally *part(const char *type, int64_t rows, const char *min, const char *max,
-                          uint64_t from, uint64_t to)
+static struct colstats *part(const char *type, int64_t rows, const char *min, const char *max,
+                             uint64_t from, uint64_t to)
 {
-	struct tally *t = NULL;
-	struct tally_ndv ndv[2];
-	tally_ndv_init(&ndv[0]);
-	tally_ndv_init(&ndv[1]);
+	struct colstats *t = NULL;
+	struct colstats_ndv ndv[2];
+	colstats_ndv_init(&ndv[0]);
+	colstats_ndv_init(&ndv[1]);
 	for (uint64_t i = from; i < to; i++)
-		tally_ndv_add(&ndv[i % 2], hash(i));
+		colstats_ndv_add(&ndv[i % 2], hash(i));
 	_cleanup_json_ json_t *j = json_pack(
 		"{s:I, s:I, s:[{s:s, s:s, s:i, s:s*, s:s*, s:[s,s]}]}", "rows", (json_int_t)rows,
 		"seen", (json_int_t)(to - from), "columns", "name", "a", "type", type, "nulls", 0,
 		"min", min, "max", max, "ndv", ndv[0].text, ndv[1].text);
-	assert_int_equal(tally_from_json(j, &t, NULL), 0);
+	assert_int_equal(colstats_from_json(j, &t, NULL), 0);
 	return t;
 }
 
 static void disk_and_wire(void **state)
 {
-	_cleanup_(tally_freep) struct tally *t = part("BIGINT", 1000, "-5", "999", 0, 1000);
-	_cleanup_(tally_freep) struct tally *back = NULL;
-	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX),
-				 again = BUF_INIT(TALLY_BYTES_MAX);
+	_cleanup_(colstats_freep) struct colstats *t = part("BIGINT", 1000, "-5", "999", 0, 1000);
+	_cleanup_(colstats_freep) struct colstats *back = NULL;
+	_cleanup_buf_ struct buf bytes = BUF_INIT(COLSTATS_BYTES_MAX),
+				 again = BUF_INIT(COLSTATS_BYTES_MAX);
 	(void)state;
 	add_sample(t, 7, 9);
-	assert_int_equal(tally_encode(t, &bytes), 0);
-	assert_int_equal(tally_decode((struct str){ bytes.p, bytes.len }, &back, NULL), 0);
-	assert_int_equal(tally_encode(back, &again), 0);
+	assert_int_equal(colstats_encode(t, &bytes), 0);
+	assert_int_equal(colstats_decode((struct str){ bytes.p, bytes.len }, &back, NULL), 0);
+	assert_int_equal(colstats_encode(back, &again), 0);
 	assert_int_equal(bytes.len, again.len);
 	assert_memory_equal(bytes.p, again.p, bytes.len);
 	/* A byte that changed, wherever it is, and an end that is missing. */
 	for (size_t i = 0; i < bytes.len; i += 13) {
-		struct tally *bad = NULL;
+		struct colstats *bad = NULL;
 		bytes.p[i] ^= 4;
-		assert_int_equal(tally_decode((struct str){ bytes.p, bytes.len }, &bad, NULL),
+		assert_int_equal(colstats_decode((struct str){ bytes.p, bytes.len }, &bad, NULL),
 		                 -EBADMSG);
 		bytes.p[i] ^= 4;
-		assert_int_equal(tally_decode((struct str){ bytes.p, i }, &bad, NULL), -EBADMSG);
+		assert_int_equal(colstats_decode((struct str){ bytes.p, i }, &bad, NULL), -EBADMSG);
 	}
 }
 
@@ -101,9 +101,9 @@ static void fields_are_checked(void **state)
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
 		_cleanup_json_ json_t *j = NULL;
-		struct tally *t = NULL;
+		struct colstats *t = NULL;
 		assert_int_equal(data_json_parse(str_of(bad[i]), &j, NULL), 0);
-		assert_int_equal(tally_from_json(j, &t, NULL), -EBADMSG);
+		assert_int_equal(colstats_from_json(j, &t, NULL), -EBADMSG);
 	}
 }
 
@@ -124,32 +124,32 @@ static void ends_by_type(void **state)
 	};
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct tally *parts[] = {
+		struct colstats *parts[] = {
 			part(cases[i].type, 10, cases[i].a[0], cases[i].a[1], 0, 10),
 			part(cases[i].type, 10, cases[i].b[0], cases[i].b[1], 0, 10)
 		};
-		_cleanup_(tally_freep) struct tally *whole = NULL;
-		assert_int_equal(tally_merge(parts, 2, false, 0, &whole, NULL), 0);
+		_cleanup_(colstats_freep) struct colstats *whole = NULL;
+		assert_int_equal(colstats_merge(parts, 2, false, 0, &whole, NULL), 0);
 		assert_string_equal(whole->columns[0].min, cases[i].want[0]);
 		assert_string_equal(whole->columns[0].max, cases[i].want[1]);
-		tally_free(parts[0]);
-		tally_free(parts[1]);
+		colstats_free(parts[0]);
+		colstats_free(parts[1]);
 	}
 }
 
 static void samples_by_rows(void **state)
 {
-	struct tally *parts[] = { part("BIGINT", 3000, NULL, NULL, 0, 10),
-		                  part("BIGINT", 1000, NULL, NULL, 0, 10),
-		                  part("BIGINT", 0, NULL, NULL, 0, 0) };
-	_cleanup_(tally_freep) struct tally *whole = NULL;
+	struct colstats *parts[] = { part("BIGINT", 3000, NULL, NULL, 0, 10),
+		                     part("BIGINT", 1000, NULL, NULL, 0, 10),
+		                     part("BIGINT", 0, NULL, NULL, 0, 0) };
+	_cleanup_(colstats_freep) struct colstats *whole = NULL;
 	_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
 	struct xchg_block b;
 	int64_t values[2] = { 0, 0 }, value;
 	(void)state;
 	add_sample(parts[0], 0, 64);
 	add_sample(parts[1], 1000, 64);
-	assert_int_equal(tally_merge(parts, 3, false, 40, &whole, NULL), 0);
+	assert_int_equal(colstats_merge(parts, 3, false, 40, &whole, NULL), 0);
 	assert_int_equal(xchg_reader_open_mem(whole->sample.p, whole->sample.len, &r, NULL), 0);
 	while (xchg_reader_next(r, &b, NULL) == 0)
 		for (uint32_t i = 0; i < b.rows; i++) {
@@ -159,54 +159,54 @@ static void samples_by_rows(void **state)
 	assert_int_equal(values[0], 30);
 	assert_int_equal(values[1], 10);
 	for (size_t i = 0; i < 3; i++)
-		tally_free(parts[i]);
+		colstats_free(parts[i]);
 }
 
 /* 20 of 200 parts are here. Keys of their own in each part: ten times as many in all. The same in each: no more. */
 static void parts_that_are_missing(void **state)
 {
-	struct tally *own[20], *same[20];
-	_cleanup_(tally_freep) struct tally *a = NULL;
-	_cleanup_(tally_freep) struct tally *b = NULL;
+	struct colstats *own[20], *same[20];
+	_cleanup_(colstats_freep) struct colstats *a = NULL;
+	_cleanup_(colstats_freep) struct colstats *b = NULL;
 	(void)state;
 	for (uint64_t i = 0; i < 20; i++) {
 		own[i] = part("BIGINT", 1000, NULL, NULL, i * 1000, i * 1000 + 1000);
 		same[i] = part("BIGINT", 1000, NULL, NULL, 0, 1000);
 	}
-	assert_int_equal(tally_merge(own, 20, true, 0, &a, NULL), 0);
-	assert_int_equal(tally_merge(same, 20, true, 0, &b, NULL), 0);
-	assert_true(fabs(tally_distinct(a, 0, 200000) - 200000) < 20000);
-	assert_true(fabs(tally_distinct(b, 0, 200000) - 1000) < 150);
+	assert_int_equal(colstats_merge(own, 20, true, 0, &a, NULL), 0);
+	assert_int_equal(colstats_merge(same, 20, true, 0, &b, NULL), 0);
+	assert_true(fabs(colstats_distinct(a, 0, 200000) - 200000) < 20000);
+	assert_true(fabs(colstats_distinct(b, 0, 200000) - 1000) < 150);
 	for (size_t i = 0; i < 20; i++) {
-		tally_free(own[i]);
-		tally_free(same[i]);
+		colstats_free(own[i]);
+		colstats_free(same[i]);
 	}
 }
 
 /* A large part and one with a single new value say little of those that are missing. */
 static void parts_of_unlike_size(void **state)
 {
-	struct tally *parts[] = { part("BIGINT", 1000, NULL, NULL, 0, 10),
-		                  part("BIGINT", 1, NULL, NULL, 10, 11),
-		                  part("BIGINT", 1000, NULL, NULL, 0, 10) };
+	struct colstats *parts[] = { part("BIGINT", 1000, NULL, NULL, 0, 10),
+		                     part("BIGINT", 1, NULL, NULL, 10, 11),
+		                     part("BIGINT", 1000, NULL, NULL, 0, 10) };
 	(void)state;
-	_cleanup_(tally_freep) struct tally *t = NULL;
-	assert_int_equal(tally_merge(parts, 3, true, 0, &t, NULL), 0);
+	_cleanup_(colstats_freep) struct colstats *t = NULL;
+	assert_int_equal(colstats_merge(parts, 3, true, 0, &t, NULL), 0);
 	t->seen = t->rows;
-	assert_true(tally_distinct(t, 0, 4000) < 15);
+	assert_true(colstats_distinct(t, 0, 4000) < 15);
 	for (size_t i = 0; i < 3; i++)
-		tally_free(parts[i]);
+		colstats_free(parts[i]);
 }
 
 static void other_columns_are_refused(void **state)
 {
-	struct tally *parts[] = { part("BIGINT", 1, NULL, NULL, 0, 1),
-		                  part("INTEGER", 1, NULL, NULL, 0, 1) };
-	struct tally *whole = NULL;
+	struct colstats *parts[] = { part("BIGINT", 1, NULL, NULL, 0, 1),
+		                     part("INTEGER", 1, NULL, NULL, 0, 1) };
+	struct colstats *whole = NULL;
 	(void)state;
-	assert_int_equal(tally_merge(parts, 2, false, 0, &whole, NULL), -EINVAL);
-	tally_free(parts[0]);
-	tally_free(parts[1]);
+	assert_int_equal(colstats_merge(parts, 2, false, 0, &whole, NULL), -EINVAL);
+	colstats_free(parts[0]);
+	colstats_free(parts[1]);
 }
 
 int main(void)

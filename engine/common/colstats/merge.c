@@ -34,7 +34,7 @@ static void take(char **to, const char *from, bool better)
 	*to = copy;
 }
 
-static void merge_column(struct tally_column *to, const struct tally_column *from, int half)
+static void merge_column(struct colstats_column *to, const struct colstats_column *from, int half)
 {
 	struct xchg_column type = { .type = XCHG_VARCHAR };
 	(void)xchg_type_parse(to->type, &type, NULL);
@@ -42,25 +42,25 @@ static void merge_column(struct tally_column *to, const struct tally_column *fro
 	take(&to->min, from->min, to->min && from->min && less(&type, from->min, to->min));
 	take(&to->max, from->max, to->max && from->max && less(&type, to->max, from->max));
 	for (int i = 0; i < 2; i++)
-		tally_ndv_merge(&to->ndv[half < 0 ? i : half], &from->ndv[i]);
+		colstats_ndv_merge(&to->ndv[half < 0 ? i : half], &from->ndv[i]);
 }
 
-static struct tally *like(const struct tally *t)
+static struct colstats *like(const struct colstats *t)
 {
-	struct tally *r = xcalloc(1, sizeof(*r));
-	r->sample.max = TALLY_BYTES_MAX;
+	struct colstats *r = xcalloc(1, sizeof(*r));
+	r->sample.max = COLSTATS_BYTES_MAX;
 	r->n_columns = t->n_columns;
 	r->columns = xcalloc(t->n_columns, sizeof(*r->columns));
 	for (size_t i = 0; i < t->n_columns; i++) {
 		r->columns[i].name = xstrdup(t->columns[i].name);
 		r->columns[i].type = xstrdup(t->columns[i].type);
-		tally_ndv_init(&r->columns[i].ndv[0]);
-		tally_ndv_init(&r->columns[i].ndv[1]);
+		colstats_ndv_init(&r->columns[i].ndv[0]);
+		colstats_ndv_init(&r->columns[i].ndv[1]);
 	}
 	return r;
 }
 
-static bool same_columns(const struct tally *a, const struct tally *b)
+static bool same_columns(const struct colstats *a, const struct colstats *b)
 {
 	if (a->n_columns != b->n_columns)
 		return false;
@@ -72,7 +72,7 @@ static bool same_columns(const struct tally *a, const struct tally *b)
 }
 
 /* The first `rows` rows of a sample, which lie in random order. */
-static int copy_rows(const struct tally *from, uint64_t rows, struct xchg_writer *to,
+static int copy_rows(const struct colstats *from, uint64_t rows, struct xchg_writer *to,
                      struct err *err)
 {
 	_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
@@ -89,7 +89,7 @@ static int copy_rows(const struct tally *from, uint64_t rows, struct xchg_writer
 	return rc < 0 ? rc : 0;
 }
 
-static int columns_of(const struct tally *t, struct xchg_column *columns, struct err *err)
+static int columns_of(const struct colstats *t, struct xchg_column *columns, struct err *err)
 {
 	for (size_t i = 0; i < t->n_columns; i++) {
 		int rc = xchg_type_parse(t->columns[i].type, &columns[i], err);
@@ -100,12 +100,12 @@ static int columns_of(const struct tally *t, struct xchg_column *columns, struct
 	return 0;
 }
 
-static double weight_of(const struct tally *t)
+static double weight_of(const struct colstats *t)
 {
 	return (double)(t->weight > 0 ? t->weight : t->rows);
 }
 
-static int merge_samples(struct tally *const *parts, size_t n, int64_t want, struct tally *to,
+static int merge_samples(struct colstats *const *parts, size_t n, int64_t want, struct colstats *to,
                          struct err *err)
 {
 	autofree struct xchg_column *columns = xcalloc(to->n_columns, sizeof(*columns));
@@ -140,7 +140,7 @@ static int merge_samples(struct tally *const *parts, size_t n, int64_t want, str
 }
 
 /* Each part to the half with fewer rows so far. false: halves so unlike that they would tell nothing. */
-static bool split_parts(struct tally *const *parts, size_t n, int *half)
+static bool split_parts(struct colstats *const *parts, size_t n, int *half)
 {
 	int64_t rows[2] = { 0, 0 };
 	for (size_t i = 0; i < n; i++) {
@@ -150,10 +150,10 @@ static bool split_parts(struct tally *const *parts, size_t n, int *half)
 	return rows[0] / 4 <= rows[1] && rows[1] / 4 <= rows[0];
 }
 
-int tally_merge(struct tally *const *parts, size_t n, bool by_part, int64_t sample,
-                struct tally **ret, struct err *err)
+int colstats_merge(struct colstats *const *parts, size_t n, bool by_part, int64_t sample,
+                   struct colstats **ret, struct err *err)
 {
-	_cleanup_(tally_freep) struct tally *t = like(parts[0]);
+	_cleanup_(colstats_freep) struct colstats *t = like(parts[0]);
 	autofree int *half = xcalloc(n, sizeof(*half));
 	by_part = by_part && split_parts(parts, n, half);
 	for (size_t i = 0; i < n; i++) {

@@ -3,31 +3,31 @@
 #include <math.h>
 #include <string.h>
 
-enum { RUN_MAX = 64 - TALLY_NDV_BITS + 1 };
+enum { RUN_MAX = 64 - COLSTATS_NDV_BITS + 1 };
 
-void tally_ndv_init(struct tally_ndv *s)
+void colstats_ndv_init(struct colstats_ndv *s)
 {
-	memset(s->text, '0', TALLY_NDV_LEN);
-	s->text[TALLY_NDV_LEN] = '\0';
+	memset(s->text, '0', COLSTATS_NDV_LEN);
+	s->text[COLSTATS_NDV_LEN] = '\0';
 }
 
-void tally_ndv_merge(struct tally_ndv *to, const struct tally_ndv *from)
+void colstats_ndv_merge(struct colstats_ndv *to, const struct colstats_ndv *from)
 {
-	for (size_t i = 0; i < TALLY_NDV_LEN; i++)
+	for (size_t i = 0; i < COLSTATS_NDV_LEN; i++)
 		if (to->text[i] < from->text[i])
 			to->text[i] = from->text[i];
 }
 
-bool tally_ndv_merge_text(struct tally_ndv *to, const char *text)
+bool colstats_ndv_merge_text(struct colstats_ndv *to, const char *text)
 {
-	struct tally_ndv from;
-	if (!text || strnlen(text, TALLY_NDV_LEN + 1) != TALLY_NDV_LEN)
+	struct colstats_ndv from;
+	if (!text || strnlen(text, COLSTATS_NDV_LEN + 1) != COLSTATS_NDV_LEN)
 		return false;
-	for (size_t i = 0; i < TALLY_NDV_LEN; i++)
+	for (size_t i = 0; i < COLSTATS_NDV_LEN; i++)
 		if (text[i] < '0' || text[i] > '0' + RUN_MAX)
 			return false;
 	memcpy(from.text, text, sizeof(from.text));
-	tally_ndv_merge(to, &from);
+	colstats_ndv_merge(to, &from);
 	return true;
 }
 
@@ -58,7 +58,7 @@ static double tau(double x)
 	return z / 3;
 }
 
-double tally_registers_count(const unsigned *with, unsigned run_max, double registers)
+double colstats_registers_count(const unsigned *with, unsigned run_max, double registers)
 {
 	const double m = registers;
 	double z = m * tau(1 - with[run_max] / m);
@@ -68,10 +68,12 @@ double tally_registers_count(const unsigned *with, unsigned run_max, double regi
 	return m * m / (2 * M_LN2 * z);
 }
 
-double tally_ndv_count(const struct tally_ndv *s)
+double colstats_ndv_count(const struct colstats_ndv *s)
 {
 	unsigned with[RUN_MAX + 1] = { 0 };
-	for (size_t i = 0; i < TALLY_NDV_LEN; i++)
+	for (size_t i = 0; i < COLSTATS_NDV_LEN; i++)
 		with[s->text[i] - '0']++;
-	return with[0] == TALLY_NDV_LEN ? 0 : tally_registers_count(with, RUN_MAX, TALLY_NDV_LEN);
+	return with[0] == COLSTATS_NDV_LEN
+	               ? 0
+	               : colstats_registers_count(with, RUN_MAX, COLSTATS_NDV_LEN);
 }

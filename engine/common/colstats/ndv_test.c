@@ -17,10 +17,10 @@ static uint64_t hash(uint64_t x) /* splitmix64's */
 	return x ^ x >> 31;
 }
 
-static void add(struct tally_ndv *s, uint64_t from, uint64_t to)
+static void add(struct colstats_ndv *s, uint64_t from, uint64_t to)
 {
 	for (uint64_t i = from; i < to; i++)
-		tally_ndv_add(s, hash(i));
+		colstats_ndv_add(s, hash(i));
 }
 
 static void counts_are_near(void **state)
@@ -28,48 +28,48 @@ static void counts_are_near(void **state)
 	static const uint64_t counts[] = { 0, 1, 2, 10, 100, 1000, 2500, 5000, 100000, 3000000 };
 	(void)state;
 	for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
-		struct tally_ndv s;
+		struct colstats_ndv s;
 		double want = (double)counts[i];
-		tally_ndv_init(&s);
+		colstats_ndv_init(&s);
 		add(&s, 0, counts[i]);
 		add(&s, 0, counts[i] / 2); /* again: no new values */
-		if (fabs(tally_ndv_count(&s) - want) > 0.1 * want + 0.1)
-			fail_msg("%g for %g", tally_ndv_count(&s), want);
+		if (fabs(colstats_ndv_count(&s) - want) > 0.1 * want + 0.1)
+			fail_msg("%g for %g", colstats_ndv_count(&s), want);
 	}
 }
 
 static void parts_merge_to_the_whole(void **state)
 {
-	struct tally_ndv a, b, whole;
+	struct colstats_ndv a, b, whole;
 	(void)state;
-	tally_ndv_init(&a);
-	tally_ndv_init(&b);
-	tally_ndv_init(&whole);
+	colstats_ndv_init(&a);
+	colstats_ndv_init(&b);
+	colstats_ndv_init(&whole);
 	add(&a, 0, 60000);
 	add(&b, 30000, 90000);
 	add(&whole, 0, 90000);
-	tally_ndv_merge(&a, &b);
+	colstats_ndv_merge(&a, &b);
 	assert_string_equal(a.text, whole.text);
 }
 
 static void what_is_no_sketch_is_refused(void **state)
 {
-	struct tally_ndv s, before, bad;
+	struct colstats_ndv s, before, bad;
 	(void)state;
-	tally_ndv_init(&s);
+	colstats_ndv_init(&s);
 	add(&s, 0, 100);
 	before = bad = s;
-	assert_false(tally_ndv_merge_text(&s, NULL));
-	assert_false(tally_ndv_merge_text(&s, ""));
-	assert_false(tally_ndv_merge_text(&s, s.text + 1));
-	bad.text[7] = '0' + 64 - TALLY_NDV_BITS + 2;
-	assert_false(tally_ndv_merge_text(&s, bad.text));
+	assert_false(colstats_ndv_merge_text(&s, NULL));
+	assert_false(colstats_ndv_merge_text(&s, ""));
+	assert_false(colstats_ndv_merge_text(&s, s.text + 1));
+	bad.text[7] = '0' + 64 - COLSTATS_NDV_BITS + 2;
+	assert_false(colstats_ndv_merge_text(&s, bad.text));
 	bad.text[7] = '/';
-	assert_false(tally_ndv_merge_text(&s, bad.text));
+	assert_false(colstats_ndv_merge_text(&s, bad.text));
 	assert_string_equal(s.text, before.text);
-	tally_ndv_add(&s, 0); /* the longest run there is */
-	tally_ndv_init(&bad);
-	assert_true(tally_ndv_merge_text(&bad, s.text));
+	colstats_ndv_add(&s, 0); /* the longest run there is */
+	colstats_ndv_init(&bad);
+	assert_true(colstats_ndv_merge_text(&bad, s.text));
 	assert_string_equal(bad.text, s.text);
 }
 

@@ -61,7 +61,7 @@
  *     of both, marks: as rpc.h's; a delete vector is listed as a rowset or object with "marks"
  *    {kind:"native", path, columns}   one segment, with the rows in order -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
- *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as tally_from_json()
+ *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as colstats_from_json()
  *    {kind:"warm", files:[path of a segment…], columns:[name…], keys:[name…], table}   without inputs: reads the columns into the block
  *     cache, and encodes the keys as preagg.h would for that table; -> pages, cancelled
  * stats: cpu_ms and mem are the task's (executor/runtime/meter.h), peak_mem is the whole process'.

@@ -21,13 +21,13 @@ enum { SAMPLE_STRING_MAX = 1024 };
 static idx_t ndv_size(duckdb_function_info info)
 {
 	(void)info;
-	return sizeof(struct tally_ndv);
+	return sizeof(struct colstats_ndv);
 }
 
 static void ndv_init(duckdb_function_info info, duckdb_aggregate_state state)
 {
 	(void)info;
-	tally_ndv_init((struct tally_ndv *)state);
+	colstats_ndv_init((struct colstats_ndv *)state);
 }
 
 static void ndv_update(duckdb_function_info info, duckdb_data_chunk input,
@@ -40,7 +40,7 @@ static void ndv_update(duckdb_function_info info, duckdb_data_chunk input,
 	idx_t rows = duckdb_data_chunk_get_size(input);
 	for (idx_t i = 0; i < rows; i++)
 		if (!valid || duckdb_validity_row_is_valid(valid, i))
-			tally_ndv_add((struct tally_ndv *)states[i], hash[i]);
+			colstats_ndv_add((struct colstats_ndv *)states[i], hash[i]);
 }
 
 static void ndv_combine(duckdb_function_info info, duckdb_aggregate_state *source,
@@ -48,7 +48,8 @@ static void ndv_combine(duckdb_function_info info, duckdb_aggregate_state *sourc
 {
 	(void)info;
 	for (idx_t i = 0; i < count; i++)
-		tally_ndv_merge((struct tally_ndv *)target[i], (struct tally_ndv *)source[i]);
+		colstats_ndv_merge((struct colstats_ndv *)target[i],
+		                   (struct colstats_ndv *)source[i]);
 }
 
 static void ndv_finalize(duckdb_function_info info, duckdb_aggregate_state *source,
@@ -57,7 +58,8 @@ static void ndv_finalize(duckdb_function_info info, duckdb_aggregate_state *sour
 	(void)info;
 	for (idx_t i = 0; i < count; i++)
 		duckdb_unsafe_vector_assign_string_element_len(
-			result, offset + i, ((struct tally_ndv *)source[i])->text, TALLY_NDV_LEN);
+			result, offset + i, ((struct colstats_ndv *)source[i])->text,
+			COLSTATS_NDV_LEN);
 }
 
 int duck_stats_register(duckdb_connection con, struct err *err)
@@ -260,7 +262,7 @@ static int look_ends(struct look *l, bool texts, struct err *err)
 			(void)buf_addf(&sql,
 			               ", left(CAST(min(c%zu) AS VARCHAR), %d), "
 			               "left(CAST(max(c%zu) AS VARCHAR), %d)",
-			               i, TALLY_TEXT_MAX, i, TALLY_TEXT_MAX);
+			               i, COLSTATS_TEXT_MAX, i, COLSTATS_TEXT_MAX);
 	(void)buf_adds(&sql, " FROM ");
 	if (texts)
 		where_looked(l, &where);
@@ -286,7 +288,7 @@ static int look_ends(struct look *l, bool texts, struct err *err)
 static int sample(struct look *l, const json_t *output, struct err *err)
 {
 	const char *path = data_get_str(output, "path");
-	int64_t rows = TALLY_SAMPLE_ROWS;
+	int64_t rows = COLSTATS_SAMPLE_ROWS;
 	for (int attempt = 0; attempt < SAMPLE_TRIES && rows > 0; attempt++, rows /= 8) {
 		_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX),
 					 where = BUF_INIT(DUCK_SQL_MAX);
@@ -312,7 +314,7 @@ static int sample(struct look *l, const json_t *output, struct err *err)
 		int rc = duck_output_exchange(l->task, output, ignored, err);
 		if (rc < 0)
 			return rc;
-		if (stat(path, &st) == 0 && st.st_size <= TALLY_SAMPLE_BYTES)
+		if (stat(path, &st) == 0 && st.st_size <= COLSTATS_SAMPLE_BYTES)
 			return 0;
 	}
 	return 0;

@@ -71,11 +71,11 @@ static char *file_of(const char *sql, bool tablets, const json_t *columns)
 	return xstrdup(path);
 }
 
-static struct tally *tally_of(const char *sql, bool tablets, const char *columns_text)
+static struct colstats *colstats_of(const char *sql, bool tablets, const char *columns_text)
 {
 	_cleanup_json_ json_t *columns = NULL;
 	struct err err = ERR_INIT;
-	struct tally *t = NULL;
+	struct colstats *t = NULL;
 	assert_int_equal(data_json_parse(str_of(columns_text), &columns, NULL), 0);
 	autofree char *path = file_of(sql, tablets, columns), *sample = xasprintf("%s/sample", dir);
 	json_t *input =
@@ -84,23 +84,23 @@ static struct tally *tally_of(const char *sql, bool tablets, const char *columns
 	_cleanup_json_ json_t *reply =
 		run(json_pack("{s:[o], s:{s:s, s:s, s:s}}", "inputs", input, "output", "kind",
 	                      "stats", "path", sample, "codec", "lz4"));
-	if (tally_from_json(reply, &t, &err) < 0)
+	if (colstats_from_json(reply, &t, &err) < 0)
 		fail_msg("%s", err.msg);
-	assert_true(tally_is_of(t, columns));
+	assert_true(colstats_is_of(t, columns));
 	if (t->rows)
 		assert_int_equal(fd_read_file(sample, &t->sample, NULL), 0);
 	(void)unlink(path);
 	return t;
 }
 
-static void near(const struct tally *t, size_t column, double want, double off)
+static void near(const struct colstats *t, size_t column, double want, double off)
 {
-	double got = tally_distinct(t, column, t->rows);
+	double got = colstats_distinct(t, column, t->rows);
 	if (fabs(got - want) > off * want)
 		fail_msg("column %zu: %g distinct values for %g", column, got, want);
 }
 
-static uint64_t sample_rows(const struct tally *t)
+static uint64_t sample_rows(const struct colstats *t)
 {
 	_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
 	assert_int_equal(xchg_reader_open_mem(t->sample.p, t->sample.len, &r, NULL), 0);
@@ -116,7 +116,7 @@ static void all_rows_of_a_small_file(void **state)
 {
 	(void)state;
 	for (int tablets = 0; tablets < 2; tablets++) {
-		_cleanup_(tally_freep) struct tally *t = tally_of(
+		_cleanup_(colstats_freep) struct colstats *t = colstats_of(
 			"SELECT i AS a, 'v' || (i % 10) AS \"b \"\"x\", CAST(i / 100 AS "
 			"DECIMAL(10,2)) AS c, "
 			"DATE '2020-01-01' + CAST(i % 366 AS INTEGER) AS d, "
@@ -145,7 +145,7 @@ static void some_rows_of_a_large_file(void **state)
 {
 	(void)state;
 	for (int tablets = 0; tablets < 2; tablets++) {
-		_cleanup_(tally_freep) struct tally *t = tally_of(
+		_cleanup_(colstats_freep) struct colstats *t = colstats_of(
 			"SELECT i AS a, i // 4 AS b, hash(i) % 1000 AS c, hash(i) % 100000 AS d "
 			"FROM range(2000000) r(i)",
 			tablets,
@@ -168,34 +168,34 @@ static void no_rows_and_nothing_but_null(void **state)
 {
 	static const char *const columns = "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]";
 	(void)state;
-	_cleanup_(tally_freep) struct tally *t =
-		tally_of("SELECT CAST(NULL AS VARCHAR) AS a FROM range(3)", true, columns);
+	_cleanup_(colstats_freep) struct colstats *t =
+		colstats_of("SELECT CAST(NULL AS VARCHAR) AS a FROM range(3)", true, columns);
 	assert_int_equal(t->rows, 3);
 	assert_int_equal(t->columns[0].nulls, 3);
 	assert_null(t->columns[0].min);
-	assert_true(tally_distinct(t, 0, 3) == 0);
+	assert_true(colstats_distinct(t, 0, 3) == 0);
 	assert_int_equal(sample_rows(t), 3);
 }
 
 static void wide_rows_give_a_smaller_sample(void **state)
 {
 	(void)state;
-	_cleanup_(tally_freep) struct tally *t =
-		tally_of("SELECT string_agg(CAST(hash(i * 1000 + k) AS VARCHAR), '') AS a FROM "
-	                 "range(2000) r(i), range(1000) s(k) "
-	                 "GROUP BY i",
-	                 true, "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]");
-	assert_true(t->sample.len <= TALLY_SAMPLE_BYTES);
+	_cleanup_(colstats_freep) struct colstats *t =
+		colstats_of("SELECT string_agg(CAST(hash(i * 1000 + k) AS VARCHAR), '') AS a FROM "
+	                    "range(2000) r(i), range(1000) s(k) "
+	                    "GROUP BY i",
+	                    true, "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]");
+	assert_true(t->sample.len <= COLSTATS_SAMPLE_BYTES);
 	assert_true(sample_rows(t) >= 10);
-	assert_true(strlen(t->columns[0].max) <= TALLY_TEXT_MAX);
+	assert_true(strlen(t->columns[0].max) <= COLSTATS_TEXT_MAX);
 }
 
 static void long_strings_are_cut_in_the_sample(void **state)
 {
 	(void)state;
-	_cleanup_(tally_freep) struct tally *t =
-		tally_of("SELECT repeat('x', 1000000) || i AS a FROM range(60) r(i)", true,
-	                 "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]");
+	_cleanup_(colstats_freep) struct colstats *t =
+		colstats_of("SELECT repeat('x', 1000000) || i AS a FROM range(60) r(i)", true,
+	                    "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]");
 	assert_int_equal(sample_rows(t), 60);
 	assert_true(t->sample.len < 10000);
 }

@@ -82,5 +82,5 @@ int64_t duck_registers_count(const uint8_t *registers)
 	if (with[0][0] == DUCK_REGISTERS)
 		return 0;
 	return llround(
-		fmin(tally_registers_count(with[0], DUCK_REGISTER_MAX, DUCK_REGISTERS), 0x1p62));
+		fmin(colstats_registers_count(with[0], DUCK_REGISTER_MAX, DUCK_REGISTERS), 0x1p62));
 }

@@ -250,9 +250,9 @@ static struct rel *distribute_side(struct distributor *s, struct rel *side, size
 {
 	const struct plan_input *in = s->p->in;
 	side = plan_distribute_node(s, side);
-	for (size_t i = 0; i < in->n_outgrown; i++)
-		if (in->outgrown[i].number == number)
-			side->rows = (double)in->outgrown[i].rows;
+	for (size_t i = 0; i < in->n_oversized; i++)
+		if (in->oversized[i].number == number)
+			side->rows = (double)in->oversized[i].rows;
 	return side;
 }
 

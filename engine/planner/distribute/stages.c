@@ -119,7 +119,7 @@ static int collect(struct body *b, const struct rel *n)
 		                 : make_stage(c, n->kids[0], &n->cols, n->exchange, &stage);
 		if (rc == 0 && !*n->exchange->stage && n->distribution->kind == PLAN_PART)
 			stage = plan_combine(c->s->p->dag, stage, c->s->workers, c->s->n_workers,
-			                     c->s->p->in->terms);
+			                     c->s->p->in->settings);
 		*n->exchange->stage = rc == 0 ? stage + 1 : 0;
 		b->exchanged++;
 		return rc == 0 ? add_leaf(b, n, stage) : rc;

@@ -42,11 +42,11 @@ struct plan_input {
 	void *optimise_arg; /* of count as well */
 	/* The text of a statement's only value; inputs: as a task's, of kind exchange. NULL: what filters keep is guessed. */
 	int (*count)(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err);
-	const struct coord_cache *cache;   /* NULL: the query cache is off */
-	const struct coord_terms *terms;   /* NULL: all is direct */
-	struct stats *stats;               /* NULL: nothing is known of tables */
-	const struct coord_side *outgrown; /* what runs of the same query have found */
-	size_t n_outgrown;
+	const struct coord_cache *cache;       /* NULL: the query cache is off */
+	const struct coord_settings *settings; /* NULL: all is direct */
+	struct stats *stats;                   /* NULL: nothing is known of tables */
+	const struct coord_side *oversized;    /* what runs of the same query have found */
+	size_t n_oversized;
 	uint64_t random; /* not 0: strategies are chosen by it instead of by cost (tests) */
 };
 

@@ -9,23 +9,24 @@
 static const double TASK_MS = 10, PUT_MS = 50, GET_MS = S3_LINK_LATENCY_MS,
 		    BYTES_A_MS = S3_LINK_BYTES_A_MS, ROW_BYTES = 24;
 
-bool plan_is_stored(const struct coord_terms *terms, const struct coord_node *node)
+bool plan_is_stored(const struct coord_settings *settings, const struct coord_node *node)
 {
-	return terms &&
-	       (terms->medium == COORD_BUCKET || (terms->medium == COORD_AUTO && node->spot));
+	return settings &&
+	       (settings->medium == COORD_BUCKET || (settings->medium == COORD_AUTO && node->spot));
 }
 
-static double write_price(const struct coord_terms *terms)
+static double write_price(const struct coord_settings *settings)
 {
-	return terms->prices.put * (terms->double_write ? 2 : 1);
+	return settings->prices.put * (settings->double_write ? 2 : 1);
 }
 
-struct plan_shuffle plan_shuffle(size_t s, size_t r, double bytes, const struct coord_terms *terms)
+struct plan_shuffle plan_shuffle(size_t s, size_t r, double bytes,
+                                 const struct coord_settings *settings)
 {
-	const struct coord_prices *price = &terms->prices;
+	const struct coord_prices *price = &settings->prices;
 	struct plan_shuffle best = { .reads = 2 * s * r,
 		                     .money = (double)(2 * s * r) * price->get };
-	double of_task = write_price(terms) + (GET_MS + PUT_MS) * price->node_ms;
+	double of_task = write_price(settings) + (GET_MS + PUT_MS) * price->node_ms;
 	double of_bytes = 2 * bytes * (price->byte + price->node_ms / BYTES_A_MS);
 	for (size_t runs = 1; runs <= r; runs++) {
 		size_t groups = (r + 2 * runs - 1) / (2 * runs),
@@ -39,14 +40,14 @@ struct plan_shuffle plan_shuffle(size_t s, size_t r, double bytes, const struct 
 }
 
 size_t plan_combine(struct coord_dag *d, size_t stage, const size_t *nodes, size_t n,
-                    const struct coord_terms *terms)
+                    const struct coord_settings *settings)
 {
 	const struct coord_stage from = d->stages[stage];
 	size_t s = from.n_tasks, r = (size_t)data_get_int(from.output, "partitions", 1);
-	if (!plan_is_stored(terms, &d->nodes[from.tasks[0].node]) ||
+	if (!plan_is_stored(settings, &d->nodes[from.tasks[0].node]) ||
 	    d->n_stages >= RPC_STAGES_MAX / 2)
 		return stage;
-	struct plan_shuffle way = plan_shuffle(s, r, (double)from.est_rows * ROW_BYTES, terms);
+	struct plan_shuffle way = plan_shuffle(s, r, (double)from.est_rows * ROW_BYTES, settings);
 	if (!way.runs)
 		return stage;
 	struct coord_stage *to = coord_dag_stage(d, d->nodes[nodes[0]].role);
@@ -73,7 +74,7 @@ size_t plan_combine(struct coord_dag *d, size_t stage, const size_t *nodes, size
 
 /* Stages follow each other, and their work is shared evenly. One node hands nothing over. */
 static struct plan_width estimate(const struct coord_dag *d, size_t n, const struct plan_work *work,
-                                  const struct coord_terms *terms)
+                                  const struct coord_settings *settings)
 {
 	double ms = TASK_MS + work->cpu_ms / work->node_cores / (double)n, money = 0;
 	for (const struct coord_stage *s = d->stages; n > 1 && s + 1 < d->stages + d->n_stages;
@@ -85,14 +86,14 @@ static struct plan_width estimate(const struct coord_dag *d, size_t n, const str
 		if (coord_stage_combines(s))
 			continue;
 		ms += TASK_MS;
-		if (!plan_is_stored(terms, &d->nodes[s->tasks[0].node]) ||
+		if (!plan_is_stored(settings, &d->nodes[s->tasks[0].node]) ||
 		    (!split && bytes < (double)(COORD_INLINE_BYTES * tasks)))
 			continue;
 		ms += GET_MS + PUT_MS + 2 * way_ms;
-		money += (double)tasks * write_price(terms) + 2 * bytes * terms->prices.byte +
-		         plan_shuffle(tasks, split ? n : 1, bytes, terms).money;
+		money += (double)tasks * write_price(settings) + 2 * bytes * settings->prices.byte +
+		         plan_shuffle(tasks, split ? n : 1, bytes, settings).money;
 	}
-	return (struct plan_width){ n, ms / 1000, money + ms * (double)n * terms->prices.node_ms,
+	return (struct plan_width){ n, ms / 1000, money + ms * (double)n * settings->prices.node_ms,
 		                    false };
 }
 
@@ -105,16 +106,17 @@ static bool is_better(const struct plan_width *a, const struct plan_width *b, en
 }
 
 struct plan_width plan_width(const struct coord_dag *d, const struct plan_work *work,
-                             const struct coord_terms *terms)
+                             const struct coord_settings *settings)
 {
 	size_t most = (size_t)(d->slots_cn ? d->slots_cn : d->slots_be);
 	size_t least = (size_t)fmax(1, fmin(ceil(work->bytes / work->node_bytes), (double)most));
 	struct plan_width best = { 0 };
-	for (size_t n = terms->goal == COORD_FAST || !d->slots_cn ? most : least; n <= most; n++) {
-		struct plan_width w = estimate(d, n, work, terms);
-		w.missed = (terms->goal == COORD_SECONDS && w.seconds > terms->limit) ||
-		           (terms->goal == COORD_MONEY && w.money > terms->limit);
-		if (!best.tasks || is_better(&w, &best, terms->goal))
+	for (size_t n = settings->goal == COORD_FAST || !d->slots_cn ? most : least; n <= most;
+	     n++) {
+		struct plan_width w = estimate(d, n, work, settings);
+		w.missed = (settings->goal == COORD_SECONDS && w.seconds > settings->limit) ||
+		           (settings->goal == COORD_MONEY && w.money > settings->limit);
+		if (!best.tasks || is_better(&w, &best, settings->goal))
 			best = w;
 	}
 	return best;

@@ -7,7 +7,7 @@
 #include "engine/scheduler/coord/settings.h"
 
 /* Whether rows that the node makes go through the bucket from the start. */
-bool plan_is_stored(const struct coord_terms *terms, const struct coord_node *node);
+bool plan_is_stored(const struct coord_settings *settings, const struct coord_node *node);
 
 /* From s producers to r consumers through the bucket (Starling, section 4.2): 2sr reads; or 2(s/p + r/f) with 1/(pf) combining tasks,
  * each of which reads the part p of the partitions in the part f of the files. */
@@ -17,10 +17,11 @@ struct plan_shuffle {
 	double money;
 };
 /* The cheaper one; with between r/2 and r combining tasks, since fewer would hold the query up. */
-struct plan_shuffle plan_shuffle(size_t s, size_t r, double bytes, const struct coord_terms *terms);
+struct plan_shuffle plan_shuffle(size_t s, size_t r, double bytes,
+                                 const struct coord_settings *settings);
 /* Appends a stage that combines the outputs of `stage` on these nodes, when that is cheaper; returns the stage to read from. */
 size_t plan_combine(struct coord_dag *d, size_t stage, const size_t *nodes, size_t n,
-                    const struct coord_terms *terms);
+                    const struct coord_settings *settings);
 
 struct plan_work {                     /* of the whole query */
 	double cpu_ms, bytes;          /* bytes: of memory */
@@ -33,6 +34,6 @@ struct plan_width {
 };
 /* How many of d's compute nodes the goal is worth; d was planned for all. */
 struct plan_width plan_width(const struct coord_dag *d, const struct plan_work *work,
-                             const struct coord_terms *terms);
+                             const struct coord_settings *settings);
 
 #endif

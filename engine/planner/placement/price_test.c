@@ -6,7 +6,7 @@
 
 #include "engine/planner/placement/price.h"
 
-static const struct coord_terms aws = {
+static const struct coord_settings aws = {
 	.medium = COORD_BUCKET,
 	.prices = { .get = 0.0004 / 1000, .put = 0.005 / 1000, .node_ms = 0.2 / 3600000 }
 };
@@ -49,11 +49,11 @@ static void goals_choose_the_tasks(void **state)
 		(void)coord_stage_task(s, i);
 	(void)coord_dag_stage(d, META_CN);
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct coord_terms terms = aws;
-		terms.goal = cases[i].goal;
-		terms.limit = cases[i].limit;
-		struct plan_width w =
-			plan_width(d, &(struct plan_work){ 400000, cases[i].memory, 4, 1 }, &terms);
+		struct coord_settings settings = aws;
+		settings.goal = cases[i].goal;
+		settings.limit = cases[i].limit;
+		struct plan_width w = plan_width(
+			d, &(struct plan_work){ 400000, cases[i].memory, 4, 1 }, &settings);
 		assert_int_equal(w.tasks, cases[i].tasks);
 		assert_int_equal(w.missed, cases[i].missed);
 	}

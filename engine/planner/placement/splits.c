@@ -11,8 +11,9 @@
 
 static double split_bytes(const struct planner *p)
 {
-	return p->in->terms && p->in->terms->split_bytes ? (double)p->in->terms->split_bytes
-	                                                 : COORD_SPLIT_BYTES;
+	return p->in->settings && p->in->settings->split_bytes
+	               ? (double)p->in->settings->split_bytes
+	               : COORD_SPLIT_BYTES;
 }
 
 static double useful_splits(const struct planner *p, struct plan_size size, bool lake)

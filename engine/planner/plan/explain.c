@@ -66,16 +66,16 @@ static char *explain_reason(const struct coord_dag *d, size_t stage)
 		(void)buf_addf(&text, "%s%s", text.len ? "; " : "", d->choice);
 	if (d->fallback[0] && d->n_stages == 1)
 		(void)buf_addf(&text, "; not distributed: %s", d->fallback);
-	if (d->outgrown)
+	if (d->oversized)
 		(void)buf_addf(&text, "%sreplanned: %lld rows exceeded the broadcast row limit",
-		               text.len ? "; " : "", (long long)d->outgrown);
+		               text.len ? "; " : "", (long long)d->oversized);
 	if (d->views)
 		(void)buf_adds(&text, d->views);
 	if (d->cached.why)
 		(void)buf_addf(&text, "; not cached: %s", d->cached.why);
-	if (d->cached.pieces)
+	if (d->cached.ranges)
 		(void)buf_addf(&text, "; query cache: %zu of %zu scan ranges, %lld rows",
-		               d->cached.hits, d->cached.pieces,
+		               d->cached.hits, d->cached.ranges,
 		               (long long)data_get_int(d->cached.input, "rows", 0));
 	return buf_take(&text);
 }

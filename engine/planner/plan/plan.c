@@ -154,7 +154,7 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 	if (!s3)
 		s3 = json_object();
 	struct planner p = { .q = q, .in = in, .dag = dag, .s3 = s3, .err = err };
-	dag->outgrown = in->n_outgrown ? in->outgrown[in->n_outgrown - 1].rows : 0;
+	dag->oversized = in->n_oversized ? in->oversized[in->n_oversized - 1].rows : 0;
 	dag->may_stream = !q->may_wrap;
 	dag->n_nodes = in->n_nodes;
 	dag->nodes = xcalloc(in->n_nodes + 1, sizeof(*dag->nodes));

@@ -38,7 +38,7 @@ struct cached {
 	json_t *select, *conjuncts;
 	struct plan_split split;
 	const struct plan_scan *fact;
-	struct plan_cached_range *pieces;
+	struct plan_cached_range *ranges;
 	size_t n;
 	VEC(struct variant) variants;
 	struct cache_rows rows;
@@ -50,7 +50,7 @@ static void cached_free(struct cached *c)
 {
 	json_decref(c->conjuncts);
 	plan_split_free(&c->split);
-	free(c->pieces);
+	free(c->ranges);
 	free(c->pin.nodes);
 	vec_free(&c->variants);
 	cache_rows_free(&c->rows);
@@ -131,7 +131,7 @@ static const char *split(struct cached *c)
 	}
 	if (largest <= with->least_rows)
 		return "its tables are small (roost_query_cache_rows)";
-	if (c->p->in->n_outgrown)
+	if (c->p->in->n_oversized)
 		return "it is larger than estimated";
 	(void)ast_walk(q->node, find_select, c, NULL);
 	c->why = c->select ? plan_split(c->p, c->select, &c->split)
@@ -245,30 +245,30 @@ static int by_task(const void *a, const void *b)
 	return 0;
 }
 
-/* Sorts the pieces. */
+/* Sorts the scan ranges. */
 static struct cache_key key_of(const struct cached *c, size_t variant,
                                struct plan_cached_range *some, size_t n)
 {
-	struct cache_key key = { .pieces = xcalloc(n, sizeof(uint64_t)), .n = n };
+	struct cache_key key = { .ranges = xcalloc(n, sizeof(uint64_t)), .n = n };
 	qsort(some, n, sizeof(*some), by_id);
 	memcpy(key.digest, c->variants.v[variant].digest, sizeof(key.digest));
 	for (size_t i = 0; i < n; i++)
-		key.pieces[i] = some[i].origin;
+		key.ranges[i] = some[i].origin;
 	return key;
 }
 
 static const char *list_ranges(struct cached *c)
 {
 	char statement[CACHE_DIGEST_LEN + 1];
-	c->pieces = plan_ranges(c->fact, &c->n);
+	c->ranges = plan_ranges(c->fact, &c->n);
 	if (!c->n || c->fact->needles)
 		return c->n ? "an index finds its rows" : "it reads no rows";
 	list_conjuncts(c);
 	digest_statement(c, statement);
 	(void)variant_of(c, statement, 0); /* that of coarse entries is the first */
-	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
-	for (struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++)
-		at->variant = at > c->pieces && at[-1].partition == at->partition
+	qsort(c->ranges, c->n, sizeof(*c->ranges), by_task);
+	for (struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++)
+		at->variant = at > c->ranges && at[-1].partition == at->partition
 		                      ? at[-1].variant
 		                      : variant_of(c, statement, holding_for(c, at->partition));
 	uint64_t any = 0;
@@ -290,7 +290,7 @@ static size_t find(struct cached *c, size_t variant, struct plan_cached_range *s
 	struct cache_key key = key_of(c, variant, some, n);
 	size_t hits = 0;
 	plan_cache_find(c->p->in->cache->store, &key, covered, &c->rows);
-	free(key.pieces);
+	free(key.ranges);
 	for (size_t i = 0; i < n; i++)
 		hits += some[i].kept = covered[i];
 	return hits;
@@ -299,19 +299,19 @@ static size_t find(struct cached *c, size_t variant, struct plan_cached_range *s
 /* Returns how many are kept. */
 static size_t look_up(struct cached *c)
 {
-	size_t hits = find(c, 0, c->pieces, c->n), missing = c->n - hits;
-	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
+	size_t hits = find(c, 0, c->ranges, c->n), missing = c->n - hits;
+	qsort(c->ranges, c->n, sizeof(*c->ranges), by_task);
 	for (size_t from = 0, to = 0; from < missing; from = to) {
-		while (to < missing && c->pieces[to].variant == c->pieces[from].variant)
+		while (to < missing && c->ranges[to].variant == c->ranges[from].variant)
 			to++;
-		if (c->pieces[from].variant)
-			hits += find(c, c->pieces[from].variant, c->pieces + from, to - from);
+		if (c->ranges[from].variant)
+			hits += find(c, c->ranges[from].variant, c->ranges + from, to - from);
 	}
 	struct str rows = cache_rows_finish(&c->rows);
 	json_t *columns = NULL;
 	if (!rows.p || data_json_parse(str_of(c->rows.columns), &columns, NULL) < 0) {
 		for (size_t i = 0; i < c->n; i++)
-			c->pieces[i].kept = false;
+			c->ranges[i].kept = false;
 		return 0;
 	}
 	autofree char *data = data_base64_encode(rows);
@@ -323,12 +323,12 @@ static size_t look_up(struct cached *c)
 
 /* ---- what is not ---- */
 
-/* A partition that is cheap to compute again stays in one tier. Its small pieces would otherwise share an entry with those of other
- * partitions, which serves no narrower range. The pieces are sorted by partition. */
+/* A partition that is cheap to compute again stays in one tier. Its small scan ranges would otherwise share an entry with those of other
+ * partitions, which serves no narrower range. The scan ranges are sorted by partition. */
 static void unify_tiers(struct cached *c, int64_t missing_rows)
 {
-	const struct plan_cached_range *end = c->pieces + c->n;
-	for (struct plan_cached_range *first = c->pieces, *at = first; first < end && !first->kept;
+	const struct plan_cached_range *end = c->ranges + c->n;
+	for (struct plan_cached_range *first = c->ranges, *at = first; first < end && !first->kept;
 	     first = at) {
 		const struct plan_cached_range *largest = first;
 		int64_t rows = 0;
@@ -341,17 +341,17 @@ static void unify_tiers(struct cached *c, int64_t missing_rows)
 	}
 }
 
-/* Small pieces are soon compacted with new rows, which ends their entry: they share none with large ones. Returns the rows that are to be read. */
+/* Small scan ranges are soon compacted with new rows, which ends their entry: they share none with large ones. Returns the rows that are to be read. */
 static int64_t order_missing(struct cached *c, size_t only_node)
 {
 	int64_t largest = 0, rows = 0;
 	if (!c->coarse) /* for unify_tiers(), before nodes and tiers affect the order */
-		qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
-	for (const struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++) {
+		qsort(c->ranges, c->n, sizeof(*c->ranges), by_task);
+	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
 		largest = !at->kept && at->rows > largest ? at->rows : largest;
 		rows += at->kept ? 0 : at->rows;
 	}
-	for (struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++) {
+	for (struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
 		at->node = c->pin.nodes ? c->pin.nodes[at->at] : only_node;
 		for (int64_t size = largest / TIER_RATIO; size > at->rows && at->tier + 1 < TIERS;
 		     size /= TIER_RATIO)
@@ -363,7 +363,7 @@ static int64_t order_missing(struct cached *c, size_t only_node)
 	}
 	if (!c->coarse)
 		unify_tiers(c, rows);
-	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
+	qsort(c->ranges, c->n, sizeof(*c->ranges), by_task);
 	return rows;
 }
 
@@ -371,9 +371,9 @@ static int64_t order_missing(struct cached *c, size_t only_node)
 static bool is_slower_than_uncached(struct cached *c)
 {
 	int64_t saved = 0, rows = 0, more_tasks = 0;
-	qsort(c->pieces, c->n, sizeof(*c->pieces), by_task);
-	for (const struct plan_cached_range *at = c->pieces; at < c->pieces + c->n; at++) {
-		if (!at->kept && at > c->pieces && at->partition != at[-1].partition &&
+	qsort(c->ranges, c->n, sizeof(*c->ranges), by_task);
+	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
+		if (!at->kept && at > c->ranges && at->partition != at[-1].partition &&
 		    (rows >= c->p->in->cache->least_rows || at->variant != at[-1].variant)) {
 			more_tasks += more_tasks < ENTRIES_WANTED;
 			rows = 0;
@@ -444,12 +444,12 @@ static void add_missing(struct cached *c, size_t missing)
 	stage->most = (struct coord_side){ SIZE_MAX, PARTIAL_ROWS_MAX };
 	stage->n_tasks = 0;
 	for (size_t at = 0, n = 0; at < missing; at += n) {
-		n = entry_length(c->pieces + at, c->pieces + missing, rows > least ? rows : least);
-		add_task(c, stage, by_node, c->pieces + at, n);
+		n = entry_length(c->ranges + at, c->ranges + missing, rows > least ? rows : least);
+		add_task(c, stage, by_node, c->ranges + at, n);
 		/* For the stage's digest: it is not of the whole table. */
 		const struct cache_key *key = &stage->tasks[stage->n_tasks - 1].entry;
 		json_array_append_new(stage->reads, json_integer((json_int_t)str_hash(
-							    (struct str){ (const char *)key->pieces,
+							    (struct str){ (const char *)key->ranges,
 		                                                          n * sizeof(uint64_t) },
 							    0)));
 	}
@@ -497,7 +497,7 @@ int plan_cached(struct planner *p, int (*stages)(struct planner *p))
 		return rc;
 	if (hits < c.n)
 		add_missing(&c, c.n - hits);
-	d->cached.pieces = c.n;
+	d->cached.ranges = c.n;
 	d->cached.hits = hits;
 	d->cost.work_ms =
 		HIT_MS + (int64_t)((double)d->cost.work_ms * (double)(c.n - hits) / (double)c.n);

@@ -1,4 +1,4 @@
-/* Finds entries for pieces, also those from before the pieces were compacted. */
+/* Finds entries for scan ranges, also those from before the scan ranges were compacted. */
 #include "engine/catalog/state/origin.h"
 #include "engine/planner/querycache/split.h"
 
@@ -6,7 +6,7 @@ enum { DEPTH_MAX = 32 };
 
 struct leaf {
 	uint64_t origin; /* first, for cache_range_order() */
-	size_t piece;
+	size_t range;
 };
 
 struct lookup {
@@ -16,35 +16,35 @@ struct lookup {
 };
 
 /* Adds what entries know of that origin; false: not all of its rows. */
-static bool expand(struct lookup *l, uint64_t origin, size_t piece, int depth)
+static bool expand(struct lookup *l, uint64_t origin, size_t range, int depth)
 {
 	size_t n = 0;
 	if (bsearch(&origin, l->known, l->n_known, sizeof(origin), cache_range_order)) {
-		vec_push(&l->leaves, (struct leaf){ origin, piece });
+		vec_push(&l->leaves, (struct leaf){ origin, range });
 		return true;
 	}
 	autofree uint64_t *inputs = depth < DEPTH_MAX ? meta_origin_lineage(origin, &n) : NULL;
 	bool all = n > 0;
 	for (size_t i = 0; all && i < n; i++)
-		all = expand(l, inputs[i], piece, depth + 1);
+		all = expand(l, inputs[i], range, depth + 1);
 	return all;
 }
 
-/* Drops the pieces that are not covered. Returns whether the entries found hold no row of a dropped one. */
+/* Drops the scan ranges that are not covered. Returns whether the entries found hold no row of a dropped one. */
 static bool find_leaves(struct lookup *l, struct cache *store, struct cache_key key, bool *covered,
                         struct cache_rows *rows)
 {
-	autofree uint64_t *origins = key.pieces = xcalloc(l->leaves.n + 1, sizeof(*origins));
+	autofree uint64_t *origins = key.ranges = xcalloc(l->leaves.n + 1, sizeof(*origins));
 	autofree bool *found = xcalloc(l->leaves.n + 1, sizeof(*found));
 	bool exact = true;
 	for (key.n = 0; key.n < l->leaves.n; key.n++)
 		origins[key.n] = l->leaves.v[key.n].origin;
 	cache_find(store, &key, found, rows);
 	for (size_t i = 0; i < key.n; i++)
-		covered[l->leaves.v[i].piece] &= found[i];
+		covered[l->leaves.v[i].range] &= found[i];
 	l->leaves.n = 0;
 	for (size_t i = 0; i < key.n; i++) {
-		if (covered[l->leaves.v[i].piece])
+		if (covered[l->leaves.v[i].range])
 			l->leaves.v[l->leaves.n++] = l->leaves.v[i];
 		else
 			exact &= !found[i];
@@ -60,7 +60,7 @@ void plan_cache_find(struct cache *store, const struct cache_key *wanted, bool *
 	l.known = known;
 	for (size_t i = 0; known && i < wanted->n; i++) {
 		size_t before = l.leaves.n;
-		covered[i] = expand(&l, wanted->pieces[i], i, 0);
+		covered[i] = expand(&l, wanted->ranges[i], i, 0);
 		l.leaves.n = covered[i] ? l.leaves.n : before;
 	}
 	if (l.leaves.n) {

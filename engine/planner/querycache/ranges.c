@@ -12,7 +12,7 @@ enum { ROWSET_NAME_MAX = 80 };
 
 typedef VEC(struct plan_cached_range) range_list;
 
-/* merged: by partition, the position of the piece that all its files form. */
+/* merged: by partition, the position of the scan range that all its files form. */
 static void add(range_list *all, json_t *merged, struct plan_cached_range one, const char *name)
 {
 	const char *key = (const char *)&one.partition;
@@ -149,7 +149,7 @@ uint64_t plan_scan_origin(const struct plan_scan *s)
 	return sum;
 }
 
-/* What the files of one piece have in common. */
+/* What the files of one scan range have in common. */
 struct range_key {
 	int64_t tablet, part;
 };

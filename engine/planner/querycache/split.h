@@ -37,7 +37,7 @@ struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n);
 void plan_ranges_input(const struct planner *p, const struct plan_scan *s,
                        const struct plan_cached_range *some, size_t n, json_t *input);
 void plan_keep_ranges(struct plan_table *t, const struct plan_cached_range *some, size_t n);
-uint64_t plan_table_rows_id(const struct plan_table *t); /* another when it has other pieces */
+uint64_t plan_table_rows_id(const struct plan_table *t); /* another when it has other scan ranges */
 uint64_t plan_scan_origin(const struct plan_scan *s);
 
 /* cached.c. stages plans the partial query. PLAN_NOT: dag->cached.why says why. */

@@ -261,7 +261,7 @@ struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_reques
 	pthread_cond_init(&t->granted, NULL);
 	t->owner = a;
 	t->pending = true;
-	t->terms = rq->terms;
+	t->limits = rq->limits;
 	t->want[BE] = (int)rq->n_be;
 	t->want[CN] = rq->slots_cn > 0 ? rq->slots_cn : 0;
 	t->be = copy_ids(rq->be, rq->n_be);
@@ -289,7 +289,7 @@ void admit_ticket_free(struct admit_ticket *t)
 static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *err)
 {
 	int be = admit_slots_of(a, BE, ADMIT_ANY, false),
-	    cn = admit_slots_of(a, CN, t->terms.warehouse, false), place = 1;
+	    cn = admit_slots_of(a, CN, t->limits.warehouse, false), place = 1;
 	const char *missing = "", *limit = admit_limit_reached(a, t);
 	t->queue->timeouts++;
 	if (t->want[CN] && cn == 0)
@@ -309,8 +309,8 @@ static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *
 
 static int64_t capacity_of(const struct admit_ticket *t)
 {
-	return t->terms.all_pending > 0 && t->terms.all_pending < ADMIT_PENDING_MAX
-	               ? t->terms.all_pending
+	return t->limits.all_pending > 0 && t->limits.all_pending < ADMIT_PENDING_MAX
+	               ? t->limits.all_pending
 	               : ADMIT_PENDING_MAX;
 }
 
@@ -397,7 +397,7 @@ void admit_remove(struct admit *a, struct admit_ticket *t)
 	int64_t now = clock_mono_us();
 	if (!t->pending && !a->follows) {
 		q->history[q->finished++ % HISTORY] = (struct service){ now, now - t->since_us };
-		admit_fair_charge(a, t, t->terms.work_ms);
+		admit_fair_charge(a, t, t->limits.work_ms);
 	}
 	list_del(t->pending ? &a->pending : &a->running, t);
 	admit_drop_holds(t);
@@ -408,7 +408,7 @@ void admit_remove(struct admit *a, struct admit_ticket *t)
 void admit_used(struct admit_ticket *t, int64_t work_ms)
 {
 	pthread_mutex_lock(&t->owner->lock);
-	t->terms.work_ms = work_ms;
+	t->limits.work_ms = work_ms;
 	pthread_mutex_unlock(&t->owner->lock);
 }
 

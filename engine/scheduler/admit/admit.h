@@ -28,7 +28,7 @@ enum {
 struct admit;
 struct admit_ticket;
 
-struct admit_terms { /* what a query costs, and the limits that hold for it; 0: not known, or none */
+struct admit_limits { /* what a query costs, and the limits that hold for it; 0: not known, or none */
 	int64_t warehouse;      /* whose compute nodes it gets */
 	int64_t work_ms, bytes; /* as admit_cost's */
 	int64_t weight;         /* of its group; 0: the processors of a worker */
@@ -49,7 +49,7 @@ struct admit_request {
 	int slots_cn; /* on how many compute nodes it would run; it starts when half of those have a free slot */
 	const int64_t *cn; /* rather on these */
 	size_t n_cn;
-	struct admit_terms terms;
+	struct admit_limits limits;
 	struct deadline by;           /* the pending timeout */
 	bool (*cancelled)(void *arg); /* polled by another thread (watch.h); may be NULL */
 	void *arg;

@@ -75,7 +75,7 @@ struct admit_ticket {
 	bool pending;
 	enum way way;
 	enum beside_class beside;
-	struct admit_terms terms;
+	struct admit_limits limits;
 	struct queue *queue;
 	struct account *account; /* of its user */
 	double charged;
@@ -157,7 +157,7 @@ struct slots *admit_node_of(struct admit *a, int64_t id, bool cn); /* made when 
 enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, int64_t node);
 /* As the other side has it: {way?, holds:[[node, is it a CN, base, held, busy]…]}. */
 void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *from);
-void admit_terms_decode(const json_t *j, struct admit_terms *ret);
+void admit_limits_decode(const json_t *j, struct admit_limits *ret);
 json_t *admit_holds_encode(const struct admit_ticket *t);
 struct hold *admit_hold_of(struct admit_ticket *t, int64_t node);
 int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used);

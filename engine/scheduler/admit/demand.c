@@ -42,8 +42,8 @@ int admit_await_worker(struct admit *a, const struct admit_demand *d, struct err
 			                          .user = d->user,
 			                          .sql = d->what,
 			                          .slots_cn = 1,
-			                          .terms = { .warehouse = d->warehouse,
-			                                     .unqueued = 1 },
+			                          .limits = { .warehouse = d->warehouse,
+			                                      .unqueued = 1 },
 			                          .by = d->by,
 			                          .cancelled = leaves_queue,
 			                          .arg = &own };

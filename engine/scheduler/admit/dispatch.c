@@ -15,22 +15,22 @@ static int64_t part_of(int64_t memory, int64_t ppm)
 
 int64_t admit_bytes(const struct admit_ticket *t, int64_t memory)
 {
-	int64_t most = part_of(memory, t->terms.group_ppm);
-	return t->terms.bytes < most ? t->terms.bytes : most;
+	int64_t most = part_of(memory, t->limits.group_ppm);
+	return t->limits.bytes < most ? t->limits.bytes : most;
 }
 
 /* One that is larger than the node runs there alone, and spills. */
 static bool has_memory(const struct admit_ticket *t, const struct slots *n)
 {
 	return n->reserved == 0 ||
-	       n->reserved + admit_bytes(t, n->memory) <= part_of(n->memory, t->terms.node_ppm);
+	       n->reserved + admit_bytes(t, n->memory) <= part_of(n->memory, t->limits.node_ppm);
 }
 
 static bool group_has_capacity(const struct admit_ticket *t, const struct slots *n)
 {
-	int64_t most = part_of(n->memory, t->terms.group_ppm), bytes = admit_bytes(t, n->memory),
+	int64_t most = part_of(n->memory, t->limits.group_ppm), bytes = admit_bytes(t, n->memory),
 		queries = 0;
-	if (most == n->memory && !t->terms.cores)
+	if (most == n->memory && !t->limits.cores)
 		return true;
 	for (struct admit_ticket *other = t->owner->running.first; other; other = other->next) {
 		const struct hold *h =
@@ -38,7 +38,7 @@ static bool group_has_capacity(const struct admit_ticket *t, const struct slots 
 		bytes += h ? h->bytes : 0;
 		queries += h != NULL;
 	}
-	return bytes <= most && (!t->terms.cores || queries < t->terms.cores);
+	return bytes <= most && (!t->limits.cores || queries < t->limits.cores);
 }
 
 typedef bool (*room_test)(const struct admit_ticket *t, const struct slots *n);
@@ -61,16 +61,16 @@ static bool has_short_slot(const struct slots *n)
 
 static bool has_capacity_beside(const struct admit_ticket *t, const struct slots *n)
 {
-	if (t->terms.unqueued)
+	if (t->limits.unqueued)
 		return true;
-	if (t->terms.cores)
+	if (t->limits.cores)
 		return group_has_capacity(t, n);
 	return has_short_slot(n);
 }
 
 static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
 {
-	return n->kind == CN && n->slots > 0 && n->warehouse == t->terms.warehouse;
+	return n->kind == CN && n->slots > 0 && n->warehouse == t->limits.warehouse;
 }
 
 static bool bes_have(const struct admit *a, const struct admit_ticket *t, room_test room)
@@ -152,9 +152,9 @@ static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_te
 
 const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t)
 {
-	if (t->terms.group_running > 0 && t->queue->account.running >= t->terms.group_running)
+	if (t->limits.group_running > 0 && t->queue->account.running >= t->limits.group_running)
 		return "concurrency_limit of the resource group";
-	return t->terms.all_running > 0 && a->running.n >= t->terms.all_running
+	return t->limits.all_running > 0 && a->running.n >= t->limits.all_running
 	               ? "query_queue_concurrency_limit"
 	               : NULL;
 }
@@ -168,13 +168,13 @@ static bool is_open(const struct admit_ticket *t, const struct slots *n)
 /* One that needs a kind of node of which there is none keeps nothing from the others. */
 static bool may_have_slots(const struct admit *a, const struct admit_ticket *t)
 {
-	return !t->terms.unqueued && !t->terms.cores && !t->queue->full &&
+	return !t->limits.unqueued && !t->limits.cores && !t->queue->full &&
 	       !admit_limit_reached(a, t) && fits(a, t, is_open);
 }
 
 static bool may_run_beside(const struct admit *a, const struct admit_ticket *t)
 {
-	return t->beside != NEVER_BESIDE && (t->terms.unqueued || !admit_limit_reached(a, t)) &&
+	return t->beside != NEVER_BESIDE && (t->limits.unqueued || !admit_limit_reached(a, t)) &&
 	       fits(a, t, has_capacity_beside);
 }
 
@@ -247,6 +247,6 @@ void admit_dispatch(struct admit *a)
 	for (size_t i = 0; i < a->queues.n; i++)
 		a->queues.v[i]->full = false;
 	while (any_beside(a) && (t = admit_fair_next(a, may_run_beside)) != NULL)
-		grant(a, t, t->terms.unqueued || t->terms.cores ? BESIDE : BY_SHORT_SLOT,
+		grant(a, t, t->limits.unqueued || t->limits.cores ? BESIDE : BY_SHORT_SLOT,
 		      has_capacity_beside);
 }

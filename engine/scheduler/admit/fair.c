@@ -35,14 +35,14 @@ static struct queue *queue_of(struct admit *a, const struct admit_ticket *t)
 	double clock = 0;
 	for (size_t i = 0; i < a->queues.n; i++) {
 		struct queue *q = a->queues.v[i];
-		if (q->warehouse == t->terms.warehouse && strcmp(q->account.name, t->group) == 0)
+		if (q->warehouse == t->limits.warehouse && strcmp(q->account.name, t->group) == 0)
 			return q;
-		clock = q->warehouse == t->terms.warehouse ? q->clock : clock;
+		clock = q->warehouse == t->limits.warehouse ? q->clock : clock;
 		empty = q->users.n ? empty : i;
 	}
 	struct queue *q = xcalloc(1, sizeof(*q));
 	memcpy(q->account.name, t->group, sizeof(q->account.name));
-	q->warehouse = t->terms.warehouse;
+	q->warehouse = t->limits.warehouse;
 	q->clock = clock;
 	if (a->queues.n >= QUEUES_RETAINED && empty < a->queues.n) {
 		queue_free(a->queues.v[empty]);
@@ -74,9 +74,9 @@ static void arrive(struct account *account, double clock, bool pending)
 
 static enum beside_class beside_class_of(const struct admit_ticket *t)
 {
-	if (t->terms.unqueued || t->terms.cores)
+	if (t->limits.unqueued || t->limits.cores)
 		return NO_SHORT_SLOT;
-	if (t->terms.work_ms <= 0 || t->terms.work_ms >= ADMIT_SMALL_MS)
+	if (t->limits.work_ms <= 0 || t->limits.work_ms >= ADMIT_SMALL_MS)
 		return NEVER_BESIDE;
 	return t->want[CN] ? SHORT_ON_CN : t->want[BE] ? SHORT_ON_BE : NO_SHORT_SLOT;
 }
@@ -90,7 +90,8 @@ static void count_pending(const struct admit_ticket *t, int change)
 void admit_fair_join(struct admit *a, struct admit_ticket *t)
 {
 	int64_t doublings = 0;
-	while (doublings < DOUBLINGS_MAX && t->terms.work_ms >= (int64_t)ADMIT_TINY_MS << doublings)
+	while (doublings < DOUBLINGS_MAX && t->limits.work_ms >= (int64_t)ADMIT_TINY_MS
+	                                                                 << doublings)
 		doublings++;
 	t->due_us = t->since_us + doublings * DOUBLING_US;
 	t->queue = queue_of(a, t);
@@ -103,13 +104,13 @@ void admit_fair_join(struct admit *a, struct admit_ticket *t)
 
 static double weight_of(const struct admit *a, const struct admit_ticket *t)
 {
-	return t->terms.weight > 0 ? (double)t->terms.weight : a->cores;
+	return t->limits.weight > 0 ? (double)t->limits.weight : a->cores;
 }
 
 /* The virtual time at which the account would have had that query. */
 static double finish(const struct account *account, const struct admit_ticket *t, double weight)
 {
-	return account->served + fmin((double)t->terms.work_ms + 1, LOOKAHEAD_MS) / weight;
+	return account->served + fmin((double)t->limits.work_ms + 1, LOOKAHEAD_MS) / weight;
 }
 
 void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms)
@@ -135,7 +136,7 @@ void admit_fair_begin(struct admit *a, struct admit_ticket *t)
 	t->account->pending--;
 	q->account.running++;
 	t->account->running++;
-	admit_fair_charge(a, t, t->terms.work_ms);
+	admit_fair_charge(a, t, t->limits.work_ms);
 }
 
 void admit_fair_leave(struct admit_ticket *t)

@@ -31,18 +31,18 @@ static void end(struct admit *a)
 }
 
 static struct admit_ticket *asked(struct admit *a, const char *group, const char *user,
-                                  struct admit_terms terms, int64_t ago_s)
+                                  struct admit_limits limits, int64_t ago_s)
 {
 	struct admit_ticket *t = admit_ticket_new(
 		a, &(struct admit_request){
-			   .group = group, .user = user, .slots_cn = 1, .terms = terms });
+			   .group = group, .user = user, .slots_cn = 1, .limits = limits });
 	t->since_us -= ago_s * 1000000;
 	admit_list_add(&a->pending, t);
 	admit_fair_join(a, t);
 	admit_dispatch(a);
 	return t;
 }
-#define ASK(a, group, user, ...) asked(a, group, user, (struct admit_terms){ __VA_ARGS__ }, 0)
+#define ASK(a, group, user, ...) asked(a, group, user, (struct admit_limits){ __VA_ARGS__ }, 0)
 
 static struct admit_ticket *next(struct admit *a)
 {
@@ -58,7 +58,7 @@ static void short_ones_go_first_and_long_ones_age(void **state)
 	struct admit_ticket *longer = ASK(a, "g", "u", .work_ms = 5000),
 			    *shorter = ASK(a, "g", "u", .work_ms = 60);
 	struct admit_ticket *old =
-		asked(a, "g", "u", (struct admit_terms){ .work_ms = 3600000 }, 121);
+		asked(a, "g", "u", (struct admit_limits){ .work_ms = 3600000 }, 121);
 	assert_ptr_equal(next(a), old);
 	assert_ptr_equal(next(a), shorter);
 	assert_ptr_equal(next(a), longer);
@@ -70,7 +70,7 @@ static void a_lookup_overtakes_small_reports(void **state)
 	(void)state;
 	struct admit *a = make(2);
 	for (int i = 0; i < 100; i++)
-		asked(a, "g", "u", (struct admit_terms){ .work_ms = 20 }, 5);
+		asked(a, "g", "u", (struct admit_limits){ .work_ms = 20 }, 5);
 	struct admit_ticket *lookup = ASK(a, "g", "u", .work_ms = 2);
 	assert_ptr_equal(next(a), lookup);
 	end(a);
@@ -105,7 +105,7 @@ static void groups_get_their_weights(void **state)
 		ASK(a, "heavy", "u", .work_ms = LARGE, .weight = 3);
 	}
 	for (int i = 0; i < 900; i++) {
-		bool heavy = a->running.first->terms.weight == 3;
+		bool heavy = a->running.first->limits.weight == 3;
 		used[heavy] += heavy ? 100 : 700;
 		admit_used(a->running.first, heavy ? 100 : 700);
 		(void)next(a);
@@ -135,9 +135,9 @@ static void what_runs_fits_into_memory(void **state)
 
 static void a_group_at_its_limit_holds_up_no_other(void **state)
 {
-	static const struct admit_terms limits[] = { { .bytes = 15LL * MB, .group_ppm = 200000 },
-		                                     { .group_running = 1 },
-		                                     { .cores = 1 } };
+	static const struct admit_limits limits[] = { { .bytes = 15LL * MB, .group_ppm = 200000 },
+		                                      { .group_running = 1 },
+		                                      { .cores = 1 } };
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
 		struct admit *a = make(4);

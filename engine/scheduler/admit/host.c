@@ -125,7 +125,7 @@ static struct admit_ticket *add(struct admit *a, struct guest *g, const json_t *
 		                    .slots_cn = (int)data_get_int(j, "want_cn", 0) };
 	rq.n_be = decode_ids(json_object_get(j, "be"), &be);
 	rq.n_cn = decode_ids(json_object_get(j, "cn"), &cn);
-	admit_terms_decode(json_object_get(j, "terms"), &rq.terms);
+	admit_limits_decode(json_object_get(j, "terms"), &rq.limits);
 	rq.be = be;
 	rq.cn = cn;
 	struct admit_ticket *t = admit_ticket_new(a, &rq);
@@ -198,7 +198,7 @@ static int take_news(struct admit *a, struct guest *g, const json_t *question, s
 		t = map_get(a->theirs, key);
 		const json_t *work = json_array_get(json_object_get(question, "work_ms"), i);
 		if (t && json_integer_value(work) > 0)
-			t->terms.work_ms = json_integer_value(work);
+			t->limits.work_ms = json_integer_value(work);
 		if (t)
 			drop(a, t);
 	}

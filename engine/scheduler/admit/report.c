@@ -34,7 +34,7 @@ static int demand(const struct admit_ticket *t, enum kind k)
 	enum { MOST = 4096 }; /* another FE may have sent the terms */
 	if (k == BE || t->want[CN])
 		return t->want[k];
-	return t->terms.cn_demand < MOST ? (int)t->terms.cn_demand : MOST;
+	return t->limits.cn_demand < MOST ? (int)t->limits.cn_demand : MOST;
 }
 
 /* A query is never worth more than the nodes that it runs on. */
@@ -50,8 +50,8 @@ static void add_ticket(const struct admit *a, struct sum *s, const struct admit_
 	double waited = t->pending ? (double)(s->now_us - t->since_us) / 1e6 : 0;
 	(*(t->pending ? &l->pending : &l->running))++;
 	if (t->pending &&
-	    ((t->terms.group_running && t->queue->counted >= t->terms.group_running) ||
-	     (t->terms.all_running && s->counted >= t->terms.all_running))) {
+	    ((t->limits.group_running && t->queue->counted >= t->limits.group_running) ||
+	     (t->limits.all_running && s->counted >= t->limits.all_running))) {
 		l->held_back++;
 		return;
 	}
@@ -167,7 +167,7 @@ static void describe(const struct admit_ticket *t, struct admit_query *out)
 	memcpy(out->group, t->group, sizeof(out->group));
 	memcpy(out->sql, t->sql, sizeof(out->sql));
 	out->pending = t->pending;
-	out->warehouse = t->terms.warehouse;
+	out->warehouse = t->limits.warehouse;
 	out->since_ts = t->since_ts;
 	out->slots = t->want[BE] + t->want[CN];
 }

@@ -34,32 +34,32 @@ static json_t *encode_ids(const int64_t *ids, size_t n)
 	return list;
 }
 
-#define TERM(name) { #name, offsetof(struct admit_terms, name) }
+#define TERM(name) { #name, offsetof(struct admit_limits, name) }
 static const struct {
 	const char *name;
 	size_t offset;
-} terms[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),    TERM(weight),
-	      TERM(cores),       TERM(group_ppm), TERM(node_ppm), TERM(group_running),
-	      TERM(all_running), TERM(unqueued),  TERM(cn_demand) };
+} limits[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),    TERM(weight),
+	       TERM(cores),       TERM(group_ppm), TERM(node_ppm), TERM(group_running),
+	       TERM(all_running), TERM(unqueued),  TERM(cn_demand) };
 
-static json_t *encode_limits(const struct admit_terms *from)
+static json_t *encode_limits(const struct admit_limits *from)
 {
 	json_t *j = json_object();
-	for (size_t i = 0; i < ARRAY_LEN(terms); i++) {
+	for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
 		int64_t value;
-		memcpy(&value, (const char *)from + terms[i].offset, sizeof(value));
+		memcpy(&value, (const char *)from + limits[i].offset, sizeof(value));
 		if (value)
-			json_object_set_new(j, terms[i].name, json_integer(value));
+			json_object_set_new(j, limits[i].name, json_integer(value));
 	}
 	return j;
 }
 
-void admit_terms_decode(const json_t *j, struct admit_terms *ret)
+void admit_limits_decode(const json_t *j, struct admit_limits *ret)
 {
-	for (size_t i = 0; i < ARRAY_LEN(terms); i++) {
-		int64_t value = data_get_int(j, terms[i].name, 0);
+	for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
+		int64_t value = data_get_int(j, limits[i].name, 0);
 		if (value > 0)
-			memcpy((char *)ret + terms[i].offset, &value, sizeof(value));
+			memcpy((char *)ret + limits[i].offset, &value, sizeof(value));
 	}
 }
 
@@ -79,7 +79,7 @@ static json_t *encode_ticket(const struct admit_ticket *t)
 		"be", encode_ids(t->be, (size_t)t->want[BE]), "want_cn", t->want[CN], "cn",
 		encode_ids(t->cn, t->n_cn));
 	(void)json_object_update(j, all);
-	json_object_set_new(j, "terms", encode_limits(&t->terms));
+	json_object_set_new(j, "terms", encode_limits(&t->limits));
 	return j;
 }
 
@@ -111,7 +111,7 @@ void admit_share_left(struct admit *a, struct admit_ticket *t)
 	forget_news(a, t);
 	if (!a->follows || !t->told)
 		return;
-	vec_push(&a->left, (struct gone){ t->number, t->terms.work_ms });
+	vec_push(&a->left, (struct gone){ t->number, t->limits.work_ms });
 	pthread_cond_signal(&a->some);
 }
 

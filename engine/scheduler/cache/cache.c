@@ -18,7 +18,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	NAME_LEN = CACHE_DIGEST_LEN + 17, /* "digest-pieces" */
+	NAME_LEN = CACHE_DIGEST_LEN + 17, /* "digest-scan ranges" */
 	FILE_MAX = 2 * CACHE_ROWS_BYTES,
 	REFUSED_MAX = 4096,
 	LEFT_FREE = 1 << 30, /* of the disk: the catalog lies there too */
@@ -66,15 +66,15 @@ uint64_t cache_range(uint64_t before, const char *name)
 	return str_hash(str_of(name), before);
 }
 
-static struct str pieces_of(const struct cache_key *key)
+static struct str ranges_of(const struct cache_key *key)
 {
-	return (struct str){ (const char *)key->pieces, key->n * sizeof(*key->pieces) };
+	return (struct str){ (const char *)key->ranges, key->n * sizeof(*key->ranges) };
 }
 
-static void name_of(const char *digest, struct str pieces, char ret[NAME_LEN + 1])
+static void name_of(const char *digest, struct str ranges, char ret[NAME_LEN + 1])
 {
 	uint64_t h[2];
-	hash(pieces, h);
+	hash(ranges, h);
 	(void)snprintf(ret, NAME_LEN + 1, "%.32s-%016" PRIx64, digest, h[0]);
 }
 
@@ -96,7 +96,7 @@ static bool read_file(const struct cache *c, const char *name, struct buf *bytes
 	if (fd_read_file(path, bytes, &err) < 0 ||
 	    !cache_entry_decode((struct str){ bytes->p, bytes->len }, ret))
 		return false;
-	name_of(name, ret->pieces, its);
+	name_of(name, ret->ranges, its);
 	return strcmp(its, name) == 0;
 }
 
@@ -130,19 +130,19 @@ static void evict(void *p)
 		(void)map_del(c->by_digest, item->key.digest);
 	if (!c->closing)
 		remove_file(c, item->name);
-	free(item->key.pieces);
+	free(item->key.ranges);
 	free(item);
 }
 
-static void add(struct cache *c, const char *name, struct str pieces, size_t bytes)
+static void add(struct cache *c, const char *name, struct str ranges, size_t bytes)
 {
 	if (lru_get(c->by_name, name))
 		return;
 	struct item *item = xcalloc(1, sizeof(*item));
 	memcpy(item->name, name, NAME_LEN);
 	memcpy(item->key.digest, name, CACHE_DIGEST_LEN);
-	item->key.n = pieces.len / sizeof(uint64_t);
-	item->key.pieces = memcpy(xmalloc(pieces.len), pieces.p, pieces.len);
+	item->key.n = ranges.len / sizeof(uint64_t);
+	item->key.ranges = memcpy(xmalloc(ranges.len), ranges.p, ranges.len);
 	item->owner = c;
 	struct items *family = map_get(c->by_digest, item->key.digest);
 	if (!family) {
@@ -189,7 +189,7 @@ static void load(struct cache *c)
 		qsort(all.v, all.n, sizeof(*all.v), by_order);
 	for (size_t i = 0; i < all.n; i++) {
 		if (read_file(c, all.v[i].name, &bytes, &e))
-			add(c, all.v[i].name, e.pieces, bytes.len);
+			add(c, all.v[i].name, e.ranges, bytes.len);
 		else
 			remove_file(c, all.v[i].name);
 	}
@@ -254,17 +254,17 @@ int cache_range_order(const void *a, const void *b)
 	return *x < *y ? -1 : *x > *y;
 }
 
-/* Gives the item's pieces that owner, if all are wanted and have none. */
+/* Gives the item's scan ranges that owner, if all are wanted and have none. */
 static bool take(const struct cache_key *wanted, const struct cache_key *has, int64_t *owners,
                  int64_t owner)
 {
 	for (int marks = 0; marks < 2; marks++) {
 		for (size_t i = 0; i < has->n; i++) {
-			const uint64_t *at = bsearch(&has->pieces[i], wanted->pieces, wanted->n,
+			const uint64_t *at = bsearch(&has->ranges[i], wanted->ranges, wanted->n,
 			                             sizeof(*at), cache_range_order);
-			if (!at || owners[at - wanted->pieces])
+			if (!at || owners[at - wanted->ranges])
 				return false;
-			owners[at - wanted->pieces] = marks ? owner : 0;
+			owners[at - wanted->ranges] = marks ? owner : 0;
 		}
 	}
 	return true;
@@ -307,9 +307,9 @@ void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
 void cache_put(struct cache *c, const struct cache_key *key, struct str columns, struct str rows)
 {
 	_cleanup_buf_ struct buf bytes = BUF_INIT(FILE_MAX), old_bytes = BUF_INIT(FILE_MAX);
-	struct cache_entry e = { pieces_of(key), columns, rows }, old;
+	struct cache_entry e = { ranges_of(key), columns, rows }, old;
 	char name[NAME_LEN + 1];
-	name_of(key->digest, e.pieces, name);
+	name_of(key->digest, e.ranges, name);
 	bool there = read_file(c, name, &old_bytes, &old),
 	     differs = there && !cache_entry_same(&e, &old);
 	if (differs)
@@ -320,7 +320,7 @@ void cache_put(struct cache *c, const struct cache_key *key, struct str columns,
 	c->stats.compared += there;
 	c->stats.differed += differs;
 	if (written)
-		add(c, name, e.pieces, bytes.len);
+		add(c, name, e.ranges, bytes.len);
 	else if (differs)
 		lru_del(c->by_name, name);
 	pthread_mutex_unlock(&c->lock);
@@ -334,7 +334,7 @@ uint64_t *cache_ranges(struct cache *c, const char *digest, size_t *ret_n)
 	for (struct item *item = family ? TAILQ_FIRST(family) : NULL; item;
 	     item = TAILQ_NEXT(item, of_digest))
 		for (size_t i = 0; i < item->key.n; i++)
-			vec_push(&all, item->key.pieces[i]);
+			vec_push(&all, item->key.ranges[i]);
 	pthread_mutex_unlock(&c->lock);
 	if (all.n)
 		qsort(all.v, all.n, sizeof(*all.v), cache_range_order);
@@ -386,7 +386,7 @@ bool cache_may_defer(struct cache *c, const char *digest)
 enum cache_claim cache_claim(struct cache *c, const struct cache_key *key)
 {
 	char name[NAME_LEN + 1];
-	name_of(key->digest, pieces_of(key), name);
+	name_of(key->digest, ranges_of(key), name);
 	lock_loaded(c);
 	enum cache_claim is = lru_get(c->by_name, name) ? CACHE_THERE : CACHE_MINE;
 	if (map_get(c->claims, name))
@@ -400,7 +400,7 @@ enum cache_claim cache_claim(struct cache *c, const struct cache_key *key)
 void cache_release(struct cache *c, const struct cache_key *key)
 {
 	char name[NAME_LEN + 1];
-	name_of(key->digest, pieces_of(key), name);
+	name_of(key->digest, ranges_of(key), name);
 	pthread_mutex_lock(&c->lock);
 	(void)map_del(c->claims, name);
 	pthread_cond_broadcast(&c->released);
@@ -411,7 +411,7 @@ bool cache_wait(struct cache *c, const struct cache_key *key, int64_t ms)
 {
 	char name[NAME_LEN + 1];
 	struct timespec at = clock_timespec(clock_mono_ms() + ms);
-	name_of(key->digest, pieces_of(key), name);
+	name_of(key->digest, ranges_of(key), name);
 	pthread_mutex_lock(&c->lock);
 	if (map_get(c->claims, name))
 		(void)pthread_cond_clockwait(&c->released, &c->lock, CLOCK_MONOTONIC, &at);

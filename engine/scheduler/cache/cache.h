@@ -1,7 +1,7 @@
-/* The query cache: partial aggregates, each of some pieces of one table, under a digest of what was computed.
+/* The query cache: partial aggregates, each of some scan ranges of one table, under a digest of what was computed.
  *
- * Pieces never change, so nothing is invalidated: an entry serves every query that computes the same over all of its pieces, and
- * one whose pieces are gone ages out. Entries are files, which the kernel keeps in memory; a damaged one is a miss.
+ * Scan ranges never change, so nothing is invalidated: an entry serves every query that computes the same over all of its ranges, and
+ * one whose scan ranges are gone ages out. Entries are files, which the kernel keeps in memory; a damaged one is a miss.
  * Thread: safe. Limits: the capacity, of which an entry takes CACHE_ENTRY_LEAST or more; what was used longest ago goes first. */
 #ifndef ROOST_ENGINE_CACHE_CACHE_H
 #define ROOST_ENGINE_CACHE_CACHE_H
@@ -12,7 +12,7 @@ enum { CACHE_DIGEST_LEN = 32, CACHE_ENTRY_LEAST = 16 * 1024 };
 
 struct cache_key {
 	char digest[CACHE_DIGEST_LEN + 1];
-	uint64_t *pieces; /* ascending */
+	uint64_t *ranges; /* ascending */
 	size_t n;
 };
 
@@ -24,14 +24,14 @@ void cache_close(struct cache *c); /* NULL is fine */
 void cache_clear(struct cache *c);
 
 void cache_digest(const struct cache *c, const char *what, char ret[CACHE_DIGEST_LEN + 1]);
-/* The number of a piece by its name. before: 0, or the number of those that it is one piece with. */
+/* The ID of a scan range, from its name. before: 0, or the ID of the ranges that it is combined with. */
 uint64_t cache_range(uint64_t before, const char *name);
 
-/* Adds to rows the entries whose pieces are all wanted, no piece twice, and marks these in covered (wanted->n of them).
+/* Adds to rows the entries whose scan ranges are all wanted, no scan range twice, and marks these in covered (wanted->n of them).
  * rows NULL: only marks. */
 void cache_find(struct cache *c, const struct cache_key *wanted, bool *covered,
                 struct cache_rows *rows);
-/* The pieces of all entries of a digest, ascending; malloc'd. */
+/* The scan ranges of all entries of a digest, ascending; malloc'd. */
 uint64_t *cache_ranges(struct cache *c, const char *digest, size_t *ret_n);
 int cache_range_order(const void *a, const void *b); /* for qsort() */
 /* When one of that key is there and differs, that is counted and logged, and the new one stays. What cannot be written is not kept. */
@@ -56,7 +56,7 @@ bool cache_wait(struct cache *c, const struct cache_key *key, int64_t ms);
 
 struct cache_stats {
 	int64_t capacity, usage;
-	uint64_t lookups, hits; /* pieces */
+	uint64_t lookups, hits; /* scan ranges */
 	uint64_t compared, differed;
 };
 void cache_count(struct cache *c, uint64_t lookups, uint64_t hits);

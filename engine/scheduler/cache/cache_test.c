@@ -9,7 +9,7 @@
 #include "engine/scheduler/cache/cache.h"
 #include "lib/base/fd.h"
 
-enum { PIECES = 8, ROOM = 3 };
+enum { RANGES = 8, ROOM = 3 };
 static char dir[] = "/tmp/roost-cache-XXXXXX";
 
 static struct cache *open_cache(const char *salt)
@@ -20,14 +20,14 @@ static struct cache *open_cache(const char *salt)
 	return c;
 }
 
-/* Sets of pieces are bits. */
-static struct cache_key key_of(struct cache *c, unsigned set, uint64_t pieces[PIECES])
+/* Sets of scan ranges are bits. */
+static struct cache_key key_of(struct cache *c, unsigned set, uint64_t ranges[RANGES])
 {
-	struct cache_key key = { .pieces = pieces };
+	struct cache_key key = { .ranges = ranges };
 	cache_digest(c, "sum", key.digest);
-	for (unsigned i = 0; i < PIECES; i++)
+	for (unsigned i = 0; i < RANGES; i++)
 		if (set >> i & 1)
-			pieces[key.n++] = i;
+			ranges[key.n++] = i;
 	return key;
 }
 
@@ -39,8 +39,8 @@ static void put(struct cache *c, unsigned set, int64_t value)
 	struct xchg_vector vector = { .data = (const uint8_t *)&value };
 	const struct xchg_room room = { .max = CACHE_ENTRY_LEAST };
 	const uint64_t *counts, *sizes;
-	uint64_t pieces[PIECES];
-	struct cache_key key = key_of(c, set, pieces);
+	uint64_t ranges[RANGES];
+	struct cache_key key = key_of(c, set, ranges);
 	struct str rows;
 	assert_int_equal(xchg_writer_new_held(&room, &column, 1, XCHG_LZ4, &w, &err), 0);
 	assert_int_equal(xchg_writer_block(
@@ -53,20 +53,20 @@ static void put(struct cache *c, unsigned set, int64_t value)
 
 static unsigned find(struct cache *c, unsigned set)
 {
-	uint64_t pieces[PIECES];
-	bool covered[PIECES];
-	struct cache_key key = key_of(c, set, pieces);
+	uint64_t ranges[RANGES];
+	bool covered[RANGES];
+	struct cache_key key = key_of(c, set, ranges);
 	struct cache_rows rows = { 0 };
 	unsigned found = 0;
 	cache_find(c, &key, covered, &rows);
 	for (size_t i = 0; i < key.n; i++)
-		found |= (unsigned)covered[i] << pieces[i];
+		found |= (unsigned)covered[i] << ranges[i];
 	assert_true(!found == !cache_rows_finish(&rows).p);
 	cache_rows_free(&rows);
 	return found;
 }
 
-static void entries_serve_whole_and_no_piece_twice(void **state)
+static void entries_serve_whole_and_no_range_twice(void **state)
 {
 	(void)state;
 	struct cache *c = open_cache("a");
@@ -92,9 +92,9 @@ static void entries_serve_whole_and_no_piece_twice(void **state)
 
 static void *use(void *c)
 {
-	for (unsigned set = 1; set < 1 << PIECES; set++) {
-		uint64_t pieces[PIECES];
-		struct cache_key key = key_of(c, set, pieces);
+	for (unsigned set = 1; set < 1 << RANGES; set++) {
+		uint64_t ranges[RANGES];
+		struct cache_key key = key_of(c, set, ranges);
 		if (cache_claim(c, &key) == CACHE_MINE) {
 			put(c, set, set);
 			cache_release(c, &key);
@@ -121,7 +121,7 @@ static void many_stay_within_the_capacity(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(entries_serve_whole_and_no_piece_twice),
+		cmocka_unit_test(entries_serve_whole_and_no_range_twice),
 		cmocka_unit_test(many_stay_within_the_capacity),
 	};
 	struct err err = ERR_INIT;

@@ -7,10 +7,10 @@
 
 int cache_entry_encode(const struct cache_entry *e, struct buf *out)
 {
-	uint32_t head[3] = { 0, (uint32_t)(e->pieces.len / sizeof(uint64_t)),
+	uint32_t head[3] = { 0, (uint32_t)(e->ranges.len / sizeof(uint64_t)),
 		             (uint32_t)e->columns.len };
 	(void)buf_add(out, head, sizeof(head));
-	(void)buf_add(out, e->pieces.p, e->pieces.len);
+	(void)buf_add(out, e->ranges.p, e->ranges.len);
 	(void)buf_add(out, e->columns.p, e->columns.len);
 	(void)buf_add(out, e->rows.p, e->rows.len);
 	if (out->overflow)
@@ -26,11 +26,11 @@ bool cache_entry_decode(struct str bytes, struct cache_entry *ret)
 	if (bytes.len < sizeof(head))
 		return false;
 	memcpy(head, bytes.p, sizeof(head));
-	size_t pieces = head[1] * sizeof(uint64_t), rows_at = sizeof(head) + pieces + head[2];
-	if (!pieces || rows_at > bytes.len ||
+	size_t ranges = head[1] * sizeof(uint64_t), rows_at = sizeof(head) + ranges + head[2];
+	if (!ranges || rows_at > bytes.len ||
 	    head[0] != crc32c(0, bytes.p + sizeof(head[0]), bytes.len - sizeof(head[0])))
 		return false;
-	*ret = (struct cache_entry){ { bytes.p + sizeof(head), pieces },
+	*ret = (struct cache_entry){ { bytes.p + sizeof(head), ranges },
 		                     { bytes.p + rows_at - head[2], head[2] },
 		                     { bytes.p + rows_at, bytes.len - rows_at } };
 	return true;

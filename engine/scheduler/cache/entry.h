@@ -12,7 +12,7 @@
 enum { CACHE_ROWS_BYTES = 16 * 1024 * 1024 /* of one query */ };
 
 struct cache_entry {
-	struct str pieces, columns, rows;
+	struct str ranges, columns, rows;
 };
 int cache_entry_encode(const struct cache_entry *e, struct buf *out);
 /* ret points into bytes; false: they are damaged. */

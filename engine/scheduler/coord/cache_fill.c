@@ -16,7 +16,7 @@ static void keep(struct run *r, const struct run_task *t, const struct cache_key
 void coord_keep(struct run *r)
 {
 	const struct coord_cache *with = r->job->cache;
-	if (r->d->cached.hits == r->d->cached.pieces)
+	if (r->d->cached.hits == r->d->cached.ranges)
 		return;
 	const struct coord_stage *s = &r->d->stages[r->d->n_stages - 2];
 	struct err *of_query = r->err, ignored = ERR_INIT;

@@ -57,7 +57,7 @@ struct coord_job {
 	const struct meta_group *group;  /* NULL: default_wg */
 	struct admit_ticket *ticket;     /* a task needs a slot of it; NULL: none (tests) */
 	const struct coord_cache *cache; /* that the plan was made with */
-	struct coord_terms terms;
+	struct coord_settings settings;
 	struct coord_streaming *streaming; /* or NULL */
 	struct coord_usage *usage;         /* is added to; may be NULL */
 	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory,
@@ -68,7 +68,7 @@ struct coord_job {
 	json_t **profile;
 	bool operators; /* its stages get the sums of rpc.h's stats.operators */
 	struct coord_side
-		*outgrown; /* filled with COORD_OUTGROWN; NULL: the plan runs whatever comes */
+		*oversized; /* filled with COORD_OVERSIZED; NULL: the plan runs whatever comes */
 	/* Told about ten times a second, not at once: how many tasks of each stage are done. May be NULL. */
 	void (*progress)(void *arg, const size_t *done, size_t n_stages);
 	void *progress_arg;
@@ -80,8 +80,8 @@ struct coord_job {
 };
 /* Positive outcomes, which mean: plan again and run again. */
 enum {
-	COORD_REPLAN = 1,   /* a node that no other can stand in for is gone */
-	COORD_OUTGROWN = 2, /* a stage has made more rows than its `most` */
+	COORD_REPLAN = 1,    /* a node that no other can stand in for is gone */
+	COORD_OVERSIZED = 2, /* a stage has made more rows than its `most` */
 };
 /* Runs d. *ret_answer: the final task's answer ({rows, columns, rowsets, objects…}, rpc.h); may be NULL. The result of a
  * final stage with an exchange output comes back in *ret_rows (NULL otherwise, or when ret_rows is NULL).

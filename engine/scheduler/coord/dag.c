@@ -27,7 +27,7 @@ void coord_tasks_free(struct coord_task *tasks, size_t n)
 	for (size_t i = 0; i < n; i++) {
 		json_decref(tasks[i].inputs);
 		free(tasks[i].others);
-		free(tasks[i].entry.pieces);
+		free(tasks[i].entry.ranges);
 	}
 	free(tasks);
 }

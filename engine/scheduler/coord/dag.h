@@ -126,16 +126,16 @@ struct coord_dag {
 	 * the query waits for slots_cn and is planned again. */
 	int slots_be, slots_cn;
 	struct coord_cost cost;
-	struct { /* the stage before the last computes the pieces that are not kept */
-		size_t pieces, hits; /* 0 pieces: the query cache is not used */
+	struct { /* the stage before the last computes the scan ranges that are not kept */
+		size_t ranges, hits; /* 0 scan ranges: the query cache is not used */
 		const char *why;     /* not, although it is on; static */
 		bool deferred;       /* see coord_cache */
 		json_t *input;       /* of the last stage: the rows of the hits, or NULL */
 		char family[CACHE_DIGEST_LEN + 1]; /* the digest without ranges of partitions */
 	} cached;
-	char choice[160]; /* of medium and tasks, for EXPLAIN; "": direct and fast */
-	char *views;      /* what EXPLAIN adds of materialized views, or NULL */
-	int64_t outgrown; /* rows of the side for which it was planned again; 0: it was not */
+	char choice[160];  /* of medium and tasks, for EXPLAIN; "": direct and fast */
+	char *views;       /* what EXPLAIN adds of materialized views, or NULL */
+	int64_t oversized; /* rows of the side for which it was planned again; 0: it was not */
 	bool needs_cn;
 	bool may_stream; /* no value makes the query run again, so rows can be sent early */
 	bool guessed;    /* planned before the statistics of its tables were there */

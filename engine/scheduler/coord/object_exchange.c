@@ -6,7 +6,7 @@
 static json_t *keys_of(const struct run *r, const struct run_task *t, int attempt)
 {
 	json_t *keys = json_array();
-	for (int copy = 0; copy <= r->job->terms.double_write; copy++)
+	for (int copy = 0; copy <= r->job->settings.double_write; copy++)
 		json_array_append_new(keys, json_sprintf("%s%zu-%zu-%d-%d", r->prefix, t->stage,
 		                                         t->task, attempt, copy));
 	return keys;
@@ -15,7 +15,7 @@ static json_t *keys_of(const struct run *r, const struct run_task *t, int attemp
 /* How long from now its output may stay on its node alone. */
 static int64_t direct_ms(const struct run *r, const struct run_task *t)
 {
-	if (r->job->terms.medium == COORD_BUCKET || r->d->nodes[t->node].spot)
+	if (r->job->settings.medium == COORD_BUCKET || r->d->nodes[t->node].spot)
 		return 0;
 	return deadline_left_ms(r->direct_until);
 }
@@ -23,10 +23,10 @@ static int64_t direct_ms(const struct run *r, const struct run_task *t)
 void coord_bucket_begin(struct run *r)
 {
 	const struct coord_sweep *sweep = coord_sweep(r->c);
-	if (!sweep || r->job->terms.medium == COORD_DIRECT || r->d->n_stages < 2)
+	if (!sweep || r->job->settings.medium == COORD_DIRECT || r->d->n_stages < 2)
 		return;
 	r->prefix = coord_sweep_prefix(sweep, r->job->query_id, r->job->by);
-	r->direct_until = deadline_in(r->job->terms.after_ms);
+	r->direct_until = deadline_in(r->job->settings.after_ms);
 }
 
 bool coord_stores(const struct run *r, const struct run_task *t)
@@ -53,10 +53,10 @@ static json_t *donors_of(const struct run *r, const struct run_task *t)
 
 json_t *coord_bucket_terms(const struct run *r, const struct run_task *t)
 {
-	const struct coord_terms *terms = &r->job->terms;
-	bool optional = terms->medium == COORD_AUTO;
-	json_t *j = json_pack("{s:b, s:b, s:o*}", "hedge", terms->hedge, "serial", terms->serial,
-	                      "donors", donors_of(r, t));
+	const struct coord_settings *settings = &r->job->settings;
+	bool optional = settings->medium == COORD_AUTO;
+	json_t *j = json_pack("{s:b, s:b, s:o*}", "hedge", settings->hedge, "serial",
+	                      settings->serial, "donors", donors_of(r, t));
 	if (r->prefix)
 		json_object_set_new(j, "s3", coord_sweep_s3(coord_sweep(r->c)));
 	if (r->prefix && t->stage + 1 < r->d->n_stages && !(optional && r->bucket_failed))

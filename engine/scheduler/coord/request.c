@@ -108,7 +108,7 @@ static bool stays_here(const struct coord_dag *d, size_t stage)
 static json_t *output_of(const struct run *r, const struct run_task *t)
 {
 	json_t *output = json_copy(r->d->stages[t->stage].output);
-	if (stays_here(r->d, t->stage) && !r->d->cached.pieces && !coord_stores(r, t))
+	if (stays_here(r->d, t->stage) && !r->d->cached.ranges && !coord_stores(r, t))
 		json_object_set_new(output, "codec", json_string("raw"));
 	return output;
 }

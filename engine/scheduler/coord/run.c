@@ -252,7 +252,7 @@ static int launch(struct run *r, struct run_task *t)
 static int read_ahead(struct run *r, size_t stage)
 {
 	int64_t now = clock_mono_ms();
-	if (!r->prefix || !r->job->terms.pipelining || !coord_is_mostly_ready(r, stage))
+	if (!r->prefix || !r->job->settings.pipelining || !coord_is_mostly_ready(r, stage))
 		return 0;
 	if (!r->mostly_ms[stage])
 		r->mostly_ms[stage] = now;
@@ -409,14 +409,14 @@ static bool is_outgrown(const struct run *r, size_t stage)
 {
 	const struct coord_stage *s = &r->d->stages[stage];
 	int64_t rows = 0, done = 0;
-	for (size_t i = 0; r->job->outgrown && s->most.rows && i < s->n_tasks; i++) {
+	for (size_t i = 0; r->job->oversized && s->most.rows && i < s->n_tasks; i++) {
 		const struct run_task *t = &r->tasks[r->first[stage] + i];
 		done += t->state == TASK_DONE;
 		rows += data_get_int(t->answer, "rows", 0);
 	}
 	if (!done || rows <= s->most.rows)
 		return false;
-	*r->job->outgrown =
+	*r->job->oversized =
 		(struct coord_side){ s->most.number, rows * (int64_t)s->n_tasks / done };
 	return true;
 }
@@ -458,7 +458,7 @@ static int run_stages(struct run *r)
 		if (rc < 0)
 			return rc;
 		if (t && is_outgrown(r, t->stage))
-			return COORD_OUTGROWN;
+			return COORD_OVERSIZED;
 	}
 	return 0;
 }

@@ -15,7 +15,7 @@ struct coord_prices {
 	double get, put, byte, node_ms; /* each of one */
 };
 
-struct coord_terms {
+struct coord_settings {
 	enum coord_medium medium;
 	int64_t after_ms; /* auto: through the bucket from this age of the query on */
 	bool pipelining, double_write, hedge, serial;

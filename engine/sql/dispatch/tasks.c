@@ -251,7 +251,7 @@ static void *dispatch(void *arg)
 	bool news = false;
 	for (int64_t seen = 0, next = 0; !t->stop; clock_sleep_ms(POLL_MS)) {
 		size_t idle = reap(t, &news);
-		int64_t shaped = meta_last_shaped(t->server.meta);
+		int64_t shaped = meta_ddl_index(t->server.meta);
 		bool late = clock_mono_ms() >= next;
 		if (!meta_leads(t->server.meta) || (!news && !late && shaped == seen))
 			continue;

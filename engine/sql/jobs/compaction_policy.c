@@ -32,7 +32,7 @@ struct unit {
 };
 
 struct chooser {
-	const struct sql_compaction_settings *terms;
+	const struct sql_compaction_settings *settings;
 	sql_compaction_jobs *out;
 	bool local, keyed;
 	bool splits;            /* of the jobs that are added */
@@ -79,7 +79,7 @@ static void make_units(struct chooser *c, const struct file *first, const struct
 		u->count = c->local ? u->count + 1 : 1;
 		u->cost += f->old_format ? OLD_FORMAT_COST : c->local ? 1 : OBJECT_COST;
 		u->old_format |= f->old_format;
-		u->busy |= f->held || json_object_get(c->terms->busy, f->name) != NULL;
+		u->busy |= f->held || json_object_get(c->settings->busy, f->name) != NULL;
 		u->deletes |= f->deletes;
 		u->wasted |= f->wasted;
 	}
@@ -113,8 +113,9 @@ static void add_job(struct chooser *c, size_t from, size_t end)
 		run.bytes += c->units.v[i].bytes;
 		run.cost += c->units.v[i].cost;
 		run.depth += c->units.v[i].first->split ? 0 : c->units.v[i].count;
-		run.tombstones |= c->units.v[i].deletes && (end < c->units.n || c->terms->pinned ||
-		                                            c->units.v[i].first->above);
+		run.tombstones |=
+			c->units.v[i].deletes &&
+			(end < c->units.n || c->settings->pinned || c->units.v[i].first->above);
 	}
 	/* All results of a job get its newest version, which must not pass a file that stays. */
 	const struct file *newest = c->units.v[from].first;
@@ -141,7 +142,8 @@ static void add_job(struct chooser *c, size_t from, size_t end)
 /* Overwritten rows should not stay for ever. Shared-data tables are left alone, since a job would start a CN. */
 static size_t least_files(const struct chooser *c, int64_t newest)
 {
-	return c->local && c->keyed && newest <= c->terms->cold_version ? 2 : SQL_COMPACTION_FILES;
+	return c->local && c->keyed && newest <= c->settings->cold_version ? 2
+	                                                                   : SQL_COMPACTION_FILES;
 }
 
 static void choose_conversions(struct chooser *c)
@@ -201,7 +203,7 @@ static void choose_in_partition(struct chooser *c, const struct file *first, con
 		from--;
 	if (from + 1 < c->units.n && due_run(c, from, least, UINT64_MAX, SIZE_MAX) == c->units.n)
 		add_job(c, from, c->units.n);
-	if (c->terms->converts)
+	if (c->settings->converts)
 		choose_conversions(c);
 	for (size_t i = 0; i < c->units.n; i++)
 		if (c->units.v[i].wasted && !c->units.v[i].busy)
@@ -215,13 +217,13 @@ static void drop_settled(struct chooser *c)
 	autofree uint32_t *weights = xcalloc(slots, sizeof(*weights));
 	for (size_t i = 0; i < c->files.n; i++) {
 		const struct file *f = &c->files.v[i];
-		size_t least = f->split || f->wasted || (f->old_format && c->terms->converts)
+		size_t least = f->split || f->wasted || (f->old_format && c->settings->converts)
 		                       ? 1
 		                       : least_files(c, f->version);
 		weights[(uint64_t)f->partition % slots] += (uint32_t)(SQL_COMPACTION_FILES / least);
 	}
 	for (size_t i = 0; i < c->files.n; i++)
-		if (c->files.v[i].version > c->terms->pinned &&
+		if (c->files.v[i].version > c->settings->pinned &&
 		    weights[(uint64_t)c->files.v[i].partition % slots] >= SQL_COMPACTION_FILES)
 			c->files.v[kept++] = c->files.v[i];
 	c->files.n = kept;
@@ -243,7 +245,7 @@ static void choose_in_tablet(struct chooser *c)
 
 static bool is_wasted(const struct chooser *c, uint64_t rows, const struct meta_marks *marks)
 {
-	return c->terms->marks && marks->deleted >= SQL_COMPACTION_DELETED_ROWS &&
+	return c->settings->marks && marks->deleted >= SQL_COMPACTION_DELETED_ROWS &&
 	       marks->deleted * SQL_COMPACTION_DELETED_SHARE >= rows + meta_marks_removed(marks);
 }
 
@@ -278,7 +280,7 @@ static void add_object(struct chooser *c, const struct meta_table *t, const stru
 	} else if (meta_object_buckets(t)) {
 		f.above = p->newest_split > 0;
 		f.alone = c->keyed && o->version <= p->newest_split;
-		f.split = f.alone || (c->terms->splits && p->mixed_rows >= meta_split_rows(t));
+		f.split = f.alone || (c->settings->splits && p->mixed_rows >= meta_split_rows(t));
 	}
 	if (c->keyed || f.split || f.wasted ||
 	    o->rows < META_OBJECT_ROWS / 2) /* a full one would be cut as it was */
@@ -327,16 +329,16 @@ static json_t *unit_to_convert(const struct meta_table *t)
 	return NULL;
 }
 
-void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_settings *terms,
-                           sql_compaction_jobs *out)
+void sql_compaction_choose(const struct meta_table *t,
+                           const struct sql_compaction_settings *settings, sql_compaction_jobs *out)
 {
 	bool view = json_object_get(t->properties, META_MATERIALIZED);
-	_cleanup_json_ json_t *only = view && terms->converts && !json_object_size(terms->busy)
-	                                      ? unit_to_convert(t)
-	                                      : NULL;
+	_cleanup_json_ json_t *only =
+		view && settings->converts && !json_object_size(settings->busy) ? unit_to_convert(t)
+										: NULL;
 	if (t->view || (view && !only))
 		return;
-	struct chooser c = { terms, out, .local = t->storage == META_LOCAL,
+	struct chooser c = { settings, out, .local = t->storage == META_LOCAL,
 		             .keyed = strcmp(t->keys_type, "DUPLICATE") != 0 };
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {

@@ -41,11 +41,12 @@ struct sql_compaction_settings {
 };
 
 /* Appends jobs that can run concurrently and commit in any order. */
-void sql_compaction_choose(const struct meta_table *t, const struct sql_compaction_settings *terms,
+void sql_compaction_choose(const struct meta_table *t,
+                           const struct sql_compaction_settings *settings,
                            sql_compaction_jobs *out);
 /* compaction_vectors.c. Appends jobs for the delete vectors of the files that no job of `out` has. */
 void sql_compaction_choose_vectors(const struct meta_table *t,
-                                   const struct sql_compaction_settings *terms,
+                                   const struct sql_compaction_settings *settings,
                                    sql_compaction_jobs *out);
 
 #endif

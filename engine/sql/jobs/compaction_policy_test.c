@@ -18,13 +18,13 @@ static struct meta_object objects[FILES_MAX];
 static size_t n_files;
 static int64_t version, next_id;
 static sql_compaction_jobs jobs;
-static struct sql_compaction_settings terms;
+static struct sql_compaction_settings settings;
 
 static int reset(void **state)
 {
 	(void)state;
 	sql_compaction_jobs_clear(&jobs);
-	terms = (struct sql_compaction_settings){ 0 };
+	settings = (struct sql_compaction_settings){ 0 };
 	n_files = 0;
 	return 0;
 }
@@ -59,7 +59,7 @@ static size_t choose(const char *keys, enum meta_storage storage)
 			                           .rows = files[i].rows,
 			                           .bytes = files[i].bytes };
 	sql_compaction_jobs_clear(&jobs);
-	sql_compaction_choose(&t, &terms, &jobs);
+	sql_compaction_choose(&t, &settings, &jobs);
 	for (size_t i = 0; i < jobs.n; i++)
 		n += json_object_size(jobs.v[i].files);
 	return n;
@@ -121,7 +121,7 @@ static void cold_key_partitions_are_merged(void **state)
 	(void)state;
 	add(2, 1, MB);
 	add(3, 2, MB);
-	terms.cold_version = version - 1;
+	settings.cold_version = version - 1;
 	assert_int_equal(choose("PRIMARY", META_LOCAL), 2);
 	assert_int_equal(choose("DUPLICATE", META_LOCAL), 0);
 }
@@ -135,7 +135,7 @@ static void old_rowsets_are_converted_in_batches(void **state)
 	}
 	add(1, 1, 300);
 	assert_int_equal(choose("PRIMARY", META_LOCAL), 0);
-	terms.converts = true;
+	settings.converts = true;
 	assert_int_equal(choose("PRIMARY", META_LOCAL), 200);
 	assert_int_equal(jobs.n, 5);
 	assert_int_equal(json_object_size(jobs.v[0].files), 1); /* it must stay below the segment */
@@ -194,7 +194,7 @@ static void stream(bool keyed)
 		json_t *busy = json_object();
 		for (size_t i = 0; i < running.n; i++)
 			json_object_update(busy, running.v[i].files);
-		terms.busy = busy;
+		settings.busy = busy;
 		(void)choose(keyed ? "PRIMARY" : "DUPLICATE", META_LOCAL);
 		json_decref(busy);
 		while (jobs.n)

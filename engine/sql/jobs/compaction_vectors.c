@@ -17,7 +17,7 @@ struct file {
 };
 
 struct chooser {
-	const struct sql_compaction_settings *terms;
+	const struct sql_compaction_settings *settings;
 	const json_t *taken; /* by the other new jobs */
 	bool keyed, local;
 	VEC(struct file) files;
@@ -32,9 +32,9 @@ static void add_file(struct chooser *c, struct meta_file_ref f, uint64_t bytes, 
 	vec_push(&c->files,
 	         (struct file){ f.name, f.partition, c->keyed ? source : f.marks->id, *f.rows,
 	                        bytes, f.marks->resolved, source, f.marks->vector,
-	                        f.version <= c->terms->pinned ||
+	                        f.version <= c->settings->pinned ||
 	                                json_object_get(c->taken, f.name) ||
-	                                json_object_get(c->terms->busy, f.name) });
+	                                json_object_get(c->settings->busy, f.name) });
 }
 
 static int by_group(const void *left, const void *right)
@@ -58,7 +58,7 @@ static bool is_due(const struct chooser *c, const struct file *first, const stru
 		overlaps |= f > first && (c->local ? f->source == f[-1].source
 		                                   : f->source != f[-1].source || !f->source);
 	}
-	return c->keyed ? overlaps && !resolved && rows >= c->terms->vector_rows
+	return c->keyed ? overlaps && !resolved && rows >= c->settings->vector_rows
 	                : end - first > SQL_COMPACTION_FILES;
 }
 
@@ -89,19 +89,19 @@ static bool can_resolve(const struct meta_table *t, uint64_t rows)
 }
 
 void sql_compaction_choose_vectors(const struct meta_table *t,
-                                   const struct sql_compaction_settings *terms,
+                                   const struct sql_compaction_settings *settings,
                                    sql_compaction_jobs *out)
 {
-	if (!terms->marks || t->view || json_object_get(t->properties, META_MATERIALIZED))
+	if (!settings->marks || t->view || json_object_get(t->properties, META_MATERIALIZED))
 		return;
 	_cleanup_json_ json_t *taken = json_object();
-	struct chooser c = { terms,
+	struct chooser c = { settings,
 		             taken,
 		             strcmp(t->keys_type, "DUPLICATE") != 0,
 		             t->storage == META_LOCAL,
 		             .out = out,
 		             .first_job = out->n };
-	if ((c.keyed && !can_resolve(t, terms->vector_rows)) || !sql_marks_possible(t))
+	if ((c.keyed && !can_resolve(t, settings->vector_rows)) || !sql_marks_possible(t))
 		return;
 	for (size_t i = 0; i < out->n; i++)
 		json_object_update(taken, out->v[i].files);

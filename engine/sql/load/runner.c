@@ -177,9 +177,9 @@ static void *dispatch(void *arg)
 		bool leads = !all->stop && meta_leads(m);
 		reap(all, !leads);
 		sql_scan_release(false);
-		if (!leads || (seen == meta_last_shaped(m) && clock_mono_ms() < next))
+		if (!leads || (seen == meta_ddl_index(m) && clock_mono_ms() < next))
 			continue;
-		seen = meta_last_shaped(m);
+		seen = meta_ddl_index(m);
 		next = clock_mono_ms() + RESCAN_MS;
 		rescan(all);
 	}

@@ -37,7 +37,7 @@ struct sql_plan {
 	size_t scan_width; /* of the query that the dag was made for */
 	uint64_t affinity; /* likewise */
 	bool repeatable;   /* its result is the same each time */
-	int64_t ddl_index; /* meta_last_shaped() when it was made */
+	int64_t ddl_index; /* meta_ddl_index() when it was made */
 	int64_t made_ms;   /* set by the cache */
 };
 struct sql_plan *sql_plan_use(struct sql_plan *p); /* one more user */

@@ -225,9 +225,9 @@ int sql_point_run(struct sql_query *q, struct str sql, struct xchg_reader **ret_
 	if (!g || !g->parts || !g->lookup || q->cx->keep_profile || q->cx->mem_limit > 0 ||
 	    is_suspended(g))
 		return 0;
-	struct admit_terms terms;
+	struct admit_limits limits;
 	int rc = sql_query_first_plan(q);
-	if (rc < 0 || q->planned != q->generic || (rc = sql_query_limits(q, &terms)) < 0)
+	if (rc < 0 || q->planned != q->generic || (rc = sql_query_limits(q, &limits)) < 0)
 		return rc;
 	size_t position = 0;
 	struct batch *b = join(q, &position);

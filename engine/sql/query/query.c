@@ -236,7 +236,7 @@ void sql_query_add_volumes(struct sql_query *q)
 static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	q->ddl_index = meta_last_shaped(cx->server->meta);
+	q->ddl_index = meta_ddl_index(cx->server->meta);
 	coord_dag_free(TAKE_PTR(q->dag));
 	profile_set_stages(cx->server->profiles, &q->watch, NULL);
 	if (q->generic_state == SQL_GENERIC_CACHED)
@@ -268,7 +268,7 @@ static int plan(struct sql_query *q)
 		                 .optimise = q->single_node ? NULL : sql_query_optimise,
 		                 .optimise_arg = q,
 		                 .count = count,
-		                 .terms = sql_query_exchange(q),
+		                 .settings = sql_query_exchange(q),
 		                 .stats = cx->server->stats,
 		                 .cache = cx->cached && !q->single_node && !cx->txn ? &cx->cache
 		                                                                    : NULL,
@@ -278,8 +278,8 @@ static int plan(struct sql_query *q)
 		                                        : 0,
 		                 .paths = meta_level_reached(cx->server->meta, META_LEVEL_14),
 		                 .shards = meta_level_reached(cx->server->meta, META_LEVEL_15),
-		                 .outgrown = q->outgrown,
-		                 .n_outgrown = q->n_outgrown,
+		                 .oversized = q->oversized,
+		                 .n_oversized = q->n_oversized,
 		                 .random = cx->plan_seed };
 	rc = plan_make(q->bound, &in, &q->dag, q->err);
 	if (rc < 0)
@@ -352,7 +352,7 @@ static bool is_refused(struct sql_query *q, int rc)
 	bool refused = (q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
 	                q->dag->cost.values < ONE_NODE_VALUES) &&
 	               ((q->dag->stages[0].sql && !q->dag->stages[0].ast && !generic) ||
-	                q->dag->cached.pieces || q->views.used ||
+	                q->dag->cached.ranges || q->views.used ||
 	                data_get(q->dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
 	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)
@@ -401,16 +401,17 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		sql_query_limit_job(q, &job);
 		sql_query_narrow_reader(q);
 		if (q->dag->n_stages > 1 || q->dag->slots_cn)
-			job.terms = *sql_query_exchange(q);
-		job.outgrown =
-			q->n_outgrown < ARRAY_LEN(q->outgrown) ? &q->outgrown[q->n_outgrown] : NULL;
+			job.settings = *sql_query_exchange(q);
+		job.oversized = q->n_oversized < ARRAY_LEN(q->oversized)
+		                        ? &q->oversized[q->n_oversized]
+		                        : NULL;
 		int64_t from = clock_mono_ms();
 		profile_enter(&q->watch, PROFILE_RUNNING);
 		rc = sql_query_run_stages(q, job, ret_answer, ret_rows);
 		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
 		sql_query_unclaim(q);
 		sql_query_account(q, rc, clock_mono_ms() - from);
-		q->n_outgrown += rc == COORD_OUTGROWN;
+		q->n_oversized += rc == COORD_OVERSIZED;
 		if (q->streamed || (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc)))
 			break;
 		if (i == REPLANS_MAX)

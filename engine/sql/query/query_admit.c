@@ -87,7 +87,7 @@ struct coord_node *sql_query_compute_nodes(const void *query, size_t *ret_n)
 	autofree struct cluster_node *all = cluster_list(q->cx->server->cluster, 1U << META_CN, &n);
 	struct coord_node *nodes = xcalloc(n + 1, sizeof(*nodes));
 	*ret_n = 0;
-	for (size_t i = 0; q->terms.goal == COORD_FAST && i < n; i++)
+	for (size_t i = 0; q->settings.goal == COORD_FAST && i < n; i++)
 		if (all[i].alive && !all[i].draining && all[i].warehouse == q->warehouse)
 			nodes[(*ret_n)++] = node_of(&all[i]);
 	return nodes;
@@ -222,7 +222,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 		                    .by = by,
 		                    .cancelled = leaves_queue,
 		                    .arg = &waiter };
-	int rc = sql_query_limits(q, &rq.terms);
+	int rc = sql_query_limits(q, &rq.limits);
 	if (rc == 0)
 		rc = admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
 	return waiter.replan ? 0 : rc;
@@ -265,7 +265,7 @@ static void follow_grant(struct sql_query *q)
 static bool is_current(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	if (d->guessed || q->ddl_index != meta_last_shaped(q->cx->server->meta) ||
+	if (d->guessed || q->ddl_index != meta_ddl_index(q->cx->server->meta) ||
 	    !sql_query_is_current(q, d->versions, d->n_versions))
 		return false;
 	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));

@@ -7,7 +7,7 @@ enum { POLL_MS = 200 };
 /* The first that it computes stands for all; NULL: none. */
 static const struct cache_key *first_entry(const struct coord_dag *d)
 {
-	return d->cached.hits < d->cached.pieces ? &d->stages[d->n_stages - 2].tasks[0].entry
+	return d->cached.hits < d->cached.ranges ? &d->stages[d->n_stages - 2].tasks[0].entry
 	                                         : NULL;
 }
 
@@ -38,6 +38,6 @@ void sql_query_unclaim(struct sql_query *q)
 {
 	if (q->claimed)
 		cache_release(q->cx->server->cache, TAKE_PTR(q->claimed));
-	if (q->dag->cached.pieces)
-		cache_count(q->cx->server->cache, q->dag->cached.pieces, q->dag->cached.hits);
+	if (q->dag->cached.ranges)
+		cache_count(q->cx->server->cache, q->dag->cached.ranges, q->dag->cached.hits);
 }

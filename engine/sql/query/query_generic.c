@@ -9,7 +9,7 @@
 static bool serves_now(const struct sql_server *server, const struct sql_plan *p,
                        const struct sql_parameters *parameters)
 {
-	return p && p->generic && p->ddl_index == meta_last_shaped(server->meta) &&
+	return p && p->generic && p->ddl_index == meta_ddl_index(server->meta) &&
 	       sql_generic_serves(p->generic, parameters);
 }
 
@@ -44,7 +44,7 @@ void sql_query_find_generic(struct sql_query *q)
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = sql_plans_get(plans, key);
 	if (!p) {
 		sql_plans_put(plans, key, &(struct sql_plan){ 0 });
-	} else if (p->ddl_index != meta_last_shaped(cx->server->meta) ||
+	} else if (p->ddl_index != meta_ddl_index(cx->server->meta) ||
 	           !(p->generic || p->refused)) {
 		q->generic_state = SQL_GENERIC_DUE;
 	} else if (p->generic && sql_generic_serves(p->generic, &q->parameters)) {
@@ -60,7 +60,7 @@ void sql_query_refresh_generic(struct sql_query *q)
 	const struct sql_server *server = q->cx->server;
 	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
 	if (!q->generic || q->planned != q->generic || q->bound || q->generic->generic->lookup ||
-	    q->generic->ddl_index == meta_last_shaped(server->meta))
+	    q->generic->ddl_index == meta_ddl_index(server->meta))
 		return;
 	_cleanup_(sql_plan_dropp) struct sql_plan *p =
 		sql_plans_get(server->plans, buf_cstr(&q->parameters.key));
@@ -132,7 +132,7 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 		                       .spread = str_hash(str_of(q->cx->query_id), 0),
 		                       .optimise = make_logical,
 		                       .optimise_arg = maker,
-		                       .terms = g->shared_data ? sql_query_exchange(q) : NULL,
+		                       .settings = g->shared_data ? sql_query_exchange(q) : NULL,
 		                       .stats = server->stats,
 		                       .shards = g->shared_data &&
 		                                 meta_level_reached(server->meta, META_LEVEL_15),
@@ -162,7 +162,7 @@ bool sql_query_from_generic(struct sql_query *q)
 	if (q->reader.meta)
 		meta_reader_begin(q->reader.meta, &q->reader);
 	_cleanup_(coord_dag_freep) struct coord_dag *d = task_of(q, g, values, NULL);
-	if (!d || q->generic->ddl_index != meta_last_shaped(server->meta) ||
+	if (!d || q->generic->ddl_index != meta_ddl_index(server->meta) ||
 	    needs_new_plan(q, g, d->cost.scan_rows)) {
 		q->generic_state = SQL_GENERIC_DUE;
 		return false;
@@ -184,7 +184,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 		return false;
 	_cleanup_(plan_query_freep) struct plan_query *bound =
 		plan_generic_query(q->generic->generic->plan, catalog, q->parameters.texts);
-	if (!bound || q->generic->ddl_index != meta_last_shaped(q->cx->server->meta))
+	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta))
 		return false;
 	q->bound = TAKE_PTR(bound);
 	q->is_volatile |= !q->generic->repeatable;
@@ -209,8 +209,8 @@ static bool is_one_task(const struct sql_query *q)
 		if (json_object_get(input, "select"))
 			return false;
 	return d->n_stages == 1 && d->stages[0].n_tasks == 1 && d->stages[0].ast &&
-	       d->stages[0].place == (shared_data ? META_CN : META_BE) && !d->cached.pieces &&
-	       !q->views.used && (!q->width || (shared_data && q->terms.goal == COORD_FAST));
+	       d->stages[0].place == (shared_data ? META_CN : META_BE) && !d->cached.ranges &&
+	       !q->views.used && (!q->width || (shared_data && q->settings.goal == COORD_FAST));
 }
 
 /* Gives g its logical plan. False: with that, it does not aggregate in the scan as the run did. */

@@ -18,10 +18,10 @@ static double number(struct sql_session *s, const char *name)
 	return value;
 }
 
-const struct coord_terms *sql_query_exchange(struct sql_query *q)
+const struct coord_settings *sql_query_exchange(struct sql_query *q)
 {
 	struct sql_session *s = q->cx->session;
-	struct coord_terms *t = &q->terms;
+	struct coord_settings *t = &q->settings;
 	if (!s || q->has_terms)
 		return t;
 	autofree char *medium = sql_session_text(s, "exchange_medium");
@@ -181,17 +181,17 @@ void sql_query_narrow(struct sql_query *q)
 
 void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w)
 {
-	const struct coord_terms *terms = sql_query_exchange(q);
+	const struct coord_settings *settings = sql_query_exchange(q);
 	struct coord_dag *d = q->dag;
 	bool stored = false;
 	for (size_t i = 0; i + 1 < d->n_stages; i++)
 		for (size_t k = 0; k < d->stages[i].n_tasks; k++)
-			stored |= plan_is_stored(terms, &d->nodes[d->stages[i].tasks[k].node]);
-	if (!stored && terms->goal == COORD_FAST)
+			stored |= plan_is_stored(settings, &d->nodes[d->stages[i].tasks[k].node]);
+	if (!stored && settings->goal == COORD_FAST)
 		return;
 	autofree char *goal = sql_session_text(q->cx->session, "query_goal");
-	const char *why = terms->medium == COORD_AUTO ? " through object storage (spot machines)"
-	                                              : " through object storage";
+	const char *why = settings->medium == COORD_AUTO ? " through object storage (spot machines)"
+	                                                 : " through object storage";
 	(void)snprintf(d->choice, sizeof(d->choice),
 	               "goal %.20s%s: %zu task%s per stage%s, about %.2f s for $%.7f", goal,
 	               w->missed ? " is out of reach" : "", w->tasks, w->tasks == 1 ? "" : "s",

@@ -49,20 +49,20 @@ static double global(struct meta *m, const char *name, double absent)
 	return fmin(fmax(value, 0), INT32_MAX);
 }
 
-static void add_globals(const struct sql_query *q, struct admit_terms *terms)
+static void add_globals(const struct sql_query *q, struct admit_limits *limits)
 {
 	struct meta *m = q->cx->server->meta;
 	meta_rdlock(m);
-	terms->unqueued =
+	limits->unqueued =
 		global(m, q->sink ? "enable_query_queue_select" : "enable_query_queue_load", 1) < 1;
-	terms->all_running = (int64_t)global(m, "query_queue_concurrency_limit", 0);
-	terms->node_ppm = (int64_t)ceil(global(m, "query_queue_mem_used_pct_limit", 0) * 1e6);
+	limits->all_running = (int64_t)global(m, "query_queue_concurrency_limit", 0);
+	limits->node_ppm = (int64_t)ceil(global(m, "query_queue_mem_used_pct_limit", 0) * 1e6);
 	if (q->cx->session)
-		terms->all_pending = (int64_t)global(m, "query_queue_max_queued_queries", 0);
+		limits->all_pending = (int64_t)global(m, "query_queue_max_queued_queries", 0);
 	meta_rdunlock(m);
 }
 
-int sql_query_limits(struct sql_query *q, struct admit_terms *ret)
+int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 {
 	const struct coord_cost *cost = &q->dag->cost;
 	const struct meta_group *g = &q->group;
@@ -83,15 +83,15 @@ int sql_query_limits(struct sql_query *q, struct admit_terms *ret)
 	if (!q->dag->cached.hits)
 		(void)admit_history_get(q->cx->server->history, q->statement, &expected);
 	int64_t limit = memory_limit(q);
-	*ret = (struct admit_terms){ .warehouse = q->warehouse,
-		                     .work_ms = expected.work_ms,
-		                     .bytes = limit && limit < expected.bytes ? limit
-		                                                              : expected.bytes,
-		                     .cn_demand = q->on_backends ? q->dag->slots_cn : 0,
-		                     .weight = g->cpu_weight,
-		                     .cores = g->exclusive_cpu_cores,
-		                     .group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
-		                     .group_running = g->concurrency_limit };
+	*ret = (struct admit_limits){ .warehouse = q->warehouse,
+		                      .work_ms = expected.work_ms,
+		                      .bytes = limit && limit < expected.bytes ? limit
+		                                                               : expected.bytes,
+		                      .cn_demand = q->on_backends ? q->dag->slots_cn : 0,
+		                      .weight = g->cpu_weight,
+		                      .cores = g->exclusive_cpu_cores,
+		                      .group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
+		                      .group_running = g->concurrency_limit };
 	add_globals(q, ret);
 	return 0;
 }

@@ -46,7 +46,7 @@ static char *key_of(struct sql_query *q)
 	    q->output || q->shape || q->text.len > SQL_PLANS_TEXT ||
 	    strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
-	const struct coord_terms *t = sql_query_exchange(q);
+	const struct coord_settings *t = sql_query_exchange(q);
 	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
 		return NULL;
 	return xasprintf("%d %d %d %g %g %g %g\n%s\n%s\n%s\n%u\n%u\n%s", sql_query_is_profiled(q),
@@ -79,7 +79,7 @@ static struct sql_plan *choose(struct sql_query *q)
 	for (unsigned i = 0; i < VARIANTS; i++) {
 		struct sql_plan *p = get(q, i);
 		if (!p ||
-		    p->users - 1 /* the list */ <= (p->dag->cached.pieces ? MERGES_PER_VARIANT : 1))
+		    p->users - 1 /* the list */ <= (p->dag->cached.ranges ? MERGES_PER_VARIANT : 1))
 			return p;
 		sql_plan_drop(p);
 	}
@@ -94,7 +94,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	q->scan_width = p->scan_width;
 	q->affinity = p->affinity;
 	sql_query_list_nodes(q);
-	if (p->ddl_index != meta_last_shaped(q->cx->server->meta) || !same_nodes(q, p->dag) ||
+	if (p->ddl_index != meta_ddl_index(q->cx->server->meta) || !same_nodes(q, p->dag) ||
 	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
 		sql_plan_drop(p);
 		return false;
@@ -131,15 +131,15 @@ static bool outlasts_its_run(const struct sql_query *q)
 {
 	enum { ROWS_TEXT_MAX = 256 * 1024 };
 	const struct coord_dag *d = q->dag;
-	return !d->cached.pieces ||
-	       (q->cx->cache.adaptive && d->cached.hits == d->cached.pieces &&
+	return !d->cached.ranges ||
+	       (q->cx->cache.adaptive && d->cached.hits == d->cached.ranges &&
 	        json_string_length(data_get(d->cached.input, "parts.0.data")) <= ROWS_TEXT_MAX);
 }
 
 void sql_query_keep_plan(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	bool small = d->n_stages < 2 && !d->cached.pieces &&
+	bool small = d->n_stages < 2 && !d->cached.ranges &&
 	             q->generic_state != SQL_GENERIC_REFUSED &&
 	             !q->views.used; /* it has, or may get, a generic plan */
 	if (q->momentary || q->warned || q->single_node || d->guessed || !d->n_stages || small ||
@@ -162,7 +162,7 @@ int sql_query_plan_shared(struct sql_query *q)
 	enum { DIGESTS = 1024, WAIT_MS = 50 };
 	static _Atomic uint64_t cached_digests[DIGESTS]; /* no other statement waits */
 	struct cache *cache = q->cx->server->cache;
-	struct cache_key claim = { .pieces = &q->statement, .n = 1 };
+	struct cache_key claim = { .ranges = &q->statement, .n = 1 };
 	bool expected = q->cx->cached && cache && !q->analyzes &&
 	                cached_digests[q->statement % DIGESTS] == q->statement;
 	autofree char *key = expected ? key_of(q) : NULL;
@@ -172,7 +172,7 @@ int sql_query_plan_shared(struct sql_query *q)
 	if (key && !mine)
 		(void)cache_wait(cache, &claim, WAIT_MS);
 	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
-	if (rc == 0 && !q->planned && q->dag->cached.pieces) {
+	if (rc == 0 && !q->planned && q->dag->cached.ranges) {
 		cached_digests[q->statement % DIGESTS] = q->statement;
 		if (mine)
 			sql_query_keep_plan(q);

@@ -12,7 +12,7 @@
 #include "engine/sql/plancache/plans.h"
 #include "engine/sql/session/query.h"
 
-struct admit_terms;
+struct admit_limits;
 struct admit_ticket;
 struct coord_job;
 struct xchg_reader;
@@ -55,7 +55,7 @@ struct sql_query {
 	struct sql_parameters parameters; /* of a SELECT */
 	enum sql_generic_state generic_state;
 	struct sql_plan *generic; /* that serves it, or NULL */
-	int64_t ddl_index;        /* meta_last_shaped() before it was planned */
+	int64_t ddl_index;        /* meta_ddl_index() before it was planned */
 	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
 	unsigned variant;         /* of its text's plans */
 	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
@@ -78,10 +78,10 @@ struct sql_query {
 	struct meta_group group;          /* once it is planned */
 	int node_cores;
 	bool has_terms;
-	struct coord_terms terms; /* sql_query_exchange() */
+	struct coord_settings settings; /* sql_query_exchange() */
 	struct coord_usage usage;
-	struct coord_side outgrown[2]; /* as often it begins again for that */
-	size_t n_outgrown;
+	struct coord_side oversized[2]; /* as often it begins again for that */
+	size_t n_oversized;
 	size_t scan_width; /* the CNs that its scans are worth; 0: all */
 	uint64_t affinity; /* decides which CNs those are */
 	size_t width;      /* compute nodes at most; 0: all */
@@ -138,7 +138,7 @@ int sql_mv_step_plan(struct sql_query *q);
 int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
 
 /* query_limits.c. Of a planned query: chooses its group, and refuses it when that does. */
-int sql_query_limits(struct sql_query *q, struct admit_terms *ret);
+int sql_query_limits(struct sql_query *q, struct admit_limits *ret);
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job);
 /* After a run that ended with rc: tells the queue, the history and the audit log what it took. */
 void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms);
@@ -154,7 +154,7 @@ struct plan_target sql_insert_target(const json_t *column,
                                      int from); /* column: of meta_txn_begun */
 
 /* query_goal.c */
-const struct coord_terms *sql_query_exchange(struct sql_query *q);
+const struct coord_settings *sql_query_exchange(struct sql_query *q);
 struct plan_width sql_query_width(struct sql_query *q); /* once it is planned for all nodes */
 /* Whether its plan exchanges so many rows between CNs that this costs more than all its other work. */
 bool sql_query_shuffle_dominates(const struct sql_query *q);

@@ -27,7 +27,7 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	_cleanup_(sql_result_dropp) struct sql_result *r =
 		key ? sql_results_get(q->cx->server->results, key) : NULL;
 	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
-	*ret_found = r && r->ddl_index == meta_last_shaped(q->cx->server->meta) &&
+	*ret_found = r && r->ddl_index == meta_ddl_index(q->cx->server->meta) &&
 	             sql_query_is_current(q, r->versions, r->n_versions);
 	if (!*ret_found)
 		return 0;

@@ -6,7 +6,7 @@
 #include "lib/data/json.h"
 #include "lib/net/prom.h"
 
-static struct tally {
+static struct colstats {
 	atomic_int_fast64_t succeeded, failed, bytes, us;
 } writes, base, cumulative, clones;
 
@@ -21,7 +21,7 @@ void node_activity_task(const json_t *output, const json_t *answer, int64_t took
 {
 	if (!data_is(output, "kind", "tablets") && !data_is(output, "kind", "objects"))
 		return;
-	struct tally *t = &writes;
+	struct colstats *t = &writes;
 	if (data_get(output, "compaction"))
 		t = data_is(output, "compaction", "base") ? &base : &cumulative;
 	atomic_fetch_add(answer ? &t->succeeded : &t->failed, 1);
@@ -40,7 +40,8 @@ void node_activity_fe_call(const char *path)
 		txn_requests[i].count += strcmp(path, txn_requests[i].path) == 0;
 }
 
-static void add_requests(struct buf *out, const char *name, const char *type, const struct tally *t)
+static void add_requests(struct buf *out, const char *name, const char *type,
+                         const struct colstats *t)
 {
 	prom_series(out, name, (double)(t->succeeded + t->failed), "type", type, "status", "total",
 	            NULL);

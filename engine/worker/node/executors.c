@@ -10,16 +10,16 @@
 
 enum { STEER_MS = 20, REST_MS = 1000, EXECUTORS_MAX = 64, ISOLATED_MAX = 8 };
 
-int node_terms_decode(const json_t *message, struct node_terms *ret, struct err *err)
+int node_limits_decode(const json_t *message, struct node_limits *ret, struct err *err)
 {
 	const char *group = data_get_str(message, "group");
 	const json_t *j = json_object_get(message, "limits");
-	struct node_terms t = { .weight = data_get_int(j, "weight", 0),
-		                .cores = data_get_int(j, "cores", 0),
-		                .mem_limit = data_get_int(message, "mem_limit", 0),
-		                .memory = data_get_num(j, "memory", 1),
-		                .spill = data_get_num(j, "spill", 1),
-		                .big_query = data_get_bool(j, "big_query", false) };
+	struct node_limits t = { .weight = data_get_int(j, "weight", 0),
+		                 .cores = data_get_int(j, "cores", 0),
+		                 .mem_limit = data_get_int(message, "mem_limit", 0),
+		                 .memory = data_get_num(j, "memory", 1),
+		                 .spill = data_get_num(j, "spill", 1),
+		                 .big_query = data_get_bool(j, "big_query", false) };
 	if (t.weight < 0 || t.cores < 0 || t.mem_limit < 0 || t.memory <= 0 || t.memory > 1 ||
 	    t.spill <= 0 || t.spill > 1 ||
 	    snprintf(t.group, sizeof(t.group), "%s", group ? group : "default_wg") >=
@@ -41,38 +41,38 @@ static void wait_for(struct node_executors *x, pthread_cond_t *cond, int64_t ms)
 /* ---- they come and go ---- */
 
 static void set_limits(const struct node_executors *x, struct group *g,
-                       const struct node_terms *terms)
+                       const struct node_limits *limits)
 {
-	g->terms = *terms;
-	if (!terms->weight)
-		g->terms.weight = x->cores;
+	g->limits = *limits;
+	if (!limits->weight)
+		g->limits.weight = x->cores;
 }
 
-static struct group *group_of(struct node_executors *x, const struct node_terms *terms)
+static struct group *group_of(struct node_executors *x, const struct node_limits *limits)
 {
 	for (size_t i = 0; i < x->groups.n; i++)
-		if (strcmp(x->groups.v[i]->terms.group, terms->group) == 0)
+		if (strcmp(x->groups.v[i]->limits.group, limits->group) == 0)
 			return x->groups.v[i];
 	struct group *g = xcalloc(1, sizeof(*g));
-	set_limits(x, g, terms);
+	set_limits(x, g, limits);
 	g->rate_ms = clock_mono_ms();
 	vec_push(&x->groups, g);
 	return g;
 }
 
-static int add(struct node_executors *x, const struct node_terms *terms, struct executor **ret,
+static int add(struct node_executors *x, const struct node_limits *limits, struct executor **ret,
                struct err *err)
 {
 	autofree struct executor *e = xcalloc(1, sizeof(*e));
 	autofree char *temp_dir = xasprintf("%s/%u", x->config.temp_dir, x->made++);
 	struct exec_config config = x->config;
-	config.group = terms->group;
+	config.group = limits->group;
 	config.temp_dir = temp_dir;
 	int rc = exec_open(&config, &e->exec, err);
 	if (rc < 0)
 		return rc;
 	e->temp_dir = TAKE_PTR(temp_dir);
-	e->group = group_of(x, terms);
+	e->group = group_of(x, limits);
 	e->group->executors++;
 	vec_push(&x->all, e);
 	*ret = TAKE_PTR(e);
@@ -142,7 +142,7 @@ int node_executors_open(const struct exec_config *config, int cores, struct node
                         struct err *err)
 {
 	struct node_executors *x = xcalloc(1, sizeof(*x));
-	struct node_terms terms = { 0 };
+	struct node_limits limits = { 0 };
 	struct executor *first = NULL;
 	x->config = *config;
 	x->cores = cores;
@@ -150,9 +150,9 @@ int node_executors_open(const struct exec_config *config, int cores, struct node
 	pthread_mutex_init(&x->lock, NULL);
 	pthread_cond_init(&x->turn, NULL);
 	pthread_cond_init(&x->wake, NULL);
-	int rc = node_terms_decode(NULL, &terms, err);
+	int rc = node_limits_decode(NULL, &limits, err);
 	if (rc == 0)
-		rc = add(x, &terms, &first, err);
+		rc = add(x, &limits, &first, err);
 	if (rc == 0 && pthread_create(&x->thread, NULL, control, x) != 0)
 		rc = err_set(err, -EAGAIN, "cannot start a thread");
 	x->started = rc == 0;
@@ -187,7 +187,7 @@ void node_executors_close(struct node_executors *x)
 /* ---- a request ---- */
 
 struct call {
-	struct node_terms terms;
+	struct node_limits limits;
 	bool alone;
 	struct deadline by;
 	bool (*should_stop)(void *);
@@ -202,7 +202,7 @@ static bool may_isolate(const struct node_executors *x, const struct call *c, in
 {
 	if (x->isolated >= ISOLATED_MAX || x->isolated >= executors / 2)
 		return false;
-	if (!c->terms.last_attempt)
+	if (!c->limits.last_attempt)
 		return true;
 	for (size_t i = 0; i < x->calls.n; i++)
 		if (x->calls.v[i] <= c->number && !deadline_passed(c->patience))
@@ -212,9 +212,9 @@ static bool may_isolate(const struct node_executors *x, const struct call *c, in
 
 static bool suits(const struct executor *e, const struct call *c)
 {
-	bool exclusive = c->alone || c->terms.mem_limit || e->isolated;
-	return strcmp(e->group->terms.group, c->terms.group) == 0 &&
-	       !e->mem_limit == !c->terms.mem_limit && !(exclusive && e->running);
+	bool exclusive = c->alone || c->limits.mem_limit || e->isolated;
+	return strcmp(e->group->limits.group, c->limits.group) == 0 &&
+	       !e->mem_limit == !c->limits.mem_limit && !(exclusive && e->running);
 }
 
 /* Leaves c->executor NULL when it has to wait. The processes themselves may take a quarter of the memory. */
@@ -227,7 +227,7 @@ static int find_executor(struct node_executors *x, struct call *c, struct err *e
 		if (suits(x->all.v[i], c))
 			c->executor = x->all.v[i];
 	bool room = x->all.n < EXECUTORS_MAX && (int64_t)x->all.n < most;
-	return !c->executor && (room || end_idle(x, 0)) ? add(x, &c->terms, &c->executor, err) : 0;
+	return !c->executor && (room || end_idle(x, 0)) ? add(x, &c->limits, &c->executor, err) : 0;
 }
 
 static void isolate(struct node_executors *x, const struct call *c)
@@ -236,7 +236,7 @@ static void isolate(struct node_executors *x, const struct call *c)
 		return;
 	c->executor->isolated = true;
 	x->isolated++;
-	if (c->terms.last_attempt)
+	if (c->limits.last_attempt)
 		x->favoured = c->executor;
 	if (c->crowded)
 		return;
@@ -261,8 +261,8 @@ static int begin(struct node_executors *x, struct call *c, struct err *err)
 	struct executor *e = c->executor;
 	if (!e)
 		return rc;
-	set_limits(x, e->group, &c->terms);
-	e->mem_limit = c->terms.mem_limit;
+	set_limits(x, e->group, &c->limits);
+	e->mem_limit = c->limits.mem_limit;
 	e->running++;
 	e->group->running++;
 	c->crowded = x->running++ > 0;
@@ -305,7 +305,7 @@ static int failure(const char *code, const char *message, json_t **ret_reply)
 }
 
 /* StarRocks' words, which clients and dashboards look for. */
-static int over_limit(const struct node_terms *t, int64_t limit, json_t **ret_reply)
+static int over_limit(const struct node_limits *t, int64_t limit, json_t **ret_reply)
 {
 	const char *which = "the limit of the resource group. You can change the limit by "
 			    "modifying its mem_limit";
@@ -328,13 +328,13 @@ static int over_limit(const struct node_terms *t, int64_t limit, json_t **ret_re
 static bool met_own_limit(const struct call *c, const json_t *reply)
 {
 	struct exec_stats now;
-	if (!c->terms.mem_limit || !str_eqs(str_of(data_get_str(reply, "error.code")), RPC_E_OOM))
+	if (!c->limits.mem_limit || !str_eqs(str_of(data_get_str(reply, "error.code")), RPC_E_OOM))
 		return false;
 	exec_stats(c->executor->exec, &now);
-	return now.memory_limit >= c->terms.mem_limit;
+	return now.memory_limit >= c->limits.mem_limit;
 }
 
-int node_executors_run(struct node_executors *x, const struct node_terms *terms, json_t *request,
+int node_executors_run(struct node_executors *x, const struct node_limits *limits, json_t *request,
                        struct deadline by, bool (*should_stop)(void *), void *arg,
                        json_t **ret_reply, struct err *err)
 {
@@ -344,13 +344,13 @@ int node_executors_run(struct node_executors *x, const struct node_terms *terms,
 		          .should_stop = should_stop,
 		          .arg = arg };
 	pthread_mutex_lock(&x->lock);
-	c.terms = terms ? *terms : x->groups.v[0]->terms;
-	int64_t limit = (int64_t)((double)x->config.memory_limit * c.terms.memory);
-	bool hopeless = !c.terms.big_query && c.terms.mem_limit < EXECUTOR_LEAST_BYTES;
-	if (!terms || (c.terms.mem_limit >= limit && !hopeless))
-		c.terms.mem_limit = 0;
-	limit = c.terms.mem_limit ? c.terms.mem_limit : limit;
-	int rc = limit < EXECUTOR_LEAST_BYTES ? over_limit(&c.terms, limit, ret_reply)
+	c.limits = limits ? *limits : x->groups.v[0]->limits;
+	int64_t limit = (int64_t)((double)x->config.memory_limit * c.limits.memory);
+	bool hopeless = !c.limits.big_query && c.limits.mem_limit < EXECUTOR_LEAST_BYTES;
+	if (!limits || (c.limits.mem_limit >= limit && !hopeless))
+		c.limits.mem_limit = 0;
+	limit = c.limits.mem_limit ? c.limits.mem_limit : limit;
+	int rc = limit < EXECUTOR_LEAST_BYTES ? over_limit(&c.limits, limit, ret_reply)
 	                                      : begin(x, &c, err);
 	pthread_mutex_unlock(&x->lock);
 	if (rc != 0)
@@ -361,10 +361,10 @@ int node_executors_run(struct node_executors *x, const struct node_terms *terms,
 	rc = exec_run(c.executor->exec, TAKE_PTR(mine), by, should_stop, arg, ret_reply, err);
 	if (rc == EXEC_FAILED && met_own_limit(&c, *ret_reply)) {
 		json_decref(*ret_reply);
-		rc = over_limit(&c.terms, limit, ret_reply);
+		rc = over_limit(&c.limits, limit, ret_reply);
 	}
 	finish(x, &c);
-	if (rc == EXEC_FAILED && c.alone && c.crowded && !c.terms.last_attempt &&
+	if (rc == EXEC_FAILED && c.alone && c.crowded && !c.limits.last_attempt &&
 	    data_is(*ret_reply, "error.code", RPC_E_OOM))
 		(void)json_object_set_new(json_object_get(*ret_reply, "error"), "cause",
 		                          json_integer(RPC_CAUSE_CROWDED));
@@ -398,10 +398,10 @@ json_t *node_executors_usage(struct node_executors *x)
 		json_int_t rss = 0;
 		for (size_t k = 0; k < x->all.n; k++)
 			rss += x->all.v[k]->group == g ? x->all.v[k]->seen.rss : 0;
-		json_array_append_new(list,
-		                      json_pack("{s:s, s:i, s:I, s:I, s:f}", "name", g->terms.group,
-		                                "running", g->running, "mem_bytes", rss, "cpu_ms",
-		                                (json_int_t)g->cpu_ms, "cores", g->rate));
+		json_array_append_new(list, json_pack("{s:s, s:i, s:I, s:I, s:f}", "name",
+		                                      g->limits.group, "running", g->running,
+		                                      "mem_bytes", rss, "cpu_ms",
+		                                      (json_int_t)g->cpu_ms, "cores", g->rate));
 	}
 	pthread_mutex_unlock(&x->lock);
 	return list;

@@ -14,7 +14,7 @@
 
 enum { NODE_EXECUTOR_IDLE_MS = 60000, NODE_GROUP_NAME = 64 };
 
-struct node_terms { /* a task's group and limits: rpc.h */
+struct node_limits { /* a task's group and limits: rpc.h */
 	char group[NODE_GROUP_NAME];
 	int64_t weight, cores, mem_limit;
 	double memory, spill; /* parts of 1 */
@@ -22,7 +22,7 @@ struct node_terms { /* a task's group and limits: rpc.h */
 	bool last_attempt;    /* after RPC_CAUSE_CROWDED */
 };
 /* message NULL: of work that has no group. */
-int node_terms_decode(const json_t *message, struct node_terms *ret, struct err *err);
+int node_limits_decode(const json_t *message, struct node_limits *ret, struct err *err);
 
 struct node_executors;
 /* config: of all together, copied; the folders that it names are borrowed. cores: of the worker. */
@@ -31,7 +31,7 @@ int node_executors_open(const struct exec_config *config, int cores, struct node
 void node_executors_close(struct node_executors *x); /* once nothing runs; NULL is fine */
 
 /* As exec_run(). terms NULL: default_wg's as they were last. */
-int node_executors_run(struct node_executors *x, const struct node_terms *terms, json_t *request,
+int node_executors_run(struct node_executors *x, const struct node_limits *limits, json_t *request,
                        struct deadline by, bool (*should_stop)(void *), void *arg,
                        json_t **ret_reply, struct err *err);
 

@@ -14,7 +14,7 @@ enum {
 };
 
 struct group {
-	struct node_terms terms; /* as its last task had them */
+	struct node_limits limits; /* as its last task had them */
 	int executors, running;
 	int64_t used_ms; /* when a task last ended */
 	int64_t cpu_ms;

@@ -22,7 +22,7 @@ int64_t node_share_measure(struct node_executors *x)
 		int64_t more = e->seen.cpu_ms - (was.pid == e->seen.pid ? was.cpu_ms : 0);
 		if (more > 0) {
 			e->group->cpu_ms += more;
-			e->group->served += (double)more / (double)e->group->terms.weight;
+			e->group->served += (double)more / (double)e->group->limits.weight;
 		}
 		rss += e->seen.rss;
 	}
@@ -42,8 +42,8 @@ int64_t node_share_measure(struct node_executors *x)
 /* The second attempt of a task may use what its group keeps free by spilling early. */
 static double group_bytes(const struct node_executors *x, const struct executor *e)
 {
-	const struct node_terms *terms = &e->group->terms;
-	return (double)x->config.memory_limit * terms->memory * (e->isolated ? 1 : terms->spill);
+	const struct node_limits *limits = &e->group->limits;
+	return (double)x->config.memory_limit * limits->memory * (e->isolated ? 1 : limits->spill);
 }
 
 /* What an idle one has only keeps blocks of tables. */
@@ -131,7 +131,7 @@ static int pin(struct node_executors *x, int64_t now)
 	for (size_t i = 0; i < x->groups.n; i++) {
 		struct group *g = x->groups.v[i];
 		CPU_ZERO(&g->cpus);
-		while (is_busy(g, now) && CPU_COUNT(&g->cpus) < g->terms.cores && left > 1 &&
+		while (is_busy(g, now) && CPU_COUNT(&g->cpus) < g->limits.cores && left > 1 &&
 		       CPU_COUNT(&shared) > 1) {
 			cpu--;
 			if (!CPU_ISSET(cpu, &shared))
@@ -160,7 +160,7 @@ static int pin(struct node_executors *x, int64_t now)
 
 static bool competes(const struct group *g)
 {
-	return g->running && !g->terms.cores;
+	return g->running && !g->limits.cores;
 }
 
 static void set_paused(struct node_executors *x, struct group *g, bool paused, int64_t now)
@@ -189,9 +189,9 @@ void node_share_processors(struct node_executors *x)
 	for (size_t i = 0; i < x->groups.n; i++) {
 		const struct group *g = x->groups.v[i];
 		rivals += competes(g);
-		if (!g->terms.cores)
+		if (!g->limits.cores)
 			foremost = fmax(foremost, g->served - (double)CREDIT_MS * cores /
-			                                              (double)g->terms.weight);
+			                                              (double)g->limits.weight);
 	}
 	for (size_t i = 0; i < x->groups.n; i++) {
 		struct group *g = x->groups.v[i];

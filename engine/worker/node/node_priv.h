@@ -140,8 +140,8 @@ struct node_ctx {
 	struct node *node;
 	struct store_attempt id;
 	struct deadline by;
-	const struct node_terms *terms; /* of a task; else NULL */
-	bool (*should_stop)(void *arg); /* cancelled, out of time, nobody waits any more */
+	const struct node_limits *limits; /* of a task; else NULL */
+	bool (*should_stop)(void *arg);   /* cancelled, out of time, nobody waits any more */
 	void *arg;
 	char *scratch; /* its folder; NULL for a task that node_task_is_light() */
 	pthread_mutex_t *fail_lock;

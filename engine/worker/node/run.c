@@ -11,7 +11,7 @@
 int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
 {
 	struct err err = ERR_INIT;
-	int rc = node_executors_run(c->node->executors, c->terms, request, c->by, c->should_stop,
+	int rc = node_executors_run(c->node->executors, c->limits, request, c->by, c->should_stop,
 	                            c->arg, ret_reply, &err);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);

@@ -55,31 +55,31 @@ struct data_file {
 	int64_t bytes;
 };
 
-static bool load(const struct data_file *p, struct tally **ret)
+static bool load(const struct data_file *p, struct colstats **ret)
 {
-	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
-	_cleanup_(tally_freep) struct tally *t = NULL;
+	_cleanup_buf_ struct buf bytes = BUF_INIT(COLSTATS_BYTES_MAX);
+	_cleanup_(colstats_freep) struct colstats *t = NULL;
 	struct err err = ERR_INIT;
 	autofree char *path = xasprintf("%s/%s", p->dir, p->name);
 	if (!fd_exists(path) || fd_read_file(path, &bytes, &err) < 0)
 		return false;
-	if (tally_decode((struct str){ bytes.p, bytes.len }, &t, &err) < 0) {
+	if (colstats_decode((struct str){ bytes.p, bytes.len }, &t, &err) < 0) {
 		log_warn("file=%s %s: made anew", path, err.msg);
 		return false;
 	}
-	if (!tally_is_of(t, json_object_get(p->input, "columns")))
+	if (!colstats_is_of(t, json_object_get(p->input, "columns")))
 		return false;
 	*ret = TAKE_PTR(t);
 	return true;
 }
 
 /* Without it the next one who asks waits longer: no reason to fail. */
-static void keep(const struct data_file *p, const struct tally *t)
+static void keep(const struct data_file *p, const struct colstats *t)
 {
-	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
+	_cleanup_buf_ struct buf bytes = BUF_INIT(COLSTATS_BYTES_MAX);
 	struct err err = ERR_INIT;
 	autofree char *path = xasprintf("%s/%s", p->dir, p->name);
-	int rc = tally_encode(t, &bytes);
+	int rc = colstats_encode(t, &bytes);
 	if (rc == 0)
 		rc = fd_mkdir_p(p->dir, 0700, &err);
 	if (rc == 0)
@@ -88,10 +88,10 @@ static void keep(const struct data_file *p, const struct tally *t)
 		log_warn("file=%s cannot be kept: %s", path, err.msg);
 }
 
-static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tally **ret)
+static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct colstats **ret)
 {
 	_cleanup_json_ json_t *reply = NULL;
-	_cleanup_(tally_freep) struct tally *t = NULL;
+	_cleanup_(colstats_freep) struct colstats *t = NULL;
 	struct err err = ERR_INIT;
 	autofree char *path = xasprintf("%s/sample.rx", c->scratch);
 	json_t *request = json_pack("{s:s, s:o, s:{s:s, s:s, s:s}}", "op", "run", "inputs", inputs,
@@ -99,7 +99,7 @@ static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tal
 	(void)json_object_set_new(request, "stream", node_stream_start(c->stream));
 	if (node_run_exec(c, request, &reply) < 0 || node_ctx_failed(c))
 		return -1;
-	if (tally_from_json(reply, &t, &err) < 0)
+	if (colstats_from_json(reply, &t, &err) < 0)
 		return node_ctx_fail(c, RPC_E_INTERNAL, true, "the executor's statistics: %s",
 		                     err.msg);
 	if (t->rows && fd_read_file(path, &t->sample, &err) < 0)
@@ -109,7 +109,7 @@ static int make_with(struct node_ctx *c, json_t *inputs /* stolen */, struct tal
 }
 
 /* Streams an object, since only a few of its row groups are read. A stream needs a directory of its own. */
-static int make(struct node_ctx *request, const struct data_file *p, struct tally **ret)
+static int make(struct node_ctx *request, const struct data_file *p, struct colstats **ret)
 {
 	autofree char *scratch = xasprintf("%s/%s", request->scratch, p->name);
 	struct node_ctx own = *request, *c = &own;
@@ -183,19 +183,19 @@ static void list_files(const json_t *input, data_files *all)
 	}
 }
 
-static int answer(struct node_ctx *c, const struct node_ask *a, struct tally *const *parts,
+static int answer(struct node_ctx *c, const struct node_ask *a, struct colstats *const *parts,
                   size_t n)
 {
-	_cleanup_(tally_freep) struct tally *merged = NULL;
-	_cleanup_buf_ struct buf bytes = BUF_INIT(TALLY_BYTES_MAX);
+	_cleanup_(colstats_freep) struct colstats *merged = NULL;
+	_cleanup_buf_ struct buf bytes = BUF_INIT(COLSTATS_BYTES_MAX);
 	struct err err = ERR_INIT;
 	if (n == 0)
 		return node_ctx_fail(c, RPC_E_INTERNAL, false,
 		                     "input: no rowset and no object is named");
-	int rc = tally_merge(parts, n, data_get_bool(a->message, "part", false),
-	                     data_get_int(a->message, "sample", 0), &merged, &err);
+	int rc = colstats_merge(parts, n, data_get_bool(a->message, "part", false),
+	                        data_get_int(a->message, "sample", 0), &merged, &err);
 	if (rc == 0)
-		rc = tally_encode(merged, &bytes);
+		rc = colstats_encode(merged, &bytes);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);
 	http_answer(a->req, 200, "application/octet-stream", (struct str){ bytes.p, bytes.len });
@@ -246,7 +246,7 @@ static int serve(struct node_ctx *c, const struct node_ask *a)
 		all.v[i].dir = dir;
 	if (table > 0)
 		keep_only(dir, &all);
-	struct tally **parts = xcalloc(all.n + 1, sizeof(struct tally *));
+	struct colstats **parts = xcalloc(all.n + 1, sizeof(struct colstats *));
 	struct pause pause = { deadline_in(QUIET_MS), deadline_in(YIELD_MS) };
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < all.n; i++) {
@@ -265,7 +265,7 @@ static int serve(struct node_ctx *c, const struct node_ask *a)
 		rc = answer(c, a, parts, all.n);
 	for (size_t i = 0; i < all.n; i++) {
 		json_decref(all.v[i].input);
-		tally_free(parts[i]);
+		colstats_free(parts[i]);
 	}
 	free(parts);
 	vec_free(&all);

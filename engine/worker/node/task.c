@@ -444,7 +444,7 @@ int node_task_decode(json_t *m, struct node_task *ret, struct err *err)
 	if (rc == 0)
 		rc = check_fragment(m, err);
 	if (rc == 0)
-		rc = node_terms_decode(m, &t.terms, err);
+		rc = node_limits_decode(m, &t.limits, err);
 	if (rc == 0)
 		rc = check_cpu(json_object_get(m, "cpu"), err);
 	if (rc == 0 && data_get(m, "bucket.keys"))
@@ -471,7 +471,7 @@ int node_stats_check(const json_t *m, int64_t *ret_timeout_ms, struct err *err)
 	int64_t sample;
 	int rc = want_int(m, "timeout_ms", 1, NODE_TASK_MS_MAX, ret_timeout_ms, err);
 	if (rc == 0)
-		rc = want_int(m, "sample", 0, TALLY_SAMPLE_ROWS, &sample, err);
+		rc = want_int(m, "sample", 0, COLSTATS_SAMPLE_ROWS, &sample, err);
 	if (rc == 0)
 		rc = check_input(input, NULL, err);
 	if (rc == 0 && json_object_get(input, "parts"))

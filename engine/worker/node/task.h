@@ -25,7 +25,7 @@ struct node_task {
 	int64_t timeout_ms;
 	bool ahead; /* only its inputs are fetched */
 	json_t *body;
-	struct node_terms terms;
+	struct node_limits limits;
 	const json_t *inputs, *output;
 };
 /* Takes a reference to message. -EINVAL names the wrong field and what is allowed. */

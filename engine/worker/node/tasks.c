@@ -186,7 +186,7 @@ static int attempt(struct node_run *r, char **ret_text, char **ret_scratch, stru
 	struct node_ctx c = { .node = n,
 		              .id = r->task.id,
 		              .by = r->by,
-		              .terms = &r->task.terms,
+		              .limits = &r->task.limits,
 		              .bucket = json_object_get(r->task.body, "bucket"),
 		              .began_ms = clock_mono_ms(),
 		              .should_stop = run_should_stop,
@@ -220,7 +220,7 @@ static void run_job(void *arg)
 	int rc = attempt(r, &text, &scratch, &fail);
 	if (rc < 0 && fail.cause == RPC_CAUSE_CROWDED) {
 		log_info("task=%s event=waits_for_memory", r->key);
-		r->task.terms.last_attempt = true;
+		r->task.limits.last_attempt = true;
 		rc = attempt(r, &text, &scratch, &fail);
 	}
 	if (rc < 0 && atomic_load(&r->late)) {

@@ -132,10 +132,10 @@ static void errors_of_sql_come_back_as_such(void **state)
 }
 
 /* The statistics of an input; NULL for a refusal that says why. */
-static struct tally *statistics(struct place *p, size_t i, const char *input, const char *why)
+static struct colstats *statistics(struct place *p, size_t i, const char *input, const char *why)
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	struct tally *t = NULL;
+	struct colstats *t = NULL;
 	autofree char *url =
 		xasprintf("http://127.0.0.1:%d/rpc/v1/stats", node_brpc_port(p->nodes[i]));
 	autofree char *body = xasprintf("{\"v\":1,\"timeout_ms\":20000,\"sample\":2,\"part\":false,"
@@ -151,7 +151,7 @@ static struct tally *statistics(struct place *p, size_t i, const char *input, co
 		fail_msg("%d %s", reply.status, buf_cstr(&reply.body));
 	if (!why)
 		assert_int_equal(
-			tally_decode((struct str){ reply.body.p, reply.body.len }, &t, NULL), 0);
+			colstats_decode((struct str){ reply.body.p, reply.body.len }, &t, NULL), 0);
 	return t;
 }
 
@@ -172,7 +172,7 @@ static void statistics_are_made_once_and_go_with_their_rowset(void **state)
 	autofree char *tablets = tablets_input(p);
 	assert_int_equal(sidecars(p), 0);
 	for (int i = 0; i < 2; i++) {
-		_cleanup_(tally_freep) struct tally *t = statistics(p, 0, tablets, NULL);
+		_cleanup_(colstats_freep) struct colstats *t = statistics(p, 0, tablets, NULL);
 		_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
 		assert_int_equal(t->rows, 3);
 		assert_string_equal(t->columns[0].max, "40");
