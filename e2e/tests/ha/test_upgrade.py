@@ -15,7 +15,7 @@ from faults_fixture import SOAK, call
 from ha_fixture import Replicated
 from releases import release
 
-LEVELS = {"a60edcb6": 12, "94ea88d": 11}
+LEVELS = {"375d6c57": 14, "a60edcb6": 12, "94ea88d": 11}
 HOLD = "roost_feature_level_hold"
 TABLES = {"log": "(k INT, v INT) DUPLICATE KEY (k)", "keyed": "(k INT NOT NULL, v INT) PRIMARY KEY (k)"}
 LONG = pytest.mark.skipif(not SOAK, reason="ROOST_SOAK=1")
@@ -100,7 +100,7 @@ def assert_refused(e, name, old):
 
 
 @pytest.mark.parametrize(("commit", "nodes"), [("a60edcb6", 1), pytest.param("a60edcb6", 3, marks=LONG),
-                                               pytest.param("94ea88d", 3, marks=LONG)])
+                                               pytest.param("94ea88d", 3, marks=LONG), pytest.param("375d6c57", 3, marks=LONG)])
 def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
     old, level = release(commit), LEVELS[commit]
     with Mixed(old, fes=nodes, be=nodes, fe_conf=f"{HOLD} = {level}") as e, writing(e) as writer:
