@@ -38,6 +38,7 @@ static const struct {
 	{ "TIME_TRUNCATE_FRACTIONAL", 32, 0 },
 	{ "ERROR_IF_OVERFLOW", 35, SQL_MODE_ERROR_IF_OVERFLOW },
 	{ "GROUP_CONCAT_LEGACY", NO_BIT, SQL_MODE_GROUP_CONCAT_LEGACY },
+	{ "DOUBLE_EXPONENTS", NO_BIT, SQL_MODE_DOUBLE_EXPONENTS },
 };
 
 static int refused(const char *value, struct str name, struct err *err)
@@ -45,7 +46,7 @@ static int refused(const char *value, struct str name, struct err *err)
 	return err_set(err, SQL_ERR(1231),
 	               "Variable 'sql_mode' can't be set to the value of '%.200s': %.*s is not "
 	               "supported; PIPES_AS_CONCAT, ONLY_FULL_GROUP_BY, GROUP_CONCAT_LEGACY, "
-	               "ERROR_IF_OVERFLOW and "
+	               "ERROR_IF_OVERFLOW, DOUBLE_EXPONENTS and "
 	               "ALLOW_THROW_EXCEPTION are, and modes that change no statement's meaning "
 	               "(STRICT_TRANS_TABLES, NO_ENGINE_SUBSTITUTION, ...)",
 	               value, (int)(name.len < 64 ? name.len : 64), name.p);

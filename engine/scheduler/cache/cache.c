@@ -18,7 +18,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	NAME_LEN = CACHE_DIGEST_LEN + 17, /* "digest-scan ranges" */
+	NAME_LEN = CACHE_DIGEST_LEN + 17, /* "digest-ranges" */
 	FILE_MAX = 2 * CACHE_ROWS_BYTES,
 	REFUSED_MAX = 4096,
 	LEFT_FREE = 1 << 30, /* of the disk: the catalog lies there too */
