@@ -1,11 +1,15 @@
 """Statistics of tables: fresh after a load without anybody's asking, right, made once, and told by SHOW and SQL."""
 
+import os
 import pathlib
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
 from engine_fixture import Engine
-from faults_fixture import Faulty
+from faults_fixture import Faulty, child_of
 
 ROWS = 5000
 LOAD = "INSERT INTO d.t VALUES " + ",".join(
@@ -130,3 +134,23 @@ def test_objects_of_a_bucket():
         e.sql("INSERT INTO d.numbered VALUES (1, NULL), (2, -1), (3, NULL)")
         e.sql("ANALYZE TABLE d.numbered")
         assert known(e, 3, "numbered")["File_Row_Number"]["null_count"] == 2
+
+
+def test_analyze_keeps_the_files_that_it_reads():
+    with Engine() as e, ThreadPoolExecutor(1) as pool:
+        for sql in ("CREATE DATABASE d", "CREATE TABLE d.t (p INT, k INT) PARTITION BY (p) DISTRIBUTED BY HASH(k) BUCKETS 1",
+                    "INSERT INTO d.t VALUES (1, 1), (2, 2), (3, 3)", "ANALYZE TABLE d.t"):
+            e.sql(sql)
+        for path in sidecars(e):
+            path.unlink()
+        executor = child_of(e.processes["be0"].popen.pid, "roost-duck")
+        os.kill(executor, signal.SIGSTOP)
+        try:
+            analyze = pool.submit(e.sql, "ANALYZE TABLE d.t")
+            e.wait("ANALYZE runs", lambda: [r for r in e.rows("SHOW ANALYZE STATUS") if r["Status"].startswith("RUNNING")])
+            for partition in ("p1", "p3"):
+                e.sql(f"ALTER TABLE d.t DROP PARTITION {partition} FORCE")
+            time.sleep(3)  # the leader deletes unused files once a second
+        finally:
+            os.kill(executor, signal.SIGCONT)
+        assert analyze.result()[0][3] == "OK"

@@ -8,6 +8,7 @@
 #include "engine/cluster/nodes/affinity.h"
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/common/exchange/format.h"
+#include "engine/catalog/meta/readers.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/common/rpc.h"
 #include "engine/cluster/stats/choose.h"
@@ -33,6 +34,7 @@ struct want { /* of one worker */
 
 struct job {
 	const struct stats_fetch *f;
+	struct meta_reader reader; /* keeps the files that compaction replaces meanwhile */
 	int64_t table, version, schema;
 	uint64_t rows;
 	bool local, part; /* part: some pieces are not asked for */
@@ -53,6 +55,7 @@ static void job_clear(struct job *j)
 		http_reply_free(&j->wants.v[i].reply);
 		colstats_free(j->wants.v[i].colstats);
 	}
+	meta_reader_end(&j->reader);
 	vec_free(&j->wants);
 	vec_free(&j->candidates);
 	json_decref(j->s3);
@@ -223,6 +226,8 @@ static int split(struct job *j, struct err *err)
 	}
 	_cleanup_(cluster_affinity_freep) struct cluster_affinity *by_key =
 		cluster_affinity_new(ids, n_compute);
+	meta_reader_begin(j->f->meta, &j->reader);
+	meta_reader_narrow(&j->reader, &j->table, 1);
 	meta_rdlock(j->f->meta);
 	const struct meta_table *t = meta_table_by_id(j->f->meta, j->table);
 	if (t) {
