@@ -85,13 +85,13 @@ def writing(e):
     print(f"\n{sum(map(len, writer.acknowledged.values()))} acknowledged rows, none lost")
 
 
-def assert_refused(e, name, old):
+def assert_refused(e, name, old, message="Is a directory"):
     e.kill(name, signal.SIGINT)
     before = e.files(name)
     e.build = old
     e.back(name)
     process = e.processes.pop(name)
-    assert process.popen.wait(PATIENCE) != 0 and "Is a directory" in process.tail(3)
+    assert process.popen.wait(PATIENCE) != 0 and message in process.tail(3)
     assert e.files(name) == before
     e.build = BUILD
     e.back(name)
@@ -120,7 +120,7 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
         e.wait("the level rises", lambda: e.level() == (15, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
         for name in ("fe", "be0"):
-            assert_refused(e, name, old)
+            assert_refused(e, name, old, "use a newer release" if level > 12 else "Is a directory")
             writer.check()
 
 
