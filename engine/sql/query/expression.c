@@ -196,8 +196,8 @@ static int generated_sql(const struct sql_query_context *cx, json_t *columns, co
 	return rc;
 }
 
-/* The sql_mode of a definition is not stored, but its digest tells whether || had another meaning than in this context. */
-static bool has_other_pipes(struct sql_query_context cx, json_t *columns, const json_t *column)
+static bool is_defined_under(struct sql_query_context cx, unsigned modes, json_t *columns,
+                             const json_t *column)
 {
 	struct err ignored = ERR_INIT;
 	bool zoned = false;
@@ -207,10 +207,22 @@ static bool has_other_pipes(struct sql_query_context cx, json_t *columns, const 
 	autofree char *text =
 		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
 	                  data_text(column, "declared"));
-	cx.modes ^= SQL_MODE_PIPES_AS_CONCAT;
+	cx.modes = modes;
 	return bind_row(&q, columns, text, true) == 0 &&
 	       (int64_t)plan_row_digest(q.bound->scans, data_get(q.bound->node, "select_list.0")) ==
 	               data_get_int(column, "generated.digest", 0);
+}
+
+/* The sql_mode of a definition is not stored, but its digest shows what || and 1e9 meant in it. */
+static unsigned defining_modes(const struct sql_query_context *cx, json_t *columns,
+                               const json_t *column)
+{
+	static const unsigned others[] = { SQL_MODE_PIPES_AS_CONCAT, SQL_MODE_DOUBLE_EXPONENTS,
+		                           SQL_MODE_PIPES_AS_CONCAT | SQL_MODE_DOUBLE_EXPONENTS };
+	for (size_t i = 0; i < ARRAY_LEN(others); i++)
+		if (is_defined_under(*cx, cx->modes ^ others[i], columns, column))
+			return cx->modes ^ others[i];
+	return cx->modes;
 }
 
 int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,
@@ -223,8 +235,7 @@ int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, jso
 		if (!stored)
 			continue;
 		struct sql_query_context strict = *cx, lenient = *cx;
-		if (has_other_pipes(*cx, columns, c))
-			strict.modes ^= SQL_MODE_PIPES_AS_CONCAT;
+		strict.modes = defining_modes(cx, columns, c);
 		lenient.modes = strict.modes & ~(unsigned)SQL_MODE_ERROR_IF_OVERFLOW;
 		if (generated_sql(&lenient, columns, c, &plain, err) < 0 ||
 		    generated_sql(&strict, columns, c, &checked, err) < 0)
