@@ -218,7 +218,7 @@ def measure() -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("/dev/stdout"))
+    parser.add_argument("--out", type=pathlib.Path)
     parser.add_argument("--reuse", action="store_true", help="only simulate, with the last measurement")
     args = parser.parse_args()
     if not args.reuse:
@@ -228,7 +228,8 @@ def main() -> None:
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         lines = ["# Autoscaling", "", f"`make bench PART=autoscaling` runs on {os.cpu_count()} cores, as root, and takes 20 minutes.",
                  *closed_loop(measured, model), *equal_cost(model, pool), *settings(model, pool), *bursts()]
-    args.out.write_text("\n".join(lines) + "\n")
+    if args.out:
+        args.out.write_text("\n".join(lines) + "\n")
     print(*lines, sep="\n")
 
 
