@@ -1,4 +1,4 @@
-/* Who still reads files that it has found in the catalog: queries, clones and backups, on all FEs.
+/* Who still reads files that it has found in the catalog: queries, clones, backups and fetches of statistics, on all FEs.
  *
  * Thread: safe, and only narrow and end may run under meta_rdlock(); a reader belongs to one thread and must not move while it is registered. */
 #ifndef ROOST_ENGINE_META_READERS_H
