@@ -17,6 +17,7 @@ enum {
 	META_LEVEL_13 = 13,
 	META_LEVEL_14 = 14,
 	META_LEVEL_15 = 15,
+	META_LEVEL_16 = 16,
 };
 
 int meta_level(struct meta *m);

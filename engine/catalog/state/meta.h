@@ -60,7 +60,8 @@ struct meta_rowset {
 	uint64_t rows, bytes;
 	uint64_t origin; /* origin.h */
 	uint32_t crc;
-	bool deletes; /* some of its keys are gone, not there */
+	uint32_t order; /* identifies the sort key that its writer obeyed; 0: not known */
+	bool deletes;   /* some of its keys are gone, not there */
 	struct meta_marks marks;
 };
 
@@ -82,6 +83,7 @@ struct meta_object {
 	uint64_t write; /* objects with the same one share no key; 0: not known */
 	bool deletes;
 	uint16_t bucket; /* 1 + the bucket of all its rows; 0: a mixed object (buckets.h) */
+	uint32_t order;  /* as of a rowset */
 	struct meta_marks marks;
 };
 
@@ -114,11 +116,13 @@ struct meta_table {
 	char *keys_type;     /* DUPLICATE; or PRIMARY, UNIQUE, AGGREGATE: a key counts once */
 	char **distribution; /* column names */
 	size_t n_distribution;
+	json_t *sort_key; /* [column name…]; empty: rows are stored in any order */
 	int buckets, replication_num;
 	enum meta_storage storage;
 	int64_t version;      /* raised by each load; starts at 1 */
 	int64_t changed;      /* the version of the last write that had read the table; 0: none */
 	int64_t schema;       /* raised by each change of its columns; starts at 0 */
+	int64_t definition;   /* raised by each DDL statement on it */
 	int64_t schema_least; /* what was written under an older one cannot be added any more */
 	json_t *alters;       /* the last of them, for SHOW ALTER TABLE: [{id, ts}…]; NULL: none */
 	int64_t discarded_ts; /* ms; 0: it is there. Else nothing but what cares for stored rows sees it */

@@ -41,8 +41,14 @@ static const char SINCE_13[] =
 static const char SINCE_14[] =
 	"any_is bigint decimal_cum_sum double_cum_sum filter_range from_unix json_build json_quote "
 	"json_unquote ltrim replace rtrim test_range to_unix trim ";
+static const char SINCE_15[] =
+	"comoment convert_tz cosine_similarity digest digest_merge duration exact_add exact_ceil "
+	"exact_divide exact_fit exact_floor exact_key exact_multiply exact_quotient "
+	"exact_remainder exact_round exact_subtract exact_truncate from_unixtime hll_counted "
+	"hll_counted_integers hll_of hll_of_integers invalid l2_distance percentile_of shift_zone "
+	"str_to_date time_format time_to_sec to_datetime unix_timestamp ";
 
-_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_15, "list the functions of 15");
+_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_16, "list the functions of 16");
 
 /* DuckDB's spelling of a time zone. */
 #define ZONE(z)                                           \
@@ -124,7 +130,8 @@ static int level_of(const char *name)
 	       : is_listed(SINCE_12, name) ? META_LEVEL_12
 	       : is_listed(SINCE_13, name) ? META_LEVEL_13
 	       : is_listed(SINCE_14, name) ? META_LEVEL_14
-	                                   : META_LEVEL_15;
+	       : is_listed(SINCE_15, name) ? META_LEVEL_15
+	                                   : META_LEVEL_16;
 }
 
 struct lowering {
