@@ -1,8 +1,8 @@
 # The reference architecture on Amazon EKS: three zones, a NodePool for each role, and CNs on spot instances that scale from zero.
 # Edit the lines marked CHANGE. docs/eks.md lists the prerequisites. This file has not been run on AWS.
 image:
-  operator: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/operator:0.2.2   # CHANGE
-  engine: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/engine:0.2.2       # CHANGE
+  operator: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/operator:0.3.0   # CHANGE
+  engine: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/engine:0.3.0       # CHANGE
 
 crds: {install: false}             # applied beforehand: Helm cannot create a CRD and its resources in one step
 operator: {replicas: 2, watchNodes: karpenter.sh/nodepool}
