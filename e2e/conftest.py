@@ -66,11 +66,7 @@ def debian(package):
 
 
 def need_autoscaler(*programs):
-    """Programs of KEDA or Karpenter. Only the soak compiles them: a new machine would spend a third of CI's time on it."""
-    if os.environ.get("ROOST_SOAK") == "1":
-        run(TOOLS / "build-bin", *programs, timeout=3600)
-    elif run(TOOLS / "build-bin", "--cached", *programs, check=False).returncode:
-        pytest.skip(f"{programs[0]} is not built: run `e2e/tools/test-programs autoscalers` once, or `make soak`")
+    run(TOOLS / "build-bin", *programs, timeout=3600)
 
 
 class Cluster:

@@ -324,7 +324,7 @@ def main():
     args = parser.parse_args()
     folder = pathlib.Path(tempfile.mkdtemp(prefix="roost-scaler-bench-"))
     subprocess.run(["gcc", "-O2", "-std=gnu17", "-D_GNU_SOURCE", "-Wall", "-o", ROOT / "build/httpload", ROOT / "e2e/bench/httpload.c"], check=True)
-    subprocess.run(["go", "build", "-o", ROOT / "build/gotwin", "."], cwd=ROOT / "e2e/bench/gotwin", check=True,
+    subprocess.run([ROOT / "e2e/tools/go", "build", "-o", ROOT / "build/gotwin", "."], cwd=ROOT / "e2e/bench/gotwin", check=True,
                    env={**os.environ, "GOTOOLCHAIN": "local", "GOWORK": "off", "GOFLAGS": "-mod=mod"})
     say("clients are built")
     fe, rows = nginx(folder, "fe", LOAD, "/api/roost/load", every_address=True), []

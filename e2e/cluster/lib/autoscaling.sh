@@ -38,7 +38,7 @@ part_keda() {
   build_tool keda-adapter
   tool_image roost/keda-operator:1 keda-operator=keda "$ca_bundle"
   tool_image roost/keda-adapter:1 keda-adapter "$ca_bundle"
-  module=$(module_dir go-keda github.com/kedacore/keda/v2)
+  module=$(module_dir go github.com/kedacore/keda/v2)
   dir=$(overlay keda "$module/config")
   cat >"$dir/kustomization.yaml" <<'EOF'
 apiVersion: kustomize.config.k8s.io/v1beta1
@@ -84,7 +84,7 @@ part_kwok() {
   local dir module
   build_tool kwok
   tool_image roost/kwok:1 kwok "$ca_bundle"
-  module=$(module_dir go-kwok sigs.k8s.io/kwok)
+  module=$(module_dir go sigs.k8s.io/kwok)
   dir=$(overlay kwok "$module/kustomize")
   cat >"$dir/kustomization.yaml" <<'EOF'
 apiVersion: kustomize.config.k8s.io/v1beta1
@@ -109,7 +109,7 @@ part_karpenter() {
   module=$(module_dir go-karpenter sigs.k8s.io/karpenter)
   cat "$module"/kwok/charts/crds/*.yaml "$module"/kwok/apis/crds/*.yaml | apply_server_side
   # The CRD of the AWS provider, so that its objects can be checked by a real API server.
-  aws=$(GOFLAGS=-mod=mod GOTOOLCHAIN=local go mod download -json github.com/aws/karpenter-provider-aws@v1.14.1 2>/dev/null | jq -r .Dir)
+  aws=$(GOFLAGS=-mod=mod "$go" mod download -json github.com/aws/karpenter-provider-aws@v1.14.1 2>/dev/null | jq -r .Dir)
   if [ -d "$aws/pkg/apis/crds" ]; then
     apply_server_side <"$aws/pkg/apis/crds/karpenter.k8s.aws_ec2nodeclasses.yaml"
   else

@@ -5,24 +5,25 @@
 # Sourced.
 
 kept=${XDG_CACHE_HOME:-$HOME/.cache}/roost/bin
+go=$repo/e2e/tools/go
 
 # tool_info NAME -> "module-dir|package|ldflags|what and how long when cold"
 tool_info() {
   local kv="-X k8s.io/component-base/version.gitVersion=$kube_version -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=34 -X k8s.io/component-base/version.gitTreeState=clean"
   case $1 in
-    hyperkube) echo "go|./hyperkube|$kv|kubernetes $kube_version (go, 6 min on 2 cores when cold)" ;;
+    hyperkube) echo "go-kube|./hyperkube|$kv|kubernetes $kube_version (go, 6 min on 2 cores when cold)" ;;
     hyperkube-1.29) echo "go-kube-1.29|./hyperkube|-X k8s.io/component-base/version.gitVersion=v1.29.15 -X k8s.io/component-base/version.gitMajor=1 -X k8s.io/component-base/version.gitMinor=29 -X k8s.io/component-base/version.gitTreeState=clean|the control plane of kubernetes v1.29.15 (go, 5 min on 2 cores when cold)" ;;
     etcd) echo "go|./etcd||etcd (go, 30 s when cold)" ;;
     coredns) echo "go|./coredns||CoreDNS (go, 1 min when cold)" ;;
     storage) echo "go|./storage||the storage provisioner (go, 1 min when cold)" ;;
     pause) echo "go|./pause||the pause program (go)" ;;
-    helm) echo "go|helm.sh/helm/v3/cmd/helm|-X helm.sh/helm/v3/internal/version.version=v3.19.5|helm (go, 1 min when cold)" ;;
+    helm) echo "go-kube|helm.sh/helm/v3/cmd/helm|-X helm.sh/helm/v3/internal/version.version=v3.19.5|helm (go, 1 min when cold)" ;;
     minio) echo "go-minio|github.com/minio/minio||MinIO (go, 3 min when cold)" ;;
-    keda-operator) echo "go-keda|github.com/kedacore/keda/v2/cmd/operator|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's operator (go, 8 min when cold)" ;;
-    keda-adapter) echo "go-keda|github.com/kedacore/keda/v2/cmd/adapter|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's metrics adapter (go, 2 min when cold)" ;;
-    scalerclient) echo "go-keda|./scalerclient||KEDA's scaler code as a client (go, 1 min after keda-operator, 8 min when cold)" ;;
-    kstatus) echo "go-kstatus|./kstatus||kstatus as a program (go, 1 min when cold)" ;;
-    kwok) echo "go-kwok|sigs.k8s.io/kwok/cmd/kwok||kwok (go, 2 min when cold)" ;;
+    keda-operator) echo "go|github.com/kedacore/keda/v2/cmd/operator|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's operator (go, 5 min when cold)" ;;
+    keda-adapter) echo "go|github.com/kedacore/keda/v2/cmd/adapter|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's metrics adapter (go, 2 min when cold)" ;;
+    scalerclient) echo "go|./scalerclient||KEDA's scaler code as a client (go, seconds after keda-operator)" ;;
+    kstatus) echo "go|./kstatus||kstatus as a program (go, 1 min when cold)" ;;
+    kwok) echo "go|sigs.k8s.io/kwok/cmd/kwok||kwok (go, 2 min when cold)" ;;
     metrics-server) echo "go-metrics-server|sigs.k8s.io/metrics-server/cmd/metrics-server||metrics-server (go, 3 min when cold)" ;;
     karpenter) echo "go-karpenter|sigs.k8s.io/karpenter/kwok||Karpenter with its kwok provider (go, 3 min when cold)" ;;
     source-controller | kustomize-controller | helm-controller)
@@ -31,19 +32,33 @@ tool_info() {
   esac
 }
 
-tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter kstatus kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
+tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter scalerclient kstatus kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
 
 # module_dir GO-DIR MODULE: where the module's files lie; its manifests are used
 # from there, so that they always fit the program.
 module_dir() {
-  env -C "$here/$1" GOFLAGS=-mod=readonly GOTOOLCHAIN=local GOWORK=off go list -m -f '{{.Dir}}' "$2"
+  "$go" -C "$here/$1" mod download -json "$2" | sed -n 's/^\t"Dir": "\(.*\)",$/\1/p'
+}
+
+# `make soak` tests with KEDA as it is released.
+is_reduced_keda() { # NAME
+  [[ $1 = keda-* || $1 = scalerclient ]] && [ "${ROOST_FULL_KEDA:-}" != 1 ]
+}
+
+# Writes a go.mod into FOLDER that replaces KEDA with a reduced copy.
+reduce_keda() { # FOLDER
+  rm -rf "$1"
+  "$here/go/reduce-keda" "$(module_dir go github.com/kedacore/keda/v2)" "$1/keda"
+  cp "$here"/go/go.{mod,sum} "$1"
+  "$go" mod edit -replace "github.com/kedacore/keda/v2=$1/keda" "$1/go.mod"
 }
 
 tool_stamp() { # NAME DIR PACKAGE LDFLAGS
   local src=$here/$2/${3#./}
   {
-    printf '%s\n' "$3" "$4" "$(go env GOVERSION GOARCH)"
+    printf '%s\n' "$3" "$4" "$("$go" env GOVERSION GOARCH)"
     cat "$here/$2/go.mod" "$here/$2/go.sum"
+    ! is_reduced_keda "$1" || cat "$here/go/reduce-keda"
     [ ! -d "$src" ] || find "$src" -type f -print0 | sort -z | xargs -0 cat
   } | sha256sum | cut -d ' ' -f 1
 }
@@ -54,7 +69,6 @@ build_tool() {
   info=$(tool_info "$name") || die "no tool called $name; have: $tools"
   IFS='|' read -r dir pkg ld what <<<"$info"
   ! take_packaged "$name" || return 0
-  check_go
   want=$(tool_stamp "$name" "$dir" "$pkg" "$ld")
   mkdir -p "$bin/.stamp" "$log"
   if ! is_built "$name" "$want" || [ ! -e "$kept/$name-$want" ]; then
@@ -72,13 +86,6 @@ build_tool() {
   esac
 }
 
-is_cached() { # NAME
-  local info dir pkg ld
-  info=$(tool_info "$1") || die "no tool called $1; have: $tools"
-  IFS='|' read -r dir pkg ld _ <<<"$info"
-  [ -e "$kept/$1-$(tool_stamp "$1" "$dir" "$pkg" "$ld")" ]
-}
-
 is_built() { # NAME STAMP
   [ -x "$bin/$1" ] && [ "$(cat "$bin/.stamp/$1" 2>/dev/null)" = "$2" ]
 }
@@ -91,7 +98,7 @@ from_kept() { # NAME STAMP
 
 keep_tool() { # NAME STAMP
   # A program that has not been asked for in a month belongs to an old go.mod.
-  find "$kept" -type f -name "$1-*" -mtime +30 -delete
+  find "$kept" -maxdepth 1 -type f -name "$1-*" -mtime +30 -delete
   same_file "$bin/$1" "$kept/.new.$1"
   mv -f "$kept/.new.$1" "$kept/$1-$2"
 }
@@ -107,7 +114,7 @@ compile_tool() { # NAME STAMP
   # One at a time: each uses all processors, and most of them begin with the same packages of Kubernetes.
   # A quarter of a compiler's time is its own garbage collection: with room it collects seldom.
   # Another fifth goes into inlining and debugging information, which no test needs.
-  local free_kb gogc=100 toolchain=local
+  local free_kb gogc=100 toolchain=local modfile=go.mod
   # Go fetches it from the module proxy.
   [ "$dir" != go-flux/controllers ] || toolchain=go1.27.3
   free_kb=$(awk '/^MemAvailable/ { print $2 }' /proc/meminfo)
@@ -116,9 +123,13 @@ compile_tool() { # NAME STAMP
   flock 6
   say "building $what"
   rm -f "$bin/.stamp/$1"
+  if is_reduced_keda "$1"; then
+    reduce_keda "$kept/.keda"
+    modfile=$kept/.keda/go.mod
+  fi
   long "building $1" "$log/build-$1.log" env -C "$here/$dir" \
-    CGO_ENABLED=0 GOFLAGS=-mod=readonly "GOTOOLCHAIN=$toolchain" GOWORK=off "GOGC=$gogc" \
-    nice -n 10 go build -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
+    CGO_ENABLED=0 GOFLAGS=-mod=readonly "ROOST_GOTOOLCHAIN=$toolchain" "GOGC=$gogc" \
+    nice -n 10 "$go" build -modfile "$modfile" -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
     -ldflags "-s -w $ld" -o "$bin/.new.$1" "$pkg" ||
     build_failed "$1"
   exec 6>&-

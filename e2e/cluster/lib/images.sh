@@ -22,7 +22,7 @@ scratch_image() {
   layer=$tmp/out/layer.tar
   tar -C "$tmp/root" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner -cf "$layer" .
   digest=$(sha256sum "$layer" | cut -d ' ' -f 1)
-  jq -n --arg d "sha256:$digest" --arg e "/$called" --arg a "$(go env GOARCH)" \
+  jq -n --arg d "sha256:$digest" --arg e "/$called" --arg a "$("$go" env GOARCH)" \
     '{architecture: $a, os: "linux", config: {Entrypoint: [$e], Env: ["PATH=/"]}, rootfs: {type: "layers", diff_ids: [$d]}}' \
     >"$tmp/out/config.json"
   jq -n --arg n "$name" '[{Config: "config.json", RepoTags: [$n], Layers: ["layer.tar"]}]' >"$tmp/out/manifest.json"

@@ -25,14 +25,6 @@ ensure_packages() {
   [ "$rc" = 0 ] || die "apt-get could not install ${missing[*]} ($(reason_in "$log/apt.log")); is there a network?"
 }
 
-check_go() {
-  command -v go >/dev/null || die "Go 1.26 or newer is missing: install it and put it in PATH"
-  local v
-  v=$(go env GOVERSION | sed 's/^go//; s/[^0-9.].*//')
-  [ "$(printf '%s\n1.26\n' "$v" | sort -V | head -n 1)" = 1.26 ] ||
-    die "Go $v is too old: this cluster is built with Go 1.26 or newer"
-}
-
 check_machine() {
   local mem disk
   mem=$(awk '/^MemAvailable/ {print int($2 / 1024)}' /proc/meminfo)

@@ -1,4 +1,4 @@
-"""KEDA's own scaler code (its module, e2e/cluster/go-keda/scalerclient) asks our scaler: what KEDA would see, it sees here."""
+"""KEDA's own scaler code (its module, e2e/cluster/go/scalerclient) asks our scaler: what KEDA would see, it sees here."""
 
 import json
 import subprocess

@@ -169,7 +169,7 @@ def example(url):
 def start_flux(plane, folder, stack):
     run(TOOLS / "build-bin", *CONTROLLERS, timeout=3600)
     for name in CONTROLLERS:
-        module = run("env", "GOTOOLCHAIN=go1.27.3", "go", "-C", TOOLS / "go-flux/controllers", "list", "-m", "-f", "{{.Dir}}",
+        module = run("env", "ROOST_GOTOOLCHAIN=go1.27.3", go_modules.GO, "-C", TOOLS / "go-flux/controllers", "list", "-m", "-f", "{{.Dir}}",
                      f"github.com/fluxcd/{name}").stdout.strip()
         go_modules.install(plane, go_modules.crds(*(REPO / module / "config/crd/bases").glob("*.yaml")))
     plane.kubectl("create", "namespace", "flux-system")

@@ -12,6 +12,7 @@ import yaml
 
 from conftest import REPO
 
+GO = REPO / "e2e/tools/go"
 KEDA = "github.com/kedacore/keda/v2@v2.21.0"
 OLDEST_KEDA = "github.com/kedacore/keda/v2@v2.14.1"
 KARPENTER = "sigs.k8s.io/karpenter@v1.14.1"
@@ -31,8 +32,8 @@ LUA = "github.com/yuin/gopher-lua@v1.1.1"
 def module(name):
     """The folder of a module; downloaded, not built."""
     with tempfile.TemporaryDirectory() as folder:
-        done = subprocess.run(["go", "mod", "download", "-json", name], cwd=folder, text=True, capture_output=True, timeout=600,
-                              env={**os.environ, "GOFLAGS": "-mod=mod", "GOTOOLCHAIN": "local", "GOWORK": "off"})
+        done = subprocess.run([GO, "mod", "download", "-json", name], cwd=folder, text=True, capture_output=True, timeout=600,
+                              env={**os.environ, "GOFLAGS": "-mod=mod"})
     found = json.loads(done.stdout) if done.stdout.strip() else {}
     assert "Dir" in found, f"Go module {name} cannot be had: {found.get('Error') or done.stderr.strip()}"[:300]
     return pathlib.Path(found["Dir"])
@@ -72,8 +73,8 @@ def argo_crds():
 def lua():
     """The interpreter; built in seconds."""
     program = pathlib.Path(tempfile.mkdtemp(prefix="roost-lua-")) / "lua"
-    done = subprocess.run(["go", "-C", module(LUA), "build", "-o", program, "./cmd/glua"], text=True, capture_output=True, timeout=600,
-                          env={**os.environ, "GOFLAGS": "-mod=readonly", "GOTOOLCHAIN": "local", "GOWORK": "off"})
+    done = subprocess.run([GO, "-C", module(LUA), "build", "-o", program, "./cmd/glua"], text=True, capture_output=True, timeout=600,
+                          env={**os.environ, "GOFLAGS": "-mod=readonly"})
     assert done.returncode == 0, done.stderr
     return program
 
@@ -90,9 +91,9 @@ def flux_crds():
 
 @functools.cache
 def helm_release_crds():
-    done = subprocess.run(["go", "run", "sigs.k8s.io/controller-tools/cmd/controller-gen", "crd",
+    done = subprocess.run([GO, "run", "sigs.k8s.io/controller-tools/cmd/controller-gen", "crd",
                            "paths=github.com/fluxcd/helm-controller/api/v2", "output:crd:stdout"], cwd=HELM_RELEASE, text=True,
-                          capture_output=True, timeout=3600, env={**os.environ, "GOTOOLCHAIN": "local", "GOWORK": "off"})
+                          capture_output=True, timeout=3600)
     assert done.returncode == 0, done.stderr
     return [d for d in yaml.safe_load_all(done.stdout) if d and d["kind"] == "CustomResourceDefinition"]
 
