@@ -96,7 +96,7 @@ PROGRAMS := $(patsubst operator/main.c,roost-operator,$(patsubst scaler/main.c,r
 	engine/duck_main.c,roost-duck,$(patsubst engine/local_main.c,roost,$(MAINS)))))))
 GEN_SRC := $(wildcard e2e/bench/ssbgen.c)
 
-.PHONY: all release deps third_party run down engine engine-down package check test test-quick soak bench clean \
+.PHONY: all release deps third_party run down engine engine-down package check test test-long test-quick soak bench clean \
 	units tsan fuzz-corpora style
 all: deps third_party
 	@$(MAKE) --no-print-directory CC=$(CC) SAN=$(SAN) build-programs
@@ -218,7 +218,7 @@ TSAN_SRC := $(shell grep -l pthread_create $(TEST_SRC) /dev/null 2>/dev/null)
 build-tsan-tests: $(patsubst %.c,$(O)/tests/%,$(TSAN_SRC))
 
 check: deps third_party
-	@e2e/tools/check
+	@e2e/tools/deps check && e2e/tools/check
 
 # One room while working on it: make t/lib/base  (ASan+UBSan)
 t/%:
@@ -239,8 +239,9 @@ down: ; @e2e/tools/down
 engine: all ; @e2e/tools/engine
 engine-down: ; @e2e/tools/engine-down
 package: all ; @e2e/tools/package
-test: ; @e2e/tools/test
-test-quick: ; @e2e/tools/test --quick
+test: ; @e2e/tools/deps check && e2e/tools/test
+test-long: ; @e2e/tools/deps check && e2e/tools/test-long $(GROUP)
+test-quick: ; @e2e/tools/deps check && e2e/tools/test --quick
 soak: ; @e2e/tools/soak
 bench: ; @e2e/tools/bench
 fuzz: all ; @e2e/tools/fuzz

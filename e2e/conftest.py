@@ -19,12 +19,14 @@ import pytest
 import yaml
 
 from kubeclient import Client, Missing, NotHere
+from tools import tiers
 
 # The parser in C: definitions of custom resources are megabytes.
 yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 REPO = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(REPO / "e2e/tests/support"))
+os.environ.setdefault("ROOST_SEED", str(tiers.SEED))
 TOOLS = REPO / "e2e" / "cluster"
 # How long a test waits for what must happen. Only a fault reaches it, however busy the machine is; what a thing may cost in time is
 # measured in e2e/bench.
@@ -150,15 +152,39 @@ def pytest_generate_tests(metafunc):
 
 def pytest_configure(config):
     config.addinivalue_line("markers", "cluster: runs on a real Kubernetes")
-    config.addinivalue_line("markers", "down: ends the local Kubernetes")
+    config.addinivalue_line("markers", "long(group): runs in that group of make test-long (tools/tiers.py), and not in make test")
+    config.addinivalue_line("markers", "soak: runs only with ROOST_SOAK=1, as in make soak")
+    for group in tiers.GROUPS:
+        config.addinivalue_line("markers", f"long_{group}: derived from long, for -m")
 
 
-def pytest_collection_modifyitems(items):
-    """A test that asks for the cluster is marked so, and can be left out with -m "not cluster"."""
+def mark_tier(item):
+    file = os.path.relpath(item.path, REPO)
+    marker = item.get_closest_marker("long")
+    group = marker.args[0] if marker else tiers.GROUP_OF_FILE.get(file)
+    # Some files have a fixture of that name for an engine.
+    if "cluster" in item.fixturenames and not hasattr(item.module, "cluster"):
+        item.add_marker(pytest.mark.cluster)
+    phase = "e2e" if item.get_closest_marker("cluster") else "integration"
+    if phase == "e2e" and group != "down" and (group or file != tiers.MAIN_JOB):
+        group = "cluster"
+    if group:
+        if group not in tiers.GROUPS or phase not in tiers.GROUPS[group].phases:
+            raise pytest.UsageError(f"{item.nodeid}: tools/tiers.py has no group {group} that runs {phase} tests")
+        item.add_marker(pytest.mark.long(group))
+        item.add_marker(f"long_{group}")
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_modifyitems(config, items):
+    """Marks the tiers for -m. The soak's tests, and those that end the machine's cluster, run only on request."""
+    requested = {"soak": os.environ.get("ROOST_SOAK") == "1", "long_down": "long_down" in config.option.markexpr}
+    kept, deselected = [], []
     for item in items:
-        if "cluster" in getattr(item, "fixturenames", ()):
-            item.add_marker(pytest.mark.cluster)
-    items.sort(key=lambda item: item.get_closest_marker("down") is not None)
+        mark_tier(item)
+        (kept if all(requested.get(marker.name, True) for marker in item.iter_markers()) else deselected).append(item)
+    config.hook.pytest_deselected(items=deselected)
+    items[:] = kept
 
 
 @pytest.fixture(scope="session")

@@ -5,6 +5,7 @@ The tests of a file go to one worker, since they mostly share a fixture that is 
 but the session's fixtures says `pytestmark = pytest.mark.spread`: each of its tests may go to another worker.
 
 Files that need a shared control plane (conftest.py) come before those that do not, so that a worker can end its planes early.
+KEDA's files start first: they wait for minutes.
 
 ROOST_RECORD_TO names the file of records; ROOST_TIMES one of earlier runs, seconds by test. Both are optional.
 """
@@ -19,7 +20,11 @@ import time
 import pytest
 from xdist.scheduler import LoadScopeScheduling
 
-UNKNOWN_SECONDS = 5.0
+from worker_cpu import WorkerCpu
+
+# Without earlier times: tests of these folders mostly wait, and each file starts servers.
+UNKNOWN_SECONDS = {"autoscaling": 15.0, "ha": 15.0, "operator": 5.0}
+START_SECONDS = 10.0
 PLANES = ("kwok_plane", "plane")
 LONG = 1 / 20  # of all the time: a group that takes more begins at once, whatever it needs
 # By file: the first of PLANES that a test of it needs, or their number.
@@ -74,11 +79,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     weight: dict[str, float] = {}
     for item in items:
         name = group(item.nodeid)
-        weight[name] = weight.get(name, 0) + times.get(item.nodeid, UNKNOWN_SECONDS)
+        weight[name] = weight.get(name, START_SECONDS) + times.get(item.nodeid, UNKNOWN_SECONDS.get(item.path.parent.name, 1.0))
         needs = [i for i, plane in enumerate(PLANES) if plane in getattr(item, "fixturenames", ())]
         first_plane[file_of(name)] = min([first_plane.get(file_of(name), len(PLANES)), *needs])
     long = LONG * sum(weight.values())
-    place = {name: (-1 if seconds > long else first_plane[file_of(name)], -seconds, name) for name, seconds in weight.items()}
+    place = {name: (-1 if seconds > long or "keda" in name else first_plane[file_of(name)], -seconds, name)
+             for name, seconds in weight.items()}
     items.sort(key=lambda item: place[group(item.nodeid)])
 
 
@@ -86,6 +92,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 def pytest_runtest_setup(item: pytest.Item) -> None:
     from conftest import end_shared_plane  # pytest has to be the first to import it
 
+    item.user_properties.append(("pid", os.getpid()))
     for plane in PLANES[:first_plane.get(file_of(item.nodeid), 0)]:
         end_shared_plane(plane)
 
@@ -96,6 +103,8 @@ class Recorder:
     def __init__(self, path: str) -> None:
         self.out = open(path, "a", encoding="utf-8", buffering=1)  # noqa: SIM115: open as long as pytest runs
         self.running: dict[str, dict[str, object]] = {}
+        self.cpu = WorkerCpu()
+        self.cpu.start()
 
     def write(self, record: dict[str, object]) -> None:
         self.out.write(json.dumps(record) + "\n")
@@ -117,6 +126,7 @@ class Recorder:
             r["why"] = report.longrepr[2] if isinstance(report.longrepr, tuple) else str(report.longrepr)
         if report.when == "teardown":
             del self.running[name]
+            r["cpu"] = self.cpu.take(int(str(dict(report.user_properties).get("pid", 0))))
             self.write({**r, "worker": getattr(report, "worker_id", "main"), "end": time.time()})
 
     def pytest_collectreport(self, report: pytest.CollectReport) -> None:

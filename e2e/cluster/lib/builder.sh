@@ -3,7 +3,7 @@
 # without a registry. Sourced.
 
 images=$repo/build/images
-builder=$state/builder           # buildah's storage, kept by `down`
+builder=${XDG_CACHE_HOME:-$HOME/.cache}/roost/builder # buildah's storage, for every clone
 base_name=docker.io/library/debian:bookworm-slim
 
 # The command line of the builder, in the array `buildah`. chroot isolation needs
@@ -46,9 +46,9 @@ builder_storage() {
 }
 
 # The image that the Dockerfile's FROM names, made from Debian packages: no
-# registry is reachable. Made once; delete build/cluster/cache to renew it.
+# registry is reachable. Made once; delete ~/.cache/roost/builder to renew it.
 base_image() {
-  local root=$cache/bookworm.tar buildah
+  local root=$builder/bookworm.tar buildah
   builder_storage
   buildah_command
   if [ ! -s "$root" ]; then
@@ -56,9 +56,9 @@ base_image() {
     # The date makes two runs on the same packages give the same bytes.
     long "making the base image" "$log/mmdebstrap.log" env SOURCE_DATE_EPOCH=1700000000 "TMPDIR=$builder/tmp" \
       unshare --mount --pid --fork --kill-child=KILL --mount-proc \
-      mmdebstrap --variant=minbase --include=ca-certificates bookworm "$cache/new.tar" ||
+      mmdebstrap --variant=minbase --include=ca-certificates bookworm "$builder/new.tar" ||
       die "mmdebstrap failed: $(reason_in "$log/mmdebstrap.log"); see $log/mmdebstrap.log"
-    mv "$cache/new.tar" "$root"
+    mv "$builder/new.tar" "$root"
   fi
   # The image in the builder's storage is the one of this tar, or is made again.
   if [ "$root" -nt "$builder/base.mark" ] || ! "${buildah[@]}" inspect --type image "$base_name" >/dev/null 2>&1; then
@@ -78,7 +78,7 @@ base_image() {
 # The base image itself, for pods of tests that need only a shell.
 export_base() {
   local out=$images/base.tar
-  [ "$out" -nt "$cache/bookworm.tar" ] || export_image "$base_name" "$out"
+  [ "$out" -nt "$builder/bookworm.tar" ] || export_image "$base_name" "$out"
 }
 
 export_image() { # NAME FILE
@@ -109,7 +109,7 @@ image_inputs() {
         -type f ! -name '*.pyc' ! -name '*_test.c' ! -name '*_fuzz.c' ! -name '*.md' -print0 2>/dev/null
       find build/third_party -type f -print0 2>/dev/null
     } | sort -z | xargs -0 sha256sum
-    sha256sum "$cache/bookworm.tar"
+    sha256sum "$builder/bookworm.tar"
   ) | sha256sum | cut -d ' ' -f 1
 }
 

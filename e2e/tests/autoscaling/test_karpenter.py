@@ -90,6 +90,7 @@ def label(node, key):
     return node["metadata"]["labels"][key]
 
 
+@pytest.mark.soak
 def test_each_role_on_its_machines_spot_first(karpenter, placed):
     namespace, scaler = placed
     for role, n in (("fe", 3), ("be", 3), ("cn", 2)):
@@ -124,6 +125,7 @@ def test_each_role_on_its_machines_spot_first(karpenter, placed):
     wait_placed(karpenter, namespace, "cn", 1)
 
 
+@pytest.mark.soak
 def test_on_demand_when_there_is_no_spot(karpenter, types, placed):
     namespace, _ = placed
     without = [{**t, "offerings": [o for o in t["offerings"] if "spot" not in json.dumps(o)]} for t in types]

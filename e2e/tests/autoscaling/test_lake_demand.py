@@ -8,7 +8,6 @@ import threading
 
 import pytest
 
-from faults_fixture import SOAK
 from keda_fixture import KedaPlane, keda_programs
 from lake_fixture import Lake
 from operator_fixture import cr, operators, part
@@ -60,7 +59,7 @@ def run_pods(lake, plane, namespace):
     return list(pods.values())
 
 
-@pytest.mark.skipif(not SOAK, reason="starts a control plane with KEDA: ROOST_SOAK=1")
+@pytest.mark.soak
 def test_a_burst_with_keda_and_a_spot_interruption(lake, tmp_path):
     keda_programs()
     limits = {"minReplicas": 0, "maxReplicas": 2, "slotsPerNode": 1}

@@ -1,7 +1,6 @@
 """Database drivers as people install them: they connect, browse, bind, give all types back and read errors."""
 
 import os
-import shutil
 import subprocess
 
 import pymysql
@@ -145,9 +144,8 @@ def test_sqlalchemy_binary_and_time_columns(engine):
     ("php-mysqli", ["php", SOURCES / "main.php", "mysqli"]),
     ("php-pdo", ["php", SOURCES / "main.php", "pdo"]),
 ])
+@pytest.mark.long("clients")
 def test_other_languages(engine, name, argv):
-    if name == "rust-mysql" and not shutil.which("cargo"):
-        pytest.skip("cargo is missing")
     said = run(name, *argv, engine.query_port, "")
     binds(said)
     assert said["tables"] == "large|types"

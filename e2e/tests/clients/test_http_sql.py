@@ -78,6 +78,7 @@ def test_a_statement_is_killed(engine):
     assert answers[0][0] == 500
 
 
+@pytest.mark.long("clients")
 def test_the_editor(engine):
     with Browser(credentials=("root", "")) as browser:
         browser.open(f"http://127.0.0.1:{engine.http_port}/")

@@ -3,7 +3,6 @@ import concurrent.futures
 import contextlib
 import csv
 import json
-import os
 
 import duckdb
 import pymysql
@@ -118,7 +117,7 @@ def test_one_stops_and_kills_ones_own_and_sees_no_others(engine, page):
     assert others.exception().args[0] == 1317 and "secret" not in seen and json.loads(seen)["nodes"] == []
 
 
-@pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="a thousand sessions: make soak")
+@pytest.mark.soak
 def test_a_thousand_queries_at_once(engine, page):
     with contextlib.ExitStack() as sessions:
         for connection in [engine.connect(user="ann", password="plum") for _ in range(1000)]:

@@ -22,7 +22,6 @@ from partition_fixture import CutQuorum
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
 FES, CNS, STORE = (0, 1, 2), (3, 4, 5), 6
 TOTALS = ((5000, 20000),)
-soak = pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="waits for what must not happen: ROOST_SOAK=1")
 
 
 class Network(CutQuorum):
@@ -149,7 +148,7 @@ def test_an_fe_in_a_minority_refuses_clients(net, fault):
         net.wait("the majority writes", lambda: net.sql(f"CREATE DATABASE IF NOT EXISTS {fault}s", fe=others[0]) is not None)
 
 
-@pytest.mark.parametrize("workers", [CNS[:2], pytest.param((), marks=soak)])
+@pytest.mark.parametrize("workers", [CNS[:2], pytest.param((), marks=pytest.mark.soak)])
 def test_a_leader_that_is_cut_off_answers_no_query(net, workers):
     """With two CNs its side has half of the nodes, and all of them seem alive for some seconds."""
     alone = net.wait_together()
@@ -189,7 +188,7 @@ def test_an_administrator_blacklists_a_node(net):
     net.wait("it runs tasks again", lambda: net.report(2) and tasks() > before)
 
 
-@soak
+@pytest.mark.soak
 def test_a_worker_is_not_blacklisted_in_favor_of_one_with_the_same_fault(net):
     stalled, idle, witness = map(net.node_id, CNS)
     net.sql("ANALYZE TABLE d.t")  # in the background it would stall on any CN
@@ -206,7 +205,7 @@ def test_a_worker_is_not_blacklisted_in_favor_of_one_with_the_same_fault(net):
     assert listed == {witness: "MANUAL"}
 
 
-@soak
+@pytest.mark.soak
 def test_the_leader_stays_when_it_is_first_to_notice_a_dead_worker():
     """A deleted pod refuses connections for a moment, and then its address is silent."""
     with Network() as net:
@@ -220,7 +219,7 @@ def test_the_leader_stays_when_it_is_first_to_notice_a_dead_worker():
         assert net.wait_together() == leader
 
 
-@soak
+@pytest.mark.soak
 def test_an_observer_answers_when_the_machine_of_the_only_voter_is_lost():
     net = Network()
     net.fes, net.want["cn"] = 1, 1

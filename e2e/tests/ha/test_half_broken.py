@@ -184,7 +184,7 @@ def test_the_leader_stays(engine, fault):
     assert len(engine.sql(f"SHOW DATABASES LIKE '{fault}%'")) == 8
 
 
-@pytest.mark.skipif(not SOAK, reason="ROOST_SOAK=1")
+@pytest.mark.soak
 def test_ledger(engine):
     seconds = int(os.environ.get("ROOST_FAULT_SECONDS", "30"))
     lead(engine, 0)

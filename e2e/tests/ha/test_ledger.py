@@ -11,7 +11,7 @@ import time
 import pytest
 
 from engine_fixture import BUILD
-from faults_fixture import SOAK, rounds
+from faults_fixture import rounds
 from ha_fixture import Replicated
 from ledger import Ledger
 from partition_fixture import CutQuorum
@@ -53,7 +53,7 @@ def test_faults():
         conclude(ledger)
 
 
-@pytest.mark.skipif(not SOAK, reason="ROOST_SOAK=1")
+@pytest.mark.soak
 def test_rolling_restart():
     with Replicated(fe_conf=CONF) as e:
         with Ledger(e) as ledger:
@@ -73,7 +73,7 @@ class Zones(CutQuorum):
         self.sql(f"ALTER SYSTEM ADD BACKEND '{self.host(i)}:9050'")
 
 
-@pytest.mark.skipif(not SOAK or os.geteuid() != 0, reason="ROOST_SOAK=1, and root for network namespaces")
+@pytest.mark.soak
 def test_a_zone_is_cut_off():
     with Zones() as e:
         for i in range(3):

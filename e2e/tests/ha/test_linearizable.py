@@ -13,6 +13,7 @@ import time
 
 import pymysql
 
+from go_modules import GO
 from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
 
@@ -60,8 +61,8 @@ def judge(history):
     read = {op["value"] for op in history if not op["write"]}
     last = max(op["return"] or 0 for op in history) + 1
     history = [{**op, "return": op["return"] or last} for op in history if op["return"] or op["value"] in read]
-    return subprocess.run(["go", "run", "."], cwd=JUDGE, input="\n".join(map(json.dumps, history)), capture_output=True, text=True,
-                          timeout=600, env={**os.environ, "GOTOOLCHAIN": "local", "GOWORK": "off"})
+    return subprocess.run([GO, "run", "."], cwd=JUDGE, input="\n".join(map(json.dumps, history)), capture_output=True, text=True,
+                          timeout=600)
 
 
 def kill_or_pause(q, fault, choose):

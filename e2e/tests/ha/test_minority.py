@@ -15,7 +15,6 @@ from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
-soak = pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="restarts every FE: ROOST_SOAK=1")
 
 
 def refuses(q, fe):
@@ -60,7 +59,7 @@ def test_an_fe_that_was_down_learns_from_a_worker_that_it_is_behind():
         assert refuses(q, 2)
 
 
-@soak
+@pytest.mark.soak
 def test_a_restarted_fe_tells_a_stale_one_that_it_is_behind_until_a_leader_is_back():
     with Quorum(be=0) as q:
         q.add_fe(3, "OBSERVER")

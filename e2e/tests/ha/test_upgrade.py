@@ -14,11 +14,11 @@ from engine_fixture import BUILD, PATIENCE
 from faults_fixture import SOAK, call
 from ha_fixture import Replicated
 from releases import release
+from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
-LEVELS = {"375d6c57": 14, "a60edcb6": 12, "94ea88d": 11}
+LEVELS = {PREVIOUS_RELEASE: PREVIOUS_LEVEL, "375d6c57": 14, "a60edcb6": 12, "94ea88d": 11}
 HOLD = "roost_feature_level_hold"
 TABLES = {"log": "(k INT, v INT) DUPLICATE KEY (k)", "keyed": "(k INT NOT NULL, v INT) PRIMARY KEY (k)"}
-LONG = pytest.mark.skipif(not SOAK, reason="ROOST_SOAK=1")
 
 
 class Mixed(Replicated):
@@ -99,8 +99,9 @@ def assert_refused(e, name, old, message="Is a directory"):
     e.wait_alive()
 
 
-@pytest.mark.parametrize(("commit", "nodes"), [("a60edcb6", 1), pytest.param("a60edcb6", 3, marks=LONG),
-                                               pytest.param("94ea88d", 3, marks=LONG), pytest.param("375d6c57", 3, marks=LONG)])
+@pytest.mark.parametrize(("commit", "nodes"), [
+    (PREVIOUS_RELEASE, 1), pytest.param("a60edcb6", 1, marks=pytest.mark.long("faults")),
+    *(pytest.param(commit, 3, marks=pytest.mark.soak) for commit in LEVELS)])
 def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
     old, level = release(commit), LEVELS[commit]
     with Mixed(old, fes=nodes, be=nodes, fe_conf=f"{HOLD} = {level}") as e, writing(e) as writer:
@@ -124,6 +125,7 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
             writer.check()
 
 
+@pytest.mark.long("faults")
 def test_the_level_waits_for_every_worker_and_then_rejects_older_ones():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         e.switch("fe", BUILD)
@@ -136,6 +138,7 @@ def test_the_level_waits_for_every_worker_and_then_rejects_older_ones():
         assert e.alive("cn") == 0
 
 
+@pytest.mark.long("faults")
 def test_a_transaction_on_a_new_follower_loses_no_upsert_under_an_old_leader():
     def commit(connection):
         try:
@@ -170,6 +173,7 @@ def test_a_transaction_on_a_new_follower_loses_no_upsert_under_an_old_leader():
             assert commit(updater) == 1235
 
 
+@pytest.mark.long("faults")
 def test_a_held_cluster_stores_only_expressions_that_the_previous_release_runs():
     exact = {"months BIGINT": "date_diff('month', a, b)", "units BIGINT": "date_diff(unit, a, b)",
              "doc JSON": "json_object('a', s, 'b', json_array(s, date_diff('day', a, b)))", "padded STRING": "lpad(s, 3, '0')"}
@@ -247,6 +251,7 @@ def test_an_expression_without_an_older_form_is_rejected():
             e.sql("CREATE TABLE d.t (k INT, s STRING, g BOOLEAN AS s LIKE s)")
 
 
+@pytest.mark.long("faults")
 def test_conditions_match_the_partition_expressions_of_the_previous_release():
     unchanged = {"date_diff('day', t, '2024-01-31')": 29, "date_format(t, '%Y%m')": "'202402'", "year(t)": 2024,
                  "substr(s, 1, 4)": "'2024'", "str2date(s, '%Y-%m-%d')": "'2024-02-29'",
@@ -275,6 +280,7 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
             assert e.sql(f"SELECT k FROM d.t{i}") == ((2,),), expression
 
 
+@pytest.mark.long("faults")
 def test_a_materialized_view_outlives_a_corrected_result_type():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         for text in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT, x DECIMAL(18, 6))", "CREATE VIEW d.v AS SELECT round(x, 1) x FROM d.t",
@@ -327,7 +333,7 @@ def test_a_cluster_restore_keeps_the_hold(tmp_path):
         assert e.level() == (12, "HELD")
 
 
-@LONG
+@pytest.mark.soak
 def test_segments_return_from_the_quarantine_of_format_11():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")
@@ -340,6 +346,7 @@ def test_segments_return_from_the_quarantine_of_format_11():
         assert e.scalar("SELECT sum(k) FROM d.t") == 499500
 
 
+@pytest.mark.long("faults")
 def test_bitmaps_and_sketches_survive_upgrade_and_rollback():
     old, columns = release("a60edcb6"), "(k INT, b BITMAP BITMAP_UNION, h HLL HLL_UNION) AGGREGATE KEY (k)"
     with Mixed(old, fes=1, be=1, fe_conf=f"{HOLD} = 12") as e:

@@ -1,7 +1,6 @@
 """`down` leaves nothing, after a quiet life and after a violent one.
 
-It ends the machine's one cluster, so it runs only on request:
-ROOST_TEST_DOWN=1 pytest -m down e2e/tests/harness/test_cluster_down.py
+It ends the machine's one cluster, so it runs only on request: make test-long GROUP=down
 """
 
 import os
@@ -14,12 +13,7 @@ import pytest
 
 from conftest import PATIENCE, TOOLS, run, wait_until
 
-pytestmark = [
-    pytest.mark.cluster,
-    pytest.mark.down,
-    pytest.mark.skipif(os.environ.get("ROOST_TEST_DOWN") != "1", reason="ends the cluster: set ROOST_TEST_DOWN=1"),
-    pytest.mark.timeout(900),
-]
+pytestmark = [pytest.mark.cluster, pytest.mark.timeout(900)]
 
 NOTHING = "left: processes 0, mounts 0, netns 0, interfaces 0, iptables rules 0, cgroups 0"
 RUN = pathlib.Path("/run/roost-cluster")

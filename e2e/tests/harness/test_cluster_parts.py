@@ -71,6 +71,7 @@ def test_keda_answers_on_the_aggregation_layer(cluster, namespace):
     wait_until("KEDA scales from zero", lambda: cluster.get("-n", namespace, "deployment", "d")["spec"]["replicas"] >= 1, timeout=60)
 
 
+@pytest.mark.soak
 def test_karpenter_makes_a_node_for_a_pod(cluster, namespace):
     need_autoscaler("karpenter")
     with_part(cluster, "karpenter")

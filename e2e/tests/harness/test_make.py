@@ -20,6 +20,7 @@ def make(*args, **env):
     (["CC=tcc"], "CC=tcc is not supported: use CC=gcc or CC=clang"),
     (["SAN=memory"], "SAN=memory is not supported: use SAN=address,undefined or SAN=thread"),
     (["engine", "CN=many"], "CN=many is not a number of compute nodes; 0 to 9 are allowed"),
+    (["test-long", "GROUP=none"], "GROUP=none: allowed are operator, "),
     (["test", "PART=none"], "PART=none: allowed are acceleration, autoscaling, "),
     (["test", "ROOST_TEST_ONLY=unit"], "ROOST_TEST_ONLY=unit: allowed are check, integration, e2e"),
 ])
@@ -71,8 +72,8 @@ def test_a_failing_run_ends_with_its_failures(tmp_path):
         (tmp_path / name).write_text(text)
         (tmp_path / name).chmod(0o755)
 
-    tools = [f"e2e/tools/{name}" for name in ("test", "check", "remembered.py", "alone")]
-    subprocess.run(["cp", "--parents", *tools, "e2e/spread.py", tmp_path], cwd=REPO, check=True)
+    tools = [f"e2e/tools/{name}" for name in ("test", "check", "remembered.py", "alone", "tiers.py")]
+    subprocess.run(["cp", "--parents", *tools, "e2e/spread.py", "e2e/worker_cpu.py", tmp_path], cwd=REPO, check=True)
     for name in ("e2e/tools/deps", "e2e/tools/venv", "e2e/tools/tidy", "bin/make", "bin/shellcheck"):
         script(name, "#!/bin/sh\n")
     script("e2e/tools/lint.py", "print('a.c:1: not formatted'); exit(1)")

@@ -1,5 +1,5 @@
 """What only a kubelet shows, with the engine's own pods: scale-ins, an eviction, an upgrade and a hibernation take no query
-and no row with them. 3 scale-ins in `make test`, 50 with ROOST_SOAK=1."""
+and no row with them. 3 scale-ins in `make test-long`, 50 with ROOST_SOAK=1."""
 
 import json
 import os

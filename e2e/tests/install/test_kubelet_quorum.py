@@ -12,10 +12,10 @@ import pytest
 from conftest import run, wait_until
 from kubelet_fixture import IMAGE, Quick, roost
 
-KILLS = int(os.environ.get("ROOST_KUBELET_KILLS", "10" if os.environ.get("ROOST_SOAK") else "0"))
+KILLS = int(os.environ.get("ROOST_KUBELET_KILLS", "10"))
 CTR = ("ctr", "-a", "/run/roost-cluster/containerd.sock", "-n", "k8s.io")
 NEXT = "roost/engine:next"
-pytestmark = pytest.mark.skipif(not KILLS, reason="in make soak; test_quorum*.py do the same with processes")
+pytestmark = pytest.mark.soak  # test_quorum*.py do the same with processes
 
 
 @pytest.fixture

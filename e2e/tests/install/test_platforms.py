@@ -8,7 +8,7 @@ import first_job
 import pytest
 from conftest import REPO, run
 
-pytestmark = pytest.mark.skipif(not os.environ.get("ROOST_SOAK") or "ROOST_ALONE" in os.environ, reason="needs a network: make soak")
+pytestmark = [pytest.mark.soak, pytest.mark.skipif("ROOST_ALONE" in os.environ, reason="needs a network")]
 ALONE = REPO / "e2e/tools/alone"
 BUILD_SECONDS = 3600
 ENTER = """

@@ -2,7 +2,6 @@
 
 import contextlib
 import json
-import os
 import ssl
 
 import pymysql
@@ -12,14 +11,13 @@ import yaml
 import go_modules
 from conftest import REPO, TOOLS, run, wait_until
 from engine_fixture import BUILD, free_ports
-from faults_fixture import S3_PASSWORD, S3_USER, SOAK, Faulty, call
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty, call
 from plane_fixture import Plane
 from process_kubelet import ProcessKubelet
 from scaler_double import certificates
 
 CHART, NAMESPACE = REPO / "charts/roost", "production"
 STATE = "SELECT * FROM d.local", "SELECT * FROM d.shared", "SELECT * FROM d.m", "SHOW GRANTS FOR ann", "SHOW CREATE MATERIALIZED VIEW d.m"
-slow = pytest.mark.skipif(not SOAK or os.geteuid() != 0, reason="takes minutes, and root: ROOST_SOAK=1")
 
 
 def render(namespace, *settings):
@@ -169,7 +167,7 @@ def scheduled_backup(site, day):
     return site.wait(f"roostbackup/analytics-{day}-020000", "Completed")
 
 
-@slow
+@pytest.mark.soak
 def test_a_deleted_namespace_is_restored(site):
     site.install("cluster.backup.keep=1", "cluster.backup.retentionDays=null")
     site.issue("good")
@@ -202,7 +200,7 @@ def test_a_deleted_namespace_is_restored(site):
     site.wait("src/analytics", "Running", tls="required")
 
 
-@slow
+@pytest.mark.soak
 def test_tls_is_switched_on_and_off_in_a_running_cluster(site):
     site.install("cluster.tls.enabled=false", "cluster.fe.replicas=1", "cluster.be.replicas=1", "cluster.cn.minReplicas=1")
     site.wait("src/analytics", "Running")

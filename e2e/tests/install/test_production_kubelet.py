@@ -10,11 +10,10 @@ import yaml
 import kubelet_fixture
 from conftest import REPO, TOOLS, run
 from engine_fixture import BUILD
-from faults_fixture import SOAK
 from plane_fixture import BIN
 from scaler_double import certificates
 
-pytestmark = pytest.mark.skipif(not SOAK, reason="takes minutes: ROOST_SOAK=1")
+pytestmark = pytest.mark.soak
 CHART, NAMESPACE = REPO / "charts/roost", "production"
 STATE = "SELECT * FROM d.local JOIN d.shared USING (k) ORDER BY k; SHOW GRANTS FOR ann; SHOW CREATE MATERIALIZED VIEW d.m"
 

@@ -51,7 +51,7 @@ def test_the_script_requires_a_password(tmp_path):
     assert done.returncode == 2 and "MYSQL_PWD" in done.stderr
 
 
-@pytest.mark.skipif(not os.environ.get("ROOST_SOAK"), reason="builds a third image: make soak")
+@pytest.mark.soak
 def test_the_image_runs_with_the_settings_of_the_compose_file(cluster, namespace):
     run(TOOLS / "image", "standalone", timeout=1800)
     cluster.apply([{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "roost"}, "spec": {

@@ -17,7 +17,7 @@ import pytest
 from pymysql.constants import CR
 
 from conftest import TOOLS, run, wait_until
-from faults_fixture import rng, rounds
+from faults_fixture import rng
 from kubelet_fixture import IMAGE, NAME, QUICK, QUICK_ROWS, ROWS, Quick, images, roost
 
 ZONES = "abc"
@@ -26,7 +26,7 @@ ROLES = ("Fe", "Be", "Cn")
 TABLES = {"replicated": "'replication_num' = '3'", "shared": "'storage_volume' = 'builtin_storage_volume'"}
 RECOVERY_S = 900  # the kubelet's back-off alone can take 300
 EVICTION_S = 300  # after which Kubernetes itself replaces the pods of a lost Node
-NEMESIS_S = int(os.environ.get("ROOST_NEMESIS_SECONDS", rounds(0, 3600)))
+NEMESIS_S = int(os.environ.get("ROOST_NEMESIS_SECONDS", "3600"))
 
 
 def is_ready(pod):
@@ -247,7 +247,7 @@ def shuffled(chance, names):
         yield from chance.sample(names, len(names))
 
 
-@pytest.mark.skipif(not NEMESIS_S, reason="in make soak")
+@pytest.mark.soak
 @pytest.mark.timeout(NEMESIS_S + 3600)
 def test_nemesis(zoned):
     """Each round has a fault of a zone, a change, or both at once. After it the cluster must recover by itself."""

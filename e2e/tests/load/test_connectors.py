@@ -4,10 +4,9 @@ import re
 import pytest
 from connector_fixture import Flink, Spark
 from engine_fixture import PATIENCE
-from faults_fixture import SOAK
 from quorum_fixture import Quorum
 
-pytestmark = pytest.mark.skipif(not SOAK, reason="starts Spark or Flink; part of make soak")
+pytestmark = pytest.mark.soak
 QUICK_START = "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"
 ROWS = 60000
 

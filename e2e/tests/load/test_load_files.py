@@ -2,7 +2,6 @@
 import bz2
 import gzip
 import json
-import shutil
 import subprocess
 import urllib.request
 import zlib
@@ -30,8 +29,6 @@ def emptied(engine):
 
 def filtered(program):
     def run(data):
-        if not shutil.which(program):
-            pytest.skip(f"no {program} here")
         return subprocess.run([program, "-c", "-q"], input=data, capture_output=True, check=True).stdout
     return run
 

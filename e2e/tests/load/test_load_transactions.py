@@ -126,7 +126,7 @@ def test_the_connectors_own_library(engine):
     """starrocks-stream-load-sdk, which the connectors for Flink and Kafka load with; lists of JSON, as LZ4 frames."""
     engine.sql("TRUNCATE TABLE t", database="d")
     repo = pathlib.Path(__file__).resolve().parents[3]
-    made = subprocess.run([repo / "e2e/tools/drivers"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+    made = subprocess.run([repo / "e2e/tools/drivers", "java"], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
     folder = pathlib.Path(made, "java")
     program = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{folder}/classes:{folder}/*", "StreamLoad"]
     done = subprocess.run([*program, str(engine.http_port), str(engine.query_port), "d", "t", "json"], capture_output=True, text=True,

@@ -4,7 +4,6 @@ import contextlib
 import decimal
 import itertools
 import json
-import os
 import pathlib
 import signal
 import subprocess
@@ -555,7 +554,7 @@ SOURCE_COLUMNS = [  # in PostgreSQL, in Roost, a random value, and its text in P
     ("INT[]", "ARRAY<INT>", "ARRAY[1, (random() * 9)::int]", "to_json({})")]
 
 
-@pytest.mark.skipif(not os.environ.get("ROOST_SOAK"), reason="Debezium's engine runs in make soak")
+@pytest.mark.soak
 def test_debezium_keeps_a_table_equal_to_postgres(engine, kafka):
     """Roost's key has a column that PostgreSQL's lacks."""
     jars, dice = subprocess.check_output([REPO / "e2e/tools/drivers", "debezium"], text=True).strip() + "/debezium", rng("postgres")

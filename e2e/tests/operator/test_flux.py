@@ -17,13 +17,13 @@ import go_modules
 import process_kubelet
 from conftest import REPO, TOOLS, run, wait_until
 from engine_fixture import BUILD, Process, free_ports
-from faults_fixture import SOAK, Faulty
+from faults_fixture import Faulty
 from operator_fixture import condition, cr
 from plane_fixture import BIN, Plane
 from process_kubelet import ProcessKubelet
 from releases import release
 
-pytestmark = pytest.mark.skipif(not SOAK or os.geteuid() != 0, reason="takes minutes, and root: ROOST_SOAK=1")
+pytestmark = pytest.mark.soak
 
 CONTROLLERS = ("source-controller", "kustomize-controller", "helm-controller")
 OLD_CHART, OLD_ENGINE = "375d6c57", "a60edcb6"
@@ -169,8 +169,8 @@ def example(url):
 def start_flux(plane, folder, stack):
     run(TOOLS / "build-bin", *CONTROLLERS, timeout=3600)
     for name in CONTROLLERS:
-        module = run("env", "ROOST_GOTOOLCHAIN=go1.27.3", go_modules.GO, "-C", TOOLS / "go-flux/controllers", "list", "-m", "-f", "{{.Dir}}",
-                     f"github.com/fluxcd/{name}").stdout.strip()
+        module = run("env", "ROOST_GOTOOLCHAIN=go1.27.3", go_modules.GO, "-C", TOOLS / "go-flux/controllers", "list", "-m",
+                     "-f", "{{.Dir}}", f"github.com/fluxcd/{name}").stdout.strip()
         go_modules.install(plane, go_modules.crds(*(REPO / module / "config/crd/bases").glob("*.yaml")))
     plane.kubectl("create", "namespace", "flux-system")
     (folder / "artifacts").mkdir()

@@ -6,7 +6,6 @@ import contextlib
 import http.client
 import itertools
 import json
-import os
 import time
 
 import pymysql
@@ -15,11 +14,11 @@ import pytest
 import go_modules
 from conftest import REPO, wait_until
 from engine_fixture import BUILD, free_ports
-from faults_fixture import SOAK, Faulty
+from faults_fixture import Faulty
 from operator_fixture import cr, wait_ready
 from process_kubelet import ProcessKubelet
 
-pytestmark = pytest.mark.skipif(not SOAK or os.geteuid() != 0, reason="takes minutes, and root: ROOST_SOAK=1")
+pytestmark = pytest.mark.soak
 
 
 class Site:

@@ -194,17 +194,24 @@ def learnt(kwok_plane, tmp_path_factory):
     folder = tmp_path_factory.mktemp("learn")
     for i in range(1, 8):
         kwok_plane.fake_node(f"fake-{i}")
-    names = SCENARIOS if SOAK else dict.fromkeys([*sample(SCENARIOS, 2), *(name for name, _, _ in FOUND)])
+    names = SCENARIOS if SOAK else sample(SCENARIOS, 3)
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
         return dict(zip(names, pool.map(lambda n: learn(kwok_plane, folder, n), names)))
 
 
+@pytest.mark.parametrize("plan", FOUND, ids=label)
+def test_a_crash_that_once_failed_converges(kwok_plane, tmp_path, plan):
+    _, wrong = crash(kwok_plane, tmp_path, plan, learn(kwok_plane, tmp_path, plan[0]))
+    assert not wrong
+
+
+@pytest.mark.long("operator")
 def test_a_crash_at_any_write_converges(kwok_plane, tmp_path, learnt):
     plans = [(name, k, when) for name, (w, _, _) in learnt.items() for k in range(w) for when in WHEN]
     # Deleting costs the operator no write (the garbage collector does it): it dies as soon as the cluster is deleted.
     plans += [(name, 0, "at once") for name in learnt]
     kept = Kept("crash")
-    chosen = [p for p in dict.fromkeys([*sample(plans, SAMPLE), *(p for p in FOUND if p in plans)]) if label(p) not in kept.passed]
+    chosen = [p for p in sample(plans, SAMPLE) if label(p) not in kept.passed]
     print(f"writes: { {n: v[0] for n, v in learnt.items()} }; {len(plans)} plans, {len(kept.passed)} passed before, "
           f"{len(chosen)} to run (seed {SEED})", flush=True)
     bad, began = [], time.monotonic()

@@ -8,7 +8,6 @@ import operator_fixture
 from conftest import wait_until
 from operator_fixture import cr, operators, part
 from cluster_status import make_ready, wait_cluster_ready
-from faults_fixture import SOAK
 from releases import release
 
 ROLES = ("fe", "be", "cn")
@@ -60,7 +59,7 @@ def test_a_new_version_replaces_no_pod(plane, plane_namespace, tmp_path, monkeyp
         assert policy(plane, ns, "sts", "c-be") == "OnRootMismatch"
 
 
-@pytest.mark.skipif(not SOAK, reason="it builds an earlier operator: ROOST_SOAK=1")
+@pytest.mark.soak
 @pytest.mark.timeout(1800)
 def test_an_upgrade_from_the_last_release_replaces_no_pod(plane, plane_namespace, tmp_path, monkeypatch):
     ns = plane_namespace

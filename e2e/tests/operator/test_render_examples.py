@@ -65,6 +65,7 @@ def test_the_server_takes_what_is_rendered(plane, plane_namespace, path):
 
 
 @pytest.mark.skipif(not UPSTREAM.exists(), reason="no copy of StarRocks/starrocks-kubernetes-operator beside the project")
+@pytest.mark.soak
 def test_upstreams_own_examples_are_taken(plane, plane_namespace):
     def git(*args):
         return subprocess.run(["git", "-C", UPSTREAM, *args], capture_output=True, text=True, check=True).stdout

@@ -16,7 +16,7 @@ import pytest
 
 from conftest import REPO, wait_until
 from engine_fixture import BUILD
-from faults_fixture import SOAK, Faulty
+from faults_fixture import Faulty
 from operator_fixture import condition, cr, operators, part, wait_ready
 from plane_fixture import BIN
 from releases import release
@@ -325,7 +325,7 @@ def test_a_failed_initial_restore_is_retried(site, tmp_path):
     assert site.engine.scalar("SELECT k FROM shop.t") == 7
 
 
-@pytest.mark.skipif(not SOAK, reason="it waits for the retry, as the test above does: ROOST_SOAK=1")
+@pytest.mark.soak
 @pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved", "credentialsSecret": "lost"}, "snapshot": "monday"}])
 def test_a_cluster_that_loses_its_catalog_is_restored_again(site, tmp_path):
     back_up_a_lost_shop(tmp_path)
@@ -368,6 +368,7 @@ def previous_release(monkeypatch):
     monkeypatch.setattr("engine_fixture.BUILD", release("a60edcb6"))
 
 
+@pytest.mark.long("faults")
 def test_a_schedule_with_retention_backs_up_the_previous_release(previous_release, site, tmp_path):
     site.engine.sql("CREATE DATABASE d")
     site.put("RoostScheduledBackup", "nightly", repository={"location": "s3://roost/saved"}, schedule="0 0 1 1 *", immediate=True,
@@ -377,6 +378,7 @@ def test_a_schedule_with_retention_backs_up_the_previous_release(previous_releas
 
 
 @pytest.mark.parametrize("restore", [{"repository": {"location": "s3://roost/saved"}, "pointInTime": "latest"}])
+@pytest.mark.long("faults")
 def test_a_release_that_cannot_await_a_restore_is_not_ready(previous_release, site):
     site.wait("src/c", "RestoreUnsupported", "RoostRestore")
 

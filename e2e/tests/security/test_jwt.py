@@ -223,6 +223,7 @@ def test_a_session_expires():
         e.wait("it expires", lambda: ui_user(e, session) == 401)
 
 
+@pytest.mark.long("clients")
 def test_the_login_page(engine, issuer):
     with Page(credentials=("ann", "wrong")) as page:
         page.open(f"http://127.0.0.1:{engine.http_port}/")

@@ -95,7 +95,8 @@ def write(e, table, stop):
     return 0
 
 
-@pytest.mark.skipif(not (SOAK and OLD_BUILD), reason="needs ROOST_SOAK=1, and the programs of format 11 in ROOST_OLD_BUILD")
+@pytest.mark.soak
+@pytest.mark.skipif(not OLD_BUILD, reason="needs the programs of format 11 in ROOST_OLD_BUILD")
 def test_rolling_upgrade_under_load():
     tables, stop = {f"t_{keys}": keys for keys in ("DUPLICATE", "PRIMARY", "UNIQUE", "AGGREGATE")}, threading.Event()
     with Upgraded(on_disk=True) as e, ThreadPoolExecutor(len(tables)) as pool:

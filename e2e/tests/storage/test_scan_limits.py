@@ -4,7 +4,7 @@ import re
 import resource
 
 import pytest
-from faults_fixture import SOAK, Faulty
+from faults_fixture import Faulty
 
 SPREAD = "DISTRIBUTED BY HASH(k) BUCKETS 1"
 
@@ -52,7 +52,7 @@ def test_strings_of_a_megabyte(sql):
     sql("ANALYZE TABLE texts")
 
 
-@pytest.mark.skipif(not SOAK, reason="writes 2.9 GB: ROOST_SOAK=1")
+@pytest.mark.soak
 def test_a_table_of_ten_times_the_block_cache(sql):
     rows = 700000  # of 4 KB
     sql(f"CREATE TABLE large (k INT, s STRING) {SPREAD}")
@@ -61,7 +61,7 @@ def test_a_table_of_ten_times_the_block_cache(sql):
     assert sql("SELECT k FROM large WHERE s LIKE '%1654321%'") == ((654321,),)
 
 
-@pytest.mark.skipif(not SOAK, reason="takes 5 GB of memory: ROOST_SOAK=1")
+@pytest.mark.soak
 def test_a_large_query_leaves_address_space_for_the_block_cache():
     rows, memory = 900000, 6 << 30  # of 4 KB
     with Faulty(be=1, s3=False, worker_conf=f"mem_limit = {memory}") as engine:

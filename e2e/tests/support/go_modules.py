@@ -1,11 +1,12 @@
 """Files out of pinned Go modules: the CRDs of KEDA, Karpenter and others, so that a real API server judges our manifests.
-As a program it fetches them all, for tests that run without a network."""
+As a program it fetches them, for tests that run without a network; --all adds those of the group `packages`."""
 
 import functools
 import json
 import os
 import pathlib
 import subprocess
+import sys
 import tempfile
 
 import yaml
@@ -107,7 +108,10 @@ def install(plane, docs):
 
 
 if __name__ == "__main__":
-    for one in (KEDA, OLDEST_KEDA, KARPENTER, KARPENTER_AWS, PROMETHEUS_OPERATOR, FLUX_KUSTOMIZE, FLUX_SOURCE, ARGO_CD, CERT_MANAGER):
+    for one in (KEDA, OLDEST_KEDA, KARPENTER):
         print(module(one))
-    print(lua())
-    print(f"{len(helm_release_crds())} definition of Flux' HelmRelease")
+    if sys.argv[1:] == ["--all"]:
+        for one in (KARPENTER_AWS, PROMETHEUS_OPERATOR, FLUX_KUSTOMIZE, FLUX_SOURCE, ARGO_CD, CERT_MANAGER):
+            print(module(one))
+        print(lua())
+        print(f"{len(helm_release_crds())} definition of Flux' HelmRelease")

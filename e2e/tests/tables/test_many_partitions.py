@@ -1,7 +1,7 @@
 """50,000 partitions and 12,000 columns, on a worker with 512 MB. ROOST_SOAK=1: rows in every partition."""
 
 import pytest
-from faults_fixture import SOAK, Faulty, refused
+from faults_fixture import Faulty, refused
 
 N = 50_000
 ONE_BUCKET = "DISTRIBUTED BY HASH(k) BUCKETS 1"
@@ -48,7 +48,7 @@ def test_rows_in_some_of_50000_partitions(engine):
     assert engine.scalar("SELECT sum(k) FROM d.t") == sum(keys) + 7
 
 
-@pytest.mark.skipif(not SOAK, reason="writes 50,000 files: ROOST_SOAK=1")
+@pytest.mark.soak
 @pytest.mark.parametrize("model", [f"DUPLICATE KEY(k) {RANGES}", "PRIMARY KEY(k) PARTITION BY (k)"], ids=["ranges", "automatic"])
 def test_rows_in_all_of_50000_partitions(engine, model):
     engine.sql(f"CREATE TABLE d.t (k INT NOT NULL, v INT) {model} {ONE_BUCKET}")

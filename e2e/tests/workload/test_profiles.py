@@ -204,6 +204,7 @@ def test_watchers_are_told_how_far_a_query_is(engine):
         w.close()
 
 
+@pytest.mark.long("clients")
 def test_the_page_draws_a_profile(engine, cursor):
     trap = "<img src=x onerror=window.trapped=1>"
     rows, query = ran(cursor, JOIN.replace("SELECT", f"SELECT /* {trap} */", 1))
