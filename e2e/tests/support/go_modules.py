@@ -16,6 +16,7 @@ from conftest import REPO
 GO = REPO / "e2e/tools/go"
 KEDA = "github.com/kedacore/keda/v2@v2.21.0"
 OLDEST_KEDA = "github.com/kedacore/keda/v2@v2.14.1"
+KWOK = "sigs.k8s.io/kwok@v0.8.0"
 KARPENTER = "sigs.k8s.io/karpenter@v1.14.1"
 KARPENTER_AWS = "github.com/aws/karpenter-provider-aws@v1.14.1"
 PROMETHEUS_OPERATOR = "github.com/prometheus-operator/prometheus-operator@v0.85.0"
@@ -51,6 +52,13 @@ def crds(*files):
 
 def keda_crds(version=KEDA):
     return crds(*sorted((module(version) / "config/crd/bases").glob("keda.sh_*.yaml")))
+
+
+def kwok_stages():
+    """Nodes and pods become Ready at once."""
+    return [module(KWOK) / f"kustomize/stage/{name}.yaml" for name in (
+        "node/fast/node-initialize", "node/heartbeat-with-lease/node-heartbeat-with-lease",
+        "pod/fast/pod-ready", "pod/fast/pod-complete", "pod/fast/pod-delete")]
 
 
 def karpenter_crds():
@@ -108,7 +116,7 @@ def install(plane, docs):
 
 
 if __name__ == "__main__":
-    for one in (KEDA, OLDEST_KEDA, KARPENTER):
+    for one in (KEDA, OLDEST_KEDA, KWOK, KARPENTER):
         print(module(one))
     if sys.argv[1:] == ["--all"]:
         for one in (KARPENTER_AWS, PROMETHEUS_OPERATOR, FLUX_KUSTOMIZE, FLUX_SOURCE, ARGO_CD, CERT_MANAGER):

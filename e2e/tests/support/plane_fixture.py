@@ -21,6 +21,7 @@ import tempfile
 import urllib.request
 import ssl
 
+import go_modules
 from conftest import PATIENCE, REPO, Cluster, run, wait_until
 from engine_fixture import free_ports
 from kubeclient import NotHere
@@ -123,7 +124,7 @@ class Plane(Cluster):
                        f"--cert-dir={self.folder}/scheduler")
             self.start("kwok", BIN / "kwok", f"--kubeconfig={self.kubeconfig}", "--manage-all-nodes=false",
                        "--manage-nodes-with-annotation-selector=kwok.x-k8s.io/node=fake", f"--server-address=127.0.0.1:{self.kwok_port}",
-                       "--node-lease-duration-seconds=40")
+                       "--node-lease-duration-seconds=40", *(f"--config={stage}" for stage in go_modules.kwok_stages()))
 
     def is_ready(self):
         process = self.processes["apiserver"]
