@@ -4,7 +4,7 @@
 
 #include "engine/executor/process/sandbox.h"
 #include "engine/executor/process/serve.h"
-#include "engine/executor/process/stream.h"
+#include "engine/executor/scan/stream.h"
 #include "engine/common/exec/request.h"
 #include "lib/base/log.h"
 
@@ -16,7 +16,7 @@ const char *malloc_conf = "retain:false,dirty_decay_ms:1000,muzzy_decay_ms:0";
 ssize_t duck_pread(int fd, void *to, size_t len, off_t at) __asm__("pread");
 ssize_t duck_pread(int fd, void *to, size_t len, off_t at)
 {
-	return duck_stream_pread(fd, to, len, at);
+	return scan_stream_pread(fd, to, len, at);
 }
 
 int main(int argc, char **argv)

@@ -8,7 +8,7 @@
 #include "engine/executor/input/warm.h"
 #include "engine/executor/task/parse.h"
 #include "engine/executor/process/sandbox.h"
-#include "engine/executor/process/stream.h"
+#include "engine/executor/scan/stream.h"
 #include "engine/executor/task/task.h"
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/frame.h"
@@ -170,7 +170,7 @@ static void remove_job(struct server *s, struct job *job)
 
 static void run_job(struct server *s, struct job *job)
 {
-	struct duck_stream *stream = duck_stream_open(job->request, &job->task.session.cancelled);
+	struct scan_stream *stream = scan_stream_open(job->request, &job->task.session.cancelled);
 	/* It is no task for the meter, or a query that arrives meanwhile would get fewer threads. */
 	json_t *j = data_is(job->request, "output.kind", "warm")
 	                    ? duck_warm(json_object_get(job->request, "output"),
@@ -180,7 +180,7 @@ static void run_job(struct server *s, struct job *job)
 	remove_job(s, job); /* nobody cancels it from here on */
 	(void)pthread_mutex_unlock(&s->lock);
 	duck_task_close(&job->task);
-	duck_stream_close(stream);
+	scan_stream_close(stream);
 	struct err err = ERR_INIT;
 	/* Another statement broke it: without an answer this one runs again in the next executor. */
 	bool innocent = atomic_load(&s->duck->broken) &&

@@ -40,7 +40,7 @@ static json_t *donors_of(const struct run *r, const struct run_task *t)
 	bool reads = false;
 	size_t n = 0;
 	DATA_EACH(input, r->d->stages[t->stage].tasks[t->task].inputs)
-		reads |= data_is(input, "kind", "objects");
+		reads |= data_is(input, "kind", "objects") || data_is(input, "kind", "lake");
 	autofree struct coord_node *nodes = reads && r->job->compute_nodes
 	                                            ? r->job->compute_nodes(r->job->nodes_arg, &n)
 	                                            : NULL;

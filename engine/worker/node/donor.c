@@ -11,12 +11,9 @@
 #include "lib/data/json.h"
 
 enum {
-	LEAST_BYTES = 64 * 1024, /* a smaller object is converted as quickly */
-	EXPANSION_MAX = 64,      /* of a segment, relative to its object */
-	IDLE_MS = 2000,
+	EXPANSION_MAX = 64, /* of a segment, relative to its object */
 	MISSES_MAX = 16,
 	COLD_PAUSE_MS = 2000,
-	FAILED_PAUSE_MS = 60 * 1000,
 };
 
 struct copy {
@@ -49,7 +46,7 @@ static int ask(struct copy *p, const char *donor, const char *message, struct er
 		                        .body = str_of(message),
 		                        .content_type = "application/json",
 		                        .by = p->ctx->by,
-		                        .idle_timeout_ms = IDLE_MS,
+		                        .idle_timeout_ms = NODE_DONOR_IDLE_MS,
 		                        .on_body = take_body,
 		                        .should_stop = is_stopped,
 		                        .arg = p };
@@ -78,7 +75,8 @@ struct store_cached *node_donor_fetch(struct node_ctx *c, const char *name, int6
 	struct store_cache *cache = c->node->cache;
 	struct node_donors *state = &c->node->donors;
 	const json_t *donors = json_object_get(c->bucket, "donors");
-	if (!json_array_size(donors) || bytes < LEAST_BYTES || clock_mono_ms() < state->resume_ms)
+	if (!json_array_size(donors) || bytes < NODE_DONOR_LEAST_BYTES ||
+	    clock_mono_ms() < state->resume_ms)
 		return NULL;
 	/* Its own segment may have columns that the other's lacks. */
 	struct store_cached *own = store_cache_segment(cache, name);
@@ -101,7 +99,7 @@ struct store_cached *node_donor_fetch(struct node_ctx *c, const char *name, int6
 	(void)unlink(path);
 	if (rc < 0 && !node_ctx_should_stop(c)) {
 		log_info("could not copy cached columns from another node: %s", err.msg);
-		state->resume_ms = clock_mono_ms() + FAILED_PAUSE_MS;
+		state->resume_ms = clock_mono_ms() + NODE_DONOR_PAUSE_MS;
 	} else if (rc > 0 && ++state->misses % MISSES_MAX == 0) {
 		state->resume_ms = clock_mono_ms() + COLD_PAUSE_MS;
 	} else if (rc == 0) {

@@ -11,7 +11,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { BUCKET_THREADS = 16, COLD_BYTES = 4 << 20 };
+enum { BUCKET_THREADS = 32, COLD_BYTES = 4 << 20 };
 
 enum file_kind {
 	FILE_ROWSET,
@@ -421,8 +421,18 @@ static bool is_remote(struct node_ctx *c, const struct file *f)
 		return json_object_get(f->from, "stored") ||
 		       (json_object_get(f->from, "addr") && !json_object_get(f->from, "data") &&
 		        !node_is_self(c->node, data_text(f->from, "addr")));
-	if (f->kind != FILE_ROWSET || f->path)
-		return !f->path;
+	if (f->path)
+		return false;
+	if (f->kind == FILE_OBJECT)
+		return !node_object_is_known(
+			c, &(struct node_object){ .s3 = f->s3, .object = f->from });
+	if (f->kind == FILE_LAKE)
+		return data_get(f->input, "lake.jdbc") || data_get(f->from, "lake.gone.0") ||
+		       !node_object_is_known(
+			       c,
+			       &(struct node_object){ .lake = f->input,
+		                                      .object = f->from,
+		                                      .owner = data_text(f->input, "lake.owner") });
 	autofree char *name = node_foreign_name(&f->rowset);
 	struct store_cached *copy =
 		store_cache_find(c->node->cache, STORE_CACHE_ROWSET, name, f->rowset.bytes);
@@ -438,8 +448,10 @@ static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
 	for (size_t i = 0; i < all->files.n; i++) {
 		const struct file *f = &all->files.v[i];
 		far += is_remote(c, f);
-		most = f->kind == FILE_LAKE || json_object_get(f->from, "stored") ? BUCKET_THREADS
-		                                                                  : most;
+		most = f->kind == FILE_LAKE || f->kind == FILE_OBJECT ||
+		                       json_object_get(f->from, "stored")
+		               ? BUCKET_THREADS
+		               : most;
 	}
 	return node_s3_wait(c).serial ? 1 : far < most ? far : most;
 }
@@ -521,7 +533,7 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 {
 	if (!all)
 		return;
-	if (all->given && !c->stream_failed && failed_strangely(c))
+	if (all->given && failed_strangely(c))
 		find_damage(c, all);
 	for (size_t i = 0; i < all->files.n; i++) {
 		struct file *f = &all->files.v[i];

@@ -10,7 +10,7 @@
 
 #include "engine/common/formats/field_merge.h"
 #include "engine/common/formats/parquet.h"
-#include "engine/worker/node/node_priv.h"
+#include "engine/worker/node/download.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
 #include "lib/data/unpack.h"
@@ -110,11 +110,13 @@ static int sample_csv(struct found *f, const json_t *object, struct sample *s)
 	                       data_get_int(f->request, "sample_rows", 1), &s->err);
 }
 
-static int sample_parquet(const char *path, int64_t bytes, struct sample *s)
+static int sample_parquet(struct node_ctx *c, const struct node_object *o, struct sample *s)
 {
-	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	_cleanup_(node_download_release) struct node_download d;
 	_cleanup_buf_ struct buf footer = { 0 };
-	int rc = parquet_footer_read(fd, bytes, &footer, &s->err);
+	int rc = node_download_init(&d, c, o, &s->err);
+	if (rc == 0)
+		rc = node_download_footer(&d, &footer, &s->err);
 	return rc < 0 ? rc : parquet_fields(buf_str(&footer), &s->fields, &s->err);
 }
 
@@ -151,12 +153,11 @@ static void sample(void *arg, size_t i)
 		                       .owner = data_get_str(f->request, "owner"),
 		                       .whole = data_is(f->request, "format", "orc") };
 	struct node_object_file file = { 0 };
-	int rc = data_is(f->request, "format", "csv")
-	                 ? sample_csv(f, o.object, s)
-	                 : node_object_fetch(f->ctx, &o, &file, &s->err);
+	int rc = data_is(f->request, "format", "csv") ? sample_csv(f, o.object, s)
+	         : o.whole ? node_object_fetch(f->ctx, &o, &file, &s->err)
+	                   : sample_parquet(f->ctx, &o, s);
 	if (file.cached) {
-		rc = o.whole ? sample_orc(f->ctx, file.path, s)
-		             : sample_parquet(file.path, data_get_int(o.object, "bytes", 0), s);
+		rc = sample_orc(f->ctx, file.path, s);
 		store_cache_release(f->ctx->node->cache, file.cached);
 		free(file.path);
 	}

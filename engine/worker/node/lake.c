@@ -1,12 +1,9 @@
 /* Reads files of external tables through the cache. A Parquet file's column names come from its footer. */
 #include <errno.h>
-#include <fcntl.h>
 
 #include "engine/common/formats/field.h"
-#include "engine/common/formats/parquet.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/jdbc.h"
-#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 struct get {
@@ -41,19 +38,6 @@ static int pin(struct get *g, struct node_object o, json_t *item)
 	                        json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
 }
 
-static int read_fields(struct get *g, int64_t bytes, json_t **ret)
-{
-	_cleanup_(fd_closep) int fd = open(data_text(g->file->item, "path"), O_RDONLY | O_CLOEXEC);
-	_cleanup_buf_ struct buf footer = { 0 };
-	int rc = fd < 0 ? err_errno(&g->err, "its copy")
-	                : parquet_footer_read(fd, bytes, &footer, &g->err);
-	if (rc == 0)
-		rc = parquet_fields(buf_str(&footer), ret, &g->err);
-	if (rc < 0) /* somebody may mend it */
-		store_cache_condemn(g->ctx->node->cache, g->file->pinned.v[g->file->pinned.n - 1]);
-	return rc < 0 ? err_wrap(&g->err, "%s", data_text(g->file->item, "shown")) : 0;
-}
-
 /* False: one of them cannot be kept decoded. */
 static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
 {
@@ -75,9 +59,10 @@ static int pin_parquet(struct get *g, const json_t *object)
 {
 	_cleanup_json_ json_t *all = NULL, *read = json_array();
 	json_t *item = g->file->item;
-	int rc = pin(g, (struct node_object){ .object = object }, item);
-	if (rc == 0)
-		rc = read_fields(g, data_get_int(object, "bytes", 0), &all);
+	const struct node_object footer = { .lake = g->input,
+		                            .object = object,
+		                            .owner = data_text(g->input, "lake.owner") };
+	int rc = node_object_fields(g->ctx, &footer, &all, &g->err);
 	if (rc < 0)
 		return rc;
 	bool plain = add_read(all, data_get(g->input, "lake.fields"), read), positions = false;
@@ -92,13 +77,10 @@ static int pin_parquet(struct get *g, const json_t *object)
 		               "supported");
 	json_object_update_new(item, json_pack("{s:O, s:b}", "fields", read, "alone",
 	                                       field_by_name(all, "file_index") != NULL));
-	struct store_cached *footer = g->file->pinned.v[--g->file->pinned.n];
-	rc = pin(g,
-	         (struct node_object){
-			 .object = object, .columns = read, .packed = !plain || positions },
-	         item);
-	store_cache_release(g->ctx->node->cache, footer);
-	return rc;
+	return pin(g,
+	           (struct node_object){
+			   .object = object, .columns = read, .packed = !plain || positions },
+	           item);
 }
 
 int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,

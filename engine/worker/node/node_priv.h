@@ -37,7 +37,8 @@ struct node_counters {
 	atomic_uint_fast64_t foreign_asked, foreign_bytes;
 	atomic_uint_fast64_t columns_made, columns_read; /* native files of objects */
 	atomic_uint_fast64_t warmed_pages;
-	struct s3_usage bucket; /* of tasks that have ended */
+	atomic_uint_fast64_t object_bytes, cache_damaged; /* downloaded; reads that met damage */
+	struct s3_usage bucket;                           /* of tasks that have ended */
 };
 
 struct map;
@@ -149,8 +150,8 @@ struct node_ctx {
 	const json_t *bucket;   /* of a task (rpc.h); may be NULL */
 	int64_t began_ms;       /* of a task; monotonic */
 	struct s3_usage usage;
-	struct node_stream *stream; /* NULL: objects are downloaded before they are read */
-	bool stream_failed;
+	struct node_stream *stream;   /* NULL: objects are downloaded before they are read */
+	struct node_uploads *uploads; /* NULL: objects are uploaded after the executor has ended */
 };
 /* The steps fail with -1 and ctx->fail filled. */
 int node_ctx_fail(struct node_ctx *c, const char *code, bool retryable, const char *fmt, ...)
@@ -198,7 +199,7 @@ char *node_foreign_name(const struct store_rowset *rowset);
 struct node_object {
 	const struct s3_target *s3;
 	const json_t *lake;             /* in place of s3: the input of an external table */
-	const json_t *object, *columns; /* NULL: its footer */
+	const json_t *object, *columns; /* [{name, type}…] that are read; may be NULL */
 	const char *owner;              /* nobody else gets this copy; may be NULL */
 	bool whole, packed /* never decoded */;
 	bool keyed;         /* of a table with delete vectors: it is decoded at once */
@@ -206,35 +207,27 @@ struct node_object {
 	bool uncached;      /* only its footer is added to the cache */
 	bool numbered;      /* the scan needs the position of each row */
 };
-/* A Parquet file in which other columns may be missing, a segment (native), or a stub (stream.h). */
+/* A stub (stream.h), a whole file, or a segment (native). */
 struct node_object_file {
 	char *path;                  /* malloc'd */
-	struct store_cached *cached; /* pinned; NULL for a stub */
+	struct store_cached *cached; /* pinned */
 	bool native;
 	struct store_cached *keys; /* pinned: a segment with the keys of a Parquet file, or NULL */
 	json_t *stored;            /* owned: exec/request.h's, or NULL */
 };
 /* Moves a segment with the rows of a new object into the cache, if that has room. */
 void node_object_add_segment(struct node_ctx *c, const struct s3_target *s3, const char *key,
-                             const char *etag, const char *path);
+                             const struct s3_object *known, const char *path);
 /* The cached segment with the columns, pinned, or NULL. It does no I/O on object storage. */
 struct store_cached *node_object_segment(struct node_ctx *c, const struct node_object *o);
 int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
                       struct err *err);
-struct node_read {
-	struct s3_range range;
-	bool first; /* of this object in its task */
-	/* Called for the parts of the range in order, each with a file that has it. */
-	int (*send)(void *arg, int fd, struct s3_range part, struct err *err);
-	void *arg;
-};
-int node_object_read(struct node_ctx *c, const struct node_object *o, const struct node_read *r,
-                     struct err *err);
-/* Downloads an aligned range into the data cache. A failure is left to the read that needs the range. */
-void node_object_read_ahead(struct node_ctx *c, const struct node_object *o, struct s3_range range,
-                            const atomic_bool *abandoned);
-/* Whether the cached object at path, `size` bytes long, has all that is read of these columns. */
-bool node_object_has(const char *path, int64_t size, const json_t *columns);
+/* Whether node_object_fetch() most likely returns without a download. */
+bool node_object_is_known(struct node_ctx *c, const struct node_object *o);
+/* The columns of a Parquet object, as field.h has them. Other tasks share *ret, so it must not be changed.
+ * -EBADMSG: the footer cannot be parsed. Errors name the object. */
+int node_object_fields(struct node_ctx *c, const struct node_object *o, json_t **ret,
+                       struct err *err);
 
 /* == lake.c ================================================================================================== */
 struct node_lake_file {

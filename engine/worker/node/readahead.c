@@ -2,63 +2,84 @@
 
 #include <sys/param.h>
 
-struct readahead node_readahead_of(const struct store_holes *missing)
+/* A request costs more than so many unwanted bytes. Columns are announced in any order, so several chunks are tried. */
+enum { GAP_MAX = 32 * 1024, MERGE_CHUNKS = 8 };
+
+static bool merge(struct readahead *r, uint32_t object, struct s3_range range)
 {
-	struct readahead r = { 0 };
-	for (size_t i = 0; i < missing->ranges.n; i++) {
-		struct s3_range hole = missing->ranges.v[i];
-		for (int64_t at = hole.at; at < hole.end; at += READAHEAD_CHUNK) {
-			struct readahead_chunk c = { .range = { at, MIN(at + READAHEAD_CHUNK,
-				                                        hole.end) } };
-			vec_push(&r.chunks, c);
+	for (size_t i = r->chunks.n - MIN(r->chunks.n, MERGE_CHUNKS); i < r->chunks.n; i++) {
+		struct readahead_chunk *c = &r->chunks.v[i];
+		const struct s3_range both = { MIN(c->range.at, range.at),
+			                       MAX(c->range.end, range.end) };
+		if (c->object == object && !c->guess && !c->started && !c->read &&
+		    range.at <= c->range.end + GAP_MAX && c->range.at <= range.end + GAP_MAX &&
+		    both.end - both.at <= MIN(READAHEAD_CHUNK, r->window)) {
+			c->range = both;
+			return true;
 		}
 	}
-	return r;
+	return false;
+}
+
+void node_readahead_add(struct readahead *r, uint32_t object, struct s3_range range, bool guess)
+{
+	while (r->last.n <= object)
+		vec_push(&r->last, 0);
+	if (!guess && merge(r, object, range))
+		return;
+	for (int64_t at = range.at; at < range.end && r->chunks.n < READAHEAD_LIST_MAX;
+	     at += READAHEAD_CHUNK) {
+		*vec_more(&r->chunks) =
+			(struct readahead_chunk){ { at, MIN(at + READAHEAD_CHUNK, range.end) },
+			                          object,
+			                          guess,
+			                          .previous = r->last.v[object] };
+		r->last.v[object] = r->chunks.n;
+	}
+}
+
+bool node_readahead_read(struct readahead *r, uint32_t object, struct s3_range read)
+{
+	bool listed = false;
+	for (size_t i = object < r->last.n ? r->last.v[object] : 0; i;
+	     i = r->chunks.v[i - 1].previous) {
+		struct readahead_chunk *c = &r->chunks.v[i - 1];
+		const int64_t shared = MIN(c->range.end, read.end) - MAX(c->range.at, read.at);
+		if (shared <= 0)
+			continue;
+		if (c->guess && c->started && !c->read)
+			r->unread_guesses -= c->range.end - c->range.at;
+		if (!c->guess && !c->started && shared < c->range.end - c->range.at && r->window) {
+			c->started = true;
+			r->start(r->arg, object, c->range);
+		}
+		c->read = true;
+		r->read += shared;
+		r->position = listed ? r->position : i;
+		listed = true;
+	}
+	return listed;
+}
+
+void node_readahead_advance(struct readahead *r)
+{
+	int64_t left = MIN(r->window, READAHEAD_FIRST + 2 * r->read);
+	for (size_t i = r->position; i < MIN(r->chunks.n, r->position + READAHEAD_CHUNKS); i++) {
+		struct readahead_chunk *c = &r->chunks.v[i];
+		const int64_t bytes = c->range.end - c->range.at;
+		left -= bytes;
+		if (c->started || c->read)
+			continue;
+		if (left < 0 || (c->guess && r->unread_guesses + bytes > r->read / 2))
+			break;
+		r->unread_guesses += c->guess ? bytes : 0;
+		c->started = true;
+		r->start(r->arg, c->object, c->range);
+	}
 }
 
 void node_readahead_release(struct readahead *r)
 {
 	vec_free(&r->chunks);
-}
-
-static size_t first_ending_after(const struct readahead *r, int64_t at)
-{
-	size_t low = 0;
-	for (size_t high = r->chunks.n; low < high;) {
-		size_t middle = low + (high - low) / 2;
-		if (r->chunks.v[middle].range.end <= at)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
-size_t node_readahead_after(struct readahead *r, struct readahead_budget *b, struct s3_range read,
-                            struct s3_range *out, size_t max)
-{
-	size_t first = first_ending_after(r, read.at), i = first, n = 0;
-	for (; i < r->chunks.n && r->chunks.v[i].range.at < read.end; i++) {
-		struct readahead_chunk *c = &r->chunks.v[i];
-		b->read += MIN(c->range.end, read.end) - MAX(c->range.at, read.at);
-		if (c->state == READAHEAD_STARTED)
-			b->unread -= c->range.end - c->range.at;
-		c->state = READAHEAD_READ;
-	}
-	if (i == first) /* a query that is served from the cache downloads nothing */
-		return 0;
-	int64_t ahead = 0;
-	for (size_t end = MIN(r->chunks.n, i + READAHEAD_CHUNKS); i < end && n < max; i++) {
-		struct readahead_chunk *c = &r->chunks.v[i];
-		int64_t bytes = c->range.end - c->range.at;
-		ahead += bytes;
-		if (c->state != READAHEAD_MISSING)
-			continue;
-		if (ahead > b->window || b->unread + bytes > b->read / 2)
-			break;
-		b->unread += bytes;
-		c->state = READAHEAD_STARTED;
-		out[n++] = c->range;
-	}
-	return n;
+	vec_free(&r->last);
 }

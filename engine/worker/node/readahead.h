@@ -1,34 +1,45 @@
-/* Decides which ranges of an object to download before a scan asks for them. Only the executor knows which row groups it will
- * skip, so the ranges that it has not asked for are limited to half of what it has read.
+/* Decides which ranges of a task's objects to download before its scans ask for them.
  *
- * Thread: not safe. */
+ * The ranges form one list in the order of their expected use, and a read starts those that follow it, also of other objects.
+ * The distance grows with the bytes read, so a scan that ends early wastes little. DuckDB's reader announces nothing and may skip
+ * row groups, so its ranges are guesses, and the unread ones are limited to half of what has been read.
+ * Thread: not safe. Limits: READAHEAD_LIST_MAX ranges; later ones are read on demand. */
 #ifndef ROOST_ENGINE_NODE_READAHEAD_H
 #define ROOST_ENGINE_NODE_READAHEAD_H
 
-#include "engine/worker/store/sparse.h"
+#include "engine/common/s3/s3.h"
+#include "lib/base/vec.h"
 
-enum { READAHEAD_CHUNK = 2 * 1024 * 1024, READAHEAD_CHUNKS = 16 };
-
-/* Shared by the objects of a task. */
-struct readahead_budget {
-	int64_t window; /* bytes ahead of one read */
-	int64_t read, unread;
+enum {
+	READAHEAD_CHUNK = 2 * 1024 * 1024,
+	READAHEAD_CHUNKS = 64, /* ahead of one read */
+	READAHEAD_FIRST = 16 * 1024 * 1024,
+	READAHEAD_LIST_MAX = 1 << 20,
 };
 
 struct readahead_chunk {
 	struct s3_range range;
-	enum { READAHEAD_MISSING, READAHEAD_STARTED, READAHEAD_READ } state;
+	uint32_t object;
+	bool guess, started, read;
+	size_t previous; /* of the same object, counted from 1 */
 };
 
 struct readahead {
+	int64_t window; /* the most bytes ahead of one read */
+	void (*start)(void *arg, uint32_t object, struct s3_range range);
+	void *arg;
+	/* Its own. */
 	VEC(struct readahead_chunk) chunks;
+	VEC(size_t) last; /* by object: its last chunk, counted from 1 */
+	size_t position;  /* after the latest read */
+	int64_t read, unread_guesses;
 };
 
-/* missing: the uncached ranges of the scanned columns, in ascending order. */
-struct readahead node_readahead_of(const struct store_holes *missing);
+void node_readahead_add(struct readahead *r, uint32_t object, struct s3_range range, bool guess);
+/* Returns whether the range touches the list. */
+bool node_readahead_read(struct readahead *r, uint32_t object, struct s3_range read);
+/* Starts the downloads that are due. */
+void node_readahead_advance(struct readahead *r);
 void node_readahead_release(struct readahead *r);
-/* Records a read, and returns the number of ranges to download, at most `max`. */
-size_t node_readahead_after(struct readahead *r, struct readahead_budget *b, struct s3_range read,
-                            struct s3_range *out, size_t max);
 
 #endif

@@ -5,6 +5,7 @@
 #include "engine/worker/node/activity.h"
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/jdbc.h"
+#include "engine/worker/node/upload.h"
 #include "engine/worker/node/warm.h"
 #include "lib/data/json.h"
 
@@ -86,7 +87,7 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 	if ((combine ? node_combine(c, combine, request, &reply)
 	             : node_run_exec(c, TAKE_PTR(request), &reply)) < 0)
 		return -1;
-	if (node_ctx_failed(c)) /* by a streamed read */
+	if (node_ctx_failed(c)) /* by an upload */
 		return -1;
 	*ret_answer = answer_of(reply);
 	if (data_is(task->output, "kind", "exchange") && !json_object_get(task->body, "kept"))
@@ -111,13 +112,19 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	_cleanup_json_ json_t *inputs = NULL;
 	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
 	int64_t began = clock_mono_us();
-	c->stream = node_stream_new(c, task->ahead);
+	c->uploads = node_uploads_new(c, task->output);
+	c->stream =
+		node_stream_new(c, json_object_get(task->output, "compaction") ? NODE_STREAM_ONCE
+	                                                                       : NODE_STREAM_QUERY);
 	int rc = task->ahead && node_jdbc_among(task->inputs)
 	                 ? 0
 	                 : node_fetch(c, task->inputs, &inputs, &held);
-	if (rc == 0 && !task->ahead)
+	if (rc == 0 && task->ahead)
+		node_stream_prefetch(c->stream);
+	else if (rc == 0)
 		rc = run_with_inputs(c, task, inputs, &answer);
 	node_stream_free(TAKE_PTR(c->stream));
+	node_uploads_free(TAKE_PTR(c->uploads));
 	node_bucket_account(c, answer);
 	if (!task->ahead)
 		node_activity_task(task->output, rc == 0 ? answer : NULL, clock_mono_us() - began);

@@ -9,13 +9,10 @@
 #include "engine/common/rowset.h"
 #include "engine/common/segment/segment.h"
 #include "engine/worker/node/running.h"
+#include "engine/worker/node/upload.h"
 #include "engine/worker/node/warm.h"
 #include "lib/base/fd.h"
-#include "lib/base/thread.h"
-#include "lib/base/vec.h"
 #include "lib/data/json.h"
-
-enum { SINK_THREADS = 8 };
 
 static bool is_kind(const json_t *output, const char *kind)
 {
@@ -137,105 +134,17 @@ static int finish_rowsets(struct node_ctx *c, const json_t *output, const json_t
 }
 
 /* == objects ================================================================================================= */
-struct object_out {
-	const char *path, *segment;
-	char *key;
-	int64_t rows;
-	const json_t *partition, *bounds, *bucket, *marks;
-	struct s3_object object;
-};
-
-struct objects {
-	struct node_ctx *ctx;
-	struct s3_target s3;
-	VEC(struct object_out) made;
-};
-
-static void put_one(void *arg, size_t i)
-{
-	struct objects *all = arg;
-	struct node_ctx *c = all->ctx;
-	struct object_out *out = &all->made.v[i];
-	struct err err = ERR_INIT;
-	const struct s3_wait wait = {
-		.by = c->by, .should_stop = node_ctx_should_stop, .arg = c, .usage = &c->usage
-	};
-	if (node_ctx_failed(c))
-		return;
-	struct s3_client *client = node_s3_take(c->node, &err);
-	int rc = client ? s3_put_file(client, &all->s3, out->key, out->path, true, &wait,
-	                              &out->object, &err)
-	                : -EIO;
-	node_s3_give(c->node, client);
-	if (rc < 0)
-		(void)node_ctx_fail_err(c, &err);
-	else if (rc == S3_EXISTS)
-		(void)node_ctx_fail(c, RPC_E_INTERNAL, true,
-		                    "s3://%s/%s: is there already with other bytes", all->s3.bucket,
-		                    out->key);
-	else if (out->segment && c->node->config.role == NODE_CN) /* BEs read no objects */
-		node_object_add_segment(c, &all->s3, out->key, out->object.etag, out->segment);
-}
-
-/* The key names the attempt, so that two attempts never meet, and a random part, so that a repeat after a restart of
- * the query's ids does not either. */
-static int list_objects(struct objects *all, const json_t *output, const json_t *reply)
-{
-	const struct node_ctx *c = all->ctx;
-	size_t i;
-	json_t *made;
-	char nonce[9];
-	fd_random_hex(nonce, 4);
-	json_array_foreach(json_object_get(reply, "objects"), i, made)
-	{
-		struct object_out *out = vec_more(&all->made);
-		*out = (struct object_out){ .path = made_path(all->ctx, made, "path"),
-			                    .rows = data_get_int(made, "rows", 0),
-			                    .bounds = json_object_get(made, "bounds"),
-			                    .marks = json_object_get(made, "marks"),
-			                    .bucket = json_object_get(made, "bucket"),
-			                    .partition = json_object_get(made, "partition") };
-		if (json_object_get(made, "segment"))
-			out->segment = made_path(all->ctx, made, "segment");
-		if (node_ctx_failed(all->ctx))
-			return -1;
-		out->key =
-			xasprintf("%s%s%s%s-%d-%d-%d-%s-%zu.%s", data_text(output, "prefix"),
-		                  data_text(made, "directory"), data_text(output, "unload.name"),
-		                  c->id.query, c->id.stage, c->id.task, c->id.attempt, nonce, i,
-		                  data_get(output, "unload") ? data_text(output, "unload.extension")
-		                  : out->marks               ? "vector"
-		                                             : "parquet");
-	}
-	return 0;
-}
-
 static int finish_objects(struct node_ctx *c, const json_t *output, const json_t *reply,
                           json_t *list)
 {
-	struct objects all = { .ctx = c };
-	struct err err = ERR_INIT;
-	if (s3_target_decode(json_object_get(output, "s3"), &all.s3, &err) < 0)
-		return node_ctx_fail_err(c, &err);
-	int rc = list_objects(&all, output, reply);
-	if (rc == 0) {
-		thread_each(all.made.n, SINK_THREADS, put_one, &all);
-		rc = node_ctx_failed(c) ? -1 : 0;
-	}
-	for (size_t i = 0; i < all.made.n; i++) {
-		const struct object_out *out = &all.made.v[i];
-		if (rc == 0)
-			(void)json_array_append_new(
-				list, json_pack("{s:O*, s:O*, s:s, s:s, s:I, s:I, s:O*, s:O*}",
-			                        "bounds", out->bounds, "bucket", out->bucket, "key",
-			                        out->key, "etag", out->object.etag, "bytes",
-			                        (json_int_t)out->object.bytes, "rows",
-			                        (json_int_t)out->rows, "partition", out->partition,
-			                        "marks", out->marks));
-		free(out->key);
-	}
-	vec_free(&all.made);
-	s3_target_free(&all.s3);
+	const json_t *objects = json_object_get(reply, "objects");
+	DATA_EACH(made, objects)
+		if (!made_path(c, made, "path") ||
+		    (json_object_get(made, "segment") && !made_path(c, made, "segment")))
+			return -1;
+	struct node_uploads *own = c->uploads ? NULL : node_uploads_new(c, output);
+	int rc = node_uploads_finish(own ? own : c->uploads, objects, list);
+	node_uploads_free(own);
 	return rc;
 }
 

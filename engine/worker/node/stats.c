@@ -117,7 +117,7 @@ static int make(struct node_ctx *request, const struct data_file *p, struct cols
 	if (fd_mkdir_p(scratch, 0700, &err) < 0)
 		return node_ctx_fail_err(c, &err);
 	c->scratch = scratch;
-	c->stream = node_stream_new(c, false);
+	c->stream = node_stream_new(c, NODE_STREAM_ONCE);
 	struct node_inputs *held = NULL;
 	json_t *inputs = NULL;
 	_cleanup_json_ json_t *list = json_pack("[O]", p->input);

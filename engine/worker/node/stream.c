@@ -2,220 +2,498 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "engine/common/exec/stream.h"
+#include "engine/worker/node/donor.h"
+#include "engine/worker/node/download.h"
 #include "engine/worker/node/readahead.h"
+#include "engine/worker/node/stub.h"
+#include "engine/worker/node/upload.h"
 #include "lib/base/fd.h"
+#include "lib/base/log.h"
+#include "lib/base/map.h"
+#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { PREFETCH_BYTES = 64 * 1024 * 1024, SEND_BYTES = 64 * 1024 };
-enum { WINDOWS_PER_CACHE = 32 }; /* so that what is read ahead is not evicted before its use */
+enum {
+	PREFETCH_BYTES = 64 * 1024 * 1024,
+	WINDOWS_PER_CACHE = 32, /* so that what is read ahead is not evicted before its use */
+	AHEAD_THREADS = 32,
+	FAILURE_MS =
+		1000, /* for so long, a download that has exhausted its retries is not repeated */
+	END_OF_CALLS = UINT16_MAX,
+};
 
 struct file {
 	struct node_object object;
-	json_t *columns;
-	atomic_bool read;
-	struct readahead readahead;
+	json_t *description; /* owns object.object */
+	json_t *lacking;     /* [{name}…]: the columns that are read, and have no cached pieces */
+	struct store_cached *stub;
+	bool read, announced, guessed;
 };
 
 struct node_stream {
 	struct node_ctx *ctx;
-	bool ahead;
-	pthread_mutex_t
-		lock; /* until the start, after which the listener owns the read-ahead state */
+	enum node_stream_use use;
+	int64_t began_ms;
+	pthread_mutex_t lock; /* until the start, after which the listener owns what follows */
 	int64_t prefetched;
-	VEC(struct file) files;
-	char token[EXEC_TOKEN_LEN + 1];
-	char *request_path;
-	int requests;
-	struct node_pool *listener, *readers, *ahead_readers;
-	struct readahead_budget budget;
+	VEC(struct file *) files;
+	struct map *by_stub;
+	char *call_path;
+	int calls, lanes[EXEC_LANES];
+	struct node_pool *listener, *servers, *ahead_readers;
+	struct readahead readahead;
 	atomic_bool ended;
 };
 
 struct job {
 	struct node_stream *stream;
-	struct exec_read read;
-	int lane;
+	struct exec_call call;
 };
 
-struct node_stream *node_stream_new(struct node_ctx *c, bool ahead)
+struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use)
 {
-	if (!c->scratch || !store_cache_sparse(c->node->cache))
+	if (!c->scratch)
 		return NULL;
 	struct node_stream *s = xmalloc(sizeof(*s));
-	*s = (struct node_stream){ c, ahead, PTHREAD_MUTEX_INITIALIZER, .requests = -1 };
+	*s = (struct node_stream){ c,
+		                   use,
+		                   clock_mono_ms(),
+		                   PTHREAD_MUTEX_INITIALIZER,
+		                   .by_stub = map_new(NULL),
+		                   .calls = -1,
+		                   .lanes = { [0 ... EXEC_LANES - 1] = -1 } };
 	return s;
 }
 
-bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes, bool hot)
+static int open_fifo(const char *path)
+{
+	return mkfifo(path, 0600) == 0 ? open(path, EXEC_FIFO_FLAGS) : -1;
+}
+
+static bool open_calls(struct node_stream *s)
 {
 	pthread_mutex_lock(&s->lock);
-	bool may = (hot || s->ahead) && s->prefetched + bytes <= PREFETCH_BYTES;
+	if (!s->call_path) {
+		s->call_path = xasprintf(EXEC_CALL_FIFO, s->ctx->scratch);
+		s->calls = open_fifo(s->call_path);
+	}
+	pthread_mutex_unlock(&s->lock);
+	return s->calls >= 0;
+}
+
+bool node_stream_reads(struct node_stream *s)
+{
+	return s && store_cache_sparse(s->ctx->node->cache) && open_calls(s);
+}
+
+bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes)
+{
+	pthread_mutex_lock(&s->lock);
+	bool may = s->prefetched + bytes <= PREFETCH_BYTES;
 	s->prefetched += may ? bytes : 0;
 	pthread_mutex_unlock(&s->lock);
 	return may;
 }
 
-static void make_fifos(struct node_stream *s)
+static struct file *file_new(const struct node_object *o, struct store_cached *stub)
 {
-	fd_random_hex(s->token, EXEC_TOKEN_LEN / 2);
-	s->request_path = xasprintf(EXEC_REQUEST_FIFO, s->ctx->scratch);
-	for (unsigned i = 0; i < EXEC_LANES; i++) {
-		autofree char *path = xasprintf(EXEC_LANE_FIFO, s->ctx->scratch, i);
-		if (mkfifo(path, 0600) < 0)
-			return;
-	}
-	if (mkfifo(s->request_path, 0600) == 0)
-		s->requests = open(s->request_path, EXEC_FIFO_FLAGS);
+	struct file *f = xmalloc(sizeof(*f));
+	*f = (struct file){ *o, json_incref((json_t *)(uintptr_t)o->object), json_array(),
+		            .stub = stub };
+	f->object.columns = f->lacking;
+	return f;
 }
 
-char *node_stream_add(struct node_stream *s, const struct node_object *o,
-                      const struct store_holes *missing)
+static bool has_column(const json_t *columns, const char *name)
 {
-	int64_t bytes = data_get_int(o->object, "bytes", 0);
-	struct file file = { .object = *o, .columns = json_deep_copy(o->columns) };
-	file.object.columns = file.columns;
-	if (!o->uncached)
-		file.readahead = node_readahead_of(missing);
+	DATA_EACH(column, columns)
+		if (data_is(column, "name", name))
+			return true;
+	return false;
+}
+
+void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub)
+{
+	struct node *n = s->ctx->node;
+	bool cached = false;
 	pthread_mutex_lock(&s->lock);
-	if (!s->request_path)
-		make_fifos(s);
-	struct exec_stub stub = { .file = (uint32_t)s->files.n };
-	vec_push(&s->files, file);
-	pthread_mutex_unlock(&s->lock);
-	if (s->requests < 0 || bytes < (int64_t)sizeof(stub))
-		return NULL;
-	memcpy(stub.token, s->token, sizeof(stub.token));
-	autofree char *path = xasprintf("%s/stub-%u.parquet", s->ctx->scratch, stub.file);
-	_cleanup_(fd_closep) int fd =
-		open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, EXEC_STUB_MODE);
-	if (fd < 0 || fd_write_all(fd, &stub, sizeof(stub), NULL) < 0 || ftruncate(fd, bytes) < 0)
-		return NULL;
-	return TAKE_PTR(path);
-}
-
-/* The first failure ends all reads. o may be NULL. */
-static void fail(struct node_stream *s, const struct node_object *o, struct err *err)
-{
-	if (atomic_exchange(&s->ended, true))
-		return;
-	s->ctx->stream_failed = true;
-	(void)(o && o->lake ? node_lake_fail(s->ctx, o->lake, err)
-	                    : node_ctx_fail_err(s->ctx, err));
-	(void)unlink(s->request_path);
-}
-
-static int send_range(void *arg, int fd, struct s3_range r, struct err *err)
-{
-	const struct job *j = arg;
-	char bytes[SEND_BYTES];
-	while (r.at < r.end) {
-		if (j->stream->ended)
-			return err_set(err, -ECANCELED, "cancelled");
-		if (poll(&(struct pollfd){ j->lane, POLLOUT, 0 }, 1, EXEC_POLL_MS) <= 0)
-			continue;
-		ssize_t n = pread(fd, bytes, (size_t)MIN(r.end - r.at, SEND_BYTES), r.at);
-		if (n <= 0)
-			return err_set(err, -EIO, "could not read a file of the data cache");
-		n = write(j->lane, bytes, (size_t)n);
-		if (n < 0 && errno != EAGAIN)
-			return err_errno(err, "could not pass data to the executor");
-		r.at += MAX(n, 0);
+	struct file *f = map_get(s->by_stub, store_cached_file(stub));
+	if (!f) {
+		f = file_new(o, store_cache_repin(n->cache, stub));
+		vec_push(&s->files, f);
+		map_put(s->by_stub, store_cached_file(stub), f);
 	}
-	return 0;
+	DATA_EACH(column, o->columns) {
+		const char *name = data_text(column, "name");
+		if (node_stub_use_column(n->cache, stub, name, s->ctx->id.query))
+			cached = true;
+		else if (!has_column(f->lacking, name))
+			json_array_append(f->lacking, column);
+	}
+	pthread_mutex_unlock(&s->lock);
+	n->count.columns_read += cached;
 }
 
-static void serve(void *arg)
+/* == jobs ==================================================================================================== */
+static void send_bytes(const struct job *j, const char *bytes, int64_t len)
 {
-	struct job *j = arg;
-	struct node_stream *s = j->stream;
-	struct file *f = &s->files.v[j->read.file];
-	struct err err = ERR_INIT;
-	autofree char *path = xasprintf(EXEC_LANE_FIFO, s->ctx->scratch, j->read.lane);
-	const struct node_read read = {
-		{ j->read.at, j->read.end }, !atomic_exchange(&f->read, true), send_range, j
-	};
-	j->lane = open(path, EXEC_FIFO_FLAGS);
-	int rc = j->lane < 0 ? err_errno(&err, "%s", path)
-	                     : node_object_read(s->ctx, &f->object, &read, &err);
-	if (rc < 0)
-		fail(s, &f->object, &err);
-	fd_closep(&j->lane);
-	free(j);
+	const int lane = j->stream->lanes[j->call.lane];
+	for (int64_t done = 0; done < len && !j->stream->ended;) {
+		const ssize_t n = write(lane, bytes + done, (size_t)(len - done));
+		if (n < 0)
+			(void)poll(&(struct pollfd){ lane, POLLOUT, 0 }, 1, EXEC_POLL_MS);
+		done += MAX(n, 0);
+	}
 }
 
+static enum exec_reply read_object(struct node_stream *s, const struct file *f,
+                                   struct s3_range range, char *to)
+{
+	_cleanup_(node_download_release) struct node_download d;
+	struct err err = ERR_INIT;
+	const int64_t recently = clock_mono_ms() - FAILURE_MS;
+	int rc = node_download_init(&d, s->ctx, &f->object, &err);
+	d.abandoned = &s->ended;
+	if (node_stub_failed_since(f->stub, MAX(s->began_ms + 1, recently), &err))
+		return EXEC_REPLY_FAILED;
+	if (rc == 0 && node_download_read(&d, range, to, &err) == 0)
+		return EXEC_REPLY_DONE;
+	if (s->ended)
+		return EXEC_REPLY_ENDED;
+	if (err.code == -ECANCELED || deadline_passed(s->ctx->by)) {
+		(void)node_ctx_fail_err(s->ctx, &err);
+		return EXEC_REPLY_ENDED;
+	}
+	node_stub_set_failure(f->stub, &err);
+	return EXEC_REPLY_FAILED;
+}
+
+static void serve_read(void *arg)
+{
+	autofree struct job *j = arg;
+	const struct s3_range range = { j->call.at, j->call.end };
+	autofree char *reply = xmalloc((size_t)(1 + range.end - range.at));
+	*reply = (char)read_object(j->stream, j->stream->files.v[j->call.object], range, reply + 1);
+	send_bytes(j, reply, *reply == EXEC_REPLY_DONE ? 1 + range.end - range.at : 1);
+}
+
+static void serve_upload(void *arg)
+{
+	autofree struct job *j = arg;
+	const char reply = node_uploads_add(j->stream->ctx->uploads, j->call.file) == 0
+	                           ? EXEC_REPLY_DONE
+	                           : EXEC_REPLY_FAILED;
+	send_bytes(j, &reply, 1);
+}
+
+/* A failure is left to the read that needs the range. */
 static void download_ahead(void *arg)
 {
-	struct job *j = arg;
+	autofree struct job *j = arg;
 	struct node_stream *s = j->stream;
-	node_object_read_ahead(s->ctx, &s->files.v[j->read.file].object,
-	                       (struct s3_range){ j->read.at, j->read.end }, &s->ended);
-	free(j);
+	struct s3_range range = { j->call.at, j->call.end };
+	struct err err = ERR_INIT;
+	_cleanup_(node_download_release) struct node_download d;
+	int rc = node_download_init(&d, s->ctx, &s->files.v[j->call.object]->object, &err);
+	d.abandoned = &s->ended;
+	if (rc == 0 && !s->ended)
+		(void)node_download_ahead(&d, &(struct exec_holes){ .ranges = { &range, 1, 1 } },
+		                          &err);
 }
 
 static void start_job(struct node_stream *s, struct node_pool *pool, void (*run)(void *),
-                      struct exec_read r)
+                      const struct exec_call *call)
 {
 	struct job *j = xmalloc(sizeof(*j));
-	*j = (struct job){ s, r, -1 };
+	*j = (struct job){ s, *call };
 	node_pool_run(pool, run, j);
 }
 
-static void read_ahead(struct node_stream *s, const struct exec_read *r)
+/* == calls =================================================================================================== */
+static int64_t size_of(const struct file *f)
 {
-	struct s3_range next[READAHEAD_CHUNKS];
-	size_t n = node_readahead_after(&s->files.v[r->file].readahead, &s->budget,
-	                                (struct s3_range){ r->at, r->end }, next,
-	                                READAHEAD_CHUNKS - node_pool_pending(s->ahead_readers));
-	for (size_t i = 0; i < n; i++)
-		start_job(s, s->ahead_readers, download_ahead,
-		          (struct exec_read){
-				  .file = r->file, .at = next[i].at, .end = next[i].end });
+	return data_get_int(f->description, "bytes", 0);
 }
 
-/* A lane is free again while its last job still writes to the cache, so it can have two. */
-static bool is_valid(const struct node_stream *s, const struct exec_read *r)
+static bool open_blocks(const struct file *f, struct exec_blocks *ret)
 {
-	return r->file < s->files.n && r->lane < EXEC_LANES && r->at >= 0 && r->at < r->end &&
-	       r->end - r->at <= EXEC_READ_MAX &&
-	       r->end <= data_get_int(s->files.v[r->file].object.object, "bytes", 0) &&
-	       node_pool_pending(s->readers) <= 2 * (size_t)EXEC_LANES;
+	return exec_blocks_open(store_cached_path(f->stub), size_of(f), false, ret, NULL) == 0;
 }
 
-static void listen_for_reads(void *arg)
+static void start_ahead(void *arg, uint32_t object, struct s3_range range)
 {
 	struct node_stream *s = arg;
-	struct err err = ERR_INIT;
-	struct exec_read r;
-	while (!s->ended) {
-		if (poll(&(struct pollfd){ s->requests, POLLIN, 0 }, 1, 1000) <= 0)
-			continue;
-		if (read(s->requests, &r, sizeof(r)) != (ssize_t)sizeof(r) || !is_valid(s, &r)) {
-			(void)err_set(&err, -EIO, "the executor requested an invalid range");
-			fail(s, NULL, &err);
-			return;
-		}
-		start_job(s, s->readers, serve, r);
-		read_ahead(s, &r);
+	_cleanup_(exec_blocks_close) struct exec_blocks blocks = EXEC_BLOCKS_INIT;
+	_cleanup_(exec_holes_release) struct exec_holes holes = { 0 };
+	if (open_blocks(s->files.v[object], &blocks))
+		exec_blocks_holes(&blocks, range, &holes);
+	if (holes.bytes || blocks.data < 0)
+		start_job(
+			s, s->ahead_readers, download_ahead,
+			&(struct exec_call){ .object = object, .at = range.at, .end = range.end });
+}
+
+static void find_missing(const struct file *f, struct exec_holes *out)
+{
+	_cleanup_(exec_blocks_close) struct exec_blocks blocks = EXEC_BLOCKS_INIT;
+	if (!f->object.uncached && open_blocks(f, &blocks))
+		(void)node_download_missing(&blocks, f->lacking, out);
+}
+
+static void count_use(const struct node_stream *s, const char *file)
+{
+	store_pins found = { 0 };
+	store_cache_find_all(s->ctx->node->cache, file, &found);
+	for (size_t i = 0; i < found.n; i++)
+		store_cached_read_by(found.v[i], s->ctx->id.query);
+	store_cache_release_all(s->ctx->node->cache, &found);
+}
+
+static void note_read(struct node_stream *s, struct file *f, const struct exec_call *call)
+{
+	_cleanup_(exec_holes_release) struct exec_holes holes = { 0 };
+	if (!f->read) {
+		autofree char *data =
+			exec_object_file(store_cached_file(f->stub), EXEC_DATA_SUFFIX);
+		count_use(s, data);
+		f->read = true;
 	}
+	if (call->op == EXEC_READ && !f->announced && !f->guessed) {
+		find_missing(f, &holes);
+		f->guessed = true;
+	}
+	for (size_t i = 0; i < holes.ranges.n; i++)
+		node_readahead_add(&s->readahead, call->object, holes.ranges.v[i], true);
+	if (node_readahead_read(&s->readahead, call->object,
+	                        (struct s3_range){ call->at, call->end }))
+		node_readahead_advance(&s->readahead);
+}
+
+static void change_piece(const struct node_stream *s, const struct file *f,
+                         const struct exec_call *call)
+{
+	struct node *n = s->ctx->node;
+	autofree char *file = exec_piece_file(store_cached_file(f->stub), call->piece),
+		      *draft = xasprintf(EXEC_DRAFT_FILE, store_cache_making(n->cache), call->file);
+	if (call->op == EXEC_DISCARD_PIECE) {
+		if (!store_cache_drop_all(n->cache, file))
+			return;
+		log_warn("file=%s is damaged, and is decoded again", file);
+		n->count.cache_damaged++;
+	} else if (store_cache_add_file(n->cache, file, draft, &(struct err)ERR_INIT) == 0) {
+		count_use(s, file);
+	} else {
+		(void)unlink(draft);
+	}
+}
+
+/* A lane is free again just before its last job ends, so jobs may outnumber the lanes. */
+static bool serve(struct node_stream *s, void (*run)(void *), const struct exec_call *call)
+{
+	if (call->lane >= EXEC_LANES || node_pool_pending(s->servers) > 2 * (size_t)EXEC_LANES)
+		return false;
+	autofree char *path = xasprintf(EXEC_LANE_FIFO, s->ctx->scratch, (unsigned)call->lane);
+	if (s->lanes[call->lane] < 0)
+		s->lanes[call->lane] = open_fifo(path);
+	if (s->lanes[call->lane] >= 0)
+		start_job(s, s->servers, run, call);
+	return s->lanes[call->lane] >= 0;
+}
+
+static bool handle(struct node_stream *s, const struct exec_call *call)
+{
+	if (call->op == EXEC_UPLOAD)
+		return s->ctx->uploads && serve(s, serve_upload, call);
+	if (call->object >= s->files.n)
+		return false;
+	struct file *f = s->files.v[call->object];
+	const bool inside = call->at >= 0 && call->at < call->end && call->end <= size_of(f);
+	switch (call->op) {
+	case EXEC_READ:
+	case EXEC_HAS_READ:
+		if (!inside || call->end - call->at > EXEC_READ_MAX)
+			return false;
+		note_read(s, f, call);
+		return call->op == EXEC_HAS_READ || serve(s, serve_read, call);
+	case EXEC_WILL_READ:
+		f->announced = true;
+		if (inside && !f->object.uncached)
+			node_readahead_add(&s->readahead, call->object,
+			                   (struct s3_range){ call->at, call->end }, false);
+		return true;
+	case EXEC_ADD_PIECE:
+	case EXEC_DISCARD_PIECE:
+		change_piece(s, f, call);
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* Announcements start downloads only after a pause, so that adjacent ranges become one request. */
+static void listen_for_calls(void *arg)
+{
+	struct node_stream *s = arg;
+	struct exec_call call = { .op = EXEC_READ };
+	for (;;) {
+		const bool last = s->ended;
+		const ssize_t n = read(s->calls, &call, sizeof(call));
+		if (n < 0 ? last : call.op == END_OF_CALLS)
+			return;
+		if (n >= 0 && (n != (ssize_t)sizeof(call) || !handle(s, &call)))
+			break;
+		if (n < 0 && poll(&(struct pollfd){ s->calls, POLLIN, 0 }, 1,
+		                  call.op == EXEC_WILL_READ ? 1 : 1000) == 0) {
+			node_readahead_advance(&s->readahead);
+			call.op = EXEC_READ;
+		}
+	}
+	(void)node_ctx_fail(s->ctx, RPC_E_INTERNAL, true,
+	                    "could not serve a request of the executor");
+	(void)unlink(s->call_path);
+}
+
+/* == start and end =========================================================================================== */
+static void copy_from_donors(const struct node_stream *s)
+{
+	VEC(struct node_wanted) wanted = { 0 };
+	for (size_t i = 0; s->use == NODE_STREAM_QUERY && i < s->files.n; i++) {
+		const struct file *f = s->files.v[i];
+		DATA_EACH(column, f->object.uncached ? NULL : f->lacking)
+			vec_push(&wanted, (struct node_wanted){ f->stub, size_of(f),
+			                                        data_text(column, "name") });
+	}
+	node_donor_copy(s->ctx, wanted.v, wanted.n);
+	vec_free(&wanted);
+}
+
+static void prefetch_file(void *arg, size_t i)
+{
+	struct node_stream *s = arg;
+	struct file *f = s->files.v[i];
+	struct err err = ERR_INIT;
+	_cleanup_(exec_holes_release) struct exec_holes holes = { 0 };
+	_cleanup_(node_download_release) struct node_download d;
+	int rc = node_download_init(&d, s->ctx, &f->object, &err);
+	for (size_t k = json_array_size(f->lacking); k-- > 0;)
+		if (node_stub_use_column(d.cache, f->stub,
+		                         data_text(json_array_get(f->lacking, k), "name"),
+		                         s->ctx->id.query))
+			json_array_remove(f->lacking, k);
+	find_missing(f, &holes);
+	if (rc == 0 && holes.bytes && node_stream_may_prefetch(s, holes.bytes))
+		(void)node_download_ahead(&d, &holes, &err);
+}
+
+void node_stream_prefetch(struct node_stream *s)
+{
+	unsigned lacking = 0;
+	for (size_t i = 0; s && i < s->files.n; i++)
+		lacking += json_array_size(s->files.v[i]->lacking) > 0;
+	if (!lacking)
+		return;
+	copy_from_donors(s);
+	thread_each(s->files.n, node_s3_wait(s->ctx).serial ? 1 : MIN(lacking, S3_PARALLEL),
+	            prefetch_file, s);
+}
+
+/* Also puts the files in the order in which the executor counts them. The columns of an object beyond the capacity would only evict
+ * each other. */
+static void list_stubs(struct node_stream *s, int64_t capacity, json_t *stream)
+{
+	json_t *objects = json_array(), *uncached = json_array();
+	size_t n = 0;
+	for (size_t i = 0; i < s->files.n; i++) {
+		struct file *f = s->files.v[i];
+		if (f->object.uncached || s->use == NODE_STREAM_ONCE || size_of(f) > capacity)
+			continue;
+		s->files.v[i] = s->files.v[n];
+		s->files.v[n++] = f;
+	}
+	for (size_t i = 0; i < s->files.n; i++)
+		json_array_append_new(i < n ? objects : uncached,
+		                      json_string_nocheck(store_cached_path(s->files.v[i]->stub)));
+	json_object_set_new(stream, "objects", objects);
+	json_object_set_new(stream, "uncached", uncached);
 }
 
 json_t *node_stream_start(struct node_stream *s)
 {
-	if (!s || s->requests < 0)
+	if (!s || (!s->files.n && !s->ctx->uploads) || !open_calls(s))
 		return NULL;
-	bool serial = node_s3_wait(s->ctx).serial;
+	struct node_ctx *c = s->ctx;
+	const bool serial = node_s3_wait(c).serial;
 	struct store_cache_stats cache;
-	store_cache_stats(s->ctx->node->cache, &cache);
-	s->budget.window = serial ? 0 : cache.capacity / WINDOWS_PER_CACHE;
-	s->ahead_readers = node_pool_new(READAHEAD_CHUNKS);
-	s->readers = node_pool_new(serial ? 1 : EXEC_LANES);
+	store_cache_stats(c->node->cache, &cache);
+	json_t *stream =
+		json_pack("{s:s, s:s, s:b}", "dir", c->scratch, "making",
+	                  store_cache_making(c->node->cache), "uploads", c->uploads != NULL);
+	list_stubs(s, cache.capacity, stream);
+	copy_from_donors(s);
+	s->readahead =
+		(struct readahead){ .window = serial ? 0 : cache.capacity / WINDOWS_PER_CACHE,
+		                    .start = start_ahead,
+		                    .arg = s };
+	s->ahead_readers = node_pool_new(AHEAD_THREADS);
+	s->servers = node_pool_new(serial ? 1 : EXEC_LANES);
 	s->listener = node_pool_new(1);
-	node_pool_run(s->listener, listen_for_reads, s);
-	return json_pack("{s:s, s:s}", "dir", s->ctx->scratch, "token", s->token);
+	node_pool_run(s->listener, listen_for_calls, s);
+	return stream;
+}
+
+/* The executor knows only that a read has failed. */
+static bool report_failed_read(const struct node_stream *s, const struct file *f)
+{
+	struct node_ctx *c = s->ctx;
+	struct err err;
+	if (!node_stub_failed_since(f->stub, s->began_ms, &err))
+		return false;
+	pthread_mutex_lock(c->fail_lock);
+	*c->fail = (struct node_fail){ 0 };
+	pthread_mutex_unlock(c->fail_lock);
+	(void)(f->object.lake ? node_lake_fail(c, f->object.lake, &err)
+	                      : node_ctx_fail_err(c, &err));
+	return true;
+}
+
+/* An object without checksums may have been damaged in transit, so the next attempt downloads it again. lake.c names its own. */
+static void report_unreadable(const struct node_stream *s, const struct file *f,
+                              const char *message)
+{
+	struct node_ctx *c = s->ctx;
+	const char *path = store_cached_path(f->stub), *at = strstr(message, path);
+	if (!at && fd_exists(path))
+		return;
+	autofree char *base = exec_object_file(store_cached_file(f->stub), ".");
+	(void)store_cache_drop_all(c->node->cache, base);
+	pthread_mutex_lock(c->fail_lock);
+	c->fail->retryable |= strcmp(c->fail->code, RPC_E_SQL) != 0;
+	if (at && !f->object.lake)
+		(void)snprintf(c->fail->message, sizeof(c->fail->message), "%.*ss3://%s/%s%s",
+		               (int)(at - message), message, f->object.s3->bucket,
+		               data_text(f->description, "key"), at + strlen(path));
+	pthread_mutex_unlock(c->fail_lock);
+}
+
+static void explain_failure(const struct node_stream *s)
+{
+	pthread_mutex_lock(s->ctx->fail_lock);
+	const struct node_fail fail = *s->ctx->fail;
+	pthread_mutex_unlock(s->ctx->fail_lock);
+	if (!fail.code || strcmp(fail.code, RPC_E_CANCELLED) == 0 ||
+	    strcmp(fail.code, RPC_E_TIMEOUT) == 0)
+		return;
+	for (size_t i = 0; i < s->files.n; i++)
+		if (report_failed_read(s, s->files.v[i]))
+			return;
+	for (size_t i = 0; i < s->files.n; i++)
+		report_unreadable(s, s->files.v[i], fail.message);
 }
 
 void node_stream_free(struct node_stream *s)
@@ -224,18 +502,26 @@ void node_stream_free(struct node_stream *s)
 		return;
 	s->ended = true;
 	if (s->listener) {
-		(void)unlink(s->request_path);
-		(void)fd_write_all(s->requests, "", 1, NULL); /* wakes the listener */
+		(void)unlink(s->call_path);
+		(void)!write(s->calls, &(struct exec_call){ .op = END_OF_CALLS },
+		             sizeof(struct exec_call));
+		node_pool_free(s->listener);
+		node_pool_free(s->servers);
+		node_pool_free(s->ahead_readers);
+		explain_failure(s);
 	}
-	node_pool_free(s->listener);
-	node_pool_free(s->readers);
-	node_pool_free(s->ahead_readers);
 	for (size_t i = 0; i < s->files.n; i++) {
-		json_decref(s->files.v[i].columns);
-		node_readahead_release(&s->files.v[i].readahead);
+		store_cache_release(s->ctx->node->cache, s->files.v[i]->stub);
+		json_decref(s->files.v[i]->description);
+		json_decref(s->files.v[i]->lacking);
+		free(s->files.v[i]);
 	}
+	for (size_t i = 0; i < EXEC_LANES; i++)
+		fd_closep(&s->lanes[i]);
+	node_readahead_release(&s->readahead);
 	vec_free(&s->files);
-	fd_closep(&s->requests);
-	free(s->request_path);
+	map_free(s->by_stub);
+	fd_closep(&s->calls);
+	free(s->call_path);
 	free(s);
 }

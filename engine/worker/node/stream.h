@@ -1,5 +1,5 @@
-/* The worker's side of engine/common/exec/stream.h: serves the ranges that a task's scans read, from the data cache or from
- * object storage. A cached file is pinned only during a read. A read that fails fails the task.
+/* The worker's side of engine/common/exec/stream.h: serves the ranges that a task's scans miss, downloads ahead of them, adds their
+ * decoded columns to the data cache, and takes the objects that the task has written.
  *
  * Thread: objects are added from any thread, before node_stream_start(). */
 #ifndef ROOST_ENGINE_NODE_STREAM_H
@@ -7,15 +7,21 @@
 
 #include "engine/worker/node/node_priv.h"
 
-/* ahead: the task only prefetches. NULL if the task cannot stream; start and free accept that. */
-struct node_stream *node_stream_new(struct node_ctx *c, bool ahead);
+enum node_stream_use { NODE_STREAM_QUERY, NODE_STREAM_ONCE /* it caches no columns */ };
+
+/* NULL for a task without a scratch directory; reads, prefetch, start and free accept that. */
+struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use);
+/* Whether the file systems allow stubs. */
+bool node_stream_reads(struct node_stream *s);
 /* Whether the task may download so many bytes more that its scans may not need. */
-bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes, bool hot);
-/* The path of a stub for the object, malloc'd; NULL if the file system cannot hold one. o is copied. */
-char *node_stream_add(struct node_stream *s, const struct node_object *o,
-                      const struct store_holes *missing);
-/* The "stream" of the executor's request; NULL without objects. */
+bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes);
+/* o is copied, and the stub gets another pin. */
+void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub);
+/* In place of the start, for a task that only fills the cache. Failures are left to the task that reads. */
+void node_stream_prefetch(struct node_stream *s);
+/* Copies cached columns from other nodes. Returns the "stream" of the executor's request, or NULL if it needs none. */
 json_t *node_stream_start(struct node_stream *s);
+/* If the task has failed by an object, its failure now names the object and the cause. */
 void node_stream_free(struct node_stream *s);
 
 #endif

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/common/segment/segment.h"
+#include "engine/worker/node/download.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -207,9 +208,10 @@ static int transcode_columns(const struct job *j, json_t *hot, struct err *err)
 	if (!object)
 		return 0;
 	const char *path = store_cached_path(object);
-	for (size_t i = node_object_has(path, j->bytes, hot) ? 0 : json_array_size(hot); i-- > 0;) {
+	for (size_t i = node_download_has(path, j->bytes, hot) ? 0 : json_array_size(hot);
+	     i-- > 0;) {
 		_cleanup_json_ json_t *one = json_pack("[O]", json_array_get(hot, i));
-		if (!node_object_has(path, j->bytes, one))
+		if (!node_download_has(path, j->bytes, one))
 			json_array_remove(hot, i);
 	}
 	struct store_cached *done = find_segment(j->t, j->name, hot);

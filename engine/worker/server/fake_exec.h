@@ -172,9 +172,9 @@ static json_t *fake_objects(const json_t *output)
 {
 	autofree char *path = xasprintf("%s/%s0.parquet", data_get_str(output, "dir"),
 	                                data_get_str(output, "prefix"));
-	if (fd_write_file(path, "PAR1", 4, 0600, NULL) < 0)
+	if (fd_write_file(path, "PAR1\0\0\0\0PAR1", 12, 0600, NULL) < 0)
 		abort();
-	return json_pack("[{s:s, s:i, s:i}]", "path", path, "rows", 1, "bytes", 4);
+	return json_pack("[{s:s, s:i, s:i}]", "path", path, "rows", 1, "bytes", 12);
 }
 
 static json_t *fake_native(const json_t *output)

@@ -1,5 +1,6 @@
 #include "engine/worker/server/fixture.h"
 
+#include "engine/common/exec/blocks.h"
 #include "engine/worker/node/transcode.h"
 
 enum { OBJECT_BYTES = 1024 * 1024 };
@@ -24,6 +25,13 @@ static void object_comes(struct node *n, const char *name)
 	};
 	struct store_cached *o = NULL;
 	assert_int_equal(store_cache_get(n->cache, &ask, &o, NULL), 0);
+	_cleanup_(exec_blocks_close) struct exec_blocks b = EXEC_BLOCKS_INIT;
+	static const char zeros[EXEC_BLOCK];
+	uint32_t sums[OBJECT_BYTES / EXEC_BLOCK];
+	for (size_t i = 0; i < ARRAY_LEN(sums); i++)
+		sums[i] = parquet_block_sum((int64_t)i, zeros, EXEC_BLOCK);
+	assert_int_equal(exec_blocks_open(store_cached_path(o), OBJECT_BYTES, true, &b, NULL), 0);
+	assert_true(exec_blocks_mark(&b, (struct s3_range){ 0, OBJECT_BYTES }, sums));
 	store_cache_release(n->cache, o);
 }
 

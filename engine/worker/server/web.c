@@ -207,10 +207,10 @@ static void add_disk(struct node *n, struct buf *out)
 	prom_single(out, "roost_datacache_objects", "gauge", "Cached objects.", (double)s.objects);
 	prom_single(out, "roost_datacache_rowsets", "gauge", "Cached rowsets of other nodes.",
 	            (double)s.rowsets);
-	prom_single(out, "roost_datacache_columns", "gauge",
-	            "Objects and tables that are kept as one native file.", (double)s.columns);
+	prom_single(out, "roost_datacache_columns", "gauge", "Files of cached columns.",
+	            (double)s.columns);
 	prom_single(out, "roost_datacache_columns_reads_total", "counter",
-	            "Objects and tables that tasks read from such a file.",
+	            "Objects for which a task found cached columns.",
 	            (double)atomic_load(&n->count.columns_read));
 	prom_single(out, "roost_datacache_hits_total", "counter", "Files found in the cache.",
 	            (double)s.hits);
@@ -221,7 +221,11 @@ static void add_disk(struct node *n, struct buf *out)
 	prom_single(out, "roost_datacache_dropped_total", "counter",
 	            "Files removed because they were compacted or dropped.", (double)s.dropped);
 	prom_single(out, "roost_datacache_fetched_bytes_total", "counter",
-	            "Bytes read from buckets and peers.", (double)s.bytes_fetched);
+	            "Bytes read from buckets and peers.",
+	            (double)(s.bytes_fetched + n->count.object_bytes));
+	prom_single(out, "roost_datacache_damaged_total", "counter",
+	            "Cached ranges and columns that were found damaged and replaced.",
+	            (double)n->count.cache_damaged);
 }
 
 char *node_metrics_text(struct node *n)

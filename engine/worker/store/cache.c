@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "engine/common/exec/stream.h"
 #include "engine/worker/store/cache_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
@@ -35,6 +36,8 @@ struct store_cache {
 static void cached_free(void *p)
 {
 	struct store_cached *o = p;
+	if (o->memo)
+		o->destroy_memo(o->memo);
 	free(o->path);
 	free(o);
 }
@@ -57,6 +60,7 @@ static size_t *count_of(struct store_cache *c, enum store_cache_kind kind)
 {
 	return kind == STORE_CACHE_OBJECT   ? &c->stats.objects
 	       : kind == STORE_CACHE_ROWSET ? &c->stats.rowsets
+	       : kind == STORE_CACHE_STUB   ? &c->stats.stubs
 	                                    : &c->stats.columns;
 }
 
@@ -116,6 +120,9 @@ static void object_drop(struct store_cache *c, struct store_cached *o)
 static void object_delete(struct store_cache *c, struct store_cached *o)
 {
 	autofree char *trash = xasprintf("%s/trash-%" PRIu64, c->making, c->next_tmp++);
+	autofree char *sums = exec_object_file(o->path, EXEC_SUMS_SUFFIX);
+	if (o->kind == STORE_CACHE_OBJECT)
+		(void)unlink(sums);
 	if (rename(o->path, trash) == 0)
 		vec_push(&c->trash, TAKE_PTR(trash));
 	else if (unlink(o->path) < 0 && errno != ENOENT) /* a rename may need disk space */
@@ -145,15 +152,17 @@ static void discard(struct store_cache *c, struct store_cached *o)
 		object_delete(c, o);
 }
 
-/* Queries read a new segment in place of the previous one or the object, so it takes over their protection. */
+/* Queries read decoded columns in place of the object or its previous segment, so they take over its protection. */
 static void succeed(struct store_cache *c, struct store_cached *segment)
 {
-	struct store_cached *previous = sibling(c, segment->name, STORE_CACHE_COLUMNS),
+	struct store_cached *previous = segment->kind == STORE_CACHE_COLUMNS
+	                                        ? sibling(c, segment->name, STORE_CACHE_COLUMNS)
+	                                        : NULL,
 			    *object = sibling(c, segment->name, STORE_CACHE_OBJECT);
 	segment->reused = (previous && previous->reused) || (object && object->reused);
 	if (previous)
 		discard(c, previous);
-	if (object) {
+	if (object && object->reused) {
 		pin(c, object);
 		object->reused = false;
 		unpin(c, object);
@@ -168,7 +177,7 @@ static struct store_cached *object_add(struct store_cache *c, const char *name, 
 	o->kind = store_cache_file_kind(name);
 	o->path = xasprintf("%s/%s", c->dir, name);
 	o->bytes = bytes;
-	if (o->kind == STORE_CACHE_COLUMNS)
+	if (o->kind == STORE_CACHE_COLUMNS || o->kind == STORE_CACHE_PIECE)
 		succeed(c, o);
 	store_order_add(&c->order, o);
 	c->stats.used += bytes;
@@ -186,8 +195,8 @@ static void shrink(struct store_cache *c, int64_t more)
 		struct store_cached *o = store_order_victim(&c->order);
 		if (!o || !INVARIANT_HOLDS(!o->pins && !o->loading))
 			return;
+		c->stats.evictions += o->kind != STORE_CACHE_STUB;
 		object_delete(c, o);
-		c->stats.evictions++;
 	}
 }
 
@@ -212,25 +221,44 @@ void store_cache_expire(struct store_cache *c, int64_t max_bytes, int64_t idle_m
 	int64_t before = clock_mono_ms() - idle_ms;
 	(void)pthread_mutex_lock(&c->lock);
 	for (struct store_cached *o; (o = store_order_next_idle(&c->order, before));)
-		if (o->bytes <= max_bytes)
+		if (store_cache_file_bytes(o->name) <= max_bytes)
 			object_delete(c, o);
 	unlock(c);
+	store_cache_sweep_drafts(c->making, idle_ms);
+}
+
+static struct store_cached *first_of_source(const struct store_cache *c, const char *prefix)
+{
+	if (strlen(prefix) < SOURCE_HEX)
+		return NULL;
+	const struct source source = source_of(prefix);
+	return map_get(c->sources, source.hex);
+}
+
+size_t store_cache_drop_all(struct store_cache *c, const char *prefix)
+{
+	size_t dropped = 0, len = strlen(prefix);
+	(void)pthread_mutex_lock(&c->lock);
+	for (struct store_cached *o = first_of_source(c, prefix), *next; o; o = next) {
+		next = o->same_source;
+		if (strncmp(o->name, prefix, len) != 0)
+			continue;
+		dropped += !o->dropped && o->kind != STORE_CACHE_STUB;
+		o->dropped = true;
+		if (!o->pins)
+			object_delete(c, o);
+	}
+	unlock(c);
+	return dropped;
 }
 
 size_t store_cache_drop(struct store_cache *c, const char *source)
 {
 	char file[NAME_BYTES];
-	size_t dropped = 0;
 	store_cache_file_name(STORE_CACHE_OBJECT, source, 0, file);
 	file[SOURCE_HEX] = '\0';
+	const size_t dropped = store_cache_drop_all(c, file);
 	(void)pthread_mutex_lock(&c->lock);
-	for (struct store_cached *o = map_get(c->sources, file), *next; o; o = next) {
-		next = o->same_source;
-		dropped += !o->dropped;
-		o->dropped = true;
-		if (!o->pins)
-			object_delete(c, o);
-	}
 	c->stats.dropped += dropped;
 	unlock(c);
 	return dropped;
@@ -264,7 +292,7 @@ int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret
 		rc = store_cache_scan(dir, &found, err);
 	if (rc < 0)
 		return rc;
-	c->sparse = store_sparse_works(c->making);
+	c->sparse = store_cache_has_holes(c->making);
 	(void)pthread_mutex_lock(&c->lock);
 	for (size_t i = 0; i < found.n; i++)
 		(void)object_add(c, found.v[i].name, found.v[i].bytes);
@@ -304,31 +332,6 @@ static int room_for(struct store_cache *c, int64_t bytes, struct err *err)
 	               c->dir, bytes, c->stats.used, c->stats.capacity);
 }
 
-static int load_to(const struct store_cache_ask *ask, const char *tmp, const char *path,
-                   int64_t *ret_room, struct err *err)
-{
-	struct stat st = { 0 };
-	_cleanup_(fd_closep) int fd = open(tmp, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return err_errno(err, "%s", tmp);
-	int rc = ask->load ? ask->load(ask->arg, fd, err) : 0;
-	if (!ask->load && ftruncate(fd, ask->bytes) < 0)
-		rc = err_errno(err, "%s", tmp);
-	if (rc == 0 && fstat(fd, &st) < 0)
-		rc = err_errno(err, "%s", tmp);
-	if (rc == 0 && st.st_size != ask->bytes)
-		rc = err_set(err, -EIO, "object cache: %" PRId64 " bytes came, not %" PRId64,
-		             (int64_t)st.st_size, ask->bytes);
-	if (rc == 0 && ask->load && fdatasync(fd) < 0)
-		rc = err_errno(err, "%s", tmp);
-	if (rc == 0 && rename(tmp, path) < 0)
-		rc = err_errno(err, "%s", path);
-	if (rc < 0)
-		(void)unlink(tmp);
-	*ret_room = store_cache_file_space(&st);
-	return rc;
-}
-
 /* Under the lock: so much of it is on the disk now. */
 static void object_takes(struct store_cache *c, struct store_cached *o, int64_t room)
 {
@@ -336,33 +339,23 @@ static void object_takes(struct store_cache *c, struct store_cached *o, int64_t 
 	o->bytes = room;
 }
 
-int store_cache_fill(struct store_cache *c, struct store_cached *o, int from,
-                     const struct store_holes *holes, bool required, struct err *err)
+int store_cache_reserve(struct store_cache *c, int64_t bytes, bool required, struct err *err)
 {
-	struct stat st;
-	if (!holes->bytes)
-		return 0;
-	_cleanup_(fd_closep) int fd = open(o->path, O_RDWR | O_CLOEXEC);
-	if (fd < 0)
-		return err_errno(err, "%s", o->path);
 	(void)pthread_mutex_lock(&c->lock);
-	c->stats.bytes_fetched += (uint64_t)holes->bytes;
-	int rc = required                     ? room_for(c, holes->bytes, err)
-	         : make_room(c, holes->bytes) ? 0
-	                                      : STORE_CACHE_FULL;
-	c->stats.used += rc == 0 ? holes->bytes : 0;
-	unlock(c);
-	if (rc != 0)
-		return rc;
-	rc = store_sparse_fill(fd, from, holes, err);
-	(void)pthread_mutex_lock(&c->lock);
-	c->stats.used -= holes->bytes;
-	if (fstat(fd, &st) == 0) {
-		object_takes(c, o, store_cache_file_space(&st));
-		o->condemned |= store_sparse_damaged(&st);
-	}
+	int rc = required ? room_for(c, bytes, err) : make_room(c, bytes) ? 0 : STORE_CACHE_FULL;
+	c->stats.used += rc == 0 ? bytes : 0;
 	unlock(c);
 	return rc;
+}
+
+void store_cache_settle(struct store_cache *c, struct store_cached *o, int64_t reserved)
+{
+	struct stat st;
+	(void)pthread_mutex_lock(&c->lock);
+	c->stats.used -= reserved;
+	if (stat(o->path, &st) == 0)
+		object_takes(c, o, store_cache_file_space(&st));
+	unlock(c);
 }
 
 /* Called with the lock held and o freshly added; gives it up while the bytes come. */
@@ -372,16 +365,16 @@ static int download(struct store_cache *c, struct store_cached *o,
 	autofree char *tmp = xasprintf("%s/tmp-%" PRIu64, c->dir, c->next_tmp++);
 	o->loading = true;
 	pin(c, o);
-	c->stats.misses++;
+	c->stats.misses += o->kind != STORE_CACHE_STUB;
 	unlock(c);
 	int64_t room = 0;
-	int rc = load_to(ask, tmp, o->path, &room, err);
+	int rc = store_cache_file_load(ask, tmp, o, &room, err);
 	(void)pthread_mutex_lock(&c->lock);
 	o->loading = false;
 	if (rc < 0)
 		object_drop(c, o);
 	if (rc == 0) {
-		c->stats.bytes_fetched += (uint64_t)room;
+		c->stats.bytes_fetched += ask->load ? (uint64_t)room : 0;
 		object_takes(c, o, room);
 	}
 	(void)pthread_cond_broadcast(&c->changed);
@@ -440,9 +433,10 @@ int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
 	char name[NAME_BYTES];
 	if (ask->bytes < 0)
 		return err_set(err, -EINVAL, "object bytes: must not be negative");
-	store_cache_file_name(ask->kind, ask->name, ask->bytes, name);
+	if (!ask->file)
+		store_cache_file_name(ask->kind, ask->name, ask->bytes, name);
 	(void)pthread_mutex_lock(&c->lock);
-	int rc = get(c, ask, name, ret, err);
+	int rc = get(c, ask, ask->file ? ask->file : name, ret, err);
 	unlock(c);
 	if (rc == 0) { /* its time of use survives a restart; its time of change says who it is */
 		const struct timespec times[2] = { { .tv_nsec = UTIME_NOW },
@@ -465,6 +459,38 @@ struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_ki
 		pin(c, o);
 	unlock(c);
 	return o;
+}
+
+void store_cache_find_all(struct store_cache *c, const char *prefix, store_pins *out)
+{
+	const size_t len = strlen(prefix);
+	(void)pthread_mutex_lock(&c->lock);
+	for (struct store_cached *o = first_of_source(c, prefix); o; o = o->same_source)
+		if (!o->loading && !o->condemned && strncmp(o->name, prefix, len) == 0) {
+			pin(c, o);
+			vec_push(out, o);
+		}
+	unlock(c);
+}
+
+void store_cache_release_all(struct store_cache *c, store_pins *pins)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; i < pins->n; i++)
+		unpin(c, pins->v[i]);
+	shrink(c, 0);
+	unlock(c);
+	vec_free(pins);
+}
+
+void *store_cached_memo(struct store_cached *o, size_t bytes, void (*destroy)(void *memo))
+{
+	void *none = NULL, *fresh = o->memo ? NULL : xcalloc(1, bytes);
+	if (fresh && atomic_compare_exchange_strong(&o->memo, &none, fresh))
+		o->destroy_memo = destroy;
+	else
+		free(fresh);
+	return o->memo;
 }
 
 struct store_cached *store_cache_segment(struct store_cache *c, const char *name)
@@ -499,9 +525,19 @@ int store_cache_add_segment(struct store_cache *c, const char *name, const char 
 	store_cache_file_name(STORE_CACHE_COLUMNS, name, bytes, file);
 	fd_random_hex(file + OBJECT_HEX, (DIGEST_HEX - OBJECT_HEX) / 2);
 	file[DIGEST_HEX] = '-';
+	return store_cache_add_file(c, file, path, err);
+}
+
+int store_cache_add_file(struct store_cache *c, const char *file, const char *path, struct err *err)
+{
+	struct stat st;
+	if (lstat(path, &st) < 0)
+		return err_errno(err, "%s", path);
+	INVARIANT(S_ISREG(st.st_mode) && store_cache_file_bytes(file) >= 0, err);
+	const int64_t bytes = st.st_size;
 	autofree char *to = xasprintf("%s/%s", c->dir, file);
 	(void)pthread_mutex_lock(&c->lock);
-	int rc = make_room(c, bytes) ? 0 : STORE_CACHE_FULL;
+	int rc = !map_get(c->objects, file) && make_room(c, bytes) ? 0 : STORE_CACHE_FULL;
 	if (rc == 0 && rename(path, to) < 0)
 		rc = err_errno(err, "%s", to);
 	if (rc == 0)
@@ -510,9 +546,22 @@ int store_cache_add_segment(struct store_cache *c, const char *name, const char 
 	return rc;
 }
 
+const char *store_cached_file(const struct store_cached *o)
+{
+	return o->name;
+}
+
 const char *store_cached_path(const struct store_cached *o)
 {
 	return o->path;
+}
+
+struct store_cached *store_cache_repin(struct store_cache *c, struct store_cached *o)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	pin(c, o);
+	unlock(c);
+	return o;
 }
 
 void store_cache_release(struct store_cache *c, struct store_cached *o)

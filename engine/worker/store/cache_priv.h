@@ -4,12 +4,13 @@
 
 #include <stdatomic.h>
 #include <sys/queue.h>
+#include <sys/stat.h>
 
 #include "engine/worker/store/cache.h"
 
 /* A file is called DIGEST-BYTES.ENDING. The digest's first SOURCE_HEX digits stand for the first line of the entry's name.
  * A segment's digits from OBJECT_HEX on are random, because executors cache segments by path. */
-enum { SOURCE_HEX = 16, OBJECT_HEX = 48, DIGEST_HEX = 64, NAME_BYTES = DIGEST_HEX + 40 };
+enum { SOURCE_HEX = 16, OBJECT_HEX = 48, DIGEST_HEX = 64, NAME_BYTES = DIGEST_HEX + 64 };
 
 struct store_cached {
 	char name[NAME_BYTES];
@@ -22,6 +23,8 @@ struct store_cached {
 	struct store_cached *same_source;
 	_Atomic uint64_t reader; /* the last one; 0: none */
 	atomic_bool reused;
+	void *_Atomic memo;
+	void (*destroy_memo)(void *memo);
 	/* The order's own, while the entry has no pins. */
 	TAILQ_ENTRY(store_cached) in_segment, in_aging;
 	bool is_protected, ages;
@@ -32,6 +35,14 @@ struct store_cached {
 void store_cache_file_name(enum store_cache_kind kind, const char *name, int64_t bytes,
                            char out[NAME_BYTES]);
 enum store_cache_kind store_cache_file_kind(const char *file);
+/* BYTES of the name, which for a stub or piece is the object's size; -1 for a foreign name. */
+int64_t store_cache_file_bytes(const char *file);
+bool store_cache_has_holes(const char *dir);
+/* Writes the file at tmp, and renames it to o->path. */
+int store_cache_file_load(const struct store_cache_ask *ask, const char *tmp,
+                          const struct store_cached *o, int64_t *ret_room, struct err *err);
+/* Deletes the pieces that executors have abandoned. */
+void store_cache_sweep_drafts(const char *making, int64_t idle_ms);
 /* Holes take no space. */
 int64_t store_cache_file_space(const struct stat *st);
 struct store_cache_file {

@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
+#include "engine/common/exec/stream.h"
 #include "engine/worker/store/cache.h"
 #include "lib/base/fd.h"
 
@@ -280,125 +280,40 @@ static void a_dropped_source_leaves_the_cache_also_after_a_restart(void **state)
 	assert_int_equal(rmdir(store_cache_making(p->cache)), 0); /* no trash is left */
 }
 
-struct pieces { /* what a load adds: the piece `next`, 64 KB in; or half of it, and fails */
-	int next;
-	bool torn;
-};
-
-enum { PIECES_BYTES = 1024 * 1024, PIECE_BYTES = 64 * 1024 };
-
-static int get_piece(struct store_cache *c, struct pieces *p, struct store_cached **ret)
-{
-	const struct store_cache_ask ask = { .name = "large",
-		                             .bytes = PIECES_BYTES,
-		                             .by = deadline_in(10000) };
-	int64_t at = (int64_t)p->next * PIECE_BYTES, half = at + PIECE_BYTES / 2;
-	struct s3_range ranges[] = { { at, half }, { half, at + PIECE_BYTES } };
-	const struct store_holes holes = { { ranges, 2, 2 }, PIECE_BYTES };
-	_cleanup_(fd_closep) int from = memfd_create("piece", MFD_CLOEXEC);
-	assert_int_equal(ftruncate(from, p->torn ? half : PIECES_BYTES), 0);
-	assert_int_equal(store_cache_get(c, &ask, ret, NULL), 0);
-	return store_cache_fill(c, *ret, from, &holes, false, NULL);
-}
-
-static bool has_piece(const struct store_cached *o, int piece)
-{
-	int fd = open(store_cached_path(o), O_RDONLY | O_CLOEXEC);
-	bool has = store_sparse_has(fd, (int64_t)piece * PIECE_BYTES,
-	                            (int64_t)(piece + 1) * PIECE_BYTES);
-	fd_closep(&fd);
-	return has;
-}
-
-static void parts_of_a_file_come_as_they_are_needed(void **state)
+static void only_written_blocks_take_space(void **state)
 {
 	struct place *p = *state;
-	struct store_cache_stats stats;
-	struct pieces pieces = { .next = 3 };
+	static const char block[64 * 1024] = { 1 };
+	struct store_cache_ask ask = { .name = "large", .bytes = 1 << 20 };
 	struct store_cached *o = NULL;
-	store_cache_close(p->cache);
-	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
 	if (!store_cache_sparse(p->cache))
 		skip(); /* /tmp tells nothing of holes */
-	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
-	assert_true(has_piece(o, 3));
-	assert_false(has_piece(o, 4));
+	assert_int_equal(store_cache_get(p->cache, &ask, &o, NULL), 0);
+	assert_int_equal(store_cache_reserve(p->cache, sizeof(block), false, NULL),
+	                 STORE_CACHE_FULL);
+	assert_int_equal(store_cache_reserve(p->cache, 2 * sizeof(block), true, NULL), 0);
+	_cleanup_(fd_closep) int fd = open(store_cached_path(o), O_WRONLY | O_CLOEXEC);
+	assert_int_equal(fd_write_all(fd, block, sizeof(block), NULL), 0);
+	store_cache_settle(p->cache, o, 2 * sizeof(block));
+	assert_int_equal(stats_of(p).used, sizeof(block));
 	store_cache_release(p->cache, o);
-	pieces.next = 4;
-	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
-	assert_true(has_piece(o, 3) && has_piece(o, 4));
-	store_cache_stats(p->cache, &stats);
-	assert_int_equal(stats.used, 2 * PIECE_BYTES); /* holes take no room */
-	assert_int_equal(stats.bytes_fetched, 2 * PIECE_BYTES);
-	/* A failed fill leaves the file as it was. */
-	store_cache_release(p->cache, o);
-	pieces = (struct pieces){ .next = 5, .torn = true };
-	assert_true(get_piece(p->cache, &pieces, &o) < 0);
-	assert_true(has_piece(o, 4) && !has_piece(o, 5));
-	autofree char *path = xstrdup(store_cached_path(o));
-	store_cache_release(p->cache, o);
-	store_cache_stats(p->cache, &stats);
-	assert_int_equal(stats.used, 2 * PIECE_BYTES);
-	/* A file that a process left in the middle of a fill is deleted. */
-	pieces = (struct pieces){ .next = 1 };
-	assert_int_equal(get_piece(p->cache, &pieces, &o), 0);
-	store_cache_release(p->cache, o);
-	store_cache_close(p->cache);
-	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
-	assert_true(fd_exists(path));
-	assert_int_equal(chmod(path, 0700), 0);
-	store_cache_close(p->cache);
-	assert_int_equal(store_cache_open(p->dir, PIECES_BYTES, &p->cache, NULL), 0);
-	assert_false(fd_exists(path));
+	assert_int_equal(stats_of(p).used, 0);
 }
 
-struct filler {
-	const char *path;
-	int from, first;
-	bool ok;
-};
-
-static void *fill_all(void *arg)
-{
-	struct filler *f = arg;
-	_cleanup_(fd_closep) int fd = open(f->path, O_RDWR | O_CLOEXEC);
-	for (int i = 0; i < PIECES_BYTES / PIECE_BYTES; i++) {
-		int64_t at = (int64_t)(f->first + i) * PIECE_BYTES % PIECES_BYTES;
-		struct s3_range range = { at, at + PIECE_BYTES };
-		const struct store_holes holes = { { &range, 1, 1 }, PIECE_BYTES };
-		char last = 0;
-		if (!store_sparse_has(fd, range.at, range.end))
-			f->ok &= store_sparse_fill(fd, f->from, &holes, NULL) == 0;
-		f->ok &= pread(fd, &last, 1, range.end - 1) == 1 && last == 'x';
-	}
-	return NULL;
-}
-
-static void concurrent_fills_leave_a_durable_file(void **state)
+static void a_stub_regains_its_mode_after_a_restart(void **state)
 {
 	struct place *p = *state;
-	const struct store_cache_ask ask = { .name = "large", .bytes = PIECES_BYTES };
+	const struct store_cache_ask ask = { .kind = STORE_CACHE_STUB, .name = "a", .bytes = 50 };
 	struct store_cached *o = NULL;
-	struct filler fillers[8];
-	pthread_t threads[ARRAY_LEN(fillers)];
 	struct stat st;
-	if (!store_cache_sparse(p->cache))
-		skip();
-	_cleanup_(fd_closep) int from = memfd_create("object", MFD_CLOEXEC);
-	autofree char *bytes = memset(xmalloc(PIECES_BYTES), 'x', PIECES_BYTES);
-	assert_int_equal(fd_write_all(from, bytes, PIECES_BYTES, NULL), 0);
 	assert_int_equal(store_cache_get(p->cache, &ask, &o, NULL), 0);
-	for (size_t i = 0; i < ARRAY_LEN(fillers); i++) {
-		fillers[i] = (struct filler){ store_cached_path(o), from, (int)i, true };
-		assert_int_equal(pthread_create(&threads[i], NULL, fill_all, &fillers[i]), 0);
-	}
-	for (size_t i = 0; i < ARRAY_LEN(fillers); i++) {
-		assert_int_equal(pthread_join(threads[i], NULL), 0);
-		assert_true(fillers[i].ok);
-	}
-	assert_int_equal(stat(store_cached_path(o), &st), 0);
-	assert_false(store_sparse_torn(&st));
+	autofree char *path = xstrdup(store_cached_path(o));
 	store_cache_release(p->cache, o);
+	store_cache_close(p->cache);
+	assert_int_equal(chmod(path, 0660), 0);
+	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
+	assert_int_equal(stat(path, &st), 0);
+	assert_int_equal(st.st_mode & ALLPERMS, EXEC_STUB_MODE);
 }
 
 static void pinned_objects_stay_and_may_pass_the_size(void **state)
@@ -517,10 +432,9 @@ int main(void)
 		                                teardown),
 		cmocka_unit_test_setup_teardown(
 			a_dropped_source_leaves_the_cache_also_after_a_restart, setup, teardown),
-		cmocka_unit_test_setup_teardown(concurrent_fills_leave_a_durable_file, setup,
+		cmocka_unit_test_setup_teardown(a_stub_regains_its_mode_after_a_restart, setup,
 		                                teardown),
-		cmocka_unit_test_setup_teardown(parts_of_a_file_come_as_they_are_needed, setup,
-		                                teardown),
+		cmocka_unit_test_setup_teardown(only_written_blocks_take_space, setup, teardown),
 		cmocka_unit_test_setup_teardown(pinned_objects_stay_and_may_pass_the_size, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(failures_leave_nothing, setup, teardown),

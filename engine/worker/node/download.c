@@ -1,0 +1,434 @@
+#include "engine/worker/node/download.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sys/mman.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "engine/common/formats/parquet.h"
+#include "lib/base/fd.h"
+#include "lib/base/invariant.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum {
+	/* The tail that is fetched first. It covers most footers, and what DuckDB reads while it plans. */
+	TAIL_MIN = 64 * 1024,
+	TAIL_MAX = 256 * 1024,
+	TAIL_SHARE = 128,
+	REQUEST_MIN = 32 * 1024, /* Bloom filters and page headers are read in tiny steps */
+	VERIFY_BLOCKS = 16,
+	CLAIM_MS = 2,
+	ATTEMPTS = 3,
+};
+
+int node_download_init(struct node_download *d, struct node_ctx *c, const struct node_object *o,
+                       struct err *err)
+{
+	*d = (struct node_download){ .ctx = c,
+		                     .cache = c->node->cache,
+		                     .object = o,
+		                     .s3 = o->lake ? &d->lake_s3 : o->s3,
+		                     .key = data_text(o->object, "key"),
+		                     .known = { .bytes = data_get_int(o->object, "bytes", 0) },
+		                     .blocks = EXEC_BLOCKS_INIT };
+	data_get_copy(o->object, "etag", d->known.etag, sizeof(d->known.etag));
+	int rc = o->lake ? node_lake_target(o, &d->lake_s3, err) : 0;
+	/* The last line keeps these files from releases that would read them without their checksums. */
+	if (rc == 0)
+		d->name = xasprintf("%s\n%s%s\n%s\n%s\nblocks", d->key, o->owner ? o->owner : "",
+		                    d->s3->endpoint, d->s3->bucket, d->known.etag);
+	return rc;
+}
+
+void node_download_release(struct node_download *d)
+{
+	exec_blocks_close(&d->blocks);
+	if (d->cached)
+		store_cache_release(d->cache, d->cached);
+	s3_target_free(&d->lake_s3);
+	free(d->name);
+}
+
+static bool is_stopped(void *arg)
+{
+	const struct node_download *d = arg;
+	return (d->abandoned && *d->abandoned) || node_ctx_should_stop(d->ctx);
+}
+
+static int pin(struct node_download *d, bool counts_hit, struct err *err)
+{
+	const struct store_cache_ask ask = { .name = d->name,
+		                             .bytes = d->known.bytes,
+		                             .should_stop = is_stopped,
+		                             .arg = d,
+		                             .by = d->ctx->by };
+	if (d->blocks.data >= 0)
+		return 0;
+	if (!d->cached && !counts_hit)
+		d->cached = store_cache_find(d->cache, STORE_CACHE_OBJECT, d->name, d->known.bytes);
+	int rc = d->cached ? 0 : store_cache_get(d->cache, &ask, &d->cached, err);
+	if (rc < 0)
+		return rc;
+	store_cached_read_by(d->cached, d->ctx->id.query);
+	rc = exec_blocks_open(store_cached_path(d->cached), d->known.bytes, true, &d->blocks, err);
+	return rc < 0 ? err_set(err, -EIO, "%s", err->msg) : 0;
+}
+
+static int get(struct node_download *d, const struct exec_holes *h, int fd, struct err *err)
+{
+	struct s3_wait wait = node_s3_wait(d->ctx);
+	wait.should_stop = is_stopped;
+	wait.arg = d;
+	struct s3_client *client = node_s3_take(d->ctx->node, err);
+	if (!client)
+		return -EIO;
+	int rc = s3_get_ranges(client, d->s3, d->key, &d->known, h->ranges.v, h->ranges.n, fd,
+	                       &wait, err);
+	node_s3_give(d->ctx->node, client);
+	d->ctx->node->count.object_bytes += rc == 0 ? (uint64_t)h->bytes : 0;
+	return rc;
+}
+
+static struct exec_holes only(struct s3_range *r)
+{
+	return (struct exec_holes){ { r, 1, 1 }, r->end - r->at };
+}
+
+/* The blocks do not count as cached yet. */
+static int get_into_cache(struct node_download *d, const struct exec_holes *h, bool required,
+                          struct err *err)
+{
+	int rc = h->bytes ? store_cache_reserve(d->cache, h->bytes, required, err) : 0;
+	if (rc != 0 || !h->bytes)
+		return rc;
+	rc = get(d, h, d->blocks.data, err);
+	store_cache_settle(d->cache, d->cached, h->bytes);
+	return rc;
+}
+
+/* == verification ============================================================================================ */
+static int fail_damaged(const struct node_download *d, struct err *err)
+{
+	return err_set(err, -EIO, "object s3://%s/%s is damaged: %s", d->s3->bucket, d->key,
+	               err->msg);
+}
+
+static int fail_disk(const struct node_download *d, struct err *err)
+{
+	return err_set(err, -EIO, "could not read back object s3://%s/%s from the data cache",
+	               d->s3->bucket, d->key);
+}
+
+/* Also removes a damaged range from the cache. */
+static bool read_cached(const struct node_download *d, struct s3_range r, void *to)
+{
+	const enum exec_found found = exec_blocks_read(&d->blocks, r, to);
+	if (found == EXEC_DAMAGED) {
+		log_warn("file=%s is damaged, and is downloaded again",
+		         store_cached_path(d->cached));
+		d->ctx->node->count.cache_damaged++;
+		(void)exec_blocks_mark(&d->blocks, r, NULL);
+	}
+	return found == EXEC_INTACT;
+}
+
+/* Where the object has the checksums of these blocks. */
+static struct s3_range table_of(const struct node_download *d, struct s3_range r)
+{
+	enum { SHARE = EXEC_BLOCK / sizeof(uint32_t) };
+	const struct parquet_sums *l = &d->layout;
+	return (struct s3_range){ l->table_at + MIN(r.at, l->tail_at) / SHARE,
+		                  l->table_at + MIN(r.end, l->tail_at) / SHARE };
+}
+
+/* Verifies blocks that have been downloaded to fd. If that is the cached file, they count as cached from now on. */
+static int accept_blocks(const struct node_download *d, int fd, struct s3_range r, struct err *err)
+{
+	const size_t n = (size_t)howmany(r.end - r.at, EXEC_BLOCK);
+	autofree uint32_t *sums = xcalloc(n + 1, sizeof(*sums));
+	char bytes[VERIFY_BLOCKS][EXEC_BLOCK];
+	INVARIANT(r.at % EXEC_BLOCK == 0 && (r.end % EXEC_BLOCK == 0 || r.end == d->known.bytes),
+	          err);
+	if (!read_cached(d, table_of(d, r), sums))
+		return fail_disk(d, err);
+	for (size_t i = 0; i < n; i++) {
+		const int64_t at = r.at + (int64_t)i * EXEC_BLOCK,
+			      len = MIN(r.end - at, (int64_t)sizeof(bytes));
+		if (i % VERIFY_BLOCKS == 0 && pread(fd, bytes, (size_t)len, at) != len)
+			return fail_disk(d, err);
+		const uint32_t sum = parquet_block_sum(at / EXEC_BLOCK, bytes[i % VERIFY_BLOCKS],
+		                                       (size_t)MIN(len, EXEC_BLOCK));
+		if (at < d->layout.tail_at && sum != sums[i]) {
+			(void)err_set(err, -EIO,
+			              "the block at byte %" PRId64 " has a wrong checksum", at);
+			return fail_damaged(d, err);
+		}
+		sums[i] = sum;
+	}
+	return fd != d->blocks.data || exec_blocks_mark(&d->blocks, r, sums)
+	               ? 0
+	               : err_errno(err, "could not write to the data cache");
+}
+
+/* == shared downloads ======================================================================================== */
+static bool lock_range(const struct node_download *d, short type, struct s3_range r)
+{
+	struct flock lock = { .l_type = type, .l_start = r.at, .l_len = r.end - r.at };
+	return fcntl(d->blocks.data, F_OFD_SETLK, &lock) == 0 || errno != EAGAIN;
+}
+
+static int wait_for_other(struct node_download *d, struct err *err)
+{
+	if (is_stopped(d))
+		return err_set(err, -ECANCELED, "cancelled");
+	clock_sleep_ms(CLAIM_MS);
+	return 0;
+}
+
+/* Adjacent column chunks share a block, and must not wait for each other. */
+static struct s3_range claim_of(const struct exec_holes *h)
+{
+	const int64_t at = h->ranges.v[0].at, end = h->ranges.v[h->ranges.n - 1].end,
+		      margin = end - at > 2L * EXEC_BLOCK ? EXEC_BLOCK : 0;
+	return (struct s3_range){ at + margin, end - margin };
+}
+
+static void find_holes(const struct node_download *d, const struct exec_holes *ranges,
+                       struct exec_holes *out)
+{
+	exec_holes_release(out);
+	for (size_t i = 0; i < ranges->ranges.n; i++)
+		exec_blocks_holes(&d->blocks, ranges->ranges.v[i], out);
+}
+
+/* == the tail ================================================================================================ */
+/* Downloads what lies between `at` and *from, where the downloaded tail begins. */
+static int extend_tail(struct node_download *d, int64_t *from, int64_t at, struct err *err)
+{
+	struct s3_range r = { exec_blocks_around(&d->blocks, at, at).at, *from };
+	const struct exec_holes h = only(&r);
+	*from = MIN(*from, r.at);
+	return r.at < r.end ? get_into_cache(d, &h, true, err) : 0;
+}
+
+static int find_layout(struct node_download *d, int64_t *from, struct err *err)
+{
+	const int64_t size = d->known.bytes;
+	int64_t footer = 0;
+	int rc = parquet_footer_bytes(d->blocks.data, size, &footer, NULL) < 0
+	                 ? PARQUET_NO_SUMS
+	                 : extend_tail(d, from, size - footer - PARQUET_SUMS_TRAILER, err);
+	d->layout = (struct parquet_sums){ 0 };
+	if (rc == 0)
+		rc = parquet_sums_find(d->blocks.data, size - footer, &d->layout, err);
+	if (rc == 0)
+		rc = extend_tail(d, from, d->layout.tail_at, err);
+	if (rc == 0)
+		rc = parquet_sums_verify_tail(d->blocks.data, size, &d->layout, err);
+	if (rc == PARQUET_NO_SUMS && !d->object->owner &&
+	    str_ends(str_of(d->key), NODE_CHECKED_SUFFIX))
+		rc = err_set(err, -EBADMSG, "its checksums are missing");
+	return rc == -EBADMSG ? fail_damaged(d, err) : MIN(rc, 0);
+}
+
+static int get_tail(struct node_download *d, struct err *err)
+{
+	const int64_t size = d->known.bytes, guess = MAX(size / TAIL_SHARE, TAIL_MIN);
+	const bool whole = d->object->whole || (size <= NODE_SMALL_OBJECT && !d->object->uncached &&
+	                                        store_cache_make_room(d->cache, size));
+	int64_t from = size;
+	int rc = extend_tail(d, &from, whole ? 0 : size - MIN(guess, TAIL_MAX), err);
+	if (rc == 0)
+		rc = find_layout(d, &from, err);
+	const int64_t tail_at = MAX(from, d->layout.tail_at);
+	if (rc == 0)
+		rc = accept_blocks(d, d->blocks.data, (struct s3_range){ tail_at, size }, err);
+	if (rc == 0)
+		rc = accept_blocks(d, d->blocks.data, (struct s3_range){ from, tail_at }, err);
+	if (rc == 0 && !exec_blocks_set_layout(&d->blocks, &d->layout))
+		rc = err_errno(err, "could not write to the data cache");
+	return rc;
+}
+
+/* One checksum covers all of the tail, so no part of it can be downloaded alone. */
+static bool can_verify(struct node_download *d, struct s3_range r)
+{
+	return exec_blocks_get_layout(&d->blocks, &d->layout) &&
+	       (!d->layout.table_at ||
+	        (read_cached(d, table_of(d, r), NULL) &&
+	         read_cached(d, (struct s3_range){ MAX(r.at, d->layout.tail_at), r.end }, NULL)));
+}
+
+/* Caches what is needed to verify these blocks. */
+static int prepare(struct node_download *d, struct s3_range r, struct err *err)
+{
+	const struct s3_range claim = { d->known.bytes, d->known.bytes + 1 };
+	int rc = pin(d, false, err);
+	if (rc < 0 || can_verify(d, r))
+		return rc;
+	while (rc == 0 && !lock_range(d, F_WRLCK, claim))
+		rc = wait_for_other(d, err);
+	if (rc == 0 && !can_verify(d, r))
+		rc = get_tail(d, err);
+	(void)lock_range(d, F_UNLCK, claim);
+	return rc;
+}
+
+int node_download_tail(struct node_download *d, struct err *err)
+{
+	return prepare(d, (struct s3_range){ 0 }, err);
+}
+
+/* == ranges ================================================================================================== */
+static int fill(struct node_download *d, const struct exec_holes *ranges, bool required,
+                struct err *err)
+{
+	_cleanup_(exec_holes_release) struct exec_holes holes = { 0 };
+	int rc = pin(d, false, err);
+	for (size_t i = 0; rc == 0 && i < ranges->ranges.n; i++)
+		rc = prepare(d,
+		             exec_blocks_around(&d->blocks, ranges->ranges.v[i].at,
+		                                ranges->ranges.v[i].end),
+		             err);
+	for (; rc == 0; rc = wait_for_other(d, err)) {
+		find_holes(d, ranges, &holes);
+		if (!holes.bytes)
+			return 0;
+		if (lock_range(d, F_WRLCK, claim_of(&holes)))
+			break;
+	}
+	if (rc < 0)
+		return rc;
+	find_holes(d, ranges, &holes);
+	rc = get_into_cache(d, &holes, required, err);
+	for (size_t i = 0; rc == 0 && i < holes.ranges.n; i++) {
+		struct s3_range r = holes.ranges.v[i];
+		if (d->layout
+		            .table_at) /* another thread may have found the tail damaged meanwhile */
+			r.end = MIN(r.end, d->layout.tail_at);
+		rc = r.at < r.end ? accept_blocks(d, d->blocks.data, r, err) : 0;
+	}
+	(void)lock_range(d, F_UNLCK, (struct s3_range){ 0, d->known.bytes });
+	return rc;
+}
+
+int node_download_ahead(struct node_download *d, const struct exec_holes *ranges, struct err *err)
+{
+	return fill(d, ranges, false, err);
+}
+
+int node_download_whole(struct node_download *d, struct err *err)
+{
+	struct s3_range all = { 0, d->known.bytes };
+	const struct exec_holes h = only(&all);
+	int rc = pin(d, true, err);
+	for (int i = 0; rc == 0 && !read_cached(d, all, NULL); i++)
+		rc = i < ATTEMPTS ? fill(d, &h, true, err) : fail_disk(d, err);
+	return rc;
+}
+
+static int read_uncached(struct node_download *d, struct s3_range range, char *to, struct err *err)
+{
+	int rc = prepare(d, exec_blocks_around(&d->blocks, range.at, range.end), err);
+	if (rc < 0 || read_cached(d, range, to))
+		return rc;
+	const int64_t tail_at = d->layout.table_at ? MAX(d->layout.tail_at, range.at) : range.end,
+		      end = MIN(range.end, tail_at), len = end - range.at;
+	struct s3_range blocks = exec_blocks_around(&d->blocks, range.at, end);
+	const struct exec_holes h = only(&blocks);
+	_cleanup_(fd_closep) int fd = memfd_create("object", MFD_CLOEXEC);
+	rc = fd < 0 ? err_errno(err, "could not buffer a download") : get(d, &h, fd, err);
+	if (rc == 0)
+		rc = accept_blocks(d, fd, blocks, err);
+	if (rc == 0 && (pread(fd, to, (size_t)len, range.at) != len ||
+	                !read_cached(d, (struct s3_range){ end, range.end }, to + len)))
+		rc = fail_disk(d, err);
+	return rc;
+}
+
+int node_download_read(struct node_download *d, struct s3_range range, char *to, struct err *err)
+{
+	struct s3_range more = { range.at, MAX(range.end, range.at + REQUEST_MIN) };
+	const struct exec_holes h = only(&more);
+	int rc = pin(d, false, err);
+	for (int i = 0; rc == 0 && !read_cached(d, range, to); i++)
+		rc = i < ATTEMPTS && !d->object->uncached ? fill(d, &h, false, err)
+		                                          : STORE_CACHE_FULL;
+	return rc == STORE_CACHE_FULL || (rc == -ENOSPC && d->cached)
+	               ? read_uncached(d, range, to, err)
+	               : rc;
+}
+
+int node_download_footer(struct node_download *d, struct buf *out, struct err *err)
+{
+	const int64_t size = d->known.bytes;
+	char tail[PARQUET_TAIL] = { 0 };
+	int64_t n = 0;
+	int rc = size < PARQUET_TAIL
+	                 ? 0
+	                 : node_download_read(d, (struct s3_range){ size - PARQUET_TAIL, size },
+	                                      tail, err);
+	if (rc == 0)
+		rc = parquet_footer(tail, size, &n, err);
+	if (rc < 0)
+		return rc;
+	*out = (struct buf)BUF_INIT(PARQUET_FOOTER_MAX);
+	rc = node_download_read(d, (struct s3_range){ size - n, size }, buf_reserve(out, (size_t)n),
+	                        err);
+	out->len = (size_t)n - PARQUET_TAIL;
+	return rc;
+}
+
+/* == columns ================================================================================================= */
+static bool read_footer(const struct exec_blocks *b, struct buf *out)
+{
+	return parquet_footer_read(b->data, b->size, out, NULL) == 0 &&
+	       exec_blocks_read(
+		       b, (struct s3_range){ b->size - PARQUET_TAIL - (int64_t)out->len, b->size },
+		       NULL) == EXEC_INTACT;
+}
+
+static struct exec_holes ranges_of(const struct exec_blocks *b, const json_t *columns)
+{
+	size_t n = json_array_size(columns), n_ranges = 0;
+	_cleanup_buf_ struct buf footer = { 0 };
+	autofree const char **names = xcalloc(n + 1, sizeof(*names));
+	autofree struct parquet_range *ranges = NULL;
+	struct exec_holes all = { 0 };
+	for (size_t i = 0; i < n; i++)
+		names[i] = data_get_str(json_array_get(columns, i), "name");
+	if (n && (!read_footer(b, &footer) || parquet_ranges(buf_str(&footer), b->size, names, n,
+	                                                     &ranges, &n_ranges, NULL) != 0)) {
+		vec_push(&all.ranges, (struct s3_range){ 0, b->size });
+		all.bytes = b->size;
+	}
+	for (size_t i = 0; i < n_ranges; i++) {
+		vec_push(&all.ranges, (struct s3_range){ ranges[i].at, ranges[i].end });
+		all.bytes += ranges[i].end - ranges[i].at;
+	}
+	return all;
+}
+
+int64_t node_download_missing(const struct exec_blocks *b, const json_t *columns,
+                              struct exec_holes *out)
+{
+	_cleanup_(exec_holes_release) struct exec_holes all = ranges_of(b, columns);
+	for (size_t i = 0; i < all.ranges.n; i++)
+		exec_blocks_holes(b, all.ranges.v[i], out);
+	return all.bytes;
+}
+
+bool node_download_has(const char *path, int64_t size, const json_t *columns)
+{
+	_cleanup_(exec_blocks_close) struct exec_blocks b = EXEC_BLOCKS_INIT;
+	if (exec_blocks_open(path, size, false, &b, NULL) < 0)
+		return false;
+	_cleanup_(exec_holes_release) struct exec_holes all = ranges_of(&b, columns);
+	for (size_t i = 0; i < all.ranges.n; i++)
+		if (exec_blocks_read(&b, all.ranges.v[i], NULL) != EXEC_INTACT)
+			return false;
+	return true;
+}
