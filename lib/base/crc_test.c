@@ -20,9 +20,9 @@ static void known_sums(void **state)
 static void both_ways_agree_in_pieces(void **state)
 {
 	(void)state;
-	unsigned char data[257];
+	unsigned char data[3203];
 	for (size_t i = 0; i < sizeof(data); i++)
-		data[i] = (unsigned char)(i * 31 + 7);
+		data[i] = (unsigned char)(i * 31 + i / 251);
 	for (size_t cut = 0; cut <= sizeof(data); cut++) {
 		uint32_t whole = crc32c_portable(0, data, sizeof(data));
 		uint32_t pieces = crc32c(crc32c(0, data, cut), data + cut, sizeof(data) - cut);

@@ -4,8 +4,13 @@
 
 #include "lib/base/str.h"
 
-/* A positive value is a level of zstd. */
-enum { SEGMENT_COMPRESSION_LZ4 = -1, SEGMENT_COMPRESSION_AUTO, SEGMENT_COMPRESSION_MAX = 22 };
+/* A positive value is a level of zstd. NONE is for cached columns. */
+enum {
+	SEGMENT_COMPRESSION_NONE = -2,
+	SEGMENT_COMPRESSION_LZ4,
+	SEGMENT_COMPRESSION_AUTO,
+	SEGMENT_COMPRESSION_MAX = 22
+};
 
 /* LZ4, ZSTD or ZSTD(level). Anything else, including NULL, is SEGMENT_COMPRESSION_AUTO. */
 static inline int segment_compression_of(const char *property)

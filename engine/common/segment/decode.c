@@ -1,4 +1,8 @@
 /* Turns a stored page into its byte-addressable form. Every length and code is checked: the bytes may be anything. */
+#if defined(__x86_64__)
+#include <immintrin.h>
+#endif
+
 #include <lz4.h>
 #include <zstd.h>
 
@@ -56,12 +60,50 @@ SEGMENT_INLINE void unpack_loop(unsigned width, unsigned bits, bool sum, struct 
 	}
 }
 
+#if defined(__x86_64__)
+/* Each half of a vector takes four values. A value lies in the word at its first byte, and in the byte after that word. */
+__attribute__((target("avx2"))) static void unpack_avx2(unsigned width, struct packed in, char *out)
+{
+	const unsigned half = 4 * in.bits / 8;
+	uint32_t words[8], bytes[8], shifts[8];
+	for (unsigned k = 0; k < 8; k++) {
+		const unsigned first = k * in.bits / 8 - (k < 4 ? 0 : half);
+		words[k] = 0x03020100 + first * 0x01010101;
+		bytes[k] = 0x80808000 + first + 4;
+		shifts[k] = k * in.bits % 8;
+	}
+	const __m256i word = _mm256_loadu_si256((const void *)words),
+		      byte = _mm256_loadu_si256((const void *)bytes),
+		      right = _mm256_loadu_si256((const void *)shifts),
+		      left = _mm256_sub_epi32(_mm256_set1_epi32(32), right),
+		      mask = _mm256_set1_epi32((int)((1U << in.bits) - 1));
+	for (size_t i = 0; i < in.n; i += 8, in.p += in.bits) {
+		const __m256i raw =
+			_mm256_loadu2_m128i((const void *)(in.p + half), (const void *)in.p);
+		__m256i v = _mm256_srlv_epi32(_mm256_shuffle_epi8(raw, word), right);
+		if (width == 4) {
+			v |= _mm256_sllv_epi32(_mm256_shuffle_epi8(raw, byte), left);
+			_mm256_storeu_si256((void *)(out + 4 * i), v & mask);
+		} else {
+			v &= mask;
+			_mm_storeu_si128((void *)(out + 2 * i),
+			                 _mm_packus_epi32(_mm256_castsi256_si128(v),
+			                                  _mm256_extracti128_si256(v, 1)));
+		}
+	}
+}
+#endif
+
 static void unpack(unsigned width, bool sum, struct packed in, void *out)
 {
 	if (sum)
 		SEGMENT_BY_WIDTH(width, unpack_loop, in.bits, true, in, out);
 	else if (in.bits == 8 * width)
 		memcpy(out, in.p, in.n * width);
+#if defined(__x86_64__)
+	else if ((width == 2 || width == 4) && __builtin_cpu_supports("avx2"))
+		unpack_avx2(width, in, out);
+#endif
 	else
 		SEGMENT_BY_WIDTH(width, unpack_loop, in.bits, false, in, out);
 }
@@ -82,46 +124,71 @@ static bool decompress(const struct segment_page_info *info, const char *stored,
 	}
 }
 
-SEGMENT_INLINE bool codes_in_range(unsigned width, const struct segment_page *p)
+SEGMENT_INLINE bool codes_in_range(unsigned width, struct segment_page p)
 {
-	uint16_t max = 0;
-	for (size_t i = 0; i < p->rows; i++) {
-		uint16_t code = (uint16_t)segment_load(p->codes, width, i);
-		max = code > max ? code : max;
+	const uint32_t last = p.entries - 1;
+	uint8_t beyond8 = 0; /* one of each width, so that the loop is vectorized at that width */
+	uint16_t beyond16 = 0;
+	uint32_t beyond32 = 0;
+	for (size_t i = 0; i < p.rows; i++) {
+		const uint64_t code = segment_load(p.codes, width, i);
+		if (width == 1)
+			beyond8 |= (uint8_t)code > (uint8_t)last;
+		else if (width == 2)
+			beyond16 |= (uint16_t)code > (uint16_t)last;
+		else
+			beyond32 |= (uint32_t)code > last;
 	}
-	return max < p->entries;
+	return !(beyond8 | beyond16 | beyond32);
+}
+
+static bool take_offsets(struct str *in, size_t entries, uint32_t *offsets)
+{
+	struct packed lengths;
+	unsigned wrapped = 0;
+	if (!take_packed(in, entries, 31, &lengths))
+		return false;
+	offsets[0] = 0;
+	unpack(sizeof(*offsets), true, lengths, offsets + 1);
+	for (size_t i = 0; entries << lengths.bits > UINT32_MAX && i < entries; i++)
+		wrapped |= offsets[i] > offsets[i + 1];
+	return !wrapped;
 }
 
 static bool read_strings(struct str in, struct segment_page *p, uint32_t *offsets)
 {
-	struct packed lengths;
-	unsigned wrapped = 0;
-	if (!take_packed(&in, p->entries, 31, &lengths))
+	if (!take_offsets(&in, p->entries, offsets) || offsets[p->entries] != in.len)
 		return false;
-	offsets[0] = 0;
-	unpack(sizeof(*offsets), true, lengths, offsets + 1);
-	for (size_t i = 0; i < p->entries; i++)
-		wrapped |= offsets[i] > offsets[i + 1];
 	p->offsets = offsets;
 	p->bytes = in.p;
-	if (wrapped || offsets[p->entries] != in.len)
-		return false;
-	return !p->codes       ? p->entries == p->rows
-	       : p->width == 1 ? codes_in_range(1, p)
-	                       : codes_in_range(2, p);
+	return p->codes ? SEGMENT_BY_WIDTH(p->width, codes_in_range, *p) : p->entries == p->rows;
 }
 
-static unsigned width_of(uint64_t max)
+struct segment_dictionary *segment_decode_dictionary(const struct segment_dictionary_info *info,
+                                                     const char *stored)
 {
-	return max <= UINT8_MAX ? 1 : max <= UINT16_MAX ? 2 : max <= UINT32_MAX ? 4 : 8;
+	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *d =
+		segment_dictionary_new(info->entries, info->raw_bytes);
+	const struct segment_page_info sizes = { .stored_bytes = info->stored_bytes,
+		                                 .raw_bytes = info->raw_bytes,
+		                                 .codec = (uint8_t)info->codec };
+	struct str lengths = { d->bytes + info->text_bytes, info->raw_bytes - info->text_bytes };
+	if (!decompress(&sizes, stored, d->bytes) ||
+	    !take_offsets(&lengths, d->entries, d->offsets) || lengths.len ||
+	    d->offsets[d->entries] != info->text_bytes)
+		return NULL;
+	segment_dictionary_finish(d);
+	return TAKE_PTR(d);
 }
 
-struct segment_page *segment_decode(const struct segment_page_info *info, uint32_t rows,
-                                    const char *stored)
+/* shared: the entries of its shared dictionary, or 0. */
+static struct segment_page *decode(const struct segment_page_info *info, uint32_t rows,
+                                   const char *stored, uint32_t shared)
 {
-	bool strings = info->encoding >= SEGMENT_PLAIN;
-	unsigned width =
-		width_of(strings ? info->entries - 1U : (uint64_t)info->max - (uint64_t)info->min);
+	bool strings = info->encoding >= SEGMENT_PLAIN && !shared;
+	unsigned width = segment_width_of(shared    ? shared - 1
+	                                  : strings ? info->entries - 1U
+	                                            : (uint64_t)info->max - (uint64_t)info->min);
 	size_t words = segment_words(rows), valid_bytes = info->nulls ? 8 * words : 0;
 	size_t code_bytes = info->encoding == SEGMENT_PLAIN ? 0 : 64 * words * width;
 	size_t offset_bytes = strings ? sizeof(uint32_t) * (info->entries + 8U) : 0;
@@ -132,7 +199,7 @@ struct segment_page *segment_decode(const struct segment_page_info *info, uint32
 	*p = (struct segment_page){ .rows = rows,
 		                    .entries = info->entries,
 		                    .width = width,
-		                    .base = strings ? 0 : info->min,
+		                    .base = strings || shared ? 0 : info->min,
 		                    .memory = memory };
 
 	autofree char *scratch = !strings && info->codec != SEGMENT_RAW
@@ -157,4 +224,19 @@ struct segment_page *segment_decode(const struct segment_page_info *info, uint32
 		p->codes = codes;
 	}
 	return (strings ? read_strings(in, p, (void *)offsets) : in.len == 0) ? TAKE_PTR(p) : NULL;
+}
+
+struct segment_page *segment_decode(const struct segment_page_info *info, uint32_t rows,
+                                    const char *stored, struct segment_dictionary *shared)
+{
+	if (!shared)
+		return decode(info, rows, stored, 0);
+	struct segment_page_info codes = *info;
+	codes.stored_bytes -= (uint32_t)sizeof(uint32_t);
+	codes.raw_bytes -= (uint32_t)sizeof(uint32_t);
+	_cleanup_(segment_page_freep) struct segment_page *p =
+		decode(&codes, rows, stored, shared->entries);
+	if (p)
+		segment_page_share(p, shared);
+	return p && SEGMENT_BY_WIDTH(p->width, codes_in_range, *p) ? TAKE_PTR(p) : NULL;
 }

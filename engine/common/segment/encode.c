@@ -6,6 +6,7 @@
 #include <xxhash.h>
 #include <zstd.h>
 
+#include "engine/common/segment/compression.h"
 #include "engine/common/segment/segment_priv.h"
 #include "lib/base/crc.h"
 
@@ -146,7 +147,7 @@ static bool collect_distinct(struct segment_encoder *e, struct segment_values v)
 		size_t at = hash & (e->n_slots - 1);
 		while ((slot = e->slots[at]) &&
 		       (slot >> 16 != tag ||
-		        segment_compare(e->distinct[(uint16_t)slot - 1], v.strings[i]) != 0))
+		        !segment_equal(e->distinct[(uint16_t)slot - 1], v.strings[i])))
 			at = (at + 1) & (e->n_slots - 1);
 		if (!slot) {
 			e->distinct[e->n_distinct++] = v.strings[i];
@@ -203,14 +204,16 @@ static const int64_t *narrow(struct segment_encoder *e, struct segment_values v)
 static void compress(struct segment_encoder *e, int level, char *to, struct segment_page_info *info)
 {
 	size_t len = e->raw.len, room = len - len / 4, got = 0;
-	bool zstd = level ? level > 0 : info->entries && len > 2 * (size_t)e->rows;
+	bool zstd = level ? level > 0
+	                  : info->entries && info->encoding != SEGMENT_SHARED &&
+	                            len > 2 * (size_t)e->rows;
 	if (len >= COMPRESS_FROM && zstd) {
 		e->zstd = e->zstd ? e->zstd : ZSTD_createCCtx();
 		got = e->zstd ? ZSTD_compressCCtx(e->zstd, to, room, e->raw.p, len,
 		                                  level ? level : 1)
 		              : 0;
 		got = ZSTD_isError(got) ? 0 : got;
-	} else if (len >= COMPRESS_FROM) {
+	} else if (len >= COMPRESS_FROM && level != SEGMENT_COMPRESSION_NONE) {
 		got = (size_t)LZ4_compress_default(e->raw.p, to, (int)len, (int)room);
 	}
 	if (!got)
@@ -264,7 +267,28 @@ struct segment_page *segment_page_of(enum segment_kind kind, struct segment_valu
 	info.raw_bytes = info.stored_bytes = (uint32_t)e->raw.len;
 	return buf_add(&e->raw, (char[SEGMENT_PADDING]){ 0 }, SEGMENT_PADDING) < 0
 	               ? NULL
-	               : segment_decode(&info, rows, e->raw.p);
+	               : segment_decode(&info, rows, e->raw.p, NULL);
+}
+
+/* Appends e->raw. */
+static int store(struct segment_encoder *e, const struct segment_column *column,
+                 uint32_t dictionary, struct buf *out, struct segment_page_info *info,
+                 struct err *err)
+{
+	info->offset = out->len;
+	char *to = e->raw.overflow ? NULL : buf_reserve(out, e->raw.len + sizeof(dictionary));
+	if (!to)
+		return err_set(err, -EINVAL, "Cannot store column '%s': a page exceeds %d bytes",
+		               column->name, SEGMENT_PAGE_MAX);
+	compress(e, column->compression, to, info);
+	if (info->encoding == SEGMENT_SHARED) {
+		memcpy(to + info->stored_bytes, &dictionary, sizeof(dictionary));
+		info->crc = crc32c(info->crc, &dictionary, sizeof(dictionary));
+		info->stored_bytes += (uint32_t)sizeof(dictionary);
+		info->raw_bytes += (uint32_t)sizeof(dictionary);
+	}
+	out->len += info->stored_bytes;
+	return 0;
 }
 
 int segment_encode(struct segment_encoder *e, const struct segment_column *column,
@@ -272,14 +296,101 @@ int segment_encode(struct segment_encoder *e, const struct segment_column *colum
                    struct err *err)
 {
 	*ret = encode(e, column->kind, &values);
-	ret->offset = out->len;
+	int rc = store(e, column, 0, out, ret, err);
+	if (rc == 0 && column->indexed)
+		add_bloom(e, column->kind, values, out, ret);
+	return rc;
+}
+
+int segment_encode_coded(struct segment_encoder *e, const struct segment_column *column,
+                         struct segment_values values, const struct segment_coded *coded,
+                         struct buf *out, struct segment_page_info *ret, struct err *err)
+{
+	buf_reset(&e->raw);
+	e->collected = false;
+	*ret = coded->zone;
+	ret->encoding = SEGMENT_SHARED;
+	ret->nulls = add_validity(e, values.nulls);
+	for (size_t i = 0; i < e->rows; i++)
+		e->codes[i] = coded->codes[i];
+	pack(&e->raw, e->codes, e->rows);
+	values.ints = NULL;
+	int rc = store(e, column, coded->dictionary, out, ret, err);
+	if (rc == 0 && column->indexed)
+		add_bloom(e, column->kind, values, out, ret);
+	return rc;
+}
+
+/* Codes that nearly fill their bytes are copied, which is faster to write and to read. */
+SEGMENT_INLINE void add_codes(unsigned width, struct segment_encoder *e, struct segment_page p,
+                              uint64_t least, uint64_t span)
+{
+	uint64_t *restrict numbers = e->numbers;
+	if (!least && (p.offsets || !p.valid) && segment_width_of(span) == width &&
+	    span >> (6 * width - 1)) {
+		(void)buf_addle(&e->raw, 8UL * width, 1);
+		(void)buf_add(&e->raw, p.codes, (size_t)p.rows * width);
+		return;
+	}
+	for (size_t i = 0; i < p.rows; i++)
+		numbers[i] = segment_load(p.codes, width, i) - least;
+	for (size_t i = 0; p.valid && i < p.rows; i++)
+		numbers[i] &= -(uint64_t)segment_bit(p.valid, i);
+	pack(&e->raw, numbers, p.rows);
+}
+
+static void add_lengths(struct buf *out, const struct segment_page *p)
+{
+	autofree uint64_t *lengths = xmalloc(p->entries * sizeof(*lengths));
+	for (size_t i = 0; i < p->entries; i++)
+		lengths[i] = p->offsets[i + 1] - p->offsets[i];
+	pack(out, lengths, p->entries);
+}
+
+static size_t add_text(struct buf *out, const struct segment_page *p)
+{
+	const size_t bytes = p->offsets[p->entries] - p->offsets[0];
+	(void)buf_add(out, p->bytes + p->offsets[0], bytes);
+	return bytes;
+}
+
+int segment_encode_page(struct segment_encoder *e, const struct segment_column *column,
+                        const struct segment_page *p, uint32_t dictionary, struct buf *out,
+                        struct segment_page_info *ret, struct err *err)
+{
+	buf_reset(&e->raw);
+	e->collected = false;
+	*ret = segment_page_zone(column->kind, p);
+	ret->encoding = p->shared ? SEGMENT_SHARED : !p->offsets ? SEGMENT_PACKED : SEGMENT_PLAIN;
+	if (ret->nulls)
+		(void)buf_add(&e->raw, p->valid, (p->rows + 7) / 8);
+	const uint64_t least = p->offsets ? 0 : (uint64_t)ret->min - (uint64_t)p->base,
+		       span = p->offsets ? p->entries - 1 : (uint64_t)ret->max - (uint64_t)ret->min;
+	if (p->codes)
+		SEGMENT_BY_WIDTH(p->width, add_codes, e, *p, least, span);
+	if (p->offsets && !p->shared) {
+		ret->entries = (uint16_t)p->entries;
+		add_lengths(&e->raw, p);
+		(void)add_text(&e->raw, p);
+	}
+	return store(e, column, dictionary, out, ret, err);
+}
+
+bool segment_encode_dictionary(const struct segment_page *p, int compression, struct buf *out,
+                               struct segment_dictionary_info *ret)
+{
+	_cleanup_(segment_encoder_freep) struct segment_encoder *e = segment_encoder_new(1);
+	struct segment_page_info info = { .entries = 1 };
+	const size_t text_bytes = add_text(&e->raw, p);
+	add_lengths(&e->raw, p);
 	char *to = e->raw.overflow ? NULL : buf_reserve(out, e->raw.len);
 	if (!to)
-		return err_set(err, -EINVAL, "Cannot store column '%s': a page exceeds %d bytes",
-		               column->name, SEGMENT_PAGE_MAX);
-	compress(e, column->compression, to, ret);
-	out->len += ret->stored_bytes;
-	if (column->indexed)
-		add_bloom(e, column->kind, values, out, ret);
-	return 0;
+		return false;
+	compress(e, compression, to, &info);
+	*ret = (struct segment_dictionary_info){ out->len,       info.stored_bytes,
+		                                 info.raw_bytes, (uint32_t)text_bytes,
+		                                 info.crc,       p->entries,
+		                                 info.codec };
+	out->len += info.stored_bytes;
+	return true;
 }

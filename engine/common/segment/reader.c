@@ -63,8 +63,10 @@ static bool page_is_valid(const struct segment_page_info *p, enum segment_kind k
                           uint64_t end)
 {
 	bool strings = p->encoding >= SEGMENT_PLAIN;
-	return p->encoding <= SEGMENT_DICTIONARY && p->codec <= SEGMENT_ZSTD && !p->unknown &&
-	       (!p->fields || kind == SEGMENT_BYTES) &&
+	return p->encoding <= SEGMENT_SHARED &&
+	       (p->encoding != SEGMENT_SHARED ||
+	        (p->stored_bytes > sizeof(uint32_t) && !p->fields)) &&
+	       p->codec <= SEGMENT_ZSTD && !p->unknown && (!p->fields || kind == SEGMENT_BYTES) &&
 	       kind != (strings ? SEGMENT_INT : SEGMENT_BYTES) &&
 	       (strings ? p->entries >= 1 && p->entries <= rows
 	                : !p->entries && p->min <= p->max) &&
@@ -80,22 +82,44 @@ static bool take_field(struct str *in, uint32_t rows, uint64_t end, struct segme
 	       f->form <= SEGMENT_DECIMAL &&
 	       f->parameter <=
 	               (f->form == SEGMENT_DECIMAL ? SEGMENT_DECIMAL_DIGITS : sizeof(int64_t)) &&
-	       !f->info.bloom_words && page_is_valid(&f->info, segment_field_kind(f), rows, end);
+	       !f->info.bloom_words && f->info.encoding != SEGMENT_SHARED &&
+	       page_is_valid(&f->info, segment_field_kind(f), rows, end);
 }
 
-static bool parse_fields(struct segment *s, struct str in, uint64_t end)
+static bool parse_fields(struct segment *s, struct str *in, uint64_t end)
 {
-	if (!s->n_fields || s->n_fields > in.len / SEGMENT_FIELD_BYTES)
-		return !s->n_fields && !in.len;
+	if (!s->n_fields || s->n_fields > in->len / SEGMENT_FIELD_BYTES)
+		return !s->n_fields;
 	struct segment_field *f = s->fields = xcalloc(s->n_fields, sizeof(*f));
 	s->memory += s->n_fields * sizeof(*f);
 	for (size_t g = 0; g < s->n_groups; g++)
 		for (size_t c = 0; c < s->n_columns; c++)
 			for (size_t i = 0; i < s->pages[c * s->n_groups + g].fields; i++, f++)
-				if (!take_field(&in, s->group_rows[g], end, f) || f->group != g ||
+				if (!take_field(in, s->group_rows[g], end, f) || f->group != g ||
 				    f->column != c)
 					return false;
-	return in.len == 0;
+	return true;
+}
+
+static bool parse_dictionaries(struct segment *s, struct str in, uint64_t end)
+{
+	struct segment_dictionary_info d;
+	const size_t n = in.len / sizeof(d);
+	if (!n || n > (size_t)s->n_columns * s->n_groups)
+		return !in.len;
+	s->dictionaries = xcalloc(n, sizeof(*s->dictionaries));
+	s->memory += n * sizeof(*s->dictionaries);
+	while (segment_take(&in, &d, sizeof(d))) {
+		if (!d.entries || d.entries > SEGMENT_ENTRIES_MAX || d.codec > SEGMENT_ZSTD ||
+		    d.raw_bytes > SEGMENT_PAGE_MAX || d.text_bytes > d.raw_bytes ||
+		    d.stored_bytes > d.raw_bytes ||
+		    (d.codec == SEGMENT_RAW && d.stored_bytes != d.raw_bytes) || d.offset > end ||
+		    d.stored_bytes > end - d.offset)
+			return false;
+		s->dictionaries[s->n_dictionaries++] =
+			(struct segment_shared){ .info = d, .lock = PTHREAD_MUTEX_INITIALIZER };
+	}
+	return !in.len;
 }
 
 static bool parse_footer(struct segment *s, size_t len, uint64_t end)
@@ -120,7 +144,7 @@ static bool parse_footer(struct segment *s, size_t len, uint64_t end)
 			                      rows, end);
 		s->rows += rows;
 	}
-	return valid && parse_fields(s, rest, end);
+	return valid && parse_fields(s, &rest, end) && parse_dictionaries(s, rest, end);
 }
 
 int segment_open(int fd, struct segment **ret, struct err *err)
@@ -155,6 +179,9 @@ int segment_open(int fd, struct segment **ret, struct err *err)
 
 void segment_free(struct segment *s)
 {
+	for (size_t i = 0; i < s->n_dictionaries; i++)
+		segment_home_set(&s->dictionaries[i].home, NULL);
+	free(s->dictionaries);
 	free(s->columns);
 	free(s->fields);
 	free(s->footer);
@@ -175,17 +202,56 @@ static int damaged(const struct segment *s, uint32_t column, uint32_t group, str
 	               s->columns[column].name, group);
 }
 
+/* *ret stays NULL if the checksum differs. */
+static int read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, char **ret,
+                        struct err *err)
+{
+	autofree char *stored = xmalloc(len + SEGMENT_PADDING);
+	memset(stored + len, 0, SEGMENT_PADDING);
+	int rc = read_at(fd, offset, stored, len, err);
+	if (rc == 0 && crc32c(0, stored, len) == crc)
+		*ret = TAKE_PTR(stored);
+	return rc;
+}
+
+/* Of the page that ends there. *ret stays NULL if it is damaged. */
+static int read_dictionary(const struct segment *s, int fd, const char *end,
+                           struct segment_dictionary **ret, struct err *err)
+{
+	uint32_t number;
+	memcpy(&number, end - sizeof(number), sizeof(number));
+	if (number >= s->n_dictionaries)
+		return 0;
+	struct segment_shared *d = &s->dictionaries[number];
+	autofree char *stored = NULL;
+	pthread_mutex_lock(&d->lock);
+	*ret = segment_home_get(&d->home);
+	int rc = *ret ? 0
+	              : read_checked(fd, d->info.offset, d->info.stored_bytes, d->info.crc, &stored,
+	                             err);
+	if (stored) {
+		*ret = segment_decode_dictionary(&d->info, stored);
+		segment_home_set(&d->home, *ret);
+	}
+	pthread_mutex_unlock(&d->lock);
+	return rc;
+}
+
 static int read_page(const struct segment *s, int fd, const struct segment_page_info *info,
                      uint32_t column, uint32_t group, struct segment_page **ret, struct err *err)
 {
-	autofree char *stored = xmalloc(info->stored_bytes + SEGMENT_PADDING);
-	memset(stored + info->stored_bytes, 0, SEGMENT_PADDING);
-	int rc = read_at(fd, info->offset, stored, info->stored_bytes, err);
+	const bool shares = info->encoding == SEGMENT_SHARED;
+	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *shared = NULL;
+	autofree char *stored = NULL;
+	int rc = read_checked(fd, info->offset, info->stored_bytes, info->crc, &stored, err);
+	if (stored && shares)
+		rc = read_dictionary(s, fd, stored + info->stored_bytes, &shared, err);
 	if (rc < 0)
 		return rc;
-	struct segment_page *p = crc32c(0, stored, info->stored_bytes) == info->crc
-	                                 ? segment_decode(info, s->group_rows[group], stored)
-	                                 : NULL;
+	struct segment_page *p =
+		stored && (shared || !shares)
+			? segment_decode(info, s->group_rows[group], stored, shared)
+			: NULL;
 	if (!p)
 		return damaged(s, column, group, err);
 	*ret = p;

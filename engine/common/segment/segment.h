@@ -20,6 +20,7 @@ enum {
 	SEGMENT_GROUP_WORDS = SEGMENT_GROUP_ROWS / 64, /* of a bitmap with a bit for each row */
 	SEGMENT_COLUMNS_MAX = 4097,
 	SEGMENT_FIELDS_LEVEL = 14,  /* the first format with fields (field.h) */
+	SEGMENT_SHARED_LEVEL = 16,  /* the first with shared dictionaries (dictionary.h) */
 	SEGMENT_PAGE_MAX = 1 << 30, /* bytes before compression */
 	SEGMENT_VALUES_MAX = 255,   /* of a column whose distinct values the footer lists */
 	SEGMENT_PADDING = 64,       /* readable bytes after each array of a decoded page */
@@ -62,6 +63,8 @@ struct segment {
 	const struct segment_page_info *pages; /* [column * n_groups + group] */
 	struct segment_field *fields;          /* by row group, then column */
 	size_t n_fields;
+	struct segment_shared *dictionaries;
+	size_t n_dictionaries;
 	size_t memory;
 	char *footer;
 };
@@ -82,13 +85,22 @@ struct segment_page {
 	const uint32_t *offsets; /* entries + 1, into bytes; NULL in a page of integers */
 	const char *bytes;
 	size_t memory;
+	/* NULL, or the owner of offsets and bytes; there may then be more entries than rows. */
+	struct segment_dictionary *shared;
 };
 
-/* Both results are single allocations, for free(). */
+/* A page is one allocation, and a reference to its shared dictionary. NULL is allowed. */
+void segment_page_free(void *page);
+DEFINE_CLEANUP(struct segment_page, segment_page_free)
+
 int segment_read_page(const struct segment *s, int fd, uint32_t column, uint32_t group,
                       struct segment_page **ret, struct err *err);
+/* For free(). */
 int segment_read_bloom(const struct segment_page_info *info, int fd, uint64_t **ret,
                        struct err *err);
+
+/* The exact minimum, maximum and number of NULLs; `entries` counts those that rows have, and is at least 1 for strings. */
+struct segment_page_info segment_page_zone(enum segment_kind kind, const struct segment_page *p);
 
 struct segment_values {            /* one column of a row group */
 	const bool *nulls;         /* NULL: none. The value of a NULL row is ignored */
@@ -105,10 +117,19 @@ typedef struct segment_values (*segment_values_fn)(void *arg, size_t column);
 struct segment_writer;
 struct segment_writer *segment_writer_new(const char *path, const struct segment_column *columns,
                                           size_t n);
+/* Before the first row group: lets strings that recur across pages share dictionaries, while the unfinished ones of all writers take
+ * less than max_bytes. */
+void segment_writer_share(struct segment_writer *w, size_t max_bytes);
 /* Gives the next row group its position; each must then be written once. */
 size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows);
 int segment_writer_group(struct segment_writer *w, size_t group, segment_values_fn get, void *arg,
                          struct err *err);
+/* The same from a decoded page, for a segment of one column without index or fields: a cached column. It computes the exact zone
+ * map. A shared dictionary is written once, as it is, and no string of such a page is hashed. */
+int segment_writer_page(struct segment_writer *w, size_t group, const struct segment_page *page,
+                        struct err *err);
+/* While no row group is being written: writes the unfinished dictionaries, which frees their memory. */
+int segment_writer_flush(struct segment_writer *w, struct err *err);
 /* Writes the footer, without a sync. Returns the size and CRC-32C of the file. */
 int segment_writer_finish(struct segment_writer *w, uint64_t *ret_bytes, uint32_t *ret_crc,
                           struct err *err);

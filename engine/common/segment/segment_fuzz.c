@@ -30,12 +30,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		seal(memcpy(file, data, size), size);
 	if (fd_write_all(fd, file, size, NULL) < 0 || segment_open(fd, &s, NULL) < 0)
 		return 0;
+	const struct segment_dictionary_info *first =
+		s->n_dictionaries ? &s->dictionaries->info : NULL;
+	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *d =
+		first && first->raw_bytes < 1 << 20 && first->entries < 1 << 20
+			? segment_decode_dictionary(first, file + first->offset)
+			: NULL;
 	for (size_t i = 0; i < (size_t)s->n_columns * s->n_groups; i++) {
 		const struct segment_page_info *info = &s->pages[i];
-		autofree struct segment_page *p =
-			info->raw_bytes < 1 << 20
+		const bool shares = info->encoding == SEGMENT_SHARED;
+		_cleanup_(segment_page_freep) struct segment_page *p =
+			info->raw_bytes < 1 << 20 && (d || !shares)
 				? segment_decode(info, s->group_rows[i % s->n_groups],
-		                                 file + info->offset)
+		                                 file + info->offset, shares ? d : NULL)
 				: NULL;
 		for (size_t row = 0; p && row < p->rows; row++)
 			sink = sink + segment_is_null(p, row) +

@@ -3,11 +3,13 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
-#include "engine/common/segment/value.h"
+#include "engine/common/segment/compression.h"
+#include "engine/common/segment/dictionary.h"
 #include "lib/base/fd.h"
 
 static const struct segment_column columns[] = {
@@ -130,10 +132,175 @@ static void any_damage_or_truncation_is_an_error(void **state)
 	}
 }
 
+/* Groups 0 to 2 draw from few keys, and the later ones from so many that a dictionary fills up. Group 4 is NULL. */
+static void generate_keys(uint32_t g, uint32_t rows)
+{
+	group.rows = rows - g % 3;
+	for (size_t i = 0; i < group.rows; i++) {
+		const uint64_t hash = segment_hash_int((int64_t)(i * 1000 + g)),
+			       key = hash % (g < 3 ? 300 : 9000000);
+		char *text = (char *)&group.wide[i];
+		const int len =
+			snprintf(text, sizeof(*group.wide), "%0*u", (int)(key % 15), (unsigned)key);
+		group.nulls[i] = g == 4 || (g % 2 && hash % 7 == 0);
+		group.strings[2][i] = (struct str){ text, key ? (size_t)len : 0 };
+	}
+}
+
+static struct segment_values keys_of(void *arg, size_t column)
+{
+	return values_of(arg, column + 2);
+}
+
+static void finish(struct segment_writer *w, const char *path)
+{
+	assert_int_equal(
+		segment_writer_finish(w, &(uint64_t){ 0 }, &(uint32_t){ 0 }, &(struct err){ 0 }),
+		0);
+	segment_writer_free(w);
+	assert_int_equal(unlink(path), 0);
+}
+
+static int write_keys(uint32_t groups, uint32_t rows, size_t max_bytes)
+{
+	char path[] = "/tmp/roost-segment-XXXXXX";
+	int fd = mkstemp(path);
+	struct segment_writer *w = segment_writer_new(path, &columns[2], 1);
+	segment_writer_share(w, max_bytes);
+	for (uint32_t g = 0; g < groups; g++)
+		(void)segment_writer_reserve(w, rows - g % 3);
+	for (uint32_t g = 0; g < groups; g++) {
+		generate_keys(g, rows);
+		assert_int_equal(segment_writer_group(w, g, keys_of, NULL, &(struct err){ 0 }), 0);
+	}
+	finish(w, path);
+	return fd;
+}
+
+static struct segment *open_segment(int fd)
+{
+	struct segment *s = NULL;
+	assert_int_equal(segment_open(fd, &s, NULL), 0);
+	return s;
+}
+
+static struct segment_page *page_at(const struct segment *s, int fd, uint32_t c, uint32_t g)
+{
+	struct segment_page *p = NULL;
+	assert_int_equal(segment_read_page(s, fd, c, g, &p, NULL), 0);
+	return p;
+}
+
+/* Writes the column's decoded pages, last first, and compares what is read back. */
+static void check_cached_column(const struct segment *s, int fd, uint32_t c)
+{
+	char path[] = "/tmp/roost-segment-XXXXXX";
+	_cleanup_(fd_closep) int copy_fd = mkstemp(path);
+	const struct segment_column column = { "c", "T", s->columns[c].kind,
+		                               .compression = SEGMENT_COMPRESSION_NONE };
+	struct segment_writer *w = segment_writer_new(path, &column, 1);
+	for (uint32_t g = 0; g < s->n_groups; g++)
+		(void)segment_writer_reserve(w, s->group_rows[g]);
+	for (uint32_t g = s->n_groups; g-- > 0;) {
+		_cleanup_(segment_page_freep) struct segment_page *p = page_at(s, fd, c, g);
+		assert_int_equal(segment_writer_page(w, g, p, &(struct err){ 0 }), 0);
+	}
+	finish(w, path);
+	_cleanup_(segment_freep) struct segment *copy = open_segment(copy_fd);
+	assert_int_equal(copy->n_dictionaries, s->n_dictionaries);
+	for (uint32_t g = 0; g < s->n_groups; g++) {
+		_cleanup_(segment_page_freep) struct segment_page *a = page_at(s, fd, c, g),
+								  *b = page_at(copy, copy_fd, 0, g);
+		const struct segment_page_info *x = &s->pages[c * s->n_groups + g],
+					       *y = &copy->pages[g];
+		assert_true(x->min == y->min && x->max == y->max && x->nulls == y->nulls);
+		assert_true(!a->shared || segment_digest_equal(a->shared->id, b->shared->id));
+		for (size_t i = 0; i < a->rows; i++) {
+			assert_int_equal(segment_is_null(a, i), segment_is_null(b, i));
+			assert_true(segment_is_null(a, i) ||
+			            segment_hash(column.kind, a, i) ==
+			                    segment_hash(column.kind, b, i));
+		}
+	}
+}
+
+static void cached_columns_equal_their_pages(void **state)
+{
+	(void)state;
+	_cleanup_(fd_closep) int fd = write_segment(130, SEGMENT_GROUP_ROWS);
+	_cleanup_(segment_freep) struct segment *s = open_segment(fd);
+	for (uint32_t c = 0; c < s->n_columns; c++)
+		check_cached_column(s, fd, c);
+}
+
+/* Returns the number of pages with a shared dictionary. */
+static size_t check_keys(uint32_t groups, size_t max_bytes)
+{
+	_cleanup_(segment_holder_release) struct segment_holder holder = { 0 };
+	_cleanup_(fd_closep) int fd = write_keys(groups, SEGMENT_GROUP_ROWS, max_bytes);
+	_cleanup_(segment_freep) struct segment *s = open_segment(fd);
+	size_t shared = 0;
+	for (uint32_t g = 0; g < groups; g++) {
+		_cleanup_(segment_page_freep) struct segment_page *p = page_at(s, fd, 0, g);
+		autofree uint64_t *bloom = NULL;
+		int64_t min = INT64_MAX, max = INT64_MIN;
+		assert_int_equal(segment_read_bloom(&s->pages[g], fd, &bloom, NULL), 0);
+		segment_hold(&holder, 0, p);
+		generate_keys(g, SEGMENT_GROUP_ROWS);
+		shared += p->shared != NULL;
+		for (size_t i = 0; i < p->rows; i++) {
+			const struct str key = group.strings[2][i];
+			assert_int_equal(segment_is_null(p, i), group.nulls[i]);
+			if (group.nulls[i])
+				continue;
+			assert_true(str_eq(segment_string(p, i), key) &&
+			            segment_bloom_has(bloom, s->pages[g].bloom_words,
+			                              segment_hash_bytes(key)));
+			min = segment_prefix(key) < min ? segment_prefix(key) : min;
+			max = segment_prefix(key) > max ? segment_prefix(key) : max;
+		}
+		assert_true(min == s->pages[g].min && max == s->pages[g].max);
+	}
+	check_cached_column(s, fd, 0);
+	return shared;
+}
+
+static void recurring_strings_share_a_dictionary_within_limits(void **state)
+{
+	(void)state;
+	assert_in_range(check_keys(25, SIZE_MAX), 19, 22);
+	assert_int_equal(check_keys(6, 1000), 3);
+	assert_int_equal(check_keys(3, 0), 0);
+	assert_int_equal(segment_dictionary_memory(), 0);
+}
+
+static void damage_to_a_shared_dictionary_is_an_error(void **state)
+{
+	(void)state;
+	_cleanup_(fd_closep) int fd = write_keys(2, 5000, SIZE_MAX);
+	struct segment *whole = open_segment(fd);
+	const struct segment_page_info last = whole->pages[1];
+	assert_int_equal(whole->n_dictionaries, 1);
+	segment_free(whole);
+	off_t at = (off_t)(last.offset + last.stored_bytes + 8UL * (last.bloom_words + 1));
+	for (uint8_t byte; fd >= 0 && pread(fd, &byte, 1, at) == 1; at++) {
+		_cleanup_(segment_freep) struct segment *s = NULL;
+		struct segment_page *p = NULL;
+		assert_int_equal(pwrite(fd, &(uint8_t){ (uint8_t)(byte ^ 1 << at % 8) }, 1, at), 1);
+		int rc = segment_open(fd, &s, NULL);
+		assert_int_equal(rc < 0 ? rc : segment_read_page(s, fd, 0, 1, &p, NULL), -EBADMSG);
+		assert_int_equal(pwrite(fd, &byte, 1, at), 1);
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(values_round_trip),
-		                            cmocka_unit_test(
-						    any_damage_or_truncation_is_an_error) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(values_round_trip),
+		cmocka_unit_test(cached_columns_equal_their_pages),
+		cmocka_unit_test(recurring_strings_share_a_dictionary_within_limits),
+		cmocka_unit_test(damage_to_a_shared_dictionary_is_an_error),
+		cmocka_unit_test(any_damage_or_truncation_is_an_error)
+	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

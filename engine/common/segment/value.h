@@ -151,6 +151,21 @@ SEGMENT_INLINE int segment_compare(struct str a, struct str b)
 	return order ? order : (a.len > b.len) - (a.len < b.len);
 }
 
+/* Keys are mostly short, and then a call of memcmp() costs more than the comparison. */
+SEGMENT_INLINE bool segment_equal(struct str a, struct str b)
+{
+	const size_t n = a.len;
+	if (n != b.len)
+		return false;
+	if (n >= 8 && n <= 16)
+		return memcmp(a.p, b.p, 8) == 0 && memcmp(a.p + n - 8, b.p + n - 8, 8) == 0;
+	if (n >= 4 && n < 8)
+		return memcmp(a.p, b.p, 4) == 0 && memcmp(a.p + n - 4, b.p + n - 4, 4) == 0;
+	if (n > 16)
+		return memcmp(a.p, b.p, n) == 0;
+	return !n || (a.p[0] == b.p[0] && a.p[n / 2] == b.p[n / 2] && a.p[n - 1] == b.p[n - 1]);
+}
+
 SEGMENT_INLINE uint64_t segment_hash_int(int64_t value)
 {
 	uint64_t x = (uint64_t)value * 0x9e3779b97f4a7c15ULL;

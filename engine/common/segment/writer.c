@@ -3,15 +3,33 @@
 #include <fcntl.h>
 #include <pthread.h>
 
+#include "engine/common/segment/builder.h"
+#include "engine/common/segment/compression.h"
 #include "engine/common/segment/segment_priv.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/base/vec.h"
 
 enum { VALUES_BYTES = 2048 };
+enum { RETRY_PAGES = 16 }; /* after strings were found not to repeat */
+
+struct copied { /* a dictionary that pages came with */
+	struct segment_digest id;
+	uint32_t number;
+};
+
+struct sharing {              /* of one column */
+	pthread_mutex_t lock; /* taken before the writer's */
+	struct segment_builder *builder;
+	uint32_t number; /* of the builder's dictionary */
+	unsigned skips;
+	VEC(struct copied) copied;
+};
 
 struct group {
 	uint32_t rows;
+	bool shares;
 	struct segment_page_info *pages;
 	VEC(struct segment_field) fields;
 };
@@ -20,7 +38,13 @@ struct segment_writer {
 	char *path;
 	const struct segment_column *columns;
 	size_t n_columns;
+	size_t builders_bytes; /* the limit */
+	_Atomic int
+		plain_pages; /* so many further decoded pages are stored without a search for repeats */
 	pthread_mutex_t lock; /* of what follows */
+	struct sharing
+		*sharing; /* by column; NULL until it is needed, since most segments are small */
+	VEC(struct segment_dictionary_info) dictionaries;
 	VEC(struct group) groups;
 	struct buf *values; /* by column: a NUL, then segment_column.values; overflow: too many */
 	uint64_t bytes;
@@ -54,10 +78,21 @@ void segment_writer_free(struct segment_writer *w)
 	}
 	for (size_t i = 0; i < w->n_columns; i++)
 		buf_free(&w->values[i]);
+	for (size_t i = 0; w->sharing && i < w->n_columns; i++) {
+		segment_builder_freep(&w->sharing[i].builder);
+		vec_free(&w->sharing[i].copied);
+	}
+	free(w->sharing);
+	vec_free(&w->dictionaries);
 	vec_free(&w->groups);
 	free(w->values);
 	free(w->path);
 	free(w);
+}
+
+void segment_writer_share(struct segment_writer *w, size_t max_bytes)
+{
+	w->builders_bytes = max_bytes;
 }
 
 size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows)
@@ -71,11 +106,9 @@ size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows)
 	return group;
 }
 
-static void merge_values(struct buf *values, const struct segment_encoder *e)
+static void merge_values(struct buf *values, const struct str *distinct, size_t n)
 {
 	char needle[UINT8_MAX + 2] = "";
-	size_t n;
-	const struct str *distinct = segment_encoder_distinct(e, &n);
 	values->overflow |= !distinct || n > SEGMENT_VALUES_MAX;
 	for (size_t i = 0; i < n && !values->overflow; i++) {
 		struct str s = distinct[i].len ? distinct[i] : STR_LIT("");
@@ -100,17 +133,127 @@ static int append(struct segment_writer *w, const struct buf *bytes, struct err 
 	return 0;
 }
 
-static int encode_column(struct segment_encoder *e, struct segment_column column, size_t at,
+/* ---- shared dictionaries ---- */
+
+static struct sharing *lock_sharing(struct segment_writer *w, size_t column)
+{
+	pthread_mutex_lock(&w->lock);
+	if (!w->sharing) {
+		w->sharing = xcalloc(w->n_columns, sizeof(*w->sharing));
+		for (size_t i = 0; i < w->n_columns; i++)
+			pthread_mutex_init(&w->sharing[i].lock, NULL);
+	}
+	pthread_mutex_unlock(&w->lock);
+	pthread_mutex_lock(&w->sharing[column].lock);
+	return &w->sharing[column];
+}
+
+static uint32_t reserve_dictionary(struct segment_writer *w)
+{
+	pthread_mutex_lock(&w->lock);
+	const uint32_t number = (uint32_t)w->dictionaries.n;
+	vec_push(&w->dictionaries, (struct segment_dictionary_info){ 0 });
+	pthread_mutex_unlock(&w->lock);
+	return number;
+}
+
+static int write_dictionary(struct segment_writer *w, uint32_t number,
+                            const struct segment_page *entries, int compression, struct err *err)
+{
+	_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
+	struct segment_dictionary_info info;
+	if (!segment_encode_dictionary(entries, compression, &out, &info))
+		return err_set(err, -EINVAL,
+		               "Cannot write segment %s: a dictionary exceeds %d bytes", w->path,
+		               SEGMENT_PAGE_MAX);
+	pthread_mutex_lock(&w->lock);
+	info.offset = w->bytes;
+	w->dictionaries.v[number] = info;
+	int rc = append(w, &out, err);
+	pthread_mutex_unlock(&w->lock);
+	return rc;
+}
+
+static int finish_builder(struct segment_writer *w, size_t column, struct err *err)
+{
+	_cleanup_(segment_builder_freep) struct segment_builder *b =
+		TAKE_PTR(w->sharing[column].builder);
+	const struct segment_page entries = segment_builder_entries(b);
+	int compression = w->columns[column].compression;
+	if (compression == SEGMENT_COMPRESSION_AUTO && segment_builder_is_reused(b))
+		compression = SEGMENT_COMPRESSION_LZ4;
+	return write_dictionary(w, w->sharing[column].number, &entries, compression, err);
+}
+
+enum { NOT_SHARED = 1 };
+
+static int encode_shared(struct segment_writer *w, struct segment_encoder *e, size_t column,
                          struct segment_values values, struct group *g, struct buf *out,
                          struct err *err)
 {
+	struct sharing *s = lock_sharing(w, column);
+	if (s->skips) {
+		s->skips--;
+	} else if (!s->builder && segment_builder_memory() < w->builders_bytes / 2) {
+		s->builder = segment_builder_try(values, g->rows);
+		s->number = s->builder ? reserve_dictionary(w) : 0;
+		s->skips = s->builder ? 0 : RETRY_PAGES;
+	}
+	autofree uint32_t *codes = s->builder ? xmalloc(g->rows * sizeof(*codes)) : NULL;
+	struct segment_coded coded = { .dictionary = s->number, .codes = codes };
+	int rc = codes && segment_builder_add(s->builder, values, g->rows, codes, &coded.zone)
+	                 ? 0
+	                 : NOT_SHARED;
+	if (rc == 0 &&
+	    (segment_builder_is_full(s->builder) || segment_builder_memory() > w->builders_bytes))
+		rc = finish_builder(w, column, err);
+	pthread_mutex_unlock(&s->lock);
+	return rc ? rc
+	          : segment_encode_coded(e, &w->columns[column], values, &coded, out,
+	                                 &g->pages[column], err);
+}
+
+/* Writes the page's shared dictionary, unless an earlier page had it. */
+static int copy_dictionary(struct segment_writer *w, const struct segment_page *p,
+                           uint32_t *ret_number, struct err *err)
+{
+	struct sharing *s = lock_sharing(w, 0);
+	size_t at = s->copied.n;
+	while (at && !segment_digest_equal(s->copied.v[at - 1].id, p->shared->id))
+		at--;
+	*ret_number = at ? s->copied.v[at - 1].number : reserve_dictionary(w);
+	if (!at)
+		vec_push(&s->copied, (struct copied){ p->shared->id, *ret_number });
+	pthread_mutex_unlock(&s->lock);
+	if (at)
+		return 0;
+	struct str values[SEGMENT_VALUES_MAX];
+	for (size_t i = 0; i < p->entries && i < SEGMENT_VALUES_MAX; i++)
+		values[i] = segment_entry(p, i);
+	pthread_mutex_lock(&w->lock);
+	merge_values(w->values, values, p->entries);
+	pthread_mutex_unlock(&w->lock);
+	return write_dictionary(w, *ret_number, p, w->columns->compression, err);
+}
+
+/* ---- row groups ---- */
+
+static int encode_column(struct segment_writer *w, struct segment_encoder *e, size_t at,
+                         struct segment_values values, struct group *g, struct buf *out,
+                         struct err *err)
+{
+	struct segment_column column = w->columns[at];
 	_cleanup_(segment_split_freep) struct segment_split *split =
 		column.split && column.kind == SEGMENT_BYTES && !column.indexed
 			? segment_split_new(column.type, values, g->rows)
 			: NULL;
 	struct segment_page_info *info = &g->pages[at];
-	int rc = segment_encode(e, &column, split ? segment_split_skeletons(split) : values, out,
-	                        info, err);
+	int rc = g->shares && !split && column.kind == SEGMENT_BYTES
+	                 ? encode_shared(w, e, at, values, g, out, err)
+	                 : NOT_SHARED;
+	if (rc == NOT_SHARED)
+		rc = segment_encode(e, &column, split ? segment_split_skeletons(split) : values,
+		                    out, info, err);
 	if (!split)
 		return rc;
 	info->min = INT64_MIN;
@@ -130,15 +273,18 @@ int segment_writer_group(struct segment_writer *w, size_t group, segment_values_
 {
 	pthread_mutex_lock(&w->lock);
 	struct group g = w->groups.v[group];
+	g.shares = w->builders_bytes && w->groups.n > 1;
 	pthread_mutex_unlock(&w->lock);
 	_cleanup_(segment_encoder_freep) struct segment_encoder *e = segment_encoder_new(g.rows);
 	_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < w->n_columns; i++) {
-		rc = encode_column(e, w->columns[i], i, get(arg, i), &g, &out, err);
+		rc = encode_column(w, e, i, get(arg, i), &g, &out, err);
+		size_t n;
+		const struct str *distinct = segment_encoder_distinct(e, &n);
 		pthread_mutex_lock(&w->lock);
 		w->values[i].overflow |= g.pages[i].fields > 0;
-		merge_values(&w->values[i], e);
+		merge_values(&w->values[i], distinct, n);
 		pthread_mutex_unlock(&w->lock);
 	}
 	pthread_mutex_lock(&w->lock);
@@ -154,6 +300,64 @@ int segment_writer_group(struct segment_writer *w, size_t group, segment_values_
 	return rc;
 }
 
+static struct segment_values given_values(void *values, size_t column)
+{
+	(void)column;
+	return *(const struct segment_values *)values;
+}
+
+static int write_strings(struct segment_writer *w, size_t group, const struct segment_page *p,
+                         struct err *err)
+{
+	autofree bool *nulls = p->valid ? xmalloc(p->rows) : NULL;
+	autofree struct str *strings = xmalloc(p->rows * sizeof(*strings));
+	for (size_t row = 0; row < p->rows; row++)
+		strings[row] = segment_string(p, row);
+	for (size_t row = 0; nulls && row < p->rows; row++)
+		nulls[row] = segment_is_null(p, row);
+	return segment_writer_group(w, group, given_values,
+	                            &(struct segment_values){ .nulls = nulls, .strings = strings },
+	                            err);
+}
+
+int segment_writer_page(struct segment_writer *w, size_t group, const struct segment_page *page,
+                        struct err *err)
+{
+	pthread_mutex_lock(&w->lock);
+	const struct group g = w->groups.v[group];
+	pthread_mutex_unlock(&w->lock);
+	INVARIANT(w->n_columns == 1 && !w->columns->indexed && page->rows == g.rows, err);
+	if (page->offsets && !page->shared && (page->codes || w->plain_pages-- <= 0)) {
+		int rc = write_strings(w, group, page, err);
+		w->plain_pages = g.pages->encoding == SEGMENT_PLAIN && g.pages->nulls < g.rows
+		                         ? 2 * RETRY_PAGES
+		                         : 0;
+		return rc;
+	}
+	_cleanup_(segment_encoder_freep) struct segment_encoder *e = segment_encoder_new(g.rows);
+	_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
+	uint32_t dictionary = 0;
+	int rc = page->shared ? copy_dictionary(w, page, &dictionary, err) : 0;
+	if (rc == 0)
+		rc = segment_encode_page(e, w->columns, page, dictionary, &out, g.pages, err);
+	pthread_mutex_lock(&w->lock);
+	w->values->overflow |= !page->shared;
+	g.pages->offset = w->bytes;
+	rc = rc < 0 ? rc : append(w, &out, err);
+	pthread_mutex_unlock(&w->lock);
+	return rc;
+}
+
+/* ---- the footer ---- */
+
+int segment_writer_flush(struct segment_writer *w, struct err *err)
+{
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && w->sharing && i < w->n_columns; i++)
+		rc = w->sharing[i].builder ? finish_builder(w, i, err) : 0;
+	return rc;
+}
+
 static void add_text(struct buf *out, const char *text, size_t len)
 {
 	out->overflow |= len > UINT16_MAX;
@@ -165,6 +369,9 @@ int segment_writer_finish(struct segment_writer *w, uint64_t *ret_bytes, uint32_
                           struct err *err)
 {
 	_cleanup_buf_ struct buf out = BUF_INIT(SEGMENT_FOOTER_MAX);
+	int rc = segment_writer_flush(w, err);
+	if (rc < 0)
+		return rc;
 	for (size_t c = 0; c < w->n_columns; c++)
 		for (size_t g = 0; g < w->groups.n; g++)
 			(void)buf_add(&out, &w->groups.v[g].pages[c],
@@ -190,6 +397,8 @@ int segment_writer_finish(struct segment_writer *w, uint64_t *ret_bytes, uint32_
 			add_text(&out, f->path.p, f->path.len);
 		}
 	}
+	for (size_t i = 0; i < w->dictionaries.n; i++)
+		(void)buf_add(&out, &w->dictionaries.v[i], sizeof(*w->dictionaries.v));
 	struct segment_trailer t = { .n_columns = (uint32_t)w->n_columns,
 		                     .n_groups = (uint32_t)w->groups.n,
 		                     .footer_bytes = (uint32_t)out.len };
@@ -199,7 +408,7 @@ int segment_writer_finish(struct segment_writer *w, uint64_t *ret_bytes, uint32_
 	if (out.overflow)
 		return err_set(err, -EINVAL, "Cannot write segment %s: its footer exceeds %d bytes",
 		               w->path, SEGMENT_FOOTER_MAX);
-	int rc = append(w, &out, err);
+	rc = append(w, &out, err);
 	*ret_bytes = w->bytes;
 	*ret_crc = w->crc;
 	return rc;

@@ -128,6 +128,8 @@ static struct target *target_of(struct memtable *m, uint32_t bucket, struct str 
 		              .partition_len = partition.len };
 	scan_cache_forget(t->file.path);
 	t->writer = segment_writer_new(t->file.path, m->config.columns, m->config.n_columns);
+	if (m->config.shares)
+		segment_writer_share(t->writer, m->config.budget / 2);
 	vec_push(&m->targets, t);
 	if (2 * m->targets.n > m->n_slots)
 		grow_slots(m);
@@ -256,6 +258,8 @@ static void merge_target(void *arg, size_t i)
 		write_groups(&f, (unsigned)threads);
 		memtable_merge_drop(&merge, rows);
 	}
+	if (!m->failed && segment_writer_flush(t->writer, &err) < 0)
+		fail(m, &err);
 }
 
 int memtable_add(struct memtable *m, duckdb_vector rows, size_t n, struct err *err)

@@ -22,6 +22,7 @@ struct memtable_config { /* borrowed */
 	const atomic_bool *cancelled;
 	size_t run_bytes;      /* spills from this size on, even if the budget has room; 0: never */
 	void (*spilled)(void); /* called once a run has been freed; may be NULL */
+	bool shares;           /* the format allows shared dictionaries */
 };
 
 struct memtable_file {

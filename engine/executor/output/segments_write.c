@@ -76,7 +76,9 @@ static int writing_open(struct writing *w, const struct duck_stage *s, const cha
 		                              (size_t)session->duck->memory_limit / MEMORY_SHARE,
 		                              (unsigned)session->duck->threads,
 		                              &session->cancelled,
-		                              .spilled = mem_trim };
+		                              .spilled = mem_trim,
+		                              .shares = data_get_bool(s->output, "dictionaries",
+		                                                      false) };
 	return 0;
 }
 

@@ -323,7 +323,8 @@ int preagg_key_classify(struct preagg_key *k, const struct preagg_job *job, stru
 		vec_push(&c->attributes, own);
 	}
 	c->name = rc == 0 && selects && !k->used ? name_of(k, job) : NULL;
-	k->block = scan_cache_put(slot_of(c->name), c, memory_of(c));
+	k->block = scan_cache_put_as(k->recurs ? SCAN_COSTLY : SCAN_ORDINARY, slot_of(c->name), c,
+	                             memory_of(c));
 	k->block->free_data = classes_free;
 	k->classes = c;
 	return rc;

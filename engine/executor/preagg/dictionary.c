@@ -4,10 +4,13 @@
 #include <inttypes.h>
 #include <pthread.h>
 
+#include "engine/executor/preagg/expr.h"
+#include "engine/executor/preagg/memo.h"
 #include "engine/executor/scan/elements.h"
 #include "lib/base/clock.h"
 
 enum { HOMES = 4096, WAYS = 4, REFUSED_MS = 10 * 60 * 1000, AHEAD = 24 };
+enum { CHEAP_ROWS_PER_LOOKUP = 32 };
 enum {
 	OPEN_MAX = 2
 }; /* times max_bytes, for all open dictionaries: the cache cannot evict those */
@@ -73,7 +76,7 @@ static struct preagg_dictionary *open_at(struct home *home, const char *name, si
 		                         .home = home,
 		                         .values = preagg_values_new() };
 	pthread_rwlock_init(&d->lock, NULL);
-	d->block = scan_cache_put(&home->slot, d, d->values->bytes);
+	d->block = scan_cache_put_as(SCAN_COSTLY, &home->slot, d, d->values->bytes);
 	d->block->free_data = dictionary_free;
 	return d;
 }
@@ -127,24 +130,22 @@ static void refuse(struct preagg_dictionary *d)
 	pthread_mutex_unlock(&shared.lock);
 }
 
-struct encoding { /* of one page: its dictionary entries, or its rows */
+struct encoding { /* of one page */
 	const struct segment_page *page;
 	size_t n, number_bytes;
+	uint32_t
+		items[SEGMENT_GROUP_ROWS]; /* the n entries to look up; rows in a page of numbers */
 	uint64_t hashes[SEGMENT_GROUP_ROWS + AHEAD];
-	uint32_t codes[SEGMENT_GROUP_ROWS];
+	uint32_t codes[SEGMENT_GROUP_ROWS]; /* of the items */
+	uint32_t rows[SEGMENT_GROUP_ROWS];  /* the result */
 };
 
 SEGMENT_INLINE struct str value_at(const struct encoding *e, size_t i, __int128 *number)
 {
 	if (e->page->offsets)
-		return segment_entry(e->page, i);
-	*number = segment_int(e->page, i);
+		return segment_entry(e->page, e->items[i]);
+	*number = segment_int(e->page, e->items[i]);
 	return (struct str){ (const char *)number, e->number_bytes };
-}
-
-SEGMENT_INLINE bool is_absent(const struct encoding *e, size_t i)
-{
-	return !(e->page->offsets && e->page->codes) && segment_is_null(e->page, i);
 }
 
 /* Known values need only the read lock. Returns whether all are known. */
@@ -160,11 +161,8 @@ static bool find_values(struct preagg_dictionary *d, struct encoding *e)
 		preagg_values_expect(d->values,
 		                     preagg_values_guess(d->values, e->hashes[i + AHEAD / 4]),
 		                     preagg_values_guess(d->values, e->hashes[i + AHEAD / 2]));
-		e->codes[i] = is_absent(e, i)
-		                      ? 0
-		                      : preagg_values_find(d->values, value_at(e, i, &number),
-		                                           e->hashes[i]);
-		all &= e->codes[i] || is_absent(e, i);
+		e->codes[i] = preagg_values_find(d->values, value_at(e, i, &number), e->hashes[i]);
+		all &= e->codes[i] != 0;
 	}
 	pthread_rwlock_unlock(&d->lock);
 	return all;
@@ -185,8 +183,9 @@ static bool add_values(struct preagg_dictionary *d, struct encoding *e)
 	pthread_rwlock_wrlock(&d->lock);
 	size_t before = d->values->bytes;
 	for (size_t i = 0; fits && i < e->n; i++) {
-		if (e->codes[i] || is_absent(e, i))
+		if (e->codes[i])
 			continue;
+		preagg_values_prefetch(d->values, e->hashes[i + AHEAD]);
 		e->codes[i] = preagg_values_add(d->values, value_at(e, i, &number), e->hashes[i]);
 		fits = e->codes[i] && d->values->bytes <= d->max_bytes;
 	}
@@ -197,21 +196,119 @@ static bool add_values(struct preagg_dictionary *d, struct encoding *e)
 	return account(d, added) && fits;
 }
 
-static struct preagg_codes *pack(const struct encoding *e, uint64_t id, size_t *ret_bytes)
+static bool encode_items(struct preagg_dictionary *d, struct encoding *e)
 {
-	const struct segment_page *p = e->page;
-	uint32_t max = 0;
-	for (size_t i = 0; i < e->n; i++)
-		max = e->codes[i] > max ? e->codes[i] : max;
-	unsigned width = max <= UINT8_MAX ? 1 : max <= UINT16_MAX ? 2 : 4;
-	*ret_bytes = sizeof(struct preagg_codes) + (size_t)p->rows * width;
-	struct preagg_codes *out = xmalloc(*ret_bytes);
-	*out = (struct preagg_codes){ id, width, max };
-	for (size_t row = 0; row < p->rows; row++) {
-		size_t at = p->offsets && p->codes ? segment_load(p->codes, p->width, row) : row;
-		segment_store(out->codes, width, row, segment_is_null(p, row) ? 0 : e->codes[at]);
+	return find_values(d, e) || add_values(d, e);
+}
+
+/* Numbers, or strings without codes. A run of equal values is looked up once. */
+static bool encode_rows(struct preagg_dictionary *d, struct encoding *e)
+{
+	const struct segment_page p = *e->page;
+	uint32_t n = 0, last = 0;
+	for (uint32_t row = 0; row < p.rows; row++) {
+		e->rows[row] = 0;
+		if (segment_is_null(&p, row))
+			continue;
+		e->items[n] = row;
+		n += !n ||
+		     !(p.offsets ? segment_equal(segment_entry(&p, row), segment_entry(&p, last))
+		                 : segment_int(&p, row) == segment_int(&p, last));
+		e->rows[row] = n - 1;
+		last = row;
 	}
+	e->n = n;
+	if (!encode_items(d, e))
+		return false;
+	for (size_t row = 0; n && row < p.rows; row++)
+		e->rows[row] = e->codes[e->rows[row]];
+	return true;
+}
+
+/* Other threads may be filling the map. */
+SEGMENT_INLINE void translate(unsigned width, struct segment_page p, const uint32_t *map,
+                              uint32_t *restrict out)
+{
+#pragma GCC unroll 8
+	for (size_t row = 0; row < p.rows; row++)
+		out[row] =
+			__atomic_load_n(&map[segment_load(p.codes, width, row)], __ATOMIC_ACQUIRE);
+}
+
+static bool encode_entries(struct preagg_dictionary *d, struct encoding *e)
+{
+	for (e->n = 0; e->n < e->page->entries; e->n++)
+		e->items[e->n] = (uint32_t)e->n;
+	if (!encode_items(d, e))
+		return false;
+	SEGMENT_BY_WIDTH(e->page->width, translate, *e->page, e->codes, e->rows);
+	return true;
+}
+
+/* Lists the rows without a code, and makes their distinct entries the items. */
+static size_t list_missing(struct encoding *e, uint16_t *restrict missing)
+{
+	const struct segment_page p = *e->page;
+	uint64_t mask[SEGMENT_GROUP_WORDS];
+	scan_mask_fill(mask, p.rows);
+	memset(e->rows + p.rows, 0, -p.rows % 64 * sizeof(*e->rows));
+	scan_kernels()->range(&(struct segment_page){ .rows = p.rows,
+	                                              .width = sizeof(*e->rows),
+	                                              .codes = e->rows },
+	                      0, 0, mask);
+	const size_t n = scan_kernels()->select(mask, segment_words(p.rows), missing);
+	autofree uint64_t *listed = xcalloc(n ? segment_words(p.entries) : 1, sizeof(*listed));
+	size_t items = 0;
+	for (size_t i = 0; i < n; i++) {
+		const uint32_t entry = e->items[items] =
+			(uint32_t)segment_load(p.codes, p.width, missing[i]);
+		items += !segment_bit(listed, entry);
+		segment_set_bit(listed, entry);
+	}
+	e->n = items;
+	return n;
+}
+
+/* An entry is looked up for the first page that has it. Its code then stays in the block cache, apart from the pages. */
+static bool encode_shared(struct preagg_dictionary *d, struct encoding *e)
+{
+	const struct segment_page p = *e->page;
+	uint16_t missing[SEGMENT_GROUP_ROWS + 8];
+	uint32_t *map = NULL;
+	struct scan_block *block = preagg_memo_open(d->id, p.shared->id, p.entries, &map);
+	SEGMENT_BY_WIDTH(p.width, translate, p, map, e->rows);
+	const size_t n = list_missing(e, missing);
+	const bool fits = !n || encode_items(d, e);
+	for (size_t i = 0; fits && i < e->n; i++)
+		__atomic_store_n(&map[e->items[i]], e->codes[i], __ATOMIC_RELEASE);
+	for (size_t i = 0; i < n; i++)
+		e->rows[missing[i]] = __atomic_load_n(
+			&map[segment_load(p.codes, p.width, missing[i])], __ATOMIC_RELAXED);
+	scan_cache_release(block);
+	return fits;
+}
+
+SEGMENT_INLINE void narrow(unsigned width, const uint32_t *codes, size_t n, void *restrict out)
+{
+	for (size_t row = 0; row < n; row++)
+		segment_store(out, width, row, codes[row]);
+}
+
+SEGMENT_INLINE struct preagg_codes *pack(const uint32_t *codes, size_t n, uint64_t id)
+{
+	uint32_t max = 0;
+	for (size_t row = 0; row < n; row++)
+		max = codes[row] > max ? codes[row] : max;
+	const unsigned width = segment_width_of(max);
+	struct preagg_codes *out = xmalloc(sizeof(*out) + n * width);
+	*out = (struct preagg_codes){ id, width, max };
+	SEGMENT_BY_WIDTH(width, narrow, codes, n, out->codes);
 	return out;
+}
+
+PREAGG_FAST static struct preagg_codes *pack_fast(const uint32_t *codes, size_t n, uint64_t id)
+{
+	return pack(codes, n, id);
 }
 
 static struct scan_block **slot_of(const struct scan_cursor *c, size_t column)
@@ -251,13 +348,20 @@ struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct sc
 	const struct scan_column *about = &c->source->columns.v[column];
 	autofree struct encoding *e = xmalloc(sizeof(*e));
 	e->page = page;
-	e->n = page->offsets ? page->entries : page->rows;
 	e->number_bytes = about->type.kind == SEGMENT_WIDE ? sizeof(__int128) : sizeof(int64_t);
-	if (!find_values(d, e) && !add_values(d, e))
+	if (!(page->shared                   ? encode_shared
+	      : page->offsets && page->codes ? encode_entries
+	                                     : encode_rows)(d, e))
 		return too_large(c, column);
-	size_t bytes;
-	struct preagg_codes *codes = pack(e, d->id, &bytes);
-	return scan_cache_put(slot_of(c, column), codes, bytes);
+	preagg_clear_nulls(page, e->rows);
+	struct preagg_codes *codes = scan_kernels() == &scan_kernels_portable
+	                                     ? pack(e->rows, page->rows, d->id)
+	                                     : pack_fast(e->rows, page->rows, d->id);
+	const size_t bytes = sizeof(*codes) + (size_t)page->rows * codes->width;
+	const bool cheap = page->shared || e->n < page->rows / CHEAP_ROWS_PER_LOOKUP;
+	return scan_cache_put_as(cheap ? scan_cache_priority(bytes, c->source->units.n)
+	                               : SCAN_ORDINARY,
+	                         slot_of(c, column), codes, bytes);
 }
 
 /* Under the write lock. 0: NULL, or the set is full. */

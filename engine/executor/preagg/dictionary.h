@@ -18,6 +18,13 @@ struct preagg_codes { /* of one page */
 	uint8_t codes[];
 };
 
+SEGMENT_INLINE void preagg_clear_nulls(const struct segment_page *p, uint32_t *codes)
+{
+	for (size_t word = 0; p->valid && word < segment_words(p->rows); word++)
+		for (uint64_t nulls = ~p->valid[word]; nulls; nulls &= nulls - 1)
+			codes[64 * word + (size_t)__builtin_ctzll(nulls)] = 0;
+}
+
 struct preagg_dictionary;
 /* NULL: the column is refused, or other dictionaries leave no room. */
 struct preagg_dictionary *preagg_dictionary_open(int64_t table, const struct scan_column *column,

@@ -105,7 +105,11 @@ double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source
 		const struct segment_page *page = k->about->type.kind == SEGMENT_BYTES
 		                                          ? scan_cursor_page(c, k->column)
 		                                          : NULL;
-		share += page ? (double)page->entries / values
+		const uint32_t entries = !page ? 0
+		                         : page->shared
+		                                 ? segment_page_zone(SEGMENT_BYTES, page).entries
+		                                 : page->entries;
+		share += page ? (double)entries / values
 		              : ((double)z.max - (double)z.min + 1) /
 		                         ((double)all.max - (double)all.min + 1);
 	}
@@ -119,13 +123,6 @@ void preagg_key_close(struct preagg_key *k)
 	free((void *)k->used);
 	if (k->unnests)
 		free(k->computed.type_name);
-}
-
-static void clear_nulls(const struct segment_page *p, uint32_t *codes)
-{
-	for (size_t word = 0; p->valid && word < segment_words(p->rows); word++)
-		for (uint64_t nulls = ~p->valid[word]; nulls; nulls &= nulls - 1)
-			codes[64 * word + (size_t)__builtin_ctzll(nulls)] = 0;
 }
 
 /* Returns the greatest code. */
@@ -148,7 +145,7 @@ SEGMENT_INLINE void widen(unsigned width, const struct segment_page *p, uint32_t
 	const struct segment_page page = *p;
 	for (size_t row = 0; row < page.rows; row++)
 		out[row] = offset + (uint32_t)segment_load(page.codes, width, row);
-	clear_nulls(p, out);
+	preagg_clear_nulls(p, out);
 }
 
 SEGMENT_INLINE void divide_rows(unsigned width, const struct segment_page *p, int64_t min,
@@ -181,7 +178,7 @@ static void truncate_rows(const struct preagg_key *k, const struct segment_page 
 		SEGMENT_BY_WIDTH(p->width, divide_rows, p, k->min, MINUTE_US, out);
 	if (k->unit != DAY_US && k->unit != HOUR_US && k->unit != MINUTE_US)
 		divide_minutes((uint32_t)(k->unit / MINUTE_US), p->rows, out);
-	clear_nulls(p, out);
+	preagg_clear_nulls(p, out);
 }
 
 /* Codes index arrays, and a damaged page may have some beyond its zone map. */

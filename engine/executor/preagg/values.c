@@ -33,8 +33,7 @@ static uint64_t *find_slot(const struct preagg_values *v, struct str value, uint
 			return slot;
 		if ((*slot ^ hash) >> 32)
 			continue;
-		struct str member = preagg_values_get(v, (uint32_t)*slot);
-		if (member.len == value.len && memcmp(member.p, value.p, value.len) == 0)
+		if (segment_equal(preagg_values_get(v, (uint32_t)*slot), value))
 			return slot;
 	}
 }

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "engine/common/segment/dictionary.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
@@ -13,6 +14,7 @@
 enum { ADMIT_ONE_IN = 5 };
 /* A small cache keeps no large block: queries of such values need memory faster than the cache can give it back. */
 enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
+enum { COLUMN_SHARE = 4 }; /* of the capacity: the pages of a larger column are spare */
 enum { LONG_VALUE_BYTES = 16 << 10 };
 
 enum { SHARDS = 128, CACHE_LINE = 64 };
@@ -27,7 +29,7 @@ struct scan_shard {
 static struct scan_shard shards[SHARDS] = { [0 ... SHARDS - 1].lock = PTHREAD_MUTEX_INITIALIZER };
 /* The used_us of each shard's oldest block, or 0. They give all shards one LRU order. */
 static _Atomic int64_t oldest_us[SHARDS];
-static _Atomic size_t capacity, used, misses;
+static _Atomic size_t capacity, used, spare_bytes, misses;
 
 static struct scan_shard *lock_shard(uint64_t hash)
 {
@@ -93,6 +95,8 @@ static struct scan_block *detach(struct scan_block *b)
 static void free_block(struct scan_block *b)
 {
 	used -= b->bytes;
+	if (b->spare)
+		spare_bytes -= b->bytes;
 	(b->free_data ? b->free_data : free)(b->data);
 	free(b);
 }
@@ -138,7 +142,7 @@ static void unlock_and_destroy(struct scan_shard *s, struct scan_block *b /* may
 
 static void evict(void)
 {
-	while (used > capacity) {
+	while (scan_cache_used() > capacity) {
 		size_t victim = SHARDS;
 		int64_t least = INT64_MAX;
 		for (size_t i = 0; i < SHARDS; i++) {
@@ -161,7 +165,7 @@ static struct scan_block *pin(struct scan_block *b)
 {
 	if (b && b->pins++ == 0) {
 		unlink_idle(b);
-		b->transient = false;
+		b->transient = b->spare;
 	}
 	return b;
 }
@@ -186,7 +190,7 @@ size_t scan_cache_capacity(void)
 
 size_t scan_cache_used(void)
 {
-	return used;
+	return used + segment_dictionary_memory();
 }
 
 void scan_cache_forget(const char *path)
@@ -204,14 +208,21 @@ struct scan_block *scan_cache_get(struct scan_block **slot)
 	return b;
 }
 
-struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t bytes)
+struct scan_block *scan_cache_put_as(enum scan_priority priority, struct scan_block **slot,
+                                     void *data, size_t bytes)
 {
 	struct scan_block *b = xmalloc(sizeof(*b));
 	/* The allocator's size classes add an eighth on average. */
 	const size_t takes = sizeof(*b) + bytes + bytes / 8, most = capacity;
 	*b = (struct scan_block){ .data = data, .bytes = takes, .pins = 1 };
-	bool full = (used += takes) > most - most / 64;
-	b->transient = full && segment_hash_int((int64_t)misses++) % ADMIT_ONE_IN;
+	b->spare = priority == SCAN_SPARE;
+	if (b->spare)
+		spare_bytes += takes;
+	used += takes;
+	const size_t all = scan_cache_used();
+	const bool full = all > most - most / 64 && all - (most - most / 64) > spare_bytes;
+	b->transient = b->spare || (full && priority != SCAN_COSTLY &&
+	                            segment_hash_int((int64_t)misses++) % ADMIT_ONE_IN);
 	if (slot && (takes <= LARGE_BYTES || takes <= most / LARGE_BLOCKS_MIN)) {
 		struct scan_shard *s = lock_slot(slot);
 		struct scan_block *replaced = detach(*slot);
@@ -222,9 +233,32 @@ struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t b
 	return b;
 }
 
+struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t bytes)
+{
+	return scan_cache_put_as(SCAN_ORDINARY, slot, data, bytes);
+}
+
+enum scan_priority scan_cache_priority(size_t bytes, size_t n)
+{
+	return bytes * n > capacity / COLUMN_SHARE ? SCAN_SPARE : SCAN_ORDINARY;
+}
+
+struct scan_block *scan_cache_put_page(struct scan_block **slot, struct segment_page *page,
+                                       size_t n)
+{
+	enum { PAGES_PER_DICTIONARY = 32 }; /* roughly */
+	const size_t share = page->shared ? page->shared->memory / PAGES_PER_DICTIONARY : 0;
+	struct scan_block *b = scan_cache_put_as(scan_cache_priority(page->memory + share, n), slot,
+	                                         page, page->memory);
+	b->free_data = segment_page_free;
+	return b;
+}
+
 void scan_cache_grow(struct scan_block *b, size_t bytes)
 {
 	b->bytes += bytes;
+	if (b->spare)
+		spare_bytes += bytes;
 	used += bytes;
 	evict();
 }

@@ -8,6 +8,12 @@
 
 #include "engine/executor/scan/path.h"
 
+enum scan_priority {
+	SCAN_ORDINARY, /* a full cache admits only some */
+	SCAN_SPARE, /* stays only while there is room: a page of a column that would displace too much */
+	SCAN_COSTLY, /* always admitted: it saves far more work than a page of its size */
+};
+
 struct scan_block {
 	void *data;
 	void (*free_data)(void *data); /* NULL: free(). Set by whoever put the block */
@@ -16,7 +22,7 @@ struct scan_block {
 	struct scan_shard *shard; /* NULL: it never had a slot */
 	int64_t used_us;
 	unsigned pins;
-	bool transient, is_file;
+	bool transient, spare, is_file;
 	struct scan_block **slot, *newer, *older;
 };
 
@@ -56,6 +62,13 @@ void scan_cache_forget(const char *path);
 struct scan_block *scan_cache_get(struct scan_block **slot);
 /* Takes over data, a single allocation, and replaces what the slot holds. slot NULL: its release frees it. */
 struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t bytes);
+struct scan_block *scan_cache_put_as(enum scan_priority priority, struct scan_block **slot,
+                                     void *data, size_t bytes);
+/* For one of n such blocks that a scan reads. */
+enum scan_priority scan_cache_priority(size_t bytes, size_t n);
+/* Takes over a page, which is one of n in its column that the scan reads. */
+struct scan_block *scan_cache_put_page(struct scan_block **slot, struct segment_page *page,
+                                       size_t n);
 /* Of a pinned block: counts more memory for it; empties its slot. */
 void scan_cache_grow(struct scan_block *b, size_t bytes);
 void scan_cache_drop(struct scan_block *b);

@@ -42,6 +42,26 @@ static void all_shards_share_one_lru_order(void **state)
 		assert_int_equal(slots[i] != NULL, i % 2 == 0);
 }
 
+static void a_large_column_uses_only_free_room(void **state)
+{
+	enum { HOT = SLOTS / 8 };
+	(void)state;
+	scan_cache_set_capacity(SLOTS * BYTES / 4);
+	for (size_t i = 0; i < SLOTS; i++) {
+		if (i % (SLOTS / HOT) == 0) {
+			scan_cache_release(put(i));
+			continue;
+		}
+		struct scan_block *b = scan_cache_put_as(scan_cache_priority(BYTES, SLOTS),
+		                                         &slots[i], NULL, BYTES);
+		scan_cache_release(b);
+		scan_cache_release(scan_cache_get(&slots[i]));
+	}
+	for (size_t i = 0; i < SLOTS; i += SLOTS / HOT)
+		assert_non_null(slots[i]);
+	assert_true(scan_cache_used() > scan_cache_capacity() - 2UL * BYTES);
+}
+
 static void use_slots(void *wrong, size_t thread)
 {
 	for (size_t i = 0; i < STEPS; i++) {
@@ -73,6 +93,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(all_shards_share_one_lru_order, empty_cache),
+		cmocka_unit_test_teardown(a_large_column_uses_only_free_room, empty_cache),
 		cmocka_unit_test_teardown(threads_replace_and_evict_blocks_in_use, empty_cache),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,6 +10,7 @@
 
 void scan_reader_close(struct scan_reader *r)
 {
+	segment_holder_release(&r->dictionaries);
 	if (TAKE_PTR(r->file))
 		fd_closep(&r->fd);
 }
@@ -44,7 +45,8 @@ static struct scan_block *read_page(struct scan_reader *r, const struct scan_fil
 	    (path ? scan_path_read(path, file->segment, r->fd, column, group, &page, &r->err)
 	          : segment_read_page(file->segment, r->fd, column, group, &page, &r->err)) < 0)
 		return reader_fail(r);
-	return scan_cache_put(r->once ? NULL : slot, page, page->memory);
+	segment_hold(&r->dictionaries, column, page);
+	return scan_cache_put_page(r->once ? NULL : slot, page, r->groups);
 }
 
 struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,
@@ -152,6 +154,7 @@ struct scan_cursor *scan_cursor_new(struct scan_source *s)
 	struct scan_cursor *c = xcalloc(1, sizeof(*c));
 	c->source = s;
 	c->reader.once = s->once;
+	c->reader.groups = s->units.n;
 	c->pages = xcalloc(s->columns.n, sizeof(void *));
 	for (size_t i = s->applied; i < s->filters.n; i++)
 		vec_push(&c->steps,

@@ -4,13 +4,16 @@
 #ifndef ROOST_ENGINE_SCAN_CURSOR_H
 #define ROOST_ENGINE_SCAN_CURSOR_H
 
+#include "engine/common/segment/dictionary.h"
 #include "engine/executor/scan/source.h"
 
 /* Keeps one file open between cache misses. Starts zeroed. */
 struct scan_reader {
 	const struct scan_file *file;
 	int fd;
-	bool once; /* as scan_source's */
+	bool once;     /* as scan_source's */
+	size_t groups; /* that the whole scan reads; 0: not known */
+	struct segment_holder dictionaries;
 	struct err err;
 };
 struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,

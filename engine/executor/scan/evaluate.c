@@ -1,6 +1,7 @@
 /* Evaluates predicates on the pages of one row group. */
 #include "engine/executor/scan/cursor.h"
 #include "engine/executor/scan/elements.h"
+#include "engine/executor/scan/matches.h"
 
 static bool like(const struct scan_predicate *p, struct str s)
 {
@@ -21,7 +22,7 @@ static bool like(const struct scan_predicate *p, struct str s)
 static bool has_string(const struct scan_predicate *p, struct str s)
 {
 	if (p->strings.n == 1)
-		return s.len == p->strings.v[0].len && memcmp(s.p, p->strings.v[0].p, s.len) == 0;
+		return segment_equal(s, p->strings.v[0]);
 	for (size_t low = 0, high = p->strings.n; low < high;) {
 		size_t middle = (low + high) / 2;
 		int order = segment_compare(p->strings.v[middle], s);
@@ -84,53 +85,8 @@ static void search_page(const struct scan_predicate *p, const struct segment_pag
 		mask[w] &= found[w];
 }
 
-static void test_strings(const struct scan_predicate *p, const struct segment_page *page,
-                         size_t selected, uint64_t *mask)
-{
-	if (p->op == SCAN_RUNTIME || (p->op == SCAN_STRING_IN && p->keys))
-		scan_keys_filter(p->keys, page, mask);
-	if (p->op == SCAN_RUNTIME)
-		return;
-	bool searches = p->op == SCAN_LIKE ? p->strings.n > 2
-	                                   : p->op == SCAN_ELEMENT && p->strings.v[0].len;
-	if (searches && !page->codes && selected > page->rows / 4)
-		search_page(p, page, mask);
-	SCAN_EACH(row, mask, segment_words(page->rows))
-		mask[row / 64] ^= (uint64_t)!string_passes(p, segment_string(page, row))
-		                  << (row % 64);
-}
-
-/* Each dictionary entry is tested once, and the rows by their codes. */
-static void apply_strings(const struct scan_predicate *p, const struct segment_page *page,
-                          uint64_t *mask)
-{
-	const struct scan_kernels *k = scan_kernels();
-	size_t selected = k->count(mask, segment_words(page->rows)),
-	       words = segment_words(page->entries);
-	if (!page->codes || selected < page->entries) {
-		test_strings(p, page, selected, mask);
-		return;
-	}
-	const struct segment_page dictionary = { .rows = page->entries,
-		                                 .entries = page->entries,
-		                                 .offsets = page->offsets,
-		                                 .bytes = page->bytes };
-	uint64_t passing[SEGMENT_GROUP_WORDS + 1] = { 0 };
-	scan_mask_fill(passing, page->entries);
-	test_strings(p, &dictionary, page->entries, passing);
-	size_t n = k->count(passing, words);
-	if (n == 0) {
-		memset(mask, 0, 8 * segment_words(page->rows));
-	} else if (n == 1) {
-		SCAN_EACH(code, passing, words)
-			k->range(page, code, code, mask);
-	} else if (n < page->entries) {
-		k->probe(page, &(struct scan_bitmap){ passing, 0, page->entries }, mask);
-	}
-}
-
 /* Changes the case of the letters from `first` on; returns whether the text is ASCII. */
-static bool recase(const char *from, size_t n, char first, char *restrict to)
+SEGMENT_INLINE bool recase(const char *from, size_t n, char first, char *restrict to)
 {
 	enum { LETTERS = 26, CASE_BIT = 0x20 };
 	uint8_t all = 0;
@@ -141,24 +97,143 @@ static bool recase(const char *from, size_t n, char first, char *restrict to)
 	return all <= INT8_MAX;
 }
 
-static void apply_recased(const struct scan_predicate *p, const struct segment_page *page,
-                          uint64_t *mask)
+/* Of a SCAN_LIKE on lower() or upper(). */
+static void test_recased(const struct scan_predicate *p, const struct segment_page *page,
+                         uint64_t *mask)
 {
-	struct segment_page changed = *page;
-	size_t bytes = page->offsets[page->entries], words = segment_words(page->rows);
-	autofree char *text = xmalloc(bytes + SEGMENT_PADDING);
+	_cleanup_buf_ struct buf text = BUF_INIT(SIZE_MAX / 4);
+	SCAN_EACH(row, mask, segment_words(page->rows)) {
+		const struct str s = segment_string(page, row);
+		char *to = buf_reserve(&text, s.len + SEGMENT_PADDING);
+		memset(to + s.len, 0, SEGMENT_PADDING);
+		if (recase(s.p, s.len, p->recased, to) && !like(p, (struct str){ to, s.len }))
+			segment_clear_bit(mask, row);
+	}
+}
+
+/* Of a page without codes. The last bytes tell keys apart best, and the padding allows reading eight of a shorter string. */
+static void test_equal(struct str wanted, struct segment_page page, uint64_t *restrict mask)
+{
+	uint64_t tail = 0, other;
+	const size_t n = wanted.len < sizeof(tail) ? wanted.len : sizeof(tail),
+		     skip = wanted.len - n;
+	const uint64_t compared = n < sizeof(tail) ? (1ULL << 8 * n) - 1 : UINT64_MAX;
+	memcpy(&tail, wanted.p + skip, n);
+	for (size_t w = 0; w < segment_words(page.rows); w++) {
+		uint64_t kept = 0;
+		SCAN_EACH(bit, mask + w, 1) {
+			const struct str s = segment_entry(&page, 64 * w + bit);
+			memcpy(&other, s.p + (s.len == wanted.len ? skip : 0), sizeof(other));
+			if ((other & compared) == tail && segment_equal(s, wanted))
+				kept |= 1ULL << bit;
+		}
+		mask[w] = kept;
+	}
+}
+
+static void test_values(const struct scan_predicate *p, const struct segment_page *page, bool dense,
+                        uint64_t *mask)
+{
+	if (p->op == SCAN_RUNTIME || (p->op == SCAN_STRING_IN && p->keys))
+		scan_keys_filter(p->keys, page, mask);
+	if (p->op == SCAN_RUNTIME)
+		return;
+	bool searches = p->op == SCAN_LIKE ? p->strings.n > 2
+	                                   : p->op == SCAN_ELEMENT && p->strings.v[0].len;
+	if (searches && dense)
+		search_page(p, page, mask);
+	if (p->op == SCAN_STRING_IN && p->strings.n == 1 && !page->codes) {
+		test_equal(p->strings.v[0], *page, mask);
+		return;
+	}
+	SCAN_EACH(row, mask, segment_words(page->rows))
+		mask[row / 64] ^= (uint64_t)!string_passes(p, segment_string(page, row))
+		                  << (row % 64);
+}
+
+/* Changes the case of a whole page without codes at once. */
+static void search_recased(const struct scan_predicate *p, const struct segment_page *page,
+                           uint64_t *mask)
+{
+	const uint32_t first = page->offsets[0], bytes = page->offsets[page->entries] - first;
+	const size_t words = segment_words(page->rows);
+	autofree char *text = xmalloc((size_t)bytes + SEGMENT_PADDING);
+	autofree uint32_t *offsets = first ? xmalloc((page->entries + 1) * sizeof(*offsets)) : NULL;
 	uint64_t others[SEGMENT_GROUP_WORDS] = { 0 };
-	bool ascii = recase(page->bytes, bytes, p->recased, text);
+	const bool ascii = recase(page->bytes + first, bytes, p->recased, text);
 	memset(text + bytes, 0, SEGMENT_PADDING);
 	SCAN_EACH(row, mask, ascii ? 0 : words) {
-		struct str s = segment_string(page, row);
-		if (!recase(s.p, s.len, p->recased, text + (s.p - page->bytes)))
+		const struct str s = segment_entry(page, row);
+		if (!recase(s.p, s.len, p->recased, text + (page->offsets[row] - first)))
 			segment_set_bit(others, row);
 	}
+	for (size_t i = 0; offsets && i <= page->entries; i++)
+		offsets[i] = page->offsets[i] - first;
+	struct segment_page changed = *page;
 	changed.bytes = text;
-	apply_strings(p, &changed, mask);
+	changed.offsets = offsets ? offsets : page->offsets;
+	test_values(p, &changed, true, mask);
 	for (size_t w = 0; w < words; w++)
 		mask[w] |= others[w];
+}
+
+static void test_strings(const struct scan_predicate *p, const struct segment_page *page,
+                         size_t selected, uint64_t *mask)
+{
+	const bool dense = !page->codes && selected > page->rows / 4;
+	if (p->recased)
+		(dense ? search_recased : test_recased)(p, page, mask);
+	else
+		test_values(p, page, dense, mask);
+}
+
+static struct scan_match test_entries(const void *predicate, const struct segment_page *page)
+{
+	const size_t words = segment_words(page->entries);
+	struct scan_match m = { .bits = xcalloc(words + 1, sizeof(*m.bits)) };
+	scan_mask_fill(m.bits, page->entries);
+	for (uint32_t at = 0; at < page->entries; at += SEGMENT_GROUP_ROWS) {
+		const uint32_t n = page->entries - at < SEGMENT_GROUP_ROWS ? page->entries - at
+		                                                           : SEGMENT_GROUP_ROWS;
+		const struct segment_page some = {
+			.rows = n, .entries = n, .offsets = page->offsets + at, .bytes = page->bytes
+		};
+		test_strings(predicate, &some, n, m.bits + at / 64);
+	}
+	m.count = scan_kernels()->count(m.bits, words);
+	SCAN_EACH(code, m.bits, m.count == 1 ? words : 0)
+		m.only = code;
+	return m;
+}
+
+static void keep_codes(const struct scan_match *m, const struct segment_page *page, uint64_t *mask)
+{
+	if (m->count == 0)
+		memset(mask, 0, 8 * segment_words(page->rows));
+	else if (m->count == 1)
+		scan_kernels()->range(page, m->only, m->only, mask);
+	else if (m->count < page->entries)
+		scan_kernels()->probe(page, &(struct scan_bitmap){ m->bits, 0, page->entries },
+		                      mask);
+}
+
+/* Each dictionary entry is tested once, and the rows by their codes. */
+static void apply_strings(const struct scan_predicate *p, const struct segment_page *page,
+                          uint64_t *mask)
+{
+	const size_t selected = scan_kernels()->count(mask, segment_words(page->rows));
+	const struct scan_match *known =
+		page->shared ? scan_matches_get(p->matches, page, selected, test_entries, p) : NULL;
+	if (known) {
+		keep_codes(known, page, mask);
+		scan_matches_release(known);
+	} else if (page->codes && selected >= page->entries) {
+		const struct scan_match own = test_entries(p, page);
+		keep_codes(&own, page, mask);
+		free(own.bits);
+	} else {
+		test_strings(p, page, selected, mask);
+	}
 }
 
 static void apply_range(__int128 from, __int128 to, const struct segment_page *page, uint64_t *mask)
@@ -192,7 +267,7 @@ static void apply_values(const struct scan_predicate *p, const struct segment_pa
                          uint64_t *mask)
 {
 	if (page->offsets) {
-		(p->recased ? apply_recased : apply_strings)(p, page, mask);
+		apply_strings(p, page, mask);
 	} else if (p->op == SCAN_RANGE) {
 		apply_range(p->low, p->high, page, mask);
 	} else {

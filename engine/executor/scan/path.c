@@ -248,7 +248,7 @@ int scan_path_read(const struct scan_path *p, const struct segment *s, int fd, u
                    uint32_t group, struct segment_page **ret, struct err *err)
 {
 	const struct access a = access_of(p, s, column, group);
-	autofree struct segment_page *from = NULL;
+	_cleanup_(segment_page_freep) struct segment_page *from = NULL;
 	int rc = a.field ? segment_read_field(s, fd, a.field, &from, err)
 	                 : segment_read_below(s, fd, column, group, buf_str(&p->keys), &from, err);
 	if (rc < 0)

@@ -1,5 +1,6 @@
 /* Builds predicates, and judges row groups by their zone maps and indexes. */
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/matches.h"
 
 #define WIDE_MAX ((__int128)(~(unsigned __int128)0 >> 1))
 #define WIDE_MIN (-WIDE_MAX - 1)
@@ -11,6 +12,7 @@ struct scan_predicate *scan_predicate_new(enum scan_op op, size_t column)
 	struct scan_predicate *p = xcalloc(1, sizeof(*p));
 	p->op = op;
 	p->column = column;
+	p->matches = scan_matches_new();
 	return p;
 }
 
@@ -21,6 +23,7 @@ void scan_predicate_free(struct scan_predicate *p)
 	for (size_t i = 0; i < p->strings.n; i++)
 		free((void *)p->strings.v[i].p);
 	scan_keys_free(p->keys);
+	scan_matches_free(p->matches);
 	vec_free(&p->children);
 	vec_free(&p->strings);
 	vec_free(&p->numbers);
@@ -99,6 +102,8 @@ bool scan_predicate_intersect(struct scan_predicate *p, const struct scan_predic
 		return false;
 	p->low = p->low > with->low ? p->low : with->low;
 	p->high = p->high < with->high ? p->high : with->high;
+	scan_matches_free(p->matches);
+	p->matches = scan_matches_new();
 	return true;
 }
 

@@ -32,6 +32,7 @@ struct scan_predicate {
 	VEC(int64_t) numbers;
 	VEC(struct str) strings;
 	struct scan_keys *keys;
+	struct scan_matches *matches;
 	VEC(struct scan_predicate *) children;
 };
 

@@ -113,6 +113,7 @@ static int accept_heartbeat(struct node *n, struct http_req *req, const json_t *
 	if (rc == 0) {
 		int64_t level = data_get_int(message, "level", 0);
 		n->writes_fields = level >= SEGMENT_FIELDS_LEVEL;
+		n->writes_dictionaries = level >= SEGMENT_SHARED_LEVEL;
 		if (level <= FEATURE_LEVEL_SUPPORTED) /* else the FE rejects this worker */
 			store_seal(n->store, (int)level);
 		n->node_id = hello.node;
