@@ -3,7 +3,7 @@ import re
 
 import pytest
 from faults_fixture import Faulty, rng, rounds
-from scan_fixture import COPIED, LOCAL, SHARED, USED, Both
+from scan_fixture import COPIED, LOCAL, NOT_ONE_SCAN, SHARED, USED, Both
 from star_generator import Star
 
 ROWS = 45000
@@ -39,10 +39,12 @@ def test_generated_stars_agree_with_duckdb(engine, table, schema):
     assert paths[USED] > paths.total() / 2, paths
 
     both.run(f"ALTER TABLE {table} MODIFY COLUMN units BIGINT", f"ALTER TABLE {table} ALTER units TYPE BIGINT")
+    both.run(f"ALTER TABLE {table} MODIFY COLUMN fee DECIMAL(20, 3)", f"ALTER TABLE {table} ALTER fee TYPE DECIMAL(20, 3)")
     both.run(f"ALTER TABLE {table} DROP COLUMN side")
     both.run(f"ALTER TABLE {table} ADD COLUMN side VARCHAR(60) DEFAULT 'debit'")
     both.load(table, star.fact_rows(f"{ROWS + 5000}, {ROWS + 7000}"))
-    both.compare(star, table, n // 3)
+    assert not both.compare(star, table, n // 3)[NOT_ONE_SCAN]
+    assert both.check(f"SELECT side, units, sum(fee), min(fee) FROM {table} GROUP BY 1, 2") == USED
 
 
 @pytest.fixture(name="small", scope="module")

@@ -10,7 +10,7 @@ from faults_fixture import SEED
 from star_generator import Query
 
 LOCAL, COPIED, SHARED = "'replication_num' = '1'", "'replication_num' = '2'", "'storage_volume' = 'builtin_storage_volume'"
-USED = "aggregated"
+USED, NOT_ONE_SCAN = "aggregated", "many of its rows need a conversion or another reader"
 
 
 def number(value):

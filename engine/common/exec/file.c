@@ -31,7 +31,6 @@ static const struct field { const char *key; size_t offset; json_type type; } fi
 	FIELD("records", records, ARRAY),
 	FIELD("delete_files", delete_files, ARRAY),
 	FIELD("offset", offset, INTEGER),
-	FIELD("hides_index", hides_index, TRUE),
 };
 /* clang-format on */
 

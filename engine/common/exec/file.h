@@ -14,7 +14,8 @@
 struct exec_file {
 	const char *path;
 	bool is_segment;
-	int64_t rows; /* by the table's metadata, without those that `vectors` hide */
+	int64_t rows;   /* by the table's metadata, without those that `vectors` hide */
+	json_t *stored; /* [name…] of all its columns, if one hides a virtual column of DuckDB */
 
 	/* Of Roost's own tables. */
 	const char *form;          /* a key of the input's forms; NULL: it has today's columns */
@@ -27,7 +28,6 @@ struct exec_file {
 	int64_t deleted;           /* the rows that those hide */
 	json_t *keep;              /* [bucket…] that the task reads; NULL: all */
 	const char *keys;          /* a segment with a Parquet file's key columns, row for row */
-	json_t *stored; /* [name…] of all its columns, if one hides a virtual column of DuckDB */
 
 	/* Of external tables. */
 	const char *shown;    /* its name in messages */
@@ -38,7 +38,6 @@ struct exec_file {
 	json_t *records;      /* [{column: value}…] in place of a file */
 	json_t *delete_files; /* [file…] */
 	int64_t offset;       /* of a deletion vector in its Puffin file; -1: it is none */
-	bool hides_index;     /* it has a column named file_index */
 };
 
 /* clang-format off */

@@ -21,20 +21,15 @@
  *             truncated (like unread), empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}
  *   INPUT is one of (columns: [{name,type}…], in the order and with the types that the fragment sees)
- *    {name, kind:"tablets", columns, files:[path…]}      segments (*.segment), or DuckDB files with a table t; none: no rows
- *      needles?, hints?, select?  as rpc.h's
- *    {name, kind:"objects", columns, files:[path or {path, native:true}…]}   Parquet; native: a segment, also of "tablets"
- *      distribution?, and a file's bucket? and keep?  as rpc.h's
- *     of both, a file may be {path, form:"n"}: it has its columns as the input's forms.n says (rpc.h's FORM)
- *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns; files are
- *      {path, group:n, partition?, deletes?, write?}, those of a group together and oldest first; deletes: with a column __op that is 1 where a key
- *      goes. how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
+ *    {name, kind:"tablets", columns, files:[FILE…]}   FILE: file.h. Segments, or DuckDB files with a table t; none: no rows
+ *    {name, kind:"objects", columns, files:[FILE…]}   Parquet, or segments
+ *     of both, needles?, hints?, select?, forms?, distribution?, inverted?  as rpc.h's
+ *     merge:{seen:n, keys:[name…], how:{column:function}?, keep:bool?}: each key counts once. The fragment sees the first n columns. The
+ *      files of a tablet stand together, oldest first.
+ *      how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
  *      keep: rows with __op 1 are given, too, and __op may be among the columns
- *      A Parquet file may have keys: the path of a segment with its key columns, row for row
- *     disjoint (of the input): its files share no key that their delete vectors leave
- *     a file may have vectors:[path…] with deleted (and rows, if it is Parquet), and number; the input inverted: as rpc.h's
- *      Such a Parquet file has stored:[name…], all its columns in order, if one hides DuckDB's file_index or file_row_number
- *    {name, kind:"lake", columns, lake, files:[rpc.h's LAKE with path, native, shown, fields (the file's), alone; gone:[{path, fields?}…]…]}
+ *     disjoint: its files share no key that their delete vectors leave
+ *    {name, kind:"lake", columns, lake, files:[FILE…]}
  *    {name, kind:"exchange", columns, files:[{path, from?, to?} or {data:base64}…]}   partitions [from, to); absent: all
  *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
  *      options, all optional: columns:[name…] the file's fields in order (absent: columns, in order; a field that is

@@ -8,7 +8,7 @@
 #include "engine/executor/db/attach.h"
 #include "engine/executor/db/emit.h"
 #include "engine/executor/db/parsed.h"
-#include "engine/executor/input/live_rows.h"
+#include "engine/executor/input/fallback.h"
 #include "engine/executor/output/partition.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/load/load.h"
@@ -221,7 +221,7 @@ static int prepare_instance(struct duck *d, const struct duck_config *config, st
 	if (rc == 0)
 		rc = preagg_register(con, err);
 	if (rc == 0)
-		rc = duck_live_rows_register(con, err);
+		rc = duck_fallback_register(con, err);
 	if (rc == 0)
 		rc = duck_marks_register(con, err);
 	if (rc == 0)

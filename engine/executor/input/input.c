@@ -1,12 +1,10 @@
 #include "engine/executor/input/input.h"
 
 #include <errno.h>
-#include <sys/stat.h>
 
 #include "engine/common/types/sketch.h"
 #include "engine/executor/input/index.h"
 #include "engine/executor/lake/lake.h"
-#include "engine/executor/input/live_rows.h"
 #include "engine/executor/input/merge.h"
 #include "engine/executor/db/scan.h"
 #include "engine/executor/input/segments.h"
@@ -17,15 +15,9 @@
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
-const char *duck_file_path(const json_t *file)
+const json_t *duck_file_forms(const json_t *input, const struct exec_file *file)
 {
-	return json_is_string(file) ? json_string_value(file) : data_get_str(file, "path");
-}
-
-const json_t *duck_file_forms(const json_t *input, const json_t *file)
-{
-	const char *form = data_get_str(file, "form");
-	return form ? json_object_get(json_object_get(input, "forms"), form) : NULL;
+	return file->form ? json_object_get(json_object_get(input, "forms"), file->form) : NULL;
 }
 
 bool duck_is_unchanged(const json_t *form, const json_t *column)
@@ -217,136 +209,28 @@ static void select_nothing(struct buf *sql, const struct duck_columns *columns)
 	(void)buf_adds(sql, " WHERE false");
 }
 
-static int file_needed(const json_t *files, size_t at, struct duck_task *t, const char **ret,
-                       struct err *err)
-{
-	const char *path = duck_file_path(json_array_get(files, at));
-	if (!path)
-		return err_set(err, -EINVAL, "inputs.files.%zu: a path is needed", at);
-	struct stat st;
-	if (stat(path, &st) < 0)
-		return err_errno(err, "input file %s", path);
-	t->input_bytes += (uint64_t)st.st_size;
-	*ret = path;
-	return 0;
-}
-
 /* SELECT … FROM the table of a rowset of an older format, a DuckDB file, which stays attached as long as the task. */
-static int select_native(struct duck_task *t, const json_t *input, size_t at,
-                         const struct duck_columns *columns, struct buf *sql, struct err *err)
+static int select_attached(struct duck_table *table, const struct exec_file *rowset,
+                           struct buf *sql, struct err *err)
 {
-	const json_t *files = json_object_get(input, "files");
-	const char *path = NULL;
+	struct duck_task *t = table->task;
+	const json_t *input = table->input;
 	struct duck_attached *file = NULL;
-	INVARIANT(!duck_is_read_by_row(input, json_array_get(files, at)), err);
-	int rc = file_needed(files, at, t, &path, err);
+	INVARIANT(!rowset->deleted && !rowset->number, err);
+	int rc = duck_count_file(t, rowset->path, err);
 	if (rc == 0)
-		rc = duck_attach_use(&t->session, path, &file, err);
+		rc = duck_attach_use(&t->session, rowset->path, &file, err);
 	if (rc < 0)
 		return rc;
 	vec_push(&t->attached, file);
-	const json_t *forms = duck_file_forms(input, json_array_get(files, at));
+	const json_t *forms = duck_file_forms(input, rowset);
 	const json_t *needles = json_object_get(input, "needles");
 	(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
-	duck_select_list(sql, columns, columns->n, forms);
+	duck_select_list(sql, table->columns, table->columns->n, forms);
 	(void)buf_addf(sql, " FROM %s.main.t", duck_attached_name(file));
 	if (needles && !forms) /* in others the column may be another */
 		duck_index_narrow(&t->session, needles, duck_attached_name(file), sql);
 	return 0;
-}
-
-static int tablets(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                   struct buf *sql, struct err *err)
-{
-	const json_t *files = data_get(input, "files");
-	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++)
-		if (!duck_is_segment(json_array_get(files, i)))
-			rc = select_native(t, input, i, columns, sql, err);
-	return rc;
-}
-
-static int select_parquet(struct duck_task *t, const json_t *files, size_t at, struct buf *list,
-                          struct err *err)
-{
-	const char *path = NULL;
-	int rc = file_needed(files, at, t, &path, err);
-	if (rc < 0)
-		return rc;
-	(void)buf_adds(list, list->len ? ", " : "");
-	duck_literal(list, path);
-	return 0;
-}
-
-/* In a column's type, in one that it had, or perhaps in an input of its expression. */
-bool duck_has_largeint(const struct duck_columns *columns, const json_t *forms)
-{
-	bool any = false;
-	for (size_t i = 0; i < columns->n; i++) {
-		const json_t *form = json_array_get(forms, i);
-		any |= columns->v[i].type == XCHG_HUGEINT ||
-		       types_holds(xchg_inside(&columns->v[i]), TYPES_LARGEINT) ||
-		       json_object_get(form, "sql");
-		DATA_EACH(type, json_object_get(form, "types"))
-			any |= types_holds(data_str(type).p, TYPES_LARGEINT);
-	}
-	return any;
-}
-
-static size_t next_object(const json_t *input, const json_t *forms, size_t at)
-{
-	const json_t *files = json_object_get(input, "files"), *file;
-	while ((file = json_array_get(files, at)) &&
-	       (duck_is_segment(file) || duck_is_read_by_row(input, file) ||
-	        duck_file_forms(input, file) != forms))
-		at++;
-	return at;
-}
-
-static bool same_share(const json_t *a, const json_t *b)
-{
-	const json_t *x = json_object_get(a, "keep"), *y = json_object_get(b, "keep");
-	return x == y || json_equal(x, y);
-}
-
-/* Those that have the columns in one form. */
-static int same_objects(struct duck_task *t, const json_t *input, const json_t *forms,
-                        const struct duck_columns *columns, struct buf *sql, struct err *err)
-{
-	const json_t *files = json_object_get(input, "files");
-	_cleanup_buf_ struct buf list = BUF_INIT(DUCK_SQL_MAX), select = BUF_INIT(DUCK_SQL_MAX);
-	duck_select_list(&select, columns, columns->n, forms);
-	bool separate = duck_has_largeint(columns, forms);
-	size_t n = json_array_size(files);
-	for (size_t i = next_object(input, forms, 0), next; i < n; i = next) {
-		const json_t *file = json_array_get(files, i);
-		next = next_object(input, forms, i + 1);
-		if (select_parquet(t, files, i, &list, err) < 0)
-			return err->code;
-		if (!separate && next < n && same_share(file, json_array_get(files, next)))
-			continue;
-		(void)buf_addf(sql, "%s%s FROM read_parquet([%s])", sql->len ? " UNION ALL " : "",
-		               buf_cstr(&select), buf_cstr(&list));
-		buf_reset(&list);
-		if (duck_share_where(sql, input, file, err) < 0)
-			return err->code;
-	}
-	return 0;
-}
-
-/* Those that are not cached as segments. */
-static int objects(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                   struct buf *sql, struct err *err)
-{
-	const char *key;
-	json_t *forms;
-	int rc = same_objects(t, input, NULL, columns, sql, err);
-	json_object_foreach(json_object_get(input, "forms"), key, forms)
-	{
-		if (rc == 0)
-			rc = same_objects(t, input, forms, columns, sql, err);
-	}
-	return rc;
 }
 
 /* == a key once ============================================================================================== */
@@ -359,32 +243,31 @@ static void pieces_clear(pieces *all)
 	all->n = 0;
 }
 
-static int open_piece(struct duck_task *t, const json_t *input, size_t at, struct duck_data_file *p,
-                      struct err *err)
+static int open_piece(struct duck_task *t, const json_t *input, const struct exec_file *file,
+                      struct duck_data_file *p, struct err *err)
 {
-	const json_t *files = json_object_get(input, "files"), *file = json_array_get(files, at);
 	bool parquet = strcmp(data_get_str(input, "kind"), "objects") == 0;
-	const char *path = NULL;
+	const char *path = file->path;
 	*p = (struct duck_data_file){ .forms = duck_file_forms(input, file),
-		                      .deletes = data_get_bool(file, "deletes", false) };
-	int rc = file_needed(files, at, t, &path, err);
+		                      .deletes = file->has_tombstones };
+	int rc = duck_count_file(t, path, err);
 	if (rc < 0)
 		return rc;
-	if (duck_is_segment(file)) {
+	if (file->is_segment) {
 		struct scan_source *source = NULL;
 		rc = duck_segment_open(t, path, &source, err);
 		p->from = rc < 0 ? NULL : duck_source_table(source);
 		return rc < 0 || !source->parts.n
 		               ? rc
-		               : duck_share_hide(t, input, file, source->parts.v, err);
+		               : duck_share_hide(t, input, file->keep, source->parts.v, err);
 	}
 	if (parquet) {
 		_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
-		bool shared = json_object_get(file, "keep");
+		bool shared = file->keep;
 		(void)buf_adds(&from, shared ? "(FROM read_parquet(" : "read_parquet(");
 		duck_literal(&from, path);
 		(void)buf_addc(&from, ')');
-		rc = duck_share_where(&from, input, file, err);
+		rc = duck_share_where(&from, input, file->keep, err);
 		(void)buf_adds(&from, shared ? ")" : "");
 		p->from = buf_take(&from);
 		return rc;
@@ -399,12 +282,11 @@ static int open_piece(struct duck_task *t, const json_t *input, size_t at, struc
 }
 
 /* Files of one tablet stand together, oldest first. */
-static int merged(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                  struct buf *sql, struct err *err)
+static int merged(const struct duck_table *table, struct buf *sql, struct err *err)
 {
-	const json_t *files = json_object_get(input, "files");
-	const json_t *merge = json_object_get(input, "merge");
-	size_t n = json_array_size(files);
+	const struct exec_file *files = table->files;
+	const json_t *input = table->input, *merge = json_object_get(input, "merge");
+	const size_t n = table->n_files;
 	pieces all = { 0 };
 	int rc = 0;
 	if (json_object_get(input, "inverted"))
@@ -412,13 +294,11 @@ static int merged(struct duck_task *t, const json_t *input, const struct duck_co
 		               "Could not compute delete vectors: the keys do not fit into the "
 		               "data cache");
 	for (size_t i = 0; rc == 0 && i < n; i++) {
-		int64_t group = data_get_int(json_array_get(files, i), "group", 0);
-		rc = open_piece(t, input, i, vec_more(&all), err);
-		if (rc < 0 ||
-		    (i + 1 < n && data_get_int(json_array_get(files, i + 1), "group", 0) == group))
+		rc = open_piece(table->task, input, &files[i], vec_more(&all), err);
+		if (rc < 0 || (i + 1 < n && files[i + 1].tablet == files[i].tablet))
 			continue;
 		(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
-		duck_merge_read(sql, columns, merge, all.v, all.n);
+		duck_merge_read(sql, table->columns, merge, all.v, all.n);
 		pieces_clear(&all);
 	}
 	pieces_clear(&all);
@@ -473,37 +353,52 @@ static bool is_direct(const struct duck_input *in, const struct duck_columns *co
 	return in->source || (in->token && !nested);
 }
 
-static int stored_files(struct duck_task *t, const json_t *input,
-                        const struct duck_columns *columns, struct buf *sql, struct buf *selected,
-                        struct scan_source **ret_whole, struct err *err)
+static int stored_files(struct duck_table *table, struct buf *sql, struct err *err)
 {
-	const json_t *merge = json_object_get(input, "merge");
+	const json_t *merge = json_object_get(table->input, "merge");
 	int64_t seen = data_get_int(merge, "seen", 0);
-	if (merge && (seen < 1 || (size_t)seen > columns->n || !data_get_str(merge, "keys.0")))
+	if (merge &&
+	    (seen < 1 || (size_t)seen > table->columns->n || !data_get_str(merge, "keys.0")))
 		return err_set(err, -EINVAL, "inputs.merge: seen and keys are needed");
-	if (merge && !duck_segments_can_merge(input, columns))
-		return merged(t, input, columns, sql, err);
-	int rc = duck_segments_select(t, input, columns, sql, selected, ret_whole, err);
-	if (rc < 0 || merge || *ret_whole)
-		return rc;
-	return (data_is(input, "kind", "tablets") ? tablets : objects)(t, input, columns, sql, err);
+	int rc = duck_segments_select(table, sql, err);
+	if (rc == DUCK_SEGMENTS_UNMERGED)
+		return merged(table, sql, err);
+	const bool local = data_is(table->input, "kind", "tablets");
+	for (size_t i = 0; local && rc == 0 && i < table->n_files; i++) {
+		if (table->files[i].is_segment)
+			continue;
+		duck_table_count_rest(table, i, NULL);
+		rc = select_attached(table, &table->files[i], sql, err);
+	}
+	return rc;
 }
 
-/* Rowsets or objects of a table. */
-static int stored(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                  struct buf *sql, struct scan_source **ret_whole, struct err *err)
+/* Rowsets or objects of one of Roost's tables. */
+static int stored(struct duck_table *table, struct err *err)
 {
-	const json_t *select = json_object_get(input, "select");
+	const json_t *select = json_object_get(table->input, "select");
 	_cleanup_buf_ struct buf others = BUF_INIT(DUCK_SQL_MAX);
-	int rc = stored_files(t, input, columns, select ? &others : sql, sql, ret_whole, err);
-	if (rc < 0 || !select || (sql->len && !others.len))
+	int rc = stored_files(table, select ? &others : &table->rest, err);
+	if (rc < 0 || !select || (table->n_files && !others.len))
 		return rc;
 	if (!others.len)
-		select_nothing(&others, columns);
-	duck_select_paths(sql, input, columns, NULL, NULL);
-	(void)buf_addf(sql, " FROM (%s)", buf_cstr(&others));
-	sql->overflow |= others.overflow;
+		select_nothing(&others, table->columns);
+	duck_select_paths(&table->rest, table->input, table->columns, NULL, NULL);
+	(void)buf_addf(&table->rest, " FROM (%s)", buf_cstr(&others));
+	table->rest.overflow |= others.overflow;
 	return 0;
+}
+
+static int data_files(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
+                      struct buf *sql, struct scan_source **ret_whole, struct err *err)
+{
+	_cleanup_(duck_table_release) struct duck_table table;
+	int rc = duck_table_init(&table, t, input, columns, err);
+	if (rc == 0)
+		rc = (data_is(input, "kind", "lake") ? duck_lake_open : stored)(&table, err);
+	if (rc == 0)
+		*ret_whole = duck_table_select(&table, sql);
+	return rc;
 }
 
 int duck_input(struct duck_task *t, const json_t *input, struct err *err)
@@ -523,16 +418,13 @@ int duck_input(struct duck_task *t, const json_t *input, struct err *err)
 		return duck_input_file(t, input, &columns, err);
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	struct scan_source *whole = NULL;
-	if (strcmp(kind, "tablets") == 0 || strcmp(kind, "objects") == 0)
-		rc = stored(t, input, &columns, &sql, &whole, err);
-	else if (strcmp(kind, "exchange") == 0)
+	if (strcmp(kind, "exchange") == 0)
 		rc = exchange(t, input, &columns, &sql, err);
 	else if (data_get(input, "lake.jdbc"))
 		rc = fetched(t, input, &columns, &sql, err);
-	else if (strcmp(kind, "lake") == 0 && duck_lake_is_plain(input, &columns))
-		rc = duck_segments_select(t, input, &columns, &sql, &sql, &whole, err);
-	else if (strcmp(kind, "lake") == 0)
-		rc = duck_lake_input(t, input, &columns, &sql, err);
+	else if (strcmp(kind, "tablets") == 0 || strcmp(kind, "objects") == 0 ||
+	         strcmp(kind, "lake") == 0)
+		rc = data_files(t, input, &columns, &sql, &whole, err);
 	else
 		rc = err_set(err, -EINVAL,
 		             "input %s: kind %s is not tablets, objects, exchange or file", name,

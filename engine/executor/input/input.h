@@ -4,12 +4,12 @@
 #ifndef ROOST_ENGINE_DUCK_INPUT_H
 #define ROOST_ENGINE_DUCK_INPUT_H
 
+#include "engine/common/exec/file.h"
 #include "engine/executor/task/task.h"
 
 int duck_input(struct duck_task *t, const json_t *input, struct err *err);
-/* A file of an input: a text, or an object with its path; and rpc.h's FORMs of its columns, or NULL. */
-const char *duck_file_path(const json_t *file);
-const json_t *duck_file_forms(const json_t *input, const json_t *file);
+/* rpc.h's FORMs of a file's columns, or NULL. */
+const json_t *duck_file_forms(const json_t *input, const struct exec_file *file);
 /* Whether a FORM has the input's column ({name, type}) as it is. */
 bool duck_is_unchanged(const json_t *form, const json_t *column);
 /* Column i of a file that has these forms, as the input has it. */
@@ -23,8 +23,6 @@ int duck_input_file(struct duck_task *t, const json_t *input, const struct duck_
 /* SELECT CAST("name" AS type) AS "name", … of the first n columns. */
 void duck_select_list(struct buf *sql, const struct duck_columns *columns, size_t n,
                       const json_t *forms);
-/* Such objects are read one by one: before format 12 LARGEINT was stored as DOUBLE, and a list of files takes the types of its first. */
-bool duck_has_largeint(const struct duck_columns *columns, const json_t *forms);
 
 /* Appends a SELECT list with the input's `select`, from files of these forms. source, if any, supplies the paths that it has. */
 void duck_select_paths(struct buf *sql, const json_t *input, const struct duck_columns *columns,

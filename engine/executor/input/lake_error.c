@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "engine/common/formats/field.h"
-#include "engine/executor/lake/lake.h"
+#include "engine/executor/input/lake_priv.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -50,14 +50,16 @@ static size_t find_row_group(const struct search *s, const char *path, const cha
 static bool probe_file(const struct search *s, json_t *input, json_t *file, struct err *err)
 {
 	struct err ignored = ERR_INIT;
-	_cleanup_json_ json_t *alone = json_copy(input);
+	_cleanup_json_ json_t *members = json_pack("[i]", 0);
+	struct exec_file about;
 	_cleanup_buf_ struct buf select = BUF_INIT(DUCK_SQL_MAX);
 	_cleanup_columns_ struct duck_columns columns = { 0 };
 	const char *path = data_text(file, "path");
-	json_object_set_new(alone, "files", json_pack("[O]", file));
+	const struct duck_table table = { s->task, input, &columns, &about, .n_files = 1 };
+	const struct duck_lake_group alone = { &table, &(struct scan_part){ 0 }, members };
 	if (duck_columns_parse(data_get(input, "columns"), &columns, &ignored) < 0 ||
-	    duck_lake_input(s->task, alone, &columns, &select, &ignored) < 0 ||
-	    !recurs(s, buf_cstr(&select)))
+	    exec_file_decode(file, &about, &ignored) < 0 || about.is_segment ||
+	    duck_lake_group_rows(&alone, &select, &ignored) < 0 || !recurs(s, buf_cstr(&select)))
 		return false;
 	size_t group = find_row_group(s, path, buf_cstr(&select));
 	if (group)
@@ -81,8 +83,7 @@ void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err)
 			if (data_get(file, "path") && strstr(err->msg, data_text(file, "path")))
 				return;
 		DATA_EACH(file, files)
-			if (field_kids(file) && !data_get_bool(file, "native", false) &&
-			    probe_file(&s, input, file, err))
+			if (field_kids(file) && probe_file(&s, input, file, err))
 				return;
 	}
 }

@@ -139,7 +139,8 @@ enum duck_preagg_outcome duck_preagg(struct duck_task *t, const json_t *inputs)
 			continue;
 		if (in && !data_get(json_array_get(inputs, (size_t)(in - t->inputs.v)), "files.0"))
 			return DUCK_PREAGG_UNUSED; /* no rows */
-		(void)err_set(&t->preagg->why, -EINVAL, "its files are not segments of one schema");
+		(void)err_set(&t->preagg->why, -EINVAL,
+		              "many of its rows need a conversion or another reader");
 		return DUCK_PREAGG_UNUSED;
 	}
 	if (run_scans(t, hint, &t->preagg->why) == 0)

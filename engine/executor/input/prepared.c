@@ -125,6 +125,12 @@ static bool evict(struct duck_prepared *r)
 	return true;
 }
 
+static uint64_t origin_hash(const struct scan_origin *o, enum segment_kind kind)
+{
+	autofree char *name = o->kind > SCAN_PATH ? scan_origin_name(o, kind) : NULL;
+	return name ? segment_hash_bytes(str_of(name)) : (uint64_t)o->column;
+}
+
 /* Equal for sources that give the same rows and columns. */
 static uint64_t source_hash(const struct scan_source *s)
 {
@@ -133,9 +139,13 @@ static uint64_t source_hash(const struct scan_source *s)
 		const struct scan_part *p = &s->parts.v[i];
 		const struct scan_deletes *d = p->deletes ? p->deletes->data : NULL;
 		hash = segment_hash_int((int64_t)hash) + p->file->id + (d ? 1 + d->stored : 0);
+		for (size_t k = 0; k < s->columns.n; k++)
+			hash = segment_hash_int((int64_t)hash) +
+			       origin_hash(&p->map[k], s->columns.v[k].type.kind);
 	}
 	for (size_t i = 0; i < s->columns.n; i++)
 		hash = segment_hash_int((int64_t)hash) +
+		       str_hash(str_of(s->columns.v[i].type_name), 0) +
 		       segment_hash_bytes(str_of(s->columns.v[i].name));
 	return hash;
 }

@@ -1,31 +1,33 @@
-/* An input's segments become one source for each schema that they were written with; SQL above it applies the schema changes. */
+/* The files of one of Roost's tables as the parts of one scan. Those that a column map cannot bring to today's schema become one
+ * source for each schema that they were written with, below SQL that applies the changes. */
 #include <errno.h>
-#include <sys/stat.h>
 
 #include "engine/common/rpc.h"
 #include "engine/executor/input/input.h"
-#include "engine/executor/input/live_rows.h"
+#include "engine/executor/input/fallback.h"
 #include "engine/executor/input/merge.h"
-#include "engine/executor/db/meter.h"
 #include "engine/executor/input/segments.h"
 #include "engine/executor/input/share.h"
-#include "engine/executor/scan/function.h"
 #include "engine/executor/scan/vectors.h"
 #include "lib/data/json.h"
 
-struct branch {
+struct branch { /* files that are read alike */
 	const json_t *forms;
-	bool aggregated; /* its keys may occur in several segments */
-	struct scan_source *source;
+	uint64_t schema;
+	bool aggregated;               /* its keys may occur in several files */
+	const struct scan_origin *map; /* into the table's source; or NULL */
+	struct scan_source *source;    /* of their stored columns; or NULL */
 };
 
 struct reading {
+	struct duck_table *table;
 	struct duck_task *task;
-	const json_t *input, *files, *merge, *select;
+	const json_t *input, *merge, *select;
 	const struct duck_columns *columns;
 	size_t seen; /* of the columns, by the fragment */
 	bool drops_deletes, has_vectors, numbered;
-	struct scan_source *objects; /* Parquet files that are read by row number; or NULL */
+	bool maps;                   /* the table's source has all columns */
+	struct scan_source *objects; /* Parquet files that DuckDB reads; or NULL */
 	VEC(struct scan_part) parts; /* the version is the position in files */
 	VEC(struct branch) branches;
 };
@@ -38,113 +40,33 @@ static void reading_clear(struct reading *r)
 	vec_free(&r->branches);
 }
 
-bool duck_is_segment(const json_t *file)
-{
-	return json_is_true(json_object_get(file, "native")) ||
-	       str_ends(str_of(duck_file_path(file)), SEGMENT_SUFFIX);
-}
-
-/* The file itself, or the segment with its keys; NULL: neither. */
-static const char *segment_of(const json_t *file)
-{
-	return duck_is_segment(file) ? duck_file_path(file) : data_get_str(file, "keys");
-}
-
-char *duck_source_table(const struct scan_source *s)
-{
-	return xasprintf(SCAN_FUNCTION "('%s')", s->token);
-}
-
-bool duck_segments_can_merge(const json_t *input, const struct duck_columns *columns)
-{
-	const char *schema;
-	json_t *forms;
-	if (data_get_bool(input, "disjoint", false))
-		return true;
-	DATA_EACH(file, json_object_get(input, "files"))
-		if (!segment_of(file))
-			return false;
-	json_object_foreach(json_object_get(input, "forms"), schema, forms)
-	{
-		DATA_EACH(key, data_get(input, "merge.keys")) {
-			size_t at = duck_columns_find(columns, data_str(key).p);
-			if (!duck_is_unchanged(
-				    json_array_get(forms, at),
-				    json_array_get(json_object_get(input, "columns"), at)))
-				return false;
-		}
-	}
-	return true;
-}
-
-static int open_part(struct duck_task *t, const char *path, struct scan_part *part, struct err *err)
-{
-	int rc = path ? scan_cache_open(path, &part->file, err)
-	              : err_set(err, -EINVAL, "inputs.files: a path is needed");
-	if (rc < 0)
-		return rc == -EBADMSG ? (err->code = -EIO)
-		                      : rc; /* -EBADMSG would report a lost exchange input */
-	t->input_bytes += part->file->segment->bytes;
-	t->input_rows += part->file->segment->rows;
-	if (!part->file->long_values || t->long_values)
-		return 0;
-	/* Filters and joins would collect the scan's small chunks into full ones. */
-	t->long_values = true;
-	rc = duck_run(&t->session, "SET SESSION debug_enable_caching_operators = false", err);
-	if (rc < 0)
-		scan_part_release(part);
-	return rc;
-}
-
-static struct scan_source *new_source(struct duck_task *t)
-{
-	struct scan_source *s = scan_source_new();
-	unsigned tasks = duck_meter_running(t->session.duck->meter);
-	s->threads = tasks > 1 ? ((unsigned)t->session.duck->threads + tasks - 1) / tasks : 0;
-	s->once = t->reads_once;
-	s->cancelled = &t->session.cancelled;
-	vec_push(&t->sources, s);
-	return s;
-}
-
 int duck_segment_open(struct duck_task *t, const char *path, struct scan_source **ret,
                       struct err *err)
 {
 	_cleanup_(scan_part_release) struct scan_part part = { 0 };
-	int rc = open_part(t, path, &part, err);
+	int rc = duck_part_open(t, path, &part, err);
 	if (rc < 0)
 		return rc;
 	const struct segment *segment = part.file->segment;
-	*ret = new_source(t);
+	*ret = duck_source_new(t);
 	for (size_t i = 0; rc == 0 && i < segment->n_columns; i++)
 		rc = scan_source_add_column(*ret, segment->columns[i].name,
 		                            segment->columns[i].type, err);
 	return rc < 0 ? rc : scan_source_add_part(*ret, &part, err);
 }
 
-/* With the type that the file has. */
-static int add_stored(struct scan_source *s, const struct scan_file *file, const char *name,
-                      struct err *err)
-{
-	int at = segment_find(file->segment, name);
-	if (scan_source_column(s, name) < s->columns.n)
-		return 0;
-	if (at < 0 && strcmp(name, SCAN_OP) != 0)
-		return err_set(err, -EIO, "segment %s has no column '%s'", file->path, name);
-	return scan_source_add_column(s, name, at < 0 ? "TINYINT" : file->segment->columns[at].type,
-	                              err);
-}
-
 int duck_segments_open(struct duck_task *t, const json_t *files, const json_t *columns,
                        struct scan_source **ret, struct err *err)
 {
-	struct scan_source *s = *ret = new_source(t);
+	struct scan_source *s = *ret = duck_source_new(t);
 	int rc = scan_source_add_column(s, SCAN_VERSION, "BIGINT", err);
 	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++) {
 		_cleanup_(scan_part_release) struct scan_part part = { .version = (int64_t)i };
-		rc = open_part(t, duck_file_path(json_array_get(files, i)), &part, err);
+		rc = duck_part_open(t, data_text(json_array_get(files, i), "path"), &part, err);
 		DATA_EACH(column, i ? NULL : columns)
-			rc = rc < 0 ? rc : add_stored(s, part.file, data_text(column, "name"), err);
+			rc = rc < 0 ? rc
+			            : duck_source_add_stored(s, part.file,
+			                                     data_text(column, "name"), err);
 		if (rc == 0)
 			rc = scan_source_add_part(s, &part, err);
 	}
@@ -154,7 +76,9 @@ int duck_segments_open(struct duck_task *t, const json_t *files, const json_t *c
 static int add_form(struct scan_source *s, const struct scan_file *file, const json_t *form,
                     struct err *err)
 {
-	int rc = data_get_str(form, "name") ? add_stored(s, file, data_text(form, "name"), err) : 0;
+	int rc = data_get_str(form, "name")
+	                 ? duck_source_add_stored(s, file, data_text(form, "name"), err)
+	                 : 0;
 	DATA_EACH(argument, json_object_get(form, "of"))
 		rc = rc < 0 ? rc : add_form(s, file, argument, err);
 	return rc;
@@ -168,7 +92,7 @@ static int add_column(const struct reading *r, const struct branch *b, const str
 		               ? 0
 		               : scan_source_add_column(b->source, RPC_ROW_ID, "BIGINT", err);
 	return b->forms ? add_form(b->source, file, json_array_get(b->forms, i), err)
-	                : add_stored(b->source, file, r->columns->v[i].name, err);
+	                : duck_source_add_stored(b->source, file, r->columns->v[i].name, err);
 }
 
 /* After a change of the column, SQL converts it and then follows the path. */
@@ -187,10 +111,17 @@ static int add_selected(const struct reading *r, const struct branch *b,
 	return add_column(r, b, file, i, err);
 }
 
+static int drop_tombstones(struct scan_source *s, struct err *err)
+{
+	const size_t op = scan_source_column(s, SCAN_OP);
+	vec_push(&s->filters, scan_predicate_new(SCAN_RANGE, op));
+	return op < s->columns.n ? 0 : scan_source_add_column(s, SCAN_OP, "TINYINT", err);
+}
+
 static int open_branch(struct reading *r, struct branch *b, const struct scan_file *file,
                        struct err *err)
 {
-	struct scan_source *s = b->source = new_source(r->task);
+	struct scan_source *s = b->source = duck_source_new(r->task);
 	int rc = 0;
 	size_t n = b->aggregated ? r->columns->n : r->select ? 0 : r->seen;
 	for (size_t i = 0; rc == 0 && i < n; i++)
@@ -199,39 +130,120 @@ static int open_branch(struct reading *r, struct branch *b, const struct scan_fi
 		rc = rc < 0 ? rc : add_selected(r, b, file, item, err);
 	if (rc == 0 && (b->aggregated || !s->columns.n))
 		rc = scan_source_add_column(s, SCAN_VERSION, "BIGINT", err);
-	if (rc < 0 || !r->drops_deletes)
-		return rc;
-	vec_push(&s->filters, scan_predicate_new(SCAN_RANGE, scan_source_column(s, SCAN_OP)));
-	return add_stored(s, file, SCAN_OP, err);
+	return rc < 0 || !r->drops_deletes ? rc : drop_tombstones(s, err);
+}
+
+/* Gives the table's source the columns that the statement sees, with today's types. */
+static bool add_seen(const struct reading *r)
+{
+	bool all = true;
+	for (size_t i = 0; !r->select && i < r->seen; i++)
+		all = all && duck_table_add_column(r->table, i);
+	DATA_EACH(item, r->select) {
+		const char *of = data_get_str(item, "path.of");
+		const size_t i = duck_columns_find(r->columns, of ? of : data_text(item, "name"));
+		_cleanup_buf_ struct buf type = BUF_INIT(XCHG_INSIDE_MAX);
+		(void)xchg_type_name(&r->columns->v[i], &type);
+		all = all && (of ? scan_source_add_path(r->table->source, item, buf_cstr(&type))
+		                 : duck_table_add_column(r->table, i));
+	}
+	r->table->n_seen = r->table->source->columns.n;
+	return all && r->table->n_seen;
+}
+
+struct mapping {
+	const struct reading *reading;
+	const json_t *forms;
+	const struct scan_part *part;
+};
+
+/* Whether no type that the column has had changes a value. */
+static bool only_widens(const char *stored, const json_t *form, const char *now)
+{
+	struct scan_origin step;
+	DATA_EACH(type, json_object_get(form, "types")) {
+		if (!scan_origin_widen(0, stored, data_str(type).p, &step))
+			return false;
+		stored = data_str(type).p;
+	}
+	return !json_object_get(form, "sketch") && scan_origin_widen(0, stored, now, &step);
+}
+
+static bool find_origin(void *arg, size_t column, struct scan_origin *ret)
+{
+	const struct mapping *m = arg;
+	const struct reading *r = m->reading;
+	const struct scan_column *c = &r->table->source->columns.v[column];
+	const struct segment *segment = m->part->file->segment;
+	const char *name = c->path ? c->of : c->name, *type = c->path ? c->of_type : c->type_name;
+	const size_t i = m->forms ? duck_columns_find(r->columns, name) : 0;
+	const json_t *form = json_array_get(m->forms, i);
+	*ret = (struct scan_origin){ .kind = SCAN_VIRTUAL, .column = -1 };
+	if (r->numbered && strcmp(name, RPC_ROW_ID) == 0)
+		return true;
+	if (form && !data_get_str(form, "name")) {
+		_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
+		duck_file_value(&sql, r->columns, i, m->forms);
+		return !c->path && !json_object_get(form, "sql") &&
+		       duck_constant(r->task, buf_cstr(&sql), c, ret);
+	}
+	const int at = segment_find(segment, form ? data_text(form, "name") : name);
+	if (at < 0)
+		return strcmp(name, SCAN_OP) == 0;
+	if (!only_widens(segment->columns[at].type, form, type) ||
+	    !scan_origin_widen(at, segment->columns[at].type, type, ret))
+		return false;
+	ret->kind = c->path ? SCAN_PATH : ret->kind;
+	return true;
+}
+
+static void add_object(struct reading *r, struct scan_part *part)
+{
+	duck_table_count_rest(r->table, (size_t)part->version, part->file);
+	r->objects = r->objects ? r->objects : duck_source_new(r->task);
+	vec_push(&r->objects->parts, *part);
+	*part = (struct scan_part){ 0 };
+}
+
+static int assign_part(struct reading *r, struct scan_part *p, bool aggregated, struct err *err)
+{
+	const struct exec_file *file = &r->table->files[p->version];
+	const struct branch want = { duck_file_forms(r->input, file), p->file->segment->schema,
+		                     .aggregated = aggregated };
+	if (file->keys) {
+		add_object(r, p);
+		return 0;
+	}
+	size_t at = 0;
+	while (at < r->branches.n &&
+	       (r->branches.v[at].forms != want.forms || r->branches.v[at].schema != want.schema ||
+	        r->branches.v[at].aggregated != aggregated))
+		at++;
+	const bool is_new = at == r->branches.n;
+	if (is_new)
+		vec_push(&r->branches, want);
+	struct branch *b = &r->branches.v[at];
+	if (is_new && r->maps && !aggregated)
+		b->map = scan_source_map(r->table->source, p->file, find_origin,
+		                         &(struct mapping){ r, b->forms, p });
+	p->map = b->map;
+	if (p->map)
+		return scan_source_add_part(r->table->source, p, err);
+	if (is_new && open_branch(r, b, p->file, err) < 0)
+		return err->code;
+	duck_table_count_rest(r->table, (size_t)p->version, p->file);
+	return scan_source_add_part(b->source, p, err);
 }
 
 static int assign_parts(struct reading *r, struct err *err)
 {
-	bool changed = json_object_get(r->input, "forms");
 	autofree bool *aggregated = json_object_get(r->merge, "how")
 	                                    ? scan_parts_overlap(r->parts.v, r->parts.n)
 	                                    : NULL;
-	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < r->parts.n; i++) {
-		struct scan_part *p = &r->parts.v[i];
-		struct branch want = {
-			.forms = changed ? duck_file_forms(
-						   r->input,
-						   json_array_get(r->files, (size_t)p->version))
-			                 : NULL
-		};
-		want.aggregated = aggregated && aggregated[i];
-		size_t at = 0;
-		while (at < r->branches.n && (r->branches.v[at].forms != want.forms ||
-		                              r->branches.v[at].aggregated != want.aggregated))
-			at++;
-		if (at == r->branches.n) {
-			rc = open_branch(r, &want, p->file, err);
-			vec_push(&r->branches, want);
-		}
-		if (rc == 0)
-			rc = scan_source_add_part(r->branches.v[at].source, p, err);
-	}
+	r->maps = add_seen(r);
+	int rc = r->maps && r->drops_deletes ? drop_tombstones(r->table->source, err) : 0;
+	for (size_t i = 0; rc == 0 && i < r->parts.n; i++)
+		rc = assign_part(r, &r->parts.v[i], aggregated && aggregated[i], err);
 	return rc;
 }
 
@@ -252,66 +264,35 @@ static int attach_deletes(struct reading *r, struct err *err)
 	               : scan_deletes_attach(&job, r->parts.v, r->parts.n, err);
 }
 
-static void add_object(struct reading *r, struct scan_part part)
-{
-	r->objects = r->objects ? r->objects : new_source(r->task);
-	vec_push(&r->objects->parts, part);
-}
-
-/* Takes out the parts that hold only the keys of an object. */
-static void separate_objects(struct reading *r)
-{
-	size_t n = 0;
-	for (size_t i = 0; i < r->parts.n; i++) {
-		const struct scan_part p = r->parts.v[i];
-		if (json_object_get(json_array_get(r->files, (size_t)p.version), "keys"))
-			add_object(r, p);
-		else
-			r->parts.v[n++] = p;
-	}
-	r->parts.n = n;
-}
-
-static int open_object(struct reading *r, const json_t *file, struct scan_part part,
+static int open_object(struct reading *r, const struct exec_file *file, struct scan_part part,
                        struct err *err)
 {
-	struct stat st;
-	const char *path = duck_file_path(file);
-	if (!path || stat(path, &st) < 0)
-		return err_set(err, -EIO, "input file %s is missing", path ? path : "");
-	r->task->input_bytes += (uint64_t)st.st_size;
-	if (part.deleted &&
-	    scan_vectors_attach(&part, (uint64_t)data_get_int(file, "rows", 0) + part.deleted,
-	                        err) < 0)
+	if (duck_count_file(r->task, file->path, err) < 0 ||
+	    (part.deleted &&
+	     scan_vectors_attach(&part, (uint64_t)file->rows + part.deleted, err) < 0))
 		return err->code;
-	add_object(r, part);
+	add_object(r, &part);
 	return 0;
 }
 
 static int open_file(struct reading *r, size_t at, struct err *err)
 {
-	const json_t *file = json_array_get(r->files, at);
-	struct scan_part part = {
-		.tablet = json_integer_value(json_object_get(file, "group")),
-		.partition = json_integer_value(json_object_get(file, "partition")),
-		.write = json_integer_value(json_object_get(file, "write")),
-		.bucket = r->merge ? 1 + data_get_int(file, "bucket", -1) : 0,
-		.version = (int64_t)at,
-		.number = json_integer_value(json_object_get(file, "number")),
-		.vectors = json_object_get(file, "vectors"),
-		.deleted = (uint64_t)json_integer_value(json_object_get(file, "deleted"))
-	};
-	if (part.number < 0 || part.number > INT32_MAX)
-		return err_set(err, -EINVAL, "inputs.files.%zu: the number is out of range", at);
-	if (!segment_of(file))
-		return data_is(r->input, "kind", "objects") && duck_is_read_by_row(r->input, file)
-		               ? open_object(r, file, part, err)
-		               : 0;
-	int rc = open_part(r->task, segment_of(file), &part, err);
+	const struct exec_file *file = &r->table->files[at];
+	struct scan_part part = { .tablet = file->tablet,
+		                  .partition = file->partition,
+		                  .write = file->write,
+		                  .bucket = r->merge ? 1 + file->bucket : 0,
+		                  .version = (int64_t)at,
+		                  .number = file->number,
+		                  .vectors = file->vectors,
+		                  .deleted = (uint64_t)file->deleted };
+	if (!file->is_segment && !file->keys)
+		return data_is(r->input, "kind", "objects") ? open_object(r, file, part, err) : 0;
+	int rc = duck_part_open(r->task, file->is_segment ? file->path : file->keys, &part, err);
 	if (rc < 0)
 		return rc;
 	vec_push(&r->parts, part);
-	r->drops_deletes |= json_is_true(json_object_get(file, "deletes"));
+	r->drops_deletes |= file->has_tombstones;
 	r->has_vectors |= part.deleted > 0;
 	r->numbered |= part.number > 0;
 	return part.number && part.file->segment->rows > UINT32_MAX
@@ -319,58 +300,49 @@ static int open_file(struct reading *r, size_t at, struct err *err)
 	               : 0;
 }
 
-static struct scan_source *whole_source(const struct reading *r)
+/* Whether each file is or has a segment with the key columns of today. */
+static bool can_merge(const struct reading *r)
 {
-	const struct branch *b = r->branches.v;
-	if (r->branches.n != 1 || b->forms || b->aggregated ||
-	    r->parts.n != json_array_size(r->files))
-		return NULL;
-	const struct scan_source *s = b->source;
-	for (size_t i = 0; i < (r->select ? json_array_size(r->select) : r->seen); i++) {
-		const char *name = data_text(json_array_get(r->select, i), "name");
-		if (i == s->columns.n || (r->select && strcmp(name, s->columns.v[i].name) != 0))
-			return NULL;
-		if (s->columns.v[i].path)
-			continue;
-		size_t at = r->select ? duck_columns_find(r->columns, name) : i;
-		_cleanup_buf_ struct buf type = BUF_INIT(XCHG_INSIDE_MAX);
-		if (at < r->columns->n)
-			(void)xchg_type_name(&r->columns->v[at], &type);
-		if (strcmp(buf_cstr(&type), s->columns.v[i].type_name) != 0)
-			return NULL;
+	json_t *all = json_object_get(r->input, "forms");
+	if (data_get_bool(r->input, "disjoint", false))
+		return true;
+	for (size_t i = 0; i < r->table->n_files; i++)
+		if (!r->table->files[i].is_segment && !r->table->files[i].keys)
+			return false;
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
+		DATA_EACH(key, json_object_get(r->merge, "keys")) {
+			const size_t i = duck_columns_find(r->columns, data_str(key).p);
+			if (!duck_is_unchanged(
+				    json_array_get(json_object_iter_value(at), i),
+				    json_array_get(json_object_get(r->input, "columns"), i)))
+				return false;
+		}
 	}
-	return b->source;
+	return true;
 }
 
-static void write_select(const struct reading *r, bool whole, struct buf *sql, struct buf *selected)
+static void select_branches(const struct reading *r, struct buf *sql)
 {
 	VEC(struct duck_data_file) pieces = { 0 };
+	struct buf *rest = &r->table->rest;
 	for (size_t k = 0; k < r->branches.n; k++) {
 		const struct branch *b = &r->branches.v[k];
-		autofree char *table = duck_source_table(b->source);
+		if (!b->source)
+			continue;
+		autofree char *from = duck_source_table(b->source);
 		if (b->aggregated) {
-			vec_push(&pieces, (struct duck_data_file){ .from = TAKE_PTR(table),
+			vec_push(&pieces, (struct duck_data_file){ .from = TAKE_PTR(from),
 			                                           .forms = b->forms,
 			                                           .versioned = true });
 			continue;
 		}
-		if (r->select && !whole) {
-			duck_select_paths(selected, r->input, r->columns, b->forms, b->source);
-			(void)buf_addf(selected, " FROM %s", table);
-			continue;
+		if (r->select) {
+			duck_select_paths(rest, r->input, r->columns, b->forms, b->source);
+		} else {
+			(void)buf_adds(rest, rest->len ? " UNION ALL " : "");
+			duck_select_list(rest, r->columns, r->seen, b->forms);
 		}
-		struct buf *out = r->select ? selected : sql;
-		(void)buf_adds(out, out->len ? " UNION ALL SELECT " : "SELECT ");
-		for (size_t i = 0; i < (r->select ? json_array_size(r->select) : r->seen); i++) {
-			(void)buf_adds(out, i ? ", " : "");
-			if (!whole) {
-				duck_file_value(out, r->columns, i, b->forms);
-				(void)buf_adds(out, " AS ");
-			}
-			duck_ident(out,
-			           whole ? b->source->columns.v[i].name : r->columns->v[i].name);
-		}
-		(void)buf_addf(out, " FROM %s", table);
+		(void)buf_addf(rest, " FROM %s", from);
 	}
 	if (pieces.n) {
 		(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
@@ -381,35 +353,33 @@ static void write_select(const struct reading *r, bool whole, struct buf *sql, s
 	vec_free(&pieces);
 }
 
-int duck_segments_select(struct duck_task *t, const json_t *input,
-                         const struct duck_columns *columns, struct buf *sql, struct buf *selected,
-                         struct scan_source **ret_whole, struct err *err)
+int duck_segments_select(struct duck_table *table, struct buf *sql, struct err *err)
 {
-	_cleanup_(reading_clear) struct reading r = { .task = t,
+	const json_t *input = table->input;
+	_cleanup_(reading_clear) struct reading r = { .table = table,
+		                                      .task = table->task,
 		                                      .input = input,
-		                                      .files = json_object_get(input, "files"),
 		                                      .merge = json_object_get(input, "merge"),
 		                                      .select = json_object_get(input, "select"),
-		                                      .columns = columns };
+		                                      .columns = table->columns };
 	int rc = 0;
-	r.seen = r.merge ? (size_t)data_get_int(r.merge, "seen", 0) : columns->n;
-	for (size_t i = 0; rc == 0 && i < json_array_size(r.files); i++)
+	r.seen = r.merge ? (size_t)data_get_int(r.merge, "seen", 0) : r.columns->n;
+	if (r.merge && !can_merge(&r))
+		return DUCK_SEGMENTS_UNMERGED;
+	for (size_t i = 0; rc == 0 && i < table->n_files; i++)
 		rc = open_file(&r, i, err);
 	if (rc == 0 && (r.merge || r.has_vectors))
 		rc = attach_deletes(&r, err);
 	for (size_t i = 0; rc == 0 && json_object_get(input, "inverted") && i < r.parts.n; i++)
 		scan_deletes_invert(&r.parts.v[i]);
-	for (size_t i = 0; rc == 0 && json_object_get(input, "distribution") && i < r.parts.n; i++)
-		rc = duck_share_hide(t, input,
-		                     json_array_get(r.files, (size_t)r.parts.v[i].version),
+	for (size_t i = 0; rc == 0 && i < r.parts.n; i++)
+		rc = duck_share_hide(r.task, input, table->files[r.parts.v[i].version].keep,
 		                     &r.parts.v[i], err);
-	if (r.merge && rc == 0)
-		separate_objects(&r);
-	if (r.objects && rc == 0)
-		rc = duck_live_rows_select(r.objects, input, columns, r.seen, sql, err);
-	if (rc < 0 || (rc = assign_parts(&r, err)) < 0)
-		return rc;
-	*ret_whole = whole_source(&r);
-	write_select(&r, *ret_whole != NULL, sql, selected);
-	return 0;
+	if (rc == 0)
+		rc = assign_parts(&r, err);
+	if (rc == 0 && r.objects)
+		rc = duck_fallback_select(table, r.objects, r.seen, sql, err);
+	if (rc == 0)
+		select_branches(&r, sql);
+	return rc;
 }

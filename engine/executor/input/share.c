@@ -37,9 +37,8 @@ static int add_bucket(struct buf *sql, const json_t *input, struct err *err)
 	return 0;
 }
 
-int duck_share_where(struct buf *sql, const json_t *input, const json_t *file, struct err *err)
+int duck_share_where(struct buf *sql, const json_t *input, const json_t *keep, struct err *err)
 {
-	const json_t *keep = json_object_get(file, "keep");
 	if (!keep)
 		return 0;
 	(void)buf_adds(sql, " WHERE list_contains([-1");
@@ -109,10 +108,9 @@ static struct scan_block *get_numbers(struct duck_task *t, const json_t *input,
 	               : scan_cache_put(&file->buckets, TAKE_PTR(n), bytes);
 }
 
-int duck_share_hide(struct duck_task *t, const json_t *input, const json_t *file,
+int duck_share_hide(struct duck_task *t, const json_t *input, const json_t *keep,
                     struct scan_part *part, struct err *err)
 {
-	const json_t *keep = json_object_get(file, "keep");
 	struct scan_block *block = keep ? get_numbers(t, input, part->file, err) : NULL;
 	if (!block)
 		return keep ? err->code : 0;

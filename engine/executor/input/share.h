@@ -1,4 +1,4 @@
-/* A task's share of a mixed object: the rows of the buckets that the file's `keep` lists (engine/common/exec/request.h).
+/* A task's share of a mixed object: the rows of the buckets that the file's `keep` lists (engine/common/exec/file.h).
  *
  * Thread: the task's. */
 #ifndef ROOST_ENGINE_EXECUTOR_INPUT_SHARE_H
@@ -8,9 +8,9 @@
 #include "engine/executor/task/task.h"
 
 /* Appends " WHERE the row belongs to the share", or nothing if the whole file is read. */
-int duck_share_where(struct buf *sql, const json_t *input, const json_t *file, struct err *err);
+int duck_share_where(struct buf *sql, const json_t *input, const json_t *keep, struct err *err);
 /* Adds the rows of all other buckets to the delete vector of the part, which is that file or holds its keys. */
-int duck_share_hide(struct duck_task *t, const json_t *input, const json_t *file,
+int duck_share_hide(struct duck_task *t, const json_t *input, const json_t *keep,
                     struct scan_part *part, struct err *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* Top-N of a large input with late materialization: the key alone is read first, and bounds the rows whose other columns are
  * read. DuckDB does so for one table, but not for an input of many files. */
 #include "engine/executor/input/input.h"
+#include "engine/executor/scan/source.h"
 #include "lib/data/json.h"
 
 #define SMALL_BYTES ((uint64_t)8 * 1024 * 1024)
@@ -24,9 +25,11 @@ static int last_key(struct duck_task *t, const json_t *top, struct str scan, cha
 int duck_top(struct duck_task *t, struct err *err)
 {
 	const json_t *top = json_object_get(t->form, "top");
+	bool scans = false;
+	for (size_t i = 0; i < t->sources.n; i++)
+		scans |= t->sources.v[i]->rows > 0;
 	/* DuckDB handles one file well, and so does the scan of segments; exchange files have no index for a filter. */
-	if (!top || t->attached.n == 1 || t->tokens.n || t->sources.n ||
-	    t->input_bytes < SMALL_BYTES)
+	if (!top || t->attached.n == 1 || t->tokens.n || scans || t->input_bytes < SMALL_BYTES)
 		return 0;
 	const json_t *parts =
 		json_object_get(json_object_get(t->form, "inputs"), data_text(top, "input"));

@@ -7,8 +7,8 @@
 #include "engine/executor/task/task.h"
 
 /* An input of the kind "lake". */
-int duck_lake_input(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
-                    struct buf *sql, struct err *err);
+struct duck_table;
+int duck_lake_open(struct duck_table *table, struct err *err);
 
 /* A subquery with all columns of one ORC file, their times converted as a table's are. */
 int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, struct err *err);
@@ -27,6 +27,14 @@ struct duck_lake_source {
 	int depth;
 };
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);
+enum duck_lake_conversion { /* what duck_lake_value() does with a decoded column of a file */
+	                    DUCK_LAKE_CAST,
+	                    DUCK_LAKE_LOCALIZE, /* and a shift from UTC to the session's zone */
+	                    DUCK_LAKE_COMPUTE,  /* anything else */
+};
+enum duck_lake_conversion duck_lake_conversion(const json_t *field, const json_t *stored);
+/* The declared type of the field, or of a part of it, that cannot be read; else NULL. */
+const char *duck_lake_unsupported(const json_t *field);
 /* Where a file lacks the field: its default, or NULL. */
 char *duck_lake_absent(const json_t *field, struct duck_lake_source source);
 char *duck_lake_member(const char *object, const char *name, const json_t *format); /* of JSON */
@@ -45,11 +53,7 @@ duckdb_state duck_lake_register(duckdb_connection con);
 /* lake_reader.c, lake_functions.c */
 duckdb_state duck_lake_readers_register(duckdb_connection con);
 duckdb_state duck_lake_functions_register(duckdb_connection con);
-/* orc.c: gives {path} its "fields" and an "estimate" of its rows. */
+/* orc.c: gives {path} its "fields" and "rows". */
 int duck_orc_describe(json_t *file, struct err *err);
-/* Whether a file's field needs no conversion to be the table's. */
-bool duck_lake_is_same_type(const json_t *field, const json_t *stored);
-/* Whether all files are cached as segments that have these columns as the table does, so that one scan reads them. */
-bool duck_lake_is_plain(const json_t *input, const struct duck_columns *columns);
 
 #endif

@@ -89,7 +89,7 @@ static void bind(duckdb_bind_info info)
 	add_column(info, DUCK_LAKE_ROW, duckdb_create_logical_type(DUCKDB_TYPE_BIGINT));
 	idx_t rows = 0;
 	DATA_EACH(file, json_object_get(argument, "files"))
-		rows += (idx_t)data_get_int(file, "estimate", 1);
+		rows += (idx_t)data_get_int(file, "rows", 1);
 	duckdb_bind_set_cardinality(info, rows, false);
 }
 
@@ -170,8 +170,7 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 duckdb_state duck_lake_readers_register(duckdb_connection con)
 {
 	static const struct duck_lake_reader *const readers[] = { &duck_orc_reader,
-		                                                  &duck_text_reader,
-		                                                  &duck_deletion_reader, NULL };
+		                                                  &duck_text_reader, NULL };
 	duckdb_logical_type text = duckdb_create_logical_type(DUCKDB_TYPE_VARCHAR);
 	duckdb_state state = duck_lake_functions_register(con);
 	for (size_t i = 0; state == DuckDBSuccess && readers[i]; i++) {

@@ -17,7 +17,7 @@ struct duck_lake_reader {
 	int (*read)(void *state, const duckdb_vector *vectors, struct err *err);
 	void (*close)(void *state);
 };
-extern const struct duck_lake_reader duck_orc_reader, duck_text_reader, duck_deletion_reader;
+extern const struct duck_lake_reader duck_orc_reader, duck_text_reader;
 
 int duck_lake_map(const char *path, struct str *ret, struct err *err);
 void duck_lake_unmap(struct str *bytes);

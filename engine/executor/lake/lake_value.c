@@ -289,7 +289,7 @@ static char *of_map(const json_t *field, const char *from, struct duck_lake_sour
 	                 from, keys, values);
 }
 
-bool duck_lake_is_same_type(const json_t *field, const json_t *stored)
+static bool is_same_type(const json_t *field, const json_t *stored)
 {
 	static const char *const converted[] = { "instant", "zone", "julian", "nanos",
 		                                 "unordered" };
@@ -299,17 +299,40 @@ bool duck_lake_is_same_type(const json_t *field, const json_t *stored)
 		alike = alike && !json_object_get(stored, converted[i]);
 	DATA_EACH(kid, field_kids(field)) {
 		const json_t *there = json_array_get(field_kids(stored), kid_at);
-		alike = alike && duck_lake_is_same_type(kid, there) &&
+		alike = alike && is_same_type(kid, there) &&
 		        (!data_is(field, "kind", "struct") ||
 		         field_match(field_kids(stored), kid) == there);
 	}
 	return alike;
 }
 
+const char *duck_lake_unsupported(const json_t *field)
+{
+	const char *type = data_get_str(field, "unsupported");
+	DATA_EACH(kid, field_kids(field))
+		type = type ? type : duck_lake_unsupported(kid);
+	return type;
+}
+
+enum duck_lake_conversion duck_lake_conversion(const json_t *field, const json_t *stored)
+{
+	const bool hive = !json_object_get(field, "id"),
+		   zoned = data_is(field, "stored", "TIMESTAMPTZ");
+	if (duck_lake_unsupported(field))
+		return DUCK_LAKE_COMPUTE;
+	if (field_kids(field) || field_kids(stored))
+		return is_same_type(field, stored) ? DUCK_LAKE_CAST : DUCK_LAKE_COMPUTE;
+	if ((json_object_get(field, "stored") && !zoned) || json_object_get(field, "padded") ||
+	    json_object_get(stored, "zone") || (hive && json_object_get(stored, "julian")))
+		return DUCK_LAKE_COMPUTE;
+	return zoned || (hive && json_object_get(stored, "instant")) ? DUCK_LAKE_LOCALIZE
+	                                                             : DUCK_LAKE_CAST;
+}
+
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source)
 {
 	if (!field_kids(field) ||
-	    (source.stored && (duck_lake_is_same_type(field, source.stored) ||
+	    (source.stored && (is_same_type(field, source.stored) ||
 	                       !data_is(source.stored, "kind", data_text(field, "kind")))))
 		return plain(field, from, source);
 	source.json = !source.stored;

@@ -21,8 +21,8 @@ int duck_orc_describe(json_t *file, struct err *err)
 	_cleanup_(orc_closep) struct orc *o = NULL;
 	if (duck_lake_map(data_text(file, "path"), &bytes, err) < 0 || orc_open(bytes, &o, err) < 0)
 		return err_set(err, -EINVAL, "%s: %s", data_text(file, "path"), err->msg);
-	return json_object_update_new(file, json_pack("{s:O, s:I}", "fields", orc_fields(o),
-	                                              "estimate", (json_int_t)orc_rows(o)));
+	return json_object_update_new(file, json_pack("{s:O, s:I}", "fields", orc_fields(o), "rows",
+	                                              (json_int_t)orc_rows(o)));
 }
 
 static void put_text(const struct orc_column *c, duckdb_vector v, idx_t at, struct str bytes)

@@ -176,7 +176,7 @@ int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply,
 	if (rc == 0)
 		rc = duck_stage_select(&stage, 1, false, &sql, err);
 	w.config.budget /= 4;
-	if (rc == 0) /* in order: delete vectors filter the object by row number (live_rows.h) */
+	if (rc == 0) /* in order: delete vectors filter the object by row number (fallback.h) */
 		rc = write_rows(&w, t, &sql, true, err);
 	if (rc < 0)
 		return rc;

@@ -120,9 +120,11 @@ static int open_file(struct look *l, const json_t *input, struct err *err)
 {
 	if (json_array_size(data_get(input, "files")) != 1)
 		return err_set(err, -EINVAL, "statistics are made of one file");
-	const json_t *file = json_array_get(data_get(input, "files"), 0);
-	l->forms = duck_file_forms(input, file);
-	l->segment = duck_is_segment(file) ? duck_file_path(file) : NULL;
+	struct exec_file file;
+	if (exec_file_decode(data_get(input, "files.0"), &file, err) < 0)
+		return err->code;
+	l->forms = duck_file_forms(input, &file);
+	l->segment = file.is_segment ? file.path : NULL;
 	if (l->segment)
 		return 0;
 	l->samples = l->task->attached.n > 0; /* a native file; the other kind is Parquet */
@@ -131,7 +133,7 @@ static int open_file(struct look *l, const json_t *input, struct err *err)
 		l->row = "rowid";
 	} else {
 		(void)buf_adds(&l->from, "read_parquet(");
-		duck_literal(&l->from, duck_file_path(file));
+		duck_literal(&l->from, file.path);
 		(void)buf_adds(&l->from, ")");
 		l->row = "file_row_number";
 	}

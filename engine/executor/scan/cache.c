@@ -339,11 +339,10 @@ int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 	return 0;
 }
 
-struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const char *name,
-                                  const struct scan_path *path)
+struct scan_pages scan_cache_derived(struct scan_file *f, const char *key, scan_zone_fn zone,
+                                     const void *arg)
 {
 	enum { ENTRY_BYTES = 128 }; /* of the map, roughly */
-	autofree char *key = xasprintf("%u %s", column, name);
 	const size_t n = f->segment->n_groups,
 		     bytes = n * (2 * sizeof(void *) + sizeof(struct segment_page_info));
 	pthread_mutex_lock(&f->block.shard->lock);
@@ -352,7 +351,7 @@ struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const ch
 			  **slots = known ? known : xcalloc(1, bytes + 1);
 	struct segment_page_info *zones = (struct segment_page_info *)(slots + 2 * n);
 	for (uint32_t g = 0; !known && g < n; g++)
-		zones[g] = scan_path_zone(path, f->segment, column, g);
+		zones[g] = zone(arg, g);
 	if (!known)
 		map_put(f->paths, key, slots);
 	pthread_mutex_unlock(&f->block.shard->lock);

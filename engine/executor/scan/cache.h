@@ -43,7 +43,7 @@ struct scan_file {
 	struct scan_block **fingerprints; /* slots, by row group: see deletes.c */
 	struct scan_block *deletes;       /* slot */
 	struct scan_block *buckets;       /* slot: see input/share.c */
-	struct map *paths; /* the scan_pages of the path columns that queries have read */
+	struct map *paths; /* the scan_pages of the derived columns that queries have read */
 };
 
 void scan_cache_set_capacity(size_t bytes);
@@ -52,9 +52,10 @@ size_t scan_cache_used(void);
 
 /* Pinned until scan_cache_release(&file->block). Errors name the file. */
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err);
-/* A path in a stored column of a pinned file. Equal names must mean equal paths. */
-struct scan_pages scan_cache_path(struct scan_file *f, uint32_t column, const char *name,
-                                  const struct scan_path *path);
+/* A column of a pinned file that is computed from its stored ones, such as a path. Equal keys must mean equal pages. */
+typedef struct segment_page_info (*scan_zone_fn)(const void *arg, uint32_t group);
+struct scan_pages scan_cache_derived(struct scan_file *f, const char *key, scan_zone_fn zone,
+                                     const void *arg);
 /* The next open reads the file again. */
 void scan_cache_forget(const char *path);
 

@@ -60,7 +60,7 @@ struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column)
 {
 	struct scan_file *file = c->part->file;
 	struct scan_reader *r = &c->reader;
-	size_t at = (size_t)c->part->columns[column] * file->segment->n_groups + c->unit->group;
+	size_t at = (size_t)c->part->map[column].column * file->segment->n_groups + c->unit->group;
 	struct scan_block *cached = file->blooms ? scan_cache_get(&file->blooms[at]) : NULL;
 	uint64_t *bloom = NULL;
 	if (cached || !file->blooms || r->err.code)
@@ -84,7 +84,7 @@ static enum unstored unstored_kind(const struct scan_cursor *c, size_t column)
 
 struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column)
 {
-	if (c->part->columns[column] >= 0)
+	if (c->part->map[column].kind != SCAN_VIRTUAL)
 		return scan_part_pages(c->part, column).zones[c->unit->group];
 	enum unstored kind = unstored_kind(c, column);
 	int64_t value = kind == VERSION ? c->part->version : 0;
@@ -119,16 +119,41 @@ static const struct segment_page *unstored_page(struct scan_cursor *c, size_t co
 	return p;
 }
 
+static struct scan_block *derived_page(struct scan_cursor *c, size_t column)
+{
+	const struct scan_origin *o = &c->part->map[column];
+	const struct scan_column *about = &c->source->columns.v[column];
+	struct scan_block **slot = &scan_part_pages(c->part, column).pages[c->unit->group];
+	struct scan_reader *r = &c->reader;
+	if (o->kind == SCAN_PATH)
+		return read_page(r, c->part->file, slot, about->path, (uint32_t)o->column,
+		                 c->unit->group);
+	if (o->kind == SCAN_CONSTANT)
+		return scan_cache_put(NULL, scan_origin_page(o, about->type.kind, NULL, c->rows),
+		                      0);
+	struct scan_block *cached = scan_cache_get(slot);
+	if (cached)
+		return cached;
+	struct scan_block *stored =
+		scan_reader_page(r, c->part->file, (uint32_t)o->column, c->unit->group);
+	if (!stored)
+		return NULL;
+	struct segment_page *page = scan_origin_page(o, about->type.kind, stored->data, c->rows);
+	scan_cache_drop(stored); /* the result takes its place */
+	scan_cache_release(stored);
+	return scan_cache_put(r->once ? NULL : slot, page, page->memory);
+}
+
 const struct segment_page *scan_cursor_page(struct scan_cursor *c, size_t column)
 {
-	int stored = c->part->columns[column];
-	if (stored < 0)
+	const struct scan_origin *o = &c->part->map[column];
+	if (o->kind == SCAN_VIRTUAL)
 		return unstored_page(c, column);
 	if (!c->pages[column])
-		c->pages[column] = read_page(
-			&c->reader, c->part->file,
-			&scan_part_pages(c->part, column).pages[c->unit->group],
-			c->source->columns.v[column].path, (uint32_t)stored, c->unit->group);
+		c->pages[column] = o->kind == SCAN_STORED
+		                           ? scan_reader_page(&c->reader, c->part->file,
+		                                              (uint32_t)o->column, c->unit->group)
+		                           : derived_page(c, column);
 	return c->pages[column] ? c->pages[column]->data : NULL;
 }
 

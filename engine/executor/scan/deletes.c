@@ -105,16 +105,11 @@ static void insert_group(struct marker *m, size_t group)
 		                          (uint32_t)(group * SEGMENT_GROUP_ROWS + i + 1);
 }
 
-static struct scan_layout layout_of(const struct scan_file *file)
-{
-	return (struct scan_layout){ file->segment->group_rows, file->segment->n_groups };
-}
-
 static void mark_row(struct marker *m, uint32_t group, size_t row)
 {
 	if (!m->result->rows) {
 		free(m->result);
-		m->result = scan_deletes_new(layout_of(m->file));
+		m->result = scan_deletes_new(scan_layout_of(m->file));
 	}
 	m->result->rows += !segment_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
 	segment_set_bit(m->result->bits, (size_t)group * SEGMENT_GROUP_ROWS + row);
@@ -312,7 +307,7 @@ static struct scan_deletes *start_from(const struct scan_part *part, struct err 
 	                                         : &(struct scan_deletes){ .bytes = sizeof(*old) };
 	struct scan_deletes *stored = NULL;
 	if (!part->deletes && part->deleted)
-		(void)scan_vectors_read(part, layout_of(part->file), &stored, err);
+		(void)scan_vectors_read(part, scan_layout_of(part->file), &stored, err);
 	return stored ? stored : memcpy(xmalloc(old->bytes), old, old->bytes);
 }
 
@@ -449,7 +444,7 @@ int scan_deletes_attach(const struct scan_delete_job *job, struct scan_part *par
 void scan_deletes_invert(struct scan_part *part)
 {
 	const struct scan_deletes *old = part->deletes ? part->deletes->data : NULL;
-	struct scan_deletes *d = scan_deletes_new(layout_of(part->file));
+	struct scan_deletes *d = scan_deletes_new(scan_layout_of(part->file));
 	for (size_t w = 0; w < (d->bytes - sizeof(*d)) / sizeof(*d->bits); w++)
 		d->bits[w] = old && old->rows ? ~old->bits[w] : UINT64_MAX;
 	d->rows = part->file->segment->rows - (old ? old->rows : 0);

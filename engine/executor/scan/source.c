@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
@@ -39,9 +40,20 @@ struct scan_source *scan_source_find(const char *token)
 void scan_part_release(struct scan_part *part)
 {
 	scan_cache_release(TAKE_PTR(part->deletes));
-	free(TAKE_PTR(part->paths));
+	free(TAKE_PTR(part->derived));
+	if (part->file && part->is_temporary) {
+		(void)unlink(part->file->path);
+		scan_cache_forget(part->file->path);
+	}
 	if (part->file)
 		scan_cache_release(&TAKE_PTR(part->file)->block);
+}
+
+static void free_map(struct scan_origin *map, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		scan_origin_release(&map[i]);
+	free(map);
 }
 
 void scan_source_release(struct scan_source *s)
@@ -62,7 +74,7 @@ void scan_source_release(struct scan_source *s)
 	for (size_t i = 0; i < s->parts.n; i++)
 		scan_part_release(&s->parts.v[i]);
 	for (size_t i = 0; i < s->schemas.n; i++)
-		free(s->schemas.v[i].columns);
+		free_map(s->schemas.v[i].map, s->columns.n);
 	for (size_t i = 0; i < s->units.n; i++)
 		free(s->units.v[i].mask);
 	for (size_t i = 0; i < s->filters.n; i++)
@@ -117,52 +129,103 @@ size_t scan_source_stored(const struct scan_source *s, const char *name)
 {
 	size_t column = scan_source_column(s, name);
 	for (size_t i = 0; column < s->columns.n && i < s->schemas.n; i++)
-		if (s->schemas.v[i].columns[column] < 0)
+		if (s->schemas.v[i].map[column].kind == SCAN_VIRTUAL)
 			return s->columns.n;
 	return column;
 }
 
-static int map_columns(struct scan_source *s, struct scan_part *part, struct err *err)
+/* Kernels trust the kind of a page, which a footer states apart from the type. */
+static bool is_readable(const struct scan_column *c, const struct scan_origin *o,
+                        const struct segment *segment)
 {
-	const struct segment *segment = part->file->segment;
-	for (size_t i = 0; i < s->schemas.n; i++) {
-		part->columns = s->schemas.v[i].columns;
-		if (s->schemas.v[i].hash == segment->schema)
+	if (o->column < 0)
+		return o->kind == SCAN_CONSTANT ||
+		       (o->kind == SCAN_VIRTUAL && c->type.kind == SEGMENT_INT);
+	const enum segment_kind kind = segment->columns[o->column].kind;
+	if (o->kind == SCAN_PATH)
+		return kind == SEGMENT_BYTES;
+	return kind == c->type.kind || (kind == SEGMENT_INT && c->type.kind == SEGMENT_WIDE);
+}
+
+const struct scan_origin *scan_source_map(struct scan_source *s, const struct scan_file *file,
+                                          scan_origin_fn origin, void *arg)
+{
+	struct scan_origin *map = xcalloc(s->columns.n + 1, sizeof(*map));
+	for (size_t i = 0; i < s->columns.n; i++) {
+		if (origin(arg, i, &map[i]) &&
+		    is_readable(&s->columns.v[i], &map[i], file->segment))
+			continue;
+		free_map(map, s->columns.n);
+		return NULL;
+	}
+	vec_push(&s->schemas, (struct scan_schema){ .map = map });
+	return map;
+}
+
+struct place { /* a column of a part */
+	const struct scan_source *source;
+	const struct scan_part *part;
+	size_t column;
+};
+
+static bool origin_by_name(void *arg, size_t column, struct scan_origin *ret)
+{
+	struct place *p = arg;
+	const struct segment *segment = p->part->file->segment;
+	const struct scan_column *c = &p->source->columns.v[p->column = column];
+	/* A dropped column may have had the name of the row id. */
+	const bool row_id = p->part->number && strcmp(c->name, RPC_ROW_ID) == 0;
+	ret->column = row_id ? -1 : segment_find(segment, c->path ? c->of : c->name);
+	ret->kind = ret->column < 0 ? SCAN_VIRTUAL : c->path ? SCAN_PATH : SCAN_STORED;
+	if (ret->column < 0)
+		return row_id || strcmp(c->name, SCAN_OP) == 0 ||
+		       strcmp(c->name, SCAN_VERSION) == 0;
+	return strcmp(segment->columns[ret->column].type, c->path ? c->of_type : c->type_name) == 0;
+}
+
+static int map_by_name(struct scan_source *s, struct scan_part *part, struct err *err)
+{
+	const uint64_t hash = part->file->segment->schema;
+	for (size_t i = 0; hash && i < s->schemas.n; i++) {
+		part->map = s->schemas.v[i].map;
+		if (s->schemas.v[i].hash == hash)
 			return 0;
 	}
-	autofree int *columns = xcalloc(s->columns.n, sizeof(*columns));
-	for (size_t i = 0; i < s->columns.n; i++) {
-		const struct scan_column *c = &s->columns.v[i];
-		const char *name = c->path ? c->of : c->name,
-			   *type = c->path ? c->of_type : c->type_name;
-		/* A dropped column may have had the name of the row id. */
-		const bool row_id = part->number && strcmp(c->name, RPC_ROW_ID) == 0;
-		int at = columns[i] = row_id ? -1 : segment_find(segment, name);
-		bool valid = at < 0 ? c->type.kind == SEGMENT_INT &&
-		                              (strcmp(c->name, SCAN_OP) == 0 ||
-		                               strcmp(c->name, SCAN_VERSION) == 0 || row_id)
-		                    : segment->columns[at].kind ==
-		                                      (c->path ? SEGMENT_BYTES : c->type.kind) &&
-		                              strcmp(segment->columns[at].type, type) == 0;
-		if (!valid)
-			return err_set(err, -EIO, "segment %s has no column '%s' of type %s",
-			               part->file->path, name, type);
+	struct place last = { s, part, 0 };
+	part->map = scan_source_map(s, part->file, origin_by_name, &last);
+	if (!part->map) {
+		const struct scan_column *c = &s->columns.v[last.column];
+		return err_set(err, -EIO, "segment %s has no column '%s' of type %s",
+		               part->file->path, c->path ? c->of : c->name,
+		               c->path ? c->of_type : c->type_name);
 	}
-	part->columns = columns;
-	vec_push(&s->schemas, (struct scan_schema){ segment->schema, TAKE_PTR(columns) });
+	s->schemas.v[s->schemas.n - 1].hash = hash;
 	return 0;
 }
 
-static void open_paths(const struct scan_source *s, struct scan_part *part)
+static struct segment_page_info derived_zone(const void *arg, uint32_t group)
+{
+	const struct place *p = arg;
+	const struct scan_column *c = &p->source->columns.v[p->column];
+	const struct scan_origin *o = &p->part->map[p->column];
+	const struct segment *segment = p->part->file->segment;
+	return o->kind == SCAN_PATH ? scan_path_zone(c->path, segment, (uint32_t)o->column, group)
+	                            : scan_origin_zone(o, c->type.kind, segment, group);
+}
+
+static void open_derived(const struct scan_source *s, struct scan_part *part)
 {
 	for (size_t i = 0; i < s->columns.n; i++) {
 		const struct scan_column *c = &s->columns.v[i];
-		if (!c->path || part->columns[i] < 0)
+		if (part->map[i].kind < SCAN_PATH)
 			continue;
-		part->paths =
-			part->paths ? part->paths : xcalloc(s->columns.n, sizeof(*part->paths));
-		part->paths[i] =
-			scan_cache_path(part->file, (uint32_t)part->columns[i], c->name, c->path);
+		/* The column's name stands for its path, and for the dictionary of its codes. */
+		autofree char *origin = scan_origin_name(&part->map[i], c->type.kind),
+			      *key = xasprintf("%s %s", origin, c->name);
+		if (!part->derived)
+			part->derived = xcalloc(s->columns.n, sizeof(*part->derived));
+		part->derived[i] = scan_cache_derived(part->file, key, derived_zone,
+		                                      &(struct place){ s, part, i });
 	}
 }
 
@@ -175,10 +238,10 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 	vec_push(&s->parts, *part);
 	part->file = NULL;
 	part->deletes = NULL;
-	int rc = map_columns(s, &s->parts.v[number], err);
+	int rc = part->map ? 0 : map_by_name(s, &s->parts.v[number], err);
 	if (rc < 0)
 		return rc;
-	open_paths(s, &s->parts.v[number]);
+	open_derived(s, &s->parts.v[number]);
 	uint64_t first = 0;
 	for (uint32_t g = 0; g < segment->n_groups; first += segment->group_rows[g++])
 		vec_push(&s->units, (struct scan_unit){ number, g, segment->group_rows[g],
@@ -201,12 +264,21 @@ size_t scan_column_seek(const struct scan_column *c, struct str value)
 	return low;
 }
 
+/* As segment_column's `values`. */
+static struct str listed_values(const struct scan_part *part, size_t column)
+{
+	const struct segment_page *p = part->map[column].constant;
+	if (!p)
+		return part->file->segment->columns[part->map[column].column].values;
+	const size_t len = strlen(p->bytes);
+	return len == p->offsets[1] ? (struct str){ p->bytes, len + !p->valid } : (struct str){ 0 };
+}
+
 void scan_source_use_codes(struct scan_source *s, size_t column)
 {
 	struct scan_column *c = &s->columns.v[column];
 	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->parts.n; i++) {
-		const struct scan_part *part = &s->parts.v[i];
-		struct str values = part->file->segment->columns[part->columns[column]].values;
+		struct str values = listed_values(&s->parts.v[i], column);
 		for (size_t offset = 0; offset < values.len;) {
 			struct str value = str_of(values.p + offset);
 			size_t at = scan_column_seek(c, value), after = c->dictionary.n - at;

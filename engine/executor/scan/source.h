@@ -1,4 +1,4 @@
-/* A source: any number of segments read as one table, with the filters that one statement applies to it.
+/* A source: any number of files read as one table, with the filters that one statement applies to it.
  *
  * Thread: built and given filters by one; then any number of cursors read it. Ownership: counted references. */
 #ifndef ROOST_ENGINE_SCAN_SOURCE_H
@@ -7,7 +7,7 @@
 #include <stdatomic.h>
 
 #include "engine/executor/scan/cache.h"
-#include "engine/executor/scan/column.h"
+#include "engine/executor/scan/origin.h"
 #include "engine/executor/scan/predicate.h"
 
 #define SCAN_OP "__op" /* 1 where a row deletes its key; reads as 0 in segments without it */
@@ -25,28 +25,30 @@ struct scan_column {
 };
 
 struct scan_part {
-	struct scan_file *file;     /* pinned */
-	int64_t tablet, partition;  /* only parts that agree in both can share a key */
-	int64_t bucket;             /* nor can those of two buckets; 0: it has rows of any */
-	int64_t version;            /* newer parts have greater ones */
-	int64_t write;              /* parts with the same one share no key; 0: not known */
-	struct scan_block *deletes; /* a pinned scan_deletes, or NULL */
-	const int *columns;         /* by source column: the segment's, or -1 */
-	struct scan_pages *paths;   /* by source column, of path columns; NULL without any */
+	struct scan_file *file;        /* pinned */
+	int64_t tablet, partition;     /* only parts that agree in both can share a key */
+	int64_t bucket;                /* nor can those of two buckets; 0: it has rows of any */
+	int64_t version;               /* newer parts have greater ones */
+	int64_t write;                 /* parts with the same one share no key; 0: not known */
+	struct scan_block *deletes;    /* a pinned scan_deletes, or NULL */
+	const struct scan_origin *map; /* by source column; the source owns it */
+	struct scan_pages
+		*derived; /* by source column, if its origin has pages of its own; or NULL */
 	/* Copies from the footer, which save cache misses in each pass over thousands of small segments. */
 	const struct segment_page_info *zones;
 	uint32_t n_groups;
 	int64_t number;        /* in RPC_ROW_ID, which segments do not store; 0: it has none */
 	const json_t *vectors; /* the paths of its stored delete vectors, until they are attached */
 	uint64_t deleted;      /* the rows that those hide */
+	bool is_temporary;     /* its release deletes the file */
 };
 
-/* Of a source column that the part stores, or that is a path. */
+/* Of a source column that is not virtual. */
 SEGMENT_INLINE struct scan_pages scan_part_pages(const struct scan_part *part, size_t column)
 {
-	if (part->paths && part->paths[column].zones)
-		return part->paths[column];
-	size_t at = (size_t)part->columns[column] * part->n_groups;
+	if (part->derived && part->derived[column].zones)
+		return part->derived[column];
+	size_t at = (size_t)part->map[column].column * part->n_groups;
 	return (struct scan_pages){ part->zones + at, part->file->pages + at,
 		                    part->file->codes + at };
 }
@@ -76,8 +78,8 @@ struct scan_top { /* only the first `rows` rows by this column, and those that t
 };
 
 struct scan_schema {
-	uint64_t hash;
-	int *columns;
+	uint64_t hash; /* of the files that are mapped by name; 0: the map is a caller's */
+	struct scan_origin *map;
 };
 
 struct scan_source {
@@ -115,9 +117,14 @@ int scan_source_add_column(struct scan_source *s, const char *name, const char *
 /* column: {name, type, path} as in rpc.h, in a stored column of that type. False: the scan cannot read it. */
 bool scan_source_add_path(struct scan_source *s, const json_t *column, const char *stored_type);
 size_t scan_source_column(const struct scan_source *s, const char *name); /* columns.n: none */
-/* The same, of a column that every part stores. */
+/* The same, of a column that is virtual in no part. */
 size_t scan_source_stored(const struct scan_source *s, const char *name);
-/* Takes over the part's pins, also on failure. */
+/* Fills the origin of a source column; false: the file cannot supply it. */
+typedef bool (*scan_origin_fn)(void *arg, size_t column, struct scan_origin *ret);
+/* A column map for parts with this file's schema, which lives as long as the source. NULL: a column has no origin. */
+const struct scan_origin *scan_source_map(struct scan_source *s, const struct scan_file *file,
+                                          scan_origin_fn origin, void *arg);
+/* Takes over the part's pins, also on failure. Without a map, its columns must have the source's names and types. */
 int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct err *err);
 void scan_part_release(struct scan_part *part);
 /* Gives the column a dictionary, if the footers list few enough values for it. */

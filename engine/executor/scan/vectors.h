@@ -11,6 +11,11 @@ struct scan_layout { /* the row groups of a file */
 	size_t n;
 };
 
+SEGMENT_INLINE struct scan_layout scan_layout_of(const struct scan_file *file)
+{
+	return (struct scan_layout){ file->segment->group_rows, file->segment->n_groups };
+}
+
 /* No row is hidden yet, but `bits` is there; for free(). */
 struct scan_deletes *scan_deletes_new(struct scan_layout groups);
 /* Hides the rows of one vector. *ret_rows: how many it has. */

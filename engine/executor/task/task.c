@@ -92,6 +92,7 @@ static int inputs(struct duck_task *t, const json_t *request, struct err *err)
 	t->reads_once = (!data_get(request, "inputs.1") ||
 	                 data_get_bool(request, "output.merge.unique", false)) &&
 	                !data_is(request, "output.kind", "exchange");
+	t->scans = t->preagg ? NULL : data_get(request, "inputs.0.hints.preagg.scans");
 	t->imports = data_get(request, "inputs.0.lake.files");
 	json_array_foreach(data_get(request, "inputs"), i, input)
 	{

@@ -50,6 +50,7 @@ struct duck_task {
 	const json_t *kept; /* the fragment with ? for values, and these; borrowed */
 	char *fragment;     /* SQL of one SELECT: duck_task_prepare() refuses anything else */
 	struct duck_preagg *preagg;       /* preagg.h */
+	const json_t *scans;              /* of that hint; borrowed */
 	struct duck_load *loads;          /* load.h */
 	json_t *load;                     /* counts of a load, for the answer */
 	uint64_t input_bytes, input_rows; /* rows: of segments */

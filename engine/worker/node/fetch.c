@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/worker/node/parts.h"
+#include "engine/common/exec/file.h"
 #include "engine/common/rowset/list.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
@@ -330,18 +331,43 @@ static int list_input(struct node_inputs *all, const json_t *json, struct err *e
 	return rc;
 }
 
-static void add_marks(const struct file *f, json_t *item)
+static json_t *describe_part(const struct file *f)
 {
-	if (f->write)
-		json_object_set_new(item, "write", json_integer(f->write));
-	if (f->stored)
-		json_object_set(item, "stored", f->stored);
-	if (f->row_ids)
-		json_object_set_new(item, "number", json_integer(f->row_ids));
-	if (f->deleted)
-		json_object_update_new(item, json_pack("{s:I, s:[], s:O*}", "deleted",
-		                                       (json_int_t)f->deleted, "vectors", "rows",
-		                                       json_object_get(f->from, "rows")));
+	if (f->part.inbox.bytes)
+		return json_pack("{s:I, s:I}", "inbox", (json_int_t)f->part.inbox.at, "bytes",
+		                 (json_int_t)f->part.inbox.bytes);
+	if (!f->path)
+		return json_pack("{s:O}", "data", json_object_get(f->from, "data"));
+	return json_pack("{s:o, s:I, s:I}", "path", json_string_nocheck(f->path), "from",
+	                 (json_int_t)f->part.first, "to", (json_int_t)f->part.end);
+}
+
+/* Its delete vectors are the next files before `end`. */
+static json_t *describe_stored(const struct file *f, const struct file *end, bool merge)
+{
+	_cleanup_json_ json_t *vectors = f->deleted ? json_array() : NULL;
+	for (const struct file *v = f + 1; v < end && v->vector; v++)
+		json_array_append_new(vectors, json_string_nocheck(v->path));
+	struct exec_file d = EXEC_FILE_INIT;
+	d.path = f->path;
+	/* The executor knows a replica's format by its file name, but not that of a copy. */
+	d.is_segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
+	d.rows = json_integer_value(json_object_get(f->from, "rows"));
+	d.stored = f->stored;
+	d.form = f->form;
+	d.number = f->row_ids;
+	d.vectors = vectors;
+	d.deleted = f->deleted;
+	d.keep = json_object_get(f->from, "keep");
+	d.keys = f->keys ? store_cached_path(f->keys) : NULL;
+	if (merge) {
+		d.tablet = f->rowset.tablet;
+		d.partition = f->partition;
+		d.bucket = f->from ? data_get_int(f->from, "bucket", -1) : -1;
+		d.write = f->write;
+		d.has_tombstones = f->deletes;
+	}
+	return exec_file_encode(&d);
 }
 
 static json_t *exec_files(const struct node_inputs *all, const struct input *in)
@@ -350,40 +376,13 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 	bool merge = json_object_get(in->json, "merge");
 	for (size_t i = in->first; i < in->end; i++) {
 		const struct file *f = &all->files.v[i];
-		json_t *item =
-			f->lake.item ? json_incref(f->lake.item) : json_string_nocheck(f->path);
-		if (f->vector) {
-			const json_t *last = json_array_get(files, json_array_size(files) - 1);
-			(void)json_array_append_new(json_object_get(last, "vectors"), item);
-			continue;
-		}
-		/* The executor knows a replica's format by its file name, but not that of a copy. */
-		bool segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
-		if (f->kind == FILE_PART && f->part.inbox.bytes)
-			item = json_pack("{s:I, s:I}", "inbox", (json_int_t)f->part.inbox.at,
-			                 "bytes", (json_int_t)f->part.inbox.bytes);
-		else if (f->kind == FILE_PART && !f->path)
-			item = json_pack("{s:O}", "data", json_object_get(f->from, "data"));
+		if (f->kind == FILE_LAKE)
+			json_array_append(files, f->lake.item);
 		else if (f->kind == FILE_PART)
-			item = json_pack("{s:o, s:I, s:I}", "path", item, "from",
-			                 (json_int_t)f->part.first, "to", (json_int_t)f->part.end);
-		else if (merge || segment || f->form || f->deleted || f->row_ids ||
-		         json_object_get(f->from, "keep"))
-			item = json_pack("{s:o, s:o*, s:s*, s:o*, s:o*, s:o*}", "path", item,
-			                 "native", segment ? json_true() : NULL, "form", f->form,
-			                 "group", merge ? json_integer(f->rowset.tablet) : NULL,
-			                 "deletes", merge && f->deletes ? json_true() : NULL,
-			                 "partition", merge ? json_integer(f->partition) : NULL);
-		if (json_is_object(item))
-			add_marks(f, item);
-		if (merge && f->kind == FILE_OBJECT)
-			(void)json_object_set(item, "bucket", json_object_get(f->from, "bucket"));
-		if (f->kind == FILE_OBJECT)
-			(void)json_object_set(item, "keep", json_object_get(f->from, "keep"));
-		if (f->keys)
-			json_object_set_new(item, "keys",
-			                    json_string_nocheck(store_cached_path(f->keys)));
-		(void)json_array_append_new(files, item);
+			json_array_append_new(files, describe_part(f));
+		else if (!f->vector)
+			json_array_append_new(files,
+			                      describe_stored(f, all->files.v + in->end, merge));
 	}
 	return files;
 }

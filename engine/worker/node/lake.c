@@ -1,6 +1,7 @@
 /* Reads files of external tables through the cache. A Parquet file's column names come from its footer. */
 #include <errno.h>
 
+#include "engine/common/exec/file.h"
 #include "engine/common/formats/field.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/jdbc.h"
@@ -10,6 +11,7 @@ struct get {
 	struct node_ctx *ctx;
 	const json_t *input;
 	struct node_lake_file *file;
+	json_t *held; /* what descriptions borrow */
 	struct err err;
 };
 
@@ -19,7 +21,13 @@ int node_lake_target(const struct node_object *o, struct s3_target *ret, struct 
 	                    str_of(data_text(o->object, "lake.bucket")), ret, err);
 }
 
-static int pin(struct get *g, struct node_object o, json_t *item)
+static json_t *hold(struct get *g, json_t *value)
+{
+	json_array_append_new(g->held, value);
+	return value;
+}
+
+static int pin(struct get *g, struct node_object o, struct exec_file *about)
 {
 	_cleanup_s3_target_ struct s3_target s3 = { 0 };
 	struct node_object_file file = { 0 };
@@ -33,9 +41,11 @@ static int pin(struct get *g, struct node_object o, json_t *item)
 	autofree char *path = file.path;
 	if (file.cached)
 		vec_push(&g->file->pinned, file.cached);
-	return json_object_update_new(
-		item, json_pack("{s:s, s:b, s:o}", "path", path, "native", file.native, "shown",
-	                        json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
+	about->path = json_string_value(hold(g, json_string_nocheck(path)));
+	about->shown = json_string_value(
+		hold(g, json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
+	about->is_segment = file.native;
+	return 0;
 }
 
 /* False: one of them cannot be kept decoded. */
@@ -55,32 +65,42 @@ static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
 	return plain;
 }
 
-static int pin_parquet(struct get *g, const json_t *object)
+static int pin_parquet(struct get *g, const json_t *object, struct exec_file *about)
 {
-	_cleanup_json_ json_t *all = NULL, *read = json_array();
-	json_t *item = g->file->item;
+	_cleanup_json_ json_t *all = NULL;
 	const struct node_object footer = { .lake = g->input,
 		                            .object = object,
 		                            .owner = data_text(g->input, "lake.owner") };
 	int rc = node_object_fields(g->ctx, &footer, &all, &g->err);
 	if (rc < 0)
 		return rc;
-	bool plain = add_read(all, data_get(g->input, "lake.fields"), read), positions = false;
-	DATA_EACH(gone, json_object_get(item, "gone")) {
-		positions |= !field_kids(gone);
-		(void)add_read(all, field_kids(gone), read);
-	}
-	/* They would hide DuckDB's own of these names. */
-	if (positions && field_by_name(all, "file_row_number"))
-		return err_set(&g->err, -EINVAL,
-		               "position deletes beside a column called file_row_number are not "
-		               "supported");
-	json_object_update_new(item, json_pack("{s:O, s:b}", "fields", read, "alone",
-	                                       field_by_name(all, "file_index") != NULL));
+	about->fields = hold(g, json_array());
+	bool plain = add_read(all, data_get(g->input, "lake.fields"), about->fields);
+	DATA_EACH(delete_file, about->delete_files)
+		plain &= add_read(all, field_kids(delete_file), about->fields);
+	if (field_by_name(all, "file_index") || field_by_name(all, "file_row_number"))
+		about->stored = hold(g, json_array());
+	DATA_EACH(field, about->stored ? all : NULL)
+		json_array_append_new(about->stored, json_string(data_text(field, "name")));
 	return pin(g,
 	           (struct node_object){
-			   .object = object, .columns = read, .packed = !plain || positions },
-	           item);
+			   .object = object, .columns = about->fields, .packed = !plain },
+	           about);
+}
+
+static int pin_delete_files(struct get *g, const json_t *objects, struct exec_file *of)
+{
+	of->delete_files = json_array_size(objects) ? hold(g, json_array()) : NULL;
+	DATA_EACH(object, objects) {
+		struct exec_file about = EXEC_FILE_INIT;
+		about.fields = data_get(object, "lake.fields");
+		about.offset = data_get_int(object, "lake.offset", -1);
+		int rc = pin(g, (struct node_object){ .object = object, .whole = true }, &about);
+		if (rc < 0)
+			return rc;
+		json_array_append_new(of->delete_files, exec_file_encode(&about));
+	}
+	return 0;
 }
 
 int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
@@ -88,25 +108,21 @@ int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
 {
 	if (data_get(input, "lake.jdbc"))
 		return node_jdbc_get(c, input, object, ret);
-	struct get g = { c, input, ret, ERR_INIT };
-	json_t *item = ret->item = json_deep_copy(json_object_get(object, "lake"));
-	int rc = 0;
-	if (json_object_get(item, "rows"))
-		return 0;
-	json_object_set_new(item, "estimate", json_integer(data_get_int(object, "rows", 1)));
-	DATA_EACH(gone, json_object_get(item, "gone")) {
-		json_t *here = json_pack(
-			"{s:O*, s:O*, s:O*}", "fields", data_get(gone, "lake.fields"), "offset",
-			data_get(gone, "lake.offset"), "estimate", data_get(gone, "rows"));
-		rc = rc < 0 ? rc
-		            : pin(&g, (struct node_object){ .object = gone, .whole = true }, here);
-		json_array_set_new(gone_all, gone_at, here);
-	}
-	if (rc == 0)
-		rc = json_object_get(item, "format")
-		             ? pin(&g, (struct node_object){ .object = object, .whole = true },
-		                   item)
-		             : pin_parquet(&g, object);
+	_cleanup_json_ json_t *held = json_array();
+	struct get g = { c, input, ret, held, ERR_INIT };
+	const json_t *lake = json_object_get(object, "lake");
+	struct exec_file about = EXEC_FILE_INIT;
+	about.rows = data_get_int(object, "rows", 1);
+	about.uri = data_get_str(lake, "uri");
+	about.format = json_object_get(lake, "format");
+	about.values = json_object_get(lake, "values");
+	about.records = json_object_get(lake, "rows");
+	int rc = pin_delete_files(&g, json_object_get(lake, "gone"), &about);
+	if (rc == 0 && about.format && !about.records)
+		rc = pin(&g, (struct node_object){ .object = object, .whole = true }, &about);
+	else if (rc == 0 && !about.records)
+		rc = pin_parquet(&g, object, &about);
+	ret->item = rc == 0 ? exec_file_encode(&about) : json_object();
 	return rc == 0 ? 0 : node_lake_fail(c, input, &g.err);
 }
 
@@ -134,8 +150,8 @@ static void rename_file(struct node_ctx *c, const json_t *input, const json_t *i
 		               (int)(at - message), message, data_text(item, "shown"),
 		               at + strlen(path));
 	}
-	DATA_EACH(gone, json_object_get(item, "gone"))
-		rename_file(c, input, gone);
+	DATA_EACH(delete_file, json_object_get(item, "delete_files"))
+		rename_file(c, input, delete_file);
 }
 
 void node_lake_release(struct node_ctx *c, const json_t *input, struct node_lake_file *f)

@@ -1,16 +1,16 @@
-#include "engine/executor/input/live_rows.h"
+#include "engine/executor/input/fallback.h"
 
 #include <errno.h>
 
 #include "engine/common/rpc.h"
+#include "engine/common/exchange/wide_type.h"
+#include "engine/common/types/names.h"
 #include "engine/executor/input/input.h"
 #include "engine/executor/input/merge.h"
 #include "engine/executor/input/share.h"
 #include "engine/executor/scan/deletes.h"
 #include "engine/executor/scan/nested.h"
 #include "lib/data/json.h"
-
-#define FUNCTION "roost_is_live"
 
 struct group { /* the row group of the previous row */
 	uint64_t file, first, rows;
@@ -65,7 +65,7 @@ static void is_live(duckdb_function_info info, duckdb_data_chunk args, duckdb_ve
 	}
 }
 
-int duck_live_rows_register(duckdb_connection con, struct err *err)
+int duck_fallback_register(duckdb_connection con, struct err *err)
 {
 	static const duckdb_type parameters[] = { DUCKDB_TYPE_VARCHAR, DUCKDB_TYPE_UBIGINT,
 		                                  DUCKDB_TYPE_BIGINT };
@@ -78,47 +78,57 @@ int duck_live_rows_register(duckdb_connection con, struct err *err)
 		duckdb_scalar_function_add_parameter(f, type);
 		duckdb_destroy_logical_type(&type);
 	}
-	duckdb_scalar_function_set_name(f, FUNCTION);
+	duckdb_scalar_function_set_name(f, DUCK_IS_LIVE);
 	duckdb_scalar_function_set_function(f, is_live);
 	duckdb_state state = duckdb_register_scalar_function(con, f);
 	duckdb_destroy_scalar_function(&f);
-	return state == DuckDBError ? err_set(err, -EIO, "cannot register " FUNCTION) : 0;
+	return state == DuckDBError ? err_set(err, -EIO, "cannot register " DUCK_IS_LIVE) : 0;
 }
 
-bool duck_is_read_by_row(const json_t *input, const json_t *file)
+struct duck_row_names duck_fallback_names(const struct exec_file *file)
 {
-	return json_object_get(file, "deleted") || json_object_get(file, "number") ||
-	       json_object_get(input, "merge");
+	return file->stored ? (struct duck_row_names){ "__roost_file_index", "__roost_file_row" }
+	                    : (struct duck_row_names){ "file_index", "file_row_number" };
+}
+
+/* Stored columns that hide DuckDB's virtual ones are renamed while those are read. */
+void duck_fallback_parquet(struct buf *sql, const struct exec_file *first, const char *paths)
+{
+	const struct duck_row_names names = duck_fallback_names(first);
+	if (first->stored)
+		(void)buf_addf(sql, "(SELECT file_index AS %s, file_row_number AS %s", names.index,
+		               names.position);
+	DATA_EACH(name, first->stored) {
+		(void)buf_addf(sql, ", c%zu AS ", name_at);
+		duck_ident(sql, data_str(name).p);
+	}
+	(void)buf_addf(sql, "%sread_parquet(%s, hive_partitioning = false)",
+	               first->stored ? " FROM " : "", paths);
+	for (size_t i = 0; i < json_array_size(first->stored); i++)
+		(void)buf_addf(sql, "%sc%zu", i ? ", " : " AS f(", i);
+	(void)buf_adds(sql, first->stored ? "))" : "");
 }
 
 struct branch { /* objects that one SELECT reads */
 	const struct scan_source *objects;
-	const json_t *input, *file; /* the first */
+	const json_t *input;
+	const struct exec_file *files, *file; /* of the table; the first of the branch */
 	size_t first, end;
-	const char *index, *position; /* SQL: of a row's file in the branch, and in that file */
+	struct duck_row_names names;
 };
 
-static const json_t *file_of(const json_t *input, const struct scan_part *part)
+static bool is_same(const json_t *a, const json_t *b)
 {
-	return json_array_get(json_object_get(input, "files"), (size_t)part->version);
+	return a == b || json_equal(a, b);
 }
 
-static bool needs_numbers(const struct scan_part *part)
+static bool belongs(const struct branch *b, const struct scan_part *part)
 {
-	return part->file || part->deletes || part->number;
-}
-
-static bool are_read_alike(const json_t *input, const struct scan_part *a,
-                           const struct scan_part *b)
-{
-	static const char *const fields[] = { "form", "keep", "deletes", "stored" };
-	bool alike = !a->file == !b->file && needs_numbers(a) == needs_numbers(b);
-	for (size_t i = 0; alike && i < ARRAY_LEN(fields); i++) {
-		const json_t *x = json_object_get(file_of(input, a), fields[i]),
-			     *y = json_object_get(file_of(input, b), fields[i]);
-		alike = x == y || json_equal(x, y);
-	}
-	return alike;
+	const struct scan_part *first = &b->objects->parts.v[b->first];
+	const struct exec_file *x = b->file, *y = &b->files[part->version];
+	return !first->file == !part->file && !first->deletes == !part->deletes &&
+	       str_eq(str_of(x->form), str_of(y->form)) && x->has_tombstones == y->has_tombstones &&
+	       is_same(x->keep, y->keep) && is_same(x->stored, y->stored);
 }
 
 static void add_row_id(const struct branch *b, struct buf *sql)
@@ -126,7 +136,7 @@ static void add_row_id(const struct branch *b, struct buf *sql)
 	for (size_t i = b->first; i < b->end; i++)
 		(void)buf_addf(sql, "%s%lld", i > b->first ? ", " : "[",
 		               (long long)b->objects->parts.v[i].number << RPC_ROW_ID_SHIFT);
-	(void)buf_addf(sql, "][CAST(%s AS BIGINT) + 1] + %s", b->index, b->position);
+	(void)buf_addf(sql, "][CAST(%s AS BIGINT) + 1] + %s", b->names.index, b->names.position);
 }
 
 /* DuckDB may evaluate a filter on a column before `live`, and a deleted row need not fit the column's new type. */
@@ -141,7 +151,7 @@ static void add_columns(const struct branch *b, const struct duck_columns *colum
 		(void)buf_adds(sql, i ? ", " : "SELECT ");
 		if (converts)
 			(void)buf_addf(sql, "CASE WHEN %s THEN ", live);
-		if (json_object_get(b->file, "number") && data_is(column, "name", RPC_ROW_ID))
+		if (b->file->number && data_is(column, "name", RPC_ROW_ID))
 			add_row_id(b, sql);
 		else
 			duck_file_value(sql, columns, i, forms);
@@ -150,25 +160,17 @@ static void add_columns(const struct branch *b, const struct duck_columns *colum
 	}
 }
 
-/* Stored columns that hide DuckDB's virtual ones are renamed while those are read. */
 static void add_files(const struct branch *b, struct buf *sql)
 {
-	const json_t *stored = json_object_get(b->file, "stored");
-	if (stored)
-		(void)buf_addf(sql, " FROM (SELECT file_index AS %s, file_row_number AS %s",
-		               b->index, b->position);
-	DATA_EACH(name, stored) {
-		(void)buf_addf(sql, ", c%zu AS ", name_at);
-		duck_ident(sql, data_str(name).p);
-	}
+	_cleanup_buf_ struct buf paths = BUF_INIT(DUCK_SQL_MAX);
 	for (size_t i = b->first; i < b->end; i++) {
-		(void)buf_adds(sql, i > b->first ? ", " : " FROM read_parquet([");
-		duck_literal(sql, duck_file_path(file_of(b->input, &b->objects->parts.v[i])));
+		(void)buf_adds(&paths, i > b->first ? ", " : "[");
+		duck_literal(&paths, b->files[b->objects->parts.v[i].version].path);
 	}
-	(void)buf_adds(sql, "])");
-	for (size_t i = 0; i < json_array_size(stored); i++)
-		(void)buf_addf(sql, "%sc%zu", i ? ", " : " AS f(", i);
-	(void)buf_adds(sql, stored ? "))" : "");
+	(void)buf_addc(&paths, ']');
+	(void)buf_adds(sql, " FROM ");
+	duck_fallback_parquet(sql, b->file, buf_cstr(&paths));
+	sql->overflow |= paths.overflow;
 }
 
 static int select_branch(const struct branch *b, const struct duck_columns *columns, size_t seen,
@@ -176,45 +178,58 @@ static int select_branch(const struct branch *b, const struct duck_columns *colu
 {
 	const struct scan_part *parts = b->objects->parts.v;
 	const bool plain = !parts[b->first].file;
-	bool inverts = plain && data_get_bool(b->input, "inverted", false), hides = inverts;
-	for (size_t i = b->first; i < b->end; i++)
-		hides |= parts[i].deletes != NULL;
+	bool inverts = plain && data_get_bool(b->input, "inverted", false),
+	     hides = inverts || parts[b->first].deletes;
 	autofree char *live =
-		hides ? xasprintf("%s" FUNCTION "('%s', %s + %zu, %s)", inverts ? "NOT " : "",
-	                          b->objects->token, b->index, b->first, b->position)
+		hides ? xasprintf("%s" DUCK_IS_LIVE "('%s', %s + %zu, %s)", inverts ? "NOT " : "",
+	                          b->objects->token, b->names.index, b->first, b->names.position)
 		      : NULL;
 	(void)buf_adds(sql, sql->len ? " UNION ALL " : "");
 	add_columns(b, columns, seen, live, sql);
 	add_files(b, sql);
-	if (plain && json_object_get(b->file, "keep")) {
-		if (duck_share_where(sql, b->input, b->file, err) < 0)
+	if (plain && b->file->keep) {
+		if (duck_share_where(sql, b->input, b->file->keep, err) < 0)
 			return err->code;
 	} else {
 		(void)buf_adds(sql, " WHERE true");
 	}
 	if (live)
 		(void)buf_addf(sql, " AND %s", live);
-	if (data_get_bool(b->file, "deletes", false))
+	if (b->file->has_tombstones)
 		(void)buf_adds(sql, " AND " DUCK_OP " = 0");
 	return 0;
 }
 
-int duck_live_rows_select(struct scan_source *objects, const json_t *input,
-                          const struct duck_columns *columns, size_t seen, struct buf *sql,
-                          struct err *err)
+/* In a column's type, in one that it had, or perhaps in an input of its expression. */
+static bool has_largeint(const struct duck_columns *columns, const json_t *forms)
 {
+	bool any = false;
+	for (size_t i = 0; i < columns->n; i++) {
+		const json_t *form = json_array_get(forms, i);
+		any |= columns->v[i].type == XCHG_HUGEINT ||
+		       types_holds(xchg_inside(&columns->v[i]), TYPES_LARGEINT) ||
+		       json_object_get(form, "sql");
+		DATA_EACH(type, json_object_get(form, "types"))
+			any |= types_holds(data_str(type).p, TYPES_LARGEINT);
+	}
+	return any;
+}
+
+int duck_fallback_select(const struct duck_table *table, struct scan_source *objects, size_t seen,
+                         struct buf *sql, struct err *err)
+{
+	const struct duck_columns *columns = table->columns;
 	struct scan_part *v = objects->parts.v;
-	autofree char *index = xasprintf("index_%s", objects->token),
-		      *position = xasprintf("position_%s", objects->token);
-	for (struct branch b = { objects, .input = input }; b.end < objects->parts.n;) {
+	for (struct branch b = { objects, table->input, .files = table->files };
+	     b.end < objects->parts.n;) {
 		b.first = b.end++;
-		b.file = file_of(input, &v[b.first]);
-		b.index = json_object_get(b.file, "stored") ? index : "file_index";
-		b.position = json_object_get(b.file, "stored") ? position : "file_row_number";
-		bool alone = duck_has_largeint(columns, duck_file_forms(input, b.file));
+		b.file = &b.files[v[b.first].version];
+		b.names = duck_fallback_names(b.file);
+		/* Before format 12 LARGEINT was stored as DOUBLE, and a list of files takes the types of its first. */
+		bool alone = has_largeint(columns, duck_file_forms(b.input, b.file));
 		for (size_t i = b.end; !alone && i < objects->parts.n; i++) {
 			const struct scan_part other = v[i];
-			if (!are_read_alike(input, &v[b.first], &other))
+			if (!belongs(&b, &other))
 				continue;
 			v[i] = v[b.end];
 			v[b.end++] = other;

@@ -1,0 +1,25 @@
+/* Files with a column that the scan cannot read. Another table function reads them, and SQL applies their delete vectors.
+ *
+ * Thread: the task's; the filter runs on DuckDB's threads. */
+#ifndef ROOST_ENGINE_EXECUTOR_INPUT_FALLBACK_H
+#define ROOST_ENGINE_EXECUTOR_INPUT_FALLBACK_H
+
+#include "engine/executor/input/parts.h"
+
+/* (token of a source, index of its part, position): whether the part's delete vector leaves that row. */
+#define DUCK_IS_LIVE "roost_is_live"
+int duck_fallback_register(duckdb_connection con, struct err *err);
+
+struct duck_row_names { /* the columns with the index of a row's file, and its position in that file */
+	const char *index, *position;
+};
+struct duck_row_names duck_fallback_names(const struct exec_file *file);
+/* Appends a table of Parquet files that have the columns of `first`. paths: a list in SQL. */
+void duck_fallback_parquet(struct buf *sql, const struct exec_file *first, const char *paths);
+
+/* Appends a SELECT of the first `seen` columns of one of Roost's tables. Each part of `objects` stands for table->files[version].
+ * The parts are reordered. */
+int duck_fallback_select(const struct duck_table *table, struct scan_source *objects, size_t seen,
+                         struct buf *sql, struct err *err);
+
+#endif
