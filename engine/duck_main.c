@@ -1,7 +1,10 @@
 /* roost-duck: the only program that links DuckDB. Started by roost-fe and roost-be, never by a person. */
+#include <errno.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
+#include "engine/executor/output/handover.h"
 #include "engine/executor/process/sandbox.h"
 #include "engine/executor/process/serve.h"
 #include "engine/executor/scan/stream.h"
@@ -17,6 +20,15 @@ ssize_t duck_pread(int fd, void *to, size_t len, off_t at) __asm__("pread");
 ssize_t duck_pread(int fd, void *to, size_t len, off_t at)
 {
 	return scan_stream_pread(fd, to, len, at);
+}
+
+int duck_close_file(int fd) __asm__("close");
+int duck_close_file(int fd)
+{
+	const int before = errno;
+	duck_handover_closing(fd);
+	errno = before;
+	return (int)syscall(SYS_close, fd);
 }
 
 int main(int argc, char **argv)

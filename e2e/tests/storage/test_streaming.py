@@ -1,12 +1,15 @@
-"""Parquet scans download what they read and stay within the data cache. MinIO is behind a proxy that counts."""
+"""Scans download and verify what they read, and neither scans nor writes must fit the disk. MinIO is behind a proxy that counts."""
 import concurrent.futures
 import contextlib
+import io
 import re
+import shutil
 import threading
 import time
 
 import boto3
 import duckdb
+import pyarrow.parquet as pq
 import pymysql
 import pytest
 
@@ -16,6 +19,7 @@ from store_proxy import StoreProxy
 
 CACHE, GROUP, GROUPS = 3 << 20, 8192, 128
 ROWS = "SELECT range k, md5(concat('v', range)) v, range * 7919 % 1000003 n FROM range({}, {})"
+SHARED = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
 TOTALS = "SELECT count(*), sum(k * ascii(v)), max(v), sum(n) FROM {}"
 
 
@@ -53,6 +57,17 @@ class Counted(Faulty):
             if request.method == "GET" and request.if_match:
                 request.body = count
         self.proxy.reset(rule)
+
+    @contextlib.contextmanager
+    def stopped(self):
+        """Yields the data cache of the stopped CN."""
+        self.kill("cn0")
+        yield self.folder / "cn0/datacache"
+        self.back("cn0")
+        self.wait("the CN", lambda: self.alive("cn") == 1)
+
+    def uploads(self):
+        return [r.path for r in self.proxy.seen if r.method == "PUT" and r.path.endswith(".parquet")]
 
     def check(self, sql, table):
         assert list(self.sql(sql.format(table))) == self.oracle.execute(sql.format("t")).fetchall()
@@ -151,6 +166,62 @@ def test_shared_data_table_larger_than_the_cache(engine, lake, model):
     engine.watch()
     assert engine.peak(TOTALS + " WHERE k < 400000", table) < CACHE * 1.1
     assert sum(engine.sizes) > CACHE
+
+
+def flip(data, at):
+    return data[:at] + bytes([data[at] ^ 16]) + data[at + 1:]
+
+
+@pytest.fixture
+def small(engine, lake, request):
+    """A table of one object that fits the cache."""
+    table = f"d.{request.node.originalname}"
+    engine.sql(f"CREATE TABLE {table} {SHARED} AS SELECT * FROM {lake} WHERE k < 10000")
+    engine.sql(f"ANALYZE TABLE {table}")
+    return table
+
+
+def test_damaged_cache_is_fetched_again(engine, small):
+    query = TOTALS + " WHERE k < 10000"
+    engine.check(query, small)
+    for position in (lambda n: n // 2, lambda n: n - 30):
+        with engine.stopped() as cache:
+            for path in cache.iterdir():
+                if path.suffix in (".parquet", ".column", ".segment") and path.stat().st_size < CACHE:
+                    path.write_bytes(flip(path.read_bytes(), position(path.stat().st_size)))
+        engine.watch()
+        engine.check(query, small)
+        assert engine.sizes
+
+
+def test_damaged_object_fails_with_its_name(engine, small):
+    path, = engine.uploads()
+    bucket, key = path[1:].split("/", 1)
+    data = engine.s3.get_object(Bucket=bucket, Key=key)["Body"].read()
+    assert pq.read_table(io.BytesIO(data)).num_rows == 10000, "other readers ignore the checksums"
+    with engine.stopped() as cache:
+        shutil.rmtree(cache)
+    for at in (len(data) // 2, data.rindex(b"RoostCRC"), len(data) - 30):
+        engine.proxy.reset(lambda r, at=at: r.path == path and vars(r).update(body=lambda body: flip(body, at)))
+        with pytest.raises(pymysql.Error, match=f"s3:/{path} is damaged"):
+            engine.sql(TOTALS.format(small))
+    engine.proxy.reset()
+    engine.check(TOTALS + " WHERE k < 10000", small)
+
+
+def test_objects_are_uploaded_while_the_statement_runs(engine):
+    """The last row fails, and the uploads are deleted."""
+    engine.sql(f"CREATE TABLE d.backfill (x DOUBLE NOT NULL) {SHARED}")
+    insert = "INSERT INTO d.backfill SELECT if(range = {}, NULL, range * range % 1000003 % 7) FROM range(4000000)"
+    engine.proxy.reset()
+    with pytest.raises(pymysql.Error, match="(?i)null"):
+        engine.sql(insert.format(3999999))
+    assert engine.uploads()
+    bucket, key = engine.uploads()[0][1:].split("/", 1)
+    assert engine.s3.list_objects_v2(Bucket=bucket, Prefix=key.rpartition("/")[0] + "/")["KeyCount"] == 0
+    engine.sql(insert.format(-1))
+    want = engine.oracle.execute("SELECT count(*), sum(range * range % 1000003 % 7) FROM range(4000000)").fetchall()
+    assert list(engine.sql("SELECT count(*), sum(x) FROM d.backfill")) == want
 
 
 @pytest.mark.parametrize("engine", [1 << 30], indirect=True)

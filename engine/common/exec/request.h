@@ -16,7 +16,7 @@
  *   -> {"id":n,"ok":true, rows, bytes, partitions:[{rows,bytes}…], columns:[{name,type}…],
  *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes,scan:{counter of executor/scan/source.h: rows}?},
  *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
- *       objects:[{path,rows,bytes}…]                      output "objects"
+ *       objects:[{path,rows,bytes,upload?}…]              output "objects"; upload: its number in stream.h
  *       load:{total,loaded,filtered,unselected,first_error, errors:[text…]?, unread:[{Column,Count,FirstValue,FirstRow}…]?,
  *             truncated (like unread), empty:[column that is NULL in all rows of JSON…]?}}   with an input "file"
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_…,"message"}, load?}

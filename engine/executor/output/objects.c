@@ -11,10 +11,12 @@
 #include "engine/executor/input/input.h"
 #include "engine/executor/input/segments.h"
 #include "engine/executor/lake/lake.h"
+#include "engine/executor/output/handover.h"
 #include "engine/executor/output/output.h"
 #include "engine/executor/scan/function.h"
 #include "engine/executor/types/parquet.h"
 #include "lib/base/fd.h"
+#include "lib/base/invariant.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
@@ -27,25 +29,30 @@ static int64_t rows_per_object(const json_t *output)
 }
 
 /* Moves the files that COPY wrote to <stem><n>.parquet, and lists those with rows. */
-static int collect(const struct duck_copy *c, const char *stem, duckdb_result *stats, json_t *list,
-                   struct err *err)
+static int collect(const struct duck_copy *c, const char *stem, duckdb_result *stats,
+                   const json_t *uploads, json_t *list, struct err *err)
 {
+	size_t handed = 0;
 	for (idx_t i = 0; i < duckdb_row_count(stats); i++) {
 		int64_t rows = duckdb_value_int64(stats, 1, i);
-		if (rows == 0)
-			continue;
 		char *from = duckdb_value_varchar(stats, 0, i);
+		json_t *upload = json_object_get(uploads, from);
+		handed += upload != NULL;
 		autofree char *path = xasprintf("%s%zu.parquet", stem, json_array_size(list));
 		struct stat st = { 0 };
-		bool moved = rename(from, path) == 0 && stat(path, &st) == 0;
+		bool moved = rows && rename(from, path) == 0 && stat(path, &st) == 0;
 		duckdb_free(from);
+		if (rows == 0)
+			continue;
 		if (!moved)
 			return err_errno(err, "could not move an object to %s", path);
 		json_t *answer = json_pack("{s:s, s:I, s:I}", "path", path, "rows",
 		                           (json_int_t)rows, "bytes", (json_int_t)st.st_size);
+		(void)json_object_set(answer, "upload", upload);
 		(void)json_object_update(answer, c->fields);
 		(void)json_array_append_new(list, answer);
 	}
+	INVARIANT(handed == json_object_size(uploads), err);
 	return 0;
 }
 
@@ -107,10 +114,15 @@ int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err)
 	write_statement(c, target, &sql);
 	int rc = sql.overflow ? err_set(err, -E2BIG, "the statement is too large")
 	                      : fd_rm_rf(target, err);
+	if (rc < 0)
+		return rc;
+	struct duck_handover *handover = duck_handover_begin(&c->stage->t->session, target);
+	rc = execute(c->session, buf_cstr(&sql), &stats, err);
+	_cleanup_json_ json_t *uploads = duck_handover_end(handover, err);
+	if (!uploads)
+		rc = err->code;
 	if (rc == 0)
-		rc = execute(c->session, buf_cstr(&sql), &stats, err);
-	if (rc == 0)
-		rc = collect(c, stem, &stats, list, err);
+		rc = collect(c, stem, &stats, uploads, list, err);
 	duckdb_destroy_result(&stats);
 	(void)fd_rm_rf(target, &(struct err)ERR_INIT);
 	return rc;

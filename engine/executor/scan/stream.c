@@ -371,7 +371,8 @@ void scan_piece_end(const struct scan_piece *p, const char *written, bool comple
 }
 
 /* == uploads ================================================================================================= */
-int scan_stream_upload(const atomic_bool *cancelled, json_t *entry, struct err *err)
+int scan_stream_upload(const atomic_bool *cancelled, const char *path, int64_t *ret,
+                       struct err *err)
 {
 	pthread_rwlock_rdlock(&streams_lock);
 	struct scan_stream *s = streams;
@@ -379,15 +380,16 @@ int scan_stream_upload(const atomic_bool *cancelled, json_t *entry, struct err *
 		s = s->next;
 	pthread_rwlock_unlock(&streams_lock);
 	if (!s || !data_get_bool(s->json, "uploads", false))
-		return 0;
+		return SCAN_STREAM_KEPT;
 	pthread_mutex_lock(&s->lock);
 	prepare(s);
 	pthread_mutex_unlock(&s->lock);
 	const struct exec_call call = { EXEC_UPLOAD, .file = s->uploads++ };
-	autofree char *path = xasprintf(EXEC_UPLOAD_FILE, s->dir, call.file);
-	if (rename(data_text(entry, "path"), path) < 0)
-		return err_errno(err, "could not move an object to %s", path);
+	autofree char *to = xasprintf(EXEC_UPLOAD_FILE, s->dir, call.file);
+	if (rename(path, to) < 0)
+		return err_errno(err, "could not move an object to %s", to);
 	if (ask(&(struct route){ .stream = s }, call, NULL) != EXEC_REPLY_DONE)
 		return err_set(err, *cancelled ? -ECANCELED : -EIO, "could not upload an object");
-	return json_object_set_new(entry, "upload", json_integer((json_int_t)call.file));
+	*ret = (int64_t)call.file;
+	return 0;
 }

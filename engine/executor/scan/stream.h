@@ -21,8 +21,10 @@ void scan_stream_close(struct scan_stream *s); /* after the task's last statemen
 /* pread() for any file; a stub gives the bytes of its object, or EIO. */
 ssize_t scan_stream_pread(int fd, void *to, size_t len, off_t at);
 
-/* Hands the complete Parquet file at entry.path to the worker, and sets entry.upload. Waits while the worker is behind.
- * `cancelled` identifies the task. If that has no stream for uploads, the file stays until the task ends. */
-int scan_stream_upload(const atomic_bool *cancelled, json_t *entry, struct err *err);
+/* Hands a complete Parquet file to the worker, and returns its number for the answer. Waits while the worker is behind.
+ * `cancelled` identifies the task. SCAN_STREAM_KEPT: that has no stream for uploads. */
+enum { SCAN_STREAM_KEPT = 1 };
+int scan_stream_upload(const atomic_bool *cancelled, const char *path, int64_t *ret,
+                       struct err *err);
 
 #endif
