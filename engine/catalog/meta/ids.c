@@ -10,6 +10,7 @@
 #include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/meta/ids.h"
 #include "engine/common/types/names.h"
+#include "engine/catalog/state/guard.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -28,13 +29,20 @@ static struct meta_ids *entry(struct meta *m, int64_t table)
 	return ids;
 }
 
-static int note(struct meta *m, struct meta_ids *ids, const char *db, const char *name,
-                int64_t most, struct err *err)
+static int missing(int64_t table, struct err *err)
+{
+	return err_set(err, SQL_ERR(1146), "Table %lld doesn't exist any more", (long long)table);
+}
+
+static int note(struct meta *m, struct meta_ids *ids, int64_t most, struct err *err)
 {
 	autofree char *text = xasprintf("%lld", (long long)most);
-	json_t *p = json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db", db, "name", name, "ts",
-	                      (json_int_t)clock_real_ms(), "steps", "do", "set", "properties",
-	                      NOTED, text);
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table_by_id(m, ids->table);
+	json_t *p = t ? meta_guarded_note(t, NOTED, text) : NULL;
+	meta_rdunlock(m);
+	if (!p)
+		return missing(ids->table, err);
 	int rc = meta_submit_in(m, ids->term, META_ALTER_TABLE, p, NULL, err);
 	if (rc == 0)
 		ids->most = most;
@@ -52,19 +60,15 @@ int64_t meta_ids_bound(const struct meta_table *t)
 static int reserve(struct meta *m, int64_t table, int64_t held, int64_t n, int64_t *ret_first,
                    struct err *err)
 {
-	autofree char *db = NULL, *name = NULL;
 	uint64_t term = meta_term(m);
 	if (!term)
 		return err_set(err, -EAGAIN, "this front end does not lead");
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table_by_id(m, table);
 	int64_t most = t ? meta_ids_bound(t) : 0;
-	db = t ? xstrdup(t->db) : NULL;
-	name = t ? xstrdup(t->name) : NULL;
 	meta_rdunlock(m);
 	if (!t)
-		return err_set(err, SQL_ERR(1146), "Table %lld doesn't exist any more",
-		               (long long)table);
+		return missing(table, err);
 	pthread_mutex_lock(&m->txns.ids_lock);
 	struct meta_ids *ids = entry(m, table);
 	if (ids->term != term)
@@ -80,7 +84,7 @@ static int reserve(struct meta *m, int64_t table, int64_t held, int64_t n, int64
 		             "engine: %lld more are too many",
 		             (long long)n);
 	else if (ids->next + n - 1 > ids->most)
-		rc = note(m, ids, db, name, ids->next + n + AHEAD - 1, err);
+		rc = note(m, ids, ids->next + n + AHEAD - 1, err);
 	if (rc == 0) {
 		*ret_first = ids->next;
 		ids->next += n;

@@ -44,8 +44,8 @@ void meta_txns_free(struct meta_txns *t)
 	json_decref(t->owned);
 }
 
-static const char *const KINDS[] = { "append",    "change",     "rewrite",
-	                             "overwrite", "compaction", "refresh" };
+static const char *const KINDS[] = { "append",     "change",  "rewrite", "overwrite",
+	                             "compaction", "refresh", "alter" };
 
 const char *meta_txn_kind_name(enum meta_txn_kind kind)
 {

@@ -28,6 +28,7 @@ enum meta_txn_kind {
 	META_TXN_OVERWRITE, /* replaces a table or partitions */
 	META_TXN_COMPACTION,
 	META_TXN_REFRESH, /* of a materialized view */
+	META_TXN_ALTER,   /* writes nothing: it holds back other writes (write_order.h) */
 };
 const char *meta_txn_kind_name(enum meta_txn_kind kind);
 enum meta_txn_kind meta_txn_kind_named(const char *name); /* unknown: META_TXN_APPEND */
@@ -95,6 +96,7 @@ struct meta_txn_part {
 	bool again;               /* after 1213 the transaction runs on */
 	const json_t *
 		resolved; /* the data files of a key table whose delete vectors it renews; or NULL */
+	const json_t *guard; /* state/guard.h, only of a single part; or NULL */
 };
 /* One attempt for all parts together. After a positive outcome nothing has changed. ret_version: of a single part. */
 int meta_txn_try_commit(struct meta *m, const struct meta_txn_part *parts, size_t n,

@@ -173,6 +173,8 @@ static json_t *payload_of(struct meta *m, const json_t *t, const struct meta_txn
 		json_object_set_new(p, "prepared", json_true());
 	if (part->resolved)
 		json_object_set_new(p, "resolved", json_deep_copy(part->resolved));
+	if (part->guard)
+		json_object_set_new(p, "guard", json_deep_copy(part->guard));
 	if (part->properties)
 		json_object_set_new(p, "properties", json_deep_copy(part->properties));
 	if (part->read)

@@ -74,12 +74,13 @@ int meta_txn_do_begin(struct meta *m, const json_t *p, json_t **ret_r, struct er
 
 static json_t *encode(const struct meta_txn_part *part)
 {
-	return json_pack("{s:I, s:I, s:I, s:O, s:O*, s:I, s:b, s:O*, s:s, s:b, s:I, s:O*}", "txn",
-	                 (json_int_t)part->txn, "rows", (json_int_t)part->rows, "bytes",
+	return json_pack("{s:I, s:I, s:I, s:O, s:O*, s:I, s:b, s:O*, s:s, s:b, s:I, s:O*, s:O*}",
+	                 "txn", (json_int_t)part->txn, "rows", (json_int_t)part->rows, "bytes",
 	                 (json_int_t)part->bytes, "pieces", part->pieces, "gone", part->gone,
 	                 "read", (json_int_t)part->read, "again", part->again, "properties",
 	                 part->properties, "kind", meta_txn_kind_name(part->kind), "exact",
-	                 part->exact, "turn", (json_int_t)part->turn, "resolved", part->resolved);
+	                 part->exact, "turn", (json_int_t)part->turn, "resolved", part->resolved,
+	                 "guard", part->guard);
 }
 
 static int decode(const json_t *p, struct meta_txn_part *ret, struct err *err)
@@ -92,6 +93,7 @@ static int decode(const json_t *p, struct meta_txn_part *ret, struct err *err)
 		                       .properties = json_object_get(p, "properties"),
 		                       .gone = json_object_get(p, "gone"),
 		                       .resolved = json_object_get(p, "resolved"),
+		                       .guard = json_object_get(p, "guard"),
 		                       .read = data_get_int(p, "read", 0),
 		                       .kind = meta_txn_kind_named(data_text(p, "kind")),
 		                       .legacy = !json_object_get(p, "kind"),

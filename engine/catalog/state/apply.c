@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/guard.h"
 #include "lib/data/json.h"
 
 typedef int (*apply_fn)(struct meta_state *s, const json_t *p, json_t **ret_result,
@@ -30,7 +31,11 @@ int meta_apply(struct meta_state *s, const json_t *command, json_t **ret_result,
 		if (strcmp(commands[i].name, name) != 0)
 			continue;
 		s->command_version = data_get_int(command, "v", 0);
-		int rc = commands[i].apply(s, p, &result, err);
+		int rc = meta_guard_check(s, p, err);
+		if (rc == 0)
+			rc = commands[i].apply(s, p, &result, err);
+		if (rc == 0)
+			meta_guard_raise(s, (enum meta_command)i, p);
 		/* The release of format 12 had no level, but it marked every command. */
 		if (rc == 0 && s->command_version >= META_LEVEL_12 && s->level < META_LEVEL_12)
 			s->level = META_LEVEL_12;

@@ -371,6 +371,14 @@ static void take_over(struct meta_table *t, struct meta_table *from)
 	SWAP(t->partitions, from->partitions);
 }
 
+static bool moves_columns(const struct meta_table *t, const struct meta_table *next)
+{
+	for (size_t i = 0; i < t->n_columns && i < next->n_columns; i++)
+		if (strcmp(t->columns[i].name, next->columns[i].name) != 0)
+			return true;
+	return false;
+}
+
 static void note(struct meta_state *s, struct meta_table *t, int64_t ts)
 {
 	if (!t->alters)
@@ -439,6 +447,8 @@ int meta_apply_alter_table(struct meta_state *s, const json_t *p, json_t **ret_r
 	_cleanup_(meta_table_freep) struct meta_table *next = NULL;
 	struct alter a = { .t = t, .err = err };
 	rc = run_steps(&a, p, &next);
+	if (rc == 0 && s->level >= META_LEVEL_16)
+		a.reshaped |= moves_columns(t, next);
 	if (rc == 0 && (seen || a.reshaped))
 		rc = meta_txns_allow_ddl(s, t, seen ? NULL : next, err);
 	/* Rows were checked for a change that leaves the schema's number, so schema_least cannot reject the writes that began before it. */

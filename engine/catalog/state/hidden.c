@@ -9,12 +9,17 @@ const struct meta_table *meta_staging(struct meta *m, const struct meta_table *t
 	return meta_table(m, t->db, name);
 }
 
-const struct meta_table *meta_staging_owner(struct meta *m, const struct meta_table *staging)
+int64_t meta_staging_owner_id(const struct meta_table *staging)
 {
 	int64_t id = 0;
 	if (str_starts(str_of(staging->name), META_HIDDEN_PARTITIONS))
 		(void)str_to_i64(str_of(staging->name + strlen(META_HIDDEN_PARTITIONS)), &id);
-	return meta_table_by_id(m, id);
+	return id;
+}
+
+const struct meta_table *meta_staging_owner(struct meta *m, const struct meta_table *staging)
+{
+	return meta_table_by_id(m, meta_staging_owner_id(staging));
 }
 
 static json_t *layout_of(const struct meta_table *t)

@@ -87,6 +87,8 @@ json_t *meta_stored_encode(const struct meta_table *t)
 		json_object_set_new(j, "changed", json_integer(t->changed));
 	if (t->schema_least)
 		json_object_set_new(j, "schema_least", json_integer(t->schema_least));
+	if (t->definition)
+		json_object_set_new(j, "definition", json_integer(t->definition));
 	if (t->alters)
 		json_object_set_new(j, "alters", json_deep_copy(t->alters));
 	if (t->discarded_ts)
@@ -314,6 +316,8 @@ int meta_stored_decode(const json_t *j, int64_t last_id, struct meta_table **ret
 		rc = decode_number(j, "schema_least", &t->schema_least, err);
 	if (rc == 0)
 		rc = decode_number(j, "changed", &t->changed, err);
+	if (rc == 0)
+		rc = decode_number(j, "definition", &t->definition, err);
 	const json_t *discarded = json_object_get(j, "discarded");
 	if (rc == 0 && discarded)
 		rc = meta_int(discarded, "ts", 1, INT64_MAX, &t->discarded_ts, err);

@@ -10,6 +10,10 @@
 #include "engine/common/rowset.h"
 #include "engine/sql/ddl/placement.h"
 #include "engine/catalog/state/state.h"
+#include "engine/sql/query/copy.h"
+#include "engine/sql/session/binding.h"
+#include "engine/catalog/state/guard.h"
+#include "engine/catalog/state/level.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -19,9 +23,10 @@ struct table { /* as it was at one moment */
 	const char *db, *name;
 	json_t *definition, *staged; /* staged: that of its temporary partitions, or NULL */
 	json_int_t id, version, schema;
-	json_t *places; /* the replicas of its tablets */
-	bool fits;      /* meta_staging_fits() */
-	bool numbered;  /* it has an AUTO_INCREMENT column */
+	json_t *guard, *original; /* the second: whole_definition() */
+	json_t *places;           /* the replicas of its tablets */
+	bool fits;                /* meta_staging_fits() */
+	bool numbered;            /* it has an AUTO_INCREMENT column */
 	struct err *err;
 };
 
@@ -30,6 +35,8 @@ static void table_clear(struct table *t)
 	json_decref(t->definition);
 	json_decref(t->staged);
 	json_decref(t->places);
+	json_decref(t->guard);
+	json_decref(t->original);
 }
 
 /* Unlike a copy made by LIKE, it includes the automatic partitions. */
@@ -40,6 +47,20 @@ static json_t *definition_of(const struct meta_table *t)
 	json_object_set(json_object_get(definition, "partitions"), "list",
 	                json_object_get(all, "list"));
 	return definition;
+}
+
+static json_t *whole_definition(struct meta *m, const struct meta_table *t)
+{
+	const struct meta_table *staging = meta_staging(m, t);
+	return json_pack("[o, o?]", definition_of(t), staging ? definition_of(staging) : NULL);
+}
+
+/* Under the read lock. Below feature level 16 the catalog ignores guards. */
+static bool is_redefined(struct meta *m, const struct table *t)
+{
+	const struct meta_table *now = t->original ? meta_table_by_id(m, t->id) : NULL;
+	_cleanup_json_ json_t *definition = now ? whole_definition(m, now) : NULL;
+	return now && !json_equal(definition, t->original);
 }
 
 static int table_read(struct table *t, const struct sql_statement *st)
@@ -64,7 +85,9 @@ static int table_read(struct table *t, const struct sql_statement *st)
 	t->version = now->version;
 	t->schema = now->schema;
 	t->numbered = meta_auto_column(now) != NULL;
-	return 0;
+	t->guard = meta_guard(now->id, now->definition);
+	t->original = meta_level_reached(m, META_LEVEL_16) ? NULL : whole_definition(m, now);
+	return sql_binding_table(t->s->binding, now, t->err);
 }
 
 static int drop(const struct table *t, const char *name, struct err *err)
@@ -126,17 +149,12 @@ int sql_staging_resolve(struct sql_session *s, struct sql_statement *st, struct 
 /* The ALTER privilege covers reading the table. */
 static int copy(const struct table *t, const char *to)
 {
-	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
 	uint64_t rows = 0;
-	sql_add_name(&query, "SELECT * FROM default_catalog.", t->db);
-	sql_add_name(&query, ".", t->name);
 	t->s->changes_db = t->db;
 	t->s->changes_table = t->name;
-	const struct sql_insert in = {
-		.db = t->db, .table = to, .query = buf_str(&query), .whole = true, .copies = true
-	};
+	const struct sql_insert in = { .db = t->db, .table = to };
 	const struct sql_query_context cx = sql_session_write_context(t->s);
-	int rc = sql_query_insert(&cx, &in, &rows, t->err);
+	int rc = sql_copy_rows(&cx, &in, t->name, &rows, t->err);
 	t->s->changes_table = NULL;
 	return rc;
 }
@@ -150,6 +168,8 @@ static int rewrite(const struct table *t)
 	if (rc == 0)
 		rc = copy(t, name);
 	meta_rdlock(m);
+	if (rc == 0 && is_redefined(m, t))
+		rc = meta_txn_conflict(t->db, t->name, t->err);
 	if (rc == 0 && meta_is_being_loaded(m, t->id))
 		rc = err_set(t->err, SQL_ERR(1213),
 		             "Table %s.%s has an open transaction; pause its loads and try again",
@@ -157,12 +177,14 @@ static int rewrite(const struct table *t)
 	meta_rdunlock(m);
 	if (rc == 0)
 		rc = sql_session_submit(t->s, META_REPLACE_TABLE,
-		                        json_pack("{s:s, s:s, s:s, s:I, s:I, s:I}", "db", t->db,
-		                                  "name", t->name, "by", name, "id", t->id,
-		                                  "version", t->version, "schema", t->schema),
+		                        json_pack("{s:s, s:s, s:s, s:I, s:I, s:I, s:O}", "db",
+		                                  t->db, "name", t->name, "by", name, "id", t->id,
+		                                  "version", t->version, "schema", t->schema,
+		                                  "guard", t->guard),
 		                        t->err);
 	if (rc < 0)
 		(void)drop(t, name, &(struct err)ERR_INIT);
+	sql_binding_forget(t->s->binding, t->db, name);
 	return rc;
 }
 
@@ -311,8 +333,8 @@ static int link_and_replace(const struct table *t, json_t *command)
 			                          json_object_get(one, "rowsets"), t->err);
 	json_object_set_new(command, "txn", json_integer(txn.txn));
 	if (rc == 0)
-		rc = sql_session_submit(t->s, META_REPLACE_PARTITIONS, json_incref(command),
-		                        t->err);
+		rc = sql_binding_submit(t->s->binding, server->meta, META_REPLACE_PARTITIONS,
+		                        json_incref(command), true, t->err);
 	if (rc < 0)
 		(void)meta_txn_abort(server->meta, txn.txn, t->err->msg, &(struct err)ERR_INIT);
 	meta_txn_disown(server->meta, txn.txn);
@@ -374,7 +396,7 @@ int sql_run_reorganize(struct sql_session *s, const struct sql_statement *st, st
 {
 	enum { TRIES = 4, PAUSE_MS = 500 }; /* a compaction also counts as a change */
 	int rc = reorganize(s, st, err);
-	for (int i = 1; rc == SQL_ERR(1213) && i < TRIES; i++) {
+	for (int i = 1; rc == SQL_ERR(1213) && i < TRIES && !s->binding->stale; i++) {
 		clock_sleep_ms(PAUSE_MS);
 		rc = reorganize(s, st, err);
 	}

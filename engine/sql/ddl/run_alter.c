@@ -28,6 +28,8 @@
 #include "engine/sql/ddl/definition.h"
 #include "engine/sql/ddl/modify.h"
 #include "engine/common/types/names.h"
+#include "engine/sql/session/binding.h"
+#include "engine/catalog/state/guard.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -173,11 +175,13 @@ static int copy_table(struct alter *a, struct meta_table **ret)
 		return err_set(a->err, SQL_ERR(1347), "'%s.%s' is not BASE TABLE", t->db, t->name);
 	_cleanup_json_ json_t *definition = t ? meta_table_encode(t) : NULL;
 	(void)json_array_clear(data_get(definition, "partitions.list"));
-	if (!t || meta_table_decode(definition, ret, a->err) < 0)
+	if (!t || sql_binding_table(a->s->binding, t, a->err) < 0 ||
+	    meta_table_decode(definition, ret, a->err) < 0)
 		return a->err->code;
 	(*ret)->id = t->id;
 	(*ret)->version = t->version;
 	(*ret)->schema = t->schema;
+	(*ret)->definition = t->definition;
 	return 0;
 }
 
@@ -311,6 +315,9 @@ static int submit(struct alter *a, const char *comment)
 		rc = meta_check_no_open_writes(a->s->server->meta, t, a->err);
 	if (rc)
 		return rc;
+	if (sql_binding_verify(a->s->binding, a->s->server->meta, a->err) < 0)
+		return a->err->code;
+	json_object_set_new(p, "guard", meta_guard(t->id, t->definition));
 	if (starts_counter || json_array_size(checks))
 		json_object_set_new(p, "seen", json_integer(t->version));
 	return sql_session_submit(a->s, META_ALTER_TABLE, TAKE_PTR(p), a->err);
@@ -383,11 +390,11 @@ static int add_partitions(struct sql_session *s, const struct sql_statement *st,
 		sql_warn_ignored(
 			s, "With automatic partitioning, a range other than one date_trunc() unit",
 			NULL);
-	return sql_session_submit(
-		s, META_ADD_PARTITIONS,
+	return sql_binding_submit(
+		s->binding, s->server->meta, META_ADD_PARTITIONS,
 		json_pack("{s:s, s:s, s:b, s:O}", "db", db, "name", st->name, "if_not_exists",
 	                  data_get_bool(given, "0.if_not_exists", false), "partitions", usable),
-		err);
+		false, err);
 }
 
 static int partitions_where(struct sql_session *s, const struct sql_statement *st, const char *db,
@@ -424,12 +431,12 @@ static int alter_partitions(struct sql_session *s, const struct sql_statement *s
 	bool keep = !st->force && !st->truncate && !meta_is_hidden(st->name) &&
 	            sql_setting(s->server, SQL_TRASH_SECONDS) &&
 	            meta_level_reached(s->server->meta, META_LEVEL_12);
-	return sql_session_submit(s, META_DROP_PARTITIONS,
+	return sql_binding_submit(s->binding, s->server->meta, META_DROP_PARTITIONS,
 	                          json_pack("{s:s, s:s, s:b, s:b, s:o, s:I}", "db", db, "name",
 	                                    st->name, "if_exists", st->if_exists, "only_rows",
 	                                    st->truncate, "names", names, "ts",
 	                                    (json_int_t)(keep ? clock_real_ms() : 0)),
-	                          err);
+	                          st->where.p != NULL, err);
 }
 
 int sql_run_alter_table(struct sql_session *s, const struct sql_statement *st,

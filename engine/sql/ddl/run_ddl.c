@@ -21,6 +21,7 @@
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/definition.h"
 #include "engine/common/exchange/format.h"
+#include "engine/sql/session/binding.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -403,6 +404,8 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
 	if (rc == 0 && st->create->refresh)
 		rc = sql_materialized_describe(&cx, st, db, columns, reads, err);
+	if (rc == 0)
+		rc = sql_binding_verify(s->binding, s->server->meta, err);
 	if (*s->label)
 		json_object_set_new(st->create->properties, SQL_MADE_BY, json_string(s->label));
 	if (rc < 0 || (rc = sql_create_table_columns(st->create, columns, err)) < 0)

@@ -4,6 +4,7 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/query/stars.h"
+#include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
 
 /* The user's names and comments over what the query gives. */
@@ -45,7 +46,7 @@ static json_t *payload_of(struct sql_session *s, const char *db, const struct sq
 	const struct meta_table *t = sql_show_find(s, db, st->name, err);
 	if (t && !t->view)
 		(void)err_set(err, SQL_ERR(1347), "'%s.%s' is not VIEW", t->db, t->name);
-	if (!t || !t->view)
+	if (!t || !t->view || sql_binding_table(s->binding, t, err) < 0)
 		return NULL;
 	_cleanup_json_ json_t *definition = meta_table_definition(t);
 	return json_pack(
@@ -67,7 +68,9 @@ static int set_security(struct sql_session *s, const char *db, const struct sql_
 	cx.modes = sql_mode_stored((unsigned)data_get_int(payload, "view.mode", 0));
 	int rc = sql_query_describe(&cx, str_of(data_text(payload, "view.query")), db, st->name,
 	                            &columns, NULL, err);
-	return rc < 0 ? rc : sql_session_submit(s, META_CREATE_VIEW, TAKE_PTR(payload), err);
+	return rc < 0 ? rc
+	              : sql_binding_submit(s->binding, s->server->meta, META_CREATE_VIEW,
+	                                   TAKE_PTR(payload), true, err);
 }
 
 int sql_run_create_view(struct sql_session *s, const struct sql_statement *st,
@@ -90,6 +93,8 @@ int sql_run_create_view(struct sql_session *s, const struct sql_statement *st,
 	if (rc < 0)
 		return rc;
 	autofree char *query = sql_stars_expand(&cx, st->query);
+	if (sql_binding_verify(s->binding, s->server->meta, err) < 0)
+		return err->code;
 	rc = sql_session_submit(
 		s, META_CREATE_VIEW,
 		json_pack("{s:s, s:s, s:b, s:b, s:O, s:s*, s:{s:s, s:s, s:I, s:b, s:b}}", "db", db,

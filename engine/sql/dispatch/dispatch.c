@@ -15,6 +15,7 @@
 #include "engine/sql/ddl/reorganize.h"
 #include "engine/sql/dml/transactions.h"
 #include "engine/sql/session/secrets.h"
+#include "engine/sql/session/binding.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -131,46 +132,79 @@ static void ended(struct sql_session *s, bool query, int rc, int64_t from)
 	sql_connections_count(c, query, rc < 0, (double)(clock_mono_us() - from) / 1e6);
 }
 
-static int run_text(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+static bool has_target(const struct sql_statement *st)
 {
-	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
-	_cleanup_buf_ struct buf sealed = BUF_INIT(SQL_TEXT_MAX);
+	return st->kind == SQL_STATEMENT_INSERT || st->kind == SQL_STATEMENT_UPDATE ||
+	       st->kind == SQL_STATEMENT_DELETE || st->kind == SQL_STATEMENT_MERGE ||
+	       st->kind == SQL_STATEMENT_ALTER_TABLE || st->kind == SQL_STATEMENT_REORGANIZE;
+}
+
+static int run_parsed(struct sql_session *s, struct sql_statement *st, struct str sql,
+                      struct sql_binding *binding, struct sql_sink *sink, struct err *err)
+{
 	struct sql_hints hints = { 0 };
-	int64_t from = clock_mono_us();
-	s->killed = s->killed_connection;
-	int rc = sql_has_hints(sql) ? SQL_NOT_MINE : run_known(s, sql, sink, err);
-	if (rc != SQL_NOT_MINE) {
-		ended(s, true, rc, from);
-		return rc;
-	}
-	rc = sql_secrets_parse(s, &sql, &sealed, &st, err);
-	if (rc < 0)
-		return rc;
-	begins(s, st, sql);
+	struct sql_binding *outer = TAKE_PTR(s->binding);
+	const char *db = NULL;
 	bool trino = s->trino;
-	rc = sql_check_online(s->server->meta, st, err);
+	int rc = sql_check_online(s->server->meta, st, err);
 	if (rc == 0)
 		rc = sql_temporary_resolve(s, st, err);
+	/* The privileges must be those of the table that is written. */
+	if (rc == 0 && has_target(st) && st->name &&
+	    sql_session_resolve(s, st->db, &db, &(struct err)ERR_INIT) == 0)
+		rc = sql_binding_name(binding, s->server->meta, db, st->name, err);
 	if (rc == 0)
 		rc = sql_may_run(s, st, err);
-	if (rc == 0)
+	if (rc ==
+	    0) /* outside the binding: a restart would hide the failure of an implicit COMMIT */
 		rc = sql_transaction_enter(s, st, err);
 	if (rc == 0)
 		rc = sql_staging_resolve(s, st, err);
 	if (rc == 0)
 		rc = sql_hints_begin(s, sql, &hints, err);
+	if (has_target(st) || st->kind == SQL_STATEMENT_CREATE_TABLE ||
+	    st->kind == SQL_STATEMENT_CREATE_VIEW)
+		s->binding = binding;
 	if (rc == 0)
 		rc = run(s, st, sink, err);
+	s->binding = outer;
 	sql_hints_end(s, &hints);
-	sql_transaction_leave(s, st, rc);
 	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
 		s->trino = trino;
 	s->changes_db = s->changes_table = NULL;
-	ended(s,
-	      st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT ||
-	              st->kind == SQL_STATEMENT_EXECUTE,
-	      rc, from);
 	return rc;
+}
+
+static int run_text(struct sql_session *s, struct str text, struct sql_sink *sink, struct err *err)
+{
+	enum { STARTS_MAX = 100 };
+	int64_t from = clock_mono_us();
+	s->killed = s->killed_connection;
+	int rc = sql_has_hints(text) ? SQL_NOT_MINE : run_known(s, text, sink, err);
+	if (rc != SQL_NOT_MINE) {
+		ended(s, true, rc, from);
+		return rc;
+	}
+	for (int starts = 1;; starts++) { /* handlers change the parsed statement */
+		_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+		_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
+		_cleanup_buf_ struct buf sealed = BUF_INIT(SQL_TEXT_MAX);
+		struct str sql = text;
+		rc = sql_secrets_parse(s, &sql, &sealed, &st, err);
+		if (rc < 0)
+			return rc;
+		begins(s, st, sql);
+		rc = run_parsed(s, st, sql, &binding, sink, err);
+		/* Only an SQL error proves that nothing was committed. */
+		if (rc <= SQL_ERR(0) && binding.stale && !s->killed && starts < STARTS_MAX)
+			continue;
+		sql_transaction_leave(s, st, rc);
+		ended(s,
+		      st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT ||
+		              st->kind == SQL_STATEMENT_EXECUTE,
+		      rc, from);
+		return rc;
+	}
 }
 
 static int run_audited(struct sql_session *s, struct str said, struct str sql,

@@ -13,6 +13,8 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/dml/defaults.h"
+#include "engine/sql/query/copy.h"
+#include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
 
 struct change {
@@ -38,13 +40,6 @@ static void change_clear(struct change *c)
 	sql_change_clear(&c->plan);
 }
 
-static void add_table(struct buf *b, const char *before, const char *db, const char *name)
-{
-	(void)buf_adds(b, before);
-	sql_add_name(b, META_DEFAULT_CATALOG ".", db); /* the session may be in another catalog */
-	sql_add_name(b, ".", name);
-}
-
 /* Under the read lock. */
 static const struct meta_table *find_target(const struct change *c, struct err *err)
 {
@@ -56,8 +51,7 @@ static const struct meta_table *find_target(const struct change *c, struct err *
 	return NULL;
 }
 
-static int build(struct change *c, const struct sql_query_context *cx,
-                 const struct meta_txn_begun *txn, struct err *err)
+static int build(struct change *c, const struct sql_query_context *cx, struct err *err)
 {
 	_cleanup_json_ json_t *partitions = NULL;
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
@@ -66,8 +60,8 @@ static int build(struct change *c, const struct sql_query_context *cx,
 	const struct meta_table *t = find_target(c, err);
 	if (!t)
 		return err->code;
-	if (t->id != txn->table || t->schema != txn->schema)
-		return meta_txn_conflict(t->db, t->name, err);
+	if (sql_binding_table(cx->binding, t, err) < 0)
+		return err->code;
 	_cleanup_(sql_txn_table_clear) struct sql_txn_table seen = { 0 };
 	c->by_file = strcmp(t->keys_type, "DUPLICATE") == 0;
 	if ((c->st->partitions || c->by_file) && sql_txn_table(cx->txn, t, &seen, err) < 0)
@@ -106,7 +100,7 @@ static int number_rows(struct change *c, const struct sql_query_context *cx,
 	    sql_ids_reserve(cx->server->meta, &c->ids, txn->table, rows, err) < 0)
 		return err->code;
 	sql_change_clear(&c->plan);
-	return build(c, cx, txn, err);
+	return build(c, cx, err);
 }
 
 static int written(void *arg, json_t *data_files, uint64_t rows, struct err *err)
@@ -148,7 +142,7 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	json_object_clear(c->unmatched);
 	c->subset = (struct sql_subset){ txn->table, c->unmatched, .mode = SQL_SUBSET_EXCEPT };
 	c->ids = (struct sql_ids){ 0 };
-	int rc = build(c, cx, txn, err);
+	int rc = build(c, cx, err);
 	if (rc == 0 && c->plan.numbered)
 		rc = number_rows(c, cx, txn, err);
 	if (rc == 0)
@@ -268,7 +262,6 @@ int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_
                 struct err *err)
 {
 	enum { TRIES = 10 };
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	struct meta *m = s->server->meta;
 	const struct sql_statement st = { .name = (char *)name };
 	meta_rdlock(m);
@@ -276,18 +269,16 @@ int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_
 	bool empty = t && !t->bytes;
 	int64_t table = t ? t->id : 0;
 	meta_rdunlock(m);
-	add_table(&text, "SELECT * FROM ", db, name);
 	int rc = !t ? err->code : empty ? 0 : SQL_ERR(1213);
 	for (int i = 0; rc == SQL_ERR(1213) && i < TRIES; i++) {
 		const struct sql_query_context cx = sql_session_write_context(s);
 		autofree char *label = xasprintf("compact_%s", cx.query_id);
-		const struct sql_insert insert = { .db = db,
-			                           .table = name,
-			                           .query = buf_str(&text),
-			                           .label = label,
-			                           .kind = META_TXN_COMPACTION,
-			                           .whole = true };
-		rc = sql_query_insert(&cx, &insert, ret_rows, err);
+		const struct sql_insert insert = {
+			.db = db, .table = name, .label = label, .kind = META_TXN_COMPACTION
+		};
+		rc = sql_copy_rows(&cx, &insert, name, ret_rows, err);
+		if (cx.binding && cx.binding->stale)
+			return rc;
 		if (rc == SQL_ERR(1213) && is_pinned(m, table)) {
 			sql_warn(s, 1205,
 			         "Table %s.%s was not compacted: an open transaction is rewriting "

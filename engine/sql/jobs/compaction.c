@@ -9,7 +9,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
 #include "engine/cluster/nodes/cluster.h"
-#include "engine/common/rpc.h"
+#include "engine/sql/query/copy.h"
 #include "engine/sql/jobs/compaction_policy.h"
 #include "engine/sql/query/subset.h"
 #include "engine/catalog/meta/write_order.h"
@@ -93,10 +93,7 @@ static void *run_task(void *arg)
 	char id[SQL_QUERY_ID];
 	uint64_t rows = 0;
 	int64_t began = clock_mono_ms();
-	_cleanup_buf_ struct buf text = BUF_INIT((size_t)4 * META_NAME_MAX);
 	fd_random_hex(id, SQL_QUERY_ID / 2);
-	(void)buf_addf(&text, "SELECT %s FROM ", t->job.vectors ? RPC_ROW_ID : "*");
-	buf_add_quoted(&text, t->name, '`');
 	const struct sql_query_context cx = { .server = t->owner->server,
 		                              .db = t->db,
 		                              .user = "root",
@@ -111,15 +108,13 @@ static void *run_task(void *arg)
 	const char *kind = lane_of(&t->job) == LARGE ? "base" : "cumulative";
 	const struct sql_insert insert = { .db = t->db,
 		                           .table = t->name,
-		                           .query = buf_str(&text),
 		                           .kind = META_TXN_COMPACTION,
-		                           .whole = true,
 		                           .takes = t->job.tombstones,
 		                           .subset = &subset,
 		                           .compaction = kind,
 		                           .cancelled = is_stopping,
 		                           .cancelled_arg = t->owner };
-	t->rc = sql_query_insert(&cx, &insert, &rows, &err);
+	t->rc = sql_copy_rows(&cx, &insert, t->name, &rows, &err);
 	t->took_ms = clock_mono_ms() - began;
 	if (t->rc < 0)
 		log_info("table=%s.%s could not be compacted: %s", t->db, t->name, err.msg);

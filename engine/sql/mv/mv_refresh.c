@@ -8,6 +8,7 @@
 #include "engine/sql/mv/range.h"
 #include "engine/sql/mv/timing.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/sql/session/binding.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -22,7 +23,7 @@ static bool is_cancelled(void *arg)
 }
 
 static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct sql_progress *p,
-                    struct err *err)
+                    struct sql_binding *binding, struct err *err)
 {
 	struct sql_query_context cx = sql_mv_context(s->r->server, v->properties);
 	const struct sql_insert insert = { .db = v->stored->db,
@@ -38,12 +39,19 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 	uint64_t rows = 0;
 	int rc = SQL_ERR(1213); /* another refresh was faster */
 	cx.query_id = p->query_id;
+	cx.binding = binding;
 	cx.cached = !s->r->force;
 	for (int i = 0; i < TRIES && rc == SQL_ERR(1213); i++) {
 		fd_random_hex(p->query_id, SQL_QUERY_ID / 2);
 		sql_task_run_report(cx.server->task_runs, s->run, p);
 		rc = is_cancelled(s) ? err_set(err, SQL_ERR(1317), "The refresh was cancelled")
 		                     : sql_query_insert(&cx, &insert, &rows, err);
+		if (!binding->stale)
+			continue;
+		sql_binding_clear(binding);
+		/* The view's columns may no longer fit its query. */
+		if (sql_mv_follow(cx.server, s->r->view, err) < 0)
+			rc = err->code;
 	}
 	sql_audit_work(
 		cx.server,
@@ -115,11 +123,12 @@ int sql_mv_refresh(const struct sql_refresh *r, struct err *err)
 		return err->code;
 	}
 	if (rc < 0 || p.total || !r->quiet) {
+		_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
 		struct sql_mv_step s = { r, .run = sql_task_run_begin(runs, r->view) };
 		for (size_t i = 0; rc == 0 && i < v.units.n; i++) {
 			s.key = v.units.v[i].key;
 			if (chosen[i])
-				rc = run_step(&s, &v, &p, err);
+				rc = run_step(&s, &v, &p, &binding, err);
 		}
 		sql_task_run_end(runs, s.run, rc < 0 ? err : NULL);
 		log_info("view=%lld steps=%zu rows=%llu refreshed%s%s", (long long)r->view, p.done,

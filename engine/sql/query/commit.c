@@ -100,6 +100,7 @@ static void assemble(struct commit *c)
 		c->parts[i] = (struct meta_txn_part){ .txn = all[i].txn,
 			                              .kind = all[i].kind,
 			                              .properties = all[i].properties,
+			                              .guard = all[i].guard,
 			                              .turn = c->txn->turn,
 			                              .again = true };
 		DATA_EACH(name, all[i].gone)

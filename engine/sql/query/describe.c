@@ -21,6 +21,7 @@
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
+#include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
 
 static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
@@ -63,14 +64,16 @@ int sql_deferred_table(void *meta, const char *db, const char *name, struct plan
 	return defers ? 0 : named_table(meta, db, name, ret, err);
 }
 
-static int source_table(struct meta *m, const struct sql_source *source, struct plan_table **ret,
-                        struct err *err)
+static int source_table(const struct sql_query *q, const struct sql_source *source,
+                        struct plan_table **ret, struct err *err)
 {
-	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	_cleanup_meta_rdunlock_ struct meta *locked = q->cx->server->meta;
 	meta_rdlock(locked);
-	const struct meta_table *t = meta_table_by_id(m, source->table);
+	const struct meta_table *t = meta_table_by_id(locked, source->table);
 	if (!t)
 		return err_set(err, SQL_ERR(1213), "The table was dropped or replaced meanwhile");
+	if (sql_binding_table(q->cx->binding, t, err) < 0)
+		return err->code;
 	*ret = source->copy(t, source->arg);
 	free((*ret)->name);
 	(*ret)->name = xstrdup(source->name);
@@ -102,18 +105,24 @@ static int find_seen(const struct sql_query *q, const char *db, const char *name
 	struct sql_txn *txn = q->txn ? q->txn : q->cx->txn;
 	for (const struct sql_source *s = q->sources; s && s->name; s++)
 		if (strcmp(s->name, name) == 0)
-			return source_table(m, s, ret, err);
+			return source_table(q, s, ret, err);
 	if (txn)
 		sql_txn_snapshot(txn, m);
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, db, name);
 	bool stored = t && !t->view && (subset || !sql_is_synchronous(t));
-	int rc = stored ? copy_seen(txn, t, subset, ret, err) : 0;
+	int rc = t ? sql_binding_table(q->cx->binding, t, err) : 0;
+	if (rc == 0 && stored) {
+		rc = copy_seen(txn, t, subset, ret, err);
+	} else if (rc == 0 && t) {
+		*ret = plan_table_copy(t);
+		(*ret)->view = t->view ? (*ret)->view : sql_synchronous_view(t);
+	}
 	meta_rdunlock(m);
-	if (stored)
+	if (t)
 		return rc;
 	rc = named_table(m, db, name, ret, err);
-	if (rc < 0 || (*ret)->view)
+	if (rc < 0)
 		return rc;
 	plan_table_free(TAKE_PTR(*ret)); /* it was created just now */
 	return find_seen(q, db, name, subset, ret, err);
@@ -131,19 +140,48 @@ static int target_table(void *query, const char *db, const char *name, struct pl
 	return find_seen(query, db, name, ((const struct sql_query *)query)->subset, ret, err);
 }
 
+static int bind_columns(const struct sql_query *q, const char *db, const char *name,
+                        const struct plan_table *t)
+{
+	uint64_t digest = 0;
+	for (size_t i = 0; q->cx->binding && i < t->n_columns; i++)
+		digest = sql_binding_digest(digest, t->columns[i].name, t->columns[i].type);
+	return sql_binding_other(q->cx->binding, db, name, digest, q->err);
+}
+
+static int external_table(void *query, const char *db, const char *name, struct plan_table **ret,
+                          struct err *err)
+{
+	int rc = sql_lake_table(query, db, name, ret, err);
+	if (rc == 0 && (rc = bind_columns(query, db, name, *ret)) < 0)
+		plan_table_free(TAKE_PTR(*ret));
+	return rc;
+}
+
+static int files_table(void *query, const char *text, struct plan_table **ret, struct err *err)
+{
+	/* The text may hold credentials. */
+	autofree char *name =
+		xasprintf("FILES(%llx)", (unsigned long long)str_hash(str_of(text), 0));
+	int rc = sql_files_table(query, text, ret, err);
+	if (rc == 0 && (rc = bind_columns(query, "", name, *ret)) < 0)
+		plan_table_free(TAKE_PTR(*ret));
+	return rc;
+}
+
 struct bind_catalog sql_query_catalog(struct sql_query *q)
 {
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
 	catalog.table = named_table;
-	if (q->sources || q->subset || q->txn || q->cx->txn) {
+	if (q->sources || q->subset || q->txn || q->cx->txn || q->cx->binding) {
 		catalog.table = seen_table;
 		catalog.target = target_table;
 		catalog.arg = q;
 	}
 	catalog.view = open_view;
 	catalog.view_arg = q;
-	catalog.files = sql_files_table;
-	catalog.external = sql_lake_table;
+	catalog.files = files_table;
+	catalog.external = external_table;
 	catalog.partitions = sql_partitions_view;
 	catalog.files_arg = q;
 	if (q->cx->session) {

@@ -32,6 +32,7 @@
 #include "engine/catalog/state/volume.h"
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/streaming.h"
+#include "engine/sql/session/binding.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/trim.h"
@@ -153,6 +154,8 @@ static int bind_tables(struct sql_query *q, bool defers)
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
 		                json_deep_copy(q->ast), &q->bound, q->err);
+	if (sql_binding_verify(cx->binding, cx->server->meta, q->err) < 0)
+		return q->err->code;
 	if (rc < 0)
 		return rc;
 	q->bound->level = meta_level(cx->server->meta);
@@ -244,7 +247,7 @@ static int plan(struct sql_query *q)
 	sql_plan_drop(TAKE_PTR(q->planned));
 	q->views.used = false;
 	q->views.versions.n = 0;
-	int rc = bind_and_prune(q, q->sink && !q->step && !q->shape && !cx->txn);
+	int rc = bind_and_prune(q, q->sink && !q->step && !q->shape && !cx->txn && !cx->binding);
 	if (rc < 0)
 		return rc;
 	free(q->types);

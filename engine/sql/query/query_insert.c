@@ -21,8 +21,7 @@
 
 struct insert {
 	const struct sql_insert *rq;
-	const json_t *wanted;  /* the table's columns, of meta_txn_begin() */
-	int64_t table, schema; /* that they are of; 0: an external table */
+	const json_t *wanted; /* the table's columns, of meta_txn_begin() */
 	struct sql_session *session;
 	json_t *merge; /* of the output, or NULL */
 };
@@ -87,19 +86,10 @@ struct plan_target sql_insert_target(const json_t *column, int from)
 		                                 !json_object_get(column, "generated") };
 }
 
-static bool only_copies(const struct sql_insert *in)
-{
-	return in->copies || in->kind == META_TXN_COMPACTION;
-}
-
 static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 {
 	struct insert own = *(const struct insert *)arg, *in = &own;
 	struct sql_insert named = *own.rq;
-	/* A query is bound again after each wait, and its columns are matched by position. */
-	for (size_t i = 0; in->table && i < q->n_tables; i++)
-		if (q->tables[i]->id == in->table && q->tables[i]->schema != in->schema)
-			return meta_txn_conflict(named.db, named.table, err);
 	if (named.subset && q->target)
 		sql_subset_skip_empty(q->target);
 	if (named.kind == META_TXN_COMPACTION && !named.subset && q->target)
@@ -141,7 +131,7 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 	                  in->rq->lenient);
 	size_t given = in->rq->n - in->rq->added;
 	for (i = 0; i < n; i++)
-		if (only_copies(in->rq) || (in->rq->partial && targets[i].from >= (int)given))
+		if (in->rq->copies || (in->rq->partial && targets[i].from >= (int)given))
 			sql_copy_column(q, &targets[i], i);
 	sql_count_losses(in->session, q, targets, n, in->rq->lenient);
 	return 0;
@@ -240,20 +230,16 @@ int sql_insert_parse(struct sql_query *q, const struct sql_insert *in)
 	if (in->tree)
 		return sql_query_take_tree(q, in->query, in->tree);
 	int rc = sql_query_normalise(q, in->query);
-	if (rc == 0)
-		rc = sql_query_parse(q);
-	if (rc == 0 && in->kind == META_TXN_COMPACTION)
-		json_object_set_new(json_object_get(q->ast, "from_table"), QP_TARGET, json_true());
-	return rc;
+	return rc < 0 ? rc : sql_query_parse(q);
 }
 
 int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
                        const struct meta_txn_begun *txn, json_t **ret_answer)
 {
-	struct insert in = { insert,      txn->columns,   txn->table,
-		             txn->schema, q->cx->session, json_object_get(txn->output, "merge") };
+	struct insert in = { insert, txn->columns, q->cx->session,
+		             json_object_get(txn->output, "merge") };
 	_cleanup_json_ json_t *checks = NULL;
-	DATA_EACH(column, only_copies(insert) ? txn->columns : NULL)
+	DATA_EACH(column, insert->copies ? txn->columns : NULL)
 		(void)json_object_del(column, "generated"); /* else the writer computes it again */
 	if (q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW &&
 	    sql_overflow_checks(q->cx, txn->columns, &checks, q->err) < 0)

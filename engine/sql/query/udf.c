@@ -12,6 +12,7 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
+#include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
 
 enum { NESTING_MAX = 16, VALUES_MAX = 1000000, DEPTH_MAX = 600 }; /* the last two: of JSON values */
@@ -246,6 +247,9 @@ static int expand(void *arg, json_t *node, struct err *err)
 		               "Function '%s' is recursive, or nested more than %d deep", name,
 		               NESTING_MAX);
 	autofree char *definition = json_dumps(json_object_get(found, "is"), JSON_SORT_KEYS);
+	if (sql_binding_other(x->q->cx->binding, "", data_text(found, "name"),
+	                      str_hash(str_of(definition), 0), err) < 0)
+		return err->code;
 	x->q->inlined += str_hash(str_of(definition), 0);
 	x->q->momentary =
 		true; /* a cached or stored result would outlive the definition and the privilege */

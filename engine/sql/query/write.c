@@ -12,6 +12,7 @@
 #include "engine/sql/query/writer_zones.h"
 #include "engine/sql/query/rewrite_check.h"
 #include "engine/sql/query/marks.h"
+#include "engine/sql/session/binding.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
@@ -20,8 +21,9 @@ enum { TRIES = 100, TRIES_IN_TRANSACTION = 3, GRACE_MS = 10000 };
 struct write {
 	struct sql_query_context cx; /* txn: the session's, `own` or NULL */
 	const struct sql_insert *asked;
-	struct sql_txn own, *txn; /* the second: the session's, or else the first */
-	int64_t id, table;        /* of the catalog transaction; 0: not begun */
+	struct sql_txn own, *txn;   /* the second: the session's, or else the first */
+	struct sql_binding binding; /* unless the caller has one */
+	int64_t id, table;          /* of the catalog transaction; 0: not begun */
 	uint64_t rows;
 	bool handed_over; /* the catalog transaction has ended, or belongs to the session's */
 	struct err *err;
@@ -36,15 +38,6 @@ static enum meta_txn_kind kind_of(const struct sql_insert *in)
 static bool is_maintenance(const struct sql_insert *in)
 {
 	return kind_of(in) == META_TXN_COMPACTION || kind_of(in) == META_TXN_REFRESH;
-}
-
-static int64_t table_named(struct meta *m, const struct sql_insert *in)
-{
-	meta_rdlock(m);
-	const struct meta_table *t = meta_table(m, in->db, in->table);
-	int64_t id = t ? t->id : 0;
-	meta_rdunlock(m);
-	return id;
 }
 
 /* A statement that can simply run again does not hold up compaction at first. */
@@ -76,11 +69,8 @@ static int begin(struct write *w, struct meta_txn_begun *ret)
 		.s3_json = server->s3_json,
 		.s3_path = server->s3_path
 	};
-	if (w->id && !in->txn && table_named(server->meta, in) != w->table) {
-		(void)meta_txn_abort(server->meta, w->id, "its table was replaced",
-		                     &(struct err)ERR_INIT);
-		w->id = w->own.turn = 0;
-	}
+	if (sql_binding_verify(w->cx.binding, server->meta, w->err) < 0)
+		return w->err->code;
 	if (w->id)
 		return meta_txn_again(server->meta, w->id, &rq, ret, w->err);
 	int rc = meta_txn_begin(server->meta, &rq, ret, w->err);
@@ -126,15 +116,6 @@ static size_t count_scans(const struct plan_query *q, int64_t table)
 	return n;
 }
 
-/* Whether the query has read the table, with the columns that it was written for. */
-static bool reads_as_begun(const struct plan_query *q, const struct meta_txn_begun *txn)
-{
-	for (size_t i = 0; i < q->n_tables; i++)
-		if (q->tables[i]->id == txn->table)
-			return q->tables[i]->schema == txn->schema;
-	return false;
-}
-
 static int copy_table(const struct write *w, const struct sql_insert *in, struct plan_table **ret)
 {
 	_cleanup_meta_rdunlock_ struct meta *locked = w->cx.server->meta;
@@ -174,9 +155,7 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 	_cleanup_(plan_table_freep) struct plan_table *seen = NULL;
 	_cleanup_json_ json_t *chosen = NULL;
 	if (in->kind == META_TXN_REWRITE || in->kind == META_TXN_COMPACTION) {
-		INVARIANT(q->bound->target, w->err);
-		if (q->bound->target->id != w->table)
-			return redefined(in, w->err);
+		INVARIANT(q->bound->target && q->bound->target->id == w->table, w->err);
 		if (marking_of(in) == SQL_MARKS_RENEW)
 			return sql_marks_renew(q->bound->target, part, ret_resolved, w->err);
 		if (marking_of(in))
@@ -238,9 +217,9 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 	w->rows = part.rows;
 	_cleanup_json_ json_t *resolved = NULL;
 	int rc = find_replaced(w, q, in, &part, &resolved);
-	if (rc == 0 && (in->kind == META_TXN_CHANGE || in->kind == META_TXN_REWRITE) &&
-	    !reads_as_begun(q->bound, txn))
-		rc = redefined(in, w->err);
+	/* Without a snapshot, nothing else notices that DDL has removed the rows that it has read. */
+	if (scans && !w->cx.txn && !is_maintenance(in))
+		part.guard = sql_binding_guard(w->cx.binding, in->db, in->table);
 	if (rc == 0 && in->written)
 		rc = in->written(in->arg, part.pieces, part.rows, w->err);
 	if (rc == 0 && in->kind == META_TXN_COMPACTION && !marking_of(in))
@@ -281,6 +260,8 @@ static int prepare(struct write *w, struct sql_query *q, struct sql_insert *in,
 	int rc = in->compose ? 0 : sql_insert_parse(q, in);
 	if (rc == 0)
 		rc = begin(w, txn);
+	if (rc == 0 && !in->txn)
+		rc = sql_binding_target(w->cx.binding, in->db, in->table, txn, w->err);
 	if (rc < 0)
 		return rc;
 	w->table = txn->table;
@@ -290,20 +271,9 @@ static int prepare(struct write *w, struct sql_query *q, struct sql_insert *in,
 	if (!in->compose)
 		return 0;
 	rc = in->compose(in->arg, &w->cx, txn, in, w->err);
+	if (rc == 0 && in->txn) /* only now is its name known */
+		rc = sql_binding_target(w->cx.binding, in->db, in->table, txn, w->err);
 	return rc == 0 ? sql_insert_parse(q, in) : rc;
-}
-
-/* A composed query names columns that the user did not, so a dropped one is a reason to run again. */
-static int unless_altered(struct write *w, const struct meta_txn_begun *txn, int rc)
-{
-	struct meta *m = w->cx.server->meta;
-	if (rc != SQL_ERR(1054))
-		return rc;
-	meta_rdlock(m);
-	const struct meta_table *t = meta_table_by_id(m, txn->table);
-	bool altered = t && t->schema != txn->schema;
-	meta_rdunlock(m);
-	return altered ? redefined(w->asked, w->err) : rc;
 }
 
 static int attempt(struct write *w)
@@ -314,12 +284,12 @@ static int attempt(struct write *w)
 	struct sql_insert in = *w->asked;
 	w->cx.now_ms = clock_real_ms();
 	w->rows = 0;
-	int rc = unless_altered(w, &txn, prepare(w, &q, &in, &txn));
+	int rc = prepare(w, &q, &in, &txn);
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
 	autofree char *into = in.tree && in.whole ? NULL : xasprintf("%s.%s", in.db, in.table);
 	sql_query_watch(&q, in.query, into);
-	rc = unless_altered(w, &txn, sql_insert_execute(&q, &in, &txn, &answer));
+	rc = sql_insert_execute(&q, &in, &txn, &answer);
 	if (rc == 0)
 		rc = finish(w, &q, &in, &txn, answer);
 	if (rc == 0)
@@ -333,6 +303,8 @@ static void restart(struct write *w)
 	int64_t turn = w->own.turn;
 	sql_txn_drop(&w->own, w->cx.server->meta, NULL);
 	w->own.turn = turn;
+	if (w->asked->txn) /* a load follows its table under any name */
+		sql_binding_clear(&w->binding);
 }
 
 static int repeat(struct write *w)
@@ -346,6 +318,8 @@ static int repeat(struct write *w)
 		else if (!stale || is_maintenance(w->asked) || left <= 1 || deadline_passed(by))
 			return rc;
 		restart(w);
+		if (w->cx.binding->stale)
+			return rc;
 	}
 }
 
@@ -357,7 +331,9 @@ int sql_query_insert(const struct sql_query_context *cx, const struct sql_insert
 	struct write w = { *cx, insert, .id = insert->txn, .err = err };
 	struct meta *m = cx->server->meta;
 	w.txn = cx->txn && !is_maintenance(insert) ? cx->txn : &w.own;
+	w.cx.binding = cx->binding ? cx->binding : &w.binding;
 	int rc = repeat(&w);
+	sql_binding_clear(&w.binding);
 	if (w.id && !insert->txn && !w.handed_over)
 		(void)meta_txn_abort(m, w.id, rc < 0 ? err->msg : "no row matched",
 		                     &(struct err)ERR_INIT);

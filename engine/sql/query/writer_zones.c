@@ -1,6 +1,6 @@
 #include "engine/sql/query/writer_zones.h"
 
-#include "lib/base/clock.h"
+#include "engine/catalog/state/guard.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -28,12 +28,7 @@ int sql_note_writer_zone(struct meta *m, const char *db, const char *table, cons
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, db, table);
 	autofree char *name = t ? missing_property(t->properties, *zone ? zone : "UTC") : NULL;
+	json_t *note = name ? meta_guarded_note(t, name, "") : NULL;
 	meta_rdunlock(m);
-	if (!name)
-		return 0;
-	return meta_submit(m, META_ALTER_TABLE,
-	                   json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db", db, "name", table,
-	                             "ts", (json_int_t)clock_real_ms(), "steps", "do", "set",
-	                             "properties", name, ""),
-	                   NULL, err);
+	return note ? meta_submit(m, META_ALTER_TABLE, note, NULL, err) : 0;
 }

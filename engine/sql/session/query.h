@@ -35,6 +35,7 @@ struct sql_query_context {
 	int64_t preagg_rows;
 	struct sql_txn
 		*txn; /* whose snapshot and writes it reads, past all caches; NULL: the catalog's */
+	struct sql_binding *binding; /* binding.h; NULL: a query, which is bound anew as a whole */
 	int64_t now_ms; /* the value of now(), for a statement of several queries; 0: the clock's */
 	bool rewrites;  /* materialized views may answer: only what a user asks for himself */
 
@@ -99,19 +100,19 @@ struct sql_insert {
 		query; /* SELECT… or VALUES…; with a tree, the statement that this was built from */
 	const json_t *tree; /* the query as qp_parse() would give it; or NULL */
 	const char *label;  /* NULL: one is made */
-	/* A rewrite and a compaction replace the files that the query's QP_TARGET reads, or else its only table. */
+	/* A rewrite and a compaction replace the files that the query's QP_TARGET reads. */
 	enum meta_txn_kind kind;
 	bool partial; /* the query completes the user's rows with the stored ones */
 	const json_t *
 		partitions; /* sql_parse_partitions_meant(): only these take rows, and are replaced; or NULL */
-	bool dynamic;        /* only partitions that get rows are replaced */
-	bool whole;          /* the query has places for generated columns, too */
-	bool lenient;        /* rows that do not fit are left out */
-	bool auto_increment; /* its outermost ROW_NUMBER() generates such values */
-	bool *id_gaps;       /* set if several tasks generate them; may be NULL */
-	bool by_name;        /* the query's columns are called as the table's */
-	bool takes;          /* its last column is 1 for a tombstone */
-	bool copies; /* the rows that it writes are stored ones, unchanged; implied for a compaction */
+	bool dynamic;                     /* only partitions that get rows are replaced */
+	bool whole;                       /* the query has places for generated columns, too */
+	bool lenient;                     /* rows that do not fit are left out */
+	bool auto_increment;              /* its outermost ROW_NUMBER() generates such values */
+	bool *id_gaps;                    /* set if several tasks generate them; may be NULL */
+	bool by_name;                     /* the query's columns are called as the table's */
+	bool takes;                       /* its last column is 1 for a tombstone */
+	bool copies;                      /* the rows that it writes are stored ones, unchanged */
 	bool single_node;                 /* the query must not be distributed */
 	const struct sql_subset *subset;  /* of the target; NULL: all its files */
 	const struct sql_source *sources; /* or NULL */

@@ -259,6 +259,7 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 		.mem_limit = sql_session_int(s, "query_mem_limit", 0),
 		.connection_id = s->id,
 		.txn = s->txn.open ? &s->txn : NULL,
+		.binding = s->binding,
 		.modes = modes(s),
 		.keep_profile = sql_session_bool(s, "enable_profile"),
 

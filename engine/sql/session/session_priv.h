@@ -32,8 +32,9 @@ struct sql_session {
 	char scope[META_NAME_MAX + 96]; /* see query.h */
 	/* The table that the running UPDATE or DELETE may read without the right to. */
 	const char *changes_db, *changes_table;
-	struct sql_sink *client; /* of the running statement */
-	struct sql_spent {       /* by its queries, for the audit log */
+	struct sql_sink *client;     /* of the running statement */
+	struct sql_binding *binding; /* likewise, or NULL */
+	struct sql_spent {           /* by its queries, for the audit log */
 		char group[META_WORKLOAD_NAME];
 		int64_t pending_ms, cpu_ms, mem_bytes, cpu_cost, mem_cost;
 	} last;

@@ -119,6 +119,7 @@ static void part_clear(struct sql_txn_part *p)
 	json_decref(p->properties);
 	json_decref(p->gone);
 	json_decref(p->scope);
+	json_decref(p->guard);
 }
 
 int sql_txn_add(struct sql_txn *t, struct sql_txn_part *part, struct err *err)

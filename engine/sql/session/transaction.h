@@ -20,6 +20,7 @@ struct sql_txn_part { /* the result of one statement */
 	json_t *pieces, *properties;
 	json_t *gone;  /* the files that it replaces, those of earlier parts included; or NULL */
 	json_t *scope; /* with gone: the ids of the partitions that it replaces; NULL: all */
+	json_t *guard; /* catalog/state/guard.h, or NULL */
 	bool broad;    /* its rows may depend on any row of the table */
 };
 
