@@ -101,10 +101,11 @@ def test_indirect_overflow_filters_or_fails_a_load(engine, table, columns, fits,
 
 
 @pytest.mark.parametrize("change", ["ADD COLUMN b INT DEFAULT '500'", "RENAME COLUMN a TO b"])
-def test_a_skipped_overflow_check_is_a_warning(engine, change):
+def test_new_and_renamed_inputs_are_checked_for_overflow(engine, change):
     table = f"d.unchecked_{change.split()[0]}"
     engine.sql(f"CREATE TABLE {table} (k INT, a INT) DUPLICATE KEY (k) DISTRIBUTED BY HASH (k)")
     with engine.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SET sql_mode = 'ERROR_IF_OVERFLOW'")
-        cursor.execute(f"ALTER TABLE {table} {change}, ADD COLUMN g DECIMAL(2, 1) AS b")
-        assert "not checked for overflow" in str(connection.show_warnings())
+        cursor.execute(f"INSERT INTO {table} VALUES (1, 500)")
+        with pytest.raises(pymysql.MySQLError, match=r"column 'g'.*(overflow|out of range)"):
+            cursor.execute(f"ALTER TABLE {table} {change}, ADD COLUMN g DECIMAL(2, 1) AS b")

@@ -116,6 +116,34 @@ bool meta_write_waits(struct meta *m, const struct meta_txn_part *parts, size_t 
 	return found;
 }
 
+bool meta_loads_paused(struct meta *m, const char *db, const char *table)
+{
+	enum { PAUSE_MS = 10000 }; /* a worker repeats its request for longer */
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table(m, db, table);
+	META_EACH_TXN(txn, &m->state)
+	{
+		if (t && data_get_int(txn, "table", 0) == t->id &&
+		    data_is(txn, "kind", meta_txn_kind_name(META_TXN_ALTER)) &&
+		    clock_real_ms() - data_get_int(txn, "ts", 0) < PAUSE_MS)
+			return true;
+	}
+	return false;
+}
+
+bool meta_loads_running(struct meta *m, int64_t table)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	META_EACH_TXN(txn, &m->state)
+	{
+		if (data_get_int(txn, "table", 0) == table && *data_text(txn, "worker"))
+			return true;
+	}
+	return false;
+}
+
 struct walk {
 	struct map *gone;  /* names */
 	struct map *begun; /* groups in which one has been passed -> the write of all those */

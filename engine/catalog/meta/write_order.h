@@ -26,4 +26,8 @@ int meta_write_lock(struct meta *m, struct meta_txn_part *parts, size_t n, struc
 /* Whether a lock or a pin is still ahead of one of the parts. */
 bool meta_write_waits(struct meta *m, const struct meta_txn_part *parts, size_t n);
 
+/* These take the lock too. For the first seconds of a META_TXN_ALTER, the table admits no new load on a worker. */
+bool meta_loads_paused(struct meta *m, const char *db, const char *table);
+bool meta_loads_running(struct meta *m, int64_t table);
+
 #endif

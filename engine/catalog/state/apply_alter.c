@@ -151,11 +151,10 @@ static int convert(struct alter *a, const json_t *old, json_t *column, const cha
 	for (const json_t *c = old; (c = data_get(c, "past.0.of.0"));)
 		depth++;
 	if (depth >= CONVERSIONS_MAX)
-		return err_set(
-			a->err, SQL_ERR(1064),
-			"A column can be changed to JSON at most %d times; copy the rows to a "
-			"new table",
-			CONVERSIONS_MAX);
+		return err_set(a->err, SQL_ERR(1064),
+		               "A column can be converted at most %d times; copy the rows to a "
+		               "new table",
+		               CONVERSIONS_MAX);
 	json_t *source = as_it_was(old);
 	(void)json_object_set(source, "past", json_object_get(old, "past"));
 	(void)json_object_del(column, "past");

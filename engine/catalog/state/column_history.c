@@ -1,7 +1,7 @@
 /* Schema changes do not rewrite rowsets, so a column records its earlier names and types. meta_column's past is [{before, name,
  * type}…], oldest first, each valid until schema `before`. Without a name the column did not exist: its value is the string `fill`
  * (absent: NULL), or `sql` computed from the columns `of`: [{name, type, past?}…].
- * From feature level 15 that is also how a column is converted to JSON: `of` is then the column as it was.
+ * From feature level 15 that is also how a column is converted to JSON, a date or a decimal: `of` is then the column as it was.
  * From feature level 14, `sketch` names the binary sketch that the column was until then; it is converted through its array form. */
 #include "engine/catalog/state/meta.h"
 #include "lib/data/json.h"

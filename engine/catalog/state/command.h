@@ -3,6 +3,7 @@
  * A command is a JSON object in the log; applying it is deterministic: ids and times come from the payload or from
  * the state, never from the clock or a generator inside apply. An apply that must refuse (the table exists) leaves
  * the state as it was and gives the same refusal on every replica and at every replay.
+ * Any payload may have the fields of guard.h.
  * Adding a command: one row here, one function meta_apply_<name> in meta/apply_*.c, one test. */
 #ifndef ROOST_ENGINE_META_COMMAND_H
 #define ROOST_ENGINE_META_COMMAND_H

@@ -110,6 +110,20 @@ static bool may_load(struct front *f, struct http_req *r, json_t *j, char user[M
 	return false;
 }
 
+/* -EBUSY makes the worker ask again. The pause of an ALTER TABLE may have begun just before the transaction, unaware of it. */
+static int begin_unless_paused(struct meta *m, const struct meta_txn_request *rq,
+                               struct meta_txn_begun *ret, struct err *err)
+{
+	static const char why[] = "the table is being altered";
+	if (!meta_loads_paused(m, rq->db, rq->table)) {
+		int rc = meta_txn_begin(m, rq, ret, err);
+		if (rc != 0 || !meta_loads_paused(m, rq->db, rq->table))
+			return rc;
+		(void)meta_txn_abort(m, ret->txn, why, err);
+	}
+	return err_set(err, -EBUSY, "%s", why);
+}
+
 void front_load_begin(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
@@ -141,14 +155,14 @@ void front_load_begin(void *arg, struct http_req *r)
 		front_answer(r, 200, TAKE_PTR(answer));
 		return;
 	}
-	_cleanup_meta_txn_ struct meta_txn_begun b;
-	int rc = meta_txn_begin(f->config.meta, &rq, &b, &err);
+	_cleanup_meta_txn_ struct meta_txn_begun b = { 0 };
+	int rc = begin_unless_paused(f->config.meta, &rq, &b, &err);
 	if (rc == 0 && (rc = meta_give_ids(f->config.meta, b.table, b.columns,
 	                                   data_get_int(j, "bytes", 0), &err)) < 0) {
 		struct err ignored = ERR_INIT;
 		(void)meta_txn_abort(f->config.meta, b.txn, err.msg, &ignored);
 	}
-	if (rc != META_TXN_LABEL_EXISTS)
+	if (rc != META_TXN_LABEL_EXISTS && rc != -EBUSY)
 		audit_load(f, j, rc < 0 ? rq.label : b.label, rc);
 	if (rc < 0)
 		refuse_err(r, &err);

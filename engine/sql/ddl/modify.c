@@ -9,13 +9,10 @@
 #include "engine/sql/ddl/definition.h"
 #include "engine/sql/ddl/sketch_column.h"
 #include "engine/sql/query/expression.h"
-#include "engine/sql/query/probe.h"
-#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/types/names.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
-
-#define ROWS "__roost_stored"
 
 enum { SCALAR_TEXT_MAX = 41 };
 
@@ -50,7 +47,7 @@ static bool holds(const struct xchg_column *from, const char *from_name,
 {
 	int digits = integer_digits(from_name), room = integer_digits(to_name);
 	if (to->type == XCHG_VARCHAR)
-		return from->type != XCHG_BLOB && types_parse(from_name).kind != TYPES_DECIMAL256;
+		return from->type != XCHG_BLOB;
 	if (to->type == XCHG_DOUBLE)
 		return digits || from->type == XCHG_FLOAT || from->type == XCHG_DECIMAL;
 	if (to->type == XCHG_FLOAT)
@@ -65,16 +62,27 @@ static bool holds(const struct xchg_column *from, const char *from_name,
 	return digits && digits <= room;
 }
 
-/* The strings that Roost's CAST and the executor's read alike. */
-static const char *pattern_of(const struct xchg_column *to, const char *to_name)
+#define BLANKS "[ ]*"
+#define DAY "([0-9]{2}|[0-9]{4})[-/][0-9]{1,2}[-/][0-9]{1,2}"
+#define PACKED_DAY "[0-9]{6}|[0-9]{8}"
+#define ISO_DAY "[0-9]{4}-[0-9]{2}-[0-9]{2}"
+#define TIME "[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?"
+
+/* The strings that convert without losing a digit, malloc'd; NULL: none do. Without an expression, the executor's cast must read
+ * them as Roost's CAST does. */
+static char *pattern_of(struct types_type to, bool by_expression)
 {
-	if (to->type == XCHG_DATE)
-		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}$";
-	if (to->type == XCHG_TIMESTAMP)
-		return "^[0-9]{4}-[0-9]{2}-[0-9]{2}( [0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?)?$";
-	if (to->type == XCHG_DOUBLE || to->type == XCHG_FLOAT)
-		return "^[+-]?[0-9]{1,30}([.][0-9]{1,30})?$";
-	return integer_digits(to_name) > 1 ? "^[+-]?[0-9]{1,38}$" : NULL;
+	if (to.kind == TYPES_DATE)
+		return xstrdup(by_expression ? "(" DAY ")( 00:00:00)?|" PACKED_DAY : ISO_DAY);
+	if (to.kind == TYPES_DATETIME)
+		return xstrdup(by_expression ? "(" DAY ")([ T]" TIME ")?|" PACKED_DAY
+		                             : ISO_DAY "( " TIME ")?");
+	if (to.kind == TYPES_DOUBLE || to.kind == TYPES_FLOAT)
+		return xstrdup("[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([eE][+-]?[0-9]{1,3})?");
+	if (types_is_decimal(to))
+		return xasprintf("[+-]?[0-9]*([.][0-9]{0,%d}0*)?", (int)to.scale);
+	return types_is_integer(to) && to.kind != TYPES_BOOLEAN ? xstrdup("[+-]?[0-9]{1,39}")
+	                                                        : NULL;
 }
 
 static int refuse(const struct modify *m)
@@ -85,27 +93,68 @@ static int refuse(const struct modify *m)
 
 static int check_cast(struct modify *m)
 {
-	(void)buf_addf(&m->misfit, "CAST(%s AS %s) IS NULL", m->name, m->declared);
+	(void)buf_addf(&m->misfit, "%sCAST(%s AS %s) IS NULL", m->misfit.len ? " OR " : "", m->name,
+	               m->declared);
 	return 0;
 }
 
-/* JSON is stored as text of one form, so older files are read through a CAST (catalog/state/column_history.c). */
-static int change_to_json(struct modify *m)
+static int need_expressions(const struct modify *m)
 {
-	if (!meta_level_reached(m->s->server->meta, META_LEVEL_15))
-		return err_set(m->err, SQL_ERR(1064),
-		               "Can not change column '%.200s' to JSON before feature level 15",
-		               m->old->name);
+	if (meta_level_reached(m->s->server->meta, META_LEVEL_15))
+		return 0;
+	return err_set(m->err, SQL_ERR(1064),
+	               "Can not change column '%.200s' to %.100s before feature level 15",
+	               m->old->name, m->declared);
+}
+
+/* Where the executor's cast differs, older files are read through Roost's CAST (catalog/state/column_history.c). */
+static int change_by_expression(struct modify *m)
+{
+	if (need_expressions(m) < 0)
+		return m->err->code;
 	if (types_sketch_named(m->old->declared))
 		return refuse(m);
+	bool from_json = types_kind_declared(m->old->declared) == TYPES_JSON; /* read as its text */
 	_cleanup_json_ json_t *expression = json_pack("{s:s}", "text", m->name),
-			      *columns =
-				      json_pack("[{s:s, s:s, s:s}]", "name", m->old->name, "type",
-	                                        m->old->type, "declared", m->old->declared);
+			      *columns = json_pack("[{s:s, s:s, s:s}]", "name", m->old->name,
+	                                           "type", m->old->type, "declared",
+	                                           from_json ? "string" : m->old->declared);
 	if (sql_expression_compile(m->s, columns, m->declared, expression, m->err) < 0)
 		return refuse(m);
 	json_object_set(m->step, "using", json_object_get(expression, "sql"));
 	return check_cast(m);
+}
+
+static void check_length(struct modify *m, int64_t most)
+{
+	(void)buf_addf(&m->misfit, "length(CAST(%s AS STRING)) > %lld", m->name, (long long)most);
+}
+
+static int change_from_text(struct modify *m)
+{
+	const struct types_type to = types_parse(m->type);
+	bool by_expression =
+		types_is_decimal(to) ||
+		(types_is_time(to) && meta_level_reached(m->s->server->meta, META_LEVEL_15));
+	autofree char *pattern = pattern_of(to, by_expression);
+	if (!pattern)
+		return refuse(m);
+	if (to.kind == TYPES_FLOAT)
+		sql_warn(m->s, 1265,
+		         "Column '%.200s' keeps only about 7 digits as FLOAT; DECIMAL is exact",
+		         m->old->name);
+	(void)buf_addf(&m->misfit, "NOT %s REGEXP '^" BLANKS "(%s)" BLANKS "$'", m->name, pattern);
+	return by_expression ? change_by_expression(m) : check_cast(m);
+}
+
+/* From or to a DECIMAL of more than 38 digits. */
+static int change_wide_decimal(struct modify *m, struct types_type from, struct types_type to)
+{
+	if (xchg_text_max(m->declared))
+		check_length(m, xchg_text_max(m->declared));
+	bool widens = types_is_decimal(from) && types_is_decimal(to) && to.scale >= from.scale &&
+	              to.precision - to.scale >= from.precision - from.scale;
+	return widens || to.kind == TYPES_VARCHAR ? change_by_expression(m) : refuse(m);
 }
 
 static int change_type(struct modify *m)
@@ -120,30 +169,37 @@ static int change_type(struct modify *m)
 	    (from.type == XCHG_VARCHAR || to.type == XCHG_VARCHAR))
 		return err_set(m->err, SQL_ERR(1064), "Can not change %s to %s in a %s column",
 		               old->declared, m->declared, old->aggregate);
+	const struct types_type have = types_parse(old->type), want = types_parse(m->type);
 	if (types_kind_declared(m->declared) == TYPES_JSON)
-		return change_to_json(m);
+		return change_by_expression(m);
+	if (have.kind == TYPES_VARCHAR)
+		return change_from_text(m);
+	if (have.kind == TYPES_INT && want.kind == TYPES_DATE &&
+	    (!old->aggregate || strstr(old->aggregate, "REPLACE")))
+		return change_by_expression(m);
+	if (have.kind == TYPES_DECIMAL256 || want.kind == TYPES_DECIMAL256)
+		return change_wide_decimal(m, have, want);
 	if (to.type == XCHG_VARCHAR && most && (from.type == XCHG_NESTED || most < SCALAR_TEXT_MAX))
-		(void)buf_addf(&m->misfit, "length(CAST(%s AS STRING)) > %lld", m->name,
-		               (long long)most);
+		check_length(m, most);
 	if (holds(&from, old->type, &to, m->type))
 		return 0;
 	/* At the greatest precision, more places leave fewer digits before the point. */
 	if ((str_eqs(str_of(old->aggregate), "SUM") || to.precision == TYPES_DECIMAL_MAX) &&
 	    from.type == XCHG_DECIMAL && to.type == XCHG_DECIMAL && to.scale >= from.scale)
 		return check_cast(m);
-	const char *pattern = from.type == XCHG_VARCHAR ? pattern_of(&to, m->type) : NULL;
-	if (!pattern)
-		return refuse(m);
-	(void)buf_addf(&m->misfit, "NOT %s REGEXP '%s' OR ", m->name, pattern);
-	return check_cast(m);
+	return refuse(m);
 }
 
 /* Both types are stored alike, but the new one may allow fewer values. */
-static int change_declared(const struct modify *m)
+static int change_declared(struct modify *m)
 {
 	int64_t before = xchg_text_max(m->old->declared), now = xchg_text_max(m->declared);
 	autofree char *from = types_marked(m->type, m->old->declared),
 		      *to = types_marked(m->type, m->declared);
+	if (now && types_kind_declared(m->old->declared) == TYPES_JSON) {
+		check_length(m, now);
+		return change_by_expression(m);
+	}
 	if (now && (!before || now < before))
 		return err_set(m->err, SQL_ERR(1064),
 		               "Cannot shorten string length: %s to %s in column '%.200s'",
@@ -260,63 +316,4 @@ int sql_modify_complete(struct sql_session *s, const struct meta_table *t, json_
 		                                                     m.name, buf_cstr(&m.misfit))));
 	buf_free(&m.misfit);
 	return rc < 0 ? rc : check_default(&m);
-}
-
-/* == stored rows ============================================================================================= */
-/* JSON is read as the text that the executor will convert. *merged false: with overwritten rows and tombstones. */
-static struct plan_table *stored_rows(const struct meta_table *t, const void *merged)
-{
-	struct meta_table rows = *t;
-	bool all = !*(const bool *)merged;
-	rows.keys_type = all ? (char *)"DUPLICATE" : rows.keys_type;
-	struct plan_table *copy = plan_table_copy(&rows);
-	copy->derives = all;
-	for (size_t i = 0; all && i < copy->n_tablets; i++)
-		for (size_t k = 0; k < copy->tablets[i].rowsets.n; k++)
-			copy->tablets[i].rowsets.v[k].deletes = false;
-	for (size_t i = 0; all && i < copy->n_objects; i++)
-		copy->objects[i].deletes = false;
-	for (size_t i = 0; i < copy->n_columns; i++)
-		if (types_kind_declared(t->columns[i].declared) == TYPES_JSON)
-			free(TAKE_PTR(copy->columns[i].own));
-	sql_subset_skip_empty(copy);
-	return copy;
-}
-
-static int find_misfit(struct sql_session *s, const struct meta_table *t, const json_t *check,
-                       bool merged, struct err *err)
-{
-	const struct sql_source sources[] = { { ROWS, t->id, stored_rows, &merged }, { 0 } };
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	autofree char *value = NULL;
-	sql_add_name(&text, "SELECT left(CAST(", data_text(check, "column"));
-	sql_add_name(&text, " AS STRING), 64) FROM default_catalog.", t->db);
-	(void)buf_addf(&text, "." ROWS " WHERE %s LIMIT 1", data_text(check, "condition"));
-	struct sql_query_context cx = sql_session_write_context(s);
-	cx.modes = 0;
-	s->changes_db = t->db;
-	s->changes_table = ROWS;
-	int rc = sql_probe_text(&cx,
-	                        &(struct sql_probe){ .text = buf_str(&text), .sources = sources },
-	                        &value, err);
-	s->changes_db = s->changes_table = NULL;
-	if (rc < 0 || !value)
-		return rc;
-	rc = err_set(err, SQL_ERR(1292),
-	             "Cannot change column '%.200s' to %.100s: the value '%s' does not convert; %s",
-	             data_text(check, "column"), data_text(check, "type"), value,
-	             merged ? "update or delete such rows first"
-	                    : "its row has been overwritten, so run ALTER TABLE ... COMPACT first");
-	return merged ? rc : SQL_MODIFY_OVERWRITTEN;
-}
-
-int sql_modify_check(struct sql_session *s, const struct meta_table *t, const json_t *checks,
-                     struct err *err)
-{
-	int rc = json_array_size(checks) ? sql_may_read(s, t->db, t->name, err) : 0;
-	DATA_EACH(check, checks)
-		rc = rc ? rc : find_misfit(s, t, check, true, err);
-	DATA_EACH(check, strcmp(t->keys_type, "DUPLICATE") != 0 ? checks : NULL)
-		rc = rc ? rc : find_misfit(s, t, check, false, err);
-	return rc;
 }

@@ -1,4 +1,4 @@
-/* ALTER TABLE … MODIFY COLUMN: what the column keeps, which type may become which, and the check of the stored rows.
+/* ALTER TABLE … MODIFY COLUMN: what the column keeps, and which type may become which.
  * Thread: the session's, without the catalog's lock. */
 #ifndef ROOST_ENGINE_SQL_DDL_MODIFY_H
 #define ROOST_ENGINE_SQL_DDL_MODIFY_H
@@ -10,11 +10,5 @@
  * the condition is true for those that do not. */
 int sql_modify_complete(struct sql_session *s, const struct meta_table *t, json_t *step,
                         json_t *checks, struct err *err);
-
-enum { SQL_MODIFY_OVERWRITTEN = 1 };
-/* Error 1292 names a value that fails a check. SQL_MODIFY_OVERWRITTEN, with the same message: only rows fail that have been
- * overwritten or deleted, and that a compaction would remove. */
-int sql_modify_check(struct sql_session *s, const struct meta_table *t, const json_t *checks,
-                     struct err *err);
 
 #endif

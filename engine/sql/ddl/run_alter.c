@@ -3,7 +3,6 @@
 
 #include "engine/common/exec/exec.h"
 #include "engine/catalog/meta/txn.h"
-#include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/ddl/fields.h"
 #include "engine/sql/ddl/indexes.h"
@@ -30,10 +29,11 @@
 #include "engine/common/types/names.h"
 #include "engine/sql/session/binding.h"
 #include "engine/catalog/state/guard.h"
+#include "engine/sql/ddl/row_check.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-enum { TRIES = 10 };
+enum { TRIES = 50, TRIES_WITH_SCAN = 10 };
 
 struct alter {
 	struct sql_session *s;
@@ -41,6 +41,8 @@ struct alter {
 	struct sql_sink *sink; /* the client's, asked whether it still waits */
 	json_t *steps;
 	int64_t replicas; /* 0: as before */
+	struct sql_row_check rows;
+	bool scans; /* each attempt reads the whole table */
 	struct err *err;
 };
 
@@ -185,28 +187,6 @@ static int copy_table(struct alter *a, struct meta_table **ret)
 	return 0;
 }
 
-/* ERROR_IF_OVERFLOW: evaluates a new generated column over the stored rows, unless it reads a column that the statement adds. */
-static int check_overflow(struct alter *a, const json_t *step)
-{
-	const char *expression = data_get_str(step, "column.generated.text");
-	if (!expression || !(sql_session_context(a->s).modes & SQL_MODE_ERROR_IF_OVERFLOW))
-		return 0;
-	DATA_EACH(other, a->steps)
-		if (data_has(
-			    data_get(step, "column.generated.of"),
-			    data_text(other, data_is(other, "do", "add") ? "column.name" : "to"))) {
-			sql_warn(a->s, 1105, "New or renamed inputs are not checked for overflow");
-			return 0;
-		}
-	int64_t rows = 0;
-	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
-	(void)buf_addf(&text, "SELECT count(CAST((%s) AS %s))", expression,
-	               data_text(step, "column.declared"));
-	sql_add_name(&text, " FROM default_catalog.", a->db);
-	sql_add_name(&text, ".", a->name);
-	return sql_run_count(a->s, buf_str(&text), a->sink, &rows, a->err);
-}
-
 static bool names_auto_increment(const json_t *step)
 {
 	return data_is(step, "do", "modify") && data_get_bool(step, "names_default", false) &&
@@ -300,19 +280,22 @@ static int submit(struct alter *a, const char *comment)
 		rc = complete_step(a, t, steps, i, checks);
 	if (rc == 0 && p)
 		rc = sql_definition_alter(a->s, t, p, a->err);
-	if (rc == 0)
-		rc = sql_modify_check(a->s, t, checks, a->err);
+	if (rc == 0 && p)
+		rc = sql_row_check_run(&a->rows, t, p, checks, a->err);
 	bool starts_counter = false;
 	DATA_EACH(step, rc == 0 ? steps : NULL) {
 		const struct meta_column *old =
 			meta_table_column(t, data_text(step, "column.name"));
 		starts_counter |= names_auto_increment(step) && old && !meta_column_is_auto(old);
+		a->scans |= names_auto_increment(step);
 		if (rc == 0 && names_auto_increment(step))
 			rc = sql_skip_stored_ids(a->s, a->db, a->name,
 			                         data_text(step, "column.name"), a->sink, a->err);
 	}
 	if (rc == 0 && starts_counter)
 		rc = meta_check_no_open_writes(a->s->server->meta, t, a->err);
+	else if (rc == 0 && json_array_size(checks))
+		rc = sql_row_check_settle(&a->rows, t, a->err);
 	if (rc)
 		return rc;
 	if (sql_binding_verify(a->s->binding, a->s->server->meta, a->err) < 0)
@@ -327,8 +310,6 @@ static int alter(struct alter *a, const char *comment)
 {
 	int rc = compile_steps(a);
 	DATA_EACH(step, a->steps) {
-		if (rc == 0)
-			rc = check_overflow(a, step);
 		if (rc == 0 && data_is(step, "do", "add"))
 			rc = complete_add(a, step);
 		else if (rc == 0 && data_is(step, "do", "set") && !json_object_get(step, "order") &&
@@ -336,18 +317,26 @@ static int alter(struct alter *a, const char *comment)
 			rc = complete_set(a, json_object_get(step, "properties"));
 	}
 	bool compacted = false;
-	for (int tries = 1; rc == 0; tries++) {
+	size_t warnings = json_array_size(a->s->warnings);
+	a->rows.s = a->s;
+	for (int tries = 1; rc == 0;) {
+		while (json_array_size(a->s->warnings) > warnings) /* each attempt repeats them */
+			json_array_remove(a->s->warnings, warnings);
 		rc = submit(a, comment);
-		if (rc == SQL_MODIFY_OVERWRITTEN && !compacted) {
+		if (rc == SQL_ROW_CHECK_OVERWRITTEN && !compacted) {
 			compacted = true;
+			sql_row_check_clear(&a->rows);
 			rc = sql_compact(a->s, a->db, a->name, &(uint64_t){ 0 }, a->err);
-		} else if (rc == SQL_ERR(1213) && tries < TRIES) {
-			rc = 0;
+		} else if (rc == SQL_ROW_CHECK_AGAIN ||
+		           (rc == SQL_ERR(1213) &&
+		            tries++ < (a->scans ? TRIES_WITH_SCAN : TRIES))) {
+			rc = sql_binding_verify(a->s->binding, a->s->server->meta, a->err);
 		} else {
 			break;
 		}
 	}
-	return rc == SQL_MODIFY_OVERWRITTEN ? SQL_ERR(1292) : rc;
+	sql_row_check_clear(&a->rows);
+	return rc == SQL_ROW_CHECK_OVERWRITTEN ? SQL_ERR(1292) : rc;
 }
 
 static int alter_materialized(struct sql_session *s, const struct sql_statement *st, const char *db,

@@ -41,6 +41,7 @@ struct sql_session {
 	atomic_bool pending; /* it waits in the queue */
 	/* sql_infoschema_rewrite(), set by the dispatcher: those tables are built in a higher module than queries. */
 	int (*system_tables)(struct sql_session *s, const char *db, json_t *query, struct err *err);
+	int64_t cn_began_ms, cn_ended_ms; /* of its last query of CNs, for the scaler; 0: none */
 	int64_t last_insert_id;
 	struct sql_txn txn;
 	int next_access;  /* enum sql_access, of SET TRANSACTION */

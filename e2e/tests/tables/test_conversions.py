@@ -1,0 +1,132 @@
+"""ALTER TABLE that checks the stored rows: type changes and generated columns, alone and beside loads."""
+
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+from faults_fixture import KINDS, Faulty, rounds
+
+WIDE = "1234567890" * 4
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1, cn=1) as e:
+        e.sql("CREATE DATABASE d")
+        yield e
+
+
+@pytest.fixture
+def sql(engine):
+    with engine.connect(database="d", conv=pymysql.converters.encoders) as link, link.cursor() as cursor:
+        def run(statement):
+            cursor.execute(statement)
+            return [row[-1] for row in cursor.fetchall()]
+
+        yield run
+        run("DROP TABLE t FORCE")
+
+
+def refusal(sql, change):
+    before = sql("SHOW CREATE TABLE t")
+    with pytest.raises(pymysql.MySQLError) as error:
+        sql(f"ALTER TABLE t {change}")
+    assert error.value.args[0] == 1292, error.value
+    assert sql("SHOW CREATE TABLE t") == before
+    return error.value.args[1]
+
+
+@pytest.mark.parametrize(("old", "new", "good", "bad"), [
+    ("STRING", "DECIMAL(10, 2)", {"16777217.25": "16777217.25", " -.5 ": "-0.50", "+007.1000": "7.10", "3.": "3.00"},
+     ["1.005", "123456789", "", ".", "-", "1,5"]),
+    ("STRING", "DECIMAL(50, 1)", {WIDE: WIDE + ".0", "-1.5": "-1.5"}, [WIDE * 2, "x"]),
+    ("STRING", "INT", {" 12 ": "12", "+3": "3"}, ["1.5", "2147483648"]),
+    ("STRING", "LARGEINT", {str(2**127 - 1): str(2**127 - 1), str(-2**127): str(-2**127)}, [str(2**127)]),
+    ("STRING", "DOUBLE", {"1.5e3": "1500", " .25 ": "0.25", "+5.": "5", "1e-999": "0"}, ["1e999", "nan"]),
+    ("STRING", "FLOAT", {"-2.5E1": "-25"}, ["1e39"]),
+    ("STRING", "DATE", dict.fromkeys(("2024-02-29", "24-02-29", "20240229", "240229", "2024/2/29", "24/02/29"), "2024-02-29"),
+     ["2023-02-29", "2024-02-29 10:00:00"]),
+    ("STRING", "DATETIME", {"2024-02-29T10:00:01": "2024-02-29 10:00:01"}, ["2024-02-29 25:00:00"]),
+    ("INT", "DATE", {"20240229": "2024-02-29"}, ["20241301"]),
+    ("DECIMAL(9, 2)", "DECIMAL(50, 3)", {"-1.25": "-1.250"}, []),
+    ("DECIMAL(45, 1)", "DECIMAL(60, 2)", {WIDE: WIDE + ".00"}, []),
+    ("DECIMAL(45, 1)", "VARCHAR(10)", {"-1.5": "-1.5"}, [WIDE + ".0"]),
+    ("JSON", "VARCHAR(8)", {"[1, 2]": "[1, 2]", '"a"': '"a"'}, ["[1, 2, 3, 4]"])])
+def test_values(sql, old, new, good, bad):
+    sql(f"CREATE TABLE t (k INT, was {old}) DUPLICATE KEY (k) {KINDS['local']}")
+    sql("INSERT INTO t VALUES (-1, NULL), " + ", ".join(f"({k}, '{text}')" for k, text in enumerate(good)))
+    sql("ALTER TABLE t RENAME COLUMN was TO v")
+    for text in bad:
+        sql(f"INSERT INTO t VALUES (99, '{text}'), (99, NULL)")
+        message = refusal(sql, f"MODIFY COLUMN v {new}")
+        assert "column 'v'" in message
+        assert f"'{text[:64]}'" in message
+        sql("DELETE FROM t WHERE k = 99 AND v IS NOT NULL")
+    sql(f"ALTER TABLE t MODIFY COLUMN v {new}")
+    for _ in range(2):
+        assert sql("SELECT v FROM t WHERE k < 99 ORDER BY k") == [None, *good.values()]
+        assert "0" in sql(f"SELECT k FROM t WHERE v = CAST('{next(iter(good.values()))}' AS {new})")
+        sql("ALTER TABLE t COMPACT")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("keys", ["DUPLICATE", "PRIMARY"])
+def test_a_generated_column_that_fails(sql, keys, kind):
+    sql(f"CREATE TABLE t (k INT, a DECIMAL(38, 18), rate DECIMAL(38, 18)) {keys} KEY (k) {KINDS[kind]}")
+    sql("INSERT INTO t VALUES (1, 2, 1.5), (2, 7000, 1.5), (3, NULL, 1)")
+    change = "RENAME COLUMN a TO amount, ADD COLUMN converted DECIMAL(18, 2) AS amount * rate"
+    assert "column 'converted' for amount = 7000" in refusal(sql, change)
+    sql("UPDATE t SET a = 4 WHERE k = 2")
+    sql(f"ALTER TABLE t {change}")
+    assert sql("SELECT * FROM t ORDER BY k") == ["3.00", "6.00", None]
+    assert "column 'converted'" in refusal(sql, "MODIFY COLUMN converted DECIMAL(18, 2) AS (amount + 7000) * rate")
+
+
+def test_a_generated_column_leaves_partitions_recoverable(sql):
+    sql("CREATE TABLE t (k INT NOT NULL) PARTITION BY (k)")
+    sql("INSERT INTO t VALUES (1), (2)")
+    sql("ALTER TABLE t DROP PARTITION p1")
+    sql("ALTER TABLE t ADD COLUMN twice INT AS 2 * k")
+    sql("RECOVER PARTITION p1 FROM t")
+    assert sql("SELECT twice FROM t ORDER BY k") == ["2", "4"]
+
+
+@pytest.mark.parametrize(("keys", "kind"), [("DUPLICATE", "local"), ("PRIMARY", "bucket")])
+def test_beside_loads(engine, sql, keys, kind):
+    n, done, loaded = rounds(200_000, 5_000_000), threading.Event(), []
+    sql(f"CREATE TABLE t (k INT, v STRING) {keys} KEY (k) {KINDS[kind]}")
+    sql(f"INSERT INTO t SELECT -x, '1' FROM TABLE(generate_series(1, {n})) s(x)")
+
+    def feed(k):
+        while not done.is_set():
+            k += 2
+            loaded.append(engine.stream_load("d", "t", f"{k}\t1", columns="k, v")["Message"])
+
+    with ThreadPoolExecutor(2) as pool:
+        feeders = [pool.submit(feed, k) for k in range(2)]
+        try:
+            for change in ("MODIFY COLUMN v BIGINT", "ADD COLUMN twice BIGINT AS 2 * v"):
+                engine.wait("loads", lambda before=len(loaded): len(loaded) > before + 1)  # noqa: B008 (the count before the wait)
+                sql(f"ALTER TABLE t {change}")
+        finally:
+            done.set()
+    assert [feeder.result() for feeder in feeders] == [None, None]
+    assert set(loaded) == {"OK"}
+    assert sql("SELECT sum(twice) FROM t") == [str(2 * (n + len(loaded)))]
+
+
+def test_a_load_that_commits_during_the_check_is_checked(engine, sql):
+    sql(f"CREATE TABLE t (k INT, v STRING) DUPLICATE KEY (k) {KINDS['local']}")
+    sql("INSERT INTO t VALUES (1, '1')")
+
+    def body():
+        yield b"2\tlate\n"
+        engine.wait("the pause", lambda: any("alter" in row for row in engine.sql("SHOW TRANSACTIONS")))
+
+    with ThreadPoolExecutor(1) as pool:
+        load = pool.submit(engine.stream_load, "d", "t", body(), label="late")
+        engine.wait("the load", lambda: any("late" in row for row in engine.sql("SHOW TRANSACTIONS")))
+        assert "'late'" in refusal(sql, "MODIFY COLUMN v INT")
+    assert load.result()["Message"] == "OK"
+    assert not any("alter" in row for row in engine.sql("SHOW TRANSACTIONS"))
