@@ -132,7 +132,7 @@ $(O)/croaring.o: $(ROARING)/roaring.c
 	@$(CCACHE) $(CC) -std=gnu17 -O2 -DNDEBUG -D_FORTIFY_SOURCE=2 -fPIE -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION) $(TARGET_FLAGS) -c -o $@ $<
 
 # The loops over pages must be vectorized.
-$(O)/engine/common/segment/%.o $(O)/engine/executor/functions/overloads.o $(O)/engine/executor/scan/%.o $(O)/engine/executor/preagg/%.o $(O)/engine/executor/memtable/%.o: private CFLAGS_ALL += $(if $(SAN),,-O3)
+$(O)/engine/common/segment/%.o $(O)/engine/common/parquet/%.o $(O)/engine/executor/functions/overloads.o $(O)/engine/executor/scan/%.o $(O)/engine/executor/preagg/%.o $(O)/engine/executor/memtable/%.o: private CFLAGS_ALL += $(if $(SAN),,-O3)
 
 # Templates are embedded with .incbin, which -MMD does not see.
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)

@@ -36,7 +36,7 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf level types formats exchange arrow rowset segment colstats s3 jdbc exec import"),
+    "common": ("", "conf level types formats exchange arrow rowset segment parquet colstats s3 jdbc exec import"),
     "executor": ("common", "types functions scan preagg memtable db task lake input output load process"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),
@@ -56,6 +56,7 @@ NARROW = {
     "engine/common/exchange": ["lib/base", "engine/common/types"],
     "engine/common/rowset": LIB[:2] + ["engine/common"],
     "engine/common/segment": LIB[:2] + ["engine/common/types", "engine/common/exchange"],
+    "engine/common/parquet": LIB[:2] + [f"engine/common/{module}" for module in ("types", "formats", "exchange", "segment")],
     "engine/common/s3": LIB[:3] + ["engine/common/conf"],
     "engine/common/jdbc": LIB[:3] + ["lib/mysql"],
     "engine/catalog/raft": ["lib/base"],
@@ -91,7 +92,7 @@ PREFIXES = {
     "lib/kube": "kube_",
     "lib/mysql": "mysqlc_",
     "engine/common/exchange": "xchg_",
-    "engine/common/formats": "avro_ bytes_ calendar_ csv_ datum_ debezium_ deletion_ field_ lines_ literal_ logical_ "
+    "engine/common/formats": "avro_ bytes_ calendar_ compact_ csv_ datum_ debezium_ deletion_ field_ lines_ literal_ logical_ "
                              "orc_ parquet_ records_ serde_ thrift_ typed_",
     "engine/executor": "duck_",
     "engine/executor/scan": "scan_",

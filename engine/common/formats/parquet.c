@@ -7,7 +7,7 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "engine/common/formats/bytes.h"
+#include "engine/common/formats/compact.h"
 #include "engine/common/formats/field.h"
 #include "engine/common/types/names.h"
 #include "lib/base/mem.h"
@@ -16,124 +16,6 @@
 
 /* Writers before parquet-mr 1.2.9 leave the dictionary's header out of a chunk's size: every reader reads on. */
 enum { SLACK = 128, DEPTH_MAX = 32 };
-
-/* Types of Thrift's compact protocol. */
-enum {
-	T_TRUE = 1,
-	T_FALSE,
-	T_BYTE,
-	T_I16,
-	T_I32,
-	T_I64,
-	T_DOUBLE,
-	T_BINARY,
-	T_LIST,
-	T_SET,
-	T_MAP,
-	T_STRUCT,
-	T_UUID
-};
-
-static struct str text(struct bytes *in)
-{
-	return bytes_take(in, bytes_varint(in));
-}
-
-/* false at the end of the struct. *id: of the field before, 0 at first. */
-static bool field(struct bytes *in, int64_t *id, int *type)
-{
-	uint8_t head = bytes_one(in);
-	*type = head & 15;
-	if (in->bad || *type == 0)
-		return false;
-	*id = head >> 4 ? *id + (head >> 4) : (int16_t)bytes_zigzag(in);
-	return !in->bad;
-}
-
-/* How many elements follow; each takes a byte at least, so a count is never larger than what is left. */
-static uint64_t list(struct bytes *in, int *type)
-{
-	uint8_t head = bytes_one(in);
-	uint64_t n = head >> 4;
-	*type = head & 15;
-	if (n == 15)
-		n = bytes_varint(in);
-	return n > bytes_left(in) ? bytes_fail(in) : n;
-}
-
-static void skip(struct bytes *in, int type, bool element, int depth);
-
-static void skip_many(struct bytes *in, uint64_t n, int key, int value, int depth)
-{
-	for (uint64_t i = 0; i < n && !in->bad; i++) {
-		if (key)
-			skip(in, key, true, depth);
-		skip(in, value, true, depth);
-	}
-}
-
-static void skip_container(struct bytes *in, int type, int depth)
-{
-	int value = 0, key = 0;
-	uint64_t n;
-	if (type == T_STRUCT) {
-		for (int64_t id = 0; field(in, &id, &value);)
-			skip(in, value, false, depth);
-		return;
-	}
-	if (type == T_MAP) {
-		n = bytes_varint(in);
-		if (n) {
-			uint8_t types = bytes_one(in);
-			key = types >> 4;
-			value = types & 15;
-		}
-		if (n > bytes_left(in))
-			n = bytes_fail(in);
-	} else {
-		n = list(in, &value);
-	}
-	skip_many(in, n, key, value, depth);
-}
-
-static void skip(struct bytes *in, int type, bool element, int depth)
-{
-	int64_t bytes = type == T_DOUBLE ? 8 : type == T_UUID ? 16 : type == T_BYTE ? 1 : 0;
-	switch (type) {
-	case T_TRUE:
-	case T_FALSE: /* a field's value is its type */
-		bytes = element;
-		break;
-	case T_BYTE:
-	case T_DOUBLE:
-	case T_UUID:
-		break;
-	case T_I16:
-	case T_I32:
-	case T_I64:
-		(void)bytes_varint(in);
-		return;
-	case T_BINARY:
-		(void)text(in);
-		return;
-	case T_LIST:
-	case T_SET:
-	case T_MAP:
-	case T_STRUCT:
-		if (depth == DEPTH_MAX)
-			(void)bytes_fail(in);
-		else
-			skip_container(in, type, depth + 1);
-		return;
-	default:
-		(void)bytes_fail(in);
-		return;
-	}
-	if (bytes > in->end - in->p)
-		(void)bytes_fail(in);
-	else
-		in->p += bytes;
-}
 
 /* == the footer ============================================================================================== */
 struct wanted {
@@ -166,22 +48,23 @@ static void add(struct wanted *w, int64_t at, int64_t bytes)
 static struct str first_name(struct bytes *in)
 {
 	int type;
-	uint64_t n = list(in, &type);
+	uint64_t n = compact_list(in, &type);
 	struct str name = { "", 0 };
-	if (n && type == T_BINARY) {
-		name = text(in);
+	if (n && type == COMPACT_BINARY) {
+		name = compact_text(in);
 		n--;
 	}
-	skip_many(in, n, 0, type, 0);
+	for (; n && !in->bad; n--)
+		compact_skip(in, type);
 	return name;
 }
 
 static void column_meta(struct bytes *in, struct chunk *c)
 {
 	int type;
-	for (int64_t id = 0; field(in, &id, &type);) {
-		bool is_number = type == T_I64 || type == T_I32;
-		if (id == 3 && type == T_LIST) {
+	for (int64_t id = 0; compact_field(in, &id, &type);) {
+		bool is_number = type == COMPACT_I64 || type == COMPACT_I32;
+		if (id == 3 && type == COMPACT_LIST) {
 			c->column = first_name(in);
 		} else if (id == 7 && is_number) {
 			c->bytes = bytes_zigzag(in);
@@ -192,7 +75,7 @@ static void column_meta(struct bytes *in, struct chunk *c)
 		} else if ((id == 14 || id == 15) && is_number) {
 			c->more[0][id - 14] = bytes_zigzag(in);
 		} else {
-			skip(in, type, false, 0);
+			compact_skip(in, type);
 		}
 	}
 }
@@ -201,14 +84,14 @@ static void column_chunk(struct bytes *in, struct wanted *w)
 {
 	struct chunk c = { .column = { "", 0 } };
 	int type;
-	for (int64_t id = 0; field(in, &id, &type);) {
-		if (id == 3 && type == T_STRUCT) {
+	for (int64_t id = 0; compact_field(in, &id, &type);) {
+		if (id == 3 && type == COMPACT_STRUCT) {
 			column_meta(in, &c);
-		} else if (id >= 4 && id <= 7 && (type == T_I64 || type == T_I32)) {
+		} else if (id >= 4 && id <= 7 && (type == COMPACT_I64 || type == COMPACT_I32)) {
 			c.more[1 + (id - 4) / 2][id % 2] = bytes_zigzag(in);
 		} else { /* 1: another file; 8, 9: encrypted */
 			c.unreadable = c.unreadable || id == 1 || id == 8 || id == 9;
-			skip(in, type, false, 0);
+			compact_skip(in, type);
 		}
 	}
 	for (size_t i = 0; i < w->n; i++) {
@@ -230,12 +113,12 @@ static void column_chunk(struct bytes *in, struct wanted *w)
 static void row_group(struct bytes *in, struct wanted *w)
 {
 	int type;
-	for (int64_t id = 0; field(in, &id, &type);) {
-		if (id != 1 || type != T_LIST) {
-			skip(in, type, false, 0);
+	for (int64_t id = 0; compact_field(in, &id, &type);) {
+		if (id != 1 || type != COMPACT_LIST) {
+			compact_skip(in, type);
 			continue;
 		}
-		uint64_t n = list(in, &type);
+		uint64_t n = compact_list(in, &type);
 		for (uint64_t i = 0; i < n && !in->bad; i++)
 			column_chunk(in, w);
 	}
@@ -244,12 +127,12 @@ static void row_group(struct bytes *in, struct wanted *w)
 static void file_meta(struct bytes *in, struct wanted *w)
 {
 	int type;
-	for (int64_t id = 0; field(in, &id, &type);) {
-		if (id != 4 || type != T_LIST) {
-			skip(in, type, false, 0);
+	for (int64_t id = 0; compact_field(in, &id, &type);) {
+		if (id != 4 || type != COMPACT_LIST) {
+			compact_skip(in, type);
 			continue;
 		}
-		uint64_t n = list(in, &type);
+		uint64_t n = compact_list(in, &type);
 		for (uint64_t i = 0; i < n && !in->bad; i++)
 			row_group(in, w);
 	}
@@ -311,7 +194,8 @@ int parquet_ranges(struct str footer, int64_t file_bytes, const char *const *col
 /* == the schema ============================================================================================== */
 enum {
 	PHYSICAL = 1,
-	REPETITION = 3,
+	LENGTH,
+	REPETITION,
 	NAME,
 	CHILDREN,
 	CONVERTED,
@@ -338,23 +222,26 @@ enum {
 
 struct writer { /* what the rest of the footer implies for all columns */
 	bool julian, julian_int96, signed_order;
+	bool detailed; /* for parquet_schema() */
 };
 
 struct element {
 	struct str name;
-	int64_t of[MEMBERS]; /* -1: absent */
-	bool local, nanos;   /* of a timestamp */
+	int64_t of[MEMBERS];       /* -1: absent */
+	bool local, millis, nanos; /* of a timestamp */
 };
 
 static void read_logical(struct bytes in, struct element *e)
 {
-	enum { ADJUSTED = 1, UNIT, NANOS };
+	enum { ADJUSTED = 1, UNIT };
+	enum { MILLIS = 1, NANOS = 3 };
 	int type;
 	e->of[LOGICAL] = 0;
-	if (!field(&in, &e->of[LOGICAL], &type) || e->of[LOGICAL] != LOGICAL_TIMESTAMP)
+	if (!compact_field(&in, &e->of[LOGICAL], &type) || e->of[LOGICAL] != LOGICAL_TIMESTAMP)
 		return;
-	for (int64_t id = 0; field(&in, &id, &type); skip(&in, type, false, 0)) {
-		e->local |= id == ADJUSTED && type == T_FALSE;
+	for (int64_t id = 0; compact_field(&in, &id, &type); compact_skip(&in, type)) {
+		e->local |= id == ADJUSTED && type == COMPACT_FALSE;
+		e->millis |= id == UNIT && bytes_left(&in) && *in.p >> 4 == MILLIS;
 		e->nanos |= id == UNIT && bytes_left(&in) && *in.p >> 4 == NANOS;
 	}
 }
@@ -363,11 +250,11 @@ static void read_property(struct bytes *in, struct writer *w)
 {
 	struct str pair[2] = { { "", 0 }, { "", 0 } };
 	int type;
-	for (int64_t id = 0; field(in, &id, &type);) {
-		if (type == T_BINARY)
-			pair[id != 1] = text(in);
+	for (int64_t id = 0; compact_field(in, &id, &type);) {
+		if (type == COMPACT_BINARY)
+			pair[id != 1] = compact_text(in);
 		else
-			skip(in, type, false, 0);
+			compact_skip(in, type);
 	}
 	bool spark = str_eqs(pair[0], "org.apache.spark.version");
 	bool both = (spark && str_starts(pair[1], "2.")) ||
@@ -382,15 +269,15 @@ static struct writer writer_of(struct bytes in)
 	enum { PROPERTIES = 5, CREATED_BY, COLUMN_ORDERS };
 	struct writer w = { .signed_order = true };
 	int type;
-	for (int64_t id = 0; field(&in, &id, &type);) {
+	for (int64_t id = 0; compact_field(&in, &id, &type);) {
 		w.signed_order &= id != COLUMN_ORDERS;
-		if (id == PROPERTIES && type == T_LIST)
-			for (uint64_t n = list(&in, &type); n && !in.bad; n--)
+		if (id == PROPERTIES && type == COMPACT_LIST)
+			for (uint64_t n = compact_list(&in, &type); n && !in.bad; n--)
 				read_property(&in, &w);
-		else if (id == CREATED_BY && type == T_BINARY)
-			w.signed_order &= !str_starts(text(&in), "DuckDB");
+		else if (id == CREATED_BY && type == COMPACT_BINARY)
+			w.signed_order &= !str_starts(compact_text(&in), "DuckDB");
 		else
-			skip(&in, type, false, 0);
+			compact_skip(&in, type);
 	}
 	return w;
 }
@@ -400,15 +287,15 @@ static struct element read_element(struct bytes *in)
 	struct element e = { .name = { "", 0 } };
 	int type;
 	memset(e.of, -1, sizeof(e.of));
-	for (int64_t id = 0; field(in, &id, &type);) {
+	for (int64_t id = 0; compact_field(in, &id, &type);) {
 		if (id == LOGICAL)
 			read_logical(*in, &e);
-		if (id == NAME && type == T_BINARY)
-			e.name = text(in);
-		else if (id > 0 && id < LOGICAL && type == T_I32)
+		if (id == NAME && type == COMPACT_BINARY)
+			e.name = compact_text(in);
+		else if (id > 0 && id < LOGICAL && type == COMPACT_I32)
 			e.of[id] = bytes_zigzag(in);
 		else
-			skip(in, type, false, 0);
+			compact_skip(in, type);
 	}
 	return e;
 }
@@ -470,18 +357,33 @@ static json_t *group(const struct element *e, json_t *kids)
 	                        three_levels ? json_incref(inside) : json_pack("[O]", item));
 }
 
-static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int depth)
+static void add_details(json_t *f, const struct element *e, int level)
+{
+	json_object_update_new(f, json_pack("{s:i, s:I, s:I, s:I, s:I, s:b}", "level", level,
+	                                    "physical", (json_int_t)e->of[PHYSICAL], "bytes",
+	                                    (json_int_t)e->of[LENGTH], "converted",
+	                                    (json_int_t)e->of[CONVERTED], "logical",
+	                                    (json_int_t)e->of[LOGICAL], "millis", e->millis));
+}
+
+static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int depth, int level)
 {
 	json_t *fields = json_array();
 	if (depth == DEPTH_MAX)
 		(void)bytes_fail(in);
 	for (; n > 0 && !in->bad; n--) {
 		struct element e = read_element(in);
+		const int own = level + (e.of[REPETITION] > 0);
 		_cleanup_json_ json_t *kids =
-			e.of[CHILDREN] > 0 ? read_fields(in, w, e.of[CHILDREN], depth + 1) : NULL;
+			e.of[CHILDREN] > 0 ? read_fields(in, w, e.of[CHILDREN], depth + 1, own)
+					   : NULL;
 		json_t *f = kids ? group(&e, kids) : leaf(&e, w);
+		if (w.detailed)
+			add_details(f, &e, own);
 		if (e.of[REPETITION] == REPEATED)
 			f = field_new_nested(e.name, "list", json_pack("[o]", f));
+		if (e.of[REPETITION] == REPEATED && w.detailed)
+			json_object_set_new(f, "level", json_integer(level));
 		if (e.of[FIELD_ID] >= 0)
 			json_object_set_new(f, "id", json_integer(e.of[FIELD_ID]));
 		if (json_array_append_new(fields, f) < 0)
@@ -490,20 +392,31 @@ static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int dep
 	return fields;
 }
 
-int parquet_fields(struct str footer, json_t **ret, struct err *err)
+static int read_schema(struct str footer, bool detailed, json_t **ret, struct err *err)
 {
 	struct bytes in = bytes_of(footer);
+	struct writer w = writer_of(in);
+	w.detailed = detailed;
 	int type;
 	int64_t id = 0;
-	while (field(&in, &id, &type) && id != 2)
-		skip(&in, type, false, 0);
-	(void)list(&in, &type);
-	_cleanup_json_ json_t *fields =
-		read_fields(&in, writer_of(bytes_of(footer)), read_element(&in).of[CHILDREN], 0);
+	while (compact_field(&in, &id, &type) && id != 2)
+		compact_skip(&in, type);
+	(void)compact_list(&in, &type);
+	_cleanup_json_ json_t *fields = read_fields(&in, w, read_element(&in).of[CHILDREN], 0, 0);
 	if (in.bad || id != 2 || !json_array_size(fields))
 		return err_set(err, -EBADMSG, "the footer of a Parquet file is broken");
 	*ret = TAKE_PTR(fields);
 	return 0;
+}
+
+int parquet_fields(struct str footer, json_t **ret, struct err *err)
+{
+	return read_schema(footer, false, ret, err);
+}
+
+int parquet_schema(struct str footer, json_t **ret, struct err *err)
+{
+	return read_schema(footer, true, ret, err);
 }
 
 static bool read_end(int fd, int64_t size, int64_t n, char *to)

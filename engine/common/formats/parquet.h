@@ -35,6 +35,9 @@ int parquet_footer_bytes(int fd, int64_t size, int64_t *ret, struct err *err);
 int parquet_footer_read(int fd, int64_t size, struct buf *out, struct err *err);
 /* Its columns, as field.h has them. */
 int parquet_fields(struct str footer, json_t **ret, struct err *err);
+/* The same for a decoder. Each field also has `level`, the definition level from which it is not NULL, `millis`, and the numbers of
+ * its SchemaElement, or -1: `physical`, `bytes` (type_length), `converted` and `logical`. */
+int parquet_schema(struct str footer, json_t **ret, struct err *err);
 
 enum { PARQUET_ALL = 1 };
 /* What is read of the named columns, sorted and apart from each other; *ret is malloc'd. footer: without the tail.

@@ -66,7 +66,8 @@ static bool page_is_valid(const struct segment_page_info *p, enum segment_kind k
 	return p->encoding <= SEGMENT_SHARED &&
 	       (p->encoding != SEGMENT_SHARED ||
 	        (p->stored_bytes > sizeof(uint32_t) && !p->fields)) &&
-	       p->codec <= SEGMENT_ZSTD && !p->unknown && (!p->fields || kind == SEGMENT_BYTES) &&
+	       p->codec <= SEGMENT_ZSTD && !p->unknown && !p->inexact &&
+	       (!p->fields || kind == SEGMENT_BYTES) &&
 	       kind != (strings ? SEGMENT_INT : SEGMENT_BYTES) &&
 	       (strings ? p->entries >= 1 && p->entries <= rows
 	                : !p->entries && p->min <= p->max) &&

@@ -50,8 +50,10 @@ struct segment_page_info {
 	uint32_t bloom_words; /* the filter follows the page, and its checksum follows the filter */
 	uint16_t nulls, entries; /* entries: the strings in the page */
 	uint8_t encoding, codec;
-	uint8_t fields;  /* if it has any, the page holds skeletons (field.h) */
-	uint8_t unknown; /* never stored: the page has yet to be computed, and any row may be NULL */
+	uint8_t fields;      /* if it has any, the page holds skeletons (field.h) */
+			     /* These are never stored. */
+	uint8_t unknown : 1; /* the page has yet to be computed, and any row may be NULL */
+	uint8_t inexact : 7; /* min and max are only bounds; nulls is 0, all rows, or else means "any" */
 };
 
 struct segment {
@@ -124,7 +126,7 @@ void segment_writer_share(struct segment_writer *w, size_t max_bytes);
 size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows);
 int segment_writer_group(struct segment_writer *w, size_t group, segment_values_fn get, void *arg,
                          struct err *err);
-/* The same from a decoded page, for a segment of one column without index or fields: a cached column. It computes the exact zone
+/* The same from a decoded page, for a segment of one column without an index: a cached column. It computes the exact zone
  * map. A shared dictionary is written once, as it is, and no string of such a page is hashed. */
 int segment_writer_page(struct segment_writer *w, size_t group, const struct segment_page *page,
                         struct err *err);

@@ -327,7 +327,8 @@ int segment_writer_page(struct segment_writer *w, size_t group, const struct seg
 	const struct group g = w->groups.v[group];
 	pthread_mutex_unlock(&w->lock);
 	INVARIANT(w->n_columns == 1 && !w->columns->indexed && page->rows == g.rows, err);
-	if (page->offsets && !page->shared && (page->codes || w->plain_pages-- <= 0)) {
+	if (page->offsets &&
+	    (w->columns->split || (!page->shared && (page->codes || w->plain_pages-- <= 0)))) {
 		int rc = write_strings(w, group, page, err);
 		w->plain_pages = g.pages->encoding == SEGMENT_PLAIN && g.pages->nulls < g.rows
 		                         ? 2 * RETRY_PAGES

@@ -30,6 +30,11 @@ static void order_keys(struct preagg_worker *w)
 	}
 }
 
+static bool zone_answers(const struct preagg_word *w, struct segment_page_info z)
+{
+	return !z.unknown && (!z.inexact || (w->kind == PREAGG_COUNTS_VALUES && !z.nulls));
+}
+
 /* Whether zone maps have the measures of a row group whose rows all pass. */
 static bool needs_only_zones(const struct preagg *p, const struct scan_cursor *c)
 {
@@ -37,7 +42,7 @@ static bool needs_only_zones(const struct preagg *p, const struct scan_cursor *c
 	for (const struct preagg_word *w = p->words.v + 1; all && w < p->words.v + p->words.n; w++)
 		all = (w->kind == PREAGG_COUNTS_VALUES || w->kind == PREAGG_KEEPS_GREATEST) &&
 		      preagg_step_is_stored(&p->program.steps[w->input]) &&
-		      !scan_cursor_zone(c, p->program.steps[w->input].column).unknown;
+		      zone_answers(w, scan_cursor_zone(c, p->program.steps[w->input].column));
 	return all;
 }
 
@@ -141,7 +146,8 @@ static void add_units(void *arg, size_t thread)
 		                   .scratch = scratch,
 		                   .table = p->tables.v[x->narrows ? 0 : thread] };
 	order_keys(&w);
-	for (size_t own = 0, i; !x->ended && (i = p->hashed ? own++ : x->next++) < s->units.n;) {
+	for (size_t own = 0, i;
+	     !x->ended && (i = p->hashed ? own++ : scan_cursor_take(c, &x->next)) < s->units.n;) {
 		if (!w.table.cells && !p->hashed) {
 			w.table.capacity = p->combinations;
 			w.table.cells = preagg_words_new((p->combinations + 1) * p->width);

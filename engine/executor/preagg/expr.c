@@ -20,8 +20,7 @@ struct preagg_zone preagg_zone_of(struct scan_source *s, size_t column)
 	struct preagg_zone all = { INT64_MAX, INT64_MIN, false };
 	for (size_t i = 0; i < s->units.n; i++) {
 		const struct scan_unit *u = &s->units.v[i];
-		const struct scan_part *part = &s->parts.v[u->part];
-		const struct segment_page_info *z = &scan_part_pages(part, column).zones[u->group];
+		const struct segment_page_info zone = scan_unit_zone(s, u, column), *z = &zone;
 		all.nulls |= z->nulls > 0 || z->unknown;
 		all.min = z->nulls < u->size && z->min < all.min ? z->min : all.min;
 		all.max = z->nulls < u->size && z->max > all.max ? z->max : all.max;

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "engine/common/segment/dictionary.h"
+#include "engine/executor/scan/parquet.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
@@ -15,7 +16,6 @@ enum { ADMIT_ONE_IN = 5 };
 /* A small cache keeps no large block: queries of such values need memory faster than the cache can give it back. */
 enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
 enum { COLUMN_SHARE = 4 }; /* of the capacity: the pages of a larger column are spare */
-enum { LONG_VALUE_BYTES = 16 << 10 };
 
 enum { SHARDS = 128, CACHE_LINE = 64 };
 
@@ -127,6 +127,12 @@ static void clear_file(struct scan_file *f)
 		empty_slots(slots, 2 * groups);
 	map_freep(&f->paths);
 	segment_free(f->segment);
+	if (f->parquet) {
+		size_t chunks = 0;
+		slots = scan_parquet_slots(f->parquet, &chunks);
+		empty_slots(slots, chunks);
+		scan_parquet_free(f->parquet);
+	}
 	free(f->pages);
 	free(f->path);
 }
@@ -272,6 +278,13 @@ void scan_cache_drop(struct scan_block *b)
 	pthread_mutex_unlock(&b->shard->lock);
 }
 
+void scan_cache_pin(struct scan_block *b)
+{
+	pthread_mutex_lock(&b->shard->lock);
+	(void)pin(b);
+	pthread_mutex_unlock(&b->shard->lock);
+}
+
 void scan_cache_release(struct scan_block *b)
 {
 	if (b && !b->shard) {
@@ -303,13 +316,31 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 	f->fingerprints = f->pages + slots;
 	f->blooms = slots > 2 * n ? f->pages + 2 * n : NULL;
 	for (size_t i = 0; i < n; i++)
-		f->long_values |= s->pages[i].entries &&
-		                  s->pages[i].raw_bytes / s->pages[i].entries > LONG_VALUE_BYTES;
+		f->long_values |=
+			s->pages[i].entries &&
+			s->pages[i].raw_bytes / s->pages[i].entries > SCAN_LONG_VALUE_BYTES;
 	f->block.is_file = true;
 	f->block.pins = 1;
 	f->block.bytes =
 		sizeof(*f) + s->memory + (slots + s->n_groups) * sizeof(void *) + 2 * strlen(path);
 	return f;
+}
+
+static int read_file(const char *path, struct scan_file **ret, struct err *err)
+{
+	struct segment *s = NULL;
+	struct scan_parquet *parquet = NULL;
+	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd >= 0 && !str_ends(str_of(path), SEGMENT_SUFFIX) && scan_is_parquet(fd)) {
+		if (scan_parquet_open(fd, &parquet, &s, err) < 0)
+			return err_wrap(err, "%s", path);
+	} else if ((fd < 0 ? err_errno(err, "open") : segment_open(fd, &s, err)) < 0) {
+		return err_wrap(err, "segment %s", path);
+	}
+	*ret = file_new(path, s);
+	(*ret)->parquet = parquet;
+	(*ret)->long_values |= parquet && scan_parquet_has_long_values(parquet);
+	return 0;
 }
 
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
@@ -322,11 +353,9 @@ int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 	if (slot)
 		return 0;
 
-	struct segment *s = NULL;
-	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if ((fd < 0 ? err_errno(err, "open") : segment_open(fd, &s, err)) < 0)
-		return err_wrap(err, "segment %s", path);
-	*ret = file_new(path, s);
+	const int rc = read_file(path, ret, err);
+	if (rc < 0)
+		return rc;
 	used += (*ret)->block.bytes;
 	shard = lock_path(path);
 	slot = map_get(shard->files, path);

@@ -31,10 +31,13 @@ struct scan_pages { /* one column of a file, by row group */
 	struct scan_block **pages, **codes; /* slots */
 };
 
+enum { SCAN_LONG_VALUE_BYTES = 16 << 10 };
+
 struct scan_file {
 	struct scan_block block;
 	struct segment *segment;
-	bool long_values; /* a full vector of them takes tens of megabytes or more */
+	struct scan_parquet *parquet; /* NULL: the file is a segment */
+	bool long_values;             /* a full vector of them takes tens of megabytes or more */
 	char *path;
 	uint64_t id; /* hash of the path */
 	struct scan_block **pages,
@@ -50,7 +53,7 @@ void scan_cache_set_capacity(size_t bytes);
 size_t scan_cache_capacity(void);
 size_t scan_cache_used(void);
 
-/* Pinned until scan_cache_release(&file->block). Errors name the file. */
+/* A segment or a Parquet file (parquet.h), pinned until scan_cache_release(&file->block). Errors name the file. */
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err);
 /* A column of a pinned file that is computed from its stored ones, such as a path. Equal keys must mean equal pages. */
 typedef struct segment_page_info (*scan_zone_fn)(const void *arg, uint32_t group);
@@ -73,6 +76,7 @@ struct scan_block *scan_cache_put_page(struct scan_block **slot, struct segment_
 /* Of a pinned block: counts more memory for it; empties its slot. */
 void scan_cache_grow(struct scan_block *b, size_t bytes);
 void scan_cache_drop(struct scan_block *b);
+void scan_cache_pin(struct scan_block *b);     /* once more, of an open file */
 void scan_cache_release(struct scan_block *b); /* NULL is allowed */
 
 #endif

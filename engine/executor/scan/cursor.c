@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/param.h>
 
 #include "engine/common/rpc.h"
 #include "engine/executor/scan/deletes.h"
@@ -11,29 +12,65 @@
 void scan_reader_close(struct scan_reader *r)
 {
 	segment_holder_release(&r->dictionaries);
+	if (r->parquet)
+		scan_parquet_reader_free(TAKE_PTR(r->parquet));
 	if (TAKE_PTR(r->file))
 		fd_closep(&r->fd);
 }
 
-static int reader_open(struct scan_reader *r, const struct scan_file *file)
+static int reader_open(struct scan_reader *r, struct scan_file *file)
 {
 	if (r->file == file)
 		return 0;
 	scan_reader_close(r);
-	r->fd = open(file->path, O_RDONLY | O_CLOEXEC);
 	r->file = file;
+	if (file->parquet) {
+		r->fd = -1;
+		r->parquet = scan_parquet_reader_new(
+			file, !(r->cursor ? r->cursor->source->once : r->once),
+			r->cursor ? r->cursor->source->cancelled : NULL);
+		return 0;
+	}
+	r->fd = open(file->path, O_RDONLY | O_CLOEXEC);
 	return r->fd < 0 ? err_errno(&r->err, "open") : 0;
 }
 
 /* The worker may replace the file, so its footer is read again. */
+void scan_reader_blame(struct scan_reader *r, const struct scan_file *file)
+{
+	if (r->err.code == -ECANCELED)
+		return;
+	/* A damaged object has no replica on which the query could be retried. */
+	const bool lasting = file->parquet && (r->err.code == -EBADMSG || r->err.code == -E2BIG);
+	if (!file->parquet || lasting)
+		scan_cache_forget(file->path);
+	(void)err_set(&r->err, lasting ? -EINVAL : -EIO, "%s%s: %s",
+	              file->parquet ? "" : "segment ", file->path, r->err.msg);
+}
+
 static struct scan_block *reader_fail(struct scan_reader *r)
 {
-	scan_cache_forget(r->file->path);
-	(void)err_set(&r->err, -EIO, "segment %s: %s", r->file->path, r->err.msg);
+	scan_reader_blame(r, r->file);
 	return NULL;
 }
 
-static struct scan_block *read_page(struct scan_reader *r, const struct scan_file *file,
+static int load_page(struct scan_reader *r, struct scan_address a, struct segment_page **ret)
+{
+	if (!r->parquet)
+		return a.path ? scan_path_read(a.path, a.file->segment, r->fd, a.column, a.group,
+		                               ret, &r->err)
+		              : segment_read_page(a.file->segment, r->fd, a.column, a.group, ret,
+		                                  &r->err);
+	if (scan_parquet_seek(r->parquet, a)) {
+		if (r->cursor)
+			scan_cursor_read_ahead(r->cursor, r->cursor->wanted);
+		else
+			scan_parquet_announce(a, false);
+	}
+	return scan_parquet_read(r->parquet, a, ret, &r->err);
+}
+
+static struct scan_block *read_page(struct scan_reader *r, struct scan_file *file,
                                     struct scan_block **slot, const struct scan_path *path,
                                     uint32_t column, uint32_t group)
 {
@@ -42,8 +79,7 @@ static struct scan_block *read_page(struct scan_reader *r, const struct scan_fil
 	if (cached || r->err.code)
 		return cached;
 	if (reader_open(r, file) < 0 ||
-	    (path ? scan_path_read(path, file->segment, r->fd, column, group, &page, &r->err)
-	          : segment_read_page(file->segment, r->fd, column, group, &page, &r->err)) < 0)
+	    load_page(r, (struct scan_address){ file, column, group, path }, &page) < 0)
 		return reader_fail(r);
 	segment_hold(&r->dictionaries, column, page);
 	return scan_cache_put_page(r->once ? NULL : slot, page, r->groups);
@@ -85,7 +121,7 @@ static enum unstored unstored_kind(const struct scan_cursor *c, size_t column)
 struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column)
 {
 	if (c->part->map[column].kind != SCAN_VIRTUAL)
-		return scan_part_pages(c->part, column).zones[c->unit->group];
+		return scan_unit_zone(c->source, c->unit, column);
 	enum unstored kind = unstored_kind(c, column);
 	int64_t value = kind == VERSION ? c->part->version : 0;
 	if (kind != ROW_ID)
@@ -149,6 +185,7 @@ const struct segment_page *scan_cursor_page(struct scan_cursor *c, size_t column
 	const struct scan_origin *o = &c->part->map[column];
 	if (o->kind == SCAN_VIRTUAL)
 		return unstored_page(c, column);
+	c->wanted = column;
 	if (!c->pages[column])
 		c->pages[column] = o->kind == SCAN_STORED
 		                           ? scan_reader_page(&c->reader, c->part->file,
@@ -178,6 +215,8 @@ struct scan_cursor *scan_cursor_new(struct scan_source *s)
 {
 	struct scan_cursor *c = xcalloc(1, sizeof(*c));
 	c->source = s;
+	s->cursors++;
+	c->reader.cursor = c;
 	c->reader.once = s->once;
 	c->reader.groups = s->units.n;
 	c->pages = xcalloc(s->columns.n, sizeof(void *));
@@ -199,7 +238,9 @@ void scan_cursor_free(struct scan_cursor *c)
 {
 	release_pages(c);
 	scan_reader_close(&c->reader);
+	c->source->cursors--;
 	vec_free(&c->steps);
+	free(c->ahead);
 	free(c->pages);
 	free(c);
 }
@@ -212,12 +253,30 @@ void scan_cursor_report(struct scan_cursor *c)
 	memset(c->counters, 0, sizeof(c->counters));
 }
 
+size_t scan_cursor_take(struct scan_cursor *c, atomic_size_t *next)
+{
+	const struct scan_source *s = c->source;
+	if (c->run < c->run_end)
+		return c->run++;
+	if (!c->reader.parquet)
+		return (*next)++;
+	c->run = *next;
+	do {
+		if (c->run >= s->units.n)
+			return c->run_end = c->run;
+		/* Runs shrink toward the end, so that the threads finish together. */
+		const size_t share = 1 + (s->units.n - c->run) / (2 * (size_t)s->cursors),
+			     end = scan_source_span_end(s, c->run);
+		c->run_end = MIN(c->run + share, end);
+	} while (!atomic_compare_exchange_weak(next, &c->run, c->run_end));
+	return c->run++;
+}
+
 void scan_cursor_move(struct scan_cursor *c, const struct scan_unit *unit)
 {
 	release_pages(c);
-	c->unit = unit;
-	c->part = &c->source->parts.v[unit->part];
-	c->rows = unit->size;
+	scan_cursor_point(c, unit);
+	c->passed = false;
 	if (c->source->cancelled && *c->source->cancelled && !c->reader.err.code)
 		(void)err_set(&c->reader.err, -ECANCELED, "cancelled");
 }
@@ -264,8 +323,14 @@ size_t scan_cursor_filter(struct scan_cursor *c)
 {
 	if (scan_cursor_prunes(c, c->source->judged))
 		return 0;
-	for (size_t i = 0; c->part->file->blooms && i < c->steps.n; i++) {
-		if (scan_predicate_may_match(c->steps.v[i].filter, c))
+	const bool parquet = c->part->is_parquet;
+	for (size_t i = 0; parquet && i < c->steps.n; i++)
+		scan_cursor_refine(c, c->steps.v[i].filter);
+	if (parquet && scan_cursor_prunes(c, c->source->applied))
+		return 0;
+	for (size_t i = 0; (parquet || c->part->file->blooms) && i < c->steps.n; i++) {
+		const struct scan_predicate *p = c->steps.v[i].filter;
+		if (parquet ? scan_cursor_may_have(c, p) : scan_predicate_may_match(p, c))
 			continue;
 		c->counters[SCAN_ROWS_INDEX] += c->unit->rows;
 		return 0;
@@ -281,5 +346,6 @@ size_t scan_cursor_filter(struct scan_cursor *c)
 		step->in += n;
 		step->out += n = left;
 	}
+	c->passed = n > 0;
 	return c->reader.err.code ? 0 : n;
 }

@@ -244,6 +244,23 @@ static struct segment_page *compute_page(const struct scan_path *p, struct acces
 	                                          from->rows);
 }
 
+static int deliver(struct segment_page *page, const char *column, struct segment_page **ret,
+                   struct err *err)
+{
+	if (!page)
+		return err_set(err, -E2BIG, "the values at a path in column '%s' exceed %d bytes",
+		               column, SEGMENT_PAGE_MAX);
+	*ret = page;
+	return 0;
+}
+
+int scan_path_compute(const struct scan_path *p, const char *column,
+                      const struct segment_page *values, struct segment_page **ret, struct err *err)
+{
+	return deliver(compute_page(p, (struct access){ .how = COMPUTED }, values), column, ret,
+	               err);
+}
+
 int scan_path_read(const struct scan_path *p, const struct segment *s, int fd, uint32_t column,
                    uint32_t group, struct segment_page **ret, struct err *err)
 {
@@ -253,10 +270,6 @@ int scan_path_read(const struct scan_path *p, const struct segment *s, int fd, u
 	                 : segment_read_below(s, fd, column, group, buf_str(&p->keys), &from, err);
 	if (rc < 0)
 		return rc;
-	struct segment_page *page = a.how == STORED ? TAKE_PTR(from) : compute_page(p, a, from);
-	if (!page)
-		return err_set(err, -E2BIG, "the values at a path in column '%s' exceed %d bytes",
-		               s->columns[column].name, SEGMENT_PAGE_MAX);
-	*ret = page;
-	return 0;
+	return deliver(a.how == STORED ? TAKE_PTR(from) : compute_page(p, a, from),
+	               s->columns[column].name, ret, err);
 }

@@ -22,4 +22,9 @@ struct segment_page_info scan_path_zone(const struct scan_path *p, const struct 
 int scan_path_read(const struct scan_path *p, const struct segment *s, int fd, uint32_t column,
                    uint32_t group, struct segment_page **ret, struct err *err);
 
+/* The same from a page of the column's whole values. */
+int scan_path_compute(const struct scan_path *p, const char *column,
+                      const struct segment_page *values, struct segment_page **ret,
+                      struct err *err);
+
 #endif

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/scan/parquet.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
@@ -234,6 +235,7 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 	const struct segment *segment = part->file->segment;
 	uint32_t number = (uint32_t)s->parts.n;
 	part->zones = segment->pages;
+	part->is_parquet = part->file->parquet != NULL;
 	part->n_groups = segment->n_groups;
 	vec_push(&s->parts, *part);
 	part->file = NULL;
@@ -264,10 +266,16 @@ size_t scan_column_seek(const struct scan_column *c, struct str value)
 	return low;
 }
 
-/* As segment_column's `values`. */
-static struct str listed_values(const struct scan_part *part, size_t column)
+/* As segment_column's `values`: of the part, or of this group's span in a Parquet file. */
+static struct str listed_values(const struct scan_part *part, size_t column, uint32_t group)
 {
 	const struct segment_page *p = part->map[column].constant;
+	if (!p && part->is_parquet) {
+		const struct scan_address a = { part->file, (uint32_t)part->map[column].column,
+			                        group, NULL };
+		const struct segment *cached = scan_parquet_cached(a, &group);
+		return cached ? cached->columns->values : (struct str){ 0 };
+	}
 	if (!p)
 		return part->file->segment->columns[part->map[column].column].values;
 	const size_t len = strlen(p->bytes);
@@ -277,8 +285,12 @@ static struct str listed_values(const struct scan_part *part, size_t column)
 void scan_source_use_codes(struct scan_source *s, size_t column)
 {
 	struct scan_column *c = &s->columns.v[column];
-	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->parts.n; i++) {
-		struct str values = listed_values(&s->parts.v[i], column);
+	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->units.n;
+	     i = scan_source_span_end(s, i)) {
+		const struct scan_unit *u = &s->units.v[i];
+		if (i && u[-1].part == u->part && !s->parts.v[u->part].is_parquet)
+			continue;
+		struct str values = listed_values(&s->parts.v[u->part], column, u->group);
 		for (size_t offset = 0; offset < values.len;) {
 			struct str value = str_of(values.p + offset);
 			size_t at = scan_column_seek(c, value), after = c->dictionary.n - at;
@@ -295,6 +307,17 @@ void scan_source_use_codes(struct scan_source *s, size_t column)
 			return;
 		}
 	}
+}
+
+size_t scan_source_span_end(const struct scan_source *s, size_t unit)
+{
+	const struct scan_unit *u = &s->units.v[unit];
+	const struct scan_part *part = &s->parts.v[u->part];
+	const uint32_t end = part->is_parquet ? scan_parquet_span_end(part->file, u->group) : 0;
+	while (++unit < s->units.n && s->units.v[unit].part == u->part &&
+	       s->units.v[unit].group < end)
+		continue;
+	return unit;
 }
 
 void scan_source_sample(struct scan_source *s, uint64_t rows, unsigned phase)

@@ -37,6 +37,7 @@ struct scan_part {
 	/* Copies from the footer, which save cache misses in each pass over thousands of small segments. */
 	const struct segment_page_info *zones;
 	uint32_t n_groups;
+	bool is_parquet;
 	int64_t number;        /* in RPC_ROW_ID, which segments do not store; 0: it has none */
 	const json_t *vectors; /* the paths of its stored delete vectors, until they are attached */
 	uint64_t deleted;      /* the rows that those hide */
@@ -97,6 +98,7 @@ struct scan_source {
 	struct scan_top top;
 	VEC(struct scan_predicate *)
 	certain; /* for top: rows that pass these also pass the filters above the scan */
+	atomic_uint cursors;
 	atomic_uint readers; /* plans that refer to it; see pushdown.h */
 	bool residual,
 		repeated; /* DuckDB evaluates a filter above the scan: one that the scan lacks; one that it has */
@@ -131,6 +133,8 @@ void scan_part_release(struct scan_part *part);
 void scan_source_use_codes(struct scan_source *s, size_t column);
 size_t scan_column_seek(const struct scan_column *c,
                         struct str value); /* the first entry that is not less */
+/* The first later unit that is not in the same span of a Parquet file. */
+size_t scan_source_span_end(const struct scan_source *s, size_t unit);
 /* Keeps about so many rows, in evenly spread row groups. Phases 0 and 1 have none in common. */
 void scan_source_sample(struct scan_source *s, uint64_t rows, unsigned phase);
 

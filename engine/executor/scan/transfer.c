@@ -97,7 +97,8 @@ static void filter_units(void *arg, size_t thread)
 	struct scan_source *s = x->source;
 	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
 	(void)thread;
-	for (size_t i; !c->reader.err.code && !x->failed && (i = x->next++) < s->units.n;) {
+	for (size_t i; !c->reader.err.code && !x->failed &&
+	               (i = scan_cursor_take(c, &x->next)) < s->units.n;) {
 		struct scan_unit *unit = &s->units.v[i];
 		scan_cursor_move(c, unit);
 		unit->rows = (uint32_t)scan_cursor_filter(c);

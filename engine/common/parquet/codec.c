@@ -1,0 +1,117 @@
+/* Decompresses pages (Compression.md). A size that the input cannot have is refused before it is allocated. */
+#define ZLIB_CONST
+#include <lz4.h>
+#include <snappy-c.h>
+#include <zlib.h>
+#include <zstd.h>
+
+#include "engine/common/parquet/file_priv.h"
+
+/* Beyond this size and ratio, a claim that only decompression can check is first checked without keeping the output. */
+enum { TRUSTED_BYTES = 32 << 20, TRUSTED_RATIO = 32, TRIAL_BYTES = 128 << 10 };
+enum { SNAPPY_RATIO_MAX = 22, LZ4_RATIO_MAX = 255 };
+
+static pthread_key_t zstd_key;
+
+static void zstd_free(void *context)
+{
+	(void)ZSTD_freeDCtx(context);
+}
+
+static void zstd_create_key(void)
+{
+	if (pthread_key_create(&zstd_key, zstd_free) != 0)
+		abort();
+}
+
+static bool unzstd(struct str in, char *to, size_t bytes)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	(void)pthread_once(&once, zstd_create_key);
+	ZSTD_DCtx *z = pthread_getspecific(zstd_key);
+	if (!z && (!(z = ZSTD_createDCtx()) || pthread_setspecific(zstd_key, z) != 0))
+		abort();
+	return ZSTD_decompressDCtx(z, to, bytes, in.p, in.len) == bytes;
+}
+
+static bool zstd_has_size(struct str in, size_t bytes)
+{
+	autofree char *scratch = xmalloc(TRIAL_BYTES);
+	ZSTD_DCtx *z = ZSTD_createDCtx();
+	ZSTD_inBuffer from = { in.p, in.len, 0 };
+	size_t total = 0;
+	for (bool more = z; more && total <= bytes;) {
+		ZSTD_outBuffer to = { scratch, TRIAL_BYTES, 0 };
+		more = !ZSTD_isError(ZSTD_decompressStream(z, &to, &from)) &&
+		       (to.pos || from.pos < from.size);
+		total += to.pos;
+	}
+	zstd_free(z);
+	return total == bytes;
+}
+
+/* to NULL: only checks the size. A page may have several members. */
+static bool gunzip(struct str in, void *to, size_t bytes)
+{
+	enum { ANY_HEADER = 32 };
+	autofree Bytef *scratch = to ? NULL : xmalloc(TRIAL_BYTES);
+	z_stream z = { .next_in = (const Bytef *)in.p, .avail_in = (uInt)in.len };
+	int rc = inflateInit2(&z, MAX_WBITS + ANY_HEADER);
+	size_t total = 0;
+	while (rc == Z_OK && total <= bytes) {
+		z.next_out = to ? (Bytef *)to + total : scratch;
+		z.avail_out = to ? (uInt)(bytes - total) : TRIAL_BYTES;
+		total += z.avail_out;
+		rc = inflate(&z, Z_NO_FLUSH);
+		total -= z.avail_out;
+		if (rc == Z_STREAM_END && total < bytes)
+			rc = inflateReset(&z);
+	}
+	(void)inflateEnd(&z);
+	return rc == Z_STREAM_END && total == bytes;
+}
+
+static bool is_plausible(enum parquet_codec codec, struct str in, size_t bytes)
+{
+	const bool usual = bytes <= TRUSTED_BYTES || bytes <= in.len * TRUSTED_RATIO;
+	size_t claimed = 0;
+	switch (codec) {
+	case PARQUET_SNAPPY:
+		return snappy_uncompressed_length(in.p, in.len, &claimed) == SNAPPY_OK &&
+		       claimed == bytes && bytes <= in.len * SNAPPY_RATIO_MAX;
+	case PARQUET_GZIP:
+		return usual || gunzip(in, NULL, bytes);
+	case PARQUET_ZSTD:
+		return usual || zstd_has_size(in, bytes);
+	case PARQUET_LZ4_RAW:
+		return bytes <= in.len * LZ4_RATIO_MAX;
+	default:
+		return bytes == in.len;
+	}
+}
+
+static bool decompress(enum parquet_codec codec, struct str in, char *to, size_t bytes)
+{
+	switch (codec) {
+	case PARQUET_SNAPPY:
+		return snappy_uncompress(in.p, in.len, to, &bytes) == SNAPPY_OK;
+	case PARQUET_GZIP:
+		return gunzip(in, to, bytes);
+	case PARQUET_ZSTD:
+		return unzstd(in, to, bytes);
+	case PARQUET_LZ4_RAW:
+		return LZ4_decompress_safe(in.p, to, (int)in.len, (int)bytes) == (int)bytes;
+	default:
+		memcpy(to, in.p, bytes);
+		return true;
+	}
+}
+
+char *parquet_decompress(enum parquet_codec codec, struct str in, size_t bytes)
+{
+	if (bytes && !is_plausible(codec, in, bytes))
+		return NULL;
+	autofree char *to = xmalloc(bytes + SEGMENT_PADDING);
+	memset(to + bytes, 0, SEGMENT_PADDING);
+	return !bytes || decompress(codec, in, to, bytes) ? TAKE_PTR(to) : NULL;
+}

@@ -1,0 +1,145 @@
+/* Decides how each column's physical values become those of its SQL type. What is not listed here is left to DuckDB. */
+#include "engine/common/exchange/format.h"
+#include "engine/common/formats/field.h"
+#include "engine/common/parquet/file_priv.h"
+#include "lib/data/json.h"
+
+enum { CONVERTED_MILLIS = 9, CONVERTED_UINT_8 = 11, CONVERTED_UINT_64 = 14, CONVERTED_JSON = 19 };
+enum { LOGICAL_ENUM = 4, LOGICAL_DECIMAL, LOGICAL_INTEGER = 10, LOGICAL_JSON = 12 };
+
+static bool has_known_annotation(const json_t *field)
+{
+	const int64_t converted = data_get_int(field, "converted", -1),
+		      logical = data_get_int(field, "logical", -1);
+	const bool needs_converted = logical == LOGICAL_ENUM || logical == LOGICAL_DECIMAL ||
+	                             logical == LOGICAL_INTEGER || logical == LOGICAL_JSON;
+	return converted <= CONVERTED_JSON && logical <= LOGICAL_JSON &&
+	       (converted >= 0 || !needs_converted) && !json_object_get(field, "stored");
+}
+
+static enum parquet_conversion time_conversion(const json_t *field)
+{
+	const bool millis = data_get_int(field, "logical", -1) < 0
+	                            ? data_get_int(field, "converted", -1) == CONVERTED_MILLIS
+	                            : data_get_bool(field, "millis", false);
+	return json_object_get(field, "nanos") ? PARQUET_NANOS
+	       : millis                        ? PARQUET_MILLIS
+	                                       : PARQUET_SIGNED;
+}
+
+static bool choose_conversion(struct parquet_leaf *l, enum xchg_type type, const json_t *field)
+{
+	const int64_t converted = data_get_int(field, "converted", -1);
+	const bool integer = l->physical == PARQUET_INT32 || l->physical == PARQUET_INT64,
+		   bytes = l->physical >= PARQUET_BYTES;
+	switch (type) {
+	case XCHG_BOOLEAN:
+		return l->physical == PARQUET_BOOLEAN;
+	case XCHG_TINYINT ... XCHG_HUGEINT:
+		if (converted >= CONVERTED_UINT_8 && converted <= CONVERTED_UINT_64)
+			l->conversion = PARQUET_UNSIGNED;
+		return integer;
+	case XCHG_FLOAT:
+	case XCHG_DOUBLE:
+		l->conversion = PARQUET_REAL;
+		return l->physical == (type == XCHG_FLOAT ? PARQUET_FLOAT : PARQUET_DOUBLE);
+	case XCHG_DECIMAL:
+		l->conversion = bytes ? PARQUET_BIG_ENDIAN : PARQUET_SIGNED;
+		return integer || bytes;
+	case XCHG_DATE:
+		return l->physical == PARQUET_INT32;
+	case XCHG_TIMESTAMP:
+		l->conversion = l->physical == PARQUET_INT96 ? PARQUET_DAY_AND_NANOS
+		                                             : time_conversion(field);
+		return l->physical == PARQUET_INT64 || l->physical == PARQUET_INT96;
+	case XCHG_VARCHAR:
+	case XCHG_BLOB:
+		l->conversion = type == XCHG_VARCHAR ? PARQUET_TEXT : PARQUET_BINARY;
+		return bytes;
+	default:
+		return false;
+	}
+}
+
+static bool describe_leaf(struct parquet_leaf *l, const json_t *field)
+{
+	static const uint8_t sizes[] = { 0, 4, 8, 12, 4, 8, 0 };
+	const int64_t physical = data_get_int(field, "physical", -1),
+		      bytes = data_get_int(field, "bytes", -1);
+	struct xchg_column type = { 0 };
+	if (physical < 0 || physical > PARQUET_FIXED ||
+	    (physical == PARQUET_FIXED && (bytes < 1 || bytes > SEGMENT_PAGE_MAX)) ||
+	    xchg_type_parse(data_text(field, "type"), &type, NULL) < 0)
+		return false;
+	l->physical = (enum parquet_physical)physical;
+	l->bytes = physical == PARQUET_FIXED ? (size_t)bytes : sizes[physical];
+	l->width = (unsigned)xchg_width(&type);
+	l->kind = !l->width                    ? SEGMENT_BYTES
+	          : l->width > sizeof(int64_t) ? SEGMENT_WIDE
+	                                       : SEGMENT_INT;
+	if (!choose_conversion(l, type.type, field))
+		return false;
+	l->ordered = !json_object_get(field, "unordered");
+	l->counts_nulls = true;
+	return true;
+}
+
+/* Returns whether the field can be decoded. parquet_schema() limits the depth. */
+static bool add_node(struct parquet_file *f, const json_t *field, unsigned repetition,
+                     bool is_entry)
+{
+	const size_t at = f->nodes.n;
+	const bool list = field_kids(field) && !is_entry && !data_is(field, "kind", "struct");
+	const struct parquet_node node = { .shape = list                ? PARQUET_LIST
+		                                    : field_kids(field) ? PARQUET_STRUCT
+		                                                        : PARQUET_LEAF,
+		                           .definition = (unsigned)data_get_int(field, "level", 0) +
+		                                         is_entry,
+		                           .repetition = repetition,
+		                           .first_leaf = f->leaves.n };
+	bool supported = has_known_annotation(field);
+	vec_push(&f->nodes, node);
+	if (node.shape == PARQUET_LEAF) {
+		struct parquet_leaf leaf = { .definition = node.definition,
+			                     .repetition = repetition };
+		supported &= describe_leaf(&leaf, field);
+		vec_push(&f->leaves, leaf);
+	} else if (list && data_is(field, "kind", "map")) {
+		supported &= add_node(f, field, repetition + 1, true);
+	} else {
+		DATA_EACH(kid, field_kids(field))
+			supported &= add_node(f, kid, repetition + list, false);
+	}
+	f->nodes.v[at].size = f->nodes.n - at;
+	f->nodes.v[at].n_leaves = f->leaves.n - node.first_leaf;
+	return supported;
+}
+
+/* Arrow misordered decimals before version 4 (PARQUET-1655), and miscounted the NULLs of dictionaries before 6 (ARROW-12513). */
+static void distrust_old_writers(struct parquet_leaf *l, struct str created_by)
+{
+	const bool before_4 = str_starts(created_by, "parquet-cpp version");
+	if (before_4 && l->conversion == PARQUET_BIG_ENDIAN)
+		l->ordered = false;
+	if (before_4 || str_starts(created_by, "parquet-cpp-arrow version 4.") ||
+	    str_starts(created_by, "parquet-cpp-arrow version 5."))
+		l->counts_nulls = false;
+}
+
+void parquet_add_column(struct parquet_file *f, const json_t *field, struct str created_by)
+{
+	struct parquet_column c = { .name = xstrdup(data_text(field, "name")),
+		                    .nested = field_kids(field) != NULL,
+		                    .node = f->nodes.n,
+		                    .first_leaf = f->leaves.n };
+	bool supported = add_node(f, field, 0, false);
+	c.n_leaves = f->leaves.n - c.first_leaf;
+	for (size_t i = c.first_leaf; i < f->leaves.n; i++) {
+		distrust_old_writers(&f->leaves.v[i], created_by);
+		supported &= !c.nested || f->leaves.v[i].physical != PARQUET_INT96;
+	}
+	c.kind = c.nested ? SEGMENT_BYTES : f->leaves.v[c.first_leaf].kind;
+	c.type = xstrdup(supported ? data_text(field, "type") : "");
+	f->memory += strlen(c.name) + strlen(c.type);
+	vec_push(&f->columns, c);
+}

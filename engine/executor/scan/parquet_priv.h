@@ -1,0 +1,77 @@
+/* What the scan knows of a Parquet file's spans. Thread: see the fields. */
+#ifndef ROOST_ENGINE_SCAN_PARQUET_PRIV_H
+#define ROOST_ENGINE_SCAN_PARQUET_PRIV_H
+
+#include <sys/param.h>
+
+#include "engine/common/parquet/file.h"
+#include "engine/executor/scan/object.h"
+#include "engine/executor/scan/parquet.h"
+
+enum { SCAN_SPAN_GROUPS = 64 };
+
+struct scan_span {
+	uint32_t row_group; /* Parquet's */
+	uint32_t first, n;  /* its groups */
+	uint32_t step;      /* the rows of each but the row group's last */
+	int64_t first_row;  /* in the row group */
+};
+
+struct scan_footer { /* of a cached column */
+	struct segment *segment;
+	char trailer[24]; /* has its checksum; a copy may have the pages in another order */
+	struct scan_footer *older; /* which queries may still use */
+};
+
+struct scan_chunk { /* one column of a span */
+	struct scan_footer *_Atomic footer;
+	struct parquet_bounds *_Atomic indexed; /* by group, from the page index */
+	atomic_bool refined;
+	_Atomic uint64_t announced_for; /* the last scan */
+	atomic_uint spent; /* in pages: the work of decoding since it was last cached */
+	pthread_mutex_t lock;
+	struct scan_fill *fill; /* under the lock: the cached column that is being written */
+};
+
+struct scan_parquet {
+	struct parquet_file *file;
+	VEC(struct scan_span) spans;
+	uint32_t *span_of; /* by group */
+	bool long_values;
+	struct scan_block **blooms; /* slots, by row group and then column */
+	struct scan_chunk *_Atomic
+		*chunks; /* by scan_form_of() and then span; NULL until it is read */
+};
+
+/* A column is cached apart for its paths, with fields, which cost much to write and to join again. */
+SEGMENT_INLINE size_t scan_form_of(struct scan_address a)
+{
+	return 2 * (size_t)a.column + (a.path != NULL);
+}
+
+SEGMENT_INLINE const struct scan_span *scan_span_of(struct scan_address a)
+{
+	return &a.file->parquet->spans.v[a.file->parquet->span_of[a.group]];
+}
+
+SEGMENT_INLINE struct parquet_place scan_place_of(struct scan_address a)
+{
+	return (struct parquet_place){ a.file->parquet->file, a.column,
+		                       scan_span_of(a)->row_group };
+}
+
+/* parquet.c */
+struct scan_chunk *scan_chunk_of(struct scan_address a);
+
+/* cached.c */
+/* A descriptor and its footer, or -1 if the page's span is not cached. */
+int scan_cached_open(struct scan_address a, const struct segment **ret);
+void scan_cached_discard(struct scan_address a);
+/* All threads that decode a chunk at the same time write one cached column. NULL: none is to be written. */
+struct scan_fill *scan_fill_join(struct scan_address a);
+/* A failure to write only loses the cached column. */
+void scan_fill_add(struct scan_fill *f, uint32_t group, const struct segment_page *page);
+/* The last to leave may call `complete` for each missing group, which is to add it or to return false. */
+void scan_fill_leave(struct scan_fill *f, bool (*complete)(void *arg, uint32_t group), void *arg);
+
+#endif
