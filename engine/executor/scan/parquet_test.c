@@ -201,16 +201,16 @@ static void every_type_matches(void **state)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		autofree char *select = xasprintf(
 			"SELECT n %% 3 = 0, (n %% 128)::TINYINT, (n %% 30000)::SMALLINT, (n %% "
-		        "2147483647)::INT AS k, n, u, (u %% 4294967296)::UINTEGER, "
+			"2147483647)::INT AS k, n, u, (u %% 4294967296)::UINTEGER, "
 			"(n / 7)::FLOAT, if(n %% 50 = 0, 'nan'::DOUBLE, n / 3) AS d, (n %% "
-		        "99)::DECIMAL(4, 1), k::DECIMAL(18, 2), k::DECIMAL(28, 4), "
+			"99)::DECIMAL(4, 1), k::DECIMAL(18, 2), k::DECIMAL(28, 4), "
 			"n::DECIMAL(38, 18) AS w, DATE '2000-01-01' + k %% 40000, make_timestamp(k "
-		        "* 1000000::BIGINT) AS t, t::TIMESTAMP_MS, t::TIMESTAMP_NS, "
+			"* 1000000::BIGINT) AS t, t::TIMESTAMP_MS, t::TIMESTAMP_NS, "
 			"repeat('é' || n, k %% 4) AS s, encode(s), [k, NULL, k][:k %% 4] AS l, "
 			"if(k %% 5 = 1, NULL, {a: s, b: [l, [], NULL][:k %% 5], c: MAP {'d': d, "
-		        "'e': -1}, w: w}) "
+			"'e': -1}, w: w}) "
 			"FROM (SELECT (%s)::UBIGINT AS u, (u // 2)::BIGINT * if(u %% 2 = 0, 1, -1) "
-		        "AS n FROM range(%s) r(i))",
+			"AS n FROM range(%s) r(i))",
 			cases[i][0], cases[i][1]);
 		autofree char *path = write_file(select, cases[i][2]);
 		compare_file(path, &o);
