@@ -1,37 +1,94 @@
-"""The scan aggregates an Iceberg table whose files are cached as segments, and only while it can read them as they are."""
-import duckdb
-import pyarrow as pa
+"""Generated stars on Iceberg and Hive tables agree with DuckDB, and the scan aggregates them whatever their files are like."""
+import pytest
+from faults_fixture import rng, rounds
 from lake_fixture import Lake
+from lake_tables import Hive, Iceberg
+from scan_fixture import LOCAL, NOT_ONE_SCAN, USED, Both
+from star_generator import Star
 
-SQL = "SELECT code, count(*), sum(amount) FROM {} GROUP BY 1 ORDER BY 1 NULLS FIRST"
-SESSION = {"init_command": "SET roost_scan_aggregation_rows = 1, roost_enable_result_cache = false"}
-
-
-def batch(first: int) -> pa.Table:
-    """Small files are not cached as segments, hence the padding."""
-    return duckdb.sql(f"""SELECT id, nullif('c' || id % 5, 'c3') AS code, 'other ' || id % 2 AS spare, (id / 4)::DECIMAL(20, 2) AS amount,
-                                 list_transform(range(32), lambda i: md5(id || '/' || i))::VARCHAR AS padding
-                          FROM range({first}, {first + 3000}) r(id)""").to_arrow_table()
+ROWS = 45000
 
 
-def test_cached_files_are_aggregated_in_the_scan():
-    with Lake(be=0, cn=1) as lake:
-        table = lake.judges["glue"].create_table("d.facts", batch(0).schema)
-        for first in (0, 3000):
-            table.append(batch(first))
-        sql = SQL.format("glue.d.facts")
+@pytest.fixture(name="lake", scope="module")
+def running_lake():
+    with Lake(be=1, cn=1) as lake:
+        yield lake
 
-        def agrees():
-            want = duckdb.from_arrow(table.refresh().scan().to_arrow()).query("t", SQL.format("t")).fetchall()
-            assert list(lake.sql(sql, **SESSION)) == want
 
-        lake.wait("the scan aggregates", lambda: "aggregated 6000 rows into 5" in str(lake.sql("EXPLAIN ANALYZE " + sql, **SESSION)))
-        agrees()
+def with_dimensions(lake, name):
+    both, star = Both(lake, name), Star(rng(name))
+    for table, select in star.small_tables().items():
+        both.create(table, select, properties=LOCAL)
+    return both, star
 
-        with table.update_schema() as update:
-            update.rename_column("code", "old")
-        with table.update_schema() as update:
-            update.rename_column("spare", "code")
-        lake.sql("REFRESH EXTERNAL TABLE glue.d.facts")
-        for _ in range(4):
-            agrees()
+
+def narrow(select):
+    """With the types that widen() starts from."""
+    return f"SELECT * REPLACE (amount::DECIMAL(12, 4) AS amount, weight::FLOAT AS weight) FROM ({select})"
+
+
+def widen(table):
+    for change in ("amount TYPE DECIMAL(28, 4)", "weight TYPE DOUBLE", "units TYPE BIGINT"):
+        table.alter("ALTER " + change)
+
+
+def compare(both, star, table):
+    table.commit()
+    paths = both.compare(star, table.name, rounds(12, 300))
+    assert paths[USED] and not paths[NOT_ONE_SCAN], paths
+    assert both.check(f"SELECT side, currency, flag, count(*), sum(amount), sum(weight), min(units), max(posted) "
+                      f"FROM {table.name} GROUP BY 1, 2, 3") == USED
+
+
+@pytest.mark.parametrize("schema", range(rounds(1, 5)))
+def test_generated_stars_on_iceberg(lake, schema):
+    both, star = with_dimensions(lake, f"iceberg{schema}")
+    table = Iceberg(lake, both.duck, star.chance, both.name, narrow(star.fact_rows(0)))
+    table.append(star.fact_rows(ROWS))
+    widen(table)
+    table.append(star.fact_rows(f"{ROWS}, {ROWS + 10}"))
+    table.delete_by_position("units = 3 OR k BETWEEN 16000 AND 17000")
+    compare(both, star, table)
+
+    table.delete_by_equality(["k"], "k % 97 = 1")
+    table.delete_by_equality(["side", "units"], "side IS NULL AND units < 2")
+    table.append(star.fact_rows(f"1, {ROWS}, 97"))
+    table.delete_by_vector("k % 13 = 0")
+    compare(both, star, table)
+
+    table.swap("side", "currency")
+    table.add_again("side", "debit")
+    table.add_again("flag")
+    table.append(star.fact_rows(f"{ROWS + 10}, {ROWS + 2000}"), binary="currency")
+    table.delete_by_vector("k % 17 = 0")
+    compare(both, star, table)
+
+
+@pytest.mark.parametrize("schema", range(rounds(1, 5)))
+def test_generated_stars_on_hive(lake, schema):
+    both, star = with_dimensions(lake, f"hive{schema}")
+    table = Hive(lake, both.duck, star.chance, both.name, narrow(star.fact_rows(0)), by=["currency", "posted"])
+    table.append(star.fact_rows(ROWS), ["USD", "2024-01-15"], without=["flag"])
+    widen(table)
+    table.alter("ALTER fee TYPE DECIMAL(20, 3)")
+    table.append(star.fact_rows(f"{ROWS}, {ROWS + 3000}"), [None, "2023-12-30"])
+    table.append(star.fact_rows(f"{ROWS + 3000}, {ROWS + 3010}"), ["EUR", None])
+    table.append(star.fact_rows(f"{ROWS + 4000}, {ROWS + 4500}"), ["USD", "2023-12-30"], orc=True)
+    compare(both, star, table)
+
+
+@pytest.mark.parametrize("column", ["k", "file_row_number", "array_length(tags)"])
+def test_each_snapshot_has_its_own_deletes(lake, column):
+    both = Both(lake, "snapshots_" + column[0])
+    rows = "SELECT k, k * 2 AS file_row_number, 7 AS file_index, [1, 2, 3][:k % 4] AS tags FROM range({}) r(k)"
+    table, answers = Iceberg(lake, both.duck, rng(column), both.name, rows.format(0)), {}
+    table.append(rows.format(40000))
+    table.append(rows.format("40000, 40100"))
+    sql = f"SELECT count(*), sum({column}) FROM {table.name}"
+    for n, delete in enumerate([table.delete_by_position, lambda where: table.delete_by_equality(["k"], where)] * 2
+                               + [table.delete_by_vector] * 2):
+        delete(f"k % 11 = {n}")
+        answers[table.commit()] = both.duck.execute(sql).fetchone()
+    for snapshot in (1, 2, 4, 3, 5, 6, 5, 1, 6, 6):
+        both.cursor.execute(f"{sql} FOR VERSION AS OF {snapshot}")
+        assert both.cursor.fetchone() == answers[snapshot], snapshot

@@ -7,9 +7,7 @@ import io
 import itertools
 import json
 import random
-import struct
 import threading
-import zlib
 
 import pyarrow as pa
 import pyarrow.orc
@@ -18,6 +16,7 @@ import pytest
 import requests
 
 from lake_fixture import Lake, parquet, properties
+from lake_tables import avro, deletion_vector
 from store_proxy import StoreProxy
 
 SERDES = {"parquet": "ParquetHiveSerDe", "orc": "OrcSerde", "text": "LazySimpleSerDe", "csv": "OpenCSVSerde", "json": "JsonSerDe",
@@ -360,25 +359,6 @@ def test_views_refresh_by_iceberg_partition(lake, spec, group, units):
     lake.sql(f"DROP MATERIALIZED VIEW d.{name}")
 
 
-def avro(*rows):
-    """A container file of records given as {field id: value}."""
-    def schema(v, name):
-        if isinstance(v, dict):
-            return {"type": "record", "name": name,
-                    "fields": [{"name": f"f{i}", "field-id": i, "type": schema(x, f"r{i}")} for i, x in v.items()]}
-        return {int: "long", str: "string", float: "double", bytes: "bytes"}[type(v)]
-
-    def encode(v):
-        if isinstance(v, int):
-            groups = [2 * v >> shift & 127 for shift in range(0, v.bit_length() + 1, 7)]
-            return bytes([g | 128 for g in groups[:-1]] + groups[-1:])
-        if isinstance(v, dict):
-            return b"".join(map(encode, v.values()))
-        return struct.pack("<d", v) if isinstance(v, float) else encode(len(v)) + (v.encode() if isinstance(v, str) else v)
-    head = b"".join(map(encode, (1, "avro.schema", json.dumps(schema(rows[0], "row")), 0)))
-    return b"Obj\1" + head + bytes(16) + encode(len(rows)) + encode(b"".join(map(encode, rows))) + bytes(16)
-
-
 def test_iceberg_version_3(lake):
     def put(name, body):
         lake.put(f"folder/d/v3/{name}", body)
@@ -389,10 +369,8 @@ def test_iceberg_version_3(lake):
     n, puffin, offsets = 300000, b"PFA1", []
     deleted = [pyroaring.BitMap64([0, 9, *range(70000, 130000, 3), *range(140000, 280000)]), pyroaring.BitMap64([1, n - 1])]
     for positions in deleted:
-        positions.run_optimize()
-        blob = bytes.fromhex("d1d33964") + positions.serialize()
         offsets.append(len(puffin))
-        puffin += len(blob).to_bytes(4) + blob + zlib.crc32(blob).to_bytes(4)
+        puffin += deletion_vector(positions)
     rows = {"id": range(n), "t": pa.array([1999] * n, pa.timestamp("ns"))}
     bodies = {"parquet": parquet(rows), "orc": orc(rows)}
     data = [entry(name, body, 0, {}) for name, body in bodies.items()]

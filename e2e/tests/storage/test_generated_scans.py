@@ -1,4 +1,4 @@
-"""Generated tables and queries agree with plain DuckDB. ROOST_SOAK runs 20,000 queries."""
+"""Generated tables and queries agree with plain DuckDB. ROOST_SOAK runs 23,000 queries."""
 import json
 import os
 import random
@@ -6,7 +6,9 @@ import random
 import duckdb
 import pymysql
 import pytest
-from faults_fixture import SEED, Faulty
+from faults_fixture import SEED
+from lake_fixture import Lake
+from lake_tables import Hive, Iceberg
 from scan_generator import NESTED, SCALARS, Queries
 
 COLUMNS = SCALARS + NESTED
@@ -19,7 +21,7 @@ TABLES = {
     "uniques": ("UNIQUE KEY(k)", 1, LOCAL),
     "shared": ("PRIMARY KEY(k)", 1, SHARED),
 }
-QUERIES = 1000 if os.environ.get("ROOST_SOAK") else 12  # for each of five tables in four states
+QUERIES = 1000 if os.environ.get("ROOST_SOAK") else 12  # for each state of a table
 
 
 class Both:
@@ -46,6 +48,18 @@ class Both:
                           f"DELETE FROM {table} WHERE k IN (SELECT k FROM batch); INSERT INTO {table} BY NAME FROM batch")
         answer = self.engine.stream_load("d", table, path.read_bytes(), format="json", strict_mode="true")
         assert answer["Status"] == "Success", answer
+
+    def lake_rows(self, keys):
+        """Lakes have no LARGEINT."""
+        salt = self.chance.randrange(1000)
+        values = ", ".join(f"{c.value(salt)} AS {c.name}" for c in COLUMNS)
+        return f"SELECT * REPLACE (TRY_CAST(i16 AS BIGINT) AS i16) FROM (SELECT k::INT AS k, {values} FROM range({keys}) r(k))"
+
+    def compare_lake(self, table, skipped_by):
+        table.commit()
+        self.compare(table.name)
+        self.cursor.execute(f"EXPLAIN ANALYZE SELECT k, i1, i2, few FROM {table.name} WHERE k % 1000 = 1 AND i4 > 30000")
+        assert skipped_by in str(self.cursor.fetchall())
 
     def queries(self, table):
         sample = "SELECT {0}::VARCHAR FROM (FROM {1} UNION ALL BY NAME FROM dim) WHERE {0} IS NOT NULL ORDER BY hash(k), 1 LIMIT 50"
@@ -81,7 +95,7 @@ class Both:
 
 @pytest.fixture(name="both", scope="module")
 def both_engines():
-    with Faulty(be=2, cn=1) as engine:
+    with Lake(be=2, cn=1) as engine:
         both = Both(engine)
         both.create("dim", "DUPLICATE KEY(k)", 1, LOCAL)
         both.load("dim", f"0, {2 * ROWS}, 97")
@@ -112,3 +126,33 @@ def test_scans_agree_with_duckdb(both, table):
     both.run(f"ALTER TABLE {table} ADD COLUMN i1 TINYINT DEFAULT '4'")
     both.load(table, f"0, {ROWS}, 17" if keyed else f"{ROWS}, {ROWS + 5000}, 3")
     both.compare(table)
+
+
+def test_scans_of_iceberg_agree_with_duckdb(both):
+    both.chance.seed(f"{SEED}/iceberg")
+    table = Iceberg(both.engine, both.duck, both.chance, "scanned", both.lake_rows(0))
+    table.append(both.lake_rows(ROWS))
+    table.append(both.lake_rows(f"{ROWS}, {ROWS + 10}"))
+    table.delete_by_position("i1 = 3 OR k BETWEEN 16000 AND 17000")
+    table.delete_by_equality(["k"], "k % 17 = 0")
+    both.compare_lake(table, "by delete vectors")
+
+    table.alter("ALTER i2 TYPE BIGINT")
+    table.alter("ALTER n4 TYPE DECIMAL(20, 2)")
+    table.alter("ALTER f4 TYPE DOUBLE")
+    table.swap("many", "uniq")
+    table.add_again("i1", 4)
+    table.append(both.lake_rows(f"0, {ROWS}, 17"), binary="many")
+    table.delete_by_vector("k % 29 = 0")
+    both.compare_lake(table, "by delete vectors")
+
+
+def test_scans_of_hive_agree_with_duckdb(both):
+    both.chance.seed(f"{SEED}/hive")
+    table = Hive(both.engine, both.duck, both.chance, "scanned", both.lake_rows(0), by=["few", "i1"])
+    table.append(both.lake_rows(ROWS // 2), ["ab", 4], without=["b", "arr"])
+    table.alter("ALTER i2 TYPE BIGINT")
+    table.alter("ALTER n4 TYPE DECIMAL(20, 4)")
+    table.append(both.lake_rows(f"{ROWS // 2}, {ROWS}"), [None, -5])
+    table.append(both.lake_rows(f"{ROWS}, {ROWS + 10}"), ["a long enough string", None])
+    both.compare_lake(table, "by zone maps")
