@@ -27,7 +27,6 @@ def started():
             both.create(table, FACTS.format(0, 110_000), "PRIMARY KEY (k, day) PARTITION BY date_trunc('month', day)", 2, storage)
             both.create(f"{table}_stores", "SELECT range::INT AS id, 'city' || range % 6 AS city, (range % 9)::INT AS size FROM range(40)",
                         properties=LOCAL)
-            both.warm(table)
         yield both
 
 

@@ -92,3 +92,19 @@ def test_each_snapshot_has_its_own_deletes(lake, column):
     for snapshot in (1, 2, 4, 3, 5, 6, 5, 1, 6, 6):
         both.cursor.execute(f"{sql} FOR VERSION AS OF {snapshot}")
         assert both.cursor.fetchone() == answers[snapshot], snapshot
+
+
+@pytest.mark.parametrize("zone", ["UTC", "+05:30", "Europe/Berlin"])
+def test_instants_are_aggregated_in_the_zone_of_the_session(lake, zone):
+    """The clocks of Berlin are set back during these rows, so the last instant is not the greatest time."""
+    both = Both(lake, f"zone{len(zone)}")
+    rows = "SELECT k, TIMESTAMPTZ '2024-10-26 20:00:00+00' + to_seconds(k) AS t FROM range(19000) r(k)"
+    table = Iceberg(lake, both.duck, rng(zone), both.name, rows)
+    table.append(rows)
+    table.commit()
+    both.cursor.execute(f"SET time_zone = '{zone}'")
+    minutes = {"UTC": "0", "+05:30": "330", "Europe/Berlin": "if(k < 18000, 120, 60)"}[zone]
+    model = f"(SELECT k, make_timestamp(epoch_us(t)) + to_minutes({minutes}) AS t FROM {table.name})"
+    for sql in ("SELECT hour(t), sum(k) FROM {} GROUP BY 1", "SELECT min(t), max(t) FROM {}") * 2:
+        assert both.check(sql.format(table.name), sql.format(model)) == USED
+    both.check(*map("SELECT count(*) FROM {} WHERE t > '2024-10-27 02:30:00'".format, (table.name, model)))

@@ -58,7 +58,7 @@ class Both:
     def compare_lake(self, table, skipped_by):
         table.commit()
         self.compare(table.name)
-        self.cursor.execute(f"EXPLAIN ANALYZE SELECT k, i1, i2, few FROM {table.name} WHERE k % 1000 = 1 AND i4 > 30000")
+        self.cursor.execute(f"EXPLAIN ANALYZE SELECT k, i1, i2, few FROM {table.name} WHERE k % 1000 = 1 AND k > 30000")
         assert skipped_by in str(self.cursor.fetchall())
 
     def queries(self, table):

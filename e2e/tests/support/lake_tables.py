@@ -72,7 +72,8 @@ class Table:
         """Returns the rows of that file."""
         self.duck.execute(f"INSERT INTO {self.name} BY NAME SELECT *, '{self.uri(path)}' AS _file, "
                           f"row_number() OVER (ORDER BY k) - 1 AS _pos FROM ({select})")
-        return self.duck.sql(f"SELECT * EXCLUDE (_file, _pos) FROM {self.name} WHERE _file = '{self.uri(path)}' ORDER BY k").to_arrow_table()
+        rows = self.duck.sql(f"SELECT * EXCLUDE (_file, _pos) FROM {self.name} WHERE _file = '{self.uri(path)}' ORDER BY k")
+        return rows.to_arrow_table()
 
     def parquet(self, rows):
         pick = self.chance.choice

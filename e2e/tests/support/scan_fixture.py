@@ -87,16 +87,8 @@ class Both:
         assert not self.difference(sql, duck)
         return self.path(sql)
 
-    def warm(self, table):
-        """Objects that are read often become segments in the background."""
-        def is_cached():
-            self.cursor.execute(f"SELECT count(*) FROM (SELECT DISTINCT * FROM {table} WHERE k % 1000 = 0) x")
-            return self.path(f"SELECT currency, sum(fee) FROM {table} GROUP BY 1") == USED
-        self.engine.wait(f"{table} is read from segments", is_cached)
-
     def compare(self, star, table, n):
         """Returns how often each path was taken. Every third query has a random plan, which may shuffle the facts, and is not counted."""
-        self.warm(table)
         wrong, paths = [], collections.Counter()
         for i in range(n):
             sql = Query(star, table).sql

@@ -21,7 +21,6 @@ static const struct field { const char *key; size_t offset; json_type type; } fi
 	FIELD("vectors", vectors, ARRAY),
 	FIELD("deleted", deleted, INTEGER),
 	FIELD("keep", keep, ARRAY),
-	FIELD("keys", keys, STRING),
 	FIELD("stored", stored, ARRAY),
 	FIELD("shown", shown, STRING),
 	FIELD("uri", uri, STRING),

@@ -27,7 +27,6 @@ struct exec_file {
 	json_t *vectors;           /* [path…] of its delete vectors */
 	int64_t deleted;           /* the rows that those hide */
 	json_t *keep;              /* [bucket…] that the task reads; NULL: all */
-	const char *keys;          /* a segment with a Parquet file's key columns, row for row */
 
 	/* Of external tables. */
 	const char *shown;    /* its name in messages */

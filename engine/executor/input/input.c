@@ -291,8 +291,8 @@ static int merged(const struct duck_table *table, struct buf *sql, struct err *e
 	int rc = 0;
 	if (json_object_get(input, "inverted"))
 		return err_set(err, -EINVAL,
-		               "Could not compute delete vectors: the keys do not fit into the "
-		               "data cache");
+		               "Could not compute delete vectors: the files store a key column "
+		               "with different types");
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		rc = open_piece(table->task, input, &files[i], vec_more(&all), err);
 		if (rc < 0 || (i + 1 < n && files[i + 1].tablet == files[i].tablet))

@@ -21,7 +21,7 @@ static bool localize(const json_t *zone, struct scan_origin *o)
 		return false;
 	if (!o->zone.history && !o->zone.offset)
 		return true;
-	if (o->kind != SCAN_STORED || o->zone.history)
+	if (o->kind != SCAN_STORED)
 		return false;
 	o->kind = SCAN_LOCAL_TIME;
 	return true;
@@ -38,8 +38,7 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 	const json_t *stored = field ? field_match(m->file->fields, field) : NULL;
 	const struct segment *segment = m->opened->segment;
 	const int at = stored ? segment_find(segment, data_text(stored, "name")) : -1;
-	if (at < 0 || (data_get_bool(field, "inferred", false) && !field_holds(field, stored)) ||
-	    json_object_get(stored, "unordered"))
+	if (at < 0 || (data_get_bool(field, "inferred", false) && !field_holds(field, stored)))
 		return false;
 	const enum duck_lake_conversion how = duck_lake_conversion(field, stored);
 	const char *type = segment->columns[at].type;
@@ -66,8 +65,10 @@ static const struct scan_origin *map_of(struct mapping *m, const struct exec_fil
 static int open_file(struct duck_table *table, size_t i, struct scan_part *part, struct err *err)
 {
 	struct exec_file *file = &table->files[i];
+	if (!file->format && !file->records)
+		return duck_part_try(table->task, file, part, err);
 	if (!data_is(file->format, "kind", "orc"))
-		return file->is_segment ? duck_part_open(table->task, file->path, part, err) : 0;
+		return 0;
 	json_t *json = json_array_get(json_object_get(table->input, "files"), i);
 	return duck_orc_describe(json, err) < 0 ? err->code : exec_file_decode(json, file, err);
 }

@@ -2,17 +2,23 @@
  *
  * The bitmap is cached with the file, followed by the sorted ids of the `newer` delete files that it includes. After a commit only
  * the new delete files are read. */
+#include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <pthread.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "engine/common/formats/deletion_vector.h"
 #include "engine/common/formats/field.h"
 #include "engine/executor/db/emit.h"
 #include "engine/executor/input/lake_priv.h"
-#include "engine/executor/lake/lake_reader.h"
 #include "engine/executor/scan/vectors.h"
+#include "lib/base/fd.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
+
+enum { BLOB_BYTES_MAX = 1 << 30 };
 
 struct target {        /* a data file */
 	uint64_t *ids; /* of its delete files, sorted */
@@ -68,16 +74,29 @@ static void hide(struct target *t, uint64_t row)
 	segment_set_bit(t->bitmap->bits, bit);
 }
 
+/* A blob is a length in big-endian order, so many bytes, and a checksum. */
+static int read_blob(const struct exec_file *puffin, struct buf *out, struct err *err)
+{
+	_cleanup_(fd_closep) int fd = open(puffin->path, O_RDONLY | O_CLOEXEC);
+	struct stat st;
+	uint32_t length = 0;
+	if (fd < 0 || fstat(fd, &st) < 0 || pread(fd, &length, sizeof(length), puffin->offset) < 0)
+		return err_errno(err, "could not read the file");
+	const size_t bytes = be32toh(length) + 2 * sizeof(length);
+	char *to = (int64_t)bytes <= st.st_size - puffin->offset ? buf_reserve(out, bytes) : NULL;
+	if (!to || pread(fd, to, bytes, puffin->offset) != (ssize_t)bytes)
+		return err_set(err, -EBADMSG, "a deletion vector is truncated");
+	out->len = bytes;
+	return 0;
+}
+
 static int apply_vector(struct target *t, const struct exec_file *puffin, struct err *err)
 {
-	_cleanup_(duck_lake_unmap) struct str bytes = { 0 };
+	_cleanup_buf_ struct buf blob = BUF_INIT(BLOB_BYTES_MAX);
 	autofree struct deletion_vector *v = xmalloc(sizeof(*v));
-	int rc = duck_lake_map(puffin->path, &bytes, err);
-	if (rc == 0) {
-		struct bytes in = bytes_of(bytes);
-		(void)bytes_take(&in, (uint64_t)puffin->offset);
-		rc = deletion_vector_open(bytes_take(&in, bytes_left(&in)), v, err);
-	}
+	int rc = read_blob(puffin, &blob, err);
+	if (rc == 0)
+		rc = deletion_vector_open(buf_str(&blob), v, err);
 	while (rc == 0 && (rc = deletion_vector_next(v, err)) == 0)
 		for (size_t i = 0; i < v->n; i++)
 			hide(t, (uint64_t)v->base + v->low[i]);

@@ -58,7 +58,7 @@ static bool probe_file(const struct search *s, json_t *input, json_t *file, stru
 	const struct duck_table table = { s->task, input, &columns, &about, .n_files = 1 };
 	const struct duck_lake_group alone = { &table, &(struct scan_part){ 0 }, members };
 	if (duck_columns_parse(data_get(input, "columns"), &columns, &ignored) < 0 ||
-	    exec_file_decode(file, &about, &ignored) < 0 || about.is_segment ||
+	    exec_file_decode(file, &about, &ignored) < 0 ||
 	    duck_lake_group_rows(&alone, &select, &ignored) < 0 || !recurs(s, buf_cstr(&select)))
 		return false;
 	size_t group = find_row_group(s, path, buf_cstr(&select));

@@ -62,6 +62,14 @@ int duck_part_open(struct duck_task *t, const char *path, struct scan_part *part
 	return rc;
 }
 
+int duck_part_try(struct duck_task *t, const struct exec_file *file, struct scan_part *part,
+                  struct err *err)
+{
+	const int rc =
+		duck_part_open(t, file->path, part, file->is_segment ? err : &(struct err)ERR_INIT);
+	return file->is_segment ? rc : 0;
+}
+
 bool duck_part_has(const struct scan_part *part, const char *column)
 {
 	const int at = segment_find(part->file->segment, column);

@@ -39,6 +39,9 @@ int duck_source_add_stored(struct scan_source *s, const struct scan_file *file, 
                            struct err *err);
 /* Sets part->file, and counts it as read by the task. */
 int duck_part_open(struct duck_task *t, const char *path, struct scan_part *part, struct err *err);
+/* The same of a segment or a Parquet file. One that the scan cannot open is left to DuckDB, which reads it or says why not. */
+int duck_part_try(struct duck_task *t, const struct exec_file *file, struct scan_part *part,
+                  struct err *err);
 /* Whether the scan can read this stored column. */
 bool duck_part_has(const struct scan_part *part, const char *column);
 /* Counts a file that DuckDB reads. */

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/common/rpc.h"
+#include "engine/common/types/names.h"
 #include "engine/executor/input/input.h"
 #include "engine/executor/input/fallback.h"
 #include "engine/executor/input/merge.h"
@@ -50,8 +51,9 @@ int duck_segment_open(struct duck_task *t, const char *path, struct scan_source 
 	const struct segment *segment = part.file->segment;
 	*ret = duck_source_new(t);
 	for (size_t i = 0; rc == 0 && i < segment->n_columns; i++)
-		rc = scan_source_add_column(*ret, segment->columns[i].name,
-		                            segment->columns[i].type, err);
+		if (*segment->columns[i].type)
+			rc = scan_source_add_column(*ret, segment->columns[i].name,
+			                            segment->columns[i].type, err);
 	return rc < 0 ? rc : scan_source_add_part(*ret, &part, err);
 }
 
@@ -169,6 +171,18 @@ static bool only_widens(const char *stored, const json_t *form, const char *now)
 	return !json_object_get(form, "sketch") && scan_origin_widen(0, stored, now, &step);
 }
 
+static bool stored_origin(const struct scan_file *file, int column, const json_t *form,
+                          const char *type, struct scan_origin *ret)
+{
+	const char *stored = file->segment->columns[column].type;
+	if (file->parquet && types_kind_of(stored) == TYPES_VARCHAR &&
+	    types_kind_of(type) == TYPES_LARGEINT) {
+		*ret = (struct scan_origin){ .kind = SCAN_FROM_TEXT, .column = column };
+		return only_widens(type, form, type);
+	}
+	return only_widens(stored, form, type) && scan_origin_widen(column, stored, type, ret);
+}
+
 static bool find_origin(void *arg, size_t column, struct scan_origin *ret)
 {
 	const struct mapping *m = arg;
@@ -190,10 +204,30 @@ static bool find_origin(void *arg, size_t column, struct scan_origin *ret)
 	const int at = segment_find(segment, form ? data_text(form, "name") : name);
 	if (at < 0)
 		return strcmp(name, SCAN_OP) == 0;
-	if (!only_widens(segment->columns[at].type, form, type) ||
-	    !scan_origin_widen(at, segment->columns[at].type, type, ret))
+	if (!stored_origin(m->part->file, at, form, type, ret))
 		return false;
 	ret->kind = c->path ? SCAN_PATH : ret->kind;
+	return true;
+}
+
+static bool has_form(const struct scan_part *p, const json_t *form)
+{
+	bool all = !data_get_str(form, "name") || duck_part_has(p, data_text(form, "name"));
+	DATA_EACH(argument, json_object_get(form, "of"))
+		all = all && has_form(p, argument);
+	return all;
+}
+
+/* Whether the scan reads all stored columns that the input needs. */
+static bool is_scannable(const struct reading *r, const struct scan_part *p)
+{
+	const json_t *forms = duck_file_forms(r->input, &r->table->files[p->version]);
+	for (size_t i = 0; p->file->parquet && i < r->columns->n; i++) {
+		const char *name = r->columns->v[i].name;
+		if (strcmp(name, SCAN_OP) != 0 && strcmp(name, RPC_ROW_ID) != 0 &&
+		    !(forms ? has_form(p, json_array_get(forms, i)) : duck_part_has(p, name)))
+			return false;
+	}
 	return true;
 }
 
@@ -210,10 +244,6 @@ static int assign_part(struct reading *r, struct scan_part *p, bool aggregated, 
 	const struct exec_file *file = &r->table->files[p->version];
 	const struct branch want = { duck_file_forms(r->input, file), p->file->segment->schema,
 		                     .aggregated = aggregated };
-	if (file->keys) {
-		add_object(r, p);
-		return 0;
-	}
 	size_t at = 0;
 	while (at < r->branches.n &&
 	       (r->branches.v[at].forms != want.forms || r->branches.v[at].schema != want.schema ||
@@ -229,8 +259,12 @@ static int assign_part(struct reading *r, struct scan_part *p, bool aggregated, 
 	p->map = b->map;
 	if (p->map)
 		return scan_source_add_part(r->table->source, p, err);
-	if (is_new && open_branch(r, b, p->file, err) < 0)
+	if (is_new && is_scannable(r, p) && open_branch(r, b, p->file, err) < 0)
 		return err->code;
+	if (!b->source) {
+		add_object(r, p);
+		return 0;
+	}
 	duck_table_count_rest(r->table, (size_t)p->version, p->file);
 	return scan_source_add_part(b->source, p, err);
 }
@@ -286,11 +320,12 @@ static int open_file(struct reading *r, size_t at, struct err *err)
 		                  .number = file->number,
 		                  .vectors = file->vectors,
 		                  .deleted = (uint64_t)file->deleted };
-	if (!file->is_segment && !file->keys)
-		return data_is(r->input, "kind", "objects") ? open_object(r, file, part, err) : 0;
-	int rc = duck_part_open(r->task, file->is_segment ? file->path : file->keys, &part, err);
-	if (rc < 0)
-		return rc;
+	if (!file->is_segment && !data_is(r->input, "kind", "objects"))
+		return 0;
+	if (duck_part_try(r->task, file, &part, err) < 0)
+		return err->code;
+	if (!part.file)
+		return open_object(r, file, part, err);
 	vec_push(&r->parts, part);
 	r->drops_deletes |= file->has_tombstones;
 	r->has_vectors |= part.deleted > 0;
@@ -300,21 +335,45 @@ static int open_file(struct reading *r, size_t at, struct err *err)
 	               : 0;
 }
 
-/* Whether each file is or has a segment with the key columns of today. */
+/* Equal for files in which equal values of this key column are stored alike; 0: SQL must convert them. */
+static unsigned key_encoding(const struct reading *r, const struct scan_part *p, const char *key)
+{
+	const size_t i = duck_columns_find(r->columns, key);
+	const json_t *form = json_array_get(duck_file_forms(r->input, &r->table->files[p->version]),
+	                                    i),
+		     *column = json_array_get(json_object_get(r->input, "columns"), i);
+	const int at = segment_find(p->file->segment, key);
+	struct scan_origin o;
+	if (!duck_part_has(p, key) || (form && !data_is(form, "name", key)))
+		return 0;
+	const bool same = !form || duck_is_unchanged(form, column) ||
+	                  (stored_origin(p->file, at, form, data_text(column, "type"), &o) &&
+	                   o.kind == SCAN_STORED);
+	/* A LARGEINT of an early object is a DOUBLE, and has the kind of a widened BIGINT. */
+	const struct segment_column *stored = &p->file->segment->columns[at];
+	return same ? 1 + 2 * stored->kind + (types_kind_of(stored->type) == TYPES_DOUBLE) : 0;
+}
+
+/* Whether the scan can resolve the input's duplicate keys. */
 static bool can_merge(const struct reading *r)
 {
-	json_t *all = json_object_get(r->input, "forms");
+	const struct exec_file *files = r->table->files;
+	const bool needs_all =
+		json_object_get(r->merge, "how") || data_get_bool(r->merge, "keep", false);
 	if (data_get_bool(r->input, "disjoint", false))
 		return true;
-	for (size_t i = 0; i < r->table->n_files; i++)
-		if (!r->table->files[i].is_segment && !r->table->files[i].keys)
+	if (r->parts.n < r->table->n_files)
+		return false;
+	for (size_t i = 0; i < r->parts.n; i++) {
+		const struct scan_part *p = &r->parts.v[i];
+		if (i && p->file->segment->schema == p[-1].file->segment->schema &&
+		    str_eq(str_of(files[i].form), str_of(files[i - 1].form)))
+			continue;
+		if (needs_all && !is_scannable(r, p))
 			return false;
-	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
 		DATA_EACH(key, json_object_get(r->merge, "keys")) {
-			const size_t i = duck_columns_find(r->columns, data_str(key).p);
-			if (!duck_is_unchanged(
-				    json_array_get(json_object_iter_value(at), i),
-				    json_array_get(json_object_get(r->input, "columns"), i)))
+			const unsigned encoding = key_encoding(r, p, data_str(key).p);
+			if (!encoding || (i && encoding != key_encoding(r, p - 1, data_str(key).p)))
 				return false;
 		}
 	}
@@ -364,10 +423,14 @@ int duck_segments_select(struct duck_table *table, struct buf *sql, struct err *
 		                                      .columns = table->columns };
 	int rc = 0;
 	r.seen = r.merge ? (size_t)data_get_int(r.merge, "seen", 0) : r.columns->n;
-	if (r.merge && !can_merge(&r))
-		return DUCK_SEGMENTS_UNMERGED;
+	const uint64_t bytes = r.task->input_bytes, rows = r.task->input_rows;
 	for (size_t i = 0; rc == 0 && i < table->n_files; i++)
 		rc = open_file(&r, i, err);
+	if (rc == 0 && r.merge && !can_merge(&r)) {
+		r.task->input_bytes = bytes;
+		r.task->input_rows = rows;
+		return DUCK_SEGMENTS_UNMERGED;
+	}
 	if (rc == 0 && (r.merge || r.has_vectors))
 		rc = attach_deletes(&r, err);
 	for (size_t i = 0; rc == 0 && json_object_get(input, "inverted") && i < r.parts.n; i++)

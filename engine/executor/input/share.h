@@ -9,7 +9,7 @@
 
 /* Appends " WHERE the row belongs to the share", or nothing if the whole file is read. */
 int duck_share_where(struct buf *sql, const json_t *input, const json_t *keep, struct err *err);
-/* Adds the rows of all other buckets to the delete vector of the part, which is that file or holds its keys. */
+/* Adds the rows of all other buckets to the delete vector of the part. */
 int duck_share_hide(struct duck_task *t, const json_t *input, const json_t *keep,
                     struct scan_part *part, struct err *err);
 

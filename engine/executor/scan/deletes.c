@@ -44,6 +44,25 @@ struct marker {
 	uint64_t *wanted;   /* a bit for each fingerprint of the batch; NULL: they are not used */
 };
 
+static struct segment_page_info zone_of(struct scan_file *file, uint32_t column, uint32_t group)
+{
+	return file->parquet
+	               ? scan_parquet_zone((struct scan_address){ file, column, group, NULL })
+	               : file->segment->pages[(size_t)column * file->segment->n_groups + group];
+}
+
+/* Starts the downloads of all key columns, which would otherwise wait for each other. */
+static void announce(const struct marker *m, struct scan_file *file, const struct key *keys,
+                     uint32_t group)
+{
+	for (size_t k = 0; file->parquet && k < m->job->n_keys; k++)
+		if (!__atomic_load_n(
+			    &file->pages[(size_t)keys[k].column * file->segment->n_groups + group],
+			    __ATOMIC_RELAXED))
+			(void)scan_parquet_announce(
+				(struct scan_address){ file, keys[k].column, group, NULL }, false);
+}
+
 /* Fills `selected` and `hashes`, and returns the number of rows. */
 static size_t hash_rows(const struct marker *m, struct scan_block *const *pages,
                         const uint64_t *mask, size_t rows)
@@ -140,9 +159,8 @@ static void filter_by_fingerprints(struct marker *m, const struct segment_page *
 static void mark_group(struct marker *m, const struct scan_keys *lead, uint32_t group)
 {
 	const struct segment *s = m->file->segment;
-	const struct segment_page_info *z =
-		&s->pages[(size_t)m->keys[m->lead].column * s->n_groups + group];
-	if (!z->nulls && !scan_keys_overlap(lead, z->min, z->max))
+	const struct segment_page_info z = zone_of(m->file, m->keys[m->lead].column, group);
+	if (!z.nulls && !scan_keys_overlap(lead, z.min, z.max))
 		return;
 	autofree struct scan_block **pages = xcalloc(m->job->n_keys, sizeof(void *));
 	uint64_t mask[SEGMENT_GROUP_WORDS];
@@ -150,9 +168,9 @@ static void mark_group(struct marker *m, const struct scan_keys *lead, uint32_t 
 		pages[k] = scan_reader_page(&m->reader, m->file, m->keys[k].column, group);
 	if (!m->reader.err.code) {
 		scan_mask_fill(mask, s->group_rows[group]);
-		if (!z->nulls && m->wanted)
+		if (!z.nulls && m->wanted)
 			filter_by_fingerprints(m, pages[m->lead]->data, group, mask);
-		if (!z->nulls)
+		if (!z.nulls)
 			scan_keys_filter(lead, pages[m->lead]->data, mask);
 		for (size_t i = 0, n = hash_rows(m, pages, mask, s->group_rows[group]); i < n; i++)
 			if (*find_slot(m, pages, i))
@@ -180,6 +198,12 @@ static void mark_batch(struct marker *m)
 			segment_set_bit(m->wanted, (uint16_t)segment_hash(lead->kind, p, row));
 	}
 	scan_keys_finish(lead);
+	for (uint32_t g = 0; m->file->parquet && g < m->file->segment->n_groups;
+	     g = scan_parquet_span_end(m->file, g)) {
+		const struct segment_page_info z = zone_of(m->file, m->keys[m->lead].column, g);
+		if (scan_keys_overlap(lead, z.min, z.max))
+			announce(m, m->file, m->keys, g);
+	}
 	for (uint32_t g = 0; g < m->file->segment->n_groups && !m->reader.err.code; g++)
 		mark_group(m, lead, g);
 	free(m->slots);
@@ -222,18 +246,17 @@ static void add_newer(struct marker *m, struct scan_file *file)
 	for (uint32_t g = 0; g < s->n_groups && !m->reader.err.code; g++) {
 		bool overlaps = true;
 		for (size_t k = 0; k < m->job->n_keys; k++) {
-			const struct segment_page_info *z =
-				&s->pages[(size_t)keys[k].column * s->n_groups + g];
-			overlaps &= (z->nulls && m->keys[k].nulls) ||
-			            (z->min <= m->keys[k].max && z->max >= m->keys[k].min);
+			const struct segment_page_info z = zone_of(file, keys[k].column, g);
+			overlaps &= (z.nulls && m->keys[k].nulls) ||
+			            (z.min <= m->keys[k].max && z.max >= m->keys[k].min);
 		}
 		if (!overlaps)
 			continue;
-		const struct segment_page_info *z =
-			&s->pages[(size_t)keys[m->lead].column * s->n_groups + g];
-		m->min = !m->rows || z->min < m->min ? z->min : m->min;
-		m->max = !m->rows || z->max > m->max ? z->max : m->max;
+		const struct segment_page_info z = zone_of(file, keys[m->lead].column, g);
+		m->min = !m->rows || z.min < m->min ? z.min : m->min;
+		m->max = !m->rows || z.max > m->max ? z.max : m->max;
 		m->rows += s->group_rows[g];
+		announce(m, file, keys, g);
 		for (size_t k = 0; k < m->job->n_keys; k++)
 			vec_push(&m->pages, scan_reader_page(&m->reader, file, keys[k].column, g));
 		if (m->rows >= SCAN_DELETE_BATCH || m->pages.n >= BATCH_PAGES)
@@ -248,13 +271,12 @@ static void measure_keys(struct marker *m)
 	for (size_t k = 0; k < m->job->n_keys; k++) {
 		struct key *key = &m->keys[k];
 		uint64_t entries = 0;
-		for (size_t g = 0; g < s->n_groups; g++) {
-			const struct segment_page_info *z =
-				&s->pages[(size_t)key->column * s->n_groups + g];
-			key->min = z->min < key->min ? z->min : key->min;
-			key->max = z->max > key->max ? z->max : key->max;
-			key->nulls |= z->nulls > 0;
-			entries += z->entries;
+		for (uint32_t g = 0; g < s->n_groups; g++) {
+			const struct segment_page_info z = zone_of(m->file, key->column, g);
+			key->min = z.min < key->min ? z.min : key->min;
+			key->max = z.max > key->max ? z.max : key->max;
+			key->nulls |= z.nulls > 0;
+			entries += z.entries;
 		}
 		uint64_t values = entries ? entries : (uint64_t)key->max - (uint64_t)key->min;
 		values =

@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "engine/common/types/value.h"
+
 enum { FACTOR_DIGITS_MAX = 18, FLOAT_INFINITY = 0x7f800000 };
 #define DAY_US 86400000000LL
 
@@ -116,7 +118,16 @@ struct segment_page_info scan_origin_zone(const struct scan_origin *o, enum segm
 			                                            : 0,
 			                           .entries = (uint16_t)p->entries };
 	struct segment_page_info z = s->pages[(size_t)o->column * s->n_groups + group];
-	const __int128 min = convert(o, z.min), max = convert(o, z.max);
+	if (o->kind == SCAN_FROM_TEXT)
+		return (struct segment_page_info){ .min = INT64_MIN,
+			                           .max = INT64_MAX,
+			                           .nulls = z.nulls,
+			                           .entries = 1,
+			                           .inexact = true };
+	/* A clock that is set back, by a day at most, shows a later instant as an earlier time. */
+	const int64_t slack = o->zone.history ? DAY_US : 0;
+	const __int128 min = convert(o, z.min) - slack, max = convert(o, z.max) + slack;
+	z.inexact |= slack > 0;
 	z.min = segment_clamp(min);
 	z.max = segment_clamp(max);
 	z.entries = kind == SEGMENT_WIDE && (z.entries || z.min != min || z.max != max);
@@ -139,7 +150,11 @@ struct segment_page *scan_origin_page(const struct scan_origin *o, enum segment_
 	autofree int64_t *ints = wide ? NULL : xcalloc(rows, sizeof(*ints));
 	for (size_t row = 0; row < rows; row++) {
 		nulls[row] = segment_is_null(stored, row);
-		const __int128 value = nulls[row] ? 0 : convert(o, segment_wide(stored, row));
+		__int128 value = 0;
+		if (!nulls[row] && o->kind == SCAN_FROM_TEXT)
+			nulls[row] = !types_integer_of(segment_string(stored, row), &value);
+		else if (!nulls[row])
+			value = convert(o, segment_wide(stored, row));
 		if (wide) {
 			wides[row] = value;
 			strings[row] = (struct str){ (const char *)&wides[row], sizeof(*wides) };
@@ -147,6 +162,5 @@ struct segment_page *scan_origin_page(const struct scan_origin *o, enum segment_
 			ints[row] = segment_clamp(value);
 		}
 	}
-	return segment_page_of(
-		kind, (struct segment_values){ stored->valid ? nulls : NULL, ints, strings }, rows);
+	return segment_page_of(kind, (struct segment_values){ nulls, ints, strings }, rows);
 }

@@ -15,6 +15,7 @@ enum scan_origin_kind {
 	SCAN_CONSTANT,
 	SCAN_SCALED,     /* `column` times `factor` */
 	SCAN_FROM_FLOAT, /* a FLOAT as a DOUBLE */
+	SCAN_FROM_TEXT,  /* a LARGEINT, as Roost's Parquet objects have it */
 	SCAN_LOCAL_TIME, /* an instant in `zone` */
 };
 

@@ -143,7 +143,7 @@ static bool is_readable(const struct scan_column *c, const struct scan_origin *o
 		return o->kind == SCAN_CONSTANT ||
 		       (o->kind == SCAN_VIRTUAL && c->type.kind == SEGMENT_INT);
 	const enum segment_kind kind = segment->columns[o->column].kind;
-	if (o->kind == SCAN_PATH)
+	if (o->kind == SCAN_PATH || o->kind == SCAN_FROM_TEXT)
 		return kind == SEGMENT_BYTES;
 	return kind == c->type.kind || (kind == SEGMENT_INT && c->type.kind == SEGMENT_WIDE);
 }

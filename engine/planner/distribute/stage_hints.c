@@ -166,7 +166,7 @@ static void hint_join(struct hinter *h, const struct rel *n, const struct rel_eq
 static bool is_large(const struct hinter *h, const struct rel *n)
 {
 	const struct plan_table *t = n->op == REL_SCAN ? h->s->p->q->scans[n->number].table : NULL;
-	return t && t->rows > PLAN_HINT_ROWS && !t->lake;
+	return t && t->rows > PLAN_HINT_ROWS;
 }
 
 static void hint_top(struct hinter *h, const struct rel *sort)

@@ -204,7 +204,7 @@ static const struct plan_scan *scan_of(const struct hinter *h, const json_t *e,
 	const char *relation;
 	const struct plan_scan *s =
 		ast_column(e, &relation, ret_column) ? plan_query_find(h->q, relation) : NULL;
-	return s && s->table->rows > PLAN_HINT_ROWS && !s->table->lake ? s : NULL;
+	return s && s->table->rows > PLAN_HINT_ROWS ? s : NULL;
 }
 
 static void find_top(struct hinter *h, const json_t *select)

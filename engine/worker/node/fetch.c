@@ -359,7 +359,6 @@ static json_t *describe_stored(const struct file *f, const struct file *end, boo
 	d.vectors = vectors;
 	d.deleted = f->deleted;
 	d.keep = json_object_get(f->from, "keep");
-	d.keys = f->keys ? store_cached_path(f->keys) : NULL;
 	if (merge) {
 		d.tablet = f->rowset.tablet;
 		d.partition = f->partition;

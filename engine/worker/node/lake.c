@@ -44,14 +44,11 @@ static int pin(struct get *g, struct node_object o, struct exec_file *about)
 	about->path = json_string_value(hold(g, json_string_nocheck(path)));
 	about->shown = json_string_value(
 		hold(g, json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
-	about->is_segment = file.native;
 	return 0;
 }
 
-/* False: one of them cannot be kept decoded. */
-static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
+static void add_read(const json_t *all, const json_t *wanted, json_t *read)
 {
-	bool plain = true;
 	DATA_EACH(field, wanted) {
 		json_t *found =
 			data_get_bool(field, "partition", false) ? NULL : field_match(all, field);
@@ -60,9 +57,7 @@ static bool add_read(const json_t *all, const json_t *wanted, json_t *read)
 			json_object_set(copy, "read_as", json_object_get(field, "at"));
 			json_array_append_new(read, copy);
 		}
-		plain = plain && !field_kids(found) && !json_object_get(found, "nanos");
 	}
-	return plain;
 }
 
 static int pin_parquet(struct get *g, const json_t *object, struct exec_file *about)
@@ -75,17 +70,14 @@ static int pin_parquet(struct get *g, const json_t *object, struct exec_file *ab
 	if (rc < 0)
 		return rc;
 	about->fields = hold(g, json_array());
-	bool plain = add_read(all, data_get(g->input, "lake.fields"), about->fields);
+	add_read(all, data_get(g->input, "lake.fields"), about->fields);
 	DATA_EACH(delete_file, about->delete_files)
-		plain &= add_read(all, field_kids(delete_file), about->fields);
+		add_read(all, field_kids(delete_file), about->fields);
 	if (field_by_name(all, "file_index") || field_by_name(all, "file_row_number"))
 		about->stored = hold(g, json_array());
 	DATA_EACH(field, about->stored ? all : NULL)
 		json_array_append_new(about->stored, json_string(data_text(field, "name")));
-	return pin(g,
-	           (struct node_object){
-			   .object = object, .columns = about->fields, .packed = !plain },
-	           about);
+	return pin(g, (struct node_object){ .object = object, .columns = about->fields }, about);
 }
 
 static int pin_delete_files(struct get *g, const json_t *objects, struct exec_file *of)
@@ -95,7 +87,7 @@ static int pin_delete_files(struct get *g, const json_t *objects, struct exec_fi
 		struct exec_file about = EXEC_FILE_INIT;
 		about.fields = data_get(object, "lake.fields");
 		about.offset = data_get_int(object, "lake.offset", -1);
-		int rc = pin(g, (struct node_object){ .object = object, .whole = true }, &about);
+		int rc = pin(g, (struct node_object){ .object = object }, &about);
 		if (rc < 0)
 			return rc;
 		json_array_append_new(of->delete_files, exec_file_encode(&about));

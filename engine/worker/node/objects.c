@@ -101,8 +101,8 @@ static int fetch_whole(struct node_download *d, struct store_cached **ret, struc
 
 static bool is_transcoded(const struct node_object *o)
 {
-	return !o->packed && !o->uncached && json_array_size(o->columns) &&
-	       !(o->owner && data_get_int(o->object, "bytes", 0) < NODE_SMALL_OBJECT);
+	(void)o;
+	return false;
 }
 
 static struct store_cached *find_segment(const struct node_download *d)
