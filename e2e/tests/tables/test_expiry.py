@@ -184,3 +184,43 @@ def test_dynamic_partitioning_warns_if_it_creates_nothing(engine, name, by, unit
             cursor.execute(statement)
             texts = [text for _, _, text in connection.show_warnings()]
             assert len(texts) == bool(warning) and all(warning in text for text in texts), texts
+
+
+MONTH = "date_trunc('month', day)"
+DERIVED = {  # the query of a view, and the rows that it keeps
+    "direct": (f"SELECT {MONTH} AS period, k FROM journal", [3]),
+    "nested": (f"WITH m (p, k) AS (SELECT {MONTH}, k FROM journal) SELECT date(s.p) AS period, k FROM (SELECT * FROM m) s", [3]),
+    "viewed": ("SELECT m.day AS period, j.k FROM journal j JOIN months m USING (k)", [3]),
+    "stacked": ("SELECT * FROM direct", [3]),
+    "of_generated": ("SELECT period, k FROM computed_source", [3]),
+    "united": (f"SELECT day AS period, k FROM journal WHERE k = 1 UNION ALL SELECT {MONTH}, k FROM journal WHERE k = 3", [3]),
+    "daily": ("SELECT day AS period, k FROM journal", [3]),
+    "shifted": ("SELECT date(days_sub(day, 400)) AS period, k FROM journal", [1, 2, 3]),
+    "earliest": ("SELECT min(day) AS period, max(k) AS k FROM journal", [3]),
+}
+
+
+def test_a_derived_partition_column_expires_with_its_period(engine):
+    with engine.connect(database="d", autocommit=True) as c, c.cursor() as cursor:
+        run = cursor.execute
+        days = engine.scalar("SELECT datediff(now(), '2021-03-20')")
+        tables = {"computed": (MONTH, "(period)", [3]), "computed_twice": (MONTH, "date_trunc('month', period)", [3]),
+                  "computed_daily": (MONTH, "date_trunc('day', period)", [3]), "computed_source": (MONTH, "(k)", None),
+                  "computed_unknown": ("date(days_sub(day, 400))", "(period)", [1, 2, 3])}
+        run("CREATE TABLE journal (day DATE, k INT) PARTITION BY (day)")
+        run("INSERT INTO journal VALUES ('2001-01-01', 1), ('2021-02-28', 2), ('2021-03-31', 3)")
+        run(f"CREATE VIEW months (day, k) AS SELECT {MONTH}, k FROM journal")
+        for name, (expression, by, _) in tables.items():
+            run(f"CREATE TABLE {name} (day DATE, k INT, period DATE AS {expression}) PARTITION BY {by}")
+            run(f"INSERT INTO {name} SELECT * FROM journal")
+        for name, (query, _) in DERIVED.items():
+            run(f"CREATE MATERIALIZED VIEW {name} PARTITION BY period REFRESH DEFERRED MANUAL AS {query}")
+            run(f"REFRESH MATERIALIZED VIEW {name}")
+        kept = {name: case[-1] for name, case in (tables | DERIVED).items() if case[-1]}
+        for name in kept:
+            run(f"ALTER {'MATERIALIZED VIEW' if name in DERIVED else 'TABLE'} {name} SET ('partition_ttl' = '{days} DAY')")
+            assert bool(c.show_warnings()) == (name in ("computed_unknown", "shifted", "earliest")), name
+        run("CREATE TABLE last PARTITION BY (day) AS SELECT * FROM journal")
+        run("ALTER TABLE last SET ('partition_ttl' = '1 DAY')")
+    engine.wait("a round of expiry has ended", lambda: not keys(engine, "last"))
+    assert {name: keys(engine, name) for name in kept} == kept

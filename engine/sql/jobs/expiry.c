@@ -6,8 +6,9 @@
 #include "engine/catalog/state/detached.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/guard.h"
 #include "engine/parser/dialect/zone.h"
-#include "engine/sql/jobs/partition_period.h"
+#include "engine/sql/jobs/partition_lineage.h"
 #include "engine/sql/jobs/partition_ttl.h"
 #include "engine/sql/jobs/retention.h"
 #include "engine/sql/jobs/schedule.h"
@@ -51,13 +52,13 @@ void sql_expiry_reset_view(json_t *properties)
 			json_object_set_new(properties, SQL_MV_EXPIRED, json_string(""));
 }
 
-static bool is_dated(const struct meta_table *t, const json_t *element)
+static bool is_dated(struct meta *m, const struct meta_table *t, const json_t *element)
 {
 	const struct meta_column *c = meta_table_column(t, data_text(element, "name"));
 	const char *type = data_get_str(element, "expression.type");
-	struct sql_period period;
-	if (type && sql_partition_period(element, &period))
-		return true;
+	const struct sql_lineage lineage = sql_partition_lineage(m, t, element);
+	if (lineage.derived || (type && lineage.known))
+		return lineage.known;
 	return c && types_is_time(types_parse(c->type)) &&
 	       (!type || types_is_time(types_parse(type)));
 }
@@ -121,13 +122,13 @@ void sql_expiry_warn(struct sql_session *s, const char *db, const char *name,
 	_cleanup_json_ json_t *all = t ? json_deep_copy(t->properties) : json_object();
 	bool dated = !t;
 	DATA_EACH(by, t && t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)
-		dated |= is_dated(t, by);
+		dated |= is_dated(s->server->meta, t, by);
 	meta_rdunlock(s->server->meta);
 	if (!dated && age_property(properties))
 		sql_warn(s, 1618,
 		         "Property '%s' applies only to partitions with values such as "
 		         "'2026-01-31', and '%s' is not partitioned by DATE or DATETIME, or by a "
-		         "known rounding of a time",
+		         "known rounding of a time; a computed column must be such a rounding",
 		         age_property(properties), sql_temporary_shown(name));
 	json_object_update_new(all, json_deep_copy(properties));
 	const char *rule = sql_partition_rule(all);
@@ -187,8 +188,11 @@ static json_t *describe(struct meta *m, const struct meta_table *t)
 	const char *name;
 	add_zone(zones, named ? named : global ? global : "UTC");
 	add_zone(zones, named ? NULL : session);
-	DATA_EACH(c, json_object_get(t->partitions->by, "columns"))
+	DATA_EACH(c, json_object_get(t->partitions->by, "columns")) {
+		const struct meta_column *column = meta_table_column(t, data_text(c, "name"));
 		add_zone(zones, data_get_str(c, "expression.zone"));
+		add_zone(zones, column ? data_get_str(column->generated, "zone") : NULL);
+	}
 	json_object_foreach(t->properties, name, value)
 	{
 		if (!named && str_starts(str_of(name), SQL_WRITER_ZONE))
@@ -242,6 +246,14 @@ static size_t bin_capacity(struct meta *m)
 	return room;
 }
 
+/* The payload names the table, and a SWAP must not redirect it. */
+static json_t *guarded(const json_t *table, json_t *payload)
+{
+	json_object_set_new(payload, "guard",
+	                    meta_guard(data_get_int(table, "id", 0), META_ANY_DEFINITION));
+	return payload;
+}
+
 /* Partitions that the recycle bin cannot take yet stay in the table. again: a refresh has recomputed partitions of a view that
  * had expired; their copies would fill the bin. */
 static int drop(struct sql_server *server, const json_t *table, json_t *names, bool again,
@@ -258,11 +270,12 @@ static int drop(struct sql_server *server, const json_t *table, json_t *names, b
 		json_array_append(oldest, json_array_get(names, i));
 	if (!json_array_size(oldest))
 		return 0;
-	int rc = meta_submit(server->meta, META_DROP_PARTITIONS,
-	                     json_pack("{s:s, s:s, s:b, s:O, s:I}", "db", data_text(table, "db"),
-	                               "name", data_text(table, "name"), "if_exists", 1, "names",
-	                               oldest, "ts", (json_int_t)(bin ? clock_real_ms() : 0)),
-	                     NULL, err);
+	int rc = meta_submit(
+		server->meta, META_DROP_PARTITIONS,
+		guarded(table, json_pack("{s:s, s:s, s:b, s:O, s:I}", "db", data_text(table, "db"),
+	                                 "name", data_text(table, "name"), "if_exists", 1, "names",
+	                                 oldest, "ts", (json_int_t)(bin ? clock_real_ms() : 0))),
+		NULL, err);
 	if (rc == 0)
 		log_info("table=%s.%s dropped %zu expired partitions", data_text(table, "db"),
 		         data_text(table, "name"), json_array_size(oldest));
@@ -273,11 +286,12 @@ static int add(struct sql_server *server, const json_t *table, json_t *list, str
 {
 	if (!json_array_size(list))
 		return 0;
-	return meta_submit(server->meta, META_ADD_PARTITIONS,
-	                   json_pack("{s:s, s:s, s:b, s:O}", "db", data_text(table, "db"), "name",
-	                             data_text(table, "name"), "if_not_exists", 1, "partitions",
-	                             list),
-	                   NULL, err);
+	return meta_submit(
+		server->meta, META_ADD_PARTITIONS,
+		guarded(table, json_pack("{s:s, s:s, s:b, s:O}", "db", data_text(table, "db"),
+	                                 "name", data_text(table, "name"), "if_not_exists", 1,
+	                                 "partitions", list)),
+		NULL, err);
 }
 
 /* Under the lock. NULL if a statement has changed its name, rules or zones since describe(). */
@@ -291,12 +305,13 @@ static const struct meta_table *unchanged(struct meta *m, const json_t *table)
 static int mark_expired(struct sql_server *server, const json_t *view, const char *until,
                         struct err *err)
 {
-	return meta_submit(server->meta, META_ALTER_TABLE,
-	                   json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db",
-	                             data_text(view, "db"), "name", data_text(view, "name"), "ts",
-	                             (json_int_t)clock_real_ms(), "steps", "do", "set",
-	                             "properties", SQL_MV_EXPIRED, until),
-	                   NULL, err);
+	return meta_submit(
+		server->meta, META_ALTER_TABLE,
+		guarded(view, json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db",
+	                                data_text(view, "db"), "name", data_text(view, "name"),
+	                                "ts", (json_int_t)clock_real_ms(), "steps", "do", "set",
+	                                "properties", SQL_MV_EXPIRED, until)),
+		NULL, err);
 }
 
 static int apply_condition(struct sql_server *server, const json_t *table, struct err *err)
@@ -320,11 +335,13 @@ static int maintain(struct sql_server *server, const json_t *table, struct err *
 	meta_rdlock(server->meta);
 	const struct meta_table *t = unchanged(server->meta, table);
 	bool paused = data_get_bool(table, "paused", false);
-	_cleanup_json_ json_t *old = t && !paused ? sql_partitions_old(t, &clock) : NULL,
+	_cleanup_json_ json_t *old = t && !paused ? sql_partitions_old(server->meta, t, &clock)
+	                                          : NULL,
 			      *missing = t ? sql_partitions_new(t, &clock) : NULL;
 	bool view = t && sql_is_materialized(t) && json_array_size(old);
 	if (view)
-		types_time_text(sql_partition_end(t, data_text(old, "0")) * 1000000, false, until);
+		types_time_text(sql_partition_end(server->meta, t, data_text(old, "0")) * 1000000,
+		                false, until);
 	bool again = view && strcmp(until, ast_str(t->properties, SQL_MV_EXPIRED)) <= 0;
 	meta_rdunlock(server->meta);
 	if (!t)

@@ -1,5 +1,7 @@
 #include "engine/sql/jobs/partition_period.h"
 
+#include <sys/param.h>
+
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "lib/base/mem.h"
@@ -26,14 +28,49 @@ static const char *text_of(const json_t *call, size_t at)
 	return data_text(ast_argument(call, at), "literal.text");
 }
 
-/* Rounding to days or more absorbs an earlier rounding to a part of a day. */
+static bool is_zero(struct sql_period p)
+{
+	return !p.months && !p.seconds;
+}
+
+/* Whether each long period consists of whole short ones. */
+static bool divides(struct sql_period brief, struct sql_period whole)
+{
+	if (brief.loose || whole.loose || is_zero(whole))
+		return false;
+	if (brief.months)
+		return whole.months && whole.months % brief.months == 0 && 12 % whole.months == 0;
+	return !brief.seconds || brief.seconds == whole.seconds ||
+	       (DAY % brief.seconds == 0 && whole.seconds % brief.seconds == 0);
+}
+
+static bool widen(struct sql_period *p, int64_t months, int64_t seconds)
+{
+	*p = (struct sql_period){ p->months + months, p->seconds + seconds, true };
+	return true;
+}
+
+/* Rounds down once more. */
 static bool extend(struct sql_period *p, int64_t months, int64_t seconds)
 {
-	if (!p->months && p->seconds && DAY % p->seconds == 0 && seconds % DAY == 0)
-		p->seconds = 0;
-	p->months += months;
-	p->seconds += seconds;
+	const struct sql_period next = { months, seconds, false };
+	if (divides(*p, next))
+		*p = next;
+	else if (!divides(next, *p))
+		return widen(p, months, seconds);
 	return true;
+}
+
+struct sql_period sql_period_longer(struct sql_period a, struct sql_period b)
+{
+	if (is_zero(a) && is_zero(b))
+		return a;
+	/* A stored value may be a DATE. */
+	a.seconds = is_zero(a) ? DAY : a.seconds;
+	b.seconds = is_zero(b) ? DAY : b.seconds;
+	return (struct sql_period){ MAX(a.months, b.months), MAX(a.seconds, b.seconds),
+		                    a.loose || b.loose || a.months != b.months ||
+		                            a.seconds != b.seconds };
 }
 
 static bool extend_by_unit(struct sql_period *p, const char *unit, int64_t n)
@@ -81,34 +118,42 @@ static bool extend_by_input(struct sql_period *p, const char *format)
 	return extend_by_unit(p, day ? "day" : strstr(format, "%m") ? "month" : "year", 1);
 }
 
+static bool is_column(const json_t *e, const struct sql_period_columns *columns,
+                      struct sql_period *p)
+{
+	return ast_is(e, "COLUMN_REF") && (!columns || columns->find(columns->arg, e, p));
+}
+
 /* A column of seconds since 1970, or of finer units that are divided down to them. */
-static bool is_epoch(const json_t *e)
+static bool is_epoch(const json_t *e, const struct sql_period_columns *columns,
+                     struct sql_period *p)
 {
 	while (ast_is(e, "CAST") || calls(e, "trunc floor") ||
 	       (calls(e, "/ //") && is_one_of(text_of(e, 1), "1000 1000000 1000000000")))
 		e = ast_is(e, "CAST") ? json_object_get(e, "child") : ast_argument(e, 0);
-	return ast_is(e, "COLUMN_REF");
+	return is_column(e, columns, p);
 }
 
-static bool period_of(const json_t *e, int depth, struct sql_period *p)
+static bool period_of(const json_t *e, const struct sql_period_columns *columns, int depth,
+                      struct sql_period *p)
 {
 	if (depth > DEPTH_MAX || (!ast_is(e, "CAST") && !ast_is(e, "FUNCTION")))
-		return ast_is(e, "COLUMN_REF");
+		return is_column(e, columns, p);
 	if (ast_is(e, "CAST")) {
 		const char *type = data_text(e, "type_expr.type_name");
-		return period_of(json_object_get(e, "child"), depth + 1, p) &&
+		return period_of(json_object_get(e, "child"), columns, depth + 1, p) &&
 		       (is_one_of(type, "datetime timestamp varchar char string") ||
 		        (is_one_of(type, "date") && extend(p, 0, DAY)));
 	}
 	size_t n = ast_arg_count(e);
 	if (calls(e, "from_unixtime from_unixtime_ms"))
-		return is_epoch(ast_argument(e, 0)) &&
+		return is_epoch(ast_argument(e, 0), columns, p) &&
 		       (n < 2 || extend_by_output(p, text_of(e, 1))) &&
-		       (n < 3 || extend(p, 0, ZONES_APART));
+		       (n < 3 || widen(p, 0, ZONES_APART));
 	if (calls(e, "date_trunc"))
-		return period_of(ast_argument(e, 1), depth + 1, p) &&
+		return period_of(ast_argument(e, 1), columns, depth + 1, p) &&
 		       extend_by_unit(p, text_of(e, 0), 1);
-	if (!period_of(ast_argument(e, 0), depth + 1, p))
+	if (!period_of(ast_argument(e, 0), columns, depth + 1, p))
 		return false;
 	if (calls(e, "time_slice date_slice"))
 		return extend_by_interval(p, ast_argument(e, 1));
@@ -117,19 +162,28 @@ static bool period_of(const json_t *e, int depth, struct sql_period *p)
 	if (calls(e, "str2date str_to_date"))
 		return extend_by_input(p, text_of(e, 1));
 	if (calls(e, "convert_tz"))
-		return extend(p, 0, ZONES_APART);
+		return widen(p, 0, ZONES_APART);
 	return calls(e, "date to_date last_day substr substring left") && extend(p, 0, DAY);
 }
 
-bool sql_partition_period(const json_t *element, struct sql_period *ret)
+bool sql_period_of(const json_t *expression, const struct sql_period_columns *columns,
+                   struct sql_period *ret)
 {
-	const char *text = data_get_str(element, "expression.text"),
-		   *unit = data_get_str(element, "unit");
+	*ret = (struct sql_period){ 0 };
+	return period_of(expression, columns, 0, ret);
+}
+
+bool sql_period_of_text(const char *expression, const struct sql_period_columns *columns,
+                        struct sql_period *ret)
+{
 	_cleanup_json_ json_t *e = NULL;
 	*ret = (struct sql_period){ 0 };
-	if (text && (qp_parse_macro(str_of(text), &(struct qp_options){ 0 }, &e,
-	                            &(struct err)ERR_INIT) < 0 ||
-	             !period_of(e, 0, ret)))
-		return false;
-	return !unit || extend_by_unit(ret, unit, 1);
+	return qp_parse_macro(str_of(expression), &(struct qp_options){ 0 }, &e,
+	                      &(struct err)ERR_INIT) == 0 &&
+	       sql_period_of(e, columns, ret);
+}
+
+bool sql_period_truncate(struct sql_period *p, const char *unit)
+{
+	return extend_by_unit(p, unit, 1);
 }

@@ -7,7 +7,7 @@
 
 #include "engine/catalog/state/state.h"
 #include "engine/common/types/types.h"
-#include "engine/sql/jobs/partition_period.h"
+#include "engine/sql/jobs/partition_lineage.h"
 #include "engine/sql/jobs/retention.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -167,19 +167,18 @@ struct span {
 };
 
 struct periods { /* by element of PARTITION BY */
-	struct sql_period v[META_PARTITION_COLUMNS_MAX];
-	bool known[META_PARTITION_COLUMNS_MAX];
+	struct sql_lineage v[META_PARTITION_COLUMNS_MAX];
 	bool dated[META_PARTITION_COLUMNS_MAX]; /* its values are times */
 };
 
-static struct periods periods_of(const struct meta_table *t)
+static struct periods periods_of(struct meta *m, const struct meta_table *t)
 {
 	struct periods p = { 0 };
 	DATA_EACH(element, json_object_get(t->partitions->by, "columns")) {
 		const struct meta_column *c = meta_table_column(t, data_text(element, "name"));
 		const char *type = data_get_str(element, "expression.type");
-		struct sql_period *period = &p.v[element_at];
-		p.known[element_at] = sql_partition_period(element, period);
+		const struct sql_period *period = &p.v[element_at].period;
+		p.v[element_at] = sql_partition_lineage(m, t, element);
 		p.dated[element_at] =
 			period->months || period->seconds ||
 			((type || c) && types_is_time(types_parse(type ? type : c->type)));
@@ -192,6 +191,8 @@ static bool begins_period(time_t at, struct sql_period p)
 {
 	struct tm tm;
 	(void)gmtime_r(&at, &tm);
+	if (p.loose)
+		return false;
 	if (!p.months)
 		return !p.seconds || (86400 % p.seconds == 0 && at % p.seconds == 0);
 	return !p.seconds && 12 % p.months == 0 && tm.tm_mon % p.months == 0 && tm.tm_mday == 1 &&
@@ -199,14 +200,14 @@ static bool begins_period(time_t at, struct sql_period p)
 }
 
 /* Without a known period, only the greatest time that the partition's rows have had is a bound. */
-static void bound_span(const struct meta_partitions *all, size_t at, size_t element, bool known,
-                       struct span *span)
+static void bound_span(const struct meta_partitions *all, size_t at, size_t element,
+                       const struct sql_lineage *l, struct span *span)
 {
 	const json_t *by = json_array_get(json_object_get(all->by, "columns"), element);
 	time_t last = 0;
 	bool recorded = time_of(data_get_str(meta_partition_bounds(all, at, element), "1"), &last);
 	span->to = recorded && last > span->to ? last : span->to;
-	span->bounded = known || (recorded && !data_get(by, "expression.of.1"));
+	span->bounded = l->known || (recorded && !l->derived && !data_get(by, "expression.of.1"));
 }
 
 /* Of rows that say when: a range with an end, or a value that loads made a partition of. */
@@ -221,13 +222,14 @@ static bool span_of(const struct meta_partitions *all, const struct periods *per
 		if (!time_of(data_get_str(values, "to"), &ret->to) ||
 		    (from && !time_of(from, &ret->from)))
 			return false;
-		if (!begins_period(ret->to, *periods->v))
-			ret->to = add(ret->to, MONTH, periods->v->months) + periods->v->seconds;
-		bound_span(all, at, 0, *periods->known, ret);
+		if (!begins_period(ret->to, periods->v->period))
+			ret->to = add(ret->to, MONTH, periods->v->period.months) +
+			          periods->v->period.seconds;
+		bound_span(all, at, 0, periods->v, ret);
 		return true;
 	}
 	DATA_EACH(value, json_array_size(in) == 1 ? json_array_get(in, 0) : NULL) {
-		const struct sql_period p = periods->v[value_at];
+		const struct sql_period p = periods->v[value_at].period;
 		/* The first time decides the age; a later one must not stand in for its NULL. */
 		if (json_is_null(value) && periods->dated[value_at])
 			return false;
@@ -235,16 +237,16 @@ static bool span_of(const struct meta_partitions *all, const struct periods *per
 			continue;
 		ret->to = p.months || p.seconds ? add(ret->from, MONTH, p.months) + p.seconds
 		                                : add(ret->from, DAY, 1);
-		bound_span(all, at, value_at, periods->known[value_at], ret);
+		bound_span(all, at, value_at, &periods->v[value_at], ret);
 		return true;
 	}
 	return false;
 }
 
-time_t sql_partition_end(const struct meta_table *t, const char *name)
+time_t sql_partition_end(struct meta *m, const struct meta_table *t, const char *name)
 {
 	struct span span;
-	const struct periods periods = periods_of(t);
+	const struct periods periods = periods_of(m, t);
 	(void)span_of(t->partitions, &periods, meta_partition_called(t->partitions, str_of(name)),
 	              &span);
 	return span.to;
@@ -256,7 +258,8 @@ static int newest_first(const void *a, const void *b)
 	return x->from < y->from ? 1 : x->from > y->from ? -1 : 0;
 }
 
-json_t *sql_partitions_old(const struct meta_table *t, const struct sql_partition_clock *clock)
+json_t *sql_partitions_old(struct meta *m, const struct meta_table *t,
+                           const struct sql_partition_clock *clock)
 {
 	json_t *names = json_array();
 	VEC(struct span) begun = { 0 };
@@ -264,7 +267,7 @@ json_t *sql_partitions_old(const struct meta_table *t, const struct sql_partitio
 	time_t now = clock->safe, oldest = expired_until(t->properties, now);
 	if (!t->partitions || (most == INT64_MAX && oldest == INT64_MIN))
 		return names;
-	const struct periods lengths = periods_of(t);
+	const struct periods lengths = periods_of(m, t);
 	for (size_t i = 0; i < t->partitions->n; i++) {
 		struct span span;
 		if (span_of(t->partitions, &lengths, i, &span) && span.from <= now)

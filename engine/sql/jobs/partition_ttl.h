@@ -27,10 +27,11 @@ int sql_partition_check_table(const json_t *properties, const json_t *partitions
 const char *sql_partition_rule(const json_t *properties);
 /* The time that lies partition_ttl before `at`; INT64_MIN unless that property applies. */
 time_t sql_partition_ttl_before(const json_t *properties, time_t at);
-/* The names of the expired partitions, newest first; a new list. */
-json_t *sql_partitions_old(const struct meta_table *t, const struct sql_partition_clock *clock);
+/* The names of the expired partitions, newest first; a new list. m: as for sql_partition_lineage(). */
+json_t *sql_partitions_old(struct meta *m, const struct meta_table *t,
+                           const struct sql_partition_clock *clock);
 /* The end of one of those. */
-time_t sql_partition_end(const struct meta_table *t, const char *name);
+time_t sql_partition_end(struct meta *m, const struct meta_table *t, const char *name);
 /* The missing dynamic partitions, as add_partitions takes them; a new list. */
 json_t *sql_partitions_new(const struct meta_table *t, const struct sql_partition_clock *clock);
 

@@ -74,7 +74,7 @@ static void partitions_go_with_time(void **state)
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct meta_table *t = table(cases[i].partitions, cases[i].properties);
-		_cleanup_json_ json_t *gone = sql_partitions_old(t, &UTC);
+		_cleanup_json_ json_t *gone = sql_partitions_old(NULL, t, &UTC);
 		autofree char *text = data_json_text(gone);
 		if (strcmp(text, cases[i].gone) != 0)
 			fail_msg("case %zu: %s", i, text);
@@ -118,7 +118,7 @@ static void long_periods_and_short_months_expire_late_enough(void **state)
 		table("{\"by\":{\"columns\":[{\"name\":\"d\",\"unit\":\"quarter\"}],\"auto\":true},"
 	              "\"list\":[{\"name\":\"q1\",\"values\":{\"in\":[[\"2024-01-01\"]]}}]}",
 	              "{\"partition_ttl\":\"1 MONTH\"}");
-	_cleanup_json_ json_t *gone = sql_partitions_old(t, &UTC);
+	_cleanup_json_ json_t *gone = sql_partitions_old(NULL, t, &UTC);
 	assert_int_equal(json_array_size(gone), 0);
 	const time_t day = 86400;
 	assert_int_equal(sql_partition_ttl_before(t->properties, NOW + 21 * day), NOW - 10 * day);
