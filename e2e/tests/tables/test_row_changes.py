@@ -1,5 +1,6 @@
 """UPDATE and DELETE write little, and conflict only over the same keys."""
 
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -123,3 +124,66 @@ def test_files_without_a_match_stay(engine, kind):
         engine.sql(f"DELETE FROM {name} WHERE v IN {tuple(some)}")
         left -= set(some)
     assert sorted(v for v, in engine.sql(f"SELECT v FROM {name}")) == sorted(left)
+
+
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("partitions", ["", "PARTITION BY (p)"])
+def test_transactions_in_one_file_conflict_by_row(engine, kind, partitions):
+    t = f"d.rows_{kind}{len(partitions)}"
+    engine.sql(f"CREATE TABLE {t} (k INT, p INT, v INT) {partitions} {KINDS[kind]}")
+    engine.sql(f"INSERT INTO {t} SELECT r.range, r.range % 2, 0 FROM range(300) r")
+    add, delete = f"UPDATE {t} SET v = v + 1 WHERE ", f"DELETE FROM {t} WHERE "
+    assert commits(engine, add + "k < 10", add + "k BETWEEN 10 AND 19", delete + "k = 20")
+    assert not commits(engine, add + "k BETWEEN 30 AND 39", delete + "k = 50", add + "k = 39")
+    assert not commits(engine, delete + "k < 290", add + "k > 100")
+    assert engine.sql(f"SELECT count(*), sum(v) FROM {t}") == ((298, 220),)
+    engine.sql(f"ALTER TABLE {t} COMPACT")
+    assert not commits(engine, delete + "k <= 150 AND k > 9", add + "k >= 150")
+    engine.sql(f"ALTER TABLE {t} COMPACT")
+    assert commits(engine, delete + "k < 150", delete + "k >= 150")  # together they empty the files
+    for statement in ("SELECT 1", add + "TRUE", f"ANALYZE TABLE {t}", f"ALTER TABLE {t} COMPACT"):
+        engine.sql(statement)
+        assert engine.sql(f"SELECT count(*), min(k) FROM {t}") == ((0, None),)
+        assert not engine.sql(f"SELECT * FROM {t}")
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_entities_are_reloaded_at_once(engine, kind):
+    t, entities = f"d.reloaded_{kind}", [0, 1, 2, 3, 4, 4]
+    engine.sql(f"CREATE TABLE {t} (k INT, entity INT) {KINDS[kind]}")
+    engine.sql(f"INSERT INTO {t} SELECT r.range, r.range % 5 FROM range(20000) r")
+    written_all = threading.Barrier(len(entities), timeout=120)
+
+    def reload(entity):
+        with engine.connect() as c, c.cursor() as cursor:
+            for statement in ("BEGIN", f"DELETE FROM {t} WHERE entity = {entity} AND k < 99", f"DELETE FROM {t} WHERE entity = {entity}",
+                              f"INSERT INTO {t} VALUES (-1, {entity})"):
+                cursor.execute(statement)
+            written_all.wait()
+            try:
+                return cursor.execute("COMMIT")
+            except pymysql.MySQLError as error:
+                return error.args[0]
+
+    with ThreadPoolExecutor(len(entities)) as pool:
+        assert sorted(pool.map(reload, entities)) == [0, 0, 0, 0, 0, 1213]
+    assert engine.sql(f"SELECT * FROM {t} ORDER BY entity") == tuple((-1, entity) for entity in range(5))
+
+
+MOVE = ("MERGE INTO m USING (SELECT 1 AS k UNION ALL SELECT 2 UNION ALL SELECT 9) s ON m.k = s.k WHEN MATCHED AND s.k = 2 THEN DELETE "
+        "WHEN MATCHED THEN UPDATE SET k = {} WHEN NOT MATCHED THEN INSERT VALUES (s.k, 0)")
+
+
+@pytest.mark.parametrize("table", [*(f"(k INT, v INT) UNIQUE KEY (k) {kind}" for kind in KINDS.values()),
+                                   "(k INT, v INT REPLACE) PARTITION BY (k)"], ids=[*KINDS, "aggregate"])
+def test_a_key_that_replaces_another_row_warns(engine, table):
+    with engine.connect(database="d", autocommit=True) as c, c.cursor() as cursor:
+        cursor.execute("DROP TABLE IF EXISTS m")
+        cursor.execute(f"CREATE TABLE m {table}")
+        for statement, lost in (("UPDATE m SET k = 2 WHERE k = 1", 1), ("UPDATE m SET k = 4 - k", 0), ("UPDATE m SET k = 7", 3),
+                                ("UPDATE m SET k = NULL WHERE k = 3", 1), ("UPDATE m SET k = '03' WHERE k > 1", 1),
+                                (MOVE.format(2), 0), (MOVE.format(3), 1), (MOVE.format(9), 1)):
+            cursor.execute("INSERT OVERWRITE m VALUES (1, 1), (2, 2), (3, 3), (NULL, 4)")
+            cursor.execute(statement)
+            assert [(code, f" {lost} other row" in text) for _, code, text in c.show_warnings()] == [(1062, True)][:lost], statement
+            assert cursor.execute("SELECT * FROM m") == 4 - lost

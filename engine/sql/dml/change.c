@@ -31,6 +31,9 @@ void sql_change_clear(struct sql_change *c)
 	json_decref(c->rows);
 	json_decref(c->matches);
 	json_decref(c->affected);
+	json_decref(c->total);
+	json_decref(c->inserted);
+	json_decref(c->deleted);
 	json_decref(c->numbered);
 	json_decref(c->stated);
 	vec_free(&c->values);
@@ -413,6 +416,25 @@ static int stop_at_other_rows(void *arg, json_t *node, struct err *err)
 	return ast_is(node, "WINDOW") || ast_is(node, "SUBQUERY") ? -1 : 0;
 }
 
+static json_t *count_matched(const struct builder *b, json_t *where)
+{
+	return with_entries(b, count_of(matched(b, b->c->by_key ? MARKED : FROM_NUMBERED), where),
+	                    !b->c->by_key);
+}
+
+static void build_balance(const struct builder *b)
+{
+	const size_t n = b->t->n_columns;
+	b->c->total = count_of(stored_table(b), NULL);
+	if (b->c->inserts)
+		b->c->inserted = count_matched(
+			b, is_null(numbered(MATCHED, n + 1 + json_array_size(b->values))));
+	if (b->deletes)
+		b->c->deleted =
+			count_matched(b, ast_new_compare("COMPARE_EQUAL", numbered(MATCHED, n),
+		                                         ast_new_int(SQL_CHANGE_DELETE)));
+}
+
 static void build(const struct builder *b)
 {
 	struct sql_change *c = b->c;
@@ -437,9 +459,9 @@ static void build(const struct builder *b)
 	if (!c->by_key)
 		c->matches = with_entries(b, count_of(from_clause(b, PLAIN), condition(b)), false);
 	if (c->by_key ? moves : b->joins)
-		c->affected = with_entries(
-			b, count_of(matched(b, c->by_key ? MARKED : FROM_NUMBERED), NULL),
-			!c->by_key);
+		c->affected = count_matched(b, NULL);
+	if (keyed && moves)
+		build_balance(b);
 }
 
 /* What a MERGE must know to reserve its AUTO_INCREMENT values. */

@@ -25,6 +25,9 @@ struct sql_change { /* starts zeroed */
 	json_t *rows;
 	json_t *matches; /* counts the matches of the target's rows; NULL by key */
 	json_t *affected; /* counts the changed rows; NULL: `matches` does, or else the rows that are written */
+	/* Only if it assigns a key that counts once, so that a row may replace another: */
+	json_t *total;              /* counts the target's rows */
+	json_t *inserted, *deleted; /* count these rows of a MERGE; NULL: it has no such clause */
 	/* Only before a MERGE has its AUTO_INCREMENT values: */
 	json_t *numbered; /* counts the rows that take one */
 	json_t *stated;   /* table references, each with explicit values as SQL_ID_COLUMN */

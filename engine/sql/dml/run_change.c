@@ -11,6 +11,7 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/session/temporary.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/dml/defaults.h"
 #include "engine/sql/query/copy.h"
@@ -31,6 +32,9 @@ struct change {
 	struct sql_subset subset;
 	int64_t affected; /* -1: the rows that are written */
 	bool random;      /* the write may match other rows than the count did */
+	const struct sql_query_context *cx;
+	int64_t schema;
+	int64_t displaced; /* rows that others have replaced by taking their keys */
 };
 
 static void change_clear(struct change *c)
@@ -103,13 +107,38 @@ static int number_rows(struct change *c, const struct sql_query_context *cx,
 	return build(c, cx, err);
 }
 
+static int count_rows(const struct change *c, const json_t *tree, int64_t *ret, struct err *err)
+{
+	const struct sql_probe probe = { c->st->change, tree, .subset = &c->subset };
+	return tree ? sql_probe_count(c->cx, &probe, ret, err) : 0;
+}
+
+/* The written files decide, since the new keys may be converted or random. */
+static int count_displaced(struct change *c, json_t *data_files, uint64_t rows, struct err *err)
+{
+	int64_t before = 0, inserted = 0, deleted = 0, after = (int64_t)rows;
+	if (count_rows(c, c->plan.total, &before, err) < 0 ||
+	    count_rows(c, c->plan.inserted, &inserted, err) < 0 ||
+	    count_rows(c, c->plan.deleted, &deleted, err) < 0)
+		return err->code;
+	int rc = 0;
+	if (c->plan.by_key) {
+		vec_push(&c->cx->txn->parts, (struct sql_txn_part){ .table = c->subset.table,
+		                                                    .schema = c->schema,
+		                                                    .kind = META_TXN_CHANGE,
+		                                                    .pieces = data_files });
+		rc = count_rows(c, c->plan.total, &after, err);
+		c->cx->txn->parts.n--;
+	}
+	c->displaced = before + inserted - deleted - after;
+	return rc;
+}
+
 static int written(void *arg, json_t *data_files, uint64_t rows, struct err *err)
 {
-	const struct change *c = arg;
-	(void)rows;
-	(void)err;
+	struct change *c = arg;
 	sql_ids_declare(&c->ids, c->states_ids, data_files);
-	return 0;
+	return c->plan.total ? count_displaced(c, data_files, rows, err) : 0;
 }
 
 /* Counts the rows that change, and finds the files that need no rewrite. */
@@ -142,6 +171,9 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	json_object_clear(c->unmatched);
 	c->subset = (struct sql_subset){ txn->table, c->unmatched, .mode = SQL_SUBSET_EXCEPT };
 	c->ids = (struct sql_ids){ 0 };
+	c->cx = cx;
+	c->schema = txn->schema;
+	c->displaced = 0;
 	int rc = build(c, cx, err);
 	if (rc == 0 && c->plan.numbered)
 		rc = number_rows(c, cx, txn, err);
@@ -228,6 +260,12 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 	insert.copies = data_is(c.statement, "kind", "DELETE");
 	if (rc == 0)
 		rc = sql_query_insert(&cx, &insert, &rows, err);
+	if (rc == 0 && c.displaced > 0)
+		sql_warn(s, 1062,
+		         "Duplicate key in table '%s': the new keys have %s %lld other row%s",
+		         sql_temporary_shown(st->name),
+		         c.plan.by_key ? "replaced" : "been merged with", (long long)c.displaced,
+		         c.displaced > 1 ? "s" : "");
 	return rc < 0 ? rc
 	              : sink->ok(sink, c.affected < 0 ? rows : (uint64_t)c.affected, NULL, err);
 }

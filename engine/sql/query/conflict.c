@@ -2,6 +2,8 @@
 
 #include "engine/catalog/state/file_index.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/catalog/state/level.h"
+#include "engine/sql/query/conflict_rows.h"
 #include "engine/sql/query/probe.h"
 #include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
@@ -171,6 +173,17 @@ static int write_join(struct meta *m, const struct check *c, struct buf *out, st
 	return 0;
 }
 
+static struct sql_query_context probe_context(const struct sql_query_context *cx,
+                                              const struct check *c)
+{
+	struct sql_query_context own = *cx;
+	own.db = c->first->db;
+	own.session = NULL; /* it needs no privilege, since it reveals no row */
+	own.txn = NULL;
+	own.modes = 0;
+	return own;
+}
+
 static int compare_keys(const struct sql_query_context *cx, const struct check *c, struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
@@ -179,18 +192,31 @@ static int compare_keys(const struct sql_query_context *cx, const struct check *
 		{ "__roost_others", c->first->table, all_rows, &c->others },
 		{ 0 },
 	};
-	struct sql_query_context own = *cx;
+	const struct sql_query_context own = probe_context(cx, c);
 	int64_t shared = 0;
-	own.db = c->first->db;
-	own.session = NULL; /* it needs no privilege, since it reveals no row */
-	own.txn = NULL;
-	own.modes = 0;
 	int rc = write_join(cx->server->meta, c, &text, err);
 	if (rc == 0)
 		rc = sql_probe_count(
 			&own, &(struct sql_probe){ .text = buf_str(&text), .sources = sources },
 			&shared, err);
 	return rc == 0 && shared ? meta_txn_conflict(c->first->db, c->first->name, err) : rc;
+}
+
+/* A single statement runs again instead. */
+static int compare_rows(const struct sql_query_context *cx, const struct sql_txn *t,
+                        const struct meta_txn_part *parts, const struct check *c, struct err *err)
+{
+	if (!t->open || c->keyed || !c->rewrites ||
+	    !meta_level_reached(cx->server->meta, META_LEVEL_16))
+		return 0;
+	const struct sql_query_context own = probe_context(cx, c);
+	_cleanup_json_ json_t *pieces = json_array();
+	bool overlap = false;
+	for (size_t i = 0; i < t->parts.n; i++)
+		DATA_EACH(piece, t->parts.v[i].table == c->first->table ? parts[i].pieces : NULL)
+			json_array_append(pieces, piece);
+	int rc = sql_conflict_rows(&own, c->first->table, pieces, &overlap, err);
+	return overlap ? meta_txn_conflict(c->first->db, c->first->name, err) : rc;
 }
 
 int sql_conflict_check(const struct sql_query_context *cx, const struct sql_txn *t,
@@ -208,8 +234,8 @@ int sql_conflict_check(const struct sql_query_context *cx, const struct sql_txn 
 		rc = compare(t, m, parts, *checked, &all.v[i], err);
 	meta_rdunlock(m);
 	for (size_t i = 0; rc == 0 && i < all.n; i++)
-		if (all.v[i].others.n)
-			rc = compare_keys(cx, &all.v[i], err);
+		rc = all.v[i].others.n ? compare_keys(cx, &all.v[i], err)
+		                       : compare_rows(cx, t, parts, &all.v[i], err);
 	if (rc == 0)
 		*checked = now;
 	return rc;
