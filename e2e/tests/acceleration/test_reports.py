@@ -107,10 +107,8 @@ def test_a_costly_cte_is_evaluated_once(shop, condition, scans):
 ])
 def test_a_selective_join_on_a_clustered_key_keeps_its_runtime_filter(shop, key, order, path):
     name = f"lines{len(key)}{len(order)}{path[1] == 'g':d}"
-    # On a busy machine, the row groups of a load into a Duplicate Key table can overlap, and then the key is not clustered.
-    shop.create(name, f"SELECT k::INT AS k, {key.format(f'({order})')} AS sku FROM range(100000) r(k)", "PRIMARY KEY (k)", properties=LOCAL)
-    shop.cursor.execute(f"ANALYZE TABLE {name}")
-    create(shop, **{f"{name}_skus": f"SELECT n::INT AS n, {key.format('n')} AS id, 'b' || n AS brand FROM range(2500) r(n)"})
+    create(shop, **{name: f"SELECT k::INT AS k, {key.format(f'({order})')} AS sku FROM range(100000) r(k)",
+                    f"{name}_skus": f"SELECT n::INT AS n, {key.format('n')} AS id, 'b' || n AS brand FROM range(2500) r(n)"})
     assert shop.check(f"SELECT count(*), sum(k) FROM {name} JOIN {name}_skus ON id = sku WHERE brand = 'b7'") == path
 
 

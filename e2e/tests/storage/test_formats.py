@@ -57,6 +57,10 @@ def test_engine_data(folder, catalog):
             if int(folder.name) >= 15:
                 assert [e.sql(f"SELECT v FROM second.bucketed WHERE k = {k}") for k in (4, 5, 10)] == [((2,),), ((1,),), ()]
                 assert e.sql("SELECT count(*), sum(k) FROM second.marked") == ((7, 41),)
+            if int(folder.name) >= 16:
+                assert e.sql("SELECT k, amount * 4 FROM second.sorted WHERE code = 'c7' AND g = 1") == ((7, 5),)
+                assert e.sql("SELECT sort_key FROM information_schema.tables_config WHERE table_name IN ('halves', 'sorted') "
+                             "ORDER BY table_name") == (("",), ("`g`",))
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")

@@ -11,6 +11,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/sort_key.h"
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/meta/txn_lease.h"
@@ -180,6 +181,16 @@ static int object_output(struct meta *m, const struct meta_table *t,
 	return 0;
 }
 
+/* An older worker fails a partial update that lacks a column of the sort key. */
+static void add_sort_key(struct meta *m, const struct meta_table *t, json_t *output)
+{
+	const bool current = meta_level_reached(m, META_LEVEL_16);
+	const json_t *keys = current ? NULL : data_get(output, "merge.keys");
+	json_object_set_new(output, "sort", json_deep_copy(keys ? keys : t->sort_key));
+	if (current && json_array_size(t->sort_key))
+		json_object_set_new(output, "order", json_integer(meta_sort_order(t)));
+}
+
 /* rpc.h's OUTPUT, but for add_targets(). */
 static int describe(struct meta *m, const struct meta_txn_request *rq, struct meta_txn_begun *b,
                     struct err *err)
@@ -228,13 +239,8 @@ static int describe(struct meta *m, const struct meta_txn_request *rq, struct me
 	                      (json_int_t)t->id, "columns", b->columns, "distribution",
 	                      json_object_get(definition, "distribution"));
 	json_decref(definition);
-	json_t *merge = meta_table_merge(t);
-	if (merge) {
-		json_object_set(b->output, "sort", json_object_get(merge, "keys"));
-		json_object_set_new(b->output, "merge", merge);
-	}
-	if (!merge)
-		json_object_set_new(b->output, "sort", meta_table_order(t));
+	json_object_set_new(b->output, "merge", meta_table_merge(t));
+	add_sort_key(m, t, b->output);
 	if (t->partitions)
 		json_object_set_new(b->output, "partitions", meta_partitions_output(t->partitions));
 	json_object_set_new(b->output, "index", meta_table_indexed(t));

@@ -365,6 +365,7 @@ static void take_over(struct meta_table *t, struct meta_table *from)
 	SWAP(t->distribution, from->distribution);
 	SWAP(t->n_distribution, from->n_distribution);
 	SWAP(t->properties, from->properties);
+	SWAP(t->sort_key, from->sort_key);
 	SWAP(t->comment, from->comment);
 	t->replication_num = from->replication_num;
 	SWAP(t->partitions, from->partitions);

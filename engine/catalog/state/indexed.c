@@ -1,4 +1,4 @@
-/* Which columns have an index of values: bloom_filter_columns, and those that CREATE INDEX names. */
+/* Which columns have an index of values: bloom_filter_columns, those that CREATE INDEX names, and unsorted keys. */
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/common/types/names.h"
 #include "lib/data/json.h"
@@ -38,6 +38,19 @@ static void add_index(const struct meta_table *t, const char *text, json_t *colu
 		add(t, str_of(json_string_value(name)), columns);
 }
 
+/* Zone maps do not find a key among rows that are sorted by other columns. */
+static void add_unsorted_keys(const struct meta_table *t, json_t *columns)
+{
+	if (strcmp(t->keys_type, "PRIMARY") != 0 && strcmp(t->keys_type, "UNIQUE") != 0)
+		return;
+	bool sorted = true;
+	for (size_t i = 0; i < t->n_columns && t->columns[i].key; i++) {
+		sorted &= str_eqs(data_str(json_array_get(t->sort_key, i)), t->columns[i].name);
+		if (!sorted)
+			add(t, str_of(t->columns[i].name), columns);
+	}
+}
+
 json_t *meta_table_indexed(const struct meta_table *t)
 {
 	json_t *columns = json_array(), *value;
@@ -53,6 +66,8 @@ json_t *meta_table_indexed(const struct meta_table *t)
 		while (strcmp(name, "bloom_filter_columns") == 0 && str_split(&rest, ',', &one))
 			add(t, str_trim(one), columns);
 	}
+	if (t->sort_key)
+		add_unsorted_keys(t, columns);
 	return columns;
 }
 

@@ -33,6 +33,8 @@ json_t *meta_rowset_encode(const struct meta_rowset *r)
 	meta_marks_encode(&r->marks, j);
 	if (r->deletes)
 		json_object_set_new(j, "deletes", json_true());
+	if (r->order)
+		json_object_set_new(j, "order", json_integer(r->order));
 	if (r->origin)
 		json_object_set_new(j, "origin", json_integer((json_int_t)r->origin));
 	if (r->partition)
@@ -49,6 +51,8 @@ json_t *meta_object_encode(const struct meta_object *o)
 	meta_marks_encode(&o->marks, j);
 	if (o->deletes)
 		json_object_set_new(j, "deletes", json_true());
+	if (o->order)
+		json_object_set_new(j, "order", json_integer(o->order));
 	if (o->origin)
 		json_object_set_new(j, "origin", json_integer((json_int_t)o->origin));
 	if (o->bucket)

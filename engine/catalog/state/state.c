@@ -52,6 +52,7 @@ void meta_table_free(struct meta_table *t)
 	free(t->comment);
 	free(t->keys_type);
 	json_decref(t->properties);
+	json_decref(t->sort_key);
 	json_decref(t->alters);
 	meta_partitions_free(t->partitions);
 	if (t->view) {

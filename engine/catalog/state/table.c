@@ -1,5 +1,6 @@
 #include "engine/catalog/state/state.h"
 
+#include "engine/catalog/state/sort_key.h"
 #include "engine/catalog/state/vectors.h"
 #include "lib/data/json.h"
 
@@ -86,6 +87,7 @@ int meta_rowset_decode(const json_t *p, struct meta_rowset *ret, struct err *err
 		return rc;
 	r.deletes = data_get_bool(p, "deletes", false);
 	r.origin = (uint64_t)data_get_int(p, "origin", 0);
+	r.order = (uint32_t)data_get_int(p, "order", 0);
 	memcpy(r.id, id, 33);
 	r.crc = (uint32_t)strtoul(crc, NULL, 16);
 	r.rows = (uint64_t)rows;
@@ -117,6 +119,7 @@ int meta_object_decode(const json_t *p, struct meta_object *ret, struct err *err
 			                     .etag = xstrdup(etag),
 			                     .deletes = data_get_bool(p, "deletes", false),
 			                     .origin = (uint64_t)data_get_int(p, "origin", 0),
+			                     .order = (uint32_t)data_get_int(p, "order", 0),
 			                     .write = (uint64_t)data_get_int(p, "write", 0),
 			                     .rows = (uint64_t)rows,
 			                     .bytes = (uint64_t)bytes };
@@ -398,6 +401,7 @@ int meta_table_decode(const json_t *p, struct meta_table **ret, struct err *err)
 		return rc;
 	const json_t *properties = json_object_get(p, "properties");
 	t->properties = json_is_object(properties) ? json_deep_copy(properties) : json_object();
+	t->sort_key = meta_sort_key_of(t);
 	*ret = TAKE_PTR(t);
 	return 0;
 }

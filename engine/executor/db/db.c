@@ -24,6 +24,7 @@
 #include "engine/common/rpc.h"
 #include "engine/executor/db/losses.h"
 #include "engine/executor/output/marks.h"
+#include "engine/executor/output/sorted.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 
@@ -191,7 +192,7 @@ static int register_functions(duckdb_connection con, struct err *err)
 		duck_calls_register,        duck_json_register,     duck_words_register,
 		duck_vectors_register,      duck_sessions_register, duck_lake_register,
 		duck_lake_readers_register, duck_load_register,     duck_losses_register,
-		duck_moments_register
+		duck_moments_register,      duck_sorted_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
 		state = others[i](con);
@@ -506,12 +507,14 @@ int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, str
 
 bool duck_wait(duckdb_pending_result pending)
 {
-	const struct timespec pause = { .tv_nsec = 100000 };
-	for (;;) {
+	enum { PAUSE_NS = 100000, PAUSE_MAX_NS = 2000000, GROWTH = 32 };
+	for (struct timespec pause = { .tv_nsec = PAUSE_NS };;) {
 		duckdb_pending_state state = duckdb_pending_execute_task(pending);
-		if (state == DUCKDB_PENDING_NO_TASKS_AVAILABLE)
+		if (state == DUCKDB_PENDING_NO_TASKS_AVAILABLE) {
 			(void)nanosleep(&pause, NULL);
-		else if (state != DUCKDB_PENDING_RESULT_NOT_READY)
+			pause.tv_nsec += pause.tv_nsec < PAUSE_MAX_NS ? pause.tv_nsec / GROWTH : 0;
+		} else if (state != DUCKDB_PENDING_RESULT_NOT_READY) {
 			return state != DUCKDB_PENDING_ERROR;
+		}
 	}
 }

@@ -6,6 +6,7 @@
 #include "engine/common/formats/literal.h"
 #include "engine/common/formats/typed.h"
 #include "engine/executor/load/load_priv.h"
+#include "engine/executor/memtable/memtable.h"
 #include "engine/executor/output/partition.h"
 #include "engine/common/types/defaults.h"
 #include "engine/common/types/sketch.h"
@@ -388,6 +389,7 @@ static void scan(duckdb_function_info info, duckdb_data_chunk out)
 		}
 	} while (rc == 0 && s->batch.n && !n);
 	duckdb_data_chunk_set_size(out, n);
+	memtable_note_position(n ? (uint64_t)s->row : 0);
 	report_ids(s, l);
 	if (rc == 0)
 		return;

@@ -7,9 +7,16 @@
 /* Each thread of a scan or a flush holds several copies of a page. A wide table spreads a row group over many pages. */
 enum { GROUP_BYTES = 4 << 20, WIDE_GROUP_BYTES = 16 << 20, WIDE_COLUMNS = 32 };
 enum { GROUP_BLOCKS = 32 };
+enum {
+	SHORT_BYTES = 32
+}; /* strings are followed by so much room, so a short one is copied with a constant size */
 
 void memtable_batch_free(struct memtable_batch *b, size_t n_columns)
 {
+	if (b->region) {
+		memtable_region_release(b->region);
+		return;
+	}
 	for (size_t i = 0; i < n_columns; i++) {
 		free(b->columns[i].data);
 		free(b->columns[i].offsets);
@@ -28,7 +35,7 @@ static bool copy_strings(struct memtable_values *to, const duckdb_string_t *from
 	}
 	if (bytes > UINT32_MAX)
 		return false;
-	char *data = to->data = xmalloc(bytes + INLINE);
+	char *data = to->data = xmalloc(bytes + SHORT_BYTES);
 	for (size_t i = 0; i < n; i++) {
 		size_t len = to->offsets[i + 1] - to->offsets[i];
 		if (len <= INLINE)
@@ -49,7 +56,7 @@ static bool copy_nested(struct memtable_values *to, duckdb_vector v, size_t n)
 			scan_nested_write(shape, v, i, &bytes);
 		to->offsets[i + 1] = (uint32_t)bytes.len;
 	}
-	to->data = xrealloc(bytes.p, bytes.len + 1);
+	to->data = xrealloc(bytes.p, bytes.len + SHORT_BYTES);
 	return shape && !bytes.overflow;
 }
 
@@ -98,6 +105,55 @@ int memtable_batch_new(const struct memtable_config *config, duckdb_vector rows,
 	}
 	*ret = b;
 	return 0;
+}
+
+/* Returns the end of the values. */
+SEGMENT_INLINE char *reorder_values(unsigned width, struct memtable_values from,
+                                    const uint32_t *order, size_t n, struct memtable_values to)
+{
+	char *out = to.data;
+	for (size_t i = 0; i < n; i++) {
+		const struct str value = memtable_bytes(&from, width, order[i]);
+		if (!width && value.len <= SHORT_BYTES)
+			memcpy(out, value.p, SHORT_BYTES);
+		else
+			memcpy(out, value.p, value.len);
+		out += value.len;
+		if (!width)
+			to.offsets[i + 1] = (uint32_t)(out - to.data);
+	}
+	for (size_t i = 0; to.valid && i < n; i++)
+		to.valid[i / 64] |= (uint64_t)segment_bit(from.valid, order[i]) << i % 64;
+	return out;
+}
+
+struct memtable_batch *memtable_batch_reorder(const struct memtable_config *config,
+                                              const struct memtable_batch *b, const uint32_t *order,
+                                              size_t n, struct memtable_arena *arena)
+{
+	const size_t words = segment_words(n), extra = 8 * (words + 2) + SHORT_BYTES;
+	struct memtable_region *region = NULL;
+	struct memtable_batch *copy = memtable_arena_take(
+		arena, sizeof(*b) + b->bytes + config->n_columns * extra, &region);
+	if (!copy)
+		return NULL;
+	*copy = *b;
+	copy->region = region;
+	uint64_t *p = (void *)&copy->columns[config->n_columns];
+	for (size_t c = 0; c < config->n_columns; c++) {
+		const unsigned width = config->types[c].width;
+		const struct memtable_values from = b->columns[c],
+					     to = { (char *)(p + words + (width ? 0 : n / 2 + 1)),
+			                            width ? NULL : (void *)(p + words),
+			                            from.valid ? p : NULL };
+		const char *end =
+			!width       ? reorder_values(0, from, order, n, to)
+			: width <= 8 ? SEGMENT_BY_WIDTH(width, reorder_values, from, order, n, to)
+				     : reorder_values(width, from, order, n, to);
+		copy->columns[c] = to;
+		p += (end - (char *)p + SHORT_BYTES + 7) / 8;
+	}
+	return copy;
 }
 
 SEGMENT_INLINE bool gather_ints(unsigned width, bool is_float, const struct memtable_rows *rows,

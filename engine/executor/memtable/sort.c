@@ -1,6 +1,8 @@
 /* Sorts row references by radix, 64 bits of the key at a time; only rows that tie are looked at further. */
 #include "engine/executor/memtable/batch.h"
 
+#include "lib/base/vec.h"
+
 enum { INSERTION_ROWS = 48, STRING_BYTES = 64, KEY_BATCH = 1024, KEY_WORDS_MAX = 64 };
 
 struct item {
@@ -60,6 +62,22 @@ uint64_t *memtable_sort_key(const struct memtable_rows *rows, uint32_t ref)
 	return memcpy(xmalloc(n * sizeof(*key)), key, n * sizeof(*key));
 }
 
+bool memtable_is_sorted(const struct memtable_rows *rows, const uint32_t *refs, size_t n,
+                        uint64_t *last)
+{
+	enum { STRIDE = 251 };
+	struct item item;
+	struct str scratch[2];
+	for (size_t i = 0; rows->config->n_sort && i < n; i += STRIDE) {
+		const struct sorter s = { rows, &(uint32_t){ refs[i] }, &item, NULL, scratch };
+		(void)load_keys(&s, 0, 1, *rows->config->sort, 0);
+		if (item.key < *last)
+			return false;
+		*last = item.key;
+	}
+	return true;
+}
+
 static void radix_sort(struct item *items, struct item *spare, size_t n, uint64_t varying)
 {
 	struct item *from = items, *to = spare;
@@ -114,9 +132,41 @@ static void sort_range(const struct sorter *s, size_t first, size_t end, size_t 
 	}
 }
 
-void memtable_sort(const struct memtable_rows *rows, uint32_t *refs,
-                   size_t n) // NOLINT(readability-non-const-parameter): written through the sorter
+struct stretch { /* of references into one batch */
+	uint64_t position;
+	size_t first, n;
+};
+
+static int by_position(const void *left, const void *right)
 {
+	const struct stretch *a = left, *b = right;
+	return a->position != b->position
+	               ? (a->position > b->position) - (a->position < b->position)
+	               : (a->first > b->first) - (a->first < b->first);
+}
+
+/* A batch that a delayed thread has added would widen the zone maps of its row group. */
+static void restore_source_order(const struct memtable_rows *rows, uint32_t *refs, size_t n)
+{
+	VEC(struct stretch) all = { 0 };
+	for (size_t first = 0, end = 0; first < n; first = end) {
+		const size_t batch = refs[first] / XCHG_BLOCK_ROWS;
+		while (end < n && refs[end] / XCHG_BLOCK_ROWS == batch)
+			end++;
+		vec_push(&all,
+		         (struct stretch){ rows->batches[batch]->position, first, end - first });
+	}
+	autofree uint32_t *old = memcpy(xmalloc(n * sizeof(*refs)), refs, n * sizeof(*refs));
+	qsort(all.v, all.n, sizeof(*all.v), by_position);
+	for (size_t i = 0; i < all.n; refs += all.v[i++].n)
+		memcpy(refs, old + all.v[i].first, all.v[i].n * sizeof(*refs));
+	vec_free(&all);
+}
+
+void memtable_sort(const struct memtable_rows *rows, uint32_t *refs, size_t n)
+{
+	if (n > 1 && !rows->config->n_sort && rows->batches[*refs / XCHG_BLOCK_ROWS]->position)
+		restore_source_order(rows, refs, n);
 	if (n < 2 || !rows->config->n_sort)
 		return;
 	autofree struct item *items = xmalloc(2 * n * sizeof(*items));

@@ -163,6 +163,7 @@ int memtable_merge_read(struct memtable_merge *m, struct err *err)
 	} while (m->next < m->blocks->n && m->bytes < goal);
 	memtable_sort(&(struct memtable_rows){ m->config, m->batches.v }, m->refs.v, m->refs.n);
 	m->ready = m->refs.n;
+	m->inexact |= m->next < m->blocks->n && m->bytes > m->max_bytes;
 	/* No unread row precedes the first row of the last block. */
 	if (m->next < m->blocks->n && m->bytes <= m->max_bytes)
 		while (m->refs.v[--m->ready] != slot * XCHG_BLOCK_ROWS)

@@ -36,6 +36,7 @@ struct memtable_merge {
 	VEC(struct memtable_batch *) batches; /* NULL: a free slot */
 	memtable_refs refs;
 	size_t ready; /* so many of refs precede all unread rows */
+	bool inexact; /* it has exceeded max_bytes */
 };
 
 /* Reads and sorts more blocks. After the last, all rows are ready. */

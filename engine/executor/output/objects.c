@@ -22,7 +22,7 @@
 
 enum { GROUP_ROWS = 122880, WRITERS_MAX = 16 };
 
-static int64_t rows_per_object(const json_t *output)
+int64_t duck_rows_per_object(const json_t *output)
 {
 	int64_t rows = data_get_int(output, "rows_per_object", 0);
 	return rows > 0 ? rows : (int64_t)16 * GROUP_ROWS;
@@ -59,7 +59,8 @@ static int collect(const struct duck_copy *c, const char *stem, duckdb_result *s
 static void write_statement(const struct duck_copy *c, const char *target, struct buf *sql)
 {
 	const json_t *output = c->stage->output, *lake = data_get(output, "lake");
-	int64_t rows = rows_per_object(output), group = MIN(rows, GROUP_ROWS);
+	int64_t rows = duck_rows_per_object(output), group = MIN(rows, GROUP_ROWS);
+	group = c->group_rows ? MIN(group, c->group_rows) : group;
 	(void)buf_adds(sql, "COPY (");
 	if (lake)
 		duck_lake_select(sql, lake);
@@ -71,6 +72,9 @@ static void write_statement(const struct duck_copy *c, const char *target, struc
 	int level = segment_compression_of(data_get_str(output, "compression"));
 	(void)buf_addf(sql, " (FORMAT parquet, COMPRESSION %s",
 	               level == SEGMENT_COMPRESSION_LZ4 ? "lz4_raw" : "zstd");
+	if (!level &&
+	    c->group_rows) /* sorting scatters the repetitions that higher levels search for */
+		level = 1;
 	if (level > 0)
 		(void)buf_addf(sql, ", COMPRESSION_LEVEL %d", level);
 	if (c->in_order)
@@ -166,7 +170,7 @@ static bool keeps_order(const struct conversion *c, const struct piece *p)
 {
 	return json_object_get(p->fields, "bucket") &&
 	       p->source->rows <=
-	               (uint64_t)MIN(rows_per_object(c->stage->output), SCAN_ORDERED_ROWS);
+	               (uint64_t)MIN(duck_rows_per_object(c->stage->output), SCAN_ORDERED_ROWS);
 }
 
 static int open_piece(const struct conversion *c, struct piece *p, struct err *err)
@@ -190,7 +194,7 @@ static int convert(const struct conversion *c, size_t at, struct duck_session *s
 	duck_select_list(&rows, c->stage->columns, c->stage->columns->n, NULL);
 	(void)buf_addf(&rows, " FROM %s", table);
 	const struct duck_copy copy = { c->stage, session,   &rows,
-		                        infix,    p->fields, keeps_order(c, p) };
+		                        infix,    p->fields, .in_order = keeps_order(c, p) };
 	json_array_clear(p->objects);
 	int rc = duck_objects_copy(&copy, p->objects, err);
 	p->written = rc == 0;

@@ -14,7 +14,9 @@ struct duck_copy {
 	const char *infix;      /* of the files' names; unique among concurrent copies */
 	json_t *fields;         /* of each entry, beside its path and size */
 	bool in_order;          /* one file, with the rows in the order of the SELECT */
+	int64_t group_rows;     /* at most so many in a row group; 0: the default */
 };
+int64_t duck_rows_per_object(const json_t *output);
 int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err);
 
 /* For a table without partitions: sorts the task's rows into segments, and converts those. The entry of a bucket's only object names

@@ -127,6 +127,18 @@ static size_t run_bytes(const struct duck_stage *s, const struct memtable_config
 	                                                                      : 0;
 }
 
+int duck_stage_drain(const struct duck_stage *s, const struct buf *rows,
+                     const struct memtable_drain *to, struct err *err)
+{
+	autofree char *prefix =
+		xasprintf("%s/%s", data_text(s->output, "dir"), data_text(s->output, "prefix"));
+	_cleanup_(writing_clear) struct writing w = { 0 };
+	int rc = writing_open(&w, s, prefix, err);
+	w.config.run_bytes = run_bytes(s, &w.config);
+	w.config.drain = to;
+	return rc < 0 ? rc : write_rows(&w, s->t, rows, false, err);
+}
+
 int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **ret_list,
                         struct err *err)
 {

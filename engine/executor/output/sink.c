@@ -6,6 +6,7 @@
 #include "engine/executor/output/output.h"
 #include "engine/executor/input/segments.h"
 #include "engine/executor/output/objects.h"
+#include "engine/executor/output/sorted.h"
 #include "lib/data/json.h"
 
 /* Sums rows and bytes of the list into the answer and hands it the list. */
@@ -72,14 +73,6 @@ int64_t duck_row_group_bytes(const struct duck_task *t)
 	return bytes < LEAST ? LEAST : bytes > MOST ? MOST : bytes;
 }
 
-/* Sorting costs a small load more than its objects gain: they are mixed, and compaction splits them if they have many rows. */
-static bool is_staged(const struct duck_task *t, const json_t *output)
-{
-	enum { SMALL_LOAD_BYTES = 1 << 20 };
-	return data_get(output, "partitions") || data_get(output, "lake.partitions.0") ||
-	       (data_get(output, "buckets") && !(t->loads && t->input_bytes < SMALL_LOAD_BYTES));
-}
-
 /* piece: of the staged rows; NULL: all of the fragment, which is not staged. */
 static int copy_objects(const struct duck_stage *s, const json_t *piece, json_t *list,
                         struct err *err)
@@ -91,25 +84,36 @@ static int copy_objects(const struct duck_stage *s, const json_t *piece, json_t 
 	else
 		duck_stage_rows(s, &rows);
 	duck_stage_describe(piece, fields);
-	if (json_object_get(s->output, "buckets") && json_is_integer(json_array_get(piece, 0)))
-		(void)json_object_set(fields, "bucket", json_array_get(piece, 0));
-	const struct duck_copy copy = { s, &s->t->session, &rows, "", fields, false };
+	const struct duck_copy copy = { s, &s->t->session, &rows, "", .fields = fields };
 	return duck_objects_copy(&copy, list, err);
 }
 
-/* Each partition and bucket has its own files, so the rows are sorted first. */
-static int copy_partitions(struct duck_stage *s, json_t *list, struct err *err)
+static int copy_lake_partitions(struct duck_stage *s, json_t *list, struct err *err)
 {
-	int64_t buckets = data_get_int(s->output, "buckets", 1);
-	if (buckets < 1 || buckets > UINT16_MAX)
-		return err_set(err, -EINVAL, "output.buckets: must be 1 to %d", UINT16_MAX);
-	if (data_get_bool(s->output, "segments", false) && !s->t->loads &&
-	    !data_get_bool(s->output, "legacy", false) && !json_object_get(s->output, "partitions"))
-		return duck_objects_from_segments(s, buckets, list, err);
-	int rc = duck_stage_open(s, buckets, err);
+	int rc = duck_stage_open(s, 1, err);
 	for (size_t i = 0; rc == 0 && i < json_array_size(s->pieces); i++)
 		rc = copy_objects(s, json_array_get(s->pieces, i), list, err);
 	return rc;
+}
+
+static int write_objects(struct duck_stage *s, json_t *list, struct err *err)
+{
+	enum { SMALL_LOAD_BYTES = 1 << 20 };
+	const bool partitioned = json_object_get(s->output, "partitions");
+	int64_t buckets = data_get_int(s->output, "buckets", 0);
+	if (json_object_get(s->output, "buckets") && (buckets < 1 || buckets > UINT16_MAX))
+		return err_set(err, -EINVAL, "output.buckets: must be 1 to %d", UINT16_MAX);
+	if (data_get(s->output, "lake.partitions.0"))
+		return copy_lake_partitions(s, list, err);
+	/* Buckets cost a small load more than they gain. Compaction splits its object if that has many rows. */
+	if (!partitioned && s->t->loads && s->t->input_bytes < SMALL_LOAD_BYTES)
+		buckets = 0;
+	if (buckets && data_get_bool(s->output, "segments", false) && !s->t->loads &&
+	    !data_get_bool(s->output, "legacy", false) && !partitioned)
+		return duck_objects_from_segments(s, buckets, list, err);
+	return partitioned || buckets || data_get(s->output, "sort.0")
+	               ? duck_sorted_objects(s, buckets, list, err)
+	               : copy_objects(s, NULL, list, err);
 }
 
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
@@ -126,8 +130,7 @@ int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply
 		                                                .output = output,
 		                                                .columns = &columns };
 	json_t *list = json_array();
-	rc = is_staged(t, output) ? copy_partitions(&stage, list, err)
-	                          : copy_objects(&stage, NULL, list, err);
+	rc = write_objects(&stage, list, err);
 	DATA_EACH(object, data_get(output, "lake") ? list : NULL)
 		rc = rc < 0 ? rc : duck_lake_bounds(t, object, err);
 	if (rc < 0) {

@@ -157,29 +157,16 @@ static int fill(const struct duck_stage *s, int64_t buckets, struct err *err)
 	return rc < 0 ? rc : duck_run(&s->t->session, buf_cstr(&sql), err);
 }
 
-/* A partition with fewer rows than the output's split_rows is one piece, without a bucket. */
 static int list_pieces(struct duck_stage *s, struct err *err)
 {
 	autofree char *text = NULL;
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	int64_t split_rows = data_get_int(s->output, "split_rows", 0);
 	(void)buf_adds(
 		&sql,
 		"SELECT CAST(coalesce(to_json(list(json_array(b, n, p, e))), '[]') AS VARCHAR) "
-		"FROM (SELECT ");
-	if (split_rows > 0)
-		(void)buf_addf(&sql, "CASE WHEN \"__roost_rows\" >= %" PRId64 " THEN ", split_rows);
-	(void)buf_addf(&sql, "CAST(\"__roost_bucket\" AS BIGINT)%s, count(*), " PART ", ",
-	               split_rows > 0 ? " END" : "");
+		"FROM (SELECT CAST(\"__roost_bucket\" AS BIGINT), count(*), " PART ", ");
 	duck_part_bounds(&sql, s->columns, json_object_get(s->output, "partitions"));
 	(void)buf_addf(&sql, " FROM %s.main.t", s->db);
-	if (split_rows > 0)
-		(void)buf_addf(&sql,
-		               " JOIN (SELECT " PART
-		               " AS \"__roost_of\", count(*) AS \"__roost_rows\" "
-		               "FROM %s.main.t GROUP BY 1) ON " PART
-		               " IS NOT DISTINCT FROM \"__roost_of\"",
-		               s->db);
 	(void)buf_adds(&sql, " GROUP BY 1, 3 ORDER BY 1, 3) AS pieces(b, n, p, e)");
 	int rc = duck_value(&s->t->session, buf_cstr(&sql), &text, err);
 	if (rc < 0)
@@ -213,9 +200,8 @@ void duck_stage_piece(const struct duck_stage *s, const json_t *piece, struct bu
 	const char *part = json_string_value(json_array_get(piece, 2));
 	(void)buf_addf(sql,
 	               "SELECT * EXCLUDE (\"__roost_bucket\", " PART
-	               ") FROM %s.main.t WHERE \"__roost_bucket\" %s %" PRId64,
-	               s->db,
-	               json_is_integer(bucket) ? "=" : ">=", (int64_t)json_integer_value(bucket));
+	               ") FROM %s.main.t WHERE \"__roost_bucket\" = %" PRId64,
+	               s->db, (int64_t)json_integer_value(bucket));
 	if (!part)
 		return;
 	(void)buf_adds(sql, " AND " PART " = ");

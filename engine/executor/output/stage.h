@@ -11,7 +11,7 @@ struct duck_stage {
 	const json_t *output;
 	const struct duck_columns *columns;
 	char db[32];    /* in memory: a temporary table would be one connection's alone */
-	json_t *pieces; /* [[bucket (null: all), rows, partition, bounds]…] */
+	json_t *pieces; /* [[bucket, rows, partition, bounds]…] */
 };
 
 /* SELECT the target's rows as they come. It needs no open stage. */
@@ -37,5 +37,9 @@ bool duck_stage_generated(const json_t *described, const struct duck_columns *co
 /* segments_write.c: the files of output "tablets", as the answer lists them. */
 int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **ret_list,
                         struct err *err);
+/* The same memtable for other files. rows: of duck_stage_select(). */
+struct memtable_drain;
+int duck_stage_drain(const struct duck_stage *s, const struct buf *rows,
+                     const struct memtable_drain *to, struct err *err);
 
 #endif

@@ -434,6 +434,7 @@ static void choose_keys(struct sql_create_table *c)
 	enum { DEFAULT_KEYS = 3 };
 	if (choose_aggregate(c))
 		return;
+	c->default_key = true;
 	for (size_t i = 0; c->keys.n == i && i < c->columns.n && i < DEFAULT_KEYS; i++) {
 		const struct sql_column_def *d = &c->columns.v[i];
 		if (!d->type.can_be_key || d->generated.p)

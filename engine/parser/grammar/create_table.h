@@ -56,7 +56,7 @@ struct sql_create_table {
 	VEC(struct sql_column_def) columns;
 	const char *keys_type; /* as meta_table's */
 	sql_names keys, distribution, order_by;
-	bool random;
+	bool random, default_key;
 	int64_t buckets; /* 0: ours to choose */
 	char *comment;
 	json_t *properties; /* name -> text */

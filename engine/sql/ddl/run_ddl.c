@@ -16,6 +16,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/ddl/bounds.h"
 #include "engine/sql/jobs/expiry.h"
+#include "engine/catalog/state/sort_key.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/sketch_column.h"
 #include "engine/sql/session/temporary.h"
@@ -230,6 +231,8 @@ static json_t *table_properties(const struct sql_create_table *c)
 		sql_add_name(&order, i ? ", " : "", c->order_by.v[i]);
 	if (order.len)
 		json_object_set_new(properties, "roost.order_by", json_string(order.p));
+	if (c->default_key)
+		json_object_set_new(properties, META_DEFAULT_KEY, json_string("true"));
 	json_object_update(properties, c->indexes);
 	if (!c->buckets && !json_object_get(properties, "colocate_with"))
 		json_object_set_new(properties, SQL_AUTO_BUCKETS, json_string("true"));

@@ -67,7 +67,7 @@ struct sql_compaction {
 	size_t turn;
 	struct task tasks[JOBS_MAX];
 	unsigned workers, compute_nodes; /* alive */
-	bool converts, splits, marks;
+	bool converts, splits, marks, sorts;
 	uint64_t vector_rows; /* 0: delete vectors are stored without delay */
 	int64_t survey_ms, cool_ms;
 	atomic_bool stop;
@@ -286,11 +286,15 @@ static void fill_queues(struct sql_compaction *c, struct table *table, const str
 	clear_queues(table);
 	table->version = t->version;
 	table->pinned = pinned;
-	const struct sql_compaction_settings settings = {
-		busy,          pinned,    table->cold_version,
-		c->converts,   c->splits, table->shared ? c->splits : c->marks,
-		c->vector_rows
-	};
+	const struct sql_compaction_settings settings = { busy,
+		                                          pinned,
+		                                          table->cold_version,
+		                                          c->converts,
+		                                          c->splits,
+		                                          table->shared ? c->splits : c->marks,
+		                                          c->vector_rows,
+		                                          c->sorts &&
+		                                                  (!table->shared || c->splits) };
 	sql_compaction_choose(t, &settings, &jobs);
 	sql_compaction_choose_vectors(t, &settings, &jobs);
 	for (size_t i = 0; t->partitions && i < jobs.n; i++)
@@ -393,12 +397,15 @@ static void survey(struct sql_compaction *c)
 	/* Splitting old objects is not worth starting a CN. */
 	bool marks = meta_level_reached(c->server->meta, META_LEVEL_15);
 	bool splits = c->compute_nodes && marks;
-	bool differs = converts != c->converts || splits != c->splits || marks != c->marks;
+	bool sorts = meta_level_reached(c->server->meta, META_LEVEL_16);
+	bool differs = sorts != c->sorts || converts != c->converts || splits != c->splits ||
+	               marks != c->marks;
 	for (size_t i = 0; differs && i < c->tables.n; i++)
 		c->tables.v[i]->version = 0;
 	c->converts = converts;
 	c->splits = splits;
 	c->marks = marks;
+	c->sorts = sorts;
 	if (leads)
 		add_new_tables(c);
 	for (size_t i = 0; i < c->tables.n; i++) {

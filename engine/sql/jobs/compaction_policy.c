@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/catalog/state/buckets.h"
+#include "engine/catalog/state/sort_key.h"
 #include "engine/catalog/state/vectors.h"
 #include "engine/common/rowset.h"
 #include "engine/planner/rewrite/rewrite.h"
@@ -16,7 +17,7 @@ struct file {
 	int64_t partition, version;
 	uint64_t bytes;
 	bool deletes, old_format;
-	bool wasted; /* many of its rows are hidden */
+	bool wasted; /* scans read it in vain: many of its rows are hidden, or it is not sorted */
 	bool held;   /* a file of another list is in the way */
 	bool split;  /* a mixed object that is due, whatever the number of files */
 	bool alone;  /* other lists have newer files of its partition */
@@ -35,8 +36,9 @@ struct chooser {
 	const struct sql_compaction_settings *settings;
 	sql_compaction_jobs *out;
 	bool local, keyed;
-	bool splits;            /* of the jobs that are added */
-	VEC(struct file) files; /* of one tablet */
+	uint32_t order, old_order; /* that files should have, or 0; of those that record none */
+	bool splits;               /* of the jobs that are added */
+	VEC(struct file) files;    /* of one tablet */
 	VEC(struct unit) units; /* of one partition: newest first if keyed, else smallest first */
 	size_t batch[2];        /* by `tombstones`: 1 + the job that further partitions may join */
 };
@@ -243,8 +245,12 @@ static void choose_in_tablet(struct chooser *c)
 	c->files.n = c->batch[0] = c->batch[1] = 0;
 }
 
-static bool is_wasted(const struct chooser *c, uint64_t rows, const struct meta_marks *marks)
+static bool is_wasted(const struct chooser *c, uint64_t rows, uint32_t order,
+                      const struct meta_marks *marks)
 {
+	if (c->order && (order ? order : c->old_order) != c->order &&
+	    rows >= SQL_COMPACTION_SORT_ROWS)
+		return true;
 	return c->settings->marks && marks->deleted >= SQL_COMPACTION_DELETED_ROWS &&
 	       marks->deleted * SQL_COMPACTION_DELETED_SHARE >= rows + meta_marks_removed(marks);
 }
@@ -270,10 +276,12 @@ static struct partition *find_partition(struct partition *slots, size_t n, int64
 static void add_object(struct chooser *c, const struct meta_table *t, const struct meta_object *o,
                        const struct partition *p)
 {
-	struct file f = {
-		o->key,   o->partition,          o->version,
-		o->bytes, .deletes = o->deletes, .wasted = is_wasted(c, o->rows, &o->marks)
-	};
+	struct file f = { o->key,
+		          o->partition,
+		          o->version,
+		          o->bytes,
+		          .deletes = o->deletes,
+		          .wasted = is_wasted(c, o->rows, o->order, &o->marks) };
 	if (o->bucket) {
 		f.alone = c->keyed && p->oldest_mixed;
 		f.held = f.alone && o->version >= p->oldest_mixed;
@@ -338,8 +346,12 @@ void sql_compaction_choose(const struct meta_table *t,
 										: NULL;
 	if (t->view || (view && !only))
 		return;
-	struct chooser c = { settings, out, .local = t->storage == META_LOCAL,
-		             .keyed = strcmp(t->keys_type, "DUPLICATE") != 0 };
+	struct chooser c = { settings,
+		             out,
+		             .local = t->storage == META_LOCAL,
+		             .keyed = strcmp(t->keys_type, "DUPLICATE") != 0,
+		             .order = settings->sorts && !view ? meta_sort_order(t) : 0,
+		             .old_order = meta_sort_order_before_16(t) };
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		for (size_t k = 0; k < t->tablets[i].n_rowsets; k++) {
 			const struct meta_rowset *r = &t->tablets[i].rowsets[k];
@@ -347,7 +359,8 @@ void sql_compaction_choose(const struct meta_table *t,
 				vec_push(&c.files,
 				         (struct file){ r->id, r->partition, r->version, r->bytes,
 				                        .deletes = r->deletes,
-				                        .wasted = is_wasted(&c, r->rows, &r->marks),
+				                        .wasted = is_wasted(&c, r->rows, r->order,
+				                                            &r->marks),
 				                        .old_format = !rpc_is_segment(r->id) });
 		}
 		choose_in_tablet(&c);

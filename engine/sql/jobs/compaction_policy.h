@@ -16,6 +16,7 @@ enum {
 	SQL_COMPACTION_FILES_MAX = 1000,
 	SQL_COMPACTION_DELETED_SHARE = 5,   /* a file is due once one row in so many is hidden, */
 	SQL_COMPACTION_DELETED_ROWS = 1024, /* and at least so many are */
+	SQL_COMPACTION_SORT_ROWS = 32768,   /* in a smaller file, zone maps have little to skip */
 };
 
 struct sql_compaction_job { /* within one tablet or bucket, or of mixed objects */
@@ -38,6 +39,7 @@ struct sql_compaction_settings {
 	bool splits;          /* so are mixed objects with many rows */
 	bool marks;           /* so are files with many deleted rows, and delete vectors */
 	uint64_t vector_rows; /* in a key table's smaller partitions, scans quickly derive them */
+	bool sorts;           /* files that are not sorted by the sort key are due */
 };
 
 /* Appends jobs that can run concurrently and commit in any order. */

@@ -34,7 +34,6 @@ static void add_config(struct sql_rows *rows, const struct meta_table *t)
 			keys[n++] = t->columns[i].name;
 	}
 	bool unique = strcmp(model, "PRIMARY_KEYS") == 0 || strcmp(model, "UNIQUE_KEYS") == 0;
-	const char *order = data_get_str(t->properties, "roost\\.order_by");
 	sql_rows_add(rows, t->db);
 	sql_rows_add(rows, t->name);
 	sql_rows_add(rows, "OLAP");
@@ -47,10 +46,10 @@ static void add_config(struct sql_rows *rows, const struct meta_table *t)
 	add_names(rows, t->distribution, t->n_distribution);
 	sql_rows_add(rows, t->n_distribution ? "HASH" : "RANDOM");
 	sql_rows_addf(rows, "%d", t->buckets);
-	if (order)
-		sql_rows_add(rows, order);
-	else
-		add_names(rows, keys, n);
+	_cleanup_buf_ struct buf sort_key = BUF_INIT(SQL_TEXT_MAX);
+	DATA_EACH(c, t->sort_key)
+		sql_add_name(&sort_key, c_at ? ", " : "", json_string_value(c));
+	sql_rows_add(rows, buf_cstr(&sort_key));
 	_cleanup_json_ json_t *properties = json_object();
 	const char *name;
 	json_t *value;

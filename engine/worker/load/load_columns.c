@@ -117,6 +117,8 @@ static int shape_update(struct node_load *l)
 	(void)json_object_set_new(l->output, "columns",
 	                          loaded_of(l, json_object_get(l->output, "columns")));
 	(void)json_object_del(l->output, "partitions");
+	(void)json_object_del(l->output, "order");
+	(void)json_object_set(l->output, "sort", data_get(l->output, "merge.keys"));
 	json_object_set_new(l->spec.options, "unrouted", json_true());
 	json_array_foreach(columns, i, one)
 	{

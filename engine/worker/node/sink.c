@@ -180,6 +180,8 @@ int node_sink_finish(struct node_ctx *c, const json_t *output, const json_t *rep
 			                  data_get(reply, "max_id"), "generated_ids",
 			                  data_get(reply, "load.generated_ids"), "explicit_ids",
 			                  data_get(reply, "load.explicit_ids")));
+		if (!json_object_get(piece, "marks"))
+			(void)json_object_set(piece, "order", json_object_get(output, "order"));
 		if (data_get_bool(output, "op", false))
 			(void)json_object_set_new(piece, "deletes", json_true());
 	}

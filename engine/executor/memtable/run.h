@@ -1,0 +1,29 @@
+/* Sorted rows of one bucket and partition, which a memtable's drain reads as DuckDB vectors.
+ *
+ * Thread: one at a time. Ownership: the memtable's, until the drain returns. */
+#ifndef ROOST_ENGINE_MEMTABLE_RUN_H
+#define ROOST_ENGINE_MEMTABLE_RUN_H
+
+#include "engine/executor/memtable/spill.h"
+
+struct memtable_run {
+	int64_t bucket; /* -1: all of the partition */
+	const char *partition;
+	size_t n;
+	size_t sorted_rows;       /* that were sorted together; several runs may divide them */
+	duckdb_logical_type type; /* the struct that memtable_add() was given */
+	/* Private. The rows are in memory, unless `merge` has blocks. */
+	struct memtable_rows rows;
+	const uint32_t *refs;
+	struct memtable_merge merge;
+	size_t at;
+	uint64_t last_key;
+};
+
+/* Fills the chunk with the next 1 to `most` rows, and returns their number. So many must be left. */
+int memtable_run_read(struct memtable_run *r, size_t most, duckdb_data_chunk chunk,
+                      struct err *err);
+/* Also frees what reading has allocated. */
+void memtable_run_rewind(struct memtable_run *r);
+
+#endif
