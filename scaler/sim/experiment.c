@@ -8,7 +8,10 @@
 struct sim_experiment sim_experiment_defaults(void)
 {
 	return (struct sim_experiment){
-		.load = { .pattern = SIM_CAB, .hours = 8, .per_hour = 5508 },
+		.load = { .pattern = SIM_CAB,
+		          .hours = 8,
+		          .per_hour = 5508,
+		          .users = { .dashboard = 1, .ramp_s = 60, .think_s = 10, .report_s = 1 } },
 		.scaler = { .min = 0,
 		            .max = 10,
 		            .slots = 8,
@@ -46,6 +49,11 @@ static void run_one(struct sim_experiment *x, enum sim_scaler kind, const struct
 		memset(&w->samples, 0, sizeof(w->samples));
 	}
 	sim_world_release(w);
+}
+
+const char *sim_experiment_load_name(const struct sim_experiment *x)
+{
+	return x->csv ? "csv" : x->load.users.n ? "users" : sim_pattern_name(x->load.pattern);
 }
 
 bool sim_experiment_has(const struct sim_experiment *x, enum sim_scaler s)

@@ -27,6 +27,7 @@ struct sim_experiment {
 };
 
 struct sim_experiment sim_experiment_defaults(void);
+const char *sim_experiment_load_name(const struct sim_experiment *x);
 bool sim_experiment_has(const struct sim_experiment *x, enum sim_scaler s);
 void sim_experiment_run(struct sim_experiment *x);
 void sim_experiment_release(struct sim_experiment *x);

@@ -31,6 +31,8 @@ static void decide(struct sim_scaling *s, struct sim_world *w)
 	if (silent(s, w))
 		return;
 	sim_world_snapshot(w, &snap);
+	if (s->c.no_think_time)
+		snap.think_ms = 0;
 	foresee(s, w->now);
 	policy_step(&s->limits, &snap, w->now, &s->policy, &s->decision);
 	s->decided_ms = w->now;

@@ -217,7 +217,7 @@ void sim_plot(const struct sim_experiment *e, struct buf *b)
 	text(b, LEFT, 30, "start", "title", "Waiting against node hours");
 	autofree char *what =
 		xasprintf("%s, %.3g h, %zu seed%s, bars are 95%% intervals; lower left is better",
-	                  e->csv ? "trace from CSV" : sim_pattern_name(e->load.pattern), e->hours,
+	                  e->csv ? "trace from CSV" : sim_experiment_load_name(e), e->hours,
 	                  e->seeds, e->seeds == 1 ? "" : "s");
 	text(b, LEFT, 50, "start", "label", what);
 	scatter(b, e);

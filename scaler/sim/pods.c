@@ -128,6 +128,7 @@ void sim_pods_reconcile(struct sim_world *w)
 	else
 		reconcile_deployment(w);
 	w->status = count(w);
+	w->most = w->spec > w->most ? w->spec : w->most;
 	sim_pods_place(w);
 }
 

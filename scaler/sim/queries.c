@@ -208,6 +208,7 @@ void sim_queries_finish(struct sim_world *w, uint32_t q, uint32_t attempt)
 	query->state = SIM_DONE;
 	query->end_ms = w->now;
 	w->finished++;
+	sim_users_answered(w, q);
 	w->recent_s[w->n_recent++ % ARRAY_LEN(w->recent_s)] = (double)(w->now - begun) / 1000;
 	w->p_stale = true;
 	sim_queries_left(w);
@@ -236,6 +237,7 @@ void sim_queries_lose(struct sim_world *w, uint32_t pod)
 			w->queries[q].state = SIM_KILLED;
 			w->queries[q].end_ms = w->now;
 			w->killed++;
+			sim_users_answered(w, q);
 		}
 	}
 	sim_queries_admit(w);

@@ -15,6 +15,8 @@ static void load_line(const struct sim_experiment *x, struct buf *out)
 {
 	if (x->csv)
 		(void)buf_addf(out, "trace from CSV, %zu queries, %.2f h", x->csv->n, x->hours);
+	else if (x->load.users.n)
+		(void)buf_addf(out, "%lld users, %g h", (long long)x->load.users.n, x->load.hours);
 	else
 		(void)buf_addf(out, "pattern %s, %.0f queries/h, %g h",
 		               sim_pattern_name(x->load.pattern), x->load.per_hour, x->load.hours);
@@ -90,12 +92,11 @@ static json_t *of_scaler(const struct sim_experiment *x, enum sim_scaler s)
 static json_t *of_load(const struct sim_experiment *x)
 {
 	return json_pack("{s:s, s:f, s:f, s:I, s:I, s:I, s:f, s:f, s:f}", "pattern",
-	                 x->csv ? "csv" : sim_pattern_name(x->load.pattern), "hours", x->hours,
-	                 "queries_per_hour", x->load.per_hour, "min", (json_int_t)x->scaler.min,
-	                 "max", (json_int_t)x->scaler.max, "slots_per_node",
-	                 (json_int_t)x->scaler.slots, "wait_target_s", x->scaler.wait_target_s,
-	                 "boot_low_s", x->machines.boot_low_s, "boot_high_s",
-	                 x->machines.boot_high_s);
+	                 sim_experiment_load_name(x), "hours", x->hours, "queries_per_hour",
+	                 x->load.per_hour, "min", (json_int_t)x->scaler.min, "max",
+	                 (json_int_t)x->scaler.max, "slots_per_node", (json_int_t)x->scaler.slots,
+	                 "wait_target_s", x->scaler.wait_target_s, "boot_low_s",
+	                 x->machines.boot_low_s, "boot_high_s", x->machines.boot_high_s);
 }
 
 void sim_report_json(const struct sim_experiment *x, struct buf *out)

@@ -49,6 +49,30 @@ static double violation_min(const struct sim_world *w, double target_s)
 	return (double)sum / 60000;
 }
 
+/* The start of the last late query within any 30 s in which over 5% of the queries that started were late. */
+static double settled_s(const struct sim_world *w, double target_s)
+{
+	enum { SPAN_MS = 30000 };
+	struct span {
+		int64_t all, late, last_ms;
+	};
+	const int64_t from_ms = w->users ? SIM_USERS_FROM_S * 1000 : 0;
+	size_t n = (size_t)(w->now / SPAN_MS) + 1;
+	autofree struct span *spans = xcalloc(n, sizeof(*spans));
+	for (size_t i = 0; i < w->arrived; i++) {
+		int64_t wait = wait_of(w, i), start = w->trace->v[i].at_ms + wait;
+		struct span *s = &spans[start / SPAN_MS];
+		s->all++;
+		if ((double)wait > target_s * 1000) {
+			s->late++;
+			s->last_ms = start > s->last_ms ? start : s->last_ms;
+		}
+	}
+	while (n && 20 * spans[n - 1].late <= spans[n - 1].all)
+		n--;
+	return n ? fmax(0, (double)(spans[n - 1].last_ms - from_ms) / 1000) : 0;
+}
+
 static void machines(const struct sim_world *w, struct sim_result *ret)
 {
 	for (size_t i = 0; i < w->n_machines; i++) {
@@ -92,6 +116,8 @@ void sim_result_of(struct sim_world *w, const struct sim_scaling *s, double wait
 	ret->v[SIM_M_RETRIED] = (double)w->retries;
 	ret->v[SIM_M_UNFINISHED] = (double)(w->trace->n - w->finished - w->killed);
 	ret->v[SIM_M_OVER] = fmax(0, ret->v[SIM_M_NODE_HOURS] - work_hours(w));
+	ret->v[SIM_M_MOST] = (double)w->most;
+	ret->v[SIM_M_SETTLED] = settled_s(w, wait_target_s);
 	ret->v[SIM_M_USELESS] = (double)w->useless;
 	ret->v[SIM_M_DISAGREE] = (double)sim_scaling_disagreements(s);
 }

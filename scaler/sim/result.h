@@ -26,7 +26,10 @@
 	  "queries not ended four hours after the last arrival")                                 \
 	X(OVER, "over_node_hours", "over h", 2, "machine time beyond the slots in use")          \
 	X(USELESS, "useless_nodes", "useless", 2, "pods that came and went without a task")      \
-	X(DISAGREE, "hpa_disagreements", "HPA diff", 2, "numbers the HPA wrote against the scaler")
+	X(DISAGREE, "hpa_disagreements", "HPA diff", 2,                                          \
+	  "numbers the HPA wrote against the scaler")                                            \
+	X(MOST, "most_nodes", "most", 1, "the highest replica count")                            \
+	X(SETTLED, "settled_s", "settled s", 0, "until 95% of the waits meet the target for good")
 
 enum sim_measure {
 #define X(name, key, title, digits, what) SIM_M_##name,

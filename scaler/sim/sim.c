@@ -14,6 +14,13 @@ static const char usage[] =
 	"usage: roost-scaler sim [flags]: the policy and its rivals in virtual time\n"
 	"  --trace CSV         what arrives: arrive_s,service_s[,slots] (instead of a pattern)\n"
 	"  --pattern NAME      cab, sines, spikes, burst, break, onoff, constant, long (cab)\n"
+	"  --users N           people who wait for each result (instead of a pattern), with:\n"
+	"    --ramp S          they arrive within S seconds, after five minutes (60)\n"
+	"    --think S         mean seconds between a result and the next request (10)\n"
+	"    --dashboard N     queries in one request (1)\n"
+	"    --report S        mean seconds of a query (1)\n"
+	"    --spread X        standard deviation of their logarithm (0)\n"
+	"    --no-think-time   the FE does not report the think time, as with StarRocks\n"
 	"  --seeds N           runs of each scaler, 1..1000 (30)\n"
 	"  --first-seed N      (1)\n"
 	"  --hours H           of a pattern, up to 744 (8)\n"
@@ -43,6 +50,7 @@ struct flags {
 	struct sim_experiment x;
 	const char *trace, *json, *plot;
 	double window_s;
+	bool of_pattern, of_users; /* a flag was given that applies only to these */
 };
 
 /* ---- numbers of flags ------------------------------------------------------------------------- */
@@ -135,6 +143,32 @@ static int set_other(struct flags *f, int c, const char *text)
 	return 0;
 }
 
+static void note_scope(struct flags *f, const char *flag)
+{
+	static const char *const of_users[] = { "ramp",   "think",  "dashboard",
+		                                "report", "spread", "no-think-time" };
+	f->of_pattern |= strcmp(flag, "pattern") == 0 || strcmp(flag, "per-hour") == 0;
+	for (size_t i = 0; i < ARRAY_LEN(of_users); i++)
+		f->of_users |= strcmp(flag, of_users[i]) == 0;
+}
+
+/* NULL: the flags go together. */
+static const char *conflict(const struct flags *f)
+{
+	const struct sim_load *load = &f->x.load;
+	if (f->x.scaler.min > f->x.scaler.max)
+		return "--min is more than --max";
+	if (f->plot && f->x.only != SIM_SCALERS)
+		return "--plot cannot be combined with --only";
+	if (load->users.n && (f->trace || f->of_pattern))
+		return "--users cannot be combined with --trace, --pattern or --per-hour";
+	if (!load->users.n && f->of_users)
+		return "a flag that describes users needs --users";
+	if (sim_users_rate(&load->users) * load->hours * 3600 > (double)SIM_QUERIES_MAX)
+		return "the users would send over 5 million queries; lower --hours";
+	return NULL;
+}
+
 /* 0, or what to exit with + 1. */
 static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t *first)
 {
@@ -144,6 +178,12 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "first-seed", 0, 1e15, true, NULL, first },
 		{ "hours", 0.01, 744, false, &x->load.hours, NULL },
 		{ "per-hour", 1, 1e6, false, &x->load.per_hour, NULL },
+		{ "users", 1, 10000, true, NULL, &x->load.users.n },
+		{ "ramp", 0, 86400, false, &x->load.users.ramp_s, NULL },
+		{ "think", 0, 86400, false, &x->load.users.think_s, NULL },
+		{ "dashboard", 1, 32, true, NULL, &x->load.users.dashboard },
+		{ "report", 0.01, 86400, false, &x->load.users.report_s, NULL },
+		{ "spread", 0, 2, false, &x->load.users.spread, NULL },
 		{ "min", 0, 200, true, NULL, &x->scaler.min },
 		{ "max", 1, 200, true, NULL, &x->scaler.max },
 		{ "slots", 1, 1024, true, NULL, &x->scaler.slots },
@@ -168,31 +208,32 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "only", required_argument, NULL, 'y' },
 		{ "outage", required_argument, NULL, 'o' },
 		{ "no-pin", no_argument, NULL, 'n' },
+		{ "no-think-time", no_argument, NULL, 'z' },
 		{ "help", no_argument, NULL, 'h' },
 	};
 	struct option options[ARRAY_LEN(rows) + ARRAY_LEN(others) + 1] = { 0 };
 	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
 		options[i] = (struct option){ rows[i].name, required_argument, NULL, 256 + (int)i };
 	memcpy(options + ARRAY_LEN(rows), others, sizeof(others));
-	for (int c; (c = getopt_long(argc, argv, "", options, NULL)) != -1;) {
+	for (int c, index = 0; (c = getopt_long(argc, argv, "", options, &index)) != -1;) {
 		if (c == '?')
 			return EXIT_USAGE + 1; /* getopt named the flag */
 		if (c == 'h')
 			return fputs(usage, stdout) < 0 ? 2 : 1;
 		if (c >= 256 ? set_number(&rows[c - 256], optarg) : set_other(f, c, optarg))
 			return EXIT_USAGE + 1;
+		note_scope(f, options[index].name);
 		f->trace = c == 't' ? optarg : f->trace;
 		f->json = c == 'j' ? optarg : f->json;
 		f->plot = c == 'g' ? optarg : f->plot;
 		f->x.scaler.no_pin |= c == 'n';
+		f->x.scaler.no_think_time |= c == 'z';
 	}
 	if (optind < argc)
 		fprintf(stderr, "roost-scaler sim: unexpected argument \"%.100s\"; see --help\n",
 		        argv[optind]);
-	else if (x->scaler.min > x->scaler.max)
-		fprintf(stderr, "roost-scaler sim: --min is more than --max\n");
-	else if (f->plot && x->only != SIM_SCALERS)
-		fprintf(stderr, "roost-scaler sim: --plot cannot be combined with --only\n");
+	else if (conflict(f))
+		fprintf(stderr, "roost-scaler sim: %s\n", conflict(f));
 	else
 		return 0;
 	return EXIT_USAGE + 1;

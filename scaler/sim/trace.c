@@ -243,13 +243,20 @@ static void sort(struct sim_trace *t)
 		qsort(t->v, t->n, sizeof(*t->v), by_time);
 }
 
+double sim_users_rate(const struct sim_users *u)
+{
+	return u->n ? (double)(u->n * u->dashboard) / (u->think_s + u->report_s) : 0;
+}
+
 void sim_trace_make(const struct sim_load *load, uint64_t seed, struct sim_trace *ret)
 {
 	struct sim_rng r;
 	sim_rng_init(&r, seed, (uint64_t)load->pattern + 1);
 	*ret = (struct sim_trace){ .length_ms = (int64_t)(load->hours * 3600000) };
 	double queries = load->hours * load->per_hour;
-	if (load->pattern == SIM_CAB)
+	if (load->users.n)
+		ret->users = load->users;
+	else if (load->pattern == SIM_CAB)
 		add_cab(ret, queries, &r);
 	else if (load->pattern == SIM_LONG)
 		add_long(ret, &r);

@@ -22,6 +22,7 @@
 enum {
 	SIM_SLOTS_MAX = 64, /* of one query */
 	SIM_QUERIES_MAX = 5000000,
+	SIM_USERS_FROM_S = 300,
 	SIM_CSV_MAX = 256 * 1024 * 1024,
 	SIM_SECONDS_MAX = 60 * 60 * 24 * 31,
 };
@@ -32,7 +33,17 @@ struct sim_arrival {
 	int32_t slots;
 };
 
+struct sim_users {         /* closed loop */
+	int64_t n;         /* 0: the arrivals are known beforehand */
+	int64_t dashboard; /* queries that a user sends at once */
+	double ramp_s;     /* they arrive within this time, from SIM_USERS_FROM_S on */
+	double think_s;    /* mean; exponential */
+	double report_s;   /* mean service time; lognormal */
+	double spread;     /* the deviation of its logarithm */
+};
+
 struct sim_trace {
+	struct sim_users users;
 	struct sim_arrival *v; /* by at_ms */
 	size_t n, cap;
 	int64_t length_ms; /* of the pattern; the last arrival's time for CSV */
@@ -56,10 +67,13 @@ int sim_pattern_find(const char *name, enum sim_pattern *ret, struct err *err);
 
 struct sim_load {
 	enum sim_pattern pattern;
+	struct sim_users users; /* instead of the pattern */
 	double hours;
 	double per_hour; /* queries, on average */
 };
 
+/* The queries a second that the users send if none waits, at most. */
+double sim_users_rate(const struct sim_users *u);
 void sim_trace_make(const struct sim_load *load, uint64_t seed, struct sim_trace *ret);
 int sim_trace_csv(struct str text, struct sim_trace *ret, struct err *err);
 void sim_trace_free(struct sim_trace *t);

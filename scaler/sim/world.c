@@ -14,10 +14,12 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 	w->cfg = *cfg;
 	w->trace = trace;
 	w->seed = seed;
-	w->queue_cap = trace->n + 1;
+	w->queue_cap = trace->n + (size_t)((trace->users.n + 1) * trace->users.dashboard) + 1;
 	w->queue = xcalloc(w->queue_cap, sizeof(*w->queue));
 	w->queries = xcalloc(trace->n + 1, sizeof(*w->queries));
 	w->machines = xcalloc(SIM_MACHINES_MAX, sizeof(*w->machines));
+	if (trace->users.n)
+		sim_users_begin(w);
 	if (trace->n)
 		sim_heap_push(w, trace->v[0].at_ms, SIM_EV_ARRIVE, 0, 0);
 	sim_heap_push(w, 0, SIM_EV_SAMPLE, 0, 0);
@@ -27,6 +29,8 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 
 void sim_world_release(struct sim_world *w)
 {
+	sim_trace_free(&w->asked);
+	free(w->users);
 	free(w->queue);
 	free(w->queries);
 	free(w->machines);
@@ -78,6 +82,7 @@ void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret)
 	service_times(w);
 	ret->service_p50_s = w->p50_s;
 	ret->service_p95_s = w->p95_s;
+	ret->think_ms = (int64_t)(1000 * think_time_mean_s(&w->think));
 }
 
 /* ---- the loop --------------------------------------------------------------------------------- */
@@ -104,6 +109,9 @@ static void happen(struct sim_world *w, const struct sim_event *e, const struct 
 	switch (e->kind) {
 	case SIM_EV_ARRIVE:
 		sim_queries_arrive(w);
+		break;
+	case SIM_EV_ASK:
+		sim_users_ask(w, e->a);
 		break;
 	case SIM_EV_FINISH: {
 		size_t before = w->finished;
@@ -146,7 +154,7 @@ static void happen(struct sim_world *w, const struct sim_event *e, const struct 
 void sim_world_run(struct sim_world *w, const struct sim_decider *d)
 {
 	struct sim_event e;
-	int64_t last = w->trace->n ? w->trace->v[w->trace->n - 1].at_ms : 0;
+	int64_t last = w->trace->n ? w->trace->v[w->trace->n - 1].at_ms : w->trace->length_ms;
 	sim_heap_push(w, d->next_ms(d->self), SIM_EV_DECIDE, 0, 0);
 	while (sim_heap_pop(w, &e)) {
 		bool over = w->finished + w->killed == w->trace->n && e.at_ms > w->trace->length_ms;

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "lib/base/mem.h"
+#include "lib/base/think_time.h"
 #include "scaler/sim/rng.h"
 #include "scaler/sim/trace.h"
 #include "scaler/source/snapshot.h"
@@ -56,6 +57,7 @@ struct sim_query {
 	int64_t end_ms;
 	int64_t due_ms; /* its place in the queue */
 	int32_t run;    /* in world's runs */
+	uint32_t user;
 	uint16_t attempt;
 	uint8_t state;
 };
@@ -100,6 +102,9 @@ struct sim_world {
 	struct sim_pool pool;
 	struct sim_machines cfg;
 	const struct sim_trace *trace;
+	struct sim_user *users; /* NULL: open loop */
+	struct sim_trace asked; /* by those so far; `trace` points here */
+	struct think_time think;
 	uint64_t seed;
 	int64_t now;
 	struct sim_query *queries; /* of the trace */
@@ -118,6 +123,7 @@ struct sim_world {
 	int64_t batch_from_ms, batch_last_ms; /* 0: no batch is open */
 	int64_t spot_gone_until_ms;
 	int64_t spec, status; /* replicas of the target */
+	int64_t most;
 	int last_direction;
 	int64_t reversals, changes, useless;
 	int64_t pod_ms; /* lifetimes of the pods that are gone */

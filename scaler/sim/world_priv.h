@@ -6,6 +6,7 @@
 
 enum sim_event_kind {
 	SIM_EV_ARRIVE,
+	SIM_EV_ASK,     /* a: user */
 	SIM_EV_FINISH,  /* a: query, b: attempt */
 	SIM_EV_BATCH,   /* Karpenter may close its batch */
 	SIM_EV_BOOTED,  /* a: machine */
@@ -46,6 +47,11 @@ void sim_queries_finish(struct sim_world *w, uint32_t query, uint32_t attempt);
 void sim_queries_left(struct sim_world *w);
 /* Ends what runs on a pod: again from the head of the queue, or killed. */
 void sim_queries_lose(struct sim_world *w, uint32_t pod);
+
+/* users.c */
+void sim_users_begin(struct sim_world *w);
+void sim_users_ask(struct sim_world *w, uint32_t user);
+void sim_users_answered(struct sim_world *w, uint32_t query);
 
 /* pods.c */
 void sim_pods_begin(struct sim_world *w);

@@ -26,6 +26,7 @@ struct source_snapshot {
 	int64_t slots_asked; /* of waiting and running queries, on compute nodes */
 	double oldest_wait_s;
 	double service_p50_s, service_p95_s; /* 0: none has finished yet */
+	int64_t think_ms; /* mean, between a session's result and its next query; 0: unknown */
 	/* Compute nodes that are alive. */
 	int64_t nodes;           /* not draining */
 	int64_t draining;        /* leaving */
