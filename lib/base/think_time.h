@@ -1,6 +1,8 @@
-/* The mean pause between a session's result and its next query, over about the last 128 pauses.
- * The FE measures it for the scaler, and the simulator does the same.
+/* The pauses between a session's result and its next query, over about the last 128 queries.
+ * The FE measures them for the scaler, and the simulator does the same.
  *
+ * A dashboard sends several queries at once, each in a session. Those that end early are idle until the last ends, which more nodes
+ * would shorten. So of the sessions that ask together, and did so last time, only the shortest pause is think time.
  * Thread: plain values; zeroed before the first use. */
 #ifndef ROOST_LIB_BASE_THINK_TIME_H
 #define ROOST_LIB_BASE_THINK_TIME_H
@@ -8,25 +10,19 @@
 #include <stdint.h>
 
 struct think_time {
-	double sum_s, weight;
+	double idle_ms, think_ms, queries; /* decaying sums */
+	struct {
+		int64_t at_ms, cycle_ms, shortest_ms;
+		double queries;
+	} dashboard; /* the latest */
 };
 
-/* The weight is the service time of the query before the pause: the sessions of a dashboard's short queries also idle until
- * its long ones end. A session that paused for minutes counts as a new one. */
-static inline void think_time_add(struct think_time *t, int64_t pause_ms, int64_t service_ms)
-{
-	enum { PAUSE_MAX_MS = 300000 };
-	const double decay = 1 - (1.0 / 128), weight = (double)service_ms + 1;
-	if (pause_ms < 0 || pause_ms > PAUSE_MAX_MS || service_ms < 0)
-		return;
-	t->sum_s = (t->sum_s * decay) + (weight * (double)(pause_ms + 1) / 1000);
-	t->weight = (t->weight * decay) + weight;
-}
-
-/* 0: unknown. */
-static inline double think_time_mean_s(const struct think_time *t)
-{
-	return t->weight > 0 ? t->sum_s / t->weight : 0;
-}
+/* A session asks again, pause_ms after its last result and cycle_ms after its last query. After minutes, it counts as a new session. */
+void think_time_add(struct think_time *t, int64_t now_ms, int64_t pause_ms, int64_t cycle_ms);
+/* Omits t if none of its sessions has asked for minutes. */
+void think_time_merge(struct think_time *into, const struct think_time *t, int64_t now_ms);
+/* Means, of at least 1; 0: unknown. */
+int64_t think_time_ms(const struct think_time *t);
+int64_t think_time_idle_ms(const struct think_time *t);
 
 #endif

@@ -38,6 +38,8 @@ static const struct data_field snap_rows[] = {
 	SNAP(slots, DATA_INT),
 	SNAP(slots_of_a_node, DATA_INT),
 	{ "blacklisted", DATA_INT, offsetof(struct source_snapshot, blacklisted), false },
+	{ "think_ms", DATA_INT, offsetof(struct source_snapshot, think_ms), false },
+	{ "idle_ms", DATA_INT, offsetof(struct source_snapshot, idle_ms), false },
 	{ "unqueued", DATA_BOOL, offsetof(struct source_snapshot, unqueued), false },
 	{ "overcommits", DATA_BOOL, offsetof(struct source_snapshot, overcommits), false },
 	{ "needs_node", DATA_BOOL, offsetof(struct source_snapshot, needs_node), false },
@@ -62,6 +64,9 @@ static const struct data_field state_rows[] = {
 	STATE(cycle, DATA_INT),
 	STATE(missed_ms, DATA_INT),
 	{ "busy_milli", DATA_INT, offsetof(struct policy_state, busy_milli), false },
+	{ "slots", DATA_INT, offsetof(struct policy_state, slots), false },
+	{ "grown_ms", DATA_INT, offsetof(struct policy_state, grown_ms), false },
+	{ "late_ms", DATA_INT, offsetof(struct policy_state, late_ms), false },
 	{ "needed_ms", DATA_INT, offsetof(struct policy_state, needed_ms), false },
 };
 

@@ -1,30 +1,10 @@
 #include "scaler/policy/policy.h"
 
-#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
-/* What one snapshot means, before any history. */
-struct demand {
-	int64_t node_slots; /* of one node */
-	int64_t running;    /* slots in use */
-	int64_t waiting;    /* slots asked for by queries that wait */
-	double service_s;   /* 0: unknown */
-	bool panic;         /* somebody waits for more than half of what is allowed */
-	int64_t need;       /* nodes */
-	bool worth;         /* whether more nodes than there are would help in time */
-};
-
-static int64_t at_least(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
-static int64_t clamp(int64_t n, const struct source_limits *l)
-{
-	return n < l->min ? l->min : n > l->max ? l->max : n;
-}
+#include "scaler/policy/demand.h"
 
 static void say(struct policy_decision *d, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
@@ -36,135 +16,10 @@ static void say(struct policy_decision *d, const char *fmt, ...)
 	va_end(ap);
 }
 
-static int64_t nodes_for(double slots, int64_t node_slots)
-{
-	return (int64_t)ceil(slots / (double)node_slots - 1e-9);
-}
-
 /* By prior days or by cycles within the day. */
 static int64_t foreseen(const struct source_limits *l, const struct policy_state *s)
 {
 	return clamp(at_least(s->forecast, s->cycle), l);
-}
-
-/* ---- demand ----------------------------------------------------------------------------------- */
-
-/* A node counts only if the queued work outlasts its start, or has outlasted it already. */
-static bool worth_a_node(const struct demand *d, const struct source_snapshot *snap,
-                         const struct policy_state *s, int64_t now)
-{
-	int64_t start_ms = s->start_ms + s->warm_ms;
-	double start_s = (double)start_ms / 1000;
-	int64_t lasting_ms = start_ms < POLICY_LASTING_MS ? start_ms : POLICY_LASTING_MS;
-	if (snap->slots == 0 || d->service_s <= 0)
-		return true; /* it never drains, or nobody knows when */
-	if ((double)d->waiting * d->service_s / (double)snap->slots >= start_s)
-		return true;
-	return snap->oldest_wait_s * 1000 >= (double)lasting_ms ||
-	       now - s->queue_since_ms >= lasting_ms;
-}
-
-/* Service times are near enough to lognormal: their mean follows from two quantiles. The median alone would make the
- * work in a queue a third of what it is. */
-static double mean_service_s(const struct source_snapshot *snap)
-{
-	double p50 = snap->service_p50_s, p95 = snap->service_p95_s;
-	if (p50 <= 0 || p95 <= p50)
-		return p50;
-	double sigma = log(p95 / p50) / 1.645;
-	return fmin(p50 * exp(sigma * sigma / 2), p95);
-}
-
-/* How many slots more would take in what arrives faster than it is done: the growth of the work in the queue. */
-static double growth(const struct demand *d, struct policy_state *s, int64_t now)
-{
-	double work_ms = fmin((double)d->waiting * d->service_s * 1000, 1e15);
-	/* A log may say that the last step came later: no time passed then. */
-	double passed = fmax(0, (double)(now - s->last_ms) / (double)POLICY_GROWTH_MS);
-	if (s->queued_ms < 0) /* the first look */
-		s->queued_ms = (int64_t)work_ms;
-	s->queued_ms += (int64_t)((work_ms - (double)s->queued_ms) * (1 - exp(-passed)));
-	/* A queue that is younger than the smoothing has shown only this much of its growth. */
-	double age_ms = fmax((double)POLICY_YOUNG_MS, (double)(now - s->queue_since_ms));
-	double span_ms = (double)POLICY_GROWTH_MS * (1 - exp(-age_ms / (double)POLICY_GROWTH_MS));
-	return fmax(0, (work_ms - (double)s->queued_ms) / span_ms);
-}
-
-/* What of the waiting work is worth slots of its own: not what the nodes that are there will have done before another
- * could help, or well within the target. All of it in panic, where a node starts within the target. */
-static double worth_slots(const struct source_limits *l, const struct demand *d,
-                          struct policy_state *s, int64_t now)
-{
-	double waiting = (double)d->waiting, grows = growth(d, s, now);
-	double start_s = (double)(s->start_ms + s->warm_ms) / 1000;
-	double span_s = fmax(l->wait_target_s, (double)POLICY_STARTS * start_s);
-	if (d->service_s <= 0 || d->service_s >= span_s ||
-	    (d->panic && start_s <= l->wait_target_s))
-		return waiting;
-	return fmin(waiting, waiting * d->service_s / span_s + grows);
-}
-
-static double smooth_busy(const struct demand *d, struct policy_state *s, int64_t now)
-{
-	double passed = fmax(0, (double)(now - s->last_ms) / (double)POLICY_BUSY_MS),
-	       busy = (double)s->busy_milli / 1000;
-	busy += (fmin(fmax((double)d->running, 0), 1e9) - busy) * (1 - exp(-passed));
-	s->busy_milli = (int64_t)(busy * 1000);
-	return busy;
-}
-
-/* A query that finds no slot waits about one service time. Short queries can therefore take turns, and need slots for their average
- * concurrency instead of its peaks. A queue that is worth a node, or nears the wait target, shows that the average lags. */
-static double used_slots(const struct source_limits *l, const struct source_snapshot *snap,
-                         const struct demand *d, double busy)
-{
-	double running = (double)d->running;
-	bool take_turns = !snap->overcommits && !snap->unqueued && d->running <= snap->slots &&
-	                  snap->slots <= snap->nodes * d->node_slots;
-	if (!take_turns || running <= busy || d->service_s <= 0 ||
-	    d->service_s >= l->wait_target_s || (d->waiting > 0 && d->worth) || d->panic)
-		return running;
-	return busy + (running - busy) * d->service_s / l->wait_target_s;
-}
-
-/* Square-root staffing (Halfin and Whitt, 1981): a load of n slots varies by about its root, so a large pool needs a smaller share free. */
-static int64_t with_headroom(const struct source_limits *l, const struct demand *d, double busy)
-{
-	if (l->headroom <= 0 || busy <= 1) /* so that an idle pool reaches zero */
-		return 0;
-	return nodes_for(fmin(busy + (double)l->headroom * sqrt(busy), 1e15), d->node_slots);
-}
-
-static struct demand measure(const struct source_limits *l, const struct source_snapshot *snap,
-                             struct policy_state *s, int64_t now)
-{
-	struct demand d = { .service_s = mean_service_s(snap) };
-	if (snap->slots_of_a_node > 0)
-		s->slots_of_a_node = snap->slots_of_a_node;
-	d.node_slots = at_least(l->slots_per_node ? l->slots_per_node : s->slots_of_a_node, 1);
-	/* slots_asked counts running queries too; while some wait, those that run fill the nodes. */
-	d.running =
-		snap->pending && snap->slots_asked > snap->slots ? snap->slots : snap->slots_asked;
-	d.waiting = snap->slots_asked - d.running;
-	if (d.waiting == 0)
-		s->queue_since_ms = 0;
-	else if (s->queue_since_ms == 0)
-		s->queue_since_ms = now;
-	d.panic = d.waiting > 0 && snap->oldest_wait_s > l->wait_target_s / 2;
-	d.worth = d.waiting == 0 || worth_a_node(&d, snap, s, now);
-	double busy = smooth_busy(&d, s, now);
-	d.need =
-		nodes_for(used_slots(l, snap, &d, busy) + worth_slots(l, &d, s, now), d.node_slots);
-	if (d.need == 0 && (snap->running > 0 || snap->tasks > 0) && snap->nodes > 0)
-		d.need = 1; /* not idle: the last node stays */
-	if (snap->unqueued) /* nobody would wait for the first one: without a node queries fail */
-		d.need = at_least(d.need, 1);
-	if (!d.worth && d.need > snap->nodes)
-		d.need = at_least(snap->nodes, nodes_for((double)d.running, d.node_slots));
-	d.need = at_least(d.need, with_headroom(l, &d, busy));
-	d.need += d.need ? snap->blacklisted : 0;
-	d.need = clamp(at_least(d.need, snap->needs_node), l);
-	return d;
 }
 
 /* ---- the window ------------------------------------------------------------------------------- */
@@ -317,12 +172,13 @@ static bool may_lower(const struct source_limits *l, const struct source_snapsho
 	else if (spare(l, snap, s, now, most))
 		say(ret, "hold: %lld needed, and one more until %lld s ago", (long long)most,
 		    (long long)((now - s->needed_ms) / 1000));
-	else if (snap->nodes + snap->draining > s->desired)
+	else if (snap->nodes + snap->draining > s->desired &&
+	         (snap->draining || now - s->stepped_ms < POLICY_LEAVE_MS))
 		say(ret, "hold: %lld nodes until the last one taken has left",
 		    (long long)(snap->nodes + snap->draining));
-	else if (snap->nodes == s->desired && snap->idle_nodes == 0)
+	else if (snap->nodes - snap->idle_nodes >= s->desired)
 		say(ret, "hold: every node runs something");
-	else if (s->desired == 1 && (snap->slots_asked || snap->running || snap->tasks))
+	else if (s->desired == 1 && source_is_busy(snap))
 		say(ret, "hold: not idle");
 	else
 		return true;
@@ -365,9 +221,11 @@ static void settle(const struct source_limits *l, const struct demand *d,
 	} else if (most >= s->desired && d->need < s->desired) {
 		say(ret, "hold: %lld needed within the last %lld s", (long long)most,
 		    (long long)(l->scale_in_window_ms / 1000));
+	} else if (!d->worth && d->on_target) {
+		say(ret, "hold: the queue drains sooner than the wait target (%.1f s)",
+		    l->wait_target_s);
 	} else if (!d->worth) {
-		say(ret, "hold: the queue drains sooner than a node starts (%.1f s)",
-		    (double)(s->start_ms + s->warm_ms) / 1000);
+		say(ret, "hold: the queue drains sooner than a node starts (%.1f s)", d->start_s);
 	} else if (s->desired == l->max && d->waiting > 0) {
 		say(ret, "at maxReplicas, %lld slots wait", (long long)d->waiting);
 	} else if (most >= s->desired && snap->nodes < s->desired) {
@@ -392,14 +250,14 @@ void policy_step(const struct source_limits *limits, const struct source_snapsho
 {
 	memset(ret, 0, sizeof(*ret));
 	begin(limits, snap, state, now_ms);
-	struct demand d = measure(limits, snap, state, now_ms);
+	struct demand d = policy_demand(limits, snap, state, now_ms);
 	state->need = d.need;
 	remember(limits, state, now_ms, at_least(d.need, foreseen(limits, state)));
 	learn_start(snap, state, now_ms);
 	settle(limits, &d, snap, now_ms, state, ret);
 	state->last_ms = now_ms;
 	ret->desired = state->desired;
-	ret->active = state->desired > 0 || snap->pending > 0 || snap->running > 0;
+	ret->active = state->desired > 0 || source_is_busy(snap);
 	if (snap->unqueued) {
 		struct policy_decision of = *ret;
 		say(ret, "query queue off; %.*s", POLICY_REASON_MAX - 20, of.reason);

@@ -25,8 +25,17 @@ enum {
 	POLICY_KEPT_WINDOWS = 3,   /* … and none is taken for so long */
 	POLICY_SPARE_WINDOWS = 2,  /* a single node more than needed stays so much longer */
 	POLICY_STARTS = 2, /* work that is done within so many starts needs no node of its own */
+	POLICY_BACKLOG_S = 60, /* a backlog may take so long to drain, however fast nodes start */
+	POLICY_FEW_SLOTS = 16, /* of a backlog, which fast starts clear within the target */
+	POLICY_SYNC_S = 15,    /* of the HPA */
+	POLICY_LEAVE_MS =
+		60000, /* a surplus node that stays so long is another trigger's, or the HPA's */
+	POLICY_LATE_WINDOWS = 4,   /* after a long wait, peaks count in full for so long */
+	POLICY_THINK_SERVICES = 2, /* the think time of an FE that reports none, in service times */
 };
-#define POLICY_LULL 0.6 /* of the nodes that are ordered: what is more than that is no lull */
+#define POLICY_AIM 0.8    /* the mean wait that a crowd is sized for, as a share of the target */
+#define POLICY_COMING 0.2 /* of the queue: the most growth that is anticipated */
+#define POLICY_LULL 0.6   /* of the nodes that are ordered: what is more than that is no lull */
 
 struct policy_state { /* zeroed before the first step */
 	bool begun;
@@ -44,6 +53,9 @@ struct policy_state { /* zeroed before the first step */
 	int64_t busy_milli; /* thousandths of busy slots, smoothed */
 	int64_t missed_ms;  /* when nodes were ordered soon after one was taken; 0: never */
 	int64_t needed_ms;  /* when the window last needed all nodes that are ordered */
+	int64_t slots;      /* of the last snapshot */
+	int64_t grown_ms;   /* when those last grew; 0: never */
+	int64_t late_ms;    /* when a wait last exceeded the target; 0: never */
 	int64_t need;       /* of the last snapshot, without the forecast: what a history keeps */
 	/* Set by the caller before a step: nodes that prior days needed about now; 0: none. */
 	int64_t forecast;

@@ -86,14 +86,17 @@ static void step(struct run *r, struct source_snapshot one, int64_t ms)
 		policy_step(&r->l, &one, r->now, &r->s, &r->d);
 }
 
-static void a_short_queue_that_stays_is_worth_a_node(void **state)
+static void a_queue_within_the_target_adds_no_node(void **state)
 {
 	(void)state;
 	struct run r = { .now = 1000000, .l = limits };
 	step(&r, snap(1, 2, 2, 0.2, 0.5), 1500);
 	assert_int_equal(r.d.desired, 1);
-	step(&r, snap(1, 2, 8, 0.2, 0.5), 2000);
-	assert_int_equal(r.d.desired, 2);
+	step(&r, snap(1, 2, 8, 0.2, 0.5), 600000);
+	assert_int_equal(r.d.desired, 1);
+	assert_non_null(strstr(r.d.reason, "wait target"));
+	step(&r, snap(1, 2, 16, 0.2, 0.5), 500);
+	assert_int_equal(r.d.desired, 3);
 }
 
 static void down_after_the_window_one_at_a_time(void **state)
@@ -212,7 +215,7 @@ static void slow_starts_are_learnt(void **state)
 	assert_true(r.s.start_ms > 40000);
 	step(&r, snap(3, 6, 2, 1, 10), 500); /* drains in 3 s */
 	assert_int_equal(r.d.desired, 3);
-	step(&r, snap(3, 6, 2, 1, 10), 30000);
+	step(&r, snap(3, 6, 2, 5, 10), 30000); /* it lasts, beyond the target */
 	assert_int_equal(r.d.desired, 4);
 }
 
@@ -229,14 +232,14 @@ static int64_t wanted(int64_t waiting, double service_s, double oldest_s, int64_
 	return r.s.need;
 }
 
-/* Slow nodes: what those that are there will have done by then needs no node, not even in panic; what grows does. */
+/* A queue that lasts without growing is a crowd, with an assumed think time of two service times. */
 static void a_slow_start_is_weighed(void **state)
 {
 	(void)state;
-	assert_int_equal(wanted(40, 2, 3, 40), 3);    /* 40 x 2 s over 200 s: less than a slot */
+	assert_int_equal(wanted(40, 2, 3, 40), 6);    /* 52 sessions x 2 s / (3.2 + 2 + 4) s */
 	assert_int_equal(wanted(40, 300, 3, 40), 22); /* longer than two starts: all of it */
 	int64_t steady = wanted(400, 2, 3, 400), grown = wanted(400, 2, 3, 10);
-	assert_in_range(steady, 2 + 4 / 2, 2 + 4 / 2 + 1);
+	assert_int_equal(steady, 45);
 	assert_true(grown > steady + 4);
 }
 
@@ -455,7 +458,7 @@ static void a_young_queue_is_believed(void **state)
 	r.s.start_ms = 100000;
 	for (int i = 1; i <= 20; i++) /* ten slots a second, of 2 s: twenty slots busy */
 		step(&r, snap(2, 4, 5 * i, 31, 2), 500);
-	assert_in_range(r.s.need, 11, 14);
+	assert_int_equal(r.s.need, 15); /* twelve for those, and more if they are a crowd */
 }
 
 static void warmth_is_learnt(void **state)
@@ -520,16 +523,46 @@ static void short_queries_without_slots_count_at_once(void **state)
 static void peaks_of_short_queries_hold_no_node(void **state)
 {
 	(void)state;
-	assert_int_equal(after_peaks(0.2, false), 3);
+	assert_int_equal(after_peaks(0.2, false), 2);
 	assert_int_equal(after_peaks(0.2, true), 4);
 	assert_int_equal(after_peaks(4, false), 4);
+}
+
+/* 100 sessions with queries of 1 s wait 3.2 s on 100 / (3.2 + 1 + think time) slots, however fast nodes start. */
+static void a_crowd_is_sized_by_its_think_time(void **state)
+{
+	(void)state;
+	static const struct {
+		int64_t think_s, start_ms, want;
+	} cases[] = { { 1, 2000, 10 }, { 1, 90000, 10 }, { 10, 2000, 4 }, { 10, 90000, 4 } };
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct run r = { .now = 1000000, .l = limits };
+		struct source_snapshot one = snap(1, 2, 98 - 2 * cases[i].think_s, 40, 1);
+		one.think_ms = one.idle_ms = 1000 * cases[i].think_s;
+		r.l.max = 100;
+		step(&r, one, 500);
+		r.s.start_ms = cases[i].start_ms;
+		step(&r, one, 60000);
+		assert_int_equal(r.d.desired, cases[i].want);
+	}
+}
+
+static void queries_of_backends_hold_no_node(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	struct source_snapshot local = snap(1, 0, 0, 0, 1);
+	local.running = local.pending = 3;
+	step(&r, local, 20000);
+	assert_int_equal(r.d.desired, 0);
+	assert_false(r.d.active);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_snapshot),
-		cmocka_unit_test(a_short_queue_that_stays_is_worth_a_node),
+		cmocka_unit_test(a_queue_within_the_target_adds_no_node),
 		cmocka_unit_test(down_after_the_window_one_at_a_time),
 		cmocka_unit_test(without_a_queue_running_queries_count),
 		cmocka_unit_test(never_takes_running_work),
@@ -549,6 +582,8 @@ int main(void)
 		cmocka_unit_test(headroom_adds_nodes_under_load_only),
 		cmocka_unit_test(peaks_of_short_queries_hold_no_node),
 		cmocka_unit_test(short_queries_without_slots_count_at_once),
+		cmocka_unit_test(a_crowd_is_sized_by_its_think_time),
+		cmocka_unit_test(queries_of_backends_hold_no_node),
 		cmocka_unit_test(warmth_is_learnt),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -184,7 +184,7 @@ static void adopt(struct pool *p, int64_t desired, const struct source_snapshot 
 	if (d->desired == desired)
 		return;
 	d->desired = desired;
-	d->active = desired > 0 || snap->pending > 0 || snap->running > 0;
+	d->active = desired > 0 || source_is_busy(snap);
 	(void)snprintf(d->reason, sizeof(d->reason),
 	               "leader: %lld, as the replica that leads decided", (long long)desired);
 }

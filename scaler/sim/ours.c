@@ -1,11 +1,11 @@
-/* Ours: the policy twice a second, the operator's patch of /scale every second, KEDA and the HPA behind them. */
+/* Ours: the policy twice a second, applied by KEDA and its HPA. The operator only wakes an empty pool. */
 #include "scaler/sim/rng.h"
 #include "scaler/sim/scalers_priv.h"
 
 enum {
 	OPERATOR_MS = 1000,
 	KEDA_POLL_MS = 5000,
-	KEDA_COOLDOWN_MS = 300000,
+	KEDA_COOLDOWN_MS = 15000,
 	MAX_AGE_MS = 3000, /* an older snapshot is 503 */
 	PURPOSE_PHASE = 7,
 };
@@ -32,7 +32,7 @@ static void decide(struct sim_scaling *s, struct sim_world *w)
 		return;
 	sim_world_snapshot(w, &snap);
 	if (s->c.no_think_time)
-		snap.think_ms = 0;
+		snap.think_ms = snap.idle_ms = 0;
 	foresee(s, w->now);
 	policy_step(&s->limits, &snap, w->now, &s->policy, &s->decision);
 	s->decided_ms = w->now;
@@ -48,21 +48,18 @@ static void patch(struct sim_scaling *s, struct sim_world *w)
 {
 	if (!known(s, w))
 		return;
-	/* The limits of the ScaledObject are pinned first, so that the HPA's tolerance cannot take a step of one back. */
-	s->hpa_config.min = 1;
-	s->hpa_config.max = s->c.max;
-	if (!s->c.no_pin && s->decision.desired > 0) {
-		s->hpa_config.min = s->decision.desired;
-		s->hpa_config.max = s->decision.desired;
-	}
-	sim_world_scale(w, s->decision.desired);
+	/* The HPA ignores a step up within its tolerance, unless its minimum demands it. */
+	const int64_t step = s->decision.desired - w->spec;
+	s->hpa_config.min =
+		!s->c.no_pin && step > 0 && 10 * step <= w->spec ? s->decision.desired : 1;
+	if (w->spec == 0 && step > 0)
+		sim_world_scale(w, 1);
 }
 
 static void poll(struct sim_scaling *s, struct sim_world *w)
 {
 	int64_t n = sim_keda_poll(&s->keda, &s->keda_config, known(s, w), s->decision.active,
 	                          w->spec, w->now);
-	/* KEDA's first step is to 1; the operator's next patch follows within a second. */
 	sim_world_scale(w, n);
 }
 
@@ -99,6 +96,7 @@ void sim_ours_begin(struct sim_scaling *s, struct sim_world *w)
 		                                   .fallback_replicas = s->c.min };
 	s->hpa_config = sim_hpa_defaults(1, s->c.max);
 	s->hpa_config.down.window_ms = 0;
+	s->hpa_config.up.policy[0].value = SIM_PODS_MAX;
 	sim_loop_add(s, SOURCE_PERIOD_MS, 0, decide);
 	sim_loop_add(s, OPERATOR_MS, 500, patch);
 	sim_loop_add(s, KEDA_POLL_MS, (int64_t)(sim_rng_unit(&r) * (double)KEDA_POLL_MS), poll);

@@ -46,11 +46,9 @@ void sim_users_ask(struct sim_world *w, uint32_t user)
 		if (w->asked.cap != cap)
 			w->queries = xreallocarray(w->queries, w->asked.cap, sizeof(*w->queries));
 		w->queries[w->arrived] = (struct sim_query){ .user = user };
-		if (previous >= 0) {
-			const struct sim_query *last = &w->queries[previous + i];
-			think_time_add(&w->think, w->now - last->end_ms,
-			               last->end_ms - last->start_ms);
-		}
+		if (previous >= 0)
+			think_time_add(&w->think, w->now, w->now - w->queries[previous + i].end_ms,
+			               w->now - w->asked.v[previous].at_ms);
 		sim_queries_arrive(w);
 	}
 }

@@ -82,7 +82,8 @@ void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret)
 	service_times(w);
 	ret->service_p50_s = w->p50_s;
 	ret->service_p95_s = w->p95_s;
-	ret->think_ms = (int64_t)(1000 * think_time_mean_s(&w->think));
+	ret->think_ms = think_time_ms(&w->think);
+	ret->idle_ms = think_time_idle_ms(&w->think);
 }
 
 /* ---- the loop --------------------------------------------------------------------------------- */

@@ -91,6 +91,26 @@ static int64_t slots_for_bytes(const json_t *part)
 	               : 0;
 }
 
+/* Optional: older FEs report neither these pauses nor the service times of the CNs' queries alone. */
+static int take_sessions(const json_t *part, struct source_snapshot *s, struct err *err)
+{
+	int rc;
+	if (!json_object_get(part, "cn"))
+		return 0;
+	if ((rc = take_count(part, "cn.think_ms", &s->think_ms, err)) < 0 ||
+	    (rc = take_count(part, "cn.idle_ms", &s->idle_ms, err)) < 0 ||
+	    (rc = take_seconds(part, "cn.service_time_s.p50", &s->service_p50_s, err)) < 0)
+		return rc;
+	return take_seconds(part, "cn.service_time_s.p95", &s->service_p95_s, err);
+}
+
+bool source_is_busy(const struct source_snapshot *s)
+{
+	/* StarRocks does not report slots for every query. */
+	return s->slots_asked > 0 || s->tasks > 0 ||
+	       (s->overcommits && (s->pending > 0 || s->running > 0));
+}
+
 /* part: what is said of that kind of node; j says the rest. */
 static int take_part(const json_t *j, const json_t *part, const char *own,
                      struct source_snapshot *ret, struct err *err)
@@ -109,7 +129,7 @@ static int take_part(const json_t *j, const json_t *part, const char *own,
 	    (rc = take_seconds(part, "oldest_wait_s", &s.oldest_wait_s, err)) < 0 ||
 	    (rc = take_seconds(times, "service_time_s.p50", &s.service_p50_s, err)) < 0 ||
 	    (rc = take_seconds(times, "service_time_s.p95", &s.service_p95_s, err)) < 0 ||
-	    (rc = take_nodes(part, own, &s, err)) < 0)
+	    (rc = take_sessions(part, &s, err)) < 0 || (rc = take_nodes(part, own, &s, err)) < 0)
 		return rc;
 	int64_t filled = slots_for_bytes(part);
 	s.slots_asked = filled > s.slots_asked ? filled : s.slots_asked;

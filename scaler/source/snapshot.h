@@ -26,7 +26,7 @@ struct source_snapshot {
 	int64_t slots_asked; /* of waiting and running queries, on compute nodes */
 	double oldest_wait_s;
 	double service_p50_s, service_p95_s; /* 0: none has finished yet */
-	int64_t think_ms; /* mean, between a session's result and its next query; 0: unknown */
+	int64_t think_ms, idle_ms;           /* of sessions (lib/base/think_time.h); 0: unknown */
 	/* Compute nodes that are alive. */
 	int64_t nodes;           /* not draining */
 	int64_t draining;        /* leaving */
@@ -40,6 +40,9 @@ struct source_snapshot {
 	bool overcommits; /* the FE may run more queries than there are slots, as that of StarRocks does */
 	bool needs_node; /* with no node in this pool, queries fail instead of waiting */
 };
+
+/* Whether any work uses these nodes or waits for them. `pending` and `running` also count queries that only use BEs. */
+bool source_is_busy(const struct source_snapshot *s);
 
 enum source_role { SOURCE_CN, SOURCE_BE, SOURCE_ROLES };
 

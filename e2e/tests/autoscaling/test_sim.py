@@ -105,6 +105,9 @@ def test_a_wrong_trace_is_named(tmp_path, text, says):
     (["--min", "5", "--max", "2"], "--min is more than --max"),
     (["--only", "x"], 'allowed: "roost"'),
     (["--only", "roost", "--plot", "x.svg"], "--plot cannot be combined with --only"),
+    (["--think", "3"], "needs --users"),
+    (["--users", "9", "--pattern", "cab"], "--users cannot be combined"),
+    (["--users", "10000"], "lower --hours"),
     (["x"], 'unexpected argument "x"'),
 ])
 def test_wrong_flags(args, says):
@@ -124,3 +127,28 @@ def test_scale_in_keeps_bursts_of_short_queries_within_the_wait_target(tmp_path)
                "--json", tmp_path / "out.json")
     assert done.returncode == 0, done.stderr
     assert json.loads((tmp_path / "out.json").read_text())["scalers"][0]["measures"]["wait_p95_s"]["mean"] <= 2
+
+
+def of_roost(folder, *flags):
+    done = sim("--only=roost", "--spot-hours=0", *flags, "--json", folder / "out.json")
+    assert done.returncode == 0, done.stderr
+    return means(json.loads((folder / "out.json").read_text()))["roost"]
+
+
+@pytest.mark.parametrize("least", [0, 1], ids=["after a boot", "after a restart"])
+@pytest.mark.parametrize("think, needed", [(1, 10), (5, 6), (10, 5)])
+def test_a_crowd_gets_its_nodes_in_one_boot(tmp_path, least, think, needed):
+    crowd = ("--users=1000", f"--think={think}", "--slots=16", "--boot=90-90", "--pod-start=0-0", "--cold=1", "--hours=0.25")
+    waits = [of_roost(tmp_path, *crowd, "--seeds=1", f"--min={n}", f"--max={n}")["wait_p95_s"] for n in (needed - 1, needed)]
+    assert waits[0] > 5 >= waits[1]
+    scaled = of_roost(tmp_path, *crowd, "--seeds=5", f"--min={least}", "--max=30")
+    assert 90 < scaled["settled_s"] <= 150
+    assert needed <= scaled["most_nodes"] <= 1.4 * needed
+
+
+def test_short_queries_do_not_hide_the_waits_of_long_ones(tmp_path):
+    short = (f"{i / 3:.3f},0.05\n" for i in range(3 * 7200))
+    long = (f"{t + i / 10},15\n" for t in range(60, 7200, 200) for i in range(12))
+    (tmp_path / "trace.csv").write_text("arrive_s,service_s\n" + "".join([*short, *long]))
+    flags = ("--trace", tmp_path / "trace.csv", "--seeds=1", "--min=1")
+    assert of_roost(tmp_path, *flags)["slo_violation_min"] < of_roost(tmp_path, *flags, "--max=1")["slo_violation_min"] / 3

@@ -396,7 +396,10 @@ void admit_remove(struct admit *a, struct admit_ticket *t)
 	struct queue *q = t->queue;
 	int64_t now = clock_mono_us();
 	if (!t->pending && !a->follows) {
-		q->history[q->finished++ % HISTORY] = (struct service){ now, now - t->since_us };
+		const struct service service = { now, now - t->since_us };
+		q->history[q->finished++ % HISTORY] = service;
+		if (t->want[CN] || t->limits.cn_demand)
+			q->cn_history[q->cn_finished++ % HISTORY] = service;
 		admit_fair_charge(a, t, t->limits.work_ms);
 	}
 	list_del(t->pending ? &a->pending : &a->running, t);

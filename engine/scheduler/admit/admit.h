@@ -37,7 +37,8 @@ struct admit_limits { /* what a query costs, and the limits that hold for it; 0:
 		node_ppm; /* millionths of a node's memory that its group, and all, may reserve */
 	int64_t group_running, all_running, all_pending; /* queries */
 	int64_t cn_demand; /* CN slots that it would use, while BEs do that work for lack of CNs */
-	int64_t unqueued;  /* 1: it waits only while there is no node */
+	int64_t pause_ms, cycle_ms; /* since its session's last query of CNs ended; began */
+	int64_t unqueued;           /* 1: it waits only while there is no node */
 };
 
 struct admit_request {
@@ -120,8 +121,12 @@ struct admit_load {
 	} be;
 	double oldest_wait_s; /* of a pending query that waits for CN slots; 0 when none waits */
 	double service_p50_s, service_p95_s, service_p99_s; /* of the last 256 finished queries */
-	uint64_t total, timeouts, rejected;                 /* of this FE's clients */
-	uint64_t arrivals;                                  /* of all, as far as this FE has led */
+	struct {                                            /* of the queries that use CNs */
+		double service_p50_s, service_p95_s;
+		int64_t think_ms, idle_ms; /* lib/base/think_time.h */
+	} cn;
+	uint64_t total, timeouts, rejected; /* of this FE's clients */
+	uint64_t arrivals;                  /* of all, as far as this FE has led */
 };
 void admit_get_load(struct admit *a, struct admit_load *ret);
 /* Of one warehouse (ADMIT_ANY: all) and group (NULL: all). */

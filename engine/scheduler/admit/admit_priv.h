@@ -8,6 +8,7 @@
 
 #include "engine/scheduler/admit/admit.h"
 #include "lib/base/map.h"
+#include "lib/base/think_time.h"
 #include "lib/base/vec.h"
 
 enum { HISTORY = 256 };
@@ -59,8 +60,9 @@ struct queue { /* of a group in a warehouse */
 	int64_t counted; /* while the load is summed */
 	struct service {
 		int64_t ended_us, took_us;
-	} history[HISTORY]; /* a ring */
-	uint64_t finished, arrivals, total, timeouts, rejected;
+	} history[HISTORY], cn_history[HISTORY]; /* rings: of all queries; of those that use CNs */
+	struct think_time think;
+	uint64_t finished, cn_finished, arrivals, total, timeouts, rejected;
 };
 
 struct gone { /* one of ours that is over */

@@ -3,12 +3,15 @@
 
 #include "lib/data/json.h"
 
+typedef VEC(struct service) service_list;
+
 struct sum {
 	int64_t warehouse;
 	const char *group;
 	int64_t now_us, memory[KINDS]; /* of the largest node */
 	int64_t counted;
-	VEC(struct service) services;
+	service_list services, cn_services;
+	struct think_time think;
 	struct admit_load load;
 };
 
@@ -27,6 +30,9 @@ static void add_queue(struct sum *s, struct queue *q)
 	s->load.arrivals += q->arrivals;
 	for (size_t i = 0; i < q->finished && i < HISTORY; i++)
 		vec_push(&s->services, q->history[i]);
+	for (size_t i = 0; i < q->cn_finished && i < HISTORY; i++)
+		vec_push(&s->cn_services, q->cn_history[i]);
+	think_time_merge(&s->think, &q->think, s->now_us / 1000);
 }
 
 static int demand(const struct admit_ticket *t, enum kind k)
@@ -103,6 +109,23 @@ static int shortest_first(const void *a, const void *b)
 	return x->took_us < y->took_us ? -1 : x->took_us > y->took_us;
 }
 
+/* Leaves the last HISTORY of them, shortest first. */
+static void keep_recent(service_list *l)
+{
+	if (l->n > HISTORY) {
+		qsort(l->v, l->n, sizeof(*l->v), newest_first);
+		l->n = HISTORY;
+	}
+	if (l->n)
+		qsort(l->v, l->n, sizeof(*l->v), shortest_first);
+}
+
+static double percentile_s(const service_list *l, size_t percent)
+{
+	const size_t at = l->n ? (l->n - 1) * percent / 100 : 0;
+	return l->n ? (double)l->v[at].took_us / 1e6 : 0;
+}
+
 void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
                        struct admit_load *ret)
 {
@@ -114,19 +137,20 @@ void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
 			add_queue(&s, a->queues.v[i]);
 	s.load.slots_cn = admit_slots_of(a, CN, warehouse, false);
 	if (a->follows) /* its leader tells it for all, so that sums over all FEs are right */
-		s.services.n = 0;
+		s.services.n = s.cn_services.n = 0;
 	else
 		add_tickets(a, &s);
 	pthread_mutex_unlock(&a->lock);
-	size_t n = s.services.n < HISTORY ? s.services.n : HISTORY;
-	if (n) {
-		qsort(s.services.v, s.services.n, sizeof(*s.services.v), newest_first);
-		qsort(s.services.v, n, sizeof(*s.services.v), shortest_first);
-		size_t p50 = (n - 1) / 2, p95 = (n - 1) * 95 / 100, p99 = (n - 1) * 99 / 100;
-		s.load.service_p50_s = (double)s.services.v[p50].took_us / 1e6;
-		s.load.service_p95_s = (double)s.services.v[p95].took_us / 1e6;
-		s.load.service_p99_s = (double)s.services.v[p99].took_us / 1e6;
-	}
+	keep_recent(&s.services);
+	keep_recent(&s.cn_services);
+	s.load.service_p50_s = percentile_s(&s.services, 50);
+	s.load.service_p95_s = percentile_s(&s.services, 95);
+	s.load.service_p99_s = percentile_s(&s.services, 99);
+	s.load.cn.service_p50_s = percentile_s(&s.cn_services, 50);
+	s.load.cn.service_p95_s = percentile_s(&s.cn_services, 95);
+	s.load.cn.think_ms = think_time_ms(&s.think);
+	s.load.cn.idle_ms = think_time_idle_ms(&s.think);
+	vec_free(&s.cn_services);
 	vec_free(&s.services);
 	*ret = s.load;
 }

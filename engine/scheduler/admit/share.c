@@ -38,9 +38,10 @@ static json_t *encode_ids(const int64_t *ids, size_t n)
 static const struct {
 	const char *name;
 	size_t offset;
-} limits[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),    TERM(weight),
-	       TERM(cores),       TERM(group_ppm), TERM(node_ppm), TERM(group_running),
-	       TERM(all_running), TERM(unqueued),  TERM(cn_demand) };
+} limits[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),     TERM(weight),
+	       TERM(cores),       TERM(group_ppm), TERM(node_ppm),  TERM(group_running),
+	       TERM(all_running), TERM(unqueued),  TERM(cn_demand), TERM(pause_ms),
+	       TERM(cycle_ms) };
 
 static json_t *encode_limits(const struct admit_limits *from)
 {

@@ -62,6 +62,18 @@ static void add_globals(const struct sql_query *q, struct admit_limits *limits)
 	meta_rdunlock(m);
 }
 
+/* For the scaler. A query that enters the queue again has had no pause. */
+static void add_pause(struct sql_session *s, struct admit_limits *limits)
+{
+	const int64_t now = clock_mono_ms();
+	if (s->cn_ended_ms) {
+		limits->pause_ms = now - s->cn_ended_ms;
+		limits->cycle_ms = now - s->cn_began_ms;
+	}
+	s->cn_began_ms = now;
+	s->cn_ended_ms = 0;
+}
+
 int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 {
 	const struct coord_cost *cost = &q->dag->cost;
@@ -93,6 +105,8 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		                      .group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
 		                      .group_running = g->concurrency_limit };
 	add_globals(q, ret);
+	if (s && q->dag->slots_cn)
+		add_pause(s, ret);
 	return 0;
 }
 
@@ -123,6 +137,8 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	if (q->cx->session) {
 		q->cx->session->last.cpu_ms += used.work_ms;
 		q->cx->session->last.mem_bytes = used.bytes;
+		if (q->dag->slots_cn)
+			q->cx->session->cn_ended_ms = clock_mono_ms();
 	}
 	/* Tasks that were broken off tell nothing. */
 	if (rc != 0 && ran_ms > used.work_ms)

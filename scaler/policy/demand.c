@@ -1,0 +1,185 @@
+#include "scaler/policy/demand.h"
+
+#include <math.h>
+
+static int64_t nodes_for(double slots, int64_t node_slots)
+{
+	return (int64_t)ceil(slots / (double)node_slots - 1e-9);
+}
+
+/* A node counts only if the queued work outlasts its start, or has outlasted it already. */
+static bool worth_a_node(const struct demand *d, const struct source_snapshot *snap)
+{
+	if (snap->slots == 0 || d->service_s <= 0)
+		return true; /* it never drains, or nobody knows when */
+	if ((double)d->waiting * d->service_s / (double)snap->slots >= d->start_s)
+		return true;
+	return fmax(snap->oldest_wait_s, d->age_s) >=
+	       fmin(d->start_s, (double)POLICY_LASTING_MS / 1000);
+}
+
+/* Service times are near enough to lognormal: their mean follows from two quantiles. The median alone would make the
+ * work in a queue a third of what it is. */
+static double mean_service_s(const struct source_snapshot *snap)
+{
+	double p50 = snap->service_p50_s, p95 = snap->service_p95_s;
+	if (p50 <= 0 || p95 <= p50)
+		return p50;
+	double sigma = log(p95 / p50) / 1.645;
+	return fmin(p50 * exp(sigma * sigma / 2), p95);
+}
+
+/* How many slots more would take in what arrives faster than it is done: the growth of the work in the queue. */
+static double growth(const struct demand *d, struct policy_state *s, int64_t now)
+{
+	double work_ms = fmin((double)d->waiting * d->service_s * 1000, 1e15);
+	/* A log may say that the last step came later: no time passed then. */
+	double passed = fmax(0, (double)(now - s->last_ms) / (double)POLICY_GROWTH_MS);
+	if (s->queued_ms < 0) /* the first look */
+		s->queued_ms = (int64_t)work_ms;
+	s->queued_ms += (int64_t)((work_ms - (double)s->queued_ms) * (1 - exp(-passed)));
+	/* A queue that is younger than the smoothing has shown only this much of its growth. */
+	double age_ms = fmax((double)POLICY_YOUNG_MS, (double)(now - s->queue_since_ms));
+	double span_ms = (double)POLICY_GROWTH_MS * (1 - exp(-age_ms / (double)POLICY_GROWTH_MS));
+	return fmax(0, (work_ms - (double)s->queued_ms) / span_ms);
+}
+
+/* Open loop: slots for the arrivals that outpace the pool, and to clear the backlog within a few starts. Fast starts hurry only a few
+ * queries: more may be a crowd, which would keep any number of nodes busy. */
+static double backlog_slots(const struct source_limits *l, const struct source_snapshot *snap,
+                            const struct demand *d)
+{
+	double waiting = (double)d->waiting,
+	       few = snap->think_ms > 0 ? 0 : fmin(waiting, POLICY_FEW_SLOTS);
+	double span_s = fmax(l->wait_target_s, (double)POLICY_STARTS * d->start_s);
+	if (d->service_s <= 0)
+		return waiting;
+	double hurried = d->panic && d->start_s <= l->wait_target_s
+	                         ? few
+	                         : few * fmin(1, d->service_s / span_s);
+	return fmin(waiting,
+	            fmax(hurried, waiting * d->service_s / fmax(span_s, POLICY_BACKLOG_S)) +
+	                    d->growth);
+}
+
+/* In a young crowd only the short pauses have ended. The correction is fitted to exponential think times. */
+static double think_s(const struct source_snapshot *snap, const struct demand *d)
+{
+	if (snap->think_ms <= 0)
+		return (double)POLICY_THINK_SERVICES * d->service_s;
+	double measured_s = (double)snap->think_ms / 1000,
+	       seen_s = fmax(d->age_s - d->service_s, 0.001);
+	return measured_s / fmax(0.25, 1 - pow(2.7 * measured_s / seen_s, 4));
+}
+
+/* Closed loop: N sessions with service time S and think time Z wait W on N S / (W + S + Z) slots. This is the interactive response
+ * time law (Denning and Buzen, 1978), which does not hold while a backlog drains. Little's law gives the sessions that are idle now. */
+static double crowd_slots(const struct source_limits *l, const struct source_snapshot *snap,
+                          const struct demand *d)
+{
+	if (d->waiting <= 0 || d->service_s <= 0 || d->catching_up)
+		return 0;
+	const double running = (double)d->running, queued_s = (double)d->waiting * d->service_s;
+	const double z = think_s(snap, d);
+	/* The sessions of dashboards that still wait for other queries; and those that arrive until the HPA's next sync. */
+	double answered_s =
+		fmin(running * (double)(snap->idle_ms - snap->think_ms) / 1000, queued_s);
+	double coming_s = fmin(d->growth * (double)POLICY_SYNC_S, POLICY_COMING * queued_s);
+	double wait_s = POLICY_AIM * l->wait_target_s;
+	/* Long queries wait longer than the mean. An assumed think time is margin enough. */
+	if (snap->think_ms > 0 && snap->service_p95_s > snap->service_p50_s)
+		wait_s *= snap->service_p50_s / snap->service_p95_s;
+	double work_s = queued_s + (running * (d->service_s + z)) + fmax(0, answered_s) + coming_s;
+	return fmin(work_s / (wait_s + d->service_s + z), (double)snap->slots_asked);
+}
+
+static void measure_queue(const struct source_limits *l, const struct source_snapshot *snap,
+                          struct policy_state *s, int64_t now, struct demand *d)
+{
+	if (d->waiting == 0)
+		s->queue_since_ms = 0;
+	else if (s->queue_since_ms == 0)
+		s->queue_since_ms = now;
+	/* The first node shows the service time, so sizing cannot wait for its backlog. */
+	if (s->slots > 0 && snap->slots > s->slots)
+		s->grown_ms = now;
+	s->slots = snap->slots;
+	d->age_s = (double)(now - s->queue_since_ms) / 1000;
+	d->growth = growth(d, s, now);
+	d->panic = d->waiting > 0 && snap->oldest_wait_s > l->wait_target_s / 2;
+	d->catching_up = s->grown_ms && (double)(now - s->grown_ms) <
+	                                        fmin(snap->oldest_wait_s, POLICY_BACKLOG_S) * 1000;
+	bool late = snap->oldest_wait_s > l->wait_target_s && !d->catching_up;
+	d->late_again = late && s->late_ms && s->late_ms < s->queue_since_ms &&
+	                now - s->late_ms < l->scale_in_window_ms;
+	if (late && snap->slots > 0)
+		s->late_ms = now;
+	d->was_late = s->late_ms && now - s->late_ms < POLICY_LATE_WINDOWS * l->scale_in_window_ms;
+	double work_s = ((double)d->waiting * d->service_s) + (d->growth * d->start_s);
+	d->on_target = !late && d->service_s > 0 && work_s < l->wait_target_s * (double)snap->slots;
+	/* Sessions that ask again refill the queue, so it never drains. */
+	d->worth =
+		d->waiting == 0 || (!d->on_target && (snap->think_ms > 0 || worth_a_node(d, snap)));
+}
+
+static double smooth_busy(const struct demand *d, struct policy_state *s, int64_t now)
+{
+	double passed = fmax(0, (double)(now - s->last_ms) / (double)POLICY_BUSY_MS),
+	       busy = (double)s->busy_milli / 1000;
+	busy += (fmin(fmax((double)d->running, 0), 1e9) - busy) * (1 - exp(-passed));
+	s->busy_milli = (int64_t)(busy * 1000);
+	return busy;
+}
+
+/* A query that finds no slot waits about one service time. Short queries can therefore take turns, and need slots for their average
+ * concurrency instead of its peaks. A queue that is worth a node, or nears the wait target, shows that the average lags.
+ * A recent long wait shows that there are long queries too, which the quantiles may hide. */
+static double used_slots(const struct source_limits *l, const struct source_snapshot *snap,
+                         const struct demand *d, double busy)
+{
+	double running = (double)d->running;
+	bool take_turns = !snap->overcommits && !snap->unqueued && d->running <= snap->slots &&
+	                  snap->slots <= snap->nodes * d->node_slots;
+	if (!take_turns || running <= busy || d->service_s <= 0 ||
+	    d->service_s >= l->wait_target_s || (d->waiting > 0 && d->worth) || d->panic ||
+	    d->was_late)
+		return running;
+	return busy + (running - busy) * d->service_s / l->wait_target_s;
+}
+
+/* Square-root staffing (Halfin and Whitt, 1981): a load of n slots varies by about its root, so a large pool needs a smaller share free. */
+static int64_t with_headroom(const struct source_limits *l, const struct demand *d, double busy)
+{
+	if (l->headroom <= 0 || busy <= 1) /* so that an idle pool reaches zero */
+		return 0;
+	return nodes_for(fmin(busy + (double)l->headroom * sqrt(busy), 1e15), d->node_slots);
+}
+
+struct demand policy_demand(const struct source_limits *l, const struct source_snapshot *snap,
+                            struct policy_state *s, int64_t now)
+{
+	struct demand d = { .service_s = mean_service_s(snap) };
+	if (snap->slots_of_a_node > 0)
+		s->slots_of_a_node = snap->slots_of_a_node;
+	d.node_slots = at_least(l->slots_per_node ? l->slots_per_node : s->slots_of_a_node, 1);
+	/* slots_asked counts running queries too; while some wait, those that run fill the nodes. */
+	d.running =
+		snap->pending && snap->slots_asked > snap->slots ? snap->slots : snap->slots_asked;
+	d.waiting = snap->slots_asked - d.running;
+	d.start_s = (double)(s->start_ms + s->warm_ms) / 1000;
+	measure_queue(l, snap, s, now, &d);
+	double busy = smooth_busy(&d, s, now);
+	double open_loop = used_slots(l, snap, &d, busy) + backlog_slots(l, snap, &d);
+	d.need = nodes_for(fmax(open_loop, crowd_slots(l, snap, &d)), d.node_slots);
+	if (d.need == 0 && source_is_busy(snap) && snap->nodes > 0)
+		d.need = 1; /* not idle: the last node stays */
+	if (snap->unqueued) /* nobody would wait for the first one: without a node queries fail */
+		d.need = at_least(d.need, 1);
+	if (!d.worth && d.need > snap->nodes)
+		d.need = at_least(snap->nodes + d.late_again,
+		                  nodes_for((double)d.running, d.node_slots));
+	d.need = at_least(d.need, with_headroom(l, &d, busy));
+	d.need += d.need ? snap->blacklisted : 0;
+	d.need = clamp(at_least(d.need, snap->needs_node), l);
+	return d;
+}
