@@ -49,6 +49,8 @@ GROUPS = {
     "down": Group("e2e/cluster/", "e2e", {"harness": "cluster_down"}),
     "lint": Group(".clang-tidy", "check", {}),
 }
+# `down` removes the cluster of `make run`, and needs a machine with no other Kubernetes process.
+DEFAULT_GROUPS = [group for group in GROUPS if group != "down"]
 GROUP_OF_FILE = {f"e2e/tests/{folder}/test_{name}.py": group
                  for group, of in GROUPS.items() for folder, names in of.files.items() for name in names.split()}
 
@@ -68,4 +70,4 @@ def changed_first(changed: set[str]) -> list[str]:
     def is_changed(group: str) -> bool:
         return any(path.startswith(tuple(GROUPS[group].sources.split())) or GROUP_OF_FILE.get(path) == group for path in changed)
 
-    return sorted(GROUPS, key=lambda group: not is_changed(group))
+    return sorted(DEFAULT_GROUPS, key=lambda group: not is_changed(group))

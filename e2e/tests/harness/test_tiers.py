@@ -20,7 +20,7 @@ def test_the_groups_name_files_that_exist():
 
 def test_groups_with_changed_sources_run_first():
     order = tiers.changed_first({"Dockerfile", "e2e/tests/clients/test_dbt.py"})
-    assert order[:3] == ["clients", "cluster", "operator"] and sorted(order) == sorted(tiers.GROUPS)
+    assert order[:3] == ["clients", "cluster", "operator"] and sorted(order) == sorted(tiers.DEFAULT_GROUPS)
 
 
 def test_make_test_has_the_test_of_every_mutant():
@@ -55,7 +55,7 @@ def test_ci_ends_in_time_and_names_what_it_left(tmp_path, record, hung_s, failur
     for name, seconds in {"LAST_START_S": 5, "DEADLINE_S": 6, "HUNG_S": hung_s}.items():
         text = re.sub(rf"^{name} = .*", f"{name} = {seconds}", text, flags=re.M)
     (tools / "test-long").write_text(text)
-    first, second, *rest = tiers.GROUPS
+    first, second, *rest = tiers.DEFAULT_GROUPS
     (tmp_path / "Makefile").write_text("test: ; @e2e/tools/test\n")
     (tools / "test").write_text(f"""#!/bin/sh
         mkdir -p build/test/$2 && cd build/test/$2
