@@ -1,0 +1,96 @@
+"""The scan's Parquet decoder on files that PyArrow writes with each of its options, compared with DuckDB."""
+import re
+
+import duckdb
+import pyarrow as pa
+import pytest
+
+from lake_fixture import Lake, parquet
+
+ROWS = 100_000
+COLUMNS = {"id": "bigint", "code": "string", "vendor": "string", "amount": "decimal(28,4)", "ratio": "double", "day": "date", "paid": "boolean"}
+DELTAS = {"id": "DELTA_BINARY_PACKED", "day": "DELTA_BINARY_PACKED", "code": "DELTA_LENGTH_BYTE_ARRAY", "vendor": "DELTA_BYTE_ARRAY",
+          "amount": "DELTA_BYTE_ARRAY", "ratio": "BYTE_STREAM_SPLIT", "paid": "RLE"}
+WRITERS = {
+    "fallback": {"dictionary_pagesize_limit": 100_000, "compression": "zstd", "write_page_checksum": True},
+    "deltas": {"use_dictionary": False, "column_encoding": DELTAS, "data_page_version": "2.0", "compression": "lz4"},
+    "indexed": {"write_page_index": True, "max_rows_per_page": 7001, "bloom_filter_options": {c: {"ndv": ROWS} for c in ("vendor", "amount")}},
+    "no_statistics": {"write_statistics": False, "row_group_size": 33_333},
+}
+QUERIES = [
+    "SELECT * FROM {} WHERE id IN (6, 32768, 99999) ORDER BY 1",
+    "SELECT min(amount), max(amount), count(amount), min(day), max(day), count(day), count(vendor), count(id), min(ratio) FROM {}",
+    "SELECT code, sum(amount), count(DISTINCT vendor), count(paid) FROM {} WHERE id > 20000 GROUP BY 1 ORDER BY 1",
+    "SELECT count(*) FROM {} WHERE ratio > 1000000",
+    "SELECT count(*), sum(id) FROM {} WHERE day IS NULL OR vendor LIKE '%77'",
+    "SELECT id FROM {} WHERE vendor IN ('Société 4', 'Société 40001') ORDER BY 1",
+    "SELECT id FROM {} ORDER BY day NULLS FIRST, id LIMIT 3",
+]
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(be=1) as e:
+        e.sql("SET GLOBAL enable_query_cache = false")
+        e.sql("SET GLOBAL roost_scan_aggregation_rows = 1000")
+        yield e
+
+
+@pytest.fixture(scope="module")
+def duck():
+    with duckdb.connect() as db:
+        db.execute(f"""CREATE TABLE t AS SELECT i AS id, 'C' || hash(i) % 300 AS code, if(i % 4 = 3, NULL, 'Société ' || i // 2) AS vendor,
+            if(i % 97 = 0, NULL, (hash(i) % 2000000)::INT - 900000)::DECIMAL(28, 4) AS amount, if(i = 5000, 'nan'::DOUBLE, i / 8) AS ratio,
+            if(i // 40000 = 1, NULL, DATE '2024-01-01' + (i // 1000)::INT) AS day, nullif(i % 3, 0) = 1 AS paid FROM range({ROWS}) r(i)""")
+        yield db
+
+
+def table(lake, name, body):
+    lake.put(f"{name}/f", body)
+    lake.glue.create_table(DatabaseName="d", TableInput={"Name": name, "StorageDescriptor": {
+        "Columns": [{"Name": n, "Type": t} for n, t in COLUMNS.items()], "Location": f"s3://lake/{name}",
+        "SerdeInfo": {"SerializationLibrary": "ParquetHiveSerDe"}}})
+    return f"glue.d.{name}"
+
+
+def written(duck, writer):
+    return parquet(duck.sql("FROM t").to_arrow_table(), **WRITERS[writer])
+
+
+def skipped(lake, query, cause):
+    return sum(map(int, re.findall(rf"(\d+) by {cause}", lake.explain("ANALYZE " + query))[:1]))
+
+
+@pytest.mark.parametrize("writer", WRITERS)
+def test_first_and_later_answers_equal_duckdbs(lake, duck, writer):
+    body = written(duck, writer)
+    for i, query in enumerate(QUERIES):
+        name, expected = table(lake, f"{writer}_{i}", body), tuple(duck.execute(query.format("t")).fetchall())
+        for run in ("first", "second"):
+            assert lake.sql(query.format(name)) == expected, (query, run)
+
+
+def test_the_first_query_aggregates_on_codes(lake, duck):
+    name = table(lake, "first", written(duck, "fallback"))
+    assert "SCAN_AGGREGATE" in lake.explain(f"ANALYZE SELECT code, sum(amount) FROM {name} GROUP BY 1")
+
+
+def test_page_indexes_and_bloom_filters_skip_rows(lake, duck):
+    name = table(lake, "skipping", written(duck, "indexed"))
+    assert skipped(lake, f"SELECT code FROM {name} WHERE id = 40000", "zone maps") == ROWS - 16384
+    assert skipped(lake, f"SELECT code FROM {name} WHERE vendor = 'Société 4x'", "indexes") == ROWS
+    assert skipped(lake, f"SELECT code FROM {name} WHERE amount = 0.5", "indexes") == ROWS
+
+
+def test_a_cached_column_supplies_missing_statistics(lake, duck):
+    name = table(lake, "learning", written(duck, "no_statistics"))
+    lake.sql(f"SELECT code, sum(amount), sum(id) FROM {name} GROUP BY 1")
+    assert skipped(lake, f"SELECT code FROM {name} WHERE id = 7", "zone maps") == ROWS - 16384
+    assert "SCAN_AGGREGATE" in lake.explain(f"ANALYZE SELECT code, sum(amount) FROM {name} GROUP BY 1")
+
+
+@pytest.mark.parametrize(("checksums", "value", "cause"), [(True, 1235, "checksum"), (False, 9999, "statistics")])
+def test_a_changed_value_fails_the_query(lake, checksums, value, cause):
+    body = parquet({"id": pa.array(range(2000))}, compression="none", write_page_checksum=checksums)
+    name = table(lake, cause, body.replace((1234).to_bytes(8, "little"), value.to_bytes(8, "little")))
+    lake.refused(f"SELECT sum(id) FROM {name}", f"{cause}/f", "column 'id'", cause)
