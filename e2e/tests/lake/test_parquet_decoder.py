@@ -82,6 +82,12 @@ def test_page_indexes_and_bloom_filters_skip_rows(lake, duck):
     assert skipped(lake, f"SELECT code FROM {name} WHERE amount = 0.5", "indexes") == ROWS
 
 
+def test_a_search_through_a_subquery_runs_in_the_scan(lake, duck):
+    name = table(lake, "search", written(duck, "fallback"))
+    query = f"SELECT id FROM (SELECT * FROM {name} WHERE id <> 3) j WHERE lower(code) LIKE '%c%x%' ORDER BY 1 LIMIT 5"
+    assert skipped(lake, query, "predicates") == ROWS
+
+
 def test_a_cached_column_supplies_missing_statistics(lake, duck):
     name = table(lake, "learning", written(duck, "no_statistics"))
     lake.sql(f"SELECT code, sum(amount), sum(id) FROM {name} GROUP BY 1")

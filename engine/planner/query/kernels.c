@@ -36,6 +36,21 @@ static json_t *call_kernel(const struct kernel *k, const json_t *call)
 	return sql_macro(k->macro, arguments);
 }
 
+/* The scan evaluates lower(column) LIKE pattern, but DuckDB moves no filter that calls a kernel into a view or subquery. */
+static json_t *pushable_like(const json_t *like)
+{
+	const json_t *recased = ast_argument(like, 0), *replaced = ast_argument(recased, 0);
+	if ((!data_is(recased, "function_name", "lower") &&
+	     !data_is(recased, "function_name", "upper")) ||
+	    !data_is(replaced, "function_name", "roost_replace") ||
+	    !ast_is(ast_argument(replaced, 0), "COLUMN_REF"))
+		return NULL;
+	json_t *copy = json_deep_copy(like);
+	json_object_set_new(ast_argument(ast_argument(copy, 0), 0), "function_name",
+	                    json_string("replace"));
+	return copy;
+}
+
 /* A string is parsed in 64 bits where they are enough. */
 static json_t *integer_kernel(json_t *cast)
 {
@@ -128,6 +143,8 @@ static json_t *implementation(json_t *node, int level)
 	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)
 		if (strcmp(name, k->name) == 0)
 			return call_kernel(k, node);
+	if (strcmp(name, "~~") == 0)
+		return pushable_like(node);
 	const bool filter = strcmp(name, "list_filter") == 0;
 	if (filter || strcmp(name, "list_transform") == 0)
 		return range_kernel(node, filter);
