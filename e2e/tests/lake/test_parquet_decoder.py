@@ -8,13 +8,15 @@ import pytest
 from lake_fixture import Lake, parquet
 
 ROWS = 100_000
-COLUMNS = {"id": "bigint", "code": "string", "vendor": "string", "amount": "decimal(28,4)", "ratio": "double", "day": "date", "paid": "boolean"}
+COLUMNS = {"id": "bigint", "code": "string", "vendor": "string", "amount": "decimal(28,4)", "ratio": "double", "day": "date",
+           "paid": "boolean"}
 DELTAS = {"id": "DELTA_BINARY_PACKED", "day": "DELTA_BINARY_PACKED", "code": "DELTA_LENGTH_BYTE_ARRAY", "vendor": "DELTA_BYTE_ARRAY",
           "amount": "DELTA_BYTE_ARRAY", "ratio": "BYTE_STREAM_SPLIT", "paid": "RLE"}
 WRITERS = {
     "fallback": {"dictionary_pagesize_limit": 100_000, "compression": "zstd", "write_page_checksum": True},
     "deltas": {"use_dictionary": False, "column_encoding": DELTAS, "data_page_version": "2.0", "compression": "lz4"},
-    "indexed": {"write_page_index": True, "max_rows_per_page": 7001, "bloom_filter_options": {c: {"ndv": ROWS} for c in ("vendor", "amount")}},
+    "indexed": {"write_page_index": True, "max_rows_per_page": 7001,
+                "bloom_filter_options": {c: {"ndv": ROWS} for c in ("vendor", "amount")}},
     "no_statistics": {"write_statistics": False, "row_group_size": 33_333},
 }
 QUERIES = [

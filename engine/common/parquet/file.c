@@ -159,6 +159,8 @@ static int parse_footer(struct parquet_file *f, struct str footer, struct err *e
 		n--;
 	if (n || in.bad || groups.bad)
 		return err_set(err, -EBADMSG, "the footer is damaged");
+	f->chunks.cap = f->chunks.n + 1;
+	f->chunks.v = xreallocarray(f->chunks.v, f->chunks.cap, sizeof(*f->chunks.v));
 	f->memory += sizeof(*f) + f->columns.cap * sizeof(*f->columns.v) +
 	             f->nodes.cap * sizeof(*f->nodes.v) + f->leaves.cap * sizeof(*f->leaves.v) +
 	             f->chunks.cap * sizeof(*f->chunks.v);

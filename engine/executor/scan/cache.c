@@ -315,7 +315,7 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 	f->codes = f->pages + n;
 	f->fingerprints = f->pages + slots;
 	f->blooms = slots > 2 * n ? f->pages + 2 * n : NULL;
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; s->pages && i < n; i++)
 		f->long_values |=
 			s->pages[i].entries &&
 			s->pages[i].raw_bytes / s->pages[i].entries > SCAN_LONG_VALUE_BYTES;

@@ -80,6 +80,8 @@ struct segment_page_info scan_parquet_part_zone(const struct scan_source *s,
                                                 const struct scan_unit *u, size_t column);
 void scan_cursor_refine(struct scan_cursor *c, const struct scan_predicate *p);
 bool scan_cursor_may_have(struct scan_cursor *c, const struct scan_predicate *p);
+/* Starts the downloads that the filter will need. */
+void scan_cursor_expect(struct scan_cursor *c, const struct scan_predicate *p);
 void scan_cursor_read_ahead(struct scan_cursor *c, size_t column);
 
 /* Of a source column that is not virtual. */

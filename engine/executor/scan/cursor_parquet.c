@@ -43,17 +43,21 @@ struct segment_page_info scan_parquet_part_zone(const struct scan_source *s,
 	              : scan_part_pages(part, column).zones[u->group];
 }
 
+static bool needs_page(const struct scan_cursor *c, const struct scan_predicate *p,
+                       struct scan_address *ret)
+{
+	return p->op != SCAN_AND && p->op != SCAN_OR && !c->reader.err.code &&
+	       address_of(c->source, c->unit, p->column, ret) &&
+	       scan_predicate_classify(p, c) == SCAN_SOME_ROWS;
+}
+
 /* The depth of a predicate is limited where it is built. */
 void scan_cursor_refine(struct scan_cursor *c, const struct scan_predicate *p)
 {
 	struct scan_address a;
 	for (size_t i = 0; i < p->children.n; i++)
 		scan_cursor_refine(c, p->children.v[i]);
-	if (p->op == SCAN_AND || p->op == SCAN_OR || c->reader.err.code ||
-	    !address_of(c->source, c->unit, p->column, &a) ||
-	    scan_predicate_classify(p, c) != SCAN_SOME_ROWS)
-		return;
-	if (scan_parquet_refine(a, &c->reader.err) < 0)
+	if (needs_page(c, p, &a) && scan_parquet_refine(a, &c->reader.err) < 0)
 		scan_reader_blame(&c->reader, a.file);
 }
 
@@ -63,10 +67,8 @@ bool scan_cursor_may_have(struct scan_cursor *c, const struct scan_predicate *p)
 	                         ? p->numbers.n
 	                         : p->op == SCAN_RANGE && p->low == p->high;
 	struct scan_address a;
-	if (!n || n > BLOOM_PROBES_MAX || p->negate || c->reader.err.code ||
-	    !address_of(c->source, c->unit, p->column, &a) ||
-	    c->part->map[p->column].kind != SCAN_STORED ||
-	    scan_predicate_classify(p, c) != SCAN_SOME_ROWS)
+	if (!n || n > BLOOM_PROBES_MAX || p->negate ||
+	    c->part->map[p->column].kind != SCAN_STORED || !needs_page(c, p, &a))
 		return true;
 	const int rc = scan_parquet_may_have(a, p, &c->reader.err);
 	if (rc < 0)
@@ -103,6 +105,15 @@ static bool is_in_memory(const struct scan_source *s, const struct scan_unit *u,
 	const bool found = block != NULL;
 	scan_cache_release(block);
 	return found;
+}
+
+void scan_cursor_expect(struct scan_cursor *c, const struct scan_predicate *p)
+{
+	struct scan_address a;
+	for (size_t i = 0; i < p->children.n; i++)
+		scan_cursor_expect(c, p->children.v[i]);
+	if (needs_page(c, p, &a) && !is_in_memory(c->source, c->unit, p->column))
+		(void)announce(c->source, a, true);
 }
 
 /* The distance grows while the announced spans are read, so a LIMIT or a selective filter downloads little in vain. */

@@ -122,6 +122,7 @@ struct segment_page_info scan_origin_zone(const struct scan_origin *o, enum segm
 		return (struct segment_page_info){ .min = INT64_MIN,
 			                           .max = INT64_MAX,
 			                           .nulls = z.nulls,
+			                           .unknown = z.unknown,
 			                           .entries = 1,
 			                           .inexact = true };
 	/* A clock that is set back, by a day at most, shows a later instant as an earlier time. */

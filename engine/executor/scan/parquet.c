@@ -81,14 +81,10 @@ static struct segment_page_info zone_of(struct parquet_bounds b, enum segment_ki
 
 static void describe_groups(struct scan_parquet *p, struct segment *s)
 {
-	const size_t pages = (size_t)s->n_columns * s->n_groups,
-		     bytes = pages * sizeof(*s->pages) + s->n_groups * sizeof(*s->group_rows);
-	struct segment_page_info *zones = xmalloc(bytes + 1);
-	uint32_t *rows = (uint32_t *)(zones + pages);
-	s->footer = (char *)zones;
-	s->pages = zones;
+	uint32_t *rows = xcalloc(s->n_groups + 1, sizeof(*rows));
+	s->footer = (char *)rows;
 	s->group_rows = rows;
-	s->memory += bytes;
+	s->memory += s->n_groups * (sizeof(*rows) + sizeof(*p->span_of));
 	p->span_of = xcalloc(s->n_groups + 1, sizeof(*p->span_of));
 	for (uint32_t i = 0; i < p->spans.n; i++) {
 		const struct scan_span *span = &p->spans.v[i];
@@ -96,13 +92,6 @@ static void describe_groups(struct scan_parquet *p, struct segment *s)
 		for (uint32_t g = span->first; g < span->first + span->n; g++, left -= span->step) {
 			s->rows += rows[g] = (uint32_t)MIN(left, span->step);
 			p->span_of[g] = i;
-		}
-		for (size_t c = 0; c < s->n_columns; c++) {
-			const struct parquet_place place = { p->file, c, span->row_group };
-			const struct parquet_bounds bounds = parquet_summarize(place).bounds;
-			for (uint32_t g = span->first; g < span->first + span->n; g++)
-				zones[c * s->n_groups + g] =
-					zone_of(bounds, s->columns[c].kind, rows[g]);
 		}
 	}
 }
@@ -223,8 +212,8 @@ struct segment_page_info scan_parquet_zone(struct scan_address a)
 		return cached->pages[at];
 	const struct scan_chunk *chunk = known_chunk(a);
 	const struct parquet_bounds *indexed = chunk ? chunk->indexed : NULL;
-	return indexed ? zone_of(indexed[at], s->columns[a.column].kind, s->group_rows[a.group])
-	               : s->pages[(size_t)a.column * s->n_groups + a.group];
+	return zone_of(indexed ? indexed[at] : parquet_summarize(scan_place_of(a)).bounds,
+	               s->columns[a.column].kind, s->group_rows[a.group]);
 }
 
 static bool is_cached(struct scan_address a)

@@ -210,6 +210,10 @@ static struct segment_page_info derived_zone(const void *arg, uint32_t group)
 	const struct scan_column *c = &p->source->columns.v[p->column];
 	const struct scan_origin *o = &p->part->map[p->column];
 	const struct segment *segment = p->part->file->segment;
+	if (p->part->is_parquet && o->column >= 0) /* scan_parquet_part_zone() knows more */
+		return (struct segment_page_info){ .min = INT64_MIN,
+			                           .max = INT64_MAX,
+			                           .unknown = true };
 	return o->kind == SCAN_PATH ? scan_path_zone(c->path, segment, (uint32_t)o->column, group)
 	                            : scan_origin_zone(o, c->type.kind, segment, group);
 }
@@ -314,9 +318,10 @@ size_t scan_source_span_end(const struct scan_source *s, size_t unit)
 	const struct scan_unit *u = &s->units.v[unit];
 	const struct scan_part *part = &s->parts.v[u->part];
 	const uint32_t end = part->is_parquet ? scan_parquet_span_end(part->file, u->group) : 0;
-	while (++unit < s->units.n && s->units.v[unit].part == u->part &&
-	       s->units.v[unit].group < end)
-		continue;
+	do
+		unit++;
+	while (unit < s->units.n && s->units.v[unit].part == u->part &&
+	       s->units.v[unit].group < end);
 	return unit;
 }
 

@@ -50,7 +50,7 @@ SEGMENT_INLINE struct scan_pages scan_part_pages(const struct scan_part *part, s
 	if (part->derived && part->derived[column].zones)
 		return part->derived[column];
 	size_t at = (size_t)part->map[column].column * part->n_groups;
-	return (struct scan_pages){ part->zones + at, part->file->pages + at,
+	return (struct scan_pages){ part->zones ? part->zones + at : NULL, part->file->pages + at,
 		                    part->file->codes + at };
 }
 

@@ -41,16 +41,26 @@ void scan_prune(struct scan_source *s)
 	drop_empty_units(s);
 }
 
+/* Multiples of the golden ratio are evenly spread wherever the sample ends. */
+static const struct scan_unit *sampled_unit(const struct scan_source *s, size_t i)
+{
+	const size_t n = s->units.n;
+	return &s->units.v[n <= 5 ? i : (uint32_t)((i + 1) * 0x9e3779b9) * n >> 32];
+}
+
 int scan_estimate(struct scan_source *s, struct err *err)
 {
 	scan_prune(s);
 	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
 	uint64_t read = 0, in = 0, out = 0;
 	size_t n = c->steps.n ? s->units.n : 0;
+	for (size_t i = 0; i < n && i < SAMPLE_ROWS / SEGMENT_GROUP_ROWS; i++) {
+		scan_cursor_point(c, sampled_unit(s, i));
+		for (size_t k = 0; c->part->is_parquet && k < c->steps.n; k++)
+			scan_cursor_expect(c, c->steps.v[k].filter);
+	}
 	for (size_t i = 0; i < n && i < SAMPLE_UNITS && read < SAMPLE_ROWS; i++) {
-		/* Multiples of the golden ratio are evenly spread wherever the sample ends. */
-		scan_cursor_move(
-			c, &s->units.v[n <= 5 ? i : (uint32_t)((i + 1) * 0x9e3779b9) * n >> 32]);
+		scan_cursor_move(c, sampled_unit(s, i));
 		out += scan_cursor_filter(c);
 		in += c->unit->rows;
 		read += c->rows;
