@@ -8,7 +8,8 @@ ALWAYS = [Pair("background compaction", "queued", "move", "t"), Pair("compact", 
           Pair("create as view", "queued", "reorder", "v"), Pair("insert by name", "queued", "reorder", "v"),
           Pair("unload", "queued", "refine", "v"), Pair("refresh", "queued", "refine", "v"),
           Pair("redistribute", "running", "add partition", "t"), Pair("convert", "running", "swap", "t"),
-          Pair("insert from itself", "running", "truncate", "t")]
+          Pair("insert from itself", "running", "truncate", "t"),
+          *(Pair(write, "queued", "recover partition", "t") for write in ("redistribute", "insert from itself", "compact"))]
 OTHERS = [pair for pair in pairs() if pair not in ALWAYS]
 
 

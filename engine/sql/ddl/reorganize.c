@@ -55,10 +55,12 @@ static json_t *whole_definition(struct meta *m, const struct meta_table *t)
 	return json_pack("[o, o?]", definition_of(t), staging ? definition_of(staging) : NULL);
 }
 
-/* Under the read lock. Below feature level 16 the catalog ignores guards. */
+/* Under the read lock. Below feature level 16 there are no definition versions. */
 static bool is_redefined(struct meta *m, const struct table *t)
 {
-	const struct meta_table *now = t->original ? meta_table_by_id(m, t->id) : NULL;
+	const struct meta_table *now = meta_table_by_id(m, t->id);
+	if (!t->original)
+		return now && now->definition != data_get_int(t->guard, "definition", 0);
 	_cleanup_json_ json_t *definition = now ? whole_definition(m, now) : NULL;
 	return now && !json_equal(definition, t->original);
 }
@@ -168,7 +170,8 @@ static int rewrite(const struct table *t)
 	if (rc == 0)
 		rc = copy(t, name);
 	meta_rdlock(m);
-	if (rc == 0 && is_redefined(m, t))
+	/* The copy fails for rows of a partition that is newer than its definition. */
+	if ((rc == 0 || rc == SQL_ERR(1064)) && is_redefined(m, t))
 		rc = meta_txn_conflict(t->db, t->name, t->err);
 	if (rc == 0 && meta_is_being_loaded(m, t->id))
 		rc = err_set(t->err, SQL_ERR(1213),

@@ -276,6 +276,14 @@ static int prepare(struct write *w, struct sql_query *q, struct sql_insert *in,
 	return rc == 0 ? sql_insert_parse(q, in) : rc;
 }
 
+static int64_t definition_version(const struct write *w)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = w->cx.server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(locked, w->table);
+	return t ? t->definition : 0;
+}
+
 static int attempt(struct write *w)
 {
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &w->cx, .err = w->err };
@@ -289,7 +297,12 @@ static int attempt(struct write *w)
 		return rc < 0 ? rc : 0;
 	autofree char *into = in.tree && in.whole ? NULL : xasprintf("%s.%s", in.db, in.table);
 	sql_query_watch(&q, in.query, into);
+	int64_t definition = definition_version(w);
 	rc = sql_insert_execute(&q, &in, &txn, &answer);
+	/* It may have read rows of a partition that is newer than those which it can write. */
+	if (rc == SQL_ERR(1064) && q.bound && count_scans(q.bound, w->table) &&
+	    definition != definition_version(w))
+		rc = redefined(&in, w->err);
 	if (rc == 0)
 		rc = finish(w, &q, &in, &txn, answer);
 	if (rc == 0)
