@@ -75,7 +75,7 @@ class Cluster(tpc_engine.Loaded):
         return seconds
 
     def settle(self) -> None:
-        """Until the background work, such as caching columns as segments, has ended."""
+        """Until the background work, such as warming, has ended."""
         while True:
             before = self.cpu().total()
             time.sleep(1.5)

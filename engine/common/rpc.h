@@ -103,7 +103,7 @@
  *    bucket:int? (absent: rows of any)}
  *   ROWSET: {tablet:int, id, rows:int, bytes:int, crc:"8 hex", schema:int?, deletes:bool?, partition?}
  *    of both, where expressions partition: bounds:[[least, greatest] of the first column of each…]
- * POST /rpc/v1/segment {v, name, columns}   -> 200 the cached segment of an object with these columns, or 404 (worker/node/donor.h)
+ * POST /rpc/v1/segment {v, prefixes or piece}   -> the pieces of cached columns, or one of them (worker/node/donor.h)
  * DELETE /rpc/v1/tasks/{query}/{stage}/{task}/{attempt}   cancels; 200 also when unknown
  * DELETE /rpc/v1/queries/{query}                          cancels its tasks, drops its exchange files
  * GET  /rpc/v1/exchange/{query}/{stage}/{task}/{attempt}?from=P&to=Q

@@ -29,7 +29,7 @@ def test_used_columns_are_warmed(node, place):
         both = Both(engine, "d")
         both.cursor.execute("SET enable_query_cache = false")
         both.create("facts", rows(0, GROUPS * GROUP_ROWS), properties=place)
-        engine.wait("it is read from segments", lambda: both.check(REPORT) == USED)
+        assert both.check(REPORT) == USED
         engine.wait("the columns are known", lambda: warmed(engine, node) >= 2 * GROUPS)
         assert engine.kill(node, signal.SIGINT) == 0
         engine.back(node)

@@ -320,12 +320,12 @@ def test_hot_files_keep_their_partition_values(lake):
     files = {f"day={day}/0": parquet({"id": [day] * 9, "pad": [random.Random(day).randbytes(1 << 20)] + [b""] * 8}) for day in range(6)}
     table = hive(lake, "parquet", "id:int pad:binary", files, "day:int")
 
-    def read_as_segments():
+    def is_cached():
         assert lake.sql(f"SELECT day, sum(id) FROM {table} GROUP BY 1 ORDER BY 1") == tuple((day, 9 * day) for day in range(6))
-        return len(set(lake.folder.glob("be?/datacache/*.segment")) - before) >= 6
-    before = set(lake.folder.glob("be?/datacache/*.segment"))
-    lake.wait("all files are hot", read_as_segments)
-    read_as_segments()
+        return len(set(lake.folder.glob("be?/datacache/*.column")) - before) >= 6
+    before = set(lake.folder.glob("be?/datacache/*.column"))
+    lake.wait("all files are hot", is_cached)
+    is_cached()
 
 
 def test_views_follow_an_external_table(lake):

@@ -1,6 +1,7 @@
 """Buckets of shared-data tables on several CNs, against a model: mixed and split objects, colocation, conversion and lost nodes."""
 
 import collections
+import re
 
 import pytest
 
@@ -160,11 +161,13 @@ def test_a_node_without_a_cache_copies_columns_from_its_peer():
         e.ask("ANALYZE TABLE warm")  # in the background it could fetch an object on the new CN
         sql, uncached = "SELECT sum(v + k) FROM warm", "SET enable_query_cache = false"
         want = [(sum(x * x % 1000003 + x for x in range(1, 3 * LARGE + 1)),)]
-        e.wait("both segments", lambda: e.ask(sql, uncached) == want and len(list((e.folder / "cn0/datacache").glob("*.segment"))) == 2)
+        assert e.ask(sql, uncached) == want
         e.start_worker("cn", "cn1")
         e.wait("the new CN", lambda: e.alive("cn") == 2)
         assert e.ask(sql, uncached) == want
-        assert [path.suffix for path in (e.folder / "cn1/datacache").glob("[!.]*")] == [".segment"]
+        copied = sum(path.stat().st_size for path in (e.folder / "cn1/datacache").glob("*.column"))
+        metrics = call(int(e.conf("cn1")["be_http_port"]), "GET", "/metrics")[2]
+        assert float(re.search(r"^roost_foreign_rowset_bytes_total (\S+)", metrics, re.M)[1]) == copied > 0
 
 
 def test_one_bucket_with_half_of_the_rows(engine):

@@ -1,5 +1,5 @@
-"""What a compute node does with the objects of a bucket: it fetches the columns that are read, keeps those that are read
-again decoded, and answers the same either way."""
+"""What a compute node does with the objects of a bucket: it fetches the columns that are read, keeps them
+decoded, and answers the same either way."""
 
 import random
 import shutil
@@ -46,13 +46,13 @@ WANT = [(g, len(range(g, ROWS, 17)), sum(range(g, ROWS, 17))) for g in range(17)
 def test_columns_that_nobody_reads_are_not_fetched(engine):
     assert list(engine.sql(NUMBERS)) == WANT
     assert engine.sql(TEXTS) == ((1000, 1000, 25),)
-    # Not what the cache uses: it may be writing decoded columns beside the object by now.
     whole, = (file.stat().st_size for file in (engine.folder / "cn0/datacache").glob("*.parquet"))
     engine.fresh()
     assert list(engine.sql(NUMBERS)) == WANT
     part = engine.cache("fetched_bytes_total")
     assert 0 < part < whole / 4, (part, whole)
-    assert engine.cache("used_bytes") == part + -part % 4096  # whole blocks
+    columns = sum(file.stat().st_size for file in (engine.folder / "cn0/datacache").glob("*.column"))
+    assert engine.cache("used_bytes") == columns + part + -part % 4096  # whole blocks
     assert engine.sql(TEXTS) == ((1000, 1000, 25),)  # the same file has the rest now
     assert engine.cache("objects") == 1
     assert whole * 0.9 < engine.cache("fetched_bytes_total") <= whole
@@ -64,32 +64,40 @@ def test_columns_that_nobody_reads_are_not_fetched(engine):
     assert engine.cache("fetched_bytes_total") == 0
 
 
-def test_columns_that_are_read_again_are_decoded(engine):
+def test_the_first_query_caches_its_columns(engine):
     engine.fresh()
-    for _ in range(2):
-        assert list(engine.sql(NUMBERS)) == WANT
-    engine.wait("decoded columns", lambda: engine.cache("columns") == 1)
     assert list(engine.sql(NUMBERS)) == WANT
-    assert engine.cache("columns_reads_total") == 1
-    assert engine.sql(TEXTS) == ((1000, 1000, 25),)  # others, from the object
-    assert engine.cache("columns_reads_total") == 1
+    pieces = engine.cache("columns")
+    assert pieces >= 2
+    engine.kill("cn0")
+    (engine.folder / "cn0/recent_columns.json").unlink(missing_ok=True)
+    data, = (engine.folder / "cn0/datacache").glob("*.parquet")
+    with data.open("r+b") as file:  # any read of its row groups would count as damage
+        file.write(bytes(data.stat().st_size // 2))
+    engine.back("cn0")
+    engine.wait("the compute node", lambda: engine.alive("cn") == 1)
+    assert list(engine.sql(NUMBERS)) == WANT
+    assert [engine.cache(name) for name in ("columns", "columns_reads_total", "damaged_total")] == [pieces, 1, 0]
+    assert engine.sql(TEXTS) == ((1000, 1000, 25),)
+    assert engine.cache("damaged_total") > 0
 
 
 @pytest.mark.parametrize("partitions", ["", "PARTITION BY date_trunc('month', day)"], ids=["plain", "partitioned"])
-def test_a_write_to_a_key_table_caches_segments_in_the_order_of_its_objects(engine, partitions):
+def test_a_write_to_a_key_table_caches_its_objects(engine, partitions):
     table, rows = f"d.written{len(partitions)}", ROWS
     engine.sql(f"CREATE TABLE {table} (k BIGINT NOT NULL, day DATE NOT NULL, v LARGEINT, a ARRAY<INT>) PRIMARY KEY (k, day) {partitions} "
                "DISTRIBUTED BY HASH(k) BUCKETS 2 PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
     engine.fresh()
     engine.sql(f"INSERT INTO {table} SELECT k, if(k < 100, '2025-01-05', '2025-02-05'), k, [k] "
                f"FROM (SELECT k * 7919 % {rows} AS k FROM d.o) shuffled")
-    if not partitions:  # a partitioned table gets its segments from the first read
-        assert len(list((engine.folder / "cn0/datacache").glob("*.segment"))) >= 2
+    fetched = engine.cache("fetched_bytes_total")
+    assert engine.scalar(f"SELECT sum(a[1]) FROM {table}") == sum(range(rows))
+    assert engine.cache("fetched_bytes_total") == fetched
     engine.sql(f"UPDATE {table} SET v = -k WHERE k % 1009 = 0")
     log = engine.processes["fe"].log
     engine.wait("delete vectors", lambda: any(f"table={table} " in line and "stored delete vectors" in line
                                               for line in log.read_text().splitlines()))
-    for _ in "segments", "Parquet":
+    for _ in "warm", "cold":
         got, = engine.sql(f"SELECT count(*), count(DISTINCT k), sum(v), sum(a[1]), count(if(day < '2025-02-01', 1, NULL)) FROM {table} "
                           "WHERE rand() < 2")
         assert tuple(map(int, got)) == (rows, rows, sum(k if k % 1009 else -k for k in range(rows)), sum(range(rows)), 100)
@@ -98,7 +106,7 @@ def test_a_write_to_a_key_table_caches_segments_in_the_order_of_its_objects(engi
 
 
 @pytest.mark.parametrize(("number", "kind"), [("n", "INT"), ("wide", "LARGEINT"), ("FILE_ROW_NUMBER", "BIGINT"), ("file_index", "BIGINT")])
-def test_a_new_cn_converts_only_the_keys_of_a_primary_key_table(engine, number, kind):
+def test_a_new_cn_reads_a_primary_key_table(engine, number, kind):
     table, model = f"d.keyed_{number}", {}
     engine.sql(f"CREATE TABLE {table} (k BIGINT NOT NULL, {number} {kind}, v VARCHAR(200)) PRIMARY KEY(k) DISTRIBUTED BY HASH(k) "
                "PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
@@ -114,10 +122,8 @@ def test_a_new_cn_converts_only_the_keys_of_a_primary_key_table(engine, number, 
         rows = {k: n for k, n in model.items() if k >= low and k % 1000 != 1}
         got, = engine.sql(f"SELECT count(*), sum(k), sum({number}), min(length(v)) FROM {table} WHERE k >= {low}")
         assert tuple(map(int, got)) == (len(rows), sum(rows), sum(rows.values()), 64)
-        return sum(file.stat().st_size for file in (engine.folder / "cn0/datacache").glob("*.segment")) > 4 << 20
-    assert check(140000) == number.lower().startswith("file_"), "DuckDB numbers the rows only if no column has such a name"
-    engine.wait("the other columns follow", lambda: check(0))
-    check(1)
+    for low in (140000, 0, 1):
+        check(low)
 
 
 @pytest.mark.parametrize(("kind", "bits"), [("INT", 32), ("BIGINT", 64)])

@@ -172,10 +172,9 @@ static int object_output(struct meta *m, const struct meta_table *t,
 	if (meta_object_buckets(t) && meta_level_reached(m, META_LEVEL_15)) {
 		json_object_set_new(output, "buckets", json_integer(t->buckets));
 		json_object_set_new(output, "split_rows", json_integer(meta_split_rows(t)));
-		/* Scans of these tables need segments for their delete vectors. With partitions, a small write could make
-		 * thousands. */
+		/* The writer caches these objects: the next scan needs their keys for its delete vectors. */
 		if ((strcmp(t->keys_type, "PRIMARY") == 0 || strcmp(t->keys_type, "UNIQUE") == 0) &&
-		    !meta_table_is_uncached(t) && !t->partitions)
+		    !meta_table_is_uncached(t))
 			json_object_set_new(output, "segments", json_true());
 	}
 	return 0;

@@ -316,7 +316,7 @@ static void bad_loads_are_refused(void **state)
 	assert_int_equal(meta_txn_running(f->m), 0);
 }
 
-static void only_unpartitioned_key_tables_write_segments(void **state)
+static void writers_of_key_tables_cache_their_objects(void **state)
 {
 	struct fixture *f = *state;
 	struct err err = ERR_INIT;
@@ -340,7 +340,7 @@ static void only_unpartitioned_key_tables_write_segments(void **state)
 			.db = "d", .table = name, .s3_json = "{}", .s3_path = "base"
 		};
 		assert_int_equal(meta_txn_begin(f->m, &rq, &b, &err), 0);
-		assert_int_equal(data_get_bool(b.output, "segments", false), !partitioned);
+		assert_true(data_get_bool(b.output, "segments", false));
 	}
 }
 
@@ -546,7 +546,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_cancelled_label_is_free_again, setup, teardown),
 		cmocka_unit_test_setup_teardown(bad_loads_are_refused, setup, teardown),
 		cmocka_unit_test_setup_teardown(objects_go_under_a_prefix, setup, teardown),
-		cmocka_unit_test_setup_teardown(only_unpartitioned_key_tables_write_segments, setup,
+		cmocka_unit_test_setup_teardown(writers_of_key_tables_cache_their_objects, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(timeouts_end_a_load, setup, teardown),
 		cmocka_unit_test_setup_teardown(a_move_loses_no_concurrent_write, setup, teardown),

@@ -52,9 +52,7 @@
  *      one, and says in "partition" which: an id, or the values of one that may not be there yet
  *      merge.unique: the fragment returns no key twice
  *    {kind:"objects", dir, prefix, columns, rows_per_object, buckets?, distribution?, split_rows?}   files dir/prefix….parquet
- *     segments:true: an object may have segment, the path of a segment with its rows in the same order
  *     of both, marks: as rpc.h's; a delete vector is listed as a rowset or object with "marks"
- *    {kind:"native", path, columns}   one segment, with the rows in order -> bytes
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as colstats_from_json()
  *    {kind:"warm", files:[path of a segment…], columns:[name…], keys:[name…], table}   without inputs: reads the columns into the block

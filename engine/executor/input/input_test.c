@@ -129,47 +129,6 @@ static void objects_are_written_and_read(void **state)
 	       json_pack("[o]", input("o", "objects", columns_kv(), json_array())), "0\n");
 }
 
-static void objects_are_read_decoded(void **state)
-{
-	(void)state;
-	_cleanup_json_ json_t *made = run_ok(
-		"SELECT range AS k, 'v' || range AS v FROM range(10000)", NULL,
-		json_pack("{s:s, s:s, s:s, s:o, s:i}", "kind", "objects", "dir", dir, "prefix",
-	                  "raw-", "columns", columns_kv(), "rows_per_object", 4000));
-	const json_t *objects = data_get(made, "objects");
-	autofree char *path = xasprintf("%s/decoded", dir);
-	json_t *files = json_array();
-	size_t i = 0;
-	json_t *object = NULL;
-	json_array_foreach((json_t *)(uintptr_t)objects, i, object)
-		json_array_append_new(files, json_string(data_get_str(object, "path")));
-	_cleanup_json_ json_t *native =
-		run_ok(NULL,
-	               json_pack("[o]", input("t", "objects", columns_kv(),
-	                                      json_pack("[O]", json_array_get(files, 1)))),
-	               json_pack("{s:s, s:s, s:o}", "kind", "native", "path", path, "columns",
-	                         columns_kv()));
-	struct stat st;
-	assert_int_equal(stat(path, &st), 0);
-	assert_int_equal(data_get_int(native, "bytes", 0), st.st_size);
-	/* One of the objects as its native file, the others as they are; and all of it native. */
-	json_array_set_new(files, 1, json_pack("{s:s, s:b}", "path", path, "native", 1));
-	expect("SELECT count(*), sum(k), count(DISTINCT v) FROM t",
-	       json_pack("[o]", input("t", "objects", columns_kv(), json_incref(files))),
-	       "10000|49995000|10000\n");
-	json_t *k = json_pack("[{s:s, s:s}]", "name", "k", "type", "BIGINT");
-	autofree char *rows = xasprintf("%lld\n", (long long)data_get_int(objects, "1.rows", 0));
-	expect("SELECT count(*) FROM t WHERE k < 100000",
-	       json_pack("[o]",
-	                 input("t", "objects", k, json_pack("[O]", json_array_get(files, 1)))),
-	       rows);
-	json_decref(files);
-	expect_failure("SELECT 1 AS a; SELECT 2", NULL,
-	               json_pack("{s:s, s:s, s:o}", "kind", "native", "path", path, "columns",
-	                         columns_kv()),
-	               RPC_E_SQL, "");
-}
-
 /* The first rows of two large rowsets; whether the key was looked for first. */
 static bool top(const char *key, const char *where, bool down, int limit, const json_t *files,
                 const char *rows)
@@ -230,7 +189,7 @@ int main(void)
 		cmocka_unit_test(columns_renamed_by_their_places_are_the_inputs),
 		cmocka_unit_test(deleted_rowsets_are_let_go),
 		cmocka_unit_test(objects_are_written_and_read),
-		cmocka_unit_test(objects_are_read_decoded),
+
 		cmocka_unit_test(first_rows_are_found_by_their_key),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);

@@ -14,9 +14,6 @@ int duck_segments_select(struct duck_table *table, struct buf *sql, struct err *
 /* One file with all of its columns, for one statement. */
 int duck_segment_open(struct duck_task *t, const char *path, struct scan_source **ret,
                       struct err *err);
-/* Files that all have these columns ([{name}…]), with each file's position as SCAN_VERSION. */
-int duck_segments_open(struct duck_task *t, const json_t *files, const json_t *columns,
-                       struct scan_source **ret, struct err *err);
 
 /* segments_plan.c: once the fragment is a statement, applies the inputs' hints. */
 int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *err);

@@ -57,24 +57,6 @@ int duck_segment_open(struct duck_task *t, const char *path, struct scan_source 
 	return rc < 0 ? rc : scan_source_add_part(*ret, &part, err);
 }
 
-int duck_segments_open(struct duck_task *t, const json_t *files, const json_t *columns,
-                       struct scan_source **ret, struct err *err)
-{
-	struct scan_source *s = *ret = duck_source_new(t);
-	int rc = scan_source_add_column(s, SCAN_VERSION, "BIGINT", err);
-	for (size_t i = 0; rc == 0 && i < json_array_size(files); i++) {
-		_cleanup_(scan_part_release) struct scan_part part = { .version = (int64_t)i };
-		rc = duck_part_open(t, data_text(json_array_get(files, i), "path"), &part, err);
-		DATA_EACH(column, i ? NULL : columns)
-			rc = rc < 0 ? rc
-			            : duck_source_add_stored(s, part.file,
-			                                     data_text(column, "name"), err);
-		if (rc == 0)
-			rc = scan_source_add_part(s, &part, err);
-	}
-	return rc;
-}
-
 static int add_form(struct scan_source *s, const struct scan_file *file, const json_t *form,
                     struct err *err)
 {

@@ -5,22 +5,17 @@
 #include <stdio.h>
 #include <sys/param.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "engine/common/segment/compression.h"
-#include "engine/executor/input/input.h"
-#include "engine/executor/input/segments.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/output/handover.h"
 #include "engine/executor/output/output.h"
-#include "engine/executor/scan/function.h"
 #include "engine/executor/types/parquet.h"
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
-#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { GROUP_ROWS = 122880, WRITERS_MAX = 16 };
+enum { GROUP_ROWS = 122880 };
 
 int64_t duck_rows_per_object(const json_t *output)
 {
@@ -129,141 +124,5 @@ int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err)
 		rc = collect(c, stem, &stats, uploads, list, err);
 	duckdb_destroy_result(&stats);
 	(void)fd_rm_rf(target, &(struct err)ERR_INIT);
-	return rc;
-}
-
-/* == from segments =========================================================================================== */
-struct piece { /* one bucket, or all of a small write */
-	json_t *segments, *fields, *objects;
-	struct scan_source *source;
-	bool written;
-};
-
-struct conversion {
-	const struct duck_stage *stage;
-	VEC(struct piece) pieces;
-	atomic_bool failed;
-};
-
-static void add_piece(struct conversion *c, json_t *segments /* stolen */, bool mixed)
-{
-	json_t *fields =
-		json_pack("{s:O*}", "bucket", mixed ? NULL : data_get(segments, "0.bucket"));
-	vec_push(&c->pieces,
-	         (struct piece){ .segments = segments, .fields = fields, .objects = json_array() });
-}
-
-static void list_pieces(struct conversion *c, json_t *segments)
-{
-	int64_t rows = 0;
-	DATA_EACH(segment, segments)
-		rows += data_get_int(segment, "rows", 0);
-	const bool mixed = rows < data_get_int(c->stage->output, "split_rows", 0);
-	if (mixed && json_array_size(segments))
-		add_piece(c, json_incref(segments), true);
-	DATA_EACH(segment, mixed ? NULL : segments)
-		add_piece(c, json_pack("[O]", segment), false);
-}
-
-/* Delete vectors apply a segment's row numbers to its object, so the segment is offered only if the copy keeps its order. */
-static bool keeps_order(const struct conversion *c, const struct piece *p)
-{
-	return json_object_get(p->fields, "bucket") &&
-	       p->source->rows <=
-	               (uint64_t)MIN(duck_rows_per_object(c->stage->output), SCAN_ORDERED_ROWS);
-}
-
-static int open_piece(const struct conversion *c, struct piece *p, struct err *err)
-{
-	int rc = duck_segments_open(c->stage->t, p->segments,
-	                            json_object_get(c->stage->output, "columns"), &p->source, err);
-	if (rc < 0)
-		return rc;
-	p->source->once = true;
-	if (keeps_order(c, p))
-		json_object_set(p->fields, "segment", data_get(p->segments, "0.path"));
-	return 0;
-}
-
-static int convert(const struct conversion *c, size_t at, struct duck_session *session,
-                   struct err *err)
-{
-	struct piece *p = &c->pieces.v[at];
-	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
-	autofree char *table = duck_source_table(p->source), *infix = xasprintf("%zu-", at);
-	duck_select_list(&rows, c->stage->columns, c->stage->columns->n, NULL);
-	(void)buf_addf(&rows, " FROM %s", table);
-	const struct duck_copy copy = { c->stage, session,   &rows,
-		                        infix,    p->fields, .in_order = keeps_order(c, p) };
-	json_array_clear(p->objects);
-	int rc = duck_objects_copy(&copy, p->objects, err);
-	p->written = rc == 0;
-	return rc;
-}
-
-/* An ordered copy uses one thread, so these run side by side. The task's session keeps the profile of its query. */
-static void convert_beside(void *arg, size_t at)
-{
-	struct conversion *c = arg;
-	const struct duck_session *task = &c->stage->t->session;
-	if (c->failed || task->cancelled || c->pieces.v[at].source->rows > SCAN_ORDERED_ROWS)
-		return;
-	struct duck_session own = { .duck = task->duck, .optimizers = task->optimizers };
-	if (convert(c, at, &own, &(struct err)ERR_INIT) < 0)
-		c->failed = true;
-	duck_session_close(&own);
-}
-
-static int convert_all(struct conversion *c, struct err *err)
-{
-	struct duck_session *session = &c->stage->t->session;
-	for (size_t i = 0; i < c->pieces.n; i++)
-		if (open_piece(c, &c->pieces.v[i], err) < 0)
-			return err->code;
-	thread_each(c->pieces.n, (unsigned)MIN(session->duck->threads, WRITERS_MAX), convert_beside,
-	            c);
-	/* A copy that failed beside others may have lacked memory, so it is tried alone. */
-	for (size_t i = 0; i < c->pieces.n; i++)
-		if (!c->pieces.v[i].written && convert(c, i, session, err) < 0)
-			return err->code;
-	return 0;
-}
-
-static void release_piece(struct piece *p, bool keeps_segment)
-{
-	DATA_EACH(segment, p->segments) {
-		scan_cache_forget(data_text(segment, "path"));
-		if (!keeps_segment)
-			(void)unlink(data_text(segment, "path"));
-	}
-	json_decref(p->segments);
-	json_decref(p->fields);
-	json_decref(p->objects);
-}
-
-int duck_objects_from_segments(const struct duck_stage *s, int64_t buckets, json_t *list,
-                               struct err *err)
-{
-	struct duck_task *t = s->t;
-	struct conversion c = { .stage = s };
-	_cleanup_json_ json_t *segments = NULL;
-	int rc = duck_segments_write(s, buckets, &segments, err);
-	if (rc < 0)
-		return rc;
-	const uint64_t input_bytes = t->input_bytes, input_rows = t->input_rows;
-	const size_t sources = t->sources.n;
-	list_pieces(&c, segments);
-	rc = convert_all(&c, err);
-	/* The task's statistics do not count its own output as input. */
-	t->input_bytes = input_bytes;
-	t->input_rows = input_rows;
-	while (t->sources.n > sources)
-		scan_source_release(t->sources.v[--t->sources.n]);
-	for (size_t i = 0; i < c.pieces.n; i++) {
-		struct piece *p = &c.pieces.v[i];
-		json_array_extend(list, p->objects);
-		release_piece(p, rc == 0 && json_object_get(p->fields, "segment"));
-	}
-	vec_free(&c.pieces);
 	return rc;
 }

@@ -1,6 +1,6 @@
 /* The Parquet files of output "objects" (engine/common/exec/request.h).
  *
- * Thread: the task's; duck_objects_copy() may run on another, with a session of its own. Both append the answer's entries to `list`,
+ * Thread: the task's; duck_objects_copy() may run on another, with a session of its own. It appends the answer's entries to `list`,
  * and after a failure the caller deletes the files in it. */
 #ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_OBJECTS_H
 #define ROOST_ENGINE_EXECUTOR_OUTPUT_OBJECTS_H
@@ -18,10 +18,5 @@ struct duck_copy {
 };
 int64_t duck_rows_per_object(const json_t *output);
 int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err);
-
-/* For a table without partitions: sorts the task's rows into segments, and converts those. The entry of a bucket's only object names
- * its segment, which has the same rows in the same order. */
-int duck_objects_from_segments(const struct duck_stage *s, int64_t buckets, json_t *list,
-                               struct err *err);
 
 #endif

@@ -9,7 +9,6 @@
 int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_tablets(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
-int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply, struct err *err);
 
 /* The limit of a Parquet row group in memory, where each thread may hold one. */
 int64_t duck_row_group_bytes(const struct duck_task *t);

@@ -87,11 +87,11 @@ static int add_rows(void *arg, duckdb_vector rows, size_t n, struct err *err)
 	return memtable_add(arg, rows, n, err);
 }
 
-static int write_rows(struct writing *w, struct duck_task *t, const struct buf *sql, bool in_order,
+static int write_rows(struct writing *w, struct duck_task *t, const struct buf *sql,
                       struct err *err)
 {
 	w->memtable = memtable_new(&w->config);
-	struct duck_emit e = { .arg = w->memtable, .in_order = in_order, .take_vector = add_rows };
+	struct duck_emit e = { .arg = w->memtable, .take_vector = add_rows };
 	int rc = sql->overflow ? err_set(err, -E2BIG, "the statement is too large")
 	                       : duck_emit(&t->session, buf_cstr(sql), &e, err);
 	return rc < 0 ? rc : memtable_finish(w->memtable, err);
@@ -136,7 +136,7 @@ int duck_stage_drain(const struct duck_stage *s, const struct buf *rows,
 	int rc = writing_open(&w, s, prefix, err);
 	w.config.run_bytes = run_bytes(s, &w.config);
 	w.config.drain = to;
-	return rc < 0 ? rc : write_rows(&w, s->t, rows, false, err);
+	return rc < 0 ? rc : write_rows(&w, s->t, rows, err);
 }
 
 int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **ret_list,
@@ -151,7 +151,7 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 	if (rc == 0)
 		rc = duck_stage_select(s, buckets, false, &sql, err);
 	if (rc == 0)
-		rc = write_rows(&w, s->t, &sql, false, err);
+		rc = write_rows(&w, s->t, &sql, err);
 	if (rc < 0)
 		return rc;
 	duck_part_bounds(&bounds, s->columns, json_object_get(s->output, "partitions"));
@@ -171,31 +171,4 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 	if (rc == 0)
 		*ret_list = TAKE_PTR(list);
 	return rc;
-}
-
-int duck_output_native(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
-{
-	const char *path = data_get_str(output, "path");
-	_cleanup_columns_ struct duck_columns columns = { 0 };
-	_cleanup_(writing_clear) struct writing w = { 0 };
-	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	const struct duck_stage stage = { .t = t, .output = output, .columns = &columns };
-	int rc = path && t->is_query
-	                 ? duck_columns_parse(json_object_get(output, "columns"), &columns, err)
-	                 : err_set(err, -EINVAL, "output: a path and one SELECT are needed");
-	if (rc == 0)
-		rc = writing_open(&w, &stage, path, err);
-	if (rc == 0)
-		rc = duck_stage_select(&stage, 1, false, &sql, err);
-	w.config.budget /= 4;
-	if (rc == 0) /* in order: delete vectors filter the object by row number (fallback.h) */
-		rc = write_rows(&w, t, &sql, true, err);
-	if (rc < 0)
-		return rc;
-	const struct memtable_file *f = memtable_file(w.memtable, 0);
-	if (!f || rename(f->path, path) < 0)
-		return err_set(err, -EIO, "Could not write segment %s: %s", path,
-		               f ? strerror(errno) : "there are no rows");
-	json_object_set_new(reply, "bytes", json_integer((json_int_t)f->bytes));
-	return 0;
 }

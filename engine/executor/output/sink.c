@@ -108,9 +108,6 @@ static int write_objects(struct duck_stage *s, json_t *list, struct err *err)
 	/* Buckets cost a small load more than they gain. Compaction splits its object if that has many rows. */
 	if (!partitioned && s->t->loads && s->t->input_bytes < SMALL_LOAD_BYTES)
 		buckets = 0;
-	if (buckets && data_get_bool(s->output, "segments", false) && !s->t->loads &&
-	    !data_get_bool(s->output, "legacy", false) && !partitioned)
-		return duck_objects_from_segments(s, buckets, list, err);
 	return partitioned || buckets || data_get(s->output, "sort.0")
 	               ? duck_sorted_objects(s, buckets, list, err)
 	               : copy_objects(s, NULL, list, err);

@@ -150,8 +150,9 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 		int (*write)(struct duck_task *t, const json_t *output, json_t *reply,
 		             struct err *err);
 	} kinds[] = {
-		{ "exchange", duck_output_exchange }, { "tablets", duck_output_tablets },
-		{ "objects", duck_output_objects },   { "native", duck_output_native },
+		{ "exchange", duck_output_exchange },
+		{ "tablets", duck_output_tablets },
+		{ "objects", duck_output_objects },
 		{ "schema", duck_output_schema },
 	};
 	const json_t *to = data_get(request, "output");
@@ -165,8 +166,7 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	for (size_t i = 0; kind && i < ARRAY_LEN(kinds); i++)
 		if (strcmp(kind, kinds[i].kind) == 0)
 			return kinds[i].write(t, to, reply, err);
-	return err_set(err, -EINVAL,
-	               "output.kind: exchange, tablets, objects, native or stats is wanted");
+	return err_set(err, -EINVAL, "output.kind: exchange, tablets, objects or stats is wanted");
 }
 
 static int profiled_output(struct duck_task *t, const json_t *request, json_t *reply,

@@ -1,110 +1,189 @@
-#include "engine/worker/node/donor.h"
-
+/* Copies pieces of cached columns from other CNs. One request to each CN finds the pieces of many objects. */
 #include <errno.h>
-#include <fcntl.h>
-#include <unistd.h>
+#include <sys/param.h>
 
 #include "engine/common/donors.h"
-#include "engine/worker/node/transcode.h"
+#include "engine/common/exec/stream.h"
+#include "engine/worker/node/donor.h"
+#include "engine/worker/node/stub.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
+#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
 enum {
-	EXPANSION_MAX = 64, /* of a segment, relative to its object */
-	MISSES_MAX = 16,
-	COLD_PAUSE_MS = 2000,
+	LEAST_BYTES = 64 * 1024, /* a smaller object is decoded as quickly */
+	IDLE_MS = 2000,
+	PAUSE_MS = 60 * 1000, /* after a failure */
+	COPY_MS = 5000,       /* a selective query must not wait for all of a large table */
+	COPY_THREADS = 4,
+	CAPACITY_SHARE = 2,
+	LIST_BYTES_MAX = 16 << 20,
 };
 
-struct copy {
-	struct node_ctx *ctx;
+struct piece {
+	struct search *search;
+	const char *donor;
+	char *file;
+	int64_t left; /* bytes */
 	int fd;
-	int64_t bytes, max_bytes;
 };
+
+struct search {
+	struct node_ctx *ctx;
+	struct deadline by;
+	int64_t room;
+	const json_t *donors;
+	VEC(const struct node_wanted *) wanted;
+	char *question;
+	json_t *answers[RPC_DONORS_MAX];
+	VEC(struct piece) pieces;
+};
+
+static bool is_paused(const struct search *s)
+{
+	return clock_mono_ms() < s->ctx->node->donors_resume_ms || deadline_passed(s->by) ||
+	       node_ctx_should_stop(s->ctx);
+}
+
+static int post(const struct search *s, const char *donor, struct http_call call,
+                struct http_reply *reply, struct err *err)
+{
+	autofree char *url = xasprintf("http://%s" NODE_SEGMENT_PATH, donor);
+	call.method = "POST";
+	call.url = url;
+	call.content_type = "application/json";
+	call.by = s->by;
+	call.idle_timeout_ms = IDLE_MS;
+	int rc = node_call(s->ctx->node, &call, reply, err);
+	if (rc < 0 && !(call.on_body && is_paused(s))) {
+		log_info("could not copy cached columns from %s: %s", donor, err->msg);
+		if (rc != -ECONNREFUSED) /* a CN that has just left costs no time */
+			s->ctx->node->donors_resume_ms = clock_mono_ms() + PAUSE_MS;
+	}
+	return rc < 0 || reply->status == 200 ? rc : err_set(err, -ENOENT, "not cached");
+}
+
+static const char *donor_at(const struct search *s, size_t i)
+{
+	return json_string_value(json_array_get(s->donors, i));
+}
+
+static void ask(void *arg, size_t i)
+{
+	struct search *s = arg;
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
+	struct err err = ERR_INIT;
+	const char *donor = donor_at(s, i);
+	const struct http_call call = { .body = str_of(s->question), .body_max = LIST_BYTES_MAX };
+	if (donor && node_address_valid(donor) && post(s, donor, call, &reply, &err) == 0)
+		(void)data_json_parse(buf_str(&reply.body), &s->answers[i], &err);
+}
 
 static int take_body(void *arg, int status, const char *data, size_t len)
 {
-	struct copy *p = arg;
+	struct piece *p = arg;
 	if (status != 200)
 		return 0;
-	p->bytes += (int64_t)len;
-	return p->bytes > p->max_bytes ? -E2BIG : fd_write_all(p->fd, data, len, NULL);
+	p->left -= (int64_t)len;
+	return p->left < 0 ? -E2BIG : fd_write_all(p->fd, data, len, NULL);
 }
 
-static bool is_stopped(void *arg)
+static int load(void *arg, int fd, struct err *err)
 {
-	return node_ctx_should_stop(((struct copy *)arg)->ctx);
-}
-
-/* 1: that node lacks the columns. */
-static int ask(struct copy *p, const char *donor, const char *message, struct err *err)
-{
+	struct piece *p = arg;
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
-	autofree char *url = xasprintf("http://%s" NODE_SEGMENT_PATH, donor);
-	const struct http_call call = { .method = "POST",
-		                        .url = url,
-		                        .body = str_of(message),
-		                        .content_type = "application/json",
-		                        .by = p->ctx->by,
-		                        .idle_timeout_ms = NODE_DONOR_IDLE_MS,
-		                        .on_body = take_body,
-		                        .should_stop = is_stopped,
-		                        .arg = p };
-	int rc = node_call(p->ctx->node, &call, &reply, err);
-	return rc < 0 ? rc : reply.status != 200;
-}
-
-static int ask_all(struct copy *p, const json_t *donors, const char *message, struct err *err)
-{
-	struct node_donors *state = &p->ctx->node->donors;
-	size_t n = json_array_size(donors), first = state->last;
-	int rc = 1;
-	for (size_t i = 0; rc == 1 && i < n && i < RPC_DONORS_MAX; i++) {
-		const char *donor = json_string_value(json_array_get(donors, (first + i) % n));
-		if (donor && node_address_valid(donor))
-			rc = ask(p, donor, message, err);
-		if (rc == 0)
-			state->last = (unsigned)((first + i) % n);
-	}
+	autofree char *text = xasprintf("{\"v\":%d,\"piece\":\"%s\"}", RPC_VERSION, p->file);
+	const int64_t bytes = p->left;
+	p->fd = fd;
+	int rc = post(p->search, p->donor,
+	              (struct http_call){ .body = str_of(text), .on_body = take_body, .arg = p },
+	              &reply, err);
+	p->search->ctx->node->count.foreign_bytes += rc == 0 ? (uint64_t)bytes : 0;
 	return rc;
 }
 
-struct store_cached *node_donor_fetch(struct node_ctx *c, const char *name, int64_t bytes,
-                                      const json_t *columns)
+static void copy(void *arg, size_t i)
 {
-	struct store_cache *cache = c->node->cache;
-	struct node_donors *state = &c->node->donors;
-	const json_t *donors = json_object_get(c->bucket, "donors");
-	if (!json_array_size(donors) || bytes < NODE_DONOR_LEAST_BYTES ||
-	    clock_mono_ms() < state->resume_ms)
-		return NULL;
-	/* Its own segment may have columns that the other's lacks. */
-	struct store_cached *own = store_cache_segment(cache, name);
-	if (own) {
-		store_cache_release(cache, own);
-		return NULL;
+	const struct search *s = arg;
+	struct piece *p = &s->pieces.v[i];
+	struct store_cached *cached = NULL;
+	const struct store_cache_ask request = {
+		.file = p->file, .bytes = p->left, .load = load, .arg = p, .by = s->by
+	};
+	if (!is_paused(s) &&
+	    store_cache_get(s->ctx->node->cache, &request, &cached, &(struct err)ERR_INIT) == 0) {
+		store_cached_read_by(cached, s->ctx->id.query);
+		store_cache_release(s->ctx->node->cache, cached);
 	}
-	struct err err = ERR_INIT;
-	autofree char *path = xasprintf("%s/XXXXXX", store_cache_making(cache));
-	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
-	if (fd < 0)
-		return NULL;
-	_cleanup_json_ json_t *message = json_pack("{s:i, s:s, s:o}", "v", RPC_VERSION, "name",
-	                                           name, "columns", json_deep_copy(columns));
-	autofree char *text = data_json_text(message);
-	struct copy p = { c, fd, .max_bytes = EXPANSION_MAX * bytes };
-	int rc = ask_all(&p, donors, text, &err);
-	if (rc == 0)
-		rc = store_cache_add_segment(cache, name, path, p.bytes, &err) == 0 ? 0 : -ENOSPC;
-	(void)unlink(path);
-	if (rc < 0 && !node_ctx_should_stop(c)) {
-		log_info("could not copy cached columns from another node: %s", err.msg);
-		state->resume_ms = clock_mono_ms() + NODE_DONOR_PAUSE_MS;
-	} else if (rc > 0 && ++state->misses % MISSES_MAX == 0) {
-		state->resume_ms = clock_mono_ms() + COLD_PAUSE_MS;
-	} else if (rc == 0) {
-		state->misses = 0;
-		c->node->count.foreign_bytes += (uint64_t)p.bytes;
+	free(p->file);
+}
+
+/* Takes a column from the node that has most of it. */
+static void choose_pieces(struct search *s, size_t at)
+{
+	const struct node_wanted *w = s->wanted.v[at];
+	const json_t *most = NULL;
+	size_t donor = 0;
+	for (size_t i = 0; i < RPC_DONORS_MAX; i++) {
+		const json_t *pieces = json_array_get(json_object_get(s->answers[i], "pieces"), at);
+		if (json_array_size(pieces) > json_array_size(most)) {
+			most = pieces;
+			donor = i;
+		}
 	}
-	return rc == 0 ? node_transcoded(c->node->transcoder, name, columns) : NULL;
+	if (!most)
+		node_stub_set_cold(w->stub, w->column);
+	DATA_EACH(piece, most) {
+		const struct exec_piece name = { exec_column_hash(w->column),
+			                         strtoull(data_text(piece, "id"), NULL, 16) };
+		const int64_t bytes = data_get_int(piece, "bytes", 0);
+		if (bytes <= 0 || bytes > s->room)
+			continue;
+		s->room -= bytes;
+		vec_push(&s->pieces,
+		         (struct piece){ s, donor_at(s, donor),
+		                         exec_piece_file(store_cached_file(w->stub), name), bytes,
+		                         -1 });
+	}
+}
+
+static void copy_batch(struct search *s)
+{
+	json_t *prefixes = json_array();
+	_cleanup_json_ json_t *message =
+		json_pack("{s:i, s:o}", "v", RPC_VERSION, "prefixes", prefixes);
+	for (size_t i = 0; i < s->wanted.n; i++) {
+		autofree char *prefix = node_stub_column_prefix(
+			store_cached_file(s->wanted.v[i]->stub), s->wanted.v[i]->column);
+		json_array_append_new(prefixes, json_string(prefix));
+	}
+	s->question = data_json_text(message);
+	thread_each(MIN(json_array_size(s->donors), RPC_DONORS_MAX), COPY_THREADS, ask, s);
+	for (size_t i = 0; i < s->wanted.n; i++)
+		choose_pieces(s, i);
+	thread_each(s->pieces.n, COPY_THREADS, copy, s);
+	for (size_t i = 0; i < RPC_DONORS_MAX; i++)
+		json_decref(TAKE_PTR(s->answers[i]));
+	free(s->question);
+	vec_free(&s->pieces);
+	vec_free(&s->wanted);
+}
+
+void node_donor_copy(struct node_ctx *c, const struct node_wanted *wanted, size_t n)
+{
+	const int64_t left_ms = deadline_left_ms(c->by);
+	struct search s = { c, deadline_in(MIN(left_ms, COPY_MS)),
+		            .donors = json_object_get(c->bucket, "donors") };
+	struct store_cache_stats cache;
+	store_cache_stats(c->node->cache, &cache);
+	s.room = cache.capacity / CAPACITY_SHARE;
+	for (size_t i = 0; json_array_size(s.donors) && i < n && !is_paused(&s);) {
+		for (; i < n && s.wanted.n < NODE_DONOR_PREFIXES_MAX; i++)
+			if (wanted[i].bytes >= LEAST_BYTES &&
+			    !node_stub_is_cold(wanted[i].stub, wanted[i].column))
+				vec_push(&s.wanted, &wanted[i]);
+		if (s.wanted.n)
+			copy_batch(&s);
+	}
 }

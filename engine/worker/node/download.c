@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <sys/mman.h>
 #include <sys/param.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "engine/common/formats/parquet.h"
@@ -14,6 +15,7 @@
 #include "lib/data/json.h"
 
 enum {
+	SMALL_BYTES = 1024 * 1024, /* such an object is fetched whole, in one request */
 	/* The tail that is fetched first. It covers most footers, and what DuckDB reads while it plans. */
 	TAIL_MIN = 64 * 1024,
 	TAIL_MAX = 256 * 1024,
@@ -33,6 +35,7 @@ int node_download_init(struct node_download *d, struct node_ctx *c, const struct
 		                     .s3 = o->lake ? &d->lake_s3 : o->s3,
 		                     .key = data_text(o->object, "key"),
 		                     .known = { .bytes = data_get_int(o->object, "bytes", 0) },
+		                     .local = -1,
 		                     .blocks = EXEC_BLOCKS_INIT };
 	data_get_copy(o->object, "etag", d->known.etag, sizeof(d->known.etag));
 	int rc = o->lake ? node_lake_target(o, &d->lake_s3, err) : 0;
@@ -77,8 +80,21 @@ static int pin(struct node_download *d, bool counts_hit, struct err *err)
 	return rc < 0 ? err_set(err, -EIO, "%s", err->msg) : 0;
 }
 
+static int copy_local(int from, const struct exec_holes *h, int to, struct err *err)
+{
+	for (size_t i = 0; i < h->ranges.n; i++)
+		for (off_t at = h->ranges.v[i].at, end = h->ranges.v[i].end; at < end;)
+			if (lseek(to, at, SEEK_SET) < 0 ||
+			    sendfile(to, from, &at, (size_t)(end - at)) <= 0)
+				return err_set(err, -EIO,
+				               "could not copy a file into the data cache");
+	return 0;
+}
+
 static int get(struct node_download *d, const struct exec_holes *h, int fd, struct err *err)
 {
+	if (d->local >= 0)
+		return copy_local(d->local, h, fd, err);
 	struct s3_wait wait = node_s3_wait(d->ctx);
 	wait.should_stop = is_stopped;
 	wait.arg = d;
@@ -188,20 +204,34 @@ static int wait_for_other(struct node_download *d, struct err *err)
 	return 0;
 }
 
-/* Adjacent column chunks share a block, and must not wait for each other. */
-static struct s3_range claim_of(const struct exec_holes *h)
+/* Claims the holes, and returns their span; it is empty if another download has most of them. Adjacent column chunks share a block,
+ * and must not wait for each other, so the first and the last block may be left to the other. */
+static struct s3_range claim_holes(const struct node_download *d, const struct exec_holes *h)
 {
-	const int64_t at = h->ranges.v[0].at, end = h->ranges.v[h->ranges.n - 1].end,
-		      margin = end - at > 2L * EXEC_BLOCK ? EXEC_BLOCK : 0;
-	return (struct s3_range){ at + margin, end - margin };
+	const struct s3_range all = { h->ranges.v[0].at, h->ranges.v[h->ranges.n - 1].end };
+	const struct s3_range inner = { all.at + EXEC_BLOCK,
+		                        (all.end - 1) / EXEC_BLOCK * EXEC_BLOCK };
+	if (lock_range(d, F_WRLCK, all))
+		return all;
+	if (inner.at >= inner.end || !lock_range(d, F_WRLCK, inner))
+		return (struct s3_range){ 0 };
+	return (struct s3_range){
+		lock_range(d, F_WRLCK, (struct s3_range){ all.at, inner.at }) ? all.at : inner.at,
+		lock_range(d, F_WRLCK, (struct s3_range){ inner.end, all.end }) ? all.end
+										: inner.end
+	};
 }
 
 static void find_holes(const struct node_download *d, const struct exec_holes *ranges,
-                       struct exec_holes *out)
+                       struct s3_range within, struct exec_holes *out)
 {
 	exec_holes_release(out);
-	for (size_t i = 0; i < ranges->ranges.n; i++)
-		exec_blocks_holes(&d->blocks, ranges->ranges.v[i], out);
+	for (size_t i = 0; i < ranges->ranges.n; i++) {
+		const struct s3_range r = { MAX(ranges->ranges.v[i].at, within.at),
+			                    MIN(ranges->ranges.v[i].end, within.end) };
+		if (r.at < r.end)
+			exec_blocks_holes(&d->blocks, r, out);
+	}
 }
 
 /* == the tail ================================================================================================ */
@@ -237,7 +267,7 @@ static int find_layout(struct node_download *d, int64_t *from, struct err *err)
 static int get_tail(struct node_download *d, struct err *err)
 {
 	const int64_t size = d->known.bytes, guess = MAX(size / TAIL_SHARE, TAIL_MIN);
-	const bool whole = d->object->whole || (size <= NODE_SMALL_OBJECT && !d->object->uncached &&
+	const bool whole = d->object->whole || (size <= SMALL_BYTES && !d->object->uncached &&
 	                                        store_cache_make_room(d->cache, size));
 	int64_t from = size;
 	int rc = extend_tail(d, &from, whole ? 0 : size - MIN(guess, TAIL_MAX), err);
@@ -293,25 +323,19 @@ static int fill(struct node_download *d, const struct exec_holes *ranges, bool r
 		             exec_blocks_around(&d->blocks, ranges->ranges.v[i].at,
 		                                ranges->ranges.v[i].end),
 		             err);
-	for (; rc == 0; rc = wait_for_other(d, err)) {
-		find_holes(d, ranges, &holes);
+	const struct s3_range body = { 0, d->layout.table_at ? d->layout.tail_at : d->known.bytes };
+	while (rc == 0) {
+		find_holes(d, ranges, body, &holes);
 		if (!holes.bytes)
-			return 0;
-		if (lock_range(d, F_WRLCK, claim_of(&holes)))
 			break;
+		find_holes(d, ranges, claim_holes(d, &holes), &holes);
+		rc = get_into_cache(d, &holes, required, err);
+		for (size_t i = 0; rc == 0 && i < holes.ranges.n; i++)
+			rc = accept_blocks(d, d->blocks.data, holes.ranges.v[i], err);
+		(void)lock_range(d, F_UNLCK, body);
+		if (rc == 0 && !holes.bytes)
+			rc = wait_for_other(d, err);
 	}
-	if (rc < 0)
-		return rc;
-	find_holes(d, ranges, &holes);
-	rc = get_into_cache(d, &holes, required, err);
-	for (size_t i = 0; rc == 0 && i < holes.ranges.n; i++) {
-		struct s3_range r = holes.ranges.v[i];
-		if (d->layout
-		            .table_at) /* another thread may have found the tail damaged meanwhile */
-			r.end = MIN(r.end, d->layout.tail_at);
-		rc = r.at < r.end ? accept_blocks(d, d->blocks.data, r, err) : 0;
-	}
-	(void)lock_range(d, F_UNLCK, (struct s3_range){ 0, d->known.bytes });
 	return rc;
 }
 
@@ -391,44 +415,18 @@ static bool read_footer(const struct exec_blocks *b, struct buf *out)
 		       NULL) == EXEC_INTACT;
 }
 
-static struct exec_holes ranges_of(const struct exec_blocks *b, const json_t *columns)
+void node_download_missing(const struct exec_blocks *b, const json_t *columns,
+                           struct exec_holes *out)
 {
 	size_t n = json_array_size(columns), n_ranges = 0;
 	_cleanup_buf_ struct buf footer = { 0 };
 	autofree const char **names = xcalloc(n + 1, sizeof(*names));
 	autofree struct parquet_range *ranges = NULL;
-	struct exec_holes all = { 0 };
 	for (size_t i = 0; i < n; i++)
-		names[i] = data_get_str(json_array_get(columns, i), "name");
-	if (n && (!read_footer(b, &footer) || parquet_ranges(buf_str(&footer), b->size, names, n,
-	                                                     &ranges, &n_ranges, NULL) != 0)) {
-		vec_push(&all.ranges, (struct s3_range){ 0, b->size });
-		all.bytes = b->size;
-	}
-	for (size_t i = 0; i < n_ranges; i++) {
-		vec_push(&all.ranges, (struct s3_range){ ranges[i].at, ranges[i].end });
-		all.bytes += ranges[i].end - ranges[i].at;
-	}
-	return all;
-}
-
-int64_t node_download_missing(const struct exec_blocks *b, const json_t *columns,
-                              struct exec_holes *out)
-{
-	_cleanup_(exec_holes_release) struct exec_holes all = ranges_of(b, columns);
-	for (size_t i = 0; i < all.ranges.n; i++)
-		exec_blocks_holes(b, all.ranges.v[i], out);
-	return all.bytes;
-}
-
-bool node_download_has(const char *path, int64_t size, const json_t *columns)
-{
-	_cleanup_(exec_blocks_close) struct exec_blocks b = EXEC_BLOCKS_INIT;
-	if (exec_blocks_open(path, size, false, &b, NULL) < 0)
-		return false;
-	_cleanup_(exec_holes_release) struct exec_holes all = ranges_of(&b, columns);
-	for (size_t i = 0; i < all.ranges.n; i++)
-		if (exec_blocks_read(&b, all.ranges.v[i], NULL) != EXEC_INTACT)
-			return false;
-	return true;
+		names[i] = data_text(json_array_get(columns, i), "name");
+	if (!n || !read_footer(b, &footer) ||
+	    parquet_ranges(buf_str(&footer), b->size, names, n, &ranges, &n_ranges, NULL) != 0)
+		return;
+	for (size_t i = 0; i < n_ranges; i++)
+		exec_blocks_holes(b, (struct s3_range){ ranges[i].at, ranges[i].end }, out);
 }

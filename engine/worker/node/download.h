@@ -11,8 +11,6 @@
 /* An object of a shared-data table with such a key must have checksums, so damage cannot hide by removing them. */
 #define NODE_CHECKED_SUFFIX "-crc.parquet"
 
-enum { NODE_SMALL_OBJECT = 1024 * 1024 }; /* it is fetched whole, in one request */
-
 struct node_download {
 	struct node_ctx *ctx;
 	struct store_cache *cache;
@@ -22,6 +20,7 @@ struct node_download {
 	char *name; /* in the cache */
 	struct s3_object known;
 	const atomic_bool *abandoned; /* may be set by the caller */
+	int local; /* likewise: a file to read in place of the object; -1: none */
 	/* From the first download on. */
 	struct store_cached *cached;
 	struct exec_blocks blocks;
@@ -45,10 +44,8 @@ int node_download_read(struct node_download *d, struct s3_range range, char *to,
 /* As parquet_footer_read(); its -EBADMSG lacks the object's name. */
 int node_download_footer(struct node_download *d, struct buf *out, struct err *err);
 
-/* Appends the holes in these columns, [{name}…], and returns the columns' size. Without a usable footer the whole file counts. */
-int64_t node_download_missing(const struct exec_blocks *b, const json_t *columns,
-                              struct exec_holes *out);
-/* Whether the cached object at path has these columns complete and intact. */
-bool node_download_has(const char *path, int64_t size, const json_t *columns);
+/* Appends the holes in these columns, [{name}…]. Without a usable footer it appends none. */
+void node_download_missing(const struct exec_blocks *b, const json_t *columns,
+                           struct exec_holes *out);
 
 #endif

@@ -12,7 +12,7 @@
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
-enum { BUCKET_THREADS = 32, COLD_BYTES = 4 << 20 };
+enum { BUCKET_THREADS = 32 };
 
 enum file_kind {
 	FILE_ROWSET,
@@ -28,18 +28,14 @@ struct file {
 	int64_t partition;
 	bool deletes;
 	bool vector;                     /* a delete vector of the last data file before it */
-	bool disjoint;                   /* it shares no key with the other files of its input */
 	int64_t deleted, write, row_ids; /* rpc.h's deleted, write and number */
 	const struct s3_target *s3;      /* of an object */
 	struct store_rowset rowset;
 	struct store_entry *replica; /* pinned unless NULL */
 	const json_t *peers;         /* that have the rowset; may be NULL */
 	const json_t *columns;       /* of an object, that are read */
-	bool native;                 /* not the object, but its columns, decoded */
 	struct store_cached *cached; /* pinned unless NULL */
-	struct store_cached *keys;   /* likewise; see node_object_file */
-	json_t *stored;              /* see node_object_file */
-	bool keys_first;
+	json_t *stored;              /* see exec_file */
 	char *path;
 	struct node_part part;
 	size_t number;
@@ -88,58 +84,21 @@ static int fetch_rowset(struct node_ctx *c, struct file *f)
 }
 
 /* == an object =============================================================================================== */
-static struct node_object object_of(const struct file *f)
-{
-	const json_t *merge = f->disjoint ? NULL : json_object_get(f->input, "merge");
-	if (f->vector)
-		return (struct node_object){ .s3 = f->s3, .object = f->from, .whole = true };
-	return (struct node_object){ .s3 = f->s3,
-		                     .numbered = !merge && (f->deleted || f->row_ids),
-		                     .object = f->from,
-		                     .columns = f->columns,
-		                     .uncached = data_get_bool(f->input, "uncached", false),
-		                     .keyed = merge && !json_object_get(merge, "how"),
-		                     .keys = f->keys_first ? json_object_get(merge, "keys")
-		                                           : NULL };
-}
-
-/* Cached segments need no thread.
- * A key table's scan waits for a few missing ones, since it is fastest with all. If many are missing, it waits only for their keys. */
-static void pin_segments(struct node_ctx *c, struct file *files, const struct input *in)
-{
-	int64_t all = 0, missing = 0;
-	if (!data_is(in->json, "kind", "objects") || data_get_bool(in->json, "merge.keep", false))
-		return;
-	for (size_t i = in->first; i < in->end; i++) {
-		struct file *f = &files[i];
-		const struct node_object o = object_of(f);
-		if (f->vector)
-			continue;
-		if (o.uncached)
-			return;
-		int64_t bytes = data_get_int(f->from, "bytes", 0);
-		f->cached = node_object_segment(c, &o);
-		f->native = f->cached != NULL;
-		f->path = f->cached ? xstrdup(store_cached_path(f->cached)) : NULL;
-		missing += f->cached || !o.keyed ? 0 : bytes;
-		all += bytes;
-	}
-	for (size_t i = in->first; i < in->end && missing > COLD_BYTES && missing > all / 4; i++)
-		files[i].keys_first = !files[i].form && !files[i].deletes;
-}
-
 static int fetch_object(struct node_ctx *c, struct file *f)
 {
+	const struct node_object o = { .s3 = f->s3,
+		                       .object = f->from,
+		                       .columns = f->columns,
+		                       .whole = f->vector,
+		                       .uncached = data_get_bool(f->input, "uncached", false) };
+	const bool numbered = f->deleted || f->row_ids;
+	_cleanup_json_ json_t *fields = NULL;
 	struct err err = ERR_INIT;
-	const struct node_object o = object_of(f);
-	struct node_object_file file;
-	if (node_object_fetch(c, &o, &file, &err) < 0)
+	if ((numbered && node_object_fields(c, &o, &fields, &err) < 0) ||
+	    node_object_fetch(c, &o, &f->cached, &err) < 0)
 		return node_ctx_fail_err(c, &err);
-	f->path = file.path;
-	f->cached = file.cached;
-	f->native = file.native;
-	f->keys = file.keys;
-	f->stored = file.stored;
+	f->path = xstrdup(store_cached_path(f->cached));
+	f->stored = node_object_stored(fields);
 	return 0;
 }
 
@@ -297,7 +256,6 @@ static void list_objects(struct node_inputs *all, struct input *in)
 		                  data_get_int(item, "schema", 0));
 		f->partition = data_get_int(item, "partition", 0);
 		f->deletes = data_get_bool(item, "deletes", false);
-		f->disjoint = in->disjoint;
 		f->deleted = data_get_int(item, "deleted", 0);
 		f->write = data_get_int(item, "write", 0);
 		f->row_ids = data_get_int(item, "number", 0);
@@ -351,7 +309,7 @@ static json_t *describe_stored(const struct file *f, const struct file *end, boo
 	struct exec_file d = EXEC_FILE_INIT;
 	d.path = f->path;
 	/* The executor knows a replica's format by its file name, but not that of a copy. */
-	d.is_segment = f->native || (f->cached && rpc_is_segment(f->rowset.id));
+	d.is_segment = f->cached && rpc_is_segment(f->rowset.id);
 	d.rows = json_integer_value(json_object_get(f->from, "rows"));
 	d.stored = f->stored;
 	d.form = f->form;
@@ -413,6 +371,22 @@ static json_t *exec_inputs(const struct node_inputs *all)
 	return list;
 }
 
+static bool is_remote_lake(struct node_ctx *c, const struct file *f)
+{
+	struct node_object o = { .lake = f->input,
+		                 .object = f->from,
+		                 .owner = data_text(f->input, "lake.owner") };
+	if (data_get(f->input, "lake.jdbc") || data_get(f->from, "lake.format") ||
+	    !node_object_is_known(c, &o))
+		return true;
+	DATA_EACH(delete_file, data_get(f->from, "lake.gone")) {
+		o.object = delete_file;
+		if (!node_object_is_known(c, &o))
+			return true;
+	}
+	return false;
+}
+
 static bool is_remote(struct node_ctx *c, const struct file *f)
 {
 	if (f->kind == FILE_PART)
@@ -425,12 +399,7 @@ static bool is_remote(struct node_ctx *c, const struct file *f)
 		return !node_object_is_known(
 			c, &(struct node_object){ .s3 = f->s3, .object = f->from });
 	if (f->kind == FILE_LAKE)
-		return data_get(f->input, "lake.jdbc") || data_get(f->from, "lake.gone.0") ||
-		       !node_object_is_known(
-			       c,
-			       &(struct node_object){ .lake = f->input,
-		                                      .object = f->from,
-		                                      .owner = data_text(f->input, "lake.owner") });
+		return is_remote_lake(c, f);
 	autofree char *name = node_foreign_name(&f->rowset);
 	struct store_cached *copy =
 		store_cache_find(c->node->cache, STORE_CACHE_ROWSET, name, f->rowset.bytes);
@@ -473,8 +442,6 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 			all->files.v[k].s3 = &all->inputs.v[i].s3;
 	for (i = 0; i < all->files.n; i++)
 		pin_replica(c->node->store, &all->files.v[i]);
-	for (i = 0; i < all->inputs.n; i++)
-		pin_segments(c, all->files.v, &all->inputs.v[i]);
 	thread_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
 	if (node_ctx_failed(c))
 		return -1;
@@ -495,10 +462,10 @@ static bool failed_strangely(struct node_ctx *c)
 	return strange;
 }
 
-/* What was made here is made anew, whether it is to blame or not. */
+/* A delete vector in object storage may have been damaged in transit. */
 static bool damaged(struct store *store, const struct file *f)
 {
-	if (f->native || f->keys || (f->vector && f->kind == FILE_OBJECT))
+	if (f->vector && f->kind == FILE_OBJECT)
 		return true;
 	return f->kind == FILE_ROWSET && f->path &&
 	       !(f->cached ? store_file_is(f->path, &f->rowset) : store_verify(store, &f->rowset));
@@ -514,11 +481,11 @@ static void find_damage(struct node_ctx *c, struct node_inputs *all)
 		if (f->kind == FILE_ROWSET)
 			log_error("file=%s rowset=%s tablet=%" PRId64 " is damaged", f->path,
 			          f->rowset.id, f->rowset.tablet);
-		if (f->keys || f->cached)
-			store_cache_condemn(c->node->cache, f->keys ? f->keys : f->cached);
+		if (f->cached)
+			store_cache_condemn(c->node->cache, f->cached);
 		(void)pthread_mutex_lock(c->fail_lock);
 		c->fail->retryable = true;
-		if (f->kind == FILE_ROWSET && !f->native)
+		if (f->kind == FILE_ROWSET)
 			(void)snprintf(c->fail->message, sizeof(c->fail->message),
 			               "rowset %s of tablet %" PRId64
 			               " is damaged on this node's disk",
@@ -539,8 +506,6 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 			store_unpin(c->node->store, f->replica);
 		if (f->cached)
 			store_cache_release(c->node->cache, f->cached);
-		if (f->keys)
-			store_cache_release(c->node->cache, f->keys);
 		if (f->lake.item)
 			node_lake_release(c, f->input, &f->lake);
 		exec_inbox_free(&f->part.inbox);

@@ -152,14 +152,13 @@ static void sample(void *arg, size_t i)
 		                       .object = sampled(f, i),
 		                       .owner = data_get_str(f->request, "owner"),
 		                       .whole = data_is(f->request, "format", "orc") };
-	struct node_object_file file = { 0 };
+	struct store_cached *file = NULL;
 	int rc = data_is(f->request, "format", "csv") ? sample_csv(f, o.object, s)
 	         : o.whole ? node_object_fetch(f->ctx, &o, &file, &s->err)
 	                   : sample_parquet(f->ctx, &o, s);
-	if (file.cached) {
-		rc = sample_orc(f->ctx, file.path, s);
-		store_cache_release(f->ctx->node->cache, file.cached);
-		free(file.path);
+	if (file) {
+		rc = sample_orc(f->ctx, store_cached_path(file), s);
+		store_cache_release(f->ctx->node->cache, file);
 	}
 	s->err.code = rc;
 }

@@ -30,7 +30,7 @@ static json_t *hold(struct get *g, json_t *value)
 static int pin(struct get *g, struct node_object o, struct exec_file *about)
 {
 	_cleanup_s3_target_ struct s3_target s3 = { 0 };
-	struct node_object_file file = { 0 };
+	struct store_cached *file = NULL;
 	o.lake = g->input;
 	o.owner = data_text(g->input, "lake.owner");
 	int rc = node_lake_target(&o, &s3, &g->err);
@@ -38,10 +38,8 @@ static int pin(struct get *g, struct node_object o, struct exec_file *about)
 		rc = node_object_fetch(g->ctx, &o, &file, &g->err);
 	if (rc < 0)
 		return rc;
-	autofree char *path = file.path;
-	if (file.cached)
-		vec_push(&g->file->pinned, file.cached);
-	about->path = json_string_value(hold(g, json_string_nocheck(path)));
+	vec_push(&g->file->pinned, file);
+	about->path = store_cached_path(file);
 	about->shown = json_string_value(
 		hold(g, json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
 	return 0;
@@ -73,10 +71,7 @@ static int pin_parquet(struct get *g, const json_t *object, struct exec_file *ab
 	add_read(all, data_get(g->input, "lake.fields"), about->fields);
 	DATA_EACH(delete_file, about->delete_files)
 		add_read(all, field_kids(delete_file), about->fields);
-	if (field_by_name(all, "file_index") || field_by_name(all, "file_row_number"))
-		about->stored = hold(g, json_array());
-	DATA_EACH(field, about->stored ? all : NULL)
-		json_array_append_new(about->stored, json_string(data_text(field, "name")));
+	about->stored = hold(g, node_object_stored(all));
 	return pin(g, (struct node_object){ .object = object, .columns = about->fields }, about);
 }
 

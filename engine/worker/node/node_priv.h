@@ -35,7 +35,7 @@ struct node_counters {
 	atomic_uint_fast64_t scan_rows, scan_bytes, written_rows, written_bytes;
 	atomic_uint_fast64_t replicas_received, replicas_sent;
 	atomic_uint_fast64_t foreign_asked, foreign_bytes;
-	atomic_uint_fast64_t columns_made, columns_read; /* native files of objects */
+	atomic_uint_fast64_t columns_read; /* objects that had cached columns */
 	atomic_uint_fast64_t warmed_pages;
 	atomic_uint_fast64_t object_bytes, cache_damaged; /* downloaded; reads that met damage */
 	struct s3_usage bucket;                           /* of tasks that have ended */
@@ -43,7 +43,6 @@ struct node_counters {
 
 struct map;
 struct node_tasks;
-struct node_transcoder;
 struct node_warmer;
 struct node_txns;
 struct node_merged;
@@ -63,7 +62,6 @@ struct node {
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
 	struct node_pool *clone_pool; /* clones take minutes, and loads wait for copy_pool */
 	struct node_tasks *tasks;
-	struct node_transcoder *transcoder;
 	struct node_warmer *warmer;
 	struct node_txns *txns;
 	struct node_scan_server *scan_server;
@@ -82,11 +80,7 @@ struct node {
 	atomic_int loads; /* from their first byte to their answer */
 	struct node_counters count;
 	struct s3_link link;
-	struct node_donors {
-		/* Monotonic. Asking pauses while the other nodes are cold too, or unreachable. */
-		_Atomic int64_t resume_ms;
-		atomic_uint misses, last;
-	} donors;
+	_Atomic int64_t donors_resume_ms; /* monotonic; asking pauses after a failure */
 
 	pthread_mutex_t lock;        /* for what follows */
 	pthread_cond_t wake;         /* of the keeper */
@@ -187,7 +181,7 @@ bool node_ask_should_stop(void *ask);
 struct node_inputs; /* what has to be given back: pins and cached objects */
 int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_inputs,
                struct node_inputs **ret);
-void node_inputs_free(struct node_ctx *c, struct node_inputs *i);
+void node_inputs_free(struct node_ctx *c, struct node_inputs *all);
 
 /* == foreign.c: rowsets of other nodes ====================================================================== */
 /* A copy in the cache, of one of these peers ("host:port"). */
@@ -202,27 +196,17 @@ struct node_object {
 	const json_t *lake;             /* in place of s3: the input of an external table */
 	const json_t *object, *columns; /* [{name, type}…] that are read; may be NULL */
 	const char *owner;              /* nobody else gets this copy; may be NULL */
-	bool whole, packed /* never decoded */;
-	bool keyed;         /* of a table with delete vectors: it is decoded at once */
-	const json_t *keys; /* [name…]: if possible, only these are decoded at once; may be NULL */
-	bool uncached;      /* only its footer is added to the cache */
-	bool numbered;      /* the scan needs the position of each row */
+	bool whole;                     /* its reader needs an ordinary file */
+	bool uncached;                  /* only its footer is added to the cache */
 };
-/* A stub (stream.h), a whole file, or a segment (native). */
-struct node_object_file {
-	char *path;                  /* malloc'd */
-	struct store_cached *cached; /* pinned */
-	bool native;
-	struct store_cached *keys; /* pinned: a segment with the keys of a Parquet file, or NULL */
-	json_t *stored;            /* owned: exec/request.h's, or NULL */
-};
-/* Moves a segment with the rows of a new object into the cache, if that has room. */
-void node_object_add_segment(struct node_ctx *c, const struct s3_target *s3, const char *key,
-                             const struct s3_object *known, const char *path);
-/* The cached segment with the columns, pinned, or NULL. It does no I/O on object storage. */
-struct store_cached *node_object_segment(struct node_ctx *c, const struct node_object *o);
-int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct node_object_file *ret,
+/* *ret is pinned. It is a stub (stream.h), or the whole file if that is wanted or the task has no stream. */
+int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,
                       struct err *err);
+/* Copies the file of an object that was just uploaded into the cache, if that has room. */
+void node_object_adopt(struct node_ctx *c, const struct s3_target *s3, const char *key,
+                       const struct s3_object *known, const char *path);
+/* exec_file.stored for a file with these fields: a new list, or NULL. */
+json_t *node_object_stored(const json_t *fields);
 /* Whether node_object_fetch() most likely returns without a download. */
 bool node_object_is_known(struct node_ctx *c, const struct node_object *o);
 /* The columns of a Parquet object, as field.h has them. Other tasks share *ret, so it must not be changed.

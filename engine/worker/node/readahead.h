@@ -21,6 +21,8 @@ struct readahead_chunk {
 	struct s3_range range;
 	uint32_t object;
 	bool guess, started, read;
+	bool split;      /* from a longer range */
+	bool absorbed;   /* by an adjacent chunk */
 	size_t previous; /* of the same object, counted from 1 */
 };
 
@@ -36,8 +38,8 @@ struct readahead {
 };
 
 void node_readahead_add(struct readahead *r, uint32_t object, struct s3_range range, bool guess);
-/* Returns whether the range touches the list. */
-bool node_readahead_read(struct readahead *r, uint32_t object, struct s3_range read);
+/* Records a read. Returns the range to download if it is missing, which contains it. */
+struct s3_range node_readahead_read(struct readahead *r, uint32_t object, struct s3_range read);
 /* Starts the downloads that are due. */
 void node_readahead_advance(struct readahead *r);
 void node_readahead_release(struct readahead *r);

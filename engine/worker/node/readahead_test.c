@@ -35,7 +35,7 @@ static void announced_ranges_stay_a_window_ahead_across_objects(void **state)
 	assert_int_equal(s.bytes, READAHEAD_FIRST);
 	for (uint32_t i = 0; i < OBJECTS; i++) {
 		assert_in_range(s.last_object, i, i + 30);
-		assert_true(node_readahead_read(&r, i, (struct s3_range){ 0, MIB }));
+		assert_int_equal(node_readahead_read(&r, i, (struct s3_range){ 9, MIB }).at, 0);
 		node_readahead_advance(&r);
 	}
 	assert_int_equal(s.requests, OBJECTS);
@@ -50,8 +50,8 @@ static void unread_guesses_stay_below_half_of_the_reads(void **state)
 	(void)state;
 	node_readahead_add(&r, 0, (struct s3_range){ 0, 2000L * MIB }, true);
 	for (int64_t i = 0; i < 20; i++) {
-		assert_true(node_readahead_read(
-			&r, 0, (struct s3_range){ 100 * i * MIB, (100 * i + 1) * MIB }));
+		(void)node_readahead_read(&r, 0,
+		                          (struct s3_range){ 100 * i * MIB, (100 * i + 1) * MIB });
 		node_readahead_advance(&r);
 	}
 	assert_int_equal(s.bytes, 10 * MIB);

@@ -43,8 +43,7 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 		                            "rows_per_object", "merge",      "route",
 		                            "compression",     "index",      "lake",
 		                            "unload",          "compaction", "import",
-		                            "buckets",         "split_rows", "marks",
-		                            "segments" };
+		                            "buckets",         "split_rows", "marks" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)
@@ -141,8 +140,7 @@ static int finish_objects(struct node_ctx *c, const json_t *output, const json_t
 {
 	const json_t *objects = json_object_get(reply, "objects");
 	DATA_EACH(made, objects)
-		if (!made_path(c, made, "path") ||
-		    (json_object_get(made, "segment") && !made_path(c, made, "segment")))
+		if (!made_path(c, made, "path"))
 			return -1;
 	struct node_uploads *own = c->uploads ? NULL : node_uploads_new(c, output);
 	int rc = node_uploads_finish(own ? own : c->uploads, objects, list);

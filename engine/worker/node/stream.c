@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "engine/common/exec/stream.h"
+#include "engine/worker/node/bypass.h"
 #include "engine/worker/node/donor.h"
 #include "engine/worker/node/download.h"
 #include "engine/worker/node/readahead.h"
@@ -23,6 +24,7 @@ enum {
 	PREFETCH_BYTES = 64 * 1024 * 1024,
 	WINDOWS_PER_CACHE = 32, /* so that what is read ahead is not evicted before its use */
 	AHEAD_THREADS = 32,
+	TINY_BYTES = 16 * 1024, /* such an object is not worth a file for each column */
 	FAILURE_MS =
 		1000, /* for so long, a download that has exhausted its retries is not repeated */
 	END_OF_CALLS = UINT16_MAX,
@@ -41,19 +43,22 @@ struct node_stream {
 	enum node_stream_use use;
 	int64_t began_ms;
 	pthread_mutex_t lock; /* until the start, after which the listener owns what follows */
-	int64_t prefetched;
 	VEC(struct file *) files;
 	struct map *by_stub;
 	char *call_path;
 	int calls, lanes[EXEC_LANES];
 	struct node_pool *listener, *servers, *ahead_readers;
 	struct readahead readahead;
+	struct s3_range around; /* of the latest read */
+	struct node_bypass *bypass;
+	_Atomic int64_t prefetched;
 	atomic_bool ended;
 };
 
 struct job {
 	struct node_stream *stream;
 	struct exec_call call;
+	struct s3_range around;
 };
 
 struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use)
@@ -90,15 +95,6 @@ static bool open_calls(struct node_stream *s)
 bool node_stream_reads(struct node_stream *s)
 {
 	return s && store_cache_sparse(s->ctx->node->cache) && open_calls(s);
-}
-
-bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes)
-{
-	pthread_mutex_lock(&s->lock);
-	bool may = s->prefetched + bytes <= PREFETCH_BYTES;
-	s->prefetched += may ? bytes : 0;
-	pthread_mutex_unlock(&s->lock);
-	return may;
 }
 
 static struct file *file_new(const struct node_object *o, struct store_cached *stub)
@@ -152,9 +148,10 @@ static void send_bytes(const struct job *j, const char *bytes, int64_t len)
 	}
 }
 
-static enum exec_reply read_object(struct node_stream *s, const struct file *f,
-                                   struct s3_range range, char *to)
+static enum exec_reply read_object(const struct job *j, struct s3_range range, char *to)
 {
+	struct node_stream *s = j->stream;
+	const struct file *f = s->files.v[j->call.object];
 	_cleanup_(node_download_release) struct node_download d;
 	struct err err = ERR_INIT;
 	const int64_t recently = clock_mono_ms() - FAILURE_MS;
@@ -162,7 +159,11 @@ static enum exec_reply read_object(struct node_stream *s, const struct file *f,
 	d.abandoned = &s->ended;
 	if (node_stub_failed_since(f->stub, MAX(s->began_ms + 1, recently), &err))
 		return EXEC_REPLY_FAILED;
-	if (rc == 0 && node_download_read(&d, range, to, &err) == 0)
+	if (rc == 0)
+		rc = j->around.end - j->around.at > range.end - range.at
+		             ? node_bypass_read(s->bypass, &d, j->around, range, to, &err)
+		             : node_download_read(&d, range, to, &err);
+	if (rc == 0)
 		return EXEC_REPLY_DONE;
 	if (s->ended)
 		return EXEC_REPLY_ENDED;
@@ -179,7 +180,7 @@ static void serve_read(void *arg)
 	autofree struct job *j = arg;
 	const struct s3_range range = { j->call.at, j->call.end };
 	autofree char *reply = xmalloc((size_t)(1 + range.end - range.at));
-	*reply = (char)read_object(j->stream, j->stream->files.v[j->call.object], range, reply + 1);
+	*reply = (char)read_object(j, range, reply + 1);
 	send_bytes(j, reply, *reply == EXEC_REPLY_DONE ? 1 + range.end - range.at : 1);
 }
 
@@ -211,7 +212,7 @@ static void start_job(struct node_stream *s, struct node_pool *pool, void (*run)
                       const struct exec_call *call)
 {
 	struct job *j = xmalloc(sizeof(*j));
-	*j = (struct job){ s, *call };
+	*j = (struct job){ s, *call, s->around };
 	node_pool_run(pool, run, j);
 }
 
@@ -231,6 +232,8 @@ static void start_ahead(void *arg, uint32_t object, struct s3_range range)
 	struct node_stream *s = arg;
 	_cleanup_(exec_blocks_close) struct exec_blocks blocks = EXEC_BLOCKS_INIT;
 	_cleanup_(exec_holes_release) struct exec_holes holes = { 0 };
+	if (s->files.v[object]->object.uncached)
+		return;
 	if (open_blocks(s->files.v[object], &blocks))
 		exec_blocks_holes(&blocks, range, &holes);
 	if (holes.bytes || blocks.data < 0)
@@ -243,7 +246,7 @@ static void find_missing(const struct file *f, struct exec_holes *out)
 {
 	_cleanup_(exec_blocks_close) struct exec_blocks blocks = EXEC_BLOCKS_INIT;
 	if (!f->object.uncached && open_blocks(f, &blocks))
-		(void)node_download_missing(&blocks, f->lacking, out);
+		node_download_missing(&blocks, f->lacking, out);
 }
 
 static void count_use(const struct node_stream *s, const char *file)
@@ -270,9 +273,9 @@ static void note_read(struct node_stream *s, struct file *f, const struct exec_c
 	}
 	for (size_t i = 0; i < holes.ranges.n; i++)
 		node_readahead_add(&s->readahead, call->object, holes.ranges.v[i], true);
-	if (node_readahead_read(&s->readahead, call->object,
-	                        (struct s3_range){ call->at, call->end }))
-		node_readahead_advance(&s->readahead);
+	s->around = node_readahead_read(&s->readahead, call->object,
+	                                (struct s3_range){ call->at, call->end });
+	node_readahead_advance(&s->readahead);
 }
 
 static void change_piece(const struct node_stream *s, const struct file *f,
@@ -323,7 +326,7 @@ static bool handle(struct node_stream *s, const struct exec_call *call)
 		return call->op == EXEC_HAS_READ || serve(s, serve_read, call);
 	case EXEC_WILL_READ:
 		f->announced = true;
-		if (inside && !f->object.uncached)
+		if (inside)
 			node_readahead_add(&s->readahead, call->object,
 			                   (struct s3_range){ call->at, call->end }, false);
 		return true;
@@ -387,7 +390,8 @@ static void prefetch_file(void *arg, size_t i)
 		                         s->ctx->id.query))
 			json_array_remove(f->lacking, k);
 	find_missing(f, &holes);
-	if (rc == 0 && holes.bytes && node_stream_may_prefetch(s, holes.bytes))
+	if (rc == 0 && holes.bytes &&
+	    atomic_fetch_add(&s->prefetched, holes.bytes) + holes.bytes <= PREFETCH_BYTES)
 		(void)node_download_ahead(&d, &holes, &err);
 }
 
@@ -411,7 +415,8 @@ static void list_stubs(struct node_stream *s, int64_t capacity, json_t *stream)
 	size_t n = 0;
 	for (size_t i = 0; i < s->files.n; i++) {
 		struct file *f = s->files.v[i];
-		if (f->object.uncached || s->use == NODE_STREAM_ONCE || size_of(f) > capacity)
+		if (f->object.uncached || s->use == NODE_STREAM_ONCE || size_of(f) > capacity ||
+		    size_of(f) < TINY_BYTES)
 			continue;
 		s->files.v[i] = s->files.v[n];
 		s->files.v[n++] = f;
@@ -440,6 +445,7 @@ json_t *node_stream_start(struct node_stream *s)
 		(struct readahead){ .window = serial ? 0 : cache.capacity / WINDOWS_PER_CACHE,
 		                    .start = start_ahead,
 		                    .arg = s };
+	s->bypass = node_bypass_new();
 	s->ahead_readers = node_pool_new(AHEAD_THREADS);
 	s->servers = node_pool_new(serial ? 1 : EXEC_LANES);
 	s->listener = node_pool_new(1);
@@ -519,6 +525,7 @@ void node_stream_free(struct node_stream *s)
 	for (size_t i = 0; i < EXEC_LANES; i++)
 		fd_closep(&s->lanes[i]);
 	node_readahead_release(&s->readahead);
+	node_bypass_free(s->bypass);
 	vec_free(&s->files);
 	map_free(s->by_stub);
 	fd_closep(&s->calls);

@@ -13,8 +13,6 @@ enum node_stream_use { NODE_STREAM_QUERY, NODE_STREAM_ONCE /* it caches no colum
 struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use);
 /* Whether the file systems allow stubs. */
 bool node_stream_reads(struct node_stream *s);
-/* Whether the task may download so many bytes more that its scans may not need. */
-bool node_stream_may_prefetch(struct node_stream *s, int64_t bytes);
 /* o is copied, and the stub gets another pin. */
 void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub);
 /* In place of the start, for a task that only fills the cache. Failures are left to the task that reads. */

@@ -9,7 +9,6 @@
 enum { SCHEMAS = 32, USE_MS = 10000 };
 
 struct memo {
-	atomic_bool used;
 	/* A column has two bits of each mask. Two uses protect its pieces, so further ones are skipped for USE_MS. */
 	_Atomic uint64_t cold, used_once, used_twice;
 	_Atomic int64_t period;
@@ -35,11 +34,6 @@ static void memo_free(void *arg)
 static struct memo *memo_of(struct store_cached *stub)
 {
 	return store_cached_memo(stub, sizeof(struct memo), memo_free);
-}
-
-bool node_stub_is_first_use(struct store_cached *stub)
-{
-	return !atomic_exchange(&memo_of(stub)->used, true);
 }
 
 json_t *node_stub_fields(struct store_cached *stub)

@@ -8,8 +8,6 @@
 
 #include "engine/worker/store/cache.h"
 
-/* True once in the life of the stub and of this process. */
-bool node_stub_is_first_use(struct store_cached *stub);
 /* The footer's columns: a new reference, or NULL. */
 json_t *node_stub_fields(struct store_cached *stub);
 void node_stub_set_fields(struct store_cached *stub, json_t *fields);

@@ -47,6 +47,13 @@ struct node_uploads *node_uploads_new(struct node_ctx *c, const json_t *output)
 	return u;
 }
 
+/* Only a task writes where its bucket is read, and BEs read no objects. */
+static bool is_read_soon(const struct node_uploads *u)
+{
+	return data_get_bool(u->output, "segments", false) && u->ctx->uploads == u &&
+	       u->ctx->node->config.role == NODE_CN;
+}
+
 static int put(struct upload *f, struct err *err)
 {
 	struct node_ctx *c = f->all->ctx;
@@ -61,6 +68,8 @@ static int put(struct upload *f, struct err *err)
 	                : -EIO;
 	node_s3_give(c->node, client);
 	f->stored = rc == 0;
+	if (f->stored && f->checked && is_read_soon(f->all))
+		node_object_adopt(c, s3, f->key, &f->object, f->path);
 	return rc == S3_EXISTS ? err_set(err, -EIO, "s3://%s/%s: is there already with other bytes",
 	                                 s3->bucket, f->key)
 	                       : rc;
@@ -155,10 +164,6 @@ int node_uploads_finish(struct node_uploads *u, const json_t *objects, json_t *l
 		const json_t *made = json_array_get(objects, i);
 		struct upload *f = files[i];
 		f->listed = true;
-		if (data_get_str(made, "segment") &&
-		    c->node->config.role == NODE_CN) /* BEs read no objects */
-			node_object_add_segment(c, &u->s3, f->key, &f->object,
-			                        data_text(made, "segment"));
 		json_array_append_new(
 			list, json_pack("{s:O*, s:O*, s:s, s:s, s:I, s:I, s:O*, s:O*}", "bounds",
 		                        json_object_get(made, "bounds"), "bucket",

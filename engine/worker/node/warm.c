@@ -1,10 +1,11 @@
 /* The state is {place: {columns:{name:day}, keys:{name:day}, table?, day, files:{path:true}?}}, and is saved as it is.
- * A place is the directory of a tablet, whose files are listed, or the prefix of a table's objects, which has `files`. */
+ * A place is the directory of a tablet, whose files are listed, or a table in object storage, whose `files` are stubs. */
 #include "engine/worker/node/warm.h"
 
 #include <dirent.h>
 #include <sys/stat.h>
 
+#include "engine/common/exec/stream.h"
 #include "engine/common/segment/segment.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -112,15 +113,18 @@ static void add_columns(struct node_warmer *w, json_t *place, const json_t *inpu
 static void add_input(struct node_warmer *w, const json_t *input, const json_t *files,
                       const json_t *scan)
 {
-	const json_t *object = data_get(input, "objects.0.key");
-	json_t *last = object ? place_of(w, data_str(object), true) : NULL;
+	autofree char *lake = data_is(input, "kind", "lake")
+	                              ? xasprintf("lake %s/", data_text(input, "lake.table"))
+	                              : NULL;
+	const char *object = lake ? lake : data_get_str(input, "objects.0.key");
+	json_t *last = object ? place_of(w, str_of(object), true) : NULL;
 	if (last)
 		add_columns(w, last, input, scan);
 	DATA_EACH(file, files) {
 		const struct str path =
 			data_str(json_is_object(file) ? json_object_get(file, "path") : file);
 		const bool cached = json_is_true(json_object_get(file, "native"));
-		if (object && last && cached)
+		if (object && last && str_ends(path, EXEC_STUB_SUFFIX))
 			add_file(w, last, path.p);
 		json_t *place = object || cached ? NULL : place_of(w, path, true);
 		if (place && place != last)
@@ -141,7 +145,7 @@ void node_warmer_note(struct node_warmer *w, const json_t *inputs, const json_t 
 		const json_t *scan = NULL;
 		DATA_EACH(one, scans)
 			scan = data_is(one, "input", data_text(input, "name")) ? one : scan;
-		if (data_is(input, "kind", "tablets") || data_is(input, "kind", "objects"))
+		if (!data_is(input, "kind", "exchange"))
 			add_input(w, input,
 			          json_object_get(json_array_get(fetched, input_at), "files"),
 			          scan);
@@ -267,8 +271,9 @@ static int64_t warm_place(struct node_warmer *w, const char *name)
 	if (json_array_size(files))
 		(void)node_executors_run(
 			w->node->executors, NULL,
-			json_pack("{s:s, s:{s:s, s:O, s:O, s:O, s:O}}", "op", "run", "output",
-		                  "kind", "warm", "files", files, "columns",
+			json_pack("{s:s, s:o*, s:{s:s, s:O, s:O, s:O, s:O}}", "op", "run", "stream",
+		                  *name == '/' ? NULL : json_pack("{s:O}", "objects", files),
+		                  "output", "kind", "warm", "files", files, "columns",
 		                  data_get(now, "columns"), "keys", data_get(now, "keys"), "table",
 		                  data_get(now, "table")),
 			deadline_in(REQUEST_MS), is_busy, w, &reply, &(struct err)ERR_INIT);

@@ -1,7 +1,7 @@
 /* Remembers the columns that recent queries scanned, also across restarts. While no task runs, the executor reads those columns of
- * the segments that it has not seen yet into its block cache.
+ * the files that it has not seen yet into its block cache.
  *
- * Thread: safe; it has one of its own. Limits: 1,024 tablets or shared-data tables, and columns of the last seven days. */
+ * Thread: safe; it has one of its own. Limits: 1,024 tablets or tables in object storage, and columns of the last seven days. */
 #ifndef ROOST_ENGINE_NODE_WARM_H
 #define ROOST_ENGINE_NODE_WARM_H
 
@@ -15,7 +15,7 @@ void node_warmer_free(struct node_warmer *w);
 /* Of a task that has succeeded: its inputs (rpc.h), the same as the executor got them, and its answer. */
 void node_warmer_note(struct node_warmer *w, const json_t *inputs, const json_t *fetched,
                       const json_t *answer);
-/* The object of that key has a new segment in the data cache. */
+/* The object of that key is new in the data cache; path: its stub. */
 void node_warmer_add(struct node_warmer *w, const char *key, const char *path);
 /* A load has stored the rowset. If its tablet is new, it has the recent columns of the table's other tablets. */
 void node_warmer_add_rowset(struct node_warmer *w, int64_t table,

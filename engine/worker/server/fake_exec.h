@@ -14,7 +14,6 @@
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/inbox.h"
 #include "engine/common/rpc.h"
-#include "engine/common/segment/segment.h"
 #include "lib/base/buf.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
@@ -177,29 +176,10 @@ static json_t *fake_objects(const json_t *output)
 	return json_pack("[{s:s, s:i, s:i}]", "path", path, "rows", 1, "bytes", 12);
 }
 
-static json_t *fake_native(const json_t *output)
-{
-	const json_t *wanted = json_object_get(output, "columns");
-	autofree struct segment_column *columns =
-		xcalloc(json_array_size(wanted), sizeof(*columns));
-	uint64_t bytes;
-	uint32_t crc;
-	DATA_EACH(c, wanted)
-		columns[c_at] = (struct segment_column){ .name = data_text(c, "name"),
-			                                 .type = data_text(c, "type") };
-	_cleanup_(segment_writer_freep) struct segment_writer *w =
-		segment_writer_new(data_text(output, "path"), columns, json_array_size(wanted));
-	if (segment_writer_finish(w, &bytes, &crc, &(struct err)ERR_INIT) < 0)
-		abort();
-	return json_pack("{s:b, s:I}", "ok", 1, "bytes", (json_int_t)bytes);
-}
-
 static json_t *fake_reply(const json_t *request)
 {
 	const json_t *output = json_object_get(request, "output");
 	const char *kind = data_get_str(output, "kind");
-	if (strcmp(kind, "native") == 0)
-		return fake_native(output);
 	json_t *reply = json_pack("{s:b, s:i, s:i, s:[], s:[]}", "ok", 1, "rows", 3, "bytes", 30,
 	                          "partitions", "columns");
 	if (strcmp(kind, "exchange") == 0)

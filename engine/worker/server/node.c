@@ -11,12 +11,11 @@
 #include "engine/worker/load/load.h"
 #include "engine/common/conf/machine.h"
 #include "engine/worker/node/node_priv.h"
-#include "engine/worker/node/transcode.h"
 #include "engine/worker/node/warm.h"
 #include "engine/worker/server/scanner.h"
 #include "engine/worker/load/pull.h"
 #include "engine/worker/server/inspect.h"
-#include "engine/worker/server/segment.h"
+#include "engine/worker/server/pieces.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
@@ -106,7 +105,7 @@ static struct routes *routes_new(struct node *n)
 		            .path = "/rpc/v1/tablets/*",
 		            .body = HTTP_BODY_STREAM,
 		            .stream = &node_rpc_tablet_put },
-		          POST(NODE_SEGMENT_PATH, node_rpc_segment),
+		          POST(NODE_SEGMENT_PATH, node_rpc_pieces),
 		          POST("/rpc/v1/uncache", node_rpc_uncache),
 		          { .method = "POST", .path = "/rpc/v1/drain", .handler = node_rpc_drain },
 		          { .method = "POST", .path = "/rpc/v1/stats", .handler = node_rpc_stats },
@@ -236,7 +235,6 @@ static void *keeper(void *arg)
 		node_kafka_expire(n->kafka);
 		expire_error_logs(n);
 		store_cache_expire(n->cache, SMALL_BYTES, SMALL_IDLE_MS);
-		node_transcoder_expire(n->transcoder, SMALL_BYTES, SMALL_IDLE_MS);
 		if (rounds++ % STATS_SWEEP_ROUNDS == 0) /* a CN gets no list of rowsets to keep */
 			node_stats_sweep(n, NULL);
 		credit = (credit < 0 ? credit : 0) + n->config.scrub_mb * 1000 * KEEPER_MS;
@@ -286,7 +284,6 @@ static struct node *node_new(const struct node_config *config)
 	n->backup_pool = node_pool_new(n->sizes.copy_threads);
 	n->stats_pool = node_pool_new(n->sizes.stats_threads);
 	n->tasks = node_tasks_new(n);
-	n->transcoder = node_transcoder_new(n);
 	n->warmer = node_warmer_new(n);
 	n->txns = node_txns_new(n);
 	n->kafka = node_kafka_new();
@@ -413,7 +410,6 @@ static void stop_threads(struct node *n)
 	node_pool_free(n->pull_pool);
 	node_kafka_free(n->kafka);
 	node_txns_free(n->txns);
-	node_transcoder_free(n->transcoder);
 	node_warmer_free(n->warmer);
 }
 

@@ -143,7 +143,7 @@ static void add_tasks(struct node *n, struct buf *out)
 	prom_single(out, "roost_replicas_received_total", "counter",
 	            "Rowset replicas that peers sent.", (double)atomic_load(&c->replicas_received));
 	prom_single(out, "roost_foreign_rowset_bytes_total", "counter",
-	            "Bytes of rowsets taken from peers that hold their replicas.",
+	            "Bytes of rowsets and cached columns copied from other workers.",
 	            (double)atomic_load(&c->foreign_bytes));
 	prom_single(out, "roost_replicas_sent_total", "counter", "Rowset replicas sent to peers.",
 	            (double)atomic_load(&c->replicas_sent));

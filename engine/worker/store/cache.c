@@ -75,18 +75,6 @@ static struct source source_of(const char *file)
 	return s;
 }
 
-/* The usable entry of that kind for the same object as the file, or NULL. */
-static struct store_cached *sibling(struct store_cache *c, const char *file,
-                                    enum store_cache_kind kind)
-{
-	struct source source = source_of(file);
-	struct store_cached *o = map_get(c->sources, source.hex);
-	while (o && (o->kind != kind || o->condemned || o->loading ||
-	             memcmp(o->name, file, OBJECT_HEX) != 0))
-		o = o->same_source;
-	return o;
-}
-
 static void pin(struct store_cache *c, struct store_cached *o)
 {
 	if (o->pins++)
@@ -144,24 +132,11 @@ static void unpin(struct store_cache *c, struct store_cached *o)
 	}
 }
 
-/* Under the lock: deletes it now, or at its last release. */
-static void discard(struct store_cache *c, struct store_cached *o)
+/* Queries read pieces in place of the object's blocks, so those lose their protection. */
+static void supersede(struct store_cache *c, const char *piece)
 {
-	o->condemned = true;
-	if (!o->pins)
-		object_delete(c, o);
-}
-
-/* Queries read decoded columns in place of the object or its previous segment, so they take over its protection. */
-static void succeed(struct store_cache *c, struct store_cached *segment)
-{
-	struct store_cached *previous = segment->kind == STORE_CACHE_COLUMNS
-	                                        ? sibling(c, segment->name, STORE_CACHE_COLUMNS)
-	                                        : NULL,
-			    *object = sibling(c, segment->name, STORE_CACHE_OBJECT);
-	segment->reused = (previous && previous->reused) || (object && object->reused);
-	if (previous)
-		discard(c, previous);
+	autofree char *name = xasprintf("%.*s" EXEC_DATA_SUFFIX, (int)strcspn(piece, "."), piece);
+	struct store_cached *object = map_get(c->objects, name);
 	if (object && object->reused) {
 		pin(c, object);
 		object->reused = false;
@@ -177,8 +152,8 @@ static struct store_cached *object_add(struct store_cache *c, const char *name, 
 	o->kind = store_cache_file_kind(name);
 	o->path = xasprintf("%s/%s", c->dir, name);
 	o->bytes = bytes;
-	if (o->kind == STORE_CACHE_COLUMNS || o->kind == STORE_CACHE_PIECE)
-		succeed(c, o);
+	if (o->kind == STORE_CACHE_PIECE)
+		supersede(c, name);
 	store_order_add(&c->order, o);
 	c->stats.used += bytes;
 	++*count_of(c, o->kind);
@@ -438,7 +413,8 @@ int store_cache_get(struct store_cache *c, const struct store_cache_ask *ask,
 	(void)pthread_mutex_lock(&c->lock);
 	int rc = get(c, ask, ask->file ? ask->file : name, ret, err);
 	unlock(c);
-	if (rc == 0) { /* its time of use survives a restart; its time of change says who it is */
+	/* its time of use survives a restart; its time of change says who it is */
+	if (rc == 0 && ask->kind != STORE_CACHE_STUB) {
 		const struct timespec times[2] = { { .tv_nsec = UTIME_NOW },
 			                           { .tv_nsec = UTIME_OMIT } };
 		(void)utimensat(AT_FDCWD, (*ret)->path, times, 0);
@@ -459,6 +435,17 @@ struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_ki
 		pin(c, o);
 	unlock(c);
 	return o;
+}
+
+bool store_cache_has_object(struct store_cache *c, const char *name, int64_t bytes)
+{
+	char file[NAME_BYTES];
+	store_cache_file_name(STORE_CACHE_OBJECT, name, bytes, file);
+	(void)pthread_mutex_lock(&c->lock);
+	const struct store_cached *o = map_get(c->objects, file);
+	const bool has = o && o->bytes;
+	unlock(c);
+	return has;
 }
 
 void store_cache_find_all(struct store_cache *c, const char *prefix, store_pins *out)
@@ -493,18 +480,6 @@ void *store_cached_memo(struct store_cached *o, size_t bytes, void (*destroy)(vo
 	return o->memo;
 }
 
-struct store_cached *store_cache_segment(struct store_cache *c, const char *name)
-{
-	char file[NAME_BYTES];
-	store_cache_file_name(STORE_CACHE_COLUMNS, name, 0, file);
-	(void)pthread_mutex_lock(&c->lock);
-	struct store_cached *o = sibling(c, file, STORE_CACHE_COLUMNS);
-	if (o)
-		pin(c, o);
-	unlock(c);
-	return o;
-}
-
 void store_cached_read_by(struct store_cached *o, const char *query)
 {
 	uint64_t reader = str_hash(str_of(query), 0) | 1,
@@ -516,16 +491,6 @@ void store_cached_read_by(struct store_cached *o, const char *query)
 const char *store_cache_making(const struct store_cache *c)
 {
 	return c->making;
-}
-
-int store_cache_add_segment(struct store_cache *c, const char *name, const char *path,
-                            int64_t bytes, struct err *err)
-{
-	char file[NAME_BYTES];
-	store_cache_file_name(STORE_CACHE_COLUMNS, name, bytes, file);
-	fd_random_hex(file + OBJECT_HEX, (DIGEST_HEX - OBJECT_HEX) / 2);
-	file[DIGEST_HEX] = '-';
-	return store_cache_add_file(c, file, path, err);
 }
 
 int store_cache_add_file(struct store_cache *c, const char *file, const char *path, struct err *err)

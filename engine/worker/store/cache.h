@@ -32,7 +32,6 @@ DEFINE_CLEANUP(struct store_cache, store_cache_close)
 enum store_cache_kind {
 	STORE_CACHE_OBJECT,
 	STORE_CACHE_ROWSET,
-	STORE_CACHE_COLUMNS,
 	STORE_CACHE_PIECE,
 	STORE_CACHE_STUB,
 	STORE_CACHE_KINDS
@@ -67,17 +66,14 @@ void store_cache_settle(struct store_cache *c, struct store_cached *o, int64_t r
 /* What is there already, pinned; NULL: it is not. Counts as a use, but neither as a hit nor as a miss. */
 struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_kind kind,
                                       const char *name, int64_t bytes);
-/* The same for the segment that holds columns of the object of that name. */
-struct store_cached *store_cache_segment(struct store_cache *c, const char *name);
+/* Counts as no use. */
+bool store_cache_has_object(struct store_cache *c, const char *name, int64_t bytes);
 /* Records that a query reads this pinned file. A query uses a file many times, so only another query protects it. */
 void store_cached_read_by(struct store_cached *o, const char *query);
 /* A folder of the cache's file system for files that are to be added; empty after a start. */
 const char *store_cache_making(const struct store_cache *c);
-/* Takes over the file at path (renames it) in place of the object's previous segment. STORE_CACHE_FULL: pinned files leave no room. */
+/* Takes over the file at path (renames it) under that file name. STORE_CACHE_FULL: pinned files leave no room, or it exists. */
 enum { STORE_CACHE_FULL = 1 };
-int store_cache_add_segment(struct store_cache *c, const char *name, const char *path,
-                            int64_t bytes, struct err *err);
-/* The same under a given file name; STORE_CACHE_FULL also if that exists. */
 int store_cache_add_file(struct store_cache *c, const char *file, const char *path,
                          struct err *err);
 typedef VEC(struct store_cached *) store_pins;

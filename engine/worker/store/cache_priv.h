@@ -9,8 +9,8 @@
 #include "engine/worker/store/cache.h"
 
 /* A file is called DIGEST-BYTES.ENDING. The digest's first SOURCE_HEX digits stand for the first line of the entry's name.
- * A segment's digits from OBJECT_HEX on are random, because executors cache segments by path. */
-enum { SOURCE_HEX = 16, OBJECT_HEX = 48, DIGEST_HEX = 64, NAME_BYTES = DIGEST_HEX + 64 };
+ * All files of an object share DIGEST-BYTES. */
+enum { SOURCE_HEX = 16, DIGEST_HEX = 64, NAME_BYTES = DIGEST_HEX + 64 };
 
 struct store_cached {
 	char name[NAME_BYTES];

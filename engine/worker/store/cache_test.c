@@ -181,23 +181,38 @@ static void rowsets_are_told_from_objects(void **state)
 	assert_memory_equal(&before.st_mtim, &after.st_mtim, sizeof(before.st_mtim));
 }
 
-/* 0, or what store_cache_add_segment() says of columns of so many bytes. */
+static char *piece_of(struct place *p, const char *name, int64_t object_bytes)
+{
+	const struct store_cache_ask ask = { .kind = STORE_CACHE_STUB,
+		                             .name = name,
+		                             .bytes = object_bytes };
+	struct store_cached *stub = NULL;
+	assert_int_equal(store_cache_get(p->cache, &ask, &stub, NULL), 0);
+	char *file = exec_piece_file(store_cached_file(stub), (struct exec_piece){ 1, 2 });
+	store_cache_release(p->cache, stub);
+	return file;
+}
+
+/* Adds a piece to an object of 20 bytes. */
 static int add_columns(struct place *p, const char *name, int64_t bytes)
 {
-	autofree char *path = xasprintf("%s/x", store_cache_making(p->cache));
+	autofree char *path = xasprintf("%s/x", store_cache_making(p->cache)),
+		      *file = piece_of(p, name, 20);
 	char data[128] = { 0 };
 	assert_int_equal(fd_write_file(path, data, (size_t)bytes, 0600, NULL), 0);
-	return store_cache_add_segment(p->cache, name, path, bytes, NULL);
+	return store_cache_add_file(p->cache, file, path, NULL);
 }
 
 static void read_by(struct place *p, const char *name, int64_t bytes, const char *query)
 {
 	struct source s = { .bytes = bytes };
-	struct store_cached *o = store_cache_segment(p->cache, name);
-	if (!o)
-		assert_int_equal(get(p, name, bytes, &s, &o), 0);
-	store_cached_read_by(o, query);
-	store_cache_release(p->cache, o);
+	autofree char *piece = piece_of(p, name, bytes);
+	store_pins pins = { 0 };
+	store_cache_find_all(p->cache, piece, &pins);
+	if (!pins.n)
+		assert_int_equal(get(p, name, bytes, &s, vec_more(&pins)), 0);
+	store_cached_read_by(pins.v[0], query);
+	store_cache_release_all(p->cache, &pins);
 }
 
 /* Reads more than fits, each file twice by the same query. */
@@ -219,15 +234,17 @@ static void a_scan_does_not_evict_what_two_queries_read(void **state)
 	struct place *p = *state;
 	for (const char *const *query = (const char *[]){ "1", "2", NULL }; *query; query++) {
 		read_by(p, "object", 30, *query);
-		read_by(p, "transcoded", 20, *query);
+		read_by(p, "decoded", 20, *query);
 	}
-	assert_int_equal(add_columns(p, "transcoded", 30), 0);
+	assert_int_equal(add_columns(p, "decoded", 30), 0);
+	read_by(p, "decoded", 20, "1");
+	read_by(p, "decoded", 20, "2");
 	scan_once(p, 'x');
 	uint64_t misses = stats_of(p).misses;
 	read_by(p, "object", 30, "3");
-	read_by(p, "transcoded", 20, "3");
+	read_by(p, "decoded", 20, "3");
 	assert_int_equal(stats_of(p).misses, misses);
-	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "transcoded", 20));
+	assert_null(store_cache_find(p->cache, STORE_CACHE_OBJECT, "decoded", 20));
 
 	store_cache_expire(p->cache, 0, 0); /* idle entries lose their protection */
 	scan_once(p, 'y');
@@ -246,18 +263,18 @@ static void protected_entries_leave_room_for_new_ones(void **state)
 	assert_int_equal(stats_of(p).misses, 12);
 }
 
-static void a_segment_is_admitted_to_a_full_cache(void **state)
+static void a_piece_is_admitted_to_a_full_cache(void **state)
 {
 	struct place *p = *state;
 	scan_once(p, 'x');
 	assert_int_equal(add_columns(p, "a", 101), STORE_CACHE_FULL);
 	assert_int_equal(stats_of(p).used, 100);
 	assert_int_equal(add_columns(p, "a", 40), 0);
-	assert_int_equal(add_columns(p, "a", 20), 0);
+	assert_int_equal(add_columns(p, "a", 20), STORE_CACHE_FULL);
 	store_cache_close(p->cache);
 	assert_int_equal(store_cache_open(p->dir, 100, &p->cache, NULL), 0);
 	assert_int_equal(stats_of(p).columns, 1);
-	assert_int_equal(stats_of(p).objects, 2);
+	assert_int_equal(stats_of(p).objects, 3);
 }
 
 static void a_dropped_source_leaves_the_cache_also_after_a_restart(void **state)
@@ -428,7 +445,7 @@ int main(void)
 		                                teardown),
 		cmocka_unit_test_setup_teardown(protected_entries_leave_room_for_new_ones, setup,
 		                                teardown),
-		cmocka_unit_test_setup_teardown(a_segment_is_admitted_to_a_full_cache, setup,
+		cmocka_unit_test_setup_teardown(a_piece_is_admitted_to_a_full_cache, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(
 			a_dropped_source_leaves_the_cache_also_after_a_restart, setup, teardown),

@@ -1,4 +1,4 @@
-#include "engine/worker/server/segment.h"
+#include "engine/worker/server/pieces.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -6,7 +6,6 @@
 
 #include "engine/common/exec/stream.h"
 #include "engine/worker/node/donor.h"
-#include "engine/worker/node/transcode.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -49,7 +48,7 @@ static struct store_cached *find_piece(struct store_cache *cache, const char *fi
 	return piece;
 }
 
-void node_rpc_segment(void *arg, struct http_req *req)
+void node_rpc_pieces(void *arg, struct http_req *req)
 {
 	struct node *n = arg;
 	_cleanup_json_ json_t *message = node_message(req);
@@ -59,16 +58,12 @@ void node_rpc_segment(void *arg, struct http_req *req)
 		answer_lists(n->cache, json_object_get(message, "prefixes"), req);
 		return;
 	}
-	const char *piece = data_get_str(message, "piece");
-	struct store_cached *segment =
-		piece ? find_piece(n->cache, piece)
-		      : node_transcoded(n->transcoder, data_text(message, "name"),
-	                                json_object_get(message, "columns"));
+	struct store_cached *piece = find_piece(n->cache, data_text(message, "piece"));
 	_cleanup_(fd_closep) int fd =
-		segment ? open(store_cached_path(segment), O_RDONLY | O_CLOEXEC) : -1;
+		piece ? open(store_cached_path(piece), O_RDONLY | O_CLOEXEC) : -1;
 	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
-	if (segment)
-		store_cache_release(n->cache, segment);
+	if (piece)
+		store_cache_release(n->cache, piece);
 	if (size <= 0)
 		http_answer(req, 404, "application/octet-stream", STR_LIT(""));
 	else
