@@ -4639,7 +4639,7 @@ spec:
                         type: string
                   roostAutoscaling:
                     type: object
-                    description: 'Roost: replicas follow the depth of the FE''s queue; roost-scaler decides, roost-operator patches /scale.'
+                    description: 'Roost: replicas follow the depth of the FE''s queue; roost-scaler calculates the count, and KEDA or the operator sets it.'
                     required:
                     - maxReplicas
                     x-kubernetes-validations:
@@ -4694,7 +4694,7 @@ spec:
                           enabled:
                             type: boolean
                             default: true
-                            description: false leaves KEDA to you; the operator goes on patching /scale.
+                            description: false creates no ScaledObject. The operator scales the CNs, unless your own ScaledObject or HPA does.
                           pollingIntervalSeconds:
                             type: integer
                             format: int32
@@ -4704,7 +4704,7 @@ spec:
                             type: integer
                             format: int32
                             minimum: 0
-                            description: How long nothing may be wanted before KEDA by itself goes to zero.
+                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals.
                           fallbackReplicas:
                             type: integer
                             format: int32
@@ -4723,6 +4723,33 @@ spec:
                                 enum:
                                 - TriggerAuthentication
                                 - ClusterTriggerAuthentication
+                          triggers:
+                            type: array
+                            maxItems: 32
+                            description: More triggers, such as cron, as in a ScaledObject. The one that asks for the most replicas decides.
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                              required:
+                              - type
+                              - metadata
+                              properties:
+                                type:
+                                  type: string
+                                metadata:
+                                  type: object
+                                  additionalProperties:
+                                    type: string
+                          behavior:
+                            type: object
+                            description: As in a HorizontalPodAutoscaler. A direction that is left out follows the triggers at once.
+                            properties:
+                              scaleUp:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              scaleDown:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
                   configRestartPolicy:
                     type: string
                     enum:

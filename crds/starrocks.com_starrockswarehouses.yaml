@@ -2463,7 +2463,7 @@ spec:
                         type: string
                   roostAutoscaling:
                     type: object
-                    description: 'Roost: replicas follow the depth of the FE''s queue; roost-scaler decides, roost-operator patches /scale.'
+                    description: 'Roost: replicas follow the depth of the FE''s queue; roost-scaler calculates the count, and KEDA or the operator sets it.'
                     required:
                     - maxReplicas
                     x-kubernetes-validations:
@@ -2508,6 +2508,69 @@ spec:
                         minimum: 0
                         maximum: 86400
                         description: Replicas never fall below the highest need of this window.
+                      keda:
+                        type: object
+                        description: 'Roost: of the ScaledObject that the operator makes where KEDA is installed.'
+                        properties:
+                          enabled:
+                            type: boolean
+                            default: true
+                            description: false creates no ScaledObject. The operator scales the CNs, unless your own ScaledObject or HPA does.
+                          pollingIntervalSeconds:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 30
+                          cooldownSeconds:
+                            type: integer
+                            format: int32
+                            minimum: 0
+                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals.
+                          fallbackReplicas:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            description: The least that runs while KEDA cannot reach the scaler. Left out, minReplicas, at least 1.
+                          authenticationRef:
+                            type: object
+                            description: A TriggerAuthentication or ClusterTriggerAuthentication of your own for the scaler.
+                            required:
+                            - name
+                            properties:
+                              name:
+                                type: string
+                              kind:
+                                type: string
+                                enum:
+                                - TriggerAuthentication
+                                - ClusterTriggerAuthentication
+                          triggers:
+                            type: array
+                            maxItems: 32
+                            description: More triggers, such as cron, as in a ScaledObject. The one that asks for the most replicas decides.
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                              required:
+                              - type
+                              - metadata
+                              properties:
+                                type:
+                                  type: string
+                                metadata:
+                                  type: object
+                                  additionalProperties:
+                                    type: string
+                          behavior:
+                            type: object
+                            description: As in a HorizontalPodAutoscaler. A direction that is left out follows the triggers at once.
+                            properties:
+                              scaleUp:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              scaleDown:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
                   configRestartPolicy:
                     type: string
                     enum:

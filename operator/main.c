@@ -217,6 +217,7 @@ static int start_writing(struct program *p, struct err *err)
 		.workers = WORKERS,
 		.scaler_url = p->flags.scaler_url,
 		.scaler_token_file = p->flags.scaler_token,
+		.scaler_ca_file = p->flags.scaler_ca,
 		.store = p->store,
 		.conf = p->conf,
 		.resources = p->resources,

@@ -44,3 +44,5 @@ metadata:
 spec:
   secretTargetRef:
   - {parameter: bearerToken, name: roost-scaler-token, key: token}
+  # With scaler.tls: use https in serverAddress, copy ca.crt from the scaler's TLS Secret into this one, and add
+  # - {parameter: ca, name: roost-scaler-token, key: ca.crt}

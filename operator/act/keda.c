@@ -8,7 +8,7 @@
 #include "operator/act/run_priv.h"
 #include "operator/plan/step.h"
 
-enum { TOKEN_MAX = 4096, OLD_AGAIN_MS = 600000 };
+enum { TOKEN_MAX = 4096, CA_MAX = 512 * 1024, OLD_AGAIN_MS = 600000 };
 
 /* The scaler's token as callers show it; NULL when there is none. */
 static char *token_of(const struct worker *w)
@@ -23,11 +23,21 @@ static char *token_of(const struct worker *w)
 	return str_dup(str_trim(line));
 }
 
-/* Named after the token: a new token is a new Secret, and none is ever written twice. */
-static char *secret_name(const struct model_cluster *m, const char *token)
+/* The CA of an HTTPS scaler, or NULL. */
+static char *ca_of(const struct worker *w)
+{
+	_cleanup_buf_ struct buf text = BUF_INIT(CA_MAX);
+	const char *file = w->r->config.scaler_ca_file;
+	if (!file || fd_read_file(file, &text, NULL) < 0 || text.len == 0)
+		return NULL;
+	return buf_take(&text);
+}
+
+/* Named after its content, so that none is ever written twice. */
+static char *secret_name(const struct model_cluster *m, const char *token, const char *ca)
 {
 	char digest[17];
-	_cleanup_json_ json_t *text = json_string(token);
+	_cleanup_json_ json_t *text = json_pack("s+", token, ca ? ca : "");
 	if (!text)
 		return NULL;
 	step_digest(text, digest);
@@ -42,10 +52,12 @@ json_t *act_keda_world(const struct worker *w, const struct record *rec,
 	if (!url || !*url || !observe_store_present(w->r->config.store, watch))
 		return NULL;
 	char *token = token_of(w);
-	autofree char *name = token ? secret_name(m, token) : NULL;
+	autofree char *ca = ca_of(w);
+	autofree char *name = token ? secret_name(m, token, ca) : NULL;
 	mem_free_secret(token);
 	bool have = name && rec->scaler_secret && strcmp(name, rec->scaler_secret) == 0;
-	return json_pack("{s:s, s:s*, s:b}", "url", url, "token", name, "have", have);
+	return json_pack("{s:s, s:s*, s:b, s:b}", "url", url, "token", name, "have", have, "ca",
+	                 ca != NULL);
 }
 
 int act_create_scaler_secret(struct worker *w, struct record *rec, const struct kube_ref *ref,
@@ -59,15 +71,16 @@ int act_create_scaler_secret(struct worker *w, struct record *rec, const struct 
 	char *token = token_of(w);
 	if (!token)
 		return err_set(err, -ENOENT, "the scaler's token is gone");
+	autofree char *ca = ca_of(w);
 	_cleanup_json_ json_t *secret = json_pack(
 		"{s:s, s:s, s:{s:s, s:s, s:{s:s, s:s}, s:[{s:s, s:s, s:s, s:s, s:b}]}, s:s, s:b, "
-		"s:{s:s}}",
+		"s:{s:s, s:s*}}",
 		"apiVersion", "v1", "kind", "Secret", "metadata", "name", ref->name, "namespace",
 		ref->ns, "labels", "app.kubernetes.io/component", "autoscaler",
 		"app.starrocks.ownerreference/name", as, "ownerReferences", "apiVersion",
 		owner->api, "kind", owner->kind, "name", name, "uid",
 		data_get_str(cr, "metadata.uid"), "controller", 1, "type", "Opaque", "immutable", 1,
-		"stringData", "token", token);
+		"stringData", "token", token, "ca.crt", ca);
 	mem_free_secret(token);
 	int rc = secret ? kube_create(w->kube, ref, secret, NULL, err) : KUBE_INVALID;
 	if (rc == 0)

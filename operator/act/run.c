@@ -182,6 +182,8 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 	int64_t again_ms = act_add_lost_nodes(w->kube, world);
 	if (again_ms)
 		observe_queue_add(w->r->config.queue, key, again_ms);
+	if (w->r->config.nodes)
+		observe_nodes_add(w->r->config.nodes, world);
 	if (model_is_warehouse(json_object_get(world, "cr")))
 		return act_warehouse_world(w, key, rec, world, ret_target, err);
 	/* A CR that cannot be decoded is the step's to tell. */
@@ -201,8 +203,6 @@ static int complete_world(struct worker *w, const char *key, struct record *rec,
 	if (m->engine)
 		check_token(w, rec, m);
 	json_object_set_new(world, "token", json_boolean(rec->token));
-	if (w->r->config.nodes)
-		observe_nodes_add(w->r->config.nodes, world);
 	json_t *keda = act_keda_world(w, rec, m);
 	if (keda)
 		json_object_set_new(world, "keda", keda);

@@ -55,6 +55,8 @@ static const struct data_field scaling_fields[] = {
 	{ "keda.cooldownSeconds", DATA_INT, offsetof(struct model_scaling, cooldown_s), false },
 	{ "keda.fallbackReplicas", DATA_INT, offsetof(struct model_scaling, fallback), false },
 	{ "keda.authenticationRef", DATA_JSON, offsetof(struct model_scaling, auth), false },
+	{ "keda.triggers", DATA_JSON, offsetof(struct model_scaling, triggers), false },
+	{ "keda.behavior", DATA_JSON, offsetof(struct model_scaling, behavior), false },
 };
 
 bool model_name_ok(const char *name)
@@ -244,7 +246,6 @@ static int decode_scaling(struct model_cluster *m, struct err *err)
 		return 0;
 	m->scaling.enabled = m->scaling.keda = true;
 	m->scaling.poll_s = 1;
-	m->scaling.cooldown_s = 60;
 	if (data_decode(j, scaling_fields, ARRAY_LEN(scaling_fields), &m->scaling, err) < 0)
 		return err_wrap(err, "spec.starRocksCnSpec.roostAutoscaling");
 	if (m->scaling.min < 0 || m->scaling.max < m->scaling.min ||
@@ -259,6 +260,9 @@ static int decode_scaling(struct model_cluster *m, struct err *err)
 		               "spec.starRocksCnSpec.roostAutoscaling.keda: pollingIntervalSeconds "
 		               "must be from 1 to 30, cooldownSeconds 0 or more, fallbackReplicas "
 		               "from 1 to maxReplicas");
+	/* The scaler has its own scale-in window. This only outlasts the failed polls before KEDA's fallback. */
+	if (!json_is_integer(data_get(j, "keda.cooldownSeconds")))
+		m->scaling.cooldown_s = 10 + 5 * m->scaling.poll_s;
 	if (m->hpa && m->scaling.enabled)
 		return err_set(err, -EINVAL,
 		               "spec.starRocksCnSpec has autoScalingPolicy and roostAutoscaling: "

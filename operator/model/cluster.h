@@ -51,6 +51,7 @@ struct model_scaling { /* roostAutoscaling */
 	bool keda;
 	int64_t poll_s, cooldown_s, fallback; /* fallback 0: min, at least 1 */
 	const json_t *auth;                   /* {name, kind} of the user's own, or NULL */
+	const json_t *triggers, *behavior;    /* the user's, or NULL */
 };
 
 struct model_recovery {
@@ -96,14 +97,6 @@ bool model_says(const json_t *cr, const char *annotation);
 /* Whether starRocksCnSpec is a number of replicas and nothing else, which is what `kubectl scale` leaves in a CR without compute
  * nodes, and in one whose manifest dropped them: it has none then. */
 bool model_only_scaled(const json_t *cr);
-
-/* ---- KEDA's pause (pause.c) ---- */
-#define MODEL_PAUSED "autoscaling.keda.sh/paused"
-struct model_pause {
-	bool out, in;   /* no more nodes, no fewer */
-	const char *by; /* the annotation that holds both; NULL: there is none */
-};
-struct model_pause model_pause_of(const json_t *scaled_object); /* may be NULL */
 
 /* ---- warehouses (warehouse.c) ---- */
 bool model_is_warehouse(const json_t *cr);

@@ -14,6 +14,8 @@
 
 /* Karpenter's recorder writes Events of cluster-wide objects into this namespace. */
 #define EVENTS_NAMESPACE "default"
+#define REBALANCE "SpotRebalanceRecommendation"
+#define TERMINATION_HANDLER "aws-node-termination-handler/"
 
 static const struct {
 	enum observe_nodes_source source;
@@ -23,8 +25,7 @@ static const struct {
 	{ OBSERVE_NODES_NODE, &KUBE_NODE, NULL, NULL },
 	{ OBSERVE_NODES_CLAIM, &KUBE_NODE_CLAIM, NULL, NULL },
 	{ OBSERVE_NODES_EVENT, &KUBE_EVENT, EVENTS_NAMESPACE, "reason=SpotInterrupted" },
-	{ OBSERVE_NODES_EVENT, &KUBE_EVENT, EVENTS_NAMESPACE,
-	  "reason=SpotRebalanceRecommendation" },
+	{ OBSERVE_NODES_EVENT, &KUBE_EVENT, EVENTS_NAMESPACE, "reason=" REBALANCE },
 };
 enum { WATCHED = ARRAY_LEN(watched) };
 
@@ -38,9 +39,10 @@ struct one {
 struct observe_nodes {
 	struct observe_nodes_config config;
 	pthread_mutex_t lock;
-	struct map *nodes;  /* name -> json_t: what a world gets, and "created" */
-	struct map *claims; /* name of the node -> json_t {why, at} */
-	struct map *events; /* name of the node -> json_t {why, at} */
+	struct map *nodes;      /* name -> json_t: what a world gets, and "created" */
+	struct map *claims;     /* name of the node -> json_t {why, at} */
+	struct map *events;     /* name of the node -> json_t {why, at} */
+	struct map *rebalances; /* likewise; apart, so that one cannot hide an interruption */
 	struct one ones[WATCHED];
 	unsigned started;
 	atomic_bool stop;
@@ -60,21 +62,28 @@ struct observe_nodes *observe_nodes_new(const struct observe_nodes_config *confi
 	n->nodes = map_new(drop);
 	n->claims = map_new(drop);
 	n->events = map_new(drop);
+	n->rebalances = map_new(drop);
 	return n;
 }
 
 /* ---- what an object says ---- */
-static const char *notice_of_taints(const json_t *taints)
+/* Karpenter sets its taint before it boots the replacement. */
+static bool is_planned(const char *taint)
 {
-	size_t i;
-	const json_t *t;
-	json_array_foreach(taints, i, t)
-	{
-		const char *key = data_get_str(t, "key");
-		if (key && (strcmp(key, "karpenter.sh/disrupted") == 0 ||
-		            strncmp(key, "aws-node-termination-handler/", 29) == 0))
-			return key;
-	}
+	return strcmp(taint, "karpenter.sh/disrupted") == 0 ||
+	       strcmp(taint, TERMINATION_HANDLER "rebalance-recommendation") == 0;
+}
+
+static bool is_notice(const char *taint)
+{
+	return str_starts(str_of(taint), TERMINATION_HANDLER) && !is_planned(taint);
+}
+
+static const char *find_taint(const json_t *taints, bool (*matches)(const char *key))
+{
+	DATA_EACH(taint, taints)
+		if (matches(data_text(taint, "key")))
+			return data_text(taint, "key");
 	return NULL;
 }
 
@@ -96,14 +105,14 @@ static json_t *node_of(const json_t *o)
 	json_t *taints = data_get(o, "spec.taints");
 	const char *why = data_get_str(o, "metadata.deletionTimestamp")
 	                          ? "the node is being deleted"
-	                          : notice_of_taints(taints);
+	                          : find_taint(taints, is_notice);
 	bool karpenter = data_get_str(o, "metadata.labels.karpenter\\.sh/nodepool") != NULL;
-	return json_pack("{s:s*, s:s*, s:b, s:b, s:o, s:s*}", "version",
+	return json_pack("{s:s*, s:s*, s:b, s:b, s:o, s:s*, s:s*}", "version",
 	                 data_get_str(o, "metadata.resourceVersion"), "created",
 	                 data_get_str(o, "metadata.creationTimestamp"), "karpenter", karpenter,
 	                 "ready", is_ready(o), "taints",
 	                 json_is_array(taints) ? json_deep_copy(taints) : json_array(), "notice",
-	                 why);
+	                 why, "planned", find_taint(taints, is_planned));
 }
 
 static const char *time_of_event(const json_t *o)
@@ -141,10 +150,11 @@ static const char *take(struct observe_nodes *n, enum observe_nodes_source sourc
 	name = data_get_str(o, "involvedObject.name");
 	if (!kind || !name || strcmp(kind, "Node") != 0)
 		return NULL;
+	struct map *events = data_is(o, "reason", REBALANCE) ? n->rebalances : n->events;
 	if (gone)
-		map_del(n->events, name);
+		map_del(events, name);
 	else
-		map_put(n->events, name,
+		map_put(events, name,
 		        json_pack("{s:s*, s:s*}", "why", data_get_str(o, "reason"), "at",
 		                  time_of_event(o)));
 	return name;
@@ -174,6 +184,11 @@ static bool is_of(const json_t *notice, const json_t *node)
 static void add_notice(const struct observe_nodes *n, const char *name, json_t *node)
 {
 	const json_t *claim = map_get(n->claims, name), *event = map_get(n->events, name);
+	const json_t *rebalance = map_get(n->rebalances, name);
+	if (!json_object_get(node, "planned") && is_of(rebalance, node)) {
+		json_object_set_new(node, "planned", json_string(REBALANCE));
+		json_object_set_new(node, "planned_since", json_string(data_text(rebalance, "at")));
+	}
 	if (json_object_get(node, "notice"))
 		return; /* its own */
 	if (is_of(claim, node)) {
@@ -308,6 +323,7 @@ void observe_nodes_free(struct observe_nodes *n)
 	map_free(n->nodes);
 	map_free(n->claims);
 	map_free(n->events);
+	map_free(n->rebalances);
 	pthread_mutex_destroy(&n->lock);
 	free(n);
 }

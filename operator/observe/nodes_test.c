@@ -34,15 +34,17 @@ static const char *notice_of(struct observe_nodes *n, struct observe_store *s, c
 	observe_nodes_add(n, w);
 	assert_int_equal(json_object_size(json_object_get(w, "nodes")), 1);
 	const char *why = data_get_str(w, "nodes.m.notice");
-	(void)snprintf(text, 128, "%s", why ? why : "");
+	const char *planned = data_text(w, "nodes.m.planned");
+	(void)snprintf(text, 128, "%s%s", !why && *planned ? "planned " : "", why ? why : planned);
 	return text;
 }
 
 #define NODE(more)                                                                       \
 	"{\"metadata\":{\"name\":\"m\",\"resourceVersion\":\"7\",\"creationTimestamp\":" \
 	"\"2026-01-01T10:00:00Z\",\"labels\":{\"karpenter.sh/nodepool\":\"p\"}" more
-#define EVENT(at)                                                                               \
-	"{\"involvedObject\":{\"kind\":\"Node\",\"name\":\"m\"},\"reason\":\"SpotInterrupted\"" \
+#define EVENT(at) EVENT_OF("SpotInterrupted", at)
+#define EVENT_OF(reason, at)                                                               \
+	"{\"involvedObject\":{\"kind\":\"Node\",\"name\":\"m\"},\"reason\":\"" reason "\"" \
 	",\"lastTimestamp\":\"2026-01-01T" at "Z\"}"
 
 static void each_way_to_hear_of_an_end(void **state)
@@ -90,7 +92,13 @@ static void each_way_to_hear_of_an_end(void **state)
 	put(n, OBSERVE_NODES_CLAIM, KUBE_DELETED, "{\"status\":{\"nodeName\":\"m\"}}");
 	put(n, OBSERVE_NODES_NODE, KUBE_PUT,
 	    NODE("},\"spec\":{\"taints\":[{\"key\":\"karpenter.sh/disrupted\"}]}}"));
-	assert_string_equal(notice_of(n, s, text), "karpenter.sh/disrupted");
+	assert_string_equal(notice_of(n, s, text), "planned karpenter.sh/disrupted");
+	put(n, OBSERVE_NODES_NODE, KUBE_PUT, NODE("}}"));
+	put(n, OBSERVE_NODES_EVENT, KUBE_PUT, EVENT("10:00:01"));
+	put(n, OBSERVE_NODES_EVENT, KUBE_PUT, EVENT_OF("SpotRebalanceRecommendation", "10:00:02"));
+	assert_string_equal(notice_of(n, s, text), "SpotInterrupted");
+	put(n, OBSERVE_NODES_EVENT, KUBE_DELETED, EVENT("10:00:01"));
+	assert_string_equal(notice_of(n, s, text), "planned SpotRebalanceRecommendation");
 	put(n, OBSERVE_NODES_NODE, KUBE_PUT, NODE(",\"deletionTimestamp\":\"t\"}}"));
 	assert_string_equal(notice_of(n, s, text), "the node is being deleted");
 }

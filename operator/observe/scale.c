@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+#include "operator/model/autoscaler.h"
 #include "operator/model/cluster.h"
 #include "operator/observe/metrics.h"
 
@@ -22,7 +23,7 @@ struct observe_scale {
 
 struct question {
 	const struct kube_kind *kind;
-	char *ns, *name, *version, *url;
+	char *ns, *name, *uid, *version, *url;
 	char *key; /* in the store */
 	char *of;  /* a warehouse's cluster, "namespace/name"; else NULL */
 	int64_t min, max, replicas;
@@ -74,6 +75,7 @@ static void collect_one(struct collect *c, const json_t *cr, const json_t *spec,
 	                            .of = cluster_of(cr),
 	                            .ns = xstrdup(ns),
 	                            .name = xstrdup(name),
+	                            .uid = xstrdup(data_text(cr, "metadata.uid")),
 	                            .version = xstrdup(version),
 	                            .url = xasprintf("%s/v1/namespaces/%s/clusters/%s/pools/%s",
 	                                             c->config->url, ns, as, be ? "be" : "cn"),
@@ -107,6 +109,7 @@ static void question_free(struct question *q)
 {
 	free(q->ns);
 	free(q->name);
+	free(q->uid);
 	free(q->version);
 	free(q->url);
 	free(q->key);
@@ -200,11 +203,12 @@ static void answered(struct observe_scale *s, struct kube_client *kube, struct q
 		observe_metric_add(OBSERVE_SCALER_UNKNOWN, 1);
 		return;
 	}
-	if (!q->be && !observe_store_may_scale(s->config.store, q->key, q->replicas, n))
+	observe_store_wish(s->config.store, q->key, q->be, n);
+	if (q->be || n == q->replicas) /* the BE count is not written to the CR */
 		return;
-	observe_store_wish(s->config.store, q->key, q->be, n, q->replicas);
-	if (q->be) /* whose number is not written to the CR */
-		return;
+	_cleanup_json_ json_t *autoscalers = observe_store_autoscalers(s->config.store, q->key);
+	const struct model_pool pool = { q->ns, q->key + strlen(q->ns) + 1, q->uid };
+	n = model_direct_replicas(autoscalers, &pool, q->replicas, n);
 	if (n != q->replicas)
 		act(s, kube, q, n);
 }

@@ -7,6 +7,7 @@
 #include "lib/data/json.h"
 #include "lib/data/span.h"
 #include "lib/kube/fields.h"
+#include "operator/model/autoscaler.h"
 #include "operator/model/cluster.h"
 #include "operator/observe/store_priv.h"
 
@@ -75,6 +76,9 @@ static char *cluster_of(const json_t *o)
 	/* Its objects carry the name of a cluster that would have been called so. */
 	if (strcmp(kind, KUBE_WAREHOUSE.kind) == 0)
 		return xasprintf("%s/%s-warehouse", ns, name);
+	autofree char *pool = model_scaled_pool(o);
+	if (pool)
+		return xasprintf("%s/%s", ns, pool);
 	if (!owner)
 		return NULL;
 	if (strcmp(kind, KUBE_POD.kind) != 0)
@@ -366,6 +370,26 @@ static void tell_one(struct observe_store *s, const char *key, enum news news)
 		s->changed(s->arg, key);
 }
 
+/* An autoscaler whose target was edited leaves its former cluster. key: its present one, or NULL. */
+static void forget_former_target(struct observe_store *s, const char *key, const json_t *autoscaler,
+                                 keys_t *ret_news)
+{
+	autofree char *ns = xasprintf("%s/", data_text(autoscaler, "metadata.namespace"));
+	autofree char *id = xasprintf("%s/%s", data_text(autoscaler, "kind"),
+	                              data_text(autoscaler, "metadata.name"));
+	const char *other;
+	void *value;
+	for (size_t at = 0; map_next(s->buckets, &at, &other, &value);) {
+		const struct bucket *b = value;
+		const struct item *i = str_starts(str_of(other), ns) ? map_get(b->items, id) : NULL;
+		if (!i || (key && strcmp(other, key) == 0) ||
+		    i->version > observe_version_of(autoscaler))
+			continue;
+		map_del(b->items, id);
+		vec_push(ret_news, xstrdup(other));
+	}
+}
+
 void observe_store_event(struct observe_store *s, unsigned watch, enum kube_change change,
                          const json_t *object)
 {
@@ -373,6 +397,8 @@ void observe_store_event(struct observe_store *s, unsigned watch, enum kube_chan
 	enum news one = NO_NEWS;
 	autofree char *key = object ? cluster_of(object) : NULL;
 	pthread_mutex_lock(&s->lock);
+	if (model_is_autoscaler(object))
+		forget_former_target(s, key, object, &news);
 	if (change == KUBE_LIST_BEGIN)
 		s->round[watch]++;
 	else if (change == KUBE_LIST_END) {
@@ -392,8 +418,8 @@ void observe_store_event(struct observe_store *s, unsigned watch, enum kube_chan
 	tell(s, &news);
 }
 
-/* Its kind and metadata, or NULL when it is to be parsed whole: a pod of an FE, which may be ready; a warehouse, which names its
- * cluster. */
+/* Its kind and metadata, or NULL when it is to be parsed whole: a pod of an FE, which may be ready; a warehouse or an
+ * autoscaler, which names its cluster. */
 static json_t *head_of(struct str item)
 {
 	_cleanup_json_ json_t *kind = NULL;
@@ -405,7 +431,8 @@ static json_t *head_of(struct str item)
 	const char *role = data_get_str(head, "metadata.labels.app\\.kubernetes\\.io/component");
 	bool fe_pod = role && strcmp(role, "fe") == 0 && json_is_string(kind) &&
 	              strcmp(json_string_value(kind), KUBE_POD.kind) == 0;
-	return fe_pod || model_is_warehouse(head) ? NULL : TAKE_PTR(head);
+	return fe_pod || model_is_warehouse(head) || model_is_autoscaler(head) ? NULL
+	                                                                       : TAKE_PTR(head);
 }
 
 /* The first of its name, unparsed; false: there is one already, and the two are to be compared. */
@@ -533,36 +560,18 @@ void observe_store_node_changed(struct observe_store *s, const char *node)
 	tell(s, &news);
 }
 
-void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted,
-                        int64_t from)
+void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted)
 {
 	int64_t now = clock_real_ms();
 	pthread_mutex_lock(&s->lock);
 	struct bucket *b = map_get(s->buckets, key);
 	struct wish *w = b ? &b->wishes[be] : NULL;
 	bool news = w && (w->at_ms == 0 || w->n != wanted);
-	if (news)
-		*w = (struct wish){ wanted, from, now, now };
-	else if (w)
-		w->at_ms = now;
+	if (w)
+		*w = (struct wish){ wanted, now };
 	pthread_mutex_unlock(&s->lock);
 	if (news)
 		s->changed(s->arg, key);
-}
-
-bool observe_store_may_scale(struct observe_store *s, const char *key, int64_t from, int64_t to)
-{
-	_cleanup_json_ json_t *scaled = NULL;
-	const char *slash = strchr(key, '/');
-	autofree char *id = xasprintf("%s/%s-cn", KUBE_SCALED_OBJECT.kind, slash ? slash + 1 : key);
-	pthread_mutex_lock(&s->lock);
-	struct bucket *b = observe_bucket(s, key);
-	const struct item *i = b ? map_get(b->items, id) : NULL;
-	if (i && i->text && strstr(i->text, MODEL_PAUSED))
-		(void)data_json_parse(str_of(i->text), &scaled, NULL);
-	pthread_mutex_unlock(&s->lock);
-	struct model_pause p = model_pause_of(scaled);
-	return to > from ? !p.out : to == from || !p.in;
 }
 
 /* ---- what is known of a watch ---- */

@@ -52,12 +52,11 @@ struct observe_digest observe_store_digest_of(const json_t *cr);
 void observe_store_absent(struct observe_store *s, unsigned watch);
 bool observe_store_present(struct observe_store *s, unsigned watch);
 
-/* What the scaler wants of a cluster that has `from` compute nodes (be: backends) now; a new number tells the cluster. */
-void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted,
-                        int64_t from);
+/* The scaler's desired count of a cluster's CNs (be: BEs); a new number tells the cluster. */
+void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted);
 
-/* Whether KEDA's annotations on the cluster's ScaledObject let its compute nodes go from one number to another. */
-bool observe_store_may_scale(struct observe_store *s, const char *key, int64_t from, int64_t to);
+/* {"Kind/name": object} of the cluster's ScaledObjects and HPAs, the user's too. */
+json_t *observe_store_autoscalers(struct observe_store *s, const char *key);
 
 /* Whether a pod of any cluster is on the node. */
 bool observe_store_on_node(struct observe_store *s, const char *node);
@@ -67,7 +66,7 @@ void observe_store_node_changed(struct observe_store *s, const char *node);
 /* Whether this watch has finished its first list. */
 bool observe_store_synced(struct observe_store *s, unsigned watch);
 
-/* {cr, objects {"Kind/name": …}, pods […], wanted {replicas, from, since_ms, at_ms} once it was wished, wanted_be {replicas, at_ms} likewise}, or NULL when there is no such cluster. */
+/* {cr, objects {"Kind/name": …}, pods […], wanted {replicas, at_ms} once it was wished, wanted_be {replicas, at_ms} likewise}, or NULL when there is no such cluster. */
 json_t *observe_store_world(struct observe_store *s, const char *key);
 /* The same, and its digest. */
 json_t *observe_store_world_at(struct observe_store *s, const char *key,

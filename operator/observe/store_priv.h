@@ -26,7 +26,7 @@ struct bucket {            /* one cluster */
 	char *house_of;    /* of a warehouse: the key of its cluster; else NULL */
 	/* The scaler's last wishes, of compute nodes and of backends; real time, 0: none yet */
 	struct wish {
-		json_int_t n, from, since_ms, at_ms;
+		json_int_t n, at_ms;
 	} wishes[2];
 };
 

@@ -58,57 +58,46 @@ static void a_new_wish_is_told_and_an_old_one_refreshed(void **state)
 	(void)state;
 	int n = 0;
 	_cleanup_(observe_store_freep) struct observe_store *s = observe_store_new(told, &n);
-	observe_store_wish(s, "n/none", false, 3, 1);
+	observe_store_wish(s, "n/none", false, 3);
 	put(s, 0, "StarRocksCluster", "c");
 	_cleanup_json_ json_t *before = observe_store_world(s, "n/c");
 	assert_null(json_object_get(before, "wanted"));
 	n = 0;
-	observe_store_wish(s, "n/c", false, 12, 11);
+	observe_store_wish(s, "n/c", false, 12);
 	assert_int_equal(n, 1);
 	_cleanup_json_ json_t *first = observe_store_world(s, "n/c");
 	clock_sleep_ms(5);
-	observe_store_wish(s, "n/c", false, 12, 12);
+	observe_store_wish(s, "n/c", false, 12);
 	assert_int_equal(n, 1);
 	_cleanup_json_ json_t *second = observe_store_world(s, "n/c");
-	/* Where the step began and when it did stay. */
-	assert_int_equal(data_get_int(second, "wanted.from", 0), 11);
 	assert_int_equal(data_get_int(second, "wanted.replicas", 0), 12);
-	assert_int_equal(data_get_int(second, "wanted.since_ms", 0),
-	                 data_get_int(first, "wanted.since_ms", 1));
 	assert_true(data_get_int(second, "wanted.at_ms", 0) >
 	            data_get_int(first, "wanted.at_ms", 0));
 }
 
-/* As KEDA reads its annotations; our own scaling does not go past them. */
-static void a_paused_scaled_object_holds_the_number(void **state)
+static void an_autoscaler_belongs_to_its_target(void **state)
 {
 	(void)state;
 	static const struct {
-		const char *key, *value;
-		bool out, in;
-	} cases[] = {
-		{ "other", "true", true, true },
-		{ MODEL_PAUSED, "true", false, false },
-		{ MODEL_PAUSED, "yes", false, false },
-		{ MODEL_PAUSED, "False", true, true },
-		{ MODEL_PAUSED "-replicas", "2", false, false },
-		{ MODEL_PAUSED "-scale-in", "true", true, false },
-		{ MODEL_PAUSED "-scale-out", "true", false, true },
-	};
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		int n = 0;
-		_cleanup_(observe_store_freep) struct observe_store *s =
-			observe_store_new(told, &n);
-		_cleanup_json_ json_t *scaled = json_pack(
-			"{s:s, s:{s:s, s:s, s:s, s:{s:s}, s:{s:s}}}", "kind", "ScaledObject",
-			"metadata", "name", "c-cn", "namespace", "n", "resourceVersion", "5",
-			"labels", "app.starrocks.ownerreference/name", "c", "annotations",
-			cases[i].key, cases[i].value);
-		assert_true(observe_store_may_scale(s, "n/c", 1, 2));
-		observe_store_event(s, 0, KUBE_PUT, scaled);
-		if (observe_store_may_scale(s, "n/c", 1, 2) != cases[i].out ||
-		    observe_store_may_scale(s, "n/c", 2, 1) != cases[i].in)
-			fail_msg("case %zu", i);
+		const char *kind, *name;
+		size_t of_cluster, of_warehouse;
+	} edits[] = { { "StarRocksCluster", "c", 1, 0 },
+		      { "StarRocksWarehouse", "w", 0, 1 },
+		      { "Deployment", "c-cn", 1, 0 },
+		      { "Deployment", "c", 0, 0 } };
+	int n = 0;
+	_cleanup_(observe_store_freep) struct observe_store *s = observe_store_new(told, &n);
+	for (size_t i = 0; i < ARRAY_LEN(edits); i++) {
+		autofree char *text = xasprintf(
+			"{\"kind\":\"ScaledObject\",\"metadata\":{\"name\":\"own\",\"namespace\":"
+			"\"n\",\"resourceVersion\":\"%zu\"},"
+			"\"spec\":{\"scaleTargetRef\":{\"kind\":\"%s\",\"name\":\"%s\"}}}",
+			i + 1, edits[i].kind, edits[i].name);
+		observe_store_listed(s, 0, str_of(text));
+		_cleanup_json_ json_t *cluster = observe_store_autoscalers(s, "n/c");
+		_cleanup_json_ json_t *warehouse = observe_store_autoscalers(s, "n/w-warehouse");
+		assert_int_equal(json_object_size(cluster), edits[i].of_cluster);
+		assert_int_equal(json_object_size(warehouse), edits[i].of_warehouse);
 	}
 }
 
@@ -423,7 +412,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_kind_may_come_and_go),
 		cmocka_unit_test(a_new_wish_is_told_and_an_old_one_refreshed),
-		cmocka_unit_test(a_paused_scaled_object_holds_the_number),
+		cmocka_unit_test(an_autoscaler_belongs_to_its_target),
 		cmocka_unit_test(news_is_what_a_step_reads),
 		cmocka_unit_test(a_change_that_our_status_overtakes_is_told),
 		cmocka_unit_test(a_digest_tells_of_every_change),

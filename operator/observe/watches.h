@@ -1,7 +1,7 @@
 /* One thread for each collection that is watched; what they see goes into the store.
  *
- * Per namespace (or once for all): clusters; StatefulSets, Deployments, Services, autoscalers and pods that
- * carry upstream's owner label; KEDA's objects where KEDA is installed, now or later; the metadata of ConfigMaps;
+ * Per namespace (or once for all): clusters; StatefulSets, Deployments, Services and pods that
+ * carry upstream's owner label; all HPAs; KEDA's objects where KEDA is installed, now or later; the metadata of ConfigMaps;
  * the roost.io resources.
  * Secrets are never listed.
  * Thread: start and stop from one thread. */

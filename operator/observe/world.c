@@ -148,8 +148,7 @@ static void add_wish(const struct wish *w, const char *as, json_t *world)
 {
 	if (w->at_ms)
 		json_object_set_new(world, as,
-		                    json_pack("{s:I, s:I, s:I, s:I}", "replicas", w->n, "from",
-		                              w->from, "since_ms", w->since_ms, "at_ms", w->at_ms));
+		                    json_pack("{s:I, s:I}", "replicas", w->n, "at_ms", w->at_ms));
 }
 
 /* ---- worlds ---- */
@@ -207,6 +206,25 @@ void observe_store_renew(struct observe_store *s, const char *key, json_t *world
 	pthread_mutex_unlock(&s->lock);
 	if (cr)
 		fill(&copies, world);
+}
+
+json_t *observe_store_autoscalers(struct observe_store *s, const char *key)
+{
+	_cleanup_json_ json_t *world = json_object();
+	copies_t copies = { 0 };
+	const char *id;
+	void *value;
+	pthread_mutex_lock(&s->lock);
+	const struct bucket *b = map_get(s->buckets, key);
+	for (size_t at = 0; b && map_next(b->items, &at, &id, &value);) {
+		const struct item *i = value;
+		if (i->text && (str_starts(str_of(id), KUBE_SCALED_OBJECT.kind) ||
+		                str_starts(str_of(id), KUBE_HPA.kind)))
+			vec_push(&copies, copy_of(id, i, NULL));
+	}
+	pthread_mutex_unlock(&s->lock);
+	fill(&copies, world);
+	return json_incref(json_object_get(world, "objects"));
 }
 
 void observe_store_each(struct observe_store *s, void (*fn)(void *arg, const json_t *cr), void *arg)

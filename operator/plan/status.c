@@ -71,12 +71,13 @@ static bool set_settled(const struct step *s, enum model_role role, const struct
 }
 
 /* The number that an HPA compares with: the CR's own as long as the Deployment has not taken it over, since
- * an HPA that still reads the old number writes it back. */
+ * an HPA that still reads the old number writes it back. For that reason an autoscaler is not shown surge pods either. */
 static int64_t scale_replicas(const struct step *s)
 {
 	const json_t *live = step_live(s, RENDER_CN_SET);
 	int64_t want = s->m->part[MODEL_CN].replicas;
-	if (!live || data_get_int(live, "spec.replicas", 1) != want ||
+	if (!live || s->everyday.autoscaler.owner ||
+	    data_get_int(live, "spec.replicas", 1) != want ||
 	    data_get_int(live, "status.observedGeneration", -1) <
 	            data_get_int(live, "metadata.generation", 0))
 		return want;

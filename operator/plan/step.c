@@ -192,6 +192,7 @@ static void run_passes(struct step *s, struct model_cluster *m)
 		m->proxy.replicas = 0;
 	/* The model's number of backends, before anything is made of the model. */
 	step_scale_backends(s, m);
+	step_find_autoscaler(s, m);
 	plan_objects(s);
 	/* After the sets were written, so that replacements get the new template. */
 	step_lost(s);

@@ -8,7 +8,7 @@
  * nobody answered; applied {"Kind/name": {desired, live}} digests of the last apply; problem {reason, message}
  * of the last writes, absent when they went through; token: whether the Secret is known to exist; now_ms:
  * real time; wanted: as operator/observe/store.h says; keda, where it is installed and there is a scaler: {url,
- * token: the name of the Secret with the scaler's token or absent, have: whether that is known to exist};
+ * token: the name of the Secret with the scaler's token or absent, have: whether that is known to exist, ca: whether it has a CA};
  * warnings {"Kind/name": {reason, message}}: the last Warning event of what is stuck for no reason
  * that its status tells; unwritten: the last round's writes did not all reach the server.
  * nodes: as operator/observe/nodes.h says. refused {kind: why}: kinds that may not be read, absent while there are none.

@@ -154,6 +154,7 @@ static void plan_nodes(struct step *s)
 		else
 			step_unwanted(s, maybe[i]);
 	}
+	step_nodes(s);
 	step_keda(s);
 	retire_set(s);
 	step_lost(s);
@@ -247,6 +248,7 @@ json_t *step_warehouse(struct step *s, struct model_cluster **ret_model)
 	/* Kept while nothing may be written. */
 	s->members.last_scale = data_get_int(s->m->cr, "status.starRocksCnStatus.lastScale", -1);
 	switches(s);
+	step_find_autoscaler(s, *ret_model);
 	if (s->everyday.hibernating) {
 		sleep_too(s);
 	} else if (admitted(s)) {

@@ -1,20 +1,22 @@
-"""The ScaledObject that the operator makes, the fast path beside it, and that the two do not fight: with KEDA's CRDs alone,
-and with KEDA's real operator, adapter and the HPA where their programs are built.
-"""
+"""The owner of the CN count: with KEDA's CRDs alone, and with KEDA's operator, its adapter and the HPA controller."""
 
 import contextlib
 import json
 import time
 
 import pytest
+import yaml
 
 import go_modules
-from conftest import wait_until
+from conftest import REPO, wait_until
 from engine_fixture import BUILD, Process, free_ports
+from faults_fixture import SOAK
 from keda_fixture import KedaPlane, StubScaler, keda_programs
 from operator_fixture import condition as condition_of
 from operator_fixture import cr, operators, part
 from plane_fixture import Plane
+
+STEADY_S = 600 if SOAK else 17  # more than one sync of the HPA
 
 
 def cluster_of(namespace, **scaling):
@@ -36,14 +38,17 @@ def bounds(plane, namespace):
 
 
 @contextlib.contextmanager
-def roost(plane, tmp_path, desired=0, **scaling):
+def roost(plane, tmp_path, desired=0, tls=False, **scaling):
     """A namespace with a cluster, the operator that serves it, and its scaler."""
     namespace = plane.new_namespace()
     (tmp_path / "token").write_text("stub-token\n")
-    with StubScaler(desired) as scaler, operators(plane, namespace, tmp_path) as start:
+    certs = tls and plane.certificates(namespace, "tls", "scaler", "IP:127.0.0.1")
+    trust = [f"--scaler-ca-file={certs}/ca.crt"] if tls else []
+    with StubScaler(desired, tls=tls and (certs / "tls.crt", certs / "tls.key")) as scaler, operators(plane, namespace, tmp_path) as start:
         plane.apply([cluster_of(namespace, **scaling)])
-        operator = start(f"--scaler-url={scaler.url}", f"--scaler-token-file={tmp_path}/token")
+        operator = start(f"--scaler-url={scaler.url}", f"--scaler-token-file={tmp_path}/token", *trust)
         yield namespace, scaler, operator
+        plane.kubectl("delete", "namespace", namespace, "--wait=false")
 
 
 # ---- KEDA's definitions, and nobody who acts on them ----
@@ -80,20 +85,26 @@ def test_operator_follows_keda_as_it_is_installed(bare, tmp_path):
         wait_until("the fast path goes on", lambda: replicas(bare, namespace) == 5, 30)
 
 
-def test_a_step_is_pinned_in_its_direction_and_let_go(bare, tmp_path):
+@pytest.mark.parametrize("target", [("starrocks.com/v1", "StarRocksCluster", "c"), ("apps/v1", "Deployment", "c-cn")], ids=lambda t: t[1])
+def test_the_operator_yields_to_an_hpa_while_it_exists(bare, tmp_path, target):
     go_modules.install(bare, go_modules.keda_crds())
-    with roost(bare, tmp_path, desired=11) as (namespace, scaler, _):
-        wait_until("eleven", lambda: replicas(bare, namespace) == 11 and scaled(bare, namespace), 60)
-        scaler.desired = 12
-        wait_until("twelve, and not below", lambda: bounds(bare, namespace) == (12, 40), 30)
-        wait_until("/scale says twelve", lambda: replicas(bare, namespace) == 12, 30)
-        scaler.desired = 11
-        wait_until("eleven, and not above", lambda: bounds(bare, namespace) == (0, 11), 30)
-        wait_until("/scale says eleven", lambda: replicas(bare, namespace) == 11, 30)
-        wait_until("both are let go", lambda: bounds(bare, namespace) == (0, 40), 90)
-        scaler.desired = None
-        time.sleep(3)
-        assert replicas(bare, namespace) == 11, "503 changes nothing"
+    with roost(bare, tmp_path, desired=2) as (namespace, scaler, _):
+        def deployed():
+            return bare.get("-n", namespace, "deploy", "c-cn")["spec"]["replicas"]
+
+        wait_until("the FE's pod", lambda: bare.there("-n", namespace, "pod", "c-fe-0"), 60)
+        bare.set_status(namespace, "pod", "c-fe-0", {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
+        wait_until("two", lambda: deployed() == 2 and scaled(bare, namespace), 60)
+        bare.apply([{"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "own"}, "spec": {
+            "scaleTargetRef": dict(zip(("apiVersion", "kind", "name"), target)), "minReplicas": 4, "maxReplicas": 9}}], namespace)
+        wait_until("the status names it", lambda: "Autoscaler own" in condition_of(bare, namespace, "Autoscaled").get("message", ""), 60)
+        bare.kubectl("-n", namespace, "scale", *target[1:], "--replicas=4")
+        wait_until("four, and no second autoscaler", lambda: deployed() == 4 and not scaled(bare, namespace), 60)
+        scaler.desired, asked = 6, len(scaler.asked)
+        wait_until("the scaler was asked again", lambda: len(scaler.asked) > asked + 2, 60)
+        assert deployed() == 4
+        bare.kubectl("-n", namespace, "delete", "hpa", "own")
+        wait_until("the operator scales again", lambda: deployed() == 6, 60)
 
 
 def test_cns_start_but_do_not_stop_while_the_operator_is_down(bare, tmp_path, request):
@@ -193,7 +204,8 @@ def test_the_oldest_keda_gets_what_it_knows(bare, tmp_path):
 
 
 # ---- KEDA and the HPA at work ----
-@pytest.fixture(scope="module", params=[False, True], ids=["without-tolerance", "with-tolerance"])
+@pytest.fixture(scope="module", params=[pytest.param(False, id="without-tolerance"),
+                                        pytest.param(True, id="with-tolerance", marks=pytest.mark.long("operator"))])
 def keda(request):
     keda_programs()
     with KedaPlane(gate=request.param) as p:
@@ -209,65 +221,103 @@ def hpa(plane, namespace):
     return found[0] if found else {}
 
 
-def condition(obj, kind):
-    return next((c["status"] for c in obj.get("status", {}).get("conditions", []) if c["type"] == kind), None)
+def pods(plane, namespace):
+    return {p["metadata"]["name"] for p in plane.get("-n", namespace, "pods", "-l", "app.kubernetes.io/component=cn")["items"]}
 
 
-def stays(plane, namespace, n, seconds):
-    """Every value of spec.replicas that is seen while the HPA syncs again and again."""
-    end, seen = time.monotonic() + seconds, []
-    while time.monotonic() < end:
-        seen.append(replicas(plane, namespace))
-        time.sleep(0.2)
-    return {v for v in seen if v != n}
+def reaches(plane, namespace, n):
+    wait_until(f"/scale says {n}", lambda: replicas(plane, namespace) == n, 120)
 
 
-def settled(plane, namespace, n, scaler):
-    """n is asked, patched, run by kwok, and computed by the HPA."""
-    scaler.desired = n
-    wait_until(f"/scale says {n}", lambda: replicas(plane, namespace) == n, 60)
-    wait_until(f"{n} pods are ready", lambda: plane.get("-n", namespace, "deploy", "c-cn")["status"].get("readyReplicas", 0) == n, 120)
-    return wait_until(f"the HPA wants {n}", lambda: (lambda h: h if h.get("status", {}).get("desiredReplicas") == n else None)(
-        hpa(plane, namespace)), 90)
+def is_steady(plane, namespace, n, seconds=STEADY_S):
+    """No pod is created, and the count is never written: that would raise the generation."""
+    def state():
+        return plane.get("-n", namespace, "src", "c")["metadata"]["generation"], pods(plane, namespace)
+
+    wait_until(f"{n} pods", lambda: replicas(plane, namespace) == len(pods(plane, namespace)) == n, 120)
+    before = state()
+    time.sleep(seconds)
+    return state() == before
 
 
-def test_eleven_to_twelve_and_back(keda, tmp_path):
-    """A step of one at twelve nodes is inside an HPA's tolerance: it happens within seconds all the same, and stays."""
-    with roost(keda, tmp_path, desired=11) as (namespace, scaler, _):
-        wait_until("the HPA reads the scaler", lambda: condition(hpa(keda, namespace), "ScalingActive") == "True", 120)
-        settled(keda, namespace, 11, scaler)
-        kept = hpa(keda, namespace)["spec"]["behavior"]["scaleUp"].get("tolerance")
-        assert (kept is not None) == keda.gate
-        settled(keda, namespace, 12, scaler)
-        assert not stays(keda, namespace, 12, 40), "written back"
-        settled(keda, namespace, 11, scaler)
-        assert not stays(keda, namespace, 11, 40), "written back"
+def owned_by_keda(plane, namespace):
+    wait_until("KEDA owns the count", lambda: condition_of(plane, namespace, "Autoscaled").get("reason") == "ScaledObject", 120)
 
 
-def test_the_pin_holds_without_the_operator(keda, tmp_path):
-    """The operator dies in the middle of a step: the HPA carries it out, since it may not go below the pin."""
-    with roost(keda, tmp_path, desired=11) as (namespace, scaler, operator):
-        wait_until("the HPA reads the scaler", lambda: condition(hpa(keda, namespace), "ScalingActive") == "True", 120)
-        settled(keda, namespace, 11, scaler)
-        scaler.desired = 12
-        wait_until("the pin reached the HPA", lambda: hpa(keda, namespace)["spec"].get("minReplicas") == 12, 60)
+def cron(n):
+    hour = time.gmtime().tm_hour
+    return {"type": "cron", "metadata": {"timezone": "UTC", "start": f"0 {(hour - 1) % 24} * * *", "end": f"0 {(hour + 3) % 24} * * *",
+                                         "desiredReplicas": str(n)}}
+
+
+def test_the_users_scaled_object_decides(keda, tmp_path):
+    """The sample, with a second trigger that asks for more than the scaler may."""
+    with roost(keda, tmp_path, desired=1, maxReplicas=2) as (namespace, scaler, _):
+        auth, own = yaml.safe_load_all((REPO / "manifests/keda/scaledobject-metrics-api.yaml").read_text().replace("analytics", namespace))
+        own["spec"]["scaleTargetRef"]["name"] = "c"
+        own["spec"]["triggers"][0]["metadata"]["url"] = f"{scaler.url}/v1/namespaces/{namespace}/clusters/c/pools/cn"
+        own["spec"]["triggers"].append(cron(3))
+        keda.kubectl("-n", namespace, "create", "secret", "generic", "roost-scaler-token", "--from-literal=token=stub-token")
+        keda.apply([auth, own])
+        assert is_steady(keda, namespace, 3)
+        assert own["metadata"]["name"] in condition_of(keda, namespace, "Autoscaled")["message"] and not scaled(keda, namespace)
+        keda.kubectl("-n", namespace, "annotate", "scaledobject", own["metadata"]["name"], "autoscaling.keda.sh/paused-replicas=0")
+        assert is_steady(keda, namespace, 0, 3)
+
+
+def test_a_failing_trigger_falls_back_and_is_reported(keda, tmp_path):
+    """KEDA has the wrong token, while the operator reads a demand of zero."""
+    with roost(keda, tmp_path, keda={"fallbackReplicas": 2, "authenticationRef": {"name": "wrong"}}) as (namespace, scaler, _):
+        keda.kubectl("-n", namespace, "create", "secret", "generic", "wrong", "--from-literal=token=wrong")
+        keda.apply([{"apiVersion": "keda.sh/v1alpha1", "kind": "TriggerAuthentication", "metadata": {"name": "wrong"},
+                     "spec": {"secretTargetRef": [{"parameter": "token", "name": "wrong", "key": "token"}]}}], namespace)
+        assert is_steady(keda, namespace, 2)
+        assert "s0-metric-api-desired is failing" in condition_of(keda, namespace, "ScalingFailed")["message"]
+        scaler.token = "wrong"
+        reaches(keda, namespace, 0)
+        wait_until("the condition is gone", lambda: not condition_of(keda, namespace, "ScalingFailed"), 60)
+
+
+def test_keda_scales_over_tls_and_without_the_operator_after_a_scale_in(keda, tmp_path):
+    with roost(keda, tmp_path, tls=True) as (namespace, scaler, operator):
+        owned_by_keda(keda, namespace)
+        assert is_steady(keda, namespace, 0, 6), "the fallback starts a CN after four failed polls"
+        for scaler.desired in 4, 2:
+            reaches(keda, namespace, scaler.desired)
+        wait_until("the HPA is shown two", lambda: keda.get("-n", namespace, "src", "c")["status"]["starRocksCnStatus"]["replicas"] == 2)
         operator.stop()
-        keda.kubectl("-n", namespace, "patch", "src", "c", "--subresource=scale", "--type=merge", "-p", '{"spec":{"replicas":11}}')
-        wait_until("the HPA puts twelve back", lambda: replicas(keda, namespace) == 12, 90)
+        scaler.desired = 5
+        reaches(keda, namespace, 5)
+        assert scaler.refused == 0
 
 
-def test_zero_to_many_to_zero_and_unknown_is_held(keda, tmp_path):
-    with roost(keda, tmp_path, desired=0, keda={"cooldownSeconds": 600, "fallbackReplicas": 2}) as (namespace, scaler, _):
-        wait_until("zero", lambda: replicas(keda, namespace) == 0 and scaled(keda, namespace), 60)
-        settled(keda, namespace, 5, scaler)
+def test_triggers_and_behavior_of_the_resource_apply(keda, tmp_path):
+    slowly = {"scaleUp": {"policies": [{"type": "Pods", "value": 2, "periodSeconds": 1800}]}}
+    with roost(keda, tmp_path, desired=1, keda={"triggers": [cron(5)], "behavior": slowly}) as (namespace, scaler, _):
+        reaches(keda, namespace, 3)
+        scaler.desired = 9
+        assert is_steady(keda, namespace, 3, 3)
+
+
+@pytest.mark.long("operator")
+def test_a_step_within_the_tolerance(keda, tmp_path):
+    with roost(keda, tmp_path, desired=11) as (namespace, scaler, _):
+        owned_by_keda(keda, namespace)
+        reaches(keda, namespace, 11)
+        scaler.desired = 12
+        assert is_steady(keda, namespace, 12, 35), "written back"
+        assert bounds(keda, namespace) == (0, 40)
+        assert ("tolerance" in hpa(keda, namespace)["spec"]["behavior"]["scaleUp"]) == keda.gate
+        scaler.desired = 11
+        assert is_steady(keda, namespace, 11 if keda.gate else 12, 35)
+
+
+@pytest.mark.long("operator")
+def test_an_unknown_queue_holds_the_count(keda, tmp_path):
+    with roost(keda, tmp_path, desired=5, keda={"fallbackReplicas": 2}) as (namespace, scaler, _):
+        wait_until("KEDA sees the demand", lambda: (scaled(keda, namespace) or {}).get("status", {}).get("lastActiveTime"), 120)
+        reaches(keda, namespace, 5)
         scaler.desired = None
-        assert not stays(keda, namespace, 5, 40), "503 holds what is there"
+        assert is_steady(keda, namespace, 5, 90)
         scaler.desired = 0
-        # Only now so short: among failed polls KEDA now and then takes one for "no need", and then the cooldown alone holds the nodes.
-        keda.kubectl("-n", namespace, "patch", "src", "c", "--type=merge", "-p",
-                     '{"spec":{"starRocksCnSpec":{"roostAutoscaling":{"keda":{"cooldownSeconds":5}}}}}')
-        # Until KEDA has asked again it may start one for the need of before.
-        wait_until("zero again, and KEDA knows", lambda: replicas(keda, namespace) == 0 and condition(
-            keda.get("-n", namespace, "scaledobject")["items"][0], "Active") == "False", 60)
-        assert not stays(keda, namespace, 0, 20)
-    assert scaler.refused == 0
+        assert is_steady(keda, namespace, 0, 20)

@@ -95,7 +95,7 @@ def test_a_burst_with_keda_and_a_spot_interruption(lake, tmp_path):
             start(*flags)
             lake.wait("two CNs", lambda: len(machines()) == lake.alive("cn") == 2)
             lost = machines()[0]
-            plane.kubectl("taint", "node", lost, "karpenter.sh/disrupted:NoSchedule")
+            plane.kubectl("taint", "node", lost, "aws-node-termination-handler/spot-itn=x:NoSchedule")
             lake.wait("a replacement", lambda: lost not in machines() and lake.alive("cn") == 2)
         finally:
             done.set()

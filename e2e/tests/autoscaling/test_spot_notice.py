@@ -1,5 +1,5 @@
 """A machine that is about to go, on a control plane: each way in which the operator hears of it makes its compute nodes leave at
-once with at most 110 s to finish, and they are replaced.
+once with at most 110 s to finish, and they are replaced. In a planned disruption the replacement comes first.
 """
 
 import datetime
@@ -84,8 +84,8 @@ def event(reason):
     return emit
 
 
-NOTICES = {"disrupted taint": taint, "termination handler's taint": termination_handler, "NodeClaim deleted": claim_deleted,
-           "SpotInterrupted": event("SpotInterrupted"), "rebalance": event("SpotRebalanceRecommendation")}
+NOTICES = {"termination handler's taint": termination_handler, "NodeClaim deleted": claim_deleted,
+           "SpotInterrupted": event("SpotInterrupted")}
 
 
 def recover(plane, node):
@@ -147,26 +147,44 @@ def test_each_notice_drains_within_its_time(placed):
         assert {p["metadata"]["name"] for p in serving(plane, namespace).values()} == moved or node in found
 
 
-def test_a_recommendation_does_not_chase_its_own_replacement(placed):
-    """Nobody taints a machine that is only recommended to be left: what is scheduled there after that may stay."""
+def names(plane, namespace):
+    return {p["metadata"]["name"] for p in pods(plane, namespace) if "deletionTimestamp" not in p["metadata"]}
+
+
+@pytest.mark.parametrize("announce", [taint, event("SpotRebalanceRecommendation")], ids=["drift", "rebalance"])
+def test_a_planned_disruption_loses_no_capacity(placed, announce):
     plane, namespace = placed
-    on = serving(plane, namespace)
-    node, pod = next(iter(on.items()))
-    for i in range(MACHINES):
-        if f"spot-{i}" not in on:
-            plane.kubectl("cordon", f"spot-{i}")
+    before, (node, _) = names(plane, namespace), serving(plane, namespace)
+    leaving = serving(plane, namespace)[node]["metadata"]["name"]
+    plane.kubectl("cordon", "-l", "of=spot-test")  # no machine has booted yet
+    time.sleep(1.1)  # times of Events and pods are whole seconds
     try:
-        time.sleep(1.1)  # times of events and pods are whole seconds
-        event("SpotRebalanceRecommendation")(plane, node)
-        wait_until("it is replaced, on the only machine with room", lambda: (
-            serving(plane, namespace).get(node, pod)["metadata"]["name"] != pod["metadata"]["name"]), 60)
-        time.sleep(2)  # one that came in the same second may be taken for an earlier one
-        replaced = wait_until("both serve", lambda: s if len(s := serving(plane, namespace)) == 2 else None, 60)
-        time.sleep(5)
-        assert {p["metadata"]["name"] for p in pods(plane, namespace)} == {p["metadata"]["name"] for p in replaced.values()}
+        announce(plane, node)
+        replacement, = wait_until("a replacement is pending", lambda: names(plane, namespace) - before, 60)
+        time.sleep(2)
+        assert names(plane, namespace) == before | {replacement}
+        plane.kubectl("uncordon", "-l", "of=spot-test")
+        wait_until("it takes over", lambda: names(plane, namespace) == before - {leaving} | {replacement}, 90)
+        assert len(serving(plane, namespace)) == 2
     finally:
-        for i in range(MACHINES):
-            plane.kubectl("uncordon", f"spot-{i}")
+        plane.kubectl("uncordon", "-l", "of=spot-test")
+        recover(plane, node)
+
+
+def test_a_recommendation_replaces_no_cn_on_the_same_machine(kwok_plane, kwok_namespace, tmp_path, request):
+    plane, namespace = kwok_plane, kwok_namespace
+    plane.fake_node("only", {"karpenter.sh/nodepool": "p", "of": "one"})
+    request.addfinalizer(lambda: plane.kubectl("delete", "node", "only", "--wait=false"))
+    with operators(plane, namespace, tmp_path) as start:
+        plane.apply([cr(namespace, starRocksFeSpec=part(1), starRocksCnSpec=part(1, nodeSelector={"of": "one"}))])
+        start("--watch-nodes=karpenter.sh/nodepool")
+        warm = wait_until("it serves", lambda: serving(plane, namespace), 120)["only"]["metadata"]["name"]
+        time.sleep(1.1)  # times of Events and pods are whole seconds
+        event("SpotRebalanceRecommendation")(plane, "only")
+        wait_until("the move is given up", lambda: "roost.io/stays-on-node" in str(pods(plane, namespace)), 60)
+        wait_until("only the warm CN remains", lambda: names(plane, namespace) == {warm}, 90)
+        time.sleep(2)
+        assert names(plane, namespace) == {warm}
 
 
 def test_an_empty_machine_loses_its_startup_taint(kwok_plane, kwok_namespace, tmp_path):

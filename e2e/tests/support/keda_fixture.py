@@ -5,6 +5,7 @@ what a test tells it.
 import http.server
 import json
 import shutil
+import ssl
 import threading
 
 import yaml
@@ -23,9 +24,9 @@ def keda_programs():
 
 
 class StubScaler:
-    """The scaler's pool document over HTTP: desired is a number, or None for a 503."""
+    """The scaler's pool document over HTTP: desired is a number, or None for a 503. tls: a certificate and its key."""
 
-    def __init__(self, desired=0, token="stub-token"):
+    def __init__(self, desired=0, token="stub-token", tls=None):
         self.desired, self.token, self.asked, self.refused = desired, token, [], 0
         stub = self
 
@@ -39,6 +40,9 @@ class StubScaler:
                 stub.asked.append(self.path)
                 if stub.desired is None:
                     return self.reply(503, '{"error":"stale"}')
+                if self.path.startswith("/api/v1/query?"):
+                    result = [{"metric": {}, "value": [0, str(stub.desired)]}]
+                    return self.reply(200, json.dumps({"status": "success", "data": {"resultType": "vector", "result": result}}))
                 return self.reply(200, json.dumps({"desired": stub.desired, "active": int(stub.desired > 0), "current": 0}))
 
             def reply(self, status, body):
@@ -53,7 +57,11 @@ class StubScaler:
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.daemon_threads = True
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
+        if tls:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(*tls)
+            self.server.socket = context.wrap_socket(self.server.socket, server_side=True, do_handshake_on_connect=False)
+        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server.server_port}"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
     def __enter__(self):

@@ -1,49 +1,76 @@
-/* KEDA's objects for the compute nodes, when KEDA is installed.
- *
- * The fast path (observe/scale.c) has patched /scale long before KEDA asks; the ScaledObject is there so that the number
- * is still followed when this operator is not, and so that nothing else scales the same target. The two must not fight:
- * an HPA holds a step of less than 10% to be none, and writes the number back that it last saw. So while a step is under
- * way, and for three of the HPA's rounds after it, the number is pinned. */
+/* The operator's ScaledObject and TriggerAuthentication, where KEDA is installed and the user has no autoscaler for the CNs. */
 #include <string.h>
 
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
 
-enum { PIN_HOLD_MS = 45000, WISH_FRESH_MS = 15000 };
+enum { WISH_FRESH_MS = 15000 };
 
-/* Going up the HPA may not go below the wish, going down not above it. */
-static void pin(struct step *s, int64_t *min, int64_t *max)
+/* Where Kubernetes drops `tolerance`, an HPA ignores a step of up to 10%, and queries would wait for good. A higher minimum makes it take
+ * that step. The maximum is never lowered: that would overrule other triggers, and outlast an operator that stops. */
+static int64_t minimum(struct step *s)
 {
-	const json_t *w = json_object_get(s->world, "wanted");
-	int64_t n = data_get_int(w, "replicas", -1);
-	int64_t from = data_get_int(w, "from", n);
-	int64_t since = data_get_int(w, "since_ms", 0);
-	if (n <= 0 || n == from || s->now_ms - data_get_int(w, "at_ms", 0) > WISH_FRESH_MS)
-		return;
-	int64_t left = since + PIN_HOLD_MS - s->now_ms;
-	if (left <= 0)
-		return;
-	if (n > from && n > *min)
-		*min = n < *max ? n : *max;
-	if (n < from && n < *max)
-		*max = n > *min ? n : *min;
-	step_requeue(s, left + 1);
+	const struct model_autoscaler *a = &s->everyday.autoscaler;
+	const struct model_scaling *m = &s->m->scaling;
+	int64_t current = s->m->part[MODEL_CN].replicas,
+		n = data_get_int(s->world, "wanted.replicas", 0);
+	int64_t left_ms = data_get_int(s->world, "wanted.at_ms", 0) + WISH_FRESH_MS - s->now_ms;
+	if (n <= current || n > current + current / 10 || n < m->min || n > m->max || left_ms <= 0)
+		return m->min;
+	if (!a->hpa || data_get(a->hpa, "spec.behavior.scaleUp.tolerance") ||
+	    data_get(m->behavior, "scaleUp") || model_pause_of(a->scaled_object).out ||
+	    step_condition_is(step_condition(a->scaled_object, "Fallback"), "True"))
+		return m->min;
+	step_requeue(s, left_ms);
+	return n;
 }
 
-/* {url of the pool's document, limits, how to show oneself}. */
+/* The scaler has its own windows, so by default the HPA follows it at once. */
+static json_t *rules_of(const struct model_scaling *m, const char *direction)
+{
+	const json_t *own = json_object_get(m->behavior, direction);
+	return own ? json_deep_copy(own)
+	           : json_pack("{s:i, s:s, s:[{s:s, s:i, s:i}]}", "stabilizationWindowSeconds", 0,
+	                       "tolerance", "0", "policies", "type", "Pods", "value", 1000,
+	                       "periodSeconds", 15);
+}
+
+/* KEDA's metrics-api trigger takes a CA only with a client certificate; its prometheus trigger takes one with a token. */
+static void add_trigger(const struct step *s, const json_t *keda, json_t *scale)
+{
+	const struct model_pool pool = { s->m->ns, s->m->name, s->m->uid };
+	const char *url = data_text(keda, "url"), *secret = data_get_str(keda, "token");
+	const char *mode = json_object_get(scale, "authRef") ? "bearer" : NULL;
+	autofree char *path = model_pool_path(&pool), *query = model_pool_query(&pool);
+	if (secret && data_get_bool(keda, "ca", false) && !s->m->scaling.auth)
+		json_object_update_new(
+			scale,
+			json_pack("{s:s, s:s, s:{s:s, s:s, s:s}, s:{s:s, s:s, s:s, s:s, s:s, s:s}}",
+		                  "type", "prometheus", "tokenParameter", "bearerToken", "caRef",
+		                  "parameter", "ca", "name", secret, "key", "ca.crt", "metadata",
+		                  "serverAddress", url, "query", query, "threshold", "1",
+		                  "ignoreNullValues", "false", "timeout", "800", "authModes",
+		                  mode));
+	else
+		json_object_update_new(scale, json_pack("{s:s, s:s, s:{s:s+, s:s, s:s, s:s, s:s*}}",
+		                                        "type", "metrics-api", "tokenParameter",
+		                                        "token", "metadata", "url", url, path,
+		                                        "valueLocation", "desired", "targetValue",
+		                                        "1", "timeout", "800ms", "authMode", mode));
+}
+
+/* The values of both templates. */
 static json_t *scale_of(struct step *s, const json_t *keda)
 {
 	const struct model_scaling *m = &s->m->scaling;
 	const char *secret = data_get_str(keda, "token");
-	int64_t min = m->min, max = m->max;
-	pin(s, &min, &max);
 	int64_t fallback = m->fallback ? m->fallback : (m->min ? m->min : 1);
-	autofree char *url = xasprintf("%s/v1/namespaces/%s/clusters/%s/pools/cn",
-	                               data_get_str(keda, "url"), s->m->ns, s->m->name);
-	json_t *scale = json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:s*}", "url", url, "min",
-	                          (json_int_t)min, "max", (json_int_t)max, "fallback",
+	json_t *scale = json_pack("{s:I, s:I, s:I, s:I, s:I, s:s*, s:o, s:o, s:o*}", "min",
+	                          (json_int_t)minimum(s), "max", (json_int_t)m->max, "fallback",
 	                          (json_int_t)fallback, "poll", (json_int_t)m->poll_s, "cooldown",
-	                          (json_int_t)m->cooldown_s, "secret", secret);
+	                          (json_int_t)m->cooldown_s, "secret", secret, "up",
+	                          rules_of(m, "scaleUp"), "down", rules_of(m, "scaleDown"),
+	                          "triggers", json_deep_copy(m->triggers));
 	if (s->everyday.scale_in_paused)
 		json_object_set_new(
 			scale, "annotations",
@@ -54,8 +81,7 @@ static json_t *scale_of(struct step *s, const json_t *keda)
 		autofree char *auth = render_object_name(s->m->name, RENDER_CN_KEDA_AUTH);
 		json_object_set_new(scale, "authRef", json_pack("{s:s}", "name", auth));
 	}
-	if (json_object_get(scale, "authRef"))
-		json_object_set_new(scale, "authMode", json_string("bearer"));
+	add_trigger(s, keda, scale);
 	return scale;
 }
 
@@ -64,7 +90,7 @@ void step_keda(struct step *s)
 	const json_t *keda = json_object_get(s->world, "keda");
 	const char *secret = data_get_str(keda, "token");
 	bool wanted = s->m->scaling.enabled && s->m->scaling.keda && s->m->part[MODEL_CN].present &&
-	              !s->everyday.hibernating;
+	              !s->everyday.hibernating && !s->everyday.autoscaler.foreign;
 	if (!keda && wanted)
 		step_refused(s, KUBE_SCALED_OBJECT.kind);
 	if (!keda)

@@ -2,7 +2,8 @@
 
 #include "operator/plan/step_for_tests.h"
 
-enum { HOLD_MS = 45000 };
+#define HPA "HorizontalPodAutoscaler"
+#define KEDA "cr.spec.starRocksCnSpec.roostAutoscaling.keda"
 
 /* A cluster c whose compute nodes follow the queue between min and max, on a server with KEDA. */
 static json_t *world(int min, int max)
@@ -17,11 +18,23 @@ static json_t *world(int min, int max)
 	                 "c-cn-scaler-0a", "have", 1);
 }
 
-static void wish(json_t *w, int n, int from, int64_t age_ms)
+/* Adds an autoscaler of the cluster, with this owner reference. */
+static json_t *autoscaler(json_t *w, const char *kind, const char *name, const char *owner)
 {
-	json_object_set_new(w, "wanted",
-	                    json_pack("{s:i,s:i,s:I,s:I}", "replicas", n, "from", from, "since_ms",
-	                              NOW_MS - (json_int_t)age_ms, "at_ms", NOW_MS));
+	autofree char *key = xasprintf("%s/%s", kind, name);
+	json_t *o = json_pack("{s:s, s:{s:s, s:[o]}, s:{s:{s:s, s:s}}}", "kind", kind, "metadata",
+	                      "name", name, "ownerReferences", parse(owner), "spec",
+	                      "scaleTargetRef", "kind", "StarRocksCluster", "name", "c");
+	json_object_set_new(json_object_get(w, "objects"), key, o);
+	return o;
+}
+
+static json_t *with_keda(void)
+{
+	json_t *w = world(0, 40);
+	autoscaler(w, "ScaledObject", "c-cn", "{\"uid\":\"u\"}");
+	autoscaler(w, HPA, "h", "{\"kind\":\"ScaledObject\"}");
+	return w;
 }
 
 static const json_t *write_of(const json_t *plan, const char *verb, const char *kind)
@@ -59,46 +72,79 @@ static void one_trigger_that_only_is_carried_out(void **state)
 	assert_null(write_of(plan, "scaler_secret", "Secret"));
 }
 
-static void steps_are_pinned_until_the_hpa_has_seen_them(void **state)
+static void only_a_step_up_that_the_hpa_ignores_raises_the_minimum(void **state)
 {
 	(void)state;
 	static const struct {
-		int min, max, n, from;
-		int64_t age_ms;
-		int want_min, want_max;
+		int wanted, min;
+		const char *path, *value;
 	} cases[] = {
-		{ 0, 40, 12, 11, 0, 12, 40 },          /* up: not below */
-		{ 0, 40, 11, 12, 0, 0, 11 },           /* down: not above */
-		{ 2, 40, 11, 12, HOLD_MS - 1, 2, 11 }, /* held for three rounds of the HPA */
-		{ 2, 40, 12, 11, HOLD_MS, 2, 40 },     /* and no longer: KEDA may act alone again */
-		{ 0, 40, 12, 12, 0, 0, 40 },           /* no step */
-		{ 0, 40, 0, 3, 0, 0, 40 },   /* zero is KEDA's by itself; a maximum of 0 is none */
-		{ 0, 40, 60, 3, 0, 40, 40 }, /* never outside the user's limits */
-		{ 5, 40, 2, 7, 0, 5, 5 },
+		{ 12, 12, NULL, NULL },
+		{ 13, 0, NULL, NULL },
+		{ 11, 0, NULL, NULL },
+		{ 10, 0, NULL, NULL },
+		{ 12, 0, "wanted.at_ms", "1" },
+		{ 12, 0, KEDA ".behavior.scaleUp", "{}" },
+		{ 12, 0, "objects." HPA "/h.spec.behavior.scaleUp.tolerance", "\"0\"" },
+		{ 12, 0, "objects.ScaledObject/c-cn.metadata.annotations",
+		  "{\"autoscaling.keda.sh/paused-scale-out\":\"true\"}" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		_cleanup_json_ json_t *w = world(cases[i].min, cases[i].max);
-		wish(w, cases[i].n, cases[i].from, cases[i].age_ms);
+		_cleanup_json_ json_t *w = with_keda();
+		data_set(w, "cr.spec.starRocksCnSpec.replicas", json_integer(11));
+		data_set(w, "wanted",
+		         json_pack("{s:i, s:I}", "replicas", cases[i].wanted, "at_ms", NOW_MS));
+		if (cases[i].path)
+			data_set(w, cases[i].path, parse(cases[i].value));
 		_cleanup_json_ json_t *plan = plan_of(w);
 		const json_t *x = write_of(plan, "apply", "ScaledObject");
-		assert_non_null(x);
-		if (data_get_int(x, "object.spec.minReplicaCount", -1) != cases[i].want_min ||
-		    data_get_int(x, "object.spec.maxReplicaCount", -1) != cases[i].want_max)
-			fail_msg("case %zu: %lld to %lld", i,
-			         (long long)data_get_int(x, "object.spec.minReplicaCount", -1),
-			         (long long)data_get_int(x, "object.spec.maxReplicaCount", -1));
+		assert_int_equal(data_get_int(x, "object.spec.minReplicaCount", -1), cases[i].min);
+		assert_int_equal(data_get_int(x, "object.spec.maxReplicaCount", -1), 40);
 	}
 }
 
-static void an_old_wish_pins_nothing(void **state)
+static void failures_are_reported(void **state)
 {
 	(void)state;
-	_cleanup_json_ json_t *w = world(0, 40);
-	wish(w, 12, 11, 20000);
-	data_set(w, "wanted.at_ms", json_integer(NOW_MS - 16000));
+	static const struct {
+		const char *object, *type, *status, *reason;
+		bool failed;
+	} cases[] = {
+		{ "ScaledObject/c-cn", "Fallback", "True", "FallbackExists", true },
+		{ "ScaledObject/c-cn", "Ready", "False", "ScaledObjectCheckFailed", true },
+		{ "ScaledObject/c-cn", "Ready", "Unknown", "PartialTriggerError", true },
+		{ "ScaledObject/c-cn", "Ready", "Unknown", "", false },
+		{ HPA "/h", "ScalingActive", "False", "FailedGetExternalMetric", true },
+		{ HPA "/h", "ScalingActive", "False", "ScalingDisabled", false },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = with_keda();
+		data_set(data_get(json_object_get(w, "objects"), cases[i].object),
+		         "status.conditions",
+		         json_pack("[{s:s, s:s, s:s}]", "type", cases[i].type, "status",
+		                   cases[i].status, "reason", cases[i].reason));
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_string_equal(condition(plan, "Autoscaled", "reason"), "ScaledObject");
+		assert_string_equal(condition(plan, "ScalingFailed", "reason"),
+		                    cases[i].failed ? "TriggerFailing" : "");
+		assert_int_equal(event(plan, "ScalingFailed") != NULL, cases[i].failed);
+	}
+}
+
+static void the_users_autoscaler_replaces_ours(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_keda();
+	data_set(w, KEDA ".behavior", json_object());
+	autoscaler(w, HPA, "own", "{}");
 	_cleanup_json_ json_t *plan = plan_of(w);
-	const json_t *x = write_of(plan, "apply", "ScaledObject");
-	assert_int_equal(data_get_int(x, "object.spec.minReplicaCount", -1), 0);
+	assert_non_null(write_of(plan, "delete", "ScaledObject"));
+	assert_null(write_of(plan, "delete", HPA));
+	assert_string_equal(condition(plan, "Autoscaled", "message"), HPA " own sets the CN count");
+	assert_string_equal(condition(plan, "KedaSettingsIgnored", "reason"), "OtherAutoscaler");
+	autoscaler(w, "ScaledObject", "second", "{}");
+	_cleanup_json_ json_t *two = plan_of(w);
+	assert_string_equal(condition(two, "ScalingFailed", "reason"), "SeveralAutoscalers");
 }
 
 static void the_secret_is_made_once_and_not_with_the_users_own_reference(void **state)
@@ -143,9 +189,8 @@ static void who_holds_the_number_is_told(void **state)
 {
 	(void)state;
 	_cleanup_json_ json_t *w = world(0, 40);
-	json_t *live = parse("{\"metadata\":{\"name\":\"c-cn\",\"uid\":\"x\",\"annotations\":{"
-	                     "\"autoscaling.keda.sh/paused-replicas\":\"2\"}}}");
-	json_object_set_new(json_object_get(w, "objects"), "ScaledObject/c-cn", live);
+	data_set(autoscaler(w, "ScaledObject", "own", "{}"), "metadata.annotations",
+	         parse("{\"autoscaling.keda.sh/paused-replicas\":\"2\"}"));
 	_cleanup_json_ json_t *plan = plan_of(w);
 	assert_non_null(strstr(condition(plan, "ScalingPaused", "message"), "paused-replicas"));
 	assert_non_null(event(plan, "ScalingPaused"));
@@ -165,8 +210,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_trigger_that_only_is_carried_out),
-		cmocka_unit_test(steps_are_pinned_until_the_hpa_has_seen_them),
-		cmocka_unit_test(an_old_wish_pins_nothing),
+		cmocka_unit_test(only_a_step_up_that_the_hpa_ignores_raises_the_minimum),
+		cmocka_unit_test(failures_are_reported),
+		cmocka_unit_test(the_users_autoscaler_replaces_ours),
 		cmocka_unit_test(the_secret_is_made_once_and_not_with_the_users_own_reference),
 		cmocka_unit_test(not_wanted_is_deleted),
 		cmocka_unit_test(who_holds_the_number_is_told),

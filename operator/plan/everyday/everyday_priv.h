@@ -4,6 +4,7 @@
 #ifndef ROOST_OPERATOR_PLAN_EVERYDAY_EVERYDAY_PRIV_H
 #define ROOST_OPERATOR_PLAN_EVERYDAY_EVERYDAY_PRIV_H
 
+#include "operator/model/autoscaler.h"
 #include "operator/model/cluster.h"
 
 struct step;
@@ -18,6 +19,7 @@ struct step_everyday {
 	bool want_queue;          /* the FE is to be asked whether its query queue is on, */
 	bool want_queue_on;       /* and to switch it on */
 	json_t *recovery, *proxy; /* parts of the status, until step_extras_status() */
+	struct model_autoscaler autoscaler;
 };
 
 void step_switches(struct step *s);
@@ -55,6 +57,12 @@ const char *step_queue_unlimited(const struct step *s);
 const char *step_last_node_kept(const struct step *s);
 /* Machines that come and go below compute nodes (nodes.c); before step_keda(). */
 void step_nodes(struct step *s);
+/* Whether a CN is to be replaced because a disruption of its Node is planned, or has been scheduled on such a Node since. */
+bool step_is_retiring(const struct step *s, const json_t *pod);
+bool step_is_needless_replacement(const struct step *s, const json_t *pod);
+/* Before the roles (scale_owner.c). If the autoscaler targets the Deployment, m takes its count from there. */
+void step_find_autoscaler(struct step *s, struct model_cluster *m);
+void step_scaling_conditions(const struct step *s, json_t *list);
 /* KEDA's objects for the compute nodes (autoscale.c). */
 void step_keda(struct step *s);
 /* The FE proxy, the Ingress, disruption budgets (extras.c). */

@@ -1,10 +1,12 @@
 /* Compute nodes and the machines below them.
  *
- * A machine that is about to go (spot interruption, Karpenter's taint, its Node or NodeClaim being deleted): its pods are
+ * A machine that is about to go (spot interruption, its Node or NodeClaim being deleted): its pods are
  * deleted now, with 110 seconds to finish, before an eviction or the end of the machine takes them. The ReplicaSet makes
  * the replacement at once, since a pod that is leaving does not count; the node itself tells its FE that it drains, and
  * leaves the catalog like any other that went. A machine that has come: its startup taint goes when its compute node
- * serves. do-not-disrupt is set only while queries run there, so that Karpenter may tidy up at any other time. */
+ * serves. do-not-disrupt is set only while queries run there, so that Karpenter may tidy up at any other time.
+ *
+ * In a planned disruption the CN serves on, and step_surge() starts its replacement first. */
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -13,6 +15,7 @@
 
 enum { SPOT_GRACE_S = 110 };
 #define DO_NOT_DISRUPT "karpenter.sh/do-not-disrupt"
+#define STAYS "roost.io/stays-on-node"
 
 static json_t *write_of(const char *verb, const char *kind, const char *name)
 {
@@ -43,6 +46,15 @@ static void untaint(struct step *s, const char *name, const json_t *node)
 	json_array_append_new(s->writes, w);
 }
 
+static void annotate(struct step *s, const json_t *pod, const char *key, bool set)
+{
+	json_t *w = write_of("annotate", "Pod", data_get_str(pod, "metadata.name"));
+	json_object_set_new(w, "uid", json_string(data_get_str(pod, "metadata.uid")));
+	json_object_set_new(w, "key", json_string(key));
+	json_object_set_new(w, "value", set ? json_string("true") : json_null());
+	json_array_append_new(s->writes, w);
+}
+
 static void protect(struct step *s, const json_t *fe, const json_t *pod)
 {
 	const char *ip = data_get_str(pod, "status.podIP");
@@ -52,20 +64,60 @@ static void protect(struct step *s, const json_t *fe, const json_t *pod)
 	if (!fe || !ip || is == shall ||
 	    data_get(s->m->part[MODEL_CN].spec, "annotations.karpenter\\.sh/do-not-disrupt"))
 		return;
-	json_t *w = write_of("annotate", "Pod", data_get_str(pod, "metadata.name"));
-	json_object_set_new(w, "uid", json_string(data_get_str(pod, "metadata.uid")));
-	json_object_set_new(w, "key", json_string(DO_NOT_DISRUPT));
-	json_object_set_new(w, "value", shall ? json_string("true") : json_null());
-	json_array_append_new(s->writes, w);
+	annotate(s, pod, DO_NOT_DISRUPT, shall);
 }
 
 /* Nobody taints a machine that an Event alone speaks of, so the replacement may land there: driven away again and again, it
  * would never serve. */
-static bool came_after(const json_t *pod, const json_t *node)
+static bool came_after(const json_t *pod, const char *since)
 {
-	const char *since = data_get_str(node, "notice_since"),
-		   *created = data_get_str(pod, "metadata.creationTimestamp");
-	return since && created && strcmp(created, since) > 0;
+	return since && strcmp(data_text(pod, "metadata.creationTimestamp"), since) > 0;
+}
+
+static const json_t *node_of(const struct step *s, const json_t *pod)
+{
+	return json_object_get(json_object_get(s->world, "nodes"), data_text(pod, "spec.nodeName"));
+}
+
+/* A replacement is often created within the second of the recommendation. */
+bool step_is_needless_replacement(const struct step *s, const json_t *pod)
+{
+	const char *since = data_get_str(node_of(s, pod), "planned_since");
+	return since && strcmp(data_text(pod, "metadata.creationTimestamp"), since) >= 0;
+}
+
+static bool tolerates(const json_t *pod, const char *taint)
+{
+	DATA_EACH(t, data_get(pod, "spec.tolerations"))
+		if ((!*data_text(t, "key") || data_is(t, "key", taint)) &&
+		    (!*data_text(t, "effect") || data_is(t, "effect", "NoSchedule")))
+			return true;
+	return false;
+}
+
+static bool is_asked_to_move(const struct step *s, const json_t *pod)
+{
+	const char *why = data_get_str(node_of(s, pod), "planned");
+	if (!data_get(node_of(s, pod), "planned_since"))
+		return why && !tolerates(pod, why);
+	return !step_is_needless_replacement(s, pod) &&
+	       !json_object_get(data_get(pod, "metadata.annotations"), STAYS);
+}
+
+/* A replacement on the same machine would only trade a warm cache for a cold one. */
+static bool attracts_replacements(const struct step *s, const json_t *node)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (node_of(s, pod) == node && step_pod_role(s, pod) == MODEL_CN &&
+		    step_is_needless_replacement(s, pod))
+			return true;
+	return false;
+}
+
+bool step_is_retiring(const struct step *s, const json_t *pod)
+{
+	const json_t *node = node_of(s, pod);
+	return is_asked_to_move(s, pod) && !attracts_replacements(s, node);
 }
 
 void step_nodes(struct step *s)
@@ -84,8 +136,10 @@ void step_nodes(struct step *s)
 			continue;
 		if (why)
 			s->everyday.scale_in_paused = true;
-		if (why && came_after(pod, node))
+		if (why && came_after(pod, data_get_str(node, "notice_since")))
 			why = NULL;
+		if (!leaving && is_asked_to_move(s, pod) && attracts_replacements(s, node))
+			annotate(s, pod, STAYS, true);
 		/* A pod that leaves before it served must not keep its machine from being judged. */
 		if (!why && (leaving || step_pod_ready(pod)))
 			untaint(s, name, node);

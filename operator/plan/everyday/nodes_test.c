@@ -117,7 +117,7 @@ static void what_came_after_an_event_stays(void **state)
 		_cleanup_json_ json_t *w = world();
 		json_object_set_new(json_object_get(pod_of(w), "metadata"), "creationTimestamp",
 		                    json_string(cases[i].created));
-		data_set(w, "nodes.m.notice", json_string("SpotRebalanceRecommendation"));
+		data_set(w, "nodes.m.notice", json_string("SpotInterrupted"));
 		if (cases[i].since)
 			data_set(w, "nodes.m.notice_since", json_string(cases[i].since));
 		_cleanup_json_ json_t *plan = plan_of(w);

@@ -339,13 +339,7 @@ json_t *step_switch_conditions(struct step *s)
 		add(list, "AnotherOperator", "FieldsTakenBack", text);
 		step_requeue(s, MIN_MS);
 	}
-	struct model_pause pause = model_pause_of(step_live(s, RENDER_CN_KEDA));
-	if (pause.by) {
-		autofree char *text = xasprintf(
-			"%s is set on the ScaledObject: the number of compute nodes is held",
-			pause.by);
-		add(list, "ScalingPaused", "HeldByAnnotation", text);
-	}
+	step_scaling_conditions(s, list);
 	if (s->without[0])
 		add(list, "RightsMissing", "Forbidden", s->without);
 	if (s->everyday.fenced[0]) {

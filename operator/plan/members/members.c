@@ -117,7 +117,7 @@ static int64_t owned_replicas(struct step *s)
 		s->members.last_scale = by ? want : -1;
 		return want;
 	}
-	if (s->m->scaling.enabled) {
+	if (s->m->scaling.enabled && !s->everyday.autoscaler.owner) {
 		last = last < s->m->scaling.min ? s->m->scaling.min : last;
 		last = last > s->m->scaling.max ? s->m->scaling.max : last;
 	}
@@ -139,7 +139,10 @@ static int64_t owned_replicas(struct step *s)
 
 int64_t step_cn_replicas(struct step *s)
 {
+	if (s->everyday.autoscaler.scales_deployment)
+		return s->m->part[MODEL_CN].replicas;
 	int64_t want = owned_replicas(s);
+	want += step_surge(s, want);
 	int64_t have = step_live_replicas(s, MODEL_CN, want);
 	const json_t *fe = json_object_get(s->world, "fe");
 	bool fresh = data_get_bool(fe, "ok", false) &&

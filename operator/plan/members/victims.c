@@ -24,6 +24,7 @@ struct candidate {
 	const char *name, *ip;
 	const json_t *row; /* of the FE; NULL: it does not know it */
 	bool serves, chosen_before;
+	bool retiring, needless; /* in a planned disruption */
 	int64_t cost;
 };
 
@@ -87,6 +88,10 @@ static int cheapest_first(const void *a, const void *b)
 		return x->serves ? 1 : -1;
 	if (is_blacklisted(x) != is_blacklisted(y))
 		return is_blacklisted(x) ? -1 : 1;
+	if (x->retiring != y->retiring)
+		return x->retiring ? -1 : 1;
+	if (x->needless != y->needless)
+		return x->needless ? -1 : 1;
 	int64_t xr = data_get_int(x->row, "running", 0), yr = data_get_int(y->row, "running", 0);
 	if (xr != yr)
 		return xr < yr ? -1 : 1;
@@ -120,6 +125,8 @@ static struct candidate *candidates(const struct step *s, const json_t *fe, size
 			                   .ip = ip,
 			                   .row = ip ? row_at(fe, ip) : NULL,
 			                   .serves = step_pod_ready(pod),
+			                   .retiring = step_is_retiring(s, pod),
+			                   .needless = step_is_needless_replacement(s, pod),
 			                   .chosen_before = data_has(chosen_before(s), name) };
 		c[n].cost = cost_of(&c[n]);
 		n++;
@@ -127,6 +134,31 @@ static struct candidate *candidates(const struct step *s, const json_t *fe, size
 	qsort(c, n, sizeof(*c), cheapest_first);
 	*ret_n = n;
 	return c;
+}
+
+/* The surge ends at once for all, because a ReplicaSet that shrinks removes its starting pods first. */
+int64_t step_surge(struct step *s, int64_t want)
+{
+	const json_t *fe = step_fe(s);
+	int64_t retiring = 0, staying = 0;
+	size_t n = 0;
+	if (json_object_size(json_object_get(s->world, "nodes")) == 0)
+		return 0;
+	autofree struct candidate *c = candidates(s, fe, &n);
+	for (size_t i = 0; i < n; i++) {
+		bool joined = !fe || (c[i].row && data_get_bool(c[i].row, "alive", true));
+		retiring += c[i].serves && c[i].retiring;
+		staying += c[i].serves && !c[i].retiring && joined;
+	}
+	/* With more than `want`, a scale-in comes first: replacements may never get a machine. */
+	if (retiring == 0 || retiring > want || staying >= want)
+		return 0;
+	step_wait(s,
+	          "a Node disruption is planned: %lld of the CNs serve until their replacements "
+	          "are ready",
+	          (long long)retiring);
+	step_ask(s, AGAIN_MS);
+	return retiring;
 }
 
 /* Written only now, just before fewer are asked for. */

@@ -253,9 +253,48 @@ static void what_joined_since_is_asked_for(void **state)
 	assert_true(data_get_int(plan, "requeue_ms", 0) > 0);
 }
 
+#define BUSY NODE("0", "5", "0", "false") "," NODE("1", "0", "0", "false")
+
+/* c-cn-x0 and, if `both`, c-cn-x1 are on a Node that has drifted. */
+static json_t *drifted(int want, const char *nodes, bool both)
+{
+	json_t *w = leaving(want, nodes);
+	data_set(w, "nodes.old.planned", json_string("karpenter.sh/disrupted"));
+	data_set(pod_of(w, "c-cn-x0"), "spec.nodeName", json_string("old"));
+	data_set(pod_of(w, "c-cn-x1"), "spec.nodeName", json_string(both ? "old" : "node"));
+	return w;
+}
+
+static void expect(const json_t *w, int replicas, const char *marked)
+{
+	_cleanup_json_ json_t *plan = plan_of(w);
+	autofree char *said = marks(plan);
+	assert_int_equal(shall(plan), replicas);
+	assert_string_equal(said, marked);
+	assert_null(write_like(plan, "drain", "Pod", NULL));
+}
+
+static void a_drifted_cn_serves_until_its_replacement_has_joined(void **state)
+{
+	(void)state;
+	static const char all[] = BUSY "," NODE("2", "0", "0", "false");
+	_cleanup_json_ json_t *one = drifted(3, all, false), *two = drifted(3, all, true);
+	_cleanup_json_ json_t *joining = drifted(2, BUSY, false), *joined = drifted(2, all, false);
+	_cleanup_json_ json_t *idle = drifted(0, all, false);
+	expect(one, 4, "");
+	expect(two, 5, "");
+	expect(joining, 3, "");
+	expect(joined, 3, "60: 0");
+	expect(idle, 3, "60: 0 1 2");
+	/* Its replacement could land on the same Node, again and again. */
+	data_set(pod_of(one, "c-cn-x0"), "spec.tolerations", parse("[{\"operator\":\"Exists\"}]"));
+	expect(one, 3, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_drifted_cn_serves_until_its_replacement_has_joined),
 		cmocka_unit_test(work_first_then_the_cache),
 		cmocka_unit_test(they_leave_when_nothing_runs_there),
 		cmocka_unit_test(drain_seconds_is_the_limit),

@@ -1,4 +1,4 @@
-# How KEDA shows itself to the scaler; the Secret is named after the token's digest, so that a new token is a new name.
+# The scaler's token and CA for KEDA. The Secret is named after their digest, so it is never updated.
 apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:
@@ -9,4 +9,5 @@ metadata:
     - ${owner}
 spec:
   secretTargetRef:
-    - {parameter: token, name: "${scale.secret}", key: token}
+    - {parameter: "${scale.tokenParameter}", name: "${scale.secret}", key: token}
+    - ${scale.caRef}

@@ -1,5 +1,5 @@
-# One trigger whose value is the number of nodes, target 1: the HPA only carries it out. minReplicaCount or
-# maxReplicaCount is pinned while a step is under way. Stale is 503 at the scaler: replicas are held.
+# The first trigger's value is the desired count, so its target is 1. The user's triggers follow, and the highest decides.
+# An unknown queue is a 503 at the scaler, so the fallback holds the replicas.
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
@@ -19,15 +19,11 @@ spec:
   advanced:
     horizontalPodAutoscalerConfig:
       behavior:
-        scaleUp: {stabilizationWindowSeconds: 0, tolerance: "0", policies: [{type: Pods, value: 1000, periodSeconds: 15}]}
-        scaleDown: {stabilizationWindowSeconds: 0, tolerance: "0", policies: [{type: Pods, value: 1000, periodSeconds: 15}]}
+        scaleUp: ${scale.up}
+        scaleDown: ${scale.down}
   triggers:
-    - type: metrics-api
+    - type: ${scale.type}
       metricType: AverageValue
-      metadata:
-        url: "${scale.url}"
-        valueLocation: desired
-        targetValue: "1"
-        timeout: 800ms
-        authMode: ${scale.authMode}
+      metadata: ${scale.metadata}
       authenticationRef: ${scale.authRef}
+    - ${scale.triggers}
