@@ -6,11 +6,12 @@ FROM docker.io/library/debian:bookworm-slim AS build
 WORKDIR /src
 COPY e2e/tools/packages.build e2e/tools/
 RUN apt-get update && \
-    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends $(cat e2e/tools/packages.build) && \
+    DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates $(cat e2e/tools/packages.build) && \
     rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 # third_party is taken from the host when `make third_party` has fetched it; the
-# pattern matches nothing on a fresh clone, and then the build fetches it.
-COPY Makefile build/third_part[y] third_party/
+# pattern matches nothing on a fresh clone, and then the build fetches it. BuildKit
+# rejects a missing directory unless that is a pattern too.
+COPY Makefile buil[d]/third_part[y] third_party/
 COPY e2e/tools e2e/tools
 COPY lib lib
 COPY engine engine

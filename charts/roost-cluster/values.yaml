@@ -1,7 +1,10 @@
 # e2e/tools/charts copies this chart's templates, its schema and the values from `karpenter` on from charts/roost.
 image:
-  operator: roost/operator:dev     # runs the Job that generates root's password
-  engine: roost/engine:dev
+  # Images are <registry>/roost/operator and <registry>/roost/engine, tagged with the chart's appVersion. They are not published.
+  registry: ""                     # empty: localhost, for images that are loaded on the nodes
+  operator: ""                     # a full image name instead; runs the Job that generates root's password
+  engine: ""                       # likewise; set it to upgrade the chart without restarting the cluster
+  architecture: ""                 # amd64 or arm64: of the NodePools, and of the nodes for the operator, the scaler and Jobs
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -17,7 +20,9 @@ networkPolicy:
   scanClients: []                  # NetworkPolicy peers that may reach the port of connector reads; empty: any
 
 # A NodePool and an EC2NodeClass for each pool; values-eks.yaml has an example.
-karpenter: {clusterName: "", nodeRole: "", amiAlias: "", zones: [], pools: {}}
+# A pool has role, instanceTypes, capacityTypes, limits, disk, startupTaints and budgets. Its nodePool and nodeClass are merged over the
+# generated specs, like cluster.spec. dedicated reserves the pools for this cluster; changing it replaces the nodes and pods.
+karpenter: {clusterName: "", nodeRole: "", amiAlias: "", zones: [], dedicated: false, pools: {}}
 
 extraObjects: []                   # more manifests, installed as they are
 
@@ -34,6 +39,7 @@ cluster:
   cn: {enabled: true, minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, spareNodes: 0, conf: "", resources: {}}
   timeZone: ""                     # of a new cluster, such as Europe/Berlin; empty: UTC
   storageClassName: ""
+  storageClass: {}                 # without storageClassName: the fields of a StorageClass to create for this cluster
   serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default
   # path: bucket/prefix. credentialsSecret has access_key and secret_key; without it, pods use their IAM role.
   objectStorage: {path: "", region: "", endpoint: "", credentialsSecret: ""}

@@ -1,10 +1,9 @@
 # The reference architecture on Amazon EKS: three zones, a NodePool for each role, and CNs on spot instances that scale from zero.
 # Edit the lines marked CHANGE. docs/eks.md lists the prerequisites. This file has not been run on AWS.
 image:
-  operator: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/operator:0.3.0   # CHANGE
-  engine: 111122223333.dkr.ecr.us-east-1.amazonaws.com/roost/engine:0.3.0       # CHANGE
+  registry: 111122223333.dkr.ecr.us-east-1.amazonaws.com         # CHANGE
+  architecture: amd64
 
-crds: {install: false}             # applied beforehand: Helm cannot create a CRD and its resources in one step
 operator: {replicas: 2, watchNodes: karpenter.sh/nodepool}
 scaler: {replicas: 2, tls: {enabled: true}}
 monitoring:
@@ -16,6 +15,7 @@ karpenter:
   nodeRole: KarpenterNodeRole-my-cluster           # CHANGE: the IAM role of Karpenter's nodes
   zones: [us-east-1a, us-east-1b, us-east-1c]      # CHANGE
   amiAlias: al2023@v20250920                       # CHANGE as docs/eks.md shows; with @latest, each new AMI replaces all nodes
+  dedicated: true
   pools:
     fe: {role: fe, instanceTypes: [m6i.2xlarge, m7i.2xlarge], limits: {cpu: 48}}
     be: {role: be, instanceTypes: [r6i.4xlarge, r7i.4xlarge], limits: {cpu: 192}}
@@ -28,7 +28,7 @@ karpenter:
 
 cluster:
   enabled: true
-  name: analytics
+  name: analytics                  # unique in the Kubernetes cluster, because it names the NodePools
   serviceAccount:
     create: true
     annotations: {}                # none for Pod Identity; for IRSA, eks.amazonaws.com/role-arn
@@ -42,13 +42,21 @@ cluster:
   tls:
     enabled: true
     dnsNames: [analytics.example.internal]                       # CHANGE: the name that you give the NLB
-  storageClassName: roost-gp3-500
+  storageClass:
+    provisioner: ebs.csi.aws.com
+    parameters: {type: gp3, iops: "4000", throughput: "500", encrypted: "true", csi.storage.k8s.io/fstype: xfs}
+    volumeBindingMode: WaitForFirstConsumer
+    reclaimPolicy: Retain
+    allowVolumeExpansion: true
   fe:
     replicas: 3
     storage: 100Gi
     resources: {requests: {cpu: 6, memory: 24Gi}, limits: {memory: 24Gi}}
     conf: |
       audit_log_dir = ${STARROCKS_HOME}/meta/audit
+      # An NLB can send new connections to a stopping FE for two minutes.
+      min_graceful_exit_time_second = 120
+      max_graceful_exit_time_second = 165
   be:
     replicas: 3
     storage: 1000Gi
@@ -63,6 +71,8 @@ cluster:
       datacache_disk_size = 50%
       roost_spill_limit = 25%
   spec:
+    # Restricts restarts, and Karpenter's replacement of FE and BE nodes:
+    # maintenanceWindow: {days: [Sun], start: "02:00", durationMinutes: 240}
     sqlUser: {enabled: true}
     workerRegistration: Token                      # workers do not get root's password
     starRocksFeSpec:
@@ -75,6 +85,7 @@ cluster:
         minDomains: 3
         whenUnsatisfiable: DoNotSchedule
         labelSelector: {matchLabels: {app.kubernetes.io/component: fe}}
+      terminationGracePeriodSeconds: 180
       minReadySeconds: 30                          # beyond the NLB's readiness gate
       service:
         type: LoadBalancer
@@ -88,6 +99,9 @@ cluster:
           service.beta.kubernetes.io/aws-load-balancer-healthcheck-protocol: http
           service.beta.kubernetes.io/aws-load-balancer-healthcheck-port: "8030"
           service.beta.kubernetes.io/aws-load-balancer-healthcheck-path: /api/health
+          service.beta.kubernetes.io/aws-load-balancer-healthcheck-interval: "5"
+          service.beta.kubernetes.io/aws-load-balancer-healthcheck-timeout: "4"
+          service.beta.kubernetes.io/aws-load-balancer-healthcheck-unhealthy-threshold: "2"
     starRocksBeSpec:
       nodeSelector: {roost.io/role: be}
       tolerations: [{key: roost.io/role, value: be, effect: NoSchedule}]
@@ -109,14 +123,9 @@ cluster:
         labelSelector: {matchLabels: {app.kubernetes.io/component: cn}}
       terminationGracePeriodSeconds: 110           # within the two minutes of a spot notice
       roostAutoscaling:
-        keda: {enabled: false}                     # the operator scales; enable it once KEDA trusts the scaler's CA
-
-extraObjects:
-- apiVersion: storage.k8s.io/v1
-  kind: StorageClass
-  metadata: {name: roost-gp3-500}
-  provisioner: ebs.csi.aws.com
-  parameters: {type: gp3, iops: "4000", throughput: "500", encrypted: "true", csi.storage.k8s.io/fstype: xfs}
-  volumeBindingMode: WaitForFirstConsumer
-  reclaimPolicy: Retain
-  allowVolumeExpansion: true
+        keda:
+          enabled: true
+          # Warms up for month end:
+          # triggers:
+          # - type: cron
+          #   metadata: {timezone: America/New_York, start: "30 7 1-3,28-31 * *", end: "0 19 1-3,28-31 * *", desiredReplicas: "8"}

@@ -1,7 +1,10 @@
-# Each value as it is used; nothing here needs a change for a first try.
+# A first installation needs only image.registry.
 image:
-  operator: roost/operator:dev     # operator and scaler
-  engine: roost/engine:dev         # what cluster.* starts
+  # Images are <registry>/roost/operator and <registry>/roost/engine, tagged with the chart's appVersion. They are not published.
+  registry: ""                     # empty: localhost, for images that are loaded on the nodes
+  operator: ""                     # a full image name instead; also runs the scaler
+  engine: ""                       # likewise; set it to upgrade the chart without restarting the cluster
+  architecture: ""                 # amd64 or arm64: of the NodePools, and of the nodes for the operator, the scaler and Jobs
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -9,11 +12,11 @@ image:
 watchNamespaces: []
 
 crds:
-  install: true                    # as templates, kept on uninstall (helm.sh/resource-policy: keep)
+  install: true                    # they are kept on uninstall
 
 operator:
-  # false: only the cluster, as in the chart roost-cluster. auto: false if cluster.enabled is set and another release has the operator.
-  enabled: auto
+  # enabled: false installs only the cluster, as the chart roost-cluster does.
+  # Unset or auto: false if cluster.enabled is set and another release has the operator.
   replicas: 1                      # use 2 in production; replicas are spread over nodes and zones
   leaderElect: true
   dnsDomainSuffix: svc.cluster.local
@@ -59,7 +62,9 @@ networkPolicy:
 monitoring: {enabled: false, labels: {}}
 
 # A NodePool and an EC2NodeClass for each pool; values-eks.yaml has an example.
-karpenter: {clusterName: "", nodeRole: "", amiAlias: "", zones: [], pools: {}}
+# A pool has role, instanceTypes, capacityTypes, limits, disk, startupTaints and budgets. Its nodePool and nodeClass are merged over the
+# generated specs, like cluster.spec. dedicated reserves the pools for this cluster; changing it replaces the nodes and pods.
+karpenter: {clusterName: "", nodeRole: "", amiAlias: "", zones: [], dedicated: false, pools: {}}
 
 extraObjects: []                   # more manifests, installed as they are
 
@@ -76,6 +81,7 @@ cluster:
   cn: {enabled: true, minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, spareNodes: 0, conf: "", resources: {}}
   timeZone: ""                     # of a new cluster, such as Europe/Berlin; empty: UTC
   storageClassName: ""
+  storageClass: {}                 # without storageClassName: the fields of a StorageClass to create for this cluster
   serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default
   # path: bucket/prefix. credentialsSecret has access_key and secret_key; without it, pods use their IAM role.
   objectStorage: {path: "", region: "", endpoint: "", credentialsSecret: ""}

@@ -17,6 +17,7 @@ import sys
 import threading
 import time
 import urllib.parse
+import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import main_job_ledger as ledger  # noqa: E402
@@ -215,7 +216,16 @@ class Load:
             raise Failed(f"{len(self.errors)} queries failed under load, the first: {self.errors[0]}")
 
 
+def tasks_of(pod: dict) -> int:
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{pod['status']['podIP']}:8040/metrics", timeout=10) as r:
+        return sum(int(line.split()[-1]) for line in r if line.startswith(b"roost_tasks_total"))
+
+
 def scale(fe, session, kube):
+    for condition in kube.get("starrockscluster", kube.cluster)["status"]["conditions"]:
+        if condition["type"] == "Autoscaled":
+            say(condition["message"])
+    first = {pod["metadata"]["name"] for pod in kube.pods("cn")}
     before = alive_cns(session)
     say(f"load: {LOAD_SESSIONS} sessions on the queue; {before} compute node(s) now")
     work = Load(fe)
@@ -227,6 +237,9 @@ def scale(fe, session, kube):
         time.sleep(RATE_SECONDS)
         say(f"  reports a second: {done / took:.1f} before the scale-out, {(work.done - done) / RATE_SECONDS:.1f} after it "
             f"(local nodes share this machine's {os.cpu_count()} cores)")
+        tasks = wait_for("a task on a new compute node",
+                         lambda: sum(tasks_of(pod) for pod in kube.pods("cn") if pod["metadata"]["name"] not in first))
+        say(f"  the new compute nodes ran {tasks} tasks")
     finally:
         work.end()
     began = time.monotonic()

@@ -75,6 +75,12 @@ static void a_new_wish_is_told_and_an_old_one_refreshed(void **state)
 	            data_get_int(first, "wanted.at_ms", 0));
 }
 
+static void ignore(void *arg, const char *key)
+{
+	(void)arg;
+	(void)key;
+}
+
 static void an_autoscaler_belongs_to_its_target(void **state)
 {
 	(void)state;
@@ -85,8 +91,7 @@ static void an_autoscaler_belongs_to_its_target(void **state)
 		      { "StarRocksWarehouse", "w", 0, 1 },
 		      { "Deployment", "c-cn", 1, 0 },
 		      { "Deployment", "c", 0, 0 } };
-	int n = 0;
-	_cleanup_(observe_store_freep) struct observe_store *s = observe_store_new(told, &n);
+	_cleanup_(observe_store_freep) struct observe_store *s = observe_store_new(ignore, NULL);
 	for (size_t i = 0; i < ARRAY_LEN(edits); i++) {
 		autofree char *text = xasprintf(
 			"{\"kind\":\"ScaledObject\",\"metadata\":{\"name\":\"own\",\"namespace\":"

@@ -2,6 +2,7 @@
 {{- if and $c.enabled ($c.cn).spareNodes }}
 {{- $spec := include "roost.clusterSpec" . | fromYaml }}
 {{- include "roost.merge" (list $spec $c.spec) }}
+{{- include "roost.selectOwnPools" (list . $spec) }}
 {{- $cn := $spec.starRocksCnSpec | default dict }}
 {{- if not (or $cn.requests $cn.limits) }}{{ fail "cluster.cn.spareNodes requires CNs with cluster.cn.resources" }}{{ end }}
 {{- $class := printf "%s.%s.roost-spare" $c.name .Release.Namespace }}

@@ -98,6 +98,32 @@ with a cluster leaves them to another release that owns the operator's ClusterRo
 {{- end }}
 {{- end -}}
 
+{{/* As JSON, the FE spec of this release's cluster, if it exists. A new default must not restart its pods. */}}
+{{- define "roost.liveFeSpec" -}}
+{{- $live := dict }}
+{{- if and .Release.IsUpgrade (.Capabilities.APIVersions.Has "starrocks.com/v1") }}
+{{- $live = lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace .Values.cluster.name | default dict }}
+{{- end }}
+{{- dig "spec" "starRocksFeSpec" dict $live | toJson }}
+{{- end -}}
+
+{{/* Called with a list of the root and "operator" or "engine". roost/engine:dev was the default before 0.3.0. */}}
+{{- define "roost.image" -}}
+{{- $root := first . }}
+{{- $image := $root.Values.image }}
+{{- if get $image (last .) }}{{ get $image (last .) }}
+{{- else if and (eq (last .) "engine") (not $image.registry) (eq (get (include "roost.liveFeSpec" $root | fromJson) "image") "roost/engine:dev") }}roost/engine:dev
+{{- else }}{{ $image.registry | default "localhost" | trimSuffix "/" }}/roost/{{ last . }}:{{ $root.Chart.AppVersion }}
+{{- end }}
+{{- end -}}
+
+{{/* Called with a list of the root and a node selector, to which it adds the images' architecture. */}}
+{{- define "roost.nodeSelector" -}}
+{{- $selector := last . | default dict | deepCopy }}
+{{- with (first .).Values.image.architecture }}{{ $_ := merge $selector (dict "kubernetes.io/arch" .) }}{{ end }}
+{{- if $selector }}{{ include "roost.texts" $selector }}{{ end }}
+{{- end -}}
+
 {{/* The start of the names of helper objects, so that several cluster releases can share a namespace. */}}
 {{- define "roost.prefix" -}}
 {{ if include "roost.hasOperator" . }}roost{{ else }}{{ .Values.cluster.name }}-cluster{{ end }}

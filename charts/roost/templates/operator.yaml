@@ -22,8 +22,8 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.operator.nodeSelector }}
-      nodeSelector: {{- include "roost.texts" . | nindent 8 }}
+      {{- with include "roost.nodeSelector" (list . .Values.operator.nodeSelector) }}
+      nodeSelector: {{- . | nindent 8 }}
       {{- end }}
       {{- with .Values.operator.tolerations }}
       tolerations: {{- include "roost.valueTexts" . | nindent 8 }}
@@ -34,7 +34,7 @@ spec:
       topologySpreadConstraints: {{- include "roost.spread" (dict "root" . "name" "roost-operator") | trim | nindent 6 }}
       containers:
       - name: operator
-        image: {{ .Values.image.operator }}
+        image: {{ include "roost.image" (list . "operator") }}
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         command: [/usr/bin/roost-operator]
         args:

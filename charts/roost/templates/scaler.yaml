@@ -22,8 +22,8 @@ spec:
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.scaler.nodeSelector }}
-      nodeSelector: {{- include "roost.texts" . | nindent 8 }}
+      {{- with include "roost.nodeSelector" (list . .Values.scaler.nodeSelector) }}
+      nodeSelector: {{- . | nindent 8 }}
       {{- end }}
       {{- with .Values.scaler.tolerations }}
       tolerations: {{- include "roost.valueTexts" . | nindent 8 }}
@@ -31,7 +31,7 @@ spec:
       topologySpreadConstraints: {{- include "roost.spread" (dict "root" . "name" "roost-scaler") | trim | nindent 6 }}
       containers:
       - name: scaler
-        image: {{ .Values.image.operator }}
+        image: {{ include "roost.image" (list . "operator") }}
         imagePullPolicy: {{ .Values.image.pullPolicy }}
         command: [/usr/bin/roost-scaler]
         args:

@@ -69,15 +69,15 @@ template:
     {{- with .root.Values.image.pullSecrets }}
     imagePullSecrets: {{- toYaml . | nindent 4 }}
     {{- end }}
-    {{- with .root.Values.operator.nodeSelector }}
-    nodeSelector: {{- include "roost.texts" . | nindent 6 }}
+    {{- with include "roost.nodeSelector" (list .root .root.Values.operator.nodeSelector) }}
+    nodeSelector: {{- . | nindent 6 }}
     {{- end }}
     {{- with .root.Values.operator.tolerations }}
     tolerations: {{- include "roost.valueTexts" . | nindent 4 }}
     {{- end }}
     containers:
     - name: secrets
-      image: {{ .root.Values.image.operator }}
+      image: {{ include "roost.image" (list .root "operator") }}
       imagePullPolicy: {{ .root.Values.image.pullPolicy }}
       command: [/usr/bin/roost-scaler, secrets]
       args: {{ toJson .args }}

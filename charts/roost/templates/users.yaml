@@ -42,9 +42,12 @@ template:
     {{- with .root.Values.image.pullSecrets }}
     imagePullSecrets: {{- toYaml . | nindent 4 }}
     {{- end }}
+    {{- with include "roost.nodeSelector" (list .root dict) }}
+    nodeSelector: {{- . | nindent 6 }}
+    {{- end }}
     containers:
     - name: {{ .name }}
-      image: {{ .root.Values.image.engine }}
+      image: {{ include "roost.image" (list .root "engine") }}
       imagePullPolicy: {{ .root.Values.image.pullPolicy }}
       securityContext: {{- include "roost.containerSecurity" .root | nindent 8 }}
       env:

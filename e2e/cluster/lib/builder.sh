@@ -53,10 +53,10 @@ base_image() {
   buildah_command
   if [ ! -s "$root" ]; then
     say "making the Debian base image (mmdebstrap, 1 min)"
-    # The date makes two runs on the same packages give the same bytes.
+    # No more packages than Debian's slim image. The date makes two runs on the same packages give the same bytes.
     long "making the base image" "$log/mmdebstrap.log" env SOURCE_DATE_EPOCH=1700000000 "TMPDIR=$builder/tmp" \
       unshare --mount --pid --fork --kill-child=KILL --mount-proc \
-      mmdebstrap --variant=minbase --include=ca-certificates bookworm "$builder/new.tar" ||
+      mmdebstrap --variant=minbase bookworm "$builder/new.tar" ||
       die "mmdebstrap failed: $(reason_in "$log/mmdebstrap.log"); see $log/mmdebstrap.log"
     mv "$builder/new.tar" "$root"
   fi
@@ -91,13 +91,26 @@ export_image() { # NAME FILE
   sha256sum <"$2" | cut -d ' ' -f 1 >"$2.sha256"
 }
 
+# add_name NAME ARCHIVE: the name that the charts and examples use, which no public registry can serve.
+add_name() {
+  local tmp
+  tmp=$(mktemp -d "$cache/image.XXXXXX")
+  tar -C "$tmp" -xf "$2"
+  rm -f "$tmp/manifest.json"
+  tar -xOf "$2" manifest.json | jq -c --arg name "$1" '.[0].RepoTags += [$name]' >"$tmp/manifest.json"
+  (cd "$tmp" && tar --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner -cf "$2.new" -- *)
+  mv "$2.new" "$2"
+  rm -rf "$tmp"
+  sha256sum <"$2" | cut -d ' ' -f 1 >"$2.sha256"
+}
+
 # MinIO for manifests that need an S3 server, from the program alone.
 minio_image() {
   build_tool minio
   local out=$images/minio.tar
-  [ "$out" -nt "$bin/minio" ] && return 0
+  [ "$out" -nt "$bin/minio" ] && [ "$out" -nt "${BASH_SOURCE[0]}" ] && return 0
   scratch_image docker.io/roost/minio:1 "$out" "$bin/minio"
-  sha256sum <"$out" | cut -d ' ' -f 1 >"$out.sha256"
+  add_name localhost/roost/minio:1 "$out"
 }
 
 # Everything that can change what an image contains.
@@ -132,5 +145,6 @@ build_image() {
     --timestamp 0 --volume "$compiled:/root/.cache/ccache" --target "$target" -t "docker.io/roost/$target:dev" -f "$repo/Dockerfile" "$repo" ||
     die "the $target image does not build: $(reason_in "$log/image-$target.log"); see $log/image-$target.log"
   export_image "docker.io/roost/$target:dev" "$out"
+  add_name "localhost/roost/$target:$(sed -n 's/^#define ROOST_VERSION "\(.*\)"$/\1/p' "$repo/lib/base/version.h")" "$out"
   echo "$want" >"$images/.$target.inputs"
 }

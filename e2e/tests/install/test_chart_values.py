@@ -151,7 +151,7 @@ def test_the_charts_are_complete_without_links(tmp_path):
     """Flux drops symbolic links."""
     assert not [path for path in (REPO / "charts").rglob("*") if path.is_symlink()]
     run(REPO / "e2e/tools/charts", "--check")
-    shutil.copytree(CHART, tmp_path / "roost", ignore=shutil.ignore_patterns("crds"))
+    shutil.copytree(CHART, tmp_path / "roost", ignore=shutil.ignore_patterns("files"))
     assert "has no files/crds" in helm(chart=tmp_path / "roost").stderr
 
 

@@ -2,7 +2,6 @@
 
 import base64
 import concurrent.futures
-import os
 import re
 import subprocess
 import threading
@@ -40,8 +39,16 @@ def test_the_profile_of_the_daily_table_shows_skipped_rows(printed):
 def test_a_compute_node_came_and_left_and_no_query_failed(printed):
     assert re.search(r"a compute node joined after [\d.]+ s of load", printed)
     assert re.search(r"reports a second: [\d.]+ before the scale-out, [0.]*[1-9][\d.]* after it", printed)
+    assert re.search(r"the new compute nodes ran [1-9]\d* tasks", printed)
     assert re.search(r"load ended: [1-9]\d* queries done, 0 failed", printed)
     assert re.search(r"SHOW COMPUTE NODES lists 1: no ghost", printed)
+
+
+def test_keda_scaled_out_and_in(printed, cluster):
+    assert "ScaledObject quickstart-cn sets the CN count" in printed
+    events = cluster.get("-n", NAMESPACE, "events", "--field-selector=reason=SuccessfulRescale")["items"]
+    sizes = {int(re.search(r"New size: (\d+)", event["message"])[1]) for event in events}
+    assert min(sizes) == 1 < max(sizes)
 
 
 def test_it_says_how_to_connect(printed):
@@ -63,7 +70,7 @@ def test_pods_are_restricted_and_own_no_token_of_the_api(printed, cluster):
             assert text.strip() == "1000"
 
 
-@pytest.mark.skipif(os.environ.get("ROOST_SOAK") != "1", reason="a minute: make soak")
+@pytest.mark.soak
 def test_iceberg_facts_join_local_dimensions_while_compute_nodes_come_and_go(printed, cluster):
     def sql(text):
         with pymysql.connect(host=re.search(r"mysql -h (\S+)", printed)[1], port=9030, user="root", database="ssb") as c, c.cursor() as cur:

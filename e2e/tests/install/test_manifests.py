@@ -72,8 +72,9 @@ def test_spot_first_and_on_demand_after_it(pools):
         assert any(b["nodes"] == "10%" and "Drifted" in b["reasons"] for b in pool["disruption"]["budgets"])
 
 
-def test_backends_are_not_disrupted_outside_their_window(pools):
-    spec = named(pools, "NodePool", "roost-be")["spec"]
+@pytest.mark.parametrize("pool", ["roost-fe", "roost-be"])
+def test_fes_and_bes_are_not_disrupted_outside_their_window(pools, pool):
+    spec = named(pools, "NodePool", pool)["spec"]
     assert spec["template"]["spec"]["expireAfter"] == "Never"
     assert "terminationGracePeriod" not in spec["template"]["spec"]
     closed = next(b for b in spec["disruption"]["budgets"] if b["nodes"] == "0")

@@ -35,7 +35,8 @@ def eks():
 
 
 def test_the_real_crds_accept_it(eks):
-    docs = render("default", "cluster.backup.restoreFrom=x")
+    docs = render("default", "cluster.backup.restoreFrom=x", "cluster.spec.maintenanceWindow.start=02:30",
+                  "cluster.spec.maintenanceWindow.durationMinutes=90")
     assert {"NodePool", "EC2NodeClass", "Certificate", "PodMonitor", "RoostScheduledBackup", "RoostRestore"} <= {d["kind"] for d in docs}
     eks.kubectl("apply", "--server-side", "--dry-run=server", "--validate=strict", "-f", "-", stdin=yaml.safe_dump_all(docs))
 
@@ -76,7 +77,8 @@ class Site:
         self.plane, self.kubelet, self.folder, self.programs = plane, kubelet, kubelet.folder, []
         self.password, (self.scaler_port, self.metrics_port) = "spring", free_ports(2)
         self.settings = [f"cluster.objectStorage.endpoint={endpoint}", "cluster.objectStorage.path=roost/tables",
-                         "cluster.objectStorage.credentialsSecret=s3", "cluster.backup.repository.location=s3://roost/backups"]
+                         "cluster.objectStorage.credentialsSecret=s3", "cluster.backup.repository.location=s3://roost/backups",
+                         "cluster.fe.conf=audit_log_dir = ${STARROCKS_HOME}/meta/audit"]  # no NLB to wait for
         names = [n for doc in render(NAMESPACE) if doc["kind"] == "Certificate" for n in doc["spec"].get("dnsNames", [])]
         certificates(self.folder, ",".join(f"DNS:{name}" for name in names))
         (self.folder / "token").write_text("token")

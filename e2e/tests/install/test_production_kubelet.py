@@ -24,7 +24,8 @@ def local_values(endpoint):
     anywhere = {"nodeSelector": None, "topologySpreadConstraints": []}
     return {"image": {"operator": "roost/operator:dev", "engine": kubelet_fixture.IMAGE}, "monitoring": {"enabled": False},
             "karpenter": {"pools": dict.fromkeys(("fe", "be", "cn"))}, "scaler": {"tls": {"secretName": "tls"}},
-            "cluster": {"fe": small, "be": small, "cn": small | {"maxReplicas": 1}, "storageClassName": "standard",
+            "cluster": {"fe": small | {"conf": "audit_log_dir = ${STARROCKS_HOME}/meta/audit"},  # no NLB to wait for
+                        "be": small, "cn": small | {"maxReplicas": 1}, "storageClassName": "standard",
                         "tls": {"secretName": "tls"}, "backup": {"repository": {"location": "s3://roost/backups"}},
                         "objectStorage": {"path": "roost/tables", "endpoint": endpoint, "credentialsSecret": "quickstart-s3"},
                         "spec": {f"starRocks{role}Spec": anywhere for role in ("Fe", "Be", "Cn")}}}

@@ -32,10 +32,10 @@ def test_a_changed_chart_needs_a_new_version(tmp_path):
         assert (chart["version"], chart["appVersion"]) == ("99.0.0", "99.0.0")
 
 
-def test_the_version_restarts_no_pod_of_a_cluster():
+def test_the_version_restarts_no_pod_with_a_pinned_image():
     """The operator copies no label of a StarRocksCluster or ConfigMap to pods, so the version may appear in those."""
     text = run(REPO / "e2e/cluster/helm", "template", "a", REPO / "charts/roost-cluster", "--kube-version", "1.34.0",
-               "--set", "cluster.cn.spareNodes=1,cluster.cn.resources.requests.cpu=1").stdout
+               "--set", "image.engine=pinned:1,image.operator=pinned:1,cluster.cn.spareNodes=1,cluster.cn.resources.requests.cpu=1").stdout
     objects = [o for o in yaml.safe_load_all(text) if o]
     assert "StarRocksCluster" in [o["kind"] for o in objects]
     for o in objects:

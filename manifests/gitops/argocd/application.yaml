@@ -40,6 +40,7 @@ spec:
     helm:
       releaseName: roost
       valuesObject:
+        image: {registry: registry.example.com}  # yours; the tag follows the chart's version
         operator: {replicas: 2}
   destination: {server: https://kubernetes.default.svc, namespace: roost-system}
   syncPolicy:

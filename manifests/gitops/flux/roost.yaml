@@ -20,6 +20,7 @@ spec:
   interval: 10m
   releaseName: roost
   targetNamespace: roost-system
+  # The CRDs are templates. For a first installation with cluster.enabled, replace both Skip with CreateReplace.
   install: {createNamespace: true, crds: Skip}
   upgrade: {crds: Skip}
   chart:
@@ -33,6 +34,7 @@ spec:
     - paths: [/spec/starRocksCnSpec/replicas]
       target: {kind: StarRocksCluster}
   values:
+    image: {registry: registry.example.com}  # yours; the tag follows the chart's version
     operator: {replicas: 2}
 ---
 apiVersion: kustomize.toolkit.fluxcd.io/v1

@@ -10,12 +10,15 @@ spec:
   disruption:
     consolidationPolicy: WhenEmpty
     consolidateAfter: 1h
-    budgets: [{nodes: "1"}]
+    budgets:
+    - {nodes: "1"}
+    - {nodes: "0", schedule: "0 4 * * 0", duration: 166h}  # the window of the BEs below
   template:
     metadata:
       labels: {roost.io/role: fe}
     spec:
       nodeClassRef: {group: karpenter.k8s.aws, kind: EC2NodeClass, name: roost-fe}
+      expireAfter: Never  # expiry ignores budgets
       taints: [{key: roost.io/role, value: fe, effect: NoSchedule}]
       requirements:
       - {key: kubernetes.io/arch, operator: In, values: [amd64]}

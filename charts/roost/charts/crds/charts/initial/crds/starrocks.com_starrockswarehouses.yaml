@@ -1,0 +1,2723 @@
+---
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata:
+  annotations:
+    helm.sh/resource-policy: keep
+    roost.io/initial: "true"
+  name: starrockswarehouses.starrocks.com
+spec:
+  group: starrocks.com
+  names:
+    kind: StarRocksWarehouse
+    listKind: StarRocksWarehouseList
+    plural: starrockswarehouses
+    shortNames:
+    - warehouses
+    singular: starrockswarehouse
+  scope: Namespaced
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    additionalPrinterColumns:
+    - name: status
+      type: string
+      jsonPath: .status.phase
+    - name: reason
+      type: string
+      jsonPath: .status.reason
+    subresources:
+      status: {}
+      scale:
+        specReplicasPath: .spec.template.replicas
+        statusReplicasPath: .status.replicas
+        labelSelectorPath: .status.selector
+    schema:
+      openAPIV3Schema:
+        type: object
+        properties:
+          apiVersion:
+            type: string
+          kind:
+            type: string
+          metadata:
+            type: object
+          spec:
+            type: object
+            required:
+            - starRocksCluster
+            - template
+            properties:
+              starRocksCluster:
+                type: string
+              template:
+                type: object
+                properties:
+                  affinity:
+                    type: object
+                    properties:
+                      nodeAffinity:
+                        type: object
+                        properties:
+                          preferredDuringSchedulingIgnoredDuringExecution:
+                            type: array
+                            items:
+                              type: object
+                              required:
+                              - preference
+                              - weight
+                              properties:
+                                preference:
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                  properties:
+                                    matchExpressions:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                    matchFields:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                weight:
+                                  type: integer
+                                  format: int32
+                          requiredDuringSchedulingIgnoredDuringExecution:
+                            type: object
+                            x-kubernetes-map-type: atomic
+                            required:
+                            - nodeSelectorTerms
+                            properties:
+                              nodeSelectorTerms:
+                                type: array
+                                items:
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                  properties:
+                                    matchExpressions:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                    matchFields:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                      podAffinity:
+                        type: object
+                        properties:
+                          preferredDuringSchedulingIgnoredDuringExecution:
+                            type: array
+                            items:
+                              type: object
+                              required:
+                              - podAffinityTerm
+                              - weight
+                              properties:
+                                podAffinityTerm:
+                                  type: object
+                                  properties:
+                                    labelSelector:
+                                      type: object
+                                      x-kubernetes-map-type: atomic
+                                      properties:
+                                        matchExpressions:
+                                          type: array
+                                          items:
+                                            type: object
+                                            required:
+                                            - key
+                                            - operator
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                type: array
+                                                items:
+                                                  type: string
+                                        matchLabels:
+                                          type: object
+                                          additionalProperties:
+                                            type: string
+                                    namespaceSelector:
+                                      type: object
+                                      x-kubernetes-map-type: atomic
+                                      properties:
+                                        matchExpressions:
+                                          type: array
+                                          items:
+                                            type: object
+                                            required:
+                                            - key
+                                            - operator
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                type: array
+                                                items:
+                                                  type: string
+                                        matchLabels:
+                                          type: object
+                                          additionalProperties:
+                                            type: string
+                                    namespaces:
+                                      type: array
+                                      items:
+                                        type: string
+                                    topologyKey:
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                weight:
+                                  type: integer
+                                  format: int32
+                          requiredDuringSchedulingIgnoredDuringExecution:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                labelSelector:
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                  properties:
+                                    matchExpressions:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                    matchLabels:
+                                      type: object
+                                      additionalProperties:
+                                        type: string
+                                namespaceSelector:
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                  properties:
+                                    matchExpressions:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                    matchLabels:
+                                      type: object
+                                      additionalProperties:
+                                        type: string
+                                namespaces:
+                                  type: array
+                                  items:
+                                    type: string
+                                topologyKey:
+                                  type: string
+                              required:
+                              - topologyKey
+                      podAntiAffinity:
+                        type: object
+                        properties:
+                          preferredDuringSchedulingIgnoredDuringExecution:
+                            type: array
+                            items:
+                              type: object
+                              required:
+                              - podAffinityTerm
+                              - weight
+                              properties:
+                                podAffinityTerm:
+                                  type: object
+                                  properties:
+                                    labelSelector:
+                                      type: object
+                                      x-kubernetes-map-type: atomic
+                                      properties:
+                                        matchExpressions:
+                                          type: array
+                                          items:
+                                            type: object
+                                            required:
+                                            - key
+                                            - operator
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                type: array
+                                                items:
+                                                  type: string
+                                        matchLabels:
+                                          type: object
+                                          additionalProperties:
+                                            type: string
+                                    namespaceSelector:
+                                      type: object
+                                      x-kubernetes-map-type: atomic
+                                      properties:
+                                        matchExpressions:
+                                          type: array
+                                          items:
+                                            type: object
+                                            required:
+                                            - key
+                                            - operator
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                type: array
+                                                items:
+                                                  type: string
+                                        matchLabels:
+                                          type: object
+                                          additionalProperties:
+                                            type: string
+                                    namespaces:
+                                      type: array
+                                      items:
+                                        type: string
+                                    topologyKey:
+                                      type: string
+                                  required:
+                                  - topologyKey
+                                weight:
+                                  type: integer
+                                  format: int32
+                          requiredDuringSchedulingIgnoredDuringExecution:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                labelSelector:
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                  properties:
+                                    matchExpressions:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                    matchLabels:
+                                      type: object
+                                      additionalProperties:
+                                        type: string
+                                namespaceSelector:
+                                  type: object
+                                  x-kubernetes-map-type: atomic
+                                  properties:
+                                    matchExpressions:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - key
+                                        - operator
+                                        properties:
+                                          key:
+                                            type: string
+                                          operator:
+                                            type: string
+                                          values:
+                                            type: array
+                                            items:
+                                              type: string
+                                    matchLabels:
+                                      type: object
+                                      additionalProperties:
+                                        type: string
+                                namespaces:
+                                  type: array
+                                  items:
+                                    type: string
+                                topologyKey:
+                                  type: string
+                              required:
+                              - topologyKey
+                  annotations:
+                    type: object
+                    additionalProperties:
+                      type: string
+                  args:
+                    type: array
+                    items:
+                      type: string
+                  autoScalingPolicy:
+                    type: object
+                    properties:
+                      hpaPolicy:
+                        type: object
+                        properties:
+                          behavior:
+                            type: object
+                            properties:
+                              scaleDown:
+                                type: object
+                                properties:
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      required:
+                                      - periodSeconds
+                                      - type
+                                      - value
+                                      properties:
+                                        periodSeconds:
+                                          type: integer
+                                          format: int32
+                                        type:
+                                          type: string
+                                        value:
+                                          type: integer
+                                          format: int32
+                                  selectPolicy:
+                                    type: string
+                                  stabilizationWindowSeconds:
+                                    type: integer
+                                    format: int32
+                              scaleUp:
+                                type: object
+                                properties:
+                                  policies:
+                                    type: array
+                                    items:
+                                      type: object
+                                      required:
+                                      - periodSeconds
+                                      - type
+                                      - value
+                                      properties:
+                                        periodSeconds:
+                                          type: integer
+                                          format: int32
+                                        type:
+                                          type: string
+                                        value:
+                                          type: integer
+                                          format: int32
+                                  selectPolicy:
+                                    type: string
+                                  stabilizationWindowSeconds:
+                                    type: integer
+                                    format: int32
+                          metrics:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                containerResource:
+                                  type: object
+                                  required:
+                                  - container
+                                  - name
+                                  - target
+                                  properties:
+                                    container:
+                                      type: string
+                                    name:
+                                      type: string
+                                    target:
+                                      type: object
+                                      properties:
+                                        averageUtilization:
+                                          type: integer
+                                          format: int32
+                                        averageValue:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        type:
+                                          type: string
+                                        value:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      required:
+                                      - type
+                                external:
+                                  type: object
+                                  required:
+                                  - metric
+                                  - target
+                                  properties:
+                                    metric:
+                                      type: object
+                                      required:
+                                      - name
+                                      properties:
+                                        name:
+                                          type: string
+                                        selector:
+                                          type: object
+                                          x-kubernetes-map-type: atomic
+                                          properties:
+                                            matchExpressions:
+                                              type: array
+                                              items:
+                                                type: object
+                                                required:
+                                                - key
+                                                - operator
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    type: array
+                                                    items:
+                                                      type: string
+                                            matchLabels:
+                                              type: object
+                                              additionalProperties:
+                                                type: string
+                                    target:
+                                      type: object
+                                      properties:
+                                        averageUtilization:
+                                          type: integer
+                                          format: int32
+                                        averageValue:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        type:
+                                          type: string
+                                        value:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      required:
+                                      - type
+                                object:
+                                  type: object
+                                  required:
+                                  - describedObject
+                                  - metric
+                                  - target
+                                  properties:
+                                    describedObject:
+                                      type: object
+                                      properties:
+                                        apiVersion:
+                                          type: string
+                                        kind:
+                                          type: string
+                                        name:
+                                          type: string
+                                      required:
+                                      - kind
+                                      - name
+                                    metric:
+                                      type: object
+                                      required:
+                                      - name
+                                      properties:
+                                        name:
+                                          type: string
+                                        selector:
+                                          type: object
+                                          x-kubernetes-map-type: atomic
+                                          properties:
+                                            matchExpressions:
+                                              type: array
+                                              items:
+                                                type: object
+                                                required:
+                                                - key
+                                                - operator
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    type: array
+                                                    items:
+                                                      type: string
+                                            matchLabels:
+                                              type: object
+                                              additionalProperties:
+                                                type: string
+                                    target:
+                                      type: object
+                                      properties:
+                                        averageUtilization:
+                                          type: integer
+                                          format: int32
+                                        averageValue:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        type:
+                                          type: string
+                                        value:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      required:
+                                      - type
+                                pods:
+                                  type: object
+                                  required:
+                                  - metric
+                                  - target
+                                  properties:
+                                    metric:
+                                      type: object
+                                      required:
+                                      - name
+                                      properties:
+                                        name:
+                                          type: string
+                                        selector:
+                                          type: object
+                                          x-kubernetes-map-type: atomic
+                                          properties:
+                                            matchExpressions:
+                                              type: array
+                                              items:
+                                                type: object
+                                                required:
+                                                - key
+                                                - operator
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  operator:
+                                                    type: string
+                                                  values:
+                                                    type: array
+                                                    items:
+                                                      type: string
+                                            matchLabels:
+                                              type: object
+                                              additionalProperties:
+                                                type: string
+                                    target:
+                                      type: object
+                                      properties:
+                                        averageUtilization:
+                                          type: integer
+                                          format: int32
+                                        averageValue:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        type:
+                                          type: string
+                                        value:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      required:
+                                      - type
+                                resource:
+                                  type: object
+                                  required:
+                                  - name
+                                  - target
+                                  properties:
+                                    name:
+                                      type: string
+                                    target:
+                                      type: object
+                                      properties:
+                                        averageUtilization:
+                                          type: integer
+                                          format: int32
+                                        averageValue:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        type:
+                                          type: string
+                                        value:
+                                          anyOf:
+                                          - type: integer
+                                          - type: string
+                                          x-kubernetes-int-or-string: true
+                                          pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      required:
+                                      - type
+                                type:
+                                  type: string
+                              required:
+                              - type
+                      maxReplicas:
+                        type: integer
+                        format: int32
+                      minReplicas:
+                        type: integer
+                        format: int32
+                      version:
+                        type: string
+                    required:
+                    - maxReplicas
+                    x-kubernetes-validations:
+                    - rule: '!has(self.minReplicas) || self.minReplicas <= self.maxReplicas'
+                      message: 'autoScalingPolicy: minReplicas must not be above maxReplicas'
+                  capabilities:
+                    type: object
+                    properties:
+                      add:
+                        type: array
+                        items:
+                          type: string
+                      drop:
+                        type: array
+                        items:
+                          type: string
+                  claims:
+                    type: array
+                    x-kubernetes-list-type: map
+                    x-kubernetes-list-map-keys:
+                    - name
+                    items:
+                      type: object
+                      required:
+                      - name
+                      properties:
+                        name:
+                          type: string
+                  command:
+                    type: array
+                    items:
+                      type: string
+                  configMapInfo:
+                    type: object
+                    properties:
+                      configMapName:
+                        type: string
+                      resolveKey:
+                        type: string
+                  configMaps:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        mountPath:
+                          type: string
+                        name:
+                          type: string
+                        subPath:
+                          type: string
+                  envVars:
+                    type: array
+                    items:
+                      type: object
+                      required:
+                      - name
+                      properties:
+                        name:
+                          type: string
+                        value:
+                          type: string
+                        valueFrom:
+                          type: object
+                          properties:
+                            configMapKeyRef:
+                              type: object
+                              x-kubernetes-map-type: atomic
+                              required:
+                              - key
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                            fieldRef:
+                              type: object
+                              x-kubernetes-map-type: atomic
+                              properties:
+                                apiVersion:
+                                  type: string
+                                fieldPath:
+                                  type: string
+                              required:
+                              - fieldPath
+                            resourceFieldRef:
+                              type: object
+                              x-kubernetes-map-type: atomic
+                              properties:
+                                containerName:
+                                  type: string
+                                divisor:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                resource:
+                                  type: string
+                              required:
+                              - resource
+                            secretKeyRef:
+                              type: object
+                              x-kubernetes-map-type: atomic
+                              required:
+                              - key
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  type: string
+                                optional:
+                                  type: boolean
+                    maxItems: 512
+                    x-kubernetes-validations:
+                    - rule: '!self.exists(e, e.name == ''HOST_TYPE'' && has(e.value) && e.value == ''FQDN'')'
+                      message: 'HOST_TYPE=FQDN cannot work here: compute nodes are pods of a Deployment, which have no DNS name of their own; leave HOST_TYPE
+                        out (the operator sets IP)'
+                  hostAliases:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        hostnames:
+                          type: array
+                          items:
+                            type: string
+                        ip:
+                          type: string
+                  image:
+                    type: string
+                  imagePullPolicy:
+                    type: string
+                  imagePullSecrets:
+                    type: array
+                    items:
+                      type: object
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                  initContainers:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        args:
+                          type: array
+                          items:
+                            type: string
+                        command:
+                          type: array
+                          items:
+                            type: string
+                        env:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                            - name
+                            properties:
+                              name:
+                                type: string
+                              value:
+                                type: string
+                              valueFrom:
+                                type: object
+                                properties:
+                                  configMapKeyRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    required:
+                                    - key
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                  fieldRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      apiVersion:
+                                        type: string
+                                      fieldPath:
+                                        type: string
+                                    required:
+                                    - fieldPath
+                                  resourceFieldRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      containerName:
+                                        type: string
+                                      divisor:
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        x-kubernetes-int-or-string: true
+                                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      resource:
+                                        type: string
+                                    required:
+                                    - resource
+                                  secretKeyRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    required:
+                                    - key
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        type: string
+                                      optional:
+                                        type: boolean
+                        envFrom:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              configMapRef:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  name:
+                                    type: string
+                                  optional:
+                                    type: boolean
+                              prefix:
+                                type: string
+                              secretRef:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  name:
+                                    type: string
+                                  optional:
+                                    type: boolean
+                        image:
+                          type: string
+                        imagePullPolicy:
+                          type: string
+                        lifecycle:
+                          type: object
+                          properties:
+                            postStart:
+                              type: object
+                              properties:
+                                exec:
+                                  type: object
+                                  properties:
+                                    command:
+                                      type: array
+                                      items:
+                                        type: string
+                                httpGet:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - name
+                                        - value
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                tcpSocket:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                            preStop:
+                              type: object
+                              properties:
+                                exec:
+                                  type: object
+                                  properties:
+                                    command:
+                                      type: array
+                                      items:
+                                        type: string
+                                httpGet:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - name
+                                        - value
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                tcpSocket:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                        livenessProbe:
+                          type: object
+                          properties:
+                            exec:
+                              type: object
+                              properties:
+                                command:
+                                  type: array
+                                  items:
+                                    type: string
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                            grpc:
+                              type: object
+                              required:
+                              - port
+                              properties:
+                                port:
+                                  type: integer
+                                  format: int32
+                                service:
+                                  type: string
+                            httpGet:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  type: array
+                                  items:
+                                    type: object
+                                    required:
+                                    - name
+                                    - value
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                            initialDelaySeconds:
+                              type: integer
+                              format: int32
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                            successThreshold:
+                              type: integer
+                              format: int32
+                            tcpSocket:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                            timeoutSeconds:
+                              type: integer
+                              format: int32
+                        name:
+                          type: string
+                        ports:
+                          type: array
+                          x-kubernetes-list-type: map
+                          x-kubernetes-list-map-keys:
+                          - containerPort
+                          - protocol
+                          items:
+                            type: object
+                            required:
+                            - containerPort
+                            properties:
+                              containerPort:
+                                type: integer
+                                format: int32
+                              hostIP:
+                                type: string
+                              hostPort:
+                                type: integer
+                                format: int32
+                              name:
+                                type: string
+                              protocol:
+                                type: string
+                                default: TCP
+                        readinessProbe:
+                          type: object
+                          properties:
+                            exec:
+                              type: object
+                              properties:
+                                command:
+                                  type: array
+                                  items:
+                                    type: string
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                            grpc:
+                              type: object
+                              required:
+                              - port
+                              properties:
+                                port:
+                                  type: integer
+                                  format: int32
+                                service:
+                                  type: string
+                            httpGet:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  type: array
+                                  items:
+                                    type: object
+                                    required:
+                                    - name
+                                    - value
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                            initialDelaySeconds:
+                              type: integer
+                              format: int32
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                            successThreshold:
+                              type: integer
+                              format: int32
+                            tcpSocket:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                            timeoutSeconds:
+                              type: integer
+                              format: int32
+                        resources:
+                          type: object
+                          properties:
+                            claims:
+                              type: array
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                              - name
+                              items:
+                                type: object
+                                required:
+                                - name
+                                properties:
+                                  name:
+                                    type: string
+                            limits:
+                              type: object
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                            requests:
+                              type: object
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                        securityContext:
+                          type: object
+                          properties:
+                            allowPrivilegeEscalation:
+                              type: boolean
+                            capabilities:
+                              type: object
+                              properties:
+                                add:
+                                  type: array
+                                  items:
+                                    type: string
+                                drop:
+                                  type: array
+                                  items:
+                                    type: string
+                            privileged:
+                              type: boolean
+                            procMount:
+                              type: string
+                            readOnlyRootFilesystem:
+                              type: boolean
+                            runAsGroup:
+                              type: integer
+                              format: int64
+                            runAsNonRoot:
+                              type: boolean
+                            runAsUser:
+                              type: integer
+                              format: int64
+                            seLinuxOptions:
+                              type: object
+                              properties:
+                                level:
+                                  type: string
+                                role:
+                                  type: string
+                                type:
+                                  type: string
+                                user:
+                                  type: string
+                            seccompProfile:
+                              type: object
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  type: string
+                              required:
+                              - type
+                            windowsOptions:
+                              type: object
+                              properties:
+                                gmsaCredentialSpec:
+                                  type: string
+                                gmsaCredentialSpecName:
+                                  type: string
+                                hostProcess:
+                                  type: boolean
+                                runAsUserName:
+                                  type: string
+                        startupProbe:
+                          type: object
+                          properties:
+                            exec:
+                              type: object
+                              properties:
+                                command:
+                                  type: array
+                                  items:
+                                    type: string
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                            grpc:
+                              type: object
+                              required:
+                              - port
+                              properties:
+                                port:
+                                  type: integer
+                                  format: int32
+                                service:
+                                  type: string
+                            httpGet:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  type: array
+                                  items:
+                                    type: object
+                                    required:
+                                    - name
+                                    - value
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                            initialDelaySeconds:
+                              type: integer
+                              format: int32
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                            successThreshold:
+                              type: integer
+                              format: int32
+                            tcpSocket:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                            timeoutSeconds:
+                              type: integer
+                              format: int32
+                        stdin:
+                          type: boolean
+                        stdinOnce:
+                          type: boolean
+                        terminationMessagePath:
+                          type: string
+                        terminationMessagePolicy:
+                          type: string
+                        tty:
+                          type: boolean
+                        volumeDevices:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                            - devicePath
+                            - name
+                            properties:
+                              devicePath:
+                                type: string
+                              name:
+                                type: string
+                        volumeMounts:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                            - mountPath
+                            - name
+                            properties:
+                              mountPath:
+                                type: string
+                              mountPropagation:
+                                type: string
+                              name:
+                                type: string
+                              readOnly:
+                                type: boolean
+                              subPath:
+                                type: string
+                              subPathExpr:
+                                type: string
+                        workingDir:
+                          type: string
+                      required:
+                      - name
+                  lifecycle:
+                    type: object
+                    properties:
+                      postStart:
+                        type: object
+                        properties:
+                          exec:
+                            type: object
+                            properties:
+                              command:
+                                type: array
+                                items:
+                                  type: string
+                          httpGet:
+                            type: object
+                            properties:
+                              host:
+                                type: string
+                              httpHeaders:
+                                type: array
+                                items:
+                                  type: object
+                                  required:
+                                  - name
+                                  - value
+                                  properties:
+                                    name:
+                                      type: string
+                                    value:
+                                      type: string
+                              path:
+                                type: string
+                              port:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                              scheme:
+                                type: string
+                            required:
+                            - port
+                          tcpSocket:
+                            type: object
+                            properties:
+                              host:
+                                type: string
+                              port:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                            required:
+                            - port
+                      preStop:
+                        type: object
+                        properties:
+                          exec:
+                            type: object
+                            properties:
+                              command:
+                                type: array
+                                items:
+                                  type: string
+                          httpGet:
+                            type: object
+                            properties:
+                              host:
+                                type: string
+                              httpHeaders:
+                                type: array
+                                items:
+                                  type: object
+                                  required:
+                                  - name
+                                  - value
+                                  properties:
+                                    name:
+                                      type: string
+                                    value:
+                                      type: string
+                              path:
+                                type: string
+                              port:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                              scheme:
+                                type: string
+                            required:
+                            - port
+                          tcpSocket:
+                            type: object
+                            properties:
+                              host:
+                                type: string
+                              port:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                            required:
+                            - port
+                  limits:
+                    type: object
+                    additionalProperties:
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      x-kubernetes-int-or-string: true
+                      pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                  livenessProbeFailureSeconds:
+                    type: integer
+                    format: int32
+                  minReadySeconds:
+                    type: integer
+                    format: int32
+                  nodeSelector:
+                    type: object
+                    additionalProperties:
+                      type: string
+                  persistentVolumeClaimRetentionPolicy:
+                    type: object
+                    properties:
+                      whenDeleted:
+                        type: string
+                      whenScaled:
+                        type: string
+                  podLabels:
+                    type: object
+                    additionalProperties:
+                      type: string
+                  podManagementPolicy:
+                    type: string
+                  readOnlyRootFilesystem:
+                    type: boolean
+                  readinessProbeFailureSeconds:
+                    type: integer
+                    format: int32
+                  replicas:
+                    type: integer
+                    default: 1
+                    format: int32
+                    minimum: 0
+                  requests:
+                    type: object
+                    additionalProperties:
+                      anyOf:
+                      - type: integer
+                      - type: string
+                      x-kubernetes-int-or-string: true
+                      pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                  runAsNonRoot:
+                    type: boolean
+                  schedulerName:
+                    type: string
+                  secrets:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        mountPath:
+                          type: string
+                        name:
+                          type: string
+                        subPath:
+                          type: string
+                  service:
+                    type: object
+                    properties:
+                      annotations:
+                        type: object
+                        additionalProperties:
+                          type: string
+                      labels:
+                        type: object
+                        additionalProperties:
+                          type: string
+                      loadBalancerIP:
+                        type: string
+                      loadBalancerSourceRanges:
+                        type: array
+                        items:
+                          type: string
+                      ports:
+                        type: array
+                        items:
+                          type: object
+                          properties:
+                            containerPort:
+                              type: integer
+                              format: int32
+                            name:
+                              type: string
+                            nodePort:
+                              type: integer
+                              format: int32
+                            port:
+                              type: integer
+                              format: int32
+                      type:
+                        type: string
+                      externalTrafficPolicy:
+                        type: string
+                        enum:
+                        - Cluster
+                        - Local
+                        description: 'Roost: of a NodePort or LoadBalancer Service.'
+                      loadBalancerClass:
+                        type: string
+                        description: 'Roost: who provides the load balancer.'
+                  serviceAccount:
+                    type: string
+                  shareProcessNamespace:
+                    type: boolean
+                  sidecars:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        args:
+                          type: array
+                          items:
+                            type: string
+                        command:
+                          type: array
+                          items:
+                            type: string
+                        env:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                            - name
+                            properties:
+                              name:
+                                type: string
+                              value:
+                                type: string
+                              valueFrom:
+                                type: object
+                                properties:
+                                  configMapKeyRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    required:
+                                    - key
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                  fieldRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      apiVersion:
+                                        type: string
+                                      fieldPath:
+                                        type: string
+                                    required:
+                                    - fieldPath
+                                  resourceFieldRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    properties:
+                                      containerName:
+                                        type: string
+                                      divisor:
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        x-kubernetes-int-or-string: true
+                                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                      resource:
+                                        type: string
+                                    required:
+                                    - resource
+                                  secretKeyRef:
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                    required:
+                                    - key
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        type: string
+                                      optional:
+                                        type: boolean
+                        envFrom:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              configMapRef:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  name:
+                                    type: string
+                                  optional:
+                                    type: boolean
+                              prefix:
+                                type: string
+                              secretRef:
+                                type: object
+                                x-kubernetes-map-type: atomic
+                                properties:
+                                  name:
+                                    type: string
+                                  optional:
+                                    type: boolean
+                        image:
+                          type: string
+                        imagePullPolicy:
+                          type: string
+                        lifecycle:
+                          type: object
+                          properties:
+                            postStart:
+                              type: object
+                              properties:
+                                exec:
+                                  type: object
+                                  properties:
+                                    command:
+                                      type: array
+                                      items:
+                                        type: string
+                                httpGet:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - name
+                                        - value
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                tcpSocket:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                            preStop:
+                              type: object
+                              properties:
+                                exec:
+                                  type: object
+                                  properties:
+                                    command:
+                                      type: array
+                                      items:
+                                        type: string
+                                httpGet:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      type: array
+                                      items:
+                                        type: object
+                                        required:
+                                        - name
+                                        - value
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                tcpSocket:
+                                  type: object
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                        livenessProbe:
+                          type: object
+                          properties:
+                            exec:
+                              type: object
+                              properties:
+                                command:
+                                  type: array
+                                  items:
+                                    type: string
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                            grpc:
+                              type: object
+                              required:
+                              - port
+                              properties:
+                                port:
+                                  type: integer
+                                  format: int32
+                                service:
+                                  type: string
+                            httpGet:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  type: array
+                                  items:
+                                    type: object
+                                    required:
+                                    - name
+                                    - value
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                            initialDelaySeconds:
+                              type: integer
+                              format: int32
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                            successThreshold:
+                              type: integer
+                              format: int32
+                            tcpSocket:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                            timeoutSeconds:
+                              type: integer
+                              format: int32
+                        name:
+                          type: string
+                        ports:
+                          type: array
+                          x-kubernetes-list-type: map
+                          x-kubernetes-list-map-keys:
+                          - containerPort
+                          - protocol
+                          items:
+                            type: object
+                            required:
+                            - containerPort
+                            properties:
+                              containerPort:
+                                type: integer
+                                format: int32
+                              hostIP:
+                                type: string
+                              hostPort:
+                                type: integer
+                                format: int32
+                              name:
+                                type: string
+                              protocol:
+                                type: string
+                                default: TCP
+                        readinessProbe:
+                          type: object
+                          properties:
+                            exec:
+                              type: object
+                              properties:
+                                command:
+                                  type: array
+                                  items:
+                                    type: string
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                            grpc:
+                              type: object
+                              required:
+                              - port
+                              properties:
+                                port:
+                                  type: integer
+                                  format: int32
+                                service:
+                                  type: string
+                            httpGet:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  type: array
+                                  items:
+                                    type: object
+                                    required:
+                                    - name
+                                    - value
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                            initialDelaySeconds:
+                              type: integer
+                              format: int32
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                            successThreshold:
+                              type: integer
+                              format: int32
+                            tcpSocket:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                            timeoutSeconds:
+                              type: integer
+                              format: int32
+                        resources:
+                          type: object
+                          properties:
+                            claims:
+                              type: array
+                              x-kubernetes-list-type: map
+                              x-kubernetes-list-map-keys:
+                              - name
+                              items:
+                                type: object
+                                required:
+                                - name
+                                properties:
+                                  name:
+                                    type: string
+                            limits:
+                              type: object
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                            requests:
+                              type: object
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                x-kubernetes-int-or-string: true
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                        securityContext:
+                          type: object
+                          properties:
+                            allowPrivilegeEscalation:
+                              type: boolean
+                            capabilities:
+                              type: object
+                              properties:
+                                add:
+                                  type: array
+                                  items:
+                                    type: string
+                                drop:
+                                  type: array
+                                  items:
+                                    type: string
+                            privileged:
+                              type: boolean
+                            procMount:
+                              type: string
+                            readOnlyRootFilesystem:
+                              type: boolean
+                            runAsGroup:
+                              type: integer
+                              format: int64
+                            runAsNonRoot:
+                              type: boolean
+                            runAsUser:
+                              type: integer
+                              format: int64
+                            seLinuxOptions:
+                              type: object
+                              properties:
+                                level:
+                                  type: string
+                                role:
+                                  type: string
+                                type:
+                                  type: string
+                                user:
+                                  type: string
+                            seccompProfile:
+                              type: object
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  type: string
+                              required:
+                              - type
+                            windowsOptions:
+                              type: object
+                              properties:
+                                gmsaCredentialSpec:
+                                  type: string
+                                gmsaCredentialSpecName:
+                                  type: string
+                                hostProcess:
+                                  type: boolean
+                                runAsUserName:
+                                  type: string
+                        startupProbe:
+                          type: object
+                          properties:
+                            exec:
+                              type: object
+                              properties:
+                                command:
+                                  type: array
+                                  items:
+                                    type: string
+                            failureThreshold:
+                              type: integer
+                              format: int32
+                            grpc:
+                              type: object
+                              required:
+                              - port
+                              properties:
+                                port:
+                                  type: integer
+                                  format: int32
+                                service:
+                                  type: string
+                            httpGet:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  type: array
+                                  items:
+                                    type: object
+                                    required:
+                                    - name
+                                    - value
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                            initialDelaySeconds:
+                              type: integer
+                              format: int32
+                            periodSeconds:
+                              type: integer
+                              format: int32
+                            successThreshold:
+                              type: integer
+                              format: int32
+                            tcpSocket:
+                              type: object
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                            terminationGracePeriodSeconds:
+                              type: integer
+                              format: int64
+                            timeoutSeconds:
+                              type: integer
+                              format: int32
+                        stdin:
+                          type: boolean
+                        stdinOnce:
+                          type: boolean
+                        terminationMessagePath:
+                          type: string
+                        terminationMessagePolicy:
+                          type: string
+                        tty:
+                          type: boolean
+                        volumeDevices:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                            - devicePath
+                            - name
+                            properties:
+                              devicePath:
+                                type: string
+                              name:
+                                type: string
+                        volumeMounts:
+                          type: array
+                          items:
+                            type: object
+                            required:
+                            - mountPath
+                            - name
+                            properties:
+                              mountPath:
+                                type: string
+                              mountPropagation:
+                                type: string
+                              name:
+                                type: string
+                              readOnly:
+                                type: boolean
+                              subPath:
+                                type: string
+                              subPathExpr:
+                                type: string
+                        workingDir:
+                          type: string
+                      required:
+                      - name
+                  startupProbeFailureSeconds:
+                    type: integer
+                    format: int32
+                  storageVolumes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        csi:
+                          type: object
+                          required: [driver]
+                          properties:
+                            driver: {type: string}
+                            fsType: {type: string}
+                            nodePublishSecretRef: {type: object, properties: {name: {type: string}}}
+                            readOnly: {type: boolean}
+                            volumeAttributes: {type: object, additionalProperties: {type: string}}
+                        readOnly:
+                          type: boolean
+                        hostPath:
+                          type: object
+                          required:
+                          - path
+                          properties:
+                            path:
+                              type: string
+                            type:
+                              type: string
+                        mountPath:
+                          type: string
+                        name:
+                          type: string
+                          pattern: '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*'
+                        storageClassName:
+                          type: string
+                        storageSize:
+                          type: string
+                          pattern: ^(0|[0-9]+(\.[0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei))$
+                        subPath:
+                          type: string
+                      required:
+                      - mountPath
+                      - name
+                  sysctls:
+                    type: array
+                    items:
+                      type: object
+                      required:
+                      - name
+                      - value
+                      properties:
+                        name:
+                          type: string
+                        value:
+                          type: string
+                  terminationGracePeriodSeconds:
+                    type: integer
+                    format: int64
+                  tolerations:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        effect:
+                          type: string
+                        key:
+                          type: string
+                        operator:
+                          type: string
+                        tolerationSeconds:
+                          type: integer
+                          format: int64
+                        value:
+                          type: string
+                  topologySpreadConstraints:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        labelSelector:
+                          type: object
+                          x-kubernetes-map-type: atomic
+                          properties:
+                            matchExpressions:
+                              type: array
+                              items:
+                                type: object
+                                required:
+                                - key
+                                - operator
+                                properties:
+                                  key:
+                                    type: string
+                                  operator:
+                                    type: string
+                                  values:
+                                    type: array
+                                    items:
+                                      type: string
+                            matchLabels:
+                              type: object
+                              additionalProperties:
+                                type: string
+                        matchLabelKeys:
+                          type: array
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: string
+                        maxSkew:
+                          type: integer
+                          format: int32
+                        minDomains:
+                          type: integer
+                          format: int32
+                        nodeAffinityPolicy:
+                          type: string
+                        nodeTaintsPolicy:
+                          type: string
+                        topologyKey:
+                          type: string
+                        whenUnsatisfiable:
+                          type: string
+                      required:
+                      - maxSkew
+                      - topologyKey
+                      - whenUnsatisfiable
+                  updateStrategy:
+                    type: object
+                    properties:
+                      rollingUpdate:
+                        type: object
+                        properties:
+                          maxUnavailable:
+                            anyOf:
+                            - type: integer
+                            - type: string
+                            x-kubernetes-int-or-string: true
+                          partition:
+                            type: integer
+                            format: int32
+                      type:
+                        type: string
+                  roostAutoscaling:
+                    type: object
+                    description: 'Roost: replicas follow the depth of the FE''s queue; roost-scaler calculates the count, and KEDA or the operator sets it.'
+                    required:
+                    - maxReplicas
+                    x-kubernetes-validations:
+                    - rule: '!has(self.minReplicas) || self.minReplicas <= self.maxReplicas'
+                      message: minReplicas must not be above maxReplicas
+                    properties:
+                      enabled:
+                        type: boolean
+                        default: true
+                        description: false keeps the settings and leaves the replicas alone.
+                      minReplicas:
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        default: 0
+                      maxReplicas:
+                        type: integer
+                        format: int32
+                        minimum: 1
+                        maximum: 1000
+                      slotsPerNode:
+                        type: integer
+                        format: int32
+                        minimum: 1
+                        maximum: 1024
+                        description: Queries that one compute node runs side by side.
+                      headroom:
+                        description: Free slots to keep, in square roots of the busy slots.
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        maximum: 5
+                      waitTargetSeconds:
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        maximum: 3600
+                        description: How long a query may wait in the queue before nodes are added.
+                      scaleInWindowSeconds:
+                        type: integer
+                        format: int32
+                        minimum: 0
+                        maximum: 86400
+                        description: Replicas never fall below the highest need of this window.
+                      keda:
+                        type: object
+                        description: 'Roost: of the ScaledObject that the operator makes where KEDA is installed.'
+                        properties:
+                          enabled:
+                            type: boolean
+                            default: true
+                            description: false creates no ScaledObject. The operator scales the CNs, unless your own ScaledObject or HPA does.
+                          pollingIntervalSeconds:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            maximum: 30
+                          cooldownSeconds:
+                            type: integer
+                            format: int32
+                            minimum: 0
+                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals.
+                          fallbackReplicas:
+                            type: integer
+                            format: int32
+                            minimum: 1
+                            description: The least that runs while KEDA cannot reach the scaler. Left out, minReplicas, at least 1.
+                          authenticationRef:
+                            type: object
+                            description: A TriggerAuthentication or ClusterTriggerAuthentication of your own for the scaler.
+                            required:
+                            - name
+                            properties:
+                              name:
+                                type: string
+                              kind:
+                                type: string
+                                enum:
+                                - TriggerAuthentication
+                                - ClusterTriggerAuthentication
+                          triggers:
+                            type: array
+                            maxItems: 32
+                            description: More triggers, such as cron, as in a ScaledObject. The one that asks for the most replicas decides.
+                            items:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                              required:
+                              - type
+                              - metadata
+                              properties:
+                                type:
+                                  type: string
+                                metadata:
+                                  type: object
+                                  additionalProperties:
+                                    type: string
+                          behavior:
+                            type: object
+                            description: As in a HorizontalPodAutoscaler. A direction that is left out follows the triggers at once.
+                            properties:
+                              scaleUp:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              scaleDown:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                  configRestartPolicy:
+                    type: string
+                    enum:
+                    - OnChange
+                    - Never
+                    description: 'Roost: whether an edit of the configuration restarts these pods, one by one. Left out: Never, as upstream, and
+                      OnChange for Roost''s own image.'
+                  seccompProfile:
+                    type: object
+                    description: 'Roost: of the pod''s securityContext.'
+                    required:
+                    - type
+                    properties:
+                      type:
+                        type: string
+                        enum:
+                        - RuntimeDefault
+                        - Unconfined
+                        - Localhost
+                      localhostProfile:
+                        type: string
+                  podDisruptionBudget:
+                    type: object
+                    description: 'Roost: how many of these pods an eviction (a drain, Karpenter) may take at once. Left out: what the role can bear.'
+                    x-kubernetes-validations:
+                    - rule: '!(has(self.disabled) && self.disabled && has(self.maxUnavailable))'
+                      message: 'podDisruptionBudget: disabled and maxUnavailable contradict each other, keep one'
+                    properties:
+                      disabled:
+                        type: boolean
+                        description: true leaves the budget to you; two budgets over one pod make every eviction fail.
+                      maxUnavailable:
+                        anyOf:
+                        - type: integer
+                        - type: string
+                        x-kubernetes-int-or-string: true
+                        pattern: ^([1-9][0-9]?|100)%$
+                  drainSeconds:
+                    type: integer
+                    format: int32
+                    minimum: 0
+                    maximum: 86400
+                    description: 'Roost: how long a compute node that leaves may finish its running work. Left out: terminationGracePeriodSeconds.'
+                  priorityClassName:
+                    type: string
+                    description: 'Roost: of the pods.'
+                x-kubernetes-validations:
+                - rule: '!(has(self.autoScalingPolicy) && has(self.roostAutoscaling) && self.roostAutoscaling.enabled)'
+                  message: 'autoScalingPolicy (an HPA) and roostAutoscaling would both set the replicas: keep one of them, or set roostAutoscaling.enabled
+                    to false'
+              starRocksClusterNamespace:
+                type: string
+                minLength: 1
+                maxLength: 63
+                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                description: 'Roost: where the StarRocksCluster lives; left out, here. It must name this namespace in spec.warehouseNamespaces.'
+            x-kubernetes-validations:
+            - rule: self.starRocksCluster == oldSelf.starRocksCluster
+              message: 'starRocksCluster cannot be changed: the nodes and the SQL warehouse belong to the old cluster; delete this warehouse and make a new one'
+          status:
+            type: object
+            # kstatus calls an object without any status done.
+            default:
+              observedGeneration: -1
+              phase: reconciling
+            properties:
+              creatingInstances:
+                type: array
+                items:
+                  type: string
+              failedInstances:
+                type: array
+                items:
+                  type: string
+              horizontalScaler:
+                type: object
+                properties:
+                  name:
+                    type: string
+                  version:
+                    type: string
+              hpaName:
+                type: string
+              lastScale:
+                type: integer
+                format: int32
+                description: 'Roost: what the autoscaler last wrote to /scale; put back when a manifest overwrites it.'
+              phase:
+                type: string
+              reason:
+                type: string
+              replicas:
+                type: integer
+                format: int32
+              resourceNames:
+                type: array
+                items:
+                  type: string
+              runningInstances:
+                type: array
+                items:
+                  type: string
+              selector:
+                type: string
+              serviceName:
+                type: string
+              conditions:
+                type: array
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - type
+                description: 'Roost: Ready, Progressing, Degraded, as kstatus, Argo CD and kubectl wait read them.'
+                items:
+                  type: object
+                  required:
+                  - type
+                  - status
+                  - reason
+                  - lastTransitionTime
+                  properties:
+                    type:
+                      type: string
+                      maxLength: 316
+                    status:
+                      type: string
+                      enum:
+                      - 'True'
+                      - 'False'
+                      - Unknown
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                    lastTransitionTime:
+                      type: string
+                      format: date-time
+                    reason:
+                      type: string
+                      maxLength: 1024
+                    message:
+                      type: string
+                      maxLength: 32768
+              observedGeneration:
+                type: integer
+                format: int64
+            required:
+            - phase

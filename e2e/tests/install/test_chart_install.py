@@ -1,0 +1,119 @@
+"""A first installation with a cluster, an upgrade from the previous chart, and the images and NodePools that the chart renders."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+import yaml
+
+from conftest import PATIENCE, REPO, TOOLS, run
+from plane_fixture import Plane
+
+CHART = REPO / "charts/roost"
+VERSION = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
+RELEASE_WITH_DEV_TAGS = "8a75aafb"
+DAYS, WEEK = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"], 7 * 1440
+
+
+def helm(plane, *args, error=""):
+    done = subprocess.run([TOOLS / "helm", *args], env=os.environ | {"KUBECONFIG": plane.kubeconfig, "ROOST_USE_KUBECONFIG": "1"},
+                          text=True, capture_output=True, timeout=5 * PATIENCE)
+    assert bool(done.returncode) == bool(error) and error in done.stderr, done.stderr
+    return done.stdout
+
+
+def test_one_command_installs_the_crds_and_a_cluster(tmp_path):
+    newer = shutil.copytree(CHART, tmp_path / "roost")
+    for crd in newer.rglob("roost.io_roostusers.yaml"):
+        crd.write_text(crd.read_text().replace("jsonPath: .spec.cluster", "jsonPath: .spec.other"))
+    values = "--set=cluster.enabled=true,cluster.backup.schedule=0 2 * * *,cluster.backup.repository.location=s3://b/x"
+    with Plane() as plane:
+        for withheld in "crds.install=false", "operator.enabled=false":
+            helm(plane, "install", "roost", CHART, values, "--set", withheld, error="ensure CRDs are installed first")
+        helm(plane, "install", "roost", CHART, values)
+        assert plane.there("src", "roost") and plane.there("roostscheduledbackup", "roost")
+        helm(plane, "upgrade", "roost", newer, "--reuse-values", error="the CRD roostusers.roost.io differs")
+        plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", stdin=helm(plane, "show", "crds", newer))
+        helm(plane, "upgrade", "roost", newer, "--reuse-values")
+        helm(plane, "uninstall", "roost")
+        assert not plane.get("src")["items"] and len(plane.get("crds")["items"]) == 8
+
+
+@pytest.mark.long("packages")
+def test_an_upgrade_updates_the_crds_and_keeps_the_engine_image(tmp_path):
+    run("git", "-C", REPO, "archive", "-o", tmp_path / "old.tar", RELEASE_WITH_DEV_TAGS, "charts/roost")
+    run("tar", "-C", tmp_path, "-xf", tmp_path / "old.tar")
+    with Plane() as plane:
+        helm(plane, "install", "roost", tmp_path / "charts/roost")
+        plane.kubectl("wait", "--for=condition=Established", "crd", "--all")
+        helm(plane, "upgrade", "roost", tmp_path / "charts/roost", "--set=cluster.enabled=true")
+        before = plane.get("src", "roost")["spec"]
+        for flags in ["--reuse-values"], ["--reset-values", "--set=cluster.enabled=true"]:
+            helm(plane, "upgrade", "roost", CHART, *flags)
+            assert plane.get("src", "roost")["spec"] == before
+        assert "triggers" in str(plane.get("crd", "starrocksclusters.starrocks.com")["spec"])
+
+
+def template(*args, **values):
+    return run(TOOLS / "helm", "template", "roost", CHART, "--kube-version=1.34.0", "--set=crds.install=false", *args, "-f", "-",
+               stdin=json.dumps(values)).stdout
+
+
+def eks(**values):
+    docs = yaml.load_all(template("-f", CHART / "values-eks.yaml", **values), yaml.CSafeLoader)
+    return {(doc["kind"], doc["metadata"]["name"]): doc.get("spec") for doc in docs if doc}
+
+
+@pytest.mark.parametrize("registry", ["", "registry.example.com/team"])
+def test_images_follow_the_release(registry):
+    text = template(image={"registry": registry}, cluster={"enabled": True, "users": [{"name": "ann", "secret": "a"}]})
+    assert set(re.findall(r"image: (\S+)", text)) == {f"{registry or 'localhost'}/roost/{n}:{VERSION}" for n in ("operator", "engine")}
+
+
+def test_pods_and_pools_have_the_architecture_of_the_images():
+    docs = eks(image={"architecture": "arm64"}, cluster={"users": [{"name": "ann", "secret": "a"}]})
+    selectors = [spec["template"]["spec"]["nodeSelector"] for (kind, _), spec in docs.items() if kind in ("Deployment", "Job")]
+    assert selectors == [{"kubernetes.io/arch": "arm64"}] * 4 and "amd64" not in str(docs)
+
+
+def test_two_clusters_share_no_object_and_no_pool():
+    a, b = (eks(cluster={"name": name}, operator={"enabled": False}) for name in "ab")
+    assert not a.keys() & b.keys()
+    spec = a["StarRocksCluster", "a"]
+    assert ("StorageClass", spec["starRocksBeSpec"]["storageVolumes"][0]["storageClassName"]) in a
+    pools = {name: pool["template"] for (kind, name), pool in (a | b).items() if kind == "NodePool"}
+    for role in "fe", "be", "cn":
+        pod = spec[f"starRocks{role.title()}Spec"]
+        assert [name for name, node in pools.items() if pod["nodeSelector"].items() <= node["metadata"]["labels"].items()] == [f"a-{role}"]
+        assert all(taint in pod["tolerations"] for taint in pools[f"a-{role}"]["spec"]["taints"])
+
+
+def test_a_pool_takes_any_field():
+    docs = eks(karpenter={"pools": {"cn": {
+        "startupTaints": [{"key": "cilium", "value": True, "effect": "NoExecute"}], "budgets": [{"nodes": 2}], "nodePool": {"weight": 5},
+        "nodeClass": {"tags": {"team": "finance"}, "userData": "a\nb\n", "subnetSelectorTerms": [{"id": "subnet-1"}]}}}})
+    pool, node_class = docs["NodePool", "analytics-cn"], docs["EC2NodeClass", "analytics-cn"]
+    assert {t["key"]: t.get("value") for t in pool["template"]["spec"]["startupTaints"]} == {"cilium": "true", "roost.io/starting": None}
+    assert (pool["disruption"]["budgets"], pool["weight"]) == ([{"nodes": "2"}], 5)
+    assert node_class["tags"] == {"roost.io/role": "cn", "team": "finance"}
+    assert (node_class["userData"], node_class["subnetSelectorTerms"]) == ("a\nb\n", [{"id": "subnet-1"}])
+
+
+@pytest.mark.parametrize("days, start, length, zone, start_in_utc", [
+    (["Sun"], "02:00", 240, "UTC", 120), ([], "08:09", 45, "+09:30", -81), (["Sat", "Wed"], "23:30", 90, "-08:00", 1890),
+    (["Fri", "Sat", "Sun"], "00:00", 2000, "+14:00", -840), (["Mon"], "12:00", WEEK, "UTC", 720)])
+def test_fe_and_be_nodes_drift_only_in_the_maintenance_window(days, start, length, zone, start_in_utc):
+    def allowed_minutes(pool):
+        allowed = set(range(WEEK))
+        for budget in (b for b in docs["NodePool", pool]["disruption"]["budgets"] if b["nodes"] == "0"):
+            minute, hour, day, hours, minutes = map(int, re.findall(r"\d+", f"{budget['schedule']} {budget['duration']}"))
+            allowed -= {(day * 1440 + hour * 60 + minute + i) % WEEK for i in range(hours * 60 + minutes)}
+        return allowed
+
+    docs = eks(cluster={"spec": {"maintenanceWindow": {"days": days, "start": start, "durationMinutes": length, "timeZone": zone}}})
+    window = {(DAYS.index(day) * 1440 + start_in_utc + i) % WEEK for day in days or DAYS for i in range(length)}
+    assert allowed_minutes("analytics-fe") == allowed_minutes("analytics-be") == window
+    assert len(allowed_minutes("analytics-cn")) == WEEK
