@@ -17,7 +17,6 @@ import sys
 import threading
 import time
 import urllib.parse
-import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import main_job_ledger as ledger  # noqa: E402
@@ -26,6 +25,7 @@ import ssb_oracle  # noqa: E402
 START = time.monotonic()
 STEP_SECONDS = 240
 LOAD_SESSIONS = 48
+LOAD_SESSIONS_MAX = 768
 LOAD_SECONDS_MAX = 240
 GHOST_SECONDS = 60
 RATE_SECONDS = 8
@@ -186,15 +186,34 @@ def alive_cns(session):
     return sum(1 for n in session.dicts("SHOW COMPUTE NODES") if str(n["Alive"]).lower() == "true")
 
 
+def metric(host: str, port: int, name: str) -> float:
+    con = http.client.HTTPConnection(host, port, timeout=30)
+    con.request("GET", "/metrics")
+    lines = con.getresponse().read().decode().splitlines()
+    con.close()
+    return sum(float(line.split()[-1]) for line in lines if line.startswith(name))
+
+
 class Load:
     """Sessions that each run finance reports one after the other until told to end."""
 
     def __init__(self, fe):
         self.fe, self.stop, self.done, self.errors = fe, threading.Event(), 0, []
         self.lock, self.numbers = threading.Lock(), itertools.count()
-        self.threads = [threading.Thread(target=self.one, daemon=True) for _ in range(LOAD_SESSIONS)]
-        for thread in self.threads:
-            thread.start()
+        self.threads, self.grown = [], 0.0
+
+    def exceed(self, wait_seconds: float) -> None:
+        """Adds sessions until queries wait this long. How many that takes depends on the machine."""
+        if time.monotonic() - self.grown < wait_seconds + 1 or len(self.threads) >= LOAD_SESSIONS_MAX:
+            return
+        self.grown = time.monotonic()
+        if metric(self.fe, 8030, "roost_queue_oldest_wait_seconds") < wait_seconds:
+            for _ in range(len(self.threads) or LOAD_SESSIONS):
+                self.threads.append(threading.Thread(target=self.one, daemon=True))
+                self.threads[-1].start()
+                time.sleep(0.005)
+            say(f"  {len(self.threads)} sessions")
+            self.grown = time.monotonic()
 
     def one(self):
         try:
@@ -216,30 +235,27 @@ class Load:
             raise Failed(f"{len(self.errors)} queries failed under load, the first: {self.errors[0]}")
 
 
-def tasks_of(pod: dict) -> int:
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{pod['status']['podIP']}:8040/metrics", timeout=10) as r:
-        return sum(int(line.split()[-1]) for line in r if line.startswith(b"roost_tasks_total"))
-
-
 def scale(fe, session, kube):
-    for condition in kube.get("starrockscluster", kube.cluster)["status"]["conditions"]:
+    cluster = kube.get("starrockscluster", kube.cluster)
+    target = cluster["spec"]["starRocksCnSpec"].get("roostAutoscaling", {}).get("waitTargetSeconds", 5)
+    for condition in cluster["status"]["conditions"]:
         if condition["type"] == "Autoscaled":
             say(condition["message"])
     first = {pod["metadata"]["name"] for pod in kube.pods("cn")}
     before = alive_cns(session)
-    say(f"load: {LOAD_SESSIONS} sessions on the queue; {before} compute node(s) now")
+    say(f"load: more sessions until they wait longer than the target of {target} s; {before} compute node(s) now")
     work = Load(fe)
     try:
         began = time.monotonic()
-        wait_for("a second compute node", lambda: alive_cns(session) > before, LOAD_SECONDS_MAX)
+        wait_for("a second compute node", lambda: alive_cns(session) > before or work.exceed(1.5 * target), LOAD_SECONDS_MAX)
         took, done = time.monotonic() - began, work.done
         say(f"  a compute node joined after {took:.1f} s of load ({alive_cns(session)} alive)")
         time.sleep(RATE_SECONDS)
         say(f"  reports a second: {done / took:.1f} before the scale-out, {(work.done - done) / RATE_SECONDS:.1f} after it "
             f"(local nodes share this machine's {os.cpu_count()} cores)")
-        tasks = wait_for("a task on a new compute node",
-                         lambda: sum(tasks_of(pod) for pod in kube.pods("cn") if pod["metadata"]["name"] not in first))
-        say(f"  the new compute nodes ran {tasks} tasks")
+        tasks = wait_for("a task on a new compute node", lambda: sum(
+            metric(pod["status"]["podIP"], 8040, "roost_tasks_total") for pod in kube.pods("cn") if pod["metadata"]["name"] not in first))
+        say(f"  the new compute nodes ran {tasks:.0f} tasks")
     finally:
         work.end()
     began = time.monotonic()

@@ -313,12 +313,6 @@ static void a_listed_object_is_as_one_of_an_event(void **state)
 	assert_int_equal(heard.soon, 1);
 }
 
-static void ignore(void *arg, const char *key)
-{
-	(void)arg;
-	(void)key;
-}
-
 /* Whose number it is, when it went through /scale. */
 static void who_scaled_is_known(void **state)
 {

@@ -8,7 +8,7 @@ from conftest import TOOLS, run, wait_until
 from keda_fixture import keda_programs
 from kubelet_fixture import Quick, Scaler, roost, timeline
 
-SCALING = {"minReplicas": 0, "maxReplicas": 3, "slotsPerNode": 2, "waitTargetSeconds": 1, "scaleInWindowSeconds": 5,
+SCALING = {"minReplicas": 0, "maxReplicas": 3, "slotsPerNode": 2, "waitTargetSeconds": 0, "scaleInWindowSeconds": 5,
            "keda": {"cooldownSeconds": 5}}
 
 

@@ -64,7 +64,7 @@ def test_a_burst_with_keda_and_a_spot_interruption(lake, tmp_path):
     keda_programs()
     limits = {"minReplicas": 0, "maxReplicas": 2, "slotsPerNode": 1}
     scaler = Scaler(tmp_path, {"clusters": [{"namespace": "default", "name": "c", "fe": f"127.0.0.1:{lake.http_port}", "scaleInWindow": 3,
-                                             "tokenFile": str(lake.folder / "meta/token"), **limits}]})
+                                             "waitTarget": 0, "tokenFile": str(lake.folder / "meta/token"), **limits}]})
     lake.processes["scaler"] = scaler.process
     done = threading.Event()
 
