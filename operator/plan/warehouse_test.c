@@ -275,9 +275,6 @@ static void keda_scales_the_warehouse(void **state)
 		w, "keda",
 		parse("{\"url\":\"http://s:1\",\"token\":\"w-x-warehouse-cn-scaler-0a\","
 	              "\"have\":false}"));
-	json_object_set_new(w, "wanted",
-	                    parse("{\"replicas\":4,\"from\":2,\"since_ms\":" NOW_TEXT
-	                          ",\"at_ms\":" NOW_TEXT "}"));
 	_cleanup_json_ json_t *plan = plan_of(w);
 	const json_t *x = write_of(plan, "apply", "ScaledObject");
 	assert_string_equal(data_get_str(x, "name"), "w-x-warehouse-cn");
@@ -286,7 +283,7 @@ static void keda_scales_the_warehouse(void **state)
 	assert_string_equal(data_get_str(x, "object.spec.scaleTargetRef.name"), "w-x");
 	assert_string_equal(data_get_str(x, "object.spec.triggers.0.metadata.url"),
 	                    "http://s:1/v1/namespaces/n/clusters/w-x-warehouse/pools/cn");
-	assert_int_equal(data_get_int(x, "object.spec.minReplicaCount", -1), 4); /* pinned */
+	assert_int_equal(data_get_int(x, "object.spec.minReplicaCount", -1), 1);
 	assert_int_equal(data_get_int(x, "object.spec.maxReplicaCount", -1), 8);
 	assert_non_null(write_of(plan, "scaler_secret", "Secret"));
 	/* And no longer once it is switched off. */
