@@ -149,7 +149,7 @@ def test_losing_a_producer_restarts_all_writers(engine):
     uploading, killed = set(), threading.Event()
 
     def hold(request):
-        if request.method == "PUT" and (writer := re.search(r"-1-(\d)-0-\w+-0.parquet", request.path)):
+        if request.method == "PUT" and (writer := re.search(r"-1-(\d)-0-\w+-0-crc.parquet", request.path)):
             uploading.add(writer[1])
             request.hold = lambda: killed.wait(PATIENCE)
     engine.proxy.reset(hold)
