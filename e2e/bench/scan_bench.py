@@ -92,7 +92,9 @@ class Subject:
 
 def statement(sql: str, table: str, number: int) -> str:
     """Each number gives a new literal, so that no cache has the result. It excludes no row."""
-    return re.sub(r"\bFROM journal\b( j\b)?", f"FROM (SELECT * FROM {table} WHERE amount <> {1_000_000 + number}) j", sql)
+    def replace(m: re.Match[str]) -> str:
+        return f"FROM {table}{m[1]} WHERE amount <> {1_000_000 + number}{' AND' if m[2] == ' WHERE' else m[2]}"
+    return re.sub(r"\bFROM journal\b(.*?)( WHERE| GROUP| ORDER|\))", replace, sql)
 
 
 def kept(name: str, make: Callable[[pathlib.Path], None], again: bool = False) -> pathlib.Path:

@@ -1,4 +1,5 @@
 """The ledger's journal as lake tables, written once by pyiceberg and kept as the data directory of a MinIO server."""
+import logging
 import pathlib
 import sys
 from typing import Any
@@ -64,11 +65,11 @@ def with_position_deletes(table: Any, files: list[Any]) -> str:
 
 def write_tables(duck: duckdb.DuckDBPyConnection, catalog: Any, folder: pathlib.Path) -> None:
     catalog.create_namespace("d")
-    appended: Any = duck.execute("FROM appended").to_arrow_table()
+    appended: Any = duck.sql("FROM appended").to_arrow_table()
     table = catalog.create_table("d.journal", appended.schema)
     table.update_spec().add_field("posting_date", MonthTransform(), "period").commit()
-    for (month,) in duck.execute("SELECT DISTINCT date_trunc('month', posting_date) FROM journal ORDER BY 1").fetchall():
-        table.append(duck.execute("FROM journal WHERE posting_date BETWEEN $1::DATE AND last_day($1::DATE)", [month]).to_arrow_table())
+    for (month,) in duck.execute("SELECT DISTINCT date_trunc('month', posting_date)::DATE FROM journal ORDER BY 1").fetchall():
+        table.append(duck.sql(f"FROM journal WHERE posting_date BETWEEN '{month}' AND last_day(DATE '{month}')").to_arrow_table())
     files = sorted((task.file for task in table.scan().plan_files()), key=lambda file: str(file.file_path))
     for n, file in enumerate(files):
         with table.io.new_input(file.file_path).open() as source:
@@ -82,11 +83,12 @@ def write_tables(duck: duckdb.DuckDBPyConnection, catalog: Any, folder: pathlib.
     table.append(appended)
     publish(table, "appended", table.metadata.model_dump_json())
     for name in (sql.split()[2] for sql in workloads.statements("ledger", "roost")[:-1]):
-        put(table, f"d/{name}/all.parquet", parquet(duck.execute(f"FROM {name}").to_arrow_table()))
+        put(table, f"d/{name}/all.parquet", parquet(duck.sql(f"FROM {name}").to_arrow_table()))
 
 
 def generate(rows: int, store_port: int, folder: pathlib.Path) -> None:
     """Leaves DuckDB's own file and copies of the Parquet files in the folder."""
+    logging.getLogger("werkzeug").setLevel(logging.ERROR)
     glue = ThreadedMotoServer("127.0.0.1", GLUE, verbose=False)
     glue.start()
     with duckdb.connect(folder / "native.duckdb") as duck:

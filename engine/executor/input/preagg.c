@@ -160,6 +160,9 @@ void duck_preagg_operators(const struct duck_task *t, json_t *operators)
 			(void)buf_addf(&detail, "%s%s", key_at ? ", " : " BY ",
 			               json_object_get(key, "step") ? "an expression"
 			                                            : data_text(key, "column"));
+		if (preagg_spilled_bytes(s->preagg))
+			(void)buf_addf(&detail, "; spilled %zu bytes",
+			               preagg_spilled_bytes(s->preagg));
 		json_array_append_new(
 			operators,
 			json_pack("{s:i, s:s, s:o, s:I, s:I}", "depth", 1, "name",

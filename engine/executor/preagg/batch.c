@@ -3,12 +3,7 @@
 
 #include <errno.h>
 
-enum {
-	TRIAL_GROUPS = 1 << 15,
-	CACHED_WORDS = 1 << 16,
-	CAPACITY_MIN = 8 * PREAGG_BATCH,
-	GROWTH_MAX = 16
-};
+enum { TRIAL_GROUPS = 1 << 15, CACHED_WORDS = 1 << 16 };
 
 /* Loops over a map stay scalar: gather instructions, and their emulation, are slower. */
 #define SCALAR(value) __asm__("" : "+r"(value))
@@ -72,28 +67,6 @@ SEGMENT_INLINE size_t combine(unsigned width, const struct preagg_key *k, struct
 	return map ? kept : n;
 }
 
-/* For another batch. A table grows toward the size that the rows so far predict. */
-static bool make_room(struct preagg_worker *w, struct preagg_hash *h)
-{
-	if (h->n + PREAGG_BATCH <= h->capacity / 8 * 5)
-		return true;
-	size_t growth = w->preagg->job.source->estimate / w->rows_read,
-	       cell = h->width * sizeof(*h->cells), before = h->capacity;
-	growth += !growth; /* an array repeats its row */
-	while (growth > GROWTH_MAX)
-		growth /= GROWTH_MAX / 2;
-	size_t capacity = before ? before * (growth + 1) : CAPACITY_MIN;
-	if (capacity > UINT32_MAX || preagg_reserve(w->preagg, capacity * cell, NULL) < 0) {
-		capacity = before + before / 2 + CAPACITY_MIN;
-		if (preagg_reserve(w->preagg, capacity > UINT32_MAX ? SIZE_MAX : capacity * cell,
-		                   &w->cursor->reader.err) < 0)
-			return false;
-	}
-	preagg_hash_resize(h, capacity);
-	preagg_unreserve(w->preagg, before * cell);
-	return true;
-}
-
 static bool run_phase(struct preagg_worker *w, enum preagg_phase phase, const uint16_t *rows,
                       size_t n)
 {
@@ -107,17 +80,18 @@ static size_t hash_rows(struct preagg_worker *w, uint16_t *restrict rows, size_t
 	const struct preagg *p = w->preagg;
 	const struct preagg_register *where = p->where == SIZE_MAX ? NULL : &w->registers[p->where];
 	uint8_t added[PREAGG_BATCH];
-	size_t kept = 0, threads = w->threads, thread = w->thread;
+	size_t kept = 0;
 	w->rows_read += n;
 	memset(w->combinations, 0, n * sizeof(*w->combinations));
 	for (const size_t *key = w->order; key < w->order + w->n_order; key++)
 		n = SEGMENT_BY_WIDTH(w->views[*key].width, combine, &p->keys[*key], w->views[*key],
 		                     rows, w->combinations, n);
-	if (!run_phase(w, PREAGG_FOR_WHERE, rows, n) || !make_room(w, &w->table))
+	if (!run_phase(w, PREAGG_FOR_WHERE, rows, n) || !preagg_make_room(w))
 		return 0;
+	const struct preagg_share share = w->share;
 	for (size_t i = 0; i < n; i++) {
 		uint64_t combination = w->combinations[kept] = w->combinations[i];
-		size_t own = (combination * 0xc2b2ae3d27d4eb4f >> 32) * threads >> 32 == thread;
+		size_t own = preagg_share_has(share, combination);
 		rows[kept] = rows[i];
 		kept += where ? own & (size_t)where->values[i] & where->valid[i] : own;
 	}
@@ -176,10 +150,7 @@ static void count_distinct(struct preagg_worker *w, const struct preagg_word *wo
 	size_t width = w->table.width, unseen = 0;
 	n = SEGMENT_BY_WIDTH(w->views[word->input].width, list_pairs, w, word, rows, n, pairs,
 	                     slots);
-	if (!seen) {
-		w->pairs[word->input].width = 1;
-		if (!make_room(w, &w->pairs[word->input]))
-			return;
+	if (n && !seen) {
 		preagg_hash_add(&w->pairs[word->input], pairs, n, places, added);
 		for (size_t i = 0; i < n; i++)
 			cells[slots[i] * width] += added[i];

@@ -6,10 +6,20 @@
 
 enum { PREAGG_FUSED_SUMS = 3 };
 
+struct preagg_share { /* of the combinations: a range of their 32-bit hashes */
+	uint64_t first, hashes;
+};
+
+SEGMENT_INLINE bool preagg_share_has(struct preagg_share s, uint64_t combination)
+{
+	return (combination * 0xc2b2ae3d27d4eb4f >> 32) - s.first < s.hashes;
+}
+
 struct preagg_worker {
 	struct preagg *preagg;
 	size_t thread,
 		threads; /* with hashing, each thread takes its share of the combinations from all rows */
+	struct preagg_share share;              /* in this pass */
 	size_t order[PREAGG_KEYS_MAX], n_order; /* the keys that matter, most selective first */
 	bool narrows;                           /* it reads the merged cells */
 	bool takes_all; /* rows of this row group; those that are not selected go to a spare slot after the last */
@@ -29,6 +39,13 @@ struct preagg_worker {
 
 /* The first n of `rows`. A failure is the cursor's. */
 void preagg_add_rows(struct preagg_worker *w, size_t n);
+
+/* ---- passes.c; a failure is the cursor's ---- */
+void preagg_first_pass(struct preagg_worker *w);
+/* In all hash tables, for another batch. It may narrow the share. */
+bool preagg_make_room(struct preagg_worker *w);
+/* After the last row group: whether the thread is to read them all again. */
+bool preagg_next_pass(struct preagg_worker *w);
 
 SEGMENT_INLINE void preagg_add_wide(uint64_t *cell, __int128 value)
 {

@@ -128,6 +128,26 @@ static void keep_rows(struct preagg_worker *w, struct scan_unit *unit)
 	memset(w->kept, 0, sizeof(w->kept));
 }
 
+static void read_units(struct pass *x, struct preagg_worker *w)
+{
+	const struct preagg *p = x->preagg;
+	struct scan_source *s = p->job.source;
+	struct scan_cursor *c = w->cursor;
+	for (size_t own = 0, i;
+	     !x->ended && (i = p->hashed ? own++ : scan_cursor_take(c, &x->next)) < s->units.n;) {
+		if (!w->table.cells && !p->hashed) {
+			w->table.capacity = p->combinations;
+			w->table.cells = preagg_words_new((p->combinations + 1) * p->width);
+		}
+		scan_cursor_move(c, &s->units.v[i]);
+		add_unit(w);
+		if (x->narrows)
+			keep_rows(w, &s->units.v[i]);
+		if (c->reader.err.code || has_seen_all(w))
+			x->ended = true;
+	}
+}
+
 static void add_units(void *arg, size_t thread)
 {
 	struct pass *x = arg;
@@ -146,19 +166,11 @@ static void add_units(void *arg, size_t thread)
 		                   .scratch = scratch,
 		                   .table = p->tables.v[x->narrows ? 0 : thread] };
 	order_keys(&w);
-	for (size_t own = 0, i;
-	     !x->ended && (i = p->hashed ? own++ : scan_cursor_take(c, &x->next)) < s->units.n;) {
-		if (!w.table.cells && !p->hashed) {
-			w.table.capacity = p->combinations;
-			w.table.cells = preagg_words_new((p->combinations + 1) * p->width);
-		}
-		scan_cursor_move(c, &s->units.v[i]);
-		add_unit(&w);
-		if (x->narrows)
-			keep_rows(&w, &s->units.v[i]);
-		if (c->reader.err.code || has_seen_all(&w))
-			x->ended = true;
-	}
+	if (p->hashed)
+		preagg_first_pass(&w);
+	do
+		read_units(x, &w);
+	while (p->hashed && !x->ended && preagg_next_pass(&w));
 	if (!x->narrows)
 		p->tables.v[thread] = w.table;
 	for (size_t i = 0; i < p->n_keys; i++) {

@@ -10,7 +10,9 @@
 #include "lib/base/clock.h"
 
 enum { HOMES = 4096, WAYS = 4, REFUSED_MS = 10 * 60 * 1000, AHEAD = 24 };
-enum { CHEAP_ROWS_PER_LOOKUP = 32 };
+/* Lookups read spilled values at random, so those must not outgrow the page cache by far. */
+enum { SPILL_FACTOR = 4 };
+enum { CHEAP_ROWS_PER_LOOKUP = 32, MAXIMA_MIN = 4 };
 enum {
 	OPEN_MAX = 2
 }; /* times max_bytes, for all open dictionaries: the cache cannot evict those */
@@ -75,6 +77,8 @@ static struct preagg_dictionary *open_at(struct home *home, const char *name, si
 		                         .max_bytes = max_bytes,
 		                         .home = home,
 		                         .values = preagg_values_new() };
+	d->values->spill_from = max_bytes / SPILL_FACTOR;
+	d->values->spill_max = max_bytes * SPILL_FACTOR;
 	pthread_rwlock_init(&d->lock, NULL);
 	d->block = scan_cache_put_as(SCAN_COSTLY, &home->slot, d, d->values->bytes);
 	d->block->free_data = dictionary_free;
@@ -316,6 +320,42 @@ static struct scan_block **slot_of(const struct scan_cursor *c, size_t column)
 	return &scan_part_pages(c->part, column).codes[c->unit->group];
 }
 
+/* By row group of the cursor's file. The address of its slots tells the column from the file's others. */
+static struct scan_block *open_maxima(const struct preagg_dictionary *d,
+                                      const struct scan_cursor *c, size_t column, uint32_t **ret)
+{
+	const struct segment_digest subject = { segment_hash_int((int64_t)c->part->file->serial),
+		                                (uintptr_t)scan_part_pages(c->part, column).codes };
+	return c->part->n_groups < MAXIMA_MIN
+	               ? NULL
+	               : preagg_memo_open(d->id, subject, c->part->n_groups, ret);
+}
+
+uint32_t preagg_dictionary_max(const struct preagg_dictionary *d, const struct scan_cursor *c,
+                               size_t column)
+{
+	uint32_t *maxima = NULL;
+	struct scan_block *block = scan_cache_get(slot_of(c, column));
+	const struct preagg_codes *page = block ? block->data : NULL;
+	if (!block)
+		block = open_maxima(d, c, column, &maxima);
+	const uint32_t max = maxima ? __atomic_load_n(&maxima[c->unit->group], __ATOMIC_ACQUIRE)
+	                     : page && page->dictionary == d->id ? page->max
+	                                                         : 0;
+	scan_cache_release(block);
+	return max;
+}
+
+static void note_max(const struct preagg_dictionary *d, const struct scan_cursor *c, size_t column,
+                     uint32_t max)
+{
+	uint32_t *maxima = NULL;
+	struct scan_block *block = open_maxima(d, c, column, &maxima);
+	if (maxima)
+		__atomic_store_n(&maxima[c->unit->group], max, __ATOMIC_RELEASE);
+	scan_cache_release(block);
+}
+
 /* The page that is to be encoded; NULL if *ret has its codes already, or after a failure. */
 static const struct segment_page *uncoded_page(const struct preagg_dictionary *d,
                                                struct scan_cursor *c, size_t column,
@@ -358,6 +398,7 @@ struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct sc
 	                                     ? pack(e->rows, page->rows, d->id)
 	                                     : pack_fast(e->rows, page->rows, d->id);
 	const size_t bytes = sizeof(*codes) + (size_t)page->rows * codes->width;
+	note_max(d, c, column, codes->max);
 	const bool cheap = page->shared || e->n < page->rows / CHEAP_ROWS_PER_LOOKUP;
 	return scan_cache_put_as(cheap ? scan_cache_priority(bytes, c->source->units.n)
 	                               : SCAN_ORDINARY,

@@ -2,8 +2,8 @@
  *
  * Both are derived on first use and live in the block cache, so writers agree on nothing. A dictionary only grows: it may have values
  * that no row has any more. Codes mean nothing outside this process.
- * Thread: safe. Limits: a dictionary that outgrows max_bytes is dropped, and its column is refused for some minutes.
- * All open dictionaries together have twice as much; beyond that, opening and growing fail. */
+ * Thread: safe. Limits: the values of a large dictionary spill. One that still outgrows max_bytes is dropped, and its column is
+ * refused for some minutes. All open dictionaries together have twice as much; beyond that, opening and growing fail. */
 #ifndef ROOST_ENGINE_PREAGG_DICTIONARY_H
 #define ROOST_ENGINE_PREAGG_DICTIONARY_H
 
@@ -36,7 +36,10 @@ const struct preagg_values *preagg_dictionary_values(const struct preagg_diction
 /* A pinned preagg_codes for the cursor's row group; NULL after a failure, which is the cursor's. */
 struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
                                           size_t column);
-/* The same for a column of arrays whose elements have that width. Its codes have 32 bits: where each row's begin and the last row's
+/* The greatest code of a page that was encoded before, even if it has been evicted since; 0: not known. */
+uint32_t preagg_dictionary_max(const struct preagg_dictionary *d, const struct scan_cursor *c,
+                               size_t column);
+/* As preagg_dictionary_page(), for a column of arrays whose elements have that width. Its codes have 32 bits: where each row's begin and the last row's
  * end, counted from the first of these, and then those of the elements. */
 struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struct scan_cursor *c,
                                               size_t column, unsigned width);

@@ -49,6 +49,29 @@ void preagg_hash_resize(struct preagg_hash *h, size_t capacity)
 	*h = to;
 }
 
+/* No search passes an empty slot, so from there on each cell can only move back, to a slot that is already settled. */
+void preagg_hash_filter(struct preagg_hash *h, bool (*keeps)(const void *arg, uint64_t key),
+                        const void *arg)
+{
+	const size_t bytes = h->width * sizeof(*h->cells);
+	size_t slot = 0;
+	while (slot < h->capacity && *key_at(h, slot))
+		slot++;
+	for (size_t i = 0; i < h->capacity; i++, slot = slot + 1 < h->capacity ? slot + 1 : 0) {
+		const uint64_t key = *key_at(h, slot);
+		if (!key)
+			continue;
+		const size_t to =
+			keeps(arg, key - 1) ? probe(h, home_of(h, key - 1), key - 1) : SIZE_MAX;
+		if (to == slot)
+			continue;
+		if (to != SIZE_MAX)
+			memcpy(h->cells + to * h->width, h->cells + slot * h->width, bytes);
+		h->n -= to == SIZE_MAX;
+		memset(h->cells + slot * h->width, 0, bytes);
+	}
+}
+
 void preagg_hash_add(struct preagg_hash *h, const uint64_t *keys, size_t n, uint32_t *slots,
                      uint8_t *added)
 {

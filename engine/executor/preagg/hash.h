@@ -16,6 +16,9 @@ struct preagg_hash {
 uint64_t *preagg_words_new(size_t n);
 /* Moves the cells. The capacity is greater than n, and has at most 32 bits. */
 void preagg_hash_resize(struct preagg_hash *h, size_t capacity);
+/* Removes the cells whose keys are not kept, and moves others. The table is not full. */
+void preagg_hash_filter(struct preagg_hash *h, bool (*keeps)(const void *arg, uint64_t key),
+                        const void *arg);
 /* Finds or adds the cell of each key; there is room for all. added: 1 where the key is new, else 0. */
 void preagg_hash_add(struct preagg_hash *h, const uint64_t *keys, size_t n, uint32_t *slots,
                      uint8_t *added);

@@ -212,6 +212,23 @@ static bool view_numbers(const struct preagg_key *k, const struct scan_cursor *c
 	return SEGMENT_BY_WIDTH(ret->width, is_within, *ret, p->rows, k->max_code);
 }
 
+static void raise_max_code(struct preagg_key *k, uint32_t max)
+{
+	uint32_t known = k->max_code;
+	while (known < max && !atomic_compare_exchange_weak(&k->max_code, &known, max))
+		continue;
+}
+
+void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c)
+{
+	struct preagg_view view;
+	const uint32_t max = preagg_dictionary_max(k->dictionary, c, k->column);
+	if (max)
+		raise_max_code(k, max);
+	else if (preagg_key_view(k, c, NULL, &view))
+		scan_cache_release(view.block);
+}
+
 bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scratch,
                      struct preagg_view *ret)
 {
@@ -223,10 +240,7 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
 		if (!block)
 			return false;
 		const struct preagg_codes *page = block->data;
-		uint32_t known = k->max_code;
-		while (known < page->max &&
-		       !atomic_compare_exchange_weak(&k->max_code, &known, page->max))
-			continue;
+		raise_max_code(k, page->max);
 		*ret = (struct preagg_view){ k->unnests ? (void *)scratch : page->codes,
 			                     page->width, 0, block };
 		return true;

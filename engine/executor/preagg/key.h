@@ -1,7 +1,7 @@
 /* A key: a column of the scan whose values have codes, and fall into classes. The values of a class have the same attributes, such as
  * the region of an entity or the quarter of a date. A value that a join or a condition drops has no class.
  *
- * Thread: built by one, apart from preagg_key_view() and preagg_key_mark(). */
+ * Thread: built by one, apart from preagg_key_view(), preagg_key_encode() and preagg_key_mark(). */
 #ifndef ROOST_ENGINE_PREAGG_KEY_H
 #define ROOST_ENGINE_PREAGG_KEY_H
 
@@ -69,6 +69,9 @@ struct preagg_view { /* the codes of a row group's selected rows: offset + store
  * False after a failure, which is the cursor's. The first view of a page extends the dictionary. */
 bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scratch,
                      struct preagg_view *ret);
+
+/* Of a key with a dictionary: makes its codes cover the row group. The page is read only the first time. */
+void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c);
 
 SEGMENT_INLINE uint32_t preagg_code(unsigned width, struct preagg_view v, size_t row)
 {

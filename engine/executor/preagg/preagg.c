@@ -26,9 +26,14 @@ enum {
 
 static _Atomic size_t reserved_bytes;
 
+size_t preagg_memory(const struct preagg *p)
+{
+	return (size_t)p->job.memory_limit / MEMORY_SHARE;
+}
+
 static bool try_reserve(struct preagg *p, size_t bytes)
 {
-	size_t limit = (size_t)p->job.memory_limit / MEMORY_SHARE;
+	size_t limit = preagg_memory(p);
 	if (bytes > limit)
 		return false;
 	if (atomic_fetch_add(&reserved_bytes, bytes) + bytes > limit) {
@@ -64,7 +69,10 @@ void preagg_free(struct preagg *p)
 	preagg_program_release(&p->program);
 	vec_free(&p->words);
 	vec_free(&p->measures);
-	vec_free(&p->groups);
+	if (!p->groups_spilled)
+		vec_free(&p->groups);
+	vec_free(&p->spilled);
+	preagg_spill_release(&p->spill);
 	for (size_t i = 0; i < p->tables.n; i++)
 		free(p->tables.v[i].cells);
 	vec_free(&p->tables);
@@ -352,10 +360,9 @@ static int classify_numbers(struct preagg *p, struct preagg_key *k, struct err *
 static void encode_unit(void *arg, struct scan_cursor *c)
 {
 	struct preagg *p = arg;
-	struct preagg_view view;
 	for (size_t i = 0; i < p->n_keys && !c->reader.err.code; i++)
-		if (p->keys[i].dictionary && preagg_key_view(&p->keys[i], c, NULL, &view))
-			scan_cache_release(view.block);
+		if (p->keys[i].dictionary)
+			preagg_key_encode(&p->keys[i], c);
 }
 
 static void mark_unit(void *arg, struct scan_cursor *c)
@@ -546,6 +553,7 @@ int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *er
 {
 	_cleanup_(preagg_freep) struct preagg *p = xcalloc(1, sizeof(*p));
 	p->job = *job;
+	pthread_mutex_init(&p->lock, NULL);
 	p->regrouped = data_get_bool(job->scan, "regrouped", false);
 	int rc = add_filters(p, err);
 	if (rc == 0)

@@ -32,5 +32,6 @@ int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *er
 void preagg_free(struct preagg *p);
 DEFINE_CLEANUP(struct preagg, preagg_free)
 struct preagg_table *preagg_result(struct preagg *p); /* not yet open; NULL for `first` */
+size_t preagg_spilled_bytes(const struct preagg *p);  /* of its groups */
 
 #endif

@@ -6,6 +6,8 @@
 #ifndef ROOST_ENGINE_PREAGG_PREAGG_PRIV_H
 #define ROOST_ENGINE_PREAGG_PREAGG_PRIV_H
 
+#include <pthread.h>
+
 #include "engine/executor/functions/moments.h"
 #include "engine/executor/preagg/expr.h"
 #include "engine/executor/preagg/hash.h"
@@ -84,10 +86,15 @@ struct preagg {
 	atomic_size_t reserved_bytes;
 	VEC(struct preagg_hash)
 	tables; /* no two have the same combination; one array unless they are hashed */
+	pthread_mutex_t lock; /* of the next two, while threads aggregate */
+	struct preagg_spill spill;
+	VEC(struct preagg_hash) spilled; /* further tables, from earlier passes */
 	VEC(struct preagg_group) groups; /* of the result */
+	bool groups_spilled;
 	struct preagg_table result;
 };
 
+size_t preagg_memory(const struct preagg *p);                        /* for all tasks together */
 int preagg_reserve(struct preagg *p, size_t bytes, struct err *err); /* from any thread */
 void preagg_unreserve(struct preagg *p, size_t bytes);
 

@@ -155,6 +155,29 @@ SEGMENT_INLINE bool admit(const struct top *t, __int128 rank)
 	return true;
 }
 
+/* Moves the list of groups to a place with room for all. */
+static int spill_list(struct preagg *p, struct err *err)
+{
+	size_t most = 1;
+	for (size_t i = 0; i < p->tables.n; i++)
+		most += p->hashed ? p->tables.v[i].n : p->tables.v[i].capacity;
+	for (size_t i = 0; i < p->spilled.n; i++)
+		most += p->spilled.v[i].n;
+	struct preagg_group *all = preagg_spill_alloc(&p->spill, most * sizeof(*all));
+	if (!all)
+		return err_set(err, -E2BIG, "the groups exceed their memory");
+	autofree struct preagg_group *before = p->groups.v;
+	p->groups.v = memcpy(all, before, p->groups.n * sizeof(*all));
+	p->groups.cap = most;
+	p->groups_spilled = true;
+	return 0;
+}
+
+size_t preagg_spilled_bytes(const struct preagg *p)
+{
+	return p->spill.bytes - p->spill.room;
+}
+
 static int collect(struct preagg *p, struct preagg_hash table, struct top top, struct err *err)
 {
 	uint32_t slots[PREAGG_BATCH] = { 0 };
@@ -172,7 +195,9 @@ static int collect(struct preagg *p, struct preagg_hash table, struct top top, s
 						 p->hashed ? cell[table.width - 1] - 1 : slots[i],
 						 cell });
 		}
-		if (preagg_reserve(p, (p->groups.cap - before) * sizeof(*p->groups.v), err) < 0)
+		if (p->groups.cap > before &&
+		    preagg_reserve(p, (p->groups.cap - before) * sizeof(*p->groups.v), NULL) < 0 &&
+		    spill_list(p, err) < 0)
 			return err->code;
 	}
 	return 0;
@@ -208,6 +233,8 @@ int preagg_make_result(struct preagg *p, struct err *err)
 		heap[i] = -RANK_OF_NULL - 1;
 	for (size_t i = 0; rc == 0 && i < p->tables.n; i++)
 		rc = collect(p, p->tables.v[i], top, err);
+	for (size_t i = 0; rc == 0 && i < p->spilled.n; i++)
+		rc = collect(p, p->spilled.v[i], top, err);
 	if (rc == 0 && p->needs_row && !p->groups.n)
 		add_empty_group(p);
 	for (size_t i = 0; rc == 0 && i < p->measures.n; i++)

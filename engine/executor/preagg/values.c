@@ -17,8 +17,7 @@ void preagg_values_free(struct preagg_values *v)
 {
 	for (size_t i = 0; i < v->blocks.n; i++)
 		free(v->blocks.v[i]);
-	for (size_t i = 0; i <= v->n / PREAGG_CHUNK_VALUES; i++)
-		free(v->chunks[i]);
+	preagg_spill_release(&v->spill);
 	vec_free(&v->blocks);
 	free(v->slots);
 	free(v);
@@ -61,6 +60,19 @@ static void grow_slots(struct preagg_values *v)
 	v->n_slots = n;
 }
 
+static void *allocate(struct preagg_values *v, size_t bytes)
+{
+	char *p = v->bytes > v->spill_from && v->spill.bytes < v->spill_max
+	                  ? preagg_spill_alloc(&v->spill, bytes)
+	                  : NULL;
+	if (p)
+		return p;
+	p = xcalloc(1, bytes);
+	v->bytes += bytes;
+	vec_push(&v->blocks, p);
+	return p;
+}
+
 static const char *store(struct preagg_values *v, struct str value)
 {
 	uint32_t len = (uint32_t)value.len;
@@ -68,9 +80,7 @@ static const char *store(struct preagg_values *v, struct str value)
 	if (bytes > v->room) {
 		size_t block = v->bytes / 8 < BLOCK_MAX ? v->bytes / 8 + BLOCK_MIN : BLOCK_MAX;
 		v->room = bytes > block ? bytes : block;
-		v->free = xcalloc(1, v->room + PREAGG_PADDING);
-		v->bytes += v->room;
-		vec_push(&v->blocks, v->free);
+		v->free = allocate(v, v->room + PREAGG_PADDING);
 	}
 	char *member = v->free;
 	memcpy(mempcpy(member, &len, sizeof(len)), value.p, len);
@@ -86,10 +96,8 @@ uint32_t preagg_values_add(struct preagg_values *v, struct str value, uint64_t h
 		return (uint32_t)*slot;
 	uint32_t code = ++v->n;
 	const char ***chunk = &v->chunks[code / PREAGG_CHUNK_VALUES];
-	if (!*chunk) {
-		*chunk = xmalloc(PREAGG_CHUNK_VALUES * sizeof(**chunk));
-		v->bytes += PREAGG_CHUNK_VALUES * sizeof(**chunk);
-	}
+	if (!*chunk)
+		*chunk = allocate(v, PREAGG_CHUNK_VALUES * sizeof(**chunk));
 	(*chunk)[code % PREAGG_CHUNK_VALUES] = store(v, value);
 	*slot = hash >> 32 << 32 | code;
 	if (code > v->n_slots / 8 * 5)

@@ -5,7 +5,7 @@
 #define ROOST_ENGINE_PREAGG_VALUES_H
 
 #include "engine/common/segment/value.h"
-#include "lib/base/vec.h"
+#include "engine/executor/preagg/spill.h"
 
 enum {
 	PREAGG_CHUNK_VALUES = 4096,
@@ -16,8 +16,11 @@ enum {
 };
 
 struct preagg_values {
-	uint32_t n; /* the greatest code */
-	size_t bytes;
+	uint32_t n;   /* the greatest code */
+	size_t bytes; /* without the spill */
+	size_t spill_from,
+		spill_max; /* from so many bytes on members spill, up to so many; the slots never do */
+	struct preagg_spill spill;
 	uint64_t *slots; /* half of the hash, and the code */
 	size_t n_slots;
 	VEC(char *) blocks;

@@ -7,6 +7,7 @@
 #include "engine/executor/db/meter.h"
 #include "engine/executor/input/warm.h"
 #include "engine/executor/task/parse.h"
+#include "engine/executor/preagg/spill.h"
 #include "engine/executor/process/sandbox.h"
 #include "engine/executor/scan/stream.h"
 #include "engine/executor/task/task.h"
@@ -99,6 +100,7 @@ static int open_duck(const json_t *open, bool parser, bool sandbox, struct duck 
 	struct duck_sandbox box = { json_object_get(open, "read_dirs"), write_dirs,
 		                    data_get_int(open, "rss_limit", 0) + retained + stacks + slack,
 		                    parser };
+	preagg_spill_configure(temp, config.temp_limit);
 	/* Threads inherit the walls, so these come before DuckDB starts its own. */
 	int rc = sandbox ? duck_sandbox_enter(&box, ret_landlock, err) : 0;
 	return rc < 0 ? rc : duck_open(&config, ret, err);

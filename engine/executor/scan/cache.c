@@ -312,6 +312,8 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 		                 .path = xstrdup(path),
 		                 .id = segment_hash_bytes(str_of(path)),
 		                 .pages = xcalloc(slots + s->n_groups + 1, sizeof(void *)) };
+	static _Atomic uint64_t last_serial;
+	f->serial = ++last_serial;
 	f->codes = f->pages + n;
 	f->fingerprints = f->pages + slots;
 	f->blooms = slots > 2 * n ? f->pages + 2 * n : NULL;

@@ -39,7 +39,8 @@ struct scan_file {
 	struct scan_parquet *parquet; /* NULL: the file is a segment */
 	bool long_values;             /* a full vector of them takes tens of megabytes or more */
 	char *path;
-	uint64_t id; /* hash of the path */
+	uint64_t id;     /* hash of the path */
+	uint64_t serial; /* never reused in this process */
 	struct scan_block **pages,
 		**blooms; /* slots, as segment->pages; blooms is NULL without an indexed column */
 	struct scan_block **codes; /* slots, as pages: their rows as codes of a shared dictionary */

@@ -1,0 +1,57 @@
+#include "engine/executor/preagg/spill.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "lib/base/fd.h"
+
+enum { MAPPING_MIN = 8 << 20, ALIGNMENT = 16, LIMIT_SHARE = 4 };
+
+static char *directory;
+static size_t max_bytes;
+static _Atomic size_t all_bytes;
+
+void preagg_spill_configure(const char *dir, int64_t spill_limit)
+{
+	free(directory);
+	directory = dir ? xstrdup(dir) : NULL;
+	max_bytes = dir && spill_limit > 0 ? (size_t)spill_limit / LIMIT_SHARE : 0;
+}
+
+/* The blocks are allocated first, or a full disk would be a SIGBUS. */
+static void *map_file(size_t bytes)
+{
+	autofree char *path = xasprintf("%s/aggregation-XXXXXX", directory);
+	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
+	if (fd < 0 || unlink(path) < 0 || fallocate(fd, 0, 0, (off_t)bytes) < 0)
+		return NULL;
+	void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	return p == MAP_FAILED ? NULL : p;
+}
+
+void *preagg_spill_alloc(struct preagg_spill *s, size_t bytes)
+{
+	bytes += ALIGNMENT - bytes % ALIGNMENT;
+	if (bytes > s->room) {
+		const size_t size = bytes > MAPPING_MIN ? bytes : MAPPING_MIN;
+		const char *p = (all_bytes += size) <= max_bytes ? map_file(size) : NULL;
+		if (!p) {
+			all_bytes -= size;
+			return NULL;
+		}
+		vec_push(&s->mappings, (struct str){ p, size });
+		s->bytes += s->room = size;
+	}
+	const struct str last = s->mappings.v[s->mappings.n - 1];
+	s->room -= bytes;
+	return (char *)last.p + last.len - s->room - bytes;
+}
+
+void preagg_spill_release(struct preagg_spill *s)
+{
+	for (size_t i = 0; i < s->mappings.n; i++)
+		(void)munmap((void *)s->mappings.v[i].p, s->mappings.v[i].len);
+	all_bytes -= s->bytes;
+	vec_free(&s->mappings);
+}
