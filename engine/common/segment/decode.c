@@ -181,20 +181,36 @@ struct segment_dictionary *segment_decode_dictionary(const struct segment_dictio
 	return TAKE_PTR(d);
 }
 
+struct layout { /* of a decoded page: these follow the struct, and the raw bytes of strings follow the head */
+	unsigned width;
+	size_t valid_bytes, code_bytes, head_bytes;
+};
+
 /* shared: the entries of its shared dictionary, or 0. */
-static struct segment_page *decode(const struct segment_page_info *info, uint32_t rows,
-                                   const char *stored, uint32_t shared)
+static struct layout layout_of(const struct segment_page_info *info, uint32_t rows, uint32_t shared)
 {
-	bool strings = info->encoding >= SEGMENT_PLAIN && !shared;
-	unsigned width = segment_width_of(shared    ? shared - 1
-	                                  : strings ? info->entries - 1U
-	                                            : (uint64_t)info->max - (uint64_t)info->min);
-	size_t words = segment_words(rows), valid_bytes = info->nulls ? 8 * words : 0;
-	size_t code_bytes = info->encoding == SEGMENT_PLAIN ? 0 : 64 * words * width;
-	size_t offset_bytes = strings ? sizeof(uint32_t) * (info->entries + 8U) : 0;
-	size_t memory = sizeof(struct segment_page) + valid_bytes + code_bytes + offset_bytes +
-	                (strings ? info->raw_bytes : 0) + SEGMENT_PADDING;
-	autofree struct segment_page *p = xmalloc(memory);
+	const bool strings = info->encoding >= SEGMENT_PLAIN && !shared;
+	const size_t words = segment_words(rows);
+	struct layout l = { .valid_bytes = info->nulls ? 8 * words : 0 };
+	l.width = segment_width_of(shared    ? shared - 1
+	                           : strings ? info->entries - 1U
+	                                     : (uint64_t)info->max - (uint64_t)info->min);
+	l.code_bytes = info->encoding == SEGMENT_PLAIN ? 0 : 64 * words * l.width;
+	l.head_bytes = sizeof(struct segment_page) + l.valid_bytes + l.code_bytes +
+	               (strings ? sizeof(uint32_t) * (info->entries + 8U) : 0);
+	return l;
+}
+
+/* Either stored or in_place is NULL. */
+static struct segment_page *decode(const struct segment_page_info *info, uint32_t rows,
+                                   const char *stored, uint32_t shared, void *in_place)
+{
+	const bool strings = info->encoding >= SEGMENT_PLAIN && !shared;
+	const struct layout l = layout_of(info, rows, shared);
+	const unsigned width = l.width;
+	const size_t valid_bytes = l.valid_bytes, code_bytes = l.code_bytes,
+		     memory = l.head_bytes + (strings ? info->raw_bytes : 0) + SEGMENT_PADDING;
+	autofree struct segment_page *p = in_place ? in_place : xmalloc(memory);
 	char *valid = (char *)(p + 1), *codes = valid + valid_bytes, *offsets = codes + code_bytes;
 	*p = (struct segment_page){ .rows = rows,
 		                    .entries = info->entries,
@@ -205,8 +221,8 @@ static struct segment_page *decode(const struct segment_page_info *info, uint32_
 	autofree char *scratch = !strings && info->codec != SEGMENT_RAW
 	                                 ? xmalloc(info->raw_bytes + SEGMENT_PADDING)
 	                                 : NULL;
-	char *raw = strings ? offsets + offset_bytes : scratch;
-	if (raw && !decompress(info, stored, raw))
+	char *raw = strings ? (char *)p + l.head_bytes : scratch;
+	if (raw && stored && !decompress(info, stored, raw))
 		return NULL;
 	struct str in = { raw ? raw : stored, info->raw_bytes };
 	if (info->nulls) {
@@ -226,16 +242,29 @@ static struct segment_page *decode(const struct segment_page_info *info, uint32_
 	return (strings ? read_strings(in, p, (void *)offsets) : in.len == 0) ? TAKE_PTR(p) : NULL;
 }
 
+size_t segment_headroom(const struct segment_page_info *info, uint32_t rows)
+{
+	const bool has_text =
+		info->encoding == SEGMENT_PLAIN || info->encoding == SEGMENT_DICTIONARY;
+	return has_text && info->codec == SEGMENT_RAW ? layout_of(info, rows, 0).head_bytes : 0;
+}
+
+struct segment_page *segment_decode_in_place(const struct segment_page_info *info, uint32_t rows,
+                                             void *memory)
+{
+	return decode(info, rows, NULL, 0, memory);
+}
+
 struct segment_page *segment_decode(const struct segment_page_info *info, uint32_t rows,
                                     const char *stored, struct segment_dictionary *shared)
 {
 	if (!shared)
-		return decode(info, rows, stored, 0);
+		return decode(info, rows, stored, 0, NULL);
 	struct segment_page_info codes = *info;
 	codes.stored_bytes -= (uint32_t)sizeof(uint32_t);
 	codes.raw_bytes -= (uint32_t)sizeof(uint32_t);
 	_cleanup_(segment_page_freep) struct segment_page *p =
-		decode(&codes, rows, stored, shared->entries);
+		decode(&codes, rows, stored, shared->entries, NULL);
 	if (p)
 		segment_page_share(p, shared);
 	return p && SEGMENT_BY_WIDTH(p->width, codes_in_range, *p) ? TAKE_PTR(p) : NULL;

@@ -80,7 +80,14 @@ static void pack(struct buf *out, const uint64_t *numbers, size_t n)
 	out->len += 1 + bytes;
 	if (bits == 64)
 		memcpy(to, numbers, bytes);
-	for (size_t i = 0; bits % 64 && i < n; i++) {
+	size_t i = 0;
+	for (; bits && bits <= 8 && i + 8 <= n; i += 8, to += bits) { /* eight fill whole bytes */
+		uint64_t eight = 0;
+		for (size_t k = 8; k-- > 0;)
+			eight = eight << bits | numbers[i + k];
+		memcpy(to, &eight, sizeof(eight));
+	}
+	for (; bits % 64 && i < n; i++) {
 		pending |= numbers[i] << filled;
 		filled += bits;
 		memcpy(to, &pending, sizeof(pending));
@@ -330,6 +337,10 @@ SEGMENT_INLINE void add_codes(unsigned width, struct segment_encoder *e, struct 
 	    span >> (6 * width - 1)) {
 		(void)buf_addle(&e->raw, 8UL * width, 1);
 		(void)buf_add(&e->raw, p.codes, (size_t)p.rows * width);
+		return;
+	}
+	if (!span) {
+		(void)buf_addc(&e->raw, 0);
 		return;
 	}
 	for (size_t i = 0; i < p.rows; i++)

@@ -203,15 +203,16 @@ static int damaged(const struct segment *s, uint32_t column, uint32_t group, str
 	               s->columns[column].name, group);
 }
 
-/* *ret stays NULL if the checksum differs. */
-static int read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, char **ret,
-                        struct err *err)
+/* The bytes follow the headroom. *ret stays NULL if the checksum differs. */
+static int read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, size_t headroom,
+                        char **ret, struct err *err)
 {
-	autofree char *stored = xmalloc(len + SEGMENT_PADDING);
+	autofree char *memory = xmalloc(headroom + len + SEGMENT_PADDING);
+	char *stored = memory + headroom;
 	memset(stored + len, 0, SEGMENT_PADDING);
 	int rc = read_at(fd, offset, stored, len, err);
 	if (rc == 0 && crc32c(0, stored, len) == crc)
-		*ret = TAKE_PTR(stored);
+		*ret = TAKE_PTR(memory);
 	return rc;
 }
 
@@ -228,8 +229,8 @@ static int read_dictionary(const struct segment *s, int fd, const char *end,
 	pthread_mutex_lock(&d->lock);
 	*ret = segment_home_get(&d->home);
 	int rc = *ret ? 0
-	              : read_checked(fd, d->info.offset, d->info.stored_bytes, d->info.crc, &stored,
-	                             err);
+	              : read_checked(fd, d->info.offset, d->info.stored_bytes, d->info.crc, 0,
+	                             &stored, err);
 	if (stored) {
 		*ret = segment_decode_dictionary(&d->info, stored);
 		segment_home_set(&d->home, *ret);
@@ -241,16 +242,20 @@ static int read_dictionary(const struct segment *s, int fd, const char *end,
 static int read_page(const struct segment *s, int fd, const struct segment_page_info *info,
                      uint32_t column, uint32_t group, struct segment_page **ret, struct err *err)
 {
+	const size_t headroom = segment_headroom(info, s->group_rows[group]);
 	const bool shares = info->encoding == SEGMENT_SHARED;
 	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *shared = NULL;
 	autofree char *stored = NULL;
-	int rc = read_checked(fd, info->offset, info->stored_bytes, info->crc, &stored, err);
+	int rc = read_checked(fd, info->offset, info->stored_bytes, info->crc, headroom, &stored,
+	                      err);
 	if (stored && shares)
 		rc = read_dictionary(s, fd, stored + info->stored_bytes, &shared, err);
 	if (rc < 0)
 		return rc;
 	struct segment_page *p =
-		stored && (shared || !shares)
+		stored && headroom
+			? segment_decode_in_place(info, s->group_rows[group], TAKE_PTR(stored))
+		: stored && (shared || !shares)
 			? segment_decode(info, s->group_rows[group], stored, shared)
 			: NULL;
 	if (!p)

@@ -76,6 +76,11 @@ const struct str *segment_encoder_distinct(const struct segment_encoder *e, size
  * A SEGMENT_SHARED page ends with the number of its dictionary, which is never compressed; shared is NULL for the others. */
 struct segment_page *segment_decode(const struct segment_page_info *info, uint32_t rows,
                                     const char *stored, struct segment_dictionary *shared);
+/* Uncompressed text need not be copied. If this is not 0, it is the room that such a page needs before its stored bytes. */
+size_t segment_headroom(const struct segment_page_info *info, uint32_t rows);
+/* Takes over an allocation of that room, the stored bytes and their padding. */
+struct segment_page *segment_decode_in_place(const struct segment_page_info *info, uint32_t rows,
+                                             void *memory);
 struct segment_dictionary *segment_decode_dictionary(const struct segment_dictionary_info *info,
                                                      const char *stored);
 

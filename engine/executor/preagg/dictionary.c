@@ -400,9 +400,8 @@ struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct sc
 	const size_t bytes = sizeof(*codes) + (size_t)page->rows * codes->width;
 	note_max(d, c, column, codes->max);
 	const bool cheap = page->shared || e->n < page->rows / CHEAP_ROWS_PER_LOOKUP;
-	return scan_cache_put_as(cheap ? scan_cache_priority(bytes, c->source->units.n)
-	                               : SCAN_ORDINARY,
-	                         slot_of(c, column), codes, bytes);
+	const enum scan_priority priority = scan_cache_priority(bytes, c->source->units.n);
+	return scan_cache_put_as(cheap ? priority : priority + 1, slot_of(c, column), codes, bytes);
 }
 
 /* Under the write lock. 0: NULL, or the set is full. */

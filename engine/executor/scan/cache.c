@@ -15,21 +15,26 @@
 enum { ADMIT_ONE_IN = 5 };
 /* A small cache keeps no large block: queries of such values need memory faster than the cache can give it back. */
 enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
-enum { COLUMN_SHARE = 4 }; /* of the capacity: the pages of a larger column are spare */
+enum { COLUMN_SHARE = 4 }; /* of the capacity: the pages of a larger column are bulky */
+/* Added to the time of a block's last use. Costly blocks count as ordinary while they fill most of the cache. */
+static const int64_t credit_us[SCAN_PRIORITIES] = {
+	[SCAN_ORDINARY] = 120000000, [SCAN_COSTLY] = 900000000
+};
 
 enum { SHARDS = 128, CACHE_LINE = 64 };
 
 /* Guards the slots that hash to it and their blocks. A thread holds one shard's lock at a time. */
 struct scan_shard {
 	_Alignas(CACHE_LINE) pthread_mutex_t lock;
-	struct map *files;                  /* by path: the slot */
-	struct scan_block *oldest, *newest; /* the unpinned blocks */
+	struct map *files; /* by path: the slot */
+	struct scan_block *oldest[SCAN_PRIORITIES],
+		*newest[SCAN_PRIORITIES]; /* the unpinned blocks */
 };
 
 static struct scan_shard shards[SHARDS] = { [0 ... SHARDS - 1].lock = PTHREAD_MUTEX_INITIALIZER };
 /* The used_us of each shard's oldest block, or 0. They give all shards one LRU order. */
-static _Atomic int64_t oldest_us[SHARDS];
-static _Atomic size_t capacity, used, spare_bytes, misses;
+static _Atomic int64_t oldest_us[SCAN_PRIORITIES][SHARDS];
+static _Atomic size_t capacity, used[SCAN_PRIORITIES], misses;
 
 static struct scan_shard *lock_shard(uint64_t hash)
 {
@@ -50,32 +55,38 @@ static struct scan_shard *lock_path(const char *path)
 	return s;
 }
 
-static void set_oldest(struct scan_shard *s, struct scan_block *b)
+static enum scan_priority list_of(const struct scan_block *b)
 {
-	s->oldest = b;
-	atomic_store_explicit(&oldest_us[s - shards], b ? b->used_us : 0, memory_order_relaxed);
+	return b->transient ? SCAN_PASSING : b->priority;
+}
+
+static void set_oldest(struct scan_shard *s, enum scan_priority list, struct scan_block *b)
+{
+	s->oldest[list] = b;
+	atomic_store_explicit(&oldest_us[list][s - shards], b ? b->used_us : 0,
+	                      memory_order_relaxed);
 }
 
 static void link_idle(struct scan_block *b, int64_t now_us)
 {
-	struct scan_shard *s = b->shard;
-	b->used_us = b->transient ? 1 : now_us;
-	b->older = b->transient ? NULL : s->newest;
-	b->newer = b->transient ? s->oldest : NULL;
-	*(b->newer ? &b->newer->older : &s->newest) = b;
+	const enum scan_priority list = list_of(b);
+	b->used_us = now_us;
+	b->older = b->shard->newest[list];
+	b->newer = NULL;
+	b->shard->newest[list] = b;
 	if (b->older)
 		b->older->newer = b;
 	else
-		set_oldest(s, b);
+		set_oldest(b->shard, list, b);
 }
 
 static void unlink_idle(struct scan_block *b)
 {
-	*(b->newer ? &b->newer->older : &b->shard->newest) = b->older;
+	*(b->newer ? &b->newer->older : &b->shard->newest[list_of(b)]) = b->older;
 	if (b->older)
 		b->older->newer = b->newer;
 	else
-		set_oldest(b->shard, b->newer);
+		set_oldest(b->shard, list_of(b), b->newer);
 }
 
 /* Under b's lock: empties its slot. Returns b if the caller is to destroy it; a pinned block is destroyed by its last release. */
@@ -94,9 +105,7 @@ static struct scan_block *detach(struct scan_block *b)
 
 static void free_block(struct scan_block *b)
 {
-	used -= b->bytes;
-	if (b->spare)
-		spare_bytes -= b->bytes;
+	used[b->priority] -= b->bytes;
 	(b->free_data ? b->free_data : free)(b->data);
 	free(b);
 }
@@ -146,24 +155,42 @@ static void unlock_and_destroy(struct scan_shard *s, struct scan_block *b /* may
 		free_block(b);
 }
 
+struct victim {
+	size_t list, shard;
+	int64_t used_us; /* 0: all blocks are pinned */
+};
+
+static struct victim choose_victim(void)
+{
+	const bool crowded = used[SCAN_COSTLY] > capacity - capacity / 4;
+	struct victim v = { 0 };
+	int64_t least = INT64_MAX;
+	for (size_t list = 0; list < SCAN_PRIORITIES && (!v.used_us || v.list != SCAN_PASSING);
+	     list++) {
+		const int64_t credit =
+			credit_us[crowded && list == SCAN_COSTLY ? SCAN_ORDINARY : list];
+		for (size_t i = 0; i < SHARDS; i++) {
+			const int64_t us =
+				atomic_load_explicit(&oldest_us[list][i], memory_order_relaxed);
+			if (us && us + credit < least) {
+				least = us + credit;
+				v = (struct victim){ list, i, us };
+			}
+		}
+	}
+	return v;
+}
+
 static void evict(void)
 {
 	while (scan_cache_used() > capacity) {
-		size_t victim = SHARDS;
-		int64_t least = INT64_MAX;
-		for (size_t i = 0; i < SHARDS; i++) {
-			int64_t us = atomic_load_explicit(&oldest_us[i], memory_order_relaxed);
-			if (us && us < least) {
-				least = us;
-				victim = i;
-			}
-		}
-		if (victim == SHARDS)
+		const struct victim v = choose_victim();
+		if (!v.used_us)
 			return;
-		struct scan_shard *s = lock_shard(victim);
+		struct scan_shard *s = lock_shard(v.shard);
+		struct scan_block *b = s->oldest[v.list];
 		/* If another thread was faster, this shard's next block may be a hot one. */
-		unlock_and_destroy(s, s->oldest && s->oldest->used_us == least ? detach(s->oldest)
-		                                                               : NULL);
+		unlock_and_destroy(s, b && b->used_us == v.used_us ? detach(b) : NULL);
 	}
 }
 
@@ -171,7 +198,7 @@ static struct scan_block *pin(struct scan_block *b)
 {
 	if (b && b->pins++ == 0) {
 		unlink_idle(b);
-		b->transient = b->spare;
+		b->transient = false;
 	}
 	return b;
 }
@@ -194,9 +221,17 @@ size_t scan_cache_capacity(void)
 	return capacity;
 }
 
+static size_t used_from(enum scan_priority least)
+{
+	size_t bytes = segment_dictionary_memory();
+	for (size_t i = least; i < SCAN_PRIORITIES; i++)
+		bytes += used[i];
+	return bytes;
+}
+
 size_t scan_cache_used(void)
 {
-	return used + segment_dictionary_memory();
+	return used_from(SCAN_PASSING);
 }
 
 void scan_cache_forget(const char *path)
@@ -221,15 +256,12 @@ struct scan_block *scan_cache_put_as(enum scan_priority priority, struct scan_bl
 	/* The allocator's size classes add an eighth on average. */
 	const size_t takes = sizeof(*b) + bytes + bytes / 8, most = capacity;
 	*b = (struct scan_block){ .data = data, .bytes = takes, .pins = 1 };
-	b->spare = priority == SCAN_SPARE;
-	if (b->spare)
-		spare_bytes += takes;
-	used += takes;
-	const size_t all = scan_cache_used();
-	const bool full = all > most - most / 64 && all - (most - most / 64) > spare_bytes;
-	b->transient = b->spare || (full && priority != SCAN_COSTLY &&
-	                            segment_hash_int((int64_t)misses++) % ADMIT_ONE_IN);
-	if (slot && (takes <= LARGE_BYTES || takes <= most / LARGE_BLOCKS_MIN)) {
+	b->priority = priority;
+	used[priority] += takes;
+	const bool full = priority != SCAN_COSTLY && used_from(priority) > most - most / 64;
+	b->transient = full && segment_hash_int((int64_t)misses++) % ADMIT_ONE_IN;
+	if (slot && !(full && priority == SCAN_PASSING) &&
+	    (takes <= LARGE_BYTES || takes <= most / LARGE_BLOCKS_MIN)) {
 		struct scan_shard *s = lock_slot(slot);
 		struct scan_block *replaced = detach(*slot);
 		attach(s, slot, b);
@@ -246,7 +278,9 @@ struct scan_block *scan_cache_put(struct scan_block **slot, void *data, size_t b
 
 enum scan_priority scan_cache_priority(size_t bytes, size_t n)
 {
-	return bytes * n > capacity / COLUMN_SHARE ? SCAN_SPARE : SCAN_ORDINARY;
+	return bytes * n > capacity                  ? SCAN_PASSING
+	       : bytes * n > capacity / COLUMN_SHARE ? SCAN_BULKY
+	                                             : SCAN_ORDINARY;
 }
 
 struct scan_block *scan_cache_put_page(struct scan_block **slot, struct segment_page *page,
@@ -263,9 +297,7 @@ struct scan_block *scan_cache_put_page(struct scan_block **slot, struct segment_
 void scan_cache_grow(struct scan_block *b, size_t bytes)
 {
 	b->bytes += bytes;
-	if (b->spare)
-		spare_bytes += bytes;
-	used += bytes;
+	used[b->priority] += bytes;
 	evict();
 }
 
@@ -322,6 +354,7 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 			s->pages[i].entries &&
 			s->pages[i].raw_bytes / s->pages[i].entries > SCAN_LONG_VALUE_BYTES;
 	f->block.is_file = true;
+	f->block.priority = SCAN_ORDINARY;
 	f->block.pins = 1;
 	f->block.bytes =
 		sizeof(*f) + s->memory + (slots + s->n_groups) * sizeof(void *) + 2 * strlen(path);
@@ -358,7 +391,7 @@ int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 	const int rc = read_file(path, ret, err);
 	if (rc < 0)
 		return rc;
-	used += (*ret)->block.bytes;
+	used[SCAN_ORDINARY] += (*ret)->block.bytes;
 	shard = lock_path(path);
 	slot = map_get(shard->files, path);
 	struct scan_block *replaced = slot ? detach(*slot) : NULL;

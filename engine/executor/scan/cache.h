@@ -8,10 +8,12 @@
 
 #include "engine/executor/scan/path.h"
 
-enum scan_priority {
-	SCAN_ORDINARY, /* a full cache admits only some */
-	SCAN_SPARE, /* stays only while there is room: a page of a column that would displace too much */
-	SCAN_COSTLY, /* always admitted: it saves far more work than a page of its size */
+enum scan_priority { /* a block displaces one of a higher priority only if that has been idle for minutes */
+	             SCAN_PASSING, /* a page of a column larger than the cache: it uses only free room */
+	             SCAN_BULKY, /* a page of a column that would displace much */
+	             SCAN_ORDINARY,
+	             SCAN_COSTLY, /* it saves far more work than a page of its size, and is always admitted */
+	             SCAN_PRIORITIES
 };
 
 struct scan_block {
@@ -22,7 +24,8 @@ struct scan_block {
 	struct scan_shard *shard; /* NULL: it never had a slot */
 	int64_t used_us;
 	unsigned pins;
-	bool transient, spare, is_file;
+	enum scan_priority priority;
+	bool transient, is_file;
 	struct scan_block **slot, *newer, *older;
 };
 

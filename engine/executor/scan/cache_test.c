@@ -59,7 +59,18 @@ static void a_large_column_uses_only_free_room(void **state)
 	}
 	for (size_t i = 0; i < SLOTS; i += SLOTS / HOT)
 		assert_non_null(slots[i]);
-	assert_true(scan_cache_used() > scan_cache_capacity() - 2UL * BYTES);
+	assert_true(scan_cache_used() > scan_cache_capacity() / 10 * 9);
+}
+
+static void costly_blocks_outlast_newer_pages(void **state)
+{
+	(void)state;
+	scan_cache_set_capacity(SLOTS * BYTES / 16);
+	scan_cache_release(scan_cache_put_as(SCAN_COSTLY, &slots[0], NULL, BYTES));
+	clock_sleep_ms(1);
+	for (size_t i = 1; i < SLOTS; i++)
+		scan_cache_release(put(i));
+	assert_true(slots[0] && !slots[1]);
 }
 
 static void use_slots(void *wrong, size_t thread)
@@ -94,6 +105,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(all_shards_share_one_lru_order, empty_cache),
 		cmocka_unit_test_teardown(a_large_column_uses_only_free_room, empty_cache),
+		cmocka_unit_test_teardown(costly_blocks_outlast_newer_pages, empty_cache),
 		cmocka_unit_test_teardown(threads_replace_and_evict_blocks_in_use, empty_cache),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
