@@ -145,6 +145,12 @@ def test_by_default_a_first_run_has_one_task_and_later_ranges_share(e):
     e.sql("INSERT INTO c.days VALUES (2, 1)")
     assert e.scalar("SELECT sum(v) FROM c.days WHERE p >= 2") == (5 << 22) + 1
 
+    e.sql("CREATE TABLE c.labels AS SELECT CAST(range AS INT) AS p, range * 3 AS label FROM range(20000)")
+    grouped = "SELECT label, sum(v) FROM c.days JOIN c.labels ON days.p = labels.p GROUP BY 1 ORDER BY 1 LIMIT 1"
+    for use in ("has not run before", "query cache: 0 of"):
+        assert use in told(e, grouped, None) and e.sql(grouped) == ((0, 1 << 22),)
+    assert len(e.sql(f"EXPLAIN {grouped}")) == 1 and "query cache: " in told(e, grouped, None)
+
 
 def test_equal_misses_compute_once(e):
     before = stat(e)

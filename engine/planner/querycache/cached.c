@@ -5,6 +5,7 @@
  *
  * An entry for each partition costs a task for each. A query's first run therefore makes coarse entries, which serve only the same
  * conjuncts; finer ones follow when it returns with another range or after a change, in the background unless its hits pay for them. */
+#include <math.h>
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
@@ -24,6 +25,8 @@ enum {
 	COARSE_ROWS = 256 << 20,
 	TASK_ROWS = 4 << 20, /* that a scan aggregates for the fixed cost of a task */
 	SPLIT_ROWS = 16 << 20,
+	GROUP_ROWS =
+		4096, /* that a scan aggregates in about ten times the cost of a partial group */
 	PARTIAL_ROWS_MAX = 16 << 20, /* that one node merges */
 };
 
@@ -91,28 +94,60 @@ static int check_partial(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
-/* Of the column that has most, as far as that is known. */
+/* 0: it is no column, or has no statistics. */
+static double distinct_values(const struct cached *c, const json_t *node)
+{
+	const char *relation, *column;
+	double values = 0;
+	if (!ast_column(node, &relation, &column))
+		return 0;
+	const struct plan_table *t = plan_query_find(c->p->q, relation)->table;
+	const struct stats_table *known =
+		stats_get(t->lake ? NULL : c->p->in->stats, t->id, t->version);
+	for (size_t k = 0;
+	     known && known->schema == t->schema && k < known->n_columns && k < t->n_columns; k++)
+		if (strcmp(t->columns[k].name, column) == 0)
+			values = known->columns[k].distinct;
+	if (known)
+		stats_put(c->p->in->stats, known);
+	return values;
+}
+
 static double least_groups(const struct cached *c)
 {
-	const json_t *groups = json_object_get(c->split.partial, "group_expressions");
+	double least = 0;
+	DATA_EACH(group, json_object_get(c->split.partial, "group_expressions"))
+		least = fmax(least, distinct_values(c, group));
+	return least;
+}
+
+struct product {
+	const struct cached *cached;
+	double groups;
+};
+
+static int multiply_values(void *arg, json_t *node, struct err *err)
+{
+	struct product *x = arg;
 	const char *relation, *column;
-	double most = 0;
-	for (size_t i = 0; i < json_array_size(groups); i++) {
-		if (!ast_column(json_array_get(groups, i), &relation, &column))
-			continue;
-		const struct plan_table *t = plan_query_find(c->p->q, relation)->table;
-		const struct stats_table *known =
-			stats_get(t->lake ? NULL : c->p->in->stats, t->id, t->version);
-		for (size_t k = 0; known && known->schema == t->schema && k < known->n_columns &&
-		                   k < t->n_columns;
-		     k++)
-			if (strcmp(t->columns[k].name, column) == 0 &&
-			    known->columns[k].distinct > most)
-				most = known->columns[k].distinct;
-		if (known)
-			stats_put(c->p->in->stats, known);
-	}
-	return most;
+	const double values = distinct_values(x->cached, node);
+	(void)err;
+	if (ast_column(node, &relation, &column))
+		x->groups *= values > 0 ? values : HUGE_VAL;
+	return 0;
+}
+
+/* Many partial groups can double a query's time, so unless the session asks for the cache, such a query must recur first. */
+static bool should_postpone(const struct cached *c)
+{
+	const struct coord_cache *with = c->p->in->cache;
+	struct product most = { c, 1 };
+	if (!with->scan_rows || with->verify || !c->coarse ||
+	    cache_was_postponed(with->store, c->p->dag->cached.family))
+		return false;
+	DATA_EACH(group, json_object_get(c->split.partial, "group_expressions"))
+		(void)ast_walk(group, multiply_values, &most, NULL);
+	return most.groups * (double)GROUP_ROWS > (double)c->p->dag->cost.scan_rows;
 }
 
 static const char *split(struct cached *c)
@@ -485,6 +520,11 @@ int plan_cached(struct planner *p, int (*stages)(struct planner *p))
 	if (d->cached.why)
 		return PLAN_NOT;
 	size_t hits = p->in->cache->verify ? 0 : look_up(&c);
+	if (!hits && should_postpone(&c)) {
+		d->cached.why = "it may have many groups, and has not run before";
+		d->cached.postponed = true;
+		return PLAN_NOT;
+	}
 	if (hits < c.n && !c.coarse && p->in->cache->defers && !p->in->output &&
 	    is_slower_than_uncached(&c) && cache_may_defer(p->in->cache->store, d->cached.family)) {
 		d->cached.why = "its entries are computed in the background";

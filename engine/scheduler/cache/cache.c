@@ -41,7 +41,8 @@ struct cache {
 	struct map *
 		by_digest; /* struct items, oldest first, so that a query finds what it found before */
 	struct map *claims;
-	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX], undeferred[REFUSED_MAX];
+	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX], undeferred[REFUSED_MAX],
+		postponed[REFUSED_MAX];
 	struct cache_stats stats;
 };
 
@@ -371,6 +372,16 @@ void cache_see(struct cache *c, const char *digest)
 bool cache_has_seen(struct cache *c, const char *digest)
 {
 	return is_marked(c, c->seen, digest, false);
+}
+
+void cache_postpone(struct cache *c, const char *digest)
+{
+	(void)is_marked(c, c->postponed, digest, true);
+}
+
+bool cache_was_postponed(struct cache *c, const char *digest)
+{
+	return is_marked(c, c->postponed, digest, false);
 }
 
 void cache_stop_deferring(struct cache *c, const char *digest)

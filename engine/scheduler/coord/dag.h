@@ -130,6 +130,7 @@ struct coord_dag {
 		size_t ranges, hits; /* 0 scan ranges: the query cache is not used */
 		const char *why;     /* not, although it is on; static */
 		bool deferred;       /* see coord_cache */
+		bool postponed;      /* until the query recurs */
 		json_t *input;       /* of the last stage: the rows of the hits, or NULL */
 		char family[CACHE_DIGEST_LEN + 1]; /* the digest without ranges of partitions */
 	} cached;

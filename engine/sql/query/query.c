@@ -467,7 +467,7 @@ static int run_select(struct sql_query *q, struct str sql)
 	/* A lookup is as cheap as its cached result, and would displace others. */
 	if (rc == 0 && rows && !(q->planned && q->planned->generic && q->planned->generic->lookup))
 		sql_query_keep_result(q, rows);
-	if (rc < 0 || q->planned)
+	if (rc < 0 || q->planned || q->dag->cached.postponed)
 		return rc;
 	if (q->dag->cached.deferred) { /* its next run must look at the cache again */
 		sql_refiner_offer(q->cx, sql, q->dag->cached.family);

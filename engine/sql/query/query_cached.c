@@ -38,6 +38,8 @@ void sql_query_unclaim(struct sql_query *q)
 {
 	if (q->claimed)
 		cache_release(q->cx->server->cache, TAKE_PTR(q->claimed));
+	if (q->dag->cached.postponed)
+		cache_postpone(q->cx->server->cache, q->dag->cached.family);
 	if (q->dag->cached.ranges)
 		cache_count(q->cx->server->cache, q->dag->cached.ranges, q->dag->cached.hits);
 }
