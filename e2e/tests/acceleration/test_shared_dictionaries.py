@@ -3,12 +3,12 @@ import pytest
 from faults_fixture import Faulty, rng, rounds
 from scan_fixture import LOCAL, USED, Both
 
-ROWS = 100_000
+ROWS = 110_000
 
 
 def rows(numbers):
     """`center` has more values than a page has rows, `account` has NULLs, empty and non-ASCII values, and `document` does not recur."""
-    return f"""SELECT i AS k, 'Cost-Center-' || hash(i) % 30000 AS center,
+    return f"""SELECT i AS k, 'Cost-Center-' || hash(i) % 20000 AS center,
         CASE hash(i, 1) % 9 WHEN 0 THEN NULL WHEN 1 THEN '' WHEN 2 THEN 'Ä' || i % 300 ELSE 'A' || hash(i, 2) % 2000 END AS account,
         'D' || i // 4 AS document, (hash(i, 3) % 1000)::INT AS amount FROM range({numbers}) r(i)"""
 
@@ -19,7 +19,7 @@ def loaded():
         both = Both(engine, "d")
         both.create("facts", rows(ROWS), "PRIMARY KEY(k)", properties=f"{LOCAL}, 'bloom_filter_columns' = 'account'")
         both.load("facts", rows(f"5, {ROWS + 900}, 97"), replace=True)
-        both.create("centers", "SELECT 'Cost-Center-' || i AS center, i % 100 AS division FROM range(29000) r(i)", properties=LOCAL)
+        both.create("centers", "SELECT 'Cost-Center-' || i AS center, i % 100 AS division FROM range(19000) r(i)", properties=LOCAL)
         yield both
 
 
@@ -31,7 +31,7 @@ def test_the_segment_stores_each_value_once(both):
 
 
 def condition(chance):
-    column, prefix, values = chance.choice([("center", "Cost-Center-", 30000), ("account", "A", 2000), ("account", "Ä", 300)])
+    column, prefix, values = chance.choice([("center", "Cost-Center-", 20000), ("account", "A", 2000), ("account", "Ä", 300)])
     one, other = (f"'{prefix}{chance.randrange(values)}'" for _ in range(2))
     digits = chance.randrange(100)
     return chance.choice([

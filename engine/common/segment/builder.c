@@ -10,7 +10,8 @@ enum {
 	BYTES_MAX = 3 << 20,
 	AVERAGE_BYTES_MAX = 64,
 	FEW_ENTRIES = 256, /* cost little in every page, and have narrow codes there */
-	REUSED_ROWS = 4,
+	REUSED_ROWS =
+		4, /* for each entry; with fewer, sharing is slower to write and saves little */
 	SAMPLE_ROWS = 2048,
 	COMMON_MIN = 4,
 	CODE_BITS = 19,
@@ -43,7 +44,7 @@ static bool are_short(struct segment_values v, uint32_t rows, size_t *ret_bytes)
 }
 
 /* Estimates the number of values from those that the first and the last rows have in common (Lincoln and Petersen). */
-static bool recur(struct segment_values v, uint32_t rows)
+static bool recur(struct segment_values v, uint32_t rows, size_t most)
 {
 	enum { SLOTS = 8 * SAMPLE_ROWS, SIDES = 3 };
 	autofree uint32_t *slots =
@@ -65,13 +66,15 @@ static bool recur(struct segment_values v, uint32_t rows)
 		common += first && slots[at];
 		slots[at] |= tag | 1U << side;
 	}
-	return common >= COMMON_MIN && distinct[0] * distinct[1] / common <= ENTRIES_MAX;
+	return common >= COMMON_MIN && distinct[0] * distinct[1] / common <= most;
 }
 
-struct segment_builder *segment_builder_try(struct segment_values v, uint32_t rows)
+struct segment_builder *segment_builder_try(struct segment_values v, uint32_t rows,
+                                            size_t segment_rows)
 {
+	const size_t most = (segment_rows < ROWS_MAX ? segment_rows : ROWS_MAX) / REUSED_ROWS;
 	size_t bytes;
-	if (rows < 2 * SAMPLE_ROWS || !are_short(v, rows, &bytes) || !recur(v, rows))
+	if (rows < 2 * SAMPLE_ROWS || !are_short(v, rows, &bytes) || !recur(v, rows, most))
 		return NULL;
 	struct segment_builder *b = xcalloc(1, sizeof(*b));
 	b->bytes.max = SEGMENT_PAGE_MAX;

@@ -5,8 +5,9 @@
 #include "engine/common/segment/dictionary.h"
 
 struct segment_builder;
-/* NULL unless a sample of these strings shows that many of them would recur in the following pages. */
-struct segment_builder *segment_builder_try(struct segment_values v, uint32_t rows);
+/* NULL unless a sample of these strings shows that many of them would recur in a segment of so many rows. */
+struct segment_builder *segment_builder_try(struct segment_values v, uint32_t rows,
+                                            size_t segment_rows);
 void segment_builder_free(struct segment_builder *b);
 DEFINE_CLEANUP(struct segment_builder, segment_builder_free)
 

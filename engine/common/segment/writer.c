@@ -29,7 +29,7 @@ struct sharing {              /* of one column */
 
 struct group {
 	uint32_t rows;
-	bool shares;
+	size_t segment_rows; /* as expected when it is written; 0: it shares no dictionary */
 	struct segment_page_info *pages;
 	VEC(struct segment_field) fields;
 };
@@ -47,7 +47,7 @@ struct segment_writer {
 	VEC(struct segment_dictionary_info) dictionaries;
 	VEC(struct group) groups;
 	struct buf *values; /* by column: a NUL, then segment_column.values; overflow: too many */
-	uint64_t bytes;
+	uint64_t rows, bytes;
 	uint32_t crc;
 };
 
@@ -99,6 +99,7 @@ size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows)
 {
 	pthread_mutex_lock(&w->lock);
 	size_t group = w->groups.n;
+	w->rows += rows;
 	vec_push(&w->groups, (struct group){ .rows = rows,
 	                                     .pages = xcalloc(w->n_columns,
 	                                                      sizeof(struct segment_page_info)) });
@@ -195,7 +196,7 @@ static int encode_shared(struct segment_writer *w, struct segment_encoder *e, si
 	if (s->skips) {
 		s->skips--;
 	} else if (!s->builder && segment_builder_memory() < w->builders_bytes / 2) {
-		s->builder = segment_builder_try(values, g->rows);
+		s->builder = segment_builder_try(values, g->rows, g->segment_rows);
 		s->number = s->builder ? reserve_dictionary(w) : 0;
 		s->skips = s->builder ? 0 : RETRY_PAGES;
 	}
@@ -248,7 +249,7 @@ static int encode_column(struct segment_writer *w, struct segment_encoder *e, si
 			? segment_split_new(column.type, values, g->rows)
 			: NULL;
 	struct segment_page_info *info = &g->pages[at];
-	int rc = g->shares && !split && column.kind == SEGMENT_BYTES
+	int rc = g->segment_rows && !split && column.kind == SEGMENT_BYTES
 	                 ? encode_shared(w, e, at, values, g, out, err)
 	                 : NOT_SHARED;
 	if (rc == NOT_SHARED)
@@ -268,12 +269,20 @@ static int encode_column(struct segment_writer *w, struct segment_encoder *e, si
 	return rc;
 }
 
+/* A merge reserves a few row groups at a time, so after a full one more are likely. */
+static size_t expected_rows(const struct segment_writer *w)
+{
+	enum { LIKELY_ROWS = 16 * SEGMENT_GROUP_ROWS };
+	return w->rows +
+	       (w->groups.v[w->groups.n - 1].rows == SEGMENT_GROUP_ROWS ? LIKELY_ROWS : 0);
+}
+
 int segment_writer_group(struct segment_writer *w, size_t group, segment_values_fn get, void *arg,
                          struct err *err)
 {
 	pthread_mutex_lock(&w->lock);
 	struct group g = w->groups.v[group];
-	g.shares = w->builders_bytes && w->groups.n > 1;
+	g.segment_rows = w->builders_bytes && w->groups.n > 1 ? expected_rows(w) : 0;
 	pthread_mutex_unlock(&w->lock);
 	_cleanup_(segment_encoder_freep) struct segment_encoder *e = segment_encoder_new(g.rows);
 	_cleanup_buf_ struct buf out = BUF_INIT(SIZE_MAX / 4);
