@@ -127,8 +127,7 @@ def reports(cursor: Any, storage: str) -> float:
         cursor.execute(f"CREATE TABLE {table} {storage} AS {lines_since('2025-01-01')}")
     cursor.execute("DELETE FROM thinned WHERE abs(CAST(amount * 100 AS BIGINT)) % 20 = 0")
     times: dict[tuple[str, str], list[float]] = {}
-    for run in range(12):
-        time.sleep(2 * (run == 3 and bool(storage)))  # CNs cache hot columns in a pause
+    for _ in range(12):
         for name in REPORTS:
             for table in ("whole", "thinned"):
                 sql = re.sub(r"\bjournal\b", table, workloads.queries("ledger")[name]).replace("2024-", "2025-")

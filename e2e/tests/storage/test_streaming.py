@@ -168,6 +168,15 @@ def test_shared_data_table_larger_than_the_cache(engine, lake, model):
     assert sum(engine.sizes) > CACHE
 
 
+def test_uncached_table_is_downloaded_by_every_query(engine, lake):
+    engine.sql(f"CREATE TABLE d.cold {SHARED[:-1]}, 'datacache.enable' = 'false') AS SELECT k, n % 5000 n, v FROM {lake} WHERE k < 20000")
+    engine.sql("ANALYZE TABLE d.cold")
+    for i in range(1, 4):
+        engine.watch()
+        assert engine.scalar(f"SELECT sum(c) FROM (SELECT n, count(*) c FROM d.cold WHERE k > -{i} GROUP BY n) x") == 20000
+        assert engine.sizes
+
+
 def flip(data, at):
     return data[:at] + bytes([data[at] ^ 16]) + data[at + 1:]
 

@@ -394,6 +394,7 @@ static int data_files(struct duck_task *t, const json_t *input, const struct duc
 {
 	_cleanup_(duck_table_release) struct duck_table table;
 	int rc = duck_table_init(&table, t, input, columns, err);
+	table.source->once |= data_get_bool(input, "uncached", false);
 	if (rc == 0)
 		rc = (data_is(input, "kind", "lake") ? duck_lake_open : stored)(&table, err);
 	if (rc == 0)

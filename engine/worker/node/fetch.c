@@ -362,6 +362,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 		(void)json_object_set(item, "distribution",
 		                      json_object_get(in->json, "distribution"));
 		(void)json_object_set(item, "inverted", json_object_get(in->json, "inverted"));
+		(void)json_object_set(item, "uncached", json_object_get(in->json, "uncached"));
 		if (in->disjoint)
 			(void)json_object_set_new(item, "disjoint", json_true());
 		(void)json_object_set(item, "hints", json_object_get(in->json, "hints"));

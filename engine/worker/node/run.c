@@ -115,7 +115,8 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	c->uploads = node_uploads_new(c, task->output);
 	c->stream =
 		node_stream_new(c, json_object_get(task->output, "compaction") ? NODE_STREAM_ONCE
-	                                                                       : NODE_STREAM_QUERY);
+	                           : data_is(task->output, "kind", "exchange") ? NODE_STREAM_QUERY
+	                                                                       : NODE_STREAM_WRITE);
 	int rc = task->ahead && node_jdbc_among(task->inputs)
 	                 ? 0
 	                 : node_fetch(c, task->inputs, &inputs, &held);

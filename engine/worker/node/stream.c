@@ -366,7 +366,7 @@ static void listen_for_calls(void *arg)
 static void copy_from_donors(const struct node_stream *s)
 {
 	VEC(struct node_wanted) wanted = { 0 };
-	for (size_t i = 0; s->use == NODE_STREAM_QUERY && i < s->files.n; i++) {
+	for (size_t i = 0; s->use != NODE_STREAM_ONCE && i < s->files.n; i++) {
 		const struct file *f = s->files.v[i];
 		DATA_EACH(column, f->object.uncached ? NULL : f->lacking)
 			vec_push(&wanted, (struct node_wanted){ f->stub, size_of(f),
@@ -407,16 +407,22 @@ void node_stream_prefetch(struct node_stream *s)
 	            prefetch_file, s);
 }
 
-/* Also puts the files in the order in which the executor counts them. The columns of an object beyond the capacity would only evict
- * each other. */
+/* The columns of an object beyond the capacity would only evict each other. */
+static bool caches_columns(const struct node_stream *s, const struct file *f, int64_t capacity)
+{
+	return !f->object.uncached && size_of(f) >= TINY_BYTES && size_of(f) <= capacity &&
+	       (s->use == NODE_STREAM_QUERY ||
+	        (s->use == NODE_STREAM_WRITE && store_cached_is_reused(f->stub)));
+}
+
+/* Also puts the files in the order in which the executor counts them. */
 static void list_stubs(struct node_stream *s, int64_t capacity, json_t *stream)
 {
 	json_t *objects = json_array(), *uncached = json_array();
 	size_t n = 0;
 	for (size_t i = 0; i < s->files.n; i++) {
 		struct file *f = s->files.v[i];
-		if (f->object.uncached || s->use == NODE_STREAM_ONCE || size_of(f) > capacity ||
-		    size_of(f) < TINY_BYTES)
+		if (!caches_columns(s, f, capacity))
 			continue;
 		s->files.v[i] = s->files.v[n];
 		s->files.v[n++] = f;

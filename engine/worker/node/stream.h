@@ -7,7 +7,11 @@
 
 #include "engine/worker/node/node_priv.h"
 
-enum node_stream_use { NODE_STREAM_QUERY, NODE_STREAM_ONCE /* it caches no columns */ };
+enum node_stream_use {                    /* the objects of which the task caches columns */
+	               NODE_STREAM_QUERY, /* all */
+	               NODE_STREAM_WRITE, /* those that another statement has read, so that an import caches none */
+	               NODE_STREAM_ONCE, /* none */
+};
 
 /* NULL for a task without a scratch directory; reads, prefetch, start and free accept that. */
 struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use);

@@ -488,6 +488,11 @@ void store_cached_read_by(struct store_cached *o, const char *query)
 		o->reused = true;
 }
 
+bool store_cached_is_reused(const struct store_cached *o)
+{
+	return o->reused;
+}
+
 const char *store_cache_making(const struct store_cache *c)
 {
 	return c->making;

@@ -70,6 +70,7 @@ struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_ki
 bool store_cache_has_object(struct store_cache *c, const char *name, int64_t bytes);
 /* Records that a query reads this pinned file. A query uses a file many times, so only another query protects it. */
 void store_cached_read_by(struct store_cached *o, const char *query);
+bool store_cached_is_reused(const struct store_cached *o);
 /* A folder of the cache's file system for files that are to be added; empty after a start. */
 const char *store_cache_making(const struct store_cache *c);
 /* Takes over the file at path (renames it) under that file name. STORE_CACHE_FULL: pinned files leave no room, or it exists. */
