@@ -47,6 +47,7 @@ def test_columns_that_nobody_reads_are_not_fetched(engine):
     assert list(engine.sql(NUMBERS)) == WANT
     assert engine.sql(TEXTS) == ((1000, 1000, 25),)
     whole, = (file.stat().st_size for file in (engine.folder / "cn0/datacache").glob("*.parquet"))
+    assert engine.scalar("SELECT data_length FROM information_schema.tables WHERE table_name = 'o'") == whole
     engine.fresh()
     assert list(engine.sql(NUMBERS)) == WANT
     part = engine.cache("fetched_bytes_total")

@@ -136,6 +136,8 @@ static int flush(struct node_load *l, bool last)
 	add_counts(l, reply);
 	if (rc == 0)
 		rc = node_sink_finish(&l->ctx, l->output, reply, made);
+	l->written += data_get_int(made, "bytes", 0); /* of checksums */
+	(void)json_object_del(made, "bytes");
 	size_t i;
 	json_t *path, *list;
 	const char *key;

@@ -136,8 +136,9 @@ static int finish_rowsets(struct node_ctx *c, const json_t *output, const json_t
 
 /* == objects ================================================================================================= */
 static int finish_objects(struct node_ctx *c, const json_t *output, const json_t *reply,
-                          json_t *list)
+                          json_t *answer)
 {
+	json_t *list = json_object_get(answer, "objects");
 	const json_t *objects = json_object_get(reply, "objects");
 	DATA_EACH(made, objects)
 		if (!made_path(c, made, "path"))
@@ -145,6 +146,13 @@ static int finish_objects(struct node_ctx *c, const json_t *output, const json_t
 	struct node_uploads *own = c->uploads ? NULL : node_uploads_new(c, output);
 	int rc = node_uploads_finish(own ? own : c->uploads, objects, list);
 	node_uploads_free(own);
+	/* The answer's bytes become part of the table's size, so they include the checksums. */
+	int64_t bytes = data_get_int(answer, "bytes", 0);
+	DATA_EACH(stored, list) {
+		const int64_t size = data_get_int(stored, "bytes", 0);
+		bytes += size - data_get_int(json_array_get(objects, stored_at), "bytes", size);
+	}
+	(void)json_object_set_new(answer, "bytes", json_integer(bytes));
 	return rc;
 }
 
@@ -167,7 +175,7 @@ int node_sink_finish(struct node_ctx *c, const json_t *output, const json_t *rep
 	size_t i;
 	(void)json_object_set_new(answer, tablets ? "rowsets" : "objects", list);
 	int rc = tablets ? finish_rowsets(c, output, reply, list)
-	                 : finish_objects(c, output, reply, list);
+	                 : finish_objects(c, output, reply, answer);
 	json_array_foreach(list, i, piece)
 	{
 		if (!i)
