@@ -262,7 +262,7 @@ def check(engine: Faulty, pair: Pair) -> None:
         trial.concurrently()
         got, errors = trial.state(), trial.errors
     # Single statements start again by themselves.
-    may_lose = pair.phase in ("uncommitted", "prepared") or "redistribute" in (pair.write, pair.ddl)
+    may_lose = (pair.phase in ("uncommitted", "prepared") and pair.ddl != "generate") or "redistribute" in (pair.write, pair.ddl)
     lost = {who for who, error in errors.items() if may_lose and error[0] in (1146, 1213)}
     assert len(lost) < 2, errors
     serial = []

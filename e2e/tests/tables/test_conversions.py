@@ -1,11 +1,12 @@
 """ALTER TABLE that checks the stored rows: type changes and generated columns, alone and beside loads."""
 
+import json
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-from faults_fixture import KINDS, Faulty, rounds
+from faults_fixture import KINDS, Faulty, call, rounds
 
 WIDE = "1234567890" * 4
 
@@ -130,3 +131,40 @@ def test_a_load_that_commits_during_the_check_is_checked(engine, sql):
         assert "'late'" in refusal(sql, "MODIFY COLUMN v INT")
     assert load.result()["Message"] == "OK"
     assert not any("alter" in row for row in engine.sql("SHOW TRANSACTIONS"))
+
+
+def test_open_work_outlives_a_new_generated_column(engine, sql):
+    def load(label, *steps):
+        headers = {"Authorization": "Basic cm9vdDo=", "db": "d", "table": "t", "label": f"open{label}"}
+        for step in steps:
+            method, body = ("PUT", str(label)) if step == "load" else ("POST", "")
+            answer = json.loads(call(int(engine.conf("be0")["be_http_port"]), method, f"/api/transaction/{step}", body, headers)[2])
+            assert answer["Status"] == "OK", answer
+
+    sql(f"CREATE TABLE t (k INT) {KINDS['local']}")
+    load(1, "begin", "load", "prepare")
+    load(2, "begin", "load")
+    with engine.connect(database="d") as link, link.cursor() as other:
+        for statement in ("BEGIN", "INSERT INTO t VALUES (3)", "SELECT k FROM t"):
+            other.execute(statement)
+        sql("INSERT INTO t VALUES (4)")
+        sql("ALTER TABLE t ADD COLUMN twice INT AS 2 * k")
+        assert "'twice' was not checked" in sql("SHOW WARNINGS")[0]
+        assert other.execute("SELECT k FROM t") == 1
+        other.execute("COMMIT")
+    load(1, "commit")
+    load(2, "prepare", "commit")
+    assert sql("SELECT twice FROM t ORDER BY k") == ["2", "4", "6", "8"]
+    sql("ALTER TABLE t ADD COLUMN thrice INT AS 3 * k")
+    assert not sql("SHOW WARNINGS")
+
+
+def test_a_running_statement_computes_a_new_generated_column(engine, sql):
+    sql(f"CREATE TABLE t (k INT, a DECIMAL(38, 18)) {KINDS['local']}")
+    with ThreadPoolExecutor(2) as pool:
+        insert = pool.submit(engine.sql, "INSERT INTO d.t (k, a) SELECT sleep(2), 7000")
+        engine.wait("the statement", lambda: insert.done() or engine.sql("SHOW PROC '/current_queries'"))
+        alter = "ALTER TABLE d.t ADD COLUMN square DECIMAL(18, 2) AS a * a"
+        errors = [pool.submit(engine.sql, alter).exception(), insert.exception()]
+    assert ["overflow" in str(error) for error in errors if error] == [True]
+    assert len(sql("SELECT * FROM t")) == (errors[1] is None)

@@ -4,6 +4,7 @@
  * From feature level 15 that is also how a column is converted to JSON, a date or a decimal: `of` is then the column as it was.
  * From feature level 14, `sketch` names the binary sketch that the column was until then; it is converted through its array form. */
 #include "engine/catalog/state/meta.h"
+#include "engine/catalog/state/alter.h"
 #include "lib/data/json.h"
 
 /* The first entry that is of that schema; their number: none, as it is now. */
@@ -68,4 +69,18 @@ json_t *meta_forms(const struct meta_form *columns, size_t n, const int64_t *sch
 		json_object_set_new(forms, key, form);
 	}
 	return forms;
+}
+
+bool meta_column_generated_since(const struct meta_column *c, int64_t schema)
+{
+	return c->generated && data_get(c->past, "0.sql") &&
+	       data_get_int(c->past, "0.before", 0) > schema;
+}
+
+bool meta_table_generated_since(const struct meta_table *t, int64_t schema)
+{
+	for (size_t i = 0; i < t->n_columns; i++)
+		if (meta_column_generated_since(&t->columns[i], schema))
+			return true;
+	return false;
 }

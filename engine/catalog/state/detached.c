@@ -194,19 +194,6 @@ void meta_dropped_forget(struct meta_state *s, int64_t table, int64_t until)
 		remove_entry(s, json_string_value(key));
 }
 
-/* A generated column alone is no obstacle: if it fails for these rows, it can be dropped without a loss. */
-static bool may_not_convert(const struct meta_state *s, const struct meta_table *t, int64_t schema)
-{
-	bool changed = s->level < META_LEVEL_16;
-	for (size_t i = 0; i < t->n_columns; i++)
-		DATA_EACH(was, t->columns[i].generated ? NULL : t->columns[i].past)
-			changed |= data_get_int(was, "before", 0) > schema &&
-			           (json_object_get(was, "sql") ||
-			            (json_object_get(was, "type") &&
-			             !data_is(was, "type", t->columns[i].type)));
-	return changed && schema < t->schema_least;
-}
-
 int meta_apply_recover_partition(struct meta_state *s, const json_t *p, json_t **ret_result,
                                  struct err *err)
 {
@@ -229,7 +216,7 @@ int meta_apply_recover_partition(struct meta_state *s, const json_t *p, json_t *
 			err, SQL_ERR(1735),
 			"Unknown partition '%.200s' in table '%s': it is not in the recycle bin",
 			name, t->name);
-	if (may_not_convert(s, t, data_get_int(last, "schema", 0)))
+	if (data_get_int(last, "schema", 0) < t->schema_least)
 		return err_set(err, SQL_ERR(1064),
 		               "Cannot recover partition '%.200s': a column of table '%s' has "
 		               "changed to a type that its rows may not fit",

@@ -15,6 +15,7 @@
 #include "engine/cluster/stats/stats_priv.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/alter.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
@@ -165,11 +166,12 @@ static size_t position_of(const struct meta_table *t, int64_t partition)
 	return t->partitions ? meta_partition_at(t->partitions, partition) : 0;
 }
 
-/* Statistics include deleted rows, which a column's new type need not fit. */
+/* Statistics include deleted rows, which a column's new type or expression need not fit. */
 static bool is_sampled(struct job *j, const struct meta_table *t, const struct meta_marks *marks,
                        int64_t schema)
 {
-	bool unfit = meta_marks_removed(marks) && schema < t->schema_least;
+	bool unfit = meta_marks_removed(marks) &&
+	             (schema < t->schema_least || meta_table_generated_since(t, schema));
 	j->part |= unfit;
 	return !marks->vector && !unfit;
 }

@@ -13,6 +13,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/result/rows.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -245,8 +246,7 @@ int sql_row_check_run(struct sql_row_check *c, const struct meta_table *t, const
 	int rc = meta_alter_preview(t, payload, &next, err);
 	/* After the conversions, whose results they may read. */
 	for (size_t i = 0; rc == 0 && i < next->n_columns; i++)
-		if (next->columns[i].generated && data_get(next->columns[i].past, "0.sql") &&
-		    data_get_int(next->columns[i].past, "0.before", 0) > t->schema)
+		if (meta_column_generated_since(&next->columns[i], t->schema))
 			json_array_append_new(checks,
 			                      json_pack("{s:s}", "column", next->columns[i].name));
 	if (rc < 0 || !json_array_size(checks))
@@ -268,7 +268,7 @@ int sql_row_check_run(struct sql_row_check *c, const struct meta_table *t, const
 }
 
 /* == the pause =============================================================================================== */
-/* A load that is open at the ALTER fails, and unlike a statement it cannot run again. So the running ones get time to end. */
+/* A load that is open at the ALTER fails or stays unchecked, and unlike a statement it cannot run again. So the running ones get time to end. */
 static int pause_writes(struct sql_row_check *c, const struct meta_table *t, struct err *err)
 {
 	const struct sql_query_context cx = sql_session_write_context(c->s);
@@ -302,6 +302,26 @@ int sql_row_check_settle(struct sql_row_check *c, const struct meta_table *t, st
 	    pause_writes(c, t, err) < 0)
 		return err->code;
 	return SQL_ROW_CHECK_AGAIN;
+}
+
+int sql_row_check_seal(const struct sql_row_check *c, const struct meta_table *t,
+                       const json_t *checks, json_t *payload, struct err *err)
+{
+	DATA_EACH(check, checks)
+		if (json_object_get(check, "condition"))
+			return json_object_set_new(payload, "seen", json_integer(t->version));
+	_cleanup_meta_rdunlock_ struct meta *locked = c->s->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *now = meta_table_by_id(locked, t->id);
+	if (!now || now->version != t->version)
+		return meta_txn_conflict(t->db, t->name, err);
+	const char *label = meta_open_write(locked, t->id);
+	if (label)
+		sql_warn(c->s, 1105,
+		         "Column '%.200s' was not checked for the rows of open transactions, such "
+		         "as '%s'; if reading it fails, change or drop it",
+		         data_text(checks, "0.column"), label);
+	return 0;
 }
 
 void sql_row_check_clear(struct sql_row_check *c)

@@ -301,8 +301,10 @@ static int submit(struct alter *a, const char *comment)
 	if (sql_binding_verify(a->s->binding, a->s->server->meta, a->err) < 0)
 		return a->err->code;
 	json_object_set_new(p, "guard", meta_guard(t->id, t->definition));
-	if (starts_counter || json_array_size(checks))
+	if (starts_counter)
 		json_object_set_new(p, "seen", json_integer(t->version));
+	else if (json_array_size(checks) && sql_row_check_seal(&a->rows, t, checks, p, a->err) < 0)
+		return a->err->code;
 	return sql_session_submit(a->s, META_ALTER_TABLE, TAKE_PTR(p), a->err);
 }
 

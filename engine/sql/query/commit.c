@@ -4,6 +4,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/sql/query/conflict.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/catalog/state/alter.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -161,6 +162,20 @@ static int lock(struct commit *c)
 }
 
 /* == the commit ============================================================================================== */
+/* The check of a new generated column has not seen these rows. A single statement can run again, and then computes it. */
+static int check_generated(const struct commit *c)
+{
+	const struct sql_txn_part *p = c->txn->parts.v;
+	if (c->txn->open || p->kind == META_TXN_COMPACTION)
+		return 0;
+	_cleanup_meta_rdunlock_ struct meta *locked = c->cx->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(locked, p->table);
+	return t && meta_table_generated_since(t, p->schema)
+	               ? meta_txn_conflict(p->db, p->name, c->err)
+	               : 0;
+}
+
 static int run(struct commit *c)
 {
 	struct meta *m = c->cx->server->meta;
@@ -168,6 +183,8 @@ static int run(struct commit *c)
 	int64_t checked = 0, version = 0;
 	for (;;) {
 		int rc = sql_conflict_check(c->cx, c->txn, c->parts, &checked, c->err);
+		if (rc == 0)
+			rc = check_generated(c);
 		if (rc < 0)
 			return rc;
 		rc = meta_txn_try_commit(m, c->parts, c->n, &version, c->err);
