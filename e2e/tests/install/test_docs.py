@@ -61,7 +61,7 @@ def test_source_paths_exist():
 def violations(value, schema, path=""):
     """Examples are fragments, so required fields may be absent. Unknown fields count, because the API server would drop them."""
     types = {"object": [dict], "array": [list], "string": [str], "integer": [int], "number": [int, float], "boolean": [bool]}
-    if "type" in schema and type(value) not in types[schema["type"]]:
+    if isinstance(schema.get("type"), str) and type(value) not in types[schema["type"]]:
         yield f"{path}: not of type {schema['type']}"
     elif value not in schema.get("enum", [value]) or (isinstance(value, str) and not re.search(schema.get("pattern", ""), value)):
         yield f"{path}: invalid value"
@@ -79,7 +79,8 @@ def violations(value, schema, path=""):
 @pytest.fixture(scope="module")
 def schemas():
     crds = [yaml.load(path.read_text(), yaml.CSafeLoader)["spec"] for path in ROOT.glob("crds/starrocks.com_*.yaml")]
-    return {crd["names"]["kind"]: crd["versions"][0]["schema"]["openAPIV3Schema"] for crd in crds}
+    values = yaml.safe_load((ROOT / "charts/roost/values.schema.json").read_text())
+    return {"Helm values": values} | {crd["names"]["kind"]: crd["versions"][0]["schema"]["openAPIV3Schema"] for crd in crds}
 
 
 def test_yaml_examples_match_the_crds(schemas):
@@ -87,7 +88,7 @@ def test_yaml_examples_match_the_crds(schemas):
                 for document in yaml.safe_load_all(block) if document.get("apiVersion", "starrocks.com/v1") == "starrocks.com/v1"]
     assert examples
     found = [f"{name}: {problem}" for name, example in examples
-             for problem in violations(example, schemas[example.get("kind", "StarRocksCluster")])]
+             for problem in violations(example, schemas[example.get("kind", "StarRocksCluster" if "spec" in example else "Helm values")])]
     assert not found, "\n".join(found)
 
 
