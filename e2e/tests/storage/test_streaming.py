@@ -249,3 +249,13 @@ def test_scan_reads_ahead(engine, lake):
     assert max(counts) > 4
     assert len(engine.sizes) < GROUPS * 1.1
     assert sum(engine.sizes) < len(engine.data) / 5
+
+
+@pytest.mark.parametrize("engine", [1 << 30], indirect=True)
+def test_concurrent_scans_share_downloads(engine, lake):
+    """Short tasks end while they serve the reads of long ones."""
+    queries = [f"SELECT sum(n), sum(k) FROM {{}} WHERE k < {last + i}" for i in range(3) for last in (400000, 9000, 150000)]
+    with concurrent.futures.ThreadPoolExecutor(len(queries)) as pool:
+        answers = list(pool.map(lambda sql: list(engine.sql(sql.format(lake))), queries))
+    assert answers == [engine.oracle.execute(sql.format("t")).fetchall() for sql in queries]
+    assert sum(engine.sizes) < len(engine.data) / 6
