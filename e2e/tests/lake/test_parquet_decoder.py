@@ -90,6 +90,17 @@ def test_a_search_through_a_subquery_runs_in_the_scan(lake, duck):
     assert skipped(lake, query, "predicates") == ROWS
 
 
+def test_small_row_groups_share_a_cached_column(lake, duck):
+    def cached():
+        return set(lake.folder.glob("be0/datacache/*.column")) - before
+    name = table(lake, "small_groups", parquet(duck.sql("FROM t").to_arrow_table(), row_group_size=2500))
+    before, query = set(lake.folder.glob("be0/datacache/*.column")), "SELECT max(vendor), count(vendor) FROM {} WHERE id >= {}"
+    for first in (25_000, 0):  # the pruned rows are cached too, and then read from there
+        assert lake.sql(query.format(name, first)) == tuple(duck.execute(query.format("t", first)).fetchall())
+        lake.wait("the cached column", cached)
+    assert len(cached()) <= 3
+
+
 def test_a_cached_column_supplies_missing_statistics(lake, duck):
     name = table(lake, "learning", written(duck, "no_statistics"))
     lake.sql(f"SELECT code, sum(amount), sum(id) FROM {name} GROUP BY 1")

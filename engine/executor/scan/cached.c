@@ -1,4 +1,4 @@
-/* Cached columns: segments of one column, each with the decoded pages of a span of a Parquet file. */
+/* Cached columns: segments of one column, each with the decoded pages of an extent of a Parquet file. */
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -7,7 +7,7 @@
 #include "engine/executor/scan/parquet_priv.h"
 #include "lib/base/fd.h"
 
-/* Raise it when spans are cut otherwise or a value is converted otherwise: data caches outlive a release. */
+/* Raise it when extents are cut otherwise or a value is converted otherwise: data caches outlive a release. */
 enum { CACHED_VERSION = 1 };
 enum { DICTIONARIES_BYTES = 64 << 20 };
 
@@ -26,7 +26,7 @@ static struct scan_piece piece_of(struct scan_address a)
 	return (struct scan_piece){ .path = a.file->path,
 		                    .column = a.file->segment->columns[a.column].name,
 		                    .id = (uint64_t)CACHED_VERSION << 56 | scan_form_of(a) << 24 |
-		                          scan_span_of(a)->first };
+		                          scan_extent_of(a)->first };
 }
 
 void scan_cached_discard(struct scan_address a)
@@ -38,18 +38,18 @@ void scan_cached_discard(struct scan_address a)
 static bool has_shape_of(struct scan_address a, const struct segment *s)
 {
 	const struct segment *file = a.file->segment;
-	const struct scan_span *span = scan_span_of(a);
+	const struct scan_extent *extent = scan_extent_of(a);
 	return s->n_columns == 1 && s->columns->kind == file->columns[a.column].kind &&
 	       strcmp(s->columns->type, file->columns[a.column].type) == 0 &&
-	       s->n_groups == span->n &&
-	       memcmp(s->group_rows, file->group_rows + span->first,
-	              span->n * sizeof(*s->group_rows)) == 0;
+	       s->n_groups == extent->n &&
+	       memcmp(s->group_rows, file->group_rows + extent->first,
+	              extent->n * sizeof(*s->group_rows)) == 0;
 }
 
 /* NULL: the file is damaged. */
 static const struct segment *read_footer(struct scan_address a, int fd)
 {
-	struct scan_chunk *chunk = scan_chunk_of(a);
+	struct scan_chunk *chunk = scan_chunk_of(scan_extent_start(a));
 	autofree struct scan_footer *f = xmalloc(sizeof(*f));
 	const ssize_t bytes = sizeof(f->trailer);
 	struct stat st;
@@ -84,7 +84,7 @@ int scan_cached_open(struct scan_address a, const struct segment **ret)
 static struct scan_fill *fill_new(struct scan_address a)
 {
 	const struct scan_piece piece = piece_of(a);
-	const struct scan_span *span = scan_span_of(a);
+	const struct scan_extent *extent = scan_extent_of(a);
 	char *path = scan_piece_begin(&piece);
 	if (!path)
 		return NULL;
@@ -96,17 +96,18 @@ static struct scan_fill *fill_new(struct scan_address a)
 	f->column.compression = a.path ? SEGMENT_COMPRESSION_LZ4 : SEGMENT_COMPRESSION_NONE;
 	f->writer = segment_writer_new(path, &f->column, 1);
 	segment_writer_share(f->writer, DICTIONARIES_BYTES);
-	for (uint32_t i = 0; i < span->n; i++)
+	for (uint32_t i = 0; i < extent->n; i++)
 		(void)segment_writer_reserve(f->writer,
-		                             a.file->segment->group_rows[span->first + i]);
+		                             a.file->segment->group_rows[extent->first + i]);
 	return f;
 }
 
 struct scan_fill *scan_fill_join(struct scan_address a)
 {
-	struct scan_chunk *chunk = scan_chunk_of(a);
+	struct scan_chunk *chunk = scan_chunk_of(scan_extent_start(a));
 	pthread_mutex_lock(&chunk->lock);
-	struct scan_fill *f = chunk->fill = chunk->fill ? chunk->fill : fill_new(a);
+	struct scan_fill *f = chunk->fill =
+		chunk->fill ? chunk->fill : fill_new(scan_extent_start(a));
 	if (f)
 		f->users++;
 	pthread_mutex_unlock(&chunk->lock);
@@ -115,7 +116,7 @@ struct scan_fill *scan_fill_join(struct scan_address a)
 
 void scan_fill_add(struct scan_fill *f, uint32_t group, const struct segment_page *page)
 {
-	const uint32_t at = group - scan_span_of(f->address)->first;
+	const uint32_t at = group - scan_extent_of(f->address)->first;
 	struct err ignored = ERR_INIT;
 	if (f->failed || atomic_fetch_or(&f->added, 1ULL << at) >> at & 1)
 		return;
@@ -131,7 +132,7 @@ static void fill_end(struct scan_fill *f)
 	uint64_t bytes = 0;
 	uint32_t crc = 0;
 	const bool complete = !f->failed &&
-	                      __builtin_popcountll(f->added) == (int)scan_span_of(a)->n &&
+	                      __builtin_popcountll(f->added) == (int)scan_extent_of(a)->n &&
 	                      segment_writer_finish(f->writer, &bytes, &crc, &ignored) == 0;
 	/* Its zone maps serve the queries that find the pages in memory too. */
 	_cleanup_(fd_closep) int fd = complete ? open(f->path, O_RDONLY | O_CLOEXEC) : -1;
@@ -143,17 +144,16 @@ static void fill_end(struct scan_fill *f)
 	free(f);
 }
 
-void scan_fill_leave(struct scan_fill *f, bool (*complete)(void *arg, uint32_t group), void *arg)
+void scan_fill_leave(struct scan_fill *f, void (*complete)(void *arg, uint64_t missing), void *arg)
 {
-	const struct scan_span *span = scan_span_of(f->address);
+	const struct scan_extent *extent = scan_extent_of(f->address);
 	struct scan_chunk *chunk = scan_chunk_of(f->address);
 	pthread_mutex_lock(&chunk->lock);
-	/* The rest is decoded once that costs no more than queries have spent on the chunk. */
-	if (f->users == 1 && chunk->spent >= span->n - (unsigned)__builtin_popcountll(f->added)) {
+	const uint64_t missing = ~f->added & UINT64_MAX >> (64 - extent->n);
+	/* The rest is decoded once that costs less than queries have spent on the extent. */
+	if (f->users == 1 && !f->failed && chunk->spent > (unsigned)__builtin_popcountll(missing)) {
 		pthread_mutex_unlock(&chunk->lock);
-		for (uint32_t i = 0; i < span->n && !f->failed; i++)
-			if (!(f->added >> i & 1) && !complete(arg, span->first + i))
-				break;
+		complete(arg, missing);
 		pthread_mutex_lock(&chunk->lock);
 	}
 	if (--f->users == 0)

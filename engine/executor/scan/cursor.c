@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
-#include <sys/param.h>
 
 #include "engine/common/rpc.h"
 #include "engine/executor/scan/deletes.h"
@@ -251,25 +250,6 @@ void scan_cursor_report(struct scan_cursor *c)
 		if (c->counters[i])
 			c->source->counters[i] += c->counters[i];
 	memset(c->counters, 0, sizeof(c->counters));
-}
-
-size_t scan_cursor_take(struct scan_cursor *c, atomic_size_t *next)
-{
-	const struct scan_source *s = c->source;
-	if (c->run < c->run_end)
-		return c->run++;
-	if (!c->reader.parquet)
-		return (*next)++;
-	c->run = *next;
-	do {
-		if (c->run >= s->units.n)
-			return c->run_end = c->run;
-		/* Runs shrink toward the end, so that the threads finish together. */
-		const size_t share = 1 + (s->units.n - c->run) / (2 * (size_t)s->cursors),
-			     end = scan_source_span_end(s, c->run);
-		c->run_end = MIN(c->run + share, end);
-	} while (!atomic_compare_exchange_weak(next, &c->run, c->run_end));
-	return c->run++;
 }
 
 void scan_cursor_move(struct scan_cursor *c, const struct scan_unit *unit)

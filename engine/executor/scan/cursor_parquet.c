@@ -1,14 +1,14 @@
-/* What a cursor does for Parquet files to download little and early: page indexes, Bloom filters and read-ahead. */
-#include <sys/param.h>
-
+/* What a cursor does for Parquet files: runs of adjacent row groups, page indexes, Bloom filters and read-ahead. */
 #include "engine/executor/scan/cursor.h"
+#include "engine/executor/scan/parquet_priv.h"
 
-enum { AHEAD_MIN = 2, AHEAD_GROWTH = 4, AHEAD_MAX = 128 }; /* spans */
+enum { AHEAD_MIN = 2, AHEAD_GROWTH = 4, AHEAD_MAX = 256 }; /* spans */
 enum { AHEAD_UNITS = 16384, BLOOM_PROBES_MAX = 256 };
 
 struct scan_ahead {        /* the last announcement for a column */
 	size_t first, end; /* units */
 	unsigned spans;
+	bool foreseen; /* the span that was read then */
 };
 
 /* False: the part's file is no Parquet, or does not store the column. */
@@ -20,6 +20,40 @@ static bool address_of(const struct scan_source *s, const struct scan_unit *u, s
 	*ret = (struct scan_address){ part->file, (uint32_t)o->column, u->group,
 		                      o->kind == SCAN_PATH ? s->columns.v[column].path : NULL };
 	return part->is_parquet && o->column >= 0;
+}
+
+/* The first later unit that is not in the same extent. */
+static size_t extent_end(const struct scan_source *s, size_t unit)
+{
+	const struct scan_unit *u = &s->units.v[unit];
+	const struct scan_part *part = &s->parts.v[u->part];
+	if (!part->is_parquet)
+		return unit + 1;
+	const struct scan_extent *e =
+		scan_extent_of((struct scan_address){ .file = part->file, .group = u->group });
+	while (unit < s->units.n && s->units.v[unit].part == u->part &&
+	       s->units.v[unit].group < e->first + e->n)
+		unit++;
+	return unit;
+}
+
+size_t scan_cursor_take(struct scan_cursor *c, atomic_size_t *next)
+{
+	const struct scan_source *s = c->source;
+	if (c->run < c->run_end)
+		return c->run++;
+	if (!c->reader.parquet)
+		return (*next)++;
+	c->run = *next;
+	do {
+		if (c->run >= s->units.n)
+			return c->run_end = c->run;
+		/* Runs shrink toward the end, so that the threads finish together. */
+		const size_t share = 1 + (s->units.n - c->run) / (2 * (size_t)s->cursors),
+			     end = extent_end(s, c->run);
+		c->run_end = MIN(c->run + share, end);
+	} while (!atomic_compare_exchange_weak(next, &c->run, c->run_end));
+	return c->run++;
 }
 
 struct segment_page_info scan_parquet_part_zone(const struct scan_source *s,
@@ -132,7 +166,9 @@ void scan_cursor_read_ahead(struct scan_cursor *c, size_t column)
 	for (size_t i = 0; c->passed && !foreseen && i < s->columns.n; i++)
 		if (address_of(s, c->unit, i, &a) && !is_in_memory(s, c->unit, i))
 			(void)announce(s, a, false);
-	h->spans = foreseen && h->spans ? MIN(h->spans * AHEAD_GROWTH, AHEAD_MAX) : AHEAD_MIN;
+	/* One jump may only be the start of the next run. */
+	h->spans = (foreseen || h->foreseen) && h->spans ? MIN(h->spans * AHEAD_GROWTH, AHEAD_MAX)
+	                                                 : AHEAD_MIN;
 	size_t i = scan_source_span_end(s, first);
 	for (unsigned left = h->spans; left && i < end;) {
 		const struct scan_unit *u = &s->units.v[i];
@@ -145,6 +181,7 @@ void scan_cursor_read_ahead(struct scan_cursor *c, size_t column)
 		i = scan_source_span_end(s, i);
 		left--;
 	}
+	h->foreseen = foreseen;
 	h->first = first;
 	h->end = i;
 }

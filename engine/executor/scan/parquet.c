@@ -54,8 +54,13 @@ static int cut_spans(struct scan_parquet *p, struct segment *s, struct err *err)
 			return err_set(err, -E2BIG, "its footer claims too many rows");
 		for (int64_t done = 0; done < groups; done += SCAN_SPAN_GROUPS) {
 			const uint32_t n = (uint32_t)MIN(groups - done, SCAN_SPAN_GROUPS);
+			if (!p->extents.n ||
+			    p->extents.v[p->extents.n - 1].n + n > SCAN_SPAN_GROUPS)
+				vec_push(&p->extents, (struct scan_extent){ s->n_groups, 0 });
+			p->extents.v[p->extents.n - 1].n += n;
 			vec_push(&p->spans,
-			         (struct scan_span){ i, s->n_groups, n, step, done * step });
+			         (struct scan_span){ (uint32_t)p->extents.n - 1, i, s->n_groups, n,
+			                             step, done * step });
 			s->n_groups += n;
 		}
 	}
@@ -162,6 +167,7 @@ void scan_parquet_free(struct scan_parquet *p)
 	}
 	parquet_file_free(p->file);
 	vec_free(&p->spans);
+	vec_free(&p->extents);
 	free(p->span_of);
 	free(p->blooms);
 	free((void *)p->chunks);
@@ -198,9 +204,9 @@ uint32_t scan_parquet_span_end(const struct scan_file *f, uint32_t group)
 
 const struct segment *scan_parquet_cached(struct scan_address a, uint32_t *ret_group)
 {
-	const struct scan_chunk *chunk = known_chunk(a);
+	const struct scan_chunk *chunk = known_chunk(scan_extent_start(a));
 	const struct scan_footer *footer = chunk ? chunk->footer : NULL;
-	*ret_group = a.group - scan_span_of(a)->first;
+	*ret_group = a.group - scan_extent_of(a)->first;
 	return footer ? footer->segment : NULL;
 }
 
@@ -212,7 +218,8 @@ struct segment_page_info scan_parquet_zone(struct scan_address a)
 		return cached->pages[at];
 	const struct scan_chunk *chunk = known_chunk(a);
 	const struct parquet_bounds *indexed = chunk ? chunk->indexed : NULL;
-	return zone_of(indexed ? indexed[at] : parquet_summarize(scan_place_of(a)).bounds,
+	return zone_of(indexed ? indexed[a.group - scan_span_of(a)->first]
+	                       : parquet_summarize(scan_place_of(a)).bounds,
 	               s->columns[a.column].kind, s->group_rows[a.group]);
 }
 
@@ -252,7 +259,7 @@ int scan_parquet_refine(struct scan_address a, struct err *err)
 	const struct scan_span *span = scan_span_of(a);
 	if (chunk->refined)
 		return 0;
-	if (chunk->footer || is_cached(a) || a.path || span->n == 1 ||
+	if (scan_chunk_of(scan_extent_start(a))->footer || is_cached(a) || a.path || span->n == 1 ||
 	    !parquet_summarize(scan_place_of(a)).has_index) {
 		chunk->refined = true;
 		return 0;
@@ -279,7 +286,7 @@ int scan_parquet_may_have(struct scan_address a, const struct scan_predicate *p,
 				  &a.file->parquet
 					   ->blooms[place.group * place.file->columns.n + a.column],
 			  *block = scan_cache_get(slot);
-	if (!block && scan_chunk_of(a)->footer)
+	if (!block && scan_chunk_of(scan_extent_start(a))->footer)
 		return 1; /* reading the cached column is faster than a download */
 	if (!block) {
 		struct parquet_bloom *bloom = NULL;

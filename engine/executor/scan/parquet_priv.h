@@ -10,7 +10,13 @@
 
 enum { SCAN_SPAN_GROUPS = 64 };
 
+/* The adjacent spans of one cached column, so that small row groups make neither small files nor small dictionaries. */
+struct scan_extent {
+	uint32_t first, n; /* its groups: at most SCAN_SPAN_GROUPS */
+};
+
 struct scan_span {
+	uint32_t extent;
 	uint32_t row_group; /* Parquet's */
 	uint32_t first, n;  /* its groups */
 	uint32_t step;      /* the rows of each but the row group's last */
@@ -24,10 +30,12 @@ struct scan_footer { /* of a cached column */
 };
 
 struct scan_chunk { /* one column of a span */
-	struct scan_footer *_Atomic footer;
+
 	struct parquet_bounds *_Atomic indexed; /* by group, from the page index */
 	atomic_bool refined;
 	_Atomic uint64_t announced_for; /* the last scan */
+	/* These belong to the extent, and only its first chunk has them. */
+	struct scan_footer *_Atomic footer;
 	atomic_uint spent; /* in pages: the work of decoding since it was last cached */
 	pthread_mutex_t lock;
 	struct scan_fill *fill; /* under the lock: the cached column that is being written */
@@ -36,6 +44,7 @@ struct scan_chunk { /* one column of a span */
 struct scan_parquet {
 	struct parquet_file *file;
 	VEC(struct scan_span) spans;
+	VEC(struct scan_extent) extents;
 	uint32_t *span_of; /* by group */
 	bool long_values;
 	struct scan_block **blooms; /* slots, by row group and then column */
@@ -54,6 +63,17 @@ SEGMENT_INLINE const struct scan_span *scan_span_of(struct scan_address a)
 	return &a.file->parquet->spans.v[a.file->parquet->span_of[a.group]];
 }
 
+SEGMENT_INLINE const struct scan_extent *scan_extent_of(struct scan_address a)
+{
+	return &a.file->parquet->extents.v[scan_span_of(a)->extent];
+}
+
+SEGMENT_INLINE struct scan_address scan_extent_start(struct scan_address a)
+{
+	a.group = scan_extent_of(a)->first;
+	return a;
+}
+
 SEGMENT_INLINE struct parquet_place scan_place_of(struct scan_address a)
 {
 	return (struct parquet_place){ a.file->parquet->file, a.column,
@@ -67,11 +87,11 @@ struct scan_chunk *scan_chunk_of(struct scan_address a);
 /* A descriptor and its footer, or -1 if the page's span is not cached. */
 int scan_cached_open(struct scan_address a, const struct segment **ret);
 void scan_cached_discard(struct scan_address a);
-/* All threads that decode a chunk at the same time write one cached column. NULL: none is to be written. */
+/* All threads that decode an extent at the same time write one cached column. NULL: none is to be written. */
 struct scan_fill *scan_fill_join(struct scan_address a);
 /* A failure to write only loses the cached column. */
 void scan_fill_add(struct scan_fill *f, uint32_t group, const struct segment_page *page);
-/* The last to leave may call `complete` for each missing group, which is to add it or to return false. */
-void scan_fill_leave(struct scan_fill *f, bool (*complete)(void *arg, uint32_t group), void *arg);
+/* The last to leave may call `complete`, with a bit for each group of the extent that is to be added. */
+void scan_fill_leave(struct scan_fill *f, void (*complete)(void *arg, uint64_t missing), void *arg);
 
 #endif

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "engine/executor/scan/kernels.h"
 #include "engine/executor/scan/parquet_priv.h"
 #include "lib/base/fd.h"
 
@@ -11,9 +12,10 @@ enum { ENTRY_SHARE = 8 };     /* of a chunk's cost: its dictionary and the searc
 struct stream { /* the reader's position in one column */
 	struct scan_parquet_reader *reader;
 	struct scan_address address;
-	const struct scan_span *span; /* NULL: none */
-	const struct segment *cached; /* NULL: the span is decoded */
-	int fd;                       /* of the cached column */
+	const struct scan_extent *extent; /* NULL: none */
+	const struct scan_span *span;     /* of the last decoded page, or NULL */
+	const struct segment *cached;     /* NULL: the extent is decoded */
+	int fd;                           /* of the cached column */
 	struct parquet_reader *decoder;
 	struct scan_fill *fill;
 	struct segment_page *values; /* of address.group, for further paths in it */
@@ -54,16 +56,28 @@ static bool obeys_zone(struct scan_address a, const struct segment_page *page,
 	       (page->offsets || (seen.min >= z.min && seen.max <= z.max));
 }
 
+/* Returns the cost of decoding the page, in pages. */
+static unsigned move_decoder(struct stream *s, uint32_t group)
+{
+	s->address.group = group;
+	const struct scan_span *before = s->span, *span = s->span = scan_span_of(s->address);
+	const struct parquet_place place = scan_place_of(s->address);
+	if (s->decoder && before->row_group == span->row_group)
+		return 1;
+	parquet_reader_freep(&s->decoder);
+	s->decoder = parquet_reader_new(place, s->reader->cancelled);
+	return 1 + (place.file->columns.v[place.column].nested ? group - span->first
+	                                                       : span->n / ENTRY_SHARE);
+}
+
 static int decode(struct stream *s, uint32_t group, struct segment_page **ret, struct err *err)
 {
 	struct scan_parquet_reader *r = s->reader;
 	_cleanup_(segment_page_freep) struct segment_page *page = NULL;
 	struct segment_page_info seen;
-	s->address.group = group;
+	const unsigned cost = move_decoder(s, group);
 	if (r->fd < 0 && (r->fd = open(r->file->path, O_RDONLY | O_CLOEXEC)) < 0)
 		return err_errno(err, "open");
-	s->decoder = s->decoder ? s->decoder
-	                        : parquet_reader_new(scan_place_of(s->address), r->cancelled);
 	const int64_t first =
 		s->span->first_row + (int64_t)(group - s->span->first) * s->span->step;
 	const int rc = parquet_reader_page(s->decoder, r->fd, first,
@@ -77,32 +91,45 @@ static int decode(struct stream *s, uint32_t group, struct segment_page **ret, s
 			err, -EBADMSG,
 			"column '%s' is damaged: a value contradicts its statistics or its type",
 			r->file->segment->columns[s->address.column].name);
-	scan_chunk_of(s->address)->spent++;
+	scan_chunk_of(scan_extent_start(s->address))->spent += cost;
 	if (s->fill)
 		scan_fill_add(s->fill, group, page);
 	*ret = TAKE_PTR(page);
 	return 0;
 }
 
-/* The query does not need this page, so a failure is not its own. */
-static bool complete(void *arg, uint32_t group)
+/* The query does not need these pages, so a failure is not its own. */
+static void complete(void *arg, uint64_t missing)
 {
 	struct stream *s = arg;
 	const struct scan_parquet_reader *r = s->reader;
-	_cleanup_(segment_page_freep) struct segment_page *page = NULL;
-	struct err ignored = ERR_INIT;
+	const struct scan_span *announced = s->span;
+	struct scan_address a = s->address;
+	struct err err = ERR_INIT;
 	if (r->failed || (r->cancelled && *r->cancelled))
-		return false;
-	struct scan_block *block = scan_cache_get(
-		&r->file->pages[(size_t)s->address.column * r->file->segment->n_groups + group]);
-	if (!block)
-		return decode(s, group, &page, &ignored) == 0;
-	scan_fill_add(s->fill, group, block->data);
-	scan_cache_release(block);
-	return true;
+		return;
+	SCAN_EACH(i, &missing, 1) {
+		a.group = s->extent->first + (uint32_t)i;
+		struct scan_block *block = scan_cache_get(
+			&r->file->pages[(size_t)a.column * r->file->segment->n_groups + a.group]);
+		if (block) {
+			scan_fill_add(s->fill, a.group, block->data);
+			segment_clear_bit(&missing, i);
+		} else if (scan_span_of(a) != announced) {
+			announced = scan_span_of(a);
+			scan_parquet_announce(a, false);
+		}
+		scan_cache_release(block);
+	}
+	SCAN_EACH(i, &missing, 1) {
+		_cleanup_(segment_page_freep) struct segment_page *page = NULL;
+		if ((r->cancelled && *r->cancelled) ||
+		    decode(s, s->extent->first + (uint32_t)i, &page, &err) < 0)
+			return;
+	}
 }
 
-static void leave_span(struct stream *s, bool keeps_decoder)
+static void leave_extent(struct stream *s)
 {
 	if (s->fill)
 		scan_fill_leave(s->fill, complete, s);
@@ -110,18 +137,18 @@ static void leave_span(struct stream *s, bool keeps_decoder)
 		fd_closep(&s->fd);
 		s->reader->open_files--;
 	}
-	if (s->decoder && !keeps_decoder)
-		parquet_reader_free(TAKE_PTR(s->decoder));
 	segment_page_free(TAKE_PTR(s->values));
 	s->fill = NULL;
-	s->span = NULL;
+	s->extent = NULL;
 }
 
 void scan_parquet_reader_free(struct scan_parquet_reader *r)
 {
 	for (size_t i = 0; i < 2 * (size_t)r->file->segment->n_columns; i++) {
-		if (r->streams[i])
-			leave_span(r->streams[i], false);
+		if (!r->streams[i])
+			continue;
+		leave_extent(r->streams[i]);
+		parquet_reader_freep(&r->streams[i]->decoder);
 		free(r->streams[i]);
 	}
 	fd_closep(&r->fd);
@@ -129,31 +156,25 @@ void scan_parquet_reader_free(struct scan_parquet_reader *r)
 	free(r);
 }
 
-static void enter_span(struct stream *s, struct scan_address a, bool tries_cache)
+static void enter_extent(struct stream *s, struct scan_address a, bool tries_cache)
 {
-	const struct scan_span *span = scan_span_of(a);
-	leave_span(s, s->span && s->span->row_group == span->row_group);
+	leave_extent(s);
 	s->address = a;
-	s->span = span;
+	s->extent = scan_extent_of(a);
 	s->fd = tries_cache ? scan_cached_open(a, &s->cached) : -1;
 	s->reader->open_files += s->fd >= 0;
-	if (s->fd >= 0 || !s->reader->fills)
-		return;
-	s->fill = scan_fill_join(a);
-	scan_chunk_of(a)->spent += a.file->parquet->file->columns.v[a.column].nested
-	                                   ? a.group - span->first
-	                                   : span->n / ENTRY_SHARE;
+	if (s->fd < 0 && s->reader->fills)
+		s->fill = scan_fill_join(a);
 }
 
 bool scan_parquet_seek(struct scan_parquet_reader *r, struct scan_address a)
 {
 	struct stream **slot = &r->streams[scan_form_of(a)],
 		      *s = *slot = *slot ? *slot : xcalloc(1, sizeof(*s));
-	if (s->span == scan_span_of(a))
-		return false;
 	s->reader = r;
-	enter_span(s, a, true);
-	return !s->cached;
+	if (s->extent != scan_extent_of(a))
+		enter_extent(s, a, true);
+	return !s->cached && s->span != scan_span_of(a);
 }
 
 static int decode_path(struct stream *s, struct scan_address a, struct segment_page **ret,
@@ -173,17 +194,17 @@ int scan_parquet_read(struct scan_parquet_reader *r, struct scan_address a,
 	(void)scan_parquet_seek(r, a);
 	struct stream *s = r->streams[scan_form_of(a)];
 	if (s->cached) {
-		const uint32_t at = a.group - s->span->first;
+		const uint32_t at = a.group - s->extent->first;
 		struct err ignored = ERR_INIT;
 		const int rc =
 			a.path ? scan_path_read(a.path, s->cached, s->fd, 0, at, ret, &ignored)
 			       : segment_read_page(s->cached, s->fd, 0, at, ret, &ignored);
 		if (r->open_files > OPEN_FILES_MAX)
-			leave_span(s, false);
+			leave_extent(s);
 		if (rc == 0)
 			return 0;
 		scan_cached_discard(a);
-		enter_span(s, a, false);
+		enter_extent(s, a, false);
 	}
 	const int rc = a.path ? decode_path(s, a, ret, err) : decode(s, a.group, ret, err);
 	r->failed |= rc < 0;

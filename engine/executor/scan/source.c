@@ -289,12 +289,16 @@ static struct str listed_values(const struct scan_part *part, size_t column, uin
 void scan_source_use_codes(struct scan_source *s, size_t column)
 {
 	struct scan_column *c = &s->columns.v[column];
+	const char *merged = NULL;
 	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->units.n;
 	     i = scan_source_span_end(s, i)) {
 		const struct scan_unit *u = &s->units.v[i];
 		if (i && u[-1].part == u->part && !s->parts.v[u->part].is_parquet)
 			continue;
 		struct str values = listed_values(&s->parts.v[u->part], column, u->group);
+		if (values.p && values.p == merged)
+			continue;
+		merged = values.p;
 		for (size_t offset = 0; offset < values.len;) {
 			struct str value = str_of(values.p + offset);
 			size_t at = scan_column_seek(c, value), after = c->dictionary.n - at;
