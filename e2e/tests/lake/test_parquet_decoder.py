@@ -108,8 +108,18 @@ def test_a_cached_column_supplies_missing_statistics(lake, duck):
     assert "SCAN_AGGREGATE" in lake.explain(f"ANALYZE SELECT code, sum(amount) FROM {name} GROUP BY 1")
 
 
-@pytest.mark.parametrize(("checksums", "value", "cause"), [(True, 1235, "checksum"), (False, 9999, "statistics")])
-def test_a_changed_value_fails_the_query(lake, checksums, value, cause):
-    body = parquet({"id": pa.array(range(2000))}, compression="none", write_page_checksum=checksums)
-    name = table(lake, cause, body.replace((1234).to_bytes(8, "little"), value.to_bytes(8, "little")))
-    lake.refused(f"SELECT sum(id) FROM {name}", f"{cause}/f", "column 'id'", cause)
+def test_a_page_checksum_is_verified(lake):
+    body = parquet({"id": range(2000)}, compression="none", write_page_checksum=True)
+    name = table(lake, "flipped", body.replace((1234).to_bytes(8, "little"), (1235).to_bytes(8, "little")))
+    lake.refused(f"SELECT sum(id) FROM {name}", "flipped/f", "column 'id'", "checksum")
+
+
+def test_duckdb_reads_what_the_decoder_gives_up(lake):
+    body = parquet({"id": range(2000), "paid": [True] * 2000}, compression="none")
+    name = table(lake, "beyond_statistics", body.replace((1234).to_bytes(8, "little"), (9999).to_bytes(8, "little")))
+    assert lake.sql(f"SELECT sum(id) FROM {name}") == ((sum(range(2000)) - 1234 + 9999,),)
+    body = parquet({"id": range(3), "code": ["a", "broken", "c"]}, compression="none", use_dictionary=False)
+    name = table(lake, "latin", body.replace(b"broken", "bröken".encode("latin1")))
+    assert lake.sql(f"SELECT code FROM {name} WHERE id = 2") == (("c",),)
+    body = parquet({"vendor": pa.repeat("x" * 10_000, 6000)}, use_dictionary=False, column_encoding="DELTA_BYTE_ARRAY")
+    assert lake.sql(f"SELECT sum(length(vendor)) FROM {table(lake, 'expanding', body)}") == ((60_000_000,),)

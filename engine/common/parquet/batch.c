@@ -10,7 +10,7 @@ void parquet_batch_reset(struct parquet_batch *b)
 {
 	b->form = b->leaf->kind == SEGMENT_BYTES ? PARQUET_STRINGS : PARQUET_INTS;
 	b->n = 0;
-	b->bytes.max = SEGMENT_PAGE_MAX;
+	b->bytes.max = PARQUET_BATCH_BYTES;
 	buf_reset(&b->bytes);
 }
 
@@ -293,10 +293,10 @@ int parquet_batch_check(const struct parquet_batch *b, bool decoded, struct err 
 {
 	if (b->bytes.overflow)
 		return err_set(err, -E2BIG, "the values of adjacent rows exceed %d bytes",
-		               SEGMENT_PAGE_MAX);
+		               PARQUET_BATCH_BYTES);
 	if (!decoded)
 		return err_set(err, -EBADMSG, "a page is damaged, or has a value beyond its type");
 	if (b->leaf->conversion == PARQUET_TEXT && !is_utf8(b))
-		return err_set(err, -EBADMSG, "a string is not valid UTF-8");
+		return err_set(err, -EILSEQ, "a string is not valid UTF-8");
 	return 0;
 }

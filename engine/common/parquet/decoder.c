@@ -14,7 +14,7 @@ static bool start_lengths(struct parquet_deltas *lengths, struct bytes *in)
 static bool start(struct parquet_decoder *d, const struct parquet_leaf *l)
 {
 	d->started = true;
-	d->scratch.max = SEGMENT_PAGE_MAX;
+	d->scratch.max = PARQUET_BATCH_BYTES;
 	switch (d->encoding) {
 	case PARQUET_PLAIN:
 		if (l->physical == PARQUET_BOOLEAN) {

@@ -3,7 +3,7 @@
  * Format: github.com/apache/parquet-format. A descriptor is read only with pread(), and is not kept between calls.
  * Thread: a file is safe, and a reader belongs to one thread. The readers of a chunk share its dictionary and decompressed pages.
  * Limits: a reader holds one page of each leaf, of at most SEGMENT_PAGE_MAX bytes.
- * Errors: -EBADMSG for a damaged file and -E2BIG beyond a limit; callers add the file's name. */
+ * Errors: -EBADMSG for a damaged file, -EILSEQ for invalid text and -E2BIG beyond a limit; callers add the file's name. */
 #ifndef ROOST_ENGINE_PARQUET_FILE_H
 #define ROOST_ENGINE_PARQUET_FILE_H
 

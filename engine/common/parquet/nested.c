@@ -1,7 +1,7 @@
 /* Assembles lists, maps and structs from their leaves' levels (Dremel, section 4), serialized as in docs/design/segments.md. */
 #include "engine/common/parquet/reader_priv.h"
 
-enum { LEVELS_MAX = 1 << 26 }; /* of a leaf, in the rows of one call */
+enum { LEVELS_MAX = 1 << 23 }; /* of a leaf, in the rows of one call */
 
 /* Reads up to PARQUET_STEP values of the current page, but stops before a row once *rows more have begun. */
 static bool read_step(struct parquet_leaf_reader *l, size_t *rows, bool *ret_ended)

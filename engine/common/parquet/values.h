@@ -24,6 +24,9 @@ SEGMENT_INLINE int64_t parquet_real_order(unsigned width, int64_t bits)
 	return bits ^ (bits >> 63 & (width == 4 ? INT32_MAX : INT64_MAX));
 }
 
+/* A footer does not tell how unevenly long values are spread, nor what a dictionary expands to. */
+enum { PARQUET_BATCH_BYTES = 48 << 20 };
+
 struct parquet_dictionary {
 	uint32_t entries;
 	int64_t *ints; /* one of these two, if it has entries */

@@ -10,6 +10,7 @@
 #include "engine/executor/input/prepared.h"
 #include "engine/executor/memtable/memtable.h"
 #include "engine/executor/scan/function.h"
+#include "engine/executor/scan/declined.h"
 #include "lib/data/json.h"
 
 /* Copying a row costs several times as much as reading it, and no filter applies. So the scan must have this many for each. */
@@ -67,6 +68,11 @@ int duck_part_try(struct duck_task *t, const struct exec_file *file, struct scan
 {
 	const int rc =
 		duck_part_open(t, file->path, part, file->is_segment ? err : &(struct err)ERR_INIT);
+	if (rc == 0 && scan_is_declined(part->file)) {
+		t->input_bytes -= part->file->segment->bytes;
+		t->input_rows -= part->file->segment->rows;
+		scan_part_release(part);
+	}
 	return file->is_segment ? rc : 0;
 }
 

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/scan/declined.h"
 #include "engine/executor/scan/deletes.h"
 #include "lib/base/fd.h"
 
@@ -25,9 +26,9 @@ static int reader_open(struct scan_reader *r, struct scan_file *file)
 	r->file = file;
 	if (file->parquet) {
 		r->fd = -1;
-		r->parquet = scan_parquet_reader_new(
-			file, !(r->cursor ? r->cursor->source->once : r->once),
-			r->cursor ? r->cursor->source->cancelled : NULL);
+		r->parquet =
+			scan_parquet_reader_new(file, r->cursor || !r->once,
+		                                r->cursor ? r->cursor->source->cancelled : NULL);
 		return 0;
 	}
 	r->fd = open(file->path, O_RDONLY | O_CLOEXEC);
@@ -39,8 +40,11 @@ void scan_reader_blame(struct scan_reader *r, const struct scan_file *file)
 {
 	if (r->err.code == -ECANCELED)
 		return;
+	if (file->parquet &&
+	    (r->err.code == -E2BIG || r->err.code == -EILSEQ || r->err.code == -ERANGE))
+		scan_decline(file);
 	/* A damaged object has no replica on which the query could be retried. */
-	const bool lasting = file->parquet && (r->err.code == -EBADMSG || r->err.code == -E2BIG);
+	const bool lasting = file->parquet && r->err.code == -EBADMSG;
 	if (!file->parquet || lasting)
 		scan_cache_forget(file->path);
 	(void)err_set(&r->err, lasting ? -EINVAL : -EIO, "%s%s: %s",

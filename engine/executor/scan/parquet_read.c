@@ -88,7 +88,7 @@ static int decode(struct stream *s, uint32_t group, struct segment_page **ret, s
 	}
 	if (!obeys_zone(s->address, page, seen))
 		return err_set(
-			err, -EBADMSG,
+			err, -ERANGE,
 			"column '%s' is damaged: a value contradicts its statistics or its type",
 			r->file->segment->columns[s->address.column].name);
 	scan_chunk_of(scan_extent_start(s->address))->spent += cost;
