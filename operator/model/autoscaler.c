@@ -109,10 +109,13 @@ struct model_autoscaler model_autoscaler_of(const json_t *objects, const struct 
 	struct model_autoscaler a = { .owner = first_of(objects, pool, FOREIGN, NULL),
 		                      .hpa = first_of(objects, pool, DERIVED, NULL) };
 	a.foreign = a.owner != NULL;
-	if (a.foreign)
-		a.rival = first_of(objects, pool, FOREIGN, a.owner);
+	const json_t *managed = first_of(objects, pool, MANAGED, NULL);
+	if (!a.foreign)
+		a.owner = managed;
+	else if (managed && !is_scaled_object(managed)) /* of autoScalingPolicy */
+		a.rival = managed;
 	else
-		a.owner = first_of(objects, pool, MANAGED, NULL);
+		a.rival = first_of(objects, pool, FOREIGN, a.owner);
 	if (!a.owner)
 		a.owner = a.hpa;
 	a.scales_deployment = a.owner && targets(a.owner, "Deployment");

@@ -147,6 +147,22 @@ static void the_users_autoscaler_replaces_ours(void **state)
 	assert_string_equal(condition(two, "ScalingFailed", "reason"), "SeveralAutoscalers");
 }
 
+static void an_owner_that_cannot_work_is_reported(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = world(0, 40);
+	json_t *own = autoscaler(w, "ScaledObject", "own", "{}");
+	_cleanup_json_ json_t *alone = plan_of(w);
+	assert_string_equal(condition(alone, "ScalingFailed", "reason"), "NotReconciled");
+	autoscaler(w, HPA, "c-cn-autoscaler", "{\"uid\":\"u\"}");
+	_cleanup_json_ json_t *two = plan_of(w);
+	assert_string_equal(condition(two, "ScalingFailed", "reason"), "SeveralAutoscalers");
+	data_set(own, "spec.scaleTargetRef", parse("{\"name\":\"c-cn\"}"));
+	data_set(w, "cr.spec.hibernate", json_true());
+	_cleanup_json_ json_t *asleep = plan_of(w);
+	assert_string_equal(condition(asleep, "ScalingFailed", "reason"), "Hibernating");
+}
+
 static void the_secret_is_made_once_and_not_with_the_users_own_reference(void **state)
 {
 	(void)state;
@@ -211,6 +227,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_trigger_that_only_is_carried_out),
 		cmocka_unit_test(only_a_step_up_that_the_hpa_ignores_raises_the_minimum),
+		cmocka_unit_test(an_owner_that_cannot_work_is_reported),
 		cmocka_unit_test(failures_are_reported),
 		cmocka_unit_test(the_users_autoscaler_replaces_ours),
 		cmocka_unit_test(the_secret_is_made_once_and_not_with_the_users_own_reference),

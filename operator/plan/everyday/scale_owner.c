@@ -66,6 +66,9 @@ static void add_failure(const struct model_autoscaler *a, const char *owner, jso
 		    json_sprintf(
 			    "%s uses its fallback because %s is failing; its Events give the cause",
 			    owner, failing_metric(a->scaled_object)));
+	} else if (!a->hpa && !data_get(a->owner, "status.conditions.0")) {
+		add(list, "ScalingFailed", "NotReconciled",
+		    json_sprintf("KEDA has not reconciled %s; check that KEDA is running", owner));
 	} else if (error) {
 		add(list, "ScalingFailed", "TriggerFailing",
 		    json_sprintf("%s: %s: %s", owner, data_text(error, "reason"),
@@ -95,6 +98,12 @@ void step_scaling_conditions(const struct step *s, json_t *list)
 {
 	const struct model_autoscaler *a = &s->everyday.autoscaler;
 	const struct model_scaling *m = &s->m->scaling;
+	if (s->everyday.hibernating && a->scales_deployment && a->scaled_object &&
+	    !model_pause_of(a->scaled_object).by)
+		add(list, "ScalingFailed", "Hibernating",
+		    json_sprintf("ScaledObject %s targets the Deployment and can restart its CNs; "
+		                 "pause it during hibernation",
+		                 data_text(a->scaled_object, "metadata.name")));
 	if (!s->m->part[MODEL_CN].present || s->everyday.hibernating)
 		return;
 	if (a->owner)
