@@ -27,6 +27,7 @@ from lake_fixture import parquet, properties
 from store_proxy import StoreProxy
 
 ROUNDS, MANIFESTS, FILES_EACH, GLUE, KEY = 5, 100, 1000, 5000, "roost-test"
+FILE_ROWS = 200000
 
 
 class Bench:
@@ -42,7 +43,8 @@ class Bench:
         self.catalog("lake", self.store)
         for name in suite.tables():
             table = self.glue.create_table(f"d.{name}", pyarrow.parquet.read_schema(self.file(name)))
-            table.add_files([self.put(table, "all.parquet", self.file(name).read_bytes())])
+            batches = pyarrow.parquet.ParquetFile(self.file(name)).iter_batches(FILE_ROWS)
+            table.add_files([self.put(table, f"{i}.parquet", parquet(rows, compression="zstd")) for i, rows in enumerate(batches)])
 
     def file(self, table: str) -> pathlib.Path:
         return self.suite.folder / f"parquet/{table}.parquet"
@@ -75,13 +77,14 @@ class Bench:
         proxy.reset(lambda request: setattr(request, "body", count))
         self.catalog("counted", proxy.server_port)
         self.run("USE counted.d", sql)
-        groups = pyarrow.parquet.read_metadata(self.file("lineitem")).to_dict()["row_groups"]
-        needed = sum(c["total_compressed_size"] for g in groups for c in g["columns"] if c["path_in_schema"] in sql)
+        table = self.glue.load_table("d.lineitem")
+        needed = sum(task.file.column_sizes[field.field_id] for task in table.scan().plan_files()
+                     for field in table.schema().fields if field.name in sql)
         yield f"bytes read by Q1, caches empty, against its column chunks | {len(read) / needed:.2f} times {needed / 1e6:.0f} MB"
 
     def tpch(self) -> Iterator[str]:
         oracle, ratios = tpc_data.oracle(self.suite), {}
-        for db in ("default_catalog.tpch", "lake.d") * 4:  # nodes decode in the background what is read twice
+        for db in ("default_catalog.tpch", "lake.d"):
             self.run(f"USE {db}", *self.suite.queries().values())
         for name, sql in self.suite.queries().items():
             rounds = [[self.run(f"USE {db}", sql) for db in ("default_catalog.tpch", "lake.d")] for _ in range(2 + ROUNDS)][2:]
@@ -125,8 +128,8 @@ def main() -> int:
         bench = Bench(engine, suite)
         rows = "".join(f"| {line} |\n" for part in args.parts for line in getattr(bench, part)())
     print(rows)
-    args.out.write_text(f"# Iceberg queries\n\n`make bench PART=lake`. Scale 1, one Parquet file a "
-                        f"table; two CNs, a BE, MinIO and moto as Glue share {os.cpu_count()} cores. Interleaved, medians "
+    args.out.write_text(f"# Iceberg queries\n\n`make bench PART=lake`. Scale 1, {FILE_ROWS:,} rows in each Parquet "
+                        f"file; two CNs, a BE, MinIO and moto as Glue share {os.cpu_count()} cores. Interleaved, medians "
                         f"of {ROUNDS}; TPC-H's answers are compared with DuckDB's.\n\n| Measure | Result |\n|---|---|\n{rows}")
     return 0
 
