@@ -1,8 +1,11 @@
 """Generated stars on Iceberg and Hive tables agree with DuckDB, and the scan aggregates them whatever their files are like."""
+import io
+
+import pyarrow.parquet
 import pytest
 from faults_fixture import rng, rounds
-from lake_fixture import Lake
-from lake_tables import Hive, Iceberg
+from lake_fixture import Lake, parquet
+from lake_tables import DATA, Hive, Iceberg
 from scan_fixture import LOCAL, NOT_ONE_SCAN, USED, Both
 from star_generator import Star
 
@@ -108,3 +111,21 @@ def test_instants_are_aggregated_in_the_zone_of_the_session(lake, zone):
     for sql in ("SELECT hour(t), sum(k) FROM {} GROUP BY 1", "SELECT min(t), max(t) FROM {}") * 2:
         assert both.check(sql.format(table.name), sql.format(model)) == USED
     both.check(*map("SELECT count(*) FROM {} WHERE t > '2024-10-27 02:30:00'".format, (table.name, model)))
+
+
+def test_a_count_reads_no_column_and_a_member_no_other(lake):
+    """The first pages of k and of s.a are destroyed."""
+    both = Both(lake, "counted")
+    rows = "SELECT k, {'a': k::INT, 'z': ['x']} AS s FROM range(40000) r(k)"
+    table = Iceberg(lake, both.duck, rng("counted"), both.name, rows)
+    body = bytearray(parquet(table.insert(rows, "zeroed.parquet")))
+    for leaf in (0, 1):
+        at = pyarrow.parquet.read_metadata(io.BytesIO(body)).row_group(0).column(leaf).dictionary_page_offset
+        body[at:at + 1000] = bytes(1000)
+    table.add_file("zeroed.parquet", body, 40000, DATA)
+    table.delete_by_position("k < 7")
+    table.commit()
+    for seed in (0, 1):
+        assert lake.sql(f"SELECT count(*) FROM {table.name}", init_command=f"SET roost_plan_seed = {seed}") == ((39993,),)
+    both.check(f"SELECT sum(array_length(s.z)) FROM {table.name}")
+    lake.refused(f"SELECT sum(k) FROM {table.name}", "zeroed.parquet")

@@ -31,6 +31,8 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 {
 	const struct mapping *m = arg;
 	const struct scan_column *column = &m->table->source->columns.v[i];
+	if (duck_table_skips(m->table, i, ret))
+		return true;
 	const json_t *field = field_by_name(field_kids(m->lake), column->name);
 	autofree char *constant = field ? duck_lake_constant(m->lake, m->file, field) : NULL;
 	if (constant)
@@ -38,7 +40,8 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 	const json_t *stored = field ? field_match(m->file->fields, field) : NULL;
 	const struct segment *segment = m->opened->segment;
 	const int at = stored ? segment_find(segment, data_text(stored, "name")) : -1;
-	if (at < 0 || (data_get_bool(field, "inferred", false) && !field_holds(field, stored)))
+	if (at < 0 || duck_lake_is_pruned(stored) ||
+	    (data_get_bool(field, "inferred", false) && !field_holds(field, stored)))
 		return false;
 	const enum duck_lake_conversion how = duck_lake_conversion(field, stored);
 	const char *type = segment->columns[at].type;

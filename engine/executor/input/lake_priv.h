@@ -20,6 +20,8 @@ int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struc
 /* Appends a SELECT of all rows with the columns `member`, `pos`, and these FIELDs in UTC as c0, c1 and so on. */
 int duck_lake_group_keys(const struct duck_lake_group *g, const json_t *fields, struct buf *sql,
                          struct err *err);
+/* Whether DuckDB is to read this stored FIELD: it downloads only the needed members of a struct, and the scan all. */
+bool duck_lake_is_pruned(const json_t *stored);
 /* The SQL of a field that has one value in the whole file, malloc'd; else NULL. */
 char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const json_t *field);
 

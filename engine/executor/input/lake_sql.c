@@ -243,11 +243,17 @@ static void hide_deleted(const struct scan *s)
 	               holder->token, s->names.index, s->names.position);
 }
 
+bool duck_lake_is_pruned(const json_t *stored)
+{
+	return data_is(stored, "kind", "struct");
+}
+
 static bool is_scannable(const struct exec_file *file, const struct scan_part *part)
 {
 	bool all = part->file != NULL;
 	DATA_EACH(field, file->fields)
-		all = all && duck_part_has(part, data_text(field, "name"));
+		all = all && !duck_lake_is_pruned(field) &&
+		      duck_part_has(part, data_text(field, "name"));
 	return all;
 }
 

@@ -132,6 +132,14 @@ bool duck_table_add_column(struct duck_table *table, size_t column)
 	                              &(struct err)ERR_INIT) == 0;
 }
 
+bool duck_table_skips(const struct duck_table *table, size_t column, struct scan_origin *ret)
+{
+	if (column || table->n_seen > 1 || !data_get_bool(table->input, "columns.0.unread", false))
+		return false;
+	*ret = scan_origin_constant(table->source->columns.v->type.kind, (struct str){ 0 });
+	return true;
+}
+
 void duck_table_count_rest(struct duck_table *table, size_t file, const struct scan_file *opened)
 {
 	const uint64_t rows = opened ? opened->segment->rows : (uint64_t)table->files[file].rows;

@@ -27,6 +27,8 @@ int duck_table_init(struct duck_table *table, struct duck_task *t, const json_t 
 void duck_table_release(struct duck_table *table);
 /* Adds a column of the input to the source. False: no scan returns its type. */
 bool duck_table_add_column(struct duck_table *table, size_t column);
+/* A statement that only counts rows still names one column, which the planner marks `unread`. True: it is that, and *ret is NULL's origin. */
+bool duck_table_skips(const struct duck_table *table, size_t column, struct scan_origin *ret);
 /* Adds a file to rest_rows. opened may be NULL. */
 void duck_table_count_rest(struct duck_table *table, size_t file, const struct scan_file *opened);
 /* Writes the SELECT of all files. Returns the source if that has all rows: a small rest is copied into it where a hint needs that. */

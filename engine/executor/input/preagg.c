@@ -70,6 +70,9 @@ static char *identify_inputs(void *arg, const json_t *key)
 		json_t *input =
 			json_copy(json_array_get(t->preagg->inputs, (size_t)(in - t->inputs.v)));
 		(void)json_object_del(input, "hints");
+		json_t *lake = json_copy(json_object_get(input, "lake"));
+		(void)json_object_del(lake, "told"); /* for EXPLAIN, with the metadata's age */
+		(void)json_object_set_new(input, "lake", lake);
 		json_array_append_new(all, input);
 	}
 	return names ? data_json_text(all) : NULL;

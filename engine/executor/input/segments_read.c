@@ -175,7 +175,8 @@ static bool find_origin(void *arg, size_t column, struct scan_origin *ret)
 	const size_t i = m->forms ? duck_columns_find(r->columns, name) : 0;
 	const json_t *form = json_array_get(m->forms, i);
 	*ret = (struct scan_origin){ .kind = SCAN_VIRTUAL, .column = -1 };
-	if (r->numbered && strcmp(name, RPC_ROW_ID) == 0)
+	if ((r->numbered && strcmp(name, RPC_ROW_ID) == 0) ||
+	    duck_table_skips(r->table, column, ret))
 		return true;
 	if (form && !data_get_str(form, "name")) {
 		_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);

@@ -2,6 +2,7 @@
 #include "engine/planner/distribute/distribution.h"
 #include "engine/common/exchange/format.h"
 #include "engine/planner/placement/shards.h"
+#include "lib/data/json.h"
 
 /* For each row, in the bytes of plan_bytes(). */
 #define KEY_COST 0.5
@@ -103,8 +104,9 @@ static double scan_cost(const struct distributor *s, const struct rel *n)
 static bool is_readable(const struct distributor *s, const struct rel *scan)
 {
 	const struct plan_table *t = s->p->q->scans[scan->number].table;
-	return s->p->in->shards && !t->lake && plan_reader_role(t) == META_CN &&
-	       t->bytes <= WHOLE_BYTES && !plan_is_pinned(s, scan);
+	const int64_t bytes = t->lake ? data_get_int(t->lake, "whole_bytes", INT64_MAX) : t->bytes;
+	return s->p->in->shards && plan_reader_role(t) == META_CN && bytes <= WHOLE_BYTES &&
+	       !plan_is_pinned(s, scan);
 }
 
 double plan_replicated_cost(const struct distributor *s, const struct rel *n)

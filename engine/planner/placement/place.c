@@ -436,9 +436,10 @@ json_t *plan_columns(const struct plan_scan *s)
 			narrowest = i;
 	}
 	if (json_array_size(columns) == 0 && t->n_columns > 0)
-		json_array_append_new(columns,
-		                      json_pack("{s:s, s:s}", "name", t->columns[narrowest].name,
-		                                "type", t->columns[narrowest].type));
+		json_array_append_new(
+			columns, json_pack("{s:s, s:s, s:o*}", "name", t->columns[narrowest].name,
+		                           "type", t->columns[narrowest].type, "unread",
+		                           t->storage == META_BUCKET ? json_true() : NULL));
 	return columns;
 }
 

@@ -47,6 +47,7 @@ static json_int_t digest(const struct rewrite_view *v)
 		uint64_t rows = s == v->fact ? 1 : plan_table_rows_id(t);
 		json_t *lake = json_copy(t->lake);
 		(void)json_object_del(lake, "told");
+		(void)json_object_del(lake, "whole_bytes");
 		json_array_append_new(what,
 		                      json_pack("[I,I,I,o*]", (json_int_t)t->id,
 		                                (json_int_t)t->schema, (json_int_t)rows, lake));

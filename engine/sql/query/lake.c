@@ -200,6 +200,18 @@ int sql_lake_table(void *arg, const char *db, const char *name, struct plan_tabl
 	return 0;
 }
 
+/* The size of an Iceberg table before pruning, if its files are few and of Parquet: one CN then reads it as fast as a shared-data table. */
+static void estimate_whole(struct plan_table *t, int64_t all_files)
+{
+	enum { FILES_MAX = 1024 };
+	bool plain = t->n_objects && all_files > 0 && all_files < FILES_MAX;
+	for (size_t i = 0; plain && i < t->n_objects; i++)
+		plain = !json_object_get(t->objects[i].lake, "format");
+	if (plain && t->bytes < INT64_MAX / FILES_MAX)
+		json_object_set_new(t->lake, "whole_bytes",
+		                    json_integer(t->bytes * all_files / (int64_t)t->n_objects));
+}
+
 static void take_files(const struct sql_external *x, const struct lake_files *files)
 {
 	struct plan_table *t = x->bound;
@@ -223,6 +235,8 @@ static void take_files(const struct sql_external *x, const struct lake_files *fi
 		return;
 	}
 	bool iceberg = x->table->metadata;
+	if (iceberg)
+		estimate_whole(t, files->all);
 	json_object_set_new(t->lake, "told",
 	                    json_sprintf(", files=%zu%s%lld, metadata %lld s old", t->n_objects,
 	                                 iceberg ? "/" : ", partitions=",

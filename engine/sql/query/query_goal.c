@@ -9,6 +9,7 @@
 #include "engine/planner/placement/price.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/vars.h"
+#include "lib/data/json.h"
 
 static double number(struct sql_session *s, const char *name)
 {
@@ -63,14 +64,16 @@ struct plan_width sql_query_width(struct sql_query *q)
 	return plan_width(d, &work, sql_query_exchange(q));
 }
 
-/* The rows of its shared-data tables if each CN can cache all of them, so that any CNs serve equally well; otherwise 0. */
+/* The rows of its tables in object storage if each CN can cache all of them, so that any CNs serve equally well; otherwise 0. */
 static int64_t cacheable_rows(const struct plan_query *bound)
 {
 	enum { TABLE_BYTES = 1 << 30 };
 	int64_t bytes = 0, rows = 0;
 	for (size_t i = 0; i < bound->n_tables; i++) {
 		const struct plan_table *t = bound->tables[i];
-		bytes += t->lake ? TABLE_BYTES : t->storage == META_BUCKET ? t->bytes : 0;
+		bytes += t->lake ? data_get_int(t->lake, "whole_bytes", TABLE_BYTES)
+		         : t->storage == META_BUCKET ? t->bytes
+		                                     : 0;
 		rows += t->storage == META_BUCKET ? t->rows : 0;
 	}
 	return bytes < TABLE_BYTES ? rows : 0;

@@ -103,7 +103,7 @@ static void fake_read(const json_t *file, struct buf *out)
 {
 	const char *path =
 		json_is_string(file) ? json_string_value(file) : data_get_str(file, "path");
-	if (json_is_string(file)) {
+	if (json_is_string(file) || json_object_get(file, "rows")) {
 		(void)fd_read_file(path, out, NULL);
 		return;
 	}
