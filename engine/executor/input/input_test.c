@@ -119,7 +119,9 @@ static void objects_are_written_and_read(void **state)
 	                  "obj-", "columns", columns_kv(), "rows_per_object", 4000);
 	_cleanup_json_ json_t *reply =
 		run_ok("SELECT range, 'v' || range FROM range(10000)", NULL, output);
-	json_t *objects = data_get(reply, "objects");
+	_cleanup_json_ json_t *objects = json_array();
+	DATA_EACH(object, data_get(reply, "objects"))
+		json_array_append(objects, json_object_get(object, "path"));
 	assert_int_equal(data_get_int(reply, "rows", 0), 10000);
 	assert_true(json_array_size(objects) >= 3);
 	expect("SELECT count(*), sum(k) FROM o",
