@@ -44,6 +44,14 @@ static double growth(const struct demand *d, struct policy_state *s, int64_t now
 	return fmax(0, (work_ms - (double)s->queued_ms) / span_ms);
 }
 
+/* Without a service time, queries are assumed to take as long as they have held the slots, and at least a second. */
+static double unmeasured_slots(const struct source_limits *l, const struct demand *d)
+{
+	double waiting = (double)d->waiting, service_s = fmax(1, d->stuck_s);
+	return fmax(fmin(waiting, POLICY_UNMEASURED_SLOTS),
+	            waiting * service_s / (l->wait_target_s + service_s));
+}
+
 /* Open loop: slots for the arrivals that outpace the pool, and to clear the backlog within a few starts. Fast starts hurry only a few
  * queries: more may be a crowd, which would keep any number of nodes busy. */
 static double backlog_slots(const struct source_limits *l, const struct source_snapshot *snap,
@@ -53,7 +61,7 @@ static double backlog_slots(const struct source_limits *l, const struct source_s
 	       few = snap->think_ms > 0 ? 0 : fmin(waiting, POLICY_FEW_SLOTS);
 	double span_s = fmax(l->wait_target_s, (double)POLICY_STARTS * d->start_s);
 	if (d->service_s <= 0)
-		return waiting;
+		return unmeasured_slots(l, d);
 	double hurried = d->panic && d->start_s <= l->wait_target_s
 	                         ? few
 	                         : few * fmin(1, d->service_s / span_s);
@@ -79,6 +87,9 @@ static double crowd_slots(const struct source_limits *l, const struct source_sna
 {
 	if (d->waiting <= 0 || d->service_s <= 0 || d->catching_up)
 		return 0;
+	/* No session has asked again. Clients may still reconnect for each query, which only a standing queue shows. */
+	if (snap->sees_sessions && snap->think_ms <= 0 && snap->slots > 0 && !d->standing)
+		return 0;
 	const double running = (double)d->running, queued_s = (double)d->waiting * d->service_s;
 	const double z = think_s(snap, d);
 	/* The sessions of dashboards that still wait for other queries; and those that arrive until the HPA's next sync. */
@@ -93,6 +104,16 @@ static double crowd_slots(const struct source_limits *l, const struct source_sna
 	return fmin(work_s / (wait_s + d->service_s + z), (double)snap->slots_asked);
 }
 
+/* The service time is that of finished queries. A wait that it cannot explain shows that longer ones hold the slots. */
+static bool is_outdated(const struct source_limits *l, const struct source_snapshot *snap,
+                        const struct demand *d)
+{
+	double drain_s = (double)d->waiting * d->service_s / (double)at_least(snap->slots, 1);
+	return d->stuck_s > l->wait_target_s &&
+	       d->stuck_s > (double)POLICY_OUTDATED *
+	                            (drain_s + fmax(d->service_s, snap->service_p95_s));
+}
+
 static void measure_queue(const struct source_limits *l, const struct source_snapshot *snap,
                           struct policy_state *s, int64_t now, struct demand *d)
 {
@@ -103,9 +124,19 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 	/* The first node shows the service time, so sizing cannot wait for its backlog. */
 	if (s->slots > 0 && snap->slots > s->slots)
 		s->grown_ms = now;
+	if (snap->slots == 0)
+		s->empty_ms = now;
 	s->slots = snap->slots;
+	d->stuck_s = fmin(snap->oldest_wait_s,
+	                  (double)(now - at_least(s->grown_ms, s->empty_ms)) / 1000);
+	if (is_outdated(l, snap, d))
+		d->service_s = 0;
 	d->age_s = (double)(now - s->queue_since_ms) / 1000;
 	d->growth = growth(d, s, now);
+	double queued_s = (double)d->waiting * d->service_s;
+	if (fabs(queued_s - ((double)s->queued_ms / 1000)) >= POLICY_STANDING * queued_s)
+		s->moved_ms = now;
+	d->standing = now - s->moved_ms >= POLICY_GROWTH_MS;
 	d->panic = d->waiting > 0 && snap->oldest_wait_s > l->wait_target_s / 2;
 	d->catching_up = s->grown_ms && (double)(now - s->grown_ms) <
 	                                        fmin(snap->oldest_wait_s, POLICY_BACKLOG_S) * 1000;
@@ -115,7 +146,7 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 	if (late && snap->slots > 0)
 		s->late_ms = now;
 	d->was_late = s->late_ms && now - s->late_ms < POLICY_LATE_WINDOWS * l->scale_in_window_ms;
-	double work_s = ((double)d->waiting * d->service_s) + (d->growth * d->start_s);
+	double work_s = queued_s + (d->growth * d->start_s);
 	d->on_target = !late && d->service_s > 0 && work_s < l->wait_target_s * (double)snap->slots;
 	/* Sessions that ask again refill the queue, so it never drains. */
 	d->worth =

@@ -12,6 +12,8 @@ struct demand {
 	double start_s;     /* from ordering a node until it works */
 	double age_s;       /* since the queue was last empty */
 	double growth;      /* of the queued work, in slots */
+	double stuck_s;     /* the oldest query's wait for the present nodes */
+	bool standing;      /* the queue neither grows nor drains */
 	bool panic;         /* somebody waits for more than half of what is allowed */
 	bool catching_up;   /* the oldest query was queued before the pool last grew */
 	bool was_late;      /* a wait exceeded the target within the last few windows */

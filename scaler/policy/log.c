@@ -40,6 +40,7 @@ static const struct data_field snap_rows[] = {
 	{ "blacklisted", DATA_INT, offsetof(struct source_snapshot, blacklisted), false },
 	{ "think_ms", DATA_INT, offsetof(struct source_snapshot, think_ms), false },
 	{ "idle_ms", DATA_INT, offsetof(struct source_snapshot, idle_ms), false },
+	{ "sees_sessions", DATA_BOOL, offsetof(struct source_snapshot, sees_sessions), false },
 	{ "unqueued", DATA_BOOL, offsetof(struct source_snapshot, unqueued), false },
 	{ "overcommits", DATA_BOOL, offsetof(struct source_snapshot, overcommits), false },
 	{ "needs_node", DATA_BOOL, offsetof(struct source_snapshot, needs_node), false },
@@ -66,6 +67,8 @@ static const struct data_field state_rows[] = {
 	{ "busy_milli", DATA_INT, offsetof(struct policy_state, busy_milli), false },
 	{ "slots", DATA_INT, offsetof(struct policy_state, slots), false },
 	{ "grown_ms", DATA_INT, offsetof(struct policy_state, grown_ms), false },
+	{ "empty_ms", DATA_INT, offsetof(struct policy_state, empty_ms), false },
+	{ "moved_ms", DATA_INT, offsetof(struct policy_state, moved_ms), false },
 	{ "late_ms", DATA_INT, offsetof(struct policy_state, late_ms), false },
 	{ "needed_ms", DATA_INT, offsetof(struct policy_state, needed_ms), false },
 };

@@ -27,13 +27,17 @@ enum {
 	POLICY_STARTS = 2, /* work that is done within so many starts needs no node of its own */
 	POLICY_BACKLOG_S = 60, /* a backlog may take so long to drain, however fast nodes start */
 	POLICY_FEW_SLOTS = 16, /* of a backlog, which fast starts clear within the target */
-	POLICY_SYNC_S = 15,    /* of the HPA */
+	POLICY_UNMEASURED_SLOTS = 64, /* count in full while no service time is known */
+	POLICY_OUTDATED = 10,         /* times the expected wait */
+	POLICY_SYNC_S = 15,           /* of the HPA */
 	POLICY_LEAVE_MS =
 		60000, /* a surplus node that stays so long is another trigger's, or the HPA's */
 	POLICY_LATE_WINDOWS = 4,   /* after a long wait, peaks count in full for so long */
 	POLICY_THINK_SERVICES = 2, /* the think time of an FE that reports none, in service times */
 };
-#define POLICY_AIM 0.8    /* the mean wait that a crowd is sized for, as a share of the target */
+#define POLICY_AIM 0.8 /* the mean wait that a crowd is sized for, as a share of the target */
+#define POLICY_STANDING \
+	0.1               /* of the queue: the most that a standing one differs from its average */
 #define POLICY_COMING 0.2 /* of the queue: the most growth that is anticipated */
 #define POLICY_LULL 0.6   /* of the nodes that are ordered: what is more than that is no lull */
 
@@ -55,6 +59,8 @@ struct policy_state { /* zeroed before the first step */
 	int64_t needed_ms;  /* when the window last needed all nodes that are ordered */
 	int64_t slots;      /* of the last snapshot */
 	int64_t grown_ms;   /* when those last grew; 0: never */
+	int64_t empty_ms;   /* when there last were none; 0: never */
+	int64_t moved_ms;   /* when the queue last grew, drained or was empty */
 	int64_t late_ms;    /* when a wait last exceeded the target; 0: never */
 	int64_t need;       /* of the last snapshot, without the forecast: what a history keeps */
 	/* Set by the caller before a step: nodes that prior days needed about now; 0: none. */

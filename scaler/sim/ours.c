@@ -31,6 +31,7 @@ static void decide(struct sim_scaling *s, struct sim_world *w)
 	if (silent(s, w))
 		return;
 	sim_world_snapshot(w, &snap);
+	snap.sees_sessions = !s->c.no_think_time;
 	if (s->c.no_think_time)
 		snap.think_ms = snap.idle_ms = 0;
 	foresee(s, w->now);

@@ -20,7 +20,7 @@ static const char usage[] =
 	"    --dashboard N     queries in one request (1)\n"
 	"    --report S        mean seconds of a query (1)\n"
 	"    --spread X        standard deviation of their logarithm (0)\n"
-	"    --no-think-time   the FE does not report the think time, as with StarRocks\n"
+	"  --no-think-time     the FE does not report the think time, as with StarRocks\n"
 	"  --seeds N           runs of each scaler, 1..1000 (30)\n"
 	"  --first-seed N      (1)\n"
 	"  --hours H           of a pattern, up to 744 (8)\n"
@@ -145,8 +145,7 @@ static int set_other(struct flags *f, int c, const char *text)
 
 static void note_scope(struct flags *f, const char *flag)
 {
-	static const char *const of_users[] = { "ramp",   "think",  "dashboard",
-		                                "report", "spread", "no-think-time" };
+	static const char *const of_users[] = { "ramp", "think", "dashboard", "report", "spread" };
 	f->of_pattern |= strcmp(flag, "pattern") == 0 || strcmp(flag, "per-hour") == 0;
 	for (size_t i = 0; i < ARRAY_LEN(of_users); i++)
 		f->of_users |= strcmp(flag, of_users[i]) == 0;

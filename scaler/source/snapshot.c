@@ -97,6 +97,7 @@ static int take_sessions(const json_t *part, struct source_snapshot *s, struct e
 	int rc;
 	if (!json_object_get(part, "cn"))
 		return 0;
+	s->sees_sessions = true;
 	if ((rc = take_count(part, "cn.think_ms", &s->think_ms, err)) < 0 ||
 	    (rc = take_count(part, "cn.idle_ms", &s->idle_ms, err)) < 0 ||
 	    (rc = take_seconds(part, "cn.service_time_s.p50", &s->service_p50_s, err)) < 0)

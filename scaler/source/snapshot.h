@@ -36,6 +36,7 @@ struct source_snapshot {
 	int64_t slots;           /* of those not draining, together */
 	int64_t slots_of_a_node; /* the largest; 0 when there is none */
 	int64_t busiest;         /* running on one of them: the most; of an FE of StarRocks' own */
+	bool sees_sessions;      /* the FE reports think_ms once a session asks again */
 	bool unqueued; /* queries never wait there: an empty queue says nothing, those that run are all that is known */
 	bool overcommits; /* the FE may run more queries than there are slots, as that of StarRocks does */
 	bool needs_node; /* with no node in this pool, queries fail instead of waiting */
