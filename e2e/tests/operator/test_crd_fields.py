@@ -1,4 +1,4 @@
-"""docs/crd-fields.md tells the truth: every field of the CRDs changes what is rendered or says what serves it, and has a
+"""Every field of the CRDs changes what is rendered or says what serves it, and has a
 golden; every field that upstream has is here. A few thousand small renderings, about a minute, whenever the operator
 or one of these has changed.
 """
