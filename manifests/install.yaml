@@ -465,7 +465,7 @@ spec:
             app.kubernetes.io/instance: "roost"
       containers:
       - name: operator
-        image: localhost/roost/operator:0.3.0
+        image: roost/operator:dev
         imagePullPolicy: IfNotPresent
         command: [/usr/bin/roost-operator]
         args:
@@ -563,7 +563,7 @@ spec:
             app.kubernetes.io/instance: "roost"
       containers:
       - name: scaler
-        image: localhost/roost/operator:0.3.0
+        image: roost/operator:dev
         imagePullPolicy: IfNotPresent
         command: [/usr/bin/roost-scaler]
         args:
@@ -608,7 +608,7 @@ spec:
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: roost-1d09ffd4-secrets
+  name: roost-83808adc-secrets
   namespace: "roost-system"
   labels:
     app.kubernetes.io/name: roost-secrets
@@ -635,7 +635,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
       - name: secrets
-        image: localhost/roost/operator:0.3.0
+        image: roost/operator:dev
         imagePullPolicy: IfNotPresent
         command: [/usr/bin/roost-scaler, secrets]
         args: ["roost-system/roost-scaler-token/token"]

@@ -5,6 +5,6 @@ type: application
 version: 0.3.0
 appVersion: 0.3.0
 kubeVersion: ">= 1.29.0-0"
-# Helm needs a CRD before it installs a release that uses it; see templates/crds.yaml. The first condition that is set decides.
+# Helm needs a CRD before it installs a release that uses it; see templates/crds.yaml.
 dependencies:
-- {name: crds, version: 1.0.0, condition: "operator.enabled,cluster.enabled"}
+- {name: crds, version: 1.0.0, condition: crds.preinstall}

@@ -4,6 +4,7 @@ image:
   registry: 111122223333.dkr.ecr.us-east-1.amazonaws.com         # CHANGE
   architecture: amd64
 
+crds: {install: false}             # the first installation adds --set crds.preinstall=true
 operator: {replicas: 2, watchNodes: karpenter.sh/nodepool}
 scaler: {replicas: 2, tls: {enabled: true}}
 monitoring:

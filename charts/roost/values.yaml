@@ -13,10 +13,11 @@ watchNamespaces: []
 
 crds:
   install: true                    # they are kept on uninstall
+  preinstall: false                # creates them before the release, for a first installation with cluster.enabled
 
 operator:
-  # enabled: false installs only the cluster, as the chart roost-cluster does.
-  # Unset or auto: false if cluster.enabled is set and another release has the operator.
+  # false: only the cluster, as in the chart roost-cluster. auto: false if cluster.enabled is set and another release has the operator.
+  enabled: auto
   replicas: 1                      # use 2 in production; replicas are spread over nodes and zones
   leaderElect: true
   dnsDomainSuffix: svc.cluster.local

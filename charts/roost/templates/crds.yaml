@@ -1,6 +1,7 @@
 {{- /*
 CRDs are templates, so that Helm upgrades them. Helm resolves all kinds first, however, so a first installation with a cluster gets them
-from the subchart "initial" instead. Helm neither owns nor upgrades those, and this template only checks that they are current.
+from the subchart instead (crds.preinstall). Helm neither owns nor upgrades those, and this template only checks that they are current.
+That is no default, because Helm 4 applies a subchart's CRDs over those of another release. A lookup of a list is empty only offline.
 */}}
 {{- if and (include "roost.hasOperator" .) .Values.crds.install }}
 {{- $files := .Files.Glob "files/crds/*.yaml" }}
@@ -11,12 +12,14 @@ from the subchart "initial" instead. Helm neither owns nor upgrades those, and t
 {{- $marks := dig "metadata" "annotations" dict $live }}
 {{- $unowned := not (hasKey $marks "meta.helm.sh/release-name") }}
 {{- $current := eq (dig "spec" "versions" list $live | toJson) (toJson $crd.spec.versions) }}
-{{- $missing := not (or $live ($.Capabilities.APIVersions.Has (print $crd.spec.group "/v1"))) }}
 {{- if and $unowned (hasKey $marks "roost.io/initial") }}
 {{- if not $current }}
 {{- fail (printf "the CRD %s differs from this chart's, and Helm cannot update it. Run `helm show crds CHART | kubectl apply --server-side --force-conflicts -f -` first, or set crds.install=false" $crd.metadata.name) }}
 {{- end }}
-{{- else if not (and $.Values.cluster.enabled (or $missing (and $unowned $current))) }}
+{{- else if and $.Values.crds.preinstall $.Release.IsInstall (not $live) }}
+{{- else if and $.Values.cluster.enabled (not $live) (eq $crd.spec.names.kind "StarRocksCluster") (lookup $crd.apiVersion $crd.kind "" "") }}
+{{- fail "cluster.enabled needs Roost's CRDs, which are not installed. Add --set crds.preinstall=true to helm install" }}
+{{- else }}
 {{- $annotations := merge (dict "helm.sh/resource-policy" "keep") (default dict $crd.metadata.annotations) }}
 {{- $_ := set $crd.metadata "annotations" $annotations }}
 ---

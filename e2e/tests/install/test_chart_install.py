@@ -31,9 +31,8 @@ def test_one_command_installs_the_crds_and_a_cluster(tmp_path):
         crd.write_text(crd.read_text().replace("jsonPath: .spec.cluster", "jsonPath: .spec.other"))
     values = "--set=cluster.enabled=true,cluster.backup.schedule=0 2 * * *,cluster.backup.repository.location=s3://b/x"
     with Plane() as plane:
-        for withheld in "crds.install=false", "operator.enabled=false":
-            helm(plane, "install", "roost", CHART, values, "--set", withheld, error="ensure CRDs are installed first")
-        helm(plane, "install", "roost", CHART, values)
+        helm(plane, "install", "roost", CHART, values, error="Add --set crds.preinstall=true")
+        helm(plane, "install", "roost", CHART, values, "--set=crds.preinstall=true")
         assert plane.there("src", "roost") and plane.there("roostscheduledbackup", "roost")
         helm(plane, "upgrade", "roost", newer, "--reuse-values", error="the CRD roostusers.roost.io differs")
         plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", stdin=helm(plane, "show", "crds", newer))
@@ -65,6 +64,12 @@ def template(*args, **values):
 def eks(**values):
     docs = yaml.load_all(template("-f", CHART / "values-eks.yaml", **values), yaml.CSafeLoader)
     return {(doc["kind"], doc["metadata"]["name"]): doc.get("spec") for doc in docs if doc}
+
+
+@pytest.mark.parametrize("flags", [[], ["--include-crds"], ["--include-crds", "--set=crds.preinstall=true"]])
+def test_an_offline_rendering_has_each_crd_once(flags):
+    """A pipeline that prunes would delete a missing one, and with it every cluster."""
+    assert template("--set=crds.install=true,cluster.enabled=true", *flags).count("\nkind: CustomResourceDefinition\n") == 8
 
 
 @pytest.mark.parametrize("registry", ["", "registry.example.com/team"])

@@ -65,7 +65,7 @@ def test_the_api_server_takes_it(plane, address):
 def test_it_is_what_the_chart_makes():
     before = (REPO / "manifests/install.yaml").read_text()
     done = run(REPO / "e2e/cluster/helm", "template", "roost", REPO / "charts/roost", "--namespace", "roost-system", "--kube-version",
-               "1.34.0", "--set", "crds.install=false")
+               "1.34.0", "--set", "crds.install=false,image.operator=roost/operator:dev")
     made = [d for d in yaml.safe_load_all(done.stdout) if d]
     there = [d for d in yaml.safe_load_all(before) if d]
     assert there[1:] == made, "run e2e/tools/package git_address"

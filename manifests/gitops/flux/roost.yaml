@@ -20,7 +20,7 @@ spec:
   interval: 10m
   releaseName: roost
   targetNamespace: roost-system
-  # The CRDs are templates. For a first installation with cluster.enabled, replace both Skip with CreateReplace.
+  # The CRDs are templates. For a first installation with cluster.enabled, set crds.preinstall and replace both Skip with CreateReplace.
   install: {createNamespace: true, crds: Skip}
   upgrade: {crds: Skip}
   chart:

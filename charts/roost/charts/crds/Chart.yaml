@@ -1,6 +1,4 @@
 apiVersion: v2
 name: crds
-description: Adds the condition crds.install. Helm combines conditions only by nesting charts.
+description: The CRDs for crds.preinstall. e2e/tools/charts writes them.
 version: 1.0.0
-dependencies:
-- {name: initial, version: 1.0.0, condition: install}
