@@ -7,34 +7,7 @@
 #include <cmocka.h>
 
 #include "lib/base/mem.h"
-#include "scaler/policy/policy.h"
-
-/* A pool of nodes with two slots each, as the FE would describe it. */
-static struct source_snapshot snap(int64_t nodes, int64_t running_slots, int64_t waiting_slots,
-                                   double wait_s, double service_s)
-{
-	int64_t busy = (running_slots + 1) / 2;
-	return (struct source_snapshot){
-		.epoch = 1,
-		.pending = waiting_slots,
-		.running = running_slots,
-		.slots_asked = running_slots + waiting_slots,
-		.oldest_wait_s = wait_s,
-		.service_p50_s = service_s,
-		.nodes = nodes,
-		.idle_nodes = nodes > busy ? nodes - busy : 0,
-		.tasks = running_slots,
-		.slots = 2 * nodes,
-		.slots_of_a_node = nodes ? 2 : 0,
-	};
-}
-
-static const struct source_limits limits = { .min = 0,
-	                                     .max = 10,
-	                                     .slots_per_node = 2,
-	                                     .wait_target_s = 4,
-	                                     .scale_in_window_ms = 15000,
-	                                     .replicas = -1 };
+#include "scaler/policy/policy_fixture.h"
 
 static void one_snapshot(void **state)
 {
@@ -71,19 +44,6 @@ static void one_snapshot(void **state)
 			fail_msg("%s: %lld, %s", cases[i].what, (long long)d.desired, d.reason);
 		assert_int_equal(d.active, cases[i].want > 0);
 	}
-}
-
-struct run {
-	struct policy_state s;
-	struct policy_decision d;
-	int64_t now;
-	struct source_limits l;
-};
-
-static void step(struct run *r, struct source_snapshot one, int64_t ms)
-{
-	for (int64_t until = r->now + ms; r->now < until; r->now += 500)
-		policy_step(&r->l, &one, r->now, &r->s, &r->d);
 }
 
 static void a_queue_within_the_target_adds_no_node(void **state)
@@ -528,67 +488,6 @@ static void peaks_of_short_queries_hold_no_node(void **state)
 	assert_int_equal(after_peaks(4, false), 4);
 }
 
-/* 100 sessions with queries of 1 s wait 3.2 s on 100 / (3.2 + 1 + think time) slots, however fast nodes start. */
-static void a_crowd_is_sized_by_its_think_time(void **state)
-{
-	(void)state;
-	static const struct {
-		int64_t think_s, start_ms, want;
-	} cases[] = { { 1, 2000, 10 }, { 1, 90000, 10 }, { 10, 2000, 4 }, { 10, 90000, 4 } };
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct run r = { .now = 1000000, .l = limits };
-		struct source_snapshot one = snap(1, 2, 98 - 2 * cases[i].think_s, 40, 1);
-		one.think_ms = one.idle_ms = 1000 * cases[i].think_s;
-		r.l.max = 100;
-		step(&r, one, 500);
-		r.s.start_ms = cases[i].start_ms;
-		step(&r, one, 60000);
-		assert_int_equal(r.d.desired, cases[i].want);
-	}
-}
-
-static void unmeasured_queries_count_as_they_last(void **state)
-{
-	(void)state;
-	struct run cold = { .now = 1000000, .l = limits };
-	cold.l.max = 1000;
-	struct run outdated = cold;
-	step(&cold, snap(0, 0, 1000, 90, 0), 500);
-	step(&cold, snap(1, 2, 998, 90, 0), 500);
-	assert_int_equal(cold.d.desired, 101); /* a fifth of the slots, as for queries of 1 s */
-	step(&outdated, snap(8, 16, 60, 6, 0.05), 500);
-	assert_int_equal(outdated.d.desired, 38);
-}
-
-static void a_standing_queue_of_new_sessions_is_a_crowd(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	r.l.max = 100;
-	step(&r, snap(1, 2, 0, 0, 1), 500);
-	r.s.start_ms = 90000;
-	for (int64_t i = 1; i <= 600; i++) {
-		int64_t nodes = i < 200 ? 1 : 3, waiting = i < 200 ? i : 200;
-		struct source_snapshot one = snap(nodes, 2 * nodes, waiting, 30, 1);
-		one.sees_sessions = true;
-		step(&r, one, 500);
-		if (i == 199)
-			assert_int_equal(r.d.desired, 3);
-	}
-	assert_in_range(r.d.desired, 18, 19);
-}
-
-static void queries_of_backends_hold_no_node(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	struct source_snapshot local = snap(1, 0, 0, 0, 1);
-	local.running = local.pending = 3;
-	step(&r, local, 20000);
-	assert_int_equal(r.d.desired, 0);
-	assert_false(r.d.active);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -613,10 +512,6 @@ int main(void)
 		cmocka_unit_test(headroom_adds_nodes_under_load_only),
 		cmocka_unit_test(peaks_of_short_queries_hold_no_node),
 		cmocka_unit_test(short_queries_without_slots_count_at_once),
-		cmocka_unit_test(a_crowd_is_sized_by_its_think_time),
-		cmocka_unit_test(queries_of_backends_hold_no_node),
-		cmocka_unit_test(unmeasured_queries_count_as_they_last),
-		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
 		cmocka_unit_test(warmth_is_learnt),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

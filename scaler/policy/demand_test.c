@@ -1,0 +1,81 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "lib/base/mem.h"
+#include "scaler/policy/policy_fixture.h"
+
+/* 100 sessions with queries of 1 s wait 3.2 s on 100 / (3.2 + 1 + think time) slots, however fast nodes start. */
+static void a_crowd_is_sized_by_its_think_time(void **state)
+{
+	(void)state;
+	static const struct {
+		int64_t think_s, start_ms, want;
+	} cases[] = { { 1, 2000, 10 }, { 1, 90000, 10 }, { 10, 2000, 4 }, { 10, 90000, 4 } };
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct run r = { .now = 1000000, .l = limits };
+		struct source_snapshot one = snap(1, 2, 98 - 2 * cases[i].think_s, 40, 1);
+		one.think_ms = one.idle_ms = 1000 * cases[i].think_s;
+		r.l.max = 100;
+		step(&r, one, 500);
+		r.s.start_ms = cases[i].start_ms;
+		step(&r, one, 60000);
+		assert_int_equal(r.d.desired, cases[i].want);
+	}
+}
+
+static void unmeasured_queries_count_as_they_last(void **state)
+{
+	(void)state;
+	struct run cold = { .now = 1000000, .l = limits };
+	cold.l.max = 1000;
+	struct run outdated = cold;
+	step(&cold, snap(0, 0, 1000, 90, 0), 500);
+	step(&cold, snap(1, 2, 998, 90, 0), 500);
+	assert_int_equal(cold.d.desired, 101); /* a fifth of the slots, as for queries of 1 s */
+	step(&outdated, snap(8, 16, 60, 6, 0.05), 500);
+	assert_int_equal(outdated.d.desired, 38);
+}
+
+static void a_standing_queue_of_new_sessions_is_a_crowd(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	r.l.max = 100;
+	step(&r, snap(1, 2, 0, 0, 1), 500);
+	r.s.start_ms = 90000;
+	for (int64_t i = 1; i <= 600; i++) {
+		int64_t nodes = i < 200 ? 1 : 3, waiting = i < 200 ? i : 200;
+		struct source_snapshot one = snap(nodes, 2 * nodes, waiting, 30, 1);
+		one.sees_sessions = true;
+		step(&r, one, 500);
+		if (i == 199)
+			assert_int_equal(r.d.desired, 3);
+	}
+	assert_in_range(r.d.desired, 18, 19);
+}
+
+static void queries_of_backends_hold_no_node(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	struct source_snapshot local = snap(1, 0, 0, 0, 1);
+	local.running = local.pending = 3;
+	step(&r, local, 20000);
+	assert_int_equal(r.d.desired, 0);
+	assert_false(r.d.active);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_crowd_is_sized_by_its_think_time),
+		cmocka_unit_test(unmeasured_queries_count_as_they_last),
+		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
+		cmocka_unit_test(queries_of_backends_hold_no_node),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
