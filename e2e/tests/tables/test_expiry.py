@@ -194,7 +194,7 @@ DERIVED = {  # the query of a view, and the rows that it keeps
     "stacked": ("SELECT * FROM direct", [3]),
     "of_generated": ("SELECT period, k FROM computed_source", [3]),
     "united": (f"SELECT day AS period, k FROM journal WHERE k = 1 UNION ALL SELECT {MONTH}, k FROM journal WHERE k = 3", [3]),
-    "daily": ("SELECT day AS period, k FROM journal", [3]),
+    "by_day": ("SELECT day AS period, k FROM journal", [3]),
     "shifted": ("SELECT date(days_sub(day, 400)) AS period, k FROM journal", [1, 2, 3]),
     "earliest": ("SELECT min(day) AS period, max(k) AS k FROM journal", [3]),
 }
