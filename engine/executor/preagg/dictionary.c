@@ -446,7 +446,7 @@ struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struc
 		return too_large(c, column);
 	const size_t bytes = sizeof(struct preagg_codes) + n * sizeof(uint32_t);
 	autofree struct preagg_codes *out = xmalloc(bytes);
-	uint32_t *codes = (uint32_t *)(void *)out->codes, at = page->rows + 1;
+	uint32_t *codes = (uint32_t *)(void *)out->codes, at = page->rows + 1, max = 0;
 	bool fits = true;
 	pthread_rwlock_wrlock(&d->lock);
 	const size_t before = d->values->bytes;
@@ -457,11 +457,12 @@ struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struc
 		codes[row] = at;
 		for (struct str one; fits && scan_elements_next(&e, &one); at++) {
 			codes[at] = add_element(d, one, width);
+			max = codes[at] > max ? codes[at] : max;
 			fits = (codes[at] || !one.p) && d->values->bytes <= d->max_bytes;
 		}
 	}
 	codes[page->rows] = at;
-	*out = (struct preagg_codes){ d->id, sizeof(uint32_t), d->values->n };
+	*out = (struct preagg_codes){ d->id, sizeof(uint32_t), max };
 	const size_t added = d->values->bytes - before;
 	pthread_rwlock_unlock(&d->lock);
 	if (!fits)
