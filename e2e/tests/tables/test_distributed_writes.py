@@ -128,7 +128,7 @@ def test_every_kind_of_write_agrees_with_a_single_writer(engine, storage):
 
 
 def test_wide_rows_get_smaller_row_groups(engine):
-    """The usual 122,880 rows would take 500 MB."""
+    """The usual 131,072 rows would take 500 MB."""
     wide = "SELECT concat(range + 100000, repeat('x', 4000)) AS s FROM range(130000)"
     engine.sql(f"CREATE TABLE d.wide {SHARED} AS {wide}", init_command="SET query_mem_limit = 400000000")
     assert engine.scalar("SELECT count(*) FROM d.wide") == 130000

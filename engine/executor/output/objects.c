@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "engine/common/segment/compression.h"
+#include "engine/common/segment/segment.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/output/handover.h"
 #include "engine/executor/output/output.h"
@@ -15,7 +16,7 @@
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
-enum { GROUP_ROWS = 122880 };
+enum { GROUP_ROWS = 8 * SEGMENT_GROUP_ROWS }; /* so that the scan cuts it into full pages */
 
 int64_t duck_rows_per_object(const json_t *output)
 {
