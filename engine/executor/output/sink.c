@@ -108,7 +108,10 @@ static int write_objects(struct duck_stage *s, json_t *list, struct err *err)
 	/* Buckets cost a small load more than they gain. Compaction splits its object if that has many rows. */
 	if (!partitioned && s->t->loads && s->t->input_bytes < SMALL_LOAD_BYTES)
 		buckets = 0;
-	return partitioned || buckets || data_get(s->output, "sort.0")
+	/* The threads of a COPY each cut their own row groups, whereas a memtable restores the order of a load's input. */
+	const bool divided = s->t->loads && s->t->input_bytes >= SMALL_LOAD_BYTES &&
+	                     !s->t->imports && !json_object_get(s->output, "lake");
+	return partitioned || buckets || divided || data_get(s->output, "sort.0")
 	               ? duck_sorted_objects(s, buckets, list, err)
 	               : copy_objects(s, NULL, list, err);
 }
