@@ -56,6 +56,11 @@ class Kube:
     def pods(self, component):
         return self.get("pods", "-l", f"app.starrocks.ownerreference/name={self.cluster}-{component}")["items"]
 
+    def s3(self) -> dict[str, str]:
+        keys = self.get("secret", f"{self.cluster}-s3")["data"]
+        return {"endpoint": f"http://s3.{self.namespace}.svc:9000", "region": "us-east-1",
+                **{key: base64.b64decode(keys[key]).decode() for key in ("access_key", "secret_key")}}
+
     def pod_ip(self, name):
         return self.get("pod", name)["status"]["podIP"]
 
@@ -170,16 +175,20 @@ def check_scan(session: Session, data: pathlib.Path) -> None:
     session.rows("SET roost_scan_aggregation_rows = DEFAULT")
 
 
-def check_ledger(session: Session, data: pathlib.Path) -> None:
-    session.rows(ledger.DEFINITION)
-    session.rows(f"INSERT INTO journal {ledger.ROWS}")
+def check_ledger(session: Session, data: pathlib.Path, s3: dict[str, str]) -> None:
+    for statement in ledger.statements(s3):
+        session.rows(statement)
     oracle = ssb_oracle.oracle(data)
     for number, name in enumerate(ledger.REPORTS):
-        sql = ledger.report(number)
-        complaint = ssb_oracle.difference(session.rows(sql), oracle.execute(f"WITH journal AS ({ledger.ROWS}) {sql}").fetchall())
+        want = oracle.execute(ledger.report(number, f"({ledger.ROWS})")).fetchall()
+        complaint = ssb_oracle.difference(session.rows(ledger.report(number)), want)
         if complaint:
             raise Failed(f"the report '{name}' gave {complaint}")
         say(f"  {name}: equal to DuckDB's")
+    for stage in session.rows("EXPLAIN ANALYZE " + ledger.report(len(ledger.REPORTS))):
+        for part in stage[-2].split("; "):
+            if "the scan aggregated" in part:
+                say("  profile of the trial balance: " + part)
 
 
 def alive_cns(session):
@@ -283,8 +292,8 @@ def run(args):
     check_queries(session, args.data)
     say("a fact table with daily partitions, on the BE")
     check_scan(session, args.data)
-    say("a ledger in a shared-data Primary Key table, and finance reports on it")
-    check_ledger(session, args.data)
+    say("finance reports on a ledger in Iceberg, with dimensions on the BE")
+    check_ledger(session, args.data, kube.s3())
     if not args.no_scale:
         scale(fe, session, kube)
     say("done. How to connect:")

@@ -36,6 +36,11 @@ def test_the_profile_of_the_daily_table_shows_skipped_rows(printed):
     assert re.search(r"profile: .*\d+ by zone maps.* \d+ by runtime filters", printed)
 
 
+def test_the_scan_aggregates_the_ledger_in_iceberg(printed):
+    assert "largest entries: equal to DuckDB's" in printed
+    assert re.search(r"profile of the trial balance: .*the scan aggregated", printed)
+
+
 def test_a_compute_node_came_and_left_and_no_query_failed(printed):
     assert re.search(r"a compute node joined after [\d.]+ s of load", printed)
     assert re.search(r"reports a second: [\d.]+ before the scale-out, [0.]*[1-9][\d.]* after it", printed)
@@ -77,10 +82,6 @@ def test_iceberg_facts_join_local_dimensions_while_compute_nodes_come_and_go(pri
             cur.execute(text)
             return cur.fetchall()
 
-    keys = {k: cluster.kubectl("-n", NAMESPACE, "exec", "quickstart-fe-0", "--", "cat", f"/etc/roost/s3/{k}").strip()
-            for k in ("access_key", "secret_key")} | {"endpoint": f"http://s3.{NAMESPACE}.svc:9000"}
-    sql("CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', 'warehouse' = 's3://roost/lake'"
-        + "".join(f", 'aws.s3.{k}' = '{v}'" for k, v in keys.items()) + ")")
     sql("CREATE TABLE lake.d.facts PARTITION BY bucket(lo_custkey, 8) AS SELECT lo_custkey, lo_suppkey, lo_revenue FROM lineorder")
     query = ("SELECT c_nation, s_region, sum(lo_revenue) FROM {} JOIN customer ON lo_custkey = c_custkey "
              "JOIN supplier ON lo_suppkey = s_suppkey WHERE rand() < 2 GROUP BY 1, 2 ORDER BY 1, 2")  # no cache takes rand()
