@@ -7,12 +7,17 @@ static int64_t nodes_for(double slots, int64_t node_slots)
 	return (int64_t)ceil(slots / (double)node_slots - 1e-9);
 }
 
+static double queued_s(const struct demand *d)
+{
+	return (double)d->waiting * d->service_s;
+}
+
 /* A node counts only if the queued work outlasts its start, or has outlasted it already. */
 static bool worth_a_node(const struct demand *d, const struct source_snapshot *snap)
 {
 	if (snap->slots == 0 || d->service_s <= 0)
 		return true; /* it never drains, or nobody knows when */
-	if ((double)d->waiting * d->service_s / (double)snap->slots >= d->start_s)
+	if (queued_s(d) / (double)snap->slots >= d->start_s)
 		return true;
 	return fmax(snap->oldest_wait_s, d->age_s) >=
 	       fmin(d->start_s, (double)POLICY_LASTING_MS / 1000);
@@ -32,7 +37,7 @@ static double mean_service_s(const struct source_snapshot *snap)
 /* How many slots more would take in what arrives faster than it is done: the growth of the work in the queue. */
 static double growth(const struct demand *d, struct policy_state *s, int64_t now)
 {
-	double work_ms = fmin((double)d->waiting * d->service_s * 1000, 1e15);
+	double work_ms = fmin(queued_s(d) * 1000, 1e15);
 	/* A log may say that the last step came later: no time passed then. */
 	double passed = fmax(0, (double)(now - s->last_ms) / (double)POLICY_GROWTH_MS);
 	if (s->queued_ms < 0) /* the first look */
@@ -66,8 +71,7 @@ static double backlog_slots(const struct source_limits *l, const struct source_s
 	                         ? few
 	                         : few * fmin(1, d->service_s / span_s);
 	return fmin(waiting,
-	            fmax(hurried, waiting * d->service_s / fmax(span_s, POLICY_BACKLOG_S)) +
-	                    d->growth);
+	            fmax(hurried, queued_s(d) / fmax(span_s, POLICY_BACKLOG_S)) + d->growth);
 }
 
 /* In a young crowd only the short pauses have ended. The correction is fitted to exponential think times. */
@@ -90,25 +94,36 @@ static double crowd_slots(const struct source_limits *l, const struct source_sna
 	/* No session has asked again. Clients may still reconnect for each query, which only a standing queue shows. */
 	if (snap->sees_sessions && snap->think_ms <= 0 && snap->slots > 0 && !d->standing)
 		return 0;
-	const double running = (double)d->running, queued_s = (double)d->waiting * d->service_s;
-	const double z = think_s(snap, d);
+	const double running = (double)d->running, z = think_s(snap, d);
 	/* The sessions of dashboards that still wait for other queries; and those that arrive until the HPA's next sync. */
 	double answered_s =
-		fmin(running * (double)(snap->idle_ms - snap->think_ms) / 1000, queued_s);
-	double coming_s = fmin(d->growth * (double)POLICY_SYNC_S, POLICY_COMING * queued_s);
+		fmin(running * (double)(snap->idle_ms - snap->think_ms) / 1000, queued_s(d));
+	double coming_s = fmin(d->growth * (double)POLICY_SYNC_S, POLICY_COMING * queued_s(d));
 	double wait_s = POLICY_AIM * l->wait_target_s;
 	/* Long queries wait longer than the mean. An assumed think time is margin enough. */
 	if (snap->think_ms > 0 && snap->service_p95_s > snap->service_p50_s)
 		wait_s *= snap->service_p50_s / snap->service_p95_s;
-	double work_s = queued_s + (running * (d->service_s + z)) + fmax(0, answered_s) + coming_s;
+	double work_s =
+		queued_s(d) + (running * (d->service_s + z)) + fmax(0, answered_s) + coming_s;
 	return fmin(work_s / (wait_s + d->service_s + z), (double)snap->slots_asked);
+}
+
+/* The first seconds of a crowd overstate it: all its sessions arrive, and only the shortest pauses end. So the order grows with the
+ * evidence, which costs at most one sync of the HPA. */
+static double trusted_slots(const struct source_snapshot *snap, const struct demand *d,
+                            double slots)
+{
+	const double sure = (double)(d->running + at_least(d->node_slots, POLICY_FEW_SLOTS));
+	if (snap->think_ms <= 0 || d->service_s <= 0 || slots <= sure)
+		return slots;
+	return sure + ((slots - sure) * fmin(1, d->age_s / (double)POLICY_SYNC_S));
 }
 
 /* The service time is that of finished queries. A wait that it cannot explain shows that longer ones hold the slots. */
 static bool is_outdated(const struct source_limits *l, const struct source_snapshot *snap,
                         const struct demand *d)
 {
-	double drain_s = (double)d->waiting * d->service_s / (double)at_least(snap->slots, 1);
+	double drain_s = queued_s(d) / (double)at_least(snap->slots, 1);
 	return d->stuck_s > l->wait_target_s &&
 	       d->stuck_s > (double)POLICY_OUTDATED *
 	                            (drain_s + fmax(d->service_s, snap->service_p95_s));
@@ -133,8 +148,7 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 		d->service_s = 0;
 	d->age_s = (double)(now - s->queue_since_ms) / 1000;
 	d->growth = growth(d, s, now);
-	double queued_s = (double)d->waiting * d->service_s;
-	if (fabs(queued_s - ((double)s->queued_ms / 1000)) >= POLICY_STANDING * queued_s)
+	if (fabs(queued_s(d) - ((double)s->queued_ms / 1000)) >= POLICY_STANDING * queued_s(d))
 		s->moved_ms = now;
 	d->standing = now - s->moved_ms >= POLICY_GROWTH_MS;
 	d->panic = d->waiting > 0 && snap->oldest_wait_s > l->wait_target_s / 2;
@@ -146,7 +160,7 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 	if (late && snap->slots > 0)
 		s->late_ms = now;
 	d->was_late = s->late_ms && now - s->late_ms < POLICY_LATE_WINDOWS * l->scale_in_window_ms;
-	double work_s = queued_s + (d->growth * d->start_s);
+	double work_s = queued_s(d) + (d->growth * d->start_s);
 	d->on_target = !late && d->service_s > 0 && work_s < l->wait_target_s * (double)snap->slots;
 	/* Sessions that ask again refill the queue, so it never drains. */
 	d->worth =
@@ -201,7 +215,8 @@ struct demand policy_demand(const struct source_limits *l, const struct source_s
 	measure_queue(l, snap, s, now, &d);
 	double busy = smooth_busy(&d, s, now);
 	double open_loop = used_slots(l, snap, &d, busy) + backlog_slots(l, snap, &d);
-	d.need = nodes_for(fmax(open_loop, crowd_slots(l, snap, &d)), d.node_slots);
+	double slots = fmax(open_loop, crowd_slots(l, snap, &d));
+	d.need = nodes_for(trusted_slots(snap, &d, slots), d.node_slots);
 	if (d.need == 0 && source_is_busy(snap) && snap->nodes > 0)
 		d.need = 1; /* not idle: the last node stays */
 	if (snap->unqueued) /* nobody would wait for the first one: without a node queries fail */

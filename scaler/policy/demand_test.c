@@ -27,6 +27,28 @@ static void a_crowd_is_sized_by_its_think_time(void **state)
 	}
 }
 
+static void a_young_crowd_is_not_trusted_at_once(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	struct source_snapshot one = snap(1, 2, 998, 1, 1);
+	one.think_ms = one.idle_ms = 300;
+	r.l.max = 1000;
+	step(&r, one, 2000);
+	assert_in_range(r.d.desired, 9, 25);
+	step(&r, one, 15000);
+	assert_true(r.d.desired > 100);
+}
+
+static void a_large_surplus_is_halved(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	r.l.max = 100;
+	step(&r, snap(40, 0, 0, 0, 1), 20000);
+	assert_int_equal(r.d.desired, 20);
+}
+
 static void unmeasured_queries_count_as_they_last(void **state)
 {
 	(void)state;
@@ -73,6 +95,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_crowd_is_sized_by_its_think_time),
+		cmocka_unit_test(a_young_crowd_is_not_trusted_at_once),
+		cmocka_unit_test(a_large_surplus_is_halved),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),
 		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
 		cmocka_unit_test(queries_of_backends_hold_no_node),

@@ -185,6 +185,14 @@ static bool may_lower(const struct source_limits *l, const struct source_snapsho
 	return false;
 }
 
+/* Each step waits for the HPA's sync and for the pods to end, so single steps would keep a large surplus for many minutes. */
+static int64_t lowered(const struct source_snapshot *snap, const struct policy_state *s,
+                       int64_t most)
+{
+	int64_t surplus = s->desired - at_least(most, snap->nodes - snap->idle_nodes);
+	return s->desired - (surplus >= POLICY_SURPLUS ? surplus / 2 : 1);
+}
+
 static void say_down(const struct source_limits *l, const struct policy_state *s, int64_t most,
                      struct policy_decision *ret)
 {
@@ -210,7 +218,7 @@ static void settle(const struct source_limits *l, const struct demand *d,
 		raise(l, d, snap, want, now, s, ret);
 	} else if (most < s->desired && may_lower(l, snap, s, now, most, ret)) {
 		say_down(l, s, most, ret);
-		s->desired--;
+		s->desired = lowered(snap, s, most);
 		s->stepped_ms = now;
 		s->raised_ms = 0;
 	} else if (want >= s->desired && d->need < s->desired && want > clamp(s->forecast, l)) {

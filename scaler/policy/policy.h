@@ -2,8 +2,8 @@
  *
  * Thread: plain values; no clock, no I/O: the same inputs give the same decision, byte for byte.
  * desired = clamp(max(reactive, forecast, in flight, floor)): up in one jump, when queued work is worth a
- * node's start and warm-up, or when prior days needed more at this minute (history.h); down over a window, one
- * node at a time, and never while that would take running work; to zero only when idle for the whole window. */
+ * node's start and warm-up, or when prior days needed more at this minute (history.h); down over a window, in
+ * steps, and never while that would take running work; to zero only when idle for the whole window. */
 #ifndef ROOST_SCALER_POLICY_POLICY_H
 #define ROOST_SCALER_POLICY_POLICY_H
 
@@ -32,6 +32,7 @@ enum {
 	POLICY_SYNC_S = 15,           /* of the HPA */
 	POLICY_LEAVE_MS =
 		60000, /* a surplus node that stays so long is another trigger's, or the HPA's */
+	POLICY_SURPLUS = 8,        /* idle nodes: from so many on, one step takes half of them */
 	POLICY_LATE_WINDOWS = 4,   /* after a long wait, peaks count in full for so long */
 	POLICY_THINK_SERVICES = 2, /* the think time of an FE that reports none, in service times */
 };
