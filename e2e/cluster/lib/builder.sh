@@ -122,7 +122,7 @@ image_inputs() {
         -type f ! -name '*.pyc' ! -name '*_test.c' ! -name '*_fuzz.c' ! -name '*.md' -print0 2>/dev/null
       find build/third_party -type f -print0 2>/dev/null
     } | sort -z | xargs -0 sha256sum
-    sha256sum "$builder/bookworm.tar"
+    stat -c '%s %y' "$builder/bookworm.tar"
   ) | sha256sum | cut -d ' ' -f 1
 }
 
@@ -130,11 +130,20 @@ image_inputs() {
 build_image() {
   local target=$1 want out=$images/$1.tar buildah
   buildah_command
+  [ -s "$builder/bookworm.tar" ] || base_image
   want=$(image_inputs)
+  # The last archive of each target is kept for other clones.
+  local last=$builder/last/$target
+  if [ "$(cat "$images/.$target.inputs" 2>/dev/null)" != "$want" ] && [ -s "$last/$want.sha256" ]; then
+    same_file "$last/$want" "$out"
+    cp "$last/$want.sha256" "$out.sha256"
+    echo "$want" >"$images/.$target.inputs"
+  fi
   if [ -s "$out" ] && [ "$(cat "$images/.$target.inputs" 2>/dev/null)" = "$want" ]; then
     say "roost/$target:dev is up to date"
     return 0
   fi
+  base_image
   say "building roost/$target:dev (Dockerfile, 4 min when cold)"
   "${buildah[@]}" rm --all >/dev/null 2>&1 || true
   rm -f "$images/.$target.inputs"
@@ -147,4 +156,8 @@ build_image() {
   export_image "docker.io/roost/$target:dev" "$out"
   add_name "localhost/roost/$target:$(sed -n 's/^#define ROOST_VERSION "\(.*\)"$/\1/p' "$repo/lib/base/version.h")" "$out"
   echo "$want" >"$images/.$target.inputs"
+  rm -rf "$last"
+  mkdir -p "$last"
+  same_file "$out" "$last/$want"
+  cp "$out.sha256" "$last/$want.sha256"
 }
