@@ -161,7 +161,7 @@ def pytest_configure(config):
 def mark_tier(item):
     file = os.path.relpath(item.path, REPO)
     marker = item.get_closest_marker("long")
-    group = marker.args[0] if marker else tiers.GROUP_OF_FILE.get(file)
+    group = marker.args[0] if marker else tiers.group_of(file, item.name)
     # Some files have a fixture of that name for an engine.
     if "cluster" in item.fixturenames and not hasattr(item.module, "cluster"):
         item.add_marker(pytest.mark.cluster)
@@ -171,6 +171,8 @@ def mark_tier(item):
     if group:
         if group not in tiers.GROUPS or phase not in tiers.GROUPS[group].phases:
             raise pytest.UsageError(f"{item.nodeid}: tools/tiers.py has no group {group} that runs {phase} tests")
+        if phase == "integration" and file not in tiers.files_of(group):
+            raise pytest.UsageError(f'{item.nodeid}: its group would not collect it; write long("{group}") in this file')
         item.add_marker(pytest.mark.long(group))
         item.add_marker(f"long_{group}")
 

@@ -1,20 +1,20 @@
 """A pytest plugin of `make test` (-p spread): which tests stay together when workers share them out, the longest first, and a
 line of JSON for each test that has ended.
 
-The tests of a file go to one worker, since they mostly share a fixture that is dear to start. A file whose tests share nothing
-but the session's fixtures says `pytestmark = pytest.mark.spread`: each of its tests may go to another worker.
+The tests of a file go to one worker, since they mostly share a fixture that is dear to start. With --share-planes, so do all files
+that need the same shared control plane: that takes less CPU time, but they no longer wait side by side.
 
 Files that need a shared control plane (conftest.py) come before those that do not, so that a worker can end its planes early.
 KEDA's files start first: they wait for minutes.
 
-ROOST_RECORD_TO names the file of records; ROOST_TIMES one of earlier runs, seconds by test. Both are optional.
+ROOST_RECORD_TO names the file of records; ROOST_TIMES one of earlier runs, seconds by test. Both are optional, but without the
+first the unit of work is always a file.
 """
 
 import functools
 import json
 import os
 import pathlib
-import re
 import time
 
 import pytest
@@ -31,31 +31,44 @@ LONG = 1 / 20  # of all the time: a group that takes more begins at once, whatev
 first_plane: dict[str, int] = {}
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--share-planes", action="store_true", help="start each shared control plane in only one worker")
+
+
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "spread: the tests of this file may run on different workers")
     record = os.environ.get("ROOST_RECORD_TO")
     # Workers report to the first process, which writes for all.
     if record and not hasattr(config, "workerinput"):
         config.pluginmanager.register(Recorder(record), "roost-recorder")
 
 
-@functools.cache
-def is_spread(file: str) -> bool:
-    """By the text: the process that shares tests out has not imported them."""
-    return re.search(r"^pytestmark = .*pytest\.mark\.spread", pathlib.Path(file).read_text(encoding="utf-8"), re.M) is not None
-
-
 def file_of(nodeid: str) -> str:
     return nodeid.split("::")[0]
 
 
-def group(nodeid: str) -> str:
-    return nodeid if is_spread(file_of(nodeid)) else file_of(nodeid)
+def group(item: pytest.Item) -> str:
+    file = file_of(item.nodeid)
+    if "keda" in (params := item.callspec.params if hasattr(item, "callspec") else {}):
+        return f"{file}::{params['keda']}"  # each has a control plane of its own
+    if item.config.getoption("share_planes") and first_plane[file] < len(PLANES):
+        return PLANES[first_plane[file]]
+    return file
+
+
+def groups_file() -> pathlib.Path | None:
+    """The first worker writes each test's group here for the scheduler, whose process has not imported the tests."""
+    record = os.environ.get("ROOST_RECORD_TO")
+    return pathlib.Path(record).with_suffix(".groups") if record else None
 
 
 class Groups(LoadScopeScheduling):
+    @functools.cached_property
+    def groups(self) -> dict[str, str]:
+        path = groups_file()
+        return json.loads(path.read_text()) if path else {}
+
     def _split_scope(self, nodeid: str) -> str:
-        return group(nodeid)
+        return self.groups.get(nodeid, file_of(nodeid))
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> Groups:
@@ -75,17 +88,20 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """By their planes, then the longest groups first; the order is the same in each worker, as xdist wants it."""
     if not hasattr(config, "workerinput"):
         return
-    times = known_times()
+    for item in items:
+        needs = [i for i, plane in enumerate(PLANES) if plane in getattr(item, "fixturenames", ())]
+        first_plane[file_of(item.nodeid)] = min([first_plane.get(file_of(item.nodeid), len(PLANES)), *needs])
+    groups, times = {item.nodeid: group(item) for item in items}, known_times()
     weight: dict[str, float] = {}
     for item in items:
-        name = group(item.nodeid)
+        name = groups[item.nodeid]
         weight[name] = weight.get(name, START_SECONDS) + times.get(item.nodeid, UNKNOWN_SECONDS.get(item.path.parent.name, 1.0))
-        needs = [i for i, plane in enumerate(PLANES) if plane in getattr(item, "fixturenames", ())]
-        first_plane[file_of(name)] = min([first_plane.get(file_of(name), len(PLANES)), *needs])
     long = LONG * sum(weight.values())
-    place = {name: (-1 if seconds > long or "keda" in name else first_plane[file_of(name)], -seconds, name)
+    place = {name: (-1 if seconds > long or "keda" in name or name in PLANES else first_plane[file_of(name)], -seconds, name)
              for name, seconds in weight.items()}
-    items.sort(key=lambda item: place[group(item.nodeid)])
+    items.sort(key=lambda item: place[groups[item.nodeid]])
+    if config.workerinput["workerid"] == "gw0" and (path := groups_file()):
+        path.write_text(json.dumps(groups))
 
 
 @pytest.hookimpl(tryfirst=True)

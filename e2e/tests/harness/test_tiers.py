@@ -18,6 +18,11 @@ def test_the_groups_name_files_that_exist():
     assert [file for file in [tiers.MAIN_JOB, *tiers.GROUP_OF_FILE] if not (REPO / file).exists()] == []
 
 
+def test_the_variants_name_tests_that_exist():
+    assert [(file, pattern) for file, (_, patterns) in tiers.VARIANTS_OF_FILE.items() for pattern in patterns
+            if "def test_" + re.match(r"\w+", pattern)[0] not in (REPO / file).read_text()] == []
+
+
 def test_groups_with_changed_sources_run_first():
     order = tiers.changed_first({"Dockerfile", "e2e/tests/clients/test_dbt.py"})
     assert order[:3] == ["clients", "cluster", "operator"] and sorted(order) == sorted(tiers.DEFAULT_GROUPS)
