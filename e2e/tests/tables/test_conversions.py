@@ -168,3 +168,39 @@ def test_a_running_statement_computes_a_new_generated_column(engine, sql):
         errors = [pool.submit(engine.sql, alter).exception(), insert.exception()]
     assert ["overflow" in str(error) for error in errors if error] == [True]
     assert len(sql("SELECT * FROM t")) == (errors[1] is None)
+
+
+@pytest.mark.parametrize("mode", ["", "ERROR_IF_OVERFLOW"])
+def test_a_generated_column_with_qualified_names(sql, mode):
+    sql(f"SET sql_mode = '{mode}'")
+    sql("CREATE TABLE t (k INT, s STRUCT<a INT>)")
+    sql("INSERT INTO t VALUES (1, row(5))")
+    for n, (kind, expression, value) in enumerate([("INT", "d.t.k + 1", "2"), ("INT", "t.k + t.s.a", "6"), ("INT", "7", "7"),
+                                                   ("ARRAY<INT>", "array_map(x -> x + d.t.k, [2])", "[3]"),
+                                                   ("MAP<INT, INT>", "map{d.t.k: 2}", "{1:2}"), ("DECIMAL(50, 1)", "d.t.k", "1.0")]):
+        sql(f"ALTER TABLE t ADD COLUMN g{n} {kind} AS {expression}")
+        assert sql(f"SELECT g{n} FROM t") == [value]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_an_overflow_names_the_inputs(sql, kind):
+    sql("SET sql_mode = 'ERROR_IF_OVERFLOW'")
+    sql(f"CREATE TABLE t (k INT, a DECIMAL(9, 1) NOT NULL) {KINDS[kind]}")
+    sql("INSERT INTO t VALUES (1, 1), (1, 5000)")
+    change = "ADD COLUMN g DECIMAL(3, 1) AS a * 2"
+    assert "column 'g' for a = 5000.0" in refusal(sql, change)
+    sql("DELETE FROM t WHERE a > 1")
+    sql(f"ALTER TABLE t {change}")
+    assert sql("SELECT g FROM t") == ["2.0"]
+
+
+def test_a_kept_default_is_not_rounded_silently(sql):
+    sql("CREATE TABLE t (k INT, day STRING DEFAULT '2024-02-29 10:00:00', rate STRING DEFAULT '1.555') DUPLICATE KEY (k)")
+    for digits in 5, 50:
+        with pytest.raises(pymysql.MySQLError, match=r"1067.*'rate': '1\.555'"):
+            sql(f"ALTER TABLE t MODIFY COLUMN rate DECIMAL({digits}, 2)")
+    sql("ALTER TABLE t MODIFY COLUMN day DATE")
+    assert "'2024-02-29 10:00:00' of column 'day'" in sql("SHOW WARNINGS")[0]
+    sql("ALTER TABLE t MODIFY COLUMN rate DECIMAL(5, 3)")
+    sql("INSERT INTO t (k) VALUES (1)")
+    assert sql("SELECT rate FROM t") == ["1.555"]

@@ -1,5 +1,7 @@
 #include "engine/sql/ddl/modify.h"
 
+#include <regex.h>
+
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/exchange/format.h"
@@ -12,6 +14,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/types/names.h"
 #include "engine/sql/session/warnings.h"
+#include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 enum { SCALAR_TEXT_MAX = 41 };
@@ -130,6 +133,31 @@ static void check_length(struct modify *m, int64_t most)
 	(void)buf_addf(&m->misfit, "length(CAST(%s AS STRING)) > %lld", m->name, (long long)most);
 }
 
+/* A default that the column keeps is held to the pattern of its rows. Earlier releases accepted it for all types but DECIMAL. */
+static int check_kept_default(const struct modify *m, const char *pattern)
+{
+	const char *text = data_get_str(m->column, "default");
+	if (!text || data_get_bool(m->step, "names_default", false) ||
+	    strcmp(text, "CURRENT_TIMESTAMP") == 0)
+		return 0;
+	regex_t exact;
+	int rc = regcomp(&exact, pattern, REG_EXTENDED | REG_NOSUB);
+	INVARIANT(rc == 0, m->err);
+	rc = regexec(&exact, text, 0, NULL, 0);
+	regfree(&exact);
+	if (rc == 0)
+		return 0;
+	if (types_is_decimal(types_parse(m->type)))
+		return err_set(m->err, SQL_ERR(1067),
+		               "Invalid default value for '%.200s': '%.100s' does not fit %.100s; "
+		               "specify another default, or DEFAULT NULL",
+		               m->old->name, text, m->declared);
+	sql_warn(m->s, 1265,
+	         "The default '%.100s' of column '%.200s' may not convert exactly to %.100s", text,
+	         m->old->name, m->declared);
+	return 0;
+}
+
 static int change_from_text(struct modify *m)
 {
 	const struct types_type to = types_parse(m->type);
@@ -143,7 +171,10 @@ static int change_from_text(struct modify *m)
 		sql_warn(m->s, 1265,
 		         "Column '%.200s' keeps only about 7 digits as FLOAT; DECIMAL is exact",
 		         m->old->name);
-	(void)buf_addf(&m->misfit, "NOT %s REGEXP '^" BLANKS "(%s)" BLANKS "$'", m->name, pattern);
+	autofree char *whole = xasprintf("^" BLANKS "(%s)" BLANKS "$", pattern);
+	if (check_kept_default(m, whole) < 0)
+		return m->err->code;
+	(void)buf_addf(&m->misfit, "NOT %s REGEXP '%s'", m->name, whole);
 	return by_expression ? change_by_expression(m) : check_cast(m);
 }
 

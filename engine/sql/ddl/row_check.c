@@ -14,6 +14,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/sql/query/expression.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -25,7 +26,8 @@ struct scan {
 	struct sql_row_check *check;
 	const struct meta_table *table;
 	const struct meta_table *next; /* the rows are read with its columns; NULL: as they are */
-	const char *probed; /* this generated column is NULL exactly where it fails; or NULL */
+	const char *probed;            /* this generated column is read as `probe`; or NULL */
+	const char *probe;             /* a BOOLEAN in the executor's SQL */
 	bool current; /* the table's rows; else all rows of new files, also overwritten ones */
 	struct err *err;
 };
@@ -91,11 +93,9 @@ static struct plan_table *new_rows(const struct sql_row_check *c, const struct m
 	return copy;
 }
 
-static void null_where_failing(struct plan_column *c)
+static void read_as(struct plan_column *c, const char *probe)
 {
-	json_t *origin = json_array_get(c->past, 0);
-	json_object_set_new(origin, "sql",
-	                    json_sprintf("TRY((%s) IS NULL)", data_text(origin, "sql")));
+	json_object_set_new(json_array_get(c->past, 0), "sql", json_string(probe));
 	free(TAKE_PTR(c->own));
 	free(c->type);
 	c->type = xstrdup("BOOLEAN");
@@ -120,24 +120,23 @@ static struct plan_table *stored_rows(const struct meta_table *t, const void *ar
 		if (!scan->next && types_kind_declared(rows.columns[i].declared) == TYPES_JSON)
 			free(TAKE_PTR(copy->columns[i].own));
 		if (scan->probed && strcmp(scan->probed, rows.columns[i].name) == 0)
-			null_where_failing(&copy->columns[i]);
+			read_as(&copy->columns[i], scan->probe);
 	}
 	sql_subset_skip_empty(copy);
 	return copy;
 }
 
 /* == checks ================================================================================================== */
-static int select_one(const struct scan *scan, const char *value, const char *condition,
-                      unsigned modes, char **ret)
+static int select_one(const struct scan *scan, const char *value, const char *condition, char **ret)
 {
 	struct sql_session *s = scan->check->s;
 	const struct sql_source sources[] = { { ROWS, scan->table->id, stored_rows, scan }, { 0 } };
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	(void)buf_addf(&text, "SELECT %s", value);
 	sql_add_name(&text, " FROM default_catalog.", scan->table->db);
-	(void)buf_addf(&text, "." ROWS " AS t WHERE %s LIMIT 1", condition);
+	(void)buf_addf(&text, "." ROWS " WHERE %s LIMIT 1", condition);
 	struct sql_query_context cx = sql_session_write_context(s);
-	cx.modes = modes;
+	cx.modes = 0;
 	s->changes_db = scan->table->db;
 	s->changes_table = ROWS;
 	int rc = sql_probe_text(&cx,
@@ -167,7 +166,7 @@ static int check_conversion(const struct scan *scan, const json_t *check)
 	add_shown(&shown, data_text(check, "column"));
 	int rc = sql_may_read(scan->check->s, scan->table->db, scan->table->name, scan->err);
 	if (rc == 0)
-		rc = select_one(scan, buf_cstr(&shown), data_text(check, "condition"), 0, &value);
+		rc = select_one(scan, buf_cstr(&shown), data_text(check, "condition"), &value);
 	if (rc < 0 || !value)
 		return rc;
 	return err_set(
@@ -192,10 +191,32 @@ static char *failing_inputs(struct scan scan, const struct meta_column *c)
 	(void)buf_addc(&shown, ')');
 	sql_add_name(&fails, "", c->name);
 	(void)buf_adds(&fails, " IS NULL");
-	scan.probed = c->name;
+	autofree char *null_if_failing = xasprintf("TRY(%s)", scan.probe);
+	scan.probe = null_if_failing;
 	scan.err = &ignored;
-	(void)select_one(&scan, buf_cstr(&shown), buf_cstr(&fails), 0, &inputs);
+	(void)select_one(&scan, buf_cstr(&shown), buf_cstr(&fails), &inputs);
 	return inputs;
+}
+
+/* The compiled expression, as reads will evaluate it; under ERROR_IF_OVERFLOW, as writes will. */
+static int probe_of(const struct scan *scan, const struct meta_column *c, char **ret)
+{
+	const struct sql_query_context cx = sql_session_context(scan->check->s);
+	const char *stored = data_text(c->generated, "sql");
+	_cleanup_json_ json_t *strict = NULL;
+	if (cx.modes & SQL_MODE_ERROR_IF_OVERFLOW) {
+		_cleanup_json_ json_t *definition = meta_table_definition(scan->next);
+		json_t *columns = json_object_get(definition, "columns");
+		DATA_EACH(other, columns)
+			if (!data_is(other, "name", c->name))
+				(void)json_object_del(other, "generated");
+		if (sql_overflow_checks(&cx, columns, &strict, scan->err) < 0)
+			return scan->err->code;
+	}
+	const char *checked = json_string_value(json_object_get(strict, stored));
+	/* Unlike IS NULL, a hash cannot be answered without the value. */
+	*ret = xasprintf("(hash(%s) = 1)", checked ? checked : stored);
+	return 0;
 }
 
 static int check_generated(const struct scan *scan, const json_t *check)
@@ -203,18 +224,23 @@ static int check_generated(const struct scan *scan, const json_t *check)
 	struct sql_session *s = scan->check->s;
 	struct err *err = scan->err;
 	const struct meta_column *c = meta_table_column(scan->next, data_text(check, "column"));
-	autofree char *count = xasprintf("count(CAST((%s) AS %s))", data_text(c->generated, "text"),
-	                                 c->declared),
-		      *rows = NULL;
-	int rc = select_one(scan, count, "TRUE", sql_session_context(s).modes | SQL_MODE_WRAPS,
-	                    &rows);
+	autofree char *probe = NULL, *unused = NULL;
+	if (probe_of(scan, c, &probe) < 0)
+		return err->code;
+	struct scan probing = *scan;
+	probing.probed = c->name;
+	probing.probe = probe;
+	_cleanup_buf_ struct buf all = BUF_INIT(SQL_TEXT_MAX);
+	sql_add_name(&all, "sum(CAST(", c->name);
+	(void)buf_adds(&all, " AS INT))");
+	int rc = select_one(&probing, buf_cstr(&all), "TRUE", &unused);
 	if (rc != SQL_ERR(1064) ||
 	    (err->cause != RPC_CAUSE_NONE && err->cause != RPC_CAUSE_OVERFLOW))
 		return rc;
 	bool reads =
 		sql_may_read(s, scan->table->db, scan->table->name, &(struct err)ERR_INIT) == 0;
 	autofree char *why = xstrdup(reads ? err->msg : "the details need the SELECT privilege"),
-		      *inputs = reads ? failing_inputs(*scan, c) : NULL;
+		      *inputs = reads ? failing_inputs(probing, c) : NULL;
 	return err_set(err, SQL_ERR(1292), "Cannot compute column '%.100s' for %.160s: %.160s; %s",
 	               c->name, inputs && *inputs ? inputs : "a stored row", why, remedy(scan));
 }
