@@ -246,18 +246,17 @@ static size_t bin_capacity(struct meta *m)
 	return room;
 }
 
-/* The payload names the table, and a SWAP must not redirect it. */
-static json_t *guarded(const json_t *table, json_t *payload)
+/* The payload names the table and its partitions. DDL since the decision may have changed what the names mean, or the rule. */
+static json_t *guarded(const json_t *table, int64_t definition, json_t *payload)
 {
-	json_object_set_new(payload, "guard",
-	                    meta_guard(data_get_int(table, "id", 0), META_ANY_DEFINITION));
+	json_object_set_new(payload, "guard", meta_guard(data_get_int(table, "id", 0), definition));
 	return payload;
 }
 
 /* Partitions that the recycle bin cannot take yet stay in the table. again: a refresh has recomputed partitions of a view that
  * had expired; their copies would fill the bin. */
-static int drop(struct sql_server *server, const json_t *table, json_t *names, bool again,
-                struct err *err)
+static int drop(struct sql_server *server, const json_t *table, int64_t definition, json_t *names,
+                bool again, struct err *err)
 {
 	bool bin = !again && sql_setting(server, SQL_TRASH_SECONDS) != 0;
 	if (!json_array_size(names))
@@ -272,9 +271,10 @@ static int drop(struct sql_server *server, const json_t *table, json_t *names, b
 		return 0;
 	int rc = meta_submit(
 		server->meta, META_DROP_PARTITIONS,
-		guarded(table, json_pack("{s:s, s:s, s:b, s:O, s:I}", "db", data_text(table, "db"),
-	                                 "name", data_text(table, "name"), "if_exists", 1, "names",
-	                                 oldest, "ts", (json_int_t)(bin ? clock_real_ms() : 0))),
+		guarded(table, definition,
+	                json_pack("{s:s, s:s, s:b, s:O, s:I}", "db", data_text(table, "db"), "name",
+	                          data_text(table, "name"), "if_exists", 1, "names", oldest, "ts",
+	                          (json_int_t)(bin ? clock_real_ms() : 0))),
 		NULL, err);
 	if (rc == 0)
 		log_info("table=%s.%s dropped %zu expired partitions", data_text(table, "db"),
@@ -286,12 +286,12 @@ static int add(struct sql_server *server, const json_t *table, json_t *list, str
 {
 	if (!json_array_size(list))
 		return 0;
-	return meta_submit(
-		server->meta, META_ADD_PARTITIONS,
-		guarded(table, json_pack("{s:s, s:s, s:b, s:O}", "db", data_text(table, "db"),
-	                                 "name", data_text(table, "name"), "if_not_exists", 1,
-	                                 "partitions", list)),
-		NULL, err);
+	return meta_submit(server->meta, META_ADD_PARTITIONS,
+	                   guarded(table, META_ANY_DEFINITION,
+	                           json_pack("{s:s, s:s, s:b, s:O}", "db", data_text(table, "db"),
+	                                     "name", data_text(table, "name"), "if_not_exists", 1,
+	                                     "partitions", list)),
+	                   NULL, err);
 }
 
 /* Under the lock. NULL if a statement has changed its name, rules or zones since describe(). */
@@ -302,28 +302,32 @@ static const struct meta_table *unchanged(struct meta *m, const json_t *table)
 	return json_equal(now, table) ? t : NULL;
 }
 
-static int mark_expired(struct sql_server *server, const json_t *view, const char *until,
-                        struct err *err)
+static int mark_expired(struct sql_server *server, const json_t *view, int64_t definition,
+                        const char *until, struct err *err)
 {
-	return meta_submit(
-		server->meta, META_ALTER_TABLE,
-		guarded(view, json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db",
-	                                data_text(view, "db"), "name", data_text(view, "name"),
-	                                "ts", (json_int_t)clock_real_ms(), "steps", "do", "set",
-	                                "properties", SQL_MV_EXPIRED, until)),
-		NULL, err);
+	return meta_submit(server->meta, META_ALTER_TABLE,
+	                   guarded(view, definition,
+	                           json_pack("{s:s, s:s, s:I, s:[{s:s, s:{s:s}}]}", "db",
+	                                     data_text(view, "db"), "name", data_text(view, "name"),
+	                                     "ts", (json_int_t)clock_real_ms(), "steps", "do",
+	                                     "set", "properties", SQL_MV_EXPIRED, until)),
+	                   NULL, err);
 }
 
 static int apply_condition(struct sql_server *server, const json_t *table, struct err *err)
 {
 	_cleanup_json_ json_t *zones = json_copy(json_object_get(table, "zones")), *excluded = NULL;
 	add_zone(zones, data_get_bool(table, "unrecorded", false) ? SQL_WESTERNMOST : NULL);
+	meta_rdlock(server->meta);
+	const struct meta_table *t = meta_table_by_id(server->meta, data_get_int(table, "id", 0));
+	int64_t definition = t ? t->definition : 0;
+	meta_rdunlock(server->meta);
 	if (sql_retention_excluded(server, table, zones, &excluded, err) < 0)
 		return err->code;
 	meta_rdlock(server->meta);
 	bool due = json_array_size(excluded) && unchanged(server->meta, table);
 	meta_rdunlock(server->meta);
-	return due ? drop(server, table, excluded, false, err) : 0;
+	return due ? drop(server, table, definition, excluded, false, err) : 0;
 }
 
 static int maintain(struct sql_server *server, const json_t *table, struct err *err)
@@ -334,6 +338,7 @@ static int maintain(struct sql_server *server, const json_t *table, struct err *
 		return err->code;
 	meta_rdlock(server->meta);
 	const struct meta_table *t = unchanged(server->meta, table);
+	int64_t definition = t ? t->definition : 0;
 	bool paused = data_get_bool(table, "paused", false);
 	_cleanup_json_ json_t *old = t && !paused ? sql_partitions_old(server->meta, t, &clock)
 	                                          : NULL,
@@ -346,8 +351,13 @@ static int maintain(struct sql_server *server, const json_t *table, struct err *
 	meta_rdunlock(server->meta);
 	if (!t)
 		return 0;
-	if ((view && !again && mark_expired(server, table, until, err) < 0) ||
-	    drop(server, table, old, again, err) < 0 || add(server, table, missing, err) < 0)
+	if (view && !again) {
+		if (mark_expired(server, table, definition, until, err) < 0)
+			return err->code;
+		definition++; /* the mark is DDL too */
+	}
+	if (drop(server, table, definition, old, again, err) < 0 ||
+	    add(server, table, missing, err) < 0)
 		return err->code;
 	return paused ? 0 : apply_condition(server, table, err);
 }
