@@ -70,6 +70,7 @@ TABLE_DDL = {
     "rename partition": "ALTER TABLE {} RENAME PARTITION low bottom",
     "truncate partition": "TRUNCATE TABLE {} PARTITION (low)",
     "recover partition": "RECOVER PARTITION high FROM {}",
+    "expire": "ALTER TABLE {} SET ('partition_retention_condition' = 'k >= 10')",
     "truncate": "TRUNCATE TABLE {}",
     "swap": "ALTER TABLE {} SWAP WITH other",
     "rename": "ALTER TABLE {} RENAME renamed",
@@ -111,10 +112,18 @@ def pairs() -> list[Pair]:
             for phase in phases(write) if write != "partial load" or form == "primary"]
 
 
+def prepare(engine: Faulty) -> None:
+    """Creates the tables of the report that fills the queue."""
+    engine.sql("CREATE DATABASE slow")
+    engine.sql("CREATE TABLE slow.on_be AS SELECT 1 AS k")
+    engine.sql("CREATE TABLE slow.on_cn PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS SELECT 1 AS k")
+
+
 class Trial:
     """One run of a pair, in a database of its own."""
 
     numbers = itertools.count()
+    writes = WRITES
 
     def __init__(self, engine: Faulty, pair: Pair) -> None:
         self.engine, self.pair, self.db = engine, pair, f"matrix{next(self.numbers)}"
@@ -123,7 +132,7 @@ class Trial:
         self.sql(f"CREATE DATABASE {self.db}")
         self.link.select_db(self.db)
         self.writer.select_db(self.db)
-        objects = WRITES[pair.write][1]
+        objects = self.writes[pair.write][1]
         if "t" in objects:
             self.create("t", COLUMNS, "(1, 100, 1, '10'), (2, 200, 2, '20'), (11, 300, 3, '30')")
         if "s" in objects:
@@ -166,7 +175,7 @@ class Trial:
             self.errors.setdefault("write", (1213, answer["Message"]))
 
     def write(self, before_commit: Callable[[], None] = lambda: None) -> None:
-        statement = WRITES[self.pair.write][0].format(db=self.db, files="")
+        statement = self.writes[self.pair.write][0].format(db=self.db, files="")
         if self.pair.write == "background compaction":
             for k in range(12):
                 assert self.engine.stream_load(self.db, "t", f"{k % 10}\t9\t0\t1")["Status"] == "Success"
@@ -188,6 +197,8 @@ class Trial:
     def ddl(self) -> None:
         with self.engine.connect(database=self.db, ssl_disabled=True) as link:
             self.attempt("ddl", (VIEW_DDL if self.pair.on == "v" else TABLE_DDL)[self.pair.ddl].format(self.pair.on), link)
+            if self.pair.ddl == "expire" and "ddl" not in self.errors:
+                wait_until("the partition expires", lambda: len(self.sql(f"SHOW PARTITIONS FROM {self.pair.on}", link)) == 1)
 
     def await_queries(self, state: str, n: int, unless: Future[None] | None = None) -> None:
         wait_until(f"{n} queries are {state}", lambda: (unless and unless.done()) or
@@ -257,8 +268,8 @@ class Trial:
         return found
 
 
-def check(engine: Faulty, pair: Pair) -> None:
-    with contextlib.closing(Trial(engine, pair)) as trial:
+def check(engine: Faulty, pair: Pair, kind: type[Trial] = Trial) -> None:
+    with contextlib.closing(kind(engine, pair)) as trial:
         trial.concurrently()
         got, errors = trial.state(), trial.errors
     # Single statements start again by themselves.
@@ -267,7 +278,7 @@ def check(engine: Faulty, pair: Pair) -> None:
     assert len(lost) < 2, errors
     serial = []
     for order in [("write", "ddl"), ("ddl", "write")][:1 if pair.write == "background compaction" else 2]:
-        with contextlib.closing(Trial(engine, pair)) as trial:
+        with contextlib.closing(kind(engine, pair)) as trial:
             for who in order:
                 if who not in lost:
                     getattr(trial, who)()

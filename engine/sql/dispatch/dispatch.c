@@ -153,6 +153,8 @@ static int run_parsed(struct sql_session *s, struct sql_statement *st, struct st
 	if (rc == 0 && has_target(st) && st->name &&
 	    sql_session_resolve(s, st->db, &db, &(struct err)ERR_INIT) == 0)
 		rc = sql_binding_name(binding, s->server->meta, db, st->name, err);
+	if (rc == 0 && outer && outer->encloses)
+		rc = sql_binding_verify(outer, s->server->meta, err);
 	if (rc == 0)
 		rc = sql_may_run(s, st, err);
 	if (rc ==
@@ -177,7 +179,6 @@ static int run_parsed(struct sql_session *s, struct sql_statement *st, struct st
 
 static int run_text(struct sql_session *s, struct str text, struct sql_sink *sink, struct err *err)
 {
-	enum { STARTS_MAX = 100 };
 	int64_t from = clock_mono_us();
 	s->killed = s->killed_connection;
 	int rc = sql_has_hints(text) ? SQL_NOT_MINE : run_known(s, text, sink, err);
@@ -196,7 +197,7 @@ static int run_text(struct sql_session *s, struct str text, struct sql_sink *sin
 		begins(s, st, sql);
 		rc = run_parsed(s, st, sql, &binding, sink, err);
 		/* Only an SQL error proves that nothing was committed. */
-		if (rc <= SQL_ERR(0) && binding.stale && !s->killed && starts < STARTS_MAX)
+		if (rc <= SQL_ERR(0) && binding.stale && !s->killed && starts < SQL_STARTS_MAX)
 			continue;
 		sql_transaction_leave(s, st, rc);
 		ended(s,

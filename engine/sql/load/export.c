@@ -45,9 +45,21 @@ static int check(struct sql_job *j, const json_t *changes, struct err *err)
 	return sql_files_target(&cx, files, &s3, &key, err);
 }
 
-static int run(struct sql_job *j, struct err *err)
+static int unload(struct sql_job *j, struct err *err)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(SQL_TEXT_MAX);
+	const struct sql_statement st = { .files = json_object_get(j->is, "files"),
+		                          .query = query_of(j, &sql) };
+	int rc = sql_unload(j->session, &st, &j->sink, err);
+	sql_audit_work(j->session->server,
+	               &(struct sql_audit_work){ j->session->user, "export", j->db,
+	                                         j->session->query_id, j->rows, rc },
+	               "/* EXPORT */ %s", st.query.p);
+	return rc;
+}
+
+static int run(struct sql_job *j, struct err *err)
+{
 	if (data_get(j->is, "started"))
 		return err_set(err, SQL_ERR(1317),
 		               "The export was interrupted by a restart or failover; delete its "
@@ -60,13 +72,7 @@ static int run(struct sql_job *j, struct err *err)
 		return err->code;
 	map_put(j->session->variables, "insert_timeout",
 	        xasprintf("%d", (int)sql_job_number(j, "timeout", TIMEOUT_S)));
-	const struct sql_statement st = { .files = json_object_get(j->is, "files"),
-		                          .query = query_of(j, &sql) };
-	int rc = sql_unload(j->session, &st, &j->sink, err);
-	sql_audit_work(j->session->server,
-	               &(struct sql_audit_work){ j->session->user, "export", j->db,
-	                                         j->session->query_id, j->rows, rc },
-	               "/* EXPORT */ %s", st.query.p);
+	int rc = sql_job_run_bound(j, META_MAY(EXPORT), unload, err);
 	return rc < 0 ? rc : sql_job_end(j, "FINISHED", "", err);
 }
 

@@ -5,6 +5,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/secret.h"
 #include "engine/parser/dialect/seal.h"
+#include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
 
 enum { POLL_MS = 20 };
@@ -63,18 +64,48 @@ void sql_job_note(struct sql_job *j, const char *message)
 		                     &(struct err)ERR_INIT);
 }
 
-int sql_job_authorize(struct sql_job *j, uint64_t privilege, struct err *err)
+static int bind_table(struct sql_job *j, uint64_t privilege, struct sql_binding *binding,
+                      struct err *err)
 {
 	meta_rdlock(j->meta);
 	const struct meta_table *t = meta_table_by_id(j->meta, data_get_int(j->is, "table_id", 0));
 	(void)snprintf(j->db, sizeof(j->db), "%s", t ? t->db : "");
 	(void)snprintf(j->table, sizeof(j->table), "%s", t ? t->name : "");
+	if (t)
+		(void)sql_binding_table(binding, t, err); /* a first binding cannot fail */
 	meta_rdunlock(j->meta);
 	if (!t)
 		return err_set(err, SQL_ERR(1146), "Table '%s' was dropped",
 		               data_text(j->is, "table"));
 	int rc = sql_session_check_user(j->session, err);
 	return rc < 0 ? rc : sql_may(j->session, META_ON_ANY, j->db, j->table, privilege, err);
+}
+
+int sql_job_authorize(struct sql_job *j, uint64_t privilege, struct err *err)
+{
+	return bind_table(j, privilege, NULL, err);
+}
+
+int sql_job_run_bound(struct sql_job *j, uint64_t privilege,
+                      int (*statement)(struct sql_job *j, struct err *err), struct err *err)
+{
+	for (int starts = 1;; starts++) {
+		_cleanup_(sql_binding_clear) struct sql_binding binding = { .encloses = true };
+		if (bind_table(j, privilege, &binding, err) < 0)
+			return err->code;
+		j->session->binding = &binding;
+		int rc = statement(j, err);
+		j->session->binding = NULL;
+		if (rc == SQL_ERR(1146) || rc == SQL_ERR(1049)) /* it may only have another name */
+			(void)sql_binding_verify(&binding, j->meta, &(struct err)ERR_INIT);
+		if (rc > SQL_ERR(0) || !binding.stale || j->stop || starts == SQL_STARTS_MAX)
+			return rc;
+		/* A change of distribution moves the job to a new table. */
+		_cleanup_json_ json_t *now = meta_definition(
+			j->meta, META_LOAD_JOB, str_of(data_text(j->definition, "name")));
+		if (data_get_int(now, "id", 0) == j->id)
+			json_object_set(j->is, "table_id", data_get(now, "is.table_id"));
+	}
 }
 
 static bool has_type(void *type, const json_t *d)

@@ -47,6 +47,9 @@ int sql_job_end(struct sql_job *j, const char *state, const char *reason, struct
 void sql_job_note(struct sql_job *j, const char *message);
 /* Looks up the table's name and checks the session's privilege on it. 1146: it was dropped. */
 int sql_job_authorize(struct sql_job *j, uint64_t privilege, struct err *err);
+/* Authorizes and runs a statement that names j->db and j->table. It starts again if that name changes its meaning meanwhile. */
+int sql_job_run_bound(struct sql_job *j, uint64_t privilege,
+                      int (*statement)(struct sql_job *j, struct err *err), struct err *err);
 /* The jobs of a type whose tables the session sees, oldest first, with is.db and is.table as they are now. db may be NULL. */
 json_t *sql_jobs_list(struct sql_session *s, const char *type, const char *db);
 /* Lists are separated by spaces. numbers must be positive integers; ignored ones give a warning; unlisted ones fail. */

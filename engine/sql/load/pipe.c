@@ -133,7 +133,9 @@ static int finish_batch(struct sql_job *j, struct err *err)
 	meta_txn_state(j->meta, j->db, j->session->label, state);
 	j->rows = 0;
 	json_array_clear(j->session->warnings);
-	int rc = strcmp(state, "FINISHED") == 0 ? 0 : insert(j, err);
+	int rc = strcmp(state, "FINISHED") == 0
+	                 ? 0
+	                 : sql_job_run_bound(j, META_MAY(INSERT), insert, err);
 	meta_txn_state(j->meta, j->db, j->session->label, state);
 	if (rc < 0 &&
 	    (j->stop || sql_err_no(rc) == 1105 || rc == SQL_ERR(5905) || rc == SQL_ERR(5203) ||

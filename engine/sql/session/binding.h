@@ -11,6 +11,8 @@
 #include "engine/catalog/meta/txn.h"
 #include "lib/base/vec.h"
 
+enum { SQL_STARTS_MAX = 100 };
+
 struct sql_bound {
 	char *db, *name;
 	int64_t id;         /* 0: not a table or view of the catalog */
@@ -21,6 +23,7 @@ struct sql_bound {
 struct sql_binding {
 	VEC(struct sql_bound) objects;
 	bool stale;
+	bool encloses; /* it also holds for the statements that its session runs, and their restarts */
 	struct err why;
 };
 void sql_binding_clear(struct sql_binding *b); /* not NULL */
