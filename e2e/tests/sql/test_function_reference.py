@@ -1,12 +1,13 @@
-"""Runs the examples of docs/reference/functions.md, which is generated from the functions' definitions."""
-import re
+"""Runs the examples in the functions' definitions, from which docs/reference/functions.md is generated."""
+import runpy
 
 import pytest
 from pymysql.converters import encoders
 
 from engine_fixture import REPO, Engine
 
-ROWS = re.findall(r"^\| `(.*?)` \| `(.*?)`.* \| `(.*?)` \| `(.*?)` \|$", (REPO / "docs/reference/functions.md").read_text(), re.M)
+ROWS = [(*d["signature"].split(" -> "), *d["example"].split(" => "))
+        for d in runpy.run_path(str(REPO / "e2e/tools/functions"))["all_definitions"]()]
 
 
 @pytest.fixture(scope="module")
