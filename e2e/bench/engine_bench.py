@@ -209,9 +209,10 @@ def line(run: Run) -> str:
     worst = ", ".join(f"{n.upper()} {r:.1f}" for n, r in sorted(ratios.items(), key=lambda x: -x[1])[:3])
     all_cpu = sum(run.spent.values()) or 1
     shares = ", ".join(f"{part} {100 * run.spent[part] / all_cpu:.0f}%" for part in PARTS)
+    print(f"  CPU time of {run.work.title}: {shares}", flush=True)
     n = len(run.queries)
     return (f"| {run.work.title} | {mean(ratios):.2f} ({worst}) | {mean(run.first):.2f} | {n - len(run.wrong)} of {n} | "
-            f"{all_cpu / ROUNDS:.1f} s, {all_cpu / run.native:.2f} | {shares} | "
+            f"{all_cpu / ROUNDS:.1f} s, {all_cpu / run.native:.2f} | "
             f"{peak_gb('[0-9]*', 'roost'):.1f}, {peak_gb('self', ''):.1f} |")
 
 
@@ -219,8 +220,9 @@ def peers_lines(run: Run) -> Iterator[str]:
     for who in ("DuckDB on Parquet", "chDB", "DataFusion"):
         ratios = run.ratios(who)
         if ratios:
-            unknown = " ".join(sorted(run.unknown.get(who, set())))
-            yield f"| {who} | {mean(ratios):.2f} | {len(ratios)} of {len(run.times)}{'; not: ' + unknown if unknown else ''} |"
+            unequal = sorted(run.unknown.get(who, set()))  # in any round
+            named = "; not: " + " ".join(unequal) if unequal else ""
+            yield f"| {who} | {mean(ratios):.2f} | {len(run.times) - len(unequal)} of {len(run.times)}{named} |"
 
 
 def measure(work: Work, out: dict[str, list[str]]) -> None:
@@ -340,8 +342,8 @@ def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
         "`lineitem` and `orders` in the shape named; DuckDB's tables are never partitioned.", "",
         "The ledger is this project's own workload, on which aggregation in the scan was developed: 17 finance reports over 6 million "
         "rows at scale 1.", "Data, plans and the results of [dimension lookups](../design/aggregation.md) stay cached.", "",
-        "| work | time, geometric mean (worst) | first round | equal answers | CPU time of a round; relative to DuckDB | its shares | "
-        "peak GB: Roost, DuckDB |", "|---|---|---|---|---|---|---|", *out["works"], "",
+        "| work | time, geometric mean (worst) | first round, before warming | equal answers | CPU time of a round; relative to DuckDB | "
+        "peak GB: Roost, DuckDB |", "|---|---|---|---|---|---|", *out["works"], "",
         "On a shared machine, the ratios of the same programs differ by up to 0.2 between runs.", "",
         "| loading and storage | ratio |", "|---|---|", *out["storage"], "",
         "TPC-H through others, over Parquet files, with 2 threads:", "",

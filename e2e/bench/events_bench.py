@@ -84,7 +84,7 @@ def report(own: Run, peer: Run, rows: int) -> Iterator[str]:
                  "GROUP BY floor(sqrt(x / 5000e0))")
     error = math.sqrt(statistics.mean((estimate / exact - 1) ** 2 for exact, estimate in counts))
     yield (f"The error of `approx_count_distinct` is {error:.2%}: the root mean square over {len(counts)} sets of {min(counts)[0]:,} to "
-           f"{max(counts)[0]:,} strings.\n[Functions](queries.md#functions-json-paths-and-bitmaps) has the times of bitmaps.")
+           f"{max(counts)[0]:,} strings.")
 
 
 def main() -> int:

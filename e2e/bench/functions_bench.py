@@ -19,7 +19,7 @@ import tpc_engine  # noqa: F401 (puts the fixtures on the path)
 from engine_fixture import Engine
 
 ROUNDS = 3
-BASELINE = "x + u"
+BASELINE = "x + u"  # shows the cost of the query and its scan, and does not count in the mean
 DOCUMENT = """concat('{"account": "ACC-', x % 997, '", "amount": ', x, ', "memo": "invoice of the northern office", '
               , '"party": {"country": "C', x % 31, '", "rating": 3}}')"""
 TABLE = f"""CREATE TABLE t AS SELECT x, x * 7919 % 20011 AS u, x % 5 AS step, x / 7e0 AS r, concat('user-', x * 7919 % 100003) AS s,
@@ -94,11 +94,11 @@ def main() -> int:
     args = parser.parse_args()
     lines = ["# Functions, JSON paths and bitmaps", "",
              f"`make bench PART=functions`. "
-             f"CPU milliseconds of the whole query over {args.rows:,} rows, without caches:",
+             f"CPU time of the whole query over {args.rows:,} rows, without caches:",
              f"the least of {ROUNDS} interleaved runs. Each engine reads its own storage format, warm. "
              f"The four bitmaps have {args.members:,} members in all.",
              "Aggregation in the scan is off, because it would compute a function only once for each distinct value.",
-             "", "| Function | Roost | DuckDB | Ratio |", "|---|---|---|---|"]
+             "", "<details>", "", "| Function | Roost, ms | DuckDB, ms | Ratio |", "|---|---|---|---|"]
     ratios: dict[str, float] = {}
     with (Engine() as e, e.connect() as connection, connection.cursor() as own, tempfile.TemporaryDirectory() as folder,
           duckdb.connect(f"{folder}/peer.db", config={"threads": 1}) as peer):
@@ -115,10 +115,11 @@ def main() -> int:
             if theirs and name != BASELINE:
                 ratios[name] = roost / duck
             lines.append(f"| `{name}` | {roost:.0f} | " + (f"{duck:.0f} | {roost / duck:.2f} |" if theirs else "| |"))
+    lines += ["", "</details>"]
     if ratios:
-        lines += ["", f"The geometric mean of the {len(ratios)} ratios is {statistics.geometric_mean(ratios.values()):.2f}, "
-                      f"and the worst is {max(ratios.values()):.2f}.",
-                  f"`{BASELINE}` is not among them; it shows the cost of the query and its scan."]
+        worst = ", ".join(f"`{name}` {ratios[name]:.2f}" for name in sorted(ratios, key=ratios.__getitem__, reverse=True)[:5])
+        lines += ["", f"The geometric mean of the {len(ratios)} ratios to DuckDB is {statistics.geometric_mean(ratios.values()):.2f}.",
+                  f"The worst are {worst}."]
     if computed := [ratio for name, ratio in ratios.items() if not name.startswith("get_json")]:
         lines.append(f"Without the JSON paths, which are stored as columns, the mean is {statistics.geometric_mean(computed):.2f}.")
     print("\n".join(lines))

@@ -2,6 +2,7 @@
 """publish.py NAME FILE: replaces the section of the benchmark NAME in docs/benchmarks with the report in FILE.
 
 A section begins with the line `<!-- bench: NAME -->`, and ends at the next such line or at the end of its page.
+What a report has between `<details>` and `</details>` is not published.
 """
 import pathlib
 import re
@@ -15,6 +16,7 @@ def replace_section(page: str, name: str, report: str, version: str) -> str | No
     found = re.search(rf"^<!-- bench: {re.escape(name)} -->\n(.*?)(?=^<!-- bench: |\Z)", page, re.M | re.S)
     if not found:
         return None
+    report = re.sub(r"\n*<details>.*?</details>", "", report, flags=re.S)
     title, _, body = re.sub(r"^#", "##", report.strip(), flags=re.M).partition("\n")
     rest = page[found.end():]
     return f"{page[:found.start(1)]}{title}\nRelease {version}. {body.strip()}\n" + (f"\n{rest}" if rest else "")

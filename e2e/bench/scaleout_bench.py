@@ -101,13 +101,16 @@ def compare(engine: Cluster, queries: dict[str, Callable[[int], str]]) -> dict[s
 
 
 def table(pairs: dict[str, Pair], nodes: int) -> Iterator[str]:
+    speedup, work = (statistics.geometric_mean(map(figure, pairs.values())) for figure in (Pair.speedup, Pair.work))
+    worst = ", ".join(f"`{name}` {pairs[name].speedup():.2f}" for name in sorted(pairs, key=lambda name: pairs[name].speedup())[:5])
+    yield f"{nodes} CNs are {speedup:.2f} times as fast as one, with {work:.2f} times the CPU time (geometric means of {len(pairs)})."
+    yield from (f"The worst speed-ups are {worst}.", "", "<details>", "", "The last five columns are CPU time in ms.", "")
     yield f"| query | one CN, s | {nodes} CNs, s | speed-up | CPU time on one, ms | ratio | " + " | ".join(CAUSES) + " |"
     yield "|---" * (6 + len(CAUSES)) + "|"
     for name, p in pairs.items():
         yield (f"| {name} | {p.one.seconds:.2f} | {p.many.seconds:.2f} | {p.speedup():.2f} | {1000 * sum(p.one.cpu.values()):.0f} | "
                f"{p.work():.2f} | " + " | ".join(f"{1000 * p.many.cpu[c]:.0f}" for c in CAUSES) + " |")
-    speedup, work = (statistics.geometric_mean(map(figure, pairs.values())) for figure in (Pair.speedup, Pair.work))
-    yield f"| geometric mean | | | {speedup:.2f} | | {work:.2f} |" + " |" * len(CAUSES)
+    yield from ("", "</details>")
 
 
 def print_stages(engine: Cluster, sql: str) -> None:
@@ -203,7 +206,7 @@ def throughput(engine: Cluster) -> Iterator[str]:
         time.sleep(1.5 * SECONDS)
         eight, cpu = crowd.measure()
         took = next(at + window for at in itertools.count() if crowd.rate(doubled + at, window) >= 0.8 * eight)
-    yield from ("", f"## {SESSIONS:,} sessions", "", "| CNs | reports a second | relative to one |", "|---|---|---|")
+    yield from ("", f"## Throughput of {SESSIONS:,} sessions on that ledger", "", "| CNs | reports a second | relative to one |", "|---|---|---|")
     yield from (f"| {n} | {rate:.2f} | {rate / one:.2f} |" for n, rate in ((1, one), (4, four), (8, eight)))
     workers = cpu["CN workers"] + cpu["CN executors"]
     yield from ("",
@@ -239,8 +242,7 @@ def main() -> int:
              f"`make bench PART=scaleout` runs on {os.cpu_count()} cores, as root. The FE, the BE, MinIO and each CN have a fifth of",
              f"a core, in cgroups. Fact tables are shared-data tables with {scaleout_cluster.BUCKETS} buckets, the ledger's with a Primary",
              f"Key, and the other tables are on the BE. A query's time is the median of {ROUNDS} warm runs on all CNs of a warehouse,",
-             "interleaved with those of a warehouse with one CN. Each run has new literals, and the query cache is off. The last five",
-             "columns are CPU time in ms."]
+             "interleaved with those of a warehouse with one CN. Each run has new literals, and the query cache is off."]
     for name in chosen:
         lines += scaleout_locks.profile(SUITES[name]) if name == "locks" else {"tpch": tpch, "ledger": ledger}[name](args.queries)
     if args.out:

@@ -40,7 +40,7 @@ def profile(suite: Suite) -> Iterator[str]:
                 for sql in suite.queries().values():
                     cursor.execute(sql)
             taken = counts(folder) - before
-    yield from ("", "## Locks", "",
+    yield from ("", "<details>", "", "## Locks", "",
                 f"Roost's mutexes in the executors of two CNs with {THREADS} threads each, during one warm run of TPC-H at scale",
                 f"{suite.scale}. These callers take the most:", "", "| caller | mutexes | acquisitions | waits |", "|---|---|---|---|")
     for offset, _ in [key for key, _ in taken.most_common() if key[1] == "calls"][:SHOWN]:
@@ -49,3 +49,4 @@ def profile(suite: Suite) -> Iterator[str]:
         file = "/".join(pathlib.Path(place.partition(":")[0]).parts[-2:])
         yield (f"| `{file}`: `{function}` | {'several' if taken[offset, 'others'] else 'one'} | {taken[offset, 'calls']:,} | "
                f"{taken[offset, 'waits']:,} |")
+    yield from ("", "</details>")

@@ -91,6 +91,13 @@ def test_a_failing_run_ends_with_its_failures(tmp_path):
                                  "  style, arrows, prefixes: a.c:1: not formatted"]
 
 
+def test_bench_publishes_a_report_without_its_details(monkeypatch):
+    monkeypatch.syspath_prepend(REPO / "e2e/bench")
+    report = "# A\n\nmean\n\n<details>\n\nrows\n\n</details>\n\nworst\n\n<details>\nlocks\n</details>\n"
+    page = importlib.import_module("publish").replace_section("<!-- bench: a -->\nold\n<!-- bench: b -->\n", "a", report, "1")
+    assert page == "<!-- bench: a -->\n## A\nRelease 1. mean\n\nworst\n\n<!-- bench: b -->\n"
+
+
 def test_lint_compares_readmes_with_files(tmp_path, monkeypatch):
     monkeypatch.syspath_prepend(REPO / "e2e/tools")
     for name in ("a/listed.c", "a/star_1.c", "a/listed_test.c", "a/forgotten.c", "b/x.c"):
