@@ -3,6 +3,7 @@ import io
 
 import pyarrow.parquet
 import pytest
+from engine_fixture import REPO
 from faults_fixture import rng, rounds
 from lake_fixture import Lake, parquet
 from lake_tables import DATA, Hive, Iceberg
@@ -111,6 +112,14 @@ def test_instants_are_aggregated_in_the_zone_of_the_session(lake, zone):
     for sql in ("SELECT hour(t), sum(k) FROM {} GROUP BY 1", "SELECT min(t), max(t) FROM {}") * 2:
         assert both.check(sql.format(table.name), sql.format(model)) == USED
     both.check(*map("SELECT count(*) FROM {} WHERE t > '2024-10-27 02:30:00'".format, (table.name, model)))
+
+
+def test_the_example_of_the_manual(lake):
+    (block,) = (text for text in (REPO / "docs/query-tuning.md").read_text().split("```") if "lake.sales." in text)
+    *setup, query, expected = block.replace("lake.sales.", "glue.d.").splitlines()[1:]
+    for statement in setup:
+        lake.sql(statement)
+    assert expected.split("…")[1] in str(lake.sql(query))
 
 
 def test_a_count_reads_no_column_and_a_member_no_other(lake):
