@@ -206,7 +206,8 @@ def throughput(engine: Cluster) -> Iterator[str]:
         time.sleep(1.5 * SECONDS)
         eight, cpu = crowd.measure()
         took = next(at + window for at in itertools.count() if crowd.rate(doubled + at, window) >= 0.8 * eight)
-    yield from ("", f"## Throughput of {SESSIONS:,} sessions on that ledger", "", "| CNs | reports a second | relative to one |", "|---|---|---|")
+    yield from ("", f"## Throughput of {SESSIONS:,} sessions on that ledger", "",
+                "| CNs | reports a second | relative to one |", "|---|---|---|")
     yield from (f"| {n} | {rate:.2f} | {rate / one:.2f} |" for n, rate in ((1, one), (4, four), (8, eight)))
     workers = cpu["CN workers"] + cpu["CN executors"]
     yield from ("",
