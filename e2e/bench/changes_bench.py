@@ -21,6 +21,7 @@ from engine_fixture import Engine
 from faults_fixture import Faulty, minio
 
 SHARED = "PROPERTIES ('storage_volume' = 'builtin_storage_volume')"
+STORAGE = {"local": ("local, one BE", "", 0), "shared": ("shared-data, two CNs", SHARED, 2)}
 KEY = ("posting_date", "document_id", "line_no")
 YEAR = "posting_date >= '2025-01-01'"
 REPORTS = ("trial", "filter", "star", "convert", "pivot", "rollup")
@@ -137,10 +138,11 @@ def reports(cursor: Any, storage: str) -> float:
 
 
 def ledger(args: argparse.Namespace) -> Iterator[str]:
-    columns = []
-    for storage, cn in ("", 0), (SHARED, 2):
+    columns = {}
+    for title, storage, cn in (STORAGE[name] for name in args.storage):
         with tpc_engine.loaded(args.suite, 1, cn) as engine, contextlib.closing(engine.connect(database="ledger", autocommit=True)) as con:
             cursor, column, ratios = con.cursor(), {}, []
+            cursor.execute("ANALYZE TABLE journal")  # a load would have left its statistics
             for name, took, ratio in close(engine, cursor, storage, args):
                 column[f"`{name}`"] = f"{ratio:.2f} ({took * 1000:,.0f} ms)"
                 ratios.append(ratio)
@@ -148,9 +150,9 @@ def ledger(args: argparse.Namespace) -> Iterator[str]:
             column["geometric mean"] = f"{statistics.geometric_mean(ratios):.2f}"
             if args.reports:
                 column["reports with 5% of the rows deleted, relative to none"] = f"{reports(cursor, storage):.2f}"
-            columns.append(column)
-    yield from ["| time relative to DuckDB | local, one BE | shared-data, two CNs |", "|---|---|---|"]
-    yield from (f"| {title} | {columns[0][title]} | {columns[1][title]} |" for title in columns[0])
+            columns[title] = column
+    yield from [f"| time relative to DuckDB | {' | '.join(columns)} |", "|---" * len(columns) + "|---|"]
+    yield from (f"| {row} | {' | '.join(c[row] for c in columns.values())} |" for row in column)
 
 
 def logged(engine: Engine, table: str, what: str) -> int:
@@ -207,6 +209,7 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path, default=pathlib.Path("/dev/stdout"))
     parser.add_argument("--only", choices=parts, nargs="+", default=parts)
     parser.add_argument("--steps", choices=STEPS, nargs="+", default=STEPS)
+    parser.add_argument("--storage", choices=STORAGE, nargs="+", default=STORAGE)
     parser.add_argument("--no-reports", dest="reports", action="store_false")
     parser.add_argument("--scale", default="1")
     parser.add_argument("--runs", type=int, default=5)

@@ -2,7 +2,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "engine/common/parquet/values.h"
+#include "engine/common/parquet/writer_priv.h"
 
 static bool order_key(const struct parquet_leaf *l, struct str plain, int64_t *ret)
 {
@@ -150,17 +150,32 @@ int parquet_bloom_read(struct parquet_place p, int fd, struct parquet_bloom **re
 	return rc;
 }
 
-bool parquet_bloom_has_string(const struct parquet_bloom *b, struct str value)
+static size_t bloom_block(uint64_t hash, size_t bytes)
+{
+	return ((hash >> 32) * (bytes / BLOCK_BYTES) >> 32) * BLOCK_WORDS;
+}
+
+static uint32_t bloom_bit(uint64_t hash, size_t word)
 {
 	static const uint32_t salts[BLOCK_WORDS] = {
 		0x47b6137b, 0x44974d91, 0x8824ad5b, 0xa2b7289d,
 		0x705495c7, 0x2df1424b, 0x9efc4947, 0x5c6bfb31
 	};
+	return 1U << ((uint32_t)hash * salts[word] >> 27);
+}
+
+void parquet_bloom_add(uint32_t *filter, size_t bytes, struct str plain)
+{
+	const uint64_t hash = XXH64(plain.p, plain.len, 0);
+	for (size_t i = 0; i < BLOCK_WORDS; i++)
+		filter[bloom_block(hash, bytes) + i] |= bloom_bit(hash, i);
+}
+
+bool parquet_bloom_has_string(const struct parquet_bloom *b, struct str value)
+{
 	const uint64_t hash = XXH64(value.p, value.len, 0);
-	const uint32_t *block =
-		b->words + ((hash >> 32) * (b->bytes / BLOCK_BYTES) >> 32) * BLOCK_WORDS;
 	for (size_t i = 0; b->bytes && i < BLOCK_WORDS; i++)
-		if (!(block[i] >> ((uint32_t)hash * salts[i] >> 27) & 1))
+		if (!(b->words[bloom_block(hash, b->bytes) + i] & bloom_bit(hash, i)))
 			return false;
 	return true;
 }

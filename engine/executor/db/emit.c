@@ -125,19 +125,30 @@ static void emit_init(duckdb_init_info info)
 	if (!r->to->take_vector)
 		duckdb_scalar_function_init_set_state(info, duck_converter_new(r->to->columns),
 		                                      state_free);
+	else
+		duckdb_scalar_function_init_set_state(info, xcalloc(1, sizeof(void *)), free);
+}
+
+static void *source_arg(const struct duck_emit *to, void **known)
+{
+	if (!*known)
+		*known = to->for_source ? to->for_source(to->arg) : to->arg;
+	return *known;
 }
 
 static void emit_rows(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
 {
 	struct run *r = duckdb_scalar_function_get_bind_data(info);
-	struct duck_converter *c = duckdb_scalar_function_get_state(info);
+	void *state = duckdb_scalar_function_get_state(info);
+	struct duck_converter *c = r->to->take_vector ? NULL : state;
 	uint32_t rows = (uint32_t)duckdb_data_chunk_get_size(args);
 	int64_t *ones = duckdb_vector_get_data(out);
 	struct err err = ERR_INIT;
 	struct xchg_block b;
 	duckdb_vector structs = duckdb_data_chunk_get_vector(args, 1);
-	int rc = c ? duck_convert_structs(c, structs, rows, &b, &err)
-	           : r->to->take_vector(r->to->arg, structs, rows, &err);
+	int rc = !r->to->take_vector
+	                 ? duck_convert_structs(c, structs, rows, &b, &err)
+	                 : r->to->take_vector(source_arg(r->to, state), structs, rows, &err);
 	if (rc == 0 && c)
 		rc = r->to->take(r->to->arg, &b, &err);
 	if (rc < 0) {

@@ -21,6 +21,8 @@ struct duck_emit {
 	bool in_order;                /* rows come as the SELECT sorted them, on one thread */
 	/* In place of open, take and columns: the rows as a flat vector of structs. */
 	int (*take_vector)(void *arg, duckdb_vector rows, size_t n, struct err *err);
+	/* Optional: replaces take_vector's arg for one of DuckDB's parallel tasks, which may move between threads. */
+	void *(*for_source)(void *arg);
 };
 
 /* DUCK_EMIT_UNSUPPORTED: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */

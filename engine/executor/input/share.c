@@ -72,7 +72,7 @@ static int read_numbers(struct duck_task *t, const json_t *input, const struct s
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	_cleanup_columns_ struct duck_columns columns = { 0 };
-	struct duck_emit e = { open_numbers, take_numbers, out, &columns, true, NULL };
+	struct duck_emit e = { open_numbers, take_numbers, out, &columns, .in_order = true };
 	struct scan_source *source = NULL;
 	uint64_t bytes = t->input_bytes, rows = t->input_rows;
 	(void)buf_adds(&sql, "SELECT ");

@@ -47,7 +47,7 @@ void duck_lake_select(struct buf *sql, const json_t *lake);
 void duck_lake_part(struct buf *sql, const json_t *lake);
 void duck_lake_ids(struct buf *sql, const json_t *fields);
 /* Gives {path} its "bounds". */
-int duck_lake_bounds(struct duck_task *t, json_t *object, struct err *err);
+int duck_lake_bounds(struct duck_session *s, json_t *object, struct err *err);
 duckdb_state duck_lake_register(duckdb_connection con);
 
 /* lake_reader.c, lake_functions.c */

@@ -126,11 +126,11 @@ void duck_lake_ids(struct buf *sql, const json_t *fields)
 	}
 }
 
-int duck_lake_bounds(struct duck_task *t, json_t *object, struct err *err)
+int duck_lake_bounds(struct duck_session *s, json_t *object, struct err *err)
 {
 	autofree char *text = NULL;
 	json_t *bounds = NULL;
-	int rc = duck_call(&t->session,
+	int rc = duck_call(s,
 	                   "SELECT CAST(json_group_object(name, b) AS VARCHAR) FROM (SELECT "
 	                   "path_in_schema AS name, json_object("
 	                   "'nulls', CASE WHEN count(stats_null_count) = count(*) THEN "

@@ -4,7 +4,9 @@
 
 #include "engine/executor/load/files.h"
 #include "engine/executor/lake/lake.h"
+#include "engine/executor/output/handover.h"
 #include "engine/executor/output/output.h"
+#include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 enum { GROUP_ROWS = 122880, ROW_BYTES = 256 };
@@ -133,7 +135,8 @@ static void add_options(const json_t *unload, struct buf *sql)
 	               data_get(unload, "partition_by.0") ? ")" : "", compression);
 }
 
-static void list_files(duckdb_result *result, size_t root_len, json_t *reply)
+/* Removes the listed files from `uploads`. */
+static void list_files(duckdb_result *result, size_t root_len, json_t *uploads, json_t *reply)
 {
 	duckdb_data_chunk chunk = duckdb_fetch_chunk(*result);
 	duckdb_vector list = duckdb_data_chunk_get_vector(chunk, 1);
@@ -148,9 +151,11 @@ static void list_files(duckdb_result *result, size_t root_len, json_t *reply)
 		const char *below = path + root_len, *slash = strrchr(below, '/');
 		struct stat st;
 		bytes += stat(path, &st) == 0 ? st.st_size : 0;
-		json_array_append_new(objects, json_pack("{s:s, s:s%}", "path", path, "directory",
-		                                         slash ? below + 1 : "",
+		json_array_append_new(objects, json_pack("{s:s, s:O*, s:s%}", "path", path,
+		                                         "upload", json_object_get(uploads, path),
+		                                         "directory", slash ? below + 1 : "",
 		                                         slash ? (size_t)(slash - below) : 0));
+		(void)json_object_del(uploads, path);
 	}
 	duckdb_destroy_data_chunk(&chunk);
 	json_object_update_new(reply, json_pack("{s:I, s:I, s:o}", "rows", rows, "bytes", bytes,
@@ -180,9 +185,16 @@ int duck_files_output(struct duck_task *t, const json_t *output, json_t *reply, 
 	(void)buf_addc(&sql, ')');
 	if (duck_prepare(&t->session, buf_cstr(&sql), &copy, err) < 0)
 		return err->code;
-	if (duckdb_execute_prepared(copy, &result) == DuckDBError)
+	struct duck_handover *handover =
+		duck_handover_begin(&t->session, root, !data_get(unload, "csv"));
+	const duckdb_state state = duckdb_execute_prepared(copy, &result);
+	_cleanup_json_ json_t *uploads = duck_handover_end(handover, err);
+	if (!uploads)
+		return err->code;
+	if (state == DuckDBError)
 		return duck_fail(&t->session, duckdb_result_error_type(&result),
 		                 duckdb_result_error(&result), err);
-	list_files(&result, strlen(root), reply);
+	list_files(&result, strlen(root), uploads, reply);
+	INVARIANT(!json_object_size(uploads), err);
 	return 0;
 }

@@ -1,5 +1,8 @@
 #include <errno.h>
+#include <libgen.h>
 #include <pthread.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "engine/executor/memtable/run.h"
@@ -358,6 +361,7 @@ static void add_runs(struct draining *d, struct target *t)
 			                    rows,
 			                    m->type,
 			                    .rows = { &m->config, m->batches.v } };
+		run.threads = (unsigned)MAX((m->config.threads * run.n + m->rows / 2) / m->rows, 1);
 		if (m->runs)
 			run.merge = merge_of(m, t);
 		else
@@ -373,7 +377,7 @@ static void drain_run(void *arg, size_t i)
 	struct err err = ERR_INIT;
 	if (!d->memtable->failed && to->take(to->arg, &d->runs.v[i], &err) < 0)
 		fail(d->memtable, &err);
-	memtable_run_rewind(&d->runs.v[i]);
+	memtable_merge_release(&d->runs.v[i].merge);
 }
 
 static int drain(struct memtable *m, struct err *err)
@@ -395,11 +399,20 @@ static int drain(struct memtable *m, struct err *err)
 }
 
 /* == adding ================================================================================================== */
+/* Room must remain for the last run, and for the files that the runs become. */
+static bool can_spill(const struct memtable *m)
+{
+	autofree char *path = xstrdup(m->targets.v[0]->file.path);
+	struct statvfs fs;
+	return statvfs(dirname(path), &fs) < 0 ||
+	       fs.f_bavail * fs.f_frsize > m->spill.bytes + 4 * m->bytes;
+}
+
 static int make_room(struct memtable *m, struct err *err)
 {
 	const struct memtable_drain *d = m->config.drain;
 	if (d && (m->rows / m->targets.n >= d->file_rows ||
-	          (m->bytes + m->spill.bytes) / m->targets.n >= DRAIN_BYTES_EACH))
+	          (m->bytes + m->spill.bytes) / m->targets.n >= DRAIN_BYTES_EACH || !can_spill(m)))
 		return drain(m, err);
 	return flush(m, d || m->config.n_sort || m->targets.n > 1, err);
 }

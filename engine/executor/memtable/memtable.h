@@ -10,7 +10,8 @@
 #include "engine/executor/types/api.h"
 #include "engine/executor/scan/column.h"
 
-/* Takes the sorted rows in place of segments: at the end, and whenever the memory is full and the average bucket fills a file. */
+/* Takes the sorted rows in place of segments: at the end, and whenever the memory is full and the average bucket fills a file
+ * or the disk is short. */
 struct memtable_run;
 struct memtable_drain {
 	int (*take)(void *arg, struct memtable_run *run, struct err *err); /* on several threads */

@@ -102,7 +102,8 @@ static int merge_more(struct memtable_run *r, struct err *err)
 	return rc;
 }
 
-int memtable_run_read(struct memtable_run *r, size_t most, duckdb_data_chunk chunk, struct err *err)
+/* The next 1 to `most` rows, which stay valid until the next call. */
+static int take_rows(struct memtable_run *r, size_t most, struct slice *ret, struct err *err)
 {
 	if (*r->rows.config->cancelled)
 		return err_set(err, -ECANCELED, "cancelled");
@@ -111,20 +112,43 @@ int memtable_run_read(struct memtable_run *r, size_t most, duckdb_data_chunk chu
 			return err->code;
 	const uint32_t *refs = r->refs + r->at;
 	size_t n = MIN(most, (r->merge.blocks ? r->merge.ready : r->n) - r->at);
-	n = memtable_group_rows(&r->rows, refs, MIN(n, XCHG_BLOCK_ROWS));
+	n = memtable_group_rows(&r->rows, refs, n);
 	INVARIANT(n > 0, err);
 	INVARIANT(r->merge.inexact || memtable_is_sorted(&r->rows, refs, n, &r->last_key), err);
-	for (size_t c = 0; c < r->rows.config->n_columns; c++)
-		if (!put_column((struct slice){ &r->rows, c, refs, n },
-		                duckdb_data_chunk_get_vector(chunk, c)))
-			return err_set(err, -ENOMEM, "Could not write column '%s': out of memory",
-			               r->rows.config->columns[c].name);
 	r->at += n;
-	return (int)n;
+	*ret = (struct slice){ &r->rows, 0, refs, n };
+	return 0;
 }
 
-void memtable_run_rewind(struct memtable_run *r)
+int memtable_run_read(struct memtable_run *r, size_t most, duckdb_data_chunk chunk, struct err *err)
 {
-	memtable_merge_release(&r->merge);
-	r->at = r->merge.next = r->merge.ready = r->last_key = 0;
+	struct slice s = { .rows = &r->rows };
+	if (take_rows(r, MIN(most, XCHG_BLOCK_ROWS), &s, err) < 0)
+		return err->code;
+	for (; s.column < r->rows.config->n_columns; s.column++)
+		if (!put_column(s, duckdb_data_chunk_get_vector(chunk, s.column)))
+			return err_set(err, -ENOMEM, "Could not write column '%s': out of memory",
+			               r->rows.config->columns[s.column].name);
+	return (int)s.n;
+}
+
+static struct segment_values gather_page(void *arg, size_t column, void *scratch)
+{
+	const struct slice *s = arg;
+	return memtable_gather(s->rows, column, s->refs, s->n, scratch);
+}
+
+int memtable_run_encode(struct memtable_run *r, size_t most, size_t bytes,
+                        struct parquet_group *group, struct err *err)
+{
+	size_t done = 0;
+	for (struct slice s = { 0 }; done < most && parquet_group_bytes(group) < bytes;
+	     done += s.n) {
+		if (take_rows(r, MIN(most - done, SEGMENT_GROUP_ROWS - done % SEGMENT_GROUP_ROWS),
+		              &s, err) < 0)
+			return err->code;
+		parquet_group_add(group, s.n, gather_page, &s);
+	}
+	parquet_group_seal(group);
+	return (int)done;
 }

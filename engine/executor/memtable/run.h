@@ -1,9 +1,10 @@
-/* Sorted rows of one bucket and partition, which a memtable's drain reads as DuckDB vectors.
+/* Sorted rows of one bucket and partition, which a memtable's drain reads as DuckDB vectors or as Parquet.
  *
  * Thread: one at a time. Ownership: the memtable's, until the drain returns. */
 #ifndef ROOST_ENGINE_MEMTABLE_RUN_H
 #define ROOST_ENGINE_MEMTABLE_RUN_H
 
+#include "engine/common/parquet/writer.h"
 #include "engine/executor/memtable/spill.h"
 
 struct memtable_run {
@@ -12,7 +13,8 @@ struct memtable_run {
 	size_t n;
 	size_t sorted_rows;       /* that were sorted together; several runs may divide them */
 	duckdb_logical_type type; /* the struct that memtable_add() was given */
-	/* Private. The rows are in memory, unless `merge` has blocks. */
+	unsigned threads;         /* its share of the memtable's */
+	/* The rows are in memory, unless `merge` has blocks. */
 	struct memtable_rows rows;
 	const uint32_t *refs;
 	struct memtable_merge merge;
@@ -23,7 +25,8 @@ struct memtable_run {
 /* Fills the chunk with the next 1 to `most` rows, and returns their number. So many must be left. */
 int memtable_run_read(struct memtable_run *r, size_t most, duckdb_data_chunk chunk,
                       struct err *err);
-/* Also frees what reading has allocated. */
-void memtable_run_rewind(struct memtable_run *r);
+/* The same for a row group, which it seals. That also ends once it has `bytes`. */
+int memtable_run_encode(struct memtable_run *r, size_t most, size_t bytes,
+                        struct parquet_group *group, struct err *err);
 
 #endif

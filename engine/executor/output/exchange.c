@@ -320,10 +320,10 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 {
 	const json_t *lookups = json_object_get(t->kept, "lookups");
 	if (lookups)
-		return duck_lookups(
-			t, lookups,
-			&(struct duck_emit){ open_sink, take_block, s, &s->columns, false, NULL },
-			err);
+		return duck_lookups(t, lookups,
+		                    &(struct duck_emit){ open_sink, take_block, s, &s->columns,
+		                                         .in_order = false },
+		                    err);
 	/* Without a LIMIT the result may be as large as the input, and would then be computed twice. */
 	if (t->is_planned && t->order == DUCK_UNSORTED &&
 	    t->input_bytes > AT_ONCE_ROWS * sizeof(int64_t) && !t->kept &&
@@ -353,9 +353,8 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 
 static int run_emitted(struct duck_task *t, struct sink *s, struct err *err)
 {
-	struct duck_emit e = {
-		open_sink, take_block, s, &s->columns, t->order == DUCK_SORTED, NULL
-	};
+	struct duck_emit e = { open_sink, take_block, s, &s->columns,
+		               .in_order = t->order == DUCK_SORTED };
 	int rc = t->is_query && t->order != DUCK_PERHAPS_SORTED
 	                 ? duck_emit(&t->session, t->fragment, &e, err)
 	                 : DUCK_EMIT_UNSUPPORTED;

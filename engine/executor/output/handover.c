@@ -1,9 +1,11 @@
 #include "engine/executor/output/handover.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -17,6 +19,8 @@ enum { LEAST_BYTES = 64 * 1024 };
 struct duck_handover {
 	struct duck_session *task;
 	const char *target;
+	char *resolved; /* as the kernel names it, and a slash */
+	bool parquet;
 	/* Under the lock. */
 	json_t *uploads;
 	struct err err;
@@ -29,11 +33,33 @@ static pthread_cond_t idle = PTHREAD_COND_INITIALIZER;
 static struct duck_handover *running;
 static atomic_int n_running;
 
-struct duck_handover *duck_handover_begin(struct duck_session *task, const char *target)
+int duck_handover_object(struct duck_session *task, json_t *object, struct err *err)
 {
+	int64_t upload = 0;
+	if (data_get_int(object, "bytes", 0) < LEAST_BYTES)
+		return 0;
+	int rc = scan_stream_upload(&task->cancelled, data_text(object, "path"), STR_LIT(""),
+	                            &upload, err);
+	if (rc == 0)
+		json_object_set_new(object, "upload", json_integer(upload));
+	return rc < 0 ? rc : 0;
+}
+
+struct duck_handover *duck_handover_begin(struct duck_session *task, const char *target,
+                                          bool parquet)
+{
+	autofree char *copy = xstrdup(target), *parent = realpath(dirname(copy), NULL);
 	struct duck_handover *h = xmalloc(sizeof(*h));
+	*h = (struct duck_handover){
+		task,
+		target,
+		xasprintf("%s%s/", parent ? parent : copy, strrchr(target, '/')),
+		parquet,
+		json_object(),
+		.err = ERR_INIT
+	};
 	pthread_mutex_lock(&lock);
-	*h = (struct duck_handover){ task, target, json_object(), ERR_INIT, .next = running };
+	h->next = running;
 	running = h;
 	n_running++;
 	pthread_mutex_unlock(&lock);
@@ -56,30 +82,9 @@ json_t *duck_handover_end(struct duck_handover *h, struct err *err)
 		*err = h->err;
 		json_decref(TAKE_PTR(uploads));
 	}
+	free(h->resolved);
 	free(h);
 	return uploads;
-}
-
-static bool is_file(const char *path, const struct stat *file)
-{
-	struct stat st;
-	return stat(path, &st) == 0 && st.st_ino == file->st_ino && st.st_dev == file->st_dev;
-}
-
-static char *find_path(const struct duck_handover *h, const struct stat *file)
-{
-	if (is_file(h->target, file))
-		return xstrdup(h->target);
-	DIR *d = opendir(h->target);
-	char *found = NULL;
-	for (const struct dirent *e; d && !found && (e = readdir(d));) {
-		autofree char *path = xasprintf("%s/%s", h->target, e->d_name);
-		if (!json_object_get(h->uploads, path) && is_file(path, file))
-			found = TAKE_PTR(path);
-	}
-	if (d)
-		(void)closedir(d);
-	return found;
 }
 
 /* A statement that fails closes files without a footer. */
@@ -88,9 +93,11 @@ static int hand_over(const struct duck_handover *h, const char *path, int64_t si
 {
 	_cleanup_buf_ struct buf footer = { 0 };
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0 || parquet_footer_read(fd, size, &footer, NULL) < 0)
+	if (fd < 0 || (h->parquet && parquet_footer_read(fd, size, &footer, NULL) < 0))
 		return SCAN_STREAM_KEPT;
-	int rc = scan_stream_upload(&h->task->cancelled, path, ret_upload, err);
+	const char *below = path + strlen(h->target) + 1;
+	const struct str directory = { below, (size_t)(strrchr(path, '/') + 1 - below) };
+	int rc = scan_stream_upload(&h->task->cancelled, path, directory, ret_upload, err);
 	if (rc != 0)
 		return rc;
 	const uint32_t length = (uint32_t)footer.len;
@@ -107,19 +114,22 @@ static int hand_over(const struct duck_handover *h, const char *path, int64_t si
 void duck_handover_closing(int fd)
 {
 	struct stat st;
-	autofree char *path = NULL;
 	if (!n_running || (fcntl(fd, F_GETFL) & O_ACCMODE) != O_WRONLY || fstat(fd, &st) < 0 ||
-	    st.st_size < LEAST_BYTES)
+	    st.st_size < LEAST_BYTES || !st.st_nlink)
+		return;
+	autofree char *link = xasprintf("/proc/self/fd/%d", fd), *name = xcalloc(PATH_MAX, 1);
+	if (readlink(link, name, PATH_MAX - 1) < 0)
 		return;
 	pthread_mutex_lock(&lock);
 	struct duck_handover *h = running;
-	while (h && !(path = find_path(h, &st)))
+	while (h && !str_starts(str_of(name), h->resolved))
 		h = h->next;
 	if (h)
 		h->busy++;
 	pthread_mutex_unlock(&lock);
 	if (!h)
 		return;
+	autofree char *path = xasprintf("%s/%s", h->target, name + strlen(h->resolved));
 	struct err err = ERR_INIT;
 	int64_t upload = 0;
 	int rc = hand_over(h, path, st.st_size, &upload, &err);

@@ -7,7 +7,6 @@
 #include <sys/stat.h>
 
 #include "engine/common/segment/compression.h"
-#include "engine/common/segment/segment.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/output/handover.h"
 #include "engine/executor/output/output.h"
@@ -16,17 +15,53 @@
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
-enum { GROUP_ROWS = 8 * SEGMENT_GROUP_ROWS }; /* so that the scan cuts it into full pages */
-
 int64_t duck_rows_per_object(const json_t *output)
 {
 	int64_t rows = data_get_int(output, "rows_per_object", 0);
-	return rows > 0 ? rows : (int64_t)16 * GROUP_ROWS;
+	return rows > 0 ? rows : (int64_t)16 * DUCK_GROUP_ROWS;
 }
 
-/* Moves the files that COPY wrote to <stem><n>.parquet, and lists those with rows. */
-static int collect(const struct duck_copy *c, const char *stem, duckdb_result *stats,
-                   const json_t *uploads, json_t *list, struct err *err)
+struct parquet_layout duck_objects_layout(const struct duck_stage *s)
+{
+	return (struct parquet_layout){ s->columns->v, s->columns->n,
+		                        segment_compression_of(
+						data_get_str(s->output, "compression")) };
+}
+
+bool duck_objects_are_flat(const struct duck_stage *s)
+{
+	return !json_object_get(s->output, "lake") && parquet_can_write(duck_objects_layout(s));
+}
+
+/* Never the same twice, because caches know files by their paths. */
+static char *new_path(const struct duck_stage *s, const char *suffix)
+{
+	static atomic_size_t files;
+	return xasprintf("%s/%s%zu.%s", data_text(s->output, "dir"), data_text(s->output, "prefix"),
+	                 files++, suffix);
+}
+
+static json_t *describe(struct parquet_written file)
+{
+	return json_pack("{s:o, s:I, s:I}", "path", json_string_nocheck(file.path), "rows",
+	                 (json_int_t)file.rows, "bytes", (json_int_t)file.bytes);
+}
+
+struct parquet_writer *duck_object_begin(const struct duck_stage *s)
+{
+	autofree char *path = new_path(s, "parquet");
+	return parquet_writer_new(duck_objects_layout(s), path);
+}
+
+json_t *duck_object_finish(struct parquet_writer *w, struct err *err)
+{
+	struct parquet_written file;
+	return parquet_writer_finish(w, &file, err) < 0 ? NULL : describe(file);
+}
+
+/* Renames and lists the files with rows that COPY wrote. */
+static int collect(const struct duck_copy *c, duckdb_result *stats, const json_t *uploads,
+                   json_t *list, struct err *err)
 {
 	size_t handed = 0;
 	for (idx_t i = 0; i < duckdb_row_count(stats); i++) {
@@ -34,7 +69,7 @@ static int collect(const struct duck_copy *c, const char *stem, duckdb_result *s
 		char *from = duckdb_value_varchar(stats, 0, i);
 		json_t *upload = json_object_get(uploads, from);
 		handed += upload != NULL;
-		autofree char *path = xasprintf("%s%zu.parquet", stem, json_array_size(list));
+		autofree char *path = new_path(c->stage, "parquet");
 		struct stat st = { 0 };
 		bool moved = rows && rename(from, path) == 0 && stat(path, &st) == 0;
 		duckdb_free(from);
@@ -42,11 +77,13 @@ static int collect(const struct duck_copy *c, const char *stem, duckdb_result *s
 			continue;
 		if (!moved)
 			return err_errno(err, "could not move an object to %s", path);
-		json_t *answer = json_pack("{s:s, s:I, s:I}", "path", path, "rows",
-		                           (json_int_t)rows, "bytes", (json_int_t)st.st_size);
-		(void)json_object_set(answer, "upload", upload);
-		(void)json_object_update(answer, c->fields);
-		(void)json_array_append_new(list, answer);
+		json_t *object = describe(
+			(struct parquet_written){ path, (size_t)rows, (size_t)st.st_size });
+		(void)json_object_set(object, "upload", upload);
+		(void)json_array_append_new(list, object);
+		if (json_object_get(c->stage->output, "lake") &&
+		    duck_lake_bounds(c->session, object, err) < 0)
+			return err->code;
 	}
 	INVARIANT(handed == json_object_size(uploads), err);
 	return 0;
@@ -55,21 +92,19 @@ static int collect(const struct duck_copy *c, const char *stem, duckdb_result *s
 static void write_statement(const struct duck_copy *c, const char *target, struct buf *sql)
 {
 	const json_t *output = c->stage->output, *lake = data_get(output, "lake");
-	int64_t rows = duck_rows_per_object(output), group = MIN(rows, GROUP_ROWS);
-	group = c->group_rows ? MIN(group, c->group_rows) : group;
+	int64_t rows = duck_rows_per_object(output), group = MIN(rows, (int64_t)c->group_rows);
 	(void)buf_adds(sql, "COPY (");
 	if (lake)
 		duck_lake_select(sql, lake);
 	else
 		duck_parquet_select(sql, c->stage->columns);
-	(void)buf_addf(sql, " FROM (%s)) TO ", buf_cstr(c->rows));
-	sql->overflow |= c->rows->overflow;
+	(void)buf_addf(sql, " FROM (%s)) TO ", c->rows);
 	duck_literal(sql, target);
 	int level = segment_compression_of(data_get_str(output, "compression"));
 	(void)buf_addf(sql, " (FORMAT parquet, COMPRESSION %s",
 	               level == SEGMENT_COMPRESSION_LZ4 ? "lz4_raw" : "zstd");
-	if (!level &&
-	    c->group_rows) /* sorting scatters the repetitions that higher levels search for */
+	/* Sorting scatters the repetitions that higher levels search for. */
+	if (!level && data_get(output, "sort.0"))
 		level = 1;
 	if (level > 0)
 		(void)buf_addf(sql, ", COMPRESSION_LEVEL %d", level);
@@ -105,10 +140,7 @@ static int execute(struct duck_session *s, const char *sql, duckdb_result *ret, 
 
 int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err)
 {
-	const json_t *output = c->stage->output;
-	autofree char *stem = xasprintf("%s/%s%s", data_text(output, "dir"),
-	                                data_text(output, "prefix"), c->infix);
-	autofree char *target = xasprintf("%s.writing", stem);
+	autofree char *target = new_path(c->stage, "writing");
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	duckdb_result stats = { 0 };
 	write_statement(c, target, &sql);
@@ -116,13 +148,15 @@ int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err)
 	                      : fd_rm_rf(target, err);
 	if (rc < 0)
 		return rc;
-	struct duck_handover *handover = duck_handover_begin(&c->stage->t->session, target);
+	struct duck_handover *handover =
+		c->in_order ? NULL : duck_handover_begin(&c->stage->t->session, target, true);
 	rc = execute(c->session, buf_cstr(&sql), &stats, err);
-	_cleanup_json_ json_t *uploads = duck_handover_end(handover, err);
+	_cleanup_json_ json_t *uploads =
+		handover ? duck_handover_end(handover, err) : json_object();
 	if (!uploads)
 		rc = err->code;
 	if (rc == 0)
-		rc = collect(c, stem, &stats, uploads, list, err);
+		rc = collect(c, &stats, uploads, list, err);
 	duckdb_destroy_result(&stats);
 	(void)fd_rm_rf(target, &(struct err)ERR_INIT);
 	return rc;

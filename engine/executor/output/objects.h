@@ -1,22 +1,29 @@
-/* The Parquet files of output "objects" (engine/common/exec/request.h).
+/* The Parquet files of output "objects" (engine/common/exec/request.h). Roost encodes the flat columns of its own tables, which takes
+ * less CPU time. DuckDB's COPY writes tables with other types, and Iceberg tables.
  *
- * Thread: the task's; duck_objects_copy() may run on another, with a session of its own. It appends the answer's entries to `list`,
- * and after a failure the caller deletes the files in it. */
+ * Thread: safe, with a session for each. An "object" is an entry of the answer; after a failure the caller deletes its file. */
 #ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_OBJECTS_H
 #define ROOST_ENGINE_EXECUTOR_OUTPUT_OBJECTS_H
 
+#include "engine/common/parquet/writer.h"
 #include "engine/executor/output/stage.h"
+
+enum { DUCK_GROUP_ROWS = 8 * SEGMENT_GROUP_ROWS }; /* so that the scan cuts it into full pages */
+
+int64_t duck_rows_per_object(const json_t *output);
+
+bool duck_objects_are_flat(const struct duck_stage *s);
+struct parquet_layout duck_objects_layout(const struct duck_stage *s);
+struct parquet_writer *duck_object_begin(const struct duck_stage *s);
+json_t *duck_object_finish(struct parquet_writer *w, struct err *err); /* NULL after a failure */
 
 struct duck_copy {
 	const struct duck_stage *stage;
 	struct duck_session *session;
-	const struct buf *rows; /* a SELECT */
-	const char *infix;      /* of the files' names; unique among concurrent copies */
-	json_t *fields;         /* of each entry, beside its path and size */
-	bool in_order;          /* one file, with the rows in the order of the SELECT */
-	int64_t group_rows;     /* at most so many in a row group; 0: the default */
+	const char *rows; /* a SELECT */
+	size_t group_rows;
+	bool in_order; /* one file, in the order of the SELECT; the caller hands it over */
 };
-int64_t duck_rows_per_object(const json_t *output);
 int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err);
 
 #endif

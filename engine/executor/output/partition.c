@@ -140,7 +140,7 @@ int duck_part_exists(struct buf *sql, const struct duck_columns *columns, const 
 	return add_partition(sql, columns, partitions, true, err);
 }
 
-void duck_part_bounds(struct buf *sql, const struct duck_columns *columns, const json_t *partitions)
+bool duck_part_bounds(struct buf *sql, const struct duck_columns *columns, const json_t *partitions)
 {
 	const struct part p = { sql, columns, .by = data_get(partitions, "by.columns") };
 	bool any = false;
@@ -161,5 +161,6 @@ void duck_part_bounds(struct buf *sql, const struct duck_columns *columns, const
 				  "END)",
 			buf_cstr(&name), buf_cstr(&name));
 	}
-	(void)buf_adds(sql, any ? "] AS VARCHAR[][])" : "NULL");
+	(void)buf_adds(sql, any ? "] AS VARCHAR[][])" : "");
+	return any;
 }

@@ -16,8 +16,8 @@ int duck_part_exists(struct buf *sql, const struct duck_columns *columns, const 
                      struct err *err);
 #define DUCK_NO_PARTITION "The row is out of partition ranges. Please add a new partition."
 
-/* An aggregate: rpc.h's bounds of a piece, or NULL. */
-void duck_part_bounds(struct buf *sql, const struct duck_columns *columns,
+/* Appends an aggregate, rpc.h's bounds of a piece. False, and nothing: the partitions need none. */
+bool duck_part_bounds(struct buf *sql, const struct duck_columns *columns,
                       const json_t *partitions);
 
 int duck_part_register(duckdb_connection con, struct err *err);

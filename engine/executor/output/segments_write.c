@@ -154,7 +154,8 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 		rc = write_rows(&w, s->t, &sql, err);
 	if (rc < 0)
 		return rc;
-	duck_part_bounds(&bounds, s->columns, json_object_get(s->output, "partitions"));
+	const bool bounded =
+		duck_part_bounds(&bounds, s->columns, json_object_get(s->output, "partitions"));
 	_cleanup_json_ json_t *list = json_array();
 	for (const struct memtable_file *f;
 	     rc == 0 && (f = memtable_file(w.memtable, json_array_size(list)));) {
@@ -165,7 +166,7 @@ int duck_segments_write(const struct duck_stage *s, int64_t buckets, json_t **re
 		                           json_loads(f->partition, JSON_DECODE_ANY, NULL));
 		if (json_array_append_new(list, answer) < 0)
 			return err_set(err, -EINVAL, "output.dir is not UTF-8");
-		if (strcmp(buf_cstr(&bounds), "NULL") != 0)
+		if (bounded)
 			rc = add_bounds(s, buf_cstr(&bounds), answer, err);
 	}
 	if (rc == 0)

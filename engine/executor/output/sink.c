@@ -7,6 +7,7 @@
 #include "engine/executor/input/segments.h"
 #include "engine/executor/output/objects.h"
 #include "engine/executor/output/sorted.h"
+#include "engine/executor/output/unsorted.h"
 #include "lib/data/json.h"
 
 /* Sums rows and bytes of the list into the answer and hands it the list. */
@@ -73,47 +74,31 @@ int64_t duck_row_group_bytes(const struct duck_task *t)
 	return bytes < LEAST ? LEAST : bytes > MOST ? MOST : bytes;
 }
 
-/* piece: of the staged rows; NULL: all of the fragment, which is not staged. */
-static int copy_objects(const struct duck_stage *s, const json_t *piece, json_t *list,
-                        struct err *err)
+static int copy_objects(const struct duck_stage *s, json_t *list, struct err *err)
 {
 	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
-	_cleanup_json_ json_t *fields = json_object();
-	if (piece)
-		duck_stage_piece(s, piece, &rows);
-	else
-		duck_stage_rows(s, &rows);
-	duck_stage_describe(piece, fields);
-	const struct duck_copy copy = { s, &s->t->session, &rows, "", .fields = fields };
-	return duck_objects_copy(&copy, list, err);
+	duck_stage_rows(s, &rows);
+	const struct duck_copy copy = { s, &s->t->session, buf_cstr(&rows),
+		                        .group_rows = DUCK_GROUP_ROWS };
+	return rows.overflow ? err_set(err, -E2BIG, "the statement is too large")
+	                     : duck_objects_copy(&copy, list, err);
 }
 
-static int copy_lake_partitions(struct duck_stage *s, json_t *list, struct err *err)
-{
-	int rc = duck_stage_open(s, 1, err);
-	for (size_t i = 0; rc == 0 && i < json_array_size(s->pieces); i++)
-		rc = copy_objects(s, json_array_get(s->pieces, i), list, err);
-	return rc;
-}
-
-static int write_objects(struct duck_stage *s, json_t *list, struct err *err)
+static int write_objects(const struct duck_stage *s, json_t *list, struct err *err)
 {
 	enum { SMALL_LOAD_BYTES = 1 << 20 };
-	const bool partitioned = json_object_get(s->output, "partitions");
+	const bool partitioned = json_object_get(s->output, "partitions") ||
+	                         data_get(s->output, "lake.partitions.0");
 	int64_t buckets = data_get_int(s->output, "buckets", 0);
 	if (json_object_get(s->output, "buckets") && (buckets < 1 || buckets > UINT16_MAX))
 		return err_set(err, -EINVAL, "output.buckets: must be 1 to %d", UINT16_MAX);
-	if (data_get(s->output, "lake.partitions.0"))
-		return copy_lake_partitions(s, list, err);
 	/* Buckets cost a small load more than they gain. Compaction splits its object if that has many rows. */
 	if (!partitioned && s->t->loads && s->t->input_bytes < SMALL_LOAD_BYTES)
 		buckets = 0;
-	/* The threads of a COPY each cut their own row groups, whereas a memtable restores the order of a load's input. */
-	const bool divided = s->t->loads && s->t->input_bytes >= SMALL_LOAD_BYTES &&
-	                     !s->t->imports && !json_object_get(s->output, "lake");
-	return partitioned || buckets || divided || data_get(s->output, "sort.0")
-	               ? duck_sorted_objects(s, buckets, list, err)
-	               : copy_objects(s, NULL, list, err);
+	if (partitioned || buckets || data_get(s->output, "sort.0"))
+		return duck_sorted_objects(s, buckets, list, err);
+	return duck_objects_are_flat(s) ? duck_unsorted_objects(s, list, err)
+	                                : copy_objects(s, list, err);
 }
 
 int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply, struct err *err)
@@ -131,8 +116,6 @@ int duck_output_objects(struct duck_task *t, const json_t *output, json_t *reply
 		                                                .columns = &columns };
 	json_t *list = json_array();
 	rc = write_objects(&stage, list, err);
-	DATA_EACH(object, data_get(output, "lake") ? list : NULL)
-		rc = rc < 0 ? rc : duck_lake_bounds(t, object, err);
 	if (rc < 0) {
 		DATA_EACH(object, list)
 			(void)unlink(data_text(object, "path"));

@@ -4,7 +4,9 @@
 #include <sys/param.h>
 
 #include "engine/executor/memtable/run.h"
+#include "engine/executor/output/handover.h"
 #include "engine/executor/output/objects.h"
+#include "engine/executor/output/output.h"
 #include "engine/executor/output/partition.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
@@ -14,13 +16,19 @@
 /* A filter on the sort key reads at least one row group, whereas a full scan prefers few. */
 enum { GROUPS_WANTED = 24 };
 
+struct made {
+	uint64_t bucket;
+	char *partition;
+	size_t number;
+	json_t *object;
+};
+
 struct writer {
 	const struct duck_stage *stage;
 	struct memtable_drain drain;
-	const char *bounds; /* an aggregate, or NULL */
-	atomic_size_t copies;
+	const char *bounds; /* a query of one file, or NULL */
 	pthread_mutex_t lock;
-	json_t *list;
+	VEC(struct made) made;
 };
 
 struct reading { /* by one statement */
@@ -76,106 +84,130 @@ duckdb_state duck_sorted_register(duckdb_connection con)
 	return state;
 }
 
-/* Where expressions partition, the catalog prunes by the bounds of their columns. */
-static int add_bounds(const struct writer *w, struct reading *r, const struct duck_copy *c,
-                      struct err *err)
+static size_t group_rows(const struct duck_stage *s, const struct memtable_run *run)
 {
-	autofree char *text = NULL,
-		      *sql = xasprintf("SELECT CAST(to_json(%s) AS VARCHAR) FROM " FUNCTION "()",
-	                               w->bounds);
-	r->left = r->run->n;
-	int rc = duck_value(c->session, sql, &text, err);
-	if (text)
-		json_object_set_new(c->fields, "bounds", json_loads(text, 0, NULL));
-	memtable_run_rewind(r->run);
-	return rc;
+	const size_t pages = MAX(run->sorted_rows / GROUPS_WANTED / SEGMENT_GROUP_ROWS, 1);
+	return data_get(s->output, "sort.0") ? MIN(pages * SEGMENT_GROUP_ROWS, DUCK_GROUP_ROWS)
+	                                     : DUCK_GROUP_ROWS;
 }
 
-static int write_object(struct writer *w, size_t rows, struct duck_copy copy, struct err *err)
+/* These two write the run's next rows. NULL after a failure. */
+static json_t *encode_object(const struct duck_stage *s, struct memtable_run *run, size_t rows,
+                             struct err *err)
 {
-	autofree char *infix = xasprintf("%zu-", w->copies++);
-	_cleanup_json_ json_t *made = json_array();
-	copy.infix = infix;
-	int rc = duck_objects_copy(&copy, made, err);
-	pthread_mutex_lock(&w->lock);
-	json_array_extend(w->list, made);
-	pthread_mutex_unlock(&w->lock);
-	INVARIANT(rc < 0 || data_get_int(made, "0.rows", 0) == (int64_t)rows, err);
-	return rc;
-}
-
-/* It has a session of its own, since the task's statement may still be running. */
-static int write_run(void *arg, struct memtable_run *run, struct err *err)
-{
-	struct writer *w = arg;
-	const struct duck_session *task = &w->stage->t->session;
-	_cleanup_(duck_session_close) struct duck_session own = { .duck = task->duck,
-		                                                  .optimizers = task->optimizers };
-	_cleanup_buf_ struct buf select = BUF_INIT(DUCK_SQL_MAX);
-	_cleanup_json_ json_t *fields = json_pack(
-		"{s:o*, s:o*}", "bucket",
-		run->bucket >= 0 && w->drain.split_rows != SIZE_MAX ? json_integer(run->bucket)
-								    : NULL,
-		"partition", json_loads(run->partition, JSON_DECODE_ANY, NULL));
-	struct duck_copy copy = { w->stage, &own, &select, .fields = fields, .in_order = true };
-	struct reading r = { w->stage->columns, run, .err = ERR_INIT };
-	(void)buf_adds(&select, "SELECT * FROM " FUNCTION "()");
-	if (data_get(w->stage->output, "sort.0"))
-		copy.group_rows =
-			(int64_t)MAX(run->sorted_rows / GROUPS_WANTED / SEGMENT_GROUP_ROWS, 1) *
-			SEGMENT_GROUP_ROWS;
-	current = &r;
-	int rc = w->bounds ? add_bounds(w, &r, &copy, err) : 0;
-	for (size_t i = 0, n = (run->n - 1) / w->drain.file_rows + 1; rc == 0 && i < n; i++) {
-		r.left = run->n * (i + 1) / n - run->n * i / n;
-		rc = write_object(w, r.left, copy, err);
+	_cleanup_(parquet_writer_freep) struct parquet_writer *file = duck_object_begin(s);
+	while (rows) {
+		const size_t most = MIN(rows, group_rows(s, run));
+		_cleanup_(parquet_group_freep) struct parquet_group *group =
+			parquet_group_new(duck_objects_layout(s), most, run->threads);
+		int n = memtable_run_encode(run, most, (size_t)duck_row_group_bytes(s->t), group,
+		                            err);
+		if (n < 0 || parquet_writer_add(file, group, err) < 0)
+			return NULL;
+		rows -= (size_t)n;
 	}
+	return duck_object_finish(file, err);
+}
+
+static json_t *copy_object(const struct duck_stage *s, struct duck_session *session,
+                           struct memtable_run *run, size_t rows, struct err *err)
+{
+	const struct duck_copy copy = { s, session, "SELECT * FROM " FUNCTION "()",
+		                        group_rows(s, run), .in_order = true };
+	struct reading r = { s->columns, run, rows, ERR_INIT };
+	_cleanup_json_ json_t *list = json_array();
+	current = &r;
+	int rc = duck_objects_copy(&copy, list, err);
 	current = NULL;
 	if (r.err.code)
 		*err = r.err;
-	return r.err.code ? r.err.code : rc;
+	return rc < 0 ? NULL : json_incref(json_array_get(list, 0));
 }
 
-static int by_bucket(const void *left, const void *right)
+/* Where expressions partition, the catalog prunes by the bounds of their columns. */
+static bool bounds_query(const struct duck_stage *s, struct buf *sql)
 {
-	const json_t *const *a = left, *const *b = right;
-	int64_t order =
-		data_get_int(*a, "bucket", INT32_MAX) - data_get_int(*b, "bucket", INT32_MAX);
-	if (order)
-		return order < 0 ? -1 : 1;
-	autofree char *p = json_dumps(json_object_get(*a, "partition"), JSON_ENCODE_ANY),
-		      *q = json_dumps(json_object_get(*b, "partition"), JSON_ENCODE_ANY);
-	return p && q ? strcmp(p, q) : 0;
+	(void)buf_adds(sql, "SELECT CAST(to_json(");
+	if (!duck_part_bounds(sql, s->columns, json_object_get(s->output, "partitions")))
+		return false;
+	(void)buf_adds(sql, ") AS VARCHAR) FROM (SELECT ");
+	for (size_t i = 0; i < s->columns->n; i++) {
+		autofree char *position = xasprintf("#%zu", i + 1);
+		(void)buf_adds(sql, i ? ", " : "");
+		duck_cast(sql, &s->columns->v[i], position);
+		(void)buf_adds(sql, " AS ");
+		duck_ident(sql, s->columns->v[i].name);
+	}
+	(void)buf_adds(sql, " FROM read_parquet(?, hive_partitioning = false))");
+	return true;
+}
+
+/* It has a session of its own, since the task's statement may still be running. */
+static int write_object(struct writer *w, struct memtable_run *run, size_t rows, struct err *err)
+{
+	struct duck_session *task = &w->stage->t->session;
+	_cleanup_(duck_session_close) struct duck_session own = { .duck = task->duck,
+		                                                  .optimizers = task->optimizers };
+	autofree char *bounds = NULL;
+	json_t *object = duck_objects_are_flat(w->stage)
+	                         ? encode_object(w->stage, run, rows, err)
+	                         : copy_object(w->stage, &own, run, rows, err);
+	INVARIANT(object || err->code < 0, err);
+	if (!object)
+		return err->code;
+	pthread_mutex_lock(&w->lock);
+	const struct made made = { (uint64_t)run->bucket, xstrdup(run->partition), w->made.n,
+		                   object };
+	vec_push(&w->made, made);
+	pthread_mutex_unlock(&w->lock);
+	INVARIANT(data_get_int(object, "rows", 0) == (int64_t)rows, err);
+	if (w->bounds && duck_call(&own, w->bounds, data_text(object, "path"), &bounds, err) < 0)
+		return err->code;
+	if (bounds)
+		json_object_set_new(object, "bounds", json_loads(bounds, 0, NULL));
+	if (run->bucket >= 0 && w->drain.split_rows != SIZE_MAX)
+		json_object_set_new(object, "bucket", json_integer(run->bucket));
+	json_object_set_new(object, "partition", json_loads(run->partition, JSON_DECODE_ANY, NULL));
+	return duck_handover_object(task, object, err);
+}
+
+static int write_run(void *arg, struct memtable_run *run, struct err *err)
+{
+	struct writer *w = arg;
+	int rc = 0;
+	for (size_t i = 0, n = howmany(run->n, w->drain.file_rows); rc == 0 && i < n; i++)
+		rc = write_object(w, run, run->n * (i + 1) / n - run->n * i / n, err);
+	return rc;
 }
 
 /* New partitions get their ids in the order of the answer, which must not depend on the threads. */
-static void list_in_order(const json_t *objects, json_t *list)
+static int by_bucket(const void *left, const void *right)
 {
-	autofree json_t **all = xcalloc(json_array_size(objects) + 1, sizeof(void *));
-	DATA_EACH(object, objects)
-		all[object_at] = object;
-	qsort((void *)all, json_array_size(objects), sizeof(void *), by_bucket);
-	for (size_t i = 0; all[i]; i++)
-		json_array_append(list, all[i]);
+	const struct made *a = left, *b = right;
+	const int order = a->bucket != b->bucket ? (a->bucket > b->bucket) - (a->bucket < b->bucket)
+	                                         : strcmp(a->partition, b->partition);
+	return order ? order : (a->number > b->number) - (a->number < b->number);
 }
 
 int duck_sorted_objects(const struct duck_stage *s, int64_t buckets, json_t *list, struct err *err)
 {
-	_cleanup_buf_ struct buf bounds = BUF_INIT(DUCK_SQL_MAX);
-	_cleanup_json_ json_t *objects = json_array();
+	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX), bounds = BUF_INIT(DUCK_SQL_MAX);
 	struct writer w = { s,
 		            { write_run, &w, (size_t)duck_rows_per_object(s->output),
 		              buckets ? (size_t)data_get_int(s->output, "split_rows", 0)
 		                      : SIZE_MAX },
-		            .lock = PTHREAD_MUTEX_INITIALIZER,
-		            .list = objects };
-	_cleanup_buf_ struct buf rows = BUF_INIT(DUCK_SQL_MAX);
+		            .lock = PTHREAD_MUTEX_INITIALIZER };
 	int rc = duck_stage_select(s, MAX(buckets, 1), false, &rows, err);
 	if (rc < 0)
 		return rc;
-	duck_part_bounds(&bounds, s->columns, json_object_get(s->output, "partitions"));
-	w.bounds = strcmp(buf_cstr(&bounds), "NULL") != 0 ? buf_cstr(&bounds) : NULL;
+	w.bounds = bounds_query(s, &bounds) ? buf_cstr(&bounds) : NULL;
 	rc = duck_stage_drain(s, &rows, &w.drain, err);
-	list_in_order(objects, list);
+	if (w.made.n)
+		qsort(w.made.v, w.made.n, sizeof(*w.made.v), by_bucket);
+	for (size_t i = 0; i < w.made.n; i++) {
+		json_array_append_new(list, w.made.v[i].object);
+		free(w.made.v[i].partition);
+	}
+	vec_free(&w.made);
 	return rc;
 }

@@ -1,5 +1,5 @@
-/* Objects of a shared-data table that has a sort key, buckets or partitions. A memtable divides and sorts the rows, and DuckDB copies
- * each of its runs to Parquet through the table function roost_run().
+/* Objects of a table that has a sort key, buckets or partitions. A memtable divides and sorts the rows. Where DuckDB writes the
+ * files, it reads each run through the table function roost_run().
  *
  * Thread: the task's. The answer's entries are appended to `list`; after a failure the caller deletes the files in it. */
 #ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_SORTED_H

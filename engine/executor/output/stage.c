@@ -165,7 +165,8 @@ static int list_pieces(struct duck_stage *s, struct err *err)
 		&sql,
 		"SELECT CAST(coalesce(to_json(list(json_array(b, n, p, e))), '[]') AS VARCHAR) "
 		"FROM (SELECT CAST(\"__roost_bucket\" AS BIGINT), count(*), " PART ", ");
-	duck_part_bounds(&sql, s->columns, json_object_get(s->output, "partitions"));
+	if (!duck_part_bounds(&sql, s->columns, json_object_get(s->output, "partitions")))
+		(void)buf_adds(&sql, "NULL");
 	(void)buf_addf(&sql, " FROM %s.main.t", s->db);
 	(void)buf_adds(&sql, " GROUP BY 1, 3 ORDER BY 1, 3) AS pieces(b, n, p, e)");
 	int rc = duck_value(&s->t->session, buf_cstr(&sql), &text, err);

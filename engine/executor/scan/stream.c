@@ -371,8 +371,8 @@ void scan_piece_end(const struct scan_piece *p, const char *written, bool comple
 }
 
 /* == uploads ================================================================================================= */
-int scan_stream_upload(const atomic_bool *cancelled, const char *path, int64_t *ret,
-                       struct err *err)
+int scan_stream_upload(const atomic_bool *cancelled, const char *path, struct str directory,
+                       int64_t *ret, struct err *err)
 {
 	pthread_rwlock_rdlock(&streams_lock);
 	struct scan_stream *s = streams;
@@ -386,6 +386,9 @@ int scan_stream_upload(const atomic_bool *cancelled, const char *path, int64_t *
 	pthread_mutex_unlock(&s->lock);
 	const struct exec_call call = { EXEC_UPLOAD, .file = s->uploads++ };
 	autofree char *to = xasprintf(EXEC_UPLOAD_FILE, s->dir, call.file);
+	autofree char *note = xasprintf(EXEC_UPLOAD_DIRECTORY, s->dir, call.file);
+	if (directory.len && fd_write_file(note, directory.p, directory.len, 0600, err) < 0)
+		return err->code;
 	if (rename(path, to) < 0)
 		return err_errno(err, "could not move an object to %s", to);
 	if (ask(&(struct route){ .stream = s }, call, NULL) != EXEC_REPLY_DONE)

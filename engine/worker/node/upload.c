@@ -89,7 +89,7 @@ static void run(void *arg)
 	pthread_mutex_unlock(&u->lock);
 }
 
-/* The key names the attempt, so that two attempts never meet, and has a random part in case query IDs repeat. made may be NULL. */
+/* The key names the attempt, so that two attempts never meet, and has a random part in case query IDs repeat. */
 static struct upload *start(struct node_uploads *u, const char *path, int64_t number,
                             const json_t *made)
 {
@@ -127,7 +127,15 @@ int node_uploads_add(struct node_uploads *u, uint64_t number)
 	autofree char *path = xasprintf(EXEC_UPLOAD_FILE, u->ctx->scratch, number);
 	struct statvfs fs;
 	const bool roomy = statvfs(path, &fs) == 0 && fs.f_bavail * fs.f_frsize >= SPARE_BYTES;
-	(void)start(u, path, (int64_t)number, NULL);
+	autofree char *note = xasprintf(EXEC_UPLOAD_DIRECTORY, u->ctx->scratch, number);
+	_cleanup_buf_ struct buf directory = BUF_INIT(S3_KEY_MAX);
+	struct err err = ERR_INIT;
+	if (fd_read_file(note, &directory, &err) < 0 && err.code != -ENOENT)
+		return node_ctx_fail_err(u->ctx, &err);
+	(void)unlink(note);
+	_cleanup_json_ json_t *made =
+		json_pack("{s:o}", "directory", json_string_nocheck(buf_cstr(&directory)));
+	(void)start(u, path, (int64_t)number, made);
 	return wait_until(u, roomy ? THREADS : 0);
 }
 

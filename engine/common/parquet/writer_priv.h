@@ -1,0 +1,76 @@
+/* The parts of the writer: encodings, column chunks and the footer. Errors: a buffer's `overflow`. Thread: one for each chunk. */
+#ifndef ROOST_ENGINE_PARQUET_WRITER_PRIV_H
+#define ROOST_ENGINE_PARQUET_WRITER_PRIV_H
+
+#include <zstd.h>
+
+#include "engine/common/formats/compact_write.h"
+#include "engine/common/parquet/values.h"
+#include "engine/common/parquet/writer.h"
+
+struct parquet_dense { /* values that are not NULL, in the form of a segment */
+	enum parquet_physical physical;
+	size_t n;
+	const int64_t *ints; /* or else strings */
+	const struct str *strings;
+};
+
+/* encoder.c */
+void parquet_encode_plain(struct parquet_dense v, struct buf *out);
+/* In the most compact encoding without a dictionary. scratch: room for v.n. */
+enum parquet_encoding parquet_encode(struct parquet_dense v, uint64_t *scratch, struct buf *out);
+void parquet_encode_runs(const uint64_t *values, size_t n, unsigned bits, struct buf *out);
+
+SEGMENT_INLINE unsigned parquet_bits(uint64_t most)
+{
+	return most ? 64 - (unsigned)__builtin_clzll(most) : 0;
+}
+
+/* statistics.c. The filter has that many bytes. */
+void parquet_bloom_add(uint32_t *filter, size_t bytes, struct str plain);
+
+/* writer_chunk.c */
+struct parquet_scratch { /* of one thread; the arrays have room for a page */
+	int compression;
+	void *gathered, *dense;
+	uint64_t *numbers;
+	struct buf raw, compressed;
+	ZSTD_CCtx *zstd;
+};
+
+struct parquet_chunk_meta { /* what the end of the file needs */
+	size_t at, data_at, bloom_at, bytes, raw_bytes, rows;
+	unsigned encodings;           /* a bit for each */
+	struct buf statistics, bloom; /* encoded */
+};
+
+struct parquet_chunk_writer {
+	enum parquet_physical physical;
+	struct parquet_chunk_meta meta;
+	struct buf dictionary_page, pages;
+	size_t nulls;
+	bool bounded;
+	__int128 low, high;
+	struct buf min, max; /* the beginnings of strings */
+	/* The dictionary. An entry is a number, or the hash of the string that lies between two offsets. */
+	size_t max_entries; /* 0: further pages do without it */
+	VEC(int64_t) entries;
+	VEC(uint32_t) offsets;
+	struct buf strings;
+	uint16_t *slots; /* a hash table of 1 + the code */
+	size_t n_slots;
+};
+
+void parquet_chunk_writer_init(struct parquet_chunk_writer *c, enum parquet_physical physical,
+                               size_t rows);
+void parquet_chunk_writer_add(struct parquet_chunk_writer *c, struct segment_values values,
+                              size_t rows, struct parquet_scratch *s);
+void parquet_chunk_writer_seal(struct parquet_chunk_writer *c, struct parquet_scratch *s);
+void parquet_chunk_writer_release(struct parquet_chunk_writer *c);
+
+/* writer_footer.c. chunks: by row group and column. */
+enum parquet_physical parquet_physical_of(const struct xchg_column *c);
+void parquet_encode_footer(struct parquet_layout layout, const struct parquet_chunk_meta *chunks,
+                           size_t groups, struct buf *out);
+
+#endif
