@@ -236,6 +236,17 @@ void sql_query_add_volumes(struct sql_query *q)
 	meta_rdunlock(m);
 }
 
+/* Small changes of a shared-data table run on one CN, which keeps its pages and delete vectors cached. */
+static uint64_t spread_of(const struct sql_query *q)
+{
+	for (size_t i = 0; q->cx->session && i < q->bound->n_scans; i++) {
+		const struct plan_table *t = q->bound->scans[i].table;
+		if (t == q->bound->target && t->storage == META_BUCKET && !t->lake)
+			return (uint64_t)t->id;
+	}
+	return str_hash(str_of(q->cx->query_id), 0);
+}
+
 static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -262,7 +273,7 @@ static int plan(struct sql_query *q)
 	struct plan_input in = { .nodes = q->nodes,
 		                 .n_nodes = q->n_nodes,
 		                 .s3_json = cx->server->s3_json,
-		                 .spread = str_hash(str_of(cx->query_id), 0),
+		                 .spread = spread_of(q),
 		                 .output = q->output,
 		                 .describes = sql_query_is_profiled(q),
 		                 .explains = q->explains,
