@@ -20,6 +20,7 @@ enum {
 struct home {          /* a dictionary's place in the cache */
 	uint64_t hash; /* of its name */
 	int64_t opened_ms, refused_until_ms;
+	bool idle_spill; /* its dictionary had spilled when its last user left */
 	struct scan_block *slot;
 };
 
@@ -64,6 +65,24 @@ static struct home *home_of(uint64_t hash)
 	return oldest;
 }
 
+/* Evicts the least recently opened dictionary that holds spill space and has no user. */
+static bool reclaim_spill(void)
+{
+	struct home *oldest = NULL;
+	pthread_mutex_lock(&shared.lock);
+	for (struct home *h = shared.homes; h < shared.homes + ARRAY_LEN(shared.homes); h++)
+		if (h->idle_spill && (!oldest || h->opened_ms < oldest->opened_ms))
+			oldest = h;
+	struct scan_block *cached = oldest ? scan_cache_get(&oldest->slot) : NULL;
+	if (oldest)
+		oldest->idle_spill = false;
+	if (cached && !((struct preagg_dictionary *)cached->data)->users)
+		scan_cache_drop(cached);
+	pthread_mutex_unlock(&shared.lock);
+	scan_cache_release(cached);
+	return oldest != NULL;
+}
+
 static struct preagg_dictionary *open_at(struct home *home, const char *name, size_t max_bytes)
 {
 	struct scan_block *cached = scan_cache_get(&home->slot);
@@ -79,6 +98,7 @@ static struct preagg_dictionary *open_at(struct home *home, const char *name, si
 		                         .values = preagg_values_new() };
 	d->values->spill_from = max_bytes / SPILL_FACTOR;
 	d->values->spill_max = max_bytes * SPILL_FACTOR;
+	preagg_spill_set_reclaim(reclaim_spill);
 	pthread_rwlock_init(&d->lock, NULL);
 	d->block = scan_cache_put_as(SCAN_COSTLY, &home->slot, d, d->values->bytes);
 	d->block->free_data = dictionary_free;
@@ -110,8 +130,10 @@ void preagg_dictionary_close(struct preagg_dictionary *d)
 	if (!d)
 		return;
 	pthread_mutex_lock(&shared.lock);
-	if (--d->users == 0)
+	if (--d->users == 0) {
 		shared.open_bytes -= d->bytes;
+		d->home->idle_spill |= d->values->spill.bytes > 0;
+	}
 	pthread_mutex_unlock(&shared.lock);
 	scan_cache_release(d->block);
 }

@@ -161,6 +161,22 @@ static void open_dictionaries_share_one_limit(void **state)
 	preagg_dictionary_close(open[n]);
 }
 
+static void an_idle_dictionary_gives_up_its_spill_space(void **state)
+{
+	enum { TABLE = 200, LIMIT = 384 << 10, ONE_MAPPING = 4 * (8 << 20) };
+	struct fixture *f = *state;
+	struct preagg_spill other = { 0 };
+	preagg_spill_configure(f->folder, ONE_MAPPING);
+	f->dictionary = preagg_dictionary_open(TABLE, f->source->columns.v, LIMIT);
+	check_file(f, 1);
+	assert_int_equal(f->wrong, 0);
+	assert_null(preagg_spill_alloc(&other, 1));
+	preagg_dictionary_close(f->dictionary);
+	assert_non_null(preagg_spill_alloc(&other, 1));
+	preagg_spill_release(&other);
+	preagg_spill_configure(NULL, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +185,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_column_beyond_the_limit_is_refused, set_up,
 		                                tear_down),
 		cmocka_unit_test_setup_teardown(open_dictionaries_share_one_limit, set_up,
+		                                tear_down),
+		cmocka_unit_test_setup_teardown(an_idle_dictionary_gives_up_its_spill_space, set_up,
 		                                tear_down),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,12 +11,18 @@ enum { MAPPING_MIN = 8 << 20, ALIGNMENT = 16, LIMIT_SHARE = 4 };
 static char *directory;
 static size_t max_bytes;
 static _Atomic size_t all_bytes;
+static bool (*_Atomic reclaim_one)(void);
 
 void preagg_spill_configure(const char *dir, int64_t spill_limit)
 {
 	free(directory);
 	directory = dir ? xstrdup(dir) : NULL;
 	max_bytes = dir && spill_limit > 0 ? (size_t)spill_limit / LIMIT_SHARE : 0;
+}
+
+void preagg_spill_set_reclaim(bool (*reclaim)(void))
+{
+	reclaim_one = reclaim;
 }
 
 /* The blocks are allocated first, or a full disk would be a SIGBUS. */
@@ -30,16 +36,25 @@ static void *map_file(size_t bytes)
 	return p == MAP_FAILED ? NULL : p;
 }
 
+static void *map_within_limit(size_t bytes)
+{
+	do {
+		void *p = (all_bytes += bytes) <= max_bytes ? map_file(bytes) : NULL;
+		if (p)
+			return p;
+		all_bytes -= bytes;
+	} while (bytes <= max_bytes && reclaim_one && reclaim_one());
+	return NULL;
+}
+
 void *preagg_spill_alloc(struct preagg_spill *s, size_t bytes)
 {
 	bytes += ALIGNMENT - bytes % ALIGNMENT;
 	if (bytes > s->room) {
 		const size_t size = bytes > MAPPING_MIN ? bytes : MAPPING_MIN;
-		const char *p = (all_bytes += size) <= max_bytes ? map_file(size) : NULL;
-		if (!p) {
-			all_bytes -= size;
+		const char *p = map_within_limit(size);
+		if (!p)
 			return NULL;
-		}
 		vec_push(&s->mappings, (struct str){ p, size });
 		s->bytes += s->room = size;
 	}

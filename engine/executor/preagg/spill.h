@@ -17,6 +17,8 @@ struct preagg_spill { /* starts zeroed */
 
 /* Before any task runs. dir NULL: nothing spills. spill_limit: the executor's, of which aggregation may take a further quarter. */
 void preagg_spill_configure(const char *dir, int64_t spill_limit);
+/* When space runs out, `reclaim` releases a spill that only a cache holds, or returns false. */
+void preagg_spill_set_reclaim(bool (*reclaim)(void));
 /* Zeroed, and valid until the release. NULL: there is no space. */
 void *preagg_spill_alloc(struct preagg_spill *s, size_t bytes);
 void preagg_spill_release(struct preagg_spill *s);
