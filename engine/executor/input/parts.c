@@ -68,7 +68,7 @@ int duck_part_try(struct duck_task *t, const struct exec_file *file, struct scan
 {
 	const int rc =
 		duck_part_open(t, file->path, part, file->is_segment ? err : &(struct err)ERR_INIT);
-	if (rc == 0 && scan_is_declined(part->file)) {
+	if (rc == 0 && (scan_is_declined(part->file) || scan_is_suspect(part->file, t->query))) {
 		t->input_bytes -= part->file->segment->bytes;
 		t->input_rows -= part->file->segment->rows;
 		scan_part_release(part);

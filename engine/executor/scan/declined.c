@@ -2,7 +2,6 @@
 
 #include "lib/base/clock.h"
 
-/* A table's other files are often alike, and a task has only a few attempts. */
 enum { FILE_MS = 3600 * 1000, SCHEMA_MS = 60 * 1000, MARKS = 4096 };
 
 static struct mark {
@@ -25,10 +24,19 @@ static bool is_marked(uint64_t hash)
 void scan_decline(const struct scan_file *f)
 {
 	set_mark(f->id, FILE_MS);
-	set_mark(f->segment->schema, SCHEMA_MS);
 }
 
 bool scan_is_declined(const struct scan_file *f)
 {
-	return f->parquet && (is_marked(f->id) || is_marked(f->segment->schema));
+	return f->parquet && is_marked(f->id);
+}
+
+void scan_suspect_schema(const struct scan_file *f, uint64_t query)
+{
+	set_mark(f->segment->schema + query, SCHEMA_MS);
+}
+
+bool scan_is_suspect(const struct scan_file *f, uint64_t query)
+{
+	return f->parquet && is_marked(f->segment->schema + query);
 }

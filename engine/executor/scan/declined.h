@@ -1,4 +1,4 @@
-/* Parquet files whose values the decoder gave up on. The task fails, and its next attempt leaves them to DuckDB's reader.
+/* Parquet files whose values the decoder gave up on. The scan fails, and later ones leave them to DuckDB's reader.
  *
  * Thread: safe. Limits: a mark expires, or is displaced by another. */
 #ifndef ROOST_ENGINE_EXECUTOR_SCAN_DECLINED_H
@@ -8,5 +8,8 @@
 
 void scan_decline(const struct scan_file *f);
 bool scan_is_declined(const struct scan_file *f);
+/* A task has few attempts, and a table's other files may have the same defect. So that query avoids all files with the schema. */
+void scan_suspect_schema(const struct scan_file *f, uint64_t query);
+bool scan_is_suspect(const struct scan_file *f, uint64_t query);
 
 #endif

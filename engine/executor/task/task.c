@@ -21,6 +21,7 @@
 #include "engine/executor/db/ids.h"
 #include "engine/executor/db/losses.h"
 #include "engine/executor/output/marks.h"
+#include "engine/executor/scan/declined.h"
 #include "lib/base/clock.h"
 #include "lib/data/fast.h"
 #include "lib/data/json.h"
@@ -131,16 +132,42 @@ static int own_statement(struct duck_task *t, const json_t *request, struct err 
 	return rc < 0 ? rc : duck_segments_plan(t, json_object_get(request, "inputs"), err);
 }
 
+/* Whether the decoder has given up on a file since the task opened it. suspects: the query then avoids files like it. */
+static bool find_declined(const struct duck_task *t, bool suspects)
+{
+	bool found = false;
+	for (size_t i = 0; i < t->sources.n; i++)
+		for (size_t k = 0; k < t->sources.v[i]->parts.n; k++) {
+			const struct scan_file *file = t->sources.v[i]->parts.v[k].file;
+			if (!file || !scan_is_declined(file))
+				continue;
+			found = true;
+			if (suspects)
+				scan_suspect_schema(file, t->query);
+		}
+	return found;
+}
+
 /* That of the hint "preagg" if its scans succeed, else the task's own. */
 static int choose_statement(struct duck_task *t, const json_t *request, struct err *err)
 {
-	enum duck_preagg_outcome outcome = duck_preagg(t, json_object_get(request, "inputs"));
-	if (outcome == DUCK_PREAGG_GAVE_UP) {
+	enum { RESTARTS_MAX = 3 };
+	bool again = true;
+	for (int restarts = 0; again; restarts++) {
+		const enum duck_preagg_outcome outcome =
+			duck_preagg(t, json_object_get(request, "inputs"));
+		if (outcome == DUCK_PREAGG_DONE)
+			return 0;
+		if (outcome != DUCK_PREAGG_GAVE_UP)
+			break;
+		again = find_declined(t, restarts == RESTARTS_MAX) && restarts < RESTARTS_MAX;
+		if (again)
+			duck_preagg_close(t);
 		close_inputs(t);
 		if (inputs(t, request, err) < 0)
 			return err->code;
 	}
-	return outcome == DUCK_PREAGG_DONE ? 0 : own_statement(t, request, err);
+	return own_statement(t, request, err);
 }
 
 static int output(struct duck_task *t, const json_t *request, json_t *reply, struct err *err)
@@ -209,6 +236,8 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 	bool kept = json_object_get(request, "kept") != NULL;
 	t->session.duck = d;
 	t->session.optimizers = "";
+	if (data_is(request, "output.kind", "exchange"))
+		t->query = segment_hash_bytes(str_of(data_text(request, "query")));
 	int rc = kept ? 0 : duck_session_connect(&t->session, &err);
 	if (rc == 0)
 		rc = settings(t, request, &err);
@@ -238,6 +267,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		(void)err_set(&err, -ECANCELED, "cancelled");
 	if (rc < 0) {
 		json_decref(reply);
+		(void)find_declined(t, true);
 		duck_lake_blame(t, json_object_get(request, "inputs"), &err);
 		reply = duck_refusal(&err);
 	}

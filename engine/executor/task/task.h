@@ -54,6 +54,7 @@ struct duck_task {
 	struct duck_load *loads;          /* load.h */
 	json_t *load;                     /* counts of a load, for the answer */
 	uint64_t input_bytes, input_rows; /* rows: of segments */
+	uint64_t query; /* hash of its ID; 0 for writes, which may be retried under another */
 	bool reads_once; /* compaction, a copy or statistics, which must not evict what queries read */
 	bool imports;    /* it reads files outside the cluster */
 	bool long_values; /* in one of its segments */

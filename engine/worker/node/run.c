@@ -83,6 +83,7 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 		json_object_get(task->body, "cpu"));
 	(void)json_object_set(request, "form", json_object_get(task->body, "form"));
 	(void)json_object_set(request, "profile", json_object_get(task->body, "profile"));
+	(void)json_object_set_new(request, "query", json_string(c->id.query));
 	(void)json_object_set_new(request, "stream", node_stream_start(c->stream));
 	if ((combine ? node_combine(c, combine, request, &reply)
 	             : node_run_exec(c, TAKE_PTR(request), &reply)) < 0)
