@@ -90,6 +90,19 @@ def test_a_search_through_a_subquery_runs_in_the_scan(lake, duck):
     assert skipped(lake, query, "predicates") == ROWS
 
 
+@pytest.mark.parametrize("dictionary", [False, True])
+def test_a_search_ends_with_its_first_rows(lake, dictionary):
+    """The scan cannot judge text that is not ASCII, so such rows must neither be lost nor count toward the limit."""
+    vendors = [{0: "RENT", 500: "Café Rent"}.get(i % 1000, "Café" if i % 2 else "tax") for i in range(ROWS)]
+    columns = {"id": range(ROWS), "vendor": vendors, "ratio": [i / 8 for i in range(ROWS)]}  # the planner estimates rows from bytes
+    body = parquet(columns, row_group_size=2000, use_dictionary=dictionary, compression="none")
+    name = table(lake, f"newest_{dictionary:d}", body)
+    for condition in ("lower(vendor) LIKE '%rent%'", "upper(vendor) LIKE '%RENT' OR (id > 99998 AND id < 99999)"):
+        query = f"SELECT id FROM {name} WHERE {condition} ORDER BY id DESC LIMIT 20"
+        assert lake.sql(query) == tuple((ROWS - 500 * i,) for i in range(1, 21))
+        assert skipped(lake, query, "top-N") > 0
+
+
 def test_small_row_groups_share_a_cached_column(lake, duck):
     def cached():
         return set(lake.folder.glob("be0/datacache/*.column")) - before
@@ -112,6 +125,20 @@ def test_a_page_checksum_is_verified(lake):
     body = parquet({"id": range(2000)}, compression="none", write_page_checksum=True)
     name = table(lake, "flipped", body.replace((1234).to_bytes(8, "little"), (1235).to_bytes(8, "little")))
     lake.refused(f"SELECT sum(id) FROM {name}", "flipped/f", "column 'id'", "checksum")
+
+
+def test_a_declined_file_costs_only_itself(lake):
+    body = parquet({"id": range(2000), "code": ["a"] * 2000}, compression="none")
+    wrong = body.replace((1234).to_bytes(8, "little"), (9999).to_bytes(8, "little"))
+    one, every = table(lake, "one_wrong", wrong), table(lake, "all_wrong", wrong)
+    for i in range(19):
+        lake.put(f"one_wrong/{i}", body)
+        lake.put(f"all_wrong/{i}", wrong)
+    for aggregate in ("sum(id)", "array_sum(array_agg(id))"):  # in the scan, and above it
+        assert lake.sql(f"SELECT {aggregate} FROM {every}") == ((20 * (sum(range(2000)) - 1234 + 9999),),)
+    query = f"SELECT code, sum(id) FROM {one} GROUP BY 1"
+    assert "SCAN_AGGREGATE" in lake.explain(f"ANALYZE {query}")
+    assert lake.sql(query) == (("a", 20 * sum(range(2000)) - 1234 + 9999),)
 
 
 def test_duckdb_reads_what_the_decoder_gives_up(lake):

@@ -32,6 +32,7 @@ struct scan_step {
 struct scan_cursor {
 	struct scan_source *source;
 	struct scan_reader reader;
+	const struct scan_unit *order; /* a copy of the units in the order of reading, or NULL */
 	const struct scan_unit *unit;
 	const struct scan_part *part;
 	uint32_t rows;             /* of the row group */

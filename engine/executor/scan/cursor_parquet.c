@@ -22,17 +22,23 @@ static bool address_of(const struct scan_source *s, const struct scan_unit *u, s
 	return part->is_parquet && o->column >= 0;
 }
 
-/* The first later unit that is not in the same extent. */
-static size_t extent_end(const struct scan_source *s, size_t unit)
+static const struct scan_unit *units_of(const struct scan_cursor *c)
 {
-	const struct scan_unit *u = &s->units.v[unit];
+	return c->order ? c->order : c->source->units.v;
+}
+
+/* The first later unit that is not further on in the same extent. */
+static size_t extent_end(const struct scan_cursor *c, size_t unit)
+{
+	const struct scan_source *s = c->source;
+	const struct scan_unit *units = units_of(c), *u = &units[unit];
 	const struct scan_part *part = &s->parts.v[u->part];
 	if (!part->is_parquet)
 		return unit + 1;
 	const struct scan_extent *e =
 		scan_extent_of((struct scan_address){ .file = part->file, .group = u->group });
-	while (unit < s->units.n && s->units.v[unit].part == u->part &&
-	       s->units.v[unit].group < e->first + e->n)
+	while (unit < s->units.n && units[unit].part == u->part && units[unit].group >= u->group &&
+	       units[unit].group < e->first + e->n)
 		unit++;
 	return unit;
 }
@@ -50,7 +56,7 @@ size_t scan_cursor_take(struct scan_cursor *c, atomic_size_t *next)
 			return c->run_end = c->run;
 		/* Runs shrink toward the end, so that the threads finish together. */
 		const size_t share = 1 + (s->units.n - c->run) / (2 * (size_t)s->cursors),
-			     end = extent_end(s, c->run);
+			     end = extent_end(c, c->run);
 		c->run_end = MIN(c->run + share, end);
 	} while (!atomic_compare_exchange_weak(next, &c->run, c->run_end));
 	return c->run++;
@@ -154,8 +160,8 @@ void scan_cursor_expect(struct scan_cursor *c, const struct scan_predicate *p)
 void scan_cursor_read_ahead(struct scan_cursor *c, size_t column)
 {
 	const struct scan_source *s = c->source;
-	const size_t first = (size_t)(c->unit - s->units.v),
-		     end = MIN(first + AHEAD_UNITS, s->units.n);
+	const struct scan_unit *units = units_of(c);
+	const size_t first = (size_t)(c->unit - units), end = MIN(first + AHEAD_UNITS, s->units.n);
 	struct scan_address a;
 	if (!address_of(s, c->unit, column, &a))
 		return;
@@ -169,16 +175,16 @@ void scan_cursor_read_ahead(struct scan_cursor *c, size_t column)
 	/* One jump may only be the start of the next run. */
 	h->spans = (foreseen || h->foreseen) && h->spans ? MIN(h->spans * AHEAD_GROWTH, AHEAD_MAX)
 	                                                 : AHEAD_MIN;
-	size_t i = scan_source_span_end(s, first);
+	size_t i = scan_source_span_end(s, units, first);
 	for (unsigned left = h->spans; left && i < end;) {
-		const struct scan_unit *u = &s->units.v[i];
+		const struct scan_unit *u = &units[i];
 		if (!address_of(s, u, column, &a) || is_pruned(c, u)) {
 			i++;
 			continue;
 		}
 		if ((!covered || i >= h->end) && !is_in_memory(s, u, column))
 			(void)announce(s, a, !c->passed);
-		i = scan_source_span_end(s, i);
+		i = scan_source_span_end(s, units, i);
 		left--;
 	}
 	h->foreseen = foreseen;

@@ -106,7 +106,8 @@ static void test_recased(const struct scan_predicate *p, const struct segment_pa
 		const struct str s = segment_string(page, row);
 		char *to = buf_reserve(&text, s.len + SEGMENT_PADDING);
 		memset(to + s.len, 0, SEGMENT_PADDING);
-		if (recase(s.p, s.len, p->recased, to) && !like(p, (struct str){ to, s.len }))
+		if (recase(s.p, s.len, p->recased, to) ? !like(p, (struct str){ to, s.len })
+		                                       : p->ascii_only)
 			segment_clear_bit(mask, row);
 	}
 }
@@ -174,7 +175,7 @@ static void search_recased(const struct scan_predicate *p, const struct segment_
 	changed.offsets = offsets ? offsets : page->offsets;
 	test_values(p, &changed, true, mask);
 	for (size_t w = 0; w < words; w++)
-		mask[w] |= others[w];
+		mask[w] = p->ascii_only ? mask[w] & ~others[w] : mask[w] | others[w];
 }
 
 static void test_strings(const struct scan_predicate *p, const struct segment_page *page,

@@ -208,7 +208,7 @@ static void on_thread(duckdb_v2_table_function_init_local_info_handle info,
 static bool next_unit(struct global *g, struct local *l)
 {
 	struct scan_cursor *c = l->cursor;
-	size_t i = g->ranking ? g->next++ : scan_cursor_take(c, &g->next);
+	size_t i = scan_cursor_take(c, &g->next);
 	if (i >= g->source->units.n)
 		return false;
 	if (!g->ranking)

@@ -26,6 +26,7 @@ struct scan_predicate {
 	enum scan_op op;
 	bool negate;
 	char recased; /* of a SCAN_LIKE on lower() or upper(): 'A' or 'a'. It passes all strings that are not ASCII */
+	bool ascii_only; /* it passes none of those instead */
 	size_t column, other;
 	unsigned orders;
 	__int128 low, high;

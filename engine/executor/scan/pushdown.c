@@ -11,6 +11,7 @@ struct context {
 	const struct scan_source *source;
 	duckdb_v2_table_function_filter_pushdown_info_handle info;
 	bool inexact; /* the predicate passes more rows than the expression */
+	bool certain; /* an inexact predicate is to pass too few rows, rather than too many */
 };
 
 struct operand { /* a column under lossless casts: stored value * factor, as `type` */
@@ -278,6 +279,7 @@ static struct scan_predicate *on_recased(struct context *x, expr e, bool negate)
 	if (!p || p->negate)
 		return NULL;
 	p->recased = lower ? 'A' : 'a';
+	p->ascii_only = x->certain;
 	x->inexact = true;
 	return TAKE_PTR(p);
 }
@@ -339,7 +341,7 @@ static struct scan_predicate *translate(struct context *x, expr e, bool negate, 
 	if (kind == TYPE(COMPARE_BETWEEN)) {
 		/* DuckDB also turns a > 1 AND a < 5 into a BETWEEN, and does not report which ends it includes. */
 		x->inexact = true;
-		return negate ? NULL : between(x, e, SCAN_EQUAL);
+		return negate ? NULL : between(x, e, x->certain ? 0 : SCAN_EQUAL);
 	}
 	if (kind == TYPE(OPERATOR_NOT))
 		return translate(x, child(e, 0), !negate, depth + 1);
@@ -377,15 +379,18 @@ void scan_pushdown(struct scan_source *s, duckdb_v2_table_function_filter_pushdo
 	for (idx_t i = 0; i < n; i++) {
 		expr e = NULL;
 		(void)duckdb_v2_table_function_filter_pushdown_get_filter(info, i, &e, NULL);
-		struct context x = { s, info, false };
+		struct context x = { s, info, false, false };
 		bool added = add_filter(s, translate(&x, e, false, 0));
 		if (added && !x.inexact) {
 			(void)duckdb_v2_table_function_filter_pushdown_accept(info, i, NULL);
 			continue;
 		}
 		*(added ? &s->repeated : &s->residual) = true;
-		if (added && s->top.rows && kind_of(e) == TYPE(COMPARE_BETWEEN))
-			vec_push(&s->certain, between(&x, e, 0));
+		x.certain = true;
+		struct scan_predicate *certain =
+			added && s->top.rows ? translate(&x, e, false, 0) : NULL;
+		if (certain)
+			vec_push(&s->certain, certain);
 		else
 			s->top.rows = 0;
 	}

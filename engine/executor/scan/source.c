@@ -291,7 +291,7 @@ void scan_source_use_codes(struct scan_source *s, size_t column)
 	struct scan_column *c = &s->columns.v[column];
 	const char *merged = NULL;
 	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->units.n;
-	     i = scan_source_span_end(s, i)) {
+	     i = scan_source_span_end(s, s->units.v, i)) {
 		const struct scan_unit *u = &s->units.v[i];
 		if (i && u[-1].part == u->part && !s->parts.v[u->part].is_parquet)
 			continue;
@@ -317,15 +317,15 @@ void scan_source_use_codes(struct scan_source *s, size_t column)
 	}
 }
 
-size_t scan_source_span_end(const struct scan_source *s, size_t unit)
+size_t scan_source_span_end(const struct scan_source *s, const struct scan_unit *units, size_t unit)
 {
-	const struct scan_unit *u = &s->units.v[unit];
+	const struct scan_unit *u = &units[unit];
 	const struct scan_part *part = &s->parts.v[u->part];
 	const uint32_t end = part->is_parquet ? scan_parquet_span_end(part->file, u->group) : 0;
 	do
 		unit++;
-	while (unit < s->units.n && s->units.v[unit].part == u->part &&
-	       s->units.v[unit].group < end);
+	while (unit < s->units.n && units[unit].part == u->part && units[unit].group > u->group &&
+	       units[unit].group < end);
 	return unit;
 }
 

@@ -133,8 +133,9 @@ void scan_part_release(struct scan_part *part);
 void scan_source_use_codes(struct scan_source *s, size_t column);
 size_t scan_column_seek(const struct scan_column *c,
                         struct str value); /* the first entry that is not less */
-/* The first later unit that is not in the same span of a Parquet file. */
-size_t scan_source_span_end(const struct scan_source *s, size_t unit);
+/* The first later unit that is not further on in the same span of a Parquet file. units: the source's, in any order. */
+size_t scan_source_span_end(const struct scan_source *s, const struct scan_unit *units,
+                            size_t unit);
 /* Keeps about so many rows, in evenly spread row groups. Phases 0 and 1 have none in common. */
 void scan_source_sample(struct scan_source *s, uint64_t rows, unsigned phase);
 

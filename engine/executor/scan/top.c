@@ -1,6 +1,9 @@
 #include "engine/executor/scan/top.h"
 
 #include <pthread.h>
+#include <sys/param.h>
+
+enum { BATCH_SHARE = 2 }; /* of the row groups before it */
 
 /* A rank is an order key turned so that smaller is better. Unequal values may tie, so ties are always returned. */
 struct scan_ranking {
@@ -9,16 +12,35 @@ struct scan_ranking {
 		int64_t best;
 		const struct scan_unit *unit;
 	} *units;
+	struct scan_unit *order; /* copies of those */
 	pthread_mutex_t lock;
 	int64_t *heap; /* the best ranks so far, with the worst of them on top */
 	_Atomic int64_t bound;
 };
 
+static int by_position(const void *left, const void *right)
+{
+	const struct ranked *a = left, *b = right;
+	return (a->unit > b->unit) - (a->unit < b->unit);
+}
+
 static int by_rank(const void *left, const void *right)
 {
 	const struct ranked *a = left, *b = right;
-	return a->best != b->best ? (a->best > b->best) - (a->best < b->best)
-	                          : (a->unit > b->unit) - (a->unit < b->unit);
+	return a->best != b->best ? (a->best > b->best) - (a->best < b->best) : by_position(a, b);
+}
+
+/* A selective filter makes the scan long, and jumps decode pages and dictionaries again. So growing batches are read in file order. */
+static void order_units(struct scan_ranking *r, size_t n)
+{
+	qsort(r->units, n, sizeof(*r->units), by_rank);
+	for (size_t at = 0, batch; at < n; at += batch) {
+		batch = MIN(1 + at / BATCH_SHARE, n - at);
+		qsort(r->units + at, batch, sizeof(*r->units), by_position);
+	}
+	r->order = xcalloc(n + 1, sizeof(*r->order));
+	for (size_t i = 0; i < n; i++)
+		r->order[i] = *r->units[i].unit;
 }
 
 struct scan_ranking *scan_ranking_new(struct scan_source *s)
@@ -40,7 +62,7 @@ struct scan_ranking *scan_ranking_new(struct scan_source *s)
 			                                                     : z.min,
 			                       c->unit };
 	}
-	qsort(r->units, s->units.n, sizeof(*r->units), by_rank);
+	order_units(r, s->units.n);
 	return r;
 }
 
@@ -49,6 +71,7 @@ void scan_ranking_free(struct scan_ranking *r)
 	if (!r)
 		return;
 	free(r->units);
+	free(r->order);
 	free(r->heap);
 	free(r);
 }
@@ -83,7 +106,8 @@ static void drop_worse(const struct scan_ranking *r, enum segment_kind kind,
 
 size_t scan_ranking_filter(struct scan_ranking *r, struct scan_cursor *c, size_t i)
 {
-	scan_cursor_move(c, r->units[i].unit);
+	c->order = r->order;
+	scan_cursor_move(c, &r->order[i]);
 	if (r->units[i].best > r->bound) {
 		c->counters[SCAN_ROWS_TOP] += c->unit->rows;
 		return 0;

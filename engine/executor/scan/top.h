@@ -11,7 +11,7 @@ enum { SCAN_TOP_ROWS_MAX = 100000 };
 struct scan_ranking;
 struct scan_ranking *scan_ranking_new(struct scan_source *s);
 void scan_ranking_free(struct scan_ranking *r); /* NULL is allowed */
-/* Moves the cursor to the i-th best row group and filters it, as scan_cursor_filter() does. */
+/* Moves the cursor to the i-th row group in its order and filters it, as scan_cursor_filter() does. */
 size_t scan_ranking_filter(struct scan_ranking *r, struct scan_cursor *c, size_t i);
 
 #endif
