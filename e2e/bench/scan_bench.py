@@ -61,12 +61,12 @@ class Engine(tpc_engine.Loaded):
         pids = (process.popen.pid for name, process in self.processes.items() if name != "s3")
         return float(sum(time.clock_gettime(~pid << 3 | 2) + cpu_of_descendants(pid) for pid in pids))
 
-    def await_idle(self) -> None:
-        while True:
-            before = self.cpu_seconds()
-            time.sleep(2)
-            if self.cpu_seconds() - before < 0.06:
-                return
+
+def await_idle(engines: list[Engine]) -> None:
+    while engines:
+        before = [engine.cpu_seconds() for engine in engines]
+        time.sleep(2)
+        engines = [engine for engine, cpu in zip(engines, before, strict=True) if engine.cpu_seconds() - cpu >= 0.06]
 
 
 @dataclasses.dataclass
@@ -142,7 +142,7 @@ def load(data: pathlib.Path, table: str, position: int, folder: pathlib.Path) ->
             cursor.execute("SET query_timeout = 3600")
             cursor.execute("INSERT INTO journal SELECT * FROM source.d.iceberg")
             print(f"loading the {table} table took {engine.cpu_seconds() - before:.1f} s of CPU time", flush=True)
-        engine.await_idle()
+        await_idle([engine])
     shutil.rmtree(folder / "cn0/datacache", ignore_errors=True)
     (folder / "cn0/recent_columns.json").unlink(missing_ok=True)
 
@@ -190,11 +190,11 @@ def run_rounds(args: argparse.Namespace, subjects: list[Subject], engines: list[
             for number in itertools.islice(numbers, rounds):
                 for name, subject in itertools.product(args.only, turns[::-1] if number % 2 else turns):
                     subject.run(phase, name, statement(workloads.queries("ledger")[name], subject.table, number))
-                for engine in engines if phase != "warm" else []:
-                    engine.await_idle()
+                if phase != "warm":
+                    await_idle(engines)
     for name, subject in itertools.product(args.only if args.explain else [], subjects):
         subject.cursor.execute("EXPLAIN ANALYZE " + statement(workloads.queries("ledger")[name], subject.table, next(numbers)))
-        print(f"== {name}, {subject.name}", *(row[0] for row in subject.cursor.fetchall()), sep="\n")
+        print(f"== {name}, {subject.name}", *(" | ".join(map(str, row)) for row in subject.cursor.fetchall()), sep="\n")
 
 
 def report(args: argparse.Namespace, rows: int, subjects: list[Subject], peers: dict[str, Subject]) -> Iterator[str]:
@@ -207,10 +207,15 @@ def report(args: argparse.Namespace, rows: int, subjects: list[Subject], peers: 
     for phase, s in itertools.product(("first", "warming", "warm"), [*subjects, *peers.values()]):
         if s.medians(phase, args.cpu):
             print(f"{phase:8}{s.name[-22:]:22}", *(f"{1000 * seconds:7.0f}" for seconds in s.medians(phase, args.cpu)))
-    for s in subjects:
-        cells = ((ratio(s, peers.get(phase), phase), ratio(s, subjects[0], phase), f"{sum(s.medians(phase, True)):.2f}")
-                 for phase in ("first", "warm"))
+    for i, s in enumerate(subjects):
+        baseline = subjects[i % (len(subjects) // len(args.builds)) if args.builds[1:] else 0]
+        cells = ((ratio(s, peers.get(phase), phase), ratio(s, baseline, phase), f"{sum(s.medians(phase, True)):.2f}")
+                 for phase in ("first", "warm") if s.medians(phase, True))
         yield f"| {rows:,} | {s.name} | " + " | ".join(map("; ".join, zip(*cells, strict=True))) + " |\n"
+
+
+def version_of(build: pathlib.Path) -> str:
+    return str(re.findall(r"\d+\.\d+\.\d+", subprocess.check_output([build / "roost-be", "--version"], text=True))[0])
 
 
 def measure(args: argparse.Namespace, rows: int) -> str:
@@ -230,10 +235,12 @@ def measure(args: argparse.Namespace, rows: int) -> str:
                 oracle = files if table in ("deletes", "appended") else "journal"
                 answers[files] = {name: duck.execute(statement(workloads.queries("ledger")[name], oracle, 0)).fetchall()
                                   for name in ([] if args.alone else args.only)}
-            name = (f"{build} " if args.builds[1:] else "") + table + (f", {latency} ms" if latency else "")
+            name = (f"{version_of(build)}, " if args.builds[1:] else "") + table + (f", {latency} ms" if latency else "")
             subjects.append(Subject(name, cursor, "journal" if table in VOLUMES else f"lake.d.{table}", engine.cpu_seconds, answers[files]))
         peers = {} if args.alone else {"first": Subject("DuckDB on Parquet", duck, parquet_files(data, "iceberg")),
                                        "warm": Subject("DuckDB", duck, "journal")}
+        if args.no_parquet:
+            peers.pop("first", None)
         run_rounds(args, subjects, engines, peers)
     return "".join(report(args, rows, subjects, peers))
 
@@ -251,6 +258,8 @@ def main() -> None:
     parser.add_argument("--set", help="session variables")
     parser.add_argument("--cpu", action="store_true", help="compares CPU time, for a busy machine")
     parser.add_argument("--alone", action="store_true", help="without DuckDB, so results are not checked")
+    parser.add_argument("--no-parquet", action="store_true", help="without DuckDB's slow first round on Parquet")
+    parser.add_argument("--title", default="Facts in object storage")
     parser.add_argument("--reload", action="store_true", help="loads Roost's own tables again")
     parser.add_argument("--explain", action="store_true", help="prints EXPLAIN ANALYZE at the end")
     parser.add_argument("--perf", help="records profiles in PERF.first, PERF.warming and PERF.warm")
@@ -261,14 +270,16 @@ def main() -> None:
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     minio()
     tpc_engine.enter_namespace()
-    text = f"""# Facts in object storage
-`make bench PART=scan`. {len(args.only)} reports of the ledger with a new literal in every run, and {args.set or "default settings"}.
+    peer = ("Results are not compared with DuckDB's." if args.alone else "DuckDB reads its own file." if args.no_parquet else
+            "DuckDB reads local copies of the Parquet files in the first round, and its own file in the warm ones.")
+    text = f"""# {args.title}
+`e2e/bench/scan_bench.py`. {len(args.only)} reports of the ledger with a new literal in every run, and {args.set or "default settings"}.
 One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB have {args.memory}B of memory.
-Each cell gives the first round on a new CN, then the median of {args.rounds} warm rounds.
+Each cell gives the first round on a new CN{f", then the median of {args.rounds} warm rounds" if args.rounds else ""}.
 Ratios are geometric means of interleaved {"CPU " if args.cpu else ""}times; the client is PyMySQL.
-DuckDB reads local copies of the Parquet files in the first round, and its own file in the warm ones.
+{peer}
 
-| Rows | Table | Relative to DuckDB | Relative to the first table | CPU seconds |
+| Rows | Table | Relative to DuckDB | Relative to the first {"release" if args.builds[1:] else "table"} | CPU seconds |
 |---|---|---|---|---|
 {"".join(measure(args, rows) for rows in args.rows)}"""
     print(text)
