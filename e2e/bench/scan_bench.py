@@ -140,7 +140,10 @@ def load(data: pathlib.Path, table: str, position: int, folder: pathlib.Path) ->
             before = engine.cpu_seconds()
             cursor.execute(f"{journal} PROPERTIES ('storage_volume' = '{VOLUMES[table]}', 'replication_num' = '1')")
             cursor.execute("SET query_timeout = 3600")
-            cursor.execute("INSERT INTO journal SELECT * FROM source.d.iceberg")
+            cursor.execute("SELECT min(posting_date), max(posting_date) FROM source.d.iceberg "
+                           "GROUP BY date_trunc('month', posting_date) ORDER BY 1")
+            for month in cursor.fetchall():  # one statement would spill all rows to find duplicate keys
+                cursor.execute("INSERT INTO journal SELECT * FROM source.d.iceberg WHERE posting_date BETWEEN %s AND %s", month)
             print(f"loading the {table} table took {engine.cpu_seconds() - before:.1f} s of CPU time", flush=True)
         await_idle([engine])
     shutil.rmtree(folder / "cn0/datacache", ignore_errors=True)
@@ -207,8 +210,8 @@ def report(args: argparse.Namespace, rows: int, subjects: list[Subject], peers: 
     for phase, s in itertools.product(("first", "warming", "warm"), [*subjects, *peers.values()]):
         if s.medians(phase, args.cpu):
             print(f"{phase:8}{s.name[-22:]:22}", *(f"{1000 * seconds:7.0f}" for seconds in s.medians(phase, args.cpu)))
-    for i, s in enumerate(subjects):
-        baseline = subjects[i % (len(subjects) // len(args.builds)) if args.builds[1:] else 0]
+    baselines = subjects[-len(subjects) // len(args.builds):] if args.builds[1:] else subjects[:1]
+    for s, baseline in zip(subjects, itertools.cycle(baselines)):
         cells = ((ratio(s, peers.get(phase), phase), ratio(s, baseline, phase), f"{sum(s.medians(phase, True)):.2f}")
                  for phase in ("first", "warm") if s.medians(phase, True))
         yield f"| {rows:,} | {s.name} | " + " | ".join(map("; ".join, zip(*cells, strict=True))) + " |\n"
@@ -279,7 +282,7 @@ Each cell gives the first round on a new CN{f", then the median of {args.rounds}
 Ratios are geometric means of interleaved {"CPU " if args.cpu else ""}times; the client is PyMySQL.
 {peer}
 
-| Rows | Table | Relative to DuckDB | Relative to the first {"release" if args.builds[1:] else "table"} | CPU seconds |
+| Rows | Table | Relative to DuckDB | Relative to {version_of(args.builds[-1]) if args.builds[1:] else "the first table"} | CPU seconds |
 |---|---|---|---|---|
 {"".join(measure(args, rows) for rows in args.rows)}"""
     print(text)
