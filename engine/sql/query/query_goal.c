@@ -90,11 +90,21 @@ static const struct plan_table *largest_shared(const struct plan_query *bound)
 	return largest;
 }
 
+enum { NODE_ROWS = 4 * 1000 * 1000, LEAST_ROWS = 1000 * 1000 };
+
+/* Such a join costs many times more for each row than a scan with lookups in small dimensions. */
+static bool joins_large_tables(const struct plan_query *bound)
+{
+	size_t large = 0;
+	for (size_t i = 0; i < bound->n_scans; i++)
+		large += bound->scans[i].table->rows > LEAST_ROWS;
+	return large > 1;
+}
+
 /* The CNs whose share of the scans outweighs the fixed cost of a task; 0: all. roost_everywhere_rows decides for smaller tables.
  * Columns and further tables do not count: each other width has other caches to fill. */
 static size_t scan_width(const struct sql_query *q)
 {
-	enum { NODE_ROWS = 4 * 1000 * 1000, LEAST_ROWS = 1000 * 1000 };
 	struct coord_cost cost;
 	const struct plan_table *largest = largest_shared(q->bound);
 	if (q->output || !largest || cacheable_rows(q->bound) <= LEAST_ROWS)
@@ -102,7 +112,9 @@ static size_t scan_width(const struct sql_query *q)
 	plan_cost_scans(q->bound, &cost);
 	json_decref(cost.dbs);
 	int64_t rows = MIN(cost.scan_rows, largest->rows);
-	return (size_t)MAX(rows / NODE_ROWS, 1);
+	if (rows / NODE_ROWS < 2) /* the second CN adds exchanges; further ones add only tasks */
+		return 1;
+	return (size_t)(rows / (joins_large_tables(q->bound) ? LEAST_ROWS : NODE_ROWS));
 }
 
 /* A statement that has turned out to compute much more than it scans gets more. */
