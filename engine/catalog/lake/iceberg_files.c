@@ -2,6 +2,7 @@
 #include "engine/catalog/lake/lake_priv.h"
 
 enum { FILE_PATH_ID = 2147483546, BOUNDS_OF_FILES = 1000, GONE_MAX = 1000 * 1000 };
+enum { BOUNDS_STRIDE = 61 }; /* of further files, for estimates */
 
 struct column {
 	int64_t id;
@@ -43,9 +44,8 @@ static struct datum bound(struct avro_value bounds, const struct column *c)
 	return d;
 }
 
-static bool may_hold(const struct lake_test *leaf, void *arg)
+static bool overlaps(const struct scan *s, const struct lake_test *leaf)
 {
-	const struct scan *s = arg;
 	const struct column *c = &s->columns[leaf->column];
 	const struct lake_entry *e = s->data;
 	for (size_t i = 0; i < s->parts.n; i++)
@@ -61,6 +61,14 @@ static bool may_hold(const struct lake_test *leaf, void *arg)
 	int64_t nulls = avro_int(lake_of_column(e->nulls, c->id), -1);
 	return lake_overlaps(
 		leaf, NULL, (struct lake_range){ .nulls = nulls != 0, .values = nulls != e->rows });
+}
+
+static bool may_hold(const struct lake_test *leaf, void *arg)
+{
+	const struct scan *s = arg;
+	const bool may = overlaps(s, leaf);
+	s->to->prunes[leaf->column] |= !may;
+	return may;
 }
 
 static struct datum summarised(struct types_type type, const json_t *summary, const char *end)
@@ -276,7 +284,8 @@ static int add_data(struct scan *s, const struct lake_entry *e, const json_t *pa
 		json_object_set(more, "periods", periods);
 	if (json_object_size(values))
 		json_object_set(more, "values", values);
-	if (json_array_size(s->to->objects) <= BOUNDS_OF_FILES)
+	const size_t n = json_array_size(s->to->objects);
+	if (n <= BOUNDS_OF_FILES || n % BOUNDS_STRIDE == 0)
 		widen_bounds(s, e);
 	return json_object_size(s->deletes) ? attach_deletes(s, e, partition, more) : 0;
 }

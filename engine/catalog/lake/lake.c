@@ -182,6 +182,7 @@ int lake_add_object(const struct lake_table *t, struct str path, int64_t bytes, 
 int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret)
 {
 	*ret = (struct lake_files){ .objects = json_array(),
+		                    .prunes = xcalloc(json_array_size(t->fields), sizeof(bool)),
 		                    .distinct =
 		                            xcalloc(json_array_size(t->fields), sizeof(double)) };
 	if (t->m->kind == &metastore_jdbc)
@@ -200,6 +201,7 @@ void lake_files_clear(struct lake_files *f)
 {
 	json_decref(f->objects);
 	free(f->distinct);
+	free(f->prunes);
 }
 
 /* == many at once ============================================================================================ */

@@ -78,6 +78,7 @@ struct lake_files {
 	int64_t partitions; /* of Hive, that were listed */
 	bool partial;       /* other partitions were left out */
 	double *distinct;   /* by column, at most; 0: not known */
+	bool *prunes;       /* by column: its conditions excluded files of Iceberg */
 };
 /* Whether trying a batch first pays: if it is too small, it has cost at most a quarter more. */
 static inline bool lake_batch_pays(size_t batch, size_t all)

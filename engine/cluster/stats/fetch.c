@@ -40,6 +40,7 @@ struct job {
 	uint64_t rows;
 	bool local, part; /* part: some pieces are not asked for */
 	json_t *columns, *forms, *s3;
+	const struct stats_source *source; /* of an external table, else NULL */
 	bool uncached;
 	size_t files;
 	stats_candidates candidates;
@@ -211,6 +212,20 @@ static void list(struct job *j, const struct meta_table *t)
 					 .partition = position_of(t, t->objects[i].partition) });
 }
 
+static int ask_external(struct job *j, struct cluster_affinity *a,
+                        const struct cluster_node *compute, size_t n, struct err *err)
+{
+	if (!n)
+		return err_set(err, -EHOSTUNREACH, "no compute node is alive");
+	DATA_EACH(o, j->source->objects) {
+		const size_t node =
+			cluster_affinity_first(a, cluster_affinity_slot(data_text(o, "key")));
+		const int64_t weight = json_integer_value(json_array_get(j->source->weights, o_at));
+		(void)json_array_append(want_of(j, &compute[node], weight)->items, o);
+	}
+	return 0;
+}
+
 /* What is asked of each worker; -ENOENT: there is no such table. */
 static int split(struct job *j, struct err *err)
 {
@@ -228,6 +243,8 @@ static int split(struct job *j, struct err *err)
 	}
 	_cleanup_(cluster_affinity_freep) struct cluster_affinity *by_key =
 		cluster_affinity_new(ids, n_compute);
+	if (j->source)
+		return ask_external(j, by_key, compute, n_compute, err);
 	meta_reader_begin(j->f->meta, &j->reader);
 	meta_reader_narrow(&j->reader, &j->table, 1);
 	meta_rdlock(j->f->meta);
@@ -262,6 +279,8 @@ static json_t *message_of(const struct job *j, const struct want *w, int64_t row
 	json_t *input = json_pack("{s:s, s:s, s:O, s:O}", "name", "t", "kind",
 	                          j->local ? "tablets" : "objects", "columns", j->columns,
 	                          j->local ? "tablets" : "objects", w->items);
+	if (j->source)
+		(void)json_object_update(input, j->source->input);
 	if (j->forms)
 		(void)json_object_set(input, "forms", j->forms);
 	(void)json_object_set(input, "s3", j->s3);
@@ -353,6 +372,16 @@ static int keep_sample(const struct job *j, const struct colstats *t, struct sta
 	return fd_write_file(to->sample_path, t->sample.p, t->sample.len, 0600, err);
 }
 
+/* From the rows for each byte of the files that were read. */
+static int64_t estimate_rows(const struct job *j, const struct colstats *t)
+{
+	double bytes = 0;
+	for (size_t i = 0; i < j->wants.n; i++)
+		DATA_EACH(o, j->wants.v[i].colstats ? j->wants.v[i].items : NULL)
+			bytes += (double)data_get_int(o, "bytes", 0);
+	return t && bytes > 0 ? (int64_t)((double)j->source->bytes / bytes * (double)t->rows) : 0;
+}
+
 static int table_of(const struct job *j, struct colstats *t, struct stats_table **ret,
                     struct err *err)
 {
@@ -360,55 +389,81 @@ static int table_of(const struct job *j, struct colstats *t, struct stats_table 
 	s->table = j->table;
 	s->version = j->version;
 	s->schema = j->schema;
-	s->rows = (int64_t)j->rows;
+	s->rows = j->source && !j->rows ? estimate_rows(j, t) : (int64_t)j->rows;
+	s->bytes = j->source ? j->source->bytes : 0;
 	s->taken_ts = clock_real_ms();
-	s->n_columns = json_array_size(j->columns);
+	s->n_columns = j->source ? j->source->n_columns : json_array_size(j->columns);
 	s->columns = xcalloc(s->n_columns, sizeof(*s->columns));
 	if (t && !colstats_is_of(t, j->columns))
 		return err_set(err, -EBADMSG, "statistics of other columns");
-	for (size_t i = 0; t && i < s->n_columns; i++) {
-		struct stats_column *c = &s->columns[i];
+	for (size_t at = 0, i = 0; t && at < s->n_columns; at++) {
+		struct stats_column *c = &s->columns[at];
+		c->absent = j->source && j->source->absent[at];
+		if (c->absent)
+			continue;
 		c->distinct = colstats_distinct(t, i, s->rows);
 		c->nulls = colstats_nulls(t, i, s->rows);
 		c->min = TAKE_PTR(t->columns[i].min);
 		c->max = TAKE_PTR(t->columns[i].max);
+		i++;
 	}
 	s->seen = t ? t->seen : 0;
-	s->complete = t && t->rows == s->rows;
+	s->complete = t && !j->source && t->rows == s->rows;
 	int rc = t ? keep_sample(j, t, s, err) : 0;
 	if (rc == 0)
 		*ret = TAKE_PTR(s);
 	return rc;
 }
 
-int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
-                size_t *ret_files, struct err *err)
+static int run_job(struct job *j, struct stats_table **ret, struct err *err)
 {
-	__attribute__((cleanup(job_clear))) struct job j = { .f = f, .table = table };
 	_cleanup_(colstats_freep) struct colstats *whole = NULL;
 	struct err why = ERR_INIT;
-	int rc = split(&j, err);
-	*ret_files = j.files;
+	int rc = split(j, err);
 	if (rc == 0)
-		rc = call_all(&j, &why);
+		rc = call_all(j, &why);
 	if (rc < 0 && why.code)
 		*err = why;
 	if (rc < 0)
 		return rc;
-	struct colstats **parts = xcalloc(j.wants.n + 1, sizeof(struct colstats *));
+	struct colstats **parts = xcalloc(j->wants.n + 1, sizeof(struct colstats *));
 	size_t n = 0;
-	for (size_t i = 0; i < j.wants.n; i++)
-		if (j.wants.v[i].colstats) {
-			parts[n] = j.wants.v[i].colstats;
-			parts[n++]->weight = j.wants.v[i].rows;
+	for (size_t i = 0; i < j->wants.n; i++)
+		if (j->wants.v[i].colstats) {
+			parts[n] = j->wants.v[i].colstats;
+			parts[n++]->weight = j->wants.v[i].rows;
 		}
 	/* Some workers' are better than nothing: what they lack is estimated. */
-	if (j.wants.n && !n) {
+	if (j->wants.n && !n) {
 		*err = why;
 		rc = why.code ? why.code : err_set(err, -ETIMEDOUT, "no worker answered in time");
 	} else if (n) {
-		rc = colstats_merge(parts, n, j.part && n > 1, COLSTATS_SAMPLE_ROWS, &whole, err);
+		rc = colstats_merge(parts, n, j->part && n > 1, COLSTATS_SAMPLE_ROWS, &whole, err);
 	}
 	free(parts);
-	return rc < 0 ? rc : table_of(&j, whole, ret, err);
+	return rc < 0 ? rc : table_of(j, whole, ret, err);
+}
+
+int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
+                size_t *ret_files, struct err *err)
+{
+	__attribute__((cleanup(job_clear))) struct job j = { .f = f, .table = table };
+	const int rc = run_job(&j, ret, err);
+	*ret_files = j.files;
+	return rc;
+}
+
+int stats_fetch_external(const struct stats_fetch *f, int64_t id, const struct stats_source *source,
+                         struct stats_table **ret, struct err *err)
+{
+	__attribute__((cleanup(job_clear))) struct job j = { .f = f,
+		                                             .table = id,
+		                                             .source = source,
+		                                             .version = source->version,
+		                                             .schema = source->schema,
+		                                             .rows = (uint64_t)source->rows,
+		                                             .part = true,
+		                                             .columns = json_incref(json_object_get(
+								     source->input, "columns")) };
+	return run_job(&j, ret, err);
 }

@@ -20,11 +20,15 @@ enum {
 	SHARE = 10,       /* one table's statistics take at most one part in so many of the time */
 	FILES_PER_MS = 4, /* a round walks the table's files, so a large one waits longer */
 	KEY_MAX = 24,
+	EXTERNAL_PAUSE_MS = 10 * 1000, /* at most, since a query needs the next round */
+	EXTERNAL_RETRY_MS = 60 * 1000, /* an unreadable file tends to stay so */
 };
+#define EXTERNAL_ID ((int64_t)1 << 62)
 
 struct slot {                   /* of a table */
 	int64_t table, version; /* the newest version that was seen */
 	struct stats_table *now;
+	struct stats_source *source; /* of an external table that is queued */
 	bool queued, asked /* for by somebody, so it goes first */, waited;
 	int64_t due_ms, used_us;
 	unsigned rounds; /* fetched, or failed, so often */
@@ -62,9 +66,21 @@ static void drop(struct stats *s, struct stats_table *t)
 		stats_table_free(t);
 }
 
+static void source_free(struct stats_source *source)
+{
+	if (!source)
+		return;
+	json_decref(source->input);
+	json_decref(source->objects);
+	json_decref(source->weights);
+	free(source->absent);
+	free(source);
+}
+
 static void slot_free(void *p)
 {
 	struct slot *slot = p;
+	source_free(slot->source);
 	free(slot->failed);
 	free(slot);
 }
@@ -121,6 +137,13 @@ struct seen {
 	int64_t table, version;
 };
 
+static bool is_gone(const struct stats *s, const struct slot *slot)
+{
+	if (slot->table & EXTERNAL_ID)
+		return !slot->now && !slot->queued && slot->due_ms <= clock_mono_ms();
+	return slot->look != s->look;
+}
+
 /* Tables that were loaded or dropped since the last look. What was there before the first is fetched when it is used. */
 static void look(struct stats *s)
 {
@@ -151,7 +174,7 @@ static void look(struct stats *s)
 	}
 	s->applied = applied;
 	for (at = 0; map_next(s->slots, &at, NULL, &value);)
-		if (((struct slot *)value)->look != s->look)
+		if (is_gone(s, value))
 			vec_push(&gone, ((struct slot *)value)->table);
 	for (size_t i = 0; i < gone.n; i++) {
 		char key[KEY_MAX];
@@ -180,18 +203,30 @@ static struct slot *next(struct stats *s)
 	return best;
 }
 
+static int64_t pause_ms(const struct slot *slot, int rc, int64_t share_ms)
+{
+	if (!(slot->table & EXTERNAL_ID))
+		return rc < 0 ? RETRY_MS : share_ms;
+	if (rc < 0 && rc != -EHOSTUNREACH)
+		return EXTERNAL_RETRY_MS;
+	return rc == 0 && share_ms < EXTERNAL_PAUSE_MS ? share_ms : EXTERNAL_PAUSE_MS;
+}
+
 static void fetch(struct stats *s, struct slot *slot)
 {
 	struct stats_table *t = NULL;
 	struct err err = ERR_INIT;
 	int64_t began = clock_mono_ms();
 	size_t files = 0;
+	struct stats_source *source = TAKE_PTR(slot->source);
 	slot->queued = slot->asked = false;
 	slot->began_ts = clock_real_ms();
 	slot->ended_ts = 0;
 	s->busy = slot->table;
 	(void)pthread_mutex_unlock(&s->lock);
-	int rc = stats_fetch(&s->fetch, s->busy, &t, &files, &err);
+	int rc = source ? stats_fetch_external(&s->fetch, s->busy, source, &t, &err)
+	                : stats_fetch(&s->fetch, s->busy, &t, &files, &err);
+	source_free(source);
 	int64_t took = clock_mono_ms() - began;
 	if (rc < 0)
 		log_debug("table=%" PRId64 " no statistics: %s", s->busy, err.msg);
@@ -202,8 +237,8 @@ static void fetch(struct stats *s, struct slot *slot)
 	s->busy = 0;
 	free(slot->failed);
 	slot->failed = rc < 0 ? xstrdup(err.msg) : NULL;
-	slot->due_ms = clock_mono_ms() +
-	               (rc < 0 ? RETRY_MS : SHARE * took + (int64_t)files / FILES_PER_MS);
+	slot->due_ms =
+		clock_mono_ms() + pause_ms(slot, rc, SHARE * took + (int64_t)files / FILES_PER_MS);
 	slot->rounds++;
 	slot->ended_ts = clock_real_ms();
 	if (t) {
@@ -380,6 +415,51 @@ int stats_refresh(struct stats *s, int64_t table, struct deadline by,
 		rc = err_set(err, -EIO, "%s", slot->failed);
 	(void)pthread_mutex_unlock(&s->lock);
 	return rc;
+}
+
+int64_t stats_external_id(int64_t table, int64_t schema)
+{
+	return (table ^ schema) | EXTERNAL_ID;
+}
+
+static bool is_pending(struct stats *s, int64_t id)
+{
+	const struct slot *slot = slot_of(s, id, false);
+	return slot && (slot->queued || s->busy == id);
+}
+
+bool stats_external_is_due(struct stats *s, int64_t id)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	struct slot *slot = slot_of(s, id, true);
+	const bool due = !is_pending(s, id) && (!slot->failed || slot->due_ms <= clock_mono_ms());
+	slot->used_us = clock_mono_us();
+	(void)pthread_mutex_unlock(&s->lock);
+	return due;
+}
+
+void stats_external_request(struct stats *s, int64_t id, struct stats_source *source)
+{
+	(void)pthread_mutex_lock(&s->lock);
+	if (!is_pending(s, id)) {
+		struct slot *slot = slot_of(s, id, true);
+		slot->source = TAKE_PTR(source);
+		queue(s, slot, !slot->now);
+	}
+	(void)pthread_mutex_unlock(&s->lock);
+	source_free(source);
+}
+
+bool stats_external_await(struct stats *s, int64_t id, struct deadline by)
+{
+	if (!s)
+		return true;
+	(void)pthread_mutex_lock(&s->lock);
+	while (is_pending(s, id) && !deadline_passed(by) && !atomic_load(&s->stop))
+		wait_until(&s->news, s, by);
+	const bool done = !is_pending(s, id);
+	(void)pthread_mutex_unlock(&s->lock);
+	return done;
 }
 
 static int by_begin(const void *a, const void *b)

@@ -8,6 +8,7 @@
 #ifndef ROOST_ENGINE_STATS_STATS_H
 #define ROOST_ENGINE_STATS_STATS_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -25,11 +26,13 @@ struct stats; /* of the whole FE */
 struct stats_column {
 	double distinct, nulls;
 	char *min, *max; /* text; NULL: unknown. Long texts are cut */
+	bool absent;     /* of an external table: it was not read, and the sample lacks it */
 };
 
 struct stats_table {
 	int64_t table, version, schema;
 	int64_t rows;     /* of that version */
+	int64_t bytes;    /* of an external table: of the files that have those rows */
 	int64_t seen;     /* so many of them were looked at */
 	int64_t taken_ts; /* ms since 1970 */
 	size_t n_columns;
@@ -64,6 +67,23 @@ void stats_put(struct stats *s, const struct stats_table *t /* may be NULL */);
  * should_stop (may be NULL) said so. A deadline that has passed: only asks for them, 0. */
 int stats_refresh(struct stats *s, int64_t table, struct deadline by,
                   bool (*should_stop)(void *arg), void *arg, struct err *err);
+
+/* External tables are not in the catalog, so queries supply their files. stats_peek() returns the result. */
+struct stats_source {
+	int64_t version, schema;
+	int64_t rows, bytes; /* of the files that the objects stand for; 0 rows: not known */
+	size_t n_columns;    /* of the table */
+	bool *absent;        /* by column: the input lacks it */
+	json_t *input;       /* rpc.h's INPUT, without objects */
+	json_t *objects, *weights;
+};
+/* Each schema, which includes the session's time zone, has its own statistics. */
+int64_t stats_external_id(int64_t table, int64_t schema);
+/* Marks the table as used. False: a request is pending, or has just failed. */
+bool stats_external_is_due(struct stats *s, int64_t id);
+void stats_external_request(struct stats *s, int64_t id, struct stats_source *source /* stolen */);
+/* False: a request is still pending at the deadline. s may be NULL. */
+bool stats_external_await(struct stats *s, int64_t id, struct deadline by);
 
 struct stats_round { /* the last fetch of a table, or the one that waits or runs */
 	int64_t table, began_ts, ended_ts; /* ms since 1970; 0: not yet */

@@ -21,6 +21,8 @@ struct stats_fetch {
 /* The statistics of the table's present version; -ENOENT: there is no such table. *ret_files: all that it has. */
 int stats_fetch(const struct stats_fetch *f, int64_t table, struct stats_table **ret,
                 size_t *ret_files, struct err *err);
+int stats_fetch_external(const struct stats_fetch *f, int64_t id, const struct stats_source *source,
+                         struct stats_table **ret, struct err *err);
 void stats_table_free(struct stats_table *t); /* its sample as well */
 DEFINE_CLEANUP(struct stats_table, stats_table_free)
 

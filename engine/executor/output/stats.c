@@ -83,26 +83,67 @@ int duck_stats_register(duckdb_connection con, struct err *err)
 struct look {
 	struct duck_task *task;
 	const struct duck_columns *columns;
-	const json_t *forms; /* of an older file's columns, or NULL */
-	struct buf from;     /* the file as a table */
-	const char *segment; /* its path, if it is one */
-	const char *row;     /* the number of a row in it; NULL: all rows are read */
-	int64_t rows, seen;  /* of the file */
-	int64_t picked;      /* rows, by pick_groups() */
-	bool samples;        /* the file's reader can leave out blocks by chance */
-	json_t *made;        /* [{name, type, nulls, min?, max?, ndv}…] */
+	const json_t *forms;           /* of an older file's columns, or NULL */
+	struct buf from;               /* the file as a table */
+	const char *segment;           /* its path, if it is one */
+	const struct duck_input *lake; /* if it is of an external table */
+	VEC(struct scan_unit) units;   /* all of its source */
+	const char *row;               /* the number of a row in it; NULL: all rows are read */
+	int64_t rows, seen;            /* of the file */
+	int64_t picked;                /* rows, by pick_groups() */
+	bool samples;                  /* the file's reader can leave out blocks by chance */
+	json_t *made;                  /* [{name, type, nulls, min?, max?, ndv}…] */
 };
 
 static void look_clear(struct look *l)
 {
 	buf_free(&l->from);
+	vec_free(&l->units);
 	json_decref(l->made);
+}
+
+/* An external file is read through its input, which maps the columns. Only the scan can skip rows; other readers give their first. */
+static void pick_lake_rows(struct look *l, uint64_t rows, int half)
+{
+	struct scan_source *s = l->lake->source;
+	buf_reset(&l->from);
+	(void)buf_addf(&l->from, "(SELECT * FROM (%s)", l->lake->select);
+	l->picked = l->rows;
+	for (size_t i = 0; s && i < l->units.n; i++)
+		s->units.v[i] = l->units.v[i];
+	if (s)
+		s->units.n = l->units.n;
+	if (s && rows) {
+		scan_source_sample(s, rows, (unsigned)half);
+		l->picked = (int64_t)s->estimate;
+	} else if (rows) {
+		(void)buf_addf(&l->from, " LIMIT %" PRIu64 " OFFSET %" PRIu64, rows,
+		               half ? rows : 0);
+		l->picked = (int64_t)rows;
+	}
+	(void)buf_addc(&l->from, ')');
+}
+
+static int open_lake_file(struct look *l, struct err *err)
+{
+	l->lake = &l->task->inputs.v[0];
+	const struct scan_source *s = l->lake->source;
+	if (!s) {
+		autofree char *count = xasprintf("SELECT count(*) FROM (%s)", l->lake->select);
+		return duck_number(&l->task->session, count, &l->rows, err);
+	}
+	for (size_t i = 0; i < s->units.n; i++)
+		vec_push(&l->units, s->units.v[i]);
+	l->rows = (int64_t)s->rows;
+	return 0;
 }
 
 /* A segment has no row numbers to filter by: it is opened again with some of its row groups, or all if rows is 0. */
 static int pick_groups(struct look *l, uint64_t rows, int half, struct err *err)
 {
 	struct scan_source *s = NULL;
+	if (l->lake)
+		pick_lake_rows(l, rows, half);
 	int rc = l->segment ? duck_segment_open(l->task, l->segment, &s, err) : 0;
 	if (rc < 0 || !s)
 		return rc;
@@ -120,6 +161,8 @@ static int open_file(struct look *l, const json_t *input, struct err *err)
 {
 	if (json_array_size(data_get(input, "files")) != 1)
 		return err_set(err, -EINVAL, "statistics are made of one file");
+	if (data_is(input, "kind", "lake"))
+		return open_lake_file(l, err);
 	struct exec_file file;
 	if (exec_file_decode(data_get(input, "files.0"), &file, err) < 0)
 		return err->code;
@@ -176,7 +219,8 @@ static void where_half(const struct look *l, int half, struct buf *out)
 {
 	int64_t groups = (l->rows + GROUP_ROWS - 1) / GROUP_ROWS;
 	int64_t looked = groups < LOOK_GROUPS ? groups : LOOK_GROUPS;
-	(void)buf_adds(out, l->segment || (!l->row && !half) ? " WHERE (true" : " WHERE (false");
+	(void)buf_adds(out, l->segment || l->lake || (!l->row && !half) ? " WHERE (true"
+	                                                                : " WHERE (false");
 	for (int64_t i = half; l->row && i < looked; i += 2) {
 		int64_t first = i * groups / looked * GROUP_ROWS;
 		(void)buf_addf(out, " OR %s BETWEEN %" PRId64 " AND %" PRId64, l->row, first,
@@ -256,7 +300,7 @@ static int look_ends(struct look *l, bool texts, struct err *err)
 	size_t n = 0;
 	for (size_t i = 0; i < l->columns->n; i++)
 		n += is_text(&l->columns->v[i]) == texts;
-	if (n == 0)
+	if (n == 0 || l->lake) /* nothing uses an external table's */
 		return 0;
 	(void)buf_adds(&sql, "SELECT 0");
 	for (size_t i = 0; i < l->columns->n; i++)
@@ -298,7 +342,7 @@ static int sample(struct look *l, const json_t *output, struct err *err)
 		struct stat st;
 		bool some = l->samples && l->rows > SAMPLE_FROM_ROWS;
 		double from = some ? (double)SAMPLE_FROM_ROWS
-		                   : (double)(l->segment ? l->picked : l->seen);
+		                   : (double)(l->segment || l->lake ? l->picked : l->seen);
 		if (some)
 			(void)buf_addf(&where, " TABLESAMPLE SYSTEM(%.6f%%)",
 			               100 * from / (double)l->rows);
@@ -338,7 +382,7 @@ int duck_output_stats(struct duck_task *t, const json_t *request, json_t *reply,
 		(void)json_array_append_new(l.made, c);
 	}
 	rc = open_file(&l, input, err);
-	const uint64_t looked = (uint64_t)LOOK_GROUPS * GROUP_ROWS;
+	const uint64_t looked = (uint64_t)(l.lake ? 1 : LOOK_GROUPS) * GROUP_ROWS;
 	for (int half = 0; rc == 0 && half < 2; half++) {
 		rc = pick_groups(&l, looked / 2, half, err);
 		rc = rc < 0 ? rc : look_half(&l, half, err);

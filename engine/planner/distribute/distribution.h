@@ -52,6 +52,13 @@ struct distributor {
 };
 
 /* ---- sample.c ---- */
+enum plan_evidence { /* for the selectivity of a scan's condition */
+	             PLAN_UNKNOWN,
+	             PLAN_SAMPLED, /* the statistics have its columns, and `kept` includes it */
+	             PLAN_PRUNED,  /* the rows of the external table already reflect it */
+};
+enum plan_evidence plan_evidence(const struct distributor *s, const struct rel *scan,
+                                 const struct rel_expr *condition);
 /* Fills known and kept; what is known is borrowed until plan_forget_tables(). */
 void plan_get_statistics(struct distributor *s);
 void plan_forget_tables(struct distributor *s);

@@ -5,6 +5,9 @@
 
 #include "engine/planner/distribute/distribution.h"
 #include "engine/cluster/stats/stats.h"
+#include "engine/planner/distribute/fanout.h"
+#include "engine/common/formats/field.h"
+#include "lib/data/json.h"
 
 /* What a condition keeps about which nothing is known. */
 #define KEEPS 0.3
@@ -132,15 +135,10 @@ static double keeps_of(const struct rel *input, const struct rel_expr *e)
 double plan_table_distinct(const struct distributor *s, uint32_t scan, const char *name)
 {
 	const struct plan_table *t = s->p->q->scans[scan].table;
-	const struct stats_table *st = s->known[scan];
-	double rows = most((double)t->rows, 1);
-	for (size_t i = 0; name && st && i < t->n_columns && i < st->n_columns; i++) {
-		if (strcmp(t->columns[i].name, name) == 0 && st->columns[i].distinct > 0)
-			return least(st->columns[i].distinct, rows);
-	}
-	for (size_t i = 0; name && i < t->n_columns; i++)
-		if (t->columns[i].distinct > 0 && strcmp(t->columns[i].name, name) == 0)
-			return least(t->columns[i].distinct, rows);
+	const double rows = most((double)t->rows, 1),
+		     values = plan_column_values(s->known[scan], t, name);
+	if (values > 0)
+		return least(values, rows);
 	/* The first column of the distribution is most often a key. */
 	bool key = !name || (t->n_distribution && strcmp(t->distribution[0], name) == 0);
 	return key || rows < 100 ? rows : rows / 10;
@@ -177,11 +175,31 @@ static double values_listed(const struct rel *n, uint32_t col)
 	return values;
 }
 
+/* Of the files that a condition has left, nearly all rows pass it, unless it lists a few of their many values. */
+static double pruned_keeps(const struct distributor *s, const struct rel *n,
+                           const struct rel_expr *e)
+{
+	const struct plan_table *t = s->p->q->scans[n->number].table;
+	const struct stats_table *known = s->known[n->number];
+	uint32_t col;
+	if (!known || !lists_values(e, &col))
+		return 1;
+	const char *name = s->q->columns[col].name;
+	if (data_get_bool(field_by_name(field_kids(t->lake), name), "partition", false))
+		return 1;
+	const double values = plan_column_values(known, t, name) *
+	                      least((double)t->rows / most((double)known->rows, 1), 1);
+	return least((double)(e->args.n - 1) / most(values, 1), 1);
+}
+
 /* The selectivity of a scan's condition without a sample. */
 static double scan_keeps(const struct distributor *s, const struct rel *n, const struct rel_expr *e)
 {
 	uint32_t col;
-	if (!s->known[n->number] || !lists_values(e, &col))
+	const enum plan_evidence evidence = plan_evidence(s, n, e);
+	if (evidence == PLAN_PRUNED)
+		return pruned_keeps(s, n, e);
+	if (evidence == PLAN_UNKNOWN || !lists_values(e, &col))
 		return keeps(e);
 	return least((double)(e->args.n - 1) /
 	                     plan_table_distinct(s, n->number, s->q->columns[col].name),
@@ -192,15 +210,18 @@ static double scan_keeps(const struct distributor *s, const struct rel *n, const
 static double scan_selectivity(const struct distributor *s, const struct rel *n)
 {
 	const double sampled = s->kept[n->number], few_matches = 1.5;
-	if (sampled >= 0 && sampled * (double)s->known[n->number]->sample_rows >= few_matches)
-		return sampled;
-	double product = 1, lowest = 1;
+	double unsampled = 1, lowest = 1;
 	for (size_t i = 0; i < n->where.n; i++) {
 		const double one = scan_keeps(s, n, n->where.v[i]);
-		product *= one;
-		lowest = least(lowest, one);
+		if (sampled < 0 || plan_evidence(s, n, n->where.v[i]) != PLAN_SAMPLED)
+			unsampled *= one;
+		else
+			lowest = least(lowest, one);
 	}
-	return sampled < 0 ? product : least(sampled, lowest);
+	if (sampled < 0)
+		return unsampled;
+	const bool reliable = sampled * (double)s->known[n->number]->sample_rows >= few_matches;
+	return unsampled * (reliable ? sampled : least(sampled, lowest));
 }
 
 static void scan(struct distributor *s, struct rel *n)

@@ -40,12 +40,53 @@ static void set_kept(struct distributor *s, const struct rel *scan, uint64_t mat
 		(matches ? (double)matches : UNSEEN) / (double)s->known[scan->number]->sample_rows;
 }
 
+static bool is_absent(const struct distributor *s, const struct rel *scan, const char *column)
+{
+	const struct plan_table *t = s->p->q->scans[scan->number].table;
+	const struct stats_table *known = s->known[scan->number];
+	for (size_t i = 0; t->lake && known && i < known->n_columns; i++)
+		if (known->columns[i].absent && strcmp(t->columns[i].name, column) == 0)
+			return true;
+	return false;
+}
+
+enum plan_evidence plan_evidence(const struct distributor *s, const struct rel *scan,
+                                 const struct rel_expr *condition)
+{
+	const json_t *pruned_by =
+		json_object_get(s->p->q->scans[scan->number].table->lake, "pruned_by");
+	bool pruned = condition->uses.n > 0, sampled = s->known[scan->number];
+	for (size_t i = 0; i < condition->uses.n; i++) {
+		const char *name = s->q->columns[condition->uses.v[i]].name;
+		pruned &= name && data_has(pruned_by, name);
+		sampled &= !name || !is_absent(s, scan, name);
+	}
+	return pruned ? PLAN_PRUNED : sampled ? PLAN_SAMPLED : PLAN_UNKNOWN;
+}
+
+static const struct rel *with_sampled_conditions(const struct distributor *s,
+                                                 const struct rel *scan)
+{
+	struct rel *copy = rel_alloc(s->q, sizeof(*copy));
+	const struct rel_expr **where = rel_alloc(s->q, scan->where.n * sizeof(*where));
+	*copy = *scan;
+	copy->where.v = where;
+	copy->where.n = 0;
+	for (size_t i = 0; i < scan->where.n; i++)
+		if (plan_evidence(s, scan, scan->where.v[i]) == PLAN_SAMPLED)
+			where[copy->where.n++] = scan->where.v[i];
+	return copy;
+}
+
 static void collect(struct samples *m, const struct rel *n)
 {
 	for (size_t i = 0; i < n->n_kids; i++)
 		collect(m, n->kids[i]);
 	const struct stats_table *st = n->op == REL_SCAN ? m->s->known[n->number] : NULL;
 	if (!st || !st->sample_path || st->sample_rows <= 0 || !n->where.n)
+		return;
+	n = with_sampled_conditions(m->s, n);
+	if (!n->where.n)
 		return;
 	uint64_t hash = filter_hash(m->s, n), slot = counts[hash % COUNTS];
 	if ((slot ^ hash) <= COUNT_MASK)
@@ -60,7 +101,9 @@ static void add_input(struct samples *m, const struct rel *n)
 	const struct plan_table *t = scan->table;
 	json_t *columns = json_array();
 	for (size_t i = 0; i < t->n_columns && !t->columns[i].path; i++)
-		if (i < m->s->known[n->number]->n_columns) /* not the row id of a write's target */
+		if (i < m->s->known[n->number]
+		                    ->n_columns && /* not the row id of a write's target */
+		    !m->s->known[n->number]->columns[i].absent)
 			json_array_append_new(columns,
 			                      json_pack("{s:s, s:s}", "name", t->columns[i].name,
 			                                "type", t->columns[i].type));
@@ -88,6 +131,8 @@ static const char *sample_columns(void *arg, const struct rel *n)
 		const json_t *path = plan_column_path(m->s->p->q->scans[n->number].table, name);
 		if (strcmp(name, RPC_ROW_ID) == 0)
 			(void)buf_adds(&m->table, "CAST(0 AS BIGINT) AS ");
+		if (is_absent(m->s, n, name))
+			(void)buf_adds(&m->table, "NULL AS ");
 		if (path) {
 			(void)buf_adds(&m->table, data_text(path, "before"));
 			buf_add_quoted(&m->table, data_text(path, "of"), '"');
@@ -135,15 +180,13 @@ void plan_get_statistics(struct distributor *s)
 	s->kept = rel_alloc(s->q, (p->q->n_scans + 1) * sizeof(*s->kept));
 	for (size_t i = 0; i < p->q->n_scans; i++) {
 		const struct plan_table *t = p->q->scans[i].table;
-		struct stats *stats = t->lake ? NULL : p->in->stats;
+		p->dag->guessed |=
+			t->lake &&
+			!stats_external_await(p->in->stats, stats_external_id(t->id, t->schema),
+		                              deadline_in(0));
 		/* A change of a single table has no join to order, so it does not wait for statistics. */
-		const struct stats_table *known = p->q->n_scans == 1 && p->q->target
-		                                          ? stats_peek(stats, t->id)
-		                                          : stats_get(stats, t->id, t->version);
-		if (known && known->schema != t->schema) { /* of other columns */
-			stats_put(p->in->stats, known);
-			known = NULL;
-		}
+		const struct stats_table *known =
+			plan_table_statistics(p->in->stats, t, p->q->n_scans > 1 || !p->q->target);
 		s->known[i] = known;
 		p->dag->guessed |= !t->lake && (!known || known->version != t->version);
 		s->kept[i] = -1;

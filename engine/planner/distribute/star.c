@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "engine/cluster/stats/stats.h"
+#include "engine/planner/distribute/fanout.h"
 #include "lib/base/stack.h"
 #include "lib/base/str.h"
 
@@ -65,18 +66,17 @@ static const struct plan_table *table_of(const struct plan_star *x)
 
 double plan_star_values(const struct plan_star *x, uint32_t col)
 {
-	const struct plan_table *t = table_of(x);
 	const struct stats_table *known = x->s->known[x->scan->number];
-	for (size_t i = 0;
-	     known && x->q->columns[col].name && i < t->n_columns && i < known->n_columns; i++)
-		if (strcmp(t->columns[i].name, x->q->columns[col].name) == 0)
-			return known->columns[i].distinct;
-	return 0;
+	return known ? plan_column_values(known, table_of(x), x->q->columns[col].name) : 0;
 }
 
 static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double rows)
 {
-	return plan_star_values(x, col) <= (double)FEW_VALUES + (double)table_of(x)->rows / rows;
+	const struct plan_table *t = table_of(x);
+	const struct stats_table *known = x->s->known[x->scan->number];
+	/* Pruning reduces an external table's rows, which must not make its columns look unique. */
+	const int64_t all = known && t->lake && known->rows > t->rows ? known->rows : t->rows;
+	return plan_star_values(x, col) <= (double)FEW_VALUES + (double)all / rows;
 }
 
 /* A dictionary of such a column pays only if few groups leave the scan. */

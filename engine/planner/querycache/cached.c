@@ -13,6 +13,7 @@
 #include "engine/planner/query/kernels.h"
 #include "engine/planner/querycache/split.h"
 #include "engine/cluster/stats/stats.h"
+#include "engine/planner/distribute/fanout.h"
 #include "lib/base/vec.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
@@ -98,18 +99,12 @@ static int check_partial(void *arg, json_t *node, struct err *err)
 static double distinct_values(const struct cached *c, const json_t *node)
 {
 	const char *relation, *column;
-	double values = 0;
 	if (!ast_column(node, &relation, &column))
 		return 0;
 	const struct plan_table *t = plan_query_find(c->p->q, relation)->table;
-	const struct stats_table *known =
-		stats_get(t->lake ? NULL : c->p->in->stats, t->id, t->version);
-	for (size_t k = 0;
-	     known && known->schema == t->schema && k < known->n_columns && k < t->n_columns; k++)
-		if (strcmp(t->columns[k].name, column) == 0)
-			values = known->columns[k].distinct;
-	if (known)
-		stats_put(c->p->in->stats, known);
+	const struct stats_table *known = plan_table_statistics(c->p->in->stats, t, true);
+	const double values = known ? plan_column_values(known, t, column) : 0;
+	stats_put(c->p->in->stats, known);
 	return values;
 }
 

@@ -48,6 +48,7 @@ static json_int_t digest(const struct rewrite_view *v)
 		json_t *lake = json_copy(t->lake);
 		(void)json_object_del(lake, "told");
 		(void)json_object_del(lake, "whole_bytes");
+		(void)json_object_del(lake, "pruned_by");
 		json_array_append_new(what,
 		                      json_pack("[I,I,I,o*]", (json_int_t)t->id,
 		                                (json_int_t)t->schema, (json_int_t)rows, lake));

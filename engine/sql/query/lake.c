@@ -8,6 +8,7 @@
 #include "engine/common/rpc.h"
 #include "engine/catalog/state/secret.h"
 #include "engine/catalog/metastore/jdbc.h"
+#include "engine/sql/query/lake_stats.h"
 #include "lib/data/json.h"
 
 int sql_external_visit(struct sql_server *server, const char *db, const char *name,
@@ -200,7 +201,7 @@ int sql_lake_table(void *arg, const char *db, const char *name, struct plan_tabl
 	return 0;
 }
 
-/* The size of an Iceberg table before pruning, if its files are few and of Parquet: one CN then reads it as fast as a shared-data table. */
+/* The size of a table before pruning, if its files are few and of Parquet: one CN then reads it as fast as a shared-data table. */
 static void estimate_whole(struct plan_table *t, int64_t all_files)
 {
 	enum { FILES_MAX = 1024 };
@@ -212,7 +213,37 @@ static void estimate_whole(struct plan_table *t, int64_t all_files)
 		                    json_integer(t->bytes * all_files / (int64_t)t->n_objects));
 }
 
-static void take_files(const struct sql_external *x, const struct lake_files *files)
+static int find_column(void *arg, json_t *node, struct err *err)
+{
+	const char *relation, *column;
+	(void)err;
+	if (ast_column(node, &relation, &column))
+		json_object_set_new(arg, column, json_true());
+	return 0;
+}
+
+/* The columns whose conditions the table's rows already reflect. Pruning that leaves most files does not count. */
+static json_t *pruning_columns(const struct plan_query *q, const struct sql_external *x,
+                               const struct lake_files *files)
+{
+	_cleanup_json_ json_t *filtered = json_object();
+	json_t *names = json_array();
+	for (size_t i = 0; !x->table->metadata && i < q->n_scans; i++)
+		DATA_EACH(filter, q->scans[i].table == x->bound ? q->scans[i].filters : NULL)
+			(void)ast_walk(filter, find_column, filtered, NULL);
+	DATA_EACH(field, x->table->fields) {
+		const char *name = data_text(field, "name");
+		if (x->table->metadata ? files->prunes[field_at] &&
+		                                 (int64_t)x->bound->n_objects <= files->all / 2
+		                       : data_get_bool(field, "partition", false) &&
+		                                 json_object_get(filtered, name))
+			json_array_append_new(names, json_string(name));
+	}
+	return names;
+}
+
+static void take_files(const struct plan_query *q, const struct sql_external *x,
+                       const struct lake_files *files)
 {
 	struct plan_table *t = x->bound;
 	t->objects = xcalloc(json_array_size(files->objects) + 1, sizeof(*t->objects));
@@ -235,8 +266,11 @@ static void take_files(const struct sql_external *x, const struct lake_files *fi
 		return;
 	}
 	bool iceberg = x->table->metadata;
-	if (iceberg)
-		estimate_whole(t, files->all);
+	_cleanup_json_ json_t *pruned_by = pruning_columns(q, x, files);
+	if (json_array_size(pruned_by))
+		json_object_set(t->lake, "pruned_by", pruned_by);
+	if (iceberg || (!json_array_size(pruned_by) && !files->partial))
+		estimate_whole(t, iceberg ? files->all : (int64_t)t->n_objects);
 	json_object_set_new(t->lake, "told",
 	                    json_sprintf(", files=%zu%s%lld, metadata %lld s old", t->n_objects,
 	                                 iceberg ? "/" : ", partitions=",
@@ -254,10 +288,11 @@ int sql_lake_files(struct sql_query *q)
 		int rc = sql_external_result(x, sql_lake_prune(q, x, batch, &files));
 		if (rc < 0)
 			return rc;
-		take_files(x, &files);
+		take_files(q->bound, x, &files);
 		q->batch.partial |= files.partial;
 	}
 	sql_lake_keep_batch(q, batch);
+	sql_lake_statistics(q);
 	return 0;
 }
 

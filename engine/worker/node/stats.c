@@ -40,8 +40,9 @@ static void rowset_name(int64_t tablet, const char *rowset, char out[NAME_LEN_MA
 static void object_name(const json_t *input, const json_t *object, char out[NAME_LEN_MAX])
 {
 	const char *etag = data_get_str(object, "etag");
-	autofree char *name = xasprintf("%s\n%s\n%s\n%s", data_get_str(input, "s3.endpoint"),
-	                                data_get_str(input, "s3.bucket"),
+	const json_t *lake = json_object_get(object, "lake"); /* its bucket, format and partition */
+	autofree char *place = lake ? data_json_text(lake) : xstrdup(data_text(input, "s3.bucket"));
+	autofree char *name = xasprintf("%s\n%s\n%s\n%s", data_text(input, "s3.endpoint"), place,
 	                                data_get_str(object, "key"), etag ? etag : "");
 	(void)snprintf(out, NAME_LEN_MAX, "o%016" PRIx64 "%016" PRIx64, str_hash(str_of(name), 1),
 	               str_hash(str_of(name), 2));
