@@ -18,6 +18,7 @@ from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.typedef import Record
 from pyiceberg.types import LongType
 
+import engine_bench
 import tpc_answers
 import tpc_data
 import tpc_engine
@@ -43,8 +44,24 @@ class Bench:
         self.catalog("lake", self.store)
         for name in suite.tables():
             table = self.glue.create_table(f"d.{name}", pyarrow.parquet.read_schema(self.file(name)))
-            batches = pyarrow.parquet.ParquetFile(self.file(name)).iter_batches(FILE_ROWS)
-            table.add_files([self.put(table, f"{i}.parquet", parquet(rows, compression="zstd")) for i, rows in enumerate(batches)])
+            table.add_files([self.put(table, path.name, path.read_bytes()) for path in self.parts(name)])
+
+    def parts(self, table: str) -> list[pathlib.Path]:
+        folder = self.suite.folder / f"parts-{FILE_ROWS}" / table
+        if not folder.exists():
+            (draft := folder.with_suffix(".new")).mkdir(parents=True, exist_ok=True)
+            for i, rows in enumerate(pyarrow.parquet.ParquetFile(self.file(table)).iter_batches(FILE_ROWS)):
+                (draft / f"{i:05}.parquet").write_bytes(parquet(rows, compression="zstd"))
+            draft.rename(folder)
+        return sorted(folder.iterdir())
+
+    def add_hive_tables(self) -> None:
+        for name in self.suite.tables():
+            table = self.glue.load_table(f"d.{name}")
+            for path in self.parts(name):
+                with table.io.new_output(f"s3://roost/hive/d/{name}/{path.name}").create() as out:
+                    out.write(path.read_bytes())
+        self.catalog("hive", self.store, "'hadoop', 'iceberg.catalog.warehouse' = 's3://roost/hive'")
 
     def file(self, table: str) -> pathlib.Path:
         return self.suite.folder / f"parquet/{table}.parquet"
@@ -55,11 +72,11 @@ class Bench:
             out.write(body)
         return path
 
-    def catalog(self, name: str, store: int) -> None:
+    def catalog(self, name: str, store: int, kind: str = "'glue'") -> None:
         ways = {f"aws.{service}.{key}": value for service, port in (("s3", store), ("glue", GLUE))
                 for key, value in (("endpoint", f"http://127.0.0.1:{port}"), ("access_key", KEY), ("secret_key", KEY),
                                    ("region", "us-east-1"))}
-        self.run(f"CREATE EXTERNAL CATALOG {name} PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'glue', {properties(ways)})")
+        self.run(f"CREATE EXTERNAL CATALOG {name} PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = {kind}, {properties(ways)})")
 
     def run(self, *statements: str) -> tuple[float, list[tuple]]:
         """Seconds and rows of the last."""
@@ -83,18 +100,24 @@ class Bench:
         yield f"bytes read by Q1, caches empty, against its column chunks | {len(read) / needed:.2f} times {needed / 1e6:.0f} MB"
 
     def tpch(self) -> Iterator[str]:
-        oracle, ratios = tpc_data.oracle(self.suite), {}
-        for db in ("default_catalog.tpch", "lake.d"):
+        self.add_hive_tables()
+        oracle, databases = tpc_data.oracle(self.suite), ("default_catalog.tpch", "lake.d", "hive.d")
+        ratios: dict[str, dict[str, float]] = {"Iceberg": {}, "Hive": {}}
+        for db in databases:
             self.run(f"USE {db}", *self.suite.queries().values())
+        engine_bench.wait_until_idle(self.engine)
         for name, sql in self.suite.queries().items():
-            rounds = [[self.run(f"USE {db}", sql) for db in ("default_catalog.tpch", "lake.d")] for _ in range(2 + ROUNDS)][2:]
-            names = [d[0] for d in self.cursor.description]
-            assert not tpc_answers.difference(oracle, sql, rounds[-1][1][1], oracle.execute(sql).fetchall(), names), name
-            loaded, in_place = (statistics.median(r[way][0] for r in rounds) for way in (0, 1))
-            ratios[name] = in_place / loaded
-            print(f"{name} {loaded:.3f} {in_place:.3f}", flush=True)
-        yield (f"TPC-H, Iceberg relative to native tables (shared-data fact tables), warm | "
-               f"{statistics.geometric_mean(ratios.values()):.2f} times, worst {max(ratios.values()):.2f}")
+            rounds = [[self.run(f"USE {db}", sql) for db in databases] for _ in range(2 + ROUNDS)][2:]
+            names, want = [d[0] for d in self.cursor.description], oracle.execute(sql).fetchall()
+            seconds = [statistics.median(r[way][0] for r in rounds) for way in range(len(databases))]
+            for way, of_kind in enumerate(ratios.values(), 1):
+                assert not tpc_answers.difference(oracle, sql, rounds[-1][way][1], want, names), name
+                of_kind[name] = seconds[way] / seconds[0]
+            print(name, *(f"{s:.3f}" for s in seconds), flush=True)
+        for kind, of_kind in ratios.items():
+            worst = max(of_kind, key=of_kind.__getitem__)
+            yield (f"TPC-H, {kind} relative to native tables (shared-data fact tables), warm | "
+                   f"{statistics.geometric_mean(of_kind.values()):.2f} times, worst {of_kind[worst]:.2f} ({worst.upper()})")
 
     def many(self) -> Iterator[str]:
         """Without partitions, so that every manifest is read. Only the file that the query needs is there."""
