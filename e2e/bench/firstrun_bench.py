@@ -5,6 +5,7 @@ import os
 import pathlib
 import statistics
 
+import engine_bench
 import scan_bench
 import tpc_engine
 import workloads
@@ -20,7 +21,7 @@ def measure(args: argparse.Namespace, engine: scan_bench.Engine) -> str:
     for name, sql in queries.items():
         off.cursor.execute(scan_bench.statement(sql, table, next(numbers)))
         default.answers[name] = list(off.cursor.fetchall())
-    engine.await_idle()
+    engine_bench.wait_until_idle(engine)
     for name, sql in queries.items():
         off.run("warming", name, scan_bench.statement(sql, table, next(numbers)))
         for i in range(args.rounds):

@@ -54,7 +54,8 @@ def main() -> None:
     suite.prepare(native=False)
     tpc_engine.enter_with()
     text = f"""# New CNs with default settings
-`make bench PART=newnodes`, as root on {os.cpu_count()} cores. TPC-H at scale {suite.scale}, with the tables and CPU limits of
+`{" ".join(["e2e/bench/newnodes_bench.py", *args.queries])}`, as root on {os.cpu_count()} cores.
+TPC-H at scale {float(suite.scale):g}, with the tables and CPU limits of
 [Scale-out](#scale-out). {NODES} CNs start with empty caches. Each query runs once without limits, and is then timed once, with new
 literals. The time of one CN is a lower bound: its CPU time in the same second run, divided by its {CORES} cores. Results are equal.
 
