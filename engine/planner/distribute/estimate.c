@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "engine/planner/distribute/distribution.h"
-#include "engine/cluster/stats/stats.h"
-#include "engine/planner/distribute/fanout.h"
+#include "engine/planner/placement/statistics.h"
 #include "engine/common/formats/field.h"
 #include "lib/data/json.h"
 

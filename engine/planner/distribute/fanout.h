@@ -4,12 +4,6 @@
 
 #include "engine/planner/placement/plan.h"
 
-/* Those of the table's present columns, borrowed until stats_put(); NULL: none. fetches: as stats_get(), else as stats_peek(). */
-const struct stats_table *plan_table_statistics(struct stats *stats, const struct plan_table *table,
-                                                bool fetches);
-/* The lesser of what the statistics (may be NULL) and the bounds of external files say; 0: not known. */
-double plan_column_values(const struct stats_table *known, const struct plan_table *table,
-                          const char *column);
 /* The number of distinct values of a column; 0: not known. */
 double plan_known_values(struct stats *stats, const struct plan_table *table, const char *column);
 /* Whether some join order pairs two tables on columns with few values, and so makes more rows than the largest table has. DuckDB has

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "engine/planner/distribute/distribution.h"
-#include "engine/cluster/stats/stats.h"
+#include "engine/planner/placement/statistics.h"
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"

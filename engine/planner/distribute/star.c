@@ -3,8 +3,7 @@
 
 #include <stdarg.h>
 
-#include "engine/cluster/stats/stats.h"
-#include "engine/planner/distribute/fanout.h"
+#include "engine/planner/placement/statistics.h"
 #include "lib/base/stack.h"
 #include "lib/base/str.h"
 
