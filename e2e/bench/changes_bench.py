@@ -142,7 +142,8 @@ def ledger(args: argparse.Namespace) -> Iterator[str]:
     for title, storage, cn in (STORAGE[name] for name in args.storage):
         with tpc_engine.loaded(args.suite, 1, cn) as engine, contextlib.closing(engine.connect(database="ledger", autocommit=True)) as con:
             cursor, column, ratios = con.cursor(), {}, []
-            cursor.execute("ANALYZE TABLE journal")  # a load would have left its statistics
+            await_idle(engine)
+            cursor.execute("ANALYZE TABLE journal")  # or it would run during the first steps
             for name, took, ratio in close(engine, cursor, storage, args):
                 column[f"`{name}`"] = f"{ratio:.2f} ({took * 1000:,.0f} ms)"
                 ratios.append(ratio)
