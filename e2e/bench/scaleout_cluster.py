@@ -144,7 +144,7 @@ def cluster(suite: Suite, nodes: int, threads: int = 1) -> Iterator[Cluster]:
             engine.load()
             (folder / "loaded").touch()
         for table in suite.tables():
-            engine.sql(f"ANALYZE TABLE {suite.name}.{table}")
+            engine.cursor(not nodes).execute(f"ANALYZE TABLE {table}")
         yield engine
     finally:
         limits.limit_all(False)
