@@ -307,6 +307,15 @@ static int write_annotation(struct worker *w, const struct kube_ref *ref, const 
 	return rc == KUBE_NOT_FOUND || rc == KUBE_CONFLICT ? 0 : rc;
 }
 
+static int detach_pod(struct worker *w, const struct kube_ref *ref, const json_t *write,
+                      struct err *err)
+{
+	_cleanup_json_ json_t *patch =
+		json_pack("{s:O}", "metadata", json_object_get(write, "metadata"));
+	int rc = kube_merge_patch(w->kube, ref, patch, NULL, err);
+	return rc == KUBE_NOT_FOUND || rc == KUBE_CONFLICT ? 0 : rc;
+}
+
 /* Exactly this list, or nothing when the object has changed meanwhile. */
 static int write_finalizers(struct worker *w, const struct kube_ref *ref, const json_t *write,
                             struct err *err)
@@ -343,6 +352,8 @@ static int write_one(struct worker *w, struct record *rec, const json_t *world, 
 		return create_token(w, rec, &ref, world, err);
 	if (strcmp(verb, "drain") == 0)
 		return drain_pod(w, &ref, write, err);
+	if (strcmp(verb, "detach") == 0)
+		return detach_pod(w, &ref, write, err);
 	if (strcmp(verb, "taints") == 0)
 		return write_taints(w, &ref, write, err);
 	if (strcmp(verb, "annotate") == 0)

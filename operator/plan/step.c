@@ -172,6 +172,7 @@ static void plan_objects(struct step *s)
 	want_hpa(s);
 	/* Machines before KEDA: while one is about to go, KEDA takes nothing away. */
 	step_nodes(s);
+	step_replace_detached(s);
 	step_keda(s);
 	/* Upstream's set of compute nodes goes after the Deployment was wanted. */
 	if (s->m->part[MODEL_CN].present)

@@ -18,7 +18,7 @@
  * unkept: what the server dropped of the last status, absent when it kept all.
  * handover_ms: for how long plans have asked for another leader; absent while they do not.
  * ungrown {"set/volume": {size, why}}: claims that were refused more, absent while there are none.
- * The plan (JSON): writes [{verb: create|apply|delete|cost|drain|taints|annotate|scaler_secret, kind, name, …}], intents [{do, …}] for observe/,
+ * The plan (JSON): writes [{verb: create|apply|delete|cost|drain|detach|taints|annotate|scaler_secret, kind, name, …}], intents [{do, …}] for observe/,
  * events [{type, reason, message}], status (as it shall be), requeue_ms (absent: when something changes),
  * ask_ms: how soon the FE should be asked again, want: what besides its lists (operator/observe/fe.h). */
 #ifndef ROOST_OPERATOR_PLAN_STEP_H

@@ -155,6 +155,7 @@ static void plan_nodes(struct step *s)
 			step_unwanted(s, maybe[i]);
 	}
 	step_nodes(s);
+	step_replace_detached(s);
 	step_keda(s);
 	retire_set(s);
 	step_lost(s);

@@ -3,6 +3,8 @@ spot first; the operator takes startup taints away and drains at an interruption
 """
 
 import json
+import ssl
+import urllib.request
 
 import pytest
 import yaml
@@ -11,7 +13,7 @@ import go_modules
 from conftest import REPO, need_autoscaler, wait_until
 from engine_fixture import free_ports
 from keda_fixture import StubScaler
-from operator_fixture import operators
+from operator_fixture import condition, operators
 from plane_fixture import BIN, Plane
 
 KARPENTER = REPO / "manifests/karpenter"
@@ -22,6 +24,15 @@ TYPES = {"fe": {"c6i.8xlarge", "c6in.8xlarge", "m5.8xlarge"}, "be": WORKERS, "cn
 class KarpenterPlane(Plane):
     def __init__(self):
         super().__init__(kwok=True)
+
+    def start(self, name, *argv):
+        if name == "kwok":  # pods take time to start
+            fast = next(stage for stage in go_modules.kwok_stages() if stage.stem == "pod-ready")
+            slow = yaml.safe_load(fast.read_text())
+            slow["spec"]["delay"] = {"durationMilliseconds": 5000}
+            (self.folder / fast.name).write_text(yaml.safe_dump(slow))
+            argv = [str(word).replace(str(fast), str(self.folder / fast.name)) for word in argv]
+        return super().start(name, *argv)
 
     def start_karpenter(self, types):
         self.stop("karpenter")
@@ -136,3 +147,43 @@ def test_on_demand_when_there_is_no_spot(karpenter, types, placed):
         assert pools == {"roost-cn-on-demand"}
     finally:
         karpenter.start_karpenter(types)
+
+
+def fewest_ready_until_gone(plane, pod):
+    """Replays every change of the CNs from this version of the only one until its deletion."""
+    meta = pod["metadata"]
+    url = (f"{plane.url}/api/v1/namespaces/{meta['namespace']}/pods?watch=1&timeoutSeconds=400"
+           f"&resourceVersion={meta['resourceVersion']}&labelSelector=app.kubernetes.io/component%3Dcn")
+    tls = ssl.create_default_context(cafile=plane.folder / "apiserver/apiserver.crt")
+    serving, fewest = {meta["name"]: True}, 1
+    with urllib.request.urlopen(urllib.request.Request(url, headers={"Authorization": f"Bearer {plane.token}"}), context=tls) as events:
+        for event in map(json.loads, events):
+            changed, gone = event["object"]["metadata"], event["type"] == "DELETED"
+            serving[changed["name"]] = ready(event["object"]) and not gone and "deletionTimestamp" not in changed
+            fewest = min(fewest, sum(serving.values()))
+            if gone and changed["name"] == meta["name"]:
+                return fewest
+    raise AssertionError(f"the CN was not replaced:\n{plane.tail('karpenter')}")
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("owner", ["operator", "hpa-of-the-deployment"])
+def test_the_only_cn_serves_throughout_a_drift(karpenter, placed, owner):
+    def patch(kind, spec):
+        for item in karpenter.get(kind)["items"]:
+            if item["metadata"]["name"] not in ("roost-fe", "roost-be"):
+                karpenter.kubectl("patch", kind, item["metadata"]["name"], "--type=merge", "-p", json.dumps({"spec": spec}))
+
+    namespace, scaler = placed
+    scaler.desired = 1
+    patch("kwoknodeclasses", {"nodeRegistrationDelay": "15s"})
+    [old] = wait_placed(karpenter, namespace, "cn", 1)
+    if owner != "operator":
+        karpenter.kubectl("-n", namespace, "autoscale", "deployment", "analytics-cn", "--min=1", "--max=1")
+        wait_until("the HPA owns the count", lambda: condition(karpenter, namespace, "Autoscaled", "analytics")["reason"] != "Operator")
+    patch("nodepools", {"template": {"metadata": {"labels": {"example.com/image": namespace}}}})
+    assert fewest_ready_until_gone(karpenter, old) == 1
+    wait_until("the old machine is gone", lambda: old["spec"]["nodeName"] not in karpenter.machines("cn"), 400)
+    [new] = wait_placed(karpenter, namespace, "cn", 1)
+    assert label(karpenter.machines("cn")[new["spec"]["nodeName"]], "example.com/image") == namespace

@@ -8,13 +8,14 @@ import pytest
 import yaml
 
 import go_modules
-from conftest import REPO, wait_until
+from conftest import REPO, run, wait_until
 from engine_fixture import BUILD, Process, free_ports
 from faults_fixture import SOAK
 from keda_fixture import KedaPlane, StubScaler, keda_programs
 from operator_fixture import condition as condition_of
 from operator_fixture import cr, operators, part
 from plane_fixture import Plane
+from tools.tiers import PREVIOUS_RELEASE
 
 STEADY_S = 600 if SOAK else 17  # more than one sync of the HPA
 
@@ -105,6 +106,24 @@ def test_the_operator_yields_to_an_hpa_while_it_exists(bare, tmp_path, target):
         assert deployed() == 4
         bare.kubectl("-n", namespace, "delete", "hpa", "own")
         wait_until("the operator scales again", lambda: deployed() == 6, 60)
+
+
+def test_a_reapplied_manifest_does_not_overrule_the_users_hpa(bare, tmp_path):
+    """Without roostAutoscaling."""
+    namespace = bare.new_namespace()
+    manifest = json.dumps(cr(namespace, starRocksFeSpec=part(), starRocksCnSpec=part(2)))
+    with operators(bare, namespace, tmp_path) as start:
+        bare.kubectl("apply", "-f", "-", stdin=manifest)
+        bare.apply([{"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "own"}, "spec": {
+            "scaleTargetRef": {"apiVersion": "starrocks.com/v1", "kind": "StarRocksCluster", "name": "c"}, "maxReplicas": 9}}], namespace)
+        start()
+        wait_until("the FE's pod", lambda: bare.there("-n", namespace, "pod", "c-fe-0"), 60)
+        bare.set_status(namespace, "pod", "c-fe-0", {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
+        bare.kubectl("-n", namespace, "scale", "src", "c", "--replicas=4")
+        wait_until("the count is recorded", lambda: bare.get("-n", namespace, "src", "c")["status"].get(
+            "starRocksCnStatus", {}).get("lastScale") == 4, 60)
+        assert "configured" in bare.kubectl("apply", "-f", "-", stdin=manifest)
+        reaches(bare, namespace, 4)
 
 
 def test_cns_start_but_do_not_stop_while_the_operator_is_down(bare, tmp_path, request):
@@ -250,6 +269,7 @@ def cron(n):
                                          "desiredReplicas": str(n)}}
 
 
+@pytest.mark.timeout(STEADY_S + 900)
 def test_the_users_scaled_object_decides(keda, tmp_path):
     """The sample, with a second trigger that asks for more than the scaler may."""
     with roost(keda, tmp_path, desired=1, maxReplicas=2) as (namespace, scaler, _):
@@ -265,6 +285,7 @@ def test_the_users_scaled_object_decides(keda, tmp_path):
         assert is_steady(keda, namespace, 0, 3)
 
 
+@pytest.mark.timeout(STEADY_S + 900)
 def test_a_failing_trigger_falls_back_and_is_reported(keda, tmp_path):
     """KEDA has the wrong token, while the operator reads a demand of zero."""
     with roost(keda, tmp_path, keda={"fallbackReplicas": 2, "authenticationRef": {"name": "wrong"}}) as (namespace, scaler, _):
@@ -321,3 +342,35 @@ def test_an_unknown_queue_holds_the_count(keda, tmp_path):
         assert is_steady(keda, namespace, 5, 90)
         scaler.desired = 0
         assert is_steady(keda, namespace, 0, 20)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(1200)
+def test_upgrading_the_operator_restarts_no_pod(keda, tmp_path, monkeypatch):
+    def state():
+        sets = [o for kind in ("statefulsets", "deployments") for o in keda.get("-n", namespace, kind)["items"]]
+        return [o["spec"] for o in sets], {p["metadata"]["uid"] for p in keda.get("-n", namespace, "pods")["items"]}
+
+    release = run(REPO / "e2e/tools/old-release", PREVIOUS_RELEASE, "roost-operator", timeout=900).stdout.strip()
+    if not release:
+        pytest.skip("this checkout lacks the previous release")
+    namespace = keda.new_namespace()
+    example = (REPO / "manifests/examples/quickstart.yaml").read_text().replace("roost-quickstart", namespace)
+    *objects, cluster = (o for o in yaml.safe_load_all(example) if o["kind"] in ("ConfigMap", "Secret", "StarRocksCluster"))
+    cluster["metadata"]["name"] = "c"
+    for spec in cluster["spec"].values():
+        for volume in spec.get("storageVolumes", ()):
+            volume["storageClassName"] = "emptyDir"
+    (tmp_path / "token").write_text("stub-token\n")
+    with StubScaler(2) as scaler, operators(keda, namespace, tmp_path) as start:
+        flags = f"--scaler-url={scaler.url}", f"--scaler-token-file={tmp_path}/token"
+        keda.apply([*objects, cluster])
+        with monkeypatch.context() as patch:
+            patch.setattr("operator_fixture.OPERATOR", f"{release}/roost-operator")
+            old = start(*flags)
+        wait_until("an FE, a BE and two CNs", lambda: len(state()[1]) == 4 and hpa(keda, namespace), 120)
+        old.stop()
+        before = state()
+        start(*flags)
+        owned_by_keda(keda, namespace)
+        assert is_steady(keda, namespace, 2, 35) and state() == before

@@ -136,6 +136,20 @@ static struct candidate *candidates(const struct step *s, const json_t *fe, size
 	return c;
 }
 
+static bool has_joined(const struct candidate *c, const json_t *fe)
+{
+	return c->serves && (!fe || (c->row && data_get_bool(c->row, "alive", true)));
+}
+
+static void await_replacements(struct step *s, int64_t retiring)
+{
+	step_wait(s,
+	          "a Node disruption is planned: %lld of the CNs serve until their replacements "
+	          "are ready",
+	          (long long)retiring);
+	step_ask(s, AGAIN_MS);
+}
+
 /* The surge ends at once for all, because a ReplicaSet that shrinks removes its starting pods first. */
 int64_t step_surge(struct step *s, int64_t want)
 {
@@ -146,19 +160,82 @@ int64_t step_surge(struct step *s, int64_t want)
 		return 0;
 	autofree struct candidate *c = candidates(s, fe, &n);
 	for (size_t i = 0; i < n; i++) {
-		bool joined = !fe || (c[i].row && data_get_bool(c[i].row, "alive", true));
 		retiring += c[i].serves && c[i].retiring;
-		staying += c[i].serves && !c[i].retiring && joined;
+		staying += !c[i].retiring && has_joined(&c[i], fe);
 	}
 	/* With more than `want`, a scale-in comes first: replacements may never get a machine. */
 	if (retiring == 0 || retiring > want || staying >= want)
 		return 0;
-	step_wait(s,
-	          "a Node disruption is planned: %lld of the CNs serve until their replacements "
-	          "are ready",
-	          (long long)retiring);
-	step_ask(s, AGAIN_MS);
+	await_replacements(s, retiring);
 	return retiring;
+}
+
+#define DETACHED "detached"
+
+static bool is_detached(const json_t *pod)
+{
+	return data_is(pod, "metadata.labels.pod-template-hash", DETACHED);
+}
+
+/* The Deployment becomes its owner, so that it is collected with the pool. */
+static void detach(struct step *s, const struct candidate *c, const json_t *deployment)
+{
+	json_t *metadata =
+		json_pack("{s:s, s:{s:s}, s:[{s:s, s:s, s:s, s:s}]}", "uid",
+	                  data_text(c->pod, "metadata.uid"), "labels", "pod-template-hash",
+	                  DETACHED, "ownerReferences", "apiVersion", "apps/v1", "kind",
+	                  "Deployment", "name", data_text(deployment, "metadata.name"), "uid",
+	                  data_text(deployment, "metadata.uid"));
+	json_array_append_new(s->writes, json_pack("{s:s, s:s, s:s, s:o}", "verb", "detach", "kind",
+	                                           "Pod", "name", c->name, "metadata", metadata));
+}
+
+static void delete_detached(struct step *s, const struct candidate *c)
+{
+	json_array_append_new(
+		s->writes,
+		json_pack("{s:s, s:s, s:s, s:s, s:I, s:s}", "verb", "drain", "kind", "Pod", "name",
+	                  c->name, "uid", data_text(c->pod, "metadata.uid"), "grace_s",
+	                  (json_int_t)data_get_int(c->pod, "spec.terminationGracePeriodSeconds",
+	                                           DRAIN_S),
+	                  "why", "the pool is complete without it"));
+}
+
+static bool has_detached(const struct step *s)
+{
+	DATA_EACH(pod, json_object_get(s->world, "pods"))
+		if (is_detached(pod))
+			return true;
+	return false;
+}
+
+void step_replace_detached(struct step *s)
+{
+	bool may_detach = s->everyday.autoscaler.scales_deployment;
+	if (!may_detach && !has_detached(s))
+		return;
+	autofree char *name = xasprintf("%s-cn", s->m->name);
+	const json_t *fe = step_fe(s), *deployment = step_live_kind(s, "Deployment", name);
+	int64_t missing = data_get_int(deployment, "spec.replicas", 0), kept = 0;
+	size_t n = 0;
+	autofree struct candidate *c = candidates(s, fe, &n);
+	for (size_t i = 0; i < n; i++) {
+		if (is_detached(c[i].pod))
+			continue;
+		missing -= has_joined(&c[i], fe);
+		if (may_detach && deployment && c[i].serves && c[i].retiring)
+			detach(s, &c[i], deployment);
+	}
+	for (size_t i = n; i-- > 0;) { /* the busiest stay longest */
+		if (!is_detached(c[i].pod))
+			continue;
+		if (kept < missing)
+			kept++;
+		else
+			delete_detached(s, &c[i]);
+	}
+	if (kept > 0)
+		await_replacements(s, kept);
 }
 
 /* Written only now, just before fewer are asked for. */

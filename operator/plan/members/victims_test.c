@@ -291,10 +291,40 @@ static void a_drifted_cn_serves_until_its_replacement_has_joined(void **state)
 	expect(one, 3, "");
 }
 
+static void expect_write(const json_t *w, const char *verb, bool expected)
+{
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_int_equal(write_of(plan, verb, "c-cn-x0") != NULL, expected);
+	assert_null(write_of(plan, verb, "c-cn-x1"));
+}
+
+static void a_cn_is_detached_if_an_autoscaler_writes_the_deployment(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = drifted(3, BUSY, false);
+	expect_write(w, "detach", false);
+	data_set(w, "objects.ScaledObject/own",
+	         parse("{\"kind\":\"ScaledObject\",\"spec\":{\"scaleTargetRef\":{\"name\":\"c-cn\"}"
+	               "}}"));
+	expect(w, 3, "");
+	expect_write(w, "detach", true);
+	/* c-cn-x2 now stands for the replacement, which is ready but has not joined. */
+	data_set(pod_of(w, "c-cn-x0"), "metadata.labels.pod-template-hash",
+	         json_string("detached"));
+	data_set(object_of(w, "Deployment/c-cn"), "spec.replicas", json_integer(2));
+	expect_write(w, "detach", false);
+	expect_write(w, "drain", false);
+	json_array_append_new(data_get(w, "fe.load.nodes"), parse(NODE("2", "0", "0", "false")));
+	expect_write(w, "drain", true);
+	json_object_del(json_object_get(w, "objects"), "ScaledObject/own");
+	expect_write(w, "drain", true);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_drifted_cn_serves_until_its_replacement_has_joined),
+		cmocka_unit_test(a_cn_is_detached_if_an_autoscaler_writes_the_deployment),
 		cmocka_unit_test(work_first_then_the_cache),
 		cmocka_unit_test(they_leave_when_nothing_runs_there),
 		cmocka_unit_test(drain_seconds_is_the_limit),
