@@ -39,7 +39,6 @@ cluster:
   cn: {enabled: true, minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, spareNodes: 0, conf: "", resources: {}}
   timeZone: ""                     # of a new cluster, such as Europe/Berlin; empty: UTC
   storageClassName: ""
-  storageClass: {}                 # without storageClassName: the fields of a StorageClass to create for this cluster
   serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default
   # path: bucket/prefix. credentialsSecret has access_key and secret_key; without it, pods use their IAM role.
   objectStorage: {path: "", region: "", endpoint: "", credentialsSecret: ""}

@@ -16,7 +16,7 @@ karpenter:
   nodeRole: KarpenterNodeRole-my-cluster           # CHANGE: the IAM role of Karpenter's nodes
   zones: [us-east-1a, us-east-1b, us-east-1c]      # CHANGE
   amiAlias: al2023@v20250920                       # CHANGE as docs/eks.md shows; with @latest, each new AMI replaces all nodes
-  dedicated: true
+  dedicated: false                                 # true for each further cluster, so that they share no nodes
   pools:
     fe: {role: fe, instanceTypes: [m6i.2xlarge, m7i.2xlarge], limits: {cpu: 48}}
     be: {role: be, instanceTypes: [r6i.4xlarge, r7i.4xlarge], limits: {cpu: 192}}
@@ -43,12 +43,7 @@ cluster:
   tls:
     enabled: true
     dnsNames: [analytics.example.internal]                       # CHANGE: the name that you give the NLB
-  storageClass:
-    provisioner: ebs.csi.aws.com
-    parameters: {type: gp3, iops: "4000", throughput: "500", encrypted: "true", csi.storage.k8s.io/fstype: xfs}
-    volumeBindingMode: WaitForFirstConsumer
-    reclaimPolicy: Retain
-    allowVolumeExpansion: true
+  storageClassName: roost-gp3-500
   fe:
     replicas: 3
     storage: 100Gi
@@ -130,3 +125,14 @@ cluster:
           # triggers:
           # - type: cron
           #   metadata: {timezone: America/New_York, start: "30 7 1-3,28-31 * *", end: "0 19 1-3,28-31 * *", desiredReplicas: "8"}
+
+# Only for the first cluster; further ones use its StorageClass.
+extraObjects:
+- apiVersion: storage.k8s.io/v1
+  kind: StorageClass
+  metadata: {name: roost-gp3-500}
+  provisioner: ebs.csi.aws.com
+  parameters: {type: gp3, iops: "4000", throughput: "500", encrypted: "true", csi.storage.k8s.io/fstype: xfs}
+  volumeBindingMode: WaitForFirstConsumer
+  reclaimPolicy: Retain
+  allowVolumeExpansion: true

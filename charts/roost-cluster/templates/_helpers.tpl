@@ -98,21 +98,24 @@ with a cluster leaves them to another release that owns the operator's ClusterRo
 {{- end }}
 {{- end -}}
 
-{{/* As JSON, the FE spec of this release's cluster, if it exists. A new default must not restart its pods. */}}
-{{- define "roost.liveFeSpec" -}}
-{{- $live := dict }}
-{{- if and .Release.IsUpgrade (.Capabilities.APIVersions.Has "starrocks.com/v1") }}
-{{- $live = lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace .Values.cluster.name | default dict }}
+{{/*
+Whether the cluster may run roost/engine:dev, the default before 0.3.0. Offline, where even a list is empty, it may wherever the CRD
+exists: Argo CD passes the API versions.
+*/}}
+{{- define "roost.mayRunDevImage" -}}
+{{- if not (.Capabilities.APIVersions.Has "starrocks.com/v1") }}
+{{- else if $live := lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace .Values.cluster.name }}
+{{- if eq (dig "spec" "starRocksFeSpec" "image" "" $live) "roost/engine:dev" }}true{{ end }}
+{{- else if not (lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace "") }}true
 {{- end }}
-{{- dig "spec" "starRocksFeSpec" dict $live | toJson }}
 {{- end -}}
 
-{{/* Called with a list of the root and "operator" or "engine". roost/engine:dev was the default before 0.3.0. */}}
+{{/* Called with a list of the root and "operator" or "engine". */}}
 {{- define "roost.image" -}}
 {{- $root := first . }}
 {{- $image := $root.Values.image }}
 {{- if get $image (last .) }}{{ get $image (last .) }}
-{{- else if and (eq (last .) "engine") (not $image.registry) (eq (get (include "roost.liveFeSpec" $root | fromJson) "image") "roost/engine:dev") }}roost/engine:dev
+{{- else if and (eq (last .) "engine") (not $image.registry) (include "roost.mayRunDevImage" $root) }}roost/engine:dev
 {{- else }}{{ $image.registry | default "localhost" | trimSuffix "/" }}/roost/{{ last . }}:{{ $root.Chart.AppVersion }}
 {{- end }}
 {{- end -}}

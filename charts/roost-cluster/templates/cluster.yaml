@@ -22,13 +22,6 @@ kind: ServiceAccount
 {{ include "roost.metadata" (list . ($c.serviceAccount.name | default $c.name)) }}
   annotations: {{- include "roost.texts" $c.serviceAccount.annotations | nindent 4 }}
 {{- end }}
-{{- if and $c.storageClass (not $c.storageClassName) }}
----
-apiVersion: storage.k8s.io/v1
-kind: StorageClass
-metadata: {name: {{ include "roost.storageClassName" . }}}
-{{ toYaml $c.storageClass }}
-{{- end }}
 {{- $spec := include "roost.clusterSpec" . | fromYaml }}
 {{- if $spec.Error }}{{ fail $spec.Error }}{{ end }}
 {{- include "roost.merge" (list $spec $c.spec) }}
@@ -41,16 +34,6 @@ kind: StarRocksCluster
 {{ include "roost.metadata" (list . $c.name) }}
   annotations: {{- include "roost.texts" (mergeOverwrite $annotations ($c.annotations | default dict)) | nindent 4 }}
 spec: {{- toYaml $spec | nindent 2 }}
-{{- end }}
-
-{{- /* The class of an existing cluster keeps its name, because its volume claims cannot change. */}}
-{{- define "roost.storageClassName" }}
-{{- $c := .Values.cluster }}
-{{- if $c.storageClassName }}{{ $c.storageClassName }}
-{{- else if $c.storageClass }}
-{{- $volume := (include "roost.liveFeSpec" . | fromJson).storageVolumes | default (list dict) | first }}
-{{- $volume.storageClassName | default (printf "roost.%s.%s" .Release.Namespace $c.name) }}
-{{- end }}
 {{- end }}
 
 {{- define "roost.objectStorageConf" }}
@@ -125,7 +108,7 @@ starRocks{{ title $role }}Spec:
   - name: {{ eq $role "fe" | ternary "fe-meta" "be-data" }}
     mountPath: /opt/starrocks/{{ eq $role "fe" | ternary "fe/meta" "be/storage" }}
     storageSize: {{ $r.storage }}
-    {{- with include "roost.storageClassName" $ }}
+    {{- with $c.storageClassName }}
     storageClassName: {{ . }}
     {{- end }}
   {{- end }}

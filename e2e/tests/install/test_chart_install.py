@@ -1,5 +1,6 @@
 """A first installation with a cluster, an upgrade from the previous chart, and the images and NodePools that the chart renders."""
 
+import itertools
 import json
 import os
 import re
@@ -34,6 +35,10 @@ def test_one_command_installs_the_crds_and_a_cluster(tmp_path):
         helm(plane, "install", "roost", CHART, values, error="Add --set crds.preinstall=true")
         helm(plane, "install", "roost", CHART, values, "--set=crds.preinstall=true")
         assert plane.there("src", "roost") and plane.there("roostscheduledbackup", "roost")
+        assert plane.get("src", "roost")["spec"]["starRocksFeSpec"]["image"] == f"localhost/roost/engine:{VERSION}"
+        plane.apply([{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "ebs.csi.aws.com",
+                      "metadata": {"name": "roost-gp3-500", "annotations": {"meta.helm.sh/release-name": "first"}}}])
+        helm(plane, "install", "second", CHART, "-f", CHART / "values-eks.yaml", error="For a further cluster")
         helm(plane, "upgrade", "roost", newer, "--reuse-values", error="the CRD roostusers.roost.io differs")
         plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", stdin=helm(plane, "show", "crds", newer))
         helm(plane, "upgrade", "roost", newer, "--reuse-values")
@@ -85,15 +90,23 @@ def test_pods_and_pools_have_the_architecture_of_the_images():
 
 
 def test_two_clusters_share_no_object_and_no_pool():
-    a, b = (eks(cluster={"name": name}, operator={"enabled": False}) for name in "ab")
+    a = eks(cluster={"name": "a"})
+    b = eks(cluster={"name": "b"}, operator={"enabled": False}, karpenter={"dedicated": True}, extraObjects=[])
     assert not a.keys() & b.keys()
-    spec = a["StarRocksCluster", "a"]
-    assert ("StorageClass", spec["starRocksBeSpec"]["storageVolumes"][0]["storageClassName"]) in a
     pools = {name: pool["template"] for (kind, name), pool in (a | b).items() if kind == "NodePool"}
-    for role in "fe", "be", "cn":
-        pod = spec[f"starRocks{role.title()}Spec"]
-        assert [name for name, node in pools.items() if pod["nodeSelector"].items() <= node["metadata"]["labels"].items()] == [f"a-{role}"]
-        assert all(taint in pod["tolerations"] for taint in pools[f"a-{role}"]["spec"]["taints"])
+    for cluster, role in itertools.product("ab", ("fe", "be", "cn")):
+        pod = (a | b)["StarRocksCluster", cluster][f"starRocks{role.title()}Spec"]
+        assert [name for name, node in pools.items() if pod["nodeSelector"].items() <= node["metadata"]["labels"].items()
+                and all(taint in pod["tolerations"] for taint in node["spec"]["taints"])] == [f"{cluster}-{role}"]
+
+
+def test_argo_cd_keeps_the_engine_image_the_storage_class_and_the_nodes():
+    text = template("--api-versions=starrocks.com/v1", cluster={"enabled": True})
+    assert set(re.findall(r"image: (\S*engine\S*)", text)) == {"roost/engine:dev"}
+    docs = eks()
+    be = docs["StarRocksCluster", "analytics"]["starRocksBeSpec"]
+    assert be["storageVolumes"][0]["storageClassName"] == "roost-gp3-500" and ("StorageClass", "roost-gp3-500") in docs
+    assert be["nodeSelector"] == {"roost.io/role": "be"}
 
 
 def test_a_pool_takes_any_field():
