@@ -11,7 +11,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any, NamedTuple, TypeVar
 
 import boto3
@@ -23,40 +23,62 @@ REPO = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(REPO / "e2e"), str(REPO / "e2e/tests/support")]
 from conftest import Cluster, wait_until  # noqa: E402
 from engine_fixture import Client  # noqa: E402
-from kubelet_fixture import NAME, Quick  # noqa: E402
+from kubelet_fixture import IMAGE, NAME, Quick  # noqa: E402
 
 T = TypeVar("T")
-SIZES = (6, 4, 2, 1)  # of the calibration
-MOST = SIZES[0]
+MOST = 8
 CPU = "100m"
-DAYS = (0.5, 2, 4, 2.5, 1, 0.5, 0.5, 0.5)  # the load of each day, in busy CNs
+SPEED = 5  # every duration in seconds below is divided by this
+PHASES = ((60, 0.5), (600, 5), (330, 1))  # seconds, and the CNs that its users would keep busy
+ARRIVAL = 60  # over which the users of a phase arrive
+THINK = 20
+BOOT = 60
+WINDOW, WAIT_TARGET, SYNC = 300, 5, 15  # the autoscalers' defaults
+PANELS = 3
+HPA_TARGET = 50
 SINCE = "2025-10-01"
 TABLES = ("account", "entity", "fx", "journal")
 REPORTS = ("rollup", "convert", "vendors", "top_vendors", "latest", "unbalanced")
 QUERIES = workloads.queries("ledger")
 AUDIT = "/opt/starrocks/fe/meta/audit"
-POLICIES = {"roost": {"roostAutoscaling": {"minReplicas": 1, "maxReplicas": MOST}},
-            "hpa": {"autoScalingPolicy": {"minReplicas": 1, "maxReplicas": MOST}}}
+BOUNDS = {"minReplicas": 1, "maxReplicas": MOST}
+ROOST = {"roostAutoscaling": {**BOUNDS, "scaleInWindowSeconds": WINDOW // SPEED, "waitTargetSeconds": WAIT_TARGET // SPEED}}
 
 
-class Arrival(NamedTuple):
-    at: float
-    report: str
+def hpa_policy(target: int) -> dict[str, Any]:
+    """With Kubernetes' default behavior, compressed."""
+    double, four = ({"type": kind, "value": value, "periodSeconds": SYNC // SPEED} for kind, value in (("Percent", 100), ("Pods", 4)))
+    return {"autoScalingPolicy": {**BOUNDS, "hpaPolicy": {
+        "metrics": [{"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": target}}}],
+        "behavior": {"scaleUp": {"stabilizationWindowSeconds": 0, "policies": [double, four]},
+                     "scaleDown": {"stabilizationWindowSeconds": WINDOW // SPEED, "policies": [double]}}}}}
 
 
-def month_end(seed: int, rate: float, day: float) -> list[Arrival]:
-    """Poisson arrivals; rate is the throughput of one CN."""
-    chance, arrivals = random.Random(seed), []
-    for i, load in enumerate(DAYS):
-        at = i * day
-        while (at := at + chance.expovariate(load * rate)) < (i + 1) * day:
-            arrivals.append(Arrival(at, chance.choice(REPORTS)))
-    return arrivals
+class User(NamedTuple):
+    seed: float
+    comes: float
+    leaves: float
+
+
+def crowds(service: float) -> list[int]:
+    """The users in each phase, for reports that take so long."""
+    return [max(1, round(load * (THINK / SPEED + service) / (PANELS * service))) for _, load in PHASES]
+
+
+def month_end(seed: int, service: float, share: float) -> list[User]:
+    """In real seconds. A trial run has only a share of each phase."""
+    chance, users = random.Random(seed), []
+    edges = [0, *itertools.accumulate(seconds for seconds, _ in PHASES)]
+    for i in range(max(crowds(service))):
+        phases = [phase for phase, size in enumerate(crowds(service)) if i < size]
+        comes, leaves = edges[phases[0]] + chance.uniform(0, ARRIVAL), edges[phases[-1] + 1]
+        users.append(User(chance.random(), comes * share / SPEED, leaves * share / SPEED))
+    return users
 
 
 def statement(report: str, number: int) -> str:
     """Each number gives another literal, which selects nearly the same rows."""
-    return re.sub(r"\bjournal\b( j\b)?", f"(SELECT * FROM journal WHERE amount > -{90000 - number}.5) j", QUERIES[report].strip())
+    return re.sub(r"\bjournal\b( j\b)?", f"(SELECT * FROM journal WHERE amount > -{90000 - number / 100:.2f}) j", QUERIES[report].strip())
 
 
 class Arm:
@@ -81,6 +103,7 @@ class Arm:
         host = self.cluster.get(*self.quick.of, "svc", "s3")["spec"]["clusterIP"]
         s3 = boto3.Session("quickstart", "quickstart-only", region_name="us-east-1").client("s3", endpoint_url=f"http://{host}:9000")
         self.cluster.kubectl(*self.quick.of, "rollout", "status", "deployment/s3")
+        wait_until("a CN", self.alive)
         self.quick.sql("CREATE DATABASE ledger")
         for table in TABLES:
             s3.upload_file(str(folder / table), "roost", f"{table}.parquet")
@@ -102,93 +125,72 @@ class Arm:
     def alive(self) -> int:
         return sum(n["role"] == "cn" and not n["draining"] for n in self.quick.load_document()["nodes"])
 
-    def resize(self, nodes: int) -> list[float]:
-        """The seconds until each additional CN served."""
-        before, began, took = self.alive(), time.monotonic(), list[float]()
+    def resize(self, nodes: int) -> float:
+        """The seconds until exactly so many CNs served."""
+        began = time.monotonic()
         self.quick.scale(nodes)
-        while (alive := self.alive()) != nodes or len(took) < nodes - before:
-            took += [time.monotonic() - began] * (alive - before - len(took))
-            assert time.monotonic() < began + 300, f"{self.namespace} has {alive} CNs instead of {nodes}"
-            time.sleep(0.2)
-        return took
+        wait_until(f"{nodes} CNs in {self.namespace}", lambda: self.alive() == nodes == len(self.quick.pods()), 300)
+        return time.monotonic() - began
 
-    def limit(self) -> None:
-        """Replaces the CN with a limited one, and warms that."""
+    def limit(self) -> float:
+        """Replaces the CN with one that is limited and boots, and returns its start time. Probes would delay only the HPA."""
+        boot = {"name": "boot", "image": IMAGE, "command": ["bash", "-c", f"trap 'exit 1' TERM; sleep {BOOT / SPEED} & wait"]}
         self.resize(0)
-        wait_until("the unlimited CN ends", lambda: not self.quick.pods())
-        self.quick.patch({"starRocksCnSpec": {"requests": {"cpu": CPU}, "limits": {"cpu": CPU}}})
-        self.resize(1)
-        for report in REPORTS * 3:
-            self.ask(report)
+        self.quick.patch({"starRocksCnSpec": {"requests": {"cpu": CPU}, "limits": {"cpu": CPU}, "initContainers": [boot],
+                                              "startupProbeFailureSeconds": 0, "readinessProbeFailureSeconds": 0}})
+        return self.resize(1)
 
-    def saturate(self, nodes: int, seconds: float) -> list[float]:
-        """The times at which reports ended, while others waited."""
-        def session() -> None:
-            while time.monotonic() < began + seconds:
-                number = next(self.numbers)
-                self.ask(REPORTS[number % len(REPORTS)], number)
-                ends.append(time.monotonic() - began)
-        began, ends = time.monotonic(), list[float]()
-        with ThreadPoolExecutor(nodes + 2) as pool:
-            for done in [pool.submit(session) for _ in range(nodes + 2)]:
-                done.result()
-        return [at for at in ends if at <= seconds]
+    def service_time(self) -> float:
+        """The mean on one warm CN."""
+        took = [self.ask(report) for report in REPORTS * 6]
+        return statistics.mean(took[2 * len(REPORTS):])
 
     def audit(self) -> dict[str, Any]:
         log = self.cluster.kubectl(*self.quick.of, "exec", f"{NAME}-fe-0", "--", "cat", f"{AUDIT}/fe.audit.log")
         return {line["Stmt"]: line for line in map(json.loads, log.splitlines())}
 
-    def service_times(self, since: int) -> dict[str, list[float]]:
-        """Of the statements from that number on."""
-        lines, numbers = self.audit(), range(since, next(self.numbers))
-        return {report: [(line["Time"] - line["PendingTimeMs"]) / 1000 for n in numbers if (line := lines.get(statement(report, n)))]
-                for report in REPORTS}
+    def hpas(self) -> list[Any]:
+        return list(self.quick.api.get(f"/apis/autoscaling/v2/namespaces/{self.namespace}/horizontalpodautoscalers")["items"])
 
-    def autoscale(self) -> None:
+    def autoscale(self, policy: dict[str, Any]) -> None:
+        """A new autoscaler, which remembers no earlier run, on one idle CN. KEDA has an HPA too."""
         def idle() -> bool:
             pods = self.quick.api.get(f"/apis/metrics.k8s.io/v1beta1/namespaces/{self.namespace}/pods")["items"]
             usage = [c["usage"]["cpu"] for p in pods if p["metadata"]["name"].startswith(f"{NAME}-cn") for c in p["containers"]]
-            return len(usage) == 1 and (usage[0] == "0" or (usage[0].endswith("n") and int(usage[0][:-1]) < 0.7e6 * int(CPU[:-1])))
+            return len(usage) == 1 and (usage[0] == "0" or (usage[0].endswith("n") and int(usage[0][:-1]) < 0.4e6 * int(CPU[:-1])))
+        self.quick.patch({"starRocksCnSpec": dict.fromkeys(policy)})
+        wait_until("no HPA", lambda: not self.hpas())
         self.resize(1)
-        wait_until("the calibration has left the CPU metrics", idle, 120, every=1)
-        self.quick.patch({"starRocksCnSpec": POLICIES[self.policy]})
+        wait_until("the CN's metrics are idle", idle, 120)
+        self.quick.patch({"starRocksCnSpec": policy})
+        wait_until("the HPA has its metric", lambda: any((c["type"], c["status"]) == ("ScalingActive", "True")
+                                                         for hpa in self.hpas() for c in hpa["status"].get("conditions", ())))
 
-    def replay(self, arrivals: list[Arrival]) -> dict[str, Any]:
-        """Open loop. The waits are the FE's, and `pods` counts the CN pods once a second."""
-        first, pods, live, ended = next(self.numbers), list[int](), set[str](), threading.Event()
+    def browse(self, user: User, began: float) -> dict[str, Future[float]]:
+        """Opens dashboards, with a connection for each panel."""
+        chance, answers, at = random.Random(user.seed), dict[str, Future[float]](), began + user.comes
+        with ThreadPoolExecutor(PANELS) as panels:
+            while at < began + user.leaves:
+                time.sleep(max(0, at - time.monotonic()))
+                for report, number in zip(chance.sample(REPORTS, PANELS), self.numbers, strict=False):
+                    answers[statement(report, number)] = panels.submit(self.ask, report, number)
+                wait(answers.values())
+                at = time.monotonic() + chance.expovariate(SPEED / THINK)
+        return answers
 
-        def seen(kind: str, pod: Any) -> None:
-            running = kind != "DELETED" and pod["status"]["phase"] in ("Pending", "Running")
-            (live.add if running else live.discard)(pod["metadata"]["uid"])
-
-        def count() -> None:
-            while not ended.wait(began + len(pods) + 0.5 - time.monotonic()):
-                pods.append(len(live))
-        self.numbers = itertools.count(first + len(arrivals))
-        selector = f"app.starrocks.ownerreference/name%3D{NAME}-cn"
-        self.quick.api.watch(f"/api/v1/namespaces/{self.namespace}/pods?watch=1&labelSelector={selector}", ended, seen)
-        wait_until("the watch has the CN", lambda: live, every=0.05)
-        began, answers, late = time.monotonic(), [], 0.0
-        threading.Thread(target=count, daemon=True).start()
-        with ThreadPoolExecutor(1000) as pool:
-            for i, arrival in enumerate(arrivals):
-                time.sleep(max(0, began + arrival.at - time.monotonic()))
-                late = max(late, time.monotonic() - began - arrival.at)
-                answers.append(pool.submit(self.ask, arrival.report, first + i))
-        ended.set()
-        lines = self.audit()
-        logged = [lines[statement(arrival.report, first + i)] for i, arrival in enumerate(arrivals) if not answers[i].exception()]
-        return {"pods": pods, "late": late, "failures": [repr(a.exception()) for a in answers if a.exception()],
-                "waits": [line["PendingTimeMs"] / 1000 for line in logged], "responses": [line["Time"] / 1000 for line in logged]}
-
-    def from_zero(self, rounds: int) -> list[float]:
-        """The response times of a report that finds no CN, without a CPU limit."""
-        self.quick.patch({"starRocksCnSpec": {"limits": {"cpu": None}, "roostAutoscaling": {"minReplicas": 0, "scaleInWindowSeconds": 1}}})
-        took = []
-        for _ in range(rounds):
-            wait_until("no CN", lambda: not self.quick.replicas() and not self.quick.pods(), 120)
-            took.append(self.ask(REPORTS[0]))
-        return took
+    def replay(self, users: list[User]) -> dict[str, Any]:
+        """The waits are the FE's, and `pods` counts the CN pods once a second."""
+        began, pods = time.monotonic(), []
+        with ThreadPoolExecutor(len(users)) as pool:
+            visits = [pool.submit(self.browse, user, began) for user in users]
+            for second in range(round(max(user.leaves for user in users))):
+                time.sleep(max(0, began + second + 0.5 - time.monotonic()))
+                pods.append(len(self.quick.pods()))
+        answers = {sql: answer for visit in visits for sql, answer in visit.result().items()}
+        answered = [sql for sql, answer in answers.items() if not answer.exception()]
+        lines = wait_until("the audit log is complete", lambda: (log := self.audit()).keys() >= set(answered) and log)
+        return {"pods": pods, "failures": [repr(a.exception()) for a in answers.values() if a.exception()],
+                "waits": [lines[sql]["PendingTimeMs"] / 1000 for sql in answered]}
 
 
 @contextlib.contextmanager
@@ -208,31 +210,23 @@ def each(arms: list[Arm], step: Callable[[Arm], T]) -> list[T]:
         return list(pool.map(step, arms))
 
 
-def calibrate(arms: list[Arm], seconds: float) -> dict[str, Any]:
-    """Shrinks the pools after warming all their CNs."""
-    def rate(nodes: int) -> float:
-        each(arms, lambda arm: arm.resize(nodes))
-        return statistics.mean(each(arms, lambda arm: len(arm.saturate(nodes, seconds)) / seconds))
-    each(arms, Arm.limit)
-    starts = [took for of_arm in each(arms, lambda arm: arm.resize(MOST)) for took in of_arm]
-    warming = [at for of_arm in each(arms, lambda arm: arm.saturate(MOST, 3 * seconds)) for at in of_arm]
-    since = next(arms[0].numbers)
-    return {"starts": starts, "warming": sorted(warming), "rates": {str(nodes): rate(nodes) for nodes in SIZES},
-            "services": arms[0].service_times(since)}
+def compare(arms: list[Arm], users: list[User], target: int) -> dict[str, Any]:
+    each(arms, lambda arm: arm.autoscale(ROOST if arm.policy == "roost" else hpa_policy(target)))
+    return {"target": target, **dict(each(arms, lambda arm: (arm.policy, arm.replay(users))))}
 
 
-def measure(cluster: Cluster, day: float, save: Callable[[dict[str, Any]], None]) -> None:
-    """Needs the operator, the scaler and metrics-server. Saves the results after each step."""
-    arms = [Arm(cluster, policy) for policy in POLICIES]
+def measure(cluster: Cluster, rounds: int, share: float) -> Iterator[dict[str, Any]]:
+    """Needs the operator, the scaler, KEDA and metrics-server. Yields the results so far after each run."""
+    arms, target, runs = [Arm(cluster, "roost"), Arm(cluster, "hpa")], HPA_TARGET, []
     try:
         with ledger() as folder:
             each(arms, Arm.start)
             each(arms, lambda arm: arm.load(folder))
-        save({"day": day, **(calibration := calibrate(arms, day / 6))})
-        arrivals = month_end(1, calibration["rates"]["1"], day)
-        each(arms, Arm.autoscale)
-        save(dict(zip(POLICIES, each(arms, lambda arm: arm.replay(arrivals)), strict=True)))
-        cluster.drop_namespace(arms[1].namespace)
-        save({"zero": arms[0].from_zero(5)})
+        start, service = (statistics.mean(each(arms, step)) for step in (Arm.limit, Arm.service_time))
+        for seed in range(1, rounds + 1):
+            runs.append(compare(arms, month_end(seed, service, share), target))
+            yield {"start": start, "service": service, "runs": runs}
+            if sum(sum(run["hpa"]["pods"]) - sum(run["roost"]["pods"]) for run in runs) < 0:
+                target = max(20, target - 15)
     finally:
         cluster.kubectl("delete", "namespace", *(arm.namespace for arm in arms), "--wait=false", "--ignore-not-found")

@@ -67,11 +67,11 @@ part_metrics() {
   start metrics-server "$bin/metrics-server" --kubeconfig "$kubeconfig" \
     --authentication-kubeconfig "$kubeconfig" --authorization-kubeconfig "$kubeconfig" \
     --bind-address "$node_ip" --secure-port 4443 --cert-dir "$data/metrics-server" \
-    --kubelet-preferred-address-types InternalIP --metric-resolution 15s
+    --kubelet-preferred-address-types InternalIP --metric-resolution "$(compressed 15)"
   sed "s|@ADDRESS@|$node_ip|" "$here/manifests/metrics.yaml" | apply
   wait_for 120 kube get --raw /apis/metrics.k8s.io/v1beta1 ||
     die "the API server does not reach metrics-server: $(reason_in "$log/metrics-server.log"); see $log/metrics-server.log"
-  say "metrics-server 0.8.1 serves metrics.k8s.io"
+  say "metrics-server 0.9.0 serves metrics.k8s.io"
 }
 
 # kwok may overlook the stages that it lists at its start, and then does nothing until one changes.

@@ -24,7 +24,7 @@ tool_info() {
     scalerclient) echo "go|./scalerclient||KEDA's scaler code as a client (go, seconds after keda-operator)" ;;
     kstatus) echo "go|./kstatus||kstatus as a program (go, 1 min when cold)" ;;
     kwok) echo "go|sigs.k8s.io/kwok/cmd/kwok||kwok (go, 2 min when cold)" ;;
-    metrics-server) echo "go-metrics-server|sigs.k8s.io/metrics-server/cmd/metrics-server||metrics-server (go, 3 min when cold)" ;;
+    metrics-server) echo "go-metrics-server|./server||metrics-server (go, 3 min when cold)" ;;
     karpenter) echo "go-karpenter|sigs.k8s.io/karpenter/kwok||Karpenter with its kwok provider (go, 3 min when cold)" ;;
     source-controller | kustomize-controller | helm-controller)
       echo "go-flux/controllers|github.com/fluxcd/$1||Flux's $1 (go, 10 min for all three on 2 cores when cold)" ;;

@@ -35,6 +35,9 @@ started=$SECONDS
 
 say() { printf '[%4ds] %s\n' "$((SECONDS - started))" "$*"; }
 
+# compressed SECONDS: as a duration, divided by ROOST_HPA_SPEED.
+compressed() { echo "$(($1 * 1000 / ${ROOST_HPA_SPEED:-1}))ms"; }
+
 die() {
   printf '%s: %s\n' "$(basename "$0")" "$*" >&2
   exit 1

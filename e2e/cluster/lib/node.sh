@@ -43,6 +43,9 @@ start_controllers() {
     --requestheader-client-ca-file "$pki/front-proxy-ca.crt" \
     --tls-cert-file "$pki/controller-manager.crt" --tls-private-key-file "$pki/controller-manager.key" \
     --allocate-node-cidrs=false --cluster-cidr "$pod_cidr" --service-cluster-ip-range "$service_cidr" \
+    --horizontal-pod-autoscaler-sync-period "$(compressed 15)" \
+    --horizontal-pod-autoscaler-initial-readiness-delay "$(compressed 30)" \
+    --horizontal-pod-autoscaler-cpu-initialization-period "$(compressed 300)" \
     --feature-gates HPAConfigurableTolerance=true --profiling=false
   kc=$pki/scheduler.kubeconfig
   start kube-scheduler "$bin/kube-scheduler" --kubeconfig "$kc" \
@@ -143,7 +146,7 @@ syncFrequency: 30s
 nodeStatusUpdateFrequency: 10s
 EOF
   start "kubelet$node_suffix" "${node_enter[@]}" "$bin/kubelet" --config "$state/kubelet.yaml" \
-    --kubeconfig "$pki/kubelet$node_suffix.kubeconfig" \
+    --kubeconfig "$pki/kubelet$node_suffix.kubeconfig" --housekeeping-interval "$(compressed 10)" \
     --root-dir "$data/kubelet" --cert-dir "$data/kubelet/pki" --hostname-override "$node_name" --node-ip "$node_ip" "$@"
 }
 
