@@ -11,7 +11,7 @@ import textwrap
 from collections.abc import Iterator
 from typing import Any
 
-from autoscaling_cluster import ARRIVAL, BOOT, MOST, PANELS, PHASES, REPO, SPEED, THINK, WAIT_TARGET, crowds, measure
+from autoscaling_cluster import ARRIVAL, BOOT, CPU, MOST, PANELS, PHASES, REPO, SPEED, THINK, WAIT_TARGET, crowds, measure
 from policies_bench import header, row
 
 # isort: split
@@ -37,7 +37,7 @@ class Totals:
 def method(start: float, service: float) -> str:
     phases = ", then ".join(f"{users} for {seconds} s" for users, (seconds, _) in zip(crowds(service), PHASES, strict=True))
     return textwrap.dedent(f"""
-        - Two clusters run side by side, each with 1 to {MOST} CNs of a tenth of a core and one slot. A CN pod waits {BOOT} s for a boot,
+        - Two clusters run side by side, each with 1 to {MOST} CNs of {CPU} CPU and one slot. A CN pod waits {BOOT} s for a boot,
           and serves after {start * SPEED:.0f} s in all.
         - Each user opens a dashboard of {PANELS} finance reports with new literals, waits for all, and thinks for {THINK} s on average.
           A report takes {service * SPEED:.1f} s on a shared-data ledger of 500,000 rows.
