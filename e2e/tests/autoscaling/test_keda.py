@@ -254,8 +254,9 @@ def is_steady(plane, namespace, n, seconds=STEADY_S):
         return plane.get("-n", namespace, "src", "c")["metadata"]["generation"], pods(plane, namespace)
 
     wait_until(f"{n} pods", lambda: replicas(plane, namespace) == len(pods(plane, namespace)) == n, 120)
-    before = state()
-    time.sleep(seconds)
+    before, end = state(), time.monotonic() + seconds
+    while time.monotonic() < end and state() == before:
+        time.sleep(1)
     return state() == before
 
 

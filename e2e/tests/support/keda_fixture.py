@@ -81,6 +81,13 @@ class KedaPlane(Plane):
         self.apiserver_flags += tuple(f"--{flag}={self.folder}/front/{file}" for flag, file in (
             ("requestheader-client-ca-file", "ca.crt"), ("proxy-client-cert-file", "proxy.crt"), ("proxy-client-key-file", "proxy.key")))
 
+    def get(self, *args):
+        """Restarts KEDA's operator after a Go panic, as a kubelet would: 2.21 can panic while it applies a fallback."""
+        operator = self.processes.get("keda-operator")
+        if operator and operator.poll() == 2:
+            self.start("keda-operator", *operator.args)
+        return super().get(*args)
+
     def write_files(self):
         super().write_files()
         self.certificates("front", "proxy", "front-proxy-client", "DNS:front-proxy-client")
