@@ -89,7 +89,7 @@ def test_karpenter_makes_a_node_for_a_pod(cluster, namespace):
     try:
         cluster.apply([{
             "apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"},
-            "spec": {"nodeSelector": label, "tolerations": [{"operator": "Exists"}],
+            "spec": {"nodeSelector": label, "tolerations": [{"key": "kwok", "operator": "Exists"}],
                      "containers": [{"name": "c", "image": "none", "resources": {"requests": {"cpu": "1"}}}]},
         }], namespace)
         cluster.wait_pod(namespace, "p", timeout=90)
