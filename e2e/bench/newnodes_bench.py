@@ -62,6 +62,8 @@ literals. The time of one CN is a lower bound: its CPU time in the same second r
 | Query | One CN, s | {NODES} CNs, s | Speed-up | CPU time of the CNs, relative to one |
 |---|---|---|---|---|
 """
+    with scaleout_cluster.cluster(suite, 1) as engine:
+        engine.settle()  # compaction after the load needs a CN of the default warehouse
     with scaleout_cluster.cluster(suite, 0) as engine:
         engine.grow(NODES, cold=True)
         engine.limits.limit_all(False)

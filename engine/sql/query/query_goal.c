@@ -132,7 +132,8 @@ bool sql_query_shuffle_dominates(const struct sql_query *q)
 {
 	enum { ROWS_MIN = 500 * 1000, ROWS_MAX = 32 * 1000 * 1000, ROWS_PER_MS = 1000 };
 	const struct coord_dag *d = q->dag;
-	if (q->width || d->slots_cn < 2)
+	/* Groups that are joined with a large table become values on a single CN too. */
+	if (q->width || d->slots_cn < 2 || joins_large_tables(q->bound))
 		return false;
 	double rows = 0;
 	for (size_t i = 0; i + 1 < d->n_stages; i++)
