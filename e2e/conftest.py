@@ -27,6 +27,8 @@ yaml.SafeLoader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 REPO = pathlib.Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(REPO / "e2e/tests/support"))
 os.environ.setdefault("ROOST_SEED", str(tiers.SEED))
+# With "1", an engine fails its test if the binder and DuckDB disagree on the type of an expression. "0" turns that off.
+os.environ.setdefault("ROOST_CHECK_TYPES", "1")
 TOOLS = REPO / "e2e" / "cluster"
 # How long a test waits for what must happen. Only a fault reaches it, however busy the machine is; what a thing may cost in time is
 # measured in e2e/bench.

@@ -3,6 +3,7 @@
 ROOST_SEED picks another sample. ROOST_SOAK=1 runs 100,000, goes on where it was ended, and writes what differs into
 build/soak/random-queries/. The planner chooses its strategies at random, by the number of the query.
 """
+import collections
 import concurrent.futures
 import contextlib
 import json
@@ -140,6 +141,16 @@ class Client(threading.local):
         except (pymysql.MySQLError, AssertionError) as error:
             return f"{sql};\n-- {i}: {error}"[:4000]
         return None
+
+
+def test_correlated_membership(engine, oracle):
+    with engine.connect(database="q") as connection, connection.cursor() as cursor:
+        cursor.execute("set roost_scan_aggregation_rows = 1")
+        for i in range(QUERIES // 10):
+            sql, reference = Generator(random.Random(f"{SEED}-{engine.name}-{i}")).membership()
+            cursor.execute(f"set roost_plan_seed = {i % 2 * i}")
+            cursor.execute(sql)
+            assert collections.Counter(cursor.fetchall()) == collections.Counter(oracle.execute(reference).fetchall()), sql
 
 
 def test_generated_queries(engine, oracle):

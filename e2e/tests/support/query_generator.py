@@ -124,6 +124,20 @@ class Generator:
                          f"(select {r}.b {self.pick(inner, tied)})",
                          f"{self.number(rels, 2)} < {self.scalar(rels)}")
 
+    def membership(self):
+        """A correlated IN over totals, whose subquery may hold a check or a random number; and the same query in terms of EXISTS."""
+        outer, inner = (f"(select a, b, s, sum(k) k from {self.pick(*CHOSEN)} group by a, b, s)" for _ in range(2))
+        by, negated = self.pick("a", "s"), self.pick("", "not ", "not ")
+        lookup = self.pick("1", "(select l.z from t3 l where l.k = i.a)",
+                           f"(select l.z from t3 l where l.{by} = i.{by} order by l.k limit 1)")
+        rows = (f"from (select i.*, {lookup} z from {inner} i) r where r.{by} {self.pick('=', '=', '<', 'is not distinct from')} o.{by}"
+                + self.pick("", " and coalesce(r.z, 0) < 7"))
+        tests = (f"o.b {negated}in (select r.b {rows}{self.pick('', '', ' and random() < 2')})",
+                 f"{negated}case when exists (select 1 {rows} and r.b = o.b) then true "
+                 f"when not exists (select 1 {rows} and r.b + o.b is null) then false end")
+        shape = self.pick("select o.* from {} o where {}", "select o.*, {1} from {0} o")
+        return [shape.format(outer, test) for test in tests]
+
     def tables(self):
         table, r = self.relation()
         sql, rels = f"{table} {r}", [r]

@@ -67,7 +67,7 @@ class Generator:
             return model.choice(form, lambda _a, _b, holds: 0 if holds else 1, [a, b], self.condition(0))
         if name in ("coalesce", "ifnull"):
             return model.choice(f"{name}({{0}}, {{1}})", lambda x, _y: int(x is None), [a, b])
-        if name == "array" and a.type != TIME:
+        if name == "array":
             return model.choice("[{0}, {1}][2]", lambda _x, _y: 1, [a, b])
         if name == "nullif" and model.common(a.type, b.type).kind == "decimal":
             return model.choice("nullif({0}, {1})", lambda x, y: None if x == y else 0, [a, b])

@@ -125,7 +125,7 @@ static bool compared_as(enum types_use use, struct types_type own, struct types_
 {
 	const bool equality = use == TYPES_EQUAL || use == TYPES_IN;
 	if (other.kind == TYPES_VARCHAR &&
-	    (own.kind == TYPES_TIME || (own.kind == TYPES_JSON && equality)))
+	    (own.kind == TYPES_TIME_STRING || (own.kind == TYPES_JSON && equality)))
 		*ret = own;
 	else if (own.kind != TYPES_JSON || other.kind != TYPES_DECIMAL || !equality)
 		return false;
@@ -144,6 +144,11 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 		                                          [TYPES_ORDER] = order,
 		                                          [TYPES_BETWEEN] = between,
 		                                          [TYPES_IN] = between };
+	/* A TIME meets other types as its text. */
+	if (a.kind != b.kind && a.kind != TYPES_NULL && b.kind != TYPES_NULL) {
+		a.kind = a.kind == TYPES_TIME ? TYPES_TIME_STRING : a.kind;
+		b.kind = b.kind == TYPES_TIME ? TYPES_TIME_STRING : b.kind;
+	}
 	int row = row_of(types_stored(a)), column = row_of(types_stored(b));
 	if (a.kind == TYPES_NULL || b.kind == TYPES_NULL || types_equal(a, b)) {
 		*ret = a.kind == TYPES_NULL ? b : a;

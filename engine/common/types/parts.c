@@ -203,13 +203,30 @@ char *types_with_leaves(const char *duck, const char *json, const char *other)
 	if (p.shape == TYPES_LEAF)
 		return xstrdup(strcmp(duck, TYPES_JSON_LEAF) == 0   ? json
 		               : other                              ? other
-		               : strcmp(duck, TYPES_TIME_LEAF) == 0 ? "VARCHAR"
+		               : strcmp(duck, TYPES_TIME_LEAF) == 0 ? "BIGINT"
 		                                                    : duck);
 	for (size_t i = 0; i < p.of.n; i++)
 		types_part_set(&p.of.v[i],
 		               p.shape == TYPES_MAP && i == 0 && other
 		                       ? xstrdup("VARCHAR")
 		                       : types_with_leaves(p.of.v[i].type, json, other));
+	return types_join(&p);
+}
+
+bool types_has_time(struct types_type t)
+{
+	return t.kind == TYPES_TIME ||
+	       (t.nested && strstr(t.nested, TYPES_TIME_LEAF) && types_holds(t.nested, TYPES_TIME));
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the parser limits the nesting of types */
+char *types_without_time(const char *duck)
+{
+	_cleanup_types_parts_ struct types_parts p = types_split(duck, NULL);
+	if (p.shape == TYPES_LEAF)
+		return xstrdup(strcmp(duck, TYPES_TIME_LEAF) == 0 ? "VARCHAR" : duck);
+	for (size_t i = 0; i < p.of.n; i++)
+		types_part_set(&p.of.v[i], types_without_time(p.of.v[i].type));
 	return types_join(&p);
 }
 

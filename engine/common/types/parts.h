@@ -41,6 +41,9 @@ char *types_text(struct types_type t);
 char *types_marked(const char *duck, const char *declared);
 /* duck with other names for its leaves of JSON, and for the rest (NULL: DuckDB's; else keys of maps become VARCHAR). */
 char *types_with_leaves(const char *duck, const char *json, const char *other);
+/* Whether it is or holds a TIME; the type with a VARCHAR for each. */
+bool types_has_time(struct types_type t);
+char *types_without_time(const char *duck);
 /* duck with 38 digits, and at most 18 places, for each DECIMAL that has more digits. */
 char *types_narrowed(const char *duck);
 /* What two become in one column, leaf by leaf (TypeManager.getCommonSuperType()); NULL: nothing. */

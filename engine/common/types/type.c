@@ -154,14 +154,15 @@ bool types_is_decimal(struct types_type t)
 
 struct types_type types_stored(struct types_type t)
 {
-	return types_sketch(t)    ? types_of(TYPES_VARBINARY)
-	       : types_is_text(t) ? types_of(TYPES_VARCHAR)
-	                          : t;
+	return types_sketch(t)        ? types_of(TYPES_VARBINARY)
+	       : t.kind == TYPES_TIME ? types_of(TYPES_BIGINT)
+	       : types_is_text(t)     ? types_of(TYPES_VARCHAR)
+	                              : t;
 }
 
 bool types_is_text(struct types_type t)
 {
-	return t.kind == TYPES_VARCHAR || t.kind == TYPES_JSON || t.kind == TYPES_TIME;
+	return t.kind == TYPES_VARCHAR || t.kind == TYPES_JSON || t.kind == TYPES_TIME_STRING;
 }
 
 bool types_is_time(struct types_type t)

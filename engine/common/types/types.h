@@ -13,29 +13,30 @@
 #include "lib/base/buf.h"
 
 /* Kind, its letter in the tables, DuckDB's name, StarRocks' name. */
-#define TYPES_KINDS(X)                                                                    \
-	X(UNKNOWN, '?', "", "unknown")                                                    \
-	X(NULL, '0', "\"NULL\"", "null_type")                                             \
-	X(BOOLEAN, 'b', "BOOLEAN", "boolean")                                             \
-	X(TINYINT, '1', "TINYINT", "tinyint")                                             \
-	X(SMALLINT, '2', "SMALLINT", "smallint")                                          \
-	X(INT, '4', "INTEGER", "int")                                                     \
-	X(BIGINT, '8', "BIGINT", "bigint")                                                \
-	X(LARGEINT, 'h', "HUGEINT", "largeint")                                           \
-	X(FLOAT, 'f', "FLOAT", "float")                                                   \
-	X(DOUBLE, 'r', "DOUBLE", "double")                                                \
-	X(DECIMAL, 'c', "DECIMAL", "decimal")                                             \
-	X(DATE, 'd', "DATE", "date")                                                      \
-	X(DATETIME, 't', "TIMESTAMP", "datetime")                                         \
-	X(VARCHAR, 's', "VARCHAR", "varchar")                                             \
-	X(VARBINARY, 'x', "BLOB", "varbinary")                                            \
-	X(INTERVAL, 'v', "INTERVAL", "interval")                                          \
-	X(DECIMAL256, 'C', "", "decimal") /* decimal256.h; not numeric to DuckDB */       \
-	/* DuckDB knows the following only by types_stored(). */                          \
-	X(JSON, 'j', "VARCHAR", "json")  /* its text (json.h) */                          \
-	X(TIME, 'T', "VARCHAR", "time")  /* a duration or a time of day, as -120:00:00 */ \
-	X(BITMAP, 'B', "BLOB", "bitmap") /* sketch.h */                                   \
-	X(HLL, 'H', "BLOB", "hll")                                                        \
+#define TYPES_KINDS(X)                                                                            \
+	X(UNKNOWN, '?', "", "unknown")                                                            \
+	X(NULL, '0', "\"NULL\"", "null_type")                                                     \
+	X(BOOLEAN, 'b', "BOOLEAN", "boolean")                                                     \
+	X(TINYINT, '1', "TINYINT", "tinyint")                                                     \
+	X(SMALLINT, '2', "SMALLINT", "smallint")                                                  \
+	X(INT, '4', "INTEGER", "int")                                                             \
+	X(BIGINT, '8', "BIGINT", "bigint")                                                        \
+	X(LARGEINT, 'h', "HUGEINT", "largeint")                                                   \
+	X(FLOAT, 'f', "FLOAT", "float")                                                           \
+	X(DOUBLE, 'r', "DOUBLE", "double")                                                        \
+	X(DECIMAL, 'c', "DECIMAL", "decimal")                                                     \
+	X(DATE, 'd', "DATE", "date")                                                              \
+	X(DATETIME, 't', "TIMESTAMP", "datetime")                                                 \
+	X(VARCHAR, 's', "VARCHAR", "varchar")                                                     \
+	X(VARBINARY, 'x', "BLOB", "varbinary")                                                    \
+	X(INTERVAL, 'v', "INTERVAL", "interval")                                                  \
+	X(DECIMAL256, 'C', "", "decimal") /* decimal256.h; not numeric to DuckDB */               \
+	/* DuckDB knows the following only by types_stored(). */                                  \
+	X(JSON, 'j', "VARCHAR", "json")        /* its text (json.h) */                            \
+	X(TIME, 'T', "BIGINT", "time")         /* a duration or a time of day, in microseconds */ \
+	X(TIME_STRING, 'S', "VARCHAR", "time") /* in results and external tables: -120:00:00 */   \
+	X(BITMAP, 'B', "BLOB", "bitmap")       /* sketch.h */                                     \
+	X(HLL, 'H', "BLOB", "hll")                                                                \
 	X(PERCENTILE, 'P', "BLOB", "percentile")
 
 enum types_kind {
@@ -47,7 +48,7 @@ enum types_kind {
 
 enum { TYPES_DECIMAL_MAX = 38 };
 #define TYPES_JSON_LEAF "JSON_TEXT" /* parts.h */
-#define TYPES_TIME_LEAF "TIME_TEXT"
+#define TYPES_TIME_LEAF "TIME_MICROS"
 #define TYPES_NULL_LEAF "NULL_TYPE"
 
 struct types_type {

@@ -138,6 +138,18 @@ static bool duration(vectors v, idx_t at, vectors out)
 	return duck_put_buf(out, at, text);
 }
 
+static bool duration_micros(vectors v, idx_t at, vectors out)
+{
+	return types_duration_of(duck_text_at(v, at), &DUCK_AT(int64_t, out, at));
+}
+
+static bool duration_text(vectors v, idx_t at, vectors out)
+{
+	struct buf *text = duck_scratch(out);
+	types_duration_text(DUCK_AT(int64_t, v, at), text);
+	return duck_put_buf(out, at, text);
+}
+
 static bool time_to_sec(vectors v, idx_t at, vectors out)
 {
 	int64_t micros = 0;
@@ -165,6 +177,8 @@ duckdb_state duck_times_register(duckdb_connection con)
 		  { BIGINT, BIGINT, TEXT } },
 		{ "roost_str_to_date", str_to_date, TIME, { TEXT, TEXT } },
 		{ "roost_duration", duration, TEXT, { TEXT } },
+		{ "roost_duration_micros", duration_micros, BIGINT, { TEXT } },
+		{ "roost_duration_text", duration_text, TEXT, { BIGINT } },
 		{ "roost_time_to_sec", time_to_sec, BIGINT, { TEXT } },
 		{ "roost_time_format", time_format, TEXT, { TEXT, TEXT } },
 	};

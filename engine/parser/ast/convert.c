@@ -6,6 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/convert_decimal256.h"
 #include "engine/parser/ast/convert_sketch.h"
@@ -197,40 +198,60 @@ static void open_json(json_t *e, struct types_type from, struct types_type to)
 static json_t *time_of_text(json_t *e)
 {
 	_cleanup_json_ json_t *given = e;
-	_cleanup_buf_ struct buf text = BUF_INIT(64);
-	const char *constant_text = plan_constant(e, "STRING");
+	const char *text = plan_constant(e, "STRING");
 	int64_t micros = 0;
-	if (!constant_text)
-		return ast_new_call1("roost_duration", TAKE_PTR(given));
-	if (!types_duration_of(str_of(constant_text), &micros))
-		return ast_new_cast(ast_new_null(), "VARCHAR");
-	types_duration_text(micros, &text);
-	return ast_new_string(buf_cstr(&text));
+	if (!text)
+		return ast_new_call1("roost_duration_micros", TAKE_PTR(given));
+	return ast_new_cast(types_duration_of(str_of(text), &micros) ? ast_new_int(micros)
+	                                                             : ast_new_null(),
+	                    "BIGINT");
 }
 
-/* As a number, 01:02:03 is 10203. */
-static void open_time(json_t *e, struct types_type from, struct types_type to)
+/* The first step from a TIME to another type; returns the type of its result, whose text *ret_nested then owns.
+ * As a DATETIME it counts from the start of today, and as a number 01:02:03 is 10203. */
+static struct types_type open_time(json_t *e, struct types_type from, struct types_type to,
+                                   char **ret_nested)
 {
-	if (from.kind == TYPES_TIME && (types_is_numeric(to) || types_is_decimal(to)))
+	if (from.nested && !to.nested && types_has_time(from)) {
+		*ret_nested = types_without_time(from.nested);
+		plan_convert_nested(e, from, *ret_nested);
+		return types_parse(*ret_nested);
+	}
+	if (from.kind == TYPES_TIME && types_is_time(to)) {
+		json_t *micros =
+			ast_new_operator("+", ast_new_function(PLAN_TODAY, json_array()), inner(e));
+		plan_become(e,
+		            ast_new_call1("roost_moment", ast_new_call1("make_timestamp", micros)));
+		return types_of(TYPES_DATETIME);
+	}
+	if (from.kind == TYPES_TIME && to.kind != TYPES_TIME) {
+		plan_become(e, ast_new_call1("roost_duration_text", inner(e)));
+		from = types_of(TYPES_TIME_STRING);
+	}
+	if (from.kind == TYPES_TIME_STRING && (types_is_numeric(to) || types_is_decimal(to)))
 		plan_become(e, ast_new_function("replace",
 		                                json_pack("[o,o,o]", inner(e), ast_new_string(":"),
 		                                          ast_new_string(""))));
-}
-
-void plan_time_key(json_t *e)
-{
-	open_time(e, types_of(TYPES_TIME), types_of(TYPES_BIGINT));
-	plan_cast(e, "DECIMAL(18,6)");
+	/* A result that is stored has no day, and 10:11:12 must not be read as 2010-11-12. */
+	if (from.kind == TYPES_TIME_STRING && types_is_time(to))
+		plan_become(e, ast_new_call2("left", inner(e), ast_new_int(0)));
+	return from;
 }
 
 void plan_convert(json_t *e, struct types_type from, struct types_type to)
 {
+	autofree char *nested = NULL;
+	from = open_time(e, from, to, &nested);
+	if (to.kind == TYPES_TIME && from.kind != TYPES_TIME && from.kind != TYPES_NULL) {
+		plan_convert_exactly(e, types_stored(from), types_of(TYPES_VARCHAR));
+		plan_become(e, time_of_text(inner(e)));
+		return;
+	}
 	if (types_sketch(to)) {
 		plan_sketch_from(e, from, types_sketch(to));
 		return;
 	}
 	from = plan_sketch_to_array(e, from);
-	open_time(e, from, to);
 	if (plan_decimal256_convert(e, from, to, false))
 		return;
 	if (to.nested)
@@ -247,19 +268,18 @@ void plan_convert(json_t *e, struct types_type from, struct types_type to)
 		plan_become(e, fresh ? fresh
 		                     : converted(inner(e), types_stored(from), types_stored(to)));
 	}
-	if (to.kind == TYPES_TIME && from.kind != TYPES_TIME && from.kind > TYPES_NULL)
-		plan_become(e, time_of_text(inner(e)));
 }
 
 void plan_convert_cast(json_t *cast, struct types_type from, struct types_type to)
 {
 	json_t *child = json_object_get(cast, "child");
+	autofree char *nested = NULL;
+	from = open_time(child, from, to, &nested);
 	if (types_sketch(to)) {
 		plan_sketch_from(child, from, types_sketch(to));
 		return;
 	}
 	from = plan_sketch_to_array(child, from);
-	open_time(child, from, to);
 	enum types_way way = types_cast(from, to);
 	if (plan_decimal256_convert(child, from, to, true)) {
 		plan_become(cast, json_incref(child));

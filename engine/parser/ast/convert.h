@@ -10,16 +10,17 @@
 
 /* Key of a bound lambda whose parameter is an integer of up to 64 bits. */
 #define PLAN_OF_INTEGERS "of_integers"
+/* A call in the conversion of a TIME to a DATETIME, which the binder replaces by bind_catalog's `today`. */
+#define PLAN_TODAY "roost_today"
 
 /* e, of type from, becomes its value as a `to`, in place (its alias stays outside). A constant is converted here where its
- * text allows it, so that it can be compared in a scan. Nothing happens to unknown types, and where no cast is possible. */
+ * text allows it, so that it can be compared in a scan. Nothing happens where no cast is possible, nor for unknown types,
+ * except that a TIME becomes its text. */
 void plan_convert(json_t *e, struct types_type from, struct types_type to);
 /* The same where a cast was written: one is left in any case. */
 void plan_convert_cast(json_t *cast, struct types_type from, struct types_type to);
 /* As if a cast had been written, unless e has the type already. */
 void plan_convert_exactly(json_t *e, struct types_type from, struct types_type to);
-/* A TIME becomes a BIGINT with the same order. */
-void plan_time_key(json_t *e);
 /* Their part for arrays, maps and structs (convert_nested.c). */
 void plan_convert_nested(json_t *e, struct types_type from, const char *to);
 /* JSON inside of e gets DuckDB's type of that name: to_json() keeps it as it is, and an executor writes it as clients know it. */

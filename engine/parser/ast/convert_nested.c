@@ -19,7 +19,7 @@ static bool needs_help(const char *from, const char *to)
 		return false;
 	if (!a.nested || !b.nested) {
 		enum types_way way = types_cast(a, b);
-		return types_is_text(a) || types_is_text(b) ||
+		return types_is_text(a) || types_is_text(b) || a.kind == TYPES_TIME ||
 		       (way != TYPES_WIDER && way != TYPES_TRY) || a.kind == TYPES_BOOLEAN ||
 		       a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
 	}

@@ -270,7 +270,7 @@ const struct plan_definition plan_family_date[] = {
 	{ .signature = "sec_to_time(BIGINT) -> TIME",
 	  .about = "Seconds as a time.",
 	  .example = "sec_to_time(3725) => 01:02:05",
-	  .sql = { "(n) -> roost_seconds_text(-roost_at_least(-roost_at_least(n, -3023999), "
+	  .sql = { "(n) -> roost_seconds_time(-roost_at_least(-roost_at_least(n, -3023999), "
 	           "-3023999))" } },
 	{ .signature = "time_to_sec(VARCHAR) -> BIGINT",
 	  .about = "A time as seconds.",

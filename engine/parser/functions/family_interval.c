@@ -54,7 +54,7 @@ const struct plan_definition plan_family_interval[] = {
 	{ .signature = "timediff(DATETIME, DATETIME) -> TIME",
 	  .about = "The time from the second to the first.",
 	  .example = "timediff('2024-03-05', '2024-03-03 12:00:00') => 36:00:00",
-	  .sql = { "(a, b) -> roost_time_between(a, b)" } },
+	  .sql = { "(a, b) -> roost_seconds_time(roost_units('seconds', b, a))" } },
 	{ .signature = "years_add(DATETIME, INT) -> DATETIME",
 	  .about = "Adds years.",
 	  .example = "years_add('2024-07-15', 1) => 2025-07-15 00:00:00",

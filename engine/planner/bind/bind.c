@@ -536,7 +536,7 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		return rc;
 	ast_canonical(node);
 	(void)ast_walk(node, order_nulls, NULL, NULL);
-	rc = bind_types(q, catalog->wraps, catalog->raises, err);
+	rc = bind_types(q, catalog, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; !catalog->sketches && i < q->n_names; i++)

@@ -26,6 +26,7 @@ enum {
 #define BIND_TRUSTED "trusted"
 /* Key of a derived table or WITH entry that stands for a table: the database with which its columns may be qualified. */
 #define BIND_QUALIFIER "qualifier"
+#define BIND_PROBED "__probed"
 
 struct bind_catalog { /* where tables come from */
 	/* A copy of db.name, owned by the caller; or SQL_ERR(1146). */
@@ -52,7 +53,11 @@ struct bind_catalog { /* where tables come from */
 	/* A view of some partitions of a table, which name says as well. NULL: there is none. */
 	int (*partitions)(void *arg, const char *db, const char *name, struct plan_table **ret,
 	                  struct err *err);
-	void *files_arg; /* of these three */
+	/* The start of the session's day, on which a TIME becomes a DATETIME, in microseconds. NULL: 1970-01-01. */
+	int (*today)(void *arg, int64_t *ret, struct err *err);
+	/* For tests; may be NULL. Gets [{expression, type}…], over a relation BIND_PROBED whose columns are named after their types. */
+	void (*check_types)(void *arg, const json_t *probes);
+	void *files_arg; /* of these five */
 	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
 	bool wraps;    /* SQL_MODE_WRAPS */
 	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */

@@ -17,6 +17,7 @@
 #include "engine/common/types/sketch.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/planner/bind/typed_time.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -62,8 +63,9 @@ static int table(struct typed *t, json_t *ref)
 			types_decimal256_parse(str_of(c->type), &(struct types_type){ 0 }) > 0;
 		enum types_kind sketch = types_sketch_stored(c->type, c->own);
 		know(t, s->name, c->name,
-		     sketch ? types_of(sketch)
-		     : own == TYPES_JSON || own == TYPES_TIME
+		     sketch              ? types_of(sketch)
+		     : own == TYPES_TIME ? types_of(TYPES_TIME_STRING)
+		     : own == TYPES_JSON
 		             ? types_of(own)
 		             : types_parse(c->own && types_is_nested(c->own) ? c->own : c->type));
 	}
@@ -92,9 +94,11 @@ static int assigned(struct typed *t, const json_t *target, json_t *const *items,
 {
 	const char *type = data_text(target, "type"), *declared = data_text(target, "declared");
 	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		if (bind_typed_value(t, items[i], &types[i]) < 0)
 			return t->err->code;
+		types[i] = bind_time_as_text(t, items[i], types[i]);
+	}
 	autofree char *marked = types_marked(type, declared);
 	if (!map_get(t->q->texts, marked))
 		map_put(t->q->texts, marked, xstrdup(marked));
@@ -143,6 +147,8 @@ static int values(struct typed *t, json_t *ref)
 		const json_t *target = json_array_get(json_object_get(ref, PLAN_VALUES_TARGETS), c);
 		rc = target ? assigned(t, target, column, n, &row.v[c])
 		            : bind_typed_unify(t, TYPES_ONE_COLUMN, column, n, &row.v[c]);
+		if (rc == 0 && !target)
+			bind_typed_probe_column(t, column, n, row.v[c]);
 	}
 	(void)json_object_del(ref, PLAN_VALUES_TARGETS);
 	if (rc == 0)
@@ -243,12 +249,34 @@ static bool is_plain(const json_t *node)
 	       json_array_size(json_object_get(node, "modifiers")) == 0;
 }
 
+void bind_typed_wrap(struct typed *t, json_t *node, size_t width)
+{
+	autofree char *name = xasprintf("__u%zu", t->wrapped++);
+	json_t *list = json_array();
+	for (size_t i = 0; i < width; i++) {
+		autofree char *column = xasprintf("c%zu", i);
+		json_array_append_new(list, ast_alias(ast_new_column(name, column), column));
+	}
+	_cleanup_json_ json_t *around =
+		ast_new_select(list, ast_new_subquery(json_copy(node), name), NULL);
+	json_object_clear(node);
+	json_object_update(node, around);
+}
+
+json_t *bind_typed_outputs(struct typed *t, json_t *node, size_t width)
+{
+	if (!is_plain(node))
+		bind_typed_wrap(t, node, width);
+	return json_object_get(node, "select_list");
+}
+
 void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
                              const struct typed_row *have, const struct typed_row *want)
 {
 	bool same = true;
 	for (size_t i = 0; i < want->n; i++)
 		same = same && types_sketch(have->v[i]) == types_sketch(want->v[i]) &&
+		       types_has_time(have->v[i]) == types_has_time(want->v[i]) &&
 		       (types_equal(have->v[i], want->v[i]) ||
 		        (!(have->v[i].nested && want->v[i].nested) &&
 		         (have->v[i].kind == TYPES_UNKNOWN || want->v[i].kind == TYPES_UNKNOWN)) ||
@@ -256,27 +284,9 @@ void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
 		         !bind_typed_needs_cast(have->v[i], want->v[i])));
 	if (same)
 		return;
-	json_t *list =
-		is_plain(node) ? json_incref(json_object_get(node, "select_list")) : json_array();
-	char name[24];
-	snprintf(name, sizeof(name), "__u%zu", t->wrapped);
-	for (size_t i = 0; i < want->n; i++) {
-		char column[24];
-		snprintf(column, sizeof(column), "c%zu", i);
-		if (!is_plain(node))
-			json_array_append_new(list,
-			                      ast_alias(ast_new_column(name, column), column));
+	json_t *list = bind_typed_outputs(t, node, want->n);
+	for (size_t i = 0; i < want->n; i++)
 		bind_typed_merge(json_array_get(list, i), use, have->v[i], want->v[i]);
-	}
-	if (is_plain(node)) {
-		json_decref(list);
-		return;
-	}
-	t->wrapped++;
-	json_t *around = ast_new_select(list, ast_new_subquery(json_copy(node), name), NULL);
-	json_object_clear(node);
-	json_object_update(node, around);
-	json_decref(around);
 }
 
 /* The parts of a UNION and its like: children, or left and right. */
@@ -312,30 +322,34 @@ static int common_row(struct typed *t, const struct typed_row *rows, size_t n,
 	return 0;
 }
 
-/* A recursive query has the types of its first part. */
+static void probe_parts(struct typed *t, json_t *const *parts, size_t n,
+                        const struct typed_row *row)
+{
+	autofree json_t **items = xcalloc(n + 1, sizeof(json_t *));
+	for (size_t c = 0; c < row->n; c++) {
+		for (size_t i = 0; i < n; i++)
+			items[i] = json_array_get(json_object_get(parts[i], "select_list"), c);
+		bind_typed_probe_column(t, items, n, row->v[c]);
+	}
+}
+
 static int set_node(struct typed *t, json_t *node, struct typed_row *ret)
 {
 	autofree json_t **parts = NULL;
 	size_t n = parts_of(node, &parts);
-	const char *self = ast_str(node, "cte_name");
 	autofree struct typed_row *rows = xcalloc(n + 1, sizeof(*rows));
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < n; i++) {
+	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = bind_typed_node(t, parts[i], &rows[i]);
-		if (rc == 0 && i == 0 && *self) {
-			struct typed_row *kept = xcalloc(1, sizeof(*kept));
-			*kept = row_of(rows[0].n);
-			memcpy(kept->v, rows[0].v, rows[0].n * sizeof(*kept->v));
-			map_put(t->ctes, self, kept);
-		}
-	}
 	if (rc == 0 && n > 0)
-		rc = common_row(t, rows, *self ? 1 : n, ret);
+		rc = common_row(t, rows, n, ret);
 	for (size_t i = 0; i < n; i++) {
 		if (rc == 0 && rows[i].n == ret->n)
 			bind_typed_convert_part(t, TYPES_ONE_COLUMN, parts[i], &rows[i], ret);
 		free(rows[i].v);
 	}
+	if (rc == 0 && t->probes)
+		probe_parts(t, parts, n, ret);
 	return rc;
 }
 
@@ -388,11 +402,11 @@ int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret)
 	if (rc < 0)
 		return rc;
 	rc = strcmp(ast_type(node), "SELECT_NODE") == 0 ? select_node(t, node, ret)
+	     : *ast_str(node, "cte_name")               ? bind_typed_recursive(t, node, ret)
 	                                                : set_node(t, node, ret);
 	if (rc < 0)
 		return rc;
 	sort_bitmaps_as_arrays(node, ret);
-	bind_typed_sort_times(t, node, ret);
 	return 0;
 }
 
@@ -409,6 +423,8 @@ static int finish(void *typed, json_t *node, struct err *err)
 {
 	(void)err;
 	(void)json_object_del(node, PLAN_ARGUMENT_OF);
+	if (strcmp(ast_str(node, "function_name"), PLAN_TODAY) == 0)
+		return bind_time_today(typed, node);
 	return ast_is(node, "CALL") && !json_object_get(node, AST_CALL_BODY)
 	               ? bind_typed_value(typed, node, &(struct types_type){ 0 })
 	               : 0;
@@ -422,11 +438,14 @@ static int check_depth(const struct typed *t)
 	return lowered ? ast_check_depth(lowered, t->err) : rc;
 }
 
-int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
+int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct err *err)
 {
+	_cleanup_json_ json_t *probes = catalog->check_types ? json_array() : NULL;
 	struct typed t = { .q = q,
-		           .wraps = wraps,
-		           .raises = raises,
+		           .catalog = catalog,
+		           .probes = probes,
+		           .wraps = catalog->wraps,
+		           .raises = catalog->raises,
 		           .err = err,
 		           .columns = map_new(free),
 		           .ctes = map_new(row_free) };
@@ -434,9 +453,13 @@ int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err)
 	q->texts = map_new(free);
 	int rc = bind_typed_node(&t, q->node, &row);
 	if (rc == 0)
+		bind_time_results(&t, q->node, &row);
+	if (rc == 0)
 		rc = ast_walk(q->node, finish, &t, err);
 	if (rc == 0)
 		rc = check_depth(&t);
+	if (rc == 0 && catalog->check_types)
+		catalog->check_types(catalog->files_arg, probes);
 	map_free(t.columns);
 	map_free(t.ctes);
 	free(q->types);

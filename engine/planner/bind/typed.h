@@ -12,7 +12,8 @@
 #include "lib/base/map.h"
 
 /* Changes q->node and fills q->types. */
-int bind_types(struct plan_query *q, bool wraps, bool raises, struct err *err);
+struct bind_catalog;
+int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct err *err);
 
 struct typed_row { /* of a query or a relation */
 	struct types_type *v;
@@ -21,6 +22,7 @@ struct typed_row { /* of a query or a relation */
 
 struct typed {
 	struct plan_query *q;
+	const struct bind_catalog *catalog;
 	struct map *
 		columns; /* "relation.column", ".parameter" of a function, to its struct types_type */
 	struct map *ctes;              /* name to struct typed_row */
@@ -30,6 +32,8 @@ struct typed {
 	const struct typed_call *call; /* whose body is being bound */
 	size_t calls;                  /* that got a body so far */
 	size_t wrapped;                /* names given to queries that were put into others */
+	size_t trials;                 /* bindings of recursive parts so far */
+	json_t *probes;                /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
 
@@ -38,11 +42,26 @@ int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret);
 /* The columns of node, of types `have`, become those of `want`. */
 void bind_typed_convert_part(struct typed *t, enum types_use use, json_t *node,
                              const struct typed_row *have, const struct typed_row *want);
+/* A select list whose items can be converted without changing the query's rows, which may need a SELECT around it. Borrowed. */
+json_t *bind_typed_outputs(struct typed *t, json_t *node, size_t width);
+/* The query becomes a derived table, of which node selects all columns. */
+void bind_typed_wrap(struct typed *t, json_t *node, size_t width);
+/* typed_recursive.c: an entry of WITH RECURSIVE. */
+int bind_typed_recursive(struct typed *t, json_t *node, struct typed_row *ret);
+/* typed_subquery.c: a subquery that is an expression. */
+int bind_typed_subquery(struct typed *t, json_t *e, struct types_type *ret);
+/* typed_probe.c: adds a bound expression to t->probes; the same for the values that share a column. */
+void bind_typed_probe(struct typed *t, json_t *e, struct types_type type);
+void bind_typed_probe_column(struct typed *t, json_t *const *items, size_t n,
+                             struct types_type type);
 /* typed_values.c: a VALUES list that is packed (ast/packed.h) becomes a subquery. Its templates have their types. */
 void bind_typed_unpack(json_t *ref);
 /* typed_expr.c: e and all below it. */
 int bind_typed_expr(struct typed *t, json_t *e, struct types_type *ret);
-/* The same, but a sketch keeps its binary form instead of becoming an array. */
+/* Of a column or a lambda's parameter; NULL: it is not in scope yet. */
+const struct types_type *bind_typed_column(const struct typed *t, const json_t *e);
+enum types_use bind_typed_use(const char *comparison);
+/* Like bind_typed_expr(), but a sketch keeps its binary form instead of becoming an array. */
 int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret);
 /* Expressions of which nobody needs the type, also inside of orders; v may be an object, an array or null. */
 int bind_typed_all(struct typed *t, json_t *v);
@@ -60,9 +79,6 @@ bool bind_typed_cast_or_fail(json_t *e, struct types_type from, struct types_typ
  * True: they now have a form that DuckDB compares exactly, and faster than in that type. */
 bool bind_typed_compare_exactly(enum types_use use, const char *comparison, json_t *const *items,
                                 const struct types_type *types, size_t n);
-/* For <, > and BETWEEN in the common type TIME. A string that is no time is compared with the TIME's text, as in StarRocks.
- * False: there can be none, and the operands are unchanged. */
-bool bind_typed_order_with_strings(json_t *const *items, const struct types_type *types, size_t n);
 /* For each operand of a comparison, once it has the common type. */
 void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type type);
 /* Whether a number needs a cast to the common type of a column, because DuckDB's own choice would drop decimal places. */
@@ -70,6 +86,8 @@ bool bind_typed_needs_cast(struct types_type type, struct types_type common);
 /* typed_items.c: types_unify_all(), also of arrays, maps and structs. */
 bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
                        size_t n, struct types_type *ret);
+/* The type that is written so; text is taken over, and may be NULL. */
+struct types_type bind_typed_keep(struct typed *t, char *text);
 bool bind_is_one_of(const char *name, const char *names /* with blanks between */);
 /* TYPES_LEAF, TYPES_ARRAY… of parts.h. */
 int bind_typed_shape(struct types_type type);
@@ -134,12 +152,10 @@ struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_typ
 /* The call, of a binary operator with a decimal result, gets its final form. Returns that type. */
 struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
                                               struct types_type result);
-/* typed_kinds.c: like the next two, for a TIME or a sketch, which DuckDB would treat as its text or its bytes. */
+/* typed_kinds.c: like the next two, for a sketch, which DuckDB would treat as its bytes. */
 bool bind_typed_by_kind(const struct typed_call *c, const char *name, struct types_type *ret);
 /* Binds the entries of an ORDER BY. */
 int bind_typed_orders(struct typed *t, json_t *orders);
-/* For the entries of a query's ORDER BY that are the position of a TIME. */
-void bind_typed_sort_times(struct typed *t, json_t *node, const struct typed_row *row);
 /* A sum of integers is a BIGINT that has 128 bits in DuckDB. e gets 64 if it may be one. */
 void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type type);
 /* typed_edges.c: like the next, for arguments at the edge of a function's domain. */

@@ -3,10 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/common/sqlerr.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/json_call.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_time.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -116,6 +118,8 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 	for (size_t i = 0; i < c->n; i++) { /* beside what is not known it is a number, too */
 		if (c->types[i].kind == TYPES_BOOLEAN && c->types[!i].kind == TYPES_UNKNOWN)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
+		if (c->types[i].kind == TYPES_FLOAT) /* DuckDB would compute in 32 bits */
+			plan_cast(c->args[i], "DOUBLE");
 	}
 	result = types_arithmetic(op, c->types[0], c->types[1], &left, &right);
 	if (types_is_decimal(result))
@@ -130,6 +134,9 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 	             types_is_integer(c->types[0]) && types_is_integer(c->types[1]);
 	if (sized && given(c) < result.kind)
 		widen(c, result);
+	for (size_t i = 0; strcmp(op, "//") == 0 && i < c->n; i++) /* DIV truncates it afterwards */
+		if (c->types[i].kind == TYPES_FLOAT || c->types[i].kind == TYPES_DOUBLE)
+			return types_of(TYPES_DOUBLE);
 	return result;
 }
 
@@ -197,6 +204,9 @@ static void take(const struct typed_call *c, size_t i, struct plan_parameter p,
 	struct types_type from = c->types[i], to = types_of(p.type.kind);
 	if (p.generic == PLAN_TYPE_ANY && types_sketch(from))
 		return;
+	if (types_has_time(from) &&
+	    p.generic != PLAN_TYPE_COMMON) /* bind_time_arguments() has kept it */
+		return;
 	if (p.generic == PLAN_TYPE_NUMBER)
 		to = types_is_numeric(from) ? from : types_of(TYPES_DOUBLE);
 	else if (p.generic == PLAN_TYPE_ANY_INT)
@@ -245,13 +255,12 @@ static struct types_type result_of(const struct typed_call *c, struct plan_param
 	case PLAN_TYPE_ELEMENT:
 		return bind_typed_item(c->t, first);
 	case PLAN_TYPE_ELEMENT_SUM:
-		return types_sum(bind_typed_item(c->t, first));
+		first = bind_typed_item(c->t, first);
+		return first.kind == TYPES_NULL ? types_of(TYPES_BIGINT) : types_sum(first);
 	case PLAN_TYPE_ARRAY:
 		if (!c->n)
 			return bind_typed_array(c->t, types_of(TYPES_NULL));
-		return bind_typed_array(c->t, common.kind == TYPES_UNKNOWN && !common.nested && c->n
-		                                      ? c->types[c->n - 1]
-		                                      : common);
+		return bind_typed_array(c->t, common);
 	default:
 		return types_of(result.type.kind);
 	}
@@ -268,10 +277,16 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 	}
 	if (n && !bind_typed_common(c->t, TYPES_ONE_COLUMN, alike, n, &common))
 		common = types_of(TYPES_UNKNOWN);
+	/* nullif() only compares a FLOAT, and returns it as it is. */
+	if (n && c->types[0].kind == TYPES_FLOAT && common.kind == TYPES_DOUBLE &&
+	    plan_defined(f)->result.generic == PLAN_TYPE_FIRST)
+		return c->types[0];
 	for (size_t i = 0; i < c->n; i++)
 		take(c, i, plan_parameter(f, i), common);
 	if (c->n && plan_parameter(f, 0).generic == PLAN_TYPE_NUMBER && types_is_text(c->types[0]))
 		c->types[0] = types_of(TYPES_DOUBLE); /* take() has converted it */
+	if (!n && c->n && plan_defined(f)->result.generic == PLAN_TYPE_ARRAY)
+		common = c->types[c->n - 1];
 	return result_of(c, plan_defined(f)->result, common);
 }
 
@@ -325,6 +340,10 @@ static int range_orders(struct typed *t, json_t *orders)
 			return t->err->code;
 		if (type.kind == TYPES_DECIMAL256)
 			(void)bind_typed_narrow(t, e, type);
+		if (type.kind == TYPES_TIME)
+			return err_set(t->err, SQL_ERR(1064),
+			               "A RANGE frame with an offset cannot be ordered by a TIME; "
+			               "use time_to_sec()");
 	}
 	return 0;
 }
@@ -424,6 +443,9 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 		rc = bind_typed_check(c, name);
 	if (rc != 0)
 		return rc < 0 ? rc : 0;
+	if (bind_time_call(c, name, ret))
+		return 0;
+	bind_time_arguments(c, name);
 	if (c->n == 2)
 		bind_typed_unify_items(c->t, name, c->args, c->types);
 	if (strcmp(name, "len") == 0 && bind_typed_shape(c->types[0]) == TYPES_MAP)
@@ -443,6 +465,8 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 		                    json_string(f->name + strlen(PLAN_FN_DUCK)));
 	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
 		*ret = bind_typed_made(c->t, c->e, c->types, c->n);
+	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
+		bind_time_arguments_as_text(c);
 	if (sql_repeats_operand(name))
 		sql_evaluate_once(c->e, c->args, c->n);
 	return 0;

@@ -6,6 +6,7 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_time.h"
 #include "lib/data/json.h"
 
 static bool accepts(struct types_type parameter, struct types_type argument)
@@ -37,6 +38,8 @@ static int convert(const struct typed_call *c, const struct plan_defined *f, siz
 		f->parameters[i < f->n_parameters ? i : f->n_parameters - 1].type;
 	struct types_type from = c->types[i];
 	json_t *e = c->args[i];
+	if (from.kind == TYPES_TIME && !types_is_time(to))
+		from = bind_time_as_text(c->t, e, from);
 	if (to.kind == TYPES_UNKNOWN && !to.nested) {
 		if (from.nested || types_sketch(from))
 			return reject(c, i, "a number, string or date");
@@ -52,9 +55,8 @@ static int convert(const struct typed_call *c, const struct plan_defined *f, siz
 		plan_convert_exactly(e, from, types_of(TYPES_VARCHAR));
 		from = types_of(TYPES_VARCHAR);
 	}
-	(types_sketch(to) || to.kind == TYPES_JSON || to.kind == TYPES_TIME
-	         ? plan_convert
-	         : plan_convert_exactly)(e, from, to);
+	(types_sketch(to) || to.kind == TYPES_JSON ? plan_convert : plan_convert_exactly)(e, from,
+	                                                                                  to);
 	return 0;
 }
 

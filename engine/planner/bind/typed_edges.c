@@ -105,26 +105,6 @@ static bool absolute(const struct typed_call *c, struct types_type *ret)
 	       become(c, "(x) -> abs(CAST(x AS HUGEINT))", types_of(TYPES_LARGEINT), ret);
 }
 
-/* CAST(x AS TIME), of the number 10203, of '1:02:03', or of a DATETIME. */
-static bool time_of_day(const struct typed_call *c, struct types_type *ret)
-{
-	bool number = types_is_numeric(c->types[0]) || c->types[0].kind == TYPES_BOOLEAN;
-	if (c->types[0].kind == TYPES_TIME)
-		return become(c, "(x) -> x", c->types[0], ret);
-	if (c->types[0].kind <= TYPES_NULL)
-		plan_cast(c->args[0], "VARCHAR");
-	convert(c, 0, number ? TYPES_BIGINT : TYPES_VARCHAR);
-	return become(c,
-	              number ? "(x) -> list_transform([roost_natural(x)], n -> CASE WHEN n % 100 < "
-	                       "60 AND n % 10000 < 6000 THEN roost_seconds_text((n // 10000 * 60 + "
-	                       "n // 100 % 100) * 60 + n % 100) END)[1]"
-	                     : "(x) -> list_transform([x], t -> "
-	                       "coalesce(roost_seconds_text(roost_time_seconds(t)), "
-	                       "CASE WHEN contains(t, '.') THEN roost_duration(t) END, "
-	                       "roost_format(roost_time(t), '%H:%i:%s')))[1]",
-	              types_of(TYPES_TIME), ret);
-}
-
 static bool checked_already(const struct typed_call *c, struct types_type *ret)
 {
 	return data_is(c->args[0], "function_name", "roost_moment") &&
@@ -280,7 +260,6 @@ bool bind_typed_edges(const struct typed_call *c, const char *name, struct types
 		{ "roost_thousands", money },
 		{ "abs", absolute },
 		{ "roost_moment", checked_already },
-		{ "roost_clock", time_of_day },
 		{ "roost_precedes", precedes },
 		{ "roost_warn", warn },
 		{ "string_agg list", distinct_in_order },

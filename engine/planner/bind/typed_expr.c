@@ -4,13 +4,14 @@
 
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
-#include "engine/planner/bind/typed_time_order.h"
+#include "engine/planner/bind/typed_time.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/parser/translate/body.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/common/sqlerr.h"
+#include "engine/common/types/calendar.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/convert_decimal256.h"
@@ -76,6 +77,10 @@ static void take_type(json_t *e, struct types_type *type, struct types_type othe
 	    whole >= INT64_MIN && whole <= INT64_MAX) {
 		plan_become(e, ast_new_int((int64_t)whole));
 		*type = types_number(plan_constant(e, "INTEGER"));
+	}
+	if (other.kind == TYPES_TIME && types_duration_of(str_of(text), &micros)) {
+		plan_convert(e, *type, other);
+		*type = other;
 	}
 	if (!types_is_time(other) || !types_time_of(str_of(text), &micros))
 		return;
@@ -151,14 +156,14 @@ static void unwrap_dates(struct typed *t, json_t *const *items, size_t n, struct
 			plan_become(items[i], json_incref(json_object_get(items[i], "child")));
 }
 
-static enum types_use use_of(const char *type)
+enum types_use bind_typed_use(const char *comparison)
 {
-	return strstr(type, "THAN") ? TYPES_ORDER : TYPES_EQUAL;
+	return strstr(comparison, "THAN") ? TYPES_ORDER : TYPES_EQUAL;
 }
 
 static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b)
 {
-	const enum types_use use = use_of(comparison);
+	const enum types_use use = bind_typed_use(comparison);
 	struct types_type x, y, common;
 	json_t *const both[] = { a, b };
 	size_t dates = bind_count_prepared_dates(&a, 1);
@@ -187,9 +192,10 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 	if (common.kind == TYPES_DECIMAL256 &&
 	    bind_typed_compare_exactly(use, comparison, both, (struct types_type[]){ x, y }, 2))
 		return 0;
-	if (common.kind == TYPES_TIME && use == TYPES_ORDER &&
-	    bind_typed_order_with_strings(both, (struct types_type[]){ x, y }, 2))
+	if (common.kind == TYPES_TIME_STRING && use == TYPES_ORDER) {
+		bind_time_order_with_strings(both, (struct types_type[]){ x, y }, 2);
 		return 0;
+	}
 	if (!meets_alike(x, y, common)) {
 		bind_typed_merge(a, use, x, common);
 		bind_typed_merge(b, use, y, common);
@@ -200,12 +206,11 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 }
 
 /* take_type() leaves a date as a string, which needs its type before it can become a number. */
-static void convert_member(json_t *e, enum types_use use, struct types_type from,
-                           struct types_type to)
+static void convert_member(json_t *e, struct types_type from, struct types_type to)
 {
 	if (types_is_time(from) && types_is_numeric(to) && plan_constant(e, "STRING"))
 		plan_convert(e, types_of(TYPES_VARCHAR), from);
-	if (from.nested || (to.kind == TYPES_TIME && use != TYPES_BETWEEN))
+	if (from.nested || to.kind == TYPES_TIME_STRING)
 		bind_typed_merge(e, TYPES_IN, from, to);
 	else
 		plan_convert(e, from, to);
@@ -242,11 +247,12 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	if (common.kind == TYPES_DECIMAL256 &&
 	    bind_typed_compare_exactly(use, NULL, items, types, n))
 		return 0;
-	if (common.kind == TYPES_TIME && use == TYPES_BETWEEN &&
-	    bind_typed_order_with_strings(items, types, n))
+	if (common.kind == TYPES_TIME_STRING && use == TYPES_BETWEEN) {
+		bind_time_order_with_strings(items, types, n);
 		return 0;
+	}
 	for (size_t i = 0; !alike && i < n; i++)
-		convert_member(items[i], use, types[i], common);
+		convert_member(items[i], types[i], common);
 	for (size_t i = 0; i < n; i++)
 		bind_typed_make_comparable(items[i], use, common);
 	return 0;
@@ -269,6 +275,8 @@ static int part(struct typed *t, json_t *e, json_t *const *items, struct types_t
 	int rc = bind_typed_expr(t, items[0], &of);
 	if (rc == 0)
 		rc = bind_typed_expr(t, items[1], &key);
+	if (rc == 0)
+		bind_time_subscript(t, of, items[1], key);
 	if (rc == 0 && bind_typed_shape(of) == TYPES_ARRAY)
 		bind_typed_shorten_sum(t, items[1], key);
 	if (rc == 0 && key.kind == TYPES_LARGEINT && bind_typed_shape(of) == TYPES_ARRAY)
@@ -416,6 +424,8 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 		autofree char *plain = types_with_leaves(ret->nested, "VARCHAR", NULL);
 		json_object_set_new(e, "type_expr", ast_new_type(plain));
 	}
+	if (t->raises && types_is_decimal(*ret))
+		from = bind_time_as_text(t, json_object_get(e, "child"), from);
 	bool raises = t->raises && !data_get_bool(e, "try_cast", false);
 	if (raises && bind_typed_cast_or_fail(e, from, *ret))
 		return 0;
@@ -425,64 +435,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	return 0;
 }
 
-/* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
-static int match_subquery(struct typed *t, enum types_use use, json_t *left, json_t *node,
-                          const struct typed_row *row)
-{
-	bool tuple = row->n > 1 && data_is(left, "function_name", "row") &&
-	             ast_arg_count(left) == row->n;
-	if (row->n != 1 && !tuple)
-		return bind_typed_all(t, left);
-	autofree struct types_type *want = xcalloc(row->n, sizeof(*want));
-	for (size_t i = 0; i < row->n; i++) {
-		json_t *operand = tuple ? ast_argument(left, i) : left;
-		struct types_type x, y = row->v[i], common;
-		int rc = bind_typed_expr(t, operand, &x);
-		if (rc < 0)
-			return rc;
-		bind_typed_warn(t, operand, x, y);
-		if (!tuple && use == TYPES_ORDER &&
-		    bind_typed_order_subquery_with_strings(t, left, x, node, row))
-			return 0;
-		bool converts =
-			(y.kind != TYPES_UNKNOWN || y.nested) && !types_equal(x, y) &&
-			!(types_is_numeric(x) && types_is_numeric(y)) &&
-			bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common);
-		converts = converts || (!types_equal(x, y) && types_unify(use, x, y, &common) &&
-		                        types_is_decimal(common));
-		if (converts && types_sketch(common))
-			common = types_sketch_array(types_sketch(common));
-		want[i] = converts          ? common
-		          : types_sketch(y) ? types_sketch_array(types_sketch(y))
-		                            : y;
-		if (converts)
-			bind_typed_merge(operand, use, x, common);
-	}
-	bind_typed_convert_part(t, use, node, row, &(struct typed_row){ want, row->n });
-	if (row->n == 1 && use == TYPES_ORDER && want->kind == TYPES_TIME) {
-		plan_time_key(left);
-		bind_typed_convert_part(
-			t, use, node, &(struct typed_row){ want, 1 },
-			&(struct typed_row){ &(struct types_type){ .kind = TYPES_BIGINT }, 1 });
-	}
-	return 0;
-}
-
-static int subquery(struct typed *t, json_t *e, struct types_type *ret)
-{
-	struct typed_row row = { 0 };
-	json_t *child = json_object_get(e, "child");
-	json_t *node = json_object_get(json_object_get(e, "subquery"), "node");
-	int rc = bind_typed_node(t, node, &row);
-	bool scalar = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0;
-	*ret = scalar && row.n == 1 ? row.v[0] : types_of(scalar ? TYPES_UNKNOWN : TYPES_BOOLEAN);
-	if (rc == 0 && json_is_object(child))
-		rc = match_subquery(t, use_of(ast_str(e, "comparison_type")), child, node, &row);
-	free(row.v);
-	return rc;
-}
-
-static struct types_type column(struct typed *t, const json_t *e)
+const struct types_type *bind_typed_column(const struct typed *t, const json_t *e)
 {
 	const char *relation, *name;
 	if (!ast_column(e, &relation, &name)) {
@@ -490,7 +443,16 @@ static struct types_type column(struct typed *t, const json_t *e)
 		name = json_string_value(json_array_get(json_object_get(e, "column_names"), 0));
 	}
 	autofree char *key = xasprintf("%s.%s", relation, name ? name : "");
-	const struct types_type *known = map_get(t->columns, key);
+	return map_get(t->columns, key);
+}
+
+static struct types_type column(struct typed *t, json_t *e)
+{
+	const struct types_type *known = bind_typed_column(t, e);
+	if (known && known->kind == TYPES_TIME_STRING) {
+		plan_convert(e, *known, types_of(TYPES_TIME));
+		return types_of(TYPES_TIME);
+	}
 	return known ? *known : types_of(TYPES_UNKNOWN);
 }
 
@@ -513,11 +475,12 @@ static struct types_type constant(json_t *e)
 
 int bind_typed_all(struct typed *t, json_t *v)
 {
-	struct types_type unused;
+	struct types_type type;
 	int rc = 0;
-	if (json_is_object(v))
-		return *ast_class(v) ? bind_typed_expr(t, v, &unused)
-		                     : bind_typed_all(t, json_object_get(v, "expression"));
+	if (json_is_object(v) && !*ast_class(v))
+		return bind_typed_all(t, json_object_get(v, "expression"));
+	if (json_is_object(v) && (rc = bind_typed_expr(t, v, &type)) == 0)
+		(void)bind_time_as_text(t, v, type);
 	for (size_t i = 0; rc == 0 && i < json_array_size(v); i++)
 		rc = bind_typed_all(t, json_array_get(v, i));
 	return rc;
@@ -560,7 +523,7 @@ static int predicate(struct typed *t, json_t *e, struct types_type *ret)
 	return ast_is(e, "BETWEEN") ? between(t, e) : 0;
 }
 
-int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
+static int value(struct typed *t, json_t *e, struct types_type *ret)
 {
 	const char *class = ast_class(e); /* freed when a branch rewrites e */
 	*ret = types_of(TYPES_UNKNOWN);
@@ -585,10 +548,18 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 	else if (strcmp(class, "CAST") == 0)
 		return cast(t, e, ret);
 	else if (strcmp(class, "SUBQUERY") == 0)
-		return subquery(t, e, ret);
+		return bind_typed_subquery(t, e, ret);
 	else if (strcmp(class, "LAMBDA") == 0)
 		return bind_typed_expr(t, json_object_get(e, "expr"), ret);
 	else
 		return predicate(t, e, ret);
 	return 0;
+}
+
+int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
+{
+	const int rc = value(t, e, ret);
+	if (rc == 0 && t->probes)
+		bind_typed_probe(t, e, *ret);
+	return rc;
 }

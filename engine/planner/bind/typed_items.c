@@ -12,8 +12,7 @@
 
 enum { PARAMETERS = 2, TYPE_TEXT = 64 * 1024 };
 
-/* The type that is written so; text is taken over, and may be NULL. */
-static struct types_type keep(struct typed *t, char *text)
+struct types_type bind_typed_keep(struct typed *t, char *text)
 {
 	autofree char *owned = text;
 	if (text && !map_get(t->q->texts, text))
@@ -39,7 +38,7 @@ static struct types_type holding(struct typed *t, int shape, const struct types_
 		                                   : xasprintf("col%zu", i + 1);
 		vec_push(&p.of, (struct types_part){ .name = name, .type = types_text(types[i]) });
 	}
-	return keep(t, types_join(&p));
+	return bind_typed_keep(t, types_join(&p));
 }
 
 struct types_type bind_typed_array(struct typed *t, struct types_type item)
@@ -61,7 +60,7 @@ int bind_typed_shape(struct types_type type)
 static struct types_type part_of(struct typed *t, struct types_type of, size_t at)
 {
 	_cleanup_types_parts_ struct types_parts p = parts_of(of);
-	return keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL);
+	return bind_typed_keep(t, at < p.of.n ? xstrdup(p.of.v[at].type) : NULL);
 }
 
 struct types_type bind_typed_narrowed(struct typed *t, struct types_type type)
@@ -70,14 +69,14 @@ struct types_type bind_typed_narrowed(struct typed *t, struct types_type type)
 		return type;
 	autofree char *text = types_text(type);
 	if (t->decimal256)
-		return keep(t, types_narrowed(text));
+		return bind_typed_keep(t, types_narrowed(text));
 	if (!type.nested)
 		return types_of(TYPES_DOUBLE);
 	_cleanup_types_parts_ struct types_parts p = parts_of(type);
 	for (size_t i = 0; i < p.of.n; i++)
 		types_part_set(&p.of.v[i],
 		               types_text(bind_typed_narrowed(t, types_parse(p.of.v[i].type))));
-	return keep(t, types_join(&p));
+	return bind_typed_keep(t, types_join(&p));
 }
 
 struct types_type bind_typed_item(struct typed *t, struct types_type array)
@@ -142,8 +141,8 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 		if (types_equal(*ret, types[i]))
 			continue;
 		autofree char *a = types_text(*ret), *b = types_text(types[i]);
-		*ret = keep(t,
-		            is_known(*ret) && is_known(types[i]) ? types_unify_nested(a, b) : NULL);
+		*ret = bind_typed_keep(
+			t, is_known(*ret) && is_known(types[i]) ? types_unify_nested(a, b) : NULL);
 	}
 	t->decimal256 |= !literal && use == TYPES_ONE_COLUMN && types_has_decimal256(*ret);
 	return true;
@@ -152,7 +151,8 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 struct types_type bind_typed_written(struct typed *t, const json_t *type)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(TYPE_TEXT);
-	return ast_type_text(type, &text) < 0 ? types_of(TYPES_UNKNOWN) : keep(t, buf_take(&text));
+	return ast_type_text(type, &text) < 0 ? types_of(TYPES_UNKNOWN)
+	                                      : bind_typed_keep(t, buf_take(&text));
 }
 
 static struct types_type of_map(struct typed *t, const char *name, struct types_type map)

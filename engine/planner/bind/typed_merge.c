@@ -1,7 +1,6 @@
 /* Operands that DuckDB would merge into one column, or compare, incorrectly. */
 #include <string.h>
 
-#include "engine/common/types/calendar.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/assign.h"
@@ -19,61 +18,25 @@ bool bind_typed_needs_cast(struct types_type type, struct types_type common)
 		_cleanup_types_parts_ struct types_parts from = types_split(type.nested, NULL),
 							 to = types_split(common.nested, NULL);
 		for (size_t i = 0, at = 0; i < to.of.n && types_pair(&from, &to, i, &at); i++)
-			if (bind_typed_needs_cast(types_parse(from.of.v[at].type),
+			if (types_kind_of(from.of.v[at].type) != TYPES_FLOAT &&
+			    bind_typed_needs_cast(types_parse(from.of.v[at].type),
 			                          types_parse(to.of.v[i].type)))
 				return true;
 		return false;
 	}
 	if (common.kind == TYPES_DOUBLE)
-		return type.kind == TYPES_DECIMAL;
+		return type.kind == TYPES_DECIMAL || type.kind == TYPES_FLOAT;
 	return common.kind == TYPES_DECIMAL && !types_equal(type, common) &&
 	       (types_is_exact(type) || types_is_decimal(type) || type.kind == TYPES_BOOLEAN);
-}
-
-/* A string that is no time stays as it is, and so differs from every TIME. */
-static void time_or_text(json_t *e)
-{
-	const char *text = plan_constant(e, "STRING");
-	if (!text)
-		plan_become(e, sql_macro("(s) -> coalesce(roost_duration(s), s)",
-		                         json_pack("[o]", ast_alias(json_copy(e), ""))));
-	else if (types_duration_of(str_of(text), &(int64_t){ 0 }))
-		plan_convert(e, types_of(TYPES_VARCHAR), types_of(TYPES_TIME));
-}
-
-static bool may_be_no_time(const json_t *e, struct types_type type)
-{
-	return type.kind == TYPES_VARCHAR &&
-	       !types_duration_of(str_of(plan_constant(e, "STRING")), &(int64_t){ 0 });
-}
-
-#define TIME_KEY(s) "CAST(replace(roost_duration(" s "), ':', '') AS DECIMAL(38, 6))"
-
-bool bind_typed_order_with_strings(json_t *const *items, const struct types_type *types, size_t n)
-{
-	static const char difference[] = "(a, b) -> coalesce(" TIME_KEY("b") " - " TIME_KEY(
-		"a") ", CAST(b > a AS INTEGER) - CAST(b < a AS INTEGER))";
-	bool any = false;
-	for (size_t i = 0; i < n; i++)
-		any |= may_be_no_time(items[i], types[i]);
-	for (size_t i = 0; any && i < n; i++)
-		if (types[i].kind == TYPES_NULL)
-			plan_cast(items[i], "VARCHAR");
-	for (size_t i = 1; any && i < n; i++)
-		plan_become(items[i],
-		            sql_macro(difference, json_pack("[o,o]", json_deep_copy(items[0]),
-		                                            json_copy(items[i]))));
-	if (any)
-		plan_become(items[0], ast_new_int(0));
-	return any;
 }
 
 void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,
                       struct types_type common)
 {
-	if (common.kind == TYPES_TIME && type.kind == TYPES_VARCHAR &&
-	    (use == TYPES_EQUAL || use == TYPES_IN)) {
-		time_or_text(e);
+	/* A string that is no time stays as it is, and so differs from every TIME. */
+	if (common.kind == TYPES_TIME_STRING && type.kind == TYPES_VARCHAR) {
+		plan_become(e, sql_macro("(s) -> coalesce(roost_duration(s), s)",
+		                         json_pack("[o]", ast_alias(json_copy(e), ""))));
 		return;
 	}
 	/* A LARGEINT that is compared with a string becomes NULL if it is too large. */
@@ -209,8 +172,6 @@ void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type
 	if (orders && type.kind == TYPES_DECIMAL256)
 		plan_become(e, ast_new_call2("struct_extract_at", ast_alias(json_copy(e), ""),
 		                             ast_new_int(1)));
-	if (orders && type.kind == TYPES_TIME)
-		plan_time_key(e);
 	if (orders || !type.nested)
 		return;
 	_cleanup_types_parts_ struct types_parts parts = types_split(type.nested, NULL);

@@ -4,6 +4,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/json_call.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_time.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
@@ -27,6 +28,7 @@ static bool sum(const struct typed_call *c, struct types_type *ret)
 
 static bool array_to_string(const struct typed_call *c, struct types_type *ret)
 {
+	bind_time_arguments_as_text(c);
 	if (bind_typed_shape(c->types[0]) == TYPES_ARRAY &&
 	    bind_typed_item(c->t, c->types[0]).kind == TYPES_BOOLEAN)
 		plan_cast(c->args[0], "TINYINT[]");
@@ -60,6 +62,8 @@ static bool reverse(const struct typed_call *c, struct types_type *ret)
 static bool ticks(const struct typed_call *c, struct types_type *ret)
 {
 	json_t *e = json_incref(c->args[0]);
+	if (c->types[0].kind == TYPES_TIME)
+		e = ast_new_operator("//", e, ast_new_int(1000000));
 	enum types_kind kind = types_stored(c->types[0]).kind;
 	if (kind == TYPES_VARCHAR || types_is_time(c->types[0]))
 		e = ast_new_operator(
@@ -252,10 +256,19 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 	return true;
 }
 
+/* Trino's ceil() and floor() */
+static bool trino_whole(const struct typed_call *c, struct types_type *ret)
+{
+	return types_is_integer(c->types[0]) && whole(c, ret);
+}
+
 /* DuckDB's gives the type of its argument, and would round. */
 static bool of_doubles(const struct typed_call *c, struct types_type *ret)
 {
-	(void)ret;
+	if (c->n == 1 && c->types[0].kind == TYPES_FLOAT) {
+		*ret = c->types[0];
+		return true;
+	}
 	if (types_is_exact(c->types[0])) {
 		plan_cast(c->args[0], "DOUBLE");
 		c->types[0] = types_of(TYPES_DOUBLE);
@@ -347,6 +360,8 @@ bool bind_typed_overloaded(const struct typed_call *c, const char *name, struct 
 		    { "ceiling", whole },
 		    { "floor", whole },
 		    { "round", whole },
+		    { "duck_ceil", trino_whole },
+		    { "duck_floor", trino_whole },
 		    { "random", seeded },
 		    { "roost_empty", is_empty } };
 	for (size_t i = 0; c->n && i < ARRAY_LEN(all); i++)

@@ -1,6 +1,7 @@
 /* Where Trino's rules depend on types: the calls that engine/parser/trino leaves to be decided here. */
 #include "engine/common/types/parts.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_time.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -180,6 +181,8 @@ int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret)
 		rc = bind_typed_expr(t, c.b, &c.y);
 	if (rc < 0)
 		return rc;
+	c.x = bind_time_as_text(t, c.a, c.x);
+	c.y = bind_time_as_text(t, c.b, c.y);
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
 		if (!data_is(e, "function_name", rules[i].name))
 			continue;

@@ -131,12 +131,31 @@ static json_t *sketch_kernel(const json_t *call, const char *name)
 	return NULL;
 }
 
+/* The conversions of a TIME, for workers before level 16. */
+static json_t *earlier_time(const json_t *call, const char *name)
+{
+	static const char text[] = "(t) -> list_transform([t], n -> if(n < 0, '-', '') || "
+				   "roost_seconds_text(abs(n) // 1000000) || "
+				   "rtrim(rtrim(printf('.%06d', abs(n) % 1000000), '0'), '.'))[1]";
+	static const char micros[] =
+		"(t) -> list_transform([roost_duration(t)], s -> roost_time_to_sec(s) * 1000000 + "
+		"if(starts_with(s, '-'), -1, 1) * CAST(left(split_part(s, '.', 2) || '000000', 6) "
+		"AS BIGINT))[1]";
+	const char *macro = strcmp(name, "roost_duration_text") == 0     ? text
+	                    : strcmp(name, "roost_duration_micros") == 0 ? micros
+	                                                                 : NULL;
+	return macro ? sql_macro(macro, json_pack("[o]", ast_arg(call, 0))) : NULL;
+}
+
 /* For a call or a cast whose operands are lowered. NULL: it stays. */
 static json_t *implementation(json_t *node, int level)
 {
 	const char *name = ast_str(node, "function_name");
 	if (plan_is_exact_call(node))
 		return level && level < META_LEVEL_15 ? plan_exact_fallback(node) : NULL;
+	json_t *time = level && level < META_LEVEL_16 ? earlier_time(node, name) : NULL;
+	if (time)
+		return time;
 	json_t *json = plan_exact_json(node, level);
 	if (json || level < META_LEVEL_14)
 		return json;

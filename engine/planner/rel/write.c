@@ -115,6 +115,41 @@ static void members(struct rel_writer *w, const struct rel *n, bool right)
 	}
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): the reader limits the depth */
+static bool raises(const struct rel_expr *e)
+{
+	bool any = e->kind == REL_EXPR_CALL && strcmp(e->name, "error") == 0;
+	for (size_t i = 0; !any && i < e->args.n; i++)
+		any = e->args.v[i] && raises(e->args.v[i]);
+	return any;
+}
+
+/* To DuckDB, error() is volatile too.
+ * NOLINTNEXTLINE(misc-no-recursion) */
+static bool holds_volatile(const struct rel *n)
+{
+	bool any = rel_is_volatile(n) || (n->order && raises(n->order));
+	for (size_t i = 0; i < n->where.n; i++)
+		any |= raises(n->where.v[i]);
+	for (size_t i = 0; i < n->n_made; i++)
+		any |= raises(n->made[i].expr);
+	for (size_t i = 0; i < n->n_aggs; i++)
+		any |= raises(n->aggs[i].call);
+	for (size_t i = 0; !any && n->op != REL_EXCHANGE && i < n->n_kids; i++)
+		any = holds_volatile(n->kids[i]);
+	return any;
+}
+
+/* Whether the right input of a MARK join is written as a WITH entry. DuckDB 2.0.0 evaluates a volatile correlated subquery for
+ * each outer row, and a NULL in the result for one row then makes IN unknown for all. */
+static bool hoists_right(const struct rel *n)
+{
+	bool correlated = false;
+	for (size_t i = 0; i < n->n_eq; i++)
+		correlated |= n->eq[i].nulls;
+	return n->op == REL_JOIN && n->join == REL_MARK && correlated && holds_volatile(n->kids[1]);
+}
+
 /* IN of all those equalities, so that NULLs count as SQL has it; EXISTS if there are none. */
 static void mark(struct rel_writer *w, const struct rel *n)
 {
@@ -127,7 +162,9 @@ static void mark(struct rel_writer *w, const struct rel *n)
 	members(w, n, true);
 	/* Not source(): the conditions reach out of this SELECT. */
 	add(w, " FROM ");
-	if (n->kids[1]->op == REL_SCAN && n->kids[1]->where.n) {
+	if (hoists_right(n)) {
+		(void)buf_addf(w->out, "m%u", n->mark);
+	} else if (n->kids[1]->op == REL_SCAN && n->kids[1]->where.n) {
 		const struct items all = { .cols = &n->kids[1]->cols };
 		add(w, "(");
 		select_from(w, n->kids[1], &all);
@@ -227,6 +264,12 @@ static const struct rel *with(struct rel_writer *w, const struct rel *n)
 		(void)buf_addf(w->out, "%s w%u AS %sMATERIALIZED (", any ? "," : "WITH", n->number,
 		               n->kids[1]->op == REL_REF ? "NOT " : "");
 		select_from(w, n->kids[0], &def);
+		add(w, ")");
+		any = true;
+	}
+	if (hoists_right(n)) {
+		(void)buf_addf(w->out, "%s m%u AS MATERIALIZED (", any ? "," : "WITH", n->mark);
+		select_from(w, n->kids[1], &(struct items){ .cols = &n->kids[1]->cols });
 		add(w, ")");
 		any = true;
 	}

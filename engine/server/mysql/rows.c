@@ -21,6 +21,8 @@ static struct encoder encoder_of(const struct wire_result *r, const struct sql_b
 {
 	const struct xchg_column *c = &b->types[i];
 	struct encoder e = { GENERAL, xchg_width(c), c, b->block->columns[i] };
+	if (r->binary && r->types[i] == SQL_TYPE_TIME)
+		return e;
 	if (c->type == XCHG_BLOB || (c->type == XCHG_VARCHAR && !r->latin1))
 		e.how = STRING;
 	else if (e.width && (!r->binary || r->types[i] == SQL_TYPE_DECIMAL))

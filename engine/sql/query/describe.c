@@ -22,6 +22,9 @@
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "engine/sql/session/binding.h"
+#include "engine/common/types/mismatch.h"
+#include "engine/parser/dialect/zone.h"
+#include "engine/sql/query/type_check.h"
 #include "lib/data/json.h"
 
 static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
@@ -169,6 +172,25 @@ static int files_table(void *query, const char *text, struct plan_table **ret, s
 	return rc;
 }
 
+static int today(void *query, int64_t *ret, struct err *err)
+{
+	enum { DAY = 86400 };
+	struct sql_query *q = query;
+	const int64_t now = (q->cx->now_ms ? q->cx->now_ms : clock_real_ms()) / 1000;
+	int offset = 0;
+	if (sql_zone_offset_at(q->cx->zone[0] ? q->cx->zone : "UTC", now, &offset, err) < 0)
+		return err->code;
+	q->momentary = true;
+	*ret = (now + offset) / DAY * DAY * 1000000;
+	return 0;
+}
+
+static void check_types(void *query, const json_t *probes)
+{
+	const struct sql_query *q = query;
+	sql_check_types(q->cx->server->parser, probes);
+}
+
 struct bind_catalog sql_query_catalog(struct sql_query *q)
 {
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
@@ -184,6 +206,8 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.external = external_table;
 	catalog.partitions = sql_partitions_view;
 	catalog.files_arg = q;
+	catalog.today = today;
+	catalog.check_types = types_are_checked() ? check_types : NULL;
 	if (q->cx->session) {
 		catalog.may = sql_may_read;
 		catalog.temporary = q->stored ? NULL : sql_temporary_find;
@@ -276,7 +300,7 @@ static int add_columns(struct sql_query *q, json_t *columns)
 	for (size_t i = 0; rc == 0 && i < q->bound->n_names && i < json_array_size(types); i++) {
 		autofree char *type = type_of(json_array_get(types, i), q->bound->types[i]);
 		rc = add_column(q->bound, i, type, columns, q->err);
-		if (rc == 0 && !q->stored && q->bound->types[i].kind == TYPES_TIME)
+		if (rc == 0 && !q->stored && q->bound->types[i].kind == TYPES_TIME_STRING)
 			json_object_set_new(json_array_get(columns, i), "is_time", json_true());
 	}
 	return rc;

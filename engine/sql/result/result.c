@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/common/types/mismatch.h"
 #include "engine/common/exchange/block.h"
 #include "engine/common/exchange/format.h"
 #include "engine/common/rpc.h"
@@ -115,8 +116,7 @@ static void check_type(const char *name, const struct xchg_column *c, struct typ
 		return;
 	types_show(type, bound, sizeof(bound));
 	(void)xchg_type_name(c, &computed);
-	log_warn("event=type_mismatch column=\"%.200s\" bound=\"%s\" computed=\"%s\"", name, bound,
-	         buf_cstr(&computed));
+	types_log_mismatch(name, bound, buf_cstr(&computed));
 }
 
 /* Larger sums of integers are DECIMAL, as MySQL's SUM() is: drivers make numbers of them. */
@@ -126,7 +126,7 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 	check_type(name, c, type);
 	if (narrow)
 		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false };
-	if (type.kind == TYPES_TIME && c->type == XCHG_VARCHAR)
+	if (type.kind == TYPES_TIME_STRING && c->type == XCHG_VARCHAR)
 		return (struct sql_column){ name, SQL_TYPE_TIME, 0, 0, false };
 	if (type.kind == TYPES_DECIMAL && c->type == XCHG_DECIMAL && agrees(c, type))
 		return (struct sql_column){ name, SQL_TYPE_DECIMAL, (unsigned)type.precision,
