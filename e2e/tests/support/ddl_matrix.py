@@ -15,7 +15,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 
 import pymysql
-from faults_fixture import Faulty, call
+from faults_fixture import Faulty, call, children_of
 
 from conftest import wait_until
 
@@ -119,6 +119,11 @@ def prepare(engine: Faulty) -> None:
     engine.sql("CREATE TABLE slow.on_cn PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS SELECT 1 AS k")
 
 
+def send(executor: int, number: int) -> None:
+    with contextlib.suppress(ProcessLookupError):  # idle executors end
+        os.kill(executor, number)
+
+
 class Trial:
     """One run of a pair, in a database of its own."""
 
@@ -144,6 +149,11 @@ class Trial:
             self.sql(f"ALTER TABLE {pair.on} DROP PARTITION high")
         if pair.write == "refresh":
             self.sql("CREATE MATERIALIZED VIEW m REFRESH DEFERRED MANUAL AS SELECT * FROM v")
+        if (pair.write, pair.phase) == ("refresh", "running"):
+            # Refreshes have their own executor, which can be stopped only once it exists.
+            self.sql("CREATE MATERIALIZED VIEW earlier REFRESH DEFERRED MANUAL AS SELECT * FROM v")
+            self.sql("REFRESH MATERIALIZED VIEW earlier WITH SYNC MODE")
+            self.sql("DROP MATERIALIZED VIEW earlier")
 
     def close(self) -> None:
         self.writer.close()
@@ -219,14 +229,14 @@ class Trial:
 
     @contextlib.contextmanager
     def stopped_executors(self) -> Iterator[None]:
-        executors = [self.engine.executor(name) for name in ("be0", "cn0")]
+        executors = [pid for name in ("be0", "cn0") for pid in children_of(self.engine.processes[name].popen.pid, "roost-duck")]
         try:
             for pid in executors:
-                os.kill(pid, signal.SIGSTOP)
+                send(pid, signal.SIGSTOP)
             yield
         finally:
             for pid in executors:
-                os.kill(pid, signal.SIGCONT)
+                send(pid, signal.SIGCONT)
 
     def concurrently(self) -> None:
         if self.pair.phase in ("uncommitted", "prepared"):

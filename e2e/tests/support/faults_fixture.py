@@ -142,6 +142,10 @@ def call(port, method, path, body=None, headers=None, timeout=PATIENCE):
 
 
 def child_of(pid, name):
+    return next(children_of(pid, name), None)
+
+
+def children_of(pid, name):
     for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
         try:
             children = (task / "children").read_text().split()
@@ -150,10 +154,9 @@ def child_of(pid, name):
         for child in children:
             try:
                 if name in pathlib.Path(f"/proc/{child}/cmdline").read_text():
-                    return int(child)
+                    yield int(child)
             except OSError:
                 pass
-    return None
 
 
 class Clients:
