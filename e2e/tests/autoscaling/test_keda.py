@@ -108,22 +108,34 @@ def test_the_operator_yields_to_an_hpa_while_it_exists(bare, tmp_path, target):
         wait_until("the operator scales again", lambda: deployed() == 6, 60)
 
 
-def test_a_reapplied_manifest_does_not_overrule_the_users_hpa(bare, tmp_path):
-    """Without roostAutoscaling."""
+@pytest.mark.parametrize("hpa_of", ["operator", "user"])
+def test_a_manifest_that_ends_autoscaling_sets_the_count(bare, tmp_path, hpa_of):
+    """The autoscaler still exists then: the operator and Helm both delete it afterwards."""
+    def patch(**cn):
+        bare.kubectl("-n", namespace, "patch", "src", "c", "--type=merge", "-p", json.dumps({"spec": {"starRocksCnSpec": cn}}))
+
+    def observed():
+        found = bare.get("-n", namespace, "src", "c")
+        return found["status"]["observedGeneration"] == found["metadata"]["generation"]
+
     namespace = bare.new_namespace()
-    manifest = json.dumps(cr(namespace, starRocksFeSpec=part(), starRocksCnSpec=part(2)))
     with operators(bare, namespace, tmp_path) as start:
-        bare.kubectl("apply", "-f", "-", stdin=manifest)
-        bare.apply([{"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "own"}, "spec": {
-            "scaleTargetRef": {"apiVersion": "starrocks.com/v1", "kind": "StarRocksCluster", "name": "c"}, "maxReplicas": 9}}], namespace)
+        bare.apply([cr(namespace, starRocksFeSpec=part(), starRocksCnSpec=part())])
+        if hpa_of == "operator":
+            patch(autoScalingPolicy={"maxReplicas": 9})
+        else:
+            bare.apply([{"apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": {"name": "own"}, "spec": {
+                "scaleTargetRef": {"apiVersion": "starrocks.com/v1", "kind": "StarRocksCluster", "name": "c"},
+                "maxReplicas": 9}}], namespace)
         start()
         wait_until("the FE's pod", lambda: bare.there("-n", namespace, "pod", "c-fe-0"), 60)
         bare.set_status(namespace, "pod", "c-fe-0", {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]})
-        bare.kubectl("-n", namespace, "scale", "src", "c", "--replicas=4")
-        wait_until("the count is recorded", lambda: bare.get("-n", namespace, "src", "c")["status"].get(
-            "starRocksCnStatus", {}).get("lastScale") == 4, 60)
-        assert "configured" in bare.kubectl("apply", "-f", "-", stdin=manifest)
-        reaches(bare, namespace, 4)
+        wait_until("the CNs", lambda: bare.there("-n", namespace, "deploy", "c-cn") and condition_of(bare, namespace, "Autoscaled"), 60)
+        bare.kubectl("-n", namespace, "scale", "src", "c", "--replicas=0")
+        wait_until("the count is observed", observed, 60)
+        patch(replicas=3, autoScalingPolicy=None)
+        wait_until("the manifest is observed", observed, 60)
+        assert replicas(bare, namespace) == 3
 
 
 def test_cns_start_but_do_not_stop_while_the_operator_is_down(bare, tmp_path, request):

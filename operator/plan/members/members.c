@@ -109,7 +109,8 @@ static int64_t owned_replicas(struct step *s)
 	int64_t last = data_get_int(s->m->cr, "status.starRocksCnStatus.lastScale", -1);
 	const char *by = data_get_str(s->m->cr, "metadata.roostScaledBy");
 	s->members.last_scale = -1;
-	if (!s->m->scaling.enabled && !s->m->hpa && !s->everyday.autoscaler.owner)
+	/* The spec decides, because an autoscaler is deleted only after the manifest that replaces it with a fixed count. */
+	if (!s->m->scaling.enabled && !s->m->hpa)
 		return want;
 	if (by && !*by && last < 0 && want == 1) /* the default of the CRD, which nobody said */
 		by = NULL;
