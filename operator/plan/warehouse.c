@@ -176,6 +176,7 @@ static void switches(struct step *s)
 static void sleep_too(struct step *s)
 {
 	step_unwanted(s, RENDER_CN_HPA);
+	step_replace_detached(s);
 	step_keda(s);
 	if (!step_live(s, RENDER_CN_SET))
 		return;

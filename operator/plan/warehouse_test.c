@@ -295,6 +295,22 @@ static void keda_scales_the_warehouse(void **state)
 	assert_non_null(write_of(off, "delete", "ScaledObject"));
 }
 
+static void hibernation_stops_a_detached_cn(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = world();
+	data_set(w, "cluster.cr.spec.hibernate", json_true());
+	data_set(w, "objects.Deployment/w-x-warehouse-cn",
+	         parse("{\"metadata\":{\"name\":\"w-x-warehouse-cn\","
+	               "\"ownerReferences\":[{\"uid\":\"wu\"}]},\"spec\":{\"replicas\":0}}"));
+	data_set(w, "pods",
+	         parse("[{\"metadata\":{\"name\":\"old\",\"uid\":\"p\",\"labels\":{"
+	               "\"app.kubernetes.io/component\":\"cn\","
+	               "\"pod-template-hash\":\"detached\"}}}]"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_non_null(write_of(plan, "drain", "Pod"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -307,6 +323,7 @@ int main(void)
 		cmocka_unit_test(upstreams_set_is_freed_and_goes),
 		cmocka_unit_test(its_number_is_the_scalers),
 		cmocka_unit_test(keda_scales_the_warehouse),
+		cmocka_unit_test(hibernation_stops_a_detached_cn),
 	};
 	return cmocka_run_group_tests(tests, setup, NULL);
 }
