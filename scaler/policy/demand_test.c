@@ -49,6 +49,17 @@ static void a_large_surplus_is_halved(void **state)
 	assert_int_equal(r.d.desired, 20);
 }
 
+static void halving_keeps_the_nodes_of_the_next_cycle(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits, .s = { .period_min = 60, .calm = 35 + 1 } };
+	r.l.max = 100;
+	step(&r, snap(40, 0, 0, 0, 1), 500);
+	for (int i = 0; i < 300; i++)
+		step(&r, snap(r.d.desired, 0, 0, 0, 1), 1000);
+	assert_int_equal(r.d.desired, 35);
+}
+
 static void unmeasured_queries_count_as_they_last(void **state)
 {
 	(void)state;
@@ -97,6 +108,7 @@ int main(void)
 		cmocka_unit_test(a_crowd_is_sized_by_its_think_time),
 		cmocka_unit_test(a_young_crowd_is_not_trusted_at_once),
 		cmocka_unit_test(a_large_surplus_is_halved),
+		cmocka_unit_test(halving_keeps_the_nodes_of_the_next_cycle),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),
 		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
 		cmocka_unit_test(queries_of_backends_hold_no_node),

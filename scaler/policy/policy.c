@@ -189,7 +189,8 @@ static bool may_lower(const struct source_limits *l, const struct source_snapsho
 static int64_t lowered(const struct source_snapshot *snap, const struct policy_state *s,
                        int64_t most)
 {
-	int64_t surplus = s->desired - at_least(most, snap->nodes - snap->idle_nodes);
+	int64_t needed = at_least(most, s->calm - 1);
+	int64_t surplus = s->desired - at_least(needed, snap->nodes - snap->idle_nodes);
 	return s->desired - (surplus >= POLICY_SURPLUS ? surplus / 2 : 1);
 }
 
