@@ -105,7 +105,9 @@ exists: Argo CD passes the API versions.
 {{- define "roost.mayRunDevImage" -}}
 {{- if not (.Capabilities.APIVersions.Has "starrocks.com/v1") }}
 {{- else if $live := lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace .Values.cluster.name }}
-{{- if eq (dig "spec" "starRocksFeSpec" "image" "" $live) "roost/engine:dev" }}true{{ end }}
+{{- range list "starRocksFeSpec" "starRocksBeSpec" "starRocksCnSpec" }}
+{{- if eq (dig "spec" . "image" "" $live) "roost/engine:dev" }}true{{ end }}
+{{- end }}
 {{- else if not (lookup "starrocks.com/v1" "StarRocksCluster" .Release.Namespace "") }}true
 {{- end }}
 {{- end -}}

@@ -59,6 +59,9 @@ def test_an_upgrade_updates_the_crds_and_keeps_the_engine_image(tmp_path):
             helm(plane, "upgrade", "roost", CHART, *flags)
             assert plane.get("src", "roost")["spec"] == before
         assert "triggers" in str(plane.get("crd", "starrocksclusters.starrocks.com")["spec"])
+        plane.kubectl("patch", "src", "roost", "--type=merge", "-p", '{"spec":{"starRocksFeSpec":{"image":"own"}}}')
+        helm(plane, "upgrade", "roost", CHART, "--reuse-values", "--set=cluster.spec.starRocksFeSpec.image=own")
+        assert plane.get("src", "roost")["spec"]["starRocksBeSpec"] == before["starRocksBeSpec"]
 
 
 def template(*args, **values):
