@@ -34,14 +34,24 @@ void meta_progress_forget(struct meta_state *s, const json_t *job)
 	json_object_del(t->properties, name);
 }
 
+static bool move_target(json_t *target, int64_t from, int64_t to)
+{
+	const bool moves = data_get_int(target, "table_id", 0) == from;
+	if (moves)
+		json_object_set_new(target, "table_id", json_integer(to));
+	return moves;
+}
+
 void meta_load_jobs_move(struct meta_state *s, int64_t from, int64_t to)
 {
 	json_t *jobs = json_object_get(s->definitions, META_LOAD_JOB);
 	for (void *at = json_object_iter(jobs); at; at = json_object_iter_next(jobs, at)) {
 		json_t *is = json_object_get(json_object_iter_value(at), "is");
-		if (data_get_int(is, "table_id", 0) != from)
+		bool moved = move_target(is, from, to);
+		DATA_EACH(data, json_object_get(is, "data")) /* of a Broker Load */
+			moved |= move_target(data, from, to);
+		if (!moved)
 			continue;
-		json_object_set_new(is, "table_id", json_integer(to));
 		/* A new epoch restarts the job, which a running export would not survive. */
 		if (!data_is(is, "state", "EXPORTING"))
 			json_object_set_new(is, "epoch",

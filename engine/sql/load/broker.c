@@ -1,4 +1,5 @@
 /* Broker Load: one transaction for each DATA INFILE, committed together. The first has the label, and is.txn is its id. */
+#include "engine/catalog/state/level.h"
 #include "engine/sql/load/pull.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/query/materialized.h"
@@ -44,6 +45,23 @@ static int join_columns(struct sql_job *j, json_t *data, const json_t *options, 
 	return t ? data_set(data, "headers.columns", json_string(buf_cstr(&list))) : err->code;
 }
 
+/* Finds the table of a DATA INFILE and updates its name. Below feature level 16 only the job's first table has a stored ID. */
+static int find_table(struct sql_job *j, json_t *data, int64_t *ret_id, struct err *err)
+{
+	const char *name = data_text(data, "table");
+	const int64_t id = data_get_int(
+		data, "table_id",
+		data_is(j->is, "table", name) ? data_get_int(j->is, "table_id", 0) : 0);
+	_cleanup_meta_rdunlock_ struct meta *m = j->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = id ? meta_table_by_id(m, id) : meta_table(m, j->db, name);
+	if (!t)
+		return err_set(err, SQL_ERR(1146), "Table '%s' was dropped", name);
+	json_object_set_new(data, "table", json_string(t->name));
+	*ret_id = t->id;
+	return 0;
+}
+
 static int check(struct sql_job *j, const json_t *changes, struct err *err)
 {
 	const struct sql_query_context cx = sql_session_context(j->session);
@@ -68,6 +86,11 @@ static int check(struct sql_job *j, const json_t *changes, struct err *err)
 		    join_columns(j, data, options, err) < 0 ||
 		    sql_pull_check(j, table, json_object_get(data, "headers"), err) < 0)
 			return err->code;
+		int64_t id = 0;
+		if (find_table(j, data, &id, err) < 0)
+			return err->code;
+		if (meta_level_reached(j->meta, META_LEVEL_16))
+			json_object_set_new(data, "table_id", json_integer(id));
 	}
 	return sql_job_check_properties(j, "timeout", SQL_PULL_HEADERS,
 	                                "load_mem_limit priority log_rejected_record_num", err);
@@ -123,13 +146,17 @@ static int load_files(struct sql_pull *p, const json_t *data, size_t place, cons
 
 static int attempt(struct sql_job *j, struct sql_pull *pulls, struct deadline by, struct err *err)
 {
-	_cleanup_json_ json_t *sum = json_object();
-	const json_t *all = json_object_get(j->is, "data");
+	_cleanup_json_ json_t *sum = json_object(),
+			      *all = json_deep_copy(json_object_get(j->is, "data"));
 	if (sql_pull_await(j, 0, err) < 0 || sql_job_authorize(j, META_MAY(INSERT), err) < 0)
 		return err->code;
 	DATA_EACH(data, all) {
 		struct sql_pull *p = &pulls[data_at];
+		int64_t id = 0;
+		if (find_table(j, data, &id, err) < 0)
+			return err->code;
 		*p = (struct sql_pull){ .job = j,
+			                .table_id = id,
 			                .table = data_text(data, "table"),
 			                .headers = sql_pull_headers(
 						j, json_object_get(data, "headers")),

@@ -194,6 +194,9 @@ int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)
 		return err_set(err, SQL_ERR(1064), "Label [%s] has already been used.",
 		               p->txn.label);
 	}
+	if (rc == 0 && p->txn.table != p->table_id)
+		return err_set(err, SQL_ERR(1213), "Table '%s' was replaced during the load",
+		               p->table);
 	p->report = json_object();
 	p->commit = json_pack("{s:I, s:[]}", "txn", (json_int_t)p->txn.txn, "pieces");
 	return rc;

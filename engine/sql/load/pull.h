@@ -13,6 +13,7 @@
 struct sql_pull {
 	struct sql_job *job;
 	const char *table;
+	int64_t table_id; /* what that name must mean when the transaction begins */
 	json_t *headers;
 	struct deadline by;
 	struct meta_txn_begun txn;
@@ -34,7 +35,7 @@ int sql_pull_call(struct sql_job *j, json_t *requests, struct deadline by, struc
 /* Whether all rows of a transaction must pass through one task, which keeps one row for each key. */
 bool sql_pull_is_serial(const struct sql_pull *p);
 
-/* p has job, table, headers (taken over) and by. label may be NULL. */
+/* p has job, table, table_id, headers (taken over) and by. label may be NULL. */
 int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err);
 /* Runs one task for each source: {s3, objects} or {worker, consumer, batch}, with their `bytes` if uncompressed. */
 int sql_pull_write(struct sql_pull *p, json_t *sources, struct err *err);

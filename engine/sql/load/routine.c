@@ -300,6 +300,8 @@ static int run_batch(struct stream *s, struct err *err)
 	_cleanup_(sql_pull_release) struct sql_pull p = { .job = j,
 		                                          .types = types,
 		                                          .table = j->table,
+		                                          .table_id = data_get_int(j->is,
+		                                                                   "table_id", 0),
 		                                          .headers = sql_pull_headers(j, clauses),
 		                                          .by = task_deadline(j) };
 	if (check_errors(j, progress, err) < 0 || check_partitions(s, progress, err) < 0)
