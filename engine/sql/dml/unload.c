@@ -2,10 +2,12 @@
 #include <string.h>
 
 #include "engine/cluster/backup/bucket.h"
+#include "engine/common/rpc.h"
 #include "engine/common/formats/field.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 
 enum { FILE_BYTES = 1 << 30, CLEANUP_MS = 5000 };
@@ -40,33 +42,61 @@ static int note_own(void *arg, const struct s3_xml_entry *e)
 	return 0;
 }
 
+enum cleanup { CLEANED, NOT_LISTED, NOT_DELETED };
+
 /* Deletes the files of a failed statement or of retried tasks, as far as the credentials allow. */
-static void delete_strays(const struct sql_query_context *cx, const json_t *output,
-                          const json_t *kept)
+static enum cleanup delete_strays(const struct sql_query_context *cx, const json_t *output,
+                                  const json_t *kept)
 {
 	_cleanup_(backup_bucket_close) struct backup_bucket b = { 0 };
 	_cleanup_json_ json_t *keys = json_object();
+	autofree char *id = xstrndup(cx->query_id, RPC_ID_LEN / 2); /* common to all of its runs */
 	bool flat = !data_get(output, "unload.partition_by.0");
 	autofree char *s3 = data_json_text(json_object_get(output, "s3"));
 	autofree char *prefix =
 		xasprintf("%s%s%s", data_text(output, "prefix"),
-	                  flat ? data_text(output, "unload.name") : "", flat ? cx->query_id : "");
+	                  flat ? data_text(output, "unload.name") : "", flat ? id : "");
 	struct s3_wait wait = { .by = deadline_in(CLEANUP_MS) };
 	struct err err = ERR_INIT;
 	if (backup_bucket_open(&(struct backup_place){ .s3_json = s3,
 	                                               .folder = cx->server->bucket_folder,
 	                                               .dir = "" },
 	                       &b, &err) < 0)
-		return;
-	(void)s3_list(b.client, &b.target, prefix, &wait, note_own,
-	              &(struct strays){ cx->query_id, keys }, &err);
+		return NOT_LISTED;
+	const int listed = s3_list(b.client, &b.target, prefix, &wait, note_own,
+	                           &(struct strays){ id, keys }, &err);
 	DATA_EACH(object, kept)
 		json_object_del(keys, data_text(object, "key"));
 	for (void *at = json_object_iter(keys); at; at = json_object_iter_next(keys, at)) {
 		wait.by = deadline_in(CLEANUP_MS);
 		if (s3_delete(b.client, &b.target, json_object_iter_key(at), &wait, &err) < 0)
-			return;
+			return NOT_DELETED;
 	}
+	return listed < 0 ? NOT_LISTED : CLEANED;
+}
+
+static bool was_retried(const struct sql_query *q, const json_t *kept)
+{
+	bool retried = json_array_size(kept) && !strstr(data_text(kept, "0.key"), q->cx->query_id);
+	DATA_EACH(stage, q->took)
+		retried |= data_get_int(stage, "retries", 0) > 0;
+	return retried;
+}
+
+/* The files of an interrupted attempt repeat rows of the result. Returns the statement's outcome. */
+static int clean_up(const struct sql_query *q, int rc, const json_t *kept)
+{
+	const enum cleanup cleanup = delete_strays(q->cx, q->output, kept);
+	if (rc == 0 && cleanup == NOT_DELETED)
+		return err_set(q->err, SQL_ERR(1105),
+		               "The files of an interrupted attempt could not be deleted; delete "
+		               "all files with '%.*s' in their names and retry",
+		               RPC_ID_LEN / 2, q->cx->query_id);
+	if (rc == 0 && cleanup == NOT_LISTED && was_retried(q, kept))
+		sql_warn(q->cx->session, 1105,
+		         "The unload was retried and its directory could not be listed, so files "
+		         "with duplicate rows may remain");
+	return rc;
 }
 
 static bool is_cancelled(void *arg)
@@ -90,7 +120,7 @@ static int run(const struct sql_query_context *cx, struct str query, json_t *col
 		return rc;
 	sql_query_watch(&q, query, "FILES");
 	rc = sql_query_execute(&q, query, cx->query_id, &answer, NULL);
-	delete_strays(cx, output, json_object_get(answer, "objects"));
+	rc = clean_up(&q, rc, json_object_get(answer, "objects"));
 	*ret_rows = rc == 0 ? (uint64_t)data_get_int(answer, "rows", 0) : 0;
 	return sql_query_watched(&q, rc);
 }

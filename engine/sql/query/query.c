@@ -435,8 +435,8 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 			log_info("query=%s event=replan reason=\"%s\"", id, q->err->msg);
 			clock_sleep_ms(SQL_REPLAN_PAUSE_MS * (i + 1));
 		}
-		/* Another id: what the attempt before left behind is being dropped. */
-		fd_random_hex(id, RPC_ID_LEN / 2);
+		/* Another id: what the attempt before left behind is being dropped. An unload finds its files by the first half. */
+		fd_random_hex(id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
 		rc = sql_query_plan(q);
 		while (rc == 0 && q->dag->needs_cn) {
 			admit_leave(TAKE_PTR(q->ticket));
