@@ -296,3 +296,8 @@ def test_an_unfetched_result_expires(engine):
         assert (link.adbc_current_catalog, link.adbc_current_db_schema) == ("default_catalog", "d")
         cursor.execute("SET net_write_timeout = 1")
         assert "Unknown ticket" in engine.wait("a result expires", late_read)
+
+
+def test_a_decimal_beyond_its_precision_is_an_error(engine):
+    with connect(engine) as link, pytest.raises((dbapi.Error, OSError, pyarrow.ArrowException), match="'square' is out of range"):
+        query(link, f"SELECT {10**45} * {10**45} AS square")

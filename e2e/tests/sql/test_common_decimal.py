@@ -67,9 +67,34 @@ def test_arithmetic_stays_exact(e, merge):
 
 def test_a_case_of_rounded_amounts_is_summed_in_38_digits(e):
     total = "sum(CASE WHEN k = 1 THEN round(rate * 3, 0) WHEN k = 2 THEN round(rate * 3, 2) WHEN k = 3 THEN 0.001 END)"
-    assert e.sql(f"SELECT {total}, typeof({total}) FROM d.t") == ((Decimal("0.601"), "decimal256(76, 3)"),)
+    assert e.sql(f"SELECT {total}, typeof({total}) FROM d.t") == ((Decimal("0.601"), "decimal128(38, 3)"),)
     assert "roost_decimal_sum" not in str(e.sql(f"EXPLAIN SELECT /*+ SET_VAR(roost_plan_seed = 1) */ {total} FROM d.t"))
     assert "roost_decimal_sum" in str(e.sql("EXPLAIN SELECT /*+ SET_VAR(roost_plan_seed = 1) */ sum(coalesce(amount, rate)) FROM d.t"))
+
+
+def test_extraordinary_values_get_more_digits(e):
+    e.sql(f"CREATE TABLE d.large AS SELECT n k, CAST({9 * 10**15} AS DECIMAL(18, 2)) a, CAST(0.5 AS DECIMAL(22, 22)) r "
+          "FROM TABLE(generate_series(1, 4)) s(n)")
+    for formula, value in [("coalesce(sum(a), max(r))", 36 * 10**15), ("sum(coalesce(round(a, 0), r))", 36 * 10**15),
+                           ("max(coalesce(round(a, 0), r) * 10)", 9 * 10**16), ("max(coalesce(round(a, 0), r) / 0.1)", 9 * 10**16),
+                           ("max(round(a * 1.0000, 0) / 0.000000000001)", 9 * 10**27),
+                           ("max(floor(CAST(a AS BIGINT)) * 10000 + 1)", 9 * 10**19 + 1),
+                           ("max(1 - ceil(k) * 4000000000000000000)", 1 - 4 * 10**18)]:
+        assert e.sql(f"SELECT {formula} FROM d.large") == ((value,),), formula
+
+
+def test_quotients_keep_their_digits(e):
+    assert e.sql("SELECT k / 1e9, k / -4e9, k / nullif(1e12, 0), round(round(3.25 * 1.0000, 2) / 36500 * 50000000, 2) "
+                 "FROM d.t WHERE k = 1") == (tuple(map(Decimal, ["1e-9", "-25e-11", "1e-12", "4452.05"])),)
+
+
+def test_an_export_loses_no_digits(e):
+    for table, value, warnings in [("t", AMOUNT, 0), ("huge", f"{'9' * 36}.000", 1)]:
+        files = f"FILES('path' = 's3://roost/{table}/%s', 'format' = 'parquet')"
+        with e.connect(autocommit=True) as link, link.cursor() as cursor:
+            cursor.execute(f"INSERT INTO {files % ''} SELECT coalesce(amount, 0.001) v FROM d.{table} WHERE k = 1")
+            assert cursor.execute("SHOW WARNINGS") == warnings
+        assert e.sql(f"SELECT v FROM {files % '*'}") == ((value,),)
 
 
 def test_a_full_width_value_compares_outside_its_table(e):

@@ -33,6 +33,11 @@ def is_storable(e):
     return e.type not in (model.TIME, model.NULL) and e.type.precision <= model.WIDE and all(map(e.type.holds, e.values))
 
 
+def is_plain(t):
+    """Whether a column of the type gives results of the same scale."""
+    return t.places == t.scale and not (t.exponent or t.narrowed or t.extended)
+
+
 def listed(expressions):
     return ", ".join(f"{e.sql} AS v{i}" for i, e in enumerate(expressions))
 
@@ -117,7 +122,7 @@ class Judge:
         return self.operands_from("VIEW", lambda e: is_storable(e) or e.type == model.TIME)
 
     def stored(self):
-        return self.operands_from("TABLE", lambda e: is_storable(e) and (e.column or e.type.kind != "integer"))
+        return self.operands_from("TABLE", lambda e: is_storable(e) and (e.column or e.type.kind != "integer") and is_plain(e.type))
 
     def insert(self):
         batch = self.batch(lambda e: e.type.kind == "decimal")

@@ -14,6 +14,7 @@ from typing import Any
 
 FAILS = "an error"
 NARROW, WIDE, WIDE_PLACES, WIDE_DIGITS, SUMMED_PLACES = 38, 76, 152, 300, 18
+ORDINARY_DIGITS, EXTENDED_DIGITS, PRODUCT_PLACES = 16, 12, 56
 INTEGERS = {3: "TINYINT", 5: "SMALLINT", 10: "INT", 19: "BIGINT", 39: "LARGEINT"}
 INTEGER_BITS = {3: 7, 5: 15, 10: 31, 19: 63, 39: 127}
 COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
@@ -28,6 +29,20 @@ class Type:
     kind: str  # integer, decimal, boolean, varchar, date, datetime, time, json or null
     precision: int = 0  # of an integer: its digits
     scale: int = 0
+    # Of a computed decimal:
+    needed: int = dataclasses.field(default=0, compare=False)  # integer digits of ordinary values
+    unrounded: int = dataclasses.field(default=0, compare=False)  # the scale before round()
+    exponent: int = dataclasses.field(default=0, compare=False)  # places that it adds as a divisor
+    narrowed: bool = dataclasses.field(default=False, compare=False)  # from over 38 digits
+    extended: bool = dataclasses.field(default=False, compare=False)  # by the further places of a quotient
+
+    @property
+    def needs(self) -> int:
+        return self.needed or self.digits
+
+    @property
+    def places(self) -> int:
+        return max(self.scale, self.unrounded)
 
     @property
     def digits(self) -> int:
@@ -103,6 +118,8 @@ def number(written: str, rows: int) -> Expr:
     else:
         scale = max(len(mantissa.partition(".")[2]) - int(exponent or 0), 0)
         t = decimal(max(len(str(abs(int(value))).lstrip("0")) + scale, 1), scale)
+        if exponent and t.digits > 1:
+            t = dataclasses.replace(t, exponent=t.digits - 1 + 6 * (abs(value) != 10**(t.digits - 1)))
     return Expr(written, (), t, (value,) * rows)
 
 
@@ -124,38 +141,63 @@ def rounded(value: Fraction, places: int, how: str = "round") -> Fraction:
 def checked(value: Fraction, t: Type, otherwise: str | None = FAILS) -> Any:
     if t.wide and abs(value) * 10**t.scale >= 10**WIDE_DIGITS:
         raise UndefinedError
+    if (t.narrowed or t.extended) and not t.wide and not t.holds(value):
+        raise UndefinedError  # the whole statement runs again with other types
     return value if t.wide or t.holds(value) else otherwise
 
 
-def computed(precision: int, scale: int, *operands: Type) -> Type:
+def derived(t: Type, most: int, *operands: Type) -> Type:
+    """A result of at most `most` integer digits has 38 digits if ordinary values fit."""
+    if any(a.wide and not a.needed for a in operands):
+        return t
+    needed = max(min(most, max(ORDINARY_DIGITS, *(a.needs for a in operands)), t.digits), 1)
+    narrowed = needed + t.scale <= NARROW if t.wide else any(a.narrowed for a in operands)
+    return Type("decimal", min(t.precision, NARROW) if narrowed else t.precision, t.scale, needed,
+                min(max(a.places for a in operands), SUMMED_PLACES), 0, narrowed, any(a.extended for a in operands))
+
+
+def computed(precision: int, scale: int, most: int, *operands: Type) -> Type:
     if scale > WIDE_PLACES:
         raise UndefinedError
-    wide = scale > NARROW or any(t.wide for t in operands)
-    return decimal(max(WIDE, scale) if wide else min(precision, NARROW), scale)
+    t = derived(decimal(max(WIDE, scale), scale), most, *operands)
+    if scale > NARROW or any(a.wide or a.narrowed for a in operands) or t.extended and min(t.needs, EXTENDED_DIGITS) + scale > NARROW:
+        return t
+    return derived(decimal(min(precision, NARROW), scale), most, *operands)
+
+
+def product_type(a: Type, b: Type) -> Type:
+    most = a.needs + b.needs
+    kept = max(a.scale, b.scale) if any(t.wide and not t.needed for t in (a, b)) else 0
+    t = computed(a.precision + b.precision, min(a.scale + b.scale, max(PRODUCT_PLACES, WIDE - most, kept)), most, a, b)
+    return dataclasses.replace(t, unrounded=min(a.places + b.places, SUMMED_PLACES) if t.needed else 0,
+                               exponent=min(a.exponent + b.exponent + 6, SUMMED_PLACES) if a.exponent or b.exponent else 0)
 
 
 def quotient_type(a: Type, b: Type) -> Type:
-    return computed(NARROW, a.scale + 6 if a.scale <= 6 else max(a.scale, 12), a, b)
+    usual, unrounded = (s + 6 if s <= 6 else max(s, 12) for s in (a.scale, a.places))
+    t = computed(NARROW, max(unrounded, min(a.scale + b.exponent, SUMMED_PLACES)), a.needs + b.scale, a, b)
+    return dataclasses.replace(t, unrounded=0, extended=t.extended or t.scale > usual)
 
 
 def arithmetic(op: str, left: Expr, right: Expr) -> Expr:
     if "decimal" not in (left.type.kind, right.type.kind) or NULL in (left.type, right.type):
         raise UndefinedError
-    a, b = (Type("integer", max(e.type.precision, 9)) if e.type.kind == "integer" else e.type for e in (left, right))
-    scale = max(a.scale, b.scale)
-    t = {"*": lambda: computed(a.precision + b.precision, a.scale + b.scale, a, b), "/": lambda: quotient_type(a, b),
-         "%": lambda: computed(NARROW if max(a.precision, b.precision) > 18 else 18, scale, a, b), "DIV": lambda: BIGINT,
-         }.get(op, lambda: computed(max(a.digits, b.digits) + scale + 1, scale, a, b))()
+    a, b = (Type("integer", max(e.type.precision, 9), needed=e.type.digits) if e.type.kind == "integer" else e.type
+            for e in (left, right))
+    scale, most = max(a.scale, b.scale), max(a.needs, b.needs)
+    t = {"*": lambda: product_type(a, b), "/": lambda: quotient_type(a, b),
+         "%": lambda: computed(NARROW if max(a.precision, b.precision) > 18 else 18, scale, most, a, b), "DIV": lambda: BIGINT,
+         }.get(op, lambda: computed(max(a.digits, b.digits) + scale + 1, scale, most + 1, a, b))()
 
     def compute(x: Fraction, y: Fraction) -> Any:
         if op in "+-*":
-            return checked({"+": x + y, "-": x - y, "*": x * y}[op], t)
+            return checked({"+": x + y, "-": x - y, "*": rounded(x * y, t.scale)}[op], t)
         if y == 0:
             return None
         whole = math.trunc(x / y)
         if op == "DIV":
             return Fraction(whole) if abs(whole) < 2**63 else None
-        return x - whole * y if op == "%" else checked(rounded(x / y, t.scale), t, None)
+        return checked(x - whole * y, t) if op == "%" else checked(rounded(x / y, t.scale), t, None)
 
     return apply(f"({{0}} {op} {{1}})", t, compute, left, right)
 
@@ -164,7 +206,9 @@ def rounding(name: str, e: Expr, places: int | None) -> Expr:
     a = e.type
     if a.kind != "decimal":
         raise UndefinedError
-    t = computed(NARROW if places is not None else a.digits + (a.scale > 0), max(places or 0, 0), a)
+    t = computed(NARROW, max(places or 0, 0), a.needs + 1, a)
+    if places is None:
+        t = dataclasses.replace(t, precision=t.precision if a.wide or t.wide else a.digits + (a.scale > 0), unrounded=0)
     return apply(f"{name}({{0}}{'' if places is None else f', {places}'})", t, lambda x: checked(rounded(x, places or 0, name), t), e)
 
 
@@ -190,9 +234,10 @@ def common(*types: Type) -> Type:
     kinds = {t.kind for t in known}
     if not known:
         raise UndefinedError
-    if kinds <= {"integer", "decimal"} and "decimal" in kinds and len(set(known)) > 1:
+    if kinds <= {"integer", "decimal"} and "decimal" in kinds:
         scale = max(t.scale for t in known)
-        return decimal(max(min(max(t.digits for t in known) + scale, WIDE), scale), scale)
+        full = decimal(max(min(max(t.digits for t in known) + scale, WIDE), scale), scale)
+        return dataclasses.replace(derived(full, max(t.needs for t in known), *known), exponent=max(t.exponent for t in known))
     if len(kinds) == 1:
         return max(known, key=lambda t: t.precision)
     return DATETIME if kinds == {"date", "datetime"} else VARCHAR
@@ -205,6 +250,8 @@ def merged(value: Any, source: Type, target: Type) -> Any:
 def choice(form: str, pick: Callable[..., int | None], branches: Sequence[Expr], *others: Expr) -> Expr:
     """pick returns the number of a branch, from the values of the branches and the other operands."""
     t = common(*(e.type for e in branches))
+    if t.narrowed and not all(e.fails or all(map(t.holds, e.values)) for e in branches):
+        raise UndefinedError
 
     def compute(*row: Any) -> Any:
         i = pick(*row)
@@ -232,7 +279,7 @@ def aggregate(name: str, e: Expr, groups: Sequence[Sequence[int]]) -> Expr:
     a = e.type
     if e.fails or a == NULL or name in ("sum", "avg") and a.kind != "decimal":
         raise UndefinedError
-    total = computed(NARROW, a.scale if a.wide else min(a.scale, SUMMED_PLACES), a)
+    total = computed(NARROW, a.scale if a.wide or a.narrowed else min(a.scale, SUMMED_PLACES), WIDE, a)
     t = {"sum": total, "avg": quotient_type(total, BIGINT)}.get(name, a)
 
     def compute(rows: Sequence[int]) -> Any:

@@ -1,8 +1,7 @@
 #include "engine/common/arrow/writer.h"
 
-#include <ctype.h>
-
 #include "engine/common/formats/literal.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/fit.h"
 #include "engine/common/types/parts.h"
@@ -21,7 +20,7 @@ struct arrow_writer { /* an array; the root is a struct of the columns */
 	enum kind kind;
 	struct xchg_column column;
 	size_t width, rows, nulls;
-	bool required;
+	bool required, overflowed;
 	struct buf validity, offsets, data;
 	struct date *dates; /* a direct-mapped cache of formatted ones */
 	VEC(struct arrow_writer *) children;
@@ -97,9 +96,19 @@ void arrow_add_decimal256_column(struct arrow_writer *a, const char *name, unsig
 {
 	struct arrow_writer *array = array_new(name, DECIMAL);
 	array->width = 32;
-	array->column.precision = (uint8_t)precision;
-	array->column.scale = (uint8_t)scale;
+	/* A longer literal gets the type that CREATE TABLE AS gives it. */
+	const bool valid = precision <= TYPES_DECIMAL256_MAX;
+	array->column.precision = (uint8_t)(valid ? precision : TYPES_DECIMAL256_MAX);
+	array->column.scale = (uint8_t)(valid ? scale : TYPES_DECIMAL_MAX);
 	vec_push(&a->children, array);
+}
+
+const char *arrow_overflowed(const struct arrow_writer *a)
+{
+	for (size_t i = 0; i < a->children.n; i++)
+		if (a->children.v[i]->overflowed)
+			return a->children.v[i]->column.name;
+	return NULL;
 }
 
 void arrow_add_duration_column(struct arrow_writer *a, const char *name)
@@ -156,14 +165,15 @@ static void add_time(struct arrow_writer *a, int64_t micros)
 	(void)buf_adds(&a->data, text);
 }
 
-/* The text has all digits of the column's scale. */
 static void add_decimal256(struct arrow_writer *a, struct str text)
 {
 	uint64_t words[4] = { 0 };
-	for (size_t i = 0; i < text.len; i++) {
-		__int128 carry = *text.p == '-' ? '0' - text.p[i] : text.p[i] - '0';
-		for (size_t k = 0; isdigit((uint8_t)text.p[i]) && k < ARRAY_LEN(words);
-		     k++, carry >>= 64) {
+	struct types_big v = { 0 };
+	a->overflowed |= text.len && types_big_fit(text, a->column.precision, a->column.scale,
+	                                           &v) == TYPES_INVALID;
+	for (int i = 0; !a->overflowed && i < v.n; i++) {
+		__int128 carry = v.negative ? '0' - v.digits[i] : v.digits[i] - '0';
+		for (size_t k = 0; k < ARRAY_LEN(words); k++, carry >>= 64) {
 			carry += (__int128)words[k] * 10;
 			words[k] = (uint64_t)carry;
 		}

@@ -28,6 +28,8 @@ size_t arrow_add(struct arrow_writer *a, const struct xchg_column *types,
                  const struct xchg_block *b, uint32_t from, uint32_t to);
 /* Adds a value as text, or NULL if text.p is NULL. Returns the bytes of the column so far. */
 size_t arrow_add_text(struct arrow_writer *a, size_t column, struct str text);
+/* The name of a column that got a value beyond its precision, so that the batch must not be sent; or NULL. */
+const char *arrow_overflowed(const struct arrow_writer *a);
 
 /* These append an encapsulated message to a buffer whose length is a multiple of 8. A batch's returns the size of its body. */
 void arrow_put_schema(const struct arrow_writer *a, struct buf *out);

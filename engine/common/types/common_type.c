@@ -1,5 +1,6 @@
 /* Implicit coercion: the common type of two types. */
 #include <float.h>
+#include <stdint.h>
 #include <string.h>
 
 #include "engine/common/types/types.h"
@@ -65,6 +66,11 @@ static int larger(int a, int b)
 	return a > b ? a : b;
 }
 
+static int smaller(int a, int b)
+{
+	return a < b ? a : b;
+}
+
 int types_integer_digits(struct types_type t)
 {
 	t = as_decimal(t);
@@ -78,6 +84,66 @@ static int summed_scale(int scale)
 	return scale > SCALE_MAX ? SCALE_MAX : scale;
 }
 
+/* == origins ================================================================================================= */
+enum {
+	EXTENDED_DIGITS = 12, /* that additional places must leave */
+	PRODUCT_PLACES = 56,  /* leaves 20 of 76 digits */
+	QUOTIENT_PLACES = 6,
+};
+
+static int needed_digits(struct types_type t)
+{
+	return t.origin.digits ? t.origin.digits : types_integer_digits(t);
+}
+
+static int unrounded_scale(struct types_type t)
+{
+	return larger(t.scale, t.origin.places);
+}
+
+static bool is_wide(struct types_type t)
+{
+	return t.kind == TYPES_DECIMAL256 || t.origin.narrowed;
+}
+
+/* It comes from a column, a cast or a literal above 38 digits. */
+static bool is_declared_wide(struct types_type t)
+{
+	return t.kind == TYPES_DECIMAL256 && !t.origin.digits;
+}
+
+/* t is computed from a and b, and has at most `most` integer digits. Such bounds soon exceed 38 digits, but amounts do not grow. */
+static struct types_type derived(struct types_type t, struct types_type a, struct types_type b,
+                                 int most)
+{
+	t.origin = (struct types_origin){ 0 };
+	if (is_declared_wide(a) || is_declared_wide(b) ||
+	    !(types_is_decimal(t) || types_is_integer(t)))
+		return t;
+	t.origin.places = (uint8_t)summed_scale(larger(unrounded_scale(a), unrounded_scale(b)));
+	if (types_is_integer(t)) {
+		t.origin.floored = a.origin.floored || b.origin.floored;
+		return t;
+	}
+	most = smaller(most,
+	               larger(TYPES_ORDINARY_DIGITS, larger(needed_digits(a), needed_digits(b))));
+	t.origin.digits = (uint8_t)larger(smaller(most, types_integer_digits(t)), 1);
+	t.origin.narrowed = t.kind == TYPES_DECIMAL && (a.origin.narrowed || b.origin.narrowed);
+	t.origin.extended = a.origin.extended || b.origin.extended;
+	return t;
+}
+
+struct types_type types_ordinary(struct types_type t)
+{
+	if (t.kind != TYPES_DECIMAL256 || needed_digits(t) + t.scale > TYPES_DECIMAL_MAX)
+		return t;
+	t.kind = TYPES_DECIMAL;
+	t.precision = TYPES_DECIMAL_MAX;
+	t.origin.narrowed = true;
+	return t;
+}
+
+/* == common types ============================================================================================ */
 /* getCommonTypeForDecimalV3(), which gives DOUBLE above 38 digits and so loses cents. */
 static struct types_type common_decimal(struct types_type a, struct types_type b)
 {
@@ -136,8 +202,8 @@ static bool compared_as(enum types_use use, struct types_type own, struct types_
 	return true;
 }
 
-bool types_unify(enum types_use use, struct types_type a, struct types_type b,
-                 struct types_type *ret)
+static bool unify(enum types_use use, struct types_type a, struct types_type b,
+                  struct types_type *ret)
 {
 	static const char(*const tables[])[WIDTH + 1] = { [TYPES_ONE_COLUMN] = one_column,
 		                                          [TYPES_EQUAL] = equal,
@@ -175,6 +241,16 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 	return true;
 }
 
+bool types_unify(enum types_use use, struct types_type a, struct types_type b,
+                 struct types_type *ret)
+{
+	if (!unify(use, a, b, ret))
+		return false;
+	*ret = derived(*ret, a, b, larger(needed_digits(a), needed_digits(b)));
+	ret->origin.exponent = (uint8_t)larger(a.origin.exponent, b.origin.exponent);
+	return true;
+}
+
 bool types_unify_all(enum types_use use, const struct types_type *t, size_t n,
                      struct types_type *ret)
 {
@@ -201,6 +277,7 @@ bool types_unify_all(enum types_use use, const struct types_type *t, size_t n,
 	return true;
 }
 
+/* == arithmetic ============================================================================================== */
 /* Type.getNumResultType(): what a type counts as in arithmetic. */
 static struct types_type numeric(struct types_type t)
 {
@@ -227,25 +304,72 @@ static struct types_type computed(bool wide, int precision, int scale)
 static struct types_type as_operand(struct types_type t)
 {
 	enum { SMALL_DIGITS = 9 };
-	return t.kind < TYPES_INT ? types_decimal(SMALL_DIGITS, 0) : as_decimal(t);
+	if (types_is_decimal(t))
+		return t;
+	struct types_type operand =
+		t.kind < TYPES_INT ? types_decimal(SMALL_DIGITS, 0) : as_decimal(t);
+	operand.origin.digits = (uint8_t)types_integer_digits(t);
+	return operand;
+}
+
+static struct types_type result_of(struct types_type a, struct types_type b, int precision,
+                                   int scale, int most)
+{
+	const struct types_type wide = derived(computed(true, precision, scale), a, b, most);
+	if (is_wide(a) || is_wide(b) ||
+	    (wide.origin.extended &&
+	     smaller(needed_digits(wide), EXTENDED_DIGITS) + scale > TYPES_DECIMAL_MAX))
+		return wide;
+	return derived(computed(false, precision, scale), a, b, most);
+}
+
+static struct types_type product(struct types_type a, struct types_type b)
+{
+	const int most = needed_digits(a) + needed_digits(b),
+		  room = larger(PRODUCT_PLACES, TYPES_DECIMAL256_MAX - most),
+		  scale = smaller(a.scale + b.scale,
+	                          is_declared_wide(a) || is_declared_wide(b)
+	                                  ? larger(room, larger(a.scale, b.scale))
+	                                  : room);
+	struct types_type t = result_of(a, b, a.precision + b.precision, scale, most);
+	if (!is_declared_wide(t))
+		t.origin.places = (uint8_t)summed_scale(unrounded_scale(a) + unrounded_scale(b));
+	if (a.origin.exponent || b.origin.exponent)
+		t.origin.exponent = (uint8_t)summed_scale(a.origin.exponent + b.origin.exponent +
+		                                          QUOTIENT_PLACES);
+	return t;
+}
+
+/* StarRocks has only `usual`, with which round(percent, 2) / 36500 and bytes / 1e9 lose most of their digits. */
+static struct types_type quotient(struct types_type a, struct types_type b)
+{
+	const int usual = quotient_scale(a.scale),
+		  scale = larger(quotient_scale(unrounded_scale(a)),
+	                         summed_scale(a.scale + b.origin.exponent));
+	struct types_type t = result_of(a, b, TYPES_DECIMAL_MAX, scale, needed_digits(a) + b.scale);
+	t.origin.places = 0;
+	t.origin.extended |= scale > usual;
+	return t;
 }
 
 /* ArithmeticExpr.getReturnTypeOfDecimal() */
 static struct types_type decimal_arithmetic(const char *op, struct types_type a,
                                             struct types_type b)
 {
-	const bool wide = a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256;
-	const int scale = larger(a.scale, b.scale);
+	const int scale = larger(a.scale, b.scale),
+		  most = larger(needed_digits(a), needed_digits(b));
 	if (*op == '*')
-		return computed(wide, a.precision + b.precision, a.scale + b.scale);
+		return product(a, b);
 	if (*op == '/')
-		return computed(wide, TYPES_DECIMAL_MAX, op[1] ? 0 : quotient_scale(a.scale));
+		return op[1] ? computed(a.kind == TYPES_DECIMAL256 || b.kind == TYPES_DECIMAL256,
+		                        TYPES_DECIMAL_MAX, 0)
+		             : quotient(a, b);
 	if (*op == '%')
-		return computed(wide,
-		                larger(a.precision, b.precision) > 18 ? TYPES_DECIMAL_MAX : 18,
-		                scale);
-	return computed(wide, larger(types_integer_digits(a), types_integer_digits(b)) + scale + 1,
-	                scale);
+		return result_of(a, b,
+		                 larger(a.precision, b.precision) > 18 ? TYPES_DECIMAL_MAX : 18,
+		                 scale, most);
+	return result_of(a, b, larger(types_integer_digits(a), types_integer_digits(b)) + scale + 1,
+	                 scale, most + 1);
 }
 
 /* ExpressionAnalyzer.visitArithmeticExpr() */
@@ -287,7 +411,7 @@ struct types_type types_arithmetic(const char *op, struct types_type a, struct t
 	else if (*op != '%')
 		common = types_of(bigger[common.kind]);
 	*ret_left = *ret_right = common;
-	return common;
+	return derived(common, a, b, 0);
 }
 
 struct types_type types_sum(struct types_type t)
@@ -295,29 +419,29 @@ struct types_type types_sum(struct types_type t)
 	if (t.kind == TYPES_UNKNOWN)
 		return t;
 	struct types_type n = numeric(t);
-	if (n.kind == TYPES_DECIMAL256)
-		return computed(true, TYPES_DECIMAL256_MAX, n.scale);
-	if (n.kind == TYPES_DECIMAL)
-		return types_decimal(TYPES_DECIMAL_MAX, summed_scale(n.scale));
-	return types_of(types_is_integer(n) && n.kind < TYPES_BIGINT ? TYPES_BIGINT : n.kind);
+	if (types_is_decimal(n))
+		return result_of(n, n, TYPES_DECIMAL_MAX,
+		                 is_wide(n) ? n.scale : summed_scale(n.scale),
+		                 TYPES_DECIMAL256_MAX);
+	return derived(
+		types_of(types_is_integer(n) && n.kind < TYPES_BIGINT ? TYPES_BIGINT : n.kind), n,
+		n, 0);
 }
 
 struct types_type types_avg(struct types_type t)
 {
 	if (!types_is_decimal(t))
 		return types_of(t.kind == TYPES_UNKNOWN ? TYPES_UNKNOWN : TYPES_DOUBLE);
-	return decimal_arithmetic("/", types_sum(t), as_operand(types_of(TYPES_BIGINT)));
+	return quotient(types_sum(t), as_operand(types_of(TYPES_BIGINT)));
 }
 
 /* DecimalV3FunctionAnalyzer.getFunctionOfRound(). Very many added zeros would only make ordinary values overflow. */
 struct types_type types_round(struct types_type t, long long places)
 {
-	const bool wide = t.kind == TYPES_DECIMAL256;
+	const bool wide = is_wide(t);
 	const int room =
 		(wide ? TYPES_DECIMAL256_MAX : TYPES_DECIMAL_MAX) - types_integer_digits(t);
 	const int most = larger(summed_scale(TYPES_DECIMAL_MAX), larger(room, t.scale));
-	return computed(wide, TYPES_DECIMAL_MAX,
-	                places < 0      ? 0
-	                : places > most ? t.scale
-	                                : (int)places);
+	const int scale = places < 0 ? 0 : places > most ? t.scale : (int)places;
+	return result_of(t, t, TYPES_DECIMAL_MAX, scale, needed_digits(t) + 1);
 }

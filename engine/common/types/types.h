@@ -46,14 +46,25 @@ enum types_kind {
 		TYPES_N
 };
 
-enum { TYPES_DECIMAL_MAX = 38 };
+enum { TYPES_DECIMAL_MAX = 38, TYPES_ORDINARY_DIGITS = 16 /* before the point of an amount */ };
 #define TYPES_JSON_LEAF "JSON_TEXT" /* parts.h */
 #define TYPES_TIME_LEAF "TIME_MICROS"
 #define TYPES_NULL_LEAF "NULL_TYPE"
 
+/* What its expression tells about a computed number. It is all zero for a column or a cast, and types_equal() ignores it. */
+struct types_origin {
+	unsigned digits : 8;   /* integer digits that ordinary values need; 0: all of the type's */
+	unsigned places : 8;   /* the scale before rounding, which a quotient continues from */
+	unsigned exponent : 8; /* the places that a division by it adds, as for 1e9 */
+	bool narrowed : 1;     /* it has 38 digits, although extreme values need more */
+	bool extended : 1;     /* `places` or `exponent` took integer digits from it */
+	bool floored : 1;      /* of floor() or ceil() of an integer, which must not wrap around */
+};
+
 struct types_type {
 	enum types_kind kind; /* UNKNOWN: nothing is converted and DuckDB's rules hold */
 	int precision, scale; /* DECIMAL */
+	struct types_origin origin;
 	const char *
 		nested; /* UNKNOWN: DuckDB's text of an array, a map or a struct, borrowed; NULL: none */
 };
@@ -114,6 +125,9 @@ bool types_unify_all(enum types_use use, const struct types_type *t, size_t n,
  * Its `/` of decimals is exact, of others DOUBLE. */
 struct types_type types_arithmetic(const char *op, struct types_type a, struct types_type b,
                                    struct types_type *ret_left, struct types_type *ret_right);
+/* A decimal above 38 digits gets 38 if ordinary values fit; any other type stays. A larger value must then fail with an overflow,
+ * after which the statement is bound again without this step. */
+struct types_type types_ordinary(struct types_type t);
 /* sum() and avg() of a column. */
 struct types_type types_sum(struct types_type t);
 struct types_type types_avg(struct types_type t);

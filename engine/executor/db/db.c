@@ -86,8 +86,10 @@ static duckdb_error_type type_of_text(const char *text)
 /* DuckDB has no error type for overflow. The prefix is anchored, because other messages quote users' values. */
 static enum rpc_cause cause_of(const char *text)
 {
-	static const char overflow[] = "Out of Range Error: Overflow ";
-	return strncmp(text, overflow, strlen(overflow)) == 0 ? RPC_CAUSE_OVERFLOW : RPC_CAUSE_NONE;
+	return str_starts(str_of(text), "Out of Range Error: Overflow ") ||
+	                       str_starts(str_of(text), "Out of Range Error: A result overflows")
+	               ? RPC_CAUSE_OVERFLOW
+	               : RPC_CAUSE_NONE;
 }
 
 int duck_fail(struct duck_session *s, duckdb_error_type type, const char *message, struct err *err)

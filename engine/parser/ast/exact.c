@@ -46,58 +46,9 @@ static struct types_type operand_type(const json_t *call, size_t i)
 		json_string_value(json_array_get(json_object_get(call, OPERAND_TYPES), i)));
 }
 
-/* == narrowing =============================================================================================== */
 static bool is_kernel(const json_t *e, enum plan_exact kernel)
 {
 	return data_is(e, "function_name", kernels[kernel].name);
-}
-
-static bool narrow_branch(json_t *e, struct types_type to, int digits)
-{
-	struct types_big v;
-	char text[TYPES_BIG_TEXT];
-	autofree char *type = types_text(to);
-	int64_t places = -1;
-	if (ast_is(e, "CAST") && types_big_unpack(str_of(data_text(e, "child.literal.text")), &v)) {
-		plan_become(e, ast_new_cast(ast_new_string(types_big_text(&v, text).p), type));
-		return v.n - v.scale <= digits;
-	}
-	if (ast_is(e, "CAST") && plan_constant(json_object_get(e, "child"), "NULL_LITERAL"))
-		plan_become(e, ast_new_null());
-	if (!is_kernel(e, PLAN_EXACT_ROUND) || !types_is_exact(operand_type(e, 0)) ||
-	    !ast_int(ast_argument(e, 1), &places) || places != to.scale)
-		return plan_constant(e, "NULL_LITERAL") != NULL;
-	const json_t *value = ast_argument(e, 0);
-	/* The type of round() has 38 digits, but its value has at most one more than the argument. */
-	const bool rounds =
-		is_kernel(value, PLAN_EXACT_ROUND) || is_kernel(value, PLAN_EXACT_TRUNCATE);
-	const int needed = types_integer_digits(operand_type(rounds ? value : e, 0)) + rounds;
-	plan_become(e, ast_new_cast(ast_arg(e, 0), type));
-	return needed <= digits;
-}
-
-static bool narrow(json_t *e, struct types_type to, int digits)
-{
-	bool all = true;
-	if (ast_is(e, "CASE")) {
-		DATA_EACH(check, json_object_get(e, "case_checks"))
-			all = all && narrow(json_object_get(check, "then_expr"), to, digits);
-		return all && narrow(json_object_get(e, "else_expr"), to, digits);
-	}
-	if (data_is(e, "function_name", "if"))
-		return narrow(ast_argument(e, 1), to, digits) &&
-		       narrow(ast_argument(e, 2), to, digits);
-	if (!data_is(e, "type", "OPERATOR_COALESCE"))
-		return narrow_branch(e, to, digits);
-	DATA_EACH(branch, json_object_get(e, "children"))
-		all = all && narrow(branch, to, digits);
-	return all;
-}
-
-json_t *plan_exact_narrowed(const json_t *e, struct types_type to, int digits)
-{
-	_cleanup_json_ json_t *copy = json_deep_copy(e);
-	return narrow(copy, to, digits) ? TAKE_PTR(copy) : NULL;
 }
 
 /* == feature level 14 ======================================================================================== */

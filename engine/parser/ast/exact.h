@@ -31,15 +31,15 @@ enum plan_exact {
 #undef X
 };
 
+/* Marks a DECIMAL literal that was written with an exponent, until it is bound. */
+#define PLAN_HAS_EXPONENT "has_exponent"
+
 /* The operands are stolen. */
 json_t *plan_exact_call(enum plan_exact kernel, json_t *a, struct types_type a_type, json_t *b,
                         struct types_type b_type, struct types_type result);
 /* e becomes the kernel's result for it, at the scale of `to`. */
 void plan_exact_rescale(enum plan_exact kernel, json_t *e, struct types_type from,
                         struct types_type to);
-/* For a CASE, if() or coalesce() of more than 38 digits whose branches are known to need at most `digits` integer digits: the same
- * values in the type `to`. Else NULL. */
-json_t *plan_exact_narrowed(const json_t *e, struct types_type to, int digits);
 bool plan_is_exact_call(const json_t *e);
 /* The same value from the functions of feature level 14, for a call whose operands are of that level. */
 json_t *plan_exact_fallback(const json_t *call);

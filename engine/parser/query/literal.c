@@ -1,4 +1,5 @@
 #include "engine/common/types/decimal256.h"
+#include "engine/parser/ast/exact.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/query/parse_priv.h"
@@ -62,7 +63,9 @@ static json_t *without_exponent(struct str text)
 	    (v.scale < 0 && types_big_rescale(&v, 0, TYPES_DOWN) == TYPES_INVALID) || v.n > DIGITS)
 		return NULL;
 	autofree char *written = xasprintf("%s%s", types_big_text(&v, plain).p, v.scale ? "" : ".");
-	return qp_constant("NUMERIC", str_of(written));
+	json_t *e = qp_constant("NUMERIC", str_of(written));
+	json_object_set_new(e, PLAN_HAS_EXPONENT, json_true());
+	return e;
 }
 
 static json_t *number(struct str text, unsigned modes)

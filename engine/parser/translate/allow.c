@@ -70,7 +70,7 @@ static const struct kind modifiers[] = {
 
 static const struct kind expressions[] = {
 	{ "COLUMN_REF", "column_names:S" },
-	{ "CONSTANT", "literal:L" },
+	{ "CONSTANT", "literal:L has_exponent:S" },
 	{ "SLOT", "identifier:S value_type:S" },
 	{ "FUNCTION", "function_name:S filter:E order_bys:M distinct:S is_operator:S arguments:A" },
 	{ "WINDOW", "function_name:S partitions:E orders:O start:S end:S start_expr:E end_expr:E "

@@ -128,6 +128,10 @@ struct typed_call { /* whose arguments have their types */
 	size_t n;
 };
 
+/* typed_items.c: a macro passes large arguments to a lambda in a row(), whose type has no room for their origins. So the call of row()
+ * notes them for the struct_extract() of the lambda's parameter. */
+void bind_typed_note_fields(const struct typed_call *c, struct types_type row);
+struct types_origin bind_typed_field_origin(const struct typed_call *c);
 /* typed_body.c: a CALL, and an ARGUMENT in its body. */
 int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret);
 struct types_type bind_typed_argument(const struct typed *t, const json_t *e);
@@ -145,6 +149,8 @@ void bind_typed_add_warning(struct typed *t, const char *message);
 json_t *bind_typed_renamed(const json_t *e, const char *name);
 /* typed_decimal.c: the type of a numeric literal, which is converted if DuckDB would round it. */
 struct types_type bind_typed_number(json_t *e);
+/* types_ordinary(), unless the statement is bound again after an overflow. */
+struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type);
 /* 1: the call has its final form and type. 0: the other rules apply. */
 int bind_typed_decimal(const struct typed_call *c, const char *name, struct types_type *ret);
 /* e gets the type of bind_typed_narrowed(), which is returned. A value that does not fit is an error. */

@@ -147,6 +147,10 @@ static void wrap(const struct typed_call *c, const char *op, struct types_type r
 		                             "*", "roost_times", "%", "roost_rest" };
 	if (!types_is_integer(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
 		return;
+	if (result.origin.floored && result.kind >= TYPES_BIGINT) { /* 128 bits, like a sum */
+		plan_cast(c->args[0], "HUGEINT");
+		return;
+	}
 	for (size_t i = 0; i < ARRAY_LEN(names); i += 2) {
 		if (strcmp(op, names[i]) != 0)
 			continue;
@@ -467,6 +471,8 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 		*ret = bind_typed_made(c->t, c->e, c->types, c->n);
 	if (ret->kind == TYPES_UNKNOWN && !ret->nested)
 		bind_time_arguments_as_text(c);
+	if (strcmp(name, "row") == 0)
+		bind_typed_note_fields(c, *ret);
 	if (sql_repeats_operand(name))
 		sql_evaluate_once(c->e, c->args, c->n);
 	return 0;

@@ -1,5 +1,4 @@
 /* Literals, operators and functions of decimals. Their types are those of common/types/common_type.c, and kernels compute them. */
-#include "engine/common/sqlerr.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -18,12 +17,24 @@
 	"list_pack list_value list_transform list_extract list_sort len row struct_pack "     \
 	"struct_extract struct_extract_at"
 
+/* A quotient by a power of ten is exact with as many more places as it has zeros. Any other gets the usual six beyond those. */
+static uint8_t places_of_divisor(const char *text, struct types_type type)
+{
+	enum { USUAL_PLACES = 6 };
+	const int zeros = types_integer_digits(type) - 1;
+	text += *text == '-';
+	const bool power = *text == '1' && !strpbrk(text + 1, "123456789");
+	return (uint8_t)(zeros <= 0 ? 0 : power ? zeros : zeros + USUAL_PLACES);
+}
+
 struct types_type bind_typed_number(json_t *e)
 {
 	const char *text = data_text(e, "literal.text");
 	struct types_type type = types_number(text);
 	struct types_big v;
 	__int128 whole;
+	if (json_object_del(e, PLAN_HAS_EXPONENT) == 0)
+		type.origin.exponent = places_of_divisor(text, type);
 	bool wide = type.kind == TYPES_LARGEINT ? !types_integer_of(str_of(text), &whole)
 	                                        : type.kind == TYPES_DOUBLE && !strpbrk(text, "eE");
 	if (!wide || !types_big_parse(str_of(text), &v) || v.n > TYPES_BIG_SCALE ||
@@ -41,15 +52,33 @@ static void convert(const struct typed_call *c, size_t i, struct types_type to)
 	c->types[i] = to;
 }
 
+struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type)
+{
+	return t->wraps ? type : types_ordinary(type);
+}
+
+/* The type in which a result of at most `digits` integer digits is computed. After an overflow, additional places cost no range. */
+static struct types_type sized(struct typed *t, struct types_type type, int digits)
+{
+	if (t->wraps && type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
+	    digits > types_integer_digits(type)) {
+		type.kind = TYPES_DECIMAL256;
+		type.precision = TYPES_DECIMAL256_MAX;
+	}
+	type = bind_typed_ordinary(t, type);
+	t->decimal256 |= type.kind == TYPES_DECIMAL256 && type.origin.digits;
+	return type;
+}
+
 /* The operands are stolen. Up to 38 digits an overflow is NULL, as in StarRocks, unless ERROR_IF_OVERFLOW is set. */
 static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_type, json_t *b,
                         struct types_type b_type, struct types_type result)
 {
 	if (result.kind == TYPES_DECIMAL256)
 		return plan_exact_call(PLAN_EXACT_DIVIDE, a, a_type, b, b_type, result);
+	const bool fails = t->raises || result.origin.narrowed || result.origin.extended;
 	autofree char *name = xasprintf("roost_divide_%d", result.scale);
-	return ast_new_function(name,
-	                        json_pack("[o,o,o*]", a, b, t->raises ? ast_new_int(1) : NULL));
+	return ast_new_function(name, json_pack("[o,o,o*]", a, b, fails ? ast_new_int(1) : NULL));
 }
 
 struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
@@ -66,49 +95,39 @@ struct types_type bind_typed_decimal_operator(const struct typed_call *c, const 
 	for (size_t i = 0; i < c->n; i++)
 		if (c->types[i].kind == TYPES_BOOLEAN)
 			convert(c, i, types_of(TYPES_TINYINT));
+	result = sized(c->t, result,
+	               types_integer_digits(c->types[0]) +
+	                       (kernel == PLAN_EXACT_DIVIDE
+	                                ? c->types[1].scale
+	                                : types_integer_digits(c->types[1]) + 1));
 	json_t *a = json_incref(c->args[0]), *b = json_incref(c->args[1]);
 	plan_become(c->e,
 	            kernel == PLAN_EXACT_DIVIDE
 	                    ? quotient(c->t, a, c->types[0], b, c->types[1], result)
 	                    : plan_exact_call(kernel, a, c->types[0], b, c->types[1], result));
-	c->t->decimal256 |= result.kind == TYPES_DECIMAL256 &&
-	                    c->types[0].kind != TYPES_DECIMAL256 &&
-	                    c->types[1].kind != TYPES_DECIMAL256;
 	return result;
-}
-
-/* A CASE that has more than 38 digits only because round() has 38 is summed in 38, which the scan can do.
- * The argument of a window function stays, because it may have to match a key of GROUP BY. */
-static bool narrow_summand(const struct typed_call *c, struct types_type type)
-{
-	enum { SPARE_DIGITS = 2 };
-	if (ast_is(c->e, "WINDOW"))
-		return false;
-	json_t *narrowed =
-		plan_exact_narrowed(c->args[0], type, types_integer_digits(type) - SPARE_DIGITS);
-	if (narrowed)
-		plan_become(c->args[0], narrowed);
-	return narrowed != NULL;
 }
 
 /* sum() and avg(). DuckDB's mean of decimals is a DOUBLE. */
 static struct types_type aggregate(const struct typed_call *c, bool mean)
 {
-	const struct types_type given = c->types[0], type = types_sum(given),
-				narrow = types_sum(types_decimal(TYPES_DECIMAL_MAX, type.scale));
-	const bool wide = type.kind == TYPES_DECIMAL256 &&
-	                  !(narrow.scale == type.scale && narrow_summand(c, narrow));
-	if (type.scale != given.scale)
+	const struct types_type given = c->types[0],
+				type = sized(c->t, types_sum(given), TYPES_DECIMAL_MAX),
+				result = mean ? sized(c->t, types_avg(given), TYPES_DECIMAL_MAX)
+	                                      : type;
+	const bool wide = type.kind == TYPES_DECIMAL256;
+	const bool converts = type.scale != given.scale || (!wide && given.kind != type.kind);
+	if (converts)
 		bind_typed_merge(c->args[0], TYPES_ONE_COLUMN, given, type);
 	json_t *count = mean ? bind_typed_renamed(c->e, "count") : NULL;
 	if (wide)
-		plan_decimal256_text(c->args[0], given);
+		plan_decimal256_text(c->args[0], converts ? type : given);
 	json_t *sum = bind_typed_renamed(c->e, wide ? "roost_decimal_sum" : "sum");
-	plan_convert(sum, wide ? types_of(TYPES_VARCHAR) : narrow, type);
-	plan_become(c->e, mean ? quotient(c->t, sum, type, count, types_of(TYPES_BIGINT),
-	                                  types_avg(given))
-	                       : sum);
-	return mean ? types_avg(given) : type;
+	if (wide)
+		plan_convert(sum, types_of(TYPES_VARCHAR), type);
+	plan_become(c->e,
+	            mean ? quotient(c->t, sum, type, count, types_of(TYPES_BIGINT), result) : sum);
+	return result;
 }
 
 /* Without places the result is an integer. With places that are no constant, the scale stays. */
@@ -122,9 +141,12 @@ static struct types_type rounded(const struct typed_call *c, enum plan_exact ker
 		plan_cast(c->args[1], "BIGINT");
 	if (c->n == 2 && !ast_int(c->args[1], &places))
 		places = given.scale;
-	struct types_type type = types_round(given, places);
-	if (c->n == 1 && given.kind == TYPES_DECIMAL)
-		type = types_decimal(types_integer_digits(given) + (given.scale > 0), 0);
+	struct types_type type =
+		sized(c->t, types_round(given, places), types_integer_digits(given) + 1);
+	if (c->n == 1 && given.kind == TYPES_DECIMAL && type.kind == TYPES_DECIMAL)
+		type.precision = types_integer_digits(given) + (given.scale > 0);
+	if (c->n == 1)
+		type.origin.places = 0;
 	plan_become(c->e, plan_exact_call(kernel, json_incref(c->args[0]), given,
 	                                  c->n == 2 ? json_incref(c->args[1]) : ast_new_int(0),
 	                                  c->n == 2 ? c->types[1] : types_of(TYPES_INT), type));
@@ -244,12 +266,6 @@ int bind_typed_decimal(const struct typed_call *c, const char *name, struct type
 	}
 	if (!any || exact_call(c, name, ret))
 		return any;
-	if (c->n == 2 && strcmp(name, "*") == 0 &&
-	    c->types[0].scale + c->types[1].scale > TYPES_BIG_SCALE)
-		return err_set(
-			c->t->err, SQL_ERR(1235),
-			"A DECIMAL product cannot have more than %d places; round an operand",
-			TYPES_BIG_SCALE);
 	if (c->n == 3 && bind_is_one_of(name, "lag lead"))
 		match_last(c);
 	/* A lambda is already bound to the type of the items. */

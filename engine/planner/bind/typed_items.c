@@ -43,7 +43,9 @@ static struct types_type holding(struct typed *t, int shape, const struct types_
 
 struct types_type bind_typed_array(struct typed *t, struct types_type item)
 {
-	return holding(t, TYPES_ARRAY, &item, NULL, 1);
+	struct types_type array = holding(t, TYPES_ARRAY, &item, NULL, 1);
+	array.origin = item.origin;
+	return array;
 }
 
 static struct types_parts parts_of(struct types_type type)
@@ -82,7 +84,30 @@ struct types_type bind_typed_narrowed(struct typed *t, struct types_type type)
 struct types_type bind_typed_item(struct typed *t, struct types_type array)
 {
 	_cleanup_types_parts_ struct types_parts p = parts_of(array);
-	return part_of(t, array, p.shape == TYPES_STRUCT ? p.of.n : p.of.n - 1);
+	struct types_type item = part_of(t, array, p.shape == TYPES_STRUCT ? p.of.n : p.of.n - 1);
+	item.origin = array.origin;
+	return item;
+}
+
+void bind_typed_note_fields(const struct typed_call *c, struct types_type row)
+{
+	for (size_t i = 0; row.nested && i < c->n; i++) {
+		autofree char *key = xasprintf("%s.%zu", row.nested, i + 1);
+		struct types_type *field = xmalloc(sizeof(*field));
+		*field = c->types[i];
+		map_put(c->t->columns, key, field);
+	}
+}
+
+struct types_origin bind_typed_field_origin(const struct typed_call *c)
+{
+	int64_t place = 0;
+	if (json_array_size(json_object_get(c->args[0], "column_names")) != 1 ||
+	    !c->types[0].nested || !ast_int(c->args[1], &place))
+		return (struct types_origin){ 0 };
+	autofree char *key = xasprintf("%s.%zu", c->types[0].nested, (size_t)place);
+	const struct types_type *field = map_get(c->t->columns, key);
+	return field ? field->origin : (struct types_origin){ 0 };
 }
 
 struct types_type bind_typed_field(struct typed *t, struct types_type of, const json_t *name)
@@ -134,6 +159,8 @@ bool bind_typed_common(struct typed *t, enum types_use use, const struct types_t
 	*ret = types[0];
 	if (!nested && !types_unify_all(use, types, n, ret))
 		return false;
+	if (use == TYPES_ONE_COLUMN)
+		*ret = bind_typed_ordinary(t, *ret);
 	bool literal = false; /* of a wide type, unless t->decimal256 is set already */
 	for (size_t i = 0; i < n; i++)
 		literal |= types_has_decimal256(types[i]);

@@ -49,6 +49,7 @@ static int stop_at_sum(void *query, json_t *node, struct err *err)
 
 void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type type)
 {
-	if (type.kind == TYPES_BIGINT && ast_walk(e, stop_at_sum, t->q, NULL) < 0)
+	if (type.kind == TYPES_BIGINT &&
+	    ((t->wraps && type.origin.floored) || ast_walk(e, stop_at_sum, t->q, NULL) < 0))
 		plan_cast(e, "BIGINT");
 }

@@ -244,6 +244,7 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 	    strcmp(ast_str(c->e, "function_name"), "round") !=
 	            0) { /* DuckDB would make it a DOUBLE */
 		*ret = c->types[0];
+		ret->origin.floored = true;
 		plan_become(c->e, ast_new_call2("round", json_incref(c->args[0]), ast_new_int(0)));
 		return true;
 	}
@@ -299,6 +300,7 @@ static bool extremes(const struct typed_call *c, struct types_type *ret)
 static bool field(const struct typed_call *c, struct types_type *ret)
 {
 	*ret = bind_typed_field(c->t, c->types[0], c->args[1]);
+	ret->origin = bind_typed_field_origin(c);
 	bind_typed_by_place(c->e, c->args, c->types[0]);
 	return true;
 }

@@ -77,8 +77,12 @@ static bool is_calendar(struct typed *t, json_t *e)
 
 static struct types_type widest(bool wide, int scale)
 {
-	return wide ? types_decimal256(TYPES_DECIMAL256_MAX, scale)
-	            : types_decimal(TYPES_DECIMAL_MAX, scale);
+	if (wide)
+		return types_decimal256(TYPES_DECIMAL256_MAX, scale);
+	struct types_type type = types_decimal(TYPES_DECIMAL_MAX, scale);
+	if (types_integer_digits(type) > TYPES_ORDINARY_DIGITS)
+		type.origin.digits = TYPES_ORDINARY_DIGITS;
+	return type;
 }
 
 static struct types_type start_type(const struct column *c)

@@ -81,7 +81,7 @@ static bool is_never_zero(const struct rel_expr *e)
 static bool is_division(const struct rel_expr *e, const struct xchg_column *type)
 {
 	autofree char *exact = xasprintf("roost_divide_%u", type->scale);
-	return e->args.n == 2 && (plan_star_is_named(e, exact) ||
+	return e->args.n >= 2 && (plan_star_is_named(e, exact) ||
 	                          (plan_star_is_real(type->type) && plan_star_is_named(e, "/") &&
 	                           is_never_zero(e->args.v[1])));
 }
@@ -169,7 +169,7 @@ bool plan_star_is_bin(const struct rel_expr *e)
 		return false;
 	while (e->kind == REL_EXPR_CAST || rounding_of(e))
 		e = e->args.v[0];
-	return e->args.n == 2 && !e->args.v[1]->uses.n && strchr(arithmetic_of(e), '/');
+	return e->args.n >= 2 && !e->args.v[1]->uses.n && strchr(arithmetic_of(e), '/');
 }
 
 /* Equal floating-point values can be told apart. */
@@ -382,7 +382,8 @@ static size_t arithmetic(struct plan_star *x, const struct rel_expr *e)
 			json_object_set_new(json, "places", json_integer(places_of(e)));
 		step = add(x, json);
 	} else {
-		for (size_t i = 1; i < e->args.n; i++)
+		/* A division's third argument concerns overflows, which the scan rules out. */
+		for (size_t i = 1; i < (folds ? e->args.n : 2); i++)
 			step = pair(x, op, type_of(e), step, plan_star_step(x, e->args.v[i]));
 	}
 	return !folds && plan_star_type(e->type).type == XCHG_FLOAT

@@ -156,11 +156,19 @@ static void offer_sketch(struct matcher *t, json_t *e, size_t at)
 	}
 }
 
+/* An older version may have given a quotient fewer places. */
+static bool lacks_places(const struct rewrite_view *v, size_t at)
+{
+	const struct types_type stored = types_parse(v->stored->columns[at].type),
+				type = v->def->types[at];
+	return type.origin.extended && types_is_decimal(stored) && stored.scale < type.scale;
+}
+
 static void list_offers(struct matcher *t, const struct rewrite_block *view)
 {
 	/* Not a constant: it would be taken for the same one in ORDER BY. */
 	DATA_EACH(e, data_get(t->def, "select_list"))
-		if (rewrite_holds(e))
+		if (rewrite_holds(e) && !lacks_places(t->v, e_at))
 			offer(t, e, stored_column(t->v, e_at));
 	DATA_EACH(e, data_get(t->def, "select_list"))
 		offer_sketch(t, e, e_at);

@@ -150,6 +150,11 @@ static int send_data(struct flight_request *r, struct arrow_writer *a, bool sche
 {
 	enum { HEADER = 2, BODY = 1000 };
 	_cleanup_buf_ struct buf header = BUF_INIT(FLIGHT_RESPONSE_MAX);
+	if (arrow_overflowed(a))
+		return err_set(r->err, SQL_ERR(1264),
+		               "A value of column '%.200s' is out of range for its DECIMAL type; "
+		               "CAST it to a smaller scale or to STRING",
+		               arrow_overflowed(a));
 	const size_t body = schema ? 0 : arrow_put_batch(a, &header);
 	if (schema)
 		arrow_put_schema(a, &header);

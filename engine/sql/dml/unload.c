@@ -4,6 +4,9 @@
 #include "engine/cluster/backup/bucket.h"
 #include "engine/common/rpc.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/types/parts.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/exact.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
@@ -27,6 +30,33 @@ int sql_query_cast(struct plan_query *q, void *arg, struct err *err)
 		};
 	plan_cast_columns(q, targets, n, false);
 	return 0;
+}
+
+static struct types_type type_of(const json_t *column)
+{
+	return types_parse(data_text(column, "type"));
+}
+
+/* Few readers of Parquet take more than 38 digits, so such columns get 38. Places that a user has declared are never dropped. */
+static int cast_to_38_digits(struct plan_query *q, void *columns, struct err *err)
+{
+	json_t *list = json_array();
+	DATA_EACH(column, columns) {
+		const struct types_type have = q->types[column_at];
+		autofree char *name = xasprintf("c%zu", column_at),
+			      *type = types_narrowed(data_text(column, "type"));
+		json_t *e = ast_new_column("__wide", name);
+		if (have.kind == TYPES_DECIMAL256 &&
+		    (have.origin.digits || types_parse(type).scale == have.scale)) {
+			q->types[column_at] = types_parse(type);
+			plan_exact_rescale(PLAN_EXACT_ROUND, e, have, q->types[column_at]);
+			json_object_update_new(
+				column, json_pack("{s:s, s:s}", "type", type, "declared", type));
+		}
+		json_array_append_new(list, ast_alias(e, name));
+	}
+	q->node = ast_new_select(list, ast_new_subquery(q->node, "__wide"), NULL);
+	return sql_query_cast(q, columns, err);
 }
 
 struct strays {
@@ -105,13 +135,13 @@ static bool is_cancelled(void *arg)
 	return client && client->cancelled && client->cancelled(client);
 }
 
-static int run(const struct sql_query_context *cx, struct str query, json_t *columns,
-               json_t *output, uint64_t *ret_rows, struct err *err)
+static int run(const struct sql_query_context *cx, struct str query, bool narrows, json_t *output,
+               uint64_t *ret_rows, struct err *err)
 {
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
 	_cleanup_json_ json_t *answer = NULL;
-	q.shape = sql_query_cast;
-	q.shape_arg = columns;
+	q.shape = narrows ? cast_to_38_digits : sql_query_cast;
+	q.shape_arg = json_object_get(output, "columns");
 	q.output = output;
 	q.cancelled = is_cancelled;
 	q.cancelled_arg = cx->session->client;
@@ -164,6 +194,31 @@ static int write_options(const json_t *options, const json_t *columns, json_t **
 	return 0;
 }
 
+/* A decimal that cannot have 38 digits is written as a string, which loses nothing. */
+static int run_parquet(const struct sql_query_context *cx, struct str query, json_t *output,
+                       uint64_t *ret_rows, struct err *err)
+{
+	_cleanup_json_ json_t *declared = json_deep_copy(json_object_get(output, "columns"));
+	bool wide = false;
+	DATA_EACH(column, declared)
+		wide |= type_of(column).kind == TYPES_DECIMAL256;
+	int rc = run(cx, query, wide, output, ret_rows, err);
+	if (wide && sql_query_overflows(cx, rc, err)) {
+		char id[SQL_QUERY_ID];
+		struct sql_query_context again = sql_query_wrapping(cx, id);
+		again.modes = cx->modes;
+		json_object_set(output, "columns", declared);
+		rc = run(&again, query, false, output, ret_rows, err);
+	}
+	DATA_EACH(column, json_object_get(output, "columns"))
+		if (rc == 0 && type_of(column).kind == TYPES_DECIMAL256)
+			sql_warn(cx->session, 1105,
+			         "Column '%.200s' has more than 38 digits and was exported as a "
+			         "string; CAST it to a smaller DECIMAL to export numbers",
+			         data_text(column, "name"));
+	return rc;
+}
+
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                struct err *err)
 {
@@ -188,6 +243,7 @@ int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql
 		json_pack("{s:s, s:I, s:O, s:[], s:O, s:s, s:i, s:O}", "kind", "objects", "table",
 	                  (json_int_t)0, "columns", columns, "distribution", "s3", s3, "prefix",
 	                  prefix, "rows_per_object", META_OBJECT_ROWS, "unload", unload);
-	rc = run(&cx, st->query, columns, output, &rows, err);
+	rc = data_get(unload, "csv") ? run(&cx, st->query, false, output, &rows, err)
+	                             : run_parquet(&cx, st->query, output, &rows, err);
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
 }

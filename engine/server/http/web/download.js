@@ -34,7 +34,16 @@ function parquetType(type) {
   const scaled = (whole, part = "", digits = scale) => BigInt(whole + part.padEnd(digits, "0"));
   const micros = (v) => BigInt(Date.parse(`${v.slice(0, 19).replace(" ", "T")}Z`)) * 1000n + scaled("", v.slice(20), 6);
   const local = thrift.struct({ 8: thrift.struct({ 1: [2, []], 2: thrift.struct({ 2: thrift.struct({}) }) }) });
-  if (precision) return { physical: 7, length: 16, converted: 5, precision, scale, plain: (v) => [littleEndian(scaled(...v.split(".")), 16).reverse()] };
+  if (precision) {
+    // An intermediate result can exceed its precision, and so can a LARGEINT.
+    const length = precision <= 38 ? 16 : precision <= 76 ? 32 : 64, limit = precision <= 38 ? 2n ** 127n + 1n : 10n ** BigInt(precision);
+    const plain = (v) => {
+      const n = scaled(...v.split("."));
+      if (n >= limit || -n >= limit) throw new RangeError(`Cannot save as Parquet: a value is out of range for ${type}; CAST the column to a smaller scale or to STRING`);
+      return [littleEndian(n, length).reverse()];
+    };
+    return { physical: 7, length, converted: 5, precision, scale, plain };
+  }
   if (/^(tiny|small|big)?int/.test(type)) return { physical: 2, plain: (v) => [littleEndian(v, 8)] };
   if (/float|double/.test(type)) return { physical: 5, plain: (v) => [new Uint8Array(Float64Array.of(Number(v)).buffer)] };
   if (type === "date") return { physical: 1, converted: 6, plain: (v) => [littleEndian(Date.parse(v) / 86400000, 4)] };
@@ -84,4 +93,10 @@ function save(name, type, pieces) {
 }
 
 $("save").addEventListener("click", () => save("result.csv", "text/csv;charset=utf-8", ["\ufeff", csv()]));
-$("save-parquet").addEventListener("click", () => save("result.parquet", "application/vnd.apache.parquet", parquet()));
+$("save-parquet").addEventListener("click", () => {
+  try {
+    save("result.parquet", "application/vnd.apache.parquet", parquet());
+  } catch (problem) {
+    report("told", problem.message, true);
+  }
+});

@@ -1,0 +1,138 @@
+"""Formulas on money have the same values and types through every interface, and in earlier releases except for CORRECTIONS.
+
+ROOST_SEED picks another sample, and ROOST_FORMULAS its size.
+"""
+import collections
+import contextlib
+import os
+from fractions import Fraction
+from typing import NamedTuple
+
+import pytest
+
+from engine_fixture import BUILD
+from faults_fixture import rng
+from interfaces import Column, Interfaces, Release
+from money_generator import ROWS, Formula, Generator, ledger, statement
+from releases import release
+from tools.tiers import PREVIOUS_RELEASE
+from value_oracle import rounded
+
+BATCH, EXPORTED_PLACES = 10, 18
+V1, V2 = "375d6c57", "8a75aafb"
+
+
+class Difference(NamedTuple):
+    formula: Formula
+    interface: str
+    old: Column
+    new: Column
+
+    def has(self, *traits):
+        return bool(self.formula.traits.intersection(traits))
+
+    def kinds(self, old, new):
+        return self.old.kind in old.split() and self.new.kind in new.split()
+
+    def error(self, column):
+        return max(abs(v - ideal) for v, ideal in zip(column.values, self.formula.values, strict=True))
+
+    def is_as_exact(self, places=EXPORTED_PLACES):
+        return None not in self.new.values and (None in self.old.values or
+                                                self.error(self.new) <= self.error(self.old) + Fraction(1, 10**places))
+
+    def has_more_places(self):
+        """Two roundings can cancel out, so the last of the old places may get worse."""
+        return (self.kinds("decimal string", "decimal") and self.new.scale >= self.old.scale and
+                self.is_as_exact(self.old.scale if self.old.kind == "decimal" else 8))
+
+    def may_be_wide(self):
+        return self.new.wide <= self.old.wide or self.has("total") or self.new.scale > 22
+
+
+# The releases that have the fault, and the differences that its correction explains.
+CORRECTIONS = {
+    "a statement that failed succeeds": ((V1, V2), lambda d: d.old.kind == "error"),
+    "arithmetic with a FLOAT is done in DOUBLE":
+        ((V1, V2), lambda d: d.has("weight") and d.kinds("float double", "double") and d.is_as_exact()),
+    "ordinary money has 38 digits": ((V2,), lambda d: d.old._replace(wide=False) == d.new),
+    "exports hold numbers": ((V2,), lambda d: d.interface == "export" and d.kinds("string", "decimal") and d.is_as_exact()),
+    "downloads hold wide values": ((V2,), lambda d: d.interface == "download" and d.old.wide and d.is_as_exact()),
+    "a product fits its 76 digits": ((V2,), lambda d: d.kinds("decimal", "decimal") and d.new.scale >= 56 and d.is_as_exact(45)),
+    "quotients keep their digits": ((V2,), lambda d: d.has("quotient-of-rounded", "exponent") and d.has_more_places()),
+    "1e6, floor(integer) and arithmetic above 38 digits are exact types":
+        ((V1,), lambda d: d.has("exponent", "floor", "merge", "compounded") and d.kinds("double", "decimal int") and d.is_as_exact(6)),
+    "floor(integer) divided by a decimal is not NULL": ((V1,), lambda d: d.has("floor") and None in d.old.values and d.is_as_exact()),
+    "a common type drops no digits": ((V1,), lambda d: d.has("merge") and d.has_more_places()),
+}
+
+
+def read(interfaces, name, shape, formulas):
+    try:
+        return getattr(interfaces, name)(statement(shape, formulas))
+    except interfaces.errors as error:
+        if len(formulas) == 1:
+            return [Column("error", (str(error)[:200],))]
+    half = len(formulas) // 2
+    return read(interfaces, name, shape, formulas[:half]) + read(interfaces, name, shape, formulas[half:])
+
+
+def agrees(interface, column, text, wide):
+    if interface == "export" and wide:
+        scale = min(text.scale, EXPORTED_PLACES)
+        text = Column("decimal", tuple(rounded(v, scale) for v in text.values), scale)
+    return column._replace(wide=False) == text
+
+
+def correction_of(commit, d):
+    if d.new.kind == "error" or not d.may_be_wide():
+        return None
+    return next((name for name, (commits, explains) in CORRECTIONS.items() if commit in commits and explains(d)), None)
+
+
+def fault(against, d):
+    at = next((i for i, (a, b) in enumerate(zip(d.old.values, d.new.values, strict=False)) if a != b), 0)
+    shown = [f"{c.kind}{'256' * c.wide}({c.scale}) {float(v) if isinstance(v := c.values[at], Fraction) else v}" for c in (d.new, d.old)]
+    return f"{d.formula.sql} {d.formula.second}: {shown[0]} in {d.interface}, but {shown[1]} in {against}"
+
+
+def judge(readers, names, shape, formulas, corrected):
+    found = {commit: {name: read(reader, name, shape, formulas) for name in names} for commit, reader in readers.items()}
+    current = found.pop("")
+    for i, formula in enumerate(formulas):
+        faults, text = {}, current["text"][i]
+        for name in names:
+            new = current[name][i]
+            if new.kind != text.kind or new.kind != "error" and not agrees(name, new, text, current["flight"][i].wide):
+                faults.setdefault("text", Difference(formula, name, text, new))
+            for commit, old in found.items():
+                d = Difference(formula, name, old[name][i], new)
+                if d.old == d.new or d.kinds("error", "error"):
+                    corrected["both fail" if new.kind == "error" else "equal"] += 1
+                elif correction := correction_of(commit, d):
+                    corrected[correction] += 1
+                else:
+                    faults.setdefault(commit, d)
+        yield from map(fault, faults, faults.values())
+
+
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize(("commits", "count", "browser"), [
+    pytest.param([PREVIOUS_RELEASE], 50, False, id="previous"),
+    pytest.param([], 100, True, id="downloads", marks=pytest.mark.long("clients")),
+    pytest.param([V1, V2], 4000, True, id="all", marks=pytest.mark.soak)])
+def test_formulas(commits, count, browser):
+    make, faults, corrected = Generator(rng("money")), [], collections.Counter()
+    programs = {"": BUILD} | {commit: release(commit) for commit in commits}
+    with contextlib.ExitStack() as stack:
+        engines = {commit: stack.enter_context(Release(folder, s3=not commit)) for commit, folder in programs.items()}
+        readers = {commit: Interfaces(stack, e, engines[""].conf("fe")["aws_s3_endpoint"], browser) for commit, e in engines.items()}
+        for reader in readers.values():
+            reader.cursor.execute(ledger(ROWS))
+        for n in range(int(os.environ.get("ROOST_FORMULAS", count)) // BATCH):
+            shape = ["rows", "groups", "rows", "union", "rows"][n % 5]
+            formulas = [getattr(make, shape)() for _ in range(BATCH)]
+            faults += judge(readers, Interfaces.NAMES + ("download",) * browser, shape, formulas, corrected)
+    print(corrected)
+    assert not faults, f"{len(faults)} differences; the shortest:\n" + "\n".join(sorted(faults, key=len)[:40])
+    assert corrected["both fail"] <= corrected["equal"] / 20
