@@ -72,10 +72,11 @@ static bool rounded(const struct duck_vector *args, idx_t at, const struct duck_
 	return put(out, at, &v);
 }
 
-/* == roost_decimal_sum(number), which also merges its own partial results ===================================== */
+/* == roost_decimal_sum(number) and roost_decimal_sum_keys(key), which also merge their own partial results ==== */
 struct sum {
 	bool any;
-	int64_t recent; /* unscaled; values that are not yet in the total, which is slow to add to */
+	/* Unscaled; values that are not yet in the total, which is slow to add to. DuckDB aligns a state to 8 bytes. */
+	__int128 recent __attribute__((packed, aligned(8)));
 	struct types_big total;
 };
 
@@ -107,8 +108,7 @@ static void sum_add(duckdb_function_info info, duckdb_aggregate_state state,
                     const struct types_big *v)
 {
 	struct sum *s = (void *)state;
-	__int128 value = 0;
-	int64_t recent = 0;
+	__int128 value = 0, recent = 0;
 	if (!s->any || v->scale != s->total.scale || !types_big_integer(v, &value) ||
 	    __builtin_add_overflow(s->recent, value, &recent)) {
 		s->total = total_of(info, s, v);
@@ -123,10 +123,12 @@ static void sum_update(duckdb_function_info info, duckdb_data_chunk input,
 {
 	duckdb_vector vector = duckdb_data_chunk_get_vector(input, 0);
 	const struct duck_vector in = duck_vector_of(vector);
+	const bool keys = duckdb_aggregate_function_get_extra_info(info);
 	struct types_big v;
 	for (idx_t i = 0, n = duckdb_data_chunk_get_size(input); i < n; i++)
 		if (duckdb_validity_row_is_valid(in.valid, i) &&
-		    types_big_parse(duck_text_at(&in, i), &v))
+		    (keys ? types_big_of_key(duck_text_at(&in, i), 0, &v)
+		          : types_big_parse(duck_text_at(&in, i), &v)))
 			sum_add(info, states[i], &v);
 }
 
@@ -144,12 +146,15 @@ static void sum_combine(duckdb_function_info info, duckdb_aggregate_state *sourc
 static void sum_finalize(duckdb_function_info info, duckdb_aggregate_state *source,
                          duckdb_vector result, idx_t count, idx_t offset)
 {
+	const bool keys = duckdb_aggregate_function_get_extra_info(info);
+	char text[TYPES_BIG_TEXT];
 	duckdb_vector_ensure_validity_writable(result);
 	for (idx_t i = 0; i < count; i++) {
 		const struct sum *s = (void *)source[i];
 		const struct types_big total = total_of(info, s, NULL);
 		if (s->any)
-			(void)put(&(struct duck_vector){ .vector = result }, offset + i, &total);
+			(void)duck_put_text(&(struct duck_vector){ .vector = result }, offset + i,
+			                    (keys ? types_big_key : types_big_text)(&total, text));
 		else
 			duckdb_validity_set_row_invalid(duckdb_vector_get_validity(result),
 			                                offset + i);
@@ -158,6 +163,25 @@ static void sum_finalize(duckdb_function_info info, duckdb_aggregate_state *sour
 
 #define TEXT DUCKDB_TYPE_VARCHAR
 #define INT DUCKDB_TYPE_INTEGER
+static bool add_sum(duckdb_connection con, bool keys)
+{
+	static char of_keys;
+	duckdb_aggregate_function f = duckdb_create_aggregate_function();
+	duckdb_logical_type text = duckdb_create_logical_type(TEXT);
+	duckdb_aggregate_function_set_name(f,
+	                                   keys ? "roost_decimal_sum_keys" : "roost_decimal_sum");
+	if (keys)
+		duckdb_aggregate_function_set_extra_info(f, &of_keys, NULL);
+	duckdb_aggregate_function_add_parameter(f, text);
+	duckdb_aggregate_function_set_return_type(f, text);
+	duckdb_aggregate_function_set_functions(f, sum_size, sum_init, sum_update, sum_combine,
+	                                        sum_finalize);
+	duckdb_state state = duckdb_register_aggregate_function(con, f);
+	duckdb_destroy_logical_type(&text);
+	duckdb_destroy_aggregate_function(&f);
+	return state == DuckDBSuccess;
+}
+
 duckdb_state duck_decimal256_register(duckdb_connection con)
 {
 	static const struct duck_function functions[] = {
@@ -166,16 +190,7 @@ duckdb_state duck_decimal256_register(duckdb_connection con)
 		{ "roost_decimal_compute", compute, TEXT, { TEXT, TEXT, TEXT, INT } },
 		{ "roost_decimal_round", rounded, TEXT, { TEXT, INT, INT } },
 	};
-	duckdb_aggregate_function f = duckdb_create_aggregate_function();
-	duckdb_logical_type text = duckdb_create_logical_type(TEXT);
-	duckdb_aggregate_function_set_name(f, "roost_decimal_sum");
-	duckdb_aggregate_function_add_parameter(f, text);
-	duckdb_aggregate_function_set_return_type(f, text);
-	duckdb_aggregate_function_set_functions(f, sum_size, sum_init, sum_update, sum_combine,
-	                                        sum_finalize);
-	duckdb_state state = duckdb_register_aggregate_function(con, f);
-	duckdb_destroy_logical_type(&text);
-	duckdb_destroy_aggregate_function(&f);
-	return state == DuckDBSuccess ? duck_functions_add(con, functions, ARRAY_LEN(functions))
-	                              : state;
+	return add_sum(con, false) && add_sum(con, true)
+	               ? duck_functions_add(con, functions, ARRAY_LEN(functions))
+	               : DuckDBError;
 }

@@ -95,6 +95,21 @@ SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_t
 		EACH((int64_t)((uint64_t)a[i] * (uint64_t)power));
 }
 
+/* a * up / by. Reducing the fraction keeps a quotient with many places within the fast division. */
+SEGMENT_INLINE void run_constant_division(int64_t up, int64_t by, struct operands x,
+                                          int64_t *restrict out)
+{
+	const int64_t *a = x.a->values;
+	for (; up % 2 == 0 && by % 2 == 0; by /= 2)
+		up /= 2;
+	for (; up % 5 == 0 && by % 5 == 0; by /= 5)
+		up /= 5;
+	if (by == 1)
+		EACH((int64_t)((uint64_t)a[i] * (uint64_t)up));
+	else
+		EACH(quotient((__int128)a[i] * up, by));
+}
+
 /* As DuckDB does it: a value that overflows on the way stays as it is. */
 SEGMENT_INLINE double rounded(double value, double power)
 {
@@ -192,6 +207,9 @@ SEGMENT_INLINE void run_operator(const struct preagg_step *steps, size_t at, siz
 		run_cast(step, from, x, r[at].values);
 	else if (step->op <= OP_REMAINDER)
 		run_rounding(step, x, r[at].values);
+	else if (step->op == OP_DIVIDE && from->id != XCHG_DOUBLE &&
+	         steps[step->args[1]].op == OP_CONSTANT && steps[step->args[1]].value)
+		run_constant_division(step->value, steps[step->args[1]].value, x, r[at].values);
 	else
 		run_values(step, from->id == XCHG_DOUBLE, x, r[at].values);
 	if (step->nullable)

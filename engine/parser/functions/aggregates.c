@@ -10,6 +10,7 @@ static const struct plan_aggregate aggregates[] = {
 	{ "count_star", "sum", PLAN_MERGE_COUNT, false },
 	{ "avg", "sum", PLAN_MERGE_MEAN, false },
 	{ "roost_decimal_sum", "roost_decimal_sum", PLAN_MERGE_PLAIN, false },
+	{ "roost_decimal_sum_keys", "roost_decimal_sum_keys", PLAN_MERGE_PLAIN, false },
 	{ "roost_sketch", "roost_sketch_merge", PLAN_MERGE_PLAIN, true },
 	{ "roost_sketch_merge", "roost_sketch_merge", PLAN_MERGE_PLAIN, true },
 	{ "roost_bitmap_union", "roost_bitmap_union", PLAN_MERGE_PLAIN, true },

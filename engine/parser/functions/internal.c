@@ -63,6 +63,7 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "roost_decimal_pack(ANY...) -> VARCHAR" },
 	{ .signature = "roost_decimal_round(ANY...) -> VARCHAR" },
 	{ .signature = "roost_decimal_sum(VARCHAR) -> VARCHAR", .flags = PLAN_FN_AGGREGATE },
+	{ .signature = "roost_decimal_sum_keys(VARCHAR) -> VARCHAR", .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "roost_decimal_unpack(ANY...) -> VARCHAR" },
 	{ .signature = "roost_digest(DOUBLE) -> VARBINARY", .flags = PLAN_FN_AGGREGATE },
 	{ .signature = "roost_digest_merge(VARBINARY) -> VARBINARY", .flags = PLAN_FN_AGGREGATE },

@@ -147,6 +147,18 @@ static json_t *earlier_time(const json_t *call, const char *name)
 	return macro ? sql_macro(macro, json_pack("[o]", ast_arg(call, 0))) : NULL;
 }
 
+/* Decimals above 38 digits are summed as unscaled integers, and only the total is formatted. */
+static json_t *wide_sum_kernel(const json_t *call)
+{
+	const json_t *text = ast_argument(call, 0);
+	if (!data_is(text, "function_name", "roost_decimal_unpack"))
+		return NULL;
+	json_t *sum = ast_alias(json_deep_copy(call), "");
+	json_object_set_new(sum, "function_name", json_string("roost_decimal_sum_keys"));
+	plan_become(ast_argument(sum, 0), ast_arg(text, 0));
+	return ast_new_call2("roost_decimal_unpack", sum, ast_arg(text, 1));
+}
+
 /* For a call or a cast whose operands are lowered. NULL: it stays. */
 static json_t *implementation(json_t *node, int level)
 {
@@ -162,6 +174,8 @@ static json_t *implementation(json_t *node, int level)
 	for (const struct kernel *k = kernels; k < kernels + ARRAY_LEN(kernels); k++)
 		if (strcmp(name, k->name) == 0)
 			return call_kernel(k, node);
+	if (level >= META_LEVEL_16 && strcmp(name, "roost_decimal_sum") == 0)
+		return wide_sum_kernel(node);
 	if (strcmp(name, "~~") == 0)
 		return pushable_like(node);
 	const bool filter = strcmp(name, "list_filter") == 0;
