@@ -81,6 +81,9 @@ def test_extraordinary_values_get_more_digits(e):
                            ("max(floor(CAST(a AS BIGINT)) * 10000 + 1)", 9 * 10**19 + 1),
                            ("max(1 - ceil(k) * 4000000000000000000)", 1 - 4 * 10**18)]:
         assert e.sql(f"SELECT {formula} FROM d.large") == ((value,),), formula
+    files = "FILES('path' = 's3://roost/large/%s', 'format' = 'parquet')"
+    e.sql(f"INSERT INTO {files % ''} SELECT sum(coalesce(round(a / 3, 0), r)) v FROM d.large")
+    assert e.sql(f"SELECT v FROM {files % '*'}") == ((12 * 10**15,),)
 
 
 def test_quotients_keep_their_digits(e):

@@ -404,7 +404,7 @@ struct types_type types_arithmetic(const char *op, struct types_type a, struct t
 		if (!types_is_integer(common))
 			common = types_of(TYPES_BIGINT);
 		*ret_left = *ret_right = common;
-		return common;
+		return derived(common, a, b, 0);
 	}
 	if (real || *op == '/')
 		common = types_of(TYPES_DOUBLE);

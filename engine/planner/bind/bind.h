@@ -59,7 +59,8 @@ struct bind_catalog { /* where tables come from */
 	void (*check_types)(void *arg, const json_t *probes);
 	void *files_arg; /* of these five */
 	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
-	bool wraps;    /* SQL_MODE_WRAPS */
+	bool wraps;  /* SQL_MODE_WRAPS */
+	bool is_row; /* a stored or load expression, which `wraps` although nothing has overflowed */
 	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */
 	bool sketches; /* results keep the binary form of BITMAP, HLL and PERCENTILE */
 };

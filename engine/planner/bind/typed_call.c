@@ -148,7 +148,8 @@ static void wrap(const struct typed_call *c, const char *op, struct types_type r
 	if (!types_is_integer(result) || (result.kind < TYPES_BIGINT && strcmp(op, "%") != 0))
 		return;
 	if (result.origin.floored && result.kind >= TYPES_BIGINT) { /* 128 bits, like a sum */
-		plan_cast(c->args[0], "HUGEINT");
+		if (*op == '*' || !c->t->catalog->is_row)
+			plan_cast(c->args[0], "HUGEINT");
 		return;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(names); i += 2) {

@@ -7,6 +7,7 @@
 #include "engine/parser/ast/exact.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/macro.h"
+#include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
@@ -52,16 +53,25 @@ static void convert(const struct typed_call *c, size_t i, struct types_type to)
 	c->types[i] = to;
 }
 
+/* Totals in currencies with small units can overflow such a type. */
+static bool is_tight(struct types_type type)
+{
+	enum { AMPLE_DIGITS = 20 };
+	return type.origin.narrowed && types_integer_digits(type) < AMPLE_DIGITS;
+}
+
 struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type)
 {
-	return t->wraps ? type : types_ordinary(type);
+	type = t->wraps ? type : types_ordinary(type);
+	t->q->may_wrap |= is_tight(type);
+	return type;
 }
 
 /* The type in which a result of at most `digits` integer digits is computed. After an overflow, additional places cost no range. */
 static struct types_type sized(struct typed *t, struct types_type type, int digits)
 {
-	if (t->wraps && type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
-	    digits > types_integer_digits(type)) {
+	if (t->wraps && !t->catalog->is_row && type.origin.extended &&
+	    type.precision == TYPES_DECIMAL_MAX && digits > types_integer_digits(type)) {
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
@@ -76,7 +86,8 @@ static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_ty
 {
 	if (result.kind == TYPES_DECIMAL256)
 		return plan_exact_call(PLAN_EXACT_DIVIDE, a, a_type, b, b_type, result);
-	const bool fails = t->raises || result.origin.narrowed || result.origin.extended;
+	const bool fails =
+		t->raises || result.origin.narrowed || (result.origin.extended && !t->wraps);
 	autofree char *name = xasprintf("roost_divide_%d", result.scale);
 	return ast_new_function(name, json_pack("[o,o,o*]", a, b, fails ? ast_new_int(1) : NULL));
 }
@@ -125,6 +136,8 @@ static struct types_type aggregate(const struct typed_call *c, bool mean)
 	json_t *sum = bind_typed_renamed(c->e, wide ? "roost_decimal_sum" : "sum");
 	if (wide)
 		plan_convert(sum, types_of(TYPES_VARCHAR), type);
+	if (is_tight(type)) /* DuckDB checks only for 128 bits */
+		plan_exact_rescale(PLAN_EXACT_ROUND, sum, type, type);
 	plan_become(c->e,
 	            mean ? quotient(c->t, sum, type, count, types_of(TYPES_BIGINT), result) : sum);
 	return result;

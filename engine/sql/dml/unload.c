@@ -194,29 +194,47 @@ static int write_options(const json_t *options, const json_t *columns, json_t **
 	return 0;
 }
 
-/* A decimal that cannot have 38 digits is written as a string, which loses nothing. */
-static int run_parquet(const struct sql_query_context *cx, struct str query, json_t *output,
-                       uint64_t *ret_rows, struct err *err)
+static void warn_of_wide(struct sql_session *s, const json_t *declared, const json_t *written)
 {
-	_cleanup_json_ json_t *declared = json_deep_copy(json_object_get(output, "columns"));
-	bool wide = false;
-	DATA_EACH(column, declared)
-		wide |= type_of(column).kind == TYPES_DECIMAL256;
-	int rc = run(cx, query, wide, output, ret_rows, err);
-	if (wide && sql_query_overflows(cx, rc, err)) {
-		char id[SQL_QUERY_ID];
-		struct sql_query_context again = sql_query_wrapping(cx, id);
-		again.modes = cx->modes;
-		json_object_set(output, "columns", declared);
-		rc = run(&again, query, false, output, ret_rows, err);
+	DATA_EACH(column, written) {
+		const struct types_type type = type_of(column);
+		if (type.kind == TYPES_DECIMAL256 ||
+		    type.scale < type_of(json_array_get(declared, column_at)).scale)
+			sql_warn(s, 1105,
+			         "Column '%.200s' has more than 38 digits and was %s; CAST it to "
+			         "choose its type",
+			         data_text(column, "name"),
+			         type.kind == TYPES_DECIMAL256 ? "exported as a string"
+			                                       : "rounded to 18 places");
 	}
-	DATA_EACH(column, json_object_get(output, "columns"))
-		if (rc == 0 && type_of(column).kind == TYPES_DECIMAL256)
-			sql_warn(cx->session, 1105,
-			         "Column '%.200s' has more than 38 digits and was exported as a "
-			         "string; CAST it to a smaller DECIMAL to export numbers",
-			         data_text(column, "name"));
-	return rc;
+}
+
+/* After an overflow it runs again as any query does. If a decimal still cannot have 38 digits, it is written as a string. */
+static int run_until_fits(const struct sql_query_context *first, struct str query, json_t *output,
+                          uint64_t *ret_rows, struct err *err)
+{
+	enum { ORDINARY, FULL_PRECISION, STRINGS };
+	const bool parquet = !data_get(output, "unload.csv");
+	struct sql_query_context cx = *first;
+	char id[SQL_QUERY_ID];
+	for (int attempt = ORDINARY;; attempt++) {
+		_cleanup_json_ json_t *declared =
+					      json_deep_copy(json_object_get(output, "columns")),
+				      *next = NULL;
+		bool narrows = false;
+		DATA_EACH(column, declared)
+			narrows |= parquet && attempt != STRINGS &&
+			           type_of(column).kind == TYPES_DECIMAL256;
+		const int rc = run(&cx, query, narrows, output, ret_rows, err);
+		if (rc == 0 && parquet)
+			warn_of_wide(cx.session, declared, json_object_get(output, "columns"));
+		if (!sql_query_overflows(first, rc, err) || (attempt != ORDINARY && !narrows))
+			return rc;
+		cx = sql_query_wrapping(first, id);
+		if (sql_query_describe(&cx, query, NULL, NULL, &next, NULL, err) < 0)
+			return err->code;
+		json_object_set(output, "columns", next);
+	}
 }
 
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
@@ -243,7 +261,6 @@ int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql
 		json_pack("{s:s, s:I, s:O, s:[], s:O, s:s, s:i, s:O}", "kind", "objects", "table",
 	                  (json_int_t)0, "columns", columns, "distribution", "s3", s3, "prefix",
 	                  prefix, "rows_per_object", META_OBJECT_ROWS, "unload", unload);
-	rc = data_get(unload, "csv") ? run(&cx, st->query, false, output, &rows, err)
-	                             : run_parquet(&cx, st->query, output, &rows, err);
+	rc = run_until_fits(&cx, st->query, output, &rows, err);
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
 }

@@ -49,6 +49,7 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	const struct bind_catalog catalog = { .table = row_table,
 		                              .arg = columns,
 		                              .wraps = true,
+		                              .is_row = true,
 		                              .sketches = q->sketches,
 		                              .raises = !lasting &&
 		                                        q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW };
