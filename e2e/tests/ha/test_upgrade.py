@@ -281,6 +281,26 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
 
 
 @pytest.mark.long("faults")
+def test_materialized_views_with_float_and_wide_columns():
+    total, part = "SELECT coalesce(sum(a), max(r)) v, b FROM d.t GROUP BY b", "SELECT max(b * f) v FROM d.t"
+    with Mixed(release("8a75aafb"), fes=1, be=1) as e:
+        for text in ("CREATE DATABASE d", "CREATE TABLE d.t (a DECIMAL(18, 2), r DECIMAL(22, 22), b BIGINT, f FLOAT)",
+                     "INSERT INTO d.t SELECT 9e15, 0.5, 123456789, 1 FROM TABLE(generate_series(1, 4))",
+                     "CREATE VIEW d.v AS SELECT a FROM d.t"):
+            e.sql(text)
+        for name, query in ("total", total), ("part", part), ("of_view", "SELECT coalesce(round(a, 0), a) v FROM d.v"):
+            e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH MANUAL AS {query}")
+            e.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
+        for name in "be0", "fe":
+            e.switch(name, BUILD)
+        e.sql("REFRESH MATERIALIZED VIEW d.total WITH SYNC MODE")
+        assert (e.scalar(total), e.scalar(part)) == (36 * 10**15, 123456789)
+        e.sql("CREATE OR REPLACE VIEW d.v AS SELECT a FROM d.t WHERE a < 0")
+        e.sql("REFRESH MATERIALIZED VIEW d.of_view WITH SYNC MODE")
+        assert e.scalar("SELECT count(*) FROM d.of_view") == 0
+
+
+@pytest.mark.long("faults")
 def test_a_materialized_view_outlives_a_corrected_result_type():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         for text in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT, x DECIMAL(18, 6))", "CREATE VIEW d.v AS SELECT round(x, 1) x FROM d.t",

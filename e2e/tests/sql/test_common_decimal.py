@@ -79,11 +79,18 @@ def test_extraordinary_values_get_more_digits(e):
                            ("max(coalesce(round(a, 0), r) * 10)", 9 * 10**16), ("max(coalesce(round(a, 0), r) / 0.1)", 9 * 10**16),
                            ("max(round(a * 1.0000, 0) / 0.000000000001)", 9 * 10**27),
                            ("max(floor(CAST(a AS BIGINT)) * 10000 + 1)", 9 * 10**19 + 1),
+                           ("coalesce(sum(a), max(r)) + sum(k) * 2", 36 * 10**15 + 20),
                            ("max(1 - ceil(k) * 4000000000000000000)", 1 - 4 * 10**18)]:
         assert e.sql(f"SELECT {formula} FROM d.large") == ((value,),), formula
     files = "FILES('path' = 's3://roost/large/%s', 'format' = 'parquet')"
     e.sql(f"INSERT INTO {files % ''} SELECT sum(coalesce(round(a / 3, 0), r)) v FROM d.large")
     assert e.sql(f"SELECT v FROM {files % '*'}") == ((12 * 10**15,),)
+
+
+def test_create_table_as_widens_after_an_overflow(e):
+    e.sql("CREATE TABLE d.widened AS SELECT 1 k, coalesce(sum(CAST(n * 3e15 AS DECIMAL(18, 2))), CAST(0.5 AS DECIMAL(22, 22))) v "
+          "FROM TABLE(generate_series(1, 3)) s(n)")
+    assert e.sql("SELECT v FROM d.widened") == ((18 * 10**15,),)
 
 
 def test_quotients_keep_their_digits(e):

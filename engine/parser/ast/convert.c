@@ -217,6 +217,10 @@ static struct types_type open_time(json_t *e, struct types_type from, struct typ
 		plan_convert_nested(e, from, *ret_nested);
 		return types_parse(*ret_nested);
 	}
+	if (from.kind == TYPES_TIME_STRING && types_is_time(to)) {
+		plan_become(e, time_of_text(inner(e)));
+		from = types_of(TYPES_TIME);
+	}
 	if (from.kind == TYPES_TIME && types_is_time(to)) {
 		json_t *micros =
 			ast_new_operator("+", ast_new_function(PLAN_TODAY, json_array()), inner(e));
@@ -232,9 +236,6 @@ static struct types_type open_time(json_t *e, struct types_type from, struct typ
 		plan_become(e, ast_new_function("replace",
 		                                json_pack("[o,o,o]", inner(e), ast_new_string(":"),
 		                                          ast_new_string(""))));
-	/* A result that is stored has no day, and 10:11:12 must not be read as 2010-11-12. */
-	if (from.kind == TYPES_TIME_STRING && types_is_time(to))
-		plan_become(e, ast_new_call2("left", inner(e), ast_new_int(0)));
 	return from;
 }
 

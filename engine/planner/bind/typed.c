@@ -304,10 +304,11 @@ static size_t parts_of(json_t *node, json_t ***ret)
 	return at;
 }
 
-static int common_row(struct typed *t, const struct typed_row *rows, size_t n,
+static int common_row(struct typed *t, json_t *const *parts, const struct typed_row *rows, size_t n,
                       struct typed_row *ret)
 {
 	autofree struct types_type *column = xcalloc(n + 1, sizeof(*column));
+	autofree json_t **items = xcalloc(n + 1, sizeof(json_t *));
 	*ret = row_of(rows[0].n);
 	for (size_t c = 0; c < ret->n; c++) {
 		for (size_t i = 0; i < n; i++)
@@ -318,6 +319,10 @@ static int common_row(struct typed *t, const struct typed_row *rows, size_t n,
 				"Getting analyzing error. Detail message: Incompatible return "
 				"types in column %zu of a UNION.",
 				c + 1);
+		for (size_t i = 0; i < n; i++)
+			items[i] = json_array_get(json_object_get(parts[i], "select_list"), c);
+		if (bind_typed_stays_float(items, column, n, ret->v[c]))
+			ret->v[c] = types_of(TYPES_FLOAT);
 	}
 	return 0;
 }
@@ -342,7 +347,7 @@ static int set_node(struct typed *t, json_t *node, struct typed_row *ret)
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = bind_typed_node(t, parts[i], &rows[i]);
 	if (rc == 0 && n > 0)
-		rc = common_row(t, rows, n, ret);
+		rc = common_row(t, parts, rows, n, ret);
 	for (size_t i = 0; i < n; i++) {
 		if (rc == 0 && rows[i].n == ret->n)
 			bind_typed_convert_part(t, TYPES_ONE_COLUMN, parts[i], &rows[i], ret);

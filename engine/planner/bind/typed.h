@@ -83,6 +83,9 @@ bool bind_typed_compare_exactly(enum types_use use, const char *comparison, json
 void bind_typed_make_comparable(json_t *e, enum types_use use, struct types_type type);
 /* Whether a number needs a cast to the common type of a column, because DuckDB's own choice would drop decimal places. */
 bool bind_typed_needs_cast(struct types_type type, struct types_type common);
+/* Whether only literals that a FLOAT holds exactly made `common` a DOUBLE, in which the FLOAT 0.1 would no longer equal 0.1. */
+bool bind_typed_stays_float(json_t *const *items, const struct types_type *types, size_t n,
+                            struct types_type common);
 /* typed_items.c: types_unify_all(), also of arrays, maps and structs. */
 bool bind_typed_common(struct typed *t, enum types_use use, const struct types_type *types,
                        size_t n, struct types_type *ret);

@@ -254,7 +254,9 @@ static struct types_type result_of(const struct typed_call *c, struct plan_param
 	case PLAN_TYPE_JSON:
 		return types_of(TYPES_JSON);
 	case PLAN_TYPE_SUM:
-		return types_sum(first);
+		first = types_sum(first);
+		first.origin.floored |= first.kind == TYPES_BIGINT; /* DuckDB's has 128 bits */
+		return first;
 	case PLAN_TYPE_AVG:
 		return types_avg(first);
 	case PLAN_TYPE_ELEMENT:
@@ -275,13 +277,17 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 {
 	struct types_type common = types_of(TYPES_UNKNOWN);
 	autofree struct types_type *alike = xcalloc(c->n + 1, sizeof(*alike));
+	autofree json_t **items = xcalloc(c->n + 1, sizeof(json_t *));
 	size_t n = 0;
 	for (size_t i = 0; i < c->n; i++) {
+		items[n] = c->args[i];
 		if (plan_parameter(f, i).generic == PLAN_TYPE_COMMON)
 			alike[n++] = c->types[i];
 	}
 	if (n && !bind_typed_common(c->t, TYPES_ONE_COLUMN, alike, n, &common))
 		common = types_of(TYPES_UNKNOWN);
+	if (bind_typed_stays_float(items, alike, n, common))
+		common = types_of(TYPES_FLOAT);
 	/* nullif() only compares a FLOAT, and returns it as it is. */
 	if (n && c->types[0].kind == TYPES_FLOAT && common.kind == TYPES_DOUBLE &&
 	    plan_defined(f)->result.generic == PLAN_TYPE_FIRST)

@@ -47,8 +47,14 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 		if (rc < 0)
 			return rc;
 	}
+	/* The check in CASE WHEN … THEN error() ELSE x END must not turn a TIME into text. */
+	for (size_t i = 0; i < n && types_has_time(types[n - 1]); i++)
+		if (data_is(items[i], "function_name", "error"))
+			types[i] = types_of(TYPES_NULL);
 	if (!bind_typed_common(t, use, types, n, ret))
 		return refuse(t, types[0], types[n - 1]);
+	if (bind_typed_stays_float(items, types, n, *ret))
+		*ret = types_of(TYPES_FLOAT);
 	bool alike = true;
 	for (size_t i = 1; i < n; i++)
 		alike = alike && meets_alike(types[0], types[i], *ret);

@@ -1,8 +1,10 @@
 /* Operands that DuckDB would merge into one column, or compare, incorrectly. */
+#include <float.h>
 #include <string.h>
 
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/parts.h"
+#include "engine/common/types/value.h"
 #include "engine/parser/ast/assign.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/types/names.h"
@@ -17,17 +19,40 @@ bool bind_typed_needs_cast(struct types_type type, struct types_type common)
 	if (type.nested && common.nested) {
 		_cleanup_types_parts_ struct types_parts from = types_split(type.nested, NULL),
 							 to = types_split(common.nested, NULL);
-		for (size_t i = 0, at = 0; i < to.of.n && types_pair(&from, &to, i, &at); i++)
-			if (types_kind_of(from.of.v[at].type) != TYPES_FLOAT &&
-			    bind_typed_needs_cast(types_parse(from.of.v[at].type),
-			                          types_parse(to.of.v[i].type)))
+		for (size_t i = 0, at = 0; i < to.of.n && types_pair(&from, &to, i, &at); i++) {
+			const struct types_type have = types_parse(from.of.v[at].type),
+						want = types_parse(to.of.v[i].type);
+			/* FLOAT elements stay, so that they equal 0.1. The other side is widened instead. */
+			if (want.kind == TYPES_DOUBLE ? types_is_exact(have)
+			                              : bind_typed_needs_cast(have, want))
 				return true;
+		}
 		return false;
 	}
 	if (common.kind == TYPES_DOUBLE)
 		return type.kind == TYPES_DECIMAL || type.kind == TYPES_FLOAT;
 	return common.kind == TYPES_DECIMAL && !types_equal(type, common) &&
 	       (types_is_exact(type) || types_is_decimal(type) || type.kind == TYPES_BOOLEAN);
+}
+
+static bool fits_float(const json_t *e, struct types_type type)
+{
+	double value = 0;
+	if (type.kind == TYPES_FLOAT || (type.kind >= TYPES_NULL && type.kind <= TYPES_SMALLINT))
+		return true;
+	return (type.kind == TYPES_INT || type.kind == TYPES_DECIMAL) &&
+	       type.precision <= DBL_DIG &&
+	       types_real_of(str_of(data_text(e, "literal.text")), &value) &&
+	       (double)(float)value == value;
+}
+
+bool bind_typed_stays_float(json_t *const *items, const struct types_type *types, size_t n,
+                            struct types_type common)
+{
+	bool all = common.kind == TYPES_DOUBLE;
+	for (size_t i = 0; all && i < n; i++)
+		all = fits_float(items[i], types[i]);
+	return all;
 }
 
 void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,

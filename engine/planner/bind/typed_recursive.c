@@ -82,6 +82,7 @@ static struct types_type widest(bool wide, int scale)
 	struct types_type type = types_decimal(TYPES_DECIMAL_MAX, scale);
 	if (types_integer_digits(type) > TYPES_ORDINARY_DIGITS)
 		type.origin.digits = TYPES_ORDINARY_DIGITS;
+	type.origin.extended = true; /* its added places must not make a product overflow */
 	return type;
 }
 
@@ -99,6 +100,8 @@ static struct types_type next_type(struct typed *t, struct column *c, struct typ
 	struct types_type common;
 	if (type.kind == TYPES_NULL)
 		return given;
+	if (type.kind == TYPES_TIME && given.kind == TYPES_DATETIME)
+		return type;
 	if (!bind_typed_common(t, TYPES_ONE_COLUMN, (struct types_type[]){ type, given }, 2,
 	                       &common) ||
 	    types_equal(type, common))
@@ -183,10 +186,22 @@ static void convert_first(struct typed *t, json_t *node, const struct typed_row 
 	}
 }
 
+/* slot + INTERVAL 1 HOUR is a DATETIME that counts from the start of today. */
+static void back_to_time(json_t *e)
+{
+	plan_become(e, ast_new_operator("-", ast_new_call1("epoch_us", ast_alias(json_copy(e), "")),
+	                                ast_new_function(PLAN_TODAY, json_array())));
+}
+
 static void convert_recursive(const struct recursion *r, const struct typed_row *given)
 {
 	for (size_t i = 0; i < given->n; i++) {
 		const struct types_type type = r->row->v[i];
+		if (type.kind == TYPES_TIME && given->v[i].kind == TYPES_DATETIME) {
+			back_to_time(
+				json_array_get(bind_typed_outputs(r->t, r->part, given->n), i));
+			given->v[i] = type;
+		}
 		/* DuckDB's own cast fails if a counter overflows, where ours would give NULL. */
 		if (types_is_integer(type) && types_is_integer(given->v[i]))
 			given->v[i] = type;

@@ -1,6 +1,7 @@
 #include <sys/param.h>
 
 #include "engine/cluster/nodes/cluster.h"
+#include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/ddl/placement.h"
@@ -396,12 +397,28 @@ static int create_and_fill(struct sql_session *s, const struct sql_statement *st
 	return rc;
 }
 
+/* The columns may have been too narrow only because they were sized for ordinary amounts. */
+static void start_again_if_wider(struct sql_binding *b, struct sql_query_context cx,
+                                 struct str query, const json_t *columns, const struct err *why)
+{
+	_cleanup_json_ json_t *full = NULL;
+	cx.modes |= SQL_MODE_WRAPS;
+	if (!b || b->widens || b->encloses ||
+	    sql_query_describe(&cx, query, NULL, NULL, &full, NULL, &(struct err)ERR_INIT) < 0 ||
+	    json_equal(columns, full))
+		return;
+	b->stale = b->widens = true;
+	b->why = *why;
+}
+
 /* AS: others see the table complete or not at all. A materialized view may be empty, and level 11 has no hidden tables. */
 static int create_filled(struct sql_session *s, const struct sql_statement *st, const char *db,
                          uint64_t *ret_rows, struct err *err)
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
-	const struct sql_query_context cx = sql_session_write_context(s);
+	struct sql_query_context cx = sql_session_write_context(s);
+	if (s->binding && s->binding->widens)
+		cx.modes |= SQL_MODE_WRAPS;
 	char prefix[SQL_TEMPORARY_PREFIX] = "";
 	int rc = sql_query_describe(&cx, st->create->query, db,
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
@@ -423,6 +440,8 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 	if (rc < 0)
 		sql_temporary_hide(prefix, err->msg);
 	sql_temporary_end(prefix);
+	if (rc == SQL_ERR(1064) && !st->create->refresh)
+		start_again_if_wider(s->binding, cx, st->create->query, columns, err);
 	return rc == SQL_ERR(1050) && st->if_exists ? 0 : rc; /* somebody was faster */
 }
 

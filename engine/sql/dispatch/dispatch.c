@@ -186,9 +186,10 @@ static int run_text(struct sql_session *s, struct str text, struct sql_sink *sin
 		ended(s, true, rc, from);
 		return rc;
 	}
+	bool widens = false;
 	for (int starts = 1;; starts++) { /* handlers change the parsed statement */
 		_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
-		_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
+		_cleanup_(sql_binding_clear) struct sql_binding binding = { .widens = widens };
 		_cleanup_buf_ struct buf sealed = BUF_INIT(SQL_TEXT_MAX);
 		struct str sql = text;
 		rc = sql_secrets_parse(s, &sql, &sealed, &st, err);
@@ -196,6 +197,7 @@ static int run_text(struct sql_session *s, struct str text, struct sql_sink *sin
 			return rc;
 		begins(s, st, sql);
 		rc = run_parsed(s, st, sql, &binding, sink, err);
+		widens = binding.widens;
 		/* Only an SQL error proves that nothing was committed. */
 		if (rc <= SQL_ERR(0) && binding.stale && !s->killed && starts < SQL_STARTS_MAX)
 			continue;

@@ -20,6 +20,8 @@ static bool can_store(struct types_type from, struct types_type to)
 {
 	if (types_is_integer(from) && types_is_integer(to))
 		return from.kind < to.kind;
+	if (from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL256)
+		return from.scale == to.scale;
 	return from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL && from.scale < to.scale &&
 	       to.precision == TYPES_DECIMAL_MAX;
 }

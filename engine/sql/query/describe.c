@@ -4,6 +4,7 @@
 
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
@@ -183,6 +184,26 @@ static int today(void *query, int64_t *ret, struct err *err)
 	q->momentary = true;
 	*ret = (now + offset) / DAY * DAY * 1000000;
 	return 0;
+}
+
+static int set_today(void *query, json_t *node, struct err *err)
+{
+	int64_t micros = 0;
+	if (!data_is(node, "function_name", PLAN_TODAY))
+		return 0;
+	if (today(query, &micros, err) < 0)
+		return err->code;
+	plan_become(node, ast_new_int(micros));
+	return 0;
+}
+
+int sql_query_shape(struct sql_query *q)
+{
+	bool has_time = false;
+	for (size_t i = 0; q->bound->types && i < q->bound->n_names; i++)
+		has_time |= q->bound->types[i].kind == TYPES_TIME_STRING;
+	const int rc = q->shape(q->bound, q->shape_arg, q->err);
+	return rc == 0 && has_time ? ast_walk(q->bound->node, set_today, q, q->err) : rc;
 }
 
 static void check_types(void *query, const json_t *probes)

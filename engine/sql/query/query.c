@@ -176,7 +176,7 @@ static int bind_once(struct sql_query *q, bool defers)
 	if (rc == 0 && q->step)
 		rc = sql_mv_step_plan(q);
 	if (rc == 0 && q->shape)
-		rc = q->shape(q->bound, q->shape_arg, q->err);
+		rc = sql_query_shape(q);
 	if (rc < 0)
 		return rc;
 	sql_query_prune(q);

@@ -122,6 +122,8 @@ int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, st
 int sql_query_allow(struct sql_query *q, const char *db, json_t *node);
 /* describe.c: the tables, and views as their queries. */
 struct bind_catalog sql_query_catalog(struct sql_query *q);
+/* Runs q->shape, and gives a TIME that it stores in a date column the current day. */
+int sql_query_shape(struct sql_query *q);
 /* files.c: bind_catalog's files; arg: the query. */
 int sql_files_table(void *arg, const char *text, struct plan_table **ret, struct err *err);
 /* rpc.h's S3 that the options mean, and the path in the bucket; *ret_key lies in options. */

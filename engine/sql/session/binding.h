@@ -23,6 +23,7 @@ struct sql_bound {
 struct sql_binding {
 	VEC(struct sql_bound) objects;
 	bool stale;
+	bool widens; /* CREATE TABLE AS starts again with the types that its query has after an overflow */
 	bool encloses; /* it also holds for the statements that its session runs, and their restarts */
 	struct err why;
 };
