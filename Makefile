@@ -138,6 +138,8 @@ $(O)/engine/common/segment/%.o $(O)/engine/common/parquet/%.o $(O)/engine/execut
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
 $(O)/engine/common/types/tzdata.o: $(wildcard engine/common/types/*.zi)
 $(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)
+# Nor does ccache, where a macro forms the path.
+$(O)/engine/server/http/ui.o: private CCACHE :=
 
 $(O)/libroost.a: $(call obj,$(LIB_SRC))
 $(O)/liboperator.a: $(call obj,$(OPERATOR_SRC))
