@@ -11,6 +11,9 @@ from files_fixture import Store
 
 pytestmark = pytest.mark.long("variants")
 ROWS = 20000
+RERUNS = {"lost worker": {"losses": 1},
+          "schema change": {"losses": 1, "ddl": "ALTER TABLE t ADD COLUMN extra INT"},
+          "overflow": {"losses": 0, "column": f"k + {2**63 - ROWS + 1}"}}
 
 
 @pytest.fixture(scope="module")
@@ -45,7 +48,7 @@ def test_a_pending_broker_load_follows_its_tables(engine, store, change):
     assert store.sql("SELECT * FROM a2, b2") == ((1, 2),), store.show(show)
 
 
-def interrupted_unload(store, losses, actions):
+def interrupted_unload(store, losses, actions, ddl="", column="0"):
     """Returns its warnings. The last row waits, so each attempt is still running when its first files appear."""
     engine, endpoint = store.engine, store.s3.meta.endpoint_url
     policy = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": actions, "Resource": ["arn:aws:s3:::*"]}]}
@@ -57,10 +60,12 @@ def interrupted_unload(store, losses, actions):
     store.sql(f"CREATE TABLE t AS SELECT range k FROM range({ROWS})")
     with engine.connect(database=store.db) as link, ThreadPoolExecutor(1) as pool:
         seen = set()
-        query = f"SELECT k, repeat('x', 200), if(k = {ROWS - 1}, sleep(k - {ROWS - 4}), 0) FROM t"
+        query = f"SELECT k, repeat('x', 200), if(k = {ROWS - 1}, sleep(k - {ROWS - 4}), 0), {column} FROM t"
         unload = pool.submit(link.query, f"INSERT INTO {files} {query}")
         for _ in range(losses):
             engine.wait("files appear", lambda: unload.done() or set(store.keys_under("out/")) - seen, PATIENCE)
+            if ddl:
+                store.sql(ddl)
             lose_worker(engine)
             seen.update(store.keys_under("out/"))
             engine.back("cn0")
@@ -79,9 +84,10 @@ def test_an_unload_deletes_the_files_of_all_earlier_runs(store):
 
 @pytest.mark.parametrize(("actions", "message"), [(["s3:PutObject"], "duplicate rows may remain"),
                                                   (["s3:PutObject", "s3:ListBucket"], "could not be deleted")])
-def test_an_unload_reports_files_that_remain(store, actions, message):
+@pytest.mark.parametrize("cause", RERUNS)
+def test_an_unload_reports_files_that_remain(store, actions, message, cause):
     try:
-        report = interrupted_unload(store, 1, actions)
+        report = interrupted_unload(store, actions=actions, **RERUNS[cause])
     except pymysql.MySQLError as error:
         report = error
     assert unloaded_rows(store) == ROWS or message in str(report)

@@ -8,6 +8,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/exact.h"
 #include "engine/sql/query/files.h"
+#include "engine/sql/session/binding.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
@@ -117,12 +118,25 @@ static bool was_retried(const struct sql_query *q, const json_t *kept)
 static int clean_up(const struct sql_query *q, int rc, const json_t *kept)
 {
 	const enum cleanup cleanup = delete_strays(q->cx, q->output, kept);
-	if (rc == 0 && cleanup == NOT_DELETED)
+	if (cleanup == CLEANED || !q->took)
+		return rc;
+	struct sql_binding *binding = q->cx->session->binding;
+	const bool overflows = rc == SQL_ERR(1064) && q->err->cause == RPC_CAUSE_OVERFLOW;
+	const bool restarts = rc < 0 && binding && binding->stale;
+	if (restarts) /* the new statement would not know of these files */
+		binding->stale = false;
+	if (restarts && cleanup == NOT_LISTED)
+		return err_set(
+			q->err, SQL_ERR(1105),
+			"A table changed during the unload, and files with duplicate rows may "
+			"remain; delete all files with '%.*s' in their names and retry",
+			RPC_ID_LEN / 2, q->cx->query_id);
+	if ((rc == 0 || overflows || restarts) && cleanup == NOT_DELETED)
 		return err_set(q->err, SQL_ERR(1105),
 		               "The files of an interrupted attempt could not be deleted; delete "
 		               "all files with '%.*s' in their names and retry",
 		               RPC_ID_LEN / 2, q->cx->query_id);
-	if (rc == 0 && cleanup == NOT_LISTED && was_retried(q, kept))
+	if (overflows || (rc == 0 && was_retried(q, kept)))
 		sql_warn(q->cx->session, 1105,
 		         "The unload was retried and its directory could not be listed, so files "
 		         "with duplicate rows may remain");
