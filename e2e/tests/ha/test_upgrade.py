@@ -291,8 +291,9 @@ def test_materialized_views_with_float_and_wide_columns():
         for name, query in ("total", total), ("part", part), ("of_view", "SELECT coalesce(round(a, 0), a) v FROM d.v"):
             e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH MANUAL AS {query}")
             e.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
-        for name in "be0", "fe":
+        for name in "fe", "be0":
             e.switch(name, BUILD)
+            assert e.scalar("SELECT coalesce(sum(a), min(r)) FROM d.t") == 36 * 10**15
         e.sql("REFRESH MATERIALIZED VIEW d.total WITH SYNC MODE")
         assert (e.scalar(total), e.scalar(part)) == (36 * 10**15, 123456789)
         e.sql("CREATE OR REPLACE VIEW d.v AS SELECT a FROM d.t WHERE a < 0")

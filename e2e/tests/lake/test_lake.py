@@ -190,3 +190,9 @@ def test_partitions_of_the_hive_metastore(lake):
                          ("s = 'x' OR n = 10", 1), ("n IS NULL", 2), ("concat(upper(s), n) LIKE 'C1%'", 1)):
         assert lake.sql(f"SELECT id FROM hive.d.parts WHERE {where}") == ((found,),)
         assert "partitions=1," in lake.explain(f"SELECT id FROM hive.d.parts WHERE {where}")
+
+
+def test_create_table_as_has_room_for_large_totals(lake):
+    lake.sql("CREATE TABLE rest.d.large_total AS SELECT coalesce(sum(CAST(n * 3e15 AS DECIMAL(18, 2))), CAST(0.5 AS DECIMAL(22, 22))) v "
+             "FROM TABLE(generate_series(1, 3)) s(n)")
+    assert lake.sql("SELECT v FROM rest.d.large_total") == ((18 * 10**15,),)

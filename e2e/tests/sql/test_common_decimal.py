@@ -80,6 +80,8 @@ def test_extraordinary_values_get_more_digits(e):
                            ("max(round(a * 1.0000, 0) / 0.000000000001)", 9 * 10**27),
                            ("max(floor(CAST(a AS BIGINT)) * 10000 + 1)", 9 * 10**19 + 1),
                            ("coalesce(sum(a), max(r)) + sum(k) * 2", 36 * 10**15 + 20),
+                           ("max(array_sum([round(a, 0), a]) + 1)", 18 * 10**15 + 1),
+                           ("max(array_cum_sum([round(a, 0), a, r])[2])", 18 * 10**15),
                            ("max(1 - ceil(k) * 4000000000000000000)", 1 - 4 * 10**18)]:
         assert e.sql(f"SELECT {formula} FROM d.large") == ((value,),), formula
     files = "FILES('path' = 's3://roost/large/%s', 'format' = 'parquet')"
@@ -91,6 +93,23 @@ def test_create_table_as_widens_after_an_overflow(e):
     e.sql("CREATE TABLE d.widened AS SELECT 1 k, coalesce(sum(CAST(n * 3e15 AS DECIMAL(18, 2))), CAST(0.5 AS DECIMAL(22, 22))) v "
           "FROM TABLE(generate_series(1, 3)) s(n)")
     assert e.sql("SELECT v FROM d.widened") == ((18 * 10**15,),)
+
+
+def test_a_materialized_view_has_room_for_large_totals(e):
+    e.sql("CREATE TABLE d.growing (k INT, a DECIMAL(18, 2), r DECIMAL(22, 22))")
+    e.sql("CREATE MATERIALIZED VIEW d.grown REFRESH MANUAL AS SELECT k, sum(coalesce(round(a, 0), r)) s, "
+          "coalesce(sum(a), max(r)) v FROM d.growing GROUP BY k")
+    for n in 1, 2:
+        e.sql("INSERT INTO d.growing VALUES (1, 9e15, 0.5)")
+        e.sql("REFRESH MATERIALIZED VIEW d.grown WITH SYNC MODE")
+        assert e.sql("SELECT s, v FROM d.grown") == ((n * 9 * 10**15,) * 2,)
+
+
+def test_the_last_row_of_a_large_result_overflows(e):
+    e.sql("CREATE TABLE d.late DISTRIBUTED BY HASH(k) BUCKETS 1 AS SELECT k, CAST(if(k = 400000, 6e14, 0) AS DECIMAL(18, 2)) a, "
+          "CAST(1 AS DECIMAL(18, 8)) r FROM TABLE(generate_series(1, 400000)) g(k)")
+    rows = e.sql("SELECT round(a * r, 2) / 3 * r * 1.000000, repeat('x', 60) FROM d.late")
+    assert (len(rows), max(rows)[0]) == (400000, 2 * 10**14)
 
 
 def test_quotients_keep_their_digits(e):

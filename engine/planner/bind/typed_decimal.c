@@ -53,10 +53,11 @@ static void convert(const struct typed_call *c, size_t i, struct types_type to)
 	c->types[i] = to;
 }
 
+enum { AMPLE_DIGITS = 20 };
+
 /* Totals in currencies with small units can overflow such a type. */
 static bool is_tight(struct types_type type)
 {
-	enum { AMPLE_DIGITS = 20 };
 	return type.origin.narrowed && types_integer_digits(type) < AMPLE_DIGITS;
 }
 
@@ -75,6 +76,9 @@ static struct types_type sized(struct typed *t, struct types_type type, int digi
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
+	t->q->may_wrap |=
+		!t->wraps && type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
+		digits > types_integer_digits(type) && types_integer_digits(type) < AMPLE_DIGITS;
 	type = bind_typed_ordinary(t, type);
 	t->decimal256 |= type.kind == TYPES_DECIMAL256 && type.origin.digits;
 	return type;
@@ -270,9 +274,22 @@ struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_typ
 	return narrowed;
 }
 
+/* The total of an array has no form above 38 digits, so its items count as those of a column. */
+static void prepare_array_sum(const struct typed_call *c)
+{
+	const struct types_type item = bind_typed_item(c->t, c->types[0]);
+	if (item.kind != TYPES_DECIMAL || !(item.origin.narrowed || item.origin.extended))
+		return;
+	const struct types_type total = types_sum(types_decimal(TYPES_DECIMAL_MAX, item.scale));
+	c->types[0] = bind_typed_array(c->t, total);
+	plan_cast(c->args[0], c->types[0].nested);
+}
+
 int bind_typed_decimal(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	bool any = false, known = true;
+	if (c->n == 1 && bind_is_one_of(name, "list_sum roost_long_cum_sum"))
+		prepare_array_sum(c);
 	for (size_t i = 0; i < c->n; i++) {
 		any |= types_is_decimal(c->types[i]) || types_has_decimal256(c->types[i]);
 		known &= c->types[i].kind != TYPES_UNKNOWN;

@@ -12,6 +12,7 @@
 
 enum {
 	TRIALS_MAX = 1024, /* in a statement: nested entries multiply them */
+	DEPTH_MAX = 32,    /* of the search for a column's values */
 	CHANGES_MAX = 16,  /* of a column; the decimals of an array may grow without end */
 	ROUNDED_SCALE =
 		12 /* as for quotients; the product with such a rate keeps 14 integer digits */
@@ -40,6 +41,48 @@ static enum types_kind column_kind(const struct typed *t, const json_t *e)
 {
 	const struct types_type *type = ast_is(e, "COLUMN_REF") ? bind_typed_column(t, e) : NULL;
 	return type ? type->kind : TYPES_UNKNOWN;
+}
+
+/* The expression that a column of a derived table in `from` stands for, or else e. */
+static json_t *source_of(const json_t *from, json_t *e, int depth)
+{
+	const char *relation = NULL, *name = NULL;
+	if (!from || depth == DEPTH_MAX || !e || !ast_column(e, &relation, &name))
+		return e;
+	if (data_is(from, "type", "JOIN"))
+		return source_of(data_get(from, "left"),
+		                 source_of(data_get(from, "right"), e, depth + 1), depth + 1);
+	if (!data_is(from, "alias", relation))
+		return e;
+	DATA_EACH(item, data_get(from, "subquery.node.select_list"))
+		if (data_is(item, "alias", name))
+			return source_of(data_get(from, "subquery.node.from_table"), item,
+			                 depth + 1);
+	return e;
+}
+
+static json_t *output_of(const json_t *node, size_t i)
+{
+	return source_of(data_get(node, "from_table"),
+	                 json_array_get(data_get(node, "select_list"), i), 0);
+}
+
+/* Whether e, as it was written, can only be 0, 1 or NULL. */
+static bool is_flag(const struct typed *t, const json_t *e, int depth)
+{
+	int64_t value = 0;
+	if (!e || depth == DEPTH_MAX)
+		return false;
+	if (data_is(e, "function_name", "if"))
+		return is_flag(t, ast_argument(e, 1), depth + 1) &&
+		       is_flag(t, ast_argument(e, 2), depth + 1);
+	if (!ast_is(e, "CASE"))
+		return column_kind(t, e) == TYPES_BOOLEAN || plan_constant(e, "NULL_LITERAL") ||
+		       (ast_int(e, &value) && (value == 0 || value == 1));
+	DATA_EACH(check, data_get(e, "case_checks"))
+		if (!is_flag(t, data_get(check, "then_expr"), depth + 1))
+			return false;
+	return is_flag(t, data_get(e, "else_expr"), depth + 1);
 }
 
 /* n + 1 of an INT, as it was written. */
@@ -138,11 +181,11 @@ static bool widen(const struct recursion *r, const json_t *bound, const struct t
 		struct column *c = &r->columns[i];
 		const struct types_type type = r->row->v[i];
 		if (c->is_rounded || c->changes == CHANGES_MAX ||
-		    (type.kind == TYPES_INT &&
-		     is_counter(r->t,
-		                json_array_get(json_object_get(r->part, "select_list"), i))) ||
+		    (type.kind == TYPES_INT && is_counter(r->t, output_of(r->part, i))) ||
+		    (type.kind == TYPES_BOOLEAN && types_is_integer(given->v[i]) &&
+		     is_flag(r->t, output_of(r->part, i), 0)) ||
 		    (type.kind == TYPES_DATE && given->v[i].kind == TYPES_DATETIME &&
-		     is_calendar(r->t, json_array_get(json_object_get(bound, "select_list"), i))))
+		     is_calendar(r->t, output_of(bound, i))))
 			continue;
 		r->row->v[i] = next_type(r->t, c, type, given->v[i]);
 		c->changes += !types_equal(type, r->row->v[i]);

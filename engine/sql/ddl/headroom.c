@@ -1,0 +1,27 @@
+#include "engine/sql/ddl/headroom.h"
+
+#include "engine/common/types/types.h"
+#include "engine/parser/dialect/mode.h"
+#include "lib/data/json.h"
+
+enum { AMPLE_DIGITS = 20 };
+
+int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
+                     struct err *err)
+{
+	_cleanup_json_ json_t *full = NULL;
+	cx.modes |= SQL_MODE_WRAPS;
+	DATA_EACH(column, columns) {
+		const struct types_type type = types_parse(data_text(column, "type"));
+		if (type.kind != TYPES_DECIMAL || type.precision < TYPES_DECIMAL_MAX ||
+		    types_integer_digits(type) >= AMPLE_DIGITS)
+			continue;
+		if (!full && sql_query_describe(&cx, query, NULL, NULL, &full, NULL, err) < 0)
+			return err->code;
+		json_t *other = json_array_get(full, column_at);
+		const struct types_type wide = types_parse(data_text(other, "type"));
+		if (wide.kind == TYPES_DECIMAL256 && wide.scale == type.scale)
+			json_object_update(column, other);
+	}
+	return 0;
+}
