@@ -52,6 +52,13 @@ def create_engine(s):
     s.apply(o)
 
 
+def hpa_reported(s, name="c"):
+    """No metrics are served here. The HPA finds that out at one of its syncs, and the status repeats it."""
+    s.settle(name, 240)
+    wait_until("the status shows the HPA's error", lambda: not s.api.items("horizontalpodautoscalers") or any(
+        "FailedGetResourceMetric" in c["message"] for c in s.api.get("starrocksclusters", name)["status"]["conditions"]), 240)
+
+
 def scale(s):
     s.patch({"spec": {role: {"replicas": 3} for role in ("starRocksFeSpec", "starRocksBeSpec", "starRocksCnSpec")}})
 
@@ -119,10 +126,10 @@ def adopted(s):
         volumes_for(s.plane, s.namespace)
         return not s.api.get("statefulsets", f"{s.name}-cn")
     wait_until("the compute nodes are a Deployment's", gone_over, 240)
-    s.settle(s.name, 240)
+    hpa_reported(s, s.name)
 
 
-SCENARIOS = {"create": (absent, create, settled), "create-engine": (absent, create_engine, settled), "scale": (there, scale, settled),
+SCENARIOS = {"create": (absent, create, settled), "create-engine": (absent, create_engine, hpa_reported), "scale": (there, scale, settled),
              "upgrade": (there, upgrade, settled), "edit": (there, edit, settled), "remove-cn": (there, remove_cn, cn_gone),
              "adopt": (upstreams, adopt, adopted), "delete": (there, delete, gone), "hibernate": (there, hibernate, asleep),
              "wake": (sleeping, wake, settled)}
