@@ -18,6 +18,7 @@ enum {
 	META_LEVEL_14 = 14,
 	META_LEVEL_15 = 15,
 	META_LEVEL_16 = 16,
+	META_LEVEL_17 = 17,
 };
 
 int meta_level(struct meta *m);

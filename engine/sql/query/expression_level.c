@@ -47,8 +47,9 @@ static const char SINCE_15[] =
 	"exact_remainder exact_round exact_subtract exact_truncate from_unixtime hll_counted "
 	"hll_counted_integers hll_of hll_of_integers invalid l2_distance percentile_of shift_zone "
 	"str_to_date time_format time_to_sec to_datetime unix_timestamp ";
+static const char SINCE_16[] = "decimal_sum_keys duration_micros duration_text ";
 
-_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_16, "list the functions of 16");
+_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_17, "list the functions of 17");
 
 /* DuckDB's spelling of a time zone. */
 #define ZONE(z)                                           \
@@ -131,7 +132,8 @@ static int level_of(const char *name)
 	       : is_listed(SINCE_13, name) ? META_LEVEL_13
 	       : is_listed(SINCE_14, name) ? META_LEVEL_14
 	       : is_listed(SINCE_15, name) ? META_LEVEL_15
-	                                   : META_LEVEL_16;
+	       : is_listed(SINCE_16, name) ? META_LEVEL_16
+	                                   : META_LEVEL_17;
 }
 
 struct lowering {
