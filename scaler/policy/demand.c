@@ -129,6 +129,14 @@ static bool is_outdated(const struct source_limits *l, const struct source_snaps
 	                            (drain_s + fmax(d->service_s, snap->service_p95_s));
 }
 
+/* Dashboards that open together fill a pool of any size for a moment. Taking that for growth would add a node each time. */
+static bool is_burst(const struct source_limits *l, const struct source_snapshot *snap,
+                     const struct demand *d)
+{
+	return snap->think_ms > 0 && d->age_s < (double)POLICY_YOUNG_MS / 1000 &&
+	       queued_s(d) < l->wait_target_s * (double)snap->slots;
+}
+
 static void measure_queue(const struct source_limits *l, const struct source_snapshot *snap,
                           struct policy_state *s, int64_t now, struct demand *d)
 {
@@ -148,6 +156,8 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 		d->service_s = 0;
 	d->age_s = (double)(now - s->queue_since_ms) / 1000;
 	d->growth = growth(d, s, now);
+	if (is_burst(l, snap, d))
+		d->growth = 0;
 	if (fabs(queued_s(d) - ((double)s->queued_ms / 1000)) >= POLICY_STANDING * queued_s(d))
 		s->moved_ms = now;
 	d->standing = now - s->moved_ms >= POLICY_GROWTH_MS;
@@ -159,6 +169,9 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 	                now - s->late_ms < l->scale_in_window_ms;
 	if (late && snap->slots > 0)
 		s->late_ms = now;
+	/* A crowd that waited for its nodes is no sign of long queries. */
+	if (d->catching_up && snap->think_ms > 0 && d->age_s >= (double)POLICY_LASTING_MS / 1000)
+		s->late_ms = 0;
 	d->was_late = s->late_ms && now - s->late_ms < POLICY_LATE_WINDOWS * l->scale_in_window_ms;
 	double work_s = queued_s(d) + (d->growth * d->start_s);
 	d->on_target = !late && d->service_s > 0 && work_s < l->wait_target_s * (double)snap->slots;

@@ -91,6 +91,39 @@ static void a_standing_queue_of_new_sessions_is_a_crowd(void **state)
 	assert_in_range(r.d.desired, 18, 19);
 }
 
+static struct source_snapshot of_people(int64_t nodes, int64_t running, int64_t waiting,
+                                        double wait_s)
+{
+	struct source_snapshot one = snap(nodes, running, waiting, wait_s, 1);
+	one.sees_sessions = true;
+	one.think_ms = one.idle_ms = 20000;
+	return one;
+}
+
+static void bursts_within_the_target_add_no_node(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	step(&r, of_people(4, 7, 0, 0), 500);
+	r.s.start_ms = 90000;
+	step(&r, of_people(4, 8, 8, 1), 2000);
+	assert_int_equal(r.d.desired, 4);
+	step(&r, of_people(4, 8, 60, 2), 1000);
+	assert_true(r.d.desired > 4);
+}
+
+static void peaks_hold_no_node_after_a_crowd_is_served(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	r.l.scale_in_window_ms = 300000;
+	step(&r, of_people(1, 2, 100, 40), 90000);
+	step(&r, of_people(8, 16, 50, 40), 3000);
+	step(&r, of_people(8, 4, 0, 0), 120000);
+	step(&r, of_people(8, 16, 0, 0), 500);
+	assert_int_equal(r.s.need, 4);
+}
+
 static void queries_of_backends_hold_no_node(void **state)
 {
 	(void)state;
@@ -111,6 +144,8 @@ int main(void)
 		cmocka_unit_test(halving_keeps_the_nodes_of_the_next_cycle),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),
 		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
+		cmocka_unit_test(bursts_within_the_target_add_no_node),
+		cmocka_unit_test(peaks_hold_no_node_after_a_crowd_is_served),
 		cmocka_unit_test(queries_of_backends_hold_no_node),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
