@@ -26,8 +26,9 @@ from engine_fixture import Client  # noqa: E402
 from kubelet_fixture import IMAGE, NAME, Quick  # noqa: E402
 
 T = TypeVar("T")
-MOST = 8
-CPU = "80m"  # so that the requests of both full pools fit on two cores
+MOST = 16  # well above the need, or the maximum would size both pools
+CPU = "80m"
+OVERCOMMIT = 2  # the limit over the request, so that both full pools fit on two cores
 SPEED = 5  # every duration in seconds below is divided by this
 PHASES = ((60, 0.5), (540, 5), (330, 1))  # seconds, and the CNs that its users would keep busy
 ARRIVAL = 60  # over which the users of a phase arrive
@@ -35,7 +36,7 @@ THINK = 20
 BOOT = 60
 WINDOW, WAIT_TARGET, SYNC = 300, 5, 15  # the autoscalers' defaults
 PANELS = 3
-HPA_TARGET = 20  # percent; in the simulator, higher targets cost less than Roost
+HPA_TARGET = 40  # percent of the limit; in the simulator, higher targets cost less than Roost
 SINCE = "2025-10-01"
 TABLES = ("account", "entity", "fx", "journal")
 REPORTS = ("rollup", "convert", "vendors", "top_vendors", "latest", "unbalanced")
@@ -49,7 +50,8 @@ def hpa_policy(target: int) -> dict[str, Any]:
     """With Kubernetes' default behavior, compressed."""
     double, four = ({"type": kind, "value": value, "periodSeconds": SYNC // SPEED} for kind, value in (("Percent", 100), ("Pods", 4)))
     return {"autoScalingPolicy": {**BOUNDS, "hpaPolicy": {
-        "metrics": [{"type": "Resource", "resource": {"name": "cpu", "target": {"type": "Utilization", "averageUtilization": target}}}],
+        "metrics": [{"type": "Resource", "resource": {
+            "name": "cpu", "target": {"type": "Utilization", "averageUtilization": target * OVERCOMMIT}}}],
         "behavior": {"scaleUp": {"stabilizationWindowSeconds": 0, "policies": [double, four]},
                      "scaleDown": {"stabilizationWindowSeconds": WINDOW // SPEED, "policies": [double]}}}}}
 
@@ -138,7 +140,8 @@ class Arm:
         """Replaces the CN with one that is limited and boots, and returns its start time. Probes would delay only the HPA."""
         boot = {"name": "boot", "image": IMAGE, "command": ["bash", "-c", f"trap 'exit 1' TERM; sleep {BOOT / SPEED} & wait"]}
         self.resize(0)
-        self.quick.patch({"starRocksCnSpec": {"requests": {"cpu": CPU}, "limits": {"cpu": CPU}, "initContainers": [boot],
+        self.quick.patch({"starRocksCnSpec": {"requests": {"cpu": f"{int(CPU[:-1]) // OVERCOMMIT}m"}, "limits": {"cpu": CPU},
+                                              "initContainers": [boot],
                                               **{f"{probe}ProbeFailureSeconds": 0 for probe in ("startup", "readiness", "liveness")}}})
         return self.resize(1)
 
@@ -229,6 +232,6 @@ def measure(cluster: Cluster, rounds: int, share: float) -> Iterator[dict[str, A
             runs.append(compare(arms, month_end(seed, service, share), target))
             yield {"start": start, "service": service, "runs": runs}
             if sum(sum(run["hpa"]["pods"]) - sum(run["roost"]["pods"]) for run in runs) < 0:
-                target = max(10, target - 5)
+                target = max(10, target - 10)
     finally:
         cluster.kubectl("delete", "namespace", *(arm.namespace for arm in arms), "--wait=false", "--ignore-not-found")
