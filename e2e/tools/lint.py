@@ -86,7 +86,7 @@ ARROWS |= engine_arrows()
 # By module, or by group for those of its modules that are not listed; otherwise the module's name.
 PREFIXES = {
     "operator/plan": "step_",
-    "lib/base": "err_ log_ buf_ str_ map_ lru_ mem_ x clock_ deadline_ fd_ crc think_time_ thread_ stack_",
+    "lib/base": "err_ log_ buf_ str_ map_ lru_ mem_ x clock_ deadline_ fd_ crc think_time_ thread_ stack_ rolling_",
     "lib/data": "data_",
     "lib/net": "http_ prom_",
     "lib/kube": "kube_",
