@@ -202,12 +202,30 @@ enum rpc_cause {
 	RPC_CAUSE_CROWDED = 5,     /* an isolated task ran out of memory while others held some */
 	RPC_CAUSE_RESULT_LOST = 6, /* before its first row was sent: run again */
 	RPC_CAUSE_SYNTAX = 7,      /* it has a position; never sent */
+	RPC_CAUSE_UNAVAILABLE = 8, /* object storage, a metastore or the queue may recover */
+	RPC_CAUSE_DENIED = 9,      /* credentials were rejected, perhaps during a rotation */
 };
 
 /* From the code of a failed read of an external table. */
 static inline enum rpc_cause rpc_lake_cause(int code)
 {
-	return code == -ENOENT || code == -ESTALE ? RPC_CAUSE_LAKE_STALE : RPC_CAUSE_LAKE;
+	switch (-code) {
+	case ENOENT:
+	case ESTALE:
+		return RPC_CAUSE_LAKE_STALE;
+	case EACCES:
+		return RPC_CAUSE_DENIED;
+	case EAGAIN:
+	case ECONNREFUSED:
+	case ECONNRESET:
+	case EHOSTUNREACH:
+	case EIO:
+	case ENOSPC:
+	case ETIMEDOUT:
+		return RPC_CAUSE_UNAVAILABLE;
+	default:
+		return RPC_CAUSE_LAKE;
+	}
 }
 
 #define RPC_LAKE_TABLE "External table " /* begins the message when one of its files is to blame */

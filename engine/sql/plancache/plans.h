@@ -34,11 +34,12 @@ struct sql_plan {
 	char **names;  /* of the result's columns */
 	struct types_type *types;
 	size_t n_names;
-	size_t scan_width; /* of the query that the dag was made for */
-	uint64_t affinity; /* likewise */
-	bool repeatable;   /* its result is the same each time */
-	int64_t ddl_index; /* meta_ddl_index() when it was made */
-	int64_t made_ms;   /* set by the cache */
+	size_t scan_width;   /* of the query that the dag was made for */
+	uint64_t affinity;   /* likewise */
+	bool repeatable;     /* its result is the same each time */
+	int64_t ddl_index;   /* meta_ddl_index() when it was made */
+	const char *s3_json; /* the built-in volume, with the keys that are in the plan */
+	int64_t made_ms;     /* set by the cache */
 };
 struct sql_plan *sql_plan_use(struct sql_plan *p); /* one more user */
 void sql_plan_drop(struct sql_plan *p);            /* NULL is fine */

@@ -56,6 +56,7 @@ struct sql_query {
 	enum sql_generic_state generic_state;
 	struct sql_plan *generic; /* that serves it, or NULL */
 	int64_t ddl_index;        /* meta_ddl_index() before it was planned */
+	const char *s3_json;      /* the built-in volume, with the keys that are in the plan */
 	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
 	unsigned variant;         /* of its text's plans */
 	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
