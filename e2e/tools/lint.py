@@ -36,7 +36,7 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf level types formats exchange arrow rowset segment parquet colstats s3 jdbc exec import"),
+    "common": ("", "conf level background types formats exchange arrow rowset segment parquet colstats s3 jdbc exec import"),
     "executor": ("common", "types functions scan preagg memtable db task lake input output load process"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),

@@ -6,6 +6,7 @@
 #include "engine/catalog/meta/write_order.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/meta/ids.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 
 /* ---- begin ---- */
@@ -17,8 +18,8 @@ int meta_txn_ask_begin(struct meta *m, const struct meta_txn_request *rq,
 	json_t *p = json_pack("{s:s, s:s, s:s*, s:s*, s:s*, s:I, s:s*, s:s*, s:s, s:I, s:s}", "db",
 	                      rq->db, "table", rq->table, "label", rq->label, "user", rq->user,
 	                      "worker", rq->worker, "timeout_ms", (json_int_t)rq->timeout_ms,
-	                      "s3_json", rq->s3_json, "s3_path", rq->s3_path, "fe", rq->fe,
-	                      "started", (json_int_t)rq->started, "request", rq->request);
+	                      "s3_json", conf_s3_latest(rq->s3_json), "s3_path", rq->s3_path, "fe",
+	                      rq->fe, "started", (json_int_t)rq->started, "request", rq->request);
 	json_object_update_new(p, json_pack("{s:s, s:b, s:I}", "kind", meta_txn_kind_name(rq->kind),
 	                                    "pins", rq->pins, "connection",
 	                                    (json_int_t)rq->connection));

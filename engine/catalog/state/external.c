@@ -155,7 +155,7 @@ int meta_apply_redefine(struct meta_state *s, const json_t *p, json_t **ret_resu
 	if (!more && strcmp(kind, META_VOLUME) == 0 && meta_volume_release(s, name, err) < 0)
 		return err->code;
 	if (more) {
-		(void)json_object_update_recursive(json_object_get(d, "is"), more);
+		meta_job_merge(json_object_get(d, "is"), more, json_object_get(p, "remove"));
 		return 0;
 	}
 	meta_progress_forget(s, d);

@@ -34,6 +34,15 @@ void meta_progress_forget(struct meta_state *s, const json_t *job)
 	json_object_del(t->properties, name);
 }
 
+void meta_job_merge(json_t *is, json_t *fields, json_t *removed)
+{
+	(void)json_object_update_recursive(is, fields);
+	for (void *at = json_object_iter(removed); at; at = json_object_iter_next(removed, at))
+		DATA_EACH(name, json_object_iter_value(at))
+			(void)json_object_del(json_object_get(is, json_object_iter_key(at)),
+			                      data_str(name).p);
+}
+
 static bool move_target(json_t *target, int64_t from, int64_t to)
 {
 	const bool moves = data_get_int(target, "table_id", 0) == from;

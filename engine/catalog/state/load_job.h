@@ -16,6 +16,8 @@ int meta_progress_check(const struct meta_state *s, const struct meta_table *t, 
                         struct err *err);
 /* Removes the progress of a job that is being deleted. */
 void meta_progress_forget(struct meta_state *s, const json_t *job);
+/* The change of META_REDEFINE. removed: {field: [name…]} of members to delete from objects in `is`, or NULL. */
+void meta_job_merge(json_t *is, json_t *fields, json_t *removed);
 /* For a table that was rewritten under a new id. */
 void meta_load_jobs_move(struct meta_state *s, int64_t from, int64_t to);
 

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/secret.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 
 struct meta_volume meta_volume_of(struct meta *m, const json_t *properties,
@@ -9,7 +10,7 @@ struct meta_volume meta_volume_of(struct meta *m, const json_t *properties,
 {
 	const char *name = data_get_str(properties, "storage_volume");
 	if (!name || strcmp(name, META_BUILTIN_VOLUME) == 0)
-		return builtin;
+		return (struct meta_volume){ conf_s3_latest(builtin.s3_json), builtin.prefix };
 	const json_t *d = json_object_get(json_object_get(m->state.definitions, META_VOLUME), name);
 	return (struct meta_volume){ meta_secret_opened_text(data_get_str(d, "is.s3")),
 		                     data_text(d, "is.prefix") };

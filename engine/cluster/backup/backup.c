@@ -10,6 +10,7 @@
 #include "engine/catalog/state/stored.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/secret.h"
+#include "engine/common/background/background.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
@@ -142,10 +143,8 @@ static void copy_catalog(struct backup *b)
 	struct err err = ERR_INIT;
 	int64_t began = clock_mono_ms(), index = 0;
 	int rc = write_copy(b, &index, &err);
-	if (rc < 0 && !b->failed && !atomic_load(&b->stop))
-		log_warn("the catalog is not copied to the bucket: %s", err.msg);
-	else if (rc == 0 && b->failed)
-		log_info("the catalog is copied to the bucket again");
+	if (!atomic_load(&b->stop))
+		background_report(BACKGROUND_CATALOG_COPY, rc < 0 ? &err : NULL, "catalog");
 	b->failed = rc < 0;
 	b->copied = rc < 0 ? b->copied : index;
 	if (rc == 0)
@@ -158,10 +157,10 @@ static bool check_owner(struct backup *b, bool renew)
 	int64_t before = meta_last_applied(b->meta);
 	uint64_t published = b->owner.published;
 	bool failed = backup_owner_check(&b->bucket, b->meta, renew, &b->owner, &err) < 0;
-	if (!atomic_exchange(&b->unowned, failed) && failed && !atomic_load(&b->stop))
-		log_warn("could not confirm the ownership of object storage, so the catalog is not "
-		         "copied and nothing is deleted: %s",
-		         err.msg);
+	atomic_store(&b->unowned, failed);
+	if (!atomic_load(&b->stop))
+		background_report(BACKGROUND_CATALOG_COPY, failed ? &err : NULL,
+		                  "ownership of object storage");
 	/* The record alone is no reason for another copy. */
 	if (!failed && renew && published == b->owner.published && b->copied == before &&
 	    meta_last_applied(b->meta) == before + 1)
@@ -182,11 +181,15 @@ static int open_volume(struct backup *b, const json_t *definition, struct backup
 	return rc;
 }
 
-/* Without a built-in volume, the oldest one holds the ownership records. It is reopened because its credentials can change. */
+/* Without a built-in volume, the oldest one holds the ownership records. Either is reopened because its credentials can change. */
 static bool has_home(struct backup *b)
 {
-	if (b->builtin.s3_json)
-		return true;
+	if (b->builtin.s3_json) {
+		backup_bucket_close(&b->bucket);
+		int rc = backup_bucket_open(&b->builtin, &b->bucket, &(struct err)ERR_INIT);
+		b->bucket.stop = &b->stop;
+		return rc == 0;
+	}
 	_cleanup_json_ json_t *all = meta_definitions(b->meta, META_VOLUME);
 	const json_t *oldest = NULL;
 	DATA_EACH(d, all)
@@ -237,8 +240,7 @@ static void act_as_owner(struct backup *b)
 	    (b->copy_ms && b->copied < b->garbage.index))
 		return;
 	int rc = collect(b, &err);
-	if (rc < 0)
-		log_warn("garbage stays in the bucket: %s", err.msg);
+	background_report(BACKGROUND_GARBAGE, rc < 0 ? &err : NULL, "object storage");
 	atomic_store(&b->uncollected, rc < 0);
 	b->collect_at = clock_mono_ms() + b->garbage_ms;
 }

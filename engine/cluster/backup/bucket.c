@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "engine/common/conf/s3_keys.h"
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -37,7 +38,7 @@ int backup_bucket_open(const struct backup_place *place, struct backup_bucket *r
 	*ret = (struct backup_bucket){ .prefix = xasprintf("%s%s", path, *path ? "/" : ""),
 		                       .dir = xstrdup(place->dir),
 		                       .stop = place->stop };
-	int rc = data_json_parse(str_of(place->s3_json), &s3, err);
+	int rc = data_json_parse(str_of(conf_s3_latest(place->s3_json)), &s3, err);
 	if (rc == 0)
 		rc = s3_target_decode(s3, &ret->target, err);
 	return rc < 0 ? rc : s3_client_new(place->folder, &ret->client, err);

@@ -1,6 +1,7 @@
 #include "engine/cluster/nodes/jobs.h"
 
 #include "engine/cluster/nodes/cluster_priv.h"
+#include "engine/common/background/background.h"
 #include "lib/base/log.h"
 #include "lib/net/node_tls.h"
 
@@ -90,6 +91,9 @@ static bool attempt(struct cluster *c, struct http_client **http, struct cluster
 	if (rc < 0 && !job->failures && !atomic_load(&c->stopping))
 		log_warn("tablet=%lld backend=%lld %s failed: %s", (long long)job->move.tablet,
 		         (long long)job->move.to, job->move.why, err.msg);
+	if (rc <= 0 && !atomic_load(&c->stopping))
+		background_report(BACKGROUND_REPAIR, rc < 0 ? &err : NULL, "backend %lld",
+		                  (long long)job->move.to);
 	job->failures += rc < 0 && job->failures < RETRY_STEPS;
 	job->due_ms = clock_mono_ms() + (rc < 0 ? (int64_t)RETRY_MS * job->failures : WAIT_MS);
 	(void)snprintf(job->message, sizeof(job->message), "%.255s", err.msg);

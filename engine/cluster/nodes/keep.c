@@ -5,8 +5,8 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
 #include "engine/catalog/meta/readers.h"
+#include "engine/common/background/background.h"
 #include "lib/base/invariant.h"
-#include "lib/base/log.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
@@ -150,10 +150,10 @@ json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *
 		struct deadline by = deadline_in(KEEP_TIMEOUT_MS);
 		if (!meta_leads(c->meta))
 			break;
-		if (cluster_post(c, http, nodes[i].rpc, "/rpc/v1/tablets/keep", body, by, NULL,
-		                 &err) < 0)
-			log_warn("backend=%lld garbage collection: %s", (long long)nodes[i].id,
-			         err.msg);
+		int rc = cluster_post(c, http, nodes[i].rpc, "/rpc/v1/tablets/keep", body, by, NULL,
+		                      &err);
+		background_report(BACKGROUND_GARBAGE, rc < 0 ? &err : NULL, "backend %lld",
+		                  (long long)nodes[i].id);
 	}
 	json_decref(previous);
 	return now;

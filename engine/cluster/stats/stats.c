@@ -40,7 +40,7 @@ struct slot {                   /* of a table */
 
 struct stats {
 	struct stats_fetch fetch;
-	char *dir, *s3_json;
+	char *dir;
 	pthread_t thread;
 	bool runs;
 	atomic_bool stop;
@@ -297,11 +297,10 @@ int stats_start(const struct stats_config *config, struct stats **ret, struct er
 	s->slots = map_new(slot_free);
 	s->tables_max = config->tables_max ? config->tables_max : STATS_TABLES_MAX;
 	s->dir = xstrdup(config->dir);
-	s->s3_json = config->s3_json ? xstrdup(config->s3_json) : NULL;
 	s->fetch = (struct stats_fetch){ .meta = config->meta,
 		                         .cluster = config->cluster,
 		                         .dir = s->dir,
-		                         .s3_json = s->s3_json,
+		                         .s3_json = config->s3_json,
 		                         .should_stop = stopping,
 		                         .arg = s };
 	rc = pthread_create(&s->thread, NULL, run, s);
@@ -331,7 +330,6 @@ void stats_stop(struct stats *s)
 	(void)pthread_cond_destroy(&s->news);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s->dir);
-	mem_free_secret(s->s3_json);
 	free(s);
 }
 

@@ -6,6 +6,7 @@
 #include "engine/common/conf/tls.h"
 #include "engine/common/conf/machine.h"
 #include "engine/common/conf/aws.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -20,6 +21,7 @@ void conf_fe_free(struct conf_fe *c)
 {
 	conf_free(c->raw);
 	free(c->fe_host);
+	conf_s3_unfollow(c->s3_json);
 	mem_free_secret(c->s3_json);
 	free(c->s3_path);
 	free(c->dir);
@@ -305,6 +307,7 @@ static int read_s3(struct conf_fe *c, struct err *err)
 		json_object_set_new(j, "sse_key",
 		                    json_string(conf_str(c->raw, "aws_s3_sse_key", NULL)));
 		c->s3_json = j ? data_json_text(j) : NULL;
+		conf_s3_follow(c->raw, c->s3_json);
 		if (!j)
 			rc = err_set(err, -EINVAL, "aws_s3_*: a value is not UTF-8");
 	}

@@ -4,6 +4,7 @@
 
 #include "engine/common/s3/local.h"
 #include "engine/common/s3/request.h"
+#include "engine/common/s3/list.h"
 #include "lib/data/base64.h"
 
 enum { ANSWER_MAX = 8 * 1024 * 1024, READ_IDLE_MS = 5000, WRITE_IDLE_MS = 20000 };
@@ -130,8 +131,8 @@ int s3_get(struct s3_client *c, const struct s3_target *t, const char *key,
 	return buf_add(out, buf_cstr(&reply.body), reply.body.len);
 }
 
-static int list_query(const char *prefix, bool deep, const char *token, struct buf *out,
-                      struct err *err)
+static int list_query(const char *prefix, const char *after, bool deep, const char *token,
+                      struct buf *out, struct err *err)
 {
 	if (*token) {
 		(void)buf_adds(out, "continuation-token=");
@@ -141,11 +142,16 @@ static int list_query(const char *prefix, bool deep, const char *token, struct b
 	(void)buf_adds(out, deep ? "" : "delimiter=%2F&");
 	(void)buf_adds(out, "encoding-type=url&list-type=2&prefix=");
 	(void)http_url_encode(str_of(prefix), false, out);
+	if (*after && !*token) {
+		(void)buf_adds(out, "&start-after=");
+		(void)http_url_encode(str_of(after), false, out);
+	}
 	return out->overflow ? err_set(err, -EINVAL, "S3 prefix is too long") : 0;
 }
 
-static int list(struct s3_client *c, const struct s3_target *t, const char *prefix, bool deep,
-                const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
+static int list(struct s3_client *c, const struct s3_target *t, const char *prefix,
+                const char *after, bool deep, const struct s3_wait *wait, s3_xml_entry_fn fn,
+                void *arg, struct err *err)
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(2048);
 	if (s3_in_folder(t))
@@ -153,7 +159,7 @@ static int list(struct s3_client *c, const struct s3_target *t, const char *pref
 	do {
 		_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 		_cleanup_buf_ struct buf query = BUF_INIT(8192);
-		int rc = list_query(prefix, deep, buf_cstr(&token), &query, err);
+		int rc = list_query(prefix, after, deep, buf_cstr(&token), &query, err);
 		if (rc < 0)
 			return rc;
 		const struct s3_spec spec = { .method = "GET",
@@ -176,13 +182,20 @@ static int list(struct s3_client *c, const struct s3_target *t, const char *pref
 int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
             const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
 {
-	return list(c, t, prefix, true, wait, fn, arg, err);
+	return list(c, t, prefix, "", true, wait, fn, arg, err);
+}
+
+int s3_list_after(struct s3_client *c, const struct s3_target *t, const char *prefix,
+                  const char *after, const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg,
+                  struct err *err)
+{
+	return list(c, t, prefix, after, true, wait, fn, arg, err);
 }
 
 int s3_list_folder(struct s3_client *c, const struct s3_target *t, const char *prefix,
                    const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err)
 {
-	return list(c, t, prefix, false, wait, fn, arg, err);
+	return list(c, t, prefix, "", false, wait, fn, arg, err);
 }
 
 int s3_delete(struct s3_client *c, const struct s3_target *t, const char *key,

@@ -150,9 +150,11 @@ int sql_parse_refresh(struct sql_parser *p, struct sql_statement *st)
 	if (sql_accept(p, "PARTITION"))
 		parse_refreshed(p, st);
 	st->force |= sql_accept(p, "FORCE");
-	(void)(sql_accept(p, "WITH SYNC MODE") || sql_accept(p, "WITH ASYNC MODE"));
+	bool async = !sql_accept(p, "WITH SYNC MODE") && sql_accept(p, "WITH ASYNC MODE");
+	if (async)
+		p->ignored = "WITH ASYNC MODE";
 	if (sql_accept(p, "WITH PRIORITY") &&
 	    sql_expect_integer(p, "a priority", 0, INT32_MAX, &(int64_t){ 0 }) == 0)
-		p->ignored = "WITH PRIORITY";
+		p->ignored = async ? "WITH ASYNC MODE WITH PRIORITY" : "WITH PRIORITY";
 	return sql_expect_end(p);
 }

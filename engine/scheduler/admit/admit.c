@@ -2,6 +2,7 @@
 
 #include "engine/common/sqlerr.h"
 #include "engine/scheduler/admit/watch.h"
+#include "engine/common/rpc.h"
 #include "lib/base/invariant.h"
 
 void admit_list_add(struct list *l, struct admit_ticket *t)
@@ -298,13 +299,14 @@ static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *
 		missing = ": there is no alive backend";
 	for (const struct admit_ticket *o = a->pending.first; o; o = o->next)
 		place += o->queue == t->queue && o->due_us < t->due_us;
-	return err_set(err, SQL_ERR(1064),
-	               "Pending timeout [%lld s] in the query queue%s (wants %d BE and %d CN slots "
-	               "of %d and %d; %d queries run). It was number %d of %d in resource group "
-	               "%s. Raise query_queue_pending_timeout_second or %s",
-	               (long long)((clock_mono_us() - t->since_us) / 1000000), missing, t->want[BE],
-	               t->want[CN], be, cn, a->running.n, place, t->queue->account.pending,
-	               t->group, limit ? limit : "add nodes");
+	(void)err_set(err, SQL_ERR(1064),
+	              "Pending timeout [%lld s] in the query queue%s (wants %d BE and %d CN slots "
+	              "of %d and %d; %d queries run). It was number %d of %d in resource group "
+	              "%s. Raise query_queue_pending_timeout_second or %s",
+	              (long long)((clock_mono_us() - t->since_us) / 1000000), missing, t->want[BE],
+	              t->want[CN], be, cn, a->running.n, place, t->queue->account.pending, t->group,
+	              limit ? limit : "add nodes");
+	return err_cause(err, RPC_CAUSE_UNAVAILABLE, SQL_ERR(1064));
 }
 
 static int64_t capacity_of(const struct admit_ticket *t)
@@ -322,12 +324,13 @@ static int check_capacity(struct admit *a, const struct admit_ticket *t, int pla
 	    (a->follows && clock_mono_us() - t->since_us < 1000LL * ADMIT_SETTLE_MS))
 		return 0;
 	t->queue->rejected++;
-	return err_set(err, SQL_ERR(1064),
-	               "Need be queued but exceed query queue capacity [%lld]. It would be number "
-	               "%d, and the first has waited %lld s. Ask again later, raise "
-	               "query_queue_max_queued_queries or add nodes",
-	               (long long)most, place,
-	               (long long)((clock_mono_us() - a->pending.first->since_us) / 1000000));
+	(void)err_set(err, SQL_ERR(1064),
+	              "Need be queued but exceed query queue capacity [%lld]. It would be number "
+	              "%d, and the first has waited %lld s. Ask again later, raise "
+	              "query_queue_max_queued_queries or add nodes",
+	              (long long)most, place,
+	              (long long)((clock_mono_us() - a->pending.first->since_us) / 1000000));
+	return err_cause(err, RPC_CAUSE_UNAVAILABLE, SQL_ERR(1064));
 }
 
 /* With the lock; returns with the ticket admitted (0), or out of the queue. */

@@ -34,8 +34,16 @@ int coord_ask(struct coord *c, const struct coord_question *q, json_t **ret, str
 	if (rc < 0)
 		return err->code = SQL_ERR(1105);
 	const char *why = data_get_str(answer, "error.message");
+	/* A worker that is busy or draining names no cause. */
+	bool passes = reply.status == 503 || data_get_bool(answer, "error.retryable", false) ||
+	              data_is(answer, "error.code", RPC_E_TIMEOUT) ||
+	              data_is(answer, "error.code", RPC_E_CANCELLED);
 	if (reply.status != 200)
-		return err_set(err, SQL_ERR(1064), "%.800s", why ? why : "the worker refused");
+		return err_cause(
+			err,
+			(int)data_get_int(answer, "error.cause",
+		                          passes ? RPC_CAUSE_UNAVAILABLE : RPC_CAUSE_NONE),
+			err_set(err, SQL_ERR(1064), "%.800s", why ? why : "the worker refused"));
 	*ret = json_incref(answer);
 	return 0;
 }

@@ -5,7 +5,8 @@
 
 #include "engine/common/rpc.h"
 #include "engine/common/s3/s3.h"
-#include "lib/base/log.h"
+#include "engine/common/background/background.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
 
@@ -17,7 +18,8 @@ enum {
 };
 
 struct coord_sweep {
-	json_t *s3;
+	const char *s3_json; /* borrowed */
+	const char *decoded; /* its version in target */
 	struct s3_target target;
 	struct s3_client *client;
 	char *prefix;
@@ -31,7 +33,7 @@ struct coord_sweep {
 
 json_t *coord_sweep_s3(const struct coord_sweep *s)
 {
-	return json_deep_copy(s->s3);
+	return json_loads(conf_s3_latest(s->s3_json), 0, NULL);
 }
 
 char *coord_sweep_prefix(const struct coord_sweep *s, const char *query_id, struct deadline by)
@@ -75,8 +77,9 @@ static void find_expired(struct coord_sweep *s)
 	const struct s3_wait wait = { .by = deadline_in(LIST_MS),
 		                      .should_stop = should_stop,
 		                      .arg = s };
-	if (s3_list(s->client, &s->target, s->prefix, &wait, on_entry, s, &err) < 0 && !s->stop)
-		log_warn("objects of ended queries are not swept: %s", err.msg);
+	int rc = s3_list(s->client, &s->target, s->prefix, &wait, on_entry, s, &err);
+	if (!s->stop)
+		background_report(BACKGROUND_GARBAGE, rc < 0 ? &err : NULL, "exchange files");
 }
 
 static size_t delete_some(struct coord_sweep *s)
@@ -97,10 +100,26 @@ static size_t delete_some(struct coord_sweep *s)
 	return n;
 }
 
+static int follow_keys(struct coord_sweep *s, struct err *err)
+{
+	const char *latest = conf_s3_latest(s->s3_json);
+	_cleanup_json_ json_t *s3 = NULL;
+	struct s3_target target;
+	if (latest == s->decoded)
+		return 0;
+	s->decoded = latest;
+	if (data_json_parse(str_of(latest), &s3, err) < 0 || s3_target_decode(s3, &target, err) < 0)
+		return err->code;
+	s3_target_free(&s->target);
+	s->target = target;
+	return 0;
+}
+
 static void *sweep_main(void *arg)
 {
 	struct coord_sweep *s = arg;
 	for (struct deadline next = deadline_in(s->every_ms); !s->stop;) {
+		(void)follow_keys(s, &(struct err)ERR_INIT);
 		if (deadline_passed(next)) {
 			find_expired(s);
 			next = deadline_in(s->every_ms);
@@ -117,9 +136,8 @@ int coord_sweep_start(const struct coord_bucket *bucket, struct coord_sweep **re
 	pthread_mutex_init(&s->lock, NULL);
 	s->every_ms = bucket->every_ms;
 	s->prefix = xasprintf("%s%s_exchange/", bucket->path, *bucket->path ? "/" : "");
-	int rc = data_json_parse(str_of(bucket->s3_json), &s->s3, err);
-	if (rc == 0)
-		rc = s3_target_decode(s->s3, &s->target, err);
+	s->s3_json = bucket->s3_json;
+	int rc = follow_keys(s, err);
 	if (rc == 0)
 		rc = s3_client_new(bucket->folder, &s->client, err);
 	int failed = rc == 0 ? pthread_create(&s->thread, NULL, sweep_main, s) : 0;
@@ -146,7 +164,6 @@ void coord_sweep_stop(struct coord_sweep *s)
 	pthread_mutex_destroy(&s->lock);
 	s3_client_free(s->client);
 	s3_target_free(&s->target);
-	json_decref(s->s3);
 	free(s->prefix);
 	free(s);
 }

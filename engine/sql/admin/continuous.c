@@ -7,7 +7,7 @@
 #include "engine/cluster/backup/points.h"
 #include "engine/sql/admin/copier.h"
 #include "engine/sql/admin/repository.h"
-#include "lib/base/log.h"
+#include "engine/common/background/background.h"
 #include "lib/data/json.h"
 
 enum { TICK_MS = 100, ROUND_MS = 86400 * 1000, WORKER_MS = 300 * 1000, EXPORT_SHARE = 10 };
@@ -78,11 +78,11 @@ static int run_round(struct loop *l, struct err *err)
 }
 
 /* In the catalog, for SHOW REPOSITORIES on any FE and for the next leader; only when failures begin or end. */
-static void report(const struct loop *l, const char *error)
+static void report(const struct loop *l, const struct err *failure)
 {
-	if (*error)
-		log_warn("repository=%s could not write a recovery point: %s",
-		         data_text(l->repository, "name"), error);
+	const char *error = failure ? failure->msg : "";
+	background_report(BACKGROUND_CONTINUOUS_BACKUP, failure, "%s",
+	                  data_text(l->repository, "name"));
 	if (!*error != !*data_text(l->repository, "is.continuous.error"))
 		(void)meta_submit(l->all->server->meta, META_REDEFINE,
 		                  json_pack("{s:s, s:s, s:I, s:{s:I, s:{s:o}}}", "kind",
@@ -126,7 +126,7 @@ static void *write_points(void *arg)
 		if (w->until)
 			current_at_ms = w->until;
 		if (!should_stop(l))
-			report(l, rc < 0 ? err.msg : "");
+			report(l, rc < 0 ? &err : NULL);
 	}
 	backup_writer_release(w);
 	return NULL;
@@ -143,13 +143,15 @@ static void *expire_points(void *arg)
 		if (!*l->target || (!changed && clock_mono_ms() - l->began_ms < period))
 			continue;
 		int rc = run_round(l, &err);
-		if (rc > 0)
+		if (rc > 0) {
 			l->all->damaged = true;
-		if (rc != 0 && !should_stop(l))
-			log_warn("repository=%s could not expire recovery points: %s",
-			         data_text(l->repository, "name"),
-			         rc < 0 ? err.msg
-			                : "the newest one is incomplete, and is written again");
+			(void)err_set(
+				&err, -EAGAIN,
+				"The newest recovery point is incomplete, and is written again");
+		}
+		if (!should_stop(l))
+			background_report(BACKGROUND_CONTINUOUS_BACKUP, rc ? &err : NULL,
+			                  "%s: expiry", data_text(l->repository, "name"));
 	}
 	return NULL;
 }

@@ -6,10 +6,13 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/session/settings.h"
 #include "engine/sql/jobs/schedule.h"
+#include "engine/catalog/state/level.h"
+#include "engine/common/background/background.h"
+#include "engine/sql/jobs/task_runs.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { POLL_MS = 20, EXPIRY_MS = 1000, TRIES = 5, PAUSE_MS = 500 };
+enum { POLL_MS = 20, EXPIRY_MS = 1000, TRIES = 5 };
 
 struct run {
 	struct sql_sink sink;
@@ -89,6 +92,17 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 	return rc < 0 || done ? rc : sql_session_run(s, sql, &r->sink, err);
 }
 
+static bool may_retry(const struct run *r, const struct err *err, unsigned tries,
+                      struct deadline patience)
+{
+	if (data_get_bool(r->is, "unsafe", false) || err->code == SQL_ERR(3024))
+		return false;
+	if (data_get(r->is, "schedule") ? background_is_transient(err) : background_is_outage(err))
+		return tries < TRIES || !deadline_passed(patience);
+	/* These codes also stand for errors without a known cause, such as those of older workers. */
+	return tries < TRIES && (err->code == SQL_ERR(1064) || sql_err_no(err->code) == 1105);
+}
+
 static int run_step(struct run *r, struct sql_session *s, size_t step, struct err *err)
 {
 	(void)snprintf(s->label, sizeof(s->label), "task_%lld_%zu",
@@ -96,17 +110,26 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 	if (data_get(r->is, "schedule"))
 		(void)snprintf(s->label + strlen(s->label), sizeof(s->label) - strlen(s->label),
 		               "_%lld", (long long)data_get_int(r->is, "slot", 0));
-	for (int i = 1;; i++) {
+	struct deadline patience = { 0 };
+	for (unsigned i = 1;; i++) {
 		int rc = try_step(
 			r, s,
 			str_of(json_string_value(json_array_get(data_get(r->is, "steps"), step))),
 			err);
 		if (rc == 0)
 			break;
-		bool passes = rc == SQL_ERR(1064) || rc == SQL_ERR(1213) || sql_err_no(rc) == 1105;
-		if (i == TRIES || !passes || data_get_bool(r->is, "unsafe", false))
+		if (i == 1)
+			patience = deadline_in(BACKGROUND_PATIENCE_MS);
+		if (!may_retry(r, err, i, patience) || is_cancelled(&r->sink))
 			return rc;
-		for (int ms = 0; ms < PAUSE_MS << i; ms += POLL_MS, clock_sleep_ms(POLL_MS))
+		background_report(BACKGROUND_TASK, err, "%s", data_text(r->task, "name"));
+		if (i == TRIES) /* its owner sees why it takes long */
+			(void)redefine(
+				r->all, r->task,
+				json_pack("{s:o}", "error", data_json_string(err->msg, "failed")),
+				&(struct err)ERR_INIT);
+		for (int ms = 0; ms < background_backoff_ms(i + 1);
+		     ms += POLL_MS, clock_sleep_ms(POLL_MS))
 			if (is_cancelled(&r->sink))
 				return rc;
 	}
@@ -126,13 +149,22 @@ static void *run_task(void *arg)
 	for (size_t i = (size_t)data_get_int(r->is, "done", 0);
 	     rc == 0 && i < json_array_size(data_get(r->is, "steps")); i++)
 		rc = run_step(r, s, i, &err);
-	if (!is_cancelled(&r->sink))
+	const char *name = data_text(r->task, "name");
+	bool cancelled = is_cancelled(&r->sink);
+	if (cancelled)
+		background_forget(BACKGROUND_TASK, name);
+	else if (rc < 0)
+		background_give_up(BACKGROUND_TASK, &err, "%s", name);
+	else
+		background_report(BACKGROUND_TASK, NULL, "%s", name);
+	if (!cancelled)
 		(void)redefine(r->all, r->task,
-		               json_pack("{s:s, s:I, s:i, s:o*}", "state",
+		               json_pack("{s:s, s:I, s:i, s:o?, s:s*}", "state",
 		                         rc < 0 ? "FAILED" : "SUCCESS", "ended",
 		                         (json_int_t)clock_real_ms(), "code",
 		                         rc < 0 ? (int)sql_err_no(rc) : 0, "error",
-		                         rc < 0 ? json_string(err.msg) : NULL),
+		                         rc < 0 ? data_json_string(err.msg, "failed") : NULL,
+		                         "query_id", *s->query_id ? s->query_id : NULL),
 		               &err);
 	sql_session_free(s);
 	r->ended = true;
@@ -145,32 +177,42 @@ static bool is_idle(void *arg, const json_t *d)
 	return data_get_int(d, "is.ended", 0) || data_get_bool(d, "is.waits", false);
 }
 
-static bool awaits_slot(void *arg, const json_t *d)
+/* -1 if none has begun. */
+static int64_t slot_of(const json_t *d, int64_t now)
 {
-	return data_get(d, "is.schedule") && is_idle(arg, d) &&
-	       !data_get_bool(d, "is.suspended", false);
+	const struct sql_schedule s = { data_text(d, "is.schedule.zone"),
+		                        data_get_int(d, "is.schedule.start", 0),
+		                        data_get_int(d, "is.schedule.every", 1) };
+	int64_t slot = 0;
+	return s.every > 0 && sql_schedule_slot(&s, now / 1000, &slot, &(struct err)ERR_INIT) == 0
+	               ? slot
+	               : -1;
+}
+
+static bool is_due(void *now, const json_t *d)
+{
+	return data_get(d, "is.schedule") && is_idle(NULL, d) &&
+	       !data_get_bool(d, "is.suspended", false) &&
+	       slot_of(d, *(int64_t *)now) > data_get_int(d, "is.slot", 0);
 }
 
 /* Makes scheduled tasks pending again. A run never overlaps the one before it, and missed slots are made up for by one run. */
 static void reschedule(struct sql_tasks *t)
 {
-	_cleanup_json_ json_t *idle =
-		meta_definitions_where(t->server.meta, SQL_TASK, SIZE_MAX, awaits_slot, NULL);
-	int64_t now = clock_real_ms(), slot = 0;
-	DATA_EACH(d, idle) {
+	int64_t now = clock_real_ms();
+	_cleanup_json_ json_t *due =
+		meta_definitions_where(t->server.meta, SQL_TASK, SIZE_MAX, is_due, &now);
+	bool keeps = meta_level_reached(t->server.meta, META_LEVEL_17);
+	DATA_EACH(d, due) {
 		struct err err = ERR_INIT;
-		const struct sql_schedule s = { data_text(d, "is.schedule.zone"),
-			                        data_get_int(d, "is.schedule.start", 0),
-			                        data_get_int(d, "is.schedule.every", 1) };
-		if (s.every > 0 && sql_schedule_slot(&s, now / 1000, &slot, &err) == 0 &&
-		    slot > data_get_int(d, "is.slot", 0))
-			(void)redefine(
-				t, d,
-				json_pack("{s:s, s:I, s:I, s:i, s:i, s:i, s:i, s:n, s:b, s:b}",
-			                  "state", "PENDING", "slot", (json_int_t)slot, "created",
-			                  (json_int_t)now, "ended", 0, "done", 0, "rows", 0, "code",
-			                  0, "error", "unsafe", 0, "waits", 0),
-				&err);
+		(void)redefine(t, d,
+		               json_pack("{s:o*, s:s, s:I, s:I, s:i, s:i, s:i, s:i, s:n, s:b, s:b}",
+		                         "history",
+		                         keeps ? sql_task_history_add(data_get(d, "is")) : NULL,
+		                         "state", "PENDING", "slot", (json_int_t)slot_of(d, now),
+		                         "created", (json_int_t)now, "ended", 0, "done", 0, "rows",
+		                         0, "code", 0, "error", "unsafe", 0, "waits", 0),
+		               &err);
 	}
 }
 

@@ -13,6 +13,7 @@
 #include "engine/sql/jobs/compaction_policy.h"
 #include "engine/sql/query/subset.h"
 #include "engine/catalog/meta/write_order.h"
+#include "engine/common/background/background.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -86,6 +87,12 @@ static bool is_stopping(void *arg)
 	return ((struct sql_compaction *)arg)->stop;
 }
 
+/* A statement changed or dropped the table first. */
+static bool is_overtaken(int rc)
+{
+	return rc == SQL_ERR(1213) || rc == SQL_ERR(1146);
+}
+
 static void *run_task(void *arg)
 {
 	struct task *t = arg;
@@ -116,12 +123,14 @@ static void *run_task(void *arg)
 		                           .cancelled_arg = t->owner };
 	t->rc = sql_copy_rows(&cx, &insert, t->name, &rows, &err);
 	t->took_ms = clock_mono_ms() - began;
-	if (t->rc < 0)
-		log_info("table=%s.%s could not be compacted: %s", t->db, t->name, err.msg);
-	else if (t->job.vectors)
+	static const char *const lanes[LANES] = { "cumulative", "base", "delete vectors" };
+	if (!is_overtaken(t->rc) && !t->owner->stop)
+		background_report(BACKGROUND_COMPACTION, t->rc < 0 ? &err : NULL, "%s.%s: %s",
+		                  t->db, t->name, lanes[lane_of(&t->job)]);
+	if (t->rc == 0 && t->job.vectors)
 		log_info("table=%s.%s files=%zu ms=%lld stored delete vectors", t->db, t->name,
 		         json_object_size(t->job.files), (long long)t->took_ms);
-	else
+	else if (t->rc == 0)
 		log_info("table=%s.%s pieces=%zu bytes=%llu rows=%llu ms=%lld compacted", t->db,
 		         t->name, json_object_size(t->job.files), (unsigned long long)t->job.bytes,
 		         (unsigned long long)rows, (long long)t->took_ms);
@@ -154,8 +163,7 @@ static void finish_task(struct sql_compaction *c, struct task *t)
 		lane->failures = 0;
 		c->stats.succeeded++;
 		c->stats.bytes += t->job.vectors ? 0 : t->job.bytes;
-	} else if (t->rc == SQL_ERR(1213) ||
-	           t->rc == SQL_ERR(1146)) { /* a statement changed or dropped the table first */
+	} else if (is_overtaken(t->rc)) {
 		sql_compaction_jobs_clear(&lane->queue);
 	} else {
 		lane->retry_ms = clock_mono_ms() + ((int64_t)BACKOFF_MS << lane->failures);

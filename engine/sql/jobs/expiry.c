@@ -22,6 +22,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/session/temporary.h"
+#include "engine/common/background/background.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -375,8 +376,8 @@ void sql_maintain_partitions(struct sql_server *server)
 	meta_rdunlock(server->meta);
 	DATA_EACH(table, tables) {
 		struct err err = ERR_INIT;
-		if (maintain(server, table, &err) < 0)
-			log_warn("table=%s.%s could not drop or create partitions: %s",
-			         data_text(table, "db"), data_text(table, "name"), err.msg);
+		background_report(BACKGROUND_PARTITIONS,
+		                  maintain(server, table, &err) < 0 ? &err : NULL, "%s.%s",
+		                  data_text(table, "db"), data_text(table, "name"));
 	}
 }

@@ -11,6 +11,8 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/parser/dialect/syntax.h"
+#include "engine/common/background/background.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -22,7 +24,6 @@ struct sql_reseal {
 	const char *key_file;
 	pthread_t thread;
 	atomic_bool stop;
-	bool unreadable;
 };
 
 static void note(json_t *texts, const char *name, const char *before, const char *after)
@@ -150,9 +151,8 @@ static bool read_keys(struct sql_reseal *r)
 {
 	struct err err = ERR_INIT;
 	int rc = r->key_file ? meta_secret_read_keys(r->key_file, &err) : 0;
-	if (rc < 0 && !r->unreadable)
-		log_warn("could not read roost_catalog_key_file: %s", err.msg);
-	r->unreadable = rc < 0;
+	if (r->key_file)
+		background_report(BACKGROUND_KEYS, rc < 0 ? &err : NULL, "roost_catalog_key_file");
 	return rc > 0;
 }
 
@@ -165,13 +165,19 @@ static void *run(void *arg)
 		if (now < next_keys)
 			continue;
 		next_keys = now + KEYS_MS;
+		int rc = conf_s3_reload(&err);
+		if (rc != CONF_S3_NO_FILES)
+			background_report(BACKGROUND_KEYS, rc < 0 ? &err : NULL,
+			                  "aws_s3 key files");
+		if (rc == CONF_S3_ROTATED)
+			log_info("read new keys for the built-in storage volume");
 		bool rotated = read_keys(r);
 		if (!meta_leads(r->meta) || !meta_level_reached(r->meta, META_LEVEL_13)) {
 			next_scan = 0;
 		} else if (rotated || now >= next_scan) {
 			next_scan = now + SCAN_MS;
-			if (reseal(r->meta, &err) < 0)
-				log_warn("could not encrypt the stored secrets: %s", err.msg);
+			background_report(BACKGROUND_KEYS, reseal(r->meta, &err) < 0 ? &err : NULL,
+			                  "stored secrets");
 		}
 	}
 	return NULL;

@@ -189,6 +189,46 @@ static void add_run(struct sql_session *s, const char *name, const json_t *is,
 	sql_rows_add(rows, "{}");
 }
 
+json_t *sql_task_history_add(const json_t *is)
+{
+	static const char *const fields[] = { "state", "created", "ended", "done",
+		                              "rows",  "code",    "error", "query_id" };
+	if (!data_get_int(is, "ended", 0))
+		return NULL;
+	const char *state = data_text(is, "state");
+	json_int_t count =
+		data_get_int(json_object_get(data_get(is, "history"), state), "count", 0);
+	autofree char *place = xasprintf("%lld", count % SQL_TASK_HISTORY);
+	json_t *run = json_object();
+	for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
+		json_t *value = json_object_get(is, fields[i]);
+		json_object_set(run, fields[i], value ? value : json_null());
+	}
+	return json_pack("{s:{s:I, s:{s:o}}}", state, "count", count + 1, "runs", place, run);
+}
+
+/* Removes the newest run from the history, or returns NULL. */
+static json_t *take_newest(json_t *history)
+{
+	json_t *newest = NULL, *among = NULL;
+	const char *place = NULL;
+	for (void *state = json_object_iter(history); state;
+	     state = json_object_iter_next(history, state)) {
+		json_t *runs = json_object_get(json_object_iter_value(state), "runs");
+		for (void *at = json_object_iter(runs); at; at = json_object_iter_next(runs, at)) {
+			if (data_get_int(json_object_iter_value(at), "created", 0) <
+			    data_get_int(newest, "created", 0))
+				continue;
+			newest = json_object_iter_value(at);
+			place = json_object_iter_key(at);
+			among = runs;
+		}
+	}
+	json_incref(newest);
+	(void)json_object_del(among, place);
+	return newest;
+}
+
 static void add_refresh(struct sql_session *s, const struct task_run *r, struct sql_rows *rows)
 {
 	const struct meta_table *view = meta_table_by_id(s->server->meta, r->view);
@@ -256,8 +296,13 @@ void sql_infoschema_task_runs(struct sql_session *s, struct sql_rows *rows)
 		sql_is_operator(s) ? meta_definitions(s->server->meta, SQL_TASK)
 				   : meta_definitions_where(s->server->meta, SQL_TASK, SIZE_MAX,
 	                                                    sql_task_is_own, s);
-	DATA_EACH(d, tasks)
-		add_run(s, data_text(d, "name"), data_get(d, "is"), rows);
+	DATA_EACH(d, tasks) {
+		json_t *is = json_object_get(d, "is");
+		do
+			add_run(s, data_text(d, "name"), is, rows);
+		while (json_object_update_new(is, take_newest(json_object_get(is, "history"))) ==
+		       0);
+	}
 	each_refresh(s, add_refresh, rows);
 }
 

@@ -7,9 +7,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <jansson.h>
+
 #include "lib/base/err.h"
 
 enum { SQL_TASK_RUNS = 1000 };
+
+/* A scheduled task stores its earlier runs in is.history: {SUCCESS or FAILED: {count, runs:{count % SQL_TASK_HISTORY: run}}}.
+ * Returns what adds the run that has ended to it, or NULL if there is none. */
+enum { SQL_TASK_HISTORY = 32 };
+json_t *sql_task_history_add(const json_t *is);
 
 struct sql_task_runs;
 struct sql_task_runs *sql_task_runs_new(void);

@@ -2,7 +2,7 @@
  *
  * TASK: {user, made, roles?, db, variables, user_variables, steps:[statement…], state, done, rows, created, expires, ended?, error?,
  *   code?, query_id?, unsafe? (a step has begun that cannot be repeated), schedule?:{start, every, zone}, slot? (of its last run), waits? (for its first run),
- *   suspended? (no run starts)}.
+ *   suspended? (no run starts), history? (task_runs.h)}.
  * A TEMPORARY one is called by its database's id: {db, db_id, expires}.
  * Thread: safe. Limits: `concurrency` run at once; META_DEFINITIONS_MAX of each. */
 #ifndef ROOST_ENGINE_SQL_TASKS_H

@@ -6,13 +6,7 @@
 #include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 
-enum {
-	TASK_BYTES = 256 * 1024 * 1024,
-	TASK_FILES = 100,
-	TIMEOUT_S = 14400,
-	TRIES = 4,
-	RETRY_MS = 3000
-};
+enum { TASK_BYTES = 256 * 1024 * 1024, TASK_FILES = 100, TIMEOUT_S = 14400, TRIES = 6 };
 
 static json_t *options_of(const struct sql_job *j, const json_t *data)
 {
@@ -116,7 +110,7 @@ static int load_files(struct sql_pull *p, const json_t *data, size_t place, cons
 	const struct sql_query_context cx = sql_session_context(j->session);
 	_cleanup_json_ json_t *options = options_of(j, data), *found = NULL,
 			      *workers = sql_pull_workers(j);
-	if (sql_files_list(&cx, options, &found, err) < 0)
+	if (sql_files_list(&cx, options, NULL, &found, err) < 0)
 		return err->code;
 	size_t n = json_array_size(json_object_get(found, "objects"));
 	const char *dot = strrchr(data_text(found, "objects.0.key"), '.');
@@ -183,6 +177,7 @@ static int run(struct sql_job *j, struct err *err)
 	struct deadline by =
 		deadline_in(data_get_int(j->is, "created", 0) +
 	                    1000 * sql_job_number(j, "timeout", TIMEOUT_S) - clock_real_ms());
+	struct deadline patience = by;
 	for (int tries = 0, rc = 0;; tries += rc != SQL_ERR(5905)) {
 		/* The last attempt, perhaps another leader's, is decided before the next begins. */
 		int64_t txn = data_get_int(j->is, "txn", 0);
@@ -193,8 +188,12 @@ static int run(struct sql_job *j, struct err *err)
 			return sql_job_end(j, "FINISHED", "", err);
 		if (deadline_passed(by))
 			return err_set(err, SQL_ERR(1317), "The load exceeded its timeout");
+		if (tries <= 1)
+			patience = deadline_in(BACKGROUND_PATIENCE_MS);
+		bool retries = tries < TRIES || rc == SQL_ERR(5905) ||
+		               (background_is_outage(err) && !deadline_passed(patience));
 		if (rc < 0 &&
-		    (rc == SQL_PULL_FATAL || tries == TRIES || !sql_job_sleep(j, RETRY_MS)))
+		    (rc == SQL_PULL_FATAL || !retries || !sql_job_sleep(j, sql_job_report(j, err))))
 			return rc;
 		autofree struct sql_pull *pulls = xcalloc(n, sizeof(*pulls));
 		rc = attempt(j, pulls, by, err);
@@ -204,6 +203,7 @@ static int run(struct sql_job *j, struct err *err)
 }
 
 const struct sql_job_type sql_broker_load = { .name = "load",
+	                                      .reported_as = BACKGROUND_BROKER_LOAD,
 	                                      .first = "PENDING",
 	                                      .stopped = "CANCELLED",
 	                                      .privilege = META_MAY(INSERT),

@@ -77,6 +77,7 @@ static int run(struct sql_job *j, struct err *err)
 }
 
 const struct sql_job_type sql_export = { .name = "export",
+	                                 .reported_as = BACKGROUND_EXPORT,
 	                                 .first = "PENDING",
 	                                 .stopped = "CANCELLED",
 	                                 .privilege = META_MAY(EXPORT),

@@ -24,6 +24,12 @@ bool sql_job_sleep(struct sql_job *j, int64_t ms)
 
 int sql_job_update(struct sql_job *j, json_t *expected, json_t *fields, struct err *err)
 {
+	return sql_job_rewrite(j, expected, fields, NULL, err);
+}
+
+int sql_job_rewrite(struct sql_job *j, json_t *expected, json_t *fields, json_t *removed,
+                    struct err *err)
+{
 	_cleanup_json_ json_t *own = fields;
 	json_t *stored = json_deep_copy(own);
 	if (meta_secret_enabled(j->meta))
@@ -31,12 +37,13 @@ int sql_job_update(struct sql_job *j, json_t *expected, json_t *fields, struct e
 	expected = expected ? expected : json_object();
 	json_object_set_new(expected, "epoch", json_integer(data_get_int(j->is, "epoch", 0)));
 	int rc = meta_submit(j->meta, META_REDEFINE,
-	                     json_pack("{s:I, s:s, s:s, s:o, s:o}", "id", (json_int_t)j->id, "kind",
-	                               META_LOAD_JOB, "name", data_text(j->definition, "name"),
-	                               "if", expected, "is", stored),
+	                     json_pack("{s:I, s:s, s:s, s:o, s:o, s:O*}", "id", (json_int_t)j->id,
+	                               "kind", META_LOAD_JOB, "name",
+	                               data_text(j->definition, "name"), "if", expected, "is",
+	                               stored, "remove", removed),
 	                     NULL, err);
 	if (rc == 0)
-		json_object_update_recursive(j->is, own);
+		meta_job_merge(j->is, own, removed);
 	else
 		j->stop = true; /* the next run starts from what the catalog has */
 	return rc;
@@ -49,6 +56,20 @@ int sql_job_end(struct sql_job *j, const char *state, const char *reason, struct
 	                                data_json_string(reason, "failed"), "ended",
 	                                (json_int_t)clock_real_ms()),
 	                      err);
+}
+
+char *sql_job_name(const struct sql_job *j)
+{
+	return xasprintf("%s.%s", data_text(j->is, "db"), data_text(j->is, "name"));
+}
+
+int64_t sql_job_report(struct sql_job *j, const struct err *failure)
+{
+	autofree char *name = sql_job_name(j);
+	if (!failure || !j->stop)
+		background_report(sql_job_type(j->is)->reported_as, failure, "%s", name);
+	j->failures = failure ? j->failures + 1 : 0;
+	return background_backoff_ms(j->failures);
 }
 
 void sql_job_note(struct sql_job *j, const char *message)

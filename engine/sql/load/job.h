@@ -2,12 +2,14 @@
  * owner.
  *
  * is: the owner (jobs/tasks.h), the statement's payload (grammar/load_job.c), and {name, db_id, table_id, state, epoch, created, ended?,
- * paused?, reason?, message?}. Each statement that changes a job raises its epoch, which ends the current run and rejects its updates. */
+ * paused?, reason?, message?, failed? (an error paused it)}.
+ * Each statement that changes a job raises its epoch, which ends the current run and rejects its updates. */
 #ifndef ROOST_ENGINE_SQL_LOAD_JOB_H
 #define ROOST_ENGINE_SQL_LOAD_JOB_H
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/state/load_job.h"
+#include "engine/common/background/background.h"
 #include "engine/sql/session/run.h"
 
 /* sql_session_run(), which is in a higher module. */
@@ -23,11 +25,13 @@ struct sql_job {
 	int64_t id;
 	char db[META_NAME_MAX + 1], table[META_NAME_MAX + 1]; /* their current names */
 	uint64_t rows;                                        /* that the sink was told of */
+	unsigned failures;                                    /* consecutive */
 	atomic_bool stop;
 };
 
 struct sql_job_type {
 	const char *name;
+	enum background_type reported_as;
 	const char *first, *paused, *stopped; /* states; paused NULL: the job runs once */
 	uint64_t privilege;                   /* on its table */
 	/* Validates and completes j->is, for CREATE and ALTER. changes: the statement's payload. */
@@ -43,6 +47,12 @@ bool sql_job_sleep(struct sql_job *j, int64_t ms); /* false if the job must stop
 /* Merges the fields (stolen) into the job, unless its epoch or the fields of `expected` (stolen, may be NULL) have changed. */
 int sql_job_update(struct sql_job *j, json_t *expected, json_t *fields, struct err *err);
 int sql_job_end(struct sql_job *j, const char *state, const char *reason, struct err *err);
+/* sql_job_update() that also deletes members of objects. removed: {field: [name…]}, borrowed; from feature level 17 on. */
+int sql_job_rewrite(struct sql_job *j, json_t *expected, json_t *fields, json_t *removed,
+                    struct err *err);
+char *sql_job_name(const struct sql_job *j); /* "db.name", malloc'd */
+/* Reports a success (NULL) or a failure that will be retried. Returns the pause before that retry, in ms. */
+int64_t sql_job_report(struct sql_job *j, const struct err *failure);
 /* Shows a transient failure, or with "" its end. */
 void sql_job_note(struct sql_job *j, const char *message);
 /* Looks up the table's name and checks the session's privilege on it. 1146: it was dropped. */

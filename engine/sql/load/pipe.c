@@ -1,7 +1,7 @@
 /* Pipes: an INSERT … SELECT FROM FILES() that runs for batches of new files.
  *
  * is: {seen:{key: {etag, md5?, bytes, state, tries, error, ts}}, batch:[OBJECT…] or null, step, rows, bucket,
- * report?:{warned, warnings}}. A batch is recorded before it runs
+ * report?:{warned, warnings}, archive? (pipe_archive.h)}. A batch is recorded before it runs
  * under a label made of `step`, so its outcome can be looked up after a failover. */
 #include <errno.h>
 
@@ -11,6 +11,7 @@
 #include "engine/sql/query/files.h"
 #include "engine/sql/query/files_batch.h"
 #include "engine/common/s3/local.h"
+#include "engine/sql/load/pipe_archive.h"
 #include "lib/data/json.h"
 
 enum {
@@ -18,9 +19,20 @@ enum {
 	BATCH_FILES = 256,
 	BATCH_BYTES = 1 << 30,
 	TRIES = 3,
-	RETRY_MS = 1000,
+	PAUSED_MS = 1000,
+	POLL_FAILURES = 4, /* transient ones that end the retries of a poll */
 	HASH_MS = 3600 * 1000,
 	SEEN_MAX = 100000
+};
+
+struct pipe {
+	struct sql_job *job;
+	struct sql_pipe_archive archive;
+	json_t *tried; /* {key: true} of the failed files that have had their turn */
+	/* Of the current poll: */
+	struct err failure; /* the latest that left files for another try */
+	unsigned transient_failures;
+	bool postponed; /* it skipped such a file */
 };
 
 static int64_t batch_bytes(const struct sql_job *j)
@@ -57,11 +69,18 @@ static int check(struct sql_job *j, const json_t *changes, struct err *err)
 	struct str ingest = str_of(data_text(j->is, "properties.auto_ingest"));
 	_cleanup_json_ json_t *s3 = NULL;
 	const char *key;
-	if (sql_job_check_properties(j, "poll_interval batch_files", "auto_ingest batch_size", "",
-	                             err) < 0 ||
+	if (sql_job_check_properties(j, "poll_interval batch_files history_files",
+	                             "auto_ingest batch_size", "", err) < 0 ||
 	    (files && (sql_files_check(files, false, err) < 0 ||
 	               sql_files_target(&cx, files, &s3, &key, err) < 0)))
 		return err->code;
+	if (data_get(j->is, "properties.history_files") &&
+	    !meta_level_reached(j->meta, META_LEVEL_17))
+		return err_set(
+			err, SQL_ERR(1235),
+			"HISTORY_FILES requires that the upgrade of the cluster is finalized");
+	if (sql_job_number(j, "history_files", 0) > SEEN_MAX)
+		return err_set(err, SQL_ERR(1064), "HISTORY_FILES must be at most %d", SEEN_MAX);
 	if (!batch_bytes(j))
 		return err_set(err, SQL_ERR(1064), "BATCH_SIZE must be a size, such as 256MB");
 	if (ingest.len && !str_caseeqs(ingest, "true") && !str_caseeqs(ingest, "false"))
@@ -71,11 +90,11 @@ static int check(struct sql_job *j, const json_t *changes, struct err *err)
 	return data_get(changes, "retry") ? retry(j, data_get(changes, "retry"), err) : 0;
 }
 
-static int advance(struct sql_job *j, json_t *fields, struct err *err)
+static int advance(struct sql_job *j, json_t *fields, json_t *removed, struct err *err)
 {
 	json_int_t step = data_get_int(j->is, "step", 0);
 	json_object_set_new(fields, "step", json_integer(step + 1));
-	return sql_job_update(j, json_pack("{s:I}", "step", step), fields, err);
+	return sql_job_rewrite(j, json_pack("{s:I}", "step", step), fields, removed, err);
 }
 
 static const char *set_label(struct sql_job *j)
@@ -122,9 +141,33 @@ static json_t *report_of(const struct sql_job *j)
 	                 messages);
 }
 
-/* Runs the recorded batch unless it has committed, and records the outcome. Fails if the files are not to blame. */
-static int finish_batch(struct sql_job *j, struct err *err)
+static json_t *entry_of(const json_t *object, const char *state, int tries, const char *error)
 {
+	return json_pack("{s:s, s:O, s:O, s:s, s:i, s:o, s:I}", "md5", data_text(object, "md5"),
+	                 "etag", data_get(object, "etag"), "bytes", data_get(object, "bytes"),
+	                 "state", state, "tries", tries, "error", data_json_string(error, "failed"),
+	                 "ts", (json_int_t)clock_real_ms());
+}
+
+/* Only a permanent error counts as a try. */
+static json_t *failed_entry(struct pipe *p, const json_t *object, const struct err *failure)
+{
+	int tries = (int)data_get_int(state_of(p->job, object), "tries", 0) +
+	            !background_is_transient(failure);
+	autofree char *name = sql_job_name(p->job);
+	if (tries < TRIES)
+		p->failure = *failure;
+	else
+		background_give_up(BACKGROUND_PIPE, failure, "%s: %s", name,
+		                   data_text(object, "key"));
+	return entry_of(object, tries < TRIES ? "UNLOADED" : "ERROR", tries, failure->msg);
+}
+
+/* Runs the recorded batch unless it has committed, and records the outcome. After a failure of the cluster or of the pipe itself, which
+ * it returns, the batch stays recorded. */
+static int finish_batch(struct pipe *p, struct err *err)
+{
+	struct sql_job *j = p->job;
 	_cleanup_json_ json_t *open = meta_txn_by_label(j->meta, j->db, set_label(j));
 	char state[META_TXN_STATE_MAX];
 	if (open &&
@@ -142,48 +185,54 @@ static int finish_batch(struct sql_job *j, struct err *err)
 	     rc == SQL_ERR(1146) || sql_job_word_in(state, "RUNNING FINISHED")))
 		return rc;
 	json_t *seen = json_object();
-	DATA_EACH(object, json_object_get(j->is, "batch")) {
-		int tries = (int)data_get_int(state_of(j, object), "tries", 0) + 1;
+	p->transient_failures += rc < 0 && background_is_transient(err);
+	DATA_EACH(object, json_object_get(j->is, "batch"))
 		json_object_set_new(seen, data_text(object, "key"),
-		                    json_pack("{s:s, s:O, s:O, s:s, s:i, s:o, s:I}", "md5",
-		                              data_text(object, "md5"), "etag",
-		                              data_get(object, "etag"), "bytes",
-		                              data_get(object, "bytes"), "state",
-		                              rc == 0         ? "FINISHED"
-		                              : tries < TRIES ? "UNLOADED"
-		                                              : "ERROR",
-		                              "tries", tries, "error",
-		                              data_json_string(rc < 0 ? err->msg : "", "failed"),
-		                              "ts", (json_int_t)clock_real_ms()));
-	}
+		                    rc < 0 ? failed_entry(p, object, err)
+		                           : entry_of(object, "FINISHED", 1, ""));
 	return advance(j,
 	               json_pack("{s:o*, s:o, s:n, s:I}", "report", rc == 0 ? report_of(j) : NULL,
 	                         "seen", seen, "batch", "rows",
 	                         data_get_int(j->is, "rows", 0) + (json_int_t)j->rows),
-	               err);
+	               NULL, err);
+}
+
+/* Failed files take turns across polls, so that those that keep failing delay neither the others nor new ones. */
+static bool takes_turn(struct pipe *p, const char *key)
+{
+	bool waits = p->transient_failures >= POLL_FAILURES || json_object_get(p->tried, key);
+	p->postponed |= waits;
+	return !waits && json_object_set_new(p->tried, key, json_true()) == 0;
 }
 
 /* The files of a failed batch are retried one by one, so that a damaged one does not block the others. */
-static json_t *next_batch(const struct sql_job *j, const json_t *objects)
+static json_t *next_batch(struct pipe *p, const json_t *objects, size_t *at)
 {
+	const struct sql_job *j = p->job;
 	json_t *batch = json_array();
 	int64_t bytes = batch_bytes(j), files = sql_job_number(j, "batch_files", BATCH_FILES);
-	DATA_EACH(object, objects) {
+	for (; *at < json_array_size(objects) && bytes > 0 && files > 0; ++*at) {
+		json_t *object = json_array_get(objects, *at);
 		const json_t *state = state_of(j, object);
-		if (state && (!data_is(state, "state", "UNLOADED") || json_array_size(batch)))
+		if (state ? !data_is(state, "state", "UNLOADED")
+		          : sql_pipe_archive_has(&p->archive, j->is, object))
+			continue;
+		if (state && json_array_size(batch))
+			break;
+		if (state && !takes_turn(p, data_text(object, "key")))
 			continue;
 		json_array_append(batch, object);
 		bytes -= data_get_int(object, "bytes", 0);
-		if (state || bytes <= 0 || (int64_t)json_array_size(batch) >= files)
-			break;
+		files = state ? 0 : files - 1;
 	}
 	return batch;
 }
 
 /* In a directory, a listed ETag changes when the file is copied. A loaded file with the same content takes the new ETag. */
-static int recognize(struct sql_job *j, struct s3_client *client, const struct s3_target *t,
+static int recognize(struct pipe *p, struct s3_client *client, const struct s3_target *t,
                      json_t *object, json_t *changes, struct err *err)
 {
+	struct sql_job *j = p->job;
 	const char *key = data_text(object, "key");
 	const json_t *state = json_object_get(json_object_get(j->is, "seen"), key);
 	const struct s3_wait wait = { deadline_in(HASH_MS), .should_stop = sql_job_stops,
@@ -193,15 +242,19 @@ static int recognize(struct sql_job *j, struct s3_client *client, const struct s
 	data_get_copy(object, "etag", listed.etag, sizeof(listed.etag));
 	if (same && *data_text(state, "md5"))
 		return json_object_set(object, "md5", json_object_get(state, "md5"));
+	if (sql_pipe_archive_has(&p->archive, j->is, object))
+		return 0;
 	int rc = s3_head(client, t, key, &wait, &content, err);
 	if (rc == 0)
 		rc = s3_get_ranges(client, t, key, &listed, NULL, 0, -1, &wait, err);
 	if (rc != 0)
 		return rc;
 	json_object_set_new(object, "md5", json_string(content.etag));
-	if (loaded && (same || data_is(state, "md5", content.etag) ||
-	               (!*data_text(state, "md5") &&
-	                s3_local_is_copy(data_text(state, "etag"), listed.etag))))
+	if (sql_pipe_archive_has(&p->archive, j->is, object))
+		json_object_set_new(changes, key, entry_of(object, "FINISHED", 1, ""));
+	else if (loaded && (same || data_is(state, "md5", content.etag) ||
+	                    (!*data_text(state, "md5") &&
+	                     s3_local_is_copy(data_text(state, "etag"), listed.etag))))
 		json_object_set_new(
 			changes, key,
 			json_pack("{s:s, s:s}", "etag", listed.etag, "md5", content.etag));
@@ -209,8 +262,9 @@ static int recognize(struct sql_job *j, struct s3_client *client, const struct s
 }
 
 /* A file that changes or disappears meanwhile is left for the next poll. */
-static int recognize_all(struct sql_job *j, json_t *found, struct err *err)
+static int recognize_all(struct pipe *p, json_t *found, struct err *err)
 {
+	struct sql_job *j = p->job;
 	_cleanup_s3_target_ struct s3_target t = { 0 };
 	_cleanup_(s3_client_freep) struct s3_client *client = NULL;
 	if (s3_target_decode(json_object_get(found, "s3"), &t, err) < 0 || !s3_in_folder(&t) ||
@@ -220,7 +274,7 @@ static int recognize_all(struct sql_job *j, json_t *found, struct err *err)
 		return err->code;
 	_cleanup_json_ json_t *changes = json_object(), *stable = json_array();
 	DATA_EACH(object, json_object_get(found, "objects")) {
-		int rc = recognize(j, client, &t, object, changes, err);
+		int rc = recognize(p, client, &t, object, changes, err);
 		if (rc == -ECANCELED)
 			return rc;
 		if (rc != -ESTALE) /* the load itself reports any other failure */
@@ -232,37 +286,86 @@ static int recognize_all(struct sql_job *j, json_t *found, struct err *err)
 	               : 0;
 }
 
-static int load_new_files(struct sql_job *j, struct err *err)
+/* Only between batches, because it changes the step. */
+static int bound_history(struct sql_job *j, struct err *err)
 {
-	const struct sql_query_context cx = sql_session_context(j->session);
-	_cleanup_json_ json_t *found = NULL;
-	if (sql_files_list(&cx, json_object_get(j->is, "files"), &found, err) < 0 ||
-	    recognize_all(j, found, err) < 0)
-		return err->code;
-	while (!j->stop) {
-		if (data_get(j->is, "batch.0") &&
-		    (sql_job_authorize(j, META_MAY(INSERT), err) < 0 || finish_batch(j, err) < 0))
+	bool archives = meta_level_reached(j->meta, META_LEVEL_17);
+	while (archives) {
+		_cleanup_json_ json_t *removed = json_pack("{s:[]}", "seen");
+		json_t *fields = sql_pipe_archive_excess(
+			j->is, (size_t)sql_job_number(j, "history_files", SEEN_MAX),
+			json_object_get(removed, "seen"));
+		if (!fields)
+			break;
+		if (advance(j, fields, removed, err) < 0)
 			return err->code;
-		_cleanup_json_ json_t *batch = next_batch(j, json_object_get(found, "objects"));
+	}
+	if (json_object_size(json_object_get(j->is, "seen")) < (size_t)SEEN_MAX * (1 + archives))
+		return 0;
+	return archives ? err_set(err, SQL_ERR(1114),
+	                          "Over %d files of the pipe have failed; correct the cause, then "
+	                          "use RETRY ALL and RESUME",
+	                          SEEN_MAX)
+	                : err_set(err, SQL_ERR(1114),
+	                          "A pipe tracks at most %d files until the upgrade of the cluster "
+	                          "is finalized",
+	                          SEEN_MAX);
+}
+
+static int load_page(struct pipe *p, const json_t *objects, struct err *err)
+{
+	struct sql_job *j = p->job;
+	for (size_t at = 0; !j->stop;) {
+		if (data_get(j->is, "batch.0") &&
+		    (sql_job_authorize(j, META_MAY(INSERT), err) < 0 || finish_batch(p, err) < 0))
+			return err->code;
+		if (p->transient_failures >= 2 * POLL_FAILURES) { /* new files fail too */
+			*err = p->failure;
+			return err->code;
+		}
+		_cleanup_json_ json_t *batch = next_batch(p, objects, &at);
 		if (!json_array_size(batch))
 			break;
-		if (json_object_size(json_object_get(j->is, "seen")) >= SEEN_MAX)
-			return err_set(
-				err, SQL_ERR(1114),
-				"A pipe tracks at most %d files; create another for a new path",
-				SEEN_MAX);
-		if (advance(j, json_pack("{s:O}", "batch", batch), err) < 0)
+		if ((!state_of(j, json_array_get(batch, 0)) && bound_history(j, err) < 0) ||
+		    advance(j, json_pack("{s:O}", "batch", batch), NULL, err) < 0)
 			return err->code;
 	}
 	return 0;
 }
 
-static int run(struct sql_job *j, struct err *err)
+/* Fails also if a file has failed that will be tried again. */
+static int load_new_files(struct pipe *p, struct err *err)
 {
+	struct sql_job *j = p->job;
+	const struct sql_query_context cx = sql_session_context(j->session);
+	_cleanup_json_ json_t *page = json_object();
+	if (p->transient_failures < POLL_FAILURES)
+		json_object_clear(p->tried);
+	p->failure.code = 0;
+	p->transient_failures = 0;
+	p->postponed = false;
+	while (page && !j->stop) {
+		_cleanup_json_ json_t *found = NULL;
+		if (sql_files_list(&cx, json_object_get(j->is, "files"),
+		                   meta_level_reached(j->meta, META_LEVEL_17) ? page : NULL, &found,
+		                   err) < 0 ||
+		    recognize_all(p, found, err) < 0 ||
+		    load_page(p, json_object_get(found, "objects"), err) < 0)
+			return err->code;
+		json_decref(page);
+		page = json_incref(json_object_get(found, "next"));
+	}
+	*err = p->failure;
+	return err->code;
+}
+
+static int follow(struct pipe *p, struct err *err)
+{
+	struct sql_job *j = p->job;
 	for (int64_t wait = 0; sql_job_sleep(j, wait);) {
 		int rc = sql_job_authorize(j, META_MAY(INSERT), err);
 		bool running = data_is(j->is, "state", "RUNNING");
-		wait = RETRY_MS;
+		wait = PAUSED_MS;
 		if (rc < 0 && (running || !*j->table))
 			return rc;
 		if (!running) {
@@ -270,23 +373,37 @@ static int run(struct sql_job *j, struct err *err)
 			char state[META_TXN_STATE_MAX];
 			meta_txn_state(j->meta, j->db, set_label(j), state);
 			if (strcmp(state, "FINISHED") == 0)
-				(void)finish_batch(j, err);
+				(void)finish_batch(p, err);
 			continue;
 		}
-		rc = load_new_files(j, err);
+		rc = load_new_files(p, err);
 		if (rc == SQL_ERR(5203) || rc == SQL_ERR(1146) || rc == SQL_ERR(1114))
 			return rc;
+		if (rc == 0 && p->postponed)
+			continue;
+		wait = sql_job_report(j, rc < 0 ? err : NULL);
 		sql_job_note(j, rc < 0 ? err->msg : "");
 		if (rc == 0 && !j->stop &&
 		    !sql_files_flag(json_object_get(j->is, "properties"), "auto_ingest", true))
 			return sql_job_update(j, NULL, json_pack("{s:s}", "state", "FINISHED"),
 			                      err);
-		wait = rc < 0 ? 5LL * RETRY_MS : 1000 * sql_job_number(j, "poll_interval", POLL_S);
+		if (rc == 0)
+			wait = 1000 * sql_job_number(j, "poll_interval", POLL_S);
 	}
 	return 0;
 }
 
+static int run(struct sql_job *j, struct err *err)
+{
+	struct pipe p = { .job = j, .tried = json_object() };
+	int rc = follow(&p, err);
+	sql_pipe_archive_release(&p.archive);
+	json_decref(p.tried);
+	return rc;
+}
+
 const struct sql_job_type sql_pipe = { .name = "pipe",
+	                               .reported_as = BACKGROUND_PIPE,
 	                               .first = "RUNNING",
 	                               .paused = "SUSPEND",
 	                               .privilege = META_MAY(INSERT),

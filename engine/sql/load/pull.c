@@ -123,7 +123,8 @@ int sql_pull_call(struct sql_job *j, json_t *requests, struct deadline by, struc
 		json_decref(c->request);
 		json_object_set_new(request, "answer", c->answer);
 		if (c->err.code && rc != SQL_PULL_FATAL)
-			rc = err_set(err, c->err.code, "%s", c->err.msg);
+			rc = err_cause(err, c->err.cause,
+			               err_set(err, c->err.code, "%s", c->err.msg));
 	}
 	return rc;
 }

@@ -16,7 +16,7 @@ enum {
 	CONSUME_S = 15,
 	TIMEOUT_S = 60,
 	DISCOVER_MS = 5000,
-	RETRY_MS = 500,
+	RETRY_MAX_MS = 8000, /* lag grows meanwhile */
 	WINDOW_BATCHES = 10
 };
 
@@ -365,6 +365,8 @@ static int follow(struct stream *s, struct err *err)
 		}
 		if (rc == SQL_PULL_FATAL)
 			return rc;
+		int64_t pause = sql_job_report(j, rc < 0 ? err : NULL);
+		pause = pause < RETRY_MAX_MS ? pause : RETRY_MAX_MS;
 		autofree char *offline = offline_note(s);
 		if (rc == 0 && !data_is(j->is, "message", offline))
 			sql_job_note(j, ""); /* or the previous note would stay for a minute */
@@ -372,7 +374,7 @@ static int follow(struct stream *s, struct err *err)
 		if (rc == 0 && !data_is(j->is, "state", "RUNNING"))
 			(void)sql_job_update(j, NULL, json_pack("{s:s}", "state", "RUNNING"), err);
 		if (rc < 0 || s->behind)
-			next = deadline_in(rc < 0 ? RETRY_MS : 0);
+			next = deadline_in(rc < 0 ? pause : 0);
 	}
 	return 0;
 }
@@ -387,6 +389,7 @@ static int run(struct sql_job *j, struct err *err)
 }
 
 const struct sql_job_type sql_routine_load = { .name = "routine load",
+	                                       .reported_as = BACKGROUND_ROUTINE_LOAD,
 	                                       .first = "NEED_SCHEDULE",
 	                                       .paused = "PAUSED",
 	                                       .stopped = "STOPPED",

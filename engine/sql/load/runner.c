@@ -4,7 +4,7 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/load/scan.h"
 #include "engine/catalog/state/secret.h"
-#include "lib/base/log.h"
+#include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 
 enum {
@@ -61,20 +61,24 @@ static void *run_job(void *arg)
 	struct run *r = arg;
 	struct sql_job *j = &r->job;
 	struct err err = ERR_INIT, ignored = ERR_INIT;
+	autofree char *name = sql_job_name(j);
 	int rc = meta_secret_open_all(json_object_get(j->is, "kafka"), &err);
 	if ((rc < 0 || r->type->run(j, &err) < 0) && !j->stop && meta_leads(j->meta)) {
-		log_warn("job=%lld type=\"%s\" failed: %s", (long long)j->id, r->type->name,
-		         err.msg);
+		background_give_up(r->type->reported_as, &err, "%s", name);
+		json_t *failed = meta_level_reached(j->meta, META_LEVEL_17) ? json_true() : NULL;
 		if (!r->type->paused || !*j->table)
 			(void)sql_job_end(j, "CANCELLED", err.msg, &ignored);
 		else
 			(void)sql_job_update(j, NULL,
-			                     json_pack("{s:s, s:o, s:I}", "state", r->type->paused,
-			                               "reason",
+			                     json_pack("{s:o*, s:s, s:o, s:I}", "failed", failed,
+			                               "state", r->type->paused, "reason",
 			                               data_json_string(err.msg, "failed"),
 			                               "paused", (json_int_t)clock_real_ms()),
 			                     &ignored);
+	} else if (!r->type->paused && data_is(j->is, "state", "FINISHED")) {
+		(void)sql_job_report(j, NULL);
 	}
+	background_forget(r->type->reported_as, name);
 	r->ended = true;
 	return NULL;
 }

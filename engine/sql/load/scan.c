@@ -13,6 +13,7 @@
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/background.h"
 #include "engine/parser/dialect/seal.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 
@@ -131,7 +132,7 @@ static int split_objects(struct sql_query *q, const char *text, json_t *answer)
 static int split(struct sql_query *q, json_t *columns, json_t *answer)
 {
 	const struct plan_input in = { .nodes = q->nodes, .n_nodes = q->n_nodes };
-	_cleanup_json_ json_t *s3 = json_loads(q->cx->server->s3_json, 0, NULL);
+	_cleanup_json_ json_t *s3 = json_loads(conf_s3_latest(q->cx->server->s3_json), 0, NULL);
 	struct planner p = { .q = q->bound, .in = &in, .s3 = s3, .err = q->err };
 	plan_open(&p);
 	json_t *input = plan_scan_input(&p, q->bound->scans, NULL, SIZE_MAX);

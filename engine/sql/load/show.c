@@ -124,7 +124,8 @@ static void add_pipes(struct sql_session *s, const char *db, struct sql_rows *ro
 	_cleanup_json_ json_t *jobs = sql_jobs_redacted(s, sql_pipe.name, db);
 	DATA_EACH(d, jobs) {
 		json_t *row = row_of(d), *seen = data_get(d, "is.seen");
-		json_int_t loaded = 0, bytes = 0, failed = 0;
+		json_int_t loaded = data_get_int(d, "is.archive.files", 0),
+			   bytes = data_get_int(d, "is.archive.bytes", 0), failed = 0;
 		const char *error =
 			data_text(d, *data_text(d, "is.reason") ? "is.reason" : "is.message");
 		for (void *at = json_object_iter(seen); at; at = json_object_iter_next(seen, at)) {

@@ -170,6 +170,8 @@ static int control(struct sql_job *j, const struct sql_statement *st, struct err
 		                                         "reason", "", "paused", 0));
 	else if (alter(j, st, fields, err) < 0)
 		return err->code;
+	if (json_object_get(fields, "state") && data_get_bool(j->is, "failed", false))
+		json_object_set_new(fields, "failed", json_false());
 	/* Meanwhile the job may have begun another transaction or batch. */
 	return sql_job_update(j,
 	                      json_pack("{s:O*, s:O*}", "txn", data_get(j->is, "txn"), "step",

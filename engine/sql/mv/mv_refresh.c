@@ -9,6 +9,7 @@
 #include "engine/sql/mv/timing.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/session/binding.h"
+#include "engine/common/background/background.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -106,6 +107,16 @@ static int choose(const struct sql_refresh *r, const struct rewrite_view *v, boo
 	return 0;
 }
 
+/* A statement's failure goes to its client, and is not retried. */
+static void report(const struct sql_refresh *r, const struct rewrite_view *v,
+                   const struct err *failure)
+{
+	sql_mv_record_outcome(r->server->meta, r->view, failure);
+	if (v->stored && (r->quiet || !failure))
+		background_report(BACKGROUND_REFRESH, failure, "%s.%s", v->stored->db,
+		                  v->stored->name);
+}
+
 int sql_mv_refresh(const struct sql_refresh *r, struct err *err)
 {
 	__attribute__((cleanup(rewrite_view_clear))) struct rewrite_view v = { 0 };
@@ -136,7 +147,7 @@ int sql_mv_refresh(const struct sql_refresh *r, struct err *err)
 		         rc < 0 ? err->msg : "");
 	}
 	if (rc != SQL_ERR(1317))
-		sql_mv_record_outcome(r->server->meta, r->view, rc < 0 ? err : NULL);
+		report(r, &v, rc < 0 ? err : NULL);
 	sql_task_runs_release(runs, r->view);
 	return rc;
 }

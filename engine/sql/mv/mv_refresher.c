@@ -8,14 +8,15 @@
 #include "engine/sql/query/mv_priv.h"
 #include "engine/sql/jobs/schedule.h"
 #include "engine/sql/mv/timing.h"
+#include "engine/common/background/background.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
 enum {
 	POLL_MS = 1000,
-	AGAIN_MS = 10 * 1000,
-	RECORDED_S = 60, /* more frequent refreshes are not worth a catalog change each */
-	EVENT_LOOKS = 5, /* a file is there before its table has it */
+	AGAIN_MS = 10 * 1000, /* after a permanent error, which a person may have corrected */
+	RECORDED_S = 60,      /* more frequent refreshes are not worth a catalog change each */
+	EVENT_LOOKS = 5,      /* a file is there before its table has it */
 };
 
 struct last {           /* refresh of a view */
@@ -25,8 +26,9 @@ struct last {           /* refresh of a view */
 	int64_t at_ms;
 	uint64_t schedule; /* a hash of the one that slot belongs to */
 	int64_t slot;
-	int looks; /* that an event still asks for */
-	bool failed;
+	int looks;       /* that an event still asks for */
+	unsigned failed; /* consecutive times */
+	int64_t pause_ms;
 };
 
 struct sql_refresher {
@@ -79,7 +81,7 @@ static bool may_be_due(struct meta *m, const struct meta_table *t, struct due *d
 {
 	struct last *l = d->last;
 	int64_t age = l->at_ms ? clock_mono_ms() - l->at_ms : INT64_MAX;
-	if ((!l->looks && l->failed && age < AGAIN_MS) || sql_mv_inactive(m, t))
+	if ((!l->looks && l->failed && age < l->pause_ms) || sql_mv_inactive(m, t))
 		return false;
 	uint64_t before = l->state;
 	l->state = sql_mv_trigger_state(m, t->db, t->properties);
@@ -112,7 +114,8 @@ static void refresh(struct sql_refresher *r, const struct due *d)
 	if (!d->certain && slot <= l->slot)
 		return;
 	int rc = sql_mv_refresh(&job, &err);
-	l->failed = rc < 0 && rc != SQL_ERR(1317) && rc != -EBUSY;
+	l->failed = rc < 0 && rc != SQL_ERR(1317) && rc != -EBUSY ? l->failed + 1 : 0;
+	l->pause_ms = background_is_transient(&err) ? background_backoff_ms(l->failed) : AGAIN_MS;
 	l->at_ms = clock_mono_ms();
 	if (rc == -EBUSY)
 		l->state = 0;

@@ -16,6 +16,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/sql/query/files_batch.h"
 #include "engine/catalog/state/secret.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 
 enum { ASK_MS = 65 * 1000, ROW_BYTES = 50 };
@@ -34,7 +35,7 @@ static int target(const struct sql_query_context *cx, const json_t *options, str
 	_cleanup_json_ json_t *s3 = s3_of_properties(options), *own = NULL;
 	bool borrowed = !s3 || data_get(s3, "identity.source");
 	if (!s3 && cx->server->s3_json)
-		(void)data_json_parse(str_of(cx->server->s3_json), &own, NULL);
+		(void)data_json_parse(str_of(conf_s3_latest(cx->server->s3_json)), &own, NULL);
 	autofree char *endpoint = s3_endpoint_of(options, "aws.s3.", "s3");
 	bool named = option(options, "aws.s3.access_key") || option(options, "aws.s3.secret_key") ||
 	             option(options, "aws.s3.iam_role_arn") ||
@@ -157,11 +158,11 @@ static int look_up(struct sql_query *q, const json_t *options, json_t *request, 
 	return add_path_values(options, json_object_get(request, "objects"), err);
 }
 
-int sql_files_list(const struct sql_query_context *cx, const json_t *options, json_t **ret,
-                   struct err *err)
+int sql_files_list(const struct sql_query_context *cx, const json_t *options, const json_t *page,
+                   json_t **ret, struct err *err)
 {
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = err };
-	_cleanup_json_ json_t *found = json_pack("{s:i}", "sample_files", 0);
+	_cleanup_json_ json_t *found = json_pack("{s:i, s:O*}", "sample_files", 0, "page", page);
 	int rc = look_up(&q, options, found, err);
 	if (rc == 0)
 		*ret = TAKE_PTR(found);

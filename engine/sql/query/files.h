@@ -16,7 +16,8 @@ json_t *sql_files_redacted(json_t *properties); /* a copy to show */
 
 /* Lists the files that options.path matches: {s3, objects:[{key, etag, bytes, values}…]}, possibly none.
  * values: of columns_from_path. */
-int sql_files_list(const struct sql_query_context *cx, const json_t *options, json_t **ret,
-                   struct err *err);
+/* page: NULL for all files; otherwise {}, and then `next` of each result that has one. */
+int sql_files_list(const struct sql_query_context *cx, const json_t *options, const json_t *page,
+                   json_t **ret, struct err *err);
 
 #endif

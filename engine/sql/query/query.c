@@ -33,6 +33,7 @@
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/streaming.h"
 #include "engine/sql/session/binding.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/trim.h"
@@ -251,6 +252,7 @@ static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	q->ddl_index = meta_ddl_index(cx->server->meta);
+	q->s3_json = conf_s3_latest(cx->server->s3_json);
 	coord_dag_free(TAKE_PTR(q->dag));
 	profile_set_stages(cx->server->profiles, &q->watch, NULL);
 	if (q->generic_state == SQL_GENERIC_CACHED)
@@ -272,7 +274,7 @@ static int plan(struct sql_query *q)
 	sql_query_list_nodes(q);
 	struct plan_input in = { .nodes = q->nodes,
 		                 .n_nodes = q->n_nodes,
-		                 .s3_json = cx->server->s3_json,
+		                 .s3_json = q->s3_json,
 		                 .spread = spread_of(q),
 		                 .output = q->output,
 		                 .describes = sql_query_is_profiled(q),

@@ -9,6 +9,7 @@
 #include "engine/common/rpc.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 
 enum { REPLAN_AFTER_MS = 20 };
@@ -265,7 +266,8 @@ static void follow_grant(struct sql_query *q)
 static bool is_current(struct sql_query *q)
 {
 	const struct coord_dag *d = q->dag;
-	if (d->guessed || q->ddl_index != meta_ddl_index(q->cx->server->meta) ||
+	if (d->guessed || (q->s3_json && q->s3_json != conf_s3_latest(q->cx->server->s3_json)) ||
+	    q->ddl_index != meta_ddl_index(q->cx->server->meta) ||
 	    !sql_query_is_current(q, d->versions, d->n_versions))
 		return false;
 	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));

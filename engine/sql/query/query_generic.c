@@ -3,6 +3,7 @@
 #include "engine/sql/query/lake.h"
 #include "engine/sql/query/partitions.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 
 /* Whether p, which may be NULL, is a generic plan that is valid now for these values. */
@@ -126,18 +127,19 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 	if (!maker)
 		sql_query_list_nodes(q);
 	q->bound = bound;
-	const struct plan_input in = { .nodes = q->nodes,
-		                       .n_nodes = q->n_nodes,
-		                       .s3_json = g->shared_data ? server->s3_json : NULL,
-		                       .spread = str_hash(str_of(q->cx->query_id), 0),
-		                       .optimise = make_logical,
-		                       .optimise_arg = maker,
-		                       .settings = g->shared_data ? sql_query_exchange(q) : NULL,
-		                       .stats = server->stats,
-		                       .shards = g->shared_data &&
-		                                 meta_level_reached(server->meta, META_LEVEL_15),
-		                       .preagg_rows = maker || values ? aggregation_rows(q) : 0,
-		                       .everywhere_rows = server->everywhere_rows };
+	const struct plan_input in = {
+		.nodes = q->nodes,
+		.n_nodes = q->n_nodes,
+		.s3_json = g->shared_data ? conf_s3_latest(server->s3_json) : NULL,
+		.spread = str_hash(str_of(q->cx->query_id), 0),
+		.optimise = make_logical,
+		.optimise_arg = maker,
+		.settings = g->shared_data ? sql_query_exchange(q) : NULL,
+		.stats = server->stats,
+		.shards = g->shared_data && meta_level_reached(server->meta, META_LEVEL_15),
+		.preagg_rows = maker || values ? aggregation_rows(q) : 0,
+		.everywhere_rows = server->everywhere_rows
+	};
 	_cleanup_json_ json_t *logical =
 		values ? sql_logical_instance(g->logical.plan, values) : NULL;
 	struct coord_dag *d = plan_generic_dag(g->plan, &run, &in, logical);

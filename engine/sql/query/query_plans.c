@@ -6,6 +6,7 @@
 #include "engine/common/rowset/list.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
+#include "engine/common/conf/s3_keys.h"
 #include "lib/base/str.h"
 
 /* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
@@ -29,6 +30,7 @@ bool sql_query_is_current(const struct sql_query *q, const struct coord_version 
 struct sql_plan sql_query_entry(const struct sql_query *q)
 {
 	struct sql_plan p = { .ddl_index = q->ddl_index,
+		              .s3_json = q->s3_json,
 		              .repeatable = sql_query_is_repeatable(q),
 		              .n_names = q->bound->n_names,
 		              .types = sql_result_types(q->types, q->bound->n_names),
@@ -94,7 +96,8 @@ bool sql_query_from_plans(struct sql_query *q)
 	q->scan_width = p->scan_width;
 	q->affinity = p->affinity;
 	sql_query_list_nodes(q);
-	if (p->ddl_index != meta_ddl_index(q->cx->server->meta) || !same_nodes(q, p->dag) ||
+	if (p->ddl_index != meta_ddl_index(q->cx->server->meta) ||
+	    p->s3_json != conf_s3_latest(q->cx->server->s3_json) || !same_nodes(q, p->dag) ||
 	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
 		sql_plan_drop(p);
 		return false;
@@ -104,6 +107,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	sql_plan_drop(q->planned);
 	q->planned = p;
 	q->ddl_index = p->ddl_index;
+	q->s3_json = p->s3_json;
 	return true;
 }
 

@@ -312,6 +312,10 @@ static const struct infotable {
 	  "FE_ADDRESS,THREAD_ID:l,THREAD_NAME,THREAD_STATE,IS_DAEMON:l,PRIORITY:l,"
 	  "CPU_TIME_MS:l,USER_TIME_MS:l",
 	  sql_infoschema_fe_threads },
+	{ "job_runs",
+	  "FE,JOB_TYPE,JOB_NAME,STATE,RUNS:l,FIRST_TIME,LAST_TIME,ERROR_TYPE,ERROR_CODE:l,ERROR_"
+	  "MESSAGE",
+	  sql_infoschema_job_runs },
 	{ "global_variables", "VARIABLE_NAME,VARIABLE_VALUE", sql_infoschema_global_variables },
 	{ "key_column_usage",
 	  "CONSTRAINT_CATALOG,CONSTRAINT_SCHEMA,CONSTRAINT_NAME,TABLE_CATALOG,TABLE_SCHEMA,"

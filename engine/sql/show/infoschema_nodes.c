@@ -10,6 +10,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/project.h"
+#include "engine/common/background/background.h"
 #include "lib/data/json.h"
 
 static json_t *workers(struct sql_session *s, const char *what)
@@ -141,10 +142,11 @@ json_t *sql_inspect_fe(const struct sql_server *server, const json_t *question)
 	                              ? metrics.text(metrics.arg)
 	                              : NULL;
 	pthread_mutex_unlock(&metrics.lock);
-	return json_pack("{s:o, s:s*, s:o*}", "node",
+	return json_pack("{s:o, s:s*, s:o*, s:o*}", "node",
 	                 json_sprintf("%s:%d", server->fe_host, server->edit_log_port), "metrics",
 	                 text, "threads",
-	                 data_is(question, "what", "threads") ? exec_threads() : NULL);
+	                 data_is(question, "what", "threads") ? exec_threads() : NULL, "jobs",
+	                 data_is(question, "what", "jobs") ? background_history() : NULL);
 }
 
 static bool collect(void *answers, const json_t *answer)
@@ -174,6 +176,20 @@ void sql_infoschema_fe_metrics(struct sql_session *s, struct sql_rows *rows)
 	_cleanup_json_ json_t *answers = frontends(s, "metrics");
 	DATA_EACH(answer, answers)
 		sql_add_metrics(rows, data_text(answer, "node"), data_text(answer, "metrics"));
+}
+
+void sql_infoschema_job_runs(struct sql_session *s, struct sql_rows *rows)
+{
+	_cleanup_json_ json_t *answers = frontends(s, "jobs");
+	DATA_EACH(answer, answers) {
+		DATA_EACH(run, json_object_get(answer, "jobs")) {
+			sql_project_json(rows, answer, "node");
+			sql_project_json(rows, run, "type,name,state,runs");
+			sql_rows_add_time(rows, data_get_int(run, "first", 0));
+			sql_rows_add_time(rows, data_get_int(run, "last", 0));
+			sql_project_json(rows, run, "error_type,code,error");
+		}
+	}
 }
 
 void sql_infoschema_fe_threads(struct sql_session *s, struct sql_rows *rows)

@@ -9,6 +9,7 @@ void sql_infoschema_be_threads(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_be_compactions(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_cn_compactions(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_fe_metrics(struct sql_session *s, struct sql_rows *rows);
+void sql_infoschema_job_runs(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_fe_threads(struct sql_session *s, struct sql_rows *rows);
 int sql_proc_instances(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
                        struct err *err);

@@ -1,7 +1,8 @@
 /* POST /rpc/v1/files: lists the objects that FILES() names and infers their schema.
  *
  * {s3, pattern or patterns:[…], directories?, recursive?, objects? (instead of listing), format ("parquet"), sample_files (1),
- *  sample_rows, csv, owner} -> {objects:[{key, etag, bytes} or {key} of a directory…], columns:[FIELD…]} */
+ *  sample_rows, csv, owner} -> {objects:[{key, etag, bytes} or {key} of a directory…], columns:[FIELD…]}
+ * With page:{} or the previous answer's next:{pattern (its index), after (a key)}, a listing has no limit and comes in pages. */
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
@@ -11,6 +12,7 @@
 #include "engine/common/formats/field_merge.h"
 #include "engine/common/formats/parquet.h"
 #include "engine/worker/node/download.h"
+#include "engine/common/s3/list.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"
 #include "lib/data/unpack.h"
@@ -18,6 +20,7 @@
 
 enum { FILES_MAX = 100000, FILES_MS = 60 * 1000, LIST_MAX = 10 * 1000 * 1000 };
 
+enum { PAGE_KEYS = 50000, PAGE_MS = FILES_MS / 3 };
 enum { CSV_SAMPLE_BYTES = 4 * 1024 * 1024, SAMPLE_THREADS = 8 };
 
 struct sample {
@@ -32,6 +35,8 @@ struct found {
 	const char *pattern;
 	bool directories, recursive;
 	json_t *objects, *keys;
+	json_t *page; /* NULL: the listing is complete or fails */
+	struct deadline page_by;
 	size_t seen, n_samples;
 	struct sample *samples;
 };
@@ -49,6 +54,8 @@ static int on_entry(void *arg, const struct s3_xml_entry *e)
 	struct found *f = arg;
 	char etag[S3_ETAG_MAX];
 	int flags = FNM_PATHNAME | FNM_PERIOD | (f->recursive ? FNM_LEADING_DIR : 0);
+	if (strcmp(e->key, data_text(f->page, "after")) <= 0)
+		return 0;
 	if (++f->seen > LIST_MAX || json_array_size(f->objects) > FILES_MAX)
 		return 1;
 	for (const char *slash = e->key; f->directories && (slash = strchr(slash, '/')); slash++) {
@@ -61,7 +68,8 @@ static int on_entry(void *arg, const struct s3_xml_entry *e)
 	    fnmatch(f->pattern, e->key, flags) == 0)
 		add(f, json_pack("{s:s, s:s, s:I}", "key", e->key, "etag", etag, "bytes",
 		                 (json_int_t)e->bytes));
-	return 0;
+	return f->page && (f->seen >= PAGE_KEYS || deadline_passed(f->page_by)) &&
+	       json_object_set_new(f->page, "after", json_string(e->key)) == 0;
 }
 
 static int list(struct found *f, const char *pattern, struct err *err)
@@ -70,9 +78,26 @@ static int list(struct found *f, const char *pattern, struct err *err)
 	autofree char *prefix = xstrndup(pattern, strcspn(pattern, "*?[\\"));
 	struct s3_client *client = node_s3_take(f->ctx->node, err);
 	f->pattern = pattern;
-	int rc = client ? s3_list(client, f->s3, prefix, &wait, on_entry, f, err) : -EIO;
+	int rc = client ? s3_list_after(client, f->s3, prefix, data_text(f->page, "after"), &wait,
+	                                on_entry, f, err)
+	                : -EIO;
 	node_s3_give(f->ctx->node, client);
-	return rc > 0 ? err_set(err, -E2BIG, "more than %d files match", FILES_MAX) : rc;
+	return rc > 0 && !f->page ? err_set(err, -E2BIG, "more than %d files match", FILES_MAX)
+	                          : rc;
+}
+
+static int list_patterns(struct found *f, json_t *answer, struct err *err)
+{
+	const json_t *patterns = json_object_get(f->request, "patterns");
+	for (size_t i = (size_t)data_get_int(f->page, "pattern", 0); i < json_array_size(patterns);
+	     i++) {
+		json_object_set_new(f->page, "pattern", json_integer((json_int_t)i));
+		int rc = list(f, data_str(json_array_get(patterns, i)).p, err);
+		if (rc != 0)
+			return rc < 0 ? rc : json_object_set(answer, "next", f->page);
+		json_object_del(f->page, "after");
+	}
+	return 0;
 }
 
 static int keep_start(void *text, const char *data, size_t len, struct err *err)
@@ -96,14 +121,14 @@ static int sample_csv(struct found *f, const json_t *object, struct sample *s)
 	                : -EIO;
 	node_s3_give(f->ctx->node, client);
 	if (rc < 0 || fd_read_file(path, &raw, &s->err) < 0 || fd_rm_rf(path, &s->err) < 0)
-		return -1;
+		return s->err.code;
 	enum data_unpack kind;
 	_cleanup_(data_unpack_freep) struct data_unpacker *u =
 		dot && data_unpack_kind_of(dot + 1, &kind)
 			? data_unpack_new(kind, INT64_MAX, keep_start, &text)
 			: NULL;
 	if (u && data_unpack_add(u, raw.p, raw.len, &s->err) < 0 && !text.overflow)
-		return -1;
+		return -EINVAL;
 	return field_infer_csv(s->fields = json_array(), buf_str(u ? &text : &raw),
 	                       text.overflow || start.end < known.bytes,
 	                       json_object_get(f->request, "csv"),
@@ -133,7 +158,7 @@ static int sample_orc(struct node_ctx *c, const char *path, struct sample *s)
 		return 0;
 	autofree char *local = xasprintf("%s: ", path);
 	const char *why = c->fail->message;
-	return err_set(&s->err, -EINVAL, "%s",
+	return err_set(&s->err, c->fail->retryable ? -EAGAIN : -EINVAL, "%s",
 	               str_starts(str_of(why), local) ? why + strlen(local) : why);
 }
 
@@ -173,7 +198,7 @@ static int infer(struct found *f, json_t *columns, struct err *err)
 	thread_each(f->n_samples, SAMPLE_THREADS, sample, f);
 	for (struct sample *s = samples; s < samples + f->n_samples; s++) {
 		if (rc == 0 && (s->err.code < 0 || field_merge(columns, s->fields, &s->err) < 0))
-			rc = err_set(err, -EINVAL, "cannot read s3://%s/%s: %s", f->s3->bucket,
+			rc = err_set(err, s->err.code, "cannot read s3://%s/%s: %s", f->s3->bucket,
 			             data_text(sampled(f, (size_t)(s - samples)), "key"),
 			             s->err.msg);
 		json_decref(s->fields);
@@ -191,6 +216,8 @@ static int serve(struct node_ctx *c, const struct node_ask *a)
 		           .request = a->message,
 		           .s3 = &s3,
 		           .keys = keys,
+		           .page = json_object_get(a->message, "page"),
+		           .page_by = deadline_in(PAGE_MS),
 		           .objects = json_object_get(answer, "objects"),
 		           .directories = data_get_bool(a->message, "directories", false),
 		           .recursive = data_get_bool(a->message, "recursive", false) };
@@ -201,10 +228,14 @@ static int serve(struct node_ctx *c, const struct node_ask *a)
 	if (rc == 0 && pattern && (rc = list(&f, pattern, &err)) == 0 &&
 	    !json_array_size(f.objects))
 		rc = err_set(&err, -ENOENT, "no file matches %s", pattern);
-	DATA_EACH(one, json_object_get(a->message, "patterns"))
-		rc = rc < 0 ? rc : list(&f, data_str(one).p, &err);
+	if (rc == 0)
+		rc = list_patterns(&f, answer, &err);
 	if (rc < 0 || infer(&f, json_object_get(answer, "columns"), &err) < 0) {
 		c->fail->code = NULL;
+		enum rpc_cause cause = rpc_lake_cause(err.code == -ECANCELED ? -EAGAIN : err.code);
+		c->fail->cause = cause == RPC_CAUSE_UNAVAILABLE || cause == RPC_CAUSE_DENIED
+		                         ? cause
+		                         : RPC_CAUSE_NONE;
 		return node_ctx_fail(c, RPC_E_SQL, false, "FILES(): %s", err.msg);
 	}
 	autofree char *text = data_json_text(answer);
