@@ -361,6 +361,25 @@ tests:
   - {eval_time: 15m, alertname: RoostStorageForked, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
 - interval: 1m
   input_series:
+  - {series: 'roost_fe_job_runs_total{type="task",state="FAILED"}', values: 0x10 1x60}
+  - {series: 'roost_fe_job_runs_total{type="pipe",state="FAILED"}', values: 3x70}
+  - {series: 'roost_fe_job_runs_total{type="pipe",state="RETRYING"}', values: 0+1x70}
+  - {series: 'roost_fe_job_retrying_seconds{type="compaction"}', values: 0+60x30}
+  - {series: 'roost_fe_job_retrying_seconds{type="pipe"}', values: 20x30}
+  - {series: 'roost_fe_jobs_stopped{type="routine_load"}', values: 1x30}
+  - {series: 'roost_fe_jobs_stopped{type="pipe"}', values: "0x30"}
+  - {series: 'starrocks_fe_txn_failed{instance="bad"}', values: 0+2x30}
+  - {series: 'starrocks_fe_txn_success{instance="bad"}', values: 0+2x30}
+  - {series: 'starrocks_fe_txn_failed{instance="good"}', values: 0+2x30}
+  - {series: 'starrocks_fe_txn_success{instance="good"}', values: 0+100x30}
+  alert_rule_test:
+  - {eval_time: 20m, alertname: RoostJobFailed, exp_alerts: [{exp_labels: {severity: warning, type: task, state: FAILED}}]}
+  - {eval_time: 60m, alertname: RoostJobFailed, exp_alerts: []}
+  - {eval_time: 20m, alertname: RoostJobRetrying, exp_alerts: [{exp_labels: {severity: warning, type: compaction}}]}
+  - {eval_time: 20m, alertname: RoostJobStopped, exp_alerts: [{exp_labels: {severity: warning, type: routine_load}}]}
+  - {eval_time: 20m, alertname: RoostLoadsFail, exp_alerts: [{exp_labels: {severity: warning, instance: bad}}]}
+- interval: 1m
+  input_series:
   - {series: roost_backup_schedules_failing, values: 0 1x40}
   alert_rule_test:
   - {eval_time: 20m, alertname: RoostBackupsFail, exp_alerts: []}

@@ -359,6 +359,23 @@ def test_views_refresh_by_iceberg_partition(lake, spec, group, units):
     lake.sql(f"DROP MATERIALIZED VIEW d.{name}")
 
 
+@pytest.mark.long("variants")
+def test_a_view_refreshes_many_iceberg_partitions_at_once(lake):
+    name = next(NAMES)
+    query = f"SELECT date(ts) g, sum(v) n FROM glue.d.{name} GROUP BY 1"
+    lake.sql(f"CREATE TABLE glue.d.{name} (ts DATETIME, v INT) PARTITION BY day(ts)")
+    lake.sql(f"CREATE MATERIALIZED VIEW d.{name} PARTITION BY g REFRESH DEFERRED MANUAL AS {query}")
+    commits = "SELECT value FROM information_schema.fe_metrics WHERE name LIKE '%txn_success'"
+    for change in "INTO {} SELECT days_add('2024-01-30', range), range FROM range(130)", "OVERWRITE {} VALUES ('2024-02-01', 3)":
+        lake.sql("INSERT " + change.format(f"glue.d.{name}"))
+        before = lake.sql(commits)[0][0]
+        lake.sql(f"REFRESH MATERIALIZED VIEW d.{name}")
+        assert 0 < lake.sql(commits)[0][0] - before < 65
+        direct = lake.sql(query, init_command="SET enable_materialized_view_rewrite = false")
+        assert sorted(lake.sql(f"SELECT * FROM d.{name}")) == sorted(direct)
+    lake.sql(f"DROP MATERIALIZED VIEW d.{name}")
+
+
 def test_iceberg_version_3(lake):
     def put(name, body):
         lake.put(f"folder/d/v3/{name}", body)

@@ -35,5 +35,7 @@ json_t *rewrite_renamed(const json_t *tree,
 
 /* lake_units.c: the unit's key for each object of the view's fact table; NULL: it is not divided by Iceberg partitions. */
 json_t *rewrite_lake_units(const struct rewrite_view *v);
+/* How many characters of a unit's key are also the start of date_trunc(unit, e) in all its rows; 0: none. unit may be NULL. */
+size_t rewrite_lake_prefix(const struct rewrite_view *v, const json_t *e, const char *unit);
 
 #endif

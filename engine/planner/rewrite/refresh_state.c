@@ -96,18 +96,21 @@ static int key_letters(const struct rewrite_view *v)
 	return least;
 }
 
-static size_t unit_called(struct rewrite_view *v, const char *key)
+/* places: {key: index} */
+static size_t unit_called(struct rewrite_view *v, json_t *places, const char *key)
 {
-	for (size_t i = v->units.n; i-- > 0;)
-		if (strcmp(v->units.v[i].key, key) == 0)
-			return i;
+	const json_t *place = json_object_get(places, key);
+	if (place)
+		return (size_t)json_integer_value(place);
+	json_object_set_new(places, key, json_integer((json_int_t)v->units.n));
 	struct rewrite_unit u = { .pieces = json_object(), .rows = json_object() };
 	(void)snprintf(u.key, sizeof(u.key), "%s", key);
 	vec_push(&v->units, u);
 	return v->units.n - 1;
 }
 
-static void assign_ranges(struct rewrite_view *v, const struct plan_cached_range *ranges, size_t n)
+static void assign_ranges(struct rewrite_view *v, json_t *places,
+                          const struct plan_cached_range *ranges, size_t n)
 {
 	const struct meta_partitions *p = v->fact->table->partitions;
 	const int letters = key_letters(v);
@@ -122,11 +125,16 @@ static void assign_ranges(struct rewrite_view *v, const struct plan_cached_range
 	}
 	for (size_t i = 0; i < n; i++) {
 		size_t at = unit_called(
-			v, of_files ? data_str(json_array_get(of_files, ranges[i].at)).p
-				    : ast_str(keys, word_of((uint64_t)ranges[i].partition).text));
-		json_object_set_new(v->units.v[at].pieces, word_of(ranges[i].id).text,
-		                    json_false());
-		v->units.v[at].all += ranges[i].id;
+			v, places,
+			of_files ? data_str(json_array_get(of_files, ranges[i].at)).p
+				 : ast_str(keys, word_of((uint64_t)ranges[i].partition).text));
+		struct rewrite_unit *u = &v->units.v[at];
+		json_object_set_new(u->pieces, word_of(ranges[i].id).text, json_false());
+		u->all += ranges[i].id;
+		u->fact_rows += ranges[i].rows;
+		if (at && (!u->partitions.n ||
+		           u->partitions.v[u->partitions.n - 1] != ranges[i].partition))
+			vec_push(&u->partitions, ranges[i].partition);
 	}
 }
 
@@ -151,12 +159,12 @@ static void evaluate(const struct rewrite_view *v, struct rewrite_unit *u, json_
 }
 
 /* {id: true} */
-static json_t *lacking(const struct rewrite_view *v, const struct rewrite_unit *only)
+static json_t *lacking(const struct rewrite_view *v)
 {
 	json_t *all = json_object(), *has;
 	const char *id;
 	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++) {
-		if (u->state == REWRITE_FRESH || (only && u != only))
+		if (u->state == REWRITE_FRESH || (v->batch && !u->written))
 			continue;
 		json_object_foreach(u->pieces, id, has)
 		{
@@ -170,14 +178,15 @@ static json_t *lacking(const struct rewrite_view *v, const struct rewrite_unit *
 void rewrite_compare(struct rewrite_view *v)
 {
 	size_t n = 0;
-	_cleanup_json_ json_t *unclaimed = json_object(), *names = plan_file_names(v->stored);
+	_cleanup_json_ json_t *unclaimed = json_object(), *names = plan_file_names(v->stored),
+			      *places = json_object();
 	v->unsteady |= (rewrite_holds(v->def->node) & REWRITE_VOLATILE) != 0;
 	v->why = find_fact(v);
 	v->of = digest(v);
-	(void)unit_called(v, "");
+	(void)unit_called(v, places, "");
 	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
 	if (v->fact)
-		assign_ranges(v, ranges, n);
+		assign_ranges(v, places, ranges, n);
 	DATA_EACH(name, names)
 		json_object_set_new(unclaimed, json_string_value(name), json_true());
 	for (size_t i = 0; i < v->units.n; i++)
@@ -187,7 +196,7 @@ void rewrite_compare(struct rewrite_view *v)
 	json_object_update(v->units.v[0].rows, unclaimed);
 	for (size_t i = 0; i < v->units.n; i++)
 		v->due += v->units.v[i].state != REWRITE_FRESH;
-	_cleanup_json_ json_t *tail = lacking(v, NULL);
+	_cleanup_json_ json_t *tail = lacking(v);
 	for (size_t i = 0; i < n; i++)
 		v->tail_rows +=
 			json_object_get(tail, word_of(ranges[i].id).text) ? ranges[i].rows : 0;
@@ -198,7 +207,11 @@ void rewrite_view_clear(struct rewrite_view *v)
 	for (size_t i = 0; i < v->units.n; i++) {
 		json_decref(v->units.v[i].pieces);
 		json_decref(v->units.v[i].rows);
+		json_decref(v->units.v[i].written);
+		vec_free(&v->units.v[i].partitions);
 	}
+	json_decref(v->batch);
+	json_decref(v->labelling);
 	vec_free(&v->units);
 	plan_query_free(v->def);
 	plan_table_free(v->stored);
@@ -206,9 +219,9 @@ void rewrite_view_clear(struct rewrite_view *v)
 	*v = (struct rewrite_view){ 0 };
 }
 
-void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only)
+void rewrite_narrow(struct rewrite_view *v)
 {
-	_cleanup_json_ json_t *tail = lacking(v, only), *right = json_object();
+	_cleanup_json_ json_t *tail = lacking(v), *right = json_object();
 	size_t n = 0, kept = 0;
 	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
 	for (size_t i = 0; i < n; i++)
@@ -217,7 +230,7 @@ void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only)
 	if (kept < n)
 		plan_keep_ranges(v->fact->table, ranges, kept);
 	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++)
-		if (u->state != REWRITE_STALE && (!only || u == only))
+		if (u->state != REWRITE_STALE && (!v->batch || u->written))
 			json_object_update(right, u->rows);
 	plan_keep_named(v->stored, right);
 }
@@ -263,23 +276,28 @@ json_t *rewrite_files_replaced(json_t *properties, const json_t *gone, json_t *m
 	return json_pack("{s:s}", name, text);
 }
 
-json_t *rewrite_refresh_state(const struct rewrite_view *v, const struct rewrite_unit *u,
-                              json_t *rows)
+static json_t *state_of(const struct rewrite_view *v, const struct rewrite_unit *u)
 {
-	json_t *set = json_object();
 	_cleanup_json_ json_t *mark = json_pack(
-		"{s:I, s:I, s:o, s:o*}", "of", v->of, "all", (json_int_t)u->all, "rows", rows,
+		"{s:I, s:I, s:O, s:o*}", "of", v->of, "all", (json_int_t)u->all, "rows", u->written,
 		"read",
 		json_object_size(u->pieces) > REWRITE_RANGES_MAX ? NULL : data_keys(u->pieces));
-	_cleanup_json_ json_t *names = data_keys(v->properties);
 	autofree char *text = data_json_text(mark);
+	return json_string(text);
+}
+
+json_t *rewrite_refresh_state(const struct rewrite_view *v)
+{
+	json_t *set = json_object();
+	_cleanup_json_ json_t *names = v->units.v[0].written ? data_keys(v->properties) : NULL;
 	DATA_EACH(name, names)
-		if (!*u->key && str_starts(str_of(json_string_value(name)), REWRITE_REFRESH_STATE))
+		if (str_starts(str_of(json_string_value(name)), REWRITE_REFRESH_STATE))
 			json_object_set_new(set, json_string_value(name), json_null());
 	for (size_t i = 0; i < v->units.n; i++) {
 		autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", v->units.v[i].key);
-		(void)(&v->units.v[i] == u ? json_object_set_new(set, name, json_string(text))
-		                           : json_object_del(set, name));
+		(void)(v->units.v[i].written
+		               ? json_object_set_new(set, name, state_of(v, &v->units.v[i]))
+		               : json_object_del(set, name));
 	}
 	return set;
 }

@@ -19,6 +19,9 @@ struct rewrite_unit {
 	json_t *pieces; /* {id: whether the view has it} */
 	json_t *rows;   /* {name: true} */
 	uint64_t all;
+	int64_t fact_rows;
+	VEC(int64_t) partitions; /* of the fact */
+	json_t *written;         /* NULL unless it is in the batch: [name…] of its new files */
 };
 
 struct rewrite_view {
@@ -32,16 +35,23 @@ struct rewrite_view {
 	struct plan_scan *fact; /* or NULL */
 	json_int_t of;
 	VEC(struct rewrite_unit) units;
+	json_t *batch;     /* rewrite_batch_choose()'s: {label: index of a unit} */
+	json_t *labelling; /* and how it reads the label of a data file */
 	size_t due;        /* units that are not fresh */
 	int64_t tail_rows; /* of the fact, that it lacks */
 };
 void rewrite_compare(struct rewrite_view *v);
 void rewrite_view_clear(struct rewrite_view *v);
-/* Leaves in the fact what these units (NULL: all) lack, and in `stored` what of them is still right. */
-void rewrite_narrow(struct rewrite_view *v, const struct rewrite_unit *only);
-/* The properties to set once the unit is these pieces (an array, stolen); null: it goes. */
-json_t *rewrite_refresh_state(const struct rewrite_view *v, const struct rewrite_unit *u,
-                              json_t *rows);
+/* Leaves in the fact what the units of the batch (without one: all) lack, and in `stored` what of them is still right. */
+void rewrite_narrow(struct rewrite_view *v);
+/* The properties to set once the units of the batch are their written files; null: it goes. */
+json_t *rewrite_refresh_state(const struct rewrite_view *v);
+
+/* batch.c. Chooses at most `most` units for one step of a refresh: `first`, and others of pending {key: true}. */
+void rewrite_batch_choose(struct rewrite_view *v, struct rewrite_unit *first, const json_t *pending,
+                          size_t most);
+/* Adds each of the step's data files to `written` of its unit. False: a file's unit is unknown, so they must be refreshed one by one. */
+bool rewrite_batch_assign(struct rewrite_view *v, const json_t *data_files);
 
 /* {name: true} of a view's files that are in the same unit as this one. */
 json_t *rewrite_unit_files(json_t *properties, const char *file);

@@ -1,5 +1,6 @@
 #include "engine/sql/admin/continuous.h"
 
+#include <errno.h>
 #include <pthread.h>
 
 #include "engine/catalog/state/frontends.h"

@@ -1,4 +1,4 @@
-/* A refresh: one INSERT for each unit that is not fresh, which commits its bookmark too. */
+/* A refresh: one INSERT for each batch of units that are not fresh, which commits their refresh state too. */
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/mv_definer.h"
@@ -15,6 +15,8 @@
 #include "lib/data/json.h"
 
 enum { TRIES = 20 };
+/* Planning a step takes time for every unit of the view, so a view with more than FEW_UNITS is refreshed in about STEPS steps. */
+enum { FEW_UNITS = 128, STEPS = 32 };
 
 static bool is_cancelled(void *arg)
 {
@@ -60,7 +62,9 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 		"REFRESH MATERIALIZED VIEW `%s`.`%s` AS %s", insert.db, insert.table,
 		insert.query.p);
 	rewrite_view_clear(&s->v);
-	p->done += rc == 0;
+	if (rc == 0)
+		json_object_del(s->pending, s->key); /* also if that unit is gone */
+	p->done = p->total - json_object_size(s->pending);
 	p->rows += rows;
 	sql_task_run_report(cx.server->task_runs, s->run, p);
 	return rc;
@@ -86,10 +90,11 @@ static int open_view(const struct sql_refresh *r, struct rewrite_view *v, struct
 	return err_set(err, why.code, "%s", why.msg);
 }
 
-/* Leaves true for the units to refresh. */
-static int choose(const struct sql_refresh *r, const struct rewrite_view *v, bool *chosen,
-                  size_t *ret_n, struct err *err)
+/* Adds the keys of the units to refresh to pending. */
+static int choose(const struct sql_refresh *r, const struct rewrite_view *v, json_t *pending,
+                  struct err *err)
 {
+	autofree bool *chosen = xcalloc(v->units.n + 1, sizeof(*chosen));
 	int rc = r->range ? sql_mv_choose_units(v, r->range, chosen, err)
 	                  : sql_mv_choose_current(v, r->quiet, chosen, err);
 	if (rc < 0)
@@ -99,11 +104,10 @@ static int choose(const struct sql_refresh *r, const struct rewrite_view *v, boo
 		         "The whole view is refreshed, because its partitions do not follow those "
 		         "of "
 		         "a base table");
-	for (size_t i = 0; i < v->units.n; i++) {
-		chosen[i] = (chosen[i] || rc == SQL_MV_FULL_REFRESH) &&
-		            (r->force || v->units.v[i].state != REWRITE_FRESH);
-		*ret_n += chosen[i];
-	}
+	for (size_t i = 0; i < v->units.n; i++)
+		if ((chosen[i] || rc == SQL_MV_FULL_REFRESH) &&
+		    (r->force || v->units.v[i].state != REWRITE_FRESH))
+			json_object_set_new(pending, v->units.v[i].key, json_true());
 	return 0;
 }
 
@@ -127,18 +131,20 @@ int sql_mv_refresh(const struct sql_refresh *r, struct err *err)
 		clock_sleep_ms(10);
 	}
 	int rc = open_view(r, &v, err);
-	autofree bool *chosen = xcalloc(v.units.n + 1, sizeof(*chosen));
-	struct sql_progress p = { .total = 0 };
-	if (rc == 0 && choose(r, &v, chosen, &p.total, err) < 0) {
+	_cleanup_json_ json_t *pending = json_object();
+	if (rc == 0 && choose(r, &v, pending, err) < 0) {
 		sql_task_runs_release(runs, r->view);
 		return err->code;
 	}
+	struct sql_progress p = { .total = json_object_size(pending) };
 	if (rc < 0 || p.total || !r->quiet) {
 		_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
-		struct sql_mv_step s = { r, .run = sql_task_run_begin(runs, r->view) };
+		struct sql_mv_step s = { r, .run = sql_task_run_begin(runs, r->view),
+			                 .pending = pending,
+			                 .most = v.units.n > FEW_UNITS ? v.units.n / STEPS : 1 };
 		for (size_t i = 0; rc == 0 && i < v.units.n; i++) {
 			s.key = v.units.v[i].key;
-			if (chosen[i])
+			if (json_object_get(pending, s.key))
 				rc = run_step(&s, &v, &p, &binding, err);
 		}
 		sql_task_run_end(runs, s.run, rc < 0 ? err : NULL);

@@ -62,10 +62,11 @@ int sql_mv_refresh(const struct sql_refresh *r, struct err *err);
 struct sql_mv_step {
 	const struct sql_refresh *r;
 	uint64_t run;
-	const char *key;
+	const char *key; /* of its first unit */
+	json_t *pending; /* {key: true} of the units that are left; the commit removes its own */
+	size_t most;     /* units */
 	/* As it was planned last: */
 	struct rewrite_view v;
-	struct rewrite_unit *unit;
 	int64_t version, ts;
 	bool last;
 };

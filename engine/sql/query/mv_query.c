@@ -62,16 +62,24 @@ int sql_mv_step_plan(struct sql_query *q)
 	if (rc < 0)
 		return rc;
 	s->version = v->stored->version;
-	s->unit = v->units.v; /* it takes the rows of one that is gone meanwhile */
+	struct rewrite_unit *first =
+		v->units.v; /* it takes the rows of one that is gone meanwhile */
 	for (size_t i = 0; i < v->units.n; i++)
 		if (strcmp(v->units.v[i].key, s->key) == 0)
-			s->unit = &v->units.v[i];
-	s->last = v->due == (s->unit->state != REWRITE_FRESH);
-	bool merge = s->unit->state != REWRITE_STALE && v->fact && !s->r->force &&
-	             !q->single_node && !rewrite_match(q->bound, v, true, &m);
-	if (!merge)
-		s->unit->state = REWRITE_STALE;
-	rewrite_narrow(v, s->unit);
+			first = &v->units.v[i];
+	rewrite_batch_choose(v, first, s->pending, s->most);
+	bool merge = false;
+	s->last = true;
+	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++) {
+		s->last &= u->written || u->state == REWRITE_FRESH;
+		merge |= u->written && u->state != REWRITE_STALE;
+	}
+	merge = merge && v->fact && !s->r->force && !q->single_node &&
+	        !rewrite_match(q->bound, v, true, &m);
+	for (size_t i = 0; !merge && i < v->units.n; i++)
+		if (v->units.v[i].written)
+			v->units.v[i].state = REWRITE_STALE;
+	rewrite_narrow(v);
 	q->views.used = merge;
 	if (merge) {
 		rewrite_apply(q->bound, v, &m);
@@ -89,18 +97,26 @@ int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part 
 		return err_set(
 			q->err, SQL_ERR(1064),
 			"The materialized view was renamed during the refresh; refresh it again");
-	json_t *rows = json_array();
+	if (!rewrite_batch_assign(&s->v, part.pieces)) {
+		s->most = 1;
+		return err_set(q->err, SQL_ERR(1213),
+		               "The partitions of the view must be refreshed one by one");
+	}
 	int64_t version;
-	DATA_EACH(data_file, part.pieces)
-		json_array_append(rows,
-		                  data_get(data_file, data_get(data_file, "key") ? "key" : "id"));
-	_cleanup_json_ json_t *gone = data_keys(s->unit->rows),
-			      *set = rewrite_refresh_state(&s->v, s->unit, rows);
+	_cleanup_json_ json_t *replaced = json_object();
+	for (size_t i = 0; i < s->v.units.n; i++)
+		if (s->v.units.v[i].written)
+			json_object_update(replaced, s->v.units.v[i].rows);
+	_cleanup_json_ json_t *gone = data_keys(replaced), *set = rewrite_refresh_state(&s->v);
 	json_object_set(set, SQL_MV_PLACES, json_object_get(s->v.properties, SQL_MV_PLACES));
 	if (s->last)
 		json_object_set_new(set, SQL_MV_ALL_FRESH, json_sprintf("%lld", (long long)s->ts));
 	part.gone = gone;
 	part.properties = set;
 	part.read = s->version;
-	return meta_txn_commit_part(s->r->server->meta, &part, &version, q->err);
+	int rc = meta_txn_commit_part(s->r->server->meta, &part, &version, q->err);
+	for (size_t i = 0; rc == 0 && i < s->v.units.n; i++)
+		if (s->v.units.v[i].written)
+			json_object_del(s->pending, s->v.units.v[i].key);
+	return rc;
 }

@@ -191,7 +191,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 	               stale ? ", stale within the allowed limit" : "");
 	if (best.m.tail) {
 		(void)buf_addf(used, " and %lld newer rows", (long long)best.v.tail_rows);
-		rewrite_narrow(&best.v, NULL);
+		rewrite_narrow(&best.v);
 	}
 	q->momentary |= stale;
 	q->views.used = true;
