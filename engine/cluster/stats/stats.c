@@ -9,6 +9,7 @@
 
 #include "engine/catalog/state/meta.h"
 #include "engine/cluster/stats/stats_priv.h"
+#include "engine/common/background/background.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -228,6 +229,10 @@ static void fetch(struct stats *s, struct slot *slot)
 	                : stats_fetch(&s->fetch, s->busy, &t, &files, &err);
 	source_free(source);
 	int64_t took = clock_mono_ms() - began;
+	/* A cluster may have no CNs, and tables are dropped. */
+	if (rc != -EHOSTUNREACH && rc != -ENOENT && !atomic_load(&s->stop))
+		background_report(BACKGROUND_STATISTICS, rc < 0 ? &err : NULL, "table %" PRId64,
+		                  s->busy);
 	if (rc < 0)
 		log_debug("table=%" PRId64 " no statistics: %s", s->busy, err.msg);
 	else

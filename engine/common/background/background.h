@@ -28,6 +28,8 @@
 	X(CATALOG_SNAPSHOT, "catalog_snapshot")   \
 	X(CATALOG_COPY, "catalog_copy")           \
 	X(CONTINUOUS_BACKUP, "continuous_backup") \
+	X(STATISTICS, "statistics")               \
+	X(AUDIT_LOG, "audit_log")                 \
 	X(KEYS, "key_rotation")
 
 enum background_type {

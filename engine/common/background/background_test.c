@@ -9,6 +9,7 @@
 #include "engine/common/background/background.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
+#include "lib/base/mem.h"
 #include "lib/data/json.h"
 
 static void errors_are_typed(void **state)

@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "engine/scheduler/admit/admit.h"
 #include "engine/planner/bind/bind.h"

@@ -146,6 +146,28 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: "{{ $labels.instance }}: the last refresh of a materialized view failed"
+    - alert: RoostJobFailed
+      expr: increase(roost_fe_job_runs_total{state="FAILED"}[30m]) > 0
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: a {{ $labels.type }} job failed and is not retried; see information_schema.job_runs"
+    - alert: RoostJobRetrying
+      expr: roost_fe_job_retrying_seconds > 600
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: a {{ $labels.type }} job has been failing for over 10 minutes; see information_schema.job_runs"
+    - alert: RoostJobStopped
+      expr: roost_fe_jobs_stopped > 0
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: {{ $value }} {{ $labels.type }} jobs are paused by an error, or have a failed file or run"
+    - alert: RoostLoadsFail
+      expr: increase(starrocks_fe_txn_failed[10m]) > 5 + increase(starrocks_fe_txn_success[10m]) / 10
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $labels.instance }}: many loads and other writes fail; see SHOW LOAD"
     - alert: RoostStorageForked
       expr: roost_fe_storage_fork_time_seconds > 0 and time() - roost_fe_storage_fork_time_seconds < 86400
       for: 1m
