@@ -17,7 +17,7 @@
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   Both have segments:bool?: the worker reads them; from the FE, all do, so the worker may write them.
  *   From the FE also term:int? (of the leader that `fe` names; 0: it knows none), leads:bool? (the sender does), probe:["host:port"…]?
- *   and settled:int? (a commit index of seconds ago). From the worker also the last leader's settled, leader_ms:int? (since it heard one), and
+ *   committed:int? and settled:int? (the commit index now, and seconds ago). From the worker also the highest of both from a leader, leader_ms:int? (since it heard one), and
  *   reach:{"host:port":{ok:bool, stalled_ms:int? (since a transfer of its own stalled), storage:bool?}}?.
  *   A worker keeps the first cluster_id that it hears and refuses another (409, RPC_E_CLUSTER). It keeps the highest generation as
  *   well (engine/catalog/meta/quorum.h; absent: 0) and refuses lower ones (409, RPC_E_PAST): their FE was given up.

@@ -59,6 +59,32 @@ def test_an_fe_that_was_down_learns_from_a_worker_that_it_is_behind():
         assert refuses(q, 2)
 
 
+def test_a_restarted_fe_needs_a_witness():
+    with Quorum(be=1) as q:
+        def status(path):
+            return requests.get(f"http://127.0.0.1:{q.fe_ports[2][0]}/api/{path}", auth=("root", ""), timeout=PATIENCE).status_code
+
+        def heartbeat():
+            return q.sql("SHOW BACKENDS", fe=leader, cursorclass=pymysql.cursors.DictCursor)[0]["LastHeartbeat"]
+
+        q.kill_fe(2, signal.SIGTERM)
+        q.wait("the others write", lambda: q.sql("CREATE DATABASE IF NOT EXISTS missed") is not None)
+        leader, beats = q.leader(), set()
+        q.wait("the worker has heard of it", lambda: beats.add(heartbeat()) or len(beats) > 2)
+        for fe in 1 - leader, leader:
+            q.kill_fe(fe, signal.SIGINT)
+        q.run_fe(leader)
+        q.wait("the worker confirms a current FE", lambda: ("missed",) in q.sql("SHOW DATABASES", fe=leader))
+        q.kill_fe(leader)
+        q.processes.pop("be0").stop()
+        q.run_fe(2)
+        q.wait("it lets the next pod start", lambda: status("health") == 200)
+        assert status("roost/ui") == 503
+        assert refuses(q, 2)
+        q.run_fe(leader)
+        q.wait("it has caught up", lambda: ("missed",) in q.sql("SHOW DATABASES", fe=2))
+
+
 @pytest.mark.soak
 def test_a_restarted_fe_tells_a_stale_one_that_it_is_behind_until_a_leader_is_back():
     with Quorum(be=0) as q:

@@ -85,15 +85,16 @@ struct cluster {
 	_Atomic int64_t smaller_side_ms;         /* it reached too few */
 	_Atomic int64_t settled, others_settled; /* commit indexes of some seconds ago */
 	_Atomic struct cluster_census census;
-	atomic_bool was_led;
+	_Atomic int64_t witnessed; /* the highest commit index that a witness reported */
+	atomic_bool was_led, was_current;
 	atomic_int behind; /* rounds in which another FE reached more workers */
 };
 
 void *cluster_beats_main(void *cluster);
 void *cluster_mover_main(void *cluster);
 void *cluster_standing_main(void *cluster);
-/* What another node knows: when it heard a leader, and a settled commit index. 0: nothing. */
-void cluster_note_witness(struct cluster *c, int64_t leader_ms, int64_t settled);
+/* What another node knows: when it heard a leader, a settled commit index, and the latest one from a leader. 0: nothing. */
+void cluster_note_witness(struct cluster *c, int64_t leader_ms, int64_t settled, int64_t committed);
 
 /* With `lock`: draining is what the worker said or somebody asked for. */
 void cluster_settle_drain(struct cluster_live *l);

@@ -18,7 +18,7 @@ struct answer {
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
 	bool draining, segments, spot;
-	int64_t settled;
+	int64_t settled, committed;
 	int64_t leader_ms; /* -1: it has heard none */
 	json_t *groups, *leases, *reach;
 };
@@ -123,6 +123,7 @@ static int check_reply(const struct cluster_live *l, const struct http_done *don
 	a->leases = json_incref(json_object_get(j, "leases"));
 	a->reach = json_incref(json_object_get(j, "reach"));
 	a->settled = data_get_int(j, "settled", 0);
+	a->committed = data_get_int(j, "committed", a->settled);
 	a->leader_ms = data_get_int(j, "leader_ms", -1);
 	const char *role = l->node.role == META_BE ? "be" : "cn";
 	if (strcmp(a->role, role) != 0)
@@ -159,7 +160,8 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 			         l->node.host, l->node.heartbeat_port);
 		take_answer(l, &a);
 		if (a.leader_ms >= 0)
-			cluster_note_witness(c, l->beat.sent_ms - a.leader_ms, a.settled);
+			cluster_note_witness(c, l->beat.sent_ms - a.leader_ms, a.settled,
+			                     a.committed);
 	} else {
 		(void)snprintf(l->node.error, sizeof(l->node.error), "%.255s", err.msg);
 		/* Nobody listens there: no need to wait for the age of the last answer. */
@@ -299,6 +301,7 @@ static void send_beat(struct cluster *c, struct http_batch *batch, struct cluste
 	json_object_set_new(j, "term", json_integer((json_int_t)meta_leader_term(c->meta)));
 	json_object_set_new(j, "leads", json_boolean(meta_leads(c->meta)));
 	json_object_set_new(j, "settled", json_integer(atomic_load(&c->settled)));
+	json_object_set_new(j, "committed", json_integer(meta_commit_index(c->meta)));
 	if (json_array_size(c->probes))
 		json_object_set(j, "probe", c->probes);
 	if (generation)

@@ -54,10 +54,11 @@ static void raise_to(_Atomic int64_t *to, int64_t value)
 		;
 }
 
-void cluster_note_witness(struct cluster *c, int64_t leader_ms, int64_t settled)
+void cluster_note_witness(struct cluster *c, int64_t leader_ms, int64_t settled, int64_t committed)
 {
 	raise_to(&c->leader_ms, leader_ms);
 	raise_to(&c->others_settled, settled);
+	raise_to(&c->witnessed, committed);
 }
 
 struct census {
@@ -65,6 +66,7 @@ struct census {
 	int64_t asked_ms;
 	struct meta_frontend fes[META_FRONTENDS_MAX];
 	bool answers[META_FRONTENDS_MAX];
+	int64_t commits[META_FRONTENDS_MAX]; /* 0: unknown */
 };
 
 /* Each FE is probed, and those that listen are asked, all at once. */
@@ -80,9 +82,25 @@ static void survey(void *arg, size_t i)
 	census->answers[i] = found != HTTP_PROBE_SILENT;
 	if (found == HTTP_PROBE_OPEN && meta_ask_frontend(census->cluster->meta, f, CLUSTER_REACHED,
 	                                                  question, deadline_in(PROBE_MS), &r))
-		cluster_note_witness(census->cluster,
-		                     data_get_bool(r, "led", false) ? census->asked_ms : 0,
-		                     data_get_int(r, "settled", 0));
+		cluster_note_witness(
+			census->cluster, data_get_bool(r, "led", false) ? census->asked_ms : 0,
+			data_get_int(r, "settled", 0),
+			data_get_bool(r, "witness", false) ? data_get_int(r, "committed", 0) : 0);
+	census->commits[i] = f->self ? meta_commit_index(census->cluster->meta)
+	                             : data_get_int(r, "committed", data_get_int(r, "settled", 0));
+}
+
+/* A majority of the voters is a witness even if all have restarted, as with full disks. */
+static void note_majority(const struct census *census, size_t n, int voters)
+{
+	int64_t highest = 0;
+	int known = 0;
+	for (size_t i = 0; i < n; i++) {
+		highest = MAX(highest, census->commits[i]);
+		known += census->fes[i].voter && census->commits[i];
+	}
+	if (2 * known > voters)
+		raise_to(&census->cluster->witnessed, highest);
 }
 
 /* An FE that is known to be down counts as reached: it belongs to no other majority. */
@@ -100,6 +118,7 @@ static void take_census(struct cluster *c)
 			(int16_t)(result.reached + (census->fes[i].voter && census->answers[i]));
 		result.observers += !census->fes[i].voter && census->fes[i].self;
 	}
+	note_majority(census, n, result.voters);
 	atomic_store(&c->census, result);
 }
 
@@ -130,10 +149,18 @@ static bool is_outlived(struct cluster *c)
 	       meta_is_outlived(c->meta);
 }
 
+int cluster_catch_up(struct cluster *c, struct deadline by)
+{
+	int rc = meta_catch_up(c->meta, by, &(struct err)ERR_INIT);
+	if (rc == 0 && !atomic_load(&c->was_current))
+		atomic_store(&c->was_current, true);
+	return rc;
+}
+
 /* An elected leader is not enough: with full disks it never takes office. */
 static bool catches_up(struct cluster *c)
 {
-	return meta_catch_up(c->meta, deadline_in(CONFIRM_MS), &(struct err)ERR_INIT) == 0;
+	return cluster_catch_up(c, deadline_in(CONFIRM_MS)) == 0;
 }
 
 /* Without evidence either way, meta_delay_toleration_second decides if it is set. */
@@ -145,10 +172,23 @@ static bool is_in_minority(struct cluster *c, bool in_doubt)
 	return others_have_a_leader(c) || ((!larger || is_outlived(c)) && !tolerated);
 }
 
+/* An FE may have been down for any time, so silence proves nothing. Its health check still passes: other FEs may wait for it to start. */
+static int check_since_start(struct cluster *c, bool waited, struct err *err)
+{
+	const int64_t witnessed = atomic_load(&c->witnessed);
+	if (atomic_load(&c->was_current) || c->stale_s > 0 ||
+	    (waited ? witnessed && !meta_has_missed(c->meta, witnessed)
+	            : cluster_catch_up(c, deadline_in(CONFIRM_MS)) >= 0))
+		return 0;
+	return err_set(err, SQL_ERR(1105),
+	               "This FE has been cut off from the majority of FEs since it started, so its "
+	               "catalog may be stale; start the other FEs, or connect to one of them");
+}
+
 int cluster_check_current(struct cluster *c, struct err *err)
 {
 	if (!meta_has_waited_out(c->meta))
-		return 0;
+		return check_since_start(c, false, err);
 	int64_t ms = meta_leaderless_ms(c->meta);
 	if (c->stale_s >= 0 && ms > c->stale_s * 1000)
 		return err_set(err, SQL_ERR(1105),
@@ -163,7 +203,7 @@ int cluster_check_current(struct cluster *c, struct err *err)
 		return err_set(err, SQL_ERR(1105),
 		               "This FE is cut off from the majority of FEs, so its catalog may be "
 		               "stale; connect to another FE");
-	return 0;
+	return check_since_start(c, true, err);
 }
 
 const char *cluster_unfit(struct cluster *c)
@@ -186,8 +226,11 @@ json_t *cluster_reached(struct cluster *c, const json_t *question)
 	json_t *r = json_pack("{s:i}", "workers", count_workers(c).heard);
 	size_t n = meta_frontends(c->meta, all);
 	if (data_get_bool(question, "census", false))
-		json_object_update_new(r, json_pack("{s:b, s:I}", "led", catches_up(c), "settled",
-		                                    (json_int_t)atomic_load(&c->settled)));
+		json_object_update_new(
+			r, json_pack("{s:b, s:I, s:I, s:b}", "led", catches_up(c), "settled",
+		                     (json_int_t)atomic_load(&c->settled), "committed",
+		                     (json_int_t)meta_commit_index(c->meta), "witness",
+		                     atomic_load(&c->was_current) && !is_outlived(c)));
 	/* Of two FEs, the first always leads. */
 	for (size_t i = 0; n > 2 && i < n; i++)
 		if (all[i].self && all[i].voter && !meta_unfit(c->meta))
@@ -248,8 +291,10 @@ void *cluster_standing_main(void *cluster)
 			/* A slow first census must not make it a minority. */
 			atomic_store(&c->larger_side_ms, clock_mono_ms());
 		}
+		if (led && !atomic_load(&c->was_current))
+			(void)catches_up(c);
 		if (led && deadline_passed(settle)) {
-			atomic_store(&c->settled, committed);
+			raise_to(&c->settled, committed);
 			committed = meta_commit_index(c->meta);
 			settle = deadline_in(SETTLE_MS);
 		}

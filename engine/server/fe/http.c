@@ -12,6 +12,7 @@
 #include "engine/sql/query/load_update.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/session/connections.h"
+#include "engine/server/mysql/follower.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/show/infoschema_nodes.h"
 
@@ -74,6 +75,10 @@ static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out
 		                         .gone = from->gone,
 		                         .failure = from->failure,
 		                         .arg = from->gone_arg };
+	/* As on the MySQL port, a statement sees all earlier commits and revocations. */
+	const struct wire_elsewhere catalog = wire_follow_elsewhere(((struct fe *)arg)->follow);
+	if (catalog.where(catalog.arg, &(struct wire_place){ 0 }, err) < 0)
+		return err->code;
 	return wire_http_sql(((struct fe *)arg)->wire, &q, out, ret_query_id, err);
 }
 

@@ -43,10 +43,9 @@ static int where(void *arg, struct wire_place *ret, struct err *err)
 	struct meta *m = f->config.meta;
 	struct deadline lag = deadline_in(LAG_MS);
 	for (;;) {
-		struct err late = ERR_INIT;
 		if (meta_is_dropped(m))
 			return err_set(err, -EPERM, "this front end was dropped from its cluster");
-		int rc = meta_catch_up(m, deadline_in(CATCH_MS), &late);
+		int rc = cluster_catch_up(f->config.cluster, deadline_in(CATCH_MS));
 		atomic_store(&f->old, rc == META_CATCH_ELSEWHERE);
 		if (rc == 0)
 			return WIRE_HERE;

@@ -66,6 +66,8 @@ static int join(struct node *n, const struct node_hello *hello, struct err *err)
 			log_info("cluster_id=%" PRId64 " joined", hello->cluster);
 	}
 	if (rc == 0) {
+		if (hello->generation > n->generation) /* a recovery may have shortened the log */
+			n->settled = n->committed = 0;
 		n->cluster_id = hello->cluster;
 		n->generation = hello->generation;
 	}
@@ -92,7 +94,9 @@ static void learn_leader(struct node *n, const char *fe, const json_t *message)
 	if (data_get_bool(message, "leads", false)) {
 		n->leader_ms = now;
 		int64_t settled = data_get_int(message, "settled", 0);
-		n->settled = settled ? settled : n->settled;
+		int64_t committed = data_get_int(message, "committed", settled);
+		n->settled = settled > n->settled ? settled : n->settled;
+		n->committed = committed > n->committed ? committed : n->committed;
 	}
 	if (term < n->fe_term && now - n->fe_ms < NAMED_MS)
 		return;
@@ -148,7 +152,7 @@ static json_t *report(struct node *n)
 	int state = atomic_load(&n->state);
 	(void)pthread_mutex_lock(&n->lock);
 	int64_t cluster = n->cluster_id, id = n->node_id, leader_ms = n->leader_ms,
-		settled = n->settled;
+		settled = n->settled, committed = n->committed;
 	(void)pthread_mutex_unlock(&n->lock);
 	json_t *j = json_pack("{s:i, s:s, s:s, s:I, s:i, s:i, s:i, s:i, s:b}", "v", RPC_VERSION,
 	                      "role", c->role == NODE_BE ? "be" : "cn", "version", ROOST_VERSION,
@@ -162,6 +166,7 @@ static json_t *report(struct node *n)
 		{ "cluster_id", cluster },
 		{ "node_id", id },
 		{ "settled", settled },
+		{ "committed", committed },
 		{ "level", FEATURE_LEVEL_SUPPORTED },
 		{ "mem_limit", c->mem_limit },
 		{ "mem_used", conf_machine_rss() + exec.rss },
