@@ -159,6 +159,23 @@ def test_each_session_has_the_groups_of_its_own_token(engine, issuer):
     assert "group:audit" not in str(engine.sql("SHOW GRANTS FOR eve"))  # which eve's jobs would have
 
 
+@pytest.mark.parametrize("hold", [0, 16])
+def test_groups_never_reach_a_session_without_a_token(issuer, hold):
+    with Faulty(be=0, s3=False, fe_conf=f"jwt_jwks_url = {issuer.url}\nroost_feature_level_hold = {hold}") as e:
+        for statement in "CREATE USER max IDENTIFIED BY 'plum'", "GRANT db_admin TO EXTERNAL GROUP admins":
+            e.sql(statement)
+        password = {"user": "max", "password": "plum"}
+        with e.connect(**password) as earlier:
+            e.sql("ALTER USER max IDENTIFIED WITH authentication_jwt")
+            e.sql("CREATE DATABASE allowed", **login("max", issuer.keys[0].token("max", groups=["admins"])))
+            with pytest.raises(pymysql.MySQLError, match="Access denied"):
+                earlier.query("CREATE DATABASE denied")
+        refused(e, "CREATE DATABASE denied", {"init_command": "EXECUTE AS max WITH NO REVERT"})
+        e.sql("ALTER USER max IDENTIFIED BY 'plum'")
+        refused(e, "CREATE DATABASE denied", password)
+        assert ("group:admins" in str(e.sql("SHOW GRANTS FOR max"))) == bool(hold)
+
+
 @pytest.mark.parametrize("claim", ["iat", "exp"])
 def test_only_the_newest_token_sets_the_groups_of_jobs(engine, issuer, claim):
     user, start = f"joe_{claim}", int(time.time()) + (1000 if claim == "exp" else -1000)

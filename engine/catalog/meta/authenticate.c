@@ -12,8 +12,6 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-#define ISSUED "token time" /* is: {iat, exp} of the user's newest token; iat is 0 if it has none */
-
 enum { CLAIMS_MAX = 64, RECORD_TRIES = 3 };
 
 /* NULL unless the user logs in by JWT; malloc'd. */
@@ -76,7 +74,7 @@ static enum age record_token(struct meta *m, const char *user, const json_t *cla
 	if (!meta_level_reached(m, META_LEVEL_15))
 		return NEWEST;
 	for (int tries = 0;; tries++) {
-		_cleanup_json_ json_t *last = meta_definition(m, ISSUED, str_of(user));
+		_cleanup_json_ json_t *last = meta_definition(m, META_TOKEN_TIME, str_of(user));
 		const int order = compare_age(claims, last);
 		if (order <= 0)
 			return order < 0 ? OLDER : NEWEST;
@@ -84,9 +82,9 @@ static enum age record_token(struct meta *m, const char *user, const json_t *cla
 		    (err.code && err.code != SQL_ERR(1213) && err.code != SQL_ERR(1064)))
 			return UNRECORDED;
 		if (meta_submit(m, last ? META_REDEFINE : META_DEFINE,
-		                json_pack("{s:s, s:s, s:O*, s:{s:f, s:f}}", "kind", ISSUED, "name",
-		                          user, "if", json_object_get(last, "is"), "is", "iat",
-		                          data_get_num(claims, "iat", 0), "exp",
+		                json_pack("{s:s, s:s, s:O*, s:{s:f, s:f}}", "kind", META_TOKEN_TIME,
+		                          "name", user, "if", json_object_get(last, "is"), "is",
+		                          "iat", data_get_num(claims, "iat", 0), "exp",
 		                          data_get_num(claims, "exp", 0)),
 		                NULL, &err) == 0)
 			return NEWEST;

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/function.h"
+#include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 
 int meta_apply_create_database(struct meta_state *s, const json_t *p, json_t **ret_result,
@@ -51,6 +52,25 @@ bool meta_is_hash(const char *hash)
 	                 strspn(hash + 1, "0123456789ABCDEFabcdef") == 40));
 }
 
+static void remove_groups(json_t *roles)
+{
+	for (size_t i = json_array_size(roles); i--;)
+		if (str_starts(data_str(json_array_get(roles, i)), META_GROUP_ROLE))
+			json_array_remove(roles, i);
+}
+
+/* No later token will remove these groups. */
+static void forget_tokens(struct meta_state *s, const char *user)
+{
+	const struct meta_account *a = meta_state_account(s, user, false);
+	const bool had_token =
+		json_object_del(json_object_get(s->definitions, META_TOKEN_TIME), user) == 0;
+	if (a && (had_token || str_starts(str_of(meta_state_user(s, user)), META_BY_JWT))) {
+		remove_groups(a->roles);
+		remove_groups(a->defaults);
+	}
+}
+
 int meta_apply_set_password(struct meta_state *s, const json_t *p, json_t **ret_result,
                             struct err *err)
 {
@@ -64,6 +84,8 @@ int meta_apply_set_password(struct meta_state *s, const json_t *p, json_t **ret_
 	if (!meta_is_hash(hash))
 		return err_set(err, SQL_ERR(1372),
 		               "Password hash should be a 41-digit hexadecimal number");
+	if (s->level >= META_LEVEL_17 && !str_starts(str_of(hash), META_BY_JWT))
+		forget_tokens(s, user);
 	meta_state_set_user(s, user, hash);
 	*ret_result = json_object();
 	return 0;

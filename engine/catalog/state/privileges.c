@@ -166,6 +166,23 @@ static void add_account(const struct meta_state *s, const struct meta_account *a
 	}
 }
 
+/* The group roles that replace those of the account, as a new array; NULL: those apply. */
+static json_t *groups_of(const struct meta_state *s, const struct meta_who *who,
+                         const struct meta_account *a)
+{
+	bool any = false;
+	DATA_EACH(role, a->roles)
+		any |= str_starts(data_str(role), META_GROUP_ROLE);
+	if (who->groups || !any)
+		return json_deep_copy(who->groups);
+	if (str_starts(str_of(meta_state_user(s, who->user)), META_BY_JWT))
+		return who->client ? json_array() : NULL;
+	/* Below feature level 17 an account kept its token's groups when it got a password. */
+	return json_object_get(json_object_get(s->definitions, META_TOKEN_TIME), who->user)
+	               ? json_array()
+	               : NULL;
+}
+
 static json_t *with_groups(const json_t *roles, const json_t *groups)
 {
 	json_t *all = groups ? json_deep_copy(groups) : json_array();
@@ -184,12 +201,11 @@ static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
 	const struct meta_account *a = meta_state_account(s, who->user, false);
 	if (!a)
 		return sum; /* dropped while he is here */
-	_cleanup_json_ json_t *granted = NULL, *defaults = NULL;
+	_cleanup_json_ json_t *granted = NULL, *defaults = NULL, *groups = groups_of(s, who, a);
 	struct meta_account own = *a;
-	if (who->groups) {
-		own.roles = granted = with_groups(a->roles, who->groups);
-		own.defaults = defaults =
-			a->defaults ? with_groups(a->defaults, who->groups) : NULL;
+	if (groups) {
+		own.roles = granted = with_groups(a->roles, groups);
+		own.defaults = defaults = a->defaults ? with_groups(a->defaults, groups) : NULL;
 	}
 	add_account(s, &own,
 	            who->roles     ? who->roles
@@ -312,11 +328,11 @@ json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_acti
 	const struct meta_account *a = meta_account(m, who->user, false);
 	if (!a)
 		return json_array();
-	_cleanup_json_ json_t *granted = with_groups(a->roles, who->groups);
+	_cleanup_json_ json_t *groups = groups_of(&m->state, who, a),
+			      *granted = with_groups(a->roles, groups);
 	if (!only_active || (!who->roles && !a->defaults))
 		return TAKE_PTR(granted);
-	json_t *active =
-		who->roles ? json_deep_copy(who->roles) : with_groups(a->defaults, who->groups);
+	json_t *active = who->roles ? json_deep_copy(who->roles) : with_groups(a->defaults, groups);
 	for (size_t i = json_array_size(active); i--;)
 		if (!leads_to(&m->state, granted, data_str(json_array_get(active, i)).p, 0))
 			json_array_remove(active, i);

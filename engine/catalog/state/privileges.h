@@ -115,6 +115,7 @@ struct meta_who {
 	const json_t *roles; /* active: [name…]; NULL: as after the login */
 	/* The group roles of the session's token, which replace those of the account; NULL: there is no token. */
 	const json_t *groups;
+	bool client; /* not background work, which has the groups of the account's newest token */
 };
 /* The roles that are granted directly or through the token: all, or only the active ones. A new array. Under the read lock. */
 json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_active);

@@ -20,7 +20,8 @@ static void choose_group(struct sql_query *q)
 		(void)meta_group(m, *cx->group ? cx->group : META_DEFAULT_GROUP, &q->group);
 	} else if (!meta_group(m, cx->group, &q->group)) {
 		const struct meta_asker asker = { .who = { cx->user, cx->session->roles,
-			                                   cx->session->groups },
+			                                   cx->session->groups,
+			                                   cx->session->id != 0 },
 			                          .peer = cx->session->peer,
 			                          .insert = !q->sink,
 			                          .dbs = cost->dbs,

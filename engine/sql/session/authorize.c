@@ -1,5 +1,6 @@
 #include "engine/sql/session/authorize.h"
 
+#include "engine/catalog/meta/authenticate.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/catalog/meta/authenticate.h"
@@ -10,13 +11,13 @@ enum { GRANT_TEXT = 16384 };
 
 struct meta_who sql_who(const struct sql_session *s)
 {
-	return (struct meta_who){ s->user, s->roles, s->groups };
+	return (struct meta_who){ s->user, s->roles, s->groups, s->id != 0 };
 }
 
 json_t *sql_stored_roles(const struct sql_session *s)
 {
 	const struct meta_who me = sql_who(s);
-	if (!s->groups)
+	if (!s->groups && !(me.client && meta_uses_jwt(s->server->meta, s->user)))
 		return json_deep_copy(s->roles);
 	meta_rdlock(s->server->meta);
 	json_t *active = meta_roles_of(s->server->meta, &me, true);

@@ -33,7 +33,8 @@ static inline const char *scope(struct sql_session *s)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
 	autofree char *groups = s->groups ? json_dumps(s->groups, JSON_COMPACT) : NULL;
-	const uint64_t rest = str_hash(str_of(groups), str_hash(str_of(s->temporary), preagg));
+	const char *token = groups ? groups : s->id ? "" : "background";
+	const uint64_t rest = str_hash(str_of(token), str_hash(str_of(s->temporary), preagg));
 	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
 	               (unsigned long long)str_hash(str_of(roles), rest), cached + 3 * plain,
 	               s->changes_table ? "\001" : "");

@@ -118,8 +118,10 @@ void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows)
 
 static void add_role(struct sql_session *s, const char *role, bool usual, struct sql_rows *rows)
 {
-	if (!meta_has_role(s->server->meta,
-	                   &(struct meta_who){ .user = s->user, .groups = s->groups }, role) &&
+	if (!meta_has_role(
+		    s->server->meta,
+		    &(struct meta_who){ .user = s->user, .groups = s->groups, .client = true },
+		    role) &&
 	    (strcmp(s->user, "root") != 0 || strcmp(role, "root") != 0))
 		return;
 	for (int i = 0; i < 2; i++) {
@@ -134,7 +136,7 @@ static void add_role(struct sql_session *s, const char *role, bool usual, struct
 void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows)
 {
 	struct meta *m = s->server->meta;
-	const struct meta_who at_login = { .user = s->user, .groups = s->groups };
+	const struct meta_who at_login = { .user = s->user, .groups = s->groups, .client = true };
 	size_t at = 0;
 	meta_rdlock(m);
 	for (size_t i = 0; meta_built_in_role(i); i++)

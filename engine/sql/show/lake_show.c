@@ -6,8 +6,8 @@
 
 static bool sees(struct sql_session *s, const char *db, const char *name)
 {
-	return meta_may(s->server->meta, &(struct meta_who){ s->user, s->roles, s->groups },
-	                META_ON_ANY, db, name, META_MAY_ALL);
+	const struct meta_who me = sql_who(s);
+	return meta_may(s->server->meta, &me, META_ON_ANY, db, name, META_MAY_ALL);
 }
 
 static int visit(struct sql_session *s, const char *db, struct sql_external **ret, struct err *err)
