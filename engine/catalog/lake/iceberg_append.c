@@ -6,10 +6,6 @@ enum {
 	ROWS_PER_FILE = 5 * 1000 * 1000,
 	ROWS_PER_FILE_MIN = 1000,
 	ROW_BYTES = 100,
-	TRIES = 20,
-	PAUSE_MS = 50,
-	PAUSE_MAX_MS = 2000,
-	LOG_RETAINED = 100
 };
 
 static bool is_unwritable(const json_t *field)
@@ -93,6 +89,7 @@ struct append {
 	json_t *listed; /* the manifest of the new files, or NULL */
 	const json_t *replacing;
 	int64_t bytes;
+	int64_t in_doubt; /* the sequence number of an attempt with an unknown outcome, or 0 */
 };
 
 static json_t *summary_of(const struct append *a, const struct lake_rewrite *r,
@@ -132,46 +129,14 @@ static json_t *summary_of(const struct append *a, const struct lake_rewrite *r,
 	return summary;
 }
 
-static json_t *add_to(json_t *metadata, const char *list, json_t *item /* stolen */)
+static int try_commit(struct append *a, const json_t *table)
 {
-	if (!json_is_array(json_object_get(metadata, list)))
-		json_object_set_new(metadata, list, json_array());
-	json_array_append_new(json_object_get(metadata, list), item);
-	return json_object_get(metadata, list);
-}
-
-/* A REST catalog expires metadata files itself. Without a metastore their names are the lock, so they must stay. */
-static int publish(const struct lake_table *t, const json_t *table, json_t *next)
-{
-	_cleanup_json_ json_t *expired = json_array();
-	json_t *log = json_object_get(next, "metadata-log");
-	autofree char *directory = metastore_metadata_path(next, "");
-	while ((int64_t)json_array_size(log) >
-	       lake_number(t, "write.metadata.previous-versions-max", LOG_RETAINED)) {
-		json_array_append(expired, data_get(log, "0.metadata-file"));
-		json_array_remove(log, 0);
-	}
-	int rc = t->m->kind->commit(t->m, table, next);
-	if (rc < 0 || !json_object_get(table, "raw") ||
-	    strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"), "true") != 0)
-		return rc;
-	DATA_EACH(path, expired)
-		if (str_starts(data_str(path), directory))
-			(void)metastore_delete(t->m, data_str(path).p);
-	return 0;
-}
-
-static int try_commit(const struct append *a, const json_t *table)
-{
-	_cleanup_json_ json_t *next = json_deep_copy(json_object_get(table, "metadata")),
+	_cleanup_json_ json_t *next = json_copy(json_object_get(table, "metadata")),
 			      *list = json_array(), *written = NULL;
 	const json_t *parent =
 		lake_current(next, "snapshots", "snapshot-id", "current-snapshot-id");
 	json_int_t sequence = data_get_int(next, "last-sequence-number", 0) + 1,
-		   before = data_get_int(next, "last-updated-ms", 0);
-	json_int_t now = clock_real_ms() > before
-	                         ? clock_real_ms()
-	                         : before + 1; /* the logs are in order, whosever clock is off */
+		   now = lake_commit_time(next);
 	struct lake_rewrite rewrite = { a->t, a->id, sequence, .replacing = a->replacing };
 	int rc = lake_rewrite(&rewrite, parent, list);
 	json_object_update_new(a->listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, sequence,
@@ -181,41 +146,46 @@ static int try_commit(const struct append *a, const json_t *table)
 		rc = lake_manifest_list_write(a->t, list, &written);
 	if (rc < 0)
 		return rc;
-	add_to(next, "snapshots",
-	       json_pack("{s:I, s:O*, s:I, s:I, s:s, s:o, s:O*}", "snapshot-id", a->id,
-	                 "parent-snapshot-id", json_object_get(parent, "snapshot-id"),
-	                 "sequence-number", sequence, "timestamp-ms", now, "manifest-list",
-	                 data_text(written, LIST_PATH), "summary", summary_of(a, &rewrite, parent),
-	                 "schema-id", json_object_get(next, "current-schema-id")));
-	add_to(next, "snapshot-log",
-	       json_pack("{s:I, s:I}", "snapshot-id", a->id, "timestamp-ms", now));
-	add_to(next, "metadata-log",
-	       json_pack("{s:s, s:I}", "metadata-file", data_text(table, "metadata_location"),
-	                 "timestamp-ms", before));
+	lake_add_to(next, "snapshots",
+	            json_pack("{s:I, s:O*, s:I, s:I, s:s, s:o, s:O*}", "snapshot-id", a->id,
+	                      "parent-snapshot-id", json_object_get(parent, "snapshot-id"),
+	                      "sequence-number", sequence, "timestamp-ms", now, "manifest-list",
+	                      data_text(written, LIST_PATH), "summary",
+	                      summary_of(a, &rewrite, parent), "schema-id",
+	                      json_object_get(next, "current-schema-id")));
+	lake_add_to(next, "snapshot-log",
+	            json_pack("{s:I, s:I}", "snapshot-id", a->id, "timestamp-ms", now));
 	_cleanup_json_ json_t *head =
-		json_pack("{s:I, s:I, s:I, s:{s:{s:I, s:s}}}", "current-snapshot-id", a->id,
-	                  "last-sequence-number", sequence, "last-updated-ms", now, "refs", "main",
-	                  "snapshot-id", a->id, "type", "branch");
+		json_pack("{s:I, s:I, s:{s:{s:I, s:s}}}", "current-snapshot-id", a->id,
+	                  "last-sequence-number", sequence, "refs", "main", "snapshot-id", a->id,
+	                  "type", "branch");
+	json_object_set_new(next, "refs", json_deep_copy(json_object_get(next, "refs")));
 	json_object_update_recursive(next, head);
-	return publish(a->t, table, next);
+	rc = lake_publish(a->t, table, next, now);
+	if (rc != -EEXIST)
+		a->in_doubt = sequence;
+	return rc;
+}
+
+/* Whether a snapshot had this sequence number, and the table no longer tells whose it was. */
+static bool has_expired(const json_t *table, int64_t sequence)
+{
+	return sequence && data_get_int(table, "metadata.last-sequence-number", 0) >= sequence &&
+	       !data_find_int(data_get(table, "metadata.snapshots"), "sequence-number", sequence);
 }
 
 /* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most. */
-static int commit(const struct append *a)
+static int commit(struct append *a)
 {
 	struct metastore *m = a->t->m;
 	struct err last = ERR_INIT;
 	for (unsigned attempt = 0, unknown = 0;; attempt++) {
 		_cleanup_json_ json_t *table = NULL;
-		int rc = lake_load(m, data_text(a->t->is, "db"), data_text(a->t->is, "name"),
-		                   &table);
+		int rc = lake_reload(a->t, &table);
 		if (data_find_int(data_get(table, "metadata.snapshots"), "snapshot-id", a->id))
 			return 0;
-		if (rc == 0 &&
-		    !data_is(table, "metadata.table-uuid", data_text(a->t->metadata, "table-uuid")))
-			return err_set(m->err, -ESTALE,
-			               "it was dropped and recreated during the statement");
-		if (rc == 0 && (attempt == TRIES || unknown > 1))
+		if (rc == 0 && (attempt == LAKE_COMMIT_TRIES || unknown > 1 ||
+		                has_expired(table, a->in_doubt)))
 			rc = err_set(m->err, -EIO, "%s", last.msg);
 		if (rc < 0)
 			return unknown ? err_wrap(m->err,
@@ -224,12 +194,11 @@ static int commit(const struct append *a)
 			                          (long long)a->id)
 			               : rc;
 		rc = try_commit(a, table);
-		if (rc == 0 || (!unknown &&
-		                (rc == -EACCES || rc == -ENOTSUP || rc == -EINVAL || rc == -EBUSY)))
+		if (rc == 0 || (!unknown && lake_commit_is_refused(rc)))
 			return rc;
 		last = *m->err;
 		unknown += rc != -EEXIST;
-		clock_sleep_ms(http_backoff_ms(attempt, PAUSE_MS, PAUSE_MAX_MS));
+		lake_commit_pause(attempt);
 	}
 }
 

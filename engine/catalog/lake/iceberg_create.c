@@ -184,5 +184,8 @@ int lake_create(struct metastore *m, const struct lake_name *name, const json_t 
 	                  "last-partition-id", FIRST_PARTITION_ID - 1 + (int)json_array_size(spec),
 	                  "sort-orders", "order-id", 0, "fields", "default-sort-order-id", 0,
 	                  "properties", kept, "current-snapshot-id", -1);
-	return m->kind->commit(m, table, metadata);
+	struct lake_table readable = { .m = m, .metadata = metadata };
+	rc = lake_iceberg_open(&readable, name);
+	json_decref(readable.fields);
+	return rc < 0 ? rc : m->kind->commit(m, table, metadata);
 }

@@ -232,7 +232,8 @@ static int find_or_make(const struct all *a, struct metastore *m, const json_t *
 		return rc;
 	*ret = lake_cache(a->t->lake, key);
 	if (!*ret && (rc = a->make(m, job, *ret = lake_item_new(NULL))) == 0) {
-		lake_keep(a->t->lake, key, *ret);
+		if (!json_object_get(job, "once"))
+			lake_keep(a->t->lake, key, *ret);
 		if ((*ret)->job)
 			a->t->item->requests += 1 + names_in((*ret)->json) / NAMES_PER_REQUEST;
 	}

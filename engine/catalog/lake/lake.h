@@ -98,4 +98,11 @@ int lake_output(struct lake_table *t, json_t **ret);
 /* overwrite: they replace the partitions that they are in, or all of an unpartitioned table. -EBUSY: another commit changed those. */
 int lake_append(struct lake_table *t, const json_t *output, const json_t *objects, bool overwrite);
 
+struct lake_expiry {
+	int64_t older_than_ms, retain_last; /* 0: as the table's properties say */
+	size_t snapshots, files;            /* set: how many were removed */
+};
+enum { LAKE_FILES_LEFT = 1 }; /* the snapshots expired, but files remain; m->err says why */
+int lake_expire(struct lake_table *t, struct lake_expiry *e);
+
 #endif

@@ -62,7 +62,7 @@ int lake_load(struct metastore *m, const char *db, const char *name, json_t **re
 /* Loads the table into a new t->item. */
 int lake_load_item(struct lake_table *t, const char *db, const char *name);
 void lake_take_keys(const struct lake_table *t); /* that the catalog lends for it */
-/* For each of jobs what is kept under its "key", or else what make() makes, many at once. */
+/* For each of jobs what is kept under its "key", or else what make() makes, many at once. A job with "once" is not cached. */
 typedef VEC(struct lake_item *) lake_items;
 typedef int (*lake_maker)(struct metastore *m, const json_t *job, struct lake_item *to);
 int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make, lake_items *ret);
@@ -129,6 +129,8 @@ json_t *lake_any_field(const struct lake_table *t,
 #define LIST_CONTENT "517"
 int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret);
 int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
+/* files: [{path, bytes (-1: a manifest list)}…], which do not enter the cache. optional: a missing file is empty. */
+int lake_read_once(const struct lake_table *t, const json_t *files, bool optional, lake_items *ret);
 int lake_manifest_read(struct str file, struct lake_item *to, struct err *err);
 /* Entries of a manifest, as avro_write() takes them, in the table's current partition spec. */
 enum lake_status { LAKE_EXISTING, LAKE_ADDED, LAKE_DELETED };
@@ -138,6 +140,22 @@ json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
                         const struct lake_entry *e, int64_t deleted_by /* a snapshot, or 0 */);
 int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
                         json_t **ret_listed);
+
+/* iceberg_commit.c */
+enum { LAKE_COMMIT_TRIES = 20 };
+/* Loads t's TABLE again. -ESTALE: it is another table now; *ret is then set too. */
+int lake_reload(const struct lake_table *t, json_t **ret);
+int64_t lake_commit_time(const json_t *metadata); /* after the last commit, whatever the clocks */
+/* Replaces the list by a longer copy, and returns that. */
+json_t *lake_add_to(json_t *metadata, const char *list, json_t *item /* stolen */);
+/* Commits next, a changed copy of the TABLE's metadata. -EFBIG: it would be too large to read. */
+int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, int64_t now);
+bool lake_commit_is_refused(int rc); /* nothing was committed, and a retry cannot help */
+void lake_commit_pause(unsigned attempt);
+
+/* iceberg_purge.c. t has the metadata after the expiry of these snapshots. Adds to *ret_files. */
+int lake_purge(const struct lake_table *t, const json_t *before, const json_t *expired,
+               size_t *ret_files);
 
 /* iceberg_rewrite.c: the manifests that a new snapshot takes over from its parent. */
 struct lake_rewrite {

@@ -70,7 +70,7 @@ static int fetch(struct metastore *m, const json_t *job, struct lake_item *to)
 	int64_t bytes = data_get_int(job, "bytes", 0);
 	int rc = metastore_get(m, data_text(job, "path"), &file);
 	if (rc < 0)
-		return rc;
+		return rc == -ENOENT && data_get_bool(job, "optional", false) ? 0 : rc;
 	rc = (int64_t)file.len < bytes
 	             ? err_set(m->err, -EBADMSG, "it is cut")
 	             : (bytes < 0 ? list_read : lake_manifest_read)(buf_str(&file), to, m->err);
@@ -126,6 +126,18 @@ int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items 
 			               data_text(one, LIST_PATH));
 		json_array_append_new(jobs,
 		                      job_of(t, data_text(one, LIST_PATH), bytes < 0 ? 0 : bytes));
+	}
+	return lake_get_all(t, jobs, fetch, ret);
+}
+
+int lake_read_once(const struct lake_table *t, const json_t *files, bool optional, lake_items *ret)
+{
+	_cleanup_json_ json_t *jobs = json_array();
+	DATA_EACH(file, files) {
+		json_t *job = job_of(t, data_text(file, "path"), data_get_int(file, "bytes", 0));
+		json_object_update_new(job,
+		                       json_pack("{s:b, s:b}", "once", true, "optional", optional));
+		json_array_append_new(jobs, job);
 	}
 	return lake_get_all(t, jobs, fetch, ret);
 }

@@ -66,6 +66,7 @@ int metastore_check_plain(struct metastore *m, const char *directory);
 /* A PARTITION's values, by the folders name=value in a file's path. */
 json_t *metastore_values_in(const json_t *table, struct str path);
 int metastore_delete(struct metastore *m, const char *path);
+int metastore_delete_many(struct metastore *m, const json_t *paths); /* of one bucket */
 /* Where a new metadata file of an Iceberg table goes. */
 char *metastore_metadata_path(const json_t *metadata, const char *name);
 char *metastore_join(const char *directory, const char *name);

@@ -62,6 +62,20 @@ int metastore_delete(struct metastore *m, const char *path)
 	return rc < 0 ? rc : s3_delete(m->objects, &t, key, &m->wait, m->err);
 }
 
+int metastore_delete_many(struct metastore *m, const json_t *paths)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	const size_t n = json_array_size(paths);
+	const char *first = data_text(paths, "0"), *key = NULL;
+	int rc = n ? target_of(m, first, &t, &key) : 0;
+	if (rc < 0 || !n)
+		return rc;
+	autofree char **keys = (char **)xcalloc(n, sizeof(*keys));
+	DATA_EACH(path, paths)
+		keys[path_at] = (char *)data_str(path).p + (key - first);
+	return s3_delete_many(m->objects, &t, keys, n, &m->wait, m->err);
+}
+
 static int put(struct metastore *m, const char *path, struct str bytes, bool only_new)
 {
 	_cleanup_s3_target_ struct s3_target t = { 0 };

@@ -348,12 +348,46 @@ static int drop_table(struct metastore *m, const char *db, const char *name, boo
 	            NULL, NULL);
 }
 
-/* The service writes the metadata itself: it is told the difference, which is a new table or one snapshot. */
+/* The remaining snapshots are in their old order. No branch or tag may have moved, as it could now point to an expired one. */
+static json_t *expiry_request(const json_t *before, const json_t *after)
+{
+	json_t *requirements = json_pack("[{s:s, s:s}]", "type", "assert-table-uuid", "uuid",
+	                                 data_text(before, "table-uuid")),
+	       *updates = json_array(), *ids = json_array(), *ref = NULL;
+	const json_t *remaining = json_object_get(after, "snapshots");
+	const char *name = NULL;
+	json_object_foreach(json_object_get(before, "refs"), name, ref)
+	{
+		json_array_append_new(requirements,
+		                      json_pack("{s:s, s:s, s:O}", "type", "assert-ref-snapshot-id",
+		                                "ref", name, "snapshot-id",
+		                                json_object_get(ref, "snapshot-id")));
+		if (!json_object_get(json_object_get(after, "refs"), name))
+			json_array_append_new(updates,
+			                      json_pack("{s:s, s:s}", "action",
+			                                "remove-snapshot-ref", "ref-name", name));
+	}
+	DATA_EACH(snapshot, json_object_get(before, "snapshots"))
+		if (!json_equal(snapshot,
+		                json_array_get(remaining, snapshot_at - json_array_size(ids))))
+			json_array_append(ids, json_object_get(snapshot, "snapshot-id"));
+	/* Older servers accept only one ID in an update. */
+	DATA_EACH(id, ids)
+		json_array_append_new(updates, json_pack("{s:s, s:[O]}", "action",
+		                                         "remove-snapshots", "snapshot-ids", id));
+	json_decref(ids);
+	return json_pack("{s:o, s:o}", "requirements", requirements, "updates", updates);
+}
+
+/* The service writes the metadata itself: it is told the difference, which is a new table, one more snapshot, or fewer. */
 static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 {
 	const char *db = data_text(t, "db"), *name = data_text(t, "name");
 	const json_t *snapshots = json_object_get(metadata, "snapshots");
 	const json_t *added = json_array_get(snapshots, json_array_size(snapshots) - 1);
+	if (json_array_size(snapshots) < json_array_size(data_get(t, "metadata.snapshots")))
+		return call(m, "POST", path_of(db, name),
+		            expiry_request(json_object_get(t, "metadata"), metadata), NULL);
 	if (!added)
 		return call(m, "POST", path_of(db, ""),
 		            json_pack("{s:b, s:s, s:s*, s:O, s:O, s:O}", "stage-create", 0, "name",

@@ -30,6 +30,7 @@
 	X(DROP_VIEW, drop_view)               \
 	X(ALTER_TABLE, alter_table)           \
 	X(REORGANIZE, reorganize)             \
+	X(EXPIRE_SNAPSHOTS, expire_snapshots) \
 	X(RENAME_DATABASE, rename_database)   \
 	X(TRUNCATE_TABLE, truncate_table)     \
 	X(REFRESH, refresh)                   \

@@ -23,6 +23,11 @@ static int check_step(struct sql_session *s, const char *sql, bool repeats, stru
 	int rc = sql_statement_parse(str_of(sql), s->db, &st, err);
 	if (rc < 0)
 		return rc;
+	if (st->kind == SQL_STATEMENT_EXPIRE_SNAPSHOTS)
+		return meta_level_reached(s->server->meta, META_LEVEL_17)
+		               ? sql_may_run(s, st, err)
+		               : err_set(err, SQL_ERR(1235),
+		                         "expire_snapshots in a task requires feature level 17");
 	if (st->kind != SQL_STATEMENT_INSERT &&
 	    (!st->create || !st->create->query.p || st->create->refresh))
 		return err_set(err, SQL_ERR(1064),

@@ -1,0 +1,153 @@
+"""expire_snapshots leaves exactly the files that pyiceberg reaches from the remaining snapshots."""
+import concurrent.futures
+import datetime
+import json
+
+import pytest
+from pyiceberg.table import StaticTable
+
+from faults_fixture import rng, rounds
+from lake_fixture import Lake, parquet, properties
+
+ALL = "older_than = now() + INTERVAL 1 DAY"
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(java=True, be=1) as e:
+        e.sql("CREATE DATABASE folder.d")
+        yield e
+
+
+class Table:
+    def __init__(self, lake, catalog, name, inserts=0, options=None):
+        self.lake, self.catalog, self.short, self.name = lake, catalog, name, f"{catalog}.d.{name}"
+        lake.sql(f"CREATE TABLE {self.name} (k BIGINT) PROPERTIES ({properties({'commit.manifest.min-count-to-merge': 3} | (options or {}))})")
+        for k in range(inserts):
+            self.write(k)
+
+    def write(self, k, how="INTO"):
+        self.lake.sql(f"INSERT {how} {self.name} VALUES ({k})")
+
+    def load(self):
+        if self.catalog == "folder":
+            return StaticTable.from_metadata(f"s3://lake/folder/d/{self.short}", self.lake.file_io)
+        return self.lake.judges[self.catalog].load_table(f"d.{self.short}")
+
+    def expire(self, arguments=ALL):
+        with self.lake.connect() as link:
+            return link.query(f"ALTER TABLE {self.name} EXECUTE expire_snapshots({arguments})"), link.show_warnings()
+
+    def rows(self, clause=""):
+        return [k for k, in self.lake.sql(f"SELECT k FROM {self.name} {clause} ORDER BY k")]
+
+    def stored(self):
+        listed = self.lake.s3.list_objects_v2(Bucket="lake", Prefix=key(self.load().location()) + "/")["Contents"]
+        return {o["Key"] for o in listed if o["Key"].endswith((".avro", ".parquet"))}
+
+    def needed(self):
+        table = self.load()
+        manifests = {m.manifest_path: m for s in table.snapshots() for m in s.manifests(table.io)}
+        files = [e.data_file.file_path for m in manifests.values() for e in m.fetch_manifest_entry(table.io)]
+        return set(map(key, [*manifests, *files, *(s.manifest_list for s in table.snapshots())]))
+
+
+def key(path):
+    return path.removeprefix("s3://lake/")
+
+
+@pytest.mark.parametrize("catalog", ["rest", "glue", "hive", "folder"])
+def test_histories(lake, catalog):
+    t, chance = Table(lake, catalog, "history"), rng(catalog)
+    assert t.expire() == (0, ())
+    rows, history, pinned = [], {}, set()
+    for k in range(rounds(12, 60)):
+        overwrites = k == 3 or chance.random() < 0.25
+        t.write(k, "OVERWRITE" if overwrites else "INTO")
+        rows = [k] if overwrites else [*rows, k]
+        head = t.load().current_snapshot().snapshot_id
+        history[head] = rows
+        if k == 1 and catalog != "folder":
+            t.load().manage_snapshots().create_tag(head, "closed").commit()
+            pinned.add(head)
+        if k % 6 < 5:
+            continue
+        assert t.expire("") == (0, ())  # none is five days old
+        count = chance.randint(1, 3)
+        remaining = pinned | set(list(history)[-count:])
+        assert t.expire(f"'retain_last' => {count}, {ALL}") == (len(history) - len(remaining), ())
+        history = {snapshot: then for snapshot, then in history.items() if snapshot in remaining}
+        assert {s.snapshot_id for s in t.load().snapshots()} == remaining
+        assert t.stored() == t.needed()
+        for snapshot, then in history.items():
+            assert sorted(t.load().scan(snapshot_id=snapshot).to_arrow()["k"].to_pylist()) == t.rows(f"VERSION AS OF {snapshot}") == then
+
+
+@pytest.mark.parametrize("catalog", ["rest", "glue"])
+def test_branches_tags_and_time_travel(lake, catalog):
+    t = Table(lake, catalog, "refs", 6)
+    snapshots = sorted(t.load().snapshots(), key=lambda s: s.sequence_number)
+    ids = [s.snapshot_id for s in snapshots]
+    times = [datetime.datetime(1970, 1, 1) + datetime.timedelta(milliseconds=s.timestamp_ms) for s in snapshots]
+    t.load().manage_snapshots().create_branch(ids[1], "side", min_snapshots_to_keep=2).commit()
+    t.load().manage_snapshots().create_tag(ids[2], "brief", max_ref_age_ms=1).commit()
+    lake.sql(f"ALTER TABLE {t.name} EXECUTE expire_snapshots('{times[4] + datetime.timedelta(hours=8)}', 1)",
+             init_command="SET time_zone = '+08:00'")
+    assert {s.snapshot_id for s in t.load().snapshots()} == {*ids[:2], *ids[4:]}
+    assert set(t.load().refs()) == {"main", "side"}
+    assert t.stored() == t.needed()
+    lake.refused(f"SELECT * FROM {t.name} FOR TIMESTAMP AS OF '{times[3]}'", "no snapshot of that time")
+
+
+def test_imported_files_stay(lake):
+    t = Table(lake, "glue", "imported")
+    lake.put("elsewhere/a.parquet", parquet({"k": [7]}))
+    t.load().add_files(["s3://lake/elsewhere/a.parquet"])
+    t.write(1, "OVERWRITE")
+    assert t.expire() == (1, ())
+    assert lake.s3.head_object(Bucket="lake", Key="elsewhere/a.parquet")
+
+
+def test_nothing_is_deleted_if_a_remaining_snapshot_is_unreadable(lake):
+    t = Table(lake, "glue", "damaged", 3)
+    before = t.stored()
+    lake.put(key(t.load().current_snapshot().manifest_list), b"damaged")
+    assert "could not be deleted" in str(t.expire())
+    assert t.stored() == before
+
+
+def test_a_task_expires_beside_inserts(lake):
+    t = Table(lake, "folder", "busy", 2)
+    lake.sql(f"SUBMIT TASK tidy SCHEDULE EVERY (INTERVAL 1 DAY) AS ALTER TABLE {t.name} EXECUTE expire_snapshots({ALL})")
+    lake.wait("it has run", lambda: lake.sql("SELECT 1 FROM information_schema.task_runs WHERE task_name = 'tidy' AND state = 'SUCCESS'"))
+    assert len(t.load().snapshots()) == 1
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        for write in [pool.submit(t.write, k) for k in range(2, 10)]:
+            t.expire()
+            write.result()
+    assert t.rows() == list(range(10))
+    assert t.stored() >= t.needed()
+
+
+def test_refusals(lake):
+    t = Table(lake, "glue", "shared", 2, {"gc.enabled": "false"})
+    for arguments, reason in ((ALL, "gc.enabled"), ("'soon'", "DATETIME"), ("NULL", "DATETIME"), ("retain_last = 0", "positive"),
+                              ("days = 3", "older_than"), ("now(), 1, 2", "older_than"), (f"{ALL}, {ALL}", "once")):
+        lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({arguments})", reason)
+    lake.refused(f"ALTER TABLE {t.name} EXECUTE remove_orphan_files()", 1235)
+    lake.sql("CREATE USER clerk")
+    lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots()", 5203, user="clerk")
+    assert len(t.load().snapshots()) == 2
+
+
+def test_metadata_that_would_be_too_large_is_not_committed(lake):
+    t = Table(lake, "folder", "large", 2)
+    path = key(t.load().metadata_location)
+    body = lake.s3.get_object(Bucket="lake", Key=path)["Body"].read()
+    metadata = json.loads(body)
+    metadata["snapshots"][0]["summary"]["padding"] = "x" * (64 * 2**20 - len(body) - 100)
+    lake.put(path, json.dumps(metadata, separators=(",", ":")))
+    lake.refused(f"INSERT INTO {t.name} VALUES (9)", "expire_snapshots")
+    assert t.expire() == (1, ())
+    t.write(2)
+    assert t.rows() == [0, 1, 2]

@@ -1,0 +1,81 @@
+/* What all changes of an Iceberg table's metadata share. */
+#include "engine/catalog/lake/lake_priv.h"
+
+enum { PAUSE_MS = 50, PAUSE_MAX_MS = 2000, LOG_RETAINED = 100 };
+enum { SPARE_BYTES = 1024 * 1024 }; /* for what a REST catalog adds to the metadata */
+
+int lake_reload(const struct lake_table *t, json_t **ret)
+{
+	int rc = lake_load(t->m, data_text(t->is, "db"), data_text(t->is, "name"), ret);
+	if (rc == 0 && (!json_object_get(*ret, "metadata") ||
+	                strcmp(data_text(*ret, "metadata.table-uuid"),
+	                       data_text(t->metadata, "table-uuid")) != 0))
+		return err_set(t->m->err, -ESTALE,
+		               "it was dropped and recreated during the statement");
+	return rc;
+}
+
+int64_t lake_commit_time(const json_t *metadata)
+{
+	const int64_t now = clock_real_ms(), before = data_get_int(metadata, "last-updated-ms", 0);
+	return now > before ? now : before + 1;
+}
+
+bool lake_commit_is_refused(int rc)
+{
+	return rc == -EACCES || rc == -ENOTSUP || rc == -EINVAL || rc == -EBUSY || rc == -EFBIG;
+}
+
+void lake_commit_pause(unsigned attempt)
+{
+	clock_sleep_ms(http_backoff_ms(attempt, PAUSE_MS, PAUSE_MAX_MS));
+}
+
+json_t *lake_add_to(json_t *metadata, const char *list, json_t *item)
+{
+	json_t *longer = json_array();
+	json_array_extend(longer, json_object_get(metadata, list));
+	json_array_append_new(longer, item);
+	json_object_set_new(metadata, list, longer);
+	return longer;
+}
+
+static int check_size(const struct lake_table *t, const json_t *table, const json_t *next)
+{
+	const size_t snapshots = json_array_size(json_object_get(next, "snapshots"));
+	const bool grows = snapshots > json_array_size(data_get(table, "metadata.snapshots"));
+	const size_t limit = METASTORE_BYTES_MAX - (grows ? SPARE_BYTES : 0);
+	if (json_dumpb(next, NULL, 0, JSON_COMPACT) <= limit)
+		return 0;
+	return err_set(t->m->err, -EFBIG,
+	               "cannot commit: with %zu snapshots its metadata would exceed %zu MiB; run "
+	               "ALTER TABLE ... EXECUTE expire_snapshots()",
+	               snapshots, limit >> 20);
+}
+
+/* A REST catalog expires metadata files itself. Without a metastore their names are the lock, so they must stay. */
+int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, int64_t now)
+{
+	_cleanup_json_ json_t *expired = json_array();
+	json_t *log = lake_add_to(next, "metadata-log",
+	                          json_pack("{s:s, s:I}", "metadata-file",
+	                                    data_text(table, "metadata_location"), "timestamp-ms",
+	                                    (json_int_t)data_get_int(next, "last-updated-ms", 0)));
+	json_object_set_new(next, "last-updated-ms", json_integer(now));
+	autofree char *directory = metastore_metadata_path(next, "");
+	while ((int64_t)json_array_size(log) >
+	       lake_number(t, "write.metadata.previous-versions-max", LOG_RETAINED)) {
+		json_array_append(expired, data_get(log, "0.metadata-file"));
+		json_array_remove(log, 0);
+	}
+	int rc = check_size(t, table, next);
+	if (rc == 0)
+		rc = t->m->kind->commit(t->m, table, next);
+	if (rc < 0 || !json_object_get(table, "raw") ||
+	    strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"), "true") != 0)
+		return rc;
+	DATA_EACH(path, expired)
+		if (str_starts(data_str(path), directory))
+			(void)metastore_delete(t->m, data_str(path).p);
+	return 0;
+}

@@ -1,0 +1,195 @@
+/* Removes snapshots from a table's metadata, by the "Snapshot Retention Policy" of Iceberg's specification. */
+#include <stdio.h>
+
+#include "engine/catalog/lake/lake_priv.h"
+
+enum { DEFAULT_AGE_MS = 5 * 86400 * 1000, ID_BYTES = 24 };
+
+struct id_text {
+	char text[ID_BYTES];
+};
+
+static struct id_text id_in(const json_t *j, const char *field)
+{
+	struct id_text id;
+	(void)snprintf(id.text, sizeof(id.text), "%lld", (long long)data_get_int(j, field, -1));
+	return id;
+}
+
+/* Sets of snapshots are objects by ID, since a table can have 100,000. */
+static json_t *find(const json_t *set, const json_t *j, const char *field)
+{
+	return json_object_get(set, id_in(j, field).text);
+}
+
+static void add(json_t *set, json_t *snapshot)
+{
+	json_object_set(set, id_in(snapshot, "snapshot-id").text, snapshot);
+}
+
+static json_t *snapshots_of(const json_t *metadata)
+{
+	json_t *set = json_object();
+	DATA_EACH(snapshot, json_object_get(metadata, "snapshots"))
+		add(set, snapshot);
+	return set;
+}
+
+/* The members of a list whose snapshots are in the set. */
+static json_t *filter(const json_t *list, const json_t *set)
+{
+	json_t *chosen = json_array();
+	DATA_EACH(item, list)
+		if (find(set, item, "snapshot-id"))
+			json_array_append(chosen, item);
+	return chosen;
+}
+
+static int64_t time_of(const json_t *snapshot)
+{
+	return data_get_int(snapshot, "timestamp-ms", INT64_MAX);
+}
+
+struct policy {
+	int64_t now, older_than, retain_last, ref_age;
+	json_t *all, *retained, *ancestors;
+};
+
+static void retain_branch(const struct policy *p, json_t *head, const json_t *ref)
+{
+	const int64_t age = data_get_int(ref, "max-snapshot-age-ms", 0),
+		      older_than = age > 0 ? p->now - age : p->older_than,
+		      count = data_get_int(ref, "min-snapshots-to-keep", p->retain_last);
+	bool retains = true;
+	for (size_t n = 0; head && n < json_object_size(p->all); n++) {
+		retains &= !n || (int64_t)n < count || time_of(head) >= older_than;
+		add(retains ? p->retained : p->ancestors, head);
+		head = find(p->all, head, "parent-snapshot-id");
+	}
+}
+
+/* Returns the branches and tags that remain. */
+static json_t *retain_refs(const struct policy *p, const json_t *metadata)
+{
+	json_t *refs = json_object(), *ref = NULL;
+	const char *name = NULL;
+	retain_branch(p, find(p->all, metadata, "current-snapshot-id"),
+	              data_get(metadata, "refs.main"));
+	json_object_foreach(json_object_get(metadata, "refs"), name, ref)
+	{
+		json_t *head = find(p->all, ref, "snapshot-id");
+		const int64_t age = data_get_int(ref, "max-ref-age-ms", p->ref_age);
+		if (strcmp(name, "main") != 0 && age > 0 && time_of(head) < p->now - age)
+			continue;
+		json_object_set(refs, name, ref);
+		if (data_is(ref, "type", "tag"))
+			add(p->retained, head);
+		else
+			retain_branch(p, head, ref);
+	}
+	return refs;
+}
+
+/* A gap in the log would make time travel read the snapshot before it. */
+static json_t *log_after_last_gap(const json_t *metadata, const json_t *retained)
+{
+	json_t *log = json_array();
+	DATA_EACH(entry, json_object_get(metadata, "snapshot-log"))
+		if (find(retained, entry, "snapshot-id"))
+			json_array_append(log, entry);
+		else
+			json_array_clear(log);
+	return log;
+}
+
+/* The next metadata, or NULL if nothing expires. */
+static json_t *without_expired(const struct lake_table *t, const struct lake_expiry *e, int64_t now)
+{
+	static const char *const lists[] = { "snapshots", "statistics", "partition-statistics" };
+	_cleanup_json_ json_t *all = snapshots_of(t->metadata), *retained = json_object(),
+			      *ancestors = json_object();
+	const int64_t age = lake_number(t, "history.expire.max-snapshot-age-ms", DEFAULT_AGE_MS),
+		      count = lake_number(t, "history.expire.min-snapshots-to-keep", 1);
+	const struct policy p = { .now = now,
+		                  .older_than = e->older_than_ms ? e->older_than_ms : now - age,
+		                  .retain_last = e->retain_last ? e->retain_last : count,
+		                  .ref_age = lake_number(t, "history.expire.max-ref-age-ms", 0),
+		                  .all = all,
+		                  .retained = retained,
+		                  .ancestors = ancestors };
+	_cleanup_json_ json_t *refs = retain_refs(&p, t->metadata);
+	DATA_EACH(snapshot, json_object_get(t->metadata, "snapshots"))
+		if (!find(ancestors, snapshot, "snapshot-id") && time_of(snapshot) >= p.older_than)
+			add(retained, snapshot); /* staged, or rolled back */
+	if (json_object_size(retained) == json_object_size(all))
+		return NULL;
+	json_t *next = json_copy((json_t *)t->metadata);
+	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+		if (json_object_get(next, lists[i]))
+			json_object_set_new(next, lists[i],
+			                    filter(json_object_get(next, lists[i]), retained));
+	if (json_object_get(next, "refs"))
+		json_object_set(next, "refs", refs);
+	json_object_set_new(next, "snapshot-log", log_after_last_gap(next, retained));
+	return next;
+}
+
+/* *ret_view is t with the metadata of *table, which is replaced. */
+static int reload(const struct lake_table *t, json_t **table, struct lake_table *ret_view)
+{
+	json_decref(TAKE_PTR(*table));
+	t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
+	int rc = lake_reload(t, table);
+	*ret_view = *t;
+	ret_view->metadata = json_object_get(*table, "metadata");
+	return rc;
+}
+
+/* Expiry is idempotent, so an attempt with an unknown outcome is simply repeated. seen: gets the snapshots of all attempts. */
+static int commit(const struct lake_table *t, const struct lake_expiry *e, json_t *seen)
+{
+	const int64_t now = clock_real_ms();
+	for (unsigned attempt = 0, unknown = 0;; attempt++) {
+		_cleanup_json_ json_t *table = NULL;
+		struct lake_table view;
+		int rc = reload(t, &table, &view);
+		if (rc < 0)
+			return rc;
+		if (strcasecmp(lake_property(&view, "gc.enabled"), "false") == 0)
+			return err_set(t->m->err, -EINVAL,
+			               "cannot expire snapshots: \"gc.enabled\" is false, so other "
+			               "tables may use its files");
+		_cleanup_json_ json_t *next = without_expired(&view, e, now);
+		if (!next)
+			return 0;
+		json_object_update_new(seen, snapshots_of(view.metadata));
+		rc = lake_publish(&view, table, next, lake_commit_time(next));
+		unknown += rc != -EEXIST;
+		if (rc == 0 || lake_commit_is_refused(rc) || unknown > 1)
+			return rc;
+		if (attempt == LAKE_COMMIT_TRIES)
+			return t->m->err->code = -EBUSY;
+		lake_commit_pause(attempt);
+	}
+}
+
+int lake_expire(struct lake_table *t, struct lake_expiry *e)
+{
+	_cleanup_json_ json_t *seen = json_object(), *table = NULL, *expired = json_array();
+	struct lake_table view;
+	if (!t->metadata || t->rows)
+		return err_set(t->m->err, -ENOTSUP, "expire_snapshots requires an Iceberg table");
+	int rc = commit(t, e, seen);
+	lake_forget(t->lake, t->id);
+	if (rc < 0 || !json_object_size(seen))
+		return rc;
+	/* What remains is read back: a REST catalog applies the change to its own latest state. */
+	if (reload(t, &table, &view) < 0)
+		return LAKE_FILES_LEFT;
+	_cleanup_json_ json_t *remaining = snapshots_of(view.metadata);
+	for (void *at = json_object_iter(seen); at; at = json_object_iter_next(seen, at))
+		if (!json_object_get(remaining, json_object_iter_key(at)))
+			json_array_append(expired, json_object_iter_value(at));
+	e->snapshots = json_array_size(expired);
+	return lake_purge(&view, t->metadata, expired, &e->files) < 0 ? LAKE_FILES_LEFT : 0;
+}

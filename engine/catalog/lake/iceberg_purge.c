@@ -1,0 +1,127 @@
+/* Deletes the files that only expired snapshots reach. Nothing is deleted unless all remaining snapshots could be read. */
+#include "engine/catalog/lake/lake_priv.h"
+
+enum { BATCH = 32 }; /* manifests or manifest lists in memory */
+
+/* Sets are objects by s3://bucket/key, since writers also spell the scheme s3a or s3n. */
+struct reach {
+	const struct lake_table *t;
+	bool expired;
+	json_t *garbage;   /* expired snapshots add files, and remaining ones remove them */
+	json_t *manifests; /* to their sizes */
+};
+
+static char *canonical(struct str path)
+{
+	struct str bucket, key;
+	return s3_split_path(path, &bucket, &key)
+	               ? xasprintf("s3://%.*s/%.*s", STR_ARG(bucket), STR_ARG(key))
+	               : str_dup(path);
+}
+
+/* unread: the set of files to read next, or NULL. */
+static void visit(const struct reach *r, struct str path, json_t *unread, int64_t bytes)
+{
+	autofree char *name = canonical(path);
+	if (r->expired)
+		json_object_set_nocheck(r->garbage, name, json_true());
+	else
+		(void)json_object_del(r->garbage, name);
+	if (unread)
+		json_object_set_new_nocheck(unread, name, json_integer(bytes));
+}
+
+static int read_batch(const struct reach *r, const json_t *files)
+{
+	_cleanup_lake_items_ lake_items read = { 0 };
+	r->t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
+	int rc = lake_read_once(r->t, files, r->expired, &read);
+	for (size_t i = 0; rc == 0 && i < read.n; i++) {
+		DATA_EACH(listed, read.v[i]->json) {
+			const int64_t bytes = data_get_int(listed, LIST_BYTES, 0);
+			visit(r, str_of(data_text(listed, LIST_PATH)), r->manifests,
+			      bytes < 0 ? 0 : bytes);
+		}
+		for (size_t k = 0; k < read.v[i]->entries.n; k++)
+			visit(r, read.v[i]->entries.v[k].path, NULL, 0);
+	}
+	return rc;
+}
+
+static int read_all(const struct reach *r, json_t *files, const json_t *except)
+{
+	_cleanup_json_ json_t *batch = json_array();
+	for (void *at = json_object_iter(files); at; at = json_object_iter_next(files, at)) {
+		const char *path = json_object_iter_key(at);
+		if (!json_object_get(except, path))
+			json_array_append_new(batch, json_pack("{s:o, s:O}", "path",
+			                                       json_string_nocheck(path), "bytes",
+			                                       json_object_iter_value(at)));
+		if (json_array_size(batch) < BATCH)
+			continue;
+		if (read_batch(r, batch) < 0)
+			return r->t->m->err->code;
+		json_array_clear(batch);
+	}
+	return read_batch(r, batch);
+}
+
+static int visit_snapshots(const struct reach *r, const json_t *metadata, const json_t *snapshots)
+{
+	static const char *const statistics[] = { "statistics", "partition-statistics" };
+	_cleanup_json_ json_t *lists = json_object();
+	for (size_t i = 0; i < ARRAY_LEN(statistics); i++)
+		DATA_EACH(file, json_object_get(metadata, statistics[i]))
+			visit(r, str_of(data_text(file, "statistics-path")), NULL, 0);
+	DATA_EACH(snapshot, snapshots) {
+		const json_t *embedded = json_object_get(snapshot, "manifests");
+		if (!embedded || json_object_get(snapshot, "manifest-list"))
+			visit(r, str_of(data_text(snapshot, "manifest-list")), lists, -1);
+		DATA_EACH(path, embedded)
+			visit(r, data_str(path), r->manifests, 0);
+	}
+	return read_all(r, lists, NULL);
+}
+
+/* Files elsewhere were imported, and may still belong to another table. */
+static int delete_own(const struct lake_table *t, json_t *garbage, size_t *ret_files)
+{
+	const char *const places[] = { t->location, lake_property(t, "write.data.path"),
+		                       lake_property(t, "write.metadata.path") };
+	int rc = 0;
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(places); i++) {
+		autofree char *joined = metastore_join(places[i], ""),
+			      *directory = canonical(str_of(joined));
+		_cleanup_json_ json_t *batch = json_array();
+		for (void *at = *places[i] ? json_object_iter(garbage) : NULL; at && rc == 0;) {
+			const char *path = json_object_iter_key(at);
+			at = json_object_iter_next(garbage, at);
+			if (str_starts(str_of(path), directory) && !strstr(path, "/../")) {
+				json_array_append_new(batch, json_string_nocheck(path));
+				(void)json_object_del(garbage, path);
+			}
+			if (at && json_array_size(batch) < S3_DELETES)
+				continue;
+			t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
+			rc = metastore_delete_many(t->m, batch);
+			*ret_files += rc == 0 ? json_array_size(batch) : 0;
+			json_array_clear(batch);
+		}
+	}
+	return rc;
+}
+
+int lake_purge(const struct lake_table *t, const json_t *before, const json_t *expired,
+               size_t *ret_files)
+{
+	_cleanup_json_ json_t *garbage = json_object(), *old = json_object(), *live = json_object();
+	const struct reach gone = { t, true, garbage, old }, kept = { t, false, garbage, live };
+	if (visit_snapshots(&gone, before, expired) < 0 ||
+	    visit_snapshots(&kept, t->metadata, json_object_get(t->metadata, "snapshots")) < 0)
+		return t->m->err->code;
+	const size_t without_data = json_object_size(garbage);
+	int rc = read_all(&gone, old, live);
+	if (rc == 0 && json_object_size(garbage) > without_data)
+		rc = read_all(&kept, live, NULL);
+	return rc < 0 ? rc : delete_own(t, garbage, ret_files);
+}

@@ -1,0 +1,72 @@
+/* ALTER TABLE … EXECUTE expire_snapshots. It is in this module because its arguments are expressions. */
+#include "engine/sql/query/lake.h"
+#include "engine/sql/query/variables.h"
+#include "engine/sql/session/warnings.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+/* *ret is 0 unless the value is a positive integer. */
+static int evaluate(struct sql_session *s, const char *expression, int64_t *ret, struct err *err)
+{
+	autofree char *text = NULL, *literal = NULL;
+	int rc = sql_variables_eval(s, expression, &text, &literal, err);
+	if (rc == 0 && (str_to_i64(str_of(text), ret) < 0 || *ret < 0))
+		*ret = 0;
+	return rc;
+}
+
+static int read_arguments(struct sql_session *s, const json_t *given, struct lake_expiry *e,
+                          struct err *err)
+{
+	const char *older_than = data_get_str(given, "older_than"),
+		   *retain_last = data_get_str(given, "retain_last");
+	autofree char *millis = xasprintf(
+		"(SELECT unix_timestamp(t) * 1000 + CAST(date_format(t, '%%f') AS INT) DIV "
+		"1000 FROM (SELECT CAST((%s) AS DATETIME) t) older_than)",
+		str_of(older_than).p);
+	if ((older_than && evaluate(s, millis, &e->older_than_ms, err) < 0) ||
+	    (retain_last && evaluate(s, retain_last, &e->retain_last, err) < 0))
+		return err->code;
+	if (older_than && !e->older_than_ms)
+		return err_set(err, SQL_ERR(1064),
+		               "older_than must be a DATETIME after 1970-01-01 00:00:00");
+	if (retain_last && !e->retain_last)
+		return err_set(err, SQL_ERR(1064), "retain_last must be a positive integer");
+	return 0;
+}
+
+static bool is_killed(void *session)
+{
+	return ((struct sql_session *)session)->killed;
+}
+
+int sql_run_expire_snapshots(struct sql_session *s, const struct sql_statement *st,
+                             struct sql_sink *sink, struct err *err)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	const char *db = st->db ? st->db : s->db;
+	struct lake_expiry e = { 0 };
+	if (!meta_is_external(db))
+		return err_set(err, SQL_ERR(1235),
+		               "expire_snapshots is not supported outside Iceberg catalogs");
+	if (read_arguments(s, st->payload, &e, err) < 0 ||
+	    sql_external_visit(s->server, db, st->name, &x, err) < 0)
+		return err->code;
+	const struct lake_name name = sql_external_name(x);
+	x->m.wait.should_stop = is_killed;
+	x->m.wait.arg = s;
+	lake_forget(s->server->lake, lake_id(&name));
+	int rc = lake_open(s->server->lake, &x->m, &name, &x->table);
+	if (rc < 0 || (rc = lake_expire(x->table, &e)) < 0)
+		return sql_external_result(x, rc);
+	if (rc == LAKE_FILES_LEFT) {
+		(void)err_wrap(err,
+		               "Snapshots of %s.%s expired, but their files could not be deleted",
+		               name.db, name.table);
+		log_warn("%s", err->msg);
+		sql_warn(s, 1105, "%s", err->msg);
+	}
+	autofree char *info =
+		xasprintf("Expired snapshots: %zu  Deleted files: %zu", e.snapshots, e.files);
+	return sink->ok(sink, e.snapshots, info, err);
+}
