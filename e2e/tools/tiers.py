@@ -43,7 +43,8 @@ GROUPS = {
     "limits": Group("engine/", "integration", {
         "acceleration": "many_groups",
         "sql": "bad_queries long_values statement_sizes",
-        "storage": "growth large_catalog scan_limits",
+        "lake": "expire_snapshots",
+        "storage": "damaged_snapshot growth large_catalog scan_limits",
         "tables": "many_partitions",
         "workload": "isolation sizing",
     }),

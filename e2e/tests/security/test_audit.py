@@ -1,6 +1,8 @@
 """The audit log: who did what, without passwords and keys."""
 
 import json
+import os
+import time
 
 import pymysql
 import pytest
@@ -43,3 +45,34 @@ def test_what_is_written(tmp_path):
         e.wait_alive()
         e.sql("SELECT 1")
         assert len(lines()) > before
+
+
+def test_the_default_log_has_true_outcomes_and_expires():
+    with Faulty(be=1, s3=False) as e:
+        def logged(like):
+            return e.sql(f"SELECT state, return_rows FROM information_schema.audit_log WHERE stmt LIKE '{like}'")
+
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (k INT NOT NULL)")
+        for body, headers in ("x\n", {}), ("1\n", {"columns": "a, k = nothing(a)"}), ("1\n2\n", {}), ("3\n", {}):
+            e.stream_load("d", "t", body, label="same", **headers)
+        outcomes = ("ERR", 0), ("ERR", 0), ("OK", 2), ("ERR", 0)
+        assert logged("STREAM LOAD%same%") == outcomes
+        e.sql("INSERT INTO d.t VALUES (4)", init_command="BEGIN", autocommit=None)
+        e.wait("the rollback is logged", lambda: logged("ROLLBACK%connection ended%"))
+
+        e.sql("SELECT aes_decrypt(AES_ENCRYPT(concat('a', 'pear'), concat('plum', 1)), 'plum1'), 'fig'")
+        log = e.folder / "meta/audit/fe.audit.log"
+        assert "plum" not in log.read_text()
+        assert logged("SELECT aes%pear%fig%")
+
+        e.kill("fe")
+        recent, old = log.rename(f"{log}.2"), log.with_suffix(".log.3")
+        log.with_suffix(".log.1").touch()
+        for path, days in (recent, 29), (old, 31):
+            path.touch()
+            os.utime(path, (time.time() - days * 86400,) * 2)
+        e.back("fe")
+        e.wait_alive()
+        e.wait("the old file is deleted", lambda: not old.exists())
+        assert logged("STREAM LOAD%same%") == outcomes

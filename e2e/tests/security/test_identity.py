@@ -101,7 +101,7 @@ def test_rejected_rows_are_for_the_user_of_the_load_and_operators(engine, store)
         assert "failed" in shown
         assert "quince" not in shown
         assert "_load_error_log" not in shown
-    assert len(audited(store, owner, "LOAD INTO%")) == 2
+    engine.wait("both are logged", lambda: sorted(state for _, state in audited(store, owner, "LOAD INTO%")) == ["ERR", "OK"])
 
 
 def test_connector_reads_and_exports_are_audited(engine, store):

@@ -70,10 +70,42 @@ int meta_checkpoint_encode(struct meta *m, struct buf *out, struct meta_position
 		                                .record = on_record,
 		                                .arg = &s };
 	int rc = meta_log_read(m->log, ret->index, &replay, err);
-	if (rc == 0)
+	if (rc == 0) {
 		meta_snapshot_encode(&s, out);
-	*ret = position_of(&s);
-	return rc;
+		*ret = position_of(&s);
+		return 0;
+	}
+	log_warn("could not read the catalog's files; using the catalog in memory: %s", err->msg);
+	meta_rdlock(m);
+	meta_snapshot_encode(&m->state, out);
+	*ret = position_of(&m->state);
+	meta_rdunlock(m);
+	return 0;
+}
+
+static int skip(void *arg, uint64_t index, struct str bytes, struct err *err)
+{
+	(void)arg, (void)index, (void)bytes, (void)err;
+	return 0;
+}
+
+bool meta_checkpoint_verify(struct meta *m)
+{
+	const struct meta_log_replay replay = { .snapshot = skip, .record = skip };
+	struct err err = ERR_INIT;
+	for (int i = 0; i < 2; i++) /* a new snapshot may replace the files meanwhile */
+		if (meta_log_read(m->log, (uint64_t)meta_last_applied(m), &replay, &err) == 0)
+			return true;
+	log_warn("the catalog's files are damaged and will be rewritten from memory: %s", err.msg);
+	m->damaged = true;
+	return false;
+}
+
+void meta_checkpoint_repair(struct meta *m)
+{
+	if (!meta_checkpoint_verify(m)) /* snapshots start after a command */
+		(void)meta_submit(m, META_RESERVE_TXNS, json_pack("{s:i}", "n", 1), NULL,
+		                  &(struct err)ERR_INIT);
 }
 
 /* A snapshot replaces the log, so it must be known to open. */
@@ -130,7 +162,7 @@ void meta_checkpoint_wait(struct meta *m)
 
 void meta_checkpoint_poll(struct meta *m)
 {
-	bool due = m->state.resealed;
+	bool due = atomic_exchange(&m->damaged, false) || m->state.resealed;
 	m->state.resealed = false;
 	if (m->checkpoint && (due || m->checkpoint->done))
 		meta_checkpoint_wait(m);

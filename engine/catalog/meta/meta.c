@@ -10,6 +10,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/meta/checkpoint.h"
+#include "engine/catalog/meta/load_outcome.h"
 #include "engine/catalog/meta/quorum.h"
 #include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/stored.h"
@@ -40,6 +41,7 @@ int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t 
 	pthread_rwlock_wrlock(&m->lock);
 	m->writer_waits = false;
 	meta_read_views_before(m, command);
+	_cleanup_json_ json_t *ending = meta_loads_ending(m, command);
 	int rc = meta_apply(&m->state, command, ret_result, err);
 	m->state.applied = (int64_t)index;
 	meta_read_views_after(m, command, rc == 0);
@@ -50,6 +52,7 @@ int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t 
 	if (!shapes_nothing(command))
 		m->ddl_index = (int64_t)index;
 	pthread_rwlock_unlock(&m->lock);
+	meta_loads_report(m, ending);
 	return rc;
 }
 
@@ -92,6 +95,8 @@ void meta_close(struct meta *m)
 	meta_quorum_stop(m->quorum);
 	m->quorum = NULL;
 	meta_checkpoint_wait(m);
+	if (m->damaged)
+		meta_make_snapshot(m);
 	vec_free(&m->materialized.ids);
 	pthread_mutex_destroy(&m->materialized.lock);
 	meta_log_close(m->log);

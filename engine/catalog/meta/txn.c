@@ -327,6 +327,9 @@ static json_t *open_command(const struct meta_config *c, uint64_t term,
 	json_object_set_new(t, "kind", json_string(meta_txn_kind_name(rq->kind)));
 	if (rq->pins)
 		json_object_set_new(t, "pins", json_true());
+	if (rq->client)
+		json_object_update_new(
+			t, json_pack("{s:s, s:s}", "client", rq->client, "name", rq->table));
 	if (rq->connection)
 		json_object_set_new(t, "connection", json_integer(rq->connection));
 	return json_pack("{s:i, s:o, s:I, s:I}", "n", 1, "open", t, "labels_since",

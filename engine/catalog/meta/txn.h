@@ -42,6 +42,7 @@ struct meta_txn_request {
 	const char *db, *table;
 	const char *label;   /* NULL or "": one is made */
 	const char *user;    /* who is named in SHOW LOAD */
+	const char *client;  /* of a load whose end is reported (load_outcome.h), or NULL */
 	const char *worker;  /* "host:brpc_port" that received it, or "" (INSERT) */
 	const char *fe;      /* "host:edit_log_port" that runs the INSERT; NULL: this FE */
 	int64_t started;     /* start_ts of that worker or FE; 0: unknown */

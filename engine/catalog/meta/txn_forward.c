@@ -23,6 +23,7 @@ int meta_txn_ask_begin(struct meta *m, const struct meta_txn_request *rq,
 	json_object_update_new(p, json_pack("{s:s, s:b, s:I}", "kind", meta_txn_kind_name(rq->kind),
 	                                    "pins", rq->pins, "connection",
 	                                    (json_int_t)rq->connection));
+	json_object_set_new(p, "client", json_string(rq->client));
 	int rc = meta_ask_leader(m, "load_begin", p, META_ASK_AGAIN, deadline_in(META_ASK_MS), &r,
 	                         err);
 	if (rc < 0)
@@ -46,6 +47,7 @@ int meta_txn_do_begin(struct meta *m, const json_t *p, json_t **ret_r, struct er
 		                             .table = data_get_str(p, "table"),
 		                             .label = data_get_str(p, "label"),
 		                             .user = data_get_str(p, "user"),
+		                             .client = data_get_str(p, "client"),
 		                             .worker = data_get_str(p, "worker"),
 		                             .timeout_ms = data_get_int(p, "timeout_ms", 0),
 		                             .fe = data_text(p, "fe"),

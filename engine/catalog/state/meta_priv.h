@@ -70,6 +70,9 @@ struct meta {
 		int64_t ddl_index; /* 1 + that for which ids holds */
 		VEC(int64_t) ids;
 	} materialized;
+	atomic_bool damaged; /* its files cannot be read, so a snapshot is due */
+	void (*load_watcher)(void *arg, const json_t *txn); /* meta/load_outcome.h */
+	void *load_watcher_arg;
 	struct meta_txns txns;
 	struct meta_read_views *views; /* meta/read_view.h */
 	pthread_mutex_t readers_lock;

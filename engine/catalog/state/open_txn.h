@@ -1,7 +1,7 @@
 /* Open transactions and retained labels in the catalog state. Thread: the state's lock.
  *
  * An open transaction is {txn, table, schema, db, label, generated (its label is), user, request, ts, until (ms since 1970), leader, worker, fe, started,
- * kind, connection?, pins?, lock?, prepared?}. Its owner is `worker` or else `fe`, in the process that began at `started`. Compaction leaves the
+ * kind, client? and name? (of the table), connection?, pins?, lock?, prepared?}. Its owner is `worker` or else `fe`, in the process that began at `started`. Compaction leaves the
  * table's files up to version `pins` alone. `lock` is {turn, ts, exact} (meta/write_order.h). `prepared` is the load/commit message (rpc.h),
  * which is sent back for the commit.
  *

@@ -8,6 +8,7 @@
 #include "engine/common/conf/aws.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/base/fd.h"
+#include "lib/base/log.h"
 #include "lib/data/json.h"
 
 enum { HOST_NAME_MAX_LEN = 256 };
@@ -67,7 +68,6 @@ static int read_numbers(struct conf_fe *c, struct err *err)
 		{ "roost_bucket_garbage_second", 3600, 0, INT32_MAX, &c->garbage_s },
 		{ "roost_exchange_sweep_second", 300, 1, 86400, &c->sweep_s },
 		{ "roost_web_session_second", 28800, 1, 2592000, &c->session_s },
-		{ "audit_log_roll_num", 8, 1, 1000, &c->audit_kept },
 		{ "roost_everywhere_rows", 1000000, 1, 1000000000, &c->everywhere_rows },
 		{ "roost_delete_vector_rows", 262144, 0, INT64_MAX, &c->delete_vector_rows },
 	};
@@ -165,6 +165,26 @@ static int read_relay(struct conf_fe *c, struct err *err)
 	return 0;
 }
 
+/* A directory that the administrator chose has no age limit by default. */
+static int read_audit(struct conf_fe *c, struct err *err)
+{
+	static const char units[] = "smhd";
+	static const int64_t seconds[] = { 1, 60, 3600, 86400 };
+	c->audit_dir = conf_str(c->raw, "audit_log_dir", NULL);
+	const char *age = conf_str(c->raw, "audit_log_delete_age", c->audit_dir ? "0d" : "30d");
+	const struct str number = { age, strlen(age) - 1 };
+	const char *unit = strchr(units, age[number.len] | ' ');
+	int64_t n = 0;
+	if (unit && str_to_i64(number, &n) == 0 && n >= 0 && n <= INT32_MAX)
+		c->audit_age_s = n * seconds[unit - units];
+	else
+		log_warn("audit_log_delete_age = %.32s is ignored: use a form such as 30d or 12h",
+		         age);
+	int rc = conf_int(c->raw, "audit_log_roll_num", c->audit_age_s ? 90 : 8, 1, 1000,
+	                  &c->audit_kept, err);
+	return rc < 0 ? rc : conf_bool(c->raw, "roost_audit_log", true, &c->audits, err);
+}
+
 static void read_texts(struct conf_fe *c)
 {
 	const char *restore =
@@ -177,7 +197,6 @@ static void read_texts(struct conf_fe *c)
 		                    conf_str(c->raw, "jwt_required_audience", NULL),
 		                    conf_str(c->raw, "roost_jwt_groups_field", NULL) };
 	c->key_file = conf_str(c->raw, "roost_catalog_key_file", getenv("ROOST_CATALOG_KEY_FILE"));
-	c->audit_dir = conf_str(c->raw, "audit_log_dir", NULL);
 	c->tls_authorities = conf_str(c->raw, "roost_client_ca_file", NULL);
 	c->tls_location = conf_str(c->raw, "ssl_keystore_location", c->tls.dir);
 	c->tls_password = conf_str(c->raw, "ssl_keystore_password",
@@ -334,6 +353,8 @@ static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 	int rc = read_numbers(c, err);
 	if (rc == 0)
 		rc = read_trust(c, err);
+	if (rc == 0)
+		rc = read_audit(c, err);
 	if (rc == 0)
 		rc = read_relay(c, err);
 	if (rc == 0)

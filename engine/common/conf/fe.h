@@ -23,7 +23,7 @@
  *   jwt_jwks_url, jwt_principal_field, jwt_required_issuer, jwt_required_audience, roost_jwt_groups_field    see catalog/meta/jwt.h
  *   roost_web_session_second 28800 (1..2592000)
  *   roost_catalog_key_file (else the environment's ROOST_CATALOG_KEY_FILE)    see catalog/state/secret.h
- *   audit_log_dir (none), audit_log_roll_num 8 (1..1000)    see sql/session/audit.h
+ *   roost_audit_log true, audit_log_dir, audit_log_roll_num, audit_log_delete_age   see sql/session/audit.h
  *   enable_validate_password false, enable_password_reuse true
  *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see server/mysql/tls.h
  *   enable_https false, https_port 8443  the routes of http_port, with the certificate of ssl_keystore_location
@@ -49,8 +49,9 @@ struct conf_fe {
 	const char *token_file; /* NULL: none given, and bound to loopback */
 	const char *cluster_name;
 	const char *key_file;  /* NULL: secrets are stored in clear text */
-	const char *audit_dir; /* NULL: no audit log */
-	int64_t audit_kept, session_s;
+	const char *audit_dir; /* NULL: in meta_dir */
+	bool audits;
+	int64_t audit_kept, audit_age_s /* 0: no limit */, session_s;
 	struct conf_jwt {
 		const char *jwks_url, *principal_field, *issuer, *audience,
 			*groups_field; /* may be NULL */

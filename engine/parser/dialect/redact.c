@@ -199,14 +199,41 @@ static struct str safe_prefix(struct str sql)
 	return safe;
 }
 
-static void add_untokenized(struct buf *out, struct str sql)
+static void add_untokenized(struct buf *out, struct str sql, bool ciphers)
 {
-	const struct str safe = safe_prefix(sql);
+	struct str safe = safe_prefix(sql);
+	safe.len = ciphers ? find(safe, "crypt") : safe.len;
 	add(out, safe);
 	add(out, str_of(safe.len < sql.len ? SQL_REDACTED : ""));
 }
 
-static struct str redact(bool valid, struct str sql, struct buf *out)
+/* A bit for each open parenthesis, the innermost lowest. */
+struct ciphers {
+	uint64_t calls; /* it belongs to an encryption function */
+	uint64_t keys;  /* whose first argument has ended */
+};
+
+static bool is_cipher_key(struct ciphers *c, const struct sql_token *t, struct str previous)
+{
+	if (t->kind != SQL_TOK_OP)
+		return c->keys && t->kind != SQL_TOK_WORD && t->kind != SQL_TOK_QUOTED &&
+		       t->kind != SQL_TOK_USERVAR && t->kind != SQL_TOK_END;
+	if (*t->text.p == '(') {
+		previous.len -= str_ends(previous, "`");
+		c->calls =
+			c->calls << 1 | (find(previous, "crypt") + strlen("crypt") == previous.len);
+		c->keys <<= 1;
+	} else if (*t->text.p == ')') {
+		c->calls >>= 1;
+		c->keys >>= 1;
+	} else if (*t->text.p == ',') {
+		c->keys |= c->calls & 1;
+	}
+	return false;
+}
+
+/* ciphers: NULL leaves the keys of encryption functions, which a view's definition needs. */
+static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, struct buf *out)
 {
 	struct sql_lexer lx;
 	struct sql_token t;
@@ -216,13 +243,13 @@ static struct str redact(bool valid, struct str sql, struct buf *out)
 	for (size_t at = 0; at < sql.len && out->len < out->max; at = lx.at) {
 		if (sql_lex_next(&lx, &t, NULL) < 0) {
 			out->len = start;
-			add_untokenized(out, sql);
+			add_untokenized(out, sql, ciphers != NULL);
 			break;
 		}
 		struct str gap = { sql.p + at, t.at - at };
 		add(out, sql_comment_has_secret(gap) ? STR_LIT(" /* " SQL_REDACTED " */ ") : gap);
-		bool secret =
-			advance(&s, &t) || (t.kind == SQL_TOK_STRING && string_has_secret(&t));
+		bool secret = ciphers && is_cipher_key(ciphers, &t, s.previous.text);
+		secret |= advance(&s, &t) || (t.kind == SQL_TOK_STRING && string_has_secret(&t));
 		add(out, secret ? STR_LIT("'" SQL_REDACTED "'") : t.text);
 	}
 	return buf_str(out);
@@ -230,12 +257,17 @@ static struct str redact(bool valid, struct str sql, struct buf *out)
 
 struct str sql_redact(struct str sql, struct buf *out)
 {
-	return redact(false, sql, out);
+	return redact(false, NULL, sql, out);
 }
 
 struct str sql_redact_valid(struct str sql, struct buf *out)
 {
-	return redact(true, sql, out);
+	return redact(true, NULL, sql, out);
+}
+
+struct str sql_redact_logged(bool valid, struct str sql, struct buf *out)
+{
+	return redact(valid, &(struct ciphers){ 0 }, sql, out);
 }
 
 bool sql_has_credential(struct str sql)

@@ -32,6 +32,7 @@
 #include "engine/sql/plancache/results.h"
 #include "engine/sql/query/materialized.h"
 #include "engine/sql/query/refiner.h"
+#include "engine/catalog/meta/checkpoint.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/jobs/reseal.h"
@@ -119,6 +120,24 @@ static int open_catalog(struct fe *fe, struct err *err)
 	return rc == 0 && meta_leads(fe->meta) ? sql_startup_apply(fe->meta, &fe->conf, err) : rc;
 }
 
+static int open_audit(struct fe *fe, struct err *err)
+{
+	enum { VOLUME_PERCENT = 20 }; /* the catalog needs the rest */
+	const struct conf_fe *c = &fe->conf;
+	autofree char *usual = xasprintf("%s/audit", c->meta_dir);
+	const struct sql_audit_config config = {
+		.dir = c->audit_dir ? c->audit_dir : usual,
+		.host = c->fe_host,
+		.meta = fe->meta,
+		.required = c->audit_dir != NULL,
+		.limits = { .file_bytes = SQL_AUDIT_FILE,
+		            .files = (int)c->audit_kept,
+		            .max_age_ms = c->audit_age_s * 1000,
+		            .volume_percent = c->audit_dir ? 0 : VOLUME_PERCENT },
+	};
+	return c->audits ? sql_audit_open(&config, &fe->sql.audit, err) : 0;
+}
+
 static int start_ground(struct fe *fe, struct err *err)
 {
 	int rc = conf_fe_token(&fe->conf, &fe->token_file, err);
@@ -127,6 +146,8 @@ static int start_ground(struct fe *fe, struct err *err)
 		sql_offline_until_restored();
 	if (rc == 0)
 		rc = open_catalog(fe, err);
+	if (rc == 0)
+		rc = open_audit(fe, err);
 	fe->profiles = profile_open((size_t)fe->conf.profiles);
 	if (rc == 0)
 		rc = admit_new(&fe->admit, err);
@@ -285,12 +306,8 @@ static int start_sql(struct fe *fe, struct err *err)
 		                       .lake = lake_new(),
 		                       .plans = sql_plans_new(sizes.cache_scale),
 		                       .results = sql_results_new(sizes.cache_scale),
+		                       .audit = fe->sql.audit,
 		                       .profiles = fe->profiles };
-	if (fe->conf.audit_dir)
-		rc = sql_audit_open(fe->conf.audit_dir, 0, (int)fe->conf.audit_kept, &fe->sql.audit,
-		                    err);
-	if (rc < 0)
-		return rc;
 	sql_startup_zone(fe->meta);
 	fe->maintenance = sql_maintenance_start(&fe->sql, (uint64_t)fe->conf.delete_vector_rows);
 	bool retains = !fe->conf.garbage_s || fe->conf.garbage_s > BACKUP_GARBAGE_S;
@@ -367,6 +384,8 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	admit_limiter_free(fe->sql.planning);
 	sql_audit_close(fe->sql.audit);
 	profile_close(fe->profiles);
+	if (fe->meta)
+		(void)meta_checkpoint_verify(fe->meta);
 	meta_close(fe->meta);
 	free(fe->token_file);
 	free(fe->fe_rpc);

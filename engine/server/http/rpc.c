@@ -85,6 +85,7 @@ static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
 	return false;
 }
 
+/* For a load that gets no transaction. The catalog reports how the others end. */
 static void audit_load(struct front *f, const json_t *j, const char *label, int rc)
 {
 	autofree char *what = xasprintf("STREAM LOAD INTO `%s`.`%s` WITH LABEL `%s`", text(j, "db"),
@@ -137,6 +138,7 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       .table = text(j, "table"),
 		                       .label = text(j, "label"),
 		                       .user = user,
+		                       .client = text(j, "peer"),
 		                       .worker = text(j, "worker"),
 		                       .started = data_get_int(j, "start_ts", 0),
 		                       .request = data_get_str(j, "request"),
@@ -147,6 +149,8 @@ void front_load_begin(void *arg, struct http_req *r)
 		                       .s3_path = f->config.s3_path };
 	_cleanup_json_ json_t *answer = json_object();
 	if (f->config.plan_load && f->config.plan_load(f->config.arg, j, answer, &err) < 0) {
+		if (!data_get_int(j, "txn", 0))
+			audit_load(f, j, rq.label, err.code);
 		refuse_err(r, &err);
 		return;
 	}
@@ -162,8 +166,8 @@ void front_load_begin(void *arg, struct http_req *r)
 		struct err ignored = ERR_INIT;
 		(void)meta_txn_abort(f->config.meta, b.txn, err.msg, &ignored);
 	}
-	if (rc != META_TXN_LABEL_EXISTS && rc != -EBUSY)
-		audit_load(f, j, rc < 0 ? rq.label : b.label, rc);
+	if (!b.txn && rc != -EBUSY)
+		audit_load(f, j, rq.label, rc < 0 ? rc : SQL_ERR(1064));
 	if (rc < 0)
 		refuse_err(r, &err);
 	else if (rc == META_TXN_LABEL_EXISTS)

@@ -7,6 +7,8 @@
 #include "engine/catalog/state/meta.h"
 #include "engine/sql/jobs/expiry.h"
 #include "engine/sql/jobs/trash.h"
+#include "engine/catalog/meta/checkpoint.h"
+#include "engine/sql/session/audit.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
@@ -17,8 +19,19 @@ struct sql_maintenance {
 	struct sql_server *server;
 	pthread_t thread;
 	atomic_bool stop;
+	struct deadline files_due;
 	struct sql_compaction *compaction;
 };
+
+static void check_files(struct sql_maintenance *u)
+{
+	enum { EVERY_MS = 10 * 60 * 1000 };
+	if (!deadline_passed(u->files_due))
+		return;
+	u->files_due = deadline_in(EVERY_MS);
+	sql_audit_expire(u->server->audit);
+	meta_checkpoint_repair(u->server->meta);
+}
 
 static void *run(void *arg)
 {
@@ -30,6 +43,7 @@ static void *run(void *arg)
 			continue;
 		next = clock_mono_ms() + POLL_MS;
 		meta_txn_sweep_own(u->server->meta);
+		check_files(u);
 		int64_t applied = meta_last_applied(u->server->meta);
 		if (applied != seen || clock_real_ms() / PARTITIONS_MS != minute) {
 			seen = applied;

@@ -178,6 +178,7 @@ int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)
 		                                  .table = p->table,
 		                                  .label = label,
 		                                  .user = p->job->session->user,
+		                                  .client = data_text(p->job->is, "type"),
 		                                  .worker = "",
 		                                  .timeout_ms = deadline_left_ms(p->by) + CHECK_MS,
 		                                  .resolve = cluster_resolve,
@@ -185,11 +186,12 @@ int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)
 		                                  .s3_json = server->s3_json,
 		                                  .s3_path = server->s3_path };
 	int rc = meta_txn_begin(server->meta, &request, &p->txn, err);
-	sql_audit_work(server,
-	               &(struct sql_audit_work){ request.user, data_text(p->job->is, "type"),
-	                                         request.db, .rc = rc },
-	               "LOAD INTO `%s`.`%s` WITH LABEL `%s`", request.db, p->table,
-	               str_of(p->txn.label).p);
+	if (!p->txn.txn) /* the catalog reports how a transaction ends */
+		sql_audit_work(server,
+		               &(struct sql_audit_work){ request.user, request.client, request.db,
+		                                         .rc = rc < 0 ? rc : SQL_ERR(1064) },
+		               "LOAD INTO `%s`.`%s` WITH LABEL `%s`", request.db, p->table,
+		               p->txn.label);
 	if (rc == META_TXN_LABEL_EXISTS) {
 		p->txn.txn = 0;
 		return err_set(err, SQL_ERR(1064), "Label [%s] has already been used.",

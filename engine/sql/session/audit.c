@@ -1,15 +1,13 @@
 #include "engine/sql/session/audit.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/redact.h"
+#include "engine/catalog/meta/load_outcome.h"
 #include "engine/catalog/state/login.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/exchange/format.h"
@@ -23,9 +21,10 @@ enum { REPORT_MS = 60 * 1000, NAME_BYTES = 4096 };
 
 struct sql_audit {
 	pthread_mutex_t lock;
-	char *path;
-	int fd, kept;
-	int64_t bytes, file_bytes;
+	char *dir, *path, *host;
+	struct meta *meta;
+	struct rolling_limits limits;
+	struct rolling *file; /* NULL: it could not be opened yet */
 	uint64_t lost;
 	int64_t reported_ms;
 };
@@ -37,74 +36,69 @@ struct entry {
 	struct sql_spent spent;
 	uint64_t rows;
 	bool query;
-	int error; /* MySQL's number; 0: none */
+	bool in_doubt; /* it failed, but may have committed */
+	int error;     /* MySQL's number; 0: none */
 };
 
 /* == the file ================================================================================================ */
 static int open_file(struct sql_audit *a, struct err *err)
 {
-	struct stat st;
-	a->fd = open(a->path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
-	if (a->fd < 0 || fstat(a->fd, &st) < 0)
-		return err_errno(err, "%s", a->path);
-	a->bytes = st.st_size;
-	return 0;
+	int rc = fd_mkdir_p(a->dir, 0750, err);
+	return rc < 0 ? rc : rolling_open(a->path, &a->limits, &a->file, err);
 }
 
-int sql_audit_open(const char *dir, int64_t file_bytes, int kept, struct sql_audit **ret,
-                   struct err *err)
+static void on_load_end(void *audit, const json_t *txn);
+
+int sql_audit_open(const struct sql_audit_config *config, struct sql_audit **ret, struct err *err)
 {
-	struct sql_audit *a = xcalloc(1, sizeof(*a));
+	_cleanup_(sql_audit_closep) struct sql_audit *a = xmalloc(sizeof(*a));
+	*a = (struct sql_audit){ .dir = xstrdup(config->dir),
+		                 .path = xasprintf("%s/fe.audit.log", config->dir),
+		                 .host = xstrdup(config->host),
+		                 .meta = config->meta,
+		                 .limits = config->limits };
+	a->limits.mode = 0640;
 	pthread_mutex_init(&a->lock, NULL);
-	a->path = xasprintf("%s/fe.audit.log", dir);
-	a->fd = -1;
-	a->kept = kept ? kept : SQL_AUDIT_RETAINED;
-	a->file_bytes = file_bytes ? file_bytes : SQL_AUDIT_FILE;
-	int rc = fd_mkdir_p(dir, 0750, err);
-	if (rc == 0)
-		rc = open_file(a, err);
-	if (rc < 0)
-		sql_audit_close(a);
-	else
-		*ret = a;
-	return rc < 0 ? err_wrap(err, "audit_log_dir") : 0;
+	if (open_file(a, err) < 0 && config->required)
+		return err_wrap(err, "audit_log_dir");
+	if (a->meta)
+		meta_watch_loads(a->meta, on_load_end, a);
+	*ret = TAKE_PTR(a);
+	return 0;
 }
 
 void sql_audit_close(struct sql_audit *a)
 {
 	if (!a)
 		return;
-	fd_closep(&a->fd);
+	if (a->meta)
+		meta_watch_loads(a->meta, NULL, NULL);
+	rolling_close(a->file);
 	pthread_mutex_destroy(&a->lock);
+	free(a->dir);
 	free(a->path);
+	free(a->host);
 	free(a);
 }
 
-/* fe.audit.log becomes .1, .1 becomes .2; the oldest goes. */
-static void rotate(struct sql_audit *a)
+void sql_audit_expire(struct sql_audit *a)
 {
-	struct err err = ERR_INIT;
-	fd_closep(&a->fd);
-	for (int i = a->kept - 1; i >= 1; i--) {
-		autofree char *to = xasprintf("%s.%d", a->path, i);
-		autofree char *from = i > 1 ? xasprintf("%s.%d", a->path, i - 1) : xstrdup(a->path);
-		(void)rename(from, to);
-	}
-	if (a->kept == 1)
-		(void)unlink(a->path);
-	if (open_file(a, &err) < 0)
-		log_warn("the audit log cannot go on: %s", err.msg);
+	if (!a)
+		return;
+	pthread_mutex_lock(&a->lock);
+	if (a->file)
+		rolling_expire(a->file);
+	pthread_mutex_unlock(&a->lock);
 }
 
 static void write_line(struct sql_audit *a, const struct buf *line)
 {
 	struct err err = ERR_INIT;
 	pthread_mutex_lock(&a->lock);
-	if (a->fd < 0 || a->bytes + (int64_t)line->len > a->file_bytes)
-		rotate(a);
-	if (a->fd >= 0 && fd_write_all(a->fd, line->p, line->len, &err) == 0) {
-		a->bytes += (int64_t)line->len;
-	} else if (++a->lost && clock_mono_ms() - a->reported_ms > REPORT_MS) {
+	int rc = a->file ? 0 : open_file(a, &err);
+	if (rc == 0)
+		rc = rolling_write(a->file, (struct str){ line->p, line->len }, &err);
+	if (rc < 0 && (!a->lost++ || clock_mono_ms() - a->reported_ms > REPORT_MS)) {
 		a->reported_ms = clock_mono_ms();
 		log_warn("%s: %llu lines are lost so far: %s", a->path, (unsigned long long)a->lost,
 		         err.msg);
@@ -128,33 +122,91 @@ static json_t *text_of(struct str s)
 	return json_stringn(ascii, n);
 }
 
-static void add(struct sql_server *server, const struct entry *e)
+static void put_name(struct buf *line, const char *name)
+{
+	(void)buf_adds(line, line->len ? ",\"" : "{\"");
+	(void)buf_adds(line, name);
+	(void)buf_adds(line, "\":");
+}
+
+static void put_text(struct buf *line, const char *name, struct str text)
+{
+	unsigned bits = 0;
+	for (size_t i = 0; i < text.len; i++)
+		bits |= (unsigned char)text.p[i];
+	_cleanup_json_ json_t *valid =
+		bits >= 0x80 || text.len > SQL_AUDIT_TEXT ? text_of(text) : NULL;
+	put_name(line, name);
+	data_json_add_string(line, valid ? data_str(valid) : text);
+}
+
+static void put_number(struct buf *line, const char *name, int64_t number)
+{
+	put_name(line, name);
+	data_json_add_int(line, number);
+}
+
+/* Without a JSON tree, which would cost as much as a short query. */
+static void add(struct sql_audit *a, const struct entry *e)
 {
 	char now[CLOCK_RFC3339_MAX];
 	_cleanup_buf_ struct buf line = BUF_INIT((size_t)8 * SQL_AUDIT_TEXT);
+	autofree char *account = xasprintf(META_USER, META_USER_ARG(e->user));
 	clock_sql(clock_real_ms(), now);
-	_cleanup_json_ json_t *j = json_pack(
-		"{s:s, s:s, s:o, s:s, s:o, s:o, s:s, s:i, s:I, s:I, s:s, s:b, s:s, s:o}",
-		"Timestamp", now, "Client", e->peer, "User", text_of(meta_user_name(e->user)),
-		"ResourceGroup", *e->spent.group ? e->spent.group : META_DEFAULT_GROUP, "Catalog",
-		text_of(meta_catalog_name(e->db)), "Db", text_of(str_of(meta_db_name(e->db))),
-		"State",
-		e->error   ? "ERR"
-		: e->query ? "EOF"
-			   : "OK",
-		"ErrorCode", e->error, "Time", (json_int_t)e->took_ms, "ReturnRows",
-		(json_int_t)e->rows, "QueryId", e->query_id, "IsQuery", e->query, "feIp",
-		server->fe_host ? server->fe_host : "", "Stmt", text_of(e->sql));
-	json_object_set_new(j, "AuthorizedUser", json_sprintf(META_USER, META_USER_ARG(e->user)));
-	if (*e->spent.group)
-		json_object_update_new(j, json_pack("{s:I, s:I, s:I, s:I, s:I}", "PendingTimeMs",
-		                                    (json_int_t)e->spent.pending_ms, "CpuCostNs",
-		                                    (json_int_t)e->spent.cpu_ms * 1000000,
-		                                    "MemCostBytes", (json_int_t)e->spent.mem_bytes,
-		                                    "PlanCpuCost", (json_int_t)e->spent.cpu_cost,
-		                                    "PlanMemCost", (json_int_t)e->spent.mem_cost));
-	if (j && data_json_dump(j, &line) == 0 && buf_addc(&line, '\n') == 0)
-		write_line(server->audit, &line);
+	put_text(&line, "Timestamp", str_of(now));
+	put_text(&line, "Client", str_of(e->peer));
+	put_text(&line, "User", meta_user_name(e->user));
+	put_text(&line, "AuthorizedUser", str_of(account));
+	put_text(&line, "ResourceGroup",
+	         str_of(*e->spent.group ? e->spent.group : META_DEFAULT_GROUP));
+	put_text(&line, "Catalog", meta_catalog_name(e->db));
+	put_text(&line, "Db", str_of(meta_db_name(e->db)));
+	put_text(&line, "State",
+	         str_of(e->in_doubt ? "UNKNOWN"
+	                : e->error  ? "ERR"
+	                : e->query  ? "EOF"
+	                            : "OK"));
+	put_number(&line, "ErrorCode", e->error);
+	put_number(&line, "Time", e->took_ms);
+	put_number(&line, "ReturnRows", (int64_t)e->rows);
+	put_text(&line, "QueryId", str_of(e->query_id));
+	put_name(&line, "IsQuery");
+	(void)buf_adds(&line, e->query ? "true" : "false");
+	put_text(&line, "feIp", str_of(a->host));
+	if (*e->spent.group) {
+		put_number(&line, "PendingTimeMs", e->spent.pending_ms);
+		put_number(&line, "CpuCostNs", e->spent.cpu_ms * 1000000);
+		put_number(&line, "MemCostBytes", e->spent.mem_bytes);
+		put_number(&line, "PlanCpuCost", e->spent.cpu_cost);
+		put_number(&line, "PlanMemCost", e->spent.mem_cost);
+	}
+	put_text(&line, "Stmt", e->sql);
+	if (buf_adds(&line, "}\n") == 0 && !line.overflow)
+		write_line(a, &line);
+}
+
+static void on_load_end(void *audit, const json_t *txn)
+{
+	autofree char *text = xasprintf(
+		"%sLOAD INTO `%s`.`%s` WITH LABEL `%s`", *data_text(txn, "worker") ? "STREAM " : "",
+		data_text(txn, "db"), data_text(txn, "name"), data_text(txn, "label"));
+	add(audit, &(struct entry){ .user = data_text(txn, "user"),
+	                            .peer = data_text(txn, "client"),
+	                            .db = data_text(txn, "db"),
+	                            .query_id = "",
+	                            .sql = str_of(text),
+	                            .took_ms = clock_real_ms() - data_get_int(txn, "ts", 0),
+	                            .rows = (uint64_t)data_get_int(txn, "rows", 0),
+	                            .error = json_object_get(txn, "rows") ? 0 : 1105 });
+}
+
+void sql_audit_rollback(const struct sql_session *s, const char *why)
+{
+	if (s->txn.parts.n)
+		sql_audit_work(
+			s->server,
+			&(struct sql_audit_work){ .user = s->user, .peer = s->peer, .db = s->db },
+			"ROLLBACK /* %s */", why);
 }
 
 void sql_audit_refused(struct sql_server *server, const char *user, const char *peer)
@@ -166,13 +218,7 @@ void sql_audit_refused(struct sql_server *server, const char *user, const char *
 		                 .sql = STR_LIT("(login)"),
 		                 .error = 1045 };
 	if (server->audit)
-		add(server, &e);
-}
-
-/* A statement that ran must not be able to hide its tables. */
-static struct str redacted(bool ran, struct str sql, struct buf *out)
-{
-	return ran ? sql_redact_valid(sql, out) : sql_redact(sql, out);
+		add(server->audit, &e);
 }
 
 /* Moves past the next word or qualified name; false at the end. t is the current token. */
@@ -215,14 +261,14 @@ static void add_names(struct sql_server *server, struct entry e, struct str sql)
 				(void)buf_addf(&line, "%s %s", line.len ? "" : "(continued)", key);
 			if (line.len > SQL_AUDIT_TEXT - 2 * NAME_BYTES) {
 				e.sql = buf_str(&line);
-				add(server, &e);
+				add(server->audit, &e);
 				line.len = 0;
 			}
 		}
 	}
 	e.sql = buf_str(&line);
 	if (line.len)
-		add(server, &e);
+		add(server->audit, &e);
 	map_free(seen);
 }
 
@@ -242,10 +288,10 @@ void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, c
 		                 .peer = w->peer,
 		                 .db = w->db,
 		                 .query_id = str_of(w->query_id).p,
-		                 .sql = redacted(w->rc >= 0, str_of(given), &text),
+		                 .sql = sql_redact_logged(w->rc >= 0, str_of(given), &text),
 		                 .rows = w->rows,
 		                 .error = w->rc < 0 ? sql_err_no(w->rc) : 0 };
-	add(server, &e);
+	add(server->audit, &e);
 	if (w->rc >= 0 && e.sql.len == SQL_AUDIT_TEXT)
 		add_names(server, e, str_of(given));
 }
@@ -261,6 +307,7 @@ struct counter { /* passes everything on */
 	struct sql_sink *to;
 	uint64_t rows;
 	bool query;
+	bool succeeded; /* even if the client is gone before the reply */
 };
 
 static int on_columns(struct sql_sink *sink, const struct sql_column *columns, size_t n,
@@ -312,6 +359,7 @@ static int on_ok(struct sql_sink *sink, uint64_t affected_rows, const char *info
 {
 	struct counter *c = (struct counter *)sink;
 	c->rows = affected_rows;
+	c->succeeded = true;
 	c->to->insert_id = sink->insert_id;
 	return c->to->ok(c->to, affected_rows, info, err);
 }
@@ -326,10 +374,10 @@ static bool on_cancelled(struct sql_sink *sink)
 static struct str shown(bool ran, struct str original, struct str sql, struct buf *out)
 {
 	if (!str_eq(original, sql) && original.len && !memchr(original.p, '\\', original.len) &&
-	    str_eq(redacted(ran, original, out), original))
+	    str_eq(sql_redact_logged(ran, original, out), original))
 		return original;
 	out->len = 0;
-	return redacted(ran, sql, out);
+	return sql_redact_logged(ran, sql, out);
 }
 
 int sql_audit_run(struct sql_session *s, struct str original, struct str sql, struct sql_sink *sink,
@@ -343,16 +391,15 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 		               .stream = sink->stream ? on_stream : NULL,
 		               .computed = on_computed,
 		               .blocks = sink->blocks ? on_blocks : NULL },
-		             sink,
-		             0,
-		             false };
+		             .to = sink };
 	int64_t from = clock_mono_ms();
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_AUDIT_TEXT);
 	char before[sizeof(s->query_id)];
 	memcpy(before, s->query_id, sizeof(before));
 	s->last = (struct sql_spent){ 0 };
 	int rc = run(s, sql, &c.sink, err);
-	const bool ran = rc >= 0 || c.query;
+	/* A statement that ran must not be able to hide its tables. */
+	const bool failed = rc < 0 && !c.succeeded, ran = !failed || c.query;
 	const struct entry e = { .user = s->user,
 		                 .peer = s->peer,
 		                 .db = s->db,
@@ -362,8 +409,9 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 		                 .spent = s->last,
 		                 .rows = c.rows,
 		                 .query = c.query,
-		                 .error = rc < 0 ? sql_err_no(rc) : 0 };
-	add(s->server, &e);
+		                 .in_doubt = failed && !c.query && rc == -ETIMEDOUT,
+		                 .error = failed ? sql_err_no(rc) : 0 };
+	add(s->server->audit, &e);
 	if (ran && e.sql.len == SQL_AUDIT_TEXT)
 		add_names(s->server, e, sql);
 	return rc;

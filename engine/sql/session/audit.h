@@ -1,4 +1,4 @@
-/* Who did what: a line of JSON for each statement and each refused login, in fe.audit.log, with StarRocks' names for the fields.
+/* Who did what: a line of JSON for each statement, load and refused login, in fe.audit.log, with StarRocks' names for the fields.
  *
  * Passwords and keys are left out. Thread: safe. Limits: SQL_AUDIT_TEXT bytes of a statement; files of SQL_AUDIT_FILE bytes, of which
  * the last ones are kept. A line that cannot be written is counted and told in the FE's log; no statement fails for it. */
@@ -6,14 +6,20 @@
 #define ROOST_ENGINE_SQL_AUDIT_H
 
 #include "engine/sql/session/session.h"
+#include "lib/base/rolling.h"
 
-enum { SQL_AUDIT_TEXT = 64 * 1024, SQL_AUDIT_FILE = 256 * 1024 * 1024, SQL_AUDIT_RETAINED = 8 };
+enum { SQL_AUDIT_TEXT = 64 * 1024, SQL_AUDIT_FILE = 256 * 1024 * 1024 };
 
 struct sql_audit;
-/* file_bytes, kept: 0 for the limits above. */
-int sql_audit_open(const char *dir, int64_t file_bytes, int kept, struct sql_audit **ret,
-                   struct err *err);
-void sql_audit_close(struct sql_audit *a); /* NULL is fine */
+struct sql_audit_config {
+	const char *dir, *host;
+	struct meta *meta; /* whose loads are logged, or NULL; it outlives the log */
+	bool required;     /* otherwise a file that cannot be opened is tried again for each line */
+	struct rolling_limits limits;
+};
+int sql_audit_open(const struct sql_audit_config *config, struct sql_audit **ret, struct err *err);
+void sql_audit_expire(struct sql_audit *a); /* deletes old files; NULL is fine */
+void sql_audit_close(struct sql_audit *a);  /* NULL is fine */
 
 typedef int (*sql_run_fn)(struct sql_session *s, struct str sql, struct sql_sink *sink,
                           struct err *err);
@@ -31,6 +37,8 @@ void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, c
                     ...) __attribute__((format(printf, 3, 4)));
 /* The path of the current file. Older ones have the suffixes .1, .2 and so on. */
 const char *sql_audit_path(const struct sql_audit *a);
+/* Before an open transaction ends without a statement: its writes were logged as OK. */
+void sql_audit_rollback(const struct sql_session *s, const char *why);
 /* Somebody was not let in. */
 void sql_audit_refused(struct sql_server *server, const char *user, const char *peer);
 

@@ -19,7 +19,10 @@ static void old_files_go(void **state)
 	struct err err = ERR_INIT;
 	struct sql_server server = { .fe_host = "here" };
 	assert_non_null(mkdtemp(dir));
-	assert_int_equal(sql_audit_open(dir, FILE_BYTES, KEPT, &server.audit, &err), 0);
+	const struct sql_audit_config config = {
+		dir, "here", .limits = { .file_bytes = FILE_BYTES, .files = KEPT }
+	};
+	assert_int_equal(sql_audit_open(&config, &server.audit, &err), 0);
 	for (int i = 0; i < LINES; i++) {
 		char user[24];
 		(void)snprintf(user, sizeof(user), "user%d", i);

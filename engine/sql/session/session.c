@@ -1,5 +1,6 @@
 #include "engine/sql/session/session.h"
 
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/parser/dialect/mode.h"
@@ -96,13 +97,19 @@ void sql_session_set_groups(struct sql_session *s, const json_t *groups)
 	s->groups = json_deep_copy(groups);
 }
 
+static void roll_back(struct sql_session *s, const char *why)
+{
+	sql_audit_rollback(s, why);
+	sql_txn_drop(&s->txn, s->server->meta, why);
+}
+
 void sql_session_free(struct sql_session *s)
 {
 	if (!s)
 		return;
 	if (s->server->connections)
 		sql_connections_del(s->server->connections, s->id, s);
-	sql_txn_drop(&s->txn, s->server->meta, "the connection ended");
+	roll_back(s, "the connection ended");
 	sql_temporary_drop_all(s);
 	map_free(s->variables);
 	map_free(s->user_variables);
@@ -117,7 +124,7 @@ void sql_session_free(struct sql_session *s)
 
 void sql_session_reset(struct sql_session *s)
 {
-	sql_txn_drop(&s->txn, s->server->meta, "the connection was reset");
+	roll_back(s, "the connection was reset");
 	s->next_access = SQL_ACCESS_DEFAULT;
 	s->last_insert_id = 0;
 	sql_temporary_drop_all(s);

@@ -9,6 +9,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/fd.h"
+#include "lib/base/vec.h"
 #include "lib/data/json.h"
 
 enum { TAIL_MIB = 16 };
@@ -58,19 +59,27 @@ static void add_lines(const struct tail *t, const char *only, struct sql_rows *r
 void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 {
 	if (!s->server->audit) {
-		sql_warn(s, 1105, "There is no audit log; set audit_log_dir in fe.conf");
+		sql_warn(s, 1105, "The audit log is disabled by roost_audit_log in fe.conf");
 		return;
 	}
-	const size_t most = (size_t)TAIL_MIB << 20;
-	const char *path = sql_audit_path(s->server->audit);
-	autofree char *previous = xasprintf("%s.1", path),
-		      *only = sql_is_operator(s) ? NULL
-	                                         : xasprintf(META_USER, META_USER_ARG(s->user));
-	const struct tail newer = tail_of(path, most), older = tail_of(previous, most - newer.len);
-	add_lines(&older, only, rows);
-	add_lines(&newer, only, rows);
-	if (newer.cut || older.cut)
+	size_t left = (size_t)TAIL_MIB << 20;
+	const char *current = sql_audit_path(s->server->audit);
+	autofree char *only =
+		sql_is_operator(s) ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
+	VEC(struct tail) tails = { 0 };
+	struct tail t = { 0 };
+	do {
+		autofree char *path =
+			tails.n ? xasprintf("%s.%zu", current, tails.n) : xstrdup(current);
+		t = tail_of(path, left);
+		left -= t.len;
+		vec_push(&tails, t);
+	} while (!t.cut && (t.text || tails.n == 1));
+	for (size_t i = tails.n; i--;) {
+		add_lines(&tails.v[i], only, rows);
+		free(tails.v[i].text);
+	}
+	vec_free(&tails);
+	if (t.cut)
 		sql_warn(s, 1105, "Only the last %d MiB of the audit log are shown", TAIL_MIB);
-	free(older.text);
-	free(newer.text);
 }
