@@ -22,7 +22,8 @@ def lake():
 class Table:
     def __init__(self, lake, catalog, name, inserts=0, options=None):
         self.lake, self.catalog, self.short, self.name = lake, catalog, name, f"{catalog}.d.{name}"
-        lake.sql(f"CREATE TABLE {self.name} (k BIGINT) PROPERTIES ({properties({'commit.manifest.min-count-to-merge': 3} | (options or {}))})")
+        options = {"commit.manifest.min-count-to-merge": 3} | (options or {})
+        lake.sql(f"CREATE TABLE {self.name} (k BIGINT) PROPERTIES ({properties(options)})")
         for k in range(inserts):
             self.write(k)
 

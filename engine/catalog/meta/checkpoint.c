@@ -5,6 +5,7 @@
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/meta/quorum.h"
 #include "engine/catalog/state/level.h"
+#include "engine/common/background/background.h"
 #include "lib/base/log.h"
 #include "lib/base/trim.h"
 #include "lib/data/json.h"
@@ -131,8 +132,7 @@ static uint64_t write_snapshot(struct meta *m)
 		rc = meta_log_snapshot_at(m->log, at.index, buf_str(&bytes), &err);
 	/* The cost per command stays constant as the catalog grows. */
 	m->snapshot_after = meta_log_bytes(m->log) + bytes.len / 2 + (rc < 0 ? SNAPSHOT_EVERY : 0);
-	if (rc < 0)
-		log_warn("the catalog's snapshot failed: %s", err.msg);
+	background_report(BACKGROUND_CATALOG_SNAPSHOT, rc < 0 ? &err : NULL, "catalog");
 	return rc < 0 ? 0 : at.index;
 }
 

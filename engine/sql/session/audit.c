@@ -10,10 +10,10 @@
 #include "engine/catalog/meta/load_outcome.h"
 #include "engine/catalog/state/login.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/common/background/background.h"
 #include "engine/common/exchange/format.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
-#include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
@@ -26,7 +26,8 @@ struct sql_audit {
 	struct rolling_limits limits;
 	struct rolling *file; /* NULL: it could not be opened yet */
 	uint64_t lost;
-	int64_t reported_ms;
+	struct deadline report_due;
+	bool failing; /* as last reported */
 };
 
 struct entry {
@@ -98,10 +99,15 @@ static void write_line(struct sql_audit *a, const struct buf *line)
 	int rc = a->file ? 0 : open_file(a, &err);
 	if (rc == 0)
 		rc = rolling_write(a->file, (struct str){ line->p, line->len }, &err);
-	if (rc < 0 && (!a->lost++ || clock_mono_ms() - a->reported_ms > REPORT_MS)) {
-		a->reported_ms = clock_mono_ms();
-		log_warn("%s: %llu lines are lost so far: %s", a->path, (unsigned long long)a->lost,
-		         err.msg);
+	a->lost += rc < 0;
+	if (rc < 0 && deadline_passed(a->report_due)) {
+		a->report_due = deadline_in(REPORT_MS);
+		a->failing = true;
+		(void)err_wrap(&err, "%llu lines are lost so far", (unsigned long long)a->lost);
+		background_report(BACKGROUND_AUDIT_LOG, &err, "%s", a->path);
+	} else if (rc == 0 && a->failing) {
+		a->failing = false;
+		background_report(BACKGROUND_AUDIT_LOG, NULL, "%s", a->path);
 	}
 	pthread_mutex_unlock(&a->lock);
 }

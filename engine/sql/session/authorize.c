@@ -1,6 +1,5 @@
 #include "engine/sql/session/authorize.h"
 
-#include "engine/catalog/meta/authenticate.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/catalog/meta/authenticate.h"
