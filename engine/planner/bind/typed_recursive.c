@@ -12,7 +12,7 @@
 
 enum {
 	TRIALS_MAX = 1024, /* in a statement: nested entries multiply them */
-	DEPTH_MAX = 32,    /* of the search for a column's values */
+	STEPS_MAX = 256,   /* of the search for a column's values */
 	CHANGES_MAX = 16,  /* of a column; the decimals of an array may grow without end */
 	ROUNDED_SCALE =
 		12 /* as for quotients; the product with such a rate keeps 14 integer digits */
@@ -43,81 +43,159 @@ static enum types_kind column_kind(const struct typed *t, const json_t *e)
 	return type ? type->kind : TYPES_UNKNOWN;
 }
 
-/* The expression that a column of a derived table in `from` stands for, or else e. */
-static json_t *source_of(const json_t *from, json_t *e, int depth)
+/* == the values of a column ================================================================================== */
+struct search {
+	const struct typed *t;
+	json_t *part;
+	bool (*accepts)(struct search *s, json_t *value);
+	int steps;
+	bool has_date;
+};
+
+struct relation {
+	const char *name;
+	json_t *found;
+};
+
+static int stop_at_relation(void *relation, json_t *node, struct err *err)
+{
+	struct relation *r = relation;
+	(void)err;
+	if (data_is(node, "key", r->name))
+		r->found = data_get(node, "value.query_node");
+	else if (data_is(node, "alias", r->name))
+		r->found = data_is(node, "type", "BASE_TABLE") ? node
+		                                               : data_get(node, "subquery.node");
+	return r->found ? -1 : 0;
+}
+
+/* The query of a derived table or a CTE inside the part, or NULL. */
+static json_t *query_of(json_t *part, const char *alias)
+{
+	struct relation r = { alias, NULL };
+	(void)ast_walk(part, stop_at_relation, &r, NULL);
+	if (data_is(r.found, "type", "BASE_TABLE")) {
+		r = (struct relation){ ast_str(r.found, "table_name"), NULL };
+		(void)ast_walk(part, stop_at_relation, &r, NULL);
+	}
+	return data_is(r.found, "type", "BASE_TABLE") ? NULL : r.found;
+}
+
+static bool all_values(struct search *s, json_t *e);
+
+static bool all_outputs(struct search *s, const json_t *query, size_t column)
+{
+	if (!query || ++s->steps > STEPS_MAX)
+		return false;
+	if (data_get(query, "select_list"))
+		return all_values(s, json_array_get(data_get(query, "select_list"), column));
+	DATA_EACH(child, data_get(query, "children"))
+		if (!all_outputs(s, child, column))
+			return false;
+	return data_get(query, "children.0") || (all_outputs(s, data_get(query, "left"), column) &&
+	                                         all_outputs(s, data_get(query, "right"), column));
+}
+
+/* Whether every expression whose value e can have is accepted. It looks through derived tables, unions and conditions. */
+static bool all_values(struct search *s, json_t *e)
 {
 	const char *relation = NULL, *name = NULL;
-	if (!from || depth == DEPTH_MAX || !e || !ast_column(e, &relation, &name))
-		return e;
-	if (data_is(from, "type", "JOIN"))
-		return source_of(data_get(from, "left"),
-		                 source_of(data_get(from, "right"), e, depth + 1), depth + 1);
-	if (!data_is(from, "alias", relation))
-		return e;
-	DATA_EACH(item, data_get(from, "subquery.node.select_list"))
-		if (data_is(item, "alias", name))
-			return source_of(data_get(from, "subquery.node.from_table"), item,
-			                 depth + 1);
-	return e;
+	int64_t column = 0;
+	if (!e || ++s->steps > STEPS_MAX)
+		return false;
+	if (plan_constant(e, "NULL_LITERAL"))
+		return true;
+	if (ast_column(e, &relation, &name)) {
+		return s->accepts(s, e) ||
+		       (*name && str_to_i64(str_of(name + 1), &column) == 0 &&
+		        all_outputs(s, query_of(s->part, relation), (size_t)column));
+	}
+	bool all = true;
+	if (ast_is(e, "CASE")) {
+		DATA_EACH(check, data_get(e, "case_checks"))
+			all = all && all_values(s, data_get(check, "then_expr"));
+		return all && all_values(s, data_get(e, "else_expr"));
+	}
+	if (data_is(e, "type", "OPERATOR_COALESCE")) {
+		DATA_EACH(child, data_get(e, "children"))
+			all = all && all_values(s, child);
+		return all;
+	}
+	if (!bind_is_one_of(ast_str(e, "function_name"), "if ifnull nullif greatest least"))
+		return s->accepts(s, e);
+	for (size_t i = data_is(e, "function_name", "if"); i < ast_arg_count(e); i++)
+		all = all && all_values(s, ast_argument(e, i));
+	return all;
 }
 
-static json_t *output_of(const json_t *node, size_t i)
-{
-	return source_of(data_get(node, "from_table"),
-	                 json_array_get(data_get(node, "select_list"), i), 0);
-}
-
-/* Whether e, as it was written, can only be 0, 1 or NULL. */
-static bool is_flag(const struct typed *t, const json_t *e, int depth)
+/* Whether e, as it was written, can only be 0 or 1. */
+static bool is_flag(struct search *s, json_t *e)
 {
 	int64_t value = 0;
-	if (!e || depth == DEPTH_MAX)
-		return false;
-	if (data_is(e, "function_name", "if"))
-		return is_flag(t, ast_argument(e, 1), depth + 1) &&
-		       is_flag(t, ast_argument(e, 2), depth + 1);
-	if (!ast_is(e, "CASE"))
-		return column_kind(t, e) == TYPES_BOOLEAN || plan_constant(e, "NULL_LITERAL") ||
-		       (ast_int(e, &value) && (value == 0 || value == 1));
-	DATA_EACH(check, data_get(e, "case_checks"))
-		if (!is_flag(t, data_get(check, "then_expr"), depth + 1))
-			return false;
-	return is_flag(t, data_get(e, "else_expr"), depth + 1);
+	return column_kind(s->t, e) == TYPES_BOOLEAN || plan_constant(e, "BOOLEAN") ||
+	       bind_is_one_of(ast_class(e), "COMPARISON CONJUNCTION BETWEEN") ||
+	       bind_is_one_of(ast_type(e), "OPERATOR_NOT OPERATOR_IS_NULL OPERATOR_IS_NOT_NULL "
+	                                   "COMPARE_IN COMPARE_NOT_IN") ||
+	       (ast_int(e, &value) && (value == 0 || value == 1));
 }
 
 /* n + 1 of an INT, as it was written. */
-static bool is_counter(const struct typed *t, const json_t *e)
+static bool is_counter(struct search *s, json_t *e)
 {
 	int64_t step = 0;
 	if (!bind_is_one_of(ast_str(e, "function_name"), "+ -") || ast_arg_count(e) != 2)
 		return false;
 	const size_t at = ast_is(ast_argument(e, 0), "CONSTANT");
-	return column_kind(t, ast_argument(e, at)) == TYPES_INT &&
+	return column_kind(s->t, ast_argument(e, at)) == TYPES_INT &&
 	       ast_int(ast_argument(e, !at), &step) && step >= INT8_MIN && step <= INT8_MAX;
 }
 
-static int stop_at_date(void *typed, json_t *node, struct err *err)
+static int stop_at_time_of_day(void *search, json_t *node, struct err *err)
 {
-	(void)err;
-	return -(column_kind(typed, node) == TYPES_DATE);
-}
-
-static int stop_at_time_of_day(void *typed, json_t *node, struct err *err)
-{
+	struct search *s = search;
 	const char *text = plan_constant(node, "STRING");
 	(void)err;
-	return -(column_kind(typed, node) == TYPES_DATETIME || (text && strchr(text, ':')) ||
+	s->has_date |= column_kind(s->t, node) == TYPES_DATE;
+	return -((column_kind(s->t, node) == TYPES_DATETIME && !all_values(s, node)) ||
+	         (text && strchr(text, ':')) ||
 	         bind_is_one_of(ast_str(node, "function_name"),
 	                        "to_hours to_minutes to_seconds to_milliseconds to_microseconds"));
 }
 
-/* day + INTERVAL 1 MONTH, once it is bound. */
-static bool is_calendar(struct typed *t, json_t *e)
+static int stop_at_column(void *arg, json_t *node, struct err *err)
 {
-	return e && ast_walk(e, stop_at_date, t, NULL) < 0 &&
-	       ast_walk(e, stop_at_time_of_day, t, NULL) == 0;
+	(void)arg;
+	(void)err;
+	return -ast_is(node, "COLUMN_REF");
 }
 
+/* day + INTERVAL 1 MONTH or a constant day, once it is bound. */
+static bool is_calendar(struct search *s, json_t *e)
+{
+	if (column_kind(s->t, e) == TYPES_DATETIME)
+		return false;
+	const bool had_date = s->has_date;
+	s->has_date = false;
+	const bool whole = ast_walk(e, stop_at_time_of_day, s, NULL) == 0 &&
+	                   (s->has_date || ast_walk(e, stop_at_column, NULL, NULL) == 0);
+	s->has_date |= had_date;
+	return whole;
+}
+
+/* Whether the column keeps its type although the recursive part has a larger one. */
+static bool stays(const struct recursion *r, json_t *bound, size_t i, struct types_type given)
+{
+	const enum types_kind kind = r->row->v[i].kind;
+	if (kind == TYPES_DATE && given.kind == TYPES_DATETIME) {
+		struct search s = { r->t, bound, .accepts = is_calendar };
+		return all_outputs(&s, bound, i) && s.has_date;
+	}
+	struct search s = { r->t, r->part, .accepts = kind == TYPES_INT ? is_counter : is_flag };
+	return (kind == TYPES_INT || kind == TYPES_BOOLEAN) && types_is_integer(given) &&
+	       all_outputs(&s, r->part, i);
+}
+
+/* == types =================================================================================================== */
 static struct types_type widest(bool wide, int scale)
 {
 	if (wide)
@@ -174,18 +252,13 @@ static void restart(const struct recursion *r)
 }
 
 /* Returns whether a type has changed. */
-static bool widen(const struct recursion *r, const json_t *bound, const struct typed_row *given)
+static bool widen(const struct recursion *r, json_t *bound, const struct typed_row *given)
 {
 	bool changed = false, rounded = false;
 	for (size_t i = 0; i < r->row->n && i < given->n; i++) {
 		struct column *c = &r->columns[i];
 		const struct types_type type = r->row->v[i];
-		if (c->is_rounded || c->changes == CHANGES_MAX ||
-		    (type.kind == TYPES_INT && is_counter(r->t, output_of(r->part, i))) ||
-		    (type.kind == TYPES_BOOLEAN && types_is_integer(given->v[i]) &&
-		     is_flag(r->t, output_of(r->part, i), 0)) ||
-		    (type.kind == TYPES_DATE && given->v[i].kind == TYPES_DATETIME &&
-		     is_calendar(r->t, output_of(bound, i))))
+		if (c->is_rounded || c->changes == CHANGES_MAX || stays(r, bound, i, given->v[i]))
 			continue;
 		r->row->v[i] = next_type(r->t, c, type, given->v[i]);
 		c->changes += !types_equal(type, r->row->v[i]);
