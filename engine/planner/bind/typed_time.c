@@ -112,12 +112,40 @@ static const char *field_of_time(const char *name)
 	return NULL;
 }
 
+/* Drivers and prepared statements write a TIME parameter as such a string. */
+static bool is_time_literal(const json_t *e)
+{
+	return types_duration_of(str_of(plan_constant(e, "STRING")), &(int64_t){ 0 });
+}
+
+/* least(worked, '8:00:00') compares times, although its common type is a string. */
+static bool extreme_with_literals(const struct typed_call *c, struct types_type *ret)
+{
+	size_t times = 0, literals = 0;
+	for (size_t i = 0; i < c->n; i++)
+		times += c->types[i].kind == TYPES_TIME;
+	for (size_t i = 0; times && i < c->n; i++)
+		literals += is_time_literal(c->args[i]);
+	if (!literals || times + literals != c->n)
+		return false;
+	for (size_t i = 0; i < c->n; i++)
+		convert(c, i, TYPES_TIME);
+	*ret = types_of(TYPES_VARCHAR);
+	plan_convert(c->e, types_of(TYPES_TIME), *ret);
+	return true;
+}
+
 bool bind_time_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
+	if (bind_is_one_of(name, "greatest least"))
+		return extreme_with_literals(c, ret);
 	const size_t at = strcmp(name, "date_part") == 0;
 	if (c->n != at + 1)
 		return false;
 	const char *unit = at ? plan_constant(c->args[0], "STRING") : name;
+	if (field_of_time(unit) && strcmp(name, "roost_time_to_sec") != 0 &&
+	    is_time_literal(c->args[at]))
+		convert(c, at, TYPES_TIME);
 	const char *field = c->types[at].kind == TYPES_TIME ? field_of_time(unit) : NULL;
 	const char *macro = field;
 	if (strcmp(name, "roost_clock") == 0)
@@ -150,8 +178,7 @@ void bind_time_arguments_as_text(const struct typed_call *c)
 /* lag() and lead() of a TIME return a string unless their default is a time too. */
 static void match_default(const struct typed_call *c)
 {
-	if (c->types[0].kind == TYPES_TIME &&
-	    types_duration_of(str_of(plan_constant(c->args[2], "STRING")), &(int64_t){ 0 }))
+	if (c->types[0].kind == TYPES_TIME && is_time_literal(c->args[2]))
 		convert(c, 2, TYPES_TIME);
 	else if (!types_equal(c->types[0], c->types[2]) && c->types[2].kind != TYPES_NULL)
 		bind_time_arguments_as_text(c);
