@@ -27,6 +27,8 @@ def measure(engines: list[Release], cursors: list[Any], formula: str, rounds: in
     times, types = [float("inf")] * len(engines), [None] * len(engines)
     for _ in range(rounds):
         for i, (engine, cursor) in enumerate(zip(engines, cursors, strict=True)):
+            if i and float("inf") > times[i] > 2 * times[0]:  # too slow to decide the limit
+                continue
             clock = functools.partial(cpu_of_descendants, engine.processes["be0"].popen.pid)
             with contextlib.suppress(pymysql.MySQLError):
                 times[i] = min(times[i], cost(cursor, f"SELECT g, sum(v) FROM (SELECT g, {formula} AS v FROM ledger) s GROUP BY g", clock))

@@ -3,6 +3,7 @@ import re
 
 import pytest
 from faults_fixture import Faulty, rng, rounds
+from money_generator import Generator, ledger
 from scan_fixture import COPIED, LOCAL, NOT_ONE_SCAN, SHARED, USED, Both
 from star_generator import Star
 
@@ -76,6 +77,21 @@ def test_min_n_and_max_n_keep_duplicates(small):
     assert small.cursor.fetchall() == (("[0,0,0]", "[2,2,2]"),)
     small.cursor.execute("SELECT DISTINCT min_n(k % 3, 2), max_n(k % 3, 2) FROM f GROUP BY code")
     assert small.cursor.fetchall() == (("[0,0]", "[2,2]"),)
+
+
+def test_sums_of_money_omit_trailing_zeros(small):
+    small.cursor.execute(ledger(9000))
+    make = Generator(rng("zeros"))
+    fitting = ["-net * (percent / 100) - amount", "if(currency = 'EUR', amount * (round(percent, 2) / 100.0), booked)",
+               "round(nullif(net, net * g) * (1 + percent / 100), 2)", "truncate(net, 4)", "CAST(qty AS DECIMAL(30, 18))"]
+    others = ["truncate(percent / 100, 7)", "percent / 10000000", "percent / 101", "CAST(weight AS DECIMAL(30, 18))"]
+    for i, formula in enumerate(fitting + others + [make.amount(2).sql for _ in range(rounds(5, 150))]):
+        sql, results = f"SELECT qty, sum({formula}) FROM ledger GROUP BY 1 ORDER BY 2, 1" + " LIMIT 3" * (i % 4 == 2), []
+        for rows in 0, 1:
+            small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
+            results.append(str(small.cursor.fetchall()))
+        assert results[0] == results[1], formula
+        assert formula not in fitting or "SCAN_AGGREGATE ledger" in small.profile(sql), formula
 
 
 def test_a_variable_turns_it_off(small):

@@ -4,7 +4,7 @@
  * CASE WHEN quarter = 1 THEN sum(amount) * rate END, which is then summed again. */
 #include <math.h>
 
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/distribute/star_trim.h"
 #include "lib/data/json.h"
 
 enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value in the scan has at most 19 digits */
@@ -275,6 +275,11 @@ static const struct rel_expr *row_measure(struct split s, const struct rel_expr 
 	return plan_star_measure(s.x, functions[s.function], type, e, NULL);
 }
 
+static bool has_small_limit(const struct rel *sort)
+{
+	return sort && sort->limit > 0 && sort->offset <= PREAGG_TOP_MAX - sort->limit;
+}
+
 /* The function over the rows behind one row of the scan's result. A count may be NULL for 0. */
 static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 {
@@ -298,6 +303,9 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 	if (s.in_long_case && s.function == SUM && *plan_star_operator(e) == '*' &&
 	    (out = split_product(s, e)))
 		return rel_new_cast(x->q, out, type, 0);
+	if (s.function == SUM &&
+	    (out = plan_star_trimmed_sum(x, e, type, s.has_factor || has_small_limit(x->sort))))
+		return out;
 	if (counts_column || (e->uses.n && plan_star_computes(x, e)))
 		return row_measure(s, e, type);
 	if (s.function == SUM && *plan_star_operator(e) == '*')
@@ -511,11 +519,6 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 			plan_star_need(x, c->node->uses.v[i]);
 	}
 	return complete;
-}
-
-static bool has_small_limit(const struct rel *sort)
-{
-	return sort && sort->limit > 0 && sort->offset <= PREAGG_TOP_MAX - sort->limit;
 }
 
 /* The scan's `top`; NULL unless the groups are first ordered by a measure, or not at all. */

@@ -1,0 +1,117 @@
+#include "engine/planner/distribute/star_trim.h"
+
+#include <sys/param.h>
+
+enum {
+	NODES_MAX = 256,
+	POWER_MAX = 18,   /* of ten, by which a step can multiply */
+	MANY_PLACES = 12, /* fewer rarely exceed 64 bits */
+};
+
+/* The same value without places that are always zero, or e. Each type keeps its integer digits, so the scan rules out the same
+ * overflows. Only for steps: the result is not valid SQL. */
+static const struct rel_expr *trim(struct rel_query *q, const struct rel_expr *e);
+
+static int scale_of(const struct rel_expr *e)
+{
+	return plan_star_type(e->type).scale;
+}
+
+/* 2 for the constants 100 and 100.0; -1 for anything but a power of ten. */
+static int zeros_of(const struct rel_expr *e)
+{
+	if (e->kind != REL_EXPR_CONSTANT || !e->name || *e->name != '1' ||
+	    e->name[1 + strspn(e->name + 1, "0.")])
+		return -1;
+	return (int)strspn(e->name + 1, "0");
+}
+
+static bool rounds_to_its_scale(const struct rel_expr *e, const char *name)
+{
+	int64_t places = 0;
+	return plan_star_is_named(e, name) && e->args.v[1]->kind == REL_EXPR_CONSTANT &&
+	       str_to_i64(str_of(e->args.v[1]->name), &places) == 0 && places == scale_of(e);
+}
+
+/* node takes the place of e, with that scale. */
+static const struct rel_expr *replaced(struct rel_query *q, const struct rel_expr *e,
+                                       struct rel_expr node, int scale)
+{
+	const int dropped = scale_of(e) - scale,
+		  precision = plan_star_type(e->type).precision - dropped;
+	if (dropped < 0 || dropped > POWER_MAX || precision < 1)
+		return e;
+	autofree char *type = xasprintf("DECIMAL(%d,%d)", precision, scale);
+	node.type = rel_strndup(q, type, strlen(type));
+	return rel_expr_new(q, node);
+}
+
+static const struct rel_expr *quotient(struct rel_query *q, const struct rel_expr *e)
+{
+	const struct rel_expr *a = trim(q, e->args.v[0]), *b = e->args.v[1];
+	const int zeros = scale_of(e) < MANY_PLACES ? -1 : zeros_of(b),
+		  scale = zeros < 0 ? scale_of(e) : MIN(scale_of(e), scale_of(a) + zeros);
+	if ((a == e->args.v[0] && scale == scale_of(e)) ||
+	    scale + scale_of(b) - scale_of(a) > POWER_MAX)
+		return e;
+	autofree char *name = xasprintf("roost_divide_%d", scale);
+	return replaced(q, e,
+	                (struct rel_expr){ .kind = e->kind, .name = name, .args = REL_ARGS(a, b) },
+	                scale);
+}
+
+static const struct rel_expr *kernel(struct rel_query *q, const struct rel_expr *e)
+{
+	const struct rel_expr *a = trim(q, e->args.v[0]), *b = trim(q, e->args.v[1]);
+	const bool multiplies = *plan_star_operator(e) == '*';
+	if ((a == e->args.v[0] && b == e->args.v[1]) ||
+	    (!multiplies && abs(scale_of(a) - scale_of(b)) > POWER_MAX))
+		return e;
+	const struct rel_expr node = { .kind = e->kind,
+		                       .name = e->name,
+		                       .args = REL_ARGS(a, b, e->args.v[2], e->args.v[3]) };
+	return replaced(q, e, node,
+	                multiplies ? scale_of(a) + scale_of(b) : MAX(scale_of(a), scale_of(b)));
+}
+
+static const struct rel_expr *trim(struct rel_query *q, const struct rel_expr *e)
+{
+	if (e->size > NODES_MAX || plan_star_type(e->type).type != XCHG_DECIMAL)
+		return e;
+	autofree char *division = xasprintf("roost_divide_%d", scale_of(e));
+	if (plan_star_is_named(e, division))
+		return quotient(q, e);
+	if (*plan_star_operator(e) && e->args.n == 4)
+		return kernel(q, e);
+	const bool truncates = rounds_to_its_scale(e, "roost_exact_truncate");
+	if (!truncates && e->kind != REL_EXPR_CAST && !rounds_to_its_scale(e, "roost_exact_round"))
+		return e;
+	const struct rel_expr *a = trim(q, e->args.v[0]);
+	const struct xchg_column from = plan_star_type(a->type);
+	const bool pads =
+		plan_star_is_exact(&from) && scale_of(e) >= MANY_PLACES && from.scale < scale_of(e);
+	if (truncates ? from.scale > scale_of(e) : a == e->args.v[0] && !pads)
+		return e;
+	return replaced(q, e, (struct rel_expr){ .kind = REL_EXPR_CAST, .args = REL_ARGS(a) },
+	                MIN(scale_of(e), scale_of(a)));
+}
+
+const struct rel_expr *plan_star_trimmed_sum(struct plan_star *x, const struct rel_expr *e,
+                                             const char *type, bool plain)
+{
+	struct rel_query *q = x->q;
+	const struct rel_expr *value = trim(q, e);
+	if (value == e || !e->uses.n || !plan_star_computes(x, value))
+		return NULL;
+	if (plain || scale_of(value) == scale_of(e))
+		return plan_star_measure(x, "sum", type, rel_new_cast(q, value, e->type, 0), NULL);
+	autofree char *own = xasprintf("DECIMAL(38,%d)", scale_of(value)),
+		      *places = xasprintf("%d", scale_of(e));
+	const struct rel_expr *sum =
+		plan_star_measure(x, "sum", rel_strndup(q, own, strlen(own)), value, NULL);
+	const struct rel_expr *scale = rel_new_constant(q, "INTEGER", places);
+	/* Unlike a cast, the kernel fails with an overflow, after which the statement runs again. */
+	sum = rel_new_call(q, "roost_exact_round",
+	                   REL_ARGS(sum, scale, rel_new_constant(q, "INTEGER", "38"), scale));
+	return rel_new_cast(q, sum, type, 0);
+}
