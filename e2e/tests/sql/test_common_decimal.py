@@ -69,7 +69,34 @@ def test_a_case_of_rounded_amounts_is_summed_in_38_digits(e):
     total = "sum(CASE WHEN k = 1 THEN round(rate * 3, 0) WHEN k = 2 THEN round(rate * 3, 2) WHEN k = 3 THEN 0.001 END)"
     assert e.sql(f"SELECT {total}, typeof({total}) FROM d.t") == ((Decimal("0.601"), "decimal128(38, 3)"),)
     assert "roost_decimal_sum" not in str(e.sql(f"EXPLAIN SELECT /*+ SET_VAR(roost_plan_seed = 1) */ {total} FROM d.t"))
-    assert "roost_decimal_sum" in str(e.sql("EXPLAIN SELECT /*+ SET_VAR(roost_plan_seed = 1) */ sum(coalesce(amount, rate)) FROM d.t"))
+    assert "roost_decimal_sum" in str(e.sql("EXPLAIN SELECT sum(CAST(amount AS DECIMAL(40, 4))) FROM d.t"))
+
+
+def test_columns_of_38_digits_merge_in_38_digits(e):
+    assert e.scalar("SELECT typeof(sum(coalesce(amount, rate))) FROM d.t") == "decimal128(38, 4)"
+    assert e.scalar("SELECT typeof(amount) FROM (SELECT amount FROM d.t UNION SELECT rate FROM d.t) u LIMIT 1") == "decimal128(38, 4)"
+    e.sql("CREATE TABLE d.totals (k INT, amount DECIMAL(38, 2))")
+    query = "SELECT sum(coalesce(coalesce(amount, 0.0001), 0)) v, k FROM d.totals GROUP BY k"
+    e.sql(f"CREATE MATERIALIZED VIEW d.of_totals DISTRIBUTED BY RANDOM REFRESH MANUAL AS {query}")
+    for n in 1, 2:
+        e.sql(f"INSERT INTO d.totals VALUES (1, {6 * 10**33})")
+        assert e.scalar(query) == n * 6 * 10**33
+        e.sql("REFRESH MATERIALIZED VIEW d.of_totals WITH SYNC MODE")
+        assert e.scalar("SELECT v FROM d.of_totals") == e.scalar(query) == n * 6 * 10**33
+
+
+def test_writes_merge_values_of_38_digits(e):
+    merged = "coalesce(amount, 0.001)"
+    with e.connect(database="d", autocommit=True) as link, link.cursor() as cursor:
+        for sql in ("CREATE TABLE written (k INT, amount DECIMAL(38, 2)) PRIMARY KEY (k)",
+                    f"INSERT OVERWRITE written SELECT k, {merged} FROM huge", "BEGIN",
+                    f"UPDATE written SET amount = {merged} - 1 WHERE {merged} > 0", "COMMIT",
+                    f"MERGE INTO written w USING (SELECT k, {merged} v FROM huge) s ON w.k = s.k AND w.amount < v "
+                    "WHEN MATCHED THEN UPDATE SET amount = v - 2", f"DELETE FROM written WHERE {merged} < 0",
+                    f"CREATE TABLE copied AS SELECT k, {merged} v FROM written",
+                    f"DELETE FROM huge WHERE {merged} < 0", f"UPDATE huge SET k = 2 WHERE {merged} < 0"):
+            cursor.execute(sql)
+    assert e.scalar("SELECT v FROM d.copied") == 10**36 - 3
 
 
 def test_extraordinary_values_get_more_digits(e):
@@ -110,6 +137,8 @@ def test_the_last_row_of_a_large_result_overflows(e):
           "CAST(1 AS DECIMAL(18, 8)) r FROM TABLE(generate_series(1, 400000)) g(k)")
     rows = e.sql("SELECT round(a * r, 2) / 3 * r * 1.000000, repeat('x', 60) FROM d.late")
     assert (len(rows), max(rows)[0]) == (400000, 2 * 10**14)
+    rows = e.sql("SELECT coalesce(round(a * 10000000, 0), CAST(r AS DECIMAL(20, 18))), repeat('x', 60) FROM d.late")
+    assert (len(rows), max(rows)[0]) == (400000, 6 * 10**21)
 
 
 def test_quotients_keep_their_digits(e):
@@ -117,13 +146,19 @@ def test_quotients_keep_their_digits(e):
                  "FROM d.t WHERE k = 1") == (tuple(map(Decimal, ["1e-9", "-25e-11", "1e-12", "4452.05"])),)
 
 
-def test_an_export_loses_no_digits(e):
-    for table, value, warnings in [("t", AMOUNT, 0), ("huge", f"{'9' * 36}.000", 1)]:
-        files = f"FILES('path' = 's3://roost/{table}/%s', 'format' = 'parquet')"
-        with e.connect(autocommit=True) as link, link.cursor() as cursor:
-            cursor.execute(f"INSERT INTO {files % ''} SELECT coalesce(amount, 0.001) v FROM d.{table} WHERE k = 1")
-            assert cursor.execute("SHOW WARNINGS") == warnings
-        assert e.sql(f"SELECT v FROM {files % '*'}") == ((value,),)
+@pytest.mark.parametrize(("name", "query", "row", "warnings"), [
+    ("ordinary", "coalesce(amount, 0.001) v FROM d.t", (AMOUNT,), 0),
+    ("huge", "coalesce(amount, 0.001) v FROM d.huge", (10**36 - 1,), 1),
+    ("declared", "CAST(amount AS DECIMAL(50, 20)) v FROM d.t", (AMOUNT,), 0),
+    ("places", "k, CAST(-amount AS DECIMAL(76, 40)) v, CAST(NULL AS DECIMAL(50, 2)) w FROM d.t", (1, -AMOUNT, None), 1),
+    ("beyond", "CAST(amount AS DECIMAL(50, 2)) v, CAST(amount AS DECIMAL(50, 2)) + 0.001 w FROM d.huge",
+     (10**36 - 1, f"{'9' * 36}.001"), 1)])
+def test_an_export_loses_no_digits(e, name, query, row, warnings):
+    files = f"FILES('path' = 's3://roost/{name}/%s', 'format' = 'parquet')"
+    with e.connect(autocommit=True) as link, link.cursor() as cursor:
+        cursor.execute(f"INSERT INTO {files % ''} SELECT {query} WHERE k = 1")
+        assert cursor.execute("SHOW WARNINGS") == warnings
+    assert e.sql(f"SELECT * FROM {files % '*'}") == (row,)
 
 
 def test_a_full_width_value_compares_outside_its_table(e):

@@ -47,7 +47,7 @@ class Difference(NamedTuple):
                 self.is_as_exact(self.old.scale if self.old.kind == "decimal" else 8))
 
     def may_be_wide(self):
-        return self.new.wide <= self.old.wide or self.has("total") or self.new.scale > 22
+        return self.new.wide <= self.old.wide or self.new.scale > (18 if self.has("total") else 22)
 
 
 # The releases that have the fault, and the differences that its correction explains.

@@ -14,7 +14,7 @@ from typing import Any
 
 FAILS = "an error"
 NARROW, WIDE, WIDE_PLACES, WIDE_DIGITS, SUMMED_PLACES = 38, 76, 152, 300, 18
-ORDINARY_DIGITS, EXTENDED_DIGITS, PRODUCT_PLACES = 16, 12, 56
+ORDINARY_DIGITS, AMPLE_DIGITS, EXTENDED_DIGITS, PRODUCT_PLACES = 16, 20, 12, 56
 INTEGERS = {3: "TINYINT", 5: "SMALLINT", 10: "INT", 19: "BIGINT", 39: "LARGEINT"}
 INTEGER_BITS = {3: 7, 5: 15, 10: 31, 19: 63, 39: 127}
 COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
@@ -150,8 +150,9 @@ def derived(t: Type, most: int, *operands: Type) -> Type:
     """A result of at most `most` integer digits has 38 digits if ordinary values fit."""
     if any(a.wide and not a.needed for a in operands):
         return t
-    needed = max(min(most, max(ORDINARY_DIGITS, *(a.needs for a in operands)), t.digits), 1)
-    narrowed = needed + t.scale <= NARROW if t.wide else any(a.narrowed for a in operands)
+    inherited = any(a.narrowed for a in operands)
+    needed = max(min(most, max(ORDINARY_DIGITS, *(a.needs for a in operands)), most if inherited else t.digits), 1)
+    narrowed = max(needed, min(needed, AMPLE_DIGITS) + t.scale) <= NARROW if t.wide else inherited
     return Type("decimal", min(t.precision, NARROW) if narrowed else t.precision, t.scale, needed,
                 min(max(a.places for a in operands), SUMMED_PLACES), 0, narrowed, any(a.extended for a in operands))
 

@@ -5,6 +5,7 @@
 
 #include "engine/common/types/types.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/narrowed.h"
 #include "lib/base/mem.h"
 
 /* Rows and columns of the tables; `-`: StarRocks refuses the pair, `c`: a decimal for both (below). */
@@ -127,15 +128,20 @@ static struct types_type derived(struct types_type t, struct types_type a, struc
 	}
 	most = smaller(most,
 	               larger(TYPES_ORDINARY_DIGITS, larger(needed_digits(a), needed_digits(b))));
-	t.origin.digits = (uint8_t)larger(smaller(most, types_integer_digits(t)), 1);
 	t.origin.narrowed = t.kind == TYPES_DECIMAL && (a.origin.narrowed || b.origin.narrowed);
+	if (!a.origin.narrowed && !b.origin.narrowed)
+		most = smaller(most, types_integer_digits(t));
+	t.origin.digits = (uint8_t)larger(most, 1);
 	t.origin.extended = a.origin.extended || b.origin.extended;
 	return t;
 }
 
 struct types_type types_ordinary(struct types_type t)
 {
-	if (t.kind != TYPES_DECIMAL256 || needed_digits(t) + t.scale > TYPES_DECIMAL_MAX)
+	/* Columns of 38 digits mostly hold stored totals, whereas a LARGEINT is chosen for its range. */
+	if (t.kind != TYPES_DECIMAL256 || is_declared_wide(t) ||
+	    needed_digits(t) > TYPES_DECIMAL_MAX ||
+	    smaller(needed_digits(t), TYPES_AMPLE_DIGITS) + t.scale > TYPES_DECIMAL_MAX)
 		return t;
 	t.kind = TYPES_DECIMAL;
 	t.precision = TYPES_DECIMAL_MAX;

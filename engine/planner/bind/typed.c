@@ -423,6 +423,20 @@ void bind_sketch_as_array(struct plan_query *q, size_t column)
 	q->types[column] = types_sketch_array(types_sketch(q->types[column]));
 }
 
+/* Only a cast enforces a precision of 76 digits. */
+static void check_precision(json_t *node, size_t column, struct types_type type)
+{
+	autofree json_t **parts = NULL;
+	json_t *e = json_array_get(json_object_get(node, "select_list"), column);
+	if (e) {
+		autofree char *name = types_text(type);
+		plan_become(e, ast_new_cast(ast_alias(json_copy(e), ""), name));
+		(void)bind_typed_cast_or_fail(e, type, type);
+	}
+	for (size_t i = parts_of(node, &parts); i-- > 0;)
+		check_precision(parts[i], column, type);
+}
+
 /* Limits and the bounds of frames need no conversions, but a call there needs its body. */
 static int finish(void *typed, json_t *node, struct err *err)
 {
@@ -459,6 +473,11 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 	int rc = bind_typed_node(&t, q->node, &row);
 	if (rc == 0)
 		bind_time_results(&t, q->node, &row);
+	/* A write checks the precision of its target instead. */
+	for (size_t i = 0;
+	     rc == 0 && t.raises && !catalog->sketches && !catalog->is_row && i < row.n; i++)
+		if (row.v[i].precision >= TYPES_DECIMAL256_MAX)
+			check_precision(q->node, i, row.v[i]);
 	if (rc == 0)
 		rc = ast_walk(q->node, finish, &t, err);
 	if (rc == 0)

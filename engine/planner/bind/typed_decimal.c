@@ -1,4 +1,5 @@
 /* Literals, operators and functions of decimals. Their types are those of common/types/common_type.c, and kernels compute them. */
+#include "engine/common/types/narrowed.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -53,18 +54,11 @@ static void convert(const struct typed_call *c, size_t i, struct types_type to)
 	c->types[i] = to;
 }
 
-enum { AMPLE_DIGITS = 20 };
-
-/* Totals in currencies with small units can overflow such a type. */
-static bool is_tight(struct types_type type)
-{
-	return type.origin.narrowed && types_integer_digits(type) < AMPLE_DIGITS;
-}
-
 struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type)
 {
 	type = t->wraps ? type : types_ordinary(type);
-	t->q->may_wrap |= is_tight(type);
+	/* Fewer digits than those of an ordinary amount are a bound, not an estimate. */
+	t->q->may_wrap |= type.origin.narrowed && type.origin.digits >= TYPES_ORDINARY_DIGITS;
 	return type;
 }
 
@@ -76,9 +70,9 @@ static struct types_type sized(struct typed *t, struct types_type type, int digi
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
-	t->q->may_wrap |=
-		!t->wraps && type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
-		digits > types_integer_digits(type) && types_integer_digits(type) < AMPLE_DIGITS;
+	t->q->may_wrap |= !t->wraps && type.origin.extended &&
+	                  type.precision == TYPES_DECIMAL_MAX &&
+	                  digits > types_integer_digits(type);
 	type = bind_typed_ordinary(t, type);
 	t->decimal256 |= type.kind == TYPES_DECIMAL256 && type.origin.digits;
 	return type;
@@ -140,7 +134,7 @@ static struct types_type aggregate(const struct typed_call *c, bool mean)
 	json_t *sum = bind_typed_renamed(c->e, wide ? "roost_decimal_sum" : "sum");
 	if (wide)
 		plan_convert(sum, types_of(TYPES_VARCHAR), type);
-	if (is_tight(type)) /* DuckDB checks only for 128 bits */
+	if (type.origin.narrowed && types_is_tight(type)) /* DuckDB checks only for 128 bits */
 		plan_exact_rescale(PLAN_EXACT_ROUND, sum, type, type);
 	plan_become(c->e,
 	            mean ? quotient(c->t, sum, type, count, types_of(TYPES_BIGINT), result) : sum);

@@ -337,13 +337,8 @@ static int task_refused(struct run *r, struct run_task *t)
 	code = code ? code : RPC_E_INTERNAL;
 	message = message ? message : "no message";
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
-	/* Workers of release 0.2 report a decimal overflow without its cause. */
-	const enum rpc_cause implied =
-		str_starts(str_of(message), "Out of Range Error: A result overflows")
-			? RPC_CAUSE_OVERFLOW
-			: RPC_CAUSE_NONE;
 	if (strcmp(code, RPC_E_SQL) == 0)
-		return err_cause(r->err, (int)data_get_int(e, "cause", implied),
+		return err_cause(r->err, (int)data_get_int(e, "cause", RPC_CAUSE_NONE),
 		                 fail(r, 1064, message));
 	if (strcmp(code, RPC_E_TIMEOUT) == 0)
 		return fail(r, 3024, message);

@@ -4,19 +4,22 @@
 #include "engine/parser/dialect/mode.h"
 #include "lib/data/json.h"
 
-enum { AMPLE_DIGITS = 20 };
-
 int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
                      struct err *err)
 {
-	_cleanup_json_ json_t *full = NULL;
-	cx.modes |= SQL_MODE_WRAPS;
+	_cleanup_json_ json_t *ordinary = NULL, *full = NULL;
+	struct sql_query_context wraps = cx;
+	wraps.modes |= SQL_MODE_WRAPS;
 	DATA_EACH(column, columns) {
 		const struct types_type type = types_parse(data_text(column, "type"));
-		if (type.kind != TYPES_DECIMAL || type.precision < TYPES_DECIMAL_MAX ||
-		    types_integer_digits(type) >= AMPLE_DIGITS)
+		if (type.kind != TYPES_DECIMAL || type.precision < TYPES_DECIMAL_MAX)
 			continue;
-		if (!full && sql_query_describe(&cx, query, NULL, NULL, &full, NULL, err) < 0)
+		if (!ordinary &&
+		    sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0)
+			return err->code;
+		if (!data_get_bool(json_array_get(ordinary, column_at), "is_tight", false))
+			continue;
+		if (!full && sql_query_describe(&wraps, query, NULL, NULL, &full, NULL, err) < 0)
 			return err->code;
 		json_t *other = json_array_get(full, column_at);
 		const struct types_type wide = types_parse(data_text(other, "type"));

@@ -3,6 +3,6 @@
 
 #include "engine/sql/session/query.h"
 
-/* columns: of sql_query_describe(). Decimals whose 38 digits leave too few for large totals get their full precision. */
+/* columns: of sql_query_describe(). Decimals for which types_is_tight() holds get their full precision. */
 int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
                      struct err *err);

@@ -4,9 +4,8 @@
 #include "engine/cluster/backup/bucket.h"
 #include "engine/common/rpc.h"
 #include "engine/common/formats/field.h"
-#include "engine/common/types/parts.h"
-#include "engine/parser/ast/ast.h"
-#include "engine/parser/ast/exact.h"
+#include "engine/parser/dialect/mode.h"
+#include "engine/sql/dml/unload_decimals.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/session/binding.h"
 #include "engine/sql/session/run.h"
@@ -36,28 +35,6 @@ int sql_query_cast(struct plan_query *q, void *arg, struct err *err)
 static struct types_type type_of(const json_t *column)
 {
 	return types_parse(data_text(column, "type"));
-}
-
-/* Few readers of Parquet take more than 38 digits, so such columns get 38. Places that a user has declared are never dropped. */
-static int cast_to_38_digits(struct plan_query *q, void *columns, struct err *err)
-{
-	json_t *list = json_array();
-	DATA_EACH(column, columns) {
-		const struct types_type have = q->types[column_at];
-		autofree char *name = xasprintf("c%zu", column_at),
-			      *type = types_narrowed(data_text(column, "type"));
-		json_t *e = ast_new_column("__wide", name);
-		if (have.kind == TYPES_DECIMAL256 &&
-		    (have.origin.digits || types_parse(type).scale == have.scale)) {
-			q->types[column_at] = types_parse(type);
-			plan_exact_rescale(PLAN_EXACT_ROUND, e, have, q->types[column_at]);
-			json_object_update_new(
-				column, json_pack("{s:s, s:s}", "type", type, "declared", type));
-		}
-		json_array_append_new(list, ast_alias(e, name));
-	}
-	q->node = ast_new_select(list, ast_new_subquery(q->node, "__wide"), NULL);
-	return sql_query_cast(q, columns, err);
 }
 
 struct strays {
@@ -149,13 +126,14 @@ static bool is_cancelled(void *arg)
 	return client && client->cancelled && client->cancelled(client);
 }
 
-static int run(const struct sql_query_context *cx, struct str query, bool narrows, json_t *output,
-               uint64_t *ret_rows, struct err *err)
+static int run(const struct sql_query_context *cx, struct str query,
+               struct sql_unload_decimals *wide, json_t *output, uint64_t *ret_rows,
+               struct err *err)
 {
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx, .err = err };
 	_cleanup_json_ json_t *answer = NULL;
-	q.shape = narrows ? cast_to_38_digits : sql_query_cast;
-	q.shape_arg = json_object_get(output, "columns");
+	q.shape = wide ? sql_unload_narrow : sql_query_cast;
+	q.shape_arg = wide ? (void *)wide : json_object_get(output, "columns");
 	q.output = output;
 	q.cancelled = is_cancelled;
 	q.cancelled_arg = cx->session->client;
@@ -212,43 +190,50 @@ static void warn_of_wide(struct sql_session *s, const json_t *declared, const js
 {
 	DATA_EACH(column, written) {
 		const struct types_type type = type_of(column);
+		autofree char *rounded = xasprintf("rounded to %d places", type.scale);
 		if (type.kind == TYPES_DECIMAL256 ||
 		    type.scale < type_of(json_array_get(declared, column_at)).scale)
 			sql_warn(s, 1105,
 			         "Column '%.200s' has more than 38 digits and was %s; CAST it to "
 			         "choose its type",
 			         data_text(column, "name"),
-			         type.kind == TYPES_DECIMAL256 ? "exported as a string"
-			                                       : "rounded to 18 places");
+			         type.kind == TYPES_DECIMAL256 ? "exported as a string" : rounded);
 	}
 }
 
-/* After an overflow it runs again as any query does. If a decimal still cannot have 38 digits, it is written as a string. */
-static int run_until_fits(const struct sql_query_context *first, struct str query, json_t *output,
+static int attempt(const struct sql_query_context *cx, struct str query, json_t *output,
+                   uint64_t *ret_rows, struct err *err)
+{
+	json_t *columns = json_object_get(output, "columns");
+	_cleanup_json_ json_t *declared = json_deep_copy(columns), *extents = NULL;
+	bool wide = false;
+	DATA_EACH(column, columns)
+		wide |= type_of(column).kind == TYPES_DECIMAL256;
+	if (!wide || data_get(output, "unload.csv"))
+		return run(cx, query, NULL, output, ret_rows, err);
+	if (cx->modes & SQL_MODE_WRAPS && sql_unload_measure(cx, query, &extents, err) < 0)
+		return err->code;
+	const int rc = run(cx, query, &(struct sql_unload_decimals){ columns, extents }, output,
+	                   ret_rows, err);
+	if (rc == 0)
+		warn_of_wide(cx->session, declared, columns);
+	return rc;
+}
+
+/* After an overflow it runs again, as any query does. */
+static int run_until_fits(const struct sql_query_context *cx, struct str query, json_t *output,
                           uint64_t *ret_rows, struct err *err)
 {
-	enum { ORDINARY, FULL_PRECISION, STRINGS };
-	const bool parquet = !data_get(output, "unload.csv");
-	struct sql_query_context cx = *first;
+	const int rc = attempt(cx, query, output, ret_rows, err);
+	if (!sql_query_overflows(cx, rc, err))
+		return rc;
 	char id[SQL_QUERY_ID];
-	for (int attempt = ORDINARY;; attempt++) {
-		_cleanup_json_ json_t *declared =
-					      json_deep_copy(json_object_get(output, "columns")),
-				      *next = NULL;
-		bool narrows = false;
-		DATA_EACH(column, declared)
-			narrows |= parquet && attempt != STRINGS &&
-			           type_of(column).kind == TYPES_DECIMAL256;
-		const int rc = run(&cx, query, narrows, output, ret_rows, err);
-		if (rc == 0 && parquet)
-			warn_of_wide(cx.session, declared, json_object_get(output, "columns"));
-		if (!sql_query_overflows(first, rc, err) || (attempt != ORDINARY && !narrows))
-			return rc;
-		cx = sql_query_wrapping(first, id);
-		if (sql_query_describe(&cx, query, NULL, NULL, &next, NULL, err) < 0)
-			return err->code;
-		json_object_set(output, "columns", next);
-	}
+	const struct sql_query_context again = sql_query_wrapping(cx, id);
+	json_t *columns = NULL;
+	if (sql_query_describe(&again, query, NULL, NULL, &columns, NULL, err) < 0)
+		return err->code;
+	json_object_set_new(output, "columns", columns);
+	return attempt(&again, query, output, ret_rows, err);
 }
 
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -20,6 +20,7 @@
 #include "engine/sql/session/transaction.h"
 #include "engine/sql/query/deferred.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/narrowed.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "engine/sql/session/binding.h"
@@ -323,6 +324,8 @@ static int add_columns(struct sql_query *q, json_t *columns)
 		rc = add_column(q->bound, i, type, columns, q->err);
 		if (rc == 0 && !q->stored && q->bound->types[i].kind == TYPES_TIME_STRING)
 			json_object_set_new(json_array_get(columns, i), "is_time", json_true());
+		if (rc == 0 && !q->stored && types_is_tight(q->bound->types[i]))
+			json_object_set_new(json_array_get(columns, i), "is_tight", json_true());
 	}
 	return rc;
 }

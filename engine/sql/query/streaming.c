@@ -1,10 +1,12 @@
 #include "engine/sql/query/streaming.h"
 
+#include "engine/catalog/state/level.h"
 #include "engine/common/rpc.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/query/lake.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/session/vars.h"
+#include "lib/data/json.h"
 
 static int begin(void *arg, struct xchg_reader *rows, struct err *err)
 {
@@ -43,6 +45,11 @@ int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret
 	int rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
 	if (rc == SQL_ERR(3024) && q->cx->session)
 		name_timeout(q);
+	/* Older workers report a decimal overflow without its cause, so any error of a query that can overflow may be one. */
+	if (rc == SQL_ERR(1064) && q->err->cause == RPC_CAUSE_NONE &&
+	    (!q->dag->may_stream || data_get(q->output, "unload")) &&
+	    !meta_level_reached(q->cx->server->meta, META_LEVEL_16))
+		q->err->cause = RPC_CAUSE_OVERFLOW;
 	q->streamed = streaming.begun;
 	if (!q->streamed)
 		return rc;
