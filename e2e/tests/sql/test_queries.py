@@ -181,8 +181,8 @@ def test_pipes_are_what_sql_mode_says(engine, oracle):
             cursor.execute("select count(*) from fact where note || 'x' = 'n1x' or note || 'x' like 'n2%'")
             assert cursor.fetchall() == tuple(oracle.execute("select count(*) from fact where note in ('n1', 'n2')").fetchall())
             with pytest.raises(pymysql.MySQLError) as e:
-                cursor.execute("set sql_mode = 'ANSI_QUOTES'")
-            assert e.value.args[0] == 1231 and "ANSI_QUOTES is not supported; PIPES_AS_CONCAT" in e.value.args[1]
+                cursor.execute("set sql_mode = 'ANSI'")
+            assert e.value.args[0] == 1231 and "ANSI is not supported; PIPES_AS_CONCAT" in e.value.args[1]
     finally:
         connection.close()
 

@@ -65,8 +65,7 @@ def test_distributed_results(both, sql):
 
 
 @pytest.mark.parametrize(("source", "message"), [
-    ("t, unnest(named_struct('n', k))", "takes arrays"), ("t, unnest(array_agg(k))", "aggregates"),
-    ("t UNPIVOT (v FOR n IN (k))", "UNPIVOT is not supported"), ("t x UNPIVOT INCLUDE NULLS (v FOR n IN (k))", "UNPIVOT is not")])
+    ("t, unnest(named_struct('n', k))", "takes arrays"), ("t, unnest(array_agg(k))", "aggregates")])
 def test_refusals(both, source, message):
     with pytest.raises(pymysql.MySQLError, match=message):
         both[0].execute(f"SELECT count(*) FROM {source}")

@@ -13,7 +13,7 @@ static const struct {
 } modes[] = {
 	{ "REAL_AS_FLOAT", 0, 0 },
 	{ "PIPES_AS_CONCAT", 1, SQL_MODE_PIPES_AS_CONCAT },
-	{ "ANSI_QUOTES", 2, REFUSED },
+	{ "ANSI_QUOTES", 2, SQL_MODE_ANSI_QUOTES },
 	{ "IGNORE_SPACE", 3, 0 },
 	{ "NOT_USED", 4, 0 },
 	{ "ONLY_FULL_GROUP_BY", 5, SQL_MODE_LOOSE_GROUP_BY /* inverted */ },
@@ -39,6 +39,8 @@ static const struct {
 	{ "ERROR_IF_OVERFLOW", 35, SQL_MODE_ERROR_IF_OVERFLOW },
 	{ "GROUP_CONCAT_LEGACY", NO_BIT, SQL_MODE_GROUP_CONCAT_LEGACY },
 	{ "DOUBLE_EXPONENTS", NO_BIT, SQL_MODE_DOUBLE_EXPONENTS },
+	{ "STANDARD_SQL", NO_BIT,
+	  SQL_MODE_STANDARD | SQL_MODE_ANSI_QUOTES | SQL_MODE_LOOSE_GROUP_BY /* inverted */ },
 };
 
 static int refused(const char *value, struct str name, struct err *err)
@@ -46,7 +48,7 @@ static int refused(const char *value, struct str name, struct err *err)
 	return err_set(err, SQL_ERR(1231),
 	               "Variable 'sql_mode' can't be set to the value of '%.200s': %.*s is not "
 	               "supported; PIPES_AS_CONCAT, ONLY_FULL_GROUP_BY, GROUP_CONCAT_LEGACY, "
-	               "ERROR_IF_OVERFLOW, DOUBLE_EXPONENTS and "
+	               "ERROR_IF_OVERFLOW, DOUBLE_EXPONENTS, ANSI_QUOTES, STANDARD_SQL and "
 	               "ALLOW_THROW_EXCEPTION are, and modes that change no statement's meaning "
 	               "(STRICT_TRANS_TABLES, NO_ENGINE_SUBSTITUTION, ...)",
 	               value, (int)(name.len < 64 ? name.len : 64), name.p);
@@ -56,7 +58,7 @@ static int from_number(const char *value, uint64_t bits, unsigned *ret, struct e
 {
 	unsigned does = 0;
 	for (size_t i = 0; i < ARRAY_LEN(modes); i++) {
-		if (!(bits >> modes[i].bit & 1))
+		if (!(bits >> modes[i].bit & 1) || modes[i].does & SQL_MODE_STANDARD)
 			continue;
 		if (modes[i].does == REFUSED)
 			return refused(value, str_of(modes[i].name), err);

@@ -19,6 +19,9 @@ enum {
 		64, /* a conversion that fails is an error instead of NULL */
 	SQL_MODE_DOUBLE_EXPONENTS =
 		128, /* 1e9 is a DOUBLE, as in definitions from before format 15 */
+	/* These two act before a statement is parsed (grammar/standard.h). The second implies the first. */
+	SQL_MODE_ANSI_QUOTES = 256,
+	SQL_MODE_STANDARD = 512,
 };
 
 /* Converts modes to the number that a view or function stores, and back. Older definitions lack the bit that they need. */

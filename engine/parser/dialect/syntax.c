@@ -19,6 +19,12 @@ void sql_advance(struct sql_parser *p)
 		p->t = (struct sql_token){ .kind = SQL_TOK_END, .text = { "", 0 }, .at = p->lx.at };
 }
 
+void sql_note_role(struct sql_parser *p, enum sql_role role)
+{
+	if (p->roles)
+		p->roles[p->t.at] = (uint8_t)role;
+}
+
 struct sql_parser sql_ahead(const struct sql_parser *p)
 {
 	struct sql_parser ahead = *p;
@@ -140,8 +146,10 @@ static int take_value(struct sql_parser *p, char **ret)
 
 int sql_expect_name(struct sql_parser *p, const char *what, char **ret)
 {
-	if (p->t.kind != SQL_TOK_WORD && p->t.kind != SQL_TOK_QUOTED)
+	if (p->t.kind != SQL_TOK_WORD && p->t.kind != SQL_TOK_QUOTED &&
+	    !(p->roles && str_starts(p->t.text, "\"")))
 		return sql_unexpected(p, what);
+	sql_note_role(p, SQL_ROLE_NAME);
 	return take_value(p, ret);
 }
 
@@ -190,6 +198,7 @@ int sql_expect_string(struct sql_parser *p, const char *what, char **ret)
 {
 	if (p->t.kind != SQL_TOK_STRING)
 		return sql_unexpected(p, what);
+	sql_note_role(p, SQL_ROLE_STRING);
 	return take_value(p, ret);
 }
 

@@ -11,6 +11,8 @@
 #include "engine/catalog/state/external.h"
 #include "engine/common/sqlerr.h"
 
+enum sql_role { SQL_ROLE_UNKNOWN, SQL_ROLE_NAME, SQL_ROLE_STRING, SQL_ROLE_TYPE };
+
 struct sql_parser {
 	struct str sql;
 	struct sql_lexer lx;
@@ -20,10 +22,13 @@ struct sql_parser {
 	int rc;
 	const char *ignored; /* names a clause that was accepted without effect; else NULL */
 	const char *db;      /* the session's, whose catalog names are in; may be NULL */
+	/* NULL, or what the grammar took each token for, by its offset. Double quotes may then enclose a name. */
+	uint8_t *roles;
 };
 
 void sql_parser_init(struct sql_parser *p, struct str sql, struct err *err);
 void sql_advance(struct sql_parser *p);
+void sql_note_role(struct sql_parser *p, enum sql_role role); /* of the current token */
 /* A copy that is one token further and tells no error. */
 struct sql_parser sql_ahead(const struct sql_parser *p);
 

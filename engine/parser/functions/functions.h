@@ -37,10 +37,11 @@ enum plan_rewrite {
 	/* other spellings of an operator or a constructor, */
 	PLAN_RW_DATE_ADD,
 	PLAN_RW_DATE_SUB,
-	PLAN_RW_ITEM,   /* x[k] */
-	PLAN_RW_FIELDS, /* named_struct('a', 1) */
-	PLAN_RW_PAIRS,  /* map(k, v, k, v) */
-	PLAN_RW_JSON,   /* ast/json_call.h */
+	PLAN_RW_ITEM,     /* x[k] */
+	PLAN_RW_FIELDS,   /* named_struct('a', 1) */
+	PLAN_RW_PAIRS,    /* map(k, v, k, v) */
+	PLAN_RW_JSON,     /* ast/json_call.h */
+	PLAN_RW_TEMPLATE, /* translate/template.h */
 	/* keywords as arguments, */
 	PLAN_RW_TIMESTAMPDIFF,
 	PLAN_RW_TIMESTAMPADD,

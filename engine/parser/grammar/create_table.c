@@ -212,7 +212,7 @@ static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 	if (sql_expect(p, "(") < 0)
 		return p->rc;
 	do {
-		if (sql_accept(p, "INDEX")) {
+		if (sql_accept_index(p)) {
 			if (sql_parse_index(p, c->indexes) < 0)
 				return p->rc;
 			continue;

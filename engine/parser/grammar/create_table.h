@@ -76,6 +76,7 @@ json_t *sql_names_json(const sql_names *names);
 /* At "(": ("name" = "value", …) into properties. */
 int sql_parse_properties(struct sql_parser *p, json_t *properties);
 /* index.c: after INDEX; of CREATE INDEX; and of one that goes. Each becomes a property (META_INDEX). */
+bool sql_accept_index(struct sql_parser *p); /* the keyword, but not a column of that name */
 int sql_parse_index(struct sql_parser *p, json_t *properties);
 int sql_parse_index_on(struct sql_parser *p, char **ret_db, char **ret_table, json_t *properties);
 int sql_parse_no_index(struct sql_parser *p, json_t *properties);

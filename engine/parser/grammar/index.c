@@ -43,6 +43,19 @@ static int parse_body(struct sql_parser *p, const char *name, json_t *properties
 	return 0;
 }
 
+/* INDEX date (day) is an index, and INDEX date or INDEX char (3) a column. */
+bool sql_accept_index(struct sql_parser *p)
+{
+	struct sql_type_name type;
+	if (!sql_at(p, "INDEX"))
+		return false;
+	struct sql_parser column = sql_ahead(p);
+	column.err = &(struct err)ERR_INIT;
+	column.roles = NULL;
+	return (sql_parse_type(&column, &type) < 0 || sql_at(&column, "(")) &&
+	       sql_accept(p, "INDEX");
+}
+
 int sql_parse_index(struct sql_parser *p, json_t *properties)
 {
 	autofree char *name = NULL;

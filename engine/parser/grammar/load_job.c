@@ -40,6 +40,7 @@ static void parse_word(struct sql_parser *p, json_t *to, const char *name)
 	autofree char *word = NULL;
 	if (p->t.kind == SQL_TOK_STRING || p->t.kind == SQL_TOK_NUMBER) {
 		word = sql_token_value(&p->t);
+		sql_note_role(p, SQL_ROLE_STRING);
 		sql_advance(p);
 	} else {
 		(void)sql_expect_name(p, name, &word);

@@ -97,6 +97,9 @@ enum {
 	X(warehouses, "WAREHOUSES", SQL_SHOW_PLAIN)                \
 	X(catalogs, "CATALOGS", SQL_SHOW_PLAIN)                    \
 	X(create_catalog, "CREATE CATALOG", SQL_SHOW_NAME)         \
+	X(grants_on, "GRANTS ON TABLE", SQL_SHOW_NAME)             \
+	X(grants_on, "GRANTS ON VIEW", SQL_SHOW_NAME)              \
+	X(grants_on, "GRANTS ON", SQL_SHOW_NAME)                   \
 	X(grants, "GRANTS", SQL_SHOW_USER)                         \
 	X(users, "USERS", SQL_SHOW_PLAIN)                          \
 	X(roles, "ROLES", SQL_SHOW_PLAIN)                          \

@@ -300,7 +300,7 @@ static int parse_use(struct sql_parser *p, struct sql_statement *st)
 	st->kind = SQL_STATEMENT_USE;
 	sql_advance(p);
 	/* USE 'catalog x' is how clients of StarRocks change the catalog. */
-	if (p->t.kind == SQL_TOK_STRING)
+	if (p->t.kind == SQL_TOK_STRING && !str_eqs(sql_ahead(p).t.text, "."))
 		(void)sql_expect_string(p, "a database", &st->name);
 	else
 		(void)sql_expect_database(p, &st->db);
@@ -417,12 +417,14 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 	return sql_unexpected(p, "a statement (SELECT, INSERT, CREATE, DROP, SHOW, SET, ...)");
 }
 
-int sql_statement_parse(struct str sql, const char *db, struct sql_statement **ret, struct err *err)
+static int parse_statement(struct str sql, const char *db, uint8_t *roles,
+                           struct sql_statement **ret, struct err *err)
 {
 	_cleanup_(sql_statement_freep) struct sql_statement *st = xcalloc(1, sizeof(*st));
 	struct sql_parser p;
 	sql_parser_init(&p, sql, err);
 	p.db = db;
+	p.roles = roles;
 	if (p.rc == 0 && p.t.kind == SQL_TOK_END)
 		return err_set(err, SQL_ERR(1065), "Query was empty");
 	int rc = p.rc < 0 ? p.rc : parse_one(&p, db, st);
@@ -431,4 +433,15 @@ int sql_statement_parse(struct str sql, const char *db, struct sql_statement **r
 	st->ignored = p.ignored;
 	*ret = TAKE_PTR(st);
 	return 0;
+}
+
+int sql_statement_parse(struct str sql, const char *db, struct sql_statement **ret, struct err *err)
+{
+	return parse_statement(sql, db, NULL, ret, err);
+}
+
+int sql_statement_roles(struct str sql, uint8_t *roles, struct err *err)
+{
+	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
+	return parse_statement(sql, NULL, roles, &st, err);
 }

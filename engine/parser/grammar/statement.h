@@ -168,6 +168,8 @@ struct sql_statement {
 /* db: the session's, or NULL. */
 int sql_statement_parse(struct str sql, const char *db, struct sql_statement **ret,
                         struct err *err);
+/* Fills sql_parser's roles, which has sql.len + 1 zeros. */
+int sql_statement_roles(struct str sql, uint8_t *roles, struct err *err);
 void sql_statement_free(struct sql_statement *st);
 DEFINE_CLEANUP(struct sql_statement, sql_statement_free)
 

@@ -279,6 +279,7 @@ static int parse_right_side(struct sql_parser *p, bool user_variable, struct sql
 	bool word = p->t.kind == SQL_TOK_WORD && !sql_at(p, "TRUE") && !sql_at(p, "FALSE");
 	if (parse_value(&ahead, ret) == 0 && (word || !user_variable) &&
 	    (ahead.t.kind == SQL_TOK_END || sql_at(&ahead, ","))) {
+		sql_note_role(p, SQL_ROLE_STRING);
 		ahead.err = p->err;
 		*p = ahead;
 		return 0;

@@ -108,7 +108,7 @@ static void parse_temporary(struct sql_parser *p, struct sql_statement *st)
 
 static int parse_add(struct sql_parser *p, struct sql_statement *st)
 {
-	if (sql_accept(p, "INDEX")) {
+	if (sql_accept_index(p)) {
 		json_t *properties = json_object();
 		(void)sql_parse_index(p, properties);
 		return add_index(p, st, properties);

@@ -18,9 +18,12 @@ static const struct {
 	{ "INT", "INTEGER", "int", WIDTH, KEY },
 	{ "INTEGER", "INTEGER", "int", WIDTH, KEY },
 	{ "BIGINT", "BIGINT", "bigint", WIDTH, KEY },
+	{ "INT4", "INTEGER", "int", NONE, KEY },
+	{ "INT8", "BIGINT", "bigint", NONE, KEY },
 	{ "LARGEINT", "HUGEINT", "largeint", WIDTH, KEY },
 	{ "FLOAT", "FLOAT", "float", REAL, 0 },
 	{ "DOUBLE", "DOUBLE", "double", REAL, 0 },
+	{ "FLOAT8", "DOUBLE", "double", NONE, 0 },
 	{ "DECIMAL", "DECIMAL", "decimal", DECIMAL, KEY },
 	{ "DECIMALV2", "DECIMAL", "decimal", DECIMAL_V2, KEY },
 	{ "DECIMAL32", "DECIMAL", "decimal", DECIMAL, KEY },
@@ -30,9 +33,11 @@ static const struct {
 	{ "NUMERIC", "DECIMAL", "decimal", DECIMAL, KEY },
 	{ "DATE", "DATE", "date", NONE, KEY },
 	{ "DATETIME", "TIMESTAMP", "datetime", WIDTH, KEY },
+	{ "TIMESTAMP WITHOUT TIME ZONE", "TIMESTAMP", "datetime", NONE, KEY },
 	{ "TIMESTAMP", "TIMESTAMP", "datetime", WIDTH, KEY },
 	{ "CHAR", "VARCHAR", "char", LENGTH, KEY | TEXT },
 	{ "VARCHAR", "VARCHAR", "varchar", LENGTH, KEY | TEXT },
+	{ "CHARACTER VARYING", "VARCHAR", "varchar", LENGTH, KEY | TEXT },
 	{ "STRING", "VARCHAR", "string", NONE, KEY | TEXT },
 	{ "TEXT", "VARCHAR", "string", NONE, KEY | TEXT },
 	{ "VARBINARY", "BLOB", "varbinary", LENGTH, 0 },
@@ -156,6 +161,7 @@ bool sql_accept_charset(struct sql_parser *p)
 
 int sql_parse_type(struct sql_parser *p, struct sql_type_name *ret)
 {
+	sql_note_role(p, SQL_ROLE_TYPE);
 	int nested = sql_parse_nested_type(p, 0, ret);
 	if (nested == 0 && types_has_decimal256(types_parse(ret->type)))
 		return sql_not_built(p,

@@ -29,18 +29,50 @@ static const struct unit *accept_unit(struct qp *p)
 	return NULL;
 }
 
+static json_t *interval_of(const struct unit *u, json_t *amount)
+{
+	amount = ast_new_cast(amount, "DOUBLE");
+	return ast_new_call1(u->function,
+	                     u->type ? ast_new_cast(ast_new_call1("trunc", amount), u->type)
+	                             : amount);
+}
+
+/* '3 days'; NULL: the amount has another form, or a unit follows it. */
+static json_t *quoted_interval(struct qp *p)
+{
+	const struct unit *found = NULL;
+	struct str number;
+	int64_t n = 0;
+	if (p->t->kind != SQL_TOK_STRING)
+		return NULL;
+	struct str rest = str_trim((struct str){ p->t->text.p + 1, p->t->text.len - 2 });
+	if (!str_split(&rest, ' ', &number) || str_to_i64(number, &n) < 0 || !rest.len)
+		return NULL;
+	const struct sql_token word = { .kind = SQL_TOK_WORD, .text = str_trim(rest) };
+	if (memchr(word.text.p, 0, word.text.len))
+		return NULL;
+	for (const struct unit *u = units; u < units + ARRAY_LEN(units); u++) {
+		if (qp_is(qp_peek(p, 1), u->words))
+			return NULL;
+		found = qp_is(&word, u->words) ? u : found;
+	}
+	if (!found)
+		return NULL;
+	(void)qp_next(p);
+	return interval_of(found, ast_new_int(n));
+}
+
 json_t *qp_interval(struct qp *p)
 {
 	const struct sql_token *first = p->t;
-	json_t *amount = ast_new_cast(qp_expression(p), "DOUBLE");
+	json_t *quoted = quoted_interval(p);
+	if (quoted)
+		return quoted;
+	_cleanup_json_ json_t *amount = qp_expression(p);
 	qp_spell_interval(p, first);
 	const struct unit *u = accept_unit(p);
-	if (u)
-		return ast_new_call1(u->function,
-		                     u->type ? ast_new_cast(ast_new_call1("trunc", amount), u->type)
-		                             : amount);
-	json_decref(amount);
-	return qp_unexpected(p, "a unit from YEAR to MICROSECOND");
+	return u ? interval_of(u, TAKE_PTR(amount))
+	         : qp_unexpected(p, "a unit from YEAR to MICROSECOND");
 }
 
 /* == calls with a syntax of their own: each rule parses what is between the parentheses ====================== */

@@ -117,7 +117,8 @@ static struct binary accept_binary(struct qp *p)
 		if (!qp_accept(p, b->words))
 			continue;
 		if ((wrapped && !qp_accept(p, ")")) ||
-		    (b->level == CONCAT && !(p->options->modes & SQL_MODE_PIPES_AS_CONCAT)))
+		    (b->level == CONCAT && !wrapped &&
+		     !(p->options->modes & SQL_MODE_PIPES_AS_CONCAT)))
 			break;
 		return (struct binary){ b->words, b->function, wrapped ? WRAPPED : b->level };
 	}
@@ -163,6 +164,8 @@ static json_t *chain(struct qp *p, json_t *first, enum level level)
 	while (peek_level(p) == level) {
 		if (qp_at(p, "DIV MOD"))
 			qp_spell(p, p->t, p->t + 1, qp_at(p, "DIV") ? " // " : " % ");
+		if (level == WRAPPED && qp_is(qp_peek(p, 2), "||"))
+			qp_spell(p, p->t, qp_peek(p, 4), " || ");
 		const char *function = accept_binary(p).function;
 		const struct term next = { function, binary(p, level) };
 		vec_push(&terms, next);

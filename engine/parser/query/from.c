@@ -25,21 +25,10 @@ static bool at_join(struct qp *p)
 	       (qp_at(p, "ASOF") && qp_is(qp_peek(p, 1), "JOIN INNER LEFT RIGHT FULL SEMI ANTI"));
 }
 
-/* UNPIVOT is not reserved, so it may also be an alias with a column list. */
-static void refuse_unpivot(struct qp *p)
-{
-	if (qp_at(p, "UNPIVOT") && (qp_is(qp_peek(p, 1), "INCLUDE EXCLUDE") ||
-	                            (qp_is(qp_peek(p, 1), "(") &&
-	                             (qp_is(qp_peek(p, 2), "(") || qp_is(qp_peek(p, 3), "FOR")))))
-		qp_unsupported(p, "UNPIVOT",
-		               "join with unnest(['a', 'b'], [a, b]) AS u(name, value)");
-}
-
 static json_t *aliased(struct qp *p, json_t *ref)
 {
-	refuse_unpivot(p);
 	if (qp_accept(p, "AS") || (qp_at_alias(p) && !at_join(p) && !qp_at(p, "PIVOT OUTER") &&
-	                           !(p->changes && qp_at(p, "SET")))) {
+	                           !qp_at_unpivot(p) && !(p->changes && qp_at(p, "SET")))) {
 		if (data_is(ref, "type", "JOIN"))
 			ref = ast_new_subquery(
 				ast_new_select(json_pack("[o]", ast_new_star()), ref, NULL), "");
@@ -48,7 +37,6 @@ static json_t *aliased(struct qp *p, json_t *ref)
 			json_object_set_new(ref, "column_name_alias", qp_names(p));
 	}
 	qp_skip_hint(p);
-	refuse_unpivot(p);
 	return ref;
 }
 
@@ -194,14 +182,18 @@ static json_t *pivot_on(struct qp *p, json_t *source, json_t *aggregates)
 
 static json_t *pivoted(struct qp *p, json_t *ref)
 {
-	while (qp_accept(p, "PIVOT (")) {
-		json_t *aggregates = pivot_aggregates(p);
-		qp_expect(p, "FOR");
-		ref = pivot_on(p, ref, aggregates);
-		qp_expect(p, ")");
-		ref = aliased(p, ref);
+	for (;; ref = aliased(p, ref)) {
+		if (qp_at_unpivot(p)) {
+			ref = qp_unpivot(p, ref);
+		} else if (qp_accept(p, "PIVOT (")) {
+			json_t *aggregates = pivot_aggregates(p);
+			qp_expect(p, "FOR");
+			ref = pivot_on(p, ref, aggregates);
+			qp_expect(p, ")");
+		} else {
+			return ref;
+		}
 	}
-	return ref;
 }
 
 /* PIVOT t ON k IN (…) [USING sum(v)] */
@@ -349,7 +341,7 @@ static json_t *joined(struct qp *p)
 			else
 				s->columns = qp_names(p);
 		}
-		if (qp_at(p, "PIVOT"))
+		if (qp_at(p, "PIVOT") || qp_at_unpivot(p))
 			ref = pivoted(p, fold(p, ref, &all, 0));
 	}
 	ref = fold(p, ref, &all, 0);

@@ -121,8 +121,6 @@ static void name_unsupported(struct qp *p)
 /* t is not the last token. */
 static const char *syntax_hint(const struct sql_token *t)
 {
-	if (str_eqs(t->text, "::"))
-		return "; use CAST(value AS type)";
 	if (qp_is(t, "ORDER GROUP") && !qp_is(t + 1, "BY"))
 		return "; if this is a name, quote it with backticks";
 	return "";

@@ -102,6 +102,9 @@ json_t *qp_table(struct qp *p);       /* a named one, with its alias */
 json_t *qp_change(struct qp *p);      /* change.c */
 json_t *qp_pivot_query(struct qp *p);
 void qp_skip_hint(struct qp *p);
+/* unpivot.c */
+bool qp_at_unpivot(const struct qp *p);
+json_t *qp_unpivot(struct qp *p, json_t *source);
 
 /* name.c: how tokens appear in column names. Ranges exclude `end`; without one they end at the cursor. */
 void qp_spell(struct qp *p, const struct sql_token *first, const struct sql_token *end,

@@ -39,7 +39,7 @@ static void errors_name_their_cause(void **state)
 		{ "a,\n  b c d", "line 2, column 6, near 'd'" },
 		{ "?", "without a value" },
 		{ "``", "empty" },
-		{ "a::int", "input '::'" },
+		{ "a::1", "expected a type" },
 		{ "cast(a as array<int)", "expected >" },
 		{ "1 from a left join b", "ON or USING" },
 		{ "(1, 2) = (1, 2, 3)", "2 column(s)" },

@@ -148,7 +148,8 @@ static json_t *word(struct qp *p)
 	               : next->kind == SQL_TOK_WORD
 	                       ? qp_is_name(next) || qp_is(next, "CASE NULL TRUE FALSE")
 	                       : next->kind != SQL_TOK_END;
-	if (operand && qp_accept(p, "INTERVAL"))
+	if (operand && !(qp_is(next, "OPERATOR") && qp_is(qp_peek(p, 3), "||")) &&
+	    qp_accept(p, "INTERVAL"))
 		return qp_interval(p);
 	if ((qp_is(next, "[") && qp_accept_as(p, "ARRAY", "")) ||
 	    (qp_is(next, "{") && qp_accept(p, "MAP")))
@@ -227,6 +228,8 @@ json_t *qp_primary(struct qp *p)
 			bool path = p->t->kind == SQL_TOK_STRING || p->t->kind == SQL_TOK_USERVAR;
 			e = ast_new_call2(function, e,
 			                  path ? atom(p) : qp_unexpected(p, "a path in quotes"));
+		} else if (qp_accept(p, "::")) {
+			e = qp_cast(e, qp_type(p));
 		} else if (qp_accept(p, "COLLATE")) {
 			collation(p);
 		} else {

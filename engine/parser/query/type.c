@@ -40,13 +40,23 @@ static json_t *nested(struct qp *p, int level)
 static json_t *scalar(struct qp *p)
 {
 	static const char *const synonyms[][2] = {
-		{ "DOUBLE PRECISION", "DOUBLE" }, { "SIGNED INTEGER", "SIGNED" },
-		{ "SIGNED INT", "SIGNED" },       { "UNSIGNED INTEGER", "UNSIGNED" },
-		{ "UNSIGNED INT", "UNSIGNED" },   { "CHARACTER VARYING", "VARCHAR" },
-		{ "CHAR VARYING", "VARCHAR" },    { "CHARACTER", "VARCHAR" },
-		{ "NCHAR VARYING", "VARCHAR" },   { "TIME WITHOUT TIME ZONE", "TIME" },
-		{ "NCHAR", "VARCHAR" },           { "DEC", "DECIMAL" },
-		{ "NUMBER", "DECIMAL" },          { "TIMESTAMP WITHOUT TIME ZONE", "TIMESTAMP" },
+		{ "DOUBLE PRECISION", "DOUBLE" },
+		{ "SIGNED INTEGER", "SIGNED" },
+		{ "SIGNED INT", "SIGNED" },
+		{ "UNSIGNED INTEGER", "UNSIGNED" },
+		{ "UNSIGNED INT", "UNSIGNED" },
+		{ "CHARACTER VARYING", "VARCHAR" },
+		{ "CHAR VARYING", "VARCHAR" },
+		{ "CHARACTER", "VARCHAR" },
+		{ "NCHAR VARYING", "VARCHAR" },
+		{ "TIME WITHOUT TIME ZONE", "TIME" },
+		{ "NCHAR", "VARCHAR" },
+		{ "DEC", "DECIMAL" },
+		{ "NUMBER", "DECIMAL" },
+		{ "TIMESTAMP WITHOUT TIME ZONE", "TIMESTAMP" },
+		{ "INT4", "INT" },
+		{ "INT8", "BIGINT" },
+		{ "FLOAT8", "DOUBLE" },
 	};
 	while (qp_is(qp_peek(p, 1), ".")) /* a schema */
 		p->t += 2;

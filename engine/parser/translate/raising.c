@@ -30,7 +30,9 @@ json_t *sql_raising(json_t *e, const char *written_type)
 	const bool json = str_caseeqs(name, "parse_json") ||
 	                  str_caseeqs(str_of(written_type), "JSON"),
 		   clock = str_caseeqs(str_of(written_type), "TIME"),
-		   date = str_caseeqs(name, "str_to_date") || str_caseeqs(name, "str2date"),
+		   date = str_caseeqs(name, "str_to_date") || str_caseeqs(name, "str2date") ||
+	                  (ast_arg_count(e) == 2 &&
+	                   (str_caseeqs(name, "to_date") || str_caseeqs(name, "to_timestamp"))),
 		   cast = ast_is(e, "CAST");
 	json_t *holder = cast ? e : data_get(e, "arguments.0");
 	const char *key = cast ? "child" : "expression";

@@ -14,6 +14,7 @@
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/translate/body.h"
 #include "engine/parser/translate/macro.h"
+#include "engine/parser/translate/template.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
@@ -167,6 +168,8 @@ int sql_rewrite(const struct sql_allow_context *cx, const struct plan_function *
 	case PLAN_RW_ZONE:
 	case PLAN_RW_TODAY:
 		return sql_rewrite_time(cx, f, call, ret_new, err);
+	case PLAN_RW_TEMPLATE:
+		return sql_rewrite_template(f, call, ret_new, err);
 	case PLAN_RW_SET:
 		return sql_rewrite_sets(f, call, ret_new, err);
 	case PLAN_RW_ITEM:

@@ -78,7 +78,9 @@ static int open_star(struct select *s, const json_t *star)
 			return err_set(s->b->err, SQL_ERR(1117), "More than %d columns",
 			               META_COLUMNS_MAX);
 	}
-	if (s->names.n > before)
+	/* UNPIVOT's own star, which has no position, may exclude every column. */
+	if (s->names.n > before ||
+	    (data_get(star, "exclude_list.0") && !json_object_get(star, "query_location")))
 		return 0;
 	return *relation ? err_set(s->b->err, SQL_ERR(1051), "Unknown table '%.200s'", relation)
 	                 : err_set(s->b->err, SQL_ERR(1096), "No tables used");

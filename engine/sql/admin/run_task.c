@@ -1,6 +1,8 @@
 /* SUBMIT TASK, ALTER TASK, DROP TASK, CREATE TEMPORARY DATABASE. */
 #include <ctype.h>
 
+#include "engine/parser/dialect/mode.h"
+#include "engine/parser/grammar/standard.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/run.h"
@@ -84,6 +86,23 @@ static int add_variables(struct sql_session *s, const json_t *given, json_t *is,
 	return 0;
 }
 
+/* The property session.sql_mode applies to the steps' text, too. */
+static int translate_steps(const struct sql_statement *st, struct err *err)
+{
+	unsigned modes = 0;
+	DATA_EACH(pair, json_object_get(st->payload, "variables"))
+		if (strcasecmp(data_text(pair, "0"), "sql_mode") == 0)
+			(void)sql_mode_parse(data_text(pair, "1"), &modes, NULL);
+	DATA_EACH(step, st->steps) {
+		_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
+		struct str sql = data_str(step);
+		if (sql_standard_translate(&sql, modes, &translated, err) < 0)
+			return err->code;
+		(void)json_string_setn(step, sql.p, sql.len);
+	}
+	return 0;
+}
+
 int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                    struct err *err)
 {
@@ -91,6 +110,8 @@ int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct
 	autofree char *name = st->name ? xstrdup(st->name)
 	                               : xasprintf("task-%s", sql_session_context(s).query_id);
 	bool repeats = json_object_get(st->payload, "refresh") != NULL;
+	if (translate_steps(st, err) < 0)
+		return err->code;
 	DATA_EACH(step, st->steps)
 		if (check_step(s, json_string_value(step), repeats, err) < 0)
 			return err->code;

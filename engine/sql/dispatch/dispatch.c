@@ -1,4 +1,7 @@
 /* Parses a statement, checks its privileges and calls its handler. */
+#include "engine/parser/grammar/standard.h"
+#include "engine/parser/trino/trino.h"
+#include "engine/sql/session/escapes.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/dispatch/hints.h"
@@ -79,6 +82,22 @@ static int run(struct sql_session *s, const struct sql_statement *st, struct sql
 	return err_set(err, SQL_ERR(1105), "a statement of unknown kind");
 }
 
+static void warn_traps(struct sql_session *s, struct str sql)
+{
+	const unsigned traps = s->trino ? 0 : sql_standard_traps(sql);
+	if (traps & SQL_TRAP_PIPES && !(sql_hints_modes(s, sql) & SQL_MODE_PIPES_AS_CONCAT))
+		sql_warn(s, 1105,
+		         "|| means OR; to join strings, use concat() or the sql_mode STANDARD_SQL");
+	if (traps & SQL_TRAP_NUMERIC)
+		sql_warn(s, 1105,
+		         "NUMERIC or DECIMAL without a scale rounds to integers; specify a scale, "
+		         "or use the sql_mode STANDARD_SQL");
+	if (traps & SQL_TRAP_FLOAT)
+		sql_warn(s, 1105,
+		         "FLOAT keeps about 7 digits; for amounts, use DECIMAL(p, s) or the "
+		         "sql_mode STANDARD_SQL");
+}
+
 /* Starts the statement's list of warnings. st is NULL for a query with a cached plan. */
 static void warn(struct sql_session *s, const struct sql_statement *st, struct str sql)
 {
@@ -90,6 +109,7 @@ static void warn(struct sql_session *s, const struct sql_statement *st, struct s
 	     p.t.kind != SQL_TOK_END; sql_advance(&p))
 		if (sql_at(&p, "JOIN") && sql_at_all(&p, "JOIN ["))
 			sql_warn_ignored(s, "A join hint", NULL);
+	warn_traps(s, sql);
 	if (!st)
 		return;
 	if (st->ignored)
@@ -242,6 +262,17 @@ static int run_refused(struct sql_session *s, struct str sql, struct sql_sink *s
 {
 	(void)s, (void)sql, (void)sink;
 	return err->code;
+}
+
+int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
+{
+	if (sql_session_check_quoting(s, *sql, err) < 0)
+		return SQL_ERR(1064);
+	if (!s->trino)
+		return sql_standard_translate(sql, sql_hints_modes(s, *sql), to, err);
+	int rc = trino_translate(*sql, NULL, to, err);
+	*sql = buf_str(to);
+	return rc;
 }
 
 int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,

@@ -4,6 +4,9 @@
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/audit.h"
+#include "engine/parser/grammar/standard.h"
+#include "engine/sql/session/escapes.h"
+#include "engine/sql/session/scope_priv.h"
 #include "engine/sql/session/vars.h"
 #include "engine/sql/session/warnings.h"
 
@@ -12,6 +15,19 @@ static void remember(struct sql_session *s, struct sql_hints *h, const char *nam
 	const char *before = map_get(user ? s->user_variables : s->variables, name);
 	vec_push(&h->set,
 	         (struct sql_hint){ xstrdup(name), before ? xstrdup(before) : NULL, user });
+}
+
+/* The translation of the statement has skipped its comments. */
+static int evaluate(struct sql_session *s, const char *expression, char **ret_text,
+                    char **ret_literal, struct err *err)
+{
+	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
+	autofree char *enclosed = xasprintf("(%s\n)", expression);
+	struct str sql = str_of(enclosed);
+	int rc = sql_standard_translate(&sql, modes(s), &translated, err);
+	return rc < 0 ? rc
+	              : sql_variables_eval(s, translated.len ? buf_cstr(&translated) : expression,
+	                                   ret_text, ret_literal, err);
 }
 
 static int set_user(struct sql_session *s, struct sql_hints *h, const char *name,
@@ -27,7 +43,7 @@ static int set_user(struct sql_session *s, struct sql_hints *h, const char *name
 	/* To the checks and the audit line of its statement, a hint is a comment. */
 	int rc = sql_reject_sealed(str_of(expression), err);
 	if (rc == 0)
-		rc = sql_variables_eval(s, expression, &text, &literal, err);
+		rc = evaluate(s, expression, &text, &literal, err);
 	sql_audit_work(
 		s->server,
 		&(struct sql_audit_work){ .user = s->user, .peer = s->peer, .db = s->db, .rc = rc },
@@ -43,6 +59,11 @@ static void set_system(struct sql_session *s, struct sql_hints *h, const char *n
                        const char *value)
 {
 	struct err err = ERR_INIT;
+	if (h->modes) {
+		if (strcasecmp(name, "sql_mode") == 0)
+			(void)sql_mode_check(s, value, h->modes, &err);
+		return;
+	}
 	remember(s, h, name, false);
 	if (sql_var_set(s, name, SQL_SCOPE_SESSION, value, &err) < 0)
 		sql_warn(s, 1618, "The SET_VAR hint is ignored: %s", err.msg);
@@ -61,7 +82,9 @@ static int one(struct sql_session *s, struct sql_hints *h, struct str text, bool
 	struct str value = str_trim((struct str){ text.p + t.at + 1, text.len - t.at - 1 });
 	autofree char *called = sql_token_value(&name), *expression = str_dup(value);
 	if (user)
-		return name.kind == SQL_TOK_USERVAR ? set_user(s, h, called, expression, err) : 0;
+		return name.kind == SQL_TOK_USERVAR && !h->modes
+		               ? set_user(s, h, called, expression, err)
+		               : 0;
 	if (sql_lex_next(&lx, &t, NULL) == 0 && t.text.len == value.len) {
 		autofree char *word = sql_token_value(&t);
 		set_system(s, h, called, word);
@@ -149,4 +172,13 @@ void sql_hints_end(struct sql_session *s, struct sql_hints *h)
 		free(one->name);
 	}
 	vec_free(&h->set);
+}
+
+unsigned sql_hints_modes(struct sql_session *s, struct str sql)
+{
+	unsigned bits = modes(s);
+	if (sql.len)
+		(void)sql_hints_begin(s, sql, &(struct sql_hints){ .modes = &bits },
+		                      &(struct err)ERR_INIT);
+	return bits;
 }

@@ -17,6 +17,7 @@ struct sql_hint {
 
 struct sql_hints {
 	VEC(struct sql_hint) set;
+	unsigned *modes; /* not NULL: nothing is set, and this receives the sql_mode */
 };
 
 static inline bool sql_has_hints(struct str sql)
@@ -26,5 +27,7 @@ static inline bool sql_has_hints(struct str sql)
 /* Sets them; also after a failure sql_hints_end() is due, which takes them back. */
 int sql_hints_begin(struct sql_session *s, struct str sql, struct sql_hints *h, struct err *err);
 void sql_hints_end(struct sql_session *s, struct sql_hints *h);
+/* The SQL_MODE_… bits that the statement will run with. */
+unsigned sql_hints_modes(struct sql_session *s, struct str sql);
 
 #endif

@@ -2,6 +2,8 @@
 #include <string.h>
 
 #include "engine/parser/dialect/lex.h"
+#include "engine/parser/grammar/standard.h"
+#include "engine/sql/dispatch/hints.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/secrets.h"
 
@@ -11,18 +13,22 @@ int sql_run_prepare(struct sql_session *s, const struct sql_statement *st, struc
                     struct err *err)
 {
 	_cleanup_(sql_statement_freep) struct sql_statement *inner = NULL;
-	int rc = sql_statement_parse(str_of(st->other), s->db, &inner, err);
+	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
+	struct str sql = str_of(st->other);
+	int rc = sql_standard_translate(&sql, sql_hints_modes(s, sql), &translated, err);
+	if (rc == 0)
+		rc = sql_statement_parse(sql, s->db, &inner, err);
 	if (rc < 0)
 		return rc;
 	if (inner->kind != SQL_STATEMENT_QUERY)
 		return err_set(err, SQL_ERR(1295), "PREPARE supports only SELECT statements");
-	if (strlen(st->other) > PREPARED_BYTES ||
+	if (sql.len > PREPARED_BYTES ||
 	    (!map_get(s->prepared, st->name) && map_count(s->prepared) >= PREPARED_MAX))
 		return err_set(err, SQL_ERR(1461),
 		               "A session has at most %d prepared statements of %d bytes; release "
 		               "some with DEALLOCATE PREPARE",
 		               PREPARED_MAX, PREPARED_BYTES);
-	map_put(s->prepared, st->name, xstrdup(st->other));
+	map_put(s->prepared, st->name, str_dup(sql));
 	return sink->ok(sink, 0, NULL, err);
 }
 

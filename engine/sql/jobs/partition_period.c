@@ -161,6 +161,8 @@ static bool period_of(const json_t *e, const struct sql_period_columns *columns,
 		return extend_by_output(p, text_of(e, 1));
 	if (calls(e, "str2date str_to_date"))
 		return extend_by_input(p, text_of(e, 1));
+	if (calls(e, "to_date") && n > 1) /* its template may read a whole month or year */
+		return false;
 	if (calls(e, "convert_tz"))
 		return widen(p, 0, ZONES_APART);
 	return calls(e, "date to_date last_day substr substring left") && extend(p, 0, DAY);

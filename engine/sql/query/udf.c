@@ -217,13 +217,20 @@ static int inline_call(struct expansion *x, const json_t *function, const char *
 	return AST_SKIP;
 }
 
+/* Users may have defined these two before they were built in. */
+static bool is_reserved(const char *name)
+{
+	return plan_function(name) && strcasecmp(name, "to_char") != 0 &&
+	       strcasecmp(name, "to_timestamp") != 0;
+}
+
 static int expand(void *arg, json_t *node, struct err *err)
 {
 	struct expansion *x = arg;
 	if (!ast_is(node, "FUNCTION"))
 		return 0;
 	const char *name = ast_str(node, "function_name"), *qualifier = ast_str(node, "schema");
-	if (!*qualifier && plan_function(name))
+	if (!*qualifier && is_reserved(name))
 		return 0;
 	const char *db = *qualifier ? qualifier : x->db;
 	_cleanup_json_ json_t *found = find_in(x->q->cx->server->meta, db, node);
@@ -280,7 +287,7 @@ int sql_udf_check(const struct sql_query_context *cx, const json_t *function, st
 	_cleanup_(instance_clear) struct instance in = { 0 };
 	_cleanup_json_ json_t *bound = NULL;
 	const char *name = data_text(function, "name");
-	if (plan_function(name))
+	if (is_reserved(name))
 		return err_set(err, SQL_ERR(1304), "Function '%s' is built in", name);
 	if (parse(function, &in, err) < 0 || ast_walk(in.items, reject_column, &in, err) < 0)
 		return err->code;

@@ -11,6 +11,7 @@
 #include "engine/parser/trino/trino.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/parser/trino/quoting.h"
+#include "engine/sql/session/escapes.h"
 #include "engine/sql/session/background.h"
 #include "engine/catalog/state/secret.h"
 #include "engine/parser/dialect/seal.h"
@@ -306,25 +307,16 @@ bool sql_session_in_transaction(const struct sql_session *s)
 	return s && s->txn.open;
 }
 
-static int check_quoting(const struct sql_session *s, struct str sql, struct err *err)
+int sql_session_check_quoting(const struct sql_session *s, struct str sql, struct err *err)
 {
 	return s->trino || s->told_no_escapes ? trino_check_quoting(sql, !s->trino, err) : 0;
 }
 
 int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, struct err *err)
 {
-	if (check_quoting(s, *rest, err) < 0)
+	if (sql_session_check_quoting(s, *rest, err) < 0)
 		return SQL_ERR(1064);
 	return s->trino ? trino_split(rest, ret) : sql_split(rest, ret, err);
-}
-
-int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
-{
-	if (check_quoting(s, *sql, err) < 0)
-		return SQL_ERR(1064);
-	int rc = s->trino ? trino_translate(*sql, NULL, to, err) : 0;
-	*sql = s->trino ? buf_str(to) : *sql;
-	return rc;
 }
 
 int sql_run_nothing(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

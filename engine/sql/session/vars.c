@@ -503,7 +503,7 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	unsigned modes = 0;
 	if (strcmp(v->name, "sql_mode") == 0) {
 		*ret = sql_escapes_stored(s, value);
-		return sql_mode_parse(*ret, &modes, err);
+		return sql_mode_check(s, *ret, &modes, err);
 	}
 	if (v->flags & DURATION && duration_ms(value) < 0)
 		return err_set(err, SQL_ERR(1231),

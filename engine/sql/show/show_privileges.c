@@ -163,6 +163,51 @@ int sql_show_grants(struct sql_session *s, const struct sql_show *q, struct sql_
 	               q->role ? "role" : "user", name);
 }
 
+static void add_grants_on(struct sql_rows *rows, const struct meta_account *a,
+                          const struct meta_table *t)
+{
+	autofree char *name =
+		strstr(a->name, META_AT) ? identity(a->name, a->is_role) : xstrdup(a->name);
+	for (size_t k = 0; k < a->grants.n; k++) {
+		const struct meta_grant *g = &a->grants.v[k];
+		for (unsigned i = 0; g->id == t->id && i < META_RIGHT_COUNT; i++)
+			if (g->may & 1ULL << i)
+				SQL_ROWS_ADD(rows, name, meta_right_words((enum meta_right)i),
+				             a->is_role ? "ROLE" : "USER",
+				             g->option & 1ULL << i ? "YES" : "NO");
+	}
+}
+
+/* Only grants on the object itself: dbt revokes each row that its configuration lacks. */
+int sql_show_grants_on(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
+                       struct err *err)
+{
+	size_t at = 0;
+	const char *db = NULL;
+	if (sql_session_resolve(s, q->db, &db, err) < 0)
+		return err->code;
+	const struct meta_who who = sql_who(s);
+	_cleanup_json_ json_t *right =
+		json_pack("{s:s, s:s, s:[s]}", "db", db, "name", q->name, "may", "SELECT");
+	if (!(right && meta_may_pass_on(s->server->meta, &who, right)) &&
+	    sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err) < 0)
+		return err->code;
+	if (meta_is_external(db))
+		return err_set(err, SQL_ERR(1235),
+		               "SHOW GRANTS ON an external table is not supported; query "
+		               "sys.grants_to_users and sys.grants_to_roles");
+	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = sql_show_find(s, q->db, q->name, err);
+	if (!t)
+		return err->code;
+	sql_rows_init(rows, "grantee,privilege_type,grantee_type,is_grantable");
+	for (const struct meta_account *a; (a = meta_next_account(m, &at));)
+		add_grants_on(rows, a, t);
+	sql_rows_sort(rows, 0, false);
+	return 0;
+}
+
 static void add_sys_grant(struct meta *m, struct sql_rows *rows, const char *to,
                           const struct meta_grant *g, bool option)
 {

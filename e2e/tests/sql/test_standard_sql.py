@@ -1,0 +1,161 @@
+"""SQL written for other warehouses: the modes STANDARD_SQL and ANSI_QUOTES, the default's warnings, and syntax of every mode."""
+
+from datetime import date, datetime
+from decimal import Decimal
+
+import duckdb
+import pymysql
+import pytest
+from engine_fixture import Engine
+
+TABLE = '''CREATE TABLE "t" (index INT, "left" TEXT, "a""b`" TEXT, amount NUMERIC, rate FLOAT, "float" INT, "interval" INT)'''
+ROWS = '''INSERT INTO "t" VALUES (1, 'x', '"' || '||', 1595.28, 16777217.25, 3, 4), (2, 'y', NULL, 0.01, 0.5, NULL, 5),
+    (3, NULL, 'z', NULL, NULL, NULL, NULL)'''
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=1) as e:
+        e.sql("CREATE DATABASE d")
+        for statement in (TABLE, ROWS):
+            e.sql(statement, database="d", sql_mode="STANDARD_SQL")
+        yield e
+
+
+def session(engine, mode):
+    with engine.connect(database="d", sql_mode=mode) as connection, connection.cursor() as cursor:
+        def run(statement):
+            cursor.execute(statement)
+            return list(cursor.fetchall())
+        yield run
+
+
+@pytest.fixture
+def standard(engine):
+    yield from session(engine, "STANDARD_SQL")
+
+
+@pytest.fixture
+def default(engine):
+    yield from session(engine, None)
+
+
+@pytest.fixture(scope="module")
+def oracle():
+    with duckdb.connect() as db:
+        yield db.execute(TABLE.replace("FLOAT", "DOUBLE")).execute(ROWS)
+
+
+@pytest.mark.parametrize("query", [
+    "SELECT * FROM t",
+    'SELECT "left" AS "left", "t"."a""b`" FROM "t" WHERE "index" < 3',
+    """SELECT 'Q' || index + 1, "left"||index * 2||'!', DATE '2026-01-02' || '/' || index FROM t""",
+    """SELECT index FROM t WHERE 'xy' LIKE "left" || '%' OR "left" || 'a' BETWEEN 'y' || '' AND 'y' || 'b'""",
+    "SELECT CAST('1.25' AS NUMERIC), '2.5'::decimal, NUMERIC '3.75', CAST(1.26 AS NUMERIC(9, 1)), CAST(rate AS FLOAT(53)) FROM t",
+    "SELECT CAST((SELECT max(numeric) FROM (SELECT index AS numeric FROM t) s) AS NUMERIC), t.float, t.interval || 'x' FROM t",
+    "SELECT -index::text::int8, '2026-01-31'::timestamp + INTERVAL '1 month', $$a||b$$, (['1.5']::numeric[])[1] FROM t",
+    'SELECT * FROM t UNPIVOT (v FOR n IN ("float", "interval"))',
+    '''SELECT u.n, sum(v) FROM t x UNPIVOT INCLUDE NULLS (v FOR n IN ("float" AS 'f', amount)) u GROUP BY u.n''',
+    '''SELECT * FROM (SELECT * FROM t WHERE index = 1) s UNPIVOT ((v, w) FOR n IN ((index, "left"), ("float", "a""b`") AS 'b'))''',
+    "SELECT * FROM (SELECT index AS v, index + 1 AS n FROM t) s UNPIVOT (v FOR n IN (v, n))",
+])
+def test_results_are_those_of_standard_sql(standard, default, oracle, query):
+    expected = sorted(oracle.execute(query).fetchall(), key=str)
+    assert sorted(standard(query), key=str) == expected
+    assert standard("SHOW WARNINGS") == []
+    standard(f"CREATE OR REPLACE VIEW v ({', '.join(f'c{i}' for i in range(len(expected[0])))}) AS {query}")
+    assert sorted(default("SELECT * FROM v"), key=str) == expected
+
+
+def test_one_text_in_three_modes(engine, standard, default):
+    for index, left, amount in ((1, "x", "1595.28"), (2, "y", "0.01")) * 3:
+        query = f'SELECT "left", index || 0, CAST(amount AS NUMERIC) FROM t WHERE index = {index}'
+        assert default(query) == [("left", 1, round(Decimal(amount)))]
+        assert standard(query) == [(left, f"{index}0", Decimal(amount))]
+        assert engine.sql(query, database="d", sql_mode="ANSI_QUOTES") == ((left, 1, round(Decimal(amount))),)
+        assert default(query.replace("SELECT", "SELECT /*+ SET_VAR(sql_mode = 'STANDARD_SQL') */")) == standard(query)
+        assert standard(query.replace("SELECT", "SELECT /*+ SET_VAR(sql_mode = '') */")) == default(query)
+
+
+def test_definitions_keep_their_mode(engine, standard, default):
+    standard('''CREATE TABLE "g" ("k" INT DEFAULT "7" COMMENT "key", s TEXT AS "k" || '!') DUPLICATE KEY ("k")
+             PARTITION BY RANGE ("k") (PARTITION "p" VALUES LESS THAN ("99")) PROPERTIES ("replication_num" = "1")''')
+    for restore in (standard, default):
+        definition = default("SHOW CREATE TABLE g")[0][1]
+        restore("DROP TABLE g")
+        restore(definition)
+    default("INSERT INTO g (k) VALUES (DEFAULT)")
+    step = 'AS INSERT INTO "g" ("k") SELECT "index" || 0 FROM t WHERE index ='
+    standard(f"SUBMIT TASK {step} 1")
+    default(f"SUBMIT TASK b PROPERTIES ('session.sql_mode' = 'STANDARD_SQL') {step} 2")
+    engine.wait("the tasks have run", lambda: len(default("SELECT k FROM g")) == 3)
+    standard('''CREATE MATERIALIZED VIEW m REFRESH DEFERRED MANUAL AS SELECT "s" || '?' AS s FROM g''')
+    default("REFRESH MATERIALIZED VIEW m WITH SYNC MODE")
+    assert default("SELECT s FROM m ORDER BY s") == [("10!?",), ("20!?",), ("7!?",)]
+    default('CREATE VIEW old AS SELECT "left" AS a, 1 || 0 AS b')
+    assert standard("SELECT * FROM old") == [("left", 1)]
+    standard("""PREPARE p FROM 'SELECT "left" || ? FROM t WHERE index = 1'""")
+    standard("SET @a = 'a' || 'b', sql_mode = DEFAULT")
+    assert standard("EXECUTE p USING @a") == [("xab",)]
+
+
+@pytest.mark.parametrize(("statement", "warning"), [
+    ("SELECT `left` || `left` FROM t", "|| means OR"), ('SELECT "left" AS "left" FROM t', '"left" is a string'),
+    ("SELECT amount::numeric FROM t", "NUMERIC"), ("SELECT CAST(amount AS FLOAT) FROM t", "FLOAT"),
+    ("CREATE TABLE IF NOT EXISTS w (a NUMERIC)", "NUMERIC"),
+    ("""SELECT "other" AS "left", '||', float, amount::numeric(9, 2) AS numeric FROM t WHERE `left` = "left" """, None)])
+def test_the_default_warns(default, statement, warning):
+    for _ in range(3):
+        default(statement)
+        assert [row[2][:len(warning or "")] for row in default("SHOW WARNINGS")] == ([warning] if warning else [])
+
+
+@pytest.mark.parametrize(("statement", "message"), [
+    ('SELECT "nothing" FROM t', "nothing"), (r'SELECT 1 AS "a\", 2 AS b"', "backslash"),
+    ("SELECT index, count(*) FROM t", "GROUP BY"), ("SELECT * FROM t UNPIVOT ((a, b) FOR n IN (index))", "one column for each"),
+    ("SELECT to_char(now(), 'YYYY TZ')", "at 'TZ'"), ("SELECT to_char(1, '9PR')", "at 'PR'"),
+    ("SELECT to_date('1', 'Q')", "at 'Q'"), ('SELECT to_char(now(), "left") FROM t', "constant")])
+def test_errors(standard, statement, message):
+    with pytest.raises(pymysql.MySQLError, match=message):
+        standard(statement)
+
+
+MOMENT = "'2027-01-03 14:05:09.012345'::timestamp"
+TEMPLATES = {  # with the results of PostgreSQL 15
+    f"to_char({MOMENT}, 'yyyy-mm-dd\"T\"HH24:MI:SS.MS US % ''')": "2027-01-03T14:05:09.012 012345 % '",
+    f"to_char({MOMENT}, 'Month|FMMONTH|mon|Dy|FMDD|HH12 am')": "January  |JANUARY|jan|Sun|3|02 pm",
+    f"to_char({MOMENT}::date, 'IYYY-IW-ID WW D DDD \"Q\"Q YY-01')": "2026-53-7 01 1 003 Q1 27-01",
+    "to_char(-1234.505, '999,999.99')": "  -1,234.51", "to_char(0.5, 'FM9,990.009')": "0.50", "to_char(0.5, '9.99')": "  .50",
+    "to_char(42, 'FM00000')": "00042", "to_char(0, '999')": "   0", "to_char(1000, '999.9')": " ###.#",
+    "to_char(NULL::int, '9')": None, "to_date('2026/3', 'YYYY-MM')": date(2026, 3, 1),
+    "to_date('05-MAR-26', 'DD-Mon-YY')": date(2026, 3, 5), "to_date('20260305', 'YYYYMMDD')": date(2026, 3, 5),
+    "to_timestamp('3/5/2026 2:30 PM', 'MM/DD/YYYY HH:MI AM')": datetime(2026, 3, 5, 14, 30),
+}
+
+
+def test_templates(default):
+    assert {call: default(f"SELECT {call}")[0][0] for call in TEMPLATES} == TEMPLATES
+    for template, count in (("FM0", 1), ("FM9", 1), ("FM99", 1), ("FM00", 0)):
+        assert default(f"SELECT count(*) FROM t WHERE to_char(index, '{template}') = '1'") == [(count,)]
+
+
+def test_a_users_own_to_char_is_kept(default):
+    default("CREATE DATABASE own")
+    default("USE own")
+    default("CREATE FUNCTION to_char(d DATE, f STRING) RETURNS date_format(d, f)")
+    assert default("SELECT to_char('2026-03-05', '%Y')") == [("2026",)]
+
+
+def test_index_is_a_column_or_an_index(default):
+    default("CREATE TABLE i (a INT, index DECIMAL(9, 2), INDEX date (a), INDEX char (index))")
+    assert [row[0] for row in default("DESC i")] == ["a", "index"]
+    assert sorted(row[2] for row in default("SHOW INDEX FROM i")) == ["char", "date"]
+
+
+def test_show_grants_on(engine, default):
+    for statement in ("CREATE USER ann", "CREATE USER bob", "CREATE ROLE clerks", "GRANT SELECT ON t TO ann",
+                      "GRANT INSERT ON t TO ROLE clerks", "GRANT SELECT ON d.* TO bob WITH GRANT OPTION"):
+        default(statement)
+    assert engine.sql("SHOW GRANTS ON d.t", user="bob") == (("ann", "SELECT", "USER", "NO"), ("clerks", "INSERT", "ROLE", "NO"))
+    with pytest.raises(pymysql.MySQLError, match="Access denied"):
+        engine.sql("SHOW GRANTS ON d.t", user="ann")

@@ -1,0 +1,20 @@
+/* Translates a statement of the modes ANSI_QUOTES and STANDARD_SQL into text that means the same in every mode:
+ *
+ *     "a" || CAST(b AS NUMERIC)    becomes    `a` OPERATOR(||) CAST(b AS DECIMAL(38, 9))
+ *
+ * So caches, prepared statements, stored definitions and dumps need not know of these modes. Translating again changes nothing.
+ * Double quotes still enclose a string where no name can stand, as in properties and comments, because SHOW CREATE and
+ * StarRocks' tools write them so. Thread: any. Limits: those of dialect/lex.h. Errors: those of sql_statement_parse(). */
+#ifndef ROOST_ENGINE_PARSER_GRAMMAR_STANDARD_H
+#define ROOST_ENGINE_PARSER_GRAMMAR_STANDARD_H
+
+#include "engine/parser/dialect/lex.h"
+
+/* modes: SQL_MODE_…. *sql may then lie in `to`, which must be empty. */
+int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err);
+
+enum { SQL_TRAP_PIPES = 1, SQL_TRAP_NUMERIC = 2, SQL_TRAP_FLOAT = 4 };
+/* What STANDARD_SQL would read differently, apart from quotes: SQL_TRAP_… bits. */
+unsigned sql_standard_traps(struct str sql);
+
+#endif
