@@ -54,6 +54,8 @@ def oracle():
     "SELECT CAST('1.25' AS NUMERIC), '2.5'::decimal, NUMERIC '3.75', CAST(1.26 AS NUMERIC(9, 1)), CAST(rate AS FLOAT(53)) FROM t",
     "SELECT CAST((SELECT max(numeric) FROM (SELECT index AS numeric FROM t) s) AS NUMERIC), t.float, t.interval || 'x' FROM t",
     "SELECT -index::text::int8, '2026-01-31'::timestamp + INTERVAL '1 month', $$a||b$$, (['1.5']::numeric[])[1] FROM t",
+    "SELECT (amount * 2)::int, CAST(-rate * 3 AS BIGINT), 2.5::int, (amount * amount * 4)::bigint FROM t WHERE index <= 1.7::int",
+    "SELECT CAST(index > 1 AS TEXT), 't'::boolean, count(*) FROM t GROUP BY CAST(index > 1 AS TEXT) LIMIT 9::int",
     'SELECT * FROM t UNPIVOT (v FOR n IN ("float", "interval"))',
     '''SELECT u.n, sum(v) FROM t x UNPIVOT INCLUDE NULLS (v FOR n IN ("float" AS 'f', amount)) u GROUP BY u.n''',
     '''SELECT * FROM (SELECT * FROM t WHERE index = 1) s UNPIVOT ((v, w) FOR n IN ((index, "left"), ("float", "a""b`") AS 'b'))''',

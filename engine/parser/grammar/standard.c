@@ -125,6 +125,14 @@ static void widen_type(struct scan *s)
 	replace(s, from, cast);
 }
 
+static void mark_cast(struct scan *s)
+{
+	if (!is(s->last, "::") && !(s->brackets[s->p.lx.depth] == CAST_TYPE && is(s->last, "AS")))
+		return;
+	autofree char *type = xasprintf("STANDARD %.*s", STR_ARG(s->p.t.text));
+	replace(s, s->p.t.at, type);
+}
+
 static void concatenate(struct scan *s)
 {
 	s->traps |= SQL_TRAP_PIPES;
@@ -158,6 +166,9 @@ static void translate_token(struct scan *s)
 		concatenate(s);
 	} else if (standard && is(t, "NUMERIC DECIMAL DEC NUMBER FLOAT")) {
 		widen_type(s);
+	} else if (standard && is(t, "TINYINT SMALLINT INT INTEGER BIGINT LARGEINT INT4 INT8 TEXT "
+	                             "STRING VARCHAR CHARACTER BOOL BOOLEAN")) {
+		mark_cast(s);
 	} else {
 		track_brackets(s);
 	}
@@ -171,7 +182,8 @@ static int scan(struct scan *s, struct str sql, struct err *err)
 	if (s->p.t.kind != SQL_TOK_END && !is(s->p.t, "( SELECT WITH VALUES UPDATE DELETE MERGE")) {
 		s->roles = roles = xcalloc(sql.len + 1, 1);
 		int rc = sql_statement_roles(sql, roles, err);
-		if (rc < 0)
+		/* A statement with ? may parse only once it has its values. */
+		if (rc < 0 && memchr(sql.p, '"', sql.len))
 			return rc;
 	}
 	for (; s->p.rc == 0 && s->p.t.kind != SQL_TOK_END; sql_advance(&s->p)) {
@@ -197,8 +209,7 @@ static bool may_have_trap(struct str sql)
 
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err)
 {
-	if (!(modes & SQL_MODE_ANSI_QUOTES) || !sql->len ||
-	    (!memchr(sql->p, '"', sql->len) && !may_have_trap(*sql)))
+	if (!(modes & SQL_MODE_ANSI_QUOTES))
 		return 0;
 	struct scan s = { .modes = modes, .out = to };
 	int rc = scan(&s, *sql, err);

@@ -1,6 +1,7 @@
 /* Translates a statement of the modes ANSI_QUOTES and STANDARD_SQL into text that means the same in every mode:
  *
  *     "a" || CAST(b AS NUMERIC)    becomes    `a` OPERATOR(||) CAST(b AS DECIMAL(38, 9))
+ *     c::INT                       becomes    c::STANDARD INT
  *
  * So caches, prepared statements, stored definitions and dumps need not know of these modes. Translating again changes nothing.
  * Double quotes still enclose a string where no name can stand, as in properties and comments, because SHOW CREATE and
@@ -14,7 +15,7 @@
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err);
 
 enum { SQL_TRAP_PIPES = 1, SQL_TRAP_NUMERIC = 2, SQL_TRAP_FLOAT = 4 };
-/* What STANDARD_SQL would read differently, apart from quotes: SQL_TRAP_… bits. */
+/* What STANDARD_SQL would read differently, apart from quotes and STANDARD casts: SQL_TRAP_… bits. */
 unsigned sql_standard_traps(struct str sql);
 
 #endif

@@ -92,9 +92,12 @@ static json_t *type(struct qp *p, int level)
 
 json_t *qp_type(struct qp *p)
 {
+	const bool standard = !qp_is(qp_peek(p, 1), ".") && qp_accept_as(p, "STANDARD", "");
 	const struct sql_token *first = p->t;
 	json_t *t = type(p, 0);
 	qp_spell_type(p, first, t);
+	if (standard)
+		json_object_set_new(t, "standard", json_true());
 	return t;
 }
 

@@ -399,6 +399,22 @@ static void take_members(json_t *e)
 	                                  ast_new_string(shape_text ? shape_text : "null")));
 }
 
+/* CAST(x AS STANDARD type) rounds to integers and spells booleans as words, as DuckDB's own cast does. */
+static bool cast_standard(json_t *e, struct types_type from, struct types_type to)
+{
+	const bool rounds = types_is_integer(to) && !types_is_integer(from) &&
+	                    (types_is_numeric(from) || types_is_decimal(from)),
+		   spells = (from.kind == TYPES_BOOLEAN && to.kind == TYPES_VARCHAR) ||
+	                    (from.kind == TYPES_VARCHAR && to.kind == TYPES_BOOLEAN);
+	if (json_object_del(json_object_get(e, "type_expr"), "standard") < 0 || !(rounds || spells))
+		return false;
+	if (from.kind == TYPES_DECIMAL256)
+		plan_convert(json_object_get(e, "child"), from,
+		             types_decimal(TYPES_DECIMAL_MAX, 0));
+	json_object_set_new(e, "try_cast", json_true());
+	return true;
+}
+
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct types_type from;
@@ -409,9 +425,11 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
+	t->widened = types_is_integer(from) && from.kind < TYPES_BIGINT ? e : NULL;
+	if (cast_standard(e, from, *ret))
+		return 0;
 	if (!data_get_bool(e, "try_cast", false))
 		bind_typed_warn(t, json_object_get(e, "child"), from, *ret);
-	t->widened = types_is_integer(from) && from.kind < TYPES_BIGINT ? e : NULL;
 	t->decimal256 |= ret->kind == TYPES_DECIMAL256;
 	if (from.nested && ret->kind != TYPES_UNKNOWN && ret->kind != TYPES_VARCHAR) {
 		autofree char *left = bind_typed_shown(from), *right = bind_typed_shown(*ret);
