@@ -159,10 +159,7 @@ static int bind_tables(struct sql_query *q, bool defers)
 	if (rc < 0)
 		return rc;
 	q->bound->level = meta_level(cx->server->meta);
-	sql_warn_quoted_names(q->bound, q->source);
-	q->warned |= q->bound->warnings != NULL;
-	if (cx->session)
-		sql_warn_constants(cx->session, q->bound->warnings);
+	sql_query_warn(q);
 	return sql_lake_files(q);
 }
 

@@ -217,7 +217,7 @@ int sql_query_watched(struct sql_query *q, int rc);
 /* coord's progress of the query arg. */
 void sql_query_progress(void *arg, const size_t *done, size_t n_stages);
 
-/* Adds a warning if an operand in double quotes is the name of a column. sql: as the client wrote it. */
-void sql_warn_quoted_names(struct plan_query *bound, struct str sql);
+/* Gives the session the warnings of q->bound. */
+void sql_query_warn(struct sql_query *q);
 
 #endif

@@ -1,7 +1,8 @@
-/* Detects "strings" that were probably meant as column names. */
+/* The warnings of a bound query, including "strings" that were probably meant as column names. */
 #include "engine/sql/query/query_priv.h"
 
 #include "engine/parser/dialect/syntax.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/mem.h"
 
 enum { CHECKED_MAX = 256 };
@@ -32,7 +33,7 @@ static bool is_column(const struct plan_query *q, struct str sql, const char *na
 	return false;
 }
 
-void sql_warn_quoted_names(struct plan_query *bound, struct str sql)
+static void warn_quoted_names(struct plan_query *bound, struct str sql)
 {
 	struct sql_parser p;
 	if (!bound->n_tables || !sql.len || !memchr(sql.p, '"', sql.len))
@@ -58,4 +59,12 @@ void sql_warn_quoted_names(struct plan_query *bound, struct str sql)
 				name));
 		return;
 	}
+}
+
+void sql_query_warn(struct sql_query *q)
+{
+	warn_quoted_names(q->bound, q->source);
+	q->warned |= q->bound->warnings != NULL;
+	if (q->cx->session)
+		sql_warn_constants(q->cx->session, q->bound->warnings);
 }
