@@ -12,7 +12,7 @@
  * POST /rpc/v1/heartbeat   FE -> worker, about once a second
  *   {v, cluster_id:int, node_id:int, fe:"host:rpc_port", ts, generation:int?}
  *   -> {v, role:"be"|"cn", cluster_id, node_id, version, start_ts, be_port, http_port, brpc_port,
- *       cpu_cores:int, mem_limit:int, mem_used:int, disk_total:int, disk_avail:int, data_used:int,
+ *       cpu_cores:int, mem_limit:int, mem_used:int, disk_total:int, disk_avail:int, data_used:int, space:{}? (node/disk.h),
  *       running:int (tasks), slots:int, draining:bool, spot:bool?, tablets:int, cached_bytes:int, damaged:int? (rowsets found so),
  *       groups:[{name, running, mem_bytes, cpu_ms, cores}…]? (what the resource groups use)}
  *   Both have segments:bool?: the worker reads them; from the FE, all do, so the worker may write them.

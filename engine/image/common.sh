@@ -17,17 +17,40 @@ fail() {
 
 can_write() { [ -d "$1" ] && [ -w "$1" ] && : 2>/dev/null >"$1/.roost-probe" && rm -f "$1/.roost-probe"; }
 
-# The first writable place for the pid file and the effective configuration:
-# with a read-only root only mounted volumes are writable.
+# An empty file fits even a full volume.
+has_room() {
+  local status=0
+  printf '%65536s' '' 2>/dev/null >"$1/.roost-probe" || status=1
+  rm -f "$1/.roost-probe"
+  return $status
+}
+
+# Places for the pid file and the effective configuration. With a read-only root only mounted volumes are writable.
+runtime_dirs=("$home/log" "${TMPDIR:-/tmp}" /dev/shm)
+
 runtime_dir() {
   local d
-  for d in "$home/log" "${TMPDIR:-/tmp}"; do
-    if can_write "$d"; then
+  for d in "${runtime_dirs[@]}"; do
+    if can_write "$d" && has_room "$d"; then
       echo "$d"
       return
     fi
   done
-  fail "neither $home/log nor ${TMPDIR:-/tmp} is writable: mount an emptyDir at one of them"
+  fail "none of ${runtime_dirs[*]} is writable and has free space: mount an emptyDir at one of them"
+}
+
+write_pid() {
+  rm -f "$home/log/$part.pid" 2>/dev/null
+  echo $$ >"$(runtime_dir)/$part.pid"
+}
+
+# A volume may have filled or been freed since the start.
+pid_file() {
+  local d
+  for d in "${runtime_dirs[@]}"; do
+    if [ -s "$d/$part.pid" ]; then break; fi
+  done
+  echo "$d/$part.pid"
 }
 
 # conf_value FILE KEY DEFAULT: the last `key = value` wins, as in the programs.
@@ -55,11 +78,11 @@ conf_source() {
 # effective_conf SELF: one file with everything: the user's lines, then what
 # this pod adds where the user is silent. Prints its path.
 effective_conf() {
-  local self=$1 src dir out
+  local self=$1 src dir out text
   src=$(conf_source)
-  dir=$(runtime_dir)
+  dir=$(runtime_dir) || exit 1
   out=$dir/$part.effective.conf
-  {
+  text=$(
     cat "$src"
     echo
     echo "# added by the entrypoint"
@@ -71,7 +94,8 @@ effective_conf() {
       *) add_default "$src" storage_root_path "$home/storage" ;;
     esac
     add_default "$src" sys_log_dir "$home/log"
-  } >"$out.new"
+  )
+  printf '%s\n' "$text" >"$out.new" || fail "could not write $out"
   mv "$out.new" "$out"
   echo "$out"
 }

@@ -20,7 +20,7 @@ while [ $# -gt 0 ]; do
 done
 self=${self:-$(self_address)} || exit 1
 conf=$(effective_conf "$self") || exit 1
-echo $$ >"$(runtime_dir)/$part.pid"
+write_pid
 log_to_file "$conf"
 export ROOST_INITIAL_ROOT_PASSWORD=${ROOST_INITIAL_ROOT_PASSWORD-${MYSQL_PWD:-}}
 exec "$code/fe/lib/roost-fe" --conf "$conf" ${helper[@]+"${helper[@]}"}

@@ -20,6 +20,6 @@ self=${self:-$(self_address)} || exit 1
 # The operator gives a CN no volume for its cache; mounted or not, it is made.
 mkdir -p "$home/storage" 2>/dev/null || true
 conf=$(effective_conf "$self") || exit 1
-echo $$ >"$(runtime_dir)/$part.pid"
+write_pid
 log_to_file "$conf"
 exec "$code/$part/lib/roost-be" --role "$part" --conf "$conf"

@@ -20,7 +20,7 @@ case $part$graceful in
   fe | be1 | cn1) signal=TERM ;;
   *) signal=KILL ;;
 esac
-pid=$(cat "$(runtime_dir)/$part.pid" 2>/dev/null)
+pid=$(cat "$(pid_file)" 2>/dev/null)
 # After a restart of the container the number may be another program's.
 case $(readlink "/proc/${pid:-none}/exe" 2>/dev/null) in
   */roost-fe | */roost-be) ;;
@@ -39,4 +39,4 @@ while kill -0 "$pid" 2>/dev/null; do
   case $(sed 's/.*) //; s/ .*//' "/proc/$pid/stat" 2>/dev/null) in Z | '') break ;; esac
   sleep 0.2
 done
-rm -f "$(runtime_dir)/$part.pid"
+rm -f "$(pid_file)"

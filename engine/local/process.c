@@ -15,6 +15,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_bundle.h"
+#include "lib/base/log_file.h"
 #include "lib/base/str.h"
 
 enum { STAT_STARTED = 22, POLL_MS = 20, LOG_TAIL = 4096, TEXT_MAX = 64 * 1024 * 1024 };
@@ -114,7 +115,9 @@ int local_spawn(const char *dir, struct local_part *p, struct err *err)
 	char role[] = { p->name[0], p->name[1], '\0' }, role_flag[] = "--role",
 	     conf_flag[] = "--conf";
 	char *const argv[] = { path, conf_flag, conf, fe ? NULL : role_flag, role, NULL };
+	(void)setenv(LOG_FILE_ENV, log, 1); /* so that the program rotates it */
 	rc = spawn(path, argv, log, &p->pid, err);
+	(void)unsetenv(LOG_FILE_ENV);
 	if (rc < 0)
 		return rc;
 	p->is_new = true;

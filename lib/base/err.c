@@ -5,10 +5,21 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/base/fd_space.h"
+
+static _Atomic uint64_t disk_full;
+
+uint64_t err_disk_full_count(void)
+{
+	return disk_full;
+}
+
 int err_set(struct err *err, int code, const char *fmt, ...)
 {
 	if (code >= 0)
 		code = -EIO;
+	if (code == -ENOSPC)
+		disk_full++;
 	if (!err)
 		return code;
 	char text[ERR_MSG_MAX]; /* an argument may be err->msg itself */

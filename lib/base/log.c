@@ -1,17 +1,20 @@
 #include "lib/base/log.h"
 
-#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/log_file.h"
 #include "lib/base/log_observer.h"
+#include "lib/base/rolling.h"
 
 static const char *program_name = "roost";
-static int copy_fd = -1; /* ROOST_LOG_FILE */
+static struct rolling *copy;
+static bool copy_is_stderr;
 static enum log_level threshold = LOG_INFO_;
 
 static const char *const level_name[] = { "DEBUG", "INFO", "WARN", "ERROR" };
@@ -23,12 +26,32 @@ void log_observe(void (*fn)(enum log_level level, struct str text))
 	observer = fn;
 }
 
+static void open_copy(const char *path)
+{
+	struct stat file, console;
+	const bool same = stat(path, &file) == 0 && fstat(STDERR_FILENO, &console) == 0 &&
+	                  file.st_dev == console.st_dev && file.st_ino == console.st_ino;
+	/* Generous, so that nothing is deleted before the configuration is read. */
+	const struct rolling_limits limits = { .file_bytes = INT64_MAX,
+		                               .files = LOG_FILES_MAX,
+		                               .volume_percent = 25,
+		                               .mode = same ? file.st_mode & 0777 : 0644,
+		                               .is_stderr = same };
+	copy_is_stderr = rolling_open(path, &limits, &copy, NULL) == 0 && same;
+}
+
+void log_file_resize(int64_t file_bytes, int files)
+{
+	if (copy)
+		rolling_resize(copy, file_bytes, files);
+}
+
 void log_init(const char *program)
 {
 	program_name = program;
-	const char *copy = getenv("ROOST_LOG_FILE");
-	if (copy && copy_fd < 0)
-		copy_fd = open(copy, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+	const char *path = getenv(LOG_FILE_ENV);
+	if (path && !copy)
+		open_copy(path);
 	const char *want = getenv("ROOST_LOG");
 	static const char *const word[] = { "debug", "info", "warn", "error" };
 	for (unsigned i = 0; want && i < sizeof(word) / sizeof(word[0]); i++)
@@ -57,8 +80,9 @@ void log_at(enum log_level level, const char *fmt, ...)
 	if (observer)
 		observer(level, (struct str){ line + at, len - at });
 	line[len++] = '\n';
-	ssize_t written = write(STDERR_FILENO, line, len);
-	if (copy_fd >= 0)
-		written = write(copy_fd, line, len);
-	(void)written; /* nowhere left to report it */
+	/* There is nowhere left to report a failure. */
+	if (!copy_is_stderr)
+		(void)!write(STDERR_FILENO, line, len);
+	if (copy)
+		(void)rolling_write(copy, (struct str){ line, len }, NULL);
 }

@@ -62,6 +62,18 @@ def statements(root):
     return (root.parent / "fake" / "statements").read_text().splitlines()
 
 
+@pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a file system")
+def test_a_full_log_volume_prevents_no_start(root, tmp_path):
+    subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "none", root / "be/log"], check=True)
+    try:
+        (root / "be/log/be.log").write_bytes(bytes(1 << 20))
+        done = call(root, "be/bin/start_be.sh", "--self", "127.0.0.1", TMPDIR=str(tmp_path))
+    finally:
+        subprocess.run(["umount", root / "be/log"], check=True)
+    assert f"--conf {tmp_path}/be.effective.conf" in done.stdout
+    assert "storage_root_path" in (tmp_path / "be.effective.conf").read_text()
+
+
 @pytest.mark.parametrize("part, kind", [("be", "BACKEND"), ("cn", "COMPUTE NODE")])
 def test_worker_registers_and_starts(root, part, kind):
     done = call(root, f"{part}_entrypoint.sh", "fe-service", HOST_TYPE="IP", POD_IP="10.1.2.3")

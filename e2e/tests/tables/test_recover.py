@@ -1,7 +1,5 @@
 """What was dropped comes back with all that it had, until its time is over."""
 
-import subprocess
-
 import pymysql
 import pytest
 
@@ -86,28 +84,3 @@ def test_its_time_is_over():
         e.sql("DROP TABLE d.t")
         e.wait("it is gone for good", lambda: trash(e) == [], 120)
         refused(e, "RECOVER TABLE d.t", 1051)
-
-
-class Small(Engine):
-    """The backend's disk is a small one."""
-
-    def start_worker(self, role, name):
-        disk = self.folder / name
-        disk.mkdir()
-        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m,mode=700", "none", disk], check=True)
-        super().start_worker(role, name)
-
-    def __exit__(self, *reason):
-        self.end()
-        subprocess.run(["umount", self.folder / "be0"], check=True)
-
-
-def test_a_full_disk_goes_before():
-    with Small(be=1) as e:
-        e.sql("CREATE DATABASE d")
-        for name in ("older", "newer"):
-            e.sql(f"CREATE TABLE d.{name} (k INT) {ONE}")
-            e.sql(f"DROP TABLE d.{name}")
-        assert len(trash(e)) == 2
-        (e.folder / "be0/ballast").write_bytes(bytes(62 << 20))
-        e.wait("the oldest goes", lambda: trash(e) == [("Table", "newer")], 120)

@@ -15,6 +15,7 @@
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_space.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
 #include "lib/base/vec.h"
@@ -312,7 +313,8 @@ static int write_records(struct meta_log *l, const struct buf *encoded, struct e
 	if (fd_write_all(l->fd, encoded->p, encoded->len, err) < 0) {
 		/* Nothing was promised: take the piece back and stay usable (a full disk is freed again). */
 		l->broken = ftruncate(l->fd, (off_t)l->size) < 0;
-		return err_wrap(err, "%s", l->segment);
+		(void)err_wrap(err, "%s", l->segment);
+		return fd_space_explain(l->dir, err);
 	}
 	if (fdatasync(l->fd) < 0) {
 		l->broken = true;

@@ -47,6 +47,8 @@ static void what_is_discarded_can_be_recovered(void **state)
 	assert_non_null(meta_table(m, "d", "b"));
 	meta_rdunlock(m);
 	assert_int_equal(run(m, META_FORGET_DISCARDED, "{'before':6}", NULL, NULL), 0);
+	assert_int_equal(
+		run(m, META_FORGET_DISCARDED, "{'before':7,'only':{'1':true}}", NULL, NULL), 0);
 	assert_int_equal(stored(m), 3);
 	assert_int_equal(run(m, META_FORGET_DISCARDED, "{'before':7}", NULL, NULL), 0);
 	assert_int_equal(stored(m), 2);

@@ -123,11 +123,13 @@ int meta_apply_forget_discarded(struct meta_state *s, const json_t *p, json_t **
 	int rc = meta_int(p, "before", 0, INT64_MAX, &before, err);
 	if (rc < 0)
 		return rc;
-	meta_dropped_forget(s, 0, before);
+	const json_t *only = json_object_get(p, "only");
+	meta_dropped_forget(s, 0, before, only);
 	for (size_t i = s->tables.n; i > 0; i--) {
 		struct meta_table *t = s->tables.v[i - 1];
 		int64_t db = t->discarded_db;
-		if (!t->discarded_ts || t->discarded_ts > before)
+		if (!t->discarded_ts || t->discarded_ts > before ||
+		    !meta_dropped_selected(only, t->id))
 			continue;
 		meta_state_drop_table(s, t);
 		if (db && !is_of_some(s, db)) {

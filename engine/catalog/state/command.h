@@ -24,7 +24,7 @@
  * drop_table         {db, name, if_exists, view:bool}   view: it must be one, else it must be none
  * discard_database, discard_table    the same with ts (ms): it can be recovered until forget_discarded
  * recover_database   {name}, with all that went with it; recover_table {db, name}   the last that was discarded -> {id}
- * forget_discarded   {before}   ms
+ * forget_discarded   {before, only:{ID:true}?}   ms; from level 17, only these tables and partitions
  * rename_table       {db, name, to}
  * swap_tables        {db, name, with}   each gets the other's name
  * alter_table        {db, name, ts, steps:[STEP…], comment?, replication_num?, seen?}   all or none -> {schema}

@@ -176,13 +176,20 @@ static void remove_entry(struct meta_state *s, const char *key)
 		(void)json_object_del(s->definitions, META_DROPPED_PARTITION);
 }
 
-void meta_dropped_forget(struct meta_state *s, int64_t table, int64_t until)
+bool meta_dropped_selected(const json_t *only, int64_t id)
+{
+	char key[KEY_MAX];
+	return !only || json_object_get(only, key_of(id, key));
+}
+
+void meta_dropped_forget(struct meta_state *s, int64_t table, int64_t until, const json_t *only)
 {
 	_cleanup_json_ json_t *keys = json_array();
 	void *at = NULL;
 	for (const json_t *p; (p = next_dropped(s, &at));) {
 		int64_t owner = data_get_int(p, "table", 0);
-		if ((table && owner != table) || data_get_int(p, "ts", 0) > until)
+		if ((table && owner != table) || data_get_int(p, "ts", 0) > until ||
+		    !meta_dropped_selected(only, data_get_int(p, "id", 0)))
 			continue;
 		const struct meta_table *t = meta_state_table_by_id(s, owner);
 		DATA_EACH(file, t ? files_of(t, p) : NULL)

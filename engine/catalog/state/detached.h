@@ -19,7 +19,9 @@ struct meta_state;
 /* Takes the result of meta_partitions_detached(). false, with nothing stored: the recycle bin is full. */
 bool meta_dropped_add(struct meta_state *s, json_t *partitions, int64_t ts);
 /* Deletes those that were dropped until that time. table 0: of all tables. */
-void meta_dropped_forget(struct meta_state *s, int64_t table, int64_t until);
+void meta_dropped_forget(struct meta_state *s, int64_t table, int64_t until, const json_t *only);
+/* only: an object whose keys are ids; NULL selects all. */
+bool meta_dropped_selected(const json_t *only, int64_t id);
 /* apply_partition.c. ids: an object with these keys. retire: their files become garbage. */
 void meta_partitions_remove(struct meta_partitions *all, const json_t *ids);
 void meta_partitions_drop_rows(struct meta_state *s, struct meta_table *t, const json_t *ids,

@@ -201,7 +201,7 @@ void meta_state_drop_table(struct meta_state *s, struct meta_table *t)
 	autofree char *key = pair_key(t->db, t->name);
 	if (!t->discarded_ts)
 		(void)map_del(s->table_names, key);
-	meta_dropped_forget(s, t->id, INT64_MAX);
+	meta_dropped_forget(s, t->id, INT64_MAX, NULL);
 	size_t at = 0;
 	while (s->tables.v[at] != t)
 		at++;

@@ -10,6 +10,7 @@
 
 #include "engine/cluster/nodes/jobs.h"
 #include "engine/cluster/nodes/resolve.h"
+#include "engine/cluster/nodes/unwritable.h"
 #include "lib/base/vec.h"
 #include "lib/net/http_client.h"
 
@@ -40,10 +41,12 @@ struct cluster_live {
 		uint64_t term;
 		int64_t start_ts, damaged, at_ms;
 	} checked;
-	int64_t drained_barrier;  /* taken when its decommission had moved the last tablet; or 0 */
-	json_t *leases;           /* of its last heartbeat: the loads that it runs, or NULL */
-	int64_t leases_barrier;   /* older transactions that are not among them have ended there */
-	json_t *groups;           /* of its last heartbeat */
+	int64_t drained_barrier; /* taken when its decommission had moved the last tablet; or 0 */
+	json_t *leases;          /* of its last heartbeat: the loads that it runs, or NULL */
+	int64_t leases_barrier;  /* older transactions that are not among them have ended there */
+	json_t *groups;          /* of its last heartbeat */
+	struct cluster_space space;
+	int64_t met_demand_ts;
 	int64_t drain_until_ms;   /* monotonic; what was asked for */
 	struct cluster_beat beat; /* the heartbeat thread's alone */
 };

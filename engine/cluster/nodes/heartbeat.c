@@ -17,11 +17,23 @@ struct answer {
 	char *role, *version, *unwritable;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
+	struct cluster_space space;
 	bool draining, segments, spot;
 	int64_t settled, committed;
 	int64_t leader_ms; /* -1: it has heard none */
 	json_t *groups, *leases, *reach;
 };
+
+static struct cluster_space space_of(const json_t *space, const struct answer *a)
+{
+	int64_t limit = data_get_int(space, "limit", INT64_MAX);
+	/* Workers before feature level 17 report only their free space. */
+	if (!space && a->disk_avail >= 0 && a->data_used >= 0 && a->disk_avail < a->disk_total / 20)
+		limit = a->data_used - (a->disk_total / 10 - a->disk_avail);
+	return (struct cluster_space){ limit, data_get_int(space, "demand.ts", 0),
+		                       data_get_int(space, "demand.bytes", 0),
+		                       data_get_int(space, "demand.limit", 0) };
+}
 
 static int decode(const json_t *j, struct answer *a, struct err *err)
 {
@@ -43,6 +55,7 @@ static int decode(const json_t *j, struct answer *a, struct err *err)
 	int rc = data_decode(j, fields, ARRAY_LEN(fields), a, err);
 	if (rc < 0)
 		return rc;
+	a->space = space_of(json_object_get(j, "space"), a);
 	if (!a->level)
 		a->level = a->segments ? META_LEVEL_12 : META_LEVEL_11;
 	if (a->v != RPC_VERSION && a->v != RPC_VERSION - 1)
@@ -65,7 +78,7 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->error[0] = '\0';
 	n->unwritable = a->unwritable != NULL;
 	if (n->unwritable)
-		(void)snprintf(n->error, sizeof(n->error), "cannot write: %.200s", a->unwritable);
+		(void)snprintf(n->error, sizeof(n->error), "cannot write: %.240s", a->unwritable);
 	n->be_port = (int)a->be_port;
 	n->http_port = (int)a->http_port;
 	n->brpc_port = (int)a->brpc_port;
@@ -87,6 +100,7 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->disk_total = a->disk_total;
 	n->disk_avail = a->disk_avail;
 	n->data_used = a->data_used;
+	l->space = a->space;
 	n->cached_bytes = a->cached_bytes;
 	n->damaged = a->damaged;
 	/* An answer that was asked for before the worker itself spoke is older than what it said. */

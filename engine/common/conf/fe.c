@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "engine/common/conf/log.h"
 #include "engine/common/conf/tls.h"
 #include "engine/common/conf/machine.h"
 #include "engine/common/conf/aws.h"
@@ -362,8 +363,10 @@ static int read_all(struct conf_fe *c, const char *host_type, struct err *err)
 	if (rc == 0)
 		rc = conf_str(c->raw, "roost_bucket_path", NULL) ? read_folder(c, err)
 		                                                 : read_s3(c, err);
-	if (rc == 0)
+	if (rc == 0) {
+		conf_log_rotation(c->raw);
 		conf_log_unknown(c->raw);
+	}
 	return rc;
 }
 

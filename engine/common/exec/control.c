@@ -1,10 +1,13 @@
-/* Adjusts a running executor's memory and CPUs, and pauses it. A child's pid is used only under the lock, under which the
+/* Adjusts a running executor's limits and CPUs, and pauses it. A child's pid is used only under the lock, under which the
  * supervisor clears it before reaping the child. */
 #include <dirent.h>
 #include <signal.h>
+#include <sys/param.h>
 
 #include "engine/common/exec/exec_priv.h"
+#include "engine/common/exec/spill.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_space.h"
 #include "lib/base/str.h"
 
 void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit)
@@ -13,6 +16,19 @@ void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit)
 	bool changed = e->stats.memory_limit != memory_limit;
 	e->stats.memory_limit = memory_limit;
 	e->rss_limit = rss_limit;
+	(void)pthread_mutex_unlock(&e->lock);
+	if (changed)
+		exec_wake(e);
+}
+
+void exec_limit_spill(struct exec *e, int64_t more, int64_t slack)
+{
+	const int64_t used = more < e->temp_limit && e->temp_dir ? fd_space_used(e->temp_dir) : 0;
+	const int64_t limit = MIN(used + more, e->temp_limit);
+	(void)pthread_mutex_lock(&e->lock);
+	const bool changed = llabs(limit - e->spill_limit) > (limit == e->temp_limit ? 0 : slack);
+	if (changed)
+		e->spill_limit = limit;
 	(void)pthread_mutex_unlock(&e->lock);
 	if (changed)
 		exec_wake(e);

@@ -39,13 +39,12 @@ static int64_t or_default(int64_t value, int64_t absent)
 static json_t *open_message(const struct exec *e, const struct exec_config *c)
 {
 	int64_t threads = or_default(c->threads, 1);
-	json_t *j =
-		json_pack("{s:s, s:i, s:s, s:I, s:I, s:I, s:I, s:i, s:o, s:o}", "op", "open", "id",
-	                  0, "group", e->group, "memory_limit", (json_int_t)e->memory_limit,
-	                  "rss_limit", (json_int_t)e->rss_limit, "temp_limit",
-	                  (json_int_t)or_default(c->temp_limit, 10LL << 30), "threads",
-	                  (json_int_t)threads, "concurrency", e->concurrency, "read_dirs",
-	                  string_list(c->read_dirs), "write_dirs", string_list(c->write_dirs));
+	json_t *j = json_pack("{s:s, s:i, s:s, s:I, s:I, s:I, s:I, s:i, s:o, s:o}", "op", "open",
+	                      "id", 0, "group", e->group, "memory_limit",
+	                      (json_int_t)e->memory_limit, "rss_limit", (json_int_t)e->rss_limit,
+	                      "temp_limit", (json_int_t)e->temp_limit, "threads",
+	                      (json_int_t)threads, "concurrency", e->concurrency, "read_dirs",
+	                      string_list(c->read_dirs), "write_dirs", string_list(c->write_dirs));
 	if (e->temp_dir)
 		(void)json_object_set_new(j, "temp_dir", json_string(e->temp_dir));
 	return j;
@@ -127,6 +126,7 @@ static int exec_new(const struct exec_config *config, struct exec **ret, struct 
 	e->memory_limit = or_default(config->memory_limit, 256LL << 20);
 	e->rss_limit = or_default(config->rss_limit, e->memory_limit * 3 / 2 + (256LL << 20));
 	e->concurrency = parser ? 1 : (int)or_default(config->concurrency, 8);
+	e->told_spill = e->spill_limit = e->temp_limit = or_default(config->temp_limit, 10LL << 30);
 	e->told_memory = e->stats.memory_limit = e->memory_limit;
 	int rc = prepare(e, config, err);
 	if (rc < 0)
@@ -261,17 +261,21 @@ static json_t *take_turn(struct exec *e, const struct patience *p, struct exec_c
 	return NULL;
 }
 
-int exec_tell_memory(struct exec *e, struct err *err)
+int exec_tell_limits(struct exec *e, struct err *err)
 {
 	_cleanup_buf_ struct buf frame = BUF_INIT(256);
 	(void)pthread_mutex_lock(&e->lock);
 	int64_t limit = e->ready ? e->stats.memory_limit : e->told_memory;
+	int64_t spill = e->ready ? e->spill_limit : e->told_spill;
 	(void)pthread_mutex_unlock(&e->lock);
-	if (limit == e->told_memory)
+	if (limit == e->told_memory && spill == e->told_spill)
 		return 0;
-	e->told_memory = limit;
 	_cleanup_json_ json_t *j =
-		json_pack("{s:s, s:I}", "op", "limits", "memory_limit", (json_int_t)limit);
+		json_pack("{s:s, s:o*, s:o*}", "op", "limits", "memory_limit",
+	                  limit == e->told_memory ? NULL : json_integer(limit), "temp_limit",
+	                  spill == e->told_spill ? NULL : json_integer(spill));
+	e->told_memory = limit;
+	e->told_spill = spill;
 	int rc = exec_frame_add(&frame, j, err);
 	return rc < 0 ? rc : exec_child_send(e->fd, frame.p, frame.len, deadline_in(WRITE_MS), err);
 }
@@ -282,7 +286,7 @@ static void send_bytes(struct exec *e, const struct buf *frame)
 	struct err err = ERR_INIT;
 	(void)pthread_mutex_lock(&e->write_lock);
 	if (e->fd >= 0 &&
-	    (exec_tell_memory(e, &err) < 0 ||
+	    (exec_tell_limits(e, &err) < 0 ||
 	     exec_child_send(e->fd, frame->p, frame->len, deadline_in(WRITE_MS), &err) < 0))
 		(void)shutdown(e->fd, SHUT_RDWR); /* the supervisor sees the end of the stream */
 	(void)pthread_mutex_unlock(&e->write_lock);

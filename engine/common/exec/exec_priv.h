@@ -31,13 +31,14 @@ struct exec {
 	char *group, *program, *temp_dir;
 	json_t *open_message;
 	int64_t memory_limit; /* that a child begins with; stats has that of now */
+	int64_t temp_limit;
 	int concurrency;
 	int wake_fd; /* eventfd */
 	pthread_t thread;
 	struct exec *overflow; /* the next parser, which takes calls while this one is busy */
 
-	pthread_mutex_t write_lock; /* around writes to fd; taken before lock, never after */
-	int64_t told_memory;        /* under write_lock */
+	pthread_mutex_t write_lock;      /* around writes to fd; taken before lock, never after */
+	int64_t told_memory, told_spill; /* under write_lock */
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t turn, gone;
@@ -45,7 +46,7 @@ struct exec {
 	int fd; /* -1 while there is no child; closed by the supervisor under both locks */
 	pid_t pid;
 	struct exec_call *calls;
-	int64_t last_id, rss_limit;
+	int64_t last_id, rss_limit, spill_limit;
 	int users, waiting, waiting_alone;
 	bool alone;     /* the one call that runs wants no other beside it */
 	int bad_starts; /* in a row, up to now; why_down: what the last one failed of */
@@ -60,7 +61,7 @@ struct exec {
 };
 
 /* exec.c, with write_lock: tells a child that is ready of a new limit. */
-int exec_tell_memory(struct exec *e, struct err *err);
+int exec_tell_limits(struct exec *e, struct err *err);
 
 /* child.c */
 char *exec_child_program(void);

@@ -59,7 +59,7 @@
  *     cache, and encodes the keys as preagg.h would for that table; -> pages, cancelled
  * stats: cpu_ms and mem are the task's (executor/runtime/meter.h), peak_mem is the whole process'.
  * {"id":n,"op":"cancel","target":id}   no answer of its own: the target's answer comes sooner
- * {"op":"limits","memory_limit":bytes}   no answer: it holds as soon as what runs fits into it
+ * {"op":"limits","memory_limit":bytes?,"temp_limit":bytes?}   no answer: each holds as soon as what runs fits into it
  * {"id":n,"op":"serialize","sql"} -> {"id":n,"ok":true,"ast":{…}}                           parser
  *   -> {"id":n,"ok":false,"error":{"code":RPC_E_SQL,"message","position":int or -1}}
  * {"id":n,"op":"deserialize","ast"} -> {"id":n,"ok":true,"sql"}                              parser

@@ -25,7 +25,7 @@
 #define EXEC_UPLOAD_FILE "%s/upload-%" PRIu64
 #define EXEC_UPLOAD_DIRECTORY EXEC_UPLOAD_FILE ".directory" /* holds that of its key, if any */
 #define EXEC_DRAFT_PREFIX "piece-"
-#define EXEC_DRAFT_FILE "%s/" EXEC_DRAFT_PREFIX "%" PRIx64 /* in `making` */
+#define EXEC_DRAFT_FILE "%s/" EXEC_DRAFT_PREFIX "%" PRIx64 /* in `making`; high 32 bits: a pid */
 
 enum {
 	EXEC_LANES = 32,

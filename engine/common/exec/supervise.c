@@ -1,3 +1,4 @@
+#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
@@ -66,6 +67,21 @@ static void fail_all(struct exec *e, const char *code, const char *message)
 		finish(e, e->calls, exec_failure(code, message));
 }
 
+/* The directory itself stays, because a full disk might not let it be created again. */
+static void remove_spill_files(const struct exec *e)
+{
+	DIR *dir = e->temp_dir ? opendir(e->temp_dir) : NULL;
+	struct err err = ERR_INIT;
+	if (!dir)
+		return;
+	for (const struct dirent *d; (d = readdir(dir));) {
+		autofree char *path = xasprintf("%s/%s", e->temp_dir, d->d_name);
+		if (d->d_name[0] != '.' && fd_rm_rf(path, &err) < 0)
+			log_warn("group=%s %s", e->group, err.msg);
+	}
+	(void)closedir(dir);
+}
+
 /* Kills and reaps the child, and tells its callers why. */
 static void lose_child(struct exec *e, const char *code, const char *why)
 {
@@ -86,6 +102,7 @@ static void lose_child(struct exec *e, const char *code, const char *why)
 	fd_closep(&e->fd);
 	e->pid = 0;
 	e->told_memory = e->memory_limit;
+	e->told_spill = e->temp_limit;
 	e->stats.rss = 0;
 	if (strcmp(code, RPC_E_OOM) == 0)
 		e->stats.kills++;
@@ -97,6 +114,7 @@ static void lose_child(struct exec *e, const char *code, const char *why)
 	(void)pthread_mutex_unlock(&e->lock);
 	(void)pthread_mutex_unlock(&e->write_lock);
 	buf_reset(&e->in);
+	remove_spill_files(e);
 	/* Only a child that never came up makes the next wait longer. */
 	e->pause_ms = was_ready ? PAUSE_MIN_MS : e->pause_ms * 2;
 	if (e->pause_ms > PAUSE_MAX_MS)
@@ -272,12 +290,12 @@ static bool closing(struct exec *e)
 }
 
 /* Never waits for a writer, who may wait for the child, and that for this thread to read. */
-static void tell_memory(struct exec *e)
+static void tell_limits(struct exec *e)
 {
 	struct err err = ERR_INIT;
 	if (pthread_mutex_trylock(&e->write_lock) != 0)
 		return;
-	int rc = exec_tell_memory(e, &err);
+	int rc = exec_tell_limits(e, &err);
 	(void)pthread_mutex_unlock(&e->write_lock);
 	if (rc < 0)
 		lose_child(e, RPC_E_CRASHED, err.msg);
@@ -301,7 +319,7 @@ void *exec_supervise(void *exec)
 			           e->refusal ? e->refusal : "the executor process died");
 		free(e->refusal);
 		e->refusal = NULL;
-		tell_memory(e);
+		tell_limits(e);
 		if (e->pid && clock_mono_ms() - watched >= TICK_MS / 2) {
 			watch_child(e);
 			watched = clock_mono_ms();

@@ -51,7 +51,7 @@ int duck_out_of_memory(const struct duck *d, const char *message, int len, struc
 	if (strstr(message, "max_temp_directory_size"))
 		return err_set(err, -ENOMEM,
 		               "Memory of %s exceed limit, and its spill space is full; "
-		               "raise mem_limit or roost_spill_limit",
+		               "raise mem_limit or roost_spill_limit, or free disk space",
 		               d->group);
 	return err_set(err, -ENOMEM,
 	               "Memory of %s exceed limit. Limit: %" PRId64
@@ -109,7 +109,12 @@ int duck_fail(struct duck_session *s, duckdb_error_type type, const char *messag
 	case DUCKDB_ERROR_INTERNAL:
 		s->faults++;
 		return err_set(err, -EIO, "%.*s", len, text);
-	case DUCKDB_ERROR_IO:
+	case DUCKDB_ERROR_IO: /* DuckDB reports errno only as text */
+		return err_set(err,
+		               str_ends((struct str){ text, (size_t)len }, strerror(ENOSPC))
+		                       ? -ENOSPC
+		                       : -EIO,
+		               "%.*s", len, text);
 	case DUCKDB_ERROR_DATA_CORRUPTION:
 	case DUCKDB_ERROR_PERMISSION:
 		return err_set(err, -EIO, "%.*s", len, text);
@@ -136,6 +141,12 @@ static int set_literal(duckdb_connection con, const char *name, const char *valu
 	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
 	duck_literal(&text, value);
 	return set_option(con, name, buf_cstr(&text), err);
+}
+
+static int set_spill(duckdb_connection con, int64_t bytes, struct err *err)
+{
+	autofree char *size = xasprintf("'%" PRId64 "B'", bytes);
+	return set_option(con, "max_temp_directory_size", size, err);
 }
 
 static int set_dirs(duckdb_connection con, const struct duck_config *config, struct err *err)
@@ -168,6 +179,7 @@ static int lock_down(duckdb_connection con, const struct duck_config *config, st
 		{ "GLOBAL parquet_prefetch_column_gap", "65536" },
 		{ "max_expression_depth", "1000" },
 		{ "allowed_configs", "['memory_limit','disabled_optimizers','enable_optimizer',"
+		                     "'max_temp_directory_size',"
 		                     "'debug_enable_caching_operators','enable_profiling']" },
 		{ "lock_configuration", "true" },
 	};
@@ -176,10 +188,8 @@ static int lock_down(duckdb_connection con, const struct duck_config *config, st
 		rc = set_literal(con, "temp_directory", config->temp_dir, err);
 	else if (rc == 0)
 		rc = set_literal(con, "temp_directory", "", err);
-	if (rc == 0 && config->temp_dir && config->temp_limit > 0) {
-		autofree char *size = xasprintf("'%" PRId64 "B'", config->temp_limit);
-		rc = set_option(con, "max_temp_directory_size", size, err);
-	}
+	if (rc == 0 && config->temp_dir && config->temp_limit > 0)
+		rc = set_spill(con, config->temp_limit, err);
 	if (rc == 0)
 		rc = set_dirs(con, config, err);
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(settings); i++)
@@ -343,6 +353,18 @@ int duck_set_memory(struct duck *d, int64_t bytes, struct err *err)
 	(void)pthread_mutex_unlock(&d->memory_lock);
 	duck_memory_balance(bytes);
 	return rc;
+}
+
+void duck_limit_spill(struct duck *d, int64_t bytes)
+{
+	enum { STEP = 1 << 20, TRIES = 16 };
+	struct err err = ERR_INIT;
+	duckdb_connection con = NULL;
+	if (duck_connect(d, &con, &err) < 0)
+		return;
+	for (int i = 0; i < TRIES && set_spill(con, bytes, &err) < 0; i++)
+		bytes += (int64_t)STEP << i;
+	duck_disconnect(&con);
 }
 
 int duck_set_headroom(struct duck *d, bool headroom, struct err *err)

@@ -5,8 +5,9 @@
 #include <unistd.h>
 
 #include "lib/base/fd.h"
+#include "lib/base/fd_space.h"
 
-enum { MAPPING_MIN = 8 << 20, ALIGNMENT = 16, LIMIT_SHARE = 4 };
+enum { MAPPING_MIN = 8 << 20, ALIGNMENT = 16, LIMIT_SHARE = 4, FREE_PART = 12 };
 
 static char *directory;
 static size_t max_bytes;
@@ -28,6 +29,10 @@ void preagg_spill_set_reclaim(bool (*reclaim)(void))
 /* The blocks are allocated first, or a full disk would be a SIGBUS. */
 static void *map_file(size_t bytes)
 {
+	/* The worker cannot see these files, and must not take them for a lasting shortage. */
+	const struct fd_space disk = fd_space_of(directory);
+	if (disk.total && disk.avail - (int64_t)bytes < disk.total / FREE_PART)
+		return NULL;
 	autofree char *path = xasprintf("%s/aggregation-XXXXXX", directory);
 	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
 	if (fd < 0 || unlink(path) < 0 || fallocate(fd, 0, 0, (off_t)bytes) < 0)

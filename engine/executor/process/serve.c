@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "engine/executor/db/memory.h"
 #include "engine/executor/db/meter.h"
 #include "engine/executor/input/warm.h"
 #include "engine/executor/task/parse.h"
@@ -15,6 +16,7 @@
 #include "engine/common/exec/frame.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_space.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -173,11 +175,14 @@ static void remove_job(struct server *s, struct job *job)
 static void run_job(struct server *s, struct job *job)
 {
 	struct scan_stream *stream = scan_stream_open(job->request, &job->task.session.cancelled);
+	const uint64_t disk_full = err_disk_full_count();
 	/* It is no task for the meter, or a query that arrives meanwhile would get fewer threads. */
 	json_t *j = data_is(job->request, "output.kind", "warm")
 	                    ? duck_warm(json_object_get(job->request, "output"),
 	                                s->duck->memory_limit, &job->task.session.cancelled)
 	                    : duck_task_run(s->duck, &job->task, job->request);
+	if (err_disk_full_count() != disk_full)
+		(void)json_object_set_new(json_object_get(j, "error"), "disk_full", json_true());
 	(void)pthread_mutex_lock(&s->lock);
 	remove_job(s, job); /* nobody cancels it from here on */
 	(void)pthread_mutex_unlock(&s->lock);
@@ -287,7 +292,9 @@ static int dispatch(struct server *s, json_t *request /* stolen */, struct err *
 	if (op && strcmp(op, "cancel") == 0) {
 		cancel(s, data_get_int(request, "target", 0));
 	} else if (op && strcmp(op, "limits") == 0) {
-		s->memory_limit = data_get_int(request, "memory_limit", 0);
+		s->memory_limit = data_get_int(request, "memory_limit", s->memory_limit);
+		if (json_object_get(request, "temp_limit"))
+			duck_limit_spill(s->duck, data_get_int(request, "temp_limit", 0));
 	} else {
 		(void)err_set(&why, -EIO, "op is not run, cancel or limits");
 		rc = reply(s, id, duck_refusal(&why), err);

@@ -10,6 +10,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
 #include "lib/base/map.h"
+#include "lib/base/vec.h"
 
 /* A full cache admits one new block in so many, so that a scan larger than the cache does not evict all that is hot. */
 enum { ADMIT_ONE_IN = 5 };
@@ -27,6 +28,7 @@ enum { SHARDS = 128, CACHE_LINE = 64 };
 struct scan_shard {
 	_Alignas(CACHE_LINE) pthread_mutex_t lock;
 	struct map *files; /* by path: the slot */
+	size_t swept;      /* the files that the last sweep left */
 	struct scan_block *oldest[SCAN_PRIORITIES],
 		*newest[SCAN_PRIORITIES]; /* the unpinned blocks */
 };
@@ -378,6 +380,36 @@ static int read_file(const char *path, struct scan_file **ret, struct err *err)
 	return 0;
 }
 
+/* Nobody tells the executor of deleted files, whose blocks would fill the cache. A shard looks for them whenever its files have
+ * doubled. An object's file may only have left the data cache, so its blocks stay while queries use them. */
+static void forget_deleted(struct scan_shard *s)
+{
+	enum { OBJECT_IDLE_US = 60 * 1000 * 1000 };
+	const int64_t idle_us = clock_mono_us() - OBJECT_IDLE_US;
+	VEC(char *) paths = { 0 };
+	void *slot;
+	pthread_mutex_lock(&s->lock);
+	const bool due = map_count(s->files) > 2 * s->swept;
+	s->swept = due ? map_count(s->files) : s->swept;
+	for (size_t at = 0; due && map_next(s->files, &at, NULL, &slot);) {
+		const struct scan_file *f = (struct scan_file *)*(struct scan_block **)slot;
+		if (!f->block.pins && (!f->parquet || f->block.used_us < idle_us))
+			vec_push(&paths, xstrdup(f->path));
+	}
+	pthread_mutex_unlock(&s->lock);
+	if (!paths.n)
+		return;
+	for (size_t i = 0; i < paths.n; i++) {
+		if (!fd_exists(paths.v[i]))
+			scan_cache_forget(paths.v[i]);
+		free(paths.v[i]);
+	}
+	vec_free(&paths);
+	pthread_mutex_lock(&s->lock);
+	s->swept = map_count(s->files);
+	pthread_mutex_unlock(&s->lock);
+}
+
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 {
 	struct scan_shard *shard = lock_path(path);
@@ -399,6 +431,7 @@ int scan_cache_open(const char *path, struct scan_file **ret, struct err *err)
 	map_put(shard->files, path, slot);
 	attach(shard, slot, &(*ret)->block);
 	unlock_and_destroy(shard, replaced);
+	forget_deleted(shard);
 	evict();
 	return 0;
 }

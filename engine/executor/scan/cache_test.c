@@ -3,11 +3,13 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #include "engine/executor/scan/cache.h"
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/base/thread.h"
 
 enum { SLOTS = 512, BYTES = 1000, THREADS = 8, STEPS = 20000 };
@@ -100,12 +102,49 @@ static void threads_replace_and_evict_blocks_in_use(void **state)
 	assert_in_range(scan_cache_used(), capacity / 2, capacity);
 }
 
+static uint64_t serial_of(const char *path)
+{
+	struct scan_file *f = NULL;
+	assert_int_equal(scan_cache_open(path, &f, &(struct err)ERR_INIT), 0);
+	const uint64_t serial = f->serial;
+	scan_cache_release(&f->block);
+	return serial;
+}
+
+static void deleted_files_are_forgotten(void **state)
+{
+	enum { FILES = 4000 };
+	const struct segment_column column = { .name = "c",
+		                               .type = "VARCHAR",
+		                               .kind = SEGMENT_BYTES };
+	char dir[] = "/tmp/roost-cache-XXXXXX";
+	struct err err = ERR_INIT;
+	(void)state;
+	assert_non_null(mkdtemp(dir));
+	autofree char *live = xasprintf("%s/live", dir);
+	_cleanup_(segment_writer_freep) struct segment_writer *w =
+		segment_writer_new(live, &column, 1);
+	assert_int_equal(segment_writer_finish(w, &(uint64_t){ 0 }, &(uint32_t){ 0 }, &err), 0);
+	scan_cache_set_capacity(SIZE_MAX);
+	const uint64_t serial = serial_of(live), each = scan_cache_used();
+	for (int i = 0; i < FILES; i++) {
+		autofree char *path = xasprintf("%s/%04d", dir, i);
+		assert_int_equal(link(live, path), 0);
+		(void)serial_of(path);
+		assert_int_equal(unlink(path), 0);
+	}
+	assert_in_range(scan_cache_used() / each, 1, FILES / 10);
+	assert_int_equal(serial_of(live), serial);
+	assert_int_equal(fd_rm_rf(dir, &err), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_teardown(all_shards_share_one_lru_order, empty_cache),
 		cmocka_unit_test_teardown(a_large_column_uses_only_free_room, empty_cache),
 		cmocka_unit_test_teardown(costly_blocks_outlast_newer_pages, empty_cache),
+		cmocka_unit_test_teardown(deleted_files_are_forgotten, empty_cache),
 		cmocka_unit_test_teardown(threads_replace_and_evict_blocks_in_use, empty_cache),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,7 +13,6 @@
 #include "lib/base/mem.h"
 
 enum { IDLE_MS = 50, BUSY_MS = 5, POLL_MS = 1000, PARTITIONS_MS = 60 * 1000 };
-enum { FREED_MS = 20 * 60 * 1000 }; /* from when a table is given up until its files are gone */
 
 struct sql_maintenance {
 	struct sql_server *server;
@@ -36,7 +35,7 @@ static void check_files(struct sql_maintenance *u)
 static void *run(void *arg)
 {
 	struct sql_maintenance *u = arg;
-	int64_t next = clock_mono_ms() + POLL_MS, minute = 0, hurry = 0, seen = 0;
+	int64_t next = clock_mono_ms() + POLL_MS, minute = 0, seen = 0;
 	while (!atomic_load(&u->stop)) {
 		clock_sleep_ms(sql_compaction_tick(u->compaction) ? BUSY_MS : IDLE_MS);
 		if (clock_mono_ms() < next)
@@ -50,8 +49,7 @@ static void *run(void *arg)
 			minute = clock_real_ms() / PARTITIONS_MS;
 			sql_maintain_partitions(u->server);
 		}
-		if (sql_trash_maintenance(u->server, clock_mono_ms() >= hurry))
-			hurry = clock_mono_ms() + FREED_MS;
+		sql_trash_maintenance(u->server);
 	}
 	return NULL;
 }

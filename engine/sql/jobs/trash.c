@@ -1,7 +1,8 @@
 #include "engine/sql/jobs/trash.h"
 
-#include "engine/cluster/nodes/cluster.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/common/background/background.h"
+#include "engine/sql/jobs/purge.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
@@ -14,10 +15,6 @@
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
-
-enum {
-	DISK_PART = 20
-}; /* with less than this part of a disk left, rows that are wanted come first */
 
 /* The column may have become AUTO_INCREMENT while the partition was in the recycle bin. */
 static void skip_recovered_ids(struct sql_session *s, const char *db, const char *name,
@@ -107,16 +104,6 @@ void sql_infoschema_trash(struct sql_session *s, struct sql_rows *rows)
 	meta_rdunlock(m);
 }
 
-static bool disk_is_short(struct sql_server *server)
-{
-	size_t n = 0;
-	autofree struct cluster_node *nodes = cluster_list(server->cluster, 1U << META_BE, &n);
-	for (size_t i = 0; i < n; i++)
-		if (nodes[i].alive && nodes[i].disk_avail < nodes[i].disk_total / DISK_PART)
-			return true;
-	return false;
-}
-
 /* When the one that has been there for the longest was dropped; 0: there is none. */
 static int64_t oldest(struct meta *m)
 {
@@ -130,27 +117,28 @@ static int64_t oldest(struct meta *m)
 	return ts;
 }
 
-bool sql_trash_maintenance(struct sql_server *server, bool hurry)
+static void expire(struct meta *m, int64_t before)
+{
+	struct err err = ERR_INIT;
+	int rc = meta_submit(m, META_FORGET_DISCARDED,
+	                     json_pack("{s:I}", "before", (json_int_t)before), NULL, &err);
+	background_report(BACKGROUND_RECYCLE_BIN, rc < 0 ? &err : NULL, "expiry");
+	if (rc >= 0)
+		log_info(
+			"deleted the tables and partitions that were dropped %lld s ago or earlier",
+			(long long)((clock_real_ms() - before) / 1000));
+}
+
+void sql_trash_maintenance(struct sql_server *server)
 {
 	struct meta *m = server->meta;
-	struct err err = ERR_INIT;
 	int64_t before = clock_real_ms() - 1000 * sql_setting(server, SQL_TRASH_SECONDS),
 		first = oldest(m);
 
 	sql_temporary_sweep(server);
 	if (!first || !meta_leads(m))
-		return false;
-	hurry = hurry && first > before && disk_is_short(server);
-	if (hurry)
-		before = first;
-	if (first > before)
-		return false;
-	if (meta_submit(m, META_FORGET_DISCARDED, json_pack("{s:I}", "before", (json_int_t)before),
-	                NULL, &err) < 0)
-		log_warn("what was dropped is kept for longer: %s", err.msg);
-	else
-		log_info(
-			"deleted the tables and partitions that were dropped %lld s ago or earlier",
-			(long long)((clock_real_ms() - before) / 1000));
-	return hurry;
+		return;
+	if (first <= before)
+		expire(m, before);
+	sql_purge_for_space(server);
 }

@@ -6,7 +6,7 @@
 
 #include "engine/sql/session/session.h"
 
-/* Gives up what has been there for long enough, at the leader. hurry: where a disk is short, the oldest goes sooner; whether it did. */
-bool sql_trash_maintenance(struct sql_server *server, bool hurry);
+/* On the leader, deletes the entries that have expired, and those whose space a BE needs. */
+void sql_trash_maintenance(struct sql_server *server);
 
 #endif

@@ -73,6 +73,13 @@ static int refuse(struct node_load *l, struct http_req *req, int http_status, co
 	return -1;
 }
 
+static int refuse_body(struct node_load *l, struct http_req *req, const struct err *err)
+{
+	(void)node_ctx_fail_err(&l->ctx, err);
+	answer(l, req, 200, NODE_LOAD_FAIL);
+	return -1;
+}
+
 /* "db/table/_stream_load" */
 static int target(struct node_load *l, struct str tail)
 {
@@ -236,7 +243,7 @@ static int load_piece(void *arg, struct http_req *req, void *state, const char *
 		return refuse(l, req, 200, "timeout: the body did not arrive in time");
 	if (l->member)
 		return node_member_chunk(l->member, l->node->merged, data, len, &err) < 0
-		               ? refuse(l, req, 200, err.msg)
+		               ? refuse_body(l, req, &err)
 		               : 0;
 	(void)pthread_mutex_lock(&l->arrival.lock);
 	bool failed = l->arrival.failed;
@@ -244,7 +251,7 @@ static int load_piece(void *arg, struct http_req *req, void *state, const char *
 	if (failed)
 		answer(l, req, 200, NODE_LOAD_FAIL);
 	else if (node_slices_add(l->body, data, len, &err) < 0)
-		return refuse(l, req, 200, err.msg);
+		return refuse_body(l, req, &err);
 	return failed ? -1 : 0;
 }
 
@@ -294,7 +301,7 @@ static void load_end(void *arg, struct http_req *req, void *state)
 	}
 	l->read_ms = clock_mono_ms() - l->body_ms;
 	if (node_slices_end(l->body, &last, &err) < 0) {
-		(void)refuse(l, req, 200, err.msg);
+		(void)refuse_body(l, req, &err);
 		return;
 	}
 	http_hold(req);

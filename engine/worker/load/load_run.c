@@ -116,6 +116,7 @@ static int begin_read(struct node_load *l, const json_t *reply)
 	memcpy(l->ctx.id.query, query, sizeof(l->ctx.id.query));
 	l->columns = json_incref(json_object_get(reply, "columns"));
 	l->output = json_deep_copy(output);
+	l->ctx.writes_rowsets = data_is(l->output, "kind", "tablets");
 	l->updates = data_get_bool(reply, "updates", false);
 	if (l->headers_later)
 		return 0;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "engine/worker/load/load.h"
+#include "engine/worker/node/disk.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -431,6 +432,8 @@ static int on_piece(void *arg, struct http_req *req, void *state, const char *da
 		              "raise that limit");
 	else if (fd_write_all(c->fd, data, len, &err) == 0)
 		return 0;
+	if (err.code == -ENOSPC)
+		node_disk_refused(c->node->disk, c->txn->load->ctx.writes_rowsets, err.msg);
 	report(req, 200, "FAILED", err.msg);
 	return -1;
 }

@@ -17,6 +17,7 @@ static int shape(struct node_load *l, const json_t *request)
 	struct err err = ERR_INIT;
 	l->columns = json_deep_copy(json_object_get(request, "columns"));
 	l->output = json_deep_copy(json_object_get(request, "output"));
+	l->ctx.writes_rowsets = data_is(l->output, "kind", "tablets");
 	l->updates = true;
 	if (node_load_spec(header, json_object_get(request, "headers"), &l->spec, &err) < 0 ||
 	    (l->output && node_output_check(l->output, &err) < 0))

@@ -1,12 +1,11 @@
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 #include "engine/common/conf/conf.h"
+#include "engine/common/conf/log.h"
 #include "engine/common/conf/tls.h"
 #include "engine/common/conf/machine.h"
 #include "engine/common/conf/sizes.h"
@@ -78,21 +77,6 @@ static int storage(const struct conf *c, struct node_config *to, struct err *err
 	return fd_mkdir_p(to->storage_path, 0700, err) < 0 ? err_wrap(err, "storage_root_path") : 0;
 }
 
-/* The cache's own files count as free space, or a restart would shrink a full cache. */
-static uint64_t bytes_in(const char *dir)
-{
-	uint64_t bytes = 0;
-	struct stat st;
-	DIR *d = opendir(dir);
-	if (!d)
-		return 0;
-	for (const struct dirent *e; (e = readdir(d));)
-		if (fstatat(dirfd(d), e->d_name, &st, 0) == 0 && S_ISREG(st.st_mode))
-			bytes += (uint64_t)st.st_blocks * 512;
-	(void)closedir(d);
-	return bytes;
-}
-
 static int cache(const struct conf *c, struct node_config *to, struct err *err)
 {
 	const char *path = conf_str(c, "datacache_disk_path", NULL);
@@ -106,11 +90,14 @@ static int cache(const struct conf *c, struct node_config *to, struct err *err)
 		return err_wrap(err, "datacache_disk_path");
 	if (statvfs(to->cache_path, &fs) < 0)
 		return err_errno(err, "datacache_disk_path: %s", to->cache_path);
-	rc = conf_bytes(c, "datacache_disk_size", "80%",
-	                (uint64_t)fs.f_bavail * fs.f_frsize + bytes_in(to->cache_path), &bytes,
-	                err);
-	if (rc == 0)
-		to->cache_bytes = (int64_t)bytes;
+	const uint64_t volume = (uint64_t)fs.f_blocks * fs.f_frsize;
+	rc = conf_bytes(c, "datacache_disk_size", "80%", volume, &bytes, err);
+	if (rc < 0)
+		return rc;
+	to->cache_bytes = (int64_t)bytes;
+	/* Only a percentage depends on the volume. */
+	rc = conf_bytes(c, "datacache_disk_size", "80%", 0, &bytes, err);
+	to->cache_share = bytes || !volume ? 0 : (double)to->cache_bytes / (double)volume;
 	return rc;
 }
 
@@ -237,6 +224,7 @@ int node_config_load(const char *path, enum node_role role, struct node_config *
 		node_config_free(&to);
 		return rc;
 	}
+	conf_log_rotation(c);
 	conf_log_unknown(c);
 	*ret = to;
 	return 0;

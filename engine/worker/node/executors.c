@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "engine/common/exec/spill.h"
 #include "engine/worker/node/executors_priv.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
@@ -369,6 +370,14 @@ int node_executors_run(struct node_executors *x, const struct node_limits *limit
 		(void)json_object_set_new(json_object_get(*ret_reply, "error"), "cause",
 		                          json_integer(RPC_CAUSE_CROWDED));
 	return rc;
+}
+
+void node_executors_limit_spill(struct node_executors *x, int64_t more, int64_t slack)
+{
+	pthread_mutex_lock(&x->lock);
+	for (size_t i = 0; i < x->all.n; i++)
+		exec_limit_spill(x->all.v[i]->exec, more, slack);
+	pthread_mutex_unlock(&x->lock);
 }
 
 /* ---- what is told ---- */

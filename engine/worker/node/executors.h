@@ -35,6 +35,9 @@ int node_executors_run(struct node_executors *x, const struct node_limits *limit
                        struct deadline by, bool (*should_stop)(void *), void *arg,
                        json_t **ret_reply, struct err *err);
 
+/* exec_limit_spill() for each. */
+void node_executors_limit_spill(struct node_executors *x, int64_t more, int64_t slack);
+
 void node_executors_stats(struct node_executors *x, struct exec_stats *ret); /* sums */
 /* [{name, running, mem_bytes, cpu_ms, cores}…] of the groups that have an executor; cores: used in the last second or so. */
 json_t *node_executors_usage(struct node_executors *x);

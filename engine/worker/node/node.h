@@ -23,6 +23,7 @@ struct node_config {
 	char *storage_paths; /* it and the other volumes for data, separated by ";"; NULL: only it */
 	char *cache_path;    /* NULL: storage_path/datacache */
 	int64_t cache_bytes;
+	double cache_share;  /* of the free space plus its own files; 0: cache_bytes is fixed */
 	int64_t mem_limit;   /* of the whole worker; executors get 70% of it */
 	int64_t spill_bytes; /* of one executor */
 	int64_t scrub_mb;    /* per second */

@@ -56,6 +56,7 @@ struct node {
 	struct store *store;
 	struct store_spill *spill;
 	struct store_cache *cache;
+	struct node_disk *disk;
 	struct node_executors *executors;
 	char *exec_temp, *exec_reads[STORE_VOLUMES_MAX + 2],
 		*exec_writes[3]; /* borrowed by executors */
@@ -140,6 +141,7 @@ struct node_ctx {
 	bool (*should_stop)(void *arg);   /* cancelled, out of time, nobody waits any more */
 	void *arg;
 	char *scratch; /* its folder; NULL for a task that node_task_is_light() */
+	bool writes_rowsets;
 	pthread_mutex_t *fail_lock;
 	struct node_fail *fail; /* the first failure, under fail_lock */
 	const json_t *bucket;   /* of a task (rpc.h); may be NULL */

@@ -3,17 +3,29 @@
 #include <string.h>
 
 #include "engine/worker/node/activity.h"
+#include "engine/worker/node/disk.h"
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/jdbc.h"
 #include "engine/worker/node/upload.h"
 #include "engine/worker/node/warm.h"
 #include "lib/data/json.h"
 
+/* The flag is the process's, so an error with a reason of its own keeps it. */
+static bool met_full_disk(const json_t *error)
+{
+	return data_get_bool(error, "disk_full", false) && !data_get_int(error, "cause", 0) &&
+	       (data_is(error, "code", RPC_E_SQL) || data_is(error, "code", RPC_E_INTERNAL));
+}
+
 int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
 {
 	struct err err = ERR_INIT;
+	node_disk_write_begin(c);
 	int rc = node_executors_run(c->node->executors, c->limits, request, c->by, c->should_stop,
 	                            c->arg, ret_reply, &err);
+	if (rc == EXEC_FAILED && met_full_disk(json_object_get(*ret_reply, "error")))
+		rc = err_set(&err, -ENOSPC, "%s", data_text(*ret_reply, "error.message"));
+	node_disk_write_end(c);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);
 	if (rc == EXEC_FAILED) {
@@ -113,6 +125,7 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	_cleanup_json_ json_t *inputs = NULL;
 	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
 	int64_t began = clock_mono_us();
+	c->writes_rowsets = data_is(task->output, "kind", "tablets");
 	c->uploads = node_uploads_new(c, task->output);
 	c->stream =
 		node_stream_new(c, json_object_get(task->output, "compaction") ? NODE_STREAM_ONCE

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/worker/node/disk.h"
+#include "lib/base/fd_space.h"
 #include "lib/base/invariant.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -20,7 +22,7 @@ struct node_run {
 	struct node_task task;
 	struct deadline by;
 	atomic_bool cancelled;
-	atomic_bool late;
+	atomic_bool late, fills_disk;
 	/* Under the owner's lock. */
 	VEC(struct http_req *) waiting;
 	const struct node_ctx *ctx; /* while its output may be read */
@@ -178,6 +180,29 @@ char *node_tasks_output(struct node_tasks *t, const struct store_attempt *id)
 	return path;
 }
 
+void node_tasks_cancel_largest(struct node_tasks *t, int64_t bytes)
+{
+	struct node_run *largest = NULL;
+	void *value;
+	(void)pthread_mutex_lock(&t->lock);
+	for (size_t at = 0; t->running && map_next(t->runs, &at, NULL, &value);) {
+		struct node_run *r = value;
+		if (!r->ctx || !r->ctx->scratch || !data_is(r->task.output, "kind", "exchange"))
+			continue;
+		const int64_t has = fd_space_used(r->ctx->scratch) +
+		                    store_spill_bytes(t->node->spill, r->task.id.query);
+		if (has >= bytes) {
+			bytes = has;
+			largest = r;
+		}
+	}
+	if (largest && !largest->cancelled) {
+		largest->fills_disk = true;
+		largest->cancelled = true;
+	}
+	(void)pthread_mutex_unlock(&t->lock);
+}
+
 static int attempt(struct node_run *r, char **ret_text, char **ret_scratch, struct node_fail *fail)
 {
 	struct node *n = r->owner->node;
@@ -200,7 +225,7 @@ static int attempt(struct node_run *r, char **ret_text, char **ret_scratch, stru
 		(void)node_fail(fail, RPC_E_CANCELLED, false, "cancelled before it began");
 	else if (!node_task_is_light(&r->task) &&
 	         store_spill_scratch(n->spill, &c.id, &c.scratch, &err) < 0)
-		(void)node_fail_err(fail, &err);
+		(void)node_ctx_fail_err(&c, &err);
 	else
 		rc = run_exposed(r, &c, ret_text);
 	if (rc == 0)
@@ -227,6 +252,12 @@ static void run_job(void *arg)
 		fail = (struct node_fail){ .code = NULL };
 		(void)node_fail(&fail, RPC_E_TIMEOUT, false,
 		                "Query exceeded its time limit (query_timeout)");
+	} else if (rc < 0 && atomic_load(&r->fills_disk)) {
+		fail = (struct node_fail){ .cause = RPC_CAUSE_LIMIT };
+		(void)node_fail(
+			&fail, RPC_E_SQL, false,
+			"The worker's volume has no space for the query's intermediate results");
+		node_disk_refused(n->disk, false, fail.message);
 	} else if (rc < 0 && atomic_load(&r->cancelled)) {
 		fail = (struct node_fail){ .code = NULL };
 		(void)node_fail(&fail, RPC_E_CANCELLED, false, "cancelled");
@@ -396,8 +427,14 @@ int node_ctx_fail_err(struct node_ctx *c, const struct err *err)
 	/* A request timed out, not the task: another node may do better. */
 	if (err->code == -ETIMEDOUT && !err->cause && deadline_left_ms(c->by) > NEARLY_OVER_MS)
 		return node_ctx_fail(c, RPC_E_INTERNAL, true, "%s", err->msg);
+	struct err explained = *err;
+	if (err->code == -ENOSPC) {
+		node_disk_write_begin(c);
+		node_disk_refused(c->node->disk, c->writes_rowsets, explained.msg);
+		node_disk_write_end(c);
+	}
 	(void)pthread_mutex_lock(c->fail_lock);
-	(void)node_fail_err(c->fail, err);
+	(void)node_fail_err(c->fail, &explained);
 	(void)pthread_mutex_unlock(c->fail_lock);
 	return -1;
 }

@@ -12,6 +12,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/common/exec/exec.h"
+#include "engine/common/exec/spill.h"
 #include "engine/common/exec/inbox.h"
 #include "engine/common/rpc.h"
 #include "lib/base/buf.h"
@@ -56,6 +57,13 @@ void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit)
 {
 	e->config.memory_limit = memory_limit;
 	e->config.rss_limit = rss_limit;
+}
+
+void exec_limit_spill(struct exec *e, int64_t more, int64_t slack)
+{
+	(void)e;
+	(void)more;
+	(void)slack;
 }
 
 void exec_pause(struct exec *e, bool paused)

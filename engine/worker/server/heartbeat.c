@@ -6,6 +6,7 @@
 
 #include "engine/common/conf/machine.h"
 #include "engine/common/level.h"
+#include "engine/worker/node/disk.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/server/reach.h"
 #include "engine/common/segment/segment.h"
@@ -187,8 +188,11 @@ static json_t *report(struct node *n)
 	if (leader_ms)
 		(void)json_object_set_new(j, "leader_ms",
 		                          json_integer(clock_mono_ms() - leader_ms));
+	(void)json_object_set_new(j, "space", node_disk_report(n->disk));
 	struct err disk = ERR_INIT;
-	if (store_check_writable(n->store, &disk) < 0)
+	if (store_check_writable(n->store, &disk) == -ENOSPC)
+		node_disk_describe(n->disk, disk.msg);
+	if (disk.code)
 		(void)json_object_set_new(j, "unwritable", node_json_text(disk.msg));
 	(void)json_object_set_new(j, "groups", node_executors_usage(n->executors));
 	(void)json_object_set_new(j, "draining", json_boolean(state >= NODE_DRAINING));

@@ -10,6 +10,7 @@
 
 #include "engine/worker/load/load.h"
 #include "engine/common/conf/machine.h"
+#include "engine/worker/node/disk.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/warm.h"
 #include "engine/worker/server/scanner.h"
@@ -301,6 +302,8 @@ int node_start(const struct node_config *config, struct node **ret, struct err *
 	if (rc == 0)
 		rc = start_executor(n, err);
 	if (rc == 0)
+		rc = node_disk_start(n, &n->disk, err);
+	if (rc == 0)
 		rc = start_servers(n, err);
 	if (rc < 0)
 		return rc;
@@ -418,6 +421,7 @@ void node_stop(struct node *n)
 	if (!n)
 		return;
 	stop_threads(n);
+	node_disk_stop(n->disk);
 	node_executors_close(n->executors);
 	node_tasks_free(n->tasks);
 	free_clients(n);

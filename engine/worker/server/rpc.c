@@ -8,6 +8,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/worker/node/activity.h"
+#include "engine/worker/node/disk.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/running.h"
 #include "engine/worker/node/warm.h"
@@ -252,6 +253,8 @@ static int put_piece(void *arg, struct http_req *req, void *state, const char *d
 	(void)arg;
 	if (store_writer_add(p->writer, data, len, &err) == 0)
 		return 0;
+	if (err.code == -ENOSPC)
+		node_disk_refused(p->node->disk, true, err.msg);
 	answer_fail(req, RPC_E_INTERNAL, true, err.msg);
 	return -1;
 }

@@ -200,8 +200,8 @@ static void add_disk(struct node *n, struct buf *out)
 	prom_single(out, "roost_rowsets_quarantined", "gauge",
 	            "Torn files that the start moved away.", (double)u.quarantined);
 	add_volumes(n, out);
-	prom_single(out, "roost_datacache_capacity_bytes", "gauge", "datacache_disk_size.",
-	            (double)s.capacity);
+	prom_single(out, "roost_datacache_capacity_bytes", "gauge",
+	            "datacache_disk_size, or less on a crowded disk.", (double)s.capacity);
 	prom_single(out, "roost_datacache_used_bytes", "gauge", "Bytes of cached files.",
 	            (double)s.used);
 	prom_single(out, "roost_datacache_objects", "gauge", "Cached objects.", (double)s.objects);

@@ -5,12 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "engine/common/exec/stream.h"
 #include "engine/worker/store/cache_priv.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_space.h"
 #include "lib/base/invariant.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -23,6 +23,7 @@ typedef VEC(char *) paths;
 struct store_cache {
 	char *dir, *making;
 	bool sparse;
+	int64_t configured; /* the first capacity */
 	pthread_mutex_t lock;
 	pthread_cond_t changed; /* a download ended */
 	struct map *objects;    /* name -> struct store_cached */
@@ -191,6 +192,15 @@ bool store_cache_make_room(struct store_cache *c, int64_t bytes)
 	return fits;
 }
 
+void store_cache_resize(struct store_cache *c, int64_t capacity)
+{
+	(void)pthread_mutex_lock(&c->lock);
+	c->stats.capacity = capacity;
+	store_order_resize(&c->order, capacity);
+	shrink(c, 0);
+	unlock(c);
+}
+
 void store_cache_expire(struct store_cache *c, int64_t max_bytes, int64_t idle_ms)
 {
 	int64_t before = clock_mono_ms() - idle_ms;
@@ -259,7 +269,7 @@ int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret
 	c->sources = map_new(NULL);
 	c->dir = xstrdup(dir);
 	c->making = xasprintf("%s/.making", dir);
-	c->stats.capacity = capacity;
+	c->stats.capacity = c->configured = capacity;
 	int rc = fd_rm_rf(c->making, err);
 	if (rc == 0)
 		rc = fd_mkdir_p(c->making, 0700, err);
@@ -294,12 +304,11 @@ void store_cache_close(struct store_cache *c)
 /* Under the lock. */
 static int room_for(struct store_cache *c, int64_t bytes, struct err *err)
 {
-	struct statvfs fs;
 	shrink(c, bytes);
 	if (c->stats.used + bytes <= c->stats.capacity)
 		return 0;
-	if (statvfs(c->dir, &fs) == 0 &&
-	    (int64_t)(fs.f_bavail * fs.f_frsize) > bytes + STORE_CACHE_SPARE)
+	const int64_t spare = c->stats.used + bytes <= c->configured ? 0 : STORE_CACHE_SPARE;
+	if (fd_space_of(c->dir).avail > bytes + spare)
 		return 0;
 	return err_set(err, -ENOSPC,
 	               "object cache %s: no room for %" PRId64 " bytes: running tasks use %" PRId64

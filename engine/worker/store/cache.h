@@ -28,6 +28,8 @@ struct store_cached;
 int store_cache_open(const char *dir, int64_t capacity, struct store_cache **ret, struct err *err);
 void store_cache_close(struct store_cache *c); /* nothing may be pinned any more */
 DEFINE_CLEANUP(struct store_cache, store_cache_close)
+/* Evicts down to a new capacity. Pinned files may still take the one of store_cache_open() while the disk has room. */
+void store_cache_resize(struct store_cache *c, int64_t capacity);
 
 enum store_cache_kind {
 	STORE_CACHE_OBJECT,

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -174,6 +175,12 @@ bool store_cache_has_holes(const char *dir)
 	return works;
 }
 
+static bool writer_is_dead(const char *draft)
+{
+	const pid_t pid = (pid_t)(strtoull(draft + strlen(EXEC_DRAFT_PREFIX), NULL, 16) >> 32);
+	return pid > 0 && kill(pid, 0) < 0 && errno == ESRCH;
+}
+
 void store_cache_sweep_drafts(const char *making, int64_t idle_ms)
 {
 	DIR *d = opendir(making);
@@ -184,7 +191,7 @@ void store_cache_sweep_drafts(const char *making, int64_t idle_ms)
 	for (const struct dirent *e; (e = readdir(d)) != NULL;) {
 		autofree char *path = xasprintf("%s/%s", making, e->d_name);
 		if (str_starts(str_of(e->d_name), EXEC_DRAFT_PREFIX) && lstat(path, &st) == 0 &&
-		    st.st_mtime <= before_s)
+		    (st.st_mtime <= before_s || writer_is_dead(e->d_name)))
 			(void)unlink(path);
 	}
 	(void)closedir(d);

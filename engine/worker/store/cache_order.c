@@ -2,9 +2,15 @@
 
 enum { PROBATION_SHARE = 5 }; /* new entries always have a fifth of the capacity */
 
+void store_order_resize(struct store_order *o, int64_t capacity)
+{
+	o->protected_max = capacity - capacity / PROBATION_SHARE;
+}
+
 void store_order_init(struct store_order *o, int64_t capacity)
 {
-	*o = (struct store_order){ .protected_max = capacity - capacity / PROBATION_SHARE };
+	*o = (struct store_order){ 0 };
+	store_order_resize(o, capacity);
 	TAILQ_INIT(&o->probation);
 	TAILQ_INIT(&o->protected);
 	TAILQ_INIT(&o->aging);

@@ -60,6 +60,7 @@ struct store_order {
 	int64_t protected_bytes, protected_max;
 };
 void store_order_init(struct store_order *o, int64_t capacity);
+void store_order_resize(struct store_order *o, int64_t capacity);
 /* As the most recently used entry; protected if it was reused. */
 void store_order_add(struct store_order *o, struct store_cached *e);
 void store_order_remove(struct store_order *o, struct store_cached *e);

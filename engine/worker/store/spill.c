@@ -9,6 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/fd_space.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 
@@ -196,6 +197,12 @@ size_t store_spill_expire(struct store_spill *s, int64_t age_ms)
 			return n;
 		store_spill_drop(s, query);
 	}
+}
+
+int64_t store_spill_bytes(struct store_spill *s, const char *query)
+{
+	autofree char *dir = folder(s, query);
+	return fd_space_used(dir);
 }
 
 size_t store_spill_queries(struct store_spill *s)

@@ -45,6 +45,7 @@ void store_spill_hold(struct store_spill *s, const char *query, int64_t until_ms
 void store_spill_drop(struct store_spill *s, const char *query);
 /* Drops queries that nobody touched for age_ms; returns how many. */
 size_t store_spill_expire(struct store_spill *s, int64_t age_ms);
-size_t store_spill_queries(struct store_spill *s); /* that have files here */
+int64_t store_spill_bytes(struct store_spill *s, const char *query); /* of its exchange files */
+size_t store_spill_queries(struct store_spill *s);                   /* that have files here */
 
 #endif
