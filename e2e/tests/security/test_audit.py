@@ -63,6 +63,7 @@ def test_the_default_log_has_true_outcomes_and_expires():
 
         e.sql("SELECT aes_decrypt(AES_ENCRYPT(concat('a', 'pear'), concat('plum', 1)), 'plum1'), 'fig'")
         log = e.folder / "meta/audit/fe.audit.log"
+        e.wait("the batch is written", lambda: "'fig'" in log.read_text())
         assert "plum" not in log.read_text()
         assert logged("SELECT aes%pear%fig%")
 

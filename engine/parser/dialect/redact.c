@@ -265,9 +265,36 @@ struct str sql_redact_valid(struct str sql, struct buf *out)
 	return redact(true, NULL, sql, out);
 }
 
+static bool contains_any(const char *text, const char *const *words, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strstr(text, words[i]))
+			return true;
+	return false;
+}
+
+/* Spares most statements the lexer: every rule above needs one of these words, which only an escape could hide. */
+static bool may_have_secret(struct str sql)
+{
+	static const char *const others[] = { "identified", "://", "crypt", "\\" };
+	char lower[4096];
+	if (!sql.len || sql.len >= sizeof(lower) || memchr(sql.p, 0, sql.len) ||
+	    memmem(sql.p, sql.len, S3_SEALED, strlen(S3_SEALED)))
+		return true;
+	for (size_t i = 0; i < sql.len; i++)
+		lower[i] = (char)(sql.p[i] >= 'A' && sql.p[i] <= 'Z' ? sql.p[i] | ' ' : sql.p[i]);
+	lower[sql.len] = '\0';
+	return contains_any(lower, parts, ARRAY_LEN(parts)) ||
+	       contains_any(lower, others, ARRAY_LEN(others)) ||
+	       (has_quote(sql) && contains_any(lower, endings, ARRAY_LEN(endings)));
+}
+
 struct str sql_redact_logged(bool valid, struct str sql, struct buf *out)
 {
-	return redact(valid, &(struct ciphers){ 0 }, sql, out);
+	if (!valid || may_have_secret(sql))
+		return redact(valid, &(struct ciphers){ 0 }, sql, out);
+	add(out, sql);
+	return buf_str(out);
 }
 
 bool sql_has_credential(struct str sql)

@@ -36,6 +36,9 @@ static void secrets_are_masked(void **state)
 		const char *got = sql_redact(str_of(cases[i][0]), &out).p;
 		if (strstr(got, "plum") || !strstr(got, cases[i][1]))
 			fail_msg("%s", got);
+		_cleanup_buf_ struct buf valid = BUF_INIT(1024), logged = BUF_INIT(1024);
+		assert_string_equal(sql_redact_logged(true, str_of(cases[i][0]), &logged).p,
+		                    sql_redact_valid(str_of(cases[i][0]), &valid).p);
 	}
 }
 

@@ -130,6 +130,7 @@ static int open_audit(struct fe *fe, struct err *err)
 		.host = c->fe_host,
 		.meta = fe->meta,
 		.required = c->audit_dir != NULL,
+		.batches = !c->audit_dir,
 		.limits = { .file_bytes = SQL_AUDIT_FILE,
 		            .files = (int)c->audit_kept,
 		            .max_age_ms = c->audit_age_s * 1000,

@@ -38,6 +38,7 @@ static void *run(void *arg)
 	int64_t next = clock_mono_ms() + POLL_MS, minute = 0, seen = 0;
 	while (!atomic_load(&u->stop)) {
 		clock_sleep_ms(sql_compaction_tick(u->compaction) ? BUSY_MS : IDLE_MS);
+		sql_audit_flush(u->server->audit);
 		if (clock_mono_ms() < next)
 			continue;
 		next = clock_mono_ms() + POLL_MS;

@@ -17,7 +17,7 @@
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
-enum { REPORT_MS = 60 * 1000, NAME_BYTES = 4096 };
+enum { REPORT_MS = 60 * 1000, NAME_BYTES = 4096, PENDING_MS = 100, PENDING_BYTES = 64 * 1024 };
 
 struct sql_audit {
 	pthread_mutex_t lock;
@@ -25,7 +25,10 @@ struct sql_audit {
 	struct meta *meta;
 	struct rolling_limits limits;
 	struct rolling *file; /* NULL: it could not be opened yet */
-	uint64_t lost;
+	bool batches;
+	struct buf pending;
+	struct deadline pending_due;
+	uint64_t pending_lines, lost;
 	struct deadline report_due;
 	bool failing; /* as last reported */
 };
@@ -57,6 +60,8 @@ int sql_audit_open(const struct sql_audit_config *config, struct sql_audit **ret
 		                 .path = xasprintf("%s/fe.audit.log", config->dir),
 		                 .host = xstrdup(config->host),
 		                 .meta = config->meta,
+		                 .batches = config->batches,
+		                 .pending = BUF_INIT((size_t)16 * SQL_AUDIT_TEXT),
 		                 .limits = config->limits };
 	a->limits.mode = 0640;
 	pthread_mutex_init(&a->lock, NULL);
@@ -74,6 +79,8 @@ void sql_audit_close(struct sql_audit *a)
 		return;
 	if (a->meta)
 		meta_watch_loads(a->meta, NULL, NULL);
+	sql_audit_flush(a);
+	buf_free(&a->pending);
 	rolling_close(a->file);
 	pthread_mutex_destroy(&a->lock);
 	free(a->dir);
@@ -92,14 +99,16 @@ void sql_audit_expire(struct sql_audit *a)
 	pthread_mutex_unlock(&a->lock);
 }
 
-static void write_line(struct sql_audit *a, const struct buf *line)
+/* Under the lock. */
+static void write_pending(struct sql_audit *a)
 {
 	struct err err = ERR_INIT;
-	pthread_mutex_lock(&a->lock);
 	int rc = a->file ? 0 : open_file(a, &err);
 	if (rc == 0)
-		rc = rolling_write(a->file, (struct str){ line->p, line->len }, &err);
-	a->lost += rc < 0;
+		rc = rolling_write(a->file, buf_str(&a->pending), &err);
+	a->lost += rc < 0 ? a->pending_lines : 0;
+	a->pending_lines = 0;
+	buf_reset(&a->pending);
 	if (rc < 0 && deadline_passed(a->report_due)) {
 		a->report_due = deadline_in(REPORT_MS);
 		a->failing = true;
@@ -109,6 +118,26 @@ static void write_line(struct sql_audit *a, const struct buf *line)
 		a->failing = false;
 		background_report(BACKGROUND_AUDIT_LOG, NULL, "%s", a->path);
 	}
+}
+
+void sql_audit_flush(struct sql_audit *a)
+{
+	if (!a)
+		return;
+	pthread_mutex_lock(&a->lock);
+	if (a->pending_lines)
+		write_pending(a);
+	pthread_mutex_unlock(&a->lock);
+}
+
+static void write_line(struct sql_audit *a, const struct buf *line, bool may_wait)
+{
+	pthread_mutex_lock(&a->lock);
+	if (!a->pending_lines++)
+		a->pending_due = deadline_in(PENDING_MS);
+	(void)buf_add(&a->pending, line->p, line->len);
+	if (!may_wait || a->pending.len >= PENDING_BYTES || deadline_passed(a->pending_due))
+		write_pending(a);
 	pthread_mutex_unlock(&a->lock);
 }
 
@@ -188,7 +217,7 @@ static void add(struct sql_audit *a, const struct entry *e)
 	}
 	put_text(&line, "Stmt", e->sql);
 	if (buf_adds(&line, "}\n") == 0 && !line.overflow)
-		write_line(a, &line);
+		write_line(a, &line, a->batches && e->query && !e->error);
 }
 
 static void on_load_end(void *audit, const json_t *txn)

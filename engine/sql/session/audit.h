@@ -15,9 +15,11 @@ struct sql_audit_config {
 	const char *dir, *host;
 	struct meta *meta; /* whose loads are logged, or NULL; it outlives the log */
 	bool required;     /* otherwise a file that cannot be opened is tried again for each line */
+	bool batches; /* lines of queries may wait for sql_audit_flush(); a write would slow short ones */
 	struct rolling_limits limits;
 };
 int sql_audit_open(const struct sql_audit_config *config, struct sql_audit **ret, struct err *err);
+void sql_audit_flush(struct sql_audit *a);  /* NULL is fine */
 void sql_audit_expire(struct sql_audit *a); /* deletes old files; NULL is fine */
 void sql_audit_close(struct sql_audit *a);  /* NULL is fine */
 

@@ -62,6 +62,7 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 		sql_warn(s, 1105, "The audit log is disabled by roost_audit_log in fe.conf");
 		return;
 	}
+	sql_audit_flush(s->server->audit);
 	size_t left = (size_t)TAIL_MIB << 20;
 	const char *current = sql_audit_path(s->server->audit);
 	autofree char *only =
