@@ -33,7 +33,7 @@ GROUPS = {
     }),
     "variants": Group("engine/ lib/", "integration", {
         "acceleration": "generic_reports",
-        "clients": "cli_ledgers",
+        "clients": "cli_ledgers cli_reports",
     }),
     "faults": Group("engine/ lib/", "integration", {
         "ha": "broken_links changes_killed half_broken id_conflicts minority quorum_faults quorum_members quorum_pods "

@@ -58,7 +58,7 @@ def test_a_weak_coincidence_is_kept_with_a_warning(engine):
     assert "line 4 may be a total, but counts as data" in load(engine, "item,net\na,100\nb,200\nc,300\n", "--dry-run")
 
 
-@pytest.mark.parametrize("rows", ["TotalEnergies,,77.35", "Summer party,,77.35", "Total a,,30.00\nb,x,1.10"])
+@pytest.mark.parametrize("rows", ["TotalEnergies,,77.35", "Summer party,,77.35"])
 def test_a_doubtful_label_is_kept_with_a_warning(engine, rows):
     assert "line 4 may be a total" in load(engine, f"area,account,net\na,x,10.10\na,y,20.25\n{rows}\n", "--dry-run")
 

@@ -59,6 +59,19 @@ def fits_both_widths(page, name):
     assert page.run("document.documentElement.scrollHeight") < 1200
 
 
+def in_view(page, name):
+    box = page.run(f"$('{name}').getBoundingClientRect().toJSON()")
+    return page.run(f"$('{name}').contains(document.elementFromPoint({box['left'] + 5}, {box['bottom'] - 5}))")
+
+
+def test_each_bar_has_a_label(page):
+    page.choose("view", "bars")
+    page.ask("SELECT concat('Cost centre North ', range), range FROM range(15) ORDER BY 2", "15 rows")
+    assert page.texts("#chart .label") == [f"Cost centre North {n}" for n in range(15)]
+    bottoms = page.run("[...document.querySelectorAll('#chart svg, #chart .label')].map((e) => e.getBoundingClientRect().bottom)")
+    assert max(bottoms) == bottoms[0], "no label is cut off"
+
+
 def test_the_editor_shows_warnings(page):
     page.ask("SELECT count(*) FROM sales WHERE day >= '01.02.2026'", "1 row")
     page.shows("warnings", "Warning 1292")
@@ -172,13 +185,15 @@ def test_import(engine, page, tmp_path):
     select("day;city;amount\n03/04/2025;Köln;1.204,50\n")
     page.shows("import-status", "is ambiguous")
     page.run("document.activeElement.value = 'dmy'")
-    page.click("button", "Preview schema")
+    page.click("button", "Preview")
     page.shows("import-report", "`amount` DECIMAL(18, 2)")
+    assert page.texts("#import-rows td") == ["2025-04-03", "Köln", "1204.50"]
     assert engine.sql("SHOW TABLES FROM shop") == (("sales",),)
     fits_both_widths(page, "import")
     page.click("button", "Import")
     page.shows("rows", "Köln")
     page.shows("import-report", "Sum of amount: 1204.50")
+    assert in_view(page, "import-totals")
     select("day;amount\n<b>soon</b>;1\n")
     page.shows("import-report", "<b>soon</b>")
     assert engine.sql("SELECT * FROM shop.returns_2025") == ((date(2025, 4, 3), "Köln", Decimal("1204.50")),)
@@ -186,6 +201,7 @@ def test_import(engine, page, tmp_path):
     page.shows("import-status", "is ambiguous")
     select("day;city;amount\n13.05.2025;Bonn;0,125\n")
     page.shows("import-status", "set “Widen columns”")
+    assert in_view(page, "import-status") and in_view(page, "import-run")
     page.run("document.activeElement.value = 'true'")
     page.click("button", "Import")
     page.shows("rows", "Bonn")

@@ -119,10 +119,31 @@ static bool needs_decimal_comma(struct str text, unsigned allowed)
 	       !(allowed & READ_POINT && import_parse(text, READ_POINT, &v));
 }
 
+/* Evidence for what the values mean, whatever type they get. */
+static void observe_meaning(struct import_column *c, struct str text, bool number,
+                            const struct import_place *at)
+{
+	struct import_value v;
+	if (number && c->compact == c->typed)
+		c->compact += import_parse_compact_date(text, &v);
+	if (leading_digits(text) == text.len ||
+	    (c->readings && c->amounts + c->words > (int64_t)2 * SURELY_TEXT))
+		return;
+	if (!import_is_amount(text)) {
+		c->words += !number;
+		return;
+	}
+	c->amounts++;
+	remember(&c->amount, text, at);
+	if (!c->formatted && str_to_double(text, &(double){ 0 }) < 0)
+		remember(&c->formatted, text, at);
+}
+
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at)
 {
 	c->longest = MAX(c->longest, cell.text.len);
+	c->markers += (cell.readings & READ_MARKER) != 0;
 	if (!cell.text.p || c->untyped > SURELY_TEXT)
 		return;
 	struct str text = import_trim(cell.text);
@@ -138,6 +159,7 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 			continue;
 		v.shape.bits = c->stored_as_number && reading & READ_NUMBER ? bits_of(&v) : 0;
 		widen(reading == READ_COMMA ? &c->comma_shape : &c->shape, &v.shape);
+		c->scales |= v.shape.scale ? 1ULL << v.shape.scale : 0;
 		if (is_changed_by_type(c, &v, reading))
 			remember(reading == READ_COMMA ? &c->comma_rounded : &c->rounded, text, at);
 		if (reading & READ_DATE && memcmp(text.p, v.text, MIN(text.len, 4)) != 0) {
@@ -150,6 +172,7 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 			remember(&c->ambiguous, text, at);
 		fits |= reading;
 	}
+	observe_meaning(c, text, fits & READ_NUMBER, at);
 	if (c->stored_as_date && !(fits & READ_DATE) && is_short_date(text, cell.readings))
 		remember(&c->short_date, text, at);
 	if (c->stored_as_number && !c->decimal_comma && !(fits & READ_POINT))
@@ -166,19 +189,59 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 static char *number_type(struct import_column *c)
 {
 	struct import_shape *s = &c->shape;
-	if (s->exponent || (s->significant <= DOUBLE_DIGITS && s->scale > AMOUNT_SCALE_MAX)) {
+	/* A printed binary number has about 16 digits, and no fixed number of places. */
+	const bool binary =
+		s->significant >= DBL_DIG - 1 && (c->scales & (c->scales - 1) || c->typed == 1);
+	if (s->exponent || (s->significant <= DOUBLE_DIGITS && s->scale > AMOUNT_SCALE_MAX &&
+	                    (binary || c->safe_digits || s->scale > NARROW_DIGITS))) {
 		c->type = IMPORT_DOUBLE;
 		return xstrdup("DOUBLE");
 	}
 	if (s->digits + s->scale > WIDE_DIGITS)
 		return NULL; /* only a string keeps all digits */
-	int precision = s->digits + s->scale <= NARROW_DIGITS ? NARROW_DIGITS : WIDE_DIGITS;
+	int precision = s->digits + s->scale <= NARROW_DIGITS && s->scale <= AMOUNT_SCALE_MAX
+	                        ? NARROW_DIGITS
+	                        : WIDE_DIGITS;
 	c->digits = s->digits;
 	s->digits = MAX(s->digits, (c->safe_digits ? c->safe_digits : precision) - s->scale);
 	c->type = IMPORT_EXACT;
 	return s->scale || s->currencies || precision == WIDE_DIGITS
 	               ? xasprintf("DECIMAL(%d, %d)", precision, s->scale)
 	               : xstrdup("BIGINT");
+}
+
+static bool ends_with_any(const char *name, const char *const *endings)
+{
+	for (const size_t n = strlen(name); *endings; endings++)
+		if (strcasecmp(name + n - MIN(n, strlen(*endings)), *endings) == 0)
+			return true;
+	return false;
+}
+
+/* Only the name distinguishes a voucher 11.02 from an amount, or an invoice 20260114 from a date. */
+static bool is_named_as_code(const char *name)
+{
+	static const char *const endings[] = { "key",     "_id",       " id",  "dateid",  "_sk",
+		                               "_no",     " no",       "nr",   "num",     "number",
+		                               "ref",     "reference", "code", "account", "konto",
+		                               "version", NULL };
+	return ends_with_any(name, endings);
+}
+
+static bool is_named_as_date(const char *name)
+{
+	static const char *const endings[] = {
+		"day", "dt", "dat", "data", "tag", "日", "日期", NULL
+	};
+	return !is_named_as_code(name) &&
+	       (strcasestr(name, "date") || strcasestr(name, "datum") ||
+	        strcasestr(name, "fecha") || ends_with_any(name, endings));
+}
+
+bool import_has_text_amounts(const struct import_column *c)
+{
+	return c->type == IMPORT_STRING && !c->verbatim && c->amounts > c->words &&
+	       !is_named_as_code(c->name);
 }
 
 int import_column_decide(struct import_column *c, unsigned preferred, struct err *err)
@@ -202,9 +265,12 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		free(c->rounded);
 		c->rounded = TAKE_PTR(c->comma_rounded);
 	}
-	if (reading & READ_NUMBER) {
+	c->compact_dates = reading & READ_NUMBER && c->compact == c->typed;
+	const bool date = c->compact_dates && !c->stored_as_number &&
+	                  (c->stored_as_date || is_named_as_date(c->name));
+	if (reading & READ_NUMBER && !date) {
 		c->sql_type = number_type(c);
-	} else if (reading & READ_DATE) {
+	} else if (date || reading & READ_DATE) {
 		c->type = IMPORT_DATE;
 		c->sql_type = xstrdup(c->shape.time ? "DATETIME" : "DATE");
 	} else if (reading) {
@@ -293,9 +359,10 @@ bool import_columns_copy(const struct import_column *c, size_t n, char separator
 	*last = separator;
 	last[1] = 0;
 	for (; n; n--, c++) {
-		char *end = c->type == IMPORT_STRING ? out + strcspn(out, stops)
-		                                     : plain_value(c, out, separator);
-		if (!end || end == out || *end != separator)
+		char *end = c->type == IMPORT_STRING && c->longest ? out + strcspn(out, stops)
+		                                                   : plain_value(c, out, separator);
+		if (!end || end == out || *end != separator ||
+		    import_is_marker((struct str){ out, (size_t)(end - out) }))
 			return false;
 		*fields++ = (struct str){ out, (size_t)(end - out) };
 		*end = IMPORT_SEPARATOR;
@@ -327,6 +394,8 @@ static char *write_parsed(const struct import_column *c, const struct import_cel
 		return NULL;
 	if (c->type == IMPORT_JSON)
 		return write_string(text, out);
+	if (c->type == IMPORT_DATE && c->compact_dates)
+		return import_parse_compact_date(text, &v) ? mempcpy(out, v.text, v.len) : NULL;
 	for (unsigned left = c->readings; left; left &= left - 1) {
 		if (!import_parse(text, left & -left, &v) || !fits(c, &v.shape) ||
 		    (end && (end != out + v.len || memcmp(out, v.text, v.len) != 0)))
@@ -339,8 +408,13 @@ static char *write_parsed(const struct import_column *c, const struct import_cel
 char *import_column_write(const struct import_column *c, const struct import_cell *cell, char *out)
 {
 	struct str s = cell->text;
-	if (!s.p)
+	if (!s.p || (c->nulls && cell->readings & READ_MARKER))
 		return mempcpy(out, "\\N", 2);
+	/* The sample did not show how to read it. */
+	if (cell->readings & READ_MARKER
+	            ? !c->markers
+	            : c->type == IMPORT_STRING && !c->longest && import_is_amount(s))
+		return NULL;
 	if (c->type == IMPORT_STRING)
 		return s.len > IMPORT_STRING_MAX && c->longest <= IMPORT_STRING_MAX
 		               ? NULL

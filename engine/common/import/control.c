@@ -4,7 +4,13 @@
 
 #include "engine/common/import/tally.h"
 
-enum { PROBLEMS_MAX = 50, SUM_MAX = 48, INTEGER_SUMS_MAX = 20, TEXT_MAX = 1 << 20 };
+enum {
+	PROBLEMS_MAX = 50,
+	PREVIEW_ROWS = 10,
+	PREVIEW_BYTES = 200,
+	INTEGER_SUMS_MAX = 20,
+	TEXT_MAX = 1 << 20
+};
 
 void import_problem(struct import *im, const char *option, const char *format, ...)
 {
@@ -46,19 +52,39 @@ int import_fail_on_problems(const struct import *im, struct err *err)
 	               buf_cstr(&options));
 }
 
-/* The totals may as well be the lines of a journal. */
-static bool is_ambiguous(const struct import_input *in)
+static void report_headings(struct import *im, const struct import_input *in)
 {
-	return in->repeats && in->totals.n && in->doubtful == in->totals.v[0];
+	if (in->keys)
+		(void)buf_addf(&im->notes,
+		               "Note: %s: the values of each heading are repeated in the rows "
+		               "below it; --totals keep loads the rows unchanged\n",
+		               in->name);
+	if (in->has_titles && im->titled)
+		(void)buf_addf(&im->notes,
+		               "Note: %s: column '" IMPORT_HEADING
+		               "' has the headings of each row\n",
+		               in->name);
+	else if (in->has_titles)
+		(void)buf_addf(&im->notes,
+		               "Warning: %s: headings are loaded as rows; to store them with their "
+		               "lines, add the column " IMPORT_HEADING " STRING to the table\n",
+		               in->name);
 }
 
 void import_report_totals(struct import *im, const struct import_input *in)
 {
 	const long long n = in->skipped;
-	if (n && in->skips_totals)
+	report_headings(im, in);
+	if (in->mismatch && im->job->options.totals != IMPORT_TOTALS_FORCE)
+		import_problem(im, NULL,
+		               "%s, so --totals skip cannot reconcile the file; correct it, or "
+		               "specify --totals force to omit the totals anyway or --totals keep "
+		               "to load every row",
+		               in->mismatch);
+	else if (n && in->skips_totals)
 		(void)buf_addf(&im->notes, "%s: skipping %lld totals or footer row%s: %s\n",
 		               in->name, n, n == 1 ? "" : "s", buf_cstr(&in->examples));
-	else if (n && is_ambiguous(in))
+	else if (n && in->may_be_journal)
 		import_problem(
 			im, NULL,
 			"%s: %lld rows may be subtotals or journal lines: %s; --totals keep "
@@ -75,25 +101,51 @@ void import_report_totals(struct import *im, const struct import_input *in)
 void import_report_doubts(const struct import *im)
 {
 	for (const struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
-		if (!in->doubtful)
-			continue;
-		if (is_ambiguous(in)) {
-			autofree char *text = xasprintf(
-				"Warning: %s: the skipped rows may be journal lines; if they are, "
-				"load the file with --totals keep instead\n",
-				in->name);
-			im->job->report(im->job->arg, text);
-			continue;
+		_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
+		if (in->mismatch)
+			(void)buf_addf(&text, "Warning: %s\n", in->mismatch);
+		if (in->may_be_journal)
+			(void)buf_addf(&text,
+			               "Warning: %s: the skipped rows may be journal lines; if "
+			               "they are, load the file with --totals keep instead\n",
+			               in->name);
+		(void)buf_adds(&text, buf_cstr(&in->warnings));
+		im->job->report(im->job->arg, buf_cstr(&text));
+	}
+}
+
+static json_t *preview_value(const struct import_column *c, struct import_cell cell)
+{
+	char out[2 * PREVIEW_BYTES + IMPORT_VALUE_MAX];
+	size_t n = MIN(cell.text.len, PREVIEW_BYTES);
+	while (n && n < cell.text.len && (cell.text.p[n] & 0xc0) == 0x80)
+		n--;
+	cell.text.len = n;
+	const char *end = import_column_write(c, &cell, out);
+	if (end && *out == '\\')
+		return json_null();
+	autofree char *text =
+		str_dup(end && *out != '"' ? (struct str){ out, (size_t)(end - out) } : cell.text);
+	return data_json_string(text, "?");
+}
+
+void import_preview(struct import *im)
+{
+	_cleanup_(import_rows_closep) struct import_rows *r = NULL;
+	struct err ignored = ERR_INIT; /* the load reports it */
+	json_t *rows = im->job->preview;
+	if (!rows || im->inputs->parquet || import_rows_open(im, im->inputs, &r, &ignored) != 0)
+		return;
+	json_array_clear(rows);
+	for (size_t n = 0; n <= PREVIEW_ROWS && (!n || import_rows_next(r, &ignored) == 0); n++) {
+		json_t *row = json_array();
+		for (size_t i = 0; i < im->columns.n; i++) {
+			const struct import_column *c = &im->columns.v[i];
+			if (!c->omitted)
+				json_array_append_new(row, n ? preview_value(c, r->cells[i])
+				                             : data_json_string(c->name, "?"));
 		}
-		autofree char *text = xasprintf(
-			"Warning: %s: %s %lld may be a total, but counts as data; %s\n", in->name,
-			in->workbook ? "row" : "line", (long long)in->doubtful,
-			in->repeats ? "it and other rows add up the amounts above them, as the "
-				      "lines of a journal entry do"
-			: in->totals.n
-				? "it looks like the totals rows, but is not the sum of its group"
-				: "if it is the sum of the rows above, --totals skip omits it");
-		im->job->report(im->job->arg, text);
+		json_array_append_new(rows, row);
 	}
 }
 
@@ -103,14 +155,14 @@ static int check_file(struct import *im, struct import_input *in, struct err *er
 	_cleanup_buf_ struct buf row = BUF_INIT((size_t)3 * IMPORT_ROW_MAX);
 	int rc = import_rows_open(im, in, &r, err);
 	if (rc == 0)
-		r->tally = import_tally_new(im, true);
+		r->tally = import_tally_new(im, in);
 	while (rc == 0 && (rc = import_rows_next(r, err)) == 0) {
 		buf_reset(&row);
 		rc = import_rows_write(r, &row, err);
 		if (rc == 0)
 			rc = import_progress(im, "Checking", in, err);
 	}
-	return rc == IMPORT_END ? import_tally_end(r->tally, in, err) : MIN(rc, 0);
+	return rc == IMPORT_END ? import_tally_end(r->tally, err) : MIN(rc, 0);
 }
 
 int import_find_totals(struct import *im, struct err *err)
@@ -118,28 +170,12 @@ int import_find_totals(struct import *im, struct err *err)
 	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
 		if (in->checked)
 			continue;
-		if (check_file(im, in, err) < 0)
-			return err->code;
-		in->checked = true;
-		im->found_totals |= in->totals.n || in->footer;
+		const int rc = check_file(im, in, err);
+		if (rc < 0)
+			return rc;
+		im->found_totals |= rc == IMPORT_TOTALS;
 	}
 	return 0;
-}
-
-static void add_sum(struct buf *out, const struct import_column *c)
-{
-	char digits[SUM_MAX], *p = digits + sizeof(digits);
-	const int scale = c->type == IMPORT_DOUBLE ? IMPORT_REAL_SCALE : c->shape.scale;
-	unsigned __int128 n = c->sum < 0 ? -(unsigned __int128)c->sum : (unsigned __int128)c->sum;
-	*--p = '\0';
-	for (int i = 0; n || i <= scale; i++, n /= 10) {
-		if (i && i == scale)
-			*--p = '.';
-		*--p = (char)('0' + (int)(n % 10));
-	}
-	(void)buf_addf(out, "Sum of %s: %s%s\n", c->name,
-	               c->sum < 0 && !c->sum_overflows ? "-" : "",
-	               c->sum_overflows ? "more than 38 digits" : p);
 }
 
 void import_report_control_totals(const struct import *im, int64_t loaded)
@@ -147,7 +183,7 @@ void import_report_control_totals(const struct import *im, int64_t loaded)
 	_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
 	int64_t skipped = 0, read = im->inputs->parquet ? loaded : im->sent;
 	for (size_t i = 0; i < im->job->n_files; i++)
-		skipped += im->inputs[i].skipped;
+		skipped += im->inputs[i].skipped + im->inputs[i].skipped_headings;
 	(void)buf_addf(&text, "Rows: %lld read, %lld loaded, %lld skipped\n",
 	               (long long)read + skipped, (long long)loaded,
 	               (long long)read + skipped - loaded);
@@ -156,9 +192,12 @@ void import_report_control_totals(const struct import *im, int64_t loaded)
 		const bool decimal = strncasecmp(data_text(import_target(im, str_of(c->name)), "1"),
 		                                 "decimal", strlen("decimal")) == 0 ||
 		                     strncasecmp(c->sql_type, "decimal", strlen("decimal")) == 0;
-		if (c->type == IMPORT_EXACT ? decimal || integers++ < INTEGER_SUMS_MAX
-		                            : c->type == IMPORT_DOUBLE && !c->shape.exponent)
-			add_sum(&text, c);
+		if (c->type == IMPORT_EXACT ? !decimal && integers++ >= INTEGER_SUMS_MAX
+		                            : c->type != IMPORT_DOUBLE)
+			continue;
+		(void)buf_addf(&text, "Sum of %s: ", c->name);
+		import_add_sum(&text, c);
+		(void)buf_addc(&text, '\n');
 	}
 	im->job->report(im->job->arg, buf_cstr(&text));
 }

@@ -63,7 +63,9 @@ static bool overflows(const char *old, const struct import_column *c, char out[T
 static bool wider_type(const char *old, const struct import_column *c, char out[TYPE_MAX])
 {
 	int have = 0, want = 0;
-	if (c->type == IMPORT_STRING && c->outlier && import_is_numeric(old))
+	if (c->retyped)
+		(void)snprintf(out, TYPE_MAX, "DECIMAL(%d, 2)", TYPES_DECIMAL_MAX);
+	else if (c->type == IMPORT_STRING && c->outlier && import_is_numeric(old))
 		(void)snprintf(out, TYPE_MAX, "STRING");
 	else if (strcmp(old, "date") == 0 && strcmp(c->sql_type, "DATETIME") == 0)
 		(void)snprintf(out, TYPE_MAX, "DATETIME");
@@ -97,16 +99,72 @@ static int check_unconverted(const struct import *im, const struct import_column
 	return 0;
 }
 
+enum contents { HOLDS_TEXT, HOLDS_NUMBERS, HOLDS_NULLS };
+
+/* Samples a string column of the table. One that has no rows or cannot be read is taken to be meant for text. */
+static enum contents stored_contents(const struct import *im, const struct import_column *c)
+{
+	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK), table = BUF_INIT(IMPORT_CHUNK);
+	_cleanup_json_ json_t *values = NULL, *rows = NULL;
+	struct err ignored = ERR_INIT;
+	const char *select =
+		"SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5, query_timeout = 15) */";
+	buf_add_quoted(&name, c->name, '`');
+	buf_add_quoted(&table, im->job->db, '`');
+	(void)buf_addc(&table, '.');
+	buf_add_quoted(&table, im->job->table, '`');
+	autofree char *filled =
+		xasprintf("%s left(%s, 80) FROM %s WHERE %s IS NOT NULL LIMIT 1000", select,
+	                  buf_cstr(&name), buf_cstr(&table), buf_cstr(&name));
+	autofree char *any = xasprintf("%s 1 FROM %s LIMIT 1", select, buf_cstr(&table));
+	if (im->job->sql(im->job->arg, filled, &values, &ignored) < 0)
+		return HOLDS_TEXT;
+	DATA_EACH(row, values)
+		if (str_to_double(str_trim(str_of(data_text(row, "0"))), &(double){ 0 }) < 0)
+			return HOLDS_TEXT;
+	if (json_array_size(values))
+		return HOLDS_NUMBERS;
+	return im->job->sql(im->job->arg, any, &rows, &ignored) == 0 && json_array_size(rows)
+	               ? HOLDS_NULLS
+	               : HOLDS_TEXT;
+}
+
+/* A column that was empty in the first file is a string. The load stops if it would make that column's sum wrong. */
+static void check_text_amounts(struct import *im, struct import_column *c)
+{
+	const struct import_options *o = &im->job->options;
+	const enum contents contents =
+		c->formatted || o->widen ? stored_contents(im, c) : HOLDS_TEXT;
+	const char *example = c->formatted ? c->formatted : c->amount;
+	const bool convertible = contents == HOLDS_NULLS && !c->untyped;
+	c->retyped = convertible && (o->widen || o->replace);
+	if (c->retyped)
+		json_object_set_new(im->misfits, c->name, data_json_string(example, "?"));
+	else if (c->formatted && contents != HOLDS_TEXT)
+		import_problem(im, convertible ? "--widen" : NULL,
+		               "column '%s' is a string, so sum() would miss the amount %s; %s to "
+		               "change it to DECIMAL, or specify --strings '%s' to store text",
+		               c->name, example,
+		               convertible ? "specify --widen" : "use ALTER TABLE", c->name);
+	else
+		(void)buf_addf(&im->notes,
+		               "Warning: column '%s' is a string, so amounts such as %s are stored "
+		               "as text; change it to DECIMAL, or specify --strings '%s'\n",
+		               c->name, example, c->name);
+}
+
 void import_find_misfits(struct import *im)
 {
 	for (size_t i = 0; i < im->columns.n; i++) {
-		const struct import_column *c = &im->columns.v[i];
+		struct import_column *c = &im->columns.v[i];
 		const json_t *target = import_target(im, str_of(c->name));
 		struct err why;
 		if (check_unconverted(im, c, &why) < 0) {
 			import_problem(im, NULL, "%s", why.msg);
 			continue;
 		}
+		if (target && !c->outlier && !c->stored_as_number && import_has_text_amounts(c))
+			check_text_amounts(im, c);
 		if (im->job->options.round)
 			continue;
 		if ((c->type == IMPORT_EXACT || c->type == IMPORT_DATE) && c->rounded)
@@ -145,10 +203,11 @@ static void plan_column(struct import *im, const struct import_column *c, const 
 	const json_t *target = import_target(im, str_of(c->name));
 	const char *old = target ? data_text(target, "1") : c->sql_type;
 	char type[TYPE_MAX];
-	const bool large = target && overflows(old, c, type);
+	const bool large = target && !c->retyped && overflows(old, c, type);
 	const bool possible = large || (target && !c->declared && wider_type(old, c, type));
 	/* One mistyped amount must not turn a column into text unasked. */
-	const bool allowed = o->widen || (o->replace && (large || c->type != IMPORT_STRING));
+	const bool allowed =
+		o->widen || c->retyped || (o->replace && (large || c->type != IMPORT_STRING));
 	const bool roundable =
 		!large && (c->type != IMPORT_STRING || !c->outlier ||
 	                   c->outlier[1 + strspn(c->outlier + 1, "0123456789.+-")] == '\'');

@@ -1,9 +1,11 @@
-/* Recognizes the formulas of totals rows. */
+/* A workbook's formulas and their results. */
 #include <ctype.h>
+#include <float.h>
+#include <math.h>
 
 #include "engine/common/import/workbook.h"
 
-enum { LETTERS_MAX = 3, DIGITS_MAX = 7 };
+enum { LETTERS_MAX = 3, DIGITS_MAX = 7, PLACES_MAX = 10 };
 
 bool import_take_reference(const char **text, struct import_reference *ret)
 {
@@ -63,4 +65,29 @@ bool import_sums_column(const char *formula, size_t column, uint64_t row)
 		}
 	}
 	return cells > !sums;
+}
+
+bool import_is_stale(struct str formula, struct str result)
+{
+	double constant = 0, stored = 0;
+	return formula.len && result.len && str_to_double(formula, &constant) == 0 &&
+	       str_to_double(result, &stored) == 0 && stored == 0 && constant != 0;
+}
+
+void import_add_result(struct buf *out, double n, int shown)
+{
+	char text[IMPORT_VALUE_MAX];
+	(void)snprintf(text, sizeof(text), "%.*g", DBL_DIG, n); /* the digits that Excel shows */
+	const char *exponent = strstr(text, "e-"), *point = strchr(text, '.');
+	const long places =
+		exponent ? strtol(exponent + 2, NULL, 10) + (point ? exponent - point - 1 : 0) : 0;
+	const double unit = pow(10, shown), nearest = round(n * unit) / unit;
+	/* A sum of cents such as 6.39999999999998 */
+	if (shown && strlen(text) >= DBL_DIG - 1 && !strchr(text, '+') &&
+	    fabs(n - nearest) * unit < 1e-5)
+		(void)buf_addf(out, "%.*f", shown, nearest + 0.0);
+	else if (places && places <= PLACES_MAX) /* 5e-05 would make the column a DOUBLE */
+		(void)buf_addf(out, "%.*f", (int)places, n);
+	else
+		(void)buf_adds(out, text);
 }

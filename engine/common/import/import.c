@@ -135,6 +135,7 @@ static int attempt(struct import *im, struct destination *d, bool sample, struct
 	if (examine(im, sample, err) < 0)
 		return err->code;
 	job->report(job->arg, buf_cstr(&im->notes));
+	import_preview(im);
 	if (import_fail_on_problems(im, err) < 0)
 		return err->code;
 	add_definition(im, d, &definition);

@@ -13,7 +13,12 @@ struct import_options { /* zero: detect */
 	bool has_skip, has_header, unquoted, backslash, ragged;
 	bool replace, widen, round;
 	size_t skip, header;
-	enum { IMPORT_TOTALS_ASK, IMPORT_TOTALS_SKIP, IMPORT_TOTALS_KEEP } totals;
+	enum {
+		IMPORT_TOTALS_ASK,
+		IMPORT_TOTALS_SKIP,
+		IMPORT_TOTALS_KEEP,
+		IMPORT_TOTALS_FORCE
+	} totals;
 };
 enum { IMPORT_VALUED_OPTIONS = 12, IMPORT_OPTIONS = 16 }; /* the later ones are flags */
 extern const char *const import_option_names[IMPORT_OPTIONS];
@@ -35,7 +40,8 @@ struct import_job {
 	int64_t temp_max; /* bytes of one temporary file */
 	size_t row_max;   /* bytes; 0: 64 MiB */
 	json_t *sheets;   /* optional: receives the names of a workbook's sheets */
-	bool dry_run;     /* only reports the schema; needs neither sql nor host */
+	json_t *preview; /* optional: receives an array of column names, and one for each of the first rows */
+	bool dry_run; /* only reports the schema; needs neither sql nor host */
 
 	const char *host, *user, *password; /* for Stream Load at an FE or a worker */
 	int port;

@@ -40,6 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	_cleanup_(fd_closep) int fd = memfd_create("input", 0);
 	const struct import_job job = {
 		.n_files = 1,
+		.options.totals = size % 2 ? IMPORT_TOTALS_FORCE : IMPORT_TOTALS_SKIP,
 		.temp_dir = "/tmp",
 		.temp_max = IMPORT_CHUNK,
 		.progress = proceed,
@@ -52,7 +53,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (import_input_open(&job, &(struct import_file){ "input", fd }, &in, &err) == 0 &&
 	    import_infer(&im, false, &err) == 0 && !in.parquet && !im.problems) {
 		convert(&im);
-		(void)import_find_totals(&im, &err);
+		if (import_find_totals(&im, &err) == 0 && im.found_totals &&
+		    import_infer(&im, false, &err) == 0 && !im.problems)
+			convert(&im);
 	}
 	import_schema_free(&im);
 	import_input_close(&in);

@@ -16,13 +16,22 @@ enum {
 	IMPORT_CHUNK = 256 << 10,
 	IMPORT_VALUE_MAX = 80, /* of a number or date in canonical form */
 	IMPORT_STRING_MAX = 65533,
-	IMPORT_REAL_SCALE = 4, /* decimal places of the sum of a DOUBLE column */
+	IMPORT_TOTALS_MAX = 1 << 20, /* of one file */
+	IMPORT_KEY_COLUMNS = 64,     /* in which labels and headings are recognized */
 };
+#define IMPORT_HEADING "report_heading" /* the column for headings that have none of their own */
 /* Outcomes. MISFIT: the data contradicts the inferred schema. INEXACT: the table's columns would change values.
  * TOTALS: the upload found totals rows. */
 enum { IMPORT_END = 1, IMPORT_MISFIT, IMPORT_INEXACT, IMPORT_TOTALS };
 
 typedef VEC(int64_t) import_lines; /* ascending */
+/* *at: a cursor, for ascending calls. */
+static inline bool import_is_listed(const import_lines *lines, size_t *at, int64_t line)
+{
+	while (*at < lines->n && lines->v[*at] < line)
+		++*at;
+	return *at < lines->n && lines->v[*at] == line;
+}
 
 /* The ways in which a value can be read, besides as a string. */
 enum {
@@ -33,7 +42,8 @@ enum {
 	READ_YMD = 16,
 	READ_BOOL = 32,
 	READ_JSON = 64,
-	READ_NONE = 128, /* marks a cell that is present */
+	READ_NONE = 128,   /* marks a cell that is present */
+	READ_MARKER = 256, /* marks the word NULL without quotes */
 	READ_NUMBER = READ_POINT | READ_COMMA,
 	READ_DATE = READ_DMY | READ_MDY | READ_YMD,
 	READ_SCALAR = READ_NUMBER | READ_DATE | READ_BOOL,
@@ -54,29 +64,48 @@ struct import_value {
 bool import_parse(struct str trimmed, unsigned reading, struct import_value *ret);
 struct str import_trim(struct str text); /* also no-break spaces */
 bool import_is_missing(struct str trimmed);
+static inline bool import_is_marker(struct str text)
+{
+	return text.len == 4 && (memcmp(text.p, "NULL", 4) == 0 || memcmp(text.p, "null", 4) == 0);
+}
+bool import_parse_compact_date(struct str trimmed, struct import_value *ret); /* 20260131 */
+/* Whether it has cents, thousands or a currency, even in a form that import_parse() rejects, such as 12.50 CR. */
+bool import_is_amount(struct str trimmed);
+__int128 import_power(int exponent); /* of ten, up to 38 */
+/* Returns a pointer into out. */
+const char *import_format_units(__int128 units, int scale, char out[IMPORT_VALUE_MAX]);
 bool import_is_one_of(struct str text, const char *const *words);
 
 /* input.c */
+struct import_heading {
+	int64_t line, end; /* end: the line of its total; 0: it applies up to the next heading */
+	bool is_line;      /* it has amounts of its own */
+};
 struct import_input {
 	const char *name;
 	int fd;
 	int64_t size, offset;
 	size_t row_max;
-	bool parquet, workbook;
+	bool parquet, workbook, json;
 	const char *encoding; /* NULL while everything read is ASCII */
 	bool transcoding;
 	iconv_t decoder;
 	struct buf window;
 	struct str rest; /* the unread part of the window */
 	struct buf notes;
-	/* Rows that are no data: by their formulas; by their values; all from this line on, if it is not 0. */
-	import_lines formulas, totals;
-	int64_t footer;
-	int64_t doubtful;           /* a line that may be a total */
-	bool repeats;               /* it is doubtful because the rows look like a journal */
-	bool checked, skips_totals; /* checked: for totals */
-	int64_t skipped;            /* by the last reader */
-	struct buf examples;        /* of those rows */
+	import_lines formulas; /* rows that add up their columns */
+	int64_t last_total;    /* the line of a "Total" that only notes follow */
+	import_lines totals;
+	int64_t footer; /* the first line after the data, or 0 */
+	VEC(struct import_heading) headings;
+	uint64_t keys;   /* the columns whose values apply to the rows below */
+	bool has_titles; /* some heading has text in other columns */
+	bool totals_lead, may_be_journal;
+	char *mismatch;                    /* why the totals do not reconcile */
+	struct buf warnings;               /* for a load that succeeds */
+	bool checked, skips_totals;        /* checked: for totals */
+	int64_t skipped, skipped_headings; /* by the last reader */
+	struct buf examples;               /* of those rows */
 };
 int import_input_open(const struct import_job *job, const struct import_file *file,
                       struct import_input *in, struct err *err);
@@ -130,7 +159,16 @@ struct import_column {
 	int stored_scale; /* of the table's DECIMAL or integer column, else negative */
 	char *rounded, *comma_rounded; /* examples of values that the stored type changes */
 	__int128 sum;                  /* in units of shape.scale */
+	__int128 fraction; /* of a DOUBLE column, whose `sum` is rounded down to an integer */
 	bool sum_overflows;
+	int64_t amounts, words, compact,
+		markers;          /* values such as 1,200.50; no numbers; 20260131; NULL */
+	char *amount, *formatted; /* examples: of an amount; of one that SQL cannot cast */
+	uint64_t scales;          /* a bit for each number of decimal places */
+	bool compact_dates;
+	bool verbatim; /* a string by --strings or --types */
+	bool nulls;    /* the file's NULL marker applies */
+	bool retyped;  /* the table's string column is empty, and can become a DECIMAL */
 	bool stored_without_time;
 	bool quoted_values;    /* JSON strings that could be converted */
 	bool local_dates;      /* some date does not begin with its year in four digits */
@@ -142,6 +180,7 @@ struct import_column {
 	unsigned date_marks; /* a bit for each of . / - in local dates */
 	char *short_date;    /* an example of unparsed text that the server would read year first */
 };
+bool import_has_text_amounts(const struct import_column *c);
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at);
 /* preferred: the readings that other columns suggest. If the column remains ambiguous, it takes one of them and fails. */
@@ -163,12 +202,14 @@ struct import {
 	json_t *target; /* SHOW COLUMNS of the table, if it existed */
 	VEC(struct import_column) columns;
 	bool decided, sampled;
-	bool sampled_keys; /* later JSON rows may have more columns */
-	const char *table; /* that receives the rows */
-	json_t *misfits;   /* {column: an example of a value that it would change} */
-	json_t *problems;  /* [{text, option?}] */
-	bool found_totals; /* since the types were inferred */
-	int64_t sent;      /* rows */
+	bool titled;         /* it has the column IMPORT_HEADING */
+	bool quotes_strings; /* in a row that has NULL without quotes */
+	bool sampled_keys;   /* later JSON rows may have more columns */
+	const char *table;   /* that receives the rows */
+	json_t *misfits;     /* {column: an example of a value that it would change} */
+	json_t *problems;    /* [{text, option?}] */
+	bool found_totals;   /* since the types were inferred */
+	int64_t sent;        /* rows */
 	struct buf notes;
 };
 const json_t *import_target(const struct import *im,
@@ -188,6 +229,7 @@ int import_find_totals(struct import *im, struct err *err);
 /* After the whole file was read: a note or a problem that names the rows that were left out. */
 void import_report_totals(struct import *im, const struct import_input *in);
 void import_report_doubts(const struct import *im);
+void import_preview(struct import *im);
 void import_report_control_totals(const struct import *im, int64_t loaded);
 
 /* fit.c */
@@ -202,6 +244,10 @@ void import_plan_widening(struct import *im, struct buf *changes);
 bool import_next_type(struct str *rest, struct str *ret_name, struct str *ret_type);
 
 /* rows.c */
+struct import_title {
+	int64_t end;
+	size_t offset; /* in `title` */
+};
 struct import_rows {
 	struct import *im;
 	struct import_input *in;
@@ -211,7 +257,11 @@ struct import_rows {
 	unsigned copy_pause; /* rows until import_rows_copy() tries again */
 	struct import_layout layout;
 	int64_t lines, malformed;
-	size_t next_formula, next_total; /* in the lists of `in` */
+	uint64_t header_hash, header_bytes;
+	struct buf keys[IMPORT_KEY_COLUMNS], title; /* of the open headings */
+	VEC(struct import_title) titles;
+	struct import_cell *title_cell;
+	size_t next_heading, next_total; /* in the lists of `in` */
 	struct import_tally *tally;      /* owned; needed to write or copy rows */
 	struct str written[IMPORT_COLUMNS_MAX];
 	struct buf scratch, text;
@@ -228,6 +278,10 @@ int import_rows_write(struct import_rows *r, struct buf *body, struct err *err);
 void import_rows_copy(struct import_rows *r, struct buf *out);
 void import_rows_close(struct import_rows *r);
 DEFINE_CLEANUP(struct import_rows, import_rows_close)
+
+/* heading.c. Completes the cells of the current row; false if it is a heading that is not loaded. */
+bool import_heading_apply(struct import_rows *r);
+void import_heading_skip_total(struct import_rows *r);
 
 /* upload.c: adds the committed rows to *rows. */
 int import_upload(struct import *im, int64_t *rows, struct err *err);

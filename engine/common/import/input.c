@@ -101,9 +101,10 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (in->fd < 0 || fstat(in->fd, &st) < 0)
 		return err_errno(err, "could not open the file");
 	in->size = st.st_size;
-	in->notes.max = in->examples.max = IMPORT_CHUNK;
+	in->notes.max = in->warnings.max = in->examples.max = IMPORT_CHUNK;
 	in->checked = job->options.totals == IMPORT_TOTALS_KEEP;
-	in->skips_totals = job->options.totals == IMPORT_TOTALS_SKIP;
+	in->skips_totals = job->options.totals == IMPORT_TOTALS_SKIP ||
+	                   job->options.totals == IMPORT_TOTALS_FORCE;
 	in->row_max = job->row_max ? job->row_max : IMPORT_ROW_MAX;
 	bool rewindable = S_ISREG(st.st_mode) && lseek(in->fd, 0, SEEK_CUR) == 0;
 	if ((!rewindable && spool(job, in, NULL, err) < 0) || decompress(job, in, err) < 0)
@@ -259,6 +260,9 @@ void import_input_close(struct import_input *in)
 	fd_closep(&in->fd);
 	vec_free(&in->formulas);
 	vec_free(&in->totals);
+	vec_free(&in->headings);
+	free(in->mismatch);
+	buf_free(&in->warnings);
 	buf_free(&in->notes);
 	buf_free(&in->examples);
 }

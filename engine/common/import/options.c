@@ -27,7 +27,7 @@ const char *const import_option_names[IMPORT_OPTIONS] = {
 static const char *const expected[IMPORT_OPTIONS] = {
 	"an encoding name",     "one character or 'tab'",
 	"double|none",          "a number from 0 to 1000",
-	"a number from 0 to 9", "skip|keep",
+	"a number from 0 to 9", "skip|keep|force",
 	"point|comma",          "dmy|mdy|ymd",
 	"column names",         "NAME=TYPE,...",
 	"none|backslash",       "a sheet name",
@@ -118,7 +118,7 @@ static bool set(struct import_options *o, enum option option, const char *value)
 		o->unquoted = choice;
 		break;
 	case TOTALS:
-		o->totals = choice ? IMPORT_TOTALS_KEEP : IMPORT_TOTALS_SKIP;
+		o->totals = IMPORT_TOTALS_SKIP + choice;
 		break;
 	case DECIMAL:
 		o->excluded = (o->excluded | READ_NUMBER) & ~((unsigned)READ_POINT << choice);

@@ -80,20 +80,13 @@ static bool begins_footer(const struct import_rows *r, struct str label, bool no
 	       (only_remains(r->in, " \t\r\n,;|\"") || only_notes_remain(r));
 }
 
-static bool is_listed(const import_lines *lines, size_t *at, int64_t line)
-{
-	while (*at < lines->n && lines->v[*at] < line)
-		++*at;
-	return *at < lines->n && lines->v[*at] == line;
-}
-
 /* Whether the current row is known to be no data; then it is counted. */
-static bool skips(struct import_rows *r, struct str label)
+static bool skips(struct import_rows *r, struct str label, bool header)
 {
 	struct import_input *in = r->in;
 	const int64_t line = r->place.number, listed = in->skips_totals ? LISTED_MAX : EXAMPLES;
-	if (!(in->footer && line >= in->footer) && !is_listed(&in->totals, &r->next_total, line) &&
-	    !is_listed(&in->formulas, &r->next_formula, line))
+	if (!header && !(in->footer && line >= in->footer) &&
+	    !import_is_listed(&in->totals, &r->next_total, line))
 		return false;
 	size_t n = MIN(label.len, EXAMPLE_BYTES);
 	while (n < label.len && n && (label.p[n] & 0xc0) == 0x80)
@@ -147,6 +140,17 @@ static int check_width(struct import_rows *r, size_t n, struct err *err)
 		r->in->workbook ? "--ragged or --skip" : "--ragged, --separator or --skip");
 }
 
+static void set_cells(struct import_rows *r, size_t n)
+{
+	const unsigned readings = READ_SCALAR & ~r->im->job->options.excluded;
+	for (size_t i = 0; i < r->layout.width; i++) {
+		const struct str f = r->fields[i];
+		r->cells[r->column_of[i]] =
+			(struct import_cell){ i < n && f.p && f.len ? f : (struct str){ 0 },
+			                      readings };
+	}
+}
+
 static int next_data(struct import_rows *r, struct str *ret_record, struct err *err)
 {
 	for (;;) {
@@ -159,12 +163,21 @@ static int next_data(struct import_rows *r, struct str *ret_record, struct err *
 		const struct str label = first_filled(r, 0, n);
 		/* A single cell after a blank row. */
 		const bool note = r->place.number > before + 1 && !first_filled(r, 1, n).len;
-		if (!r->in->footer && r->im->job->options.totals != IMPORT_TOTALS_KEEP &&
-		    begins_footer(r, label, note))
-			r->in->footer = r->place.number;
-		if (skips(r, label))
+		const bool detects = r->im->job->options.totals != IMPORT_TOTALS_KEEP;
+		if (!r->in->footer && detects && begins_footer(r, label, note)) {
+			r->in->last_total = note ? 0 : r->place.number;
+			r->in->footer = r->place.number + !note;
+		}
+		set_cells(r, n);
+		/* A printed report repeats its header on each page. */
+		const bool header = detects && n > 1 && ret_record->len == r->header_bytes &&
+		                    str_hash(*ret_record, 0) == r->header_hash;
+		if (skips(r, label, header)) {
+			if (!header)
+				import_heading_skip_total(r);
 			continue;
-		if (check_width(r, n, &why) == 0)
+		}
+		if (r->place.number == r->in->last_total || check_width(r, n, &why) == 0)
 			return 0;
 		if (r->im->decided && r->im->sampled)
 			return IMPORT_MISFIT;
@@ -188,19 +201,40 @@ static void mark_numbers(struct import_rows *r, struct str record)
 	}
 }
 
+/* Marks the cells that are the word NULL without quotes. A workbook's quotes are not the user's. */
+static void mark_nulls(struct import_rows *r, struct str record)
+{
+	const struct csv_dialect *csv = &r->layout.csv;
+	bool quoted = false, any = false;
+	for (size_t i = 0; i < r->layout.width; i++)
+		any |= import_is_marker(r->cells[r->column_of[i]].text);
+	for (size_t i = 0, field = 0; any && i < record.len && field < r->layout.width; i++) {
+		struct import_cell *cell = &r->cells[r->column_of[field]];
+		const char c = record.p[i];
+		if ((c | ' ') == 'n' && (!quoted || r->in->workbook) &&
+		    import_is_marker(cell->text))
+			cell->readings |= READ_MARKER;
+		if (c == csv->enclose && (quoted || !i || record.p[i - 1] == c ||
+		                          record.p[i - 1] == *csv->separator.text || csv->trim))
+			quoted = !quoted;
+		r->im->quotes_strings |= quoted && !r->in->workbook;
+		field += !quoted && c == *csv->separator.text;
+		i += c == csv->escape;
+	}
+}
+
 static int next_csv(struct import_rows *r, struct err *err)
 {
 	struct str record = { "", 0 };
-	int rc = next_data(r, &record, err);
-	unsigned readings = READ_SCALAR & ~r->im->job->options.excluded;
-	for (size_t i = 0; rc == 0 && i < r->layout.width; i++) {
-		struct str f = r->fields[i];
-		r->cells[r->column_of[i]] =
-			(struct import_cell){ f.p && f.len ? f : (struct str){ 0 }, readings };
-	}
-	if (rc == 0 && r->in->workbook)
+	do {
+		const int rc = next_data(r, &record, err);
+		if (rc != 0)
+			return rc;
+	} while (!import_heading_apply(r));
+	if (r->in->workbook)
 		mark_numbers(r, record);
-	return rc;
+	mark_nulls(r, record);
+	return 0;
 }
 
 /* Appends to a column name, without control characters and within the length limit. */
@@ -243,10 +277,21 @@ static int map_field(struct import_rows *r, size_t field, struct buf *name, stru
 	return rc;
 }
 
+static int map_title(struct import_rows *r, struct err *err)
+{
+	size_t at = 0;
+	const int rc = import_column_named(r->im, STR_LIT(IMPORT_HEADING), &at, err);
+	if (rc == 0 && !r->cells[at].readings) {
+		r->title_cell = &r->cells[at];
+		r->title_cell->readings = READ_NONE;
+	}
+	return rc;
+}
+
 static int open_csv(struct import_rows *r, struct err *err)
 {
 	struct import_layout *l = &r->layout;
-	struct str skipped;
+	struct str skipped = { "", 0 };
 	size_t before = r->im->columns.n;
 	struct import_options o = r->im->job->options;
 	o.separator = r->in->workbook ? ',' : o.separator;
@@ -262,6 +307,8 @@ static int open_csv(struct import_rows *r, struct err *err)
 		size_t n = 0;
 		if ((rc = next_filled(r, &skipped, &n, err)) == 0)
 			rc = check_width(r, n, err);
+		r->header_bytes = rc ? 0 : skipped.len;
+		r->header_hash = rc ? 0 : str_hash(skipped, 0);
 		for (size_t i = 0; rc == 0 && i < l->width; i++)
 			if (!str_eq(buf_str(&names[i]),
 			            import_trim(r->fields[i].p ? r->fields[i] : STR_LIT(""))))
@@ -269,6 +316,8 @@ static int open_csv(struct import_rows *r, struct err *err)
 	}
 	for (size_t i = 0; i < l->width; buf_free(&names[i++]))
 		rc = rc ? rc : map_field(r, i, &names[i], err);
+	if (rc == 0 && r->im->titled)
+		rc = map_title(r, err);
 	for (size_t i = 0; rc == 0 && before && !r->im->decided && i < r->im->columns.n; i++)
 		if ((i >= before || !r->cells[i].readings) && !r->im->columns.v[i].unnamed)
 			return err_set(err, -EINVAL,
@@ -430,13 +479,13 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	if (import_input_rewind(in, o->encoding, err) < 0)
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
-	r->json = !o->separator && !in->workbook && is_json(in);
+	r->json = in->json = !o->separator && !in->workbook && is_json(in);
 	r->place = (struct import_place){ in->name,
 		                          r->json        ? "object"
 		                          : in->workbook ? "row"
 		                                         : "line",
 		                          0 };
-	in->skipped = 0;
+	in->skipped = in->skipped_headings = 0;
 	buf_reset(&in->examples);
 	if (r->json && (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))
 		(void)buf_addf(&im->notes, "Warning: CSV options are ignored for %s\n", in->name);
@@ -449,7 +498,8 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 int import_rows_next(struct import_rows *r, struct err *err)
 {
 	int rc = r->json ? next_json(r, err) : next_csv(r, err);
-	while (rc == 0 && r->json && skips(r, r->cells->text.p ? r->cells->text : STR_LIT("")))
+	while (rc == 0 && r->json &&
+	       skips(r, r->cells->text.p ? r->cells->text : STR_LIT(""), false))
 		rc = next_json(r, err);
 	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
 }
@@ -485,7 +535,7 @@ void import_rows_copy(struct import_rows *r, struct buf *out)
 	r->copy_pause -= r->copy_pause > 0;
 	/* The last window may hold a totals row. */
 	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause || r->in->totals.n ||
-	    r->in->formulas.n || r->in->footer)
+	    r->in->headings.n || r->in->keys || r->in->skipped || r->in->footer)
 		return;
 	r->copy_pause = COPY_PAUSE;
 	if (!buf_reserve(out, rest->len + 1))
@@ -513,5 +563,9 @@ void import_rows_close(struct import_rows *r)
 	import_tally_free(r->tally);
 	buf_free(&r->scratch);
 	buf_free(&r->text);
+	for (size_t i = 0; i < IMPORT_KEY_COLUMNS; i++)
+		buf_free(&r->keys[i]);
+	buf_free(&r->title);
+	vec_free(&r->titles);
 	free(r);
 }

@@ -63,6 +63,7 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	         (struct import_column){
 			 .name = str_dup(name),
 			 .declared = declared,
+			 .verbatim = stays_string(im, name, declared ? declared : ""),
 			 .safe_digits = str_caseeqs(str_of(type), "float")    ? FLT_DIG
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
@@ -152,16 +153,6 @@ static unsigned preferred(const struct import_column *c, unsigned certain, bool 
 	return certain & c->readings ? certain : conventional(c, commas);
 }
 
-/* 12.50 CR: which of the two suffixes is negative depends on the account. */
-static bool is_signed_by_suffix(const char *example)
-{
-	static const char *const suffixes[] = { "CR", "DR", "C", "D", "S", "H", NULL };
-	const size_t number = strspn(example, "'0123456789.,"),
-		     length = strcspn(example + number, "'");
-	return strcspn(example, ".,") < number &&
-	       import_is_one_of(str_trim((struct str){ example + number, length }), suffixes);
-}
-
 static void note_column(struct import *im, const struct import_column *c)
 {
 	const bool inferred = !im->target && !c->declared;
@@ -171,18 +162,33 @@ static void note_column(struct import *im, const struct import_column *c)
 			"Note: column '%s' is a string because its numbers are quoted; specify "
 			"--types '%s=DECIMAL(18,2)' to convert them\n",
 			c->name, c->name);
-	else if (inferred && c->outlier &&
-	         (c->typed >= c->untyped || is_signed_by_suffix(c->outlier)))
+	else if (inferred && c->outlier && import_has_text_amounts(c) && c->typed > c->untyped &&
+	         im->job->options.totals == IMPORT_TOTALS_SKIP)
+		import_problem(im, NULL,
+		               "cannot reconcile column '%s' with its totals because of %s; "
+		               "correct the file, or specify --strings '%s' if it is text",
+		               c->name, c->outlier, c->name);
+	else if (inferred && c->outlier && import_has_text_amounts(c))
+		(void)buf_addf(
+			&im->notes,
+			"Warning: column '%s' is a string because of %s, so sum() can miss its "
+			"amounts; correct the file, or specify --strings '%s' if it is text\n",
+			c->name, c->outlier, c->name);
+	else if (inferred && c->outlier && c->typed >= c->untyped)
 		(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n", c->name,
 		               c->outlier);
 	if (inferred && c->type == IMPORT_DOUBLE)
 		(void)buf_addf(&im->notes,
 		               "Note: column '%s' is DOUBLE, which is not exact, because it has "
-		               "%s; for an amount, specify --types "
-		               "'%s=DECIMAL(18,2)' --round\n",
+		               "%s; for an amount, specify --types '%s=DECIMAL(38,12)' --round\n",
 		               c->name,
 		               c->shape.exponent ? "exponents" : "more than 10 decimal places",
 		               c->name);
+	if (inferred && c->compact_dates && c->type != IMPORT_DATE)
+		(void)buf_addf(
+			&im->notes,
+			"Note: column '%s' is BIGINT; if it has dates, specify --types '%s=DATE'\n",
+			c->name, c->name);
 	if (c->shape.percent && c->type != IMPORT_STRING)
 		(void)buf_addf(&im->notes,
 		               "Note: percentages in column '%s' become fractions: 19%% is 0.19\n",
@@ -191,6 +197,26 @@ static void note_column(struct import *im, const struct import_column *c)
 		(void)buf_addf(&im->notes,
 		               "Note: placeholders such as N/A in column '%s' become NULL\n",
 		               c->name);
+}
+
+/* The word NULL is the file's marker if it also occurs among numbers or dates, fills a column, or lacks the quotes of strings. */
+static void decide_marker(struct import *im)
+{
+	bool marker = false, noted[2] = { false };
+	struct import_column *const end = im->columns.v + im->columns.n;
+	for (const struct import_column *c = im->columns.v; c < end; c++)
+		marker |= c->markers && (im->quotes_strings || c->type != IMPORT_STRING ||
+		                         !(c->typed + c->untyped));
+	for (struct import_column *c = im->columns.v; c < end; c++) {
+		c->nulls = marker && !c->verbatim &&
+		           !data_is(import_target(im, str_of(c->name)), "2", "NO");
+		if (!c->markers || c->type != IMPORT_STRING || c->verbatim || noted[c->nulls])
+			continue;
+		noted[c->nulls] = true;
+		(void)buf_addf(&im->notes, "Note: the word NULL, as in column '%s', %s\n", c->name,
+		               c->nulls ? "is a missing value; --strings keeps it as text"
+		                        : "is stored as text");
+	}
 }
 
 static int decide(struct import *im, bool commas, struct err *err)
@@ -209,6 +235,7 @@ static int decide(struct import *im, bool commas, struct err *err)
 			import_problem(im, NULL, "%s", why.msg);
 		note_column(im, c);
 	}
+	decide_marker(im);
 	return 0;
 }
 
@@ -231,6 +258,7 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 		                                              .inputs = im->inputs,
 		                                              .bytes = im->bytes,
 		                                              .target = im->target,
+		                                              .titled = im->titled,
 		                                              .notes = BUF_INIT(SAMPLE_BYTES) };
 	char separator = ',';
 	if (scan(&alone, in, im->sampled && !mixed, &separator, err) < 0)
@@ -433,6 +461,11 @@ int import_infer(struct import *im, bool sample, struct err *err)
 	bool mixed = false, parquet = im->inputs->parquet;
 	char separator = ',';
 	import_schema_free(im);
+	im->titled = false;
+	for (size_t i = 0; i < im->job->n_files; i++)
+		im->titled |= im->target ? im->inputs[i].headings.n &&
+		                                   import_target(im, STR_LIT(IMPORT_HEADING))
+		                         : im->inputs[i].has_titles;
 	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
 		if (in->parquet != parquet)
 			return err_set(err, -EINVAL, "cannot load Parquet and text files together");
@@ -469,6 +502,8 @@ void import_schema_free(struct import *im)
 		free(im->columns.v[i].declared);
 		free(im->columns.v[i].ambiguous);
 		free(im->columns.v[i].outlier);
+		free(im->columns.v[i].amount);
+		free(im->columns.v[i].formatted);
 		free(im->columns.v[i].rounded);
 		free(im->columns.v[i].comma_rounded);
 		free(im->columns.v[i].short_date);

@@ -38,14 +38,10 @@ struct upload {
 
 static int end_file(struct upload *u)
 {
-	struct import_input *in = u->in;
-	const bool checked = in->checked;
-	in->checked = true;
-	if (import_tally_end(u->rows->tally, in, u->err) < 0)
-		return u->err->code;
-	if (!checked && (in->totals.n || in->footer || in->skipped))
-		return IMPORT_TOTALS;
-	if (in == u->last)
+	const int rc = import_tally_end(u->rows->tally, u->err);
+	if (rc != 0)
+		return rc;
+	if (u->in == u->last)
 		return IMPORT_END;
 	import_rows_close(TAKE_PTR(u->rows));
 	u->in++;
@@ -59,7 +55,7 @@ static int fill_text(struct upload *u)
 		if (!u->rows && (rc = import_rows_open(u->im, u->in, &u->rows, u->err)) != 0)
 			break;
 		if (!u->rows->tally)
-			u->rows->tally = import_tally_new(u->im, !u->in->checked);
+			u->rows->tally = import_tally_new(u->im, u->in);
 		import_rows_copy(u->rows, &u->pending);
 		rc = import_rows_next(u->rows, u->err);
 		if (rc == 0)
@@ -310,7 +306,7 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 	_cleanup_(curl_slist_free_allp) struct curl_slist *connect_to = NULL;
 	im->sent = 0;
 	for (size_t i = 0; i < im->columns.n; i++) {
-		im->columns.v[i].sum = 0;
+		im->columns.v[i].sum = im->columns.v[i].fraction = 0;
 		im->columns.v[i].sum_overflows = false;
 	}
 	if (im->job->server_name) {

@@ -5,7 +5,14 @@
 #include "engine/common/types/fit.h"
 
 #define NBSP "\u00a0"
-enum { TEXT_MAX = 60, PHONE_DIGITS = 7, CENTURY_PIVOT = 70, EXPONENT_MAX = 240 };
+enum {
+	TEXT_MAX = 60,
+	PHONE_DIGITS = 7,
+	PADDED_DIGITS = 5,
+	AFFIX_MAX = 5,
+	CENTURY_PIVOT = 70,
+	EXPONENT_MAX = 240
+};
 
 static void advance(struct str *s, size_t n)
 {
@@ -60,9 +67,8 @@ bool import_is_one_of(struct str text, const char *const *words)
 
 bool import_is_missing(struct str trimmed)
 {
-	static const char *const words[] = {
-		"null", "na", "n/a", "#n/a", "nan", "none", "-", NULL
-	};
+	static const char *const words[] = { "null", "na", "n/a", "#n/a", "nan",
+		                             "none", "-",  "--",  NULL };
 	return !trimmed.len || import_is_one_of(trimmed, words);
 }
 
@@ -101,6 +107,7 @@ static void take_affixes(struct str *s, struct import_value *v)
 		put(v, STR_LIT("-"));
 	else
 		(void)take(s, "+");
+	*s = import_trim(*s);
 	take_currency(s, v);
 }
 
@@ -158,6 +165,21 @@ static void divide_by_100(struct import_value *v)
 	v->shape.scale += 2;
 }
 
+/* 007 and 01.10 are codes. With a sign, a decimal comma or a wide field, zeros are padding. */
+static bool take_padding(struct str *s, bool has_sign, bool comma)
+{
+	struct str rest = *s;
+	size_t digits = take_digits(&rest).len;
+	const bool fraction = take(&rest, comma ? "," : ".") && take_digits(&rest).len;
+	if (digits < 2 || *s->p != '0' || rest.len ||
+	    !(digits >= PADDED_DIGITS ? has_sign || fraction
+	                              : fraction && (has_sign || (comma && digits > 3))))
+		return false;
+	while (digits-- > 1 && take(s, "0"))
+		continue;
+	return true;
+}
+
 static bool parse_number(struct str s, bool comma, struct import_value *v)
 {
 	bool plus = *s.p == '+';
@@ -167,6 +189,8 @@ static bool parse_number(struct str s, bool comma, struct import_value *v)
 		(void)take_last(&s, "\u202f");
 		s = import_trim(s);
 	}
+	if (take_padding(&s, plus || v->len || v->shape.currencies, comma))
+		plus = false;
 	if (!take_integer(&s, comma ? "." : ",", v))
 		return false;
 	if (take(&s, comma ? "," : ".")) {
@@ -285,4 +309,59 @@ bool import_parse(struct str trimmed, unsigned reading, struct import_value *ret
 	bool yes = str_caseeqs(trimmed, "true");
 	put(ret, str_of(yes ? "1" : "0"));
 	return yes || str_caseeqs(trimmed, "false");
+}
+
+bool import_parse_compact_date(struct str trimmed, struct import_value *ret)
+{
+	const char *p = trimmed.p;
+	if (trimmed.len != strlen("yyyymmdd") ||
+	    !(str_starts(trimmed, "19") || str_starts(trimmed, "20") ||
+	      str_starts(trimmed, "99991231")))
+		return false;
+	const char iso[] = { p[0], p[1], p[2], p[3], '-', p[4], p[5], '-', p[6], p[7] };
+	return take_digits(&trimmed).len == strlen("yyyymmdd") &&
+	       import_parse((struct str){ iso, sizeof(iso) }, READ_YMD, ret);
+}
+
+bool import_is_amount(struct str trimmed)
+{
+	struct import_value v;
+	struct str s = trimmed;
+	if (import_parse(s, READ_POINT, &v) && v.shape.currencies)
+		return true;
+	for (size_t i = 0; i < AFFIX_MAX && s.len && !isdigit((uint8_t)*s.p); i++)
+		advance(&s, 1);
+	if (s.p > trimmed.p && s.p < trimmed.p + strlen("EUR") && isalpha((uint8_t)s.p[-1]))
+		return false; /* v1.20 */
+	for (size_t i = 0; i < AFFIX_MAX && s.len && !isdigit((uint8_t)s.p[s.len - 1]); i++)
+		s.len--;
+	if (str_starts(s, "00"))
+		while (s.len > 1 && isdigit((uint8_t)s.p[1]) && take(&s, "0"))
+			continue;
+	const bool point = import_parse(s, READ_POINT, &v);
+	return (point || import_parse(s, READ_COMMA, &v)) &&
+	       (v.shape.scale > 1 || memchr(s.p, ',', s.len));
+}
+
+__int128 import_power(int exponent)
+{
+	__int128 n = 1;
+	while (exponent-- > 0)
+		n *= 10;
+	return n;
+}
+
+const char *import_format_units(__int128 units, int scale, char out[IMPORT_VALUE_MAX])
+{
+	char *p = out + IMPORT_VALUE_MAX;
+	unsigned __int128 n = units < 0 ? -(unsigned __int128)units : (unsigned __int128)units;
+	*--p = 0;
+	for (int i = 0; n || i <= scale; i++, n /= 10) {
+		if (i && i == scale)
+			*--p = '.';
+		*--p = (char)('0' + (int)(n % 10));
+	}
+	if (units < 0)
+		*--p = '-';
+	return p;
 }

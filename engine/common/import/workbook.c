@@ -3,7 +3,6 @@
 #include <ctype.h>
 #include <sys/param.h>
 
-#include "engine/common/import/tally.h"
 #include "engine/common/types/value.h"
 #include "lib/base/fd.h"
 
@@ -252,20 +251,6 @@ static void add_string(struct buf *out, struct str s)
 	(void)buf_addc(out, '"');
 }
 
-/* Excel shows and computes 15 digits; the further ones are noise of the binary form. */
-static void add_real(struct buf *out, double n)
-{
-	char text[IMPORT_VALUE_MAX];
-	(void)snprintf(text, sizeof(text), "%.15g", n);
-	const char *exponent = strstr(text, "e-"), *point = strchr(text, '.');
-	long places =
-		exponent ? strtol(exponent + 2, NULL, 10) + (point ? exponent - point - 1 : 0) : 0;
-	if (places && places <= PLACES_MAX) /* 5e-05 would make the column a DOUBLE */
-		(void)buf_addf(out, "%.*f", (int)places, n);
-	else
-		(void)buf_adds(out, text);
-}
-
 /* An amount that is shown as 900.00 is a DECIMAL, even in a month without cents. */
 static void pad_places(struct buf *out, size_t start, int places)
 {
@@ -295,7 +280,10 @@ static void add_number(struct book *b)
 		if (strspn(b->text.p, "-0123456789") == b->text.len)
 			(void)buf_adds(&b->out, b->text.p);
 		else
-			add_real(&b->out, n);
+			import_add_result(&b->out, n,
+			                  style > STYLE_FIXED && style < STYLE_PADDED
+			                          ? style - STYLE_FIXED
+			                          : 0);
 		if (style > STYLE_FIXED && style < STYLE_PADDED)
 			pad_places(&b->out, start, style - STYLE_FIXED);
 	} else {
@@ -483,6 +471,9 @@ static void close_cell(struct book *b, const char *tag)
 	if (strcmp(tag, "c") == 0) {
 		if (b->formula && !b->text.len && strcmp(b->type, "str") != 0)
 			fail(b, "a formula has no result; open and save the workbook in Excel");
+		else if (b->formula && import_is_stale(buf_str(&b->expression), buf_str(&b->text)))
+			fail(b, "the formulas have not been calculated; open and save the workbook "
+			        "in Excel, or export the report as CSV");
 		else if (b->text.len && b->column >= IMPORT_COLUMNS_MAX)
 			fail(b, "the sheet has too many columns");
 		else if (b->text.len && b->fd >= 0)

@@ -18,6 +18,10 @@ struct import_reference {
 bool import_take_reference(const char **text, struct import_reference *ret);
 /* Whether the formula of this cell only adds up several other cells of its own column. */
 bool import_sums_column(const char *formula, size_t column, uint64_t row);
+/* Whether the formula is a constant other than its stored result. Some exports store 0 for every formula. */
+bool import_is_stale(struct str formula, struct str result);
+/* Appends a number without the noise of binary arithmetic. shown: the decimal places of its format, or 0. */
+void import_add_result(struct buf *out, double n, int shown);
 
 /* IMPORT_END: the archive has no such member. max: of its uncompressed bytes. A handler that stops the parser sets err, which must
  * be clear on entry. */

@@ -26,7 +26,7 @@ struct upload {
 	struct import_job job;
 	struct import_file file;
 	char *account, *user, *password;
-	json_t *groups, *sheets;
+	json_t *groups, *sheets, *preview;
 	size_t bytes;
 	struct buf report;
 	atomic_int owners; /* the request and the loading thread */
@@ -42,6 +42,7 @@ static void on_free(void *arg, void *state)
 	free(u->account);
 	json_decref(u->groups);
 	json_decref(u->sheets);
+	json_decref(u->preview);
 	free(u->user);
 	mem_free_secret(u->password);
 	buf_free(&u->report);
@@ -113,9 +114,9 @@ static void *run(void *arg)
 	int64_t rows = 0;
 	int rc = load(u, &rows, &err);
 	front_answer(u->req, rc < 0 ? 400 : 200,
-	             json_pack("{s:I, s:O, s:o, s:o}", "rows", (json_int_t)rows, "sheets",
-	                       u->sheets, "report", data_json_string(buf_cstr(&u->report), ""),
-	                       "msg",
+	             json_pack("{s:I, s:O, s:O, s:o, s:o}", "rows", (json_int_t)rows, "sheets",
+	                       u->sheets, "preview", u->preview, "report",
+	                       data_json_string(buf_cstr(&u->report), ""), "msg",
 	                       data_json_string(rc < 0 ? err.msg : "OK", "the import failed")));
 	on_free(f, u);
 	f->statements--;
@@ -130,6 +131,7 @@ static int prepare(struct upload *u, struct err *err)
 	u->job = (struct import_job){ .files = &u->file,
 		                      .n_files = 1,
 		                      .sheets = u->sheets,
+		                      .preview = u->preview,
 		                      .db = http_req_query(r, "db"),
 		                      .table = http_req_query(r, "table"),
 		                      .temp_dir = u->front->config.spool_dir,
@@ -174,6 +176,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 		              .account = account,
 		              .groups = groups,
 		              .sheets = json_array(),
+		              .preview = json_array(),
 		              .file.fd = -1,
 		              .report = BUF_INIT(REPORT_MAX),
 		              .owners = 1 };

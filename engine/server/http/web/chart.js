@@ -1,6 +1,6 @@
 "use strict";
 // Bar and line charts. A series is { name, points: [[x, y]] }, with numeric x in ascending order.
-const SERIES_MAX = 60, MARKS_MAX = 3000, PLOT = { left: 52, right: 12, top: 10, bottom: 24 };
+const SERIES_MAX = 60, MARKS_MAX = 3000, LABEL_HEIGHT = 14, PLOT = { left: 52, right: 12, top: 10, bottom: 24 };
 const seriesColor = (i) => ["var(--run)", "var(--wait)", "var(--good)", "var(--bad)"][i] ?? `hsl(${(i * 137.5 + 90) % 360} 55% 55%)`;
 const isTime = (value) => /^\d{4}-\d\d(-\d\d( [\d:.]+)?)?$/.test(value);
 const toTime = (text) => Date.parse(text.length > 10 ? `${text.replace(" ", "T")}Z` : text);
@@ -40,6 +40,18 @@ function drawLabels(picture, xs, x, label, width, height) {
   }
 }
 
+// A bar cannot be read without its label, so labels that do not fit side by side are slanted. Returns the height that they take from the bars.
+function drawBarLabels(picture, xs, x, label, band, height) {
+  const text = (at) => label(at).length > 20 ? `${label(at).slice(0, 11)}…${label(at).slice(-8)}` : label(at);
+  const longest = 7.4 * Math.max(...xs.map((at) => text(at).length)), slanted = longest > band;
+  const angle = Math.max(0.6, Math.asin(Math.min(1, LABEL_HEIGHT / band)), Math.acos(Math.min(1, x(xs[0]) / longest)));
+  const taken = slanted ? Math.ceil(longest * Math.sin(angle)) - LABEL_HEIGHT : 0;
+  for (const at of xs)
+    picture.append(shape("text", { class: "label", "text-anchor": slanted ? "end" : "middle",
+      transform: slanted ? `translate(${x(at) + 4} ${height - taken - 12}) rotate(${-angle * 180 / Math.PI})` : `translate(${x(at)} ${height - 6})` }, text(at)));
+  return taken;
+}
+
 // kind: "bars", "lines" or "steps".
 function plot(target, kind, series, label, height) {
   const width = target.clientWidth, all = series.flatMap((one) => one.points), bars = kind === "bars";
@@ -48,8 +60,9 @@ function plot(target, kind, series, label, height) {
   const band = bars || xs.length === 1 ? room / xs.length : 0, bar = 0.8 * band / series.length;
   const x = (at) => PLOT.left + band / 2 + (room - band) * (at - xs[0]) / (xs.at(-1) - xs[0] || 1);
   const picture = shape("svg", { viewBox: `0 0 ${width} ${height}`, role: "img", "aria-label": `Chart of ${series.map((one) => one.name).join(", ")}` });
-  const y = drawValueAxis(picture, all.map(([, value]) => value ?? 0), width, height), legend = element("div", "", "legend");
-  drawLabels(picture, xs, x, label, width, height);
+  const each = bars && band >= LABEL_HEIGHT, taken = each ? drawBarLabels(picture, xs, x, label, band, height) : 0;
+  const y = drawValueAxis(picture, all.map(([, value]) => value ?? 0), width, height - taken), legend = element("div", "", "legend");
+  if (!each) drawLabels(picture, xs, x, label, width, height);
   series.forEach(({ name, points }, k) => {
     const group = picture.appendChild(shape("g", { class: "series" })), dense = all.length > MARKS_MAX;
     let path = "", connected = false;

@@ -13,10 +13,23 @@ function offerSheets(names) {
   importFields.sheet.disabled = names.length < 2;
 }
 
+// Problems and control totals come first, so that they are in view however long the schema is.
+function showImport(text = "", [names, ...rows] = []) {
+  const lines = inOwnTerms(text).trim().split("\n"), warning = /^(Problem|Warning): /, total = /^(Rows:|Sum of) /;
+  put("import-warnings", [...new Set(lines.filter((line) => warning.test(line)))].join("\n"));
+  $("import-totals").replaceChildren(...lines.filter((line) => total.test(line)).map((line) => element("li", line)));
+  put("import-details", lines.filter((line) => !warning.test(line) && !total.test(line)).join("\n"));
+  if (!names) return $("import-rows").replaceChildren();
+  const table = element("table"), kinds = names.map((_, i) => rows.every((row) => /^-?[\d.]+$/.test(row[i] ?? 0)) ? "num" : "");
+  table.insertRow().append(...names.map((name, i) => element("th", name, kinds[i])));
+  for (const row of rows) table.insertRow().append(...row.map((value, i) => element("td", value ?? "", kinds[i])));
+  $("import-rows").replaceChildren(table);
+}
+
 function finishImport(parameters, { status, response }) {
   upload = null;
   put("import-close", "Close");
-  put("import-report", inOwnTerms(response?.report ?? ""));
+  showImport(response?.report, response?.preview);
   if (response?.sheets) offerSheets(response.sheets);
   if (status !== 200) {
     const message = messageOf(response) ?? "The import was interrupted. Check Loads and tasks before you repeat it.";
@@ -53,6 +66,8 @@ $("import-form").addEventListener("submit", (event) => {
 });
 
 $("import-file").addEventListener("change", ({ target }) => {
+  showImport();
+  report("import-status", "Preview shows the first rows without loading them.");
   offerSheets([]);
   importFields.table.value = target.files[0]?.name.split(".")[0].replace(/[^\p{L}\p{N}]+/gu, "_").toLowerCase() ?? "";
 });

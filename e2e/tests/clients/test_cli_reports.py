@@ -1,0 +1,133 @@
+"""`roost load` reconciles reports with their totals, and stores amounts, dates and NULLs as such."""
+import io
+import itertools
+from collections import Counter
+from datetime import date
+from decimal import Decimal
+
+import pytest
+from cli_fixture import roost
+from engine_fixture import Engine
+from faults_fixture import rounds
+from ledger_exports import xlsxwriter
+from ledger_reports import GeneralLedger, Journal, ProfitAndLoss, Statement
+
+NAMES = (f"d.t{n}" for n in itertools.count())
+SKIP = ("--totals", "skip")
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=1, cn=0) as e:
+        yield e
+
+
+def load(engine, content, *options, table=None, status=0):
+    data = content.replace("|", "\n").encode() if isinstance(content, str) else content
+    return roost(engine, "load", *options, *([] if table else ["--dry-run"]), "-", table or "d.dry", stdin=data, status=status)
+
+
+def stored(engine, content, *options):
+    table = next(NAMES)
+    assert "Warning" not in load(engine, content, *options, table=table)
+    return Counter(engine.sql(f"SELECT * FROM {table}"))
+
+
+@pytest.mark.parametrize("layout", [ProfitAndLoss, GeneralLedger, Journal])
+def test_reports_give_their_lines_or_stop(engine, layout):
+    for seed in range(rounds(8, 300)):
+        report = layout(seed)
+        assert stored(engine, report.text(), *SKIP) == Counter(report.expected), seed
+        report.falsify()
+        assert "cannot reconcile" in load(engine, report.text(), *SKIP, status=1), seed
+
+
+def test_statements_have_no_totals(engine):
+    outputs = [load(engine, Statement(seed).text(), "--totals", "force") for seed in range(rounds(20, 1000))]
+    assert sum("Warning" in output or "skipping" in output for output in outputs) <= len(outputs) // 100
+
+
+@pytest.mark.parametrize(("rows", "message"), [
+    ("Total a,,30.00,3.30|b,x,1.10,1.00", "line 4 has the total 30.00 in column 'net', but its rows add up to 30.35"),
+    ("Total a,,30.00,|b,x,1.10,1.00", "line 4 has the total 30.00"), ("Total,,30.35,4.30", "4.30 in column 'tax'"),
+    ("b,x,5.17,1.00|Total,,25.42,3.20", "line 2 is in none of the totals")])
+def test_a_wrong_total_needs_force(engine, rows, message):
+    content = "area,account,net,tax|a,x,10.10,1.10|a,y,20.25,2.20|" + rows
+    assert message in load(engine, content, *SKIP, status=1)
+    output = load(engine, content, "--totals", "force")
+    assert message in output and "skipping 1 " in output
+
+
+@pytest.mark.parametrize("content", [
+    "account,net|Income,|A,10.15|B,20.30|C,7.11|Total Income,27.41", "account,net|A,10.15|B,20.30|C,7.11|Total costs,47.41",
+    "account,debit,credit|A,100.15,|B,20.30,|C,,7.11|Total,40.00,7.11", "account,net|A,10.15|B,#DIV/0!|Total A,10.15"])
+def test_a_total_that_agrees_in_part_stops(engine, content):
+    assert "cannot reconcile" in load(engine, content, *SKIP, status=1)
+
+
+def test_a_heading_ends_at_the_next(engine):
+    content = "entry,account,net|J1,Rent,|,5100,9.45|,5200,1.10|J2,Sale,|,4000,50.12|,,60.67"
+    assert {(row[0], row[-1]) for row in stored(engine, content, *SKIP)} == {("J1", "Rent"), ("J2", "Sale")}
+
+
+def test_nested_totals_above_their_lines(engine):
+    content = "area,team,item,net|N,,,34.60|,a,,30.35|,,x,10.10|,,y,20.25|,b,,4.25|,,x,4.25|S,,,7.15|,c,,7.15|,,z,7.15|Grand Total,,,41.75"
+    assert sorted("".join(map(str, row)) for row in stored(engine, content, *SKIP)) == ["Nax10.10", "Nay20.25", "Nbx4.25", "Scz7.15"]
+
+
+def test_an_existing_table_keeps_headings_that_it_has_no_column_for(engine):
+    table, content = next(NAMES), "account,net|Costs,|Rent,10.10|Power,20.25|Total Costs,30.35"
+    load(engine, "account,net|Rent,1.50", table=table)
+    assert "add the column report_heading" in load(engine, content, *SKIP, table=table)
+    engine.sql(f"ALTER TABLE {table} ADD COLUMN report_heading STRING")
+    load(engine, content, *SKIP, table=table)
+    assert engine.sql(f"SELECT count(*), count(report_heading), sum(net) FROM {table}") == ((6, 2, Decimal("62.20")),)
+
+
+def test_headings_and_markers_beyond_the_sample(engine):
+    table, line = next(NAMES), f",{'x' * 1000},1.25|"
+    load(engine, "entry,text,net|" + "".join(f"J{n},,|{line * 3}" for n in range(900)) + ",NULL,NULL|,y,2.00", table=table)
+    assert engine.sql(f"SELECT count(*), count(entry), count(DISTINCT entry), count(text) FROM {table}") == ((2702, 2702, 900, 2701),)
+
+
+def test_results_of_formulas(engine):
+    def workbook(formula, result):
+        content = io.BytesIO()
+        with xlsxwriter().Workbook(content) as book:
+            sheet = book.add_worksheet()
+            sheet.write(0, 0, "net")
+            sheet.write_formula(1, 0, formula, book.add_format({"num_format": "0.00"}), result)
+        return content.getvalue()
+
+    assert "have not been calculated" in load(engine, workbook("=12.50", 0), status=1)
+    assert list(stored(engine, workbook("=1006.4-1000", 1006.4 - 1000))) == [(Decimal("6.40"),)]
+
+
+@pytest.mark.parametrize(("name", "text", "value"), [
+    ("debit", "0000000069,60", Decimal("69.60")), ("debit", "-0012.50", Decimal("-12.50")), ("net", "- $22.10", Decimal("-22.10")),
+    ("item", "01.10", "01.10"), ("PieceDate", "20260114", date(2026, 1, 14)), ("invoice", "20260114", 20260114),
+    ("date_key", "20260114", 20260114), ("cost", "0.00004000001", Decimal("0.00004000001"))])
+def test_values(engine, name, text, value):
+    assert list(stored(engine, f"k;{name}|a;{text}")) == [("a", value)]
+
+
+def test_the_null_marker_belongs_to_the_file(engine):
+    content = 'name,n|NULL,NULL|"NULL",1|Null,2'
+    assert set(stored(engine, content)) == {(None, None), ("NULL", 1), ("Null", 2)}
+    assert ("NULL", None) in stored(engine, content, "--strings", "name")
+    assert ("NULL", 1) in stored(engine, "name,n|NULL,1|Ann,5")
+
+
+def test_the_control_total_of_doubles_is_exact(engine):
+    values = ["1.5E-12", "-1234567.1", "0.30000000000000004", "2e+3"]
+    assert f"Sum of v: {sum(map(Decimal, values))}\n" in load(engine, "|".join(["v", *values]), table=next(NAMES))
+
+
+def test_amounts_do_not_become_text_silently(engine):
+    assert "Warning: column 'net' is a string" in load(engine, "k,net|a,12.50 CR|b,3.10 DR")
+    table, later = next(NAMES), 'k,day,late|b,20260214,"1,200.50"'
+    load(engine, "k,day,late|a,1,", table=table)
+    assert "--widen to change it to DECIMAL" in load(engine, later, table=table, status=1)
+    load(engine, later, "--widen", table=table)
+    assert engine.sql(f"SELECT max(day), sum(late) FROM {table}") == ((20260214, Decimal("1200.50")),)
+    assert "stored as text" in load(engine, 'k,day,late|"1,200.50",1,1', table=table)
