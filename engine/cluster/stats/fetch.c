@@ -43,6 +43,7 @@ struct job {
 	const struct stats_source *source; /* of an external table, else NULL */
 	bool uncached;
 	size_t files;
+	size_t buckets, *owners; /* the CN of each; none: objects are placed by their keys */
 	stats_candidates candidates;
 	VEC(struct want) wants;
 };
@@ -60,6 +61,7 @@ static void job_clear(struct job *j)
 	meta_reader_end(&j->reader);
 	vec_free(&j->wants);
 	vec_free(&j->candidates);
+	free(j->owners);
 	json_decref(j->s3);
 	json_decref(j->columns);
 	json_decref(j->forms);
@@ -137,7 +139,9 @@ static bool ask_object(struct job *j, const struct meta_object *o, int64_t weigh
 	if (!n)
 		return false;
 	const struct cluster_node *node =
-		&compute[cluster_affinity_first(a, cluster_affinity_slot(o->key))];
+		&compute[o->bucket && o->bucket <= j->buckets
+	                         ? j->owners[o->bucket - 1]
+	                         : cluster_affinity_first(a, cluster_affinity_slot(o->key))];
 	struct want *w = want_of(j, node, weight);
 	(void)json_array_append_new(
 		w->items, json_pack("{s:s, s:s, s:I, s:I, s:I}", "key", o->key, "etag",
@@ -254,6 +258,11 @@ static int split(struct job *j, struct err *err)
 		j->files = j->candidates.n;
 		j->part |= stats_choose(&j->candidates, t->partitions ? t->partitions->n : 0);
 		j->forms = forms_of(j, t);
+	}
+	if (t && !j->local && n_compute && n_compute <= (size_t)t->buckets) {
+		j->buckets = (size_t)t->buckets;
+		j->owners = xcalloc(j->buckets, sizeof(*j->owners));
+		cluster_affinity_buckets(ids, n_compute, j->buckets, j->owners);
 	}
 	for (size_t i = 0; t && i < j->candidates.n; i++) {
 		const struct stats_candidate *p = &j->candidates.v[i];

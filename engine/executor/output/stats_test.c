@@ -164,6 +164,31 @@ static void some_rows_of_a_large_file(void **state)
 	}
 }
 
+static void bounds_are_exact_for_each_type(void **state)
+{
+	static const char *const cases[][3] = {
+		{ "TINYINT", "-128", "5" },
+		{ "BIGINT", "-9223372036854775806", "-1" },
+		{ "HUGEINT", "-3", "20" },
+		{ "DECIMAL(4,1)", "-999.9", "0.0" },
+		{ "DECIMAL(38,20)", "-0.00000000000000000001", "0.09000000000000000001" },
+		{ "DECIMAL(38,2)", "1.50", "123456789012345678901234.56" },
+		{ "DOUBLE", "-1.5", "2.25" },
+		{ "BOOLEAN", "false", "true" },
+		{ "DATE", "0001-01-01", "9999-12-31" },
+		{ "TIMESTAMP", "1969-12-31 23:59:59.5", "2025-01-01 00:00:00" },
+	};
+	(void)state;
+	for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+		const char *const *c = cases[i / 2];
+		autofree char *sql = xasprintf("VALUES ('%s'), (NULL), ('%s')", c[2], c[1]);
+		autofree char *columns = xasprintf("[{\"name\":\"a\",\"type\":\"%s\"}]", c[0]);
+		_cleanup_(colstats_freep) struct colstats *t = colstats_of(sql, i % 2, columns);
+		assert_string_equal(t->columns->min, c[1]);
+		assert_string_equal(t->columns->max, c[2]);
+	}
+}
+
 static void no_rows_and_nothing_but_null(void **state)
 {
 	static const char *const columns = "[{\"name\":\"a\",\"type\":\"VARCHAR\"}]";
@@ -205,6 +230,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(all_rows_of_a_small_file),
 		cmocka_unit_test(some_rows_of_a_large_file),
+		cmocka_unit_test(bounds_are_exact_for_each_type),
 		cmocka_unit_test(no_rows_and_nothing_but_null),
 		cmocka_unit_test(wide_rows_give_a_smaller_sample),
 		cmocka_unit_test(long_strings_are_cut_in_the_sample),

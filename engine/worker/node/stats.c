@@ -22,7 +22,7 @@ enum { FILES_MAX = 10000, OBJECT_AGE_S = 24 * 3600, NAME_LEN_MAX = 80 };
 enum {
 	COSTLY_BYTES = 512 * 1024, /* of a file whose statistics would slow down a statement */
 	YIELD_MS = 2000,           /* how long a request lets tasks go first */
-	QUIET_MS = 50,             /* a shorter pause may be that between two statements */
+	QUIET_MS = 250, /* a shorter pause may be that between two stages or statements */
 	POLL_MS = 5,
 };
 
