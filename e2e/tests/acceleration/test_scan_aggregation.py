@@ -160,6 +160,7 @@ def test_common_spellings_are_aggregated_in_the_scan(sales, sql):
 
 @pytest.mark.parametrize("sql", [
     "SELECT shop, sum(price / units), min(price / 7), count(weight / units), sum(CAST(price AS DECIMAL(9, 1))) FROM s GROUP BY 1",
+    "SELECT shop, sum(CAST(CAST(price AS DECIMAL(28, 4)) AS DECIMAL(18, 1))) FROM s GROUP BY 1",
     "SELECT date_format(sold, '%Y-%m'), date_format(sold, '%d %H'), count(*) FROM s GROUP BY 1, 2",
 ])
 def test_functions_that_duckdb_lacks_agree_with_the_stages_own_statement(sales, sql):

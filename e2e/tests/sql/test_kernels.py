@@ -171,6 +171,14 @@ def test_strings_cast_to_decimal(cursor, precision, scale):
     assert evaluate(cursor, f"CAST(a AS DECIMAL({precision}, {scale}))", [(t,) for t in texts + invalid]) == want + [None] * len(invalid)
 
 
+@pytest.mark.parametrize(("precision", "scale"), [(4, 2), (9, 0), (18, 2), (28, 4), (38, 5)])
+def test_casts_that_drop_places(cursor, precision, scale):
+    texts = [f"{sign}{'9' * digits}.{rest}" for sign in "+-" for digits in (0, 2, 9, 16, 24, 32) for rest in ("994999", "995", "999995")]
+    want = [v if v.copy_abs() < 10**(precision - scale) else None for v in (rounded(t, scale) for t in texts)]
+    cast = f"CAST(CAST(a AS DECIMAL(38, 6)) AS DECIMAL({precision}, {scale}))"
+    assert evaluate(cursor, cast, [(t,) for t in [*texts, None]]) == [*want, None]
+
+
 @pytest.mark.parametrize(("precision", "scale"), [(38, 38), (38, 37), (38, 0), (37, 2), (36, 36)])
 def test_rounding_to_places_from_a_column(cursor, precision, scale):
     rows = [(f"{sign}{('46' * 19)[:precision]}e-{scale}", places) for sign in "+-" for places in range(-40, 41)]

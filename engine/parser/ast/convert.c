@@ -9,6 +9,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/convert_decimal256.h"
+#include "engine/parser/ast/exact.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/parser/ast/json_call.h"
 #include "lib/base/mem.h"
@@ -139,7 +140,12 @@ static json_t *converted(json_t *e, struct types_type from, struct types_type to
 	case TYPES_WIDER:
 		return cast_to(e, to, false);
 	case TYPES_TRY:
-		return cast_to(e, to, true);
+		fresh = cast_to(e, to, true);
+		if (from.kind == TYPES_DECIMAL && to.kind == TYPES_DECIMAL && from.precision > 18 &&
+		    from.scale > to.scale)
+			json_object_set_new(fresh, PLAN_DROPS_PLACES,
+			                    json_pack("[i,i]", to.precision, to.scale));
+		return fresh;
 	case TYPES_CUT:
 		if (to.kind == TYPES_LARGEINT && from.kind != TYPES_DECIMAL)
 			return cast_to(ast_new_call1("roost_large", e), to, false);

@@ -34,6 +34,9 @@ enum plan_exact {
 /* Marks a DECIMAL literal that was written with an exponent, until it is bound. */
 #define PLAN_HAS_EXPONENT "has_exponent"
 
+/* Marks a TRY_CAST that drops places of a 128-bit DECIMAL, as [precision, scale]. FIT is many times faster. */
+#define PLAN_DROPS_PLACES "drops_places"
+
 /* The operands are stolen. */
 json_t *plan_exact_call(enum plan_exact kernel, json_t *a, struct types_type a_type, json_t *b,
                         struct types_type b_type, struct types_type result);

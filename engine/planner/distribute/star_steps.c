@@ -91,7 +91,8 @@ static bool is_conversion(const struct rel_expr *e, const struct xchg_column *ty
 {
 	int64_t places = 0;
 	if (!plan_star_is_named(e, "roost_exact_round") || type->type != XCHG_DECIMAL)
-		return e->kind == REL_EXPR_CAST;
+		return e->kind == REL_EXPR_CAST ||
+		       (plan_star_is_named(e, "roost_exact_fit") && type->type == XCHG_DECIMAL);
 	return e->args.v[1]->kind == REL_EXPR_CONSTANT &&
 	       str_to_i64(str_of(e->args.v[1]->name), &places) == 0 && places == type->scale;
 }
@@ -167,7 +168,8 @@ bool plan_star_is_bin(const struct rel_expr *e)
 	const struct xchg_column type = plan_star_type(e->type);
 	if (!plan_star_is_exact(&type) || type.scale)
 		return false;
-	while (e->kind == REL_EXPR_CAST || rounding_of(e))
+	while (e->kind == REL_EXPR_CAST || plan_star_is_named(e, "roost_exact_fit") ||
+	       rounding_of(e))
 		e = e->args.v[0];
 	return e->args.n >= 2 && !e->args.v[1]->uses.n && strchr(arithmetic_of(e), '/');
 }

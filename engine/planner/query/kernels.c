@@ -63,6 +63,18 @@ static json_t *integer_kernel(json_t *cast)
 	return to == TYPES_BIGINT ? call : ast_new_try_cast(call, "INTEGER");
 }
 
+static json_t *fit_kernel(const json_t *cast)
+{
+	json_t *value = json_object_get(cast, "child");
+	const int64_t precision = data_get_int(cast, PLAN_DROPS_PLACES ".0", 0),
+		      scale = data_get_int(cast, PLAN_DROPS_PLACES ".1", 0);
+	if (!data_get_bool(cast, "try_cast", false) || ast_is(value, "CONSTANT"))
+		return NULL;
+	return ast_new_function("roost_exact_fit",
+	                        json_pack("[O,o,o,o]", value, ast_new_int(scale),
+	                                  ast_new_int(precision), ast_new_int(scale)));
+}
+
 /* For a lambda that compares the integers of a column with a constant. */
 static json_t *range_kernel(json_t *call, bool filter)
 {
@@ -181,6 +193,8 @@ static json_t *implementation(json_t *node, int level)
 	const bool filter = strcmp(name, "list_filter") == 0;
 	if (filter || strcmp(name, "list_transform") == 0)
 		return range_kernel(node, filter);
+	if (level >= META_LEVEL_16 && json_object_get(node, PLAN_DROPS_PLACES))
+		return fit_kernel(node);
 	if (ast_is(node, "CAST"))
 		return integer_kernel(node);
 	return level >= META_LEVEL_15 ? sketch_kernel(node, name) : NULL;
