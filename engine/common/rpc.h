@@ -72,7 +72,7 @@
  *     An OBJECT with resolved:true has the `write` of others because stored delete vectors hide the keys that they share
  *    From level 15 on, a data file with deleted:n has delete vectors that hide so many rows: an OBJECT as vectors:[OBJECT…], a ROWSET
  *     as the next entries of its list, with vector:true. inverted:true: only the hidden rows are read
- *     With number:n for each data file, a column may be RPC_ROW_ID
+ *     With number:n for each data file, a column may be RPC_ROW_ID. changed:true: a change's target, which gets no cached columns
  *    select:[{name, type, path:PATH?}…]?   from level 14 on: what the statement sees in place of `columns`
  *     PATH: {of:column, steps:[key or index…], unquoted (a JSON string), before, after (SQL around the column that computes it)}
  *    needles:{column, texts:[…]}?   of "tablets": only rows with one of these values there are needed; others may come

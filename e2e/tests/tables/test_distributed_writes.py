@@ -66,6 +66,45 @@ def test_a_small_write_has_one_writer(engine):
     assert (rows, stages[-1]["tasks"]) == (ROWS // 1000, 1)
 
 
+def test_a_medium_write_is_not_gathered(engine):
+    engine.sql("ANALYZE TABLE d.shared")
+    stages = write(engine, f"CREATE TABLE medium {SHARED} AS SELECT * FROM shared WHERE p = 1")[1]
+    assert (len(stages), writers(stages)) == (1, 2)
+    check(engine, "medium", "FROM source WHERE p = 1")
+
+
+def test_statistics_and_merge_read_a_bucket_where_it_was_written(engine):
+    engine.sql(f"CREATE TABLE d.owned {COLUMNS} PRIMARY KEY (k) DISTRIBUTED BY HASH(k) {SHARED}")
+    engine.proxy.reset()
+    assert writers(write(engine, "INSERT INTO owned SELECT * FROM shared")[1]) == 2
+    written = {r.path for r in engine.proxy.seen if r.method == "PUT" and r.path.endswith(".parquet")}
+    engine.sql("ANALYZE TABLE d.owned")
+    write(engine, "MERGE INTO owned o USING (SELECT k + 5 AS k, p, v FROM shared WHERE p = 1) n ON o.k = n.k "
+                  "WHEN MATCHED THEN UPDATE SET v = n.v WHEN NOT MATCHED THEN INSERT VALUES (n.k, n.p, n.v)")
+    assert len(written) >= 12
+    assert not written & {r.path for r in engine.proxy.seen if r.method == "GET"}
+    check(engine, "owned", "FROM source WHERE p <> 1 OR k = 1 UNION ALL SELECT k + 5, p, v FROM source WHERE p = 1")
+    engine.sql("DROP TABLE d.owned FORCE")
+
+
+@pytest.mark.parametrize("storage", [LOCAL, f"DISTRIBUTED BY HASH(k) {SHARED}"], ids=["local", "shared"])
+def test_only_copied_keys_are_known_to_be_unique(engine, storage):
+    for table, key in (("pairs", "STRING"), ("same", "STRING"), ("numbers", "INT")):
+        engine.sql(f"DROP TABLE IF EXISTS d.{table} FORCE")
+        engine.sql(f"CREATE TABLE d.{table} (k {key} NOT NULL, p INT NOT NULL, v INT) PRIMARY KEY (k, p) {storage}")
+    for _ in range(2):
+        engine.sql("INSERT INTO d.pairs VALUES ('1', 1, 0), ('01', 1, 0), ('1', 2, 0)")
+    for sql, rows, searched in [("same SELECT * FROM pairs", 3, False),
+                                ("same (v, p, k) SELECT v, p, k FROM pairs", 3, False),
+                                ("same (k, v, p) SELECT * FROM pairs", 2, True),
+                                ("same BY NAME SELECT k, p AS v, v AS p FROM pairs", 2, True),
+                                ("same SELECT a.* FROM pairs a JOIN pairs b ON a.k = b.k", 3, True),
+                                ("same SELECT * FROM pairs UNION ALL SELECT * FROM pairs", 3, True),
+                                ("numbers SELECT * FROM pairs", 2, True)]:
+        stages = write(engine, f"INSERT OVERWRITE {sql}")[1]
+        assert (engine.scalar(f"SELECT count(*) FROM d.{sql.split()[0]}"), "__roost_order" in str(stages)) == (rows, searched), sql
+
+
 def test_rows_reach_their_tablets_and_automatic_partitions(engine):
     engine.sql(f"CREATE TABLE d.parts {COLUMNS} PARTITION BY (p) {LOCAL}")
     assert writers(write(engine, "INSERT INTO parts SELECT * FROM shared")[1]) == 3

@@ -182,7 +182,8 @@ static void take_bounds(json_t *column, duckdb_result *r, idx_t *at)
 	for (int sign = -1; sign <= 1; sign += 2) {
 		const char *key = sign < 0 ? "min" : "max", *old = data_get_str(column, key);
 		_cleanup_json_ json_t *value = text_at(r, (*at)++);
-		if (value && (!old || sign * strcmp(data_str(value).p, old) > 0))
+		const int order = value && old ? strcmp(data_str(value).p, old) : sign;
+		if (value && sign * order > 0)
 			(void)json_object_set(column, key, value);
 	}
 }

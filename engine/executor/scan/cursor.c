@@ -85,7 +85,9 @@ static struct scan_block *read_page(struct scan_reader *r, struct scan_file *fil
 	    load_page(r, (struct scan_address){ file, column, group, path }, &page) < 0)
 		return reader_fail(r);
 	segment_hold(&r->dictionaries, column, page);
-	return scan_cache_put_page(r->once ? NULL : slot, page, r->groups);
+	atomic_int *kept = r->cursor ? &r->cursor->source->kept_pages : NULL;
+	const bool keeps = !r->once || (kept && *kept > 0 && atomic_fetch_sub(kept, 1) > 0);
+	return scan_cache_put_page(keeps ? slot : NULL, page, r->groups);
 }
 
 struct scan_block *scan_reader_page(struct scan_reader *r, struct scan_file *file, uint32_t column,

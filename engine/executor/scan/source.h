@@ -103,6 +103,7 @@ struct scan_source {
 	bool residual,
 		repeated; /* DuckDB evaluates a filter above the scan: one that the scan lacks; one that it has */
 	bool once;                    /* the pages that it reads do not enter the cache */
+	atomic_int kept_pages;        /* except for so many of the first */
 	unsigned threads;             /* its task's share while others run; 0: all */
 	const atomic_bool *cancelled; /* may be NULL */
 	_Atomic uint64_t counters[SCAN_N_COUNTERS];

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/planner/distribute/distribution.h"
+#include "engine/planner/distribute/writers.h"
 #include "engine/planner/placement/shards.h"
 
 /* What a row that moves costs besides its columns, and a column, in bytes. */
@@ -419,5 +420,6 @@ struct rel *plan_distribute_node(struct distributor *s, struct rel *n)
 struct rel *plan_distribute_tree(struct distributor *s, struct rel *n)
 {
 	n = plan_distribute_node(s, n);
-	return n->distribution->kind == PLAN_PART ? plan_add_exchange(s, n, PLAN_ONE, NULL) : n;
+	const bool gathers = n->distribution->kind == PLAN_PART && !plan_writes_in_place(s, n);
+	return gathers ? plan_add_exchange(s, n, PLAN_ONE, NULL) : n;
 }

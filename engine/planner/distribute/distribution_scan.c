@@ -113,6 +113,9 @@ double plan_replicated_cost(const struct distributor *s, const struct rel *n)
 {
 	if (n->distribution->kind == PLAN_ALL)
 		return 0;
+	/* A change reads every column of its table, which the other nodes would have to download and decode. */
+	if (n->op == REL_SCAN && s->p->q->scans[n->number].table == s->p->q->target)
+		return -1;
 	if (n->op == REL_SCAN)
 		return n->distribution->kind == PLAN_PART && is_readable(s, n) ? scan_cost(s, n)
 		                                                               : -1;

@@ -6,12 +6,14 @@
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"
+#include "engine/planner/placement/shards.h"
 #include "lib/data/json.h"
 
 enum {
 	LARGE_ROWS = META_OBJECT_ROWS,
-	SLICES_MAX = 64,      /* writers that can share one partition of a shared-data table */
-	SLOTS_PER_WRITER = 4, /* so that about a quarter of the partitions are split */
+	IN_PLACE_ROWS = 40000, /* for each task; fewer may become a mixed object */
+	SLICES_MAX = 64,       /* writers that can share one partition of a shared-data table */
+	SLOTS_PER_WRITER = 4,  /* so that about a quarter of the partitions are split */
 };
 
 /* As stored, in the widest table that the query reads. */
@@ -76,24 +78,24 @@ static bool number_in_tasks(struct distributor *s)
 	return true;
 }
 
-static size_t count_buckets(const struct distributor *s, size_t layout)
+static size_t count_buckets(const struct distributor *s, const struct plan_distribution *d)
 {
-	if (layout != PLAN_HASHED)
-		return s->places[layout - PLAN_HASHED - 1].n;
+	if (d->layout != PLAN_HASHED)
+		return s->places[d->layout - PLAN_HASHED - 1].n;
 	/* Of other types than the table's keys, a shuffle has another hash. */
-	return s->buckets && plan_is_plain_key(s, s->q->root->distribution) ? s->buckets->n : 0;
+	return s->buckets && plan_is_plain_key(s, d) ? s->buckets->n : 0;
 }
 
 /* Whether each task already has whole buckets of the target, as in an UPDATE. */
-static bool is_colocated(const struct distributor *s, const json_t *output)
+static bool is_colocated(const struct distributor *s, const struct rel *root, const json_t *output)
 {
-	const struct plan_distribution *d = s->q->root->distribution;
+	const struct plan_distribution *d = root->distribution;
 	const json_t *keys = json_object_get(output, "distribution");
 	size_t buckets = data_is(output, "kind", "tablets")
 	                         ? json_array_size(json_object_get(output, "tablets"))
 	                         : (size_t)data_get_int(output, "buckets", 0);
 	if (d->kind != PLAN_PART || !d->n_keys || d->n_keys != json_array_size(keys) ||
-	    count_buckets(s, d->layout) != buckets)
+	    count_buckets(s, d) != buckets)
 		return false;
 	size_t matches = 0;
 	DATA_EACH(key, keys)
@@ -106,6 +108,22 @@ static bool is_colocated(const struct distributor *s, const json_t *output)
 static bool is_partitioned(const json_t *output)
 {
 	return data_get(output, "partitions") || data_get(output, "lake.partitions.0");
+}
+
+static bool needs_shuffle(const struct distributor *s, const struct rel *root, const json_t *output)
+{
+	return data_is(output, "kind", "tablets") || data_get(output, "buckets")
+	               ? !is_colocated(s, root, output)
+	               : data_get(output, "merge") || is_partitioned(output);
+}
+
+bool plan_writes_in_place(const struct distributor *s, const struct rel *root)
+{
+	const json_t *output = s->p->in->output;
+	return data_is(output, "kind", "objects") && !s->p->in->one_writer &&
+	       !data_get(output, "unload") && !data_get(output, "lake") &&
+	       !needs_shuffle(s, root, output) &&
+	       root->rows > (double)(IN_PLACE_ROWS * s->n_workers);
 }
 
 static void add_writer(const struct plan_input *in, struct coord_stage *stage, size_t node)
@@ -131,33 +149,50 @@ static size_t choose_replica(const struct planner *p, const json_t *tablet, cons
 	return best == SIZE_MAX ? p->backends[0].node : best;
 }
 
-/* Both add the stage's tasks, complete the route and return the number of exchange partitions. */
-static size_t route_tablets(const struct planner *p, struct coord_stage *stage, json_t *route)
+/* These add the stage's tasks, complete the route and return the number of exchange partitions. nodes: by bucket. */
+static size_t route_buckets(const struct planner *p, struct coord_stage *stage, const size_t *nodes,
+                            size_t buckets, json_t *route)
 {
-	autofree size_t *load = xcalloc(p->in->n_nodes, sizeof(*load));
-	autofree size_t *task = xcalloc(p->in->n_nodes, sizeof(*task));
+	autofree size_t *tasks = xcalloc(p->in->n_nodes, sizeof(*tasks)); /* 1 + the node's */
 	json_t *writers = json_array();
-	DATA_EACH(tablet, json_object_get(stage->output, "tablets")) {
-		size_t node = choose_replica(p, tablet, load);
-		if (!load[node]++) {
-			task[node] = stage->n_tasks;
-			add_writer(p->in, stage, node);
+	for (size_t i = 0; i < buckets; i++) {
+		if (!tasks[nodes[i]]) {
+			add_writer(p->in, stage, nodes[i]);
+			tasks[nodes[i]] = stage->n_tasks;
 		}
-		json_array_append_new(writers, json_integer((json_int_t)task[node]));
+		json_array_append_new(writers, json_integer((json_int_t)tasks[nodes[i]] - 1));
 	}
 	json_object_set_new(route, "writers", writers);
 	json_object_set(route, "distribution", json_object_get(stage->output, "distribution"));
 	return stage->n_tasks;
 }
 
+static size_t route_tablets(const struct planner *p, struct coord_stage *stage, json_t *route)
+{
+	const json_t *tablets = json_object_get(stage->output, "tablets");
+	autofree size_t *load = xcalloc(p->in->n_nodes, sizeof(*load));
+	autofree size_t *nodes = xcalloc(json_array_size(tablets) + 1, sizeof(*nodes));
+	DATA_EACH(tablet, tablets) {
+		nodes[tablet_at] = choose_replica(p, tablet, load);
+		load[nodes[tablet_at]]++;
+	}
+	return route_buckets(p, stage, nodes, json_array_size(tablets), route);
+}
+
 static size_t route_objects(const struct planner *p, struct coord_stage *stage, json_t *route)
 {
+	const size_t buckets = (size_t)data_get_int(stage->output, "buckets", 0);
+	/* A writer's cache keeps its objects. Partitions are divided instead, so that small ones get a single object. */
+	autofree size_t *readers = stage->place == META_CN && !is_partitioned(stage->output)
+	                                   ? plan_bucket_readers(p, buckets)
+	                                   : NULL;
+	if (readers)
+		return route_buckets(p, stage, readers, buckets, route);
 	for (size_t node = 0; node < p->in->n_nodes; node++)
 		if (p->in->nodes[node].role == stage->place)
 			add_writer(p->in, stage, node);
 	size_t slices = stage->n_tasks < SLICES_MAX ? stage->n_tasks : SLICES_MAX;
 	size_t slots = is_partitioned(stage->output) ? SLOTS_PER_WRITER * stage->n_tasks : 1;
-	size_t buckets = (size_t)data_get_int(stage->output, "buckets", 0);
 	slices = buckets ? buckets : slices;
 	json_object_update_new(
 		route,
@@ -221,12 +256,7 @@ int plan_write(struct distributor *s, char *why, size_t why_size)
 	if (rc != 0)
 		return rc;
 	s->p->dag->stages[s->p->dag->n_stages - 1].numbered = numbered;
-	if (only_marks(output))
-		return 0;
-	bool tablets = data_is(output, "kind", "tablets");
-	if (tablets || data_get(output, "buckets")
-	            ? !is_colocated(s, output)
-	            : data_get(output, "merge") || is_partitioned(output))
-		add_write_stage(s, tablets);
+	if (!only_marks(output) && needs_shuffle(s, s->q->root, output))
+		add_write_stage(s, data_is(output, "kind", "tablets"));
 	return 0;
 }

@@ -10,5 +10,7 @@
 bool plan_write_is_distributed(struct distributor *s);
 /* For such a statement, in place of plan_distribute_tree() and plan_cut(); outcomes as the latter's. */
 int plan_write(struct distributor *s, char *why, size_t why_size);
+/* Of a smaller statement, after plan_distribute_node(): whether its tasks write their rows, which is cheaper than gathering them. */
+bool plan_writes_in_place(const struct distributor *s, const struct rel *root);
 
 #endif

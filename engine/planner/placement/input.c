@@ -304,6 +304,8 @@ json_t *plan_scan_input(const struct planner *p, const struct plan_scan *s,
 		set_objects(input, s, share, NULL, NULL);
 	if (t->uncached)
 		json_object_set_new(input, "uncached", json_true());
+	if (t == p->q->target && p->in->output && !json_object_get(p->in->output, "compaction"))
+		json_object_set_new(input, "changed", json_true());
 	json_object_set(input, "s3", t->s3 ? t->s3 : (json_t *)(uintptr_t)p->s3);
 	return input;
 }

@@ -75,14 +75,14 @@ static int by_id(const void *left, const void *right)
 }
 
 /* With several lanes, each has its own nodes, one for each bucket. */
-static void assign(struct plan_table *t, const struct compute_node *nodes, size_t n)
+static void assign(struct plan_shards *s, const struct compute_node *nodes, size_t n)
 {
 	autofree int64_t *ids = xcalloc(n, sizeof(*ids));
 	for (size_t i = 0; i < n; i++)
 		ids[i] = nodes[i].id;
-	size_t buckets = t->shards->n / t->shards->lanes;
-	for (size_t first = 0; first < t->shards->n; first += buckets) {
-		size_t *owner = t->shards->node + first;
+	size_t buckets = s->n / s->lanes;
+	for (size_t first = 0; first < s->n; first += buckets) {
+		size_t *owner = s->node + first;
 		cluster_affinity_buckets(ids + first, n - first, buckets, owner);
 		for (size_t b = 0; b < buckets; b++)
 			owner[b] = nodes[first + owner[b]].node;
@@ -109,7 +109,7 @@ static void shard_table(const struct planner *p, struct plan_table *t,
 	if (n < 2 || !t->buckets || !is_mostly_split(t))
 		return;
 	index_objects(t, t->merge && t->partitions && n > t->buckets ? n / t->buckets : 1);
-	assign(t, nodes, n);
+	assign(t->shards, nodes, n);
 	if (!t->merge && is_skewed(p, t, n))
 		free(TAKE_PTR(t->shards));
 }
@@ -121,7 +121,7 @@ static void lend_table(const struct planner *p, struct plan_table *t,
 		return;
 	t->shards = xcalloc(1, sizeof(*t->shards) + t->n_tablets * sizeof(size_t));
 	*t->shards = (struct plan_shards){ t->n_tablets, 1, .node = (size_t *)(t->shards + 1) };
-	assign(t, nodes, n);
+	assign(t->shards, nodes, n);
 }
 
 /* Not when BEs stand in for CNs, under their own ids. */
@@ -134,14 +134,32 @@ static bool runs_on_compute_nodes(const struct planner *p, const struct compute_
 	return n && plan_worker_role(p) == META_CN;
 }
 
-void plan_shard_tables(struct planner *p)
+static struct compute_node *list_compute_nodes(const struct planner *p, size_t *ret_n)
 {
-	autofree struct compute_node *nodes = xcalloc(p->in->n_nodes + 1, sizeof(*nodes));
-	size_t n = 0;
+	struct compute_node *nodes = xcalloc(p->in->n_nodes + 1, sizeof(*nodes));
+	*ret_n = 0;
 	for (size_t i = 0; p->in->shards && i < p->in->n_nodes; i++)
 		if (p->in->nodes[i].role == META_CN)
-			nodes[n++] = (struct compute_node){ p->in->nodes[i].id, i };
-	qsort(nodes, n, sizeof(*nodes), by_id);
+			nodes[(*ret_n)++] = (struct compute_node){ p->in->nodes[i].id, i };
+	qsort(nodes, *ret_n, sizeof(*nodes), by_id);
+	return nodes;
+}
+
+size_t *plan_bucket_readers(const struct planner *p, size_t buckets)
+{
+	size_t n = 0;
+	autofree struct compute_node *nodes = list_compute_nodes(p, &n);
+	if (!n || !buckets)
+		return NULL;
+	struct plan_shards shards = { buckets, 1, .node = xcalloc(buckets, sizeof(size_t)) };
+	assign(&shards, nodes, n);
+	return shards.node;
+}
+
+void plan_shard_tables(struct planner *p)
+{
+	size_t n = 0;
+	autofree struct compute_node *nodes = list_compute_nodes(p, &n);
 	bool lends = runs_on_compute_nodes(p, nodes, n);
 	for (size_t i = 0; i < p->q->n_tables; i++) {
 		struct plan_table *t = p->q->tables[i];

@@ -18,6 +18,8 @@ struct plan_shards {
 
 /* Sets t->shards for the tables that are better placed by bucket than by object. */
 void plan_shard_tables(struct planner *p);
+/* By bucket, the node that reads it in a table with one lane; malloc'd. NULL: nothing is placed by bucket. */
+size_t *plan_bucket_readers(const struct planner *p, size_t buckets);
 size_t plan_shard_of(const struct plan_table *t, size_t bucket, int64_t partition);
 /* Whether all rows with equal distribution columns are read by one node. */
 bool plan_has_buckets(const struct plan_table *t);

@@ -261,18 +261,27 @@ static const struct plan_scan *driving_scan(const struct plan_query *q, const js
 	return plan_query_find(q, data_text(ref, "table_name"));
 }
 
-bool plan_has_unique_keys(const struct plan_query *q)
+static bool stores_key(const json_t *items, const struct plan_scan *s, const struct plan_column *c,
+                       const struct plan_target *keys, size_t n)
+{
+	const char *relation, *column;
+	for (const struct plan_target *key = keys; key < keys + n; key++)
+		if (key->from >= 0 && strcmp(key->type, c->type) == 0 &&
+		    ast_column(json_array_get(items, (size_t)key->from), &relation, &column) &&
+		    strcmp(relation, s->name) == 0 && strcmp(column, c->name) == 0)
+			return true;
+	return false;
+}
+
+bool plan_has_unique_keys(const struct plan_query *q, const struct plan_target *keys, size_t n)
 {
 	json_t *items = json_object_get(q->node, "select_list");
 	const struct plan_scan *s = driving_scan(q, q->node);
-	const char *relation, *column;
-	if (!s || s->table != q->target || !s->table->unique || !plan_is_projection(q->node))
+	if (!s || !s->table->unique || !plan_is_projection(q->node))
 		return false;
 	for (size_t i = 0; i < s->table->n_columns; i++) {
 		const struct plan_column *c = &s->table->columns[i];
-		if (c->key &&
-		    (c->past || !ast_column(json_array_get(items, i), &relation, &column) ||
-		     strcmp(relation, s->name) != 0 || strcmp(column, c->name) != 0))
+		if (c->key && (c->past || !stores_key(items, s, c, keys, n)))
 			return false;
 	}
 	return ast_walk(items, stop_at_unnest, NULL, NULL) == 0;

@@ -4,13 +4,14 @@
 #ifndef ROOST_ENGINE_PLAN_SIMPLIFY_H
 #define ROOST_ENGINE_PLAN_SIMPLIFY_H
 
+#include "engine/planner/placement/plan.h"
 #include "engine/planner/query/query.h"
 
 /* Drops unread columns of derived tables, and each LEFT JOIN on a unique key whose table is not otherwise read.
  * A LEFT JOIN whose unmatched rows cannot pass becomes an inner join. */
 void plan_eliminate_joins(struct plan_query *q);
-/* Whether the result has the key columns of q->target at their positions, and no key twice. False if in doubt. */
-bool plan_has_unique_keys(const struct plan_query *q);
+/* Whether no two rows of the result are stored with the same values in these columns. False if in doubt. */
+bool plan_has_unique_keys(const struct plan_query *q, const struct plan_target *keys, size_t n);
 /* Gives each reader of a CTE over a table of so many rows its own copy, if all of them aggregate and it is cheap to evaluate. Their
  * scans can then aggregate. */
 struct stats;

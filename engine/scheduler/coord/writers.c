@@ -25,9 +25,13 @@ void coord_balance(const struct run *r, const struct run_task *to, size_t stage,
 	int64_t writers = 1 + total / WRITER_ROWS + bytes / WRITER_BYTES;
 	if (writers > (int64_t)r->d->stages[to->stage].n_tasks)
 		writers = (int64_t)r->d->stages[to->stage].n_tasks;
+	/* Each writer may have its own buckets, of which fewer rows would become a mixed object. */
+	const bool assigned = data_get(r->d->stages[stage].output, "route.writers") &&
+	                      total / (int64_t)n >= 2 * data_get_int(r->d->stages[to->stage].output,
+	                                                             "split_rows", 0);
 	for (size_t k = 0; total > 0 && k < n; before += rows[k++]) {
-		size_t owner =
-			(size_t)((before + rows[k] / 2) * writers / total); /* of its middle row */
+		const size_t owner =
+			assigned ? k : (size_t)((before + rows[k] / 2) * writers / total);
 		*ret_from += owner < to->task;
 		*ret_to += owner <= to->task;
 	}

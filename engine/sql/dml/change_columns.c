@@ -129,6 +129,8 @@ int sql_change_shape(const struct sql_change *c, struct plan_query *q, const jso
 		json_array_append_new(list, ast_alias(converted(n + 1 + c->values.n), RPC_ROW_ID));
 	if (c->tombstones || marks)
 		json_array_append_new(list, ast_alias(ast_new_cast(op, "TINYINT"), "__op"));
+	else if (c->by_key) /* it deletes nothing, and a filter would lower the estimate */
+		json_decref(op);
 	else
 		stays = ast_new_compare("COMPARE_EQUAL", op, ast_new_int(0));
 	q->node = ast_new_select(list, ast_new_subquery(q->node, CONVERTED), stays);

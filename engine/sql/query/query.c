@@ -234,14 +234,14 @@ void sql_query_add_volumes(struct sql_query *q)
 	meta_rdunlock(m);
 }
 
-/* Small changes of a shared-data table run on one CN, which keeps its pages and delete vectors cached. */
+/* Small writes of a shared-data table run on one CN, which keeps its objects, pages and delete vectors cached. */
 static uint64_t spread_of(const struct sql_query *q)
 {
-	for (size_t i = 0; q->cx->session && i < q->bound->n_scans; i++) {
-		const struct plan_table *t = q->bound->scans[i].table;
-		if (t == q->bound->target && t->storage == META_BUCKET && !t->lake)
-			return (uint64_t)t->id;
-	}
+	const struct plan_table *t = q->bound->target;
+	if (q->cx->session && t && t->storage == META_BUCKET && !t->lake)
+		return (uint64_t)t->id;
+	if (q->cx->session && q->bound->n_scans && data_get_bool(q->output, "segments", false))
+		return (uint64_t)data_get_int(q->output, "table", 0);
 	return str_hash(str_of(q->cx->query_id), 0);
 }
 

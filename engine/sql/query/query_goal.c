@@ -107,7 +107,7 @@ static size_t scan_width(const struct sql_query *q)
 {
 	struct coord_cost cost;
 	const struct plan_table *largest = largest_shared(q->bound);
-	if (q->output || !largest || cacheable_rows(q->bound) <= LEAST_ROWS)
+	if (!largest || cacheable_rows(q->bound) <= LEAST_ROWS)
 		return 0;
 	plan_cost_scans(q->bound, &cost);
 	json_decref(cost.dbs);
@@ -128,6 +128,15 @@ static size_t useful_width(const struct sql_query *q)
 	return MAX(q->scan_width, (size_t)(known.work_ms / NODE_MS));
 }
 
+/* A write uses all CNs, unless its query alone would get one, and the shuffle costs more than the other writers gain. */
+static bool may_use_one_cn(const struct sql_query *q)
+{
+	if (!q->output)
+		return useful_width(q);
+	return q->cx->session && !sql_session_is_set(q->cx->session, "query_goal") &&
+	       !q->bound->target && scan_width(q) == 1;
+}
+
 bool sql_query_shuffle_dominates(const struct sql_query *q)
 {
 	enum { ROWS_MIN = 500 * 1000, ROWS_MAX = 32 * 1000 * 1000, ROWS_PER_MS = 1000 };
@@ -139,7 +148,7 @@ bool sql_query_shuffle_dominates(const struct sql_query *q)
 	for (size_t i = 0; i + 1 < d->n_stages; i++)
 		rows = fmax(rows, (double)d->stages[i].est_rows);
 	/* The history may be of runs that had this shuffle. */
-	return rows >= (double)ROWS_MIN && rows <= (double)ROWS_MAX && useful_width(q) &&
+	return rows >= (double)ROWS_MIN && rows <= (double)ROWS_MAX && may_use_one_cn(q) &&
 	       (double)known_cost(q).work_ms < 2 * rows / (double)ROWS_PER_MS;
 }
 
@@ -178,7 +187,7 @@ void sql_query_narrow(struct sql_query *q)
 	if (all < 2)
 		return;
 	if (q->bound) {
-		q->scan_width = scan_width(q);
+		q->scan_width = q->output && !q->width ? 0 : scan_width(q);
 		q->affinity = affinity(q);
 	}
 	bool may_crowd = q->bound && !q->ticket && cacheable_rows(q->bound);

@@ -86,6 +86,27 @@ struct plan_target sql_insert_target(const json_t *column, int from)
 		                                 !json_object_get(column, "generated") };
 }
 
+/* Spares the writer its search for repeated keys, which must hold all rows. */
+static void note_unique_keys(const struct plan_query *q, const struct insert *in)
+{
+	const struct sql_insert *rq = in->rq;
+	const bool inserts = (rq->kind == META_TXN_APPEND || rq->kind == META_TXN_OVERWRITE) &&
+	                     !rq->shape && !rq->by_name && !rq->sources && !rq->subset && !rq->step;
+	VEC(struct plan_target) keys = { 0 };
+	if (!in->merge || json_object_get(in->merge, "how") ||
+	    !(inserts || (rq->kind == META_TXN_CHANGE && q->target)))
+		return;
+	DATA_EACH(c, in->wanted) {
+		const char *name = data_text(c, "name");
+		if (data_has(json_object_get(in->merge, "keys"), name) &&
+		    !json_object_get(c, "generated"))
+			vec_push(&keys, sql_insert_target(c, source_of(in, c_at, name)));
+	}
+	json_object_set_new(in->merge, "unique",
+	                    json_boolean(plan_has_unique_keys(q, keys.v, keys.n)));
+	vec_free(&keys);
+}
+
 static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 {
 	struct insert own = *(const struct insert *)arg, *in = &own;
@@ -94,8 +115,7 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 		sql_subset_skip_empty(q->target);
 	if (named.kind == META_TXN_COMPACTION && !named.subset && q->target)
 		q->target->derives = true; /* so ALTER TABLE … COMPACT repairs a damaged vector */
-	if (named.kind == META_TXN_CHANGE && q->target)
-		json_object_set_new(in->merge, "unique", json_boolean(plan_has_unique_keys(q)));
+	note_unique_keys(q, in);
 	if (named.subset && named.subset->marking > SQL_MARKS_ROWS)
 		return 0;
 	if (named.shape)

@@ -90,7 +90,8 @@ static int fetch_object(struct node_ctx *c, struct file *f)
 		                       .object = f->from,
 		                       .columns = f->columns,
 		                       .whole = f->vector,
-		                       .uncached = data_get_bool(f->input, "uncached", false) };
+		                       .uncached = data_get_bool(f->input, "uncached", false),
+		                       .changed = data_get_bool(f->input, "changed", false) };
 	const bool numbered = f->deleted || f->row_ids;
 	_cleanup_json_ json_t *fields = NULL;
 	struct err err = ERR_INIT;
@@ -363,6 +364,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 		                      json_object_get(in->json, "distribution"));
 		(void)json_object_set(item, "inverted", json_object_get(in->json, "inverted"));
 		(void)json_object_set(item, "uncached", json_object_get(in->json, "uncached"));
+		(void)json_object_set(item, "changed", json_object_get(in->json, "changed"));
 		if (in->disjoint)
 			(void)json_object_set_new(item, "disjoint", json_true());
 		(void)json_object_set(item, "hints", json_object_get(in->json, "hints"));

@@ -200,6 +200,7 @@ struct node_object {
 	const char *owner;              /* nobody else gets this copy; may be NULL */
 	bool whole;                     /* its reader needs an ordinary file */
 	bool uncached;                  /* only its footer is added to the cache */
+	bool changed; /* the statement changes its table, and caches none of its columns */
 };
 /* *ret is pinned. It is a stub (stream.h), or the whole file if that is wanted or the task has no stream. */
 int node_object_fetch(struct node_ctx *c, const struct node_object *o, struct store_cached **ret,

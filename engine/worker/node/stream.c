@@ -368,7 +368,7 @@ static void copy_from_donors(const struct node_stream *s)
 	VEC(struct node_wanted) wanted = { 0 };
 	for (size_t i = 0; s->use != NODE_STREAM_ONCE && i < s->files.n; i++) {
 		const struct file *f = s->files.v[i];
-		DATA_EACH(column, f->object.uncached ? NULL : f->lacking)
+		DATA_EACH(column, f->object.uncached || f->object.changed ? NULL : f->lacking)
 			vec_push(&wanted, (struct node_wanted){ f->stub, size_of(f),
 			                                        data_text(column, "name") });
 	}
@@ -410,7 +410,8 @@ void node_stream_prefetch(struct node_stream *s)
 /* The columns of an object beyond the capacity would only evict each other. */
 static bool caches_columns(const struct node_stream *s, const struct file *f, int64_t capacity)
 {
-	return !f->object.uncached && size_of(f) >= TINY_BYTES && size_of(f) <= capacity &&
+	return !f->object.uncached && !f->object.changed && size_of(f) >= TINY_BYTES &&
+	       size_of(f) <= capacity &&
 	       (s->use == NODE_STREAM_QUERY ||
 	        (s->use == NODE_STREAM_WRITE && store_cached_is_reused(f->stub)));
 }
