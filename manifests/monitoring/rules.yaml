@@ -55,6 +55,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "{{ $labels.instance }}: less than a tenth of {{ $labels.path }} is free"
+  - alert: RoostFrontendDiskFull
+    expr: roost_fe_disk_free_ratio < 0.1
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }}: less than a tenth of the catalog's volume is free"
   - alert: RoostMemoryHigh
     expr: starrocks_be_process_mem_bytes > 0.95 * starrocks_be_mem_limit_bytes
     for: 5m

@@ -372,7 +372,10 @@ tests:
   - {series: 'starrocks_fe_txn_success{instance="bad"}', values: 0+2x30}
   - {series: 'starrocks_fe_txn_failed{instance="good"}', values: 0+2x30}
   - {series: 'starrocks_fe_txn_success{instance="good"}', values: 0+100x30}
+  - {series: 'roost_fe_disk_free_ratio{instance="bad"}', values: 0.05x30}
+  - {series: 'roost_fe_disk_free_ratio{instance="good"}', values: 0.5x30}
   alert_rule_test:
+  - {eval_time: 20m, alertname: RoostFrontendDiskFull, exp_alerts: [{exp_labels: {severity: critical, instance: bad}}]}
   - {eval_time: 20m, alertname: RoostJobFailed, exp_alerts: [{exp_labels: {severity: warning, type: task, state: FAILED}}]}
   - {eval_time: 60m, alertname: RoostJobFailed, exp_alerts: []}
   - {eval_time: 20m, alertname: RoostJobRetrying, exp_alerts: [{exp_labels: {severity: warning, type: compaction}}]}

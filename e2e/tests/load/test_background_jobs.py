@@ -100,6 +100,7 @@ def test_tasks_and_broker_loads_outlast_an_outage(engine, store):
     store.sql(f"SUBMIT TASK once AS INSERT INTO t SELECT * FROM {store.files('*', format='csv')}")
     store.sql(f"LOAD LABEL once (DATA INFILE ('{store.url}*') INTO TABLE t) WITH BROKER")
     assert runs(engine, "once", "RETRYING", 5) == runs(engine, f"{store.db}.once", "RETRYING", 6) == "transient"
+    assert OUTAGE[1] in store.show("SHOW LOAD WHERE Label = 'once'")[0]["ErrorMsg"]
     engine.proxy.reset()
     runs(engine, "once", "SUCCESS")
     runs(engine, f"{store.db}.once", "SUCCESS")

@@ -1,3 +1,5 @@
+#include <sys/statvfs.h>
+
 #include "engine/scheduler/cache/cache.h"
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/state/frontends.h"
@@ -103,6 +105,16 @@ static void of_queue(struct buf *out, struct front *f, const struct admit_load *
 	front_workload_metrics(f, out);
 }
 
+/* The spool directory is in meta_dir. */
+static void of_disk(struct buf *out, const struct front *f)
+{
+	struct statvfs disk;
+	if (f->config.spool_dir && statvfs(f->config.spool_dir, &disk) == 0 && disk.f_blocks)
+		prom_single(out, "roost_fe_disk_free_ratio", "gauge",
+		            "Free share of the volume that holds the catalog",
+		            (double)disk.f_bavail / (double)disk.f_blocks);
+}
+
 static void of_nodes(struct buf *out, struct front *f)
 {
 	static const char *const types[] = { [META_BE] = "be_node_num", [META_CN] = "cn_node_num" };
@@ -147,6 +159,7 @@ char *front_metrics_text(void *arg)
 	of_queue(&out, f, &load);
 	of_nodes(&out, f);
 	front_availability_metrics(f, &out);
+	of_disk(&out, f);
 	front_job_metrics(f, &out);
 	sql_routine_metrics(&out);
 	front_catalog_metrics(f, &out);

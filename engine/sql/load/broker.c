@@ -199,6 +199,8 @@ static int run(struct sql_job *j, struct err *err)
 		rc = attempt(j, pulls, by, err);
 		for (size_t i = 0; i < n; i++)
 			sql_pull_release(&pulls[i]);
+		if (rc < 0 && tries + 1 >= TRIES) /* its owner sees why it takes long */
+			sql_job_note(j, err->msg);
 	}
 }
 

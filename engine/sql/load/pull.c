@@ -91,9 +91,7 @@ static void call_worker(void *arg, size_t i)
 		                          .by = c->by,
 		                          .should_stop = call_stops,
 		                          .arg = c->job };
-	c->err.code = coord_ask(c->job->session->server->coord, &q, &c->answer, &c->err) < 0
-	                      ? SQL_ERR(1105)
-	                      : 0;
+	c->err.code = coord_ask(c->job->session->server->coord, &q, &c->answer, &c->err);
 	if (data_get(c->answer, "fatal"))
 		(void)err_set(&c->err, SQL_PULL_FATAL, "%s", data_text(c->answer, "fatal"));
 }

@@ -58,7 +58,8 @@ static json_t *row_of(const json_t *d)
 	put(row, "tablename", text_at(is, "table"));
 	put(row, "user", text_at(is, "user"));
 	put(row, "state", text_at(is, "state"));
-	put(row, "errormsg reasonofstatechanged reasonsofstatechanged", text_at(is, "reason"));
+	put(row, "errormsg", text_at(is, data_get(is, "ended") ? "reason" : "message"));
+	put(row, "reasonofstatechanged reasonsofstatechanged", text_at(is, "reason"));
 	put(row, "othermsg message", text_at(is, "message"));
 	put(row, "createtime createdtime", time_at(is, "created"));
 	put(row, "starttime etlstarttime etlfinishtime loadstarttime", time_at(is, "started"));
