@@ -6,6 +6,7 @@
  *                    where: [{at: SPAN, filter: FILTER?}…]? (the conjuncts there that read only this input),
  *                    join: SPAN? (the INNER or SEMI JOIN with it, up to the end of its ON)}}?,
  *    filters: text? (a shorter statement with the same filters on the inputs, which is only planned),
+ *    partials: {name: [role…]}? (an exchange input of partial aggregates that may be merged first: exchange/partials.h),
  *    top: {input, key (a column's alias), descending, nulls_first, rows}? (the statement returns the first rows of one scan)}
  *   SPAN: [first byte, end) of sql.
  *   FILTER: {op: "and" or "or", args: [FILTER…]}, or of the input's column at a position:
@@ -14,7 +15,7 @@
  *    {op: "has", column (an array), type, value: text},
  *    {op: "=", "<>", "<", ">", "<=" or ">=", column, type, value: text}, or the same with `other`, a column, instead of type and value.
  *
- * Only the distributed planner sends inputs and top. sql is complete without its form, so a worker may ignore it.
+ * Only the distributed planner sends inputs, partials and top. sql is complete without its form, so a worker may ignore it.
  * Thread: any. */
 #ifndef ROOST_ENGINE_EXEC_FORM_H
 #define ROOST_ENGINE_EXEC_FORM_H

@@ -3,8 +3,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
+#include "engine/common/exchange/partials.h"
 #include "engine/common/exec/inbox.h"
 #include "engine/executor/db/db.h"
 #include "engine/executor/scan/output.h"
@@ -27,7 +29,8 @@ struct input {
 	struct part *parts;
 	size_t n_parts;
 	uint64_t rows;
-	atomic_bool lost; /* a scan could not read a part */
+	struct xchg_partials *merged; /* not NULL: scans read it instead of the parts */
+	atomic_bool lost;             /* a scan could not read a part */
 };
 
 /* One scan of an input: its readers are its own, so that an input may be scanned twice at once. */
@@ -36,6 +39,7 @@ struct scan {
 	struct input *input;
 	struct xchg_reader **readers;
 	size_t at;
+	atomic_size_t next_merged;
 	size_t n_wanted;
 	idx_t *wanted; /* projected columns */
 };
@@ -53,6 +57,7 @@ static void input_free(void *p)
 		free(in->parts[i].path);
 		buf_free(&in->parts[i].data);
 	}
+	xchg_partials_free(in->merged);
 	free(in->parts);
 	free(in);
 }
@@ -210,6 +215,37 @@ int duck_scan_column(const char *token, const char *name, duck_scan_visit visit,
 	return rc < 0 ? rc : 0;
 }
 
+void duck_scan_merge(const char *token, const json_t *roles, size_t max_bytes)
+{
+	enum { ROWS_MAX = 1 << 23 }; /* one thread merges, and cannot be cancelled */
+	(void)pthread_mutex_lock(&registry.lock);
+	struct input *in = map_get(registry.inputs, token);
+	(void)pthread_mutex_unlock(&registry.lock);
+	autofree const char **names = xcalloc(in->n_columns, sizeof(*names));
+	for (size_t i = 0; i < in->n_columns; i++)
+		if (!(names[i] = json_string_value(json_array_get(roles, i))))
+			return;
+	_cleanup_(xchg_partials_freep) struct xchg_partials *p =
+		in->rows > ROWS_MAX
+			? NULL
+			: xchg_partials_new(in->columns, names, in->n_columns, in->rows, max_bytes);
+	if (!p)
+		return;
+	for (size_t i = 0; i < in->n_parts; i++) {
+		_cleanup_(xchg_reader_freep) struct xchg_reader *r = NULL;
+		struct err ignored = ERR_INIT; /* the statement meets the same error */
+		struct xchg_block b;
+		int rc = open_part(&in->parts[i], &r, &ignored);
+		while (rc == 0 && (rc = xchg_reader_next(r, &b, &ignored)) == 0)
+			if (!xchg_partials_add(p, &b))
+				return;
+		if (rc < 0)
+			return;
+	}
+	in->merged = TAKE_PTR(p);
+	in->rows = xchg_partials_rows(in->merged);
+}
+
 static void scan_bind(duckdb_bind_info info)
 {
 	duckdb_value value = duckdb_bind_get_parameter(info, 0);
@@ -333,9 +369,28 @@ static bool wants_values(const struct scan *s)
 	return any;
 }
 
+static void scan_merged(struct scan *s, duckdb_data_chunk output)
+{
+	const struct input *in = s->input;
+	const size_t first = atomic_fetch_add(&s->next_merged, XCHG_BLOCK_ROWS);
+	const uint32_t rows =
+		first < in->rows ? (uint32_t)MIN(in->rows - first, XCHG_BLOCK_ROWS) : 0;
+	for (size_t i = 0; rows && i < s->n_wanted; i++) {
+		if (s->wanted[i] >= in->n_columns)
+			continue;
+		const struct xchg_vector v = xchg_partials_column(in->merged, s->wanted[i], first);
+		fill(duckdb_data_chunk_get_vector(output, i), &in->columns[s->wanted[i]], &v, rows);
+	}
+	duckdb_data_chunk_set_size(output, rows);
+}
+
 static void scan_function(duckdb_function_info info, duckdb_data_chunk output)
 {
 	struct scan *s = duckdb_function_get_init_data(info);
+	if (s->input->merged) {
+		scan_merged(s, output);
+		return;
+	}
 	struct xchg_scratch *scratch = duckdb_function_get_local_init_data(info);
 	struct err err = ERR_INIT;
 	struct xchg_frame frame;

@@ -25,6 +25,9 @@ void duck_scan_drop(const char *token);
 /* Whether a statement has failed because it could not read this input. */
 bool duck_scan_is_lost(const char *token);
 
+/* Before any scan: merges the input's partial aggregates (exchange/partials.h) if it can. roles: [text…], by column. */
+void duck_scan_merge(const char *token, const json_t *roles, size_t max_bytes);
+
 /* Hands every block of one column to visit(). */
 typedef void (*duck_scan_visit)(void *arg, const struct xchg_column *column,
                                 const struct xchg_vector *v, uint32_t rows);

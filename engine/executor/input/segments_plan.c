@@ -11,6 +11,7 @@ enum {
 	TRANSFER_ROWS = 30000,   /* fewer are joined faster than the statement is planned twice */
 	ROWS_PER_CHARACTER = 30, /* likewise for a long statement */
 	EXCHANGE_KEYS_MAX = 1 << 21,
+	MERGE_MEMORY_SHARE = 64,
 };
 
 static void apply_own_hints(const struct duck_task *t, struct scan_source *s, const json_t *hints)
@@ -173,6 +174,11 @@ int duck_segments_plan(struct duck_task *t, const json_t *inputs, struct err *er
 	for (size_t i = 0; i < t->inputs.n; i++) {
 		const json_t *hints = json_object_get(json_array_get(inputs, i), "hints");
 		apply_own_hints(t, t->inputs.v[i].source, hints);
+		const json_t *roles =
+			json_object_get(json_object_get(t->form, "partials"), t->inputs.v[i].name);
+		if (roles && t->inputs.v[i].token)
+			duck_scan_merge(t->inputs.v[i].token, roles,
+			                (size_t)t->session.duck->memory_limit / MERGE_MEMORY_SHARE);
 		joins |= json_object_get(hints, "joins") != NULL;
 	}
 	if (!joins || t->input_rows < TRANSFER_ROWS ||

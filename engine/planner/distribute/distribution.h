@@ -133,7 +133,7 @@ bool plan_needs_match(enum rel_join join, bool left);
 /* ---- stage_hints.c ---- */
 bool plan_is_filter_key(const struct rel *n,
                         uint32_t col); /* whether a runtime filter can be made of it */
-/* By input, as w names them; sets w->coded. */
+/* By input, as w names them; sets w->coded, and `partials` in w->form. */
 json_t *plan_stage_hints(const struct distributor *s, const struct rel *top, struct rel_writer *w);
 
 /* ---- stages.c ---- */

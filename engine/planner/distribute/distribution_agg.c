@@ -163,6 +163,7 @@ static struct rel *in_two_steps(struct distributor *s, struct rel *n, bool gathe
 {
 	struct rel *kid = n->kids[0], *first = rel_new(s->q, REL_AGG, 1);
 	first->kids[0] = kid;
+	first->partial = true;
 	first->cols = rel_cols_new(s->q, NULL, 0, n->n_groups + PARTIALS_MAX * n->n_aggs);
 	first->groups = rel_alloc(s->q, (n->n_groups + n->n_aggs + 1) * sizeof(*first->groups));
 	for (size_t i = 0; i < n->n_groups; i++) {

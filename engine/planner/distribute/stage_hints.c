@@ -1,6 +1,7 @@
 /* The hints (query/hints.h) for the scans of one stage. */
 #include <string.h>
 
+#include "engine/parser/functions/aggregates.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/query/hints.h"
 #include "engine/common/types/names.h"
@@ -201,10 +202,44 @@ static void hint_codes(struct hinter *h, const struct rel *agg)
 	}
 }
 
+static const char *merge_role(const struct rel *agg, uint32_t col)
+{
+	for (size_t i = 0; i < agg->n_aggs; i++) {
+		const struct plan_aggregate *a = plan_aggregate(agg->aggs[i].function, 1);
+		if (agg->aggs[i].col == col)
+			return a && a->how != PLAN_MERGE_MEAN ? a->merge : NULL;
+	}
+	return groups_by(agg, col) ? "key" : NULL;
+}
+
+/* When every node sends most of the groups, the work of their reader would not shrink with more nodes. */
+static void hint_partials(struct hinter *h, const struct rel *exchange)
+{
+	enum { GROUPS_MIN = 5000, ROWS_PER_GROUP = 3 };
+	const struct rel *agg = exchange->kids[0];
+	if (agg->op != REL_AGG || !agg->partial || agg->n_groups != 1)
+		return;
+	const double groups = plan_distinct(agg->kids[0], agg->groups->from);
+	if (!h->s->random &&
+	    (groups < (double)GROUPS_MIN || agg->kids[0]->rows < groups * (double)ROWS_PER_GROUP))
+		return;
+	_cleanup_json_ json_t *roles = json_array();
+	for (size_t i = 0; i < exchange->cols.n; i++)
+		if (json_array_append_new(roles,
+		                          json_string(merge_role(agg, exchange->cols.v[i]))) < 0)
+			return;
+	if (!json_object_get(h->w->form, "partials"))
+		json_object_set_new(h->w->form, "partials", json_object());
+	json_object_set(json_object_get(h->w->form, "partials"), h->w->input(h->w->arg, exchange),
+	                roles);
+}
+
 static void visit(struct hinter *h, const struct rel *n)
 {
-	if (n->op == REL_EXCHANGE)
+	if (n->op == REL_EXCHANGE) {
+		hint_partials(h, n);
 		return;
+	}
 	for (size_t i = 0; n->op == REL_JOIN && i < n->n_eq; i++) {
 		hint_join(h, n, &n->eq[i], true);
 		hint_join(h, n, &n->eq[i], false);

@@ -402,8 +402,8 @@ static int write_sql(struct body *b, const struct rel_cols *cols, struct coord_s
 	};
 	autofree bool *coded = xcalloc(b->c->s->q->n_columns + 1, sizeof(*coded));
 	w.coded = coded;
-	b->hints = plan_stage_hints(b->c->s, b->top, &w);
 	w.form = stage->form = json_object();
+	b->hints = plan_stage_hints(b->c->s, b->top, &w);
 	rel_sql(&w, b->top, cols);
 	if (out.overflow) {
 		buf_free(&out);
