@@ -17,6 +17,7 @@
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 #include "lib/base/version.h"
+#include "lib/data/pool.h"
 
 enum { EXIT_USAGE = 2 };
 
@@ -106,6 +107,7 @@ int main(int argc, char **argv)
 	const char *role = NULL, *conf = NULL;
 	struct node_config config;
 	struct err err = ERR_INIT;
+	data_pool_init();
 	int c;
 	opterr = 0;
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {

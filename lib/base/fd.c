@@ -164,6 +164,8 @@ int fd_write_file(const char *path, const void *data, size_t len, unsigned mode,
 
 int fd_mkdir_p(const char *path, unsigned mode, struct err *err)
 {
+	if (mkdir(path, mode) == 0 || errno == EEXIST)
+		return 0;
 	autofree char *p = xstrdup(path);
 	for (char *at = p + 1; *p; at++) {
 		bool end = *at == '\0';

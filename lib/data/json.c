@@ -154,6 +154,11 @@ static json_t *step(const json_t *at, const char *part)
 json_t *data_get(const json_t *root, const char *path)
 {
 	char part[PATH_PART_MAX];
+	size_t plain = 0;
+	while (path && path[plain] && path[plain] != '.' && path[plain] != '\\')
+		plain++;
+	if (path && !path[plain] && plain < PATH_PART_MAX && json_is_object(root))
+		return json_object_getn(root, path, plain);
 	/* jansson has no const getters; the value is only handed on. */
 	json_t *at = (json_t *)(uintptr_t)root;
 	const char *rest = path;

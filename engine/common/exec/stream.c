@@ -21,7 +21,10 @@ static int base_length(const char *path)
 
 char *exec_object_file(const char *path, const char *suffix)
 {
-	return xasprintf("%.*s%s", base_length(path), path, suffix);
+	const size_t base = (size_t)base_length(path), rest = strlen(suffix) + 1;
+	char *file = xmalloc(base + rest);
+	memcpy(mempcpy(file, path, base), suffix, rest);
+	return file;
 }
 
 char *exec_piece_file(const char *path, struct exec_piece piece)

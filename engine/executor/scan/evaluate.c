@@ -112,6 +112,21 @@ static void test_recased(const struct scan_predicate *p, const struct segment_pa
 	}
 }
 
+/* Whether any of 64 strings has these bytes, whatever its length. */
+static bool any_has(const char *bytes, const uint32_t *offsets, uint64_t compared, uint64_t wanted)
+{
+	enum { AHEAD_BYTES = 2048 };
+#pragma GCC unroll 8
+	for (size_t i = 0; i < 64; i++) {
+		uint64_t word;
+		memcpy(&word, bytes + offsets[i], sizeof(word));
+		__builtin_prefetch(bytes + offsets[i] + AHEAD_BYTES);
+		if ((word & compared) == wanted)
+			return true;
+	}
+	return false;
+}
+
 /* Of a page without codes. The last bytes tell keys apart best, and the padding allows reading eight of a shorter string. */
 static void test_equal(struct str wanted, struct segment_page page, uint64_t *restrict mask)
 {
@@ -122,6 +137,10 @@ static void test_equal(struct str wanted, struct segment_page page, uint64_t *re
 	memcpy(&tail, wanted.p + skip, n);
 	for (size_t w = 0; w < segment_words(page.rows); w++) {
 		uint64_t kept = 0;
+		const uint32_t *offsets = page.offsets + 64 * w;
+		if (mask[w] == UINT64_MAX && offsets[63] + skip <= offsets[64] &&
+		    !any_has(page.bytes + skip, offsets, compared, tail))
+			mask[w] = 0;
 		SCAN_EACH(bit, mask + w, 1) {
 			const struct str s = segment_entry(&page, 64 * w + bit);
 			memcpy(&other, s.p + (s.len == wanted.len ? skip : 0), sizeof(other));

@@ -204,9 +204,12 @@ uint32_t scan_parquet_span_end(const struct scan_file *f, uint32_t group)
 
 const struct segment *scan_parquet_cached(struct scan_address a, uint32_t *ret_group)
 {
-	const struct scan_chunk *chunk = known_chunk(scan_extent_start(a));
+	const struct scan_parquet *p = a.file->parquet;
+	const bool single = p->extents.n == 1; /* spares three cache misses for each small file */
+	const struct scan_chunk *chunk =
+		single ? p->chunks[scan_form_of(a)] : known_chunk(scan_extent_start(a));
 	const struct scan_footer *footer = chunk ? chunk->footer : NULL;
-	*ret_group = a.group - scan_extent_of(a)->first;
+	*ret_group = single ? a.group : a.group - scan_extent_of(a)->first;
 	return footer ? footer->segment : NULL;
 }
 

@@ -5,6 +5,7 @@
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/query/hints.h"
 #include "engine/common/types/names.h"
+#include "lib/data/json.h"
 
 struct hinter {
 	const struct distributor *s;

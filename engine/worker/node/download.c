@@ -39,11 +39,25 @@ int node_download_init(struct node_download *d, struct node_ctx *c, const struct
 		                     .blocks = EXEC_BLOCKS_INIT };
 	data_get_copy(o->object, "etag", d->known.etag, sizeof(d->known.etag));
 	int rc = o->lake ? node_lake_target(o, &d->lake_s3, err) : 0;
+	if (rc < 0)
+		return rc;
 	/* The last line keeps these files from releases that would read them without their checksums. */
-	if (rc == 0)
-		d->name = xasprintf("%s\n%s%s\n%s\n%s\nblocks", d->key, o->owner ? o->owner : "",
-		                    d->s3->endpoint, d->s3->bucket, d->known.etag);
-	return rc;
+	const char *const parts[] = { d->key,
+		                      "\n",
+		                      o->owner ? o->owner : "",
+		                      d->s3->endpoint,
+		                      "\n",
+		                      d->s3->bucket,
+		                      "\n",
+		                      d->known.etag,
+		                      "\nblocks" };
+	size_t bytes = 1;
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		bytes += strlen(parts[i]);
+	char *at = d->name = xcalloc(bytes, 1);
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		at = mempcpy(at, parts[i], strlen(parts[i]));
+	return 0;
 }
 
 void node_download_release(struct node_download *d)

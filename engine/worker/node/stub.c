@@ -87,8 +87,11 @@ bool node_stub_failed_since(struct store_cached *stub, int64_t mono_ms, struct e
 
 char *node_stub_column_prefix(const char *stub_file, const char *column)
 {
-	autofree char *hash = xasprintf(".%016" PRIx64, exec_column_hash(column));
-	return exec_object_file(stub_file, hash);
+	char suffix[18] = ".";
+	uint64_t hash = exec_column_hash(column);
+	for (size_t i = 16; i > 0; i--, hash >>= 4)
+		suffix[i] = "0123456789abcdef"[hash & 15];
+	return exec_object_file(stub_file, suffix);
 }
 
 static uint64_t bits_of(const char *column, int64_t seed)

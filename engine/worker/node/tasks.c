@@ -114,9 +114,11 @@ static void run_end(struct node_run *r, char *answer /* taken; NULL: failed */,
 	r->ended_ms = clock_mono_ms();
 	t->running--;
 	bool gone = r->query_gone;
+	/* It is freed after the answer, because that takes long with many files. */
+	_cleanup_(node_task_free) struct node_task task = r->task;
+	r->task = (struct node_task){ .timeout_ms = 0 };
 	if (text && !gone && !r->once && map_count(t->runs) < ANSWERS_MAX) {
 		r->answer = xstrdup(text);
-		node_task_free(&r->task);
 	} else {
 		(void)map_del(t->runs, r->key); /* frees r; key is read before */
 	}
