@@ -1,11 +1,27 @@
 #include "engine/executor/scan/keys.h"
 
+#include <sys/mman.h>
+
 enum {
 	BITMAP_FREE_BITS = 1 << 20, /* a bitmap of this size is always cheaper than hashing */
 	BITMAP_BITS_PER_KEY = 4096,
 	BLOOM_KEYS_PER_WORD = 3,
+	MEMORY_PAGE = 4096,
+	POPULATED_BYTES_MIN = 32 * MEMORY_PAGE,
 	OVERLAP_WORDS = 1024, /* a longer search costs more than the page */
 };
+
+/* Each node's bitmap spans the whole range of a key. A page from calloc() would fault twice, because it is read before it is written. */
+static uint64_t *words_new(size_t n, uint64_t keys)
+{
+	const size_t bytes = n * sizeof(uint64_t);
+	if (bytes < POPULATED_BYTES_MIN || keys < bytes / MEMORY_PAGE)
+		return xcalloc(n, sizeof(uint64_t));
+	char *words = xmalloc(bytes);
+	const size_t head = -(uintptr_t)words % MEMORY_PAGE;
+	(void)madvise(words + head, bytes - head, MADV_POPULATE_WRITE);
+	return memset(words, 0, bytes);
+}
 
 struct scan_keys *scan_keys_new(enum segment_kind kind, int64_t min, int64_t max, uint64_t count)
 {
@@ -18,7 +34,7 @@ struct scan_keys *scan_keys_new(enum segment_kind kind, int64_t min, int64_t max
 	k->n_words = dense                         ? segment_words(span + 2)
 	             : bloom < SCAN_KEYS_BYTES / 8 ? bloom
 	                                           : SCAN_KEYS_BYTES / 8;
-	k->words = xcalloc(k->n_words, sizeof(*k->words));
+	k->words = words_new(k->n_words, count);
 	if (dense)
 		k->bitmap = (struct scan_bitmap){ k->words, min, (uint32_t)span + 1 };
 	k->min = INT64_MAX;
