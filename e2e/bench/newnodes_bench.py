@@ -5,7 +5,6 @@ import pathlib
 import statistics
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any
 
 import scaleout_cluster
 import ssb_oracle
@@ -13,34 +12,31 @@ import tpc_data
 import tpc_engine
 import tpc_literals
 from scaleout_bench import Run
-from scaleout_cluster import CORES, SOLO, Cluster
+from scaleout_cluster import Cluster
 
 NODES = 6
 
 
-def second_runs(engine: Cluster, one: Any, many: Any, sql: str) -> tuple[float, Run]:
-    """The CPU seconds of the single CN, and the limited run on the others."""
+def second_runs(engine: Cluster, sql: str) -> tuple[Run, Run]:
+    """On one CN and on the others. Their literals differ, because they share the FE's query cache."""
+    one, many = engine.client(init_command="SET warehouse = 'solo'").cursor(), engine.client().cursor()
+    uncached, second = engine.cursor(True), tpc_literals.vary(sql, 1)
     with ThreadPoolExecutor() as pool:
-        list(pool.map(lambda cursor: cursor.execute(sql), (one, many)))
-    second = tpc_literals.vary(sql, 1)
+        list(pool.map(lambda cursor, text: cursor.execute(text), (uncached, many), (second, sql)))
     engine.limits.limit_all(True)
-    run = Run.of(engine, many, second)
+    wide, single = Run.of(engine, many, second), Run.of(engine, one, tpc_literals.vary(sql, 2))
     engine.limits.limit_all(False)
-    before = engine.cpu()
-    one.execute(second)
-    used = engine.cpu() - before
-    assert ssb_oracle.difference(run.rows, list(one.fetchall())) is None, sql
-    return used[SOLO] + used[f"{SOLO} executor"], run
+    assert ssb_oracle.difference(wide.rows, list(uncached.fetchall())) is None, sql
+    return single, wide
 
 
 def measure(engine: Cluster, queries: dict[str, str]) -> Iterator[str]:
-    one, many = engine.client(init_command="SET warehouse = 'solo'").cursor(), engine.client().cursor()
     speedups = []
     for name, sql in queries.items():
-        cpu, run = second_runs(engine, one, many, sql)
-        speedups.append(cpu / CORES / run.seconds)
-        work = (run.cpu["CN workers"] + run.cpu["CN executors"]) / cpu
-        yield f"| {name} | {cpu / CORES:.2f} | {run.seconds:.2f} | {speedups[-1]:.2f} | {work:.2f} |"
+        one, many = second_runs(engine, sql)
+        speedups.append(one.seconds / many.seconds)
+        work = [run.cpu["CN workers"] + run.cpu["CN executors"] for run in (one, many)]
+        yield f"| {name} | {one.seconds:.2f} | {many.seconds:.2f} | {speedups[-1]:.2f} | {work[1] / work[0]:.2f} |"
     yield f"| Geometric mean | | | {statistics.geometric_mean(speedups):.2f} | |"
 
 
@@ -57,7 +53,7 @@ def main() -> None:
 `{" ".join(["e2e/bench/newnodes_bench.py", *args.queries])}`, as root on {os.cpu_count()} cores.
 TPC-H at scale {float(suite.scale):g}, with the tables and CPU limits of
 [Scale-out](#scale-out). {NODES} CNs start with empty caches. Each query runs once without limits, and is then timed once, with new
-literals. The time of one CN is a lower bound: its CPU time in the same second run, divided by its {CORES} cores. Results are equal.
+literals. The same holds for the single CN, except that it keeps its disk cache. Results are equal.
 
 | Query | One CN, s | {NODES} CNs, s | Speed-up | CPU time of the CNs, relative to one |
 |---|---|---|---|---|
