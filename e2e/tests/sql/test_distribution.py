@@ -1,4 +1,5 @@
 """Where rows lie decides what moves: tables that are distributed alike are joined in place, and groups can say so."""
+import re
 import statistics
 
 import pymysql
@@ -154,3 +155,16 @@ def test_exists_with_a_star_reads_only_the_columns_of_its_conditions(engine):
     sql = "SELECT a.k FROM d.memos a WHERE EXISTS (SELECT * FROM d.memos b WHERE b.k > a.k)"
     assert engine.sql(sql) == ((1,),)
     assert "memo]" not in str(engine.sql(f"EXPLAIN {sql}"))
+
+
+def test_partial_aggregates_are_merged_before_they_are_read(engine):
+    groups = 20000
+    with engine.connect(database="d", autocommit=True) as connection, connection.cursor() as cursor:
+        cursor.execute("create table sales (ok bigint, ck int) distributed by hash(ok) buckets 6 properties ('replication_num' = '1')")
+        cursor.execute(f"insert into sales select ok, ok % {groups} from orders")
+        cursor.execute("analyze table sales")
+        cursor.execute("set enable_profile = true, enable_query_cache = false")
+        cursor.execute("select ck, count(*), sum(ok), min(ok), max(nullif(ck, 7)) from sales group by 1 order by 1")
+        assert list(cursor) == [(k, ROWS // groups, sum(range(k, ROWS, groups)), k, None if k == 7 else k) for k in range(groups)]
+        cursor.execute("select get_query_profile(last_query_id())")
+        assert re.findall(r"EXCHANGE stage 0 .*\(rows=(\d+)", cursor.fetchone()[0]) == [str(groups)]

@@ -5,7 +5,7 @@
 
 #include "engine/common/exchange/block.h"
 
-enum { SLOTS_PER_ROW = 2, DECIMAL_DIGITS_MAX = 38 };
+enum { SLOTS_PER_ROW = 2, AHEAD = 32, DECIMAL_DIGITS_MAX = 38 };
 enum role { KEY, SUM, LEAST, GREATEST, REAL_SUM, UNSUPPORTED };
 
 struct column {
@@ -61,7 +61,9 @@ struct xchg_partials *xchg_partials_new(const struct xchg_column *columns, const
 	p->n_slots = 1;
 	while (p->n_slots < SLOTS_PER_ROW * rows && p->n_slots * sizeof(*p->slots) <= max_bytes / 4)
 		p->n_slots *= 2;
-	p->slots = xcalloc(p->n_slots, sizeof(*p->slots));
+	p->slots = xmalloc(p->n_slots * sizeof(*p->slots));
+	/* With calloc(), to which memset() would compile, a page faults when it is read and again when it is written. */
+	explicit_bzero(p->slots, p->n_slots * sizeof(*p->slots));
 	for (struct column *c = p->columns; c < p->columns + n; c++) {
 		c->data = xcalloc(p->capacity + 1, c->width);
 		c->validity = xcalloc(p->capacity / 8 + 1, 1);
@@ -91,15 +93,23 @@ void xchg_partials_free(struct xchg_partials *p)
 
 INLINE __int128 load(size_t width, const uint8_t *data, size_t row)
 {
-	const size_t unused = 128 - 8 * width;
-	unsigned __int128 bits = 0;
+	__int128 wide;
+	if (width == sizeof(wide)) {
+		memcpy(&wide, data + row * width, sizeof(wide));
+		return wide;
+	}
+	const size_t unused = 64 - 8 * width;
+	uint64_t bits = 0;
 	memcpy(&bits, data + row * width, width);
-	return (__int128)(bits << unused) >> unused;
+	return (int64_t)(bits << unused) >> unused;
 }
 
 INLINE void store(size_t width, struct column c, size_t row, __int128 value)
 {
-	memcpy(c.data + row * width, &value, width);
+	const uint64_t low = (uint64_t)value, high = (uint64_t)(value >> 64);
+	memcpy(c.data + row * width, &low, MIN(width, sizeof(low)));
+	if (width > sizeof(low))
+		memcpy(c.data + row * width + sizeof(low), &high, sizeof(high));
 	c.validity[row / 8] |= (uint8_t)(1U << row % 8);
 }
 
@@ -112,6 +122,9 @@ INLINE bool find_groups(size_t width, struct xchg_partials *p, const struct xchg
 		const __int128 key = load(width, v.data, i);
 		const bool valid = xchg_bit(v.validity, i);
 		uint32_t *slot = &p->slots[(size_t)key & (p->n_slots - 1)];
+		__builtin_prefetch(
+			&p->slots[(size_t)load(width, v.data, MIN(i + AHEAD, b->rows - 1)) &
+		                  (p->n_slots - 1)]);
 		if (valid && *slot && load(width, c.data, *slot - 1) == key) {
 			out[i] = *slot - 1;
 			continue;
@@ -145,13 +158,14 @@ INLINE bool merge(size_t width, struct column c, struct xchg_vector v, const uin
 	for (uint32_t i = 0; i < rows; i++) {
 		if (!xchg_bit(v.validity, i))
 			continue;
-		const __int128 old = load(width, c.data, groups[i]);
+		const bool known = xchg_bit(c.validity, groups[i]);
+		const __int128 old = known ? load(width, c.data, groups[i]) : 0;
 		__int128 value = load(width, v.data, i);
 		if (c.role == SUM) {
 			if (__builtin_add_overflow(old, value, &value) || value > most ||
 			    value < -most)
 				return false;
-		} else if (xchg_bit(c.validity, groups[i])) {
+		} else if (known) {
 			value = c.role == REAL_SUM ? add_reals((int64_t)old, (int64_t)value)
 			        : c.role == LEAST  ? MIN(old, value)
 			                           : MAX(old, value);
