@@ -61,6 +61,9 @@ def test_engine_data(folder, catalog):
                 assert e.sql("SELECT k, amount * 4 FROM second.sorted WHERE code = 'c7' AND g = 1") == ((7, 5),)
                 assert e.sql("SELECT sort_key FROM information_schema.tables_config WHERE table_name IN ('halves', 'sorted') "
                              "ORDER BY table_name") == (("",), ("`g`",))
+            if int(folder.name) >= 17:
+                assert e.scalar("SELECT count(*) FROM information_schema.task_runs WHERE task_name = 'ticking'") > 1
+                assert "archived" in str(e.sql("SHOW PIPES FROM second"))
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")
