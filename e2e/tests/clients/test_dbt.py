@@ -21,6 +21,7 @@ def engine():
 def dbt(engine, tmp_path_factory):
     folder = tmp_path_factory.mktemp("dbt") / "project"
     shutil.copytree(PROJECT, folder)
+    shutil.copytree(REPO / "docs/dbt", folder / "history/macros")
 
     def run(*args):
         done = subprocess.run([BUILD / "venv-dbt/bin/dbt", "--no-use-colors", *args], cwd=folder, capture_output=True, text=True,
@@ -53,13 +54,20 @@ def test_all_anew(engine, dbt):
 
 def test_snapshots_and_incremental_models_three_times(engine, dbt):
     engine.sql("CREATE TABLE shop.accounts (id INT NOT NULL, balance INT, changed DATETIME) PRIMARY KEY (id)")
+    engine.sql("CREATE ROLE clerks")
     versions, current = [], {}
     for day, balances in enumerate(({1: 10, 2: 20}, {1: 11, 3: 30}, {1: 12, 2: 21}), 1):
         engine.sql("INSERT INTO shop.accounts VALUES " + ", ".join(f"({k}, {v}, '2026-01-0{day}')" for k, v in balances.items()))
         versions += balances.items()
         current |= balances
-        dbt("build", "--project-dir", "history", "--profiles-dir", ".")
+        engine.sql(f"CREATE USER reader{day}")
+        dbt("build", "--project-dir", "history", "--profiles-dir", ".", "--vars", f"reader: reader{day}")
         for table, condition, rows in (("by_time", "TRUE", versions), ("by_time", "dbt_valid_to IS NULL", current.items()),
                                        ("appended", "TRUE", versions), ("upserted", "TRUE", current.items()),
-                                       ("overwritten", "TRUE", current.items())):
+                                       ("replaced", "TRUE", [*current.items()] * 2), ("overwritten", "TRUE", current.items())):
             assert sorted(engine.sql(f"SELECT id, balance FROM shop.{table} WHERE {condition}")) == sorted(rows), (day, table)
+        for table in ("portable", "copied", "replaced"):
+            assert [row[0] for row in engine.sql(f"SHOW GRANTS ON shop.{table}")] == ["clerks", f"reader{day}"], table
+    for table in ("portable", "copied"):
+        assert engine.sql(f"SELECT * FROM shop.{table}") == (("1.true", Decimal("1595.28"), 1, 1, 4, "", "1-2", "5", 1),)
+        assert engine.rows(f"SHOW FULL COLUMNS FROM shop.{table}")[1]["Comment"] == "The clerk's sum"
