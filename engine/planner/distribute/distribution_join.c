@@ -5,6 +5,7 @@
 
 #include "engine/common/types/types.h"
 #include "engine/planner/distribute/distribution.h"
+#include "engine/planner/placement/statistics.h"
 
 /* What a row costs for each further node that builds a hash table of it, in the bytes of plan_bytes(). */
 #define REPEATED_ROW 15
@@ -148,6 +149,15 @@ static bool only_filters(const struct joined *j, const struct rel *side)
 	return only;
 }
 
+/* A change often follows the load of its table before there are statistics. Its rows are wide, and their estimate is a guess. */
+static bool is_unknown_target(const struct distributor *s, const struct rel *side)
+{
+	while (side->op == REL_PROJECT || side->op == REL_FILTER)
+		side = side->kids[0];
+	return side->op == REL_SCAN && !(s->known[side->number] && s->known[side->number]->rows) &&
+	       s->p->q->scans[side->number].table == s->p->q->target;
+}
+
 /* A side that a node reads itself is filtered by the keys of the node's other side, so its hash table is no larger than that. */
 static void add_broadcast(struct joined *j, enum how how)
 {
@@ -157,7 +167,7 @@ static void add_broadcast(struct joined *j, enum how how)
 	double w = (double)s->n_workers, replicated = plan_replicated_cost(s, side);
 	double row = (only_filters(j, side) ? FILTERING_ROW : REPEATED_ROW) * (w - 1);
 	double met = j->n->n_eq ? fmin(side->rows, other->rows / w) : side->rows;
-	if (side->distribution->kind != PLAN_ALL)
+	if (side->distribution->kind != PLAN_ALL && !(j->n->n_eq && is_unknown_target(s, side)))
 		add(j, (struct way){ .how = how,
 		                     .cost = far(s, side, PLAN_ALL) + side->rows * row +
 		                             2 * PLAN_EXCHANGE_BYTES });
