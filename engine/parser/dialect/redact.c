@@ -232,6 +232,30 @@ static bool is_cipher_key(struct ciphers *c, const struct sql_token *t, struct s
 	return false;
 }
 
+static bool contains_any(const char *text, const char *const *words, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (strstr(text, words[i]))
+			return true;
+	return false;
+}
+
+/* Spares most statements the lexer: every rule above needs one of these words, which only an escape could hide. */
+static bool may_have_secret(struct str sql)
+{
+	static const char *const others[] = { "identified", "://", "crypt", "\\" };
+	char lower[4096];
+	if (!sql.len || sql.len >= sizeof(lower) || memchr(sql.p, 0, sql.len) ||
+	    memmem(sql.p, sql.len, S3_SEALED, strlen(S3_SEALED)))
+		return true;
+	for (size_t i = 0; i < sql.len; i++)
+		lower[i] = (char)(sql.p[i] >= 'A' && sql.p[i] <= 'Z' ? sql.p[i] | ' ' : sql.p[i]);
+	lower[sql.len] = '\0';
+	return contains_any(lower, parts, ARRAY_LEN(parts)) ||
+	       contains_any(lower, others, ARRAY_LEN(others)) ||
+	       contains_any(lower, endings, ARRAY_LEN(endings));
+}
+
 /* ciphers: NULL leaves the keys of encryption functions, which a view's definition needs. */
 static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, struct buf *out)
 {
@@ -239,6 +263,10 @@ static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, st
 	struct sql_token t;
 	struct scan s = { .previous.text = STR_LIT(""), .valid = valid };
 	size_t start = out->len;
+	if (!may_have_secret(sql)) {
+		add(out, sql);
+		return buf_str(out);
+	}
 	sql_lex_init(&lx, sql);
 	for (size_t at = 0; at < sql.len && out->len < out->max; at = lx.at) {
 		if (sql_lex_next(&lx, &t, NULL) < 0) {
@@ -265,36 +293,9 @@ struct str sql_redact_valid(struct str sql, struct buf *out)
 	return redact(true, NULL, sql, out);
 }
 
-static bool contains_any(const char *text, const char *const *words, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		if (strstr(text, words[i]))
-			return true;
-	return false;
-}
-
-/* Spares most statements the lexer: every rule above needs one of these words, which only an escape could hide. */
-static bool may_have_secret(struct str sql)
-{
-	static const char *const others[] = { "identified", "://", "crypt", "\\" };
-	char lower[4096];
-	if (!sql.len || sql.len >= sizeof(lower) || memchr(sql.p, 0, sql.len) ||
-	    memmem(sql.p, sql.len, S3_SEALED, strlen(S3_SEALED)))
-		return true;
-	for (size_t i = 0; i < sql.len; i++)
-		lower[i] = (char)(sql.p[i] >= 'A' && sql.p[i] <= 'Z' ? sql.p[i] | ' ' : sql.p[i]);
-	lower[sql.len] = '\0';
-	return contains_any(lower, parts, ARRAY_LEN(parts)) ||
-	       contains_any(lower, others, ARRAY_LEN(others)) ||
-	       (has_quote(sql) && contains_any(lower, endings, ARRAY_LEN(endings)));
-}
-
 struct str sql_redact_logged(bool valid, struct str sql, struct buf *out)
 {
-	if (!valid || may_have_secret(sql))
-		return redact(valid, &(struct ciphers){ 0 }, sql, out);
-	add(out, sql);
-	return buf_str(out);
+	return redact(valid, &(struct ciphers){ 0 }, sql, out);
 }
 
 bool sql_has_credential(struct str sql)
