@@ -60,17 +60,18 @@
 {# == Incremental strategies. The adapter's default appends, or with a unique_key upserts into a Primary Key table. == #}
 {% macro starrocks__validate_get_incremental_strategy(config) %}
   {% set strategy = config.get('incremental_strategy') %}
-  {% for option in ['merge_update_columns', 'merge_exclude_columns', 'incremental_predicates'] if strategy == 'merge' and config.get(option) %}
+  {% for option in ['merge_update_columns', 'merge_exclude_columns', 'incremental_predicates', 'predicates']
+     if strategy == 'merge' and config.get(option) %}
     {% do exceptions.raise_compiler_error('The merge strategy replaces whole rows by their key, and does not support ' ~ option) %}
   {% endfor %}
-  {% set added = {'delete+insert': 'replace_keys', 'append': 'default', 'merge': 'default'} %}
+  {% set added = {'delete+insert': 'replace_keys', 'append': 'default', 'merge': 'replace_keys'} %}
   {{ return(added.get(strategy) or dbt.starrocks__validate_get_incremental_strategy(config)) }}
 {% endmacro %}
 
-{# With these strategies several rows may share the unique_key, and a primary key would keep only one. #}
+{# With these strategies the unique_key may repeat, be NULL or follow other columns, unlike a primary key. #}
 {% macro starrocks__olap_table(is_create_table_as) %}
   {% set clauses = dbt.starrocks__olap_table(is_create_table_as) %}
-  {% if config.get('incremental_strategy') in ['delete+insert', 'append'] and config.get('table_type') != 'PRIMARY' %}
+  {% if config.get('incremental_strategy') in ['delete+insert', 'merge', 'append'] and config.get('table_type') != 'PRIMARY' %}
     {{ return(modules.re.sub('^\\s*PRIMARY KEY \\([^)]*\\)', ' ', clauses)) }}
   {% endif %}
   {{ return(clauses) }}

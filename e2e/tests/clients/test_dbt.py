@@ -64,6 +64,7 @@ def test_snapshots_and_incremental_models_three_times(engine, dbt):
         dbt("build", "--project-dir", "history", "--profiles-dir", ".", "--vars", f"reader: reader{day}")
         for table, condition, rows in (("by_time", "TRUE", versions), ("by_time", "dbt_valid_to IS NULL", current.items()),
                                        ("appended", "TRUE", versions), ("upserted", "TRUE", current.items()),
+                                       ("merged", "TRUE", current.items()),
                                        ("replaced", "TRUE", [*current.items()] * 2), ("overwritten", "TRUE", current.items())):
             assert sorted(engine.sql(f"SELECT id, balance FROM shop.{table} WHERE {condition}")) == sorted(rows), (day, table)
         for table in ("portable", "copied", "replaced"):
