@@ -14,8 +14,8 @@ ROWS = '''INSERT INTO "t" VALUES (1, 'x', '"' || '||', 1595.28, 16777217.25, 3, 
 
 
 @pytest.fixture(scope="module")
-def engine():
-    with Engine(be=1) as e:
+def engine(tmp_path_factory):
+    with Engine(be=1, fe_conf=f"audit_log_dir = {tmp_path_factory.mktemp('audit')}") as e:
         e.sql("CREATE DATABASE d")
         for statement in (TABLE, ROWS):
             e.sql(statement, database="d", sql_mode="STANDARD_SQL")
@@ -48,6 +48,7 @@ def oracle():
 
 @pytest.mark.parametrize("query", [
     "SELECT * FROM t",
+    "SELECT 'k' || (amount > 1), index + 1 - 2, sum(index - 1) + 1 FROM t GROUP BY 'k' || (amount > 1), index + 1",
     'SELECT "left" AS "left", "t"."a""b`" FROM "t" WHERE "index" < 3',
     """SELECT 'Q' || index + 1, "left"||index * 2||'!', DATE '2026-01-02' || '/' || index FROM t""",
     """SELECT index FROM t WHERE 'xy' LIKE "left" || '%' OR "left" || 'a' BETWEEN 'y' || '' AND 'y' || 'b'""",
@@ -116,10 +117,41 @@ def test_the_default_warns(default, statement, warning):
     ('SELECT "nothing" FROM t', "nothing"), (r'SELECT 1 AS "a\", 2 AS b"', "backslash"),
     ("SELECT index, count(*) FROM t", "GROUP BY"), ("SELECT * FROM t UNPIVOT ((a, b) FOR n IN (index))", "one column for each"),
     ("SELECT to_char(now(), 'YYYY TZ')", "at 'TZ'"), ("SELECT to_char(1, '9PR')", "at 'PR'"),
+    ("SELECT to_char(-1, '9.99MI')", "at 'MI'"), ("""SELECT to_char(1, '990"%"')""", "unsupported pattern"),
+    ("SELECT current_date - DATE '2026-01-20'", "datediff"), ("SELECT index + current_date FROM t", "INTERVAL"),
+    ("DELETE FROM t WHERE now() - 30 > now()", "INTERVAL"),
     ("SELECT to_date('1', 'Q')", "at 'Q'"), ('SELECT to_char(now(), "left") FROM t', "constant")])
 def test_errors(standard, statement, message):
     with pytest.raises(pymysql.MySQLError, match=message):
         standard(statement)
+
+
+def test_older_definitions_may_use_dates_as_numbers(standard, default):
+    default("CREATE TABLE days (day DATE, n BIGINT AS day + 0)")
+    default("CREATE VIEW numbers AS SELECT n, day + 1 AS m FROM days")
+    standard("SET sql_mode = 'STANDARD_SQL,ERROR_IF_OVERFLOW'")
+    standard("INSERT INTO days VALUES ('2026-01-20')")
+    standard("ALTER TABLE days ADD COLUMN note TEXT AFTER day")
+    standard("UPDATE days SET day = day + INTERVAL 1 DAY WHERE n > 0")
+    standard("CREATE TABLE more_days LIKE days")
+    assert standard("SELECT * FROM numbers") == [(20260121, 20260122)]
+
+
+def test_a_negative_parameter_is_cast_with_its_sign(default):
+    default("PREPARE p FROM 'SELECT ?::text, ?::int, 3 -1::int'")
+    default("SET @a = -5.10, @b = -2147483648")
+    assert default("EXECUTE p USING @a, @b") == [("-5.10", -2147483648, 2)]
+
+
+def test_secrets_in_double_quotes_stay_out_of_the_audit_log(standard):
+    for statement in ('SET @password = "HUSH"', 'SELECT * FROM file("aws.s3.secret_key" = "HUSH")', 'SELECT aes_encrypt("left", "HUSH")'):
+        with pytest.raises(pymysql.MySQLError):
+            standard(statement)
+    standard('CREATE USER "cy" IDENTIFIED BY "HUSH"')
+    standard("SELECT aes_encrypt('a', 'HUSH' || 'HUSH')")
+    log = str(standard("SELECT stmt FROM information_schema.audit_log"))
+    assert "@password" in log
+    assert "HUSH" not in log
 
 
 MOMENT = "'2027-01-03 14:05:09.012345'::timestamp"
@@ -131,6 +163,7 @@ TEMPLATES = {  # with the results of PostgreSQL 15
     "to_char(42, 'FM00000')": "00042", "to_char(0, '999')": "   0", "to_char(1000, '999.9')": " ###.#",
     "to_char(NULL::int, '9')": None, "to_date('2026/3', 'YYYY-MM')": date(2026, 3, 1),
     "to_date('05-MAR-26', 'DD-Mon-YY')": date(2026, 3, 5), "to_date('20260305', 'YYYYMMDD')": date(2026, 3, 5),
+    "to_date('05.03.2026', 'DD.MM.YY')": date(2026, 3, 5), "to_date('260305', 'YYMMDD')": date(2026, 3, 5),
     "to_timestamp('3/5/2026 2:30 PM', 'MM/DD/YYYY HH:MI AM')": datetime(2026, 3, 5, 14, 30),
 }
 

@@ -158,6 +158,7 @@ static void translate_token(struct scan *s)
 	const bool standard = s->modes & SQL_MODE_STANDARD;
 	if (*t.text.p == '"') {
 		if (s->out && role(s) != SQL_ROLE_STRING &&
+		    !(is(s->last, "OUTFILE") && is(s->before_last, "INTO")) &&
 		    s->brackets[s->p.lx.depth] != PROPERTIES)
 			requote(s);
 	} else if (*t.text.p == '$') {

@@ -89,6 +89,18 @@ static json_t *signed_value(char sign, json_t *e)
 	return call;
 }
 
+/* The sign of -5::TEXT belongs to the number, which may have replaced a parameter. */
+static json_t *negative_cast(json_t *e)
+{
+	json_t *number = e;
+	while (ast_is(number, "CAST"))
+		number = json_object_get(number, "child");
+	if (!plan_constant(number, "INTEGER") && !plan_constant(number, "NUMERIC"))
+		return signed_value('-', e);
+	(void)signed_value('-', number);
+	return e;
+}
+
 static json_t *negation(struct qp *p);
 
 static json_t *unary(struct qp *p)
@@ -102,6 +114,8 @@ static json_t *unary(struct qp *p)
 	const struct sql_token *first = qp_next(p);
 	char sign = *first->text.p;
 	p->t += wrapped;
+	if (sign == '-' && p->t->kind == SQL_TOK_NUMBER && qp_is(qp_peek(p, 1), "::"))
+		return negative_cast(qp_primary(p));
 	int entered = qp_enter(p);
 	json_t *e = unary(p);
 	qp_leave(p, entered);
@@ -143,15 +157,25 @@ static bool is_associative(const struct term *terms, size_t n)
 	return true;
 }
 
+/* standard: the binder applies the rules of STANDARD_SQL to the operands. */
+static json_t *combine(const char *op, json_t *a, json_t *b, bool standard)
+{
+	json_t *e = ast_new_operator(op, a, b);
+	if (standard)
+		json_object_set_new(e, "standard", json_true());
+	return e;
+}
+
 /* Signs are relative to the first term: a - b - c + d is (a - b) - (c - d). */
-static json_t *balanced(const struct term *terms, size_t n)
+static json_t *balanced(const struct term *terms, size_t n, bool standard)
 {
 	if (n == 1)
 		return terms->value;
 	const char *op = terms[n / 2].function;
 	if (*terms->function == '-')
 		op = *op == '-' ? "+" : "-";
-	return ast_new_operator(op, balanced(terms, n / 2), balanced(terms + n / 2, n - n / 2));
+	return combine(op, balanced(terms, n / 2, standard),
+	               balanced(terms + n / 2, n - n / 2, standard), standard);
 }
 
 static json_t *binary(struct qp *p, enum level above);
@@ -159,6 +183,8 @@ static json_t *binary(struct qp *p, enum level above);
 static json_t *chain(struct qp *p, json_t *first, enum level level)
 {
 	enum { BALANCED_HEIGHT = 14 };
+	const bool standard = (level == WRAPPED && qp_is(qp_peek(p, 2), "||")) ||
+	                      (level == SUM && p->options->modes & SQL_MODE_STANDARD);
 	VEC(struct term) terms = { 0 };
 	vec_push(&terms, (struct term){ "", first });
 	while (peek_level(p) == level) {
@@ -172,12 +198,12 @@ static json_t *chain(struct qp *p, json_t *first, enum level level)
 	}
 	bool balance = terms.n > CHAIN_MAX && is_associative(terms.v, terms.n);
 	qp_grow(p, balance ? BALANCED_HEIGHT : terms.n - 1);
-	json_t *e = balance ? balanced(terms.v, terms.n) : first;
+	json_t *e = balance ? balanced(terms.v, terms.n, standard) : first;
 	for (size_t i = 1; !balance && i < terms.n; i++) {
 		if (p->rc)
 			json_decref(terms.v[i].value);
 		else
-			e = ast_new_operator(terms.v[i].function, e, terms.v[i].value);
+			e = combine(terms.v[i].function, e, terms.v[i].value, standard);
 	}
 	vec_free(&terms);
 	return e;

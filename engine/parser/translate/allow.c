@@ -72,7 +72,8 @@ static const struct kind expressions[] = {
 	{ "COLUMN_REF", "column_names:S" },
 	{ "CONSTANT", "literal:L has_exponent:S" },
 	{ "SLOT", "identifier:S value_type:S" },
-	{ "FUNCTION", "function_name:S filter:E order_bys:M distinct:S is_operator:S arguments:A" },
+	{ "FUNCTION", "function_name:S filter:E order_bys:M distinct:S is_operator:S arguments:A "
+	              "standard:S" },
 	{ "WINDOW", "function_name:S partitions:E orders:O start:S end:S start_expr:E end_expr:E "
 	            "offset_expr:E default_expr:E ignore_nulls:S has_ignore_nulls:S filter_expr:E "
 	            "exclude_clause=NO_OTHER distinct:S arg_orders:O arguments:A" },

@@ -145,24 +145,39 @@ static const char *write_time(const char *at, struct buf *sql)
 	return at;
 }
 
-/* Any separator matches any other, and a missing month or day is 1. */
-static const char *read_time(const char *at, const char *type, struct buf *sql)
+/* Any separator matches any other, and a missing month or day is 1. year: the format of YY, unless digits follow it. */
+static const char *add_parser(const char *at, const char *year, struct buf *sql)
 {
-	_cleanup_buf_ struct buf format = BUF_INIT(MACRO_MAX);
+	(void)buf_adds(sql, "roost_parse_time('1 1 1 ' || nullif(trim(regexp_replace(CAST(s AS "
+	                    "VARCHAR), '[^0-9A-Za-z]', ' ', 'g')), ''), '%Y %m %d ");
 	for (struct piece one; next_piece(&at, &one);) {
 		if (one.pattern && !one.pattern->format)
 			return one.text.p;
 		if (one.pattern)
-			(void)buf_adds(&format, one.pattern->format);
+			(void)buf_adds(sql,
+			               str_caseeqs(one.text, "YY") && !isalnum((unsigned char)*at)
+			                       ? year
+			                       : one.pattern->format);
 		for (size_t i = 0; !one.pattern && i < one.text.len; i++)
-			(void)buf_addf(&format, "%c",
+			(void)buf_addf(sql, "%c",
 			               isalnum((unsigned char)one.text.p[i]) ? one.text.p[i] : ' ');
 	}
-	(void)buf_addf(
-		sql,
-		"(s) -> CAST(roost_parse_time('1 1 1 ' || nullif(trim(regexp_replace(CAST(s AS "
-		"VARCHAR), '[^0-9A-Za-z]', ' ', 'g')), ''), '%%Y %%m %%d %s') AS %s)",
-		buf_cstr(&format), type);
+	(void)buf_adds(sql, "')");
+	return at;
+}
+
+/* YY also reads a year of four digits. */
+static const char *read_time(const char *at, const char *type, struct buf *sql)
+{
+	_cleanup_buf_ struct buf two = BUF_INIT(MACRO_MAX), four = BUF_INIT(MACRO_MAX);
+	(void)add_parser(at, "%y", &two);
+	at = add_parser(at, "%Y", &four);
+	if (str_eq(buf_str(&two), buf_str(&four)))
+		(void)buf_addf(sql, "(s) -> CAST(%s AS %s)", buf_cstr(&two), type);
+	else
+		(void)buf_addf(sql,
+		               "(s) -> CAST(CASE WHEN year(%s) > 999 THEN %s ELSE %s END AS %s)",
+		               buf_cstr(&four), buf_cstr(&four), buf_cstr(&two), type);
 	return at;
 }
 
@@ -206,11 +221,18 @@ static const char *write_number(const char *at, struct buf *sql)
 	return at;
 }
 
-static bool is_for_numbers(const char *template)
+/* D and MI are also patterns for numbers. */
+static bool is_for_numbers(const char *at)
 {
-	(void)accept(&template, "FM");
-	return strpbrk(template, "09") && !strpbrk(template, "YyMmHhQq\"") &&
-	       !strcasestr(template, "DD");
+	bool digits = false;
+	for (struct piece one; *at;) {
+		digits |= *at == '0' || *at == '9';
+		if (!next_piece(&at, &one))
+			at++;
+		else if (one.pattern && !str_caseeqs(one.text, "D") && !str_caseeqs(one.text, "MI"))
+			return false;
+	}
+	return digits;
 }
 
 int sql_rewrite_template(const struct plan_function *f, const json_t *call, json_t **ret,

@@ -497,6 +497,27 @@ static void pin_type(json_t *e, const char *name, struct types_type type)
 	plan_cast(e, text);
 }
 
+/* || spells booleans as words. A date as a number is rejected, not reinterpreted, because stored text has no mode. */
+static int standard_operands(const struct typed_call *c, const char *op)
+{
+	for (size_t i = 0; i < c->n; i++) {
+		const enum types_kind other = c->types[!i].kind;
+		if (strcmp(op, "||") == 0 && c->types[i].kind == TYPES_BOOLEAN) {
+			plan_cast(c->args[i], "VARCHAR");
+			c->types[i] = types_of(TYPES_VARCHAR);
+		} else if (bind_is_one_of(op, "+ -") && types_is_time(c->types[i]) &&
+		           other != TYPES_INTERVAL && other != TYPES_UNKNOWN) {
+			return err_set(c->t->err, SQL_ERR(1064),
+			               "With STANDARD_SQL, %s of a date or time requires an "
+			               "INTERVAL, as in "
+			               "day %s INTERVAL 30 DAY; for a difference, use "
+			               "datediff(later, earlier)",
+			               op, op);
+		}
+	}
+	return 0;
+}
+
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 {
 	each_percentile(e);
@@ -508,6 +529,8 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	const struct plan_defined *defined = plan_defined(plan_function_called(name));
 	defined = defined && defined->is_native ? defined : NULL;
 	int rc = arguments(&c, name, defined);
+	if (rc == 0 && json_object_del(e, "standard") == 0)
+		rc = standard_operands(&c, name);
 	if (rc < 0 || defined)
 		return rc < 0 ? rc : bind_typed_defined(&c, defined, ret);
 	bool has_null = false;

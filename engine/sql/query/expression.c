@@ -220,10 +220,11 @@ static unsigned defining_modes(const struct sql_query_context *cx, json_t *colum
 {
 	static const unsigned others[] = { SQL_MODE_PIPES_AS_CONCAT, SQL_MODE_DOUBLE_EXPONENTS,
 		                           SQL_MODE_PIPES_AS_CONCAT | SQL_MODE_DOUBLE_EXPONENTS };
+	const unsigned modes = cx->modes & ~(unsigned)SQL_MODE_STANDARD;
 	for (size_t i = 0; i < ARRAY_LEN(others); i++)
-		if (is_defined_under(*cx, cx->modes ^ others[i], columns, column))
-			return cx->modes ^ others[i];
-	return cx->modes;
+		if (is_defined_under(*cx, modes ^ others[i], columns, column))
+			return modes ^ others[i];
+	return modes;
 }
 
 int sql_overflow_checks(const struct sql_query_context *cx, json_t *columns, json_t **ret,

@@ -432,9 +432,14 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	char before[sizeof(s->query_id)];
 	memcpy(before, s->query_id, sizeof(before));
 	s->last = (struct sql_spent){ 0 };
+	const bool trino = s->trino;
 	int rc = run(s, sql, &c.sink, err);
 	/* A statement that ran must not be able to hide its tables. */
 	const bool failed = rc < 0 && !c.succeeded, ran = !failed || c.query;
+	/* ANSI_QUOTES may have turned a secret into an unknown name, which masking would keep. */
+	_cleanup_buf_ struct buf opened = BUF_INIT(SQL_TEXT_MAX);
+	if (!ran && !trino)
+		sql = sql_open_comments(original, &opened) ? str_trim(buf_str(&opened)) : original;
 	const struct entry e = { .user = s->user,
 		                 .peer = s->peer,
 		                 .db = s->db,
