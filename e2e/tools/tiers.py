@@ -59,7 +59,7 @@ GROUPS = {
     "lint": Group(".clang-tidy", "check", {}),
 }
 # Further variants of features that `make test` covers: patterns for the start of a test's name after `test_`, by group and file.
-RECENT = f"({PREVIOUS_LEVEL}|{PREVIOUS_LEVEL + 1})"
+RECENT = f"({PREVIOUS_LEVEL}|{PREVIOUS_LEVEL + 2})"
 VARIANTS = {
     "operator": {
         "autoscaling/scaler_sql": "a_queue_that_is_off over_tls the_documented_example",
