@@ -60,6 +60,8 @@ def test_a_wrong_total_needs_force(engine, rows, message):
 
 @pytest.mark.parametrize("content", [
     "account,net|Income,|A,10.15|B,20.30|C,7.11|Total Income,27.41", "account,net|A,10.15|B,20.30|C,7.11|Total costs,47.41",
+    "k,n,amount|A,1,100.10|B,2,200.20|C,4,50.15|Total,7,150.25", "k,debit,credit|A,1.25,9.10|B,2.51,5.15|Total,3.76,5.15",
+    "k,budget,actual|A,100,100.10|B,250,200.20|C,400,50.15|Total,950,350.45",
     "account,debit,credit|A,100.15,|B,20.30,|C,,7.11|Total,40.00,7.11", "account,net|A,10.15|B,#DIV/0!|Total A,10.15"])
 def test_a_total_that_agrees_in_part_stops(engine, content):
     assert "cannot reconcile" in load(engine, content, *SKIP, status=1)
@@ -106,6 +108,7 @@ def test_results_of_formulas(engine):
 @pytest.mark.parametrize(("name", "text", "value"), [
     ("debit", "0000000069,60", Decimal("69.60")), ("debit", "-0012.50", Decimal("-12.50")), ("net", "- $22.10", Decimal("-22.10")),
     ("item", "01.10", "01.10"), ("PieceDate", "20260114", date(2026, 1, 14)), ("invoice", "20260114", 20260114),
+    ("account", "01000.10", "01000.10"), ("phone", "+0049301234", "+0049301234"), ("amount", "05.20", Decimal("5.20")),
     ("date_key", "20260114", 20260114), ("cost", "0.00004000001", Decimal("0.00004000001"))])
 def test_values(engine, name, text, value):
     assert list(stored(engine, f"k;{name}|a;{text}")) == [("a", value)]
@@ -131,3 +134,49 @@ def test_amounts_do_not_become_text_silently(engine):
     load(engine, later, "--widen", table=table)
     assert engine.sql(f"SELECT max(day), sum(late) FROM {table}") == ((20260214, Decimal("1200.50")),)
     assert "stored as text" in load(engine, 'k,day,late|"1,200.50",1,1', table=table)
+
+
+@pytest.mark.parametrize(("kind", "first"), [("VARCHAR(20)", "NULL"), ("STRING", "'3.10'")])
+def test_a_column_that_is_meant_for_text_takes_amounts(engine, kind, first):
+    table = next(NAMES)
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql(f"CREATE TABLE {table} (k INT, net {kind})")
+    engine.sql(f"INSERT INTO {table} VALUES (1, {first})")
+    assert "stored as text" in load(engine, 'k,net|2,"1,200.50"', table=table)
+    assert engine.sql(f"SELECT net FROM {table} WHERE k = 2") == (("1,200.50",),)
+
+
+@pytest.mark.parametrize("text", ["000012345", "12.5 CR", "R12.50", "1." + "3" * 39])
+def test_unusual_amounts_get_a_warning(engine, text):
+    assert "Warning: column 'amount' is a string" in load(engine, f"k,amount|a,{text}")
+
+
+@pytest.mark.parametrize("content", [
+    "state,day,payee,net|VOID,2026-01-02,Elm,|,2026-01-03,Ash,20.15|,2026-01-04,Fir,31.44",
+    "state,day,payee,net|Held,,Elm,|,2026-01-03,Ash,20.15|,2026-01-04,Fir,31.44",
+    "team,name,net|A,Ann,|A,Bob,11.25|A,Cy,22.51|A Total,,33.76|B,Di,5.15|B,Ed,7.19|B Total,,12.34",
+    "day,side,shares,price,value|2026-01-02,Buy,1.234567,10.10,12.47|2026-01-03,Buy,2.111111,11.20,23.64|"
+    "2026-01-04,Buy,1.000001,9.30,9.30|2026-01-05,Sell,4.345679,12.40,53.89",
+    "payee,memo,net,|Ash,x,1.10,|Elm,y,2.25|Fir,z,7.00,"])
+def test_lines_stay_lines(engine, content):
+    lines = [line.split(",")[:2] for line in content.split("|")[1:] if "Total" not in line]
+    assert sorted([str(value or "") for value in row[:2]] for row in stored(engine, content, *SKIP)) == sorted(lines)
+
+
+def test_a_row_that_lost_an_inner_field_stops(engine):
+    assert "expected 4 fields" in load(engine, "payee,memo,net,|Ash,x,1.10,|Elm,2.25,|Fir,z,7.00,", status=1)
+
+
+@pytest.mark.parametrize(("opening", "closing", "net"), [
+    ("", "Net movement,,{},0.00", "176.94"), ("Opening Balance,,100.01,0.00|", "Closing Balance,,{},0.00", "276.95")])
+def test_balances_restate_debits_less_credits(engine, opening, closing, net):
+    def ledger(balance):
+        lines = "2026-01-14,Ash,210.15,0.00|2026-01-15,Elm,0.00,33.21"
+        return "day,payee,debit,credit" + "".join(
+            f"|{name},,,|{opening}{lines}|Total {name},,210.15,33.21|{closing.format(balance)}" for name in ("Bank", "Cash"))
+
+    sums = Counter()
+    for _, _, debit, credit, account in stored(engine, ledger(net), *SKIP).elements():
+        sums[account] += debit - credit
+    assert sums == {"Bank": Decimal(net), "Cash": Decimal(net)}
+    assert "cannot reconcile" in load(engine, ledger("7.77"), *SKIP, status=1)

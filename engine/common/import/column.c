@@ -119,6 +119,53 @@ static bool needs_decimal_comma(struct str text, unsigned allowed)
 	       !(allowed & READ_POINT && import_parse(text, READ_POINT, &v));
 }
 
+static bool ends_with_any(const char *name, const char *const *endings)
+{
+	for (const size_t n = strlen(name); *endings; endings++)
+		if (strcasecmp(name + n - MIN(n, strlen(*endings)), *endings) == 0)
+			return true;
+	return false;
+}
+
+/* Only the name distinguishes a voucher 11.02 from an amount, or an invoice 20260114 from a date. */
+static bool is_named_as_code(const char *name)
+{
+	static const char *const endings[] = {
+		"key",  "_id",    " id",    "dateid",    "_sk",     "_no",     " no",   "nr",
+		"num",  "number", "ref",    "reference", "code",    "account", "konto", "version",
+		"acct", "centre", "center", "phone",     "mandate", NULL
+	};
+	return ends_with_any(name, endings) && strcasecmp(name, "on account") != 0;
+}
+
+static bool is_named_as_amount(const char *name)
+{
+	static const char *const endings[] = { "amount",  "amt",     "balance", "price", "betrag",
+		                               "montant", "importe", "saldo",   NULL };
+	return ends_with_any(name, endings);
+}
+
+static bool has_leading_zero(struct str text)
+{
+	const size_t sign = text.len && (*text.p == '+' || *text.p == '-');
+	return text.len > sign + 1 && text.p[sign] == '0' &&
+	       (unsigned)(text.p[sign + 1] - '0') < 10;
+}
+
+/* Leading zeros belong to the account 01000.10, but not to the amount 05.20. */
+static bool parse_for(const struct import_column *c, struct str text, unsigned reading,
+                      struct import_value *ret)
+{
+	if (reading & READ_NUMBER && has_leading_zero(text)) {
+		if (is_named_as_code(c->name))
+			return false;
+		if (leading_digits(text) < text.len && is_named_as_amount(c->name))
+			while (*text.p == '0' && has_leading_zero(text))
+				text = (struct str){ text.p + 1, text.len - 1 };
+	}
+	return import_parse(text, reading, ret);
+}
+
 /* Evidence for what the values mean, whatever type they get. */
 static void observe_meaning(struct import_column *c, struct str text, bool number,
                             const struct import_place *at)
@@ -126,10 +173,13 @@ static void observe_meaning(struct import_column *c, struct str text, bool numbe
 	struct import_value v;
 	if (number && c->compact == c->typed)
 		c->compact += import_parse_compact_date(text, &v);
-	if (leading_digits(text) == text.len ||
+	const bool named = !number &&
+	                   (leading_digits(text) || (unsigned)(text.p[text.len - 1] - '0') < 10) &&
+	                   is_named_as_amount(c->name);
+	if ((!named && leading_digits(text) == text.len) ||
 	    (c->readings && c->amounts + c->words > (int64_t)2 * SURELY_TEXT))
 		return;
-	if (!import_is_amount(text)) {
+	if (!named && !import_is_amount(text)) {
 		c->words += !number;
 		return;
 	}
@@ -155,7 +205,7 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 	unsigned fits = cell.readings & READ_JSON;
 	unsigned tried = cell.readings & (c->readings ? c->readings : READ_SCALAR);
 	for (unsigned reading = 1; reading & READ_SCALAR; reading <<= 1) {
-		if (!(tried & reading) || !import_parse(text, reading, &v))
+		if (!(tried & reading) || !parse_for(c, text, reading, &v))
 			continue;
 		v.shape.bits = c->stored_as_number && reading & READ_NUMBER ? bits_of(&v) : 0;
 		widen(reading == READ_COMMA ? &c->comma_shape : &c->shape, &v.shape);
@@ -208,24 +258,6 @@ static char *number_type(struct import_column *c)
 	return s->scale || s->currencies || precision == WIDE_DIGITS
 	               ? xasprintf("DECIMAL(%d, %d)", precision, s->scale)
 	               : xstrdup("BIGINT");
-}
-
-static bool ends_with_any(const char *name, const char *const *endings)
-{
-	for (const size_t n = strlen(name); *endings; endings++)
-		if (strcasecmp(name + n - MIN(n, strlen(*endings)), *endings) == 0)
-			return true;
-	return false;
-}
-
-/* Only the name distinguishes a voucher 11.02 from an amount, or an invoice 20260114 from a date. */
-static bool is_named_as_code(const char *name)
-{
-	static const char *const endings[] = { "key",     "_id",       " id",  "dateid",  "_sk",
-		                               "_no",     " no",       "nr",   "num",     "number",
-		                               "ref",     "reference", "code", "account", "konto",
-		                               "version", NULL };
-	return ends_with_any(name, endings);
 }
 
 static bool is_named_as_date(const char *name)
@@ -397,7 +429,7 @@ static char *write_parsed(const struct import_column *c, const struct import_cel
 	if (c->type == IMPORT_DATE && c->compact_dates)
 		return import_parse_compact_date(text, &v) ? mempcpy(out, v.text, v.len) : NULL;
 	for (unsigned left = c->readings; left; left &= left - 1) {
-		if (!import_parse(text, left & -left, &v) || !fits(c, &v.shape) ||
+		if (!parse_for(c, text, left & -left, &v) || !fits(c, &v.shape) ||
 		    (end && (end != out + v.len || memcmp(out, v.text, v.len) != 0)))
 			return NULL;
 		end = mempcpy(out, v.text, v.len);

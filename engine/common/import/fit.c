@@ -101,7 +101,7 @@ static int check_unconverted(const struct import *im, const struct import_column
 
 enum contents { HOLDS_TEXT, HOLDS_NUMBERS, HOLDS_NULLS };
 
-/* Samples a string column of the table. One that has no rows or cannot be read is taken to be meant for text. */
+/* Samples a string column of the table. It is meant for text, unless it can stem from an empty column: a STRING with NULLs. */
 static enum contents stored_contents(const struct import *im, const struct import_column *c)
 {
 	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK), table = BUF_INIT(IMPORT_CHUNK);
@@ -116,17 +116,18 @@ static enum contents stored_contents(const struct import *im, const struct impor
 	autofree char *filled =
 		xasprintf("%s left(%s, 80) FROM %s WHERE %s IS NOT NULL LIMIT 1000", select,
 	                  buf_cstr(&name), buf_cstr(&table), buf_cstr(&name));
-	autofree char *any = xasprintf("%s 1 FROM %s LIMIT 1", select, buf_cstr(&table));
-	if (im->job->sql(im->job->arg, filled, &values, &ignored) < 0)
+	autofree char *any = xasprintf("%s 1 FROM %s WHERE %s IS NULL LIMIT 1", select,
+	                               buf_cstr(&table), buf_cstr(&name));
+	const long size = size_in(data_text(import_target(im, str_of(c->name)), "1"));
+	if ((size && size < IMPORT_STRING_MAX) ||
+	    im->job->sql(im->job->arg, filled, &values, &ignored) < 0)
 		return HOLDS_TEXT;
 	DATA_EACH(row, values)
 		if (str_to_double(str_trim(str_of(data_text(row, "0"))), &(double){ 0 }) < 0)
 			return HOLDS_TEXT;
-	if (json_array_size(values))
-		return HOLDS_NUMBERS;
-	return im->job->sql(im->job->arg, any, &rows, &ignored) == 0 && json_array_size(rows)
-	               ? HOLDS_NULLS
-	               : HOLDS_TEXT;
+	if (im->job->sql(im->job->arg, any, &rows, &ignored) < 0 || !json_array_size(rows))
+		return HOLDS_TEXT;
+	return json_array_size(values) ? HOLDS_NUMBERS : HOLDS_NULLS;
 }
 
 /* A column that was empty in the first file is a string. The load stops if it would make that column's sum wrong. */

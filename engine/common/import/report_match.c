@@ -88,6 +88,14 @@ static bool is_named_as_ratio(const char *name)
 	return false;
 }
 
+/* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
+static bool is_additive(const struct report_amount *a)
+{
+	static const char *const names[] = { "amount",  "net",    "debit",   "debits",  "credit",
+		                             "credits", "betrag", "montant", "importe", NULL };
+	return a->scale && import_is_one_of(str_of(a->column->name), names);
+}
+
 void import_match_record(const struct report *r, struct report_outline *o,
                          const struct report_row *row, const __int128 *sums, int64_t addends)
 {
@@ -102,13 +110,13 @@ void import_match_record(const struct report *r, struct report_outline *o,
 			c->added += value && addends > 1;
 			if (value != sums[i] && !o->rounded.line && a->column->type == IMPORT_EXACT)
 				o->rounded = d;
-		} else if (value == c->last) {
+		} else if (value == c->last && !is_additive(a)) {
 			c->carried++;
 		} else {
 			c->difference = c->difference.line ? c->difference : d;
 			c->implausible |= !is_named_as_ratio(a->column->name) &&
-			                  (c->optional || c->least <= 0 || value < c->least ||
-			                   value > c->most);
+			                  (is_additive(a) || c->optional || c->least <= 0 ||
+			                   value < c->least || value > c->most);
 		}
 	}
 }

@@ -207,6 +207,7 @@ static bool find_result(const struct report *r, struct report_outline *o, bool b
 	const enum report_word word = r->row.label.word;
 	const bool marked = r->row.declared || (word == WORD_RESULT && !c->record);
 	size_t edges[TERMS_MAX + 1] = { o->n }, terms = 0, groups = 0;
+	const struct report_claim *claim = o->claims.n ? &o->claims.v[o->claims.n - 1] : NULL;
 	for (size_t i = o->n; terms < TERMS_MAX && i--;) {
 		if (o->items[i].kind == ITEM_HEADING) {
 			if (groups < terms || (!terms && !marked))
@@ -214,6 +215,9 @@ static bool find_result(const struct report *r, struct report_outline *o, bool b
 			continue;
 		}
 		i = by_runs ? o->items[i].run : i;
+		if (claim && claim->certain && claim->label.word <= WORD_RESULT &&
+		    claim->difference.line >= o->items[i].line)
+			return false; /* a wrong balance is no term */
 		edges[++terms] = i;
 		groups += o->items[i].kind == ITEM_GROUP;
 		const bool several = terms > 1 || (by_runs && i + 1 < o->n);
@@ -228,12 +232,43 @@ static bool find_result(const struct report *r, struct report_outline *o, bool b
 	return false;
 }
 
+static bool is_balance(const struct report *r, const struct report_outline *o,
+                       const struct candidate *c)
+{
+	static const char *const names[] = { "net movement", "net change", "closing balance",
+		                             "ending balance", NULL };
+	return follows(o, ITEM_GROUP) && !c->record && import_is_one_of(r->row.name, names);
+}
+
+/* A ledger restates an account's total as debits less credits, with or without the opening balance. */
+static bool find_balance(const struct report *r, struct report_outline *o, struct candidate *c)
+{
+	const __int128 *values = r->row.values;
+	if (!is_balance(r, o, c))
+		return false;
+	const size_t items = o->n > 1 && o->items[o->n - 2].kind == ITEM_LINE ? 2 : 1;
+	for (size_t k = 1; k <= items; k++) {
+		(void)try_from(r, o, o->n - k, c);
+		for (size_t i = 1; i < r->n_amounts; i++) {
+			if (!(c->sums[i - 1] || c->sums[i]) || (values[i - 1] && values[i]) ||
+			    values[i - 1] - values[i] != c->sums[i - 1] - c->sums[i])
+				continue;
+			memcpy(c->sums, values, r->n_amounts * sizeof(*values));
+			c->match = (struct report_match){ 0 };
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool fits_unlabelled(const struct report *r, const struct candidate *c)
 {
 	const struct report_match m = c->match;
 	const bool terse = (uint64_t)c->lacks & r->texts && report_texts(r, r->row.shape) <= 1;
 	if (!m.equal)
 		return terse && m.zeros && !m.wrong && !m.missing && m.addends > 1;
+	if (c->record && r->row.shape & r->texts & ~r->strings && m.wrong > m.equal)
+		return false; /* a dated sale of all the shares that were bought */
 	return is_exact(m) || (report_is_convincing(m) &&
 	                       (terse || (!m.missing && m.digits >= REPORT_DIGITS + 2 * m.wrong)));
 }
@@ -282,6 +317,24 @@ static void add_blank(struct report_outline *o, struct report_blank blank)
 		vec_push(&o->blanks, blank);
 }
 
+/* Lists the heading of the group that begins at `start`, if it has one. */
+static void close_heading(const struct report *r, struct report_outline *o, size_t start,
+                          bool named)
+{
+	const struct report_item *item = &o->items[start];
+	if (!named && start > 1 && item->kind == ITEM_LINE && item[-1].kind == ITEM_LINE &&
+	    item[-2].kind == ITEM_HEADING && import_label_names(r, item[-2].name)) {
+		item -= 2; /* the total excludes the opening balance */
+		named = true;
+	}
+	const int texts = report_texts(r, item->shape);
+	if (texts > 1 && item + 1 < o->items + o->n && strcmp(item->name, item[1].name) == 0)
+		return; /* a line like the next, whose amounts are empty */
+	if (item->kind == ITEM_HEADING || (item->kind == ITEM_LINE && named && texts == 1))
+		add_blank(o, (struct report_blank){ item->line, r->row.line, item->shape, named,
+		                                    item->kind == ITEM_LINE });
+}
+
 static void close_group(struct report *r, struct report_outline *o, const struct candidate *c)
 {
 	const struct report_row *row = &r->row;
@@ -293,10 +346,7 @@ static void close_group(struct report *r, struct report_outline *o, const struct
 	    o->items[start - 1].kind == ITEM_HEADING)
 		start = o->items[start - 1].run;
 	struct report_item *item = &o->items[start];
-	if (item->kind == ITEM_HEADING ||
-	    (item->kind == ITEM_LINE && c->named && report_texts(r, item->shape) == 1))
-		add_blank(o, (struct report_blank){ item->line, row->line, item->shape, c->named,
-		                                    item->kind == ITEM_LINE });
+	close_heading(r, o, start, c->named);
 	while (o->claims.n && o->claims.v[o->claims.n - 1].difference.line >= item->line)
 		o->claims.n--;
 	item->kind = ITEM_GROUP;
@@ -377,6 +427,7 @@ static struct report_claim claim_of(const struct report *r, struct report_outlin
 		                      .lacks = c->lacks,
 		                      .record = c->record,
 		                      .certain = row->declared ||
+		                                 (is_balance(r, o, c) && c->match.wrong) ||
 		                                 (report_texts(r, row->shape) <= 2 && !c->record &&
 		                                  (c->named || word >= WORD_PHRASE)),
 		                      .after_group = follows(o, ITEM_GROUP),
@@ -435,7 +486,7 @@ void import_outline_add(struct report *r, struct report_outline *o)
 	c.lacks = o->common & o->previous & ~row->shape;
 	c.record = (!c.lacks || (texts & ~r->strings && !(c.lacks & ~(report_shape)r->strings))) &&
 	           texts & (texts - 1);
-	if (o->n && find_total(r, o, &c)) {
+	if (o->n && (find_balance(r, o, &c) || find_total(r, o, &c))) {
 		import_match_record(r, o, row, c.sums, c.match.addends);
 		close_group(r, o, &c);
 		return;

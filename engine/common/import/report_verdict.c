@@ -168,7 +168,10 @@ static void reconcile_columns(const struct report *r, const struct report_outlin
 		const struct report_column *c = &o->columns[i];
 		if (c->carried && c->carried >= c->added) /* a running balance */
 			continue;
-		if (c->added || (c->implausible && r->amounts[i].measure))
+		const struct report_difference *d = &c->difference;
+		const bool near =
+			d->stated > c->most && 3 * report_abs(d->stated - d->sum) < d->sum;
+		if (c->added || (c->implausible && (r->amounts[i].measure || near)))
 			reject(r, c->difference);
 		else
 			excuse(r, c->difference, "Warning",
@@ -234,26 +237,43 @@ static bool interrupts_column(const struct report_outline *o, report_shape shape
 	       o->common & o->previous & shape << IMPORT_KEY_COLUMNS;
 }
 
+/* A first row without amounts may be a void payment. If it shares fields with the lines, it must recur, and differ from a dated line. */
+static bool begins_with_key(const struct report *r, const struct report_outline *o)
+{
+	const uint64_t outer = outer_columns(r, o->inner),
+		       shared = (uint64_t)(r->first_shape & o->inner);
+	if (shared & r->texts & ~r->strings && !(o->common & o->previous & ~r->first_shape))
+		return false;
+	for (size_t i = 0; i < o->blanks.n; i++) {
+		const struct report_blank *b = &o->blanks.v[i];
+		if (b->shape & outer && b->line > r->leading.first.line && b->line < r->last_line)
+			return true;
+	}
+	return !shared;
+}
+
 static void list_headings(const struct report *r, struct report_outline *o)
 {
 	struct import_input *in = r->in;
 	const bool titled = o->blanks.n && o->blanks.v->line < r->leading.first.line;
-	const uint64_t outer = titled || o->totals.n > 1 ? outer_columns(r, o->inner) : 0;
+	const uint64_t outer = (titled && begins_with_key(r, o)) || o->totals.n > 1
+	                               ? outer_columns(r, o->inner)
+	                               : 0;
 	uint64_t filled = 0;
 	if (o->blanks.n)
 		qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), by_line);
 	for (size_t i = 0; i < o->blanks.n; i++) {
 		const struct report_blank *b = &o->blanks.v[i];
-		if (i + 1 < o->blanks.n &&
-		    b[1].line == b->line) { /* it is listed again by its total */
-			b += !b->end;
-			i++;
-		}
+		/* Totals list it again. */
+		for (; i + 1 < o->blanks.n && o->blanks.v[i + 1].line == b->line; i++)
+			if (!b->end || o->blanks.v[i + 1].named > b->named)
+				b = &o->blanks.v[i + 1];
 		const bool sparse = (uint64_t)(o->common & o->previous & ~b->shape) & r->texts;
 		const bool keyed = b->shape & outer && (sparse || !(o->any & outer));
 		const bool closed =
-			b->named || (b->end && o->totals.n > 1 &&
-		                     (sparse || (titled && report_texts(r, b->shape) == 1)));
+			b->named ||
+			(b->end && o->totals.n > 1 &&
+		         (report_texts(r, b->shape) == 1 ? sparse || titled : sparse && titled));
 		if (!closed && (b->line > r->last_line ||
 		                !(keyed || (titled && interrupts_column(o, r->first_shape) &&
 		                            b->shape == r->first_shape))))

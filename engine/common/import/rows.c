@@ -140,6 +140,14 @@ static int check_width(struct import_rows *r, size_t n, struct err *err)
 		r->in->workbook ? "--ragged or --skip" : "--ragged, --separator or --skip");
 }
 
+/* The header ends with a separator, and this row with a value. A short row that ends with a separator has lost some other field. */
+static bool lacks_last_separator(const struct import_rows *r, struct str record, size_t n)
+{
+	return r->layout.header && n + 1 == r->layout.width &&
+	       r->im->columns.v[r->column_of[n]].unnamed &&
+	       (first_filled(r, n - 1, n).len || str_ends(record, "\""));
+}
+
 static void set_cells(struct import_rows *r, size_t n)
 {
 	const unsigned readings = READ_SCALAR & ~r->im->job->options.excluded;
@@ -177,7 +185,8 @@ static int next_data(struct import_rows *r, struct str *ret_record, struct err *
 				import_heading_skip_total(r);
 			continue;
 		}
-		if (r->place.number == r->in->last_total || check_width(r, n, &why) == 0)
+		if (r->place.number == r->in->last_total ||
+		    lacks_last_separator(r, *ret_record, n) || check_width(r, n, &why) == 0)
 			return 0;
 		if (r->im->decided && r->im->sampled)
 			return IMPORT_MISFIT;

@@ -174,6 +174,12 @@ static void note_column(struct import *im, const struct import_column *c)
 			"Warning: column '%s' is a string because of %s, so sum() can miss its "
 			"amounts; correct the file, or specify --strings '%s' if it is text\n",
 			c->name, c->outlier, c->name);
+	else if (inferred && c->readings & READ_NUMBER && import_has_text_amounts(c))
+		(void)buf_addf(
+			&im->notes,
+			"Warning: column '%s' is a string because its numbers need more than 38 "
+			"digits; for an amount, specify --types '%s=DECIMAL(38,12)' --round\n",
+			c->name, c->name);
 	else if (inferred && c->outlier && c->typed >= c->untyped)
 		(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n", c->name,
 		               c->outlier);
