@@ -85,6 +85,25 @@ def test_columns_of_38_digits_merge_in_38_digits(e):
         assert e.scalar("SELECT v FROM d.of_totals") == e.scalar(query) == n * 6 * 10**33
 
 
+@pytest.mark.parametrize("function", ["abs", "floor"])
+def test_a_materialized_view_holds_and_returns_large_values(e, function):
+    table, view = f"d.{function}_rows", f"{function}_view"
+    e.sql(f"CREATE TABLE {table} (k INT, amount DECIMAL(38, 2), rate DECIMAL(38, 18))")
+    e.sql(f"INSERT INTO {table} VALUES (1, 7, 1), (2, {10**25}, 1), (2, 1, 1)")
+    query = f"SELECT k, max({function}(coalesce(amount, rate))) v FROM {table} GROUP BY k"
+    e.sql(f"CREATE MATERIALIZED VIEW d.{view} DISTRIBUTED BY RANDOM REFRESH MANUAL "
+          f"PROPERTIES ('query_rewrite_consistency' = 'loose') AS {query}")
+    assert f"MaterializedView: {view}" in str(e.sql(f"EXPLAIN {query}"))
+    assert sorted(e.sql(query)) == sorted(e.sql(f"SELECT * FROM d.{view}")) == [(1, 7), (2, 10**25)]
+
+
+@pytest.mark.parametrize("function", ["lag", "lead"])
+def test_the_default_for_a_float_keeps_its_cents(e, function):
+    call = f"{function}(CAST(rate AS FLOAT), 1, %s) OVER (ORDER BY k)"
+    assert e.sql(f"SELECT {call % 'k + 123456788.12'}, {call % 'CAST(1234567.89 AS DECIMAL(50, 2))'}, typeof({call % '0.1'}) "
+                 "FROM d.t WHERE k = 1") == ((123456789.12, 1234567.89, "float"),)
+
+
 def test_writes_merge_values_of_38_digits(e):
     merged = "coalesce(amount, 0.001)"
     with e.connect(database="d", autocommit=True) as link, link.cursor() as cursor:

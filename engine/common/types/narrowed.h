@@ -9,6 +9,6 @@ enum { TYPES_AMPLE_DIGITS = 20 /* before the point; they hold a total in any cur
 static inline bool types_is_tight(struct types_type t)
 {
 	const int digits = types_integer_digits(t);
-	return t.kind == TYPES_DECIMAL && t.precision == TYPES_DECIMAL_MAX &&
+	return t.kind == TYPES_DECIMAL && (t.precision == TYPES_DECIMAL_MAX || t.origin.narrowed) &&
 	       (digits < TYPES_AMPLE_DIGITS || digits < (int)t.origin.digits);
 }

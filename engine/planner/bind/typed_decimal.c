@@ -1,4 +1,6 @@
 /* Literals, operators and functions of decimals. Their types are those of common/types/common_type.c, and kernels compute them. */
+#include <float.h>
+
 #include "engine/common/types/narrowed.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/value.h"
@@ -230,8 +232,12 @@ static void match_last(const struct typed_call *c)
 {
 	struct types_type common;
 	if (!bind_typed_common(c->t, TYPES_ONE_COLUMN,
-	                       (struct types_type[]){ c->types[0], c->types[2] }, 2, &common) ||
-	    !types_is_decimal(common))
+	                       (struct types_type[]){ c->types[0], c->types[2] }, 2, &common))
+		return;
+	const bool loses_digits = c->types[0].kind == TYPES_FLOAT &&
+	                          c->types[2].precision > FLT_DIG &&
+	                          !bind_typed_stays_float(&c->args[2], &c->types[2], 1, common);
+	if (!types_is_decimal(common) && !loses_digits)
 		return;
 	for (size_t i = 0; i < c->n; i += 2) {
 		bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, c->types[i], common);

@@ -3,6 +3,7 @@
 #include "engine/parser/functions/aggregates.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/exact.h"
 #include "engine/cluster/stats/stats.h"
 
 #define OTHER_TABLES "it joins other tables, or in another way"
@@ -134,9 +135,13 @@ static json_t *stored_column(const struct rewrite_view *v, size_t at)
 {
 	const struct plan_column *c = &v->stored->columns[at];
 	json_t *column = ast_new_column(REWRITE_VIEW, c->name);
-	enum types_kind kind = v->def->types[at].kind, stored = types_parse(c->type).kind;
-	if (types_is_decimal(v->def->types[at]) && types_is_decimal(types_parse(c->type)))
-		plan_convert_exactly(column, types_parse(c->type), v->def->types[at]);
+	const struct types_type from = types_parse(c->type), to = v->def->types[at];
+	const enum types_kind kind = to.kind, stored = from.kind;
+	/* A cast would make a large value NULL; after an overflow, the query runs again. */
+	if (kind == TYPES_DECIMAL && stored == TYPES_DECIMAL256)
+		plan_exact_rescale(PLAN_EXACT_ROUND, column, from, to);
+	else if (types_is_decimal(to) && types_is_decimal(from))
+		plan_convert_exactly(column, from, to);
 	if (kind == TYPES_DATE && stored == TYPES_DATETIME)
 		return ast_new_cast(column, "DATE");
 	return kind == TYPES_BIGINT && stored == TYPES_DOUBLE ? ast_new_cast(column, "BIGINT")

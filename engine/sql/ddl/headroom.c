@@ -12,7 +12,7 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 	wraps.modes |= SQL_MODE_WRAPS;
 	DATA_EACH(column, columns) {
 		const struct types_type type = types_parse(data_text(column, "type"));
-		if (type.kind != TYPES_DECIMAL || type.precision < TYPES_DECIMAL_MAX)
+		if (type.kind != TYPES_DECIMAL)
 			continue;
 		if (!ordinary &&
 		    sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0)
