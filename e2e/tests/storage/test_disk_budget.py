@@ -67,6 +67,26 @@ def test_only_the_entries_that_the_disk_needs_are_purged(engine):
     assert engine.scalar("SELECT count(x0 + x1) FROM d.newer") == 4 * MIB // 60
 
 
+def test_no_older_version_takes_the_place_of_a_purged_entry(engine):
+    for name, mib, place in ("other", 0.01, "bucket"), ("t", 0.01, "bucket"), ("t", 0.01, "local"), ("t", 3, "local"):
+        drop_new(engine, name, mib, place)
+    engine.sql(f"CREATE TABLE d.parts PARTITION BY (p) AS SELECT *, 1 p FROM ({bulk(0.01)}) b")
+    engine.sql("ALTER TABLE d.parts DROP PARTITION p1")
+    engine.sql(f"INSERT INTO d.parts SELECT *, 1 FROM ({bulk(5)}) b")
+    engine.sql("ALTER TABLE d.parts DROP PARTITION p1")
+    engine.fill("be0", 4)
+    engine.wait("the space is free", lambda: engine.free("be0") >= 10 * MIB)
+    assert engine.recycle_bin() == {"other"}
+
+
+def test_a_sort_that_fills_the_disk_explains_and_purges(engine):
+    drop_new(engine, "old", 3)
+    engine.fill("be0", 11)
+    with pytest.raises(pymysql.MySQLError, match=USAGE):
+        engine.sql(f"CREATE TABLE d.t {KINDS['local']} AS {bulk(150)}")
+    engine.wait("it is purged", lambda: not engine.recycle_bin())
+
+
 def test_a_write_larger_than_the_free_space_purges(engine):
     for name in "older", "newer":
         drop_new(engine, name, 15)

@@ -10,7 +10,8 @@ int memtable_spill_open(struct memtable_spill *s, const char *path_prefix, struc
 	autofree char *path = xasprintf("%sruns", path_prefix);
 	s->fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 	return s->fd < 0 || unlink(path) < 0
-	               ? err_set(err, -EIO, "Could not create %s: %s", path, strerror(errno))
+	               ? err_set(err, errno == ENOSPC ? -ENOSPC : -EIO, "Could not create %s: %s",
+	                         path, strerror(errno))
 	               : 0;
 }
 
@@ -25,7 +26,8 @@ static int transfer(int fd, bool writes, const struct memtable_block *block, voi
 		if (n > 0)
 			done += (size_t)n;
 		else if (!n || errno != EINTR)
-			return err_set(err, -EIO, "Could not %s the spill file of a sort: %s",
+			return err_set(err, n && errno == ENOSPC ? -ENOSPC : -EIO,
+			               "Could not %s the spill file of a sort: %s",
 			               writes ? "write" : "read", strerror(n ? errno : EIO));
 	}
 	return 0;

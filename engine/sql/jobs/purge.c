@@ -1,5 +1,6 @@
 #include "engine/sql/jobs/purge.h"
 
+#include <ctype.h>
 #include <sys/param.h>
 
 #include "engine/catalog/state/detached.h"
@@ -65,7 +66,7 @@ static int64_t partition_bytes(const struct meta_table *t, const json_t *partiti
 static void add(struct bin *bin, struct entry e)
 {
 	*(e.ts ? &bin->bytes : &bin->live_bytes) += e.bytes;
-	if (e.ts && e.bytes)
+	if (e.ts)
 		vec_push(&bin->entries, e);
 }
 
@@ -96,7 +97,19 @@ static int by_age(const void *left, const void *right)
 	return (a->ts > b->ts) - (a->ts < b->ts);
 }
 
-/* Takes the oldest entries until they free enough, and spares those of them that are not needed for it. */
+/* Equal for the entries that one RECOVER statement chooses from. */
+static char *name_of(const struct entry *e)
+{
+	if (!e->partition)
+		return xasprintf("%s\n%s", e->table->db, e->table->name);
+	char *name = xasprintf("%lld %s", (long long)e->table->id, data_text(e->partition, "name"));
+	for (char *c = name; *c; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return name;
+}
+
+/* Takes the oldest entries until they free enough, and spares those of them that are not needed for it.
+ * Older entries of a purged name go too, or RECOVER would silently restore outdated rows. */
 static json_t *choose(struct bin *bin, int64_t needed, json_t *names)
 {
 	struct entry *all = bin->entries.v;
@@ -105,14 +118,17 @@ static json_t *choose(struct bin *bin, int64_t needed, json_t *names)
 	while (n < bin->entries.n && needed > 0)
 		needed -= all[n++].bytes;
 	json_t *only = json_object();
-	json_t *command =
-		json_pack("{s:I, s:o}", "before", (json_int_t)all[n - 1].ts, "only", only);
+	json_int_t before = 0;
+	_cleanup_(map_freep) struct map *purged = map_new(NULL);
 	while (n--) {
 		const struct entry *e = &all[n];
-		if (needed + e->bytes <= 0) {
+		autofree char *name = name_of(e);
+		if (!map_get(purged, name) && (!e->bytes || needed + e->bytes <= 0)) {
 			needed += e->bytes;
 			continue;
 		}
+		map_put(purged, name, &all[n]);
+		before = MAX(before, e->ts);
 		autofree char *id = key_of(data_get_int(e->partition, "id", e->table->id));
 		json_object_set_new(only, id, json_true());
 		json_array_append_new(names, json_sprintf("table=%s.%s%s%s (%s)", e->table->db,
@@ -121,7 +137,7 @@ static json_t *choose(struct bin *bin, int64_t needed, json_t *names)
 		                                          data_text(e->partition, "name"),
 		                                          fd_size_text(e->bytes).text));
 	}
-	return command;
+	return json_pack("{s:I, s:o}", "before", before, "only", only);
 }
 
 static int64_t excess(int64_t stored, int64_t limit)
@@ -139,7 +155,7 @@ static void purge(struct meta *m, const struct cluster_node *node,
 	const int64_t stored = bin.live_bytes + bin.bytes;
 	const int64_t demanded = MIN(space->demand_bytes, excess(stored, space->demand_limit));
 	const int64_t needed = MAX(demanded, excess(stored, space->limit));
-	const bool helps = needed > 0 && bin.entries.n &&
+	const bool helps = needed > 0 && bin.bytes > 0 &&
 	                   bin.bytes >= MIN(node->disk_total / USEFUL_PART, USEFUL_BYTES);
 	json_t *command = helps ? choose(&bin, needed, names) : NULL;
 	meta_rdunlock(m);
