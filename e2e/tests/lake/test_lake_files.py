@@ -570,6 +570,23 @@ def test_a_commit_whose_answer_is_lost_counts_once(lake, proxy):
     assert lake.sql("SELECT * FROM far.d.once") == ((7,),)
 
 
+def test_a_commit_in_doubt_is_not_audited_as_failed(lake, proxy):
+    def lose(_):
+        proxy.reset(lambda request: setattr(request, "answer", (400, "InvalidRequest")))
+        raise ConnectionResetError
+
+    def rule(request):
+        if request.method == "PUT" and "v2.metadata" in request.path:
+            request.body = lose
+    proxy.reset(rule)
+    lake.sql("CREATE DATABASE IF NOT EXISTS far.d")
+    lake.sql("CREATE TABLE far.d.doubt (k INT)")
+    lake.refused("INSERT INTO far.d.doubt VALUES (7)", "not known whether")
+    proxy.reset()
+    assert lake.sql("SELECT * FROM far.d.doubt") == ((7,),)
+    assert lake.scalar("SELECT state FROM information_schema.audit_log WHERE stmt LIKE 'INSERT INTO far.d.doubt%'") == "UNKNOWN"
+
+
 def test_an_overwrite_conflicts_only_with_changes_of_its_partitions(lake, proxy):
     def meanwhile(k):
         def rule(request):

@@ -174,7 +174,8 @@ static bool has_expired(const json_t *table, int64_t sequence)
 	       !data_find_int(data_get(table, "metadata.snapshots"), "sequence-number", sequence);
 }
 
-/* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most. */
+/* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most.
+ * -EINPROGRESS: the table could not tell. */
 static int commit(struct append *a)
 {
 	struct metastore *m = a->t->m;
@@ -187,12 +188,12 @@ static int commit(struct append *a)
 		if (rc == 0 && (attempt == LAKE_COMMIT_TRIES || unknown > 1 ||
 		                has_expired(table, a->in_doubt)))
 			rc = err_set(m->err, -EIO, "%s", last.msg);
+		if (rc < 0 && a->in_doubt)
+			return err_set(m->err, -EINPROGRESS,
+			               "it is not known whether snapshot %lld was committed: %s",
+			               (long long)a->id, m->err->msg);
 		if (rc < 0)
-			return unknown ? err_wrap(m->err,
-			                          "it is not known whether snapshot %lld was "
-			                          "committed",
-			                          (long long)a->id)
-			               : rc;
+			return rc;
 		rc = try_commit(a, table);
 		if (rc == 0 || (!unknown && lake_commit_is_refused(rc)))
 			return rc;

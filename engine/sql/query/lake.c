@@ -75,6 +75,8 @@ int sql_external_result(const struct sql_external *x, int rc)
 	                   : rc != -EEXIST    ? 1064
 	                   : x->name          ? 1050
 	                                      : 1007);
+	if (rc == -EINPROGRESS) /* an SQL error would mean that nothing was committed */
+		code = -ETIMEDOUT;
 	return x->name ? err_cause(err, (int)rpc_lake_cause(rc),
 	                           err_set(err, code, RPC_LAKE_TABLE "%s.%s: %s", db, x->name,
 	                                   err->msg))
