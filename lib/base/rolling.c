@@ -11,7 +11,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/mem.h"
 
-enum { DAY_MS = 86400 * 1000, FILES_PER_QUOTA = 8 };
+enum { DAY_MS = 86400 * 1000, FILES_PER_QUOTA = 8, DAYS_MAX = 10000 };
 
 struct rolling {
 	pthread_mutex_t lock;
@@ -30,6 +30,13 @@ static char *numbered(const struct rolling *r, int number)
 static int64_t file_bytes(const struct rolling *r)
 {
 	return MIN(r->limits.file_bytes, r->quota / FILES_PER_QUOTA);
+}
+
+/* The small files of daily rotation must not displace lines that are within the limits of age and size. */
+static int most_files(const struct rolling *r)
+{
+	const int64_t days = r->limits.max_age_ms ? r->limits.max_age_ms / DAY_MS + 1 : 0;
+	return r->limits.files + (int)MIN(days, DAYS_MAX);
 }
 
 static int open_current(struct rolling *r, struct err *err)
@@ -57,12 +64,15 @@ static void prune(const struct rolling *r)
 		autofree char *path = numbered(r, i);
 		struct stat st;
 		if (stat(path, &st) < 0) {
-			if (i >= r->limits.files)
+			if (i >= most_files(r))
 				return;
 			continue;
 		}
 		bytes += st.st_size;
-		if (i >= r->limits.files || bytes > r->quota || st.st_mtime < oldest_ms / 1000)
+		const bool surplus =
+			i >= most_files(r) ||
+			(i >= r->limits.files && bytes / r->limits.files > r->limits.file_bytes);
+		if (surplus || bytes > r->quota || st.st_mtime < oldest_ms / 1000)
 			(void)unlink(path);
 	}
 }
@@ -77,7 +87,7 @@ static bool exists(const struct rolling *r, int number)
 static void rotate(struct rolling *r)
 {
 	int gap = 0;
-	while (gap < r->limits.files && exists(r, gap))
+	while (gap < most_files(r) && exists(r, gap))
 		gap++;
 	for (int i = gap; i > 0; i--) {
 		autofree char *from = numbered(r, i - 1), *to = numbered(r, i);

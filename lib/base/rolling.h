@@ -12,7 +12,7 @@
 
 struct rolling_limits {
 	int64_t file_bytes;
-	int files; /* including the current one */
+	int files; /* including the current one; small daily files count by their size */
 	/* Also rotates each day (UTC), and deletes files whose last line is older. 0: no limit. */
 	int64_t max_age_ms;
 	int volume_percent; /* of the file system, for all files together; 0: no limit */

@@ -90,6 +90,22 @@ static void an_idle_log_expires(void **state)
 	rolling_close(r);
 }
 
+static void daily_files_count_by_their_size(void **state)
+{
+	(void)state;
+	for (const char *day = "abcdef"; *day; day++) {
+		struct rolling *r = open_log(365LL * DAY_S * 1000);
+		write_each(r, (char[]){ *day, 0 });
+		rolling_close(r);
+		age("log", 1);
+	}
+	expect("log.5", "a");
+	struct rolling *r = open_log(365LL * DAY_S * 1000);
+	write_each(r, "ghijklmnopqrstuvwxyz");
+	assert_false(fd_exists("log.4"));
+	rolling_close(r);
+}
+
 static void a_failed_write_leaves_no_partial_line(void **state)
 {
 	(void)state;
@@ -112,6 +128,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(the_newest_files_stay, enter, leave),
 		cmocka_unit_test_setup_teardown(an_idle_log_expires, enter, leave),
+		cmocka_unit_test_setup_teardown(daily_files_count_by_their_size, enter, leave),
 		cmocka_unit_test_setup_teardown(a_failed_write_leaves_no_partial_line, enter,
 		                                leave),
 	};
