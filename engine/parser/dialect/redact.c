@@ -125,7 +125,8 @@ static bool advance(struct scan *s, const struct sql_token *t)
 	              (literal && !plugin && (s->expect == VALUE || s->expect == ANY_LITERAL));
 	if (secret || str_eqs(t->text, ";") || str_caseeqs(t->text, "from"))
 		s->expect = NOTHING;
-	else if (str_caseeqs(t->text, "identified"))
+	else if (str_caseeqs(t->text, "identified") ||
+	         (s->after_secret && str_caseeqs(t->text, "replace"))) /* MySQL's old password */
 		s->expect = ANY_LITERAL;
 	else if (s->expect == VALUE && str_caseeqs(t->text, "for"))
 		s->expect = ACCOUNT;
@@ -232,6 +233,46 @@ static bool is_cipher_key(struct ciphers *c, const struct sql_token *t, struct s
 	return false;
 }
 
+/* Adds the text with only its keys masked, so that a key cannot hide the tables beside it. */
+static void add_without_keys(struct buf *out, struct str text)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	struct ciphers c = { 0 };
+	struct str previous = STR_LIT("");
+	size_t at = 0;
+	const size_t from = find(text, "crypt");
+	add(out, (struct str){ text.p, from });
+	text = (struct str){ text.p + from, text.len - from };
+	sql_lex_init(&lx, text);
+	for (; sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END; previous = t.text) {
+		if (!is_cipher_key(&c, &t, previous) || t.kind != SQL_TOK_STRING)
+			continue;
+		add(out, (struct str){ text.p + at, t.at - at });
+		add(out, STR_LIT(SQL_REDACTED));
+		at = lx.at;
+	}
+	add(out, (struct str){ text.p + at, text.len - at });
+}
+
+/* A string may hold SQL, as in PREPARE. */
+static void add_string_without_keys(struct buf *out, const struct sql_token *t)
+{
+	_cleanup_buf_ struct buf value = BUF_INIT(SQL_TEXT_MAX), masked = BUF_INIT(SQL_TEXT_MAX);
+	if (find(t->text, "crypt") < t->text.len && sql_token_bytes(t, &value) == 0)
+		add_without_keys(&masked, buf_str(&value));
+	if (!masked.len || str_eq(buf_str(&masked), buf_str(&value))) {
+		add(out, t->text);
+		return;
+	}
+	add(out, STR_LIT("'"));
+	for (const char *c = masked.p; c < masked.p + masked.len; c++) {
+		add(out, str_of(*c == '\'' || *c == '\\' ? "\\" : ""));
+		add(out, (struct str){ c, 1 });
+	}
+	add(out, STR_LIT("'"));
+}
+
 static bool contains_any(const char *text, const char *const *words, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
@@ -275,10 +316,18 @@ static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, st
 			break;
 		}
 		struct str gap = { sql.p + at, t.at - at };
-		add(out, sql_comment_has_secret(gap) ? STR_LIT(" /* " SQL_REDACTED " */ ") : gap);
+		if (sql_comment_has_secret(gap))
+			add(out, STR_LIT(" /* " SQL_REDACTED " */ "));
+		else if (ciphers && has_quote(gap))
+			add_without_keys(out, gap);
+		else
+			add(out, gap);
 		bool secret = ciphers && is_cipher_key(ciphers, &t, s.previous.text);
 		secret |= advance(&s, &t) || (t.kind == SQL_TOK_STRING && string_has_secret(&t));
-		add(out, secret ? STR_LIT("'" SQL_REDACTED "'") : t.text);
+		if (!secret && ciphers && t.kind == SQL_TOK_STRING)
+			add_string_without_keys(out, &t);
+		else
+			add(out, secret ? STR_LIT("'" SQL_REDACTED "'") : t.text);
 	}
 	return buf_str(out);
 }

@@ -30,6 +30,7 @@ static void secrets_are_masked(void **state)
 		{ "x ('uri' = 'jdbc:mysql://host?password=plum')", "'uri'" },
 		{ "x (\n-- 'aws.s3.secret_key' = 'plum',\n'a' = 'b')", "'a' = 'b'" },
 		{ "PREPARE p FROM 'SELECT * FROM FILES(''secret_key'' = ''plum'')'", "PREPARE p" },
+		{ "ALTER USER a IDENTIFIED BY 'plum' REPLACE 'plum2'", "REPLACE" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		_cleanup_buf_ struct buf out = BUF_INIT(1024);
@@ -39,6 +40,22 @@ static void secrets_are_masked(void **state)
 		_cleanup_buf_ struct buf valid = BUF_INIT(1024), logged = BUF_INIT(1024);
 		assert_string_equal(sql_redact_logged(true, str_of(cases[i][0]), &logged).p,
 		                    sql_redact_valid(str_of(cases[i][0]), &valid).p);
+	}
+}
+
+static void embedded_cipher_keys_are_not_logged(void **state)
+{
+	(void)state;
+	static const char *const cases[] = {
+		"PREPARE p FROM 'SELECT aes_decrypt(?, ''plum''), ''a'' FROM pay'",
+		"SELECT /*+ SET_USER_VARIABLE(@a = AES_ENCRYPT('a', 'plum')) */ 1 FROM pay",
+		"SELECT a -- , aes_decrypt(b, 'plum')\nFROM pay",
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_buf_ struct buf out = BUF_INIT(1024);
+		const char *got = sql_redact_logged(true, str_of(cases[i]), &out).p;
+		if (strstr(got, "plum") || !strstr(got, "FROM pay"))
+			fail_msg("%s", got);
 	}
 }
 
@@ -74,6 +91,7 @@ static void a_mention_is_no_credential(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = { cmocka_unit_test(secrets_are_masked),
+		                            cmocka_unit_test(embedded_cipher_keys_are_not_logged),
 		                            cmocka_unit_test(other_text_is_unchanged),
 		                            cmocka_unit_test(a_mention_is_no_credential) };
 	return cmocka_run_group_tests(tests, NULL, NULL);
