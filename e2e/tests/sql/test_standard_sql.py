@@ -137,6 +137,17 @@ def test_older_definitions_may_use_dates_as_numbers(standard, default):
     assert standard("SELECT * FROM numbers") == [(20260121, 20260122)]
 
 
+def test_booleans_as_words(standard):
+    words = "unnest([' true ', 'ON', 'off ', 'no', 'only', NULL]) AS u(word)"
+    assert set(standard(f"SELECT word, word::boolean::char(5) FROM t, {words}")) == {
+        (" true ", "true"), ("ON", "true"), ("off ", "false"), ("no", "false"), ("only", None), (None, None)}
+
+
+def test_an_invalid_date_does_not_move_to_another_year(default):
+    for year, expected in (("2026", None), ("26", None), ("2028", date(2028, 2, 29)), ("00", date(2000, 2, 29))):
+        assert default(f"SELECT to_date('29.02.{year}', 'DD.MM.YY')") == [(expected,)]
+
+
 def test_a_negative_parameter_is_cast_with_its_sign(default):
     default("PREPARE p FROM 'SELECT ?::text, ?::int, 3 -1::int'")
     default("SET @a = -5.10, @b = -2147483648")

@@ -168,7 +168,7 @@ static void translate_token(struct scan *s)
 	} else if (standard && is(t, "NUMERIC DECIMAL DEC NUMBER FLOAT")) {
 		widen_type(s);
 	} else if (standard && is(t, "TINYINT SMALLINT INT INTEGER BIGINT LARGEINT INT4 INT8 TEXT "
-	                             "STRING VARCHAR CHARACTER BOOL BOOLEAN")) {
+	                             "STRING VARCHAR CHAR CHARACTER BOOL BOOLEAN")) {
 		mark_cast(s);
 	} else {
 		track_brackets(s);

@@ -166,7 +166,7 @@ static const char *add_parser(const char *at, const char *year, struct buf *sql)
 	return at;
 }
 
-/* YY also reads a year of four digits. */
+/* YY also reads a year of four digits. Only as 2000 is 00 a leap year. */
 static const char *read_time(const char *at, const char *type, struct buf *sql)
 {
 	_cleanup_buf_ struct buf two = BUF_INIT(MACRO_MAX), four = BUF_INIT(MACRO_MAX);
@@ -176,8 +176,10 @@ static const char *read_time(const char *at, const char *type, struct buf *sql)
 		(void)buf_addf(sql, "(s) -> CAST(%s AS %s)", buf_cstr(&two), type);
 	else
 		(void)buf_addf(sql,
-		               "(s) -> CAST(CASE WHEN year(%s) > 999 THEN %s ELSE %s END AS %s)",
-		               buf_cstr(&four), buf_cstr(&four), buf_cstr(&two), type);
+		               "(s) -> CAST(CASE WHEN year(%s) <= 999 OR year(%s) = 2000 THEN %s "
+		               "ELSE %s END AS %s)",
+		               buf_cstr(&four), buf_cstr(&two), buf_cstr(&two), buf_cstr(&four),
+		               type);
 	return at;
 }
 

@@ -411,6 +411,16 @@ static bool cast_standard(json_t *e, struct types_type from, struct types_type t
 	if (from.kind == TYPES_DECIMAL256)
 		plan_convert(json_object_get(e, "child"), from,
 		             types_decimal(TYPES_DECIMAL_MAX, 0));
+	if (to.kind == TYPES_BOOLEAN && spells) {
+		json_t *word = ast_new_call1("trim", json_incref(json_object_get(e, "child")));
+		for (int on = 0; on <= 1; on++)
+			word = ast_new_function(
+				"regexp_replace",
+				json_pack("[ooo]", word,
+			                  ast_new_string(on ? "(?i)^on$" : "(?i)^off$"),
+			                  ast_new_string(on ? "t" : "f")));
+		json_object_set_new(e, "child", word);
+	}
 	json_object_set_new(e, "try_cast", json_true());
 	return true;
 }
