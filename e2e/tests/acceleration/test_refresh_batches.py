@@ -43,3 +43,15 @@ def test_steps_cover_many_partitions(engine, base, view, select):
     with engine.connect(database="d") as link, link.cursor() as cursor:
         cursor.execute("REFRESH MATERIALIZED VIEW m WITH ASYNC MODE")
         assert "WITH ASYNC MODE" in link.show_warnings()[0][2]
+
+
+@LONG
+def test_a_step_that_exceeds_a_limit_is_divided():
+    with Engine() as e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (day DATE, v INT) PARTITION BY date_trunc('day', day) DISTRIBUTED BY HASH(v) BUCKETS 1")
+        e.sql(f"INSERT INTO d.t SELECT days_add('2024-01-01', range % {DAYS}), range FROM range({DAYS * 100})")
+        e.sql("CREATE MATERIALIZED VIEW d.m PARTITION BY day REFRESH DEFERRED MANUAL AS SELECT day, sum(v) s FROM d.t GROUP BY 1")
+        e.sql("ALTER RESOURCE GROUP default_mv_wg WITH ('big_query_scan_rows_limit' = '250')")
+        e.sql("REFRESH MATERIALIZED VIEW d.m")
+        assert e.sql("SELECT count(*), sum(s) FROM d.m") == ((DAYS, sum(range(DAYS * 100))),)

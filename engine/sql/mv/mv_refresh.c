@@ -25,6 +25,17 @@ static bool is_cancelled(void *arg)
 	       sql_task_run_cancelled(s->r->server->task_runs, s->run);
 }
 
+/* A limit on memory, rows, files or time may admit fewer units. */
+static bool halve_step(struct sql_mv_step *s, int rc)
+{
+	size_t units = json_object_size(s->v.batch);
+	if (units < 2 || (rc != SQL_ERR(1064) && rc != SQL_ERR(1105) && rc != SQL_ERR(3024)))
+		return false;
+	s->most = units / 2;
+	rewrite_view_clear(&s->v);
+	return true;
+}
+
 static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct sql_progress *p,
                     struct sql_binding *binding, struct err *err)
 {
@@ -44,7 +55,7 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 	cx.query_id = p->query_id;
 	cx.binding = binding;
 	cx.cached = !s->r->force;
-	for (int i = 0; i < TRIES && rc == SQL_ERR(1213); i++) {
+	for (int i = 0; i < TRIES && (rc == SQL_ERR(1213) || halve_step(s, rc)); i++) {
 		fd_random_hex(p->query_id, SQL_QUERY_ID / 2);
 		sql_task_run_report(cx.server->task_runs, s->run, p);
 		rc = is_cancelled(s) ? err_set(err, SQL_ERR(1317), "The refresh was cancelled")
