@@ -73,6 +73,34 @@ def test_a_pipe_retries_unreadable_files_and_loads_the_others(engine, store, kin
     engine.wait("the alert ends", lambda: metric(engine, 'job_retrying_seconds{type="pipe"}') == 0)
 
 
+def damaged_page():
+    """Its footer is intact, so only the scan fails."""
+    intact = columnar("parquet", k=list(range(300)))
+    return intact[:4] + b"\xff" * 8 + intact[12:]
+
+
+def test_a_damaged_page_is_a_permanent_error(engine, store):
+    store.put({"bad": damaged_page(), "good": columnar("parquet", k=[1])})
+    pipe(store, "parquet")
+    store.sql(f"SUBMIT TASK damaged AS INSERT INTO t SELECT * FROM {store.files('bad')}")
+    holds(store, 1)
+    assert runs(engine, f"{store.db}.p: {store.db}/bad", "FAILED") == runs(engine, "damaged", "RETRYING") == "permanent"
+    store.sql("DROP TASK damaged")
+
+
+@pytest.mark.long("faults")
+@pytest.mark.parametrize("kind", ["csv", "parquet"])
+def test_a_file_that_fails_in_the_scan_does_not_block_its_batch(engine, store, kind):
+    """With a schema no file is sampled, so the error looks like a failure of the cluster."""
+    refuse(engine, "/bad", OUTAGE)
+    store.put({name: b"%d\n" % k if kind == "csv" else columnar(kind, k=[k]) for k, name in enumerate(["bad", "good"])})
+    store.sql(f"CREATE PIPE p AS INSERT INTO t SELECT * FROM {store.files('*', format=kind, schema='k INT')}")
+    holds(store, 1)
+    assert runs(engine, f"{store.db}.p", "RETRYING") == "transient"
+    engine.proxy.reset()
+    holds(store, 0, 1)
+
+
 @pytest.mark.long("faults")
 def test_permanent_errors_alert_until_they_are_corrected(engine, store):
     def stopped(n):
@@ -129,7 +157,7 @@ def test_a_pipe_loads_archived_files_once(engine, store):
     pipe(store, more=", 'HISTORY_FILES' = '1', 'BATCH_FILES' = '2'")
     holds(store, *range(6))
     engine.wait("all are counted", lambda: json.loads(store.show("SHOW PIPES")[0]["LOAD_STATUS"])["loadedFiles"] == 6)
-    assert len(store.sql("SELECT * FROM information_schema.pipe_files")) <= 3
+    engine.wait("an idle pipe archives", lambda: len(store.sql("SELECT * FROM information_schema.pipe_files")) == 1, PATIENCE)
     engine.kill("fe")
     engine.back("fe")
     engine.wait_alive()

@@ -263,7 +263,9 @@ int backup_encode(const struct backup_job *job, json_t *snapshot, char **ret, st
 	const json_t *labels = data_get(snapshot, "catalog.0.labels");
 	size_t label_bytes = labels ? json_dumpb(labels, NULL, 0, JSON_COMPACT) : 0;
 	if (!text || strlen(text) > JSON_TEXT_MAX / 2 + label_bytes)
-		return err_set(err, -E2BIG, "too many files for one snapshot: name fewer tables");
+		return err_set(err, -E2BIG,
+		               "too many files for one snapshot: name fewer tables, or lower "
+		               "HISTORY_FILES of pipes");
 	*ret = TAKE_PTR(text);
 	return 0;
 }

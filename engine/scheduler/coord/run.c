@@ -232,8 +232,10 @@ static void restart_writers(struct run *r)
 static int launch(struct run *r, struct run_task *t)
 {
 	if (t->attempts >= RPC_ATTEMPTS_MAX)
-		return err_set(r->err, SQL_ERR(1105), "task %zu.%zu failed %d times: %.400s",
-		               t->stage, t->task, t->attempts, t->last.msg);
+		return err_cause(r->err, t->last.cause,
+		                 err_set(r->err, SQL_ERR(1105),
+		                         "task %zu.%zu failed %d times: %.400s", t->stage, t->task,
+		                         t->attempts, t->last.msg));
 	enum coord_choice choice = coord_choose_node(r, t);
 	if (choice == COORD_NO_SLOT) {
 		r->waits = true;
@@ -337,6 +339,8 @@ static int task_refused(struct run *r, struct run_task *t)
 	code = code ? code : RPC_E_INTERNAL;
 	message = message ? message : "no message";
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
+	if (data_get_int(e, "cause", 0) == RPC_CAUSE_LAKE) /* a damaged file is no outage */
+		t->last.cause = RPC_CAUSE_LAKE;
 	if (strcmp(code, RPC_E_SQL) == 0)
 		return err_cause(r->err, (int)data_get_int(e, "cause", RPC_CAUSE_NONE),
 		                 fail(r, 1064, message));
@@ -347,7 +351,7 @@ static int task_refused(struct run *r, struct run_task *t)
 	if (oom || strcmp(code, RPC_E_CRASHED) == 0)
 		/* Perhaps another task was to blame: once more, alone, and there, where the executor is new. */
 		return t->crashes++ || (oom && r->job->isolated)
-		               ? err_cause(r->err, oom ? RPC_CAUSE_LIMIT : RPC_CAUSE_NONE,
+		               ? err_cause(r->err, RPC_CAUSE_LIMIT,
 		                           fail(r, oom ? 1064 : 1105, message))
 		               : 0;
 	t->avoid = strcmp(code, RPC_E_INPUT_LOST) != 0;
@@ -356,7 +360,7 @@ static int task_refused(struct run *r, struct run_task *t)
 	} else if (strcmp(code, RPC_E_INPUT_LOST) == 0) {
 		input_lost(r, json_object_get(answer, "input"), message);
 	} else if (strcmp(code, RPC_E_CANCELLED) != 0 && !data_get_bool(e, "retryable", false)) {
-		return fail(r, 1105, t->last.msg);
+		return err_cause(r->err, t->last.cause, fail(r, 1105, t->last.msg));
 	}
 	return 0;
 }

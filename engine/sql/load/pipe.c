@@ -10,6 +10,7 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/files.h"
 #include "engine/sql/query/files_batch.h"
+#include "engine/common/rpc.h"
 #include "engine/common/s3/local.h"
 #include "engine/sql/load/pipe_archive.h"
 #include "lib/data/json.h"
@@ -21,6 +22,7 @@ enum {
 	TRIES = 3,
 	PAUSED_MS = 1000,
 	POLL_FAILURES = 4, /* transient ones that end the retries of a poll */
+	STALLS = 4,        /* retries of a whole batch after errors of unknown cause */
 	HASH_MS = 3600 * 1000,
 	SEEN_MAX = 100000
 };
@@ -28,7 +30,8 @@ enum {
 struct pipe {
 	struct sql_job *job;
 	struct sql_pipe_archive archive;
-	json_t *tried; /* {key: true} of the failed files that have had their turn */
+	json_t *tried;   /* {key: true} of the failed files that have had their turn */
+	unsigned stalls; /* of the recorded batch */
 	/* Of the current poll: */
 	struct err failure; /* the latest that left files for another try */
 	unsigned transient_failures;
@@ -163,6 +166,15 @@ static json_t *failed_entry(struct pipe *p, const json_t *object, const struct e
 	return entry_of(object, tries < TRIES ? "UNLOADED" : "ERROR", tries, failure->msg);
 }
 
+/* An error of unknown cause is usually the cluster's, and batches load faster than single files. But one file may be to blame. */
+static bool keeps_batch(struct pipe *p, struct err *failure)
+{
+	if (sql_err_no(failure->code) != 1105 || failure->cause)
+		return false;
+	failure->cause = RPC_CAUSE_UNAVAILABLE;
+	return !state_of(p->job, data_get(p->job->is, "batch.0")) && p->stalls++ < STALLS;
+}
+
 /* Runs the recorded batch unless it has committed, and records the outcome. After a failure of the cluster or of the pipe itself, which
  * it returns, the batch stays recorded. */
 static int finish_batch(struct pipe *p, struct err *err)
@@ -181,9 +193,10 @@ static int finish_batch(struct pipe *p, struct err *err)
 	                 : sql_job_run_bound(j, META_MAY(INSERT), insert, err);
 	meta_txn_state(j->meta, j->db, j->session->label, state);
 	if (rc < 0 &&
-	    (j->stop || sql_err_no(rc) == 1105 || rc == SQL_ERR(5905) || rc == SQL_ERR(5203) ||
-	     rc == SQL_ERR(1146) || sql_job_word_in(state, "RUNNING FINISHED")))
+	    (j->stop || rc == SQL_ERR(5905) || rc == SQL_ERR(5203) || rc == SQL_ERR(1146) ||
+	     sql_job_word_in(state, "RUNNING FINISHED") || keeps_batch(p, err)))
 		return rc;
+	p->stalls = 0;
 	json_t *seen = json_object();
 	p->transient_failures += rc < 0 && background_is_transient(err);
 	DATA_EACH(object, json_object_get(j->is, "batch"))
@@ -287,10 +300,9 @@ static int recognize_all(struct pipe *p, json_t *found, struct err *err)
 }
 
 /* Only between batches, because it changes the step. */
-static int bound_history(struct sql_job *j, struct err *err)
+static int archive_excess(struct sql_job *j, struct err *err)
 {
-	bool archives = meta_level_reached(j->meta, META_LEVEL_17);
-	while (archives) {
+	while (meta_level_reached(j->meta, META_LEVEL_17)) {
 		_cleanup_json_ json_t *removed = json_pack("{s:[]}", "seen");
 		json_t *fields = sql_pipe_archive_excess(
 			j->is, (size_t)sql_job_number(j, "history_files", SEEN_MAX),
@@ -300,6 +312,14 @@ static int bound_history(struct sql_job *j, struct err *err)
 		if (advance(j, fields, removed, err) < 0)
 			return err->code;
 	}
+	return 0;
+}
+
+static int bound_history(struct sql_job *j, struct err *err)
+{
+	bool archives = meta_level_reached(j->meta, META_LEVEL_17);
+	if (archive_excess(j, err) < 0)
+		return err->code;
 	if (json_object_size(json_object_get(j->is, "seen")) < (size_t)SEEN_MAX * (1 + archives))
 		return 0;
 	return archives ? err_set(err, SQL_ERR(1114),
@@ -325,7 +345,7 @@ static int load_page(struct pipe *p, const json_t *objects, struct err *err)
 		}
 		_cleanup_json_ json_t *batch = next_batch(p, objects, &at);
 		if (!json_array_size(batch))
-			break;
+			return archive_excess(j, err);
 		if ((!state_of(j, json_array_get(batch, 0)) && bound_history(j, err) < 0) ||
 		    advance(j, json_pack("{s:O}", "batch", batch), NULL, err) < 0)
 			return err->code;
@@ -368,14 +388,11 @@ static int follow(struct pipe *p, struct err *err)
 		wait = PAUSED_MS;
 		if (rc < 0 && (running || !*j->table))
 			return rc;
-		if (!running) {
-			/* A batch that committed during SUSPEND is recorded before its label expires. */
-			char state[META_TXN_STATE_MAX];
-			meta_txn_state(j->meta, j->db, set_label(j), state);
-			if (strcmp(state, "FINISHED") == 0)
-				(void)finish_batch(p, err);
+		/* A committed batch is recorded before its label expires, also during SUSPEND or while listings fail. */
+		char state[META_TXN_STATE_MAX];
+		meta_txn_state(j->meta, j->db, set_label(j), state);
+		if ((strcmp(state, "FINISHED") == 0 && finish_batch(p, err) < 0) || !running)
 			continue;
-		}
 		rc = load_new_files(p, err);
 		if (rc == SQL_ERR(5203) || rc == SQL_ERR(1146) || rc == SQL_ERR(1114))
 			return rc;

@@ -121,7 +121,13 @@ int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err)
 		rc == -ENOENT || rc == -ESTALE || rc == -EBADMSG || rc == -EACCES || rc == -EINVAL;
 	if (anywhere)
 		err->cause = (int)rpc_lake_cause(rc);
-	return node_ctx_fail_err(c, err);
+	(void)node_ctx_fail_err(c, err);
+	(void)pthread_mutex_lock(c->fail_lock);
+	if (c->fail->retryable &&
+	    !c->fail->cause) /* such as a full cache: the file is not to blame */
+		c->fail->cause = RPC_CAUSE_UNAVAILABLE;
+	(void)pthread_mutex_unlock(c->fail_lock);
+	return -1;
 }
 
 /* An executor knows its copy's path alone. */
@@ -131,7 +137,8 @@ static void rename_file(struct node_ctx *c, const json_t *input, const json_t *i
 	autofree char *message = xstrdup(c->fail->message);
 	const char *at = *path ? strstr(message, path) : NULL;
 	if (at) {
-		c->fail->cause = RPC_CAUSE_LAKE;
+		if (c->fail->cause != RPC_CAUSE_UNAVAILABLE)
+			c->fail->cause = RPC_CAUSE_LAKE;
 		(void)snprintf(c->fail->message, sizeof(c->fail->message),
 		               RPC_LAKE_TABLE "%s: %.*s%s%s", data_text(input, "lake.table"),
 		               (int)(at - message), message, data_text(item, "shown"),

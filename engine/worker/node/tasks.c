@@ -152,6 +152,7 @@ static void blame_disk(struct node *n, struct node_fail *fail)
 	    store_check_writable(n->store, &(struct err)ERR_INIT) < 0) {
 		fail->code = RPC_E_INTERNAL;
 		fail->retryable = true;
+		fail->cause = RPC_CAUSE_UNAVAILABLE;
 	}
 }
 
