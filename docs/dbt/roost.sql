@@ -5,7 +5,7 @@
   {%- if execute -%}
     {%- set sql = caller() -%}
     {%- if target.type == 'starrocks' -%}
-      {%- do adapter.execute("SET sql_mode = concat(@@global.sql_mode, ',STANDARD_SQL')") -%}
+      {%- do adapter.execute("SET sql_mode = concat(replace(@@sql_mode, ',STANDARD_SQL', ''), ',STANDARD_SQL')") -%}
     {%- endif -%}
     {%- call dbt.statement(name, fetch_result, auto_begin, language) %}{{ sql }}{% endcall -%}
   {%- endif -%}
@@ -36,18 +36,22 @@
 
 {% macro starrocks__apply_grants(relation, grant_config, should_revoke) %}
   {% if grant_config %}
-    {% set current = {} %}
+    {% set current, wanted = {}, {} %}
+    {% for privilege, grantees in grant_config.items() %}
+      {% do wanted.setdefault(privilege | upper, []).extend(grantees) %}
+    {% endfor %}
     {% for row in run_query('SHOW GRANTS ON ' ~ relation) %}
       {% do current.setdefault(row.privilege_type, []).append(('role:' if row.grantee_type == 'ROLE' else '') ~ row.grantee) %}
     {% endfor %}
-    {% do roost_change_grants('REVOKE', relation, 'FROM', diff_of_two_dicts(current, grant_config)) %}
-    {% do roost_change_grants('GRANT', relation, 'TO', diff_of_two_dicts(grant_config, current)) %}
+    {% do roost_change_grants('REVOKE', relation, 'FROM', current, wanted) %}
+    {% do roost_change_grants('GRANT', relation, 'TO', wanted, current) %}
   {% endif %}
 {% endmacro %}
 
-{% macro roost_change_grants(verb, relation, preposition, grants) %}
+{# Names are case-sensitive, which dbt's diff_of_two_dicts ignores. #}
+{% macro roost_change_grants(verb, relation, preposition, grants, excluded) %}
   {% for privilege, grantees in grants.items() %}
-    {% for name in grantees %}
+    {% for name in grantees if name not in excluded.get(privilege, []) %}
       {% call statement('grants') %}
         {{ verb }} {{ privilege }} ON {{ relation }} {{ preposition }}
         {% if name.startswith('role:') %} ROLE {{ roost_string(name[5:]) }}

@@ -60,15 +60,17 @@ def test_snapshots_and_incremental_models_three_times(engine, dbt):
         engine.sql("INSERT INTO shop.accounts VALUES " + ", ".join(f"({k}, {v}, '2026-01-0{day}')" for k, v in balances.items()))
         versions += balances.items()
         current |= balances
-        engine.sql(f"CREATE USER reader{day}")
-        dbt("build", "--project-dir", "history", "--profiles-dir", ".", "--vars", f"reader: reader{day}")
+        reader = ("other", "reader", "rEADER")[day - 1]
+        engine.sql(f"CREATE USER {reader}")
+        dbt("build", "--project-dir", "history", "--profiles-dir", ".", "--vars", f"reader: {reader}")
         for table, condition, rows in (("by_time", "TRUE", versions), ("by_time", "dbt_valid_to IS NULL", current.items()),
                                        ("appended", "TRUE", versions), ("upserted", "TRUE", current.items()),
                                        ("merged", "TRUE", current.items()),
                                        ("replaced", "TRUE", [*current.items()] * 2), ("overwritten", "TRUE", current.items())):
             assert sorted(engine.sql(f"SELECT id, balance FROM shop.{table} WHERE {condition}")) == sorted(rows), (day, table)
         for table in ("portable", "copied", "replaced"):
-            assert [row[0] for row in engine.sql(f"SHOW GRANTS ON shop.{table}")] == ["clerks", f"reader{day}"], table
+            assert [row[0] for row in engine.sql(f"SHOW GRANTS ON shop.{table}")] == ["clerks", reader], table
+    assert engine.sql("SELECT DISTINCT modes FROM shop.overwritten") == (("ONLY_FULL_GROUP_BY,STANDARD_SQL",),)
     for table in ("portable", "copied"):
         assert engine.sql(f"SELECT * FROM shop.{table}") == (("1.true", Decimal("1595.28"), 1, 1, 4, "", "1-2", "5", 1),)
         assert engine.rows(f"SHOW FULL COLUMNS FROM shop.{table}")[1]["Comment"] == "The clerk's sum"

@@ -1,2 +1,2 @@
 {{ config(materialized='incremental', incremental_strategy='insert_overwrite') }}
-select * from shop.accounts
+select *, @@sql_mode as modes from shop.accounts
