@@ -180,3 +180,38 @@ def test_balances_restate_debits_less_credits(engine, opening, closing, net):
         sums[account] += debit - credit
     assert sums == {"Bank": Decimal(net), "Cash": Decimal(net)}
     assert "cannot reconcile" in load(engine, ledger("7.77"), *SKIP, status=1)
+
+
+def test_a_flag_is_not_repeated_in_other_rows(engine):
+    rows = stored(engine, "state,id,name,quota|closed,1,Ann,|,2,Bob,2.25|,3,Cy,4.00|closed,4,Di,|,5,Ed,7.10")
+    assert len(rows) == 5 and {row[2] for row in rows if row[0]} == {"Ann", "Di"}
+
+
+@pytest.mark.parametrize("content", ["No.,name|1000,Assets|1100,Cash|1999,Total Assets|2000,Debt", "id,name|11,Elm|25,Total|37,Ash|41,Fir"])
+def test_identifiers_are_not_reconciled(engine, content):
+    assert len(stored(engine, content)) == 4
+
+
+def test_an_empty_column_takes_text_with_numbers(engine):
+    table = next(NAMES)
+    load(engine, "k,size|1,", table=table)
+    load(engine, "k,size|2,0.75 l", table=table)
+    assert engine.sql(f"SELECT max(size) FROM {table}") == (("0.75 l",),)
+
+
+@pytest.mark.parametrize("footer", [",Total credits,1200.00|,Total debits,-400.00", "2026-01-31,Closing balance,800.00"])
+def test_the_footer_of_a_statement_is_no_payment(engine, footer):
+    lines = "day,text,amount|2026-01-13,A,1000.00|2026-01-14,B,-100.00|2026-01-15,C,200.00|2026-01-16,D,-300.00|"
+    assert sorted(row[1] for row in stored(engine, lines + footer, *SKIP)) == list("ABCD")
+
+
+@pytest.mark.parametrize(("content", "status", "message"), [
+    ("k,Amount INR|a,000012345", 0, "is a string"), ("k,debit|a,012.50", 0, "is a string"), ("k,credit|a,000012345", 0, "is a string"),
+    ("k,Amount (USD)|a,012.50", 0, "` DECIMAL"), ("k,amount|A,-10.15|B,20.30|Closing balance,1010.25", 0, "is a closing balance"),
+    ("k,Debit EUR,Credit EUR|A,1.25,9.10|B,2.51,5.15|Total,3.76,5.15", 1, "cannot reconcile"),
+    ("k,net|A,10.15|B,20.30|ИТОГО,47.56", 1, "cannot reconcile"),
+    ("k,net|A,10.15|B,-20.30|C,7.11|D,-1.11|Total credits,17.26|Total debits,-25.41", 1, "cannot reconcile"),
+    ("id,k,net|a,A,10.15|b,B,-20.30|c,C,7.11|d,D,-1.11|,Total credits,19.26|,Total debits,-21.41", 1, "cannot reconcile"),
+    ("k,net|Sales,3000.10|Goods,200.20|Gross profit,2899.90|Rent,500.10|Wages,100.15|Net profit,2299.65", 1, "cannot reconcile")])
+def test_no_sum_is_wrong_silently(engine, content, status, message):
+    assert message in load(engine, content, *SKIP, status=status)

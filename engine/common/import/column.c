@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "engine/common/import/import_priv.h"
+#include "engine/common/import/name.h"
 
 enum {
 	NARROW_DIGITS = 18,
@@ -119,32 +120,6 @@ static bool needs_decimal_comma(struct str text, unsigned allowed)
 	       !(allowed & READ_POINT && import_parse(text, READ_POINT, &v));
 }
 
-static bool ends_with_any(const char *name, const char *const *endings)
-{
-	for (const size_t n = strlen(name); *endings; endings++)
-		if (strcasecmp(name + n - MIN(n, strlen(*endings)), *endings) == 0)
-			return true;
-	return false;
-}
-
-/* Only the name distinguishes a voucher 11.02 from an amount, or an invoice 20260114 from a date. */
-static bool is_named_as_code(const char *name)
-{
-	static const char *const endings[] = {
-		"key",  "_id",    " id",    "dateid",    "_sk",     "_no",     " no",   "nr",
-		"num",  "number", "ref",    "reference", "code",    "account", "konto", "version",
-		"acct", "centre", "center", "phone",     "mandate", NULL
-	};
-	return ends_with_any(name, endings) && strcasecmp(name, "on account") != 0;
-}
-
-static bool is_named_as_amount(const char *name)
-{
-	static const char *const endings[] = { "amount",  "amt",     "balance", "price", "betrag",
-		                               "montant", "importe", "saldo",   NULL };
-	return ends_with_any(name, endings);
-}
-
 static bool has_leading_zero(struct str text)
 {
 	const size_t sign = text.len && (*text.p == '+' || *text.p == '-');
@@ -157,13 +132,24 @@ static bool parse_for(const struct import_column *c, struct str text, unsigned r
                       struct import_value *ret)
 {
 	if (reading & READ_NUMBER && has_leading_zero(text)) {
-		if (is_named_as_code(c->name))
+		if (import_name_is_code(c->name))
 			return false;
-		if (leading_digits(text) < text.len && is_named_as_amount(c->name))
+		if (leading_digits(text) < text.len && import_name_is_amount(c->name))
 			while (*text.p == '0' && has_leading_zero(text))
 				text = (struct str){ text.p + 1, text.len - 1 };
 	}
 	return import_parse(text, reading, ret);
+}
+
+static bool is_amount_by_name(const struct import_column *c, struct str text)
+{
+	enum { ACCOUNT_DIGITS = 7 };
+	const size_t digits = leading_digits(text);
+	const bool ends_with_digit = (unsigned)(text.p[text.len - 1] - '0') < 10;
+	const bool padded = ends_with_digit && has_leading_zero(text) &&
+	                    (digits > ACCOUNT_DIGITS || digits + strlen(".00") == text.len);
+	return (padded && import_name_is_additive(c->name)) ||
+	       ((digits || ends_with_digit) && import_name_is_amount(c->name));
 }
 
 /* Evidence for what the values mean, whatever type they get. */
@@ -173,9 +159,7 @@ static void observe_meaning(struct import_column *c, struct str text, bool numbe
 	struct import_value v;
 	if (number && c->compact == c->typed)
 		c->compact += import_parse_compact_date(text, &v);
-	const bool named = !number &&
-	                   (leading_digits(text) || (unsigned)(text.p[text.len - 1] - '0') < 10) &&
-	                   is_named_as_amount(c->name);
+	const bool named = !number && is_amount_by_name(c, text);
 	if ((!named && leading_digits(text) == text.len) ||
 	    (c->readings && c->amounts + c->words > (int64_t)2 * SURELY_TEXT))
 		return;
@@ -260,20 +244,10 @@ static char *number_type(struct import_column *c)
 	               : xstrdup("BIGINT");
 }
 
-static bool is_named_as_date(const char *name)
-{
-	static const char *const endings[] = {
-		"day", "dt", "dat", "data", "tag", "日", "日期", NULL
-	};
-	return !is_named_as_code(name) &&
-	       (strcasestr(name, "date") || strcasestr(name, "datum") ||
-	        strcasestr(name, "fecha") || ends_with_any(name, endings));
-}
-
 bool import_has_text_amounts(const struct import_column *c)
 {
 	return c->type == IMPORT_STRING && !c->verbatim && c->amounts > c->words &&
-	       !is_named_as_code(c->name);
+	       !import_name_is_code(c->name);
 }
 
 int import_column_decide(struct import_column *c, unsigned preferred, struct err *err)
@@ -299,7 +273,7 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 	}
 	c->compact_dates = reading & READ_NUMBER && c->compact == c->typed;
 	const bool date = c->compact_dates && !c->stored_as_number &&
-	                  (c->stored_as_date || is_named_as_date(c->name));
+	                  (c->stored_as_date || import_name_is_date(c->name));
 	if (reading & READ_NUMBER && !date) {
 		c->sql_type = number_type(c);
 	} else if (date || reading & READ_DATE) {

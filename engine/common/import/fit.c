@@ -2,6 +2,7 @@
 #include <sys/param.h>
 
 #include "engine/common/import/import_priv.h"
+#include "engine/common/import/name.h"
 #include "engine/common/types/types.h"
 
 enum { TYPE_MAX = 64, VARCHAR_MAX = 1048576 };
@@ -141,7 +142,8 @@ static void check_text_amounts(struct import *im, struct import_column *c)
 	c->retyped = convertible && (o->widen || o->replace);
 	if (c->retyped)
 		json_object_set_new(im->misfits, c->name, data_json_string(example, "?"));
-	else if (c->formatted && contents != HOLDS_TEXT)
+	else if (c->formatted && contents != HOLDS_TEXT &&
+	         (c->typed >= c->untyped || import_name_is_amount(c->name)))
 		import_problem(im, convertible ? "--widen" : NULL,
 		               "column '%s' is a string, so sum() would miss the amount %s; %s to "
 		               "change it to DECIMAL, or specify --strings '%s' to store text",

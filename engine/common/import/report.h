@@ -109,6 +109,7 @@ struct report_outline {
 	__int128 sums[REPORT_AMOUNTS];
 	struct report_column {
 		__int128 last, least, most; /* of the lines */
+		__int128 inflow, outflow;   /* their sums by sign */
 		int64_t added, carried;     /* totals that are its sum; its last value */
 		struct report_difference difference;
 		bool optional, implausible; /* implausible: a total is no average either */
@@ -128,6 +129,8 @@ struct report_outline {
 	size_t first_style;
 	struct report_difference rounded, halved, forced;
 	int64_t unchecked;           /* the line of a total without amounts */
+	int64_t balance;             /* the last closing balance that counts as a line */
+	int64_t restart;             /* a result that does not add up, but begins a group */
 	struct report_match closing; /* of the last line with all lines above */
 	struct {                     /* the totals that only this convention finds */
 		int64_t n, sums, convincing, postings, named;
@@ -160,6 +163,7 @@ struct report {
 	uint64_t texts, strings,
 		described; /* columns: strings and dates; strings; those in a shape */
 	bool force, near_end;
+	bool only_codes; /* a list without amounts, such as a chart of accounts */
 	struct report_row row;
 	report_shape first_shape;
 	__int128 scratch[REPORT_AMOUNTS];

@@ -50,7 +50,7 @@ static struct report_label label_of(const char *text, size_t column)
 	static const char *const words[] = { "total",  "totaal", "totaux", "summe", "gesamt",
 		                             "somme",  "summa",  "suma",   "razem", "celkem",
 		                             "toplam", "того",   "合计",   "合計",  "小计",
-		                             "小計",   "总计",   "합계" };
+		                             "小計",   "总计",   "합계",   "ИТОГО" };
 	static const char *const phrases[] = { "total for ", "subtotal",   "sub-total",
 		                               "sub total",  "sous-total", "zwischensumme",
 		                               NULL };

@@ -3,6 +3,7 @@
 #include <math.h>
 #include <sys/param.h>
 
+#include "engine/common/import/name.h"
 #include "engine/common/import/report.h"
 
 enum {
@@ -91,9 +92,7 @@ static bool is_named_as_ratio(const char *name)
 /* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
 static bool is_additive(const struct report_amount *a)
 {
-	static const char *const names[] = { "amount",  "net",    "debit",   "debits",  "credit",
-		                             "credits", "betrag", "montant", "importe", NULL };
-	return a->scale && import_is_one_of(str_of(a->column->name), names);
+	return a->scale && import_name_is_additive(a->column->name);
 }
 
 void import_match_record(const struct report *r, struct report_outline *o,

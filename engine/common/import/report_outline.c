@@ -1,6 +1,7 @@
 /* Decides for each row whether it is a heading, a line, or the total of the last items. */
 #include <sys/param.h>
 
+#include "engine/common/import/name.h"
 #include "engine/common/import/report.h"
 
 enum {
@@ -261,6 +262,37 @@ static bool find_balance(const struct report *r, struct report_outline *o, struc
 	return false;
 }
 
+/* A bank statement with signed amounts may have one total for each sign. */
+static bool is_side(const struct report *r, const struct candidate *c)
+{
+	static const char *const names[] = { "credits",  "debits",      "credit",   "debit",
+		                             "deposits", "withdrawals", "receipts", "payments",
+		                             "in",       "out" };
+	if (r->row.label.word != WORD_TOTAL || c->record || !r->row.nonzero)
+		return false;
+	bool named = false;
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		named |= import_label_names(r, names[i]);
+	return named;
+}
+
+static bool find_side(const struct report *r, struct report_outline *o, struct candidate *c)
+{
+	if (!is_side(r, c))
+		return false;
+	for (size_t i = 0; i < o->claims.n; i++)
+		if (o->claims.v[i].label.word >= WORD_TOTAL && !o->claims.v[i].record)
+			return false; /* it would hide a wrong total of the other sign */
+	for (size_t i = 0; i < r->n_amounts; i++) {
+		const __int128 size = report_abs(r->row.values[i]);
+		if (size && size != o->columns[i].inflow && size != -o->columns[i].outflow)
+			return false;
+	}
+	memcpy(c->sums, r->row.values, r->n_amounts * sizeof(*c->sums));
+	*c = (struct candidate){ .sums = c->sums };
+	return true;
+}
+
 static bool fits_unlabelled(const struct report *r, const struct candidate *c)
 {
 	const struct report_match m = c->match;
@@ -347,8 +379,12 @@ static void close_group(struct report *r, struct report_outline *o, const struct
 		start = o->items[start - 1].run;
 	struct report_item *item = &o->items[start];
 	close_heading(r, o, start, c->named);
-	while (o->claims.n && o->claims.v[o->claims.n - 1].difference.line >= item->line)
-		o->claims.n--;
+	while (o->claims.n && o->claims.v[o->claims.n - 1].difference.line >= item->line) {
+		const struct report_claim *claim = &o->claims.v[--o->claims.n];
+		if (claim->difference.line == item->line && claim->after_line &&
+		    claim->label.word == WORD_RESULT && row->label.word == WORD_RESULT)
+			o->restart = item->line;
+	}
 	item->kind = ITEM_GROUP;
 	item->level = level;
 	item->run = start && item[-1].kind == ITEM_GROUP && item[-1].level == level ? item[-1].run
@@ -426,12 +462,26 @@ static struct report_claim claim_of(const struct report *r, struct report_outlin
 		                      .shape = row->shape,
 		                      .lacks = c->lacks,
 		                      .record = c->record,
-		                      .certain = row->declared ||
+		                      .certain = row->declared || (c->lacks && is_side(r, c)) ||
 		                                 (is_balance(r, o, c) && c->match.wrong) ||
 		                                 (report_texts(r, row->shape) <= 2 && !c->record &&
 		                                  (c->named || word >= WORD_PHRASE)),
 		                      .after_group = follows(o, ITEM_GROUP),
 		                      .after_line = follows(o, ITEM_LINE) };
+}
+
+static bool has_balance_as_amount(const struct report *r)
+{
+	static const char *const names[] = {
+		"closing balance", "ending balance", "endsaldo", "schlusssaldo",
+		"solde final",     "saldo final",    NULL
+	};
+	if (!r->row.examined || !import_is_one_of(r->row.name, names))
+		return false;
+	for (size_t i = 0; i < r->n_amounts; i++)
+		if (r->row.values[i] && import_name_is_additive(r->amounts[i].column->name))
+			return true;
+	return false;
 }
 
 static void add_line(const struct report *r, struct report_outline *o, bool claims)
@@ -444,12 +494,14 @@ static void add_line(const struct report *r, struct report_outline *o, bool clai
 		struct report_column *c = &o->columns[i];
 		o->sums[i] += row->values[i];
 		c->last = row->present[i] ? row->values[i] : c->last;
+		*(row->values[i] > 0 ? &c->inflow : &c->outflow) += row->values[i];
 		c->optional |= !row->present[i];
 		c->least = o->lines ? MIN(c->least, row->values[i]) : row->values[i];
 		c->most = MAX(c->most, row->values[i]);
 	}
 	o->lines += row->nonzero;
 	o->after_claim = claims;
+	o->balance = has_balance_as_amount(r) ? row->line : o->balance;
 	if (claims)
 		return;
 	const bool titles = !o->in_group && o->any && report_texts(r, row->shape) == 1 &&
@@ -486,7 +538,7 @@ void import_outline_add(struct report *r, struct report_outline *o)
 	c.lacks = o->common & o->previous & ~row->shape;
 	c.record = (!c.lacks || (texts & ~r->strings && !(c.lacks & ~(report_shape)r->strings))) &&
 	           texts & (texts - 1);
-	if (o->n && (find_balance(r, o, &c) || find_total(r, o, &c))) {
+	if (o->n && (find_balance(r, o, &c) || find_total(r, o, &c) || find_side(r, o, &c))) {
 		import_match_record(r, o, row, c.sums, c.match.addends);
 		close_group(r, o, &c);
 		return;
@@ -496,7 +548,7 @@ void import_outline_add(struct report *r, struct report_outline *o)
 		return;
 	}
 	bool claims = false;
-	if (row->declared || row->label.word || c.lacks) {
+	if (row->declared || (!r->only_codes && (row->label.word || c.lacks))) {
 		const struct report_claim claim = claim_of(r, o, &c);
 		claims = claim.certain;
 		if (claims && r->force && o->n) {

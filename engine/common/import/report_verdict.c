@@ -148,7 +148,8 @@ static bool find_grand_total(struct report *r, struct report_outline *o)
 		return true;
 	}
 	const bool possible = o->closing.addends > 1 && r->strings && !has_negatives(r);
-	if (report_is_convincing(o->closing) || (possible && r->in->skips_totals)) {
+	const bool balance = o->closing.addends > 1 && o->balance == r->last_line;
+	if (balance || report_is_convincing(o->closing) || (possible && r->in->skips_totals)) {
 		vec_push(&o->totals, r->last_line);
 		if (o->closing.wrong)
 			warn(r, r->last_line,
@@ -205,10 +206,13 @@ static void reconcile_lines(const struct report *r, struct report_outline *o)
 		warn(r, doubtful,
 		     "may be a total, but counts as data because it is not the sum of the rows "
 		     "above");
+	if (o->balance && !o->totals.n)
+		warn(r, o->balance,
+		     "is a closing balance, but counts as data; exclude it from sums");
 	const int64_t lines = loose_lines(o, &loose);
 	if (!o->totals.n || o->unchecked || r->in->mismatch || !loose)
 		return;
-	if (lines && (grand || o->found.n))
+	if (lines && (grand || o->found.n || (lines > 1 && loose < o->restart)))
 		r->in->mismatch = xasprintf("%s: %s %lld is in none of the totals", r->in->name,
 		                            unit_of(r), (long long)loose);
 	else
@@ -237,12 +241,13 @@ static bool interrupts_column(const struct report_outline *o, report_shape shape
 	       o->common & o->previous & shape << IMPORT_KEY_COLUMNS;
 }
 
-/* A first row without amounts may be a void payment. If it shares fields with the lines, it must recur, and differ from a dated line. */
+/* A first row without amounts may be a void payment. If it shares fields with the lines, it must recur, and differ from a full line. */
 static bool begins_with_key(const struct report *r, const struct report_outline *o)
 {
 	const uint64_t outer = outer_columns(r, o->inner),
 		       shared = (uint64_t)(r->first_shape & o->inner);
-	if (shared & r->texts & ~r->strings && !(o->common & o->previous & ~r->first_shape))
+	const bool record = shared & r->texts & ~r->strings || shared & (shared - 1);
+	if (record && !(o->common & o->previous & ~r->first_shape))
 		return false;
 	for (size_t i = 0; i < o->blanks.n; i++) {
 		const struct report_blank *b = &o->blanks.v[i];
