@@ -215,3 +215,37 @@ def test_the_footer_of_a_statement_is_no_payment(engine, footer):
     ("k,net|Sales,3000.10|Goods,200.20|Gross profit,2899.90|Rent,500.10|Wages,100.15|Net profit,2299.65", 1, "cannot reconcile")])
 def test_no_sum_is_wrong_silently(engine, content, status, message):
     assert message in load(engine, content, *SKIP, status=status)
+
+
+@pytest.mark.parametrize("options", [(), SKIP])
+@pytest.mark.parametrize("rows", [
+    "Shell,100.10|Total,95.20|BP,70.35", "Total,55.20|Shell,100.10|BP,70.35", "Revenue,1000.50|Churn,1.10|Total revenue growth,5.20"])
+def test_a_name_alone_makes_no_total(engine, rows, options):
+    output = load(engine, "name,amount|" + rows, *options)
+    assert "counts as data" in output and "skipping" not in output
+
+
+@pytest.mark.parametrize("rows", ["A,10.15|B,20.30|Total,31.45|C,91.10", "Total,31.45|A,10.15|B,20.30"])
+def test_a_total_near_its_sum_is_no_name(engine, rows):
+    assert "cannot reconcile" in load(engine, "name,amount|" + rows, *SKIP, status=1)
+
+
+def test_existing_columns_keep_lists_and_json_numbers(engine):
+    table = next(NAMES)
+    engine.sql("CREATE DATABASE IF NOT EXISTS d")
+    engine.sql(f"CREATE TABLE {table} (k INT, floors STRING, `date` JSON)")
+    engine.sql(f"INSERT INTO {table} (k, floors) VALUES (1, '3'), (2, NULL)")
+    load(engine, 'k,floors,date|3,"1,2",20260114', table=table)
+    assert engine.sql(f"SELECT floors, `date` FROM {table} WHERE k = 3") == (("1,2", "20260114"),)
+
+
+@pytest.mark.parametrize(("text", "warns"), [("1 200 Kč", True), ("Rs. 300", True), ("300 DR", True), ("1200 Bank", False)])
+def test_a_debit_is_an_amount_or_an_account(engine, text, warns):
+    assert ("Warning: column 'debit' is a string" in load(engine, f"k,debit|a,{text}")) == warns
+
+
+def test_every_column_of_a_balance_is_checked(engine):
+    ledger = ("day,payee,debit,credit,balance|Bank,,,,|2026-01-14,Ash,210.15,0.00,310.15|2026-01-15,Elm,0.00,33.21,276.94|"
+              "Total Bank,,210.15,33.21,|Ending balance,,176.94,0.00,")
+    assert "skipping 2 " in load(engine, ledger + "276.94", *SKIP)
+    assert "line 6 has the total" in load(engine, ledger + "999.99", *SKIP, status=1)

@@ -141,6 +141,23 @@ static bool parse_for(const struct import_column *c, struct str text, unsigned r
 	return import_parse(text, reading, ret);
 }
 
+/* 1 200 Kč or 300 CR, but not the account 1200 Bank. */
+static bool has_money_unit(struct str text)
+{
+	static const char *const sides[] = { "cr", "dr", NULL };
+	const char *first = text.p, *end = text.p + text.len, *last = end;
+	while (first < end && (unsigned)(*first - '0') >= 10)
+		first++;
+	while (last > first && (unsigned)(last[-1] - '0') >= 10)
+		last--;
+	if (first == last)
+		return false;
+	const struct str before = import_trim((struct str){ text.p, (size_t)(first - text.p) });
+	const struct str after = import_trim((struct str){ last, (size_t)(end - last) });
+	return import_name_is_currency(before) || import_name_is_currency(after) ||
+	       import_is_one_of(after, sides);
+}
+
 static bool is_amount_by_name(const struct import_column *c, struct str text)
 {
 	enum { ACCOUNT_DIGITS = 7 };
@@ -148,7 +165,7 @@ static bool is_amount_by_name(const struct import_column *c, struct str text)
 	const bool ends_with_digit = (unsigned)(text.p[text.len - 1] - '0') < 10;
 	const bool padded = ends_with_digit && has_leading_zero(text) &&
 	                    (digits > ACCOUNT_DIGITS || digits + strlen(".00") == text.len);
-	return (padded && import_name_is_additive(c->name)) ||
+	return ((padded || has_money_unit(text)) && import_name_is_additive(c->name)) ||
 	       ((digits || ends_with_digit) && import_name_is_amount(c->name));
 }
 
@@ -272,8 +289,8 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		c->rounded = TAKE_PTR(c->comma_rounded);
 	}
 	c->compact_dates = reading & READ_NUMBER && c->compact == c->typed;
-	const bool date = c->compact_dates && !c->stored_as_number &&
-	                  (c->stored_as_date || import_name_is_date(c->name));
+	const bool date = c->compact_dates &&
+	                  (c->has_stored_type ? c->stored_as_date : import_name_is_date(c->name));
 	if (reading & READ_NUMBER && !date) {
 		c->sql_type = number_type(c);
 	} else if (date || reading & READ_DATE) {

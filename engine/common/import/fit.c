@@ -131,6 +131,13 @@ static enum contents stored_contents(const struct import *im, const struct impor
 	return json_array_size(values) ? HOLDS_NUMBERS : HOLDS_NULLS;
 }
 
+/* Nothing shows that 1,2 is an amount rather than two numbers. */
+static bool may_have_lists(const struct import_column *c)
+{
+	return c->comma_shape.scale == 1 && !c->shape.scale && !c->comma_shape.currencies &&
+	       !import_name_is_amount(c->name) && !import_name_is_additive(c->name);
+}
+
 /* A column that was empty in the first file is a string. The load stops if it would make that column's sum wrong. */
 static void check_text_amounts(struct import *im, struct import_column *c)
 {
@@ -143,6 +150,7 @@ static void check_text_amounts(struct import *im, struct import_column *c)
 	if (c->retyped)
 		json_object_set_new(im->misfits, c->name, data_json_string(example, "?"));
 	else if (c->formatted && contents != HOLDS_TEXT &&
+	         (contents == HOLDS_NULLS || !may_have_lists(c)) &&
 	         (c->typed >= c->untyped || import_name_is_amount(c->name)))
 		import_problem(im, convertible ? "--widen" : NULL,
 		               "column '%s' is a string, so sum() would miss the amount %s; %s to "

@@ -173,7 +173,7 @@ struct import_column {
 	bool quoted_values;    /* JSON strings that could be converted */
 	bool local_dates;      /* some date does not begin with its year in four digits */
 	bool stored_as_number; /* by the existing table, or by --types */
-	bool stored_as_date;
+	bool stored_as_date, has_stored_type;
 	bool text_dates;    /* Parquet strings that are stored as dates */
 	bool decimal_comma; /* some value is a number only with that mark; set if stored_as_number */
 	bool numeric_cells;  /* of a workbook, which have a decimal point in every locale */

@@ -17,16 +17,25 @@ static struct str take_word(struct str *name)
 	return word;
 }
 
+bool import_name_is_currency(struct str word)
+{
+	static const char *const words[] = { "$",   "€",    "£",   "¥",   "usd", "eur", "gbp",
+		                             "chf", "jpy",  "cny", "inr", "cad", "aud", "nzd",
+		                             "sgd", "hkd",  "sek", "nok", "dkk", "pln", "czk",
+		                             "brl", "mxn",  "zar", "lcy", "huf", "ron", "Kč",
+		                             "zł",  "kr",   "kr.", "ft",  "lei", "rs",  "rs.",
+		                             "руб", "руб.", "円",  "元",  NULL };
+	return import_is_one_of(word, words);
+}
+
 static struct str without_currency(const char *name)
 {
-	static const char *const words[] = { "$",   "€",   "£",   "¥",   "usd", "eur", "gbp",
-		                             "chf", "jpy", "cny", "inr", "cad", "aud", "nzd",
-		                             "sgd", "hkd", "sek", "nok", "dkk", "pln", "czk",
-		                             "brl", "mxn", "zar", "lcy", "in",  NULL };
 	struct str stem = str_of(name);
-	for (struct str rest = stem; import_is_one_of(take_word(&rest), words);)
-		stem = rest;
-	return stem;
+	for (struct str rest = stem;; stem = rest) {
+		const struct str word = take_word(&rest);
+		if (!import_name_is_currency(word) && !str_caseeqs(word, "in"))
+			return stem;
+	}
 }
 
 static bool ends_with_any(struct str stem, const char *const *endings)

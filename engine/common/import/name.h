@@ -5,6 +5,9 @@
 
 #include <stdbool.h>
 
+#include "lib/base/str.h"
+
+bool import_name_is_currency(struct str word);
 bool import_name_is_code(const char *name);
 bool import_name_is_identifier(const char *name); /* a code that cannot be a count or a balance */
 bool import_name_is_amount(const char *name);

@@ -85,6 +85,7 @@ struct report_claim { /* a line that resembles a total */
 	struct report_label label;
 	report_shape shape, lacks;
 	bool certain, record, after_group, after_line;
+	bool only_label; /* its fields, place and amount are those of a line */
 };
 
 struct report_blank {      /* a row without amounts, or a line that a total names */

@@ -241,6 +241,28 @@ static bool is_balance(const struct report *r, const struct report_outline *o,
 	return follows(o, ITEM_GROUP) && !c->record && import_is_one_of(r->row.name, names);
 }
 
+/* Whether the amounts i - 1 and i are a debit and a credit, of which the row has the difference. */
+static bool is_netted(const struct report *r, const __int128 *sums, size_t i)
+{
+	const __int128 *values = r->row.values;
+	return i && i < r->n_amounts && (sums[i - 1] || sums[i]) && !(values[i - 1] && values[i]) &&
+	       values[i - 1] - values[i] == sums[i - 1] - sums[i];
+}
+
+/* Each other amount of a balance is a sum, a running balance, or the net amount again. */
+static bool explains_balance(const struct report *r, const struct report_outline *o,
+                             const __int128 *sums, __int128 net)
+{
+	for (size_t i = 0; i < r->n_amounts; i++) {
+		const __int128 size = report_abs(r->row.values[i]);
+		if (size && r->amounts[i].measure && size != report_abs(net) &&
+		    size != report_abs(sums[i]) && size != report_abs(o->columns[i].last) &&
+		    !is_netted(r, sums, i) && !is_netted(r, sums, i + 1))
+			return false;
+	}
+	return true;
+}
+
 /* A ledger restates an account's total as debits less credits, with or without the opening balance. */
 static bool find_balance(const struct report *r, struct report_outline *o, struct candidate *c)
 {
@@ -251,8 +273,8 @@ static bool find_balance(const struct report *r, struct report_outline *o, struc
 	for (size_t k = 1; k <= items; k++) {
 		(void)try_from(r, o, o->n - k, c);
 		for (size_t i = 1; i < r->n_amounts; i++) {
-			if (!(c->sums[i - 1] || c->sums[i]) || (values[i - 1] && values[i]) ||
-			    values[i - 1] - values[i] != c->sums[i - 1] - c->sums[i])
+			if (!is_netted(r, c->sums, i) ||
+			    !explains_balance(r, o, c->sums, values[i - 1] - values[i]))
 				continue;
 			memcpy(c->sums, values, r->n_amounts * sizeof(*values));
 			c->match = (struct report_match){ 0 };
@@ -457,7 +479,14 @@ static struct report_claim claim_of(const struct report *r, struct report_outlin
 			start--;
 	}
 	(void)try_from(r, o, start, c);
-	return (struct report_claim){ .difference = import_match_difference(r, row, c->sums),
+	const struct report_difference d = import_match_difference(r, row, c->sums);
+	const bool near =
+		(c->named || c->match.addends > 1) &&
+		3 * report_abs(report_abs(d.stated) - report_abs(d.sum)) < report_abs(d.sum);
+	const bool headed = o->n && o->items[c->named ? start : 0].kind == ITEM_HEADING;
+	return (struct report_claim){ .difference = d,
+		                      .only_label = !near && !headed && !c->lacks &&
+		                                    !row->declared && word != WORD_PHRASE,
 		                      .label = row->label,
 		                      .shape = row->shape,
 		                      .lacks = c->lacks,

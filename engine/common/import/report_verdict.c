@@ -64,6 +64,20 @@ static int64_t loose_lines(const struct report_outline *o, int64_t *ret_first)
 	return loose;
 }
 
+/* The vendor Total, in a list without totals. */
+static bool is_list_entry(const struct report *r, const struct report_outline *o,
+                          const struct report_claim *c)
+{
+	const struct report_difference *d = &c->difference;
+	if (d->line == r->last_line && c->label.word == WORD_ALONE)
+		return false;
+	const __int128 others = o->sums[d->amount] - d->stated;
+	const bool grand = d->stated == o->columns[d->amount].most &&
+	                   3 * report_abs(d->stated - others) < others;
+	return c->certain && c->only_label && !o->totals.n && !grand &&
+	       !(o->common & o->previous & ~c->shape);
+}
+
 static bool is_failed_total(const struct report *r, const struct report_outline *o,
                             const struct report_claim *c)
 {
@@ -193,7 +207,9 @@ static void reconcile_lines(const struct report *r, struct report_outline *o)
 	for (size_t i = 0; i < o->claims.n; i++) {
 		const struct report_claim *c = &o->claims.v[i];
 		const bool last = c->difference.line == r->last_line;
-		if (is_failed_total(r, o, c)) {
+		if (is_list_entry(r, o, c)) {
+			doubtful = doubtful ? doubtful : c->difference.line;
+		} else if (is_failed_total(r, o, c)) {
 			reject(r, c->difference);
 			vec_push(&r->in->totals, c->difference.line);
 		} else if (!doubtful && report_texts(r, c->shape) <= 1 &&

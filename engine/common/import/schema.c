@@ -67,6 +67,7 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 			 .safe_digits = str_caseeqs(str_of(type), "float")    ? FLT_DIG
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
+			 .has_stored_type = *type != 0,
 			 .stored_as_number = import_is_numeric(type),
 			 .stored_scale = import_stored_scale(type),
 			 .stored_without_time = str_caseeqs(str_of(type), "date"),
