@@ -205,3 +205,7 @@ def test_show_grants_on(engine, default):
     assert engine.sql("SHOW GRANTS ON d.t", user="bob") == (("ann", "SELECT", "USER", "NO"), ("clerks", "INSERT", "ROLE", "NO"))
     with pytest.raises(pymysql.MySQLError, match="Access denied"):
         engine.sql("SHOW GRANTS ON d.t", user="ann")
+
+
+def test_the_global_mode_is_not_the_sessions(standard, default):
+    assert standard("SELECT @@global.sql_mode") == default("SELECT @@sql_mode") != standard("SELECT @@sql_mode")

@@ -44,7 +44,8 @@ static int put_one(struct sql_session *s, const struct sql_token *t, struct buf 
 	}
 	enum sql_scope scope = SQL_SCOPE_SESSION;
 	enum sql_var_type type;
-	int rc = sql_var_get(s, sql_var_scoped(name, &scope), scope, &value, &type, err);
+	const char *unscoped = sql_var_scoped(name, &scope);
+	int rc = sql_var_get(s, unscoped, scope, &value, &type, err);
 	if (rc < 0)
 		return rc;
 	if (type == SQL_VAR_STRING)
