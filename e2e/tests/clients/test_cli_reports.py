@@ -67,6 +67,10 @@ def test_a_total_that_agrees_in_part_stops(engine, content):
     assert "cannot reconcile" in load(engine, content, *SKIP, status=1)
 
 
+def test_text_among_amounts_only_warns_without_totals(engine):
+    assert "sum() can miss" in load(engine, "account,net|A,10.15|B,unknown|C,20.30", *SKIP)
+
+
 def test_a_heading_ends_at_the_next(engine):
     content = "entry,account,net|J1,Rent,|,5100,9.45|,5200,1.10|J2,Sale,|,4000,50.12|,,60.67"
     assert {(row[0], row[-1]) for row in stored(engine, content, *SKIP)} == {("J1", "Rent"), ("J2", "Sale")}

@@ -209,6 +209,7 @@ struct import {
 	json_t *misfits;     /* {column: an example of a value that it would change} */
 	json_t *problems;    /* [{text, option?}] */
 	bool found_totals;   /* since the types were inferred */
+	bool mentions_total; /* only known with IMPORT_TOTALS_SKIP */
 	int64_t sent;        /* rows */
 	struct buf notes;
 };
@@ -220,6 +221,9 @@ int import_infer(struct import *im, bool sample, struct err *err);
 void import_schema_free(struct import *im);
 int import_progress(const struct import *im, const char *phase, const struct import_input *in,
                     struct err *err);
+
+/* report_label.c */
+bool import_mentions_total(struct str text);
 
 /* control.c. option: one that solves the problem, or NULL. */
 __attribute__((format(printf, 3, 4))) void import_problem(struct import *im, const char *option,

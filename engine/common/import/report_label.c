@@ -75,6 +75,13 @@ static struct report_label label_of(const char *text, size_t column)
 		                      .column = column };
 }
 
+bool import_mentions_total(struct str text)
+{
+	char lowered[REPORT_NAME];
+	lower(text, lowered, sizeof(lowered));
+	return label_of(lowered, 0).word != WORD_NONE;
+}
+
 void import_label_read(struct report *r)
 {
 	struct report_row *row = &r->row;

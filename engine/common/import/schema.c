@@ -101,8 +101,11 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	_cleanup_(import_rows_closep) struct import_rows *r = NULL;
 	int rc = import_rows_open(im, in, &r, err);
 	for (int64_t n = 0; rc == 0 && (rc = import_rows_next(r, err)) == 0; n++) {
-		for (size_t i = 0; i < im->columns.n; i++)
+		for (size_t i = 0; i < im->columns.n; i++) {
 			import_column_observe(&im->columns.v[i], r->cells[i], &r->place);
+			if (im->job->options.totals == IMPORT_TOTALS_SKIP && !im->mentions_total)
+				im->mentions_total = import_mentions_total(r->cells[i].text);
+		}
 		if (sample && in->offset > SAMPLE_BYTES) {
 			im->sampled = true;
 			im->sampled_keys |= r->json;
@@ -164,7 +167,8 @@ static void note_column(struct import *im, const struct import_column *c)
 			"--types '%s=DECIMAL(18,2)' to convert them\n",
 			c->name, c->name);
 	else if (inferred && c->outlier && import_has_text_amounts(c) && c->typed > c->untyped &&
-	         im->job->options.totals == IMPORT_TOTALS_SKIP)
+	         im->job->options.totals == IMPORT_TOTALS_SKIP &&
+	         (im->mentions_total || im->sampled))
 		import_problem(im, NULL,
 		               "cannot reconcile column '%s' with its totals because of %s; "
 		               "correct the file, or specify --strings '%s' if it is text",
