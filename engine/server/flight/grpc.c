@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 
 #include <nghttp2/nghttp2.h>
 
@@ -303,6 +304,13 @@ static void send_goaway(struct connection *c)
 		(void)wire_transmit(c->io, (const char *)data, (size_t)n, &events);
 }
 
+/* The kernel can hold megabytes of a finished call for a slow client. */
+static bool has_unsent(const struct connection *c)
+{
+	int bytes = 0;
+	return c->io->out.len || (ioctl(c->io->fd, TIOCOUTQ, &bytes) == 0 && bytes > 0);
+}
+
 /* Passes input to nghttp2 and collects its output. False: the connection is over. */
 static bool process(struct connection *c, const uint8_t *input, size_t len, bool draining)
 {
@@ -314,7 +322,8 @@ static bool process(struct connection *c, const uint8_t *input, size_t len, bool
 	ssize_t n = len ? nghttp2_session_mem_recv(c->h2, input, len) : 0;
 	while (n >= 0 && out->len < SEND_BYTES && (n = nghttp2_session_mem_send(c->h2, &data)) > 0)
 		(void)buf_add(out, data, (size_t)n);
-	if ((reap(c) || out->len) && draining) {
+	const bool has_calls = reap(c);
+	if (draining && (has_calls || len || has_unsent(c))) {
 		c->until = deadline_in(LINGER_MS);
 		c->lingers = true;
 	} else if (draining) {
