@@ -11,21 +11,21 @@ def test_the_recipe():
     recipe = re.search(r"## Restricting rows.*?```sql\n(.*?);\n```", (REPO / "docs/security.md").read_text(), re.S)[1]
     with Faulty(be=1, s3=False) as e:
         def total(user):
-            return e.scalar("SELECT sum(amount) FROM finance.my_ledger", user=user, password="plum 7",
+            return e.scalar("SELECT sum(amount) FROM accounting.my_ledger", user=user, password="plum 7",
                             init_command="SET enable_query_cache = true")
 
         for statement in recipe.split(";\n"):
             e.sql(statement)
-        e.sql("INSERT INTO finance.ledger VALUES ('DE01', 1), ('FR01', 20), ('US01', 300)")
+        e.sql("INSERT INTO accounting.ledger VALUES ('DE01', 1), ('FR01', 20), ('US01', 300)")
         e.sql("CREATE USER luc IDENTIFIED BY 'plum 7' DEFAULT ROLE controllers")
         assert [total(user) for user in ("eva", "luc") * 3] == [1, None] * 3  # also from the caches
-        e.sql("""INSERT INTO finance.entitlements VALUES ("'luc'@'%'", 'FR01'), ("'luc'@'%'", 'FR01'), ("'luc'@'%'", 'DE01')""")
+        e.sql("""INSERT INTO accounting.entitlements VALUES ("'luc'@'%'", 'FR01'), ("'luc'@'%'", 'FR01'), ("'luc'@'%'", 'DE01')""")
         assert [total(user) for user in ("eva", "luc") * 3] == [1, 21] * 3
-        e.sql("DELETE FROM finance.entitlements WHERE entity = 'DE01'")
+        e.sql("DELETE FROM accounting.entitlements WHERE entity = 'DE01'")
         assert (total("eva"), total("luc")) == (None, 20)
-        for statement in "SELECT * FROM finance.ledger", "DELETE FROM finance.entitlements WHERE true":
+        for statement in "SELECT * FROM accounting.ledger", "DELETE FROM accounting.entitlements WHERE true":
             with pytest.raises(pymysql.MySQLError, match="Access denied"):
                 e.sql(statement, user="luc", password="plum 7")
-        e.sql("CREATE VIEW finance.guarded AS SELECT * FROM finance.my_ledger LIMIT 1000000000000")
-        e.sql("GRANT SELECT ON VIEW finance.guarded TO ROLE controllers")
-        assert e.sql("SELECT entity FROM finance.guarded WHERE assert_true(amount < 300)", user="luc", password="plum 7") == (("FR01",),)
+        e.sql("CREATE VIEW accounting.guarded AS SELECT * FROM accounting.my_ledger LIMIT 1000000000000")
+        e.sql("GRANT SELECT ON VIEW accounting.guarded TO ROLE controllers")
+        assert e.sql("SELECT entity FROM accounting.guarded WHERE assert_true(amount < 300)", user="luc", password="plum 7") == (("FR01",),)
