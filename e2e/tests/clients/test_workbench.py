@@ -185,7 +185,7 @@ def test_import(engine, page, tmp_path):
     select("day;city;amount\n03/04/2025;Köln;1.204,50\n")
     page.shows("import-status", "is ambiguous")
     page.run("document.activeElement.value = 'dmy'")
-    page.click("button", "Preview")
+    page.click("#import button", "Preview")
     page.shows("import-report", "`amount` DECIMAL(18, 2)")
     assert page.texts("#import-rows td") == ["2025-04-03", "Köln", "1204.50"]
     assert engine.sql("SHOW TABLES FROM shop") == (("sales",),)
