@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <sys/param.h>
 
+#include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/state/detached.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/stored.h"
@@ -34,19 +35,11 @@ static char *key_of(int64_t id)
 	return xasprintf("%lld", (long long)id);
 }
 
-static bool is_on(const struct meta_tablet *t, int64_t node)
-{
-	for (size_t i = 0; i < t->n_replicas; i++)
-		if (t->replicas[i] == node)
-			return true;
-	return false;
-}
-
 static int64_t table_bytes(const struct meta_table *t, int64_t node)
 {
 	uint64_t bytes = 0;
 	for (size_t i = 0; i < t->n_tablets; i++)
-		if (is_on(&t->tablets[i], node))
+		if (meta_is_replica(&t->tablets[i], node))
 			for (size_t k = 0; k < t->tablets[i].n_rowsets; k++)
 				bytes += t->tablets[i].rowsets[k].bytes;
 	return (int64_t)bytes;
@@ -57,7 +50,7 @@ static int64_t partition_bytes(const struct meta_table *t, const json_t *partiti
 	int64_t bytes = 0;
 	DATA_EACH(rowset, json_object_get(partition, "rowsets")) {
 		const uint64_t at = (uint64_t)(data_get_int(rowset, "tablet", 0) - t->tablets->id);
-		if (at < t->n_tablets && is_on(&t->tablets[at], node))
+		if (at < t->n_tablets && meta_is_replica(&t->tablets[at], node))
 			bytes += data_get_int(rowset, "bytes", 0);
 	}
 	return bytes;
