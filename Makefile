@@ -83,10 +83,10 @@ LIB_SRC := $(call plain,lib/*/*.c)
 OPERATOR_SRC := $(call plain,operator/*/*.c operator/plan/*/*.c)
 SCALER_SRC := $(call plain,scaler/*/*.c)
 DUCK_SRC := $(call plain,engine/executor/*/*.c)
-ENGINE_SRC := $(filter-out $(DUCK_SRC),$(call plain,engine/*/*.c engine/*/*/*.c))
+ENGINE_SRC := $(filter-out $(DUCK_SRC),$(call plain,engine/*/*.c engine/*/*/*.c engine/*/*/*/*.c))
 TEST_SRC := $(wildcard lib/*/*_test.c operator/*/*_test.c operator/plan/*/*_test.c scaler/*/*_test.c engine/*/*_test.c \
-	engine/*/*/*_test.c)
-FUZZ_SRC := $(wildcard lib/*/*_fuzz.c operator/*/*_fuzz.c scaler/*/*_fuzz.c engine/*/*_fuzz.c engine/*/*/*_fuzz.c)
+	engine/*/*/*_test.c engine/*/*/*/*_test.c)
+FUZZ_SRC := $(wildcard lib/*/*_fuzz.c operator/*/*_fuzz.c scaler/*/*_fuzz.c engine/*/*_fuzz.c engine/*/*/*_fuzz.c engine/*/*/*/*_fuzz.c)
 obj = $(patsubst %.c,$(O)/%.o,$(1))
 
 ARCHIVES := $(O)/liboperator.a $(O)/libscaler.a $(O)/libengine.a $(O)/libroost.a

@@ -44,7 +44,7 @@ GROUPS = {
     "scheduler": ("cluster", "admit cache profile coord"),
     "parser": ("catalog", "ast functions dialect query translate grammar trino"),
     "planner": ("parser scheduler", "query bind rel placement querycache distribute rewrite plan"),
-    "sql": ("planner", "result plancache session query jobs mv dml ddl admin load show dispatch"),
+    "sql": ("planner", "result plancache session query write jobs mv dml ddl admin load show dispatch"),
     "server": ("sql", "http mysql flight fe"),
 }
 # Modules that use less than their place allows, so that they can be tested without a network or a catalog.

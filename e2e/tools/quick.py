@@ -15,7 +15,7 @@ INTEGRATION = {
 
 # Every unit test runs except these, which take over 2 s each on an idle machine.
 SLOW_UNITS = {
-    "engine/catalog": "log/log meta/quorum meta/snapshot meta/txn raft/sim state/partition",
+    "engine/catalog": "log/log meta/quorum meta/snapshot meta/txn raft/sim state/partition/partition",
     "engine/common": "exec/exec exec/start",
     "engine/executor": "input/input input/prepared output/bucket output/stats",
     "engine/parser": "dialect/lex",

@@ -7,7 +7,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"

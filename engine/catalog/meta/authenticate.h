@@ -6,7 +6,7 @@
 #ifndef ROOST_ENGINE_CATALOG_META_AUTHENTICATE_H
 #define ROOST_ENGINE_CATALOG_META_AUTHENTICATE_H
 
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 
 /* As meta_login(), or -EBUSY if the signing keys are unavailable. The name may be "" if the credential is a token.
  * *ret_groups is the caller's, and stays NULL for a password. */

@@ -10,7 +10,7 @@
 #include "engine/catalog/meta/txn_forward.h"
 #include "engine/catalog/meta/ids.h"
 #include "engine/common/types/names.h"
-#include "engine/catalog/state/guard.h"
+#include "engine/catalog/state/apply/guard.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 

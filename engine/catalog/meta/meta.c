@@ -13,7 +13,7 @@
 #include "engine/catalog/meta/load_outcome.h"
 #include "engine/catalog/meta/quorum.h"
 #include "engine/catalog/meta/upgrade.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/meta/read_view.h"
 #include "lib/data/json.h"
 

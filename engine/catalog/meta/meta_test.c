@@ -331,8 +331,9 @@ static void the_sample_of_version_1_is_read(void **state)
 	(void)state;
 	struct err err = ERR_INIT;
 	_cleanup_buf_ struct buf sample = BUF_INIT(1 << 20);
-	assert_int_equal(
-		fd_read_file("engine/catalog/state/corpus/snapshot/version_1", &sample, &err), 0);
+	assert_int_equal(fd_read_file("engine/catalog/state/snapshot/corpus/snapshot/version_1",
+	                              &sample, &err),
+	                 0);
 	struct meta_state s;
 	meta_state_init(&s);
 	assert_int_equal(meta_snapshot_decode((struct str){ sample.p, sample.len }, &s, &err), 0);

@@ -7,7 +7,7 @@
 #ifndef ROOST_ENGINE_CATALOG_META_READ_VIEW_H
 #define ROOST_ENGINE_CATALOG_META_READ_VIEW_H
 
-#include "engine/catalog/state/files.h"
+#include "engine/catalog/state/files/files.h"
 
 enum {
 	META_VIEW_IDLE_MS = 3600 * 1000, /* between two statements */

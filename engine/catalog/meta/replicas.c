@@ -4,7 +4,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
-#include "engine/catalog/state/detached.h"
+#include "engine/catalog/state/partition/detached.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 

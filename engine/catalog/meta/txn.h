@@ -97,7 +97,7 @@ struct meta_txn_part {
 	bool again;               /* after 1213 the transaction runs on */
 	const json_t *
 		resolved; /* the data files of a key table whose delete vectors it renews; or NULL */
-	const json_t *guard; /* state/guard.h, only of a single part; or NULL */
+	const json_t *guard; /* state/apply/guard.h, only of a single part; or NULL */
 };
 /* One attempt for all parts together. After a positive outcome nothing has changed. ret_version: of a single part. */
 int meta_txn_try_commit(struct meta *m, const struct meta_txn_part *parts, size_t n,

@@ -13,7 +13,7 @@
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/meta/write_order.h"
 #include "engine/catalog/meta/ids.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 

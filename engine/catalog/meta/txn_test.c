@@ -11,7 +11,7 @@
 #include "engine/catalog/log/log.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/meta_priv.h"
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/txn_lease.h"

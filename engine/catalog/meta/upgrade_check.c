@@ -4,7 +4,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/meta_priv.h"
-#include "engine/catalog/state/version.h"
+#include "engine/catalog/state/snapshot/version.h"
 #include "engine/catalog/state/volume.h"
 #include "lib/data/json.h"
 

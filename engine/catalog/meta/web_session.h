@@ -5,7 +5,7 @@
 #ifndef ROOST_ENGINE_CATALOG_META_WEB_SESSION_H
 #define ROOST_ENGINE_CATALOG_META_WEB_SESSION_H
 
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 
 /* *ret_token: mem_free_secret(). A user's oldest session ends when there are too many. */
 int meta_web_session_open(struct meta *m, const char *user, const json_t *groups, int64_t life_ms,

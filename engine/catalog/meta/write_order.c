@@ -2,7 +2,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/open_txn.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 

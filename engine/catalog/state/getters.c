@@ -1,8 +1,8 @@
 #include <openssl/evp.h>
 
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/state/meta_priv.h"
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "lib/data/json.h"
 
 bool meta_has_db(struct meta *m, const char *db)

@@ -1,6 +1,6 @@
 #include "engine/catalog/state/open_txn.h"
 
-#include "engine/catalog/state/files.h"
+#include "engine/catalog/state/files/files.h"
 #include "engine/catalog/state/level.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"

@@ -2,7 +2,7 @@
 
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/open_txn.h"
-#include "engine/catalog/state/detached.h"
+#include "engine/catalog/state/partition/detached.h"
 #include "lib/base/buf.h"
 
 void meta_state_init(struct meta_state *s)

@@ -6,8 +6,8 @@
 #define ROOST_ENGINE_META_STATE_H
 
 #include "engine/catalog/state/meta.h"
-#include "engine/catalog/state/retired.h"
-#include "engine/catalog/state/workload.h"
+#include "engine/catalog/state/files/retired.h"
+#include "engine/catalog/state/access/workload.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
 #include "lib/base/map.h"

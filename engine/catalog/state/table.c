@@ -1,7 +1,7 @@
 #include "engine/catalog/state/state.h"
 
 #include "engine/catalog/state/sort_key.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "lib/data/json.h"
 
 enum { TYPE_MAX = 1000, DEFAULT_MAX = 4096, COMMENT_MAX = 4096, KEY_MAX = 1024 };

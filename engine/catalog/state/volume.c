@@ -1,7 +1,7 @@
 #include "engine/catalog/state/volume.h"
 
 #include "engine/catalog/state/meta_priv.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 

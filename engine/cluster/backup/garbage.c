@@ -1,7 +1,7 @@
 /* Garbage collection. It lists only the prefix of this lineage and generation, because clusters may share an S3 bucket. */
 #include "engine/cluster/backup/owner.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/meta/readers.h"
 #include "engine/catalog/meta/replicas.h"
 #include "lib/base/invariant.h"

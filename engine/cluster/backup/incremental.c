@@ -3,8 +3,8 @@
 
 #include <openssl/sha.h>
 
-#include "engine/catalog/state/transfer.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/transfer.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/backup/bucket.h"
 #include "engine/cluster/backup/repository.h"
 #include "lib/data/json.h"

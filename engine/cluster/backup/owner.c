@@ -6,7 +6,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/meta_priv.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/common/s3/conditional.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "engine/catalog/state/external.h"
-#include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/cluster/backup/points_priv.h"
 #include "lib/data/delta.h"
 #include "lib/data/json.h"

@@ -1,8 +1,8 @@
 /* Deletes recovery points and their files, by the retention that the repository records. */
 #include <errno.h>
 
-#include "engine/catalog/state/stored.h"
-#include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/snapshot/stored.h"
+#include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/cluster/backup/points_priv.h"
 #include "lib/data/json.h"
 

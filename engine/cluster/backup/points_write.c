@@ -2,8 +2,8 @@
 #include <errno.h>
 
 #include "engine/catalog/meta/readers.h"
-#include "engine/catalog/state/stored.h"
-#include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/snapshot/stored.h"
+#include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/cluster/backup/points_priv.h"
 #include "lib/base/log.h"
 #include "lib/data/delta.h"

@@ -4,8 +4,8 @@
 
 #include "engine/catalog/meta/readers.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/retired.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/files/retired.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/backup/owner.h"
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/common/rpc.h"

@@ -5,11 +5,11 @@
 
 #include "engine/cluster/backup/bucket.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/common/rowset.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/common/rpc.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
 #include "lib/base/thread.h"

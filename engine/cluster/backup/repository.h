@@ -1,6 +1,6 @@
 /* Snapshots of tables in a repository: data/NAME/ID/N are rowsets and objects as they lie, and snapshots/NAME@TIME, which is written
- * last, is {v, db, data:ID, tables:[as catalog/state/stored.h has them; each piece with its `file` N and its crc]}.
- * A cluster snapshot has catalog/state/transfer.h's `catalog` in place of db, and data:CLUSTER_ID. Its files are shared with the other
+ * last, is {v, db, data:ID, tables:[as catalog/state/snapshot/stored.h has them; each piece with its `file` N and its crc]}.
+ * A cluster snapshot has catalog/state/snapshot/transfer.h's `catalog` in place of db, and data:CLUSTER_ID. Its files are shared with the other
  * snapshots of that cluster: files/CLUSTER_ID/FILE, where FILE identifies the content.
  *
  * Thread: one owner; copy is called by several at once. Limits: JSON_TEXT_MAX bytes of a snapshot's description. */

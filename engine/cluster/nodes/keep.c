@@ -1,6 +1,6 @@
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/meta/replicas.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/common/rpc.h"

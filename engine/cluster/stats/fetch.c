@@ -14,7 +14,7 @@
 #include "engine/cluster/stats/choose.h"
 #include "engine/cluster/stats/stats_priv.h"
 #include "engine/catalog/state/volume.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "engine/catalog/state/alter.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"

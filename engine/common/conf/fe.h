@@ -22,7 +22,7 @@
  *                                RESTORE_CLUSTER_SNAPSHOT)
  *   jwt_jwks_url, jwt_principal_field, jwt_required_issuer, jwt_required_audience, roost_jwt_groups_field    see catalog/meta/jwt.h
  *   roost_web_session_second 28800 (1..2592000)
- *   roost_catalog_key_file (else the environment's ROOST_CATALOG_KEY_FILE)    see catalog/state/secret.h
+ *   roost_catalog_key_file (else the environment's ROOST_CATALOG_KEY_FILE)    see catalog/state/access/secret.h
  *   roost_audit_log true, audit_log_dir, audit_log_roll_num, audit_log_delete_age   see sql/session/audit.h
  *   enable_validate_password false, enable_password_reuse true
  *   ssl_keystore_location, ssl_keystore_password, roost_client_ca_file    see server/mysql/tls.h

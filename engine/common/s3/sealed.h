@@ -1,4 +1,4 @@
-/* The form of a secret that is encrypted with the catalog key (catalog/state/secret.h). */
+/* The form of a secret that is encrypted with the catalog key (catalog/state/access/secret.h). */
 #ifndef ROOST_ENGINE_COMMON_S3_SEALED_H
 #define ROOST_ENGINE_COMMON_S3_SEALED_H
 

@@ -1,6 +1,6 @@
 #include "engine/parser/dialect/seal.h"
 
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/redact.h"

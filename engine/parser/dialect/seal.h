@@ -1,4 +1,4 @@
-/* Finds the secrets in statements and definitions, and replaces them by sealed values (catalog/state/secret.h).
+/* Finds the secrets in statements and definitions, and replaces them by sealed values (catalog/state/access/secret.h).
  * Unlike redact.h, it touches only properties, never a literal that could be data. Thread: safe. */
 #ifndef ROOST_ENGINE_PARSER_DIALECT_SEAL_H
 #define ROOST_ENGINE_PARSER_DIALECT_SEAL_H

@@ -2,7 +2,7 @@
  * are [{name, as?} or {all:"TABLES"|"VIEWS"}…]. BACKUP CLUSTER, RESTORE CLUSTER, DROP SNAPSHOT and VERIFY SNAPSHOT have steps
  * {cluster:true}, {drop:true} or {verify:true}. With AS OF, number is 1 and name is the time. */
 #include "engine/parser/grammar/statement.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "lib/data/json.h"
 
 static void parse_repository(struct sql_parser *p, struct sql_statement *st, bool create,

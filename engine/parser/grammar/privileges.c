@@ -1,6 +1,6 @@
 #include "engine/parser/grammar/privileges.h"
 
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "lib/base/mem.h"
 
 void sql_rights_free(struct sql_rights *r)

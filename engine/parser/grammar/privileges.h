@@ -1,6 +1,6 @@
 /* Users, roles, GRANT and REVOKE as they were written.
  *
- * Thread: plain values. Users are called as in catalog/state/login.h. */
+ * Thread: plain values. Users are called as in catalog/state/access/login.h. */
 #ifndef ROOST_ENGINE_PARSER_GRAMMAR_PRIVILEGES_H
 #define ROOST_ENGINE_PARSER_GRAMMAR_PRIVILEGES_H
 

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "engine/catalog/state/external.h"
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/functions/definition.h"

@@ -1,7 +1,7 @@
 #include "engine/planner/plan/generic.h"
 
 #include "engine/catalog/state/buckets.h"
-#include "engine/catalog/state/file_index.h"
+#include "engine/catalog/state/files/file_index.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/planner/distribute/preagg.h"
 #include "engine/planner/placement/final_priv.h"

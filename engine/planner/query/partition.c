@@ -2,7 +2,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "engine/catalog/state/partition_index.h"
+#include "engine/catalog/state/partition/partition_index.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"

@@ -1,5 +1,5 @@
 /* Finds entries for scan ranges, also those from before the scan ranges were compacted. */
-#include "engine/catalog/state/origin.h"
+#include "engine/catalog/state/files/origin.h"
 #include "engine/planner/querycache/split.h"
 
 enum { DEPTH_MAX = 32 };

@@ -1,6 +1,6 @@
 /* Splits a table into immutable, independent scan ranges. */
-#include "engine/catalog/state/origin.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/origin.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "engine/planner/placement/shards.h"
 #include "engine/planner/querycache/split.h"
 #include "lib/base/vec.h"

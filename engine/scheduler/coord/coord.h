@@ -16,7 +16,7 @@
 #include "engine/scheduler/coord/dag.h"
 #include "engine/scheduler/coord/sweep.h"
 #include "engine/scheduler/coord/settings.h"
-#include "engine/catalog/state/workload.h"
+#include "engine/catalog/state/access/workload.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 

@@ -5,7 +5,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/common/arrow/writer.h"
 #include "engine/server/flight/flight.h"
 #include "engine/server/flight/grpc.h"

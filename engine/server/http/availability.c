@@ -3,7 +3,7 @@
 #include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/backup/backup.h"
 #include "engine/cluster/nodes/health.h"
 #include "engine/server/http/front_priv.h"

@@ -12,7 +12,7 @@
 #include "engine/server/http/front.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/scheduler/profile/profile.h"
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "lib/net/http_proxy.h"
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 
 #include "engine/server/http/front_priv.h"
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/cluster/nodes/standing.h"
 #include "engine/sql/session/offline.h"
 #include "engine/common/sqlerr.h"

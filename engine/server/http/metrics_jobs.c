@@ -2,7 +2,7 @@
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/load_job.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/server/http/front_priv.h"
 #include "engine/sql/mv/timing.h"
 #include "engine/common/background/background.h"

@@ -1,6 +1,6 @@
 #include "engine/server/http/register.h"
 
-#include "engine/catalog/state/workload.h"
+#include "engine/catalog/state/access/workload.h"
 #include "engine/server/http/front_priv.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"

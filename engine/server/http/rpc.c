@@ -2,7 +2,7 @@
 
 #include "engine/server/http/await.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/meta/write_order.h"
 #include "engine/common/rpc.h"

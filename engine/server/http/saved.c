@@ -4,7 +4,7 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"

@@ -1,7 +1,7 @@
 /* /api/transaction/…: each request of a transaction goes to the worker that began it; and what became of a label. */
 #include "engine/server/http/await.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"

@@ -1,7 +1,7 @@
 /* The web page: embedded files and the document that they show. */
 #include "engine/server/http/workbench.h"
-#include "engine/catalog/state/login.h"
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/login.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/txn.h"
 #include "lib/data/json.h"
 

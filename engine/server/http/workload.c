@@ -2,7 +2,7 @@
 #include "engine/server/http/await.h"
 #include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/workload.h"
+#include "engine/catalog/state/access/workload.h"
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
 #include "lib/net/prom.h"

@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/sql/session/audit.h"
 #include "engine/server/mysql/conn.h"
 #include "engine/server/mysql/handshake.h"

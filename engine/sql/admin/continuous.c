@@ -4,7 +4,7 @@
 #include <pthread.h>
 
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/backup/points.h"
 #include "engine/sql/admin/copier.h"
 #include "engine/sql/admin/repository.h"

@@ -1,11 +1,11 @@
 #include "engine/sql/admin/repository.h"
 
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/backup/points.h"
 #include "engine/common/s3/identity.h"
 #include "engine/sql/session/authorize.h"
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 

@@ -3,7 +3,7 @@
 #include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/load_job.h"
-#include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/cluster/backup/points.h"
 #include "lib/data/json.h"

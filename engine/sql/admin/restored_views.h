@@ -6,7 +6,7 @@
 
 #include "engine/sql/session/session.h"
 
-/* tables: as catalog/state/stored.h has them, for the database `to`. Replaces the database `from` in their queries, and warns of each
+/* tables: as catalog/state/snapshot/stored.h has them, for the database `to`. Replaces the database `from` in their queries, and warns of each
  * view that reads another table than those. */
 void sql_restored_views(struct sql_session *s, const json_t *tables, const char *from,
                         const char *to);

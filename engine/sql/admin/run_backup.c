@@ -3,14 +3,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/sql/admin/copier.h"
 #include "engine/sql/admin/restored.h"
 #include "engine/sql/admin/restored_views.h"
 #include "engine/sql/jobs/expiry.h"
 #include "engine/sql/session/warnings.h"
-#include "engine/catalog/state/stored.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/catalog/state/snapshot/stored.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/admin/repository.h"
 #include "engine/catalog/meta/readers.h"

@@ -2,11 +2,11 @@
 #include <errno.h>
 
 #include "engine/sql/ddl/headroom.h"
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/jdbc/jdbc.h"

@@ -3,7 +3,7 @@
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/expression.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/ddl/headroom.h"
 #include "engine/sql/ddl/placement.h"
 #include "engine/sql/jobs/partition_ttl.h"

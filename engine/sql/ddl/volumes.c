@@ -6,7 +6,7 @@
 #include "engine/catalog/state/volume.h"
 #include "engine/cluster/backup/bucket.h"
 #include "engine/common/s3/identity.h"
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"

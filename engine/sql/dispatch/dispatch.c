@@ -6,7 +6,7 @@
 #include "engine/sql/session/connections.h"
 #include "engine/sql/dispatch/hints.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/offline.h"
 #include "engine/sql/session/query.h"

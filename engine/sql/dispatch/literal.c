@@ -1,6 +1,6 @@
 /* SELECT without FROM of variables, literals and session functions: what clients send when they connect and to see
  * whether the server lives, so it must not wait for a node. */
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/dispatch/literal_call.h"
 #include "engine/sql/session/authorize.h"

@@ -1,5 +1,5 @@
 /* ALTER TABLE … EXECUTE expire_snapshots. It is in this module because its arguments are expressions. */
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/log.h"

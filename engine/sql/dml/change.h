@@ -11,7 +11,7 @@
 #include "engine/catalog/state/meta.h"
 #include "engine/planner/query/query.h"
 #include "engine/sql/dml/ids.h"
-#include "engine/sql/query/subset.h"
+#include "engine/sql/query/fileset/subset.h"
 #include "lib/base/vec.h"
 
 enum { SQL_CHANGE_DELETE = -1 };

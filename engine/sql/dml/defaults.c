@@ -5,7 +5,7 @@
 #include "engine/common/types/defaults.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
-#include "engine/sql/query/load_update.h"
+#include "engine/sql/write/load_update.h"
 #include "lib/data/json.h"
 
 int sql_own_expression(const char *text, json_t **ret, struct err *err)

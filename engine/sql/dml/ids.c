@@ -5,7 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/placement/plan.h"
 #include "engine/sql/dml/defaults.h"
-#include "engine/sql/query/probe.h"
+#include "engine/sql/write/probe.h"
 #include "lib/data/json.h"
 
 int sql_ids_skip(const struct sql_query_context *cx, int64_t table, struct str text, json_t *from,

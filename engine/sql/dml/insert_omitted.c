@@ -7,7 +7,7 @@
 #include "engine/common/types/defaults.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/dml/defaults.h"
-#include "engine/sql/query/load_update.h"
+#include "engine/sql/write/load_update.h"
 #include "lib/data/json.h"
 
 #define STORED "roost_stored"

@@ -1,7 +1,7 @@
 /* INSERT and INSERT OVERWRITE. */
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/insert.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/run.h"

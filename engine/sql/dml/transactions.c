@@ -1,7 +1,7 @@
 /* BEGIN, COMMIT, ROLLBACK, savepoints and KILL TRANSACTION. */
 #include "engine/sql/dml/transactions.h"
 
-#include "engine/sql/query/commit.h"
+#include "engine/sql/write/commit.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/hidden.h"

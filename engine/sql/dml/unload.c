@@ -6,7 +6,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/dml/unload_decimals.h"
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "engine/sql/session/binding.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"

@@ -4,7 +4,7 @@
 
 #include "engine/catalog/state/buckets.h"
 #include "engine/catalog/state/sort_key.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "engine/common/rowset.h"
 #include "engine/planner/rewrite/rewrite.h"
 #include "lib/base/invariant.h"

@@ -1,9 +1,9 @@
 /* Jobs that write only delete vectors. In a Duplicate Key table they merge the many vectors of a file. In a key table they store
  * the vectors that scans derive, for whole partitions, so that a restarted or new node need not read the keys. */
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/sql/jobs/compaction_policy.h"
-#include "engine/sql/query/marks.h"
+#include "engine/sql/query/fileset/marks.h"
 #include "lib/data/json.h"
 
 struct file {

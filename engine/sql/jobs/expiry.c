@@ -3,10 +3,10 @@
 #include <strings.h>
 
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/detached.h"
+#include "engine/catalog/state/partition/detached.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
-#include "engine/catalog/state/guard.h"
+#include "engine/catalog/state/apply/guard.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/sql/jobs/partition_lineage.h"
 #include "engine/sql/jobs/partition_ttl.h"
@@ -17,8 +17,8 @@
 #include "engine/common/types/types.h"
 #include "engine/common/types/value.h"
 #include "engine/sql/query/insert_mode.h"
-#include "engine/sql/query/mv_priv.h"
-#include "engine/sql/query/writer_zones.h"
+#include "engine/sql/query/views/mv_priv.h"
+#include "engine/sql/write/writer_zones.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/session/temporary.h"

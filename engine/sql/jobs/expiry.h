@@ -16,7 +16,7 @@
 int sql_expiry_prepare(struct sql_session *s, json_t *properties, struct err *err);
 /* For ALTER of a view: if a property changes its expiry, refreshes cover the expired partitions again. */
 void sql_expiry_reset_view(json_t *properties);
-/* For RESTORE: no partition of these tables (catalog/state/stored.h) expires until a retention property is set again. Warns of that. */
+/* For RESTORE: no partition of these tables (catalog/state/snapshot/stored.h) expires until a retention property is set again. Warns of that. */
 void sql_expiry_pause(struct sql_session *s, const json_t *tables);
 /* Warns if the properties expire partitions by age, but the table's partitions have none; or if one rule overrides another. */
 void sql_expiry_warn(struct sql_session *s, const char *db, const char *name,

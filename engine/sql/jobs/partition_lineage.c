@@ -6,7 +6,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/query/parse.h"
-#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "lib/data/json.h"
 
 enum { DEPTH_MAX = 64, RELATIONS_MAX = 1000, COLUMNS_MAX = 4 * META_COLUMNS_MAX };

@@ -4,9 +4,9 @@
 #include <sys/param.h>
 
 #include "engine/catalog/meta/replicas.h"
-#include "engine/catalog/state/detached.h"
+#include "engine/catalog/state/partition/detached.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/stored.h"
+#include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/nodes/unwritable.h"
 #include "engine/common/background/background.h"
 #include "lib/base/fd_space.h"

@@ -5,7 +5,7 @@
 
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/external.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/redact.h"

@@ -1,7 +1,7 @@
 #include "engine/sql/jobs/retention.h"
 
 #include "engine/sql/query/expression.h"
-#include "engine/sql/query/partition_match.h"
+#include "engine/sql/query/fileset/partition_match.h"
 #include "lib/data/json.h"
 
 #define CONDITION SQL_RETENTION_CONDITION

@@ -1,8 +1,8 @@
 /* Broker Load: one transaction for each DATA INFILE, committed together. The first has the label, and is.txn is its id. */
 #include "engine/catalog/state/level.h"
 #include "engine/sql/load/pull.h"
-#include "engine/sql/query/files.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/external/files.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 

@@ -1,7 +1,7 @@
 /* EXPORT: INSERT INTO FILES() in the background. */
 #include "engine/parser/grammar/files.h"
 #include "engine/sql/load/job.h"
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "engine/sql/session/audit.h"
 #include "lib/data/json.h"
 

@@ -1,9 +1,9 @@
 #include "engine/sql/load/job.h"
 
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/session/binding.h"
 #include "lib/data/json.h"

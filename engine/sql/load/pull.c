@@ -7,7 +7,7 @@
 #include "engine/scheduler/admit/demand.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/query/expression.h"
-#include "engine/sql/query/load_update.h"
+#include "engine/sql/write/load_update.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/session/audit.h"
 #include "lib/base/thread.h"

@@ -1,5 +1,5 @@
 #include "engine/sql/load/routine.h"
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"

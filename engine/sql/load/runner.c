@@ -3,7 +3,7 @@
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/load/job.h"
 #include "engine/sql/load/scan.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 

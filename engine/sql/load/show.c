@@ -2,7 +2,7 @@
 #include <ctype.h>
 
 #include "engine/sql/load/job.h"
-#include "engine/sql/query/files.h"
+#include "engine/sql/query/external/files.h"
 #include "engine/sql/load/redact.h"
 #include "lib/data/json.h"
 

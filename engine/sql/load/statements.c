@@ -4,9 +4,9 @@
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/load/job.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "lib/data/json.h"
 
 enum { ACTIVE_MAX = 256 }; /* of each type */

@@ -1,8 +1,8 @@
 /* A refresh: one INSERT for each batch of units that are not fresh, which commits their refresh state too. */
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/sql/query/mv_definer.h"
-#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/views/mv_definer.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/jobs/task_runs.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/mv/range.h"

@@ -5,7 +5,7 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/jobs/schedule.h"
 #include "engine/sql/mv/timing.h"
 #include "engine/common/background/background.h"

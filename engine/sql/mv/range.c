@@ -4,7 +4,7 @@
 #include "engine/common/types/fit.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "lib/data/json.h"
 
 /* The comparison of the fact table's partition column that gives the view's partition value. */

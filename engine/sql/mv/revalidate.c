@@ -1,7 +1,7 @@
 /* After a schema change or a replaced view, a materialized view is refreshed from the new definition or becomes inactive. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/lex.h"
-#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/query/stars.h"
 #include "engine/common/types/sketch.h"

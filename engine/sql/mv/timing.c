@@ -3,7 +3,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/grammar/schedule.h"
 #include "engine/sql/jobs/schedule.h"
-#include "engine/sql/query/mv_priv.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 

@@ -9,16 +9,15 @@
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/planner/query/kernels.h"
-#include "engine/sql/query/subset.h"
-#include "engine/sql/query/lake.h"
-#include "engine/sql/query/load_update.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/fileset/subset.h"
+#include "engine/sql/query/external/lake.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
-#include "engine/sql/query/partitions.h"
+#include "engine/sql/query/fileset/partitions.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/transaction.h"
-#include "engine/sql/query/deferred.h"
+#include "engine/sql/query/fileset/deferred.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/narrowed.h"
 #include "engine/common/types/parts.h"
@@ -82,7 +81,7 @@ static int source_table(const struct sql_query *q, const struct sql_source *sour
 	*ret = source->copy(t, source->arg);
 	free((*ret)->name);
 	(*ret)->name = xstrdup(source->name);
-	(*ret)->id |= SQL_LOADED_ID;
+	(*ret)->id |= SQL_SOURCE_ID;
 	(*ret)->version = sql_private_version();
 	return 0;
 }

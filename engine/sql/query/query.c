@@ -1,14 +1,14 @@
 #include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/infoschema.h"
-#include "engine/sql/query/deferred.h"
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/fileset/deferred.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
-#include "engine/sql/query/partitions.h"
+#include "engine/sql/query/fileset/partitions.h"
 #include "engine/sql/query/point_batch.h"
 #include "engine/sql/query/query_priv.h"
-#include "engine/sql/query/refiner.h"
+#include "engine/sql/query/cache/refiner.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -29,7 +29,6 @@
 #include "engine/sql/query/variables.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/catalog/state/volume.h"
-#include "engine/sql/query/load_update.h"
 #include "engine/sql/query/streaming.h"
 #include "engine/sql/session/binding.h"
 #include "engine/common/conf/s3_keys.h"
@@ -224,7 +223,7 @@ void sql_query_add_volumes(struct sql_query *q)
 		const struct meta_table *stored =
 			t->s3 || t->storage != META_BUCKET
 				? NULL
-				: meta_table_by_id(m, t->id & ~SQL_LOADED_ID);
+				: meta_table_by_id(m, t->id & ~SQL_SOURCE_ID);
 		if (stored)
 			t->s3 = json_loads(
 				meta_volume_of(m, stored->properties, (struct meta_volume){ 0 })

@@ -10,13 +10,13 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/planner/plan/simplify.h"
 #include "engine/sql/query/expression.h"
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/ast/assign.h"
-#include "engine/sql/query/subset.h"
+#include "engine/sql/query/fileset/subset.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/insert_mode.h"
-#include "engine/sql/query/marks.h"
+#include "engine/sql/query/fileset/marks.h"
 #include "lib/data/json.h"
 
 struct insert {

@@ -17,6 +17,8 @@ struct admit_ticket;
 struct coord_job;
 struct xchg_reader;
 
+#define SQL_SOURCE_ID (1LL << 61) /* added to the table id of a sql_source */
+
 enum sql_generic_state {
 	SQL_GENERIC_UNSEEN,  /* no query with its key has run lately */
 	SQL_GENERIC_DUE,     /* a generic plan is made after this run */

@@ -3,7 +3,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/common/rpc.h"
 #include "engine/scheduler/coord/coord.h"
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/session/vars.h"
 #include "lib/data/json.h"

@@ -8,7 +8,7 @@
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/catalog/meta/load_outcome.h"
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/background/background.h"
 #include "engine/common/exchange/format.h"

@@ -5,7 +5,7 @@
 #define ROOST_ENGINE_SQL_SESSION_AUTHORIZE_H
 
 #include "engine/parser/grammar/statement.h"
-#include "engine/catalog/state/privileges.h"
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/sql/session/session.h"
 
 struct meta_who sql_who(const struct sql_session *s);

@@ -1,6 +1,6 @@
 #include "engine/sql/session/binding.h"
 
-#include "engine/catalog/state/guard.h"
+#include "engine/catalog/state/apply/guard.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
 

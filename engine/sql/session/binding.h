@@ -3,7 +3,7 @@
  * binding is stale for good, the step fails with error 1213, and the binding's owner starts the whole statement again.
  *
  * Rows, partitions and properties are not bound, or frequent changes of partitions would keep a statement in the queue forever.
- * A catalog command that depends on those has a guard (catalog/state/guard.h).
+ * A catalog command that depends on those has a guard (catalog/state/apply/guard.h).
  * Thread: the statement's. A binding starts zeroed. Unless stated, it may be NULL, and then accepts everything. */
 #ifndef ROOST_ENGINE_SQL_SESSION_BINDING_H
 #define ROOST_ENGINE_SQL_SESSION_BINDING_H

@@ -3,7 +3,7 @@
 #include <stdatomic.h>
 
 #include "engine/catalog/state/external.h"
-#include "engine/catalog/state/transfer.h"
+#include "engine/catalog/state/snapshot/transfer.h"
 #include "lib/data/json.h"
 
 enum { SERVER_OFFLINE_MODE = 3032 };

@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "engine/catalog/meta/txn.h"
-#include "engine/catalog/state/workload.h"
+#include "engine/catalog/state/access/workload.h"
 #include "engine/scheduler/coord/dag.h"
 #include "engine/sql/plancache/parameters.h"
 #include "engine/sql/session/session.h"

@@ -1,6 +1,6 @@
 #include "engine/sql/session/secrets.h"
 
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/session/session_priv.h"

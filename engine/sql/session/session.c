@@ -13,7 +13,7 @@
 #include "engine/parser/trino/quoting.h"
 #include "engine/sql/session/escapes.h"
 #include "engine/sql/session/background.h"
-#include "engine/catalog/state/secret.h"
+#include "engine/catalog/state/access/secret.h"
 #include "engine/parser/dialect/seal.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"

@@ -3,10 +3,10 @@
 #include <stdatomic.h>
 
 #include "engine/catalog/meta/txn_lease.h"
-#include "engine/catalog/state/file_index.h"
+#include "engine/catalog/state/files/file_index.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/state/hidden.h"
-#include "engine/catalog/state/vectors.h"
+#include "engine/catalog/state/files/vectors.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 

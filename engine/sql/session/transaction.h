@@ -1,5 +1,5 @@
 /* A transaction: a snapshot, and the files that its statements have written. Those stay unnamed on the workers until one catalog
- * command makes all of them visible (query/commit.h). A statement outside BEGIN has a transaction of its own.
+ * command makes all of them visible (write/commit.h). A statement outside BEGIN has a transaction of its own.
  *
  * Thread: the session's. Ownership: a transaction starts zeroed and owns what it holds. */
 #ifndef ROOST_ENGINE_SQL_TRANSACTION_H
@@ -20,7 +20,7 @@ struct sql_txn_part { /* the result of one statement */
 	json_t *pieces, *properties;
 	json_t *gone;  /* the files that it replaces, those of earlier parts included; or NULL */
 	json_t *scope; /* with gone: the ids of the partitions that it replaces; NULL: all */
-	json_t *guard; /* catalog/state/guard.h, or NULL */
+	json_t *guard; /* catalog/state/apply/guard.h, or NULL */
 	bool broad;    /* its rows may depend on any row of the table */
 };
 

@@ -2,7 +2,7 @@
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/parser/dialect/redact.h"
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/show/dump.h"
 #include "engine/sql/show/infoschema_workers.h"

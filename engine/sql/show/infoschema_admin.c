@@ -1,6 +1,6 @@
 #include "engine/sql/show/infoschema_admin.h"
 
-#include "engine/catalog/state/workload.h"
+#include "engine/catalog/state/access/workload.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/show.h"

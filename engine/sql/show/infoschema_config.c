@@ -1,5 +1,5 @@
 /* Tables of information_schema beyond names and columns: how tables are made, who may what, variables. */
-#include "engine/catalog/state/login.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/vars.h"

@@ -1,5 +1,5 @@
 /* What external catalogs have, as far as the user may see it. */
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"

@@ -1,6 +1,6 @@
 #include "engine/sql/session/show.h"
 
-#include "engine/sql/query/lake.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "lib/base/clock.h"

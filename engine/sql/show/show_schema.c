@@ -4,7 +4,7 @@
 #include "engine/sql/session/infoschema.h"
 #include "engine/parser/grammar/partition.h"
 #include "engine/catalog/meta/txn.h"
-#include "engine/sql/query/materialized.h"
+#include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/temporary.h"

@@ -1,7 +1,7 @@
 /* ANALYZE, and what SHOW and _statistics_ tell of statistics (engine/cluster/stats). */
 #include <errno.h>
 
-#include "engine/sql/query/await.h"
+#include "engine/sql/query/external/await.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/cluster/stats/stats.h"

@@ -1,0 +1,356 @@
+#include "engine/catalog/state/access/privileges.h"
+
+#include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/state/access/login.h"
+#include "lib/data/json.h"
+
+enum { ROLES_DEEP = 16 };
+
+static const char *const on_words[] = {
+#define X(NAME, words) words,
+	META_ONS(X)
+#undef X
+};
+static const struct {
+	const char *words;
+	unsigned on;
+} rights[] = {
+#define X(NAME, words, on) { words, on },
+	META_RIGHTS(X)
+#undef X
+};
+
+const char *meta_on_words(enum meta_on on)
+{
+	return on < META_ON_COUNT ? on_words[on] : "TABLE";
+}
+
+enum meta_on meta_on_called(const char *words)
+{
+	unsigned i = 0;
+	while (i < META_ON_COUNT && strcasecmp(on_words[i], words) != 0)
+		i++;
+	return (enum meta_on)i;
+}
+
+enum meta_right meta_right_called(const char *words)
+{
+	unsigned i = 0;
+	while (i < META_RIGHT_COUNT && strcasecmp(rights[i].words, words) != 0)
+		i++;
+	return (enum meta_right)i;
+}
+
+const char *meta_right_words(enum meta_right right)
+{
+	return rights[right].words;
+}
+
+uint64_t meta_rights_on(enum meta_on on)
+{
+	uint64_t all = 0;
+	for (unsigned i = 0; i < META_RIGHT_COUNT; i++)
+		all |= rights[i].on & (1U << on) ? 1ULL << i : 0;
+	return all;
+}
+
+/* == built in ================================================================================================ */
+static const struct {
+	const char *name;
+	unsigned on; /* everything on these */
+	uint64_t system;
+} built_in[] = {
+	{ "root", ~0U, META_MAY_ALL },
+	{ "db_admin",
+	  META_ON_ROWS | META_ON(DATABASE) | META_ON(CATALOG) | META_ON_NAMED | META_ON_FUNCTIONS,
+	  0 },
+	{ "cluster_admin", 0, META_MAY(NODE) },
+	{ "user_admin", META_ON(USER), META_MAY(GRANT) },
+	{ "security_admin", 0, META_MAY(SECURITY) | META_MAY(OPERATE) },
+	{ "public", 0, 0 },
+};
+
+const char *meta_built_in_role(size_t i)
+{
+	return i < ARRAY_LEN(built_in) ? built_in[i].name : NULL;
+}
+
+bool meta_role_is_built_in(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(built_in); i++)
+		if (strcmp(built_in[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+/* == what somebody may ======================================================================================= */
+struct target {
+	enum meta_on on; /* META_ON_ANY: anything in the database */
+	int64_t db, id;
+	const char *name;
+	const char *
+		external; /* its database, when that is in another catalog: db is then the catalog */
+};
+struct sum {
+	uint64_t may, option;
+};
+
+static uint64_t built_in_privileges(const char *role, const struct target *t)
+{
+	for (size_t i = 0; i < ARRAY_LEN(built_in); i++) {
+		if (strcmp(built_in[i].name, role) != 0)
+			continue;
+		unsigned on = t->on == META_ON_ANY ? META_ON_ROWS | META_ON(DATABASE) : 1U << t->on;
+		return built_in[i].on & on       ? META_MAY_ALL
+		       : t->on == META_ON_SYSTEM ? built_in[i].system
+		                                 : 0;
+	}
+	return 0;
+}
+
+/* By name, since nobody tells us when such a table is dropped. */
+static bool covers_external(const struct meta_grant *g, const struct target *t)
+{
+	if (g->db != t->db)
+		return false;
+	autofree char *own = meta_external_grant_name(t->external, t->name),
+		      *all = meta_external_grant_name(t->external, NULL);
+	if (t->on == META_ON_ANY)
+		return !all ||
+		       (g->on != META_ON_CATALOG && (!g->name || str_starts(str_of(g->name), all)));
+	return g->on == t->on &&
+	       (!g->name || str_eqs(str_of(own), g->name) || str_eqs(str_of(all), g->name));
+}
+
+static bool covers(const struct meta_grant *g, const struct target *t)
+{
+	if (t->external)
+		return covers_external(g, t);
+	if (t->on == META_ON_ANY)
+		return (META_ON_ROWS | META_ON(DATABASE)) & (1U << g->on) &&
+		       (!g->db || g->db == t->db);
+	return g->on == t->on && (!g->db || g->db == t->db) && (!g->id || g->id == t->id) &&
+	       (!g->name || (t->name && strcmp(g->name, t->name) == 0));
+}
+
+static void add_account(const struct meta_state *s, const struct meta_account *a,
+                        const json_t *roles, const struct target *t, int deep, struct sum *sum);
+
+static void add_role(const struct meta_state *s, const char *name, const struct target *t, int deep,
+                     struct sum *sum)
+{
+	uint64_t all = built_in_privileges(name, t);
+	const struct meta_account *a = meta_state_account(s, name, true);
+	sum->may |= all;
+	sum->option |= strcmp(name, "root") == 0 ? all : 0;
+	if (a && deep < ROLES_DEEP)
+		add_account(s, a, a->roles, t, deep + 1, sum);
+}
+
+static void add_account(const struct meta_state *s, const struct meta_account *a,
+                        const json_t *roles, const struct target *t, int deep, struct sum *sum)
+{
+	size_t i;
+	json_t *role;
+	for (size_t k = 0; k < a->grants.n; k++) {
+		if (!covers(&a->grants.v[k], t))
+			continue;
+		sum->may |= a->grants.v[k].may;
+		sum->option |= a->grants.v[k].option;
+	}
+	json_array_foreach((json_t *)(uintptr_t)roles, i, role)
+	{
+		/* One that was chosen may have been revoked since. */
+		if (roles == a->roles || meta_state_has_role(s, a, json_string_value(role)))
+			add_role(s, json_string_value(role), t, deep, sum);
+	}
+}
+
+/* The group roles that replace those of the account, as a new array; NULL: those apply. */
+static json_t *groups_of(const struct meta_state *s, const struct meta_who *who,
+                         const struct meta_account *a)
+{
+	bool any = false;
+	DATA_EACH(role, a->roles)
+		any |= str_starts(data_str(role), META_GROUP_ROLE);
+	if (who->groups || !any)
+		return json_deep_copy(who->groups);
+	if (str_starts(str_of(meta_state_user(s, who->user)), META_BY_JWT))
+		return who->client ? json_array() : NULL;
+	/* Below feature level 17 an account kept its token's groups when it got a password. */
+	return json_object_get(json_object_get(s->definitions, META_TOKEN_TIME), who->user)
+	               ? json_array()
+	               : NULL;
+}
+
+static json_t *with_groups(const json_t *roles, const json_t *groups)
+{
+	json_t *all = groups ? json_deep_copy(groups) : json_array();
+	DATA_EACH(role, roles)
+		if (!groups || !str_starts(data_str(role), META_GROUP_ROLE))
+			json_array_append_new(all, json_copy(role));
+	return all;
+}
+
+static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
+                         const struct target *t)
+{
+	struct sum sum = { 0 };
+	if (strcmp(who->user, "root") == 0)
+		return (struct sum){ META_MAY_ALL, META_MAY_ALL };
+	const struct meta_account *a = meta_state_account(s, who->user, false);
+	if (!a)
+		return sum; /* dropped while he is here */
+	_cleanup_json_ json_t *granted = NULL, *defaults = NULL, *groups = groups_of(s, who, a);
+	struct meta_account own = *a;
+	if (groups) {
+		own.roles = granted = with_groups(a->roles, groups);
+		own.defaults = defaults = a->defaults ? with_groups(a->defaults, groups) : NULL;
+	}
+	add_account(s, &own,
+	            who->roles     ? who->roles
+	            : own.defaults ? own.defaults
+	                           : own.roles,
+	            t, 0, &sum);
+	add_role(s, "public", t, 0, &sum);
+	return sum;
+}
+
+/* The id of what is not there: only a grant of all covers it. */
+enum { NOT_THERE = -1 };
+
+static struct target target_of(struct meta_state *s, enum meta_on on, const char *db,
+                               const char *name)
+{
+	if (meta_is_external(db))
+		return (struct target){ .on = name ? META_ON_TABLE : on,
+			                .db = meta_state_catalog(s, db),
+			                .name = name,
+			                .external = db };
+	struct target t = { .on = on, .name = db ? NULL : name };
+	const struct meta_db *d = db ? meta_state_db(s, db) : NULL;
+	const struct meta_table *table = d && name ? meta_state_table(s, db, name) : NULL;
+	if (db)
+		t.db = d ? d->id : NOT_THERE;
+	if (db && name)
+		t.id = table ? table->id : NOT_THERE;
+	if (table)
+		t.on = meta_on_of(table);
+	else if (db && name && on == META_ON_ANY)
+		t.on = META_ON_TABLE;
+	return t;
+}
+
+enum meta_on meta_on_of(const struct meta_table *t)
+{
+	return t->view                                             ? META_ON_VIEW
+	       : json_object_get(t->properties, META_MATERIALIZED) ? META_ON_MATERIALIZED
+	                                                           : META_ON_TABLE;
+}
+
+bool meta_may(struct meta *m, const struct meta_who *who, enum meta_on on, const char *db,
+              const char *name, uint64_t any_of)
+{
+	meta_rdlock(m);
+	struct target t = target_of(&m->state, on, db, name);
+	bool may = sum_of(&m->state, who, &t).may & any_of;
+	meta_rdunlock(m);
+	return may;
+}
+
+bool meta_may_pass_on(struct meta *m, const struct meta_who *who, const json_t *right)
+{
+	const char *words = data_get_str(right, "on");
+	uint64_t may = 0;
+	size_t i;
+	json_t *one;
+	json_array_foreach(json_object_get(right, "may"), i, one)
+	{
+		enum meta_right r = meta_right_called(json_string_value(one));
+		may |= r < META_RIGHT_COUNT ? 1ULL << r : 0;
+	}
+	meta_rdlock(m);
+	struct target t = target_of(&m->state, words ? meta_on_called(words) : META_ON_ANY,
+	                            data_get_str(right, "db"), data_get_str(right, "name"));
+	bool all = (sum_of(&m->state, who, &t).option & may) == may;
+	meta_rdunlock(m);
+	return all;
+}
+
+bool meta_sees_table(struct meta *m, const struct meta_who *who, const struct meta_table *t)
+{
+	const struct meta_db *db = meta_state_db(&m->state, t->db);
+	const struct target target = { .on = meta_on_of(t), .db = db ? db->id : 0, .id = t->id };
+	return sum_of(&m->state, who, &target).may;
+}
+
+bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db)
+{
+	const struct meta_db *d = meta_state_db(&m->state, db);
+	const struct target target = { .on = META_ON_ANY, .db = d ? d->id : NOT_THERE };
+	return sum_of(&m->state, who, &target).may;
+}
+
+/* == what there is =========================================================================================== */
+const struct meta_account *meta_account(struct meta *m, const char *name, bool is_role)
+{
+	return meta_state_account(&m->state, name, is_role);
+}
+
+const struct meta_account *meta_next_account(struct meta *m, size_t *at)
+{
+	const char *key;
+	void *value;
+	return map_next(m->state.accounts, at, &key, &value) ? value : NULL;
+}
+
+static bool leads_to(const struct meta_state *s, const json_t *roles, const char *role, int deep)
+{
+	size_t i;
+	json_t *one;
+	json_array_foreach((json_t *)(uintptr_t)roles, i, one)
+	{
+		const struct meta_account *a = meta_state_account(s, json_string_value(one), true);
+		if (strcmp(json_string_value(one), role) == 0 ||
+		    (a && deep < ROLES_DEEP && leads_to(s, a->roles, role, deep + 1)))
+			return true;
+	}
+	return false;
+}
+
+bool meta_state_has_role(const struct meta_state *s, const struct meta_account *a, const char *role)
+{
+	return a && leads_to(s, a->roles, role, 0);
+}
+
+json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_active)
+{
+	const struct meta_account *a = meta_account(m, who->user, false);
+	if (!a)
+		return json_array();
+	_cleanup_json_ json_t *groups = groups_of(&m->state, who, a),
+			      *granted = with_groups(a->roles, groups);
+	if (!only_active || (!who->roles && !a->defaults))
+		return TAKE_PTR(granted);
+	json_t *active = who->roles ? json_deep_copy(who->roles) : with_groups(a->defaults, groups);
+	for (size_t i = json_array_size(active); i--;)
+		if (!leads_to(&m->state, granted, data_str(json_array_get(active, i)).p, 0))
+			json_array_remove(active, i);
+	return active;
+}
+
+bool meta_has_role(struct meta *m, const struct meta_who *who, const char *role)
+{
+	_cleanup_json_ json_t *granted = meta_roles_of(m, who, false);
+	return leads_to(&m->state, granted, role, 0);
+}
+
+bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char *role)
+{
+	if (strcmp(role, "public") == 0)
+		return true;
+	if (!meta_account(m, who->user, false))
+		return strcmp(who->user, "root") == 0 && strcmp(role, "root") == 0;
+	_cleanup_json_ json_t *active = meta_roles_of(m, who, true);
+	return leads_to(&m->state, active, role, 0);
+}

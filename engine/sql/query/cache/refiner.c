@@ -1,0 +1,113 @@
+#include "engine/sql/query/cache/refiner.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "engine/scheduler/cache/cache.h"
+#include "engine/sql/session/audit.h"
+#include "engine/sql/session/background.h"
+#include "engine/sql/session/session_priv.h"
+
+#define PEER "query cache"
+
+enum { JOBS_MAX = 64 };
+
+struct job {
+	struct sql_session *session;
+	struct buf sql;
+	char family[CACHE_DIGEST_LEN + 1];
+};
+
+struct sql_refiner {
+	struct sql_sink sink; /* first, for is_stopping() */
+	pthread_t thread;
+	pthread_mutex_t lock;
+	pthread_cond_t changed;
+	atomic_bool stop;
+	struct job jobs[JOBS_MAX]; /* a ring; the first may be running */
+	size_t first, end;
+};
+
+static bool is_stopping(struct sql_sink *sink)
+{
+	return ((struct sql_refiner *)sink)->stop;
+}
+
+static void refine(struct sql_refiner *r, const struct job *j)
+{
+	struct err err = ERR_INIT;
+	struct sql_query_context cx = sql_session_context(j->session);
+	cx.rewrites = sql_session_rewrites(j->session);
+	cx.cache.defers = false;
+	int rc = sql_session_check_user(j->session, &err);
+	if (rc == 0)
+		rc = sql_query_run(&cx, buf_str(&j->sql), SQL_QUERY_DISCARD, &r->sink, &err);
+	if (rc < 0)
+		cache_stop_deferring(cx.server->cache, j->family);
+	sql_audit_work(cx.server,
+	               &(struct sql_audit_work){ cx.user, PEER, cx.db, cx.query_id, 0, rc }, "%.*s",
+	               (int)j->sql.len, j->sql.p);
+}
+
+static void *run(void *arg)
+{
+	struct sql_refiner *r = arg;
+	pthread_mutex_lock(&r->lock);
+	while (!r->stop || r->first < r->end) {
+		if (r->first == r->end) {
+			pthread_cond_wait(&r->changed, &r->lock);
+			continue;
+		}
+		struct job *j = &r->jobs[r->first % JOBS_MAX];
+		pthread_mutex_unlock(&r->lock);
+		if (!r->stop)
+			refine(r, j);
+		sql_session_free(j->session);
+		buf_free(&j->sql);
+		pthread_mutex_lock(&r->lock);
+		r->first++;
+	}
+	pthread_mutex_unlock(&r->lock);
+	return NULL;
+}
+
+void sql_refiner_offer(const struct sql_query_context *cx, struct str sql, const char *family)
+{
+	struct sql_refiner *r = cx->server->refiner;
+	pthread_mutex_lock(&r->lock);
+	bool wanted = r->end - r->first < JOBS_MAX;
+	for (size_t i = r->first; wanted && i < r->end; i++)
+		wanted = strcmp(r->jobs[i % JOBS_MAX].family, family) != 0;
+	if (wanted) {
+		struct job *j = &r->jobs[r->end++ % JOBS_MAX];
+		j->session = sql_background_copy(cx->session, PEER);
+		j->sql = (struct buf)BUF_INIT(sql.len + 1);
+		(void)buf_add(&j->sql, sql.p, sql.len);
+		memcpy(j->family, family, sizeof(j->family));
+		pthread_cond_signal(&r->changed);
+	}
+	pthread_mutex_unlock(&r->lock);
+}
+
+struct sql_refiner *sql_refiner_start(void)
+{
+	struct sql_refiner *r = xcalloc(1, sizeof(*r));
+	r->sink.cancelled = is_stopping;
+	pthread_mutex_init(&r->lock, NULL);
+	pthread_cond_init(&r->changed, NULL);
+	if (pthread_create(&r->thread, NULL, run, r) != 0)
+		abort();
+	return r;
+}
+
+void sql_refiner_stop(struct sql_refiner *r)
+{
+	if (!r)
+		return;
+	pthread_mutex_lock(&r->lock);
+	r->stop = true;
+	pthread_cond_signal(&r->changed);
+	pthread_mutex_unlock(&r->lock);
+	(void)pthread_join(r->thread, NULL);
+	free(r);
+}

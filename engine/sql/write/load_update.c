@@ -1,0 +1,405 @@
+#include "engine/sql/write/load_update.h"
+
+#include <string.h>
+
+#include "engine/parser/dialect/lex.h"
+#include "engine/catalog/meta/ids.h"
+#include "engine/catalog/meta/ids_conflict.h"
+#include "engine/catalog/meta/prepared.h"
+#include "engine/catalog/meta/txn.h"
+#include "engine/catalog/meta/txn_lease.h"
+#include "engine/catalog/state/open_txn.h"
+#include "engine/parser/dialect/mode.h"
+#include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/show.h"
+#include "engine/common/types/defaults.h"
+#include "engine/sql/query/expression.h"
+#include "engine/common/types/parts.h"
+#include "engine/parser/grammar/create_table.h"
+#include "engine/common/types/sketch.h"
+#include "engine/common/types/names.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+enum { TIMEOUT_MS = 600 * 1000 };
+
+struct sql_loaded {
+	const json_t *columns; /* [name…], of the load; with op another one behind them, __op */
+	const json_t *pieces;  /* rowsets or objects of load/commit */
+	bool op;
+};
+
+/* == the table of the rows =================================================================================== */
+static struct plan_column take_column(const struct plan_table *t, const char *name)
+{
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (strcmp(t->columns[i].name, name) == 0)
+			return (struct plan_column){ .name = xstrdup(name),
+				                     .type = xstrdup(t->columns[i].type),
+				                     .own = types_sketch_stored(t->columns[i].type,
+				                                                t->columns[i].own)
+				                                    ? xstrdup(t->columns[i].own)
+				                                    : NULL,
+				                     .key = t->columns[i].key };
+	}
+	return (struct plan_column){ .name = xstrdup(name), .type = xstrdup("TINYINT") };
+}
+
+static void set_columns(struct plan_table *t, const struct sql_loaded *l)
+{
+	size_t n = json_array_size(l->columns);
+	struct plan_column *columns = xcalloc(n + 2, sizeof(*columns));
+	for (size_t i = 0; i < n; i++)
+		columns[i] = take_column(t, json_string_value(json_array_get(l->columns, i)));
+	if (l->op)
+		columns[n++] = take_column(t, "__op");
+	for (size_t i = 0; i < t->n_columns; i++) {
+		free(t->columns[i].name);
+		free(t->columns[i].type);
+		free(t->columns[i].own);
+		json_decref(t->columns[i].past);
+	}
+	free(t->columns);
+	t->columns = columns;
+	t->n_columns = n;
+}
+
+static void add_rowset(struct plan_table *t, const json_t *piece)
+{
+	int64_t id = data_get_int(piece, "tablet", 0);
+	for (size_t i = 0; i < t->n_tablets; i++) {
+		if (t->tablets[i].id != id)
+			continue;
+		struct meta_rowset r = { .rows = (uint64_t)data_get_int(piece, "rows", 0),
+			                 .bytes = (uint64_t)data_get_int(piece, "bytes", 0),
+			                 .crc = (uint32_t)strtoul(data_text(piece, "crc"), NULL,
+			                                          16),
+			                 .deletes = data_get_bool(piece, "deletes", false) };
+		data_get_copy(piece, "id", r.id, sizeof(r.id));
+		vec_push(&t->tablets[i].rowsets, r);
+		t->tablets[i].bytes += data_get_int(piece, "bytes", 0);
+	}
+}
+
+static void add_object(struct plan_table *t, const json_t *piece)
+{
+	const char *key = data_get_str(piece, "key"), *etag = data_get_str(piece, "etag");
+	t->objects[t->n_objects++] =
+		(struct plan_object){ .key = xstrdup(key ? key : ""),
+		                      .etag = xstrdup(etag ? etag : ""),
+		                      .bytes = data_get_int(piece, "bytes", 0),
+		                      .rows = data_get_int(piece, "rows", 0),
+		                      .deletes = data_get_bool(piece, "deletes", false) };
+}
+
+static struct plan_table *loaded_table(const struct meta_table *t, const void *arg)
+{
+	const struct sql_loaded *l = arg;
+	const struct meta_table empty = { .id = t->id,
+		                          .db = t->db,
+		                          .name = (char *)(uintptr_t)SQL_LOADED,
+		                          .columns = t->columns,
+		                          .n_columns = t->n_columns,
+		                          .keys_type = t->keys_type,
+		                          .distribution = t->distribution,
+		                          .n_distribution = t->n_distribution,
+		                          .buckets = t->buckets,
+		                          .storage = t->storage };
+	struct plan_table *p = plan_table_copy(&empty);
+	size_t n = json_array_size(l->pieces), i;
+	json_t *piece;
+	set_columns(p, l);
+	p->merge = meta_table_merge(t);
+	if (l->op)
+		json_object_set_new(p->merge, "keep", json_true());
+	free(p->tablets);
+	free(p->objects);
+	p->tablets = xcalloc(t->n_tablets + 1, sizeof(*p->tablets));
+	p->objects = xcalloc(n + 1, sizeof(*p->objects));
+	for (; p->n_tablets < t->n_tablets; p->n_tablets++) {
+		struct plan_tablet *to = &p->tablets[p->n_tablets];
+		const struct meta_tablet *from = &t->tablets[p->n_tablets];
+		to->id = from->id;
+		to->n_replicas = from->n_replicas;
+		memcpy(to->replicas, from->replicas, sizeof(to->replicas));
+	}
+	json_array_foreach((json_t *)(uintptr_t)l->pieces, i, piece)
+	{
+		p->rows += data_get_int(piece, "rows", 0);
+		p->bytes += data_get_int(piece, "bytes", 0);
+		if (t->storage == META_LOCAL)
+			add_rowset(p, piece);
+		else
+			add_object(p, piece);
+	}
+	return p;
+}
+
+/* == the statement =========================================================================================== */
+static void add_name(struct buf *b, const char *table, const char *name)
+{
+	(void)buf_addf(b, "%s`", table);
+	for (const char *c = name; *c; c++)
+		(void)buf_addf(b, "%s%c", *c == '`' ? "`" : "", *c);
+	(void)buf_addc(b, '`');
+}
+
+static bool has(const json_t *names, const char *name)
+{
+	size_t i;
+	json_t *one;
+	json_array_foreach((json_t *)(uintptr_t)names, i, one)
+	{
+		if (strcmp(json_string_value(one), name) == 0)
+			return true;
+	}
+	return false;
+}
+
+const char *sql_zero_value(const char *type, const char *declared, bool nullable)
+{
+	if (!nullable && str_ends(str_of(type), "[]"))
+		return "[]";
+	if (nullable || strchr(declared, '<'))
+		return "NULL";
+	if (types_is_time(types_parse(type)))
+		return "'1970-01-01'";
+	return types_kind_of(type) == TYPES_VARCHAR || types_kind_of(type) == TYPES_VARBINARY ? "''"
+	                                                                                      : "0";
+}
+
+char *sql_cast_type(const char *type, const char *declared)
+{
+	enum types_kind sketch = types_sketch_named(declared);
+	if (!sketch)
+		return types_declared_sql(type, declared);
+	if (types_sketch_stored(type, declared))
+		return xstrdup("VARBINARY");
+	return xstrdup(sketch == TYPES_PERCENTILE ? "ARRAY<DOUBLE>" : "ARRAY<BIGINT>");
+}
+
+/* The value of a column that the load omits, for a new key. */
+static void add_default(struct buf *b, const json_t *column, int64_t first_id)
+{
+	const char *text = data_get_str(column, "default"), *type = data_text(column, "type");
+	if (text && meta_is_auto(type, text))
+		(void)buf_addf(b, "ROW_NUMBER() OVER () + %lld", (long long)first_id - 1);
+	else if (data_get_bool(column, "default_in_utc", false))
+		(void)buf_adds(b, "now()");
+	else if (types_default_is_uuid(text))
+		(void)buf_adds(b, text);
+	else if (text)
+		sql_add_quoted(b, text);
+	else
+		(void)buf_adds(b, sql_zero_value(type, data_text(column, "declared"),
+		                                 data_get_bool(column, "nullable", true)));
+}
+
+static int64_t loaded_rows(const struct sql_loaded *l)
+{
+	int64_t rows = 0;
+	DATA_EACH(piece, l->pieces)
+		rows += data_get_int(piece, "rows", 0);
+	return rows;
+}
+
+/* One AUTO_INCREMENT value for each row, since any of them may have a new key. */
+static int take_ids(struct meta *m, const struct meta_txn_begun *b, const struct sql_loaded *l,
+                    int64_t *ret, struct err *err)
+{
+	DATA_EACH(c, b->columns)
+		if (meta_is_auto(data_text(c, "type"), data_text(c, "default")) &&
+		    !has(l->columns, data_text(c, "name")))
+			return meta_take_ids(m, b->table, loaded_rows(l), ret, err);
+	return 0;
+}
+
+struct completion { /* the query that completes the loaded rows */
+	struct sql_loaded loaded;
+	const char *condition;
+	int64_t schema;   /* with which the transaction began; the loaded rows are read by name */
+	int64_t first_id; /* of the last attempt, if the load omits an AUTO_INCREMENT column */
+	bool prepared;
+	char *db, *table;
+	struct buf query;
+};
+
+/* columns: of meta_txn_again(), with their defaults as they are now. */
+static void write_query(const struct meta_table *t, struct completion *completion,
+                        const json_t *columns, int64_t first_id)
+{
+	const struct sql_loaded *l = &completion->loaded;
+	const char *condition = completion->condition;
+	struct buf *out = &completion->query;
+	const char *key = t->columns->name; /* is NULL only where the join finds no row */
+	for (size_t i = t->n_columns; i-- > 0;)
+		key = t->columns[i].nullable ? key : t->columns[i].name;
+	(void)buf_adds(out, "SELECT ");
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const struct meta_column *c = &t->columns[i];
+		(void)buf_adds(out, i ? ", " : "");
+		if (has(l->columns, c->name)) {
+			add_name(out, "s.", c->name);
+			continue;
+		}
+		(void)buf_adds(out, "CASE WHEN ");
+		add_name(out, "t.", key);
+		(void)buf_adds(out, " IS NULL THEN CAST(");
+		add_default(out, json_array_get(columns, i), first_id);
+		autofree char *declared = sql_cast_type(c->type, c->declared);
+		(void)buf_addf(out, " AS %s) ELSE ", declared);
+		add_name(out, "t.", c->name);
+		(void)buf_adds(out, " END");
+	}
+	(void)buf_adds(out, l->op ? ", CAST(s.`__op` = 1 AS TINYINT) FROM " : " FROM ");
+	add_name(out, "", t->db);
+	(void)buf_adds(out, ".`" SQL_LOADED "` AS s LEFT JOIN ");
+	add_name(out, "", t->db);
+	add_name(out, ".", t->name);
+	(void)buf_adds(out, " AS t ON TRUE");
+	for (size_t i = 0; i < t->n_columns; i++) {
+		if (!t->columns[i].key)
+			continue;
+		add_name(out, " AND s.", t->columns[i].name);
+		add_name(out, t->columns[i].nullable ? " <=> t." : " = t.", t->columns[i].name);
+	}
+	if (!condition)
+		return;
+	add_name(out, " WHERE t.", condition);
+	add_name(out, " IS NULL OR s.", condition);
+	add_name(out, " >= t.", condition);
+	if (l->op) /* a delete, or 2 for a row that follows one */
+		(void)buf_adds(out, " OR s.`__op` <> 0");
+}
+
+static void completion_clear(struct completion *c)
+{
+	free(c->db);
+	free(c->table);
+	buf_free(&c->query);
+}
+
+static int compose(void *arg, const struct sql_query_context *cx, const struct meta_txn_begun *txn,
+                   struct sql_insert *in, struct err *err)
+{
+	struct completion *c = arg;
+	const struct sql_loaded *l = &c->loaded;
+	c->first_id = 0;
+	if (meta_check_ids(cx->server->meta, txn->table, l->pieces, err) < 0 ||
+	    take_ids(cx->server->meta, txn, l, &c->first_id, err) < 0)
+		return err->code;
+	_cleanup_meta_rdunlock_ struct meta *locked = cx->server->meta;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(locked, txn->table);
+	if (!t || t->schema != txn->schema)
+		return err_set(err, SQL_ERR(1213), "The table was altered or dropped meanwhile");
+	if (c->condition && (!meta_table_column(t, c->condition) || !has(l->columns, c->condition)))
+		return err_set(err, SQL_ERR(1064),
+		               "merge_condition: %.100s is not one of the loaded columns",
+		               c->condition);
+	const char *altered = meta_altered_column(t, c->schema, l->columns);
+	if (altered)
+		return err_set(
+			err, SQL_ERR(1064),
+			"Column '%.200s' of table %s.%s was altered during the load; run the "
+			"load again",
+			altered, t->db, t->name);
+	/* A prepared load must commit. Its rows had a partition when they were read. */
+	json_t *partitions = json_object_get(txn->output, "partitions");
+	if (c->prepared && partitions && !data_get_bool(partitions, "by.auto", false))
+		json_object_set_new(partitions, "skip_others", json_true());
+	completion_clear(c);
+	in->db = c->db = xstrdup(t->db);
+	in->table = c->table = xstrdup(t->name);
+	c->query = (struct buf)BUF_INIT(SQL_TEXT_MAX);
+	write_query(t, c, txn->columns, c->first_id);
+	in->query = buf_str(&c->query);
+	return c->query.overflow ? err_set(err, SQL_ERR(1064), "The statement is too long") : 0;
+}
+
+/* The completed rows also have stored AUTO_INCREMENT values, which cannot conflict. */
+static int written(void *arg, json_t *pieces, uint64_t rows, struct err *err)
+{
+	const struct completion *c = arg;
+	(void)rows;
+	(void)err;
+	meta_inherit_id_ranges(pieces, c->loaded.pieces);
+	if (c->first_id)
+		json_object_set_new(
+			json_array_get(pieces, 0), "generated_ids",
+			json_pack("[I,I]", (json_int_t)c->first_id,
+		                  (json_int_t)(c->first_id + loaded_rows(&c->loaded) - 1)));
+	return 0;
+}
+
+static bool table_exists(struct meta *m, int64_t id)
+{
+	meta_rdlock(m);
+	bool exists = meta_table_by_id(m, id) != NULL;
+	meta_rdunlock(m);
+	return exists;
+}
+
+static int complete(struct sql_server *server, const json_t *message, const json_t *txn,
+                    const json_t *pieces, struct err *err)
+{
+	char id[SQL_QUERY_ID];
+	uint64_t rows = 0;
+	_cleanup_(completion_clear) struct completion c = {
+		.loaded = { data_get(message, "update.columns"), pieces,
+		            data_get_bool(message, "update.op", false) },
+		.condition = data_get_str(message, "update.condition"),
+		.schema = data_get_int(txn, "schema", 0),
+		.prepared = json_object_get(txn, "prepared") != NULL
+	};
+	const struct sql_source sources[] = {
+		{ SQL_LOADED, data_get_int(txn, "table", 0), loaded_table, &c.loaded }, { 0 }
+	};
+	const struct sql_insert insert = { .kind = META_TXN_CHANGE,
+		                           .whole = true,
+		                           .takes = c.loaded.op,
+		                           .txn = data_get_int(txn, "txn", 0),
+		                           .sources = sources,
+		                           .properties = json_object_get(message, "properties"),
+		                           .compose = compose,
+		                           .written = written,
+		                           .arg = &c };
+	struct sql_query_context cx = { .server = server,
+		                        .db = data_text(txn, "db"),
+		                        .user = "root",
+		                        .query_id = id,
+		                        .query_timeout_ms = TIMEOUT_MS,
+		                        .pending_timeout_ms = TIMEOUT_MS };
+	fd_random_hex(id, SQL_QUERY_ID / 2);
+	if (sql_load_zone(&cx, data_get_str(message, "update.timezone"), err) < 0)
+		return err->code;
+	if (data_get_bool(message, "update.error_if_overflow", false))
+		cx.modes = SQL_MODE_ERROR_IF_OVERFLOW;
+	meta_txn_assist(server->meta, insert.txn, true);
+	int rc = sql_query_insert(&cx, &insert, &rows, err);
+	meta_txn_assist(server->meta, insert.txn, false);
+	return rc;
+}
+
+int sql_load_update(struct sql_server *server, const json_t *message, int64_t *ret_version,
+                    struct err *err)
+{
+	struct meta *m = server->meta;
+	int64_t id = data_get_int(message, "txn", 0);
+	_cleanup_json_ json_t *txn = meta_txn_by_id(m, id), *none = json_array();
+	int64_t table = data_get_int(txn, "table", 0);
+	bool prepared = json_object_get(txn, "prepared") != NULL;
+	json_t *all =
+		json_object_get(message, data_get(message, "rowsets") ? "rowsets" : "objects");
+	_cleanup_json_ json_t *pieces =
+		prepared ? meta_prepared_files(m, table, all) : json_incref(all);
+	/* The catalog knows the outcome of one that has ended, or whose table is gone. */
+	if (!txn || !table_exists(m, table))
+		return meta_txn_commit(m, id, 0, 0, none, ret_version, err);
+	int rc = complete(server, message, txn, pieces, err);
+	/* A repeated request may have been faster. */
+	if (meta_txn_committed(m, id, ret_version))
+		return 0;
+	return rc < 0 ? rc
+	              : err_set(err, SQL_ERR(1105), "transaction %lld is not known", (long long)id);
+}
