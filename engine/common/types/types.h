@@ -54,6 +54,8 @@ enum { TYPES_DECIMAL_MAX = 38, TYPES_ORDINARY_DIGITS = 16 /* before the point of
 /* What its expression tells about a computed number. It is all zero for a column or a cast, and types_equal() ignores it. */
 struct types_origin {
 	unsigned digits : 8;   /* integer digits that ordinary values need; 0: all of the type's */
+	unsigned bound : 8;    /* integer digits that no value exceeds; 0: those of the type */
+	unsigned declared : 8; /* the precision that a view stores for it, if above 38; else 0 */
 	unsigned places : 8;   /* the scale before rounding, which a quotient continues from */
 	unsigned exponent : 8; /* the places that a division by it adds, as for 1e9 */
 	bool narrowed : 1;     /* it has 38 digits, although extreme values need more */
