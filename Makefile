@@ -61,7 +61,8 @@ ifneq ($(filter gcc $(ARM64_CC),$(notdir $(CC))),)
 HARDEN := $(subst FORTIFY_SOURCE=2,FORTIFY_SOURCE=3,$(HARDEN))
 endif
 else
-HARDEN := -O1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all
+# Their reports need only line numbers; add CFLAGS=-g2 for a debugger.
+HARDEN := -O1 -g1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all
 endif
 CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(CURDIR)=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)

@@ -7,6 +7,7 @@ ends it. `namespace` gives each test a namespace of its own.
 
 import contextlib
 import functools
+import gc
 import json
 import os
 import pathlib
@@ -158,6 +159,17 @@ def pytest_configure(config):
     config.addinivalue_line("markers", "soak: runs only with ROOST_SOAK=1, as in make soak")
     for group in tiers.GROUPS:
         config.addinivalue_line("markers", f"long_{group}: derived from long, for -m")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """Imports create millions of objects that live to the end, so the garbage collector need never scan them."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def mark_tier(item):

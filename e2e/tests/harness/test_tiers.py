@@ -20,7 +20,7 @@ def test_the_groups_name_files_that_exist():
 
 def test_the_variants_name_tests_that_exist():
     assert [(file, pattern) for file, (_, patterns) in tiers.VARIANTS_OF_FILE.items() for pattern in patterns
-            if "def test_" + re.match(r"\w+", pattern)[0] not in (REPO / file).read_text()] == []
+            if "def test_" + re.match(r"\w*", pattern)[0] not in (REPO / file).read_text()] == []
 
 
 def test_groups_with_changed_sources_run_first():

@@ -25,6 +25,7 @@ import pymysql.connections
 
 REPO = pathlib.Path(__file__).resolve().parents[3]
 BUILD = pathlib.Path(os.environ.get("ROOST_BUILD", REPO / "build"))
+MEMORY = "/dev/shm"
 
 
 # As in conftest.py: only a fault reaches it.
@@ -32,6 +33,17 @@ PATIENCE = int(os.environ.get("ROOST_PATIENCE", "600"))
 PORTS = itertools.cycle(range(14000, 30000))
 for _ in range(random.SystemRandom().randrange(16000)):
     next(PORTS)
+
+
+def memory(size: int) -> str | None:
+    """A folder in memory, or None where there is none with room (a container's has 64 MB)."""
+    return MEMORY if os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > size else None
+
+
+def default_parent() -> str | None:
+    """Syncs to a disk cost CPU time and prove nothing in most tests. Long tests and benchmarks always use the disk."""
+    needs_disk = re.search(r"tests/(storage|ha|install)/", os.environ.get("PYTEST_CURRENT_TEST", ""))
+    return memory(8 << 30) if os.environ.get("ROOST_TEST_TMPFS") == "1" and not needs_disk else None
 
 
 def rejected_statements(lines: list[str]) -> list[str]:
@@ -105,7 +117,7 @@ class Engine:
     everywhere_rows = 250000  # less than people have, so that plans over many nodes come of small tables
 
     def __init__(self, be=1, cn=0, fe_conf="", worker_conf="", under=None):
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roost-engine-", dir=under))
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="roost-engine-", dir=under or default_parent()))
         self.want = {"be": be, "cn": cn}
         self.fe_conf = fe_conf
         self.worker_conf = worker_conf

@@ -4,28 +4,19 @@
         q.sql("SELECT 1", fe=2)
 """
 
-import os
-import shutil
 import signal
 import socket
 
 import pymysql
 
-from engine_fixture import BUILD, Engine
-
-MEMORY = "/dev/shm"
-
-
-def memory():
-    """A folder in memory, or None where there is none with room (a container's has 64 MB)."""
-    return MEMORY if os.access(MEMORY, os.W_OK) and shutil.disk_usage(MEMORY).free > 1 << 30 else None
+from engine_fixture import BUILD, Engine, memory
 
 
 class Quorum(Engine):
     """Its files lie in memory: when other tests stall the disk for a second, another front end leads, and running loads fail."""
 
     def __init__(self, fes=3, on_disk=False, **options):
-        super().__init__(under=None if on_disk else memory(), **options)
+        super().__init__(under=None if on_disk else memory(1 << 30), **options)
         self.fes = fes
         self.fe_ports = {0: (self.http_port, self.rpc_port, self.query_port, self.edit_log_port)}
 
