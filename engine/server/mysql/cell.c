@@ -38,7 +38,7 @@ static void put_column(struct buf *out, const struct sql_column *column, unsigne
 	uint32_t length = shown[column->type].length;
 	unsigned decimals = 0;
 	if (column->type == SQL_TYPE_DECIMAL) {
-		length = column->precision + 2;
+		length = (column->declared ? column->declared : column->precision) + 2;
 		decimals = column->scale;
 	} else if (column->type == SQL_TYPE_FLOAT || column->type == SQL_TYPE_DOUBLE) {
 		decimals = DECIMALS_ANY;

@@ -65,7 +65,7 @@ static void put_type(struct buf *out, const struct sql_column *c)
 	};
 	if (c->type == SQL_TYPE_DECIMAL)
 		(void)buf_addf(out, "\"decimal%s(%u, %u)\"", c->precision > 18 ? "128" : "64",
-		               c->precision, c->scale);
+		               c->declared ? c->declared : c->precision, c->scale);
 	else
 		(void)buf_addf(out, "\"%s\"", names[c->type]);
 }

@@ -125,17 +125,25 @@ static struct sql_column column_of(const char *name, const struct xchg_column *c
 {
 	check_type(name, c, type);
 	if (narrow)
-		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false };
+		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false, 0 };
 	if (type.kind == TYPES_TIME_STRING && c->type == XCHG_VARCHAR)
-		return (struct sql_column){ name, SQL_TYPE_TIME, 0, 0, false };
+		return (struct sql_column){ name, SQL_TYPE_TIME, 0, 0, false, 0 };
 	if (type.kind == TYPES_DECIMAL && c->type == XCHG_DECIMAL && agrees(c, type))
-		return (struct sql_column){ name, SQL_TYPE_DECIMAL, (unsigned)type.precision,
-			                    c->scale, false };
+		return (struct sql_column){
+			name,  SQL_TYPE_DECIMAL,    (unsigned)type.precision, c->scale,
+			false, type.origin.declared
+		};
 	if (xchg_is_decimal256(c))
-		return (struct sql_column){ name, SQL_TYPE_DECIMAL, c->precision, c->scale, false };
+		return (struct sql_column){
+			name, SQL_TYPE_DECIMAL, c->precision, c->scale, false, 0
+		};
 	bool wide = c->type == XCHG_HUGEINT || c->type == XCHG_UBIGINT;
-	return (struct sql_column){ name, sql_result_type(c->type), wide ? 38 : c->precision,
-		                    wide ? 0 : c->scale, c->type == XCHG_NESTED };
+	return (struct sql_column){ name,
+		                    sql_result_type(c->type),
+		                    wide ? 38 : c->precision,
+		                    wide ? 0 : c->scale,
+		                    c->type == XCHG_NESTED,
+		                    0 };
 }
 
 struct sql_column *sql_result_columns(const struct xchg_reader *rows, const char *const *names,

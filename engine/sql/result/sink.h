@@ -38,6 +38,7 @@ struct sql_column {
 	enum sql_type type;
 	unsigned precision, scale; /* of a DECIMAL */
 	bool nested;               /* the text of an array, a map or a struct */
+	unsigned declared;         /* a larger precision that its view stores, or 0 */
 };
 
 struct sql_cell { /* MySQL's text form; p == NULL is SQL NULL */
