@@ -16,6 +16,8 @@ static const char usage[] =
 	"  --pattern NAME      cab, sines, spikes, burst, break, onoff, constant, long (cab)\n"
 	"  --users N           people who wait for each result (instead of a pattern), with:\n"
 	"    --ramp S          they arrive within S seconds, after five minutes (60)\n"
+	"    --early N         of them are there from the start (0)\n"
+	"    --scripts N       further sessions from the start, which never pause (0)\n"
 	"    --think S         mean seconds between a result and the next request (10)\n"
 	"    --dashboard N     queries in one request (1)\n"
 	"    --report S        mean seconds of a query (1)\n"
@@ -145,7 +147,8 @@ static int set_other(struct flags *f, int c, const char *text)
 
 static void note_scope(struct flags *f, const char *flag)
 {
-	static const char *const of_users[] = { "ramp", "think", "dashboard", "report", "spread" };
+	static const char *const of_users[] = { "ramp",   "think", "dashboard", "report",
+		                                "spread", "early", "scripts" };
 	f->of_pattern |= strcmp(flag, "pattern") == 0 || strcmp(flag, "per-hour") == 0;
 	for (size_t i = 0; i < ARRAY_LEN(of_users); i++)
 		f->of_users |= strcmp(flag, of_users[i]) == 0;
@@ -163,6 +166,8 @@ static const char *conflict(const struct flags *f)
 		return "--users cannot be combined with --trace, --pattern or --per-hour";
 	if (!load->users.n && f->of_users)
 		return "a flag that describes users needs --users";
+	if (load->users.early > load->users.n)
+		return "--early is more than --users";
 	if (sim_users_rate(&load->users) * load->hours * 3600 > (double)SIM_QUERIES_MAX)
 		return "the users would send over 5 million queries; lower --hours";
 	return NULL;
@@ -178,6 +183,8 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "hours", 0.01, 744, false, &x->load.hours, NULL },
 		{ "per-hour", 1, 1e6, false, &x->load.per_hour, NULL },
 		{ "users", 1, 10000, true, NULL, &x->load.users.n },
+		{ "early", 0, 10000, true, NULL, &x->load.users.early },
+		{ "scripts", 0, 1000, true, NULL, &x->load.users.scripts },
 		{ "ramp", 0, 86400, false, &x->load.users.ramp_s, NULL },
 		{ "think", 0, 86400, false, &x->load.users.think_s, NULL },
 		{ "dashboard", 1, 32, true, NULL, &x->load.users.dashboard },

@@ -245,7 +245,10 @@ static void sort(struct sim_trace *t)
 
 double sim_users_rate(const struct sim_users *u)
 {
-	return u->n ? (double)(u->n * u->dashboard) / (u->think_s + u->report_s) : 0;
+	if (!u->n)
+		return 0;
+	return ((double)(u->n * u->dashboard) / (u->think_s + u->report_s)) +
+	       ((double)u->scripts / u->report_s);
 }
 
 void sim_trace_make(const struct sim_load *load, uint64_t seed, struct sim_trace *ret)

@@ -35,6 +35,8 @@ struct sim_arrival {
 
 struct sim_users {         /* closed loop */
 	int64_t n;         /* 0: the arrivals are known beforehand */
+	int64_t early;     /* of those, present from the start */
+	int64_t scripts;   /* further sessions from the start, which never pause */
 	int64_t dashboard; /* queries that a user sends at once */
 	double ramp_s;     /* they arrive within this time, from SIM_USERS_FROM_S on */
 	double think_s;    /* mean; exponential */

@@ -12,19 +12,20 @@ struct sim_user {
 	int64_t unanswered;
 };
 
-/* One more user asks once at the start. That wakes an empty pool, so its scaler has seen a boot. */
+/* One more user asks once at the start. That wakes an empty pool, so its scaler has seen a boot. The scripts follow it. */
 void sim_users_begin(struct sim_world *w)
 {
 	const struct sim_users *of = &w->trace->users;
 	w->asked = *w->trace;
 	w->trace = &w->asked;
-	w->users = xcalloc((size_t)of->n + 1, sizeof(*w->users));
-	for (uint32_t i = 0; i <= of->n; i++) {
+	w->users = xcalloc((size_t)(of->n + 1 + of->scripts), sizeof(*w->users));
+	for (uint32_t i = 0; i <= of->n + of->scripts; i++) {
 		struct sim_user *u = &w->users[i];
 		sim_rng_init(&u->rng, w->seed, PURPOSE_USERS + i);
 		u->first = -1;
-		double at_s = (double)SIM_USERS_FROM_S + sim_rng_between(&u->rng, 0, of->ramp_s);
-		sim_heap_push(w, i == of->n ? 0 : (int64_t)(at_s * 1000), SIM_EV_ASK, i, 0);
+		double at_s = (i < of->early ? 0 : (double)SIM_USERS_FROM_S) +
+		              sim_rng_between(&u->rng, 0, of->ramp_s);
+		sim_heap_push(w, i >= of->n ? 0 : (int64_t)(at_s * 1000), SIM_EV_ASK, i, 0);
 	}
 }
 
@@ -38,8 +39,8 @@ void sim_users_ask(struct sim_world *w, uint32_t user)
 	if (w->now >= w->asked.length_ms)
 		return;
 	u->first = (int64_t)w->asked.n;
-	u->unanswered = of->dashboard;
-	for (int64_t i = 0; i < of->dashboard; i++) {
+	u->unanswered = user > of->n ? 1 : of->dashboard;
+	for (int64_t i = 0; i < u->unanswered; i++) {
 		const size_t cap = w->asked.cap;
 		const double ms = fmax(1, sim_rng_lognormal(&u->rng, median_ms, of->spread));
 		vec_push(&w->asked, (struct sim_arrival){ w->now, (int64_t)ms, 1 });
@@ -58,6 +59,8 @@ void sim_users_answered(struct sim_world *w, uint32_t query)
 	const uint32_t user = w->queries[query].user;
 	if (!w->users || user == w->asked.users.n || --w->users[user].unanswered)
 		return;
-	const double think_s = sim_rng_exp(&w->users[user].rng, w->asked.users.think_s);
+	const double think_s = user > w->asked.users.n
+	                               ? 0
+	                               : sim_rng_exp(&w->users[user].rng, w->asked.users.think_s);
 	sim_heap_push(w, w->now + (int64_t)(think_s * 1000), SIM_EV_ASK, user, 0);
 }

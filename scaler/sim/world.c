@@ -14,7 +14,9 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 	w->cfg = *cfg;
 	w->trace = trace;
 	w->seed = seed;
-	w->queue_cap = trace->n + (size_t)((trace->users.n + 1) * trace->users.dashboard) + 1;
+	w->queue_cap =
+		trace->n +
+		(size_t)((trace->users.n + 1 + trace->users.scripts) * trace->users.dashboard) + 1;
 	w->queue = xcalloc(w->queue_cap, sizeof(*w->queue));
 	w->queries = xcalloc(trace->n + 1, sizeof(*w->queries));
 	w->machines = xcalloc(SIM_MACHINES_MAX, sizeof(*w->machines));
