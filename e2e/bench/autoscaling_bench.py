@@ -54,7 +54,7 @@ def method(start: float, service: float) -> str:
 def report(measured: dict[str, Any]) -> Iterator[str]:
     runs = measured["runs"]
     ours, theirs = Totals(runs, "roost"), Totals(runs, "hpa")
-    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 15 minutes on {os.cpu_count()} cores, as root.")
+    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 18 minutes on {os.cpu_count()} cores, as root.")
     yield from ("", f"Roost's p95 wait is {ours.p95 / max(theirs.p95, 0.001):.2f} times that of an HPA on CPU, "
                     f"with {ours.hours / theirs.hours:.2f} times its node hours.")
     if theirs.hours < ours.hours:
