@@ -7,19 +7,32 @@
 
 #include "lib/base/think_time.h"
 
+static struct think_summary summary(const struct think_time *t, int64_t now_ms, int64_t wait_ms)
+{
+	struct think_sum sum = { 0 };
+	think_time_sum(t, now_ms, wait_ms, &sum);
+	return think_time_summary(&sum);
+}
+
+static void query(struct think_time *t, uint64_t session, int64_t now_ms, int64_t pause_ms,
+                  int64_t cycle_ms)
+{
+	think_time_ask(t, session, now_ms, pause_ms, cycle_ms);
+	think_time_answer(t, session, now_ms, 100);
+}
+
 static void long_pauses_and_old_samples_do_not_count(void **state)
 {
 	(void)state;
-	struct think_time t = { 0 }, sum = { 0 };
-	think_time_add(&t, 1000, 3600000, 3601000);
-	think_time_add(&t, 1000, -1, 5);
-	assert_int_equal(think_time_ms(&t), 0);
-	think_time_add(&t, 1000, 500, 600);
-	think_time_merge(&sum, &t, 3600000);
-	assert_int_equal(think_time_ms(&sum), 0);
-	think_time_add(&t, 3600000, 0, 100);
-	think_time_merge(&sum, &t, 3600000);
-	assert_int_equal(think_time_ms(&sum), 1);
+	struct think_time t = { 0 };
+	query(&t, 1, 1000, 3600000, 3601000);
+	query(&t, 1, 1000, -1, 5);
+	assert_int_equal(summary(&t, 1000, 0).think_ms, 0);
+	query(&t, 1, 1000, 500, 600);
+	assert_int_equal(summary(&t, 3600000, 0).think_ms, 0);
+	query(&t, 1, 3600000, 0, 100);
+	assert_int_equal(summary(&t, 3600000, 0).think_ms, 1);
+	think_time_free(&t);
 }
 
 static void a_dashboard_thinks_after_its_last_result(void **state)
@@ -27,14 +40,56 @@ static void a_dashboard_thinks_after_its_last_result(void **state)
 	(void)state;
 	struct think_time dashboard = { 0 }, strangers = { 0 };
 	for (int64_t now = 1000; now < 100000; now += 1000) {
-		think_time_add(&dashboard, now, 9000, 10000);
-		think_time_add(&dashboard, now + 2, 1000, 10001);
-		think_time_add(&strangers, now, 9000, 10000);
-		think_time_add(&strangers, now + 2, 1000, 2000);
+		query(&dashboard, 1, now, 9000, 10000);
+		query(&dashboard, 2, now + 2, 1000, 10001);
+		query(&strangers, 1, now, 9000, 10000);
+		query(&strangers, 2, now + 2, 1000, 2000);
 	}
-	assert_in_range(think_time_ms(&dashboard), 1000, 1001);
-	assert_in_range(think_time_idle_ms(&dashboard), 4950, 5050);
-	assert_int_equal(think_time_ms(&strangers), think_time_idle_ms(&dashboard));
+	const struct think_summary one = summary(&dashboard, 100000, 0),
+				   two = summary(&strangers, 100000, 0);
+	assert_in_range(one.think_ms, 1000, 1001);
+	assert_in_range(one.idle_ms, 4950, 5050);
+	assert_int_equal(two.think_ms, one.idle_ms);
+	assert_int_equal(two.samples, 2 * one.samples);
+	think_time_free(&dashboard);
+	think_time_free(&strangers);
+}
+
+static void a_script_counts_as_one_session(void **state)
+{
+	(void)state;
+	struct think_time t = { 0 };
+	for (int64_t i = 1; i <= 36; i++)
+		query(&t, (uint64_t)i, 100 * i, 20000, 21000);
+	for (int64_t now = 10000; now < 100000; now += 100)
+		query(&t, 1000, now, 0, 100);
+	assert_int_equal(summary(&t, 100000, 0).think_ms, 18001);
+	think_time_free(&t);
+}
+
+static void unfinished_pauses_count_while_the_queue_lasts(void **state)
+{
+	(void)state;
+	struct think_time t = { 0 };
+	query(&t, 1, 1000, 0, 0);
+	query(&t, 2, 2000, 0, 0);
+	think_time_ask(&t, 2, 3000, 1000, 1000);
+	assert_int_equal(summary(&t, 10000, 7000).expected_ms, 10001);
+	assert_int_equal(summary(&t, 10000, 0).expected_ms, 1001);
+	think_time_free(&t);
+}
+
+static void answered_queries_count_until_their_dashboard_ends(void **state)
+{
+	(void)state;
+	struct think_time t = { 0 };
+	think_time_ask(&t, 1, 1000, 500, 600);
+	query(&t, 2, 1001, 500, 600);
+	assert_int_equal(summary(&t, 5000, 4000).answered_ms, 100);
+	query(&t, 1 + THINK_TIME_SESSIONS, 6000, 0, 0); /* displaces the first */
+	think_time_answer(&t, 1, 7000, 100);
+	assert_int_equal(summary(&t, 7000, 0).answered_ms, 0);
+	think_time_free(&t);
 }
 
 int main(void)
@@ -42,6 +97,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(long_pauses_and_old_samples_do_not_count),
 		cmocka_unit_test(a_dashboard_thinks_after_its_last_result),
+		cmocka_unit_test(a_script_counts_as_one_session),
+		cmocka_unit_test(unfinished_pauses_count_while_the_queue_lasts),
+		cmocka_unit_test(answered_queries_count_until_their_dashboard_ends),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

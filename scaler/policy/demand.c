@@ -74,14 +74,40 @@ static double backlog_slots(const struct source_limits *l, const struct source_s
 	            fmax(hurried, queued_s(d) / fmax(span_s, POLICY_BACKLOG_S)) + d->growth);
 }
 
-/* In a young crowd only the short pauses have ended. The correction is fitted to exponential think times. */
+/* In a young crowd only the short pauses have ended. The FE also counts the unfinished ones, but clients that connect for each query
+ * never finish theirs. So a correction that is fitted to exponential think times, and fades as the queue ages, is the limit. */
 static double think_s(const struct source_snapshot *snap, const struct demand *d)
 {
 	if (snap->think_ms <= 0)
 		return (double)POLICY_THINK_SERVICES * d->service_s;
-	double measured_s = (double)snap->think_ms / 1000,
-	       seen_s = fmax(d->age_s - d->service_s, 0.001);
-	return measured_s / fmax(0.25, 1 - pow(2.7 * measured_s / seen_s, 4));
+	const double measured_s = (double)snap->think_ms / 1000,
+		     seen_s = fmax(d->age_s - d->service_s, 0.001),
+		     fitted_s = measured_s / fmax(0.25, 1 - pow(2.7 * measured_s / seen_s, 4));
+	if (snap->think_samples <= 0)
+		return fitted_s;
+	return fmin((double)snap->expected_think_ms / 1000,
+	            (d->standing ? 1 : (double)POLICY_FIT_ERROR) * fitted_s);
+}
+
+/* The first sessions to ask again are scripts and the quickest people, who must not size a large crowd. */
+static bool knows_think_time(const struct source_snapshot *snap, const struct demand *d)
+{
+	if (snap->think_samples <= 0)
+		return snap->think_ms > 0;
+	return snap->think_samples >= POLICY_SAMPLES ||
+	       snap->think_samples * POLICY_SLOTS_PER_SAMPLE >= d->waiting;
+}
+
+/* The work that the waiting people have asked for. Short queries go first, so the queue holds the long ones of their dashboards. */
+static double asked_s(const struct source_snapshot *snap, const struct demand *d)
+{
+	const double queued = queued_s(d);
+	if (snap->think_samples <= 0) {
+		double idle_s = fmax(0, (double)(snap->idle_ms - snap->think_ms) / 1000);
+		return queued + fmin((double)d->running * idle_s, queued);
+	}
+	return fmin(fmax(queued, (double)snap->queued_ms / 1000), POLICY_LONGER * queued) +
+	       ((double)snap->answered_ms / 1000);
 }
 
 /* Closed loop: N sessions with service time S and think time Z wait W on N S / (W + S + Z) slots. This is the interactive response
@@ -91,20 +117,18 @@ static double crowd_slots(const struct source_limits *l, const struct source_sna
 {
 	if (d->waiting <= 0 || d->service_s <= 0 || d->catching_up)
 		return 0;
-	/* No session has asked again. Clients may still reconnect for each query, which only a standing queue shows. */
-	if (snap->sees_sessions && snap->think_ms <= 0 && snap->slots > 0 && !d->standing)
+	/* Hardly a session has asked again. Clients may still reconnect for each query, which only a standing queue shows. */
+	if (snap->sees_sessions && !knows_think_time(snap, d) && snap->slots > 0 && !d->standing)
 		return 0;
 	const double running = (double)d->running, z = think_s(snap, d);
-	/* The sessions of dashboards that still wait for other queries; and those that arrive until the HPA's next sync. */
-	double answered_s =
-		fmin(running * (double)(snap->idle_ms - snap->think_ms) / 1000, queued_s(d));
-	double coming_s = fmin(d->growth * (double)POLICY_SYNC_S, POLICY_COMING * queued_s(d));
+	/* The sessions that arrive until the HPA's next sync. */
+	const double coming = snap->think_samples > 0 ? POLICY_COMING_COUNTED : POLICY_COMING;
+	double coming_s = fmin(d->growth * (double)POLICY_SYNC_S, coming * queued_s(d));
 	double wait_s = POLICY_AIM * l->wait_target_s;
 	/* Long queries wait longer than the mean. An assumed think time is margin enough. */
 	if (snap->think_ms > 0 && snap->service_p95_s > snap->service_p50_s)
 		wait_s *= snap->service_p50_s / snap->service_p95_s;
-	double work_s =
-		queued_s(d) + (running * (d->service_s + z)) + fmax(0, answered_s) + coming_s;
+	double work_s = asked_s(snap, d) + (running * (d->service_s + z)) + coming_s;
 	return fmin(work_s / (wait_s + d->service_s + z), (double)snap->slots_asked);
 }
 
@@ -135,6 +159,13 @@ static bool is_burst(const struct source_limits *l, const struct source_snapshot
 {
 	return snap->think_ms > 0 && d->age_s < (double)POLICY_YOUNG_MS / 1000 &&
 	       queued_s(d) < l->wait_target_s * (double)snap->slots;
+}
+
+/* A backlog keeps the new nodes of a crowd busy for a moment, which is no reason for more. */
+static bool is_clearing(const struct source_snapshot *snap, const struct demand *d)
+{
+	return snap->think_ms > 0 && d->catching_up && d->service_s > 0 &&
+	       queued_s(d) < (double)snap->slots * (double)POLICY_LASTING_MS / 1000;
 }
 
 static void measure_queue(const struct source_limits *l, const struct source_snapshot *snap,
@@ -176,8 +207,8 @@ static void measure_queue(const struct source_limits *l, const struct source_sna
 	double work_s = queued_s(d) + (d->growth * d->start_s);
 	d->on_target = !late && d->service_s > 0 && work_s < l->wait_target_s * (double)snap->slots;
 	/* Sessions that ask again refill the queue, so it never drains. */
-	d->worth =
-		d->waiting == 0 || (!d->on_target && (snap->think_ms > 0 || worth_a_node(d, snap)));
+	d->worth = d->waiting == 0 || (!d->on_target && !is_clearing(snap, d) &&
+	                               (snap->think_ms > 0 || worth_a_node(d, snap)));
 }
 
 static double smooth_busy(const struct demand *d, struct policy_state *s, int64_t now)

@@ -100,6 +100,18 @@ static struct source_snapshot of_people(int64_t nodes, int64_t running, int64_t 
 	return one;
 }
 
+static void sessions_that_never_return_do_not_hide_a_crowd(void **state)
+{
+	(void)state;
+	struct run r = { .now = 1000000, .l = limits };
+	struct source_snapshot one = of_people(1, 2, 400, 200);
+	one.think_samples = 40;
+	one.expected_think_ms = 3000000;
+	r.l.max = 100;
+	step(&r, one, 180000);
+	assert_in_range(r.d.desired, 9, 10); /* 442 sessions / (3.2 + 1 + 20 s), two a node */
+}
+
 static void bursts_within_the_target_add_no_node(void **state)
 {
 	(void)state;
@@ -144,6 +156,7 @@ int main(void)
 		cmocka_unit_test(halving_keeps_the_nodes_of_the_next_cycle),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),
 		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
+		cmocka_unit_test(sessions_that_never_return_do_not_hide_a_crowd),
 		cmocka_unit_test(bursts_within_the_target_add_no_node),
 		cmocka_unit_test(peaks_hold_no_node_after_a_crowd_is_served),
 		cmocka_unit_test(queries_of_backends_hold_no_node),

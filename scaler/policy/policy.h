@@ -32,14 +32,19 @@ enum {
 	POLICY_SYNC_S = 15,           /* of the HPA */
 	POLICY_LEAVE_MS =
 		60000, /* a surplus node that stays so long is another trigger's, or the HPA's */
-	POLICY_SURPLUS = 8,        /* idle nodes: from so many on, one step takes half of them */
-	POLICY_LATE_WINDOWS = 4,   /* after a long wait, peaks count in full for so long */
+	POLICY_SURPLUS = 8,           /* idle nodes: from so many on, one step takes half of them */
+	POLICY_LATE_WINDOWS = 4,      /* after a long wait, peaks count in full for so long */
+	POLICY_FIT_ERROR = 3,         /* the most by which a fitted think time is too short */
+	POLICY_SAMPLES = 24,          /* of the think time suffice for any crowd */
+	POLICY_SLOTS_PER_SAMPLE = 16, /* in a smaller one */
 	POLICY_THINK_SERVICES = 2, /* the think time of an FE that reports none, in service times */
 };
 #define POLICY_AIM 0.8 /* the mean wait that a crowd is sized for, as a share of the target */
 #define POLICY_STANDING \
 	0.1               /* of the queue: the most that a standing one differs from its average */
 #define POLICY_COMING 0.2 /* of the queue: the most growth that is anticipated */
+#define POLICY_COMING_COUNTED 0.3 /* where the FE counts sessions, which leaves no other margin */
+#define POLICY_LONGER 1.5 /* the most by which waiting queries count as longer than finished ones */
 #define POLICY_LULL 0.6   /* of the nodes that are ordered: what is more than that is no lull */
 
 struct policy_state { /* zeroed before the first step */

@@ -33,7 +33,7 @@ static void decide(struct sim_scaling *s, struct sim_world *w)
 	sim_world_snapshot(w, &snap);
 	snap.sees_sessions = !s->c.no_think_time;
 	if (s->c.no_think_time)
-		snap.think_ms = snap.idle_ms = 0;
+		snap.think_ms = snap.idle_ms = snap.think_samples = 0;
 	foresee(s, w->now);
 	policy_step(&s->limits, &snap, w->now, &s->policy, &s->decision);
 	s->decided_ms = w->now;

@@ -30,6 +30,12 @@ void sim_users_begin(struct sim_world *w)
 }
 
 /* Each query of a dashboard has its own session. */
+static uint64_t session_of(const struct sim_world *w, uint32_t query)
+{
+	const uint32_t user = w->queries[query].user;
+	return (uint64_t)((user * w->asked.users.dashboard) + query - w->users[user].first);
+}
+
 void sim_users_ask(struct sim_world *w, uint32_t user)
 {
 	const struct sim_users *of = &w->asked.users;
@@ -47,9 +53,9 @@ void sim_users_ask(struct sim_world *w, uint32_t user)
 		if (w->asked.cap != cap)
 			w->queries = xreallocarray(w->queries, w->asked.cap, sizeof(*w->queries));
 		w->queries[w->arrived] = (struct sim_query){ .user = user };
-		if (previous >= 0)
-			think_time_add(&w->think, w->now, w->now - w->queries[previous + i].end_ms,
-			               w->now - w->asked.v[previous].at_ms);
+		think_time_ask(&w->think, session_of(w, (uint32_t)w->arrived), w->now,
+		               previous < 0 ? 0 : w->now - w->queries[previous + i].end_ms,
+		               previous < 0 ? 0 : w->now - w->asked.v[previous].at_ms);
 		sim_queries_arrive(w);
 	}
 }
@@ -57,7 +63,11 @@ void sim_users_ask(struct sim_world *w, uint32_t user)
 void sim_users_answered(struct sim_world *w, uint32_t query)
 {
 	const uint32_t user = w->queries[query].user;
-	if (!w->users || user == w->asked.users.n || --w->users[user].unanswered)
+	if (!w->users)
+		return;
+	think_time_answer(&w->think, session_of(w, query), w->now,
+	                  w->now - w->queries[query].start_ms);
+	if (user == w->asked.users.n || --w->users[user].unanswered)
 		return;
 	const double think_s = user > w->asked.users.n
 	                               ? 0

@@ -33,6 +33,7 @@ void sim_world_release(struct sim_world *w)
 {
 	sim_trace_free(&w->asked);
 	free(w->users);
+	think_time_free(&w->think);
 	free(w->queue);
 	free(w->queries);
 	free(w->machines);
@@ -61,6 +62,21 @@ static void service_times(struct sim_world *w)
 	w->p_stale = false;
 }
 
+/* As engine/scheduler/admit/report.c does, but with exact estimates of the waiting queries. */
+static void measure_sessions(const struct sim_world *w, struct source_snapshot *ret)
+{
+	struct think_sum sum = { 0 };
+	think_time_sum(&w->think, w->now, sim_world_oldest_ms(w), &sum);
+	const struct think_summary of = think_time_summary(&sum);
+	ret->think_ms = of.think_ms;
+	ret->idle_ms = of.idle_ms;
+	ret->expected_think_ms = of.expected_ms;
+	ret->answered_ms = of.answered_ms;
+	ret->think_samples = of.samples;
+	for (size_t i = w->queue_head; i != w->queue_tail; i = (i + 1) % w->queue_cap)
+		ret->queued_ms += w->trace->v[w->queue[i]].service_ms;
+}
+
 void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret)
 {
 	*ret = (struct source_snapshot){ .ts = (double)w->now / 1000,
@@ -84,8 +100,8 @@ void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret)
 	service_times(w);
 	ret->service_p50_s = w->p50_s;
 	ret->service_p95_s = w->p95_s;
-	ret->think_ms = think_time_ms(&w->think);
-	ret->idle_ms = think_time_idle_ms(&w->think);
+	if (w->users)
+		measure_sessions(w, ret);
 }
 
 /* ---- the loop --------------------------------------------------------------------------------- */

@@ -91,6 +91,12 @@ static int64_t slots_for_bytes(const json_t *part)
 	               : 0;
 }
 
+static int64_t optional_count(const json_t *part, const char *path)
+{
+	const int64_t n = data_get_int(part, path, 0);
+	return n > 0 ? n : 0;
+}
+
 /* Optional: older FEs report neither these pauses nor the service times of the CNs' queries alone. */
 static int take_sessions(const json_t *part, struct source_snapshot *s, struct err *err)
 {
@@ -98,6 +104,10 @@ static int take_sessions(const json_t *part, struct source_snapshot *s, struct e
 	if (!json_object_get(part, "cn"))
 		return 0;
 	s->sees_sessions = true;
+	s->think_samples = optional_count(part, "cn.think_samples");
+	s->expected_think_ms = optional_count(part, "cn.expected_think_ms");
+	s->answered_ms = optional_count(part, "cn.answered_ms");
+	s->queued_ms = optional_count(part, "cn.queued_ms");
 	if ((rc = take_count(part, "cn.think_ms", &s->think_ms, err)) < 0 ||
 	    (rc = take_count(part, "cn.idle_ms", &s->idle_ms, err)) < 0 ||
 	    (rc = take_seconds(part, "cn.service_time_s.p50", &s->service_p50_s, err)) < 0)

@@ -27,6 +27,9 @@ struct source_snapshot {
 	double oldest_wait_s;
 	double service_p50_s, service_p95_s; /* 0: none has finished yet */
 	int64_t think_ms, idle_ms;           /* of sessions (lib/base/think_time.h); 0: unknown */
+	int64_t think_samples; /* 0: the next three are unknown, as with FEs before 0.3.2 */
+	int64_t expected_think_ms, answered_ms;
+	int64_t queued_ms; /* the slot time that the waiting queries will take */
 	/* Compute nodes that are alive. */
 	int64_t nodes;           /* not draining */
 	int64_t draining;        /* leaving */

@@ -146,6 +146,15 @@ def test_a_crowd_gets_its_nodes_in_one_boot(tmp_path, least, think, needed):
     assert needed <= scaled["most_nodes"] <= 1.4 * needed
 
 
+@pytest.mark.parametrize("before", ["--early=5", "--scripts=1"])
+def test_earlier_sessions_do_not_distort_the_order(tmp_path, before):
+    crowd = ("--users=100", "--report=5", "--think=30", "--dashboard=2", "--spread=0.8", "--slots=4", "--boot=90-90", "--pod-start=0-0",
+             "--cold=1", "--hours=0.25", "--seeds=8", "--min=1", "--max=60")
+    alone, after = of_roost(tmp_path, *crowd), of_roost(tmp_path, *crowd, before)
+    assert after["settled_s"] <= 1.15 * alone["settled_s"]
+    assert after["most_nodes"] <= 1.3 * alone["most_nodes"]
+
+
 def test_short_queries_do_not_hide_the_waits_of_long_ones(tmp_path):
     short = (f"{i / 3:.3f},0.05\n" for i in range(3 * 7200))
     long = (f"{t + i / 10},15\n" for t in range(60, 7200, 200) for i in range(12))

@@ -394,12 +394,24 @@ void admit_drop_holds(struct admit_ticket *t)
 	t->holds.n = 0;
 }
 
+/* At least 1, since BEs may stand in for them. */
+static int64_t compute_nodes_held(const struct admit_ticket *t)
+{
+	int64_t n = 0;
+	for (size_t i = 0; i < t->holds.n; i++)
+		n += t->holds.v[i].node->kind == CN;
+	return n ? n : 1;
+}
+
 void admit_remove(struct admit *a, struct admit_ticket *t)
 {
 	struct queue *q = t->queue;
 	int64_t now = clock_mono_us();
+	const int64_t slot_ms = t->pending ? 0 : (now - t->since_us) / 1000 * compute_nodes_held(t);
+	if (t->limits.session)
+		think_time_answer(&q->think, admit_session_of(t), now / 1000, slot_ms);
 	if (!t->pending && !a->follows) {
-		const struct service service = { now, now - t->since_us };
+		const struct service service = { now, now - t->since_us, slot_ms, t->expected_ms };
 		q->history[q->finished++ % HISTORY] = service;
 		if (t->want[CN] || t->limits.cn_demand)
 			q->cn_history[q->cn_finished++ % HISTORY] = service;

@@ -18,6 +18,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
+#include "lib/base/think_time.h"
 
 enum {
 	ADMIT_PENDING_MAX = 16384,
@@ -37,6 +38,7 @@ struct admit_limits { /* what a query costs, and the limits that hold for it; 0:
 		node_ppm; /* millionths of a node's memory that its group, and all, may reserve */
 	int64_t group_running, all_running, all_pending; /* queries */
 	int64_t cn_demand; /* CN slots that it would use, while BEs do that work for lack of CNs */
+	int64_t session;   /* the connection id, if it uses CNs */
 	int64_t pause_ms, cycle_ms; /* since its session's last query of CNs ended; began */
 	int64_t unqueued;           /* 1: it waits only while there is no node */
 };
@@ -123,7 +125,8 @@ struct admit_load {
 	double service_p50_s, service_p95_s, service_p99_s; /* of the last 256 finished queries */
 	struct {                                            /* of the queries that use CNs */
 		double service_p50_s, service_p95_s;
-		int64_t think_ms, idle_ms; /* lib/base/think_time.h */
+		struct think_summary sessions;
+		int64_t queued_ms; /* the slot time that the waiting queries will take */
 	} cn;
 	uint64_t total, timeouts, rejected; /* of this FE's clients */
 	uint64_t arrivals;                  /* of all, as far as this FE has led */

@@ -60,6 +60,7 @@ struct queue { /* of a group in a warehouse */
 	int64_t counted; /* while the load is summed */
 	struct service {
 		int64_t ended_us, took_us;
+		int64_t slot_ms, expected_ms; /* the time in slots of CNs; its ticket's estimate */
 	} history[HISTORY], cn_history[HISTORY]; /* rings: of all queries; of those that use CNs */
 	struct think_time think;
 	uint64_t finished, cn_finished, arrivals, total, timeouts, rejected;
@@ -81,6 +82,7 @@ struct admit_ticket {
 	struct queue *queue;
 	struct account *account; /* of its user */
 	double charged;
+	int64_t expected_ms; /* limits.work_ms on its arrival */
 	int64_t due_us;
 	int want[KINDS];
 	int64_t *be, *cn; /* want[BE] of them; n_cn */
@@ -134,6 +136,13 @@ struct admit {
 };
 
 /* fair.c, with the lock. A ticket joins once it is in a list, begins when it is admitted, and leaves. */
+/* Connection ids repeat among the FEs, so each FE gets a range of its own. */
+static inline uint64_t admit_session_of(const struct admit_ticket *t)
+{
+	const uint64_t range = (1ULL << 32) + (THINK_TIME_SESSIONS / 7);
+	return (uint64_t)t->limits.session + (t->from ? ((uint64_t)t->from->id + 1) * range : 0);
+}
+
 void admit_fair_join(struct admit *a, struct admit_ticket *t);
 void admit_fair_begin(struct admit *a, struct admit_ticket *t);
 void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms /* in all */);

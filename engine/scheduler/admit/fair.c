@@ -19,6 +19,7 @@ enum {
 static void queue_free(struct queue *q)
 {
 	vec_free(&q->users);
+	think_time_free(&q->think);
 	free(q);
 }
 
@@ -95,9 +96,10 @@ void admit_fair_join(struct admit *a, struct admit_ticket *t)
 		doublings++;
 	t->due_us = t->since_us + doublings * DOUBLING_US;
 	t->queue = queue_of(a, t);
-	if (t->limits.cycle_ms)
-		think_time_add(&t->queue->think, t->since_us / 1000, t->limits.pause_ms,
-		               t->limits.cycle_ms);
+	t->expected_ms = t->limits.work_ms;
+	if (t->limits.session)
+		think_time_ask(&t->queue->think, admit_session_of(t), t->since_us / 1000,
+		               t->limits.pause_ms, t->limits.cycle_ms);
 	t->account = user_of(t->queue, t);
 	t->beside = beside_class_of(t);
 	count_pending(t, t->pending);

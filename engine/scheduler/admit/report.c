@@ -1,6 +1,8 @@
 /* Reports the queue to the scaler, SHOW RUNNING QUERIES and metrics. */
 #include "engine/scheduler/admit/admit_priv.h"
 
+#include <math.h>
+
 #include "lib/data/json.h"
 
 typedef VEC(struct service) service_list;
@@ -11,7 +13,8 @@ struct sum {
 	int64_t now_us, memory[KINDS]; /* of the largest node */
 	int64_t counted;
 	service_list services, cn_services;
-	struct think_time think;
+	struct think_sum think;
+	double expected_ms; /* of the queries that wait for CNs */
 	struct admit_load load;
 };
 
@@ -32,7 +35,6 @@ static void add_queue(struct sum *s, struct queue *q)
 		vec_push(&s->services, q->history[i]);
 	for (size_t i = 0; i < q->cn_finished && i < HISTORY; i++)
 		vec_push(&s->cn_services, q->cn_history[i]);
-	think_time_merge(&s->think, &q->think, s->now_us / 1000);
 }
 
 static int demand(const struct admit_ticket *t, enum kind k)
@@ -65,6 +67,8 @@ static void add_ticket(const struct admit *a, struct sum *s, const struct admit_
 	s->counted++;
 	l->required_slots += demand(t, CN);
 	l->required_bytes += bytes_on(s, t, CN);
+	if (t->pending && demand(t, CN))
+		s->expected_ms += (double)t->expected_ms + 1;
 	if (demand(t, CN) && waited > l->oldest_wait_s)
 		l->oldest_wait_s = waited;
 	if (!t->want[BE] || (t->pending && !admit_lacks_backends(a, t)))
@@ -126,6 +130,17 @@ static double percentile_s(const service_list *l, size_t percent)
 	return l->n ? (double)l->v[at].took_us / 1e6 : 0;
 }
 
+/* Estimates are CPU time, and often off by a common factor, which the finished queries show. */
+static int64_t queued_ms(const struct sum *s)
+{
+	double took = 0, expected = 0;
+	for (size_t i = 0; i < s->cn_services.n; i++) {
+		took += (double)s->cn_services.v[i].slot_ms;
+		expected += (double)s->cn_services.v[i].expected_ms + 1;
+	}
+	return expected > 0 ? (int64_t)fmin(s->expected_ms * took / expected, 1e15) : 0;
+}
+
 void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
                        struct admit_load *ret)
 {
@@ -140,6 +155,10 @@ void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
 		s.services.n = s.cn_services.n = 0;
 	else
 		add_tickets(a, &s);
+	for (size_t i = 0; i < a->queues.n; i++)
+		if (is_asked(&s, a->queues.v[i]))
+			think_time_sum(&a->queues.v[i]->think, s.now_us / 1000,
+			               (int64_t)(s.load.oldest_wait_s * 1000), &s.think);
 	pthread_mutex_unlock(&a->lock);
 	keep_recent(&s.services);
 	keep_recent(&s.cn_services);
@@ -148,8 +167,8 @@ void admit_get_load_of(struct admit *a, int64_t warehouse, const char *group,
 	s.load.service_p99_s = percentile_s(&s.services, 99);
 	s.load.cn.service_p50_s = percentile_s(&s.cn_services, 50);
 	s.load.cn.service_p95_s = percentile_s(&s.cn_services, 95);
-	s.load.cn.think_ms = think_time_ms(&s.think);
-	s.load.cn.idle_ms = think_time_idle_ms(&s.think);
+	s.load.cn.sessions = think_time_summary(&s.think);
+	s.load.cn.queued_ms = queued_ms(&s);
 	vec_free(&s.cn_services);
 	vec_free(&s.services);
 	*ret = s.load;

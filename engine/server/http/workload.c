@@ -34,9 +34,13 @@ static json_t *part(struct front *f, const char *name, int64_t warehouse, const 
 {
 	struct admit_load l;
 	admit_get_load_of(f->config.admit, warehouse, group, &l);
-	json_t *cn = json_pack("{s:I, s:I, s:{s:f, s:f}}", "think_ms", (json_int_t)l.cn.think_ms,
-	                       "idle_ms", (json_int_t)l.cn.idle_ms, "service_time_s", "p50",
-	                       l.cn.service_p50_s, "p95", l.cn.service_p95_s);
+	const struct think_summary *s = &l.cn.sessions;
+	json_t *cn = json_pack(
+		"{s:I, s:I, s:I, s:I, s:I, s:I, s:{s:f, s:f}}", "think_ms", (json_int_t)s->think_ms,
+		"idle_ms", (json_int_t)s->idle_ms, "think_samples", (json_int_t)s->samples,
+		"expected_think_ms", (json_int_t)s->expected_ms, "answered_ms",
+		(json_int_t)s->answered_ms, "queued_ms", (json_int_t)l.cn.queued_ms,
+		"service_time_s", "p50", l.cn.service_p50_s, "p95", l.cn.service_p95_s);
 	return json_pack("{s:s, s:i, s:i, s:f, s:i, s:I, s:i, s:I, s:{s:f, s:f}, s:o}", "name",
 	                 name, "pending", l.pending - l.held_back, "held_back", l.held_back,
 	                 "oldest_wait_s", l.oldest_wait_s, "required_slots", l.required_slots,

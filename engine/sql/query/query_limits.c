@@ -67,6 +67,7 @@ static void add_globals(const struct sql_query *q, struct admit_limits *limits)
 static void add_pause(struct sql_session *s, struct admit_limits *limits)
 {
 	const int64_t now = clock_mono_ms();
+	limits->session = s->id;
 	if (s->cn_ended_ms) {
 		limits->pause_ms = now - s->cn_ended_ms;
 		limits->cycle_ms = now - s->cn_began_ms;
