@@ -117,7 +117,7 @@ void think_time_sum(const struct think_time *t, int64_t now_ms, int64_t wait_ms,
 			continue;
 		const int64_t pause_ms = now_ms - s->dashboard->answered_ms;
 		sum->pauses += s->pauses;
-		sum->dashboards += (double)s->pauses / s->dashboard->queries;
+		sum->dashboards += s->pauses ? 1.0 / s->dashboard->queries : 0;
 		sum->idle_ms += s->idle_ms;
 		sum->think_ms += think_ms(s);
 		/* A new session that fell silent long before the queue formed is no part of this crowd. */

@@ -24,14 +24,14 @@ struct think_time {
 
 struct think_sum {
 	int64_t pauses;
-	double dashboards;        /* that they preceded */
+	double dashboards;        /* of the sessions that have paused */
 	double idle_ms, think_ms; /* of those pauses */
 	double unfinished_ms;     /* the pauses of new sessions that have not ended, so far */
 	double answered_ms;       /* the work of answered queries whose dashboards still wait */
 };
 
-struct think_summary {             /* all 0 until a session asks again */
-	int64_t samples;           /* the pauses of one dashboard count once */
+struct think_summary {   /* all 0 until a session asks again */
+	int64_t samples; /* sessions that have paused; those of one dashboard count once */
 	int64_t idle_ms, think_ms; /* means, of at least 1 */
 	int64_t expected_ms;       /* the mean think time if all new sessions ask again */
 	int64_t answered_ms;

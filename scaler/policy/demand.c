@@ -106,8 +106,10 @@ static double asked_s(const struct source_snapshot *snap, const struct demand *d
 		double idle_s = fmax(0, (double)(snap->idle_ms - snap->think_ms) / 1000);
 		return queued + fmin((double)d->running * idle_s, queued);
 	}
-	return fmin(fmax(queued, (double)snap->queued_ms / 1000), POLICY_LONGER * queued) +
-	       ((double)snap->answered_ms / 1000);
+	const double waiting_s =
+		fmin(fmax(queued, (double)snap->queued_ms / 1000), POLICY_LONGER * queued);
+	/* Beside a short queue, dashboards mostly wait for running queries, which no node would speed up. */
+	return waiting_s + fmin((double)snap->answered_ms / 1000, waiting_s);
 }
 
 /* Closed loop: N sessions with service time S and think time Z wait W on N S / (W + S + Z) slots. This is the interactive response

@@ -20,5 +20,5 @@ def test_only_queries_of_cns_are_measured():
             cursor.execute("SELECT k + rand() FROM glue.d.far")
         after = engine.load_document()["cn"]
         assert 299 <= after["think_ms"] == after["idle_ms"] <= 1000 * (time.monotonic() - began)
-        assert (after["think_samples"], after["expected_think_ms"]) == (2, after["think_ms"])
+        assert (after["think_samples"], after["expected_think_ms"]) == (1, after["think_ms"])
         assert after["service_time_s"]["p50"] > 0
