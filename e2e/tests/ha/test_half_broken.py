@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
+import requests
 
 from engine_fixture import REPO
 from faults_fixture import SOAK, call
@@ -157,6 +158,21 @@ def test_a_follower_that_cannot_write_is_not_ready(engine):
         engine.wait("it is not ready", lambda: engine.health(1) == (500, "UNWRITABLE"))
         if SOAK:
             engine.wait("the leader reports it", lambda: "lags" in engine.frontend(1)["ErrMsg"])
+    engine.wait("it is ready", lambda: engine.health(1) == (200, "OK"))
+
+
+def test_a_follower_that_cannot_write_does_not_serve_a_dropped_user(engine):
+    def status():
+        return requests.get(f"http://127.0.0.1:{engine.fe_ports[1][0]}/api/roost/saved", auth=("ann", ""), timeout=60).status_code
+
+    lead(engine, 0)
+    engine.sql("CREATE USER ann")
+    engine.wait("it serves the user", lambda: status() == 200)
+    with engine.full("meta1"):
+        engine.sql(f"CREATE VIEW d.padding AS SELECT '{'x' * 20000}' x")
+        engine.wait("it is not ready", lambda: engine.health(1) == (500, "UNWRITABLE"))
+        engine.sql("DROP USER ann")
+        assert status() == 503
     engine.wait("it is ready", lambda: engine.health(1) == (200, "OK"))
 
 

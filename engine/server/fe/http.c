@@ -1,4 +1,6 @@
 /* Connects the HTTP servers to the SQL layer. */
+#include <errno.h>
+
 #include "engine/server/fe/fe.h"
 #include "engine/server/http/front.h"
 #include "engine/server/mysql/http_sql.h"
@@ -77,8 +79,11 @@ static int run_http_sql(void *arg, const struct front_sql *from, struct buf *out
 		                         .arg = from->gone_arg };
 	/* As on the MySQL port, a statement sees all earlier commits and revocations. */
 	const struct wire_elsewhere catalog = wire_follow_elsewhere(((struct fe *)arg)->follow);
-	if (catalog.where(catalog.arg, &(struct wire_place){ 0 }, err) < 0)
-		return err->code;
+	int rc = catalog.where(catalog.arg, &(struct wire_place){ 0 }, err);
+	if (rc != WIRE_HERE)
+		return rc < 0 ? rc
+		              : err_set(err, -EAGAIN,
+		                        "This FE lags behind the leader; connect to another FE");
 	return wire_http_sql(((struct fe *)arg)->wire, &q, out, ret_query_id, err);
 }
 

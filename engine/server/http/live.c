@@ -7,6 +7,7 @@
 
 #include "engine/server/http/front_priv.h"
 #include "engine/catalog/meta/web_session.h"
+#include "engine/catalog/state/frontends.h"
 #include "engine/cluster/nodes/standing.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -24,7 +25,8 @@ static enum front_who who_is(struct front *f, const char *identity)
 {
 	_cleanup_json_ json_t *j = json_loads(identity, 0, NULL);
 	const char *user = data_get_str(j, "user");
-	if (cluster_check_current(f->config.cluster, &(struct err)ERR_INIT) < 0)
+	if (meta_unfit(f->config.meta) ||
+	    cluster_check_current(f->config.cluster, &(struct err)ERR_INIT) < 0)
 		return FRONT_REFUSED;
 	if (!user)
 		return j && meta_password_ok(f->config.meta, "root", "") ? FRONT_ANYBODY

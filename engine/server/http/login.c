@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/server/http/front_priv.h"
+#include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/cluster/nodes/standing.h"
 #include "engine/sql/session/offline.h"
@@ -37,8 +38,8 @@ int front_authenticate(struct front *f, const char *name, const char *password, 
 	return rc;
 }
 
-int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
-                struct err *err)
+static int log_in(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
+                  struct err *err)
 {
 	char *password = NULL, user[META_USER_MAX];
 	autofree char *name = NULL;
@@ -65,12 +66,22 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **r
 	return 401;
 }
 
+int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
+                struct err *err)
+{
+	if (!meta_unfit(f->config.meta))
+		return log_in(f, r, ret_user, ret_groups, err);
+	(void)err_set(err, -EAGAIN, "This FE lags behind the leader; connect to another FE");
+	return 503;
+}
+
+/* A lagging FE still routes loads, which the leader authorizes again. */
 int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
                        struct err *err)
 {
 	return sql_check_online(f->config.meta, NULL, err) < 0
 	               ? 503
-	               : front_login(f, r, ret_user, ret_groups, err);
+	               : log_in(f, r, ret_user, ret_groups, err);
 }
 
 void front_challenge(struct http_req *r)
