@@ -60,6 +60,17 @@ def test_the_default_log_has_true_outcomes_and_expires():
         assert logged("STREAM LOAD%same%") == outcomes
         e.sql("INSERT INTO d.t VALUES (4)", init_command="BEGIN", autocommit=None)
         e.wait("the rollback is logged", lambda: logged("ROLLBACK%connection ended%"))
+        with e.connect(init_command="BEGIN", autocommit=None) as link:
+            link.query("INSERT INTO d.t VALUES (5)")
+            with pytest.raises(pymysql.MySQLError, match="already exists"):
+                link.query("CREATE TABLE d.t (k INT)")
+            for statement in "SET autocommit = 0", "INSERT INTO d.t VALUES (6)", "ROLLBACK":
+                link.query(statement)
+        assert e.scalar("SELECT sum(k) FROM d.t WHERE k > 3") == 11
+        assert logged("COMMIT%implicit%") == logged("COMMIT%autocommitted%") == (("OK", 0),)
+        e.sql("CREATE USER eva")
+        e.sql("EXECUTE AS eva WITH NO REVERT")
+        assert e.scalar("SELECT user FROM information_schema.audit_log WHERE stmt LIKE 'EXECUTE AS%'") == "root"
 
         e.sql("SELECT aes_decrypt(AES_ENCRYPT(concat('a', 'pear'), concat('plum', 1)), 'plum1'), 'fig'")
         log = e.folder / "meta/audit/fe.audit.log"

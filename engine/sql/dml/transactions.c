@@ -2,12 +2,13 @@
 #include "engine/sql/dml/transactions.h"
 
 #include "engine/sql/write/commit.h"
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/hidden.h"
 #include "lib/data/json.h"
 
-int sql_transaction_commit(struct sql_session *s, struct err *err)
+static int commit(struct sql_session *s, struct err *err)
 {
 	int rc = 0;
 	s->autocommitted = false;
@@ -16,6 +17,18 @@ int sql_transaction_commit(struct sql_session *s, struct err *err)
 		rc = sql_commit(&cx, &s->txn, err);
 	}
 	sql_txn_drop(&s->txn, s->server->meta, rc < 0 ? err->msg : NULL);
+	return rc;
+}
+
+/* It has an audit line of its own, because the statement that causes it may still fail. */
+int sql_transaction_commit(struct sql_session *s, struct err *err)
+{
+	const bool wrote = s->txn.parts.n > 0;
+	int rc = commit(s, err);
+	if (wrote)
+		sql_audit_work(s->server,
+		               &(struct sql_audit_work){ s->user, s->peer, s->db, .rc = rc },
+		               "COMMIT /* implicit */");
 	return rc;
 }
 
@@ -112,7 +125,7 @@ int sql_run_commit(struct sql_session *s, const struct sql_statement *st, struct
                    struct err *err)
 {
 	(void)st;
-	int rc = sql_transaction_commit(s, err);
+	int rc = commit(s, err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 
@@ -184,11 +197,16 @@ int sql_run_rollback(struct sql_session *s, const struct sql_statement *st, stru
 {
 	if (st->label)
 		return sql_run_release(s, st, sink, err);
-	if (s->autocommitted && !sql_session_bool(s, "autocommit"))
+	if (s->autocommitted && !sql_session_bool(s, "autocommit")) {
+		sql_audit_work(
+			s->server,
+			&(struct sql_audit_work){ .user = s->user, .peer = s->peer, .db = s->db },
+			"COMMIT /* earlier writes were autocommitted */");
 		sql_warn(s, 1196,
 		         "Some non-transactional changed tables couldn't be rolled back: a "
 		         "transaction starts only with BEGIN, unless roost_driver_transactions is "
 		         "set");
+	}
 	s->autocommitted = false;
 	sql_txn_drop(&s->txn, s->server->meta, "ROLLBACK");
 	return sink->ok(sink, 0, NULL, err);

@@ -7,7 +7,7 @@
 /* Rejects a write in a READ ONLY transaction, commits before DDL, and starts a driver's transaction. */
 int sql_transaction_enter(struct sql_session *s, const struct sql_statement *st, struct err *err);
 void sql_transaction_leave(struct sql_session *s, const struct sql_statement *st, int rc);
-/* The transaction has ended afterwards, whatever the outcome. */
+/* An implicit COMMIT. The transaction has ended afterwards, whatever the outcome. */
 int sql_transaction_commit(struct sql_session *s, struct err *err);
 /* Starts one if `autocommit = 0` asks for it and none is open. */
 bool sql_transaction_start_for_driver(struct sql_session *s);

@@ -325,6 +325,7 @@ void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, c
 		                 .query_id = str_of(w->query_id).p,
 		                 .sql = sql_redact_logged(w->rc >= 0, str_of(given), &text),
 		                 .rows = w->rows,
+		                 .in_doubt = w->rc == -ETIMEDOUT,
 		                 .error = w->rc < 0 ? sql_err_no(w->rc) : 0 };
 	add(server->audit, &e);
 	if (w->rc >= 0 && e.sql.len == SQL_AUDIT_TEXT)
@@ -429,7 +430,8 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 		             .to = sink };
 	int64_t from = clock_mono_ms();
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_AUDIT_TEXT);
-	char before[sizeof(s->query_id)];
+	char before[sizeof(s->query_id)], user[sizeof(s->user)];
+	memcpy(user, s->user, sizeof(user)); /* EXECUTE AS changes it */
 	memcpy(before, s->query_id, sizeof(before));
 	s->last = (struct sql_spent){ 0 };
 	const bool trino = s->trino;
@@ -440,7 +442,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	_cleanup_buf_ struct buf opened = BUF_INIT(SQL_TEXT_MAX);
 	if (!ran && !trino)
 		sql = sql_open_comments(original, &opened) ? str_trim(buf_str(&opened)) : original;
-	const struct entry e = { .user = s->user,
+	const struct entry e = { .user = user,
 		                 .peer = s->peer,
 		                 .db = s->db,
 		                 .query_id = strcmp(before, s->query_id) != 0 ? s->query_id : "",
