@@ -145,6 +145,12 @@ static int reload(const struct lake_table *t, json_t **table, struct lake_table 
 	return rc;
 }
 
+static int in_doubt(struct err *err)
+{
+	return err_set(err, -EINPROGRESS, "it is not known whether the snapshots expired: %s",
+	               err->msg);
+}
+
 /* Expiry is idempotent, so an attempt with an unknown outcome is simply repeated. seen: gets the snapshots of all attempts. */
 static int commit(const struct lake_table *t, const struct lake_expiry *e, json_t *seen)
 {
@@ -154,7 +160,7 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 		struct lake_table view;
 		int rc = reload(t, &table, &view);
 		if (rc < 0)
-			return rc;
+			return unknown ? in_doubt(t->m->err) : rc;
 		if (strcasecmp(lake_property(&view, "gc.enabled"), "false") == 0)
 			return err_set(t->m->err, -EINVAL,
 			               "cannot expire snapshots: \"gc.enabled\" is false, so other "
@@ -164,9 +170,11 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 			return 0;
 		json_object_update_new(seen, snapshots_of(view.metadata));
 		rc = lake_publish(&view, table, next, lake_commit_time(next));
-		unknown += rc != -EEXIST;
-		if (rc == 0 || lake_commit_is_refused(rc) || unknown > 1)
+		if (rc == 0 || (!unknown && lake_commit_is_refused(rc)))
 			return rc;
+		unknown += rc != -EEXIST;
+		if (unknown > 1)
+			return in_doubt(t->m->err);
 		if (attempt == LAKE_COMMIT_TRIES)
 			return t->m->err->code = -EBUSY;
 		lake_commit_pause(attempt);

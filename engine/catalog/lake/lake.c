@@ -113,8 +113,8 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	*t = (struct lake_table){
 		.lake = l, .m = m, .catalog = name->catalog, .id = lake_id(name)
 	};
-	int rc = get_table(
-		t, &(struct lake_name){ .catalog = name->catalog, .db = name->db, .table = table });
+	const struct lake_name base = { .catalog = name->catalog, .db = name->db, .table = table };
+	int rc = get_table(t, &base);
 	if (rc < 0)
 		return rc;
 	t->is = t->item->json;
@@ -132,6 +132,8 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 		rc = t->metadata ? lake_iceberg_open(t, name) : lake_hive_open(t);
 	if (rc == 0 && inspected)
 		rc = lake_inspect(t, inspected + 1);
+	if (rc == -ESTALE)
+		lake_forget(l, lake_id(&base));
 	if (rc == 0)
 		*ret = TAKE_PTR(t);
 	return rc;

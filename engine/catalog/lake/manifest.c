@@ -69,8 +69,10 @@ static int fetch(struct metastore *m, const json_t *job, struct lake_item *to)
 	_cleanup_buf_ struct buf file = BUF_INIT(METASTORE_BYTES_MAX);
 	int64_t bytes = data_get_int(job, "bytes", 0);
 	int rc = metastore_get(m, data_text(job, "path"), &file);
+	if (rc == -ENOENT) /* its snapshot may have expired */
+		return data_get_bool(job, "optional", false) ? 0 : (m->err->code = -ESTALE);
 	if (rc < 0)
-		return rc == -ENOENT && data_get_bool(job, "optional", false) ? 0 : rc;
+		return rc;
 	rc = (int64_t)file.len < bytes
 	             ? err_set(m->err, -EBADMSG, "it is cut")
 	             : (bytes < 0 ? list_read : lake_manifest_read)(buf_str(&file), to, m->err);

@@ -58,6 +58,30 @@ static int count_rows(struct sql_sink *sink, uint64_t rows, const char *info, st
 	return 0;
 }
 
+static int set_unsafe(struct run *r, bool unsafe, struct err *err)
+{
+	int rc = redefine(r->all, r->task, json_pack("{s:b}", "unsafe", unsafe), err);
+	if (rc == 0)
+		json_object_set_new(r->is, "unsafe", json_boolean(unsafe));
+	return rc;
+}
+
+/* A step without the task's label leaves no record of its outcome. atomic: an SQL error proves that it committed nothing. */
+static int try_unlabeled(struct run *r, struct sql_session *s, struct str sql, bool atomic,
+                         struct err *err)
+{
+	if (data_get_bool(r->is, "unsafe", false))
+		return err_set(err, SQL_ERR(1317),
+		               "The task was interrupted in a step that cannot be repeated "
+		               "safely; check the target for partial output before resubmitting");
+	if (set_unsafe(r, true, err) < 0)
+		return err->code;
+	int rc = sql_session_run(s, sql, &r->sink, err);
+	if (atomic && rc <= SQL_ERR(0) && background_is_outage(err))
+		(void)set_unsafe(r, false, &(struct err)ERR_INIT);
+	return rc;
+}
+
 /* Into a table of ours a step counts once, by its label. */
 static int try_step(struct run *r, struct sql_session *s, struct str sql, struct err *err)
 {
@@ -67,16 +91,12 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 	if (rc < 0 || (rc = sql_statement_parse(sql, s->db, &st, err)) < 0)
 		return rc;
 	const char *db = st->db ? st->db : s->db;
-	if (st->files || st->label || meta_is_external(db)) {
-		if (data_get_bool(r->is, "unsafe", false))
-			return err_set(
-				err, SQL_ERR(1317),
-				"The task was interrupted in a step that cannot be repeated "
-				"safely; check the target for partial output before resubmitting");
-		rc = redefine(r->all, r->task, json_pack("{s:b}", "unsafe", 1), err);
-		json_object_set_new(r->is, "unsafe", json_boolean(rc == 0));
-		return rc < 0 ? rc : sql_session_run(s, sql, &r->sink, err);
-	}
+	if (st->kind == SQL_STATEMENT_EXPIRE_SNAPSHOTS) /* idempotent */
+		return sql_session_run(s, sql, &r->sink, err);
+	if (st->files || st->label || meta_is_external(db))
+		return try_unlabeled(r, s, sql,
+		                     st->kind == SQL_STATEMENT_INSERT && !st->files && !st->label,
+		                     err);
 	meta_rdlock(m);
 	const struct meta_load *load = meta_load_by_label(m, db, s->label);
 	const struct meta_table *t = meta_has_db(m, db) ? meta_table(m, db, st->name) : NULL;
