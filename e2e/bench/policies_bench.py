@@ -20,6 +20,8 @@ HELD_OUT = range(5001, 5021)
 PATTERNS = {"cab": "Mix of 20 tenants", "onoff": "Hourly on and off", "sines": "Waves", "break": "Steady with a break",
             "constant": "Constant", "spikes": "Spikes", "burst": "One burst"}
 SETTINGS = ("--window=60", "--window=1200", "--headroom=1", "--headroom=2", "--spare=1")
+# Users, queries of a dashboard, mean seconds of a query, the deviation of their logarithm, think time, slots of a CN.
+CROWDS = ((1000, 1, 1, 0, 1, 16), (1000, 1, 1, 0, 10, 16), (1000, 1, 5, 0, 30, 16), (1000, 4, 2, 0.5, 60, 8), (100, 2, 5, 0.8, 30, 4))
 
 
 class Point(NamedTuple):
@@ -31,13 +33,18 @@ class Point(NamedTuple):
         return f"{self.p95:.1f} ({self.p99:.0f})"
 
 
-def simulate(*flags: str) -> Point:
+def means(*flags: str) -> dict[str, float]:
     with tempfile.TemporaryDirectory() as folder:
         out = pathlib.Path(folder) / "out.json"
         subprocess.run([REPO / "build/roost-scaler", "sim", "--min=1", f"--first-seed={HELD_OUT[0]}", f"--seeds={len(HELD_OUT)}", *flags,
                         "--contention=0", f"--json={out}"], check=True, stdout=subprocess.DEVNULL)
         measures = json.loads(out.read_text())["scalers"][0]["measures"]
-    return Point(*(measures[key]["mean"] for key in ("node_hours", "wait_p95_s", "wait_p99_s")))
+    return {key: measure["mean"] for key, measure in measures.items()}
+
+
+def simulate(*flags: str) -> Point:
+    measures = means(*flags)
+    return Point(*(measures[key] for key in ("node_hours", "wait_p95_s", "wait_p99_s")))
 
 
 def at_cost(points: Iterable[Point], hours: float) -> Point:
@@ -83,6 +90,20 @@ def equal_cost(pool: ThreadPoolExecutor) -> Iterator[str]:
         yield from ("", f"Roost does not beat the HPA in: {'; '.join(behind)}.")
 
 
+def crowds() -> Iterator[str]:
+    yield from section("Crowds, simulated", """
+        The users arrive within a minute at a pool of one CN, and machines boot in 90 s. The need is the smallest fixed pool with a p95 wait
+        of at most 5 s. Means of five seeds.""")
+    yield from header("Users", "Dashboard", "Think time, s", "Need", "Most CNs", "Until waits meet the target, s")
+    for users, panels, report, spread, think, slots in CROWDS:
+        flags = (f"--only=roost --users={users} --dashboard={panels} --report={report} --spread={spread} --think={think} --slots={slots} "
+                 "--boot=90-90 --pod-start=0-0 --cold=1 --spot-hours=0 --hours=0.25 --seeds=5").split()
+        need = next(n for n in itertools.count(1) if simulate(*flags, f"--min={n}", f"--max={n}").p95 <= 5)
+        scaled = means(*flags, "--max=60")
+        yield row(f"{users:,}", f"{panels} of {report} s" + ", varying" * bool(spread), think, f"{need} CNs of {slots} slots",
+                  f"{scaled['most_nodes']:.1f}", f"{scaled['settled_s']:.0f}")
+
+
 def settings(pool: ThreadPoolExecutor) -> Iterator[str]:
     runs = {"Roost": ("--only=roost",), **{f"Roost, `{flag}`": ("--only=roost", flag) for flag in SETTINGS},
             **{name: (f"--only={name}",) for name in (HPA, "data-on-eks", "KPA-like", "Snowflake-like standard", "oracle")}}
@@ -110,7 +131,8 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path)
     args = parser.parse_args()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        lines = ["# Policies", "", "`make bench PART=policies` runs the simulator.", *equal_cost(pool), *settings(pool), *bursts()]
+        lines = ["# Policies", "", "`make bench PART=policies` runs the simulator.", *crowds(), *equal_cost(pool), *settings(pool),
+                 *bursts()]
     if args.out:
         args.out.write_text("\n".join(lines) + "\n")
     print(*lines, sep="\n")
