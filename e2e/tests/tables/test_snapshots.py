@@ -271,13 +271,15 @@ def test_a_statement_runs_again_after_a_swap(engine, run):
     assert run("SELECT (SELECT v FROM d.t) + (SELECT v FROM d.u)") == ((101,),)
 
 
-def test_compaction_keeps_the_tombstones_above_an_overwrite(engine, run):
-    run("CREATE TABLE d.t (k INT NOT NULL, v INT) PRIMARY KEY (k) DISTRIBUTED BY HASH (k) BUCKETS 1")
+@pytest.mark.parametrize("kind", KINDS)
+@pytest.mark.parametrize("seconds", [2, 3], ids=["commits_while_compaction_waits", "outlasts_it"])
+def test_compaction_keeps_the_tombstones_above_an_overwrite(engine, run, seconds, kind):
+    run(f"CREATE TABLE d.t (k INT NOT NULL, v INT) PRIMARY KEY (k) {KINDS[kind]}")
 
     def delete_and_compact():
         assert engine.stream_load("d", "t", "1\t0\t1\n2\t2\t0\n", columns="k,v,__op")["Status"] == "Success"
         run("ALTER TABLE d.t COMPACT")
-    beside(engine, "INSERT OVERWRITE d.t SELECT 1, sleep(3)", delete_and_compact)
+    beside(engine, f"INSERT OVERWRITE d.t SELECT 1, sleep({seconds})", delete_and_compact)
     assert run("SELECT k FROM d.t") == ((2,),)
 
 

@@ -161,6 +161,7 @@ struct walk {
 	struct map *begun; /* groups in which one has been passed -> the write of all those */
 	int64_t newest,
 		follower; /* versions: of the newest that leaves; of the oldest that stays behind one */
+	int64_t complete; /* no file up to this version may stay; or -1 */
 };
 
 enum { MIXED = 0, ANY_BUCKET = UINT16_MAX + 1, GROUP_MAX = 48 };
@@ -203,16 +204,16 @@ static void visit(struct walk *w, const struct file *f, bool object)
 			begin(w, ANY_BUCKET, f);
 		w->newest = f->version > w->newest ? f->version : w->newest;
 	} else if (f->version < w->follower &&
-	           (follows(w, f->tablet, f) ||
+	           (f->version <= w->complete || follows(w, f->tablet, f) ||
 	            (object && follows(w, f->tablet == MIXED ? ANY_BUCKET : MIXED, f)))) {
 		w->follower = f->version;
 	}
 }
 
-static bool passes_a_file(const struct meta_table *t, const json_t *names)
+static bool passes_a_file(const struct meta_table *t, const json_t *names, int64_t complete)
 {
 	_cleanup_(map_freep) struct map *gone = map_new(NULL), *begun = map_new(NULL);
-	struct walk w = { gone, begun, .follower = INT64_MAX };
+	struct walk w = { gone, begun, .follower = INT64_MAX, .complete = complete };
 	DATA_EACH(name, names)
 		map_put(gone, data_str(name).p, gone);
 	for (size_t i = 0; i < t->n_tablets; i++) {
@@ -235,8 +236,11 @@ static bool passes_a_file(const struct meta_table *t, const json_t *names)
 }
 
 /* The result is ordered after all files up to the newest version that it replaces, and RECOVER PARTITION gives files new versions. */
-static bool overtakes(const struct meta_table *t, const json_t *names)
+static bool overtakes(const struct meta_table *t, const json_t *names, const json_t *own)
 {
+	/* A compaction of the whole table drops tombstones, but an overwrite may since have put files below them. */
+	const int64_t pins = data_get_int(own, "pins", 0);
+	const int64_t complete = pins && t->changed > pins ? pins : -1;
 	bool all = false;
 	meta_file_places gone = meta_files_listed(t, names, &all);
 	meta_partition_ids ids = { 0 };
@@ -247,7 +251,7 @@ static bool overtakes(const struct meta_table *t, const json_t *names)
 		t->partitions ? meta_table_slice(t, ids.v, ids.n) : (struct meta_table){ 0 };
 	vec_free(&gone);
 	vec_free(&ids);
-	return !all || passes_a_file(t->partitions ? &slice : t, names);
+	return !all || passes_a_file(t->partitions ? &slice : t, names, complete);
 }
 
 int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, size_t n,
@@ -256,10 +260,10 @@ int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, si
 	if (!parts->legacy && waits(m, parts, n))
 		return META_TXN_WAITS;
 	for (const struct meta_txn_part *p = parts; p < parts + n; p++) {
-		const struct meta_table *t = meta_table_by_id(
-			m, data_get_int(meta_state_txn(&m->state, p->txn), "table", 0));
+		const json_t *own = meta_state_txn(&m->state, p->txn);
+		const struct meta_table *t = meta_table_by_id(m, data_get_int(own, "table", 0));
 		if (t && t->changed && p->kind == META_TXN_COMPACTION &&
-		    strcmp(t->keys_type, "DUPLICATE") != 0 && overtakes(t, p->gone))
+		    strcmp(t->keys_type, "DUPLICATE") != 0 && overtakes(t, p->gone, own))
 			return meta_txn_conflict(t->db, t->name, err);
 		if (!t || !p->read || p->kind == META_TXN_COMPACTION || p->kind == META_TXN_REFRESH)
 			continue;
