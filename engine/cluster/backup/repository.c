@@ -4,8 +4,10 @@
 #include <pthread.h>
 
 #include "engine/cluster/backup/bucket.h"
+#include "engine/catalog/meta/pipe_archive.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/snapshot/stored.h"
+#include "engine/catalog/state/load_job.h"
 #include "engine/common/rowset.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/common/rpc.h"
@@ -253,19 +255,32 @@ static bool is_intact(json_t *snapshot)
 	return wanted < 0 || wanted == checksum_of(snapshot);
 }
 
-int backup_encode(const struct backup_job *job, json_t *snapshot, char **ret, struct err *err)
+/* Adds the checksum. NULL: the text is too long. */
+static char *text_of(json_t *snapshot)
 {
-	if (meta_level_reached(job->meta, META_LEVEL_13))
-		json_object_set_new(snapshot, "v", json_integer(meta_level(job->meta)));
+	(void)json_object_del(snapshot, "checksum");
 	json_object_set_new(snapshot, "checksum", json_integer(checksum_of(snapshot)));
 	autofree char *text = data_json_text(snapshot);
 	/* Retained labels have a limit of their own. */
 	const json_t *labels = data_get(snapshot, "catalog.0.labels");
 	size_t label_bytes = labels ? json_dumpb(labels, NULL, 0, JSON_COMPACT) : 0;
-	if (!text || strlen(text) > JSON_TEXT_MAX / 2 + label_bytes)
-		return err_set(err, -E2BIG,
-		               "too many files for one snapshot: name fewer tables, or lower "
-		               "HISTORY_FILES of pipes");
+	return text && strlen(text) <= JSON_TEXT_MAX / 2 + label_bytes ? TAKE_PTR(text) : NULL;
+}
+
+int backup_encode(const struct backup_job *job, json_t *snapshot, char **ret, struct err *err)
+{
+	if (meta_level_reached(job->meta, META_LEVEL_13))
+		json_object_set_new(snapshot, "v", json_integer(meta_level(job->meta)));
+	autofree char *text = text_of(snapshot);
+	if (!text && meta_level_reached(job->meta, META_LEVEL_17)) {
+		/* A restored pipe needs only the fingerprints of its loaded files. */
+		DATA_EACH(entry, json_object_get(snapshot, "catalog"))
+			if (data_is(entry, "kind", META_LOAD_JOB))
+				meta_pipe_archive_all(json_object_get(entry, "is"));
+		text = text_of(snapshot);
+	}
+	if (!text)
+		return err_set(err, -E2BIG, "too many files for one snapshot: name fewer tables");
 	*ret = TAKE_PTR(text);
 	return 0;
 }

@@ -12,7 +12,7 @@
 #include "engine/sql/query/external/files_batch.h"
 #include "engine/common/rpc.h"
 #include "engine/common/s3/local.h"
-#include "engine/sql/load/pipe_archive.h"
+#include "engine/catalog/meta/pipe_archive.h"
 #include "lib/data/json.h"
 
 enum {
@@ -29,7 +29,7 @@ enum {
 
 struct pipe {
 	struct sql_job *job;
-	struct sql_pipe_archive archive;
+	struct meta_pipe_archive archive;
 	json_t *tried;   /* {key: true} of the failed files that have had their turn */
 	unsigned stalls; /* of the recorded batch */
 	/* Of the current poll: */
@@ -228,7 +228,7 @@ static json_t *next_batch(struct pipe *p, const json_t *objects, size_t *at)
 		json_t *object = json_array_get(objects, *at);
 		const json_t *state = state_of(j, object);
 		if (state ? !data_is(state, "state", "UNLOADED")
-		          : sql_pipe_archive_has(&p->archive, j->is, object))
+		          : meta_pipe_archive_has(&p->archive, j->is, object))
 			continue;
 		if (state && json_array_size(batch))
 			break;
@@ -255,7 +255,7 @@ static int recognize(struct pipe *p, struct s3_client *client, const struct s3_t
 	data_get_copy(object, "etag", listed.etag, sizeof(listed.etag));
 	if (same && *data_text(state, "md5"))
 		return json_object_set(object, "md5", json_object_get(state, "md5"));
-	if (sql_pipe_archive_has(&p->archive, j->is, object))
+	if (meta_pipe_archive_has(&p->archive, j->is, object))
 		return 0;
 	int rc = s3_head(client, t, key, &wait, &content, err);
 	if (rc == 0)
@@ -263,7 +263,7 @@ static int recognize(struct pipe *p, struct s3_client *client, const struct s3_t
 	if (rc != 0)
 		return rc;
 	json_object_set_new(object, "md5", json_string(content.etag));
-	if (sql_pipe_archive_has(&p->archive, j->is, object))
+	if (meta_pipe_archive_has(&p->archive, j->is, object))
 		json_object_set_new(changes, key, entry_of(object, "FINISHED", 1, ""));
 	else if (loaded && (same || data_is(state, "md5", content.etag) ||
 	                    (!*data_text(state, "md5") &&
@@ -304,7 +304,7 @@ static int archive_excess(struct sql_job *j, struct err *err)
 {
 	while (meta_level_reached(j->meta, META_LEVEL_17)) {
 		_cleanup_json_ json_t *removed = json_pack("{s:[]}", "seen");
-		json_t *fields = sql_pipe_archive_excess(
+		json_t *fields = meta_pipe_archive_excess(
 			j->is, (size_t)sql_job_number(j, "history_files", SEEN_MAX),
 			json_object_get(removed, "seen"));
 		if (!fields)
@@ -414,7 +414,7 @@ static int run(struct sql_job *j, struct err *err)
 {
 	struct pipe p = { .job = j, .tried = json_object() };
 	int rc = follow(&p, err);
-	sql_pipe_archive_release(&p.archive);
+	meta_pipe_archive_release(&p.archive);
 	json_decref(p.tried);
 	return rc;
 }

@@ -1,8 +1,9 @@
-#include "engine/sql/load/pipe_archive.h"
+#include "engine/catalog/meta/pipe_archive.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/catalog/state/load_job.h"
 #include "engine/common/s3/sign.h"
 #include "lib/base/mem.h"
 #include "lib/data/base64.h"
@@ -12,7 +13,7 @@
 enum { KEY = 12, VERSION = 6, SIZE = KEY + 2 * VERSION };
 enum { SLACK_SHARE = 10, CHUNK_FILES_MAX = 20000 };
 
-struct sql_pipe_fingerprint {
+struct meta_pipe_fingerprint {
 	char text[SIZE];
 	uint32_t chunk;
 };
@@ -25,9 +26,9 @@ static void digest(const char *text, char *out, size_t n)
 	memcpy(out, encoded, n);
 }
 
-static struct sql_pipe_fingerprint fingerprint(const char *key, const json_t *file)
+static struct meta_pipe_fingerprint fingerprint(const char *key, const json_t *file)
 {
-	struct sql_pipe_fingerprint f = { 0 };
+	struct meta_pipe_fingerprint f = { 0 };
 	digest(key, f.text, KEY);
 	digest(data_text(file, "etag"), f.text + KEY, VERSION);
 	digest(data_text(file, "md5"), f.text + KEY + VERSION, VERSION);
@@ -41,12 +42,12 @@ static int by_key(const void *a, const void *b)
 
 static int by_key_newest_first(const void *left, const void *right)
 {
-	const struct sql_pipe_fingerprint *a = left, *b = right;
+	const struct meta_pipe_fingerprint *a = left, *b = right;
 	int order = by_key(a, b);
 	return order ? order : (a->chunk < b->chunk) - (a->chunk > b->chunk);
 }
 
-static void add_chunks(struct sql_pipe_archive *a, const json_t *chunks)
+static void add_chunks(struct meta_pipe_archive *a, const json_t *chunks)
 {
 	size_t distinct = 0;
 	for (; a->chunks < json_object_size(chunks); a->chunks++) {
@@ -66,12 +67,12 @@ static void add_chunks(struct sql_pipe_archive *a, const json_t *chunks)
 	a->n = distinct;
 }
 
-void sql_pipe_archive_release(struct sql_pipe_archive *a)
+void meta_pipe_archive_release(struct meta_pipe_archive *a)
 {
 	free(a->sorted);
 }
 
-bool sql_pipe_archive_has(struct sql_pipe_archive *a, const json_t *is, const json_t *object)
+bool meta_pipe_archive_has(struct meta_pipe_archive *a, const json_t *is, const json_t *object)
 {
 	const json_t *chunks = data_get(is, "archive.chunks");
 	const char *key = data_text(object, "key");
@@ -79,7 +80,7 @@ bool sql_pipe_archive_has(struct sql_pipe_archive *a, const json_t *is, const js
 		add_chunks(a, chunks);
 	if (!a->n || json_object_get(json_object_get(is, "seen"), key))
 		return false;
-	const struct sql_pipe_fingerprint f = fingerprint(key, object);
+	const struct meta_pipe_fingerprint f = fingerprint(key, object);
 	const char *found = bsearch(&f, a->sorted, a->n, sizeof(f), by_key);
 	return found && (memcmp(found + KEY, f.text + KEY, VERSION) == 0 ||
 	                 (*data_text(object, "md5") &&
@@ -98,7 +99,7 @@ static int oldest_first(const void *left, const void *right)
 	return (a->ts > b->ts) - (a->ts < b->ts);
 }
 
-json_t *sql_pipe_archive_excess(const json_t *is, size_t limit, json_t *keys)
+json_t *meta_pipe_archive_excess(const json_t *is, size_t limit, json_t *keys)
 {
 	json_t *seen = json_object_get(is, "seen");
 	if (json_object_size(seen) <= limit)
@@ -120,7 +121,7 @@ json_t *sql_pipe_archive_excess(const json_t *is, size_t limit, json_t *keys)
 		      *name = xasprintf("%zu", json_object_size(data_get(is, "archive.chunks")));
 	json_int_t bytes = data_get_int(is, "archive.bytes", 0);
 	for (size_t i = 0; i < n; i++) {
-		const struct sql_pipe_fingerprint f = fingerprint(all[i].key, all[i].file);
+		const struct meta_pipe_fingerprint f = fingerprint(all[i].key, all[i].file);
 		memcpy(text + i * SIZE, f.text, SIZE);
 		bytes += data_get_int(all[i].file, "bytes", 0);
 		json_array_append_new(keys, json_string(all[i].key));
@@ -128,4 +129,16 @@ json_t *sql_pipe_archive_excess(const json_t *is, size_t limit, json_t *keys)
 	return json_pack("{s:{s:I, s:I, s:{s:s}}}", "archive", "files",
 	                 data_get_int(is, "archive.files", 0) + (json_int_t)n, "bytes", bytes,
 	                 "chunks", name, text);
+}
+
+void meta_pipe_archive_all(json_t *is)
+{
+	for (;;) {
+		_cleanup_json_ json_t *removed = json_pack("{s:[]}", "seen");
+		_cleanup_json_ json_t *fields =
+			meta_pipe_archive_excess(is, 0, json_object_get(removed, "seen"));
+		if (!fields)
+			return;
+		meta_job_merge(is, fields, removed);
+	}
 }
