@@ -79,12 +79,14 @@ def test_no_older_version_takes_the_place_of_a_purged_entry(engine):
     assert engine.recycle_bin() == {"other"}
 
 
-def test_a_sort_that_fills_the_disk_explains_and_purges(engine):
-    drop_new(engine, "old", 3)
+def test_a_write_that_cannot_fit_purges_only_superseded_entries(engine):
+    for name in "mistake", "rebuilt", "rebuilt":
+        drop_new(engine, name, 2)
     engine.fill("be0", 11)
     with pytest.raises(pymysql.MySQLError, match=USAGE):
         engine.sql(f"CREATE TABLE d.t {KINDS['local']} AS {bulk(150)}")
-    engine.wait("it is purged", lambda: not engine.recycle_bin())
+    engine.wait("the purge", lambda: engine.scalar("SELECT count(*) FROM information_schema.recyclebin_catalogs") < 3)
+    assert engine.recycle_bin() == {"mistake", "rebuilt"}
 
 
 def test_a_write_larger_than_the_free_space_purges(engine):

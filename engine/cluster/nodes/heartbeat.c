@@ -32,7 +32,8 @@ static struct cluster_space space_of(const json_t *space, const struct answer *a
 		limit = a->data_used - (a->disk_total / 10 - a->disk_avail);
 	return (struct cluster_space){ limit, data_get_int(space, "demand.ts", 0),
 		                       data_get_int(space, "demand.bytes", 0),
-		                       data_get_int(space, "demand.limit", 0) };
+		                       data_get_int(space, "demand.limit", 0),
+		                       data_get_int(space, "demand.room", 0) };
 }
 
 static int decode(const json_t *j, struct answer *a, struct err *err)

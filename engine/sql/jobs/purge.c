@@ -101,13 +101,32 @@ static char *name_of(const struct entry *e)
 	return name;
 }
 
+/* Leaves the entries that have a newer one of their name, as repeated rebuilds do. */
+static void spare_newest(struct bin *bin)
+{
+	struct entry *all = bin->entries.v;
+	size_t n = 0;
+	_cleanup_(map_freep) struct map *newest = map_new(NULL);
+	for (size_t i = 0; i < bin->entries.n; i++) {
+		autofree char *name = name_of(&all[i]);
+		map_put(newest, name, &all[i]);
+	}
+	for (size_t i = 0; i < bin->entries.n; i++) {
+		autofree char *name = name_of(&all[i]);
+		if (map_get(newest, name) == &all[i])
+			bin->bytes -= all[i].bytes;
+		else
+			all[n++] = all[i];
+	}
+	bin->entries.n = n;
+}
+
 /* Takes the oldest entries until they free enough, and spares those of them that are not needed for it.
  * Older entries of a purged name go too, or RECOVER would silently restore outdated rows. */
 static json_t *choose(struct bin *bin, int64_t needed, json_t *names)
 {
 	struct entry *all = bin->entries.v;
 	size_t n = 0;
-	qsort(all, bin->entries.n, sizeof(*all), by_age);
 	while (n < bin->entries.n && needed > 0)
 		needed -= all[n++].bytes;
 	json_t *only = json_object();
@@ -147,7 +166,15 @@ static void purge(struct meta *m, const struct cluster_node *node,
 	struct bin bin = bin_on(m, node->id);
 	const int64_t stored = bin.live_bytes + bin.bytes;
 	const int64_t demanded = MIN(space->demand_bytes, excess(stored, space->demand_limit));
-	const int64_t needed = MAX(demanded, excess(stored, space->limit));
+	int64_t needed = excess(stored, space->limit);
+	if (bin.entries.n)
+		qsort(bin.entries.v, bin.entries.n, sizeof(*bin.entries.v), by_age);
+	/* The size of a write is unknown. One that has already outgrown the whole recycle bin may never fit. */
+	const bool runaway = space->demand_room > bin.bytes;
+	if (runaway && needed <= 0)
+		spare_newest(&bin);
+	if (!runaway || needed <= 0)
+		needed = MAX(needed, demanded);
 	const bool helps = needed > 0 && bin.bytes > 0 &&
 	                   bin.bytes >= MIN(node->disk_total / USEFUL_PART, USEFUL_BYTES);
 	json_t *command = helps ? choose(&bin, needed, names) : NULL;

@@ -28,7 +28,7 @@ struct node_disk {
 	int64_t limits[SURVEYS];
 	size_t surveys, short_for_writes; /* the second: surveys in a row */
 	struct {
-		int64_t ts, bytes, limit;
+		int64_t ts, bytes, limit, room;
 		struct deadline until;
 	} demand;
 };
@@ -122,12 +122,13 @@ static int64_t measure_room(struct node_disk *d, struct store_usage *u)
 }
 
 /* Under the lock. One at a time, because a write's retries ask for the same space. */
-static void demand(struct node_disk *d, const struct store_usage *u, int64_t bytes)
+static void demand(struct node_disk *d, const struct store_usage *u, int64_t bytes, int64_t room)
 {
 	if (!bytes || !deadline_passed(d->demand.until))
 		return;
 	d->demand.ts = clock_real_ms();
 	d->demand.bytes = bytes;
+	d->demand.room = room;
 	d->demand.limit = MAX(u->bytes - bytes, 0);
 	d->demand.until = deadline_in(DEMAND_MS);
 }
@@ -135,10 +136,11 @@ static void demand(struct node_disk *d, const struct store_usage *u, int64_t byt
 static void survey(struct node_disk *d)
 {
 	struct store_usage u;
-	int64_t shortage = 0, with_writes = 0;
+	int64_t shortage = 0, with_writes = 0, room = 0;
 	store_usage(d->node->store, &u);
 	if (store_budget_shortage(u.disk_total, u.disk_avail)) {
-		const int64_t writes = bytes_of_writes(d), room = measure_room(d, &u);
+		const int64_t writes = bytes_of_writes(d);
+		room = measure_room(d, &u);
 		shortage = store_budget_shortage(u.disk_total, room);
 		with_writes = store_budget_shortage(u.disk_total, room - writes);
 	}
@@ -146,7 +148,7 @@ static void survey(struct node_disk *d)
 	d->limits[d->surveys++ % SURVEYS] = shortage ? MAX(u.bytes - shortage, 0) : INT64_MAX;
 	d->short_for_writes = with_writes > shortage ? d->short_for_writes + 1 : 0;
 	if (d->short_for_writes >= SURVEYS)
-		demand(d, &u, with_writes);
+		demand(d, &u, with_writes, room);
 	pthread_mutex_unlock(&d->lock);
 }
 
@@ -159,10 +161,11 @@ json_t *node_disk_report(struct node_disk *d)
 	json_t *report =
 		json_pack("{s:o*}", "limit", limit < INT64_MAX ? json_integer(limit) : NULL);
 	if (!deadline_passed(d->demand.until))
-		json_object_set_new(report, "demand",
-		                    json_pack("{s:I, s:I, s:I}", "ts", (json_int_t)d->demand.ts,
-		                              "bytes", (json_int_t)d->demand.bytes, "limit",
-		                              (json_int_t)d->demand.limit));
+		json_object_set_new(
+			report, "demand",
+			json_pack("{s:I, s:I, s:I, s:I}", "ts", (json_int_t)d->demand.ts, "bytes",
+		                  (json_int_t)d->demand.bytes, "limit", (json_int_t)d->demand.limit,
+		                  "room", (json_int_t)d->demand.room));
 	pthread_mutex_unlock(&d->lock);
 	return report;
 }
@@ -192,7 +195,7 @@ void node_disk_refused(struct node_disk *d, bool rowsets, char message[ERR_MSG_M
 	node_disk_describe(d, message);
 	pthread_mutex_lock(&d->lock);
 	if (rowsets)
-		demand(d, &u, shortage);
+		demand(d, &u, shortage, room);
 	pthread_cond_signal(&d->wake);
 	pthread_mutex_unlock(&d->lock);
 }
