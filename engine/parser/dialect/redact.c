@@ -17,6 +17,7 @@ struct scan {
 	bool valid;        /* the statement parses, so no quote is missing */
 	bool narrow;       /* a column whose name only mentions a password is no secret */
 	bool after_secret; /* the previous token was one */
+	bool identified;   /* and it followed IDENTIFIED BY */
 	bool seen;         /* a secret, or a string that names one */
 	bool shifted; /* a quote is missing in a secret, so any later token may be part of another */
 	bool dotted;  /* the last token other than an operator was a string with a dot */
@@ -100,6 +101,17 @@ static bool names_credential(const struct sql_token *t, const struct sql_token *
 	       find(name, "secret_key") < name.len || find(name, "secret_access") < name.len;
 }
 
+/* After a password: it begins no clause, so it may be the rest of a passphrase. */
+static bool is_stray_word(const struct sql_token *t)
+{
+	static const char *const clauses[] = { "default", "replace",  "properties", "with",
+		                               "require", "password", "account",    "comment" };
+	for (size_t i = 0; i < ARRAY_LEN(clauses); i++)
+		if (str_caseeqs(t->text, clauses[i]))
+			return false;
+	return t->kind != SQL_TOK_OP && t->kind != SQL_TOK_END;
+}
+
 /* Advances by one token; true if that is a secret. */
 static bool advance(struct scan *s, const struct sql_token *t)
 {
@@ -121,9 +133,16 @@ static bool advance(struct scan *s, const struct sql_token *t)
 	if (t->kind != SQL_TOK_OP)
 		s->dotted = t->kind == SQL_TOK_STRING && memchr(t->text.p, '.', t->text.len);
 	bool plugin = str_caseeqs(s->previous.text, "with");
-	bool secret = unquoted ||
+	/* Adjacent strings are one value in MySQL, and a typing error here. */
+	bool continues = s->after_secret && literal;
+	continues |= s->after_secret && s->identified && !s->valid && is_stray_word(t);
+	s->identified = (s->expect == ANY_LITERAL && str_caseeqs(last, "by")) ||
+	                (s->identified && continues);
+	bool secret = unquoted || continues ||
 	              (literal && !plugin && (s->expect == VALUE || s->expect == ANY_LITERAL));
-	if (secret || str_eqs(t->text, ";") || str_caseeqs(t->text, "from"))
+	if (continues && names_secret(t, &s->previous)) /* a comma is missing */
+		s->expect = VALUE;
+	else if (secret || str_eqs(t->text, ";") || str_caseeqs(t->text, "from"))
 		s->expect = NOTHING;
 	else if (str_caseeqs(t->text, "identified") ||
 	         (s->after_secret && str_caseeqs(t->text, "replace"))) /* MySQL's old password */

@@ -31,6 +31,10 @@ static void secrets_are_masked(void **state)
 		{ "x (\n-- 'aws.s3.secret_key' = 'plum',\n'a' = 'b')", "'a' = 'b'" },
 		{ "PREPARE p FROM 'SELECT * FROM FILES(''secret_key'' = ''plum'')'", "PREPARE p" },
 		{ "ALTER USER a IDENTIFIED BY 'plum' REPLACE 'plum2'", "REPLACE" },
+		{ "CREATE USER a IDENTIFIED BY 'a' 'plum' \"plum\" DEFAULT ROLE 'r'", "ROLE 'r'" },
+		{ "CREATE USER a IDENTIFIED BY ripe plum `plum` DEFAULT ROLE r", "ROLE r" },
+		{ "SET PASSWORD = 'a' 'plum'", "SET PASSWORD" },
+		{ "x ('a.token' = 'plum' 'b.token' = 'plum', 'type' = 'rest')", "'rest'" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		_cleanup_buf_ struct buf out = BUF_INIT(1024);
