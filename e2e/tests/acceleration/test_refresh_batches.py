@@ -19,6 +19,10 @@ def engine():
     ("date_trunc('day', day)", "g", "day g, sum(v) s FROM t GROUP BY 1"),
     pytest.param("date_trunc('day', day)", "date_trunc('month', g)", "day g, count(DISTINCT v) s FROM t GROUP BY 1", marks=LONG),
     pytest.param("date_trunc('day', day)", "date_trunc('day', g)", "date_trunc('week', day) g, v FROM t", marks=LONG),
+    pytest.param("date_trunc('day', day)", "date_format(g, '%Y')", "day g, sum(v) s FROM t GROUP BY 1", marks=LONG),
+    pytest.param("(v)", "from_unixtime(g * 86400, '%Y%m%d')", "v g, count(*) s FROM t GROUP BY 1", marks=LONG),
+    pytest.param("date_format(day, '%Y%m%d')", "date_format(day, '%Y%m%d')", "day, v FROM t", marks=LONG),
+    pytest.param("date_format(day, '%Y%m%d')", "g", "date_format(day, '%Y%m%d') g, sum(v) s FROM t GROUP BY 1", marks=LONG),
     pytest.param("(entity, day)", "(entity, g)", "entity, day g, max(v) s FROM t GROUP BY 1, 2", marks=LONG)])
 def test_steps_cover_many_partitions(engine, base, view, select):
     def sql(statement):

@@ -47,9 +47,10 @@ void rewrite_narrow(struct rewrite_view *v);
 /* The properties to set once the units of the batch are their written files; null: it goes. */
 json_t *rewrite_refresh_state(const struct rewrite_view *v);
 
-/* batch.c. Chooses at most `most` units for one step of a refresh: `first`, and others of pending {key: true}. */
+/* batch.c. Chooses at most `most` units for one step of a refresh: `first`, and others of pending {key: true}.
+ * It may add partition columns to the writer's `output`, whose values rewrite_batch_assign() removes from the files. */
 void rewrite_batch_choose(struct rewrite_view *v, struct rewrite_unit *first, const json_t *pending,
-                          size_t most);
+                          size_t most, json_t *output);
 /* Adds each of the step's data files to `written` of its unit. False: a file's unit is unknown, so they must be refreshed one by one. */
 bool rewrite_batch_assign(struct rewrite_view *v, const json_t *data_files);
 

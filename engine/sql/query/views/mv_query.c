@@ -67,7 +67,7 @@ int sql_mv_step_plan(struct sql_query *q)
 	for (size_t i = 0; i < v->units.n; i++)
 		if (strcmp(v->units.v[i].key, s->key) == 0)
 			first = &v->units.v[i];
-	rewrite_batch_choose(v, first, s->pending, s->most);
+	rewrite_batch_choose(v, first, s->pending, s->most, q->output);
 	bool merge = false;
 	s->last = true;
 	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++) {
