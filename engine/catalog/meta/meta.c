@@ -15,6 +15,7 @@
 #include "engine/catalog/meta/upgrade.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/meta/read_view.h"
+#include "engine/common/rpc.h"
 #include "lib/data/json.h"
 
 enum { COMMAND_MAX = META_LOG_RECORD_MAX };
@@ -156,8 +157,9 @@ int meta_submit_command(struct meta *m, uint64_t term, const json_t *whole, json
 	_cleanup_json_ json_t *result = NULL;
 	_cleanup_buf_ struct buf bytes = BUF_INIT(COMMAND_MAX);
 	if (data_json_dump(whole, &bytes) < 0)
-		return err_set(err, SQL_ERR(1105), "%s: a change of more than %d bytes",
-		               name ? name : "?", COMMAND_MAX);
+		return err_cause(err, RPC_CAUSE_LIMIT,
+		                 err_set(err, SQL_ERR(1105), "%s: a change of more than %d bytes",
+		                         name ? name : "?", COMMAND_MAX));
 	/* What a restart could not read back must not be written; and what is applied is what is written. */
 	_cleanup_json_ json_t *back = NULL;
 	if (data_json_parse((struct str){ bytes.p, bytes.len }, &back, err) < 0)

@@ -210,10 +210,12 @@ static int send_task(struct run *r, struct run_task *t)
 		         r->job->query_id, t->stage, t->task, t->attempts - 1,
 		         r->d->nodes[t->node].rpc, t->last.msg);
 	if (t->call.body.len > RPC_BODY_MAX)
-		return err_set(r->err, SQL_ERR(1105),
-		               "A task's statement and list of files exceed %d MiB; read fewer "
-		               "partitions, compact the table or add nodes",
-		               RPC_BODY_MAX >> 20);
+		return err_cause(
+			r->err, RPC_CAUSE_LIMIT,
+			err_set(r->err, SQL_ERR(1105),
+		                "A task's statement and list of files exceed %d MiB; read fewer "
+		                "partitions, compact the table or add nodes",
+		                RPC_BODY_MAX >> 20));
 	return http_batch_add(r->batch, &t->call, &t->reply, t, r->err);
 }
 
@@ -382,7 +384,7 @@ static int task_ended(struct run *r, struct run_task *t, const struct http_done 
 		if (done->rc == -ETIMEDOUT && deadline_passed(r->job->by))
 			return 0; /* the loop says so */
 		if (done->rc == -E2BIG)
-			return fail(r, 1105, t->last.msg);
+			return err_cause(r->err, RPC_CAUSE_LIMIT, fail(r, 1105, t->last.msg));
 		node_gone(r, t->node);
 		return 0;
 	}

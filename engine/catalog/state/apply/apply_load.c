@@ -7,6 +7,7 @@
 #include "engine/catalog/state/files/files.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/files/vectors.h"
+#include "engine/common/rpc.h"
 #include "lib/data/json.h"
 
 enum { REASON_MAX = 1024 };
@@ -55,10 +56,11 @@ static int check_files(const struct meta_state *s, const json_t *p, const char *
 		return err_set(err, SQL_ERR(1105), "%s: must be a list", field);
 	if (json_array_size(list) <= max)
 		return 0;
-	return err_set(err, SQL_ERR(1105),
-	               "One write cannot add or replace more than %zu files; write fewer "
-	               "partitions at a time",
-	               max);
+	return err_cause(err, RPC_CAUSE_LIMIT,
+	                 err_set(err, SQL_ERR(1105),
+	                         "One write cannot add or replace more than %zu files; write fewer "
+	                         "partitions at a time",
+	                         max));
 }
 
 static int decode_pieces(const struct meta_state *s, const json_t *p, struct meta_table *t,

@@ -45,9 +45,11 @@ int sql_marks_number(struct plan_table *t, enum sql_marking how, struct err *err
 {
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		if ((t->tablets[i].rowsets.n + 1) * t->n_tablets > INT32_MAX)
-			return err_set(err, SQL_ERR(1105),
-			               "Cannot change table %s.%s: a tablet has too many files",
-			               t->db, t->name);
+			return err_cause(
+				err, RPC_CAUSE_LIMIT,
+				err_set(err, SQL_ERR(1105),
+			                "Cannot change table %s.%s: a tablet has too many files",
+			                t->db, t->name));
 		for (size_t k = 0; k < t->tablets[i].rowsets.n; k++)
 			t->tablets[i].rowsets.v[k].marks.number =
 				(uint32_t)((k + 1) * t->n_tablets + i);
