@@ -4,6 +4,7 @@
 
 #include "engine/executor/input/segments.h"
 #include "engine/executor/scan/deletes.h"
+#include "lib/base/clock.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -16,13 +17,12 @@ struct duck_statement {
 	duckdb_type types[DUCK_PREPARED_VALUES];
 	size_t n;
 	bool busy;
-	uint64_t used;
+	int64_t used_us;
 };
 
 struct duck_prepared {
 	pthread_mutex_t lock;
 	VEC(struct duck_statement *) all;
-	uint64_t clock;
 };
 
 static void statement_free(struct duck_statement *s)
@@ -103,10 +103,23 @@ static struct duck_statement *find(struct duck_prepared *r, const char *sql, uin
 		if (s->hash != hash || s->busy || strcmp(s->sql, sql) != 0)
 			continue;
 		*ret_unsupported = !s->prepared;
-		s->used = ++r->clock;
+		s->used_us = clock_mono_us();
 		return s;
 	}
 	return NULL;
+}
+
+/* Each write to a table leaves statements over its former files, which pin those and hold a connection. The same text may also serve
+ * other tablets, so only idle statements are dropped. */
+static void drop_superseded(struct duck_prepared *r, const char *sql)
+{
+	enum { IDLE_US = 10 * 1000 * 1000 };
+	const int64_t idle_us = clock_mono_us() - IDLE_US;
+	for (size_t i = r->all.n; i-- > 0;) {
+		const struct duck_statement *s = r->all.v[i];
+		if (!s->busy && s->used_us < idle_us && strcmp(s->sql, sql) == 0)
+			statement_free(take_out(r, i));
+	}
 }
 
 /* Makes room for one more: false when all are in use. */
@@ -117,7 +130,7 @@ static bool evict(struct duck_prepared *r)
 		return true;
 	for (size_t i = 0; i < r->all.n; i++)
 		if (!r->all.v[i]->busy &&
-		    (oldest == r->all.n || r->all.v[i]->used < r->all.v[oldest]->used))
+		    (oldest == r->all.n || r->all.v[i]->used_us < r->all.v[oldest]->used_us))
 			oldest = i;
 	if (oldest == r->all.n)
 		return false;
@@ -157,12 +170,14 @@ static struct duck_statement *acquire(struct duck_prepared *r, const char *sql, 
 	bool unsupported = false;
 	(void)pthread_mutex_lock(&r->lock);
 	struct duck_statement *s = find(r, sql, hash, &unsupported);
+	if (!s)
+		drop_superseded(r, sql);
 	*ret_made = !s && evict(r);
 	if (*ret_made) {
 		s = xcalloc(1, sizeof(*s));
 		*s = (struct duck_statement){ .sql = xstrdup(sql),
 			                      .hash = hash,
-			                      .used = ++r->clock };
+			                      .used_us = clock_mono_us() };
 		vec_push(&r->all, s);
 	}
 	if (s && !unsupported)
