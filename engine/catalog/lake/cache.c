@@ -115,6 +115,14 @@ void lake_keep(struct lake *l, const char *key, struct lake_item *i)
 	lake_replace(l, key, NULL, i);
 }
 
+void lake_evict(struct lake *l, const char *key)
+{
+	pthread_mutex_lock(&l->lock);
+	struct lake_item *gone = lru_take(l->items, key);
+	pthread_mutex_unlock(&l->lock);
+	lake_item_drop(gone);
+}
+
 json_t *lake_recent_jobs(struct lake *l, const struct lake_item *table, int64_t since_ms)
 {
 	_cleanup_lake_items_ lake_items outdated = { 0 };

@@ -39,6 +39,7 @@ void lake_item_drop(struct lake_item *i);
 DEFINE_CLEANUP(struct lake_item, lake_item_drop)
 struct lake_item *lake_cache(struct lake *l, const char *key);
 void lake_keep(struct lake *l, const char *key, struct lake_item *i /* NULL: none */);
+void lake_evict(struct lake *l, const char *key); /* of an item that is still valid */
 /* Waits until no other thread is fetching the key, so that concurrent misses share one fetch. Look into the cache again after it. */
 int lake_claim(struct lake *l, const char *key, struct metastore *m);
 void lake_release(struct lake *l, const char *key);

@@ -97,6 +97,28 @@ static json_t *embedded_list(const json_t *snapshot)
 	return list;
 }
 
+/* Every commit writes a whole new list, so the lists and merged manifests of a busy table would fill the cache. One item for each
+ * table has the keys that its current snapshot needs. */
+static void evict_superseded(const struct lake_table *t, const char *list_key, const json_t *list)
+{
+	autofree char *key = xasprintf("current %lld %s", (long long)t->catalog,
+	                               data_text(t->metadata, "location"));
+	_cleanup_(lake_item_dropp) struct lake_item *old = lake_cache(t->lake, key);
+	json_t *before = old ? old->json : NULL;
+	if (json_object_get(before, list_key))
+		return;
+	_cleanup_(lake_item_dropp) struct lake_item *now = lake_item_new(json_object());
+	json_object_set_new_nocheck(now->json, list_key, json_true());
+	DATA_EACH(listed, list) {
+		_cleanup_json_ json_t *job = job_of(t, data_text(listed, LIST_PATH), 0);
+		json_object_set_new_nocheck(now->json, data_text(job, "key"), json_true());
+	}
+	lake_keep(t->lake, key, now);
+	for (void *at = json_object_iter(before); at; at = json_object_iter_next(before, at))
+		if (!json_object_get(now->json, json_object_iter_key(at)))
+			lake_evict(t->lake, json_object_iter_key(at));
+}
+
 int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret)
 {
 	_cleanup_lake_items_ lake_items items = { 0 };
@@ -112,6 +134,9 @@ int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_
 		snapshot ? json_pack("[o]", job_of(t, data_text(snapshot, "manifest-list"), -1))
 			 : NULL;
 	int rc = lake_get_all(t, jobs, fetch, &items);
+	if (rc == 0 && json_equal(json_object_get(snapshot, "snapshot-id"),
+	                          json_object_get(t->metadata, "current-snapshot-id")))
+		evict_superseded(t, data_text(jobs, "0.key"), items.v[0]->json);
 	if (rc == 0)
 		*ret = snapshot ? json_copy(items.v[0]->json) : json_array();
 	return rc;
