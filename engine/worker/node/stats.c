@@ -1,6 +1,8 @@
 /* Statistics of rowsets and objects (engine/common/colstats): made by the executor when they are first asked for, then kept in
  * storage_path/stats. What they tell of never changes, so they never go stale, and one that is damaged is made again.
  * Those of a table's objects are in the directory oTABLE, which holds only what the last request named. */
+#include "engine/worker/node/stats.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -296,6 +298,14 @@ void node_rpc_stats(void *arg, struct http_req *req)
 }
 
 /* == what goes ================================================================================================ */
+void node_stats_remove(struct node *n, const struct store_rowset *rowset)
+{
+	char name[NAME_LEN_MAX];
+	rowset_name(rowset->tablet, rowset->id, name);
+	autofree char *dir = dir_of(n), *path = xasprintf("%s/%s", dir, name);
+	(void)unlink(path);
+}
+
 void node_stats_sweep(struct node *n, const struct map *names)
 {
 	autofree char *dir = dir_of(n);

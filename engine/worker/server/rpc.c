@@ -9,6 +9,7 @@
 #include "engine/common/exchange/format.h"
 #include "engine/worker/node/activity.h"
 #include "engine/worker/node/disk.h"
+#include "engine/worker/node/stats.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/running.h"
 #include "engine/worker/node/warm.h"
@@ -506,7 +507,10 @@ void node_rpc_delete(void *arg, struct http_req *req)
 	DATA_EACH(one, json_object_get(message, "rowsets")) {
 		struct store_rowset rowset = { .tablet = data_get_int(one, "tablet", 0) };
 		data_get_copy(one, "id", rowset.id, sizeof(rowset.id));
-		deleted += store_id_valid(data_text(one, "id")) && store_remove(n->store, &rowset);
+		if (!store_id_valid(data_text(one, "id")))
+			continue;
+		deleted += store_remove(n->store, &rowset);
+		node_stats_remove(n, &rowset);
 	}
 	answer_json(req, json_pack("{s:i, s:I}", "v", RPC_VERSION, "deleted", deleted));
 }
