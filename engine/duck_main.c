@@ -11,9 +11,10 @@
 #include "engine/common/exec/request.h"
 #include "lib/base/log.h"
 
-/* Read by jemalloc. What is free goes back to the system, since the address space in use is what is limited. */
+/* Read by jemalloc. What is free goes back to the system, since the address space in use is what is limited.
+ * Each slab with a long-lived object then tends to become a mapping of its own, so slabs take 16 pages instead of 1 to 7. */
 extern const char *malloc_conf;
-const char *malloc_conf = "retain:false,dirty_decay_ms:1000,muzzy_decay_ms:0";
+const char *malloc_conf = "retain:false,dirty_decay_ms:1000,muzzy_decay_ms:0,slab_sizes:1-4096:16";
 
 /* Replaces pread() for libduckdb. The label avoids a clash with the inline definition of _FORTIFY_SOURCE. */
 ssize_t duck_pread(int fd, void *to, size_t len, off_t at) __asm__("pread");
