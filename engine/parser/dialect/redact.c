@@ -62,7 +62,8 @@ static bool is_secret_name(struct str name)
 
 static bool is_url_with_secret(struct str s)
 {
-	static const char *const parameters[] = { "password=", "token=", "signature=", "secret=" };
+	static const char *const parameters[] = { "password=", "pwd=", "token=", "signature=",
+		                                  "secret=" };
 	size_t scheme = find(s, "://");
 	bool colon = false;
 	for (size_t i = scheme + 3; i < s.len && s.p[i] != '/' && s.p[i] != ' '; i++) {

@@ -33,6 +33,7 @@ static void secrets_are_masked(void **state)
 		{ "ALTER USER a IDENTIFIED BY 'plum' REPLACE 'plum2'", "REPLACE" },
 		{ "CREATE USER a IDENTIFIED BY 'a' 'plum' \"plum\" DEFAULT ROLE 'r'", "ROLE 'r'" },
 		{ "CREATE USER a IDENTIFIED BY ripe plum `plum` DEFAULT ROLE r", "ROLE r" },
+		{ "x ('uri' = 'jdbc:mysql://host?PWD=plum')", "'uri'" },
 		{ "SET PASSWORD = 'a' 'plum'", "SET PASSWORD" },
 		{ "x ('a.token' = 'plum' 'b.token' = 'plum', 'type' = 'rest')", "'rest'" },
 	};
