@@ -5,6 +5,7 @@
 #include "engine/catalog/log/log_format.h"
 #include "engine/catalog/meta/checkpoint.h"
 #include "engine/catalog/meta/fixture.h"
+#include "engine/common/background/background.h"
 
 static void a_table_may_exceed_the_json_limit(void **state)
 {
@@ -25,6 +26,19 @@ static void a_table_may_exceed_the_json_limit(void **state)
 	m = open_meta(*state);
 	autofree char *after = text_of(m);
 	assert_string_equal(before, after);
+	meta_close(m);
+}
+
+static void an_oversized_command_is_not_retried(void **state)
+{
+	struct meta *m = open_meta(*state);
+	struct err err = ERR_INIT;
+	autofree char *name = xmalloc(META_LOG_RECORD_MAX);
+	memset(name, 'a', META_LOG_RECORD_MAX);
+	json_t *payload =
+		json_pack("{s:o}", "name", json_stringn_nocheck(name, META_LOG_RECORD_MAX));
+	assert_int_equal(meta_submit(m, META_DROP_TABLE, payload, NULL, &err), SQL_ERR(1105));
+	assert_false(background_is_transient(&err));
 	meta_close(m);
 }
 
@@ -98,6 +112,8 @@ static void commits_continue_during_a_snapshot(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(an_oversized_command_is_not_retried, make_dir,
+		                                drop_dir),
 		cmocka_unit_test_setup_teardown(commits_continue_during_a_snapshot, make_dir,
 		                                drop_dir),
 		cmocka_unit_test_setup_teardown(a_table_may_exceed_the_json_limit, make_dir,
