@@ -223,7 +223,8 @@ def test_no_sum_is_wrong_silently(engine, content, status, message):
 
 @pytest.mark.parametrize("options", [(), SKIP])
 @pytest.mark.parametrize("rows", [
-    "Shell,100.10|Total,95.20|BP,70.35", "Total,55.20|Shell,100.10|BP,70.35", "Revenue,1000.50|Churn,1.10|Total revenue growth,5.20"])
+    "Shell,100.10|Total,95.20|BP,70.35", "Total,55.20|Shell,100.10|BP,70.35", "Revenue,1000.50|Churn,1.10|Total revenue growth,5.20",
+    "Shell,100.10|Subtotal Software,95.20|BP,70.35", "Subtotal Software,9.20|BP,70.35", "Shell,100.10|BP,70.35|Subtotal Software,9.20"])
 def test_a_name_alone_makes_no_total(engine, rows, options):
     output = load(engine, "name,amount|" + rows, *options)
     assert "counts as data" in output and "skipping" not in output
@@ -234,13 +235,27 @@ def test_a_total_near_its_sum_is_no_name(engine, rows):
     assert "cannot reconcile" in load(engine, "name,amount|" + rows, *SKIP, status=1)
 
 
-def test_existing_columns_keep_lists_and_json_numbers(engine):
+@pytest.mark.parametrize("rows", ["Shell,100.10|BP,70.35|{},{}|Esso,9.10", "{},{}|Shell,100.10|BP,70.35"])
+@pytest.mark.parametrize("vendor", ["Total", "Subtotal Software"])
+def test_a_vendor_may_be_near_the_sum_of_the_others(engine, rows, vendor):
+    assert "counts as data" in load(engine, "name,amount|" + rows.format(vendor, "165.20"))
+    assert "--totals skip" in load(engine, "name,amount|" + rows.format(vendor, "170.45"), status=1)
+
+
+@pytest.mark.parametrize("label", ["Subtotal", "Subtotal: fuel", "Total for fuel", "Subtotal Shell"])
+def test_a_wrong_subtotal_is_no_vendor(engine, label):
+    assert "cannot reconcile" in load(engine, f"name,amount|Shell,100.10|Shell,70.35|{label},165.20|Esso,9.10", status=1)
+
+
+@pytest.mark.parametrize("floors", ["1,2", "10,12", "101,102"])
+def test_existing_columns_keep_lists_and_json_numbers(engine, floors):
     table = next(NAMES)
     engine.sql("CREATE DATABASE IF NOT EXISTS d")
     engine.sql(f"CREATE TABLE {table} (k INT, floors STRING, `date` JSON)")
     engine.sql(f"INSERT INTO {table} (k, floors) VALUES (1, '3'), (2, NULL)")
-    load(engine, 'k,floors,date|3,"1,2",20260114', table=table)
-    assert engine.sql(f"SELECT floors, `date` FROM {table} WHERE k = 3") == (("1,2", "20260114"),)
+    assert "would miss" in load(engine, 'k,floors|3,"10,12"|4,"1.200,50"', table=table, status=1)
+    load(engine, f'k,floors,date|3,"{floors}",20260114', table=table)
+    assert engine.sql(f"SELECT floors, `date` FROM {table} WHERE k = 3") == ((floors, "20260114"),)
 
 
 @pytest.mark.parametrize(("text", "warns"), [("1 200 Kč", True), ("Rs. 300", True), ("300 DR", True), ("1200 Bank", False)])

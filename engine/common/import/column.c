@@ -132,9 +132,9 @@ static bool parse_for(const struct import_column *c, struct str text, unsigned r
                       struct import_value *ret)
 {
 	if (reading & READ_NUMBER && has_leading_zero(text)) {
-		if (import_name_is_code(c->name))
+		if (c->named.code)
 			return false;
-		if (leading_digits(text) < text.len && import_name_is_amount(c->name))
+		if (leading_digits(text) < text.len && c->named.amount)
 			while (*text.p == '0' && has_leading_zero(text))
 				text = (struct str){ text.p + 1, text.len - 1 };
 	}
@@ -165,8 +165,8 @@ static bool is_amount_by_name(const struct import_column *c, struct str text)
 	const bool ends_with_digit = (unsigned)(text.p[text.len - 1] - '0') < 10;
 	const bool padded = ends_with_digit && has_leading_zero(text) &&
 	                    (digits > ACCOUNT_DIGITS || digits + strlen(".00") == text.len);
-	return ((padded || has_money_unit(text)) && import_name_is_additive(c->name)) ||
-	       ((digits || ends_with_digit) && import_name_is_amount(c->name));
+	return ((padded || has_money_unit(text)) && c->named.additive) ||
+	       ((digits || ends_with_digit) && c->named.amount);
 }
 
 /* Evidence for what the values mean, whatever type they get. */
@@ -186,8 +186,11 @@ static void observe_meaning(struct import_column *c, struct str text, bool numbe
 	}
 	c->amounts++;
 	remember(&c->amount, text, at);
-	if (!c->formatted && str_to_double(text, &(double){ 0 }) < 0)
-		remember(&c->formatted, text, at);
+	if (c->unlike_list || str_to_double(text, &(double){ 0 }) >= 0)
+		return;
+	remember(&c->formatted, text, at);
+	for (size_t i = 0; i < text.len; i++)
+		c->unlike_list |= !strchr(i ? "0123456789," : "0123456789-", text.p[i]);
 }
 
 void import_column_observe(struct import_column *c, struct import_cell cell,
@@ -263,8 +266,7 @@ static char *number_type(struct import_column *c)
 
 bool import_has_text_amounts(const struct import_column *c)
 {
-	return c->type == IMPORT_STRING && !c->verbatim && c->amounts > c->words &&
-	       !import_name_is_code(c->name);
+	return c->type == IMPORT_STRING && !c->verbatim && c->amounts > c->words && !c->named.code;
 }
 
 int import_column_decide(struct import_column *c, unsigned preferred, struct err *err)
@@ -289,8 +291,8 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		c->rounded = TAKE_PTR(c->comma_rounded);
 	}
 	c->compact_dates = reading & READ_NUMBER && c->compact == c->typed;
-	const bool date = c->compact_dates &&
-	                  (c->has_stored_type ? c->stored_as_date : import_name_is_date(c->name));
+	const bool date =
+		c->compact_dates && (c->has_stored_type ? c->stored_as_date : c->named.date);
 	if (reading & READ_NUMBER && !date) {
 		c->sql_type = number_type(c);
 	} else if (date || reading & READ_DATE) {

@@ -2,7 +2,6 @@
 #include <sys/param.h>
 
 #include "engine/common/import/import_priv.h"
-#include "engine/common/import/name.h"
 #include "engine/common/types/types.h"
 
 enum { TYPE_MAX = 64, VARCHAR_MAX = 1048576 };
@@ -131,11 +130,10 @@ static enum contents stored_contents(const struct import *im, const struct impor
 	return json_array_size(values) ? HOLDS_NUMBERS : HOLDS_NULLS;
 }
 
-/* Nothing shows that 1,2 is an amount rather than two numbers. */
+/* Nothing shows that 10,12 is an amount rather than two numbers. */
 static bool may_have_lists(const struct import_column *c)
 {
-	return c->comma_shape.scale == 1 && !c->shape.scale && !c->comma_shape.currencies &&
-	       !import_name_is_amount(c->name) && !import_name_is_additive(c->name);
+	return !c->unlike_list && !c->named.amount && !c->named.additive;
 }
 
 /* A column that was empty in the first file is a string. The load stops if it would make that column's sum wrong. */
@@ -151,7 +149,7 @@ static void check_text_amounts(struct import *im, struct import_column *c)
 		json_object_set_new(im->misfits, c->name, data_json_string(example, "?"));
 	else if (c->formatted && contents != HOLDS_TEXT &&
 	         (contents == HOLDS_NULLS || !may_have_lists(c)) &&
-	         (c->typed >= c->untyped || import_name_is_amount(c->name)))
+	         (c->typed >= c->untyped || c->named.amount))
 		import_problem(im, convertible ? "--widen" : NULL,
 		               "column '%s' is a string, so sum() would miss the amount %s; %s to "
 		               "change it to DECIMAL, or specify --strings '%s' to store text",

@@ -7,6 +7,7 @@
 
 #include "engine/common/formats/csv.h"
 #include "engine/common/import/import.h"
+#include "engine/common/import/name.h"
 #include "lib/base/mem.h"
 #include "lib/base/vec.h"
 
@@ -146,6 +147,7 @@ enum import_type {
 };
 struct import_column {
 	enum import_type type;
+	struct import_name named;
 	unsigned readings; /* that fit all values so far */
 	struct import_shape shape, comma_shape;
 	size_t longest;
@@ -164,6 +166,7 @@ struct import_column {
 	int64_t amounts, words, compact,
 		markers;          /* values such as 1,200.50; no numbers; 20260131; NULL */
 	char *amount, *formatted; /* examples: of an amount; of one that SQL cannot cast */
+	bool unlike_list;         /* a formatted amount has more than digits and commas */
 	uint64_t scales;          /* a bit for each number of decimal places */
 	bool compact_dates;
 	bool verbatim; /* a string by --strings or --types */

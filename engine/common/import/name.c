@@ -48,51 +48,35 @@ static bool ends_with_any(struct str stem, const char *const *endings)
 	return false;
 }
 
-bool import_name_is_code(const char *name)
+struct import_name import_name_classify(const char *name)
 {
-	static const char *const endings[] = {
-		"key",  "_id",    " id",    "dateid",    "_sk",     "_no",     " no",   "nr",
-		"num",  "number", "ref",    "reference", "code",    "account", "konto", "version",
-		"acct", "centre", "center", "phone",     "mandate", NULL
-	};
-	return ends_with_any(str_of(name), endings) && !name[without_currency(name).len] &&
-	       strcasecmp(name, "on account") != 0;
-}
-
-bool import_name_is_amount(const char *name)
-{
-	static const char *const endings[] = { "amount",  "amt",     "balance", "price", "betrag",
-		                               "montant", "importe", "saldo",   NULL };
-	return ends_with_any(without_currency(name), endings);
-}
-
-bool import_name_is_date(const char *name)
-{
-	static const char *const endings[] = {
-		"day", "dt", "dat", "data", "tag", "日", "日期", NULL
-	};
-	return !import_name_is_code(name) &&
-	       (strcasestr(name, "date") || strcasestr(name, "datum") ||
-	        strcasestr(name, "fecha") || ends_with_any(str_of(name), endings));
-}
-
-bool import_name_is_identifier(const char *name)
-{
-	static const char *const words[] = { "id", "no", "nr", "code", "key", NULL };
-	static const char *const names[] = { "account", "account number", "account_number",
-		                             "acct",    "konto",          NULL };
-	struct str rest = str_of(name);
-	return import_is_one_of(rest, names) ||
-	       (import_is_one_of(take_word(&rest), words) && !strcasestr(name, " of "));
-}
-
-bool import_name_is_additive(const char *name)
-{
-	static const char *const names[] = {
-		"amount",     "net",     "debit",        "debits",
-		"credit",     "credits", "debit amount", "credit amount",
-		"net amount", "betrag",  "montant",      "importe",
-		NULL
-	};
-	return import_is_one_of(without_currency(name), names);
+	static const char *const keys[] = { "key", "nr", "code", NULL };
+	static const char *const short_keys[] = { "id", "no", NULL }; /* only as whole words */
+	static const char *const accounts[] = { "account",        "acct",           "konto",
+		                                "account number", "account_number", NULL };
+	static const char *const codes[] = { "_id",    " id",       "dateid",  "_sk",
+		                             "_no",    " no",       "num",     "number",
+		                             "ref",    "reference", "version", "centre",
+		                             "center", "phone",     "mandate", NULL };
+	static const char *const amounts[] = { "amount", "betrag", "montant", "importe", NULL };
+	static const char *const values[] = { "amt", "balance", "price", "saldo", NULL };
+	static const char *const sides[] = { "net",           "debit",      "debits",
+		                             "credit",        "credits",    "debit amount",
+		                             "credit amount", "net amount", NULL };
+	static const char *const days[] = { "day", "dt", "dat", "data", "tag", "日", "日期", NULL };
+	const struct str whole = str_of(name), stem = without_currency(name);
+	struct str rest = whole;
+	const struct str last = take_word(&rest);
+	struct import_name is;
+	is.code = stem.len == whole.len && !str_caseeqs(whole, "on account") &&
+	          (ends_with_any(whole, keys) || ends_with_any(whole, accounts) ||
+	           ends_with_any(whole, codes));
+	is.identifier = import_is_one_of(whole, accounts) ||
+	                ((import_is_one_of(last, keys) || import_is_one_of(last, short_keys)) &&
+	                 !strcasestr(name, " of "));
+	is.amount = ends_with_any(stem, amounts) || ends_with_any(stem, values);
+	is.additive = import_is_one_of(stem, amounts) || import_is_one_of(stem, sides);
+	is.date = !is.code && (strcasestr(name, "date") || strcasestr(name, "datum") ||
+	                       strcasestr(name, "fecha") || ends_with_any(whole, days));
+	return is;
 }

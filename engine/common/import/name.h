@@ -7,11 +7,13 @@
 
 #include "lib/base/str.h"
 
+struct import_name {
+	bool code, amount, date;
+	bool identifier; /* a code that cannot be a count or a balance */
+	bool additive;   /* if it has amounts: Debit may have accounts */
+};
+
+struct import_name import_name_classify(const char *name);
 bool import_name_is_currency(struct str word);
-bool import_name_is_code(const char *name);
-bool import_name_is_identifier(const char *name); /* a code that cannot be a count or a balance */
-bool import_name_is_amount(const char *name);
-bool import_name_is_additive(const char *name); /* if it has amounts: Debit may have accounts */
-bool import_name_is_date(const char *name);
 
 #endif

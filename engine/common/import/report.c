@@ -3,8 +3,6 @@
 
 #include <sys/param.h>
 
-#include "engine/common/import/name.h"
-
 enum { EXAMINED_ROWS = 2000 }; /* after a total, or the start of the file */
 
 static bool has_decimals(const struct import_column *c)
@@ -45,7 +43,7 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 	}
 	r->only_codes = !decimals;
 	for (size_t i = 0; i < r->n_amounts; i++)
-		r->only_codes &= import_name_is_identifier(r->amounts[i].column->name);
+		r->only_codes &= r->amounts[i].column->named.identifier;
 	for (unsigned i = 0; i < REPORT_CONVENTIONS; i++) {
 		struct report_outline *o = &r->outlines[i];
 		o->convention = i;

@@ -32,6 +32,7 @@ enum report_word {
 struct report_label {
 	enum report_word word;
 	size_t column, style; /* style: equal for labels with the same word in the same place */
+	bool may_be_name; /* of a phrase: Subtotal Software, but not Subtotal or Total for Vehicles */
 };
 
 struct report_row {

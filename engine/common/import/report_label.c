@@ -61,15 +61,19 @@ static struct report_label label_of(const char *text, size_t column)
 			continue;
 		const char *after = at + strlen(words[i]);
 		after += *after && strchr("seit", *after); /* Totals, Totale */
-		const bool alone =
-			(at == text && !after[strspn(after, ": ")]) || begins_with_any(text, grand);
-		return (struct report_label){ .word = alone                            ? WORD_ALONE
-			                              : begins_with_any(text, phrases) ? WORD_PHRASE
-			                              : isalpha((uint8_t)*after)       ? WORD_PART
-			                                                               : WORD_TOTAL,
-			                      .column = column,
-			                      .style = (at == text ? 2U : 1U) +
-			                               2 * (i + ARRAY_LEN(words) * column) };
+		const bool ends = !after[strspn(after, ": ")],
+			   phrase = begins_with_any(text, phrases);
+		const bool alone = (at == text && ends) || begins_with_any(text, grand);
+		return (struct report_label){
+			.word = alone                      ? WORD_ALONE
+			        : phrase                   ? WORD_PHRASE
+			        : isalpha((uint8_t)*after) ? WORD_PART
+			                                   : WORD_TOTAL,
+			.may_be_name = phrase && !(ends || *after == ':' ||
+			                           str_starts(str_of(after), " for ")),
+			.column = column,
+			.style = (at == text ? 2U : 1U) + 2 * (i + ARRAY_LEN(words) * column)
+		};
 	}
 	return (struct report_label){ .word = is_result(text) ? WORD_RESULT : WORD_NONE,
 		                      .column = column };

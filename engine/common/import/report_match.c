@@ -3,7 +3,6 @@
 #include <math.h>
 #include <sys/param.h>
 
-#include "engine/common/import/name.h"
 #include "engine/common/import/report.h"
 
 enum {
@@ -92,7 +91,7 @@ static bool is_named_as_ratio(const char *name)
 /* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
 static bool is_additive(const struct report_amount *a)
 {
-	return a->scale && import_name_is_additive(a->column->name);
+	return a->scale && a->column->named.additive;
 }
 
 void import_match_record(const struct report *r, struct report_outline *o,

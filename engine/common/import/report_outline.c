@@ -1,7 +1,6 @@
 /* Decides for each row whether it is a heading, a line, or the total of the last items. */
 #include <sys/param.h>
 
-#include "engine/common/import/name.h"
 #include "engine/common/import/report.h"
 
 enum {
@@ -480,13 +479,15 @@ static struct report_claim claim_of(const struct report *r, struct report_outlin
 	}
 	(void)try_from(r, o, start, c);
 	const struct report_difference d = import_match_difference(r, row, c->sums);
+	/* A vendor's amount is often near a sum by chance, so that counts only where a total is expected. */
 	const bool near =
-		(c->named || c->match.addends > 1) &&
+		(c->named || (c->match.addends > 1 && r->in->skips_totals)) &&
 		3 * report_abs(report_abs(d.stated) - report_abs(d.sum)) < report_abs(d.sum);
 	const bool headed = o->n && o->items[c->named ? start : 0].kind == ITEM_HEADING;
 	return (struct report_claim){ .difference = d,
 		                      .only_label = !near && !headed && !c->lacks &&
-		                                    !row->declared && word != WORD_PHRASE,
+		                                    !row->declared &&
+		                                    (word != WORD_PHRASE || row->label.may_be_name),
 		                      .label = row->label,
 		                      .shape = row->shape,
 		                      .lacks = c->lacks,
@@ -508,7 +509,7 @@ static bool has_balance_as_amount(const struct report *r)
 	if (!r->row.examined || !import_is_one_of(r->row.name, names))
 		return false;
 	for (size_t i = 0; i < r->n_amounts; i++)
-		if (r->row.values[i] && import_name_is_additive(r->amounts[i].column->name))
+		if (r->row.values[i] && r->amounts[i].column->named.additive)
 			return true;
 	return false;
 }

@@ -72,7 +72,7 @@ static bool is_list_entry(const struct report *r, const struct report_outline *o
 	if (d->line == r->last_line && c->label.word == WORD_ALONE)
 		return false;
 	const __int128 others = o->sums[d->amount] - d->stated;
-	const bool grand = d->stated == o->columns[d->amount].most &&
+	const bool grand = r->in->skips_totals && d->stated == o->columns[d->amount].most &&
 	                   3 * report_abs(d->stated - others) < others;
 	return c->certain && c->only_label && !o->totals.n && !grand &&
 	       !(o->common & o->previous & ~c->shape);

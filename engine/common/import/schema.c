@@ -57,11 +57,12 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 		return IMPORT_MISFIT;
 	if (im->columns.n == IMPORT_COLUMNS_MAX)
 		return err_set(err, -E2BIG, "more than %d columns", IMPORT_COLUMNS_MAX);
-	char *declared = declared_type(im, name);
+	char *copy = str_dup(name), *declared = declared_type(im, name);
 	const char *type = declared ? declared : data_text(import_target(im, name), "1");
 	vec_push(&im->columns,
 	         (struct import_column){
-			 .name = str_dup(name),
+			 .name = copy,
+			 .named = import_name_classify(copy),
 			 .declared = declared,
 			 .verbatim = stays_string(im, name, declared ? declared : ""),
 			 .safe_digits = str_caseeqs(str_of(type), "float")    ? FLT_DIG
