@@ -7,18 +7,26 @@
 
 #include "lib/base/mem.h"
 
-enum { PAUSE_MAX_MS = 300000, TOGETHER_MS = 50, PAUSES = 4, CROWD_WAITS = 4 };
+enum {
+	PAUSE_MAX_MS = 300000,
+	TOGETHER_MS = 50,
+	PAUSES = 4,
+	CROWD_WAITS = 4,
+	RECENT_MS = 60000,
+	SILENT_PER_RETURN = 16,
+};
 
 struct think_dashboard {
 	int references, queries, unanswered;
 	int64_t think_ms; /* before it; -1: unknown */
-	int64_t answered_ms;
+	int64_t asked_ms, answered_ms;
 };
 
 struct think_session {
 	uint64_t id;
 	struct think_dashboard *dashboard; /* its latest; NULL: a free entry */
 	bool waits;
+	bool queued;               /* its last query took longer than its work */
 	int pauses;                /* at most PAUSES */
 	float idle_ms, earlier_ms; /* sums; the think time lacks that of the latest dashboard */
 	float work_ms;
@@ -63,7 +71,9 @@ static struct think_dashboard *join(struct think_time *t, int64_t now_ms, int64_
 	    (pause_ms < 0) != (d->think_ms < 0)) {
 		release(d);
 		d = xmalloc(sizeof(*d));
-		*d = (struct think_dashboard){ .references = 1, .think_ms = pause_ms };
+		*d = (struct think_dashboard){ .references = 1,
+			                       .think_ms = pause_ms,
+			                       .asked_ms = now_ms };
 		t->latest = (typeof(t->latest)){ d, now_ms, cycle_ms };
 	}
 	d->think_ms = pause_ms < d->think_ms ? pause_ms : d->think_ms;
@@ -103,35 +113,59 @@ void think_time_answer(struct think_time *t, uint64_t session, int64_t now_ms, i
 	if (s->id != session || !s->waits)
 		return;
 	s->waits = false;
+	s->queued = now_ms - s->dashboard->asked_ms > work_ms + TOGETHER_MS;
 	s->work_ms = (float)work_ms;
 	s->dashboard->unanswered--;
 	s->dashboard->answered_ms = now_ms;
 }
 
+/* Sessions that ask rarely cause little of the load, so only as many pauses count as fit into the recent past. */
+static void add_pauses(const struct think_session *s, int64_t wait_ms, struct think_sum *sum)
+{
+	const double recent_ms = (double)(wait_ms > RECENT_MS ? wait_ms : RECENT_MS),
+		     thought_ms = think_ms(s),
+		     share = thought_ms > recent_ms ? recent_ms / thought_ms : 1;
+	sum->pauses += share * s->pauses;
+	sum->dashboards += 1.0 / s->dashboard->queries;
+	sum->idle_ms += share * s->idle_ms;
+	sum->think_ms += share * thought_ms;
+}
+
+/* A new session that fell silent before the queue formed is no part of this crowd. */
+static bool is_of_crowd(const struct think_session *s, int64_t pause_ms, int64_t wait_ms)
+{
+	return s->pauses < PAUSES &&
+	       pause_ms < (s->pauses || s->queued ? CROWD_WAITS : 1) * wait_ms;
+}
+
 void think_time_sum(const struct think_time *t, int64_t now_ms, int64_t wait_ms,
                     struct think_sum *sum)
 {
+	double returned = 0, silent = 0, silent_ms = 0;
 	for (size_t i = 0; i < t->n; i++) {
 		const struct think_session *s = &t->sessions[i];
 		if (!is_present(s, now_ms))
 			continue;
 		const int64_t pause_ms = now_ms - s->dashboard->answered_ms;
-		sum->pauses += s->pauses;
-		sum->dashboards += s->pauses ? 1.0 / s->dashboard->queries : 0;
-		sum->idle_ms += s->idle_ms;
-		sum->think_ms += think_ms(s);
-		/* A new session that fell silent long before the queue formed is no part of this crowd. */
-		if (s->dashboard->unanswered)
+		if (s->pauses)
+			add_pauses(s, wait_ms, sum);
+		returned += s->pauses > 0 && s->pauses < PAUSES;
+		if (s->dashboard->unanswered) {
 			sum->answered_ms += s->waits ? 0 : s->work_ms;
-		else if (s->pauses < PAUSES && pause_ms < CROWD_WAITS * wait_ms)
-			sum->unfinished_ms += (double)pause_ms;
+		} else if (is_of_crowd(s, pause_ms, wait_ms)) {
+			silent += !s->pauses;
+			*(s->pauses ? &sum->unfinished_ms : &silent_ms) += (double)pause_ms;
+		}
 	}
+	/* If hardly any new session asks again, their clients connect for each query. */
+	if (silent > 0)
+		sum->unfinished_ms += silent_ms * fmin(1, returned * SILENT_PER_RETURN / silent);
 }
 
 struct think_summary think_time_summary(const struct think_sum *sum)
 {
-	const double n = (double)sum->pauses;
-	if (!sum->pauses)
+	const double n = sum->pauses;
+	if (n <= 0)
 		return (struct think_summary){ 0 };
 	/* In a young crowd only the short pauses have ended. This is the usual estimate for censored exponential times. */
 	return (struct think_summary){

@@ -23,7 +23,7 @@ struct think_time {
 };
 
 struct think_sum {
-	int64_t pauses;
+	double pauses;
 	double dashboards;        /* of the sessions that have paused */
 	double idle_ms, think_ms; /* of those pauses */
 	double unfinished_ms;     /* the pauses of new sessions that have not ended, so far */

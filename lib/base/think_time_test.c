@@ -71,11 +71,47 @@ static void unfinished_pauses_count_while_the_queue_lasts(void **state)
 {
 	(void)state;
 	struct think_time t = { 0 };
-	query(&t, 1, 1000, 0, 0);
+	think_time_ask(&t, 1, 500, 0, 0);
+	think_time_answer(&t, 1, 1000, 100);
 	query(&t, 2, 2000, 0, 0);
 	think_time_ask(&t, 2, 3000, 1000, 1000);
 	assert_int_equal(summary(&t, 10000, 7000).expected_ms, 10001);
 	assert_int_equal(summary(&t, 10000, 0).expected_ms, 1001);
+	think_time_free(&t);
+}
+
+static void sessions_that_ask_rarely_weigh_less(void **state)
+{
+	(void)state;
+	struct think_time t = { 0 };
+	for (int64_t i = 1; i <= 4; i++)
+		query(&t, 1, 240000 * i, 240000, 240100);
+	for (int64_t i = 1; i <= 4; i++)
+		query(&t, 2, 960000 + (10000 * i), 10000, 10100);
+	assert_in_range(summary(&t, 1000000, 0).think_ms, 19000, 24000);
+	think_time_free(&t);
+}
+
+static void a_crowd_that_reconnects_does_not_think_for_ever(void **state)
+{
+	(void)state;
+	struct think_time t = { 0 };
+	for (int64_t i = 1; i <= 4; i++)
+		query(&t, 1, 10000 * i, 10000, 10100);
+	for (int64_t i = 2; i < 200; i++)
+		query(&t, (uint64_t)i, 40000 + (100 * i), 0, 0);
+	assert_int_equal(summary(&t, 60000, 30000).expected_ms, 10001);
+	think_time_free(&t);
+}
+
+static void a_script_that_reconnected_before_the_queue_is_no_crowd(void **state)
+{
+	(void)state;
+	struct think_time t = { 0 };
+	for (int64_t i = 2; i < 30; i++)
+		query(&t, (uint64_t)i, 1000 * i, 0, 0);
+	think_time_ask(&t, 1, 40000, 10000, 10100);
+	assert_int_equal(summary(&t, 60000, 20000).expected_ms, 10001);
 	think_time_free(&t);
 }
 
@@ -99,6 +135,9 @@ int main(void)
 		cmocka_unit_test(a_dashboard_thinks_after_its_last_result),
 		cmocka_unit_test(a_script_counts_as_one_session),
 		cmocka_unit_test(unfinished_pauses_count_while_the_queue_lasts),
+		cmocka_unit_test(sessions_that_ask_rarely_weigh_less),
+		cmocka_unit_test(a_crowd_that_reconnects_does_not_think_for_ever),
+		cmocka_unit_test(a_script_that_reconnected_before_the_queue_is_no_crowd),
 		cmocka_unit_test(answered_queries_count_until_their_dashboard_ends),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

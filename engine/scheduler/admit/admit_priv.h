@@ -135,14 +135,14 @@ struct admit {
 	size_t n_threads;
 };
 
-/* fair.c, with the lock. A ticket joins once it is in a list, begins when it is admitted, and leaves. */
-/* Connection ids repeat among the FEs, so each FE gets a range of its own. */
+/* The connection ids of all FEs start at the same entry of the table, so each FE gets an offset. */
 static inline uint64_t admit_session_of(const struct admit_ticket *t)
 {
 	const uint64_t range = (1ULL << 32) + (THINK_TIME_SESSIONS / 7);
 	return (uint64_t)t->limits.session + (t->from ? ((uint64_t)t->from->id + 1) * range : 0);
 }
 
+/* fair.c, with the lock. A ticket joins once it is in a list, begins when it is admitted, and leaves. */
 void admit_fair_join(struct admit *a, struct admit_ticket *t);
 void admit_fair_begin(struct admit *a, struct admit_ticket *t);
 void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms /* in all */);
