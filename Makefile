@@ -169,7 +169,7 @@ $(O)/bin/roost-duck: $(O)/engine/duck_main.o $(O)/libduck.a $(O)/libengine.a $(O
 	$(call link,$<,$(O)/libduck.a $(O)/libengine.a $(O)/libroost.a,$(DUCK_LIBS) $(JEMALLOC))
 $(O)/bin/ssbgen: $(O)/e2e/bench/ssbgen.o $(O)/libroost.a
 	$(call link,$<,$(O)/libroost.a)
-$(O)/bin/planbench $(O)/bin/s3bench: $(O)/bin/%: $(O)/e2e/bench/%.o $(O)/libengine.a $(O)/libroost.a
+$(O)/bin/planbench: $(O)/e2e/bench/planbench.o $(O)/libengine.a $(O)/libroost.a
 	$(call link,$<,$(O)/libengine.a $(O)/libroost.a)
 WRAP_LOCKS := -Wl,--wrap=pthread_mutex_lock
 $(O)/bin/lockbench: $(O)/e2e/bench/lockbench.o $(O)/libduck.a $(O)/libengine.a $(O)/libroost.a

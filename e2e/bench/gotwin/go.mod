@@ -1,3 +1,0 @@
-module roost.io/e2e/bench-gotwin
-
-go 1.26.0
