@@ -15,6 +15,14 @@
 #include "lib/data/json.h"
 #include "lib/net/prom.h"
 
+static const char *const s3_count_help[S3_COUNTS] = {
+	[S3_GETS] = "Object storage read requests by tasks.",
+	[S3_PUTS] = "Object storage write requests by tasks.",
+	[S3_HEDGED] = "Hedged object storage requests by tasks.",
+	[S3_BYTES_READ] = "Object storage bytes read by tasks.",
+	[S3_BYTES_WRITTEN] = "Object storage bytes written by tasks.",
+};
+
 enum { METRICS_MAX = 256 * 1024 };
 
 void node_web_health(void *arg, struct http_req *req)
@@ -137,8 +145,7 @@ static void add_tasks(struct node *n, struct buf *out)
 	            (double)atomic_load(&c->exchange_bytes_fetched));
 	for (size_t i = 0; i < S3_COUNTS; i++) {
 		autofree char *name = xasprintf("roost_bucket_%s_total", s3_count_names[i]);
-		prom_single(out, name, "counter", "What tasks asked of the bucket.",
-		            (double)c->bucket.of[i]);
+		prom_single(out, name, "counter", s3_count_help[i], (double)c->bucket.of[i]);
 	}
 	prom_single(out, "roost_replicas_received_total", "counter",
 	            "Rowset replicas that peers sent.", (double)atomic_load(&c->replicas_received));
