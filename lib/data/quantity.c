@@ -94,9 +94,9 @@ static int scale(const struct number *n, int64_t *ret)
 	return 0;
 }
 
-static int parse(struct str text, int exponent, int64_t *ret, struct err *err)
+int data_quantity(struct str text, int64_t *ret, struct err *err)
 {
-	struct number n = { .exponent = exponent };
+	struct number n = { 0 };
 	struct str rest = text;
 	if (rest.len && (rest.p[0] == '-' || rest.p[0] == '+')) {
 		n.negative = rest.p[0] == '-';
@@ -113,14 +113,4 @@ static int parse(struct str text, int exponent, int64_t *ret, struct err *err)
 	               rc == -ERANGE ? "quantity \"%.*s\" is out of range"
 	                             : "\"%.*s\" is not a quantity (like 500m, 2, 1.5Gi or 1e3)",
 	               shown, text.p);
-}
-
-int data_quantity_milli(struct str text, int64_t *ret, struct err *err)
-{
-	return parse(text, 3, ret, err);
-}
-
-int data_quantity(struct str text, int64_t *ret, struct err *err)
-{
-	return parse(text, 0, ret, err);
 }

@@ -9,9 +9,7 @@
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
-/* Thousandths of the unit, rounded up as Kubernetes does; -EINVAL, -ERANGE. */
-int data_quantity_milli(struct str text, int64_t *ret, struct err *err);
-/* Whole units, rounded up. */
+/* Whole units, rounded up as Kubernetes does; -EINVAL, -ERANGE. */
 int data_quantity(struct str text, int64_t *ret, struct err *err);
 
 #endif

@@ -16,7 +16,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct str text = { (const char *)data, size };
 	int64_t n = 0;
 	(void)data_quantity(text, &n, NULL);
-	(void)data_quantity_milli(text, &n, NULL);
 	if (data_yaml_parse_all(text, &documents, NULL) < 0)
 		return 0;
 	autofree char *json = data_json_text(documents);

@@ -98,56 +98,51 @@ static void quantities(void **state)
 	static const struct {
 		const char *text;
 		int rc;
-		int64_t whole, milli;
+		int64_t whole;
 	} cases[] = {
-		{ "0", 0, 0, 0 },
-		{ "500m", 0, 1, 500 },
-		{ "1500m", 0, 2, 1500 },
-		{ "-1500m", 0, -2, -1500 },
-		{ "2", 0, 2, 2000 },
-		{ "+2", 0, 2, 2000 },
-		{ "0.1", 0, 1, 100 },
-		{ ".5", 0, 1, 500 },
-		{ "5.", 0, 5, 5000 },
-		{ "1e3", 0, 1000, 1000000 },
-		{ "1E3", 0, 1000, 1000000 },
-		{ "1.5e-3", 0, 1, 2 },
-		{ "1e+2", 0, 100, 100000 },
-		{ "1n", 0, 1, 1 },
-		{ "10Gi", 0, INT64_C(10737418240), INT64_C(10737418240000) },
-		{ "1.5Ki", 0, 1536, 1536000 },
-		{ "128974848", 0, 128974848, INT64_C(128974848000) },
-		{ "1E", 0, INT64_C(1000000000000000000), -ERANGE },
-		{ "7Ei", 0, INT64_C(8070450532247928832), -ERANGE },
-		{ "8Ei", -ERANGE, 0, 0 },
-		{ "9223372036854775807", 0, INT64_MAX, -ERANGE },
-		{ "9223372036854775808", -ERANGE, 0, 0 },
-		{ "0.00000000000000000000000000000000000001", 0, 1, 1 },
-		{ "100000000000000000000000000000000n", -ERANGE, 0, 0 },
-		{ "100000000000000000000000000n", 0, INT64_C(100000000000000000), -ERANGE },
-		{ "1e999999999999", -ERANGE, 0, 0 },
-		{ "", -EINVAL, 0, 0 },
-		{ "Gi", -EINVAL, 0, 0 },
-		{ "1K", -EINVAL, 0, 0 },
-		{ "1 Gi", -EINVAL, 0, 0 },
-		{ "1e", -EINVAL, 0, 0 },
-		{ "1e+-2", -EINVAL, 0, 0 },
-		{ "1.2.3", -EINVAL, 0, 0 },
-		{ "--1", -EINVAL, 0, 0 },
-		{ ".", -EINVAL, 0, 0 },
-		{ "1KiB", -EINVAL, 0, 0 },
+		{ "0", 0, 0 },
+		{ "500m", 0, 1 },
+		{ "1500m", 0, 2 },
+		{ "-1500m", 0, -2 },
+		{ "2", 0, 2 },
+		{ "+2", 0, 2 },
+		{ "0.1", 0, 1 },
+		{ ".5", 0, 1 },
+		{ "5.", 0, 5 },
+		{ "1e3", 0, 1000 },
+		{ "1E3", 0, 1000 },
+		{ "1.5e-3", 0, 1 },
+		{ "1e+2", 0, 100 },
+		{ "1n", 0, 1 },
+		{ "10Gi", 0, INT64_C(10737418240) },
+		{ "1.5Ki", 0, 1536 },
+		{ "128974848", 0, 128974848 },
+		{ "1E", 0, INT64_C(1000000000000000000) },
+		{ "7Ei", 0, INT64_C(8070450532247928832) },
+		{ "8Ei", -ERANGE, 0 },
+		{ "9223372036854775807", 0, INT64_MAX },
+		{ "9223372036854775808", -ERANGE, 0 },
+		{ "0.00000000000000000000000000000000000001", 0, 1 },
+		{ "100000000000000000000000000000000n", -ERANGE, 0 },
+		{ "100000000000000000000000000n", 0, INT64_C(100000000000000000) },
+		{ "1e999999999999", -ERANGE, 0 },
+		{ "", -EINVAL, 0 },
+		{ "Gi", -EINVAL, 0 },
+		{ "1K", -EINVAL, 0 },
+		{ "1 Gi", -EINVAL, 0 },
+		{ "1e", -EINVAL, 0 },
+		{ "1e+-2", -EINVAL, 0 },
+		{ "1.2.3", -EINVAL, 0 },
+		{ "--1", -EINVAL, 0 },
+		{ ".", -EINVAL, 0 },
+		{ "1KiB", -EINVAL, 0 },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		int64_t whole = 0, milli = 0;
+		int64_t whole = 0;
 		struct err err = ERR_INIT;
 		int rc = data_quantity(str_of(cases[i].text), &whole, &err);
 		if (rc != cases[i].rc || whole != cases[i].whole)
 			fail_msg("%s: %d, %lld", cases[i].text, rc, (long long)whole);
-		int milli_rc = data_quantity_milli(str_of(cases[i].text), &milli, &err);
-		if (rc == 0 && cases[i].milli == -ERANGE)
-			assert_int_equal(milli_rc, -ERANGE);
-		else if (milli_rc != cases[i].rc || milli != cases[i].milli)
-			fail_msg("%s: %d, %lld milli", cases[i].text, milli_rc, (long long)milli);
 		assert_true(rc == 0 || err.msg[0]);
 	}
 }

@@ -2,15 +2,9 @@
  * job (engine/sql/load/job.h). Clauses about rows become the Stream Load headers of the same meaning. */
 #include "engine/parser/grammar/files.h"
 #include "lib/data/json.h"
+#include "lib/data/member.h"
 
 enum { STATEMENT_MAX = 256 * 1024 };
-
-static json_t *member(json_t *object, const char *name)
-{
-	if (!json_object_get(object, name))
-		json_object_set_new(object, name, json_object());
-	return json_object_get(object, name);
-}
 
 static void parse_sql(struct sql_parser *p, const char *ends, json_t *to, const char *name)
 {
@@ -51,7 +45,7 @@ static void parse_word(struct sql_parser *p, json_t *to, const char *name)
 static void parse_properties(struct sql_parser *p, const char *word, json_t *job)
 {
 	if (sql_accept(p, word))
-		(void)sql_parse_properties(p, member(job, "properties"));
+		(void)sql_parse_properties(p, data_member(job, "properties", JSON_OBJECT));
 }
 
 static bool parse_row_clause(struct sql_parser *p, json_t *headers)
@@ -75,7 +69,7 @@ static bool parse_row_clause(struct sql_parser *p, json_t *headers)
 
 static void parse_broker(struct sql_parser *p, json_t *job)
 {
-	json_t *files = member(job, "files");
+	json_t *files = data_member(job, "files", JSON_OBJECT);
 	if (sql_at_all(p, "WITH RESOURCE"))
 		(void)sql_not_built(p, "Spark Load; use WITH BROKER");
 	if (!sql_accept(p, "WITH BROKER"))
@@ -108,7 +102,7 @@ static bool parse_format_options(struct sql_parser *p, json_t *headers)
 
 static json_t *parse_data(struct sql_parser *p)
 {
-	json_t *data = json_object(), *headers = member(data, "headers");
+	json_t *data = json_object(), *headers = data_member(data, "headers", JSON_OBJECT);
 	_cleanup_buf_ struct buf paths = BUF_INIT(STATEMENT_MAX);
 	(void)sql_expect(p, "DATA INFILE (");
 	do {
@@ -170,7 +164,7 @@ static void parse_export(struct sql_parser *p, struct sql_statement *st)
 	if (sql_at(p, "("))
 		parse_list(p, st->payload, "columns");
 	(void)sql_expect(p, "TO");
-	sql_parse_file_prefix(p, member(st->payload, "files"));
+	sql_parse_file_prefix(p, data_member(st->payload, "files", JSON_OBJECT));
 	parse_properties(p, "PROPERTIES", st->payload);
 	parse_broker(p, st->payload);
 }
@@ -195,7 +189,8 @@ static void parse_pipe(struct sql_parser *p, struct sql_statement *st)
 	while (p->t.kind != SQL_TOK_END && !sql_at(p, ";")) {
 		bool files = sql_at_all(p, "FILES (");
 		sql_advance(p);
-		sources += files && sql_parse_properties(p, member(st->payload, "files")) == 0;
+		sources += files && sql_parse_properties(
+					    p, data_member(st->payload, "files", JSON_OBJECT)) == 0;
 	}
 	if (p->rc == 0 &&
 	    (sources != 1 ||
@@ -230,13 +225,13 @@ static void parse_routine(struct sql_parser *p, struct sql_statement *st)
 	parse_name(p, st);
 	if (strcmp(st->other, "create") == 0 && sql_expect(p, "ON") == 0)
 		parse_word(p, st->payload, "table");
-	while (parse_row_clause(p, member(st->payload, "headers")))
+	while (parse_row_clause(p, data_member(st->payload, "headers", JSON_OBJECT)))
 		(void)sql_accept(p, ",");
 	parse_properties(p, "PROPERTIES", st->payload);
 	if (sql_at_all(p, "FROM PULSAR"))
 		(void)sql_not_built(p, "Routine Load from Pulsar");
 	if (sql_accept(p, "FROM KAFKA"))
-		(void)sql_parse_properties(p, member(st->payload, "kafka"));
+		(void)sql_parse_properties(p, data_member(st->payload, "kafka", JSON_OBJECT));
 }
 
 bool sql_parse_load_job(struct sql_parser *p, struct sql_statement *st)

@@ -3,6 +3,7 @@
 #include "engine/common/types/types.h"
 #include "engine/parser/ast/ast.h"
 #include "lib/data/json.h"
+#include "lib/data/member.h"
 
 struct hinter {
 	struct plan_query *q;
@@ -11,18 +12,11 @@ struct hinter {
 	json_t *selects;
 };
 
-static json_t *member(json_t *parent, const char *key, json_t *(*make)(void))
-{
-	if (!json_object_get(parent, key))
-		json_object_set_new(parent, key, make());
-	return json_object_get(parent, key);
-}
-
 json_t *plan_hint_join(json_t *all, const char *input, const char *column, const char *from,
                        const char *key)
 {
-	json_t *joins = member(member(all, input, json_object), "joins", json_array);
-	(void)member(all, from, json_object);
+	json_t *joins = data_member(data_member(all, input, JSON_OBJECT), "joins", JSON_ARRAY);
+	(void)data_member(all, from, JSON_OBJECT);
 	size_t at = json_array_size(joins);
 	if (at < PLAN_HINT_JOINS_MAX)
 		json_array_append_new(joins, json_pack("{s:s, s:s, s:s}", "column", column, "from",
@@ -32,14 +26,15 @@ json_t *plan_hint_join(json_t *all, const char *input, const char *column, const
 
 void plan_hint_codes(json_t *all, const char *input, const char *column)
 {
-	json_array_append_new(member(member(all, input, json_object), "codes", json_array),
-	                      json_string(column));
+	json_array_append_new(
+		data_member(data_member(all, input, JSON_OBJECT), "codes", JSON_ARRAY),
+		json_string(column));
 }
 
 void plan_hint_top(json_t *all, const char *input, const char *column, int64_t rows,
                    bool descending, bool nulls_first)
 {
-	json_object_set_new(member(all, input, json_object), "top",
+	json_object_set_new(data_member(all, input, JSON_OBJECT), "top",
 	                    json_pack("{s:s, s:I, s:b, s:b}", "column", column, "rows",
 	                              (json_int_t)rows, "descending", descending, "nulls_first",
 	                              nulls_first));

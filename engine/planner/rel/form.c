@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/data/member.h"
 
 enum { TOP_ROWS_MAX = 9999, FILTER_DEPTH_MAX = 32 };
 
@@ -134,17 +135,11 @@ json_t *rel_filter_json(const struct rel *scan, const struct rel_expr *e)
 	return filter(scan, e, 0);
 }
 
-static json_t *member(json_t *parent, const char *key, json_t *(*make)(void))
-{
-	if (!json_object_get(parent, key))
-		json_object_set_new(parent, key, make());
-	return json_object_get(parent, key);
-}
-
 static json_t *parts_of(struct rel_writer *w, const struct rel *leaf)
 {
 	const char *name = w->form && w->input ? w->input(w->arg, leaf) : NULL;
-	return name ? member(member(w->form, "inputs", json_object), name, json_object) : NULL;
+	return name ? data_member(data_member(w->form, "inputs", JSON_OBJECT), name, JSON_OBJECT)
+	            : NULL;
 }
 
 static json_t *span(const struct rel_writer *w, size_t at)
@@ -167,7 +162,7 @@ void rel_form_condition(struct rel_writer *w, const struct rel *scan, const stru
 		return;
 	json_object_set_new(parts, "end", json_integer((json_int_t)w->out->len));
 	json_array_append_new(
-		member(parts, "where", json_array),
+		data_member(parts, "where", JSON_ARRAY),
 		json_pack("{s:o, s:o*}", "at", span(w, at), "filter", rel_filter_json(scan, e)));
 }
 
@@ -223,7 +218,7 @@ void rel_form_finish(struct rel_writer *w, const struct rel *top, const struct r
 	bool plain = true;
 	for (; top->op == REL_CTE && !top->recursive; top = top->kids[1])
 		plain &= w->input && w->input(w->arg, top);
-	(void)member(w->form, "inputs", json_object);
+	(void)data_member(w->form, "inputs", JSON_OBJECT);
 	json_object_update_new(
 		w->form, json_pack("{s:s, s:b, s:b, s:o*}", "order",
 	                           top->order   ? "sorted"

@@ -10,6 +10,7 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
+#include "lib/data/member.h"
 
 enum {
 	PLACES_MAX = 1024,
@@ -45,13 +46,6 @@ static json_int_t today(void)
 
 /* ---- what queries read ---- */
 
-static json_t *member(json_t *object, const char *name)
-{
-	if (!json_is_object(json_object_get(object, name)))
-		json_object_set_new(object, name, json_object());
-	return json_object_get(object, name);
-}
-
 static void set_number(struct node_warmer *w, json_t *place, json_t *object, const char *name,
                        json_int_t n)
 {
@@ -74,7 +68,7 @@ static json_t *place_of(struct node_warmer *w, struct str file, bool creates)
 
 static void add_file(struct node_warmer *w, json_t *place, const char *path)
 {
-	json_t *files = member(place, "files");
+	json_t *files = data_member(place, "files", JSON_OBJECT);
 	if (json_object_get(files, path))
 		return;
 	if (json_object_size(files) >= FILES_MAX)
@@ -102,7 +96,9 @@ static void add_columns(struct node_warmer *w, json_t *place, const json_t *inpu
 	DATA_EACH(column, select ? select : json_object_get(input, "columns")) {
 		const char *name = data_text(column, "name");
 		if (!json_object_get(column, "path"))
-			set_number(w, place, member(place, is_key(scan, name) ? "keys" : "columns"),
+			set_number(w, place,
+			           data_member(place, is_key(scan, name) ? "keys" : "columns",
+			                       JSON_OBJECT),
 			           name, day);
 	}
 	if (scan)
