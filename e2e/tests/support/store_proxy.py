@@ -5,7 +5,6 @@ import http.client
 import http.server
 import ssl
 import threading
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -21,7 +20,6 @@ class Request:
     answer: tuple[int, str] | None = None  # status and S3's code, in the store's place; a body is thrown away
     body: Callable[[bytes], bytes] = bytes  # what the store's answer becomes
     hold: Callable[[], Any] = lambda: None  # runs when the request is whole, before the store sees it
-    bytes_a_second: float = float("inf")
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -35,14 +33,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
             super().handle()
 
     def take(self, request: Request) -> bytes:
-        size, done, began, pieces = int(self.headers.get("Content-Length", 0)), 0, time.monotonic(), []
+        size, done, pieces = int(self.headers.get("Content-Length", 0)), 0, []
         while done < size:
             piece = self.rfile.read(min(size - done, 1 << 20))
             if not piece:
                 raise ConnectionResetError
             done += len(piece)
             pieces.append(b"" if request.answer else piece)
-            time.sleep(max(0, began + done / request.bytes_a_second - time.monotonic()))
         return b"".join(pieces)
 
     def serve(self) -> None:
@@ -62,7 +59,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.store.request(self.command, self.path, sent or None, {k: v for k, v in self.headers.items() if k != "Expect"})
             reply = self.store.getresponse()
             status, headers, body = reply.status, reply.getheaders(), request.body(reply.read())
-        time.sleep(len(body) / request.bytes_a_second)
         self.send_response_only(status)
         for name, value in headers:
             if name.lower() != "connection":
