@@ -1,3 +1,5 @@
+/* Separate from store.c, whose objects all enter a cluster's digest and reconciliation. Here a change wakes only the job of its kind,
+ * and a resource may move to another cluster. */
 #include "operator/observe/resources.h"
 
 #include <pthread.h>
