@@ -3,10 +3,10 @@ import io
 
 import pyarrow.parquet
 import pytest
-from engine_fixture import REPO
 from faults_fixture import rng, rounds
 from lake_fixture import Lake, parquet
 from lake_tables import DATA, Hive, Iceberg
+from manual_examples import example
 from scan_fixture import LOCAL, NOT_ONE_SCAN, USED, Both
 from star_generator import Star
 
@@ -115,11 +115,22 @@ def test_instants_are_aggregated_in_the_zone_of_the_session(lake, zone):
 
 
 def test_the_example_of_the_manual(lake):
-    (block,) = (text for text in (REPO / "docs/query-tuning.md").read_text().split("```") if "lake.sales." in text)
-    *setup, query, expected = block.replace("lake.sales.", "glue.d.").splitlines()[1:]
-    for statement in setup:
-        lake.sql(statement)
-    assert expected.split("…")[1] in str(lake.sql(query))
+    statements, (phrase,) = example("query-tuning", "lake.sales.")
+    results = [lake.sql(statement.replace("lake.sales.", "glue.d.")) for statement in statements]
+    assert phrase in str(results[-1])
+
+
+def test_the_manuals_example_of_deletes(lake):
+    both = Both(lake, "corrected")
+    rows = "SELECT k, k AS cents FROM range(40000) r(k)"
+    table = Iceberg(lake, both.duck, rng("corrected"), both.name, rows)
+    table.append(rows)
+    table.delete_by_position("k % 400 = 1")
+    table.commit()
+    (query,), (phrase,) = example("query-tuning", "FROM corrected")
+    both.cursor.execute(query.replace("corrected", table.name))
+    plan = str(both.cursor.fetchall())
+    assert phrase in plan, plan
 
 
 def test_a_count_reads_no_column_and_a_member_no_other(lake):

@@ -6,6 +6,7 @@ import pymysql
 import pytest
 
 from engine_fixture import Engine
+from manual_examples import example
 
 ROWS = 300000
 
@@ -41,6 +42,12 @@ def test_tables_that_lie_alike_are_joined_in_place(engine):
 def test_explain_names_the_tables(engine):
     inputs = explain(engine, "select count(*) from orders join lines using (ok)")[0]["Inputs"]
     assert "tablets of orders" in inputs and "tablets of lines" in inputs
+
+
+def test_the_manuals_colocated_join(engine):
+    (query,), phrases = example("query-tuning", "JOIN lines")
+    join, _final = engine.rows(query.replace("FROM ", "FROM d.").replace("JOIN ", "JOIN d."))
+    assert join["Tasks"] == "3" and all(phrase in join["Inputs"] for phrase in phrases), join
 
 
 def test_variances_are_merged_from_partial_results(engine):
