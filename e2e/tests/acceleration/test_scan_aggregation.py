@@ -94,6 +94,22 @@ def test_sums_of_money_omit_trailing_zeros(small):
         assert formula not in fitting or "SCAN_AGGREGATE ledger" in small.profile(sql), formula
 
 
+def test_sums_of_decimals_beyond_64_bits(small):
+    small.cursor.execute("CREATE TABLE fx AS SELECT k % 7 g, CAST(nullif(k % 41 - 20, 3) * 49999999999999.73 + k AS DECIMAL(18, 2)) a, "
+                         "CAST(nullif(k % 23 - 9, 5) * 0.625001 AS DECIMAL(12, 6)) r, k % 13 - 4 n FROM f")
+    summed = ["a * r", "-(a * r) * r + 7", "abs(a * r) - a", "a * r / n", "a / r", "a * r / -12", "a * r / 100", "round(a * r, 2)",
+              "round(a * r, 7)", "coalesce(a * r, a)", "if(a * r > a, a * r, r)", "if(a * r IS NULL, 1, 0)", "greatest(a * r, -a)"]
+    others = ["max(a * r)", "sum(a / (a * r))", "sum(floor(a * r))", "sum(a * a)", "max_by(a * 0, a * r)"]
+    for calls in [", ".join(f"sum({formula})" for formula in summed) + ", avg(a * r)", *others]:
+        for rest in "", "WHERE a * r < 1000 GROUP BY g ORDER BY 1 LIMIT 5":
+            sql, results = f"SELECT {calls}, count(*) FROM fx {rest}", []
+            for rows in 0, 1:
+                small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
+                results.append(str(small.cursor.fetchall()))
+            assert results[0] == results[1], sql
+            assert calls in others or "SCAN_AGGREGATE fx" in small.profile(sql), small.profile(sql)
+
+
 def test_a_variable_turns_it_off(small):
     sql = "SELECT code, sum(k) FROM f GROUP BY 1"
     assert re.search(r"SCAN_AGGREGATE f BY code \(rows=4,", small.profile(sql))

@@ -18,6 +18,7 @@
  *   matches, values (both optional): estimates of the column's values that a selective join keeps, and of all.
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
+ *   A sum with wide:true may have values beyond 64 bits, because sql does not multiply it.
  *   or {op:"total_rows"}: as "rows", and the result, which has no attributes, has a row even for no input
  *   or, of DOUBLEs, {op:"mean"|"other_mean"|"comoment", step, other:step, type}; the last sums the products of their deviations
  *   or {op:"at_max"|"at_min", step, of:column, type}: that column in a row with the step's greatest or least value

@@ -220,6 +220,19 @@ SEGMENT_INLINE void update_sums(struct preagg_worker *w, size_t at, bool wide, s
 		add_numbers(false, wide, sums, values, w, n, w->table.cells + at);
 }
 
+/* counts: also the rows, in the word before. */
+SEGMENT_INLINE void add_wide_values(struct preagg_worker *w, size_t at, bool counts, size_t n)
+{
+	const struct preagg_register *r = &w->registers[w->preagg->words.v[at].input];
+	uint64_t *restrict cells = w->table.cells + at;
+	const size_t width = w->table.capacity == 1 ? 0 : w->table.width;
+	for (size_t i = 0; i < n; i++) {
+		uint64_t *sum = &cells[w->slots[i] * width];
+		sum[-1] += counts;
+		preagg_add_wide(sum, preagg_wide_value(r, i) & -(int64_t)r->valid[i]);
+	}
+}
+
 /* Returns how many words it has updated. */
 SEGMENT_INLINE size_t update_adjacent_sums(struct preagg_worker *w, size_t at, size_t n)
 {
@@ -317,6 +330,9 @@ SEGMENT_INLINE void update_words(struct preagg_worker *w, const uint16_t *rows, 
 			update_moments(w, at, n);
 		else if (word->kind == PREAGG_KEEPS_ROW)
 			update_chosen(w, at, rows, n);
+		else if (word->kind == PREAGG_ADDS_WIDE &&
+		         preagg_step_is_wide(&p->program.steps[word->input]))
+			add_wide_values(w, at, at == 1 && !single, n);
 		else if (single)
 			update_total(w, at, n);
 		else if (word->kind == PREAGG_ADDS)

@@ -33,7 +33,25 @@ static __int128 greater(__int128 a, __int128 b)
 	return a > b ? a : b;
 }
 
-/* The greatest magnitude that both the type and a register hold. INT64_MAX in a zone map may stand for more. */
+/* Exceeds every accepted bound, so that the sum of two cannot overflow. */
+#define UNBOUNDED ((__int128)1 << 126)
+
+static __int128 times(__int128 a, __int128 b)
+{
+	return b && a >= UNBOUNDED / b ? UNBOUNDED : a * b;
+}
+
+/* Whether expr_wide.c has a loop for it. */
+static bool can_run_wide(const struct preagg_step *step, const struct preagg_step *steps)
+{
+	if (step->op == OP_DIVIDE && preagg_step_is_wide(&steps[step->args[1]]))
+		return false;
+	return step->op == OP_COMPARE ||
+	       (step->type.id == XCHG_DECIMAL &&
+	        (step->op == OP_CAST || (step->op >= OP_NEGATE && step->op <= OP_IF)));
+}
+
+/* The greatest magnitude that both the type and a register hold. */
 static __int128 limit_of(const struct scan_type *t)
 {
 	__int128 limit = 1;
@@ -41,7 +59,7 @@ static __int128 limit_of(const struct scan_type *t)
 		limit *= 10;
 	if (t->id != XCHG_DECIMAL)
 		limit <<= 8 * (t->width < 8 ? t->width : 8) - 1;
-	return limit < INT64_MAX ? limit - 1 : INT64_MAX - 1;
+	return limit < UNBOUNDED ? limit - 1 : UNBOUNDED - 1;
 }
 
 /* The magnitude of a stored FLOAT or DOUBLE. */
@@ -141,7 +159,7 @@ static bool init_cast(struct preagg_step *step, const struct preagg_step *from)
 	/* DuckDB converts a longer decimal in two parts, and may round differently. */
 	if (step->type.id == XCHG_DOUBLE)
 		return !from->type.scale || from->bound < 1LL << 53;
-	step->bound = more < 0 ? from->bound / step->value + 1 : from->bound * step->value;
+	step->bound = more < 0 ? from->bound / step->value + 1 : times(from->bound, step->value);
 	return step->type.digits;
 }
 
@@ -149,11 +167,13 @@ static bool init_division(struct preagg_step *step, const struct preagg_step *a,
                           const struct preagg_step *b)
 {
 	bool constant = b->op == OP_CONSTANT && b->value;
-	step->nullable = true;
+	step->nullable |= !constant || step->type.id == XCHG_DOUBLE;
 	if (step->type.id == XCHG_DOUBLE)
 		return is_alike(step, a) && is_alike(step, b);
 	bool valid = set_power(step, (int)(step->type.scale + b->type.scale) - (int)a->type.scale);
-	step->bound = a->bound * step->value / (constant ? magnitude(b->value) : 1) + 1;
+	step->bound = times(a->bound, step->value);
+	if (step->bound < UNBOUNDED)
+		step->bound = step->bound / (constant ? magnitude(b->value) : 1) + 1;
 	return valid && step->type.digits && a->type.digits && b->type.digits;
 }
 
@@ -222,7 +242,7 @@ static bool init_operator(struct preagg_step *step, const struct preagg_step *st
 		step->bound = a->bound + b->bound;
 		return number && is_alike(step, a) && is_alike(step, b);
 	case OP_MULTIPLY:
-		step->bound = a->bound * b->bound;
+		step->bound = times(a->bound, b->bound);
 		return real ? is_alike(step, a) && is_alike(step, b)
 		            : number && a->type.digits && b->type.digits &&
 		                       step->type.scale == a->type.scale + b->type.scale;
@@ -290,7 +310,12 @@ int preagg_program_init(struct preagg_program *p, const json_t *steps, struct sc
 			return err_set(err, -EINVAL, "an expression is not supported");
 		if (scan_is_float(&step->type))
 			step->bound = 0;
-		if (step->bound > limit_of(&step->type))
+		/* No column is wide: INT64_MAX in a zone map may stand for more. */
+		step->runs_wide = preagg_step_is_wide(step);
+		for (size_t i = 0; step->op != OP_IS_NULL && i < ops[step->op].n_args; i++)
+			step->runs_wide |= preagg_step_is_wide(&p->steps[step->args[i]]);
+		if (step->bound > limit_of(&step->type) ||
+		    (step->runs_wide && !can_run_wide(step, p->steps)))
 			return err_set(err, -ERANGE, "a value may exceed 64 bits or its type");
 	}
 	return 0;

@@ -1,4 +1,5 @@
-/* Arithmetic and conditions over the numeric columns of a scan, in 64 bits, a batch of rows at a time.
+/* Arithmetic and conditions over the numeric columns of a scan, a batch of rows at a time. Values have 64 bits, except for computed
+ * decimals that need 128, which are called wide.
  *
  * A program is accepted only if the zone maps prove that no step overflows its SQL type, so it raises no errors. A DOUBLE is held as
  * segments store it (scan/column.h). Thread: a program is read-only; each thread has registers of its own. */
@@ -31,6 +32,7 @@ struct preagg_step {
 	__int128 bound;    /* of the magnitude */
 	double real_bound; /* the same of a FLOAT or DOUBLE; it may be infinite */
 	bool nullable;
+	bool runs_wide; /* it is wide, or an operand is */
 };
 
 struct preagg_program {
@@ -43,7 +45,18 @@ struct preagg_program {
 struct preagg_register {
 	int64_t values[PREAGG_BATCH];
 	uint8_t valid[PREAGG_BATCH]; /* 0 or 1 */
+	int64_t high[PREAGG_BATCH];  /* the upper halves of wide values */
 };
+
+SEGMENT_INLINE bool preagg_step_is_wide(const struct preagg_step *step)
+{
+	return step->bound >= INT64_MAX;
+}
+
+SEGMENT_INLINE __int128 preagg_wide_value(const struct preagg_register *r, size_t i)
+{
+	return (__int128)((unsigned __int128)r->high[i] << 64 | (uint64_t)r->values[i]);
+}
 
 /* steps: as engine/common/exec/preagg.h describes them. The caller sets the keys.
  * It may be called early, to reject a program, but the last call comes after those are classified. */

@@ -24,6 +24,15 @@ SEGMENT_INLINE __int128 magnitude(__int128 value)
 	return value < 0 ? -value : value;
 }
 
+/* Reduces a fraction whose numerator is a power of ten. */
+SEGMENT_INLINE void reduce(int64_t *up, int64_t *by)
+{
+	for (; *up % 2 == 0 && *by % 2 == 0; *by /= 2)
+		*up /= 2;
+	for (; *up % 5 == 0 && *by % 5 == 0; *by /= 5)
+		*up /= 5;
+}
+
 SEGMENT_INLINE int64_t stored(double real)
 {
 	return scan_stored_int(sizeof(real), true, &real, 0);
@@ -36,5 +45,9 @@ SEGMENT_INLINE double widened(int64_t stored)
 	memcpy(&single, &bits, sizeof(single));
 	return single;
 }
+
+/* Computes the values of a step with runs_wide, but not their validity. */
+void preagg_run_wide(const struct preagg_step *steps, size_t index, size_t n,
+                     struct preagg_register *r);
 
 #endif

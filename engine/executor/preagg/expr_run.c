@@ -100,10 +100,7 @@ SEGMENT_INLINE void run_constant_division(int64_t up, int64_t by, struct operand
                                           int64_t *restrict out)
 {
 	const int64_t *a = x.a->values;
-	for (; up % 2 == 0 && by % 2 == 0; by /= 2)
-		up /= 2;
-	for (; up % 5 == 0 && by % 5 == 0; by /= 5)
-		up /= 5;
+	reduce(&up, &by);
 	if (by == 1)
 		EACH((int64_t)((uint64_t)a[i] * (uint64_t)up));
 	else
@@ -203,7 +200,9 @@ SEGMENT_INLINE void run_operator(const struct preagg_step *steps, size_t at, siz
 	const struct preagg_step *step = &steps[at];
 	const struct operands x = { n, &r[step->args[0]], &r[step->args[1]], &r[step->args[2]] };
 	const struct scan_type *from = &steps[step->args[0]].type;
-	if (step->op == OP_CAST)
+	if (step->runs_wide)
+		preagg_run_wide(steps, at, n, r);
+	else if (step->op == OP_CAST)
 		run_cast(step, from, x, r[at].values);
 	else if (step->op <= OP_REMAINDER)
 		run_rounding(step, x, r[at].values);

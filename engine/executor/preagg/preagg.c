@@ -104,7 +104,8 @@ static size_t sum_of(struct preagg *p, size_t at)
 	const struct preagg_step *step = &p->program.steps[at];
 	if (step->type.id == XCHG_DOUBLE)
 		return word_of(p, PREAGG_ADDS_REALS, at, 0);
-	if (!p->unnested && step->bound * p->job.source->estimate <= INT64_MAX)
+	if (!p->unnested && !preagg_step_is_wide(step) &&
+	    step->bound * p->job.source->estimate <= INT64_MAX)
 		return word_of(p, PREAGG_ADDS, at, 0);
 	(void)word_of(p, PREAGG_ADDS_WIDE, at, 0);
 	return word_of(p, PREAGG_CARRIES, at, 0) - 1;
@@ -119,6 +120,19 @@ static int need_condition(struct preagg *p, size_t step, enum preagg_phase phase
 		return err_set(err, -EINVAL, "an expression is not supported");
 	preagg_program_need(&p->program, step, phase);
 	return 0;
+}
+
+/* Whether the measure can take the step's values. A total of wide values must stay below 2^125, which has 38 digits. */
+static bool has_room(const struct preagg *p, const json_t *json, size_t at)
+{
+	if (at >= p->program.n || !preagg_step_is_wide(&p->program.steps[at]) ||
+	    data_is(json, "op", "count"))
+		return true;
+	bool repeats_rows = p->unnested;
+	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
+		repeats_rows |= k->classes && k->classes->lists;
+	return data_is(json, "op", "sum") && data_get_bool(json, "wide", false) && !repeats_rows &&
+	       p->program.steps[at].bound < ((__int128)1 << 125) / (p->job.source->estimate + 1);
 }
 
 static bool add_state(struct preagg *p, struct preagg_measure *m, const json_t *json)
@@ -252,6 +266,9 @@ static int open_program(struct preagg *p, struct err *err)
 	                             p->job.source, err);
 	for (struct preagg_key *k = p->keys; rc == 0 && k < p->keys + p->n_keys; k++)
 		rc = preagg_key_is_computed(k) ? open_computed(p, k, err) : 0;
+	DATA_EACH(measure, json_object_get(p->job.scan, "measures"))
+		if (rc == 0 && !has_room(p, measure, (size_t)data_get_int(measure, "step", -1)))
+			rc = err_set(err, -ERANGE, "a value may exceed 64 bits or its type");
 	return rc < 0 ? rc : need_condition(p, p->where, PREAGG_FOR_WHERE, err);
 }
 

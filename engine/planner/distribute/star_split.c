@@ -7,7 +7,7 @@
 #include "engine/planner/distribute/star_trim.h"
 #include "lib/data/json.h"
 
-enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value in the scan has at most 19 digits */
+enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value with a factor has at most 19 digits */
 enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
 enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE };
@@ -272,7 +272,8 @@ const struct rel_expr *plan_star_measure(struct plan_star *x, const char *op, co
 static const struct rel_expr *row_measure(struct split s, const struct rel_expr *e,
                                           const char *type)
 {
-	return plan_star_measure(s.x, functions[s.function], type, e, NULL);
+	return s.function == SUM ? plan_star_sum(s.x, e, type, s.has_factor)
+	                         : plan_star_measure(s.x, functions[s.function], type, e, NULL);
 }
 
 static bool has_small_limit(const struct rel *sort)
@@ -304,7 +305,7 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 	    (out = split_product(s, e)))
 		return rel_new_cast(x->q, out, type, 0);
 	if (s.function == SUM &&
-	    (out = plan_star_trimmed_sum(x, e, type, s.has_factor || has_small_limit(x->sort))))
+	    (out = plan_star_trimmed_sum(x, e, type, s.has_factor, has_small_limit(x->sort))))
 		return out;
 	if (counts_column || (e->uses.n && plan_star_computes(x, e)))
 		return row_measure(s, e, type);
@@ -474,7 +475,7 @@ static bool allows_operands(const struct plan_star *x)
 
 static void split_variance(struct plan_star *x, struct call *c)
 {
-	const struct split sum = { .x = x, .function = SUM };
+	const struct split sum = { .x = x, .function = SUM, .has_factor = true };
 	const struct rel_expr *value = c->arg->args.v[0], *square = plan_star_square(x->q, value);
 	c->count = row_measure((struct split){ .x = x, .function = COUNT }, value, "BIGINT");
 	c->partial = row_measure(sum, value, result_type(x->q, SUM, value->type));

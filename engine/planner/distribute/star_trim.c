@@ -96,19 +96,26 @@ static const struct rel_expr *trim(struct rel_query *q, const struct rel_expr *e
 	                MIN(scale_of(e), scale_of(a)));
 }
 
+const struct rel_expr *plan_star_sum(struct plan_star *x, const struct rel_expr *e,
+                                     const char *type, bool has_factor)
+{
+	const bool wide = !has_factor && e->args.n && plan_star_type(type).type == XCHG_DECIMAL;
+	return plan_star_measure(x, "sum", type, e, wide ? json_pack("{s:b}", "wide", 1) : NULL);
+}
+
 const struct rel_expr *plan_star_trimmed_sum(struct plan_star *x, const struct rel_expr *e,
-                                             const char *type, bool plain)
+                                             const char *type, bool has_factor, bool plain)
 {
 	struct rel_query *q = x->q;
 	const struct rel_expr *value = trim(q, e);
 	if (value == e || !e->uses.n || !plan_star_computes(x, value))
 		return NULL;
-	if (plain || scale_of(value) == scale_of(e))
-		return plan_star_measure(x, "sum", type, rel_new_cast(q, value, e->type, 0), NULL);
+	if (has_factor || plain || scale_of(value) == scale_of(e))
+		return plan_star_sum(x, rel_new_cast(q, value, e->type, 0), type, has_factor);
 	autofree char *own = xasprintf("DECIMAL(38,%d)", scale_of(value)),
 		      *places = xasprintf("%d", scale_of(e));
 	const struct rel_expr *sum =
-		plan_star_measure(x, "sum", rel_strndup(q, own, strlen(own)), value, NULL);
+		plan_star_sum(x, value, rel_strndup(q, own, strlen(own)), false);
 	const struct rel_expr *scale = rel_new_constant(q, "INTEGER", places);
 	/* Unlike a cast, the kernel fails with an overflow, after which the statement runs again. */
 	sum = rel_new_call(q, "roost_exact_round",

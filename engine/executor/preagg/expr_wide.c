@@ -1,0 +1,111 @@
+/* The loops for steps whose result or operands exceed 64 bits. Arithmetic is unsigned, because the value of a NULL may be anything. */
+#include "engine/executor/preagg/expr_priv.h"
+#include "engine/executor/scan/condition.h"
+
+typedef unsigned __int128 wide;
+
+struct operands {
+	size_t n;
+	const struct preagg_register *a, *b, *c;
+};
+
+#define EACH(...)                        \
+	for (size_t i = 0; i < x.n; i++) \
+	put(out, i, (__VA_ARGS__))
+
+SEGMENT_INLINE wide at(const struct preagg_register *r, size_t i)
+{
+	return (wide)preagg_wide_value(r, i);
+}
+
+SEGMENT_INLINE void put(struct preagg_register *r, size_t i, wide value)
+{
+	r->values[i] = (int64_t)value;
+	r->high[i] = (int64_t)(value >> 64);
+}
+
+/* sign: -1 to negate, or 0. */
+SEGMENT_INLINE wide with_sign(wide value, int64_t sign)
+{
+	const wide mask = (wide)sign;
+	return (value ^ mask) - mask;
+}
+
+/* a * up / b, rounded half away from zero. */
+SEGMENT_INLINE wide quotient(wide a, uint64_t up, int64_t b)
+{
+	const int64_t sign = (int64_t)(a >> 64) >> 63;
+	const uint64_t by = (uint64_t)with_sign((wide)b, b >> 63) + !b;
+	return with_sign((with_sign(a, sign) * up + by / 2) / by, sign ^ b >> 63);
+}
+
+SEGMENT_INLINE void scale(int64_t up, int64_t by, struct operands x,
+                          struct preagg_register *restrict out)
+{
+	reduce(&up, &by);
+	if (by == 1)
+		EACH(at(x.a, i) * (uint64_t)up);
+	else
+		EACH(quotient(at(x.a, i), (uint64_t)up, by));
+}
+
+SEGMENT_INLINE wide order_of(__int128 a, __int128 b, unsigned orders)
+{
+	return !!((int)orders &
+	          ((a < b) * SCAN_LESS | (a == b) * SCAN_EQUAL | (a > b) * SCAN_GREATER));
+}
+
+/* mask: -1 for a, or 0. */
+SEGMENT_INLINE wide chosen(int64_t mask, wide a, wide b)
+{
+	const wide bits = (wide)mask;
+	return b ^ ((a ^ b) & bits);
+}
+
+static void extend(struct preagg_register *r, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		r->high[i] = r->values[i] >> 63;
+}
+
+void preagg_run_wide(const struct preagg_step *steps, size_t index, size_t n,
+                     struct preagg_register *r)
+{
+	const struct preagg_step *step = &steps[index], *a = &steps[step->args[0]],
+				 *b = &steps[step->args[1]];
+	const struct operands x = { n, &r[step->args[0]], &r[step->args[1]], &r[step->args[2]] };
+	struct preagg_register *restrict out = &r[index];
+	const int64_t power = step->value;
+	if (step->op == OP_MULTIPLY && !preagg_step_is_wide(a) && !preagg_step_is_wide(b)) {
+		EACH((wide)((__int128)x.a->values[i] * x.b->values[i]));
+		return;
+	}
+	for (size_t i = 0; i < ARRAY_LEN(step->args); i++)
+		if (!preagg_step_is_wide(&steps[step->args[i]]) &&
+		    (!i || (step->op != OP_DIVIDE && step->args[i] != step->args[0])))
+			extend(&r[step->args[i]], n);
+	if (step->op == OP_CAST && step->type.scale < a->type.scale)
+		scale(1, power, x, out);
+	else if (step->op == OP_CAST)
+		scale(power, 1, x, out);
+	else if (step->op == OP_DIVIDE && b->op == OP_CONSTANT && b->value)
+		scale(power, b->value, x, out);
+	else if (step->op == OP_DIVIDE)
+		EACH(quotient(at(x.a, i), (uint64_t)power, x.b->values[i]));
+	else if (step->op == OP_NEGATE)
+		EACH(-at(x.a, i));
+	else if (step->op == OP_ABS)
+		EACH(with_sign(at(x.a, i), x.a->high[i] >> 63));
+	else if (step->op == OP_ADD)
+		EACH(at(x.a, i) + at(x.b, i));
+	else if (step->op == OP_SUBTRACT)
+		EACH(at(x.a, i) - at(x.b, i));
+	else if (step->op == OP_MULTIPLY)
+		EACH(at(x.a, i) * at(x.b, i));
+	else if (step->op == OP_COALESCE)
+		EACH(chosen(-(int64_t)x.a->valid[i], at(x.a, i), at(x.b, i)));
+	else if (step->op == OP_IF)
+		EACH(chosen(-(x.a->values[i] & x.a->valid[i]), at(x.b, i), at(x.c, i)));
+	else
+		EACH(order_of(preagg_wide_value(x.a, i), preagg_wide_value(x.b, i), step->orders));
+}
