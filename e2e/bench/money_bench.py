@@ -1,6 +1,7 @@
 """CPU time of generated formulas on money, relative to the fastest of the earlier releases that computes them exactly."""
 import argparse
 import contextlib
+import dataclasses
 import functools
 import os
 import pathlib
@@ -15,37 +16,50 @@ from functions_bench import cost, cpu_of_descendants
 # isort: split
 from engine_fixture import BUILD
 from interfaces import Release
-from money_generator import Generator, ledger
+from money_generator import COLUMNS, Generator, ledger
 from releases import release
 
 RELEASES = ["375d6c57", "8a75aafb"]
-LIMIT, SHOWN = 1.3, 10
+LIMIT = 1.3
+SUSPECT, CONFIRMING_ROUNDS = 1.1, 8
 
 
-def measure(engines: list[Release], cursors: list[Any], formula: str, rounds: int) -> list[float]:
-    """Each release's least time in ms. It is infinite if the release fails, or returns another type than the first, such as DOUBLE."""
-    times, types = [float("inf")] * len(engines), [None] * len(engines)
-    for _ in range(rounds):
-        for i, (engine, cursor) in enumerate(zip(engines, cursors, strict=True)):
-            if i and float("inf") > times[i] > 2 * times[0]:  # too slow to decide the limit
-                continue
-            clock = functools.partial(cpu_of_descendants, engine.processes["be0"].popen.pid)
-            with contextlib.suppress(pymysql.MySQLError):
-                times[i] = min(times[i], cost(cursor, f"SELECT g, sum(v) FROM (SELECT g, {formula} AS v FROM ledger) s GROUP BY g", clock))
-                types[i] = cursor.description[1][1]
-    return [ms if kind == types[0] else float("inf") for ms, kind in zip(times, types, strict=True)]
+@dataclasses.dataclass
+class Timing:
+    formula: str
+    ms: list[float]  # each release's least; infinite if it fails, or returns another type than the first, such as DOUBLE
+    rounds: int = 0
+
+    def ratio(self) -> float:
+        return self.ms[0] / min(self.ms[1:])
 
 
-def report(results: dict[str, list[float]], args: argparse.Namespace) -> str:
-    ratios = {formula: new / min(old) for formula, (new, *old) in results.items() if min(old) < float("inf")}
+def measure(engines: list[Release], cursors: list[Any], timing: Timing) -> None:
+    """One more round. It omits releases that are too slow to decide the limit."""
+    sql = f"SELECT g, sum(v) FROM (SELECT g, {timing.formula} AS v FROM ledger) s GROUP BY g"
+    for i, (engine, cursor) in enumerate(zip(engines, cursors, strict=True)):
+        if i and timing.rounds and timing.ms[i] > 2 * min(timing.ms):
+            continue
+        with contextlib.suppress(*[pymysql.MySQLError] * (i > 0)):
+            ms = cost(cursor, sql, functools.partial(cpu_of_descendants, engine.processes["be0"].popen.pid))
+            if cursor.description[1][1] == cursors[0].description[1][1]:
+                timing.ms[i] = min(timing.ms[i], ms)
+    timing.rounds += 1
+
+
+def table(timings: list[Timing]) -> list[str]:
+    return ["", f"| Formula | Ratio | ms | {' | '.join(RELEASES)} |", "|---" * (3 + len(RELEASES)) + "|",
+            *(f"| `{t.formula}` | {t.ratio():.2f} | {' | '.join(f'{ms:.1f}' for ms in t.ms).replace('inf', '–')} |" for t in timings)]
+
+
+def report(timings: list[Timing], rows: int) -> str:
+    timings = sorted((t for t in timings if t.ratio()), key=Timing.ratio, reverse=True)
+    ratios = [t.ratio() for t in timings]
     lines = ["# Formulas on money",
-             f"The executor's CPU time for a grouped sum of each of {len(ratios)} generated formulas over {args.rows:,} rows on one BE: "
-             f"the least of {args.rounds} interleaved runs, without caches of results. The ratio is to the faster earlier release; "
-             "`inf` means that a release fails or returns another type, such as DOUBLE.",
-             f"The median ratio is {statistics.median(ratios.values()):.2f}, and {sum(r > LIMIT for r in ratios.values())} exceed {LIMIT}.",
-             "", f"| Formula | Ratio | ms | {' | '.join(RELEASES)} |", "|---" * (3 + len(RELEASES)) + "|"]
-    for formula in sorted(ratios, key=lambda f: -ratios[f])[:SHOWN]:
-        lines.append(f"| `{formula}` | {ratios[formula]:.2f} | {' | '.join(f'{ms:.0f}' for ms in results[formula])} |")
+             f"`make bench PART=money`. The executor's CPU time for grouped sums of {len(ratios)} generated formulas over {rows:,} rows, "
+             "relative to the faster earlier release that returns the same type. Each time is the least of interleaved runs.",
+             f"The median is {statistics.median(ratios):.2f} and the worst {ratios[0]:.2f}; "
+             f"{sum(r > LIMIT for r in ratios)} exceed {LIMIT}.", "<details>", *table(timings), "</details>"]
     return "\n".join(lines) + "\n"
 
 
@@ -54,7 +68,7 @@ def main() -> None:
     parser.add_argument("--out", type=argparse.FileType("w"), default=sys.stdout)
     parser.add_argument("--rows", type=int, default=1000000)
     parser.add_argument("--formulas", type=int, default=200)
-    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--rounds", type=int, default=2)
     parser.add_argument("--programs", type=pathlib.Path, nargs=len(RELEASES), help=f"optimized builds of {RELEASES}; default: build them")
     args = parser.parse_args()
     os.environ["ROOST_OPTIMIZED"] = "1"
@@ -65,8 +79,15 @@ def main() -> None:
         for cursor in cursors:
             for sql in "CREATE DATABASE d", "USE d", ledger(args.rows), "SET enable_query_cache = false, roost_enable_result_cache = false":
                 cursor.execute(sql)
+            cursor.execute(f"SELECT g, currency, {', '.join(f'sum({name})' for name in COLUMNS)} FROM ledger GROUP BY 1, 2")  # warms up
         formulas = dict.fromkeys(make.rows().sql for _ in range(args.formulas))
-        args.out.write(report({formula: measure(engines, cursors, formula, args.rounds) for formula in formulas}, args))
+        timings = [Timing(formula, [float("inf")] * len(engines)) for formula in formulas]
+        # The rounds of a formula lie apart, so that one disturbance cannot affect them all.
+        for n in range(args.rounds + CONFIRMING_ROUNDS):
+            for timing in timings:
+                if n < args.rounds or timing.rounds > args.rounds or timing.ratio() > SUSPECT:
+                    measure(engines, cursors, timing)
+        args.out.write(report(timings, args.rows))
 
 
 if __name__ == "__main__":
