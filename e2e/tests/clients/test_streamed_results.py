@@ -185,6 +185,19 @@ def test_a_late_overflow_still_wraps_around(engine):
     assert engine.sql(pausing(1, f"k + {2**63 - ROWS + 1}"))[-1][1] == -2**63
 
 
+def test_decimals_that_cannot_overflow_are_streamed(engine):
+    amount = "CAST(k AS DECIMAL(18, 4))"
+    late, _ = smaller_tablet(engine)
+    with session(engine, "mysql") as run:
+        signal_executors(engine, late, signal.SIGSTOP)
+        try:
+            rows = run(f"SELECT {TEXT}, if(k < 0, {amount}, round({amount} * CAST(2 AS DECIMAL(12, 6)), 2)) FROM d.t")
+            first = next(rows)
+        finally:
+            signal_executors(engine, late, signal.SIGCONT)
+        assert sorted(value for _, value in [first, *rows]) == list(range(0, 2 * ROWS, 2))
+
+
 def test_streaming_can_be_disabled(engine):
     with session(engine, "mysql") as run:
         run("SET roost_stream_results = false, query_timeout = 2")

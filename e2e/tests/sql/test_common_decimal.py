@@ -104,6 +104,14 @@ def test_the_default_for_a_float_keeps_its_cents(e, function):
                  "FROM d.t WHERE k = 1") == ((123456789.12, 1234567.89, "float"),)
 
 
+@pytest.mark.parametrize("function", ["lag", "lead"])
+def test_a_default_is_not_rounded_to_the_first_argument(e, function):
+    cases = [("k", "CAST(k / 4 AS FLOAT)", 0.25), ("CAST(k AS TINYINT)", "CAST(0.5 AS FLOAT)", 0.5), ("k", "k / 4", 0.25), ("k", "0e0", 0),
+             ("CAST(k AS FLOAT)", "k + 123456788", 123456789.0), ("CAST(k AS FLOAT)", "k / 3", 1 / 3), ("k", "k + 1", 2)]
+    calls = ", ".join(f"{function}({value}, 1, {default}) OVER (ORDER BY k)" for value, default, _ in cases)
+    assert repr(e.sql(f"SELECT {calls} FROM d.t WHERE k = 1")[0]) == repr(tuple(result for *_, result in cases))
+
+
 def test_writes_merge_values_of_38_digits(e):
     merged = "coalesce(amount, 0.001)"
     with e.connect(database="d", autocommit=True) as link, link.cursor() as cursor:
@@ -158,6 +166,16 @@ def test_the_last_row_of_a_large_result_overflows(e):
     assert (len(rows), max(rows)[0]) == (400000, 2 * 10**14)
     rows = e.sql("SELECT coalesce(round(a * 10000000, 0), CAST(r AS DECIMAL(20, 18))), repeat('x', 60) FROM d.late")
     assert (len(rows), max(rows)[0]) == (400000, 6 * 10**21)
+
+
+def test_a_product_of_two_percentages_is_tried_in_38_digits(e):
+    e.sql("CREATE TABLE d.taxed AS SELECT 1 k, CAST(200 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
+    formula = "a * (round(p, 2) / 100) * (1 + p / 100)"
+    assert e.sql(f"SELECT {formula}, typeof({formula}) FROM d.taxed") == ((22, "decimal128(38, 28)"),)
+    e.sql(f"CREATE TABLE d.taxes AS SELECT k, {formula} v FROM d.taxed")
+    e.sql("INSERT INTO d.taxed VALUES (2, 2e13, 10)")
+    e.sql(f"INSERT INTO d.taxes SELECT k, {formula} FROM d.taxed WHERE k = 2")
+    assert e.scalar("SELECT sum(v) FROM d.taxes") == e.scalar(f"SELECT sum({formula}) FROM d.taxed") == 22 * 10**11 + 22
 
 
 def test_quotients_keep_their_digits(e):

@@ -18,7 +18,8 @@ from releases import release
 from tools.tiers import PREVIOUS_RELEASE
 from value_oracle import rounded
 
-BATCH, EXPORTED_PLACES = 10, 18
+EXPORTED_PLACES = 18
+SHAPES = ["rows", "groups", "rows", "union", "rows"]
 V1, V2 = "375d6c57", "8a75aafb"
 
 
@@ -129,10 +130,38 @@ def test_formulas(commits, count, browser):
         readers = {commit: Interfaces(stack, e, engines[""].conf("fe")["aws_s3_endpoint"], browser) for commit, e in engines.items()}
         for reader in readers.values():
             reader.cursor.execute(ledger(ROWS))
-        for n in range(int(os.environ.get("ROOST_FORMULAS", count)) // BATCH):
-            shape = ["rows", "groups", "rows", "union", "rows"][n % 5]
-            formulas = [getattr(make, shape)() for _ in range(BATCH)]
-            faults += judge(readers, Interfaces.NAMES + ("download",) * browser, shape, formulas, corrected)
+        count = int(os.environ.get("ROOST_FORMULAS", count))
+        batch = 25 if count >= 1000 else 10
+        for n in range(count // batch):
+            shape = SHAPES[n % len(SHAPES)]
+            formulas = [getattr(make, shape)() for _ in range(batch)]
+            for found in judge(readers, Interfaces.NAMES + ("download",) * browser, shape, formulas, corrected):
+                print(f"batch {n}: {found}", flush=True)
+                faults.append(found)
     print(corrected)
     assert not faults, f"{len(faults)} differences; the shortest:\n" + "\n".join(sorted(faults, key=len)[:40])
     assert corrected["both fail"] <= corrected["equal"] / 20
+
+
+@pytest.mark.long("clients")
+def test_stored_columns_and_views_keep_their_types():
+    def types():
+        with e.connect(database="d") as link, link.cursor() as cursor:
+            for sql in "DESC v", "DESC t", "SELECT *, typeof(euros) FROM v ORDER BY id", "SELECT * FROM outer_view", "SELECT * FROM t":
+                cursor.execute(sql)
+                yield cursor.description, sorted(cursor.fetchall())
+
+    with Release(release(V2), s3=True) as e, contextlib.ExitStack() as stack:
+        with e.connect(autocommit=True) as link, link.cursor() as cursor:
+            for sql in ("CREATE DATABASE d", "USE d", ledger(ROWS),
+                        "CREATE VIEW v AS SELECT id, if(currency = 'EUR', amount, round(amount * rate, 2)) euros FROM ledger",
+                        "CREATE VIEW outer_view AS SELECT max(euros) m FROM v", "CREATE TABLE t AS SELECT * FROM v"):
+                cursor.execute(sql)
+        before = list(types())
+        e.programs = BUILD
+        e.processes["fe"].stop()
+        e.start_fe()
+        e.wait("the BE is back", lambda: e.sql("SELECT * FROM d.t"))
+        assert list(types()) == before
+        assert e.scalar("SELECT typeof(sum(euros)) FROM d.v") == "decimal128(38, 4)"
+        assert not Interfaces(stack, e, e.conf("fe")["aws_s3_endpoint"], browser=False).flight("SELECT * FROM d.v")[0].wide

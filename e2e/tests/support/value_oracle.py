@@ -14,7 +14,7 @@ from typing import Any
 
 FAILS = "an error"
 NARROW, WIDE, WIDE_PLACES, WIDE_DIGITS, SUMMED_PLACES = 38, 76, 152, 300, 18
-ORDINARY_DIGITS, AMPLE_DIGITS, EXTENDED_DIGITS, PRODUCT_PLACES = 16, 20, 12, 56
+ORDINARY_DIGITS, AMPLE_DIGITS, EXTENDED_DIGITS, PRODUCT_PLACES = 16, 20, 8, 56
 INTEGERS = {3: "TINYINT", 5: "SMALLINT", 10: "INT", 19: "BIGINT", 39: "LARGEINT"}
 INTEGER_BITS = {3: 7, 5: 15, 10: 31, 19: 63, 39: 127}
 COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}

@@ -87,14 +87,28 @@ static int summed_scale(int scale)
 
 /* == origins ================================================================================================= */
 enum {
-	EXTENDED_DIGITS = 12, /* that additional places must leave */
-	PRODUCT_PLACES = 56,  /* leaves 20 of 76 digits */
+	PRODUCT_PLACES = 56, /* leaves 20 of 76 digits */
 	QUOTIENT_PLACES = 6,
+	ROW_DIGITS = 15, /* no sum has more values */
 };
 
 static int needed_digits(struct types_type t)
 {
 	return t.origin.digits ? t.origin.digits : types_integer_digits(t);
+}
+
+static int bound_of(struct types_type t)
+{
+	if (t.origin.floored)
+		return types_integer_digits(types_of(TYPES_LARGEINT));
+	return t.origin.bound ? t.origin.bound : types_integer_digits(t);
+}
+
+static struct types_type bounded(struct types_type t, int digits)
+{
+	if (types_is_decimal(t))
+		t.origin.bound = (uint8_t)smaller(larger(digits, 1), UINT8_MAX);
+	return t;
 }
 
 static int unrounded_scale(struct types_type t)
@@ -253,6 +267,7 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 	if (!unify(use, a, b, ret))
 		return false;
 	*ret = derived(*ret, a, b, larger(needed_digits(a), needed_digits(b)));
+	*ret = bounded(*ret, larger(bound_of(a), bound_of(b)));
 	ret->origin.exponent = (uint8_t)larger(a.origin.exponent, b.origin.exponent);
 	return true;
 }
@@ -315,6 +330,7 @@ static struct types_type as_operand(struct types_type t)
 	struct types_type operand =
 		t.kind < TYPES_INT ? types_decimal(SMALL_DIGITS, 0) : as_decimal(t);
 	operand.origin.digits = (uint8_t)types_integer_digits(t);
+	operand.origin.bound = (uint8_t)bound_of(t);
 	return operand;
 }
 
@@ -324,7 +340,7 @@ static struct types_type result_of(struct types_type a, struct types_type b, int
 	const struct types_type wide = derived(computed(true, precision, scale), a, b, most);
 	if (is_wide(a) || is_wide(b) ||
 	    (wide.origin.extended &&
-	     smaller(needed_digits(wide), EXTENDED_DIGITS) + scale > TYPES_DECIMAL_MAX))
+	     smaller(needed_digits(wide), TYPES_EXTENDED_DIGITS) + scale > TYPES_DECIMAL_MAX))
 		return wide;
 	return derived(computed(false, precision, scale), a, b, most);
 }
@@ -343,7 +359,7 @@ static struct types_type product(struct types_type a, struct types_type b)
 	if (a.origin.exponent || b.origin.exponent)
 		t.origin.exponent = (uint8_t)summed_scale(a.origin.exponent + b.origin.exponent +
 		                                          QUOTIENT_PLACES);
-	return t;
+	return bounded(t, bound_of(a) + bound_of(b));
 }
 
 /* StarRocks has only `usual`, with which round(percent, 2) / 36500 and bytes / 1e9 lose most of their digits. */
@@ -355,7 +371,7 @@ static struct types_type quotient(struct types_type a, struct types_type b)
 	struct types_type t = result_of(a, b, TYPES_DECIMAL_MAX, scale, needed_digits(a) + b.scale);
 	t.origin.places = 0;
 	t.origin.extended |= scale > usual;
-	return t;
+	return bounded(t, bound_of(a) + b.scale);
 }
 
 /* ArithmeticExpr.getReturnTypeOfDecimal() */
@@ -363,7 +379,8 @@ static struct types_type decimal_arithmetic(const char *op, struct types_type a,
                                             struct types_type b)
 {
 	const int scale = larger(a.scale, b.scale),
-		  most = larger(needed_digits(a), needed_digits(b));
+		  most = larger(needed_digits(a), needed_digits(b)),
+		  bound = larger(bound_of(a), bound_of(b));
 	if (*op == '*')
 		return product(a, b);
 	if (*op == '/')
@@ -371,11 +388,16 @@ static struct types_type decimal_arithmetic(const char *op, struct types_type a,
 		                        TYPES_DECIMAL_MAX, 0)
 		             : quotient(a, b);
 	if (*op == '%')
-		return result_of(a, b,
-		                 larger(a.precision, b.precision) > 18 ? TYPES_DECIMAL_MAX : 18,
-		                 scale, most);
-	return result_of(a, b, larger(types_integer_digits(a), types_integer_digits(b)) + scale + 1,
-	                 scale, most + 1);
+		return bounded(
+			result_of(a, b,
+		                  larger(a.precision, b.precision) > 18 ? TYPES_DECIMAL_MAX : 18,
+		                  scale, most),
+			bound);
+	return bounded(
+		result_of(a, b,
+	                  larger(types_integer_digits(a), types_integer_digits(b)) + scale + 1,
+	                  scale, most + 1),
+		bound + 1);
 }
 
 /* ExpressionAnalyzer.visitArithmeticExpr() */
@@ -426,9 +448,10 @@ struct types_type types_sum(struct types_type t)
 		return t;
 	struct types_type n = numeric(t);
 	if (types_is_decimal(n))
-		return result_of(n, n, TYPES_DECIMAL_MAX,
-		                 is_wide(n) ? n.scale : summed_scale(n.scale),
-		                 TYPES_DECIMAL256_MAX);
+		return bounded(result_of(n, n, TYPES_DECIMAL_MAX,
+		                         is_wide(n) ? n.scale : summed_scale(n.scale),
+		                         TYPES_DECIMAL256_MAX),
+		               bound_of(n) + ROW_DIGITS);
 	return derived(
 		types_of(types_is_integer(n) && n.kind < TYPES_BIGINT ? TYPES_BIGINT : n.kind), n,
 		n, 0);
@@ -438,7 +461,7 @@ struct types_type types_avg(struct types_type t)
 {
 	if (!types_is_decimal(t))
 		return types_of(t.kind == TYPES_UNKNOWN ? TYPES_UNKNOWN : TYPES_DOUBLE);
-	return quotient(types_sum(t), as_operand(types_of(TYPES_BIGINT)));
+	return bounded(quotient(types_sum(t), as_operand(types_of(TYPES_BIGINT))), bound_of(t) + 1);
 }
 
 /* DecimalV3FunctionAnalyzer.getFunctionOfRound(). Very many added zeros would only make ordinary values overflow. */
@@ -449,5 +472,6 @@ struct types_type types_round(struct types_type t, long long places)
 		(wide ? TYPES_DECIMAL256_MAX : TYPES_DECIMAL_MAX) - types_integer_digits(t);
 	const int most = larger(summed_scale(TYPES_DECIMAL_MAX), larger(room, t.scale));
 	const int scale = places < 0 ? 0 : places > most ? t.scale : (int)places;
-	return result_of(t, t, TYPES_DECIMAL_MAX, scale, needed_digits(t) + 1);
+	return bounded(result_of(t, t, TYPES_DECIMAL_MAX, scale, needed_digits(t) + 1),
+	               bound_of(t) + 1);
 }

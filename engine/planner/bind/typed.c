@@ -185,6 +185,18 @@ static int function(struct typed *t, json_t *ref)
 	return rc;
 }
 
+/* Earlier releases stored more than 38 digits for a column that is now computed in 38. */
+static void keep_stored_precision(json_t *ref, const struct typed_row *row)
+{
+	DATA_EACH(name, json_object_get(ref, BIND_STORED_TYPES)) {
+		const struct types_type stored = types_parse(json_string_value(name));
+		if (name_at < row->n && stored.kind == TYPES_DECIMAL256 &&
+		    row->v[name_at].origin.narrowed && row->v[name_at].scale == stored.scale)
+			row->v[name_at].origin.declared = (uint8_t)stored.precision;
+	}
+	(void)json_object_del(ref, BIND_STORED_TYPES);
+}
+
 static int from(struct typed *t, json_t *ref)
 {
 	const char *type = ast_type(ref);
@@ -205,6 +217,7 @@ static int from(struct typed *t, json_t *ref)
 		return 0;
 	json_t *node = json_object_get(json_object_get(ref, "subquery"), "node");
 	int rc = bind_typed_node(t, node, &row);
+	keep_stored_precision(ref, &row);
 	if (rc == 0)
 		know_row(t, ast_str(ref, "alias"), "c", &row);
 	free(row.v);

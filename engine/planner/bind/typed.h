@@ -152,6 +152,9 @@ void bind_typed_add_warning(struct typed *t, const char *message);
 json_t *bind_typed_renamed(const json_t *e, const char *name);
 /* typed_decimal.c: the type of a numeric literal, which is converted if DuckDB would round it. */
 struct types_type bind_typed_number(json_t *e);
+/* On the derived table of a view, until it is typed: the types of its columns in the catalog. */
+#define BIND_STORED_TYPES "stored_types"
+
 /* types_ordinary(), unless the statement is bound again after an overflow. */
 struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type);
 /* 1: the call has its final form and type. 0: the other rules apply. */

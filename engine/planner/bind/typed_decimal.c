@@ -1,5 +1,6 @@
 /* Literals, operators and functions of decimals. Their types are those of common/types/common_type.c, and kernels compute them. */
 #include <float.h>
+#include <math.h>
 
 #include "engine/common/types/narrowed.h"
 #include "engine/common/types/parts.h"
@@ -56,11 +57,15 @@ static void convert(const struct typed_call *c, size_t i, struct types_type to)
 	c->types[i] = to;
 }
 
+static bool may_overflow(struct types_type type)
+{
+	return (int)type.origin.bound > types_integer_digits(type);
+}
+
 struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type)
 {
 	type = t->wraps ? type : types_ordinary(type);
-	/* Fewer digits than those of an ordinary amount are a bound, not an estimate. */
-	t->q->may_wrap |= type.origin.narrowed && type.origin.digits >= TYPES_ORDINARY_DIGITS;
+	t->q->may_wrap |= type.origin.narrowed && may_overflow(type);
 	return type;
 }
 
@@ -73,8 +78,7 @@ static struct types_type sized(struct typed *t, struct types_type type, int digi
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
 	t->q->may_wrap |= !t->wraps && type.origin.extended &&
-	                  type.precision == TYPES_DECIMAL_MAX &&
-	                  digits > types_integer_digits(type);
+	                  type.precision == TYPES_DECIMAL_MAX && may_overflow(type);
 	type = bind_typed_ordinary(t, type);
 	t->decimal256 |= type.kind == TYPES_DECIMAL256 && type.origin.digits;
 	return type;
@@ -92,6 +96,21 @@ static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_ty
 	return ast_new_function(name, json_pack("[o,o,o*]", a, b, fails ? ast_new_int(1) : NULL));
 }
 
+/* For a result that is wide only because of a quotient's additional places. */
+static struct types_type tried_in_38_digits(const struct typed_call *c, struct types_type type)
+{
+	bool tries = !c->t->wraps && type.kind == TYPES_DECIMAL256 &&
+	             type.scale + TYPES_TRIED_DIGITS <= TYPES_DECIMAL_MAX;
+	for (size_t i = 0; i < c->n; i++)
+		tries &= c->types[i].kind != TYPES_DECIMAL256 && !c->types[i].origin.narrowed;
+	if (tries) {
+		type.kind = TYPES_DECIMAL;
+		type.precision = TYPES_DECIMAL_MAX;
+		type.origin.digits = (uint8_t)types_integer_digits(type);
+	}
+	return type;
+}
+
 struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
                                               struct types_type result)
 {
@@ -106,7 +125,7 @@ struct types_type bind_typed_decimal_operator(const struct typed_call *c, const 
 	for (size_t i = 0; i < c->n; i++)
 		if (c->types[i].kind == TYPES_BOOLEAN)
 			convert(c, i, types_of(TYPES_TINYINT));
-	result = sized(c->t, result,
+	result = sized(c->t, tried_in_38_digits(c, result),
 	               types_integer_digits(c->types[0]) +
 	                       (kernel == PLAN_EXACT_DIVIDE
 	                                ? c->types[1].scale
@@ -154,8 +173,8 @@ static struct types_type rounded(const struct typed_call *c, enum plan_exact ker
 		plan_cast(c->args[1], "BIGINT");
 	if (c->n == 2 && !ast_int(c->args[1], &places))
 		places = given.scale;
-	struct types_type type =
-		sized(c->t, types_round(given, places), types_integer_digits(given) + 1);
+	struct types_type type = sized(c->t, tried_in_38_digits(c, types_round(given, places)),
+	                               types_integer_digits(given) + 1);
 	if (c->n == 1 && given.kind == TYPES_DECIMAL && type.kind == TYPES_DECIMAL)
 		type.precision = types_integer_digits(given) + (given.scale > 0);
 	if (c->n == 1)
@@ -227,6 +246,22 @@ static bool exact_call(const struct typed_call *c, const char *name, struct type
 	return false;
 }
 
+/* Whether the default of lag() or lead() would lose digits in the type of the first argument. A DECIMAL stays: it would lose its own. */
+static bool rounds_default(const struct typed_call *c, struct types_type common)
+{
+	const struct types_type first = c->types[0], last = c->types[2];
+	double value = 0;
+	const bool literal = types_real_of(str_of(data_text(c->args[2], "literal.text")), &value);
+	if (types_is_integer(first))
+		return (last.kind == TYPES_FLOAT || last.kind == TYPES_DOUBLE) &&
+		       !(literal && value == trunc(value));
+	if (first.kind != TYPES_FLOAT || common.kind != TYPES_DOUBLE)
+		return false;
+	if (literal && (double)(float)value == value)
+		return false;
+	return !types_is_decimal(last) || last.precision > FLT_DIG;
+}
+
 /* lag() and lead() return their first argument or their last one. */
 static void match_last(const struct typed_call *c)
 {
@@ -234,10 +269,7 @@ static void match_last(const struct typed_call *c)
 	if (!bind_typed_common(c->t, TYPES_ONE_COLUMN,
 	                       (struct types_type[]){ c->types[0], c->types[2] }, 2, &common))
 		return;
-	const bool loses_digits = c->types[0].kind == TYPES_FLOAT &&
-	                          c->types[2].precision > FLT_DIG &&
-	                          !bind_typed_stays_float(&c->args[2], &c->types[2], 1, common);
-	if (!types_is_decimal(common) && !loses_digits)
+	if (!types_is_decimal(common) && !rounds_default(c, common))
 		return;
 	for (size_t i = 0; i < c->n; i += 2) {
 		bind_typed_merge(c->args[i], TYPES_ONE_COLUMN, c->types[i], common);
@@ -290,14 +322,14 @@ int bind_typed_decimal(const struct typed_call *c, const char *name, struct type
 	bool any = false, known = true;
 	if (c->n == 1 && bind_is_one_of(name, "list_sum roost_long_cum_sum"))
 		prepare_array_sum(c);
+	if (c->n == 3 && bind_is_one_of(name, "lag lead"))
+		match_last(c);
 	for (size_t i = 0; i < c->n; i++) {
 		any |= types_is_decimal(c->types[i]) || types_has_decimal256(c->types[i]);
 		known &= c->types[i].kind != TYPES_UNKNOWN;
 	}
 	if (!any || exact_call(c, name, ret))
 		return any;
-	if (c->n == 3 && bind_is_one_of(name, "lag lead"))
-		match_last(c);
 	/* A lambda is already bound to the type of the items. */
 	if (c->n > 1 && ast_is(c->args[1], "LAMBDA"))
 		return 0;

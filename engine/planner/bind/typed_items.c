@@ -258,6 +258,8 @@ char *bind_typed_name(const struct typed *t, const json_t *e, struct types_type 
 		if (c->own && !types_is_nested(c->own) && strcmp(c->name, column) == 0)
 			return xstrdup(c->own);
 	}
+	if (type.kind == TYPES_DECIMAL && type.origin.declared)
+		type = types_decimal256(type.origin.declared, type.scale);
 	return is_known(type) ? bind_typed_shown(type) : NULL;
 }
 

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "engine/planner/bind/scope.h"
+#include "engine/planner/bind/typed.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
@@ -79,6 +80,14 @@ static int choose_columns(struct bind *b, const struct plan_table *view, json_t 
 	return 0;
 }
 
+static json_t *stored_types(const struct plan_table *view)
+{
+	json_t *types = json_array();
+	for (size_t i = 0; i < view->n_columns; i++)
+		json_array_append_new(types, json_string(view->columns[i].type));
+	return types;
+}
+
 static bool is_missing(int rc)
 {
 	return rc == SQL_ERR(1146) || rc == SQL_ERR(1054) || rc == SQL_ERR(1049);
@@ -123,5 +132,6 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	json_object_clear(ref);
 	json_object_update(ref, derived);
 	json_decref(derived);
+	json_object_set_new(ref, BIND_STORED_TYPES, stored_types(view));
 	return rc;
 }

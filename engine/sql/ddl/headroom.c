@@ -1,10 +1,10 @@
 #include "engine/sql/ddl/headroom.h"
 
-#include "engine/common/types/types.h"
+#include "engine/common/types/narrowed.h"
 #include "engine/parser/dialect/mode.h"
 #include "lib/data/json.h"
 
-int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
+int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns, bool can_retry,
                      struct err *err)
 {
 	_cleanup_json_ json_t *ordinary = NULL, *full = NULL;
@@ -12,7 +12,8 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 	wraps.modes |= SQL_MODE_WRAPS;
 	DATA_EACH(column, columns) {
 		const struct types_type type = types_parse(data_text(column, "type"));
-		if (type.kind != TYPES_DECIMAL)
+		if (type.kind != TYPES_DECIMAL ||
+		    (can_retry && type.scale + TYPES_EXTENDED_DIGITS <= TYPES_DECIMAL_MAX))
 			continue;
 		if (!ordinary &&
 		    sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0)
