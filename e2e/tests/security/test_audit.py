@@ -6,6 +6,7 @@ import time
 
 import pymysql
 import pytest
+import requests
 from faults_fixture import Faulty
 
 
@@ -71,6 +72,9 @@ def test_the_default_log_has_true_outcomes_and_expires():
         e.sql("CREATE USER eva")
         e.sql("EXECUTE AS eva WITH NO REVERT")
         assert e.scalar("SELECT user FROM information_schema.audit_log WHERE stmt LIKE 'EXECUTE AS%'") == "root"
+        for body in {"query": "CREATE USER rejected IDENTIFIED BY 'plum'"}, {"query": "SELECT rejected", "script": True, "database": "d"}:
+            requests.post(f"http://127.0.0.1:{e.http_port}/api/v1/catalogs/default_catalog/sql", json=body, auth=("eva", ""), timeout=60)
+        assert logged("%rejected%") == (("ERR", 0),) * 2
 
         e.sql("SELECT aes_decrypt(AES_ENCRYPT(concat('a', 'pear'), concat('plum', 1)), 'plum1'), 'fig'")
         log = e.folder / "meta/audit/fe.audit.log"

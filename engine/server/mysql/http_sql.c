@@ -4,6 +4,7 @@
 
 #include "engine/catalog/state/external.h"
 #include "engine/parser/grammar/statement.h"
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/server/mysql/conn.h"
@@ -254,9 +255,9 @@ static void locate_error(const struct wire_http_sql *q, size_t statement, const 
 static int run_script(struct json_sink *s, struct err *err)
 {
 	struct str rest = str_of(data_text(s->q->request, "query")), sql;
-	const char *db = data_text(s->q->request, "database"), *id = s->session->query_id;
+	const char *id = s->session->query_id;
 	size_t done = 0;
-	int rc = *db ? sql_session_use(s->session, db, err) : 0;
+	int rc = 0;
 	while (rc >= 0 && (rc = sql_session_split(s->session, &rest, &sql, err)) > 0) {
 		autofree char *previous = xstrdup(id);
 		s->rows = s->affected = 0;
@@ -286,6 +287,12 @@ static int run_script(struct json_sink *s, struct err *err)
 	return check_size(s, err);
 }
 
+static int reject(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+{
+	(void)s, (void)sql, (void)sink;
+	return err->code;
+}
+
 int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out,
                   char ret_query_id[33], struct err *err)
 {
@@ -309,6 +316,13 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 	bool script = data_get_bool(q->request, "script", false);
 	if (rc == 0 && !script)
 		rc = read_statement(q, session, &sql, &s.explain, err);
+	const char *db = data_text(q->request, "database");
+	if (rc == 0 && script && *db && (rc = sql_session_use(session, db, err)) < 0)
+		locate_error(q, 1, err);
+	if (rc < 0 && session && session->server->audit) {
+		sql = str_of(data_text(q->request, "query"));
+		(void)sql_audit_run(session, sql, sql, &s.sink, reject, err);
+	}
 	if (rc < 0)
 		return rc;
 	s.session = session;
