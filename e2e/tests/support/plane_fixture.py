@@ -30,8 +30,7 @@ TOOLS = REPO / "e2e" / "cluster"
 BIN = REPO / "build" / "cluster" / "bin"
 GATES = "--feature-gates=HPAConfigurableTolerance=true"
 # Collecting garbage is a fifth of what these Go programs compute: less often, for more memory.
-# With one thread, none spins in search of work.
-THRIFTY = {"GOGC": "250", "GOMAXPROCS": "1"}
+THRIFTY = {"GOGC": "250"}
 # Nothing routes to a plane's pods, and a pod with a loopback address makes these fail and try again for ever.
 CONTROLLERS = "--controllers=*,-endpoints-controller,-endpointslice-controller,-endpointslice-mirroring-controller"
 # Where a test plays the kubelet, pods have no Node and Nodes no heartbeat. On timers of their own, these would mark such pods Failed
