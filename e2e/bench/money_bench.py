@@ -8,6 +8,7 @@ import pathlib
 import random
 import statistics
 import sys
+import time
 from typing import Any
 
 import pymysql
@@ -21,7 +22,7 @@ from releases import release
 
 RELEASES = ["375d6c57", "8a75aafb"]
 LIMIT = 1.3
-SUSPECT, CONFIRMING_ROUNDS = 1.1, 8
+REPEATED_ABOVE = [1.2, 0.7, *[1.1] * 6]  # the ratios that each further round measures again
 
 
 @dataclasses.dataclass
@@ -68,10 +69,11 @@ def main() -> None:
     parser.add_argument("--out", type=argparse.FileType("w"), default=sys.stdout)
     parser.add_argument("--rows", type=int, default=1000000)
     parser.add_argument("--formulas", type=int, default=200)
-    parser.add_argument("--rounds", type=int, default=2)
+    parser.add_argument("--seconds", type=int, default=600, help="after which no formula is measured again")
     parser.add_argument("--programs", type=pathlib.Path, nargs=len(RELEASES), help=f"optimized builds of {RELEASES}; default: build them")
     args = parser.parse_args()
     os.environ["ROOST_OPTIMIZED"] = "1"
+    deadline = time.monotonic() + args.seconds
     make = Generator(random.Random(1))
     with contextlib.ExitStack() as stack:
         engines = [stack.enter_context(Release(folder)) for folder in [BUILD, *(args.programs or map(release, RELEASES))]]
@@ -82,10 +84,12 @@ def main() -> None:
             cursor.execute(f"SELECT g, currency, {', '.join(f'sum({name})' for name in COLUMNS)} FROM ledger GROUP BY 1, 2")  # warms up
         formulas = dict.fromkeys(make.rows().sql for _ in range(args.formulas))
         timings = [Timing(formula, [float("inf")] * len(engines)) for formula in formulas]
+        for timing in timings:
+            measure(engines, cursors, timing)
         # The rounds of a formula lie apart, so that one disturbance cannot affect them all.
-        for n in range(args.rounds + CONFIRMING_ROUNDS):
-            for timing in timings:
-                if n < args.rounds or timing.rounds > args.rounds or timing.ratio() > SUSPECT:
+        for least in REPEATED_ABOVE:
+            for timing in sorted(timings, key=Timing.ratio, reverse=True):
+                if timing.ratio() > least and time.monotonic() < deadline:
                     measure(engines, cursors, timing)
         args.out.write(report(timings, args.rows))
 

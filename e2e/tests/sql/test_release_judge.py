@@ -64,6 +64,8 @@ CORRECTIONS = {
     "1e6, floor(integer) and arithmetic above 38 digits are exact types":
         ((V1,), lambda d: d.has("exponent", "floor", "merge", "compounded") and d.kinds("double", "decimal int") and d.is_as_exact(6)),
     "floor(integer) divided by a decimal is not NULL": ((V1,), lambda d: d.has("floor") and None in d.old.values and d.is_as_exact()),
+    "round() of 38 digits has the places that it is given":
+        ((V1,), lambda d: {"round", "total"} <= d.formula.traits and d.new.scale > d.old.scale and d.has_more_places()),
     "a common type drops no digits": ((V1,), lambda d: d.has("merge") and d.has_more_places()),
 }
 
