@@ -1,7 +1,9 @@
 {{- /*
 CRDs are templates, so that Helm upgrades them. Helm resolves all kinds first, however, so a first installation with a cluster gets them
 from the subchart instead (crds.preinstall). Helm neither owns nor upgrades those, and this template only checks that they are current.
-That is no default, because Helm 4 applies a subchart's CRDs over those of another release. A lookup of a list is empty only offline.
+The subchart is off by default: it needs the right to create CRDs even if they exist, and Helm 4 applies it over another release's CRDs.
+A hook cannot create the cluster instead: Helm 3 ignores the changes of the upgrade that adopts it, and a rollback deletes it.
+A lookup of a list is empty only offline.
 */}}
 {{- if and (include "roost.hasOperator" .) .Values.crds.install }}
 {{- $files := .Files.Glob "files/crds/*.yaml" }}

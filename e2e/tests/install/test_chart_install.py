@@ -41,7 +41,12 @@ def test_one_command_installs_the_crds_and_a_cluster(tmp_path):
         helm(plane, "install", "second", CHART, "-f", CHART / "values-eks.yaml", error="For a further cluster")
         helm(plane, "upgrade", "roost", newer, "--reuse-values", error="the CRD roostusers.roost.io differs")
         plane.kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", stdin=helm(plane, "show", "crds", newer))
-        helm(plane, "upgrade", "roost", newer, "--reuse-values")
+        first = plane.get("src", "roost")
+        helm(plane, "upgrade", "roost", newer, "--reuse-values", "--set=cluster.cn.maxReplicas=17")
+        assert plane.get("src", "roost")["spec"]["starRocksCnSpec"]["roostAutoscaling"]["maxReplicas"] == 17
+        helm(plane, "rollback", "roost", "1")
+        restored = plane.get("src", "roost")
+        assert (restored["metadata"]["uid"], restored["spec"]) == (first["metadata"]["uid"], first["spec"])
         helm(plane, "uninstall", "roost")
         assert not plane.get("src")["items"] and len(plane.get("crds")["items"]) == 8
 
