@@ -111,6 +111,12 @@ def test_a_runaway_query_costs_no_dropped_table(engine, query, message):
     assert engine.recycle_bin() == {"mistake"}
 
 
+def test_a_small_result_fits_before_the_recycle_bin_is_purged(engine):
+    engine.sql("CREATE TABLE d.t AS SELECT range k FROM range(100000)")
+    engine.fill("be0", 6)
+    assert engine.sql("SELECT k FROM d.t ORDER BY k") == tuple((k,) for k in range(100000))
+
+
 def test_a_shuffle_that_fills_the_disks_is_stopped():
     with SmallDisks({"be0": 40, "be1": 40}, be=2, fe_conf="roost_everywhere_rows = 1") as e:
         e.sql("CREATE DATABASE d")

@@ -4,15 +4,23 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 #include <sys/vfs.h>
 
-/* Results must leave space for loads and, on a single machine, for the catalog. */
+/* Results must leave space for loads and, on a single machine, for the catalog. The recycle bin may take half of that reserve for a
+ * day, so a small result may use it too. */
 static inline bool xchg_has_space(int fd)
 {
 	enum { RESERVE_SHARE = 10, RESERVE_MAX = 2000 * 1000 * 1000 };
 	struct statfs volume;
-	return fstatfs(fd, &volume) < 0 || volume.f_bavail >= volume.f_blocks / RESERVE_SHARE ||
-	       volume.f_bavail * (uint64_t)volume.f_frsize >= RESERVE_MAX;
+	struct stat file;
+	if (fstatfs(fd, &volume) < 0)
+		return true;
+	const uint64_t unit = (uint64_t)volume.f_frsize, avail = volume.f_bavail * unit;
+	const uint64_t reserve = MIN(volume.f_blocks / RESERVE_SHARE * unit, (uint64_t)RESERVE_MAX);
+	return avail >= reserve || (avail >= reserve / 4 && fstat(fd, &file) == 0 &&
+	                            (uint64_t)file.st_blocks * DEV_BSIZE <= avail / 2);
 }
 
 #endif
