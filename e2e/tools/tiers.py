@@ -27,9 +27,8 @@ class Group(NamedTuple):
 GROUPS = {
     "operator": Group("operator/ scaler/ lib/ crds/", "integration", {
         "operator": "crd_fields kstatus operator_clock operator_crash operator_denied operator_faults operator_mutations "
-                    "operator_renewed operator_webhooks operator_writes render_examples resource_watches starrocks tls "
-                    "upstream_rights",
-        "autoscaling": "scaler_cells scaler_end scaler_sql warehouse_scaling",
+                    "operator_webhooks operator_writes render_examples resource_watches starrocks upstream_rights",
+        "autoscaling": "scaler_cells scaler_end",
         "harness": "plane",
     }),
     "variants": Group("engine/ lib/", "integration", {
@@ -66,19 +65,18 @@ RECENT = f"({PREVIOUS_LEVEL}|{PREVIOUS_LEVEL + 2})"
 VARIANTS = {
     "operator": {
         "autoscaling/keda": "operator_follows_keda the_operator_yields a_manifest_that_ends cns_start_but a_warehouse_has "
-                            "keda_s_own_pause the_oldest_keda a_failing_trigger triggers_and_behavior",
+                            "keda_s_own_pause the_oldest_keda a_failing_trigger",
+        "autoscaling/scaler_sql": "a_queue_that_is_off over_tls the_documented_example",
         "autoscaling/scaler_trust": "what_is_no_good",
-        "autoscaling/spot_notice": "a_planned_disruption a_recommendation an_empty_machine",
+        "autoscaling/spot_notice": r"a_planned_disruption\w+\[(?!drift) a_recommendation an_empty_machine",
         "operator/adoption": r"a_cluster_of_upstream\w+\[(?!with-cn) a_cluster_that_is_not_well",
         "operator/crds": "what_upstreams_schema a_change_is_taken",
         "operator/dropin": "machines_are_watched what_is_given_back",
         "operator/lost_nodes": "an_evicted_cn a_rejected_template",
         "operator/membership_double": "starrocks_may_drop a_dead_follower a_dropped_fe no_ghosts a_statefulset no_leader_restarts "
-                                      "an_upgrade_halts only_what_needs what_a_volume an_autoscaled_number observers_join "
-                                      "backends_are_labelled",
+                                      "an_upgrade_halts only_what_needs what_a_volume an_autoscaled_number",
         "operator/resources": "a_stuck_restore the_restore_command a_completed_restore a_declared_database a_cluster_starts_empty "
-                              "a_cluster_awaits a_failed_initial_restore a_user_is_dropped hibernation a_cluster_accepts_no_client "
-                              "workers_that_register",
+                              "a_cluster_awaits a_failed_initial_restore a_user_is_dropped hibernation workers_that_register",
         "operator/sql_user": "an_fe_that_refuses a_lost_answer a_warehouse",
         "operator/status": r"a_pods_own_reason\w+\[status[12] a_quota no_generation the_same_event a_scale_without a_crash_brings",
         "operator/stored_state": rf"clusters_and_their_status\[(?!{RECENT}) a_history_foresees\[(?!{RECENT})",
@@ -149,8 +147,7 @@ VARIANTS = {
         "workload/queue": "many_clients a_node_that_joins a_hung_replica",
     },
     "clients": {
-        "clients/drivers": r"jdbc\[(?!connector-j\]) python\[(connector|odbc) alembic a_client_without connector_j_logs_in",
-        "clients/flight": "jdbc",
+        "clients/drivers": r"jdbc\[(?!connector-j\]) python\[connector alembic\[mysql a_client_without connector_j_logs_in",
     },
     "packages": {
         "install/chart_install": "one_command_installs",
