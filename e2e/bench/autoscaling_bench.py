@@ -48,7 +48,9 @@ def method(start: float, service: float) -> str:
           both scale-in windows, the HPA's periods and the sampling of CPU usage. The scaler's polling and smoothing are not compressed.
         - A wait is the audit log's `PendingTimeMs`. Node hours are the lifetimes of the CN pods during the run, including the boot.
         - Neither autoscaler knows of the crowd in advance. A [cron trigger](../autoscaling.md#warming-up-for-month-end) avoids the wait
-          for the boot.""")
+          for the boot.
+        - The pools nearly saturate the cores, so surplus CNs add little capacity. The p95 depends on the crowd's duration: the shorter
+          it is, the more reports wait for the first boot under either autoscaler. Sessions stay connected, which is Roost's best case.""")
 
 
 def report(measured: dict[str, Any]) -> Iterator[str]:
