@@ -13,12 +13,13 @@ enum {
 	SETTLE_MS = 2000,      /* allocators return free memory after a second */
 };
 
-/* Without what is only kept, and goes when room is needed. */
+/* Excludes caches, which DuckDB evicts on demand. NOT IN would become a hash join, which leaves dead entries in DuckDB's eviction
+ * queue on every poll. */
 static const char operators_memory[] =
 	"SELECT sum(memory_usage_bytes + temporary_storage_bytes) || ' ' || "
 	"sum(if(tag = 'ALLOCATOR', memory_usage_bytes, 0)) FROM duckdb_memory() "
-	"WHERE tag NOT IN "
-	"('BASE_TABLE', 'METADATA', 'OVERFLOW_STRINGS', 'EXTERNAL_FILE_CACHE', 'OBJECT_CACHE')";
+	"WHERE tag <> 'BASE_TABLE' AND tag <> 'METADATA' AND tag <> 'OVERFLOW_STRINGS' "
+	"AND tag <> 'EXTERNAL_FILE_CACHE' AND tag <> 'OBJECT_CACHE'";
 
 struct duck_meter {
 	struct duck_session session;
