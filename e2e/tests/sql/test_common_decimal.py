@@ -172,10 +172,28 @@ def test_a_product_of_two_percentages_is_tried_in_38_digits(e):
     e.sql("CREATE TABLE d.taxed AS SELECT 1 k, CAST(200 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
     formula = "a * (round(p, 2) / 100) * (1 + p / 100)"
     assert e.sql(f"SELECT {formula}, typeof({formula}) FROM d.taxed") == ((22, "decimal128(38, 28)"),)
+    assert e.sql(f"SELECT {formula} <> '30000000000', {formula} = '22', {formula} NOT IN ('1', '30000000000') FROM d.taxed") == ((1, 1, 1),)
     e.sql(f"CREATE TABLE d.taxes AS SELECT k, {formula} v FROM d.taxed")
     e.sql("INSERT INTO d.taxed VALUES (2, 2e13, 10)")
     e.sql(f"INSERT INTO d.taxes SELECT k, {formula} FROM d.taxed WHERE k = 2")
     assert e.scalar("SELECT sum(v) FROM d.taxes") == e.scalar(f"SELECT sum({formula}) FROM d.taxed") == 22 * 10**11 + 22
+
+
+TAXED = "a * (round(p, 2) / 100) * (1 + p / 100)"
+
+
+@pytest.mark.parametrize(("name", "formula"), [("whole", f"max(round({TAXED}))"), ("converted", f"sum({TAXED}) * 1.0000000000")])
+def test_a_view_of_two_percentages_has_room_for_later_values(e, name, formula):
+    e.sql(f"CREATE TABLE d.{name} AS SELECT 1 k, CAST(2e13 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
+    e.sql(f"CREATE MATERIALIZED VIEW d.{name}_view REFRESH DEFERRED MANUAL AS SELECT k, {formula} v FROM d.{name} GROUP BY k")
+    e.sql(f"REFRESH MATERIALIZED VIEW d.{name}_view WITH SYNC MODE")
+    assert e.scalar(f"SELECT v FROM d.{name}_view") == 22 * 10**11
+
+
+def test_a_recursion_adds_two_percentages_to_a_large_balance(e):
+    assert e.scalar("WITH RECURSIVE fee AS (SELECT CAST(200 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p), "
+                    "r AS (SELECT 1 n, CAST(2e13 AS DECIMAL(18, 4)) v "
+                    f"UNION ALL SELECT n + 1, v + {TAXED} FROM r, fee WHERE n < 3) SELECT max(v) FROM r") == 2 * 10**13 + 44
 
 
 def test_quotients_keep_their_digits(e):

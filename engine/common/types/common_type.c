@@ -175,9 +175,13 @@ static struct types_type common_decimal(struct types_type a, struct types_type b
 /* What `=` makes of a text and an exact number (getEquivalenceBaseType). */
 static struct types_type text_and_number(struct types_type a, struct types_type b)
 {
-	if (a.kind == TYPES_DECIMAL || b.kind == TYPES_DECIMAL)
-		return a.kind == TYPES_DECIMAL ? a : b;
-	return types_decimal(TYPES_DECIMAL_MAX, 9);
+	const struct types_type t = a.kind == TYPES_DECIMAL ? a : b;
+	if (t.kind != TYPES_DECIMAL)
+		return types_decimal(TYPES_DECIMAL_MAX, 9);
+	/* With so few integer digits, an ordinary amount in the text would become NULL. */
+	if (t.origin.extended && t.scale + TYPES_EXTENDED_DIGITS > TYPES_DECIMAL_MAX)
+		return types_decimal256(TYPES_DECIMAL256_MAX, t.scale);
+	return t;
 }
 
 static int row_of(struct types_type t)

@@ -175,7 +175,10 @@ static struct types_type rounded(const struct typed_call *c, enum plan_exact ker
 		places = given.scale;
 	struct types_type type = sized(c->t, tried_in_38_digits(c, types_round(given, places)),
 	                               types_integer_digits(given) + 1);
-	if (c->n == 1 && given.kind == TYPES_DECIMAL && type.kind == TYPES_DECIMAL)
+	/* A stored column must also hold the values for which the argument gets more digits. */
+	const bool tried =
+		given.origin.extended && given.scale + TYPES_EXTENDED_DIGITS > TYPES_DECIMAL_MAX;
+	if (c->n == 1 && given.kind == TYPES_DECIMAL && type.kind == TYPES_DECIMAL && !tried)
 		type.precision = types_integer_digits(given) + (given.scale > 0);
 	if (c->n == 1)
 		type.origin.places = 0;

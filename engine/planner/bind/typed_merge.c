@@ -67,9 +67,10 @@ void bind_typed_merge(json_t *e, enum types_use use, struct types_type type,
 	/* A LARGEINT that is compared with a string becomes NULL if it is too large. */
 	const bool checked = (use == TYPES_ONE_COLUMN || type.kind != TYPES_LARGEINT) &&
 	                     common.kind != TYPES_DOUBLE && bind_typed_needs_cast(type, common);
+	const bool can_widen =
+		common.origin.narrowed || (use == TYPES_ONE_COLUMN && common.origin.extended);
 	if (checked && (type.kind == TYPES_DECIMAL256 ||
-	                (common.origin.narrowed &&
-	                 types_integer_digits(type) > types_integer_digits(common)))) {
+	                (can_widen && types_integer_digits(type) > types_integer_digits(common)))) {
 		plan_exact_rescale(PLAN_EXACT_ROUND, e, type, common);
 		return;
 	}

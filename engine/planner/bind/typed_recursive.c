@@ -278,6 +278,8 @@ static int try_types(const struct recursion *r, struct typed_row *ret)
 		return err_set(t->err, SQL_ERR(1064),
 		               "Cannot determine the column types of so many recursive queries; "
 		               "CAST the columns of both parts to one type");
+	for (size_t i = 0; i < r->row->n; i++)
+		r->row->v[i].origin.bound = 0; /* values may grow in each iteration */
 	_cleanup_json_ json_t *copy = json_deep_copy(r->part);
 	struct typed_row given = { 0 };
 	const int rc = bind_typed_node(t, copy, &given);
