@@ -159,7 +159,8 @@ void think_time_sum(const struct think_time *t, int64_t now_ms, int64_t wait_ms,
 	}
 	/* If hardly any new session asks again, their clients connect for each query. */
 	if (silent > 0)
-		sum->unfinished_ms += silent_ms * fmin(1, returned * SILENT_PER_RETURN / silent);
+		sum->unfinished_ms +=
+			silent_ms * fmin(1, returned * (double)SILENT_PER_RETURN / silent);
 }
 
 struct think_summary think_time_summary(const struct think_sum *sum)
