@@ -4,6 +4,7 @@ import base64
 import concurrent.futures
 import datetime
 import decimal
+import signal
 import socket
 import subprocess
 import time
@@ -256,7 +257,7 @@ def test_a_stopping_fe_lets_a_client_read_its_result():
             idle.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + bytes.fromhex("000000 04 00 00000000"))
             assert frames.read(4)[3] == 4  # SETTINGS
             stream = raw.get(raw.run(LARGE))
-            e.processes["fe"].popen.terminate()
+            e.processes["fe"].popen.send_signal(signal.SIGUSR1)  # SIGTERM allows only two seconds
             e.wait("the port is closed", lambda: not accepts(port))
             assert len(stream.read_all()) == 300000
             assert frames.read().endswith(bytes.fromhex("000008 07 00 00000000 00000000 00000000"))  # GOAWAY
