@@ -1,6 +1,6 @@
 /* Runs a fuzz target over its corpus without a fuzzing engine: every file of every folder given.
  *
- * `make check` links it with each foo_fuzz.c, so that a corpus is an ordinary test under the
+ * `make check` links it with each *_fuzz.c, so that a corpus is an ordinary test under the
  * sanitizers; `make fuzz` links the same target with libFuzzer instead. */
 #include <dirent.h>
 #include <stdint.h>

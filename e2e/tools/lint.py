@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 
+import mentions
 import readmes
 from remembered import ROOT, digest, note_clean, was_clean
 
@@ -270,12 +271,14 @@ def main():
     findings = []
     check_map(findings, args.map)
     sources = [p for pattern in ("*.c", "*.h") for p in tracked(pattern)]
+    known = mentions.names(path.relative_to(ROOT) for path in sources + tracked("*.py"))
     for path in sources:
         text = path.read_text()
         lines = text.splitlines()
         check_arrows(path, lines, findings)
         check_sizes(path, lines, findings)
         check_prose(path, text, lines, findings)
+        findings += mentions.check(path.relative_to(ROOT), text, known)
     for path in tracked("*/README.md"):
         if not path.is_relative_to(ROOT / "e2e"):
             findings += readmes.check(path, ROOT)

@@ -82,7 +82,7 @@
  *     share (of the partitions that is read)?}?   for the scan: docs/design/segments.md
  *   OUTPUT is one of
  *    {kind:"exchange", partitions:n, keys:[column…] (hash; none: round robin when n > 1), codec:"raw"|"lz4"|"zstd",
- *       route? (in place of the hash: executor/runtime/output.h), buckets:[partition…]? (by RPC_BUCKET_HASH of the keys)}
+ *       route? (in place of the hash: executor/output/output.h), buckets:[partition…]? (by RPC_BUCKET_HASH of the keys)}
  *    {kind:"tablets", table:int, columns:[{name,type,nullable}…], distribution:[column…],
  *       tablets:[{id:int, bucket:int, replicas:["host:brpc_port"…], down:[the same, or ""…]?, nodes:[id of each of both…]?, quorum:int?}…]}
  *       rows are split by RPC_BUCKET_HASH, one rowset a tablet, stored by `quorum` replicas (absent: all) before the answer;
@@ -124,7 +124,7 @@
  * POST /rpc/v1/stats           what is known of the rows of an input's rowsets or objects; made at the first request, then kept
  *   {v, timeout_ms, sample:int (rows, at most 1000), part:bool (the table has more than these pieces),
  *    input: INPUT of kind "tablets" or "objects", with the table's columns}
- *   -> 200, application/octet-stream: engine/common/tally/tally.h
+ *   -> 200, application/octet-stream: engine/common/colstats/colstats.h
  * POST /rpc/v1/files           {v, s3:S3, pattern}   what FILES() names, by key with * for a part of one folder
  *   -> {v, objects:[{key, etag, bytes}…], columns:[{name,type}…] of the first} (DuckDB's types)
  * POST /rpc/v1/drain           marks draining (a CN that is to leave) -> {v, running:int}

@@ -30,7 +30,7 @@ struct record {          /* what is remembered of one cluster; lost at a restart
 	int64_t unkept_at_ms;
 	int64_t status_at_ms; /* when a status was written last, or first held back; 0: never */
 	json_t *logs; /* {"uid of a pod/container": {at_ms, words}}: what those that fall said last (logs.c) */
-	int64_t handover_at_ms; /* since when a plan asks for another leader; 0: it does not (patience.c) */
+	int64_t handover_at_ms; /* since when a plan asks for another leader; 0: it does not (handover_timeout.c) */
 	json_t *ungrown; /* {"set/volume": {size, why, at_ms}}: claims that the server would not let grow (verbs.c) */
 	json_t *adopted; /* {"Kind/name": [when it was adopted lately]} */
 	char *rival;     /* the last object that was adopted again and again (rival.c) */
@@ -136,7 +136,7 @@ void act_note_handover(struct record *rec, const json_t *plan);
 void act_add_handover(const struct record *rec, json_t *world);
 /* world.ungrown: what was refused lately; later it is tried again. */
 void act_add_ungrown(const struct record *rec, json_t *world);
-/* Deletes a claim of an FE that was dropped (forget.c). */
+/* Deletes a claim of an FE that was dropped (delete_pvc.c). */
 int act_forget_claim(struct worker *w, const struct kube_ref *ref, const json_t *world,
                      const json_t *write, struct err *err);
 /* world.mounts: digests of the ConfigMaps and Secrets of roles that restart on a change (mounts.c). */

@@ -1,7 +1,7 @@
 /* Writes the scaler's desired count to /scale within a second, unless a ScaledObject or an HPA owns it (operator/model/autoscaler.h).
  *
  * Each second one question for each cluster, and warehouse, with roostAutoscaling; the answers come side by side, within a
- * deadline. What backends want goes to the step alone (reconcile/be_scaling.c). A 503, an answer that cannot be read or none at all changes nothing.
+ * deadline. What backends want goes to the step alone (plan/members/be_scaling.c). A 503, an answer that cannot be read or none at all changes nothing.
  * Thread: one of its own. */
 #ifndef ROOST_OPERATOR_OBSERVE_SCALE_H
 #define ROOST_OPERATOR_OBSERVE_SCALE_H

@@ -54,7 +54,7 @@ void step_delete(struct step *s, const char *kind, const json_t *live);
 enum { STEP_NOTED_MS = 1000 };
 
 /* ---- objects ---- */
-/* Whether objects of the kind are left alone since they cannot be read; says that one is wanted (refused.c). */
+/* Whether objects of the kind are left alone since they cannot be read; says that one is wanted (forbidden.c). */
 bool step_refused(struct step *s, const char *kind);
 /* Applies it unless it is as it shall be; replicas matter to sets of StarRocks nodes only. */
 void step_want(struct step *s, enum render_object what, int64_t replicas);
@@ -100,7 +100,7 @@ bool step_unusable(struct step *s, enum model_role role, const char *const *read
 /* The status as it shall be (status.c). */
 json_t *step_status(struct step *s);
 json_t *step_status_invalid(const json_t *world, const char *message);
-/* What the new status says that the old one did not, as events (say.c). */
+/* What the new status says that the old one did not, as events (events.c). */
 void step_transitions(struct step *s, const json_t *status);
 
 #endif

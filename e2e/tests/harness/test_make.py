@@ -2,6 +2,7 @@
 
 import importlib
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -96,6 +97,14 @@ def test_bench_publishes_a_report_without_its_details(monkeypatch):
     report = "# A\n\nmean\n\n<details>\n\nrows\n\n</details>\n\nworst\n\n<details>\nlocks\n</details>\n"
     page = importlib.import_module("publish").replace_section("<!-- bench: a -->\nold\n<!-- bench: b -->\n", "a", report, "1")
     assert page == "<!-- bench: a -->\n## A\nRelease 1. mean\n\nworst\n\n<!-- bench: b -->\n"
+
+
+def test_lint_rejects_a_comment_that_names_a_missing_file(monkeypatch):
+    monkeypatch.syspath_prepend(REPO / "e2e/tools")
+    mentions, path = importlib.import_module("mentions"), pathlib.Path("lib/new/moved.c")
+    text = 'f("/* text.c */", item.h); /* moved.c, new/moved.c, t.c, *_test.c,\n old/moved.c and gone.h. */'
+    assert mentions.check(path, text, mentions.names([path])) == [
+        f"{path}:2: the comment names {name}, which does not exist" for name in ("old/moved.c", "gone.h")]
 
 
 def test_lint_compares_readmes_with_files(tmp_path, monkeypatch):

@@ -55,7 +55,7 @@
  * create_role        {role, if_not_exists, comment?}
  * drop_account       {name, is_role:bool, if_exists}
  * default_roles      {user, roles:[name…] or null}   null: all that he has
- * grant              {to, is_role:bool, take:bool, rights:[{on?, db?, name?, may:[words…], option:bool}…]}   (rights.h) on: absent,
+ * grant              {to, is_role:bool, take:bool, rights:[{on?, db?, name?, may:[words…], option:bool}…]}   (privileges.h) on: absent,
  *                    what db.name is; db, name: absent, all of them; take: REVOKE
  * grant_roles        {to, is_role:bool, take:bool, roles:[name…]}
  * create_group       {name, if_not_exists, or_replace, properties:{name:text}, classifiers:[CLASSIFIER without id…], cores}

@@ -44,7 +44,7 @@ struct meta_txns {
 void meta_txns_init(struct meta_txns *t);
 void meta_txns_free(struct meta_txns *t);
 
-struct meta_answer { /* ask.h */
+struct meta_answer { /* meta/forward.h */
 	pthread_rwlock_t lock;
 	int (*fn)(void *arg, const char *what, const json_t *p, json_t **ret_r, struct err *err);
 	void *arg;

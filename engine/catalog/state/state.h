@@ -89,7 +89,7 @@ void meta_state_set_user(struct meta_state *s, const char *name, const char *has
 void meta_state_drop_user(struct meta_state *s, const char *name);
 bool meta_is_hash(const char *hash); /* "" or "*" and 40 hexadecimal digits */
 
-/* apply_rights.c, rights.c */
+/* apply/apply_privileges.c, access/privileges.c */
 struct meta_account *meta_state_account(const struct meta_state *s, const char *name, bool is_role);
 bool meta_state_has_role(const struct meta_state *s, const struct meta_account *a,
                          const char *role);
@@ -166,7 +166,7 @@ struct str meta_partitions_cut(struct str line, struct buf *rest);
 int meta_partitions_read(struct str list, struct meta_table *t, struct err *err);
 /* The line, of a table without a partition, with all of them. */
 void meta_partitions_fill(const struct meta_partitions *p, struct str line, struct buf *out);
-/* partition_judge.c. */
+/* partition/partition_compare.c. */
 bool meta_value_is_integer(const char *type);
 int meta_value_compare(const char *type, const char *a, const char *b);
 void meta_value_truncate(const char *unit, char text[META_VALUE_MAX]);

@@ -84,7 +84,7 @@ struct exec_stats {
 };
 void exec_stats(struct exec *e, struct exec_stats *ret);
 
-/* steer.c, from any thread; none of them waits for the child. Limits hold for later children too, and for each request that is
+/* control.c, from any thread; none of them waits for the child. Limits hold for later children too, and for each request that is
  * sent afterwards; memory that running statements hold is given up when they let go of it. */
 void exec_set_memory(struct exec *e, int64_t memory_limit, int64_t rss_limit);
 void exec_pause(struct exec *e, bool paused);

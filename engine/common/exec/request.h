@@ -57,7 +57,7 @@
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as colstats_from_json()
  *    {kind:"warm", files:[path of a segment…], columns:[name…], keys:[name…], table}   without inputs: reads the columns into the block
  *     cache, and encodes the keys as preagg.h would for that table; -> pages, cancelled
- * stats: cpu_ms and mem are the task's (executor/runtime/meter.h), peak_mem is the whole process'.
+ * stats: cpu_ms and mem are the task's (executor/db/meter.h), peak_mem is the whole process'.
  * {"id":n,"op":"cancel","target":id}   no answer of its own: the target's answer comes sooner
  * {"op":"limits","memory_limit":bytes?,"temp_limit":bytes?}   no answer: each holds as soon as what runs fits into it
  * {"id":n,"op":"serialize","sql"} -> {"id":n,"ok":true,"ast":{…}}                           parser

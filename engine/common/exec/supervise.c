@@ -87,7 +87,7 @@ static void lose_child(struct exec *e, const char *code, const char *why)
 {
 	char death[64] = "";
 	(void)pthread_mutex_lock(&e->lock);
-	e->stats.pid = 0; /* steer.c */
+	e->stats.pid = 0; /* control.c */
 	(void)pthread_mutex_unlock(&e->lock);
 	exec_child_end(e->pid, death, sizeof(death));
 	bool meant = strcmp(code, RPC_E_CANCELLED) == 0;

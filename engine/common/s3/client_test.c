@@ -168,12 +168,7 @@ static void answer_put(struct bucket *b, struct http_req *req, const char *key)
 	unsigned char digest[EVP_MAX_MD_SIZE];
 	unsigned len = 0;
 	const struct object *old = map_get(b->objects, key);
-	const char *match = http_req_header(req, "If-Match");
-	if (match && !old) {
-		refuse(req, 404, "NoSuchKey");
-		return;
-	}
-	if (match ? !strstr(match, old->etag) : http_req_header(req, "If-None-Match") && old) {
+	if (http_req_header(req, "If-None-Match") && old) {
 		refuse(req, 412, "PreconditionFailed");
 		return;
 	}
@@ -394,25 +389,6 @@ static void a_lost_answer_of_a_put_is_no_conflict(void **state)
 	assert_int_equal(put(b, "k", 101, &made), S3_EXISTS);
 }
 
-static void replacement_is_conditional(void **state)
-{
-	struct bucket *b = *state;
-	const struct s3_wait wait = soon();
-	struct s3_object first, next;
-	static const struct {
-		const char *key;
-		int rc;
-	} steps[] = { { "k", 0 }, { "k", S3_EXISTS }, { "absent", S3_EXISTS } };
-	assert_int_equal(put(b, "k", 100, &first), 0);
-	atomic_store(&b->lose_put, 1);
-	for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
-		fill(b, i + 1);
-		assert_int_equal(s3_replace_file(b->client, &b->target, steps[i].key, b->file,
-		                                 first.etag, &wait, &next, NULL),
-		                 steps[i].rc);
-	}
-}
-
 static void errors_say_what_s3_said(void **state)
 {
 	struct bucket *b = *state;
@@ -571,7 +547,6 @@ int main(void)
 		cmocka_unit_test(a_server_that_starts_is_asked_again_soon),
 		cmocka_unit_test(targets_are_checked),
 		cmocka_unit_test(urls_follow_region_and_bucket),
-		cmocka_unit_test_setup_teardown(replacement_is_conditional, setup, teardown),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

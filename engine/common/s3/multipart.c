@@ -80,8 +80,7 @@ static int complete(struct upload *u, struct s3_object *ret, struct err *err)
 	                 (struct s3_spec){ .method = "POST",
 	                                   .query = buf_cstr(&u->id),
 	                                   .body = buf_str(&u->list),
-	                                   .only_new = u->spec.only_new,
-	                                   .if_match = u->spec.if_match },
+	                                   .only_new = u->spec.only_new },
 	                 err);
 	autofree char *etag = s3_xml_text(buf_str(&u->reply.body), "ETag");
 	s3_request_etag(etag, ret->etag);

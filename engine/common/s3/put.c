@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -168,9 +167,7 @@ static int copy_done(struct put *p, struct copy *c, const struct http_done *done
 		s3_request_etag(c->reply.etag, p->object.etag);
 		return *p->object.etag ? 0 : own_etag(p, err);
 	}
-	if (status == 404 && p->spec.if_match && strstr(buf_cstr(&c->reply.body), "NoSuchKey"))
-		return S3_EXISTS;
-	if (status == 412 && (p->spec.only_new || p->spec.if_match)) {
+	if (status == 412 && p->spec.only_new) {
 		int rc = p->sent > 1 ? taken(p, err) : S3_EXISTS;
 		return rc != 0 && p->under_way ? GO_ON : rc;
 	}
@@ -258,23 +255,4 @@ int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key,
 	if (rc == 0)
 		s3_note_rejected_condition(t);
 	return rc;
-}
-
-int s3_replace_file(struct s3_client *c, const struct s3_target *t, const char *key,
-                    const char *path, const char *etag, const struct s3_wait *wait,
-                    struct s3_object *ret, struct err *err)
-{
-	struct s3_object there = { .bytes = 0 };
-	if (!*etag)
-		return s3_put_file(c, t, key, path, true, wait, ret, err);
-	if (!s3_in_folder(t))
-		return put_object(c, t, (struct s3_spec){ .key = key, .if_match = etag }, path,
-		                  wait, ret, err);
-	_cleanup_(fd_closep) int lock = open(str_of(c->folder).p, O_RDONLY | O_CLOEXEC);
-	if (lock < 0 || flock(lock, LOCK_EX) < 0)
-		return err_errno(err, "could not lock roost_bucket_path");
-	int rc = s3_head(c, t, key, wait, &there, err);
-	if (rc != 0 || strcmp(there.etag, etag) != 0)
-		return rc < 0 ? rc : S3_EXISTS;
-	return s3_put_file(c, t, key, path, false, wait, ret, err);
 }

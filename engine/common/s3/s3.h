@@ -1,5 +1,5 @@
 /* Objects in a bucket: signed calls with retries, for AWS S3 and what speaks its protocol (MinIO, SeaweedFS); or a local
- * folder in its place (folder.h), for whoever has no object store.
+ * folder in its place (local.h), for whoever has no object store.
  *
  * Thread: a struct s3_client is one thread's (it keeps connections); a struct s3_target is plain data.
  * Limits: keys S3_KEY_MAX bytes, objects S3_OBJECT_MAX bytes (multipart above twice the target's
@@ -111,11 +111,6 @@ int s3_get_ranges(struct s3_client *c, const struct s3_target *t, const char *ke
  * answer was lost counts as success. A store without conditional writes overwrites the key: see conditional.h. */
 int s3_put_file(struct s3_client *c, const struct s3_target *t, const char *key, const char *path,
                 bool only_new, const struct s3_wait *wait, struct s3_object *ret, struct err *err);
-/* Compare-and-swap: replaces the object only if its ETag, from s3_head() or a PUT, is still `etag` ("": if it does not exist).
- * S3_EXISTS: the object has changed or was deleted. */
-int s3_replace_file(struct s3_client *c, const struct s3_target *t, const char *key,
-                    const char *path, const char *etag, const struct s3_wait *wait,
-                    struct s3_object *ret, struct err *err);
 /* Every object under the prefix, page by page; fn's non-zero result ends it and is returned. */
 int s3_list(struct s3_client *c, const struct s3_target *t, const char *prefix,
             const struct s3_wait *wait, s3_xml_entry_fn fn, void *arg, struct err *err);

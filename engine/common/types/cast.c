@@ -1,4 +1,4 @@
-/* Cast semantics, after cast_expr.cpp and decimal_cast_expr.h of StarRocks' BE without ALLOW_THROW_EXCEPTION: an invalid value
+/* Cast semantics, after cast_expr and decimal_cast_expr of StarRocks' BE without ALLOW_THROW_EXCEPTION: an invalid value
  * becomes NULL. */
 #include "engine/common/types/types.h"
 

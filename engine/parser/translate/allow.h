@@ -20,7 +20,7 @@ struct sql_allow_context { /* what constants are made of */
 	int64_t last_insert_id;
 	int64_t now_ms;   /* since 1970, UTC */
 	bool *momentary;  /* set when a constant was made of any of these; may be NULL */
-	const char *zone; /* as sql/zone.h keeps it */
+	const char *zone; /* as dialect/zone.h keeps it */
 	bool *zoned;      /* not NULL: set in the place of momentary, when it is the zone alone */
 	const char *warehouse; /* NULL or "": default_warehouse */
 	/* The active roles, "a, b", malloc'd; NULL: there is no session. */

@@ -29,7 +29,7 @@ struct sql_query_context {
 	char group[META_WORKLOAD_NAME];     /* "": as classifiers say */
 	char warehouse[META_WORKLOAD_NAME]; /* "": default_warehouse */
 	uint32_t connection_id;
-	char zone[64];  /* time_zone, as sql/zone.h keeps it; "": UTC */
+	char zone[64];  /* time_zone, as dialect/zone.h keeps it; "": UTC */
 	unsigned modes; /* SQL_MODE_… */
 	uint64_t plan_seed;
 	int64_t preagg_rows;

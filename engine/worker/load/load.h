@@ -84,7 +84,7 @@ bool node_load_credentials(struct node_load *l,
                            const struct http_req *req); /* false: it has none */
 /* Asks the front end, which checks user and password: NODE_LOAD_SUCCESS, _LABEL_EXISTS or _FAIL. */
 enum node_load_status node_load_begin(struct node_load *l);
-/* load_shape.c: applies the headers to columns, output and expressions, once. */
+/* load_columns.c: applies the headers to columns, output and expressions, once. */
 int node_load_shape(struct node_load *l);
 /* After that: applies ERROR_IF_OVERFLOW if the FE has sent checks (common/exec/overflow.h). */
 void node_load_check_overflow(struct node_load *l, json_t *checks);
