@@ -121,10 +121,13 @@ third_party: deps
 	@if [ -x e2e/tools/third_party ]; then e2e/tools/third_party; fi
 
 # ---- rules -----------------------------------------------------------------------------------
+third_party_headers = $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING))
+# Depend mode saves a preprocessor pass but ignores system headers, so it is not for shipped code or for users of pinned libraries.
+ccache_mode = $(if $(SAN),$(if $(third_party_headers),,CCACHE_DEPEND=1))
 $(O)/%.o: %.c
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	@$(CCACHE) $(CC) $(CFLAGS_ALL) $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING)) -c -o $@ $<
+	@$(ccache_mode) $(CCACHE) $(CC) $(CFLAGS_ALL) $(third_party_headers) -c -o $@ $<
 
 # A library, so it is built in one way for all variants.
 $(O)/croaring.o: $(ROARING)/roaring.c
@@ -139,8 +142,8 @@ $(O)/engine/common/segment/%.o $(O)/engine/common/parquet/%.o $(O)/engine/execut
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
 $(O)/engine/common/types/tzdata.o: $(wildcard engine/common/types/*.zi)
 $(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)
-# Nor does ccache, where a macro forms the path.
-$(O)/engine/server/http/ui.o: private CCACHE :=
+# Nor does ccache, in depend mode or where a macro forms the path.
+$(O)/operator/render/templates.o $(O)/engine/common/types/tzdata.o $(O)/engine/server/http/ui.o: private CCACHE :=
 
 $(O)/libroost.a: $(call obj,$(LIB_SRC))
 $(O)/liboperator.a: $(call obj,$(OPERATOR_SRC))
@@ -242,7 +245,7 @@ down: ; @e2e/tools/down
 engine: all ; @e2e/tools/engine
 engine-down: ; @e2e/tools/engine-down
 package: all ; @e2e/tools/package
-test: ; @e2e/tools/deps check && e2e/tools/test
+test: ; @e2e/tools/deps engine && e2e/tools/test
 test-long: ; @e2e/tools/deps check && e2e/tools/test-long $(GROUP)
 test-quick: ; @e2e/tools/deps check && e2e/tools/test --quick
 soak: ; @e2e/tools/soak

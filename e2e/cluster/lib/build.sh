@@ -23,6 +23,7 @@ tool_info() {
     keda-adapter) echo "go|github.com/kedacore/keda/v2/cmd/adapter|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's metrics adapter (go, 2 min when cold)" ;;
     scalerclient) echo "go|./scalerclient||KEDA's scaler code as a client (go, seconds after keda-operator)" ;;
     kstatus) echo "go|./kstatus||kstatus as a program (go, 1 min when cold)" ;;
+    linearizable) echo "../tests/linearizable|.||the linearizability checker (go)" ;;
     kwok) echo "go|sigs.k8s.io/kwok/cmd/kwok||kwok (go, 2 min when cold)" ;;
     metrics-server) echo "go-metrics-server|./server||metrics-server (go, 3 min when cold)" ;;
     karpenter) echo "go-karpenter|sigs.k8s.io/karpenter/kwok||Karpenter with its kwok provider (go, 3 min when cold)" ;;
@@ -32,7 +33,7 @@ tool_info() {
   esac
 }
 
-tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter scalerclient kstatus kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
+tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter scalerclient kstatus linearizable kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
 
 # module_dir GO-DIR MODULE: where the module's files lie; its manifests are used
 # from there, so that they always fit the program.

@@ -53,10 +53,10 @@ base_image() {
   buildah_command
   if [ ! -s "$root" ]; then
     say "making the Debian base image (mmdebstrap, 1 min)"
-    # No more packages than Debian's slim image. The date makes two runs on the same packages give the same bytes.
+    # The packages and the dpkg option of Debian's slim image. The date makes two runs on the same packages give the same bytes.
     long "making the base image" "$log/mmdebstrap.log" env SOURCE_DATE_EPOCH=1700000000 "TMPDIR=$builder/tmp" \
       unshare --mount --pid --fork --kill-child=KILL --mount-proc \
-      mmdebstrap --variant=minbase bookworm "$builder/new.tar" ||
+      mmdebstrap --variant=minbase --dpkgopt=force-unsafe-io bookworm "$builder/new.tar" ||
       die "mmdebstrap failed: $(reason_in "$log/mmdebstrap.log"); see $log/mmdebstrap.log"
     mv "$builder/new.tar" "$root"
   fi

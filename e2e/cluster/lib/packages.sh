@@ -19,7 +19,7 @@ ensure_packages() {
   local policy=/usr/sbin/policy-rc.d made=
   [ -e $policy ] || { printf '#!/bin/sh\nexit 101\n' >$policy; chmod +x $policy; made=1; }
   local rc=0
-  long "installing packages" "$log/apt.log" sh -c \
+  long "installing packages" "$log/apt.log" flock -o /var/lib/apt sh -c \
     'apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@"' apt "${missing[@]}" || rc=$?
   [ -z "$made" ] || rm -f $policy
   [ "$rc" = 0 ] || die "apt-get could not install ${missing[*]} ($(reason_in "$log/apt.log")); is there a network?"

@@ -4,7 +4,6 @@ judge (Porcupine) looks for an order of all operations that explains each answer
 import itertools
 import json
 import os
-import pathlib
 import random
 import signal
 import subprocess
@@ -13,11 +12,10 @@ import time
 
 import pymysql
 
-from go_modules import GO
+from conftest import TOOLS, run
 from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
 
-JUDGE = pathlib.Path(__file__).parents[1] / "linearizable"
 FAULTS = 100 if os.environ.get("ROOST_SOAK") else 8
 CUTS = 50 if os.environ.get("ROOST_SOAK") else 4
 READ = "SHOW GLOBAL VARIABLES LIKE 'query_timeout'"
@@ -61,8 +59,8 @@ def judge(history):
     read = {op["value"] for op in history if not op["write"]}
     last = max(op["return"] or 0 for op in history) + 1
     history = [{**op, "return": op["return"] or last} for op in history if op["return"] or op["value"] in read]
-    return subprocess.run([GO, "run", "."], cwd=JUDGE, input="\n".join(map(json.dumps, history)), capture_output=True, text=True,
-                          timeout=600)
+    checker = run(TOOLS / "build-bin", "linearizable").stdout.splitlines()[-1]
+    return subprocess.run([checker], input="\n".join(map(json.dumps, history)), capture_output=True, text=True, timeout=600)
 
 
 def kill_or_pause(q, fault, choose):
