@@ -4,10 +4,11 @@ or one of these has changed.
 """
 
 import subprocess
+import sys
 
 from conftest import REPO
 
 
 def test_every_field_is_served_and_has_a_golden():
-    done = subprocess.run([REPO / "e2e/tools/crd-fields", "--check"], capture_output=True, text=True, timeout=900, check=False)
+    done = subprocess.run([sys.executable, REPO / "e2e/tools/crd-fields", "--check"], capture_output=True, text=True, timeout=900)
     assert done.returncode == 0, done.stdout + done.stderr

@@ -59,7 +59,8 @@ class Kept(Faulty):
         self.password = PASSWORD if self.kept else ""
         if self.kept:
             with tarfile.open(kept) as archive:
-                archive.extractall(self.folder, filter="data")
+                archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Debian 12's Python has no filters
+                archive.extractall(self.folder)
             (self.folder / catalog).rename(self.folder / "meta")
 
     def __enter__(self):
