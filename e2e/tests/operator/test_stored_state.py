@@ -13,8 +13,10 @@ from operator_fixture import cr
 from scaler_double import TOKEN, FeDouble
 from scaler_replica import document, start
 from cluster_status import make_ready, pods
+from fake_clock import Clock
 from format_samples import FORMATS, lost
 
+DAY = 86400
 SAMPLES = [folder for folder in FORMATS if (folder / "resources.json").exists()]
 
 
@@ -46,19 +48,24 @@ def test_decisions_can_be_made_again(folder):
 
 
 @pytest.mark.parametrize("folder", SAMPLES, ids=lambda folder: folder.name)
-def test_a_history_foresees(folder, plane, plane_namespace, tmp_path):
-    """Each full day of it needed 4 nodes at any time but for 7 in its last minutes; moved to the days before today."""
+def test_a_history_foresees(folder, plane, plane_namespace, tmp_path, monkeypatch):
+    """Its days needed 4 nodes at noon, and have no data just after midnight. They are moved to the days before the next noon."""
+    now = int(time.time())
+    ahead = (DAY // 2 - now) % DAY  # never back: the API server's certificate is new
+    clock = Clock(tmp_path, monkeypatch)
+    clock.set(f"+{ahead}")
     then = [line.split(" ", 1) for line in (folder / "history.txt").read_text().splitlines()]
-    shift = int(time.time()) // 86400 - 1 - int(then[-1][0])
+    shift = (now + ahead) // DAY - 1 - int(then[-1][0])
     history = "".join(f"{int(day) + shift} {needs}\n" for day, needs in then)
     plane.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c-roost-history", "namespace": plane_namespace},
                   "data": {"cn": history}}])
     (tmp_path / "fe-token").write_text(TOKEN)
     fe = FeDouble("roost", tmp_path)
     fe.quiet = True
-    scaler = start(tmp_path / "scaler", plane, plane_namespace, fe)
+    with clock:
+        scaler = start(tmp_path / "scaler", plane, plane_namespace, fe)
     try:
-        wait_until("prior days raise", lambda: (d := document(scaler)) and d["desired"] >= 4, 60)
+        wait_until("prior days raise", lambda: (d := document(scaler)) and d["desired"] == 4, 60)
         scaler.process.stop(signal.SIGTERM)
         assert plane.get("-n", plane_namespace, "configmap", "c-roost-history")["data"]["cn"].startswith(history)
     finally:
