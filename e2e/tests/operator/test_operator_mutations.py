@@ -19,7 +19,7 @@ import time
 import yaml
 
 from conftest import REPO, wait_until
-from fault_plane import SEED, SOAK, Kept, cluster_cr, difference, normal, sample, scene
+from fault_plane import SEED, SOAK, Kept, Oracle, cluster_cr, difference, normal, sample, scene
 from operator_fixture import OPERATOR
 
 CRD = yaml.safe_load((REPO / "crds/starrocks.com_starrocksclusters.yaml").read_text())
@@ -244,8 +244,8 @@ def user_annotations(o):
     return {k: v for k, v in (o["metadata"].get("annotations") or {}).items() if not k.startswith("deployment.kubernetes.io/")}
 
 
-# What a soak found once is tried each time: the server keeps the alias of a name that goes.
-FOUND = ['starRocksBeSpec.serviceAccount="x"']
+# What a soak found once is tried each time: the server keeps the alias of a name that goes. Only hibernation stops FEs and BEs.
+FOUND = ['starRocksBeSpec.serviceAccount="x"', "hibernate=true"]
 
 
 def chosen():
@@ -266,7 +266,9 @@ def test_mutated_clusters_on_a_control_plane(kwok_plane, tmp_path):
     for item in items:
         if item[0] not in kept.passed:
             todo.put(item)
-    with scene(kwok_plane, tmp_path) as s:
+    hibernating = {}  # by cluster: whether its current mutation asks for it
+    oracle = Oracle(may_lower=lambda plural, name, before, now: now == 0 and hibernating.get(name.rsplit("-", 1)[0]))
+    with scene(kwok_plane, tmp_path, oracle) as s:
         s.start()
 
         def work(n):
@@ -276,6 +278,7 @@ def test_mutated_clusters_on_a_control_plane(kwok_plane, tmp_path):
                     name, specs = todo.get_nowait()
                 except queue.Empty:
                     return v.anew
+                hibernating[v.name] = any(spec.get("hibernate") for spec in specs)
                 try:
                     verdict = v.mutate(specs)
                     if verdict != "refused":
