@@ -168,18 +168,37 @@ def test_the_last_row_of_a_large_result_overflows(e):
     assert (len(rows), max(rows)[0]) == (400000, 6 * 10**21)
 
 
-def test_a_product_of_two_percentages_is_tried_in_38_digits(e):
-    e.sql("CREATE TABLE d.taxed AS SELECT 1 k, CAST(200 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
-    formula = "a * (round(p, 2) / 100) * (1 + p / 100)"
-    assert e.sql(f"SELECT {formula}, typeof({formula}) FROM d.taxed") == ((22, "decimal128(38, 28)"),)
-    assert e.sql(f"SELECT {formula} <> '30000000000', {formula} = '22', {formula} NOT IN ('1', '30000000000') FROM d.taxed") == ((1, 1, 1),)
-    e.sql(f"CREATE TABLE d.taxes AS SELECT k, {formula} v FROM d.taxed")
-    e.sql("INSERT INTO d.taxed VALUES (2, 2e13, 10)")
-    e.sql(f"INSERT INTO d.taxes SELECT k, {formula} FROM d.taxed WHERE k = 2")
-    assert e.scalar("SELECT sum(v) FROM d.taxes") == e.scalar(f"SELECT sum({formula}) FROM d.taxed") == 22 * 10**11 + 22
-
-
 TAXED = "a * (round(p, 2) / 100) * (1 + p / 100)"
+
+
+def test_a_product_of_two_percentages_has_room_for_large_amounts(e):
+    e.sql("CREATE TABLE d.taxed AS SELECT 1 k, CAST(200 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
+    assert e.sql(f"SELECT {TAXED}, typeof({TAXED}) FROM d.taxed") == ((22, "decimal256(76, 28)"),)
+    assert e.sql(f"SELECT {TAXED} <> '30000000000', {TAXED} = '22', {TAXED} NOT IN ('1', '30000000000') FROM d.taxed") == ((1, 1, 1),)
+    e.sql(f"CREATE TABLE d.taxes AS SELECT k, {TAXED} v FROM d.taxed")
+    e.sql("INSERT INTO d.taxed VALUES (2, 2e13, 10)")
+    e.sql(f"INSERT INTO d.taxes SELECT k, {TAXED} FROM d.taxed WHERE k = 2")
+    assert e.scalar("SELECT sum(v) FROM d.taxes") == e.scalar(f"SELECT sum({TAXED}) FROM d.taxed") == 22 * 10**11 + 22
+
+
+@pytest.mark.parametrize(("name", "formula"), [("summed", f"sum({TAXED})"), ("mean", f"avg({TAXED})"), ("item", f"sum([{TAXED}][1])")])
+def test_a_total_of_two_percentages_keeps_its_places(e, name, formula):
+    e.sql(f"CREATE TABLE d.{name} AS SELECT 1 k, CAST(1 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
+    query = f"SELECT {formula.replace('/ 100', '/ 300')} v FROM d.{name}"
+    e.sql(f"CREATE VIEW d.{name}_view AS {query}")
+    assert e.scalar(query) == e.scalar(f"SELECT v FROM d.{name}_view") == Decimal("0.033333333333") * Decimal("1.033333333333")
+
+
+def test_a_stored_array_of_two_percentages_has_room_for_later_values(e):
+    e.sql("CREATE TABLE d.fees AS SELECT 1 k, CAST(200 AS DECIMAL(18, 4)) a, CAST(10 AS DECIMAL(9, 6)) p")
+    query = f"SELECT k, array_agg({TAXED}) v FROM d.fees GROUP BY k"
+    e.sql(f"CREATE TABLE d.fees_copy AS {query}")
+    e.sql(f"CREATE MATERIALIZED VIEW d.fees_view REFRESH DEFERRED MANUAL AS {query}")
+    e.sql("INSERT INTO d.fees VALUES (2, 2e13, 10)")
+    e.sql(f"INSERT INTO d.fees_copy {query}")
+    e.sql("REFRESH MATERIALIZED VIEW d.fees_view WITH SYNC MODE")
+    for table in "fees_copy", "fees_view":
+        assert e.scalar(f"SELECT v[1] FROM d.{table} WHERE k = 2") == 22 * 10**11
 
 
 @pytest.mark.parametrize(("name", "formula"), [("whole", f"max(round({TAXED}))"), ("converted", f"sum({TAXED}) * 1.0000000000")])

@@ -47,6 +47,10 @@ class Difference(NamedTuple):
         return (self.kinds("decimal string", "decimal") and self.new.scale >= self.old.scale and
                 self.is_as_exact(self.old.scale if self.old.kind == "decimal" else 8))
 
+    def is_rounded_export(self):
+        return (self.interface == "export" and self.kinds("decimal", "decimal") and
+                self.old.scale > self.new.scale == EXPORTED_PLACES and self.is_as_exact())
+
     def may_be_wide(self):
         return self.new.wide <= self.old.wide or self.new.scale > (18 if self.has("total") else 22)
 
@@ -61,6 +65,8 @@ CORRECTIONS = {
     "downloads hold wide values": ((V2,), lambda d: d.interface == "download" and d.old.wide and d.is_as_exact()),
     "a product fits its 76 digits": ((V2,), lambda d: d.kinds("decimal", "decimal") and d.new.scale >= 56 and d.is_as_exact(45)),
     "quotients keep their digits": ((V2,), lambda d: d.has("quotient-of-rounded", "exponent") and d.has_more_places()),
+    "exports round to 18 places where a quotient's digits widen a product":
+        ((V1, V2), lambda d: d.has("quotient-of-rounded", "exponent") and d.is_rounded_export()),
     "1e6, floor(integer) and arithmetic above 38 digits are exact types":
         ((V1,), lambda d: d.has("exponent", "floor", "merge", "compounded") and d.kinds("double", "decimal int") and d.is_as_exact(6)),
     "floor(integer) divided by a decimal is not NULL": ((V1,), lambda d: d.has("floor") and None in d.old.values and d.is_as_exact()),

@@ -14,7 +14,7 @@ from typing import Any
 
 FAILS = "an error"
 NARROW, WIDE, WIDE_PLACES, WIDE_DIGITS, SUMMED_PLACES = 38, 76, 152, 300, 18
-ORDINARY_DIGITS, AMPLE_DIGITS, EXTENDED_DIGITS, STORED_DIGITS, PRODUCT_PLACES = 16, 20, 8, 12, 56
+ORDINARY_DIGITS, AMPLE_DIGITS, EXTENDED_DIGITS, PRODUCT_PLACES = 16, 20, 12, 56
 INTEGERS = {3: "TINYINT", 5: "SMALLINT", 10: "INT", 19: "BIGINT", 39: "LARGEINT"}
 INTEGER_BITS = {3: 7, 5: 15, 10: 31, 19: 63, 39: 127}
 COMPARISONS = {"=": operator.eq, "<>": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
@@ -209,8 +209,7 @@ def rounding(name: str, e: Expr, places: int | None) -> Expr:
         raise UndefinedError
     t = computed(NARROW, max(places or 0, 0), a.needs + 1, a)
     if places is None:
-        tried = a.extended and a.scale + STORED_DIGITS > NARROW
-        t = dataclasses.replace(t, precision=t.precision if a.wide or t.wide or tried else a.digits + (a.scale > 0), unrounded=0)
+        t = dataclasses.replace(t, precision=t.precision if a.wide or t.wide else a.digits + (a.scale > 0), unrounded=0)
     return apply(f"{name}({{0}}{'' if places is None else f', {places}'})", t, lambda x: checked(rounded(x, places or 0, name), t), e)
 
 

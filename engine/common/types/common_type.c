@@ -87,7 +87,8 @@ static int summed_scale(int scale)
 
 /* == origins ================================================================================================= */
 enum {
-	PRODUCT_PLACES = 56, /* leaves 20 of 76 digits */
+	EXTENDED_DIGITS = 12, /* that additional places must leave */
+	PRODUCT_PLACES = 56,  /* leaves 20 of 76 digits */
 	QUOTIENT_PLACES = 6,
 	ROW_DIGITS = 15, /* no sum has more values */
 };
@@ -175,13 +176,9 @@ static struct types_type common_decimal(struct types_type a, struct types_type b
 /* What `=` makes of a text and an exact number (getEquivalenceBaseType). */
 static struct types_type text_and_number(struct types_type a, struct types_type b)
 {
-	const struct types_type t = a.kind == TYPES_DECIMAL ? a : b;
-	if (t.kind != TYPES_DECIMAL)
-		return types_decimal(TYPES_DECIMAL_MAX, 9);
-	/* With so few integer digits, an ordinary amount in the text would become NULL. */
-	if (t.origin.extended && t.scale + TYPES_EXTENDED_DIGITS > TYPES_DECIMAL_MAX)
-		return types_decimal256(TYPES_DECIMAL256_MAX, t.scale);
-	return t;
+	if (a.kind == TYPES_DECIMAL || b.kind == TYPES_DECIMAL)
+		return a.kind == TYPES_DECIMAL ? a : b;
+	return types_decimal(TYPES_DECIMAL_MAX, 9);
 }
 
 static int row_of(struct types_type t)
@@ -344,7 +341,7 @@ static struct types_type result_of(struct types_type a, struct types_type b, int
 	const struct types_type wide = derived(computed(true, precision, scale), a, b, most);
 	if (is_wide(a) || is_wide(b) ||
 	    (wide.origin.extended &&
-	     smaller(needed_digits(wide), TYPES_EXTENDED_DIGITS) + scale > TYPES_DECIMAL_MAX))
+	     smaller(needed_digits(wide), EXTENDED_DIGITS) + scale > TYPES_DECIMAL_MAX))
 		return wide;
 	return derived(computed(false, precision, scale), a, b, most);
 }

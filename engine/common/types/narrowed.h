@@ -5,9 +5,6 @@
 
 enum { TYPES_AMPLE_DIGITS = 20 /* before the point; they hold a total in any currency */ };
 
-/* The integer digits that a quotient's additional places must leave in 38: in a table, and in a statement that can run again. */
-enum { TYPES_EXTENDED_DIGITS = 12, TYPES_TRIED_DIGITS = 8 };
-
 /* Whether real data may overflow it: totals in currencies with small units, or the values of a column with more integer digits. */
 static inline bool types_is_tight(struct types_type t)
 {

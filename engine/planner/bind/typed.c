@@ -191,9 +191,7 @@ static void keep_stored_precision(json_t *ref, const struct typed_row *row)
 	DATA_EACH(name, json_object_get(ref, BIND_STORED_TYPES)) {
 		const struct types_type stored = types_parse(json_string_value(name));
 		if (name_at < row->n && stored.kind == TYPES_DECIMAL256 &&
-		    row->v[name_at].kind == TYPES_DECIMAL &&
-		    row->v[name_at].scale == stored.scale &&
-		    (row->v[name_at].origin.narrowed || row->v[name_at].origin.extended))
+		    row->v[name_at].origin.narrowed && row->v[name_at].scale == stored.scale)
 			row->v[name_at].origin.declared = (uint8_t)stored.precision;
 	}
 	(void)json_object_del(ref, BIND_STORED_TYPES);

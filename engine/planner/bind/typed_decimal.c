@@ -96,21 +96,6 @@ static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_ty
 	return ast_new_function(name, json_pack("[o,o,o*]", a, b, fails ? ast_new_int(1) : NULL));
 }
 
-/* For a result that is wide only because of a quotient's additional places. */
-static struct types_type tried_in_38_digits(const struct typed_call *c, struct types_type type)
-{
-	bool tries = !c->t->wraps && type.kind == TYPES_DECIMAL256 &&
-	             type.scale + TYPES_TRIED_DIGITS <= TYPES_DECIMAL_MAX;
-	for (size_t i = 0; i < c->n; i++)
-		tries &= c->types[i].kind != TYPES_DECIMAL256 && !c->types[i].origin.narrowed;
-	if (tries) {
-		type.kind = TYPES_DECIMAL;
-		type.precision = TYPES_DECIMAL_MAX;
-		type.origin.digits = (uint8_t)types_integer_digits(type);
-	}
-	return type;
-}
-
 struct types_type bind_typed_decimal_operator(const struct typed_call *c, const char *op,
                                               struct types_type result)
 {
@@ -125,7 +110,7 @@ struct types_type bind_typed_decimal_operator(const struct typed_call *c, const 
 	for (size_t i = 0; i < c->n; i++)
 		if (c->types[i].kind == TYPES_BOOLEAN)
 			convert(c, i, types_of(TYPES_TINYINT));
-	result = sized(c->t, tried_in_38_digits(c, result),
+	result = sized(c->t, result,
 	               types_integer_digits(c->types[0]) +
 	                       (kernel == PLAN_EXACT_DIVIDE
 	                                ? c->types[1].scale
@@ -173,12 +158,9 @@ static struct types_type rounded(const struct typed_call *c, enum plan_exact ker
 		plan_cast(c->args[1], "BIGINT");
 	if (c->n == 2 && !ast_int(c->args[1], &places))
 		places = given.scale;
-	struct types_type type = sized(c->t, tried_in_38_digits(c, types_round(given, places)),
-	                               types_integer_digits(given) + 1);
-	/* A stored column must also hold the values for which the argument gets more digits. */
-	const bool tried =
-		given.origin.extended && given.scale + TYPES_EXTENDED_DIGITS > TYPES_DECIMAL_MAX;
-	if (c->n == 1 && given.kind == TYPES_DECIMAL && type.kind == TYPES_DECIMAL && !tried)
+	struct types_type type =
+		sized(c->t, types_round(given, places), types_integer_digits(given) + 1);
+	if (c->n == 1 && given.kind == TYPES_DECIMAL && type.kind == TYPES_DECIMAL)
 		type.precision = types_integer_digits(given) + (given.scale > 0);
 	if (c->n == 1)
 		type.origin.places = 0;

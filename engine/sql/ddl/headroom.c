@@ -1,10 +1,10 @@
 #include "engine/sql/ddl/headroom.h"
 
-#include "engine/common/types/narrowed.h"
+#include "engine/common/types/types.h"
 #include "engine/parser/dialect/mode.h"
 #include "lib/data/json.h"
 
-int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns, bool can_retry,
+int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
                      struct err *err)
 {
 	_cleanup_json_ json_t *ordinary = NULL, *full = NULL;
@@ -12,8 +12,7 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 	wraps.modes |= SQL_MODE_WRAPS;
 	DATA_EACH(column, columns) {
 		const struct types_type type = types_parse(data_text(column, "type"));
-		const bool few_digits = type.scale + TYPES_EXTENDED_DIGITS > TYPES_DECIMAL_MAX;
-		if (type.kind != TYPES_DECIMAL || (can_retry && !few_digits))
+		if (type.kind != TYPES_DECIMAL)
 			continue;
 		if (!ordinary &&
 		    sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0)
@@ -24,8 +23,7 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 			return err->code;
 		json_t *other = json_array_get(full, column_at);
 		const struct types_type wide = types_parse(data_text(other, "type"));
-		/* A sum has more places at the full precision. */
-		if (wide.kind == TYPES_DECIMAL256 && (wide.scale == type.scale || few_digits))
+		if (wide.kind == TYPES_DECIMAL256 && wide.scale == type.scale)
 			json_object_update(column, other);
 	}
 	return 0;

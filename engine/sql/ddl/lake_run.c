@@ -122,7 +122,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 		                               name.table);
 	if (c->query.p &&
 	    (sql_query_describe(&cx, c->query, NULL, NULL, &described, NULL, err) < 0 ||
-	     sql_add_headroom(cx, c->query, described, false, err) < 0 ||
+	     sql_add_headroom(cx, c->query, described, err) < 0 ||
 	     sql_create_table_columns(c, described, err) < 0))
 		return err->code;
 	for (size_t i = 0; i < c->columns.n; i++) {

@@ -425,8 +425,8 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
 	if (rc == 0 && st->create->refresh)
 		rc = sql_materialized_describe(&cx, st, db, columns, reads, err);
-	if (rc == 0)
-		rc = sql_add_headroom(cx, st->create->query, columns, !st->create->refresh, err);
+	if (rc == 0 && st->create->refresh)
+		rc = sql_add_headroom(cx, st->create->query, columns, err);
 	if (rc == 0)
 		rc = sql_binding_verify(s->binding, s->server->meta, err);
 	if (*s->label)
