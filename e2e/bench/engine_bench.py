@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """TPC-H, TPC-DS, the Star Schema Benchmark and small queries through Roost and its peers: interleaved, checked, medians.
 
-ROOST_BENCH_SCALE is the scale factor (1); ROOST_BENCH_WORK is a pattern for the titles to run.
+ROOST_BENCH_SCALE is the scale factor (1); ROOST_BENCH_WORK is a pattern for the titles to run, including "Planning".
 Data and tables are kept (tpc_data.py, tpc_engine.py); tpc.py runs one
 query of one suite. Ratios are to DuckDB on its own file with 2 threads, in the same run.
 """
@@ -31,6 +31,7 @@ import tpc_literals
 REPO = pathlib.Path(__file__).resolve().parents[2]
 SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
 ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "5"))
+SELECTED = re.compile(os.environ.get("ROOST_BENCH_WORK", ""))
 WARM = 2  # rounds before, in which workers make files of the columns that are read
 TICK = os.sysconf("SC_CLK_TCK")
 PARTS = ("FE", "parser", "workers", "executors")
@@ -70,7 +71,7 @@ WORKS = [
     Work("SSB flat, one BE", "ssbflat"),
     Work("TPC-DS, three BEs", "tpcds", be=3),
 ]
-WORKS = [work for work in WORKS if re.search(os.environ.get("ROOST_BENCH_WORK", ""), work.title)]
+WORKS = [work for work in WORKS if SELECTED.search(work.title)]
 
 
 def cpu(engine: Any) -> dict[str, float]:
@@ -362,11 +363,14 @@ def main() -> int:
         for work in WORKS:
             tpc_data.Suite(work.suite, work.scale).prepare()
         tpc_engine.c_client()
-        tpc_data.environment("peers", tpc_data.PEERS)
+        if any(work.peers for work in WORKS):
+            tpc_data.environment("peers", tpc_data.PEERS)
         subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_namespace()
     out: dict[str, list[str]] = {name: [] for name in ("works", "storage", "peers", "small", "planning", "wrong")}
-    out["planning"] = planning()
+    if SELECTED.search("Planning"):
+        out["planning"] = planning()
+        write(args.out, out)
     for work in WORKS:
         measure(work, out)
         write(args.out, out)  # what is measured stays when a later part fails
