@@ -31,13 +31,18 @@ def second_runs(engine: Cluster, sql: str) -> tuple[Run, Run]:
 
 
 def measure(engine: Cluster, queries: dict[str, str]) -> Iterator[str]:
-    speedups = []
+    speedups, costs = {}, []
     for name, sql in queries.items():
         one, many = second_runs(engine, sql)
-        speedups.append(one.seconds / many.seconds)
+        speedups[name] = one.seconds / many.seconds
         work = [run.cpu["CN workers"] + run.cpu["CN executors"] for run in (one, many)]
-        yield f"| {name} | {one.seconds:.2f} | {many.seconds:.2f} | {speedups[-1]:.2f} | {work[1] / work[0]:.2f} |"
-    yield f"| Geometric mean | | | {statistics.geometric_mean(speedups):.2f} | |"
+        costs.append(work[1] / work[0])
+        yield f"| {name} | {one.seconds:.2f} | {many.seconds:.2f} | {speedups[name]:.2f} | {costs[-1]:.2f} |"
+    worst = ", ".join(f"`{name}` {speedups[name]:.2f}" for name in sorted(speedups, key=speedups.__getitem__)[:5])
+    yield "\n</details>\n"
+    yield (f"{NODES} CNs are {statistics.geometric_mean(speedups.values()):.2f} times as fast as one, with "
+           f"{statistics.geometric_mean(costs):.2f} times its CPU time (geometric means of {len(costs)}).")
+    yield f"The worst speed-ups are {worst}."
 
 
 def main() -> None:
@@ -54,6 +59,8 @@ def main() -> None:
 TPC-H at scale {float(suite.scale):g}, with the tables and CPU limits of
 [Scale-out](#scale-out). {NODES} CNs start with empty caches. Each query runs once without limits, and is then timed once, with new
 literals. The same holds for the single CN, except that it keeps its disk cache. Results are equal.
+
+<details>
 
 | Query | One CN, s | {NODES} CNs, s | Speed-up | CPU time of the CNs, relative to one |
 |---|---|---|---|---|

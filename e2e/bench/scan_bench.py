@@ -12,6 +12,7 @@ import itertools
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import statistics
 import subprocess
@@ -35,6 +36,7 @@ from functions_bench import cpu_of_descendants
 from store_proxy import StoreProxy
 
 LAKE_TABLES = ("iceberg", "deletes", "widened", "appended", "hive")
+TITLE = "Facts in object storage"
 VOLUMES = {"shared": "builtin_storage_volume", "local": "local"}
 WARMING_ROUNDS = 2
 
@@ -248,6 +250,23 @@ def measure(args: argparse.Namespace, rows: int) -> str:
     return "".join(report(args, rows, subjects, peers))
 
 
+def method(args: argparse.Namespace) -> str:
+    output = argparse.ArgumentParser()
+    output.add_argument("--out", "--title")
+    command = shlex.join(["e2e/bench/scan_bench.py", *output.parse_known_args()[1]])
+    unchecked = "Results are not compared with DuckDB's." if args.alone else ""
+    if args.title != TITLE:
+        return f"`{command}`, by [the same method](#facts-in-object-storage). {unchecked}".strip()
+    peer = ("DuckDB reads its own file." if args.no_parquet else
+            "DuckDB reads local copies of the Parquet files in the first round, and its own file in the warm ones.")
+    return f"""`{command}`.
+{len(args.only)} reports of the ledger with a new literal in every run, and {args.set or "default settings"}.
+One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB have {args.memory}B of memory.
+Each cell gives the first round on a new CN{f", then the median of {args.rounds} warm rounds" if args.rounds else ""}.
+Ratios are geometric means of interleaved {"CPU " if args.cpu else ""}times; the client is PyMySQL.
+{unchecked or peer}"""
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, nargs="+", default=[6_000_000, 60_000_000])
@@ -262,7 +281,7 @@ def main() -> None:
     parser.add_argument("--cpu", action="store_true", help="compares CPU time, for a busy machine")
     parser.add_argument("--alone", action="store_true", help="without DuckDB, so results are not checked")
     parser.add_argument("--no-parquet", action="store_true", help="without DuckDB's slow first round on Parquet")
-    parser.add_argument("--title", default="Facts in object storage")
+    parser.add_argument("--title", default=TITLE, help="a report with another title refers to that one for its method")
     parser.add_argument("--reload", action="store_true", help="loads Roost's own tables again")
     parser.add_argument("--explain", action="store_true", help="prints EXPLAIN ANALYZE at the end")
     parser.add_argument("--perf", help="records profiles in PERF.first, PERF.warming and PERF.warm")
@@ -273,14 +292,8 @@ def main() -> None:
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     minio()
     tpc_engine.enter_namespace()
-    peer = ("Results are not compared with DuckDB's." if args.alone else "DuckDB reads its own file." if args.no_parquet else
-            "DuckDB reads local copies of the Parquet files in the first round, and its own file in the warm ones.")
     text = f"""# {args.title}
-`e2e/bench/scan_bench.py`. {len(args.only)} reports of the ledger with a new literal in every run, and {args.set or "default settings"}.
-One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB have {args.memory}B of memory.
-Each cell gives the first round on a new CN{f", then the median of {args.rounds} warm rounds" if args.rounds else ""}.
-Ratios are geometric means of interleaved {"CPU " if args.cpu else ""}times; the client is PyMySQL.
-{peer}
+{method(args)}
 
 | Rows | Table | Relative to DuckDB | Relative to {version_of(args.builds[-1]) if args.builds[1:] else "the first table"} | CPU seconds |
 |---|---|---|---|---|
