@@ -157,6 +157,12 @@ def quick(rules):
     return re.sub(r"\[\d+m\]", "[10s]", re.sub(r"(age_seconds\)) > 15", r"\1 > 4", text))
 
 
+def disk_alerts(folder):
+    """The engine uses the machine's disk, which may really be nearly full."""
+    disk = shutil.disk_usage(folder)
+    return {"RoostDiskFull", "RoostFrontendDiskFull"} if disk.free < disk.total / 10 else set()
+
+
 def test_prometheus_scrapes_all_and_its_rules_fire(roost, prometheus_bin, tmp_path):
     port = free_ports(1)[0]
     api = f"http://127.0.0.1:{port}/api/v1"
@@ -183,7 +189,7 @@ def test_prometheus_scrapes_all_and_its_rules_fire(roost, prometheus_bin, tmp_pa
     panels = [e.replace("$namespace", "t").replace("$cluster", "c") for e in expressions_of_dashboard() if "label_values" not in e]
     for query in panels:
         wait_until(f"{query} has data", lambda query=query: value(query), 60)
-    wait_until("nothing fires", lambda: not firing(), 60)
+    wait_until("nothing fires without a cause", lambda: firing() == disk_alerts(roost.engine.folder), 60)
     roost.engine.processes.pop("be0").stop()
     wait_until("a lost BE raises its alert", lambda: "RoostBackendDown" in firing(), 90)
     roost.stop_operator()
