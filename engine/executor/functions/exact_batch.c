@@ -1,5 +1,7 @@
 #include "engine/executor/functions/exact_batch.h"
 
+#include "engine/common/types/divisor.h"
+
 #define NONE DUCK_EXACT_NONE
 #define INLINE static inline __attribute__((always_inline))
 
@@ -62,25 +64,34 @@ INLINE __int128 quotient(__int128 x, __int128 y, enum types_rounding how)
 	return (__int128)with_sign(q + rounds_away(how, negative, r != 0, r >= d - r), negative);
 }
 
-/* x * up / by for constants. Values of 62 bits multiply by the reciprocal, which is at most one too small. */
-INLINE void divide_all(__int128 *x, size_t n, __int128 up, __int128 by, enum types_rounding how)
+/* What a magnitude gets added, so that a truncating division rounds it. */
+static magnitude bias_of(enum types_rounding how, bool negative, magnitude by)
 {
-	const bool usual = by > 0 && is_short(by) && is_short(up);
-	const uint64_t d = (uint64_t)by, reciprocal = usual ? UINT64_MAX / d : 0,
-		       limit = usual ? INT64_MAX / 2 / (uint64_t)up : 0;
-	for (size_t i = 0; i < n; i++) {
+	return how == TYPES_HALF_UP ? by / 2 : rounds_away(how, negative, true, true) ? by - 1 : 0;
+}
+
+/* x * up / by for positive constants. */
+static void divide_all(__int128 *x, size_t n, __int128 up, __int128 by, enum types_rounding how)
+{
+	const struct types_divisor d = types_divisor_of((magnitude)by);
+	const magnitude bias[] = { bias_of(how, false, d.by), bias_of(how, true, d.by) };
+	const uint64_t limit = is_short(by) && is_short(up) ? INT64_MAX / (uint64_t)up : 0;
+	size_t i = 0;
+	for (; i < n && is_short(x[i]); i++) {
 		const uint64_t sign = -((uint64_t)x[i] >> 63),
 			       size = ((uint64_t)x[i] ^ sign) - sign;
-		if (__builtin_expect(!is_short(x[i]) || size >= limit, 0)) {
-			x[i] = quotient(product(x[i], up), by, how);
-			continue;
-		}
-		const uint64_t scaled = size * (uint64_t)up;
-		uint64_t q = (uint64_t)((magnitude)scaled * reciprocal >> 64), r = scaled - q * d;
-		q += r >= d;
-		r = scaled - q * d;
-		q += rounds_away(how, sign, r != 0, r >= d - r);
+		if (size >= limit)
+			break;
+		const uint64_t q =
+			types_divide64(size * (uint64_t)up + (uint64_t)bias[sign & 1], d);
 		x[i] = (int64_t)((q ^ sign) - sign);
+	}
+	/* After one long value, a choice for each would be mispredicted. */
+	for (; i < n; i++) {
+		const __int128 v = up == 1 ? x[i] : product(x[i], up);
+		const magnitude q =
+			types_divide128(with_sign((magnitude)v, v < 0) + bias[v < 0], d);
+		x[i] = v == NONE ? NONE : (__int128)with_sign(q, v < 0);
 	}
 }
 
@@ -97,12 +108,11 @@ static void divide_by_constant(__int128 *x, size_t n, __int128 up, __int128 by,
 		up /= 10;
 	if (by == 1)
 		scale_all(x, n, up);
-	else if (how == TYPES_HALF_UP)
-		divide_all(x, n, up, by, TYPES_HALF_UP);
-	else if (how == TYPES_FLOOR)
-		divide_all(x, n, up, by, TYPES_FLOOR);
-	else
+	else if (by > 0 && up > 0 && n > 1)
 		divide_all(x, n, up, by, how);
+	else
+		for (size_t i = 0; i < n; i++)
+			x[i] = quotient(product(x[i], up), by, how);
 }
 
 static void divide(const struct duck_exact_step *s, __int128 *a, const __int128 *b, size_t n)

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <math.h>
 
+#include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/expr_priv.h"
 #include "engine/executor/scan/condition.h"
 
@@ -79,6 +80,35 @@ SEGMENT_INLINE int64_t quotient(__int128 a, int64_t b)
 	return (int64_t)((whole ^ sign) - sign);
 }
 
+SEGMENT_INLINE uint64_t with_sign(uint64_t value, int64_t sign_of)
+{
+	const uint64_t mask = (uint64_t)(sign_of >> 63);
+	return (value ^ mask) - mask;
+}
+
+/* a * up / by, for magnitudes of a up to the bound. Reducing the fraction keeps more products within 64 bits. */
+static void run_constant_division(int64_t up, int64_t by, __int128 bound, struct operands x,
+                                  int64_t *restrict out)
+{
+	const int64_t *a = x.a->values;
+	reduce(&up, &by);
+	const uint64_t size = with_sign((uint64_t)by, by), factor = (uint64_t)up;
+	const struct types_divisor d = types_divisor_of(size);
+	if (by == 1)
+		EACH((int64_t)((uint64_t)a[i] * factor));
+	else if (bound * up <= INT64_MAX)
+		EACH((int64_t)with_sign(
+			types_divide64(with_sign((uint64_t)a[i], a[i]) * factor + size / 2, d),
+			a[i] ^ by));
+	else
+		EACH((int64_t)with_sign(
+			(uint64_t)types_divide128(
+				(unsigned __int128)with_sign((uint64_t)a[i], a[i]) * factor +
+					size / 2,
+				d),
+			a[i] ^ by));
+}
+
 SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_type *from,
                              struct operands x, int64_t *restrict out)
 {
@@ -90,21 +120,9 @@ SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_t
 	else if (step->type.id == XCHG_DOUBLE)
 		EACH(stored((double)a[i] / (double)power));
 	else if (step->type.scale < from->scale)
-		EACH(quotient(a[i], power));
+		run_constant_division(1, power, INT64_MAX, x, out);
 	else
 		EACH((int64_t)((uint64_t)a[i] * (uint64_t)power));
-}
-
-/* a * up / by. Reducing the fraction keeps a quotient with many places within the fast division. */
-SEGMENT_INLINE void run_constant_division(int64_t up, int64_t by, struct operands x,
-                                          int64_t *restrict out)
-{
-	const int64_t *a = x.a->values;
-	reduce(&up, &by);
-	if (by == 1)
-		EACH((int64_t)((uint64_t)a[i] * (uint64_t)up));
-	else
-		EACH(quotient((__int128)a[i] * up, by));
 }
 
 /* As DuckDB does it: a value that overflows on the way stays as it is. */
@@ -208,7 +226,8 @@ SEGMENT_INLINE void run_operator(const struct preagg_step *steps, size_t at, siz
 		run_rounding(step, x, r[at].values);
 	else if (step->op == OP_DIVIDE && from->id != XCHG_DOUBLE &&
 	         steps[step->args[1]].op == OP_CONSTANT && steps[step->args[1]].value)
-		run_constant_division(step->value, steps[step->args[1]].value, x, r[at].values);
+		run_constant_division(step->value, steps[step->args[1]].value,
+		                      steps[step->args[0]].bound, x, r[at].values);
 	else
 		run_values(step, from->id == XCHG_DOUBLE, x, r[at].values);
 	if (step->nullable)

@@ -1,4 +1,5 @@
 /* The loops for steps whose result or operands exceed 64 bits. Arithmetic is unsigned, because the value of a NULL may be anything. */
+#include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/expr_priv.h"
 #include "engine/executor/scan/condition.h"
 
@@ -43,10 +44,16 @@ SEGMENT_INLINE void scale(int64_t up, int64_t by, struct operands x,
                           struct preagg_register *restrict out)
 {
 	reduce(&up, &by);
-	if (by == 1)
+	const struct types_divisor d = types_divisor_of((uint64_t)magnitude(by));
+	if (by == 1) {
 		EACH(at(x.a, i) * (uint64_t)up);
-	else
-		EACH(quotient(at(x.a, i), (uint64_t)up, by));
+		return;
+	}
+	for (size_t i = 0; i < x.n; i++) {
+		const int64_t sign = x.a->high[i] >> 63;
+		const wide size = with_sign(at(x.a, i), sign) * (uint64_t)up + d.by / 2;
+		put(out, i, with_sign(types_divide128(size, d), sign ^ by >> 63));
+	}
 }
 
 SEGMENT_INLINE wide order_of(__int128 a, __int128 b, unsigned orders)
