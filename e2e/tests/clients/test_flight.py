@@ -302,3 +302,20 @@ def test_an_unfetched_result_expires(engine):
 def test_a_decimal_beyond_its_precision_is_an_error(engine):
     with connect(engine) as link, pytest.raises((dbapi.Error, OSError, pyarrow.ArrowException), match="'square' is out of range"):
         query(link, f"SELECT {10**45} * {10**45} AS square")
+
+
+@pytest.mark.parametrize(("formula", "amount", "kind"), [
+    ("a * (round(p, 2) / 36500) * (1 + p / 100)", "9999.9999", pyarrow.decimal128(38, 28)),
+    ("a * (round(p, 2) / 100) * (1 + p / 100) * p", "99999.9999", pyarrow.decimal128(38, 28)),
+    ("sum(a * (round(p, 2) / 100) * (1 + p / 100))", "-9999999999999.9999", pyarrow.decimal128(38, 18)),
+    ("a * (round(p, 2) / 300) * (1 + p / 100)", "9999999999999.9999", pyarrow.decimal128(38, 24)),
+    ("a * (round(p, 2) / 300) * (1 + p / 700)", "9999999999999.9999", pyarrow.decimal256(76, 28)),
+    ("CAST(a * (round(p, 2) / 100) * (1 + p / 100) AS DECIMAL(76, 28))", "1", pyarrow.decimal256(76, 28))])
+def test_a_product_of_percentages_has_128_bits_if_they_hold_it(engine, formula, amount, kind):
+    sql = (f"SELECT {formula} FROM (SELECT CAST(CASE g WHEN 5000 THEN {amount} WHEN 1 THEN NULL ELSE g % 2 END AS DECIMAL(18, 4)) a, "
+           "CAST(10.000001 AS DECIMAL(9, 6)) p FROM TABLE(generate_series(1, 5000)) t(g)) s ORDER BY 1")
+    with connect(engine) as link, link.cursor() as cursor:
+        cursor.execute(sql)
+        assert cursor.fetch_arrow_table().schema.types == [kind]
+        assert query(link, sql) == list(engine.sql(sql))
+        assert cursor.adbc_execute_schema(sql).types == [kind if "CAST" in formula else pyarrow.decimal128(38, 28)]

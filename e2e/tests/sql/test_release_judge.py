@@ -1,4 +1,4 @@
-"""Formulas on money have the same values and types through every interface, and in earlier releases except for CORRECTIONS.
+"""Formulas on money have the same values and types through every interface, and in earlier releases except for CORRECTIONS and CONFLICTS.
 
 ROOST_SEED picks another sample, and ROOST_FORMULAS its size.
 """
@@ -19,6 +19,7 @@ from tools.tiers import PREVIOUS_RELEASE
 from value_oracle import rounded
 
 EXPORTED_PLACES = 18
+COMPACTING = "flight", "download"
 SHAPES = ["rows", "groups", "rows", "union", "rows"]
 V1, V2 = "375d6c57", "8a75aafb"
 
@@ -51,8 +52,19 @@ class Difference(NamedTuple):
         return (self.interface == "export" and self.kinds("decimal", "decimal") and
                 self.old.scale > self.new.scale == EXPORTED_PLACES and self.is_as_exact())
 
-    def may_be_wide(self):
-        return self.new.wide <= self.old.wide or self.new.scale > (18 if self.has("total") else 22)
+    def may_be_wide(self, commit):
+        if self.new.wide <= self.old.wide:
+            return True
+        return needs_more_digits(self.new) if commit == V2 and self.old.kind == "decimal" else has_many_places(self.formula, self.new)
+
+
+def has_many_places(formula, column):
+    return column.scale > (18 if "total" in formula.traits else 22)
+
+
+def needs_more_digits(column):
+    room = 38 - len(str(int(max(map(abs, column.values)))))
+    return any(rounded(v, room) != v for v in column.values)
 
 
 # The releases that have the fault, and the differences that its correction explains.
@@ -65,14 +77,19 @@ CORRECTIONS = {
     "downloads hold wide values": ((V2,), lambda d: d.interface == "download" and d.old.wide and d.is_as_exact()),
     "a product fits its 76 digits": ((V2,), lambda d: d.kinds("decimal", "decimal") and d.new.scale >= 56 and d.is_as_exact(45)),
     "quotients keep their digits": ((V2,), lambda d: d.has("quotient-of-rounded", "exponent") and d.has_more_places()),
-    "exports round to 18 places where a quotient's digits widen a product":
-        ((V1, V2), lambda d: d.has("quotient-of-rounded", "exponent") and d.is_rounded_export()),
     "1e6, floor(integer) and arithmetic above 38 digits are exact types":
         ((V1,), lambda d: d.has("exponent", "floor", "merge", "compounded") and d.kinds("double", "decimal int") and d.is_as_exact(6)),
     "floor(integer) divided by a decimal is not NULL": ((V1,), lambda d: d.has("floor") and None in d.old.values and d.is_as_exact()),
     "round() of 38 digits has the places that it is given":
         ((V1,), lambda d: {"round", "total"} <= d.formula.traits and d.new.scale > d.old.scale and d.has_more_places()),
     "a common type drops no digits": ((V1,), lambda d: d.has("merge") and d.has_more_places()),
+}
+# No corrections: 0.1, 0.2 and 0.3.0 each give a product that a quotient's places widen another scale, so none matches them all.
+CONFLICTS = {
+    "exports keep the 18 places of 0.3.0": ((V1, V2), lambda d: d.has("quotient-of-rounded", "exponent") and d.is_rounded_export()),
+    "a decimal128 omits trailing zeros":
+        ((V1, V2), lambda d: d.has("quotient-of-rounded", "exponent") and d.interface in COMPACTING and d.kinds("decimal", "decimal") and
+         not d.new.wide and d.old.scale > d.new.scale >= EXPORTED_PLACES and d.is_as_exact(d.old.scale)),
 }
 
 
@@ -86,17 +103,20 @@ def read(interfaces, name, shape, formulas):
     return read(interfaces, name, shape, formulas[:half]) + read(interfaces, name, shape, formulas[half:])
 
 
-def agrees(interface, column, text, wide):
-    if interface == "export" and wide:
+def agrees(interface, column, text, formula, wide):
+    widened = formula.traits & {"quotient-of-rounded", "exponent"} and has_many_places(formula, text) and column.scale < text.scale
+    if interface in COMPACTING and widened:
+        text = text._replace(scale=column.scale)
+    if interface == "export" and (wide or widened):
         scale = min(text.scale, EXPORTED_PLACES)
         text = Column("decimal", tuple(rounded(v, scale) for v in text.values), scale)
     return column._replace(wide=False) == text
 
 
 def correction_of(commit, d):
-    if d.new.kind == "error" or not d.may_be_wide():
+    if d.new.kind == "error" or not d.may_be_wide(commit):
         return None
-    return next((name for name, (commits, explains) in CORRECTIONS.items() if commit in commits and explains(d)), None)
+    return next((name for name, (commits, explains) in (CORRECTIONS | CONFLICTS).items() if commit in commits and explains(d)), None)
 
 
 def fault(against, d):
@@ -112,7 +132,7 @@ def judge(readers, names, shape, formulas, corrected):
         faults, text = {}, current["text"][i]
         for name in names:
             new = current[name][i]
-            if new.kind != text.kind or new.kind != "error" and not agrees(name, new, text, current["flight"][i].wide):
+            if new.kind != text.kind or new.kind != "error" and not agrees(name, new, text, formula, current["flight"][i].wide):
                 faults.setdefault("text", Difference(formula, name, text, new))
             for commit, old in found.items():
                 d = Difference(formula, name, old[name][i], new)

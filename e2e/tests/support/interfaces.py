@@ -107,13 +107,14 @@ class Interfaces:
             cursor.execute(sql)
             return of_arrow(cursor.fetch_arrow_table())
 
-    def post(self, sql: str) -> tuple[list[str], list[str]]:
+    def post(self, sql: str, **options: bool) -> tuple[list[str], list[str]]:
         """The types, and the lines of the rows."""
         answer = requests.post(f"http://127.0.0.1:{self.engine.http_port}/api/v1/catalogs/default_catalog/databases/{self.store.db}/sql",
-                               json={"query": sql}, auth=("root", ""), timeout=PATIENCE)
+                               json={"query": sql, **options}, auth=("root", ""), timeout=PATIENCE)
         answer.raise_for_status()
-        _, head, *lines, _ = re.findall(".+", answer.text)
-        return [column["type"] for column in json.loads(head)["meta"]], lines
+        _, head, *lines = re.findall(".+", answer.text)
+        return ([column.get("compactType", column["type"]) for column in json.loads(head)["meta"]],
+                [line for line in lines if "data" in json.loads(line)])
 
     def http(self, sql: str) -> list[Column]:
         types, lines = self.post(sql)
@@ -132,7 +133,7 @@ class Interfaces:
         return of_arrow(pyarrow.concat_tables(pyarrow.parquet.ParquetFile(io.BytesIO(body)).read() for body in files))
 
     def download(self, sql: str) -> list[Column]:
-        types, lines = self.post(sql)
+        types, lines = self.post(sql, script=True)
         shown = json.dumps({"columns": [f"c{i}" for i in range(len(types))], "types": types, "lines": lines})
         body = self.page.run(f"result = {shown}; parquet().flatMap((part) => [...(part.charAt ? utf8.encode(part) : part)])")
         return of_arrow(pyarrow.parquet.ParquetFile(io.BytesIO(bytes(body))).read())

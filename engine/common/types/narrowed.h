@@ -12,3 +12,9 @@ static inline bool types_is_tight(struct types_type t)
 	return t.kind == TYPES_DECIMAL && (t.precision == TYPES_DECIMAL_MAX || t.origin.narrowed) &&
 	       (digits < TYPES_AMPLE_DIGITS || digits < (int)t.origin.digits);
 }
+
+/* Whether a quotient's additional places took part in giving it more than 38 digits. Its values rarely use them all. */
+static inline bool types_is_widened(struct types_type t)
+{
+	return t.kind == TYPES_DECIMAL256 && t.origin.extended && t.origin.digits;
+}

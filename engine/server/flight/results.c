@@ -45,12 +45,14 @@ struct arrow_writer *flight_arrow_of(const struct sql_cursor *c)
 		const struct sql_column *column = &c->columns[i];
 		const char *type = column->type < ARRAY_LEN(types) ? types[column->type] : NULL;
 		autofree char *decimal =
-			xasprintf("DECIMAL(%u,%u)", column->precision, column->scale);
+			column->compact_scale
+				? xasprintf("DECIMAL(38,%u)", column->compact_scale)
+				: xasprintf("DECIMAL(%u,%u)", column->precision, column->scale);
 		if (column->type == SQL_TYPE_TIME)
 			arrow_add_duration_column(a, column->name);
 		else if (column->type != SQL_TYPE_DECIMAL)
 			arrow_add_column(a, column->name, type ? type : "VARCHAR", 0);
-		else if (column->precision <= 38)
+		else if (column->precision <= 38 || column->compact_scale)
 			arrow_add_column(a, column->name, decimal, 0);
 		else
 			arrow_add_decimal256_column(a, column->name, column->precision,

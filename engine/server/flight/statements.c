@@ -24,6 +24,7 @@ int flight_run(struct flight_request *r, struct str sql, bool prepared, struct s
 	/* A prepared statement can be closed while it is streamed. */
 	autofree char *text = xcalloc(sql.len + 1, 1);
 	sql.p = sql.len ? memcpy(text, sql.p, sql.len) : text;
+	c->sink.compacts = true;
 	if (r->may_stream)
 		flight_allow_streaming(c);
 	int rc = prepared ? 0 : only_statement(r, &sql);

@@ -96,6 +96,9 @@ static int on_columns(struct sql_sink *sink, const struct sql_column *columns, s
 		put_text(s->out, columns[i].name, strlen(columns[i].name));
 		(void)buf_adds(s->out, ",\"type\":");
 		put_type(s->out, &columns[i]);
+		if (columns[i].compact_scale)
+			(void)buf_addf(s->out, ",\"compactType\":\"decimal128(38, %u)\"",
+			               columns[i].compact_scale);
 		(void)buf_addc(s->out, '}');
 	}
 	(void)buf_adds(s->out, s->explain ? "" : "]}\n");
@@ -326,6 +329,7 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 	if (rc < 0)
 		return rc;
 	s.session = session;
+	s.sink.compacts = script;
 	(void)buf_addf(out, "{\"connectionId\":%u}\n", id);
 	rc = script ? run_script(&s, err) : sql_session_run_said(session, sql, &s.sink, err);
 	(void)snprintf(ret_query_id, 33, "%s", session->query_id);

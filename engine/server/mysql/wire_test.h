@@ -137,12 +137,17 @@ static int one_text(struct sql_sink *sink, const char *name, struct sql_cell cel
 }
 
 static const struct sql_column columns[] = {
-	{ "b", SQL_TYPE_BOOL, 0, 0, false, 0 },      { "i", SQL_TYPE_INT, 0, 0, false, 0 },
-	{ "l", SQL_TYPE_BIGINT, 0, 0, false, 0 },    { "h", SQL_TYPE_LARGEINT, 0, 0, false, 0 },
-	{ "d", SQL_TYPE_DOUBLE, 0, 0, false, 0 },    { "e", SQL_TYPE_DECIMAL, 10, 2, false, 0 },
-	{ "t", SQL_TYPE_DATE, 0, 0, false, 0 },      { "m", SQL_TYPE_DATETIME, 0, 0, false, 0 },
-	{ "v", SQL_TYPE_VARCHAR, 0, 0, false, 0 },   { "n", SQL_TYPE_VARCHAR, 0, 0, false, 0 },
-	{ "y", SQL_TYPE_VARBINARY, 0, 0, false, 0 },
+	{ "b", SQL_TYPE_BOOL, 0, 0, false, 0, 0 },
+	{ "i", SQL_TYPE_INT, 0, 0, false, 0, 0 },
+	{ "l", SQL_TYPE_BIGINT, 0, 0, false, 0, 0 },
+	{ "h", SQL_TYPE_LARGEINT, 0, 0, false, 0, 0 },
+	{ "d", SQL_TYPE_DOUBLE, 0, 0, false, 0, 0 },
+	{ "e", SQL_TYPE_DECIMAL, 10, 2, false, 0, 0 },
+	{ "t", SQL_TYPE_DATE, 0, 0, false, 0, 0 },
+	{ "m", SQL_TYPE_DATETIME, 0, 0, false, 0, 0 },
+	{ "v", SQL_TYPE_VARCHAR, 0, 0, false, 0, 0 },
+	{ "n", SQL_TYPE_VARCHAR, 0, 0, false, 0, 0 },
+	{ "y", SQL_TYPE_VARBINARY, 0, 0, false, 0, 0 },
 };
 
 static int all_types(struct sql_sink *sink, struct err *err)
@@ -169,7 +174,7 @@ static int all_types(struct sql_sink *sink, struct err *err)
 
 static int many_rows(struct sql_sink *sink, int n, struct err *err)
 {
-	struct sql_column column = { "n", SQL_TYPE_INT, 0, 0, false, 0 };
+	struct sql_column column = { "n", SQL_TYPE_INT, 0, 0, false, 0, 0 };
 	int rc = sink->columns(sink, &column, 1, err);
 	for (int i = 0; rc == 0 && i < n; i++) {
 		char text[16];
@@ -267,7 +272,7 @@ int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink
 	if (str_eqs(sql, "nothing"))
 		return 0;
 	if (str_eqs(sql, "late")) {
-		struct sql_column column = { "n", SQL_TYPE_INT, 0, 0, false, 0 };
+		struct sql_column column = { "n", SQL_TYPE_INT, 0, 0, false, 0, 0 };
 		int rc = sink->columns(sink, &column, 1, err);
 		return rc < 0 ? rc : err_set(err, SQL_ERR(1105), "a worker was lost");
 	}

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "engine/sql/result/compact.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session.h"
 #include "engine/sql/session/infoschema.h"
@@ -58,6 +59,9 @@ static int report(const json_t *columns, struct sql_sink *to, struct err *err)
 			continue;
 		shown[i].precision = parsed.precision ? (unsigned)parsed.precision : 38;
 		shown[i].scale = (unsigned)parsed.scale;
+		if (data_get_bool(c, "is_widened", false))
+			shown[i].compact_scale =
+				sql_compact_scale(parsed, (struct sql_extent){ 0 });
 	}
 	return to->columns(to, shown, n, err);
 }

@@ -325,6 +325,8 @@ static int add_columns(struct sql_query *q, json_t *columns)
 			json_object_set_new(json_array_get(columns, i), "is_time", json_true());
 		if (rc == 0 && !q->stored && types_is_tight(q->bound->types[i]))
 			json_object_set_new(json_array_get(columns, i), "is_tight", json_true());
+		if (rc == 0 && !q->stored && types_is_widened(q->bound->types[i]))
+			json_object_set_new(json_array_get(columns, i), "is_widened", json_true());
 	}
 	return rc;
 }

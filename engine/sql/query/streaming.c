@@ -15,7 +15,7 @@ static int begin(void *arg, struct xchg_reader *rows, struct err *err)
 	const size_t n = p ? p->n_names : q->bound->n_names;
 	autofree struct sql_column *columns =
 		sql_result_columns(rows, (const char *const *)(p ? p->names : q->bound->names),
-	                           p ? p->types : q->types, n);
+	                           p ? p->types : q->types, n, q->sink);
 	if (columns && q->cx->session && sql_session_bool(q->cx->session, "roost_stream_results"))
 		return q->sink->stream(q->sink, columns, n, rows, err);
 	xchg_reader_free(rows);

@@ -10,6 +10,8 @@
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/exchange/wide_type.h"
+#include "engine/common/types/narrowed.h"
+#include "engine/sql/result/compact.h"
 #include "lib/base/log.h"
 #include "lib/base/mem.h"
 
@@ -60,15 +62,29 @@ static bool block_is_narrow(const struct xchg_vector *v, uint32_t rows)
 	return true;
 }
 
-/* Which columns are sums that fit a BIGINT: reads all rows first, but only when there is a candidate. */
-static int find_narrow(struct xchg_reader *rows, const struct types_type *types, bool *narrow,
-                       struct err *err)
+static bool may_compact(const struct xchg_column *c, struct types_type type,
+                        const struct sql_sink *sink)
+{
+	return sink->compacts && types_is_widened(type) && xchg_is_decimal256(c);
+}
+
+/* What the values of a column decide about its type. */
+struct survey {
+	bool narrow; /* a sum that fits a BIGINT */
+	bool may_compact;
+	struct sql_extent extent;
+};
+
+/* Reads all rows first, but only when there is a candidate. */
+static int survey_rows(struct xchg_reader *rows, const struct types_type *types,
+                       const struct sql_sink *sink, struct survey *found, struct err *err)
 {
 	size_t n, left = 0;
 	const struct xchg_column *columns = xchg_reader_columns(rows, &n);
 	for (size_t i = 0; i < n; i++) {
-		narrow[i] = is_sum(&columns[i], types[i]);
-		left += narrow[i];
+		found[i].narrow = is_sum(&columns[i], types[i]);
+		found[i].may_compact = may_compact(&columns[i], types[i], sink);
+		left += found[i].narrow || found[i].may_compact;
 	}
 	if (left == 0)
 		return 0;
@@ -79,8 +95,11 @@ static int find_narrow(struct xchg_reader *rows, const struct types_type *types,
 			return xchg_reader_seek(rows, 0, 1, err);
 		if (rc < 0)
 			return rc;
-		for (size_t i = 0; i < n; i++)
-			narrow[i] = narrow[i] && block_is_narrow(&b.columns[i], b.rows);
+		for (size_t i = 0; i < n; i++) {
+			found[i].narrow = found[i].narrow && block_is_narrow(&b.columns[i], b.rows);
+			if (found[i].may_compact)
+				sql_extent_add(&found[i].extent, &b.columns[i], b.rows);
+		}
 	}
 }
 
@@ -121,41 +140,45 @@ static void check_type(const char *name, const struct xchg_column *c, struct typ
 
 /* Larger sums of integers are DECIMAL, as MySQL's SUM() is: drivers make numbers of them. */
 static struct sql_column column_of(const char *name, const struct xchg_column *c,
-                                   struct types_type type, bool narrow)
+                                   struct types_type type, struct survey found)
 {
+	struct sql_column column = { .name = name,
+		                     .type = sql_result_type(c->type),
+		                     .precision = c->precision,
+		                     .scale = c->scale };
 	check_type(name, c, type);
-	if (narrow)
-		return (struct sql_column){ name, SQL_TYPE_BIGINT, 0, 0, false, 0 };
+	if (found.narrow)
+		return (struct sql_column){ .name = name, .type = SQL_TYPE_BIGINT };
 	if (type.kind == TYPES_TIME_STRING && c->type == XCHG_VARCHAR)
-		return (struct sql_column){ name, SQL_TYPE_TIME, 0, 0, false, 0 };
-	if (type.kind == TYPES_DECIMAL && c->type == XCHG_DECIMAL && agrees(c, type))
-		return (struct sql_column){
-			name,  SQL_TYPE_DECIMAL,    (unsigned)type.precision, c->scale,
-			false, type.origin.declared
-		};
-	if (xchg_is_decimal256(c))
-		return (struct sql_column){
-			name, SQL_TYPE_DECIMAL, c->precision, c->scale, false, 0
-		};
-	bool wide = c->type == XCHG_HUGEINT || c->type == XCHG_UBIGINT;
-	return (struct sql_column){ name,
-		                    sql_result_type(c->type),
-		                    wide ? 38 : c->precision,
-		                    wide ? 0 : c->scale,
-		                    c->type == XCHG_NESTED,
-		                    0 };
+		return (struct sql_column){ .name = name, .type = SQL_TYPE_TIME };
+	if (type.kind == TYPES_DECIMAL && c->type == XCHG_DECIMAL && agrees(c, type)) {
+		column.precision = (unsigned)type.precision;
+		column.declared = type.origin.declared;
+	} else if (xchg_is_decimal256(c)) {
+		column.type = SQL_TYPE_DECIMAL;
+		column.compact_scale =
+			found.may_compact ? sql_compact_scale(type, found.extent) : 0;
+	} else if (c->type == XCHG_HUGEINT || c->type == XCHG_UBIGINT) {
+		column.precision = TYPES_DECIMAL_MAX;
+		column.scale = 0;
+	} else {
+		column.nested = c->type == XCHG_NESTED;
+	}
+	return column;
 }
 
 struct sql_column *sql_result_columns(const struct xchg_reader *rows, const char *const *names,
-                                      const struct types_type *types, size_t n)
+                                      const struct types_type *types, size_t n,
+                                      const struct sql_sink *sink)
 {
 	size_t have = 0;
 	const struct xchg_column *columns = xchg_reader_columns(rows, &have);
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
 	for (size_t i = 0; i < n; i++) {
-		if (have != n || is_sum(&columns[i], types[i]))
+		if (have != n || is_sum(&columns[i], types[i]) ||
+		    may_compact(&columns[i], types[i], sink))
 			return NULL;
-		shown[i] = column_of(names[i], &columns[i], types[i], false);
+		shown[i] = column_of(names[i], &columns[i], types[i], (struct survey){ 0 });
 	}
 	return TAKE_PTR(shown);
 }
@@ -195,15 +218,15 @@ int sql_result_send(struct xchg_reader *rows, const char *const *names,
 		return err_set(err, SQL_ERR(1105), "a result of %zu columns, not %zu", have, n);
 	autofree struct sql_column *shown = xcalloc(n + 1, sizeof(*shown));
 	autofree struct sql_cell *cells = xcalloc(n + 1, sizeof(*cells));
-	autofree bool *narrow = xcalloc(n + 1, sizeof(*narrow));
-	int rc = find_narrow(rows, types, narrow, err);
+	autofree struct survey *found = xcalloc(n + 1, sizeof(*found));
+	int rc = survey_rows(rows, types, sink, found, err);
 	struct xchg_block b = { 0 };
 	if (rc == 0)
 		rc = xchg_reader_next(rows, &b, err);
 	if (rc < 0)
 		return rc == SQL_ERR(1317) ? rc : err_cause(err, RPC_CAUSE_RESULT_LOST, rc);
 	for (size_t i = 0; i < n; i++)
-		shown[i] = column_of(names[i], &columns[i], types[i], narrow[i]);
+		shown[i] = column_of(names[i], &columns[i], types[i], found[i]);
 	rc = sink->columns(sink, shown, n, err);
 	if (rc == 0 && sink->blocks) {
 		rc = sink->blocks(sink, &b, rows, err);

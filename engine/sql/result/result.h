@@ -21,7 +21,8 @@ int sql_result_send(struct xchg_reader *rows, const char *const *names,
                     struct err *err);
 /* The columns as that would send them, malloc'd. NULL if a type depends on the rows. */
 struct sql_column *sql_result_columns(const struct xchg_reader *rows, const char *const *names,
-                                      const struct types_type *types, size_t n);
+                                      const struct types_type *types, size_t n,
+                                      const struct sql_sink *sink);
 /* lines: an array of arrays of n strings (or null). */
 int sql_result_send_lines(const json_t *lines, const char *const *names, size_t n,
                           struct sql_sink *sink, struct err *err);

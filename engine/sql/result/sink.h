@@ -39,6 +39,7 @@ struct sql_column {
 	unsigned precision, scale; /* of a DECIMAL */
 	bool nested;               /* the text of an array, a map or a struct */
 	unsigned declared;         /* a larger precision that its view stores, or 0 */
+	unsigned compact_scale;    /* for a sink that compacts: see compact.h; or 0 */
 };
 
 struct sql_cell { /* MySQL's text form; p == NULL is SQL NULL */
@@ -57,6 +58,7 @@ struct sql_sink {
 	int (*ok)(struct sql_sink *sink, uint64_t affected_rows, const char *info, struct err *err);
 	/* Whether the client is gone or has asked for KILL: asked now and then by long work. */
 	bool (*cancelled)(struct sql_sink *sink);
+	bool compacts;      /* it uses compact_scale, for which all rows are read first */
 	uint16_t warnings;  /* of the statement so far */
 	uint64_t insert_id; /* the first AUTO_INCREMENT value that it generated; 0: none */
 	/* Optional, in place of the calls of row(): `first`, which `rest` has just returned, and the blocks after it. */

@@ -424,6 +424,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 		               .done = on_done,
 		               .ok = on_ok,
 		               .cancelled = on_cancelled,
+		               .compacts = sink->compacts,
 		               .stream = sink->stream ? on_stream : NULL,
 		               .computed = on_computed,
 		               .blocks = sink->blocks ? on_blocks : NULL },

@@ -31,7 +31,7 @@ function littleEndian(value, size) {
 // Numbers of types and fields are parquet.thrift's (github.com/apache/parquet-format).
 function parquetType(type) {
   const [, precision, scale] = (/^decimal\d*\((\d+), (\d+)/.exec(type) || []).map(Number);
-  const scaled = (whole, part = "", digits = scale) => BigInt(whole + part.padEnd(digits, "0"));
+  const scaled = (whole, part = "", digits = scale) => BigInt(whole + part.padEnd(digits, "0").slice(0, digits));
   const micros = (v) => BigInt(Date.parse(`${v.slice(0, 19).replace(" ", "T")}Z`)) * 1000n + scaled("", v.slice(20), 6);
   const local = thrift.struct({ 8: thrift.struct({ 1: [2, []], 2: thrift.struct({ 2: thrift.struct({}) }) }) });
   if (precision) {

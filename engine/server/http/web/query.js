@@ -27,7 +27,7 @@ async function runScript(query, database, sessionVariables, signal) {
       continue;
     }
     const { meta, statistics, statement, session } = JSON.parse(line);
-    if (meta) current = { columns: meta.map((one) => one.name), types: meta.map((one) => one.type), lines: [] };
+    if (meta) current = { columns: meta.map((one) => one.name), types: meta.map((one) => one.compactType ?? one.type), lines: [] };
     if (statistics?.returnRows > current.lines.length) current.total = statistics.returnRows;
     if (statement) script.results.push({ ...current, ...statement });
     if (statement) current = NOTHING;
