@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/divisor.h"
 
 /* A decimal base makes scaling and the conversion from and to digits linear. */
 enum { BASE = 1000000000, BASE_DIGITS = 9, LIMBS = 2 * (TYPES_BIG_DIGITS / BASE_DIGITS + 2) };
@@ -34,6 +35,17 @@ static bool natural_of(const struct types_big *v, int scale, struct natural *ret
 	return true;
 }
 
+/* In groups of three digits, which the processor computes in parallel. */
+static void put_limb(uint32_t limb, char *to)
+{
+	const uint32_t groups[] = { limb / 1000000, limb / 1000 % 1000, limb % 1000 };
+	for (int i = 0; i < 3; i++) {
+		*to++ = (char)('0' + groups[i] / 100);
+		*to++ = (char)('0' + groups[i] / 10 % 10);
+		*to++ = (char)('0' + groups[i] % 10);
+	}
+}
+
 static bool set_digits(const struct natural *x, struct types_big *ret)
 {
 	int n = x->n ? (x->n - 1) * BASE_DIGITS : 0;
@@ -43,11 +55,12 @@ static bool set_digits(const struct natural *x, struct types_big *ret)
 		return false;
 	ret->n = n;
 	ret->digits[n] = '\0';
-	for (int i = 0; i < x->n; i++) {
-		uint32_t limb = x->v[i];
-		for (int k = 0; k < BASE_DIGITS && n > 0; k++, limb /= 10)
-			ret->digits[--n] = (char)('0' + limb % 10);
+	for (int i = 0; i < x->n - 1; i++) {
+		n -= BASE_DIGITS;
+		put_limb(x->v[i], ret->digits + n);
 	}
+	for (uint32_t top = x->n ? x->v[x->n - 1] : 0; top; top /= 10)
+		ret->digits[--n] = (char)('0' + top % 10);
 	return true;
 }
 
@@ -151,8 +164,11 @@ void types_big_of_integer(__int128 unscaled, int scale, struct types_big *ret)
 	unsigned __int128 rest =
 		unscaled < 0 ? -(unsigned __int128)unscaled : (unsigned __int128)unscaled;
 	struct natural x;
-	for (x.n = 0; rest > UINT64_MAX; rest /= BASE)
-		x.v[x.n++] = (uint32_t)(rest % BASE);
+	for (x.n = 0; rest > UINT64_MAX;) {
+		const unsigned __int128 higher = types_divide128(rest, types_divisor_of(BASE));
+		x.v[x.n++] = (uint32_t)(rest - higher * BASE);
+		rest = higher;
+	}
 	for (uint64_t low = (uint64_t)rest; low; low /= BASE)
 		x.v[x.n++] = (uint32_t)(low % BASE);
 	ret->negative = unscaled < 0;

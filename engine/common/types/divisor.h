@@ -1,9 +1,9 @@
-/* Division of many magnitudes by one constant. Multiplying by its reciprocal is several times as fast as the processor's division.
- * The reciprocal is rounded down, so the first quotient is at most one too small. Thread: plain values. */
+/* Exact division of magnitudes by way of reciprocals, because many processors divide long integers slowly. Thread: plain values. */
 #pragma once
 
 #include <stdint.h>
 
+/* A constant. Its reciprocal is rounded down, so a first quotient is at most one too small. */
 struct types_divisor {
 	unsigned __int128 by;
 	uint64_t high, low; /* of (2^128 - 1) / by */
@@ -32,4 +32,21 @@ types_divide128(unsigned __int128 n, struct types_divisor d)
 				second = low * d.high + (uint64_t)first,
 				q = high * d.high + (first >> 64) + (second >> 64);
 	return q + (n - q * d.by >= d.by);
+}
+
+/* For a divisor that changes: long division with two digits of 48 bits, each of which a DOUBLE estimates to within one. */
+static inline __attribute__((always_inline)) unsigned __int128
+types_divide_once(unsigned __int128 n, uint64_t by)
+{
+	if (__builtin_expect(n >> 96 || by >> 61, 0))
+		return n / by;
+	const int64_t d = (int64_t)by, top = (int64_t)(n >> 48),
+		      low = (int64_t)n & ((1LL << 48) - 1);
+	const double reciprocal = 1 / (double)d;
+	const int64_t first = (int64_t)((double)top * reciprocal),
+		      second = (int64_t)(((double)(top - first * d) * 0x1p48 + (double)low) *
+	                                 reciprocal);
+	const unsigned __int128 q = ((unsigned __int128)(uint64_t)first << 48) + (uint64_t)second;
+	const int64_t rest = (int64_t)((uint64_t)n - (uint64_t)q * by);
+	return q + (rest >= d) - (rest < 0);
 }

@@ -22,8 +22,10 @@ static void check(magnitude n, magnitude by)
 	for (size_t i = 0; i < sizeof(values) / sizeof(*values); i++) {
 		const uint64_t low = (uint64_t)values[i];
 		assert_true(types_divide128(values[i], d) == values[i] / by);
-		if (by <= UINT64_MAX)
-			assert_true(types_divide64(low, d) == low / by);
+		if (by > UINT64_MAX)
+			continue;
+		assert_true(types_divide64(low, d) == low / by);
+		assert_true(types_divide_once(values[i], (uint64_t)by) == values[i] / by);
 	}
 }
 

@@ -75,7 +75,7 @@ SEGMENT_INLINE int64_t quotient(__int128 a, int64_t b)
 {
 	uint64_t by = b ? (uint64_t)magnitude(b) : 1, sign = -(uint64_t)((a < 0) != (b < 0));
 	unsigned __int128 size = (unsigned __int128)magnitude(a) + by / 2;
-	uint64_t whole = (size | by) >> 63 ? (uint64_t)(size / by)
+	uint64_t whole = (size | by) >> 51 ? (uint64_t)types_divide_once(size, by)
 	                                   : (uint64_t)divided((int64_t)size, (int64_t)by);
 	return (int64_t)((whole ^ sign) - sign);
 }

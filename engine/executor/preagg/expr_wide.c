@@ -37,7 +37,7 @@ SEGMENT_INLINE wide quotient(wide a, uint64_t up, int64_t b)
 {
 	const int64_t sign = (int64_t)(a >> 64) >> 63;
 	const uint64_t by = (uint64_t)with_sign((wide)b, b >> 63) + !b;
-	return with_sign((with_sign(a, sign) * up + by / 2) / by, sign ^ b >> 63);
+	return with_sign(types_divide_once(with_sign(a, sign) * up + by / 2, by), sign ^ b >> 63);
 }
 
 SEGMENT_INLINE void scale(int64_t up, int64_t by, struct operands x,
