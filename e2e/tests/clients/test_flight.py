@@ -319,3 +319,11 @@ def test_a_product_of_percentages_has_128_bits_if_they_hold_it(engine, formula, 
         assert cursor.fetch_arrow_table().schema.types == [kind]
         assert query(link, sql) == list(engine.sql(sql))
         assert cursor.adbc_execute_schema(sql).types == [kind if "CAST" in formula else pyarrow.decimal128(38, 28)]
+
+
+def test_a_product_that_the_fe_computes_is_described_as_it_is_sent(engine):
+    sql = ("SELECT a * (round(p, 2) / 100) * (1 + p / 100) FROM (SELECT CAST(ordinal_position AS DECIMAL(18, 4)) a, "
+           "CAST(3 AS DECIMAL(9, 6)) p FROM information_schema.columns WHERE table_name = 'hidden') s")
+    with connect(engine) as link, link.cursor() as cursor:
+        cursor.execute(sql)
+        assert cursor.fetch_arrow_table().schema.types == cursor.adbc_execute_schema(sql).types == [pyarrow.decimal128(38, 28)]

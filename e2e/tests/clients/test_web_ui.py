@@ -100,6 +100,18 @@ def test_a_large_result_is_paged_and_downloaded_whole(engine, page, tmp_path):
     assert len(rows) == 100001 and rows[2][:3] == ["9007199254740994", "-0.25", "'=ü1"]
 
 
+def test_a_product_of_percentages_is_downloaded_in_128_bits(engine, page, tmp_path):
+    """DuckDB reads a wider decimal as DOUBLE."""
+    sql = ("SELECT a * (round(p, 2) / 100) * (1 + p / 100) FROM (SELECT CAST(nullif(range, 1) * 9999999999999 - 0.01 AS DECIMAL(18, 4)) a, "
+           "CAST(4.25 AS DECIMAL(9, 6)) p FROM range(-3, 4)) s ORDER BY 1")
+    path = tmp_path / "result.parquet"
+    page.ask(sql, "7 rows")
+    page.call("Page.setDownloadBehavior", behavior="allow", downloadPath=str(tmp_path))
+    page.run("$('save-parquet').click()")
+    page.until(path.name, lambda: page.run("true") and path.exists() and path.stat().st_size)
+    assert duckdb.execute("FROM read_parquet(?)", [str(path)]).fetchall() == list(engine.sql(sql))
+
+
 def test_one_stops_and_kills_ones_own_and_sees_no_others(engine, page):
     page.ask(ENDLESS, "tasks done")
     page.run("$('stop').click()")

@@ -105,7 +105,7 @@ def read(interfaces, name, shape, formulas):
 
 def agrees(interface, column, text, formula, wide):
     widened = formula.traits & {"quotient-of-rounded", "exponent"} and has_many_places(formula, text) and column.scale < text.scale
-    if interface in COMPACTING and widened:
+    if interface in COMPACTING and widened and not column.wide and column.scale >= EXPORTED_PLACES:
         text = text._replace(scale=column.scale)
     if interface == "export" and (wide or widened):
         scale = min(text.scale, EXPORTED_PLACES)

@@ -47,6 +47,7 @@ int flight_run(struct flight_request *r, struct str sql, bool prepared, struct s
 bool flight_describe(struct flight_request *r, struct str sql, struct buf *out)
 {
 	_cleanup_(sql_cursor_freep) struct sql_cursor *c = sql_cursor_new(&r->sink);
+	c->sink.compacts = true;
 	sql_session_columns(r->session->sql, sql, &c->sink);
 	_cleanup_(arrow_freep) struct arrow_writer *a = flight_arrow_of(c);
 	arrow_put_schema(a, out);

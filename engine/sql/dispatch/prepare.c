@@ -87,7 +87,7 @@ void sql_session_columns(struct sql_session *s, struct str sql, struct sql_sink 
 {
 	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
 	struct err err = ERR_INIT;
-	struct told t = { .sink = { .columns = on_columns }, .to = to };
+	struct told t = { .sink = { .columns = on_columns, .compacts = to->compacts }, .to = to };
 	if (sql_statement_parse(sql, s->db[0] ? s->db : NULL, &st, &err) == 0 &&
 	    (!sql_mentions_files(sql) || sql_reject_sealed(sql, &err) == 0))
 		(void)describe(s, st, &t, &err);
