@@ -60,7 +60,10 @@ INLINE __int128 quotient(__int128 x, __int128 y, enum types_rounding how)
 		return NONE;
 	const bool negative = (x < 0) != (y < 0);
 	const magnitude n = with_sign((magnitude)x, x < 0), d = with_sign((magnitude)y, y < 0),
-			q = (n | d) >> 64 ? n / d : (uint64_t)n / (uint64_t)d, r = n - q * d;
+			q = d >> 64   ? n / d
+	                    : n >> 64 ? types_divide_once(n, (uint64_t)d)
+	                              : (uint64_t)n / (uint64_t)d,
+			r = n - q * d;
 	return (__int128)with_sign(q + rounds_away(how, negative, r != 0, r >= d - r), negative);
 }
 
