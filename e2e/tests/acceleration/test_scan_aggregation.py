@@ -101,13 +101,29 @@ def test_sums_of_decimals_beyond_64_bits(small):
               "round(a * r, 7)", "coalesce(a * r, a)", "if(a * r > a, a * r, r)", "if(a * r IS NULL, 1, 0)", "greatest(a * r, -a)"]
     others = ["max(a * r)", "sum(a / (a * r))", "sum(floor(a * r))", "sum(a * a)", "max_by(a * 0, a * r)"]
     for calls in [", ".join(f"sum({formula})" for formula in summed) + ", avg(a * r)", *others]:
-        for rest in "", "WHERE a * r < 1000 GROUP BY g ORDER BY 1 LIMIT 5":
+        for rest in "", "WHERE a * r < 1000 GROUP BY g ORDER BY 1, g LIMIT 5":
             sql, results = f"SELECT {calls}, count(*) FROM fx {rest}", []
             for rows in 0, 1:
                 small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
                 results.append(str(small.cursor.fetchall()))
             assert results[0] == results[1], sql
             assert calls in others or "SCAN_AGGREGATE fx" in small.profile(sql), small.profile(sql)
+
+
+def test_sums_of_decimals_beyond_38_digits(small):
+    small.cursor.execute("CREATE TABLE fees AS SELECT code, CAST(nullif(k % 41 - 20, 3) * 4999.7301 + k AS DECIMAL(18, 4)) a, "
+                         "CAST(nullif(k % 23 - 9, 5) * 0.625001 AS DECIMAL(9, 6)) p, k % 13 - 4 m FROM f")
+    fee = "a * (round(p, 2) / 36500) * (1 + p / 100)"
+    summed = [fee, f"round({fee}, 2)", f"CAST({fee} AS DECIMAL(18, 2))", f"a * p - {fee}", f"{fee} / m"]
+    others = [f"sum({fee} * a)", f"sum(DISTINCT {fee})", f"sum(CAST({fee} AS DECIMAL(3, 2)))", f"sum(truncate({fee}, 2))"]
+    for calls in [", ".join(f"sum({formula})" for formula in summed) + f", avg({fee})", *others]:
+        for rest in "", "JOIN d ON code = once GROUP BY ROLLUP(n) ORDER BY 1":
+            sql, results = f"SELECT {calls}, count(*) FROM fees {rest}", []
+            for rows in 0, 1:
+                small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
+                results.append(str(small.cursor.fetchall()))
+            assert results[0] == results[1], sql
+            assert calls in others or "SCAN_AGGREGATE fees" in small.profile(sql), small.profile(sql)
 
 
 def test_a_variable_turns_it_off(small):

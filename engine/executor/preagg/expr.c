@@ -54,11 +54,9 @@ static bool can_run_wide(const struct preagg_step *step, const struct preagg_ste
 /* The greatest magnitude that both the type and a register hold. */
 static __int128 limit_of(const struct scan_type *t)
 {
-	__int128 limit = 1;
-	for (unsigned i = 0; t->id == XCHG_DECIMAL && i < t->digits; i++)
-		limit *= 10;
-	if (t->id != XCHG_DECIMAL)
-		limit <<= 8 * (t->width < 8 ? t->width : 8) - 1;
+	const __int128 limit = t->id == XCHG_DECIMAL
+	                               ? power_of_ten((int)t->digits)
+	                               : (__int128)1 << (8 * (t->width < 8 ? t->width : 8) - 1);
 	return limit < UNBOUNDED ? limit - 1 : UNBOUNDED - 1;
 }
 
@@ -153,6 +151,10 @@ static bool init_cast(struct preagg_step *step, const struct preagg_step *from)
 		return from->type.id == XCHG_FLOAT
 		               ? step->type.id == XCHG_DOUBLE
 		               : step->type.digits && step->type.id != XCHG_DECIMAL;
+	}
+	if (more < 0 && step->type.id == XCHG_DECIMAL && preagg_step_is_wide(from)) {
+		step->bound = from->bound / power_of_ten(-more) + 1;
+		return true;
 	}
 	if ((!from->type.digits && from->type.id != XCHG_BOOLEAN) || !set_power(step, abs(more)))
 		return false;

@@ -24,6 +24,14 @@ SEGMENT_INLINE __int128 magnitude(__int128 value)
 	return value < 0 ? -value : value;
 }
 
+SEGMENT_INLINE __int128 power_of_ten(int digits)
+{
+	__int128 power = 1;
+	while (digits-- > 0)
+		power *= 10;
+	return power;
+}
+
 /* Reduces a fraction whose numerator is a power of ten. */
 SEGMENT_INLINE void reduce(int64_t *up, int64_t *by)
 {

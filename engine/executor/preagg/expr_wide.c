@@ -40,11 +40,10 @@ SEGMENT_INLINE wide quotient(wide a, uint64_t up, int64_t b)
 	return with_sign(types_divide_once(with_sign(a, sign) * up + by / 2, by), sign ^ b >> 63);
 }
 
-SEGMENT_INLINE void scale(int64_t up, int64_t by, struct operands x,
+SEGMENT_INLINE void scale(int64_t up, __int128 by, struct operands x,
                           struct preagg_register *restrict out)
 {
-	reduce(&up, &by);
-	const struct types_divisor d = types_divisor_of((uint64_t)magnitude(by));
+	const struct types_divisor d = types_divisor_of((wide)magnitude(by));
 	if (by == 1) {
 		EACH(at(x.a, i) * (uint64_t)up);
 		return;
@@ -52,8 +51,15 @@ SEGMENT_INLINE void scale(int64_t up, int64_t by, struct operands x,
 	for (size_t i = 0; i < x.n; i++) {
 		const int64_t sign = x.a->high[i] >> 63;
 		const wide size = with_sign(at(x.a, i), sign) * (uint64_t)up + d.by / 2;
-		put(out, i, with_sign(types_divide128(size, d), sign ^ by >> 63));
+		put(out, i, with_sign(types_divide128(size, d), sign ^ (int64_t)(by >> 127)));
 	}
+}
+
+SEGMENT_INLINE void divide_by_constant(int64_t up, int64_t by, struct operands x,
+                                       struct preagg_register *restrict out)
+{
+	reduce(&up, &by);
+	scale(up, by, x, out);
 }
 
 SEGMENT_INLINE wide order_of(__int128 a, __int128 b, unsigned orders)
@@ -92,11 +98,11 @@ void preagg_run_wide(const struct preagg_step *steps, size_t index, size_t n,
 		    (!i || (step->op != OP_DIVIDE && step->args[i] != step->args[0])))
 			extend(&r[step->args[i]], n);
 	if (step->op == OP_CAST && step->type.scale < a->type.scale)
-		scale(1, power, x, out);
+		scale(1, power_of_ten((int)(a->type.scale - step->type.scale)), x, out);
 	else if (step->op == OP_CAST)
 		scale(power, 1, x, out);
 	else if (step->op == OP_DIVIDE && b->op == OP_CONSTANT && b->value)
-		scale(power, b->value, x, out);
+		divide_by_constant(power, b->value, x, out);
 	else if (step->op == OP_DIVIDE)
 		EACH(quotient(at(x.a, i), (uint64_t)power, x.b->values[i]));
 	else if (step->op == OP_NEGATE)

@@ -538,3 +538,25 @@ void plan_star_divide(struct plan_star *x, const struct rel *n)
 		place(x, n->kids[1]->cols.v[i], NULL,
 		      rel_new_column(x->q, n->kids[1]->maps[0].v[i]));
 }
+
+/* An estimate: counts of distinct values are approximate. */
+static bool may_repeat_rows(struct distributor *s, const struct rel *join)
+{
+	const double nearly_all = 0.95;
+	bool repeats = rel_join_returns_right(join->join) && join->join != REL_SINGLE;
+	struct rel *dimension = join->kids[1];
+	plan_estimate(s, dimension);
+	for (size_t i = 0; i < join->n_eq; i++)
+		repeats &=
+			plan_distinct(dimension, join->eq[i].right) < nearly_all * dimension->rows;
+	return repeats;
+}
+
+bool plan_star_allows_operands(const struct plan_star *x)
+{
+	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
+		for (const struct rel *n = k->lookup; n != k->dictionary; n = n->kids[0])
+			if (n->op == REL_JOIN && may_repeat_rows(x->s, n))
+				return false;
+	return true;
+}

@@ -79,6 +79,8 @@ bool plan_star_has_many_values(const struct plan_star *x,
                                const struct rel_expr *e); /* any of its columns may */
 /* The key whose lookup has all these columns; NULL if there is none. */
 struct plan_star_key *plan_star_lookup_of(struct plan_star *x, const struct rel_cols *cols);
+/* A lookup with several rows for a value cannot have operands. */
+bool plan_star_allows_operands(const struct plan_star *x);
 /* The column of that lookup that has the expression's value. */
 uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
                           const struct rel_expr *e);
@@ -101,6 +103,7 @@ const struct rel_expr *plan_star_expand(struct plan_star *x, const struct rel_ex
 const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_expr *e);
 bool plan_star_is_factor(const struct plan_star *x,
                          const struct rel_expr *e); /* it reads no number of the facts */
+const struct rel_expr *plan_star_integer(struct rel_query *q, int n);
 /* otherwise may be NULL. */
 const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
                                       const struct rel_expr *when, const struct rel_expr *then,

@@ -73,6 +73,12 @@ const struct rel_expr *plan_star_coarsen(struct plan_star *x, const struct rel_e
 	return plan_star_map(x, e, plan_star_coarsen);
 }
 
+const struct rel_expr *plan_star_integer(struct rel_query *q, int n)
+{
+	autofree char *text = xasprintf("%d", n);
+	return rel_new_constant(q, "INTEGER", text);
+}
+
 const struct rel_expr *plan_star_case(struct rel_query *q, const char *type,
                                       const struct rel_expr *when, const struct rel_expr *then,
                                       const struct rel_expr *otherwise)

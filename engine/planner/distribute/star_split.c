@@ -10,7 +10,7 @@
 enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value with a factor has at most 19 digits */
 enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
-enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE };
+enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE, WIDE_SUM };
 static const char *const functions[] = { "sum", "count", "min", "max", "avg" };
 
 struct call {
@@ -106,12 +106,6 @@ static const struct rel_expr *rest_of(struct rel_query *q, const struct rel_expr
 	               (struct rel_exprs){ e->args.v + skipped, e->args.n - skipped, 0 });
 }
 
-static const struct rel_expr *position(struct rel_query *q, size_t n)
-{
-	autofree char *text = xasprintf("%zu", n);
-	return rel_new_constant(q, "INTEGER", text);
-}
-
 /* For the first n arguments of a CASE, whose conditions are all on keys: pairs of WHEN and THEN with one branch for each different
  * THEN. One attribute chooses among them, so a mapping of many accounts to a few signs has few classes. */
 static struct rel_exprs merge_branches(struct plan_star *x, const struct rel_expr *e, size_t n)
@@ -124,7 +118,7 @@ static struct rel_exprs merge_branches(struct plan_star *x, const struct rel_exp
 		if (at == values.n)
 			rel_exprs_push(x->q, &values, e->args.v[i + 1]);
 		rel_exprs_push(x->q, &choice, e->args.v[i]);
-		rel_exprs_push(x->q, &choice, position(x->q, at));
+		rel_exprs_push(x->q, &choice, plan_star_integer(x->q, (int)at));
 	}
 	if (values.n > BRANCHES_MAX)
 		plan_star_decline(x, "a CASE has more than %d different results", BRANCHES_MAX);
@@ -136,8 +130,9 @@ static struct rel_exprs merge_branches(struct plan_star *x, const struct rel_exp
 		chosen = rel_new_column(x->q, col);
 	}
 	for (size_t i = 0; i < values.n; i++) {
-		rel_exprs_push(x->q, &branches,
-		               rel_new_compare(x->q, REL_EQUAL, chosen, position(x->q, i)));
+		rel_exprs_push(
+			x->q, &branches,
+			rel_new_compare(x->q, REL_EQUAL, chosen, plan_star_integer(x->q, (int)i)));
 		rel_exprs_push(x->q, &branches, values.v[i]);
 	}
 	return branches;
@@ -307,6 +302,8 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 	if (s.function == SUM &&
 	    (out = plan_star_trimmed_sum(x, e, type, s.has_factor, has_small_limit(x->sort))))
 		return out;
+	if (s.function == COUNT && (out = plan_star_narrowed(x, e)))
+		return row_measure(s, out, type);
 	if (counts_column || (e->uses.n && plan_star_computes(x, e)))
 		return row_measure(s, e, type);
 	if (s.function == SUM && *plan_star_operator(e) == '*')
@@ -346,6 +343,8 @@ static struct call read_call(struct plan_star *x, const struct rel_agg *a)
 		c.function = VARIANCE;
 	else if (!x->failed && plan_star_is_composite(x, c.node))
 		c.function = COMPOSITE;
+	else if (!x->failed && plan_star_is_wide_sum(x, c.node))
+		c.function = WIDE_SUM;
 	return c;
 }
 
@@ -431,6 +430,9 @@ static const struct rel_expr *finished(const struct plan_star *x, const struct c
 		                       merged(x, SUM, c->partial), merged(x, SUM, c->squares));
 	else if (c->function == COMPOSITE)
 		e = plan_star_composite(x, c->node, c->parts);
+	else if (c->function == WIDE_SUM)
+		e = x->regrouped ? rel_new_aggregate(x->q, e->name, REL_ARGS(c->partial), NULL, 0)
+		                 : c->partial;
 	else if (c->function != OTHER)
 		e = merged(x, c->function, c->partial);
 	/* DuckDB looks each cast's type up in its catalog. */
@@ -450,29 +452,6 @@ static bool has_many_groups(const struct plan_star *x, const struct rel *agg)
 	return many;
 }
 
-/* An estimate: counts of distinct values are approximate. */
-static bool may_repeat_rows(struct distributor *s, const struct rel *join)
-{
-	const double nearly_all = 0.95;
-	bool repeats = rel_join_returns_right(join->join) && join->join != REL_SINGLE;
-	struct rel *dimension = join->kids[1];
-	plan_estimate(s, dimension);
-	for (size_t i = 0; i < join->n_eq; i++)
-		repeats &=
-			plan_distinct(dimension, join->eq[i].right) < nearly_all * dimension->rows;
-	return repeats;
-}
-
-/* A lookup with several rows for a value cannot have operands. */
-static bool allows_operands(const struct plan_star *x)
-{
-	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
-		for (const struct rel *n = k->lookup; n != k->dictionary; n = n->kids[0])
-			if (n->op == REL_JOIN && may_repeat_rows(x->s, n))
-				return false;
-	return true;
-}
-
 static void split_variance(struct plan_star *x, struct call *c)
 {
 	const struct split sum = { .x = x, .function = SUM, .has_factor = true };
@@ -486,7 +465,7 @@ static void split_variance(struct plan_star *x, struct call *c)
 static bool split_calls(struct plan_star *x, const struct rel *agg, struct call *calls)
 {
 	bool counted = true;
-	x->keeps_groups = has_many_groups(x, agg) && allows_operands(x);
+	x->keeps_groups = has_many_groups(x, agg) && plan_star_allows_operands(x);
 	for (struct call *c = calls; !x->failed && c < calls + agg->n_aggs; c++) {
 		*c = read_call(x, &agg->aggs[c - calls]);
 		x->keeps_groups |= c->function == OTHER;
@@ -500,6 +479,8 @@ static bool split_calls(struct plan_star *x, const struct rel *agg, struct call 
 			split_variance(x, c);
 		else if (c->function == COMPOSITE)
 			plan_star_composite_parts(x, c->node, c->parts);
+		else if (c->function == WIDE_SUM)
+			c->partial = plan_star_wide_sum(x, c->node);
 		else if (c->function != OTHER)
 			c->partial = split((struct split){ .x = x,
 			                                   .function = c->function == AVG

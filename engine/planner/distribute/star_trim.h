@@ -10,3 +10,9 @@ const struct rel_expr *plan_star_sum(struct plan_star *x, const struct rel_expr 
  * gets them back. */
 const struct rel_expr *plan_star_trimmed_sum(struct plan_star *x, const struct rel_expr *e,
                                              const char *type, bool has_factor, bool plain);
+
+/* Arithmetic above 38 digits in types that the scan computes, for steps only; else NULL. */
+const struct rel_expr *plan_star_narrowed(struct plan_star *x, const struct rel_expr *e);
+/* Whether an aggregate call sums such a value, and then its partial result, which the same aggregate merges. */
+bool plan_star_is_wide_sum(struct plan_star *x, const struct rel_expr *call);
+const struct rel_expr *plan_star_wide_sum(struct plan_star *x, const struct rel_expr *call);
