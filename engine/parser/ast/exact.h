@@ -36,6 +36,8 @@ enum plan_exact {
 
 /* Marks a TRY_CAST that drops places of a 128-bit DECIMAL, as [precision, scale]. FIT is many times faster. */
 #define PLAN_DROPS_PLACES "drops_places"
+/* The same for the CAST of a sum's argument to 38 digits, as its scale. It cannot overflow. */
+#define PLAN_SUMMED_PLACES "summed_places"
 
 /* The operands are stolen. */
 json_t *plan_exact_call(enum plan_exact kernel, json_t *a, struct types_type a_type, json_t *b,

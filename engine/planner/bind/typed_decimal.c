@@ -132,10 +132,10 @@ static struct types_type aggregate(const struct typed_call *c, bool mean)
 	                                      : type;
 	const bool wide = type.kind == TYPES_DECIMAL256;
 	const bool converts = type.scale != given.scale || (!wide && given.kind != type.kind);
-	if (type.scale < given.scale) /* DuckDB's cast takes a microsecond to drop places */
-		plan_exact_rescale(PLAN_EXACT_ROUND, c->args[0], given, type);
-	else if (converts)
+	if (converts)
 		bind_typed_merge(c->args[0], TYPES_ONE_COLUMN, given, type);
+	if (type.scale < given.scale && ast_is(c->args[0], "CAST"))
+		json_object_set_new(c->args[0], PLAN_SUMMED_PLACES, json_integer(type.scale));
 	json_t *count = mean ? bind_typed_renamed(c->e, "count") : NULL;
 	if (wide)
 		plan_decimal256_text(c->args[0], converts ? type : given);

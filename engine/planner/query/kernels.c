@@ -63,6 +63,15 @@ static json_t *integer_kernel(json_t *cast)
 	return to == TYPES_BIGINT ? call : ast_new_try_cast(call, "INTEGER");
 }
 
+static json_t *summand_kernel(const json_t *cast)
+{
+	const int64_t scale = data_get_int(cast, PLAN_SUMMED_PLACES, 0);
+	return ast_new_function("roost_exact_round",
+	                        json_pack("[O,o,o,o]", json_object_get(cast, "child"),
+	                                  ast_new_int(scale), ast_new_int(TYPES_DECIMAL_MAX),
+	                                  ast_new_int(scale)));
+}
+
 static json_t *fit_kernel(const json_t *cast)
 {
 	json_t *value = json_object_get(cast, "child");
@@ -195,6 +204,8 @@ static json_t *implementation(json_t *node, int level)
 		return range_kernel(node, filter);
 	if (level >= META_LEVEL_16 && json_object_get(node, PLAN_DROPS_PLACES))
 		return fit_kernel(node);
+	if (level >= META_LEVEL_16 && json_object_get(node, PLAN_SUMMED_PLACES))
+		return summand_kernel(node);
 	if (ast_is(node, "CAST"))
 		return integer_kernel(node);
 	return level >= META_LEVEL_15 ? sketch_kernel(node, name) : NULL;

@@ -1,6 +1,7 @@
 /* The units of a view, against its tables as they are. */
 #include "engine/planner/rewrite/block.h"
 #include "engine/parser/ast/call.h"
+#include "engine/parser/ast/exact.h"
 
 struct word {
 	char text[24];
@@ -38,9 +39,18 @@ static const char *find_fact(struct rewrite_view *v)
 	return NULL;
 }
 
+/* Views store the digest, so a hint that only affects speed must not make them stale after an upgrade. */
+static json_t *without_hints(json_t *node, int level)
+{
+	json_t *copy = json_object_get(node, PLAN_SUMMED_PLACES) ? json_copy(node) : NULL;
+	(void)level;
+	(void)json_object_del(copy, PLAN_SUMMED_PLACES);
+	return copy;
+}
+
 static json_int_t digest(const struct rewrite_view *v)
 {
-	_cleanup_json_ json_t *what = json_pack("[o]", ast_lower(v->def->node, NULL, 0));
+	_cleanup_json_ json_t *what = json_pack("[o]", ast_lower(v->def->node, without_hints, 0));
 	for (size_t i = 0; i < v->def->n_scans; i++) {
 		const struct plan_scan *s = &v->def->scans[i];
 		const struct plan_table *t = s->table;
