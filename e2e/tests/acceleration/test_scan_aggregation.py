@@ -94,6 +94,15 @@ def test_sums_of_money_omit_trailing_zeros(small):
         assert formula not in fitting or "SCAN_AGGREGATE ledger" in small.profile(sql), formula
 
 
+def assert_same_digits(small, sql):
+    """With and without scan aggregation. Compared as text, so that the scales count too."""
+    results = []
+    for rows in 0, 1:
+        small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
+        results.append(str(small.cursor.fetchall()))
+    assert results[0] == results[1], sql
+
+
 def test_sums_of_decimals_beyond_64_bits(small):
     small.cursor.execute("CREATE TABLE fx AS SELECT k % 7 g, CAST(nullif(k % 41 - 20, 3) * 49999999999999.73 + k AS DECIMAL(18, 2)) a, "
                          "CAST(nullif(k % 23 - 9, 5) * 0.625001 AS DECIMAL(12, 6)) r, k % 13 - 4 n FROM f")
@@ -102,11 +111,8 @@ def test_sums_of_decimals_beyond_64_bits(small):
     others = ["max(a * r)", "sum(a / (a * r))", "sum(floor(a * r))", "sum(a * a)", "max_by(a * 0, a * r)"]
     for calls in [", ".join(f"sum({formula})" for formula in summed) + ", avg(a * r)", *others]:
         for rest in "", "WHERE a * r < 1000 GROUP BY g ORDER BY 1, g LIMIT 5":
-            sql, results = f"SELECT {calls}, count(*) FROM fx {rest}", []
-            for rows in 0, 1:
-                small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
-                results.append(str(small.cursor.fetchall()))
-            assert results[0] == results[1], sql
+            sql = f"SELECT {calls}, count(*) FROM fx {rest}"
+            assert_same_digits(small, sql)
             assert calls in others or "SCAN_AGGREGATE fx" in small.profile(sql), small.profile(sql)
 
 
@@ -118,11 +124,8 @@ def test_sums_of_decimals_beyond_38_digits(small):
     others = [f"sum({fee} * a)", f"sum(DISTINCT {fee})", f"sum(CAST({fee} AS DECIMAL(3, 2)))", f"sum(truncate({fee}, 2))"]
     for calls in [", ".join(f"sum({formula})" for formula in summed) + f", avg({fee})", *others]:
         for rest in "", "JOIN d ON code = once GROUP BY ROLLUP(n) ORDER BY 1":
-            sql, results = f"SELECT {calls}, count(*) FROM fees {rest}", []
-            for rows in 0, 1:
-                small.cursor.execute(sql.replace("SELECT", f"SELECT /*+ SET_VAR(roost_scan_aggregation_rows = {rows}) */"))
-                results.append(str(small.cursor.fetchall()))
-            assert results[0] == results[1], sql
+            sql = f"SELECT {calls}, count(*) FROM fees {rest}"
+            assert_same_digits(small, sql)
             assert calls in others or "SCAN_AGGREGATE fees" in small.profile(sql), small.profile(sql)
 
 
