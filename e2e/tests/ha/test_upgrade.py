@@ -302,6 +302,27 @@ def test_materialized_views_with_float_and_wide_columns():
 
 
 @pytest.mark.long("faults")
+def test_materialized_views_still_answer_queries_after_an_upgrade():
+    measures = "sum(a)", "sum(a * r)", "sum(a * r * r)", "sum(round(a * r, 2))", "sum(a / r)", "count(*)"
+    views = {f"m{i}": f"SELECT k, {measure} v FROM d.t GROUP BY k" for i, measure in enumerate(measures)}
+
+    def unused():
+        return [query for name, query in views.items() if f"MaterializedView: {name}" not in str(e.sql(f"EXPLAIN {query}"))]
+
+    with Mixed(release(PREVIOUS_RELEASE), fes=1, be=1) as e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (k INT, a DECIMAL(12, 2), r DECIMAL(12, 10))")
+        e.sql("INSERT INTO d.t SELECT g % 3, g, 1.0123456789 FROM TABLE(generate_series(1, 1000)) s(g)")
+        for name, query in views.items():
+            e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH MANUAL AS {query}")
+            e.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
+        assert not unused()
+        for name in "be0", "fe":
+            e.switch(name, BUILD)
+        assert not unused()
+
+
+@pytest.mark.long("faults")
 def test_a_materialized_view_outlives_a_corrected_result_type():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         for text in ("CREATE DATABASE d", "CREATE TABLE d.t (k INT, x DECIMAL(18, 6))", "CREATE VIEW d.v AS SELECT round(x, 1) x FROM d.t",
