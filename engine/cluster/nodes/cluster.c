@@ -207,17 +207,6 @@ static size_t copy_catalog(struct meta *m, unsigned roles, struct cluster_node *
 	     node = meta_next_node(m, &at))
 		if (roles & 1U << node->role)
 			from_catalog(node, &out[n++]);
-	at = 0;
-	for (const struct meta_table *t = meta_next_stored(m, &at); t;
-	     t = meta_next_stored(m, &at)) {
-		for (size_t i = 0; i < t->n_tablets; i++) {
-			for (size_t r = 0; r < t->tablets[i].n_replicas; r++) {
-				struct cluster_node *on = by_id(out, n, t->tablets[i].replicas[r]);
-				if (on)
-					on->tablets++;
-			}
-		}
-	}
 	return n;
 }
 
@@ -230,7 +219,6 @@ static void add_heard(struct cluster *c, struct cluster_node *node)
 	struct cluster_node catalog = *node;
 	*node = l->node;
 	node->decommissioned = catalog.decommissioned;
-	node->tablets = catalog.tablets;
 	node->blacklisted_ts = catalog.blacklisted_ts;
 	node->draining |= catalog.blacklisted_ts != 0;
 }
@@ -258,15 +246,32 @@ struct cluster_node *cluster_list(struct cluster *c, unsigned roles, size_t *ret
 	return nodes;
 }
 
+struct cluster_node *cluster_list_with_tablets(struct cluster *c, unsigned roles, size_t *ret_n)
+{
+	struct cluster_node *nodes = cluster_list(c, roles, ret_n);
+	size_t at = 0;
+	meta_rdlock(c->meta);
+	for (const struct meta_table *t; (t = meta_next_stored(c->meta, &at));) {
+		for (size_t i = 0; i < t->n_tablets; i++) {
+			for (size_t r = 0; r < t->tablets[i].n_replicas; r++) {
+				struct cluster_node *on =
+					by_id(nodes, *ret_n, t->tablets[i].replicas[r]);
+				if (on)
+					on->tablets++;
+			}
+		}
+	}
+	meta_rdunlock(c->meta);
+	return nodes;
+}
+
 bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out)
 {
 	struct meta *m = c->meta;
 	meta_rdlock(m);
 	const struct meta_node *node = meta_node_by_id(m, id);
-	if (node) {
+	if (node)
 		from_catalog(node, out);
-		out->tablets = meta_tablets_on(m, id);
-	}
 	meta_rdunlock(m);
 	if (!node)
 		return false;

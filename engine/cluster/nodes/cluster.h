@@ -33,7 +33,7 @@ struct cluster_node {
 	int64_t mem_limit, mem_used, disk_total, disk_avail, data_used;
 	int64_t damaged;        /* rowsets that it found so since its start */
 	int64_t cached_bytes;   /* of objects in buckets */
-	size_t tablets;         /* of the catalog */
+	size_t tablets;         /* only from cluster_list_with_tablets() */
 	int level;              /* the newest feature level that it supports; 0: not heard yet */
 	bool unwritable;        /* its disk is full or failing */
 	char misses[128];       /* what it cannot reach although others can; "": nothing */
@@ -65,6 +65,8 @@ void cluster_set_fe(struct cluster *c, const char *fe_rpc);
 size_t cluster_nodes(struct cluster *c, unsigned roles, struct cluster_node *out, size_t max);
 /* All of those roles; free() them. Never NULL. */
 struct cluster_node *cluster_list(struct cluster *c, unsigned roles, size_t *ret_n);
+/* The same with tablet counts. It visits every table, which is too slow for a query's path. */
+struct cluster_node *cluster_list_with_tablets(struct cluster *c, unsigned roles, size_t *ret_n);
 bool cluster_node(struct cluster *c, int64_t id, struct cluster_node *out);
 /* "groups" of its last heartbeat (rpc.h), or NULL. */
 json_t *cluster_group_usage(struct cluster *c, int64_t node);

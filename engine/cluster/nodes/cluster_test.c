@@ -355,8 +355,12 @@ static void a_decommissioned_backend_is_emptied_and_leaves(void **state)
 	while (cluster_node(f->c, from, &n) && !deadline_passed(by))
 		clock_sleep_ms(5);
 	assert_false(cluster_node(f->c, from, &n));
-	assert_true(cluster_node(f->c, to, &n));
-	assert_int_equal(n.tablets, 1);
+	size_t n_left = 0;
+	autofree struct cluster_node *left =
+		cluster_list_with_tablets(f->c, 1U << META_BE, &n_left);
+	assert_int_equal(n_left, 1);
+	assert_int_equal(left->id, to);
+	assert_int_equal(left->tablets, 1);
 	assert_true(atomic_load(&f->w[1].clones) >= 2); /* before and after it became a replica */
 	assert_int_equal(atomic_load(&f->w[0].clones), 0);
 	_cleanup_json_ json_t *told = NULL;

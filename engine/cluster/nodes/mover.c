@@ -164,7 +164,9 @@ static void queue_catch_ups(struct mover *m, json_t *queued, size_t n_queued)
 static void look_after(struct mover *m, const struct cluster_node *node, json_t *queued)
 {
 	struct cluster *c = m->c;
-	bool drained = node->decommissioned && !node->tablets;
+	meta_rdlock(c->meta);
+	bool drained = node->decommissioned && !meta_tablets_on(c->meta, node->id);
+	meta_rdunlock(c->meta);
 	int64_t barrier = drained ? meta_barrier(c->meta) : 0;
 	pthread_mutex_lock(&c->lock);
 	struct cluster_live *l = cluster_find(c, node->id);

@@ -73,7 +73,8 @@ static void add_tablets(struct front *f, struct buf *out)
 	static const char count[] = "starrocks_fe_tablet_num",
 			  score[] = "starrocks_fe_tablet_max_compaction_score";
 	size_t n = 0, at = 0;
-	autofree struct cluster_node *nodes = cluster_list(f->config.cluster, 1U << META_BE, &n);
+	autofree struct cluster_node *nodes =
+		cluster_list_with_tablets(f->config.cluster, 1U << META_BE, &n);
 	autofree size_t *scores = xcalloc(n + 1, sizeof(*scores));
 	meta_rdlock(f->config.meta);
 	for (const struct meta_table *t; (t = meta_next_stored(f->config.meta, &at));)

@@ -168,7 +168,8 @@ static bool takes_tablets(const struct cluster_node *node, bool writable_only)
 static struct backends usable_backends(struct sql_session *s)
 {
 	size_t n = 0;
-	autofree struct cluster_node *all = cluster_list(s->server->cluster, 1u << META_BE, &n);
+	autofree struct cluster_node *all =
+		cluster_list_with_tablets(s->server->cluster, 1u << META_BE, &n);
 	struct backends b = { .v = xcalloc(n + 1, sizeof(*b.v)) };
 	bool any_writable = false;
 	for (size_t i = 0; i < n; i++)

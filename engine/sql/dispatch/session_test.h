@@ -57,6 +57,11 @@ struct cluster_node *cluster_list(struct cluster *c, unsigned roles, size_t *ret
 	return all;
 }
 
+struct cluster_node *cluster_list_with_tablets(struct cluster *c, unsigned roles, size_t *ret_n)
+{
+	return cluster_list(c, roles, ret_n);
+}
+
 json_t *cluster_group_usage(struct cluster *c, int64_t node)
 {
 	(void)c;

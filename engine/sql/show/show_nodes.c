@@ -96,7 +96,8 @@ static void add_compute_node(struct meta *m, struct sql_rows *rows, const struct
 static void add_nodes(struct sql_session *s, enum meta_role role, struct sql_rows *rows)
 {
 	size_t n = 0;
-	autofree struct cluster_node *nodes = cluster_list(s->server->cluster, 1u << role, &n);
+	autofree struct cluster_node *nodes =
+		cluster_list_with_tablets(s->server->cluster, 1u << role, &n);
 	for (size_t i = 0; i < n; i++) {
 		if (role == META_BE)
 			add_backend(s->server->meta, rows, &nodes[i]);
