@@ -186,3 +186,16 @@ def test_a_task_shows_its_schedule_and_takes_variables(engine):
         assert cursor.fetchone() == ("UTC",)
     engine.wait("the task runs", lambda: engine.sql("SELECT * FROM d.zoned") == (("1970-01-01 09:00:00",),))
     assert "EVERY(86400 SECONDS)" in engine.sql("SELECT schedule FROM information_schema.tasks WHERE task_name = 'zoned'")[0][0]
+
+
+def test_renaming_a_database_warns_of_its_scheduled_tasks():
+    with Engine(be=1) as engine, engine.connect() as link, link.cursor() as cursor:
+        for db, schedule in ("nightly", "SCHEDULE EVERY (INTERVAL 1 DAY)"), ("once", ""):
+            engine.sql(f"CREATE DATABASE {db}")
+            engine.sql("CREATE TABLE t (k INT)", database=db)
+            engine.sql(f"SUBMIT TASK {db} {schedule} AS INSERT INTO t VALUES (1)", database=db)
+        engine.wait("both runs", lambda: len(engine.sql("SELECT 1 FROM information_schema.task_runs WHERE state = 'SUCCESS'")) == 2)
+        cursor.execute("ALTER DATABASE once RENAME a")
+        assert not link.show_warnings()
+        cursor.execute("ALTER DATABASE nightly RENAME b")
+        assert "Scheduled tasks still use the database name 'nightly'" in str(link.show_warnings())

@@ -13,7 +13,10 @@
 #include "engine/sql/write/copy.h"
 #include "engine/sql/session/binding.h"
 #include "engine/catalog/state/apply/guard.h"
+#include "engine/catalog/state/external.h"
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/load_job.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -406,6 +409,15 @@ int sql_run_reorganize(struct sql_session *s, const struct sql_statement *st, st
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 
+static bool has_scheduled_tasks(struct meta *m, const char *db)
+{
+	_cleanup_json_ json_t *tasks = meta_definitions(m, META_TASK);
+	DATA_EACH(task, tasks)
+		if (data_is(task, "is.db", db) && data_get(task, "is.schedule"))
+			return true;
+	return false;
+}
+
 int sql_run_rename_database(struct sql_session *s, const struct sql_statement *st,
                             struct sql_sink *sink, struct err *err)
 {
@@ -413,6 +425,12 @@ int sql_run_rename_database(struct sql_session *s, const struct sql_statement *s
 	    sql_session_submit(s, META_RENAME_DATABASE,
 	                       json_pack("{s:s, s:s}", "name", st->name, "to", st->other), err) < 0)
 		return err->code;
+	/* Not an error, because another database may be about to take the name. */
+	if (has_scheduled_tasks(s->server->meta, st->name))
+		sql_warn(s, 1105,
+		         "Scheduled tasks still use the database name '%s'; drop them and submit "
+		         "them again",
+		         st->name);
 	if (strcmp(s->db, st->name) == 0)
 		(void)snprintf(s->db, sizeof(s->db), "%s", st->other);
 	return sink->ok(sink, 0, NULL, err);
