@@ -22,7 +22,7 @@ static const char help[] =
 	"      --dry-run         print the inferred schema without connecting\n"
 	"      --replace         replace the table's rows, and widen columns if needed\n"
 	"      --widen           widen columns that cannot hold a value exactly\n"
-	"      --round           round such values to fit instead\n"
+	"      --round           round or truncate such values to fit instead\n"
 	"      --types A=T,B=T   the types of these columns in a new table\n"
 	"      --sheet NAME      the sheet of an Excel workbook\n"
 	"      --encoding NAME   the character encoding, such as windows-1251\n"

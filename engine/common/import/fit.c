@@ -226,9 +226,7 @@ static void plan_column(struct import *im, const struct import_column *c, const 
 		               example, roundable ? " exactly" : "",
 		               possible ? "specify --widen to change it to " : "change its type",
 		               possible ? type : "",
-		               roundable
-		                       ? ", or specify --round to store the nearest value that fits"
-		                       : "");
+		               roundable ? ", or specify --round to round or truncate it" : "");
 	} else if (changes) {
 		add_change(target, type, changes);
 		autofree char *note =

@@ -33,10 +33,12 @@ static int check_step(struct sql_session *s, const char *sql, bool repeats, stru
 	if (st->kind != SQL_STATEMENT_INSERT &&
 	    (!st->create || !st->create->query.p || st->create->refresh))
 		return err_set(err, SQL_ERR(1064),
-		               "Each step of a task must be INSERT or CREATE TABLE ... AS");
+		               "Each step of a task must be expire_snapshots, INSERT or CREATE "
+		               "TABLE ... AS");
 	if (repeats && (st->kind != SQL_STATEMENT_INSERT || st->label))
 		return err_set(err, SQL_ERR(1064),
-		               "Each step of a scheduled task must be an INSERT without a label");
+		               "Each step of a scheduled task must be an INSERT without a label, "
+		               "or expire_snapshots");
 	return sql_temporary_reject(s, st, err) < 0 ? err->code : sql_may_run(s, st, err);
 }
 

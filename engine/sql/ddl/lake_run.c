@@ -176,7 +176,7 @@ static int change(const struct sql_statement *st, struct metastore *m, const str
 			return m->kind->drop_table(m, name->db, name->table, st->force);
 		return err_set(m->err, -ENOTSUP,
 		               "this statement is not supported in an external catalog: SELECT, "
-		               "INSERT, CREATE and DROP TABLE are");
+		               "INSERT, expire_snapshots, CREATE and DROP TABLE are");
 	}
 }
 
