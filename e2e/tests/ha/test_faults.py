@@ -11,7 +11,7 @@ import duckdb
 import pymysql
 import pytest
 
-from faults_fixture import Faulty, child_of, rng, rounds
+from faults_fixture import Faulty, call, child_of, rng, rounds
 from fault_rows import ROWS, Rows, plain
 
 QUERIES = [
@@ -306,3 +306,21 @@ def test_a_front_end_that_is_told_to_go_lets_queries_finish(engine, answers):
     engine.start_fe()
     engine.wait_alive()
     assert engine.scalar("SELECT count(*) FROM d.f") == ROWS
+
+
+def test_a_load_waits_for_the_first_heartbeat_of_a_restarted_backend():
+    with Faulty(be=1, s3=False) as e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (k INT)")
+        fe, port = e.processes["fe"].popen, int(e.conf("be0")["be_http_port"])
+        fe.send_signal(signal.SIGSTOP)
+        try:
+            e.kill("be0")
+            e.back("be0")
+            e.wait("the BE listens", lambda: call(port, "GET", "/api/health"))
+        finally:
+            threading.Timer(0.5, fe.send_signal, [signal.SIGCONT]).start()
+        answer = e.stream_load("d", "t", "7\n", port=port)
+        assert answer["Status"] == "Success", answer["Message"]
+        e.wait_alive()
+        assert e.sql("SELECT k FROM d.t") == ((7,),)

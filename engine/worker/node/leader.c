@@ -4,12 +4,14 @@
 
 #include "lib/data/json.h"
 
-enum { CALL_MS = 10000 };
+enum { CALL_MS = 10000, FIRST_HEARTBEAT_MS = 5 * RPC_HEARTBEAT_MS };
 
 int node_leader_call(struct node *n, const char *path, const json_t *message, struct deadline by,
                      json_t **ret_reply, struct err *err)
 {
 	struct deadline retry = deadline_min(by, deadline_in(NODE_FAILOVER_MS));
+	/* After a quick restart, requests can arrive before the heartbeat that names the leader. */
+	struct deadline first_heartbeat = deadline_in(FIRST_HEARTBEAT_MS);
 	for (unsigned attempt = 0;; attempt++) {
 		_cleanup_json_ json_t *reply = NULL;
 		int status = 0;
@@ -18,7 +20,7 @@ int node_leader_call(struct node *n, const char *path, const json_t *message, st
 		/* Without a code it is from a follower that could not reach the leader. */
 		const char *code = data_get_str(reply, "error.code");
 		bool failover =
-			rc < 0 ? rc != -EAGAIN
+			rc < 0 ? rc != -EAGAIN || !deadline_passed(first_heartbeat)
 			       : status == 503 && (!code || strcmp(code, RPC_E_NO_LEADER) == 0);
 		if (failover && !deadline_passed(retry) &&
 		    atomic_load(&n->state) != NODE_STOPPING) {
