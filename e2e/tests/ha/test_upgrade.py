@@ -16,7 +16,7 @@ from ha_fixture import Replicated
 from releases import release
 from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
-LEVELS = {PREVIOUS_RELEASE: PREVIOUS_LEVEL, "375d6c57": 14, "a60edcb6": 12, "94ea88d": 11}
+LEVELS = {PREVIOUS_RELEASE: PREVIOUS_LEVEL, "8a75aafb": 15, "375d6c57": 14, "a60edcb6": 12, "94ea88d": 11}
 HOLD = "roost_feature_level_hold"
 TABLES = {"log": "(k INT, v INT) DUPLICATE KEY (k)", "keyed": "(k INT NOT NULL, v INT) PRIMARY KEY (k)"}
 
@@ -100,7 +100,7 @@ def assert_refused(e, name, old, message="Is a directory"):
 
 
 @pytest.mark.parametrize(("commit", "nodes"), [
-    (PREVIOUS_RELEASE, 1), pytest.param("a60edcb6", 1, marks=pytest.mark.long("faults")),
+    (PREVIOUS_RELEASE, 1), *(pytest.param(commit, 1, marks=pytest.mark.long("faults")) for commit in ("8a75aafb", "a60edcb6")),
     *(pytest.param(commit, 3, marks=pytest.mark.soak) for commit in LEVELS)])
 def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
     old, level = release(commit), LEVELS[commit]
@@ -110,8 +110,9 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
             for build in (BUILD, old, BUILD) if SOAK else (BUILD,):
                 e.switch(name, build)
                 writer.check()
-        assert e.level() == (level, "HELD")
-        assert "roost_fe_feature_level_held 1" in call(e.http_port, "GET", "/metrics")[2]
+        rises = level < 17
+        assert e.level() == (level, "HELD" if rises else "CURRENT")
+        assert f"roost_fe_feature_level_held {rises:d}" in call(e.http_port, "GET", "/metrics")[2]
         if level == 11:
             with pytest.raises(pymysql.MySQLError, match="feature level 12"):
                 e.sql("ALTER DATABASE d RENAME other")
@@ -120,7 +121,7 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
             writer.check()
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
         e.wait("the level rises", lambda: e.level() == (17, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
-        for name in ("fe", "be0"):
+        for name in ("fe", "be0") if rises else ():
             assert_refused(e, name, old, "use a newer release" if level > 12 else "Is a directory")
             writer.check()
 
@@ -302,14 +303,15 @@ def test_materialized_views_with_float_and_wide_columns():
 
 
 @pytest.mark.long("faults")
-def test_materialized_views_still_answer_queries_after_an_upgrade():
+@pytest.mark.parametrize("commit", [PREVIOUS_RELEASE, "8a75aafb"])
+def test_materialized_views_still_answer_queries_after_an_upgrade(commit):
     measures = "sum(a)", "sum(a * r)", "sum(a * r * r)", "sum(round(a * r, 2))", "sum(a / r)", "count(*)"
     views = {f"m{i}": f"SELECT k, {measure} v FROM d.t GROUP BY k" for i, measure in enumerate(measures)}
 
     def unused():
         return [query for name, query in views.items() if f"MaterializedView: {name}" not in str(e.sql(f"EXPLAIN {query}"))]
 
-    with Mixed(release(PREVIOUS_RELEASE), fes=1, be=1) as e:
+    with Mixed(release(commit), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")
         e.sql("CREATE TABLE d.t (k INT, a DECIMAL(12, 2), r DECIMAL(12, 10))")
         e.sql("INSERT INTO d.t SELECT g % 3, g, 1.0123456789 FROM TABLE(generate_series(1, 1000)) s(g)")

@@ -149,7 +149,7 @@ def judge(readers, names, shape, formulas, corrected):
 @pytest.mark.parametrize(("commits", "count", "browser"), [
     pytest.param([PREVIOUS_RELEASE], 50, False, id="previous"),
     pytest.param([], 100, True, id="downloads", marks=pytest.mark.long("clients")),
-    pytest.param([V1, V2], 4000, True, id="all", marks=pytest.mark.soak)])
+    pytest.param([V1, V2, PREVIOUS_RELEASE], 4000, True, id="all", marks=pytest.mark.soak)])
 def test_formulas(commits, count, browser):
     make, faults, corrected = Generator(rng("money")), [], collections.Counter()
     programs = {"": BUILD} | {commit: release(commit) for commit in commits}
