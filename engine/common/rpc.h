@@ -6,7 +6,7 @@
  * are integers; ids of queries and rowsets are 32 hexadecimal digits (RPC_ID_LEN).
  *
  * Errors: any status but 200 carries {"v":1,"error":{"code":RPC_E_…,"message":text,"retryable":bool,"cause":rpc_cause?}};
- * for RPC_E_INPUT_LOST also "input":{"stage":n,"task":n,"node":"host:port"}.
+ * "detail":rpc_cause? refines the cause for FEs that know it. For RPC_E_INPUT_LOST also "input":{"stage":n,"task":n,"node":"host:port"}.
  *
  * == worker: heartbeat_port (9050) ==
  * POST /rpc/v1/heartbeat   FE -> worker, about once a second
@@ -192,10 +192,10 @@ static inline int64_t rpc_query_memory(int64_t mem_limit)
 #define RPC_E_AUTH "auth"
 #define RPC_E_INTERNAL "internal" /* retryable as its flag says */
 
-/* Why a statement failed, where the FE's retry depends on it: error.cause in a message, err.cause in a process. */
+/* Why a statement failed, where a retry depends on it (sql/session/retry.c): error.cause in a message, err.cause in a process. */
 enum rpc_cause {
 	RPC_CAUSE_NONE = 0,
-	RPC_CAUSE_OVERFLOW = 1, /* integer arithmetic: run again with wrap-around */
+	RPC_CAUSE_OVERFLOW = 1, /* of an integer or a decimal */
 	RPC_CAUSE_LIMIT = 2,    /* memory, CPU or scanned rows: a single node would do no better */
 	RPC_CAUSE_LAKE = 3,     /* an external table is unreadable, whatever the plan */
 	RPC_CAUSE_LAKE_STALE = 4,  /* its cached metadata may be out of date */
@@ -204,7 +204,28 @@ enum rpc_cause {
 	RPC_CAUSE_SYNTAX = 7,      /* it has a position; never sent */
 	RPC_CAUSE_UNAVAILABLE = 8, /* object storage, a metastore or the queue may recover */
 	RPC_CAUSE_DENIED = 9,      /* credentials were rejected, perhaps during a rotation */
+	/* Sent as error.detail, because older FEs treat a cause that they do not know as final. */
+	RPC_CAUSE_INTEGER_OVERFLOW = 10,
+	RPC_CAUSE_DECIMAL_OVERFLOW = 11,
+	RPC_CAUSE_RAISED = 12, /* by an expression of the statement, for a value */
+	/* The others arise in the FE, and are never sent. */
+	RPC_CAUSE_REJECTED_PLAN, /* the failure may be that of the planner's own statements */
+	RPC_CAUSE_NODE_LOST,     /* and no other node can run its task */
+	RPC_CAUSE_BROADCAST,     /* exceeded its row limit */
+	RPC_CAUSE_TOO_FEW_ROWS,  /* the files that were tried first did not fill a LIMIT */
+	RPC_CAUSE_CONFLICT,      /* with a concurrent write or DDL statement */
+	RPC_CAUSE_SNAPSHOT,      /* it has expired, or cannot show a table */
+	RPC_CAUSE_STALE_BINDING, /* sql/session/binding.h */
+	RPC_CAUSES
 };
+
+/* The cause that a detail refines. */
+static inline enum rpc_cause rpc_general_cause(int cause)
+{
+	if (cause == RPC_CAUSE_INTEGER_OVERFLOW || cause == RPC_CAUSE_DECIMAL_OVERFLOW)
+		return RPC_CAUSE_OVERFLOW;
+	return cause == RPC_CAUSE_RAISED ? RPC_CAUSE_NONE : (enum rpc_cause)cause;
+}
 
 /* From the code of a failed read of an external table. */
 static inline enum rpc_cause rpc_lake_cause(int code)
