@@ -292,18 +292,20 @@ static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *
 	int be = admit_slots_of(a, BE, ADMIT_ANY, false),
 	    cn = admit_slots_of(a, CN, t->limits.warehouse, false), place = 1;
 	const char *missing = "", *limit = admit_limit_reached(a, t);
+	const int64_t now_us = clock_mono_us();
 	t->queue->timeouts++;
 	if (t->want[CN] && cn == 0)
 		missing = ": there is no alive compute node";
 	else if (t->want[BE] && be == 0)
 		missing = ": there is no alive backend";
 	for (const struct admit_ticket *o = a->pending.first; o; o = o->next)
-		place += o->queue == t->queue && o->due_us < t->due_us;
+		place += o->queue == t->queue &&
+		         admit_fair_priority(o, now_us) > admit_fair_priority(t, now_us);
 	(void)err_set(err, SQL_ERR(1064),
 	              "Pending timeout [%lld s] in the query queue%s (wants %d BE and %d CN slots "
 	              "of %d and %d; %d queries run). It was number %d of %d in resource group "
 	              "%s. Raise query_queue_pending_timeout_second or %s",
-	              (long long)((clock_mono_us() - t->since_us) / 1000000), missing, t->want[BE],
+	              (long long)((now_us - t->since_us) / 1000000), missing, t->want[BE],
 	              t->want[CN], be, cn, a->running.n, place, t->queue->account.pending, t->group,
 	              limit ? limit : "add nodes");
 	return err_cause(err, RPC_CAUSE_UNAVAILABLE, SQL_ERR(1064));

@@ -4,8 +4,8 @@
  * one after the other; a node's slots are never given twice. A BE is wanted by name (it has the tablets), a CN by
  * number: any with a free slot will do, rather those of the plan, so that a new CN has work at once.
  * A query also reserves its estimate of each node's memory. Small queries have a lane beside the slots.
- * Thread: safe; admit_enter() blocks its caller. Fairness: groups by their weights, a group's users alike, a user's queries the
- * shortest first, with ageing; a query that needs CNs while there is none waits without holding up those that need none.
+ * Thread: safe; admit_enter() blocks its caller. Fairness: groups by their weights, a group's users alike, a user's queries by
+ * wait and work; a query that needs CNs while there is none waits without holding up those that need none.
  * StarRocks' words: slot, pending timeout, query queue. Limits: ADMIT_PENDING_MAX waiting queries. */
 #ifndef ROOST_ENGINE_ADMIT_ADMIT_H
 #define ROOST_ENGINE_ADMIT_ADMIT_H
@@ -23,7 +23,7 @@
 enum {
 	ADMIT_PENDING_MAX = 16384,
 	ADMIT_SMALL_MS = 50, /* less work is a small query */
-	ADMIT_TINY_MS = 6,   /* less is a lookup, which overtakes small reports too */
+	ADMIT_TINY_MS = 6,   /* less is a lookup */
 };
 
 struct admit;

@@ -56,6 +56,8 @@ struct queue { /* of a group in a warehouse */
 	VEC(struct account *) users; /* who have a query */
 	int beside[BESIDE_CLASSES];  /* its pending queries */
 	int wanting_cns;             /* of those */
+	double typical_ms;           /* the geometric mean of the work of recent arrivals */
+	int sampled;
 	bool full;       /* while dispatch() looks: the group has no memory for its first */
 	int64_t counted; /* while the load is summed */
 	struct service {
@@ -83,7 +85,6 @@ struct admit_ticket {
 	struct account *account; /* of its user */
 	double charged;
 	int64_t expected_ms; /* limits.work_ms on its arrival */
-	int64_t due_us;
 	int want[KINDS];
 	int64_t *be, *cn; /* want[BE] of them; n_cn */
 	size_t n_cn;
@@ -147,6 +148,7 @@ void admit_fair_join(struct admit *a, struct admit_ticket *t);
 void admit_fair_begin(struct admit *a, struct admit_ticket *t);
 void admit_fair_charge(const struct admit *a, struct admit_ticket *t, int64_t ms /* in all */);
 void admit_fair_leave(struct admit_ticket *t);
+double admit_fair_priority(const struct admit_ticket *t, int64_t now_us); /* the highest is next */
 typedef bool (*admit_test)(const struct admit *a, const struct admit_ticket *t);
 struct admit_ticket *admit_fair_next(struct admit *a, admit_test may); /* NULL: nobody may */
 void admit_fair_free(struct admit *a);

@@ -1,13 +1,15 @@
-/* Self-clocked fair queueing between groups and between a group's users; a user's queries run by due time. CPU time is charged as
- * an estimate when a query starts, and corrected when it ends. */
+/* Self-clocked fair queueing between groups and between a group's users; CPU time is charged as an estimate when a query starts, and
+ * corrected when it ends. A user's queries gain priority while they wait, short ones faster (Kleinrock, "A delay dependent queue
+ * discipline", 1964), so the waits keep their proportions under any load. */
 #include <math.h>
 
 #include "engine/scheduler/admit/admit_priv.h"
 #include "lib/base/invariant.h"
 
 enum {
-	DOUBLING_US = 10000000, /* twice the work is due so much later */
-	DOUBLINGS_MAX = 15,
+	HEAD_START_US = 100000, /* orders queries that arrive together by their work */
+	PACE_MAX = 1000,
+	TYPICAL_OF = 64, /* arrivals */
 	LOOKAHEAD_MS =
 		1000, /* of a query's work counts before it has begun: a large one does not wait for others to catch up */
 	CHARGE_MS =
@@ -45,6 +47,7 @@ static struct queue *queue_of(struct admit *a, const struct admit_ticket *t)
 	memcpy(q->account.name, t->group, sizeof(q->account.name));
 	q->warehouse = t->limits.warehouse;
 	q->clock = clock;
+	q->typical_ms = 1;
 	if (a->queues.n >= QUEUES_RETAINED && empty < a->queues.n) {
 		queue_free(a->queues.v[empty]);
 		a->queues.v[empty] = q;
@@ -88,14 +91,25 @@ static void count_pending(const struct admit_ticket *t, int change)
 	t->queue->wanting_cns += t->want[CN] ? change : 0;
 }
 
+static void sample_work(struct queue *q, int64_t work_ms)
+{
+	q->sampled += q->sampled < TYPICAL_OF;
+	q->typical_ms *= pow(((double)work_ms + 1) / q->typical_ms, 1.0 / q->sampled);
+}
+
+/* A query of typical work waits half as long as the largest. Only those well below it are much faster, and they take too little
+ * time to starve the others. */
+double admit_fair_priority(const struct admit_ticket *t, int64_t now_us)
+{
+	const double ratio = t->queue->typical_ms / ((double)t->expected_ms + 1);
+	return (double)(now_us - t->since_us + HEAD_START_US) *
+	       fmin(1 + (ratio * ratio * ratio), PACE_MAX);
+}
+
 void admit_fair_join(struct admit *a, struct admit_ticket *t)
 {
-	int64_t doublings = 0;
-	while (doublings < DOUBLINGS_MAX && t->limits.work_ms >= (int64_t)ADMIT_TINY_MS
-	                                                                 << doublings)
-		doublings++;
-	t->due_us = t->since_us + doublings * DOUBLING_US;
 	t->queue = queue_of(a, t);
+	sample_work(t->queue, t->limits.work_ms);
 	t->expected_ms = t->limits.work_ms;
 	if (t->limits.session)
 		think_time_ask(&t->queue->think, admit_session_of(t), t->since_us / 1000,
@@ -166,18 +180,24 @@ struct choice {
 	double finish;
 };
 
-static void consider(struct choice *best, struct admit_ticket *t, double finishes)
+static bool precedes(const struct admit_ticket *t, const struct admit_ticket *other, int64_t now_us)
+{
+	return admit_fair_priority(t, now_us) > admit_fair_priority(other, now_us);
+}
+
+static void consider(struct choice *best, struct admit_ticket *t, double finishes, int64_t now_us)
 {
 	if (!best->t || finishes < best->finish ||
-	    (finishes <= best->finish && t->due_us < best->t->due_us))
+	    (finishes <= best->finish && precedes(t, best->t, now_us)))
 		*best = (struct choice){ t, finishes };
 }
 
 struct admit_ticket *admit_fair_next(struct admit *a, admit_test may)
 {
 	struct choice best = { 0 };
+	const int64_t now_us = clock_mono_us();
 	for (struct admit_ticket *t = a->pending.first; t; t = t->next)
-		if ((!t->account->first || t->due_us < t->account->first->due_us) && may(a, t))
+		if ((!t->account->first || precedes(t, t->account->first, now_us)) && may(a, t))
 			t->account->first = t;
 	for (size_t i = 0; i < a->queues.n; i++) {
 		const struct queue *q = a->queues.v[i];
@@ -185,11 +205,12 @@ struct admit_ticket *admit_fair_next(struct admit *a, admit_test may)
 		for (size_t k = 0; k < q->users.n; k++) {
 			struct admit_ticket *t = TAKE_PTR(q->users.v[k]->first);
 			if (t)
-				consider(&its, t, finish(t->account, t, 1));
+				consider(&its, t, finish(t->account, t, 1), now_us);
 		}
 		if (its.t)
 			consider(&best, its.t,
-			         finish(&q->account, its.t, weight_of(a, its.t)) - q->clock);
+			         finish(&q->account, its.t, weight_of(a, its.t)) - q->clock,
+			         now_us);
 	}
 	return best.t;
 }

@@ -1,4 +1,5 @@
 /* Tests order, shares and capacity on the queue itself, without threads or a clock. */
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -74,6 +75,54 @@ static void a_lookup_overtakes_small_reports(void **state)
 	struct admit_ticket *lookup = ASK(a, "g", "u", .work_ms = 2);
 	assert_ptr_equal(next(a), lookup);
 	end(a);
+}
+
+struct responses {
+	double mean_ms, slowest_ms, shortest_kind_ms;
+};
+
+/* Sessions of one user send the next query as soon as they have the result. Time passes by making the waiting queries older. */
+static struct responses closed_loop(const int64_t *work_ms, size_t kinds)
+{
+	enum { SESSIONS = 32, QUERIES = 3000 };
+	struct admit *a = make(1);
+	struct responses r = { 0 };
+	uint64_t seed = 1;
+	int shortest = 0;
+	for (int i = 0; i < SESSIONS + QUERIES; i++) {
+		seed = seed * 6364136223846793005ULL + 1442695040888963407ULL;
+		struct admit_ticket *t = ASK(a, "g", "u", .work_ms = work_ms[(seed >> 33) % kinds]);
+		t->number = 0; /* its wait */
+		if (i < SESSIONS)
+			continue;
+		const struct admit_ticket *running = a->running.first;
+		for (t = a->pending.first; t; t = t->next) {
+			t->since_us -= running->limits.work_ms * 1000;
+			t->number += (uint64_t)running->limits.work_ms;
+		}
+		const double ms = (double)running->number + (double)running->limits.work_ms;
+		r.mean_ms += ms / QUERIES;
+		r.slowest_ms = fmax(r.slowest_ms, ms);
+		r.shortest_kind_ms += running->limits.work_ms == work_ms[0] ? ms : 0;
+		shortest += running->limits.work_ms == work_ms[0];
+		(void)next(a);
+	}
+	r.shortest_kind_ms /= shortest;
+	end(a);
+	return r;
+}
+
+static void waits_stay_in_proportion_under_any_load(void **state)
+{
+	static const int64_t mixes[][8] = { { 30, 45, 45, 60, 90, 90, 120, 400 },
+		                            { 3, 8, 8, 12, 20, 20, 50, 110 },
+		                            { 900, 2000, 4000, 4000, 9000, 9000, 20000, 30000 } };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(mixes); i++) {
+		const struct responses r = closed_loop(mixes[i], ARRAY_LEN(mixes[i]));
+		assert_in_range(100 * r.slowest_ms / r.mean_ms, 100, 400);
+		assert_in_range(100 * r.shortest_kind_ms / r.mean_ms, 0, 35);
+	}
 }
 
 static void a_hundred_of_one_user_hold_up_nobody(void **state)
@@ -193,6 +242,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(short_ones_go_first_and_long_ones_age),
 		cmocka_unit_test(a_lookup_overtakes_small_reports),
+		cmocka_unit_test(waits_stay_in_proportion_under_any_load),
 		cmocka_unit_test(a_hundred_of_one_user_hold_up_nobody),
 		cmocka_unit_test(groups_get_their_weights),
 		cmocka_unit_test(what_runs_fits_into_memory),
