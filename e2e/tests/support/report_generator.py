@@ -86,11 +86,21 @@ def conditions(chance: random.Random) -> list[Spelling]:
             (f"CONVERT_TZ(ts, 'UTC', 'Europe/Berlin') >= '{day}'", f"{BERLIN} >= '{day}'")]
 
 
+def scopes(chance: random.Random) -> list[Spelling]:
+    """What restricts one reader to a few rows: filters on the facts, and then on their dimensions."""
+    def some(prefix: str, values: int) -> str:
+        return ", ".join(f"'{prefix}{n}'" for n in chance.sample(range(values), chance.randint(1, 4)))
+    return [*map(both, [f"store IN ({some('s', 200)})", f"store = 's{chance.randrange(200)}'", f"customer = {chance.randrange(20000)}",
+                        f"product IN ({', '.join(map(str, chance.sample(range(3000), 20)))})",
+                        f"city IN ({some('city ', 40)})", f"brand = 'brand {chance.randrange(90)}'",
+                        f"region = 'region {chance.randrange(6)}' AND category = 'category {chance.randrange(12)}'"])]
+
+
 def report(chance: random.Random, tool: str) -> Report:
     groups = [chance.choice(TIMES[tool]), *chance.sample(GROUPS, chance.randrange(2))]
     groups = groups if chance.random() < 0.7 else chance.sample(GROUPS, 2)
     measures = chance.sample(MEASURES, chance.randint(1, 3))
-    where = chance.sample(conditions(chance), chance.randrange(3))
+    where = chance.sample(conditions(chance), chance.randrange(3)) + chance.sample(scopes(chance), chance.choice([0, 0, 0, 1, 1, 2]))
     join = "LEFT JOIN" if tool in ("Metabase", "Power BI") else "INNER JOIN"
 
     def spelled(side: int) -> str:

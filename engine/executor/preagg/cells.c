@@ -6,6 +6,7 @@
 #include "lib/base/thread.h"
 
 enum { WATCHED_SLOTS_MAX = 1024, ROWS_PER_GAP = 4 };
+enum { ROWS_PER_BYTE_TEST = 64, ROWS_PER_WIDE_TEST = 6 }; /* for each selected row, at most */
 
 struct pass {
 	struct preagg *preagg;
@@ -85,6 +86,35 @@ static void add_elements(struct preagg_worker *w, size_t n)
 	}
 }
 
+static bool view_key(struct preagg_worker *w, size_t key, const uint16_t *rows, size_t n)
+{
+	return w->views[key].block ||
+	       preagg_key_view(&w->preagg->keys[key], w->cursor, rows, n,
+	                       w->scratch + key * SEGMENT_GROUP_ROWS, &w->views[key]);
+}
+
+/* Tests the keys that keep few codes on whole pages, so that only the rows that pass are listed. One-byte codes are tested several
+ * times faster, and go first. Once few rows are left, the batches drop the rest more cheaply. Returns the number of rows. */
+static size_t filter_keys(struct preagg_worker *w, size_t n)
+{
+	struct scan_cursor *c = w->cursor;
+	for (int wide = 0; wide <= 1; wide++) {
+		const size_t few = c->rows / (wide ? ROWS_PER_WIDE_TEST : ROWS_PER_BYTE_TEST);
+		for (const size_t *key = w->order; n > few && key < w->order + w->n_order; key++) {
+			const struct preagg_key *k = &w->preagg->keys[*key];
+			if (!k->classes->kept || (k->classes->max_code > UINT8_MAX) != wide)
+				continue;
+			if (!view_key(w, *key, NULL, 0))
+				return 0;
+			preagg_key_filter(k, w->views[*key], c);
+			const size_t left = scan_kernels()->count(c->mask, segment_words(c->rows));
+			c->counters[SCAN_ROWS_RUNTIME] += n - left;
+			n = left;
+		}
+	}
+	return n;
+}
+
 static void add_unit(struct preagg_worker *w)
 {
 	struct preagg *p = w->preagg;
@@ -93,19 +123,18 @@ static void add_unit(struct preagg_worker *w)
 		add_zones(p, c, w->table.cells);
 		return;
 	}
-	size_t n = scan_cursor_filter(c), viewed = 0;
-	while (n && viewed < p->n_keys &&
-	       preagg_key_view(&p->keys[viewed], c, w->scratch + viewed * SEGMENT_GROUP_ROWS,
-	                       &w->views[viewed]))
-		viewed++;
-	uint64_t all[SEGMENT_GROUP_WORDS];
-	scan_mask_fill(all, c->rows);
+	size_t n = filter_keys(w, scan_cursor_filter(c));
 	w->takes_all = may_take_all(p, n, c->rows);
-	(p->unnested ? add_elements : preagg_add_rows)(
-		w, scan_kernels()->select(w->takes_all ? all : c->mask,
-	                                  n ? segment_words(c->rows) : 0, w->rows));
-	for (size_t i = 0; i < viewed; i++)
-		scan_cache_release(w->views[i].block);
+	uint64_t all[SEGMENT_GROUP_WORDS];
+	if (w->takes_all)
+		scan_mask_fill(all, c->rows);
+	n = scan_kernels()->select(w->takes_all ? all : c->mask, n ? segment_words(c->rows) : 0,
+	                           w->rows);
+	for (size_t key = 0; n && key < p->n_keys; key++)
+		n = view_key(w, key, w->rows, n) ? n : 0;
+	(p->unnested ? add_elements : preagg_add_rows)(w, n);
+	for (size_t key = 0; key < p->n_keys; key++)
+		scan_cache_release(TAKE_PTR(w->views[key].block));
 }
 
 /* Without measures only the combinations are wanted, and no further row adds one. */
@@ -173,6 +202,8 @@ static void add_units(void *arg, size_t thread)
 	while (p->hashed && !x->ended && preagg_next_pass(&w));
 	if (!x->narrows)
 		p->tables.v[thread] = w.table;
+	if (!x->narrows && !p->hashed) /* the others read rows more than once */
+		s->counters[SCAN_ROWS_RUNTIME] += c->counters[SCAN_ROWS_RUNTIME];
 	for (size_t i = 0; i < p->n_keys; i++) {
 		free(w.pairs[i].cells);
 		preagg_unreserve(p, w.pairs[i].capacity * sizeof(uint64_t));

@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 
 enum { TUPLES_SHARE = 16, TUPLE_MAX = 1 << 20, LIST_MAX = 1024, SHARED_SLOTS = 4096 };
+#define KEEPS_FEW 0.6 /* of the codes */
 
 static struct scan_block *shared[SHARED_SLOTS]; /* by the hash of their names */
 static _Atomic uint64_t missed[SHARED_SLOTS];   /* hashes of lookups that were not there */
@@ -25,6 +26,7 @@ static void classes_free(void *data)
 	}
 	vec_free(&c->operands);
 	free(c->map);
+	free(c->kept);
 	free(c->values);
 	free(c->name);
 	free(c);
@@ -34,7 +36,7 @@ static size_t memory_of(const struct preagg_classes *c)
 {
 	return sizeof(*c) + (c->name ? strlen(c->name) : 0) + c->codes.cap * sizeof(uint32_t) +
 	       (c->map ? c->max_code * sizeof(*c->map) : 0) + (c->lists ? c->lists->bytes : 0) +
-	       c->attributes.cap * sizeof(*c->attributes.v) +
+	       (c->kept ? c->max_code / 8 : 0) + c->attributes.cap * sizeof(*c->attributes.v) +
 	       c->operands.n * c->max_code * (sizeof(int64_t) + 1) +
 	       (c->tuples ? c->tuples->bytes + c->tuples->n * c->attributes.n * sizeof(*c->values)
 	                  : 0);
@@ -298,6 +300,17 @@ static int select_classes(const struct preagg_key *k, struct preagg_classes *c,
 	return rc;
 }
 
+/* Numbers have a runtime filter instead. */
+static void note_kept(const struct preagg_key *k, struct preagg_classes *c)
+{
+	if (!k->dictionary || k->unnests || c->keeps > KEEPS_FEW)
+		return;
+	c->kept = xcalloc(segment_words(c->max_code + 2UL), sizeof(*c->kept));
+	for (size_t code = 0; code <= c->max_code; code++)
+		if (c->map[code] != PREAGG_DROPPED)
+			segment_set_bit(c->kept, code);
+}
+
 int preagg_key_classify(struct preagg_key *k, const struct preagg_job *job, struct err *err)
 {
 	struct xchg_column own = { 0 };
@@ -322,6 +335,7 @@ int preagg_key_classify(struct preagg_key *k, const struct preagg_job *job, stru
 		c->n = (uint32_t)(c->map ? c->codes.n : end - !k->nulls);
 		vec_push(&c->attributes, own);
 	}
+	note_kept(k, c);
 	c->name = rc == 0 && selects && !k->used ? name_of(k, job) : NULL;
 	k->block = scan_cache_put_as(k->recurs ? SCAN_COSTLY : SCAN_ORDINARY, slot_of(c->name), c,
 	                             memory_of(c));

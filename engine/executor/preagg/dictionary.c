@@ -326,8 +326,9 @@ SEGMENT_INLINE struct preagg_codes *pack(const uint32_t *codes, size_t n, uint64
 	for (size_t row = 0; row < n; row++)
 		max = codes[row] > max ? codes[row] : max;
 	const unsigned width = segment_width_of(max);
-	struct preagg_codes *out = xmalloc(sizeof(*out) + n * width);
+	struct preagg_codes *out = xmalloc(sizeof(*out) + 64 * segment_words(n) * width);
 	*out = (struct preagg_codes){ id, width, max };
+	memset(out->codes + n * width, 0, -n % 64 * width);
 	SEGMENT_BY_WIDTH(width, narrow, codes, n, out->codes);
 	return out;
 }

@@ -15,7 +15,7 @@ enum { PREAGG_DICTIONARY_SHARE = 8 }; /* of the memory limit, for max_bytes */
 struct preagg_codes { /* of one page */
 	uint64_t dictionary;
 	uint32_t width, max;
-	uint8_t codes[];
+	uint8_t codes[]; /* padded to 64 rows, for the kernels */
 };
 
 SEGMENT_INLINE void preagg_clear_nulls(const struct segment_page *p, uint32_t *codes)

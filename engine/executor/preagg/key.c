@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <math.h>
 
+#include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/expr.h"
 #include "engine/executor/scan/elements.h"
 #include "lib/data/json.h"
@@ -126,15 +127,15 @@ void preagg_key_close(struct preagg_key *k)
 }
 
 /* Returns the greatest code. */
-SEGMENT_INLINE uint32_t widen_selected(unsigned width, const struct segment_page *p,
-                                       const uint64_t *mask, uint32_t offset,
-                                       uint32_t *restrict out)
+SEGMENT_INLINE uint32_t widen_selected(unsigned width, struct segment_page p, const uint16_t *rows,
+                                       size_t n, uint32_t offset, uint32_t *restrict out)
 {
 	uint32_t most = 0;
-	SCAN_EACH(row, mask, segment_words(p->rows)) {
-		out[row] = (offset + (uint32_t)segment_load(p->codes, width, row)) &
-		           -(uint32_t)!segment_is_null(p, row);
-		most = out[row] > most ? out[row] : most;
+	for (size_t i = 0; i < n; i++) {
+		const uint32_t code = (offset + (uint32_t)segment_load(p.codes, width, rows[i])) &
+		                      -(uint32_t)!segment_is_null(&p, rows[i]);
+		out[rows[i]] = code;
+		most = code > most ? code : most;
 	}
 	return most;
 }
@@ -181,6 +182,23 @@ static void truncate_rows(const struct preagg_key *k, const struct segment_page 
 	preagg_clear_nulls(p, out);
 }
 
+/* Returns the greatest code. */
+static uint64_t truncate_selected(const struct preagg_key *k, const struct segment_page *p,
+                                  const uint16_t *rows, size_t n, uint32_t *restrict out)
+{
+	const struct types_divisor unit = types_divisor_of((uint64_t)k->unit);
+	uint64_t most = 0;
+	for (size_t i = 0; i < n; i++) {
+		const uint64_t since = (uint64_t)segment_int(p, rows[i]) - (uint64_t)k->min,
+			       code = segment_is_null(p, rows[i])
+		                              ? 0
+		                              : types_divide64(since & INT64_MAX, unit) + 1;
+		out[rows[i]] = (uint32_t)code;
+		most = code > most ? code : most;
+	}
+	return most;
+}
+
 /* Codes index arrays, and a damaged page may have some beyond its zone map. */
 SEGMENT_INLINE bool is_within(unsigned width, struct preagg_view v, size_t rows, uint32_t max_code)
 {
@@ -196,13 +214,16 @@ SEGMENT_INLINE bool is_within(unsigned width, struct preagg_view v, size_t rows,
 }
 
 /* Returns whether the codes are within the key's. */
-static bool view_numbers(const struct preagg_key *k, const struct scan_cursor *c,
-                         const struct segment_page *p, uint32_t *scratch, struct preagg_view *ret)
+static bool view_numbers(const struct preagg_key *k, const struct segment_page *p,
+                         const uint16_t *rows, size_t n, uint32_t *scratch, struct preagg_view *ret)
 {
 	uint32_t offset = (uint32_t)((uint64_t)p->base - (uint64_t)k->min) + 1;
-	if (k->unit == 1 && c->unit->rows < p->rows / SPARSE_ROWS)
-		return SEGMENT_BY_WIDTH(p->width, widen_selected, p, c->mask, offset, scratch) <=
+	const bool sparse = rows && n < p->rows / SPARSE_ROWS;
+	if (sparse && k->unit == 1)
+		return SEGMENT_BY_WIDTH(p->width, widen_selected, *p, rows, n, offset, scratch) <=
 		       k->max_code;
+	if (sparse)
+		return truncate_selected(k, p, rows, n, scratch) <= k->max_code;
 	if (k->unit > 1)
 		truncate_rows(k, p, scratch);
 	else if (p->valid)
@@ -225,12 +246,12 @@ void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c)
 	const uint32_t max = preagg_dictionary_max(k->dictionary, c, k->column);
 	if (max)
 		raise_max_code(k, max);
-	else if (preagg_key_view(k, c, NULL, &view))
+	else if (preagg_key_view(k, c, NULL, 0, NULL, &view))
 		scan_cache_release(view.block);
 }
 
-bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scratch,
-                     struct preagg_view *ret)
+bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t *rows, size_t n,
+                     uint32_t *scratch, struct preagg_view *ret)
 {
 	if (k->dictionary) {
 		struct scan_block *block =
@@ -251,10 +272,17 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scra
 	const struct segment_page *p = scan_cursor_page(c, k->column);
 	if (!p)
 		return false;
-	if (view_numbers(k, c, p, scratch, ret))
+	if (view_numbers(k, p, rows, n, scratch, ret))
 		return true;
 	(void)err_set(&c->reader.err, -EIO, "a value is outside its zone map");
 	return false;
+}
+
+void preagg_key_filter(const struct preagg_key *k, struct preagg_view v, struct scan_cursor *c)
+{
+	scan_kernels()->probe(
+		&(struct segment_page){ .rows = c->rows, .width = v.width, .codes = v.stored },
+		&(struct scan_bitmap){ k->classes->kept, 0, k->classes->max_code + 1 }, c->mask);
 }
 
 static const uint32_t *elements_of(struct preagg_view v)
@@ -276,11 +304,11 @@ size_t preagg_key_element(struct preagg_view v, uint32_t position, uint16_t *res
 	return kept;
 }
 
-SEGMENT_INLINE void mark_rows(unsigned width, struct preagg_view v, const struct scan_cursor *c,
+SEGMENT_INLINE void mark_rows(unsigned width, struct preagg_view v, const uint16_t *rows, size_t n,
                               atomic_uchar *used)
 {
-	SCAN_EACH(row, c->mask, segment_words(c->rows)) {
-		atomic_uchar *one = &used[preagg_code(width, v, row)];
+	for (size_t i = 0; i < n; i++) {
+		atomic_uchar *one = &used[preagg_code(width, v, rows[i])];
 		if (!atomic_load_explicit(one, memory_order_relaxed))
 			atomic_store_explicit(one, 1, memory_order_relaxed);
 	}
@@ -289,14 +317,16 @@ SEGMENT_INLINE void mark_rows(unsigned width, struct preagg_view v, const struct
 void preagg_key_mark(struct preagg_key *k, struct scan_cursor *c)
 {
 	uint32_t scratch[SEGMENT_GROUP_ROWS];
+	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
+	const size_t n = scan_kernels()->select(c->mask, segment_words(c->rows), rows);
 	struct preagg_view v;
-	if (!preagg_key_view(k, c, scratch, &v))
+	if (!preagg_key_view(k, c, rows, n, scratch, &v))
 		return;
 	const uint32_t *codes = k->unnests ? elements_of(v) : NULL;
 	for (size_t i = c->rows + 1; codes && i < codes[c->rows]; i++)
 		atomic_store_explicit(&k->used[codes[i]], 1, memory_order_relaxed);
 	if (!codes)
-		SEGMENT_BY_WIDTH(v.width, mark_rows, v, c, k->used);
+		SEGMENT_BY_WIDTH(v.width, mark_rows, v, rows, n, k->used);
 	scan_cache_release(v.block);
 }
 

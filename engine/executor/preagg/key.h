@@ -23,6 +23,7 @@ struct preagg_classes { /* read-only once they are a key's */
 	uint32_t n, max_code;
 	int32_t *map;        /* by code; NULL: the class is the code, less one without NULLs */
 	double keeps;        /* the share of the codes that have a class */
+	uint64_t *kept;      /* a scan_bitmap of those, if they are few; else NULL */
 	VEC(uint32_t) codes; /* those that were classified, if there is a map */
 	struct preagg_values *tuples; /* by class + 1: the attributes that the lookup returned */
 	/* A value that joins several rows has one of the later classes, which stands for a list of the others. */
@@ -65,10 +66,12 @@ struct preagg_view { /* the codes of a row group's selected rows: offset + store
 	uint32_t offset;
 	struct scan_block *block; /* pinned, or NULL */
 };
-/* scratch: for a row group's codes; the caller fills it for a condition.
+/* rows: the n selected ones; NULL if the view is to cover all. scratch: for a row group's codes; the caller fills it for a condition.
  * False after a failure, which is the cursor's. The first view of a page extends the dictionary. */
-bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, uint32_t *scratch,
-                     struct preagg_view *ret);
+bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t *rows, size_t n,
+                     uint32_t *scratch, struct preagg_view *ret);
+/* Of a key whose classes have `kept`: clears the rows without a class in the cursor's mask. */
+void preagg_key_filter(const struct preagg_key *k, struct preagg_view v, struct scan_cursor *c);
 
 /* Of a key with a dictionary: makes its codes cover the row group. The page is read only the first time. */
 void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c);

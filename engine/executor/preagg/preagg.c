@@ -16,8 +16,6 @@ enum {
 	ROWS_PER_LOOKUP = 8,     /* with fewer, DuckDB joins the rows themselves as fast */
 	ROWS_PER_EXPRESSION = 2, /* likewise, for a lookup without a join */
 	HASHING_THREADS_MAX = 8, /* each of them reads all keys */
-	READ_PER_ROW = 32,
-	GROUPS_PER_MATCH = 2,
 	ROWS_PER_CACHED_CODE = 2,
 	MEMORY_PER_CACHED_CODE = 2048, /* the block cache refuses large blocks */
 	CODE_BYTES = 1 + 4 + 4,        /* used, map and codes */
@@ -547,25 +545,6 @@ static int add_filters(struct preagg *p, struct err *err)
 	return scan_estimate(s, err);
 }
 
-/* Whole pages are encoded and lookups are planned, however few rows pass. */
-static int check_rows(const struct preagg *p, struct err *err)
-{
-	const struct scan_source *s = p->job.source;
-	uint64_t least = (uint64_t)data_get_int(p->job.scan, "least_rows", 0), read = 0;
-	bool prepares = false;
-	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_keys; k++)
-		prepares |= k->dictionary || has_lookup(k);
-	for (size_t i = 0; i < s->units.n; i++)
-		read += s->units.v[i].size;
-	if (prepares && least && (s->estimate < least || s->estimate < read / READ_PER_ROW))
-		return err_set(err, -E2BIG, "few rows pass its conditions");
-	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
-		if (preagg_key_matching_groups(k, p->job.source) * (double)GROUPS_PER_MATCH < 1)
-			return err_set(err, -E2BIG, "a runtime filter on '%s' skips most rows",
-			               k->about->name);
-	return 0;
-}
-
 int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *err)
 {
 	_cleanup_(preagg_freep) struct preagg *p = xcalloc(1, sizeof(*p));
@@ -576,7 +555,7 @@ int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *er
 	if (rc == 0)
 		rc = open_keys(p, err);
 	if (rc == 0)
-		rc = check_rows(p, err);
+		rc = preagg_check_rows(p, err);
 	if (rc == 0)
 		rc = classify_all(p, err);
 	if (rc == 0)

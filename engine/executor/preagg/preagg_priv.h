@@ -98,6 +98,10 @@ size_t preagg_memory(const struct preagg *p);                        /* for all 
 int preagg_reserve(struct preagg *p, size_t bytes, struct err *err); /* from any thread */
 void preagg_unreserve(struct preagg *p, size_t bytes);
 
+/* ---- choice.c ---- */
+/* With open keys and an estimated source. A failure: DuckDB is as fast. */
+int preagg_check_rows(const struct preagg *p, struct err *err);
+
 /* ---- chosen.c ---- */
 int preagg_read_chosen(struct preagg *p, struct preagg_measure *m, struct err *err);
 

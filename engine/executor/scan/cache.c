@@ -130,7 +130,7 @@ static void clear_file(struct scan_file *f)
 {
 	const size_t groups = f->segment->n_groups, n = f->segment->n_columns * groups;
 	void *slots;
-	empty_slots(f->pages, f->blooms ? 3 * n : 2 * n);
+	empty_slots(f->pages, 3 * n);
 	empty_slots(f->fingerprints, groups);
 	empty_slots(&f->deletes, 1);
 	empty_slots(&f->buckets, 1);
@@ -338,9 +338,7 @@ void scan_cache_release(struct scan_block *b)
 
 static struct scan_file *file_new(const char *path, struct segment *s)
 {
-	size_t n = (size_t)s->n_columns * s->n_groups, slots = 2 * n;
-	for (size_t i = 0; i < s->n_columns; i++)
-		slots = s->columns[i].indexed ? 3 * n : slots;
+	const size_t n = (size_t)s->n_columns * s->n_groups, slots = 3 * n;
 	struct scan_file *f = xmalloc(sizeof(*f));
 	*f = (struct scan_file){ .segment = s,
 		                 .path = xstrdup(path),
@@ -350,7 +348,9 @@ static struct scan_file *file_new(const char *path, struct segment *s)
 	f->serial = ++last_serial;
 	f->codes = f->pages + n;
 	f->fingerprints = f->pages + slots;
-	f->blooms = slots > 2 * n ? f->pages + 2 * n : NULL;
+	f->blooms = f->pages + 2 * n;
+	for (size_t i = 0; i < s->n_columns; i++)
+		f->indexed |= s->columns[i].indexed;
 	for (size_t i = 0; s->pages && i < n; i++)
 		f->long_values |=
 			s->pages[i].entries &&

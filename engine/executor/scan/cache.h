@@ -41,11 +41,11 @@ struct scan_file {
 	struct segment *segment;
 	struct scan_parquet *parquet; /* NULL: the file is a segment */
 	bool long_values;             /* a full vector of them takes tens of megabytes or more */
+	bool indexed;                 /* a column has stored Bloom filters */
 	char *path;
-	uint64_t id;     /* hash of the path */
-	uint64_t serial; /* never reused in this process */
-	struct scan_block **pages,
-		**blooms; /* slots, as segment->pages; blooms is NULL without an indexed column */
+	uint64_t id;                         /* hash of the path */
+	uint64_t serial;                     /* never reused in this process */
+	struct scan_block **pages, **blooms; /* slots, as segment->pages; see also bloom.h */
 	struct scan_block **codes; /* slots, as pages: their rows as codes of a shared dictionary */
 	struct scan_block **fingerprints; /* slots, by row group: see deletes.c */
 	struct scan_block *deletes;       /* slot */

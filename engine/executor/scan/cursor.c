@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/scan/bloom.h"
 #include "engine/executor/scan/declined.h"
 #include "engine/executor/scan/deletes.h"
 #include "lib/base/fd.h"
@@ -102,9 +103,9 @@ struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column)
 	struct scan_file *file = c->part->file;
 	struct scan_reader *r = &c->reader;
 	size_t at = (size_t)c->part->map[column].column * file->segment->n_groups + c->unit->group;
-	struct scan_block *cached = file->blooms ? scan_cache_get(&file->blooms[at]) : NULL;
+	struct scan_block *cached = file->indexed ? scan_cache_get(&file->blooms[at]) : NULL;
 	uint64_t *bloom = NULL;
-	if (cached || !file->blooms || r->err.code)
+	if (cached || !file->indexed || r->err.code)
 		return cached;
 	if (reader_open(r, file) < 0 ||
 	    segment_read_bloom(&file->segment->pages[at], r->fd, &bloom, &r->err) < 0)
@@ -314,9 +315,11 @@ size_t scan_cursor_filter(struct scan_cursor *c)
 		scan_cursor_refine(c, c->steps.v[i].filter);
 	if (parquet && scan_cursor_prunes(c, c->source->applied))
 		return 0;
-	for (size_t i = 0; (parquet || c->part->file->blooms) && i < c->steps.n; i++) {
+	for (size_t i = 0; i < c->steps.n; i++) {
 		const struct scan_predicate *p = c->steps.v[i].filter;
-		if (parquet ? scan_cursor_may_have(c, p) : scan_predicate_may_match(p, c))
+		if (scan_bloom_may_match(p, c) &&
+		    (parquet ? scan_cursor_may_have(c, p)
+		             : !c->part->file->indexed || scan_predicate_may_match(p, c)))
 			continue;
 		c->counters[SCAN_ROWS_INDEX] += c->unit->rows;
 		return 0;
@@ -329,6 +332,8 @@ size_t scan_cursor_filter(struct scan_cursor *c)
 		size_t left = scan_kernels()->count(c->mask, segment_words(c->rows));
 		c->counters[step->filter->op == SCAN_RUNTIME ? SCAN_ROWS_RUNTIME
 		                                             : SCAN_ROWS_PREDICATE] += n - left;
+		if (!left)
+			scan_bloom_note_miss(step->filter, c);
 		step->in += n;
 		step->out += n = left;
 	}

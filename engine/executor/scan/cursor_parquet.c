@@ -103,12 +103,10 @@ void scan_cursor_refine(struct scan_cursor *c, const struct scan_predicate *p)
 
 bool scan_cursor_may_have(struct scan_cursor *c, const struct scan_predicate *p)
 {
-	const size_t n = p->op == SCAN_IN || p->op == SCAN_STRING_IN
-	                         ? p->numbers.n
-	                         : p->op == SCAN_RANGE && p->low == p->high;
+	const size_t n = scan_predicate_probes(p);
 	struct scan_address a;
-	if (!n || n > BLOOM_PROBES_MAX || p->negate ||
-	    c->part->map[p->column].kind != SCAN_STORED || !needs_page(c, p, &a))
+	if (!n || n > BLOOM_PROBES_MAX || c->part->map[p->column].kind != SCAN_STORED ||
+	    !needs_page(c, p, &a))
 		return true;
 	const int rc = scan_parquet_may_have(a, p, &c->reader.err);
 	if (rc < 0)

@@ -8,7 +8,7 @@
 
 enum { SCAN_LESS = 1, SCAN_EQUAL = 2, SCAN_GREATER = 4, SCAN_ANY_ORDER = 7 };
 
-struct scan_bitmap { /* bit i stands for min + i; bit `size` exists and is clear */
+struct scan_bitmap { /* bit i stands for min + i; bit `size` exists, and is clear like the rest of its word */
 	const uint64_t *bits;
 	int64_t min;
 	uint32_t size;

@@ -150,9 +150,73 @@ AVX2 SEGMENT_INLINE void probe_loop(unsigned width, const struct segment_page *p
 	}
 }
 
+/* The 64 bits from that one on; those outside the bitmap are clear. */
+SEGMENT_INLINE uint64_t bits_from(const struct scan_bitmap *set, __int128 first)
+{
+	if (first <= -64 || first >= set->size)
+		return 0;
+	if (first < 0)
+		return set->bits[0] << -first;
+	const size_t word = (size_t)first / 64, bit = (size_t)first % 64;
+	return set->bits[word] >> bit |
+	       (bit && word < set->size / 64 ? set->bits[word + 1] << (64 - bit) : 0);
+}
+
+struct byte_set { /* a bit for each of 256 values; both lanes are equal */
+	__m256i low, high;
+};
+
+AVX2 SEGMENT_INLINE struct byte_set byte_set_of(const uint64_t bits[4])
+{
+	return (struct byte_set){ _mm256_broadcastsi128_si256(_mm_loadu_si128((const void *)bits)),
+		                  _mm256_broadcastsi128_si256(
+					  _mm_loadu_si128((const void *)(bits + 2))) };
+}
+
+/* All ones for the bytes that are in the set. Shuffles serve as table lookups. */
+AVX2 SEGMENT_INLINE __m256i in_byte_set(struct byte_set set, __m256i bytes)
+{
+	const __m256i at = _mm256_srli_epi16(bytes, 3) & _mm256_set1_epi8(15),
+		      eight = _mm256_blendv_epi8(_mm256_shuffle_epi8(set.low, at),
+	                                         _mm256_shuffle_epi8(set.high, at), bytes),
+		      bit = _mm256_shuffle_epi8(_mm256_set1_epi64x((int64_t)0x8040201008040201),
+	                                        bytes & _mm256_set1_epi8(7));
+	return _mm256_cmpeq_epi8(eight & bit, bit);
+}
+
+AVX2 SEGMENT_INLINE uint64_t signs8(__m256i low, __m256i high)
+{
+	return (unsigned)_mm256_movemask_epi8(low) | (uint64_t)_mm256_movemask_epi8(high) << 32;
+}
+
+AVX2 static void probe_bytes(const struct segment_page *p, const struct scan_bitmap *bitmap,
+                             uint64_t *restrict mask)
+{
+	enum { AHEAD_BYTES = 1024 };
+	const char *codes = p->codes;
+	uint64_t bits[4];
+	for (size_t i = 0; i < ARRAY_LEN(bits); i++)
+		bits[i] = bits_from(bitmap, (__int128)p->base - bitmap->min + 64 * i);
+	const struct byte_set set = byte_set_of(bits);
+	for (size_t w = 0, words = segment_words(p->rows); w < words; w++, codes += 64) {
+		if (!mask[w])
+			continue;
+		__builtin_prefetch(codes + AHEAD_BYTES);
+		mask[w] &=
+			signs8(in_byte_set(set, load(codes, 0)), in_byte_set(set, load(codes, 1)));
+	}
+}
+
 AVX2 static void probe(const struct segment_page *p, const struct scan_bitmap *set, uint64_t *mask)
 {
-	SEGMENT_BY_WIDTH(p->width, probe_loop, p, set, mask);
+	if (p->width == 1)
+		probe_bytes(p, set, mask);
+	else if (p->width == 2)
+		probe_loop(2, p, set, mask);
+	else if (p->width == 4)
+		probe_loop(4, p, set, mask);
+	else
+		probe_loop(8, p, set, mask);
 }
 
 AVX2 static void compare(const struct segment_page *a, const struct segment_page *b,

@@ -217,20 +217,33 @@ enum scan_verdict scan_predicate_classify(const struct scan_predicate *p,
 	return v == SCAN_ALL_ROWS && z.nulls ? SCAN_SOME_ROWS : v;
 }
 
+size_t scan_predicate_probes(const struct scan_predicate *p)
+{
+	return p->negate ? 0
+	       : p->op == SCAN_IN || p->op == SCAN_STRING_IN
+	               ? p->numbers.n
+	               : p->op == SCAN_RANGE && p->low == p->high;
+}
+
+bool scan_predicate_in_bloom(const struct scan_predicate *p, const uint64_t *bloom, size_t words)
+{
+	bool found = false;
+	for (size_t i = 0, n = scan_predicate_probes(p); !found && i < n; i++)
+		found = segment_bloom_has(
+			bloom, words,
+			p->strings.n ? segment_hash_bytes(p->strings.v[i])
+				     : segment_hash_wide(p->numbers.n ? p->numbers.v[i] : p->low));
+	return found;
+}
+
 bool scan_predicate_may_match(const struct scan_predicate *p, struct scan_cursor *c)
 {
-	bool list = p->op == SCAN_IN || p->op == SCAN_STRING_IN;
-	size_t n = list ? p->numbers.n : p->op == SCAN_RANGE && p->low == p->high;
-	size_t words = p->negate || !n || n > INDEX_PROBES_MAX
-	                       ? 0
-	                       : scan_cursor_zone(c, p->column).bloom_words;
+	const size_t n = scan_predicate_probes(p),
+		     words = !n || n > INDEX_PROBES_MAX
+	                             ? 0
+	                             : scan_cursor_zone(c, p->column).bloom_words;
 	struct scan_block *bloom = words ? scan_cursor_bloom(c, p->column) : NULL;
-	bool found = !bloom;
-	for (size_t i = 0; !found && i < n; i++) {
-		uint64_t hash = p->strings.n ? segment_hash_bytes(p->strings.v[i])
-		                             : segment_hash_wide(list ? p->numbers.v[i] : p->low);
-		found = segment_bloom_has(bloom->data, words, hash);
-	}
+	const bool found = !bloom || scan_predicate_in_bloom(p, bloom->data, words);
 	scan_cache_release(bloom);
 	return found;
 }

@@ -51,6 +51,9 @@ size_t scan_predicate_seek(const struct scan_predicate *p,
                            int64_t number); /* in such a list: the first that is not less */
 bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_predicate *b);
 unsigned scan_predicate_cost(const struct scan_predicate *p); /* per row, relative */
+/* The values that a row must have one of to pass; 0: it is no such predicate. */
+size_t scan_predicate_probes(const struct scan_predicate *p);
+bool scan_predicate_in_bloom(const struct scan_predicate *p, const uint64_t *bloom, size_t words);
 
 /* For the cursor's row group. */
 struct scan_cursor;

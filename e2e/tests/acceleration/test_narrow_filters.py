@@ -1,0 +1,54 @@
+"""A report for a few entities, a department or a document reads only its own rows."""
+import re
+
+import pytest
+from faults_fixture import Faulty
+from scan_fixture import LOCAL, USED, Both
+
+ROWS = 70_001
+
+
+@pytest.fixture(name="both", scope="module")
+def loaded():
+    with Faulty(be=1, s3=False) as engine:
+        both = Both(engine, "d")
+        both.create("facts", f"""SELECT i::INT AS k, CASE WHEN i % 89 > 0 THEN 'e' || hash(i // 4) % 200 END AS entity,
+            CASE WHEN i % 97 > 0 THEN 'c' || hash(i, 1) % 3000 END AS center, 's' || i % 5 AS source,
+            CASE WHEN i % 101 > 0 THEN md5((i // 4)::VARCHAR) END AS document, (hash(i // 4, 2) >> 2)::BIGINT AS reference,
+            CASE WHEN i % 7 > 0 THEN TIMESTAMP '2025-01-01' + to_seconds(i * 97) END AS ts, (hash(i, 3) % 1000)::INT AS amount
+            FROM range({ROWS}) r(i)""", keys="PRIMARY KEY (k)", properties=LOCAL)
+        both.create("entities", "SELECT 'e' || i AS id, i::INT % 40 AS country FROM range(200) r(i)", properties=LOCAL)
+        both.create("centers", "SELECT 'c' || i AS id, i::INT % 90 AS department FROM range(3000) r(i)", properties=LOCAL)
+        both.run("DELETE FROM facts WHERE k % 1000 = 3")
+        both.cursor.execute("ANALYZE TABLE facts")
+        both.cursor.execute("SET enable_query_cache = false, roost_scan_aggregation_rows = 400")
+        yield both
+
+
+def skipped(both, sql, by):
+    found = re.search(rf"(\d+) by {by}", both.profile(sql))
+    return int(found[1]) if found else 0
+
+
+@pytest.mark.parametrize("rest", [
+    "JOIN entities ON id = entity WHERE country = 7", "JOIN centers ON id = center WHERE department = 7",
+    "JOIN entities e ON e.id = entity JOIN centers c ON c.id = center WHERE country < 10 AND department < 3",
+    "WHERE coalesce(entity, 'e1') = 'e1'", "WHERE upper(center) = 'NONE'"])
+def test_a_lookup_that_keeps_few_codes_filters_first(both, rest):
+    sql = f"SELECT source, CAST(ts AS DATE), count(*), sum(amount) FROM facts {rest} GROUP BY 1, 2"
+    assert both.check(sql) == USED
+    assert "NONE" in rest or skipped(both, sql, "runtime filters") > ROWS * 0.9
+
+
+@pytest.mark.parametrize(("select", "path"), [("source, sum(amount)", USED), ("center, sum(amount)", USED),
+                                              ("source, count(DISTINCT document)", "few rows pass its conditions")])
+def test_few_rows_stay_in_the_scan_unless_a_key_has_many_values(both, select, path):
+    assert both.check(f"SELECT {select} FROM facts WHERE entity IN ('e1', 'e50', 'e199') GROUP BY 1") == path
+
+
+@pytest.mark.parametrize("column", ["document", "reference"])
+def test_repeated_lookups_skip_the_pages_without_their_key(both, column):
+    keys = [repr(key) for (key,) in both.duck.execute(f"SELECT {column} FROM facts WHERE k % 3500 = 1 ORDER BY hash(k)").fetchall() if key]
+    for where in [*(f"= {key}" for key in keys), f"IN ({keys[0]}, {keys[1]})", f"<> {keys[0]} AND k % 500 = 1", "IS NULL"]:
+        assert not both.difference(f"SELECT k, amount FROM facts WHERE {column} {where}")
+    assert skipped(both, f"SELECT k FROM facts WHERE {column} = {keys[0]}", "indexes") > ROWS / 2
