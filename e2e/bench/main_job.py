@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The main job on a running cluster: load the Star Schema Benchmark, check its 13 answers against DuckDB, run finance
-reports until a second compute node joins, end the load and wait until it has left. Prints each step as it happens.
+reports until a second compute node joins, go on with a light load and wait until it has left. Prints each step as it happens.
 
 Usage: main_job.py --namespace NS --cluster NAME --data FOLDER --kubectl "CMD…" [--no-scale]
 """
@@ -29,6 +29,9 @@ LOAD_SESSIONS_MAX = 768
 LOAD_SECONDS_MAX = 240
 GHOST_SECONDS = 60
 RATE_SECONDS = 8
+LIGHT_SESSIONS = 3
+LIGHT_PAUSE = 9  # times the last report's duration, so that the sessions keep 0.3 slots busy on any machine
+LIGHT_PAUSE_SECONDS_MAX = 5
 
 
 def say(text):
@@ -206,10 +209,18 @@ def metric(host: str, port: int, name: str) -> float:
 class Load:
     """Sessions that each run finance reports one after the other until told to end."""
 
-    def __init__(self, fe):
+    numbers = itertools.count()  # shared, so that no load repeats another's reports
+
+    def __init__(self, fe, name="load", pause=0):
         self.fe, self.stop, self.done, self.errors = fe, threading.Event(), 0, []
-        self.lock, self.numbers = threading.Lock(), itertools.count()
+        self.lock, self.name, self.pause = threading.Lock(), name, pause
         self.threads, self.grown = [], 0.0
+
+    def add(self, sessions: int) -> None:
+        for _ in range(sessions):
+            self.threads.append(threading.Thread(target=self.one, daemon=True))
+            self.threads[-1].start()
+            time.sleep(0.005)
 
     def exceed(self, wait_seconds: float) -> None:
         """Adds sessions until queries wait this long. How many that takes depends on the machine."""
@@ -217,10 +228,7 @@ class Load:
             return
         self.grown = time.monotonic()
         if metric(self.fe, 8030, "roost_queue_oldest_wait_seconds") < wait_seconds:
-            for _ in range(len(self.threads) or LOAD_SESSIONS):
-                self.threads.append(threading.Thread(target=self.one, daemon=True))
-                self.threads[-1].start()
-                time.sleep(0.005)
+            self.add(len(self.threads) or LOAD_SESSIONS)
             say(f"  {len(self.threads)} sessions")
             self.grown = time.monotonic()
 
@@ -228,9 +236,11 @@ class Load:
         try:
             session = Session(self.fe, database="ssb")
             while not self.stop.is_set():
+                began = time.monotonic()
                 session.rows(ledger.report(next(self.numbers)))
                 with self.lock:
                     self.done += 1
+                self.stop.wait(min(self.pause * (time.monotonic() - began), LIGHT_PAUSE_SECONDS_MAX))
         except Exception as e:  # reported by end(): a query that failed under load is a failure of the job
             with self.lock:
                 self.errors.append(str(e))
@@ -239,7 +249,7 @@ class Load:
         self.stop.set()
         for thread in self.threads:
             thread.join(STEP_SECONDS)
-        say(f"  load ended: {self.done} queries done, {len(self.errors)} failed")
+        say(f"  {self.name} ended: {self.done} queries done, {len(self.errors)} failed")
         if self.errors:
             raise Failed(f"{len(self.errors)} queries failed under load, the first: {self.errors[0]}")
 
@@ -267,10 +277,19 @@ def scale(fe, session, kube):
         say(f"  the new compute nodes ran {tasks:.0f} tasks")
     finally:
         work.end()
-    began = time.monotonic()
-    wait_for("the additional compute nodes to leave",
-             lambda: alive_cns(session) == before and len(kube.pods("cn")) == before, LOAD_SECONDS_MAX)
-    say(f"  back to {before} after {time.monotonic() - began:.1f} s")
+    scale_in(fe, session, kube, before)
+
+
+def scale_in(fe: str, session: Session, kube: Kube, before: int) -> None:
+    say(f"light load: {LIGHT_SESSIONS} sessions that pause between reports; {alive_cns(session)} compute nodes now")
+    work, began = Load(fe, "light load", LIGHT_PAUSE), time.monotonic()
+    try:
+        work.add(LIGHT_SESSIONS)
+        wait_for("the additional compute nodes to leave",
+                 lambda: alive_cns(session) == before and len(kube.pods("cn")) == before, LOAD_SECONDS_MAX)
+        say(f"  back to {before} after {time.monotonic() - began:.1f} s of light load")
+    finally:
+        work.end()
     # The operator drops a node only when its pod is gone for good, so its row may stay for some seconds.
     wait_for(f"SHOW COMPUTE NODES to list {before} (no ghost)",
              lambda: len(session.rows("SHOW COMPUTE NODES")) == before, GHOST_SECONDS)

@@ -45,7 +45,8 @@ def test_a_compute_node_came_and_left_and_no_query_failed(printed):
     assert re.search(r"a compute node joined after [\d.]+ s of load", printed)
     assert re.search(r"reports a second: [\d.]+ before the scale-out, [0.]*[1-9][\d.]* after it", printed)
     assert re.search(r"the new compute nodes ran [1-9]\d* tasks", printed)
-    assert re.search(r"load ended: [1-9]\d* queries done, 0 failed", printed)
+    assert re.search(r"  load ended: [1-9]\d* queries done, 0 failed", printed)
+    assert re.search(r"back to 1 after [\d.]+ s of light load\n.*light load ended: [1-9]\d* queries done, 0 failed", printed)
     assert re.search(r"SHOW COMPUTE NODES lists 1: no ghost", printed)
 
 
