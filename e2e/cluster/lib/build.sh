@@ -18,6 +18,7 @@ tool_info() {
     storage) echo "go|./storage||the storage provisioner (go, 1 min when cold)" ;;
     pause) echo "go|./pause||the pause program (go)" ;;
     helm) echo "go-kube|helm.sh/helm/v3/cmd/helm|-X helm.sh/helm/v3/internal/version.version=v3.19.5|helm (go, 1 min when cold)" ;;
+    helm-4) echo "go-helm4|helm.sh/helm/v4/cmd/helm|-X helm.sh/helm/v4/internal/version.version=v4.2.0|Helm 4 (go, 3 min when cold)" ;;
     minio) echo "go-minio|github.com/minio/minio||MinIO (go, 3 min when cold)" ;;
     keda-operator) echo "go|github.com/kedacore/keda/v2/cmd/operator|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's operator (go, 5 min when cold)" ;;
     keda-adapter) echo "go|github.com/kedacore/keda/v2/cmd/adapter|-X github.com/kedacore/keda/v2/version.Version=2.21.0|KEDA's metrics adapter (go, 2 min when cold)" ;;
@@ -33,7 +34,7 @@ tool_info() {
   esac
 }
 
-tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm minio keda-operator keda-adapter scalerclient kstatus linearizable kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
+tools='hyperkube hyperkube-1.29 etcd coredns storage pause helm helm-4 minio keda-operator keda-adapter scalerclient kstatus linearizable kwok karpenter metrics-server source-controller kustomize-controller helm-controller kubectl'
 
 # module_dir GO-DIR MODULE: where the module's files lie; its manifests are used
 # from there, so that they always fit the program.

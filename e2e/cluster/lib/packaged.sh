@@ -18,6 +18,7 @@ packaged() {
       echo "kubernetes-server=1.29.4=hca7a7c1_0|kube-controller-manager|kube-controller-manager-1.29|26e85edfebacaaf551864a5664e90619bbca913ec948ad529e141be6d6bf6ad1"
       ;;
     x86_64/minio) echo "minio-server=2025.01.20.14.49.07=hbcca054_1|minio|minio|4796c8444a65301727494bf2be4dadf18edaf5078e6018089bcf42cbbbfce6cf" ;;
+    x86_64/helm-4) echo "kubernetes-helm=4.2.0=h519d9b9_0|helm|helm-4|8101057a541c4e16ef20c83f0f4422ee36b4675219a3284125c28af66bec03ba" ;;
     x86_64/helm) echo "kubernetes-helm=3.19.0=h519d9b9_0|helm|helm|b39f2235d3b0d09db7252269044796d8d0400655b23808538688261e46671eb7" ;;
   esac
 }
