@@ -8,7 +8,7 @@
 #include "operator/act/run_priv.h"
 #include "operator/plan/step.h"
 
-enum { TOKEN_MAX = 4096, CA_MAX = 512 * 1024, OLD_AGAIN_MS = 600000 };
+enum { TOKEN_MAX = 4096, CA_MAX = 512 * 1024, SECRET_CHECK_MS = 10000 };
 
 /* The scaler's token as callers show it; NULL when there is none. */
 static char *token_of(const struct worker *w)
@@ -44,8 +44,22 @@ static char *secret_name(const struct model_cluster *m, const char *token, const
 	return xasprintf("%s-cn-scaler-%.8s", m->name, digest);
 }
 
-json_t *act_keda_world(const struct worker *w, const struct record *rec,
-                       const struct model_cluster *m)
+/* Secrets are not watched. */
+static void check_secret(const struct worker *w, struct record *rec, const char *ns)
+{
+	struct err err = ERR_INIT;
+	int64_t now = clock_mono_ms();
+	if (!rec->scaler_secret || now - rec->scaler_secret_at_ms < SECRET_CHECK_MS)
+		return;
+	rec->scaler_secret_at_ms = now;
+	const struct kube_ref ref = { &KUBE_SECRET, ns, rec->scaler_secret, NULL };
+	if (kube_get(w->kube, &ref, NULL, &err) == KUBE_NOT_FOUND) {
+		free(rec->scaler_secret);
+		rec->scaler_secret = NULL;
+	}
+}
+
+json_t *act_keda_world(const struct worker *w, struct record *rec, const struct model_cluster *m)
 {
 	const char *url = w->r->config.scaler_url;
 	unsigned watch = observe_watch_of(w->r->config.watches, &KUBE_SCALED_OBJECT, m->ns);
@@ -55,6 +69,7 @@ json_t *act_keda_world(const struct worker *w, const struct record *rec,
 	autofree char *ca = ca_of(w);
 	autofree char *name = token ? secret_name(m, token, ca) : NULL;
 	mem_free_secret(token);
+	check_secret(w, rec, m->ns);
 	bool have = name && rec->scaler_secret && strcmp(name, rec->scaler_secret) == 0;
 	return json_pack("{s:s, s:s*, s:b, s:b}", "url", url, "token", name, "have", have, "ca",
 	                 ca != NULL);
@@ -89,6 +104,7 @@ int act_create_scaler_secret(struct worker *w, struct record *rec, const struct 
 		return rc;
 	free(rec->scaler_secret);
 	rec->scaler_secret = xstrdup(ref->name);
+	rec->scaler_secret_at_ms = clock_mono_ms();
 	return 0;
 }
 
@@ -107,15 +123,10 @@ static json_t *for_old_keda(const json_t *object)
 int act_apply_scaled(struct worker *w, const struct kube_ref *ref, const json_t *object,
                      json_t **ret, struct err *err)
 {
-	_Atomic int64_t *old = &w->r->old_keda_at_ms;
-	int64_t since = atomic_load(old), now = clock_mono_ms();
-	int rc = KUBE_INVALID;
-	if (!since || now - since > OLD_AGAIN_MS) {
-		rc = kube_apply(w->kube, ref, ACT_MANAGER, object, ret, err);
-		if (rc != KUBE_INVALID || !strstr(err->msg, KUBE_UNDECLARED))
-			return rc;
-		atomic_store(old, now);
-	}
+	int rc = kube_apply(w->kube, ref, ACT_MANAGER, object, ret, err);
+	if (rc != KUBE_INVALID || !strstr(err->msg, KUBE_UNDECLARED))
+		return rc;
+	/* The outcome is not remembered: the unknown field may be one user's typo, which then fails again. */
 	_cleanup_json_ json_t *plain = for_old_keda(object);
 	return kube_apply(w->kube, ref, ACT_MANAGER, plain, ret, err);
 }

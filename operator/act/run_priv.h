@@ -16,6 +16,7 @@ struct record {          /* what is remembered of one cluster; lost at a restart
 	bool token;
 	int64_t token_at_ms;
 	char *scaler_secret; /* the name of the Secret with the scaler's token that is known to exist */
+	int64_t scaler_secret_at_ms;
 	unsigned failures;
 	bool looked;
 	/* What the last step saw that left nothing to do; cr 0: there is none. */
@@ -57,8 +58,6 @@ struct act {
 	unsigned n;
 	_Atomic int64_t
 		told_ms[3]; /* when a missing right was told, by enum event_right; 0: never */
-	_Atomic int64_t
-		old_keda_at_ms; /* when KEDA's CRD was last seen to be older than 2.18; 0: never */
 };
 
 /* Whether the CR is still the one that the step saw, by uid and generation; else KUBE_CONFLICT (guard.c). */
@@ -110,13 +109,12 @@ void act_not_written(struct aftermath *a, const json_t *write, bool later);
 bool act_goes_on(struct aftermath *a, int outcome, int64_t asked_ms, int64_t took_ms);
 
 /* For a warehouse: world.cluster, world.conf, world.fe, and whom to ask (run_warehouse.c). */
-int act_warehouse_world(struct worker *w, const char *key, const struct record *rec, json_t *world,
+int act_warehouse_world(struct worker *w, const char *key, struct record *rec, json_t *world,
                         json_t **ret_target, struct err *err);
 json_t *act_target(const struct act *r, const struct model_cluster *m, const json_t *world);
 bool act_any_fe_ready(const json_t *world);
 /* What the world says of KEDA (keda.c); NULL where it is not installed or there is no scaler. */
-json_t *act_keda_world(const struct worker *w, const struct record *rec,
-                       const struct model_cluster *m);
+json_t *act_keda_world(const struct worker *w, struct record *rec, const struct model_cluster *m);
 /* A ScaledObject, in the form that the KEDA which is installed knows. */
 int act_apply_scaled(struct worker *w, const struct kube_ref *ref, const json_t *object,
                      json_t **ret, struct err *err);

@@ -39,7 +39,7 @@ static json_t *target_of(struct worker *w, const struct model_cluster *cluster, 
 	return target;
 }
 
-int act_warehouse_world(struct worker *w, const char *key, const struct record *rec, json_t *world,
+int act_warehouse_world(struct worker *w, const char *key, struct record *rec, json_t *world,
                         json_t **ret_target, struct err *err)
 {
 	const json_t *cr = json_object_get(world, "cr");

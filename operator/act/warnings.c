@@ -39,6 +39,9 @@ static int take_newest(void *arg, json_t *event)
 	int64_t at = event_time(event);
 	if (!reason || !message || (n->uid && (!uid || strcmp(uid, n->uid) != 0)) || at < n->at_ms)
 		return 0;
+	/* The pod's status reports this while it holds, and the Event outlasts it. */
+	if (strcmp(reason, "FailedScheduling") == 0)
+		return 0;
 	n->at_ms = at;
 	free(n->reason);
 	free(n->message);

@@ -25,16 +25,26 @@ char *model_scaled_pool(const json_t *object);
 
 struct model_autoscaler {
 	const json_t *owner;         /* NULL: the operator scales */
-	const json_t *scaled_object; /* the owner, or ours while KEDA has yet to reconcile it */
+	const json_t *scaled_object; /* the owner, or ours while KEDA has not accepted it */
 	const json_t *hpa;           /* the owner, or the one that KEDA derived from it */
 	const json_t *rival;         /* a second autoscaler of the user's */
+	const json_t *misdirected;   /* an autoscaler that targets one of the StatefulSets */
+	const json_t *leftover;      /* the HPA of our ScaledObject, while that is being deleted */
+	const json_t *rejection;     /* the condition in which KEDA rejects our ScaledObject */
+	bool stalled;                /* our ScaledObject cannot act */
 	bool foreign;                /* the user created the owner */
 	bool scales_deployment;      /* the owner bypasses the custom resource */
 };
 /* objects: {"Kind/name": object}. The user's autoscaler takes precedence over the operator's. */
 struct model_autoscaler model_autoscaler_of(const json_t *objects, const struct model_pool *pool);
 
-/* The count that the operator may write if the scaler wants `desired`. Beside an owner it only wakes a pool from zero. */
+/* The condition in which KEDA or the HPA controller reports an error, or NULL. */
+const json_t *model_autoscaler_error(const struct model_autoscaler *a);
+/* Whether the owner is known to have no trigger or metric on the pool's queue. */
+bool model_ignores_queue(const struct model_autoscaler *a, const struct model_pool *pool);
+
+/* The count that the operator may write if the scaler wants `desired`. Beside an owner it only wakes a pool from zero, and beside a
+ * stalled one it only scales out. */
 int64_t model_direct_replicas(const json_t *objects, const struct model_pool *pool, int64_t current,
                               int64_t desired);
 

@@ -13,7 +13,14 @@
 #define TARGET "scaleTargetRef: {kind: StarRocksCluster, name: c}, "
 #define OURS "ownerReferences: [{uid: u}], "
 #define PAUSE(rest) "annotations: {" MODEL_PAUSED rest "}"
-#define RECONCILED "conditions: [{type: Ready}]"
+#define IS(type, status, reason) \
+	"conditions: [{type: " type ", status: '" status "', reason: " reason "}]"
+#define RECONCILED IS("Ready", "True", "ScaledObjectReady")
+#define REJECTED IS("Ready", "False", "ScaledObjectCheckFailed")
+#define NO_METRIC IS("ScalingActive", "False", "FailedGetExternalMetric")
+#define KEDAS_HPA(status)                                                               \
+	"k: {kind: HorizontalPodAutoscaler, spec: {" TARGET "}, status: {" status "}, " \
+	"metadata: {ownerReferences: [{kind: ScaledObject, uid: s}]}}\n"
 #define QUEUE(more)                                                                    \
 	"triggers: [{metadata: {url: 'http://s/v1/namespaces/n/clusters/c/pools/cn', " \
 	"valueLocation: desired, " more "}}], "
@@ -37,8 +44,24 @@ static const struct {
 	{ SCALED(OURS PAUSE(": 'yes'"), TARGET, ""), 0, 1, 5 },
 	{ SCALED(OURS PAUSE("-scale-in: 'true'"), TARGET, ""), 3, 3, 5 },
 	{ SCALED(OURS PAUSE("-scale-out: 'true'"), TARGET, ""), 0, 1, 3 },
+	/* Nothing else scales. */
+	{ SCALED(OURS, TARGET QUEUE(""), REJECTED), 3, 3, 3 },
+	{ SCALED(OURS "uid: s, deletionTimestamp: t", TARGET, RECONCILED) KEDAS_HPA(""), 3, 3, 3 },
+	{ SCALED("uid: s, deletionTimestamp: t", TARGET, RECONCILED) KEDAS_HPA(""), 3, 3, 3 },
+	{ SCALED("", "scaleTargetRef: {kind: StatefulSet, name: c-be}", RECONCILED), 3, 3, 3 },
+	/* Ours cannot act, but may have had a reason for more. */
+	{ SCALED(OURS, TARGET, RECONCILED), 3, 3, 5 },
+	{ SCALED(OURS, TARGET, REJECTED) KEDAS_HPA(""), 3, 3, 5 },
+	{ SCALED(OURS, TARGET, RECONCILED) KEDAS_HPA(NO_METRIC), 3, 3, 5 },
+	{ SCALED(OURS, TARGET, IS("Fallback", "True", "FallbackExists")) KEDAS_HPA(""), 3, 3, 5 },
+	{ SCALED(OURS PAUSE("-scale-out: 'true'"), TARGET, RECONCILED) KEDAS_HPA(NO_METRIC), 0, 1,
+	  5 },
 	/* An owner that would wake the pool too. */
-	{ SCALED(OURS, TARGET QUEUE(""), RECONCILED), 1, 1, 5 },
+	{ SCALED(OURS, TARGET QUEUE(""), RECONCILED) KEDAS_HPA(""), 1, 1, 5 },
+	{ SCALED(OURS, TARGET QUEUE(""), RECONCILED)
+	          KEDAS_HPA(IS("ScalingActive", "False", "ScalingDisabled")),
+	  1, 1, 5 },
+	{ SCALED("", TARGET QUEUE(""), REJECTED) KEDAS_HPA(NO_METRIC), 1, 1, 5 },
 	{ SCALED("", TARGET QUEUE(""), ""), 1, 1, 5 },
 	{ SCALED("",
 	         TARGET "triggers: [{metadata: {query: "
@@ -58,7 +81,7 @@ static const struct {
 	{ HPA("ownerReferences: [{kind: ScaledObject}]", TARGET), 0, 1, 5 },
 };
 
-static void beside_an_owner_the_operator_only_wakes(void **state)
+static void the_operator_undoes_no_decision_of_an_owner(void **state)
 {
 	(void)state;
 	const struct model_pool pool = { "n", "c", "u" };
@@ -76,6 +99,6 @@ static void beside_an_owner_the_operator_only_wakes(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = { cmocka_unit_test(
-		beside_an_owner_the_operator_only_wakes) };
+		the_operator_undoes_no_decision_of_an_owner) };
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

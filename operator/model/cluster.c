@@ -41,6 +41,7 @@ static const struct data_field part_fields[] = {
 
 /* What a compute node needs beside its running work: the preStop hook, the last reports. */
 enum { STOP_SECONDS = 10 };
+enum { HPA_WINDOW_S = 300 };
 
 static const char *const spec_path[MODEL_ROLES] = { "spec.starRocksFeSpec", "spec.starRocksBeSpec",
 	                                            "spec.starRocksCnSpec" };
@@ -260,9 +261,14 @@ static int decode_scaling(struct model_cluster *m, struct err *err)
 		               "spec.starRocksCnSpec.roostAutoscaling.keda: pollingIntervalSeconds "
 		               "must be from 1 to 30, cooldownSeconds 0 or more, fallbackReplicas "
 		               "from 1 to maxReplicas");
+	/* A schedule does not swing. Any other trigger needs the window that an HPA has by default. */
+	DATA_EACH(trigger, m->scaling.triggers)
+		if (!data_is(trigger, "type", "cron"))
+			m->scaling.hold_s = HPA_WINDOW_S;
 	/* The scaler has its own scale-in window. This only outlasts the failed polls before KEDA's fallback. */
 	if (!json_is_integer(data_get(j, "keda.cooldownSeconds")))
-		m->scaling.cooldown_s = 10 + 5 * m->scaling.poll_s;
+		m->scaling.cooldown_s =
+			m->scaling.hold_s ? m->scaling.hold_s : 10 + 5 * m->scaling.poll_s;
 	if (m->hpa && m->scaling.enabled)
 		return err_set(err, -EINVAL,
 		               "spec.starRocksCnSpec has autoScalingPolicy and roostAutoscaling: "

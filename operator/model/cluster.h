@@ -52,6 +52,7 @@ struct model_scaling { /* roostAutoscaling */
 	int64_t poll_s, cooldown_s, fallback; /* fallback 0: min, at least 1 */
 	const json_t *auth;                   /* {name, kind} of the user's own, or NULL */
 	const json_t *triggers, *behavior;    /* the user's, or NULL */
+	int64_t hold_s; /* how long the peak of a measured trigger is held; 0: there is none */
 };
 
 struct model_recovery {

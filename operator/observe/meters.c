@@ -71,8 +71,8 @@ void observe_count_statement(const char *sql, const char *outcome)
 }
 
 /* ---- what the CRs say ---- */
-const char *const OBSERVE_CONDITION_NAME[OBSERVE_CONDITIONS] = { "Ready", "Progressing",
-	                                                         "Degraded" };
+const char *const OBSERVE_CONDITION_NAME[OBSERVE_CONDITIONS] = { "Ready", "Progressing", "Degraded",
+	                                                         "ScalingFailed" };
 static _Atomic int64_t says[2][OBSERVE_CONDITIONS];
 
 void observe_condition_add(bool warehouse, enum observe_condition c, int64_t n)

@@ -107,12 +107,13 @@ static json_t *node_of(const json_t *o)
 	                          ? "the node is being deleted"
 	                          : find_taint(taints, is_notice);
 	bool karpenter = data_get_str(o, "metadata.labels.karpenter\\.sh/nodepool") != NULL;
-	return json_pack("{s:s*, s:s*, s:b, s:b, s:o, s:s*, s:s*}", "version",
+	return json_pack("{s:s*, s:s*, s:b, s:b, s:o, s:s*, s:s*, s:s*}", "version",
 	                 data_get_str(o, "metadata.resourceVersion"), "created",
 	                 data_get_str(o, "metadata.creationTimestamp"), "karpenter", karpenter,
 	                 "ready", is_ready(o), "taints",
 	                 json_is_array(taints) ? json_deep_copy(taints) : json_array(), "notice",
-	                 why, "planned", find_taint(taints, is_planned));
+	                 why, "notice_at", data_get_str(o, "metadata.deletionTimestamp"), "planned",
+	                 find_taint(taints, is_planned));
 }
 
 static const char *time_of_event(const json_t *o)
@@ -180,6 +181,14 @@ static bool is_of(const json_t *notice, const json_t *node)
 	return at && created && strcmp(at, created) >= 0;
 }
 
+/* The time that is left counts from the first of the signals. */
+static void date_notice(json_t *node, const json_t *notice)
+{
+	const char *at = data_get_str(node, "notice_at");
+	if (is_of(notice, node) && (!at || strcmp(data_text(notice, "at"), at) < 0))
+		json_object_set_new(node, "notice_at", json_string(data_text(notice, "at")));
+}
+
 /* Into the copy for a world: "notice", and "notice_since" when it says nothing against what is scheduled there later. */
 static void add_notice(const struct observe_nodes *n, const char *name, json_t *node)
 {
@@ -189,6 +198,8 @@ static void add_notice(const struct observe_nodes *n, const char *name, json_t *
 		json_object_set_new(node, "planned", json_string(REBALANCE));
 		json_object_set_new(node, "planned_since", json_string(data_text(rebalance, "at")));
 	}
+	date_notice(node, claim);
+	date_notice(node, event);
 	if (json_object_get(node, "notice"))
 		return; /* its own */
 	if (is_of(claim, node)) {

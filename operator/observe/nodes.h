@@ -22,7 +22,8 @@ int observe_nodes_start(const struct observe_nodes_config *config, struct observ
 void observe_nodes_free(struct observe_nodes *n); /* waits for its threads */
 
 /* Adds the Nodes of a world's pods: nodes {name: {version, karpenter, taints, notice, planned}}. notice: why the Node is about to end.
- * planned: why its CNs should move, with no deadline. If an Event is the source, notice_since or planned_since has its time. */
+ * planned: why its CNs should move, with no deadline. If an Event is the source, notice_since or planned_since has its time.
+ * notice_at: the time of the earliest notice; a taint has none. */
 void observe_nodes_add(struct observe_nodes *n, json_t *world);
 
 /* {name: {version, taints: what is left without the startup taint}} of the machines that are ready and still carry it. */

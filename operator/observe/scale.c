@@ -9,6 +9,7 @@
 #include "lib/base/log.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+#include "lib/data/span.h"
 #include "operator/model/autoscaler.h"
 #include "operator/model/cluster.h"
 #include "operator/observe/metrics.h"
@@ -193,6 +194,14 @@ static void act(struct observe_scale *s, struct kube_client *kube, const struct 
 		observe_metric_add(OBSERVE_WRITES_STATUS, 1);
 }
 
+static void note_forecast_error(struct observe_scale *s, const char *key, struct str body)
+{
+	_cleanup_json_ json_t *error = NULL;
+	(void)data_json_parse(data_span_member(body, "forecast_error"), &error, NULL);
+	observe_store_forecast_error(s->config.store, key,
+	                             json_is_string(error) ? json_string_value(error) : "");
+}
+
 static void answered(struct observe_scale *s, struct kube_client *kube, struct question *q, int rc)
 {
 	struct str body = { buf_cstr(&q->reply.body), q->reply.body.len };
@@ -204,6 +213,8 @@ static void answered(struct observe_scale *s, struct kube_client *kube, struct q
 		return;
 	}
 	observe_store_wish(s->config.store, q->key, q->be, n);
+	if (!q->be)
+		note_forecast_error(s, q->key, body);
 	if (q->be || n == q->replicas) /* the BE count is not written to the CR */
 		return;
 	_cleanup_json_ json_t *autoscalers = observe_store_autoscalers(s->config.store, q->key);

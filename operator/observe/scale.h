@@ -1,4 +1,4 @@
-/* Writes the scaler's desired count to /scale within a second, unless a ScaledObject or an HPA owns it (operator/model/autoscaler.h).
+/* Writes the scaler's desired count to /scale within a second, unless a working ScaledObject or HPA owns it (operator/model/autoscaler.h).
  *
  * Each second one question for each cluster, and warehouse, with roostAutoscaling; the answers come side by side, within a
  * deadline. What backends want goes to the step alone (plan/members/be_scaling.c). A 503, an answer that cannot be read or none at all changes nothing.

@@ -560,20 +560,6 @@ void observe_store_node_changed(struct observe_store *s, const char *node)
 	tell(s, &news);
 }
 
-void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted)
-{
-	int64_t now = clock_real_ms();
-	pthread_mutex_lock(&s->lock);
-	struct bucket *b = map_get(s->buckets, key);
-	struct wish *w = b ? &b->wishes[be] : NULL;
-	bool news = w && (w->at_ms == 0 || w->n != wanted);
-	if (w)
-		*w = (struct wish){ wanted, now };
-	pthread_mutex_unlock(&s->lock);
-	if (news)
-		s->changed(s->arg, key);
-}
-
 /* ---- what is known of a watch ---- */
 bool observe_store_present(struct observe_store *s, unsigned watch)
 {

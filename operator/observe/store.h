@@ -54,6 +54,8 @@ bool observe_store_present(struct observe_store *s, unsigned watch);
 
 /* The scaler's desired count of a cluster's CNs (be: BEs); a new number tells the cluster. */
 void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted);
+/* Why the scaler cannot read the CNs' calendar, or "". It becomes the world's forecast_error. */
+void observe_store_forecast_error(struct observe_store *s, const char *key, const char *error);
 
 /* {"Kind/name": object} of the cluster's ScaledObjects and HPAs, the user's too. */
 json_t *observe_store_autoscalers(struct observe_store *s, const char *key);
@@ -66,7 +68,7 @@ void observe_store_node_changed(struct observe_store *s, const char *node);
 /* Whether this watch has finished its first list. */
 bool observe_store_synced(struct observe_store *s, unsigned watch);
 
-/* {cr, objects {"Kind/name": …}, pods […], wanted {replicas, at_ms} once it was wished, wanted_be {replicas, at_ms} likewise}, or NULL when there is no such cluster. */
+/* {cr, objects {"Kind/name": …}, pods […], wanted {replicas, at_ms, since_ms} as in wish.h, wanted_be likewise}, or NULL when there is no such cluster. */
 json_t *observe_store_world(struct observe_store *s, const char *key);
 /* The same, and its digest. */
 json_t *observe_store_world_at(struct observe_store *s, const char *key,

@@ -8,6 +8,7 @@
 
 #include "lib/base/map.h"
 #include "operator/observe/store.h"
+#include "operator/observe/wish.h"
 
 struct item {
 	/* Compact JSON without the version. NULL: deleted; kept until the next list: no older answer revives it. */
@@ -21,13 +22,11 @@ struct item {
 	uint64_t round;
 };
 
-struct bucket {            /* one cluster */
-	struct map *items; /* "Kind/name" -> struct item */
-	char *house_of;    /* of a warehouse: the key of its cluster; else NULL */
-	/* The scaler's last wishes, of compute nodes and of backends; real time, 0: none yet */
-	struct wish {
-		json_int_t n, at_ms;
-	} wishes[2];
+struct bucket {                        /* one cluster */
+	struct map *items;             /* "Kind/name" -> struct item */
+	char *house_of;                /* of a warehouse: the key of its cluster; else NULL */
+	struct observe_wish wishes[2]; /* of CNs and of BEs */
+	char forecast_error[256];
 };
 
 struct observe_store {

@@ -144,11 +144,13 @@ static void fill(copies_t *copies, json_t *world)
 	json_object_set_new(world, "pods", pods);
 }
 
-static void add_wish(const struct wish *w, const char *as, json_t *world)
+static void add_wish(const struct observe_wish *w, const char *as, json_t *world)
 {
 	if (w->at_ms)
 		json_object_set_new(world, as,
-		                    json_pack("{s:I, s:I}", "replicas", w->n, "at_ms", w->at_ms));
+		                    json_pack("{s:I, s:I, s:I}", "replicas", (json_int_t)w->n,
+		                              "at_ms", (json_int_t)w->at_ms, "since_ms",
+		                              (json_int_t)w->since_ms));
 }
 
 /* ---- worlds ---- */
@@ -157,7 +159,8 @@ json_t *observe_store_world_at(struct observe_store *s, const char *key,
 {
 	copies_t copies = { 0 };
 	struct copy own = { 0 };
-	struct wish wishes[2] = { 0 };
+	struct observe_wish wishes[2] = { 0 };
+	autofree char *forecast_error = NULL;
 	pthread_mutex_lock(&s->lock);
 	const struct bucket *b = observe_bucket(s, key);
 	const struct item *cr = b ? cr_of(b) : NULL;
@@ -166,6 +169,7 @@ json_t *observe_store_world_at(struct observe_store *s, const char *key,
 		copy_all(b, cr, NULL, &copies);
 		*ret_digest = digest_of(b, cr);
 		memcpy(wishes, b->wishes, sizeof(wishes));
+		forecast_error = b->forecast_error[0] ? xstrdup(b->forecast_error) : NULL;
 	}
 	pthread_mutex_unlock(&s->lock);
 	if (!own.id)
@@ -175,6 +179,9 @@ json_t *observe_store_world_at(struct observe_store *s, const char *key,
 	fill(&copies, world);
 	add_wish(&wishes[false], "wanted", world);
 	add_wish(&wishes[true], "wanted_be", world);
+	if (forecast_error)
+		json_object_set_new(world, "forecast_error",
+		                    data_json_string(forecast_error, "(not UTF-8)"));
 	return world;
 }
 

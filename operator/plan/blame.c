@@ -7,6 +7,8 @@
 #include "operator/plan/step_priv.h"
 
 enum { SLOW_START_MS = 15000, NOT_READY_MS = 3000, PROBE_START_MS = 60000 };
+/* A node autoscaler takes up to five minutes to boot a machine. */
+enum { BOOT_MS = 360000 };
 enum { ASK_AGAIN_MS = 3000, ASK_AGAIN_CAP_MS = 60000 };
 
 static void say(struct blame *b, const char *reason, const char *container, const char *message)
@@ -97,7 +99,7 @@ bool step_condition_is(const json_t *condition, const char *value)
 	return status && strcmp(status, value) == 0;
 }
 
-static int64_t time_of(const json_t *o, const char *path)
+int64_t step_time_of(const json_t *o, const char *path)
 {
 	const char *text = data_get_str(o, path);
 	int64_t at = 0;
@@ -114,7 +116,7 @@ static void look_again(struct blame *b, int64_t wait_ms)
 static bool blame_probe(const json_t *pod, int64_t now, struct blame *b)
 {
 	const json_t *ready = step_condition(pod, "Ready");
-	int64_t since = time_of(ready, "lastTransitionTime");
+	int64_t since = step_time_of(ready, "lastTransitionTime");
 	size_t i;
 	const json_t *c;
 	if (!step_condition_is(ready, "False") || since < 0)
@@ -122,7 +124,7 @@ static bool blame_probe(const json_t *pod, int64_t now, struct blame *b)
 	json_array_foreach(data_get(pod, "status.containerStatuses"), i, c)
 	{
 		const char *name = data_get_str(c, "name");
-		int64_t began = time_of(c, "state.running.startedAt");
+		int64_t began = step_time_of(c, "state.running.startedAt");
 		bool started = data_get_bool(c, "started", false);
 		int64_t patience = started ? SLOW_START_MS : PROBE_START_MS;
 		if (data_get_bool(c, "ready", false) ||
@@ -169,6 +171,33 @@ bool step_pod_blame(const json_t *pod, int64_t now, struct blame *b)
 	return blame_probe(pod, now, b);
 }
 
+/* A BE that the FE knows holds replicas, and without a ready BE the cluster does not serve. */
+static bool is_additional_worker(const struct step *s, const json_t *pod)
+{
+	if (step_pod_role(s, pod) != MODEL_BE)
+		return step_pod_role(s, pod) == MODEL_CN;
+	if (step_row_of(s, data_get(s->world, "fe.backends"), data_text(pod, "metadata.name")))
+		return false;
+	DATA_EACH(other, json_object_get(s->world, "pods"))
+		if (step_pod_role(s, other) == MODEL_BE && step_pod_ready(other))
+			return true;
+	return false;
+}
+
+int64_t step_boot_patience_ms(const struct step *s, const json_t *pod, const struct blame *b)
+{
+	/* Node autoscalers start a machine only for an unschedulable pod, and its network plugin starts after its kubelet. */
+	bool booting = strcmp(b->reason, "Unschedulable") == 0 ||
+	               strcmp(b->reason, "NetworkNotReady") == 0 ||
+	               strcmp(b->reason, "FailedCreatePodSandBox") == 0;
+	if (!booting || !is_additional_worker(s, pod))
+		return 0;
+	int64_t since = step_time_of(step_condition(pod, "PodScheduled"), "lastTransitionTime");
+	if (since < 0)
+		since = step_time_of(pod, "metadata.creationTimestamp");
+	return since >= 0 && since + BOOT_MS > s->now_ms ? since + BOOT_MS - s->now_ms : 0;
+}
+
 void step_blame(struct step *s, const json_t *pod)
 {
 	struct blame b = { 0 };
@@ -183,7 +212,7 @@ int64_t step_suspect_ms(const json_t *object, int64_t now)
 	const char *kind = data_get_str(object, "kind");
 	const char *phase = data_get_str(object, "status.phase");
 	struct blame b = { 0 };
-	int64_t age = now - time_of(object, "metadata.creationTimestamp");
+	int64_t age = now - step_time_of(object, "metadata.creationTimestamp");
 	int64_t again = age / 4;
 	if (data_get_str(object, "metadata.deletionTimestamp") || !kind)
 		return 0;

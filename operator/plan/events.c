@@ -57,7 +57,7 @@ void step_transitions(struct step *s, const json_t *status)
 	    step_condition_is(step_condition_in(was, "Ready"), "False"))
 		step_event(s, "Normal", "Ready", "%s", data_get_str(ready, "message"));
 	const json_t *failed = step_condition_in(status, "ScalingFailed");
-	if (failed && !step_condition_in(was, "ScalingFailed"))
+	if (failed && differs(failed, step_condition_in(was, "ScalingFailed"), "reason"))
 		step_event(s, "Warning", "ScalingFailed", "%s", data_text(failed, "message"));
 	switched(s, was, status, "Paused", "Unpaused");
 	switched(s, was, status, "Hibernated", "Resumed");

@@ -36,6 +36,20 @@ struct count {
 	char blamed[256]; /* the pod */
 };
 
+static void blame_pod(struct step *s, const json_t *pod, const char *name, struct count *c)
+{
+	if (!step_pod_blame(pod, s->now_ms, &c->blame) && !step_warned(s, pod, &c->blame))
+		return;
+	int64_t patience_ms = step_boot_patience_ms(s, pod, &c->blame);
+	if (patience_ms == 0) {
+		snprintf(c->blamed, sizeof(c->blamed), "%s", name);
+		return;
+	}
+	step_wait(s, "pod %s waits for a machine: %s", name, c->blame.message);
+	step_requeue(s, patience_ms);
+	c->blame.reason[0] = '\0';
+}
+
 static void count_pods(struct step *s, enum model_role role, struct count *c)
 {
 	size_t i;
@@ -52,9 +66,8 @@ static void count_pods(struct step *s, enum model_role role, struct count *c)
 			vec_push(&c->failed, name);
 		else
 			vec_push(&c->creating, name);
-		if (!c->blame.reason[0] &&
-		    (step_pod_blame(pod, s->now_ms, &c->blame) || step_warned(s, pod, &c->blame)))
-			snprintf(c->blamed, sizeof(c->blamed), "%s", name);
+		if (!c->blame.reason[0])
+			blame_pod(s, pod, name, c);
 	}
 }
 
@@ -226,9 +239,10 @@ static char *waiting_since(const json_t *before, const char *waiting, int64_t no
 static bool transient(const char *reason)
 {
 	static const char *const list[] = {
-		"Unschedulable", "ProbeFailing",   "QuotaExceeded",      "FailedCreate",
-		"ErrImagePull",  "FailedMount",    "FailedAttachVolume", "ProvisioningFailed",
-		"NotAlive",      "SchedulerError", "NodeLost",           "Evicted"
+		"Unschedulable",    "ProbeFailing",   "QuotaExceeded",      "FailedCreate",
+		"ErrImagePull",     "FailedMount",    "FailedAttachVolume", "ProvisioningFailed",
+		"NotAlive",         "SchedulerError", "NodeLost",           "Evicted",
+		"AutoscalerFailing"
 	};
 	for (size_t i = 0; i < ARRAY_LEN(list); i++)
 		if (strcmp(list[i], reason) == 0)
@@ -301,6 +315,7 @@ json_t *step_status(struct step *s)
 			phase = role_phase;
 	}
 	step_restore(s, switches);
+	step_scaling_trouble(s, switches);
 	if (recovery)
 		json_object_set_new(status, "disasterRecoveryStatus", json_deep_copy(recovery));
 	json_object_set_new(status, "phase", json_string(phase));

@@ -42,6 +42,10 @@ enum model_role step_pod_role(const struct step *s, const json_t *pod);
 bool step_pod_ready(const json_t *pod);
 /* The FE's last answer when it is a fresh one (at most 30 s old), else NULL. */
 const json_t *step_fe(const struct step *s);
+/* How long world.wanted and world.wanted_be are valid. */
+enum { STEP_WISH_FRESH_MS = 15000 };
+/* The RFC 3339 time at the path, in ms; -1 if there is none. */
+int64_t step_time_of(const json_t *object, const char *path);
 
 /* ---- saying things ---- */
 void step_trouble(struct step *s, const char *reason, const char *fmt, ...)
@@ -77,6 +81,8 @@ const json_t *step_condition_in(const json_t *status, const char *type);
 bool step_condition_is(const json_t *condition, const char *value);
 /* Whether something is wrong with the pod by its own status. */
 bool step_pod_blame(const json_t *pod, int64_t now_ms, struct blame *b);
+/* For how much longer the blame is part of a new worker's wait for its machine; 0: it is a fault. */
+int64_t step_boot_patience_ms(const struct step *s, const json_t *pod, const struct blame *b);
 void step_blame(struct step *s, const json_t *pod);
 /* What only Events tell (mounts, claims, pods that cannot be made), as world.warnings has it. */
 bool step_warned(struct step *s, const json_t *object, struct blame *b);

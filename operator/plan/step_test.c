@@ -257,6 +257,36 @@ static void the_pod_to_blame_is_named(void **state)
 	}
 }
 
+static void a_new_worker_has_time_to_get_a_machine(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *pod, *created, *backends, *degraded;
+	} cases[] = {
+		{ "c-cn-x0", "2027-01-15T07:55:00Z", "[]", "AsExpected" },
+		{ "c-cn-x0", "2027-01-15T07:54:00Z", "[]", "Unschedulable" },
+		{ "c-be-1", "2027-01-15T07:59:00Z", "[]", "AsExpected" },
+		{ "c-be-1", "2027-01-15T07:59:00Z", "[{\"host\":\"c-be-1.x\"}]", "Unschedulable" },
+		{ "c-fe-0", "2027-01-15T07:59:00Z", "[]", "Unschedulable" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = settled(2, 1);
+		json_t *pod = pod_of(w, cases[i].pod);
+		data_set(w, "fe.backends", parse(cases[i].backends));
+		data_set(pod, "spec", json_object());
+		data_set(pod, "metadata.creationTimestamp", json_string(cases[i].created));
+		data_set(pod, "status",
+		         parse("{\"phase\":\"Pending\",\"conditions\":[{\"type\":\"PodScheduled\","
+		               "\"status\":\"False\",\"reason\":\"Unschedulable\",\"message\":\"no "
+		               "cpu\"}]}"));
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_string_equal(condition(plan, "Degraded", "reason"), cases[i].degraded);
+		assert_non_null(strstr(condition(plan, "Ready", "message"), "no cpu"));
+		if (!event(plan, "Unschedulable"))
+			assert_in_range(data_get_int(plan, "requeue_ms", 0), 1, 300000);
+	}
+}
+
 static void a_pod_on_a_node_is_not_blamed_by_the_scheduler(void **state)
 {
 	(void)state;
@@ -322,6 +352,7 @@ int main(void)
 		cmocka_unit_test(ghosts_are_dropped_by_identity),
 		cmocka_unit_test(the_old_set_goes_when_the_deployment_carries),
 		cmocka_unit_test(the_pod_to_blame_is_named),
+		cmocka_unit_test(a_new_worker_has_time_to_get_a_machine),
 		cmocka_unit_test(a_pod_on_a_node_is_not_blamed_by_the_scheduler),
 		cmocka_unit_test(a_scheduler_that_tries_again_is_waited_for),
 		cmocka_unit_test(a_refused_write_is_told),

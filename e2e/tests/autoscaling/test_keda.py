@@ -234,6 +234,37 @@ def test_the_oldest_keda_gets_what_it_knows(bare, tmp_path):
         assert condition_of(bare, namespace, "Degraded")["status"] == "False"
 
 
+@pytest.mark.long("operator")
+def test_one_clusters_typo_leaves_the_others_alone(bare, tmp_path):
+    go_modules.install(bare, go_modules.keda_crds())
+    with roost(bare, tmp_path, desired=3, keda={"triggers": [cron(1) | {"nmae": "x"}]}) as (namespace, _, _):
+        wait_until("the field is named", lambda: "nmae" in condition_of(bare, namespace, "Degraded").get("message", ""), 60)
+        reaches(bare, namespace, 3)
+        bare.apply([cr(namespace, "good", **cluster_of(namespace)["spec"])])
+        spec = wait_until("a ScaledObject", lambda: bare.find("-n", namespace, "scaledobject", "good-cn"), 60)["spec"]
+        assert spec["fallback"] and "tolerance" in json.dumps(spec)
+
+
+@pytest.mark.long("operator")
+def test_a_deleted_token_secret_is_restored(bare, tmp_path):
+    go_modules.install(bare, go_modules.keda_crds())
+    with roost(bare, tmp_path) as (namespace, _, _):
+        auth = wait_until("KEDA's login", lambda: bare.find("-n", namespace, "triggerauthentication", "c-cn-scaler"), 60)
+        name = auth["spec"]["secretTargetRef"][0]["name"]
+        bare.kubectl("-n", namespace, "delete", "secret", name)
+        assert wait_until("it is back", lambda: bare.find("-n", namespace, "secret", name), 90)["data"]["token"] == "c3R1Yi10b2tlbg=="
+
+
+@pytest.mark.long("operator")
+def test_an_unreadable_calendar_is_reported_while_scaling_goes_on(bare, tmp_path):
+    with roost(bare, tmp_path) as (namespace, scaler, _):
+        scaler.fields, scaler.desired = {"forecast_error": "timeZone: unknown"}, 3
+        wait_until("the field is named", lambda: "timeZone: unknown" in failure(bare, namespace), 60)
+        reaches(bare, namespace, 3)
+        scaler.fields = {}
+        wait_until("it is over", lambda: not failure(bare, namespace), 60)
+
+
 # ---- KEDA and the HPA at work ----
 @pytest.fixture(scope="module", params=[pytest.param(False, id="without-tolerance"),
                                         pytest.param(True, id="with-tolerance", marks=pytest.mark.long("operator"))])
@@ -274,6 +305,20 @@ def is_steady(plane, namespace, n, seconds=STEADY_S):
 
 def owned_by_keda(plane, namespace):
     wait_until("KEDA owns the count", lambda: condition_of(plane, namespace, "Autoscaled").get("reason") == "ScaledObject", 120)
+
+
+def failure(plane, namespace):
+    found = condition_of(plane, namespace, "ScalingFailed")
+    return found and f"{found['reason']}: {found['message']}"
+
+
+def is_degraded(plane, namespace, reason):
+    wait_until(reason, lambda: condition_of(plane, namespace, "Degraded").get("reason") == reason, 120)
+
+
+def set_keda(plane, namespace, **fields):
+    plane.kubectl("-n", namespace, "patch", "src", "c", "--type=merge", "-p",
+                  json.dumps({"spec": {"starRocksCnSpec": {"roostAutoscaling": {"keda": fields}}}}))
 
 
 def cron(n):
@@ -331,6 +376,60 @@ def test_triggers_and_behavior_of_the_resource_apply(keda, tmp_path):
         reaches(keda, namespace, 3)
         scaler.desired = 9
         assert is_steady(keda, namespace, 3, 3)
+
+
+def test_the_operator_scales_while_keda_rejects_a_trigger(keda, tmp_path):
+    typo = cron(1)
+    typo["metadata"]["start"] = "0 25 * * *"
+    with roost(keda, tmp_path, desired=6, keda={"triggers": [typo]}) as (namespace, scaler, _):
+        is_degraded(keda, namespace, "ScaledObjectRejected")
+        for scaler.desired in 9, 2:
+            reaches(keda, namespace, scaler.desired)
+        set_keda(keda, namespace, triggers=[cron(1)])
+        owned_by_keda(keda, namespace)
+        is_degraded(keda, namespace, "AsExpected")
+        set_keda(keda, namespace, triggers=[typo])  # now beside an HPA
+        is_degraded(keda, namespace, "ScaledObjectRejected")
+        scaler.desired = 4
+        assert is_steady(keda, namespace, 4, 3) and condition_of(keda, namespace, "Degraded")["status"] == "True"
+
+
+@pytest.mark.long("operator")
+def test_the_operator_scales_while_keda_is_down(keda, tmp_path):
+    with roost(keda, tmp_path, desired=2) as (namespace, scaler, _):
+        owned_by_keda(keda, namespace)
+        reaches(keda, namespace, 2)
+        with keda.without_keda():
+            scaler.desired = 5
+            reaches(keda, namespace, 5)
+            is_degraded(keda, namespace, "AutoscalerFailing")
+            set_keda(keda, namespace, enabled=False)
+            scaler.desired = 0
+            reaches(keda, namespace, 0)
+            wait_until("the HPA is gone", lambda: not hpa(keda, namespace), 60)
+            is_degraded(keda, namespace, "AsExpected")
+            assert scaled(keda, namespace)["metadata"]["finalizers"] and not failure(keda, namespace)
+
+
+@pytest.mark.long("operator")
+def test_a_measured_trigger_keeps_its_peak(keda, tmp_path):
+    with StubScaler(6) as other:
+        trigger = {"type": "metrics-api", "authenticationRef": {"name": "c-cn-scaler"},
+                   "metadata": {"url": other.url, "valueLocation": "desired", "targetValue": "1", "authMode": "bearer"}}
+        with roost(keda, tmp_path, keda={"triggers": [trigger]}) as (namespace, _, _):
+            reaches(keda, namespace, 6)
+            other.desired = 0  # inactive too, which KEDA acts on without the HPA
+            assert is_steady(keda, namespace, 6, 25)
+
+
+@pytest.mark.long("operator")
+def test_other_autoscalers_that_do_harm_are_reported(keda, tmp_path):
+    with roost(keda, tmp_path, desired=1) as (namespace, _, _):
+        wait_until("the CNs", lambda: keda.there("-n", namespace, "deploy", "c-cn"), 120)
+        for kind, name, reason in ("StatefulSet", "c-fe", "UnsupportedTarget"), ("Deployment", "c-cn", "QueueIgnored"):
+            keda.apply([{"apiVersion": "keda.sh/v1alpha1", "kind": "ScaledObject", "metadata": {"name": f"own-{name}"},
+                         "spec": {"scaleTargetRef": {"kind": kind, "name": name}, "triggers": [cron(1)]}}], namespace)
+            wait_until(reason, lambda r=reason, n=name: f"{r}: ScaledObject own-{n}" in failure(keda, namespace), 120)
 
 
 @pytest.mark.long("operator")

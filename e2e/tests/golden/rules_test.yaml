@@ -337,6 +337,12 @@ tests:
     exp_alerts: []
 - interval: 1m
   input_series:
+  - {series: 'roost_operator_clusters{kind="StarRocksCluster",condition="ScalingFailed"}', values: 1x10}
+  - {series: 'roost_operator_clusters{kind="StarRocksWarehouse",condition="ScalingFailed"}', values: 0x5 1x3}
+  alert_rule_test:
+  - {eval_time: 8m, alertname: RoostScalingFailed, exp_alerts: [{exp_labels: {severity: critical, kind: StarRocksCluster}}]}
+- interval: 1m
+  input_series:
   - {series: 'roost_fe_tablets_under_replicated{instance="bad"}', values: 3x20}
   - {series: 'roost_fe_tablets_under_replicated{instance="good"}', values: "0x20"}
   - {series: 'roost_fe_tablets_unwritable{instance="bad"}', values: 3x20}

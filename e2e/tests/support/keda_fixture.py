@@ -2,9 +2,11 @@
 what a test tells it.
 """
 
+import contextlib
 import http.server
 import json
 import shutil
+import signal
 import ssl
 import threading
 
@@ -28,6 +30,7 @@ class StubScaler:
 
     def __init__(self, desired=0, token="stub-token", tls=None):
         self.desired, self.token, self.asked, self.refused = desired, token, [], 0
+        self.fields = {}  # more of the document
         stub = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -43,7 +46,7 @@ class StubScaler:
                 if self.path.startswith("/api/v1/query?"):
                     result = [{"metric": {}, "value": [0, str(stub.desired)]}]
                     return self.reply(200, json.dumps({"status": "success", "data": {"resultType": "vector", "result": result}}))
-                return self.reply(200, json.dumps({"desired": stub.desired, "active": int(stub.desired > 0), "current": 0}))
+                return self.reply(200, json.dumps({"desired": stub.desired, "active": int(stub.desired > 0), "current": 0, **stub.fields}))
 
             def reply(self, status, body):
                 self.send_response(status)
@@ -141,6 +144,18 @@ class KedaPlane(Plane):
                       "group": "external.metrics.k8s.io", "version": "v1beta1", "groupPriorityMinimum": 100, "versionPriority": 100,
                       "insecureSkipTLSVerify": True}}]))
         wait_until("KEDA's adapter is reached through the API server", self.adapter_answers, 120)
+
+    @contextlib.contextmanager
+    def without_keda(self):
+        commands = {name: self.processes[name].args for name in ("keda-operator", "keda-adapter")}
+        for name in commands:
+            self.stop(name, signal.SIGKILL)
+        try:
+            yield
+        finally:
+            for name, command in commands.items():
+                self.start(name, *command)
+            wait_until("KEDA is back", self.adapter_answers, 120)
 
     def adapter_answers(self):
         for name in ("keda-operator", "keda-adapter"):

@@ -14,7 +14,8 @@ static bool is_broken(const struct step *s, const json_t *pod)
 {
 	struct blame b = { 0 };
 	int64_t since = s->now_ms;
-	if (step_pod_ready(pod) || step_lost_node(s, pod) || !step_pod_blame(pod, s->now_ms, &b))
+	if (step_pod_ready(pod) || step_lost_node(s, pod) || !step_pod_blame(pod, s->now_ms, &b) ||
+	    step_boot_patience_ms(s, pod, &b) > 0)
 		return false;
 	(void)clock_from_rfc3339(data_text(step_condition(pod, "Ready"), "lastTransitionTime"),
 	                         &since);

@@ -4,7 +4,7 @@
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
 
-enum { WISH_FRESH_MS = 15000 };
+enum { SECRET_CHECK_MS = 60000 };
 
 /* Where Kubernetes drops `tolerance`, an HPA ignores a step of up to 10%, and queries would wait for good. A higher minimum makes it take
  * that step. The maximum is never lowered: that would overrule other triggers, and outlast an operator that stops. */
@@ -14,7 +14,8 @@ static int64_t minimum(struct step *s)
 	const struct model_scaling *m = &s->m->scaling;
 	int64_t current = s->m->part[MODEL_CN].replicas,
 		n = data_get_int(s->world, "wanted.replicas", 0);
-	int64_t left_ms = data_get_int(s->world, "wanted.at_ms", 0) + WISH_FRESH_MS - s->now_ms;
+	int64_t left_ms =
+		data_get_int(s->world, "wanted.at_ms", 0) + STEP_WISH_FRESH_MS - s->now_ms;
 	if (n <= current || n > current + current / 10 || n < m->min || n > m->max || left_ms <= 0)
 		return m->min;
 	if (!a->hpa || data_get(a->hpa, "spec.behavior.scaleUp.tolerance") ||
@@ -25,14 +26,14 @@ static int64_t minimum(struct step *s)
 	return n;
 }
 
-/* The scaler has its own windows, so by default the HPA follows it at once. */
-static json_t *rules_of(const struct model_scaling *m, const char *direction)
+/* The scaler has its own windows, so by default the HPA follows it at once. The rules apply to all triggers, though. */
+static json_t *rules_of(const struct model_scaling *m, const char *direction, int64_t window_s)
 {
 	const json_t *own = json_object_get(m->behavior, direction);
 	return own ? json_deep_copy(own)
-	           : json_pack("{s:i, s:s, s:[{s:s, s:i, s:i}]}", "stabilizationWindowSeconds", 0,
-	                       "tolerance", "0", "policies", "type", "Pods", "value", 1000,
-	                       "periodSeconds", 15);
+	           : json_pack("{s:I, s:s*, s:[{s:s, s:i, s:i}]}", "stabilizationWindowSeconds",
+	                       (json_int_t)window_s, "tolerance", window_s ? NULL : "0", "policies",
+	                       "type", "Pods", "value", 1000, "periodSeconds", 15);
 }
 
 /* KEDA's metrics-api trigger takes a CA only with a client certificate; its prometheus trigger takes one with a token. */
@@ -65,12 +66,12 @@ static json_t *scale_of(struct step *s, const json_t *keda)
 	const struct model_scaling *m = &s->m->scaling;
 	const char *secret = data_get_str(keda, "token");
 	int64_t fallback = m->fallback ? m->fallback : (m->min ? m->min : 1);
-	json_t *scale = json_pack("{s:I, s:I, s:I, s:I, s:I, s:s*, s:o, s:o, s:o*}", "min",
-	                          (json_int_t)minimum(s), "max", (json_int_t)m->max, "fallback",
-	                          (json_int_t)fallback, "poll", (json_int_t)m->poll_s, "cooldown",
-	                          (json_int_t)m->cooldown_s, "secret", secret, "up",
-	                          rules_of(m, "scaleUp"), "down", rules_of(m, "scaleDown"),
-	                          "triggers", json_deep_copy(m->triggers));
+	json_t *scale = json_pack(
+		"{s:I, s:I, s:I, s:I, s:I, s:s*, s:o, s:o, s:o*}", "min", (json_int_t)minimum(s),
+		"max", (json_int_t)m->max, "fallback", (json_int_t)fallback, "poll",
+		(json_int_t)m->poll_s, "cooldown", (json_int_t)m->cooldown_s, "secret", secret,
+		"up", rules_of(m, "scaleUp", 0), "down", rules_of(m, "scaleDown", m->hold_s),
+		"triggers", json_deep_copy(m->triggers));
 	if (s->everyday.scale_in_paused)
 		json_object_set_new(
 			scale, "annotations",
@@ -91,6 +92,9 @@ void step_keda(struct step *s)
 	const char *secret = data_get_str(keda, "token");
 	bool wanted = s->m->scaling.enabled && s->m->scaling.keda && s->m->part[MODEL_CN].present &&
 	              !s->everyday.hibernating && !s->everyday.autoscaler.foreign;
+	/* It would go on enforcing its bounds. */
+	if (s->everyday.autoscaler.leftover)
+		step_delete(s, KUBE_HPA.kind, s->everyday.autoscaler.leftover);
 	if (!keda && wanted)
 		step_refused(s, KUBE_SCALED_OBJECT.kind);
 	if (!keda)
@@ -107,6 +111,7 @@ void step_keda(struct step *s)
 			json_array_append_new(s->writes,
 			                      json_pack("{s:s, s:s, s:s}", "verb", "scaler_secret",
 			                                "kind", "Secret", "name", secret));
+		step_requeue(s, SECRET_CHECK_MS);
 		step_want_as(s, RENDER_CN_KEDA_AUTH, &values);
 	} else {
 		step_unwanted(s, RENDER_CN_KEDA_AUTH);

@@ -103,6 +103,138 @@ static void only_a_step_up_that_the_hpa_ignores_raises_the_minimum(void **state)
 	}
 }
 
+static void only_a_measured_trigger_holds_its_peak(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *keda;
+		int window_s, cooldown_s;
+	} cases[] = {
+		{ "{}", 0, 15 },
+		{ "{\"triggers\":[{\"type\":\"cron\"}]}", 0, 15 },
+		{ "{\"triggers\":[{\"type\":\"cron\"},{\"type\":\"cpu\"}]}", 300, 300 },
+		{ "{\"triggers\":[{\"type\":\"kafka\"}],\"cooldownSeconds\":20,"
+		  "\"behavior\":{\"scaleDown\":{\"stabilizationWindowSeconds\":7}}}",
+		  7, 20 },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = world(0, 40);
+		data_set(w, KEDA, parse(cases[i].keda));
+		_cleanup_json_ json_t *plan = plan_of(w);
+		const json_t *spec =
+			data_get(write_of(plan, "apply", "ScaledObject"), "object.spec");
+		const json_t *rules =
+			data_get(spec, "advanced.horizontalPodAutoscalerConfig.behavior");
+		assert_int_equal(data_get_int(rules, "scaleUp.stabilizationWindowSeconds", -1), 0);
+		assert_int_equal(data_get_int(rules, "scaleDown.stabilizationWindowSeconds", -1),
+		                 cases[i].window_s);
+		assert_int_equal(data_get_int(spec, "cooldownPeriod", -1), cases[i].cooldown_s);
+	}
+}
+
+static void set_condition(json_t *object, const char *type, const char *status, const char *reason)
+{
+	data_set(object, "status.conditions",
+	         json_pack("[{s:s, s:s, s:s}]", "type", type, "status", status, "reason", reason));
+}
+
+static void a_lasting_failure_of_our_scaled_object_is_degraded(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *object, *type, *reason;
+		int after_s,
+			known_s; /* how long the scaler has responded by then; 0: it does not */
+		const char *degraded;
+	} cases[] = {
+		{ "ScaledObject/c-cn", "Ready", "ScaledObjectCheckFailed", 1, 99, "AsExpected" },
+		{ "ScaledObject/c-cn", "Ready", "ScaledObjectCheckFailed", 6, 0,
+		  "ScaledObjectRejected" },
+		{ HPA "/h", "ScalingActive", "FailedGetExternalMetric", 15, 99, "AsExpected" },
+		{ HPA "/h", "ScalingActive", "FailedGetExternalMetric", 30, 99,
+		  "AutoscalerFailing" },
+		{ HPA "/h", "AbleToScale", "FailedGetScale", 30, 99, "AutoscalerFailing" },
+		/* The FE is starting, or has just started. */
+		{ HPA "/h", "ScalingActive", "FailedGetExternalMetric", 600, 0, "AsExpected" },
+		{ HPA "/h", "ScalingActive", "FailedGetExternalMetric", 600, 15, "AsExpected" },
+		/* No CN runs yet. */
+		{ HPA "/h", "ScalingActive", "FailedGetResourceMetric", 99, 99, "AsExpected" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = with_keda();
+		json_int_t then = NOW_MS + 1000LL * cases[i].after_s;
+		set_condition(data_get(json_object_get(w, "objects"), cases[i].object),
+		              cases[i].type, "False", cases[i].reason);
+		_cleanup_json_ json_t *first = plan_of(w);
+		assert_string_equal(condition(first, "Degraded", "status"), "False");
+		assert_in_range(data_get_int(first, "requeue_ms", 0), 1, 30000);
+		data_set(w, "cr.status", json_incref(json_object_get(first, "status")));
+		data_set(w, "now_ms", json_integer(then));
+		if (cases[i].known_s)
+			data_set(w, "wanted",
+			         json_pack("{s:i, s:I, s:I}", "replicas", 3, "at_ms", then,
+			                   "since_ms", then - 1000LL * cases[i].known_s));
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_string_equal(condition(plan, "ScalingFailed", "status"), "True");
+		assert_string_equal(condition(plan, "Degraded", "reason"), cases[i].degraded);
+	}
+}
+
+static void an_owner_that_ignores_the_queue_is_reported(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *kind, *path, *source, *reason;
+	} cases[] = {
+		{ "ScaledObject", "spec.triggers", "[{\"type\":\"cron\"}]", "QueueIgnored" },
+		{ "ScaledObject", "spec.triggers",
+		  "[{\"metadata\":{\"url\":\"http://s/v1/namespaces/n/clusters/other/pools/cn\"}}]",
+		  "QueueIgnored" },
+		{ HPA, "spec.metrics", "[{\"resource\":{\"name\":\"cpu\"}}]", "QueueIgnored" },
+		{ "ScaledObject", "spec.triggers",
+		  "[{\"type\":\"cron\"},{\"metadata\":{\"url\":\"http://s/v1/namespaces/n/clusters/"
+		  "c/pools/cn\"}}]",
+		  "" },
+		{ "ScaledObject", "spec.triggers",
+		  "[{\"metadata\":{\"query\":\"max(roost_pool_desired)\"}}]", "" },
+		{ HPA, "spec.metrics",
+		  "[{\"external\":{\"metric\":{\"name\":\"roost_pool_desired\"}}}]", "" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = world(0, 40);
+		json_t *own = autoscaler(w, cases[i].kind, "own", "{}");
+		set_condition(own, "Ready", "True", "");
+		data_set(own, cases[i].path, parse(cases[i].source));
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_string_equal(condition(plan, "ScalingFailed", "reason"), cases[i].reason);
+		json_object_del(data_get(w, "cr.spec.starRocksCnSpec"), "roostAutoscaling");
+		_cleanup_json_ json_t *unasked = plan_of(w);
+		assert_string_equal(condition(unasked, "ScalingFailed", "reason"), "");
+	}
+}
+
+static void an_autoscaler_of_a_stateful_set_is_reported(void **state)
+{
+	(void)state;
+	static const struct {
+		const char *set, *reason;
+	} cases[] = { { "c-fe", "UnsupportedTarget" },
+		      { "c-cn", "UnsupportedTarget" },
+		      { "c-be", "" } };
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = with_keda();
+		data_set(w, "objects.StatefulSet/c-fe.metadata",
+		         parse("{\"name\":\"c-fe\",\"ownerReferences\":[{\"uid\":\"u\"}]}"));
+		/* Another application's. */
+		data_set(w, "objects.StatefulSet/c-be.metadata.name", json_string("c-be"));
+		data_set(autoscaler(w, HPA, "own", "{}"), "spec.scaleTargetRef",
+		         json_pack("{s:s, s:s}", "kind", "StatefulSet", "name", cases[i].set));
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_string_equal(condition(plan, "ScalingFailed", "reason"), cases[i].reason);
+		assert_null(write_of(plan, "delete", "ScaledObject"));
+	}
+}
+
 static void failures_are_reported(void **state)
 {
 	(void)state;
@@ -111,7 +243,7 @@ static void failures_are_reported(void **state)
 		bool failed;
 	} cases[] = {
 		{ "ScaledObject/c-cn", "Fallback", "True", "FallbackExists", true },
-		{ "ScaledObject/c-cn", "Ready", "False", "ScaledObjectCheckFailed", true },
+		{ "ScaledObject/c-cn", "Ready", "False", "TriggerError", true },
 		{ "ScaledObject/c-cn", "Ready", "Unknown", "PartialTriggerError", true },
 		{ "ScaledObject/c-cn", "Ready", "Unknown", "", false },
 		{ HPA "/h", "ScalingActive", "False", "FailedGetExternalMetric", true },
@@ -229,6 +361,10 @@ int main(void)
 		cmocka_unit_test(only_a_step_up_that_the_hpa_ignores_raises_the_minimum),
 		cmocka_unit_test(an_owner_that_cannot_work_is_reported),
 		cmocka_unit_test(failures_are_reported),
+		cmocka_unit_test(only_a_measured_trigger_holds_its_peak),
+		cmocka_unit_test(a_lasting_failure_of_our_scaled_object_is_degraded),
+		cmocka_unit_test(an_owner_that_ignores_the_queue_is_reported),
+		cmocka_unit_test(an_autoscaler_of_a_stateful_set_is_reported),
 		cmocka_unit_test(the_users_autoscaler_replaces_ours),
 		cmocka_unit_test(the_secret_is_made_once_and_not_with_the_users_own_reference),
 		cmocka_unit_test(not_wanted_is_deleted),

@@ -59,10 +59,14 @@ const char *step_last_node_kept(const struct step *s);
 void step_nodes(struct step *s);
 /* Whether a CN is to be replaced because a disruption of its Node is planned, or has been scheduled on such a Node since. */
 bool step_is_retiring(const struct step *s, const json_t *pod);
+/* For how much longer a CN takes queries although its machine is about to end; 0: it drains now, or has no notice. */
+int64_t step_notice_left_ms(const struct step *s, const json_t *pod);
 bool step_is_needless_replacement(const struct step *s, const json_t *pod);
 /* Before the roles (scale_owner.c). If the autoscaler targets the Deployment, m takes its count from there. */
 void step_find_autoscaler(struct step *s, struct model_cluster *m);
-void step_scaling_conditions(const struct step *s, json_t *list);
+void step_scaling_conditions(struct step *s, json_t *list);
+/* Degraded, if the operator's ScaledObject keeps failing. list: the conditions above. */
+void step_scaling_trouble(struct step *s, const json_t *list);
 /* KEDA's objects for the compute nodes (autoscale.c). */
 void step_keda(struct step *s);
 /* The FE proxy, the Ingress, disruption budgets (extras.c). */

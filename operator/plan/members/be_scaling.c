@@ -1,12 +1,10 @@
 /* Backends follow the scaler up, and never down: they hold data, and emptying one is a person's decision.
  *
  * spec.starRocksBeSpec.replicas is the least, roostAutoscaling.maxReplicas the most; in between stays the highest number
- * that the scaler ever wanted, which the status remembers (scaledTo). Whoever wants fewer again lowers maxReplicas, or
+ * that the scaler ever kept asking for (observe/wish.h), which the status remembers (scaledTo). Whoever wants fewer again lowers maxReplicas, or
  * takes roostAutoscaling away: then backends leave as they always do, one by one and empty. */
 #include "lib/data/json.h"
 #include "operator/plan/step_priv.h"
-
-enum { WISH_FRESH_MS = 15000 };
 
 /* What was raised before. Without a status of ours (a CR made anew around its pods) what runs counts. */
 static int64_t raised_before(const struct step *s)
@@ -25,8 +23,9 @@ void step_scale_backends(struct step *s, struct model_cluster *m)
 	if (!part->present || !json_is_object(scaling) || !data_get_bool(scaling, "enabled", true))
 		return;
 	int64_t before = raised_before(s), n = before;
-	if (s->now_ms - data_get_int(wish, "at_ms", 0) <= WISH_FRESH_MS && !s->everyday.paused &&
-	    !s->everyday.hibernating && data_get_int(wish, "replicas", 0) > n)
+	if (s->now_ms - data_get_int(wish, "at_ms", 0) <= STEP_WISH_FRESH_MS &&
+	    !s->everyday.paused && !s->everyday.hibernating &&
+	    data_get_int(wish, "replicas", 0) > n)
 		n = data_get_int(wish, "replicas", 0);
 	n = n > max ? max : n;
 	s->members.be_scaled = n;

@@ -54,10 +54,12 @@ void step_ghosts(struct step *s);
 void step_scale_backends(struct step *s, struct model_cluster *m);
 /* What the FE says runs on the node of this address. */
 int64_t step_running_on(const json_t *fe, const char *ip);
+/* Whether the FE lists the node of this address, and assigns it tasks. */
+bool step_takes_work(const json_t *fe, const char *ip);
 /* How many CNs run beyond `want`, so that those in a planned disruption serve until their replacements do. */
 int64_t step_surge(struct step *s, int64_t want);
-/* Instead of a surge, where an autoscaler writes the Deployment's count: detaches those CNs from their ReplicaSet, which replaces them,
- * and deletes them once the replacements serve. */
+/* Instead of a surge, during a notice or where an autoscaler writes the Deployment's count: detaches those CNs from their ReplicaSet,
+ * which replaces them, and deletes them once the replacements serve. */
 void step_replace_detached(struct step *s);
 /* How many there may be now of `have`, on the way to `want`: those that leave are chosen, and marked in the FE before.
  * fe: a fresh answer; NULL: it has been silent for long. */

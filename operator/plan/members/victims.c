@@ -11,8 +11,9 @@
 
 enum {
 	DRAIN_S = 110, /* when the CR gives no drainSeconds; what a node itself gives its tasks */
-	MARK_S = 60,   /* renewed each second; a mark that is forgotten is over after so long */
-	SETTLE_S = 2,  /* tasks that were on their way are counted after so long at the latest */
+	AUTOSCALED_DRAIN_S = 14400, /* the same with roostAutoscaling: INSERT's default timeout */
+	MARK_S = 60,  /* renewed each second; a mark that is forgotten is over after so long */
+	SETTLE_S = 2, /* tasks that were on their way are counted after so long at the latest */
 	AGAIN_MS = 1000,
 	RUNNING_MAX = 999,
 	CACHED_MAX = 999999, /* MiB: below one thing that runs */
@@ -25,6 +26,7 @@ struct candidate {
 	const json_t *row; /* of the FE; NULL: it does not know it */
 	bool serves, chosen_before;
 	bool retiring, needless; /* in a planned disruption */
+	bool noticed;            /* it serves through a notice */
 	int64_t cost;
 };
 
@@ -62,6 +64,11 @@ int64_t step_running_on(const json_t *fe, const char *ip)
 	return data_get_int(row_at(fe, ip), "running", 0);
 }
 
+bool step_takes_work(const json_t *fe, const char *ip)
+{
+	return !data_get_bool(row_at(fe, ip), "draining", true);
+}
+
 static int64_t cost_of(const struct candidate *c)
 {
 	int64_t running = data_get_int(c->row, "running", 0);
@@ -79,8 +86,17 @@ static bool is_blacklisted(const struct candidate *c)
 }
 
 /* ---- who leaves ---- */
-/* As a ReplicaSet chooses: what does not serve goes before what does, then by cost. Whoever was chosen stays so, unless
- * another one runs less. */
+/* A chosen CN yields only to one that runs at most half as much. Otherwise busy CNs would take turns, and none would empty. */
+static int64_t rank_by_work(const struct candidate *c)
+{
+	int64_t running = data_get_int(c->row, "running", 0);
+	running = running > RUNNING_MAX ? RUNNING_MAX : running;
+	if (c->chosen_before)
+		return 2 * running;
+	return running > 0 ? 4 * running - 1 : 1;
+}
+
+/* As a ReplicaSet chooses: what does not serve goes before what does, then by cost. */
 static int cheapest_first(const void *a, const void *b)
 {
 	const struct candidate *x = a, *y = b;
@@ -92,11 +108,8 @@ static int cheapest_first(const void *a, const void *b)
 		return x->retiring ? -1 : 1;
 	if (x->needless != y->needless)
 		return x->needless ? -1 : 1;
-	int64_t xr = data_get_int(x->row, "running", 0), yr = data_get_int(y->row, "running", 0);
-	if (xr != yr)
-		return xr < yr ? -1 : 1;
-	if (x->chosen_before != y->chosen_before)
-		return x->chosen_before ? -1 : 1;
+	if (rank_by_work(x) != rank_by_work(y))
+		return rank_by_work(x) < rank_by_work(y) ? -1 : 1;
 	if (x->cost != y->cost)
 		return x->cost < y->cost ? -1 : 1;
 	return strcmp(x->name, y->name);
@@ -107,8 +120,18 @@ static const json_t *chosen_before(const struct step *s)
 	return data_get(s->m->cr, "status.starRocksCnStatus.drain.pods");
 }
 
+#define DETACHED "detached"
+
+static bool is_detached(const json_t *pod)
+{
+	return data_is(pod, "metadata.labels.pod-template-hash", DETACHED);
+}
+
+enum scope { IN_REPLICA_SET, WITH_DETACHED };
+
 /* Those that are there and not on their way out, the cheapest first. */
-static struct candidate *candidates(const struct step *s, const json_t *fe, size_t *ret_n)
+static struct candidate *candidates(const struct step *s, const json_t *fe, enum scope scope,
+                                    size_t *ret_n)
 {
 	const json_t *pods = json_object_get(s->world, "pods"), *pod;
 	struct candidate *c = xcalloc(json_array_size(pods) + 1, sizeof(*c));
@@ -118,7 +141,8 @@ static struct candidate *candidates(const struct step *s, const json_t *fe, size
 		const char *name = data_get_str(pod, "metadata.name");
 		const char *ip = data_get_str(pod, "status.podIP");
 		if (!name || step_pod_role(s, pod) != MODEL_CN ||
-		    data_get_str(pod, "metadata.deletionTimestamp"))
+		    data_get_str(pod, "metadata.deletionTimestamp") ||
+		    (scope == IN_REPLICA_SET && is_detached(pod)))
 			continue;
 		c[n] = (struct candidate){ .pod = pod,
 			                   .name = name,
@@ -127,6 +151,7 @@ static struct candidate *candidates(const struct step *s, const json_t *fe, size
 			                   .serves = step_pod_ready(pod),
 			                   .retiring = step_is_retiring(s, pod),
 			                   .needless = step_is_needless_replacement(s, pod),
+			                   .noticed = step_notice_left_ms(s, pod) > 0,
 			                   .chosen_before = data_has(chosen_before(s), name) };
 		c[n].cost = cost_of(&c[n]);
 		n++;
@@ -144,7 +169,7 @@ static bool has_joined(const struct candidate *c, const json_t *fe)
 static void await_replacements(struct step *s, int64_t retiring)
 {
 	step_wait(s,
-	          "a Node disruption is planned: %lld of the CNs serve until their replacements "
+	          "a Node is about to be removed: %lld of the CNs serve until their replacements "
 	          "are ready",
 	          (long long)retiring);
 	step_ask(s, AGAIN_MS);
@@ -158,9 +183,11 @@ int64_t step_surge(struct step *s, int64_t want)
 	size_t n = 0;
 	if (json_object_size(json_object_get(s->world, "nodes")) == 0)
 		return 0;
-	autofree struct candidate *c = candidates(s, fe, &n);
+	autofree struct candidate *c = candidates(s, fe, IN_REPLICA_SET, &n);
+	/* A CN with a notice is replaced by detaching it. A surge that has begun goes on until then. */
+	bool surging = step_live_replicas(s, MODEL_CN, want) > want;
 	for (size_t i = 0; i < n; i++) {
-		retiring += c[i].serves && c[i].retiring;
+		retiring += c[i].serves && c[i].retiring && (surging || !c[i].noticed);
 		staying += !c[i].retiring && has_joined(&c[i], fe);
 	}
 	/* With more than `want`, a scale-in comes first: replacements may never get a machine. */
@@ -168,13 +195,6 @@ int64_t step_surge(struct step *s, int64_t want)
 		return 0;
 	await_replacements(s, retiring);
 	return retiring;
-}
-
-#define DETACHED "detached"
-
-static bool is_detached(const json_t *pod)
-{
-	return data_is(pod, "metadata.labels.pod-template-hash", DETACHED);
 }
 
 /* The Deployment becomes its owner, so that it is collected with the pool. */
@@ -201,10 +221,10 @@ static void delete_detached(struct step *s, const struct candidate *c)
 	                  "why", "the pool is complete without it"));
 }
 
-static bool has_detached(const struct step *s)
+static bool has_detached_or_noticed(const struct step *s)
 {
 	DATA_EACH(pod, json_object_get(s->world, "pods"))
-		if (is_detached(pod))
+		if (is_detached(pod) || step_notice_left_ms(s, pod) > 0)
 			return true;
 	return false;
 }
@@ -212,18 +232,18 @@ static bool has_detached(const struct step *s)
 void step_replace_detached(struct step *s)
 {
 	bool may_detach = s->everyday.autoscaler.scales_deployment;
-	if (!may_detach && !has_detached(s))
+	if (!may_detach && !has_detached_or_noticed(s))
 		return;
 	autofree char *name = xasprintf("%s-cn", s->m->name);
 	const json_t *fe = step_fe(s), *deployment = step_live_kind(s, "Deployment", name);
 	int64_t missing = data_get_int(deployment, "spec.replicas", 0), kept = 0;
 	size_t n = 0;
-	autofree struct candidate *c = candidates(s, fe, &n);
+	autofree struct candidate *c = candidates(s, fe, WITH_DETACHED, &n);
 	for (size_t i = 0; i < n; i++) {
 		if (is_detached(c[i].pod))
 			continue;
 		missing -= has_joined(&c[i], fe);
-		if (may_detach && deployment && c[i].serves && c[i].retiring)
+		if (deployment && (c[i].noticed || (may_detach && c[i].serves && c[i].retiring)))
 			detach(s, &c[i], deployment);
 	}
 	for (size_t i = n; i-- > 0;) { /* the busiest stay longest */
@@ -326,16 +346,33 @@ static int64_t drain_since(const struct step *s)
 	return data_get_int(s->m->cr, "status.starRocksCnStatus.drain.since", s->now_ms / 1000);
 }
 
+/* The scaler also removes busy CNs, and nobody watches it do so. */
+static int64_t drain_limit_s(const struct step *s)
+{
+	if (s->m->part[MODEL_CN].drain_s >= 0)
+		return s->m->part[MODEL_CN].drain_s;
+	return s->m->scaling.enabled ? AUTOSCALED_DRAIN_S : DRAIN_S;
+}
+
+/* A busy CN that is chosen during another's drain gets the whole time. */
+static int64_t limit_since(const struct step *s, const struct candidate *c, size_t victims)
+{
+	for (size_t i = 0; i < victims; i++)
+		if (!c[i].chosen_before && data_get_int(c[i].row, "running", 0) > 0)
+			return s->now_ms / 1000;
+	return drain_since(s);
+}
+
 /* How many of the victims may go now; those before come first. */
 static size_t drained(struct step *s, const struct candidate *c, size_t n, size_t victims)
 {
-	int64_t limit = s->m->part[MODEL_CN].drain_s >= 0 ? s->m->part[MODEL_CN].drain_s : DRAIN_S;
-	int64_t passed = s->now_ms / 1000 - drain_since(s);
+	int64_t now = s->now_ms / 1000, since = limit_since(s, c, victims);
+	bool overdue = now - since >= drain_limit_s(s), settled = now - drain_since(s) >= SETTLE_S;
 	json_t *nodes = json_array(), *names = json_array();
 	size_t empty = 0;
 	unmark(s, c, n, victims, true, names);
 	for (size_t i = 0; i < victims; i++) {
-		empty += passed >= limit || is_empty(&c[i], passed >= SETTLE_S);
+		empty += overdue || is_empty(&c[i], settled);
 		if (c[i].row)
 			json_array_append_new(nodes, json_string(c[i].ip));
 	}
@@ -348,14 +385,14 @@ static size_t drained(struct step *s, const struct candidate *c, size_t n, size_
 		          "some",
 		          victims, victims - empty);
 	}
-	remember(s, names, drain_since(s));
+	remember(s, names, since);
 	return empty;
 }
 
 int64_t step_leave(struct step *s, const json_t *fe, int64_t want, int64_t have)
 {
 	size_t n = 0;
-	autofree struct candidate *c = candidates(s, fe, &n);
+	autofree struct candidate *c = candidates(s, fe, IN_REPLICA_SET, &n);
 	size_t victims = (int64_t)n > want ? n - (size_t)want : 0, may = victims;
 	if (s->m->engine && !s->m->warehouse && json_is_array(data_get(fe, "load.nodes")))
 		may = drained(s, c, n, victims);
@@ -372,7 +409,7 @@ void step_stay(struct step *s, int64_t want, bool sure)
 	size_t n = 0;
 	if (json_array_size(chosen_before(s)) == 0 || !data_get_bool(fe, "ok", false))
 		return; /* marks that nobody renews end */
-	autofree struct candidate *c = candidates(s, fe, &n);
+	autofree struct candidate *c = candidates(s, fe, IN_REPLICA_SET, &n);
 	json_t *names = json_array();
 	if ((int64_t)n <= want)
 		unmark(s, c, n, 0, sure, names);

@@ -139,7 +139,34 @@ static void drain_seconds_is_the_limit(void **state)
 	}
 }
 
-/* Who was chosen stays chosen, so that no second one cools down for nothing; but one that runs less may go sooner. */
+#define LONG_QUERIES                \
+	NODE("0", "1", "0", "true") \
+	"," NODE("1", "4", "0", "false") "," NODE("2", "9", "0", "false")
+
+static void an_autoscaled_cn_waits_for_its_queries(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = leaving(2, LONG_QUERIES);
+	data_set(w, "cr.spec.starRocksCnSpec.roostAutoscaling.maxReplicas", json_integer(9));
+	since(w, 3600, "\"c-cn-x0\"");
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_int_equal(shall(plan), 3);
+	data_set(w, "cr.spec.starRocksCnSpec.drainSeconds", json_integer(600));
+	_cleanup_json_ json_t *limited = plan_of(w);
+	assert_int_equal(shall(limited), 2);
+}
+
+static void a_cn_that_is_chosen_later_gets_the_whole_time(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = leaving(1, LONG_QUERIES);
+	since(w, 110, "\"c-cn-x0\"");
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_int_equal(shall(plan), 3);
+	assert_int_equal(data_get_int(plan, "status.starRocksCnStatus.drain.since", 0), NOW);
+}
+
+/* Who was chosen stays chosen, so that no second one cools down for nothing; but one that runs much less may go sooner. */
 static void the_choice_holds(void **state)
 {
 	(void)state;
@@ -152,6 +179,9 @@ static void the_choice_holds(void **state)
 		{ NODE("0", "2", "0", "true") "," NODE("1", "1", "9" MIB,
 		                                       "false") "," NODE("2", "3", "0", "false"),
 		  "0: 0; 60: 1" },
+		{ NODE("0", "9", "0", "true") "," NODE("1", "6", "0",
+		                                       "false") "," NODE("2", "8", "0", "false"),
+		  "60: 0" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		_cleanup_json_ json_t *w = leaving(2, cases[i].nodes);
@@ -320,6 +350,58 @@ static void a_cn_is_detached_if_an_autoscaler_writes_the_deployment(void **state
 	expect_write(w, "drain", true);
 }
 
+/* c-cn-x0 is on a Node whose spot notice came a minute ago. */
+static json_t *noticed(double p95_s)
+{
+	json_t *w = drifted(3, BUSY "," NODE("2", "0", "0", "false"), false);
+	data_set(w, "nodes.old.notice", json_string("SpotInterrupted"));
+	data_set(w, "nodes.old.notice_at", json_string("2027-01-15T07:59:00Z"));
+	data_set(w, "fe.load.cn.service_time_s.p95", json_real(p95_s));
+	data_set(pod_of(w, "c-cn-x0"), "metadata.labels.pod-template-hash", json_string("h"));
+	return w;
+}
+
+static void a_cn_serves_through_a_notice_while_queries_can_finish(void **state)
+{
+	(void)state;
+	static const struct {
+		double p95_s;
+		int later_s;
+		bool serves;
+	} cases[] = { { 1, 0, true },  { 1, 39, true },   { 1, 40, false },
+		      { 20, 9, true }, { 20, 10, false }, { 1e30, 0, false } };
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_json_ json_t *w = noticed(cases[i].p95_s);
+		data_set(w, "now_ms", json_integer(NOW_MS + 1000LL * cases[i].later_s));
+		data_set(w, "fe.at_ms", json_incref(json_object_get(w, "now_ms")));
+		expect_write(w, "detach", cases[i].serves);
+		expect_write(w, "drain", !cases[i].serves);
+	}
+	_cleanup_json_ json_t *w = noticed(1), *plan = plan_of(w);
+	assert_string_equal(data_text(write_of(plan, "annotate", "c-cn-x0"), "key"),
+	                    "karpenter.sh/do-not-disrupt");
+	assert_in_range(data_get_int(plan, "requeue_ms", 0), 1, 40000);
+	expect(w, 3, "");
+	/* A taint has no time; after the operator's restart, the pod's annotation has. */
+	json_object_del(data_get(w, "nodes.old"), "notice_at");
+	expect_write(w, "drain", false);
+	data_set(pod_of(w, "c-cn-x0"), "metadata.annotations",
+	         parse("{\"roost.io/noticed-at\":\"2027-01-15T07:58:00.000Z\"}"));
+	expect_write(w, "drain", true);
+}
+
+static void a_detached_cn_is_no_part_of_a_scale_in(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = noticed(1);
+	data_set(pod_of(w, "c-cn-x0"), "metadata.labels.pod-template-hash",
+	         json_string("detached"));
+	add_pod(w, "cn", "c-cn-x3", NULL, false);
+	expect(w, 3, "");
+	data_set(w, "cr.spec.starRocksCnSpec.replicas", json_integer(2));
+	expect(w, 2, "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -329,6 +411,10 @@ int main(void)
 		cmocka_unit_test(they_leave_when_nothing_runs_there),
 		cmocka_unit_test(drain_seconds_is_the_limit),
 		cmocka_unit_test(the_choice_holds),
+		cmocka_unit_test(an_autoscaled_cn_waits_for_its_queries),
+		cmocka_unit_test(a_cn_that_is_chosen_later_gets_the_whole_time),
+		cmocka_unit_test(a_cn_serves_through_a_notice_while_queries_can_finish),
+		cmocka_unit_test(a_detached_cn_is_no_part_of_a_scale_in),
 		cmocka_unit_test(marks_are_taken_back),
 		cmocka_unit_test(starrocks_goes_by_cost),
 		cmocka_unit_test(what_does_not_serve_goes_first),

@@ -4704,7 +4704,7 @@ spec:
                             type: integer
                             format: int32
                             minimum: 0
-                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals.
+                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals, or 300 s with a trigger other than cron.
                           fallbackReplicas:
                             type: integer
                             format: int32
@@ -4792,7 +4792,7 @@ spec:
                     format: int32
                     minimum: 0
                     maximum: 86400
-                    description: 'Roost: how long a compute node that leaves may finish its running work. Left out: terminationGracePeriodSeconds.'
+                    description: 'Roost: how long a compute node that leaves may finish its running work. Left out: 110 s, or 4 hours with roostAutoscaling.'
                   priorityClassName:
                     type: string
                     description: 'Roost: of the pods.'

@@ -29,6 +29,12 @@ spec:
       annotations:
         summary: "{{ $labels.namespace }}/{{ $labels.cluster }}: the scaler has not read the FE's queue for {{ $value | humanizeDuration }}"
         description: Replicas are held as they are. The FE is down, or refuses the scaler's token.
+    - alert: RoostScalingFailed
+      expr: sum by (kind) (roost_operator_clusters{condition="ScalingFailed"}) > 0
+      for: 5m
+      labels: {severity: critical}
+      annotations:
+        summary: "{{ $value }} of kind {{ $labels.kind }} do not scale as configured; their condition ScalingFailed has the cause"
     - alert: RoostScalerUnknown
       expr: rate(roost_operator_scaler_unknown_total[5m]) > 0.5 * rate(roost_operator_scaler_asks_total[5m]) and rate(roost_operator_scaler_asks_total[5m]) > 0
       for: 5m

@@ -2529,7 +2529,7 @@ spec:
                             type: integer
                             format: int32
                             minimum: 0
-                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals.
+                            description: How long all triggers must be inactive before KEDA scales to zero. Left out, 10 s and five polling intervals, or 300 s with a trigger other than cron.
                           fallbackReplicas:
                             type: integer
                             format: int32
