@@ -48,8 +48,20 @@ metadata:
     {{- end }}
     {{- if .value }}
 type: Opaque
+  {{- /* Helm 4 applies on the server, and would conflict with the Job as the key's field manager. stringData has no such owner. */}}
+  {{- $taken := false }}
+  {{- $key := .key }}
+  {{- range dig "metadata" "managedFields" list $old }}
+  {{- if and (not (hasPrefix "helm" (.manager | default ""))) (hasKey (dig "fieldsV1" "f:data" dict .) (print "f:" $key)) }}{{ $taken = true }}{{ end }}
+  {{- end }}
+  {{- if $taken }}
+stringData:
+  {{ .key }}: {{ toJson .value }}
+data:
+  {{- else }}
 data:
   {{ .key }}: {{ .value | b64enc }}
+  {{- end }}
   {{- /* The operator needs the old password to set the new one, and may restart in the same upgrade. */}}
   {{- $current := dig "data" .key "" $old }}
   {{- with eq $current (b64enc .value) | ternary (dig "data" "previous" "" $old) $current }}

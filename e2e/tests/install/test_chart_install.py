@@ -1,5 +1,7 @@
 """A first installation with a cluster, an upgrade from the previous chart, and the images and NodePools that the chart renders."""
 
+import base64
+import functools
 import itertools
 import json
 import os
@@ -19,14 +21,20 @@ RELEASE_WITH_DEV_TAGS = "8a75aafb"
 DAYS, WEEK = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"], 7 * 1440
 
 
-def helm(plane, *args, error=""):
-    done = subprocess.run([TOOLS / "helm", *args], env=os.environ | {"KUBECONFIG": plane.kubeconfig, "ROOST_USE_KUBECONFIG": "1"},
+@pytest.fixture(params=["helm", pytest.param("helm-4", marks=pytest.mark.long("packages"))])
+def each_helm(request):
+    return functools.partial(helm, program=run(TOOLS / "build-bin", request.param, timeout=2400).stdout.strip())
+
+
+def helm(plane, *args, error="", program=TOOLS / "helm"):
+    done = subprocess.run([program, *args], env=os.environ | {"KUBECONFIG": plane.kubeconfig, "ROOST_USE_KUBECONFIG": "1"},
                           text=True, capture_output=True, timeout=5 * PATIENCE)
     assert bool(done.returncode) == bool(error) and error in done.stderr, done.stderr
     return done.stdout
 
 
-def test_one_command_installs_the_crds_and_a_cluster(tmp_path):
+def test_one_command_installs_the_crds_and_a_cluster(tmp_path, each_helm):
+    helm = each_helm
     newer = shutil.copytree(CHART, tmp_path / "roost")
     for crd in newer.rglob("roost.io_roostusers.yaml"):
         crd.write_text(crd.read_text().replace("jsonPath: .spec.cluster", "jsonPath: .spec.other"))
@@ -49,6 +57,27 @@ def test_one_command_installs_the_crds_and_a_cluster(tmp_path):
         assert (restored["metadata"]["uid"], restored["spec"]) == (first["metadata"]["uid"], first["spec"])
         helm(plane, "uninstall", "roost")
         assert not plane.get("src")["items"] and len(plane.get("crds")["items"]) == 8
+
+
+@pytest.mark.long("packages")
+def test_a_given_root_password_replaces_the_generated_one(plane, each_helm):
+    def upgrade(**cluster):
+        values = json.dumps({"name": "c", **cluster})
+        each_helm(plane, "upgrade", "--install", "c", REPO / "charts/roost-cluster", "-n", namespace, "--reset-values",
+                  f"--set-json=cluster={values}")
+
+    def stored():
+        data = plane.get("-n", namespace, "secret", "c-root-password")["data"]
+        return [base64.b64decode(data.get(key, "")).decode() for key in ("password", "previous")]
+
+    namespace = plane.new_namespace()
+    upgrade()
+    run("env", f"KUBECONFIG={plane.kubeconfig}", REPO / "build/roost-scaler", "secrets", f"{namespace}/c-root-password/password")  # the Job
+    generated, odd = stored()[0], "a: 'b\" #\\ é\n"
+    for given, want in ({"rootPassword": odd}, [odd, generated]), ({"rootPassword": odd}, [odd, generated]), \
+            ({"rootPassword": "0123"}, ["0123", odd]), ({}, ["0123", ""]), ({"rootPassword": "last"}, ["last", "0123"]):
+        upgrade(**given)
+        assert stored() == want
 
 
 @pytest.mark.long("packages")
