@@ -79,12 +79,12 @@ static int add_split(struct sql_query *q, int64_t id, json_t *pieces, const size
 	json_object_set_new(data_get(answer, "plan.splits"), name, pieces);
 	json_object_set_new(data_get(answer, "partitions"), name,
 	                    json_pack("{s:o, s:I, s:i, s:i}", "routings", routings, "version",
-	                              (json_int_t)q->bound->scans->table->version, "versionHash", 0,
-	                              "schemaHash", 0));
+	                              (json_int_t)q->attempt.bound->scans->table->version,
+	                              "versionHash", 0, "schemaHash", 0));
 	for (size_t i = 0; i < n; i++) {
 		_cleanup_buf_ struct buf address = BUF_INIT(META_NAME_MAX + 16);
 		struct cluster_node node;
-		if (cluster_node(q->cx->server->cluster, q->nodes[nodes[i]].id, &node) &&
+		if (cluster_node(q->cx->server->cluster, q->attempt.nodes[nodes[i]].id, &node) &&
 		    http_host_port(node.host, node.be_port, &address) == 0)
 			json_array_append_new(routings, json_string(address.p));
 	}
@@ -96,7 +96,7 @@ static int add_split(struct sql_query *q, int64_t id, json_t *pieces, const size
 static int split_tablets(struct sql_query *q, const struct planner *p, const json_t *tablets,
                          json_t *answer)
 {
-	const struct plan_table *t = q->bound->scans->table;
+	const struct plan_table *t = q->attempt.bound->scans->table;
 	for (size_t i = 0; i < t->n_tablets; i++) {
 		size_t nodes[META_REPLICAS_MAX];
 		json_t *tablet = data_find_int(tablets, "id", t->tablets[i].id);
@@ -116,12 +116,13 @@ static int split_objects(struct sql_query *q, const char *text, json_t *answer)
 	size_t splits = 0;
 	DATA_EACH(object, all) {
 		json_array_append(some, object);
-		bytes += q->bound->scans->table->merge ? 0 : data_get_int(object, "bytes", 0);
+		bytes += q->attempt.bound->scans->table->merge ? 0
+		                                               : data_get_int(object, "bytes", 0);
 		if (bytes < SPLIT_BYTES && object_at + 1 < json_array_size(all))
 			continue;
-		size_t node = q->n_nodes ? splits % q->n_nodes : 0;
+		size_t node = q->attempt.n_nodes ? splits % q->attempt.n_nodes : 0;
 		if (add_split(q, (int64_t)++splits, json_pack("{s:o}", "objects", json_copy(some)),
-		              &node, q->n_nodes > 0, answer) < 0)
+		              &node, q->attempt.n_nodes > 0, answer) < 0)
 			return q->err->code;
 		json_array_clear(some);
 		bytes = 0;
@@ -131,17 +132,18 @@ static int split_objects(struct sql_query *q, const char *text, json_t *answer)
 
 static int split(struct sql_query *q, json_t *columns, json_t *answer)
 {
-	const struct plan_input in = { .nodes = q->nodes, .n_nodes = q->n_nodes };
+	const struct plan_input in = { .nodes = q->attempt.nodes, .n_nodes = q->attempt.n_nodes };
 	_cleanup_json_ json_t *s3 = json_loads(conf_s3_latest(q->cx->server->s3_json), 0, NULL);
-	struct planner p = { .q = q->bound, .in = &in, .s3 = s3, .err = q->err };
+	struct planner p = { .q = q->attempt.bound, .in = &in, .s3 = s3, .err = q->err };
 	plan_open(&p);
-	json_t *input = plan_scan_input(&p, q->bound->scans, NULL, SIZE_MAX);
-	json_object_update_new(
-		answer,
-		json_pack("{s:{}, s:{s:o, s:O, s:o, s:{}, s:I}}", "partitions", "plan", "ast",
-	                  ast_new_statement(plan_lower(q->bound->node, q->bound->level)), "columns",
-	                  columns, "input", input, "splits", "expires",
-	                  (json_int_t)clock_real_ms() + VALID_MS));
+	json_t *input = plan_scan_input(&p, q->attempt.bound->scans, NULL, SIZE_MAX);
+	json_object_update_new(answer,
+	                       json_pack("{s:{}, s:{s:o, s:O, s:o, s:{}, s:I}}", "partitions",
+	                                 "plan", "ast",
+	                                 ast_new_statement(plan_lower(q->attempt.bound->node,
+	                                                              q->attempt.bound->level)),
+	                                 "columns", columns, "input", input, "splits", "expires",
+	                                 (json_int_t)clock_real_ms() + VALID_MS));
 	int rc = data_get(input, "tablets")
 	                 ? split_tablets(q, &p, data_get(input, "tablets"), answer)
 	                 : split_objects(q, data_text(input, "objects"), answer);
@@ -158,16 +160,16 @@ static int plan(struct sql_query *q, const json_t *request, json_t *answer)
 	if (sql_reject_sealed(sql, q->err) < 0 || sql_query_normalise(q, sql) < 0 ||
 	    sql_query_bind(q) < 0)
 		return q->err->code;
-	if (!is_scan(q->bound, request))
+	if (!is_scan(q->attempt.bound, request))
 		return err_set(q->err, SQL_ERR(1235),
 		               "Only a SELECT from the table in the URL, with an optional WHERE, "
 		               "can be scanned");
 	if (sql_query_describe(q->cx, sql, NULL, NULL, &columns, NULL, q->err) < 0)
 		return q->err->code;
-	(void)sql_query_cast(q->bound, columns, q->err);
+	(void)sql_query_cast(q->attempt.bound, columns, q->err);
 	sql_query_prune(q);
 	sql_query_add_volumes(q);
-	if (q->bound->scans->table->storage == META_BUCKET &&
+	if (q->attempt.bound->scans->table->storage == META_BUCKET &&
 	    sql_await_worker(q->cx, 1U << META_BE | 1U << META_CN, "connector read", q->err) < 0)
 		return q->err->code;
 	sql_query_list_nodes(q);
@@ -175,8 +177,8 @@ static int plan(struct sql_query *q, const json_t *request, json_t *answer)
 		return q->err->code;
 	return json_object_update_new(json_object_get(answer, "plan"),
 	                              json_pack("{s:I, s:s}", "table",
-	                                        (json_int_t)q->bound->scans->table->id, "peer",
-	                                        data_text(request, "peer")));
+	                                        (json_int_t)q->attempt.bound->scans->table->id,
+	                                        "peer", data_text(request, "peer")));
 }
 
 int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answer, struct err *err)
@@ -196,6 +198,6 @@ int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answ
 	if (rc < 0)
 		reader_free(reader);
 	else
-		retain(reader, q.bound->scans->table->id);
+		retain(reader, q.attempt.bound->scans->table->id);
 	return rc;
 }

@@ -88,7 +88,7 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 	if (rc < 0 || sql_query_bind(&q) < 0 ||
 	    sql_mv_check_unchanged(cx, c->query, db, st->name, columns, err) < 0)
 		return err->code;
-	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.bound));
+	json_object_set_new(c->properties, SQL_MV_TYPES, sql_mv_types(q.attempt.bound));
 	json_object_set_new(c->properties, SQL_MV_INLINED, sql_mv_inlined(q.inlined));
 	sql_mv_set_definer(cx->session, c->properties);
 	if (json_object_update_new(c->properties,

@@ -85,7 +85,7 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 	    sql_query_normalise(&q, query) < 0 || sql_query_bind(&q) < 0 ||
 	    sql_mv_check_unchanged(&cx, query, NULL, NULL, columns, err) < 0)
 		return err->code;
-	_cleanup_json_ json_t *types = sql_mv_types(q.bound);
+	_cleanup_json_ json_t *types = sql_mv_types(q.attempt.bound);
 	const json_t *before = json_object_get(properties, SQL_MV_TYPES);
 	_cleanup_json_ json_t *inlined = sql_mv_inlined(q.inlined);
 	const json_t *recorded = json_object_get(properties, SQL_MV_INLINED);

@@ -200,10 +200,10 @@ static int set_today(void *query, json_t *node, struct err *err)
 int sql_query_shape(struct sql_query *q)
 {
 	bool has_time = false;
-	for (size_t i = 0; q->bound->types && i < q->bound->n_names; i++)
-		has_time |= q->bound->types[i].kind == TYPES_TIME_STRING;
-	const int rc = q->shape(q->bound, q->shape_arg, q->err);
-	return rc == 0 && has_time ? ast_walk(q->bound->node, set_today, q, q->err) : rc;
+	for (size_t i = 0; q->attempt.bound->types && i < q->attempt.bound->n_names; i++)
+		has_time |= q->attempt.bound->types[i].kind == TYPES_TIME_STRING;
+	const int rc = q->shape(q->attempt.bound, q->shape_arg, q->err);
+	return rc == 0 && has_time ? ast_walk(q->attempt.bound->node, set_today, q, q->err) : rc;
 }
 
 static void check_types(void *query, const json_t *probes)
@@ -310,22 +310,23 @@ static int add_column(const struct plan_query *bound, size_t i, const char *type
 
 static int add_columns(struct sql_query *q, json_t *columns)
 {
-	_cleanup_json_ json_t *ddl = tables_of(q->bound), *types = NULL;
-	_cleanup_json_ json_t *tree = ast_new_statement(plan_lower(q->bound->node, 0));
+	_cleanup_json_ json_t *ddl = tables_of(q->attempt.bound), *types = NULL;
+	_cleanup_json_ json_t *tree = ast_new_statement(plan_lower(q->attempt.bound->node, 0));
 	autofree char *sql = NULL;
 	int rc = exec_deparse(q->cx->server->parser, tree, &sql, q->err);
 	if (rc == 0)
 		rc = exec_types(q->cx->server->parser, ddl, sql, &types, q->err);
 	if (rc < 0)
 		return q->err->code = SQL_ERR(1064);
-	for (size_t i = 0; rc == 0 && i < q->bound->n_names && i < json_array_size(types); i++) {
-		autofree char *type = type_of(json_array_get(types, i), q->bound->types[i]);
-		rc = add_column(q->bound, i, type, columns, q->err);
-		if (rc == 0 && !q->stored && q->bound->types[i].kind == TYPES_TIME_STRING)
+	for (size_t i = 0; rc == 0 && i < q->attempt.bound->n_names && i < json_array_size(types);
+	     i++) {
+		autofree char *type = type_of(json_array_get(types, i), q->attempt.bound->types[i]);
+		rc = add_column(q->attempt.bound, i, type, columns, q->err);
+		if (rc == 0 && !q->stored && q->attempt.bound->types[i].kind == TYPES_TIME_STRING)
 			json_object_set_new(json_array_get(columns, i), "is_time", json_true());
-		if (rc == 0 && !q->stored && types_is_tight(q->bound->types[i]))
+		if (rc == 0 && !q->stored && types_is_tight(q->attempt.bound->types[i]))
 			json_object_set_new(json_array_get(columns, i), "is_tight", json_true());
-		if (rc == 0 && !q->stored && types_is_widened(q->bound->types[i]))
+		if (rc == 0 && !q->stored && types_is_widened(q->attempt.bound->types[i]))
 			json_object_set_new(json_array_get(columns, i), "is_widened", json_true());
 	}
 	return rc;
@@ -359,16 +360,17 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	if (rc == 0)
 		rc = sql_query_parse(&q);
 	if (rc == 0)
-		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast), &q.bound, err);
+		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast),
+		                &q.attempt.bound, err);
 	if (rc == 0)
 		rc = add_columns(&q, columns);
 	if (rc == 0)
 		*ret_columns = json_incref(columns);
 	if (rc == 0 && ret_tables)
-		*ret_tables = names_of(q.bound);
+		*ret_tables = names_of(q.attempt.bound);
 	buf_free(&q.text);
 	json_decref(q.ast);
 	sql_lake_clear(&q);
-	plan_query_free(q.bound);
+	plan_query_free(q.attempt.bound);
 	return rc;
 }

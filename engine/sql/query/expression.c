@@ -69,13 +69,13 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 		return err_set(q->err, SQL_ERR(1064),
 		               "the expression must depend on its row alone; time, session, "
 		               "user-defined and random functions are not allowed");
-	return bind_query(&catalog, db, text, json_incref(q->ast), &q->bound, q->err);
+	return bind_query(&catalog, db, text, json_incref(q->ast), &q->attempt.bound, q->err);
 }
 
 static json_t *select_of(const struct sql_query *q, json_t *of)
 {
-	_cleanup_json_ json_t *bound =
-		plan_row_expression(q->bound->scans, data_get(q->bound->node, "select_list.0"), of);
+	_cleanup_json_ json_t *bound = plan_row_expression(
+		q->attempt.bound->scans, data_get(q->attempt.bound->node, "select_list.0"), of);
 	json_t *e = plan_lower(bound, meta_level(q->cx->server->meta));
 	return ast_new_statement(ast_new_select(json_pack("[o]", e), NULL, NULL));
 }
@@ -109,7 +109,7 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 	int rc = bind_row(&q, columns, sql, false);
 	if (rc < 0)
 		return rc;
-	fit_sketch(q.bound, target);
+	fit_sketch(q.attempt.bound, target);
 	*ret = select_of(&q, of);
 	return 0;
 }
@@ -117,7 +117,7 @@ int sql_expression_of_row(const struct sql_query_context *cx, json_t *columns, c
 static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 {
 	_cleanup_json_ json_t *of = json_array(), *types = NULL;
-	const json_t *bound = data_get(q->bound->node, "select_list.0");
+	const json_t *bound = data_get(q->attempt.bound->node, "select_list.0");
 	_cleanup_json_ json_t *tree = select_of(q, of);
 	_cleanup_json_ json_t *ddl = json_pack("[{s:s, s:O}]", "table", "t", "columns", columns);
 	autofree char *select = NULL;
@@ -141,7 +141,7 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 	return json_object_update_new(
 		expression, json_pack("{s:s, s:O, s:s, s:I}", "sql", select + strlen("SELECT "),
 	                              "of", of, "type", data_text(types, "0.type"), "digest",
-	                              (json_int_t)plan_row_digest(q->bound->scans, bound)));
+	                              (json_int_t)plan_row_digest(q->attempt.bound->scans, bound)));
 }
 
 int sql_expression_compile(struct sql_session *s, const json_t *columns, const char *declared,
@@ -210,7 +210,8 @@ static bool is_defined_under(struct sql_query_context cx, unsigned modes, json_t
 	                  data_text(column, "declared"));
 	cx.modes = modes;
 	return bind_row(&q, columns, text, true) == 0 &&
-	       (int64_t)plan_row_digest(q.bound->scans, data_get(q.bound->node, "select_list.0")) ==
+	       (int64_t)plan_row_digest(q.attempt.bound->scans,
+	                                data_get(q.attempt.bound->node, "select_list.0")) ==
 	               data_get_int(column, "generated.digest", 0);
 }
 

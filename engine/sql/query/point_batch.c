@@ -58,7 +58,7 @@ static void release(struct batch *b)
 
 static bool accepts(const struct batch *b, const struct sql_query *q)
 {
-	return b->n < EXEC_LOOKUP_KEYS && b->node.id == q->dag->nodes[0].id &&
+	return b->n < EXEC_LOOKUP_KEYS && b->node.id == q->attempt.dag->nodes[0].id &&
 	       b->leader->cx->server == q->cx->server &&
 	       strcmp(b->leader->cx->user, q->cx->user) == 0 &&
 	       strcmp(b->group, q->group.name) == 0;
@@ -66,8 +66,9 @@ static bool accepts(const struct batch *b, const struct sql_query *q)
 
 static struct member member_of(const struct sql_query *q)
 {
-	const struct member m = { sql_plan_use(q->planned),
-		                  json_copy(json_array_get(q->dag->stages[0].tasks[0].inputs, 0)),
+	const struct member m = { sql_plan_use(q->attempt.planned),
+		                  json_copy(json_array_get(
+					  q->attempt.dag->stages[0].tasks[0].inputs, 0)),
 		                  json_array(), NULL };
 	json_object_del(m.input, "needles"); /* an input may serve several keys */
 	DATA_EACH(number, json_object_get(m.plan->generic->lookup, "parameters"))
@@ -86,7 +87,9 @@ static struct batch *join(const struct sql_query *q, size_t *ret_position)
 		b = b->next;
 	if (!b) {
 		b = xmalloc(sizeof(*b));
-		*b = (struct batch){ .next = open_batches, .leader = q, .node = q->dag->nodes[0] };
+		*b = (struct batch){ .next = open_batches,
+			             .leader = q,
+			             .node = q->attempt.dag->nodes[0] };
 		(void)snprintf(b->group, sizeof(b->group), "%s", q->group.name);
 		sem_init(&b->done, 0, 0);
 		open_batches = b;
@@ -227,7 +230,7 @@ int sql_point_run(struct sql_query *q, struct str sql, struct xchg_reader **ret_
 		return 0;
 	struct admit_limits limits;
 	int rc = sql_query_first_plan(q);
-	if (rc < 0 || q->planned != q->generic || (rc = sql_query_limits(q, &limits)) < 0)
+	if (rc < 0 || q->attempt.planned != q->generic || (rc = sql_query_limits(q, &limits)) < 0)
 		return rc;
 	size_t position = 0;
 	struct batch *b = join(q, &position);
@@ -237,8 +240,8 @@ int sql_point_run(struct sql_query *q, struct str sql, struct xchg_reader **ret_
 		*ret_rows = TAKE_PTR(b->members[position].rows);
 	release(b);
 	sql_point_answered += *ret_rows != NULL;
-	if (*ret_rows && !q->planned) /* admission has planned it again */
-		q->planned = sql_plan_use(q->generic);
+	if (*ret_rows && !q->attempt.planned) /* admission has planned it again */
+		q->attempt.planned = sql_plan_use(q->generic);
 	profile_enter(&q->watch, *ret_rows ? PROFILE_SENDING : PROFILE_PLANNING);
 	return rc;
 }

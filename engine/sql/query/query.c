@@ -40,6 +40,20 @@
 enum { LARGE_TEXT = 64 * 1024 };
 enum { REPLANS_MAX = 8 };
 
+static void discard_attempt(struct sql_query *q)
+{
+	struct sql_attempt *a = &q->attempt;
+	sql_lake_clear(q);
+	plan_query_free(a->bound);
+	free(a->types);
+	free(a->views.explanation);
+	vec_free(&a->views.versions);
+	free(a->nodes);
+	coord_dag_free(a->dag);
+	sql_plan_drop(a->planned);
+	*a = (struct sql_attempt){ 0 };
+}
+
 void sql_query_free(struct sql_query *q)
 {
 	bool large = q->text.len > LARGE_TEXT;
@@ -47,18 +61,11 @@ void sql_query_free(struct sql_query *q)
 	buf_free(&q->text);
 	buf_free(&q->redacted);
 	json_decref(q->ast);
-	sql_lake_clear(q);
-	plan_query_free(q->bound);
-	free(q->types);
-	coord_dag_free(q->dag);
+	discard_attempt(q);
 	if (q->ticket)
 		admit_leave(q->ticket);
-	free(q->nodes);
-	free(q->views.explanation);
-	vec_free(&q->views.versions);
 	sql_parameters_clear(&q->parameters);
 	sql_plan_drop(q->generic);
-	sql_plan_drop(q->planned);
 	json_decref(q->took);
 	if (large)
 		mem_trim(); /* its tree was a hundred times its text, in many small pieces */
@@ -146,18 +153,18 @@ static int bind_tables(struct sql_query *q, bool defers)
 	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
 	sql_lake_clear(q);
-	plan_query_free(TAKE_PTR(q->bound));
+	plan_query_free(TAKE_PTR(q->attempt.bound));
 	if (sql_query_bind_generic(q, &catalog))
 		return 0;
 	int rc = q->ast ? 0 : sql_query_parse(q);
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
-		                json_deep_copy(q->ast), &q->bound, q->err);
+		                json_deep_copy(q->ast), &q->attempt.bound, q->err);
 	if (sql_binding_verify(cx->binding, cx->server->meta, q->err) < 0)
 		return q->err->code;
 	if (rc < 0)
 		return rc;
-	q->bound->level = meta_level(cx->server->meta);
+	q->attempt.bound->level = meta_level(cx->server->meta);
 	sql_query_warn(q);
 	return sql_lake_files(q);
 }
@@ -177,8 +184,9 @@ static int bind_once(struct sql_query *q, bool defers)
 	if (rc < 0)
 		return rc;
 	sql_query_prune(q);
-	return !defers || sql_deferred_files(q->cx->server->meta, q->bound) ? 0
-	                                                                    : bind_once(q, false);
+	return !defers || sql_deferred_files(q->cx->server->meta, q->attempt.bound)
+	               ? 0
+	               : bind_once(q, false);
 }
 
 /* Tables are copied one by one, so a commit between two copies would be seen in part. */
@@ -186,11 +194,11 @@ static bool is_torn(const struct sql_query *q)
 {
 	struct meta *m = q->cx->server->meta;
 	bool torn = false;
-	if (q->bound->n_tables < 2 || q->cx->txn || q->step)
+	if (q->attempt.bound->n_tables < 2 || q->cx->txn || q->step)
 		return false;
 	meta_rdlock(m);
-	for (size_t i = 0; i < q->bound->n_tables; i++) {
-		const struct plan_table *copy = q->bound->tables[i];
+	for (size_t i = 0; i < q->attempt.bound->n_tables; i++) {
+		const struct plan_table *copy = q->attempt.bound->tables[i];
 		const struct meta_table *t = copy->lake ? NULL : meta_table_by_id(m, copy->id);
 		torn |= t && t->version != copy->version;
 	}
@@ -218,8 +226,8 @@ void sql_query_add_volumes(struct sql_query *q)
 {
 	struct meta *m = q->cx->server->meta;
 	meta_rdlock(m);
-	for (size_t i = 0; i < q->bound->n_tables; i++) {
-		struct plan_table *t = q->bound->tables[i];
+	for (size_t i = 0; i < q->attempt.bound->n_tables; i++) {
+		struct plan_table *t = q->attempt.bound->tables[i];
 		const struct meta_table *stored =
 			t->s3 || t->storage != META_BUCKET
 				? NULL
@@ -236,10 +244,11 @@ void sql_query_add_volumes(struct sql_query *q)
 /* Small writes of a shared-data table run on one CN, which keeps its objects, pages and delete vectors cached. */
 static uint64_t spread_of(const struct sql_query *q)
 {
-	const struct plan_table *t = q->bound->target;
+	const struct plan_table *t = q->attempt.bound->target;
 	if (q->cx->session && t && t->storage == META_BUCKET && !t->lake)
 		return (uint64_t)t->id;
-	if (q->cx->session && q->bound->n_scans && data_get_bool(q->output, "segments", false))
+	if (q->cx->session && q->attempt.bound->n_scans &&
+	    data_get_bool(q->output, "segments", false))
 		return (uint64_t)data_get_int(q->output, "table", 0);
 	return str_hash(str_of(q->cx->query_id), 0);
 }
@@ -247,30 +256,27 @@ static uint64_t spread_of(const struct sql_query *q)
 static int plan(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	q->ddl_index = meta_ddl_index(cx->server->meta);
-	q->s3_json = conf_s3_latest(cx->server->s3_json);
-	coord_dag_free(TAKE_PTR(q->dag));
+	discard_attempt(q);
+	q->attempt.ddl_index = meta_ddl_index(cx->server->meta);
+	q->attempt.s3_json = conf_s3_latest(cx->server->s3_json);
 	profile_set_stages(cx->server->profiles, &q->watch, NULL);
 	if (q->generic_state == SQL_GENERIC_CACHED)
 		q->generic_state = SQL_GENERIC_UNSEEN;
-	sql_plan_drop(TAKE_PTR(q->planned));
-	q->views.used = false;
-	q->views.versions.n = 0;
 	int rc = bind_and_prune(q, q->sink && !q->step && !q->shape && !cx->txn && !cx->binding);
 	if (rc < 0)
 		return rc;
-	free(q->types);
-	q->types = sql_result_types(q->bound->types,
-	                            q->bound->n_names); /* planning takes the tree apart */
+	q->attempt.types =
+		sql_result_types(q->attempt.bound->types,
+	                         q->attempt.bound->n_names); /* planning takes the tree apart */
 	if (cx->rewrites && !q->single_node && !(cx->txn && cx->txn->open))
 		sql_query_rewrite(q);
-	if (q->views.used)
+	if (q->attempt.views.used)
 		sql_query_prune(q);
 	sql_query_add_volumes(q);
 	sql_query_list_nodes(q);
-	struct plan_input in = { .nodes = q->nodes,
-		                 .n_nodes = q->n_nodes,
-		                 .s3_json = q->s3_json,
+	struct plan_input in = { .nodes = q->attempt.nodes,
+		                 .n_nodes = q->attempt.n_nodes,
+		                 .s3_json = q->attempt.s3_json,
 		                 .spread = spread_of(q),
 		                 .output = q->output,
 		                 .describes = sql_query_is_profiled(q),
@@ -293,13 +299,13 @@ static int plan(struct sql_query *q)
 		                 .oversized = q->oversized,
 		                 .n_oversized = q->n_oversized,
 		                 .random = cx->plan_seed };
-	rc = plan_make(q->bound, &in, &q->dag, q->err);
+	rc = plan_make(q->attempt.bound, &in, &q->attempt.dag, q->err);
 	if (rc < 0)
 		return rc;
-	q->dag->views = TAKE_PTR(q->views.explanation);
-	for (size_t i = 0; i < q->views.versions.n; i++)
-		coord_dag_version(q->dag, q->views.versions.v[i].table,
-		                  q->views.versions.v[i].version);
+	q->attempt.dag->views = TAKE_PTR(q->attempt.views.explanation);
+	for (size_t i = 0; i < q->attempt.views.versions.n; i++)
+		coord_dag_version(q->attempt.dag, q->attempt.views.versions.v[i].table,
+		                  q->attempt.views.versions.v[i].version);
 	return 0;
 }
 
@@ -316,7 +322,7 @@ static int plan_for_one_cn(struct sql_query *q)
 {
 	q->width = 1;
 	int rc = plan(q);
-	if (rc == 0 && !aggregates_in_scan(q->dag)) {
+	if (rc == 0 && !aggregates_in_scan(q->attempt.dag)) {
 		q->width = 0;
 		return plan(q);
 	}
@@ -332,17 +338,16 @@ int sql_query_plan(struct sql_query *q)
 	int rc = plan(q);
 	if (sql_lake_was_stale(q, rc))
 		rc = plan(q);
-	if (rc < 0 && q->views.used) { /* the view may lie on a node that is away */
+	if (rc < 0 && q->attempt.views.used) { /* the view may lie on a node that is away */
 		q->single_node = true;
-		free(TAKE_PTR(q->views.explanation));
 		rc = plan(q);
 	}
 	if (rc == 0 && sql_query_shuffle_dominates(q))
 		rc = plan_for_one_cn(q);
-	if (rc < 0 || !q->dag->n_stages)
+	if (rc < 0 || !q->attempt.dag->n_stages)
 		return rc;
 	const struct plan_width chosen = sql_query_width(q);
-	if (chosen.tasks < (size_t)q->dag->slots_cn) {
+	if (chosen.tasks < (size_t)q->attempt.dag->slots_cn) {
 		q->width = chosen.tasks;
 		rc = plan(q);
 	}
@@ -358,15 +363,16 @@ static bool is_refused(struct sql_query *q, int rc)
 	enum {
 		ONE_NODE_VALUES = 1000 * 1000 * 1000
 	}; /* a larger write would be gathered only to fail again */
-	if (rc != SQL_ERR(1064) || q->single_node || !q->dag->n_stages)
+	if (rc != SQL_ERR(1064) || q->single_node || !q->attempt.dag->n_stages)
 		return false;
-	bool generic = q->planned && q->planned->generic;
-	bool refused = (q->dag->stages[q->dag->n_stages - 1].n_tasks == 1 ||
-	                q->dag->cost.values < ONE_NODE_VALUES) &&
-	               ((q->dag->stages[0].sql && !q->dag->stages[0].ast && !generic) ||
-	                q->dag->cached.ranges || q->views.used ||
-	                data_get(q->dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
-	               (q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
+	bool generic = q->attempt.planned && q->attempt.planned->generic;
+	bool refused =
+		(q->attempt.dag->stages[q->attempt.dag->n_stages - 1].n_tasks == 1 ||
+	         q->attempt.dag->cost.values < ONE_NODE_VALUES) &&
+		((q->attempt.dag->stages[0].sql && !q->attempt.dag->stages[0].ast && !generic) ||
+	         q->attempt.dag->cached.ranges || q->attempt.views.used ||
+	         data_get(q->attempt.dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
+		(q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
 	if (refused)
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
 	q->single_node |= refused;
@@ -412,7 +418,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		job.ticket = q->ticket; /* perhaps another than the last time */
 		sql_query_limit_job(q, &job);
 		sql_query_narrow_reader(q);
-		if (q->dag->n_stages > 1 || q->dag->slots_cn)
+		if (q->attempt.dag->n_stages > 1 || q->attempt.dag->slots_cn)
 			job.settings = *sql_query_exchange(q);
 		job.oversized = q->n_oversized < ARRAY_LEN(q->oversized)
 		                        ? &q->oversized[q->n_oversized]
@@ -436,7 +442,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		/* Another id: what the attempt before left behind is being dropped. An unload finds its files by the first half. */
 		fd_random_hex(id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
 		rc = sql_query_plan(q);
-		while (rc == 0 && q->dag->needs_cn) {
+		while (rc == 0 && q->attempt.dag->needs_cn) {
 			admit_leave(TAKE_PTR(q->ticket));
 			rc = sql_query_plan(q); /* with all compute nodes that there are */
 			if (rc == 0)
@@ -467,19 +473,22 @@ static int run_select(struct sql_query *q, struct str sql)
 		return rc;
 	if (q->streamed)
 		rc = q->sink->done(q->sink, q->err);
-	else if (q->planned)
-		rc = sql_result_send(rows, (const char *const *)q->planned->names,
-		                     q->planned->types, q->planned->n_names, q->sink, q->err);
+	else if (q->attempt.planned)
+		rc = sql_result_send(rows, (const char *const *)q->attempt.planned->names,
+		                     q->attempt.planned->types, q->attempt.planned->n_names,
+		                     q->sink, q->err);
 	else
-		rc = sql_result_send(rows, (const char *const *)q->bound->names, q->types,
-		                     q->bound->n_names, q->sink, q->err);
+		rc = sql_result_send(rows, (const char *const *)q->attempt.bound->names,
+		                     q->attempt.types, q->attempt.bound->n_names, q->sink, q->err);
 	/* A lookup is as cheap as its cached result, and would displace others. */
-	if (rc == 0 && rows && !(q->planned && q->planned->generic && q->planned->generic->lookup))
+	if (rc == 0 && rows &&
+	    !(q->attempt.planned && q->attempt.planned->generic &&
+	      q->attempt.planned->generic->lookup))
 		sql_query_keep_result(q, rows);
-	if (rc < 0 || q->planned || q->dag->cached.postponed)
+	if (rc < 0 || q->attempt.planned || q->attempt.dag->cached.postponed)
 		return rc;
-	if (q->dag->cached.deferred) { /* its next run must look at the cache again */
-		sql_refiner_offer(q->cx, sql, q->dag->cached.family);
+	if (q->attempt.dag->cached.deferred) { /* its next run must look at the cache again */
+		sql_refiner_offer(q->cx, sql, q->attempt.dag->cached.family);
 		return rc;
 	}
 	sql_query_keep_generic(q);
@@ -494,7 +503,7 @@ static int run_analyze(struct sql_query *q, struct str sql)
 	int rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
 	if (rc < 0)
 		return rc;
-	_cleanup_json_ json_t *lines = plan_analyze(q->dag, q->took);
+	_cleanup_json_ json_t *lines = plan_analyze(q->attempt.dag, q->took);
 	return sql_result_send_lines(lines, plan_analyze_columns, PLAN_ANALYZE_COLUMNS, q->sink,
 	                             q->err);
 }
@@ -546,7 +555,7 @@ static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql
 	rc = sql_query_plan(&q);
 	if (rc < 0)
 		return rc;
-	_cleanup_json_ json_t *lines = plan_explain(q.dag);
+	_cleanup_json_ json_t *lines = plan_explain(q.attempt.dag);
 	return sql_result_send_lines(lines, plan_explain_columns, PLAN_EXPLAIN_COLUMNS, sink, err);
 }
 

@@ -40,8 +40,8 @@ static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
 static bool runs_on_either(const struct sql_query *q)
 {
 	bool files = false;
-	for (size_t i = 0; q->bound && i < q->bound->n_tables; i++) {
-		const struct plan_table *t = q->bound->tables[i];
+	for (size_t i = 0; q->attempt.bound && i < q->attempt.bound->n_tables; i++) {
+		const struct plan_table *t = q->attempt.bound->tables[i];
 		if (!t->lake && t->storage == META_BUCKET)
 			return false;
 		files |= t->lake != NULL;
@@ -52,18 +52,18 @@ static bool runs_on_either(const struct sql_query *q)
 /* They do so only while there is no CN. */
 static void use_backends(struct sql_query *q)
 {
-	bool files = q->n_nodes && runs_on_either(q);
-	for (size_t i = 0; i < q->n_nodes; i++)
-		files = files && q->nodes[i].role == META_BE;
-	q->on_backends = files;
+	bool files = q->attempt.n_nodes && runs_on_either(q);
+	for (size_t i = 0; i < q->attempt.n_nodes; i++)
+		files = files && q->attempt.nodes[i].role == META_BE;
+	q->attempt.on_backends = files;
 	if (!files)
 		return;
 	/* Each stands there twice: rows go to tablets from backends alone. */
-	size_t n = q->n_nodes;
-	q->nodes = xreallocarray(q->nodes, 2 * n + 1, sizeof(*q->nodes));
+	size_t n = q->attempt.n_nodes;
+	q->attempt.nodes = xreallocarray(q->attempt.nodes, 2 * n + 1, sizeof(*q->attempt.nodes));
 	for (size_t i = 0; i < n; i++) {
-		q->nodes[q->n_nodes] = q->nodes[i];
-		q->nodes[q->n_nodes++].role = META_CN;
+		q->attempt.nodes[q->attempt.n_nodes] = q->attempt.nodes[i];
+		q->attempt.nodes[q->attempt.n_nodes++].role = META_CN;
 	}
 }
 
@@ -101,9 +101,9 @@ void sql_query_list_nodes(struct sql_query *q)
 		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
 	size_t n_granted;
 	autofree int64_t *granted = get_granted(q, &n_granted);
-	free(q->nodes);
-	q->nodes = xcalloc(n + 1, sizeof(*q->nodes));
-	q->n_nodes = 0;
+	free(q->attempt.nodes);
+	q->attempt.nodes = xcalloc(n + 1, sizeof(*q->attempt.nodes));
+	q->attempt.n_nodes = 0;
 	(void)find_warehouse(q, NULL);
 	for (size_t i = 0; i < n; i++) {
 		if (!all[i].alive || all[i].draining ||
@@ -112,7 +112,7 @@ void sql_query_list_nodes(struct sql_query *q)
 			continue;
 		if (rpc_query_memory(all[i].mem_limit) > q->node_memory)
 			q->node_memory = rpc_query_memory(all[i].mem_limit);
-		q->nodes[q->n_nodes++] = node_of(&all[i]);
+		q->attempt.nodes[q->attempt.n_nodes++] = node_of(&all[i]);
 		q->node_cores = all[i].cpu_cores > q->node_cores ? all[i].cpu_cores : q->node_cores;
 	}
 	free(all);
@@ -139,10 +139,10 @@ static size_t planned_on(const struct coord_dag *d, enum meta_role role, int64_t
 /* The backends on which it runs, each once; also those that stand in for compute nodes. */
 static size_t backends(const struct sql_query *q, int64_t *out)
 {
-	size_t n = planned_on(q->dag, META_BE, out), kept = n;
-	if (!q->on_backends)
+	size_t n = planned_on(q->attempt.dag, META_BE, out), kept = n;
+	if (!q->attempt.on_backends)
 		return n;
-	size_t all = n + planned_on(q->dag, META_CN, out + n);
+	size_t all = n + planned_on(q->attempt.dag, META_CN, out + n);
 	for (size_t i = n; i < all; i++) {
 		bool there = false;
 		for (size_t k = 0; k < kept; k++)
@@ -175,7 +175,7 @@ static bool waits_for_wrong_role(const struct sql_query *q)
 {
 	size_t n = 0;
 	bool be = false, cn = false;
-	if (!q->dag->slots_cn || !runs_on_either(q))
+	if (!q->attempt.dag->slots_cn || !runs_on_either(q))
 		return false;
 	autofree struct cluster_node *all =
 		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
@@ -184,7 +184,7 @@ static bool waits_for_wrong_role(const struct sql_query *q)
 		be |= serves && all[i].role == META_BE;
 		cn |= serves && all[i].role == META_CN && all[i].warehouse == q->warehouse;
 	}
-	return q->on_backends ? cn : be && !cn;
+	return q->attempt.on_backends ? cn : be && !cn;
 }
 
 struct waiter {
@@ -204,25 +204,27 @@ static bool leaves_queue(void *arg)
 /* Without a ticket after success, the query has to be planned again. */
 static int enter(struct sql_query *q, struct str sql, struct deadline by)
 {
-	autofree int64_t *be = xcalloc(q->dag->n_nodes + 1, sizeof(*be));
-	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
+	autofree int64_t *be = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*be));
+	autofree int64_t *cn = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*cn));
 	const char *into = q->watch.into;
 	_cleanup_buf_ struct buf text = BUF_INIT(256);
 	if (into)
 		(void)buf_addf(&text, "INSERT INTO %s ", into);
 	struct waiter waiter = { .q = q };
-	struct admit_request rq = { .query_id = q->cx->query_id,
-		                    .user = q->cx->user,
-		                    .group = q->group.name,
-		                    .sql = sql_redact(sql, &text).p,
-		                    .be = be,
-		                    .n_be = backends(q, be),
-		                    .slots_cn = q->on_backends ? 0 : q->dag->slots_cn,
-		                    .cn = cn,
-		                    .n_cn = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn),
-		                    .by = by,
-		                    .cancelled = leaves_queue,
-		                    .arg = &waiter };
+	struct admit_request rq = {
+		.query_id = q->cx->query_id,
+		.user = q->cx->user,
+		.group = q->group.name,
+		.sql = sql_redact(sql, &text).p,
+		.be = be,
+		.n_be = backends(q, be),
+		.slots_cn = q->attempt.on_backends ? 0 : q->attempt.dag->slots_cn,
+		.cn = cn,
+		.n_cn = q->attempt.on_backends ? 0 : planned_on(q->attempt.dag, META_CN, cn),
+		.by = by,
+		.cancelled = leaves_queue,
+		.arg = &waiter
+	};
 	int rc = sql_query_limits(q, &rq.limits);
 	if (rc == 0)
 		rc = admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
@@ -233,9 +235,9 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 static bool is_as_planned(const struct sql_query *q)
 {
 	size_t n, n_granted;
-	autofree int64_t *cn = xcalloc(q->dag->n_nodes + 1, sizeof(*cn));
+	autofree int64_t *cn = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*cn));
 	autofree int64_t *granted = get_granted(q, &n_granted);
-	n = q->on_backends ? 0 : planned_on(q->dag, META_CN, cn);
+	n = q->attempt.on_backends ? 0 : planned_on(q->attempt.dag, META_CN, cn);
 	for (size_t i = 0; i < n; i++) {
 		const struct cluster_node node = { .id = cn[i], .role = META_CN };
 		if (!is_granted(q, &node, granted, n_granted))
@@ -248,12 +250,12 @@ static bool is_as_planned(const struct sql_query *q)
  * would make the FE the limit. */
 static void follow_grant(struct sql_query *q)
 {
-	struct coord_dag *d = q->dag;
+	struct coord_dag *d = q->attempt.dag;
 	size_t n = 0;
 	autofree int64_t *granted = get_granted(q, &n);
 	struct cluster_node to;
-	if (n != 1 || (q->planned && q->planned->dag) || q->on_backends || d->n_stages != 1 ||
-	    d->stages->n_tasks != 1 || d->stages->place != META_CN ||
+	if (n != 1 || (q->attempt.planned && q->attempt.planned->dag) || q->attempt.on_backends ||
+	    d->n_stages != 1 || d->stages->n_tasks != 1 || d->stages->place != META_CN ||
 	    !cluster_node(q->cx->server->cluster, *granted, &to) || !to.alive || to.draining)
 		return;
 	for (size_t i = 0; i < d->n_nodes; i++)
@@ -265,9 +267,10 @@ static void follow_grant(struct sql_query *q)
 /* After a wait: whether planning again would see the same. */
 static bool is_current(struct sql_query *q)
 {
-	const struct coord_dag *d = q->dag;
-	if (d->guessed || (q->s3_json && q->s3_json != conf_s3_latest(q->cx->server->s3_json)) ||
-	    q->ddl_index != meta_ddl_index(q->cx->server->meta) ||
+	const struct coord_dag *d = q->attempt.dag;
+	if (d->guessed ||
+	    (q->attempt.s3_json && q->attempt.s3_json != conf_s3_latest(q->cx->server->s3_json)) ||
+	    q->attempt.ddl_index != meta_ddl_index(q->cx->server->meta) ||
 	    !sql_query_is_current(q, d->versions, d->n_versions))
 		return false;
 	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));
@@ -281,10 +284,10 @@ static bool is_current(struct sql_query *q)
 
 void sql_query_narrow_reader(struct sql_query *q)
 {
-	size_t n = q->dag->n_versions;
+	size_t n = q->attempt.dag->n_versions;
 	int64_t tables[META_READER_TABLES] = { 0 };
 	for (size_t i = 0; i < n && i < ARRAY_LEN(tables); i++)
-		tables[i] = q->dag->versions[i].table;
+		tables[i] = q->attempt.dag->versions[i].table;
 	meta_reader_narrow(&q->reader, tables, n);
 	/* The commit of a single statement also needs the newer files of the table that it writes. */
 	if (q->cx->txn && !q->cx->txn->open && q->output && n < ARRAY_LEN(tables)) {
@@ -299,7 +302,7 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 	for (;;) {
 		sql_query_narrow_reader(q);
 		int64_t before = begin_wait(q);
-		bool waits = q->dag->needs_cn;
+		bool waits = q->attempt.dag->needs_cn;
 		int rc = enter(q, sql, by);
 		end_wait(q, before);
 		if (rc < 0)
@@ -316,7 +319,7 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 			sql_query_refresh_generic(q);
 			rc = sql_query_from_generic(q) ? 0 : sql_query_plan(q);
 		}
-		if (rc < 0 || !q->dag->needs_cn)
+		if (rc < 0 || !q->attempt.dag->needs_cn)
 			return rc;
 		/* The CN that came is gone again, or has not said yet that it lives. */
 		admit_leave(TAKE_PTR(q->ticket));

@@ -47,14 +47,14 @@ const struct coord_settings *sql_query_exchange(struct sql_query *q)
 /* Of the statement's earlier runs, or else its plan's estimate. */
 static struct admit_cost known_cost(const struct sql_query *q)
 {
-	struct admit_cost known = { .work_ms = q->dag->cost.work_ms };
+	struct admit_cost known = { .work_ms = q->attempt.dag->cost.work_ms };
 	(void)admit_history_get(q->cx->server->history, q->statement, &known);
 	return known;
 }
 
 struct plan_width sql_query_width(struct sql_query *q)
 {
-	const struct coord_dag *d = q->dag;
+	const struct coord_dag *d = q->attempt.dag;
 	const struct admit_cost known = known_cost(q);
 	const struct plan_work work = { .cpu_ms = (double)known.work_ms,
 		                        .bytes = fmax((double)d->cost.bytes * d->slots_cn,
@@ -106,15 +106,15 @@ static bool joins_large_tables(const struct plan_query *bound)
 static size_t scan_width(const struct sql_query *q)
 {
 	struct coord_cost cost;
-	const struct plan_table *largest = largest_shared(q->bound);
-	if (!largest || cacheable_rows(q->bound) <= LEAST_ROWS)
+	const struct plan_table *largest = largest_shared(q->attempt.bound);
+	if (!largest || cacheable_rows(q->attempt.bound) <= LEAST_ROWS)
 		return 0;
-	plan_cost_scans(q->bound, &cost);
+	plan_cost_scans(q->attempt.bound, &cost);
 	json_decref(cost.dbs);
 	int64_t rows = MIN(cost.scan_rows, largest->rows);
 	if (rows / NODE_ROWS < 2) /* the second CN adds exchanges; further ones add only tasks */
 		return 1;
-	return (size_t)(rows / (joins_large_tables(q->bound) ? LEAST_ROWS : NODE_ROWS));
+	return (size_t)(rows / (joins_large_tables(q->attempt.bound) ? LEAST_ROWS : NODE_ROWS));
 }
 
 /* A statement that has turned out to compute much more than it scans gets more. */
@@ -134,15 +134,15 @@ static bool may_use_one_cn(const struct sql_query *q)
 	if (!q->output)
 		return useful_width(q);
 	return q->cx->session && !sql_session_is_set(q->cx->session, "query_goal") &&
-	       !q->bound->target && scan_width(q) == 1;
+	       !q->attempt.bound->target && scan_width(q) == 1;
 }
 
 bool sql_query_shuffle_dominates(const struct sql_query *q)
 {
 	enum { ROWS_MIN = 500 * 1000, ROWS_MAX = 32 * 1000 * 1000, ROWS_PER_MS = 1000 };
-	const struct coord_dag *d = q->dag;
+	const struct coord_dag *d = q->attempt.dag;
 	/* Groups that are joined with a large table become values on a single CN too. */
-	if (q->width || d->slots_cn < 2 || joins_large_tables(q->bound))
+	if (q->width || d->slots_cn < 2 || joins_large_tables(q->attempt.bound))
 		return false;
 	double rows = 0;
 	for (size_t i = 0; i + 1 < d->n_stages; i++)
@@ -155,42 +155,42 @@ bool sql_query_shuffle_dominates(const struct sql_query *q)
 /* Queries of one table prefer the same CNs, for their caches. A larger table is better spread by statement. */
 static uint64_t affinity(const struct sql_query *q)
 {
-	const struct plan_table *largest = q->scan_width ? largest_shared(q->bound) : NULL;
+	const struct plan_table *largest = q->scan_width ? largest_shared(q->attempt.bound) : NULL;
 	return largest ? cluster_affinity_slot(largest->name) : q->statement % AFFINITY_SLOTS;
 }
 
 static void keep_preferred(struct sql_query *q, size_t width, size_t skipped)
 {
-	autofree int64_t *ids = xcalloc(q->n_nodes, sizeof(*ids));
-	autofree bool *chosen = xcalloc(q->n_nodes, sizeof(*chosen));
+	autofree int64_t *ids = xcalloc(q->attempt.n_nodes, sizeof(*ids));
+	autofree bool *chosen = xcalloc(q->attempt.n_nodes, sizeof(*chosen));
 	size_t all = 0, kept = 0;
-	for (size_t i = 0; i < q->n_nodes; i++)
-		if (q->nodes[i].role == META_CN)
-			ids[all++] = q->nodes[i].id;
+	for (size_t i = 0; i < q->attempt.n_nodes; i++)
+		if (q->attempt.nodes[i].role == META_CN)
+			ids[all++] = q->attempt.nodes[i].id;
 	_cleanup_(cluster_affinity_freep) struct cluster_affinity *order =
 		cluster_affinity_new(ids, all);
 	for (size_t rank = 0, cn = cluster_affinity_first(order, q->affinity); cn < all;
 	     rank++, cn = cluster_affinity_next(order, q->affinity, cn))
 		chosen[cn] = (rank + all - skipped % all) % all < width;
-	for (size_t i = 0, cn = 0; i < q->n_nodes; i++)
-		if (q->nodes[i].role != META_CN || chosen[cn++])
-			q->nodes[kept++] = q->nodes[i];
-	q->n_nodes = kept;
+	for (size_t i = 0, cn = 0; i < q->attempt.n_nodes; i++)
+		if (q->attempt.nodes[i].role != META_CN || chosen[cn++])
+			q->attempt.nodes[kept++] = q->attempt.nodes[i];
+	q->attempt.n_nodes = kept;
 }
 
 void sql_query_narrow(struct sql_query *q)
 {
 	int used = 0;
 	size_t all = 0;
-	for (size_t i = 0; i < q->n_nodes; i++)
-		all += q->nodes[i].role == META_CN;
+	for (size_t i = 0; i < q->attempt.n_nodes; i++)
+		all += q->attempt.nodes[i].role == META_CN;
 	if (all < 2)
 		return;
-	if (q->bound) {
+	if (q->attempt.bound) {
 		q->scan_width = q->output && !q->width ? 0 : scan_width(q);
 		q->affinity = affinity(q);
 	}
-	bool may_crowd = q->bound && !q->ticket && cacheable_rows(q->bound);
+	bool may_crowd = q->attempt.bound && !q->ticket && cacheable_rows(q->attempt.bound);
 	size_t width = q->width ? q->width : useful_width(q);
 	if (!may_crowd && (!width || all <= width))
 		return;
@@ -207,7 +207,7 @@ void sql_query_narrow(struct sql_query *q)
 void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w)
 {
 	const struct coord_settings *settings = sql_query_exchange(q);
-	struct coord_dag *d = q->dag;
+	struct coord_dag *d = q->attempt.dag;
 	bool stored = false;
 	for (size_t i = 0; i + 1 < d->n_stages; i++)
 		for (size_t k = 0; k < d->stages[i].n_tasks; k++)

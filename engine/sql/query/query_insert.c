@@ -282,8 +282,9 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	q->output = txn->output;
 	int rc = sql_query_execute(q, insert->query, txn->query, ret_answer, NULL);
 	q->shape_arg = NULL;
-	for (size_t i = 0; rc == 0 && insert->id_gaps && i < q->dag->n_stages; i++)
-		*insert->id_gaps |= q->dag->stages[i].numbered && q->dag->stages[i].n_tasks > 1;
+	for (size_t i = 0; rc == 0 && insert->id_gaps && i < q->attempt.dag->n_stages; i++)
+		*insert->id_gaps |=
+			q->attempt.dag->stages[i].numbered && q->attempt.dag->stages[i].n_tasks > 1;
 	return rc;
 }
 

@@ -13,7 +13,7 @@
 static void choose_group(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	const struct coord_cost *cost = &q->dag->cost;
+	const struct coord_cost *cost = &q->attempt.dag->cost;
 	struct meta *m = cx->server->meta;
 	meta_rdlock(m);
 	if (!cx->session) {
@@ -78,7 +78,7 @@ static void add_pause(struct sql_session *s, struct admit_limits *limits)
 
 int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 {
-	const struct coord_cost *cost = &q->dag->cost;
+	const struct coord_cost *cost = &q->attempt.dag->cost;
 	const struct meta_group *g = &q->group;
 	struct sql_session *s = q->cx->session;
 	struct admit_cost expected = { .work_ms = cost->work_ms, .bytes = cost->bytes };
@@ -94,20 +94,21 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		               "%lld (big_query_scan_rows_limit of resource group %s)",
 		               (long long)cost->scan_rows, (long long)g->big_query_scan_rows_limit,
 		               g->name);
-	if (!q->dag->cached.hits)
+	if (!q->attempt.dag->cached.hits)
 		(void)admit_history_get(q->cx->server->history, q->statement, &expected);
 	int64_t limit = memory_limit(q);
-	*ret = (struct admit_limits){ .warehouse = q->warehouse,
-		                      .work_ms = expected.work_ms,
-		                      .bytes = limit && limit < expected.bytes ? limit
-		                                                               : expected.bytes,
-		                      .cn_demand = q->on_backends ? q->dag->slots_cn : 0,
-		                      .weight = g->cpu_weight,
-		                      .cores = g->exclusive_cpu_cores,
-		                      .group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
-		                      .group_running = g->concurrency_limit };
+	*ret = (struct admit_limits){
+		.warehouse = q->warehouse,
+		.work_ms = expected.work_ms,
+		.bytes = limit && limit < expected.bytes ? limit : expected.bytes,
+		.cn_demand = q->attempt.on_backends ? q->attempt.dag->slots_cn : 0,
+		.weight = g->cpu_weight,
+		.cores = g->exclusive_cpu_cores,
+		.group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
+		.group_running = g->concurrency_limit
+	};
 	add_globals(q, ret);
-	if (s && q->dag->slots_cn)
+	if (s && q->attempt.dag->slots_cn)
 		add_pause(s, ret);
 	return 0;
 }
@@ -115,7 +116,7 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 void sql_query_limit_job(const struct sql_query *q, struct coord_job *job)
 {
 	struct admit_cost before = { 0 };
-	job->isolated = !q->dag->cached.hits &&
+	job->isolated = !q->attempt.dag->cached.hits &&
 	                admit_history_get(q->cx->server->history, q->statement, &before) &&
 	                before.exhausted;
 	job->compute_nodes = sql_query_compute_nodes;
@@ -139,7 +140,7 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	if (q->cx->session) {
 		q->cx->session->last.cpu_ms += used.work_ms;
 		q->cx->session->last.mem_bytes = used.bytes;
-		if (q->dag->slots_cn)
+		if (q->attempt.dag->slots_cn)
 			q->cx->session->cn_ended_ms = clock_mono_ms();
 	}
 	/* Tasks that were broken off tell nothing. */
@@ -150,7 +151,7 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	used.exhausted = rc != 0 && short_of_memory;
 	if (used.exhausted) /* with all of it, each repeat would empty its nodes */
 		used.bytes = q->node_memory / 2;
-	if (!q->dag->cached.hits &&
-	    (rc == 0 || short_of_memory || used.work_ms > q->dag->cost.work_ms))
+	if (!q->attempt.dag->cached.hits &&
+	    (rc == 0 || short_of_memory || used.work_ms > q->attempt.dag->cost.work_ms))
 		admit_history_put(q->cx->server->history, q->statement, used);
 }

@@ -26,81 +26,96 @@ enum sql_generic_state {
 	SQL_GENERIC_CACHED,
 };
 
-/* A query on its way. */
-struct sql_query {
-	const struct sql_query_context *cx;
-	struct sql_sink *sink; /* NULL: an INSERT */
-	struct str source;     /* as it came */
-	struct buf text;       /* normalised */
-	json_t *ast;           /* allowed, not bound */
+/* What binding and planning produce. Planning again discards all of it. */
+struct sql_attempt {
 	struct plan_query *bound;
 	VEC(struct sql_external *) externals; /* its tables of other catalogs */
-	bool uncached;                        /* their metadata is read again at each binding */
-	bool renewed;                         /* their metadata was, after a failure */
-	struct {                              /* lake_limit.c */
-		size_t files;                 /* to try first; 0: all */
-		int64_t rows;                 /* that make the result complete */
-		bool partial;                 /* the plan lacks some files */
-	} batch;
-	struct types_type *types; /* of the result: see sql/result/result.h */
-	struct sql_mv_step *step; /* of a refresh, or NULL */
-	struct {                  /* materialized ones */
+	struct types_type *types;             /* of the result: see sql/result/result.h */
+	struct {                              /* materialized ones */
 		bool used;
 		char *explanation;
 		VEC(struct coord_version) versions; /* that the choice depends on */
 	} views;
-	struct buf redacted; /* the text of watch.sql */
-	bool on_backends;    /* backends read the files of others, since there is no compute node */
 	struct coord_node *nodes;
 	size_t n_nodes;
+	bool on_backends; /* BEs read external files, since there is no CN */
 	struct coord_dag *dag;
-	struct sql_parameters parameters; /* of a SELECT */
-	enum sql_generic_state generic_state;
-	struct sql_plan *generic; /* that serves it, or NULL */
+	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
 	int64_t ddl_index;        /* meta_ddl_index() before it was planned */
 	const char *s3_json;      /* the built-in volume, with the keys that are in the plan */
-	struct sql_plan *planned; /* the cached plan that dag comes from: there is no tree */
-	unsigned variant;         /* of its text's plans */
-	bool is_volatile; /* it, or a view that it reads, calls a non-deterministic function */
-	bool streams, streamed;  /* its sink takes rows while it runs; and has */
-	bool explains, analyzes; /* EXPLAIN; EXPLAIN ANALYZE */
-	bool stored;             /* a definition, which cannot use variables */
-	bool sketches;           /* bind.h; implied for a write */
-	bool in_view;            /* the text that is being parsed is a view's */
-	bool momentary;          /* depends on the clock or the session */
-	bool warned;             /* of a constant, which a cached plan or result would not */
-	bool *zoned;             /* allow.h */
-	uint64_t inlined;        /* a hash of the views and user-defined functions that it uses */
+	const struct cache_key *claimed; /* of dag */
+};
+
+/* All but `attempt` lasts for the statement. */
+struct sql_query {
+	/* Set by the caller. */
+	const struct sql_query_context *cx;
+	struct sql_sink *sink;            /* NULL: an INSERT */
+	json_t *output;                   /* of an INSERT */
+	struct sql_mv_step *step;         /* of a refresh, or NULL */
 	const struct sql_source *sources; /* or NULL */
 	const struct sql_subset *subset;  /* of its target, or NULL */
-	struct sql_txn *txn;              /* a snapshot of its own while it is bound, or NULL */
-	bool single_node;                 /* no statement of the planner's own: one was refused */
-	bool refused;                     /* that was why */
-	uint64_t statement;               /* sql_statement_digest() */
-	int64_t warehouse, node_memory;   /* the second: for queries, of the largest of nodes */
-	struct meta_group group;          /* once it is planned */
-	int node_cores;
-	bool has_terms;
-	struct coord_settings settings; /* sql_query_exchange() */
-	struct coord_usage usage;
-	struct coord_side oversized[2]; /* as often it begins again for that */
-	size_t n_oversized;
-	size_t scan_width; /* the CNs that its scans are worth; 0: all */
-	uint64_t affinity; /* decides which CNs those are */
-	size_t width;      /* compute nodes at most; 0: all */
-	struct admit_ticket *ticket;
-	struct meta_reader reader;       /* keeps the files of its plan */
-	const struct cache_key *claimed; /* of dag */
-	struct profile_run watch;        /* what others may see of it */
-	json_t *took;                    /* by stage, as coord_run() tells it */
-	json_t *output;                  /* of an INSERT */
-	bool auto_increment;             /* as sql_insert's */
+	bool explains, analyzes;          /* EXPLAIN; EXPLAIN ANALYZE */
+	bool stored;                      /* a definition, which cannot use variables */
+	bool sketches;                    /* bind.h; implied for a write */
+	bool uncached;                    /* external metadata is read again at each binding */
+	bool auto_increment;              /* as sql_insert's */
+	bool *zoned;                      /* allow.h */
 	/* What an INSERT does to the bound query. */
 	int (*shape)(struct plan_query *q, void *arg, struct err *err);
 	void *shape_arg;
 	bool (*cancelled)(void *arg);
 	void *cancelled_arg;
 	struct err *err;
+
+	/* From its text. */
+	struct str source;  /* as it came */
+	struct buf text;    /* normalised */
+	json_t *ast;        /* allowed, not bound */
+	uint64_t statement; /* sql_statement_digest() */
+	uint64_t inlined;   /* a hash of the views and user-defined functions that it uses */
+	bool is_volatile;   /* it, or a view that it reads, calls a non-deterministic function */
+	bool momentary;     /* depends on the clock or the session */
+	bool warned;        /* of a constant, which a cached plan or result would not */
+	bool in_view;       /* the text that is being parsed is a view's */
+	struct sql_parameters parameters; /* of a SELECT */
+	enum sql_generic_state generic_state;
+	struct sql_plan *generic; /* that serves it, or NULL */
+	unsigned variant;         /* of its text's plans */
+
+	struct sql_attempt attempt;
+
+	/* What earlier attempts have changed for the next. */
+	bool single_node;               /* no statement of the planner's own: one was refused */
+	bool refused;                   /* that was why */
+	bool renewed;                   /* external metadata was read again, after a failure */
+	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
+	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
+	size_t n_oversized;
+	struct {              /* lake_limit.c */
+		size_t files; /* to try first; 0: all */
+		int64_t rows; /* that make the result complete */
+		bool partial; /* the plan lacks some files */
+	} batch;
+
+	/* Its resources. */
+	int64_t warehouse, node_memory; /* the second: for queries, of the largest of nodes */
+	int node_cores;
+	struct meta_group group; /* once it is planned */
+	bool has_terms;
+	struct coord_settings settings; /* sql_query_exchange() */
+	size_t scan_width;              /* the CNs that its scans are worth; 0: all */
+	uint64_t affinity;              /* decides which CNs those are */
+	size_t width;                   /* compute nodes at most; 0: all */
+	struct admit_ticket *ticket;
+	struct meta_reader reader; /* keeps the files of its plan */
+
+	/* What it reports. */
+	bool streams, streamed; /* its sink takes rows while it runs; and has */
+	struct coord_usage usage;
+	struct profile_run watch; /* what others may see of it */
+	struct buf redacted;      /* the text of watch.sql */
+	json_t *took;             /* by stage, as coord_run() tells it */
 };
 
 static inline bool sql_query_is_profiled(const struct sql_query *q)
@@ -163,7 +178,7 @@ const struct coord_settings *sql_query_exchange(struct sql_query *q);
 struct plan_width sql_query_width(struct sql_query *q); /* once it is planned for all nodes */
 /* Whether its plan exchanges so many rows between CNs that this costs more than all its other work. */
 bool sql_query_shuffle_dominates(const struct sql_query *q);
-void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->nodes */
+void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->attempt.nodes */
 void sql_query_explain_choice(struct sql_query *q, const struct plan_width *w);
 
 /* query_admit.c. Its first plan, from what is kept or when it is its turn to plan. */
@@ -219,7 +234,7 @@ int sql_query_watched(struct sql_query *q, int rc);
 /* coord's progress of the query arg. */
 void sql_query_progress(void *arg, const size_t *done, size_t n_stages);
 
-/* Gives the session the warnings of q->bound. */
+/* Gives the session the warnings of q->attempt.bound. */
 void sql_query_warn(struct sql_query *q);
 
 #endif

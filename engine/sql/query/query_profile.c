@@ -22,7 +22,7 @@ void sql_query_progress(void *arg, const size_t *done, size_t n_stages)
 	struct sql_query *q = arg;
 	struct profiles *p = q->cx->server->profiles;
 	if (p && json_array_size(q->watch.stages) != n_stages)
-		profile_set_stages(p, &q->watch, plan_profile(q->dag, NULL));
+		profile_set_stages(p, &q->watch, plan_profile(q->attempt.dag, NULL));
 	profile_progress(p, &q->watch, done, n_stages);
 }
 
@@ -40,10 +40,10 @@ int sql_query_watched(struct sql_query *q, int rc)
 	};
 	if (q->refused)
 		end.fallback = "a worker refused a statement of the plan";
-	else if (q->dag && q->dag->fallback[0])
-		end.fallback = q->dag->fallback;
-	if (end.keep && q->dag)
-		end.stages = plan_profile(q->dag, q->took);
+	else if (q->attempt.dag && q->attempt.dag->fallback[0])
+		end.fallback = q->attempt.dag->fallback;
+	if (end.keep && q->attempt.dag)
+		end.stages = plan_profile(q->attempt.dag, q->took);
 	_cleanup_json_ json_t *cost =
 		end.keep ? coord_cost_json(&q->usage, &sql_query_exchange(q)->prices) : NULL;
 	end.cost = cost;

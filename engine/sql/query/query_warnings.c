@@ -63,8 +63,8 @@ static void warn_quoted_names(struct plan_query *bound, struct str sql)
 
 void sql_query_warn(struct sql_query *q)
 {
-	warn_quoted_names(q->bound, q->source);
-	q->warned |= q->bound->warnings != NULL;
+	warn_quoted_names(q->attempt.bound, q->source);
+	q->warned |= q->attempt.bound->warnings != NULL;
 	if (q->cx->session)
-		sql_warn_constants(q->cx->session, q->bound->warnings);
+		sql_warn_constants(q->cx->session, q->attempt.bound->warnings);
 }

@@ -12,7 +12,7 @@ static bool binds(const struct sql_query_context *cx, const char *text, json_t *
 	json_t *node = NULL;
 	catalog.stars = stars;
 	return sql_query_parse_text(&q, cx->db, cx->modes, str_of(text), &node) == 0 &&
-	       bind_query(&catalog, cx->db, text, node, &q.bound, &err) == 0;
+	       bind_query(&catalog, cx->db, text, node, &q.attempt.bound, &err) == 0;
 }
 
 /* Appends the text up to the first * after `from`, and its columns. Returns where it ends; 0: there is none. */

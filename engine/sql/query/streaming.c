@@ -11,11 +11,11 @@
 static int begin(void *arg, struct xchg_reader *rows, struct err *err)
 {
 	struct sql_query *q = arg;
-	const struct sql_plan *p = q->planned;
-	const size_t n = p ? p->n_names : q->bound->n_names;
-	autofree struct sql_column *columns =
-		sql_result_columns(rows, (const char *const *)(p ? p->names : q->bound->names),
-	                           p ? p->types : q->types, n, q->sink);
+	const struct sql_plan *p = q->attempt.planned;
+	const size_t n = p ? p->n_names : q->attempt.bound->n_names;
+	autofree struct sql_column *columns = sql_result_columns(
+		rows, (const char *const *)(p ? p->names : q->attempt.bound->names),
+		p ? p->types : q->attempt.types, n, q->sink);
 	if (columns && q->cx->session && sql_session_bool(q->cx->session, "roost_stream_results"))
 		return q->sink->stream(q->sink, columns, n, rows, err);
 	xchg_reader_free(rows);
@@ -41,13 +41,15 @@ int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret
                          struct xchg_reader **ret_rows)
 {
 	struct coord_streaming streaming = { .begin = begin, .arg = q };
-	job.streaming = q->streams && q->dag->may_stream && !q->batch.partial ? &streaming : NULL;
-	int rc = coord_run(q->cx->server->coord, q->dag, &job, ret_answer, ret_rows, q->err);
+	job.streaming =
+		q->streams && q->attempt.dag->may_stream && !q->batch.partial ? &streaming : NULL;
+	int rc =
+		coord_run(q->cx->server->coord, q->attempt.dag, &job, ret_answer, ret_rows, q->err);
 	if (rc == SQL_ERR(3024) && q->cx->session)
 		name_timeout(q);
 	/* Older workers report a decimal overflow without its cause, so any error of a query that can overflow may be one. */
 	if (rc == SQL_ERR(1064) && q->err->cause == RPC_CAUSE_NONE &&
-	    (!q->dag->may_stream || data_get(q->output, "unload")) &&
+	    (!q->attempt.dag->may_stream || data_get(q->output, "unload")) &&
 	    !meta_level_reached(q->cx->server->meta, META_LEVEL_16))
 		q->err->cause = RPC_CAUSE_OVERFLOW;
 	q->streamed = streaming.begun;

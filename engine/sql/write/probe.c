@@ -71,14 +71,15 @@ static int run(const struct sql_query_context *cx, const struct sql_probe *p, ch
 	sql_query_watch(&q, p->text, NULL);
 	rc = sql_query_execute(&q, p->text, cx->query_id, NULL, &rows);
 	if (rc == 0)
-		rc = sql_result_send(rows, (const char *const *)q.bound->names, q.types,
-		                     q.bound->n_names, &r.sink, err);
+		rc = sql_result_send(rows, (const char *const *)q.attempt.bound->names,
+		                     q.attempt.types, q.attempt.bound->n_names, &r.sink, err);
 	autofree char *value = r.value;
 	if (sql_query_watched(&q, rc) < 0)
 		return rc;
 	*ret = TAKE_PTR(value);
 	if (p->ret_volatile)
-		*p->ret_volatile = ast_walk(q.bound->node, stop_at_volatile, NULL, NULL) < 0;
+		*p->ret_volatile =
+			ast_walk(q.attempt.bound->node, stop_at_volatile, NULL, NULL) < 0;
 	return 0;
 }
 
@@ -153,8 +154,8 @@ int sql_probe_unmatched(const struct sql_query_context *cx, const struct sql_pro
 	int rc = parse(&q, count);
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return rc;
-	const struct plan_scan *scan = q.bound->scans;
-	const struct plan_table *t = q.bound->target;
+	const struct plan_scan *scan = q.attempt.bound->scans;
+	const struct plan_table *t = q.attempt.bound->target;
 	INVARIANT(t, err);
 	while (scan->table != t)
 		scan++;

@@ -155,14 +155,16 @@ static int find_replaced(const struct write *w, const struct sql_query *q,
 	_cleanup_(plan_table_freep) struct plan_table *seen = NULL;
 	_cleanup_json_ json_t *chosen = NULL;
 	if (in->kind == META_TXN_REWRITE || in->kind == META_TXN_COMPACTION) {
-		INVARIANT(q->bound->target && q->bound->target->id == w->table, w->err);
+		INVARIANT(q->attempt.bound->target && q->attempt.bound->target->id == w->table,
+		          w->err);
 		if (marking_of(in) == SQL_MARKS_RENEW)
-			return sql_marks_renew(q->bound->target, part, ret_resolved, w->err);
+			return sql_marks_renew(q->attempt.bound->target, part, ret_resolved,
+			                       w->err);
 		if (marking_of(in))
-			return sql_marks_name(w->cx.server->meta, q->bound->target, w->txn, part,
-			                      in->ret_replaced, w->err);
-		part->gone = plan_file_names(q->bound->target);
-		part->scope = partitions_with_files(q->bound->target);
+			return sql_marks_name(w->cx.server->meta, q->attempt.bound->target, w->txn,
+			                      part, in->ret_replaced, w->err);
+		part->gone = plan_file_names(q->attempt.bound->target);
+		part->scope = partitions_with_files(q->attempt.bound->target);
 		return 0;
 	}
 	if (in->kind != META_TXN_OVERWRITE && !in->partitions)
@@ -192,7 +194,7 @@ static int commit_maintenance(struct sql_query *q, const struct sql_insert *in,
 		return sql_mv_step_commit(q, from->table, part);
 	DATA_EACH(data_file, in->subset && !marking_of(in) ? from->pieces : NULL)
 		json_object_set_new(data_file, "compacted", json_true());
-	return sql_subset_commit(q->cx->server->meta, q->bound->target, &part, q->err);
+	return sql_subset_commit(q->cx->server->meta, q->attempt.bound->target, &part, q->err);
 }
 
 static int finish(struct write *w, struct sql_query *q, const struct sql_insert *in,
@@ -200,7 +202,7 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 {
 	json_t *data_files =
 		json_object_get(answer, json_object_get(answer, "rowsets") ? "rowsets" : "objects");
-	size_t scans = count_scans(q->bound, txn->table);
+	size_t scans = count_scans(q->attempt.bound, txn->table);
 	struct sql_txn_part part = { .txn = txn->txn,
 		                     .table = txn->table,
 		                     .schema = txn->schema,
@@ -223,7 +225,7 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 	if (rc == 0 && in->written)
 		rc = in->written(in->arg, part.pieces, part.rows, w->err);
 	if (rc == 0 && in->kind == META_TXN_COMPACTION && !marking_of(in))
-		rc = sql_rewrite_check(&w->cx, in, q->bound->target, &part, w->err);
+		rc = sql_rewrite_check(&w->cx, in, q->attempt.bound->target, &part, w->err);
 	/* The transaction's later statements must not generate this one's explicit values. */
 	if (rc == 0 && w->txn->open)
 		rc = meta_raise_ids(w->cx.server->meta, txn->table, meta_greatest_id(data_files),
@@ -300,7 +302,7 @@ static int attempt(struct write *w)
 	int64_t definition = definition_version(w);
 	rc = sql_insert_execute(&q, &in, &txn, &answer);
 	/* It may have read rows of a partition that is newer than those which it can write. */
-	if (rc == SQL_ERR(1064) && q.bound && count_scans(q.bound, w->table) &&
+	if (rc == SQL_ERR(1064) && q.attempt.bound && count_scans(q.attempt.bound, w->table) &&
 	    definition != definition_version(w))
 		rc = redefined(&in, w->err);
 	if (rc == 0)

@@ -14,12 +14,12 @@ static const struct cache_key *first_entry(const struct coord_dag *d)
 /* It waits without its slots, and only once: what the other computes may not be kept. */
 int sql_query_claim(struct sql_query *q, struct str sql)
 {
-	const struct cache_key *key = first_entry(q->dag);
+	const struct cache_key *key = first_entry(q->attempt.dag);
 	struct cache *cache = q->cx->server->cache;
 	if (!key || q->cx->cache.verify)
 		return 0;
 	if (cache_claim(cache, key) == CACHE_MINE) {
-		q->claimed = key;
+		q->attempt.claimed = key;
 		return 0;
 	}
 	struct deadline by = deadline_in(q->cx->query_timeout_ms);
@@ -36,10 +36,11 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 
 void sql_query_unclaim(struct sql_query *q)
 {
-	if (q->claimed)
-		cache_release(q->cx->server->cache, TAKE_PTR(q->claimed));
-	if (q->dag->cached.postponed)
-		cache_postpone(q->cx->server->cache, q->dag->cached.family);
-	if (q->dag->cached.ranges)
-		cache_count(q->cx->server->cache, q->dag->cached.ranges, q->dag->cached.hits);
+	if (q->attempt.claimed)
+		cache_release(q->cx->server->cache, TAKE_PTR(q->attempt.claimed));
+	if (q->attempt.dag->cached.postponed)
+		cache_postpone(q->cx->server->cache, q->attempt.dag->cached.family);
+	if (q->attempt.dag->cached.ranges)
+		cache_count(q->cx->server->cache, q->attempt.dag->cached.ranges,
+		            q->attempt.dag->cached.hits);
 }

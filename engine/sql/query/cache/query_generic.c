@@ -60,8 +60,8 @@ void sql_query_refresh_generic(struct sql_query *q)
 {
 	const struct sql_server *server = q->cx->server;
 	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
-	if (!q->generic || q->planned != q->generic || q->bound || q->generic->generic->lookup ||
-	    q->generic->ddl_index == meta_ddl_index(server->meta))
+	if (!q->generic || q->attempt.planned != q->generic || q->attempt.bound ||
+	    q->generic->generic->lookup || q->generic->ddl_index == meta_ddl_index(server->meta))
 		return;
 	_cleanup_(sql_plan_dropp) struct sql_plan *p =
 		sql_plans_get(server->plans, buf_cstr(&q->parameters.key));
@@ -120,16 +120,16 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 	_cleanup_(plan_generic_close) struct plan_generic_run run;
 	if (!plan_generic_open(g->plan, server->meta, q->parameters.texts, &run))
 		return NULL;
-	struct plan_query *bound = q->bound;
-	q->bound = g->shared_data ? &run.query : bound;
+	struct plan_query *bound = q->attempt.bound;
+	q->attempt.bound = g->shared_data ? &run.query : bound;
 	if (g->shared_data)
 		sql_query_add_volumes(q);
 	if (!maker)
 		sql_query_list_nodes(q);
-	q->bound = bound;
+	q->attempt.bound = bound;
 	const struct plan_input in = {
-		.nodes = q->nodes,
-		.n_nodes = q->n_nodes,
+		.nodes = q->attempt.nodes,
+		.n_nodes = q->attempt.n_nodes,
 		.s3_json = g->shared_data ? conf_s3_latest(server->s3_json) : NULL,
 		.spread = str_hash(str_of(q->cx->query_id), 0),
 		.optimise = make_logical,
@@ -171,11 +171,11 @@ bool sql_query_from_generic(struct sql_query *q)
 	}
 	sql_generic_print(g, &q->parameters, &d->stages[0]);
 	sql_logical_used += values != NULL;
-	coord_dag_free(q->dag);
-	q->dag = TAKE_PTR(d);
-	sql_plan_drop(q->planned);
-	q->planned = sql_plan_use(q->generic);
-	q->ddl_index = q->generic->ddl_index;
+	coord_dag_free(q->attempt.dag);
+	q->attempt.dag = TAKE_PTR(d);
+	sql_plan_drop(q->attempt.planned);
+	q->attempt.planned = sql_plan_use(q->generic);
+	q->attempt.ddl_index = q->generic->ddl_index;
 	sql_generic_used++;
 	return true;
 }
@@ -188,7 +188,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 		plan_generic_query(q->generic->generic->plan, catalog, q->parameters.texts);
 	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta))
 		return false;
-	q->bound = TAKE_PTR(bound);
+	q->attempt.bound = TAKE_PTR(bound);
 	q->is_volatile |= !q->generic->repeatable;
 	sql_generic_used++;
 	return true;
@@ -202,17 +202,18 @@ static const json_t *aggregation_of(const struct coord_dag *d)
 /* Whether the planner has chosen what plan_generic_dag() does. */
 static bool is_one_task(const struct sql_query *q)
 {
-	const struct coord_dag *d = q->dag;
+	const struct coord_dag *d = q->attempt.dag;
 	bool shared_data = false;
-	for (size_t i = 0; i < q->bound->n_tables; i++)
-		shared_data |= q->bound->tables[i]->storage != META_LOCAL;
+	for (size_t i = 0; i < q->attempt.bound->n_tables; i++)
+		shared_data |= q->attempt.bound->tables[i]->storage != META_LOCAL;
 	DATA_EACH(input,
 	          d->n_stages == 1 && d->stages[0].n_tasks ? d->stages[0].tasks[0].inputs : NULL)
 		if (json_object_get(input, "select"))
 			return false;
 	return d->n_stages == 1 && d->stages[0].n_tasks == 1 && d->stages[0].ast &&
 	       d->stages[0].place == (shared_data ? META_CN : META_BE) && !d->cached.ranges &&
-	       !q->views.used && (!q->width || (shared_data && q->settings.goal == COORD_FAST));
+	       !q->attempt.views.used &&
+	       (!q->width || (shared_data && q->settings.goal == COORD_FAST));
 }
 
 /* Gives g its logical plan. False: with that, it does not aggregate in the scan as the run did. */
@@ -220,7 +221,7 @@ static bool adopt_aggregation(struct sql_query *q, struct sql_generic *g)
 {
 	_cleanup_(coord_dag_freep) struct coord_dag *d =
 		task_of(q, g, NULL, &(struct maker){ q, &g->logical });
-	return d && json_equal(aggregation_of(d), aggregation_of(q->dag));
+	return d && json_equal(aggregation_of(d), aggregation_of(q->attempt.dag));
 }
 
 /* Binds the query with its parameters marked. */
@@ -234,29 +235,30 @@ static struct sql_generic *make(const struct sql_query *q, bool one_task)
 	int rc = sql_query_bind(&marked);
 	sql_lake_clear(&marked);
 	if (rc < 0 || marked.momentary) {
-		plan_query_free(marked.bound);
+		plan_query_free(marked.attempt.bound);
 		return NULL;
 	}
 	json_t *pruning = one_task ? json_array() : NULL;
-	for (size_t i = 0; one_task && i < marked.bound->n_scans; i++) {
-		json_t *condition = sql_pruning_condition(&marked, &marked.bound->scans[i], NULL);
+	for (size_t i = 0; one_task && i < marked.attempt.bound->n_scans; i++) {
+		json_t *condition =
+			sql_pruning_condition(&marked, &marked.attempt.bound->scans[i], NULL);
 		json_array_append_new(pruning, condition ? condition : json_null());
 	}
-	return sql_generic_new(marked.bound, pruning, &q->parameters, counts);
+	return sql_generic_new(marked.attempt.bound, pruning, &q->parameters, counts);
 }
 
 static bool reads_external(const struct sql_query *q)
 {
-	for (size_t i = 0; i < q->bound->n_tables; i++)
-		if (q->bound->tables[i]->lake)
+	for (size_t i = 0; i < q->attempt.bound->n_tables; i++)
+		if (q->attempt.bound->tables[i]->lake)
 			return true;
-	return q->externals.n > 0;
+	return q->attempt.externals.n > 0;
 }
 
 /* A materialized view may serve other values, or these after its next refresh. */
 static bool awaits_views(const struct sql_query *q, const struct sql_generic *g)
 {
-	return q->views.versions.n && !g->lookup;
+	return q->attempt.views.versions.n && !g->lookup;
 }
 
 /* At the start of a burst every session finds the plan missing, and only the first to finish need make it. */
@@ -264,7 +266,7 @@ static bool was_made_meanwhile(const struct sql_query *q)
 {
 	_cleanup_(sql_plan_dropp) struct sql_plan *p =
 		sql_plans_get(q->cx->server->plans, buf_cstr(&q->parameters.key));
-	return p && p->ddl_index == q->ddl_index && (p->generic || p->refused);
+	return p && p->ddl_index == q->attempt.ddl_index && (p->generic || p->refused);
 }
 
 void sql_query_keep_generic(struct sql_query *q)
@@ -275,10 +277,10 @@ void sql_query_keep_generic(struct sql_query *q)
 	if (q->momentary || q->warned || q->refused || reads_external(q))
 		return;
 	const bool one_task = is_one_task(q);
-	if (q->generic && q->generic->ddl_index == q->ddl_index &&
+	if (q->generic && q->generic->ddl_index == q->attempt.ddl_index &&
 	    (!one_task || awaits_views(q, q->generic->generic)))
 		return;
-	if ((!q->generic || q->generic->ddl_index != q->ddl_index) && was_made_meanwhile(q))
+	if ((!q->generic || q->generic->ddl_index != q->attempt.ddl_index) && was_made_meanwhile(q))
 		return;
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;
@@ -289,11 +291,11 @@ void sql_query_keep_generic(struct sql_query *q)
 		p.generic->tried_task &= !awaits_views(q, p.generic);
 		if (p.generic->parts &&
 		    (!p.generic->tried_task ||
-		     (aggregation_of(q->dag) && !adopt_aggregation(q, p.generic))))
+		     (aggregation_of(q->attempt.dag) && !adopt_aggregation(q, p.generic))))
 			json_decref(TAKE_PTR(p.generic->parts));
-		p.generic->tried_cache = may_cache(q, q->dag->cost.scan_rows);
-		p.generic->tried_aggregation = may_aggregate(q, q->dag->cost.scan_rows);
-		p.generic->scan_rows = q->dag->cost.scan_rows;
+		p.generic->tried_cache = may_cache(q, q->attempt.dag->cost.scan_rows);
+		p.generic->tried_aggregation = may_aggregate(q, q->attempt.dag->cost.scan_rows);
+		p.generic->scan_rows = q->attempt.dag->cost.scan_rows;
 		p.generic->digest = q->statement;
 		q->generic_state = p.generic->parts ? SQL_GENERIC_CACHED : SQL_GENERIC_REFUSED;
 	}

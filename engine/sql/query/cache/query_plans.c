@@ -29,14 +29,15 @@ bool sql_query_is_current(const struct sql_query *q, const struct coord_version 
 
 struct sql_plan sql_query_entry(const struct sql_query *q)
 {
-	struct sql_plan p = { .ddl_index = q->ddl_index,
-		              .s3_json = q->s3_json,
+	struct sql_plan p = { .ddl_index = q->attempt.ddl_index,
+		              .s3_json = q->attempt.s3_json,
 		              .repeatable = sql_query_is_repeatable(q),
-		              .n_names = q->bound->n_names,
-		              .types = sql_result_types(q->types, q->bound->n_names),
-		              .names = xcalloc(q->bound->n_names + 1, sizeof(*p.names)) };
+		              .n_names = q->attempt.bound->n_names,
+		              .types =
+		                      sql_result_types(q->attempt.types, q->attempt.bound->n_names),
+		              .names = xcalloc(q->attempt.bound->n_names + 1, sizeof(*p.names)) };
 	for (size_t i = 0; i < p.n_names; i++)
-		p.names[i] = xstrdup(q->bound->names[i]);
+		p.names[i] = xstrdup(q->attempt.bound->names[i]);
 	return p;
 }
 
@@ -59,12 +60,13 @@ static char *key_of(struct sql_query *q)
 
 static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
 {
-	if (q->n_nodes != d->n_nodes)
+	if (q->attempt.n_nodes != d->n_nodes)
 		return false;
-	for (size_t i = 0; i < q->n_nodes; i++)
-		if (q->nodes[i].id != d->nodes[i].id || q->nodes[i].role != d->nodes[i].role ||
-		    q->nodes[i].spot != d->nodes[i].spot ||
-		    strcmp(q->nodes[i].rpc, d->nodes[i].rpc) != 0)
+	for (size_t i = 0; i < q->attempt.n_nodes; i++)
+		if (q->attempt.nodes[i].id != d->nodes[i].id ||
+		    q->attempt.nodes[i].role != d->nodes[i].role ||
+		    q->attempt.nodes[i].spot != d->nodes[i].spot ||
+		    strcmp(q->attempt.nodes[i].rpc, d->nodes[i].rpc) != 0)
 			return false;
 	return true;
 }
@@ -102,12 +104,12 @@ bool sql_query_from_plans(struct sql_query *q)
 		sql_plan_drop(p);
 		return false;
 	}
-	coord_dag_free(q->dag);
-	q->dag = coord_dag_use(p->dag);
-	sql_plan_drop(q->planned);
-	q->planned = p;
-	q->ddl_index = p->ddl_index;
-	q->s3_json = p->s3_json;
+	coord_dag_free(q->attempt.dag);
+	q->attempt.dag = coord_dag_use(p->dag);
+	sql_plan_drop(q->attempt.planned);
+	q->attempt.planned = p;
+	q->attempt.ddl_index = p->ddl_index;
+	q->attempt.s3_json = p->s3_json;
 	return true;
 }
 
@@ -134,7 +136,7 @@ static size_t count_files(const struct coord_dag *d)
 static bool outlasts_its_run(const struct sql_query *q)
 {
 	enum { ROWS_TEXT_MAX = 256 * 1024 };
-	const struct coord_dag *d = q->dag;
+	const struct coord_dag *d = q->attempt.dag;
 	return !d->cached.ranges ||
 	       (q->cx->cache.adaptive && d->cached.hits == d->cached.ranges &&
 	        json_string_length(data_get(d->cached.input, "parts.0.data")) <= ROWS_TEXT_MAX);
@@ -142,10 +144,10 @@ static bool outlasts_its_run(const struct sql_query *q)
 
 void sql_query_keep_plan(struct sql_query *q)
 {
-	const struct coord_dag *d = q->dag;
+	const struct coord_dag *d = q->attempt.dag;
 	bool small = d->n_stages < 2 && !d->cached.ranges &&
 	             q->generic_state != SQL_GENERIC_REFUSED &&
-	             !q->views.used; /* it has, or may get, a generic plan */
+	             !q->attempt.views.used; /* it has, or may get, a generic plan */
 	if (q->momentary || q->warned || q->single_node || d->guessed || !d->n_stages || small ||
 	    q->batch.partial || !outlasts_its_run(q) || count_files(d) > SQL_PLANS_FILES)
 		return;
@@ -155,7 +157,7 @@ void sql_query_keep_plan(struct sql_query *q)
 	if (d->n_stages == 1 && d->stages[0].sql && !d->users)
 		json_decref(TAKE_PTR(d->stages[0].ast)); /* a tree is a hundred times its text */
 	struct sql_plan p = sql_query_entry(q);
-	p.dag = q->dag;
+	p.dag = q->attempt.dag;
 	p.scan_width = q->scan_width;
 	p.affinity = q->affinity;
 	sql_plans_put(q->cx->server->plans, key, &p);
@@ -176,7 +178,7 @@ int sql_query_plan_shared(struct sql_query *q)
 	if (key && !mine)
 		(void)cache_wait(cache, &claim, WAIT_MS);
 	int rc = sql_query_from_plans(q) ? 0 : sql_query_plan(q);
-	if (rc == 0 && !q->planned && q->dag->cached.ranges) {
+	if (rc == 0 && !q->attempt.planned && q->attempt.dag->cached.ranges) {
 		cached_digests[q->statement % DIGESTS] = q->statement;
 		if (mine)
 			sql_query_keep_plan(q);

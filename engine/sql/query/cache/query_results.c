@@ -40,31 +40,34 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 
 bool sql_query_is_repeatable(const struct sql_query *q)
 {
-	return q->planned ? q->planned->repeatable
-	                  : q->bound && !q->momentary && !q->warned && !q->is_volatile;
+	return q->attempt.planned
+	               ? q->attempt.planned->repeatable
+	               : q->attempt.bound && !q->momentary && !q->warned && !q->is_volatile;
 }
 
 void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 {
 	autofree char *key = key_of(q);
 	_cleanup_buf_ struct buf bytes = BUF_INIT(SQL_RESULT_BYTES);
-	const struct coord_dag *d = q->dag;
+	const struct coord_dag *d = q->attempt.dag;
 	if (!key || !sql_query_is_repeatable(q) || xchg_reader_copy(rows, &bytes, NULL) < 0)
 		return;
 	struct sql_result *r = xcalloc(1, sizeof(*r));
 	const char *const *names =
-		(const char *const *)(q->planned ? q->planned->names : q->bound->names);
+		(const char *const *)(q->attempt.planned ? q->attempt.planned->names
+	                                                 : q->attempt.bound->names);
 	r->users = 1;
 	r->len = bytes.len;
 	r->rows = buf_take(&bytes);
-	r->n_names = q->planned ? q->planned->n_names : q->bound->n_names;
+	r->n_names = q->attempt.planned ? q->attempt.planned->n_names : q->attempt.bound->n_names;
 	r->names = xcalloc(r->n_names + 1, sizeof(*r->names));
-	r->types = sql_result_types(q->planned ? q->planned->types : q->types, r->n_names);
+	r->types = sql_result_types(
+		q->attempt.planned ? q->attempt.planned->types : q->attempt.types, r->n_names);
 	for (size_t i = 0; i < r->n_names; i++)
 		r->names[i] = xstrdup(names[i]);
 	r->n_versions = d->n_versions;
 	r->versions = xcalloc(d->n_versions + 1, sizeof(*r->versions));
 	memcpy(r->versions, d->versions, d->n_versions * sizeof(*r->versions));
-	r->ddl_index = q->planned ? q->planned->ddl_index : q->ddl_index;
+	r->ddl_index = q->attempt.planned ? q->attempt.planned->ddl_index : q->attempt.ddl_index;
 	sql_results_put(q->cx->server->results, key, r);
 }

@@ -39,7 +39,8 @@ static const char *type_of(const struct match *m, size_t at)
 	const json_t *element = json_array_get(json_object_get(m->all->by, "columns"), at);
 	const char *type = data_get_str(element, "expression.type");
 	return type ? type
-	            : plan_column_type(m->q->bound->scans->table, data_text(element, "name"));
+	            : plan_column_type(m->q->attempt.bound->scans->table,
+	                               data_text(element, "name"));
 }
 
 /* The digest of a partition expression as this release binds it, or -1. The stored one differs once a function has been
@@ -53,18 +54,19 @@ static int64_t current_digest(const struct sql_query *of, const json_t *expressi
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = of->cx, .err = &ignored };
 	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
 	(void)buf_addf(&query, "SELECT (%s)", data_text(expression, "text"));
-	sql_add_name(&query, " FROM ", of->bound->scans->table->db);
-	sql_add_name(&query, ".", of->bound->scans->table->name);
+	sql_add_name(&query, " FROM ", of->attempt.bound->scans->table->db);
+	sql_add_name(&query, ".", of->attempt.bound->scans->table->name);
 	if (sql_query_normalise(&q, buf_str(&query)) < 0 || sql_query_bind(&q) < 0 ||
-	    q.bound->n_scans != 1)
+	    q.attempt.bound->n_scans != 1)
 		return -1;
-	return plan_row_digest(q.bound->scans, data_get(q.bound->node, "select_list.0"));
+	return plan_row_digest(q.attempt.bound->scans,
+	                       data_get(q.attempt.bound->node, "select_list.0"));
 }
 
 static json_t *expression_as_column(void *arg, json_t *node)
 {
 	struct match *m = arg;
-	const struct plan_scan *s = m->q->bound->scans;
+	const struct plan_scan *s = m->q->attempt.bound->scans;
 	DATA_EACH(c,
 	          *ast_class(node) ? json_object_get(s->table->partitions->by, "columns") : NULL) {
 		if (!json_object_get(c, "expression"))
@@ -158,14 +160,15 @@ static int evaluate(struct match *m, struct buf *rows)
 static int decide_lists(struct sql_query *q, const json_t *where, enum meta_rows *verdicts)
 {
 	_cleanup_json_ json_t *read = json_array(), *holder = json_pack("[o]", ast_expanded(where));
-	struct match m = { q, q->bound->scans->table->partitions, .read = read };
+	struct match m = { q, q->attempt.bound->scans->table->partitions, .read = read };
 	DATA_EACH(c, json_object_get(m.all->by, "columns"))
 		m.digests[c_at] = current_digest(q, json_object_get(c, "expression"));
 	ast_replace(holder, expression_as_column, &m);
-	json_t *condition = plan_row_expression(q->bound->scans, json_array_get(holder, 0), read);
+	json_t *condition =
+		plan_row_expression(q->attempt.bound->scans, json_array_get(holder, 0), read);
 	bool plain = !(rewrite_holds(condition) & (REWRITE_NESTED | REWRITE_VOLATILE));
 	_cleanup_json_ json_t *tree = plan_use_kernels(
-		q->bound,
+		q->attempt.bound,
 		ast_new_statement(ast_new_select(json_pack("[o]", condition), NULL, NULL)));
 	_cleanup_buf_ struct buf rows = BUF_INIT(SQL_TEXT_MAX);
 	autofree char *select = NULL;
@@ -202,11 +205,13 @@ int sql_partitions_match(const struct sql_query_context *cx, const char *db, con
 	(void)buf_addf(&query, " WHERE %.*s", STR_ARG(condition));
 	int rc = sql_partitions_classify(&q, buf_str(&query), &verdicts);
 	if (rc == 0 && verdicts)
-		rc = decide_lists(&q, json_object_get(q.bound->node, "where_clause"), verdicts);
+		rc = decide_lists(&q, json_object_get(q.attempt.bound->node, "where_clause"),
+		                  verdicts);
 	if (rc < 0)
 		return rc;
 	*ret = json_pack("{s:[], s:[], s:[]}", "all", "none", "some");
-	const struct meta_partitions *p = verdicts ? q.bound->scans->table->partitions : NULL;
+	const struct meta_partitions *p =
+		verdicts ? q.attempt.bound->scans->table->partitions : NULL;
 	DATA_EACH(c, p ? json_object_get(p->by, "columns") : NULL)
 		if (data_get(c, "expression.zone") && !data_is(c, "expression.zone", cx->zone))
 			json_object_set_new(*ret, "zone",

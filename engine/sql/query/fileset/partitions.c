@@ -38,7 +38,8 @@ static void fold(struct fold *f, json_t *e)
 	struct err ignored = ERR_INIT;
 	_cleanup_json_ json_t *none = json_array();
 	_cleanup_json_ json_t *tree = plan_use_kernels(
-		f->q->bound, ast_new_statement(ast_new_select(json_pack("[O]", e), NULL, NULL)));
+		f->q->attempt.bound,
+		ast_new_statement(ast_new_select(json_pack("[O]", e), NULL, NULL)));
 	autofree char *select = exec_print(tree, NULL), *answer = NULL;
 	if (!select)
 		return;
@@ -97,11 +98,12 @@ json_t *sql_pruning_condition(const struct sql_query *q, const struct plan_scan 
 
 void sql_query_prune(struct sql_query *q)
 {
-	for (size_t i = 0; i < q->bound->n_scans; i++) {
+	for (size_t i = 0; i < q->attempt.bound->n_scans; i++) {
 		bool folded = false;
-		_cleanup_json_ json_t *all = sql_pruning_condition(q, &q->bound->scans[i], &folded);
+		_cleanup_json_ json_t *all =
+			sql_pruning_condition(q, &q->attempt.bound->scans[i], &folded);
 		if (folded)
-			plan_prune_by(&q->bound->scans[i], all);
+			plan_prune_by(&q->attempt.bound->scans[i], all);
 	}
 }
 
@@ -110,11 +112,11 @@ int sql_partitions_classify(struct sql_query *q, struct str query, enum meta_row
 	int rc = sql_query_normalise(q, query);
 	if (rc < 0 || (rc = sql_query_bind(q)) < 0)
 		return rc;
-	if (q->bound->n_scans != 1 || !q->bound->scans->table->partitions)
+	if (q->attempt.bound->n_scans != 1 || !q->attempt.bound->scans->table->partitions)
 		return 0;
-	json_t *where = json_object_get(q->bound->node, "where_clause");
-	(void)ast_walk(where, fold_compared, &(struct fold){ q, q->bound->scans, 0 }, NULL);
-	*ret = plan_judge_partitions(q->bound->scans, where);
+	json_t *where = json_object_get(q->attempt.bound->node, "where_clause");
+	(void)ast_walk(where, fold_compared, &(struct fold){ q, q->attempt.bound->scans, 0 }, NULL);
+	*ret = plan_judge_partitions(q->attempt.bound->scans, where);
 	return 0;
 }
 

@@ -75,17 +75,17 @@ int sql_mv_step_plan(struct sql_query *q)
 		merge |= u->written && u->state != REWRITE_STALE;
 	}
 	merge = merge && v->fact && !s->r->force && !q->single_node &&
-	        !rewrite_match(q->bound, v, true, &m);
+	        !rewrite_match(q->attempt.bound, v, true, &m);
 	for (size_t i = 0; !merge && i < v->units.n; i++)
 		if (v->units.v[i].written)
 			v->units.v[i].state = REWRITE_STALE;
 	rewrite_narrow(v);
-	q->views.used = merge;
+	q->attempt.views.used = merge;
 	if (merge) {
-		rewrite_apply(q->bound, v, &m);
+		rewrite_apply(q->attempt.bound, v, &m);
 	} else {
-		plan_query_free(q->bound);
-		q->bound = TAKE_PTR(v->def);
+		plan_query_free(q->attempt.bound);
+		q->attempt.bound = TAKE_PTR(v->def);
 	}
 	return 0;
 }

@@ -12,8 +12,8 @@ enum { CANDIDATES_MAX = 32, USED_MAX = 4 };
 static json_t *places_of(const struct sql_query *q)
 {
 	_cleanup_buf_ struct buf all = BUF_INIT(SQL_TEXT_MAX);
-	for (size_t i = 0; i < q->externals.n; i++) {
-		const char *path = strstr(q->externals.v[i]->table->location, "://");
+	for (size_t i = 0; i < q->attempt.externals.n; i++) {
+		const char *path = strstr(q->attempt.externals.v[i]->table->location, "://");
 		if (path)
 			(void)buf_addf(&all, "%s%s\n", path + 3,
 			               str_ends(str_of(path), "/") ? "" : "/");
@@ -63,7 +63,7 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool unca
 	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
 		return sql_mv_name_definer(definer, rc, err);
 	json_object_set_new(ret->properties, SQL_MV_PLACES, places_of(&q));
-	ret->def = TAKE_PTR(q.bound);
+	ret->def = TAKE_PTR(q.attempt.bound);
 	ret->stats = server->stats;
 	for (size_t i = 0; i < ret->def->n_names && i < ret->stored->n_columns; i++)
 		if (!types_sketch_stored(ret->stored->columns[i].type, ret->stored->columns[i].own))
@@ -104,7 +104,7 @@ static json_t *candidates(const struct sql_query *q)
 	meta_rdlock(m);
 	for (const struct meta_table *t;
 	     json_array_size(all) < CANDIDATES_MAX && (t = meta_next_materialized(m, &at));)
-		if (reads_no_other(t, q->bound))
+		if (reads_no_other(t, q->attempt.bound))
 			json_array_append_new(all,
 			                      json_pack("{s:I, s:s, s:s, s:b}", "id",
 			                                (json_int_t)t->id, "db", t->db, "name",
@@ -141,7 +141,7 @@ static const char *evaluate(const struct sql_query *q, struct choice *c)
 		return "it is switched off";
 	if (*ast_str(p, SQL_MV_PLACES) && strcmp(ast_str(p, SQL_MV_ZONE), q->cx->zone) != 0)
 		return "it was created in another time zone";
-	const char *why = rewrite_match(q->bound, &c->v, tail, &c->m);
+	const char *why = rewrite_match(q->attempt.bound, &c->v, tail, &c->m);
 	for (size_t i = 0; i < c->v.units.n; i++)
 		some |= c->v.units.v[i].state != REWRITE_STALE &&
 		        json_object_size(c->v.units.v[i].rows);
@@ -175,7 +175,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		                          ? "its query fails"
 		                          : evaluate(q, &c);
 		if (c.v.stored)
-			vec_push(&q->views.versions,
+			vec_push(&q->attempt.views.versions,
 			         ((struct coord_version){ c.v.stored->id, c.v.stored->version }));
 		if (!why && (!best.v.stored || c.rows < best.rows)) {
 			struct choice worse = best;
@@ -194,8 +194,8 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		rewrite_narrow(&best.v);
 	}
 	q->momentary |= stale;
-	q->views.used = true;
-	rewrite_apply(q->bound, &best.v, &best.m);
+	q->attempt.views.used = true;
+	rewrite_apply(q->attempt.bound, &best.v, &best.m);
 	return !best.m.tail; /* no other view is of the pieces that are left */
 }
 
@@ -204,12 +204,13 @@ void sql_query_rewrite(struct sql_query *q)
 	_cleanup_buf_ struct buf used = BUF_INIT(SQL_TEXT_MAX), others = BUF_INIT(SQL_TEXT_MAX),
 				 later = BUF_INIT(SQL_TEXT_MAX);
 	for (int i = 0;
-	     i < USED_MAX && q->bound->n_scans && use_best(q, &used, i ? &later : &others); i++) {
+	     i < USED_MAX && q->attempt.bound->n_scans && use_best(q, &used, i ? &later : &others);
+	     i++) {
 	}
-	for (size_t i = 0; q->views.used && i < q->bound->n_tables; i++)
-		vec_push(&q->views.versions,
-		         ((struct coord_version){ q->bound->tables[i]->id,
-		                                  q->bound->tables[i]->version }));
-	free(q->views.explanation);
-	q->views.explanation = xasprintf("%s%s", buf_cstr(&used), buf_cstr(&others));
+	for (size_t i = 0; q->attempt.views.used && i < q->attempt.bound->n_tables; i++)
+		vec_push(&q->attempt.views.versions,
+		         ((struct coord_version){ q->attempt.bound->tables[i]->id,
+		                                  q->attempt.bound->tables[i]->version }));
+	free(q->attempt.views.explanation);
+	q->attempt.views.explanation = xasprintf("%s%s", buf_cstr(&used), buf_cstr(&others));
 }
