@@ -83,13 +83,31 @@ static duckdb_error_type type_of_text(const char *text)
 	return DUCKDB_ERROR_INVALID;
 }
 
-/* DuckDB has no error type for overflow. The prefix is anchored, because other messages quote users' values. */
+/* DuckDB has no error type for overflow. The prefixes are anchored, because other messages quote users' values. */
 static enum rpc_cause cause_of(const char *text)
 {
-	return str_starts(str_of(text), "Out of Range Error: Overflow ") ||
-	                       str_starts(str_of(text), "Out of Range Error: A result overflows")
-	               ? RPC_CAUSE_OVERFLOW
-	               : RPC_CAUSE_NONE;
+#define RANGE "Out of Range Error: "
+	static const struct {
+		const char *prefix;
+		enum rpc_cause cause;
+	} known[] = {
+		{ RANGE "A result overflows", RPC_CAUSE_DECIMAL_OVERFLOW },
+		{ RANGE "Overflow in HUGEINT addition", RPC_CAUSE_DECIMAL_OVERFLOW }, /* sum() */
+		{ RANGE "Overflow in addition of INT", RPC_CAUSE_INTEGER_OVERFLOW },
+		{ RANGE "Overflow in subtraction of INT", RPC_CAUSE_INTEGER_OVERFLOW },
+		{ RANGE "Overflow in multiplication of INT", RPC_CAUSE_INTEGER_OVERFLOW },
+		{ RANGE "Overflow in negation", RPC_CAUSE_INTEGER_OVERFLOW },
+		{ RANGE "Overflow in division", RPC_CAUSE_INTEGER_OVERFLOW },
+		{ RANGE "Overflow on abs", RPC_CAUSE_INTEGER_OVERFLOW },
+		{ RANGE "Overflow ", RPC_CAUSE_OVERFLOW },
+		{ RANGE, RPC_CAUSE_RAISED },
+		{ "Conversion Error: ", RPC_CAUSE_RAISED },
+		{ "Invalid Input Error: ", RPC_CAUSE_RAISED },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(known); i++)
+		if (str_starts(str_of(text), known[i].prefix))
+			return known[i].cause;
+	return RPC_CAUSE_NONE;
 }
 
 int duck_fail(struct duck_session *s, duckdb_error_type type, const char *message, struct err *err)

@@ -9,8 +9,6 @@
 
 enum {
 	SQL_MODE_PIPES_AS_CONCAT = 1,
-	SQL_MODE_WRAPS =
-		2, /* no user's: whole numbers begin again from below where they overflow */
 	SQL_MODE_GROUP_CONCAT_LEGACY = 4, /* of StarRocks before 2.5 */
 	SQL_MODE_ERROR_IF_OVERFLOW = 8,   /* of a number that becomes a DECIMAL: else NULL */
 	SQL_MODE_LOOSE_GROUP_BY = 16,     /* ONLY_FULL_GROUP_BY is not set */

@@ -28,6 +28,14 @@ enum {
 #define BIND_QUALIFIER "qualifier"
 #define BIND_PROBED "__probed"
 
+/* What replaces the checks of arithmetic, once a statement has overflowed. */
+enum {
+	BIND_WRAPS = 1,           /* integers wrap around, which changes no type */
+	BIND_WIDENS_INTEGERS = 2, /* abs() of a BIGINT and arithmetic on floor() get 128 bits */
+	BIND_WIDENS_DECIMALS = 4, /* narrowed decimals get their full precision */
+	BIND_UNCHECKED = BIND_WRAPS | BIND_WIDENS_INTEGERS | BIND_WIDENS_DECIMALS,
+};
+
 struct bind_catalog { /* where tables come from */
 	/* A copy of db.name, owned by the caller; or SQL_ERR(1146). */
 	int (*table)(void *arg, const char *db, const char *name, struct plan_table **ret,
@@ -59,8 +67,8 @@ struct bind_catalog { /* where tables come from */
 	void (*check_types)(void *arg, const json_t *probes);
 	void *files_arg; /* of these five */
 	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
-	bool wraps;  /* SQL_MODE_WRAPS */
-	bool is_row; /* a stored or load expression, which `wraps` although nothing has overflowed */
+	unsigned overflow; /* BIND_WRAPS and the like */
+	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */
 	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */
 	bool sketches; /* results keep the binary form of BITMAP, HLL and PERCENTILE */
 };

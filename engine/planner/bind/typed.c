@@ -476,12 +476,15 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 	struct typed t = { .q = q,
 		           .catalog = catalog,
 		           .probes = probes,
-		           .wraps = catalog->wraps,
+		           .wraps = catalog->overflow & BIND_WRAPS,
+		           .widens_integers = catalog->overflow & BIND_WIDENS_INTEGERS,
+		           .widens_decimals = catalog->overflow & BIND_WIDENS_DECIMALS,
 		           .raises = catalog->raises,
 		           .err = err,
 		           .columns = map_new(free),
 		           .ctes = map_new(row_free) };
 	struct typed_row row = { 0 };
+	t.has_narrow_abs = t.wraps && !t.widens_integers && bind_typed_may_hold_abs(NULL, q->node);
 	q->texts = map_new(free);
 	int rc = bind_typed_node(&t, q->node, &row);
 	if (rc == 0)

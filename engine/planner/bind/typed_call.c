@@ -184,7 +184,11 @@ struct types_type bind_typed_arithmetic(struct typed *t, json_t *e, struct types
 	const struct typed_call c = { t, e, (json_t *[]){ ast_argument(e, 0), ast_argument(e, 1) },
 		                      types, 2 };
 	struct types_type result = arithmetic_type(&c, op);
-	if (t->wraps)
+	/* What would fit once it is widened must not wrap around before that. */
+	const bool awaits_widening =
+		(result.origin.floored && result.kind >= TYPES_BIGINT && !t->widens_integers) ||
+		(t->has_narrow_abs && bind_typed_may_hold_abs(t->q, e));
+	if (t->wraps && !awaits_widening)
 		wrap(&c, op, result);
 	else
 		t->q->may_wrap |= may_wrap(&c, op, result);

@@ -64,7 +64,7 @@ static bool may_overflow(struct types_type type)
 
 struct types_type bind_typed_ordinary(const struct typed *t, struct types_type type)
 {
-	type = t->wraps ? type : types_ordinary(type);
+	type = t->widens_decimals ? type : types_ordinary(type);
 	t->q->may_wrap |= type.origin.narrowed && may_overflow(type);
 	return type;
 }
@@ -72,12 +72,12 @@ struct types_type bind_typed_ordinary(const struct typed *t, struct types_type t
 /* The type in which a result of at most `digits` integer digits is computed. After an overflow, additional places cost no range. */
 static struct types_type sized(struct typed *t, struct types_type type, int digits)
 {
-	if (t->wraps && !t->catalog->is_row && type.origin.extended &&
+	if (t->widens_decimals && !t->catalog->is_row && type.origin.extended &&
 	    type.precision == TYPES_DECIMAL_MAX && digits > types_integer_digits(type)) {
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
-	t->q->may_wrap |= !t->wraps && type.origin.extended &&
+	t->q->may_wrap |= !t->widens_decimals && type.origin.extended &&
 	                  type.precision == TYPES_DECIMAL_MAX && may_overflow(type);
 	type = bind_typed_ordinary(t, type);
 	t->decimal256 |= type.kind == TYPES_DECIMAL256 && type.origin.digits;
@@ -90,8 +90,8 @@ static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_ty
 {
 	if (result.kind == TYPES_DECIMAL256)
 		return plan_exact_call(PLAN_EXACT_DIVIDE, a, a_type, b, b_type, result);
-	const bool fails =
-		t->raises || result.origin.narrowed || (result.origin.extended && !t->wraps);
+	const bool fails = t->raises || result.origin.narrowed ||
+	                   (result.origin.extended && !t->widens_decimals);
 	autofree char *name = xasprintf("roost_divide_%d", result.scale);
 	return ast_new_function(name, json_pack("[o,o,o*]", a, b, fails ? ast_new_int(1) : NULL));
 }

@@ -97,11 +97,11 @@ static bool money(const struct typed_call *c, struct types_type *ret)
 	              ret);
 }
 
-/* Only the statement's second run, after an overflow, pays for 128 bits. */
+/* Only a statement that has overflowed pays for 128 bits. */
 static bool absolute(const struct typed_call *c, struct types_type *ret)
 {
-	c->t->q->may_wrap |= !c->t->wraps && c->types[0].kind == TYPES_BIGINT;
-	return c->t->wraps && c->types[0].kind == TYPES_BIGINT &&
+	c->t->q->may_wrap |= !c->t->widens_integers && c->types[0].kind == TYPES_BIGINT;
+	return c->t->widens_integers && c->types[0].kind == TYPES_BIGINT &&
 	       become(c, "(x) -> abs(CAST(x AS HUGEINT))", types_of(TYPES_LARGEINT), ret);
 }
 

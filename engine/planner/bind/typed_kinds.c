@@ -49,7 +49,21 @@ static int stop_at_sum(void *query, json_t *node, struct err *err)
 
 void bind_typed_shorten_sum(const struct typed *t, json_t *e, struct types_type type)
 {
-	if (type.kind == TYPES_BIGINT &&
-	    ((t->wraps && type.origin.floored) || ast_walk(e, stop_at_sum, t->q, NULL) < 0))
+	if (type.kind == TYPES_BIGINT && ((t->widens_integers && type.origin.floored) ||
+	                                  ast_walk(e, stop_at_sum, t->q, NULL) < 0))
 		plan_cast(e, "BIGINT");
+}
+
+static int stop_at_abs(void *query, json_t *node, struct err *err)
+{
+	const char *relation, *column;
+	(void)err;
+	return -(bind_is_one_of(ast_str(node, "function_name"), "abs") ||
+	         (query && ast_column(node, &relation, &column) &&
+	          !plan_query_find(query, relation)));
+}
+
+bool bind_typed_may_hold_abs(struct plan_query *q, json_t *e)
+{
+	return ast_walk(e, stop_at_abs, q, NULL) < 0;
 }

@@ -130,7 +130,7 @@ struct plan_query {
 	struct types_type *types; /* of the same, in StarRocks' terms */
 	int level; /* the feature level that kernels.h lowers it for; 0: it stays as it is bound */
 	json_t *warnings;  /* [message…] about constants that cannot be converted, or NULL */
-	bool may_wrap;     /* after an overflow, it would run again with SQL_MODE_WRAPS */
+	bool may_wrap;     /* after an overflow, it would run again with other arithmetic */
 	struct map *texts; /* of those that hold others, each to itself */
 };
 struct plan_query *plan_query_new(void);

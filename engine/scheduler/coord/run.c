@@ -324,6 +324,14 @@ static int fail(struct run *r, int mysql_errno, const char *message)
 	return err_set(r->err, SQL_ERR(mysql_errno), "%s", message);
 }
 
+/* A newer worker may send a detail that this FE does not know. */
+static int cause_of(const json_t *error)
+{
+	const int cause = (int)data_get_int(error, "cause", RPC_CAUSE_NONE),
+		  detail = (int)data_get_int(error, "detail", cause);
+	return (int)rpc_general_cause(detail) == cause ? detail : cause;
+}
+
 /* An answer that is not 200: 0 when the task is to be tried again. */
 static int task_refused(struct run *r, struct run_task *t)
 {
@@ -343,9 +351,9 @@ static int task_refused(struct run *r, struct run_task *t)
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
 	if (data_get_int(e, "cause", 0) == RPC_CAUSE_LAKE) /* a damaged file is no outage */
 		t->last.cause = RPC_CAUSE_LAKE;
-	if (strcmp(code, RPC_E_SQL) == 0)
-		return err_cause(r->err, (int)data_get_int(e, "cause", RPC_CAUSE_NONE),
-		                 fail(r, 1064, message));
+	t->failed = strcmp(code, RPC_E_SQL) == 0;
+	if (t->failed)
+		return err_cause(r->err, cause_of(e), fail(r, 1064, message));
 	if (strcmp(code, RPC_E_TIMEOUT) == 0)
 		return fail(r, 3024, message);
 	bool oom = strcmp(code, RPC_E_OOM) == 0;

@@ -183,6 +183,14 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 		json_object_set_new(j, "group", text_json(str_of(end->group)));
 	if (end && end->cost)
 		json_object_set(j, "cost", end->cost);
+	if (end && end->retries) {
+		json_int_t attempts = 1;
+		for (void *at = json_object_iter(end->retries); at;
+		     at = json_object_iter_next(end->retries, at))
+			attempts += json_integer_value(json_object_iter_value(at));
+		json_object_set_new(j, "attempts", json_integer(attempts));
+		json_object_set(j, "retries", end->retries);
+	}
 	if (end && end->fallback)
 		json_object_set_new(j, "fallback", text_json(str_of(end->fallback)));
 	json_object_set_new(j, "stages", stages ? json_deep_copy(stages) : json_array());

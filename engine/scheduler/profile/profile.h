@@ -3,7 +3,8 @@
  * Thread: safe. A query's struct profile_run is on its session's stack and belongs to that thread, except for fields read under the
  * lock here. Limits: `capacity` profiles, and PROFILE_BYTES_MAX for each PROFILE_RETAINED_MAX of them; the oldest are evicted.
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
- * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
+ * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, attempts, retries: {CAUSE: count},
+ * stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
  * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored}…], cost: {gets, puts, hedged, bytes_read,
  * bytes_written, node_seconds, money: {requests, bytes, nodes, total}}}. Unknown fields are omitted. */
 #ifndef ROOST_ENGINE_PROFILE_PROFILE_H
@@ -65,8 +66,9 @@ struct profile_end {
 	const char *group; /* NULL: it never came to the queue */
 	const char *
 		fallback; /* why it was planned the older way, or NULL; counted also when nothing is kept */
-	json_t *stages; /* stolen */
-	json_t *cost;   /* may be NULL */
+	json_t *stages;  /* stolen */
+	json_t *cost;    /* may be NULL */
+	json_t *retries; /* by cause; may be NULL */
 };
 void profile_end(struct profiles *p, struct profile_run *r, struct profile_end *end);
 

@@ -1,7 +1,7 @@
 #include "engine/sql/ddl/headroom.h"
 
 #include "engine/common/types/types.h"
-#include "engine/parser/dialect/mode.h"
+#include "engine/planner/bind/bind.h"
 #include "lib/data/json.h"
 
 int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
@@ -9,7 +9,7 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 {
 	_cleanup_json_ json_t *ordinary = NULL, *full = NULL;
 	struct sql_query_context wraps = cx;
-	wraps.modes |= SQL_MODE_WRAPS;
+	wraps.overflow = BIND_UNCHECKED;
 	DATA_EACH(column, columns) {
 		const struct types_type type = types_parse(data_text(column, "type"));
 		if (type.kind != TYPES_DECIMAL)

@@ -174,7 +174,7 @@ static int rewrite(const struct table *t)
 		rc = copy(t, name);
 	meta_rdlock(m);
 	/* The copy fails for rows of a partition that is newer than its definition. */
-	if ((rc == 0 || rc == SQL_ERR(1064)) && is_redefined(m, t))
+	if ((rc == 0 || sql_retry_may_blame_data(rc, t->err)) && is_redefined(m, t))
 		rc = meta_txn_conflict(t->db, t->name, t->err);
 	if (rc == 0 && meta_is_being_loaded(m, t->id))
 		rc = err_set(t->err, SQL_ERR(1213),
@@ -400,12 +400,11 @@ static int reorganize(struct sql_session *s, const struct sql_statement *st, str
 int sql_run_reorganize(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                        struct err *err)
 {
-	enum { TRIES = 4, PAUSE_MS = 500 }; /* a compaction also counts as a change */
-	int rc = reorganize(s, st, err);
-	for (int i = 1; rc == SQL_ERR(1213) && i < TRIES && !s->binding->stale; i++) {
-		clock_sleep_ms(PAUSE_MS);
+	struct sql_retry retry = { .scope = SQL_RETRY_REORGANIZE, .history = &s->binding->history };
+	int rc;
+	do
 		rc = reorganize(s, st, err);
-	}
+	while (sql_retry_again(&retry, sql_retry_cause(rc, s->binding, err)));
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }
 

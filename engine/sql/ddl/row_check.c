@@ -15,6 +15,7 @@
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/query/expression.h"
+#include "engine/sql/session/retry.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -234,8 +235,7 @@ static int check_generated(const struct scan *scan, const json_t *check)
 	sql_add_name(&all, "sum(CAST(", c->name);
 	(void)buf_adds(&all, " AS INT))");
 	int rc = select_one(&probing, buf_cstr(&all), "TRUE", &unused);
-	if (rc != SQL_ERR(1064) ||
-	    (err->cause != RPC_CAUSE_NONE && err->cause != RPC_CAUSE_OVERFLOW))
+	if (!sql_retry_may_blame_data(rc, err))
 		return rc;
 	bool reads =
 		sql_may_read(s, scan->table->db, scan->table->name, &(struct err)ERR_INIT) == 0;

@@ -33,8 +33,6 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-enum { TRIES = 50, TRIES_WITH_SCAN = 10 };
-
 struct alter {
 	struct sql_session *s;
 	const char *db, *name;
@@ -321,17 +319,17 @@ static int alter(struct alter *a, const char *comment)
 	bool compacted = false;
 	size_t warnings = json_array_size(a->s->warnings);
 	a->rows.s = a->s;
-	for (int tries = 1; rc == 0;) {
+	for (struct sql_retry retry = { 0 }; rc == 0;) {
 		while (json_array_size(a->s->warnings) > warnings) /* each attempt repeats them */
 			json_array_remove(a->s->warnings, warnings);
 		rc = submit(a, comment);
+		retry.scope = a->scans ? SQL_RETRY_ALTER_SCAN : SQL_RETRY_ALTER;
 		if (rc == SQL_ROW_CHECK_OVERWRITTEN && !compacted) {
 			compacted = true;
 			sql_row_check_clear(&a->rows);
 			rc = sql_compact(a->s, a->db, a->name, &(uint64_t){ 0 }, a->err);
 		} else if (rc == SQL_ROW_CHECK_AGAIN ||
-		           (rc == SQL_ERR(1213) &&
-		            tries++ < (a->scans ? TRIES_WITH_SCAN : TRIES))) {
+		           sql_retry_again(&retry, sql_retry_cause(rc, NULL, a->err))) {
 			rc = sql_binding_verify(a->s->binding, a->s->server->meta, a->err);
 		} else {
 			break;

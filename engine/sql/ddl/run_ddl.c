@@ -372,6 +372,7 @@ static int fill(struct sql_session *s, const struct sql_statement *st, const cha
 		               : sql_materialized_refresh(s, st, db, err);
 	struct sql_query_context cx = sql_session_write_context(s);
 	cx.rewrites = sql_session_rewrites(s);
+	cx.overflow = s->binding ? s->binding->history.overflow : 0;
 	return sql_query_insert(&cx, &(struct sql_insert){ db, name, .query = c->query }, ret_rows,
 	                        err);
 }
@@ -404,12 +405,13 @@ static void start_again_if_wider(struct sql_binding *b, struct sql_query_context
                                  struct str query, const json_t *columns, const struct err *why)
 {
 	_cleanup_json_ json_t *full = NULL;
-	cx.modes |= SQL_MODE_WRAPS;
-	if (!b || b->widens || b->encloses ||
-	    sql_query_describe(&cx, query, NULL, NULL, &full, NULL, &(struct err)ERR_INIT) < 0 ||
+	if (!b || b->encloses || b->history.overflow == cx.overflow)
+		return;
+	cx.overflow = b->history.overflow;
+	if (sql_query_describe(&cx, query, NULL, NULL, &full, NULL, &(struct err)ERR_INIT) < 0 ||
 	    json_equal(columns, full))
 		return;
-	b->stale = b->widens = true;
+	b->stale = true;
 	b->why = *why;
 }
 
@@ -419,8 +421,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
 	struct sql_query_context cx = sql_session_write_context(s);
-	if (s->binding && s->binding->widens)
-		cx.modes |= SQL_MODE_WRAPS;
+	cx.overflow = s->binding && !st->create->refresh ? s->binding->history.overflow : 0;
 	char prefix[SQL_TEMPORARY_PREFIX] = "";
 	int rc = sql_query_describe(&cx, st->create->query, db,
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
@@ -444,7 +445,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 	if (rc < 0)
 		sql_temporary_hide(prefix, err->msg);
 	sql_temporary_end(prefix);
-	if (rc == SQL_ERR(1064) && !st->create->refresh)
+	if (sql_retry_may_blame_data(rc, err) && !st->create->refresh)
 		start_again_if_wider(s->binding, cx, st->create->query, columns, err);
 	return rc == SQL_ERR(1050) && st->if_exists ? 0 : rc; /* somebody was faster */
 }

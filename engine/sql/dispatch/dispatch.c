@@ -1,4 +1,5 @@
-/* Parses a statement, checks its privileges and calls its handler. */
+/* The steps of a statement, in order: translate its dialect, audit it, try a cached plan, parse it, check it, and call its handler.
+ * When DDL makes its binding stale, it starts again from parsing. */
 #include "engine/parser/grammar/standard.h"
 #include "engine/parser/trino/trino.h"
 #include "engine/sql/session/escapes.h"
@@ -66,8 +67,8 @@ int sql_session_use(struct sql_session *s, const char *db, struct err *err)
 	return *db ? enter(s, in, err) : err_set(err, SQL_ERR(1049), "Unknown database ''");
 }
 
-static int run(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
-               struct err *err)
+static int call_handler(struct sql_session *s, const struct sql_statement *st,
+                        struct sql_sink *sink, struct err *err)
 {
 	int rc = sql_lake_run(s, st, sink, err);
 	if (rc != SQL_NOT_MINE)
@@ -99,7 +100,7 @@ static void warn_traps(struct sql_session *s, struct str sql)
 }
 
 /* Starts the statement's list of warnings. st is NULL for a query with a cached plan. */
-static void warn(struct sql_session *s, const struct sql_statement *st, struct str sql)
+static void reset_warnings(struct sql_session *s, const struct sql_statement *st, struct str sql)
 {
 	struct sql_parser p;
 	if (st && st->kind == SQL_STATEMENT_SHOW && st->show.kind == sql_show_kind("WARNINGS"))
@@ -119,15 +120,16 @@ static void warn(struct sql_session *s, const struct sql_statement *st, struct s
 		sql_warn_properties(s, json_object_get(step, "properties"));
 }
 
-static void begins(struct sql_session *s, const struct sql_statement *st, struct str sql)
+static void begin_statement(struct sql_session *s, const struct sql_statement *st, struct str sql)
 {
-	warn(s, st, sql);
+	reset_warnings(s, st, sql);
 	if (s->server->connections)
 		sql_connections_doing(s->server->connections, s->id, sql, meta_db_name(s->db));
 }
 
-/* SQL_NOT_MINE: it has to be read. */
-static int run_known(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+/* SQL_NOT_MINE: it has to be parsed. */
+static int run_cached_plan(struct sql_session *s, struct str sql, struct sql_sink *sink,
+                           struct err *err)
 {
 	struct sql_known known;
 	if (map_get(s->variables, "sql_select_limit") || s->txn.open || s->next_access ||
@@ -136,14 +138,14 @@ static int run_known(struct sql_session *s, struct str sql, struct sql_sink *sin
 		return SQL_NOT_MINE;
 	struct sql_query_context cx = sql_session_context(s);
 	cx.rewrites = sql_session_rewrites(s);
-	begins(s, NULL, sql);
+	begin_statement(s, NULL, sql);
 	if (!cx.plan_seed)
 		return sql_query_run_known(&cx, sql, &known, sink, err);
 	sql_known_clear(&known);
 	return SQL_NOT_MINE;
 }
 
-static void ended(struct sql_session *s, bool query, int rc, int64_t from)
+static void end_statement(struct sql_session *s, bool query, int rc, int64_t from)
 {
 	struct sql_connections *c = s->server->connections;
 	if (!c)
@@ -159,8 +161,8 @@ static bool has_target(const struct sql_statement *st)
 	       st->kind == SQL_STATEMENT_ALTER_TABLE || st->kind == SQL_STATEMENT_REORGANIZE;
 }
 
-static int run_parsed(struct sql_session *s, struct sql_statement *st, struct str sql,
-                      struct sql_binding *binding, struct sql_sink *sink, struct err *err)
+static int check_and_call(struct sql_session *s, struct sql_statement *st, struct str sql,
+                          struct sql_binding *binding, struct sql_sink *sink, struct err *err)
 {
 	struct sql_hints hints = { 0 };
 	struct sql_binding *outer = TAKE_PTR(s->binding);
@@ -188,7 +190,7 @@ static int run_parsed(struct sql_session *s, struct sql_statement *st, struct st
 	    st->kind == SQL_STATEMENT_CREATE_VIEW)
 		s->binding = binding;
 	if (rc == 0)
-		rc = run(s, st, sink, err);
+		rc = call_handler(s, st, sink, err);
 	s->binding = outer;
 	sql_hints_end(s, &hints);
 	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
@@ -197,41 +199,40 @@ static int run_parsed(struct sql_session *s, struct sql_statement *st, struct st
 	return rc;
 }
 
-static int run_text(struct sql_session *s, struct str text, struct sql_sink *sink, struct err *err)
+static int run_statement(struct sql_session *s, struct str text, struct sql_sink *sink,
+                         struct err *err)
 {
 	int64_t from = clock_mono_us();
 	s->killed = s->killed_connection;
-	int rc = sql_has_hints(text) ? SQL_NOT_MINE : run_known(s, text, sink, err);
+	int rc = sql_has_hints(text) ? SQL_NOT_MINE : run_cached_plan(s, text, sink, err);
 	if (rc != SQL_NOT_MINE) {
-		ended(s, true, rc, from);
+		end_statement(s, true, rc, from);
 		return rc;
 	}
-	bool widens = false;
-	for (int starts = 1;; starts++) { /* handlers change the parsed statement */
+	_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
+	struct sql_retry retry = { .scope = SQL_RETRY_STATEMENT, .history = &binding.history };
+	for (;; sql_binding_clear(&binding)) { /* handlers change the parsed statement */
 		_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
-		_cleanup_(sql_binding_clear) struct sql_binding binding = { .widens = widens };
 		_cleanup_buf_ struct buf sealed = BUF_INIT(SQL_TEXT_MAX);
 		struct str sql = text;
 		rc = sql_secrets_parse(s, &sql, &sealed, &st, err);
 		if (rc < 0)
 			return rc;
-		begins(s, st, sql);
-		rc = run_parsed(s, st, sql, &binding, sink, err);
-		widens = binding.widens;
-		/* Only an SQL error proves that nothing was committed. */
-		if (rc <= SQL_ERR(0) && binding.stale && !s->killed && starts < SQL_STARTS_MAX)
+		begin_statement(s, st, sql);
+		rc = check_and_call(s, st, sql, &binding, sink, err);
+		if (!s->killed && sql_retry_again(&retry, sql_retry_cause(rc, &binding, err)))
 			continue;
 		sql_transaction_leave(s, st, rc);
-		ended(s,
-		      st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT ||
-		              st->kind == SQL_STATEMENT_EXECUTE,
-		      rc, from);
+		end_statement(s,
+		              st->kind == SQL_STATEMENT_QUERY || st->kind == SQL_STATEMENT_INSERT ||
+		                      st->kind == SQL_STATEMENT_EXECUTE,
+		              rc, from);
 		return rc;
 	}
 }
 
 static int run_audited(struct sql_session *s, struct str said, struct str sql,
-                       typeof(run_text) *how, struct sql_sink *sink, struct err *err)
+                       typeof(run_statement) *how, struct sql_sink *sink, struct err *err)
 {
 	struct sql_sink *outer = s->client;
 	s->client = sink;
@@ -248,17 +249,16 @@ static int run_audited(struct sql_session *s, struct str said, struct str sql,
 
 int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
-	return run_audited(s, sql, sql, run_text, sink, err);
+	return run_audited(s, sql, sql, run_statement, sink, err);
 }
 
-static int run_empty(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
+static int send_ok(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
 	(void)sql;
 	return sql_run_nothing(s, NULL, sink, err);
 }
 
-static int run_refused(struct sql_session *s, struct str sql, struct sql_sink *sink,
-                       struct err *err)
+static int keep_error(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
 	(void)s, (void)sql, (void)sink;
 	return err->code;
@@ -282,10 +282,10 @@ int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink 
 	_cleanup_buf_ struct buf opened = BUF_INIT(SQL_TEXT_MAX);
 	struct str ours = sql_open_comments(sql, &opened) ? str_trim(buf_str(&opened)) : sql;
 	if (sql.len && !ours.len)
-		return run_audited(s, sql, sql, run_empty, sink, err);
+		return run_audited(s, sql, sql, send_ok, sink, err);
 	return sql_session_translate(s, &ours, &text, err) < 0
-	               ? run_audited(s, sql, sql, run_refused, sink, err)
-	               : run_audited(s, sql, ours, run_text, sink, err);
+	               ? run_audited(s, sql, sql, keep_error, sink, err)
+	               : run_audited(s, sql, ours, run_statement, sink, err);
 }
 
 int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

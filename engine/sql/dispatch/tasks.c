@@ -9,6 +9,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/common/background/background.h"
 #include "engine/sql/jobs/task_runs.h"
+#include "engine/common/rpc.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
@@ -115,7 +116,8 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 static bool may_retry(const struct run *r, const struct err *err, unsigned tries,
                       struct deadline patience)
 {
-	if (data_get_bool(r->is, "unsafe", false) || err->code == SQL_ERR(3024))
+	if (data_get_bool(r->is, "unsafe", false) || err->code == SQL_ERR(3024) ||
+	    err->cause == RPC_CAUSE_RAISED)
 		return false;
 	if (data_get(r->is, "schedule") ? background_is_transient(err) : background_is_outage(err))
 		return tries < TRIES || !deadline_passed(patience);

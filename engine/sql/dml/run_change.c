@@ -299,7 +299,6 @@ static bool is_pinned(struct meta *m, int64_t table)
 int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_t *ret_rows,
                 struct err *err)
 {
-	enum { TRIES = 10 };
 	struct meta *m = s->server->meta;
 	const struct sql_statement st = { .name = (char *)name };
 	meta_rdlock(m);
@@ -307,17 +306,17 @@ int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_
 	bool empty = t && !t->bytes;
 	int64_t table = t ? t->id : 0;
 	meta_rdunlock(m);
-	int rc = !t ? err->code : empty ? 0 : SQL_ERR(1213);
-	for (int i = 0; rc == SQL_ERR(1213) && i < TRIES; i++) {
+	if (!t || empty)
+		return t ? 0 : err->code;
+	for (struct sql_retry retry = { .scope = SQL_RETRY_COMPACT };;) {
 		const struct sql_query_context cx = sql_session_write_context(s);
 		autofree char *label = xasprintf("compact_%s", cx.query_id);
 		const struct sql_insert insert = {
 			.db = db, .table = name, .label = label, .kind = META_TXN_COMPACTION
 		};
-		rc = sql_copy_rows(&cx, &insert, name, ret_rows, err);
-		if (cx.binding && cx.binding->stale)
-			return rc;
-		if (rc == SQL_ERR(1213) && is_pinned(m, table)) {
+		const int rc = sql_copy_rows(&cx, &insert, name, ret_rows, err);
+		const enum rpc_cause cause = sql_retry_cause(rc, cx.binding, err);
+		if (cause == RPC_CAUSE_CONFLICT && is_pinned(m, table)) {
 			sql_warn(s, 1205,
 			         "Table %s.%s was not compacted: an open transaction is rewriting "
 			         "it",
@@ -325,6 +324,7 @@ int sql_compact(struct sql_session *s, const char *db, const char *name, uint64_
 			*ret_rows = 0;
 			return 0;
 		}
+		if (!sql_retry_again(&retry, cause))
+			return rc;
 	}
-	return rc;
 }

@@ -4,7 +4,6 @@
 #include "engine/cluster/backup/bucket.h"
 #include "engine/common/rpc.h"
 #include "engine/common/formats/field.h"
-#include "engine/parser/dialect/mode.h"
 #include "engine/sql/dml/unload_decimals.h"
 #include "engine/sql/query/external/files.h"
 #include "engine/sql/session/binding.h"
@@ -98,7 +97,7 @@ static int clean_up(const struct sql_query *q, int rc, const json_t *kept)
 	if (cleanup == CLEANED || !q->took)
 		return rc;
 	struct sql_binding *binding = q->cx->session->binding;
-	const bool overflows = rc == SQL_ERR(1064) && q->err->cause == RPC_CAUSE_OVERFLOW;
+	const bool overflows = rc < 0 && rpc_general_cause(q->err->cause) == RPC_CAUSE_OVERFLOW;
 	const bool restarts = rc < 0 && binding && binding->stale;
 	if (restarts) /* the new statement would not know of these files */
 		binding->stale = false;
@@ -141,7 +140,7 @@ static int run(const struct sql_query_context *cx, struct str query,
 	if (rc < 0)
 		return rc;
 	sql_query_watch(&q, query, "FILES");
-	rc = sql_query_execute(&q, query, cx->query_id, &answer, NULL);
+	rc = sql_query_execute(&q, query, cx->query_id, &answer);
 	rc = clean_up(&q, rc, json_object_get(answer, "objects"));
 	*ret_rows = rc == 0 ? (uint64_t)data_get_int(answer, "rows", 0) : 0;
 	return sql_query_watched(&q, rc);
@@ -211,7 +210,7 @@ static int attempt(const struct sql_query_context *cx, struct str query, json_t 
 		wide |= type_of(column).kind == TYPES_DECIMAL256;
 	if (!wide || data_get(output, "unload.csv"))
 		return run(cx, query, NULL, output, ret_rows, err);
-	if (cx->modes & SQL_MODE_WRAPS && sql_unload_measure(cx, query, &extents, err) < 0)
+	if (cx->overflow & BIND_WIDENS_DECIMALS && sql_unload_measure(cx, query, &extents, err) < 0)
 		return err->code;
 	const int rc = run(cx, query, &(struct sql_unload_decimals){ columns, extents }, output,
 	                   ret_rows, err);
@@ -220,20 +219,23 @@ static int attempt(const struct sql_query_context *cx, struct str query, json_t 
 	return rc;
 }
 
-/* After an overflow it runs again, as any query does. */
-static int run_until_fits(const struct sql_query_context *cx, struct str query, json_t *output,
+static int run_until_fits(struct sql_query_context cx, struct str query, json_t *output,
                           uint64_t *ret_rows, struct err *err)
 {
-	const int rc = attempt(cx, query, output, ret_rows, err);
-	if (!sql_query_overflows(cx, rc, err))
-		return rc;
+	struct sql_retry retry = { .scope = SQL_RETRY_UNLOAD,
+		                   .history = cx.binding ? &cx.binding->history : NULL };
 	char id[SQL_QUERY_ID];
-	const struct sql_query_context again = sql_query_wrapping(cx, id);
-	json_t *columns = NULL;
-	if (sql_query_describe(&again, query, NULL, NULL, &columns, NULL, err) < 0)
-		return err->code;
-	json_object_set_new(output, "columns", columns);
-	return attempt(&again, query, output, ret_rows, err);
+	for (;;) {
+		const int rc = attempt(&cx, query, output, ret_rows, err);
+		if (!sql_retry_again(&retry, sql_retry_cause(rc, cx.binding, err)))
+			return rc;
+		cx = sql_query_sibling(&cx, id);
+		cx.overflow = retry.overflow;
+		json_t *columns = NULL;
+		if (sql_query_describe(&cx, query, NULL, NULL, &columns, NULL, err) < 0)
+			return err->code;
+		json_object_set_new(output, "columns", columns);
+	}
 }
 
 int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
@@ -260,6 +262,6 @@ int sql_unload(struct sql_session *s, const struct sql_statement *st, struct sql
 		json_pack("{s:s, s:I, s:O, s:[], s:O, s:s, s:i, s:O}", "kind", "objects", "table",
 	                  (json_int_t)0, "columns", columns, "distribution", "s3", s3, "prefix",
 	                  prefix, "rows_per_object", META_OBJECT_ROWS, "unload", unload);
-	rc = run_until_fits(&cx, st->query, output, &rows, err);
+	rc = run_until_fits(cx, st->query, output, &rows, err);
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
 }

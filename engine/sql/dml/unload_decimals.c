@@ -33,7 +33,7 @@ int sql_unload_narrow(struct plan_query *q, void *decimals, struct err *err)
 		const struct types_type have = q->types[column_at];
 		const int scale = scale_for(have, json_array_get(d->extents, column_at));
 		if (scale < 0 && !d->extents)
-			return err_cause(err, RPC_CAUSE_OVERFLOW,
+			return err_cause(err, RPC_CAUSE_DECIMAL_OVERFLOW,
 			                 err_set(err, SQL_ERR(1064),
 			                         "Column '%.200s' has more than 38 places",
 			                         data_text(column, "name")));
@@ -76,8 +76,10 @@ static int select_extents(struct plan_query *q, void *arg, struct err *err)
 	return 0;
 }
 
-static int read_extents(struct xchg_reader *rows, json_t **ret, struct err *err)
+static int read_extents(struct sql_query *q, struct xchg_reader *rows)
 {
+	struct err *err = q->err;
+	json_t **ret = q->receive_arg;
 	_cleanup_json_ json_t *extents = json_array();
 	struct xchg_block block = { 0 };
 	size_t n = 0;
@@ -105,15 +107,15 @@ int sql_unload_measure(const struct sql_query_context *cx, struct str query, jso
                        struct err *err)
 {
 	char id[SQL_QUERY_ID];
-	const struct sql_query_context own = sql_query_wrapping(cx, id);
+	const struct sql_query_context own = sql_query_sibling(cx, id);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &own,
 		                                         .shape = select_extents,
+		                                         .receive = read_extents,
+		                                         .receive_arg = ret,
 		                                         .err = err };
-	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
 	int rc = sql_query_normalise(&q, query);
 	if (rc < 0)
 		return rc;
 	sql_query_watch(&q, query, NULL);
-	rc = sql_query_watched(&q, sql_query_execute(&q, query, id, NULL, &rows));
-	return rc < 0 ? rc : read_extents(rows, ret, err);
+	return sql_query_watched(&q, sql_query_execute(&q, query, id, NULL));
 }

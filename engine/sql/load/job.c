@@ -110,7 +110,7 @@ int sql_job_authorize(struct sql_job *j, uint64_t privilege, struct err *err)
 int sql_job_run_bound(struct sql_job *j, uint64_t privilege,
                       int (*statement)(struct sql_job *j, struct err *err), struct err *err)
 {
-	for (int starts = 1;; starts++) {
+	for (struct sql_retry retry = { .scope = SQL_RETRY_STATEMENT };;) {
 		_cleanup_(sql_binding_clear) struct sql_binding binding = { .encloses = true };
 		if (bind_table(j, privilege, &binding, err) < 0)
 			return err->code;
@@ -119,7 +119,7 @@ int sql_job_run_bound(struct sql_job *j, uint64_t privilege,
 		j->session->binding = NULL;
 		if (rc == SQL_ERR(1146) || rc == SQL_ERR(1049)) /* it may only have another name */
 			(void)sql_binding_verify(&binding, j->meta, &(struct err)ERR_INIT);
-		if (rc > SQL_ERR(0) || !binding.stale || j->stop || starts == SQL_STARTS_MAX)
+		if (j->stop || !sql_retry_again(&retry, sql_retry_cause(rc, &binding, err)))
 			return rc;
 		/* A change of distribution moves the job to a new table. */
 		_cleanup_json_ json_t *now = meta_definition(

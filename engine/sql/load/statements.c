@@ -7,6 +7,7 @@
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/catalog/state/access/secret.h"
+#include "engine/sql/session/retry.h"
 #include "lib/data/json.h"
 
 enum { ACTIVE_MAX = 256 }; /* of each type */
@@ -211,13 +212,14 @@ static int run(struct sql_session *s, const struct sql_statement *st, const char
 int sql_run_load_job(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                      struct err *err)
 {
-	enum { TRIES = 10 };
+	struct sql_retry retry = { .scope = SQL_RETRY_JOB_CONTROL };
 	const char *db = NULL;
 	if (sql_session_resolve(s, st->db, &db, err) < 0)
 		return err->code;
 	lower_names(json_object_get(st->payload, "properties"));
-	int rc = SQL_ERR(1213);
-	for (int i = 0; rc == SQL_ERR(1213) && i < TRIES; i++)
+	int rc;
+	do
 		rc = run(s, st, db, err);
+	while (sql_retry_again(&retry, sql_retry_cause(rc, NULL, err)));
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
 }

@@ -14,7 +14,6 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { TRIES = 20 };
 /* Planning a step takes time for every unit of the view, so a view with more than FEW_UNITS is refreshed in about STEPS steps. */
 enum { FEW_UNITS = 128, STEPS = 32 };
 
@@ -26,14 +25,15 @@ static bool is_cancelled(void *arg)
 }
 
 /* A limit on memory, rows, files or time may admit fewer units. */
-static bool halve_step(struct sql_mv_step *s, int rc)
+static enum rpc_cause cause_of(struct sql_mv_step *s, int rc, const struct err *err)
 {
 	size_t units = json_object_size(s->v.batch);
 	if (units < 2 || (rc != SQL_ERR(1064) && rc != SQL_ERR(1105) && rc != SQL_ERR(3024)))
-		return false;
+		return sql_retry_cause(rc, NULL, err) == RPC_CAUSE_CONFLICT ? RPC_CAUSE_CONFLICT
+		                                                            : RPC_CAUSE_NONE;
 	s->most = units / 2;
 	rewrite_view_clear(&s->v);
-	return true;
+	return RPC_CAUSE_LIMIT;
 }
 
 static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct sql_progress *p,
@@ -51,11 +51,13 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 	if (sql_mv_as_definer(&cx, v->properties, &definer, err) < 0)
 		return err->code;
 	uint64_t rows = 0;
-	int rc = SQL_ERR(1213); /* another refresh was faster */
+	struct sql_retry retry = { .scope = SQL_RETRY_REFRESH, .history = &binding->history };
+	int rc;
 	cx.query_id = p->query_id;
 	cx.binding = binding;
 	cx.cached = !s->r->force;
-	for (int i = 0; i < TRIES && (rc == SQL_ERR(1213) || halve_step(s, rc)); i++) {
+	binding->history = (struct sql_retry_history){ 0 };
+	do {
 		fd_random_hex(p->query_id, SQL_QUERY_ID / 2);
 		sql_task_run_report(cx.server->task_runs, s->run, p);
 		rc = is_cancelled(s) ? err_set(err, SQL_ERR(1317), "The refresh was cancelled")
@@ -66,7 +68,7 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 		/* The view's columns may no longer fit its query. */
 		if (sql_mv_follow(cx.server, s->r->view, err) < 0)
 			rc = err->code;
-	}
+	} while (sql_retry_again(&retry, cause_of(s, rc, err)));
 	sql_audit_work(
 		cx.server,
 		&(struct sql_audit_work){ cx.user, "refresh", insert.db, p->query_id, rows, rc },

@@ -349,7 +349,7 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	struct others others = { sql_query_catalog(&q), db, name };
 	struct bind_catalog catalog = others.all;
 	catalog.sketches = true;
-	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
+	catalog.overflow = cx->overflow;
 	if (name) {
 		catalog.table = other_table;
 		catalog.arg = &others;

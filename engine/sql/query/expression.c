@@ -48,7 +48,7 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 {
 	const struct bind_catalog catalog = { .table = row_table,
 		                              .arg = columns,
-		                              .wraps = true,
+		                              .overflow = BIND_UNCHECKED,
 		                              .is_row = true,
 		                              .sketches = q->sketches,
 		                              .raises = !lasting &&

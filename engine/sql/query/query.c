@@ -1,3 +1,5 @@
+/* The steps of a query, in order: parse, bind, plan, admit (query_admit.c), run, and send the result. An attempt is all of these but
+ * the first. sql_query_execute() is the only loop around them, and query_retry.c decides what another attempt changes. */
 #include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/infoschema.h"
@@ -38,7 +40,6 @@
 #include "lib/data/json.h"
 
 enum { LARGE_TEXT = 64 * 1024 };
-enum { REPLANS_MAX = 8 };
 
 static void discard_attempt(struct sql_query *q)
 {
@@ -71,6 +72,7 @@ void sql_query_free(struct sql_query *q)
 		mem_trim(); /* its tree was a hundred times its text, in many small pieces */
 }
 
+/* == parse =================================================================================================== */
 int sql_query_normalise(struct sql_query *q, struct str sql)
 {
 	q->source = sql;
@@ -138,19 +140,14 @@ int sql_query_parse(struct sql_query *q)
 	                            &q->ast);
 }
 
-static int count(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err)
-{
-	const struct sql_query *q = arg;
-	return exec_count(q->cx->server->parser, inputs, sql, ret, err);
-}
-
+/* == bind ==================================================================================================== */
 static int bind_tables(struct sql_query *q, bool defers)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct bind_catalog catalog = sql_query_catalog(q);
 	catalog.table = defers ? sql_deferred_table : catalog.table;
 	catalog.sketches = q->sketches || q->shape;
-	catalog.wraps = cx->modes & SQL_MODE_WRAPS;
+	catalog.overflow = sql_query_overflow(q);
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
 	sql_lake_clear(q);
 	plan_query_free(TAKE_PTR(q->attempt.bound));
@@ -208,18 +205,23 @@ static bool is_torn(const struct sql_query *q)
 
 static int bind_and_prune(struct sql_query *q, bool defers)
 {
-	enum { TRIES = 5 };
+	struct sql_retry retry = { .scope = SQL_RETRY_BINDING };
 	int rc = bind_once(q, defers);
-	if (rc < 0 || !is_torn(q))
-		return rc;
-	rc = SQL_ERR(1412);
-	for (int i = 0; rc == SQL_ERR(1412) && i < TRIES; i++) {
+	enum rpc_cause cause = rc == 0 && is_torn(q) ? RPC_CAUSE_SNAPSHOT : RPC_CAUSE_NONE;
+	for (; sql_retry_again(&retry, cause); cause = sql_retry_cause(rc, NULL, q->err)) {
 		_cleanup_(sql_txn_clear) struct sql_txn snapshot = { 0 };
 		q->txn = &snapshot;
 		rc = bind_once(q, false);
 		q->txn = NULL;
 	}
 	return rc;
+}
+
+/* == plan ==================================================================================================== */
+static int count(void *arg, const json_t *inputs, const char *sql, char **ret, struct err *err)
+{
+	const struct sql_query *q = arg;
+	return exec_count(q->cx->server->parser, inputs, sql, ret, err);
 }
 
 void sql_query_add_volumes(struct sql_query *q)
@@ -309,20 +311,12 @@ static int plan(struct sql_query *q)
 	return 0;
 }
 
-static bool aggregates_in_scan(const struct coord_dag *d)
-{
-	bool any = false;
-	for (const struct coord_stage *s = d->stages; s < d->stages + d->n_stages; s++)
-		any |= s->n_tasks && data_get(s->tasks[0].inputs, "0.hints.preagg");
-	return any;
-}
-
 /* Groups leave a node as values, and merging millions of those costs many times more than one CN needs on its codes. */
 static int plan_for_one_cn(struct sql_query *q)
 {
 	q->width = 1;
 	int rc = plan(q);
-	if (rc == 0 && !aggregates_in_scan(q->attempt.dag)) {
+	if (rc == 0 && !sql_query_aggregates_in_scan(q)) {
 		q->width = 0;
 		return plan(q);
 	}
@@ -336,8 +330,7 @@ int sql_query_plan(struct sql_query *q)
 		meta_reader_begin(q->reader.meta, &q->reader);
 	q->width = 0;
 	int rc = plan(q);
-	if (sql_lake_was_stale(q, rc))
-		rc = plan(q);
+
 	if (rc < 0 && q->attempt.views.used) { /* the view may lie on a node that is away */
 		q->single_node = true;
 		rc = plan(q);
@@ -356,56 +349,41 @@ int sql_query_plan(struct sql_query *q)
 	return rc;
 }
 
-/* Whether a worker refused a statement that the planner wrote. It is never the user's: his own is run as it is instead, for
- * its answer or its error. Memory that was short is not to be asked for on one node. */
-static bool is_refused(struct sql_query *q, int rc)
-{
-	enum {
-		ONE_NODE_VALUES = 1000 * 1000 * 1000
-	}; /* a larger write would be gathered only to fail again */
-	if (rc != SQL_ERR(1064) || q->single_node || !q->attempt.dag->n_stages)
-		return false;
-	bool generic = q->attempt.planned && q->attempt.planned->generic;
-	bool refused =
-		(q->attempt.dag->stages[q->attempt.dag->n_stages - 1].n_tasks == 1 ||
-	         q->attempt.dag->cost.values < ONE_NODE_VALUES) &&
-		((q->attempt.dag->stages[0].sql && !q->attempt.dag->stages[0].ast && !generic) ||
-	         q->attempt.dag->cached.ranges || q->attempt.views.used ||
-	         data_get(q->attempt.dag->stages[0].tasks[0].inputs, "0.hints.preagg")) &&
-		(q->err->cause == RPC_CAUSE_NONE || q->err->cause == RPC_CAUSE_OVERFLOW);
-	if (refused)
-		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
-	q->single_node |= refused;
-	q->refused |= refused;
-	return refused;
-}
-
+/* == admit and run =========================================================================================== */
 static bool sink_cancelled(void *arg)
 {
 	struct sql_sink *sink = arg;
 	return sink->cancelled && sink->cancelled(sink);
 }
 
-/* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
-int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
-                      struct xchg_reader **ret_rows)
-{
-	if (!q->cancelled && q->cx->session && q->cx->session->client) {
-		q->cancelled = sink_cancelled;
-		q->cancelled_arg = q->cx->session->client;
-	}
-	meta_reader_begin(q->cx->server->meta, &q->reader);
-	int rc = sql_query_first_plan(q);
-	if (rc == 0)
-		rc = sql_query_admit(q, sql);
-	if (rc == 0)
-		rc = sql_query_claim(q, sql);
-	if (rc < 0)
-		return rc;
+struct execution {
+	struct str sql;
 	char id[RPC_ID_LEN + 1];
-	snprintf(id, sizeof(id), "%s", run_id);
-	struct coord_job job = { .query_id = id,
-		                 .by = deadline_in(q->cx->query_timeout_ms),
+	struct deadline by; /* zero: the next run sets it */
+	json_t **ret_answer;
+};
+
+/* A later attempt keeps its slots, unless none of its CNs is left. */
+static int plan_and_admit(struct sql_query *q, struct str sql, bool first)
+{
+	meta_reader_begin(q->cx->server->meta, &q->reader);
+	int rc = first ? sql_query_first_plan(q) : sql_query_plan(q);
+	if (rc == 0 && q->ticket && q->attempt.dag->needs_cn) {
+		admit_leave(TAKE_PTR(q->ticket));
+		rc = sql_query_plan(q);
+	}
+	if (rc == 0 && !q->ticket)
+		rc = sql_query_admit(q, sql);
+	return rc == 0 && first ? sql_query_claim(q, sql) : rc;
+}
+
+static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader **ret_rows)
+{
+	if (!x->by.at_ms)
+		x->by = deadline_in(q->cx->query_timeout_ms);
+	struct coord_job job = { .query_id = x->id,
+		                 .by = x->by,
+		                 .ticket = q->ticket,
 		                 .cache = &q->cx->cache,
 		                 .profile = &q->took,
 		                 .operators = sql_query_is_profiled(q),
@@ -414,47 +392,98 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		                 .progress_arg = q,
 		                 .cancelled = q->cancelled,
 		                 .arg = q->cancelled_arg };
-	for (int i = 0;; i++) {
-		job.ticket = q->ticket; /* perhaps another than the last time */
-		sql_query_limit_job(q, &job);
-		sql_query_narrow_reader(q);
-		if (q->attempt.dag->n_stages > 1 || q->attempt.dag->slots_cn)
-			job.settings = *sql_query_exchange(q);
-		job.oversized = q->n_oversized < ARRAY_LEN(q->oversized)
-		                        ? &q->oversized[q->n_oversized]
-		                        : NULL;
-		int64_t from = clock_mono_ms();
-		profile_enter(&q->watch, PROFILE_RUNNING);
-		rc = sql_query_run_stages(q, job, ret_answer, ret_rows);
-		profile_enter(&q->watch, rc == 0 ? PROFILE_SENDING : PROFILE_PLANNING);
-		sql_query_unclaim(q);
-		sql_query_account(q, rc, clock_mono_ms() - from);
-		q->n_oversized += rc == COORD_OVERSIZED;
-		if (q->streamed || (rc <= 0 && !sql_lake_was_stale(q, rc) && !is_refused(q, rc)))
-			break;
-		if (i == REPLANS_MAX)
-			return err_set(q->err, SQL_ERR(1105),
-			               "no worker could run the query: %.400s", q->err->msg);
-		if (rc == COORD_REPLAN) {
-			log_info("query=%s event=replan reason=\"%s\"", id, q->err->msg);
-			clock_sleep_ms(SQL_REPLAN_PAUSE_MS * (i + 1));
-		}
-		/* Another id: what the attempt before left behind is being dropped. An unload finds its files by the first half. */
-		fd_random_hex(id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
-		rc = sql_query_plan(q);
-		while (rc == 0 && q->attempt.dag->needs_cn) {
-			admit_leave(TAKE_PTR(q->ticket));
-			rc = sql_query_plan(q); /* with all compute nodes that there are */
-			if (rc == 0)
-				rc = sql_query_admit(q, sql);
-		}
-		if (rc < 0)
-			return rc;
-	}
-	if (rc == 0 && q->refused) /* the tests' engine fixture looks for this */
+	sql_query_limit_job(q, &job);
+	sql_query_narrow_reader(q);
+	if (q->attempt.dag->n_stages > 1 || q->attempt.dag->slots_cn)
+		job.settings = *sql_query_exchange(q);
+	if (q->n_oversized < ARRAY_LEN(q->oversized))
+		job.oversized = &q->oversized[q->n_oversized];
+	const int64_t from = clock_mono_ms();
+	profile_enter(&q->watch, PROFILE_RUNNING);
+
+	const int rc = sql_query_run_stages(q, job, x->ret_answer, ret_rows);
+	q->attempt.run_failed = rc != 0;
+	sql_query_unclaim(q);
+	sql_query_account(q, rc, clock_mono_ms() - from);
+	return rc;
+}
+
+static int attempt(struct sql_query *q, struct execution *x, bool first)
+{
+	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
+	if (q->explains)
+		return sql_query_plan(q);
+	int rc = plan_and_admit(q, x->sql, first);
+	if (rc == 0)
+		rc = run_plan(q, x, &rows);
+	if (rc != 0)
+		return rc;
+
+	if (q->refused) /* the tests' engine fixture looks for this */
 		log_warn("query=%s event=whole_succeeded", q->cx->query_id);
 	meta_reader_end(&q->reader);
 	admit_leave(TAKE_PTR(q->ticket));
+	x->by.at_ms = 0;
+	profile_enter(&q->watch, PROFILE_SENDING);
+	return q->receive ? q->receive(q, rows) : 0;
+}
+
+int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer)
+{
+	const struct sql_query_context *cx = q->cx;
+	struct execution x = { sql, .ret_answer = ret_answer };
+	(void)snprintf(x.id, sizeof(x.id), "%s", run_id);
+	if (!q->cancelled && cx->session && cx->session->client) {
+		q->cancelled = sink_cancelled;
+		q->cancelled_arg = cx->session->client;
+	}
+	q->retry = (struct sql_retry){ .scope = SQL_RETRY_QUERY,
+		                       .history = cx->binding ? &cx->binding->history : &q->history,
+		                       .overflow = cx->overflow };
+	for (bool first = true;; first = false) {
+		const int rc = attempt(q, &x, first);
+		const enum rpc_cause cause = sql_query_cause(q, rc);
+		if (!sql_retry_again(&q->retry, cause))
+			return rc <= 0 || !q->attempt.run_failed
+			               ? rc
+			               : err_set(q->err, SQL_ERR(1105),
+			                         "no worker could run the query: %.400s",
+			                         q->err->msg);
+		profile_enter(&q->watch, PROFILE_PLANNING);
+		sql_query_adapt(q, cause);
+		if (rpc_general_cause(cause) ==
+		    RPC_CAUSE_OVERFLOW) /* the checked run was Roost's choice */
+			x.by.at_ms = 0;
+		/* What the last attempt has left is being dropped under its ID. An unload finds its files by the first half. */
+		fd_random_hex(x.id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
+	}
+}
+
+struct sql_query_context sql_query_sibling(const struct sql_query_context *cx,
+                                           char id[SQL_QUERY_ID])
+{
+	struct sql_query_context sibling = *cx;
+	fd_random_hex(id, SQL_QUERY_ID / 2);
+	sibling.query_id = id;
+	return sibling;
+}
+
+/* == send ==================================================================================================== */
+static int send_rows(struct sql_query *q, struct xchg_reader *rows)
+{
+	const struct sql_attempt *a = &q->attempt;
+	const struct sql_plan *p = a->planned;
+	if (q->streamed)
+		return q->sink->done(q->sink, q->err);
+	if (q->batch.partial && (int64_t)xchg_reader_rows(rows) < q->batch.rows)
+		return err_cause(q->err, RPC_CAUSE_TOO_FEW_ROWS,
+		                 err_set(q->err, SQL_ERR(1105), "Could not fill the LIMIT"));
+	const int rc = sql_result_send(rows, (const char *const *)(p ? p->names : a->bound->names),
+	                               p ? p->types : a->types, p ? p->n_names : a->bound->n_names,
+	                               q->sink, q->err);
+	/* A lookup is as cheap as its cached result, and would displace others. */
+	if (rc == 0 && !(p && p->generic && p->generic->lookup))
+		sql_query_keep_result(q, rows);
 	return rc;
 }
 
@@ -463,28 +492,12 @@ static int run_select(struct sql_query *q, struct str sql)
 	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
 	bool found = false;
 	int rc = sql_query_from_results(q, &found);
-	if (rc < 0 || found)
+	if (rc < 0 || found || (rc = sql_point_run(q, sql, &rows)) < 0)
 		return rc;
-	rc = sql_point_run(q, sql, &rows);
 	q->streams = q->sink->stream;
-	if (rc == 0 && !rows)
-		rc = sql_lake_execute(q, sql, &rows);
-	if (rc < 0)
-		return rc;
-	if (q->streamed)
-		rc = q->sink->done(q->sink, q->err);
-	else if (q->attempt.planned)
-		rc = sql_result_send(rows, (const char *const *)q->attempt.planned->names,
-		                     q->attempt.planned->types, q->attempt.planned->n_names,
-		                     q->sink, q->err);
-	else
-		rc = sql_result_send(rows, (const char *const *)q->attempt.bound->names,
-		                     q->attempt.types, q->attempt.bound->n_names, q->sink, q->err);
-	/* A lookup is as cheap as its cached result, and would displace others. */
-	if (rc == 0 && rows &&
-	    !(q->attempt.planned && q->attempt.planned->generic &&
-	      q->attempt.planned->generic->lookup))
-		sql_query_keep_result(q, rows);
+	q->receive = send_rows;
+	sql_lake_next_batch(q);
+	rc = rows ? send_rows(q, rows) : sql_query_execute(q, sql, q->cx->query_id, NULL);
 	if (rc < 0 || q->attempt.planned || q->attempt.dag->cached.postponed)
 		return rc;
 	if (q->attempt.dag->cached.deferred) { /* its next run must look at the cache again */
@@ -497,22 +510,51 @@ static int run_select(struct sql_query *q, struct str sql)
 }
 
 /* The query's rows stay here; what each stage took is told instead. */
-static int run_analyze(struct sql_query *q, struct str sql)
+static int send_analysis(struct sql_query *q, struct xchg_reader *rows)
 {
-	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
-	int rc = sql_query_execute(q, sql, q->cx->query_id, NULL, &rows);
-	if (rc < 0)
-		return rc;
+	(void)rows;
 	_cleanup_json_ json_t *lines = plan_analyze(q->attempt.dag, q->took);
 	return sql_result_send_lines(lines, plan_analyze_columns, PLAN_ANALYZE_COLUMNS, q->sink,
 	                             q->err);
 }
 
-static int run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
-                     struct sql_sink *sink, struct err *err)
+static int run_explain(struct sql_query *q, struct str sql)
 {
-	__attribute__((cleanup(
-		sql_query_free))) struct sql_query q = { .cx = cx,
+	q->explains = true;
+	q->statement = sql_statement_digest(q->cx->db, buf_str(&q->text));
+	const int rc = sql_query_execute(q, sql, q->cx->query_id, NULL);
+	if (rc < 0)
+		return rc;
+	_cleanup_json_ json_t *lines = plan_explain(q->attempt.dag);
+	return sql_result_send_lines(lines, plan_explain_columns, PLAN_EXPLAIN_COLUMNS, q->sink,
+	                             q->err);
+}
+
+int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
+                  struct sql_sink *sink, struct err *err)
+{
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx,
+		                                         .sink = sink,
+		                                         .cancelled = sink_cancelled,
+		                                         .cancelled_arg = sink,
+		                                         .err = err };
+	const int rc = sql_query_normalise(&q, sql);
+	if (rc < 0 || kind == SQL_QUERY_EXPLAIN)
+		return rc < 0 ? rc : run_explain(&q, sql);
+	sql_query_watch(&q, sql, NULL);
+	if (kind == SQL_QUERY_SELECT) {
+		sql_query_find_generic(&q);
+		return sql_query_watched(&q, run_select(&q, sql));
+	}
+	q.analyzes = kind == SQL_QUERY_ANALYZE;
+	q.receive = q.analyzes ? send_analysis : NULL;
+	return sql_query_watched(&q, sql_query_execute(&q, sql, cx->query_id, NULL));
+}
+
+int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
+                        struct sql_sink *sink, struct err *err)
+{
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx,
 		                                         .sink = sink,
 		                                         .text = BUF_INIT(SQL_TEXT_MAX),
 		                                         .parameters = known->parameters,
@@ -524,83 +566,4 @@ static int run_known(const struct sql_query_context *cx, struct str sql, struct 
 	(void)buf_add(&q.text, sql.p, sql.len);
 	sql_query_watch(&q, sql, NULL);
 	return sql_query_watched(&q, run_select(&q, sql));
-}
-
-static int run_kind(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
-                    struct sql_sink *sink, struct err *err)
-{
-	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = cx,
-		                                                        .sink = sink,
-		                                                        .cancelled = sink_cancelled,
-		                                                        .cancelled_arg = sink,
-		                                                        .err = err };
-	int rc = sql_query_normalise(&q, sql);
-	if (rc < 0)
-		return rc;
-	q.explains = kind == SQL_QUERY_EXPLAIN;
-	q.analyzes = kind == SQL_QUERY_ANALYZE;
-	if (!q.explains)
-		sql_query_watch(&q, sql, NULL);
-	if (kind == SQL_QUERY_SELECT) {
-		sql_query_find_generic(&q);
-		return sql_query_watched(&q, run_select(&q, sql));
-	}
-	if (kind == SQL_QUERY_DISCARD) {
-		_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
-		return sql_query_watched(&q, sql_query_execute(&q, sql, cx->query_id, NULL, &rows));
-	}
-	if (kind == SQL_QUERY_ANALYZE)
-		return sql_query_watched(&q, run_analyze(&q, sql));
-	q.statement = sql_statement_digest(cx->db, buf_str(&q.text));
-	rc = sql_query_plan(&q);
-	if (rc < 0)
-		return rc;
-	_cleanup_json_ json_t *lines = plan_explain(q.attempt.dag);
-	return sql_result_send_lines(lines, plan_explain_columns, PLAN_EXPLAIN_COLUMNS, sink, err);
-}
-
-bool sql_query_overflows(const struct sql_query_context *cx, int rc, const struct err *err)
-{
-	return rc == SQL_ERR(1064) && !(cx->modes & SQL_MODE_WRAPS) &&
-	       err->cause == RPC_CAUSE_OVERFLOW;
-}
-
-struct sql_query_context sql_query_wrapping(const struct sql_query_context *cx,
-                                            char id[SQL_QUERY_ID])
-{
-	struct sql_query_context wraps = *cx;
-	fd_random_hex(id, SQL_QUERY_ID / 2); /* what the other left behind is being dropped */
-	wraps.query_id = id;
-	wraps.modes |= SQL_MODE_WRAPS;
-	return wraps;
-}
-
-static bool result_was_lost(int rc, const struct err *err)
-{
-	return rc < 0 && err->cause == RPC_CAUSE_RESULT_LOST;
-}
-
-int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
-                  struct sql_sink *sink, struct err *err)
-{
-	char id[SQL_QUERY_ID];
-	int rc = run_kind(cx, sql, kind, sink, err);
-	if (result_was_lost(rc, err)) {
-		struct sql_query_context again = sql_query_wrapping(cx, id);
-		again.modes = cx->modes;
-		rc = run_kind(&again, sql, kind, sink, err);
-	}
-	if (!sql_query_overflows(cx, rc, err))
-		return rc;
-	const struct sql_query_context wraps = sql_query_wrapping(cx, id);
-	return run_kind(&wraps, sql, kind, sink, err);
-}
-
-int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
-                        struct sql_sink *sink, struct err *err)
-{
-	int rc = run_known(cx, sql, known, sink, err);
-	return sql_query_overflows(cx, rc, err) || result_was_lost(rc, err)
-	               ? sql_query_run(cx, sql, SQL_QUERY_SELECT, sink, err)
-	               : rc;
 }

@@ -225,7 +225,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	q->shape_arg = &in;
 	q->output = output;
 	sql_query_watch(q, insert->query, into);
-	rc = sql_query_execute(q, insert->query, q->cx->query_id, &answer, NULL);
+	rc = sql_query_execute(q, insert->query, q->cx->query_id, &answer);
 	q->shape_arg = NULL;
 	if (rc == 0)
 		rc = sql_external_result(x, lake_append(x->table, output,
@@ -280,7 +280,7 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	q->shape = shape_insert;
 	q->shape_arg = &in;
 	q->output = txn->output;
-	int rc = sql_query_execute(q, insert->query, txn->query, ret_answer, NULL);
+	int rc = sql_query_execute(q, insert->query, txn->query, ret_answer);
 	q->shape_arg = NULL;
 	for (size_t i = 0; rc == 0 && insert->id_gaps && i < q->attempt.dag->n_stages; i++)
 		*insert->id_gaps |=
@@ -288,21 +288,10 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	return rc;
 }
 
-static int try_external(const struct sql_query_context *cx, const struct sql_insert *in,
+int sql_insert_external(const struct sql_query_context *cx, const struct sql_insert *in,
                         uint64_t *ret_rows, struct err *err)
 {
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = err };
 	int rc = sql_insert_parse(&q, in);
 	return rc < 0 ? rc : run_external(&q, in, ret_rows);
-}
-
-int sql_insert_external(const struct sql_query_context *cx, const struct sql_insert *in,
-                        uint64_t *ret_rows, struct err *err)
-{
-	int rc = try_external(cx, in, ret_rows, err);
-	if (!sql_query_overflows(cx, rc, err))
-		return rc;
-	char id[SQL_QUERY_ID];
-	const struct sql_query_context wraps = sql_query_wrapping(cx, id);
-	return try_external(&wraps, in, ret_rows, err);
 }

@@ -11,6 +11,7 @@
 #include "engine/sql/plancache/generic.h"
 #include "engine/sql/plancache/plans.h"
 #include "engine/sql/session/query.h"
+#include "engine/sql/session/retry.h"
 
 struct admit_limits;
 struct admit_ticket;
@@ -44,6 +45,7 @@ struct sql_attempt {
 	int64_t ddl_index;        /* meta_ddl_index() before it was planned */
 	const char *s3_json;      /* the built-in volume, with the keys that are in the plan */
 	const struct cache_key *claimed; /* of dag */
+	bool run_failed;                 /* rather than planning, admission or sending */
 };
 
 /* All but `attempt` lasts for the statement. */
@@ -64,6 +66,9 @@ struct sql_query {
 	/* What an INSERT does to the bound query. */
 	int (*shape)(struct plan_query *q, void *arg, struct err *err);
 	void *shape_arg;
+	/* Takes the result, as part of an attempt; may be NULL. */
+	int (*receive)(struct sql_query *q, struct xchg_reader *rows);
+	void *receive_arg;
 	bool (*cancelled)(void *arg);
 	void *cancelled_arg;
 	struct err *err;
@@ -86,11 +91,12 @@ struct sql_query {
 	struct sql_attempt attempt;
 
 	/* What earlier attempts have changed for the next. */
-	bool single_node;               /* no statement of the planner's own: one was refused */
-	bool refused;                   /* that was why */
-	bool renewed;                   /* external metadata was read again, after a failure */
-	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
-	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
+	struct sql_retry retry;
+	struct sql_retry_history history; /* unless its context has a binding */
+	bool single_node;                 /* the planner writes no statements of its own */
+	bool refused;                     /* that is because a worker rejected one */
+	struct sql_txn *txn;              /* a snapshot of its own while it is bound, or NULL */
+	struct coord_side oversized[2];   /* broadcasts that exceeded their row limit */
 	size_t n_oversized;
 	struct {              /* lake_limit.c */
 		size_t files; /* to try first; 0: all */
@@ -123,14 +129,18 @@ static inline bool sql_query_is_profiled(const struct sql_query *q)
 	return q->explains || q->analyzes || q->cx->keep_profile;
 }
 
+static inline unsigned sql_query_overflow(const struct sql_query *q)
+{
+	return q->cx->overflow | q->retry.overflow;
+}
+
 void sql_query_free(struct sql_query *q); /* what it owns */
 int sql_query_normalise(struct sql_query *q, struct str sql);
 /* The workers that may be given tasks, as they are now. */
 void sql_query_list_nodes(struct sql_query *q);
 struct coord_node *sql_query_compute_nodes(const void *query, size_t *ret_n); /* for coord_job */
-/* Admitted and run; *ret_answer and *ret_rows as coord_run() gives them. */
-int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer,
-                      struct xchg_reader **ret_rows);
+/* Plans, admits and runs it, as often as session/retry.c allows. *ret_answer: as coord_run() gives it; may be NULL. */
+int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer);
 int sql_query_parse(struct sql_query *q); /* q->text into q->ast */
 /* Instead of both: tree was built from sql, and is copied. */
 int sql_query_take_tree(struct sql_query *q, struct str sql, const json_t *tree);
@@ -151,6 +161,11 @@ int sql_files_target(const struct sql_query_context *cx, const json_t *options, 
 int sql_query_plan(struct sql_query *q);
 
 int sql_query_bind(struct sql_query *q); /* its first half */
+
+/* query_retry.c: the cause of an attempt's outcome, and what it changes for the next attempt. */
+enum rpc_cause sql_query_cause(const struct sql_query *q, int rc);
+void sql_query_adapt(struct sql_query *q, enum rpc_cause cause);
+bool sql_query_aggregates_in_scan(const struct sql_query *q);
 
 /* mv_rewrite.c, mv_refresh.c: of a bound query. */
 void sql_query_rewrite(struct sql_query *q);

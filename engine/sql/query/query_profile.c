@@ -46,7 +46,10 @@ int sql_query_watched(struct sql_query *q, int rc)
 		end.stages = plan_profile(q->attempt.dag, q->took);
 	_cleanup_json_ json_t *cost =
 		end.keep ? coord_cost_json(&q->usage, &sql_query_exchange(q)->prices) : NULL;
+	_cleanup_json_ json_t *retries =
+		end.keep && q->retry.history ? sql_retry_json(q->retry.history) : NULL;
 	end.cost = cost;
+	end.retries = retries;
 	profile_end(cx->server->profiles, &q->watch, &end);
 	return rc;
 }

@@ -53,10 +53,9 @@ int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret
 	    !meta_level_reached(q->cx->server->meta, META_LEVEL_16))
 		q->err->cause = RPC_CAUSE_OVERFLOW;
 	q->streamed = streaming.begun;
-	if (!q->streamed)
-		return rc;
-	if (q->sink->computed)
+	if (q->streamed && q->sink->computed)
 		q->sink->computed(q->sink, streaming.rows);
-	(void)sql_lake_was_stale(q, rc);              /* for the client's own retry */
-	return err_cause(q->err, RPC_CAUSE_NONE, rc); /* no caller may run it again */
+	if (q->streamed && rc < 0 && q->err->cause == RPC_CAUSE_LAKE_STALE)
+		sql_lake_forget(q); /* for the client's own retry */
+	return rc;
 }

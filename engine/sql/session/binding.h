@@ -9,9 +9,8 @@
 #define ROOST_ENGINE_SQL_SESSION_BINDING_H
 
 #include "engine/catalog/meta/txn.h"
+#include "engine/sql/session/retry.h"
 #include "lib/base/vec.h"
-
-enum { SQL_STARTS_MAX = 100 };
 
 struct sql_bound {
 	char *db, *name;
@@ -23,9 +22,9 @@ struct sql_bound {
 struct sql_binding {
 	VEC(struct sql_bound) objects;
 	bool stale;
-	bool widens; /* CREATE TABLE AS starts again with the types that its query has after an overflow */
 	bool encloses; /* it also holds for the statements that its session runs, and their restarts */
 	struct err why;
+	struct sql_retry_history history; /* outlasts sql_binding_clear() */
 };
 void sql_binding_clear(struct sql_binding *b); /* not NULL */
 

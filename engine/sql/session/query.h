@@ -1,6 +1,6 @@
-/* Queries: from text to rows: normalise, parse in the child, allow-list, bind, plan, admit, run.
+/* Runs queries and writes, from text to rows. query/query.c has the steps.
  *
- * Thread: the session's. This file is the seam between statements (sql/) and the planner's people. */
+ * Thread: the session's. */
 #ifndef ROOST_ENGINE_SQL_QUERY_H
 #define ROOST_ENGINE_SQL_QUERY_H
 
@@ -29,8 +29,9 @@ struct sql_query_context {
 	char group[META_WORKLOAD_NAME];     /* "": as classifiers say */
 	char warehouse[META_WORKLOAD_NAME]; /* "": default_warehouse */
 	uint32_t connection_id;
-	char zone[64];  /* time_zone, as dialect/zone.h keeps it; "": UTC */
-	unsigned modes; /* SQL_MODE_… */
+	char zone[64];     /* time_zone, as dialect/zone.h keeps it; "": UTC */
+	unsigned modes;    /* SQL_MODE_… */
+	unsigned overflow; /* BIND_WRAPS and the like, from the first attempt on */
 	uint64_t plan_seed;
 	int64_t preagg_rows;
 	struct sql_txn
@@ -51,12 +52,10 @@ enum sql_query_kind { SQL_QUERY_SELECT, SQL_QUERY_EXPLAIN, SQL_QUERY_ANALYZE, SQ
 int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
                   struct sql_sink *sink, struct err *err);
 
-/* Whether the statement failed since a whole number was too large: in StarRocks it begins again from below. DuckDB's check costs
- * nothing, so a statement runs with it, and a second time without (SQL_MODE_WRAPS) when it strikes. */
-bool sql_query_overflows(const struct sql_query_context *cx, int rc, const struct err *err);
 enum { SQL_QUERY_ID = 33 };
-struct sql_query_context sql_query_wrapping(const struct sql_query_context *cx,
-                                            char id[SQL_QUERY_ID]);
+/* For another query of the same statement, with a random ID. */
+struct sql_query_context sql_query_sibling(const struct sql_query_context *cx,
+                                           char id[SQL_QUERY_ID]);
 
 static inline const char *sql_query_scope(const struct sql_query_context *cx)
 {

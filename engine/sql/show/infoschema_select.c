@@ -126,7 +126,7 @@ static int bind_select(struct select *q, struct str sql, json_t *node, struct er
 		                              .external = open_table,
 		                              .partitions = refuse_table,
 		                              .files_arg = q,
-		                              .wraps = cx.modes & SQL_MODE_WRAPS,
+
 		                              .raises = cx.modes & SQL_MODE_ERROR_IF_OVERFLOW };
 	autofree char *text = str_dup(sql);
 	rc = bind_query(&catalog, s->db, text, json_incref(node), &q->bound, err);

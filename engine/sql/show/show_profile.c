@@ -76,6 +76,13 @@ static void add_summary(struct buf *out, const json_t *j)
 	add_text(out, j, "ResourceGroup", "group");
 	add_text(out, j, "InsertInto", "into");
 	add_text(out, j, "PlannedTheOlderWay", "fallback");
+	if (data_get(j, "attempts"))
+		(void)buf_addf(out, "    Attempts: %lld\n",
+		               (long long)data_get_int(j, "attempts", 0));
+	json_t *retries = json_object_get(j, "retries");
+	for (void *at = json_object_iter(retries); at; at = json_object_iter_next(retries, at))
+		(void)buf_addf(out, "        %s: %lld\n", json_object_iter_key(at),
+		               (long long)json_integer_value(json_object_iter_value(at)));
 	add_times(out, j, times, ARRAY_LEN(times));
 }
 

@@ -6,11 +6,8 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/sql/session/transaction.h"
-#include "engine/parser/dialect/mode.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/common/rpc.h"
-#include "lib/base/fd.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
@@ -58,21 +55,30 @@ static int stop_at_volatile(void *arg, json_t *node, struct err *err)
 	return rewrite_calls(node, PLAN_FN_VOLATILE) ? -1 : 0;
 }
 
-static int run(const struct sql_query_context *cx, const struct sql_probe *p, char **ret,
-               struct err *err)
+static int receive(struct sql_query *q, struct xchg_reader *rows)
 {
-	/* Without a sink of its own it takes no cached plan, which would read all files. */
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .err = err };
-	_cleanup_(xchg_reader_freep) struct xchg_reader *rows = NULL;
+	const struct sql_attempt *a = &q->attempt;
+	return sql_result_send(rows, (const char *const *)a->bound->names, a->types,
+	                       a->bound->n_names, q->receive_arg, q->err);
+}
+
+int sql_probe_text(const struct sql_query_context *cx, const struct sql_probe *p, char **ret,
+                   struct err *err)
+{
+	char id[SQL_QUERY_ID];
+	struct sql_query_context own = sql_query_sibling(cx, id);
+	own.cached = own.rewrites = own.keep_profile = false;
+	own.big_query_ms = 0;
 	struct receiver r = { { .columns = on_columns, .row = on_row, .done = on_done }, NULL };
+	/* Without a sink of its own it takes no cached plan, which would read all files. */
+	_cleanup_(sql_query_free) struct sql_query q = {
+		.cx = &own, .receive = receive, .receive_arg = &r.sink, .err = err
+	};
 	int rc = parse(&q, p);
 	if (rc < 0)
 		return rc;
 	sql_query_watch(&q, p->text, NULL);
-	rc = sql_query_execute(&q, p->text, cx->query_id, NULL, &rows);
-	if (rc == 0)
-		rc = sql_result_send(rows, (const char *const *)q.attempt.bound->names,
-		                     q.attempt.types, q.attempt.bound->n_names, &r.sink, err);
+	rc = sql_query_execute(&q, p->text, id, NULL);
 	autofree char *value = r.value;
 	if (sql_query_watched(&q, rc) < 0)
 		return rc;
@@ -81,21 +87,6 @@ static int run(const struct sql_query_context *cx, const struct sql_probe *p, ch
 		*p->ret_volatile =
 			ast_walk(q.attempt.bound->node, stop_at_volatile, NULL, NULL) < 0;
 	return 0;
-}
-
-int sql_probe_text(const struct sql_query_context *cx, const struct sql_probe *p, char **ret,
-                   struct err *err)
-{
-	char id[SQL_QUERY_ID];
-	struct sql_query_context own = sql_query_wrapping(cx, id);
-	own.modes = cx->modes;
-	own.cached = own.rewrites = own.keep_profile = false;
-	own.big_query_ms = 0;
-	int rc = run(&own, p, ret, err);
-	if (rc == 0 || err->cause != RPC_CAUSE_RESULT_LOST)
-		return rc;
-	fd_random_hex(id, SQL_QUERY_ID / 2);
-	return run(&own, p, ret, err);
 }
 
 int sql_probe_count(const struct sql_query_context *cx, const struct sql_probe *p, int64_t *ret,

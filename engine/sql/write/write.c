@@ -2,7 +2,6 @@
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/cluster/nodes/resolve.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/parser/dialect/mode.h"
 #include "engine/sql/write/commit.h"
 #include "engine/sql/query/insert_mode.h"
 #include "engine/sql/query/fileset/partitions.h"
@@ -16,7 +15,7 @@
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
-enum { TRIES = 100, TRIES_IN_TRANSACTION = 3, GRACE_MS = 10000 };
+enum { GRACE_MS = 10000 };
 
 struct write {
 	struct sql_query_context cx; /* txn: the session's, `own` or NULL */
@@ -249,7 +248,7 @@ static int finish(struct write *w, struct sql_query *q, const struct sql_insert 
 		rc = commit_maintenance(q, in, &w->txn->parts.v[at], resolved);
 	else if (!w->txn->open)
 		rc = sql_commit(&w->cx, w->txn, w->err);
-	if (is_maintenance(in) && rc != SQL_ERR(1213))
+	if (is_maintenance(in) && sql_retry_cause(rc, NULL, w->err) != RPC_CAUSE_CONFLICT)
 		sql_txn_clear(w->txn);
 	w->handed_over = rc == 0 || (!is_maintenance(in) && !w->txn->parts.n);
 	return rc;
@@ -301,9 +300,10 @@ static int attempt(struct write *w)
 	sql_query_watch(&q, in.query, into);
 	int64_t definition = definition_version(w);
 	rc = sql_insert_execute(&q, &in, &txn, &answer);
+	w->cx.overflow = sql_query_overflow(&q);
 	/* It may have read rows of a partition that is newer than those which it can write. */
-	if (rc == SQL_ERR(1064) && q.attempt.bound && count_scans(q.attempt.bound, w->table) &&
-	    definition != definition_version(w))
+	if (sql_retry_may_blame_data(rc, w->err) && q.attempt.bound &&
+	    count_scans(q.attempt.bound, w->table) && definition != definition_version(w))
 		rc = redefined(&in, w->err);
 	if (rc == 0)
 		rc = finish(w, &q, &in, &txn, answer);
@@ -312,29 +312,24 @@ static int attempt(struct write *w)
 	return sql_query_watched(&q, rc);
 }
 
-/* Keeps the table lock. */
-static void restart(struct write *w)
-{
-	int64_t turn = w->own.turn;
-	sql_txn_drop(&w->own, w->cx.server->meta, NULL);
-	w->own.turn = turn;
-	if (w->asked->txn) /* a load follows its table under any name */
-		sql_binding_clear(&w->binding);
-}
-
 static int repeat(struct write *w)
 {
 	const struct deadline by = deadline_in(w->cx.query_timeout_ms);
-	for (int left = w->txn->open ? TRIES_IN_TRANSACTION : TRIES;; left--) {
-		int rc = attempt(w);
-		bool stale = rc == SQL_ERR(1213) || (rc == SQL_ERR(1412) && !w->txn->open);
-		if (sql_query_overflows(&w->cx, rc, w->err) && !w->handed_over)
-			w->cx.modes |= SQL_MODE_WRAPS;
-		else if (!stale || is_maintenance(w->asked) || left <= 1 || deadline_passed(by))
+	struct sql_binding *b = w->cx.binding;
+	struct sql_retry retry = { .scope = w->txn->open ? SQL_RETRY_WRITE_IN_TXN : SQL_RETRY_WRITE,
+		                   .history = &b->history };
+	const bool rebinds =
+		w->asked->txn && b == &w->binding; /* a load follows its table under any name */
+	for (;;) {
+		const int rc = attempt(w);
+		if (is_maintenance(w->asked) || deadline_passed(by) ||
+		    !sql_retry_again(&retry, sql_retry_cause(rc, rebinds ? NULL : b, w->err)))
 			return rc;
-		restart(w);
-		if (w->cx.binding->stale)
-			return rc;
+		const int64_t turn = w->own.turn; /* keeps the table lock */
+		sql_txn_drop(&w->own, w->cx.server->meta, NULL);
+		w->own.turn = turn;
+		if (rebinds)
+			sql_binding_clear(b);
 	}
 }
 

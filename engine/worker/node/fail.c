@@ -69,8 +69,10 @@ int node_fail_json(struct node_fail *f, const json_t *reply, const char *who)
 	bool retryable = kinds[kind].retryable;
 	if (!code)
 		return node_fail(f, RPC_E_INTERNAL, true, "%s failed without a reason", who);
-	if (!f->code)
+	if (!f->code) {
 		f->cause = (enum rpc_cause)data_get_int(reply, "error.cause", 0);
+		f->detail = (enum rpc_cause)data_get_int(reply, "error.detail", 0);
+	}
 	return node_fail(f, kinds[kind].code, data_get_bool(reply, "error.retryable", retryable),
 	                 "%s", message ? message : code);
 }
@@ -102,6 +104,9 @@ char *node_fail_text(const struct node_fail *f)
 	if (f->cause)
 		(void)json_object_set_new(json_object_get(body, "error"), "cause",
 		                          json_integer(f->cause));
+	if (f->detail != f->cause && rpc_general_cause(f->detail) == f->cause)
+		(void)json_object_set_new(json_object_get(body, "error"), "detail",
+		                          json_integer(f->detail));
 	if (f->node[0])
 		(void)json_object_set_new(body, "input",
 		                          json_pack("{s:i, s:i, s:s}", "stage", f->stage, "task",

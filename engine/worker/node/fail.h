@@ -17,7 +17,7 @@ enum { NODE_ADDR_MAX = 280 };
 struct node_fail {
 	const char *code; /* RPC_E_…; NULL while nothing failed */
 	bool retryable;
-	enum rpc_cause cause;
+	enum rpc_cause cause, detail;
 	char message[ERR_MSG_MAX];
 	int stage, task; /* RPC_E_INPUT_LOST: whose output, and where it was */
 	char node[NODE_ADDR_MAX];

@@ -41,9 +41,9 @@ int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
 const char *sql_mv_inactive(struct meta *m, const struct meta_table *view);
 /* As its query is read and refreshed; borrows from properties. */
 struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties);
-/* The view against its tables; properties has SQL_MV_PLACES as they are now. modes: beside its own.
+/* The view against its tables; properties has SQL_MV_PLACES as they are now. overflow: as the context's.
  * uncached: the metadata of external tables is read again. Clear *ret also after a failure. */
-int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool uncached,
+int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
                 struct rewrite_view *ret, struct err *err);
 
 struct sql_refresh {

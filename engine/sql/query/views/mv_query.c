@@ -57,8 +57,7 @@ int sql_mv_step_plan(struct sql_query *q)
 	__attribute__((cleanup(rewrite_match_clear))) struct rewrite_match m = { 0 };
 	rewrite_view_clear(v);
 	s->ts = clock_real_ms();
-	int rc = sql_mv_open(s->r->server, s->r->view, q->cx->modes & SQL_MODE_WRAPS, false, v,
-	                     q->err);
+	int rc = sql_mv_open(s->r->server, s->r->view, sql_query_overflow(q), false, v, q->err);
 	if (rc < 0)
 		return rc;
 	s->version = v->stored->version;

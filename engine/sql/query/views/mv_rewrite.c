@@ -39,7 +39,7 @@ json_t *sql_mv_inlined(uint64_t hash)
 	return hash ? json_sprintf("%llx", (unsigned long long)hash) : json_string("");
 }
 
-int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool uncached,
+int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
                 struct rewrite_view *ret, struct err *err)
 {
 	meta_rdlock(server->meta);
@@ -56,7 +56,7 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned modes, bool unca
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = &cx, .err = err };
 	if (sql_mv_as_definer(&cx, ret->properties, &definer, err) < 0)
 		return err->code;
-	cx.modes |= modes;
+	cx.overflow = overflow;
 	q.uncached = uncached;
 	q.sketches = true;
 	int rc = sql_query_normalise(&q, str_of(ast_str(ret->properties, META_MATERIALIZED)));

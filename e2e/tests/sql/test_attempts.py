@@ -1,0 +1,90 @@
+"""How often a statement runs, as its profile reports it, and that one column's overflow changes no other column."""
+import re
+
+import pymysql
+import pytest
+
+from engine_fixture import Engine
+
+LARGEST = 2**63 - 1
+KEY = "xx_hash3_64(entity) * 31 + big * 7"
+AMOUNT = "CASE WHEN id = 1 THEN amount ELSE round(amount * rate, 2) END"
+HUGE = "coalesce(round(amount, 0), CAST(0.5 AS DECIMAL(22, 22))) * 1000"  # narrowed to 38 digits, which the last row exceeds
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=2) as e:
+        e.sql("CREATE DATABASE a")
+        one = "PROPERTIES ('replication_num' = '1')"
+        e.sql("CREATE TABLE a.t (id BIGINT, big BIGINT, entity STRING, amount DECIMAL(18, 4), rate DECIMAL(12, 6)) "
+              f"DISTRIBUTED BY HASH(id) BUCKETS 4 {one}")
+        e.sql(f"INSERT INTO a.t VALUES (1, {LARGEST}, 'DE01', 900, 1), (2, {-LARGEST}, 'US01', 200, 0.9), "
+              "(3, 5, 'too long', 90000000000000, 100000)")
+        e.sql(f"CREATE TABLE a.short (id BIGINT, entity VARCHAR(4)) DISTRIBUTED BY HASH(id) BUCKETS 4 {one}")
+        yield e
+
+
+@pytest.fixture
+def cursor(engine):
+    with engine.connect(database="a") as connection, connection.cursor() as c:
+        c.execute("SET enable_profile = true")
+        yield c
+
+
+def run(cursor, sql):
+    cursor.execute(sql)
+    return cursor.fetchall(), [(d[1], d[4], d[5]) for d in cursor.description or []]
+
+
+def retries(cursor):
+    cursor.execute("SELECT get_query_profile(last_query_id())")
+    attempts, causes = re.search(r"Attempts: (\d+)\n((?: {8}.*\n)*)", cursor.fetchone()[0]).groups()
+    found = {cause: int(n) for cause, n in re.findall(r"(\w+): (\d+)", causes)}
+    assert int(attempts) == 1 + sum(found.values())
+    return found
+
+
+@pytest.mark.parametrize("column", [AMOUNT, f"sum({AMOUNT}) OVER ()", "hex(-abs(id))", "abs(id) + 1", "floor(id) * 2", "id + 1"])
+def test_wrapping_changes_no_other_column(cursor, column):
+    rows, types = run(cursor, f"SELECT {column} FROM t ORDER BY id")
+    assert retries(cursor) == {}
+    beside, beside_types = run(cursor, f"SELECT {column}, {KEY} FROM t ORDER BY id")
+    assert ([row[:1] for row in beside], beside_types[:1]) == (list(rows), types)
+    assert retries(cursor) == {"integer_overflow": 1}
+
+
+def test_a_report_that_wraps_runs_twice(cursor):
+    run(cursor, f"SELECT {KEY}, sum({AMOUNT}) FROM t GROUP BY 1")
+    assert retries(cursor) == {"integer_overflow": 1}
+
+
+def test_widening_changes_no_integer(cursor):
+    rows, _ = run(cursor, f"SELECT hex(-abs(id)), {HUGE} FROM t WHERE id = 3")
+    assert rows == (("F" * 15 + "D", 9 * 10**16),)
+    assert retries(cursor) == {"decimal_overflow": 1}
+
+
+@pytest.mark.parametrize("sql", ["SELECT abs(big) * 3 FROM t WHERE id = 2", "SELECT floor(big) * 3 FROM t WHERE id = 1",
+                                 "SELECT a * 3 FROM (SELECT abs(big) AS a FROM t WHERE id = 2) s GROUP BY a * 3"])
+def test_arithmetic_on_abs_and_floor_does_not_wrap(cursor, sql):
+    assert int(run(cursor, sql)[0][0][0]) == 3 * LARGEST
+
+
+@pytest.mark.parametrize(("sql", "words"), [
+    ("INSERT INTO short SELECT id, entity FROM t", "long"),
+    ("INSERT INTO short SELECT a.id, b.entity FROM t a JOIN t b ON a.big = b.big", "long"),
+    ("SELECT entity, count(*) FROM t WHERE assert_true(id < 3, 'third') GROUP BY 1", "third")])
+def test_an_error_of_the_statement_is_final(cursor, sql, words):
+    cursor.execute("SET roost_plan_seed = 1")  # distributes even this little
+    with pytest.raises(pymysql.Error, match=words):
+        cursor.execute(sql)
+    assert retries(cursor) == {}
+
+
+def test_a_new_table_is_wide_only_after_a_decimal_overflow(cursor):
+    for name, select, wide in ("keyed", f"{AMOUNT} AS v, {KEY} AS k", False), ("huge", f"{HUGE} AS v", True):
+        cursor.execute(f"CREATE TABLE {name} PROPERTIES ('replication_num' = '1') AS SELECT id, {select} FROM t")
+        kind = {row[0]: row[1] for row in run(cursor, f"DESC {name}")[0]}["v"]
+        assert (int(re.search(r"\((\d+),", kind)[1]) > 38) == wide, kind
+    assert run(cursor, "SELECT max(v) FROM huge")[0] == ((9 * 10**16,),)

@@ -1,0 +1,88 @@
+/* Why an attempt of a query has failed, and what the next one does differently. session/retry.c has the limits. */
+#include "engine/scheduler/coord/coord.h"
+#include "engine/sql/query/external/lake.h"
+#include "engine/sql/query/query_priv.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+bool sql_query_aggregates_in_scan(const struct sql_query *q)
+{
+	const struct coord_dag *d = q->attempt.dag;
+	bool any = false;
+	for (const struct coord_stage *s = d->stages; s < d->stages + d->n_stages; s++)
+		any |= s->n_tasks && data_get(s->tasks[0].inputs, "0.hints.preagg");
+	return any;
+}
+
+/* Whether the failed stage may have evaluated an expression for rows that a join of a later stage filters out. */
+static bool failed_before_join(const struct sql_query *q)
+{
+	bool failed = false;
+	DATA_EACH(took, q->took) {
+		const struct coord_stage *s = &q->attempt.dag->stages[took_at];
+		if (failed && s->n_tasks && s->n_links + json_array_size(s->tasks[0].inputs) > 1)
+			return true;
+		failed |= data_get_bool(took, "failed", false);
+	}
+	return false;
+}
+
+/* Whether the user's own statement, run on a single node, may not fail as the planner's statements did. */
+static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
+{
+	enum { ONE_NODE_VALUES = 1000 * 1000 * 1000 };
+	const struct sql_attempt *a = &q->attempt;
+	const struct coord_dag *d = a->dag;
+	/* A larger write would be gathered only to fail again. */
+	if (q->single_node || !d->n_stages ||
+	    (d->stages[d->n_stages - 1].n_tasks != 1 && d->cost.values >= ONE_NODE_VALUES))
+		return false;
+	/* These compute more than the statement asks for. */
+	if (d->cached.ranges || a->views.used || sql_query_aggregates_in_scan(q))
+		return true;
+	const bool raised = cause != rpc_general_cause(cause);
+	return d->stages[0].sql && !d->stages[0].ast && !(a->planned && a->planned->generic) &&
+	       (!raised || failed_before_join(q));
+}
+
+enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
+{
+	if (q->streamed)
+		return RPC_CAUSE_NONE;
+	if (rc > 0 && q->attempt.run_failed)
+		return rc == COORD_OVERSIZED ? RPC_CAUSE_BROADCAST : RPC_CAUSE_NODE_LOST;
+	const enum rpc_cause cause = sql_retry_cause(rc, q->cx->binding, q->err);
+	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
+		return cause;
+	if (sql_retry_allows(&q->retry, cause)) /* an overflow, which changes an unload's columns */
+		return data_get(q->output, "unload") ? RPC_CAUSE_NONE : cause;
+	return q->attempt.run_failed && may_blame_plan(q, cause) ? RPC_CAUSE_REJECTED_PLAN : cause;
+}
+
+void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
+{
+	switch (rpc_general_cause(cause)) {
+	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
+		sql_plan_drop(TAKE_PTR(q->generic));
+		q->generic_state = SQL_GENERIC_REFUSED;
+		break;
+	case RPC_CAUSE_REJECTED_PLAN:
+		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
+		q->single_node = q->refused = true;
+		break;
+	case RPC_CAUSE_NODE_LOST:
+		log_info("query=%s event=replan reason=\"%s\"", q->cx->query_id, q->err->msg);
+		break;
+	case RPC_CAUSE_BROADCAST:
+		q->n_oversized++;
+		break;
+	case RPC_CAUSE_LAKE_STALE:
+		sql_lake_forget(q);
+		break;
+	case RPC_CAUSE_TOO_FEW_ROWS:
+		sql_lake_next_batch(q);
+		break;
+	default:
+		break;
+	}
+}

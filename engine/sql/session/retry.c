@@ -1,0 +1,115 @@
+#include "engine/sql/session/retry.h"
+
+#include "engine/common/sqlerr.h"
+#include "engine/planner/bind/bind.h"
+#include "engine/sql/session/binding.h"
+#include "lib/base/clock.h"
+
+#define IN(scope) (1U << SQL_RETRY_##scope)
+
+/* The first row that allows a retry counts. */
+static const struct rule {
+	enum rpc_cause cause;
+	unsigned scopes;
+	int limit;         /* of retries for this cause */
+	int pause_ms;      /* times the number of the retry */
+	unsigned overflow; /* what the next attempt adds; the row counts only if that is new */
+} rules[] = {
+	/* Checked arithmetic costs nothing, so a statement starts with it. Types change only if wrapping around has not helped. */
+	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WRAPS },
+	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_INTEGERS },
+	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS },
+	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED },
+	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 1, 0, 0 },
+	{ RPC_CAUSE_NODE_LOST, IN(QUERY), 8, 250, 0 },
+	{ RPC_CAUSE_RESULT_LOST, IN(QUERY), 1, 0, 0 },
+	{ RPC_CAUSE_BROADCAST, IN(QUERY), 2, 0, 0 },
+	{ RPC_CAUSE_LAKE_STALE, IN(QUERY), 1, 0, 0 },
+	{ RPC_CAUSE_TOO_FEW_ROWS, IN(QUERY), 10, 0, 0 }, /* the last batch exceeds any table */
+	{ RPC_CAUSE_SNAPSHOT, IN(BINDING), 5, 0, 0 },
+	{ RPC_CAUSE_SNAPSHOT, IN(WRITE), 99, 0, 0 },
+	{ RPC_CAUSE_CONFLICT, IN(WRITE), 99, 0, 0 },
+	{ RPC_CAUSE_CONFLICT, IN(WRITE_IN_TXN), 2, 0, 0 },
+	{ RPC_CAUSE_CONFLICT, IN(ALTER), 49, 0, 0 },
+	{ RPC_CAUSE_CONFLICT, IN(ALTER_SCAN) | IN(COMPACT) | IN(JOB_CONTROL), 9, 0, 0 },
+	{ RPC_CAUSE_CONFLICT, IN(REORGANIZE), 3, 250,
+	  0 },                                         /* a compaction also counts as a change */
+	{ RPC_CAUSE_CONFLICT, IN(REFRESH), 19, 0, 0 }, /* another refresh was faster */
+	{ RPC_CAUSE_LIMIT, IN(REFRESH), 19, 0, 0 },    /* with half as many partitions */
+	{ RPC_CAUSE_STALE_BINDING, IN(STATEMENT), 99, 0, 0 },
+};
+
+static const char *const names[RPC_CAUSES] = {
+	[RPC_CAUSE_INTEGER_OVERFLOW] = "integer_overflow",
+	[RPC_CAUSE_DECIMAL_OVERFLOW] = "decimal_overflow",
+	[RPC_CAUSE_OVERFLOW] = "overflow",
+	[RPC_CAUSE_REJECTED_PLAN] = "rejected_plan",
+	[RPC_CAUSE_NODE_LOST] = "node_lost",
+	[RPC_CAUSE_RESULT_LOST] = "result_lost",
+	[RPC_CAUSE_BROADCAST] = "broadcast_too_large",
+	[RPC_CAUSE_LAKE_STALE] = "stale_metadata",
+	[RPC_CAUSE_TOO_FEW_ROWS] = "too_few_rows",
+	[RPC_CAUSE_SNAPSHOT] = "snapshot_expired",
+	[RPC_CAUSE_CONFLICT] = "conflict",
+	[RPC_CAUSE_LIMIT] = "resource_limit",
+	[RPC_CAUSE_STALE_BINDING] = "stale_binding",
+};
+
+enum rpc_cause sql_retry_cause(int rc, const struct sql_binding *binding, const struct err *err)
+{
+	if (rc >= 0)
+		return RPC_CAUSE_NONE;
+	/* Only an SQL error proves that nothing was committed. */
+	if (binding && binding->stale && rc <= SQL_ERR(0))
+		return RPC_CAUSE_STALE_BINDING;
+	/* The catalog reports these two by number, which is all that a leader of any release forwards. */
+	return rc == SQL_ERR(1213)   ? RPC_CAUSE_CONFLICT
+	       : rc == SQL_ERR(1412) ? RPC_CAUSE_SNAPSHOT
+	                             : (enum rpc_cause)err->cause;
+}
+
+bool sql_retry_may_blame_data(int rc, const struct err *err)
+{
+	const enum rpc_cause cause = rpc_general_cause(err->cause);
+	return rc == SQL_ERR(1064) && (cause == RPC_CAUSE_NONE || cause == RPC_CAUSE_OVERFLOW);
+}
+
+static const struct rule *find_rule(const struct sql_retry *r, enum rpc_cause cause)
+{
+	for (const struct rule *rule = rules; rule < rules + ARRAY_LEN(rules); rule++)
+		if (rule->cause == cause && rule->scopes & 1U << r->scope &&
+		    r->spent[cause] < rule->limit &&
+		    (!rule->overflow || rule->overflow & ~r->overflow))
+			return rule;
+	return NULL;
+}
+
+bool sql_retry_allows(const struct sql_retry *r, enum rpc_cause cause)
+{
+	return find_rule(r, cause) != NULL;
+}
+
+bool sql_retry_again(struct sql_retry *r, enum rpc_cause cause)
+{
+	const struct rule *rule = find_rule(r, cause);
+	if (!rule)
+		return false;
+	r->spent[cause]++;
+	r->overflow |= rule->overflow;
+	if (r->history) {
+		r->history->retries[cause]++;
+		r->history->overflow |= rule->overflow;
+	}
+	if (rule->pause_ms)
+		clock_sleep_ms((int64_t)rule->pause_ms * r->spent[cause]);
+	return true;
+}
+
+json_t *sql_retry_json(const struct sql_retry_history *history)
+{
+	json_t *retries = json_object();
+	for (size_t i = 0; i < RPC_CAUSES; i++)
+		if (history->retries[i])
+			json_object_set_new(retries, names[i], json_integer(history->retries[i]));
+	return retries;
+}

@@ -1,0 +1,60 @@
+/* When work runs again. The table in retry.c has every cause, with its limit and pause:
+ *
+ *	struct sql_retry retry = { .scope = SQL_RETRY_WRITE };
+ *	do
+ *		rc = attempt(…);
+ *	while (sql_retry_again(&retry, sql_retry_cause(rc, binding, err)));
+ *
+ * Scopes nest. A cause that a scope has no row for ends it, and reaches the scope around it.
+ * Thread: the statement's. */
+#pragma once
+
+#include <stdbool.h>
+
+#include <jansson.h>
+
+#include "engine/common/rpc.h"
+#include "lib/base/err.h"
+
+/* What a retry discards. */
+enum sql_retry_scope {
+	SQL_RETRY_BINDING,      /* the copies of a query's tables */
+	SQL_RETRY_QUERY,        /* the plan and what its tasks have produced, but not its slots */
+	SQL_RETRY_UNLOAD,       /* also the types of the exported columns, and the files */
+	SQL_RETRY_WRITE,        /* the query, its snapshot and its rows, but not the table lock */
+	SQL_RETRY_WRITE_IN_TXN, /* the query and its rows */
+	SQL_RETRY_COMPACT,      /* the write and its catalog transaction */
+	SQL_RETRY_REFRESH,      /* the same, of one step of a materialized view */
+	SQL_RETRY_ALTER,        /* the catalog command */
+	SQL_RETRY_ALTER_SCAN,   /* also a round of checking the stored rows */
+	SQL_RETRY_REORGANIZE,   /* the table's copy */
+	SQL_RETRY_JOB_CONTROL,  /* the change to a load job's definition */
+	SQL_RETRY_STATEMENT,    /* everything, from parsing on */
+};
+
+/* Of all scopes of a statement. */
+struct sql_retry_history {
+	unsigned retries[RPC_CAUSES];
+	unsigned overflow; /* all that any of them has had */
+};
+
+struct sql_retry {
+	enum sql_retry_scope scope;
+	struct sql_retry_history *history; /* may be NULL */
+	unsigned overflow;                 /* BIND_WRAPS and the like, for the next attempt */
+	uint8_t spent[RPC_CAUSES];
+};
+
+struct sql_binding;
+/* Of an attempt's outcome. binding may be NULL. */
+enum rpc_cause sql_retry_cause(int rc, const struct sql_binding *binding, const struct err *err);
+/* Whether a value may have caused the failure. Older workers do not tell that from a rejected plan. */
+bool sql_retry_may_blame_data(int rc, const struct err *err);
+
+/* Whether the scope has a retry left for that cause. */
+bool sql_retry_allows(const struct sql_retry *r, enum rpc_cause cause);
+/* The same, but it also spends the retry, and pauses. */
+bool sql_retry_again(struct sql_retry *r, enum rpc_cause cause);
+
+/* {cause: retries…}, for a profile. */
+json_t *sql_retry_json(const struct sql_retry_history *history);
