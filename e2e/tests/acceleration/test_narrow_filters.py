@@ -15,7 +15,8 @@ def loaded():
         both.create("facts", f"""SELECT i::INT AS k, CASE WHEN i % 89 > 0 THEN 'e' || hash(i // 4) % 200 END AS entity,
             CASE WHEN i % 97 > 0 THEN 'c' || hash(i, 1) % 3000 END AS center, 's' || i % 5 AS source,
             CASE WHEN i % 101 > 0 THEN md5((i // 4)::VARCHAR) END AS document, (hash(i // 4, 2) >> 2)::BIGINT AS reference,
-            CASE WHEN i % 7 > 0 THEN TIMESTAMP '2025-01-01' + to_seconds(i * 97) END AS ts, (hash(i, 3) % 1000)::INT AS amount
+            CASE WHEN i % 7 > 0 THEN TIMESTAMP '2025-01-01' + to_seconds(i * 97) END AS ts, (hash(i, 3) % 1000)::INT AS amount,
+            CASE WHEN i <> 69000 THEN DATE '2025-01-29' + (i // 20000)::INT END AS day
             FROM range({ROWS}) r(i)""", keys="PRIMARY KEY (k)", properties=LOCAL)
         both.create("entities", "SELECT 'e' || i AS id, i::INT % 40 AS country FROM range(200) r(i)", properties=LOCAL)
         both.create("centers", "SELECT 'c' || i AS id, i::INT % 90 AS department FROM range(3000) r(i)", properties=LOCAL)
@@ -40,10 +41,22 @@ def test_a_lookup_that_keeps_few_codes_filters_first(both, rest):
     assert "NONE" in rest or skipped(both, sql, "runtime filters") > ROWS * 0.9
 
 
-@pytest.mark.parametrize(("select", "path"), [("source, sum(amount)", USED), ("center, sum(amount)", USED),
-                                              ("source, count(DISTINCT document)", "few rows pass its conditions")])
-def test_few_rows_stay_in_the_scan_unless_a_key_has_many_values(both, select, path):
-    assert both.check(f"SELECT {select} FROM facts WHERE entity IN ('e1', 'e50', 'e199') GROUP BY 1") == path
+@pytest.mark.parametrize("select", ["source, sum(amount)", "center, sum(amount)", "source, count(DISTINCT document)", "document, sum(amount)",
+                                    "center, count(DISTINCT reference), count(DISTINCT document)", "month(ts), sum(amount)"])
+def test_few_rows_stay_in_the_scan(both, select):
+    for entities in ("'e1', 'e50', 'e199'", "'e7'"):
+        assert both.check(f"SELECT {select} FROM facts WHERE entity IN ({entities}) GROUP BY 1") == USED
+
+
+def test_a_lookup_of_many_values_is_not_worth_few_rows(both):
+    assert both.check("SELECT upper(document), sum(amount) FROM facts WHERE entity = 'e1' GROUP BY 1") == "few rows pass its conditions"
+
+
+@pytest.mark.parametrize("key", ["day", "month(day)", "year(day), source", "source, count(DISTINCT day)"])
+def test_zone_maps_stand_in_for_pages_of_one_period(both, key):
+    by = "1, 2" if key.startswith("year") else "1"
+    assert both.check(f"SELECT {key}, sum(amount), sum(amount * dayofyear(day)) FROM facts GROUP BY {by}") == USED
+    assert both.check(f"SELECT {key}, sum(amount) FROM facts GROUP BY {by}") == USED
 
 
 @pytest.mark.parametrize("column", ["document", "reference"])

@@ -68,7 +68,7 @@ static bool may_take_all(const struct preagg *p, size_t selected, size_t rows)
 	bool may = selected > rows - rows / ROWS_PER_GAP && !p->hashed && !p->first.rows &&
 	           p->combinations > 1 && p->n_keys == p->n_groups && !p->unnested;
 	for (size_t i = 0; may && i < p->n_groups; i++)
-		may = p->keys[i].classes->keeps == 1;
+		may = p->keys[i].classes->keeps == 1 && !p->keys[i].by_row;
 	return may;
 }
 
@@ -89,6 +89,7 @@ static void add_elements(struct preagg_worker *w, size_t n)
 static bool view_key(struct preagg_worker *w, size_t key, const uint16_t *rows, size_t n)
 {
 	return w->views[key].block ||
+	       preagg_key_view_zone(&w->preagg->keys[key], w->cursor, &w->views[key]) ||
 	       preagg_key_view(&w->preagg->keys[key], w->cursor, rows, n,
 	                       w->scratch + key * SEGMENT_GROUP_ROWS, &w->views[key]);
 }

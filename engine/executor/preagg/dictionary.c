@@ -83,14 +83,11 @@ static bool reclaim_spill(void)
 	return oldest != NULL;
 }
 
-static struct preagg_dictionary *open_at(struct home *home, const char *name, size_t max_bytes)
+/* Under shared.lock. home: NULL for a private one. */
+static struct preagg_dictionary *dictionary_new(struct home *home, const char *name,
+                                                size_t max_bytes)
 {
-	struct scan_block *cached = scan_cache_get(&home->slot);
-	struct preagg_dictionary *d = cached ? cached->data : NULL;
-	if (d && strcmp(d->name, name) == 0)
-		return d;
-	scan_cache_release(cached);
-	d = xmalloc(sizeof(*d));
+	struct preagg_dictionary *d = xmalloc(sizeof(*d));
 	*d = (struct preagg_dictionary){ .name = xstrdup(name),
 		                         .id = ++shared.last_id,
 		                         .max_bytes = max_bytes,
@@ -100,8 +97,27 @@ static struct preagg_dictionary *open_at(struct home *home, const char *name, si
 	d->values->spill_max = max_bytes * SPILL_FACTOR;
 	preagg_spill_set_reclaim(reclaim_spill);
 	pthread_rwlock_init(&d->lock, NULL);
-	d->block = scan_cache_put_as(SCAN_COSTLY, &home->slot, d, d->values->bytes);
+	d->block = scan_cache_put_as(SCAN_COSTLY, home ? &home->slot : NULL, d, d->values->bytes);
 	d->block->free_data = dictionary_free;
+	return d;
+}
+
+static struct preagg_dictionary *open_at(struct home *home, const char *name, size_t max_bytes)
+{
+	struct scan_block *cached = scan_cache_get(&home->slot);
+	struct preagg_dictionary *d = cached ? cached->data : NULL;
+	if (d && strcmp(d->name, name) == 0)
+		return d;
+	scan_cache_release(cached);
+	return dictionary_new(home, name, max_bytes);
+}
+
+struct preagg_dictionary *preagg_dictionary_private(size_t max_bytes)
+{
+	pthread_mutex_lock(&shared.lock);
+	struct preagg_dictionary *d = dictionary_new(NULL, "", max_bytes);
+	d->users = 1;
+	pthread_mutex_unlock(&shared.lock);
 	return d;
 }
 
@@ -132,7 +148,8 @@ void preagg_dictionary_close(struct preagg_dictionary *d)
 	pthread_mutex_lock(&shared.lock);
 	if (--d->users == 0) {
 		shared.open_bytes -= d->bytes;
-		d->home->idle_spill |= d->values->spill.bytes > 0;
+		if (d->home)
+			d->home->idle_spill |= d->values->spill.bytes > 0;
 	}
 	pthread_mutex_unlock(&shared.lock);
 	scan_cache_release(d->block);
@@ -151,7 +168,8 @@ uint64_t preagg_dictionary_id(const struct preagg_dictionary *d)
 static void refuse(struct preagg_dictionary *d)
 {
 	pthread_mutex_lock(&shared.lock);
-	d->home->refused_until_ms = clock_mono_ms() + REFUSED_MS;
+	if (d->home)
+		d->home->refused_until_ms = clock_mono_ms() + REFUSED_MS;
 	scan_cache_drop(d->block);
 	pthread_mutex_unlock(&shared.lock);
 }
@@ -165,6 +183,15 @@ struct encoding { /* of one page */
 	uint32_t codes[SEGMENT_GROUP_ROWS]; /* of the items */
 	uint32_t rows[SEGMENT_GROUP_ROWS];  /* the result */
 };
+
+static struct encoding *encoding_new(const struct segment_page *page,
+                                     const struct scan_column *about)
+{
+	struct encoding *e = xmalloc(sizeof(*e));
+	e->page = page;
+	e->number_bytes = about->type.kind == SEGMENT_WIDE ? sizeof(__int128) : sizeof(int64_t);
+	return e;
+}
 
 SEGMENT_INLINE struct str value_at(const struct encoding *e, size_t i, __int128 *number)
 {
@@ -369,6 +396,26 @@ uint32_t preagg_dictionary_max(const struct preagg_dictionary *d, const struct s
 	return max;
 }
 
+uint32_t preagg_dictionary_max_of_all(const struct preagg_dictionary *d, struct scan_source *s,
+                                      size_t column)
+{
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
+	struct scan_block *block = NULL;
+	uint32_t *maxima = NULL, all = 0, max = 1;
+	for (const struct scan_unit *u = s->units.v; max && u < s->units.v + s->units.n; u++) {
+		scan_cursor_point(c, u);
+		if (u == s->units.v || u->part != u[-1].part) {
+			scan_cache_release(block);
+			block = open_maxima(d, c, column, &maxima);
+		}
+		max = block ? __atomic_load_n(&maxima[u->group], __ATOMIC_ACQUIRE)
+		            : preagg_dictionary_max(d, c, column);
+		all = max > all ? max : all;
+	}
+	scan_cache_release(block);
+	return max ? all : 0;
+}
+
 static void note_max(const struct preagg_dictionary *d, const struct scan_cursor *c, size_t column,
                      uint32_t max)
 {
@@ -408,10 +455,7 @@ struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct sc
 	const struct segment_page *page = uncoded_page(d, c, column, &cached);
 	if (!page)
 		return cached;
-	const struct scan_column *about = &c->source->columns.v[column];
-	autofree struct encoding *e = xmalloc(sizeof(*e));
-	e->page = page;
-	e->number_bytes = about->type.kind == SEGMENT_WIDE ? sizeof(__int128) : sizeof(int64_t);
+	autofree struct encoding *e = encoding_new(page, &c->source->columns.v[column]);
 	if (!(page->shared                   ? encode_shared
 	      : page->offsets && page->codes ? encode_entries
 	                                     : encode_rows)(d, e))
@@ -425,6 +469,33 @@ struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct sc
 	const bool cheap = page->shared || e->n < page->rows / CHEAP_ROWS_PER_LOOKUP;
 	const enum scan_priority priority = scan_cache_priority(bytes, c->source->units.n);
 	return scan_cache_put_as(cheap ? priority : priority + 1, slot_of(c, column), codes, bytes);
+}
+
+uint32_t preagg_dictionary_rows(struct preagg_dictionary *d, struct scan_cursor *c, size_t column,
+                                const uint16_t *rows, size_t n, uint32_t *codes)
+{
+	const struct segment_page *p = scan_cursor_page(c, column);
+	if (!p)
+		return 0;
+	autofree struct encoding *e = encoding_new(p, &c->source->columns.v[column]);
+	const bool coded = p->offsets && p->codes;
+	uint32_t max = 0;
+	e->n = 0;
+	for (size_t i = 0; i < n; i++) {
+		e->items[e->n] =
+			coded ? (uint32_t)segment_load(p->codes, p->width, rows[i]) : rows[i];
+		e->n += !segment_is_null(p, rows[i]);
+	}
+	if (!encode_items(d, e)) {
+		(void)too_large(c, column);
+		return 0;
+	}
+	for (size_t i = 0, item = 0; i < n; i++) {
+		const uint32_t code = codes[rows[i]] =
+			segment_is_null(p, rows[i]) ? 0 : e->codes[item++];
+		max = code > max ? code : max;
+	}
+	return max;
 }
 
 /* Under the write lock. 0: NULL, or the set is full. */

@@ -29,6 +29,8 @@ struct preagg_dictionary;
 /* NULL: the column is refused, or other dictionaries leave no room. */
 struct preagg_dictionary *preagg_dictionary_open(int64_t table, const struct scan_column *column,
                                                  size_t max_bytes);
+/* One that no other task shares, and that ends when it is closed. */
+struct preagg_dictionary *preagg_dictionary_private(size_t max_bytes);
 void preagg_dictionary_close(struct preagg_dictionary *d);        /* NULL is allowed */
 uint64_t preagg_dictionary_id(const struct preagg_dictionary *d); /* never 0, never reused */
 /* Numbers are members of 8 bytes, or of 16 in a SEGMENT_WIDE column. */
@@ -36,9 +38,15 @@ const struct preagg_values *preagg_dictionary_values(const struct preagg_diction
 /* A pinned preagg_codes for the cursor's row group; NULL after a failure, which is the cursor's. */
 struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
                                           size_t column);
+/* Only these rows of the page, without caching: sets their elements of `codes`. Returns the greatest code. A failure is the cursor's. */
+uint32_t preagg_dictionary_rows(struct preagg_dictionary *d, struct scan_cursor *c, size_t column,
+                                const uint16_t *rows, size_t n, uint32_t *codes);
 /* The greatest code of a page that was encoded before, even if it has been evicted since; 0: not known. */
 uint32_t preagg_dictionary_max(const struct preagg_dictionary *d, const struct scan_cursor *c,
                                size_t column);
+/* The same of all row groups of a source, with one access to the cache for each large file; 0: some are not known. */
+uint32_t preagg_dictionary_max_of_all(const struct preagg_dictionary *d, struct scan_source *s,
+                                      size_t column);
 /* As preagg_dictionary_page(), for a column of arrays whose elements have that width. Its codes have 32 bits: where each row's begin and the last row's
  * end, counted from the first of these, and then those of the elements. */
 struct scan_block *preagg_dictionary_elements(struct preagg_dictionary *d, struct scan_cursor *c,

@@ -6,6 +6,7 @@
 #include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/expr.h"
 #include "engine/executor/scan/elements.h"
+#include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 enum {
@@ -15,6 +16,7 @@ enum {
 	SPARSE_ROWS = 16, /* for each selected one: only those are converted */
 	AHEAD = 16,
 	SAMPLED_GROUPS = 3,
+	ZONE_CODES_MAX = 128, /* are compared, to spare a page */
 };
 
 #define MINUTE_US 60000000LL
@@ -240,9 +242,38 @@ static void raise_max_code(struct preagg_key *k, uint32_t max)
 		continue;
 }
 
+void preagg_key_by_row(struct preagg_key *k, const struct preagg_job *job)
+{
+	preagg_dictionary_close(k->dictionary);
+	k->dictionary =
+		preagg_dictionary_private((size_t)job->memory_limit / PREAGG_DICTIONARY_SHARE);
+	k->by_row = true;
+}
+
+void preagg_key_cover(struct preagg_key *k, struct scan_source *s)
+{
+	const uint32_t max = k->dictionary && !k->by_row && !k->unnests
+	                             ? preagg_dictionary_max_of_all(k->dictionary, s, k->column)
+	                             : 0;
+	raise_max_code(k, max);
+	k->covered = max > 0;
+}
+
+static void encode_selected(struct preagg_key *k, struct scan_cursor *c)
+{
+	autofree uint32_t *codes = xmalloc(SEGMENT_GROUP_ROWS * sizeof(*codes));
+	autofree uint16_t *rows = xmalloc((SEGMENT_GROUP_ROWS + 8) * sizeof(*rows));
+	const size_t n = scan_kernels()->select(c->mask, segment_words(c->rows), rows);
+	raise_max_code(k, preagg_dictionary_rows(k->dictionary, c, k->column, rows, n, codes));
+}
+
 void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c)
 {
 	struct preagg_view view;
+	if (k->by_row)
+		encode_selected(k, c);
+	if (k->by_row || k->covered)
+		return;
 	const uint32_t max = preagg_dictionary_max(k->dictionary, c, k->column);
 	if (max)
 		raise_max_code(k, max);
@@ -253,6 +284,14 @@ void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c)
 bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t *rows, size_t n,
                      uint32_t *scratch, struct preagg_view *ret)
 {
+	if (k->by_row && rows) {
+		*ret = (struct preagg_view){ scratch, sizeof(*scratch), 0, NULL };
+		const uint32_t max =
+			preagg_dictionary_rows(k->dictionary, c, k->column, rows, n, scratch);
+		if (!INVARIANT_HOLDS(max <= k->max_code))
+			(void)err_set(&c->reader.err, -EINVAL, "a row was not encoded");
+		return !c->reader.err.code;
+	}
 	if (k->dictionary) {
 		struct scan_block *block =
 			k->unnests ? preagg_dictionary_elements(k->dictionary, c, k->column,
@@ -276,6 +315,26 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t
 		return true;
 	(void)err_set(&c->reader.err, -EIO, "a value is outside its zone map");
 	return false;
+}
+
+bool preagg_key_view_zone(const struct preagg_key *k, const struct scan_cursor *c,
+                          struct preagg_view *ret)
+{
+	static const uint8_t zeros[SEGMENT_GROUP_ROWS];
+	if (k->dictionary || preagg_key_is_computed(k))
+		return false;
+	const struct segment_page_info z = scan_cursor_zone(c, k->column);
+	const uint64_t first = ((uint64_t)z.min - (uint64_t)k->min) / (uint64_t)k->unit,
+		       last = ((uint64_t)z.max - (uint64_t)k->min) / (uint64_t)k->unit;
+	if (z.unknown || z.nulls || first > last || last >= k->max_code ||
+	    last - first > ZONE_CODES_MAX)
+		return false;
+	const int32_t *map = k->classes && !k->classes->operands.n ? k->classes->map : NULL;
+	for (uint64_t at = first; at < last; at++)
+		if (!map || map[at + 1] != map[at + 2])
+			return false;
+	*ret = (struct preagg_view){ zeros, sizeof(*zeros), (uint32_t)first + 1, NULL };
+	return true;
 }
 
 void preagg_key_filter(const struct preagg_key *k, struct preagg_view v, struct scan_cursor *c)

@@ -43,7 +43,9 @@ struct preagg_key {
 	int64_t min, unit;   /* of that distance */
 	_Atomic uint32_t max_code;
 	bool nulls, unnests;
-	bool recurs;        /* an earlier task needed the same lookup */
+	bool by_row;  /* its dictionary is private, and has only the values of the selected rows */
+	bool covered; /* max_code covers all row groups */
+	bool recurs;  /* an earlier task needed the same lookup */
 	atomic_uchar *used; /* by code, whether a row has it; NULL: not known */
 
 	const struct preagg_classes *classes; /* NULL: not yet classified */
@@ -70,9 +72,16 @@ struct preagg_view { /* the codes of a row group's selected rows: offset + store
  * False after a failure, which is the cursor's. The first view of a page extends the dictionary. */
 bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t *rows, size_t n,
                      uint32_t *scratch, struct preagg_view *ret);
+/* A view without the page, if its zone map shows that all rows are alike for this key. Its code may not be each row's own. */
+bool preagg_key_view_zone(const struct preagg_key *k, const struct scan_cursor *c,
+                          struct preagg_view *ret);
 /* Of a key whose classes have `kept`: clears the rows without a class in the cursor's mask. */
 void preagg_key_filter(const struct preagg_key *k, struct preagg_view v, struct scan_cursor *c);
 
+/* Before any view of a key with a dictionary and no lookup: it is to encode only the rows that pass. */
+void preagg_key_by_row(struct preagg_key *k, const struct preagg_job *job);
+/* Just before the row groups are encoded: spares that if earlier tasks have encoded them all. */
+void preagg_key_cover(struct preagg_key *k, struct scan_source *s);
 /* Of a key with a dictionary: makes its codes cover the row group. The page is read only the first time. */
 void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c);
 

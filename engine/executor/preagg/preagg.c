@@ -432,6 +432,8 @@ static int classify_all(struct preagg *p, struct err *err)
 	int rc = preagg_reserve(p, s->units.n * SEGMENT_GROUP_WORDS * sizeof(uint64_t), err);
 	for (size_t i = 0; rc == 0 && i < p->n_groups; i++)
 		rc = p->keys[i].dictionary ? 0 : classify_numbers(p, &p->keys[i], err);
+	for (size_t i = 0; rc == 0 && i < p->n_keys; i++)
+		preagg_key_cover(&p->keys[i], s);
 	if (rc == 0)
 		rc = scan_apply_filters(s, p->job.threads, encode_unit, p, err);
 	for (size_t i = 0; rc == 0 && i < p->n_groups; i++)

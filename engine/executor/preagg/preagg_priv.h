@@ -100,7 +100,7 @@ void preagg_unreserve(struct preagg *p, size_t bytes);
 
 /* ---- choice.c ---- */
 /* With open keys and an estimated source. A failure: DuckDB is as fast. */
-int preagg_check_rows(const struct preagg *p, struct err *err);
+int preagg_check_rows(struct preagg *p, struct err *err);
 
 /* ---- chosen.c ---- */
 int preagg_read_chosen(struct preagg *p, struct preagg_measure *m, struct err *err);

@@ -26,7 +26,7 @@ struct scan_kernels {
 	void (*gather)(const struct segment_page *p, const uint16_t *rows, size_t n,
 	               unsigned out_width, void *out);
 	size_t (*count)(const uint64_t *mask, size_t words);
-	/* The positions of the set bits; out has room for 8 more. */
+	/* The positions of the set bits of a row group; out has room for 8 more. */
 	size_t (*select)(const uint64_t *mask, size_t words, uint16_t *out);
 	/* memmem() in text that is followed by SEGMENT_PADDING readable bytes; the needle is not empty. */
 	const char *(*find)(struct str text, struct str needle);

@@ -65,8 +65,14 @@ SEGMENT_INLINE size_t count_bits(const uint64_t *mask, size_t words)
 /* Writes positions four at a time, which mispredicts less than a loop over single bits. */
 SEGMENT_INLINE size_t select_bits(const uint64_t *mask, size_t words, uint16_t *restrict out)
 {
-	size_t n = 0;
+	uint8_t occupied[SEGMENT_GROUP_WORDS];
+	size_t n = 0, n_occupied = 0;
 	for (size_t w = 0; w < words; w++) {
+		occupied[n_occupied] = (uint8_t)w;
+		n_occupied += mask[w] != 0;
+	}
+	for (size_t i = 0; i < n_occupied; i++) {
+		const size_t w = occupied[i];
 		uint64_t bits = mask[w];
 		uint16_t *to = out + n, first = (uint16_t)(64 * w);
 		n += (size_t)__builtin_popcountll(bits);

@@ -69,13 +69,17 @@ double plan_star_values(const struct plan_star *x, uint32_t col)
 	return known ? plan_column_values(known, table_of(x), x->q->columns[col].name) : 0;
 }
 
-static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double rows)
+/* The rows that plan_star_values() refers to. Pruning reduces those of an external table, but not its statistics. */
+static int64_t all_rows(const struct plan_star *x)
 {
 	const struct plan_table *t = table_of(x);
 	const struct stats_table *known = x->s->known[x->scan->number];
-	/* Pruning reduces an external table's rows, which must not make its columns look unique. */
-	const int64_t all = known && t->lake && known->rows > t->rows ? known->rows : t->rows;
-	return plan_star_values(x, col) <= (double)FEW_VALUES + (double)all / rows;
+	return known && t->lake && known->rows > t->rows ? known->rows : t->rows;
+}
+
+static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double rows)
+{
+	return plan_star_values(x, col) <= (double)FEW_VALUES + (double)all_rows(x) / rows;
 }
 
 /* A dictionary of such a column pays only if few groups leave the scan. */
@@ -88,7 +92,7 @@ bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
 {
 	enum xchg_type type = plan_star_type(x->q->columns[col].type).type;
 	/* The values of pruned partitions do not enter the dictionary. */
-	int64_t read = x->s->p->dag->cost.scan_rows, all = table_of(x)->rows;
+	int64_t read = x->s->p->dag->cost.scan_rows, all = all_rows(x);
 	double share = read < all ? (double)read / (double)all : 1;
 	return type && type != XCHG_FLOAT && type != XCHG_DOUBLE &&
 	       plan_star_values(x, col) * share < (double)KEY_VALUES_MAX &&
