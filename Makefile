@@ -140,10 +140,10 @@ $(O)/engine/common/segment/%.o $(O)/engine/common/parquet/%.o $(O)/engine/execut
 
 # Templates are embedded with .incbin, which -MMD does not see.
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
-$(O)/engine/common/types/tzdata.o: $(wildcard engine/common/types/*.zi)
+$(O)/lib/data/tzdata.o: $(wildcard lib/data/*.zi)
 $(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)
 # Nor does ccache, in depend mode or where a macro forms the path.
-$(O)/operator/render/templates.o $(O)/engine/common/types/tzdata.o $(O)/engine/server/http/ui.o: private CCACHE :=
+$(O)/operator/render/templates.o $(O)/lib/data/tzdata.o $(O)/engine/server/http/ui.o: private CCACHE :=
 
 $(O)/libroost.a: $(call obj,$(LIB_SRC))
 $(O)/liboperator.a: $(call obj,$(OPERATOR_SRC))

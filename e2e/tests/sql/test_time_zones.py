@@ -11,7 +11,7 @@ import pytest
 from engine_fixture import REPO
 from faults_fixture import Faulty
 
-DATABASE = REPO / "engine/common/types/tzdata.zi"
+DATABASE = REPO / "lib/data/tzdata.zi"
 EPOCH, SECOND = datetime.datetime(1970, 1, 1), datetime.timedelta(seconds=1)
 CYCLE = 146097 * 86400  # 400 years
 

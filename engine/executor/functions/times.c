@@ -1,7 +1,7 @@
 /* Functions of time zones, and those that parse dates or format durations. */
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/value.h"
-#include "engine/common/types/zone.h"
+#include "lib/data/zone.h"
 #include "engine/executor/functions/values.h"
 #include "lib/base/mem.h"
 
@@ -19,24 +19,24 @@ static inline bool in_range(int64_t micros)
 /* The zone of the previous row, which most rows share. */
 struct recent {
 	const duckdb_string_t *name;
-	struct types_zone zone;
+	struct data_zone zone;
 	bool known;
 };
 
 /* NULL: there is none of that name. */
-static inline const struct types_zone *zone_at(vectors v, idx_t at, struct recent *r)
+static inline const struct data_zone *zone_at(vectors v, idx_t at, struct recent *r)
 {
 	const duckdb_string_t *name = &DUCK_AT(duckdb_string_t, v, at);
 	if (!r->name || memcmp(r->name, name, sizeof(*name)) != 0) {
-		r->known = types_zone_find(duck_text_at(v, at), &r->zone);
+		r->known = data_zone_find(duck_text_at(v, at), &r->zone);
 		r->name = name;
 	}
 	return r->known ? &r->zone : NULL;
 }
 
-static inline int offset_at(const struct types_zone *z, int64_t utc)
+static inline int offset_at(const struct data_zone *z, int64_t utc)
 {
-	return z->history ? types_zone_offset(z, utc) : z->offset;
+	return z->history ? data_zone_offset(z, utc) : z->offset;
 }
 
 /* Defines NAME_vector, a DUCK_VECTOR function whose rows share two recent zones. */
@@ -53,10 +53,10 @@ static inline int offset_at(const struct types_zone *z, int64_t utc)
 
 static inline bool convert_tz(vectors v, idx_t at, struct recent *zones, int64_t *ret)
 {
-	const struct types_zone *from = zone_at(&v[1], at, &zones[0]),
-				*to = zone_at(&v[2], at, &zones[1]);
+	const struct data_zone *from = zone_at(&v[1], at, &zones[0]),
+			       *to = zone_at(&v[2], at, &zones[1]);
 	*ret = DUCK_AT(int64_t, v, at);
-	return from && to && types_zone_convert(from, to, ret) && in_range(*ret);
+	return from && to && data_zone_convert(from, to, ret) && in_range(*ret);
 }
 VECTORIZE(convert_tz)
 
@@ -69,13 +69,13 @@ static inline bool shift_zone(vectors v, idx_t at, struct recent *zones, int64_t
 			                   STR_ARG(duck_text_at(&v[i + 1], at)));
 	*ret = DUCK_AT(int64_t, v, at);
 	return *ret == INT64_MAX || *ret == -INT64_MAX ||
-	       types_zone_convert(&zones[0].zone, &zones[1].zone, ret);
+	       data_zone_convert(&zones[0].zone, &zones[1].zone, ret);
 }
 VECTORIZE(shift_zone)
 
 static inline bool from_unixtime(vectors v, idx_t at, struct recent *zones, int64_t *ret)
 {
-	const struct types_zone *zone = zone_at(&v[1], at, zones);
+	const struct data_zone *zone = zone_at(&v[1], at, zones);
 	const int64_t seconds = DUCK_AT(int64_t, v, at);
 	if (!zone || seconds < 0 || seconds > UNIX_SECONDS_MAX)
 		return false;
@@ -86,12 +86,12 @@ VECTORIZE(from_unixtime)
 
 static inline bool unix_timestamp(vectors v, idx_t at, struct recent *zones, int64_t *ret)
 {
-	const struct types_zone *zone = zone_at(&v[1], at, zones);
+	const struct data_zone *zone = zone_at(&v[1], at, zones);
 	const int64_t micros = DUCK_AT(int64_t, v, at),
 		      local = micros / SECOND - (micros % SECOND < 0);
 	if (!zone || micros == INT64_MAX || micros == -INT64_MAX)
 		return false;
-	const int64_t utc = zone->history ? types_zone_to_utc(zone, local) : local - zone->offset;
+	const int64_t utc = zone->history ? data_zone_to_utc(zone, local) : local - zone->offset;
 	*ret = utc < 0 ? 0 : utc;
 	return true;
 }
@@ -100,12 +100,12 @@ VECTORIZE(unix_timestamp)
 /* The second argument is the number of fractional digits. */
 static inline bool to_datetime(vectors v, idx_t at, struct recent *zones, int64_t *ret)
 {
-	const struct types_zone *zone = zone_at(&v[2], at, zones);
+	const struct data_zone *zone = zone_at(&v[2], at, zones);
 	const int64_t scale = DUCK_AT(int64_t, &v[1], at), unit = scale == 0   ? SECOND
 	                                                          : scale == 3 ? 1000
 	                                                                       : scale == 6;
 	return zone && unit && !__builtin_mul_overflow(DUCK_AT(int64_t, v, at), unit, ret) &&
-	       in_range(*ret) && types_zone_convert(&(struct types_zone){ 0 }, zone, ret) &&
+	       in_range(*ret) && data_zone_convert(&(struct data_zone){ 0 }, zone, ret) &&
 	       in_range(*ret);
 }
 VECTORIZE(to_datetime)

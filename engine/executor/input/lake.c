@@ -17,7 +17,7 @@ struct mapping {
 static bool localize(const json_t *zone, struct scan_origin *o)
 {
 	o->zone.offset = (int)json_integer_value(zone);
-	if (json_is_string(zone) && !types_zone_find(data_str(zone), &o->zone))
+	if (json_is_string(zone) && !data_zone_find(data_str(zone), &o->zone))
 		return false;
 	if (!o->zone.history && !o->zone.offset)
 		return true;

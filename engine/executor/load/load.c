@@ -215,7 +215,7 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 		                 .lock = PTHREAD_MUTEX_INITIALIZER };
 	t->loads = l;
 	const char *zone = data_get_str(options, "zone"); /* or else seconds east of UTC */
-	if (zone && !types_zone_find(str_of(zone), &l->zone))
+	if (zone && !data_zone_find(str_of(zone), &l->zone))
 		return err_set(err, -EINVAL, "Unknown or incorrect time zone: '%.64s'", zone);
 	DATA_EACH(name, json_object_get(options, "columns"))
 		add_field(l, data_str(name).p);

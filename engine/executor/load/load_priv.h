@@ -73,7 +73,7 @@ struct duck_load {
 	VEC(const char *) paths;
 	VEC(struct duck_load_field) fields;
 	struct duck_load_view table, strings;
-	struct types_zone zone;
+	struct data_zone zone;
 	struct duck_load_text *text;
 	struct duck_load_query *query;
 

@@ -92,7 +92,7 @@ static enum types_fit place_time(const struct duck_conversion *c, bool date,
 {
 	if (time.zoned && (!date || c->instants)) {
 		time.micros -= time.offset * 1000000LL;
-		if (!types_zone_convert(&(struct types_zone){ 0 }, &c->zone, &time.micros) ||
+		if (!data_zone_convert(&(struct data_zone){ 0 }, &c->zone, &time.micros) ||
 		    !types_is_moment(time.micros))
 			return TYPES_INVALID;
 	}

@@ -5,7 +5,7 @@
 
 #include "engine/common/types/fit.h"
 #include "engine/common/types/parts.h"
-#include "engine/common/types/zone.h"
+#include "lib/data/zone.h"
 #include "engine/executor/db/db.h"
 #include "engine/executor/types/types.h"
 
@@ -44,7 +44,7 @@ struct duck_slot {
 };
 
 struct duck_conversion {
-	struct types_zone zone;
+	struct data_zone zone;
 	bool epoch_numbers; /* an integer counts from 1970: days for a DATE, and an unknown unit for a DATETIME */
 	bool instants; /* a time with an offset is one in the load's zone, also for a DATE */
 	struct buf text, json;

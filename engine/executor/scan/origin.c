@@ -90,12 +90,12 @@ static int64_t from_float(int64_t stored)
 }
 
 /* Infinite times stay so. */
-static int64_t local_time(const struct types_zone *zone, int64_t instant)
+static int64_t local_time(const struct data_zone *zone, int64_t instant)
 {
 	int64_t local = instant;
 	bool finite = instant < INT64_MAX && instant > -INT64_MAX;
-	return finite && types_zone_convert(&(struct types_zone){ 0 }, zone, &local) ? local
-	                                                                             : instant;
+	return finite && data_zone_convert(&(struct data_zone){ 0 }, zone, &local) ? local
+	                                                                           : instant;
 }
 
 static __int128 convert(const struct scan_origin *o, __int128 value)

@@ -4,7 +4,7 @@
 #ifndef ROOST_ENGINE_EXECUTOR_SCAN_ORIGIN_H
 #define ROOST_ENGINE_EXECUTOR_SCAN_ORIGIN_H
 
-#include "engine/common/types/zone.h"
+#include "lib/data/zone.h"
 #include "engine/executor/scan/column.h"
 
 enum scan_origin_kind {
@@ -23,7 +23,7 @@ struct scan_origin {
 	enum scan_origin_kind kind;
 	int column; /* of the file; -1: none */
 	int64_t factor;
-	struct types_zone zone;
+	struct data_zone zone;
 	struct segment_page *constant; /* valid for any number of rows */
 };
 

@@ -1,4 +1,4 @@
-/* Time zones in settings, with MySQL's error 1298 for an unknown one. common/types/zone.h lists the spellings.
+/* Time zones in settings, with MySQL's error 1298 for an unknown one. lib/data/zone.h lists the spellings.
  *
  * Thread: any. */
 #ifndef ROOST_ENGINE_DIALECT_ZONE_H

@@ -2,28 +2,28 @@
  *
  * tzdata.zi is the file of that name in a release of the database, unchanged; replace it to update the zones. zic(8) describes
  * its format. A zone is compiled at its first use. Thread: any. Results live as long as the process. */
-#ifndef ROOST_ENGINE_COMMON_TYPES_TZDATA_H
-#define ROOST_ENGINE_COMMON_TYPES_TZDATA_H
+#ifndef ROOST_DATA_TZDATA_H
+#define ROOST_DATA_TZDATA_H
 
 #include <stdint.h>
 
-#include "engine/common/types/zone.h"
+#include "lib/data/zone.h"
 
 /* From 2100 on the rules are annual, so they repeat with the Gregorian calendar. A history covers one such cycle. */
-#define TYPES_ZONE_CYCLE_START 4102444800LL
-#define TYPES_ZONE_CYCLE (146097 * 86400LL)
+#define DATA_ZONE_CYCLE_START 4102444800LL
+#define DATA_ZONE_CYCLE (146097 * 86400LL)
 
-struct types_zone_period {
+struct data_zone_period {
 	int64_t until; /* in UTC, exclusive */
 	int offset;
 };
 
-struct types_zone_history {
-	const struct types_zone_period *periods; /* in order; the last one does not end */
+struct data_zone_history {
+	const struct data_zone_period *periods; /* in order; the last one does not end */
 	size_t n;
 };
 
 /* name: in any case. */
-bool types_tzdata_find(struct str name, struct types_zone *ret);
+bool data_tzdata_find(struct str name, struct data_zone *ret);
 
 #endif

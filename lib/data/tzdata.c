@@ -1,22 +1,22 @@
-#include "engine/common/types/tzdata.h"
+#include "lib/data/tzdata.h"
 
 #include <assert.h>
 #include <ctype.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 
-#include "engine/common/types/value.h"
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
 
 __asm__(".pushsection .rodata\n"
-        ".local types_tzdata\n"
-        "types_tzdata:\n"
-        ".incbin \"engine/common/types/tzdata.zi\"\n"
-        ".incbin \"engine/common/types/tzdata_legacy.zi\"\n"
+        ".local data_tzdata\n"
+        "data_tzdata:\n"
+        ".incbin \"lib/data/tzdata.zi\"\n"
+        ".incbin \"lib/data/tzdata_legacy.zi\"\n"
         ".byte 0\n"
         ".popsection\n");
-extern const char types_tzdata[] __attribute__((visibility("hidden")));
+extern const char data_tzdata[] __attribute__((visibility("hidden")));
 
 enum { DAY = 86400, LAST_YEAR = 2501, ZONE_NAME_MAX = 64 };
 #define NEVER (INT64_MAX / 2)
@@ -102,9 +102,8 @@ static struct annual annual_of(struct str *line)
 /* `saved` is the daylight saving that applies until then. */
 static int64_t instant_of(const struct annual *a, int year, int standard, int saved)
 {
-	int64_t day = 0;
-	(void)types_day_of(year + a->month / 13, (a->month - 1) % 12 + 1, 1, &day);
-	day += a->day - 1;
+	struct tm date = { .tm_year = year - 1900, .tm_mon = a->month - 1, .tm_mday = a->day };
+	int64_t day = timegm(&date) / DAY;
 	int ahead = (int)(((a->weekday - day - 4) % 7 + 7) % 7);
 	if (a->weekday >= 0 && ahead)
 		day += a->backward ? ahead - 7 : ahead;
@@ -155,15 +154,15 @@ static changes changes_of(struct str rules, int last_year)
 	return all;
 }
 
-typedef VEC(struct types_zone_period) periods;
+typedef VEC(struct data_zone_period) periods;
 
 static void add_period(periods *p, int64_t until, int offset)
 {
-	struct types_zone_period *last = p->n ? &p->v[p->n - 1] : NULL;
+	struct data_zone_period *last = p->n ? &p->v[p->n - 1] : NULL;
 	if (last && last->offset == offset)
 		last->until = until;
 	else if (!last || until + offset > last->until + last->offset)
-		vec_push(p, (struct types_zone_period){ until, offset });
+		vec_push(p, (struct data_zone_period){ until, offset });
 	/* Otherwise it ends at the wall-clock time at which it begins, and zic merges the two transitions. */
 }
 
@@ -196,7 +195,7 @@ struct entry {
 	char *name;
 	const char *lines;    /* of a zone */
 	struct entry *target; /* the zone that a link names, or else the entry itself */
-	struct types_zone_history history;
+	struct data_zone_history history;
 	atomic_bool compiled;
 };
 
@@ -244,7 +243,7 @@ static void make_index(void)
 {
 	entries = map_new(NULL);
 	rule_sets = map_new(NULL);
-	for (struct str rest = str_of(types_tzdata); rest.len;)
+	for (struct str rest = str_of(data_tzdata); rest.len;)
 		index_line(next_of(&rest, '\n'));
 }
 
@@ -257,13 +256,13 @@ static void compile(struct entry *zone)
 		struct str rest = str_of(zone->lines);
 		for (int64_t start = -NEVER; start != NEVER;)
 			start = add_line(&p, next_of(&rest, '\n'), start);
-		zone->history = (struct types_zone_history){ p.v, p.n };
+		zone->history = (struct data_zone_history){ p.v, p.n };
 		zone->compiled = true;
 	}
 	pthread_mutex_unlock(&lock);
 }
 
-bool types_tzdata_find(struct str name, struct types_zone *ret)
+bool data_tzdata_find(struct str name, struct data_zone *ret)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	(void)pthread_once(&once, make_index);
@@ -272,6 +271,6 @@ bool types_tzdata_find(struct str name, struct types_zone *ret)
 		return false;
 	if (!e->target->compiled)
 		compile(e->target);
-	*ret = (struct types_zone){ .name = e->name, .history = &e->target->history };
+	*ret = (struct data_zone){ .name = e->name, .history = &e->target->history };
 	return true;
 }
