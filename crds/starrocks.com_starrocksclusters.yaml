@@ -4666,6 +4666,92 @@ spec:
                         minimum: 1
                         maximum: 1024
                         description: Queries that one compute node runs side by side.
+                      forecast:
+                        type: object
+                        description: Starts CNs before the load that earlier days predict, or that a close declares.
+                        properties:
+                          enabled:
+                            type: boolean
+                            description: false turns off all forecasts and declared closes. The default is true.
+                          learn:
+                            type: boolean
+                            description: false leaves only the declared closes. The default is true.
+                          timeZone:
+                            type: string
+                            minLength: 1
+                            maxLength: 64
+                            description: Such as Europe/Berlin or +08:00. The default is the FE's TZ variable, or else UTC.
+                            x-kubernetes-validations:
+                            - rule: self != 'Local' && timestamp('2000-01-01T00:00:00Z').getHours(self) >= 0
+                              message: must be a time zone such as Europe/Berlin or +08:00
+                          workingDays:
+                            type: array
+                            description: The default is Monday to Friday.
+                            minItems: 1
+                            maxItems: 7
+                            x-kubernetes-list-type: set
+                            items:
+                              type: string
+                              enum:
+                              - Mon
+                              - Tue
+                              - Wed
+                              - Thu
+                              - Fri
+                              - Sat
+                              - Sun
+                          holidays:
+                            type: array
+                            description: Dates that are no working days, as YYYY-MM-DD, or as MM-DD for every year.
+                            maxItems: 400
+                            items:
+                              type: string
+                              maxLength: 10
+                              pattern: ^([1-9][0-9]{3}-)?((0[1-9]|1[0-2])-(0[1-9]|1[0-9]|2[0-9])|(0[13-9]|1[0-2])-30|(0[13578]|1[02])-31)$
+                          closes:
+                            type: array
+                            description: Periods of each month in which at least so many CNs run, up to maxReplicas.
+                            maxItems: 16
+                            items:
+                              type: object
+                              required:
+                              - firstWorkingDay
+                              - lastWorkingDay
+                              - from
+                              - replicas
+                              properties:
+                                firstWorkingDay:
+                                  type: integer
+                                  format: int32
+                                  minimum: -31
+                                  maximum: 31
+                                  description: 1 is the month's first working day, and -1 its last.
+                                lastWorkingDay:
+                                  type: integer
+                                  format: int32
+                                  minimum: -31
+                                  maximum: 31
+                                  description: Inclusive. After a negative firstWorkingDay, a positive one is in the next month.
+                                from:
+                                  type: string
+                                  maxLength: 5
+                                  pattern: ^([01][0-9]|2[0-3]):[0-5][0-9]$
+                                  description: HH:MM, at which the CNs are to be ready on each of these days.
+                                until:
+                                  type: string
+                                  maxLength: 5
+                                  pattern: ^(([01][0-9]|2[0-3]):[0-5][0-9]|24:00)$
+                                  description: HH:MM, on the next day unless it is after from. The default is ten hours after from.
+                                replicas:
+                                  type: integer
+                                  format: int32
+                                  minimum: 1
+                                  maximum: 1000
+                              x-kubernetes-validations:
+                              - rule: self.firstWorkingDay != 0 && self.lastWorkingDay != 0
+                                message: firstWorkingDay and lastWorkingDay cannot be 0; the first working day is 1, and the last is -1
+                              - rule: self.firstWorkingDay <= self.lastWorkingDay || (self.firstWorkingDay > 0 && self.lastWorkingDay < 0)
+                                message: lastWorkingDay must be firstWorkingDay or later
                       headroom:
                         description: Free slots to keep, in square roots of the busy slots.
                         type: integer

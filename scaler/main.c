@@ -19,6 +19,7 @@
 #include "scaler/serve/replica.h"
 #include "scaler/serve/secrets.h"
 #include "scaler/serve/serve.h"
+#include "scaler/sim/quarter.h"
 #include "scaler/sim/sim.h"
 #include "scaler/source/config.h"
 #include "scaler/source/discover.h"
@@ -50,6 +51,7 @@ static const char usage[] =
 	"  --lease NS/NAME      of several replicas the holder decides, the others say the same\n"
 	"  --advertise HOST:PORT  where other replicas reach this one (POD_IP, or --listen)\n"
 	"  --help\n"
+	"       roost-scaler sim quarter [flags]    simulate the forecast over a quarter\n"
 	"       roost-scaler replay FILE    make the decisions of a log anew\n"
 	"       roost-scaler secrets NAMESPACE/NAME/KEY…    give each key that is empty a random "
 	"value\n"
@@ -335,6 +337,8 @@ int main(int argc, char **argv)
 	_cleanup_(program_stop) struct program p = { 0 };
 	struct err err = ERR_INIT;
 	log_init("roost-scaler");
+	if (argc > 2 && strcmp(argv[1], "sim") == 0 && strcmp(argv[2], "quarter") == 0)
+		return sim_quarter_main(argc - 2, argv + 2);
 	if (argc > 1 && strcmp(argv[1], "sim") == 0)
 		return sim_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "replay") == 0)

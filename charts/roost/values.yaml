@@ -79,7 +79,8 @@ cluster:
   fe: {replicas: 1, storage: 10Gi, conf: "", resources: {}}
   be: {enabled: true, replicas: 1, storage: 20Gi, conf: "", resources: {}}
   # spareNodes: placeholder pods that keep room for so many more CNs
-  cn: {enabled: true, minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, spareNodes: 0, conf: "", resources: {}}
+  # forecast: {enabled, learn, timeZone, workingDays, holidays, closes}; see docs/forecast.md
+  cn: {enabled: true, minReplicas: 1, maxReplicas: 3, scaleInWindowSeconds: 300, forecast: {}, spareNodes: 0, conf: "", resources: {}}
   timeZone: ""                     # of a new cluster, such as Europe/Berlin; empty: UTC
   storageClassName: ""
   serviceAccount: {create: false, name: "", annotations: {}}   # of all three roles; a created one is named after the cluster by default

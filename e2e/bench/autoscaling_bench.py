@@ -11,7 +11,22 @@ import textwrap
 from collections.abc import Iterator
 from typing import Any
 
-from autoscaling_cluster import ARRIVAL, BOOT, CPU, MOST, PANELS, PHASES, REPO, SPEED, THINK, WAIT_TARGET, crowds, measure
+from autoscaling_cluster import (
+    ARRIVAL,
+    BOOT,
+    CPU,
+    DECLARED,
+    DECLARED_CROWD,
+    MOST,
+    PANELS,
+    PHASES,
+    REPO,
+    SPEED,
+    THINK,
+    WAIT_TARGET,
+    crowds,
+    measure,
+)
 from policies_bench import header, row
 
 # isort: split
@@ -47,32 +62,45 @@ def method(start: float, service: float) -> str:
         - Time runs {SPEED} times as fast, and all times here are multiplied by {SPEED}. This covers the users, the boot, the wait target,
           both scale-in windows, the HPA's periods and the sampling of CPU usage. The scaler's polling and smoothing are not compressed.
         - A wait is the audit log's `PendingTimeMs`. Node hours are the lifetimes of the CN pods during the run, including the boot.
-        - Neither autoscaler knows of the crowd in advance. A [cron trigger](../autoscaling.md#warming-up-for-month-end) avoids the wait
-          for the boot.
+        - In the numbered runs, neither autoscaler knows of the crowd in advance. In the
+          [declared close](../forecast.md#declaring-a-close), Roost runs alone. Its {DECLARED} CNs have just started when the first user
+          comes, and the run ends after {DECLARED_CROWD} s of the crowd, so its node hours are not comparable.
         - The pools nearly saturate the cores, so surplus CNs add little capacity. The p95 depends on the crowd's duration: the shorter
           it is, the more reports wait for the first boot under either autoscaler. Sessions stay connected, which is Roost's best case.""")
 
 
-def report(measured: dict[str, Any]) -> Iterator[str]:
-    runs = measured["runs"]
+def comparison(runs: list[dict[str, Any]]) -> Iterator[str]:
     ours, theirs = Totals(runs, "roost"), Totals(runs, "hpa")
-    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 18 minutes on {os.cpu_count()} cores, as root.")
-    yield from ("", f"Roost's p95 wait is {ours.p95 / max(theirs.p95, 0.001):.2f} times that of an HPA on CPU, "
-                    f"with {ours.hours / theirs.hours:.2f} times its node hours.")
+    yield (f"Roost's p95 wait is {ours.p95 / max(theirs.p95, 0.001):.2f} times that of an HPA on CPU, "
+           f"with {ours.hours / theirs.hours:.2f} times its node hours.")
     if theirs.hours < ours.hours:
         yield "The HPA cost less, so this is no comparison at equal cost."
+
+
+def report(measured: dict[str, Any]) -> Iterator[str]:
+    runs, close = measured["runs"], Totals([measured["declared"]], "roost") if "declared" in measured else None
+    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 21 minutes on {os.cpu_count()} cores, as root.", "")
+    if runs:
+        yield from comparison(runs)
+    if close:
+        yield f"With a declared close, Roost's p95 wait is {close.p95:.1f} s, against a wait target of {WAIT_TARGET} s."
     yield from header("Run", "Autoscaler", "Reports", "Failed", "Mean wait, s", "p95 (p99) wait, s", f"Over {WAIT_TARGET} s", "Most CNs",
                       "Node hours")
     for number, one in enumerate(runs, 1):
         yield row(number, "Roost", *Totals([one], "roost").cells())
         yield row(number, f"HPA, {one['target']}%", *Totals([one], "hpa").cells())
-    yield from (row("All", "Roost", *ours.cells()), row("All", "HPA", *theirs.cells()), method(measured["start"], measured["service"]))
+    if runs:
+        yield from (row("All", "Roost", *Totals(runs, "roost").cells()), row("All", "HPA", *Totals(runs, "hpa").cells()))
+    if close:
+        yield row("Declared close", "Roost", *close.cells())
+    yield method(measured["start"], measured["service"])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, default=REPO / "build/autoscaling.md", help="the raw results go beside it, as JSON")
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--runs", type=int, default=3, help="of Roost against the HPA; 0 leaves only the declared close")
+    parser.add_argument("--declared", action=argparse.BooleanOptionalAction, default=True, help="a last run under a declared close")
     parser.add_argument("--share", type=float, default=1, help="of each phase's length, for a trial")
     parser.add_argument("--images", nargs="+", default=[], metavar="ARCHIVE", help="instead of building the engine, operator and MinIO")
     args = parser.parse_args()
@@ -86,10 +114,10 @@ def main() -> None:
         if not args.images:
             images()
         helm_roost()
-        for measured in measure(Cluster(str(REPO / "build/cluster/kubeconfig"), False), args.runs, args.share):
+        for measured in measure(Cluster(str(REPO / "build/cluster/kubeconfig"), False), args.runs, args.share, args.declared):
             args.out.with_suffix(".json").write_text(json.dumps(measured))
             args.out.write_text("\n".join(report(measured)) + "\n")
-            print(f"run {len(measured['runs'])} is in {args.out}", flush=True)
+            print(f"the results so far are in {args.out}", flush=True)
     finally:
         run(TOOLS / "down", timeout=600)
 

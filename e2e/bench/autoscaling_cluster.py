@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import json
+import math
 import pathlib
 import random
 import re
@@ -36,6 +37,8 @@ THINK = 20
 BOOT = 60
 WINDOW, WAIT_TARGET, SYNC = 300, 5, 15  # the autoscalers' defaults
 PANELS = 3
+DECLARED = math.ceil(PHASES[1][1] + math.sqrt(PHASES[1][1] * PANELS))  # the crowd's load and its standard deviation
+DECLARED_CROWD = 600  # seconds; a shorter crowd gives its first waits more weight
 HPA_TARGET = 50  # percent of the limit; at 40 it uses far more node hours than Roost
 SINCE = "2025-10-01"
 TABLES = ("account", "entity", "fx", "journal")
@@ -54,6 +57,14 @@ def hpa_policy(target: int) -> dict[str, Any]:
             "name": "cpu", "target": {"type": "Utilization", "averageUtilization": target * OVERCOMMIT}}}],
         "behavior": {"scaleUp": {"stabilizationWindowSeconds": 0, "policies": [double, four]},
                      "scaleDown": {"stabilizationWindowSeconds": WINDOW // SPEED, "policies": [double]}}}}}
+
+
+def declared_policy() -> dict[str, Any]:
+    """A close that begins in a few minutes, which is within the scaler's lead time. Every day is a working day."""
+    soon = time.strftime("%H:%M", time.gmtime(time.time() + 300))
+    close = {"firstWorkingDay": 1, "lastWorkingDay": -1, "from": soon, "replicas": DECLARED}
+    forecast = {"timeZone": "UTC", "workingDays": ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"], "closes": [close]}
+    return {"roostAutoscaling": {**ROOST["roostAutoscaling"], "forecast": forecast}}
 
 
 class User(NamedTuple):
@@ -220,9 +231,17 @@ def compare(arms: list[Arm], users: list[User], target: int) -> dict[str, Any]:
     return {"target": target, **dict(each(arms, lambda arm: (arm.policy, arm.replay(users))))}
 
 
-def measure(cluster: Cluster, rounds: int, share: float) -> Iterator[dict[str, Any]]:
+def declared_close(arm: Arm, users: list[User], share: float) -> dict[str, Any]:
+    """The scaler orders the CNs ten minutes ahead. That time is not compressed, so the users come as soon as the CNs serve."""
+    end = (PHASES[0][0] + DECLARED_CROWD) * share / SPEED
+    arm.autoscale(declared_policy())
+    wait_until("the declared CNs serve", lambda: arm.alive() >= DECLARED, 600 / SPEED)
+    return {arm.policy: arm.replay([user._replace(leaves=min(user.leaves, end)) for user in users])}
+
+
+def measure(cluster: Cluster, rounds: int, share: float, declared: bool = False) -> Iterator[dict[str, Any]]:
     """Needs the operator, the scaler, KEDA and metrics-server. Yields the results so far after each run."""
-    arms, target, runs = [Arm(cluster, "roost"), Arm(cluster, "hpa")], HPA_TARGET, []
+    arms, target, runs = [Arm(cluster, policy) for policy in (("roost", "hpa") if rounds else ("roost",))], HPA_TARGET, []
     try:
         with ledger() as folder:
             each(arms, Arm.start)
@@ -233,5 +252,8 @@ def measure(cluster: Cluster, rounds: int, share: float) -> Iterator[dict[str, A
             yield {"start": start, "service": service, "runs": runs}
             if sum(sum(run["hpa"]["pods"]) - sum(run["roost"]["pods"]) for run in runs) < 0:
                 target = max(10, target - 10)
+        if declared:
+            close = declared_close(arms[0], month_end(rounds + 1, service, share), share)
+            yield {"start": start, "service": service, "runs": runs, "declared": close}
     finally:
         cluster.kubectl("delete", "namespace", *(arm.namespace for arm in arms), "--wait=false", "--ignore-not-found")

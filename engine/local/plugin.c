@@ -7,6 +7,8 @@ static int usage(FILE *to)
 		"FILE]\n\n"
 		"Commands:\n"
 		"  status CLUSTER                 nodes, replicas, queue and scaling decisions\n"
+		"  forecast CLUSTER|warehouse/NAME\n"
+		"                                 planned CNs and past node hours, with reasons\n"
 		"  sql CLUSTER [OPTION]...        'roost sql' through a port-forward\n"
 		"  load CLUSTER FILE... DB.TABLE  'roost load' through a port-forward\n"
 		"  backup CLUSTER [S3_LOCATION]   take a backup and wait for it\n"
@@ -78,6 +80,7 @@ int local_plugin_main(int argc, char **argv)
 	struct str command = str_of(argv[1]);
 	bool client = str_eqs(command, "sql") || str_eqs(command, "load"),
 	     status = str_eqs(command, "status") && argc == 3,
+	     forecast = str_eqs(command, "forecast") && argc == 3,
 	     report = str_eqs(command, "report") && argc == 4,
 	     backup = str_eqs(command, "backup") && argc <= 4,
 	     list = str_eqs(command, "backups") && argc <= 4,
@@ -86,17 +89,20 @@ int local_plugin_main(int argc, char **argv)
 		return local_convert_values(argv[2], &err) < 0
 		               ? local_fail(command.p, &err, EXIT_FAILURE)
 		               : 0;
-	if (!client && !status && !report && !backup && !list && !restore)
+	if (!client && !status && !forecast && !report && !backup && !list && !restore)
 		return usage(stderr);
-	p.name = argv[2];
-	if (local_kubectl_get(&p, "starrocksclusters", p.name, &p.cluster, &err) < 0)
+	const bool warehouse = forecast && str_starts(str_of(argv[2]), "warehouse/");
+	p.name = argv[2] + (warehouse ? strlen("warehouse/") : 0);
+	if (local_kubectl_get(&p, warehouse ? "starrockswarehouses" : "starrocksclusters", p.name,
+	                      &p.cluster, &err) < 0)
 		return local_fail(command.p, &err, LOCAL_EXIT_CONNECTION);
 	if (client)
 		return run_client(&p, argc, argv, &err);
-	int rc = status    ? local_plugin_status(&p, stdout, &err)
-	         : report  ? local_plugin_report(&p, argv[3], &err)
-	         : list    ? local_plugin_backups(&p, argv[3], &err)
-	         : restore ? local_plugin_restore(&p, argv + 3, &err)
-	                   : local_plugin_backup(&p, argv[3], &err);
+	int rc = status     ? local_plugin_status(&p, stdout, &err)
+	         : forecast ? local_plugin_forecast(&p, warehouse, stdout, &err)
+	         : report   ? local_plugin_report(&p, argv[3], &err)
+	         : list     ? local_plugin_backups(&p, argv[3], &err)
+	         : restore  ? local_plugin_restore(&p, argv + 3, &err)
+	                    : local_plugin_backup(&p, argv[3], &err);
 	return rc < 0 ? local_fail(command.p, &err, EXIT_FAILURE) : 0;
 }

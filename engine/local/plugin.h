@@ -36,6 +36,7 @@ int local_plugin_connect(struct local_plugin *p, struct mysqlc **ret, struct err
 void local_plugin_table(const struct mysqlc_result *r, const char *const *columns, FILE *out);
 
 int local_plugin_status(struct local_plugin *p, FILE *out, struct err *err);
+int local_plugin_forecast(const struct local_plugin *p, bool warehouse, FILE *out, struct err *err);
 int local_plugin_report(struct local_plugin *p, const char *dir, struct err *err);
 /* location NULL: the repository of the cluster's schedule. */
 int local_plugin_backup(struct local_plugin *p, const char *location, struct err *err);

@@ -1,8 +1,10 @@
 #include "scaler/policy/cycle.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
 	UNKNOWN = -1,
@@ -19,8 +21,9 @@ static const double like_all = 0.5, like_last = 0.4, shorter_is_better = 0.95;
 struct series {
 	const int16_t *need;
 	int64_t n;
-	int64_t first; /* that was measured */
-	int64_t floor; /* the least of them */
+	int64_t first;                       /* that was measured */
+	int64_t floor;                       /* the least of them */
+	int16_t equal[POLICY_CYCLE_MINUTES]; /* how many minutes from each one on have its value */
 };
 
 static int64_t at(const struct series *s, int64_t i, int64_t jitter)
@@ -55,39 +58,51 @@ static int64_t level(const struct series *s, int64_t i, int64_t period, int64_t 
 /* ---- whether it is a period ------------------------------------------------------------------- */
 
 struct sums {
-	double n, p, a, pp, aa, pa;
+	int64_t n, p, a, pp, aa, pa;
 };
 
-static void add(struct sums *s, double p, double a)
+static void add(struct sums *s, int64_t p, int64_t a, int64_t times)
 {
-	s->n++;
-	s->p += p;
-	s->a += a;
-	s->pp += p * p;
-	s->aa += a * a;
-	s->pa += p * a;
+	s->n += times;
+	s->p += times * p;
+	s->a += times * a;
+	s->pp += times * p * p;
+	s->aa += times * a * a;
+	s->pa += times * p * a;
 }
 
 static double likeness(const struct sums *s)
 {
-	double vp = s->n * s->pp - s->p * s->p, va = s->n * s->aa - s->a * s->a;
-	return vp > 0 && va > 0 ? (s->n * s->pa - s->p * s->a) / sqrt(vp * va) : 0;
+	double vp = (double)(s->n * s->pp - s->p * s->p), va = (double)(s->n * s->aa - s->a * s->a);
+	return vp > 0 && va > 0 ? (double)(s->n * s->pa - s->p * s->a) / sqrt(vp * va) : 0;
+}
+
+/* level() without jitter, from the third cycle on, and for how many minutes it and the need stay the same. The search for a period
+ * spends its time here. */
+static int64_t median(const struct series *s, int64_t i, int64_t period, int64_t *minutes)
+{
+	_Static_assert(POLICY_CYCLES == 3, "the second highest is the median");
+	const int64_t second = i - period, third = second - period, fourth = third - period;
+	const int64_t a = s->need[second], b = s->need[third],
+		      c = fourth < 0 ? UNKNOWN : s->need[fourth];
+	*minutes = MIN(MIN(s->equal[i], s->equal[second]),
+	               MIN(s->equal[third], fourth < 0 ? -fourth : s->equal[fourth]));
+	return MAX(MIN(a, b), MIN(MAX(a, b), c));
 }
 
 /* From the minute i on; -1: what was promised of late did not come. */
 static double fits(const struct series *s, int64_t i, int64_t period)
 {
 	struct sums sums = { 0 };
-	int64_t promised = 0, came = 0, highest;
-	for (; i < s->n; i++) {
-		int64_t p = level(s, i, period, 0, &highest), a = s->need[i];
+	int64_t promised = 0, came = 0;
+	for (int64_t minutes = 0; i < s->n; i += minutes) {
+		const int64_t p = median(s, i, period, &minutes), a = s->need[i];
 		if (p == UNKNOWN || a < 0)
 			continue;
-		add(&sums, (double)p, (double)a);
-		if (i >= s->n - PROMISE_MIN) {
-			promised += p - s->floor;
-			came += a - s->floor;
-		}
+		add(&sums, p, a, minutes);
+		const int64_t late = MAX(i + minutes - MAX(i, s->n - PROMISE_MIN), 0);
+		promised += late * (p - s->floor);
+		came += late * (a - s->floor);
 	}
 	return promised <= 2 * came + PROMISE_OFF ? likeness(&sums) : -1;
 }
@@ -137,6 +152,7 @@ void policy_cycle_find(const int16_t *need, size_t n, int64_t horizon_min, int64
 {
 	struct series s = { .need = need, .n = (int64_t)n, .floor = INT16_MAX };
 	int64_t most = 0, highest;
+	assert(n <= POLICY_CYCLE_MINUTES);
 	memset(ret, 0, sizeof(*ret));
 	while (s.first < s.n && need[s.first] < 0)
 		s.first++;
@@ -144,6 +160,9 @@ void policy_cycle_find(const int16_t *need, size_t n, int64_t horizon_min, int64
 		s.floor = need[i] >= 0 && need[i] < s.floor ? need[i] : s.floor;
 		most = need[i] > most ? need[i] : most;
 	}
+	for (int64_t i = s.n - 1; i >= 0; i--)
+		s.equal[i] =
+			(int16_t)(i + 1 < s.n && need[i] == need[i + 1] ? s.equal[i + 1] + 1 : 1);
 	if (most <= s.floor || !(ret->period_min = find(&s, horizon_min)))
 		return;
 	for (int64_t i = s.n; i <= s.n + horizon_min; i++) {

@@ -1,10 +1,11 @@
 #include "scaler/policy/history.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "lib/base/vec.h"
 
-enum { MINUTE_MS = 60000, UNKNOWN = -1 };
+enum { MINUTE_MS = 60000, UNKNOWN = -1, RECENT = POLICY_DAYS + 1 };
 
 struct run {
 	int16_t need;
@@ -62,9 +63,37 @@ static void raise_last(struct day *d, int16_t need)
 	add_minutes(d, need, 1);
 }
 
+static void expand(const struct day *d, int64_t at, size_t n, int16_t *minutes)
+{
+	for (size_t j = 0; j < d->runs.n && at < (int64_t)n; j++) {
+		const int64_t end = at + d->runs.v[j].minutes;
+		for (int64_t k = MAX(at, 0); k < MIN(end, (int64_t)n); k++)
+			minutes[k] = d->runs.v[j].need;
+		at = end;
+	}
+}
+
+static void coarsen(struct day *d)
+{
+	int16_t minutes[POLICY_MINUTES] = { 0 };
+	const uint32_t n = d->minutes;
+	expand(d, 0, n, minutes);
+	vec_free(&d->runs);
+	d->minutes = 0;
+	for (uint32_t at = 0; at < n; at += POLICY_SLOT_MIN) {
+		const uint32_t length = MIN(n - at, POLICY_SLOT_MIN);
+		int16_t most = UNKNOWN;
+		for (uint32_t i = at; i < at + length; i++)
+			most = (int16_t)MAX(most, minutes[i]);
+		add_minutes(d, most, length);
+	}
+}
+
 static struct day *add_day(struct policy_history *h, int64_t number)
 {
-	if (h->days.n > POLICY_DAYS) {
+	if (h->days.n >= RECENT)
+		coarsen(&h->days.v[h->days.n - RECENT]);
+	if (h->days.n > POLICY_DAYS_KEPT) {
 		vec_free(&h->days.v[0].runs);
 		memmove(h->days.v, h->days.v + 1, (h->days.n - 1) * sizeof(h->days.v[0]));
 		h->days.n--;
@@ -94,48 +123,39 @@ void policy_history_note(struct policy_history *h, int64_t real_ms, int64_t need
 	}
 }
 
-/* ---- forecasting ------------------------------------------------------------------------------ */
-
-static int64_t need_at(const struct policy_history *h, int64_t at)
+struct policy_history *policy_history_copy(const struct policy_history *h)
 {
+	struct policy_history *copy = policy_history_new();
 	for (size_t i = 0; i < h->days.n; i++) {
-		const struct day *d = &h->days.v[i];
-		int64_t left = at - d->number * POLICY_MINUTES;
-		if (left < 0 || left >= POLICY_MINUTES)
-			continue;
-		for (size_t j = 0; j < d->runs.n; j++) {
-			if (left < d->runs.v[j].minutes)
-				return d->runs.v[j].need;
-			left -= d->runs.v[j].minutes;
-		}
+		struct day d = h->days.v[i];
+		d.runs.cap = d.runs.n + 1;
+		d.runs.v = xcalloc(d.runs.cap, sizeof(*d.runs.v));
+		if (d.runs.n)
+			memcpy(d.runs.v, h->days.v[i].runs.v, d.runs.n * sizeof(*d.runs.v));
+		vec_push(&copy->days, d);
 	}
-	return UNKNOWN;
+	return copy;
 }
 
-int64_t policy_history_forecast(const struct policy_history *h, int64_t real_ms, int64_t horizon_ms)
+void policy_history_prepend(struct policy_history *h, struct policy_history *earlier)
 {
-	int64_t now = real_ms / MINUTE_MS, minutes = (horizon_ms + MINUTE_MS - 1) / MINUTE_MS;
-	int64_t highest = UNKNOWN, second = UNKNOWN;
-	int known = 0;
-	if (minutes > POLICY_HORIZON_MIN_MAX)
-		minutes = POLICY_HORIZON_MIN_MAX;
-	for (int64_t day = 1; day <= POLICY_DAYS; day++) {
-		int64_t most = UNKNOWN;
-		for (int64_t m = 0; m <= minutes; m++) {
-			int64_t need = need_at(h, now + m - day * POLICY_MINUTES);
-			most = need > most ? need : most;
-		}
-		if (most == UNKNOWN)
-			continue;
-		known++;
-		if (most > highest) {
-			second = highest;
-			highest = most;
-		} else if (most > second) {
-			second = most;
-		}
+	struct policy_history all = { 0 };
+	const int64_t first = h->days.n ? h->days.v[0].number : INT64_MAX;
+	for (size_t i = 0; i < earlier->days.n && earlier->days.v[i].number < first; i++) {
+		*add_day(&all, 0) = earlier->days.v[i];
+		earlier->days.v[i] = (struct day){ 0 };
 	}
-	return known >= POLICY_DAYS_MIN && second > 0 ? second : 0;
+	for (size_t i = 0; i < h->days.n; i++)
+		*add_day(&all, 0) = h->days.v[i];
+	vec_free(&h->days);
+	*h = all;
+}
+
+/* ---- reading ---------------------------------------------------------------------------------- */
+
+size_t policy_history_days(const struct policy_history *h)
+{
+	return h->days.n;
 }
 
 void policy_history_recent(const struct policy_history *h, int64_t real_ms, size_t n, int16_t *ret)
@@ -144,23 +164,17 @@ void policy_history_recent(const struct policy_history *h, int64_t real_ms, size
 	for (size_t i = 0; i < n; i++)
 		ret[i] = UNKNOWN;
 	for (size_t i = 0; i < h->days.n; i++) {
-		const struct day *d = &h->days.v[i];
-		int64_t at =
-			d->number * POLICY_MINUTES - from; /* the place of the run's first minute */
-		for (size_t j = 0; j < d->runs.n; j++) {
-			int64_t end = at + d->runs.v[j].minutes;
-			for (int64_t k = at < 0 ? 0 : at; k < end && k < (int64_t)n; k++)
-				ret[k] = d->runs.v[j].need;
-			at = end;
-		}
+		const int64_t at = h->days.v[i].number * POLICY_MINUTES - from;
+		if (at > -POLICY_MINUTES)
+			expand(&h->days.v[i], at, n, ret);
 	}
 }
 
 /* ---- text ------------------------------------------------------------------------------------- */
 
-void policy_history_write(const struct policy_history *h, struct buf *out)
+static void write_days(const struct policy_history *h, size_t from, size_t to, struct buf *out)
 {
-	for (size_t i = 0; i < h->days.n; i++) {
+	for (size_t i = from; i < to; i++) {
 		const struct day *d = &h->days.v[i];
 		(void)buf_addf(out, "%lld", (long long)d->number);
 		for (size_t j = 0; j < d->runs.n; j++) {
@@ -172,6 +186,16 @@ void policy_history_write(const struct policy_history *h, struct buf *out)
 		}
 		(void)buf_addc(out, '\n');
 	}
+}
+
+void policy_history_write(const struct policy_history *h, struct buf *out)
+{
+	write_days(h, h->days.n - MIN(h->days.n, RECENT), h->days.n, out);
+}
+
+void policy_history_write_earlier(const struct policy_history *h, struct buf *out)
+{
+	write_days(h, 0, h->days.n - MIN(h->days.n, RECENT), out);
 }
 
 static bool take_run(struct str text, struct day *d)
@@ -194,7 +218,7 @@ static bool take_day(struct str line, struct policy_history *h)
 	int64_t number = 0;
 	if (!str_split(&rest, ' ', &word) || str_to_i64(word, &number) < 0 || number < 0 ||
 	    number > INT32_MAX || (h->days.n && number <= h->days.v[h->days.n - 1].number) ||
-	    h->days.n > POLICY_DAYS)
+	    h->days.n > POLICY_DAYS_KEPT)
 		return false;
 	struct day *d = add_day(h, number);
 	while (str_split(&rest, ' ', &word))
@@ -212,7 +236,7 @@ int policy_history_parse(struct str text, struct policy_history **ret, struct er
 			return err_set(err, -EINVAL,
 			               "history: line %d must be a day and its nodes*minutes, days "
 			               "rising, at most %d of them",
-			               n, POLICY_DAYS + 1);
+			               n, POLICY_DAYS_KEPT + 1);
 	*ret = TAKE_PTR(h);
 	return 0;
 }

@@ -1,7 +1,7 @@
 /* A history from a ConfigMap that anybody may have edited: refused, or written back to a text that reads the same. */
 #include <stdlib.h>
 
-#include "scaler/policy/history.h"
+#include "scaler/policy/plan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -18,6 +18,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (one.len != two.len || memcmp(buf_cstr(&one), buf_cstr(&two), one.len) != 0)
 		abort();
 	policy_history_note(a, 20420LL * 86400000, 3);
-	(void)policy_history_forecast(a, 20421LL * 86400000, 300000);
+	policy_history_prepend(a, b);
+	struct policy_plan plan;
+	policy_plan_days(a, &policy_calendar_default, 20421, 20421, 1, &plan);
 	return 0;
 }

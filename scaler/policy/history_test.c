@@ -82,44 +82,29 @@ static void minutes_become_runs(void **state)
 	assert_true(str_starts(str_of(buf_cstr(&out)), "20012 -*5 1*1\n"));
 }
 
-static void forecasts(void **state)
+static void earlier_days_are_coarser_and_outlive_a_restart(void **state)
 {
 	(void)state;
-	static const struct {
-		const char *what, *text;
-		int64_t day, minute, horizon_min, want;
-	} cases[] = {
-		{ "nothing is known", "", 3, 10, 1, 0 },
-		{ "two days are too few", "20001 5*1440\n20002 5*1440", 3, 10, 1, 0 },
-		{ "three are enough", "20000 5*1440\n20001 5*1440\n20002 5*1440", 3, 10, 1, 5 },
-		{ "today does not count", "20001 5*1440\n20002 5*1440\n20003 5*1440", 3, 10, 1, 0 },
-		{ "one odd day predicts nothing", "20000 0*1440\n20001 9*1440\n20002 0*1440", 3, 10,
-		  1, 0 },
-		{ "what two of three needed", "20000 2*1440\n20001 9*1440\n20002 0*1440", 3, 10, 1,
-		  2 },
-		{ "the minutes of the horizon",
-		  "20000 0*14 7*1 0*1425\n20001 0*14 7*1 0*1425\n20002 0*14 7*1 0*1425", 3, 10, 4,
-		  7 },
-		{ "not those behind it",
-		  "20000 0*14 7*1 0*1425\n20001 0*14 7*1 0*1425\n20002 0*14 7*1 0*1425", 3, 10, 3,
-		  0 },
-		{ "nor those gone by",
-		  "20000 0*14 7*1 0*1425\n20001 0*14 7*1 0*1425\n20002 0*14 7*1 0*1425", 3, 15, 4,
-		  0 },
-		{ "over midnight", "20001 4*9\n20002 4*9\n20003 4*9", 3, 1438, 5, 4 },
-		{ "a minute that was not measured is no day",
-		  "20000 -*1440\n20001 5*1440\n20002 5*1440", 3, 10, 1, 0 },
-		{ "older than a week is forgotten", "20000 5*1440\n20001 5*1440\n20002 5*1440", 10,
-		  10, 1, 0 },
-	};
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		_cleanup_(policy_history_freep) struct policy_history *h = NULL;
-		assert_int_equal(policy_history_parse(str_of(cases[i].text), &h, NULL), 0);
-		int64_t got = policy_history_forecast(h, at(cases[i].day, cases[i].minute),
-		                                      cases[i].horizon_min * MINUTE);
-		if (got != cases[i].want)
-			fail_msg("%s: %lld", cases[i].what, (long long)got);
+	_cleanup_(policy_history_freep) struct policy_history *h = policy_history_new(),
+							      *read = NULL, *earlier = NULL;
+	_cleanup_buf_ struct buf recent = BUF_INIT(4096), before = BUF_INIT(4096),
+				 again = BUF_INIT(4096);
+	for (int64_t day = 0; day < 150; day++) {
+		policy_history_note(h, at(day, 6), 3);
+		policy_history_note(h, at(day, 11), 2);
 	}
+	policy_history_write(h, &recent);
+	policy_history_write_earlier(h, &before);
+	assert_true(str_starts(buf_str(&recent), "20142 -*6 3*1 -*4 2*1\n"));
+	assert_true(str_starts(buf_str(&before), "20049 -*5 3*5 2*2\n"));
+	assert_true(str_ends(buf_str(&before), "20141 -*5 3*5 2*2\n"));
+	assert_int_equal(policy_history_parse(buf_str(&recent), &read, NULL), 0);
+	(void)buf_adds(&before, "20142 9*9\n"); /* after a downgrade, the two texts can overlap */
+	assert_int_equal(policy_history_parse(buf_str(&before), &earlier, NULL), 0);
+	policy_history_prepend(read, earlier);
+	assert_int_equal(policy_history_days(read), POLICY_DAYS_KEPT + 1);
+	policy_history_write(read, &again);
+	assert_string_equal(buf_cstr(&again), buf_cstr(&recent));
 }
 
 static void the_last_minutes(void **state)
@@ -148,11 +133,12 @@ static void the_last_minutes(void **state)
 static void cycles_are_foreseen(void **state)
 {
 	(void)state;
-	_cleanup_(policy_history_freep) struct policy_history *h = policy_history_new();
+	_cleanup_(policy_forecast_freep) struct policy_forecast *f = policy_forecast_new();
+	const struct source_limits limits = { .max = 10 };
 	struct policy_state s = { .start_ms = 4 * MINUTE, .warm_ms = MINUTE / 2 };
 	for (int64_t m = 600; m < 600 + 180; m++) {
-		policy_history_note(h, at(0, m), m % 60 < 30 ? 4 : 0);
-		policy_foresee(h, at(0, m) + MINUTE, &s);
+		policy_history_note(f->history, at(0, m), m % 60 < 30 ? 4 : 0);
+		policy_foresee(f, &limits, at(0, m) + MINUTE, &s);
 		if (m < 600 + 165) /* a node's start, and a little, before the fourth */
 			assert_int_equal(s.cycle, 0);
 	}
@@ -165,8 +151,10 @@ static void cycles_are_foreseen(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(bad_text_is_refused), cmocka_unit_test(minutes_become_runs),
-		cmocka_unit_test(forecasts),           cmocka_unit_test(the_last_minutes),
+		cmocka_unit_test(bad_text_is_refused),
+		cmocka_unit_test(minutes_become_runs),
+		cmocka_unit_test(earlier_days_are_coarser_and_outlive_a_restart),
+		cmocka_unit_test(the_last_minutes),
 		cmocka_unit_test(cycles_are_foreseen),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -69,6 +69,7 @@ static const struct data_field state_rows[] = {
 	STATE(calm, DATA_INT),
 	STATE(cycle, DATA_INT),
 	STATE(missed_ms, DATA_INT),
+	{ "forecast_source", DATA_INT, offsetof(struct policy_state, forecast_source), false },
 	{ "busy_milli", DATA_INT, offsetof(struct policy_state, busy_milli), false },
 	{ "slots", DATA_INT, offsetof(struct policy_state, slots), false },
 	{ "grown_ms", DATA_INT, offsetof(struct policy_state, grown_ms), false },

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "scaler/policy/demand.h"
+#include "scaler/policy/plan.h"
 
 static void say(struct policy_decision *d, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
@@ -131,7 +132,8 @@ static void raise(const struct source_limits *l, const struct demand *d,
 		say(ret, "forecast: the last cycles of %lld min needed %lld nodes about now",
 		    (long long)s->period_min, (long long)want);
 	else if (want > d->need)
-		say(ret, "forecast: prior days needed %lld nodes about now", (long long)want);
+		say(ret, "forecast: %s %lld nodes about now",
+		    policy_source_text(s->forecast_source), (long long)want);
 	else if (d->waiting == 0 && l->headroom > 0 && s->busy_milli && want > l->min)
 		say(ret, "headroom: %.1f slots are busy on average", (double)s->busy_milli / 1000);
 	else if (d->waiting == 0)
@@ -226,7 +228,8 @@ static void settle(const struct source_limits *l, const struct demand *d,
 		say(ret, "hold: the last cycles of %lld min needed %lld nodes about now",
 		    (long long)s->period_min, (long long)s->cycle);
 	} else if (want >= s->desired && d->need < s->desired) {
-		say(ret, "hold: prior days needed %lld nodes about now", (long long)s->forecast);
+		say(ret, "hold: %s %lld nodes about now", policy_source_text(s->forecast_source),
+		    (long long)s->forecast);
 	} else if (most >= s->desired && d->need < s->desired) {
 		say(ret, "hold: %lld needed within the last %lld s", (long long)most,
 		    (long long)(l->scale_in_window_ms / 1000));

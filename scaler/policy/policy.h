@@ -71,6 +71,7 @@ struct policy_state { /* zeroed before the first step */
 	int64_t need;       /* of the last snapshot, without the forecast: what a history keeps */
 	/* Set by the caller before a step: nodes that prior days needed about now; 0: none. */
 	int64_t forecast;
+	int64_t forecast_source; /* enum policy_source */
 	int64_t cycle; /* the same of the last cycles within the day, of so many minutes (cycle.h) */
 	int64_t period_min; /* 0: there are none */
 	int64_t calm; /* nodes + 1: the most that they foresee for the next while; 0: nothing */

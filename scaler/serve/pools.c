@@ -9,7 +9,6 @@
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
-#include "scaler/policy/foresee.h"
 #include "scaler/policy/log.h"
 #include "scaler/serve/decisions.h"
 
@@ -44,11 +43,14 @@ struct pool {
 	bool untold; /* to its FE */
 
 	struct source_snapshot snap;
-	int64_t at_ms;                  /* when the snapshot came; 0: none yet */
-	char *problem;                  /* why the last try brought none; NULL: it did */
-	struct policy_history *history; /* NULL: it never needed a node */
-	int64_t forecast_at;            /* the minute that its forecasts are of */
-	int64_t kept_ms;                /* when the history was last handed out to be kept */
+	int64_t at_ms; /* when the snapshot came; 0: none yet */
+	char *problem; /* why the last try brought none; NULL: it did */
+	struct policy_forecast
+		*forecast;          /* NULL: it has no calendar and never had a node, or has BEs */
+	char *calendar, *time_zone; /* as the target's */
+	bool backends;              /* they never leave, so no forecast may add one */
+	bool edited;                /* the calendar, since the plan was last handed out */
+	int64_t kept_ms;            /* when the history was last handed out to be kept */
 	bool history_read;
 	bool house;                  /* a warehouse's */
 	uint32_t at;                 /* in order */
@@ -62,6 +64,7 @@ struct serve_pools {
 	VEC(struct pool *) order; /* the same, for walks */
 	uint32_t walks;
 	size_t unread; /* pools whose history was not looked for yet */
+	size_t edited; /* pools with that mark */
 	int64_t max_age_ms;
 	_Atomic bool complete;
 	struct serve_decisions *decisions;
@@ -75,7 +78,9 @@ static void pool_free(void *value)
 	free(p->names);
 	free(p->uid);
 	free(p->problem);
-	policy_history_free(p->history);
+	free(p->calendar);
+	free(p->time_zone);
+	policy_forecast_free(p->forecast);
 	free(p);
 }
 
@@ -116,6 +121,39 @@ bool serve_pools_are_complete(const struct serve_pools *p)
 
 /* ---- the source's events ---------------------------------------------------------------------- */
 
+static struct policy_forecast *forecast_of(struct pool *pool)
+{
+	if (!pool->forecast) {
+		pool->forecast = policy_forecast_new();
+		(void)policy_forecast_configure(pool->forecast, NULL, pool->time_zone,
+		                                &(struct err)ERR_INIT);
+	}
+	return pool->forecast;
+}
+
+/* Returns whether it changed. */
+static bool update_text(char **kept, const char *text)
+{
+	if (str_eq(str_of(*kept), str_of(text)))
+		return false;
+	free(*kept);
+	*kept = text ? xstrdup(text) : NULL;
+	return true;
+}
+
+static void take_calendar(struct serve_pools *p, const char *key, struct pool *pool,
+                          const struct source_target *t)
+{
+	struct err err = ERR_INIT;
+	const bool moved = update_text(&pool->time_zone, t->time_zone) && pool->forecast;
+	if (!update_text(&pool->calendar, t->forecast) && !moved)
+		return;
+	if (policy_forecast_configure(forecast_of(pool), pool->calendar, pool->time_zone, &err) < 0)
+		log_warn("pool=%s has no forecast, and is scaled by its queue: %s", key, err.msg);
+	p->edited += !pool->edited;
+	pool->edited = true;
+}
+
 static void on_target(void *arg, const char *key, const struct source_target *t)
 {
 	struct serve_pools *p = arg;
@@ -129,12 +167,15 @@ static void on_target(void *arg, const char *key, const struct source_target *t)
 		pool->pool = pool->cluster + strlen(t->cluster) + 1;
 		pool->uid = t->uid ? xstrdup(t->uid) : NULL;
 		pool->house = t->house != NULL;
+		pool->backends = t->role == SOURCE_BE;
 		pool->at = (uint32_t)p->order.n;
 		vec_push(&p->order, pool);
 		p->unread++;
 		map_put(p->pools, key, pool);
 	}
 	pool->limits = t->limits;
+	if (!pool->backends)
+		take_calendar(p, key, pool, t);
 	(void)pthread_mutex_unlock(&p->lock);
 }
 
@@ -145,30 +186,12 @@ static void on_gone(void *arg, const char *key)
 	struct pool *pool = map_get(p->pools, key);
 	if (pool) {
 		p->unread -= !pool->history_read;
+		p->edited -= pool->edited;
 		p->order.v[pool->at] = p->order.v[--p->order.n];
 		p->order.v[pool->at]->at = pool->at;
 		(void)map_del(p->pools, key);
 	}
 	(void)pthread_mutex_unlock(&p->lock);
-}
-
-/* Once a minute: the past says little new within one. */
-static void look_ahead(struct pool *p, int64_t real_ms)
-{
-	int64_t minute = real_ms / 60000;
-	if (!p->history || p->forecast_at == minute)
-		return;
-	p->forecast_at = minute;
-	policy_foresee(p->history, real_ms, &p->state);
-}
-
-static void look_back(struct pool *p, int64_t real_ms)
-{
-	if (!p->history && p->state.need > 0)
-		p->history = policy_history_new();
-	if (!p->history)
-		return;
-	policy_history_note(p->history, real_ms, p->state.need);
 }
 
 /* "queue", "panic", "hold"…: what of a reason is not numbers. */
@@ -230,9 +253,12 @@ static void on_snapshot(void *arg, const char *key, const struct source_snapshot
 	(void)pthread_mutex_lock(&p->lock);
 	struct pool *pool = map_get(p->pools, key);
 	if (pool) {
-		look_ahead(pool, real);
+		if (pool->forecast)
+			policy_foresee(pool->forecast, &pool->limits, real, &pool->state);
 		decide(p, key, pool, snap, now);
-		look_back(pool, real);
+		if (!pool->backends && (pool->forecast || pool->state.need > 0 || snap->nodes > 0))
+			policy_forecast_note(forecast_of(pool), &pool->limits, snap, real,
+			                     &pool->state);
 		if (snap->unqueued && !pool->snap.unqueued)
 			log_warn("pool=%s the FE's query queue is off: queries never wait, and "
 			         "those that run are counted "
@@ -268,7 +294,7 @@ struct source_events serve_pools_events(struct serve_pools *p)
 static void add_reason(struct buf *out, const char *reason)
 {
 	for (const char *c = reason; *c; c++)
-		if (*c != '"' && *c != '\\' && (unsigned char)*c >= ' ')
+		if (*c != '"' && *c != '\\' && *c >= ' ' && *c <= '~')
 			(void)buf_addc(out, *c);
 }
 
@@ -288,6 +314,10 @@ static void write_document(const struct pool *p, int64_t epoch, int64_t age_ms, 
 		(long long)age_ms, (double)(clock_real_ms() - age_ms) / 1000, (long long)epoch,
 		(long long)s->epoch);
 	add_reason(out, p->decision.reason);
+	if (p->forecast && p->forecast->error) {
+		(void)buf_adds(out, "\",\"forecast_error\":\"");
+		add_reason(out, p->forecast->error);
+	}
 	(void)buf_adds(out, "\"}");
 }
 
@@ -451,52 +481,61 @@ void serve_pools_adopt(struct serve_pools *p, const char *key, int64_t desired)
 
 /* ---- histories -------------------------------------------------------------------------------- */
 
+static bool is_wanted(const struct pool *pool, enum serve_history_kind kind, int64_t before_ms)
+{
+	if (kind == SERVE_HISTORY_UNREAD)
+		return !pool->history_read;
+	if (!pool->forecast || !pool->history_read)
+		return false;
+	return pool->edited || (kind == SERVE_HISTORY_CHANGED && pool->at_ms > pool->kept_ms &&
+	                        pool->kept_ms < before_ms);
+}
+
 void serve_pools_histories(struct serve_pools *p, enum serve_history_kind kind, int64_t before_ms,
                            bool (*fn)(void *arg, const struct serve_history *h), void *arg)
 {
 	size_t at = 0;
 	const char *key;
 	void *value;
-	bool taken = true;
 	int64_t now = clock_mono_ms();
 	(void)pthread_mutex_lock(&p->lock);
-	if (kind == SERVE_HISTORY_UNREAD && !p->unread)
-		taken = false; /* asked twice a second */
+	/* Two kinds are asked for twice a second, and mostly have no pool. */
+	bool taken = kind == SERVE_HISTORY_CHANGED ||
+	             (kind == SERVE_HISTORY_UNREAD ? p->unread : p->edited);
 	while (taken && map_next(p->pools, &at, &key, &value)) {
 		struct pool *pool = value;
-		_cleanup_buf_ struct buf text = BUF_INIT(SERVE_HISTORY_MAX);
-		bool changed = pool->history && pool->history_read && pool->at_ms > pool->kept_ms &&
-		               pool->kept_ms < before_ms;
-		if (kind == SERVE_HISTORY_CHANGED ? !changed : pool->history_read)
+		if (!is_wanted(pool, kind, before_ms))
 			continue;
-		if (kind == SERVE_HISTORY_CHANGED)
-			policy_history_write(pool->history, &text);
-		struct serve_history h = { key,       pool->ns, pool->cluster, pool->pool,
-			                   pool->uid, text.p,   pool->house };
-		taken = text.overflow || fn(arg, &h);
-		if (taken && kind == SERVE_HISTORY_CHANGED)
+		struct serve_history h = {
+			key,           pool->ns,
+			pool->cluster, pool->pool,
+			pool->uid,     kind == SERVE_HISTORY_UNREAD ? NULL : pool->forecast,
+			&pool->limits, pool->house
+		};
+		taken = fn(arg, &h);
+		if (taken && h.forecast) {
 			pool->kept_ms = now;
+			p->edited -= pool->edited;
+			pool->edited = false;
+		}
 	}
 	(void)pthread_mutex_unlock(&p->lock);
 }
 
-int serve_pools_history_put(struct serve_pools *p, const char *key, struct str text,
-                            struct err *err)
+void serve_pools_history_put(struct serve_pools *p, const char *key, struct policy_history *h,
+                             const struct policy_usage *usage)
 {
-	struct policy_history *h = NULL;
-	int rc = text.len ? policy_history_parse(text, &h, err) : 0;
 	(void)pthread_mutex_lock(&p->lock);
 	struct pool *pool = map_get(p->pools, key);
 	if (pool) {
 		p->unread -= !pool->history_read;
 		pool->history_read = true;
-		pool->forecast_at = 0;
 	}
-	if (pool && h) { /* what was noted since the start is minutes; they are noted again */
-		policy_history_free(pool->history);
-		pool->history = TAKE_PTR(h);
+	/* What was noted since the start is minutes; they are noted again. */
+	if (pool && !pool->backends && policy_history_days(h)) {
+		policy_forecast_restore(forecast_of(pool), TAKE_PTR(h));
+		policy_usage_add(&pool->forecast->usage, usage);
 	}
 	(void)pthread_mutex_unlock(&p->lock);
 	policy_history_free(h);
-	return rc;
 }

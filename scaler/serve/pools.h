@@ -6,7 +6,7 @@
 #define ROOST_SCALER_SERVE_POOLS_H
 
 #include "lib/base/buf.h"
-#include "scaler/policy/policy.h"
+#include "scaler/policy/foresee.h"
 #include "scaler/source/source.h"
 
 enum {
@@ -42,18 +42,19 @@ void serve_pools_decisions(struct serve_pools *p, struct buf *out);
 void serve_pools_adopt(struct serve_pools *p, const char *key, int64_t desired);
 
 /* Histories (keep.h): those to be read once, or those that changed since they were last handed out, if that was before
- * `before_ms` on the monotonic clock. fn answers whether it took one: false ends the walk, and that one stays. */
-enum serve_history_kind { SERVE_HISTORY_UNREAD, SERVE_HISTORY_CHANGED };
+ * `before_ms` on the monotonic clock, or those whose calendar was edited. fn answers whether it took one: false ends the walk, and that one stays. */
+enum serve_history_kind { SERVE_HISTORY_UNREAD, SERVE_HISTORY_CHANGED, SERVE_HISTORY_EDITED };
 struct serve_history { /* borrowed for the time of the callback */
 	const char *key, *ns, *cluster, *pool, *uid;
-	const char *text; /* NULL for those to be read */
-	bool house;       /* cluster is "<w>-warehouse", uid that of the StarRocksWarehouse w */
+	const struct policy_forecast *forecast; /* NULL for those to be read */
+	const struct source_limits *limits;
+	bool house; /* cluster is "<w>-warehouse", uid that of the StarRocksWarehouse w */
 };
 void serve_pools_histories(struct serve_pools *p, enum serve_history_kind kind, int64_t before_ms,
                            bool (*fn)(void *arg, const struct serve_history *h), void *arg);
-/* text: "" when there is none. -EINVAL: it is not one, and counts as none. */
-int serve_pools_history_put(struct serve_pools *p, const char *key, struct str text,
-                            struct err *err);
+/* What was stored; both can be empty. Takes ownership of h. */
+void serve_pools_history_put(struct serve_pools *p, const char *key, struct policy_history *h,
+                             const struct policy_usage *usage);
 
 /* The series of a pool. */
 enum serve_series {

@@ -120,9 +120,11 @@ static void keep(struct serve_replica *r)
 		r->keep_at = deadline_in(SERVE_KEEP_EVERY_MS);
 		r->keep_ms = clock_mono_ms();
 	}
-	while (r->keep_ms && !deadline_passed(by) && !atomic_load(&r->stop))
-		if (serve_keep_write(r->config.pools, r->kube, r->keep_ms, &err) != 1)
+	while (!deadline_passed(by) && !atomic_load(&r->stop))
+		if (serve_keep_write(r->config.pools, r->kube, r->keep_ms, &err) != 1) {
 			r->keep_ms = 0;
+			return;
+		}
 }
 
 /* Others wait for the lease; a history is a gift. */

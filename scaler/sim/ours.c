@@ -16,15 +16,6 @@ static bool silent(const struct sim_scaling *s, const struct sim_world *w)
 	       w->now < s->c.outage_from_ms + s->c.outage_ms;
 }
 
-/* Once a minute, as the server does. */
-static void foresee(struct sim_scaling *s, int64_t now)
-{
-	if (s->foreseen == now / 60000 + 1)
-		return;
-	s->foreseen = now / 60000 + 1;
-	policy_foresee(s->history, now, &s->policy);
-}
-
 static void decide(struct sim_scaling *s, struct sim_world *w)
 {
 	struct source_snapshot snap;
@@ -34,10 +25,10 @@ static void decide(struct sim_scaling *s, struct sim_world *w)
 	snap.sees_sessions = !s->c.no_think_time;
 	if (s->c.no_think_time)
 		snap.think_ms = snap.idle_ms = snap.think_samples = 0;
-	foresee(s, w->now);
+	policy_foresee(s->forecast, &s->limits, s->c.real_ms + w->now, &s->policy);
 	policy_step(&s->limits, &snap, w->now, &s->policy, &s->decision);
 	s->decided_ms = w->now;
-	policy_history_note(s->history, w->now, s->policy.need);
+	policy_history_note(s->forecast->history, s->c.real_ms + w->now, s->policy.need);
 }
 
 static bool known(const struct sim_scaling *s, const struct sim_world *w)
@@ -80,7 +71,7 @@ static void sync(struct sim_scaling *s, struct sim_world *w)
 void sim_ours_begin(struct sim_scaling *s, struct sim_world *w)
 {
 	struct sim_rng r;
-	s->history = policy_history_new();
+	s->forecast = s->c.forecast ? s->c.forecast : policy_forecast_new();
 	sim_rng_init(&r, w->seed, PURPOSE_PHASE);
 	s->limits = (struct source_limits){ .min = s->c.min,
 		                            .max = s->c.max,

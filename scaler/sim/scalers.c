@@ -72,7 +72,8 @@ struct sim_scaling *sim_scaling_new(enum sim_scaler kind, const struct sim_scale
 void sim_scaling_free(struct sim_scaling *s)
 {
 	free(s->need);
-	policy_history_free(s->history);
+	if (!s->c.forecast)
+		policy_forecast_free(s->forecast);
 	free(s);
 }
 

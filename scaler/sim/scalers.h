@@ -32,6 +32,8 @@ struct sim_scaler_config {
 	bool no_think_time;
 	bool no_pin; /* the operator leaves the ScaledObject's limits alone (shows why it must not) */
 	int64_t outage_from_ms, outage_ms; /* the FE is silent meanwhile; 0: never */
+	struct policy_forecast *forecast; /* ours; borrowed. NULL: an empty one with the defaults */
+	int64_t real_ms;                  /* the real time at which the run begins */
 };
 
 /* How the pool is run under this scaler. */

@@ -32,8 +32,7 @@ struct sim_scaling {
 	struct policy_state policy;
 	struct policy_decision decision;
 	int64_t decided_ms;
-	struct policy_history *history;
-	int64_t foreseen; /* the minute it was done for last + 1 */
+	struct policy_forecast *forecast;
 	/* KEDA, HPA */
 	struct sim_hpa_config hpa_config;
 	struct sim_hpa hpa;

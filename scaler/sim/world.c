@@ -173,7 +173,8 @@ static void happen(struct sim_world *w, const struct sim_event *e, const struct 
 void sim_world_run(struct sim_world *w, const struct sim_decider *d)
 {
 	struct sim_event e;
-	int64_t last = w->trace->n ? w->trace->v[w->trace->n - 1].at_ms : w->trace->length_ms;
+	int64_t last = w->trace->n ? w->trace->v[w->trace->n - 1].at_ms : 0;
+	last = last > w->trace->length_ms ? last : w->trace->length_ms;
 	sim_heap_push(w, d->next_ms(d->self), SIM_EV_DECIDE, 0, 0);
 	while (sim_heap_pop(w, &e)) {
 		bool over = w->finished + w->killed == w->trace->n && e.at_ms > w->trace->length_ms;

@@ -123,16 +123,27 @@ static int take_limits(const json_t *j, struct source_limits *l, struct err *err
 	return 0;
 }
 
+/* cluster: NULL for a pool of the file. */
+static void take_forecast(const json_t *scaling, const json_t *cluster, struct source_target *t)
+{
+	const json_t *forecast = data_get(scaling, "forecast");
+	const char *zone = NULL;
+	DATA_EACH(variable, data_get(cluster, "spec.starRocksFeSpec.feEnvVars"))
+		if (data_is(variable, "name", "TZ"))
+			zone = data_get_str(variable, "value");
+	t->forecast = forecast && !json_is_null(forecast) ? data_json_text(forecast) : NULL;
+	t->time_zone = zone ? xstrdup(zone) : NULL;
+}
+
 /* ---- the file --------------------------------------------------------------------------------- */
 
 static const char *const top_fields[] = { "clusters", "tokenFile", "maxAge", "feCa", NULL };
-static const char *const cluster_fields[] = {
-	"namespace",   "name",        "pool",          "fe",
-	"queryPort",   "userFile",    "passwordFile",  "slotsPerNode",
-	"minReplicas", "maxReplicas", "waitTarget",    "scaleInWindow",
-	"tokenFile",   "sqlCaFile",   "sqlServerName", "headroom",
-	NULL
-};
+static const char *const cluster_fields[] = { "namespace",    "name",         "pool",
+	                                      "fe",           "queryPort",    "userFile",
+	                                      "passwordFile", "slotsPerNode", "minReplicas",
+	                                      "maxReplicas",  "waitTarget",   "scaleInWindow",
+	                                      "tokenFile",    "sqlCaFile",    "sqlServerName",
+	                                      "headroom",     "forecast",     NULL };
 
 /* "host:port", an IPv6 host in brackets. */
 static bool host_and_port(const char *s)
@@ -205,6 +216,9 @@ static int take_cluster(const json_t *j, const char *token_file, struct source_t
 	    (rc = take_limits(j, &t->limits, err)) < 0)
 		return rc;
 	t->role = strcmp(t->pool, source_role_pool[SOURCE_BE]) == 0 ? SOURCE_BE : SOURCE_CN;
+	take_forecast(j, NULL, t);
+	if (t->forecast && t->role == SOURCE_BE)
+		return err_set(err, -EINVAL, "forecast is not allowed for a pool of BEs");
 	const char *j_fe = data_get_str(j, "fe"), *own = data_get_str(j, "tokenFile");
 	const char *fe = j_fe && str_starts(str_of(j_fe), "https://") ? j_fe + 8 : j_fe;
 	if (!host_and_port(fe))
@@ -414,6 +428,7 @@ int source_target_of_cr(const json_t *cr, enum source_role role, const char *dns
 	}
 	t.limits.replicas = data_get_int(spec, "replicas", -1);
 	t.pool = xstrdup(source_role_pool[role]);
+	take_forecast(scaling, cr, &t);
 	const char *uid = data_get_str(cr, "metadata.uid");
 	t.uid = uid ? xstrdup(uid) : NULL;
 	*ret = t;
@@ -473,6 +488,7 @@ int source_target_of_warehouse(const json_t *cr, const json_t *cluster, const ch
 	t.fe_cluster = t.cluster;
 	t.cluster = xasprintf("%s-warehouse", name);
 	t.house = sql_name(name);
+	take_forecast(scaling, cluster, &t);
 	t.limits.replicas = data_get_int(spec, "replicas", -1);
 	t.pool = xstrdup(source_role_pool[SOURCE_CN]);
 	const char *uid = data_get_str(cr, "metadata.uid");

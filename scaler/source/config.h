@@ -1,7 +1,7 @@
 /* The scaler's --config file, and the scaling fields of a StarRocksCluster.
  *
  * The file is YAML: maxAge, tokenFile, feCa, clusters. Each of these: namespace, name, pool ("cn"), fe ("host:http_port" or
- * with "https://"), minReplicas, maxReplicas, slotsPerNode, waitTarget, scaleInWindow, headroom, tokenFile; userFile, passwordFile (either:
+ * with "https://"), minReplicas, maxReplicas, slotsPerNode, waitTarget, scaleInWindow, headroom, forecast, tokenFile; userFile, passwordFile (either:
  * an FE of StarRocks' own, asked by SQL), queryPort, sqlCaFile and sqlServerName (SQL over TLS to that name, or not at all).
  *
  * Thread: plain values. Ownership: source_config_free(). Times are seconds as a number, or text with a

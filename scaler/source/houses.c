@@ -74,6 +74,8 @@ static void keep_named(json_t *to, const json_t *from, const char *path, const c
 		if (is && strcmp(is, name) == 0)
 			json_array_append(out, e);
 	}
+	if (data_get(to, path))
+		(void)json_array_extend(out, data_get(to, path));
 	data_set(to, path, out);
 }
 
@@ -96,6 +98,7 @@ static char *cluster_text(const json_t *cr)
 	_cleanup_json_ json_t *slim = json_object();
 	keep(slim, cr, paths, ARRAY_LEN(paths));
 	keep_named(slim, cr, "spec.starRocksFeSpec.feEnvVars", "name", "MYSQL_PWD");
+	keep_named(slim, cr, "spec.starRocksFeSpec.feEnvVars", "name", "TZ");
 	keep_named(slim, cr, "status.conditions", "type", "RootSql");
 	return as_text(slim);
 }

@@ -68,6 +68,8 @@ struct source_target {
 	char *token_file; /* NULL: none, or given by source_set_secret() */
 	bool token_later; /* source_set_secret() will bring one */
 	struct source_limits limits;
+	char *forecast; /* that field as JSON, unchecked, so that a mistake in it stops no scaling; or NULL */
+	char *time_zone; /* the FE's TZ; or NULL */
 };
 void source_target_free(struct source_target *t); /* what it points at */
 /* "ns/cluster/pool": how tables name a pool; malloc'd. */

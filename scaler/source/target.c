@@ -44,6 +44,8 @@ void source_target_free(struct source_target *t)
 	free(t->uid);
 	free(t->url);
 	free(t->token_file);
+	free(t->forecast);
+	free(t->time_zone);
 	source_login_free(&t->login);
 	*t = (struct source_target){ 0 };
 }

@@ -102,6 +102,9 @@ starRocks{{ title $role }}Spec:
     minReplicas: {{ $r.minReplicas }}
     maxReplicas: {{ $r.maxReplicas }}
     scaleInWindowSeconds: {{ $r.scaleInWindowSeconds }}
+    {{- with $r.forecast }}
+    forecast: {{ toJson . }}
+    {{- end }}
   {{- else }}
   replicas: {{ $r.replicas }}
   storageVolumes:

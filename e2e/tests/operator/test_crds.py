@@ -44,6 +44,17 @@ def volume(size, name="fe-meta", **more):
     return {"name": name, "mountPath": f"/{name}", "storageSize": size, **more}
 
 
+CLOSE = {"firstWorkingDay": -1, "lastWorkingDay": 4, "from": "07:30", "replicas": 12}
+
+
+def forecast(**fields):
+    return {**CN, "roostAutoscaling": {"maxReplicas": 20, "forecast": fields}}
+
+
+def calendars(good, bad, message):
+    return cluster(starRocksCnSpec=forecast(**good)), cluster(starRocksCnSpec=forecast(**bad)), message
+
+
 # A name, a good object, a bad one, what the message must say.
 CREATED = {
     "replicas below 0": (cluster(), cluster(starRocksBeSpec={**BE, "replicas": -1}), "greater than or equal to 0"),
@@ -84,6 +95,14 @@ CREATED = {
                             "compute nodes are pods of a Deployment"),
     "warehouse autoscalers": (warehouse(autoScalingPolicy=HPA), warehouse(autoScalingPolicy=HPA, roostAutoscaling={"maxReplicas": 2}),
                               "would both set the replicas"),
+    "forecast zone": calendars({"timeZone": "Europe/Berlin"}, {"timeZone": "Europe/Berlim"}, "forecast.timeZone"),
+    "forecast offset": calendars({"timeZone": "+05:30"}, {"timeZone": "Local"}, "forecast.timeZone"),
+    "working days": calendars({"workingDays": ["Sun", "Mon"]}, {"workingDays": ["Monday"]}, "forecast.workingDays[0]"),
+    "holidays": calendars({"holidays": ["12-25", "2028-02-29"]}, {"holidays": ["12-25", "2027-04-31"]}, "forecast.holidays[1]"),
+    "close time": calendars({"closes": [CLOSE | {"until": "24:00"}]}, {"closes": [CLOSE | {"from": "7:30"}]}, "closes[0].from"),
+    "close day": calendars({"closes": [CLOSE]}, {"closes": [CLOSE | {"firstWorkingDay": 0}]}, "cannot be 0"),
+    "warehouse close": (warehouse(**forecast(closes=[CLOSE])), warehouse(**forecast(closes=[CLOSE | {"firstWorkingDay": 5}])),
+                        "lastWorkingDay must be firstWorkingDay or later"),
     "warehouse cluster": (warehouse(), {**warehouse(), "spec": {"template": CN}}, "starRocksCluster"),
 }
 
