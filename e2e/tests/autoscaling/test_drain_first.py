@@ -111,7 +111,7 @@ def w(plane, tmp_path):
         cr = world.cr(fe=(2, {}), cn=(3, {}))
         cr["metadata"]["annotations"] = {"roost.io/engine": "true"}
         plane.apply([cr])
-        go()
+        go("--watch-nodes=karpenter.sh/nodepool")
         address = wait_until("the FE Service's address", lambda: plane.get(
             "-n", namespace, "svc", "c-fe-service")["spec"]["clusterIP"], 60)
         world.double = FeDouble(address)
@@ -172,3 +172,24 @@ def test_the_coldest_idle_node_leaves_after_the_fes_were_told(w):
         w.fronts.nodes[busy].update(running=0)
     wait_until("it has left", lambda: sorted(addresses(w).values()) == [hot], 60)
     wait_until("the status is settled", lambda: "drain" not in w.status()["starRocksCnStatus"], 60)
+
+
+def test_a_cn_serves_through_a_spot_notice_until_its_replacement_has_joined(w, request):
+    wait_until("three compute nodes", lambda: len(w.fronts.nodes) == 3 and all(addresses(w).values()), 120)
+    before = set(addresses(w))
+    noticed = min(before)
+    w.plane.apply([{"apiVersion": "v1", "kind": "Node", "metadata": {"name": "spot", "labels": {"karpenter.sh/nodepool": "p"}}}])
+    request.addfinalizer(lambda: w.plane.kubectl("delete", "node", "spot"))
+    w.plane.kubectl("-n", w.namespace, "create", "-f", "-", stdin=json.dumps(
+        {"apiVersion": "v1", "kind": "Binding", "metadata": {"name": noticed}, "target": {"kind": "Node", "name": "spot"}}))
+    w.settle()
+    asked = w.fronts.asked
+    wait_until("the operator has heard of all three", lambda: w.fronts.asked > asked + 1, 60)
+    w.kubelet.mute = True  # no machine has booted yet
+    w.plane.kubectl("taint", "node", "spot", "aws-node-termination-handler/spot-itn=x:NoSchedule")
+    replacement, = wait_until("a replacement is pending", lambda: set(addresses(w)) - before, 60)
+    time.sleep(3)
+    assert set(addresses(w)) == before | {replacement} and not marked(w) and w.replicas("cn") == 3
+    assert w.get("pod", noticed)["metadata"]["annotations"]["karpenter.sh/do-not-disrupt"] == "true"
+    w.kubelet.mute = False
+    wait_until("it takes over", lambda: set(addresses(w)) == before - {noticed} | {replacement}, 60)

@@ -1,5 +1,6 @@
-"""A machine that is about to go, on a control plane: each way in which the operator hears of it makes its compute nodes leave at
-once with at most 110 s to finish, and they are replaced. In a planned disruption the replacement comes first.
+"""A machine that is about to go, on a control plane: each way in which the operator hears of it makes its compute nodes leave with
+at most 110 s to finish, and they are replaced. They leave at once, because no FE responds here (test_drain_first.py has one).
+In a planned disruption the replacement comes first.
 """
 
 import datetime
