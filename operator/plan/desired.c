@@ -122,11 +122,13 @@ void step_ask(struct step *s, int64_t ms)
 
 void step_delete(struct step *s, const char *kind, const json_t *live)
 {
+	/* KEDA writes a ScaledObject's status at every poll, so its version is often out of date. */
+	const char *version =
+		model_is_autoscaler(live) ? NULL : data_get_str(live, "metadata.resourceVersion");
 	json_array_append_new(s->writes,
 	                      json_pack("{s:s, s:s, s:s*, s:s*, s:s*}", "verb", "delete", "kind",
 	                                kind, "name", data_get_str(live, "metadata.name"), "uid",
-	                                data_get_str(live, "metadata.uid"), "version",
-	                                data_get_str(live, "metadata.resourceVersion")));
+	                                data_get_str(live, "metadata.uid"), "version", version));
 }
 
 /* ---- objects ---- */

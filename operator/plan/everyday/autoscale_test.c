@@ -268,9 +268,11 @@ static void the_users_autoscaler_replaces_ours(void **state)
 	(void)state;
 	_cleanup_json_ json_t *w = with_keda();
 	data_set(w, KEDA ".behavior", json_object());
+	data_set(w, "objects.ScaledObject/c-cn.metadata.resourceVersion", json_string("7"));
 	autoscaler(w, HPA, "own", "{}");
 	_cleanup_json_ json_t *plan = plan_of(w);
 	assert_non_null(write_of(plan, "delete", "ScaledObject"));
+	assert_null(json_object_get(write_of(plan, "delete", "ScaledObject"), "version"));
 	assert_null(write_of(plan, "delete", HPA));
 	assert_string_equal(condition(plan, "Autoscaled", "message"), HPA " own sets the CN count");
 	assert_string_equal(condition(plan, "KedaSettingsIgnored", "reason"), "OtherAutoscaler");
