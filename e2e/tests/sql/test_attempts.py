@@ -59,6 +59,15 @@ def test_a_report_that_wraps_runs_twice(cursor):
     assert retries(cursor) == {"integer_overflow": 1}
 
 
+def test_an_overflow_leaves_the_cached_plan_of_other_values_alone(cursor):
+    cursor.execute("SET enable_profile = false")
+    for _ in range(4):
+        assert run(cursor, "SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 3")[0] == ((6, "F" * 15 + "D"),)
+    for _ in range(2):
+        assert run(cursor, "SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 1")[0] == ((-LARGEST - 1, "F" * 16),)
+        assert run(cursor, "SELECT big + 1, hex(-abs(id)) FROM t WHERE id = 3")[0] == ((6, "F" * 15 + "D"),)
+
+
 def test_widening_changes_no_integer(cursor):
     rows, _ = run(cursor, f"SELECT hex(-abs(id)), {HUGE} FROM t WHERE id = 3")
     assert rows == (("F" * 15 + "D", 9 * 10**16),)
@@ -66,7 +75,8 @@ def test_widening_changes_no_integer(cursor):
 
 
 @pytest.mark.parametrize("sql", ["SELECT abs(big) * 3 FROM t WHERE id = 2", "SELECT floor(big) * 3 FROM t WHERE id = 1",
-                                 "SELECT a * 3 FROM (SELECT abs(big) AS a FROM t WHERE id = 2) s GROUP BY a * 3"])
+                                 "SELECT a * 3 FROM (SELECT abs(big) AS a FROM t WHERE id = 2) s GROUP BY a * 3",
+                                 "SELECT array_map(x -> x * 3, [abs(big)])[1] FROM t WHERE id = 2"])
 def test_arithmetic_on_abs_and_floor_does_not_wrap(cursor, sql):
     assert int(run(cursor, sql)[0][0][0]) == 3 * LARGEST
 
@@ -80,6 +90,16 @@ def test_an_error_of_the_statement_is_final(cursor, sql, words):
     with pytest.raises(pymysql.Error, match=words):
         cursor.execute(sql)
     assert retries(cursor) == {}
+
+
+def test_an_error_before_a_join_is_confirmed_on_one_node(cursor):
+    seen = []
+    for seed in range(1, 9):  # some of these plans filter b in a stage of its own
+        cursor.execute(f"SET roost_plan_seed = {seed}")
+        with pytest.raises(pymysql.Error, match="third"):
+            cursor.execute("SELECT count(*) FROM t a JOIN t b ON a.big = b.big WHERE assert_true(b.id < 3, 'third')")
+        seen.append(retries(cursor))
+    assert {"rejected_plan": 1} in seen
 
 
 def test_a_new_table_is_wide_only_after_a_decimal_overflow(cursor):
