@@ -15,6 +15,8 @@ FACTS = ("INSERT INTO f SELECT range, nullif(range % 120, 7), concat('s', range 
 REPORTS = [
     ("SELECT s, sum(k) FROM f WHERE d >= '{}' AND d < DATE '1971-03-12' GROUP BY 1 ORDER BY 1",
      ["1970-03-11", "1972-01-01", "1971-03-12", "0001-01-01", "1969-03-14"]),
+    ("SELECT sum(k) FROM f WHERE d >= date_trunc('year', DATE '{0}') AND d < DATE '{0}' + INTERVAL 11 MONTH",
+     ["1970-04-13", "1969-03-31", "1972-02-29", "9999-01-01", "1971-04-14"]),
     ("SELECT count(k) FROM f WHERE t BETWEEN '{}' AND '1970-01-01'", ["1969-12-31", "1969-12-31 12:00:00", "1969-12-31 12:00:01"]),
     ("SELECT sum(k) FROM f WHERE g > {} AND g <> 50", [1, 127, 128, -129, 50, 1.5, -3]),
     ("SELECT sum(k) FROM f WHERE a > {} AND a <> 0.25", [1, "-0.5", ".75", "0.24999", "99999999999999", "100000000000000", "-17.2501"]),

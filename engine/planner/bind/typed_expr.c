@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
@@ -69,39 +70,6 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 }
 
 /* == comparisons ============================================================================================= */
-/* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can
- * compare its column as it is. */
-static void take_type(json_t *e, struct types_type *type, struct types_type other)
-{
-	const char *text = plan_constant(e, "STRING");
-	char shown[TYPES_TIME_TEXT];
-	__int128 whole;
-	int64_t micros;
-	if (!text)
-		return;
-	if (types_is_integer(other) && types_integer_of(str_of(text), &whole) &&
-	    whole >= INT64_MIN && whole <= INT64_MAX) {
-		plan_become(e, ast_new_int((int64_t)whole));
-		*type = types_number(plan_constant(e, "INTEGER"));
-	}
-	if (other.kind == TYPES_TIME && types_duration_of(str_of(text), &micros)) {
-		plan_convert(e, *type, other);
-		*type = other;
-	}
-	if (!types_is_time(other) || !types_time_of(str_of(text), &micros))
-		return;
-	bool day = micros % (86400LL * 1000000) == 0;
-	if (other.kind == TYPES_DATE && !day)
-		return;
-	types_time_text(micros, day, shown);
-	*type = other;
-	/* Text that DuckDB reads as well stays as it is: it may be a parameter. */
-	if (strcmp(shown, text) != 0)
-		types_time_text(micros, other.kind == TYPES_DATE, shown);
-	if (strcmp(shown, text) != 0)
-		plan_become(e, ast_new_string(shown));
-}
-
 /* Whether compare() leaves every constant of the type as it is, beside an operand of the other. */
 static bool is_value_independent(struct typed *t, enum types_use use, struct types_type type,
                                  struct types_type other)
@@ -187,12 +155,14 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
 		return 0;
 	}
+	if (!bind_fold(b, &y, x))
+		(void)bind_fold(a, &x, y);
 	accept_parameters(t, use, &a, 1, y);
 	accept_parameters(t, use, &b, 1, x);
 	bind_typed_warn(t, a, x, y);
 	bind_typed_warn(t, b, y, x);
-	take_type(a, &x, y);
-	take_type(b, &y, x);
+	bind_take_type(a, &x, y);
+	bind_take_type(b, &y, x);
 	if (!bind_typed_common(t, use, (struct types_type[]){ x, y }, 2, &common))
 		return refuse(t, x, y);
 	if (common.kind == TYPES_DECIMAL256 &&
@@ -211,7 +181,7 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 	return 0;
 }
 
-/* take_type() leaves a date as a string, which needs its type before it can become a number. */
+/* bind_take_type() leaves a date as a string, which needs its type before it can become a number. */
 static void convert_member(json_t *e, struct types_type from, struct types_type to)
 {
 	if (types_is_time(from) && types_is_numeric(to) && plan_constant(e, "STRING"))
@@ -239,9 +209,10 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		return rc;
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
+		(void)bind_fold(items[i], &types[i], types[0]);
 		bind_typed_warn(t, items[0], types[0], types[i]);
 		bind_typed_warn(t, items[i], types[i], types[0]);
-		take_type(items[i], &types[i], types[0]);
+		bind_take_type(items[i], &types[i], types[0]);
 	}
 	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);

@@ -1,0 +1,31 @@
+"""The binder computes date arithmetic in a comparison's constant. In a select list DuckDB does, and the two must agree."""
+import random
+
+from engine_fixture import Engine
+from faults_fixture import rng, rounds
+
+STARTS = ["DATE '2024-01-31'", "DATE '2024-02-29'", "DATE '2023-12-01'", "DATE '1969-12-31'", "DATE '9999-12-01'", "DATE '1000-01-31'",
+          "TIMESTAMP '2024-03-31 23:59:59'", "TIMESTAMP '1969-05-31 12:00:00'", "TIMESTAMP '2024-03-01 00:00:00.5'"]
+UNITS = ["YEAR", "QUARTER", "MONTH", "WEEK", "DAY", "HOUR", "MINUTE", "SECOND"]
+STEPS = ["({} + INTERVAL {n} {unit})", "({} - INTERVAL {n} {unit})", "date_trunc('{period}', {})", "last_day({})", "date({})",
+         "months_add({}, {n})", "date_sub({}, {n})", "years_sub({}, {n})"]
+
+
+def expression(chance: random.Random) -> str:
+    text = chance.choice(STARTS)
+    for _ in range(chance.randint(1, 3)):
+        text = chance.choice(STEPS).format(text, n=chance.choice([0, 1, 2, 11, 24, -1, -13, 1.5, 86400]), unit=chance.choice(UNITS),
+                                           period=chance.choice(["year", "quarter", "month", "week", "day"]))
+    return chance.choice(["{}"] * 5 + ["year({})", "quarter({})", "month({})"]).format(text)
+
+
+def test_folded_constants_equal_computed_ones() -> None:
+    chance = rng("constants")
+    with Engine(be=1) as engine:
+        for _ in range(rounds(4, 200)):
+            texts = [expression(chance) for _ in range(40)]
+            computed = ", ".join(f"{text} AS c{i}" for i, text in enumerate(texts))
+            compared = ", ".join(f"c{i} <=> {text} AND coalesce({text} >= c{i} AND c{i} BETWEEN {text} AND {text}, c{i} IS NULL)"
+                                 for i, text in enumerate(texts))
+            (equal,) = engine.sql(f"SELECT {compared} FROM (SELECT {computed}) v")
+            assert [text for text, same in zip(texts, equal, strict=True) if same != 1] == []

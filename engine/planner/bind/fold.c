@@ -1,0 +1,223 @@
+#include "engine/planner/bind/fold.h"
+
+#include "engine/common/types/calendar.h"
+#include "engine/common/types/value.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/planner/query/query.h"
+#include "lib/data/json.h"
+
+/* Beyond these limits DuckDB computes the value, or its NULL or error. */
+enum { DEPTH_MAX = 16, AMOUNT_MAX = 1000000, FIRST_YEAR = 1000, LAST_YEAR = 9999 };
+#define SECOND ((int64_t)1000 * 1000)
+#define DAY (86400 * SECOND)
+
+struct value {
+	enum { UNKNOWN, NUMBER, MOMENT, MONTHS, MICROS } kind;
+	int64_t n; /* of a moment: microseconds since 1970 */
+};
+
+struct moment {
+	int year, month, day;
+	int64_t clock;
+};
+
+static const struct value unknown = { UNKNOWN, 0 };
+
+static struct moment split(int64_t micros)
+{
+	struct moment m = { .clock = (micros % DAY + DAY) % DAY };
+	types_date_of((micros - m.clock) / DAY, &m.year, &m.month, &m.day);
+	return m;
+}
+
+/* A day beyond the month's end becomes its last. */
+static struct value join(struct moment m)
+{
+	int64_t days = 0;
+	if (m.year < FIRST_YEAR || m.year > LAST_YEAR)
+		return unknown;
+	while (m.day > 1 && !types_day_of(m.year, m.month, m.day, &days))
+		m.day--;
+	return types_day_of(m.year, m.month, m.day, &days)
+	               ? (struct value){ MOMENT, days * DAY + m.clock }
+	               : unknown;
+}
+
+/* Only the form in which a date or a whole second is printed. */
+static struct value parse(const char *text)
+{
+	char day[TYPES_TIME_TEXT], second[TYPES_TIME_TEXT];
+	int64_t micros = 0;
+	if (!types_time_of(str_of(text), &micros) || micros % SECOND)
+		return unknown;
+	types_time_text(micros, true, day);
+	types_time_text(micros, false, second);
+	return strcmp(text, day) == 0 || strcmp(text, second) == 0 ? join(split(micros)) : unknown;
+}
+
+static struct value truncated(struct str unit, int64_t micros)
+{
+	struct moment m = split(micros);
+	m.clock = 0;
+	if (str_eqs(unit, "day"))
+		return join(m);
+	m.day = 1;
+	if (str_eqs(unit, "year"))
+		m.month = 1;
+	else if (str_eqs(unit, "quarter"))
+		m.month -= (m.month - 1) % 3;
+	else if (!str_eqs(unit, "month"))
+		return unknown;
+	return join(m);
+}
+
+static struct value shifted(struct value time, struct value by, int sign)
+{
+	if (time.kind != MOMENT || by.kind < MONTHS)
+		return unknown;
+	if (by.kind == MICROS)
+		return join(split(time.n + sign * by.n));
+	struct moment m = split(time.n);
+	const int64_t months = (int64_t)m.year * 12 + m.month - 1 + sign * by.n;
+	m.year = (int)(months / 12);
+	m.month = (int)(months % 12) + 1;
+	return join(m);
+}
+
+static struct value of_number(struct str function, int64_t n)
+{
+	static const struct {
+		const char *name;
+		struct value unit;
+	} functions[] = { { "trunc", { NUMBER, 1 } },
+		          { "to_years", { MONTHS, 12 } },
+		          { "to_quarters", { MONTHS, 3 } },
+		          { "to_months", { MONTHS, 1 } },
+		          { "to_weeks", { MICROS, 7 * DAY } },
+		          { "to_days", { MICROS, DAY } },
+		          { "to_hours", { MICROS, 3600 * SECOND } },
+		          { "to_minutes", { MICROS, 60 * SECOND } },
+		          { "to_seconds", { MICROS, SECOND } } };
+	for (size_t i = 0; i < ARRAY_LEN(functions); i++)
+		if (str_eqs(function, functions[i].name))
+			return (struct value){ functions[i].unit.kind, functions[i].unit.n * n };
+	return unknown;
+}
+
+static struct value of_moment(struct str function, int64_t micros)
+{
+	const struct moment m = split(micros);
+	if (str_eqs(function, "roost_moment"))
+		return join(m);
+	if (str_eqs(function, "last_day"))
+		return join((struct moment){ m.year, m.month, 31, 0 });
+	if (str_eqs(function, "year"))
+		return (struct value){ NUMBER, m.year };
+	if (str_eqs(function, "quarter"))
+		return (struct value){ NUMBER, (m.month + 2) / 3 };
+	return str_eqs(function, "month") ? (struct value){ NUMBER, m.month } : unknown;
+}
+
+static struct value cast(struct value v, enum types_kind to)
+{
+	if (v.kind == NUMBER)
+		return to == TYPES_INT || to == TYPES_BIGINT || to == TYPES_DOUBLE ? v : unknown;
+	if (v.kind == MOMENT && to == TYPES_DATE)
+		return truncated(str_of("day"), v.n);
+	return v.kind == MOMENT && to == TYPES_DATETIME ? v : unknown;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
+static struct value evaluate(const json_t *e, int depth)
+{
+	int64_t n = 0;
+	if (depth++ == DEPTH_MAX)
+		return unknown;
+	if (ast_int(e, &n))
+		return n > -AMOUNT_MAX && n < AMOUNT_MAX ? (struct value){ NUMBER, n } : unknown;
+	if (ast_is(e, "CAST")) {
+		const json_t *child = json_object_get(e, "child");
+		const char *text = plan_constant(child, "STRING");
+		return cast(text ? parse(text) : evaluate(child, depth),
+		            types_parse(data_text(e, "type_expr.type_name")).kind);
+	}
+	const struct str name = str_of(ast_str(e, "function_name"));
+	const size_t arguments = ast_is(e, "FUNCTION") ? ast_arg_count(e) : 0;
+	if (arguments != 1 && arguments != 2)
+		return unknown;
+	const struct value last = evaluate(ast_argument(e, arguments - 1), depth);
+	if (last.kind == UNKNOWN)
+		return unknown;
+	if (arguments == 1)
+		return last.kind == NUMBER   ? of_number(name, last.n)
+		       : last.kind == MOMENT ? of_moment(name, last.n)
+		                             : unknown;
+	if (str_eqs(name, "date_trunc") && last.kind == MOMENT)
+		return truncated(str_of(plan_constant(ast_argument(e, 0), "STRING")), last.n);
+	if (!str_eqs(name, "+") && !str_eqs(name, "-"))
+		return unknown;
+	return shifted(evaluate(ast_argument(e, 0), depth), last, *name.p == '+' ? 1 : -1);
+}
+
+static int stop_at_column(void *count, json_t *node, struct err *err)
+{
+	enum { NODES_MAX = 256 };
+	(void)err;
+	return -(ast_is(node, "COLUMN_REF") || ++*(int *)count > NODES_MAX);
+}
+
+bool bind_fold(json_t *e, struct types_type *type, struct types_type other)
+{
+	const bool time = types_is_time(*type) && types_is_time(other);
+	if ((!time && !(types_is_integer(*type) && types_is_integer(other))) ||
+	    ast_is(e, "CONSTANT") || plan_constant_text(e) ||
+	    ast_walk(e, stop_at_column, &(int){ 0 }, NULL) < 0)
+		return false;
+	_cleanup_json_ json_t *expanded = ast_expanded(e);
+	const struct value v = evaluate(expanded, 0);
+	if (!time && v.kind == NUMBER) {
+		plan_become(e, ast_new_int(v.n));
+		*type = types_number(plan_constant(e, "INTEGER"));
+		return true;
+	}
+	if (!time || v.kind != MOMENT || (other.kind == TYPES_DATE && v.n % DAY))
+		return false;
+	char text[TYPES_TIME_TEXT];
+	types_time_text(v.n, v.n % DAY == 0, text);
+	plan_become(e, ast_new_string(text));
+	*type = types_of(TYPES_VARCHAR);
+	return true;
+}
+
+void bind_take_type(json_t *e, struct types_type *type, struct types_type other)
+{
+	const char *text = plan_constant(e, "STRING");
+	char shown[TYPES_TIME_TEXT];
+	__int128 whole;
+	int64_t micros;
+	if (!text)
+		return;
+	if (types_is_integer(other) && types_integer_of(str_of(text), &whole) &&
+	    whole >= INT64_MIN && whole <= INT64_MAX) {
+		plan_become(e, ast_new_int((int64_t)whole));
+		*type = types_number(plan_constant(e, "INTEGER"));
+	}
+	if (other.kind == TYPES_TIME && types_duration_of(str_of(text), &micros)) {
+		plan_convert(e, *type, other);
+		*type = other;
+	}
+	if (!types_is_time(other) || !types_time_of(str_of(text), &micros))
+		return;
+	bool day = micros % (86400LL * 1000000) == 0;
+	if (other.kind == TYPES_DATE && !day)
+		return;
+	types_time_text(micros, day, shown);
+	*type = other;
+	/* Text that DuckDB reads as well stays as it is: it may be a parameter. */
+	if (strcmp(shown, text) != 0)
+		types_time_text(micros, other.kind == TYPES_DATE, shown);
+	if (strcmp(shown, text) != 0)
+		plan_become(e, ast_new_string(shown));
+}

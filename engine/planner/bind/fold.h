@@ -1,0 +1,18 @@
+/* The constants of comparisons: their types, and their date arithmetic, such as DATE '2025-03-01' + INTERVAL 1 MONTH.
+ *
+ * Pruning, the plan caches, the query cache and view rewriting all need a literal there, and a call of DuckDB for its value costs
+ * more than binding the query. Thread: values of one thread. */
+#ifndef ROOST_ENGINE_PLAN_BIND_FOLD_H
+#define ROOST_ENGINE_PLAN_BIND_FOLD_H
+
+#include <jansson.h>
+
+#include "engine/common/types/types.h"
+
+/* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
+bool bind_fold(json_t *e, struct types_type *type, struct types_type other);
+/* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can
+ * compare its column as it is. */
+void bind_take_type(json_t *e, struct types_type *type, struct types_type other);
+
+#endif
