@@ -89,6 +89,11 @@ def shop(engine):
     ("SELECT k, count(DISTINCT s) FROM t GROUP BY 1", "not from daily: it lacks a column"),
     ("SELECT date_trunc('year', day), sum(v), avg(v) FROM t LEFT JOIN u ON k = uk WHERE day >= '2024-01-02' "
      "GROUP BY ROLLUP(date_trunc('year', day))", "not from daily: it joins"),
+    ("SELECT s, sum(v) FROM t WHERE day >= '2024-01-01' GROUP BY 1", "View: yearly"),
+    ("SELECT s, sum(v) FROM t WHERE day > '2023-12-31' AND day < DATE '2024-01-01' + INTERVAL 1 YEAR GROUP BY 1", "View: yearly"),
+    ("SELECT s, sum(v) FROM t WHERE day BETWEEN '2023-01-01' AND '2023-12-31' GROUP BY 1", "View: yearly"),
+    ("SELECT s, sum(v) FROM t WHERE day >= '2024-02-01' GROUP BY 1", "not from yearly: it lacks a column"),
+    ("SELECT s, sum(v) FROM t WHERE day <= '2024-01-01' GROUP BY 1", "not from yearly: it lacks a column"),
     ("SELECT sum(k) FROM t", "not from daily: an aggregate cannot"),
     ("SELECT k FROM t", "not from daily: the query needs unaggregated rows"),
     ("SELECT uk, min(v) FROM u, t x WHERE uk = x.k GROUP BY 1", "View: joined"),

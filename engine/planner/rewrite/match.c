@@ -5,6 +5,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/exact.h"
 #include "engine/cluster/stats/stats.h"
+#include "engine/planner/rewrite/periods.h"
 
 #define OTHER_TABLES "it joins other tables, or in another way"
 
@@ -299,6 +300,21 @@ static json_t *over_view(void *arg, json_t *e)
 	return made ? ast_alias(made, ast_str(e, "alias")) : NULL;
 }
 
+/* A range of whole months is a condition on the view's month, if the view lacks the day. */
+static void use_periods(struct matcher *t)
+{
+	DATA_EACH(e, t->m->conjuncts) {
+		json_t *column = json_object_get(e, "left"), *fresh = NULL;
+		_cleanup_json_ json_t *own = column ? offered(t, column) : NULL;
+		DATA_EACH(pair, own ? NULL : t->offers)
+			fresh = fresh ? fresh
+			              : rewrite_period_condition(e, types_parse(type_of(t, column)),
+			                                         json_array_get(pair, 0));
+		if (fresh)
+			json_array_set_new(t->m->conjuncts, e_at, fresh);
+	}
+}
+
 static const char *compare_groups(struct matcher *t)
 {
 	const struct rewrite_match *m = t->m;
@@ -326,6 +342,7 @@ static const char *match(struct matcher *t)
 	if ((t->why = subtract(t, &view)) || (t->why = compare_groups(t)))
 		return t->why;
 	list_offers(t, &view);
+	use_periods(t);
 	_cleanup_json_ json_t *parts =
 		json_pack("[O,O,O]", t->m->made, t->m->others, t->m->conjuncts);
 	DATA_EACH(part, parts)
