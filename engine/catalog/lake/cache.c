@@ -1,7 +1,7 @@
 /* An LRU cache of external tables' metadata. */
 #include <pthread.h>
 
-#include "engine/catalog/lake/lake_priv.h"
+#include "engine/catalog/lake/descriptions.h"
 #include "lib/base/lru.h"
 #include "lib/base/map.h"
 #include "lib/base/thread.h"
@@ -35,6 +35,7 @@ void lake_item_drop(struct lake_item *i)
 		return;
 	json_decref(i->json);
 	json_decref(i->job);
+	lake_descriptions_free(i->descriptions);
 	avro_close(i->avro);
 	vec_free(&i->entries);
 	free(i);

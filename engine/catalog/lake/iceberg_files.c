@@ -1,5 +1,5 @@
 /* The files of a snapshot that a query needs, each with the deletes that apply to it: "Scan Planning" of the specification. */
-#include "engine/catalog/lake/lake_priv.h"
+#include "engine/catalog/lake/descriptions.h"
 
 enum { FILE_PATH_ID = 2147483546, BOUNDS_OF_FILES = 1000, GONE_MAX = 1000 * 1000 };
 enum { BOUNDS_STRIDE = 61 }; /* of further files, for estimates */
@@ -8,7 +8,10 @@ struct column {
 	int64_t id;
 	struct types_type type;
 	bool nanos;
-	struct datum least, most; /* of the files that are read */
+	struct datum least, most;       /* of the files that are read */
+	const struct lake_entry *entry; /* whose bounds and count of NULLs follow */
+	struct datum low, high;
+	int64_t nulls;
 };
 
 struct part { /* a field of a partition spec */
@@ -23,6 +26,7 @@ struct scan {
 	struct column *columns;
 	const json_t *listed, *spec; /* the manifest at hand */
 	VEC(struct part) parts;
+	uint64_t meaning;              /* a hash of the spec and its source columns */
 	const struct lake_entry *data; /* whose bounds count, or NULL */
 	json_t *deletes; /* by scope: [{object, below: it applies to lower sequence numbers}…] */
 	size_t gone;
@@ -44,9 +48,20 @@ static struct datum bound(struct avro_value bounds, const struct column *c)
 	return d;
 }
 
+/* Each is a search in the entry's Avro, and an IN list needs them many times. */
+static void read_bounds(struct column *c, const struct lake_entry *e)
+{
+	if (c->entry == e)
+		return;
+	c->entry = e;
+	c->low = bound(e->lower, c);
+	c->high = bound(e->upper, c);
+	c->nulls = avro_int(lake_of_column(e->nulls, c->id), -1);
+}
+
 static bool overlaps(const struct scan *s, const struct lake_test *leaf)
 {
-	const struct column *c = &s->columns[leaf->column];
+	struct column *c = &s->columns[leaf->column];
 	const struct lake_entry *e = s->data;
 	for (size_t i = 0; i < s->parts.n; i++)
 		if (s->parts.v[i].source == c->id &&
@@ -54,13 +69,11 @@ static bool overlaps(const struct scan *s, const struct lake_test *leaf)
 			return false;
 	if (!e || c->type.kind == TYPES_UNKNOWN)
 		return true;
-	if (!lake_overlaps(
-		    leaf, NULL,
-		    (struct lake_range){ bound(e->lower, c), bound(e->upper, c), true, true }))
-		return false;
-	int64_t nulls = avro_int(lake_of_column(e->nulls, c->id), -1);
-	return lake_overlaps(
-		leaf, NULL, (struct lake_range){ .nulls = nulls != 0, .values = nulls != e->rows });
+	read_bounds(c, e);
+	return lake_overlaps(leaf, NULL, (struct lake_range){ c->low, c->high, true, true }) &&
+	       lake_overlaps(leaf, NULL,
+	                     (struct lake_range){ .nulls = c->nulls != 0,
+	                                          .values = c->nulls != e->rows });
 }
 
 static bool may_hold(const struct lake_test *leaf, void *arg)
@@ -78,22 +91,35 @@ static struct datum summarised(struct types_type type, const json_t *summary, co
 	                    (struct str){ json_string_value(bytes), json_string_length(bytes) });
 }
 
+static void enter_spec(struct scan *s, const json_t *spec)
+{
+	_cleanup_json_ json_t *meaning = json_pack("[O?]", spec);
+	s->spec = spec;
+	s->parts.n = 0;
+	DATA_EACH(field, spec) {
+		const int64_t source = data_get_int(field, "source-id", -1);
+		vec_push(&s->parts, (struct part){ .source = source,
+		                                   .transform = lake_transform(s->t, field) });
+		(void)json_array_append(meaning, field_by_id(s->t->fields, source));
+	}
+	autofree char *text = data_json_text(meaning);
+	s->meaning = str_hash(str_of(text), 0);
+}
+
 static bool enter_manifest(struct scan *s, const json_t *listed)
 {
+	const json_t *spec = lake_spec(s->t, data_get_int(listed, LIST_SPEC, 0));
+	if (spec != s->spec)
+		enter_spec(s, spec);
 	s->listed = listed;
-	s->spec = lake_spec(s->t, data_get_int(listed, LIST_SPEC, 0));
-	s->parts.n = 0;
 	s->data = NULL;
-	DATA_EACH(field, s->spec) {
-		const json_t *summary =
-			json_array_get(json_object_get(listed, LIST_PARTITIONS), field_at);
-		struct datum_transform how = lake_transform(s->t, field);
-		vec_push(&s->parts,
-		         (struct part){ data_get_int(field, "source-id", -1),
-		                        how,
-		                        { summarised(how.to, summary, LIST_LOWER),
-		                          summarised(how.to, summary, LIST_UPPER),
-		                          data_get_int(summary, LIST_HAS_NULL, 1), true } });
+	for (size_t i = 0; i < s->parts.n; i++) {
+		const json_t *summary = json_array_get(json_object_get(listed, LIST_PARTITIONS), i);
+		const struct types_type type = s->parts.v[i].transform.to;
+		s->parts.v[i].range =
+			(struct lake_range){ summarised(type, summary, LIST_LOWER),
+			                     summarised(type, summary, LIST_UPPER),
+			                     data_get_int(summary, LIST_HAS_NULL, 1), true };
 	}
 	return lake_may_pass(s->test, may_hold, s);
 }
@@ -142,9 +168,10 @@ static int compared_fields(const struct scan *s, const struct lake_entry *e, jso
 	                         STR_ARG(e->path));
 }
 
-static int add_delete(struct scan *s, const struct lake_entry *e, const json_t *partition)
+static int add_delete(struct scan *s, const struct lake_entry *e)
 {
-	_cleanup_json_ json_t *one = json_array();
+	_cleanup_json_ json_t *one = json_array(),
+			      *partition = lake_partition(s->t, s->spec, e->partition);
 	json_t *more = NULL;
 	bool positions = e->content == LAKE_POSITIONS;
 	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", one, &more);
@@ -169,18 +196,25 @@ static int add_delete(struct scan *s, const struct lake_entry *e, const json_t *
 	                  (json_int_t)((__int128)sequence_of(s, e) + positions)));
 }
 
-static int attach_deletes(struct scan *s, const struct lake_entry *e, const json_t *partition,
-                          json_t *more)
+/* To the last object, whose description other queries share. */
+static int attach_deletes(struct scan *s, const struct lake_entry *e)
 {
-	_cleanup_json_ json_t *gone = json_array();
+	_cleanup_json_ json_t *gone = json_array(),
+			      *partition = lake_partition(s->t, s->spec, e->partition);
 	autofree char *path = str_dup(e->path), *own = scope_of(s, partition);
 	const char *scopes[] = { "", path, own };
 	for (size_t i = 0; i < ARRAY_LEN(scopes) - !*own; i++)
 		DATA_EACH(d, json_object_get(s->deletes, scopes[i]))
 			if (sequence_of(s, e) < data_get_int(d, "below", 0))
 				json_array_append(gone, json_object_get(d, "object"));
-	if (json_array_size(gone))
+	if (json_array_size(gone)) {
+		const size_t last = json_array_size(s->to->objects) - 1;
+		json_t *object = json_copy(json_array_get(s->to->objects, last)),
+		       *more = json_copy(json_object_get(object, "lake"));
 		json_object_update_new(more, json_pack("{s:O, s:s}", "gone", gone, "uri", path));
+		json_object_set_new(object, "lake", more);
+		json_array_set_new(s->to->objects, last, object);
+	}
 	s->gone += json_array_size(gone);
 	return s->gone > GONE_MAX
 	               ? err_set(s->t->m->err, -E2BIG,
@@ -195,7 +229,9 @@ static void widen_bounds(struct scan *s, const struct lake_entry *e)
 	for (struct column *c = s->columns; c < s->columns + json_array_size(s->t->fields); c++) {
 		if (!types_is_integer(c->type) && c->type.kind != TYPES_DATE)
 			continue;
-		struct datum low = bound(e->lower, c), high = bound(e->upper, c);
+		const bool read = c->entry == e;
+		const struct datum low = read ? c->low : bound(e->lower, c),
+				   high = read ? c->high : bound(e->upper, c);
 		c->least = low.known && (!c->least.known || low.number < c->least.number)
 		                   ? low
 		                   : c->least;
@@ -257,9 +293,10 @@ static json_t *period_of(const struct part *p)
 	return json_string(buf_cstr(&day));
 }
 
-static int add_data(struct scan *s, const struct lake_entry *e, const json_t *partition)
+static int describe(struct scan *s, const struct lake_entry *e)
 {
-	_cleanup_json_ json_t *values = json_object(), *periods = json_object();
+	_cleanup_json_ json_t *values = json_object(), *periods = json_object(),
+			      *partition = lake_partition(s->t, s->spec, e->partition);
 	json_t *more = NULL;
 	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", s->to->objects, &more);
 	if (rc < 0)
@@ -284,13 +321,28 @@ static int add_data(struct scan *s, const struct lake_entry *e, const json_t *pa
 		json_object_set(more, "periods", periods);
 	if (json_object_size(values))
 		json_object_set(more, "values", values);
-	const size_t n = json_array_size(s->to->objects);
-	if (n <= BOUNDS_OF_FILES || n % BOUNDS_STRIDE == 0)
-		widen_bounds(s, e);
-	return json_object_size(s->deletes) ? attach_deletes(s, e, partition, more) : 0;
+	return 0;
 }
 
-static int add_manifest(struct scan *s, const struct lake_item *manifest)
+static int add_data(struct scan *s, struct lake_item *manifest, size_t entry)
+{
+	const struct lake_entry *e = &manifest->entries.v[entry];
+	const size_t n = json_array_size(s->to->objects) + 1;
+	json_t *known = s->t->m->s3 && n <= LAKE_FILES_MAX
+	                        ? lake_description(manifest, s->meaning, entry)
+	                        : NULL;
+	const int rc = known ? json_array_append(s->to->objects, known) : describe(s, e);
+	if (rc < 0)
+		return rc;
+	if (!known)
+		lake_keep_description(manifest, s->meaning, entry,
+		                      json_array_get(s->to->objects, n - 1));
+	if (n <= BOUNDS_OF_FILES || n % BOUNDS_STRIDE == 0)
+		widen_bounds(s, e);
+	return json_object_size(s->deletes) ? attach_deletes(s, e) : 0;
+}
+
+static int add_manifest(struct scan *s, struct lake_item *manifest)
 {
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < manifest->entries.n; i++) {
@@ -305,8 +357,7 @@ static int add_manifest(struct scan *s, const struct lake_item *manifest)
 			               "them as Parquet",
 			               STR_ARG(e->path), data ? "data" : "delete",
 			               STR_ARG(e->format));
-		_cleanup_json_ json_t *partition = lake_partition(s->t, s->spec, e->partition);
-		rc = (data ? add_data : add_delete)(s, e, partition);
+		rc = data ? add_data(s, manifest, i) : add_delete(s, e);
 	}
 	return rc;
 }

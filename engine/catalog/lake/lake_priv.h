@@ -33,6 +33,7 @@ struct lake_item {
 	json_t *json;
 	struct avro *avro;
 	VEC(struct lake_entry) entries;
+	struct lake_descriptions *_Atomic descriptions; /* of those; descriptions.h */
 };
 struct lake_item *lake_item_new(json_t *json /* stolen */);
 void lake_item_drop(struct lake_item *i);

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/common/exec/shared_fields.h"
 #include "engine/common/segment/compression.h"
 #include "engine/executor/db/emit.h"
 #include "engine/executor/db/meter.h"
@@ -103,6 +104,7 @@ int duck_table_init(struct duck_table *table, struct duck_task *t, const json_t 
 		                      .n_files = json_array_size(files),
 		                      .source = duck_source_new(t),
 		                      .rest = BUF_INIT(DUCK_SQL_MAX) };
+	exec_restore_fields(files);
 	DATA_EACH(file, files)
 		if (exec_file_decode(file, &table->files[file_at], err) < 0)
 			return err_wrap(err, "inputs.files.%zu", file_at);

@@ -32,13 +32,13 @@ int node_download_init(struct node_download *d, struct node_ctx *c, const struct
 	*d = (struct node_download){ .ctx = c,
 		                     .cache = c->node->cache,
 		                     .object = o,
-		                     .s3 = o->lake ? &d->lake_s3 : o->s3,
+		                     .s3 = o->s3 ? o->s3 : &d->lake_s3,
 		                     .key = data_text(o->object, "key"),
 		                     .known = { .bytes = data_get_int(o->object, "bytes", 0) },
 		                     .local = -1,
 		                     .blocks = EXEC_BLOCKS_INIT };
 	data_get_copy(o->object, "etag", d->known.etag, sizeof(d->known.etag));
-	int rc = o->lake ? node_lake_target(o, &d->lake_s3, err) : 0;
+	int rc = o->s3 ? 0 : node_lake_target(o, &d->lake_s3, err);
 	if (rc < 0)
 		return rc;
 	/* The last line keeps these files from releases that would read them without their checksums. */

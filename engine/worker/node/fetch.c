@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/worker/node/lake.h"
 #include "engine/worker/node/parts.h"
 #include "engine/common/exec/file.h"
+#include "engine/common/exec/shared_fields.h"
 #include "engine/common/rowset/list.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
@@ -39,13 +41,15 @@ struct file {
 	char *path;
 	struct node_part part;
 	size_t number;
-	const json_t *input; /* of FILE_LAKE and FILE_OBJECT */
+	const json_t *input;     /* of FILE_LAKE and FILE_OBJECT */
+	struct node_lake *table; /* of FILE_LAKE: its input's */
 	struct node_lake_file lake;
 };
 
 struct input {
 	const json_t *json;
 	struct s3_target s3;
+	struct node_lake *lake;
 	size_t first, end; /* its files */
 	json_t *stored;    /* by form: the columns that such objects have */
 	bool disjoint;
@@ -122,7 +126,7 @@ static void fetch_one(void *arg, size_t i)
 		(void)fetch_object(x->ctx, f);
 		break;
 	case FILE_LAKE:
-		(void)node_lake_get(x->ctx, f->input, f->from, &f->lake);
+		(void)node_lake_open(x->ctx, f->table, f->from, &f->lake);
 		break;
 	case FILE_PART:
 		f->part.from = f->from;
@@ -280,8 +284,12 @@ static int list_input(struct node_inputs *all, const json_t *json, struct err *e
 		rc = s3_target_decode(json_object_get(json, "s3"), &in->s3, err);
 		list_objects(all, in);
 	} else if (strcmp(kind, "lake") == 0) {
-		DATA_EACH(object, json_object_get(json, "objects"))
-			add_file(all, FILE_LAKE, object)->input = json;
+		in->lake = node_lake_new(json);
+		DATA_EACH(object, json_object_get(json, "objects")) {
+			struct file *f = add_file(all, FILE_LAKE, object);
+			f->input = json;
+			f->table = in->lake;
+		}
 	} else {
 		json_array_foreach(json_object_get(json, "parts"), i, item)(void)
 			add_file(all, FILE_PART, item);
@@ -342,6 +350,8 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 			json_array_append_new(files,
 			                      describe_stored(f, all->files.v + in->end, merge));
 	}
+	if (in->lake)
+		exec_share_fields(files);
 	return files;
 }
 
@@ -374,22 +384,6 @@ static json_t *exec_inputs(const struct node_inputs *all)
 	return list;
 }
 
-static bool is_remote_lake(struct node_ctx *c, const struct file *f)
-{
-	struct node_object o = { .lake = f->input,
-		                 .object = f->from,
-		                 .owner = data_text(f->input, "lake.owner") };
-	if (data_get(f->input, "lake.jdbc") || data_get(f->from, "lake.format") ||
-	    !node_object_is_known(c, &o))
-		return true;
-	DATA_EACH(delete_file, data_get(f->from, "lake.gone")) {
-		o.object = delete_file;
-		if (!node_object_is_known(c, &o))
-			return true;
-	}
-	return false;
-}
-
 static bool is_remote(struct node_ctx *c, const struct file *f)
 {
 	if (f->kind == FILE_PART)
@@ -402,7 +396,7 @@ static bool is_remote(struct node_ctx *c, const struct file *f)
 		return !node_object_is_known(
 			c, &(struct node_object){ .s3 = f->s3, .object = f->from });
 	if (f->kind == FILE_LAKE)
-		return is_remote_lake(c, f);
+		return !node_lake_is_known(c, f->table, f->from);
 	autofree char *name = node_foreign_name(&f->rowset);
 	struct store_cached *copy =
 		store_cache_find(c->node->cache, STORE_CACHE_ROWSET, name, f->rowset.bytes);
@@ -517,6 +511,7 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 	}
 	for (size_t i = 0; i < all->inputs.n; i++) {
 		s3_target_free(&all->inputs.v[i].s3);
+		node_lake_free(all->inputs.v[i].lake);
 		json_decref(all->inputs.v[i].stored);
 	}
 	vec_free(&all->files);

@@ -1,15 +1,26 @@
 /* Reads files of external tables through the cache. A Parquet file's column names come from its footer. */
+#include "engine/worker/node/lake.h"
+
 #include <errno.h>
 
 #include "engine/common/exec/file.h"
 #include "engine/common/formats/field.h"
-#include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/jdbc.h"
 #include "lib/data/json.h"
 
+struct node_lake {
+	const json_t *input;
+	const char *owner;
+	const char *bucket; /* that s3 is for: the first file's; NULL: none */
+	struct s3_target s3;
+	pthread_mutex_t lock; /* of what follows */
+	json_t *all, *read,
+		*stored; /* the last file's fields, and exec_file's two lists for them */
+};
+
 struct get {
 	struct node_ctx *ctx;
-	const json_t *input;
+	struct node_lake *lake;
 	struct node_lake_file *file;
 	json_t *held; /* what descriptions borrow */
 	struct err err;
@@ -21,27 +32,77 @@ int node_lake_target(const struct node_object *o, struct s3_target *ret, struct 
 	                    str_of(data_text(o->object, "lake.bucket")), ret, err);
 }
 
+struct node_lake *node_lake_new(const json_t *input)
+{
+	struct node_lake *l = xmalloc(sizeof(*l));
+	*l = (struct node_lake){ .input = input,
+		                 .owner = data_text(input, "lake.owner"),
+		                 .lock = PTHREAD_MUTEX_INITIALIZER };
+	const struct node_object first = { .lake = input, .object = data_get(input, "objects.0") };
+	if (node_lake_target(&first, &l->s3, &(struct err)ERR_INIT) == 0) /* else each file fails */
+		l->bucket = data_text(first.object, "lake.bucket");
+	return l;
+}
+
+static void forget_fields(struct node_lake *l)
+{
+	json_decref(l->all);
+	json_decref(l->read);
+	json_decref(l->stored);
+}
+
+void node_lake_free(struct node_lake *l)
+{
+	if (!l)
+		return;
+	s3_target_free(&l->s3);
+	forget_fields(l);
+	free(l);
+}
+
+static struct node_object object_of(const struct node_lake *l, const json_t *object)
+{
+	const bool usual = l->bucket && data_is(object, "lake.bucket", l->bucket);
+	return (struct node_object){
+		.s3 = usual ? &l->s3 : NULL, .lake = l->input, .object = object, .owner = l->owner
+	};
+}
+
+bool node_lake_is_known(struct node_ctx *c, const struct node_lake *l, const json_t *object)
+{
+	struct node_object o = object_of(l, object);
+	if (data_get(l->input, "lake.jdbc") || data_get(object, "lake.format") ||
+	    !node_object_is_known(c, &o))
+		return false;
+	DATA_EACH(delete_file, data_get(object, "lake.gone")) {
+		o = object_of(l, delete_file);
+		if (!node_object_is_known(c, &o))
+			return false;
+	}
+	return true;
+}
+
 static json_t *hold(struct get *g, json_t *value)
 {
 	json_array_append_new(g->held, value);
 	return value;
 }
 
-static int pin(struct get *g, struct node_object o, struct exec_file *about)
+static int pin(struct get *g, const json_t *object, bool whole, const json_t *columns,
+               struct exec_file *about)
 {
-	_cleanup_s3_target_ struct s3_target s3 = { 0 };
+	struct node_object o = object_of(g->lake, object);
 	struct store_cached *file = NULL;
-	o.lake = g->input;
-	o.owner = data_text(g->input, "lake.owner");
-	int rc = node_lake_target(&o, &s3, &g->err);
-	if (rc == 0)
-		rc = node_object_fetch(g->ctx, &o, &file, &g->err);
+	o.whole = whole;
+	o.columns = columns;
+	int rc = node_object_fetch(g->ctx, &o, &file, &g->err);
 	if (rc < 0)
 		return rc;
 	vec_push(&g->file->pinned, file);
 	about->path = store_cached_path(file);
 	about->shown = json_string_value(
-		hold(g, json_sprintf("s3://%s/%s", s3.bucket, data_text(o.object, "key"))));
+		hold(g, json_sprintf("s3://%s/%s", data_text(object, "lake.bucket"),
+	                             data_text(object, "key"))));
 	return 0;
 }
 
@@ -58,21 +119,34 @@ static void add_read(const json_t *all, const json_t *wanted, json_t *read)
 	}
 }
 
+/* Files with equal fields share one list of them (stub.h). */
+static void match_fields(struct get *g, json_t *all, struct exec_file *about)
+{
+	struct node_lake *l = g->lake;
+	(void)pthread_mutex_lock(&l->lock);
+	if (l->all != all) {
+		forget_fields(l);
+		l->all = json_incref(all);
+		l->read = json_array();
+		add_read(all, data_get(l->input, "lake.fields"), l->read);
+		l->stored = node_object_stored(all);
+	}
+	about->fields = hold(g, about->delete_files ? json_copy(l->read) : json_incref(l->read));
+	about->stored = hold(g, json_incref(l->stored));
+	(void)pthread_mutex_unlock(&l->lock);
+}
+
 static int pin_parquet(struct get *g, const json_t *object, struct exec_file *about)
 {
 	_cleanup_json_ json_t *all = NULL;
-	const struct node_object footer = { .lake = g->input,
-		                            .object = object,
-		                            .owner = data_text(g->input, "lake.owner") };
+	const struct node_object footer = object_of(g->lake, object);
 	int rc = node_object_fields(g->ctx, &footer, &all, &g->err);
 	if (rc < 0)
 		return rc;
-	about->fields = hold(g, json_array());
-	add_read(all, data_get(g->input, "lake.fields"), about->fields);
+	match_fields(g, all, about);
 	DATA_EACH(delete_file, about->delete_files)
 		add_read(all, field_kids(delete_file), about->fields);
-	about->stored = hold(g, node_object_stored(all));
-	return pin(g, (struct node_object){ .object = object, .columns = about->fields }, about);
+	return pin(g, object, false, about->fields, about);
 }
 
 static int pin_delete_files(struct get *g, const json_t *objects, struct exec_file *of)
@@ -82,7 +156,7 @@ static int pin_delete_files(struct get *g, const json_t *objects, struct exec_fi
 		struct exec_file about = EXEC_FILE_INIT;
 		about.fields = data_get(object, "lake.fields");
 		about.offset = data_get_int(object, "lake.offset", -1);
-		int rc = pin(g, (struct node_object){ .object = object }, &about);
+		int rc = pin(g, object, false, NULL, &about);
 		if (rc < 0)
 			return rc;
 		json_array_append_new(of->delete_files, exec_file_encode(&about));
@@ -90,13 +164,14 @@ static int pin_delete_files(struct get *g, const json_t *objects, struct exec_fi
 	return 0;
 }
 
-int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
-                  struct node_lake_file *ret)
+int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object,
+                   struct node_lake_file *ret)
 {
+	const json_t *input = l->input;
 	if (data_get(input, "lake.jdbc"))
 		return node_jdbc_get(c, input, object, ret);
 	_cleanup_json_ json_t *held = json_array();
-	struct get g = { c, input, ret, held, ERR_INIT };
+	struct get g = { c, l, ret, held, ERR_INIT };
 	const json_t *lake = json_object_get(object, "lake");
 	struct exec_file about = EXEC_FILE_INIT;
 	about.rows = data_get_int(object, "rows", 1);
@@ -106,7 +181,7 @@ int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
 	about.records = json_object_get(lake, "rows");
 	int rc = pin_delete_files(&g, json_object_get(lake, "gone"), &about);
 	if (rc == 0 && about.format && !about.records)
-		rc = pin(&g, (struct node_object){ .object = object, .whole = true }, &about);
+		rc = pin(&g, object, true, NULL, &about);
 	else if (rc == 0 && !about.records)
 		rc = pin_parquet(&g, object, &about);
 	ret->item = rc == 0 ? exec_file_encode(&about) : json_object();

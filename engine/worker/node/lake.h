@@ -1,0 +1,18 @@
+/* What the files of one input of an external table share, so that it is worked out once.
+ * Thread: safe. Ownership: it borrows the input, and outlives the task's stream. */
+#ifndef ROOST_ENGINE_NODE_LAKE_H
+#define ROOST_ENGINE_NODE_LAKE_H
+
+#include "engine/worker/node/node_priv.h"
+
+struct node_lake;
+struct node_lake *node_lake_new(const json_t *input);
+void node_lake_free(struct node_lake *l); /* NULL is fine */
+
+/* Whether node_lake_open() most likely returns without a download. */
+bool node_lake_is_known(struct node_ctx *c, const struct node_lake *l, const json_t *object);
+/* *ret is to be released after a failure too. */
+int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object,
+                   struct node_lake_file *ret);
+
+#endif
