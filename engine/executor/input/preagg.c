@@ -19,6 +19,7 @@ struct duck_preagg {
 	const json_t *inputs;
 	VEC(struct scanned) scans;
 	struct err why; /* it gave up */
+	bool profiled;
 };
 
 static struct duck_input *input_named(const struct duck_task *t, const char *name)
@@ -188,6 +189,23 @@ json_t *duck_preagg_stats(const struct duck_task *t)
 		groups += (json_int_t)t->preagg->scans.v[i].groups;
 	}
 	return json_pack("{s:I, s:I}", "rows", rows, "groups", groups);
+}
+
+void duck_preagg_profile(struct duck_task *t)
+{
+	if (t->preagg)
+		t->preagg->profiled = true;
+}
+
+const struct preagg_table *duck_preagg_groups(const struct duck_task *t, const char **ret_name)
+{
+	bool only = false;
+	if (!t->preagg || t->preagg->scans.n != 1 || t->preagg->profiled)
+		return NULL;
+	DATA_EACH(input, t->preagg->inputs)
+		only |= data_get_bool(input, "hints.preagg.groups_only", false);
+	*ret_name = data_text(t->preagg->scans.v->json, "name");
+	return only ? preagg_result(t->preagg->scans.v->preagg) : NULL;
 }
 
 void duck_preagg_close(struct duck_task *t)

@@ -6,6 +6,8 @@
 
 #include "engine/executor/task/task.h"
 
+struct preagg_table;
+
 enum duck_preagg_outcome {
 	DUCK_PREAGG_UNUSED,
 	DUCK_PREAGG_DONE, /* t->fragment is the hint's statement */
@@ -15,6 +17,10 @@ enum duck_preagg_outcome {
 enum duck_preagg_outcome duck_preagg(struct duck_task *t, const json_t *inputs);
 /* Adds a line for each scan, or the reason for giving up, to a profile's operators. */
 void duck_preagg_operators(const struct duck_task *t, json_t *operators);
+/* The scan's result and its name, if the statement reads nothing else (the hint's groups_only); otherwise NULL. */
+const struct preagg_table *duck_preagg_groups(const struct duck_task *t, const char **ret_name);
+void duck_preagg_profile(
+	struct duck_task *t); /* the statement then runs on the task's connection */
 json_t *duck_preagg_stats(const struct duck_task *t); /* NULL without the hint */
 void duck_preagg_close(struct duck_task *t);
 

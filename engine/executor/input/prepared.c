@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "engine/executor/input/preagg.h"
 #include "engine/executor/input/segments.h"
+#include "engine/executor/preagg/table.h"
 #include "engine/executor/scan/deletes.h"
 #include "lib/base/clock.h"
 #include "lib/base/str.h"
@@ -12,6 +14,8 @@ struct duck_statement {
 	char *sql;                  /* as the request has it */
 	uint64_t hash;              /* of that and of the source */
 	struct scan_source *source; /* of the task that prepared it */
+	struct preagg_table
+		groups; /* that it is bound to in place of a source; each run lends it rows */
 	duckdb_connection con;
 	duckdb_prepared_statement prepared; /* NULL: it cannot be, and is not tried again */
 	duckdb_type types[DUCK_PREPARED_VALUES];
@@ -20,7 +24,10 @@ struct duck_statement {
 	int64_t used_us;
 };
 
+enum { SEEN_SLOTS = 1024 };
+
 struct duck_prepared {
+	_Atomic uint64_t seen[SEEN_SLOTS]; /* hashes of statements over groups */
 	pthread_mutex_t lock;
 	VEC(struct duck_statement *) all;
 };
@@ -31,6 +38,7 @@ static void statement_free(struct duck_statement *s)
 	duck_disconnect(&s->con);
 	if (s->source)
 		scan_source_release(s->source);
+	preagg_table_close(&s->groups);
 	free(s->sql);
 	free(s);
 }
@@ -268,6 +276,58 @@ bool duck_prepared_select(struct duck_task *t, int rows, duckdb_result *ret)
 		return true;
 	duckdb_destroy_result(ret);
 	return false;
+}
+
+static uint64_t groups_hash(const char *sql, const struct preagg_table *groups)
+{
+	_cleanup_buf_ struct buf types = BUF_INIT(DUCK_SQL_MAX);
+	for (size_t i = 0; i < groups->columns.n; i++) {
+		(void)xchg_type_name(&groups->columns.v[i], &types);
+		(void)buf_addc(&types, ',');
+	}
+	return str_hash(buf_str(&types), str_hash(str_of(sql), 0));
+}
+
+/* duckdb_execute_prepared() would wait for other threads without a pause. */
+static bool execute(const struct duck_statement *s, duckdb_result *ret)
+{
+	duckdb_pending_result pending = NULL;
+	const bool good = duckdb_pending_prepared(s->prepared, &pending) == DuckDBSuccess &&
+	                  duck_wait(pending) &&
+	                  duckdb_execute_pending(pending, ret) == DuckDBSuccess;
+	duckdb_destroy_pending(&pending);
+	if (!good)
+		duckdb_destroy_result(ret);
+	return good;
+}
+
+bool duck_prepared_groups(struct duck_task *t, duckdb_result *ret)
+{
+	struct duck_prepared *r = t->session.duck->ready;
+	const char *name = NULL;
+	const struct preagg_table *groups = duck_preagg_groups(t, &name);
+	bool made = false;
+	if (!groups || groups->rows > DUCK_PREPARED_ROWS || t->statement)
+		return false;
+	const uint64_t hash = groups_hash(t->fragment, groups);
+	if (atomic_exchange(&r->seen[hash % SEEN_SLOTS], hash) != hash)
+		return false;
+	struct duck_statement *s = t->statement = acquire(r, t->fragment, hash, &made);
+	if (!s)
+		return false;
+	for (size_t i = 0; made && i < groups->columns.n; i++) {
+		vec_push(&s->groups.columns, groups->columns.v[i]);
+		s->groups.columns.v[i].name = NULL;
+	}
+	s->groups.rows = groups->rows;
+	s->groups.fill = groups->fill;
+	s->groups.arg = groups->arg;
+	json_object_set_new(t->row_tables, name,
+	                    json_string(made ? preagg_table_open(&s->groups) : s->groups.token));
+	if (made)
+		prepare(t->session.duck, s, t->fragment);
+	atomic_store(&t->session.other, s->con); /* from here on a cancel reaches it */
+	return s->prepared && !atomic_load(&t->session.cancelled) && execute(s, ret);
 }
 
 char *duck_prepared_call(struct duck *d, const char *sql, struct str text)

@@ -24,6 +24,8 @@ void duck_prepared_free(struct duck_prepared *r);
 /* At most so many rows of the task's kept fragment; false when the fragment is to run as it is, for whatever reason, its errors
  * too. The statement stays the task's until duck_prepared_give(). */
 bool duck_prepared_select(struct duck_task *t, int rows, duckdb_result *ret);
+/* Likewise all rows of a recurring statement that reads only a scan's groups, of which there are at most DUCK_PREPARED_ROWS. */
+bool duck_prepared_groups(struct duck_task *t, duckdb_result *ret);
 void duck_prepared_give(struct duck_task *t);
 /* As duck_call(), for a quick function of a text; NULL: call that instead. */
 char *duck_prepared_call(struct duck *d, const char *sql, struct str text);

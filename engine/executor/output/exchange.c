@@ -351,6 +351,21 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 	return rc;
 }
 
+/* Planning a report's last steps costs more than running them. */
+static int run_prepared(struct duck_task *t, struct sink *s, struct err *err)
+{
+	duckdb_result result = { 0 };
+	if (!duck_prepared_groups(t, &result))
+		return MANY;
+	int rc = duck_columns_of_result(&result, &s->columns) ? open_sink(s, err) : MANY;
+	if (rc == MANY)
+		duck_columns_clear(&s->columns);
+	if (rc == 0)
+		rc = take_result(t, s, &result, err);
+	duckdb_destroy_result(&result);
+	return rc;
+}
+
 static int run_emitted(struct duck_task *t, struct sink *s, struct err *err)
 {
 	struct duck_emit e = { open_sink, take_block, s, &s->columns,
@@ -396,6 +411,8 @@ int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *repl
 	if (route && duck_route(t, route, partitions, err) < 0)
 		return err->code;
 	int rc = route ? MANY : run_at_once(t, &s, err);
+	if (rc == MANY && !route)
+		rc = run_prepared(t, &s, err);
 	if (rc == MANY)
 		rc = run_emitted(t, &s, err);
 	if (rc == MANY)

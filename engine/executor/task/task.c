@@ -201,6 +201,8 @@ static int profiled_output(struct duck_task *t, const json_t *request, json_t *r
                            json_t **ret_operators, struct err *err)
 {
 	bool profiled = data_get_bool(request, "profile", false);
+	if (profiled)
+		duck_preagg_profile(t);
 	int rc = profiled ? duck_operators_enable(t, err) : 0;
 	if (rc == 0)
 		rc = output(t, request, reply, err);

@@ -383,6 +383,15 @@ bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 	return all;
 }
 
+/* Whether the statement has no join or other input, so that it needs no optimizer and has about as many rows as the scan's result. */
+static bool reads_only_groups(const struct rewriting *r, const struct rel *n)
+{
+	while (n->op == REL_FILTER || n->op == REL_PROJECT || n->op == REL_WINDOW ||
+	       n->op == REL_AGG || n->op == REL_SORT)
+		n = n->kids[0];
+	return r->results.n == 1 && n == r->results.v[0];
+}
+
 json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct rel_cols *cols,
                     const struct rel_writer *stage)
 {
@@ -402,6 +411,8 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 	if (!other && !r.results.n)
 		other = rank_early(&r, top);
 	json_t *hint = other ? write_statement(&r, NULL, other, cols) : NULL;
+	if (hint && reads_only_groups(&r, other))
+		json_object_set_new(hint, "groups_only", json_true());
 	vec_free(&r.results);
 	json_object_set(hint, "scans", scans);
 	return hint || !r.why ? hint
