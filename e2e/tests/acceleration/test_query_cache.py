@@ -126,30 +126,41 @@ def test_entries_survive_compaction(e, form):
     e.sql("DROP TABLE c.merged FORCE")
 
 
-def test_by_default_a_first_run_has_one_task_and_later_ranges_share(e):
+def test_on_request_a_first_run_has_one_task_and_later_ranges_share(e):
     e.sql("CREATE TABLE c.days (p INT NOT NULL, v TINYINT) PARTITION BY RANGE(p) (START ('0') END ('8') EVERY (1)) "
           "DISTRIBUTED BY HASH(p) BUCKETS 1")
     e.sql("INSERT INTO c.days SELECT range >> 22, 1 FROM range(7 << 22)")
+    asked = "SET enable_query_cache = true, roost_enable_result_cache = false"
 
     def run(first):
         sql = f"SELECT sum(v) FROM c.days WHERE p >= {first}"
-        tasks = [int(stage[3]) for stage in e.sql(f"EXPLAIN {sql}")]
-        assert e.scalar(sql) == 7 - first << 22
+        tasks = [int(stage[3]) for stage in e.sql(f"EXPLAIN {sql}", init_command=asked)]
+        assert e.scalar(sql, init_command=asked) == 7 - first << 22
         return tasks
     assert [run(first) for first in (0, 0)] == [[1, 1], [1]]
     narrower = "SELECT sum(v) FROM c.days WHERE p >= 1"
-    assert "in the background" in told(e, narrower, None) and run(1) == [1]
-    e.wait("entries by partition", lambda: "6 of 6 scan ranges" in told(e, narrower, None))
-    assert "5 of 5 scan ranges" in told(e, "SELECT sum(v) FROM c.days WHERE p >= 2", None) and run(2) == [1]
+    assert "in the background" in told(e, narrower, asked) and run(1) == [1]
+    e.wait("entries by partition", lambda: "6 of 6 scan ranges" in told(e, narrower, asked))
+    assert "5 of 5 scan ranges" in told(e, "SELECT sum(v) FROM c.days WHERE p >= 2", asked) and run(2) == [1]
     assert run(2) == [1]  # from the plan cache
     e.sql("INSERT INTO c.days VALUES (2, 1)")
-    assert e.scalar("SELECT sum(v) FROM c.days WHERE p >= 2") == (5 << 22) + 1
+    assert e.scalar("SELECT sum(v) FROM c.days WHERE p >= 2", init_command=asked) == (5 << 22) + 1
 
-    e.sql("CREATE TABLE c.labels AS SELECT CAST(range AS INT) AS p, range * 3 AS label FROM range(20000)")
-    grouped = "SELECT label, sum(v) FROM c.days JOIN c.labels ON days.p = labels.p GROUP BY 1 ORDER BY 1 LIMIT 1"
-    for use in ("has not run before", "query cache: 0 of"):
-        assert use in told(e, grouped, None) and e.sql(grouped) == ((0, 1 << 22),)
-    assert len(e.sql(f"EXPLAIN {grouped}")) == 1 and "query cache: " in told(e, grouped, None)
+
+def test_by_default_only_a_costly_query_that_recurs_is_cached(e):
+    e.sql("CREATE TABLE c.many DISTRIBUTED BY HASH(k) BUCKETS 1 AS SELECT range AS k FROM range(21000000)")
+    costly = "SELECT max(sin(k) + ln(k + 1)) > 16 FROM c.many"
+    for use in ("has not run often enough", "query cache: 0 of 1", "query cache: 1 of 1"):
+        assert use in told(e, costly, None) and e.scalar(costly) == 1
+    before = stat(e)
+    with ThreadPoolExecutor(12) as pool:  # most wait in the queue, with the plan of a first run
+        assert set(pool.map(e.scalar, [costly.replace("max", "min")] * 12)) == {0}
+    assert stat(e)["hit_count"] > before["hit_count"]
+    cheap = "SELECT count(*) FROM c.many WHERE k < {}"
+    assert any(e.scalar(cheap.format(n), database="c") == n and "as fast without the cache" in told(e, cheap.format(n), None)
+               for n in range(1, 200))
+    assert "query cache: 0 of 1" in told(e, cheap.format(200), "SET enable_query_cache = true")
+    e.sql("DROP TABLE c.many FORCE")
 
 
 def test_equal_misses_compute_once(e):

@@ -1,5 +1,6 @@
 """Generated stars on Iceberg and Hive tables agree with DuckDB, and the scan aggregates them whatever their files are like."""
 import io
+import re
 
 import pyarrow.parquet
 import pytest
@@ -149,3 +150,23 @@ def test_a_count_reads_no_column_and_a_member_no_other(lake):
         assert lake.sql(f"SELECT count(*) FROM {table.name}", init_command=f"SET roost_plan_seed = {seed}") == ((39993,),)
     both.check(f"SELECT sum(array_length(s.z)) FROM {table.name}")
     lake.refused(f"SELECT sum(k) FROM {table.name}", "zeroed.parquet")
+
+
+@pytest.mark.parametrize(("by", "kind", "shared"), [("month(d)", "DATE", 2), ("month(d), bucket(k, 2)", "DATETIME", 4), ("d", "DATE", 4),
+                                                    ("year(d)", "DATE", 0)])
+def test_ranges_share_the_query_cache(lake, by, kind, shared):
+    name = f"glue.d.ranges{shared}{kind}"
+    lake.sql(f"CREATE TABLE {name} PARTITION BY {by} AS SELECT range AS k, "
+             f"CAST(concat('2025-0', range % 5, '-', 1 + range // 5 % 2 * 14) AS {kind}) AS d FROM range(2000)")  # month 0 is NULL
+
+    def hits(where):
+        sql = f"SELECT count(*), sum(k) FROM {name} WHERE {where}"
+        on = {"init_command": "SET enable_query_cache = true, roost_enable_result_cache = false, roost_query_cache_rows = 1"}
+        found = int(re.search(r"query cache: (\d+) of", str(lake.sql(f"EXPLAIN {sql}", **on)))[1])
+        assert lake.sql(sql, **on) == lake.sql(sql), where
+        return found
+    assert hits("d >= '2025-02-01'") == 0
+    assert hits("d >= '2025-03-01' AND d < DATE '2025-03-01' + INTERVAL 2 MONTH") == shared
+    assert hits("date_trunc('month', d) IN ('2025-03-01', '2025-04-01')") == shared
+    assert hits("d >= '2025-03-10'") == (3 if by == "d" else shared // 2)
+    assert hits("true") == 0

@@ -4,15 +4,19 @@
  * of the partition: so ranges of dates share the partitions that they cover. Tasks always run the whole statement.
  *
  * An entry for each partition costs a task for each. A query's first run therefore makes coarse entries, which serve only the same
- * conjuncts; finer ones follow when it returns with another range or after a change, in the background unless its hits pay for them. */
+ * conjuncts; finer ones follow when it returns with another range or after a change, in the background unless its hits pay for them.
+ * Unless the session asks for the cache, worth.h decides whether a run uses it. */
 #include <math.h>
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/query/kernels.h"
+#include "engine/planner/querycache/lake_partitions.h"
 #include "engine/planner/querycache/split.h"
+#include "engine/planner/querycache/worth.h"
 #include "engine/planner/placement/statistics.h"
+#include "engine/scheduler/cache/uncached.h"
 #include "lib/base/vec.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
@@ -25,8 +29,6 @@ enum {
 	COARSE_ROWS = 256 << 20,
 	TASK_ROWS = 4 << 20, /* that a scan aggregates for the fixed cost of a task */
 	SPLIT_ROWS = 16 << 20,
-	GROUP_ROWS =
-		4096, /* that a scan aggregates in about ten times the cost of a partial group */
 	PARTIAL_ROWS_MAX = 16 << 20, /* that one node merges */
 };
 
@@ -41,6 +43,7 @@ struct cached {
 	json_t *select, *conjuncts;
 	struct plan_split split;
 	const struct plan_scan *fact;
+	struct meta_partitions *lake_partitions; /* of an external fact table, or NULL */
 	struct plan_cached_range *ranges;
 	size_t n;
 	VEC(struct variant) variants;
@@ -53,6 +56,7 @@ static void cached_free(struct cached *c)
 {
 	json_decref(c->conjuncts);
 	plan_split_free(&c->split);
+	meta_partitions_free(c->lake_partitions);
 	free(c->ranges);
 	free(c->pin.nodes);
 	vec_free(&c->variants);
@@ -131,17 +135,13 @@ static int multiply_values(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
-/* Many partial groups can double a query's time, so unless the session asks for the cache, such a query must recur first. */
-static bool should_postpone(const struct cached *c)
+/* Infinite without statistics. */
+static double most_groups(const struct cached *c)
 {
-	const struct coord_cache *with = c->p->in->cache;
 	struct product most = { c, 1 };
-	if (!with->scan_rows || with->verify || !c->coarse ||
-	    cache_was_postponed(with->store, c->p->dag->cached.family))
-		return false;
 	DATA_EACH(group, json_object_get(c->split.partial, "group_expressions"))
 		(void)ast_walk(group, multiply_values, &most, NULL);
-	return most.groups * (double)GROUP_ROWS > (double)c->p->dag->cost.scan_rows;
+	return most.groups;
 }
 
 static const char *split(struct cached *c)
@@ -225,10 +225,15 @@ enum { BITS = 64 };
 static uint64_t holding_for(const struct cached *c, int64_t partition)
 {
 	uint64_t holding = 0;
+	struct plan_table table = *c->fact->table;
+	struct plan_scan fact = *c->fact;
+	fact.table = &table;
+	if (table.lake)
+		table.partitions = c->lake_partitions;
 	for (size_t i = 0; partition && i < json_array_size(c->conjuncts) && i < BITS; i++)
-		holding |= (uint64_t)plan_holds_for(c->fact, json_array_get(c->conjuncts, i),
-		                                    partition)
-		           << i;
+		holding |=
+			(uint64_t)plan_holds_for(&fact, json_array_get(c->conjuncts, i), partition)
+			<< i;
 	return holding;
 }
 
@@ -292,6 +297,8 @@ static const char *list_ranges(struct cached *c)
 	c->ranges = plan_ranges(c->fact, &c->n);
 	if (!c->n || c->fact->needles)
 		return c->n ? "an index finds its rows" : "it reads no rows";
+	if (c->fact->table->lake)
+		c->lake_partitions = plan_lake_partitions(c->fact->table, c->ranges, c->n);
 	list_conjuncts(c);
 	digest_statement(c, statement);
 	(void)variant_of(c, statement, 0); /* that of coarse entries is the first */
@@ -396,20 +403,50 @@ static int64_t order_missing(struct cached *c, size_t only_node)
 	return rows;
 }
 
-/* Whether the tasks for the missing entries cost more than the hits save. */
-static bool is_slower_than_uncached(struct cached *c)
+/* About how many tasks compute the missing entries by partition. */
+static size_t count_tasks(struct cached *c)
 {
-	int64_t saved = 0, rows = 0, more_tasks = 0;
+	int64_t rows = 0;
+	size_t tasks = 0;
 	qsort(c->ranges, c->n, sizeof(*c->ranges), by_task);
-	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
-		if (!at->kept && at > c->ranges && at->partition != at[-1].partition &&
-		    (rows >= c->p->in->cache->least_rows || at->variant != at[-1].variant)) {
-			more_tasks += more_tasks < ENTRIES_WANTED;
+	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n && !at->kept;
+	     at++) {
+		if (!tasks ||
+		    (at->partition != at[-1].partition &&
+		     (rows >= c->p->in->cache->least_rows || at->variant != at[-1].variant))) {
+			tasks += tasks <= ENTRIES_WANTED;
 			rows = 0;
 		}
-		*(at->kept ? &saved : &rows) += at->rows;
+		rows += at->rows;
 	}
-	return more_tasks * TASK_ROWS > saved;
+	return tasks;
+}
+
+static enum plan_cache_choice choose(struct cached *c)
+{
+	const struct plan_input *in = c->p->in;
+	const struct coord_dag *d = c->p->dag;
+	const struct cache_uncached before = cache_uncached(in->cache->store, d->cached.family);
+	struct plan_cache_use use = { .work_ms = before.row_ms > 0
+		                                         ? before.row_ms * (double)d->cost.scan_rows
+		                                         : (double)d->cost.work_ms,
+		                      .background_tasks = count_tasks(c),
+		                      .uncached_runs = before.runs };
+	for (const struct plan_cached_range *at = c->ranges; at < c->ranges + c->n; at++) {
+		use.rows += at->rows;
+		use.hit_rows += at->kept ? at->rows : 0;
+	}
+	use.tasks = c->coarse ? !!use.background_tasks : use.background_tasks;
+	const bool defers = in->cache->defers && !in->output &&
+	                    cache_may_defer(in->cache->store, d->cached.family);
+	/* A session that asks for the cache gets entries at once, unless their tasks cost more than its hits save. */
+	if (!in->cache->scan_rows || in->cache->verify)
+		return defers && ((int64_t)use.tasks - 1) * TASK_ROWS > use.hit_rows
+		               ? PLAN_CACHE_BACKGROUND
+		               : PLAN_CACHE_NOW;
+	use.groups = use.hit_rows ? (double)c->rows.rows : most_groups(c) * (double)use.tasks;
+	const enum plan_cache_choice choice = plan_cache_choose(&use);
+	return choice == PLAN_CACHE_BACKGROUND && !defers ? PLAN_CACHE_NOW : choice;
 }
 
 /* Whole partitions, until they have so many rows. */
@@ -514,15 +551,13 @@ int plan_cached(struct planner *p, int (*stages)(struct planner *p))
 	if (d->cached.why)
 		return PLAN_NOT;
 	size_t hits = p->in->cache->verify ? 0 : look_up(&c);
-	if (!hits && should_postpone(&c)) {
-		d->cached.why = "it may have many groups, and has not run before";
-		d->cached.postponed = true;
-		return PLAN_NOT;
-	}
-	if (hits < c.n && !c.coarse && p->in->cache->defers && !p->in->output &&
-	    is_slower_than_uncached(&c) && cache_may_defer(p->in->cache->store, d->cached.family)) {
-		d->cached.why = "its entries are computed in the background";
-		d->cached.deferred = true;
+	const enum plan_cache_choice choice = choose(&c);
+	if (choice != PLAN_CACHE_NOW) {
+		d->cached.deferred = choice == PLAN_CACHE_BACKGROUND;
+		d->cached.postponed = !d->cached.deferred;
+		d->cached.why = d->cached.deferred
+		                        ? "its entries are computed in the background"
+		                        : "it has not run often enough to pay for its entries";
 		json_decref(TAKE_PTR(d->cached.input));
 		return PLAN_NOT;
 	}

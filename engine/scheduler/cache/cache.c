@@ -11,6 +11,7 @@
 
 #include <openssl/sha.h>
 
+#include "engine/scheduler/cache/uncached.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/lru.h"
@@ -41,8 +42,11 @@ struct cache {
 	struct map *
 		by_digest; /* struct items, oldest first, so that a query finds what it found before */
 	struct map *claims;
-	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX], undeferred[REFUSED_MAX],
-		postponed[REFUSED_MAX];
+	uint64_t refused[REFUSED_MAX], seen[REFUSED_MAX], undeferred[REFUSED_MAX];
+	struct bypass {
+		uint64_t hash;
+		struct cache_uncached uncached;
+	} bypasses[REFUSED_MAX];
 	struct cache_stats stats;
 };
 
@@ -364,8 +368,21 @@ bool cache_is_refused(struct cache *c, const char *digest)
 	return is_marked(c, c->refused, digest, false);
 }
 
+/* Under the lock. It replaces the record of another digest. */
+static struct cache_uncached *claim_bypass(struct cache *c, const char *digest)
+{
+	const uint64_t h = str_hash(str_of(digest), 0);
+	struct bypass *b = &c->bypasses[h % REFUSED_MAX];
+	if (b->hash != h)
+		*b = (struct bypass){ .hash = h };
+	return &b->uncached;
+}
+
 void cache_see(struct cache *c, const char *digest)
 {
+	pthread_mutex_lock(&c->lock);
+	claim_bypass(c, digest)->runs = 0;
+	pthread_mutex_unlock(&c->lock);
 	(void)is_marked(c, c->seen, digest, true);
 }
 
@@ -374,14 +391,21 @@ bool cache_has_seen(struct cache *c, const char *digest)
 	return is_marked(c, c->seen, digest, false);
 }
 
-void cache_postpone(struct cache *c, const char *digest)
+void cache_count_uncached(struct cache *c, const char *digest, double row_ms)
 {
-	(void)is_marked(c, c->postponed, digest, true);
+	pthread_mutex_lock(&c->lock);
+	struct cache_uncached *u = claim_bypass(c, digest);
+	*u = (struct cache_uncached){ u->runs + 1, row_ms };
+	pthread_mutex_unlock(&c->lock);
 }
 
-bool cache_was_postponed(struct cache *c, const char *digest)
+struct cache_uncached cache_uncached(struct cache *c, const char *digest)
 {
-	return is_marked(c, c->postponed, digest, false);
+	const uint64_t h = str_hash(str_of(digest), 0);
+	pthread_mutex_lock(&c->lock);
+	const struct bypass b = c->bypasses[h % REFUSED_MAX];
+	pthread_mutex_unlock(&c->lock);
+	return b.hash == h ? b.uncached : (struct cache_uncached){ 0 };
 }
 
 void cache_stop_deferring(struct cache *c, const char *digest)

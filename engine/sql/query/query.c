@@ -10,6 +10,7 @@
 #include "engine/sql/query/fileset/partitions.h"
 #include "engine/sql/query/point_batch.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/query/cache/refiner.h"
 
 #include <errno.h>
@@ -290,8 +291,6 @@ static int plan(struct sql_query *q)
 		                 .count = count,
 		                 .settings = sql_query_exchange(q),
 		                 .stats = cx->server->stats,
-		                 .cache = cx->cached && !q->single_node && !cx->txn ? &cx->cache
-		                                                                    : NULL,
 		                 .everywhere_rows = cx->server->everywhere_rows,
 		                 .preagg_rows = meta_level_reached(cx->server->meta, META_LEVEL_13)
 		                                        ? cx->preagg_rows
@@ -301,7 +300,7 @@ static int plan(struct sql_query *q)
 		                 .oversized = q->oversized,
 		                 .n_oversized = q->n_oversized,
 		                 .random = cx->plan_seed };
-	rc = plan_make(q->attempt.bound, &in, &q->attempt.dag, q->err);
+	rc = sql_query_plan_cached(q, &in);
 	if (rc < 0)
 		return rc;
 	q->attempt.dag->views = TAKE_PTR(q->attempt.views.explanation);

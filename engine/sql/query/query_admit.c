@@ -7,7 +7,7 @@
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/common/rpc.h"
-#include "engine/sql/query/query_priv.h"
+#include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
@@ -268,7 +268,7 @@ static void follow_grant(struct sql_query *q)
 static bool is_current(struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
-	if (d->guessed ||
+	if (d->guessed || sql_query_has_recurred(q) ||
 	    (q->attempt.s3_json && q->attempt.s3_json != conf_s3_latest(q->cx->server->s3_json)) ||
 	    q->attempt.ddl_index != meta_ddl_index(q->cx->server->meta) ||
 	    !sql_query_is_current(q, d->versions, d->n_versions))

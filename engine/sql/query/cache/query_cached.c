@@ -1,8 +1,36 @@
 /* Runs a query through the query cache (planner/querycache/cached.c). Equal concurrent misses are computed once. */
+#include "engine/sql/query/cache/query_cached.h"
+
+#include "engine/planner/querycache/worth.h"
 #include "engine/scheduler/admit/admit.h"
-#include "engine/sql/query/query_priv.h"
+#include "engine/scheduler/admit/history.h"
+#include "engine/scheduler/cache/uncached.h"
+#include "lib/data/json.h"
 
 enum { POLL_MS = 200 };
+
+int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
+{
+	const struct sql_query_context *cx = q->cx;
+	struct admit_cost known = { 0 };
+	const bool on = cx->cached && !q->single_node && !cx->txn,
+		   fast = on && cx->cache.scan_rows && !cx->cache.verify &&
+	                  admit_history_get(cx->server->history, q->statement, &known) &&
+	                  known.work_ms < PLAN_CACHED_MS_MIN;
+	in->cache = on && !fast ? &cx->cache : NULL;
+	const int rc = plan_make(q->attempt.bound, in, &q->attempt.dag, q->err);
+	if (rc == 0 && fast && q->attempt.dag->cost.scan_rows >= cx->cache.scan_rows)
+		q->attempt.dag->cached.why = "it is as fast without the cache";
+	return rc;
+}
+
+bool sql_query_has_recurred(const struct sql_query *q)
+{
+	const struct coord_dag *d = q->attempt.dag;
+	struct cache *cache = q->cx->server->cache;
+	return d->cached.postponed && (cache_uncached(cache, d->cached.family).runs ||
+	                               cache_has_seen(cache, d->cached.family));
+}
 
 /* The first that it computes stands for all; NULL: none. */
 static const struct cache_key *first_entry(const struct coord_dag *d)
@@ -34,12 +62,21 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 	return rc < 0 ? rc : sql_query_admit(q, sql);
 }
 
+static void count_uncached(const struct sql_query *q)
+{
+	int64_t work_ms = 1;
+	DATA_EACH(stage, q->took)
+		work_ms += data_get_int(stage, "cpu_ms", 0);
+	cache_count_uncached(q->cx->server->cache, q->attempt.dag->cached.family,
+	                     (double)work_ms / (double)q->attempt.dag->cost.scan_rows);
+}
+
 void sql_query_unclaim(struct sql_query *q)
 {
 	if (q->attempt.claimed)
 		cache_release(q->cx->server->cache, TAKE_PTR(q->attempt.claimed));
 	if (q->attempt.dag->cached.postponed)
-		cache_postpone(q->cx->server->cache, q->attempt.dag->cached.family);
+		count_uncached(q);
 	if (q->attempt.dag->cached.ranges)
 		cache_count(q->cx->server->cache, q->attempt.dag->cached.ranges,
 		            q->attempt.dag->cached.hits);

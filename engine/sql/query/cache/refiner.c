@@ -39,6 +39,8 @@ static void refine(struct sql_refiner *r, const struct job *j)
 	struct sql_query_context cx = sql_session_context(j->session);
 	cx.rewrites = sql_session_rewrites(j->session);
 	cx.cache.defers = false;
+	cx.cache.scan_rows = 0;                 /* it has been found worth its entries */
+	cache_see(cx.server->cache, j->family); /* so they are by partition */
 	int rc = sql_session_check_user(j->session, &err);
 	if (rc == 0)
 		rc = sql_query_run(&cx, buf_str(&j->sql), SQL_QUERY_DISCARD, &r->sink, &err);

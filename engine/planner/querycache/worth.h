@@ -1,0 +1,28 @@
+/* Whether a query uses the query cache when its session has not asked for it. The cache may cost a tenth of the CPU time that the
+ * query needs without it, in one run or, for entries that the background stores, over all runs so far.
+ * Thread: a pure function. */
+#ifndef ROOST_ENGINE_PLAN_WORTH_H
+#define ROOST_ENGINE_PLAN_WORTH_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+	PLAN_TASK_MS = 8, /* the fixed CPU time of a task */
+	/* A hit takes one task, and two after a load. It cannot save much of a run that takes less than this. */
+	PLAN_CACHED_MS_MIN = 4 * PLAN_TASK_MS,
+};
+
+struct plan_cache_use {
+	double work_ms; /* of the query without the cache */
+	int64_t rows, hit_rows;
+	double groups;           /* of the entries that it would merge; infinite: not known */
+	size_t tasks;            /* for its missing entries */
+	size_t background_tasks; /* likewise, with entries by partition */
+	unsigned uncached_runs;  /* since it last stored entries */
+};
+
+enum plan_cache_choice { PLAN_CACHE_NOW, PLAN_CACHE_BACKGROUND, PLAN_CACHE_LATER };
+enum plan_cache_choice plan_cache_choose(const struct plan_cache_use *use);
+
+#endif
