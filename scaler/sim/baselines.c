@@ -267,7 +267,11 @@ void sim_oracle_begin(struct sim_scaling *s, struct sim_world *w)
 		s->need[from < s->seconds ? from : s->seconds] += t->v[i].slots;
 		s->need[to < s->seconds ? to : s->seconds] -= t->v[i].slots;
 	}
-	s->need[0] += (int32_t)ceil(sim_users_rate(&t->users) * t->users.report_s);
+	const struct sim_users *u = &t->users;
+	const int32_t all = (int32_t)ceil(sim_users_rate(u, u->n) * u->report_s);
+	s->need[0] += all;
+	s->need[(size_t)sim_users_stay_s(u, (double)s->seconds)] -=
+		all - (int32_t)ceil(sim_users_rate(u, u->remain) * u->report_s);
 	for (size_t k = 1; k < s->seconds; k++)
 		s->need[k] += s->need[k - 1];
 	for (size_t k = 0; k < s->seconds; k++)

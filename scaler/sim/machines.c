@@ -147,7 +147,7 @@ void sim_machines_empty(struct sim_world *w, uint32_t k)
 void sim_machines_notice(struct sim_world *w, uint32_t k)
 {
 	struct sim_machine *m = &w->machines[k];
-	if (m->state != SIM_UP)
+	if (m->state != SIM_UP || m->noticed)
 		return;
 	m->noticed = true;
 	w->spot_gone_until_ms = w->now + SIM_SPOT_GONE_MS;
@@ -161,6 +161,13 @@ void sim_machines_notice(struct sim_world *w, uint32_t k)
 	if (w->pods[m->pod].state != SIM_POD_LEAVING)
 		sim_pods_take(w, (uint32_t)m->pod, w->pool.notice_grace_ms);
 	sim_pods_reconcile(w);
+}
+
+void sim_machines_shortage(struct sim_world *w)
+{
+	for (uint32_t k = 0, up = 0; k < w->n_machines; k++)
+		if (w->machines[k].state == SIM_UP && up++ % 2 == 0)
+			sim_machines_notice(w, k);
 }
 
 void sim_machines_reclaim(struct sim_world *w, uint32_t k)

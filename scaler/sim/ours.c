@@ -16,6 +16,19 @@ static bool silent(const struct sim_scaling *s, const struct sim_world *w)
 	       w->now < s->c.outage_from_ms + s->c.outage_ms;
 }
 
+/* The benchmark on Kubernetes compresses all times but the scaler's own. */
+static void compress_times(struct source_snapshot *snap, int64_t speed)
+{
+	snap->oldest_wait_s /= (double)speed;
+	snap->service_p50_s /= (double)speed;
+	snap->service_p95_s /= (double)speed;
+	snap->think_ms /= speed;
+	snap->idle_ms /= speed;
+	snap->expected_think_ms /= speed;
+	snap->answered_ms /= speed;
+	snap->queued_ms /= speed;
+}
+
 static void decide(struct sim_scaling *s, struct sim_world *w)
 {
 	struct source_snapshot snap;
@@ -26,7 +39,8 @@ static void decide(struct sim_scaling *s, struct sim_world *w)
 	if (s->c.no_think_time)
 		snap.think_ms = snap.idle_ms = snap.think_samples = 0;
 	policy_foresee(s->forecast, &s->limits, s->c.real_ms + w->now, &s->policy);
-	policy_step(&s->limits, &snap, w->now, &s->policy, &s->decision);
+	compress_times(&snap, s->c.speed);
+	policy_step(&s->limits, &snap, 1 + ((w->now - 1) / s->c.speed), &s->policy, &s->decision);
 	s->decided_ms = w->now;
 	policy_history_note(s->forecast->history, s->c.real_ms + w->now, s->policy.need);
 }
@@ -64,7 +78,8 @@ static void sync(struct sim_scaling *s, struct sim_world *w)
 	int64_t n = sim_hpa_sync(&s->hpa, &s->hpa_config, &m, 1, w->spec, w->status, w->now);
 	if (n == w->spec)
 		return;
-	s->disagreements += known(s, w) && n != s->decision.desired;
+	/* The pinned minimum is the scaler's number too, of up to a second before. */
+	s->disagreements += known(s, w) && n != s->decision.desired && w->spec >= s->hpa_config.min;
 	sim_world_scale(w, n);
 }
 
@@ -73,13 +88,14 @@ void sim_ours_begin(struct sim_scaling *s, struct sim_world *w)
 	struct sim_rng r;
 	s->forecast = s->c.forecast ? s->c.forecast : policy_forecast_new();
 	sim_rng_init(&r, w->seed, PURPOSE_PHASE);
-	s->limits = (struct source_limits){ .min = s->c.min,
-		                            .max = s->c.max,
-		                            .slots_per_node = s->c.slots,
-		                            .wait_target_s = s->c.wait_target_s,
-		                            .scale_in_window_ms = s->c.window_ms,
-		                            .headroom = s->c.headroom,
-		                            .replicas = 0 };
+	s->limits =
+		(struct source_limits){ .min = s->c.min,
+		                        .max = s->c.max,
+		                        .slots_per_node = s->c.slots,
+		                        .wait_target_s = s->c.wait_target_s / (double)s->c.speed,
+		                        .scale_in_window_ms = s->c.window_ms / s->c.speed,
+		                        .headroom = s->c.headroom,
+		                        .replicas = 0 };
 	s->keda_config = (struct sim_keda_config){ .poll_ms = KEDA_POLL_MS,
 		                                   .cooldown_ms = KEDA_COOLDOWN_MS,
 		                                   .min = s->c.min,
@@ -89,7 +105,7 @@ void sim_ours_begin(struct sim_scaling *s, struct sim_world *w)
 	s->hpa_config = sim_hpa_defaults(1, s->c.max);
 	s->hpa_config.down.window_ms = 0;
 	s->hpa_config.up.policy[0].value = SIM_PODS_MAX;
-	sim_loop_add(s, SOURCE_PERIOD_MS, 0, decide);
+	sim_loop_add(s, SOURCE_PERIOD_MS * s->c.speed, 0, decide);
 	sim_loop_add(s, OPERATOR_MS, 500, patch);
 	sim_loop_add(s, KEDA_POLL_MS, (int64_t)(sim_rng_unit(&r) * (double)KEDA_POLL_MS), poll);
 	sim_loop_add(s, SIM_HPA_SYNC_MS, (int64_t)(sim_rng_unit(&r) * (double)SIM_HPA_SYNC_MS),

@@ -10,19 +10,27 @@ static int by_size(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+static int64_t asked_ms(const struct sim_world *w, size_t q)
+{
+	return w->trace->v[q].at_ms - w->queries[q].held_ms;
+}
+
 static int64_t wait_of(const struct sim_world *w, size_t q)
 {
 	const struct sim_query *query = &w->queries[q];
 	int64_t start = query->start_ms >= 0 ? query->start_ms : w->now;
-	return start - w->trace->v[q].at_ms;
+	return start - asked_ms(w, q);
 }
 
 static void waits(const struct sim_world *w, struct sim_result *ret)
 {
 	size_t n = w->arrived;
 	autofree int64_t *v = xcalloc(n + 1, sizeof(*v));
-	for (size_t i = 0; i < n; i++)
+	const double together = w->crowd ? (double)w->asked.users.dashboard : 1;
+	for (size_t i = 0; i < n; i++) {
 		v[i] = wait_of(w, i);
+		ret->v[SIM_M_PERSON_HOURS] += (double)v[i] / together / 3600000;
+	}
 	qsort(v, n, sizeof(*v), by_size);
 	static const struct {
 		enum sim_measure m;
@@ -39,7 +47,7 @@ static double violation_min(const struct sim_world *w, double target_s)
 {
 	int64_t sum = 0, upto = 0, target = (int64_t)(target_s * 1000);
 	for (size_t i = 0; i < w->arrived; i++) {
-		int64_t from = w->trace->v[i].at_ms + target, to = from - target + wait_of(w, i);
+		int64_t from = asked_ms(w, i) + target, to = from - target + wait_of(w, i);
 		from = from > upto ? from : upto;
 		if (to > from) {
 			sum += to - from;
@@ -56,11 +64,11 @@ static double settled_s(const struct sim_world *w, double target_s)
 	struct span {
 		int64_t all, late, last_ms;
 	};
-	const int64_t from_ms = w->users ? SIM_USERS_FROM_S * 1000 : 0;
+	const int64_t from_ms = w->crowd ? SIM_USERS_FROM_S * 1000 : 0;
 	size_t n = (size_t)(w->now / SPAN_MS) + 1;
 	autofree struct span *spans = xcalloc(n, sizeof(*spans));
 	for (size_t i = 0; i < w->arrived; i++) {
-		int64_t wait = wait_of(w, i), start = w->trace->v[i].at_ms + wait;
+		int64_t wait = wait_of(w, i), start = asked_ms(w, i) + wait;
 		struct span *s = &spans[start / SPAN_MS];
 		s->all++;
 		if ((double)wait > target_s * 1000) {

@@ -65,6 +65,7 @@ struct sim_scaling *sim_scaling_new(enum sim_scaler kind, const struct sim_scale
 	s->c = *c;
 	s->c.target = c->target > 0 ? c->target : 1;
 	s->c.patience = c->patience > 0 ? c->patience : 1;
+	s->c.speed = c->speed > 0 ? c->speed : 1;
 	kinds[kind].begin(s, w);
 	return s;
 }

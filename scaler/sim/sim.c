@@ -16,12 +16,17 @@ static const char usage[] =
 	"  --pattern NAME      cab, sines, spikes, burst, break, onoff, constant, long (cab)\n"
 	"  --users N           people who wait for each result (instead of a pattern), with:\n"
 	"    --ramp S          they arrive within S seconds, after five minutes (60)\n"
-	"    --early N         of them are there from the start (0)\n"
+	"    --early N         of them arrive earlier (0)\n"
+	"    --early-by S      seconds (300)\n"
 	"    --scripts N       further sessions from the start, which never pause (0)\n"
 	"    --think S         mean seconds between a result and the next request (10)\n"
 	"    --dashboard N     queries in one request (1)\n"
 	"    --report S        mean seconds of a query (1)\n"
 	"    --spread X        standard deviation of their logarithm (0)\n"
+	"    --connections N   they share a pool of N connections (one for each query)\n"
+	"    --reconnect       they connect anew for each query\n"
+	"    --stay S          they leave S seconds after the first has arrived (never)\n"
+	"    --remain N        of them do not leave (0)\n"
 	"  --no-think-time     the FE does not report the think time, as with StarRocks\n"
 	"  --seeds N           runs of each scaler, 1..1000 (30)\n"
 	"  --first-seed N      (1)\n"
@@ -42,6 +47,9 @@ static const char usage[] =
 	"  --warm-up S         slot-seconds of work until it has full speed (240)\n"
 	"  --contention X      n busy pods do the work of n / (1 + X (n - 1)) (0)\n"
 	"  --spot-hours H      between reclaims of a machine; 0: never (50)\n"
+	"  --reclaim S         every second machine gets a spot notice after S seconds (never)\n"
+	"  --speed X           Roost's policy sees time run X times as fast, and polls no faster "
+	"(1)\n"
 	"  --outage FROM-TO    seconds in which the FE is silent\n"
 	"  --no-pin            the operator leaves the ScaledObject's limits alone\n"
 	"  --only NAME         runs one scaler, named as in the table\n"
@@ -147,11 +155,19 @@ static int set_other(struct flags *f, int c, const char *text)
 
 static void note_scope(struct flags *f, const char *flag)
 {
-	static const char *const of_users[] = { "ramp",   "think", "dashboard", "report",
-		                                "spread", "early", "scripts" };
+	static const char *const of_users[] = { "ramp",        "think",     "dashboard", "report",
+		                                "spread",      "early",     "early-by",  "scripts",
+		                                "connections", "reconnect", "stay",      "remain" };
 	f->of_pattern |= strcmp(flag, "pattern") == 0 || strcmp(flag, "per-hour") == 0;
 	for (size_t i = 0; i < ARRAY_LEN(of_users); i++)
 		f->of_users |= strcmp(flag, of_users[i]) == 0;
+}
+
+static double most_queries(const struct sim_users *u, double run_s)
+{
+	const double stay_s = sim_users_stay_s(u, run_s);
+	return (sim_users_rate(u, u->n) * stay_s) +
+	       (sim_users_rate(u, u->remain) * (run_s - stay_s));
 }
 
 /* NULL: the flags go together. */
@@ -168,42 +184,20 @@ static const char *conflict(const struct flags *f)
 		return "a flag that describes users needs --users";
 	if (load->users.early > load->users.n)
 		return "--early is more than --users";
-	if (sim_users_rate(&load->users) * load->hours * 3600 > (double)SIM_QUERIES_MAX)
+	if (load->users.remain > load->users.n)
+		return "--remain is more than --users";
+	if (load->users.remain && load->users.stay_s <= 0)
+		return "--remain needs --stay";
+	if (load->users.connections && load->users.reconnect)
+		return "--connections cannot be combined with --reconnect";
+	if (most_queries(&load->users, load->hours * 3600) > (double)SIM_QUERIES_MAX)
 		return "the users would send over 5 million queries; lower --hours";
 	return NULL;
 }
 
 /* 0, or what to exit with + 1. */
-static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t *first)
+static int read_flags(int argc, char **argv, struct flags *f, const struct row *rows, size_t n)
 {
-	struct sim_experiment *x = &f->x;
-	const struct row rows[] = {
-		{ "seeds", 1, SIM_SEEDS_MAX, true, NULL, seeds },
-		{ "first-seed", 0, 1e15, true, NULL, first },
-		{ "hours", 0.01, 744, false, &x->load.hours, NULL },
-		{ "per-hour", 1, 1e6, false, &x->load.per_hour, NULL },
-		{ "users", 1, 10000, true, NULL, &x->load.users.n },
-		{ "early", 0, 10000, true, NULL, &x->load.users.early },
-		{ "scripts", 0, 1000, true, NULL, &x->load.users.scripts },
-		{ "ramp", 0, 86400, false, &x->load.users.ramp_s, NULL },
-		{ "think", 0, 86400, false, &x->load.users.think_s, NULL },
-		{ "dashboard", 1, 32, true, NULL, &x->load.users.dashboard },
-		{ "report", 0.01, 86400, false, &x->load.users.report_s, NULL },
-		{ "spread", 0, 2, false, &x->load.users.spread, NULL },
-		{ "min", 0, 200, true, NULL, &x->scaler.min },
-		{ "max", 1, 200, true, NULL, &x->scaler.max },
-		{ "slots", 1, 1024, true, NULL, &x->scaler.slots },
-		{ "wait-target", 0.1, 86400, false, &x->scaler.wait_target_s, NULL },
-		{ "window", 1, 86400, false, &f->window_s, NULL },
-		{ "headroom", 0, SOURCE_HEADROOM_MAX, true, NULL, &x->scaler.headroom },
-		{ "spare", 0, 200, true, NULL, &x->scaler.spare },
-		{ "target", 0.01, 100, false, &x->scaler.target, NULL },
-		{ "patience", 0.2, 4, false, &x->scaler.patience, NULL },
-		{ "cold", 1, 100, false, &x->machines.cold, NULL },
-		{ "warm-up", 0, 86400, false, &x->machines.warm_s, NULL },
-		{ "contention", 0, 1, false, &x->machines.contention, NULL },
-		{ "spot-hours", 0, 1e6, false, &x->machines.spot_mean_h, NULL },
-	};
 	static const struct option others[] = {
 		{ "trace", required_argument, NULL, 't' },
 		{ "json", required_argument, NULL, 'j' },
@@ -215,12 +209,13 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "outage", required_argument, NULL, 'o' },
 		{ "no-pin", no_argument, NULL, 'n' },
 		{ "no-think-time", no_argument, NULL, 'z' },
+		{ "reconnect", no_argument, NULL, 'r' },
 		{ "help", no_argument, NULL, 'h' },
 	};
-	struct option options[ARRAY_LEN(rows) + ARRAY_LEN(others) + 1] = { 0 };
-	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+	autofree struct option *options = xcalloc(n + ARRAY_LEN(others) + 1, sizeof(*options));
+	for (size_t i = 0; i < n; i++)
 		options[i] = (struct option){ rows[i].name, required_argument, NULL, 256 + (int)i };
-	memcpy(options + ARRAY_LEN(rows), others, sizeof(others));
+	memcpy(options + n, others, sizeof(others));
 	for (int c, index = 0; (c = getopt_long(argc, argv, "", options, &index)) != -1;) {
 		if (c == '?')
 			return EXIT_USAGE + 1; /* getopt named the flag */
@@ -234,6 +229,7 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		f->plot = c == 'g' ? optarg : f->plot;
 		f->x.scaler.no_pin |= c == 'n';
 		f->x.scaler.no_think_time |= c == 'z';
+		f->x.load.users.reconnect |= c == 'r';
 	}
 	if (optind < argc)
 		fprintf(stderr, "roost-scaler sim: unexpected argument \"%.100s\"; see --help\n",
@@ -243,6 +239,45 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 	else
 		return 0;
 	return EXIT_USAGE + 1;
+}
+
+static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t *first)
+{
+	struct sim_experiment *x = &f->x;
+	const struct row rows[] = {
+		{ "seeds", 1, SIM_SEEDS_MAX, true, NULL, seeds },
+		{ "first-seed", 0, 1e15, true, NULL, first },
+		{ "hours", 0.01, 744, false, &x->load.hours, NULL },
+		{ "per-hour", 1, 1e6, false, &x->load.per_hour, NULL },
+		{ "users", 1, 10000, true, NULL, &x->load.users.n },
+		{ "early", 0, 10000, true, NULL, &x->load.users.early },
+		{ "early-by", 0, SIM_USERS_FROM_S, false, &x->load.users.early_s, NULL },
+		{ "scripts", 0, 1000, true, NULL, &x->load.users.scripts },
+		{ "ramp", 0, 86400, false, &x->load.users.ramp_s, NULL },
+		{ "think", 0, 86400, false, &x->load.users.think_s, NULL },
+		{ "dashboard", 1, 32, true, NULL, &x->load.users.dashboard },
+		{ "report", 0.01, 86400, false, &x->load.users.report_s, NULL },
+		{ "spread", 0, 2, false, &x->load.users.spread, NULL },
+		{ "connections", 1, 100000, true, NULL, &x->load.users.connections },
+		{ "stay", 1, SIM_SECONDS_MAX, false, &x->load.users.stay_s, NULL },
+		{ "remain", 0, 10000, true, NULL, &x->load.users.remain },
+		{ "min", 0, 200, true, NULL, &x->scaler.min },
+		{ "max", 1, 200, true, NULL, &x->scaler.max },
+		{ "slots", 1, 1024, true, NULL, &x->scaler.slots },
+		{ "wait-target", 0.1, 86400, false, &x->scaler.wait_target_s, NULL },
+		{ "window", 1, 86400, false, &f->window_s, NULL },
+		{ "headroom", 0, SOURCE_HEADROOM_MAX, true, NULL, &x->scaler.headroom },
+		{ "spare", 0, 200, true, NULL, &x->scaler.spare },
+		{ "target", 0.01, 100, false, &x->scaler.target, NULL },
+		{ "patience", 0.2, 4, false, &x->scaler.patience, NULL },
+		{ "cold", 1, 100, false, &x->machines.cold, NULL },
+		{ "warm-up", 0, 86400, false, &x->machines.warm_s, NULL },
+		{ "contention", 0, 1, false, &x->machines.contention, NULL },
+		{ "spot-hours", 0, 1e6, false, &x->machines.spot_mean_h, NULL },
+		{ "reclaim", 1, SIM_SECONDS_MAX, false, &x->machines.reclaim_s, NULL },
+		{ "speed", 1, 5, true, NULL, &x->scaler.speed },
+	};
+	return read_flags(argc, argv, f, rows, ARRAY_LEN(rows));
 }
 
 /* ---- files ------------------------------------------------------------------------------------ */

@@ -243,12 +243,17 @@ static void sort(struct sim_trace *t)
 		qsort(t->v, t->n, sizeof(*t->v), by_time);
 }
 
-double sim_users_rate(const struct sim_users *u)
+double sim_users_rate(const struct sim_users *u, int64_t people)
 {
 	if (!u->n)
 		return 0;
-	return ((double)(u->n * u->dashboard) / (u->think_s + u->report_s)) +
+	return ((double)(people * u->dashboard) / (u->think_s + u->report_s)) +
 	       ((double)u->scripts / u->report_s);
+}
+
+double sim_users_stay_s(const struct sim_users *u, double run_s)
+{
+	return u->stay_s > 0 ? fmin(run_s, (double)SIM_USERS_FROM_S + u->stay_s) : run_s;
 }
 
 void sim_trace_make(const struct sim_load *load, uint64_t seed, struct sim_trace *ret)

@@ -13,6 +13,7 @@
 #ifndef ROOST_SCALER_SIM_TRACE_H
 #define ROOST_SCALER_SIM_TRACE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -33,15 +34,20 @@ struct sim_arrival {
 	int32_t slots;
 };
 
-struct sim_users {         /* closed loop */
-	int64_t n;         /* 0: the arrivals are known beforehand */
-	int64_t early;     /* of those, present from the start */
-	int64_t scripts;   /* further sessions from the start, which never pause */
-	int64_t dashboard; /* queries that a user sends at once */
-	double ramp_s;     /* they arrive within this time, from SIM_USERS_FROM_S on */
-	double think_s;    /* mean; exponential */
-	double report_s;   /* mean service time; lognormal */
-	double spread;     /* the deviation of its logarithm */
+struct sim_users {           /* closed loop */
+	int64_t n;           /* 0: the arrivals are known beforehand */
+	int64_t early;       /* of those, arrive earlier */
+	double early_s;      /* by so much */
+	int64_t scripts;     /* further sessions from the start, which never pause */
+	int64_t dashboard;   /* queries that a user sends at once */
+	int64_t connections; /* of a pool that all users share; 0: each has its own */
+	bool reconnect;      /* a new session for each query */
+	double stay_s;       /* from SIM_USERS_FROM_S until they leave; 0: never */
+	int64_t remain;      /* those who do not leave */
+	double ramp_s;       /* they arrive within this time, from SIM_USERS_FROM_S on */
+	double think_s;      /* mean; exponential */
+	double report_s;     /* mean service time; lognormal */
+	double spread;       /* the deviation of its logarithm */
 };
 
 struct sim_trace {
@@ -74,8 +80,10 @@ struct sim_load {
 	double per_hour; /* queries, on average */
 };
 
-/* The queries a second that the users send if none waits, at most. */
-double sim_users_rate(const struct sim_users *u);
+/* The queries a second that so many of the users and the scripts send if none waits, at most. */
+double sim_users_rate(const struct sim_users *u, int64_t people);
+/* The second of a run at which the users leave, or its end. */
+double sim_users_stay_s(const struct sim_users *u, double run_s);
 void sim_trace_make(const struct sim_load *load, uint64_t seed, struct sim_trace *ret);
 int sim_trace_csv(struct str text, struct sim_trace *ret, struct err *err);
 void sim_trace_free(struct sim_trace *t);

@@ -25,6 +25,8 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 	if (trace->n)
 		sim_heap_push(w, trace->v[0].at_ms, SIM_EV_ARRIVE, 0, 0);
 	sim_heap_push(w, 0, SIM_EV_SAMPLE, 0, 0);
+	if (cfg->reclaim_s > 0)
+		sim_heap_push(w, (int64_t)(cfg->reclaim_s * 1000), SIM_EV_SHORTAGE, 0, 0);
 	sim_machines_begin(w);
 	sim_pods_begin(w);
 }
@@ -32,7 +34,7 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 void sim_world_release(struct sim_world *w)
 {
 	sim_trace_free(&w->asked);
-	free(w->users);
+	sim_users_release(w);
 	think_time_free(&w->think);
 	free(w->queue);
 	free(w->queries);
@@ -100,7 +102,7 @@ void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret)
 	service_times(w);
 	ret->service_p50_s = w->p50_s;
 	ret->service_p95_s = w->p95_s;
-	if (w->users)
+	if (w->crowd)
 		measure_sessions(w, ret);
 }
 
@@ -159,6 +161,9 @@ static void happen(struct sim_world *w, const struct sim_event *e, const struct 
 		break;
 	case SIM_EV_RECLAIM:
 		sim_machines_reclaim(w, e->a);
+		break;
+	case SIM_EV_SHORTAGE:
+		sim_machines_shortage(w);
 		break;
 	case SIM_EV_SAMPLE:
 		sample(w);

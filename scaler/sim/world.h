@@ -48,6 +48,7 @@ struct sim_machines {
 	double warm_s;       /* work of all slots together until a pod's cache is warm */
 	double contention;   /* n busy pods do the work of n / (1 + contention * (n - 1)) */
 	double spot_mean_h;  /* between reclaims of one machine; 0: never */
+	double reclaim_s;    /* every second machine gets a spot notice then; 0: never */
 	double price_spot, price_on_demand; /* of an hour */
 };
 
@@ -57,7 +58,8 @@ struct sim_query {
 	int64_t end_ms;
 	int64_t due_ms; /* its place in the queue */
 	int32_t run;    /* in world's runs */
-	uint32_t user;
+	uint32_t user, session;
+	int64_t held_ms; /* its wait for a pooled connection, before it arrived */
 	uint16_t attempt;
 	uint8_t state;
 };
@@ -102,8 +104,8 @@ struct sim_world {
 	struct sim_pool pool;
 	struct sim_machines cfg;
 	const struct sim_trace *trace;
-	struct sim_user *users; /* NULL: open loop */
-	struct sim_trace asked; /* by those so far; `trace` points here */
+	struct sim_crowd *crowd; /* NULL: open loop */
+	struct sim_trace asked;  /* by those so far; `trace` points here */
 	struct think_time think;
 	uint64_t seed;
 	int64_t now;

@@ -6,15 +6,16 @@
 
 enum sim_event_kind {
 	SIM_EV_ARRIVE,
-	SIM_EV_ASK,     /* a: user */
-	SIM_EV_FINISH,  /* a: query, b: attempt */
-	SIM_EV_BATCH,   /* Karpenter may close its batch */
-	SIM_EV_BOOTED,  /* a: machine */
-	SIM_EV_READY,   /* a: pod, b: its serial */
-	SIM_EV_GRACE,   /* a: pod, b: its serial: what still runs there ends */
-	SIM_EV_EMPTY,   /* a: machine: may be consolidated */
-	SIM_EV_NOTICE,  /* a: machine: spot reclaim in two minutes */
-	SIM_EV_RECLAIM, /* a: machine */
+	SIM_EV_ASK,      /* a: user */
+	SIM_EV_FINISH,   /* a: query, b: attempt */
+	SIM_EV_BATCH,    /* Karpenter may close its batch */
+	SIM_EV_BOOTED,   /* a: machine */
+	SIM_EV_READY,    /* a: pod, b: its serial */
+	SIM_EV_GRACE,    /* a: pod, b: its serial: what still runs there ends */
+	SIM_EV_EMPTY,    /* a: machine: may be consolidated */
+	SIM_EV_NOTICE,   /* a: machine: spot reclaim in two minutes */
+	SIM_EV_RECLAIM,  /* a: machine */
+	SIM_EV_SHORTAGE, /* of spot capacity */
 	SIM_EV_SAMPLE,
 	SIM_EV_DECIDE,
 };
@@ -50,6 +51,7 @@ void sim_queries_lose(struct sim_world *w, uint32_t pod);
 
 /* users.c */
 void sim_users_begin(struct sim_world *w);
+void sim_users_release(struct sim_world *w);
 void sim_users_ask(struct sim_world *w, uint32_t user);
 void sim_users_answered(struct sim_world *w, uint32_t query);
 
@@ -70,6 +72,7 @@ void sim_machines_booted(struct sim_world *w, uint32_t m);
 void sim_machines_leave(struct sim_world *w, uint32_t m); /* its pod has gone */
 void sim_machines_empty(struct sim_world *w, uint32_t m);
 void sim_machines_notice(struct sim_world *w, uint32_t m);
+void sim_machines_shortage(struct sim_world *w); /* a notice for every second one */
 void sim_machines_reclaim(struct sim_world *w, uint32_t m);
 size_t sim_machines_billed(const struct sim_world *w);
 
