@@ -8,19 +8,25 @@ struct demand {
 	int64_t node_slots; /* of one node */
 	int64_t running;    /* slots in use */
 	int64_t waiting;    /* slots asked for by queries that wait */
+	double beat_s;      /* the unit of the policy's durations */
+	double passed_s;    /* since the last snapshot */
 	double service_s;   /* 0: unknown */
 	double start_s;     /* from ordering a node until it works */
 	double age_s;       /* since the queue was last empty */
 	double growth;      /* of the queued work, in slots */
 	double stuck_s;     /* the oldest query's wait for the present nodes */
-	bool standing;      /* the queue neither grows nor drains */
+	bool draining;      /* at its present rate the queue is gone before a node has started */
 	bool panic;         /* somebody waits for more than half of what is allowed */
 	bool catching_up;   /* the oldest query was queued before the pool last grew */
-	bool was_late;      /* a wait exceeded the target within the last few windows */
-	bool late_again;    /* a second queue within a window has just exceeded it */
+	bool relieved;      /* nodes have joined since the queue began, or there are none */
+	bool late_again;    /* a second backlog within a window has just missed the target */
 	bool on_target;     /* the queue meets the target, and will until a node could start */
-	bool worth;         /* whether more nodes than there are would help in time */
-	int64_t need;       /* nodes */
+	bool surging;       /* it is longer than random arrivals explain, and does not drain */
+	bool lasting;       /* it neither empties nor drains */
+	bool distorted;   /* new nodes are cold or clear a backlog, which inflates the busy slots */
+	int64_t measured; /* nodes for the slots in use */
+	int64_t average;  /* nodes for their average and its margin */
+	int64_t order;    /* nodes for the queue, an estimate; 0: it calls for none */
 };
 
 /* Updates the state's measurements. */
@@ -32,9 +38,25 @@ static inline int64_t at_least(int64_t a, int64_t b)
 	return a > b ? a : b;
 }
 
+static inline int64_t at_most(int64_t a, int64_t b)
+{
+	return a < b ? a : b;
+}
+
 static inline int64_t clamp(int64_t n, const struct source_limits *l)
 {
 	return n < l->min ? l->min : n > l->max ? l->max : n;
+}
+
+static inline double beats(const struct demand *d, int n)
+{
+	return n * d->beat_s;
+}
+
+/* Whether `then`, where 0 is never, lies within the last n scale-in windows. */
+static inline bool within_windows(const struct source_limits *l, int64_t then, int64_t now, int n)
+{
+	return then && now - then < n * l->scale_in_window_ms;
 }
 
 #endif

@@ -2,62 +2,144 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
 #include "lib/base/mem.h"
 #include "scaler/policy/policy_fixture.h"
 
-/* 100 sessions with queries of 1 s wait 3.2 s on 100 / (3.2 + 1 + think time) slots, however fast nodes start. */
-static void a_crowd_is_sized_by_its_think_time(void **state)
+/* The default settings, on nodes that take 90 s to start. Queries take a second. */
+static struct run at_rest(int64_t nodes)
+{
+	struct run r = { .now = 1000000, .l = limits };
+	r.l.max = 1000;
+	r.l.wait_target_s = 5;
+	r.l.scale_in_window_ms = 300000;
+	step(&r, snap(nodes, 1, 0, 0, 1), 500);
+	r.s.start_ms = 90000;
+	return r;
+}
+
+/* 300 sessions arrive at one node and wait for a start. */
+static struct run after_a_crowd(int64_t nodes)
+{
+	struct run r = at_rest(nodes);
+	step(&r, snap(nodes, 2 * nodes, 300, 40, 1), 90000);
+	const int64_t ordered = r.d.desired;
+	assert_true(ordered >= 25);
+	step(&r, snap(ordered, 2 * ordered, 100, 90, 1), 4000);
+	return r;
+}
+
+static void a_crowd_is_ordered_for_within_seconds(void **state)
 {
 	(void)state;
-	static const struct {
-		int64_t think_s, start_ms, want;
-	} cases[] = { { 1, 2000, 10 }, { 1, 90000, 10 }, { 10, 2000, 4 }, { 10, 90000, 4 } };
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct run r = { .now = 1000000, .l = limits };
-		struct source_snapshot one = snap(1, 2, 98 - 2 * cases[i].think_s, 40, 1);
-		one.think_ms = one.idle_ms = 1000 * cases[i].think_s;
-		r.l.max = 100;
-		step(&r, one, 500);
-		r.s.start_ms = cases[i].start_ms;
-		step(&r, one, 60000);
-		assert_int_equal(r.d.desired, cases[i].want);
+	struct run r = at_rest(1);
+	for (int64_t i = 1; i <= 10 && r.d.desired == 1; i++)
+		step(&r, snap(1, 2, 2 * i, (double)i / 2, 1), 500);
+	assert_int_equal(r.d.desired, 1 + POLICY_FEW_NODES);
+	assert_non_null(strstr(r.d.reason, "crowd"));
+	assert_int_equal(r.s.need, 1);
+}
+
+static void only_a_second_burst_adds_nodes(void **state)
+{
+	(void)state;
+	struct run r = at_rest(10);
+	for (int burst = 0; burst < 2; burst++) {
+		assert_int_equal(r.d.desired, 10);
+		for (int64_t waiting = 300; waiting > 0; waiting -= 10)
+			step(&r, snap(10, 20, waiting, (double)(300 - waiting) / 20, 1), 500);
+		step(&r, snap(10, 0, 0, 0, 1), 100000);
+	}
+	assert_in_range(r.d.desired, 27, 32); /* 300 s of work within 5 s */
+}
+
+static void an_order_gives_way_to_the_measurement(void **state)
+{
+	(void)state;
+	for (int64_t nodes = 0; nodes < 2; nodes++) {
+		struct run r = after_a_crowd(nodes);
+		const int64_t ordered = r.d.desired;
+		struct source_snapshot spread = snap(ordered, 20, 0, 0, 1);
+		spread.idle_nodes = 0;
+		step(&r, spread, 30000);
+		assert_int_equal(r.d.desired, ordered);
+		step(&r, spread, 10000);
+		assert_int_equal(r.d.desired, 11);
+		for (int i = 0; i < 60; i++) {
+			step(&r, snap(11, 22, 0, 0, 1), 500);
+			step(&r, snap(11, 19, 0, 0, 1), 4500);
+			assert_int_equal(r.d.desired, 11);
+		}
 	}
 }
 
-static void a_young_crowd_is_not_trusted_at_once(void **state)
+static void an_order_is_cancelled_when_its_queue_has_gone(void **state)
 {
 	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	struct source_snapshot one = snap(1, 2, 998, 1, 1);
-	one.think_ms = one.idle_ms = 300;
-	r.l.max = 1000;
+	struct run r = at_rest(1);
+	step(&r, snap(1, 2, 12, 6, 1), 5000);
+	assert_true(r.d.desired > 4);
+	step(&r, snap(1, 1, 0, 0, 1), 40000);
+	assert_int_equal(r.d.desired, 1);
+}
+
+/* A pool of 16 connections shows 8 waiting queries, however many users wait behind it. */
+static void a_queue_that_never_empties_is_demand(void **state)
+{
+	(void)state;
+	struct run r = at_rest(4);
+	step(&r, snap(4, 8, 8, 1, 1), 25000);
+	assert_int_equal(r.d.desired, 4);
+	step(&r, snap(4, 8, 8, 1, 1), 100000);
+	assert_int_equal(r.d.desired, 8);
+}
+
+static void starrocks_gets_no_nodes_on_a_guess(void **state)
+{
+	(void)state;
+	struct run ours = at_rest(1), theirs = ours;
+	struct source_snapshot one = snap(1, 2, 12, 6, 1);
+	step(&ours, one, 5000);
+	one.overcommits = true;
+	step(&theirs, one, 5000);
+	assert_int_equal(ours.d.desired, 7);
+	assert_int_equal(theirs.d.desired, 3);
+}
+
+static void queries_of_a_draining_node_do_not_order_it_again(void **state)
+{
+	(void)state;
+	struct run r = at_rest(2);
+	struct source_snapshot one = snap(2, 6, 0, 0, 1);
+	one.draining = 1;
 	step(&r, one, 2000);
-	assert_in_range(r.d.desired, 9, 25);
-	step(&r, one, 15000);
-	assert_true(r.d.desired > 100);
+	assert_int_equal(r.d.desired, 2);
 }
 
-static void a_large_surplus_is_halved(void **state)
+static void backends_are_added_for_sustained_load_only(void **state)
 {
 	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	r.l.max = 100;
-	step(&r, snap(40, 0, 0, 0, 1), 20000);
-	assert_int_equal(r.d.desired, 20);
-}
-
-static void halving_keeps_the_nodes_of_the_next_cycle(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits, .s = { .period_min = 60, .calm = 35 + 1 } };
-	r.l.max = 100;
-	step(&r, snap(40, 0, 0, 0, 1), 500);
-	for (int i = 0; i < 300; i++)
-		step(&r, snap(r.d.desired, 0, 0, 0, 1), 1000);
-	assert_int_equal(r.d.desired, 35);
+	struct source_snapshot full = snap(1, 2, 200, 30, 1), calm = snap(1, 1, 0, 0, 1);
+	struct run r = at_rest(1);
+	full.holds_data = calm.holds_data = true;
+	r.s.forecast = 5;
+	for (int i = 0; i < 20; i++) {
+		step(&r, full, 60000);
+		assert_int_equal(r.d.desired, 1);
+		step(&r, calm, 60000);
+	}
+	step(&r, full, 290000);
+	assert_int_equal(r.d.desired, 1);
+	assert_non_null(strstr(r.d.reason, "a BE is added after 300 s"));
+	step(&r, full, 900000); /* the second one does not join */
+	assert_int_equal(r.d.desired, 2);
+	full = snap(2, 4, 200, 30, 1);
+	full.holds_data = true;
+	step(&r, full, 320000);
+	assert_int_equal(r.d.desired, 3);
 }
 
 static void unmeasured_queries_count_as_they_last(void **state)
@@ -71,69 +153,6 @@ static void unmeasured_queries_count_as_they_last(void **state)
 	assert_int_equal(cold.d.desired, 101); /* a fifth of the slots, as for queries of 1 s */
 	step(&outdated, snap(8, 16, 60, 6, 0.05), 500);
 	assert_int_equal(outdated.d.desired, 38);
-}
-
-static void a_standing_queue_of_new_sessions_is_a_crowd(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	r.l.max = 100;
-	step(&r, snap(1, 2, 0, 0, 1), 500);
-	r.s.start_ms = 90000;
-	for (int64_t i = 1; i <= 600; i++) {
-		int64_t nodes = i < 200 ? 1 : 3, waiting = i < 200 ? i : 200;
-		struct source_snapshot one = snap(nodes, 2 * nodes, waiting, 30, 1);
-		one.sees_sessions = true;
-		step(&r, one, 500);
-		if (i == 199)
-			assert_int_equal(r.d.desired, 3);
-	}
-	assert_in_range(r.d.desired, 18, 19);
-}
-
-static struct source_snapshot of_people(int64_t nodes, int64_t running, int64_t waiting,
-                                        double wait_s)
-{
-	struct source_snapshot one = snap(nodes, running, waiting, wait_s, 1);
-	one.sees_sessions = true;
-	one.think_ms = one.idle_ms = 20000;
-	return one;
-}
-
-static void sessions_that_never_return_do_not_hide_a_crowd(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	struct source_snapshot one = of_people(1, 2, 400, 200);
-	one.think_samples = 40;
-	one.expected_think_ms = 3000000;
-	r.l.max = 100;
-	step(&r, one, 180000);
-	assert_in_range(r.d.desired, 9, 10); /* 442 sessions / (3.2 + 1 + 20 s), two a node */
-}
-
-static void bursts_within_the_target_add_no_node(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	step(&r, of_people(4, 7, 0, 0), 500);
-	r.s.start_ms = 90000;
-	step(&r, of_people(4, 8, 8, 1), 2000);
-	assert_int_equal(r.d.desired, 4);
-	step(&r, of_people(4, 8, 60, 2), 1000);
-	assert_true(r.d.desired > 4);
-}
-
-static void peaks_hold_no_node_after_a_crowd_is_served(void **state)
-{
-	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	r.l.scale_in_window_ms = 300000;
-	step(&r, of_people(1, 2, 100, 40), 90000);
-	step(&r, of_people(8, 16, 50, 40), 3000);
-	step(&r, of_people(8, 4, 0, 0), 120000);
-	step(&r, of_people(8, 16, 0, 0), 500);
-	assert_int_equal(r.s.need, 4);
 }
 
 static void queries_of_backends_hold_no_node(void **state)
@@ -150,15 +169,15 @@ static void queries_of_backends_hold_no_node(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_crowd_is_sized_by_its_think_time),
-		cmocka_unit_test(a_young_crowd_is_not_trusted_at_once),
-		cmocka_unit_test(a_large_surplus_is_halved),
-		cmocka_unit_test(halving_keeps_the_nodes_of_the_next_cycle),
+		cmocka_unit_test(a_crowd_is_ordered_for_within_seconds),
+		cmocka_unit_test(only_a_second_burst_adds_nodes),
+		cmocka_unit_test(an_order_gives_way_to_the_measurement),
+		cmocka_unit_test(an_order_is_cancelled_when_its_queue_has_gone),
+		cmocka_unit_test(a_queue_that_never_empties_is_demand),
+		cmocka_unit_test(starrocks_gets_no_nodes_on_a_guess),
+		cmocka_unit_test(queries_of_a_draining_node_do_not_order_it_again),
+		cmocka_unit_test(backends_are_added_for_sustained_load_only),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),
-		cmocka_unit_test(a_standing_queue_of_new_sessions_is_a_crowd),
-		cmocka_unit_test(sessions_that_never_return_do_not_hide_a_crowd),
-		cmocka_unit_test(bursts_within_the_target_add_no_node),
-		cmocka_unit_test(peaks_hold_no_node_after_a_crowd_is_served),
 		cmocka_unit_test(queries_of_backends_hold_no_node),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

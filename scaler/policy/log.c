@@ -48,6 +48,7 @@ static const struct data_field snap_rows[] = {
 	{ "sees_sessions", DATA_BOOL, offsetof(struct source_snapshot, sees_sessions), false },
 	{ "unqueued", DATA_BOOL, offsetof(struct source_snapshot, unqueued), false },
 	{ "overcommits", DATA_BOOL, offsetof(struct source_snapshot, overcommits), false },
+	{ "holds_data", DATA_BOOL, offsetof(struct source_snapshot, holds_data), false },
 	{ "needs_node", DATA_BOOL, offsetof(struct source_snapshot, needs_node), false },
 };
 static const struct data_field state_rows[] = {
@@ -64,17 +65,22 @@ static const struct data_field state_rows[] = {
 	STATE(stepped_ms, DATA_INT),
 	STATE(need, DATA_INT),
 	STATE(forecast, DATA_INT),
-	STATE(queued_ms, DATA_INT),
 	STATE(period_min, DATA_INT),
 	STATE(calm, DATA_INT),
 	STATE(cycle, DATA_INT),
 	STATE(missed_ms, DATA_INT),
-	{ "forecast_source", DATA_INT, offsetof(struct policy_state, forecast_source), false },
 	{ "busy_milli", DATA_INT, offsetof(struct policy_state, busy_milli), false },
 	{ "slots", DATA_INT, offsetof(struct policy_state, slots), false },
 	{ "grown_ms", DATA_INT, offsetof(struct policy_state, grown_ms), false },
 	{ "empty_ms", DATA_INT, offsetof(struct policy_state, empty_ms), false },
-	{ "moved_ms", DATA_INT, offsetof(struct policy_state, moved_ms), false },
+	{ "kept", DATA_INT, offsetof(struct policy_state, kept), false },
+	{ "ordered", DATA_INT, offsetof(struct policy_state, ordered), false },
+	{ "called_ms", DATA_INT, offsetof(struct policy_state, called_ms), false },
+	{ "cleared_ms", DATA_INT, offsetof(struct policy_state, cleared_ms), false },
+	{ "waiting_milli", DATA_INT, offsetof(struct policy_state, waiting_milli), false },
+	{ "recent_milli", DATA_INT, offsetof(struct policy_state, recent_milli), false },
+	{ "overload_ms", DATA_INT, offsetof(struct policy_state, overload_ms), false },
+	{ "forecast_source", DATA_INT, offsetof(struct policy_state, forecast_source), false },
 	{ "late_ms", DATA_INT, offsetof(struct policy_state, late_ms), false },
 	{ "needed_ms", DATA_INT, offsetof(struct policy_state, needed_ms), false },
 };
@@ -84,7 +90,6 @@ static json_t *encode(const struct data_field *rows, size_t n, const void *objec
 	json_t *j = json_object();
 	for (size_t i = 0; i < n; i++) {
 		const char *at = (const char *)object + rows[i].offset;
-		/* A line of a version that knew nothing of it gives the same line again. */
 		if (!rows[i].required && rows[i].type == DATA_BOOL && !*(const bool *)at)
 			continue;
 		if (!rows[i].required && rows[i].type == DATA_INT && !*(const int64_t *)at)
@@ -156,21 +161,30 @@ static int decode(const json_t *j, const char *path, const struct data_field *ro
 	return rc < 0 ? err_wrap(err, "%s", path) : 0;
 }
 
+static json_t *encode_decision(const struct policy_decision *made)
+{
+	return json_pack("{s:I, s:b, s:s}", "desired", (json_int_t)made->desired, "active",
+	                 (int)made->active, "reason", made->reason);
+}
+
+static int write_line(const json_t *j, struct buf *out)
+{
+	int rc = j ? data_json_dump(j, out) : -EINVAL;
+	return rc < 0 ? rc : buf_addc(out, '\n');
+}
+
 int policy_log_write(const char *key, const struct source_limits *limits,
                      const struct source_snapshot *snap, int64_t now_ms,
                      const struct policy_state *before, const struct policy_decision *made,
                      struct buf *out)
 {
-	_cleanup_json_ json_t *j =
-		json_pack("{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:{s:I, s:b, s:s}}", "v", 1, "pool",
-	                  key, "now_ms", (json_int_t)now_ms, "limits",
-	                  encode(limit_rows, ARRAY_LEN(limit_rows), limits), "load",
-	                  encode(snap_rows, ARRAY_LEN(snap_rows), snap), "before",
-	                  encode(state_rows, ARRAY_LEN(state_rows), before), "window",
-	                  encode_window(before), "made", "desired", (json_int_t)made->desired,
-	                  "active", (int)made->active, "reason", made->reason);
-	int rc = j ? data_json_dump(j, out) : -EINVAL;
-	return rc < 0 ? rc : buf_addc(out, '\n');
+	_cleanup_json_ json_t *j = json_pack(
+		"{s:i, s:s, s:I, s:o, s:o, s:o, s:o, s:o}", "v", 1, "pool", key, "now_ms",
+		(json_int_t)now_ms, "limits", encode(limit_rows, ARRAY_LEN(limit_rows), limits),
+		"load", encode(snap_rows, ARRAY_LEN(snap_rows), snap), "before",
+		encode(state_rows, ARRAY_LEN(state_rows), before), "window", encode_window(before),
+		"made", encode_decision(made));
+	return write_line(j, out);
 }
 
 int policy_log_again(struct str line, struct buf *out, struct err *err)
@@ -192,9 +206,10 @@ int policy_log_again(struct str line, struct buf *out, struct err *err)
 	    (rc = decode(j, "before", state_rows, ARRAY_LEN(state_rows), &state, err)) < 0 ||
 	    (rc = decode_window(data_get(j, "window"), &state, err)) < 0)
 		return rc;
-	struct policy_state before = state;
 	policy_step(&limits, &snap, now, &state, &made);
-	rc = policy_log_write(key, &limits, &snap, now, &before, &made, out);
+	/* The rest stays as it is, with the fields that only other versions know. */
+	json_object_set_new(j, "made", encode_decision(&made));
+	rc = write_line(j, out);
 	return rc < 0 ? err_set(err, rc, "a line has at most %d bytes", POLICY_LOG_LINE_MAX) : 0;
 }
 
@@ -219,7 +234,7 @@ int policy_log_replay(const char *path, FILE *out, size_t *ret_lines, struct err
 	}
 	if (rc == 0 && ferror(in))
 		rc = err_errno(err, "cannot read %s", path);
-	else if (rc == 0 && fflush(out) != 0)
+	else if (rc == 0 && (fflush(out) != 0 || ferror(out)))
 		rc = err_errno(err, "cannot write what %s gives", path);
 	(void)fclose(in);
 	*ret_lines = lines;

@@ -1,5 +1,6 @@
 #include "scaler/policy/policy.h"
 
+#include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,12 +16,6 @@ static void say(struct policy_decision *d, const char *fmt, ...)
 	va_start(ap, fmt);
 	(void)vsnprintf(d->reason, sizeof(d->reason), fmt, ap);
 	va_end(ap);
-}
-
-/* By prior days or by cycles within the day. */
-static int64_t foreseen(const struct source_limits *l, const struct policy_state *s)
-{
-	return clamp(at_least(s->forecast, s->cycle), l);
 }
 
 /* ---- the window ------------------------------------------------------------------------------- */
@@ -53,6 +48,7 @@ static void remember(const struct source_limits *l, struct policy_state *s, int6
                      int64_t need)
 {
 	policy_window_put(s, now / slice_ms(l) + 1, need);
+	s->kept = at_least(s->kept, need);
 }
 
 static int64_t peak(const struct source_limits *l, const struct policy_state *s, int64_t now,
@@ -97,18 +93,104 @@ static void begin(const struct source_limits *l, const struct source_snapshot *s
 	s->queue_since_ms = 0;
 	s->raised_ms = 0;
 	s->joined_ms = 0;
-	s->queued_ms = -1;
+	s->waiting_milli = -1;
+	s->overload_ms = 0;
 	remember(l, s, now, s->desired);
 }
 
-/* ---- up and down ------------------------------------------------------------------------------ */
+/* ---- measured and ordered nodes --------------------------------------------------------------- */
 
-static void learn_start(const struct source_snapshot *snap, struct policy_state *s, int64_t now)
+/* Load that goes on needs its last nodes again soon, more often than not. */
+static int64_t with_spare(const struct source_limits *l, const struct demand *d,
+                          const struct policy_state *s, int64_t now, int64_t most)
+{
+	const double used = (double)s->busy_milli / 1000 / (double)d->node_slots;
+	const bool goes_on = 2 * most > s->kept;
+	if (most == 0 || lull(s) || used < POLICY_IN_USE * (double)most)
+		return most;
+	if (goes_on && within_windows(l, s->missed_ms, now, POLICY_KEPT_WINDOWS))
+		return s->kept;
+	return most + ((goes_on || most == s->kept - 1) &&
+	               within_windows(l, s->needed_ms, now, POLICY_SPARE_WINDOWS));
+}
+
+/* Returns the most that the window needed. */
+static int64_t follow_window(const struct source_limits *l, const struct demand *d, int64_t now,
+                             struct policy_state *s)
+{
+	const int64_t need =
+		d->distorted ? at_most(d->measured, at_least(s->kept, 1)) : d->measured;
+	if (need > s->kept && d->order &&
+	    within_windows(l, s->stepped_ms, now, POLICY_MISSED_WINDOWS))
+		s->missed_ms = now;
+	remember(l, s, now, need);
+	remember(l, s, now, clamp(s->cycle, l)); /* which varies from minute to minute */
+	const int64_t most = clamp(most_needed(l, s, now), l);
+	if (most >= s->kept)
+		s->needed_ms = now;
+	/* A node that the cycles need within minutes would be ordered again before it has paid. */
+	const int64_t wanted = at_least(with_spare(l, d, s, now, most), s->calm - 1);
+	const int64_t kept = clamp(at_most(wanted, s->kept), l);
+	if (kept < s->kept)
+		s->stepped_ms = now;
+	s->kept = kept;
+	return most;
+}
+
+/* An order stands until its queue has been gone for a while. It then falls to the first average, and the window takes over once
+ * that average can be trusted. */
+static void follow_order(const struct source_limits *l, const struct demand *d, int64_t now,
+                         struct policy_state *s)
+{
+	const double settle_s = fmax(beats(d, POLICY_SETTLE_BEATS),
+	                             fmin(2 * d->service_s, beats(d, POLICY_LONGEST_BEATS)));
+	const int64_t due_ms = s->called_ms + (int64_t)(1000 * settle_s);
+	if (now < due_ms) {
+		s->ordered = at_least(s->ordered, d->order);
+	} else if (s->ordered && d->distorted) {
+		if (s->last_ms < due_ms)
+			s->ordered = at_most(s->ordered, d->average);
+	} else if (s->ordered) {
+		if (s->last_ms >= due_ms)
+			remember(l, s, now, at_most(s->ordered, d->average));
+		s->ordered = 0;
+	}
+}
+
+/* A BE stays for good, so one is added for each window of overload. A moment without overload cancels several with it. */
+static int64_t most_backends(const struct source_limits *l, const struct source_snapshot *snap,
+                             const struct demand *d, int64_t now, struct policy_state *s)
+{
+	const int64_t have = at_least(at_least(s->desired, snap->nodes), 1);
+	const int64_t passed_ms =
+		s->last_ms && now - s->last_ms <= POLICY_GAP_MS ? at_least(now - s->last_ms, 0) : 0;
+	const bool overloaded = at_least(d->order, d->measured) > have && snap->nodes >= have;
+	s->overload_ms =
+		at_least(s->overload_ms + (overloaded ? passed_ms : -POLICY_RELIEF * passed_ms), 0);
+	if (!overloaded || s->overload_ms < l->scale_in_window_ms)
+		return have;
+	s->overload_ms = 0;
+	return have + 1;
+}
+
+/* By now the nodes that were ordered have joined, or all of them that are still wanted. */
+static void note_start(struct policy_state *s, int64_t now)
+{
+	const int64_t took_ms = now - s->raised_ms;
+	s->start_ms = s->start_ms == POLICY_START_MS ? took_ms : (s->start_ms + took_ms) / 2;
+}
+
+static void learn_start(const struct source_snapshot *snap, int64_t want, int64_t now,
+                        struct policy_state *s)
 {
 	if (s->raised_ms && snap->nodes >= s->desired) {
-		s->start_ms = (s->start_ms + (now - s->raised_ms)) / 2;
+		note_start(s, now);
 		s->raised_ms = 0;
 		s->joined_ms = now;
+	} else if (s->raised_ms && snap->nodes >= want) {
+		if (now - s->raised_ms > s->start_ms) /* a cancelled order gives a lower bound */
+			note_start(s, now);
+		s->raised_ms = 0;
 	}
 	if (s->joined_ms && snap->idle_nodes == 0 && snap->tasks > 0) {
 		s->warm_ms = (s->warm_ms + (now - s->joined_ms)) / 2;
@@ -116,139 +198,131 @@ static void learn_start(const struct source_snapshot *snap, struct policy_state 
 	} else if (snap->pending == 0) {
 		s->joined_ms = 0; /* nothing is left for them: no measure of their warmth */
 	}
+	if (want > s->desired) {
+		s->raised_ms = snap->nodes < want ? now : 0;
+		s->joined_ms = 0;
+	}
 }
 
-/* want: the need, or a forecast when that is more. */
-static void raise(const struct source_limits *l, const struct demand *d,
-                  const struct source_snapshot *snap, int64_t want, int64_t now,
-                  struct policy_state *s, struct policy_decision *ret)
+/* ---- reasons ---------------------------------------------------------------------------------- */
+
+struct step {
+	const struct source_limits *l;
+	const struct source_snapshot *snap;
+	const struct policy_state *s;
+	struct demand d;
+	int64_t now;
+	int64_t was;      /* desired before this step */
+	int64_t most;     /* that the window needed */
+	int64_t foreseen; /* by prior days or by cycles within the day */
+	int64_t want;     /* before the rules for BEs and for StarRocks */
+};
+
+static bool by_forecast(const struct step *t)
 {
-	if (s->stepped_ms && now - s->stepped_ms < POLICY_MISSED_WINDOWS * l->scale_in_window_ms)
-		s->missed_ms = now;
-	s->desired = want;
-	s->raised_ms = now;
-	s->joined_ms = 0;
-	if (want > d->need && want > clamp(s->forecast, l))
-		say(ret, "forecast: the last cycles of %lld min needed %lld nodes about now",
-		    (long long)s->period_min, (long long)want);
-	else if (want > d->need)
-		say(ret, "forecast: %s %lld nodes about now",
-		    policy_source_text(s->forecast_source), (long long)want);
-	else if (d->waiting == 0 && l->headroom > 0 && s->busy_milli && want > l->min)
-		say(ret, "headroom: %.1f slots are busy on average", (double)s->busy_milli / 1000);
-	else if (d->waiting == 0)
-		say(ret, "floor: at least %lld", (long long)d->need);
+	return t->foreseen >= t->s->desired && t->foreseen > at_least(t->d.measured, t->s->ordered);
+}
+
+static void say_forecast(const struct step *t, const char *kind, struct policy_decision *ret)
+{
+	if (t->foreseen > clamp(t->s->forecast, t->l))
+		say(ret, "%s: the last cycles of %lld min needed %lld nodes about now", kind,
+		    (long long)t->s->period_min, (long long)t->foreseen);
 	else
-		say(ret, "%s: %lld slots wait up to %.1f s, %lld run", d->panic ? "panic" : "queue",
-		    (long long)d->waiting, snap->oldest_wait_s, (long long)d->running);
+		say(ret, "%s: %s %lld nodes about now", kind,
+		    policy_source_text(t->s->forecast_source), (long long)t->foreseen);
 }
 
-static bool missed(const struct source_limits *l, const struct policy_state *s, int64_t now)
+static void say_up(const struct step *t, struct policy_decision *ret)
 {
-	return s->missed_ms && now - s->missed_ms < POLICY_KEPT_WINDOWS * l->scale_in_window_ms &&
-	       !lull(s);
+	const struct demand *d = &t->d;
+	const char *kind = d->panic ? "panic" : "queue";
+	if (by_forecast(t))
+		say_forecast(t, "forecast", ret);
+	else if (d->waiting > 0)
+		say(ret, "%s: %lld slots wait up to %.1f s, %lld run",
+		    d->surging || d->lasting ? "crowd" : kind, (long long)d->waiting,
+		    t->snap->oldest_wait_s, (long long)d->running);
+	else if (t->s->desired > t->l->min && t->l->headroom > 0 && t->s->busy_milli)
+		say(ret, "headroom: %.1f slots are busy on average",
+		    (double)t->s->busy_milli / 1000);
+	else if (t->s->desired > t->l->min && d->running > 0)
+		say(ret, "load: %lld slots are busy", (long long)d->running);
+	else
+		say(ret, "floor: at least %lld", (long long)t->s->desired);
 }
 
-/* Load that goes on needs its last node again soon, more often than not. One that has yet to come is no such node. */
-static bool spare(const struct source_limits *l, const struct source_snapshot *snap,
-                  const struct policy_state *s, int64_t now, int64_t most)
+static void say_down(const struct step *t, struct policy_decision *ret)
 {
-	return most > 0 && most == s->desired - 1 && snap->nodes >= s->desired && !lull(s) &&
-	       now - s->needed_ms < POLICY_SPARE_WINDOWS * l->scale_in_window_ms;
+	const struct policy_state *s = t->s;
+	if (t->was > t->l->max)
+		say(ret, "maxReplicas is %lld", (long long)t->l->max);
+	else if (s->stepped_ms != t->now)
+		say(ret,
+		    "down: no queue or forecast calls for more; %.1f slots are busy on average",
+		    (double)s->busy_milli / 1000);
+	else if (s->calm > 0 && (double)(s->calm - 1) <= POLICY_LULL * (double)t->was)
+		say(ret, "down: cycles of %lld min foresee a lull, at most %lld nodes",
+		    (long long)s->period_min, (long long)t->most);
+	else
+		say(ret, "down: at most %lld needed for %lld s", (long long)t->most,
+		    (long long)(t->l->scale_in_window_ms / 1000));
 }
 
-/* Whether one node less is right now, of which the window needed `most`; else why not. */
-static bool may_lower(const struct source_limits *l, const struct source_snapshot *snap,
-                      const struct policy_state *s, int64_t now, int64_t most,
-                      struct policy_decision *ret)
+/* Why nodes stay that this snapshot does not call for. */
+static void say_surplus(const struct step *t, struct policy_decision *ret)
 {
-	if (now - s->stepped_ms < POLICY_STEP_MS && s->stepped_ms)
-		say(ret, "hold: a node was taken %.1f s ago", (double)(now - s->stepped_ms) / 1000);
-	else if (missed(l, s, now))
-		say(ret, "hold: the last node taken was missed %lld s ago",
-		    (long long)((now - s->missed_ms) / 1000));
-	else if (s->calm > s->desired) /* it would be ordered again before it has paid */
+	const struct policy_state *s = t->s;
+	if (t->want < s->desired)
+		say(ret, "hold: every node runs something, and StarRocks cannot drain one");
+	else if (by_forecast(t))
+		say_forecast(t, "hold", ret);
+	else if (s->kept < s->desired)
+		say(ret, "hold: %lld ordered for a queue, until the load is measured",
+		    (long long)s->desired);
+	else if (t->most < s->kept && s->calm > s->kept)
 		say(ret,
 		    "hold: the last cycles of %lld min needed %lld nodes within minutes from now",
 		    (long long)s->period_min, (long long)(s->calm - 1));
-	else if (spare(l, snap, s, now, most))
-		say(ret, "hold: %lld needed, and one more until %lld s ago", (long long)most,
-		    (long long)((now - s->needed_ms) / 1000));
-	else if (snap->nodes + snap->draining > s->desired &&
-	         (snap->draining || now - s->stepped_ms < POLICY_LEAVE_MS))
-		say(ret, "hold: %lld nodes until the last one taken has left",
-		    (long long)(snap->nodes + snap->draining));
-	else if (snap->nodes - snap->idle_nodes >= s->desired)
-		say(ret, "hold: every node runs something");
-	else if (s->desired == 1 && source_is_busy(snap))
-		say(ret, "hold: not idle");
+	else if (t->most < s->kept &&
+	         within_windows(t->l, s->missed_ms, t->now, POLICY_KEPT_WINDOWS))
+		say(ret, "hold: the last node taken was missed %lld s ago",
+		    (long long)((t->now - s->missed_ms) / 1000));
+	else if (t->most < s->kept)
+		say(ret, "hold: %lld needed, and one more until %lld s ago", (long long)t->most,
+		    (long long)((t->now - s->needed_ms) / 1000));
 	else
-		return true;
-	return false;
+		say(ret, "hold: %lld needed within the last %lld s", (long long)t->most,
+		    (long long)(t->l->scale_in_window_ms / 1000));
 }
 
-/* Each step waits for the HPA's sync and for the pods to end, so single steps would keep a large surplus for many minutes. */
-static int64_t lowered(const struct source_snapshot *snap, const struct policy_state *s,
-                       int64_t most)
+static void say_unchanged(const struct step *t, struct policy_decision *ret)
 {
-	int64_t needed = at_least(most, s->calm - 1);
-	int64_t surplus = s->desired - at_least(needed, snap->nodes - snap->idle_nodes);
-	return s->desired - (surplus >= POLICY_SURPLUS ? surplus / 2 : 1);
-}
-
-static void say_down(const struct source_limits *l, const struct policy_state *s, int64_t most,
-                     struct policy_decision *ret)
-{
-	if (lull(s) && most >= s->calm - 1)
-		say(ret, "down: cycles of %lld min foresee a lull, at most %lld nodes",
-		    (long long)s->period_min, (long long)most);
-	else
-		say(ret, "down: at most %lld needed for %lld s", (long long)most,
-		    (long long)(l->scale_in_window_ms / 1000));
-}
-
-static void settle(const struct source_limits *l, const struct demand *d,
-                   const struct source_snapshot *snap, int64_t now, struct policy_state *s,
-                   struct policy_decision *ret)
-{
-	int64_t most = most_needed(l, s, now), want = at_least(d->need, foreseen(l, s));
-	if (most >= s->desired)
-		s->needed_ms = now;
-	if (s->desired > l->max) {
-		s->desired = l->max;
-		say(ret, "maxReplicas is %lld", (long long)l->max);
-	} else if (want > s->desired) {
-		raise(l, d, snap, want, now, s, ret);
-	} else if (most < s->desired && may_lower(l, snap, s, now, most, ret)) {
-		say_down(l, s, most, ret);
-		s->desired = lowered(snap, s, most);
-		s->stepped_ms = now;
-		s->raised_ms = 0;
-	} else if (want >= s->desired && d->need < s->desired && want > clamp(s->forecast, l)) {
-		say(ret, "hold: the last cycles of %lld min needed %lld nodes about now",
-		    (long long)s->period_min, (long long)s->cycle);
-	} else if (want >= s->desired && d->need < s->desired) {
-		say(ret, "hold: %s %lld nodes about now", policy_source_text(s->forecast_source),
-		    (long long)s->forecast);
-	} else if (most >= s->desired && d->need < s->desired) {
-		say(ret, "hold: %lld needed within the last %lld s", (long long)most,
-		    (long long)(l->scale_in_window_ms / 1000));
-	} else if (!d->worth && d->on_target) {
+	const struct demand *d = &t->d;
+	const int64_t desired = t->s->desired, need = at_least(d->order, d->measured);
+	if (need > desired && t->snap->holds_data)
+		say(ret, "hold: a BE is added after %lld s of overload; %lld s so far",
+		    (long long)(t->l->scale_in_window_ms / 1000),
+		    (long long)(t->s->overload_ms / 1000));
+	else if (d->waiting > 0 && !d->order && d->on_target)
 		say(ret, "hold: the queue drains sooner than the wait target (%.1f s)",
-		    l->wait_target_s);
-	} else if (!d->worth) {
+		    t->l->wait_target_s);
+	else if (d->waiting > 0 && !d->order)
 		say(ret, "hold: the queue drains sooner than a node starts (%.1f s)", d->start_s);
-	} else if (s->desired == l->max && d->waiting > 0) {
+	else if (d->waiting > 0 && desired == t->l->max)
 		say(ret, "at maxReplicas, %lld slots wait", (long long)d->waiting);
-	} else if (most >= s->desired && snap->nodes < s->desired) {
-		say(ret, "up: %lld of %lld nodes are there", (long long)snap->nodes,
-		    (long long)s->desired);
-	} else if (snap->needs_node && s->desired == 1 && l->min == 0 && !snap->slots_asked) {
+	else if (need < desired && !d->order)
+		say_surplus(t, ret);
+	else if (t->snap->nodes < desired)
+		say(ret, "up: %lld of %lld nodes are there", (long long)t->snap->nodes,
+		    (long long)desired);
+	else if (t->snap->needs_node && desired == 1 && t->l->min == 0 && !t->snap->slots_asked)
 		say(ret, "floor: one node stays, because StarRocks fails queries without one");
-	} else if (most >= s->desired) {
-		say(ret, s->desired ? "steady" : "idle");
-	}
+	else
+		say(ret, desired ? "steady" : "idle");
 }
+
+/* ---- the step --------------------------------------------------------------------------------- */
 
 void policy_adopt(const struct source_limits *limits, int64_t now_ms, int64_t desired,
                   struct policy_state *state)
@@ -262,14 +336,31 @@ void policy_step(const struct source_limits *limits, const struct source_snapsho
 {
 	memset(ret, 0, sizeof(*ret));
 	begin(limits, snap, state, now_ms);
-	struct demand d = policy_demand(limits, snap, state, now_ms);
-	state->need = d.need;
-	remember(limits, state, now_ms, at_least(d.need, foreseen(limits, state)));
-	learn_start(snap, state, now_ms);
-	settle(limits, &d, snap, now_ms, state, ret);
+	struct step t = {
+		.l = limits, .snap = snap, .s = state, .now = now_ms, .was = state->desired
+	};
+	t.d = policy_demand(limits, snap, state, now_ms);
+	follow_order(limits, &t.d, now_ms, state);
+	t.most = follow_window(limits, &t.d, now_ms, state);
+	t.foreseen = clamp(snap->holds_data ? 0 : at_least(state->forecast, state->cycle), limits);
+	t.want = at_least(at_least(state->kept, state->ordered), t.foreseen);
+	int64_t desired = t.want;
+	if (snap->holds_data)
+		desired = at_most(desired, most_backends(limits, snap, &t.d, now_ms, state));
+	if (snap->overcommits) /* StarRocks fails the queries of a node that leaves */
+		desired = at_least(desired, at_most(t.was, snap->nodes - snap->idle_nodes));
+	desired = clamp(desired, limits);
+	learn_start(snap, desired, now_ms, state);
+	state->desired = ret->desired = desired;
+	state->need = t.d.measured;
 	state->last_ms = now_ms;
-	ret->desired = state->desired;
-	ret->active = state->desired > 0 || source_is_busy(snap);
+	ret->active = desired > 0 || source_is_busy(snap);
+	if (desired > t.was)
+		say_up(&t, ret);
+	else if (desired < t.was)
+		say_down(&t, ret);
+	else
+		say_unchanged(&t, ret);
 	if (snap->unqueued) {
 		struct policy_decision of = *ret;
 		say(ret, "query queue off; %.*s", POLICY_REASON_MAX - 20, of.reason);

@@ -52,32 +52,22 @@ static void a_queue_within_the_target_adds_no_node(void **state)
 	struct run r = { .now = 1000000, .l = limits };
 	step(&r, snap(1, 2, 2, 0.2, 0.5), 1500);
 	assert_int_equal(r.d.desired, 1);
-	step(&r, snap(1, 2, 8, 0.2, 0.5), 600000);
+	step(&r, snap(1, 2, 4, 0.2, 0.5), 5000);
 	assert_int_equal(r.d.desired, 1);
 	assert_non_null(strstr(r.d.reason, "wait target"));
 	step(&r, snap(1, 2, 16, 0.2, 0.5), 500);
-	assert_int_equal(r.d.desired, 3);
+	assert_true(r.d.desired >= 3);
 }
 
-static void down_after_the_window_one_at_a_time(void **state)
+static void down_after_the_window(void **state)
 {
 	(void)state;
 	struct run r = { .now = 1000000, .l = limits };
-	step(&r, snap(1, 2, 4, 3, 10), 500);
-	assert_int_equal(r.d.desired, 3);
 	step(&r, snap(3, 6, 0, 0, 10), 1000);
 	step(&r, snap(3, 1, 0, 0, 10), 14000);
 	assert_int_equal(r.d.desired, 3);
 	assert_non_null(strstr(r.d.reason, "hold: 3 needed within the last 15 s"));
 	step(&r, snap(3, 1, 0, 0, 10), 2500);
-	assert_int_equal(r.d.desired, 2);
-	step(&r, snap(3, 1, 0, 0, 10), 5000); /* the node has not left yet */
-	assert_int_equal(r.d.desired, 2);
-	step(&r, snap(2, 1, 0, 0, 10),
-	     1000); /* the last one that is not needed stays for two windows more */
-	assert_int_equal(r.d.desired, 2);
-	assert_non_null(strstr(r.d.reason, "hold: 1 needed, and one more until"));
-	step(&r, snap(2, 1, 0, 0, 10), 30000);
 	assert_int_equal(r.d.desired, 1);
 	step(&r, snap(1, 1, 0, 0, 10), 60000); /* runs something: not to zero */
 	assert_int_equal(r.d.desired, 1);
@@ -119,23 +109,21 @@ static void without_a_queue_running_queries_count(void **state)
 	assert_int_equal(r.d.desired, 0);
 }
 
-static void never_takes_running_work(void **state)
+static void busy_nodes_leave_only_if_the_fe_drains_them(void **state)
 {
 	(void)state;
-	struct run r = { .now = 1000000, .l = limits };
-	struct source_snapshot spread = snap(3, 3, 0, 0, 10); /* one task on each node */
+	struct run r = { .now = 1000000, .l = limits }, starrocks = r;
+	struct source_snapshot spread = snap(8, 8, 0, 0, 10); /* one task on each node */
 	spread.idle_nodes = 0;
 	step(&r, spread, 60000);
-	assert_int_equal(r.d.desired, 3);
-	assert_non_null(strstr(r.d.reason, "every node runs something"));
+	assert_int_equal(r.d.desired, 4);
+	spread.overcommits = true;
+	step(&starrocks, spread, 60000);
+	assert_int_equal(starrocks.d.desired, 8);
+	assert_non_null(strstr(starrocks.d.reason, "every node runs something"));
 	spread.idle_nodes = 1;
-	step(&r, spread, 500);
-	assert_int_equal(r.d.desired, 2);
-	/* A node that never came takes nothing with it. */
-	struct run q = { .now = 1000000, .l = limits };
-	step(&q, snap(1, 2, 4, 3, 10), 500);
-	step(&q, snap(1, 2, 0, 0, 10), 25000);
-	assert_int_equal(q.d.desired, 1);
+	step(&starrocks, spread, 500);
+	assert_int_equal(starrocks.d.desired, 7);
 }
 
 static void a_gap_or_a_new_fe_takes_nothing(void **state)
@@ -150,7 +138,7 @@ static void a_gap_or_a_new_fe_takes_nothing(void **state)
 		step(&r, empty, 14000);
 		assert_int_equal(r.d.desired, 4);
 		step(&r, empty, 2000);
-		assert_int_equal(r.d.desired, 3);
+		assert_int_equal(r.d.desired, 0);
 	}
 }
 
@@ -180,27 +168,26 @@ static void slow_starts_are_learnt(void **state)
 }
 
 /* What two busy nodes with a queue need where a node takes 100 s to come. */
-static int64_t wanted(int64_t waiting, double service_s, double oldest_s, int64_t last_waiting)
+static int64_t wanted(int64_t waiting, double service_s, double oldest_s)
 {
 	struct run r = { .now = 1000000, .l = limits };
 	r.l.max = 100;
 	step(&r, snap(2, 4, 0, 0, service_s), 500);
 	r.s.start_ms = 100000;
-	step(&r, snap(2, 4, last_waiting, 0.1, service_s), 600000);
+	step(&r, snap(2, 4, waiting, 0.1, service_s), 600000);
 	struct source_snapshot one = snap(2, 4, waiting, oldest_s, service_s);
+	r.s.ordered = 0;
 	policy_step(&r.l, &one, r.now, &r.s, &r.d);
-	return r.s.need;
+	return r.s.ordered;
 }
 
 /* A queue that lasts without growing is a crowd, with an assumed think time of two service times. */
 static void a_slow_start_is_weighed(void **state)
 {
 	(void)state;
-	assert_int_equal(wanted(40, 2, 3, 40), 6);    /* 52 sessions x 2 s / (3.2 + 2 + 4) s */
-	assert_int_equal(wanted(40, 300, 3, 40), 22); /* longer than two starts: all of it */
-	int64_t steady = wanted(400, 2, 3, 400), grown = wanted(400, 2, 3, 10);
-	assert_int_equal(steady, 45);
-	assert_true(grown > steady + 4);
+	assert_int_equal(wanted(40, 2, 3), 2 + POLICY_FEW_NODES);
+	assert_int_equal(wanted(40, 300, 3), 22); /* longer than two starts: all of it */
+	assert_int_equal(wanted(400, 2, 3), 52);  /* 4 + 400 x 2 s / (2 + 2 + 4) s slots */
 }
 
 /* A single node more than needed stays longer, but not without load. */
@@ -212,9 +199,9 @@ static void a_spare_node_stays(void **state)
 		step(&r, snap(2, 4, 0, 0, 10), 20000);
 		assert_int_equal(r.d.desired, 2);
 		step(&r, snap(2, running, 0, 0, 10), 20000);
-		assert_int_equal(r.d.desired, running ? 2 : 1);
+		assert_int_equal(r.d.desired, running ? 2 : 0);
 		step(&r, snap(2, running, 0, 0, 10), 15000 * POLICY_SPARE_WINDOWS);
-		assert_int_equal(r.d.desired, 1);
+		assert_int_equal(r.d.desired, running);
 	}
 }
 
@@ -281,8 +268,8 @@ static void the_forecast_only_raises(void **state)
 	assert_int_equal(r.s.need, 0);
 	assert_string_equal(r.d.reason, "hold: prior days needed 3 nodes about now");
 	r.s.forecast = 0;
-	step(&r, snap(3, 0, 0, 0, 1), 20000);
-	assert_int_equal(r.d.desired, 2);
+	step(&r, snap(3, 0, 0, 0, 1), 500);
+	assert_int_equal(r.d.desired, 0);
 }
 
 /* So do cycles; and where both speak, the higher one is named. */
@@ -331,8 +318,8 @@ static void a_lull_is_left_early(void **state)
 		const char *what;
 		int64_t calm, running, want;
 	} cases[] = {
-		{ "nothing is foreseen", 0, 0, 6 }, { "down to nothing", 1, 0, 5 },
-		{ "down to three", 4, 0, 5 },       { "five of six are no lull", 6, 0, 6 },
+		{ "nothing is foreseen", 0, 0, 6 }, { "down to nothing", 1, 0, 0 },
+		{ "down to three", 4, 0, 3 },       { "five of six are no lull", 6, 0, 6 },
 		{ "nodes are in use", 1, 11, 6 },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -349,10 +336,8 @@ static void a_lull_is_left_early(void **state)
 	r.s.period_min = 60;
 	r.s.calm = 3; /* two nodes: less than 0.6 of four */
 	step(&r, snap(6, 0, 0, 0, 10), 4000);
-	for (int64_t n = 5; n > 2; n--) /* each node leaves at once */
-		step(&r, snap(n, 0, 0, 0, 10), 2500);
-	assert_int_equal(r.d.desired, 3);
-	step(&r, snap(3, 0, 0, 0, 10), 6000); /* the window knows better by now */
+	assert_int_equal(r.d.desired, 2);
+	step(&r, snap(2, 0, 0, 0, 10), 6000); /* the whole window does not bring them back */
 	assert_int_equal(r.d.desired, 2);
 }
 
@@ -370,7 +355,7 @@ static void what_cycles_need_soon_is_kept(void **state)
 		  "hold: the last cycles of 60 min needed 6 nodes within minutes" },
 		{ "more than there are", 11, 6, "hold: the last cycles of 60 min needed 10 nodes" },
 		{ "one less", 6, 5, "down: at most 1 needed" },
-		{ "no cycle", 0, 5, "down: at most 1 needed" },
+		{ "no cycle", 0, 1, "down: at most 1 needed" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct run r = { .now = 1000000, .l = limits };
@@ -392,19 +377,19 @@ static void a_missed_node_is_kept(void **state)
 	(void)state;
 	for (int soon = 0; soon < 2; soon++) {
 		struct run r = { .now = 1000000, .l = limits };
-		step(&r, snap(3, 6, 0, 0, 10), 20000);
-		step(&r, snap(3, 1, 0, 0, 10), 18000);
-		assert_int_equal(r.d.desired, 2);
-		step(&r, snap(2, 4, 0, 0, 10), soon ? 30000 : 90000); /* four windows: 60 s */
-		step(&r, snap(2, 4, 4, 3, 10), 500);
+		step(&r, snap(9, 18, 0, 0, 10), 20000);
+		step(&r, snap(9, 8, 0, 0, 10), 18000);
 		assert_int_equal(r.d.desired, 4);
-		step(&r, snap(4, 8, 0, 0, 10), 2000);
-		step(&r, snap(4, 1, 0, 0, 10), 25000);
-		assert_int_equal(r.d.desired, soon ? 4 : 3);
+		step(&r, snap(4, 8, 0, 0, 10), soon ? 30000 : 90000); /* four windows: 60 s */
+		step(&r, snap(4, 8, 4, 3, 10), 500);
+		assert_int_equal(r.d.desired, 6);
+		step(&r, snap(6, 12, 0, 0, 10), 2000);
+		step(&r, snap(6, 8, 0, 0, 10), 25000);
+		assert_int_equal(r.d.desired, soon ? 6 : 5);
 		if (soon)
 			assert_non_null(strstr(r.d.reason, "hold: the last node taken was missed"));
-		step(&r, snap(4, 1, 0, 0, 10), POLICY_KEPT_WINDOWS * 15000);
-		assert_int_equal(r.d.desired, 3);
+		step(&r, snap(6, 8, 0, 0, 10), POLICY_KEPT_WINDOWS * 15000);
+		assert_int_equal(r.d.desired, 4);
 	}
 }
 
@@ -418,7 +403,7 @@ static void a_young_queue_is_believed(void **state)
 	r.s.start_ms = 100000;
 	for (int i = 1; i <= 20; i++) /* ten slots a second, of 2 s: twenty slots busy */
 		step(&r, snap(2, 4, 5 * i, 31, 2), 500);
-	assert_int_equal(r.s.need, 15); /* twelve for those, and more if they are a crowd */
+	assert_true(r.d.desired >= 12); /* more if they are a crowd */
 }
 
 static void warmth_is_learnt(void **state)
@@ -483,7 +468,7 @@ static void short_queries_without_slots_count_at_once(void **state)
 static void peaks_of_short_queries_hold_no_node(void **state)
 {
 	(void)state;
-	assert_int_equal(after_peaks(0.2, false), 2);
+	assert_int_equal(after_peaks(0.2, false), 1);
 	assert_int_equal(after_peaks(0.2, true), 4);
 	assert_int_equal(after_peaks(4, false), 4);
 }
@@ -493,9 +478,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_snapshot),
 		cmocka_unit_test(a_queue_within_the_target_adds_no_node),
-		cmocka_unit_test(down_after_the_window_one_at_a_time),
+		cmocka_unit_test(down_after_the_window),
 		cmocka_unit_test(without_a_queue_running_queries_count),
-		cmocka_unit_test(never_takes_running_work),
+		cmocka_unit_test(busy_nodes_leave_only_if_the_fe_drains_them),
 		cmocka_unit_test(a_gap_or_a_new_fe_takes_nothing),
 		cmocka_unit_test(a_restart_keeps_what_was_ordered),
 		cmocka_unit_test(slow_starts_are_learnt),

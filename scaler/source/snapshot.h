@@ -26,8 +26,9 @@ struct source_snapshot {
 	int64_t slots_asked; /* of waiting and running queries, on compute nodes */
 	double oldest_wait_s;
 	double service_p50_s, service_p95_s; /* 0: none has finished yet */
-	int64_t think_ms, idle_ms;           /* of sessions (lib/base/think_time.h); 0: unknown */
-	int64_t think_samples; /* 0: the next three are unknown, as with FEs before 0.3.2 */
+	/* The sessions and queued_ms are recorded in the decision log. The policy does not use them. */
+	int64_t think_ms, idle_ms; /* of sessions (lib/base/think_time.h); 0: unknown */
+	int64_t think_samples;     /* 0: the next three are unknown, as with FEs before 0.3.2 */
 	int64_t expected_think_ms, answered_ms;
 	int64_t queued_ms; /* the slot time that the waiting queries will take */
 	/* Compute nodes that are alive. */
@@ -42,6 +43,7 @@ struct source_snapshot {
 	bool sees_sessions;      /* the FE reports think_ms once a session asks again */
 	bool unqueued; /* queries never wait there: an empty queue says nothing, those that run are all that is known */
 	bool overcommits; /* the FE may run more queries than there are slots, as that of StarRocks does */
+	bool holds_data; /* BEs: a node that is added stays */
 	bool needs_node; /* with no node in this pool, queries fail instead of waiting */
 };
 

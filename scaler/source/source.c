@@ -84,6 +84,7 @@ void source_known(struct source *s, struct fe *f, const struct source_load *load
 		if (e->failed)
 			log_info("pool=%s load known again", e->key);
 		e->failed = false;
+		snap.holds_data = role == SOURCE_BE;
 		s->events.on_snapshot(s->events.arg, e->key, &snap);
 		autofree char *news =
 			s->events.news && f->poller ? s->events.news(s->events.arg, e->key) : NULL;

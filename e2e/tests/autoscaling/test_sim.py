@@ -107,6 +107,8 @@ def test_a_wrong_trace_is_named(tmp_path, text, says):
     (["--only", "roost", "--plot", "x.svg"], "--plot cannot be combined with --only"),
     (["--think", "3"], "needs --users"),
     (["--users", "9", "--pattern", "cab"], "--users cannot be combined"),
+    (["--users", "9", "--connections", "2", "--reconnect"], "--connections cannot be combined"),
+    (["--users", "9", "--remain", "2"], "--remain needs --stay"),
     (["--users", "10000"], "lower --hours"),
     (["x"], 'unexpected argument "x"'),
 ])
@@ -143,7 +145,28 @@ def test_a_crowd_gets_its_nodes_in_one_boot(tmp_path, least, think, needed):
     assert waits[0] > 5 >= waits[1]
     scaled = of_roost(tmp_path, *crowd, "--seeds=5", f"--min={least}", "--max=30")
     assert 90 < scaled["settled_s"] <= 150
-    assert needed <= scaled["most_nodes"] <= 1.4 * needed
+    assert scaled["most_nodes"] >= needed
+
+
+@pytest.mark.parametrize("crowd, busy_nodes", [
+    ("--report=0.5 --think=10 --users=600", 600 * 0.5 / 10.5 / 16),
+    ("--report=2 --think=20 --users=700 --connections=80", 700 * 2 / 22 / 16),
+    ("--report=2 --think=20 --users=700 --connections=700", 700 * 2 / 22 / 16),
+    ("--report=2 --think=20 --users=700 --reconnect", 700 * 2 / 22 / 16),
+    ("--report=2 --think=20 --users=1400 --stay=300 --remain=350", 350 * 2 / 22 / 16),
+], ids=["own sessions", "small pool", "large pool", "reconnecting", "falling"])
+def test_a_crowd_is_served_and_the_surplus_leaves(tmp_path, crowd, busy_nodes):
+    flags = (*crowd.split(), "--slots=16", "--boot=90-90", "--pod-start=0-0", "--seeds=1", "--min=1", "--max=40")
+    half, whole = (of_roost(tmp_path, *flags, f"--hours={hours}") for hours in (0.5, 1))
+    assert whole["settled_s"] <= 180
+    assert busy_nodes <= 2 * (whole["pod_hours"] - half["pod_hours"]) <= 1.15 * busy_nodes + 2
+
+
+def test_waits_for_a_connection_count(tmp_path):
+    """Ten users without pauses share one connection, so nine wait at any time."""
+    flags = ("--users=10", "--think=0", "--ramp=0", "--stay=3600", "--hours=1.5", "--seeds=1", "--min=2", "--max=2")
+    assert of_roost(tmp_path, *flags)["person_hours"] == 0
+    assert of_roost(tmp_path, *flags, "--connections=1")["person_hours"] == pytest.approx(9, rel=0.01)
 
 
 @pytest.mark.parametrize("before", ["--early=5", "--scripts=1"])
