@@ -1,5 +1,7 @@
 #include "engine/scheduler/admit/admit_priv.h"
 
+#include <sys/param.h>
+
 #include "engine/common/sqlerr.h"
 #include "engine/scheduler/admit/watch.h"
 #include "engine/common/rpc.h"
@@ -149,13 +151,26 @@ static void owe(struct admit_ticket *t, struct slots *n)
 		n->owed++;
 }
 
-struct hold *admit_hold_of(struct admit_ticket *t, int64_t id)
+struct hold *admit_hold_of(const struct admit_ticket *t, int64_t id)
 {
 	for (size_t i = 0; i < t->holds.n; i++) {
 		if (t->holds.v[i].node->id == id)
 			return &t->holds.v[i];
 	}
 	return NULL;
+}
+
+static size_t compute_nodes_held(const struct admit_ticket *t)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < t->holds.n; i++)
+		n += t->holds.v[i].node->kind == CN;
+	return n;
+}
+
+static bool has_borrowed(const struct admit_ticket *t)
+{
+	return t->want[CN] && !compute_nodes_held(t);
 }
 
 /* From now on it holds a slot only while a task runs in it. */
@@ -181,7 +196,7 @@ enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, i
 	if (!n || n->slots == 0)
 		return mine ? ADMIT_TASK_WAIT : ADMIT_TASK_GONE;
 	/* One more where it runs already only when nobody waits. */
-	if (mine ? a->pending.n == 0 && admit_is_free(n) : n->used < n->slots) {
+	if (mine ? a->pending.n == 0 && admit_is_free(n) && !has_borrowed(t) : n->used < n->slots) {
 		if (t->owed_by == n)
 			owe(t, NULL);
 		n->used++;
@@ -246,6 +261,30 @@ size_t admit_granted(struct admit_ticket *t, int64_t *out, size_t max)
 	}
 	pthread_mutex_unlock(&t->owner->lock);
 	return n;
+}
+
+bool admit_has_borrowed(struct admit_ticket *t)
+{
+	if (!t)
+		return false;
+	pthread_mutex_lock(&t->owner->lock);
+	const bool borrowed = has_borrowed(t);
+	pthread_mutex_unlock(&t->owner->lock);
+	return borrowed;
+}
+
+bool admit_holds_node(struct admit_ticket *t, int64_t node)
+{
+	pthread_mutex_lock(&t->owner->lock);
+	const bool holds = admit_hold_of(t, node) != NULL;
+	pthread_mutex_unlock(&t->owner->lock);
+	return holds;
+}
+
+void admit_pause_loans(struct admit *a)
+{
+	enum { PAUSE_MS = 60000 };
+	a->loans_resume_ms = clock_mono_ms() + PAUSE_MS;
 }
 
 static int64_t *copy_ids(const int64_t *ids, size_t n)
@@ -340,6 +379,10 @@ static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct 
                           struct err *err)
 {
 	struct admit_watch watch = { &a->lock, &t->granted, rq->cancelled, .arg = rq->arg };
+	/* No event marks the time from which it may borrow a BE. */
+	struct deadline loan = t->limits.borrow_ms
+	                               ? deadline_min(rq->by, deadline_in(t->limits.borrow_ms + 1))
+	                               : rq->by;
 	int rc = 0, place = a->pending.n;
 	while (t->pending && rc == 0) {
 		if (watch.cancelled)
@@ -348,12 +391,16 @@ static int wait_for_slots(struct admit *a, struct admit_ticket *t, const struct 
 			rc = timed_out(a, t, err);
 		else
 			rc = check_capacity(a, t, place, err);
-		if (rc == 0)
-			admit_watch_wait(
-				&watch,
-				place <= capacity_of(t)
-					? rq->by
-					: deadline_min(rq->by, deadline_in(ADMIT_SETTLE_MS)));
+		if (rc < 0)
+			break;
+		admit_watch_wait(&watch,
+		                 place <= capacity_of(t)
+		                         ? loan
+		                         : deadline_min(loan, deadline_in(ADMIT_SETTLE_MS)));
+		if (loan.at_ms < rq->by.at_ms && deadline_passed(loan)) {
+			loan = rq->by;
+			admit_dispatch(a);
+		}
 	}
 	if (rc < 0) {
 		admit_remove(a, t);
@@ -368,6 +415,8 @@ int admit_enter(struct admit *a, const struct admit_request *rq, struct admit_ti
                 struct err *err)
 {
 	struct admit_ticket *t = admit_ticket_new(a, rq);
+	if (clock_mono_ms() < a->loans_resume_ms)
+		t->limits.borrow_ms = 0;
 	pthread_mutex_lock(&a->lock);
 	t->number = ++a->last_number;
 	admit_list_add(&a->pending, t);
@@ -396,20 +445,12 @@ void admit_drop_holds(struct admit_ticket *t)
 	t->holds.n = 0;
 }
 
-/* At least 1, since BEs may stand in for them. */
-static int64_t compute_nodes_held(const struct admit_ticket *t)
-{
-	int64_t n = 0;
-	for (size_t i = 0; i < t->holds.n; i++)
-		n += t->holds.v[i].node->kind == CN;
-	return n ? n : 1;
-}
-
 void admit_remove(struct admit *a, struct admit_ticket *t)
 {
 	struct queue *q = t->queue;
 	int64_t now = clock_mono_us();
-	const int64_t slot_ms = t->pending ? 0 : (now - t->since_us) / 1000 * compute_nodes_held(t);
+	const int64_t nodes = (int64_t)MAX(compute_nodes_held(t), 1); /* BEs may stand in */
+	const int64_t slot_ms = t->pending ? 0 : (now - t->since_us) / 1000 * nodes;
 	if (t->limits.session)
 		think_time_answer(&q->think, admit_session_of(t), now / 1000, slot_ms);
 	if (!t->pending && !a->follows) {

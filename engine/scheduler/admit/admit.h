@@ -40,6 +40,7 @@ struct admit_limits { /* what a query costs, and the limits that hold for it; 0:
 	int64_t cn_demand; /* CN slots that it would use, while BEs do that work for lack of CNs */
 	int64_t session;   /* the connection id, if it uses CNs */
 	int64_t pause_ms, cycle_ms; /* since its session's last query of CNs ended; began */
+	int64_t borrow_ms;          /* after this wait for CNs, idle BEs may stand in for them */
 	int64_t unqueued;           /* 1: it waits only while there is no node */
 };
 
@@ -80,6 +81,11 @@ void admit_leave(struct admit_ticket *t);
 void admit_used(struct admit_ticket *t, int64_t work_ms);
 /* The compute nodes of an admitted query: it is to be planned on them. At most max; how many there are is returned. */
 size_t admit_granted(struct admit_ticket *t, int64_t *out, size_t max);
+/* Whether it (may be NULL) was admitted to BEs in place of the CNs that it asked for; and whether a node is among those that it holds. */
+bool admit_has_borrowed(struct admit_ticket *t);
+bool admit_holds_node(struct admit_ticket *t, int64_t node);
+/* After a failure on borrowed BEs: queries that enter within the next minute wait for CNs. */
+void admit_pause_loans(struct admit *a);
 
 /* Before each task attempt of an admitted query, and after it. GO: there is a slot; it is the attempt's until
  * admit_task_end(). WAIT: ask again after one of the query's tasks has ended, or a little later. GONE: no such node.

@@ -55,7 +55,7 @@ struct queue { /* of a group in a warehouse */
 		users_clock; /* virtual times: among the warehouse's groups, among its users */
 	VEC(struct account *) users; /* who have a query */
 	int beside[BESIDE_CLASSES];  /* its pending queries */
-	int wanting_cns;             /* of those */
+	int wanting_cns, borrowing;  /* of those */
 	double typical_ms;           /* the geometric mean of the work of recent arrivals */
 	int sampled;
 	bool full;       /* while dispatch() looks: the group has no memory for its first */
@@ -118,6 +118,7 @@ struct admit {
 	VEC(struct queue *) queues;
 	int64_t keep_worker_ms; /* monotonic; see admit_keep_worker() */
 	_Atomic bool demand_ended;
+	_Atomic int64_t loans_resume_ms; /* monotonic */
 
 	struct admit_share_config share; /* share.c; ask NULL: nobody shares this queue */
 	bool follows, synced, stop;      /* another FE admits; it knows all of ours */
@@ -172,7 +173,7 @@ enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, i
 void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *from);
 void admit_limits_decode(const json_t *j, struct admit_limits *ret);
 json_t *admit_holds_encode(const struct admit_ticket *t);
-struct hold *admit_hold_of(struct admit_ticket *t, int64_t node);
+struct hold *admit_hold_of(const struct admit_ticket *t, int64_t node);
 int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used);
 void admit_runs(struct admit *a, struct admit_ticket *t); /* it waited, and runs from now on */
 void admit_drop_holds(struct admit_ticket *t);

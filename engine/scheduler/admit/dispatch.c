@@ -134,20 +134,30 @@ static void hold_cns(struct admit *a, struct admit_ticket *t, room_test room)
 	}
 }
 
-static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_test room)
+static void hold_backends(struct admit *a, struct admit_ticket *t)
 {
-	t->way = way;
-	hold_cns(a, t, room);
 	for (int i = 0; i < t->want[BE]; i++) {
 		struct slots *be = admit_find(a, t->be[i]);
 		if (be && be->slots > 0)
 			hold(t, be);
 	}
+}
+
+static void start(struct admit *a, struct admit_ticket *t)
+{
 	admit_runs(a, t);
 	if (t->from) {
 		t->from->waits = true;
 		pthread_cond_broadcast(&a->admitted);
 	}
+}
+
+static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_test room)
+{
+	t->way = way;
+	hold_cns(a, t, room);
+	hold_backends(a, t);
+	start(a, t);
 }
 
 const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t)
@@ -229,6 +239,57 @@ static bool any_slot(const struct admit *a)
 	return a->running.n == 0;
 }
 
+/* Half of a BE's slots and memory are left for its own tables. */
+static bool is_idle_backend(const struct slots *n)
+{
+	return n->kind == BE && 2 * (n->used + n->owed + 1) <= n->slots;
+}
+
+static bool can_lend(const struct admit_ticket *t, const struct slots *n)
+{
+	return is_idle_backend(n) && n->reserved + admit_bytes(t, n->memory) <= n->memory / 2 &&
+	       has_slot_for_group(t, n);
+}
+
+static bool any_loan(const struct admit *a)
+{
+	bool wanted = false, offered = false;
+	for (size_t i = 0; i < a->queues.n; i++)
+		wanted |= a->queues.v[i]->borrowing > 0;
+	for (size_t i = 0; wanted && i < a->nodes.n; i++)
+		offered |= is_idle_backend(a->nodes.v[i]);
+	return offered;
+}
+
+static struct slots *next_lender(const struct admit *a, const struct admit_ticket *t)
+{
+	struct slots *best = NULL;
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		struct slots *n = a->nodes.v[i];
+		if (can_lend(t, n) && !admit_hold_of(t, n->id) &&
+		    (!best || n->slots - n->used > best->slots - best->used))
+			best = n;
+	}
+	return best;
+}
+
+/* The BEs with its dimensions scan too, so they must be idle as well. */
+static bool may_borrow(const struct admit *a, const struct admit_ticket *t)
+{
+	return t->want[CN] && t->limits.borrow_ms && !t->limits.unqueued && !t->limits.cores &&
+	       (clock_mono_us() - t->since_us) / 1000 >= t->limits.borrow_ms &&
+	       !admit_limit_reached(a, t) && bes_have(a, t, can_lend) && next_lender(a, t);
+}
+
+static void lend(struct admit *a, struct admit_ticket *t)
+{
+	t->way = BY_SLOT;
+	hold_backends(a, t);
+	for (struct slots *n; (int)t->holds.n < t->want[CN] && (n = next_lender(a, t));)
+		hold(t, n);
+	start(a, t);
+}
+
 void admit_dispatch(struct admit *a)
 {
 	struct admit_ticket *t = NULL;
@@ -249,4 +310,6 @@ void admit_dispatch(struct admit *a)
 	while (any_beside(a) && (t = admit_fair_next(a, may_run_beside)) != NULL)
 		grant(a, t, t->limits.unqueued || t->limits.cores ? BESIDE : BY_SHORT_SLOT,
 		      has_capacity_beside);
+	while (any_loan(a) && (t = admit_fair_next(a, may_borrow)) != NULL)
+		lend(a, t);
 }

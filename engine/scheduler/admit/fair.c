@@ -89,6 +89,7 @@ static void count_pending(const struct admit_ticket *t, int change)
 {
 	t->queue->beside[t->beside] += change;
 	t->queue->wanting_cns += t->want[CN] ? change : 0;
+	t->queue->borrowing += t->want[CN] && t->limits.borrow_ms ? change : 0;
 }
 
 static void sample_work(struct queue *q, int64_t work_ms)

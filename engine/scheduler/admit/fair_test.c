@@ -222,6 +222,38 @@ static void some_run_beside_the_slots(void **state)
 	end(a);
 }
 
+static void idle_backends_lend_half_of_their_slots(void **state)
+{
+	const struct admit_node nodes[] = {
+		{ .id = 1, .cn = true, .slots = 1, .memory = 100LL * MB },
+		{ .id = 2, .slots = 5, .memory = 100LL * MB }
+	};
+	const struct admit_limits scan = { .work_ms = LARGE, .borrow_ms = 60000 };
+	struct admit_limits huge = scan, limited = scan;
+	struct admit_load load;
+	struct admit *a = make(1);
+	(void)state;
+	huge.bytes = 51LL * MB;
+	limited.all_running = 1;
+	admit_set_nodes(a, nodes, ARRAY_LEN(nodes));
+	assert_false(admit_has_borrowed(asked(a, "g", "u", scan, 61)));
+	assert_true(asked(a, "g", "u", scan, 1)->pending);
+	assert_true(asked(a, "g", "u", (struct admit_limits){ .work_ms = LARGE }, 61)->pending);
+	assert_true(asked(a, "g", "u", huge, 61)->pending);
+	assert_true(asked(a, "g", "u", limited, 61)->pending);
+	struct admit_ticket *first = asked(a, "g", "u", scan, 61),
+			    *second = asked(a, "g", "u", scan, 61),
+			    *third = asked(a, "g", "u", scan, 61);
+	assert_true(!first->pending && !second->pending && third->pending);
+	assert_true(admit_has_borrowed(first) && admit_holds_node(first, 2));
+	admit_get_load(a, &load);
+	assert_int_equal(load.required_slots + load.held_back, 8);
+	assert_int_equal(load.be.required_slots, 0);
+	admit_leave(first);
+	assert_false(third->pending);
+	end(a);
+}
+
 static void history_averages_work_and_keeps_memory(void **state)
 {
 	(void)state;
@@ -248,6 +280,7 @@ int main(void)
 		cmocka_unit_test(what_runs_fits_into_memory),
 		cmocka_unit_test(a_group_at_its_limit_holds_up_no_other),
 		cmocka_unit_test(some_run_beside_the_slots),
+		cmocka_unit_test(idle_backends_lend_half_of_their_slots),
 		cmocka_unit_test(history_averages_work_and_keeps_memory),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

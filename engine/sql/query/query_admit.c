@@ -36,7 +36,7 @@ static int64_t *get_granted(const struct sql_query *q, size_t *ret_n)
 	return granted;
 }
 
-/* BEs can scan FILES() and external tables, but not shared-data tables. */
+/* Whether it reads FILES() or external tables, and no shared-data table. */
 static bool runs_on_either(const struct sql_query *q)
 {
 	bool files = false;
@@ -49,21 +49,24 @@ static bool runs_on_either(const struct sql_query *q)
 	return files;
 }
 
-/* They do so only while there is no CN. */
+/* BEs stand in for CNs: all of them for external files while there is no CN, or those that the queue has lent to the query. */
 static void use_backends(struct sql_query *q)
 {
-	bool files = q->attempt.n_nodes && runs_on_either(q);
-	for (size_t i = 0; i < q->attempt.n_nodes; i++)
-		files = files && q->attempt.nodes[i].role == META_BE;
-	q->attempt.on_backends = files;
-	if (!files)
+	struct sql_attempt *a = &q->attempt;
+	const bool borrowed = admit_has_borrowed(q->ticket);
+	const size_t n = a->n_nodes;
+	a->on_backends = n && (borrowed || runs_on_either(q));
+	for (size_t i = 0; i < n; i++)
+		a->on_backends &= a->nodes[i].role == META_BE;
+	if (!a->on_backends)
 		return;
 	/* Each stands there twice: rows go to tablets from backends alone. */
-	size_t n = q->attempt.n_nodes;
-	q->attempt.nodes = xreallocarray(q->attempt.nodes, 2 * n + 1, sizeof(*q->attempt.nodes));
+	a->nodes = xreallocarray(a->nodes, 2 * n + 1, sizeof(*a->nodes));
 	for (size_t i = 0; i < n; i++) {
-		q->attempt.nodes[q->attempt.n_nodes] = q->attempt.nodes[i];
-		q->attempt.nodes[q->attempt.n_nodes++].role = META_CN;
+		if (borrowed && !admit_holds_node(q->ticket, a->nodes[i].id))
+			continue;
+		a->nodes[a->n_nodes] = a->nodes[i];
+		a->nodes[a->n_nodes++].role = META_CN;
 	}
 }
 

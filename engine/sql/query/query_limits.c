@@ -1,6 +1,7 @@
 /* A query's resource group, its group and session limits, and its estimated cost. */
 #include <math.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
@@ -48,6 +49,16 @@ static double global(struct meta *m, const char *name, double absent)
 	double value = str_eqs(text, "false") ? 0 : absent;
 	(void)str_to_double(text, &value);
 	return fmin(fmax(value, 0), INT32_MAX);
+}
+
+/* A BE starts with a cold cache, so a query first waits as long as it would run. A first CN often takes only seconds to start. */
+static int64_t borrow_ms(const struct sql_query *q, int64_t work_ms)
+{
+	enum { LEAST_MS = 2000, WITHOUT_CN_MS = 10000 };
+	if (!q->cx->session || !q->sink || q->output || !q->attempt.dag->slots_cn ||
+	    !sql_session_bool(q->cx->session, "roost_backend_lending"))
+		return 0;
+	return MAX(q->attempt.dag->needs_cn ? WITHOUT_CN_MS : LEAST_MS, work_ms);
 }
 
 static void add_globals(const struct sql_query *q, struct admit_limits *limits)
@@ -107,6 +118,7 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		.group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
 		.group_running = g->concurrency_limit
 	};
+	ret->borrow_ms = borrow_ms(q, expected.work_ms);
 	add_globals(q, ret);
 	if (s && q->attempt.dag->slots_cn)
 		add_pause(s, ret);

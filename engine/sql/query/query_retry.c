@@ -1,4 +1,5 @@
 /* Why an attempt of a query has failed, and what the next one does differently. session/retry.c has the limits. */
+#include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
@@ -45,6 +46,14 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 	       (!raised || failed_before_join(q));
 }
 
+/* A BE may lack the CNs' memory, or their access to object storage. */
+static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
+{
+	return q->attempt.run_failed && admit_has_borrowed(q->ticket) &&
+	       cause == rpc_general_cause(cause) && !sql_retry_allows(&q->retry, cause) &&
+	       rc != SQL_ERR(1317) && rc != SQL_ERR(3024);
+}
+
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 {
 	if (q->streamed)
@@ -52,6 +61,8 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 	if (rc > 0 && q->attempt.run_failed)
 		return rc == COORD_OVERSIZED ? RPC_CAUSE_BROADCAST : RPC_CAUSE_NODE_LOST;
 	const enum rpc_cause cause = sql_retry_cause(rc, q->cx->binding, q->err);
+	if (may_blame_loan(q, rc, cause))
+		return RPC_CAUSE_NODE_LOST;
 	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
 		return cause;
 	if (sql_retry_allows(&q->retry, cause)) /* an overflow, which changes an unload's columns */
@@ -72,6 +83,10 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 		break;
 	case RPC_CAUSE_NODE_LOST:
 		log_info("query=%s event=replan reason=\"%s\"", q->cx->query_id, q->err->msg);
+		if (admit_has_borrowed(q->ticket)) {
+			admit_pause_loans(q->cx->server->admit);
+			admit_leave(TAKE_PTR(q->ticket));
+		}
 		break;
 	case RPC_CAUSE_BROADCAST:
 		q->n_oversized++;

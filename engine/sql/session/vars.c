@@ -146,6 +146,7 @@ static const struct var {
 	{ "query_timeout", SQL_VAR_INT, "300", OBEYED | SECONDS },
 	{ "resource_group", SQL_VAR_STRING, "", OBEYED },
 	{ "rewrite_count_distinct_to_bitmap_hll", SQL_VAR_BOOL, "true", 0 },
+	{ "roost_backend_lending", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_bucket_hedging", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_bucket_parallel_reads", SQL_VAR_BOOL, "true", OBEYED },
 	{ "roost_driver_transactions", SQL_VAR_BOOL, "false", OBEYED },

@@ -1,0 +1,81 @@
+"""Idle BEs run the queries that wait for CNs."""
+
+import contextlib
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+
+from faults_fixture import Faulty
+from lake_fixture import Lake
+
+REPORT = "SELECT name, sum(f.k) FROM {} f JOIN d.kinds ON f.k % 3 = kinds.k WHERE rand() < 2 GROUP BY 1"
+ANSWER = (("one", sum(range(1, 3001, 3))),)
+SLOTS = 2
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(be=1, cn=1, worker_conf=f"roost_slots = {SLOTS}") as e:
+        rows = "SELECT generate_series AS k FROM TABLE(generate_series(1, 3000))"
+        for statement in ("CREATE DATABASE d", "CREATE TABLE d.kinds (k INT, name VARCHAR(9))", "INSERT INTO d.kinds VALUES (1, 'one')",
+                          f"CREATE TABLE glue.d.facts AS {rows}",
+                          f"CREATE TABLE d.facts PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS {rows}"):
+            e.sql(statement)
+        yield e
+
+
+@contextlib.contextmanager
+def busy_cn(lake):
+    """Fills the CN's slots, and its short-query slot."""
+    executor = lake.executor("cn0")
+    with ThreadPoolExecutor() as pool, contextlib.ExitStack() as resume:
+        os.kill(executor, signal.SIGSTOP)
+        resume.callback(os.kill, executor, signal.SIGCONT)
+        held = [pool.submit(lake.sql, f"SELECT count(*) FROM d.facts WHERE rand() < {2 + i}") for i in range(SLOTS + 1)]
+        lake.wait("the CN is full", lambda: lake.load_document()["running"] == SLOTS + 1)
+        yield pool
+    assert [one.result() for one in held] == [((3000,),)] * (SLOTS + 1)
+
+
+def test_waiting_reports_run_on_the_backend(lake):
+    with busy_cn(lake):
+        for table in "d.facts", "glue.d.facts":
+            assert lake.sql(REPORT.format(table), init_command="SET query_queue_pending_timeout_second = 30") == ANSWER
+
+
+def test_writes_wait_and_lending_can_be_turned_off(lake):
+    with busy_cn(lake):
+        for statement, lending in ("INSERT INTO d.facts SELECT * FROM d.facts", True), (REPORT.format("d.facts"), False):
+            with pytest.raises(pymysql.MySQLError, match="Pending timeout"):
+                lake.sql(statement, init_command=f"SET query_queue_pending_timeout_second = 3, roost_backend_lending = {lending}")
+
+
+@pytest.mark.long("variants")
+def test_a_warehouse_without_a_cn_borrows_later(lake):
+    lake.sql("CREATE WAREHOUSE empty")
+    assert lake.sql(REPORT.format("d.facts"), init_command="SET WAREHOUSE empty") == ANSWER
+
+
+def test_a_query_that_fails_on_the_backend_waits_for_a_cn(tmp_path):
+    """The BE is restarted without access to the directory that stands in for object storage."""
+    bucket = f"\nroost_bucket_path = {tmp_path}"
+    (tmp_path / "roost").mkdir()
+    e = Faulty(be=1, cn=1, s3=False, worker_conf=f"roost_slots = {SLOTS}{bucket}")
+    e.fe_conf += f"{bucket}\naws_s3_path = roost"
+    with e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.facts PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS "
+              "SELECT generate_series AS k FROM TABLE(generate_series(1, 3000))")
+        e.kill("be0")
+        conf = e.folder / "be0.conf"
+        conf.write_text(conf.read_text().replace(bucket, ""))
+        e.back("be0")
+        e.wait_alive()
+        with busy_cn(e) as pool:
+            report = pool.submit(e.sql, "SELECT max(k) FROM d.facts WHERE rand() < 2")
+            e.wait("the BE has failed", lambda: report.done() or "has no roost_bucket_path" in (e.folder / "fe.log").read_text())
+            assert not report.done()
+        assert report.result() == ((3000,),)
