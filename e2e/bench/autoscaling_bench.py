@@ -79,7 +79,8 @@ def comparison(runs: list[dict[str, Any]]) -> Iterator[str]:
 
 def report(measured: dict[str, Any]) -> Iterator[str]:
     runs, close = measured["runs"], Totals([measured["declared"]], "roost") if "declared" in measured else None
-    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 21 minutes on {os.cpu_count()} cores, as root.", "")
+    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 21 minutes on {os.cpu_count()} cores, as root.")
+    yield ""
     if runs:
         yield from comparison(runs)
     if close:

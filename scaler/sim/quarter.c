@@ -24,8 +24,7 @@ static const char usage[] =
 	"  --calendar NAME   regular; uneven; unlisted: uneven, with holidays that the scaler is "
 	"not given (regular)\n"
 	"  --forecast NAME   learned; declared: the usual close is declared too; off (learned)\n"
-	"  --exact           without queries: the pool has the need, or the forecast if that is "
-        "more\n"
+	"  --exact           no queries: the pool has the need, or a higher forecast\n"
 	"  --seeds N         quarters, 1..1000 (1)\n"
 	"  --first-seed N    (1)\n";
 
