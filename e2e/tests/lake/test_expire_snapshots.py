@@ -117,6 +117,25 @@ def test_nothing_is_deleted_if_a_remaining_snapshot_is_unreadable(lake):
     assert t.stored() == before
 
 
+def test_a_copied_directory_leaves_the_originals_files(lake):
+    t = Table(lake, "folder", "original", 1)
+    for o in lake.s3.list_objects_v2(Bucket="lake", Prefix="folder/d/original/")["Contents"]:
+        lake.put(o["Key"].replace("/original/", "/copy/"), lake.s3.get_object(Bucket="lake", Key=o["Key"])["Body"].read())
+    lake.sql("INSERT OVERWRITE folder.d.copy VALUES (7)")
+    with lake.connect() as link:
+        link.query(f"ALTER TABLE folder.d.copy EXECUTE expire_snapshots({ALL})")
+        assert "copied" in str(link.show_warnings())
+    assert t.stored() >= t.needed() and t.rows() == [0]
+
+
+@pytest.mark.parametrize(("name", "value", "arguments"), [
+    ("history.expire.max-snapshot-age-ms", "2555d", ""), ("history.expire.min-snapshots-to-keep", "all", ALL), ("gc.enabled", "no", ALL)])
+def test_a_retention_that_cannot_be_read_stops_the_expiry(lake, name, value, arguments):
+    t = Table(lake, "folder", f"retains_{value}", 2, {name: value})
+    lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({arguments})", name, value)
+    assert len(t.load().snapshots()) == 2
+
+
 def test_a_task_expires_beside_inserts(lake):
     t = Table(lake, "folder", "busy", 2)
     lake.sql(f"SUBMIT TASK tidy SCHEDULE EVERY (INTERVAL 1 DAY) AS ALTER TABLE {t.name} EXECUTE expire_snapshots({ALL})")

@@ -63,9 +63,12 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 	                                    (json_int_t)data_get_int(next, "last-updated-ms", 0)));
 	json_object_set_new(next, "last-updated-ms", json_integer(now));
 	autofree char *directory = metastore_metadata_path(next, "");
-	while ((int64_t)json_array_size(log) >
-	       lake_number(t, "write.metadata.previous-versions-max", LOG_RETAINED)) {
-		json_array_append(expired, data_get(log, "0.metadata-file"));
+	const char *limit = "write.metadata.previous-versions-max";
+	const bool understood = !*lake_property(t, limit) ||
+	                        str_to_i64(str_of(lake_property(t, limit)), &(int64_t){ 0 }) == 0;
+	while ((int64_t)json_array_size(log) > lake_number(t, limit, LOG_RETAINED)) {
+		if (understood)
+			json_array_append(expired, data_get(log, "0.metadata-file"));
 		json_array_remove(log, 0);
 	}
 	int rc = check_size(t, table, next);

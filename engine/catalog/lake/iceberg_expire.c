@@ -102,6 +102,37 @@ static json_t *log_after_last_gap(const json_t *metadata, const json_t *retained
 	return log;
 }
 
+static bool is_count(const json_t *value)
+{
+	int64_t n = -1;
+	return json_is_string(value) ? str_to_i64(data_str(value), &n) == 0 && n >= 0 : !value;
+}
+
+/* A default in place of a retention that cannot be read could delete history that was meant to stay. */
+static int check_retention(const struct lake_table *t, const struct lake_expiry *e)
+{
+	const char *const used[] = {
+		e->older_than_ms ? "" : "history.expire.max-snapshot-age-ms",
+		e->retain_last ? "" : "history.expire.min-snapshots-to-keep",
+		"history.expire.max-ref-age-ms",
+	};
+	const char *gc = lake_property(t, "gc.enabled");
+	if (*gc && strcasecmp(gc, "true") != 0)
+		return err_set(
+			t->m->err, -EINVAL,
+			"cannot expire snapshots: \"gc.enabled\" is %.40s, so other tables may "
+			"use its files",
+			gc);
+	for (size_t i = 0; i < ARRAY_LEN(used); i++)
+		if (*used[i] &&
+		    !is_count(json_object_get(json_object_get(t->metadata, "properties"), used[i])))
+			return err_set(t->m->err, -EINVAL,
+			               "cannot expire snapshots: table property \"%s\" must be a "
+			               "string with a non-negative integer, not \"%.40s\"",
+			               used[i], lake_property(t, used[i]));
+	return 0;
+}
+
 /* The next metadata, or NULL if nothing expires. */
 static json_t *without_expired(const struct lake_table *t, const struct lake_expiry *e, int64_t now)
 {
@@ -161,10 +192,8 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 		int rc = reload(t, &table, &view);
 		if (rc < 0)
 			return unknown ? in_doubt(t->m->err) : rc;
-		if (strcasecmp(lake_property(&view, "gc.enabled"), "false") == 0)
-			return err_set(t->m->err, -EINVAL,
-			               "cannot expire snapshots: \"gc.enabled\" is false, so other "
-			               "tables may use its files");
+		if (check_retention(&view, e) < 0)
+			return t->m->err->code;
 		_cleanup_json_ json_t *next = without_expired(&view, e, now);
 		if (!next)
 			return 0;

@@ -83,6 +83,27 @@ static int visit_snapshots(const struct reach *r, const json_t *metadata, const 
 	return read_all(r, lists, NULL);
 }
 
+static bool is_inside(const char *path, const char *directory)
+{
+	autofree char *joined = metastore_join(directory, ""), *prefix = canonical(str_of(joined)),
+		      *name = canonical(str_of(path));
+	return *directory && str_starts(str_of(name), prefix);
+}
+
+/* The metadata of a copied directory still names the original's location. */
+static int check_location(const struct lake_table *t)
+{
+	const char *path = data_text(t->is, "metadata_location");
+	if (!*path || is_inside(path, t->location) ||
+	    is_inside(path, lake_property(t, "write.metadata.path")))
+		return 0;
+	return err_set(
+		t->m->err, -EPERM,
+		"its metadata is outside its location %s, so the files may belong to a table "
+		"from which it was copied",
+		t->location);
+}
+
 /* Files elsewhere were imported, and may still belong to another table. */
 static int delete_own(const struct lake_table *t, json_t *garbage, size_t *ret_files)
 {
@@ -116,7 +137,7 @@ int lake_purge(const struct lake_table *t, const json_t *before, const json_t *e
 {
 	_cleanup_json_ json_t *garbage = json_object(), *old = json_object(), *live = json_object();
 	const struct reach gone = { t, true, garbage, old }, kept = { t, false, garbage, live };
-	if (visit_snapshots(&gone, before, expired) < 0 ||
+	if (check_location(t) < 0 || visit_snapshots(&gone, before, expired) < 0 ||
 	    visit_snapshots(&kept, t->metadata, json_object_get(t->metadata, "snapshots")) < 0)
 		return t->m->err->code;
 	const size_t without_data = json_object_size(garbage);
