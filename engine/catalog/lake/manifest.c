@@ -79,11 +79,12 @@ static int fetch(struct metastore *m, const json_t *job, struct lake_item *to)
 	return rc < 0 ? err_wrap(m->err, "%s", data_text(job, "path")) : 0;
 }
 
-/* By catalog: another's keys may not open it. */
+/* By catalog: another's keys may not open it. By UUID: a recreated table may reuse the path. */
 static json_t *job_of(const struct lake_table *t, const char *path, int64_t bytes)
 {
-	autofree char *key = xasprintf("%s %lld %s", bytes < 0 ? "list" : "manifest",
-	                               (long long)t->catalog, path);
+	autofree char *key =
+		xasprintf("%s %lld %s %s", bytes < 0 ? "list" : "manifest", (long long)t->catalog,
+	                  data_text(t->metadata, "table-uuid"), path);
 	return json_pack("{s:o, s:o, s:I}", "key", json_string_nocheck(key), "path",
 	                 json_string_nocheck(path), "bytes", (json_int_t)bytes);
 }
