@@ -82,6 +82,7 @@ static int infer(struct metastore *m, const json_t *files, json_t **ret)
 		uniform &= same_types(first, fields);
 	}
 	*ret = json_incref(uniform ? first : merged);
+	field_settle(*ret);
 	DATA_EACH(field, *ret)
 		field_mark(field, "inferred", true);
 	return 0;

@@ -5,7 +5,10 @@
  *   at? (its place in a Hive table), partition:true? (Hive's: in no file), required?, doc?, unwritable?}
  *   of a table also: positional? (matched by `at`), length? and padded? (VARCHAR(n), CHAR(n)), nanos?, default? (Iceberg's
  *   initial-default), unsupported? (its declared type; reading it fails)
- *   of a file also: instant? (in UTC), zone? (of ORC's writer), julian?, nanos?, unordered? (its statistics cannot be trusted),
+ *   of a file also: instant? (in UTC), zone? (of ORC's writer), julian?, nanos?, int96?, unordered? and uncounted? (its bounds or
+ *   NULL counts cannot be trusted), untyped? (always NULL; the type is a placeholder), empty? (only NULLs, and the type is a guess),
+ *   wide? (the scale of a decimal of over 38 digits, which DuckDB would round and the scan returns as its bytes),
+ *   masked? (a false NULL count makes DuckDB return NULL for its values),
  *   read_as? (in a selection of its columns, where positions are lost: the `at` of the table's field)
  * Thread: plain values. Limits: FIELD_DEPTH_MAX levels. */
 #ifndef ROOST_ENGINE_FORMATS_FIELD_H

@@ -3,7 +3,9 @@
 #include <errno.h>
 
 #include "engine/common/formats/records.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/fit.h"
+#include "engine/common/types/parts.h"
 #include "engine/common/types/types.h"
 #include "engine/common/types/names.h"
 #include "lib/base/mem.h"
@@ -26,7 +28,7 @@ static int integer_digits(const char *name)
 		if (strcmp(name, integers[i].name) == 0)
 			return integers[i].digits;
 	struct types_type t = types_parse(name);
-	return t.kind == TYPES_DECIMAL ? t.precision - t.scale : -1;
+	return t.kind == TYPES_DECIMAL || t.kind == TYPES_DECIMAL256 ? t.precision - t.scale : -1;
 }
 
 /* The scan checks the values of a BIGINT column, but not those inside nested ones. */
@@ -46,6 +48,10 @@ static char *wider(const char *a, const char *b, bool nested)
 	int left = integer_digits(a), right = integer_digits(b),
 	    scale = x.scale > y.scale ? x.scale : y.scale;
 	int precision = (left > right ? left : right) + scale;
+	if (left >= 0 && right >= 0 && (x.kind == TYPES_DECIMAL256 || y.kind == TYPES_DECIMAL256))
+		return precision <= TYPES_DECIMAL256_MAX
+		               ? types_text(types_decimal256(precision, scale))
+		               : xstrdup("VARCHAR");
 	if (left >= 0 && right >= 0 && x.kind != TYPES_DECIMAL && y.kind != TYPES_DECIMAL)
 		return xstrdup(left > right ? a : b);
 	if (left >= 0 && right >= 0 && precision <= DECIMAL_DIGITS)
@@ -57,18 +63,35 @@ static char *wider(const char *a, const char *b, bool nested)
 
 static const json_t *merge_named(json_t *all, const json_t *more, bool nested);
 
-/* A new field without the ids and flags of either file; NULL if their shapes differ. */
+/* Whether a column without values takes the type of the other. */
+static bool yields(const json_t *field, const json_t *other, bool nested)
+{
+	if (!json_object_get(field, "empty") || json_object_get(other, "untyped"))
+		return json_object_get(field, "untyped") != NULL;
+	autofree char *type = wider(data_text(field, "type"), data_text(other, "type"), nested);
+	return types_kind_of(type) == TYPES_VARCHAR;
+}
+
+/* A new field without the ids and conversions of either file; NULL if their shapes differ. */
 static json_t *merge_two(const json_t *a, const json_t *b, bool nested)
 {
 	struct str name = str_of(data_text(a, "name"));
+	if (yields(b, a, nested))
+		b = a;
+	else if (yields(a, b, nested))
+		a = b;
 	const char *kind = data_text(a, "kind");
 	if (strcmp(kind, data_text(b, "kind")) != 0)
 		return NULL;
 	if (!*kind) {
 		autofree char *type = wider(data_text(a, "type"), data_text(b, "type"), nested);
-		return field_new(name, strcmp(field_stored(a), field_stored(b)) == 0
-		                               ? field_stored(a)
-		                               : type);
+		json_t *merged = field_new(name, strcmp(field_stored(a), field_stored(b)) == 0
+		                                         ? field_stored(a)
+		                                         : type);
+		field_mark(merged, "untyped", json_object_get(a, "untyped"));
+		field_mark(merged, "empty",
+		           json_object_get(a, "empty") && json_object_get(b, "empty"));
+		return merged;
 	}
 	_cleanup_json_ json_t *kids = json_array();
 	if (*kind == 's' &&
@@ -104,8 +127,22 @@ int field_merge(json_t *all, const json_t *more, struct err *err)
 	           : 0;
 }
 
+void field_settle(json_t *fields)
+{
+	static const char *const of_file[] = { "id",    "instant",   "julian",    "nanos",
+		                               "int96", "unordered", "uncounted", "untyped",
+		                               "empty", "wide",      "masked" };
+	DATA_EACH(field, fields) {
+		for (size_t i = 0; i < ARRAY_LEN(of_file); i++)
+			json_object_del(field, of_file[i]);
+		field_settle(json_object_get(field, "fields"));
+	}
+}
+
 bool field_holds(const json_t *wanted, const json_t *stored)
 {
+	if (json_object_get(stored, "empty"))
+		return true;
 	_cleanup_json_ json_t *merged = merge_two(wanted, stored, false);
 	return data_is(merged, "type", data_text(wanted, "type"));
 }

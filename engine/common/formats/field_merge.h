@@ -6,6 +6,8 @@
 
 /* Adds `more` to the array `all`, matching names. -EINVAL names a column whose types have no common one. */
 int field_merge(json_t *all, const json_t *more, struct err *err);
+/* Makes inferred fields those of a table: removes what holds for single files. An id would select Iceberg's rules. */
+void field_settle(json_t *fields);
 /* Whether merging `stored` would leave the type of `wanted` as it is. */
 bool field_holds(const json_t *wanted, const json_t *stored);
 /* Merges the columns $1, $2… of the first `rows` records into `all`. cut: the text is only the start of its file.

@@ -9,6 +9,8 @@
 
 #include "engine/common/formats/compact.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/formats/parquet_trust.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/names.h"
 #include "lib/base/mem.h"
 #include "lib/base/vec.h"
@@ -214,15 +216,25 @@ enum {
 	LOGICAL_MAP = 2,
 	LOGICAL_LIST,
 	LOGICAL_TIMESTAMP = 8,
+	LOGICAL_UNKNOWN = 11,
+	LOGICAL_FLOAT16 = 15,
 	PHYSICAL_INT96 = 3,
-	PHYSICAL_BYTES = 6,
-	CONVERTED_UINT_8 = 11,
-	CONVERTED_UINT_64 = 14
+	PHYSICAL_FLOAT,
+	PHYSICAL_DOUBLE,
+	PHYSICAL_BYTES,
+	CONVERTED_UINT_32 = 13,
+	CONVERTED_UINT_64
 };
 
 struct writer { /* what the rest of the footer implies for all columns */
-	bool julian, julian_int96, signed_order;
-	bool detailed; /* for parquet_schema() */
+	bool julian, julian_int96, pandas;
+};
+
+struct schema {
+	struct writer writer;
+	bool detailed;  /* for parquet_schema() */
+	json_t *leaves; /* in the order of their chunks */
+	VEC(struct parquet_trust) trust;
 };
 
 struct element {
@@ -259,6 +271,7 @@ static void read_property(struct bytes *in, struct writer *w)
 	bool spark = str_eqs(pair[0], "org.apache.spark.version");
 	bool both = (spark && str_starts(pair[1], "2.")) ||
 	            (str_eqs(pair[0], "writer.date.proleptic") && str_eqs(pair[1], "false"));
+	w->pandas |= str_eqs(pair[0], "pandas");
 	w->julian |= both || str_eqs(pair[0], "org.apache.spark.legacyDateTime");
 	w->julian_int96 |= (spark && (both || str_starts(pair[1], "3.0."))) ||
 	                   str_eqs(pair[0], "org.apache.spark.legacyINT96");
@@ -266,16 +279,13 @@ static void read_property(struct bytes *in, struct writer *w)
 
 static struct writer writer_of(struct bytes in)
 {
-	enum { PROPERTIES = 5, CREATED_BY, COLUMN_ORDERS };
-	struct writer w = { .signed_order = true };
+	enum { PROPERTIES = 5 };
+	struct writer w = { 0 };
 	int type;
 	for (int64_t id = 0; compact_field(&in, &id, &type);) {
-		w.signed_order &= id != COLUMN_ORDERS;
 		if (id == PROPERTIES && type == COMPACT_LIST)
 			for (uint64_t n = compact_list(&in, &type); n && !in.bad; n--)
 				read_property(&in, &w);
-		else if (id == CREATED_BY && type == COMPACT_BINARY)
-			w.signed_order &= !str_starts(compact_text(&in), "DuckDB");
 		else
 			compact_skip(&in, type);
 	}
@@ -302,6 +312,25 @@ static struct element read_element(struct bytes *in)
 
 #define NAME_OF(names, i) ((uint64_t)(i) < ARRAY_LEN(names) ? (names)[i] : NULL)
 
+static bool is_wide_decimal(const struct element *e)
+{
+	return e->of[CONVERTED] == CONVERTED_DECIMAL && e->of[PRECISION] > TYPES_DECIMAL_MAX &&
+	       e->of[PHYSICAL] >= PHYSICAL_BYTES;
+}
+
+/* Beyond the widest DECIMAL, only a string has all digits. */
+static json_t *wide_decimal(const struct element *e)
+{
+	char type[64] = "VARCHAR";
+	const int64_t scale = e->of[SCALE] < 0 ? 0 : e->of[SCALE];
+	if (e->of[PRECISION] <= TYPES_DECIMAL256_MAX && scale <= e->of[PRECISION])
+		types_print(types_decimal256((int)e->of[PRECISION], (int)scale), type,
+		            sizeof(type));
+	json_t *f = field_new(e->name, type);
+	json_object_set_new(f, "wide", json_integer(scale));
+	return f;
+}
+
 static json_t *leaf(const struct element *e, struct writer w)
 {
 	static const char *const physical[] = { "BOOLEAN", "INTEGER", "BIGINT", "TIMESTAMP",
@@ -313,6 +342,8 @@ static json_t *leaf(const struct element *e, struct writer w)
 		                                 "SMALLINT",  [19] = "VARCHAR" };
 	static const char *const logical[] = { [1] = "VARCHAR", [6] = "DATE",  "TIME",
 		                               "TIMESTAMP",     [14] = "UUID", "FLOAT" };
+	if (is_wide_decimal(e))
+		return wide_decimal(e);
 	char decimal[40];
 	(void)snprintf(decimal, sizeof(decimal), "DECIMAL(%d,%d)", (int)e->of[PRECISION],
 	               e->of[SCALE] < 0 ? 0 : (int)e->of[SCALE]);
@@ -323,9 +354,6 @@ static json_t *leaf(const struct element *e, struct writer w)
 	type = type ? type : NAME_OF(physical, e->of[PHYSICAL]);
 	json_t *f = type ? field_new(e->name, type) : NULL;
 	bool time = types_kind_of(data_text(f, "type")) == TYPES_DATETIME;
-	bool is_unsigned =
-		e->of[PHYSICAL] >= PHYSICAL_BYTES ||
-		(e->of[CONVERTED] >= CONVERTED_UINT_8 && e->of[CONVERTED] <= CONVERTED_UINT_64);
 	field_mark(f, "instant", time && !e->local);
 	field_mark(f, "nanos", e->nanos);
 	field_mark(f, "julian",
@@ -333,9 +361,46 @@ static json_t *leaf(const struct element *e, struct writer w)
 	                   ? w.julian_int96
 	                   : w.julian &&
 	                             (time || types_kind_of(data_text(f, "type")) == TYPES_DATE));
-	field_mark(f, "unordered",
-	           e->of[PHYSICAL] == PHYSICAL_INT96 || (w.signed_order && is_unsigned));
+	field_mark(f, "int96", e->of[PHYSICAL] == PHYSICAL_INT96);
+	field_mark(f, "untyped", e->of[LOGICAL] == LOGICAL_UNKNOWN);
 	return f;
+}
+
+static enum parquet_order order_of(const struct element *e)
+{
+	const int64_t physical = e->of[PHYSICAL], converted = e->of[CONVERTED];
+	if (physical == PHYSICAL_INT96 || is_wide_decimal(e))
+		return PARQUET_ORDER_NONE;
+	if (physical == PHYSICAL_FLOAT || physical == PHYSICAL_DOUBLE ||
+	    e->of[LOGICAL] == LOGICAL_FLOAT16)
+		return PARQUET_ORDER_FLOAT;
+	if (physical >= PHYSICAL_BYTES)
+		return converted == CONVERTED_DECIMAL ? PARQUET_ORDER_DECIMAL : PARQUET_ORDER_BYTES;
+	return converted == CONVERTED_UINT_32 || converted == CONVERTED_UINT_64
+	               ? PARQUET_ORDER_UNSIGNED
+	               : PARQUET_ORDER_SIGNED;
+}
+
+static struct parquet_trust trust_of(const struct element *e)
+{
+	const int64_t second = e->millis ? 1000 : e->nanos ? 1000000000 : 1000000;
+	return (struct parquet_trust){ .order = order_of(e),
+		                       .second = e->of[LOGICAL] == LOGICAL_TIMESTAMP ? second : 0 };
+}
+
+static void add_trust(struct schema *s, struct str footer)
+{
+	parquet_trust(footer, s->trust.v, s->trust.n);
+	DATA_EACH(f, s->leaves) {
+		const struct parquet_trust *t = &s->trust.v[f_at];
+		field_mark(f, "unordered", !t->ordered);
+		field_mark(f, "uncounted", !t->counted);
+		field_mark(f, "masked", t->masked && !json_object_get(f, "stored"));
+		/* pandas gives these types to a column in which it found no value. */
+		field_mark(f, "empty",
+		           t->empty && !t->masked && s->writer.pandas &&
+		                   (data_is(f, "type", "DOUBLE") || data_is(f, "type", "BLOB")));
+	}
 }
 
 /* "Lists" and "Maps" of LogicalTypes.md, with the forms of older writers. A repeated kid has come as a list. */
@@ -366,7 +431,7 @@ static void add_details(json_t *f, const struct element *e, int level)
 	                                    (json_int_t)e->of[LOGICAL], "millis", e->millis));
 }
 
-static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int depth, int level)
+static json_t *read_fields(struct bytes *in, struct schema *s, int64_t n, int depth, int level)
 {
 	json_t *fields = json_array();
 	if (depth == DEPTH_MAX)
@@ -375,14 +440,16 @@ static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int dep
 		struct element e = read_element(in);
 		const int own = level + (e.of[REPETITION] > 0);
 		_cleanup_json_ json_t *kids =
-			e.of[CHILDREN] > 0 ? read_fields(in, w, e.of[CHILDREN], depth + 1, own)
+			e.of[CHILDREN] > 0 ? read_fields(in, s, e.of[CHILDREN], depth + 1, own)
 					   : NULL;
-		json_t *f = kids ? group(&e, kids) : leaf(&e, w);
-		if (w.detailed)
+		json_t *f = kids ? group(&e, kids) : leaf(&e, s->writer);
+		if (!kids && json_array_append(s->leaves, f) == 0)
+			vec_push(&s->trust, trust_of(&e));
+		if (s->detailed)
 			add_details(f, &e, own);
 		if (e.of[REPETITION] == REPEATED)
 			f = field_new_nested(e.name, "list", json_pack("[o]", f));
-		if (e.of[REPETITION] == REPEATED && w.detailed)
+		if (e.of[REPETITION] == REPEATED && s->detailed)
 			json_object_set_new(f, "level", json_integer(level));
 		if (e.of[FIELD_ID] >= 0)
 			json_object_set_new(f, "id", json_integer(e.of[FIELD_ID]));
@@ -395,14 +462,16 @@ static json_t *read_fields(struct bytes *in, struct writer w, int64_t n, int dep
 static int read_schema(struct str footer, bool detailed, json_t **ret, struct err *err)
 {
 	struct bytes in = bytes_of(footer);
-	struct writer w = writer_of(in);
-	w.detailed = detailed;
+	_cleanup_json_ json_t *leaves = json_array();
+	struct schema s = { .writer = writer_of(in), .detailed = detailed, .leaves = leaves };
 	int type;
 	int64_t id = 0;
 	while (compact_field(&in, &id, &type) && id != 2)
 		compact_skip(&in, type);
 	(void)compact_list(&in, &type);
-	_cleanup_json_ json_t *fields = read_fields(&in, w, read_element(&in).of[CHILDREN], 0, 0);
+	_cleanup_json_ json_t *fields = read_fields(&in, &s, read_element(&in).of[CHILDREN], 0, 0);
+	add_trust(&s, footer);
+	vec_free(&s.trust);
 	if (in.bad || id != 2 || !json_array_size(fields))
 		return err_set(err, -EBADMSG, "the footer of a Parquet file is broken");
 	*ret = TAKE_PTR(fields);

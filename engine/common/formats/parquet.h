@@ -22,6 +22,10 @@ enum {
 	PARQUET_RANGES_MAX = 1 << 20,
 };
 
+/* In microseconds: the years 0 to 9999 in any time zone. An INT96 beyond them may have wrapped around, and is read as NULL. */
+#define PARQUET_TIME_MIN INT64_C(-62167305600000000)
+#define PARQUET_TIME_MAX INT64_C(253402387199999999)
+
 struct parquet_range {
 	int64_t at, end; /* aligned, but for the end of the file */
 };
@@ -33,7 +37,7 @@ int parquet_footer(const char tail[PARQUET_TAIL], int64_t file_bytes, int64_t *r
 /* The same of an open file; and its footer without the tail, into an empty buffer. */
 int parquet_footer_bytes(int fd, int64_t size, int64_t *ret, struct err *err);
 int parquet_footer_read(int fd, int64_t size, struct buf *out, struct err *err);
-/* Its columns, as field.h has them. */
+/* Its columns, as field.h has them. Every reader takes types, conversions and the trust in statistics from this description. */
 int parquet_fields(struct str footer, json_t **ret, struct err *err);
 /* The same for a decoder. Each field also has `level`, the definition level from which it is not NULL, `millis`, and the numbers of
  * its SchemaElement, or -1: `physical`, `bytes` (type_length), `converted` and `logical`. */

@@ -169,6 +169,7 @@ struct import_column {
 	bool unlike_list;         /* a formatted amount has more than digits and commas */
 	uint64_t scales;          /* a bit for each number of decimal places */
 	bool compact_dates;
+	bool guessed;  /* the Parquet files so far have no value that gives it a type */
 	bool verbatim; /* a string by --strings or --types */
 	bool nulls;    /* the file's NULL marker applies */
 	bool retyped;  /* the table's string column is empty, and can become a DECIMAL */

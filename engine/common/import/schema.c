@@ -322,6 +322,11 @@ static void add_parquet_type(const json_t *field, struct buf *out)
 		                                  { "INTEGER", "INT" } };
 	const char *type = data_text(field, "type");
 	bool is_struct = data_is(field, "kind", "struct");
+	const struct types_type parsed = types_parse(type);
+	if (parsed.kind == TYPES_DECIMAL256) {
+		(void)buf_addf(out, "DECIMAL(%d,%d)", parsed.precision, parsed.scale);
+		return;
+	}
 	if (!data_get(field, "kind")) {
 		for (size_t i = 0; i < ARRAY_LEN(renamed); i++)
 			type = strcmp(type, renamed[i][0]) == 0 ? renamed[i][1] : type;
@@ -366,14 +371,20 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 		text_dates |= c->text_dates;
 		buf_reset(&type);
 		add_parquet_type(field, &type);
-		if (in == im->inputs && !c->sql_type)
-			c->sql_type = buf_take(&type);
-		else if (!str_eq(buf_str(&type), str_of(c->sql_type)) ||
-		         json_array_size(fields) != im->columns.n)
+		const bool first = in == im->inputs && !c->sql_type,
+			   guessed = data_get(field, "untyped") || data_get(field, "empty"),
+			   fits = guessed || c->guessed ||
+		                  str_eq(buf_str(&type), str_of(c->sql_type));
+		if (!first && (!fits || json_array_size(fields) != im->columns.n))
 			return err_set(
 				err, -EINVAL,
 				"%s: the columns differ from those of %s, or a name occurs twice",
 				in->name, im->inputs->name);
+		if (first || c->guessed) {
+			free(c->sql_type);
+			c->sql_type = buf_take(&type);
+			c->guessed = guessed;
+		}
 	}
 	if (o->excluded && !text_dates && !im->job->dry_run)
 		return err_set(err, -EINVAL,

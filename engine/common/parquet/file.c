@@ -6,7 +6,7 @@
 #include "lib/data/json.h"
 
 /* Field IDs of FileMetaData, RowGroup, ColumnChunk, ColumnMetaData and Statistics. */
-enum { FILE_GROUPS = 4, FILE_CREATED_BY = 6 };
+enum { FILE_GROUPS = 4 };
 enum { GROUP_CHUNKS = 1, GROUP_ROWS = 3 };
 enum {
 	CHUNK_PATH = 1,
@@ -150,7 +150,7 @@ static int parse_footer(struct parquet_file *f, struct str footer, struct err *e
 	struct bytes in = bytes_of(footer);
 	const struct compact_struct file = compact_read(&in);
 	DATA_EACH(field, fields)
-		parquet_add_column(f, field, file.bytes[FILE_CREATED_BY]);
+		parquet_add_column(f, field);
 	struct bytes groups = bytes_of(file.bytes[FILE_GROUPS]);
 	uint64_t n = compact_list(&groups, &type);
 	if (n * f->leaves.n > CHUNKS_MAX)
@@ -181,6 +181,18 @@ int parquet_file_open(int fd, struct parquet_file **ret, struct err *err)
 	if (rc == 0)
 		*ret = TAKE_PTR(f);
 	return rc;
+}
+
+void parquet_file_distrust(struct parquet_file *f)
+{
+	for (size_t i = 0; i < f->leaves.n; i++)
+		f->leaves.v[i].ordered = f->leaves.v[i].counts_nulls = false;
+	for (size_t i = 0; i < f->chunks.n; i++) {
+		struct parquet_chunk_info *c = &f->chunks.v[i];
+		c->bounds = parquet_bounds_of(&f->leaves.v[i % f->leaves.n], (struct str){ 0 },
+		                              (struct str){ 0 }, -1);
+		c->column_index = c->bloom = (struct parquet_range){ 0 };
+	}
 }
 
 void parquet_file_free(struct parquet_file *f)

@@ -15,7 +15,7 @@
 
 struct parquet_column {
 	char *name;
-	char *type; /* as parquet_fields() has it; "" if its type, a codec or an encoding is not supported */
+	char *type; /* as parquet_fields() has it, or BLOB if `wide`; "" if its type, a codec or an encoding is not supported */
 	enum segment_kind kind;
 	bool nested;
 	size_t node, first_leaf, n_leaves; /* the module's own */
@@ -34,6 +34,8 @@ struct parquet_file {
 };
 
 int parquet_file_open(int fd, struct parquet_file **ret, struct err *err);
+/* Discards its statistics, page indexes and Bloom filters. Call it before the file is shared. */
+void parquet_file_distrust(struct parquet_file *f);
 void parquet_file_free(struct parquet_file *f);
 DEFINE_CLEANUP(struct parquet_file, parquet_file_free)
 

@@ -87,7 +87,7 @@ SEGMENT_INLINE struct parquet_chunk_info *parquet_chunks_of(struct parquet_place
 int parquet_read_at(int fd, struct parquet_range range, void *to, struct err *err);
 
 /* schema.c. field: of parquet_schema(). */
-void parquet_add_column(struct parquet_file *f, const json_t *field, struct str created_by);
+void parquet_add_column(struct parquet_file *f, const json_t *field);
 
 /* statistics.c. A bound's p is NULL and nulls is negative if they are absent. */
 struct parquet_bounds parquet_bounds_of(const struct parquet_leaf *l, struct str min,

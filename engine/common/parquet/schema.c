@@ -61,6 +61,11 @@ static bool choose_conversion(struct parquet_leaf *l, enum xchg_type type, const
 	}
 }
 
+static const char *decoded_type(const json_t *field)
+{
+	return json_object_get(field, "wide") ? "BLOB" : data_text(field, "type");
+}
+
 static bool describe_leaf(struct parquet_leaf *l, const json_t *field)
 {
 	static const uint8_t sizes[] = { 0, 4, 8, 12, 4, 8, 0 };
@@ -69,7 +74,7 @@ static bool describe_leaf(struct parquet_leaf *l, const json_t *field)
 	struct xchg_column type = { 0 };
 	if (physical < 0 || physical > PARQUET_FIXED ||
 	    (physical == PARQUET_FIXED && (bytes < 1 || bytes > SEGMENT_PAGE_MAX)) ||
-	    xchg_type_parse(data_text(field, "type"), &type, NULL) < 0)
+	    xchg_type_parse(decoded_type(field), &type, NULL) < 0)
 		return false;
 	l->physical = (enum parquet_physical)physical;
 	l->bytes = physical == PARQUET_FIXED ? (size_t)bytes : sizes[physical];
@@ -80,7 +85,7 @@ static bool describe_leaf(struct parquet_leaf *l, const json_t *field)
 	if (!choose_conversion(l, type.type, field))
 		return false;
 	l->ordered = !json_object_get(field, "unordered");
-	l->counts_nulls = true;
+	l->counts_nulls = !json_object_get(field, "uncounted");
 	return true;
 }
 
@@ -108,25 +113,15 @@ static bool add_node(struct parquet_file *f, const json_t *field, unsigned repet
 		supported &= add_node(f, field, repetition + 1, true);
 	} else {
 		DATA_EACH(kid, field_kids(field))
-			supported &= add_node(f, kid, repetition + list, false);
+			supported &= add_node(f, kid, repetition + list, false) &&
+			             !json_object_get(kid, "wide");
 	}
 	f->nodes.v[at].size = f->nodes.n - at;
 	f->nodes.v[at].n_leaves = f->leaves.n - node.first_leaf;
 	return supported;
 }
 
-/* Arrow misordered decimals before version 4 (PARQUET-1655), and miscounted the NULLs of dictionaries before 6 (ARROW-12513). */
-static void distrust_old_writers(struct parquet_leaf *l, struct str created_by)
-{
-	const bool before_4 = str_starts(created_by, "parquet-cpp version");
-	if (before_4 && l->conversion == PARQUET_BIG_ENDIAN)
-		l->ordered = false;
-	if (before_4 || str_starts(created_by, "parquet-cpp-arrow version 4.") ||
-	    str_starts(created_by, "parquet-cpp-arrow version 5."))
-		l->counts_nulls = false;
-}
-
-void parquet_add_column(struct parquet_file *f, const json_t *field, struct str created_by)
+void parquet_add_column(struct parquet_file *f, const json_t *field)
 {
 	struct parquet_column c = { .name = xstrdup(data_text(field, "name")),
 		                    .nested = field_kids(field) != NULL,
@@ -134,12 +129,10 @@ void parquet_add_column(struct parquet_file *f, const json_t *field, struct str 
 		                    .first_leaf = f->leaves.n };
 	bool supported = add_node(f, field, 0, false);
 	c.n_leaves = f->leaves.n - c.first_leaf;
-	for (size_t i = c.first_leaf; i < f->leaves.n; i++) {
-		distrust_old_writers(&f->leaves.v[i], created_by);
+	for (size_t i = c.first_leaf; i < f->leaves.n; i++)
 		supported &= !c.nested || f->leaves.v[i].physical != PARQUET_INT96;
-	}
 	c.kind = c.nested ? SEGMENT_BYTES : f->leaves.v[c.first_leaf].kind;
-	c.type = xstrdup(supported ? data_text(field, "type") : "");
+	c.type = xstrdup(supported ? decoded_type(field) : "");
 	f->memory += strlen(c.name) + strlen(c.type);
 	vec_push(&f->columns, c);
 }

@@ -63,13 +63,14 @@ int parquet_read_offsets(const struct parquet_chunk_info *c, int fd, struct parq
 }
 
 /* False: the column index is not usable. */
-static bool parse_page_bounds(const struct parquet_leaf *l, struct str index, size_t n,
-                              struct parquet_bounds *out)
+static bool parse_page_bounds(const struct parquet_leaf *l, struct str index,
+                              const struct parquet_directory *d, struct parquet_bounds *out)
 {
 	enum { NULL_PAGES = 1, MINIMA, MAXIMA, NULL_COUNTS = 5 };
 	const struct compact_struct s = compact_parse(index);
 	struct bytes empty = bytes_of(s.bytes[NULL_PAGES]), minima = bytes_of(s.bytes[MINIMA]),
 		     maxima = bytes_of(s.bytes[MAXIMA]), counts = bytes_of(s.bytes[NULL_COUNTS]);
+	const size_t n = d->pages.n - 1;
 	int type;
 	if (compact_list(&empty, &type) != n || compact_list(&minima, &type) != n ||
 	    compact_list(&maxima, &type) != n)
@@ -80,7 +81,8 @@ static bool parse_page_bounds(const struct parquet_leaf *l, struct str index, si
 		out[i] = parquet_bounds_of(l, compact_text(&minima), compact_text(&maxima), nulls);
 		if (bytes_one(&empty) != COMPACT_TRUE)
 			continue;
-		if (nulls <= 0) /* a writer that keeps no statistics marks every page so */
+		/* Some writers also mark pages for which they have no bounds. */
+		if (!l->counts_nulls || nulls != d->pages.v[i + 1].first - d->pages.v[i].first)
 			return false;
 		out[i] = (struct parquet_bounds){ INT64_MAX, INT64_MIN, true };
 	}
@@ -98,9 +100,8 @@ int parquet_index_bounds(struct parquet_place p, int fd, int64_t first, uint32_t
 	if (rc < 0 || (rc = parquet_read_offsets(c, fd, &d, err)) < 0)
 		return rc;
 	autofree struct parquet_bounds *pages = xcalloc(d.pages.n + 1, sizeof(*pages));
-	const bool usable =
-		d.pages.n && parse_page_bounds(parquet_leaves_of(p), (struct str){ index, bytes },
-	                                       d.pages.n - 1, pages);
+	const bool usable = d.pages.n && parse_page_bounds(parquet_leaves_of(p),
+	                                                   (struct str){ index, bytes }, &d, pages);
 	for (size_t i = 0, page = 0; i < n; i++, first += step) {
 		struct parquet_bounds b =
 			usable ? (struct parquet_bounds){ INT64_MAX, INT64_MIN, false } : c->bounds;

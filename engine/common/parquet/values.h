@@ -8,10 +8,7 @@
 #include "engine/common/parquet/file_priv.h"
 #include "engine/common/parquet/runs.h"
 
-/* The years 0 to 9999. An INT96 beyond them may have wrapped around; it becomes PARQUET_NO_TIME, and then NULL. */
-#define PARQUET_TIME_MIN INT64_C(-62167219200000000)
-#define PARQUET_TIME_MAX INT64_C(253402300799999999)
-#define PARQUET_NO_TIME INT64_MIN
+#define PARQUET_NO_TIME INT64_MIN /* an INT96 beyond PARQUET_TIME_MIN and PARQUET_TIME_MAX */
 
 SEGMENT_INLINE int64_t parquet_nan(unsigned width)
 {

@@ -4,17 +4,24 @@
 
 #include "engine/common/rpc.h"
 #include "engine/common/exchange/wide_type.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/common/types/names.h"
 #include "engine/executor/input/input.h"
 #include "engine/executor/input/merge.h"
 #include "engine/executor/input/share.h"
+#include "engine/executor/lake/lake.h"
+#include "engine/executor/scan/cursor.h"
 #include "engine/executor/scan/deletes.h"
 #include "engine/executor/scan/nested.h"
 #include "lib/data/json.h"
 
+/* (token of a source, index of its part, position, column): the bytes of a string, or the text of a number or of a time's count. */
+#define DUCK_STORED_BYTES "roost_stored_bytes"
+
 struct group { /* the row group of the previous row */
 	uint64_t file, first, rows;
 	const uint64_t *deleted; /* NULL: none */
+	uint32_t index;
 };
 
 static bool find_group(const struct scan_source *keys, uint64_t file, uint64_t row, struct group *g)
@@ -25,7 +32,7 @@ static bool find_group(const struct scan_source *keys, uint64_t file, uint64_t r
 	const struct scan_deletes *d = part->deletes ? part->deletes->data : NULL;
 	if (!part->file) {
 		*g = (struct group){ file, 0, d ? 8 * (d->bytes - sizeof(*d)) : UINT64_MAX,
-			             d ? d->bits : NULL };
+			             d ? d->bits : NULL, 0 };
 		return row < g->rows;
 	}
 	const struct segment *s = part->file->segment;
@@ -33,7 +40,8 @@ static bool find_group(const struct scan_source *keys, uint64_t file, uint64_t r
 		if (row - first >= s->group_rows[i])
 			continue;
 		*g = (struct group){ file, first, s->group_rows[i],
-			             d && d->rows ? d->bits + i * SEGMENT_GROUP_WORDS : NULL };
+			             d && d->rows ? d->bits + i * SEGMENT_GROUP_WORDS : NULL,
+			             (uint32_t)i };
 		return true;
 	}
 	return false;
@@ -65,24 +73,138 @@ static void is_live(duckdb_function_info info, duckdb_data_chunk args, duckdb_ve
 	}
 }
 
-int duck_fallback_register(duckdb_connection con, struct err *err)
+static struct scan_block *read_stored(struct scan_reader *r, struct scan_file *file, uint32_t group,
+                                      const char *column, struct scan_type *ret_type)
+{
+	const int at = file ? segment_find(file->segment, column) : -1;
+	if (at >= 0 && scan_type_parse(file->segment->columns[at].type, ret_type))
+		return scan_reader_page(r, file, (uint32_t)at, group);
+	(void)err_set(
+		&r->err, -EINVAL,
+		"cannot read column '%s', which has over 38 digits or false NULL counts, from "
+		"a Parquet file that is damaged or uses a codec other than Snappy, gzip, zstd "
+		"and LZ4_RAW",
+		column);
+	return NULL;
+}
+
+static struct str bytes_at(const struct scan_type *type, const struct segment_page *page,
+                           size_t row, char text[TYPES_BIG_TEXT])
+{
+	if (type->kind == SEGMENT_BYTES)
+		return segment_string(page, row);
+	if (!scan_is_float(type)) {
+		struct types_big number;
+		types_big_of_integer(segment_wide(page, row), (int)type->scale, &number);
+		return types_big_text(&number, text);
+	}
+	const union {
+		int64_t bits;
+		float narrow;
+		double wide;
+	} real = { scan_float_order(type->width, (int64_t)segment_wide(page, row)) };
+	(void)snprintf(text, TYPES_BIG_TEXT, "%.17g",
+	               type->width == sizeof(float) ? real.narrow : real.wide);
+	return str_of(text);
+}
+
+static void stored_bytes(duckdb_function_info info, duckdb_data_chunk args, duckdb_vector out)
+{
+	const idx_t n = duckdb_data_chunk_get_size(args);
+	if (!n)
+		return;
+	autofree char *token = str_dup(scan_vector_string(argument(args, 0))),
+		      *column = str_dup(scan_vector_string(argument(args, 3)));
+	_cleanup_(scan_source_releasep) struct scan_source *holder = scan_source_find(token);
+	const uint64_t *files = argument(args, 1), *rows = argument(args, 2);
+	struct scan_reader reader = { 0 };
+	struct scan_block *page = NULL;
+	struct scan_type type = { 0 };
+	char text[TYPES_BIG_TEXT];
+	struct group g = { 0 };
+	duckdb_vector_ensure_validity_writable(out);
+	for (idx_t i = 0; i < n; i++) {
+		if (!page || files[i] != g.file || rows[i] - g.first >= g.rows) {
+			scan_cache_release(TAKE_PTR(page));
+			if (find_group(holder, files[i], rows[i], &g))
+				page = read_stored(&reader, holder->parts.v[g.file].file, g.index,
+				                   column, &type);
+		}
+		if (!page) {
+			duckdb_scalar_function_set_error(
+				info, reader.err.code
+					      ? reader.err.msg
+					      : "a file has more rows than its footer declares");
+			break;
+		}
+		if (segment_is_null(page->data, rows[i] - g.first)) {
+			duckdb_validity_set_row_invalid(duckdb_vector_get_validity(out), i);
+			continue;
+		}
+		const struct str value = bytes_at(&type, page->data, rows[i] - g.first, text);
+		duckdb_vector_assign_string_element_len(out, i, value.p, value.len);
+	}
+	scan_cache_release(page);
+	scan_reader_close(&reader);
+}
+
+bool duck_fallback_misreads(const json_t *stored)
+{
+	return json_object_get(stored, "wide") || json_object_get(stored, "masked");
+}
+
+char *duck_fallback_value(const json_t *stored, const char *column, struct duck_fallback_row row)
+{
+	const enum types_kind kind = types_kind_of(data_text(stored, "type"));
+	autofree char *name = duck_quoted(data_text(stored, "name"), '\''),
+		      *bytes = xasprintf(DUCK_STORED_BYTES "('%s', CAST(%s AS UBIGINT), %s, %s)",
+	                                 row.holder->token, row.index, row.position, name);
+	if (json_object_get(stored, "wide") || kind == TYPES_VARBINARY)
+		return TAKE_PTR(bytes);
+	return xasprintf(
+		kind == TYPES_DATE ? "cast_to_type(DATE '1970-01-01' + decode(%s)::INTEGER, %s)"
+		: kind == TYPES_DATETIME ? "cast_to_type(make_timestamp(decode(%s)::BIGINT), %s)"
+					 : "cast_to_type(decode(%s), %s)",
+		bytes, column);
+}
+
+void duck_fallback_hold(struct scan_source *holder, const char *path)
+{
+	struct scan_part part = { 0 };
+	(void)scan_cache_open(path, &part.file, &(struct err)ERR_INIT);
+	vec_push(&holder->parts, part);
+}
+
+static bool add_function(duckdb_connection con, const char *name, duckdb_scalar_function_t run,
+                         duckdb_type result, size_t n_parameters)
 {
 	static const duckdb_type parameters[] = { DUCKDB_TYPE_VARCHAR, DUCKDB_TYPE_UBIGINT,
-		                                  DUCKDB_TYPE_BIGINT };
+		                                  DUCKDB_TYPE_BIGINT, DUCKDB_TYPE_VARCHAR };
 	duckdb_scalar_function f = duckdb_create_scalar_function();
-	duckdb_logical_type type = duckdb_create_logical_type(DUCKDB_TYPE_BOOLEAN);
+	duckdb_logical_type type = duckdb_create_logical_type(result);
 	duckdb_scalar_function_set_return_type(f, type);
 	duckdb_destroy_logical_type(&type);
-	for (size_t i = 0; i < ARRAY_LEN(parameters); i++) {
+	for (size_t i = 0; i < n_parameters; i++) {
 		type = duckdb_create_logical_type(parameters[i]);
 		duckdb_scalar_function_add_parameter(f, type);
 		duckdb_destroy_logical_type(&type);
 	}
-	duckdb_scalar_function_set_name(f, DUCK_IS_LIVE);
-	duckdb_scalar_function_set_function(f, is_live);
+	duckdb_scalar_function_set_name(f, name);
+	duckdb_scalar_function_set_function(f, run);
+	if (result == DUCKDB_TYPE_BLOB) /* it returns NULL for arguments that are not */
+		duckdb_scalar_function_set_special_handling(f);
 	duckdb_state state = duckdb_register_scalar_function(con, f);
 	duckdb_destroy_scalar_function(&f);
-	return state == DuckDBError ? err_set(err, -EIO, "cannot register " DUCK_IS_LIVE) : 0;
+	return state == DuckDBSuccess;
+}
+
+int duck_fallback_register(duckdb_connection con, struct err *err)
+{
+	return add_function(con, DUCK_IS_LIVE, is_live, DUCKDB_TYPE_BOOLEAN, 3) &&
+	                       add_function(con, DUCK_STORED_BYTES, stored_bytes, DUCKDB_TYPE_BLOB,
+	                                    4)
+	               ? 0
+	               : err_set(err, -EIO, "cannot register the functions on a file's rows");
 }
 
 struct duck_row_names duck_fallback_names(const struct exec_file *file)
@@ -102,7 +224,7 @@ void duck_fallback_parquet(struct buf *sql, const struct exec_file *first, const
 		(void)buf_addf(sql, ", c%zu AS ", name_at);
 		duck_ident(sql, data_str(name).p);
 	}
-	(void)buf_addf(sql, "%sread_parquet(%s, hive_partitioning = false)",
+	(void)buf_addf(sql, "%sread_parquet(%s, hive_partitioning = false, can_have_nan = true)",
 	               first->stored ? " FROM " : "", paths);
 	for (size_t i = 0; i < json_array_size(first->stored); i++)
 		(void)buf_addf(sql, "%sc%zu", i ? ", " : " AS f(", i);

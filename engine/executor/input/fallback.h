@@ -10,6 +10,18 @@
 #define DUCK_IS_LIVE "roost_is_live"
 int duck_fallback_register(duckdb_connection con, struct err *err);
 
+/* Whether DuckDB's reader would return wrong values for this FIELD of a file, so that the scan has to decode them. */
+bool duck_fallback_misreads(const json_t *stored);
+/* Adds a file to the source that duck_fallback_value() reads. If the scan cannot decode it, that value fails the statement. */
+void duck_fallback_hold(struct scan_source *holder, const char *path);
+struct duck_fallback_row { /* SQL for the index of a row's file in the holder, and for its position */
+	const struct scan_source *holder;
+	const char *index, *position;
+};
+/* Replaces `column`, which is DuckDB's reading of such a FIELD without members. It has the same type, or is the bytes of a `wide`
+ * one; malloc'd. */
+char *duck_fallback_value(const json_t *stored, const char *column, struct duck_fallback_row row);
+
 struct duck_row_names { /* the columns with the index of a row's file, and its position in that file */
 	const char *index, *position;
 };

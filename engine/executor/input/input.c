@@ -266,7 +266,7 @@ static int open_piece(struct duck_task *t, const json_t *input, const struct exe
 		bool shared = file->keep;
 		(void)buf_adds(&from, shared ? "(FROM read_parquet(" : "read_parquet(");
 		duck_literal(&from, path);
-		(void)buf_addc(&from, ')');
+		(void)buf_adds(&from, ", can_have_nan = true)");
 		rc = duck_share_where(&from, input, file->keep, err);
 		(void)buf_adds(&from, shared ? ")" : "");
 		p->from = buf_take(&from);

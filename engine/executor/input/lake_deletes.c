@@ -169,14 +169,19 @@ static int apply_equality(struct job *j, const json_t *members, const json_t *de
 	(void)buf_adds(&sql, ") f SEMI JOIN ");
 	add_reader(&sql, json_object_get(deletes, "paths"));
 	DATA_EACH(f, fields) {
-		autofree char *type = duck_quoted(field_stored(f), '\'');
+		autofree char *name = xasprintf("%s%s", field_stored(f),
+		                                json_object_get(f, "nanos") ? "_NS" : ""),
+			      *type = duck_quoted(name, '\'');
 		(void)buf_addf(&sql, "%s%d: {name: 'c%zu', type: %s, default_value: NULL}",
 		               f_at ? ", " : ", schema = MAP {", (int)data_get_int(f, "id", 0),
 		               f_at, type);
 	}
 	DATA_EACH(f, fields) {
 		autofree char *column = xasprintf("d.c%zu", f_at),
-			      *value = duck_lake_cast("CAST", column, f);
+			      *key = duck_lake_opaque(column), /* it is read whole in any case */
+				      *value = json_object_get(f, "nanos")
+		                                       ? xasprintf("epoch_ns(%s)", key)
+		                                       : duck_lake_cast("CAST", key, f);
 		(void)buf_addf(&sql, "%s %s IS NOT DISTINCT FROM f.c%zu", f_at ? " AND" : "}) d ON",
 		               value, f_at);
 	}

@@ -17,7 +17,8 @@ void duck_lake_group_add(json_t *groups, const struct duck_table *table,
                          const struct scan_part *parts, size_t file, json_t *distinction);
 /* Appends a SELECT of the input's columns, and takes over the parts. */
 int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struct err *err);
-/* Appends a SELECT of all rows with the columns `member`, `pos`, and these FIELDs in UTC as c0, c1 and so on. */
+/* Appends a SELECT of all rows with the columns `member`, `pos`, and these FIELDs in UTC as c0, c1 and so on.
+ * Those with `nanos` are nanoseconds since 1970. */
 int duck_lake_group_keys(const struct duck_lake_group *g, const json_t *fields, struct buf *sql,
                          struct err *err);
 /* Whether DuckDB is to read this stored FIELD: it downloads only the needed members of a struct, and the scan all. */

@@ -6,6 +6,7 @@
 #include "engine/executor/input/lake_priv.h"
 #include "engine/common/rpc.h"
 #include "engine/executor/lake/lake_reader.h"
+#include "engine/executor/scan/declined.h"
 #include "engine/common/formats/field_merge.h"
 #include "engine/common/types/names.h"
 #include "lib/data/json.h"
@@ -16,6 +17,8 @@ struct scan {
 	const struct exec_file *first;
 	const json_t *lake, *format;
 	bool is_scanned; /* the scan reads the stored columns */
+	bool is_refuted; /* DuckDB reads them, and the statistics were seen to be false */
+	const struct scan_source *holder; /* for duck_fallback_value() */
 	struct duck_row_names names;
 	struct buf *sql;
 };
@@ -65,9 +68,12 @@ char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const
 {
 	const struct duck_lake_source source = { .zone = json_object_get(lake, "zone") };
 	const json_t *value = json_object_get(file->values, data_text(field, "name"));
-	if (duck_lake_unsupported(field) ||
-	    !is_constant(file, field, field_match(file->fields, field)))
+	const json_t *stored = field_match(file->fields, field);
+	if (duck_lake_unsupported(field))
 		return NULL;
+	if (!is_constant(file, field, stored))
+		return json_object_get(stored, "untyped") ? duck_lake_cast("CAST", "NULL", field)
+		                                          : NULL;
 	if (!value)
 		return duck_lake_absent(field, source);
 	_cleanup_buf_ struct buf text = BUF_INIT(DUCK_SQL_MAX);
@@ -90,6 +96,18 @@ static const json_t *stored_field(const struct scan *s, const json_t *field)
 		if (str_caseeqs(data_str(name), data_text(there, "name")))
 			return NULL;
 	return there;
+}
+
+static char *column_of(const struct scan *s, const json_t *stored, const char *name)
+{
+	autofree char *quoted = duck_quoted(name, '"'), *column = xasprintf("f.%s", quoted);
+	if (s->holder && duck_fallback_misreads(stored)) {
+		autofree char *index = file_index(s),
+			      *position = xasprintf("f.%s", s->names.position);
+		return duck_fallback_value(
+			stored, column, (struct duck_fallback_row){ s->holder, index, position });
+	}
+	return s->is_refuted ? duck_lake_opaque(column) : TAKE_PTR(column);
 }
 
 static char *value_of(const struct scan *s, const json_t *field)
@@ -126,6 +144,7 @@ static char *value_of(const struct scan *s, const json_t *field)
 	}
 	source.exact = stored && !json_object_get(s->lake, "files");
 	source.stored = stored;
+	source.decoded = s->is_scanned;
 	source.format = stored ? NULL : s->format;
 	source.json = !stored && !data_is(s->format, "kind", "csv");
 	if (source.json) {
@@ -133,9 +152,8 @@ static char *value_of(const struct scan *s, const json_t *field)
 		autofree char *json = duck_lake_member("f.json", name, s->format);
 		return duck_lake_value(field, json, source);
 	}
-	(void)buf_adds(&from, "f.");
-	duck_ident(&from, stored ? data_text(stored, "name") : name);
-	return duck_lake_value(field, buf_cstr(&from), source);
+	autofree char *column = column_of(s, stored, stored ? data_text(stored, "name") : name);
+	return duck_lake_value(field, column, source);
 }
 
 /* A call of one of lake_reader.h; fields is stolen. */
@@ -243,9 +261,17 @@ static void hide_deleted(const struct scan *s)
 	               holder->token, s->names.index, s->names.position);
 }
 
+static bool has_masked(const json_t *stored)
+{
+	bool any = json_object_get(stored, "masked") != NULL;
+	DATA_EACH(kid, field_kids(stored))
+		any = any || has_masked(kid);
+	return any;
+}
+
 bool duck_lake_is_pruned(const json_t *stored)
 {
-	return data_is(stored, "kind", "struct");
+	return data_is(stored, "kind", "struct") && !has_masked(stored);
 }
 
 static bool is_scannable(const struct exec_file *file, const struct scan_part *part)
@@ -257,13 +283,31 @@ static bool is_scannable(const struct exec_file *file, const struct scan_part *p
 	return all;
 }
 
-static struct scan scan_of(const struct duck_lake_group *g, struct buf *sql)
+static bool is_refuted(const struct exec_file *file)
+{
+	return !file->format && !file->records && scan_is_refuted(file->path);
+}
+
+static const struct scan_source *hold_misread(const struct scan *s)
+{
+	bool any = false;
+	DATA_EACH(field, s->first->fields)
+		any |= duck_fallback_misreads(field);
+	struct scan_source *holder = any ? duck_source_new(s->group.table->task) : NULL;
+	for (size_t i = 0; holder && i < s->n; i++)
+		duck_fallback_hold(holder, file_at(s, i)->path);
+	return holder;
+}
+
+static struct scan scan_of(const struct duck_lake_group *g, bool may_scan, struct buf *sql)
 {
 	struct scan s = { *g, json_array_size(g->members),
 		          .lake = json_object_get(g->table->input, "lake"), .sql = sql };
 	s.first = &g->table->files[member(&s, 0)];
 	s.format = s.first->format;
-	s.is_scanned = is_scannable(s.first, &g->parts[member(&s, 0)]);
+	s.is_scanned = may_scan && is_scannable(s.first, &g->parts[member(&s, 0)]);
+	s.is_refuted = !s.is_scanned && is_refuted(s.first);
+	s.holder = s.is_scanned ? NULL : hold_misread(&s);
 	s.names = s.is_scanned ? (struct duck_row_names){ SCAN_VERSION, RPC_ROW_ID }
 	          : s.format   ? (struct duck_row_names){ DUCK_LAKE_FILE, DUCK_LAKE_ROW }
 	                       : duck_fallback_names(s.first);
@@ -275,8 +319,8 @@ void duck_lake_group_add(json_t *groups, const struct duck_table *table,
 {
 	const struct exec_file *f = &table->files[file];
 	_cleanup_json_ json_t *key =
-		json_pack("[O?, O?, O?, b, b, o, o?]", f->fields, f->format, f->stored,
-	                  f->delete_files != NULL, is_scannable(f, &parts[file]),
+		json_pack("[O?, O?, O?, b, b, b, o, o?]", f->fields, f->format, f->stored,
+	                  f->delete_files != NULL, is_scannable(f, &parts[file]), is_refuted(f),
 	                  data_keys(f->values), distinction);
 	autofree char *text = data_json_text(key);
 	if (!json_object_get(groups, text))
@@ -286,7 +330,7 @@ void duck_lake_group_add(json_t *groups, const struct duck_table *table,
 
 int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struct err *err)
 {
-	const struct scan s = scan_of(g, sql);
+	const struct scan s = scan_of(g, true, sql);
 	const struct duck_columns *columns = g->table->columns;
 	(void)buf_adds(sql, sql->len ? " UNION ALL SELECT " : "SELECT ");
 	for (size_t i = 0; i < columns->n; i++) {
@@ -305,16 +349,31 @@ int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struc
 	return 0;
 }
 
+/* Keys are compared as they are stored, although queries see only microseconds. */
+static char *key_of(const struct scan *s, const json_t *field)
+{
+	const json_t *stored = stored_field(s, field);
+	if (!json_object_get(field, "nanos"))
+		return value_of(s, field);
+	autofree char *column = column_of(s, stored, data_text(stored, "name")),
+		      *value = json_object_get(stored, "nanos") ? duck_lake_guarded(stored, column)
+	                                                        : value_of(s, field);
+	return xasprintf("epoch_ns(%s)", value);
+}
+
 int duck_lake_group_keys(const struct duck_lake_group *g, const json_t *fields, struct buf *sql,
                          struct err *err)
 {
-	struct scan s = scan_of(g, sql);
+	bool nanos = false;
+	DATA_EACH(field, fields)
+		nanos |= json_object_get(field, "nanos") != NULL;
+	struct scan s = scan_of(g, !nanos, sql);
 	autofree char *index = file_index(&s);
 	s.lake = NULL; /* and so no zone */
 	(void)buf_addf(sql, "SELECT %s AS member, f.%s - %lld AS pos", index, s.names.position,
 	               (long long)s.is_scanned << RPC_ROW_ID_SHIFT);
 	DATA_EACH(field, fields) {
-		autofree char *value = value_of(&s, field);
+		autofree char *value = key_of(&s, field);
 		(void)buf_addf(sql, ", %s AS c%zu", value, field_at);
 	}
 	(void)buf_adds(sql, " FROM ");

@@ -16,14 +16,15 @@ int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, st
 /* lake_error.c: after a task has failed, adds the file and row group that caused it to err, if one did. */
 void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err);
 
-/* lake_value.c: the table's `field` made of the expression `from`; malloc'd. */
+/* lake_value.c: the table's `field` made of the expression `from`; malloc'd. Of a `wide` column, `from` is the bytes. */
 struct duck_lake_source {
 	const json_t *zone;   /* the session's: a name, or seconds east of UTC */
 	const json_t *stored; /* the FIELD in the file; NULL: from is text, or JSON */
 	const json_t *format; /* serde.h's; NULL: the text is from the table's metadata */
 	bool json;
-	bool quoted; /* by types_json_quote() */
-	bool exact;  /* a value that the field's type would round is an error */
+	bool quoted;  /* by types_json_quote() */
+	bool exact;   /* a value that the field's type would round is an error */
+	bool decoded; /* by the scan, which itself obeys the trust in statistics */
 	int depth;
 };
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);
@@ -40,6 +41,16 @@ char *duck_lake_absent(const json_t *field, struct duck_lake_source source);
 char *duck_lake_member(const char *object, const char *name, const json_t *format); /* of JSON */
 char *duck_lake_cast(const char *how, const char *from, const json_t *field);
 char *duck_lake_zoned(const char *from, const json_t *zone, bool to_utc);
+/* The same value, but DuckDB neither applies a filter on it to a file's statistics nor draws conclusions from them. */
+char *duck_lake_opaque(const char *from);
+/* The value of a stored FIELD, opaque unless its statistics can be trusted. */
+char *duck_lake_guarded(const json_t *stored, const char *from);
+/* The exact text of a `wide` FIELD, from its bytes. */
+char *duck_lake_wide(const json_t *stored, const char *bytes);
+/* Fails the statement. DuckDB has rounded a `wide` FIELD inside a nested value. */
+#define DUCK_LAKE_NESTED_WIDE                                                                      \
+	"error('cannot read a DECIMAL of more than 38 digits inside an ARRAY, MAP or STRUCT of a " \
+	"Parquet file')"
 char *duck_quoted(const char *text, char quote);
 
 /* lake_write.c, by an output's "lake": the columns as files have them; a row's partition as a JSON array; COPY's option. */

@@ -1,6 +1,7 @@
 /* The scalar functions that lake_value.c converts values with. */
 #include "engine/common/formats/calendar.h"
 #include "engine/common/formats/serde.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/executor/functions/values.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/db/ids.h"
@@ -38,6 +39,32 @@ static bool utf8(const struct duck_vector *args, idx_t at, const struct duck_vec
 	return duck_put_text(out, at, lines_decode(bytes, LINES_UTF8, &scratch));
 }
 
+/* (two's complement in big-endian order, scale) */
+static bool wide_decimal(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
+{
+	enum { BYTES_MAX = TYPES_BIG_DIGITS * 2 / 5 }; /* a byte has fewer than 2.5 digits */
+	const struct str bytes = duck_text_at(args, at);
+	const int64_t scale = *number(&args[1], at);
+	if (bytes.len > BYTES_MAX || scale < 0 || scale > TYPES_BIG_SCALE)
+		return duck_refuse(
+			"cannot read a Parquet decimal of over %d bytes or %d decimal places",
+			BYTES_MAX, TYPES_BIG_SCALE);
+	struct types_big v = { .negative = bytes.len && *bytes.p & 0x80, .scale = (int)scale };
+	uint8_t digits[TYPES_BIG_DIGITS]; /* the least significant first */
+	for (size_t i = 0; i < bytes.len; i++) {
+		unsigned carry = (uint8_t)(v.negative ? ~bytes.p[i] : bytes.p[i]);
+		carry += v.negative && i + 1 == bytes.len;
+		for (int k = 0; k < v.n; k++, carry /= 10)
+			digits[k] = (uint8_t)((carry += digits[k] * 256U) % 10);
+		for (; carry; carry /= 10)
+			digits[v.n++] = (uint8_t)(carry % 10);
+	}
+	for (int k = 0; k < v.n; k++)
+		v.digits[k] = (char)('0' + digits[v.n - 1 - k]);
+	char text[TYPES_BIG_TEXT];
+	return duck_put_text(out, at, types_big_text(&v, text));
+}
+
 static bool from_julian(const struct duck_vector *args, idx_t at, const struct duck_vector *out)
 {
 	*number(out, at) = calendar_from_julian(*number(args, at));
@@ -71,6 +98,7 @@ duckdb_state duck_lake_functions_register(duckdb_connection con)
 		  T(TIMESTAMP),
 		  { T(VARCHAR), T(BIGINT), T(VARCHAR) } },
 		{ "roost_lake_utf8", utf8, T(VARCHAR), { T(BLOB) } },
+		{ "roost_lake_decimal", wide_decimal, T(VARCHAR), { T(BLOB), T(BIGINT) } },
 		{ "roost_from_julian", from_julian, T(TIMESTAMP), { T(TIMESTAMP) } },
 		{ "roost_from_nanos", from_nanos, T(TIMESTAMP), { T(BIGINT) } },
 		{ "roost_orc_instant", orc_instant, T(TIMESTAMP), { T(TIMESTAMP) } },

@@ -1,6 +1,7 @@
 /* Converts a file's column to the column of an external table. */
 #include "engine/executor/lake/lake.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/formats/parquet.h"
 #include "engine/common/formats/serde.h"
 #include "engine/common/types/types.h"
 #include "engine/common/types/names.h"
@@ -31,6 +32,27 @@ char *duck_lake_zoned(const char *from, const json_t *zone, bool to_utc)
 	int east = (int)json_integer_value(zone);
 	return east ? xasprintf("(%s %c to_seconds(%d))", from, to_utc ? '-' : '+', east)
 	            : xstrdup(from);
+}
+
+char *duck_lake_opaque(const char *from)
+{
+	return xasprintf("list_transform([%s], lambda __v: __v)[1]", from);
+}
+
+static bool is_trusted(const json_t *stored)
+{
+	return !json_object_get(stored, "unordered") && !json_object_get(stored, "uncounted");
+}
+
+char *duck_lake_guarded(const json_t *stored, const char *from)
+{
+	return is_trusted(stored) ? xstrdup(from) : duck_lake_opaque(from);
+}
+
+char *duck_lake_wide(const json_t *stored, const char *bytes)
+{
+	return xasprintf("roost_lake_decimal(%s, %lld)", bytes,
+	                 (long long)data_get_int(stored, "wide", 0));
 }
 
 /* The last of equal keys counts. */
@@ -105,12 +127,17 @@ static char *of_stored(const json_t *field, const char *from, struct duck_lake_s
 	char *sql = xstrdup(from);
 	bool hive = !json_object_get(field,
 	                             "id"); /* Iceberg's schema alone decides what a time means */
-	/* The lambda keeps filters away from the statistics. An INT96 beyond DATETIME's range may have wrapped around. */
-	if (json_object_get(s.stored, "unordered"))
-		become(&sql, xasprintf("list_transform([%s], lambda __v: %s)[1]", sql,
-		                       types_kind_of(data_text(s.stored, "type")) == TYPES_DATETIME
-		                               ? "if(year(__v) BETWEEN 0 AND 9999, __v, NULL)"
-		                               : "__v"));
+	const enum types_kind wanted = types_kind_of(data_text(field, "type"));
+	if (json_object_get(s.stored, "wide") && !s.depth)
+		become(&sql, duck_lake_wide(s.stored, sql));
+	else if (json_object_get(s.stored, "wide") && wanted != TYPES_DOUBLE &&
+	         wanted != TYPES_FLOAT)
+		become(&sql,
+		       xasprintf("if(%s IS NULL, NULL::VARCHAR, " DUCK_LAKE_NESTED_WIDE ")", sql));
+	if (json_object_get(s.stored, "int96") && !s.decoded)
+		become(&sql,
+		       xasprintf("if(epoch_us(%1$s) BETWEEN %2$lld AND %3$lld, %1$s, NULL)", sql,
+		                 (long long)PARQUET_TIME_MIN, (long long)PARQUET_TIME_MAX));
 	if (json_object_get(s.stored, "nanos"))
 		become(&sql, xasprintf("roost_from_nanos(epoch_ns(%s))", sql));
 	if (json_object_get(s.stored, "zone"))
@@ -167,9 +194,12 @@ static char *plain(const json_t *field, const char *from, struct duck_lake_sourc
 	                                        : "%s",
 	                               from);
 	become(&sql, s.stored ? of_stored(field, sql, s) : of_text(field, sql, s.format));
-	if (s.exact && may_round(types_parse(data_text(s.stored, "type")),
-	                         types_parse(data_text(field, "type"))))
+	const struct types_type type = types_parse(data_text(field, "type"));
+	if (s.exact && may_round(types_parse(data_text(s.stored, "type")), type))
 		become(&sql, unrounded(field, sql, s.stored));
+	if (s.stored && type.kind == TYPES_DECIMAL256)
+		become(&sql, xasprintf("roost_decimal_pack(CAST(%s AS VARCHAR), %d, %d, 1)", sql,
+		                       type.precision, type.scale));
 	if (data_is(field, "stored", "UUID") || data_is(field, "stored", "TIME"))
 		become(&sql, xasprintf("CAST(%s AS %s)", sql, field_stored(field)));
 	become(&sql, duck_lake_cast(s.stored ? "CAST" : "TRY_CAST", sql, field));
@@ -289,17 +319,18 @@ static char *of_map(const json_t *field, const char *from, struct duck_lake_sour
 	                 from, keys, values);
 }
 
-static bool is_same_type(const json_t *field, const json_t *stored)
+static bool is_same_type(const json_t *field, const json_t *stored, bool decoded)
 {
-	static const char *const converted[] = { "instant", "zone", "julian", "nanos",
-		                                 "unordered" };
+	static const char *const converted[] = { "instant", "zone",  "julian",
+		                                 "nanos",   "int96", "wide" };
 	bool alike = !json_object_get(field, "stored") && !json_object_get(field, "padded") &&
 	             data_is(stored, "type", data_text(field, "type"));
 	for (size_t i = 0; i < ARRAY_LEN(converted); i++)
 		alike = alike && !json_object_get(stored, converted[i]);
 	DATA_EACH(kid, field_kids(field)) {
 		const json_t *there = json_array_get(field_kids(stored), kid_at);
-		alike = alike && is_same_type(kid, there) &&
+		alike = alike && is_same_type(kid, there, decoded) &&
+		        (decoded || is_trusted(there)) &&
 		        (!data_is(field, "kind", "struct") ||
 		         field_match(field_kids(stored), kid) == there);
 	}
@@ -321,9 +352,10 @@ enum duck_lake_conversion duck_lake_conversion(const json_t *field, const json_t
 	if (duck_lake_unsupported(field))
 		return DUCK_LAKE_COMPUTE;
 	if (field_kids(field) || field_kids(stored))
-		return is_same_type(field, stored) ? DUCK_LAKE_CAST : DUCK_LAKE_COMPUTE;
+		return is_same_type(field, stored, true) ? DUCK_LAKE_CAST : DUCK_LAKE_COMPUTE;
 	if ((json_object_get(field, "stored") && !zoned) || json_object_get(field, "padded") ||
-	    json_object_get(stored, "zone") || (hive && json_object_get(stored, "julian")))
+	    json_object_get(stored, "zone") || json_object_get(stored, "wide") ||
+	    (hive && json_object_get(stored, "julian")))
 		return DUCK_LAKE_COMPUTE;
 	return zoned || (hive && json_object_get(stored, "instant")) ? DUCK_LAKE_LOCALIZE
 	                                                             : DUCK_LAKE_CAST;
@@ -331,8 +363,12 @@ enum duck_lake_conversion duck_lake_conversion(const json_t *field, const json_t
 
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source)
 {
+	if (json_object_get(source.stored, "untyped"))
+		return duck_lake_cast("CAST", "NULL", field);
+	autofree char *guarded = duck_lake_guarded(source.decoded ? NULL : source.stored, from);
+	from = guarded;
 	if (!field_kids(field) ||
-	    (source.stored && (is_same_type(field, source.stored) ||
+	    (source.stored && (is_same_type(field, source.stored, source.decoded) ||
 	                       !data_is(source.stored, "kind", data_text(field, "kind")))))
 		return plain(field, from, source);
 	source.json = !source.stored;

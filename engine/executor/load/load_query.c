@@ -2,18 +2,26 @@
  * It returns one value for each of the table's columns, then the row number.
  * Parquet and ORC files get a statement each, because a union would round their values to a common type. */
 #include <errno.h>
+#include <fcntl.h>
 #include <strings.h>
+#include <sys/stat.h>
 
+#include "engine/common/formats/field.h"
+#include "engine/common/formats/parquet.h"
+#include "engine/common/types/decimal256.h"
+#include "engine/executor/input/fallback.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/load/load_priv.h"
 #include "engine/executor/types/nested.h"
+#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 struct duck_load_query {
 	struct duck_session session;
 	struct buf values; /* SELECT … FROM */
 	duckdb_prepared_statement statement;
-	size_t file; /* that the statement reads */
+	size_t file;                /* that the statement reads */
+	struct scan_source *holder; /* of that file, for duck_fallback_value() */
 	struct duck_columns columns;
 	pthread_mutex_t lock;
 	duckdb_result result;
@@ -35,19 +43,83 @@ int duck_load_expression(const struct duck_load *l, const json_t *tree, struct b
 	return rc;
 }
 
+/* NULL: DuckDB reports what is wrong with the file. */
+static json_t *describe(const char *path)
+{
+	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	_cleanup_buf_ struct buf footer = { 0 };
+	struct stat st;
+	json_t *fields = NULL;
+	if (fd >= 0 && fstat(fd, &st) == 0 &&
+	    parquet_footer_read(fd, st.st_size, &footer, NULL) == 0)
+		(void)parquet_fields(buf_str(&footer), &fields, NULL);
+	return fields;
+}
+
+/* The path of a loaded file does not identify its bytes, so nothing of it may stay cached. */
+static void release_holder(struct duck_load_query *q)
+{
+	if (q->holder && q->holder->parts.v->file)
+		scan_cache_forget(q->holder->parts.v->file->path);
+	scan_source_releasep(&q->holder);
+	q->holder = NULL;
+}
+
+/* The depth of a type is limited where it is parsed. */
+static bool has_decimal(const struct duck_target *t)
+{
+	bool any = t->type == XCHG_DECIMAL || t->wide_precision;
+	for (size_t i = 0; !any && t->children && i < t->parts.of.n; i++)
+		any = has_decimal(&t->children[i]);
+	return any;
+}
+
+static bool loads_decimals(const struct duck_load *l, const char *name)
+{
+	for (const struct duck_load_column *c = l->table.columns; c < l->table.columns + l->table.n;
+	     c++)
+		if (strcasecmp(c->name, name) == 0)
+			return has_decimal(&c->target);
+	return false;
+}
+
+static char *stored_value(const struct duck_load *l, const json_t *fields, const char *name)
+{
+	struct duck_load_query *q = l->query;
+	const json_t *stored = field_by_name(fields, name);
+	autofree char *quoted = duck_quoted(name, '"'), *column = xasprintf("f.%s", quoted);
+	if (field_kids(stored) && types_has_decimal256(types_parse(data_text(stored, "type"))) &&
+	    loads_decimals(l, name))
+		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
+	if (!duck_fallback_misreads(stored))
+		return duck_lake_guarded(stored, column);
+	if (field_by_name(fields, "file_row_number"))
+		return xstrdup(
+			"CAST(error('cannot load a column with over 38 digits or false NULL counts "
+			"from a file that has a column named file_row_number') AS VARCHAR)");
+	if (!q->holder)
+		duck_fallback_hold(q->holder = scan_source_new(), l->paths.v[q->file]);
+	autofree char *value = duck_fallback_value(
+		stored, column, (struct duck_fallback_row){ q->holder, "0", "f.file_row_number" });
+	return json_object_get(stored, "wide") ? duck_lake_wide(stored, value) : TAKE_PTR(value);
+}
+
 static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struct err *err)
 {
 	const json_t *values =
 		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
 	bool orc = data_is(l->input, "format", "orc");
+	_cleanup_json_ json_t *fields = orc ? NULL : describe(l->paths.v[at]);
+	release_holder(l->query);
 	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
 	for (size_t i = 0; i < l->fields.n; i++) {
 		const char *constant =
 			json_string_value(json_object_get(values, l->fields.v[i].name));
 		autofree char *name = duck_quoted(l->fields.v[i].name, '"');
-		autofree char *value = i < l->stored_fields ? xasprintf("f.%s", name)
-		                       : constant           ? duck_quoted(constant, '\'')
-		                                            : xstrdup("NULL");
+		autofree char *value = i < l->stored_fields
+		                               ? stored_value(l, fields, l->fields.v[i].name)
+		                       : constant ? duck_quoted(constant, '\'')
+		                                  : xstrdup("NULL");
 		/* Expressions were typed for fields that are strings. */
 		(void)buf_addf(sql,
 		               ", %1$s AS __roost_field%2$zu, CASE WHEN typeof(%1$s) = 'BLOB' THEN "
@@ -59,7 +131,7 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 		duck_literal(sql, l->paths.v[at]);
 	else if (duck_lake_orc_file(l->paths.v[at], data_get(l->options, "zone"), sql, err) < 0)
 		return err->code;
-	(void)buf_adds(sql, orc ? " f)" : "], hive_partitioning = false) f)");
+	(void)buf_adds(sql, orc ? " f)" : "], hive_partitioning = false, can_have_nan = true) f)");
 	return 0;
 }
 
@@ -198,6 +270,7 @@ void duck_load_query_free(struct duck_load_query *q)
 	duck_load_query_rewind(q);
 	duckdb_destroy_prepare(&q->statement);
 	duck_session_close(&q->session);
+	release_holder(q);
 	duck_columns_clear(&q->columns);
 	buf_free(&q->values);
 	free(q);

@@ -369,7 +369,7 @@ static int read_file(const char *path, struct scan_file **ret, struct err *err)
 	struct scan_parquet *parquet = NULL;
 	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd >= 0 && !str_ends(str_of(path), SEGMENT_SUFFIX) && scan_is_parquet(fd)) {
-		if (scan_parquet_open(fd, &parquet, &s, err) < 0)
+		if (scan_parquet_open(path, fd, &parquet, &s, err) < 0)
 			return err_wrap(err, "%s", path);
 	} else if ((fd < 0 ? err_errno(err, "open") : segment_open(fd, &s, err)) < 0) {
 		return err_wrap(err, "segment %s", path);

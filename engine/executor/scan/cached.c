@@ -8,7 +8,7 @@
 #include "lib/base/fd.h"
 
 /* Raise it when extents are cut otherwise or a value is converted otherwise: data caches outlive a release. */
-enum { CACHED_VERSION = 1 };
+enum { CACHED_VERSION = 2 };
 enum { DICTIONARIES_BYTES = 64 << 20 };
 
 struct scan_fill {

@@ -1,6 +1,11 @@
 #include "engine/executor/scan/declined.h"
 
+#include <fcntl.h>
+#include <stdatomic.h>
+
+#include "engine/executor/scan/object.h"
 #include "lib/base/clock.h"
+#include "lib/base/fd.h"
 
 enum { FILE_MS = 3600 * 1000, SCHEMA_MS = 60 * 1000, MARKS = 4096 };
 
@@ -8,6 +13,8 @@ static struct mark {
 	_Atomic uint64_t hash;
 	_Atomic int64_t until_ms;
 } marks[MARKS];
+
+static _Atomic uint64_t refuted[MARKS];
 
 static void set_mark(uint64_t hash, int64_t ms)
 {
@@ -29,6 +36,29 @@ void scan_decline(const struct scan_file *f)
 bool scan_is_declined(const struct scan_file *f)
 {
 	return f->parquet && is_marked(f->id);
+}
+
+void scan_refute(const struct scan_file *f)
+{
+	refuted[f->id % MARKS] = f->id;
+	scan_cache_forget(f->path);
+}
+
+/* The record is stored only now, because the worker drops the cached pieces of a file that failed a task. */
+bool scan_is_refuted(const char *path)
+{
+	const struct scan_piece piece = { .path = path, .column = "", .id = 0 };
+	const uint64_t id = segment_hash_bytes(str_of(path));
+	_cleanup_(fd_closep) int fd = scan_piece_open(&piece);
+	if (fd >= 0)
+		refuted[id % MARKS] = id;
+	if (fd >= 0 || refuted[id % MARKS] != id)
+		return fd >= 0;
+	autofree char *draft = scan_piece_begin(&piece);
+	fd = draft ? open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) : -1;
+	if (fd >= 0)
+		scan_piece_end(&piece, draft, fd_write_all(fd, "\n", 1, NULL) == 0);
+	return true;
 }
 
 void scan_suspect_schema(const struct scan_file *f, uint64_t query)

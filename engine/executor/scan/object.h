@@ -15,8 +15,9 @@ void scan_object_prefetch(const char *path, int64_t at, int64_t end);
 
 /* One file of a cached column. Its bytes are opaque to the worker, and need checksums of their own. */
 struct scan_piece {
-	const char *path;   /* of the object */
-	const char *column; /* the top-level column's name in the object */
+	const char *path; /* of the object */
+	const char *
+		column; /* a top-level column's name; "": a small record, which any object may have */
 	uint64_t
 		id; /* unique in the object: covers the leaf, the rows, the type and the format's version */
 };

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/executor/scan/declined.h"
 #include "engine/executor/scan/parquet_priv.h"
 #include "engine/executor/scan/predicate.h"
 #include "lib/base/fd.h"
@@ -101,13 +102,15 @@ static void describe_groups(struct scan_parquet *p, struct segment *s)
 	}
 }
 
-int scan_parquet_open(int fd, struct scan_parquet **ret, struct segment **ret_segment,
-                      struct err *err)
+int scan_parquet_open(const char *path, int fd, struct scan_parquet **ret,
+                      struct segment **ret_segment, struct err *err)
 {
 	struct parquet_file *f = NULL;
 	int rc = parquet_file_open(fd, &f, err);
 	if (rc < 0)
 		return rc;
+	if (scan_is_refuted(path))
+		parquet_file_distrust(f);
 	const size_t n = f->columns.n, chunks = n * f->group_rows.n;
 	struct scan_parquet *p = xmalloc(sizeof(*p));
 	*p = (struct scan_parquet){ .file = f,

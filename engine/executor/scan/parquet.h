@@ -13,8 +13,8 @@
 
 /* For cache.c, which empties the slots before it frees the file. -E2BIG: only DuckDB can read the file. */
 bool scan_is_parquet(int fd);
-int scan_parquet_open(int fd, struct scan_parquet **ret, struct segment **ret_segment,
-                      struct err *err);
+int scan_parquet_open(const char *path, int fd, struct scan_parquet **ret,
+                      struct segment **ret_segment, struct err *err);
 struct scan_block **scan_parquet_slots(const struct scan_parquet *p, size_t *ret_n);
 bool scan_parquet_has_long_values(const struct scan_parquet *p);
 void scan_parquet_free(struct scan_parquet *p);

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
+#include "engine/executor/scan/declined.h"
 #include "engine/executor/scan/kernels.h"
 #include "engine/executor/scan/parquet_priv.h"
 #include "lib/base/fd.h"
@@ -86,11 +87,13 @@ static int decode(struct stream *s, uint32_t group, struct segment_page **ret, s
 		parquet_reader_free(TAKE_PTR(s->decoder));
 		return rc;
 	}
-	if (!obeys_zone(s->address, page, seen))
+	if (!obeys_zone(s->address, page, seen)) {
+		scan_refute(r->file);
 		return err_set(
 			err, -ERANGE,
 			"column '%s' is damaged: a value contradicts its statistics or its type",
 			r->file->segment->columns[s->address.column].name);
+	}
 	scan_chunk_of(scan_extent_start(s->address))->spent += cost;
 	if (s->fill)
 		scan_fill_add(s->fill, group, page);

@@ -203,6 +203,7 @@ static int infer(struct found *f, json_t *columns, struct err *err)
 			             s->err.msg);
 		json_decref(s->fields);
 	}
+	field_settle(columns);
 	return rc;
 }
 

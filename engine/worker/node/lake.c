@@ -114,6 +114,8 @@ static void add_read(const json_t *all, const json_t *wanted, json_t *read)
 		if (found && !field_by_name(read, data_text(found, "name"))) {
 			json_t *copy = json_copy(found);
 			json_object_set(copy, "read_as", json_object_get(field, "at"));
+			if (data_is(found, "type", data_text(field, "type")))
+				json_object_del(copy, "empty"); /* equal fields share a reader */
 			json_array_append_new(read, copy);
 		}
 	}

@@ -1,0 +1,149 @@
+"""Every reader of a Parquet file obeys one description of its columns: their types, conversions and trust in statistics."""
+import datetime
+import decimal
+import json
+
+import duckdb
+import pyarrow as pa
+import pytest
+from cli_fixture import roost
+from faults_fixture import rng
+from lake_fixture import Lake, parquet, properties
+from lake_tables import DATA, EQUALITIES, Iceberg, with_ids
+
+NEW_YORK = {"init_command": "SET time_zone = 'America/New_York'"}
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(be=1) as e:
+        e.sql("SET GLOBAL enable_query_cache = false")
+        e.sql("CREATE DATABASE own")
+        yield e
+
+
+def folder(lake, name, *bodies):
+    for i, body in enumerate(bodies):
+        lake.put(f"folder/d/{name}/{i}.parquet", body)
+    return f"folder.d.{name}"
+
+
+def files(lake, name, **more):
+    return f"FILES({properties({'path': f's3://lake/folder/d/{name}/*', 'format': 'parquet'} | lake.keys | more)})"
+
+
+def in_footer(body, old, new):
+    at = len(body) - 8 - int.from_bytes(body[-8:-4], "little")
+    assert old in body[at:] and len(old) == len(new)
+    return body[:at] + body[at:].replace(old, new)
+
+
+def plain(number):
+    return number.to_bytes(8, "little")
+
+
+def test_statistics_that_were_seen_to_be_false_are_never_used_again(lake):
+    body = parquet({"x": [1000, 5555, 2000], "s": [{"n": 1}] * 3})
+    table = folder(lake, "refuted", in_footer(body, plain(5555), plain(2000)))
+    assert lake.scalar(f"SELECT sum(x) FROM {table}") == 8555
+    for restarts in (False, True):
+        if restarts:
+            lake.kill("be0")
+            lake.back("be0")
+        for total in ("count(*)", "sum(s.n)"):
+            assert lake.wait("an answer", lambda t=total: lake.sql(f"SELECT {t} FROM {table} WHERE x > 3000")) == ((1,),), (restarts, total)
+
+
+def test_one_contradiction_discredits_every_row_group(lake):
+    body = parquet({"x": [1111, 2222, 3333, 4444], "s": [{"n": 1}] * 4}, row_group_size=2)
+    table = folder(lake, "reversed", in_footer(in_footer(body, plain(2222), plain(1000)), plain(4444), plain(3334)))
+    for total in ("count(*)", "sum(s.n)"):
+        assert lake.scalar(f"SELECT {total} FROM {table} WHERE x > 4000") == 1
+
+
+def test_a_null_count_that_contradicts_the_bounds_is_ignored(lake, tmp_path):
+    values = {"x": -7, "b": True, "f": -0.1, "m": decimal.Decimal("-1.50"), "t": "é", "d": datetime.date(1969, 1, 2),
+              "at": datetime.datetime(2026, 1, 2, 3, 4, 5)}
+    rows = {name: [None] * 21 + [value] * 21 for name, value in values.items()}
+    body = parquet({"k": range(42)} | rows | {"s": [{"n": 1}] * 42, "u": [{"n": n} for n in rows["x"]]})
+    body = in_footer(body, b"\x16\x2a\x28", b"\x16\x54\x28")  # 21 NULLs become 42
+    (tmp_path / "a.parquet").write_bytes(body)
+    roost(lake, "load", tmp_path / "a.parquet", "own.miscounted")
+    table, names = folder(lake, "miscounted", body), ", ".join(f"`{name}`" for name in values)
+    for source, other in (table, "1"), (table, "s.n"), (table, "u.n + 8"), ("own.miscounted", "1"):
+        assert lake.sql(f"SELECT {names}, {other} FROM {source} WHERE x IS NOT NULL") == ((*values.values(), 1),) * 21, (source, other)
+
+
+def test_the_end_of_time_in_int96_is_that_of_int64(lake):
+    end = pa.array([253402300799 + 5 * 3600], pa.timestamp("s", "UTC"))
+    tables = [folder(lake, f"end{old:d}", parquet({"t": end}, use_deprecated_int96_timestamps=old)) for old in (False, True)]
+    lake.sql(f"CREATE TABLE own.ends AS SELECT 1 AS k, t FROM {files(lake, 'end1')}", **NEW_YORK)
+    assert lake.sql("SELECT t FROM own.ends") == ((datetime.datetime(9999, 12, 31, 23, 59, 59),),)
+    int64, int96 = (lake.sql(f"SELECT t, t > '9999-01-01' FROM {table}") for table in tables)
+    assert int96 == int64 and int96[0][1] == 1
+
+
+def test_field_ids_do_not_make_a_folder_an_iceberg_table(lake):
+    row = pa.table({"debit": [100], "credit": [1], "posted": [datetime.datetime(2026, 2, 1, 3, tzinfo=datetime.UTC)]})
+    bodies = [parquet(with_ids(row.select([1, 0, 2]) if i == 3 else row, [1, 2, 3])) for i in range(5)]
+    assert lake.sql(f"SELECT sum(debit), sum(credit), max(posted) FROM {folder(lake, 'numbered', *bodies)}", **NEW_YORK) == (
+        (500, 5, datetime.datetime(2026, 1, 31, 22)),)
+
+
+def test_a_column_that_pandas_filled_with_nan_takes_the_type_of_other_files(lake, tmp_path):
+    bodies = [parquet(pa.table({"k": [1], "paid": paid}, metadata={"pandas": "{}"}))
+              for paid in (pa.nulls(1), pa.array([None], pa.float64()), [True])]
+    paths = [tmp_path / f"{i}.parquet" for i in range(3)]
+    for path, body in zip(paths, bodies):
+        path.write_bytes(body)
+    roost(lake, "load", *paths, "own.paid")
+    for source in folder(lake, "guessed", *bodies), files(lake, "guessed"), "own.paid":
+        assert lake.sql(f"SELECT count(*), sum(paid = true) FROM {source}") == ((3, 1),), source
+
+
+def test_decimals_of_over_38_digits_are_exact(lake, tmp_path):
+    r = rng("wide")
+    numbers = [0, -1, 256, -256, -65536, 10**76 - 1, 1 - 10**76] + [r.randint(-10**n, 10**n) for n in r.choices(range(76), k=17000)]
+    amounts = [decimal.Decimal(f"{n}e-38") for n in numbers] + [None]
+    rows = pa.table({"k": range(len(amounts)), "amount": pa.array(amounts, pa.decimal256(76, 38)), "s": [{"n": 1}] * len(amounts)})
+    (tmp_path / "a.parquet").write_bytes(parquet(rows))
+    roost(lake, "load", tmp_path / "a.parquet", "own.wide")
+    table = folder(lake, "wide", parquet(rows[:100]), parquet(rows[100:]))
+    for source, other in ("own.wide", "1"), (table, "1"), (table, "s.n"), (files(lake, "wide"), "1"):
+        assert [row[0] for row in lake.sql(f"SELECT amount, {other} FROM {source} ORDER BY k")] == amounts, (source, other)
+        assert lake.scalar(f"SELECT sum({other}) FROM {source} WHERE amount < 0") == sum(n < 0 for n in numbers)
+
+
+def test_wide_decimals_in_other_types(lake):
+    amount = decimal.Decimal("1234567890123456.78")
+    wide = pa.array([amount], pa.decimal256(76, 38))
+    table = folder(lake, "mixed", parquet({"a": wide, "l": pa.ListArray.from_arrays([0, 1], wide)}), parquet({"a": [amount]}))
+    for source in table, files(lake, "mixed", schema="a DECIMAL(38,9)"):
+        assert lake.sql(f"SELECT a FROM {source}") == ((amount,),) * 2
+    lake.refused(f"SELECT l FROM {table}", "more than 38 digits")
+
+
+def test_equality_deletes_compare_nanoseconds(lake):
+    for name, zone in ("timestamp_ns", None), ("timestamptz_ns", "UTC"):
+        with duckdb.connect() as duck:
+            t = Iceberg(lake, duck, rng(name), name, "SELECT 1 AS k, NULL::TIMESTAMP_NS AS traded")
+            t.type_of = lambda kind, _, name=name: "int" if kind == "INTEGER" else name
+            times = pa.array([1767225600 * 10**9 + n for n in (1001, 1002, 2600, 3000)], pa.timestamp("ns", zone))
+            rows = pa.table({"k": pa.array(range(4), pa.int32()), "traded": times})
+            t.add_file("data.parquet", parquet(with_ids(rows, [1, 2])), 4, DATA)
+            t.add_file("deletes.parquet", parquet(with_ids(rows.take([0, 2]).select([1]), [2])), 2, EQUALITIES, {135: [2]})
+            t.commit()
+            assert lake.sql(f"SELECT k FROM {t.name} ORDER BY 1", **NEW_YORK) == ((1,), (3,))
+
+
+def test_a_recreated_table_shares_no_cache_with_its_predecessor(lake):
+    for amount in 210, 120:
+        with duckdb.connect() as duck:
+            t = Iceberg(lake, duck, rng("recreated"), "recreated", "SELECT 1::BIGINT AS k")
+            t.add_file("data.parquet", parquet(with_ids(pa.table({"k": [100, amount, 300]}), [1]), compression="none"), 3, DATA)
+            t.commit()
+        metadata = json.load(lake.s3.get_object(Bucket="lake", Key=f"{t.key}/metadata/v1.metadata.json")["Body"])
+        t.put("metadata/v1.metadata.json", json.dumps(metadata | {"table-uuid": f"uuid-{amount}"}).encode())
+        lake.sql(f"REFRESH EXTERNAL TABLE {t.name}")
+        for _ in range(3):
+            assert lake.scalar(f"SELECT /*+ SET_VAR(enable_query_cache = true) */ sum(k) FROM {t.name}") == 400 + amount

@@ -1,0 +1,133 @@
+"""Random tables from real Parquet writers with their default options, compared with the rows that were written."""
+import datetime
+import functools
+import itertools
+import re
+import shutil
+
+import numpy as np
+import parquet_generator as model
+import pyarrow as pa
+import pyarrow.ipc
+import pyarrow.parquet
+import pytest
+from engine_fixture import REPO
+from faults_fixture import rng, rounds
+from lake_fixture import Lake
+from parquet_writers import ENVIRONMENTS, write_all
+
+WRITERS = pytest.mark.parametrize("writer", ENVIRONMENTS)
+DROPS_NAN = ("pandas", "fastparquet")  # they write it as NULL
+FILLED = {"id": [1, 2], "paid": [True, False], "due": [datetime.datetime(2026, 1, 2), None], "amount": [10, 9], "tags": [["a"], None]}
+catalogs = itertools.count()
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(be=1) as e:
+        e.sql("SET GLOBAL enable_query_cache = false")
+        e.sql("SET GLOBAL roost_scan_aggregation_rows = 1000")
+        yield e
+
+
+def written(directory, **tables):
+    for name, rows in tables.items():
+        with pa.ipc.new_file(directory / f"{name}.arrow", rows.schema) as out:
+            out.write_table(rows)
+    write_all(REPO / "build", directory)
+
+
+@pytest.fixture(scope="module", params=range(rounds(1, 12)))
+def case(request, tmp_path_factory):
+    """Large enough for several pages, and in the long form for several row groups."""
+    r, directory = rng(f"writers/{request.param}"), tmp_path_factory.mktemp("writers")
+    columns = model.columns(r, r.randint(80_000, rounds(90_000, 600_000)))
+    empty = pa.table({name: pa.nulls(1) for name in FILLED} | {"id": [3]})
+    written(directory, facts=model.table(columns), filled=pa.table(FILLED), empty=empty)
+    yield request.param, columns, directory
+    shutil.rmtree(directory)
+
+
+def upload(lake, case, writer, table, *files):
+    """Returns the table, and the names of the columns that the writer supports."""
+    number, _, directory = case
+    for i, name in enumerate(files):
+        lake.put(f"folder/d/{table}_{writer}_{number}/{i}.parquet", (directory / f"{name}.{writer}").read_bytes())
+    return f"d.{table}_{writer}_{number}", pa.parquet.read_schema(directory / f"{files[0]}.{writer}").names
+
+
+def cold(lake, table):
+    """Cached columns have exact zone maps, which would hide false statistics. Catalogs share none."""
+    name = f"cold{next(catalogs)}"
+    lake.catalog(name, {"type": "iceberg", "iceberg.catalog.type": "hadoop", "iceberg.catalog.warehouse": "s3://lake/folder"})
+    return f"{name}.{table}"
+
+
+def differences(sql, table, conditions, total):
+    """conditions: {SQL: mask of the rows that pass}"""
+    selects = (f"SELECT {i}, count(*), coalesce(sum({total}), 0) FROM {table} WHERE {where}" for i, where in enumerate(conditions))
+    found = sorted(sql(" UNION ALL ".join(selects)))
+    expected = [(int(mask.sum()), int(np.flatnonzero(mask).sum())) for mask in conditions.values()]
+    return [f"sum({total}) WHERE {where}: {got[1:]}, not {want}"
+            for where, got, want in zip(conditions, found, expected, strict=True) if got[1:] != want]
+
+
+@WRITERS
+def test_filters_find_the_rows_that_were_written(lake, case, writer):
+    number, columns, _ = case
+    table, stored = upload(lake, case, writer, "facts", "facts")
+    r, wrong = rng(f"filters/{number}/{writer}"), []
+    names = [name for name in columns if name in stored]
+    members = [f"s.{name}" for name in names if name.endswith("_late") and "s" in stored]
+    for turn in range(rounds(4, 10)):
+        zone, conditions = model.ZONES[(number + turn) % len(model.ZONES)], {}
+        for name in names + members:
+            c = columns[name.removeprefix("s.")]
+            where, passes = model.filters(r, c.kind, c.seen(zone, writer in DROPS_NAN and name in names))[turn]
+            conditions[where.format(name)] = np.array(passes)[c.rows]
+        sql = functools.partial(lake.sql, init_command=f"SET time_zone = '{zone}'")
+        flat, name = dict(itertools.islice(conditions.items(), len(names))), cold(lake, table)
+        for _ in range(rounds(1, 2)):  # the second run reads cached columns
+            wrong += differences(sql, name, flat, "id")
+        if members:  # a struct sends the file to DuckDB's reader
+            some = r.sample(list(conditions), rounds(6, len(conditions))) + [c for c in conditions if c.startswith(("wide_l", "s.double"))]
+            wrong += differences(sql, name, {c: conditions[c] for c in some}, "s.id")
+    assert not wrong, "\n".join(wrong)
+
+
+@WRITERS
+def test_values_are_those_that_were_written(lake, case, writer):
+    _, columns, _ = case
+    table, stored = upload(lake, case, writer, "facts", "facts")
+    names = [name for name in columns if name in stored and name.endswith("_rare")]
+    ids = sorted({int(i) for name in names for i in np.unique(columns[name].rows, return_index=True)[1]})
+    for zone, more in itertools.product(model.ZONES[:rounds(1, 3)], ["id", "s.id"][:1 + ("s" in stored)]):
+        found = lake.sql(f"SELECT {', '.join(names)}, {more} FROM folder.{table} WHERE id IN {tuple(ids)} ORDER BY id",
+                         init_command=f"SET time_zone = '{zone}'")
+        for at, name in enumerate(names):
+            c = columns[name]
+            seen = c.seen(zone, writer in DROPS_NAN)
+            pairs = [(row[at], seen[c.rows[i]]) for i, row in zip(ids, found, strict=True)]
+            pairs = [(got, model.returned(c.kind, want)) for got, want in pairs if want is None or model.has_literal(c.kind, want)]
+            assert [(got, want) for got, want in pairs if (int(got) if c.kind == "unsigned" and got else got) != want] == [], (name, more)
+
+
+@WRITERS
+def test_an_empty_column_takes_the_type_of_other_files(lake, case, writer):
+    for name, files in ("first", ["empty", "filled"]), ("unsampled", ["filled", "filled", "filled", "empty", "filled"]):
+        table, _ = upload(lake, case, writer, name, *files)
+        path = {"path": f"s3://lake/folder/{table.replace('.', '/')}/*", "format": "parquet", "fill_mismatch_column_with": "null"}
+        n = len(files) - 1
+        for source in f"folder.{table}", f"FILES({', '.join(f'{k!r} = {v!r}' for k, v in (path | lake.keys).items())})":
+            assert lake.sql(f"SELECT count(*), sum(paid = true), max(due), max(amount) FROM {source}") == (
+                (2 * n + 1, n, FILLED["due"][0], 10),), source
+            assert writer == "fastparquet" or lake.scalar(f"SELECT sum(array_length(tags)) FROM {source}") == n
+
+
+@pytest.mark.parametrize("writer", ["pyarrow", "duckdb", "polars2"])
+def test_correct_writers_keep_their_pruning(lake, case, writer):
+    table, _ = upload(lake, case, writer, "facts", "facts")
+    for where in "wide_rare > 1", "narrow_rare > 1", "unsigned_rare < 1", "int_late IS NULL", "double_rare < -3":
+        if (writer, where[0]) != ("duckdb", "d"):  # it writes no bounds for floats with a NaN
+            plan = lake.explain(f"ANALYZE SELECT text_rare FROM {cold(lake, table)} WHERE {where}")
+            assert re.findall(r"(\d+) by zone maps", plan)[:1] == [str(len(case[1]["int_late"].rows))], (where, plan)
