@@ -41,8 +41,9 @@ def test_a_lookup_that_keeps_few_codes_filters_first(both, rest):
     assert "NONE" in rest or skipped(both, sql, "runtime filters") > ROWS * 0.9
 
 
-@pytest.mark.parametrize("select", ["source, sum(amount)", "center, sum(amount)", "source, count(DISTINCT document)", "document, sum(amount)",
-                                    "center, count(DISTINCT reference), count(DISTINCT document)", "month(ts), sum(amount)"])
+@pytest.mark.parametrize("select", ["source, sum(amount)", "center, sum(amount)", "source, count(DISTINCT document)",
+                                    "document, sum(amount)", "center, count(DISTINCT reference), count(DISTINCT document)",
+                                    "month(ts), sum(amount)"])
 def test_few_rows_stay_in_the_scan(both, select):
     for entities in ("'e1', 'e50', 'e199'", "'e7'"):
         assert both.check(f"SELECT {select} FROM facts WHERE entity IN ({entities}) GROUP BY 1") == USED

@@ -1,0 +1,227 @@
+"""A month end: many sessions send the reports of monthend.sql with their own filters, while the journal and a dimension change."""
+import argparse
+import calendar
+import concurrent.futures
+import contextlib
+import dataclasses
+import datetime
+import itertools
+import os
+import pathlib
+import queue
+import random
+import statistics
+import threading
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import duckdb
+
+import scan_bench
+import ssb_oracle
+import tpc_engine
+import workloads
+
+TABLES = {"iceberg": "Iceberg", "deletes": "Iceberg with position deletes", "shared": "Shared-data", "local": "Local"}
+MONTHS, LATE_ROWS = 24, 2000
+SUMMARIES = "roost_scan_summaries"
+Report = tuple[str, str]  # its name, and SQL in which only {journal} is open
+
+
+class Users:
+    """Draws reports in the proportions of their weights."""
+
+    def __init__(self, duck: duckdb.DuckDBPyConnection) -> None:
+        self.chance = random.Random(94)
+        self.sections = [(title.split(), sql) for title, sql in workloads.sections("monthend").items()]
+        self.values = {words[1]: sorted(value for (value,) in duck.execute(sql).fetchall())
+                       for words, sql in self.sections if words[0] == "values"}
+
+    def parameters(self) -> dict[str, Any]:
+        (age,) = self.chance.choices(range(MONTHS), [1 / (1 + age) for age in range(MONTHS)])
+        first = datetime.date(2025 - age // 12, 12 - age % 12, 1)
+        last = first.replace(day=calendar.monthrange(first.year, first.month)[1])
+        drawn = {name: self.chance.choice(values) for name, values in self.values.items()}
+        return drawn | {"first": first, "last": last, "year": first.year, "journal": "{journal}"}
+
+    def draw(self, mix: str, at_least: int) -> list[Report]:
+        deck = [(words[1], sql) for words, sql in self.sections if words[0] == mix for _ in range(int(words[2]))]
+        reports = [(name, sql.format(**self.parameters())) for name, sql in deck * -(-at_least // len(deck))]
+        self.chance.shuffle(reports)
+        return reports
+
+
+class Books:
+    """Changes Roost's tables, and keeps DuckDB's view `books` and its copy of the cost centers equal to them."""
+
+    def __init__(self, duck: duckdb.DuckDBPyConnection, cursor: Any, data: pathlib.Path, table: str) -> None:
+        self.duck, self.cursor, self.steps = duck, cursor, 0
+        self.deletes = table in scan_bench.VOLUMES
+        self.journal = "journal" if self.deletes else f"lake.d.{table}"
+        stored = scan_bench.parquet_files(data, table) if table == "deletes" else "journal"
+        duck.execute(f"""
+            CREATE TEMP TABLE cost_center AS FROM cost_center;
+            CREATE TEMP TABLE late AS FROM journal WHERE posting_date = '2025-12-31' ORDER BY document_id, line_no LIMIT {LATE_ROWS};
+            CREATE TEMP TABLE posted AS FROM late LIMIT 0;
+            CREATE TEMP TABLE reversed (document_id VARCHAR);
+            CREATE TEMP VIEW books AS FROM {stored} ANTI JOIN reversed USING (document_id) UNION ALL FROM posted""")
+        self.reversals = duck.execute("SELECT posting_date, min(document_id) FROM journal WHERE posting_date >= '2025-10-01' "
+                                      "GROUP BY 1 ORDER BY hash(posting_date)").fetchall()
+        columns = workloads.definition("ledger", "journal").split("PRIMARY KEY")[0].replace("journal", "late")
+        cursor.execute(f"{columns} PROPERTIES ('storage_volume' = 'local', 'replication_num' = '1')")
+        rows = duck.execute("FROM late").fetchall()
+        cursor.executemany(f"INSERT INTO late VALUES ({', '.join(['%s'] * len(rows[0]))})", rows)
+        self.rest = ", ".join(duck.sql("FROM late").columns[2:])
+
+    def change(self) -> None:
+        """An append; with every third also a delete in the last quarter, and with every twelfth a cost center changes its department."""
+        self.steps += 1
+        rows = f"SELECT posting_date, concat('late {self.steps} ', document_id), {self.rest} FROM late"
+        self.cursor.execute(f"INSERT INTO {self.journal} {rows}")
+        self.duck.execute(f"INSERT INTO posted {rows}")
+        if self.deletes and self.steps % 3 == 0 and self.reversals:
+            day, document = self.reversals.pop()
+            self.cursor.execute("DELETE FROM journal WHERE posting_date = %s AND document_id = %s", (day, document))
+            self.duck.execute("INSERT INTO reversed VALUES (?)", [document])
+        if self.steps % 12 == 3:
+            move = f"UPDATE cost_center SET department = 'Department {self.steps % 400 + 1}' WHERE cost_center_code = 'CC-{self.steps:06}'"
+            self.cursor.execute(move)
+            self.duck.execute(move)
+
+    @contextlib.contextmanager
+    def changing(self, seconds: float) -> Iterator[None]:
+        ended = threading.Event()
+
+        def work() -> None:
+            while not ended.wait(seconds):
+                self.change()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            writer = pool.submit(work)
+            try:
+                yield
+            finally:
+                ended.set()
+            writer.result()
+
+
+@dataclasses.dataclass
+class Run:
+    cpu: float  # seconds for each report, with the background work that follows
+    responses: list[float]
+
+
+@dataclasses.dataclass
+class Bench:
+    args: argparse.Namespace
+    engine: scan_bench.Engine
+    books: Books
+    users: Users
+    sessions: list[Any]
+
+    def run(self, mix: str, reports: int) -> Run:
+        idle: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        for session in self.sessions:
+            idle.put(session)
+
+        def send(report: Report) -> float:
+            session, began = idle.get(), time.perf_counter()
+            try:
+                session.execute(report[1].format(journal=self.books.journal))
+                return time.perf_counter() - began
+            finally:
+                idle.put(session)
+        before = self.engine.cpu_seconds()
+        with self.books.changing(self.args.changes), concurrent.futures.ThreadPoolExecutor(len(self.sessions)) as pool:
+            responses = list(pool.map(send, self.users.draw(mix, reports)))
+        scan_bench.await_idle([self.engine])
+        return Run((self.engine.cpu_seconds() - before) / len(responses), responses)
+
+    def check(self, mix: str) -> float:
+        """Compares results with DuckDB's. Returns its CPU seconds for each report, on the unchanged journal in its own file."""
+        duck, cursor, seconds = self.books.duck, self.sessions[0], []
+        for name, sql in self.users.draw(mix, self.args.checks):
+            cursor.execute(sql.format(journal=self.books.journal))
+            wrong = ssb_oracle.difference(list(cursor.fetchall()), duck.execute(sql.format(journal="books")).fetchall())
+            assert not wrong, f"{name}: {wrong}\n{sql}"
+            began = time.process_time()
+            duck.execute(sql.format(journal="journal")).fetchall()
+            seconds.append(time.process_time() - began)
+        return statistics.mean(seconds)
+
+    def summaries(self, mix: str) -> str:
+        """CPU time with them relative to without. The caches of results are off, since broad users have few different filters."""
+        if not self.sessions[0].execute(f"SHOW VARIABLES LIKE '{SUMMARIES}'"):
+            return "-"
+        cpu = {"off": 0.0, "auto": 0.0}
+        for setting in ("off", "auto", "auto", "off"):
+            self.set(f"{SUMMARIES} = '{setting}', enable_query_cache = false, roost_enable_result_cache = false")
+            cpu[setting] += self.run(mix, self.args.reports // 8).cpu
+        self.set(f"{SUMMARIES} = DEFAULT, enable_query_cache = DEFAULT, roost_enable_result_cache = DEFAULT")
+        return f"{cpu['auto'] / cpu['off']:.2f}"
+
+    def set(self, variables: str) -> None:
+        for session in self.sessions:
+            session.execute(f"SET {variables}")
+
+    def measure(self, mix: str) -> str:
+        self.run(mix, self.args.reports // 2)
+        with scan_bench.profiled(self.args.perf and f"{self.args.perf}.{mix}"):
+            run = self.run(mix, self.args.reports // 2)
+        summaries = self.summaries(mix)
+        while self.books.steps < 3:  # a short run has each kind of change too
+            self.books.change()
+        slowest = max(run.responses) / statistics.mean(run.responses)
+        return f"{mix} | {1000 * run.cpu:.1f} | {run.cpu / self.check(mix):.3f} | {slowest:.1f} | {summaries}"
+
+
+def measure(args: argparse.Namespace, rows: int, table: str) -> Iterator[str]:
+    data = scan_bench.kept(str(rows), lambda folder: scan_bench.generate(rows, folder))
+    config: Any = {"memory_limit": f"{args.memory}iB", "default_null_order": "nulls_first_on_asc_last_on_desc"}
+    with scan_bench.started(args, data, 0, table, 0) as engine, duckdb.connect(data / "native.duckdb", True, config) as duck:
+        writer, *sessions = (engine.connect(database="ledger", autocommit=True, read_timeout=900).cursor()
+                             for _ in range(1 + args.sessions))
+        bench = Bench(args, engine, Books(duck, writer, data, table), Users(duck), sessions)
+        for mix in args.mixes:
+            print(line := f"| {rows:,} | {TABLES[table]} | {bench.measure(mix)} |\n", end="", flush=True)
+            yield line
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rows", type=int, nargs="+", default=[6_000_000, 60_000_000])
+    parser.add_argument("--tables", nargs="+", default=list(TABLES), choices=list(TABLES))
+    parser.add_argument("--mixes", nargs="+", default=["narrow", "broad"], choices=["narrow", "broad"])
+    parser.add_argument("--memory", default="4G", help="of each worker, and of DuckDB")
+    parser.add_argument("--sessions", type=int, default=32)
+    parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured")
+    parser.add_argument("--checks", type=int, default=50, help="reports of each mix that DuckDB runs too")
+    parser.add_argument("--changes", type=float, default=5, help="seconds between appends")
+    parser.add_argument("--perf", help="records profiles in PERF.narrow and PERF.broad")
+    parser.add_argument("--out", type=pathlib.Path)
+    parser.set_defaults(latency=[0], reload=False)
+    args = parser.parse_args()
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+    scan_bench.minio()
+    tpc_engine.enter_namespace()
+    lines = [line for rows, table in itertools.product(args.rows, args.tables) for line in measure(args, rows, table)]
+    text = f"""# Month end
+`make bench PART=monthend`. {args.sessions} sessions send {args.reports:,} reports on the ledger without a pause, with default settings.
+The second half is measured. Narrow users select a few entities, a department, an account or a document; broad users select a region, a
+division or an account type. Every {args.changes:g} s, {LATE_ROWS:,} rows are appended. Every third append comes with a DELETE, except on
+Iceberg, and every twelfth with an UPDATE of a dimension. One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB
+have {args.memory}B of memory.
+
+CPU time includes the changes and background work, but not MinIO. DuckDB then runs at least {args.checks} further reports on its own file,
+with equal results. The last column is the CPU time in interleaved runs without the query and result caches.
+
+| Rows | Table | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean | Summaries on relative to off |
+|---|---|---|---|---|---|---|
+{"".join(lines)}"""
+    print(text)
+    if args.out:
+        args.out.write_text(text)
+
+
+if __name__ == "__main__":
+    main()
