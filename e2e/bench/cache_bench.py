@@ -22,8 +22,8 @@ import tpc_engine
 
 SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
 CLIENTS = 10
-ON = "SET enable_query_cache = true, roost_enable_result_cache = false"
-OFF = "SET enable_query_cache = false"
+ON = "SET enable_query_cache = true, roost_enable_result_cache = false, roost_scan_summaries = off"
+OFF = "SET enable_query_cache = false, roost_scan_summaries = off"
 RANGES = [(19920101, 19971231), (19920101, 19981231), (19930101, 19971231), (19920630, 19980630), (19920701, 19980331)]  # a round each
 QUARTERS = ", ".join(f"PARTITION p{year}{month:02} VALUES LESS THAN ('{year}{month:02}01')"
                      for year in range(1992, 2000) for month in (1, 4, 7, 10))

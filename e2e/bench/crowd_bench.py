@@ -44,7 +44,7 @@ PATTERNS = {
                  "GROUP BY ROLLUP (r_name, n_name, c_mktsegment) ORDER BY s DESC",
 }
 SMALL = ["SELECT c_name FROM customer WHERE c_custkey = 4711", "SELECT count(*) FROM orders WHERE o_custkey = 370"]
-UNCACHED = "SET enable_query_cache = false"
+UNCACHED = "SET enable_query_cache = false, roost_scan_summaries = off"
 
 
 def statements() -> Iterator[str]:

@@ -97,7 +97,7 @@ def main() -> int:
         def own(sql: str) -> Any:
             cursor.execute(sql)
             return cursor.fetchall()
-        for sql in ("CREATE DATABASE d", "USE d", "SET enable_query_cache = false",
+        for sql in ("CREATE DATABASE d", "USE d", "SET enable_query_cache = false, roost_scan_summaries = off",
                     "CREATE TABLE events AS " + EVENTS.format(slice="array_slice", series=f"TABLE({series})"), "ANALYZE TABLE events"):
             own(sql)
         for sql in ("SET use_query_condition_cache = 0",

@@ -16,7 +16,7 @@ def measure(args: argparse.Namespace, engine: scan_bench.Engine) -> str:
     table = "journal" if args.table in scan_bench.VOLUMES else f"lake.d.{args.table}"
     default, off = (scan_bench.Subject(name, engine.connect(database="ledger", autocommit=True).cursor(), table, engine.cpu_seconds)
                     for name in ("default", "off"))
-    off.cursor.execute("SET enable_query_cache = false")
+    off.cursor.execute("SET enable_query_cache = false, roost_scan_summaries = off")
     numbers, storing = itertools.count(), 0
     for name, sql in queries.items():
         off.cursor.execute(scan_bench.statement(sql, table, next(numbers)))

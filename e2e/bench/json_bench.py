@@ -86,7 +86,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder, Faulty(s3=False) as e, e.connect() as connection, connection.cursor() as own:
         path = pathlib.Path(folder, "events.json")
         duckdb.execute(f"COPY (SELECT time_us AS k, j FROM ({EVENTS} FROM range({args.rows}) r(x)) j) TO '{path}'")
-        for sql in ("CREATE DATABASE d", "USE d", "SET enable_query_cache = false",
+        for sql in ("CREATE DATABASE d", "USE d", "SET enable_query_cache = false, roost_scan_summaries = off",
                     "CREATE TABLE t (k BIGINT, j JSON) DUPLICATE KEY(k) DISTRIBUTED BY HASH(k) BUCKETS 2"):
             own.execute(sql)
         before = cpu_ms()

@@ -81,6 +81,8 @@ def main() -> None:
         for cursor in cursors:
             for sql in "CREATE DATABASE d", "USE d", ledger(args.rows), "SET enable_query_cache = false, roost_enable_result_cache = false":
                 cursor.execute(sql)
+            if cursor.execute("SHOW VARIABLES LIKE 'roost_scan_summaries'"):  # earlier releases have none
+                cursor.execute("SET roost_scan_summaries = off")
             cursor.execute(f"SELECT g, currency, {', '.join(f'sum({name})' for name in COLUMNS)} FROM ledger GROUP BY 1, 2")  # warms up
         formulas = dict.fromkeys(make.rows().sql for _ in range(args.formulas))
         timings = [Timing(formula, [float("inf")] * len(engines)) for formula in formulas]

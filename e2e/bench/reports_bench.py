@@ -44,7 +44,7 @@ def main() -> None:
     chance, tools, results = random.Random(1), list(TIMES), []
     with Faulty(be=1, s3=False, worker_conf="mem_limit = 2G") as engine:
         both = Both(engine, "reports")
-        both.cursor.execute("SET enable_query_cache = false, time_zone = 'UTC'")
+        both.cursor.execute("SET enable_query_cache = false, roost_scan_summaries = off, time_zone = 'UTC'")
         for name, select in tables(args.rows).items():
             both.create(name, select, properties=LOCAL)
             both.cursor.execute(f"ANALYZE TABLE {name}")

@@ -59,7 +59,8 @@ class Cluster(tpc_engine.Loaded):
     def cursor(self, solo: bool, *settings: str) -> Any:
         """The goal keeps a short query from using only some of the CNs."""
         cursor = self.client().cursor()
-        for setting in (f"warehouse = '{'solo' if solo else 'default_warehouse'}'", "enable_query_cache = false", *settings):
+        for setting in (f"warehouse = '{'solo' if solo else 'default_warehouse'}'", "enable_query_cache = false",
+                        "roost_scan_summaries = off", *settings):
             cursor.execute(f"SET {setting}")
         return cursor
 

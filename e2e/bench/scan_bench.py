@@ -234,6 +234,8 @@ def measure(args: argparse.Namespace, rows: int) -> str:
             engine_fixture.BUILD, files = build, parquet_files(data, table)
             engines.append(engine := stack.enter_context(started(args, data, position, table, latency)))
             cursor = engine.connect(database="ledger", autocommit=True).cursor()
+            if cursor.execute("SHOW VARIABLES LIKE 'roost_scan_summaries'"):  # earlier releases have none
+                cursor.execute("SET roost_scan_summaries = 'off'")
             if args.set:
                 cursor.execute(f"SET {args.set}")
             if files not in answers:

@@ -236,4 +236,6 @@ def loaded(suite: Suite, be: int, cn: int, *, memory: str = "4G", shape: str = "
         engine.worker_conf += conf
     with engine:
         engine.sql("SET GLOBAL enable_query_cache = false")
+        if engine.sql("SHOW VARIABLES LIKE 'roost_scan_summaries'"):  # earlier releases have none
+            engine.sql("SET GLOBAL roost_scan_summaries = 'off'")
         yield engine

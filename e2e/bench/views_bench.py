@@ -60,6 +60,7 @@ def people(e: Any) -> Iterator[str]:
     rows = "SELECT range % 1000 AS shop, range % 7 AS kind, range AS price FROM range(20000000)"
     asked = "SELECT kind, sum(price * factor) s FROM d.large JOIN inputs USING (shop) GROUP BY 1"
     e.sql("SET GLOBAL enable_query_cache = false")
+    e.sql("SET GLOBAL roost_scan_summaries = off")
     e.sql(f"CREATE MATERIALIZED VIEW d.large REFRESH MANUAL AS {rows}")
 
     def inputs(i: int) -> str:

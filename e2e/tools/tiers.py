@@ -86,6 +86,7 @@ VARIANTS = {
         "acceleration/rewrite": r"a_generated_mix\[\d+-(?!both) a_view_created_during",
         "acceleration/scan_aggregation": r"generated_stars\w+\[(monthly|upserted) common_spellings a_pivot_of_many",
         "acceleration/scan_measures": "generated_measures",
+        "acceleration/summaries": r"users_reports\w+\[monthly generated_reports",
         "acceleration/warming": "a_new_cn_copies a_damaged_list",
         "clients/streamed_results": r"rows_of_one_node\w+\[mysql-16000 a_failure_after a_late_overflow",
         "install/monitoring": "rules_fire_on_recorded",

@@ -46,8 +46,10 @@ def compare(both, star, table):
 
 
 @pytest.mark.parametrize("schema", range(rounds(1, 5)))
-def test_generated_stars_on_iceberg(lake, schema):
-    both, star = with_dimensions(lake, f"iceberg{schema}")
+@pytest.mark.parametrize("summaries", ["auto", pytest.param("force", marks=pytest.mark.long("variants"))])
+def test_generated_stars_on_iceberg(lake, summaries, schema):
+    both, star = with_dimensions(lake, f"iceberg{schema}" + "_forced" * (summaries == "force"))
+    both.cursor.execute(f"SET roost_scan_summaries = '{summaries}'")
     table = Iceberg(lake, both.duck, star.chance, both.name, narrow(star.fact_rows(0)))
     table.append(star.fact_rows(ROWS))
     widen(table)
@@ -97,6 +99,24 @@ def test_each_snapshot_has_its_own_deletes(lake, column):
     for snapshot in (1, 2, 4, 3, 5, 6, 5, 1, 6, 6):
         both.cursor.execute(f"{sql} FOR VERSION AS OF {snapshot}")
         assert both.cursor.fetchone() == answers[snapshot], snapshot
+
+
+def test_a_summary_belongs_to_its_deletes_columns_and_time_zone(lake):
+    both = Both(lake, "summarized")
+    rows = ("SELECT k, 'a' || k % 3 AS a, 'a' || k % 5 AS b, k % 7 AS n, TIMESTAMPTZ '2024-10-26 20:00:00+00' + to_seconds(k) AS t "
+            "FROM range(19000) r(k)")
+    table = Iceberg(lake, both.duck, rng("summarized"), both.name, rows)
+    table.append(rows)
+    both.cursor.execute("SET roost_scan_summaries = 'force', enable_query_cache = false")
+    sql = f"SELECT a, hour({{}}), sum(n), count(*) FROM {table.name} GROUP BY 1, 2"
+    for change in (lambda: None, lambda: table.delete_by_position("k % 11 = 0"), lambda: table.delete_by_equality(["k"], "k % 13 = 0"),
+                   lambda: table.swap("a", "b")):
+        change()
+        table.commit()
+        for zone, minutes in ("UTC", 0), ("+05:00", 300), ("+02:00", 120):
+            both.cursor.execute(f"SET time_zone = '{zone}'")
+            assert not both.difference(sql.format("t"), sql.format(f"make_timestamp(epoch_us(t)) + INTERVAL {minutes} MINUTE"))
+            assert "summaries answered" in both.profile(sql.format("t"))
 
 
 @pytest.mark.parametrize("zone", ["UTC", "+05:30", "Europe/Berlin"])

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 
 import pytest
 
@@ -9,6 +10,7 @@ import sqllogic
 from engine_fixture import Engine
 
 CASES = pathlib.Path(__file__).with_name("cases")
+AGGREGATES = re.compile(r"\b(sum|avg|min|max)\(|GROUP BY", re.I)
 
 
 @pytest.fixture(scope="module")
@@ -33,6 +35,13 @@ def cursor(engine):
 @pytest.mark.parametrize("name", sorted(str(path.relative_to(CASES)) for path in CASES.rglob("*.test")))
 def test_case(cursor, name, storage):
     sqllogic.run(name, (CASES / name).read_text(), cursor, storage)
+
+
+@pytest.mark.long("variants")
+@pytest.mark.parametrize("name", sorted(str(path.relative_to(CASES)) for path in CASES.rglob("*.test") if AGGREGATES.search(path.read_text())))
+def test_case_with_summaries(cursor, name):
+    cursor.execute("SET roost_scan_aggregation_rows = 1, roost_scan_summaries = 'force'")
+    sqllogic.run(name, (CASES / name).read_text(), cursor, "local")
 
 
 @pytest.mark.parametrize("text, message", [

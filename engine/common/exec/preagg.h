@@ -3,7 +3,7 @@
  *
  * {sql, order (as in form.h), scans:[SCAN…]}   sql reads the task's inputs and each SCAN's name as tables
  * SCAN: {name, input, table:id, keys:[KEY…], columns:[name…], filters:[FILTER…], prune:[FILTER…], steps:[STEP…], where:step?, measures:[MEASURE…],
- *        regrouped:bool, least_rows}
+ *        regrouped:bool, least_rows, summaries:enum preagg_summaries?}
  *   Its columns o0, o1… are the attributes of each key in turn, then the measures; it has a row for each combination that occurs.
  *   filters: of the input's rows. prune: conditions that a key's sql applies, too, and that may skip row groups.
  *   FILTER: of form.h, over `columns`.
@@ -16,6 +16,8 @@
  *   seconds: whole minutes that divide a day, to which a TIMESTAMP is truncated. operands: further columns of sql, which steps read.
  *   sql reads the table PREAGG_DICTIONARY(value, code) and inputs that nothing else reads, and returns the code and n attributes for each value that stays.
  *   matches, values (both optional): estimates of the column's values that a selective join keeps, and of all.
+ *   form?: a number that is equal for lookups that differ only in literals. grouping?:{sql, inputs, attributes}: a lookup that tells
+ *   apart the values that sql would for any literals. Both only guide which summaries are built (docs/design/summaries.md).
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
  *   A sum with wide:true may have values beyond 64 bits, because sql does not multiply it.
@@ -27,7 +29,7 @@
  *   "operand" with key (its id) and position; "cast" (rounds half away from zero), "/" (NULL for a zero divisor),
  *   "round" with places, and "single" (to the precision of a FLOAT), of a DOUBLE; a FLOAT column is read only by a cast to DOUBLE;
  *   "floor", "ceil", "//", "%", "negate", "abs", "+", "-", "*", "coalesce", "if", "and", "or", "not", "is_null"
- * The answer's stats.preagg is {rows, groups} or {why}. */
+ * The answer's stats.preagg is {rows, groups, summaries:{files, rows, read, built}?} or {why}. */
 #ifndef ROOST_ENGINE_EXEC_PREAGG_H
 #define ROOST_ENGINE_EXEC_PREAGG_H
 
@@ -40,5 +42,9 @@ enum {
 	PREAGG_TOP_MAX = 1 << 16,
 	PREAGG_FIRST_MAX = 100
 };
+
+enum preagg_summaries { PREAGG_SUMMARIES_OFF, PREAGG_SUMMARIES_AUTO, PREAGG_SUMMARIES_FORCE };
+/* From a value of roost_scan_summaries; -1 for any other text. */
+int preagg_summaries_named(const char *text);
 
 #endif

@@ -43,6 +43,7 @@ enum exec_op {
 	EXEC_ADD_PIECE,     /* from the draft `file` */
 	EXEC_DISCARD_PIECE, /* it is damaged */
 	EXEC_UPLOAD,        /* `file`, counted from 0; the reply allows the next one */
+	EXEC_REPLACE_PIECE, /* as EXEC_ADD_PIECE, also if the piece exists */
 };
 
 enum exec_reply { EXEC_REPLY_DONE, EXEC_REPLY_FAILED, EXEC_REPLY_ENDED };

@@ -5,6 +5,7 @@
 #include "engine/common/exec/preagg.h"
 #include "engine/executor/preagg/preagg.h"
 #include "engine/executor/db/emit.h"
+#include "engine/executor/input/input.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -58,6 +59,40 @@ static int select_key(void *arg, const json_t *key, const char *table, struct pr
 	                                   : rc;
 }
 
+static int select_anew(void *arg, const json_t *key, const char *table,
+                       struct preagg_reader *reader, struct err *err)
+{
+	struct duck_task *t = arg;
+	const __typeof__(t->inputs) own = t->inputs;
+	const uint64_t bytes = t->input_bytes, rows = t->input_rows;
+	const size_t sources = t->sources.n;
+	_cleanup_json_ json_t *inputs = json_array();
+	DATA_EACH(name, json_object_get(key, "inputs")) {
+		const struct duck_input *in = input_named(t, data_str(name).p);
+		if (!in || !in->source)
+			return err_set(err, -EINVAL, "an input cannot be read twice");
+		json_array_append(inputs, json_array_get(t->preagg->inputs, (size_t)(in - own.v)));
+	}
+	int rc = 0;
+	memset(&t->inputs, 0, sizeof(t->inputs));
+	DATA_EACH(input, inputs)
+		rc = rc < 0 ? rc : duck_input(t, input, err);
+	if (rc == 0)
+		rc = select_key(t, key, table, reader, err);
+	for (size_t i = 0; i < t->inputs.n; i++) {
+		free(t->inputs.v[i].name);
+		free(t->inputs.v[i].select);
+		free(t->inputs.v[i].filtered);
+	}
+	vec_free(&t->inputs);
+	while (t->sources.n > sources)
+		scan_source_release(t->sources.v[--t->sources.n]);
+	t->inputs = own;
+	t->input_bytes = bytes;
+	t->input_rows = rows;
+	return rc;
+}
+
 /* A path identifies a segment's bytes. */
 static char *identify_inputs(void *arg, const json_t *key)
 {
@@ -90,6 +125,7 @@ static int run_scan(struct duck_task *t, const json_t *json, struct err *err)
 		                                            : (unsigned)d->threads,
 		                        d->memory_limit,
 		                        select_key,
+		                        select_anew,
 		                        identify_inputs,
 		                        t };
 	int rc = preagg_run(&job, &one.preagg, err);
@@ -97,7 +133,8 @@ static int run_scan(struct duck_task *t, const json_t *json, struct err *err)
 		return rc;
 	one.us += clock_mono_us();
 	struct preagg_table *result = preagg_result(one.preagg);
-	one.rows = in->source->estimate + in->source->counters[SCAN_ROWS_TOP];
+	one.rows = in->source->estimate + in->source->counters[SCAN_ROWS_TOP] +
+	           preagg_summary_stats(one.preagg).kept;
 	one.groups = result ? result->rows : in->source->estimate;
 	vec_push(&t->preagg->scans, one);
 	if (result)
@@ -184,11 +221,25 @@ json_t *duck_preagg_stats(const struct duck_task *t)
 	if (!t->preagg->scans.n)
 		return json_pack("{s:o}", "why",
 		                 data_json_string(t->preagg->why.msg, "a lookup failed"));
+	struct preagg_summary_stats all = { 0 };
 	for (size_t i = 0; i < t->preagg->scans.n; i++) {
+		const struct preagg_summary_stats one =
+			preagg_summary_stats(t->preagg->scans.v[i].preagg);
+		all.files += one.files;
+		all.rows += one.rows;
+		all.read += one.read;
+		all.built += one.built;
 		rows += (json_int_t)t->preagg->scans.v[i].rows;
 		groups += (json_int_t)t->preagg->scans.v[i].groups;
 	}
-	return json_pack("{s:I, s:I}", "rows", rows, "groups", groups);
+	json_t *summaries =
+		all.files || all.built
+			? json_pack("{s:I, s:I, s:I, s:I}", "files", (json_int_t)all.files, "rows",
+	                            (json_int_t)all.rows, "read", (json_int_t)all.read, "built",
+	                            (json_int_t)all.built)
+			: NULL;
+	return json_pack("{s:I, s:I, s:o*}", "rows", rows, "groups", groups, "summaries",
+	                 summaries);
 }
 
 void duck_preagg_profile(struct duck_task *t)

@@ -249,6 +249,26 @@ static bool add_values(struct preagg_dictionary *d, struct encoding *e)
 	return account(d, added) && fits;
 }
 
+uint32_t preagg_dictionary_size(struct preagg_dictionary *d)
+{
+	pthread_rwlock_rdlock(&d->lock);
+	const uint32_t n = d->values->n;
+	pthread_rwlock_unlock(&d->lock);
+	return n;
+}
+
+uint32_t preagg_dictionary_add(struct preagg_dictionary *d, struct str member)
+{
+	pthread_rwlock_wrlock(&d->lock);
+	const size_t before = d->values->bytes;
+	const uint32_t code = before <= d->max_bytes ? preagg_values_add(d->values, member,
+	                                                                 segment_hash_bytes(member))
+	                                             : 0;
+	const size_t added = d->values->bytes - before;
+	pthread_rwlock_unlock(&d->lock);
+	return !added || account(d, added) ? code : 0;
+}
+
 static bool encode_items(struct preagg_dictionary *d, struct encoding *e)
 {
 	return find_values(d, e) || add_values(d, e);

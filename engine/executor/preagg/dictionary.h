@@ -35,6 +35,9 @@ void preagg_dictionary_close(struct preagg_dictionary *d);        /* NULL is all
 uint64_t preagg_dictionary_id(const struct preagg_dictionary *d); /* never 0, never reused */
 /* Numbers are members of 8 bytes, or of 16 in a SEGMENT_WIDE column. */
 const struct preagg_values *preagg_dictionary_values(const struct preagg_dictionary *d);
+uint32_t preagg_dictionary_size(struct preagg_dictionary *d); /* its greatest code */
+/* The code of a member, which is added if it is new; 0: the dictionary is full. */
+uint32_t preagg_dictionary_add(struct preagg_dictionary *d, struct str member);
 /* A pinned preagg_codes for the cursor's row group; NULL after a failure, which is the cursor's. */
 struct scan_block *preagg_dictionary_page(struct preagg_dictionary *d, struct scan_cursor *c,
                                           size_t column);

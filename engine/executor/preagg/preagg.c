@@ -2,7 +2,6 @@
 #include <errno.h>
 
 #include "engine/executor/preagg/preagg_priv.h"
-#include "engine/executor/scan/condition.h"
 #include "engine/executor/scan/transfer.h"
 #include "lib/data/json.h"
 
@@ -56,6 +55,7 @@ void preagg_unreserve(struct preagg *p, size_t bytes)
 void preagg_free(struct preagg *p)
 {
 	preagg_table_close(&p->result);
+	preagg_summaries_close(p);
 	for (size_t i = 0; i < p->n_keys; i++)
 		preagg_key_close(&p->keys[i]);
 	for (size_t i = 0; i < p->words.n; i++)
@@ -333,6 +333,13 @@ static bool is_sparse(const struct preagg *p, const struct preagg_key *k)
 	               p->job.source->estimate / (k->dictionary ? ROWS_PER_CODE : ROWS_PER_LOOKUP);
 }
 
+static int classify_codes(struct preagg *p, struct preagg_key *k, struct err *err)
+{
+	int rc = preagg_key_classify(k, &p->job, err);
+	return rc == 0 && k->classes->tuples ? preagg_reserve(p, k->classes->tuples->bytes, err)
+	                                     : rc;
+}
+
 static int classify(struct preagg *p, struct preagg_key *k, struct err *err)
 {
 	size_t codes = has_lookup(k) ? preagg_key_count(k) : 0;
@@ -341,9 +348,25 @@ static int classify(struct preagg *p, struct preagg_key *k, struct err *err)
 		free((void *)TAKE_PTR(k->used));
 	if (codes > FEW_CODES && codes > p->job.source->estimate / rows && !is_worth_caching(p, k))
 		return err_set(err, -E2BIG, "'%s' has few rows for each value", k->about->name);
-	int rc = preagg_key_classify(k, &p->job, err);
-	return rc == 0 && k->classes->tuples ? preagg_reserve(p, k->classes->tuples->bytes, err)
-	                                     : rc;
+	return classify_codes(p, k, err);
+}
+
+/* Whether the key has classes for all its codes, perhaps from the block cache. */
+static bool recall(struct preagg *p, struct preagg_key *k)
+{
+	if (k->classes && k->classes->max_code < k->max_code) {
+		scan_cache_release(TAKE_PTR(k->block));
+		k->classes = NULL;
+	}
+	return k->classes || preagg_key_recall(k, &p->job);
+}
+
+int preagg_classify_lookups(struct preagg *p, struct err *err)
+{
+	for (struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
+		if (has_lookup(k) && !recall(p, k) && classify_codes(p, k, err) < 0)
+			return err->code;
+	return 0;
 }
 
 /* Numbers need no dictionary, so their joins become runtime filters before any page is read. */
@@ -413,7 +436,7 @@ static int classify_rest(struct preagg *p, bool lookups, struct err *err)
 	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
 		slots *= k->classes ? k->classes->n : (double)preagg_key_count(k);
 	for (struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++) {
-		if (k->classes || has_lookup(k) != lookups ||
+		if (k->classes || has_lookup(k) != lookups || preagg_is_summarized(p) ||
 		    !(lookups ? is_sparse(p, k) : is_crowded(p, k, slots)))
 			continue;
 		k->used = xcalloc((size_t)k->max_code + 1, sizeof(*k->used));
@@ -432,15 +455,19 @@ static int classify_all(struct preagg *p, struct err *err)
 	int rc = preagg_reserve(p, s->units.n * SEGMENT_GROUP_WORDS * sizeof(uint64_t), err);
 	for (size_t i = 0; rc == 0 && i < p->n_groups; i++)
 		rc = p->keys[i].dictionary ? 0 : classify_numbers(p, &p->keys[i], err);
+	if (rc == 0)
+		rc = preagg_summaries_take(p, err);
 	for (size_t i = 0; rc == 0 && i < p->n_keys; i++)
 		preagg_key_cover(&p->keys[i], s);
 	if (rc == 0)
 		rc = scan_apply_filters(s, p->job.threads, encode_unit, p, err);
 	for (size_t i = 0; rc == 0 && i < p->n_groups; i++)
 		rc = p->keys[i].dictionary ? reserve_codes(p, &p->keys[i], err) : 0;
+	if (rc == 0 && preagg_is_summarized(p))
+		rc = preagg_classify_lookups(p, err);
 	for (size_t i = 0; rc == 0 && i < p->n_groups; i++)
 		if (p->keys[i].dictionary && has_lookup(&p->keys[i]))
-			(void)preagg_key_recall(&p->keys[i], &p->job);
+			(void)recall(p, &p->keys[i]);
 	if (rc == 0)
 		rc = classify_rest(p, true, err);
 	return rc == 0 ? classify_rest(p, false, err) : rc;
@@ -451,7 +478,10 @@ static int classify_all(struct preagg *p, struct err *err)
 /* Whether arrays of cells and bits are faster than hash tables, and have room. */
 static bool reserve_arrays(struct preagg *p)
 {
-	double slots = (double)p->combinations, rows = (double)p->job.source->estimate,
+	const uint64_t summarized =
+		can_hash(p) ? preagg_summaries_rows(p) : preagg_summary_stats(p).rows;
+	double slots = (double)p->combinations,
+	       rows = (double)(p->job.source->estimate + summarized),
 	       bytes = slots * (double)(p->words.n * sizeof(uint64_t));
 	bool fits =
 		slots <= INT32_MAX &&
@@ -501,50 +531,9 @@ static int aggregate(struct preagg *p, struct err *err)
 	unsigned threads = 1;
 	while (threads < p->job.threads && threads < useful && try_reserve(p, bytes))
 		threads++;
-	int rc = preagg_fill_cells(p, threads, err);
+	int rc = preagg_summaries_fill(p, threads, err);
 	preagg_unreserve(p, (threads - 1) * bytes);
 	return rc == 0 && p->first.rows ? preagg_narrow(p, err) : rc;
-}
-
-/* ---- filters ---- */
-
-/* From positions in the scan's `columns` to those in the source. */
-static void renumber(const struct preagg *p, json_t *filter)
-{
-	static const char *const keys[] = { "column", "other" };
-	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
-		const json_t *name = json_array_get(json_object_get(p->job.scan, "columns"),
-		                                    (size_t)data_get_int(filter, keys[i], -1));
-		(void)json_integer_set(
-			json_object_get(filter, keys[i]),
-			name ? (json_int_t)scan_source_column(p->job.source, data_str(name).p)
-			     : -1);
-	}
-	DATA_EACH(arg, json_object_get(filter, "args"))
-		renumber(p, arg);
-}
-
-static bool add_filter(const struct preagg *p, const json_t *filter)
-{
-	_cleanup_json_ json_t *own = json_deep_copy(filter);
-	renumber(p, own);
-	return scan_add_condition(p->job.source, own);
-}
-
-static int add_filters(struct preagg *p, struct err *err)
-{
-	struct scan_source *s = p->job.source;
-	size_t before = s->judged = s->filters.n; /* so that no range is merged into those */
-	DATA_EACH(filter, json_object_get(p->job.scan, "prune"))
-		(void)add_filter(p, filter);
-	scan_prune(s);
-	while (s->filters.n > before)
-		scan_predicate_free(s->filters.v[--s->filters.n]);
-	s->judged = s->filters.n;
-	DATA_EACH(filter, json_object_get(p->job.scan, "filters"))
-		if (!add_filter(p, filter))
-			return err_set(err, -EINVAL, "a condition is not supported");
-	return scan_estimate(s, err);
 }
 
 int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *err)
@@ -553,15 +542,19 @@ int preagg_run(const struct preagg_job *job, struct preagg **ret, struct err *er
 	p->job = *job;
 	pthread_mutex_init(&p->lock, NULL);
 	p->regrouped = data_get_bool(job->scan, "regrouped", false);
-	int rc = add_filters(p, err);
+	const bool has_all_rows =
+		job->source->estimate == job->source->rows && !job->source->applied;
+	int rc = preagg_add_filters(p, err);
 	if (rc == 0)
 		rc = open_keys(p, err);
-	if (rc == 0)
+	if (rc == 0 && has_all_rows)
+		preagg_summaries_open(p);
+	if (rc == 0 && !preagg_summaries_expected(p))
 		rc = preagg_check_rows(p, err);
 	if (rc == 0)
 		rc = classify_all(p, err);
 	if (rc == 0)
-		rc = open_measures(p, err);
+		rc = preagg_summaries_cover(p, open_measures, err);
 	if (rc == 0)
 		rc = lay_out_slots(p, err);
 	if (rc == 0)

@@ -21,6 +21,9 @@ struct preagg_job {
 	/* Runs a KEY's sql with the table of that token as its dictionary. Fills the reader's columns before the first row. */
 	int (*select)(void *arg, const json_t *key, const char *table, struct preagg_reader *reader,
 	              struct err *err);
+	/* The same with inputs that are opened again, since a source serves one statement. It fails unless they are tables. */
+	int (*select_anew)(void *arg, const json_t *key, const char *table,
+	                   struct preagg_reader *reader, struct err *err);
 	/* A text that is equal only for equal rows of that sql's inputs, malloc'd; NULL: there is none. */
 	char *(*identify)(void *arg, const json_t *key);
 	void *arg;
@@ -33,5 +36,12 @@ void preagg_free(struct preagg *p);
 DEFINE_CLEANUP(struct preagg, preagg_free)
 struct preagg_table *preagg_result(struct preagg *p); /* not yet open; NULL for `first` */
 size_t preagg_spilled_bytes(const struct preagg *p);  /* of its groups */
+
+struct preagg_summary_stats {
+	uint64_t files, rows; /* that summaries answered for */
+	uint64_t kept;        /* of those rows, by the filters and lookups */
+	uint64_t read, built; /* rows of summaries; summaries */
+};
+struct preagg_summary_stats preagg_summary_stats(const struct preagg *p);
 
 #endif

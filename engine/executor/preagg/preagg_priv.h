@@ -92,8 +92,11 @@ struct preagg {
 	VEC(struct preagg_group) groups; /* of the result */
 	bool groups_spilled;
 	struct preagg_table result;
+	struct preagg_summarizer *summarizer; /* or NULL */
 };
 
+/* Gives each key with a lookup classes for all its codes. */
+int preagg_classify_lookups(struct preagg *p, struct err *err);
 size_t preagg_memory(const struct preagg *p);                        /* for all tasks together */
 int preagg_reserve(struct preagg *p, size_t bytes, struct err *err); /* from any thread */
 void preagg_unreserve(struct preagg *p, size_t bytes);
@@ -104,6 +107,25 @@ int preagg_check_rows(struct preagg *p, struct err *err);
 
 /* ---- chosen.c ---- */
 int preagg_read_chosen(struct preagg *p, struct preagg_measure *m, struct err *err);
+
+/* ---- filters.c ---- */
+int preagg_add_filters(struct preagg *p, struct err *err);
+
+/* ---- summaries.c, in the order of the calls ---- */
+/* With open keys: finds the summaries that the files have. */
+void preagg_summaries_open(struct preagg *p);
+bool preagg_summaries_expected(
+	const struct preagg *p); /* some exist or are due; then the next function checks the rows */
+/* Builds those that are due, and takes the files for which one answers out of the source. No filter has been applied yet. */
+int preagg_summaries_take(struct preagg *p, struct err *err);
+bool preagg_is_summarized(const struct preagg *p);
+/* Runs a step that derives bounds from the source, with those files in it. */
+int preagg_summaries_cover(struct preagg *p, int (*step)(struct preagg *p, struct err *err),
+                           struct err *err);
+uint64_t preagg_summaries_rows(const struct preagg *p); /* at most so many will be read */
+/* As preagg_fill_cells(), and adds the summaries. */
+int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err);
+void preagg_summaries_close(struct preagg *p);
 
 /* ---- result.c ---- */
 int preagg_make_result(struct preagg *p, struct err *err);

@@ -2,6 +2,7 @@
 #include "engine/executor/scan/cursor.h"
 #include "engine/executor/scan/elements.h"
 #include "engine/executor/scan/matches.h"
+#include "engine/executor/scan/value.h"
 
 static bool like(const struct scan_predicate *p, struct str s)
 {
@@ -60,6 +61,30 @@ static bool string_passes(const struct scan_predicate *p, struct str s)
 		return p->orders >> ((order >= 0) + (order > 0)) & 1;
 	}
 	}
+}
+
+/* The search for an inner part of a pattern reads beyond the string. */
+size_t scan_predicate_column(const struct scan_predicate *p)
+{
+	if (p->op == SCAN_COLUMNS || p->op == SCAN_RUNTIME || p->op == SCAN_ELEMENT || p->recased ||
+	    (p->op == SCAN_LIKE && p->strings.n > 2))
+		return SIZE_MAX;
+	size_t column = p->children.n ? scan_predicate_column(p->children.v[0]) : p->column;
+	for (size_t i = 1; i < p->children.n; i++)
+		column = scan_predicate_column(p->children.v[i]) == column ? column : SIZE_MAX;
+	return column;
+}
+
+bool scan_predicate_passes(const struct scan_predicate *p, struct str value)
+{
+	const bool any = p->op == SCAN_OR;
+	for (size_t i = 0; i < p->children.n; i++)
+		if (scan_predicate_passes(p->children.v[i], value) == any)
+			return any;
+	if (any || p->op == SCAN_AND)
+		return !any;
+	return p->op == SCAN_IS_NULL ? !value.p != p->negate
+	                             : value.p && string_passes(p, value) != p->negate;
 }
 
 /* One search through all of the page's text leaves the entries that contain the element, or the pattern's longest inner part. */

@@ -20,6 +20,7 @@ struct scan_piece {
 		column; /* a top-level column's name; "": a small record, which any object may have */
 	uint64_t
 		id; /* unique in the object: covers the leaf, the rows, the type and the format's version */
+	bool replaces; /* a new piece displaces one with the same id */
 };
 /* A descriptor, or -1 if the piece is not cached. Between two calls it may be evicted, or replaced by a peer's copy. */
 int scan_piece_open(const struct scan_piece *p);

@@ -365,7 +365,8 @@ char *scan_piece_begin(const struct scan_piece *p)
 void scan_piece_end(const struct scan_piece *p, const char *written, bool complete)
 {
 	_cleanup_(route_release) struct route r = route_to_path(p->path);
-	const struct exec_call call = { EXEC_ADD_PIECE, .piece = name_of(p),
+	const struct exec_call call = { p->replaces ? EXEC_REPLACE_PIECE : EXEC_ADD_PIECE,
+		                        .piece = name_of(p),
 		                        .file = strtoull(strrchr(written, '-') + 1, NULL, 16) };
 	if (!complete || !send_call(&r, call))
 		(void)unlink(written);

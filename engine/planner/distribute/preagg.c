@@ -135,6 +135,17 @@ static void list_columns(struct rel_query *q, struct rel *n, const struct rel *l
 		rel_cols_push(&n->cols, n->mark);
 }
 
+static void add_grouping(const struct rewriting *r, const struct plan_star_key *k,
+                         struct rel_cols cols, json_t *json)
+{
+	const struct rel *loose = plan_star_grouping(r->s->q, k, &cols);
+	json_t *grouping = loose ? write_statement(r, k->dictionary, loose, &cols) : NULL;
+	json_object_set_new(grouping, "attributes", json_integer((json_int_t)cols.n - 1));
+	json_object_set_new(json, "grouping", grouping);
+	json_object_set_new(json, "form",
+	                    json_integer((json_int_t)(plan_star_form(r->s->q, k) >> 1)));
+}
+
 static json_t *key_json(const struct rewriting *r, struct plan_star *x,
                         const struct plan_star_key *k)
 {
@@ -148,6 +159,8 @@ static json_t *key_json(const struct rewriting *r, struct plan_star *x,
 	json_t *json = k->lookup == k->dictionary
 	                       ? json_object()
 	                       : write_statement(r, k->dictionary, k->lookup, &cols);
+	if (r->s->p->in->summaries && k->lookup != k->dictionary && !k->operands.n)
+		add_grouping(r, k, cols, json);
 	if (k->source && !k->seconds && !k->unnests)
 		json_object_set_new(json, "step",
 		                    json_integer((json_int_t)plan_star_step(x, k->source)));
@@ -274,6 +287,8 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 	                         "where", where, "measures", x.measures, "least_rows",
 	                         (json_int_t)least_rows / 4, "first", first);
 	json_object_set_new(json, "regrouped", json_boolean(x.regrouped));
+	if (p->in->summaries)
+		json_object_set_new(json, "summaries", json_integer(p->in->summaries));
 	json_object_set(json, "top", x.top);
 	json_object_set_new(json, "columns", columns_json(scan));
 	if (json_array_append_new(r->scans, json) < 0)

@@ -155,6 +155,12 @@ const struct rel_expr *plan_star_variance(struct rel_query *q, const struct rel_
                                           const struct rel_expr *count, const struct rel_expr *sum,
                                           const struct rel_expr *squares);
 
+/* ---- star_grouping.c ---- */
+/* The key's lookup without its conditions on literals, and with what those test added to cols; NULL if it has none. */
+const struct rel *plan_star_grouping(struct rel_query *q, const struct plan_star_key *k,
+                                     struct rel_cols *cols);
+uint64_t plan_star_form(const struct rel_query *q, const struct plan_star_key *k);
+
 /* ---- star_first.c ---- */
 bool plan_star_is_ranking(const char *function);
 /* Of a filter that keeps the first rows of each partition of a window over one table: the window's input. Else NULL. */

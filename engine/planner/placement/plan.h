@@ -34,6 +34,7 @@ struct plan_input {
 	bool paths;              /* workers can read path columns */
 	bool shards;             /* and some of the buckets of a mixed object */
 	int64_t preagg_rows;     /* the scan of a table with so many may aggregate; 0: never */
+	int summaries;           /* of enum preagg_summaries */
 	int64_t everywhere_rows; /* of a table that every node may keep; 0: 1,000,000 */
 	/* DuckDB's optimised plan (json_serialize_plan) of a statement over empty tables: ddl is [{table, columns}…]. NULL: queries
 	 * that need it are gathered on one node. */

@@ -140,6 +140,14 @@ static json_t *with_scan(const char *reason, const json_t *took)
 		               text.len ? "; " : "",
 		               (long long)data_get_int(took, "preagg.rows", 0),
 		               (long long)data_get_int(took, "preagg.groups", 0));
+	if (data_get_int(took, "preagg.summaries.files", 0))
+		(void)buf_addf(&text,
+		               "; summaries answered for %lld rows in %lld files (%lld rows read, "
+		               "%lld summaries built)",
+		               (long long)data_get_int(took, "preagg.summaries.rows", 0),
+		               (long long)data_get_int(took, "preagg.summaries.files", 0),
+		               (long long)data_get_int(took, "preagg.summaries.read", 0),
+		               (long long)data_get_int(took, "preagg.summaries.built", 0));
 	if (data_get(took, "preagg.why"))
 		(void)buf_addf(&text, "%snot aggregated in the scan: %s", text.len ? "; " : "",
 		               data_text(took, "preagg.why"));

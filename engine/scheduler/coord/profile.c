@@ -34,8 +34,9 @@ static json_t *preagg_stats(const struct run *r, size_t stage)
 		rows += data_get_int(one, "rows", 0);
 		groups += data_get_int(one, "groups", 0);
 	}
-	return tasks || why ? json_pack("{s:I, s:I, s:I, s:O*}", "tasks", tasks, "rows", rows,
-	                                "groups", groups, "why", why)
+	return tasks || why ? json_pack("{s:I, s:I, s:I, s:O*, s:o*}", "tasks", tasks, "rows", rows,
+	                                "groups", groups, "why", why, "summaries",
+	                                sum_counters(r, stage, "stats.preagg.summaries"))
 	                    : NULL;
 }
 

@@ -295,6 +295,7 @@ static int plan(struct sql_query *q)
 		                 .preagg_rows = meta_level_reached(cx->server->meta, META_LEVEL_13)
 		                                        ? cx->preagg_rows
 		                                        : 0,
+		                 .summaries = cx->summaries,
 		                 .paths = meta_level_reached(cx->server->meta, META_LEVEL_14),
 		                 .shards = meta_level_reached(cx->server->meta, META_LEVEL_15),
 		                 .oversized = q->oversized,

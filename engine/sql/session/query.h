@@ -34,6 +34,7 @@ struct sql_query_context {
 	unsigned overflow; /* BIND_WRAPS and the like, from the first attempt on */
 	uint64_t plan_seed;
 	int64_t preagg_rows;
+	int summaries; /* of enum preagg_summaries */
 	struct sql_txn
 		*txn; /* whose snapshot and writes it reads, past all caches; NULL: the catalog's */
 	struct sql_binding *binding; /* binding.h; NULL: a query, which is bound anew as a whole */

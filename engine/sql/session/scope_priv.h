@@ -2,6 +2,7 @@
 #ifndef ROOST_ENGINE_SQL_SCOPE_PRIV_H
 #define ROOST_ENGINE_SQL_SCOPE_PRIV_H
 
+#include "engine/common/exec/preagg.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/run.h"
 
@@ -14,6 +15,13 @@ static inline unsigned modes(struct sql_session *s)
 	return ret | (s->runs_stored ? SQL_MODE_DOUBLE_EXPONENTS : 0) |
 	       (sql_session_bool(s, "enable_groupby_use_output_alias") ? SQL_MODE_ALIASES_FIRST
 	                                                               : 0);
+}
+
+static inline int summaries(struct sql_session *s)
+{
+	autofree char *value = sql_session_text(s, "roost_scan_summaries");
+	const int mode = preagg_summaries_named(value);
+	return mode < 0 ? PREAGG_SUMMARIES_OFF : mode;
 }
 
 /* root's plans are of the database alone; another's are his own, and those that an UPDATE was allowed are no SELECT's. */
@@ -29,6 +37,7 @@ static inline const char *scope(struct sql_session *s)
 		sql_session_is_set(s, "roost_scan_aggregation_rows")
 			? 1 + (uint64_t)sql_session_int(s, "roost_scan_aggregation_rows", 0)
 			: 0;
+	preagg = preagg << 2 | (uint64_t)(summaries(s) ^ PREAGG_SUMMARIES_AUTO);
 	if (!cached && !preagg && !plain && !*s->temporary && strcmp(s->user, "root") == 0)
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;

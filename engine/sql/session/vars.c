@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/common/exec/preagg.h"
 #include "engine/sql/session/charset.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/dialect/zone.h"
@@ -160,6 +161,7 @@ static const struct var {
 	{ "roost_query_cache_rows", SQL_VAR_INT, TEXT_OF(SQL_CACHE_LEAST_ROWS), OBEYED | COUNT },
 	{ "roost_query_cache_verify", SQL_VAR_INT, "0", OBEYED | COUNT },
 	{ "roost_scan_aggregation_rows", SQL_VAR_INT, "200000", OBEYED | COUNT },
+	{ "roost_scan_summaries", SQL_VAR_STRING, "auto", OBEYED },
 	{ "roost_split_bytes", SQL_VAR_INT, TEXT_OF(COORD_SPLIT_BYTES), OBEYED | COUNT },
 	{ "roost_stream_results", SQL_VAR_BOOL, "true", OBEYED },
 	{ "run_mode", SQL_VAR_STRING, "shared_nothing", READ_ONLY },
@@ -456,6 +458,8 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 		allowed = "a price from 0 to 1000000000";
 	if (strcmp(v->name, "exchange_medium") == 0 && !sql_var_medium(value, &medium))
 		allowed = "direct, bucket or auto";
+	if (strcmp(v->name, "roost_scan_summaries") == 0 && preagg_summaries_named(value) < 0)
+		allowed = "off, auto or force";
 	if (strcmp(v->name, "partial_update_mode") == 0 && strcasecmp(value, "auto") != 0 &&
 	    strcasecmp(value, "row") != 0 && strcasecmp(value, "column") != 0)
 		allowed = "auto, row or column";

@@ -111,6 +111,9 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 static void count_work(struct node_counters *count, const json_t *answer)
 {
 	count->scan_rows += (uint64_t)data_get_int(answer, "stats.scan.rows", 0);
+	count->summary_hits += (uint64_t)data_get_int(answer, "stats.preagg.summaries.files", 0);
+	count->summary_rows += (uint64_t)data_get_int(answer, "stats.preagg.summaries.rows", 0);
+	count->summary_builds += (uint64_t)data_get_int(answer, "stats.preagg.summaries.built", 0);
 	count->scan_bytes += (uint64_t)data_get_int(answer, "stats.input_bytes", 0);
 	if (data_get(answer, "rowsets") || data_get(answer, "objects")) {
 		count->written_rows += (uint64_t)data_get_int(answer, "rows", 0);

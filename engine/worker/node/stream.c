@@ -284,6 +284,8 @@ static void change_piece(const struct node_stream *s, const struct file *f,
 	struct node *n = s->ctx->node;
 	autofree char *file = exec_piece_file(store_cached_file(f->stub), call->piece),
 		      *draft = xasprintf(EXEC_DRAFT_FILE, store_cache_making(n->cache), call->file);
+	if (call->op == EXEC_REPLACE_PIECE)
+		(void)store_cache_drop_all(n->cache, file);
 	if (call->op == EXEC_DISCARD_PIECE) {
 		if (!store_cache_drop_all(n->cache, file))
 			return;
@@ -331,6 +333,7 @@ static bool handle(struct node_stream *s, const struct exec_call *call)
 			                   (struct s3_range){ call->at, call->end }, false);
 		return true;
 	case EXEC_ADD_PIECE:
+	case EXEC_REPLACE_PIECE:
 	case EXEC_DISCARD_PIECE:
 		change_piece(s, f, call);
 		return true;

@@ -164,6 +164,12 @@ static void add_throughput(const struct node_counters *c, struct buf *out)
 	            "Size of the tasks' inputs, before pruning.", (double)c->scan_bytes);
 	prom_single(out, "roost_warmed_pages_total", "counter",
 	            "Pages read or encoded in idle time.", (double)c->warmed_pages);
+	prom_single(out, "roost_summary_hits_total", "counter",
+	            "Files for which a summary replaced the scan.", (double)c->summary_hits);
+	prom_single(out, "roost_summary_rows_total", "counter",
+	            "Rows of those files that were not scanned.", (double)c->summary_rows);
+	prom_single(out, "roost_summary_builds_total", "counter", "Summaries that were built.",
+	            (double)c->summary_builds);
 	prom_single(out, "starrocks_be_push_request_write_rows", "counter",
 	            "Rows written by SQL statements and compaction.", (double)c->written_rows);
 	prom_single(out, "starrocks_be_push_request_write_bytes", "counter",

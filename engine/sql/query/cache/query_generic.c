@@ -138,6 +138,7 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 		.stats = server->stats,
 		.shards = g->shared_data && meta_level_reached(server->meta, META_LEVEL_15),
 		.preagg_rows = maker || values ? aggregation_rows(q) : 0,
+		.summaries = q->cx->summaries,
 		.everywhere_rows = server->everywhere_rows
 	};
 	_cleanup_json_ json_t *logical =

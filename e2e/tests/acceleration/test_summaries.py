@@ -1,0 +1,259 @@
+"""Summaries answer other literals and other users exactly as DuckDB does, and only while they hold. ROOST_SOAK runs more queries."""
+import collections
+import pathlib
+import re
+import signal
+import urllib.request
+
+import pymysql
+import pytest
+from faults_fixture import Faulty, rng, rounds
+from report_generator import TIMES, report, tables
+from scan_fixture import LOCAL, SHARED, Both
+from star_generator import Star
+
+Use = collections.namedtuple("Use", "rows files read built")
+UNUSED = Use(0, 0, 0, 0)
+ENTITIES = "SELECT k::INT AS k, 'e' || k AS code, 'r' || k % 5 AS region, 'c' || k % 10 AS country FROM range(38) r(k)"
+ACCOUNTS = "SELECT k::INT AS k, ((k - 1) // 3)::INT AS parent, 'l' || k % 6 AS line FROM range(1, 28) r(k)"
+BY_REGION = "SELECT line, count(*), sum(amount) FROM {t} JOIN accounts a ON a.k = account JOIN entities ON code = entity WHERE region = '{r}' GROUP BY 1"
+
+
+def postings(span):
+    """Some entities and accounts are NULL, and some are in no dimension."""
+    return f"""SELECT k::INT AS k, DATE '2025-01-01' + (k % 120000 // 1000)::INT AS day,
+        CASE WHEN hash(k, 1) % 50 > 0 THEN 'e' || hash(k, 2) % 40 END AS entity, nullif(hash(k, 3) % 30, 29)::INT AS account,
+        CASE WHEN hash(k, 4) % 9 > 0 THEN ((hash(k, 5) % 200000)::INT / 100 - 900)::DECIMAL(18, 2) END AS amount,
+        (4611686018427387904 - k * 1000003)::BIGINT AS big, ((hash(k, 6) % 64)::INT / 8)::DOUBLE AS weight,
+        TIMESTAMP '2025-03-29' + to_seconds(k % 120000 * 2) AS ts, (hash(k, 7) % 4 * 1000000000000)::BIGINT AS book FROM range({span}) r(k)"""
+
+
+@pytest.fixture(name="engine", scope="module")
+def running_engine():
+    with Faulty(be=1, cn=1) as engine:
+        yield engine
+
+
+def session(engine, name, mode):
+    both = Both(engine, name)
+    both.cursor.execute(f"SET roost_scan_summaries = '{mode}', enable_query_cache = false, time_zone = 'UTC'")
+    return both
+
+
+def ledger(engine, name, mode, rows=40000, keys="", place=LOCAL):
+    both = session(engine, name, mode)
+    both.create("entities", ENTITIES, "PRIMARY KEY(k)", properties=place)
+    both.create("accounts", ACCOUNTS, "PRIMARY KEY(k)", properties=place)
+    both.create("f", postings(rows), keys, properties=place)
+    return both
+
+
+def use_of(both, sql):
+    found = re.findall(r"summaries answered for (\d+) rows in (\d+) files \((\d+) rows read, (\d+) summaries built", both.profile(sql))
+    return Use(*map(sum, zip(UNUSED, *(map(int, one) for one in found), strict=True)))
+
+
+def checked(both, sql, duck=None):
+    """How the first of two runs used summaries. The second is compared."""
+    use = use_of(both, sql)
+    assert not both.difference(sql, duck)
+    return use
+
+
+def by_region(region, table="f"):
+    return BY_REGION.format(t=table, r=f"r{region}")
+
+
+def metric(engine, node, name):
+    with urllib.request.urlopen(f"http://127.0.0.1:{engine.conf(node)['be_http_port']}/metrics", timeout=60) as answer:
+        return int(float(re.search(rf"^roost_{name}_total (\S+)", answer.read().decode(), re.M)[1]))
+
+
+def restricted(chance):
+    """One of a few reports, so that shapes recur, with literals of its own."""
+    def day():
+        return f"DATE '2025-{chance.randint(1, 4):02}-{chance.choice([1, 1, chance.randint(2, 28)]):02}'"
+    entities = ", ".join(f"'e{e}'" for e in chance.sample(range(42), 3))
+    region, n = f"'r{chance.randrange(6)}'", chance.randrange(9)
+    scope = chance.choice([
+        f"entity IN ({entities})", f"entity NOT IN ({entities})", f"(entity IS NULL OR entity > 'e{n}')", f"entity LIKE 'e{n % 4}%'",
+        f"entity IN (SELECT code FROM entities WHERE region = {region})", f"(e.region = {region} OR e.region IS NULL)",
+        f"NOT EXISTS (SELECT 1 FROM entities x WHERE x.code = entity AND x.region = {region})",
+        f"account BETWEEN {n} AND {3 * n}", f"account IN (SELECT k FROM accounts WHERE parent = {n})", f"book <> {n % 4 * 10**12}",
+        f"amount > {100 * n}", f"amount * 2 > weight + {n % 2}", f"(account = {n} OR entity = 'e{n}')"])
+    period = chance.choice(["", f" AND day >= {day()}", f" AND day < {day()}", f" AND month(day) = {n % 5}"])
+    groups, measures = chance.choice([
+        ("e.country", "count(*), count(amount), sum(amount), min(amount), max(weight)"),
+        ("month(day)", f"sum(amount + {n}), sum(big), sum(-big), sum(weight)"),
+        ("book", "sum(CASE WHEN amount > 0 THEN amount ELSE 0 END), sum(round(amount, 0)), count(entity)"),
+        ("account", f"sum(CASE WHEN month(day) = {n % 4} THEN amount END)")])
+    return f"SELECT {groups}, {measures} FROM f LEFT JOIN entities e ON e.code = entity WHERE {scope}{period} GROUP BY 1"
+
+
+@pytest.mark.parametrize(("name", "keys", "place"), [
+    ("upserted", "PRIMARY KEY(k)", LOCAL), ("monthly", "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)", SHARED)],
+    ids=["upserted", "monthly"])
+def test_users_reports_agree_with_duckdb_while_all_tables_change(engine, name, keys, place):
+    both, chance = ledger(engine, name, "force", 70000, keys, place), rng(name)
+    changes = [
+        lambda: both.run("DELETE FROM f WHERE account = 4 OR k % 1000 = 7"),
+        lambda: both.run("UPDATE entities SET region = 'r0', country = NULL WHERE k IN (3, 11)"),
+        lambda: both.load("f", f"SELECT * REPLACE (entity || k % 2 AS entity) FROM ({postings('69000, 99000, 7')})", replace="PRIMARY" in keys),
+        lambda: both.run("INSERT INTO entities VALUES (50, 'e7', 'r1', 'c0'), (51, 'e390', 'r2', 'c1')"),
+        lambda: both.run("DELETE FROM accounts WHERE k % 5 = 0"),
+    ]
+    uses, before = [], metric(engine, "be0" if place == LOCAL else "cn0", "summary_hits")
+    recurring = [restricted(chance) for _ in range(rounds(5, 100))]
+    for change in [lambda: None, *changes]:
+        change()
+        for sql in recurring + [restricted(chance) for _ in range(rounds(8, 300))]:
+            uses.append(checked(both, sql))
+    assert sum(bool(use.files) for use in uses) > len(uses) / 2
+    assert any(use.files and not use.built for use in uses)
+    assert metric(engine, "be0" if place == LOCAL else "cn0", "summary_hits") > before
+
+
+@pytest.mark.parametrize("schema", range(rounds(1, 5)))
+def test_generated_stars_agree_with_duckdb(engine, schema):
+    both, star = session(engine, f"stars{schema}", "force"), Star(rng(f"summaries{schema}"))
+    for name, select in star.small_tables().items():
+        both.create(name, select, properties=LOCAL)
+    both.create("facts", star.fact_rows(45000), "PRIMARY KEY(k)", properties=LOCAL)
+    both.load("facts", star.fact_rows("1, 45900, 11"), replace=True)
+    before = metric(engine, "be0", "summary_hits")
+    both.compare(star, "facts", rounds(20, 500))
+    assert metric(engine, "be0", "summary_hits") > before
+
+
+def test_generated_reports_agree_with_duckdb(engine):
+    both, chance = session(engine, "shop", "force"), rng("summarized reports")
+    for name, select in tables(40_000).items():
+        both.create(name, select, properties=LOCAL)
+        both.cursor.execute(f"ANALYZE TABLE {name}")
+    reports = [report(chance, tool) for tool in TIMES for _ in range(rounds(2, 100))]
+    uses = [checked(both, r.roost, r.duckdb) for r in reports]
+    assert any(use.files for use in uses)
+
+
+def test_a_recurring_report_gets_summaries_that_serve_other_literals(engine):
+    both = ledger(engine, "recurring", "auto")
+    assert [use_of(both, by_region(0)) for _ in range(2)] == [UNUSED] * 2
+    assert any(use_of(both, by_region(0)).built for _ in range(12))
+    for region in range(1, 6):
+        use = checked(both, by_region(region))
+        assert (use.rows, use.files, use.built) == (40000, 1, 0) and use.read < 10
+    both.load("f", postings("40000, 80000"))
+    assert checked(both, by_region(1))[:2] == (40000, 1), "the first run after an append scans the new file"
+
+    both.cursor.execute("SET roost_scan_summaries = off")
+    assert checked(both, by_region(1)) == UNUSED
+    with pytest.raises(pymysql.MySQLError, match="off, auto or force"):
+        both.cursor.execute("SET roost_scan_summaries = 'always'")
+
+
+def test_a_summary_with_many_rows_is_refused(engine):
+    both = ledger(engine, "refused", "auto")
+    assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(5)} == {UNUSED}
+    assert any(use_of(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2").files for _ in range(5))
+
+
+def test_only_what_splits_a_class_or_changes_a_file_outdates_a_summary(engine):
+    both = ledger(engine, "outdated", "force", keys="PRIMARY KEY(k)")
+    assert checked(both, by_region(1)).built
+    both.run("UPDATE entities SET region = 'r9' WHERE region = 'r0'")
+    assert checked(both, by_region(9))[1::2] == (1, 0)
+    both.run("UPDATE entities SET region = 'r1' WHERE k = 2")
+    assert checked(both, by_region(1)).built
+    both.run("DELETE FROM f WHERE k = 6")
+    assert checked(both, by_region(1)).built
+    for measure in "sum(round(amount, 1))", "sum(round(amount, 0))", "min(amount)", "max(amount)":
+        assert checked(both, f"SELECT entity, {measure} FROM f GROUP BY 1").built
+    for constant in 1, 2:  # it is added for each original row
+        assert checked(both, f"SELECT entity, sum(account + {constant}) FROM f GROUP BY 1").files
+    assert checked(both, "SELECT entity, count(DISTINCT account), sum(amount) FROM f GROUP BY 1") == UNUSED
+
+
+def test_pruned_row_groups_do_not_return_through_a_summary(engine):
+    """The file is sorted by day, so each range gives the key `day` other codes."""
+    both = ledger(engine, "pruned", "force", 100000)
+    for condition in ("true", "day >= '2025-02-10'", "day < '2025-01-20'", "k >= 50000", "k < 16384", "day >= '2025-03-01'"):
+        assert checked(both, f"SELECT year(day), count(*), sum(amount) FROM f WHERE {condition} GROUP BY 1").files or "k " in condition
+
+
+def test_many_groups_from_summaries_and_scanned_files_are_merged(engine):
+    both = ledger(engine, "hashed", "force")
+    both.load("f", postings("100000, 140000"))
+    sql = "SELECT entity, account, day, book, sum(amount), max(big) FROM f WHERE ts < '2025-03-31 12:00:00' GROUP BY 1, 2, 3, 4"
+    assert checked(both, sql).files == 1
+
+
+def test_changed_and_recreated_columns_have_other_summaries(engine):
+    both, sql = ledger(engine, "changed", "force"), "SELECT account, sum(amount), count(*) FROM f WHERE entity <> 'e1' GROUP BY 1"
+    assert checked(both, sql).built
+    both.run("ALTER TABLE f MODIFY COLUMN amount DECIMAL(22, 4)", "ALTER TABLE f ALTER amount TYPE DECIMAL(22, 4)")
+    assert checked(both, sql).built
+    for default in "e1", "e2":
+        both.run("ALTER TABLE f DROP COLUMN entity")
+        both.run(f"ALTER TABLE f ADD COLUMN entity VARCHAR(60) DEFAULT '{default}'")
+        checked(both, sql)
+    sums = "SELECT account, sum(big), min(book) FROM f GROUP BY 1"
+    assert checked(both, sums).built
+    for old, new in ("big", "x"), ("book", "big"), ("x", "book"):
+        both.run(f"ALTER TABLE f RENAME COLUMN {old} TO {new}")
+    checked(both, sums)
+    both.run("DROP TABLE f")
+    both.create("f", postings("1, 40001"), properties=LOCAL)
+    assert checked(both, sql).built
+
+
+def test_time_zones_share_summaries_of_periods_only_by_proof(engine):
+    both = ledger(engine, "zones", "force", 100000)
+    for zone, minutes in ("+01:00", 60), ("+02:00", 120), ("-07:00", -420), ("+05:30", 330), ("+01:00", 60):
+        buckets = f"date(convert_tz(ts, '+00:00', '{zone}'))", f"(ts + INTERVAL ({minutes}) MINUTE)::DATE"
+        assert checked(both, *(f"SELECT {bucket}, sum(amount) FROM f GROUP BY 1" for bucket in buckets)).files
+
+
+def test_a_summary_shows_a_user_only_the_rows_of_their_view(engine):
+    both = ledger(engine, "secured", "force")
+    both.run("CREATE VIEW own AS SELECT * FROM f WHERE entity IN ('e1', 'e6')")
+    both.run("CREATE VIEW other AS SELECT * FROM f WHERE entity IN ('e2', 'e3', 'e4')")
+    sql = "SELECT account, sum(amount) FROM {} GROUP BY 1"
+    assert checked(both, sql.format("other")).built
+    engine.sql("CREATE USER reader")
+    engine.sql("GRANT SELECT ON VIEW secured.own TO reader")
+    both.cursor = engine.connect(user="reader", database="secured", autocommit=True).cursor()
+    both.cursor.execute("SET roost_scan_aggregation_rows = 1, roost_scan_summaries = 'force'")
+    before = [metric(engine, "be0", f"summary_{name}") for name in ("hits", "builds")]
+    assert not both.difference(sql.format("own"))
+    assert [metric(engine, "be0", f"summary_{name}") for name in ("hits", "builds")] == [before[0] + 1, before[1]]
+    assert all("denied" in both.difference(sql.format(hidden)) for hidden in ("f", "other"))
+
+
+def test_stored_summaries_survive_restarts_reach_new_cns_and_are_dropped_when_damaged():
+    with Faulty(be=0, cn=1) as engine:
+        both = ledger(engine, "d", "force", 120000, "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)", SHARED)
+
+        def restart(change=lambda _: None):
+            assert engine.kill("cn0", signal.SIGINT) == 0
+            pieces = [p for p in pathlib.Path(engine.folder, "cn0").rglob("*.column") if p.name[-23] == "8"]
+            assert pieces
+            for piece in pieces:
+                change(piece)
+            engine.back("cn0")
+            engine.wait_alive()
+
+        assert checked(both, by_region(0)).built == 4
+        both.run("UPDATE entities SET region = 'r1' WHERE k = 2")
+        assert checked(both, by_region(1)).built == 4, "these replace the stored ones"
+        restart()
+        assert checked(both, by_region(2))[1::2] == (4, 0)
+
+        restart(lambda piece: piece.write_bytes(piece.read_bytes()[:-1] + b"\xaa"))
+        assert checked(both, by_region(3)).built == 4
+        assert metric(engine, "cn0", "datacache_damaged")
+
+        engine.start_worker("cn", "cn1")
+        engine.wait("the new CN", lambda: engine.alive("cn") == 2)
+        both.cursor.execute("SET query_goal = 'fast'")
+        engine.wait("it uses summaries", lambda: checked(both, by_region(4)) and metric(engine, "cn1", "summary_hits"))
+        assert not metric(engine, "cn1", "summary_builds")

@@ -1,0 +1,14 @@
+#include "engine/common/exec/preagg.h"
+
+#include "lib/base/str.h"
+
+int preagg_summaries_named(const char *text)
+{
+	static const char *const names[] = { [PREAGG_SUMMARIES_OFF] = "off",
+		                             [PREAGG_SUMMARIES_AUTO] = "auto",
+		                             [PREAGG_SUMMARIES_FORCE] = "force" };
+	int mode = PREAGG_SUMMARIES_FORCE;
+	while (mode >= 0 && !str_caseeqs(str_of(text), names[mode]))
+		mode--;
+	return mode;
+}

@@ -1,0 +1,97 @@
+#include "engine/executor/preagg/summary_budget.h"
+
+#include <pthread.h>
+
+#include "engine/common/segment/value.h"
+#include "lib/base/clock.h"
+
+enum { SHAPES = 1 << 12, FILES = 1 << 16, WAYS = 4 };
+enum { SCANS_SHARE = 10, SAVINGS_SHARE = 2, REFUSED_MS = 60 * 60 * 1000 };
+enum { LEAST_MISSES = 2 }; /* so that a first run, also after an append, builds nothing */
+
+struct entry { /* of a shape, or of a shape and a file */
+	uint64_t key, used;
+	uint64_t credit_ns;
+	uint64_t refused_rows;
+	int64_t refused_until_ms;
+	uint32_t misses; /* since the last build */
+	bool was_built;
+};
+
+static struct {
+	pthread_mutex_t lock;
+	uint64_t clock;
+	struct entry shapes[SHAPES + WAYS], files[FILES + WAYS];
+} all = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+static struct entry *entry_of(struct entry *table, size_t n, uint64_t key)
+{
+	struct entry *first = &table[key % n], *found = first;
+	for (struct entry *e = first; e < first + WAYS && found->key != key; e++)
+		found = e->key == key || e->used < found->used ? e : found;
+	if (found->key != key)
+		*found = (struct entry){ .key = key };
+	found->used = ++all.clock;
+	return found;
+}
+
+struct entries {
+	struct entry *shape, *file;
+};
+
+static struct entries lock_entries(struct preagg_account a)
+{
+	pthread_mutex_lock(&all.lock);
+	return (struct entries){ entry_of(all.shapes, SHAPES, a.shape),
+		                 entry_of(all.files, FILES,
+		                          segment_hash_int((int64_t)a.shape) ^ a.file) };
+}
+
+void preagg_budget_note(struct preagg_account a, uint64_t scan_ns, bool saved)
+{
+	const struct entries e = lock_entries(a);
+	e.shape->credit_ns += scan_ns / (saved ? SAVINGS_SHARE : SCANS_SHARE);
+	e.file->was_built |= saved;
+	e.file->credit_ns += saved ? 0 : scan_ns;
+	e.file->misses += !saved;
+	pthread_mutex_unlock(&all.lock);
+}
+
+/* The entry that can pay, or NULL. */
+static struct entry *payer_of(struct entries e, uint64_t rows, uint64_t build_ns)
+{
+	if (e.file->misses < LEAST_MISSES ||
+	    (rows <= e.shape->refused_rows && clock_mono_ms() < e.shape->refused_until_ms))
+		return NULL;
+	if (!e.file->was_built && e.file->credit_ns >= build_ns)
+		return e.file;
+	return e.shape->credit_ns >= build_ns ? e.shape : NULL;
+}
+
+bool preagg_budget_allows(struct preagg_account a, uint64_t build_ns)
+{
+	const bool allows = payer_of(lock_entries(a), a.rows, build_ns) != NULL;
+	pthread_mutex_unlock(&all.lock);
+	return allows;
+}
+
+bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns)
+{
+	const struct entries e = lock_entries(a);
+	struct entry *payer = payer_of(e, a.rows, build_ns);
+	if (payer) {
+		payer->credit_ns -= build_ns;
+		e.file->was_built = true;
+		e.file->misses = 0;
+	}
+	pthread_mutex_unlock(&all.lock);
+	return payer != NULL;
+}
+
+void preagg_budget_refuse(struct preagg_account a)
+{
+	const struct entries e = lock_entries(a);
+	e.shape->refused_rows = a.rows + a.rows / 2;
+	e.shape->refused_until_ms = clock_mono_ms() + REFUSED_MS;
+	pthread_mutex_unlock(&all.lock);
+}

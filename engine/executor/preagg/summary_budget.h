@@ -1,0 +1,25 @@
+/* Decides when a summary is worth building. All costs are estimates, in nanoseconds.
+ *
+ * A shape is what the runs of a report have in common, apart from their literals. A file's first summary is built once the scans that
+ * it would have saved have cost as much. Any other is paid for by its shape, with a tenth of its scans and half of its savings.
+ * Thread: safe. Limits: tables of fixed size; what they forget only delays a build. */
+#ifndef ROOST_ENGINE_PREAGG_SUMMARY_BUDGET_H
+#define ROOST_ENGINE_PREAGG_SUMMARY_BUDGET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct preagg_account {
+	uint64_t shape, file;
+	uint64_t rows; /* of the file */
+};
+
+/* A run has scanned the file, or a summary has saved that. */
+void preagg_budget_note(struct preagg_account a, uint64_t scan_ns, bool saved);
+bool preagg_budget_allows(struct preagg_account a, uint64_t build_ns);
+/* The same, and pays. Concurrent runs then leave the file to this one. */
+bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns);
+/* The summary was too large. For an hour that is assumed of all files with up to half as many rows again. */
+void preagg_budget_refuse(struct preagg_account a);
+
+#endif

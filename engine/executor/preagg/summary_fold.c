@@ -1,0 +1,235 @@
+/* Adds the rows of summaries to a query's cells. */
+#include <errno.h>
+
+#include "engine/executor/preagg/batch.h"
+#include "engine/executor/preagg/summary_priv.h"
+#include "lib/base/invariant.h"
+
+struct folding {
+	struct preagg_summarizer *summarizer;
+	struct preagg_hash *table;
+	size_t *from; /* by word of the query's cells: that of the summaries */
+	const struct preagg_summary *summary;
+	const struct preagg_file *file;
+	size_t n; /* of the batch */
+	uint32_t rows[PREAGG_BATCH], slots[PREAGG_BATCH];
+	uint64_t combinations[PREAGG_BATCH];
+	int64_t values[PREAGG_BATCH], counts[PREAGG_BATCH], highs[PREAGG_BATCH];
+};
+
+/* The proof of the dimension by which the file's summary is sorted; NULL if it has none. */
+static const struct preagg_proof *first_proof(const struct preagg_file *f)
+{
+	uint32_t dimensions = f->dimensions;
+	for (size_t i = 0; i < ((const struct preagg_summary *)f->block->data)->head.first; i++)
+		dimensions &= dimensions - 1;
+	return dimensions ? f->proofs[__builtin_ctz(dimensions)] : NULL;
+}
+
+static bool keeps_any(const struct preagg_file *f)
+{
+	bool keeps = true;
+	for (size_t i = 0; i < PREAGG_DIMENSIONS_MAX; i++)
+		keeps &= !preagg_file_needs(f, i) || f->proofs[i]->keeps_any;
+	return keeps;
+}
+
+uint64_t preagg_fold_rows(const struct preagg_file *f)
+{
+	const struct preagg_summary *s = f->block->data;
+	const struct preagg_proof *first = first_proof(f);
+	uint64_t rows = first ? 0 : s->head.rows;
+	for (size_t class = 0; first && class < s->head.n_classes[s->head.first]; class ++)
+		rows += first->to[class] == PREAGG_DROPPED
+		                ? 0
+		                : s->starts[class + 1] - s->starts[class];
+	return keeps_any(f) ? rows : 0;
+}
+
+static int match_words(struct folding *m, struct err *err)
+{
+	const struct preagg_summarizer *x = m->summarizer;
+	const struct preagg *p = x->preagg;
+	for (size_t at = 1; at < p->words.n; at++) {
+		const struct preagg_word *w = &p->words.v[at];
+		const enum preagg_word_kind kind =
+			w->kind == PREAGG_ADDS ? PREAGG_ADDS_WIDE : w->kind;
+		for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
+			if (s->kind == kind && s->step == w->input && s->flip == w->flip)
+				m->from[at] = s->word;
+		INVARIANT(m->from[at] || w->kind == PREAGG_CARRIES, err);
+	}
+	return 0;
+}
+
+SEGMENT_INLINE void gather_rows(unsigned width, const void *column, const uint32_t *rows, size_t n,
+                                int64_t *restrict out)
+{
+	for (size_t i = 0; i < n; i++)
+		out[i] = preagg_summary_word(width, column, rows[i]);
+}
+
+static void gather(const struct folding *m, size_t word, int64_t *out)
+{
+	const unsigned width = m->summary->head.widths[word];
+	if (width)
+		SEGMENT_BY_WIDTH(width, gather_rows, m->summary->words[word], m->rows, m->n, out);
+	else
+		memset(out, 0, m->n * sizeof(*out));
+}
+
+static void add_word(struct folding *m, size_t at)
+{
+	const enum preagg_word_kind kind = m->summarizer->preagg->words.v[at].kind;
+	uint64_t *restrict cells = m->table->cells + at;
+	const size_t width = m->table->width, n = m->n;
+	const uint32_t *slots = m->slots;
+	const int64_t *values = m->values;
+	gather(m, m->from[at], m->values);
+	if (kind == PREAGG_ADDS_WIDE)
+		gather(m, m->from[at] + 1, m->highs);
+	for (size_t i = 0; kind == PREAGG_COUNTS_VALUES && i < n; i++)
+		cells[slots[i] * width] += (uint64_t)m->counts[i] - (uint64_t)values[i];
+	for (size_t i = 0; kind == PREAGG_ADDS && i < n; i++)
+		cells[slots[i] * width] += (uint64_t)values[i];
+	for (size_t i = 0; kind == PREAGG_ADDS_WIDE && i < n; i++) {
+		preagg_add_wide(&cells[slots[i] * width], values[i]);
+		cells[slots[i] * width + 1] += (uint64_t)m->highs[i];
+	}
+	for (size_t i = 0; kind == PREAGG_ADDS_REALS && i < n; i++) {
+		double real;
+		memcpy(&real, &values[i], sizeof(real));
+		preagg_add_real(&cells[slots[i] * width], real);
+	}
+	for (size_t i = 0; kind == PREAGG_KEEPS_GREATEST && i < n; i++) {
+		uint64_t *cell = &cells[slots[i] * width];
+		*cell = (uint64_t)values[i] > *cell ? (uint64_t)values[i] : *cell;
+	}
+}
+
+static void combine(struct folding *m, const uint16_t *classes, const int32_t *to, uint64_t stride)
+{
+	size_t kept = 0;
+	for (size_t i = 0, n = m->n; i < n; i++) {
+		const int32_t class = to[classes[m->rows[i]]];
+		m->combinations[kept] = m->combinations[i] + (uint64_t)class * stride;
+		m->rows[kept] = m->rows[i];
+		kept += class != PREAGG_DROPPED;
+	}
+	m->n = kept;
+}
+
+static int add_batch(struct folding *m, struct err *err)
+{
+	struct preagg_summarizer *x = m->summarizer;
+	struct preagg *p = x->preagg;
+	uint8_t added[PREAGG_BATCH];
+	x->stats.read += m->n;
+	memset(m->combinations, 0, m->n * sizeof(*m->combinations));
+	for (size_t i = 0, at = 0; i < x->n_dimensions; i++)
+		if (preagg_file_needs(m->file, i))
+			combine(m, m->summary->classes[at++], m->file->proofs[i]->to,
+			        x->dimensions[i].key ? x->dimensions[i].key->stride : 0);
+	if (p->hashed && preagg_hash_make_room(p, m->table, err) < 0)
+		return err->code;
+	if (p->hashed)
+		preagg_hash_add(m->table, m->combinations, m->n, m->slots, added);
+	for (size_t i = 0; !p->hashed && i < m->n; i++)
+		m->slots[i] = (uint32_t)m->combinations[i];
+	gather(m, 0, m->counts);
+	uint64_t kept = 0;
+	for (size_t i = 0; i < m->n; i++) {
+		m->table->cells[m->slots[i] * m->table->width] += (uint64_t)m->counts[i];
+		kept += (uint64_t)m->counts[i];
+	}
+	x->stats.kept += kept;
+	for (size_t at = 1; at < p->words.n; at++)
+		if (m->from[at])
+			add_word(m, at);
+	m->n = 0;
+	return 0;
+}
+
+static int add_file(struct folding *m, const struct preagg_file *f, struct err *err)
+{
+	const struct preagg_summary *s = m->summary = f->block->data;
+	const struct preagg_proof *first = first_proof(f);
+	m->file = f;
+	m->rows[0] = 0;
+	m->n = first ? 0 : s->head.rows;
+	for (size_t class = 0; first && class < s->head.n_classes[s->head.first]; class ++) {
+		const uint32_t end = first->to[class] == PREAGG_DROPPED ? 0 : s->starts[class + 1];
+		for (uint32_t row = s->starts[class]; row < end; row++) {
+			m->rows[m->n++] = row;
+			if (m->n == PREAGG_BATCH && add_batch(m, err) < 0)
+				return err->code;
+		}
+	}
+	return add_batch(m, err);
+}
+
+static int fold(struct preagg_summarizer *x, struct preagg_hash *table, struct err *err)
+{
+	const atomic_bool *cancelled = x->preagg->job.source->cancelled;
+	autofree size_t *from = xcalloc(x->preagg->words.n, sizeof(*from));
+	autofree struct folding *m = xmalloc(sizeof(*m));
+	m->summarizer = x;
+	m->table = table;
+	m->from = from;
+	int rc = match_words(m, err);
+	for (const struct preagg_file *f = x->files.v; rc == 0 && f < x->files.v + x->files.n;
+	     f++) {
+		if (cancelled && *cancelled)
+			return err_set(err, -ECANCELED, "cancelled");
+		/* The scanned files may have brought new values, and with them new classes. */
+		if (f->is_taken && !preagg_prove(x, f))
+			return err_set(err, -EINVAL, "a lookup has changed its result");
+		rc = f->is_taken && keeps_any(f) ? add_file(m, f, err) : 0;
+	}
+	return rc;
+}
+
+int preagg_fold_into_array(struct preagg_summarizer *x, struct err *err)
+{
+	struct preagg *p = x->preagg;
+	/* With the spare slot of batch.h. */
+	vec_push(&p->tables,
+	         (struct preagg_hash){ .cells = preagg_words_new((p->combinations + 1) * p->width),
+	                               .width = p->width,
+	                               .capacity = p->combinations });
+	return fold(x, p->tables.v, err);
+}
+
+static int move_cells(struct preagg *p, const struct preagg_hash *from, struct preagg_hash *to,
+                      struct err *err)
+{
+	for (size_t slot = 0; slot < from->capacity; slot++) {
+		const uint64_t *cell = from->cells + slot * from->width,
+			       key = cell[from->width - 1] - 1;
+		uint32_t place = 0;
+		uint8_t added = 0;
+		if (key == UINT64_MAX)
+			continue;
+		if (preagg_hash_make_room(p, to, err) < 0)
+			return err->code;
+		preagg_hash_add(to, &key, 1, &place, &added);
+		memcpy(to->cells + place * to->width, cell, to->width * sizeof(*cell));
+	}
+	return 0;
+}
+
+/* The scan's tables each have a share of the combinations, so they first become one. */
+int preagg_fold_into_hash(struct preagg_summarizer *x, struct err *err)
+{
+	struct preagg *p = x->preagg;
+	int rc = 0;
+	while (rc == 0 && p->tables.n > 1) {
+		const struct preagg_hash last = p->tables.v[--p->tables.n];
+		rc = move_cells(p, &last, p->tables.v, err);
+		free(last.cells);
+		preagg_unreserve(p, last.capacity * last.width * sizeof(*last.cells));
+	}
+	while (rc == 0 && p->spilled.n)
+		rc = move_cells(p, &p->spilled.v[--p->spilled.n], p->tables.v, err);
+	return rc < 0 ? rc : fold(x, p->tables.v, err);
+}

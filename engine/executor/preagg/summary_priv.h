@@ -1,0 +1,147 @@
+/* Inside engine/executor/preagg: the summaries of one aggregation.
+ *
+ * A dimension is whatever divides or drops rows: a key, the condition `where`, or a column with filters. A summary answers for its
+ * file if the query treats all values of each class alike. Nothing else is trusted: names and proposals only find candidates. */
+#ifndef ROOST_ENGINE_PREAGG_SUMMARY_PRIV_H
+#define ROOST_ENGINE_PREAGG_SUMMARY_PRIV_H
+
+#include "engine/executor/preagg/preagg_priv.h"
+#include "engine/executor/preagg/summary.h"
+#include "engine/executor/preagg/summary_budget.h"
+
+/* A value that none of the query's row groups has, so that its key has no class for it. */
+enum { PREAGG_UNSEEN = PREAGG_DROPPED - 1 };
+
+struct preagg_grouping { /* in the block cache */
+	uint64_t owner;  /* the table dictionary whose codes it has; 0: numbers */
+	struct segment_digest name;
+	struct preagg_grouping_head head;
+	uint16_t classes[]; /* by code */
+};
+
+struct preagg_proof {             /* of how the query treats the classes of a grouping */
+	struct scan_block *block; /* of the grouping, pinned */
+	const struct preagg_grouping *grouping;
+	int32_t *to;    /* by class: that of the query's key, or PREAGG_DROPPED; NULL: not tried */
+	uint32_t stamp; /* of the key's classes at that time */
+	bool holds, keeps_any;
+	bool needs_all_groups; /* it holds only if no row group of the file was pruned */
+};
+
+struct preagg_dimension {
+	struct preagg_key *key; /* NULL: it only drops rows */
+	size_t column, step;    /* one of them is SIZE_MAX */
+	int64_t unit;
+	bool is_coded;
+	struct preagg_dictionary
+		*dictionary; /* if it is coded; without a key, opened on first use */
+	VEC(const struct scan_predicate *) filters;
+	VEC(struct preagg_proof *) proofs;
+};
+
+/* Of a measure. A count holds the NULLs, and a sum of integers what its high word adds to the signed low one: both are mostly 0. */
+struct preagg_state {
+	enum preagg_word_kind
+		kind; /* counts values, adds wide, adds reals, or keeps the greatest */
+	size_t step, word;
+	uint64_t flip;
+};
+
+struct preagg_file { /* a part of the source that may have a summary */
+	uint32_t part;
+	uint32_t
+		dimensions; /* a bit for each that it needs: filters that all its rows pass need none */
+	bool is_whole;      /* no row group was pruned when the keys were opened */
+	bool is_taken;      /* its summary answers */
+	uint64_t rows;      /* of the row groups that the query would read */
+	struct preagg_account account;
+	struct segment_digest name;
+	const char *
+		column; /* of the file, among whose pieces the summary is stored; NULL: it is not */
+	struct scan_block *block;                           /* of the summary, pinned; or NULL */
+	struct preagg_proof *proofs[PREAGG_DIMENSIONS_MAX]; /* by dimension */
+};
+
+struct preagg_summarizer {
+	struct preagg *preagg;
+	bool forced, expected;
+	struct preagg_dimension dimensions[PREAGG_DIMENSIONS_MAX];
+	size_t n_dimensions;
+	VEC(struct preagg_state) states;
+	size_t n_words; /* the first counts rows */
+	VEC(struct preagg_file) files;
+	VEC(struct scan_unit) units; /* of the files that are taken */
+	size_t pinned_bytes;
+	double passing; /* the share of the rows that the filters keep */
+	struct preagg_summary_stats stats;
+};
+
+SEGMENT_INLINE bool preagg_file_needs(const struct preagg_file *f, size_t dimension)
+{
+	return f->dimensions >> dimension & 1;
+}
+
+/* ---- summary_shape.c ---- */
+/* Lists the dimensions, states and files. False: summaries cannot answer this scan. */
+bool preagg_shape_open(struct preagg_summarizer *x);
+/* Of a coded dimension; NULL if it has no room. */
+struct preagg_dictionary *preagg_dimension_dictionary(const struct preagg_summarizer *x,
+                                                      struct preagg_dimension *d);
+
+/* ---- summary_proof.c ---- */
+/* The query's class for a code of such a grouping, PREAGG_DROPPED or PREAGG_UNSEEN. */
+int32_t preagg_treat(const struct preagg_dimension *d, const struct preagg_grouping_head *head,
+                     uint32_t code);
+/* Whether the file's summary answers the query. Keys with a lookup have their classes. */
+bool preagg_prove(const struct preagg_summarizer *x, const struct preagg_file *f);
+
+/* ---- summary_store.c ---- */
+/* Gives the file its summary and groupings, from the block cache or the data cache, if all are there. */
+void preagg_store_find(struct preagg_summarizer *x, struct preagg_file *f);
+/* Likewise from their stored forms, which enter both caches. groupings: by dimension. */
+void preagg_store_add(struct preagg_summarizer *x, struct preagg_file *f, struct str summary,
+                      const struct str *groupings);
+bool preagg_store_has_room(const struct preagg_summarizer *x);
+
+/* ---- summary_group.c ---- */
+struct preagg_draft {               /* the groupings of one dimension, for the files of a build */
+	struct preagg_key key;      /* has codes for all their rows */
+	struct preagg_key proposal; /* the same, with the classes that the planner proposes */
+	struct buf shared;          /* a stored form; empty: each file gets its own */
+	double keeps;               /* the share of the codes that the query keeps */
+};
+void preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension,
+                          struct preagg_draft *draft);
+/* Writes a grouping for the codes from `first` to `last`, which also refines `previous` (may be NULL). False: it is too large. */
+bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *draft,
+                        uint32_t first, uint32_t last, const struct preagg_grouping *previous,
+                        struct buf *out);
+
+/* ---- summary_rows.c ---- */
+struct preagg_pass { /* over one file */
+	const struct preagg_summarizer *summarizer;
+	const struct preagg_file *file;
+	struct scan_source *source; /* with all row groups of the file, and no filters */
+	const struct preagg_program *program;
+	struct preagg_draft *drafts;                 /* by dimension */
+	struct str groupings[PREAGG_DIMENSIONS_MAX]; /* likewise */
+	uint64_t max_rows;
+};
+/* Writes the file's summary. -E2BIG: it has more rows than that. */
+int preagg_summarize(const struct preagg_pass *pass, struct buf *out, struct err *err);
+/* Room for another batch. */
+int preagg_hash_make_room(struct preagg *p, struct preagg_hash *h, struct err *err);
+
+/* ---- summary_build.c ---- */
+/* For files that need the same dimensions. A file that cannot have a summary is left as it is; a failure is that of a lookup. */
+int preagg_build(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
+                 struct err *err);
+
+/* ---- summary_fold.c ---- */
+uint64_t preagg_fold_rows(const struct preagg_file *f); /* at most so many are added */
+/* Adds the summaries of the files that are taken. The first comes before the scan fills an array of cells, the second after it has
+ * filled hash tables. */
+int preagg_fold_into_array(struct preagg_summarizer *x, struct err *err);
+int preagg_fold_into_hash(struct preagg_summarizer *x, struct err *err);
+
+#endif

@@ -1,0 +1,257 @@
+/* The pass over a file's rows that computes its summary. */
+#include <errno.h>
+
+#include "engine/executor/preagg/batch.h"
+#include "engine/executor/preagg/summary_priv.h"
+
+enum { FEW_SLOTS = 4096, ROWS_PER_SLOT = 4 };
+
+struct axis { /* a dimension that the file needs */
+	struct preagg_key *key;
+	uint16_t *classes; /* by that key's code */
+	uint64_t stride;
+	struct preagg_view view;
+	uint32_t scratch[SEGMENT_GROUP_ROWS];
+};
+
+struct summing {
+	const struct preagg_pass *pass;
+	struct preagg *preagg;
+	struct preagg_summary_head head;
+	struct axis *axes;
+	struct scan_cursor *cursor;
+	struct preagg_register *registers;
+	struct preagg_hash table;
+	bool hashed;
+	uint64_t combinations[PREAGG_BATCH];
+	uint32_t slots[PREAGG_BATCH];
+	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
+};
+
+static int too_large(struct err *err)
+{
+	return err_set(err, -E2BIG, "the summary has too many rows");
+}
+
+int preagg_hash_make_room(struct preagg *p, struct preagg_hash *h, struct err *err)
+{
+	const size_t before = h->capacity, capacity = 3 * (h->n + PREAGG_BATCH),
+		     cell = h->width * sizeof(*h->cells);
+	if (h->n + PREAGG_BATCH <= before / 8 * 5)
+		return 0;
+	if (capacity > UINT32_MAX || preagg_reserve(p, capacity * cell, NULL) < 0)
+		return err_set(err, -ENOMEM, "the groups exceed their memory");
+	preagg_hash_resize(h, capacity);
+	preagg_unreserve(p, before * cell);
+	return 0;
+}
+
+/* Returns the grouping's number of classes. */
+static uint32_t open_axis(struct axis *a, struct preagg_key *k, struct str grouping)
+{
+	struct preagg_grouping_head head;
+	memcpy(&head, grouping.p, sizeof(head));
+	const char *classes = grouping.p + sizeof(head);
+	const size_t skipped = head.unit ? (size_t)((head.min - k->min) / head.unit) : 0,
+		     bytes = (k->max_code + 1UL) * sizeof(uint16_t);
+	a->key = k;
+	a->classes = memset(xmalloc(bytes), 0xff, bytes);
+	memcpy(a->classes, classes, sizeof(uint16_t));
+	memcpy(a->classes + 1 + skipped, classes + sizeof(uint16_t),
+	       (head.n_codes - 1) * sizeof(uint16_t));
+	return head.n_classes;
+}
+
+static int lay_out(struct summing *m, struct err *err)
+{
+	const struct preagg_pass *pass = m->pass;
+	const struct preagg_summarizer *x = pass->summarizer;
+	struct preagg_summary_head *h = &m->head;
+	int64_t slots = 1;
+	double least = 2;
+	for (size_t i = 0; i < x->n_dimensions; i++) {
+		if (!preagg_file_needs(pass->file, i))
+			continue;
+		const uint32_t at = h->n_dimensions++;
+		h->groupings[at] = preagg_digest(pass->groupings[i]);
+		h->n_classes[at] =
+			open_axis(&m->axes[at], &pass->drafts[i].key, pass->groupings[i]);
+		m->axes[at].stride = (uint64_t)slots;
+		if (__builtin_mul_overflow(slots, h->n_classes[at], &slots))
+			return too_large(err);
+		/* Later queries probably restrict the same dimension, and then skip its other classes. */
+		if (pass->drafts[i].keeps < least && h->n_classes[at] > 2) {
+			least = pass->drafts[i].keeps;
+			h->first = at;
+		}
+	}
+	m->hashed = (uint64_t)slots > FEW_SLOTS + pass->file->account.rows / ROWS_PER_SLOT;
+	m->table.width = x->n_words + m->hashed;
+	if (m->hashed)
+		return 0;
+	if (preagg_reserve(m->preagg, (size_t)slots * x->n_words * sizeof(uint64_t), NULL) < 0)
+		return err_set(err, -ENOMEM, "the groups exceed their memory");
+	m->table.capacity = (size_t)slots;
+	m->table.cells = preagg_words_new(m->table.capacity * x->n_words);
+	return 0;
+}
+
+/* Returns whether all rows have a class. */
+SEGMENT_INLINE bool combine(unsigned width, const struct axis *a, const uint16_t *rows, size_t n,
+                            uint64_t *restrict combinations)
+{
+	const struct preagg_view view = a->view;
+	const uint16_t *classes = a->classes;
+	const uint64_t stride = a->stride;
+	uint32_t beyond = 0;
+	for (size_t i = 0; i < n; i++) {
+		const uint32_t class = classes[preagg_code(width, view, rows[i])];
+		beyond |= class + 1;
+		combinations[i] += class * stride;
+	}
+	return beyond <= PREAGG_NO_CLASS;
+}
+
+static bool code_step(struct axis *a, const struct preagg_register *r, const uint16_t *rows,
+                      size_t n)
+{
+	bool within = true;
+	for (size_t i = 0; i < n; i++) {
+		const uint64_t distance = (uint64_t)r->values[i] - (uint64_t)a->key->min;
+		within &= !r->valid[i] || distance < a->key->max_code;
+		a->scratch[rows[i]] = r->valid[i] ? (uint32_t)distance + 1 : 0;
+	}
+	return within;
+}
+
+static void update_state(struct summing *m, const struct preagg_state *s, size_t n)
+{
+	const struct preagg_step *step = &m->pass->program->steps[s->step];
+	const struct preagg_register *r = &m->registers[s->step];
+	const uint32_t *slots = m->slots;
+	uint64_t *restrict cells = m->table.cells + s->word;
+	const size_t width = m->table.width;
+	const bool wide = preagg_step_is_wide(step);
+	for (size_t i = 0; s->kind == PREAGG_COUNTS_VALUES && step->nullable && i < n; i++)
+		cells[slots[i] * width] += !r->valid[i];
+	for (size_t i = 0; s->kind == PREAGG_ADDS_WIDE && i < n; i++)
+		preagg_add_wide(&cells[slots[i] * width],
+		                (wide ? preagg_wide_value(r, i) : r->values[i]) &
+		                        -(int64_t)r->valid[i]);
+	for (size_t i = 0; s->kind == PREAGG_ADDS_REALS && i < n; i++)
+		preagg_add_real(&cells[slots[i] * width],
+		                r->valid[i] ? preagg_real(r->values[i]) : 0);
+	for (size_t i = 0; s->kind == PREAGG_KEEPS_GREATEST && i < n; i++) {
+		const uint64_t value = r->valid[i] ? (uint64_t)r->values[i] ^ s->flip : 0;
+		uint64_t *cell = &cells[slots[i] * width];
+		*cell = value > *cell ? value : *cell;
+	}
+}
+
+static int add_batch(struct summing *m, const uint16_t *rows, size_t n, struct err *err)
+{
+	const struct preagg_summarizer *x = m->pass->summarizer;
+	uint8_t added[PREAGG_BATCH];
+	if (!preagg_program_run(m->pass->program, PREAGG_FOR_MEASURES, m->cursor, NULL, rows, n,
+	                        m->registers))
+		return err->code;
+	memset(m->combinations, 0, n * sizeof(*m->combinations));
+	for (struct axis *a = m->axes; a < m->axes + m->head.n_dimensions; a++)
+		if ((preagg_key_is_computed(a->key) &&
+		     !code_step(a, &m->registers[a->key->step], rows, n)) ||
+		    !SEGMENT_BY_WIDTH(a->view.width, combine, a, rows, n, m->combinations))
+			return err_set(err, -EIO, "a value is outside its zone map");
+	if (m->hashed && preagg_hash_make_room(m->preagg, &m->table, err) < 0)
+		return err->code;
+	if (m->hashed)
+		preagg_hash_add(&m->table, m->combinations, n, m->slots, added);
+	for (size_t i = 0; !m->hashed && i < n; i++)
+		m->slots[i] = (uint32_t)m->combinations[i];
+	for (size_t i = 0; i < n; i++)
+		m->table.cells[m->slots[i] * m->table.width]++;
+	for (size_t i = 0; i < x->states.n; i++)
+		update_state(m, &x->states.v[i], n);
+	return m->table.n > m->pass->max_rows ? too_large(err) : 0;
+}
+
+static void add_unit(struct summing *m)
+{
+	struct scan_cursor *c = m->cursor;
+	struct axis *end = m->axes + m->head.n_dimensions;
+	size_t n = scan_cursor_filter(c);
+	n = scan_kernels()->select(c->mask, n ? segment_words(c->rows) : 0, m->rows);
+	for (struct axis *a = m->axes; n && a < end; a++)
+		n = preagg_key_view(a->key, c, m->rows, n, a->scratch, &a->view) ? n : 0;
+	for (size_t at = 0; at < n && !c->reader.err.code; at += PREAGG_BATCH)
+		(void)add_batch(m, m->rows + at, n - at < PREAGG_BATCH ? n - at : PREAGG_BATCH,
+		                &c->reader.err);
+	for (struct axis *a = m->axes; a < end; a++)
+		scan_cache_release(TAKE_PTR(a->view.block));
+}
+
+static int write_cells(struct summing *m, struct buf *out, struct err *err)
+{
+	const struct preagg_summarizer *x = m->pass->summarizer;
+	struct preagg_summary_head *h = &m->head;
+	const size_t width = m->table.width;
+	size_t rows = 0;
+	for (size_t slot = 0; slot < m->table.capacity; slot++)
+		rows += m->table.cells[slot * width] != 0;
+	if (rows > m->pass->max_rows)
+		return too_large(err);
+	autofree uint16_t *classes = xcalloc(rows * h->n_dimensions + 1, sizeof(*classes));
+	autofree const uint64_t **cells = xcalloc(rows + 1, sizeof(*cells));
+	for (size_t slot = 0; slot < m->table.capacity; slot++) {
+		uint64_t *cell = m->table.cells + slot * width;
+		if (!*cell)
+			continue;
+		uint64_t combination = m->hashed ? cell[width - 1] - 1 : slot;
+		for (size_t d = 0; d < h->n_dimensions; combination /= h->n_classes[d++])
+			classes[(size_t)h->rows * h->n_dimensions + d] =
+				(uint16_t)(combination % h->n_classes[d]);
+		for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
+			if (s->kind == PREAGG_ADDS_WIDE)
+				cell[s->word + 1] += cell[s->word] >> 63;
+		cells[h->rows++] = cell;
+	}
+	preagg_summary_write(*h, classes, cells, out);
+	return out->overflow ? too_large(err) : 0;
+}
+
+static void summing_free(struct summing *m)
+{
+	for (size_t i = 0; i < m->head.n_dimensions; i++)
+		free(m->axes[i].classes);
+	free(m->axes);
+	scan_cursor_free(m->cursor);
+	free(m->registers);
+	free(m->table.cells);
+	preagg_unreserve(m->preagg, m->table.capacity * m->table.width * sizeof(uint64_t));
+	free(m);
+}
+DEFINE_CLEANUP(struct summing, summing_free)
+
+int preagg_summarize(const struct preagg_pass *pass, struct buf *out, struct err *err)
+{
+	struct scan_source *s = pass->source;
+	_cleanup_(summing_freep) struct summing *m = xcalloc(1, sizeof(*m));
+	m->pass = pass;
+	m->preagg = pass->summarizer->preagg;
+	m->head.name = pass->file->name;
+	m->head.n_words = (uint32_t)pass->summarizer->n_words;
+	m->axes = xcalloc(pass->summarizer->n_dimensions + 1, sizeof(*m->axes));
+	m->cursor = scan_cursor_new(s);
+	m->registers = preagg_registers_new(pass->program);
+	if (lay_out(m, err) < 0)
+		return err->code;
+	for (size_t i = 0; i < s->units.n && !m->cursor->reader.err.code; i++) {
+		if (s->units.v[i].part != pass->file->part)
+			continue;
+		scan_cursor_move(m->cursor, &s->units.v[i]);
+		add_unit(m);
+	}
+	if (!m->cursor->reader.err.code)
+		return write_cells(m, out, err);
+	*err = m->cursor->reader.err;
+	return err->code;
+}
