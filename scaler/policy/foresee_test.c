@@ -188,6 +188,14 @@ static void earlier_days_predict_a_rise(void **state)
 	}
 }
 
+static void a_day_without_measurements_is_skipped(void **state)
+{
+	(void)state;
+	FORECAST *f = forecast_of(NULL);
+	live(f, "2027-02-16T00:00", "444", "2027-02-19T00:00");
+	assert_int_equal(state_at(f, utc("2027-02-20T12:00")).forecast, 4); /* a Saturday */
+}
+
 static void an_empty_morning_cancels_the_afternoon(void **state)
 {
 	(void)state;
@@ -240,6 +248,7 @@ int main(void)
 		cmocka_unit_test(an_invalid_calendar_names_its_field),
 		cmocka_unit_test(a_declared_close_needs_no_history),
 		cmocka_unit_test(earlier_days_predict_a_rise),
+		cmocka_unit_test(a_day_without_measurements_is_skipped),
 		cmocka_unit_test(an_empty_morning_cancels_the_afternoon),
 		cmocka_unit_test(the_outlook_gives_reasons),
 	};

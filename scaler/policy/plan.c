@@ -129,18 +129,31 @@ static int values_at(const struct samples *s, int slot, int64_t sorted[SAMPLES_M
 
 /* ---- by weekday, and every day ---------------------------------------------------------------- */
 
+/* The lowest of the three latest days of the week before that were measured in the slot, whatever their kind; or 0. */
+static int64_t agreed(struct past *p, int64_t day, int slot)
+{
+	int64_t least = POLICY_NODES_MAX;
+	int n = 0;
+	for (int back = 1; back <= POLICY_DAYS && n < POLICY_DAYS_MIN; back++) {
+		const struct day *d = day_at(p, day - back);
+		if (d && d->need[slot] != UNKNOWN) {
+			least = MIN(least, d->need[slot]);
+			n++;
+		}
+	}
+	return n == POLICY_DAYS_MIN ? least : 0;
+}
+
 /* Low quantiles, so that a close predicts no ordinary day. */
 static void plan_ordinary(struct past *p, int64_t day, struct policy_plan *ret)
 {
 	const bool works = policy_calendar_works(p->calendar, day);
 	const int64_t horizon = MIN(day, p->today);
-	struct samples weeks = { 0 }, alike = { 0 }, last = { 0 };
+	struct samples weeks = { 0 }, alike = { 0 };
 	add_comparable(p, day, 7, WEEKS * 7, works, WEEKS, &weeks);
 	add_comparable(p, horizon, 1, LOOK_BACK, works, RUN_DAYS, &alike);
-	for (int back = 1; back <= POLICY_DAYS_MIN && day_at(p, horizon - back); back++)
-		last.v[last.n++] = day_at(p, horizon - back);
 	for (int slot = 0; slot < POLICY_SLOTS; slot++) {
-		int64_t w[SAMPLES_MAX] = { 0 }, a[SAMPLES_MAX] = { 0 }, l[SAMPLES_MAX] = { 0 };
+		int64_t w[SAMPLES_MAX] = { 0 }, a[SAMPLES_MAX] = { 0 };
 		const int n_weeks = values_at(&weeks, slot, w), n = values_at(&alike, slot, a);
 		int64_t daily = 0;
 		if (n_weeks >= 2) {
@@ -149,8 +162,9 @@ static void plan_ordinary(struct past *p, int64_t day, struct policy_plan *ret)
 		} else if (n >= POLICY_DAYS_MIN) {
 			const int64_t latest = alike.v[0]->need[slot];
 			daily = latest == UNKNOWN ? a[(n - 1) / 2] : MIN(a[(n - 1) / 2], latest);
-		} else if (values_at(&last, slot, l) == POLICY_DAYS_MIN) {
-			daily = n ? MIN(a[0], l[0]) : l[0];
+		} else {
+			daily = agreed(p, horizon, slot);
+			daily = n ? MIN(a[0], daily) : daily;
 		}
 		ret->nodes[POLICY_DAILY][slot] = (int16_t)daily;
 	}
