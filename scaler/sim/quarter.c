@@ -25,6 +25,7 @@ static const char usage[] =
 	"not given (regular)\n"
 	"  --forecast NAME   learned; declared: the usual close is declared too; off (learned)\n"
 	"  --exact           no queries: the pool has the need, or a higher forecast\n"
+	"  --wait-target S   seconds; the queries take 20 s on average (5)\n"
 	"  --seeds N         quarters, 1..1000 (1)\n"
 	"  --first-seed N    (1)\n";
 
@@ -84,6 +85,8 @@ static void run_week(const struct sim_quarter *q, size_t from, struct policy_for
 	x.scaler.max = NODES_MAX;
 	x.scaler.slots = SIM_QUARTER_SLOTS;
 	x.scaler.forecast = f;
+	if (q->wait_target_s)
+		x.scaler.wait_target_s = (double)q->wait_target_s;
 	x.scaler.real_ms = sim_quarter_midnight(q, from);
 	x.machines.spot_mean_h = 0; /* a reclaim would look like a cold morning */
 	const struct sim_pool pool = sim_scaler_pool(SIM_OURS, &x.scaler);
@@ -135,12 +138,14 @@ struct sim_figures sim_quarter_run(const struct sim_quarter *q, struct policy_fo
 	return sum;
 }
 
-static int run(enum sim_calendar calendar, enum mode mode, bool exact, uint64_t seed)
+static int run(enum sim_calendar calendar, enum mode mode, bool exact, uint64_t wait_target_s,
+               uint64_t seed)
 {
 	autofree struct sim_quarter *q = xmalloc(sizeof(*q));
 	_cleanup_(policy_forecast_freep) struct policy_forecast *f = policy_forecast_new();
 	struct err err = ERR_INIT;
 	sim_quarter_make(calendar, seed, q);
+	q->wait_target_s = wait_target_s;
 	autofree char *settings = sim_quarter_settings(q, mode != OFF, mode == DECLARED);
 	if (policy_forecast_configure(f, settings, NULL, &err) < 0) {
 		fprintf(stderr, "roost-scaler sim quarter: %s\n", err.msg);
@@ -174,13 +179,14 @@ int sim_quarter_main(int argc, char **argv)
 		{ "forecast", required_argument, NULL, 'f' },
 		{ "seeds", required_argument, NULL, 'n' },
 		{ "first-seed", required_argument, NULL, 's' },
+		{ "wait-target", required_argument, NULL, 'w' },
 		{ "exact", no_argument, NULL, 'x' },
 		{ "help", no_argument, NULL, 'h' },
 		{ NULL, 0, NULL, 0 },
 	};
 	int calendar = SIM_REGULAR, mode = LEARNED, rc = 0;
 	bool exact = false;
-	uint64_t seeds = 1, first = 1;
+	uint64_t seeds = 1, first = 1, wait_target_s = 0;
 	for (int c, at = 0; (c = getopt_long(argc, argv, "", options, &at)) != -1;) {
 		exact |= c == 'x';
 		if (c == 'h')
@@ -189,12 +195,18 @@ int sim_quarter_main(int argc, char **argv)
 			return EXIT_USAGE; /* getopt named the flag */
 		if ((c == 'c' && !take_name(calendars, SIM_CALENDARS, &calendar)) ||
 		    (c == 'f' && !take_name(modes, MODES, &mode)) ||
+		    (c == 'w' && !take_number(1, 3600, &wait_target_s)) ||
 		    (c == 'n' && !take_number(1, SIM_SEEDS_MAX, &seeds)) ||
 		    (c == 's' && !take_number(0, UINT32_MAX, &first))) {
 			fprintf(stderr, "roost-scaler sim quarter: --%s \"%.100s\" is invalid\n%s",
 			        options[at].name, optarg, usage);
 			return EXIT_USAGE;
 		}
+	}
+	if (exact && wait_target_s) {
+		fputs("roost-scaler sim quarter: --exact cannot be combined with --wait-target\n",
+		      stderr);
+		return EXIT_USAGE;
 	}
 	if (optind < argc) {
 		fprintf(stderr, "roost-scaler sim quarter: unexpected argument \"%.100s\"\n%s",
@@ -205,6 +217,6 @@ int sim_quarter_main(int argc, char **argv)
 	     "waited | Cold close mornings | Four idle days, node hours |\n"
 	     "|---|---|---|---|---|---|---|---|");
 	for (uint64_t seed = first; seed < first + seeds && rc == 0; seed++)
-		rc = run((enum sim_calendar)calendar, (enum mode)mode, exact, seed);
+		rc = run((enum sim_calendar)calendar, (enum mode)mode, exact, wait_target_s, seed);
 	return rc;
 }

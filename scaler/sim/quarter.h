@@ -33,6 +33,7 @@ struct sim_quarter {
 	int first, last;  /* the working days of an ordinary close */
 	int opens;        /* the usual minute */
 	int64_t close_nodes;
+	uint64_t wait_target_s; /* set by the caller; 0: the default */
 	struct sim_day days[SIM_QUARTER_DAYS_MAX];
 	size_t n, measured_from; /* the last SIM_QUARTER_IDLE_DAYS are idle */
 };
