@@ -197,7 +197,9 @@ static void act(struct observe_scale *s, struct kube_client *kube, const struct 
 static void note_forecast_error(struct observe_scale *s, const char *key, struct str body)
 {
 	_cleanup_json_ json_t *error = NULL;
-	(void)data_json_parse(data_span_member(body, "forecast_error"), &error, NULL);
+	struct str member = data_span_member(body, "forecast_error");
+	if (member.p)
+		(void)data_json_parse(member, &error, NULL);
 	observe_store_forecast_error(s->config.store, key,
 	                             json_is_string(error) ? json_string_value(error) : "");
 }
