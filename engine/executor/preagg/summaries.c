@@ -75,7 +75,7 @@ static int by_shape_and_size(const void *a, const void *b)
 static int build_missing(struct preagg_summarizer *x, struct preagg_file **missing, size_t n,
                          struct err *err)
 {
-	enum { FILES_PER_BUILD = 64 };
+	enum { FILES_PER_BUILD = 16 };
 	double room = 0;
 	uint32_t fitting = UINT32_MAX; /* such dimensions */
 	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {

@@ -1,5 +1,6 @@
 /* Builds the summaries of some files within a query: codes for all their rows, then the groupings, then a pass over each file. */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/executor/preagg/summary_priv.h"
 #include "engine/executor/scan/transfer.h"
@@ -220,6 +221,14 @@ static bool group(struct build *b, struct job *job, size_t dimension)
 	return true;
 }
 
+/* Of a summary. The block cache would refuse a larger one. */
+static size_t most_bytes(const struct preagg_summarizer *x)
+{
+	enum { MEMORY_SHARE = 256, ALWAYS_BYTES = 3 << 20 };
+	const size_t share = (size_t)x->preagg->job.memory_limit / MEMORY_SHARE;
+	return MIN(MAX(share, (size_t)ALWAYS_BYTES), (size_t)PREAGG_SUMMARY_BYTES_MAX);
+}
+
 static int group_all(struct build *b, struct preagg_file *const *files, struct err *err)
 {
 	struct preagg_summarizer *x = b->summarizer;
@@ -230,7 +239,7 @@ static int group_all(struct build *b, struct preagg_file *const *files, struct e
 	}
 	for (size_t k = 0; k < b->n_jobs; k++) {
 		struct job *job = &b->jobs[k];
-		job->summary = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
+		job->summary = (struct buf)BUF_INIT(most_bytes(x));
 		job->pass =
 			(struct preagg_pass){ .summarizer = x,
 			                      .file = files[k],

@@ -7,7 +7,8 @@
 #include "engine/executor/scan/parquet_priv.h"
 #include "lib/base/fd.h"
 
-/* Raise it when extents are cut otherwise or a value is converted otherwise: data caches outlive a release. */
+/* Raise it when extents are cut otherwise or a value is converted otherwise: data caches outlive a release. The latter also needs a
+ * new PREAGG_SUMMARY_VERSION. */
 enum { CACHED_VERSION = 2 };
 enum { DICTIONARIES_BYTES = 64 << 20 };
 
