@@ -45,6 +45,17 @@ static int open_reader(void *arg, struct err *err)
 	return 0;
 }
 
+/* The dimension's scan learns of its filter only after DuckDB has bound it, so DuckDB would build the join's hash table of the whole
+ * dictionary. */
+static void estimate_dimension(const struct duck_task *t, const json_t *key)
+{
+	const struct duck_input *in = input_named(t, data_text(key, "inputs.0"));
+	const double matches = (double)data_get_int(key, "matches", 0),
+		     values = (double)data_get_int(key, "values", 0);
+	if (in && in->source && !data_get(key, "inputs.1") && matches > 0 && matches < values)
+		in->source->estimate = (uint64_t)((double)in->source->rows * matches / values) + 1;
+}
+
 static int select_key(void *arg, const json_t *key, const char *table, struct preagg_reader *reader,
                       struct err *err)
 {
@@ -54,6 +65,7 @@ static int select_key(void *arg, const json_t *key, const char *table, struct pr
 		                  .arg = reader->arg,
 		                  .columns = &reader->columns };
 	name_table(t, PREAGG_DICTIONARY, table);
+	estimate_dimension(t, key);
 	int rc = duck_emit(&t->session, data_text(key, "sql"), &emit, err);
 	return rc == DUCK_EMIT_UNSUPPORTED ? err_set(err, -EINVAL, "an attribute is not supported")
 	                                   : rc;
