@@ -3,6 +3,7 @@
 
 enum { FILE_PATH_ID = 2147483546, BOUNDS_OF_FILES = 1000, GONE_MAX = 1000 * 1000 };
 enum { BOUNDS_STRIDE = 61 }; /* of further files, for estimates */
+enum { SMALL_MANIFEST = 64 };
 
 struct column {
 	int64_t id;
@@ -25,6 +26,7 @@ struct scan {
 	const struct lake_test *test;
 	struct column *columns;
 	const json_t *listed, *spec; /* the manifest at hand */
+	struct lake_item *manifest;
 	VEC(struct part) parts;
 	uint64_t meaning;              /* a hash of the spec and its source columns */
 	const struct lake_entry *data; /* whose bounds count, or NULL */
@@ -41,22 +43,27 @@ static void scan_clear(struct scan *s)
 }
 
 /* == pruning ================================================================================================= */
-static struct datum bound(struct avro_value bounds, const struct column *c)
+static struct datum bound(struct str bytes, const struct column *c)
 {
-	struct datum d = datum_decode(c->type, avro_text(lake_of_column(bounds, c->id)));
+	struct datum d = datum_decode(c->type, bytes);
 	d.number = c->nanos ? d.number / 1000 - (d.number % 1000 < 0) : d.number;
 	return d;
 }
 
-/* Each is a search in the entry's Avro, and an IN list needs them many times. */
-static void read_bounds(struct column *c, const struct lake_entry *e)
+/* Finding them in the entry's Avro is most of pruning. caches: it is worth reading those of the whole manifest. */
+static void read_bounds(const struct scan *s, struct column *c, const struct lake_entry *e,
+                        bool caches)
 {
 	if (c->entry == e)
 		return;
+	const struct lake_bounds *all =
+		lake_manifest_bounds(s->manifest, s->meaning, c->id, caches);
+	const struct lake_bounds b =
+		all ? all[e - s->manifest->entries.v] : lake_read_bounds(e, c->id);
 	c->entry = e;
-	c->low = bound(e->lower, c);
-	c->high = bound(e->upper, c);
-	c->nulls = avro_int(lake_of_column(e->nulls, c->id), -1);
+	c->low = bound(b.lower, c);
+	c->high = bound(b.upper, c);
+	c->nulls = b.nulls;
 }
 
 static bool overlaps(const struct scan *s, const struct lake_test *leaf)
@@ -69,7 +76,7 @@ static bool overlaps(const struct scan *s, const struct lake_test *leaf)
 			return false;
 	if (!e || c->type.kind == TYPES_UNKNOWN)
 		return true;
-	read_bounds(c, e);
+	read_bounds(s, c, e, true);
 	return lake_overlaps(leaf, NULL, (struct lake_range){ c->low, c->high, true, true }) &&
 	       lake_overlaps(leaf, NULL,
 	                     (struct lake_range){ .nulls = c->nulls != 0,
@@ -226,12 +233,14 @@ static int attach_deletes(struct scan *s, const struct lake_entry *e)
 /* == data ==================================================================================================== */
 static void widen_bounds(struct scan *s, const struct lake_entry *e)
 {
+	size_t cached = 0; /* the other places are for pruning */
 	for (struct column *c = s->columns; c < s->columns + json_array_size(s->t->fields); c++) {
 		if (!types_is_integer(c->type) && c->type.kind != TYPES_DATE)
 			continue;
-		const bool read = c->entry == e;
-		const struct datum low = read ? c->low : bound(e->lower, c),
-				   high = read ? c->high : bound(e->upper, c);
+		read_bounds(s, c, e,
+		            s->manifest->entries.n <= SMALL_MANIFEST &&
+		                    cached++ < LAKE_BOUNDED_COLUMNS / 2);
+		const struct datum low = c->low, high = c->high;
 		c->least = low.known && (!c->least.known || low.number < c->least.number)
 		                   ? low
 		                   : c->least;
@@ -324,8 +333,9 @@ static int describe(struct scan *s, const struct lake_entry *e)
 	return 0;
 }
 
-static int add_data(struct scan *s, struct lake_item *manifest, size_t entry)
+static int add_data(struct scan *s, size_t entry)
 {
+	struct lake_item *manifest = s->manifest;
 	const struct lake_entry *e = &manifest->entries.v[entry];
 	const size_t n = json_array_size(s->to->objects) + 1;
 	json_t *known = s->t->m->s3 && n <= LAKE_FILES_MAX
@@ -345,6 +355,7 @@ static int add_data(struct scan *s, struct lake_item *manifest, size_t entry)
 static int add_manifest(struct scan *s, struct lake_item *manifest)
 {
 	int rc = 0;
+	s->manifest = manifest;
 	for (size_t i = 0; rc == 0 && i < manifest->entries.n; i++) {
 		const struct lake_entry *e = &manifest->entries.v[i];
 		if (!enter_file(s, e))
@@ -357,7 +368,7 @@ static int add_manifest(struct scan *s, struct lake_item *manifest)
 			               "them as Parquet",
 			               STR_ARG(e->path), data ? "data" : "delete",
 			               STR_ARG(e->format));
-		rc = data ? add_data(s, manifest, i) : add_delete(s, e);
+		rc = data ? add_data(s, i) : add_delete(s, e);
 	}
 	return rc;
 }
