@@ -1,6 +1,7 @@
 /* A query's way through the queue: which nodes it may be planned for, asks for and gets. */
 #include <string.h>
 
+#include "engine/catalog/lake/lake.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/limiter.h"
 #include "engine/scheduler/admit/history.h"
@@ -267,14 +268,26 @@ static void follow_grant(struct sql_query *q)
 	d->nodes[d->stages->tasks->node] = node_of(&to);
 }
 
+/* An external table's snapshot stays readable, and may be as old as its cached metadata. Otherwise each commit would make all
+ * waiting queries plan again. */
+static bool has_current_tables(const struct sql_query *q, int64_t waited_ms)
+{
+	const struct coord_dag *d = q->attempt.dag;
+	for (const struct coord_version *v = d->versions; v < d->versions + d->n_versions; v++)
+		if (!(v->table & LAKE_ID && waited_ms / 1000 < LAKE_FRESH_S) &&
+		    !sql_query_is_current(q, v, 1))
+			return false;
+	return true;
+}
+
 /* After a wait: whether planning again would see the same. */
-static bool is_current(struct sql_query *q)
+static bool is_current(struct sql_query *q, int64_t waited_ms)
 {
 	const struct coord_dag *d = q->attempt.dag;
 	if (d->guessed || sql_query_has_recurred(q) ||
 	    (q->attempt.s3_json && q->attempt.s3_json != conf_s3_latest(q->cx->server->s3_json)) ||
 	    q->attempt.ddl_index != meta_ddl_index(q->cx->server->meta) ||
-	    !sql_query_is_current(q, d->versions, d->n_versions))
+	    !has_current_tables(q, waited_ms))
 		return false;
 	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));
 	struct cluster_node now;
@@ -317,7 +330,8 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 			continue;
 		}
 		follow_grant(q);
-		if (waits || (clock_mono_ms() - before > REPLAN_AFTER_MS && !is_current(q)) ||
+		const int64_t waited_ms = clock_mono_ms() - before;
+		if (waits || (waited_ms > REPLAN_AFTER_MS && !is_current(q, waited_ms)) ||
 		    !is_as_planned(q)) {
 			sql_query_refresh_generic(q);
 			rc = sql_query_from_generic(q) ? 0 : sql_query_plan(q);
