@@ -83,7 +83,6 @@ def test_arithmetic_on_abs_and_floor_does_not_wrap(cursor, sql):
 
 @pytest.mark.parametrize(("sql", "words"), [
     ("INSERT INTO short SELECT id, entity FROM t", "long"),
-    ("INSERT INTO short SELECT a.id, b.entity FROM t a JOIN t b ON a.big = b.big", "long"),
     ("SELECT entity, count(*) FROM t WHERE assert_true(id < 3, 'third') GROUP BY 1", "third")])
 def test_an_error_of_the_statement_is_final(cursor, sql, words):
     cursor.execute("SET roost_plan_seed = 1")  # distributes even this little
@@ -100,6 +99,50 @@ def test_an_error_before_a_join_is_confirmed_on_one_node(cursor):
             cursor.execute("SELECT count(*) FROM t a JOIN t b ON a.big = b.big WHERE assert_true(b.id < 3, 'third')")
         seen.append(retries(cursor))
     assert {"rejected_plan": 1} in seen
+
+
+@pytest.fixture(scope="module")
+def facts(engine):
+    """Only the rows with k = 9 fail or overflow, and the dimension lacks that key."""
+    options = "BUCKETS 4 PROPERTIES ('replication_num' = '1')"
+    engine.sql(f"CREATE TABLE a.f (id BIGINT, k INT, pattern STRING, big BIGINT, amount DECIMAL(18, 4)) DISTRIBUTED BY HASH(k) {options}")
+    engine.sql(f"INSERT INTO a.f SELECT range, range % 10, if(range % 10 = 9, '(', 'a'), if(range % 10 = 9, {-LARGEST - 1}, 1), "
+               "if(range % 10 = 9, 90000000000000, 1) FROM range(20000)")
+    engine.sql(f"CREATE TABLE a.d (k INT, name STRING) DISTRIBUTED BY HASH(k) {options}")
+    engine.sql("INSERT INTO a.d VALUES (1, 'x'), (2, 'y'), (3, 'y')")
+
+
+@pytest.mark.usefixtures("facts")
+@pytest.mark.parametrize("measure", ["count(regexp_extract('a', pattern, 0))", f"max({HUGE})", "max(abs(big))", "hex(-max(abs(big)))"])
+def test_rows_that_a_join_discards_change_nothing(cursor, measure):
+    sql = f"SELECT name, {measure} FROM f JOIN d ON f.k = d.k {{}} GROUP BY name ORDER BY name"
+    expected = run(cursor, sql.format("WHERE f.k < 9"))
+    seen = []
+    for seed in range(1, 9):  # some of these plans aggregate before they join
+        cursor.execute(f"SET roost_plan_seed = {seed}")
+        assert run(cursor, sql.format("")) == expected
+        seen.append(retries(cursor))
+    assert any("rejected_plan" in causes for causes in seen)
+
+
+@pytest.mark.usefixtures("facts")
+def test_an_error_below_a_limit_is_confirmed_on_one_node(cursor):
+    seen = []
+    for seed in range(1, 9):
+        cursor.execute(f"SET roost_plan_seed = {seed}")
+        with pytest.raises(pymysql.Error, match="never"):
+            cursor.execute("SELECT assert_true(k < 0, 'never') FROM f LIMIT 1")
+        seen.append(retries(cursor))
+    assert {"rejected_plan": 1} in seen
+
+
+def test_a_confirmed_overflow_is_distributed_again(cursor):
+    cursor.execute("SET roost_plan_seed = 1")
+    sql = f"SELECT max({HUGE}) FROM t JOIN (SELECT big AS other FROM t) b ON big = other"
+    assert run(cursor, sql)[0] == ((9 * 10**16,),)
+    assert retries(cursor) == {"rejected_plan": 1, "decimal_overflow": 1}
+    cursor.execute(sql)
+    assert "PlannedTheOlderWay" not in run(cursor, "SELECT get_query_profile(last_query_id())")[0][0][0]
 
 
 def test_a_new_table_is_wide_only_after_a_decimal_overflow(cursor):

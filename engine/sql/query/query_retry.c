@@ -1,6 +1,7 @@
 /* Why an attempt of a query has failed, and what the next one does differently. session/retry.c has the limits. */
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/coord/coord.h"
+#include "engine/parser/ast/ast.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/base/log.h"
@@ -15,17 +16,19 @@ bool sql_query_aggregates_in_scan(const struct sql_query *q)
 	return any;
 }
 
-/* Whether the failed stage may have evaluated an expression for rows that a join of a later stage filters out. */
-static bool failed_before_join(const struct sql_query *q)
+static int stop_at_join_or_limit(void *arg, json_t *node, struct err *err)
 {
-	bool failed = false;
-	DATA_EACH(took, q->took) {
-		const struct coord_stage *s = &q->attempt.dag->stages[took_at];
-		if (failed && s->n_tasks && s->n_links + json_array_size(s->tasks[0].inputs) > 1)
-			return true;
-		failed |= data_get_bool(took, "failed", false);
-	}
-	return false;
+	(void)arg;
+	(void)err;
+	return -(ast_is(node, "SUBQUERY") || data_is(node, "type", "JOIN") ||
+	         data_is(node, "type", "SET_OPERATION_NODE") ||
+	         data_is(node, "type", "LIMIT_MODIFIER"));
+}
+
+/* Whether the plan decides for which rows an expression is evaluated. A cached plan has no tree that could disprove it. */
+static bool may_compute_extra_rows(const struct sql_attempt *a)
+{
+	return !a->bound || ast_walk(a->bound->node, stop_at_join_or_limit, NULL, NULL) < 0;
 }
 
 /* Whether the user's own statement, run on a single node, may not fail as the planner's statements did. */
@@ -43,7 +46,7 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 		return true;
 	const bool raised = cause != rpc_general_cause(cause);
 	return d->stages[0].sql && !d->stages[0].ast && !(a->planned && a->planned->generic) &&
-	       (!raised || failed_before_join(q));
+	       (!raised || may_compute_extra_rows(a));
 }
 
 /* A BE may lack the CNs' memory, or their access to object storage. */
@@ -65,9 +68,13 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 		return RPC_CAUSE_NODE_LOST;
 	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
 		return cause;
-	if (sql_retry_allows(&q->retry, cause)) /* an overflow, which changes an unload's columns */
-		return data_get(q->output, "unload") ? RPC_CAUSE_NONE : cause;
-	return q->attempt.run_failed && may_blame_plan(q, cause) ? RPC_CAUSE_REJECTED_PLAN : cause;
+	/* Only wrapping changes no type. Anything else must not happen for a row that the query discards. */
+	const bool wraps = cause == RPC_CAUSE_INTEGER_OVERFLOW && !(q->retry.overflow & BIND_WRAPS);
+	if (!wraps && q->attempt.run_failed && may_blame_plan(q, cause))
+		return RPC_CAUSE_REJECTED_PLAN;
+	/* An overflow changes an unload's columns, so its own scope retries. */
+	return data_get(q->output, "unload") && sql_retry_allows(&q->retry, cause) ? RPC_CAUSE_NONE
+	                                                                           : cause;
 }
 
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
@@ -76,6 +83,8 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
 		sql_plan_drop(TAKE_PTR(q->generic));
 		q->generic_state = SQL_GENERIC_REFUSED;
+		if (q->refused) /* one node has only confirmed the overflow */
+			q->single_node = q->refused = false;
 		break;
 	case RPC_CAUSE_REJECTED_PLAN:
 		log_warn("query=%s event=whole reason=\"%s\"", q->cx->query_id, q->err->msg);
