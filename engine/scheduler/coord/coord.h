@@ -61,7 +61,7 @@ struct coord_job {
 	struct coord_streaming *streaming; /* or NULL */
 	struct coord_usage *usage;         /* is added to; may be NULL */
 	/* Filled at the end: [{done, retries, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, mem_bytes, out_of_memory,
-	 * stored (outputs in the bucket), failed? (with an SQL error)}…]
+	 * stored (outputs in the bucket)}…]
 	 * by stage, of the tasks that are done; out_of_memory counts attempts, mem_bytes is the most of one task;
 	 * rows and bytes are what they made, task_rows one of them at most, wall_ms the longest one's. The caller
 	 * owns it. NULL: nobody asks. */

@@ -41,7 +41,6 @@ struct run_task {
 	bool avoid;                 /* the attempt before failed by itself: rather another node */
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
 	bool ahead;    /* it only reads, for the task of that number */
-	bool failed;   /* with an SQL error, which ends the run */
 	char *url, *body;
 	struct http_call call; /* of the attempt that runs */
 	struct http_reply reply;

@@ -84,7 +84,6 @@ json_t *coord_profile(const struct run *r)
 	for (size_t s = 0; s < r->d->n_stages; s++) {
 		int64_t rows = 0, bytes = 0, input = 0, wall = 0, cpu = 0, retries = 0, done = 0;
 		int64_t most = 0, memory = 0, out_of_memory = 0, stored = 0;
-		bool failed = false;
 		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++) {
 			const struct run_task *t = &r->tasks[r->first[s] + i];
 			int64_t ms = data_get_int(t->answer, "stats.wall_ms", 0);
@@ -101,7 +100,6 @@ json_t *coord_profile(const struct run *r)
 			wall = ms > wall ? ms : wall;
 			retries += t->attempts > 1 ? t->attempts - 1 : 0;
 			done += t->state == TASK_DONE;
-			failed |= t->failed;
 		}
 		json_array_append_new(
 			stages,
@@ -116,8 +114,6 @@ json_t *coord_profile(const struct run *r)
 		(void)json_object_set_new(json_array_get(stages, s), "losses",
 		                          sum_counters(r, s, "stats.losses"));
 		(void)json_object_set_new(json_array_get(stages, s), "preagg", preagg_stats(r, s));
-		if (failed)
-			(void)json_object_set_new(json_array_get(stages, s), "failed", json_true());
 		if (r->job->operators)
 			(void)json_object_set_new(json_array_get(stages, s), "operators",
 			                          operators(r, s));

@@ -351,8 +351,7 @@ static int task_refused(struct run *r, struct run_task *t)
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
 	if (data_get_int(e, "cause", 0) == RPC_CAUSE_LAKE) /* a damaged file is no outage */
 		t->last.cause = RPC_CAUSE_LAKE;
-	t->failed = strcmp(code, RPC_E_SQL) == 0;
-	if (t->failed)
+	if (strcmp(code, RPC_E_SQL) == 0)
 		return err_cause(r->err, cause_of(e), fail(r, 1064, message));
 	if (strcmp(code, RPC_E_TIMEOUT) == 0)
 		return fail(r, 3024, message);
