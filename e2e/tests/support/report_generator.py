@@ -65,8 +65,8 @@ MEASURES = [
                 "SUM(CASE WHEN NOT (channel = 'web') AND units NOT IN (1, 2) THEN cost END)", "STDDEV_SAMP(amount)", "VAR_POP(units)",
                 "SUM(CASE region WHEN 'region 0' THEN amount WHEN 'region 1' THEN -amount WHEN 'region 2' THEN amount * 2 "
                 "WHEN 'region 3' THEN amount WHEN 'region 4' THEN 0 END)", "SUM(units % 5)", "SUM(CEIL(amount))",
-                "STDDEV_SAMP(cost)", "VAR_POP(weight)", "COVAR_POP(amount, amount + units)", "CORR(weight, weight * units)",
-                "MAX_BY(store, k)"]),
+                "STDDEV_SAMP(cost)", "VAR_POP(weight)", "COVAR_POP(amount, amount + units)", "MAX_BY(store, k)"]),
+    ("CORR(weight, weight * units)", "nullif(corr(weight, weight * units), 'nan'::DOUBLE)"),  # Roost returns NULL without variance
     ("SUM(IF(units > 5, 1, 0))", "count(CASE WHEN units > 5 THEN 1 END)"), ("SUM(CEIL(cost))", "sum(ceil(cost)::BIGINT)"),
 ]
 

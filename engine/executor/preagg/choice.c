@@ -9,7 +9,7 @@ enum {
 	FEW_VALUES = 4096,   /* are cheap, however few the rows */
 	ROWS_PER_VALUE = 8,  /* with fewer, DuckDB groups the rows themselves as fast */
 	ROWS_PER_ENTRY = 16, /* with fewer, a page's own dictionary saves little hashing */
-	FEW_ROWS = 1 << 16,  /* are hashed in less time than DuckDB needs to plan them */
+	FEW_ROWS = 1 << 13,  /* are hashed in less time than DuckDB needs to plan them */
 	GROUPS_PER_MATCH = 2,
 };
 
