@@ -74,6 +74,14 @@ def test_a_null_count_that_contradicts_the_bounds_is_ignored(lake, tmp_path):
         assert lake.sql(f"SELECT {names}, {other} FROM {source} WHERE x IS NOT NULL") == ((*values.values(), 1),) * 21, (source, other)
 
 
+def test_a_page_with_few_nulls_is_no_null_page(lake):
+    body = parquet({"x": [None, *range(39999)]}, write_page_index=True, max_rows_per_page=20000)
+    flags = b"\x19\x21\x02\x02\x19\x28"  # the page index marks neither page as NULL
+    assert body.count(flags) == 1
+    table = folder(lake, "null_page", body.replace(flags, b"\x19\x21\x01\x02\x19\x28"))
+    assert lake.scalar(f"SELECT count(*) FROM {table} WHERE x < 100") == 100
+
+
 def test_the_end_of_time_in_int96_is_that_of_int64(lake):
     end = pa.array([253402300799 + 5 * 3600], pa.timestamp("s", "UTC"))
     tables = [folder(lake, f"end{old:d}", parquet({"t": end}, use_deprecated_int96_timestamps=old)) for old in (False, True)]

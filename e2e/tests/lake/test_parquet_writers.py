@@ -12,7 +12,7 @@ import pyarrow.ipc
 import pyarrow.parquet
 import pytest
 from engine_fixture import REPO
-from faults_fixture import rng, rounds
+from faults_fixture import SOAK, rng, rounds
 from lake_fixture import Lake
 from parquet_writers import ENVIRONMENTS, write_all
 
@@ -79,19 +79,22 @@ def test_filters_find_the_rows_that_were_written(lake, case, writer):
     r, wrong = rng(f"filters/{number}/{writer}"), []
     names = [name for name in columns if name in stored]
     members = [f"s.{name}" for name in names if name.endswith("_late") and "s" in stored]
+    # One contradiction discredits a file's statistics, which would hide other faults in the same statement.
+    alone = names if SOAK else ["double_rare", "wide_late"]
     for turn in range(rounds(4, 10)):
         zone, conditions = model.ZONES[(number + turn) % len(model.ZONES)], {}
         for name in names + members:
             c = columns[name.removeprefix("s.")]
             where, passes = model.filters(r, c.kind, c.seen(zone, writer in DROPS_NAN and name in names))[turn]
-            conditions[where.format(name)] = np.array(passes)[c.rows]
+            conditions[name] = where.format(name), np.array(passes)[c.rows]
         sql = functools.partial(lake.sql, init_command=f"SET time_zone = '{zone}'")
-        flat, name = dict(itertools.islice(conditions.items(), len(names))), cold(lake, table)
-        for _ in range(rounds(1, 2)):  # the second run reads cached columns
-            wrong += differences(sql, name, flat, "id")
-        if members:  # a struct sends the file to DuckDB's reader
-            some = r.sample(list(conditions), rounds(6, len(conditions))) + [c for c in conditions if c.startswith(("wide_l", "s.double"))]
-            wrong += differences(sql, name, {c: conditions[c] for c in some}, "s.id")
+        for some in [names, *([name] for name in alone if name in names)]:
+            source, flat = cold(lake, table), dict(map(conditions.get, some))
+            for _ in range(rounds(1, 2)):  # the second run reads cached columns
+                wrong += differences(sql, source, flat, "id")
+            if members:  # a struct sends the file to DuckDB's reader
+                chosen = some if len(some) == 1 else r.sample(names + members, rounds(5, len(conditions)))
+                wrong += differences(sql, source, dict(map(conditions.get, chosen)), "s.id")
     assert not wrong, "\n".join(wrong)
 
 
