@@ -16,12 +16,42 @@ from typing import NamedTuple
 REPO = pathlib.Path(__file__).resolve().parents[2]
 HPA = "HPA on CPU 70%"  # the simulator's name for it; --target changes the 70%
 TARGETS = (30, 40, 50, 60, 70, 80, 90)
-HELD_OUT = range(5001, 5021)
+HELD_OUT = range(6001, 6021)
 PATTERNS = {"cab": "Mix of 20 tenants", "onoff": "Hourly on and off", "sines": "Waves", "break": "Steady with a break",
             "constant": "Constant", "spikes": "Spikes", "burst": "One burst"}
 SETTINGS = ("--window=60", "--window=1200", "--headroom=1", "--headroom=2", "--spare=1")
-# Users, queries of a dashboard, mean seconds of a query, the deviation of their logarithm, think time, slots of a CN.
-CROWDS = ((1000, 1, 1, 0, 1, 16), (1000, 1, 1, 0, 10, 16), (1000, 1, 5, 0, 30, 16), (1000, 4, 2, 0.5, 60, 8), (100, 2, 5, 0.8, 30, 4))
+# Unless a crowd says otherwise. Its run ends 20 minutes after its users have left.
+CROWD = {"users": 1000, "early": 3, "dashboard": 1, "report": 1, "spread": 0.5, "think": 10, "stay": 1800, "slots": 16, "max": 40,
+         "boot": "90-90", "pod-start": "0-0", "spot-hours": 0}
+TUNED = {
+    "Own sessions": "",
+    "Pool of 100 connections, uniform queries": "connections=100 spread=0.05",
+    "Pool of 100 connections": "connections=100",
+    "Pool of 1,000 connections": "connections=1000",
+    "A connection for each query": "reconnect",
+    "Queries of 2 s; 250 users remain after 10 minutes": "report=2 stay=600 remain=250",
+    "4 queries of 2 s each minute, pool of 2,000": "dashboard=4 report=2 think=60 connections=2000",
+    "200 users, 4 queries of 2 s every 30 s": "users=200 dashboard=4 report=2 think=30",
+    "3,000 users, 2 s every 30 s": "users=3000 report=2 think=30",
+    "300 users, 60 s every 120 s": "users=300 report=60 think=120",
+    "Boot of 45 s": "boot=45-45",
+    "Boot of 240 s": "boot=240-240",
+    "Queries of 2 s; half the machines are reclaimed": "report=2 reclaim=1500",
+    "12 users, 3 queries of 3.2 s every 20 s, CNs of one slot": "users=12 early=1 dashboard=3 report=3.2 spread=0.3 think=20 stay=900 "
+                                                                "slots=1 max=16 cold=1",
+    "Think time of 1 s, for 10 minutes": "think=1 stay=600",
+}
+UNSEEN = {
+    "600 users, 3 s every 20 s, arriving over 10 minutes": "users=600 report=3 think=20 ramp=600",
+    "800 users, 2 s every 15 s, arriving at once": "users=800 report=2 think=15 ramp=1",
+    "2,000 users, 0.3 s every 15 s, pool of 50, CNs of 8 slots": "users=2000 report=0.3 think=15 connections=50 slots=8",
+    "1,500 users, 4 s every 25 s, pool of 300": "users=1500 report=4 think=25 connections=300",
+    "400 users, 6 widely varying queries of 1.5 s every 45 s": "users=400 dashboard=6 report=1.5 spread=1.2 think=45",
+    "150 users, 15 s every 40 s, reconnecting, CNs of 4 slots": "users=150 report=15 think=40 reconnect slots=4",
+    "Queries of 2 s; 100 users remain after 5 minutes; boots of 60 to 300 s": "report=2 stay=300 remain=100 boot=60-300",
+    "500 users, 5 s every 20 s, reclaimed with boots of 150 s": "users=500 report=5 think=20 reclaim=1200 boot=150-150",
+}
+LENT = 24  # half the slots of three BEs
 
 
 class Point(NamedTuple):
@@ -90,18 +120,29 @@ def equal_cost(pool: ThreadPoolExecutor) -> Iterator[str]:
         yield from ("", f"Roost does not beat the HPA in: {'; '.join(behind)}.")
 
 
-def crowds() -> Iterator[str]:
-    yield from section("Crowds, simulated", """
-        The users arrive within a minute at a pool of one CN, and machines boot in 90 s. The need is the smallest fixed pool with a p95 wait
-        of at most 5 s. Means of five seeds.""")
-    yield from header("Users", "Dashboard", "Think time, s", "Need", "Most CNs", "Until waits meet the target, s")
-    for users, panels, report, spread, think, slots in CROWDS:
-        flags = (f"--only=roost --users={users} --dashboard={panels} --report={report} --spread={spread} --think={think} --slots={slots} "
-                 "--boot=90-90 --pod-start=0-0 --cold=1 --spot-hours=0 --hours=0.25 --seeds=5").split()
-        need = next(n for n in itertools.count(1) if simulate(*flags, f"--min={n}", f"--max={n}").p95 <= 5)
-        scaled = means(*flags, "--max=60")
-        yield row(f"{users:,}", f"{panels} of {report} s" + ", varying" * bool(spread), think, f"{need} CNs of {slots} slots",
-                  f"{scaled['most_nodes']:.1f}", f"{scaled['settled_s']:.0f}")
+def crowd_flags(changes: str) -> list[str]:
+    of: dict[str, object] = {**CROWD, **{name: value for name, _, value in (word.partition("=") for word in changes.split())}}
+    seconds = 300 + max(int(str(of["stay"])), 1800 * ("remain" in of)) + 1200
+    return [f"--{name}={value}".rstrip("=") for name, value in of.items()] + [f"--hours={seconds / 3600}", "--seeds=2"]
+
+
+def crowds(pool: ThreadPoolExecutor) -> Iterator[str]:
+    def cell(results: Iterable[dict[str, float]]) -> str:
+        hours, waited = (sum(values) for values in zip(*((one["pod_hours"], one["person_hours"]) for one in results), strict=True))
+        return f"{hours:.1f}; {waited:.1f}"
+    runs = {"Roost": ("--only=roost", "--drain-at-notice"), "With BEs and spot notices": ("--only=roost", f"--lent={LENT}"),
+            "HPA, 50%": (f"--only={HPA}", f"--target={50 / 70}")}
+    yield from section("Crowds, simulated", f"""
+        Unless a row says otherwise, 1,000 users arrive within a minute at one CN of 16 slots and stay for 30 minutes. Each sends a query
+        of about 1 s, waits for it, and thinks for 10 s. Machines boot in 90 s, up to 40 of them. A cell gives the node hours (pod
+        lifetimes), then the person hours waited, including waits for a pooled connection; means of seeds {HELD_OUT[0]} and {HELD_OUT[1]}.
+        The third column adds {LENT} slots that idle BEs lend, and CNs that serve through a spot notice.""")
+    for title, group in ("Crowds that the policy was tuned on", TUNED), ("Crowds that no tuning used", UNSEEN):
+        results = [list(pool.map(lambda flags: means(*flags), [(*crowd_flags(changes), *run) for run in runs.values()]))
+                   for changes in group.values()]
+        yield from header(title, *runs)
+        yield from (row(name, *(cell([one]) for one in of)) for name, of in zip(group, results, strict=True))
+        yield row("All", *map(cell, zip(*results, strict=True)))
 
 
 def settings(pool: ThreadPoolExecutor) -> Iterator[str]:
@@ -131,8 +172,8 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path)
     args = parser.parse_args()
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        lines = ["# Policies", "", "`make bench PART=policies` runs the simulator.", *crowds(), *equal_cost(pool), *settings(pool),
-                 *bursts()]
+        lines = ["# Policies", "", "`make bench PART=policies` runs the simulator.", *crowds(pool), *equal_cost(pool),
+                 *settings(pool), *bursts()]
     if args.out:
         args.out.write_text("\n".join(lines) + "\n")
     print(*lines, sep="\n")

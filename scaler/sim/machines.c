@@ -159,7 +159,7 @@ void sim_machines_notice(struct sim_world *w, uint32_t k)
 		return;
 	}
 	if (w->pods[m->pod].state != SIM_POD_LEAVING)
-		sim_pods_take(w, (uint32_t)m->pod, w->pool.notice_grace_ms);
+		sim_pods_notice(w, (uint32_t)m->pod);
 	sim_pods_reconcile(w);
 }
 

@@ -6,7 +6,7 @@
 
 static bool alive(const struct sim_pod *p)
 {
-	return p->state != SIM_POD_NONE && p->state != SIM_POD_LEAVING;
+	return p->state != SIM_POD_NONE && p->state != SIM_POD_LEAVING && !p->replaced;
 }
 
 int64_t sim_world_ready(const struct sim_world *w)
@@ -69,6 +69,25 @@ void sim_pods_take(struct sim_world *w, uint32_t pod, int64_t grace_ms)
 	}
 	p->state = SIM_POD_LEAVING;
 	sim_pods_gone(w, pod);
+}
+
+/* As the operator does: the last queries get twice the p95 service time to end. */
+void sim_pods_notice(struct sim_world *w, uint32_t pod)
+{
+	const double serves_s = 110 - fmax(10, 2 * w->p95_s);
+	struct sim_pod *p = &w->pods[pod];
+	if (!w->pool.serves_notice || p->state != SIM_POD_READY || serves_s <= 0) {
+		sim_pods_take(w, pod, w->pool.notice_grace_ms);
+		return;
+	}
+	p->replaced = true;
+	sim_heap_push(w, w->now + (int64_t)(serves_s * 1000), SIM_EV_RETIRE, pod, p->serial);
+}
+
+void sim_pods_retire(struct sim_world *w, uint32_t pod, uint32_t serial)
+{
+	if (w->pods[pod].serial == serial && w->pods[pod].state == SIM_POD_READY)
+		sim_pods_take(w, pod, w->pool.notice_grace_ms);
 }
 
 /* ---- how many, and which goes ----------------------------------------------------------------- */
@@ -213,5 +232,8 @@ void sim_pods_ready(struct sim_world *w, uint32_t pod, uint32_t serial)
 	p->state = SIM_POD_READY;
 	p->ready_ms = w->now;
 	p->cpu_at_ms = w->now;
+	for (uint32_t i = 0; i < w->n_pods; i++)
+		if (w->pods[i].replaced && sim_world_ready(w) > w->spec)
+			sim_pods_retire(w, i, w->pods[i].serial);
 	sim_queries_admit(w);
 }

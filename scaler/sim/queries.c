@@ -123,7 +123,7 @@ static void place_one(struct sim_run *r, uint32_t pod)
 	r->slots[k]++;
 }
 
-static void start(struct sim_world *w, uint32_t q)
+static void start(struct sim_world *w, uint32_t q, bool on_backend)
 {
 	struct sim_query *query = &w->queries[q];
 	if (w->n_runs == w->cap_runs) {
@@ -135,7 +135,8 @@ static void start(struct sim_world *w, uint32_t q)
 	r->query = q;
 	r->places = 0;
 	r->begun_ms = w->now;
-	for (int64_t left = slots_of(w, q); left > 0; left--) {
+	w->borrowed += on_backend ? slots_of(w, q) : 0;
+	for (int64_t left = on_backend ? 0 : slots_of(w, q); left > 0; left--) {
 		uint32_t pod = roomiest(w);
 		place_one(r, pod);
 		take(w, &w->pods[pod], 1);
@@ -153,25 +154,51 @@ static void start(struct sim_world *w, uint32_t q)
 	              SIM_EV_FINISH, q, query->attempt);
 }
 
+/* Takes the query at this place of the ring out of the queue. */
+static void admit(struct sim_world *w, size_t at, bool on_backend)
+{
+	const uint32_t q = w->queue[at];
+	while (at != w->queue_head) {
+		const size_t before = (at ? at : w->queue_cap) - 1;
+		w->queue[at] = w->queue[before];
+		at = before;
+	}
+	w->queue_head = (w->queue_head + 1) % w->queue_cap;
+	w->waiting--;
+	w->waiting_slots -= slots_of(w, q);
+	start(w, q, on_backend);
+	while (w->oldest < w->arrived && w->queries[w->oldest].state != SIM_WAITS)
+		w->oldest++;
+}
+
+/* As in the FE, a query goes to a BE when it has waited for as long as it would work. */
+static void borrow(struct sim_world *w)
+{
+	enum { WAIT_MS = 2000, WITHOUT_CN_MS = 10000 };
+	if (w->borrowed == w->pool.lent)
+		return;
+	const int64_t least_ms = sim_world_ready(w) ? WAIT_MS : WITHOUT_CN_MS;
+	for (size_t at = w->queue_head; at != w->queue_tail && w->borrowed < w->pool.lent;
+	     at = (at + 1) % w->queue_cap) {
+		const struct sim_arrival *a = &w->trace->v[w->queue[at]];
+		const int64_t slots = slots_of(w, w->queue[at]), waited_ms = w->now - a->at_ms;
+		if (waited_ms >= least_ms && waited_ms >= a->service_ms * slots &&
+		    w->borrowed + slots <= w->pool.lent)
+			admit(w, at, true);
+	}
+}
+
 void sim_queries_admit(struct sim_world *w)
 {
 	int64_t free_slots = 0;
 	for (size_t i = 0; i < w->n_pods; i++)
 		if (w->pods[i].state == SIM_POD_READY)
 			free_slots += w->pool.slots - w->pods[i].busy;
-	while (w->waiting) {
-		uint32_t q = w->queue[w->queue_head];
-		int64_t slots = slots_of(w, q);
-		if (slots > free_slots)
-			return;
-		free_slots -= slots;
-		w->queue_head = (w->queue_head + 1) % w->queue_cap;
-		w->waiting--;
-		w->waiting_slots -= slots;
-		start(w, q);
-		while (w->oldest < w->arrived && w->queries[w->oldest].state != SIM_WAITS)
-			w->oldest++;
+	while (w->waiting && slots_of(w, w->queue[w->queue_head]) <= free_slots) {
+		free_slots -= slots_of(w, w->queue[w->queue_head]);
+		admit(w, w->queue_head, false);
 	}
+	borrow(w);
 }
 
 /* ---- ended ------------------------------------------------------------------------------------ */
@@ -186,6 +213,7 @@ static void release(struct sim_world *w, uint32_t q)
 		p->work_ms += r->slots[i] * (w->now - r->begun_ms);
 	}
 	w->running_slots -= slots_of(w, q);
+	w->borrowed -= r->places ? 0 : slots_of(w, q);
 	*r = w->runs[--w->n_runs];
 	if (k < w->n_runs)
 		w->queries[r->query].run = (int32_t)k;

@@ -48,6 +48,8 @@ struct sim_pool sim_scaler_pool(enum sim_scaler s, const struct sim_scaler_confi
 		                  .slots = c->slots,
 		                  .min = c->min,
 		                  .max = c->max,
+		                  .serves_notice = s == SIM_OURS && !c->drain_at_notice,
+		                  .lent = s == SIM_OURS ? c->lent : 0,
 		                  .spare = s == SIM_OURS ? c->spare : 0 };
 }
 

@@ -30,6 +30,8 @@ struct sim_scaler_config {
 	/* Of the baselines, as multiples of their published settings; 0 means 1. */
 	double target, patience; /* the load that a node is to carry; the delay of a scale-in */
 	int64_t speed;           /* ours: how much faster time runs for the policy; 0 means 1 */
+	int64_t lent;            /* ours: slots of BEs */
+	bool drain_at_notice;
 	bool no_think_time;
 	bool no_pin; /* the operator leaves the ScaledObject's limits alone (shows why it must not) */
 	int64_t outage_from_ms, outage_ms; /* the FE is silent meanwhile; 0: never */

@@ -38,6 +38,8 @@ static const char usage[] =
 	"  --window S          scale-in window, seconds (300)\n"
 	"  --headroom N        free slots, in square roots of the busy ones (0)\n"
 	"  --spare N           machines that placeholder pods hold for Roost's policy (0)\n"
+	"  --lent N            slots that idle BEs lend to Roost's waiting queries (0)\n"
+	"  --drain-at-notice   Roost's CNs take no queries after a spot notice\n"
 	"  --target X          the baselines' target load, as a multiple of their default (1)\n"
 	"  --patience X        the baselines' scale-in delay, likewise (1)\n"
 	"  --boot LOW-HIGH     seconds until a machine is there (60-300)\n"
@@ -210,6 +212,7 @@ static int read_flags(int argc, char **argv, struct flags *f, const struct row *
 		{ "no-pin", no_argument, NULL, 'n' },
 		{ "no-think-time", no_argument, NULL, 'z' },
 		{ "reconnect", no_argument, NULL, 'r' },
+		{ "drain-at-notice", no_argument, NULL, 'd' },
 		{ "help", no_argument, NULL, 'h' },
 	};
 	autofree struct option *options = xcalloc(n + ARRAY_LEN(others) + 1, sizeof(*options));
@@ -229,6 +232,7 @@ static int read_flags(int argc, char **argv, struct flags *f, const struct row *
 		f->plot = c == 'g' ? optarg : f->plot;
 		f->x.scaler.no_pin |= c == 'n';
 		f->x.scaler.no_think_time |= c == 'z';
+		f->x.scaler.drain_at_notice |= c == 'd';
 		f->x.load.users.reconnect |= c == 'r';
 	}
 	if (optind < argc)
@@ -268,6 +272,7 @@ static int parse(int argc, char **argv, struct flags *f, int64_t *seeds, int64_t
 		{ "window", 1, 86400, false, &f->window_s, NULL },
 		{ "headroom", 0, SOURCE_HEADROOM_MAX, true, NULL, &x->scaler.headroom },
 		{ "spare", 0, 200, true, NULL, &x->scaler.spare },
+		{ "lent", 0, 10000, true, NULL, &x->scaler.lent },
 		{ "target", 0.01, 100, false, &x->scaler.target, NULL },
 		{ "patience", 0.2, 4, false, &x->scaler.patience, NULL },
 		{ "cold", 1, 100, false, &x->machines.cold, NULL },

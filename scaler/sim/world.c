@@ -153,6 +153,9 @@ static void happen(struct sim_world *w, const struct sim_event *e, const struct 
 	case SIM_EV_GRACE:
 		end_grace(w, e->a, e->b);
 		break;
+	case SIM_EV_RETIRE:
+		sim_pods_retire(w, e->a, e->b);
+		break;
 	case SIM_EV_EMPTY:
 		sim_machines_empty(w, e->a);
 		break;
@@ -169,6 +172,8 @@ static void happen(struct sim_world *w, const struct sim_event *e, const struct 
 		sample(w);
 		break;
 	case SIM_EV_DECIDE:
+		if (w->pool.lent) /* a wait may have become long enough */
+			sim_queries_admit(w);
 		d->step(d->self, w);
 		sim_heap_push(w, d->next_ms(d->self), SIM_EV_DECIDE, 0, 0);
 		break;

@@ -34,6 +34,8 @@ struct sim_pool {
 	bool retried;     /* work of a lost pod runs again elsewhere; else the query is killed */
 	int64_t grace_ms; /* for running work of a pod that is taken */
 	int64_t notice_grace_ms; /* the same after a spot notice */
+	bool serves_notice;      /* a pod takes queries after a spot notice, until it is replaced */
+	int64_t lent;            /* slots of BEs for queries that have waited */
 	int64_t consolidate_ms;  /* Karpenter: an empty machine leaves after so long */
 	int64_t slots;           /* of a pod */
 	int64_t min, max;        /* pods that may be asked for */
@@ -79,6 +81,7 @@ struct sim_pod {
 	int64_t busy;    /* slots */
 	int64_t work_ms; /* done there: warms the cache */
 	bool used;
+	bool replaced;  /* it serves through a spot notice, outside the replica count */
 	int64_t cpu_ms; /* busy slot time, up to cpu_at_ms */
 	int64_t cpu_at_ms;
 	int64_t created_ms, ready_ms;
@@ -115,6 +118,7 @@ struct sim_world {
 	size_t queue_head, queue_tail, queue_cap;
 	size_t oldest; /* no earlier query waits */
 	int64_t waiting_slots, running_slots;
+	int64_t borrowed; /* of the running slots, on BEs */
 	struct sim_run *runs;
 	size_t n_runs, cap_runs;
 	struct sim_pod pods[SIM_PODS_MAX];

@@ -12,6 +12,7 @@ enum sim_event_kind {
 	SIM_EV_BOOTED,   /* a: machine */
 	SIM_EV_READY,    /* a: pod, b: its serial */
 	SIM_EV_GRACE,    /* a: pod, b: its serial: what still runs there ends */
+	SIM_EV_RETIRE,   /* a: pod, b: its serial: it takes no more queries */
 	SIM_EV_EMPTY,    /* a: machine: may be consolidated */
 	SIM_EV_NOTICE,   /* a: machine: spot reclaim in two minutes */
 	SIM_EV_RECLAIM,  /* a: machine */
@@ -30,7 +31,7 @@ struct sim_event {
 enum { SIM_PLACES_MAX = SIM_SLOTS_MAX };
 struct sim_run {
 	uint32_t query;
-	int32_t places;
+	int32_t places; /* 0: on a BE */
 	uint16_t pod[SIM_PLACES_MAX];
 	uint16_t slots[SIM_PLACES_MAX];
 	int64_t begun_ms;
@@ -61,6 +62,8 @@ void sim_pods_reconcile(struct sim_world *w);
 void sim_pods_place(struct sim_world *w);
 void sim_pods_ready(struct sim_world *w, uint32_t pod, uint32_t serial);
 void sim_pods_take(struct sim_world *w, uint32_t pod, int64_t grace_ms);
+void sim_pods_notice(struct sim_world *w, uint32_t pod);
+void sim_pods_retire(struct sim_world *w, uint32_t pod, uint32_t serial);
 void sim_pods_gone(struct sim_world *w, uint32_t pod);
 
 /* machines.c */

@@ -162,6 +162,14 @@ def test_a_crowd_is_served_and_the_surplus_leaves(tmp_path, crowd, busy_nodes):
     assert busy_nodes <= 2 * (whole["pod_hours"] - half["pod_hours"]) <= 1.15 * busy_nodes + 2
 
 
+def test_capacity_that_is_there_shortens_the_waits(tmp_path):
+    flags = ("--users=300", "--slots=16", "--boot=90-90", "--pod-start=0-0", "--seeds=1", "--min=1", "--hours=0.4")
+    calm, lent, noticed, drained = (of_roost(tmp_path, *flags, *more) for more in (
+        [], ["--lent=8"], ["--reclaim=1000"], ["--reclaim=1000", "--drain-at-notice"]))
+    assert lent["person_hours"] < 0.8 * calm["person_hours"] and lent["unfinished"] == 0
+    assert noticed["person_hours"] < 1.1 * calm["person_hours"] < drained["person_hours"] and noticed["retried"] == 0
+
+
 def test_waits_for_a_connection_count(tmp_path):
     """Ten users without pauses share one connection, so nine wait at any time."""
     flags = ("--users=10", "--think=0", "--ramp=0", "--stay=3600", "--hours=1.5", "--seeds=1", "--min=2", "--max=2")
