@@ -82,21 +82,25 @@ static void measure_trend(struct policy_state *s, struct demand *d)
 		s->waiting_milli = s->recent_milli = (int64_t)(fmin(fmax(waiting, 0), 1e12) * 1000);
 	const double mean = smooth(&s->waiting_milli, d->waiting, d->passed_s, over_s);
 	s->recent_milli = at_least(s->recent_milli, (int64_t)(fmin(waiting, 1e12) * 1000));
-	const double recent = smooth(&s->recent_milli, d->waiting, d->passed_s, d->beat_s);
+	d->recent = smooth(&s->recent_milli, d->waiting, d->passed_s, d->beat_s);
 	/* A queue that is younger than the smoothing has shown only this much of its growth. */
 	const double span_s =
 		over_s * (1 - exp(-fmax(beats(d, POLICY_YOUNG_BEATS), d->age_s) / over_s));
 	d->growth = fmax(0, (waiting - mean) * d->service_s / span_s);
-	d->draining =
-		(recent - waiting) / d->beat_s * fmax(d->start_s, beats(d, POLICY_LASTING_BEATS)) >
-		waiting;
+	d->draining = (d->recent - waiting) / d->beat_s *
+	                      fmax(d->start_s, beats(d, POLICY_LASTING_BEATS)) >
+	              waiting;
 }
 
-/* A busy pool of any size has waits of a few service times. Longer ones come from a backlog, which more slots would clear. */
+/* A busy pool of any size has waits of a few service times. Longer ones, and those of a burst on a quiet pool, come from a backlog
+ * that more slots would clear. */
 static void note_backlog(const struct source_limits *l, struct policy_state *s, int64_t now,
                          struct demand *d)
 {
-	const bool late = d->stuck_s > fmax(l->wait_target_s, (double)POLICY_ROUNDS * d->service_s);
+	const double slots = (double)s->slots;
+	const bool burst = d->recent > slots && seconds(s->busy_milli) < POLICY_QUIET * slots;
+	const bool late = d->stuck_s > l->wait_target_s &&
+	                  (burst || d->stuck_s > (double)POLICY_ROUNDS * d->service_s);
 	d->late_again =
 		late && s->late_ms < s->queue_since_ms && within_windows(l, s->late_ms, now, 1);
 	if (late)
@@ -232,7 +236,8 @@ static double with_margin(const struct source_limits *l, const struct source_sna
                           double slots)
 {
 	const double tail = fmax(1, snap->service_p95_s / fmax(l->wait_target_s, 0.001));
-	return slots * (1 + fmin(POLICY_MARGIN_MAX, POLICY_MARGIN * tail * sqrt(tail)));
+	const double share = fmin(POLICY_MARGIN_MAX, POLICY_MARGIN * tail * sqrt(tail));
+	return slots + fmax(share * slots, fmin(slots, POLICY_MARGIN_SLOTS));
 }
 
 /* Short queries can take turns, so their peaks count only up to the margin. A recent backlog shows that they cannot. */
@@ -284,9 +289,9 @@ static int64_t for_bursts(const struct source_limits *l, const struct source_sna
                           const struct demand *d)
 {
 	const double left = d->draining ? queued_s(d) / fmax(l->wait_target_s, d->stuck_s) : 0;
-	return d->late_again
-	               ? snap->nodes + at_least(nodes_for(fmin(left, (double)d->waiting), d), 1)
-	               : 0;
+	const double slots =
+		fmax(fmin(left, (double)d->waiting), fmin(d->recent, POLICY_BURST_SLOTS));
+	return d->late_again ? snap->nodes + at_least(nodes_for(slots, d), 1) : 0;
 }
 
 static void measure_load(const struct source_limits *l, const struct source_snapshot *snap,

@@ -14,6 +14,7 @@ struct demand {
 	double start_s;     /* from ordering a node until it works */
 	double age_s;       /* since the queue was last empty */
 	double growth;      /* of the queued work, in slots */
+	double recent;      /* the waiting slots at their last peak */
 	double stuck_s;     /* the oldest query's wait for the present nodes */
 	bool draining;      /* at its present rate the queue is gone before a node has started */
 	bool panic;         /* somebody waits for more than half of what is allowed */

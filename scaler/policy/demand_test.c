@@ -40,7 +40,7 @@ static void a_crowd_is_ordered_for_within_seconds(void **state)
 		step(&r, snap(1, 2, 2 * i, (double)i / 2, 1), 500);
 	assert_int_equal(r.d.desired, 1 + POLICY_FEW_NODES);
 	assert_non_null(strstr(r.d.reason, "crowd"));
-	assert_int_equal(r.s.need, 1);
+	assert_int_equal(r.s.need, 2); /* the full node and its margin */
 }
 
 static void only_a_second_burst_adds_nodes(void **state)
@@ -54,6 +54,23 @@ static void only_a_second_burst_adds_nodes(void **state)
 		step(&r, snap(10, 0, 0, 0, 1), 100000);
 	}
 	assert_in_range(r.d.desired, 27, 32); /* 300 s of work within 5 s */
+}
+
+/* One user's dashboards of three queries of 3 s miss the target on one slot, although it is mostly idle. */
+static void a_quiet_pool_grows_for_bursts_that_miss_the_target(void **state)
+{
+	(void)state;
+	struct run r = at_rest(1);
+	for (int i = 0; i < 2; i++) {
+		for (int half = -120; half < 18; half++) {
+			const int64_t waiting = half < 0 ? 0 : 2 - (half / 6);
+			struct source_snapshot one =
+				snap(1, half >= 0, waiting, waiting ? half / 2.0 : 0, 3);
+			r.l.slots_per_node = one.slots = one.slots_of_a_node = 1;
+			step(&r, one, 500);
+		}
+		assert_int_equal(r.d.desired, i ? 3 : 1);
+	}
 }
 
 static void an_order_gives_way_to_the_measurement(void **state)
@@ -83,7 +100,7 @@ static void an_order_is_cancelled_when_its_queue_has_gone(void **state)
 	step(&r, snap(1, 2, 12, 6, 1), 5000);
 	assert_true(r.d.desired > 4);
 	step(&r, snap(1, 1, 0, 0, 1), 40000);
-	assert_int_equal(r.d.desired, 1);
+	assert_int_equal(r.d.desired, 2);
 }
 
 /* A pool of 16 connections shows 8 waiting queries, however many users wait behind it. */
@@ -171,6 +188,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_crowd_is_ordered_for_within_seconds),
 		cmocka_unit_test(only_a_second_burst_adds_nodes),
+		cmocka_unit_test(a_quiet_pool_grows_for_bursts_that_miss_the_target),
 		cmocka_unit_test(an_order_gives_way_to_the_measurement),
 		cmocka_unit_test(an_order_is_cancelled_when_its_queue_has_gone),
 		cmocka_unit_test(a_queue_that_never_empties_is_demand),

@@ -300,22 +300,25 @@ static void say_unchanged(const struct step *t, struct policy_decision *ret)
 {
 	const struct demand *d = &t->d;
 	const int64_t desired = t->s->desired, need = at_least(d->order, d->measured);
+	const bool tolerated = d->waiting > 0 && t->s->called_ms != t->now;
 	if (need > desired && t->snap->holds_data)
 		say(ret, "hold: a BE is added after %lld s of overload; %lld s so far",
 		    (long long)(t->l->scale_in_window_ms / 1000),
 		    (long long)(t->s->overload_ms / 1000));
-	else if (d->waiting > 0 && !d->order && d->on_target)
+	else if (tolerated && d->on_target)
 		say(ret, "hold: the queue drains sooner than the wait target (%.1f s)",
 		    t->l->wait_target_s);
-	else if (d->waiting > 0 && !d->order)
+	else if (tolerated)
 		say(ret, "hold: the queue drains sooner than a node starts (%.1f s)", d->start_s);
 	else if (d->waiting > 0 && desired == t->l->max)
 		say(ret, "at maxReplicas, %lld slots wait", (long long)d->waiting);
-	else if (need < desired && !d->order)
+	else if (need < desired && d->waiting == 0)
 		say_surplus(t, ret);
 	else if (t->snap->nodes < desired)
 		say(ret, "up: %lld of %lld nodes are there", (long long)t->snap->nodes,
 		    (long long)desired);
+	else if (d->waiting > 0)
+		say(ret, "hold: %lld nodes are clearing the queue", (long long)desired);
 	else if (t->snap->needs_node && desired == 1 && t->l->min == 0 && !t->snap->slots_asked)
 		say(ret, "floor: one node stays, because StarRocks fails queries without one");
 	else

@@ -36,6 +36,7 @@ enum {
 	POLICY_FEW_NODES = 6,         /* a crowd may get so many more, whatever the pool's size */
 
 	POLICY_ROUNDS = 4,         /* service times of waiting that show a backlog */
+	POLICY_BURST_SLOTS = 2,    /* that a recurring burst gets in full */
 	POLICY_LATE_WINDOWS = 4,   /* after a backlog, peaks count in full for so long */
 	POLICY_CALM_SLICES = 6,    /* of the window, that suffice when the cycles foresee a lull */
 	POLICY_MISSED_WINDOWS = 4, /* nodes ordered so soon after one was taken: it was missed … */
@@ -47,6 +48,8 @@ enum {
 #define POLICY_STANDING 0.2 /* of the queue: the most that a standing one exceeds its average */
 #define POLICY_MARGIN 0.1   /* of the average busy slots, if 95% of queries end within the target */
 #define POLICY_MARGIN_MAX 0.5
+#define POLICY_MARGIN_SLOTS 1.5 /* the least margin, which matters to pools of a few slots */
+#define POLICY_QUIET 0.6 /* of the slots: with fewer busy on average, a long queue is a burst */
 #define POLICY_IN_USE \
 	0.25            /* of the needed slots: with fewer busy on average, no spare node stays */
 #define POLICY_LULL 0.6 /* of the nodes that are ordered: what is more than that is no lull */

@@ -468,7 +468,7 @@ static void short_queries_without_slots_count_at_once(void **state)
 static void peaks_of_short_queries_hold_no_node(void **state)
 {
 	(void)state;
-	assert_int_equal(after_peaks(0.2, false), 1);
+	assert_int_equal(after_peaks(0.2, false), 2);
 	assert_int_equal(after_peaks(0.2, true), 4);
 	assert_int_equal(after_peaks(4, false), 4);
 }
