@@ -105,9 +105,10 @@ static void note_backlog(const struct source_limits *l, struct policy_state *s, 
 		late && s->late_ms < s->queue_since_ms && within_windows(l, s->late_ms, now, 1);
 	if (late)
 		s->late_ms = now;
-	else if (d->panic && within_windows(l, s->late_ms, now, POLICY_LATE_WINDOWS) &&
-	         d->waiting > s->slots)
-		s->late_ms = at_least(s->late_ms, s->queue_since_ms - 1); /* the bursts go on */
+	else if (d->waiting > s->slots && 8 * queued_s(d) > l->wait_target_s * slots &&
+	         within_windows(l, s->late_ms, now, POLICY_LATE_WINDOWS))
+		s->late_ms =
+			at_least(s->late_ms, s->queue_since_ms - 1); /* sizeable bursts go on */
 	/* A queue that lasted until its nodes came was no burst. */
 	if (d->relieved && d->age_s >= beats(d, POLICY_LASTING_BEATS))
 		s->late_ms = 0;
