@@ -346,12 +346,13 @@ static int64_t drain_since(const struct step *s)
 	return data_get_int(s->m->cr, "status.starRocksCnStatus.drain.since", s->now_ms / 1000);
 }
 
-/* The scaler also removes busy CNs, and nobody watches it do so. */
-static int64_t drain_limit_s(const struct step *s)
+/* The scaler also removes busy CNs, and nobody watches it do so. An idle CN does not wait that long for the FE to confirm its mark. */
+static int64_t drain_limit_s(const struct step *s, const struct candidate *c)
 {
 	if (s->m->part[MODEL_CN].drain_s >= 0)
 		return s->m->part[MODEL_CN].drain_s;
-	return s->m->scaling.enabled ? AUTOSCALED_DRAIN_S : DRAIN_S;
+	bool busy = data_get_int(c->row, "running", 0) > 0;
+	return s->m->scaling.enabled && busy ? AUTOSCALED_DRAIN_S : DRAIN_S;
 }
 
 /* A busy CN that is chosen during another's drain gets the whole time. */
@@ -367,12 +368,12 @@ static int64_t limit_since(const struct step *s, const struct candidate *c, size
 static size_t drained(struct step *s, const struct candidate *c, size_t n, size_t victims)
 {
 	int64_t now = s->now_ms / 1000, since = limit_since(s, c, victims);
-	bool overdue = now - since >= drain_limit_s(s), settled = now - drain_since(s) >= SETTLE_S;
+	bool settled = now - drain_since(s) >= SETTLE_S;
 	json_t *nodes = json_array(), *names = json_array();
 	size_t empty = 0;
 	unmark(s, c, n, victims, true, names);
 	for (size_t i = 0; i < victims; i++) {
-		empty += overdue || is_empty(&c[i], settled);
+		empty += now - since >= drain_limit_s(s, &c[i]) || is_empty(&c[i], settled);
 		if (c[i].row)
 			json_array_append_new(nodes, json_string(c[i].ip));
 	}

@@ -156,6 +156,24 @@ static void an_autoscaled_cn_waits_for_its_queries(void **state)
 	assert_int_equal(shall(limited), 2);
 }
 
+static void only_queries_extend_a_drain(void **state)
+{
+	(void)state;
+	static const char *const unconfirmed[] = {
+		NODE("0", "0", "0", "false") "," NODE("1", "4", "0",
+		                                      "false") "," NODE("2", "9", "0", "false"),
+		NODE("1", "4", "0", "false") "," NODE("2", "9", "0", "false"),
+	};
+	for (size_t i = 0; i < ARRAY_LEN(unconfirmed); i++) {
+		_cleanup_json_ json_t *w = leaving(2, unconfirmed[i]);
+		data_set(w, "cr.spec.starRocksCnSpec.roostAutoscaling.maxReplicas",
+		         json_integer(9));
+		since(w, 110, "\"c-cn-x0\"");
+		_cleanup_json_ json_t *plan = plan_of(w);
+		assert_int_equal(shall(plan), 2);
+	}
+}
+
 static void a_cn_that_is_chosen_later_gets_the_whole_time(void **state)
 {
 	(void)state;
@@ -412,6 +430,7 @@ int main(void)
 		cmocka_unit_test(drain_seconds_is_the_limit),
 		cmocka_unit_test(the_choice_holds),
 		cmocka_unit_test(an_autoscaled_cn_waits_for_its_queries),
+		cmocka_unit_test(only_queries_extend_a_drain),
 		cmocka_unit_test(a_cn_that_is_chosen_later_gets_the_whole_time),
 		cmocka_unit_test(a_cn_serves_through_a_notice_while_queries_can_finish),
 		cmocka_unit_test(a_detached_cn_is_no_part_of_a_scale_in),
