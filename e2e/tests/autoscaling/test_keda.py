@@ -395,6 +395,22 @@ def test_the_operator_scales_while_keda_rejects_a_trigger(keda, tmp_path):
 
 
 @pytest.mark.long("operator")
+def test_a_maximum_raised_together_with_a_typo_applies(keda, tmp_path):
+    typo = cron(1)
+    typo["metadata"]["start"] = "0 25 * * *"
+    with roost(keda, tmp_path, desired=2, maxReplicas=3) as (namespace, scaler, _):
+        owned_by_keda(keda, namespace)
+        wait_until("the HPA", lambda: hpa(keda, namespace), 60)
+        keda.kubectl("-n", namespace, "patch", "src", "c", "--type=merge", "-p",
+                     json.dumps({"spec": {"starRocksCnSpec": {"roostAutoscaling": {"maxReplicas": 6, "keda": {"triggers": [typo]}}}}}))
+        is_degraded(keda, namespace, "ScaledObjectRejected")
+        scaler.desired = 5
+        assert is_steady(keda, namespace, 5, 20)
+        set_keda(keda, namespace, triggers=[cron(1)])
+        wait_until("a current HPA", lambda: hpa(keda, namespace).get("spec", {}).get("maxReplicas") == 6, 120)
+
+
+@pytest.mark.long("operator")
 def test_the_operator_scales_while_keda_is_down(keda, tmp_path):
     with roost(keda, tmp_path, desired=2) as (namespace, scaler, _):
         owned_by_keda(keda, namespace)

@@ -86,6 +86,15 @@ static json_t *scale_of(struct step *s, const json_t *keda)
 	return scale;
 }
 
+/* An HPA enforces its maximum without metrics, and a KEDA that cannot act does not update it. KEDA creates a new HPA when it recovers. */
+static bool hpa_undoes_scale_out(const struct step *s)
+{
+	const struct model_autoscaler *a = &s->everyday.autoscaler;
+	int64_t max = data_get_int(a->hpa, "spec.maxReplicas", INT64_MAX);
+	return a->stalled && max < s->m->scaling.max &&
+	       max < data_get_int(s->world, "wanted.replicas", 0);
+}
+
 void step_keda(struct step *s)
 {
 	const json_t *keda = json_object_get(s->world, "keda");
@@ -104,6 +113,8 @@ void step_keda(struct step *s)
 		step_unwanted(s, RENDER_CN_KEDA_AUTH);
 		return;
 	}
+	if (hpa_undoes_scale_out(s))
+		step_delete(s, KUBE_HPA.kind, s->everyday.autoscaler.hpa);
 	_cleanup_json_ json_t *scale = scale_of(s, keda);
 	struct render_values values = { .scale = scale };
 	if (secret && !s->m->scaling.auth) {
