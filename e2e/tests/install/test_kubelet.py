@@ -67,7 +67,8 @@ def test_a_warehouse_gets_a_node_for_its_first_query(quick, cluster, tmp_path):
     quick.sql("CREATE WAREHOUSE etl")  # else by its first node
     cluster.kubectl("apply", "-f", str(manifest))
     try:
-        assert quick.sql(QUICK, init_command="SET WAREHOUSE etl") == QUICK_ROWS
+        without_bes = QUICK.replace("SELECT", "SELECT /*+ SET_VAR(roost_backend_lending = false) */")
+        assert quick.sql(without_bes, init_command="SET WAREHOUSE etl") == QUICK_ROWS
         assert [n["WarehouseName"] for n in quick.nodes()].count("etl") == 1
     finally:
         cluster.kubectl("delete", "-f", str(manifest), timeout=600)

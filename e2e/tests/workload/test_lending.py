@@ -28,12 +28,18 @@ def lake():
 
 
 @contextlib.contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+@contextlib.contextmanager
 def busy_cn(lake):
     """Fills the CN's slots, and its short-query slot."""
-    executor = lake.executor("cn0")
-    with ThreadPoolExecutor() as pool, contextlib.ExitStack() as resume:
-        os.kill(executor, signal.SIGSTOP)
-        resume.callback(os.kill, executor, signal.SIGCONT)
+    with ThreadPoolExecutor() as pool, stopped(lake.executor("cn0")):
         held = [pool.submit(lake.sql, f"SELECT count(*) FROM d.facts WHERE rand() < {2 + i}") for i in range(SLOTS + 1)]
         lake.wait("the CN is full", lambda: lake.load_document()["running"] == SLOTS + 1)
         yield pool
@@ -57,6 +63,16 @@ def test_writes_wait_and_lending_can_be_turned_off(lake):
 def test_a_warehouse_without_a_cn_borrows_later(lake):
     lake.sql("CREATE WAREHOUSE empty")
     assert lake.sql(REPORT.format("d.facts"), init_command="SET WAREHOUSE empty") == ANSWER
+
+
+def test_a_query_that_times_out_on_the_backend_has_its_whole_time_on_a_cn(lake):
+    """Pauses lending, so it is the last to use this engine."""
+    with ThreadPoolExecutor() as clients:
+        with busy_cn(lake), stopped(lake.executor("be0")):
+            report = clients.submit(lake.sql, REPORT.format("d.facts"), init_command="SET query_timeout = 3")
+            lake.wait("the BE has it", lambda: lake.load_document()["running"] == SLOTS + 2)
+            lake.wait("it waits again", lambda: report.done() or lake.load_document()["pending"] == 1)
+        assert report.result() == ANSWER
 
 
 def test_a_query_that_fails_on_the_backend_waits_for_a_cn(tmp_path):

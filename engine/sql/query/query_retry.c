@@ -49,12 +49,12 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 	       (!raised || may_compute_extra_rows(a));
 }
 
-/* A BE may lack the CNs' memory, or their access to object storage. */
+/* A BE may lack the CNs' speed, memory or access to object storage. */
 static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
 {
 	return q->attempt.run_failed && admit_has_borrowed(q->ticket) &&
 	       cause == rpc_general_cause(cause) && !sql_retry_allows(&q->retry, cause) &&
-	       rc != SQL_ERR(1317) && rc != SQL_ERR(3024);
+	       rc != SQL_ERR(1317);
 }
 
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
