@@ -173,6 +173,16 @@ def test_only_what_splits_a_class_or_changes_a_file_outdates_a_summary(engine):
     assert checked(both, "SELECT entity, count(DISTINCT account), sum(amount) FROM f GROUP BY 1") == UNUSED
 
 
+def test_a_grouping_of_many_classes_is_carried_over_to_a_new_file(engine):
+    both, rows = session(engine, "classes", "force"), "SELECT k::INT AS k, 'c' || hash(k) % 3000 AS center FROM range({}) r(k)"
+    both.create("centers", "SELECT k::INT AS k, 'c' || k AS code, k % 700 AS unit FROM range(3000) r(k)", properties=LOCAL)
+    both.create("f", rows.format(30000), properties=LOCAL)
+    sql = "SELECT unit, sum(f.k) FROM f JOIN centers ON code = center GROUP BY 1"
+    assert checked(both, sql).files == 1
+    both.load("f", rows.format("30000, 50000"))
+    assert checked(both, sql).rows == 50000
+
+
 def test_pruned_row_groups_do_not_return_through_a_summary(engine):
     """The file is sorted by day, so each range gives the key `day` other codes."""
     both = ledger(engine, "pruned", "force", 100000)

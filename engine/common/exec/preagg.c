@@ -2,7 +2,7 @@
 
 #include "lib/base/str.h"
 
-int preagg_summaries_named(const char *text)
+int exec_summaries_named(const char *text)
 {
 	static const char *const names[] = { [PREAGG_SUMMARIES_OFF] = "off",
 		                             [PREAGG_SUMMARIES_AUTO] = "auto",

@@ -45,6 +45,6 @@ enum {
 
 enum preagg_summaries { PREAGG_SUMMARIES_OFF, PREAGG_SUMMARIES_AUTO, PREAGG_SUMMARIES_FORCE };
 /* From a value of roost_scan_summaries; -1 for any other text. */
-int preagg_summaries_named(const char *text);
+int exec_summaries_named(const char *text);
 
 #endif

@@ -63,7 +63,7 @@ static uint64_t previous_class(const struct preagg_grouping *g,
 
 static uint64_t mix(uint64_t label, uint64_t more)
 {
-	return segment_hash_int((int64_t)(label * 31 + more + 1));
+	return segment_hash_int((int64_t)(segment_hash_int((int64_t)(label + 1)) + more));
 }
 
 /* Numbers the labels in the order of their first use. False: there are too many. */

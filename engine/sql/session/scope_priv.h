@@ -20,7 +20,7 @@ static inline unsigned modes(struct sql_session *s)
 static inline int summaries(struct sql_session *s)
 {
 	autofree char *value = sql_session_text(s, "roost_scan_summaries");
-	const int mode = preagg_summaries_named(value);
+	const int mode = exec_summaries_named(value);
 	return mode < 0 ? PREAGG_SUMMARIES_OFF : mode;
 }
 

@@ -458,7 +458,7 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 		allowed = "a price from 0 to 1000000000";
 	if (strcmp(v->name, "exchange_medium") == 0 && !sql_var_medium(value, &medium))
 		allowed = "direct, bucket or auto";
-	if (strcmp(v->name, "roost_scan_summaries") == 0 && preagg_summaries_named(value) < 0)
+	if (strcmp(v->name, "roost_scan_summaries") == 0 && exec_summaries_named(value) < 0)
 		allowed = "off, auto or force";
 	if (strcmp(v->name, "partial_update_mode") == 0 && strcasecmp(value, "auto") != 0 &&
 	    strcasecmp(value, "row") != 0 && strcasecmp(value, "column") != 0)
