@@ -16,7 +16,6 @@ Use = collections.namedtuple("Use", "rows files read built")
 UNUSED = Use(0, 0, 0, 0)
 ENTITIES = "SELECT k::INT AS k, 'e' || k AS code, 'r' || k % 5 AS region, 'c' || k % 10 AS country FROM range(38) r(k)"
 ACCOUNTS = "SELECT k::INT AS k, ((k - 1) // 3)::INT AS parent, 'l' || k % 6 AS line FROM range(1, 28) r(k)"
-BY_REGION = "SELECT line, count(*), sum(amount) FROM {t} JOIN accounts a ON a.k = account JOIN entities ON code = entity WHERE region = '{r}' GROUP BY 1"
 
 
 def postings(span):
@@ -25,7 +24,8 @@ def postings(span):
         CASE WHEN hash(k, 1) % 50 > 0 THEN 'e' || hash(k, 2) % 40 END AS entity, nullif(hash(k, 3) % 30, 29)::INT AS account,
         CASE WHEN hash(k, 4) % 9 > 0 THEN ((hash(k, 5) % 200000)::INT / 100 - 900)::DECIMAL(18, 2) END AS amount,
         (4611686018427387904 - k * 1000003)::BIGINT AS big, ((hash(k, 6) % 64)::INT / 8)::DOUBLE AS weight,
-        TIMESTAMP '2025-03-29' + to_seconds(k % 120000 * 2) AS ts, (hash(k, 7) % 4 * 1000000000000)::BIGINT AS book FROM range({span}) r(k)"""
+        TIMESTAMP '2025-03-29' + to_seconds(k % 120000 * 2) AS ts, (hash(k, 7) % 4 * 1000000000000)::BIGINT AS book
+        FROM range({span}) r(k)"""
 
 
 @pytest.fixture(name="engine", scope="module")
@@ -60,8 +60,9 @@ def checked(both, sql, duck=None):
     return use
 
 
-def by_region(region, table="f"):
-    return BY_REGION.format(t=table, r=f"r{region}")
+def by_region(region):
+    return ("SELECT line, count(*), sum(amount) FROM f JOIN accounts a ON a.k = account JOIN entities ON code = entity "
+            f"WHERE region = 'r{region}' GROUP BY 1")
 
 
 def metric(engine, node, name):
@@ -98,7 +99,8 @@ def test_users_reports_agree_with_duckdb_while_all_tables_change(engine, name, k
     changes = [
         lambda: both.run("DELETE FROM f WHERE account = 4 OR k % 1000 = 7"),
         lambda: both.run("UPDATE entities SET region = 'r0', country = NULL WHERE k IN (3, 11)"),
-        lambda: both.load("f", f"SELECT * REPLACE (entity || k % 2 AS entity) FROM ({postings('69000, 99000, 7')})", replace="PRIMARY" in keys),
+        lambda: both.load("f", f"SELECT * REPLACE (entity || k % 2 AS entity) FROM ({postings('69000, 99000, 7')})",
+                          replace="PRIMARY" in keys),
         lambda: both.run("INSERT INTO entities VALUES (50, 'e7', 'r1', 'c0'), (51, 'e390', 'r2', 'c1')"),
         lambda: both.run("DELETE FROM accounts WHERE k % 5 = 0"),
     ]

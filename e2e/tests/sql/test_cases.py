@@ -39,7 +39,7 @@ def test_case(cursor, name, storage):
 
 
 @pytest.mark.long("variants")
-@pytest.mark.parametrize("name", sorted(str(path.relative_to(CASES)) for path in CASES.rglob("*.test") if AGGREGATES.search(path.read_text())))
+@pytest.mark.parametrize("name", sorted(str(p.relative_to(CASES)) for p in CASES.rglob("*.test") if AGGREGATES.search(p.read_text())))
 def test_case_with_summaries(cursor, name):
     cursor.execute("SET roost_scan_aggregation_rows = 1, roost_scan_summaries = 'force'")
     sqllogic.run(name, (CASES / name).read_text(), cursor, "local")
