@@ -1,7 +1,7 @@
 /* The hint "preagg" of a task's input: another statement with the same result, in which scans join and aggregate on dictionary codes.
  * An executor that cannot use it, for any reason, runs the task's own statement. docs/design/aggregation.md has the design.
  *
- * {sql, order (as in form.h), scans:[SCAN…]}   sql reads the task's inputs and each SCAN's name as tables
+ * {sql, order (as in form.h), scans:[SCAN…], groups_only?}   sql reads the task's inputs and each SCAN's name as tables; with groups_only, one SCAN and no join
  * SCAN: {name, input, table:id, keys:[KEY…], columns:[name…], filters:[FILTER…], prune:[FILTER…], steps:[STEP…], where:step?, measures:[MEASURE…],
  *        regrouped:bool, least_rows, summaries:enum preagg_summaries?}
  *   Its columns o0, o1… are the attributes of each key in turn, then the measures; it has a row for each combination that occurs.

@@ -43,9 +43,6 @@ bool cache_is_refused(struct cache *c, const char *digest);
 /* Likewise of a query that has run. */
 void cache_see(struct cache *c, const char *digest);
 bool cache_has_seen(struct cache *c, const char *digest);
-/* Likewise of one that has run without the cache, because it might never recur. */
-void cache_postpone(struct cache *c, const char *digest);
-bool cache_was_postponed(struct cache *c, const char *digest);
 /* Likewise of one whose entries could not be computed in the background. */
 void cache_stop_deferring(struct cache *c, const char *digest);
 bool cache_may_defer(struct cache *c, const char *digest);

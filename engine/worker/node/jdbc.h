@@ -5,7 +5,7 @@
 
 #include "engine/worker/node/node_priv.h"
 
-/* As node_lake_get(). */
+/* As node_lake_open(). */
 int node_jdbc_get(struct node_ctx *c, const json_t *input, const json_t *object,
                   struct node_lake_file *ret);
 /* Whether one of the inputs is such a table, which is not cached and so cannot be fetched ahead. */

@@ -196,7 +196,7 @@ char *node_foreign_name(const struct store_rowset *rowset);
 /* == objects.c: the bucket ================================================================================== */
 struct node_object {
 	const struct s3_target *s3;
-	const json_t *lake;             /* in place of s3: the input of an external table */
+	const json_t *lake; /* the input of an external table, which gives s3 if that is NULL */
 	const json_t *object, *columns; /* [{name, type}…] that are read; may be NULL */
 	const char *owner;              /* nobody else gets this copy; may be NULL */
 	bool whole;                     /* its reader needs an ordinary file */
@@ -223,9 +223,6 @@ struct node_lake_file {
 	json_t *item; /* for the executor */
 	VEC(struct store_cached *) pinned;
 };
-/* *ret is to be released after a failure too. */
-int node_lake_get(struct node_ctx *c, const json_t *input, const json_t *object,
-                  struct node_lake_file *ret);
 int node_lake_target(const struct node_object *o, struct s3_target *ret, struct err *err);
 /* node_ctx_fail_err() with the table's name. */
 int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err);
