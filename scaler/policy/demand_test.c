@@ -159,6 +159,48 @@ static void backends_are_added_for_sustained_load_only(void **state)
 	assert_int_equal(r.d.desired, 3);
 }
 
+/* The queue never empties and misses the target, but each of its dips looks as if it drained. */
+static void a_varying_queue_is_sustained_load(void **state)
+{
+	(void)state;
+	struct run r = at_rest(2);
+	struct policy_decision during = { 0 };
+	for (int i = 0; i < 160; i++) {
+		struct source_snapshot full = snap(2, 4, i % 2 ? 30 : 40, 10, 1);
+		full.holds_data = true;
+		step(&r, full, 2500);
+		if (i == 101)
+			during = r.d;
+	}
+	assert_int_equal(r.d.desired, 3);
+	assert_non_null(strstr(during.reason, "a BE is added after 300 s"));
+}
+
+/* A quota holds the order back for an hour. Then the queue ends, or the quota is raised. */
+static void a_lack_of_machines_is_no_start_time(void **state)
+{
+	(void)state;
+	for (int raised = 0; raised < 2; raised++) {
+		struct run r = at_rest(2);
+		step(&r, snap(2, 4, 40, 10, 1), 3600000);
+		step(&r, snap(raised ? r.d.desired : 2, 1, 0, 0, 1), 1200000);
+		assert_int_equal(r.s.start_ms, 90000);
+	}
+}
+
+static void a_follower_drops_the_orders_that_the_leader_drops(void **state)
+{
+	(void)state;
+	struct run r = after_a_crowd(1);
+	policy_adopt(&r.l, r.now, r.d.desired, &r.s);
+	step(&r, snap(r.d.desired, 2, 0, 0, 1), 100000);
+	policy_adopt(&r.l, r.now, 3, &r.s);
+	for (int i = 0; i < 29; i++) { /* the leader has failed */
+		step(&r, snap(3, 0, 0, 0, 1), 10000);
+		assert_int_equal(r.d.desired, 3);
+	}
+}
+
 static void unmeasured_queries_count_as_they_last(void **state)
 {
 	(void)state;
@@ -195,6 +237,9 @@ int main(void)
 		cmocka_unit_test(starrocks_gets_no_nodes_on_a_guess),
 		cmocka_unit_test(queries_of_a_draining_node_do_not_order_it_again),
 		cmocka_unit_test(backends_are_added_for_sustained_load_only),
+		cmocka_unit_test(a_varying_queue_is_sustained_load),
+		cmocka_unit_test(a_lack_of_machines_is_no_start_time),
+		cmocka_unit_test(a_follower_drops_the_orders_that_the_leader_drops),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),
 		cmocka_unit_test(queries_of_backends_hold_no_node),
 	};

@@ -164,7 +164,9 @@ static int64_t most_backends(const struct source_limits *l, const struct source_
 	const int64_t have = at_least(at_least(s->desired, snap->nodes), 1);
 	const int64_t passed_ms =
 		s->last_ms && now - s->last_ms <= POLICY_GAP_MS ? at_least(now - s->last_ms, 0) : 0;
-	const bool overloaded = at_least(d->order, d->measured) > have && snap->nodes >= have;
+	/* A queue that has called for nodes counts until it is empty, also while it shortens. */
+	const bool calls = s->called_ms == now && s->ordered > have;
+	const bool overloaded = (calls || d->measured > have) && snap->nodes >= have;
 	s->overload_ms =
 		at_least(s->overload_ms + (overloaded ? passed_ms : -POLICY_RELIEF * passed_ms), 0);
 	if (!overloaded || s->overload_ms < l->scale_in_window_ms)
@@ -173,10 +175,13 @@ static int64_t most_backends(const struct source_limits *l, const struct source_
 	return have + 1;
 }
 
-/* By now the nodes that were ordered have joined, or all of them that are still wanted. */
-static void note_start(struct policy_state *s, int64_t now)
+/* By now the nodes that were ordered have joined, or all of them that are still wanted. A time above the limit shows a lack of
+ * machines, such as a quota, and says nothing about the next start. */
+static void note_start(struct policy_state *s, int64_t now, int64_t limit_ms)
 {
 	const int64_t took_ms = now - s->raised_ms;
+	if (took_ms > limit_ms)
+		return;
 	s->start_ms = s->start_ms == POLICY_START_MS ? took_ms : (s->start_ms + took_ms) / 2;
 }
 
@@ -184,12 +189,12 @@ static void learn_start(const struct source_snapshot *snap, int64_t want, int64_
                         struct policy_state *s)
 {
 	if (s->raised_ms && snap->nodes >= s->desired) {
-		note_start(s, now);
+		note_start(s, now, POLICY_START_MAX_MS);
 		s->raised_ms = 0;
 		s->joined_ms = now;
 	} else if (s->raised_ms && snap->nodes >= want) {
 		if (now - s->raised_ms > s->start_ms) /* a cancelled order gives a lower bound */
-			note_start(s, now);
+			note_start(s, now, POLICY_CANCELLED_MAX_MS);
 		s->raised_ms = 0;
 	}
 	if (s->joined_ms && snap->idle_nodes == 0 && snap->tasks > 0) {
@@ -301,7 +306,7 @@ static void say_unchanged(const struct step *t, struct policy_decision *ret)
 	const struct demand *d = &t->d;
 	const int64_t desired = t->s->desired, need = at_least(d->order, d->measured);
 	const bool tolerated = d->waiting > 0 && t->s->called_ms != t->now;
-	if (need > desired && t->snap->holds_data)
+	if (t->snap->holds_data && (need > desired || (d->waiting > 0 && t->s->ordered > desired)))
 		say(ret, "hold: a BE is added after %lld s of overload; %lld s so far",
 		    (long long)(t->l->scale_in_window_ms / 1000),
 		    (long long)(t->s->overload_ms / 1000));
@@ -330,7 +335,12 @@ static void say_unchanged(const struct step *t, struct policy_decision *ret)
 void policy_adopt(const struct source_limits *limits, int64_t now_ms, int64_t desired,
                   struct policy_state *state)
 {
-	state->desired = desired;
+	/* The leader's earlier numbers included orders and forecasts, which must end here too. */
+	const int64_t most = 1 + at_most(desired, POLICY_NEED_MAX);
+	for (size_t i = 0; i < POLICY_BUCKETS; i++)
+		state->slice_need[i] = (uint16_t)at_most(state->slice_need[i], most);
+	state->ordered = at_most(state->ordered, desired);
+	state->desired = state->kept = desired;
 	remember(limits, state, now_ms, desired);
 }
 

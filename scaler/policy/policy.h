@@ -15,6 +15,9 @@ enum {
 	POLICY_START_MS = 2000, /* how long a node takes to join, until one was seen to */
 	POLICY_GAP_MS = 10000,  /* no snapshot for so long: the window begins anew */
 
+	POLICY_START_MAX_MS = 1800000,    /* the longest start that is learned */
+	POLICY_CANCELLED_MAX_MS = 600000, /* the same, if its nodes never came */
+
 	/* Durations count in beats. A beat is the wait target or a twelfth of the window, whichever is shorter, within: */
 	POLICY_BEAT_MIN_MS = 500,
 	POLICY_BEAT_MAX_MS = 5000,
@@ -109,7 +112,7 @@ void policy_step(const struct source_limits *limits, const struct source_snapsho
                  int64_t now_ms, struct policy_state *state, struct policy_decision *ret);
 
 /* Another replica decided: its number is taken over and counts in the window as if it were need, so that whoever has to
- * go on alone takes nothing away before a whole window of quiet. For a state that has begun. */
+ * go on alone takes nothing away before a whole window of quiet. It replaces higher ones. For a state that has begun. */
 void policy_adopt(const struct source_limits *limits, int64_t now_ms, int64_t desired,
                   struct policy_state *state);
 
