@@ -29,3 +29,12 @@ def test_folded_constants_equal_computed_ones() -> None:
                                  for i, text in enumerate(texts))
             (equal,) = engine.sql(f"SELECT {compared} FROM (SELECT {computed}) v")
             assert [text for text, same in zip(texts, equal, strict=True) if same != 1] == []
+
+
+def test_a_constant_key_of_grouping_sets_is_null_in_totals() -> None:
+    rows = "(SELECT DATE '2024-03-05' AS d) v"
+    with Engine(be=1) as engine:
+        for key in "DATE '2024-01-31' + INTERVAL 1 MONTH", "last_day(DATE '2024-02-01')":
+            for test in f"max(d) > {key}", f"{key} < max(d)", f"max(d) NOT IN ({key}, DATE '2020-01-01')":
+                sql = f"SELECT grouping({key}), {test} FROM {rows} GROUP BY ROLLUP({key}) ORDER BY 1"
+                assert engine.sql(sql) == ((0, 1), (1, None)), sql

@@ -168,6 +168,15 @@ static int stop_at_column(void *count, json_t *node, struct err *err)
 	return -(ast_is(node, "COLUMN_REF") || ++*(int *)count > NODES_MAX);
 }
 
+bool bind_has_nullable_constant(const json_t *select)
+{
+	DATA_EACH(key,
+	          data_get(select, "group_sets.1") ? data_get(select, "group_expressions") : NULL)
+		if (ast_walk(key, stop_at_column, &(int){ 0 }, NULL) >= 0)
+			return true;
+	return false;
+}
+
 bool bind_fold(json_t *e, struct types_type *type, struct types_type other)
 {
 	const bool time = types_is_time(*type) && types_is_time(other);

@@ -11,6 +11,8 @@
 
 /* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
 bool bind_fold(json_t *e, struct types_type *type, struct types_type other);
+/* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */
+bool bind_has_nullable_constant(const json_t *select);
 /* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can
  * compare its column as it is. */
 void bind_take_type(json_t *e, struct types_type *type, struct types_type other);

@@ -12,6 +12,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/assign.h"
+#include "engine/planner/bind/fold.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/sketch.h"
@@ -245,6 +246,8 @@ static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 	static const char *const parts[] = { "where_clause", "having", "qualify" };
 	json_t *list = json_object_get(node, "select_list");
 	int rc = from(t, json_object_get(node, "from_table"));
+	const bool outer = t->keeps_constants;
+	t->keeps_constants |= bind_has_nullable_constant(node);
 	*ret = row_of(json_array_size(list));
 	for (size_t i = 0; rc == 0 && i < ret->n; i++)
 		rc = bind_typed_value(t, json_array_get(list, i), &ret->v[i]);
@@ -252,7 +255,9 @@ static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 		rc = bind_typed_condition(t, json_object_get(node, parts[i]));
 	DATA_EACH(key, json_object_get(node, "group_expressions"))
 		rc = rc < 0 ? rc : bind_typed_value(t, key, &(struct types_type){ 0 });
-	return rc < 0 ? rc : modifiers(t, node);
+	rc = rc < 0 ? rc : modifiers(t, node);
+	t->keeps_constants = outer;
+	return rc;
 }
 
 /* Whether the types of a SELECT's columns may change without changing which rows it gives. */

@@ -155,7 +155,7 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
 		return 0;
 	}
-	if (!bind_fold(b, &y, x))
+	if (!t->keeps_constants && !bind_fold(b, &y, x))
 		(void)bind_fold(a, &x, y);
 	accept_parameters(t, use, &a, 1, y);
 	accept_parameters(t, use, &b, 1, x);
@@ -209,7 +209,8 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		return rc;
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
-		(void)bind_fold(items[i], &types[i], types[0]);
+		if (!t->keeps_constants)
+			(void)bind_fold(items[i], &types[i], types[0]);
 		bind_typed_warn(t, items[0], types[0], types[i]);
 		bind_typed_warn(t, items[i], types[i], types[0]);
 		bind_take_type(items[i], &types[i], types[0]);
