@@ -159,6 +159,24 @@ def test_a_summary_with_many_rows_is_refused(engine):
     assert any(use_of(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2").files for _ in range(5))
 
 
+def test_what_zone_maps_answer_builds_nothing(engine):
+    both = ledger(engine, "extremes", "force")
+    assert checked(both, "SELECT count(*), count(amount), min(amount), max(ts) FROM f WHERE k >= 0") == UNUSED
+    for sql in "SELECT max(amount) FROM f WHERE account > 3", "SELECT max(-amount) FROM f", "SELECT sum(amount) FROM f":
+        assert checked(both, sql).built
+
+
+@pytest.mark.parametrize(("users", "proposed"), [(40, True), (600, False)])
+def test_a_proposal_does_not_pair_all_users_with_all_values(engine, users, proposed):
+    """Without a proposal, the second user's division is not yet a class."""
+    both = session(engine, f"grants{users}", "force")
+    both.create("f", "SELECT k::INT AS k, 'c' || k % 3000 AS center FROM range(40000) r(k)", properties=LOCAL)
+    both.create("centers", "SELECT k::INT AS k, 'c' || k AS code, k % 4 AS division FROM range(3000) r(k)", properties=LOCAL)
+    both.create("grants", f"SELECT k::INT AS k, k % 4 AS division FROM range({users}) r(k)", properties=LOCAL)
+    sql = "SELECT sum(f.k) FROM f JOIN centers ON code = center WHERE division IN (SELECT division FROM grants WHERE k = {})"
+    assert [checked(both, sql.format(user))[1::2] for user in (0, 1, 4)] == [(1, 1), (1, int(not proposed)), (1, 0)]
+
+
 def test_only_what_splits_a_class_or_changes_a_file_outdates_a_summary(engine):
     both = ledger(engine, "outdated", "force", keys="PRIMARY KEY(k)")
     assert checked(both, by_region(1)).built

@@ -173,6 +173,8 @@ static int add_row(struct classing *x, uint32_t code, const struct buf *tuple, s
 		               k->about->name);
 	if (c->map[code] != PREAGG_DROPPED && c->operands.n)
 		return err_set(err, -EINVAL, "a value of '%s' joins several rows", k->about->name);
+	if (k->most_repeats && x->further.n >= k->most_repeats)
+		return err_set(err, -E2BIG, "a value of '%s' joins too many rows", k->about->name);
 	if (c->map[code] != PREAGG_DROPPED) {
 		vec_push(&x->further, (uint64_t)code << 32 | (member - 1));
 		return 0;

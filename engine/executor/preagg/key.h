@@ -46,7 +46,8 @@ struct preagg_key {
 	bool by_row;  /* its dictionary is private, and has only the values of the selected rows */
 	bool covered; /* max_code covers all row groups */
 	bool recurs;  /* an earlier task needed the same lookup */
-	atomic_uchar *used; /* by code, whether a row has it; NULL: not known */
+	size_t most_repeats; /* rows of its lookup beyond one for each code; 0: any number */
+	atomic_uchar *used;  /* by code, whether a row has it; NULL: not known */
 
 	const struct preagg_classes *classes; /* NULL: not yet classified */
 	struct scan_block *block;             /* of those, pinned */

@@ -5,6 +5,9 @@
 #include "engine/executor/preagg/summary_priv.h"
 #include "lib/data/json.h"
 
+/* Without its literals, a lookup in a table of grants pairs each value with each of its users. */
+enum { PROPOSAL_REPEATS_MAX = 1 << 18 };
+
 void preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension,
                           struct preagg_draft *draft)
 {
@@ -22,7 +25,8 @@ void preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension,
 		                  .min = k->min,
 		                  .unit = k->unit,
 		                  .max_code = k->max_code,
-		                  .nulls = k->nulls };
+		                  .nulls = k->nulls,
+		                  .most_repeats = PROPOSAL_REPEATS_MAX };
 	job.select = job.select_anew;
 	/* The query's own classes cover a dictionary, but perhaps not all numbers of these files. */
 	if ((json || !k->dictionary) && !preagg_key_recall(p, &job) &&

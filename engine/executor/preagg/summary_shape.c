@@ -232,6 +232,16 @@ static bool name_file(struct naming *n, struct preagg_file *f)
 	return named;
 }
 
+/* Zone maps have the counts and extremes of whole columns, so only a build would read their pages. */
+static bool saves_reading(const struct preagg_summarizer *x, const struct preagg_file *f)
+{
+	bool saves = f->dimensions;
+	for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
+		saves |= (s->kind != PREAGG_COUNTS_VALUES && s->kind != PREAGG_KEEPS_GREATEST) ||
+		         !preagg_step_is_stored(&x->preagg->program.steps[s->step]);
+	return saves;
+}
+
 static void list_files(struct naming *n)
 {
 	struct preagg_summarizer *x = n->summarizer;
@@ -244,7 +254,7 @@ static void list_files(struct naming *n)
 			f.rows += s->units.v[end].size;
 		f.is_whole = end - at == part->n_groups;
 		if (!part->is_temporary && (x->forced || part->file->segment->rows >= LEAST_ROWS) &&
-		    choose_dimensions(n, c, &f) && name_file(n, &f))
+		    choose_dimensions(n, c, &f) && saves_reading(x, &f) && name_file(n, &f))
 			vec_push(&x->files, f);
 	}
 }
