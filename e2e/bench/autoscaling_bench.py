@@ -61,6 +61,7 @@ def method(start: float, service: float) -> str:
           behavior. Its CPU target is lowered for the next run while it has used fewer node hours.
         - Time runs {SPEED} times as fast, and all times here are multiplied by {SPEED}. This covers the users, the boot, the wait target,
           both scale-in windows, the HPA's periods and the sampling of CPU usage. The scaler's polling and smoothing are not compressed.
+        - The BE lends no slots: it has no CPU limit, and would outrun both pools.
         - A wait is the audit log's `PendingTimeMs`. Node hours are the lifetimes of the CN pods during the run, including the boot.
         - In the numbered runs, neither autoscaler knows of the crowd in advance. In the
           [declared close](../forecast.md#declaring-a-close), Roost runs alone. Its {DECLARED} CNs have just started when the first user

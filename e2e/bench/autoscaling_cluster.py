@@ -119,6 +119,7 @@ class Arm:
         s3 = boto3.Session("quickstart", "quickstart-only", region_name="us-east-1").client("s3", endpoint_url=f"http://{host}:9000")
         self.cluster.kubectl(*self.quick.of, "rollout", "status", "deployment/s3")
         wait_until("a CN", self.alive)
+        self.quick.sql("SET GLOBAL roost_backend_lending = false")
         self.quick.sql("CREATE DATABASE ledger")
         for table in TABLES:
             s3.upload_file(str(folder / table), "roost", f"{table}.parquet")
