@@ -148,11 +148,11 @@ int64_t step_notice_left_ms(const struct step *s, const json_t *pod)
 		return 0;
 	double finish_s = 2 * data_get_num(load, "cn.service_time_s.p95",
 	                                   data_get_num(load, "service_time_s.p95", SPOT_GRACE_S));
-	if (finish_s >= SPOT_GRACE_S)
+	if (finish_s >= (double)SPOT_GRACE_S)
 		return 0;
-	finish_s = finish_s < FINISH_MIN_S ? FINISH_MIN_S : finish_s;
-	int64_t left_ms =
-		noticed_at(s, pod) + (int64_t)((SPOT_GRACE_S - finish_s) * 1000) - s->now_ms;
+	finish_s = finish_s < (double)FINISH_MIN_S ? (double)FINISH_MIN_S : finish_s;
+	int64_t left_ms = noticed_at(s, pod) + (int64_t)(((double)SPOT_GRACE_S - finish_s) * 1000) -
+	                  s->now_ms;
 	return left_ms > 0 ? left_ms : 0;
 }
 
