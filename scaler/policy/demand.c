@@ -200,8 +200,8 @@ static double crowd_slots(const struct source_limits *l, const struct source_sna
 	                                            POLICY_STANDING * queued_s(d);
 	const bool generous = standing || (d->surging && !snap->overcommits);
 	const double sessions = (double)d->waiting + (generous ? coming_slots(d) : 0);
-	const double cycle_s =
-		(POLICY_AIM * l->wait_target_s) + ((1.0 + POLICY_THINK_SERVICES) * d->service_s);
+	const double cycle_s = (POLICY_AIM * l->wait_target_s) +
+	                       ((1.0 + (double)POLICY_THINK_SERVICES) * d->service_s);
 	const double hidden =
 		fmin(sessions,
 	             fmax((double)d->running, (double)POLICY_FEW_NODES * (double)d->node_slots));
@@ -310,7 +310,8 @@ struct demand policy_demand(const struct source_limits *l, const struct source_s
 	struct demand d = { .service_s = mean_service_s(snap) };
 	/* A log may say that the last step came later: no time passed then. */
 	d.passed_s = fmax(0, seconds(now - s->last_ms));
-	d.beat_s = fmin(l->wait_target_s, seconds(l->scale_in_window_ms) / POLICY_MEAN_BEATS);
+	d.beat_s =
+		fmin(l->wait_target_s, seconds(l->scale_in_window_ms) / (double)POLICY_MEAN_BEATS);
 	d.beat_s = fmax(seconds(POLICY_BEAT_MIN_MS), fmin(d.beat_s, seconds(POLICY_BEAT_MAX_MS)));
 	if (snap->slots_of_a_node > 0)
 		s->slots_of_a_node = snap->slots_of_a_node;
