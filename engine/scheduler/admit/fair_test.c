@@ -101,7 +101,7 @@ static struct responses closed_loop(const int64_t *work_ms, size_t kinds)
 			t->number += (uint64_t)running->limits.work_ms;
 		}
 		const double ms = (double)running->number + (double)running->limits.work_ms;
-		r.mean_ms += ms / QUERIES;
+		r.mean_ms += ms / (double)QUERIES;
 		r.slowest_ms = fmax(r.slowest_ms, ms);
 		r.shortest_kind_ms += running->limits.work_ms == work_ms[0] ? ms : 0;
 		shortest += running->limits.work_ms == work_ms[0];
