@@ -128,6 +128,36 @@ def test_a_copied_directory_leaves_the_originals_files(lake):
     assert t.stored() >= t.needed() and t.rows() == [0]
 
 
+def test_a_registered_copy_leaves_the_originals_files(lake):
+    t = Table(lake, "glue", "source", 1)
+    path = key(t.load().metadata_location)
+    copied, needed = path.replace("/source/", "/backup/"), t.needed()
+    lake.put(copied, lake.s3.get_object(Bucket="lake", Key=path)["Body"].read())
+    lake.judges["glue"].register_table("d.backup", f"s3://lake/{copied}")
+    lake.sql("INSERT OVERWRITE glue.d.backup VALUES (7)")
+    with lake.connect() as link:
+        link.query(f"ALTER TABLE glue.d.backup EXECUTE expire_snapshots({ALL})")
+        assert t.stored() >= needed and "copied" in str(link.show_warnings())
+
+
+def test_metadata_that_was_moved_is_no_copy(lake):
+    t = Table(lake, "glue", "moved", 1)
+    for place in "first", "second":
+        t.load().transaction().set_properties({"write.metadata.path": f"s3://lake/{place}"}).commit_transaction()
+        lake.sql(f"REFRESH EXTERNAL TABLE {t.name}")
+        t.write(1, "OVERWRITE")
+    assert t.expire() == (2, ())
+    assert len(t.stored()) == 1
+
+
+def test_gc_enabled_as_a_json_boolean_stops_the_expiry(lake):
+    t = Table(lake, "glue", "boolean", 2)
+    path = key(t.load().metadata_location)
+    metadata = json.load(lake.s3.get_object(Bucket="lake", Key=path)["Body"])
+    lake.put(path, json.dumps(metadata | {"properties": {"gc.enabled": False}}).encode())
+    lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({ALL})", "gc.enabled")
+
+
 @pytest.mark.parametrize(("name", "value", "arguments"), [
     ("history.expire.max-snapshot-age-ms", "2555d", ""), ("history.expire.min-snapshots-to-keep", "all", ALL), ("gc.enabled", "no", ALL)])
 def test_a_retention_that_cannot_be_read_stops_the_expiry(lake, name, value, arguments):

@@ -116,16 +116,16 @@ static int check_retention(const struct lake_table *t, const struct lake_expiry 
 		e->retain_last ? "" : "history.expire.min-snapshots-to-keep",
 		"history.expire.max-ref-age-ms",
 	};
-	const char *gc = lake_property(t, "gc.enabled");
-	if (*gc && strcasecmp(gc, "true") != 0)
+	const json_t *properties = json_object_get(t->metadata, "properties"),
+		     *gc = json_object_get(properties, "gc.enabled");
+	if (gc && !json_is_true(gc) && !str_caseeqs(data_str(gc), "true"))
 		return err_set(
 			t->m->err, -EINVAL,
 			"cannot expire snapshots: \"gc.enabled\" is %.40s, so other tables may "
 			"use its files",
-			gc);
+			data_str(gc).len ? data_str(gc).p : "not true");
 	for (size_t i = 0; i < ARRAY_LEN(used); i++)
-		if (*used[i] &&
-		    !is_count(json_object_get(json_object_get(t->metadata, "properties"), used[i])))
+		if (*used[i] && !is_count(json_object_get(properties, used[i])))
 			return err_set(t->m->err, -EINVAL,
 			               "cannot expire snapshots: table property \"%s\" must be a "
 			               "string with a non-negative integer, not \"%.40s\"",

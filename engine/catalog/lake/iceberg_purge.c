@@ -90,18 +90,45 @@ static bool is_inside(const char *path, const char *directory)
 	return *directory && str_starts(str_of(name), prefix);
 }
 
+static bool is_at_home(const char *path, const json_t *metadata)
+{
+	const json_t *properties = json_object_get(metadata, "properties");
+	return is_inside(path, data_text(metadata, "location")) ||
+	       is_inside(path, s3_property(properties, "", "write.metadata.path"));
+}
+
+/* A commit to a registered copy writes into the original's location, so only the log still shows the copied file. A table that was
+ * moved also has files elsewhere, but each is in the location that it names. */
+static bool has_copy_in_log(const struct lake_table *t)
+{
+	bool was_home = true;
+	DATA_EACH(entry, json_object_get(t->metadata, "metadata-log")) {
+		const char *path = data_text(entry, "metadata-file");
+		const bool home = is_at_home(path, t->metadata), left = was_home && !home;
+		was_home = home;
+		if (!left)
+			continue;
+		_cleanup_json_ json_t *then = json_pack("{s:s}", "metadata_location", path);
+		t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
+		const bool read = lake_iceberg_load(t->m, then) == 0;
+		*t->m->err = (struct err)ERR_INIT;
+		/* The oldest entries may be in a former location that is gone. */
+		if (read ? !is_at_home(path, json_object_get(then, "metadata")) : entry_at > 0)
+			return true;
+	}
+	return false;
+}
+
 /* The metadata of a copied directory still names the original's location. */
 static int check_location(const struct lake_table *t)
 {
 	const char *path = data_text(t->is, "metadata_location");
-	if (!*path || is_inside(path, t->location) ||
-	    is_inside(path, lake_property(t, "write.metadata.path")))
+	if ((!*path || is_at_home(path, t->metadata)) && !has_copy_in_log(t))
 		return 0;
-	return err_set(
-		t->m->err, -EPERM,
-		"its metadata is outside its location %s, so the files may belong to a table "
-		"from which it was copied",
-		t->location);
+	return err_set(t->m->err, -EPERM,
+	               "its metadata is or was outside its location %s, so the files may belong to "
+	               "a table from which it was copied",
+	               t->location);
 }
 
 /* Files elsewhere were imported, and may still belong to another table. */
