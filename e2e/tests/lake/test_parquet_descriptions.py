@@ -109,6 +109,15 @@ def test_a_column_that_pandas_filled_with_nan_takes_the_type_of_other_files(lake
         assert lake.sql(f"SELECT count(*), sum(paid = true) FROM {source}") == ((3, 1),), source
 
 
+def test_a_column_without_a_type_narrows_no_inferred_type(lake):
+    small, none = pa.array([1], pa.int8()), pa.nulls(1)
+    table = folder(lake, "narrow", *(parquet({"v": v}) for v in (none, small, small, pa.array([100000], pa.int32()), small)))
+    assert lake.scalar(f"SELECT sum(v) FROM {table}") == 100003
+    typed, untyped = (parquet({"v": v, "l": pa.ListArray.from_arrays([0, 1], v)}) for v in (small, none))
+    table = folder(lake, "unsampled", typed, typed, typed, untyped, typed)
+    assert lake.sql(f"SELECT sum(v), sum(l[1]) FROM {table}") == ((4, 4),)
+
+
 def test_decimals_of_over_38_digits_are_exact(lake, tmp_path):
     r = rng("wide")
     numbers = [0, -1, 256, -256, -65536, 10**76 - 1, 1 - 10**76] + [r.randint(-10**n, 10**n) for n in r.choices(range(76), k=17000)]
@@ -129,6 +138,18 @@ def test_wide_decimals_in_other_types(lake):
     for source in table, files(lake, "mixed", schema="a DECIMAL(38,9)"):
         assert lake.sql(f"SELECT a FROM {source}") == ((amount,),) * 2
     lake.refused(f"SELECT l FROM {table}", "more than 38 digits")
+
+
+@pytest.mark.parametrize("codec", ["snappy", "brotli"])
+def test_wide_decimals_in_inexact_types(lake, tmp_path, codec):
+    body = parquet({"k": [1], "a": pa.array([decimal.Decimal("12.5")], pa.decimal256(76, 38))}, compression=codec)
+    folder(lake, codec, body)
+    for kind, value in ("DOUBLE", 12.5), ("BOOLEAN", 1):
+        assert lake.scalar(f"SELECT a FROM {files(lake, codec, schema=f'a {kind}')}") == value
+    (tmp_path / "a.parquet").write_bytes(body)
+    lake.sql(f"CREATE TABLE own.{codec} (k INT, a DOUBLE)")
+    roost(lake, "load", tmp_path / "a.parquet", f"own.{codec}")
+    assert lake.scalar(f"SELECT a FROM own.{codec}") == 12.5
 
 
 def test_equality_deletes_compare_nanoseconds(lake):

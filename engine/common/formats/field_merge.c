@@ -61,54 +61,62 @@ static char *wider(const char *a, const char *b, bool nested)
 	                                                                : "VARCHAR");
 }
 
-static const json_t *merge_named(json_t *all, const json_t *more, bool nested);
+enum { NESTED = 1, SETTLED = 2 /* the first field is a table's */ };
 
-/* Whether a column without values takes the type of the other. */
-static bool yields(const json_t *field, const json_t *other, bool nested)
+static const json_t *merge_named(json_t *all, const json_t *more, unsigned how);
+
+static bool is_guess(const json_t *field)
 {
-	if (!json_object_get(field, "empty") || json_object_get(other, "untyped"))
-		return json_object_get(field, "untyped") != NULL;
-	autofree char *type = wider(data_text(field, "type"), data_text(other, "type"), nested);
+	return json_object_get(field, "untyped") || json_object_get(field, "empty");
+}
+
+/* A column without values takes the type of the other only if they conflict, so that inferred types stay those of earlier releases. */
+static bool yields(const json_t *field, const json_t *other, unsigned how)
+{
+	if (!is_guess(field) || how & SETTLED)
+		return is_guess(field);
+	autofree char *type =
+		wider(data_text(field, "type"), data_text(other, "type"), how & NESTED);
 	return types_kind_of(type) == TYPES_VARCHAR;
 }
 
 /* A new field without the ids and conversions of either file; NULL if their shapes differ. */
-static json_t *merge_two(const json_t *a, const json_t *b, bool nested)
+static json_t *merge_two(const json_t *a, const json_t *b, unsigned how)
 {
 	struct str name = str_of(data_text(a, "name"));
-	if (yields(b, a, nested))
+	if (yields(b, a, how))
 		b = a;
-	else if (yields(a, b, nested))
+	else if (yields(a, b, how))
 		a = b;
 	const char *kind = data_text(a, "kind");
 	if (strcmp(kind, data_text(b, "kind")) != 0)
 		return NULL;
 	if (!*kind) {
-		autofree char *type = wider(data_text(a, "type"), data_text(b, "type"), nested);
+		autofree char *type =
+			wider(data_text(a, "type"), data_text(b, "type"), how & NESTED);
 		json_t *merged = field_new(name, strcmp(field_stored(a), field_stored(b)) == 0
 		                                         ? field_stored(a)
 		                                         : type);
-		field_mark(merged, "untyped", json_object_get(a, "untyped"));
-		field_mark(merged, "empty",
-		           json_object_get(a, "empty") && json_object_get(b, "empty"));
+		field_mark(merged, "empty", is_guess(a) && is_guess(b));
 		return merged;
 	}
 	_cleanup_json_ json_t *kids = json_array();
+	how |= NESTED;
 	if (*kind == 's' &&
-	    (merge_named(kids, field_kids(a), true) || merge_named(kids, field_kids(b), true)))
+	    (merge_named(kids, field_kids(a), how) || merge_named(kids, field_kids(b), how)))
 		return NULL;
 	DATA_EACH(kid, *kind == 's' ? NULL : field_kids(a))
 		json_array_append_new(kids,
-		                      merge_two(kid, json_array_get(field_kids(b), kid_at), true));
+		                      merge_two(kid, json_array_get(field_kids(b), kid_at), how));
 	return field_new_nested(name, kind, TAKE_PTR(kids));
 }
 
 /* Returns the field that could not be merged, or NULL. */
-static const json_t *merge_named(json_t *all, const json_t *more, bool nested)
+static const json_t *merge_named(json_t *all, const json_t *more, unsigned how)
 {
 	DATA_EACH(field, more) {
 		json_t *known = field_by_name(all, data_text(field, "name"));
-		json_t *merged = merge_two(known ? known : field, field, nested);
+		json_t *merged = merge_two(known ? known : field, field, how);
 		if (!merged)
 			return field;
 		json_object_clear(known);
@@ -120,7 +128,7 @@ static const json_t *merge_named(json_t *all, const json_t *more, bool nested)
 
 int field_merge(json_t *all, const json_t *more, struct err *err)
 {
-	const json_t *odd = merge_named(all, more, false);
+	const json_t *odd = merge_named(all, more, 0);
 	const char *name = data_text(odd, "name");
 	return odd ? err_set(err, -EINVAL, "column %s is %.150s, but %.150s in another file", name,
 	                     data_text(odd, "type"), data_text(field_by_name(all, name), "type"))
@@ -141,9 +149,7 @@ void field_settle(json_t *fields)
 
 bool field_holds(const json_t *wanted, const json_t *stored)
 {
-	if (json_object_get(stored, "empty"))
-		return true;
-	_cleanup_json_ json_t *merged = merge_two(wanted, stored, false);
+	_cleanup_json_ json_t *merged = merge_two(wanted, stored, SETTLED);
 	return data_is(merged, "type", data_text(wanted, "type"));
 }
 

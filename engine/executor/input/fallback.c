@@ -73,11 +73,17 @@ static void is_live(duckdb_function_info info, duckdb_data_chunk args, duckdb_ve
 	}
 }
 
+static int find_stored(const struct scan_file *file, const char *column, struct scan_type *ret_type)
+{
+	const int at = file ? segment_find(file->segment, column) : -1;
+	return at >= 0 && scan_type_parse(file->segment->columns[at].type, ret_type) ? at : -1;
+}
+
 static struct scan_block *read_stored(struct scan_reader *r, struct scan_file *file, uint32_t group,
                                       const char *column, struct scan_type *ret_type)
 {
-	const int at = file ? segment_find(file->segment, column) : -1;
-	if (at >= 0 && scan_type_parse(file->segment->columns[at].type, ret_type))
+	const int at = find_stored(file, column, ret_type);
+	if (at >= 0)
 		return scan_reader_page(r, file, (uint32_t)at, group);
 	(void)err_set(
 		&r->err, -EINVAL,
@@ -173,6 +179,15 @@ void duck_fallback_hold(struct scan_source *holder, const char *path)
 	struct scan_part part = { 0 };
 	(void)scan_cache_open(path, &part.file, &(struct err)ERR_INIT);
 	vec_push(&holder->parts, part);
+}
+
+bool duck_fallback_decodes(const struct scan_source *holder, const json_t *stored)
+{
+	struct scan_type type;
+	for (size_t i = 0; i < holder->parts.n; i++)
+		if (find_stored(holder->parts.v[i].file, data_text(stored, "name"), &type) < 0)
+			return false;
+	return true;
 }
 
 static bool add_function(duckdb_connection con, const char *name, duckdb_scalar_function_t run,

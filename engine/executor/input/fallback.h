@@ -14,6 +14,8 @@ int duck_fallback_register(duckdb_connection con, struct err *err);
 bool duck_fallback_misreads(const json_t *stored);
 /* Adds a file to the source that duck_fallback_value() reads. If the scan cannot decode it, that value fails the statement. */
 void duck_fallback_hold(struct scan_source *holder, const char *path);
+/* Whether the scan can decode this FIELD in all files of the holder. */
+bool duck_fallback_decodes(const struct scan_source *holder, const json_t *stored);
 struct duck_fallback_row { /* SQL for the index of a row's file in the holder, and for its position */
 	const struct scan_source *holder;
 	const char *index, *position;

@@ -110,6 +110,19 @@ static char *column_of(const struct scan *s, const json_t *stored, const char *n
 	return s->is_refuted ? duck_lake_opaque(column) : TAKE_PTR(column);
 }
 
+/* A wide decimal as the DOUBLE that DuckDB reads, if the scan cannot decode it and `field` would be no more exact; else NULL. */
+static json_t *approximation(const struct scan *s, const json_t *field, const json_t *stored)
+{
+	const enum types_kind wanted = types_kind_of(data_text(field, "type"));
+	if (!s->holder || !json_object_get(stored, "wide") ||
+	    (wanted != TYPES_DOUBLE && wanted != TYPES_FLOAT && wanted != TYPES_BOOLEAN) ||
+	    duck_fallback_decodes(s->holder, stored))
+		return NULL;
+	json_t *real = field_new(str_of(data_text(stored, "name")), "DOUBLE");
+	field_mark(real, "unordered", true);
+	return real;
+}
+
 static char *value_of(const struct scan *s, const json_t *field)
 {
 	struct duck_lake_source source = { .zone = json_object_get(s->lake, "zone") };
@@ -142,6 +155,8 @@ static char *value_of(const struct scan *s, const json_t *field)
 		duck_literal(&from, why);
 		return xasprintf("error(%s)", buf_cstr(&from));
 	}
+	_cleanup_json_ json_t *real = approximation(s, field, stored);
+	stored = real ? real : stored;
 	source.exact = stored && !json_object_get(s->lake, "files");
 	source.stored = stored;
 	source.decoded = s->is_scanned;

@@ -74,31 +74,37 @@ static bool has_decimal(const struct duck_target *t)
 	return any;
 }
 
-static bool loads_decimals(const struct duck_load *l, const char *name)
+static const struct duck_target *target_of(const struct duck_load *l, const char *name)
 {
 	for (const struct duck_load_column *c = l->table.columns; c < l->table.columns + l->table.n;
 	     c++)
 		if (strcasecmp(c->name, name) == 0)
-			return has_decimal(&c->target);
-	return false;
+			return &c->target;
+	return NULL;
 }
 
 static char *stored_value(const struct duck_load *l, const json_t *fields, const char *name)
 {
 	struct duck_load_query *q = l->query;
 	const json_t *stored = field_by_name(fields, name);
+	const struct duck_target *target = target_of(l, name);
 	autofree char *quoted = duck_quoted(name, '"'), *column = xasprintf("f.%s", quoted);
 	if (field_kids(stored) && types_has_decimal256(types_parse(data_text(stored, "type"))) &&
-	    loads_decimals(l, name))
+	    target && has_decimal(target))
 		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
 	if (!duck_fallback_misreads(stored))
 		return duck_lake_guarded(stored, column);
-	if (field_by_name(fields, "file_row_number"))
+	if (!q->holder)
+		duck_fallback_hold(q->holder = scan_source_new(), l->paths.v[q->file]);
+	const bool numbered = !field_by_name(fields, "file_row_number"),
+		   real = target && (target->type == XCHG_DOUBLE || target->type == XCHG_FLOAT);
+	if (real && json_object_get(stored, "wide") &&
+	    !(numbered && duck_fallback_decodes(q->holder, stored)))
+		return duck_lake_opaque(column); /* the column would round it in any case */
+	if (!numbered)
 		return xstrdup(
 			"CAST(error('cannot load a column with over 38 digits or false NULL counts "
 			"from a file that has a column named file_row_number') AS VARCHAR)");
-	if (!q->holder)
-		duck_fallback_hold(q->holder = scan_source_new(), l->paths.v[q->file]);
 	autofree char *value = duck_fallback_value(
 		stored, column, (struct duck_fallback_row){ q->holder, "0", "f.file_row_number" });
 	return json_object_get(stored, "wide") ? duck_lake_wide(stored, value) : TAKE_PTR(value);
