@@ -257,7 +257,8 @@ static int take_lists(const json_t *j, struct policy_calendar *c, struct err *er
 	return 0;
 }
 
-static int take_calendar(const char *text, struct policy_calendar *c, struct err *err)
+static int take_calendar(const char *text, bool has_zone, struct policy_calendar *c,
+                         struct err *err)
 {
 	static const char *const fields[] = { "enabled",  "learn",  "timeZone", "workingDays",
 		                              "holidays", "closes", NULL };
@@ -277,6 +278,9 @@ static int take_calendar(const char *text, struct policy_calendar *c, struct err
 	c->learn = c->enabled && data_get_bool(j, "learn", true);
 	const int rc = take_lists(j, c, err);
 	c->n_closes = c->enabled ? c->n_closes : 0;
+	if (rc == 0 && c->n_closes && !has_zone && !data_get(j, "timeZone"))
+		return invalid(err, "forecast", ".timeZone",
+		               "set, because the FE's TZ is not the literal name of a time zone");
 	return rc;
 }
 
@@ -284,10 +288,13 @@ int policy_calendar_parse(const char *text, const char *zone, struct policy_cale
                           struct err *err)
 {
 	struct policy_calendar c = { .weekdays = MONDAY_TO_FRIDAY };
-	if (!zone || !data_zone_find(str_of(zone), &c.zone))
+	/* As the FE reads TZ. */
+	const char *name = zone && *zone ? zone + (*zone == ':') : "UTC";
+	const bool known = data_zone_find(str_of(name), &c.zone);
+	if (!known)
 		c.zone = policy_calendar_default.zone;
 	*ret = c;
-	const int rc = take_calendar(text ? text : "{}", &c, err);
+	const int rc = take_calendar(text ? text : "{}", known, &c, err);
 	if (rc == 0)
 		*ret = c;
 	return rc;

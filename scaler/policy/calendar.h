@@ -30,8 +30,8 @@ struct policy_calendar {
 
 extern const struct policy_calendar policy_calendar_default;
 
-/* text: JSON, or NULL for the defaults. zone: the cluster's, or NULL; UTC replaces an unknown one. -EINVAL names the field, and
- * *ret is then a calendar that forecasts nothing. */
+/* text: JSON, or NULL for the defaults. zone: the cluster's, or NULL; UTC replaces an unknown one, unless a close depends on it.
+ * -EINVAL names the field, and *ret is then a calendar that forecasts nothing. */
 int policy_calendar_parse(const char *text, const char *zone, struct policy_calendar *ret,
                           struct err *err);
 

@@ -95,7 +95,7 @@ void policy_forecast_restore(struct policy_forecast *f, struct policy_history *h
 struct view {
 	const struct policy_forecast *f;
 	enum policy_source source;
-	int64_t minute; /* now, from the start of yesterday, by the wall clock */
+	int64_t minute; /* now, from the start of the first plan, by the wall clock */
 	int64_t min;
 	const int16_t *now; /* after the last measured minute */
 };
@@ -149,15 +149,17 @@ static void foresee_days(struct policy_forecast *f, const struct source_limits *
 {
 	const struct policy_calendar *c = policy_forecast_calendar(f);
 	const int64_t today = policy_calendar_day(c, real_ms);
+	const int minute = policy_calendar_minute(c, real_ms);
 	if (policy_history_days(f->history) < 2)
 		return;
-	if (!f->plans || f->today != today) {
+	const bool may_wait = today == f->today + 1 && minute < f->replan_minute;
+	if (!f->plans || (f->today != today && !may_wait)) {
 		f->plans = xreallocarray(f->plans, PLANS, sizeof(*f->plans));
 		f->today = today;
 		policy_plan_days(f->history, c, today, today - 1, PLANS, f->plans);
 	}
 	struct view v = { .f = f,
-		          .minute = POLICY_MINUTES + policy_calendar_minute(c, real_ms),
+		          .minute = ((today - f->today + 1) * POLICY_MINUTES) + minute,
 		          .min = l->min,
 		          .now = now };
 	for (int source = POLICY_LEARNED - 1; source >= 0; source--) {

@@ -15,8 +15,9 @@ struct policy_forecast {
 	struct policy_calendar *calendar; /* NULL: the defaults, in UTC */
 	char *error;                      /* why the calendar cannot be read; or NULL */
 	struct policy_usage usage;
-	int64_t minute;            /* + 1, of the last look ahead; 0: look again */
-	int64_t today;             /* of the plans */
+	int64_t minute;    /* + 1, of the last look ahead; 0: look again */
+	int64_t today;     /* of the plans */
+	int replan_minute; /* of the day, before noon; until then the previous day's plans serve */
 	struct policy_plan *plans; /* yesterday's, today's and tomorrow's; or NULL */
 };
 

@@ -128,6 +128,23 @@ static void a_declared_close_needs_no_history(void **state)
 	}
 }
 
+static void a_close_needs_a_known_time_zone(void **state)
+{
+	(void)state;
+	static const char close[] = "{" CLOSE(1, 4, MORNING) "}";
+	struct err err = ERR_INIT;
+	FORECAST *f = policy_forecast_new();
+	assert_int_equal(policy_forecast_configure(f, close, ":Europe/Berlin", &err), 0);
+	assert_int_equal(state_at(f, utc("2027-03-01T06:20")).forecast, 12);
+	assert_int_equal(policy_forecast_configure(f, close, "CET-1CEST", &err), -EINVAL);
+	assert_non_null(strstr(f->error, "forecast.timeZone"));
+	assert_int_equal(policy_forecast_configure(f, close, "", &err), 0);
+	assert_int_equal(policy_forecast_configure(f, NULL, "CET-1CEST", &err), 0);
+	assert_int_equal(policy_forecast_configure(f, "{" BERLIN "," CLOSE(1, 4, MORNING) "}",
+	                                           "CET-1CEST", &err),
+	                 0);
+}
+
 #define WEEK "2222200"
 /* From Monday, 2027-02-15, to 03-28. The close was on working days -1 to 2. */
 #define ONE_CLOSE      \
@@ -211,6 +228,21 @@ static void an_empty_morning_cancels_the_afternoon(void **state)
 	}
 }
 
+static void the_last_plans_serve_until_the_pools_turn(void **state)
+{
+	(void)state;
+	FORECAST *f = forecast_of("{\"timeZone\":\"-07:00\"}"); /* the load begins at 01:00 */
+	f->replan_minute = 120;
+	live(f, "2027-02-15T00:00", "55555", "2027-02-19T06:59");
+	assert_int_equal(state_at(f, utc("2027-02-19T06:59")).forecast, 0);
+	const int64_t planned_on = f->today;
+	live(f, "2027-02-19T00:00", "5", "2027-02-19T07:55");
+	assert_int_equal(state_at(f, utc("2027-02-19T07:55")).forecast, 5);
+	assert_int_equal(f->today, planned_on);
+	(void)state_at(f, utc("2027-02-19T09:00"));
+	assert_int_equal(f->today, planned_on + 1);
+}
+
 static void the_outlook_gives_reasons(void **state)
 {
 	(void)state;
@@ -250,6 +282,8 @@ int main(void)
 		cmocka_unit_test(earlier_days_predict_a_rise),
 		cmocka_unit_test(a_day_without_measurements_is_skipped),
 		cmocka_unit_test(an_empty_morning_cancels_the_afternoon),
+		cmocka_unit_test(a_close_needs_a_known_time_zone),
+		cmocka_unit_test(the_last_plans_serve_until_the_pools_turn),
 		cmocka_unit_test(the_outlook_gives_reasons),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

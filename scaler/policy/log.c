@@ -48,6 +48,7 @@ static const struct data_field snap_rows[] = {
 	{ "sees_sessions", DATA_BOOL, offsetof(struct source_snapshot, sees_sessions), false },
 	{ "unqueued", DATA_BOOL, offsetof(struct source_snapshot, unqueued), false },
 	{ "overcommits", DATA_BOOL, offsetof(struct source_snapshot, overcommits), false },
+	{ "drains_briefly", DATA_BOOL, offsetof(struct source_snapshot, drains_briefly), false },
 	{ "holds_data", DATA_BOOL, offsetof(struct source_snapshot, holds_data), false },
 	{ "needs_node", DATA_BOOL, offsetof(struct source_snapshot, needs_node), false },
 };

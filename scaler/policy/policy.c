@@ -175,6 +175,13 @@ static int64_t most_backends(const struct source_limits *l, const struct source_
 	return have + 1;
 }
 
+/* StarRocks fails the queries of a node that leaves. A warehouse's CN gives up its tasks after 110 s, and they start over. */
+static bool keeps_busy_nodes(const struct source_snapshot *snap)
+{
+	const double drain_s = 110, p95_s = snap->service_p95_s;
+	return snap->overcommits || (snap->drains_briefly && (p95_s <= 0 || 2 * p95_s >= drain_s));
+}
+
 /* By now the nodes that were ordered have joined, or all of them that are still wanted. A time above the limit shows a lack of
  * machines, such as a quota, and says nothing about the next start. */
 static void note_start(struct policy_state *s, int64_t now, int64_t limit_ms)
@@ -279,7 +286,9 @@ static void say_surplus(const struct step *t, struct policy_decision *ret)
 {
 	const struct policy_state *s = t->s;
 	if (t->want < s->desired)
-		say(ret, "hold: every node runs something, and StarRocks cannot drain one");
+		say(ret, "hold: every node runs something, and %s",
+		    t->snap->overcommits ? "StarRocks cannot drain one"
+		                         : "its queries may outlast a drain");
 	else if (by_forecast(t))
 		say_forecast(t, "hold", ret);
 	else if (s->kept < s->desired)
@@ -360,7 +369,7 @@ void policy_step(const struct source_limits *limits, const struct source_snapsho
 	int64_t desired = t.want;
 	if (snap->holds_data)
 		desired = at_most(desired, most_backends(limits, snap, &t.d, now_ms, state));
-	if (snap->overcommits) /* StarRocks fails the queries of a node that leaves */
+	if (keeps_busy_nodes(snap))
 		desired = at_least(desired, at_most(t.was, snap->nodes - snap->idle_nodes));
 	desired = clamp(desired, limits);
 	learn_start(snap, desired, now_ms, state);

@@ -126,6 +126,26 @@ static void busy_nodes_leave_only_if_the_fe_drains_them(void **state)
 	assert_int_equal(starrocks.d.desired, 7);
 }
 
+static int64_t warehouse_after(double p95_s, int64_t idle_nodes)
+{
+	struct run r = { .now = 1000000, .l = limits };
+	struct source_snapshot spread = snap(8, 8, 0, 0, p95_s);
+	spread.service_p95_s = p95_s;
+	spread.idle_nodes = idle_nodes;
+	spread.drains_briefly = true;
+	step(&r, spread, 60000);
+	return r.d.desired;
+}
+
+static void a_warehouse_keeps_the_nodes_of_long_statements(void **state)
+{
+	(void)state;
+	assert_int_equal(warehouse_after(10, 0), 4);
+	assert_int_equal(warehouse_after(600, 0), 8);
+	assert_int_equal(warehouse_after(0, 0), 8); /* none has finished yet */
+	assert_int_equal(warehouse_after(600, 2), 6);
+}
+
 static void a_gap_or_a_new_fe_takes_nothing(void **state)
 {
 	(void)state;
@@ -481,6 +501,7 @@ int main(void)
 		cmocka_unit_test(down_after_the_window),
 		cmocka_unit_test(without_a_queue_running_queries_count),
 		cmocka_unit_test(busy_nodes_leave_only_if_the_fe_drains_them),
+		cmocka_unit_test(a_warehouse_keeps_the_nodes_of_long_statements),
 		cmocka_unit_test(a_gap_or_a_new_fe_takes_nothing),
 		cmocka_unit_test(a_restart_keeps_what_was_ordered),
 		cmocka_unit_test(slow_starts_are_learnt),

@@ -13,6 +13,8 @@
 #include "scaler/serve/decisions.h"
 
 enum { SLICE = 64 /* pools copied while the others wait */, NAMES_MAX = 1024 * 1024 };
+/* A pool's daily plans take milliseconds under the lock of all pools, so after midnight the pools take turns. */
+enum { PLANS_PER_MINUTE = 100, PLANNING_MINUTES = 240 };
 
 const char *const serve_series_names[SERVE_SERIES] = {
 	[SERVE_DESIRED] = "roost_pool_desired",
@@ -125,6 +127,8 @@ static struct policy_forecast *forecast_of(struct pool *pool)
 {
 	if (!pool->forecast) {
 		pool->forecast = policy_forecast_new();
+		pool->forecast->replan_minute =
+			(int)(pool->at / PLANS_PER_MINUTE % PLANNING_MINUTES);
 		(void)policy_forecast_configure(pool->forecast, NULL, pool->time_zone,
 		                                &(struct err)ERR_INIT);
 	}

@@ -130,7 +130,8 @@ static void take_forecast(const json_t *scaling, const json_t *cluster, struct s
 	const char *zone = NULL;
 	DATA_EACH(variable, data_get(cluster, "spec.starRocksFeSpec.feEnvVars"))
 		if (data_is(variable, "name", "TZ"))
-			zone = data_get_str(variable, "value");
+			zone = data_get(variable, "valueFrom") ? "(unknown)"
+			                                       : data_get_str(variable, "value");
 	t->forecast = forecast && !json_is_null(forecast) ? data_json_text(forecast) : NULL;
 	t->time_zone = zone ? xstrdup(zone) : NULL;
 }

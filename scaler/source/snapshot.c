@@ -76,7 +76,7 @@ static int take_nodes(const json_t *j, const char *own, struct source_snapshot *
 }
 
 /* Memory in the slots of the nodes that it fills: the policy then orders by whichever runs out first. Older FEs tell none. */
-static int64_t slots_for_bytes(const json_t *part)
+static double slots_for_bytes(const json_t *part)
 {
 	const json_t *node;
 	size_t i;
@@ -86,9 +86,22 @@ static int64_t slots_for_bytes(const json_t *part)
 		slots += data_get_num(node, "slots", 0);
 		memory += data_get_num(node, "memory_bytes", 0);
 	}
-	return bytes > 0 && memory > 0 && slots > 0
-	               ? (int64_t)fmin(ceil(bytes * slots / memory), SOURCE_COUNT_MAX)
-	               : 0;
+	return bytes > 0 && memory > 0 && slots > 0 ? bytes * slots / memory : 0;
+}
+
+/* Memory that is too small for another query is not free: queries of 60% each take a whole CN. `filled` counts only their bytes. */
+static double with_fragments(const struct source_snapshot *s, double filled, int64_t waiting)
+{
+	const double asked = (double)s->slots_asked, slots = (double)s->slots,
+		     node = (double)s->slots_of_a_node;
+	const double per_node = fmax(1, floor(node * asked / filled));
+	double needed = asked * node / per_node;
+	if (waiting <= 0)
+		needed = fmin(needed, slots);
+	else if (2 * filled > slots) /* the mean size hides the large queries of a mix */
+		needed = fmax(needed,
+		              slots + filled * (double)waiting / (double)(s->pending + s->running));
+	return fmax(needed, filled);
 }
 
 static int64_t optional_count(const json_t *part, const char *path)
@@ -142,8 +155,13 @@ static int take_part(const json_t *j, const json_t *part, const char *own,
 	    (rc = take_seconds(times, "service_time_s.p95", &s.service_p95_s, err)) < 0 ||
 	    (rc = take_sessions(part, &s, err)) < 0 || (rc = take_nodes(part, own, &s, err)) < 0)
 		return rc;
-	int64_t filled = slots_for_bytes(part);
-	s.slots_asked = filled > s.slots_asked ? filled : s.slots_asked;
+	double filled = slots_for_bytes(part);
+	if (filled > (double)s.slots_asked) {
+		if (strcmp(own, "cn") == 0) /* a BE stays, so none is added on an estimate */
+			filled = with_fragments(&s, filled,
+			                        s.pending - optional_count(j, "be.pending"));
+		s.slots_asked = (int64_t)fmin(ceil(filled), SOURCE_COUNT_MAX);
+	}
 	*ret = s;
 	return 0;
 }
@@ -158,6 +176,7 @@ static void take_houses(const json_t *j, struct source_load *l)
 		const json_t *part = json_array_get(list, i);
 		l->houses[i].name = str_dup(str_of(data_get_str(part, "name")));
 		l->houses[i].known = take_part(j, part, "cn", &l->houses[i].of, &ignored) == 0;
+		l->houses[i].of.drains_briefly = true;
 	}
 }
 

@@ -43,6 +43,7 @@ struct source_snapshot {
 	bool sees_sessions;      /* the FE reports think_ms once a session asks again */
 	bool unqueued; /* queries never wait there: an empty queue says nothing, those that run are all that is known */
 	bool overcommits; /* the FE may run more queries than there are slots, as that of StarRocks does */
+	bool drains_briefly; /* a warehouse: a CN that leaves has only the time of a SIGTERM for its tasks */
 	bool holds_data; /* BEs: a node that is added stays */
 	bool needs_node; /* with no node in this pool, queries fail instead of waiting */
 };

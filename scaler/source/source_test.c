@@ -224,6 +224,20 @@ static void a_cluster_becomes_a_target(void **state)
 	}
 }
 
+static void a_time_zone_by_reference_is_not_taken_for_utc(void **state)
+{
+	(void)state;
+	static const char text[] = CR(
+		"", "{\"roostAutoscaling\":{\"maxReplicas\":3}},\"starRocksFeSpec\":{\"feEnvVars\":"
+		    "[{\"name\":\"TZ\",\"valueFrom\":{}}]}");
+	_cleanup_json_ json_t *cr = NULL;
+	struct source_target t = { 0 };
+	assert_int_equal(data_json_parse(str_of(text), &cr, NULL), 0);
+	assert_int_equal(source_target_of_cr(cr, SOURCE_CN, NULL, &t, &(struct err)ERR_INIT), 0);
+	assert_non_null(t.time_zone);
+	source_target_free(&t);
+}
+
 /* StarRocks' own FE: where root's password comes from. */
 static void a_password_is_found_by_name(void **state)
 {
@@ -381,9 +395,45 @@ static void memory_counts_as_slots_in_each_warehouse(void **state)
 	assert_int_equal(source_load_parse(str_of(text), &l, &err), 0);
 	assert_int_equal(source_load_house(&l, "etl", &s, &err), 0);
 	assert_int_equal(s.pending, 2);
-	assert_int_equal(s.slots_asked, 10);
+	assert_int_equal(s.slots_asked, 12); /* a node for each query */
+	assert_true(s.drains_briefly && !l.of[SOURCE_CN].drains_briefly);
 	assert_int_equal(source_load_house(&l, "cut", &s, &err), -ENOENT);
 	source_load_free(&l);
+}
+
+/* Nodes of 16 slots and 1000 bytes. */
+static int64_t slots_asked_by(int nodes, int running, int pending, int bytes, int be_pending)
+{
+	_cleanup_buf_ struct buf doc = BUF_INIT(65536);
+	struct source_snapshot s;
+	(void)buf_addf(
+		&doc,
+		"{\"v\":1,\"ts\":1,\"epoch\":1,\"oldest_wait_s\":0,\"running\":%d,"
+		"\"pending\":%d,\"required_slots\":%d,\"required_bytes\":%d,"
+		"\"be\":{\"pending\":%d},\"service_time_s\":{\"p50\":1,\"p95\":1},\"nodes\":[",
+		running, pending, running + pending, bytes, be_pending);
+	for (int i = 0; i < nodes; i++)
+		(void)buf_addf(
+			&doc,
+			"%s{\"slots\":16,\"running\":1,\"draining\":false,\"memory_bytes\":1000}",
+			i ? "," : "");
+	(void)buf_adds(&doc, "]}");
+	assert_int_equal(source_parse(str_of(buf_cstr(&doc)), &s, &(struct err)ERR_INIT), 0);
+	return s.slots_asked;
+}
+
+static void memory_that_no_query_fits_into_is_not_free(void **state)
+{
+	(void)state;
+	assert_int_equal(slots_asked_by(8, 8, 4, 12 * 600, 0), 12 * 16);
+	assert_int_equal(slots_asked_by(12, 12, 0, 12 * 600, 0), 12 * 16);
+	assert_int_equal(slots_asked_by(20, 12, 0, 12 * 600, 0), 12 * 16);
+	/* Ten large and ten small queries: three large ones wait, for CNs or for BEs. */
+	assert_true(slots_asked_by(7, 17, 3, 6100, 0) > 7 * INT64_C(16));
+	assert_true(slots_asked_by(7, 17, 3, 6100, 3) <= 7 * INT64_C(16));
+	/* One query fills a node and four share the other, so none lacks a node. */
+	assert_int_equal(slots_asked_by(2, 5, 0, 2000, 0), 2 * 16);
+	assert_int_equal(slots_asked_by(8, 20, 1, 21 * 10, 0), 21);
 }
 
 int main(void)
@@ -394,10 +444,12 @@ int main(void)
 		cmocka_unit_test(a_config_is_read),
 		cmocka_unit_test(a_bad_config_names_the_field),
 		cmocka_unit_test(a_cluster_becomes_a_target),
+		cmocka_unit_test(a_time_zone_by_reference_is_not_taken_for_utc),
 		cmocka_unit_test(a_password_is_found_by_name),
 		cmocka_unit_test(a_cluster_says_as_whom_and_over_what_it_is_asked),
 		cmocka_unit_test(backends_have_a_part_of_their_own),
 		cmocka_unit_test(memory_counts_as_slots_in_each_warehouse),
+		cmocka_unit_test(memory_that_no_query_fits_into_is_not_free),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
