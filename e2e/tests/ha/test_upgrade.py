@@ -2,16 +2,20 @@
 
 import contextlib
 import itertools
+import json
+import re
 import signal
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import boto3
 import pymysql
 import pytest
 
+from disk_fixture import s3_access
 from engine_fixture import BUILD, PATIENCE
-from faults_fixture import SOAK, call
+from faults_fixture import S3_PASSWORD, S3_USER, SOAK, call
 from ha_fixture import Replicated
 from releases import release
 from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
@@ -322,6 +326,69 @@ def test_materialized_views_still_answer_queries_after_an_upgrade(commit):
         for name in "be0", "fe":
             e.switch(name, BUILD)
         assert not unused()
+
+
+def check_views_across_releases(e, table, conditions):
+    """Views of `table` (day, k) stay fresh, or lack only the new row, through an upgrade and a rollback."""
+    views = {f"m{i}": f"SELECT k, count(*) n FROM {table} WHERE {condition} GROUP BY k" for i, condition in enumerate(conditions)}
+
+    def check(state):
+        for name, query in views.items():
+            assert re.findall(r"MaterializedView: ([\w ]+)", str(e.sql(f"EXPLAIN {query}"))) == [name + state], query
+            assert sorted(e.sql(query)) == sorted(e.sql(query, init_command="SET enable_materialized_view_rewrite = false"))
+
+    def refresh():
+        for name in views:
+            e.sql(f"REFRESH MATERIALIZED VIEW d.{name} WITH SYNC MODE")
+        check("")
+
+    e.sql(f"INSERT INTO {table} SELECT if(g % 2, '2025-03-31', '2026-04-01'), g % 3 FROM TABLE(generate_series(1, 1000)) s(g)")
+    for name, query in views.items():
+        e.sql(f"CREATE MATERIALIZED VIEW d.{name} DISTRIBUTED BY RANDOM REFRESH DEFERRED MANUAL AS {query}")
+    refresh()
+    for build in BUILD, e.build, BUILD:
+        for name in "be0", "fe":
+            e.switch(name, build)
+        check("")
+        e.sql(f"INSERT INTO {table} VALUES ('2025-03-30', 1)")
+        check(" and 1 newer rows")
+        refresh()
+
+
+@pytest.mark.long("faults")
+def test_materialized_views_with_date_arithmetic_stay_fresh_after_an_upgrade():
+    with Mixed(release(PREVIOUS_RELEASE), fes=1, be=1, fe_conf=f"{HOLD} = {PREVIOUS_LEVEL}") as e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (day DATE, k INT) PARTITION BY date_trunc('month', day)")
+        check_views_across_releases(e, "d.t", ["day < DATE '2025-03-01' + INTERVAL 1 MONTH",
+                                               "day BETWEEN '2025-03-01' AND last_day(DATE '2026-04-01')"])
+        e.sql("CREATE MATERIALIZED VIEW d.mixed REFRESH DEFERRED MANUAL AS "
+              "SELECT count(*) n FROM d.t WHERE day BETWEEN DATE '2025-02-28' + INTERVAL 1 MONTH AND 20250401")
+        e.sql("REFRESH MATERIALIZED VIEW d.mixed WITH SYNC MODE")
+        assert e.scalar("SELECT n FROM d.mixed") == 503
+
+
+@pytest.mark.long("faults")
+def test_materialized_views_over_iceberg_stay_fresh_after_an_upgrade():
+    e = Mixed(release(PREVIOUS_RELEASE), fes=1, be=1, fe_conf=f"{HOLD} = {PREVIOUS_LEVEL}")
+    e.start_s3()
+    endpoint = e.fe_conf.split("aws_s3_endpoint = ")[1].split()[0]
+    with e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+              f"'iceberg.catalog.warehouse' = 's3://roost/lake', {s3_access(endpoint)})")
+        e.sql("CREATE DATABASE lake.d")
+        e.sql("CREATE TABLE lake.d.t (day DATE, k INT) PARTITION BY month(day)")
+        check_views_across_releases(e, "lake.d.t", ["k > 0", "year(day) = 2025", "day < DATE '2025-03-01' + INTERVAL 1 MONTH"])
+
+        # A recreated table with the same file names differs only in its UUID.
+        s3 = boto3.client("s3", endpoint_url=endpoint, region_name="us-east-1", aws_access_key_id=S3_USER,
+                          aws_secret_access_key=S3_PASSWORD)
+        for key in (o["Key"] for o in s3.list_objects(Bucket="roost", Prefix="lake/")["Contents"] if o["Key"].endswith(".json")):
+            metadata = json.load(s3.get_object(Bucket="roost", Key=key)["Body"])
+            s3.put_object(Bucket="roost", Key=key, Body=json.dumps(metadata | {"table-uuid": "another"}))
+        e.sql("REFRESH EXTERNAL TABLE lake.d.t")
+        assert "m0: it is stale" in str(e.sql("EXPLAIN SELECT k, count(*) n FROM lake.d.t WHERE k > 0 GROUP BY k"))
 
 
 @pytest.mark.long("faults")

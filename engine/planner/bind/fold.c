@@ -177,15 +177,33 @@ bool bind_has_nullable_constant(const json_t *select)
 	return false;
 }
 
+static struct value computed(json_t *e)
+{
+	if (ast_is(e, "CONSTANT") || plan_constant_text(e) ||
+	    ast_walk(e, stop_at_column, &(int){ 0 }, NULL) < 0)
+		return unknown;
+	_cleanup_json_ json_t *expanded = ast_expanded(e);
+	return evaluate(expanded, 0);
+}
+
+static int stop_at_computed(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -(*ast_class(node) && computed(node).kind != UNKNOWN);
+}
+
+bool bind_may_fold(json_t *tree)
+{
+	return ast_walk(tree, stop_at_computed, NULL, NULL) < 0;
+}
+
 bool bind_fold(json_t *e, struct types_type *type, struct types_type other)
 {
 	const bool time = types_is_time(*type) && types_is_time(other);
-	if ((!time && !(types_is_integer(*type) && types_is_integer(other))) ||
-	    ast_is(e, "CONSTANT") || plan_constant_text(e) ||
-	    ast_walk(e, stop_at_column, &(int){ 0 }, NULL) < 0)
+	if (!time && !(types_is_integer(*type) && types_is_integer(other)))
 		return false;
-	_cleanup_json_ json_t *expanded = ast_expanded(e);
-	const struct value v = evaluate(expanded, 0);
+	const struct value v = computed(e);
 	if (!time && v.kind == NUMBER) {
 		plan_become(e, ast_new_int(v.n));
 		*type = types_number(plan_constant(e, "INTEGER"));

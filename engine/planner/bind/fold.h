@@ -9,6 +9,12 @@
 
 #include "engine/common/types/types.h"
 
+/* A flag beside BIND_WRAPS, for the query of a materialized view. Its refresh state has a digest of the bound query and lists the files
+ * that pruning left, so both must stay as in 0.3.4: date arithmetic is not folded, and year() prunes no external files. */
+enum { BIND_AS_STORED = 1 << 8 };
+
+/* Whether a bound tree has an expression that bind_fold() can compute. */
+bool bind_may_fold(json_t *tree);
 /* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
 bool bind_fold(json_t *e, struct types_type *type, struct types_type other);
 /* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
@@ -135,6 +136,11 @@ enum types_use bind_typed_use(const char *comparison)
 	return strstr(comparison, "THAN") ? TYPES_ORDER : TYPES_EQUAL;
 }
 
+static bool folds(const struct typed *t)
+{
+	return !t->keeps_constants && !(t->catalog->overflow & BIND_AS_STORED);
+}
+
 static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b)
 {
 	const enum types_use use = bind_typed_use(comparison);
@@ -155,7 +161,7 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
 		return 0;
 	}
-	if (!t->keeps_constants && !bind_fold(b, &y, x))
+	if (folds(t) && !bind_fold(b, &y, x))
 		(void)bind_fold(a, &x, y);
 	accept_parameters(t, use, &a, 1, y);
 	accept_parameters(t, use, &b, 1, x);
@@ -192,6 +198,17 @@ static void convert_member(json_t *e, struct types_type from, struct types_type 
 		plan_convert(e, from, to);
 }
 
+/* Beside a number or a string, folding changes the result, so a materialized view must fold as queries do. */
+static void fold_mixed(json_t **items, struct types_type *types, size_t n)
+{
+	bool mixed = false;
+	for (size_t i = 1; i < n; i++)
+		mixed |= !types_is_time(types[i]) && types[i].kind != TYPES_NULL;
+	for (size_t i = 1; mixed && types_is_time(types[0]) && i < n; i++)
+		if (bind_fold(items[i], &types[i], types[0]))
+			bind_take_type(items[i], &types[i], types[0]);
+}
+
 /* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
 static int members(struct typed *t, enum types_use use, json_t **items, size_t n)
 {
@@ -209,12 +226,14 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		return rc;
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
-		if (!t->keeps_constants)
+		if (folds(t))
 			(void)bind_fold(items[i], &types[i], types[0]);
 		bind_typed_warn(t, items[0], types[0], types[i]);
 		bind_typed_warn(t, items[i], types[i], types[0]);
 		bind_take_type(items[i], &types[i], types[0]);
 	}
+	if (!t->keeps_constants && !folds(t))
+		fold_mixed(items, types, n);
 	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
 	for (size_t i = 1; i < n; i++)

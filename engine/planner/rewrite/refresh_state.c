@@ -48,7 +48,20 @@ static json_t *without_hints(json_t *node, int level)
 	return copy;
 }
 
-static json_int_t digest(const struct rewrite_view *v)
+/* Removes the UUID that follows the catalog in `owner` (external/lake.c), and returns the table's schema hash without it. */
+static int64_t take_uuid(struct rewrite_view *v, json_t *lake, int64_t schema)
+{
+	const char *owner = data_text(lake, "owner"), *space = strchr(owner, ' ');
+	if (!space || !space[1])
+		return schema;
+	v->uuids = (json_int_t)cache_range((uint64_t)v->uuids, space + 1);
+	json_object_set_new(lake, "owner", json_stringn(owner, (size_t)(space + 1 - owner)));
+	autofree char *text = data_json_text(lake);
+	return (int64_t)(str_hash(str_of(text), 0) >> 1);
+}
+
+/* UUIDs are stored apart, so that the digest is the one that 0.3.4 writes and expects. */
+static void digest(struct rewrite_view *v)
 {
 	_cleanup_json_ json_t *what = json_pack("[o]", ast_lower(v->def->node, without_hints, 0));
 	for (size_t i = 0; i < v->def->n_scans; i++) {
@@ -59,12 +72,12 @@ static json_int_t digest(const struct rewrite_view *v)
 		(void)json_object_del(lake, "told");
 		(void)json_object_del(lake, "whole_bytes");
 		(void)json_object_del(lake, "pruned_by");
-		json_array_append_new(what,
-		                      json_pack("[I,I,I,o*]", (json_int_t)t->id,
-		                                (json_int_t)t->schema, (json_int_t)rows, lake));
+		const int64_t schema = take_uuid(v, lake, t->schema);
+		json_array_append_new(what, json_pack("[I,I,I,o*]", (json_int_t)t->id,
+		                                      (json_int_t)schema, (json_int_t)rows, lake));
 	}
 	autofree char *text = data_json_text(what);
-	return (json_int_t)cache_range(0, text);
+	v->of = (json_int_t)cache_range(0, text);
 }
 
 enum { BY_ID = 99 };
@@ -154,7 +167,8 @@ static void evaluate(const struct rewrite_view *v, struct rewrite_unit *u, json_
 	autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", u->key);
 	_cleanup_json_ json_t *mark = NULL;
 	bool right = data_json_parse(str_of(ast_str(v->properties, name)), &mark, NULL) == 0 &&
-	             !v->unsteady && data_get_int(mark, "of", 0) == v->of;
+	             !v->unsteady && data_get_int(mark, "of", 0) == v->of &&
+	             data_get_int(mark, "uuids", v->uuids) == v->uuids;
 	DATA_EACH(row, data_get(mark, "rows"))
 		right &= json_object_del(unclaimed, json_string_value(row)) == 0 &&
 		         json_object_set_new(u->rows, json_string_value(row), json_true()) == 0;
@@ -192,7 +206,7 @@ void rewrite_compare(struct rewrite_view *v)
 			      *places = json_object();
 	v->unsteady |= (rewrite_holds(v->def->node) & REWRITE_VOLATILE) != 0;
 	v->why = find_fact(v);
-	v->of = digest(v);
+	digest(v);
 	(void)unit_called(v, places, "");
 	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
 	if (v->fact)
@@ -220,6 +234,7 @@ void rewrite_view_clear(struct rewrite_view *v)
 		json_decref(v->units.v[i].written);
 		vec_free(&v->units.v[i].partitions);
 	}
+	json_decref(v->folded);
 	json_decref(v->batch);
 	json_decref(v->labelling);
 	vec_free(&v->units);
@@ -292,6 +307,8 @@ static json_t *state_of(const struct rewrite_view *v, const struct rewrite_unit 
 		"{s:I, s:I, s:O, s:o*}", "of", v->of, "all", (json_int_t)u->all, "rows", u->written,
 		"read",
 		json_object_size(u->pieces) > REWRITE_RANGES_MAX ? NULL : data_keys(u->pieces));
+	if (v->uuids)
+		json_object_set_new(mark, "uuids", json_integer(v->uuids));
 	autofree char *text = data_json_text(mark);
 	return json_string(text);
 }

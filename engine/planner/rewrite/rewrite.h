@@ -2,7 +2,8 @@
  *
  * A view's rows come in units, each made of some partitions of its largest table (the fact) and replaced alone. A unit's bookmark is
  * a property of the view that is committed with the rows: {of: digest of the query and the other tables, all: digest of the pieces,
- * read: [their ids], rows: [the view's own pieces]}. Pieces never change, so nothing has to invalidate a bookmark.
+ * read: [their ids], rows: [the view's own pieces], uuids: digest of its Iceberg tables' UUIDs, which 0.3.4 omits}.
+ * Pieces never change, so nothing has to invalidate a bookmark.
  * Thread: one owner. Limits: of a unit with over REWRITE_RANGES_MAX pieces it is known only whether it is fresh. */
 #ifndef ROOST_ENGINE_REWRITE_REWRITE_H
 #define ROOST_ENGINE_REWRITE_REWRITE_H
@@ -26,6 +27,7 @@ struct rewrite_unit {
 
 struct rewrite_view {
 	struct plan_query *def; /* its query, bound to the tables as they are now */
+	json_t *folded;         /* def's node with date arithmetic folded, as in queries; or NULL */
 	struct plan_table *stored;
 	json_t *properties;
 	struct stats *stats; /* or NULL */
@@ -33,7 +35,7 @@ struct rewrite_view {
 	/* rewrite_compare()'s: */
 	const char *why;        /* it answers no query; or NULL */
 	struct plan_scan *fact; /* or NULL */
-	json_int_t of;
+	json_int_t of, uuids;
 	VEC(struct rewrite_unit) units;
 	json_t *batch;     /* rewrite_batch_choose()'s: {label: index of a unit} */
 	json_t *labelling; /* and how it reads the label of a data file */

@@ -1,5 +1,6 @@
 /* Which materialized views a query is answered from. */
 #include "engine/parser/ast/ast.h"
+#include "engine/planner/bind/fold.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/query/views/mv_priv.h"
@@ -39,6 +40,40 @@ json_t *sql_mv_inlined(uint64_t hash)
 	return hash ? json_sprintf("%llx", (unsigned long long)hash) : json_string("");
 }
 
+static int bind_definition(struct sql_query *q, const struct rewrite_view *v)
+{
+	q->sketches = true;
+	int rc = sql_query_normalise(q, str_of(ast_str(v->properties, META_MATERIALIZED)));
+	return rc < 0 ? rc : sql_query_bind(q);
+}
+
+static void convert_sketches(struct plan_query *def, const struct plan_table *stored)
+{
+	for (size_t i = 0; i < def->n_names && i < stored->n_columns; i++)
+		if (!types_sketch_stored(stored->columns[i].type, stored->columns[i].own))
+			bind_sketch_as_array(def, i);
+}
+
+/* The definition as a query binds it, for matching. NULL if DDL has changed it since `first` was bound. */
+static json_t *folded_definition(const struct sql_query *first, const struct rewrite_view *v)
+{
+	struct sql_query_context cx = *first->cx;
+	struct err ignored = ERR_INIT;
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = &ignored };
+	cx.overflow &= ~(unsigned)BIND_AS_STORED;
+	if (bind_definition(&q, v) < 0 || q.inlined != first->inlined ||
+	    q.attempt.bound->n_scans != v->def->n_scans)
+		return NULL;
+	for (size_t i = 0; i < v->def->n_scans; i++) {
+		const struct plan_table *a = q.attempt.bound->scans[i].table,
+					*b = v->def->scans[i].table;
+		if (a->id != b->id || a->schema != b->schema)
+			return NULL;
+	}
+	convert_sketches(q.attempt.bound, v->stored);
+	return json_incref(q.attempt.bound->node);
+}
+
 int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
                 struct rewrite_view *ret, struct err *err)
 {
@@ -56,18 +91,17 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool u
 	__attribute__((cleanup(sql_query_free))) struct sql_query q = { .cx = &cx, .err = err };
 	if (sql_mv_as_definer(&cx, ret->properties, &definer, err) < 0)
 		return err->code;
-	cx.overflow = overflow;
+	cx.overflow = overflow | BIND_AS_STORED;
 	q.uncached = uncached;
-	q.sketches = true;
-	int rc = sql_query_normalise(&q, str_of(ast_str(ret->properties, META_MATERIALIZED)));
-	if (rc < 0 || (rc = sql_query_bind(&q)) < 0)
+	int rc = bind_definition(&q, ret);
+	if (rc < 0)
 		return sql_mv_name_definer(definer, rc, err);
 	json_object_set_new(ret->properties, SQL_MV_PLACES, places_of(&q));
 	ret->def = TAKE_PTR(q.attempt.bound);
 	ret->stats = server->stats;
-	for (size_t i = 0; i < ret->def->n_names && i < ret->stored->n_columns; i++)
-		if (!types_sketch_stored(ret->stored->columns[i].type, ret->stored->columns[i].own))
-			bind_sketch_as_array(ret->def, i);
+	convert_sketches(ret->def, ret->stored);
+	if (bind_may_fold(ret->def->node))
+		ret->folded = folded_definition(&q, ret);
 	ret->unsteady |= q.momentary;
 	rewrite_compare(ret);
 	/* Else its query may give what its columns would round. */
