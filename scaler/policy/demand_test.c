@@ -188,6 +188,21 @@ static void a_lack_of_machines_is_no_start_time(void **state)
 	}
 }
 
+/* KEDA is paused for nine minutes. Then the queue ends, or the pause does and the nodes take 90 s. */
+static void a_pause_is_no_start_time(void **state)
+{
+	(void)state;
+	for (int resumed = 0; resumed < 2; resumed++) {
+		struct run r = at_rest(2);
+		r.l.replicas = 2;
+		step(&r, snap(2, 4, 40, 10, 1), 450000);
+		r.l.replicas = resumed ? r.d.desired : 2;
+		step(&r, snap(2, 4, 40, 10, 1), 90000);
+		step(&r, snap(r.l.replicas, 1, 0, 0, 1), 1200000);
+		assert_int_equal(r.s.start_ms, 90000);
+	}
+}
+
 static void a_follower_drops_the_orders_that_the_leader_drops(void **state)
 {
 	(void)state;
@@ -238,6 +253,7 @@ int main(void)
 		cmocka_unit_test(queries_of_a_draining_node_do_not_order_it_again),
 		cmocka_unit_test(backends_are_added_for_sustained_load_only),
 		cmocka_unit_test(a_varying_queue_is_sustained_load),
+		cmocka_unit_test(a_pause_is_no_start_time),
 		cmocka_unit_test(a_lack_of_machines_is_no_start_time),
 		cmocka_unit_test(a_follower_drops_the_orders_that_the_leader_drops),
 		cmocka_unit_test(unmeasured_queries_count_as_they_last),

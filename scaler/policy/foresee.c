@@ -84,6 +84,7 @@ const struct policy_calendar *policy_forecast_calendar(const struct policy_forec
 
 void policy_forecast_restore(struct policy_forecast *f, struct policy_history *h)
 {
+	policy_history_append(h, f->history);
 	policy_history_free(f->history);
 	f->history = h;
 	forget_plans(f);

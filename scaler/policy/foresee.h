@@ -28,7 +28,7 @@ void policy_forecast_free(struct policy_forecast *f);
 int policy_forecast_configure(struct policy_forecast *f, const char *text, const char *zone,
                               struct err *err);
 const struct policy_calendar *policy_forecast_calendar(const struct policy_forecast *f);
-/* Takes ownership of a stored history, in place of its own. */
+/* Takes ownership of a stored history, in place of its own up to the last stored day. */
 void policy_forecast_restore(struct policy_forecast *f, struct policy_history *h);
 
 /* Before each step: sets the state's forecasts. It computes them once a minute. */

@@ -243,6 +243,16 @@ static void the_last_plans_serve_until_the_pools_turn(void **state)
 	assert_int_equal(f->today, planned_on + 1);
 }
 
+static void a_late_restore_retains_the_days_since(void **state)
+{
+	(void)state;
+	FORECAST *f = forecast_of(NULL), *stored = forecast_of(NULL);
+	live(stored, "2027-02-15T00:00", "55", "2027-02-16T23:59");
+	live(f, "2027-02-16T00:00", "555", "2027-02-18T23:59");
+	policy_forecast_restore(f, policy_history_copy(stored->history));
+	assert_int_equal(policy_history_days(f->history), 4);
+}
+
 static void the_outlook_gives_reasons(void **state)
 {
 	(void)state;
@@ -284,6 +294,7 @@ int main(void)
 		cmocka_unit_test(an_empty_morning_cancels_the_afternoon),
 		cmocka_unit_test(a_close_needs_a_known_time_zone),
 		cmocka_unit_test(the_last_plans_serve_until_the_pools_turn),
+		cmocka_unit_test(a_late_restore_retains_the_days_since),
 		cmocka_unit_test(the_outlook_gives_reasons),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -151,6 +151,16 @@ void policy_history_prepend(struct policy_history *h, struct policy_history *ear
 	*h = all;
 }
 
+void policy_history_append(struct policy_history *h, struct policy_history *later)
+{
+	for (size_t i = 0; i < later->days.n; i++) {
+		if (h->days.n && later->days.v[i].number <= h->days.v[h->days.n - 1].number)
+			continue;
+		*add_day(h, 0) = later->days.v[i];
+		later->days.v[i] = (struct day){ 0 };
+	}
+}
+
 /* ---- reading ---------------------------------------------------------------------------------- */
 
 size_t policy_history_days(const struct policy_history *h)

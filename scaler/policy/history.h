@@ -43,6 +43,8 @@ void policy_history_write_earlier(const struct policy_history *h, struct buf *ou
 int policy_history_parse(struct str text, struct policy_history **ret, struct err *err);
 /* Moves in the days of `earlier` that precede all of its own. */
 void policy_history_prepend(struct policy_history *h, struct policy_history *earlier);
+/* Moves in the days of `later` that follow all of its own. */
+void policy_history_append(struct policy_history *h, struct policy_history *later);
 
 DEFINE_CLEANUP(struct policy_history, policy_history_free)
 

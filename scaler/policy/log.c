@@ -82,6 +82,7 @@ static const struct data_field state_rows[] = {
 	{ "recent_milli", DATA_INT, offsetof(struct policy_state, recent_milli), false },
 	{ "overload_ms", DATA_INT, offsetof(struct policy_state, overload_ms), false },
 	{ "forecast_source", DATA_INT, offsetof(struct policy_state, forecast_source), false },
+	{ "replicas", DATA_INT, offsetof(struct policy_state, replicas), false },
 	{ "late_ms", DATA_INT, offsetof(struct policy_state, late_ms), false },
 	{ "needed_ms", DATA_INT, offsetof(struct policy_state, needed_ms), false },
 };

@@ -192,15 +192,22 @@ static void note_start(struct policy_state *s, int64_t now, int64_t limit_ms)
 	s->start_ms = s->start_ms == POLICY_START_MS ? took_ms : (s->start_ms + took_ms) / 2;
 }
 
-static void learn_start(const struct source_snapshot *snap, int64_t want, int64_t now,
-                        struct policy_state *s)
+static void learn_start(const struct source_limits *l, const struct source_snapshot *snap,
+                        int64_t want, int64_t now, struct policy_state *s)
 {
+	/* No node starts while KEDA is paused or limits the rate. */
+	const bool placed = l->replicas < 0 || l->replicas > snap->nodes;
+	if (s->raised_ms && placed && l->replicas > at_least(s->replicas, 0) &&
+	    now - s->raised_ms > POLICY_PLACING_MAX_MS)
+		s->raised_ms = now;
+	s->replicas = l->replicas;
 	if (s->raised_ms && snap->nodes >= s->desired) {
 		note_start(s, now, POLICY_START_MAX_MS);
 		s->raised_ms = 0;
 		s->joined_ms = now;
 	} else if (s->raised_ms && snap->nodes >= want) {
-		if (now - s->raised_ms > s->start_ms) /* a cancelled order gives a lower bound */
+		/* A cancelled order gives a lower bound. */
+		if (placed && now - s->raised_ms > s->start_ms)
 			note_start(s, now, POLICY_CANCELLED_MAX_MS);
 		s->raised_ms = 0;
 	}
@@ -372,7 +379,7 @@ void policy_step(const struct source_limits *limits, const struct source_snapsho
 	if (keeps_busy_nodes(snap))
 		desired = at_least(desired, at_most(t.was, snap->nodes - snap->idle_nodes));
 	desired = clamp(desired, limits);
-	learn_start(snap, desired, now_ms, state);
+	learn_start(limits, snap, desired, now_ms, state);
 	state->desired = ret->desired = desired;
 	state->need = t.d.measured;
 	state->last_ms = now_ms;

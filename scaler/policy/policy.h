@@ -17,6 +17,7 @@ enum {
 
 	POLICY_START_MAX_MS = 1800000,    /* the longest start that is learned */
 	POLICY_CANCELLED_MAX_MS = 600000, /* the same, if its nodes never came */
+	POLICY_PLACING_MAX_MS = 60000, /* an order that reaches the manifest later was held back */
 
 	/* Durations count in beats. A beat is the wait target or a twelfth of the window, whichever is shorter, within: */
 	POLICY_BEAT_MIN_MS = 500,
@@ -69,6 +70,7 @@ struct policy_state { /* zeroed before the first step */
 	int64_t called_ms;       /* when a queue that had called for nodes was last seen */
 	int64_t cleared_ms;      /* the same, if nodes had joined during that queue */
 	int64_t raised_ms;  /* when desired last grew and the nodes have not joined yet; or 0 */
+	int64_t replicas;   /* the manifest's count at the last step */
 	int64_t start_ms;   /* measured: from the order to the last node's joining */
 	int64_t joined_ms;  /* when they joined, while some of them had nothing to run yet; or 0 */
 	int64_t warm_ms;    /* measured: from joining to work on every node while queries wait */

@@ -90,9 +90,13 @@ static bool read_one(struct serve_pools *p, struct kube_client *c, const struct 
 	int rc = kube_get(c, &ref, &map, &err);
 	if (rc < 0 || rc == KUBE_BUSY || rc == KUBE_UNAUTHORIZED)
 		return false;
-	if (rc != 0 && rc != KUBE_NOT_FOUND)
-		log_warn("pool=%s no history: %s", item->key, err.msg);
-	restore(p, map, item);
+	if (rc == 0 || rc == KUBE_NOT_FOUND) {
+		restore(p, map, item);
+		return true;
+	}
+	log_warn("pool=%s could not read its history, and stores none until it can: %s", item->key,
+	         err.msg);
+	serve_pools_history_defer(p, item->key);
 	return true;
 }
 

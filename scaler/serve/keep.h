@@ -2,7 +2,7 @@
  * last days, <pool>.earlier for those before (policy/history.h), and <pool>.forecast for kubectl roost (policy/outlook.h).
  *
  * Read once per pool, written every KEEP_EVERY_MS when it changed and at the end. It belongs to its cluster (owner
- * reference), so that both go together. What cannot be read or written is said once in the log: a forecast is a gift.
+ * reference), so that both go together. Failures are logged and retried.
  * Thread: one thread, which owns the client. */
 #ifndef ROOST_SCALER_SERVE_KEEP_H
 #define ROOST_SCALER_SERVE_KEEP_H

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
@@ -15,6 +16,7 @@
 enum { SLICE = 64 /* pools copied while the others wait */, NAMES_MAX = 1024 * 1024 };
 /* A pool's daily plans take milliseconds under the lock of all pools, so after midnight the pools take turns. */
 enum { PLANS_PER_MINUTE = 100, PLANNING_MINUTES = 240 };
+enum { BACKOFF_MIN_MS = 2000, BACKOFF_MAX_MS = 600000 };
 
 const char *const serve_series_names[SERVE_SERIES] = {
 	[SERVE_DESIRED] = "roost_pool_desired",
@@ -54,10 +56,11 @@ struct pool {
 	bool edited;                /* the calendar, since the plan was last handed out */
 	int64_t kept_ms;            /* when the history was last handed out to be kept */
 	bool history_read;
-	bool house;                  /* a warehouse's */
-	uint32_t at;                 /* in order */
-	uint32_t walk;               /* the last one that saw it */
-	int64_t adopted, adopted_ms; /* the leader's word, and when it came; 0: never */
+	int64_t reread_ms, backoff_ms; /* after a failed read: the next attempt, and its delay */
+	bool house;                    /* a warehouse's */
+	uint32_t at;                   /* in order */
+	uint32_t walk;                 /* the last one that saw it */
+	int64_t adopted, adopted_ms;   /* the leader's word, and when it came; 0: never */
 };
 
 struct serve_pools {
@@ -485,10 +488,11 @@ void serve_pools_adopt(struct serve_pools *p, const char *key, int64_t desired)
 
 /* ---- histories -------------------------------------------------------------------------------- */
 
-static bool is_wanted(const struct pool *pool, enum serve_history_kind kind, int64_t before_ms)
+static bool is_wanted(const struct pool *pool, enum serve_history_kind kind, int64_t before_ms,
+                      int64_t now)
 {
 	if (kind == SERVE_HISTORY_UNREAD)
-		return !pool->history_read;
+		return !pool->history_read && now >= pool->reread_ms;
 	if (!pool->forecast || !pool->history_read)
 		return false;
 	return pool->edited || (kind == SERVE_HISTORY_CHANGED && pool->at_ms > pool->kept_ms &&
@@ -508,7 +512,7 @@ void serve_pools_histories(struct serve_pools *p, enum serve_history_kind kind, 
 	             (kind == SERVE_HISTORY_UNREAD ? p->unread : p->edited);
 	while (taken && map_next(p->pools, &at, &key, &value)) {
 		struct pool *pool = value;
-		if (!is_wanted(pool, kind, before_ms))
+		if (!is_wanted(pool, kind, before_ms, now))
 			continue;
 		struct serve_history h = {
 			key,           pool->ns,
@@ -526,6 +530,17 @@ void serve_pools_histories(struct serve_pools *p, enum serve_history_kind kind, 
 	(void)pthread_mutex_unlock(&p->lock);
 }
 
+void serve_pools_history_defer(struct serve_pools *p, const char *key)
+{
+	(void)pthread_mutex_lock(&p->lock);
+	struct pool *pool = map_get(p->pools, key);
+	if (pool) {
+		pool->backoff_ms = MIN(MAX(2 * pool->backoff_ms, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
+		pool->reread_ms = clock_mono_ms() + pool->backoff_ms;
+	}
+	(void)pthread_mutex_unlock(&p->lock);
+}
+
 void serve_pools_history_put(struct serve_pools *p, const char *key, struct policy_history *h,
                              const struct policy_usage *usage)
 {
@@ -535,7 +550,6 @@ void serve_pools_history_put(struct serve_pools *p, const char *key, struct poli
 		p->unread -= !pool->history_read;
 		pool->history_read = true;
 	}
-	/* What was noted since the start is minutes; they are noted again. */
 	if (pool && !pool->backends && policy_history_days(h)) {
 		policy_forecast_restore(forecast_of(pool), TAKE_PTR(h));
 		policy_usage_add(&pool->forecast->usage, usage);

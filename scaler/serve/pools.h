@@ -52,6 +52,8 @@ struct serve_history { /* borrowed for the time of the callback */
 };
 void serve_pools_histories(struct serve_pools *p, enum serve_history_kind kind, int64_t before_ms,
                            bool (*fn)(void *arg, const struct serve_history *h), void *arg);
+/* The stored history could not be read. It is read again later, and not overwritten before. */
+void serve_pools_history_defer(struct serve_pools *p, const char *key);
 /* What was stored; both can be empty. Takes ownership of h. */
 void serve_pools_history_put(struct serve_pools *p, const char *key, struct policy_history *h,
                              const struct policy_usage *usage);

@@ -95,7 +95,7 @@ void sim_ours_begin(struct sim_scaling *s, struct sim_world *w)
 		                        .wait_target_s = s->c.wait_target_s / (double)s->c.speed,
 		                        .scale_in_window_ms = s->c.window_ms / s->c.speed,
 		                        .headroom = s->c.headroom,
-		                        .replicas = 0 };
+		                        .replicas = -1 };
 	s->keda_config = (struct sim_keda_config){ .poll_ms = KEDA_POLL_MS,
 		                                   .cooldown_ms = KEDA_COOLDOWN_MS,
 		                                   .min = s->c.min,

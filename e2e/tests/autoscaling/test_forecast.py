@@ -9,6 +9,7 @@ import re
 import signal
 import subprocess
 import time
+import types
 
 import pytest
 
@@ -153,6 +154,31 @@ def test_a_learned_close_and_the_node_hours_outlive_a_failover(plane, plane_name
     assert outlook["plan"][0]["periods"] == [{"from": "00:00", "until": "24:00", "replicas": 6, "reason": "monthly forecast"}]
     assert [day["date"] for day in outlook["usage"]] == [str(days[-1]), str(today)]
     assert outlook["usage"][0]["nodeSeconds"] == {"queries": 7200} and outlook["usage"][1]["nodeSeconds"]["queries"] > 0
+
+
+def test_a_history_that_was_forbidden_at_first_is_not_overwritten(plane, plane_namespace, fe, tmp_path):
+    """The scaler starts before its RoleBinding exists."""
+    def kubectl(command):
+        return plane.kubectl("-n", plane_namespace, *command.split())
+
+    fe.quiet = True
+    today = int(time.time()) // 86400
+    history = "".join(f"{today - back} 4*1440\n" for back in (3, 2, 1))
+    plane.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c-roost-history"}, "data": {"cn": history}}],
+                plane_namespace)
+    kubectl("create serviceaccount scaler")
+    kubectl("create role history --verb=get,create,patch --resource=configmaps")
+    account = types.SimpleNamespace(kubeconfig=plane.write_kubeconfig(tmp_path / "kubeconfig", kubectl("create token scaler").strip()))
+    scaler = start(tmp_path / "a", account, plane_namespace, fe)
+    try:
+        wait_until("the refusal", lambda: "forbidden" in scaler.process.log.read_text() and document(scaler), 60)
+        kubectl(f"create rolebinding history --role=history --serviceaccount={plane_namespace}:scaler")
+        wait_until("the forecast", lambda: (d := document(scaler)) and d["desired"] == 4, 60)
+        scaler.process.stop(signal.SIGTERM)
+    finally:
+        scaler.process.stop(signal.SIGKILL)
+    stored = plane.get("-n", plane_namespace, "configmap", "c-roost-history")["data"]["cn"]
+    assert stored.startswith(history) and stored != history
 
 
 def test_a_simulated_quarter():

@@ -180,6 +180,16 @@ static void a_lasting_failure_of_our_scaled_object_is_degraded(void **state)
 	}
 }
 
+static void a_paused_scale_out_is_reported(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = with_keda();
+	data_set(w, "objects.ScaledObject/c-cn.metadata.annotations",
+	         parse("{\"autoscaling.keda.sh/paused-scale-out\":\"true\"}"));
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_string_equal(condition(plan, "ScalingPaused", "status"), "True");
+}
+
 static void an_owner_that_ignores_the_queue_is_reported(void **state)
 {
 	(void)state;
@@ -365,6 +375,7 @@ int main(void)
 		cmocka_unit_test(failures_are_reported),
 		cmocka_unit_test(only_a_measured_trigger_holds_its_peak),
 		cmocka_unit_test(a_lasting_failure_of_our_scaled_object_is_degraded),
+		cmocka_unit_test(a_paused_scale_out_is_reported),
 		cmocka_unit_test(an_owner_that_ignores_the_queue_is_reported),
 		cmocka_unit_test(an_autoscaler_of_a_stateful_set_is_reported),
 		cmocka_unit_test(the_users_autoscaler_replaces_ours),

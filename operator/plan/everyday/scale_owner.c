@@ -156,6 +156,10 @@ static void add_cn_conditions(struct step *s, json_t *list)
 			    paused_by));
 	else if (a->owner || a->rejection)
 		add_failure(s, list);
+	if (!paused_by && model_pause_of(a->scaled_object).out)
+		add(list, "ScalingPaused", "HeldByAnnotation",
+		    json_string(MODEL_PAUSED
+		                "-scale-out is set on the ScaledObject: no CN is added"));
 	if (m->enabled && (json_array_size(m->triggers) || m->behavior) &&
 	    (!a->owner || a->foreign) && !a->rejection)
 		add(list, "KedaSettingsIgnored", a->foreign ? "OtherAutoscaler" : "NoKeda",

@@ -157,6 +157,7 @@ int64_t step_cn_replicas(struct step *s)
 	              s->now_ms - data_get_int(fe, "since_ms", 0) > LOAD_PATIENCE_MS;
 	if (fresh || (fe && silent))
 		return step_leave(s, fresh ? fe : NULL, want, have);
+	s->members.drain = json_deep_copy(data_get(s->m->cr, "status.starRocksCnStatus.drain"));
 	step_wait(s, "compute nodes are to leave: asking the FE which run least");
 	step_ask(s, 1);
 	step_requeue(s, ASK_SOON_MS);

@@ -390,12 +390,24 @@ static size_t drained(struct step *s, const struct candidate *c, size_t n, size_
 	return empty;
 }
 
+/* A busy FE can miss the load document's deadline. SHOW COMPUTE NODES then reports the tasks, though not the marks. */
+static bool drains_first(const struct step *s, const json_t *fe, const struct candidate *c,
+                         size_t victims)
+{
+	if (!s->m->engine || s->m->warehouse || !fe)
+		return false;
+	for (size_t i = 0; i < victims; i++)
+		if (c[i].chosen_before || data_get_int(c[i].row, "running", 0) > 0)
+			return true;
+	return json_is_array(data_get(fe, "load.nodes"));
+}
+
 int64_t step_leave(struct step *s, const json_t *fe, int64_t want, int64_t have)
 {
 	size_t n = 0;
 	autofree struct candidate *c = candidates(s, fe, IN_REPLICA_SET, &n);
 	size_t victims = (int64_t)n > want ? n - (size_t)want : 0, may = victims;
-	if (s->m->engine && !s->m->warehouse && json_is_array(data_get(fe, "load.nodes")))
+	if (drains_first(s, fe, c, victims))
 		may = drained(s, c, n, victims);
 	int64_t shall = (int64_t)(n - may) > want ? (int64_t)(n - may) : want;
 	if (shall >= have)

@@ -156,6 +156,37 @@ static void an_autoscaled_cn_waits_for_its_queries(void **state)
 	assert_int_equal(shall(limited), 2);
 }
 
+/* The operator has just started, or the FE's last answer is too old. */
+static void a_drain_is_remembered_until_the_fe_answers(void **state)
+{
+	(void)state;
+	_cleanup_json_ json_t *w = leaving(2, LONG_QUERIES);
+	since(w, 100, "\"c-cn-x0\"");
+	json_object_del(w, "fe");
+	_cleanup_json_ json_t *plan = plan_of(w);
+	assert_int_equal(shall(plan), 3);
+	assert_true(json_equal(data_get(plan, "status.starRocksCnStatus.drain"),
+	                       data_get(w, "cr.status.starRocksCnStatus.drain")));
+}
+
+static void a_missing_load_document_removes_no_busy_cn(void **state)
+{
+	(void)state;
+	for (int running = 0; running < 2; running++) {
+		_cleanup_json_ json_t *w = leaving(2, "");
+		autofree char *fe = xasprintf(
+			"{\"nodes\":[{\"host\":\"10.0.2.0\",\"running\":%d},{\"host\":\"10.0.2.1\","
+			"\"running\":4},{\"host\":\"10.0.2.2\",\"running\":9}]}",
+			running);
+		set_fe(w, 100, fe);
+		_cleanup_json_ json_t *first = plan_of(w);
+		assert_int_equal(shall(first), 2 + running);
+		since(w, 9, "\"c-cn-x0\"");
+		_cleanup_json_ json_t *later = plan_of(w);
+		assert_int_equal(shall(later), 3);
+	}
+}
+
 static void only_queries_extend_a_drain(void **state)
 {
 	(void)state;
@@ -430,6 +461,8 @@ int main(void)
 		cmocka_unit_test(drain_seconds_is_the_limit),
 		cmocka_unit_test(the_choice_holds),
 		cmocka_unit_test(an_autoscaled_cn_waits_for_its_queries),
+		cmocka_unit_test(a_drain_is_remembered_until_the_fe_answers),
+		cmocka_unit_test(a_missing_load_document_removes_no_busy_cn),
 		cmocka_unit_test(only_queries_extend_a_drain),
 		cmocka_unit_test(a_cn_that_is_chosen_later_gets_the_whole_time),
 		cmocka_unit_test(a_cn_serves_through_a_notice_while_queries_can_finish),
