@@ -147,7 +147,8 @@ def test_pruning_time_travel_and_metadata_tables(lake):
         lake.sql(f"INSERT INTO rest.d.p SELECT range, hours_add('2024-01-01', range), range % 24 FROM range({half} * 72, {half} * 72 + 72)")
     for where, files, rows in (("true", 24, 144), ("k = 7", 6, 6), ("id = 30 AND k = 6", 1, 1), ("ts < '2024-01-02'", 4, 24),
                                ("date(ts) = date_add('2024-01-01', INTERVAL 2 DAY)", 4, 24), ("id IS NULL", 0, 0),
-                               ("ts < DATE '2023-12-02' + INTERVAL 1 MONTH", 4, 24), ("year(ts) = 2024", 24, 144), ("year(ts) < 2024", 0, 0),
+                               ("ts < DATE '2023-12-02' + INTERVAL 1 MONTH", 4, 24), ("year(ts) = 2024", 24, 144),
+                               ("year(ts) < 2024", 0, 0),
                                ("year(ts) > 2023", 24, 144), ("2024 < year(ts)", 0, 0), ("year(ts) IN (2023, 2025)", 0, 0)):
         assert f"files={files}/24" in lake.explain(f"SELECT * FROM rest.d.p WHERE {where}"), where
         assert lake.sql(f"SELECT count(*) FROM rest.d.p WHERE {where}") == ((rows,),)
