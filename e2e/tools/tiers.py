@@ -137,7 +137,7 @@ VARIANTS = {
                              "exchange_objects_are outputs_are_combined",
     },
     "limits": {
-        "acceleration/query_cache": r"by_default_a_first_run entries_survive_compaction\[(?!PRIMARY)",
+        "acceleration/query_cache": r"on_request_a_first_run entries_survive_compaction\[(?!PRIMARY)",
         "acceleration/reports": "one_cn_aggregates a_shared_join a_long_case",
         "lake/lake_aws": r"encrypted_multipart_upload\[moto one_day_of",
         "load/load_headers": "a_large_file",
