@@ -19,7 +19,7 @@ static double scan_ns(const struct preagg_summarizer *x)
 		const struct preagg_key *k = x->dimensions[i].key;
 		passing *= k && k->classes && k->dictionary ? k->classes->keeps : 1;
 	}
-	return TEST_NS + AGGREGATE_NS * passing;
+	return (double)TEST_NS + (double)AGGREGATE_NS * passing;
 }
 
 void preagg_summaries_open(struct preagg *p)
@@ -79,7 +79,7 @@ static int build_missing(struct preagg_summarizer *x, struct preagg_file **missi
 	double room = 0;
 	uint32_t fitting = UINT32_MAX; /* such dimensions */
 	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
-		room += SCANS_PER_RUN * scan_ns(x) * (double)f->rows;
+		room += (double)SCANS_PER_RUN * scan_ns(x) * (double)f->rows;
 		fitting = f->block ? f->dimensions : fitting;
 	}
 	qsort((void *)missing, n, sizeof(*missing), by_shape_and_size);

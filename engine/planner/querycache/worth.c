@@ -12,16 +12,16 @@ enum plan_cache_choice plan_cache_choose(const struct plan_cache_use *use)
 	const double row_ms = use->work_ms / fmax((double)use->rows, 1),
 		     saved_ms = row_ms * (double)use->hit_rows,
 		     /* At worst, groups double the work. */
-		groups_ms = fmin(use->groups * GROUP_ROWS * row_ms, use->work_ms),
-		     cost_ms = (double)use->tasks * PLAN_TASK_MS + groups_ms;
+		groups_ms = fmin(use->groups * (double)GROUP_ROWS * row_ms, use->work_ms),
+		     cost_ms = (double)use->tasks * (double)PLAN_TASK_MS + groups_ms;
 	if (!use->tasks)
 		return PLAN_CACHE_NOW;
 	if ((use->hit_rows || use->uncached_runs) &&
-	    cost_ms - saved_ms <= use->work_ms / LOSS_SHARE)
+	    cost_ms - saved_ms <= use->work_ms / (double)LOSS_SHARE)
 		return PLAN_CACHE_NOW;
-	const double background_ms =
-		use->work_ms - saved_ms + groups_ms + (double)use->background_tasks * PLAN_TASK_MS;
-	return background_ms <= use->uncached_runs * use->work_ms / LOSS_SHARE
+	const double background_ms = use->work_ms - saved_ms + groups_ms +
+	                             (double)use->background_tasks * (double)PLAN_TASK_MS;
+	return background_ms <= use->uncached_runs * use->work_ms / (double)LOSS_SHARE
 	               ? PLAN_CACHE_BACKGROUND
 	               : PLAN_CACHE_LATER;
 }

@@ -44,7 +44,7 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 	/* These compute more than the statement asks for. */
 	if (d->cached.ranges || a->views.used || sql_query_aggregates_in_scan(q))
 		return true;
-	const bool raised = cause != rpc_general_cause(cause);
+	const bool raised = cause != rpc_general_cause((int)cause);
 	return d->stages[0].sql && !d->stages[0].ast && !(a->planned && a->planned->generic) &&
 	       (!raised || may_compute_extra_rows(a));
 }
@@ -53,7 +53,7 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
 {
 	return q->attempt.run_failed && admit_has_borrowed(q->ticket) &&
-	       cause == rpc_general_cause(cause) && !sql_retry_allows(&q->retry, cause) &&
+	       cause == rpc_general_cause((int)cause) && !sql_retry_allows(&q->retry, cause) &&
 	       rc != SQL_ERR(1317);
 }
 
@@ -79,7 +79,7 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 {
-	switch (rpc_general_cause(cause)) {
+	switch (rpc_general_cause((int)cause)) {
 	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
 		sql_plan_drop(TAKE_PTR(q->generic));
 		q->generic_state = SQL_GENERIC_REFUSED;
