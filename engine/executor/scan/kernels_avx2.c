@@ -196,7 +196,7 @@ AVX2 static void probe_bytes(const struct segment_page *p, const struct scan_bit
 	const char *codes = p->codes;
 	uint64_t bits[4];
 	for (size_t i = 0; i < ARRAY_LEN(bits); i++)
-		bits[i] = bits_from(bitmap, (__int128)p->base - bitmap->min + 64 * i);
+		bits[i] = bits_from(bitmap, (__int128)p->base - bitmap->min + (64 * (__int128)i));
 	const struct byte_set set = byte_set_of(bits);
 	for (size_t w = 0, words = segment_words(p->rows); w < words; w++, codes += 64) {
 		if (!mask[w])
