@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/kube/kinds.h"
 #include "operator/plan/step_priv.h"
 
 enum { FE_FRESH_MS = 30000 };
@@ -123,8 +124,9 @@ void step_ask(struct step *s, int64_t ms)
 void step_delete(struct step *s, const char *kind, const json_t *live)
 {
 	/* KEDA writes a ScaledObject's status at every poll, so its version is often out of date. */
-	const char *version =
-		model_is_autoscaler(live) ? NULL : data_get_str(live, "metadata.resourceVersion");
+	const char *version = str_eqs(str_of(kind), KUBE_SCALED_OBJECT.kind)
+	                              ? NULL
+	                              : data_get_str(live, "metadata.resourceVersion");
 	json_array_append_new(s->writes,
 	                      json_pack("{s:s, s:s, s:s*, s:s*, s:s*}", "verb", "delete", "kind",
 	                                kind, "name", data_get_str(live, "metadata.name"), "uid",
