@@ -17,7 +17,8 @@ USAGE = r"tables and recycle bin [\d.]+ MiB, data cache .* other files ([\d.]+) 
 def engine(tmp_path):
     (tmp_path / "roost").mkdir()
     conf = f"roost_bucket_path = {tmp_path}\n"
-    with SmallDisks({"be0": 100, "meta": 8}, fe_conf=conf + "aws_s3_path = roost", worker_conf=conf + "mem_limit = 300M") as e:
+    with SmallDisks({"be0": 100, "meta": 8}, fe_conf=conf + f"aws_s3_path = roost\naudit_log_dir = {tmp_path}",
+                    worker_conf=conf + "mem_limit = 300M") as e:
         e.sql("CREATE DATABASE d")
         yield e
 
@@ -65,6 +66,57 @@ def test_only_the_entries_that_the_disk_needs_are_purged(engine):
     assert engine.recycle_bin() == {"shared", "tiny", "p1", "newer"}
     engine.sql("RECOVER TABLE d.newer")
     assert engine.scalar("SELECT count(x0 + x1) FROM d.newer") == 4 * MIB // 60
+
+
+class OneDisk(SmallDisks):
+    def start_worker(self, role, name):
+        self.worker_conf = f"storage_root_path = {self.folder}/disk/{name}"
+        super().start_worker(role, name)
+
+
+def test_another_workers_temporary_files_cost_no_dropped_table():
+    with OneDisk({"disk": 100}, cn=1) as e:
+        e.sql("CREATE DATABASE d")
+        drop_new(e, "mistake", 3)
+        e.fill("disk", 7)
+        spill = e.folder / "disk/cn0/spill/work/block"
+        spill.write_bytes(bytes(4 * MIB))
+        time.sleep(6)  # three surveys, a heartbeat and a round of maintenance
+        assert e.recycle_bin() == {"mistake"}
+        spill.rename(e.folder / "disk/foreign")
+        e.wait("the purge", lambda: not e.recycle_bin())
+
+
+def test_backends_on_one_disk_free_its_space_once():
+    with OneDisk({"disk": 100}, be=2) as e:
+        e.sql("CREATE DATABASE d")
+        for name in "older", "newer":
+            e.sql(f"CREATE TABLE d.{name} {KINDS['local']} PROPERTIES ('replication_num' = '2') AS {bulk(4)}")
+            e.sql(f"DROP TABLE d.{name}")
+        e.fill("disk", 4)
+        e.wait("the space is free", lambda: e.free("disk") >= 10 * MIB)
+        assert e.recycle_bin() == {"newer"}
+
+
+def test_recover_names_what_was_purged(engine):
+    for statement in (f"CREATE TABLE d.parts PARTITION BY (p) AS SELECT *, 1 p FROM ({bulk(2.5)}) b", "CREATE TABLE d.small AS SELECT 1 k",
+                      "ALTER TABLE d.parts DROP PARTITION p1", "CREATE DATABASE whole", f"CREATE TABLE whole.t AS {bulk(2.5)}",
+                      "DROP DATABASE whole", f"CREATE TABLE d.large AS {bulk(2.5)}", "DROP DATABASE d"):
+        engine.sql(statement)
+    engine.fill("be0", 4)
+    engine.wait("the space is free", lambda: engine.free("be0") >= 10 * MIB)
+    engine.kill("fe")
+    engine.back("fe")
+    assert engine.sql("SELECT 1 FROM information_schema.audit_log WHERE stmt LIKE 'backend=%table=d.large%purged%'")
+    with engine.connect() as link:
+        link.query("RECOVER DATABASE d")
+        assert [message.split("'")[1] for _, _, message in link.show_warnings()] == ["d.large"]
+        for what in "TABLE d.large", "PARTITION p1 FROM d.parts", "DATABASE whole":
+            with pytest.raises(pymysql.MySQLError, match="purged"):
+                link.query(f"RECOVER {what}")
+        link.query("DROP DATABASE d")
+        link.query("RECOVER DATABASE d")
+        assert not link.show_warnings()
 
 
 def test_no_older_version_takes_the_place_of_a_purged_entry(engine):

@@ -297,6 +297,7 @@ void cluster_live_free(struct cluster_live *l)
 	json_decref(l->groups);
 	json_decref(l->leases);
 	json_decref(l->reach);
+	json_decref(l->space);
 	free(l);
 }
 

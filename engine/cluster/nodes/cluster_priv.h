@@ -27,11 +27,12 @@ struct cluster_beat {
 
 struct cluster_live {
 	struct cluster_node node;
-	bool gone;       /* left the catalog; freed when its call is over */
-	bool suspect;    /* a task's connection broke: a failed heartbeat now means dead */
-	int64_t good_ms; /* monotonic; of the last good answer; 0: none yet */
-	int64_t due_ms;  /* monotonic; of the next heartbeat */
-	int64_t told_ms; /* monotonic; when the worker itself said something about draining */
+	bool gone;        /* left the catalog; freed when its call is over */
+	bool suspect;     /* a task's connection broke: a failed heartbeat now means dead */
+	int64_t good_ms;  /* monotonic; of the last good answer; 0: none yet */
+	int64_t known_ms; /* monotonic; when this FE learned of it */
+	int64_t due_ms;   /* monotonic; of the next heartbeat */
+	int64_t told_ms;  /* monotonic; when the worker itself said something about draining */
 	bool says_draining;
 	bool refuses;      /* its port was closed at the last heartbeat */
 	bool avoided;      /* avoid.c */
@@ -45,7 +46,7 @@ struct cluster_live {
 	json_t *leases;          /* of its last heartbeat: the loads that it runs, or NULL */
 	int64_t leases_barrier;  /* older transactions that are not among them have ended there */
 	json_t *groups;          /* of its last heartbeat */
-	struct cluster_space space;
+	json_t *space;           /* the same (worker/node/disk.h) */
 	int64_t met_demand_ts;
 	int64_t drain_until_ms;   /* monotonic; what was asked for */
 	struct cluster_beat beat; /* the heartbeat thread's alone */

@@ -17,23 +17,19 @@ struct answer {
 	char *role, *version, *unwritable;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
-	struct cluster_space space;
 	bool draining, segments, spot;
 	int64_t settled, committed;
 	int64_t leader_ms; /* -1: it has heard none */
-	json_t *groups, *leases, *reach;
+	json_t *groups, *leases, *reach, *space;
 };
 
-static struct cluster_space space_of(const json_t *space, const struct answer *a)
+static json_t *space_of(json_t *space, const struct answer *a)
 {
-	int64_t limit = data_get_int(space, "limit", INT64_MAX);
 	/* Workers before feature level 17 report only their free space. */
 	if (!space && a->disk_avail >= 0 && a->data_used >= 0 && a->disk_avail < a->disk_total / 20)
-		limit = a->data_used - (a->disk_total / 10 - a->disk_avail);
-	return (struct cluster_space){ limit, data_get_int(space, "demand.ts", 0),
-		                       data_get_int(space, "demand.bytes", 0),
-		                       data_get_int(space, "demand.limit", 0),
-		                       data_get_int(space, "demand.room", 0) };
+		return json_pack("{s:I}", "limit",
+		                 (json_int_t)(a->data_used - (a->disk_total / 10 - a->disk_avail)));
+	return json_incref(space);
 }
 
 static int decode(const json_t *j, struct answer *a, struct err *err)
@@ -101,7 +97,8 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->disk_total = a->disk_total;
 	n->disk_avail = a->disk_avail;
 	n->data_used = a->data_used;
-	l->space = a->space;
+	json_decref(l->space);
+	l->space = json_incref(a->space);
 	n->cached_bytes = a->cached_bytes;
 	n->damaged = a->damaged;
 	/* An answer that was asked for before the worker itself spoke is older than what it said. */
@@ -195,6 +192,7 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 	json_decref(a.groups);
 	json_decref(a.leases);
 	json_decref(a.reach);
+	json_decref(a.space);
 	free(a.version);
 	free(a.unwritable);
 }
@@ -255,6 +253,7 @@ static void add_live(struct cluster *c, const struct meta_node *n)
 		return;
 	}
 	struct cluster_live *l = xcalloc(1, sizeof(*l));
+	l->known_ms = clock_mono_ms();
 	l->node.id = n->id;
 	l->node.role = n->role;
 	l->node.heartbeat_port = n->heartbeat_port;

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/frontends.h"
 #include "engine/common/background/background.h"
 #include "engine/sql/jobs/purge.h"
+#include "engine/sql/jobs/purged.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
@@ -16,6 +17,8 @@
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
+#define PURGED "purged from the recycle bin to free disk space"
+
 /* The column may have become AUTO_INCREMENT while the partition was in the recycle bin. */
 static void skip_recovered_ids(struct sql_session *s, const char *db, const char *name,
                                struct sql_sink *sink)
@@ -24,6 +27,42 @@ static void skip_recovered_ids(struct sql_session *s, const char *db, const char
 	if (sql_skip_stored_ids(s, db, name, NULL, sink, &err) < 0)
 		sql_warn(s, 1105, "Could not advance AUTO_INCREMENT past the recovered rows: %s",
 		         err.msg);
+}
+
+/* The time of the database's last drop of which a table remains, or 0. */
+static int64_t last_drop(struct meta *m, const char *db)
+{
+	size_t at = 0;
+	int64_t ts = 0;
+	meta_rdlock(m);
+	for (const struct meta_table *t; (t = meta_next_stored(m, &at));)
+		if (t->discarded_db && t->discarded_ts > ts && strcmp(t->db, db) == 0)
+			ts = t->discarded_ts;
+	meta_rdunlock(m);
+	return ts;
+}
+
+static int refuse_purged(const struct sql_statement *st, const char *db, int rc, struct err *err)
+{
+	if (st->other && rc == SQL_ERR(1735))
+		return err_set(err, rc, "Unknown partition '%s' in table '%s': it was " PURGED,
+		               st->other, st->name);
+	if (st->name && !st->other && rc == SQL_ERR(1051))
+		return err_set(err, rc, "Unknown table '%s.%s': it was " PURGED, db, st->name);
+	if (!st->name && rc == SQL_ERR(1049))
+		return err_set(err, rc, "Unknown database '%s': its tables were " PURGED, db);
+	return rc;
+}
+
+static int report_partial(struct sql_session *s, const char *db, const json_t *purged,
+                          struct sql_sink *sink, struct err *err)
+{
+	DATA_EACH(name, purged)
+		sql_warn(s, 1051, "Cannot recover table '%s.%s': it was " PURGED, db,
+		         data_str(name).p);
+	autofree char *info =
+		xasprintf("Tables not recovered: %zu; see SHOW WARNINGS", json_array_size(purged));
+	return sink->ok(sink, 0, info, err);
 }
 
 int sql_run_recover(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
@@ -38,11 +77,18 @@ int sql_run_recover(struct sql_session *s, const struct sql_statement *st, struc
 	json_t *p = st->name ? json_pack("{s:s, s:s, s:s*}", "db", db, "name", st->name,
 	                                 "partition", st->other)
 	                     : json_pack("{s:s}", "name", db);
+	const int64_t dropped_ts = st->name ? 0 : last_drop(s->server->meta, db);
 	rc = sql_session_submit(s,
 	                        st->other  ? META_RECOVER_PARTITION
 	                        : st->name ? META_RECOVER_TABLE
 	                                   : META_RECOVER_DATABASE,
 	                        p, err);
+	_cleanup_json_ json_t *purged =
+		sql_purged_find(s->server->meta, db, st->name, st->other, dropped_ts);
+	if (json_array_size(purged) && rc < 0)
+		return refuse_purged(st, db, rc, err);
+	if (json_array_size(purged) && !st->name)
+		return report_partial(s, db, purged, sink, err);
 	if (rc == 0 && st->other)
 		skip_recovered_ids(s, db, st->name, sink);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
@@ -136,7 +182,10 @@ void sql_trash_maintenance(struct sql_server *server)
 		first = oldest(m);
 
 	sql_temporary_sweep(server);
-	if (!first || !meta_leads(m))
+	if (!meta_leads(m))
+		return;
+	sql_purged_expire(m, before);
+	if (!first)
 		return;
 	if (first <= before)
 		expire(m, before);

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "engine/worker/store/budget.h"
+#include "lib/base/fd.h"
 #include "lib/base/fd_space.h"
 
 enum {
@@ -12,23 +13,39 @@ enum {
 	BUSY_MS = 5,
 	IDLE_MS = 50,
 	SURVEY_MS = 500,
-	SURVEYS = 3, /* must agree on a shortage, because files come and go during one */
+	SURVEYS = 3,      /* must agree on a shortage, because files come and go during one */
+	CROWDED_PART = 4, /* with more of a disk free, temporary files are not measured */
 	DEMAND_MS = 10 * 1000,
+};
+
+struct shortage { /* disk.h's SHORTAGE; limit INT64_MAX: there is none */
+	int64_t limit, capacity, lacks;
+};
+
+struct file_system {
+	const char *path;
+	dev_t device;
+	bool data, cache, spill;
+	int64_t temporary[SURVEYS];
 };
 
 struct node_disk {
 	struct node *node;
 	bool cache_with_spill, cache_with_data; /* on one file system */
+	char boot[FD_UUID]; /* of the kernel, within which device numbers are unique; or "" */
+	VEC(struct file_system) systems; /* for the surveys alone */
 	pthread_t thread;
 	_Atomic int64_t temporary; /* bytes of spill and scratch files, when last measured */
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	bool stop;
 	VEC(const char *) writes; /* scratch directories */
-	int64_t limits[SURVEYS];
+	json_t *measured;         /* stored and disks of the last survey */
+	struct shortage shortages[SURVEYS];
 	size_t surveys, short_for_writes; /* the second: surveys in a row */
 	struct {
-		int64_t ts, bytes, limit, room;
+		int64_t ts, bytes, room;
+		struct shortage shortage;
 		struct deadline until;
 	} demand;
 };
@@ -121,51 +138,92 @@ static int64_t measure_room(struct node_disk *d, struct store_usage *u)
 	return u->disk_avail + cached + temporary;
 }
 
+static json_t *measure_system(const struct node_disk *d, struct file_system *fs)
+{
+	const struct fd_space before = fd_space_of(fs->path);
+	const bool crowded = before.avail < before.total / CROWDED_PART;
+	int64_t temporary = fs->cache ? cache_of(d).used : 0;
+	if (crowded && fs->cache)
+		temporary += fd_space_used(store_cache_making(d->node->cache));
+	if (crowded && fs->spill)
+		temporary += fd_space_used(store_spill_root(d->node->spill));
+	fs->temporary[d->surveys % SURVEYS] = temporary;
+	for (size_t i = 0; i < SURVEYS; i++) /* deleted files take a moment to free their space */
+		temporary = MAX(temporary, fs->temporary[i]);
+	const struct fd_space after = fd_space_of(fs->path);
+	return json_pack("{s:o, s:b, s:I, s:I}", "id",
+	                 json_sprintf("%s/%llx", d->boot, (unsigned long long)fs->device), "data",
+	                 fs->data, "avail", (json_int_t)MAX(before.avail, after.avail), "temporary",
+	                 (json_int_t)temporary);
+}
+
+static struct shortage shortage_of(const struct store_usage *u, int64_t bytes, int64_t room,
+                                   int64_t lacks)
+{
+	return (struct shortage){ bytes ? u->bytes - bytes : INT64_MAX, u->bytes + room, lacks };
+}
+
 /* Under the lock. One at a time, because a write's retries ask for the same space. */
-static void demand(struct node_disk *d, const struct store_usage *u, int64_t bytes, int64_t room)
+static void demand(struct node_disk *d, const struct store_usage *u, int64_t bytes, int64_t room,
+                   int64_t lacks)
 {
 	if (!bytes || !deadline_passed(d->demand.until))
 		return;
 	d->demand.ts = clock_real_ms();
 	d->demand.bytes = bytes;
 	d->demand.room = room;
-	d->demand.limit = MAX(u->bytes - bytes, 0);
+	d->demand.shortage = shortage_of(u, bytes, room, lacks);
 	d->demand.until = deadline_in(DEMAND_MS);
 }
 
 static void survey(struct node_disk *d)
 {
 	struct store_usage u;
-	int64_t shortage = 0, with_writes = 0, room = 0;
+	int64_t shortage = 0, with_writes = 0, room = 0, writes = 0;
+	json_t *disks = json_array();
+	for (size_t i = 0; *d->boot && i < d->systems.n; i++)
+		json_array_append_new(disks, measure_system(d, &d->systems.v[i]));
 	store_usage(d->node->store, &u);
 	if (store_budget_shortage(u.disk_total, u.disk_avail)) {
-		const int64_t writes = bytes_of_writes(d);
+		writes = bytes_of_writes(d);
 		room = measure_room(d, &u);
 		shortage = store_budget_shortage(u.disk_total, room);
 		with_writes = store_budget_shortage(u.disk_total, room - writes);
 	}
 	pthread_mutex_lock(&d->lock);
-	d->limits[d->surveys++ % SURVEYS] = shortage ? MAX(u.bytes - shortage, 0) : INT64_MAX;
+	json_decref(d->measured);
+	d->measured = json_pack("{s:I, s:o}", "stored", (json_int_t)u.bytes, "disks", disks);
+	d->shortages[d->surveys++ % SURVEYS] =
+		shortage_of(&u, shortage, room, store_budget_lack(u.disk_total, room));
 	d->short_for_writes = with_writes > shortage ? d->short_for_writes + 1 : 0;
 	if (d->short_for_writes >= SURVEYS)
-		demand(d, &u, with_writes, room);
+		demand(d, &u, with_writes, room, store_budget_lack(u.disk_total, room - writes));
 	pthread_mutex_unlock(&d->lock);
+}
+
+static json_t *with_shortage(json_t *j, struct shortage s)
+{
+	if (s.limit < INT64_MAX)
+		json_object_update_new(j, json_pack("{s:I, s:I, s:I}", "limit", (json_int_t)s.limit,
+		                                    "capacity", (json_int_t)s.capacity, "lacks",
+		                                    (json_int_t)s.lacks));
+	return j;
 }
 
 json_t *node_disk_report(struct node_disk *d)
 {
-	int64_t limit = 0;
 	pthread_mutex_lock(&d->lock);
-	for (size_t i = 0; i < SURVEYS; i++)
-		limit = MAX(limit, d->limits[i]);
-	json_t *report =
-		json_pack("{s:o*}", "limit", limit < INT64_MAX ? json_integer(limit) : NULL);
-	if (!deadline_passed(d->demand.until))
-		json_object_set_new(
-			report, "demand",
-			json_pack("{s:I, s:I, s:I, s:I}", "ts", (json_int_t)d->demand.ts, "bytes",
-		                  (json_int_t)d->demand.bytes, "limit", (json_int_t)d->demand.limit,
-		                  "room", (json_int_t)d->demand.room));
+	struct shortage mildest = d->shortages[0];
+	for (size_t i = 1; i < SURVEYS; i++)
+		if (d->shortages[i].limit > mildest.limit)
+			mildest = d->shortages[i];
+	json_t *report = with_shortage(json_deep_copy(d->measured), mildest);
+	if (!deadline_passed(d->demand.until)) {
+		json_t *asked =
+			json_pack("{s:I, s:I, s:I}", "ts", (json_int_t)d->demand.ts, "bytes",
+		                  (json_int_t)d->demand.bytes, "room", (json_int_t)d->demand.room);
+		json_object_set_new(report, "demand", with_shortage(asked, d->demand.shortage));
+	}
 	pthread_mutex_unlock(&d->lock);
 	return report;
 }
@@ -195,7 +253,7 @@ void node_disk_refused(struct node_disk *d, bool rowsets, char message[ERR_MSG_M
 	node_disk_describe(d, message);
 	pthread_mutex_lock(&d->lock);
 	if (rowsets)
-		demand(d, &u, shortage, room);
+		demand(d, &u, shortage, room, shortage);
 	pthread_cond_signal(&d->wake);
 	pthread_mutex_unlock(&d->lock);
 }
@@ -213,7 +271,7 @@ static int64_t balance(struct node_disk *d)
 static void *run(void *arg)
 {
 	struct node_disk *d = arg;
-	struct deadline due = deadline_in(0);
+	struct deadline due = deadline_in(SURVEY_MS);
 	for (bool stop = false; !stop;) {
 		if (deadline_passed(due)) {
 			survey(d);
@@ -230,29 +288,60 @@ static void *run(void *arg)
 	return NULL;
 }
 
-static bool same_device(const char *one, const char *other)
+/* Valid until the next call. */
+static struct file_system *system_of(struct node_disk *d, const char *path)
 {
-	struct stat a, b;
-	return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev;
+	struct stat st;
+	const dev_t device = stat(path, &st) == 0 ? st.st_dev : 0;
+	for (size_t i = 0; i < d->systems.n; i++)
+		if (d->systems.v[i].device == device)
+			return &d->systems.v[i];
+	vec_push(&d->systems, (struct file_system){ .path = path, .device = device });
+	return &d->systems.v[d->systems.n - 1];
+}
+
+static void find_systems(struct node_disk *d)
+{
+	const struct node *n = d->node;
+	_cleanup_buf_ struct buf boot = BUF_INIT(2 * sizeof(d->boot));
+	if (fd_read_file("/proc/sys/kernel/random/boot_id", &boot, NULL) == 0)
+		(void)snprintf(d->boot, sizeof(d->boot), "%.*s", STR_ARG(str_trim(buf_str(&boot))));
+	for (size_t i = 0; store_volume(n->store, i, NULL); i++)
+		system_of(d, store_volume(n->store, i, NULL))->data = true;
+	system_of(d, n->config.storage_path)->spill = true;
+	struct file_system *of_cache = system_of(d, n->config.cache_path);
+	of_cache->cache = true;
+	d->cache_with_spill = of_cache->spill;
+	d->cache_with_data = of_cache->data;
+}
+
+static void release(struct node_disk *d)
+{
+	pthread_cond_destroy(&d->wake);
+	pthread_mutex_destroy(&d->lock);
+	vec_free(&d->writes);
+	vec_free(&d->systems);
+	json_decref(d->measured);
+	free(d);
 }
 
 int node_disk_start(struct node *n, struct node_disk **ret, struct err *err)
 {
-	autofree struct node_disk *d = xcalloc(1, sizeof(*d));
+	struct node_disk *d = xcalloc(1, sizeof(*d));
 	d->node = n;
 	d->demand.until = deadline_in(0);
-	d->cache_with_spill = same_device(n->config.cache_path, n->config.storage_path);
-	for (size_t i = 0; store_volume(n->store, i, NULL); i++)
-		d->cache_with_data |=
-			same_device(n->config.cache_path, store_volume(n->store, i, NULL));
+	find_systems(d);
 	for (size_t i = 0; i < SURVEYS; i++)
-		d->limits[i] = INT64_MAX;
+		d->shortages[i].limit = INT64_MAX;
 	pthread_mutex_init(&d->lock, NULL);
 	pthread_cond_init(&d->wake, NULL);
 	(void)balance(d);
-	if (pthread_create(&d->thread, NULL, run, d) != 0)
+	survey(d);
+	if (pthread_create(&d->thread, NULL, run, d) != 0) {
+		release(d);
 		return err_set(err, -EAGAIN, "could not start the disk monitor");
-	*ret = TAKE_PTR(d);
+	}
+	*ret = d;
 	return 0;
 }
 
@@ -265,8 +354,5 @@ void node_disk_stop(struct node_disk *d)
 	pthread_cond_signal(&d->wake);
 	pthread_mutex_unlock(&d->lock);
 	pthread_join(d->thread, NULL);
-	pthread_cond_destroy(&d->wake);
-	pthread_mutex_destroy(&d->lock);
-	vec_free(&d->writes);
-	free(d);
+	release(d);
 }

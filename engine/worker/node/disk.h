@@ -13,8 +13,11 @@ void node_disk_stop(struct node_disk *d); /* NULL is allowed */
 /* Between these calls, the scratch files of a write to a local table count as table data. */
 void node_disk_write_begin(const struct node_ctx *c);
 void node_disk_write_end(const struct node_ctx *c);
-/* For the heartbeat: {limit?, demand:{ts, bytes, limit, room}?}. limit: the bytes of rowsets that disks which are short of space can hold.
- * demand: a write needs `bytes` more than `room`. The FE meets it once, because its limit leaves out that write's own rowsets. */
+/* For the heartbeat: {stored, disks:[{id, data:bool, avail, temporary}…], SHORTAGE?, demand:{ts, bytes, room, SHORTAGE}?}.
+ * stored: the bytes of rowsets. id: equal for workers that share a file system. temporary: this worker's cache and queries' files there.
+ * SHORTAGE is limit, capacity and lacks: the bytes of rowsets to keep, those that would fill the disks, and the further capacity that would end it.
+ * demand: a write needs `bytes` more than `room`. The FE meets it once, because its limit leaves out that write's own rowsets.
+ * Workers before 0.4.1 send no stored, disks, capacity or lacks. */
 json_t *node_disk_report(struct node_disk *d);
 
 /* Appends what uses the space to a message. It does not wait for the disk. */

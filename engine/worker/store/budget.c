@@ -17,9 +17,14 @@ int64_t store_budget_cache(int64_t total, int64_t room)
 	return MAX(room - total / HEADROOM_PART, least);
 }
 
+int64_t store_budget_lack(int64_t total, int64_t room)
+{
+	return MAX(total / LOW_PART - room, 0);
+}
+
 int64_t store_budget_shortage(int64_t total, int64_t room)
 {
-	return room < total / LOW_PART ? total / RELIEVED_PART - room : 0;
+	return store_budget_lack(total, room) ? total / RELIEVED_PART - room : 0;
 }
 
 int64_t store_budget_refused(int64_t total, int64_t room, int64_t had)
