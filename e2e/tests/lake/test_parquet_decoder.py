@@ -150,3 +150,12 @@ def test_duckdb_reads_what_the_decoder_gives_up(lake):
     assert lake.sql(f"SELECT code FROM {name} WHERE id = 2") == (("c",),)
     body = parquet({"vendor": pa.repeat("x" * 10_000, 6000)}, use_dictionary=False, column_encoding="DELTA_BYTE_ARRAY")
     assert lake.sql(f"SELECT sum(length(vendor)) FROM {table(lake, 'expanding', body)}") == ((60_000_000,),)
+
+
+def test_long_values_after_many_rows_of_a_large_result(lake):
+    short, long = 16384 * 20, 2000
+    vendors = pa.chunked_array([pa.repeat("v", short), pa.repeat("w" * 30_000, long)])
+    name = table(lake, "documents", parquet({"id": range(short + long), "vendor": vendors}, use_dictionary=False, write_batch_size=100))
+    # The pause lets the FE ask for the first rows.
+    rows = lake.sql(f"SELECT length(vendor), md5(id) FROM {name} WHERE sleep(if(id = 200000, 2, 0)) IS NOT NULL")
+    assert (len(set(rows)), sum(n for n, _ in rows)) == (short + long, short + long * 30_000)

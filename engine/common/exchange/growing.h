@@ -6,6 +6,9 @@
 
 #include "engine/common/exchange/block.h"
 
+/* The output of a task that may need another attempt has this suffix until it is finished, so that none of its rows is sent early. */
+#define XCHG_WITHHELD ".withheld"
+
 /* An output's checksum is the sum of these, of all its blocks. */
 static inline uint32_t xchg_frame_checksum(const uint8_t head[XCHG_FRAME_HEAD])
 {

@@ -7,6 +7,7 @@
 #include "engine/executor/input/lookup.h"
 #include "engine/executor/output/output.h"
 #include "engine/executor/input/prepared.h"
+#include "engine/executor/scan/declined.h"
 #include "engine/common/exchange/growing.h"
 #include "engine/common/exchange/shuffle.h"
 #include "engine/common/rpc.h"
@@ -57,9 +58,11 @@ struct sink {
 	uint32_t partitions;
 	_Atomic uint32_t turn;
 	enum xchg_codec codec;
+	const struct duck_task *task;
 	const char *path;
 	pthread_mutex_t lock; /* of what follows, but for the shuffle */
 	uint32_t blocks;
+	char *withheld;               /* takes the place of path until the end, or NULL */
 	int fd;                       /* of path; -1: not made */
 	struct xchg_writer *writer;   /* for one partition */
 	struct xchg_shuffle *shuffle; /* for several */
@@ -223,7 +226,10 @@ static int open_spill(const char *path, struct err *err)
 static int late_file(void *arg, struct err *err)
 {
 	struct sink *s = arg;
-	s->fd = create(s->path, err);
+	for (size_t i = 0; s->partitions == 1 && !s->withheld && i < s->task->sources.n; i++)
+		if (scan_may_decline(s->task->sources.v[i]))
+			s->withheld = xasprintf("%s" XCHG_WITHHELD, s->path);
+	s->fd = create(s->withheld ? s->withheld : s->path, err);
 	return s->fd;
 }
 
@@ -265,6 +271,7 @@ static void sink_clear(struct sink *s)
 	duck_columns_clear(&s->columns);
 	(void)pthread_mutex_destroy(&s->lock);
 	free(s->keys);
+	free(s->withheld);
 	vec_free(&s->buckets);
 	xchg_writer_free(s->writer);
 	xchg_shuffle_free(s->shuffle);
@@ -290,6 +297,10 @@ static int finish(struct sink *s, json_t *reply, struct err *err)
 	                   : xchg_shuffle_finish(s->shuffle, &rows, &bytes, err);
 	if (rc < 0)
 		return rc;
+	if (s->withheld && rename(s->withheld, s->path) < 0) {
+		(void)err_errno(err, "could not create %s", s->path);
+		return err->code = -EIO;
+	}
 	json_t *partitions = json_array(), *columns = json_array();
 	uint64_t all_rows = 0, all_bytes = 0;
 	for (uint32_t i = 0; i < s->partitions; i++) {
@@ -399,6 +410,7 @@ int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *repl
 		return err_set(err, -EINVAL, "output: a path and 1 to %d partitions are needed",
 		               XCHG_PARTITIONS_MAX);
 	__attribute__((cleanup(sink_clear))) struct sink s = { .partitions = (uint32_t)partitions,
+		                                               .task = t,
 		                                               .path = path,
 		                                               .output = output,
 		                                               .lock = PTHREAD_MUTEX_INITIALIZER,
@@ -420,6 +432,6 @@ int duck_output_exchange(struct duck_task *t, const json_t *output, json_t *repl
 	if (rc == 0)
 		rc = finish(&s, reply, err);
 	if (rc < 0 && s.fd >= 0)
-		(void)unlink(path);
+		(void)unlink(s.withheld ? s.withheld : path);
 	return rc;
 }

@@ -3,7 +3,10 @@
 #include <fcntl.h>
 #include <stdatomic.h>
 
+#include "engine/common/parquet/values.h"
 #include "engine/executor/scan/object.h"
+#include "engine/executor/scan/parquet_priv.h"
+#include "engine/executor/scan/source.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 
@@ -26,6 +29,27 @@ static bool is_marked(uint64_t hash)
 {
 	const struct mark *m = &marks[hash % MARKS];
 	return m->hash == hash && clock_mono_ms() < m->until_ms;
+}
+
+static bool has_large_chunk(struct parquet_file *f, size_t column)
+{
+	for (size_t i = 0; f->columns.v[column].kind == SEGMENT_BYTES && i < f->group_rows.n; i++)
+		if (parquet_summarize((struct parquet_place){ f, column, i }).raw_bytes >
+		    PARQUET_BATCH_BYTES)
+			return true;
+	return false;
+}
+
+bool scan_may_decline(const struct scan_source *s)
+{
+	for (size_t i = 0; i < s->parts.n; i++) {
+		const struct scan_part *p = &s->parts.v[i];
+		for (size_t k = 0; p->is_parquet && p->map && k < s->columns.n; k++)
+			if (p->map[k].column >= 0 &&
+			    has_large_chunk(p->file->parquet->file, (size_t)p->map[k].column))
+				return true;
+	}
+	return false;
 }
 
 void scan_decline(const struct scan_file *f)

@@ -6,6 +6,9 @@
 
 #include "engine/executor/scan/cache.h"
 
+struct scan_source;
+/* Whether a column chunk that it reads is so large that the values of one group may exceed the decoder's limit. */
+bool scan_may_decline(const struct scan_source *s);
 void scan_decline(const struct scan_file *f);
 bool scan_is_declined(const struct scan_file *f);
 /* Records that a value contradicted the file's statistics, which no reader uses from then on. The record is also stored in the data

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/common/exchange/growing.h"
 #include "engine/worker/node/replicate.h"
 #include "engine/common/rowset.h"
 #include "engine/common/segment/segment.h"
@@ -31,8 +32,11 @@ char *node_sink_path(const struct node_ctx *c)
 void node_sink_abandon(struct node_ctx *c)
 {
 	autofree char *path = c->scratch ? NULL : node_sink_path(c);
-	if (path)
-		(void)unlink(path);
+	if (!path)
+		return;
+	autofree char *withheld = xasprintf("%s" XCHG_WITHHELD, path);
+	(void)unlink(withheld);
+	(void)unlink(path);
 }
 
 json_t *node_sink_request(struct node_ctx *c, const json_t *output)
