@@ -129,6 +129,16 @@ static json_t *summary_of(const struct append *a, const struct lake_rewrite *r,
 	return summary;
 }
 
+/* A commit to another branch violates no requirement, so some REST catalogs reject the used sequence number as invalid. */
+static bool was_overtaken(const struct lake_table *t, int64_t sequence)
+{
+	_cleanup_json_ json_t *table = NULL;
+	const struct err refusal = *t->m->err;
+	const int rc = lake_reload(t, &table);
+	*t->m->err = refusal;
+	return rc == 0 && data_get_int(table, "metadata.last-sequence-number", 0) >= sequence;
+}
+
 static int try_commit(struct append *a, const json_t *table)
 {
 	_cleanup_json_ json_t *next = json_copy(json_object_get(table, "metadata")),
@@ -162,6 +172,8 @@ static int try_commit(struct append *a, const json_t *table)
 	json_object_set_new(next, "refs", json_deep_copy(json_object_get(next, "refs")));
 	json_object_update_recursive(next, head);
 	rc = lake_publish(a->t, table, next, now);
+	if (rc == -EINVAL && was_overtaken(a->t, sequence))
+		rc = -EEXIST;
 	if (rc != -EEXIST)
 		a->in_doubt = sequence;
 	return rc;

@@ -77,6 +77,11 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 	if (rc < 0 || !json_object_get(table, "raw") ||
 	    strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"), "true") != 0)
 		return rc;
+	/* The log of a copy begins with the original's files. */
+	if (!json_array_size(expired) ||
+	    lake_may_be_copy(t->m, data_text(table, "metadata_location"),
+	                     json_object_get(table, "metadata")))
+		return 0;
 	DATA_EACH(path, expired)
 		if (str_starts(data_str(path), directory))
 			(void)metastore_delete(t->m, data_str(path).p);

@@ -144,6 +144,23 @@ static int choose_location(struct metastore *m, const struct lake_name *name, ch
 	return 0;
 }
 
+/* After an unknown outcome, the UUID shows whose table it is. A REST catalog assigns its own, so there the doubt remains. */
+static int commit(struct metastore *m, const json_t *table, const json_t *metadata)
+{
+	_cleanup_json_ json_t *found = NULL;
+	const int rc = m->kind->commit(m, table, metadata);
+	if (rc == 0 || rc == -EEXIST || rc == -ENOENT || lake_commit_is_refused(rc))
+		return rc;
+	const struct err failure = *m->err;
+	m->wait.by = deadline_in(LAKE_REQUEST_MS);
+	const int loaded = lake_load(m, data_text(table, "db"), data_text(table, "name"), &found);
+	if (data_is(found, "metadata.table-uuid", data_text(metadata, "table-uuid")))
+		return 0;
+	return err_set(
+		m->err, rc, "%s%s",
+		loaded == -ENOENT ? "" : "an empty table may have been created: ", failure.msg);
+}
+
 int lake_create(struct metastore *m, const struct lake_name *name, const json_t *columns,
                 const json_t *partitions, json_t *properties)
 {
@@ -187,5 +204,5 @@ int lake_create(struct metastore *m, const struct lake_name *name, const json_t 
 	struct lake_table readable = { .m = m, .metadata = metadata };
 	rc = lake_iceberg_open(&readable, name);
 	json_decref(readable.fields);
-	return rc < 0 ? rc : m->kind->commit(m, table, metadata);
+	return rc < 0 ? rc : commit(m, table, metadata);
 }

@@ -1,46 +1,15 @@
 /* Removes snapshots from a table's metadata, by the "Snapshot Retention Policy" of Iceberg's specification. */
-#include <stdio.h>
-
 #include "engine/catalog/lake/lake_priv.h"
+#include "engine/catalog/lake/snapshots.h"
 
-enum { DEFAULT_AGE_MS = 5 * 86400 * 1000, ID_BYTES = 24 };
-
-struct id_text {
-	char text[ID_BYTES];
-};
-
-static struct id_text id_in(const json_t *j, const char *field)
-{
-	struct id_text id;
-	(void)snprintf(id.text, sizeof(id.text), "%lld", (long long)data_get_int(j, field, -1));
-	return id;
-}
-
-/* Sets of snapshots are objects by ID, since a table can have 100,000. */
-static json_t *find(const json_t *set, const json_t *j, const char *field)
-{
-	return json_object_get(set, id_in(j, field).text);
-}
-
-static void add(json_t *set, json_t *snapshot)
-{
-	json_object_set(set, id_in(snapshot, "snapshot-id").text, snapshot);
-}
-
-static json_t *snapshots_of(const json_t *metadata)
-{
-	json_t *set = json_object();
-	DATA_EACH(snapshot, json_object_get(metadata, "snapshots"))
-		add(set, snapshot);
-	return set;
-}
+enum { DEFAULT_AGE_MS = 5 * 86400 * 1000 };
 
 /* The members of a list whose snapshots are in the set. */
 static json_t *filter(const json_t *list, const json_t *set)
 {
 	json_t *chosen = json_array();
 	DATA_EACH(item, list)
-		if (find(set, item, "snapshot-id"))
+		if (lake_snapshots_find(set, item, "snapshot-id"))
 			json_array_append(chosen, item);
 	return chosen;
 }
@@ -63,8 +32,8 @@ static void retain_branch(const struct policy *p, json_t *head, const json_t *re
 	bool retains = true;
 	for (size_t n = 0; head && n < json_object_size(p->all); n++) {
 		retains &= !n || (int64_t)n < count || time_of(head) >= older_than;
-		add(retains ? p->retained : p->ancestors, head);
-		head = find(p->all, head, "parent-snapshot-id");
+		lake_snapshots_add(retains ? p->retained : p->ancestors, head);
+		head = lake_snapshots_find(p->all, head, "parent-snapshot-id");
 	}
 }
 
@@ -73,17 +42,17 @@ static json_t *retain_refs(const struct policy *p, const json_t *metadata)
 {
 	json_t *refs = json_object(), *ref = NULL;
 	const char *name = NULL;
-	retain_branch(p, find(p->all, metadata, "current-snapshot-id"),
+	retain_branch(p, lake_snapshots_find(p->all, metadata, "current-snapshot-id"),
 	              data_get(metadata, "refs.main"));
 	json_object_foreach(json_object_get(metadata, "refs"), name, ref)
 	{
-		json_t *head = find(p->all, ref, "snapshot-id");
+		json_t *head = lake_snapshots_find(p->all, ref, "snapshot-id");
 		const int64_t age = data_get_int(ref, "max-ref-age-ms", p->ref_age);
 		if (strcmp(name, "main") != 0 && age > 0 && time_of(head) < p->now - age)
 			continue;
 		json_object_set(refs, name, ref);
 		if (data_is(ref, "type", "tag"))
-			add(p->retained, head);
+			lake_snapshots_add(p->retained, head);
 		else
 			retain_branch(p, head, ref);
 	}
@@ -95,7 +64,7 @@ static json_t *log_after_last_gap(const json_t *metadata, const json_t *retained
 {
 	json_t *log = json_array();
 	DATA_EACH(entry, json_object_get(metadata, "snapshot-log"))
-		if (find(retained, entry, "snapshot-id"))
+		if (lake_snapshots_find(retained, entry, "snapshot-id"))
 			json_array_append(log, entry);
 		else
 			json_array_clear(log);
@@ -137,7 +106,7 @@ static int check_retention(const struct lake_table *t, const struct lake_expiry 
 static json_t *without_expired(const struct lake_table *t, const struct lake_expiry *e, int64_t now)
 {
 	static const char *const lists[] = { "snapshots", "statistics", "partition-statistics" };
-	_cleanup_json_ json_t *all = snapshots_of(t->metadata), *retained = json_object(),
+	_cleanup_json_ json_t *all = lake_snapshots_of(t->metadata), *retained = json_object(),
 			      *ancestors = json_object();
 	const int64_t age = lake_number(t, "history.expire.max-snapshot-age-ms", DEFAULT_AGE_MS),
 		      count = lake_number(t, "history.expire.min-snapshots-to-keep", 1);
@@ -150,8 +119,9 @@ static json_t *without_expired(const struct lake_table *t, const struct lake_exp
 		                  .ancestors = ancestors };
 	_cleanup_json_ json_t *refs = retain_refs(&p, t->metadata);
 	DATA_EACH(snapshot, json_object_get(t->metadata, "snapshots"))
-		if (!find(ancestors, snapshot, "snapshot-id") && time_of(snapshot) >= p.older_than)
-			add(retained, snapshot); /* staged, or rolled back */
+		if (!lake_snapshots_find(ancestors, snapshot, "snapshot-id") &&
+		    time_of(snapshot) >= p.older_than)
+			lake_snapshots_add(retained, snapshot); /* staged, or rolled back */
 	if (json_object_size(retained) == json_object_size(all))
 		return NULL;
 	json_t *next = json_copy((json_t *)t->metadata);
@@ -182,8 +152,10 @@ static int in_doubt(struct err *err)
 	               err->msg);
 }
 
-/* Expiry is idempotent, so an attempt with an unknown outcome is simply repeated. seen: gets the snapshots of all attempts. */
-static int commit(const struct lake_table *t, const struct lake_expiry *e, json_t *seen)
+/* Expiry is idempotent, so an attempt with an unknown outcome is simply repeated. seen: gets the snapshots of all attempts.
+ * *base: becomes the TABLE that the last one changed. */
+static int commit(const struct lake_table *t, const struct lake_expiry *e, json_t *seen,
+                  json_t **base)
 {
 	const int64_t now = clock_real_ms();
 	for (unsigned attempt = 0, unknown = 0;; attempt++) {
@@ -197,7 +169,9 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 		_cleanup_json_ json_t *next = without_expired(&view, e, now);
 		if (!next)
 			return 0;
-		json_object_update_new(seen, snapshots_of(view.metadata));
+		json_object_update_new(seen, lake_snapshots_of(view.metadata));
+		json_decref(*base);
+		*base = json_incref(table);
 		rc = lake_publish(&view, table, next, lake_commit_time(next));
 		if (rc == 0 || (!unknown && lake_commit_is_refused(rc)))
 			return rc;
@@ -210,23 +184,62 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 	}
 }
 
+/* The name of a branch or tag that was added since `base`, for a snapshot that is gone; or NULL. */
+static const char *lost_ref(const json_t *table, const json_t *base, const json_t *remaining)
+{
+	const char *name = NULL;
+	json_t *ref = NULL;
+	json_object_foreach(data_get(table, "metadata.refs"), name, ref)
+	{
+		if (!json_object_get(data_get(base, "metadata.refs"), name) &&
+		    !lake_snapshots_find(remaining, ref, "snapshot-id"))
+			return name;
+	}
+	return NULL;
+}
+
+/* A REST commit cannot require that no branch or tag was added, and removes it with its snapshot. Only the log still shows it. */
+static int check_new_refs(const struct lake_table *t, const json_t *base, const json_t *remaining)
+{
+	const json_t *log = json_object_get(t->metadata, "metadata-log");
+	const int64_t since = data_get_int(base, "metadata.last-updated-ms", 0);
+	for (size_t i = json_array_size(log); i--;) {
+		const char *path = data_text(json_array_get(log, i), "metadata-file");
+		if (data_is(base, "metadata_location", path) ||
+		    data_get_int(json_array_get(log, i), "timestamp-ms", 0) < since)
+			break;
+		_cleanup_json_ json_t *then = json_pack("{s:s}", "metadata_location", path);
+		const char *name =
+			lake_iceberg_load(t->m, then) == 0 ? lost_ref(then, base, remaining) : NULL;
+		if (name)
+			return err_set(t->m->err, -EBUSY,
+			               "branch or tag '%s' was created meanwhile and lost its "
+			               "snapshot; to read it, register %s as a table",
+			               name, path);
+	}
+	return 0;
+}
+
 int lake_expire(struct lake_table *t, struct lake_expiry *e)
 {
-	_cleanup_json_ json_t *seen = json_object(), *table = NULL, *expired = json_array();
+	_cleanup_json_ json_t *seen = json_object(), *base = NULL, *table = NULL,
+			      *expired = json_array();
 	struct lake_table view;
 	if (!t->metadata || t->rows)
 		return err_set(t->m->err, -ENOTSUP, "expire_snapshots requires an Iceberg table");
-	int rc = commit(t, e, seen);
+	int rc = commit(t, e, seen, &base);
 	lake_forget(t->lake, t->id);
 	if (rc < 0 || !json_object_size(seen))
 		return rc;
 	/* What remains is read back: a REST catalog applies the change to its own latest state. */
 	if (reload(t, &table, &view) < 0)
 		return LAKE_FILES_LEFT;
-	_cleanup_json_ json_t *remaining = snapshots_of(view.metadata);
+	_cleanup_json_ json_t *remaining = lake_snapshots_of(view.metadata);
 	for (void *at = json_object_iter(seen); at; at = json_object_iter_next(seen, at))
 		if (!json_object_get(remaining, json_object_iter_key(at)))
 			json_array_append(expired, json_object_iter_value(at));
 	e->snapshots = json_array_size(expired);
+	if (check_new_refs(&view, base, remaining) < 0)
+		return LAKE_FILES_LEFT;
 	return lake_purge(&view, t->metadata, expired, &e->files) < 0 ? LAKE_FILES_LEFT : 0;
 }

@@ -1,21 +1,21 @@
 /* Metadata tables, with StarRocks' names for their columns. Each is a list of objects and the paths of its columns in them. */
 #include "engine/catalog/lake/lake_priv.h"
+#include "engine/catalog/lake/snapshots.h"
 
 static int history(const struct lake_table *t, json_t *all)
 {
-	const json_t *snapshots = json_object_get(t->metadata, "snapshots");
-	_cleanup_json_ json_t *ancestors = json_array();
-	for (const json_t *s = t->snapshot;
-	     s && json_array_size(ancestors) < json_array_size(snapshots);
-	     s = data_find_int(snapshots, "snapshot-id", data_get_int(s, "parent-snapshot-id", -1)))
-		json_array_append_new(ancestors, json_deep_copy(s));
-	DATA_EACH(entry, json_object_get(t->metadata, "snapshot-log")) {
-		int64_t id = data_get_int(entry, "snapshot-id", -1);
+	_cleanup_json_ json_t *snapshots = lake_snapshots_of(t->metadata),
+			      *ancestors = json_object();
+	for (json_t *s = lake_snapshots_find(snapshots, t->snapshot, "snapshot-id");
+	     s && !lake_snapshots_find(ancestors, s, "snapshot-id");
+	     s = lake_snapshots_find(snapshots, s, "parent-snapshot-id"))
+		lake_snapshots_add(ancestors, s);
+	DATA_EACH(entry, json_object_get(t->metadata, "snapshot-log"))
 		json_array_append_new(
 			all,
-			json_pack("[O, O?, b]", entry, data_find_int(snapshots, "snapshot-id", id),
-		                  data_find_int(ancestors, "snapshot-id", id) != NULL));
-	}
+			json_pack("[O, O?, b]", entry,
+		                  lake_snapshots_find(snapshots, entry, "snapshot-id"),
+		                  lake_snapshots_find(ancestors, entry, "snapshot-id") != NULL));
 	return 0;
 }
 

@@ -99,19 +99,19 @@ static bool is_at_home(const char *path, const json_t *metadata)
 
 /* A commit to a registered copy writes into the original's location, so only the log still shows the copied file. A table that was
  * moved also has files elsewhere, but each is in the location that it names. */
-static bool has_copy_in_log(const struct lake_table *t)
+static bool has_copy_in_log(struct metastore *m, const json_t *metadata)
 {
 	bool was_home = true;
-	DATA_EACH(entry, json_object_get(t->metadata, "metadata-log")) {
+	DATA_EACH(entry, json_object_get(metadata, "metadata-log")) {
 		const char *path = data_text(entry, "metadata-file");
-		const bool home = is_at_home(path, t->metadata), left = was_home && !home;
+		const bool home = is_at_home(path, metadata), left = was_home && !home;
 		was_home = home;
 		if (!left)
 			continue;
 		_cleanup_json_ json_t *then = json_pack("{s:s}", "metadata_location", path);
-		t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
-		const bool read = lake_iceberg_load(t->m, then) == 0;
-		*t->m->err = (struct err)ERR_INIT;
+		m->wait.by = deadline_in(LAKE_REQUEST_MS);
+		const bool read = lake_iceberg_load(m, then) == 0;
+		*m->err = (struct err)ERR_INIT;
 		/* The oldest entries may be in a former location that is gone. */
 		if (read ? !is_at_home(path, json_object_get(then, "metadata")) : entry_at > 0)
 			return true;
@@ -120,10 +120,14 @@ static bool has_copy_in_log(const struct lake_table *t)
 }
 
 /* The metadata of a copied directory still names the original's location. */
+bool lake_may_be_copy(struct metastore *m, const char *path, const json_t *metadata)
+{
+	return (*path && !is_at_home(path, metadata)) || has_copy_in_log(m, metadata);
+}
+
 static int check_location(const struct lake_table *t)
 {
-	const char *path = data_text(t->is, "metadata_location");
-	if ((!*path || is_at_home(path, t->metadata)) && !has_copy_in_log(t))
+	if (!lake_may_be_copy(t->m, data_text(t->is, "metadata_location"), t->metadata))
 		return 0;
 	return err_set(t->m->err, -EPERM,
 	               "its metadata is or was outside its location %s, so the files may belong to "
