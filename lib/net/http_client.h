@@ -75,6 +75,7 @@ struct http_reply {
 	char location[1024];
 	char region[64];        /* X-Amz-Bucket-Region */
 	int64_t retry_after_ms; /* -1 when absent or absurd; capped at 60 s */
+	int64_t date_ts;        /* Date, in ms since 1970; 0 when absent */
 	int64_t content_length; /* -1 when absent */
 	int64_t sent_ms; /* when the whole body had left, monotonic; 0: not yet. Set while the call is under way */
 	char crc[64];  /* X-Roost-Crc, when the peer sent one */

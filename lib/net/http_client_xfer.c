@@ -132,6 +132,14 @@ static void keep(char *to, size_t size, struct str value)
 	(void)snprintf(to, size, "%.*s", STR_ARG(value));
 }
 
+static int64_t parse_date(struct str value)
+{
+	char text[64] = "";
+	keep(text, sizeof(text), value);
+	const int64_t seconds = curl_getdate(text, NULL);
+	return seconds > 0 && seconds <= UINT32_MAX ? 1000 * seconds : 0;
+}
+
 static void take_header(struct http_reply *r, struct str name, struct str value)
 {
 	int64_t n = 0;
@@ -145,6 +153,8 @@ static void take_header(struct http_reply *r, struct str name, struct str value)
 		keep(r->region, sizeof(r->region), value);
 	else if (str_caseeqs(name, "x-roost-crc"))
 		keep(r->crc, sizeof(r->crc), value);
+	else if (str_caseeqs(name, "date"))
+		r->date_ts = parse_date(value);
 	else if (str_caseeqs(name, "retry-after"))
 		r->retry_after_ms = parse_retry_after(value);
 	else if (str_caseeqs(name, "content-length") && str_to_i64(value, &n) == 0 && n >= 0)
@@ -155,6 +165,7 @@ static void forget_headers(struct http_reply *r)
 {
 	r->content_type[0] = r->etag[0] = r->location[0] = r->crc[0] = r->region[0] = '\0';
 	r->retry_after_ms = r->content_length = -1;
+	r->date_ts = 0;
 }
 
 static size_t on_header(char *data, size_t size, size_t n, void *arg)

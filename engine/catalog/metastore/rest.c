@@ -2,6 +2,7 @@
 #include <pthread.h>
 
 #include "engine/catalog/metastore/metastore_priv.h"
+#include "engine/catalog/metastore/properties.h"
 
 enum { URL_MAX = 16 * 1024, LOGINS_MAX = 1000 };
 
@@ -15,13 +16,7 @@ static bool is_on(const struct metastore *m, const char *name, bool absent)
 	                                    : absent;
 }
 
-static bool is_signed(const struct metastore *m)
-{
-	return is_on(m, "rest.sigv4-enabled",
-	             strcasecmp(metastore_property(m, "rest.auth.type"), "sigv4") == 0);
-}
-
-/* {signer:IDENTITY?, service, region} */
+/* {signer:IDENTITY?, service, region, headers} */
 static json_t *signing(const struct metastore *m)
 {
 	const char *name = metastore_property(m, "rest.signing-name"),
@@ -33,14 +28,15 @@ static json_t *signing(const struct metastore *m)
 	                            metastore_property(m, "rest.secret-access-key"),
 	                            "session_token", metastore_property(m, "rest.session-token"))
 			: s3_identity_of(m->properties, "aws.s3.");
-	return json_pack("{s:O*, s:s, s:s}", "signer", is_signed(m) ? signer : NULL, "service",
-	                 *name ? name : "execute-api", "region", region);
+	return json_pack("{s:O*, s:s, s:s, s:o}", "signer", metastore_is_signed(m) ? signer : NULL,
+	                 "service", *name ? name : "execute-api", "region", region, "headers",
+	                 metastore_headers(m));
 }
 
 static bool wants_vended(const struct metastore *m)
 {
 	_cleanup_json_ json_t *own = s3_identity_of(m->properties, "aws.s3.");
-	return is_on(m, "vended-credentials-enabled", !own || is_signed(m));
+	return is_on(m, "vended-credentials-enabled", !own || metastore_is_signed(m));
 }
 
 /* login NULL: it is the request for a token, which can be repeated. */
@@ -51,8 +47,9 @@ static int send_one(struct metastore *m, const json_t *login, struct http_call c
 	struct s3_service service = { .identity = json_object_get(how, "signer"),
 		                      .name = data_text(how, "service"),
 		                      .region = data_text(how, "region"),
+		                      .headers = json_object_get(how, "headers"),
 		                      .once = login && strcmp(call.method, "GET") != 0 };
-	if (is_signed(m) && !service.identity)
+	if (metastore_is_signed(m) && !service.identity)
 		return err_set(m->err, -EACCES,
 		               "SigV4 needs \"iceberg.catalog.rest.access-key-id\" and "
 		               "\"iceberg.catalog.rest.secret-access-key\", or "
@@ -70,18 +67,18 @@ static int send_one(struct metastore *m, const json_t *login, struct http_call c
 	           : status == 403                      ? -EACCES
 	           : status / 100 == 4 && status != 408 ? -EINVAL
 	                                                : -EIO;
-	return err_set(m->err, code, "the REST catalog refused: %s%s%s (HTTP %d)",
-	               data_text(*ret, "error.message"), data_text(*ret, "error"),
-	               data_text(*ret, "message"), status);
+	autofree char *why = s3_service_reason(*ret);
+	return err_set(m->err, code, "the REST catalog%s refused: %s (HTTP %d)",
+	               login ? "" : "'s token endpoint", why, status);
 }
 
 static int get_token(struct metastore *m, json_t *login)
 {
 	_cleanup_buf_ struct buf body = BUF_INIT(URL_MAX);
 	_cleanup_json_ json_t *answer = NULL;
-	const char *server = metastore_property(m, "oauth2.server-uri"),
-		   *scope = metastore_property(m, "oauth2.scope");
-	struct str secret = str_of(metastore_property(m, "oauth2.credential")), id = STR_LIT("");
+	const char *server = metastore_oauth(m, "oauth2-server-uri"),
+		   *scope = metastore_oauth(m, "scope");
+	struct str secret = str_of(metastore_oauth(m, "credential")), id = STR_LIT("");
 	autofree char *own = metastore_join(data_text(login, "base"), "oauth/tokens");
 	if (!secret.len)
 		return 0;
@@ -91,6 +88,8 @@ static int get_token(struct metastore *m, json_t *login)
 	http_form_add(&body, "client_id", id);
 	http_form_add(&body, "client_secret", secret);
 	http_form_add(&body, "scope", str_of(*scope ? scope : "catalog"));
+	http_form_add(&body, "audience", str_of(metastore_oauth(m, "audience")));
+	http_form_add(&body, "resource", str_of(metastore_oauth(m, "resource")));
 	int rc = send_one(m, NULL,
 	                  (struct http_call){ .method = "POST",
 	                                      .url = *server ? server : own,
@@ -108,7 +107,7 @@ static int log_in(struct metastore *m, json_t **ret)
 {
 	autofree char *base = metastore_join(metastore_property(m, "uri"), "v1/");
 	_cleanup_json_ json_t *login = json_pack("{s:s, s:s}", "base", base, "token",
-	                                         metastore_property(m, "oauth2.token")),
+	                                         metastore_oauth(m, "token")),
 			      *config = NULL;
 	_cleanup_buf_ struct buf url = BUF_INIT(URL_MAX);
 	(void)buf_addf(&url, "%sconfig%s", base, *metastore_warehouse(m) ? "?warehouse=" : "");

@@ -7,6 +7,7 @@
 #include "engine/common/s3/list.h"
 #include "lib/data/base64.h"
 
+enum { TOKEN_MAX = 2048 };
 enum { ANSWER_MAX = 8 * 1024 * 1024, READ_IDLE_MS = 5000, WRITE_IDLE_MS = 20000 };
 
 int s3_client_new(const char *folder, struct s3_client **ret, struct err *err)
@@ -39,11 +40,26 @@ int s3_pause(int64_t ms, const struct s3_wait *wait, struct err *err)
 	return stopped(wait) ? err_set(err, -ECANCELED, "cancelled") : 0;
 }
 
-/* A POST can fail after its status was sent. */
+static int skip_entry(void *arg, const struct s3_xml_entry *entry)
+{
+	(void)arg, (void)entry;
+	return 0;
+}
+
+/* Known before any entry is passed on, so that another try repeats none. The usual end spares parsing a page twice. */
+static bool is_broken_listing(const struct s3_spec *spec, const struct http_reply *reply)
+{
+	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX);
+	return spec->lists && reply->status == 200 &&
+	       !str_ends(str_trim(buf_str(&reply->body)), "</ListBucketResult>") &&
+	       s3_xml_list(buf_str(&reply->body), skip_entry, NULL, &token, NULL) < 0;
+}
+
+/* A POST or a listing can fail after its status was sent. */
 static int status_of(const struct s3_spec *spec, const struct http_reply *reply)
 {
 	struct s3_xml_error e = { .code = "" };
-	if (reply->status == 200 && strcmp(spec->method, "POST") == 0)
+	if (reply->status == 200 && (spec->lists || strcmp(spec->method, "POST") == 0))
 		s3_xml_error(buf_str(&reply->body), &e);
 	return !*e.code ? reply->status : strcmp(e.code, "PreconditionFailed") == 0 ? 412 : 500;
 }
@@ -83,7 +99,8 @@ int s3_call(const struct s3_target *t, struct s3_spec spec, const struct s3_wait
 		reply->status = status_of(&spec, reply);
 		s3_count(wait, writes ? S3_PUTS : S3_GETS, 1);
 		s3_count(wait, S3_BYTES_WRITTEN, (int64_t)spec.body.len);
-		int64_t ms = s3_request_retry(t, spec.key, attempt, rc, reply, wait->by);
+		const int outcome = rc == 0 && is_broken_listing(&spec, reply) ? -ECONNRESET : rc;
+		int64_t ms = s3_request_retry(t, spec.key, attempt, outcome, reply, wait->by);
 		if (ms < 0)
 			return rc < 0 ? s3_request_fail(t, spec.key, rc, 0, str_of(""), err) : 0;
 		if (s3_pause(ms, wait, err) < 0)
@@ -153,7 +170,7 @@ static int list(struct s3_client *c, const struct s3_target *t, const char *pref
                 const char *after, bool deep, const struct s3_wait *wait, s3_xml_entry_fn fn,
                 void *arg, struct err *err)
 {
-	_cleanup_buf_ struct buf token = BUF_INIT(2048);
+	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX);
 	if (s3_in_folder(t))
 		return s3_local_list(c->folder, t, prefix, wait, fn, arg, err);
 	do {
@@ -162,9 +179,9 @@ static int list(struct s3_client *c, const struct s3_target *t, const char *pref
 		int rc = list_query(prefix, after, deep, buf_cstr(&token), &query, err);
 		if (rc < 0)
 			return rc;
-		const struct s3_spec spec = { .method = "GET",
-			                      .key = "",
-			                      .query = buf_cstr(&query) };
+		const struct s3_spec spec = {
+			.method = "GET", .key = "", .query = buf_cstr(&query), .lists = true
+		};
 		rc = s3_call(t, spec, wait, &reply, err);
 		if (rc < 0)
 			return rc;

@@ -17,6 +17,7 @@ enum {
 	EARLY_MS = 5 * 60 * 1000,
 	AGAIN_MS = 5000,
 	TEXT_MAX = 64 * 1024,
+	REASON_MAX = 300,
 	CACHED_MAX = 1000,
 	STACK_BYTES = 1024 * 1024
 };
@@ -30,9 +31,14 @@ struct ask {
 };
 
 /* They go into headers. */
-static bool copy(const char *from, char *to, size_t size)
+static int copy(const char *what, const char *from, char *to, size_t size, struct err *err)
 {
-	return !strpbrk(from, "\r\n") && (size_t)snprintf(to, size, "%s", from) < size;
+	if (strpbrk(from, "\r\n"))
+		return err_set(err, -EACCES, "the %s contains a line break", what);
+	if ((size_t)snprintf(to, size, "%s", from) >= size)
+		return err_set(err, -EACCES, "the %s has %zu bytes; the limit is %zu", what,
+		               strlen(from), size - 1);
+	return 0;
 }
 
 static int set_keys(struct ask *a, const char *access, const char *secret, const char *token,
@@ -42,11 +48,27 @@ static int set_keys(struct ask *a, const char *access, const char *secret, const
 	k->ends_ts = ends ? clock_real_ms() + (int64_t)2 * EARLY_MS : INT64_MAX;
 	if (ends)
 		(void)clock_from_rfc3339(ends, &k->ends_ts);
-	if (*access && *secret && copy(access, k->access, sizeof(k->access)) &&
-	    copy(secret, k->secret, sizeof(k->secret)) && copy(token, k->token, sizeof(k->token)))
-		return 0;
-	return err_set(a->err, -EACCES,
-	               "an access key and a secret key are wanted, each of one line");
+	if (!*access || !*secret)
+		return err_set(a->err, -EACCES,
+		               "the credentials lack an access key or a secret key");
+	if (copy("access key", access, k->access, sizeof(k->access), a->err) < 0 ||
+	    copy("secret key", secret, k->secret, sizeof(k->secret), a->err) < 0)
+		return -EACCES;
+	return copy("session token", token, k->token, sizeof(k->token), a->err);
+}
+
+/* STS answers in XML, ECS in JSON, and the Pod Identity agent in plain text. A statement may choose the STS endpoint, so its raw body is not shown. */
+static char *reason_of(struct str body, bool local)
+{
+	_cleanup_json_ json_t *json = NULL;
+	if (!local || str_starts(body, "<"))
+		return s3_xml_text(body, "Message");
+	if (data_json_parse(body, &json, NULL) == 0)
+		return s3_service_reason(json);
+	size_t n = 0;
+	while (n < body.len && n < REASON_MAX && body.p[n] >= ' ' && body.p[n] <= '~')
+		n++;
+	return str_dup((struct str){ body.p, n });
 }
 
 static int get(struct ask *a, const char *who, const struct s3_service *service,
@@ -58,7 +80,7 @@ static int get(struct ask *a, const char *who, const struct s3_service *service,
 		return err_wrap(a->err, "no credentials from %s", who);
 	if (a->reply.status == 200)
 		return 0;
-	autofree char *why = s3_xml_text(buf_str(&a->reply.body), "Message");
+	autofree char *why = reason_of(str_trim(buf_str(&a->reply.body)), service->local);
 	return err_set(a->err, -EACCES, "no credentials from %s: %s (HTTP %d)", who,
 	               *why ? why : "it refused", a->reply.status);
 }

@@ -5,7 +5,7 @@
  * container's endpoint (EKS Pod Identity, ECS), IMDSv2; their variables are the SDKs'. Each process fetches its own, so temporary
  * keys never travel, and a long query gets new ones.
  * Vended keys add ends (ms since 1970), prefix, others:[IDENTITY…]? for other prefixes, and renew:{url, token?, oauth:{url, form}?,
- * signer:IDENTITY?, service, region}.
+ * signer:IDENTITY?, service, region, headers?}.
  * Thread: safe; one thread fetches for all, and keys are cached until five minutes before they expire. Errors: -EACCES, or the network's. */
 #ifndef ROOST_ENGINE_S3_IDENTITY_H
 #define ROOST_ENGINE_S3_IDENTITY_H
@@ -14,7 +14,7 @@
 #include "lib/net/http_client.h"
 
 struct s3_keys {
-	char access[257], secret[1025], token[8192];
+	char access[257], secret[1025], token[16 * 1024 + 1];
 	int64_t ends_ts;
 };
 int s3_keys_get(const json_t *identity, struct s3_keys *ret, struct err *err);
@@ -46,9 +46,12 @@ struct s3_service {
 	const char *target; /* X-Amz-Target, or NULL */
 	bool once;  /* it changes something: tried again only when it was throttled or never sent */
 	bool local; /* on this machine: never through a proxy */
+	const json_t *headers; /* ["Name: value"…], which are not signed; or NULL */
 };
 /* With retries; any status is an answer. A signed URL's query is sorted. call: one header at most; its idle timeout is the first try's. */
 int s3_service_call(const struct s3_service *service, struct http_call call, struct http_reply *ret,
                     struct err *err);
+/* The explanation in a JSON error of Iceberg, OAuth 2 or AWS, or ""; malloc'd. */
+char *s3_service_reason(const json_t *answer);
 
 #endif

@@ -179,8 +179,8 @@ static const json_t *identity_for(const struct s3_target *t, const char *key)
 	return best ? best : t->identity;
 }
 
-static int build(const struct s3_target *t, const struct s3_spec *spec, struct s3_request *ret,
-                 struct err *err)
+static int build(const struct s3_target *t, const struct s3_spec *spec, int64_t now,
+                 struct s3_request *ret, struct err *err)
 {
 	_cleanup_buf_ struct buf path = BUF_INIT(URL_MAX);
 	_cleanup_buf_ struct buf url = BUF_INIT(URL_MAX);
@@ -196,7 +196,7 @@ static int build(const struct s3_target *t, const struct s3_spec *spec, struct s
 	if (rc < 0)
 		return rc;
 	host_header(t, &host);
-	s3_sign_date(clock_real_ms(), date);
+	s3_sign_date(now, date);
 	/* In the order that the signature asks for: by name. */
 	(void)snprintf(match, sizeof(match), "\"%s\"", str_of(spec->if_match).p);
 	const struct s3_sign_header possible[] = {
@@ -237,7 +237,7 @@ int s3_request_build(const struct s3_target *t, const struct s3_spec *spec, stru
 {
 	struct s3_target there = *t;
 	s3_region_find(t, &there.region, &there.endpoint);
-	int rc = build(&there, spec, ret, err);
+	int rc = build(&there, spec, s3_skew_now(t->endpoint), ret, err);
 	free(there.region);
 	free(there.endpoint);
 	return rc;
@@ -265,6 +265,14 @@ void s3_request_free(struct s3_request *r)
 	*r = (struct s3_request){ .url = NULL };
 }
 
+char *s3_error_code(const struct http_reply *reply)
+{
+	_cleanup_json_ json_t *json = NULL;
+	return data_json_parse(buf_str(&reply->body), &json, NULL) == 0
+	               ? xasprintf("%s%s", data_text(json, "__type"), data_text(json, "error.type"))
+	               : s3_xml_text(buf_str(&reply->body), "Code");
+}
+
 static int code_of(const char *name, int status)
 {
 	static const struct {
@@ -280,6 +288,9 @@ static int code_of(const char *name, int status)
 		{ "RequestTimeTooSkewed", -EACCES },
 		{ "PreconditionFailed", -ESTALE },
 		{ "SlowDown", -EAGAIN },
+		{ "Throttling", -EAGAIN },
+		{ "ThrottlingException", -EAGAIN },
+		{ "KMS.ThrottlingException", -EAGAIN },
 		{ "ServiceUnavailable", -EAGAIN },
 		{ "RequestTimeout", -ETIMEDOUT },
 	};
@@ -330,13 +341,13 @@ int s3_request_fail(const struct s3_target *t, const char *key, int rc, int stat
 int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *reply,
                          struct deadline by)
 {
+	autofree char *name = rc == 0 && reply->status == 400 ? s3_error_code(reply) : NULL;
+	const int code = rc == 0 ? code_of(str_of(name).p, reply->status) : 0;
 	/* 409: two conditional writes of one key have met, and S3 asks for another try. */
-	bool again =
-		reply->status == 409 ||
-		(reply->status == 400 && strstr(buf_cstr(&reply->body), "<Code>RequestTimeout<"));
+	bool again = reply->status == 409 || (name && (code == -ETIMEDOUT || code == -EAGAIN));
 	enum http_retry class = rc == 0 && again ? HTTP_RETRY_YES : http_retry_class(rc, reply);
 	/* Tries come in rounds, and only a round that ends throttled is followed by another. */
-	bool throttled = rc == 0 && (reply->status == 429 || reply->status == 503);
+	bool throttled = code == -EAGAIN;
 	if (class == HTTP_RETRY_NO || (rc == 0 && reply->status == 501) ||
 	    attempt + 1 >= S3_THROTTLED_TRIES || (!throttled && (attempt + 1) % S3_TRIES == 0))
 		return -1;
@@ -362,7 +373,8 @@ int64_t s3_request_retry(const struct s3_target *t, const char *key, unsigned at
 {
 	bool moved = rc == 0 && s3_region_learn(t, reply),
 	     renewed = rc == 0 && has_expired(reply) && s3_keys_expire(identity_for(t, key));
-	return (moved || renewed) && attempt < CORRECTIONS
+	bool skewed = rc == 0 && s3_skew_learn(t->endpoint, reply);
+	return (moved || renewed || skewed) && attempt < CORRECTIONS
 	               ? 0
 	               : s3_request_pause(attempt, rc, reply, by);
 }

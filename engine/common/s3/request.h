@@ -23,6 +23,7 @@ struct s3_spec { /* what to ask; all borrowed */
 	const char *md5; /* Content-MD5, or NULL */
 	struct str body; /* of s3_call(), which sets both checksums */
 	bool only_new, creates /* an object, so it names the encryption */;
+	bool lists;
 	size_t body_max; /* of the answer; 0: of a list's */
 };
 
@@ -38,6 +39,8 @@ int s3_request_sign(const struct s3_sign *sign, struct s3_request *r,
                     struct err *err); /* its headers alone */
 void s3_request_free(struct s3_request *r);
 
+/* AWS' name of the error in an XML or JSON body, or ""; malloc'd. */
+char *s3_error_code(const struct http_reply *reply);
 /* The error for an answer that is not the wanted one; rc, reply: as http_call() gave them. */
 int s3_request_fail(const struct s3_target *t, const char *key, int rc, int status, struct str body,
                     struct err *err);
@@ -45,7 +48,7 @@ int s3_request_fail(const struct s3_target *t, const char *key, int rc, int stat
  * asks for a minute and is ready in a second); negative: no further try. */
 int64_t s3_request_pause(unsigned attempt, int rc, const struct http_reply *reply,
                          struct deadline by);
-/* The same for S3, which also follows a redirect and renews expired credentials. */
+/* The same for S3, which also follows a redirect, corrects the clock and renews expired credentials. */
 int64_t s3_request_retry(const struct s3_target *t, const char *key, unsigned attempt, int rc,
                          const struct http_reply *reply, struct deadline by);
 /* How long a try may be silent. It grows, so that a slow service is heard in the end. */
@@ -68,5 +71,9 @@ void s3_pool_return(struct s3_client *c);
 bool s3_is_region(const char *name);
 bool s3_region_learn(const struct s3_target *t, const struct http_reply *reply);
 void s3_region_find(const struct s3_target *t, char **ret_region, char **ret_endpoint);
+
+/* skew.c. s3_skew_learn(): whether a signature with another time may succeed. s3_skew_now(): the time to sign with. */
+bool s3_skew_learn(const char *url, const struct http_reply *reply);
+int64_t s3_skew_now(const char *url);
 
 #endif

@@ -5,7 +5,13 @@
 #include "engine/common/s3/request.h"
 #include "lib/data/json.h"
 
-enum { URL_MAX = 16 * 1024, TRIES_UNREACHED = 3, IDLE_MS = 10 * 1000, ONCE_IDLE_MS = 60 * 1000 };
+enum {
+	URL_MAX = 16 * 1024,
+	TRIES_UNREACHED = 3,
+	TRIES_SKEWED = 3,
+	IDLE_MS = 10 * 1000,
+	ONCE_IDLE_MS = 60 * 1000
+};
 
 static int sign(const struct s3_service *s, const struct http_call *call, struct s3_request *ret,
                 struct err *err)
@@ -23,7 +29,7 @@ static int sign(const struct s3_service *s, const struct http_call *call, struct
 	(void)http_url_encode(*at == '/' ? (struct str){ at, strcspn(at, "?") } : STR_LIT("/"),
 	                      true, &path);
 	char date[S3_DATE_MAX], hash[S3_HASH_HEX];
-	s3_sign_date(clock_real_ms(), date);
+	s3_sign_date(s3_skew_now(call->url), date);
 	s3_sign_hash(call->body.p ? call->body : STR_LIT(""), hash);
 	struct s3_sign_header headers[5] = { { "host", host },
 		                             { "x-amz-content-sha256", hash },
@@ -33,12 +39,34 @@ static int sign(const struct s3_service *s, const struct http_call *call, struct
 		headers[n++] = (struct s3_sign_header){ "x-amz-security-token", keys->token };
 	if (s->target)
 		headers[n++] = (struct s3_sign_header){ "x-amz-target", s->target };
-	int rc = s3_request_sign(
-		&(struct s3_sign){ call->method, buf_cstr(&path), query ? query + 1 : "", headers,
-	                           n, hash, date, s->region, s->name, keys->access, keys->secret },
-		ret, err);
-	ret->list[n + 1] = call->headers ? call->headers[0] : NULL;
-	return rc;
+	return s3_request_sign(&(struct s3_sign){ call->method, buf_cstr(&path),
+	                                          query ? query + 1 : "", headers, n, hash, date,
+	                                          s->region, s->name, keys->access, keys->secret },
+	                       ret, err);
+}
+
+static bool has_header(const char *const *lines, const char *line)
+{
+	for (; *lines; lines++)
+		if (strncasecmp(*lines, line, strcspn(line, ":") + 1) == 0)
+			return true;
+	return false;
+}
+
+/* The array is malloc'd, and its lines are borrowed. */
+static const char **all_headers(const struct s3_request *r, const json_t *custom,
+                                const char *of_call)
+{
+	const char **all = (const char **)xcalloc(S3_REQUEST_HEADERS + json_array_size(custom) + 2,
+	                                          sizeof(*all));
+	size_t n = 0;
+	for (; r->list[n]; n++)
+		all[n] = r->list[n];
+	DATA_EACH(line, custom)
+		all[n++] = data_str(line).p;
+	if (of_call && !has_header(all, of_call))
+		all[n] = of_call;
+	return all;
 }
 
 /* AWS reports many transient errors with status 400. Returns the status that they stand for (botocore's retry rules). */
@@ -60,13 +88,9 @@ static int status_of(const struct http_reply *reply)
 		      { "InternalService", 500 },
 		      { "Retryable", 500 },
 		      { "ExpiredToken", 401 } };
-	_cleanup_json_ json_t *json = NULL;
 	if (reply->status != 400 && reply->status != 403)
 		return reply->status;
-	autofree char *code = data_json_parse(buf_str(&reply->body), &json, NULL) == 0
-	                              ? xasprintf("%s%s", data_text(json, "__type"),
-	                                          data_text(json, "error.type"))
-	                              : s3_xml_text(buf_str(&reply->body), "Code");
+	autofree char *code = s3_error_code(reply);
 	for (size_t i = 0; i < ARRAY_LEN(known); i++)
 		if (strstr(code, known[i].code))
 			return known[i].status;
@@ -85,7 +109,9 @@ int s3_service_call(const struct s3_service *service, struct http_call call, str
 		int rc = service->identity ? sign(service, &call, &request, err) : 0;
 		if (rc < 0)
 			return rc;
-		one.headers = service->identity ? request.list : call.headers;
+		autofree const char **headers = all_headers(&request, service->headers,
+		                                            call.headers ? *call.headers : NULL);
+		one.headers = headers;
 		one.bearer = service->identity ? NULL : call.bearer;
 		one.external = !service->local;
 		one.idle_timeout_ms =
@@ -97,6 +123,9 @@ int s3_service_call(const struct s3_service *service, struct http_call call, str
 		ret->status = status_of(ret);
 		if (ret->status == 401 && !attempt && s3_keys_expire(service->identity))
 			continue;
+		if (rc == 0 && service->identity && s3_skew_learn(call.url, ret) &&
+		    attempt < TRIES_SKEWED)
+			continue;
 		bool unreached = rc == -ECONNREFUSED || rc == -EHOSTUNREACH;
 		int64_t ms = s3_request_pause(attempt, rc, ret, call.by);
 		if (ms < 0 || ret->status == 409 ||
@@ -106,4 +135,16 @@ int s3_service_call(const struct s3_service *service, struct http_call call, str
 		if (s3_pause(ms, &wait, err) < 0)
 			return -ECANCELED;
 	}
+}
+
+char *s3_service_reason(const json_t *answer)
+{
+	static const char *const fields[] = { "error.message", "error", "error_description",
+		                              "message", "Message" };
+	_cleanup_buf_ struct buf text = BUF_INIT(URL_MAX);
+	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
+		if (*data_text(answer, fields[i]))
+			(void)buf_addf(&text, "%s%.*s", text.len ? ": " : "", ERR_MSG_MAX,
+			               data_text(answer, fields[i]));
+	return xstrdup(buf_cstr(&text));
 }

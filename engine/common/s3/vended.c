@@ -56,9 +56,13 @@ static int ask(const struct s3_service *service, struct http_call call, json_t *
 	call.by = deadline_in(RENEW_MS);
 	call.body_max = JSON_TEXT_MAX;
 	int rc = s3_service_call(service, call, &reply, err);
-	if (rc == 0 && reply.status != 200)
-		return err_set(err, -EACCES, "HTTP %d", reply.status);
-	return rc < 0 ? rc : data_json_parse(buf_str(&reply.body), ret, err);
+	if (rc < 0)
+		return rc;
+	rc = data_json_parse(buf_str(&reply.body), ret, err);
+	if (reply.status == 200)
+		return rc;
+	autofree char *why = s3_service_reason(*ret);
+	return err_set(err, -EACCES, "HTTP %d%s%s", reply.status, *why ? ": " : "", why);
 }
 
 int s3_vended_renew(const json_t *identity, json_t **ret, struct err *err)
@@ -66,7 +70,8 @@ int s3_vended_renew(const json_t *identity, json_t **ret, struct err *err)
 	const json_t *how = json_object_get(identity, "renew");
 	const struct s3_service service = { .identity = json_object_get(how, "signer"),
 		                            .name = data_text(how, "service"),
-		                            .region = data_text(how, "region") };
+		                            .region = data_text(how, "region"),
+		                            .headers = json_object_get(how, "headers") };
 	_cleanup_json_ json_t *login = NULL, *answer = NULL;
 	int rc = 0;
 	if (json_object_get(how, "oauth"))

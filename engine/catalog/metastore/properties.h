@@ -1,0 +1,16 @@
+/* The properties of an open external catalog. Thread: the metastore's. */
+#ifndef ROOST_ENGINE_METASTORE_PROPERTIES_H
+#define ROOST_ENGINE_METASTORE_PROPERTIES_H
+
+#include "engine/catalog/metastore/metastore.h"
+
+/* False if the property is unknown, belongs to another kind of metastore, or is overridden by another spelling. */
+bool metastore_obeys(const struct metastore *m, const char *key);
+
+/* Of a REST catalog. name is Iceberg's; StarRocks' spelling takes precedence. "": absent. */
+const char *metastore_oauth(const struct metastore *m, const char *name);
+bool metastore_is_signed(const struct metastore *m);
+/* ["Name: value"…] for all its requests; new. */
+json_t *metastore_headers(const struct metastore *m);
+
+#endif
