@@ -286,6 +286,49 @@ def test_conditions_match_the_partition_expressions_of_the_previous_release():
 
 
 @pytest.mark.long("faults")
+def test_partition_expressions_with_date_arithmetic_prune_after_an_upgrade():
+    expressions = ["if(day < DATE '2025-03-01' + INTERVAL 1 MONTH, 1, NULL)",
+                   "CASE WHEN day BETWEEN '2025-03-01' AND last_day(DATE '2025-03-01') THEN 1 END",
+                   "nullif(if(year(day) IN (year(DATE '2025-03-01'), 1999) AND k > 0, 1, 0), 0)",
+                   "length(if(date_sub(date_trunc('month', DATE '2025-03-09'), -40) > day, 'a', NULL))"]
+
+    def create(prefix):
+        for i, expression in enumerate(expressions):
+            e.sql(f"CREATE TABLE d.{prefix}{i} (k INT, day DATE) PARTITION BY ({expression})")
+            e.sql(f"INSERT INTO d.{prefix}{i} VALUES (1, '2025-03-31'), (2, '2026-04-01')")
+
+    with Mixed(release("1a3cc7bb"), fes=1, be=1) as e:
+        e.sql("CREATE DATABASE d")
+        create("old")
+        for name in "be0", "fe":
+            e.switch(name, BUILD)
+        create("new")
+        for prefix, (i, expression) in itertools.product(("old", "new"), enumerate(expressions)):
+            query = f"SELECT k FROM d.{prefix}{i} WHERE {expression} = 1"
+            assert "1/2" in str(e.sql(f"EXPLAIN {query}")), query
+            for _ in range(3):  # also from a cached plan
+                assert e.sql(query) == ((1,),)
+                assert (2,) in e.sql(query.replace("2025-03", "2026-04"))
+            with e.connect() as connection:
+                connection.query(f"ALTER TABLE d.{prefix}{i} DROP PARTITIONS WHERE {expression} IS NULL")
+                assert not connection.show_warnings()
+            assert e.sql(f"SELECT k FROM d.{prefix}{i}") == ((1,),)
+
+
+@pytest.mark.long("faults")
+def test_a_generated_column_with_date_arithmetic_is_checked_after_an_upgrade():
+    with Mixed(release("1a3cc7bb"), fes=1, be=1) as e:
+        e.sql("CREATE DATABASE d")
+        e.sql("CREATE TABLE d.t (k INT, day DATE, g DECIMAL(4, 0) AS if(day < last_day(DATE '2025-03-01'), CAST(k || '0' AS INT), 0))",
+              init_command="SET sql_mode = 'PIPES_AS_CONCAT'")
+        for build in e.build, BUILD:
+            for name in "be0", "fe":
+                e.switch(name, build)
+            with pytest.raises(pymysql.MySQLError, match="(?i)overflow|out of range"):
+                e.sql("INSERT INTO d.t VALUES (5000, '2025-01-01')", init_command="SET sql_mode = 'ERROR_IF_OVERFLOW'")
+
+
+@pytest.mark.long("faults")
 def test_materialized_views_with_float_and_wide_columns():
     total, part = "SELECT coalesce(sum(a), max(r)) v, b FROM d.t GROUP BY b", "SELECT max(b * f) v FROM d.t"
     with Mixed(release("8a75aafb"), fes=1, be=1) as e:

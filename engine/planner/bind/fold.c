@@ -5,7 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/planner/query/query.h"
+#include "engine/planner/bind/unfolded.h"
 #include "lib/data/json.h"
 
 /* Beyond these limits DuckDB computes the value, or its NULL or error. */
@@ -198,14 +198,14 @@ bool bind_may_fold(json_t *tree)
 	return ast_walk(tree, stop_at_computed, NULL, NULL) < 0;
 }
 
-bool bind_fold(json_t *e, struct types_type *type, struct types_type other)
+bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other)
 {
 	const bool time = types_is_time(*type) && types_is_time(other);
 	if (!time && !(types_is_integer(*type) && types_is_integer(other)))
 		return false;
 	const struct value v = computed(e);
 	if (!time && v.kind == NUMBER) {
-		plan_become(e, ast_new_int(v.n));
+		bind_replace_folded(q, e, ast_new_int(v.n));
 		*type = types_number(plan_constant(e, "INTEGER"));
 		return true;
 	}
@@ -213,7 +213,7 @@ bool bind_fold(json_t *e, struct types_type *type, struct types_type other)
 		return false;
 	char text[TYPES_TIME_TEXT];
 	types_time_text(v.n, v.n % DAY == 0, text);
-	plan_become(e, ast_new_string(text));
+	bind_replace_folded(q, e, ast_new_string(text));
 	*type = types_of(TYPES_VARCHAR);
 	return true;
 }

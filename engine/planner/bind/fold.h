@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "engine/common/types/types.h"
+#include "engine/planner/query/query.h"
 
 /* A flag beside BIND_WRAPS, for the query of a materialized view. Its refresh state has a digest of the bound query and lists the files
  * that pruning left, so both must stay as in 0.3.4: date arithmetic is not folded, and year() prunes no external files. */
@@ -16,7 +16,7 @@ enum { BIND_AS_STORED = 1 << 8 };
 /* Whether a bound tree has an expression that bind_fold() can compute. */
 bool bind_may_fold(json_t *tree);
 /* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
-bool bind_fold(json_t *e, struct types_type *type, struct types_type other);
+bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other);
 /* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */
 bool bind_has_nullable_constant(const json_t *select);
 /* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can

@@ -13,6 +13,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/assign.h"
 #include "engine/planner/bind/fold.h"
+#include "engine/planner/bind/unfolded.h"
 #include "engine/common/types/parts.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/sketch.h"
@@ -503,6 +504,9 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 		rc = ast_walk(q->node, finish, &t, err);
 	if (rc == 0)
 		rc = check_depth(&t);
+	if (rc == 0)
+		bind_match_unfolded(q);
+	json_decref(TAKE_PTR(q->folded));
 	if (rc == 0 && catalog->check_types)
 		catalog->check_types(catalog->files_arg, probes);
 	map_free(t.columns);

@@ -161,8 +161,8 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
 		return 0;
 	}
-	if (folds(t) && !bind_fold(b, &y, x))
-		(void)bind_fold(a, &x, y);
+	if (folds(t) && !bind_fold(t->q, b, &y, x))
+		(void)bind_fold(t->q, a, &x, y);
 	accept_parameters(t, use, &a, 1, y);
 	accept_parameters(t, use, &b, 1, x);
 	bind_typed_warn(t, a, x, y);
@@ -199,13 +199,13 @@ static void convert_member(json_t *e, struct types_type from, struct types_type 
 }
 
 /* Beside a number or a string, folding changes the result, so a materialized view must fold as queries do. */
-static void fold_mixed(json_t **items, struct types_type *types, size_t n)
+static void fold_mixed(struct typed *t, json_t **items, struct types_type *types, size_t n)
 {
 	bool mixed = false;
 	for (size_t i = 1; i < n; i++)
 		mixed |= !types_is_time(types[i]) && types[i].kind != TYPES_NULL;
 	for (size_t i = 1; mixed && types_is_time(types[0]) && i < n; i++)
-		if (bind_fold(items[i], &types[i], types[0]))
+		if (bind_fold(t->q, items[i], &types[i], types[0]))
 			bind_take_type(items[i], &types[i], types[0]);
 }
 
@@ -227,13 +227,13 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
 		if (folds(t))
-			(void)bind_fold(items[i], &types[i], types[0]);
+			(void)bind_fold(t->q, items[i], &types[i], types[0]);
 		bind_typed_warn(t, items[0], types[0], types[i]);
 		bind_typed_warn(t, items[i], types[i], types[0]);
 		bind_take_type(items[i], &types[i], types[0]);
 	}
 	if (!t->keeps_constants && !folds(t))
-		fold_mixed(items, types, n);
+		fold_mixed(t, items, types, n);
 	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
 	for (size_t i = 1; i < n; i++)

@@ -74,6 +74,8 @@ static bool open_tables(const struct plan_query *from, const struct bind_catalog
 		q->n_tables++;
 		if (q->tables[i]->id != old->id || q->tables[i]->schema != old->schema)
 			return false;
+		memcpy(q->tables[i]->folded_digests, old->folded_digests,
+		       sizeof(old->folded_digests));
 	}
 	return true;
 }

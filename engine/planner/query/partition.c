@@ -100,6 +100,14 @@ int64_t plan_row_digest(const struct plan_scan *s, const json_t *node)
 	return (int64_t)(str_hash(str_of(text), 0) >> 1);
 }
 
+bool plan_is_partition_digest(const struct plan_table *t, size_t column, int64_t digest)
+{
+	const json_t *c = json_array_get(json_object_get(t->partitions->by, "columns"), column);
+	return digest == data_get_int(c, "expression.digest", -1) ||
+	       (digest && column < ARRAY_LEN(t->folded_digests) &&
+	        digest == t->folded_digests[column]);
+}
+
 static int use_old_parser(void *found, json_t *node, struct err *err)
 {
 	(void)err;
@@ -132,7 +140,7 @@ static bool is_element(const struct plan_scan *s, const json_t *node, struct met
 		if ((found && !ret->source) ||
 		    (plain ? strcasecmp(ast_str(c, "name"), name) != 0 : !e))
 			continue;
-		if (!plain && data_get_int(e, "digest", -1) != plan_row_digest(s, node)) {
+		if (!plain && !plan_is_partition_digest(s->table, c_at, plan_row_digest(s, node))) {
 			if (!matches_old_parser(s, node, e))
 				continue;
 			*early = (struct meta_condition){ c_at, ast_str(e, "type"), .op = META_LESS,

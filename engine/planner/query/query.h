@@ -14,6 +14,7 @@
 #include <jansson.h>
 
 #include "engine/catalog/state/meta.h"
+#include "engine/catalog/state/state.h"
 #include "engine/common/types/types.h"
 #include "lib/base/map.h"
 #include "lib/base/str.h"
@@ -87,6 +88,8 @@ struct plan_table { /* a table as it was when the query was bound */
 	VEC(struct plan_vector) vectors; /* sorted; tablets and objects list only data files */
 	bool derives;  /* of a key table: scans do not use its stored delete vectors */
 	bool inverted; /* scans return only the rows that delete vectors hide */
+	/* By partition column: another plan_row_digest() of its expression (bind/unfolded.h), or 0. */
+	int64_t folded_digests[META_PARTITION_COLUMNS_MAX];
 };
 struct plan_table *plan_table_copy(const struct meta_table *t);
 /* The part of a copy that loads change: version, size, partitions and files. */
@@ -132,6 +135,7 @@ struct plan_query {
 	json_t *warnings;  /* [message…] about constants that cannot be converted, or NULL */
 	bool may_wrap;     /* after an overflow, it would run again with other arithmetic */
 	struct map *texts; /* of those that hold others, each to itself */
+	json_t *folded; /* while it is bound: the expressions that literals have replaced, or NULL */
 };
 struct plan_query *plan_query_new(void);
 void plan_query_free(struct plan_query *q);
@@ -150,6 +154,8 @@ enum meta_rows *plan_judge_partitions(const struct plan_scan *s,
 /* A copy that names the scan's columns alone, which are added to `of`; and a number that equal ones have in common. */
 json_t *plan_row_expression(const struct plan_scan *s, const json_t *node, json_t *of);
 int64_t plan_row_digest(const struct plan_scan *s, const json_t *node);
+/* Whether an expression with that digest gives the values of this partition column. */
+bool plan_is_partition_digest(const struct plan_table *t, size_t column, int64_t digest);
 /* Whether it is what partitions, or the first column of that, or the date_trunc() of either. */
 bool plan_partition_column(const struct plan_scan *s, const json_t *node,
                            struct meta_condition *ret);

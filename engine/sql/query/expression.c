@@ -4,6 +4,7 @@
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/planner/bind/fold.h"
 #include "engine/planner/query/kernels.h"
 #include "engine/planner/rewrite/block.h"
 #include "engine/catalog/state/level.h"
@@ -46,13 +47,14 @@ static bool is_alone(json_t *node)
 
 static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool lasting)
 {
-	const struct bind_catalog catalog = { .table = row_table,
-		                              .arg = columns,
-		                              .overflow = BIND_UNCHECKED,
-		                              .is_row = true,
-		                              .sketches = q->sketches,
-		                              .raises = !lasting &&
-		                                        q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW };
+	const struct bind_catalog catalog = {
+		.table = row_table,
+		.arg = columns,
+		.overflow = BIND_UNCHECKED | (q->cx->overflow & BIND_AS_STORED),
+		.is_row = true,
+		.sketches = q->sketches,
+		.raises = !lasting && q->cx->modes & SQL_MODE_ERROR_IF_OVERFLOW
+	};
 	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
 	q->stored = true;
 	int rc = sql_query_parse_text(q, db, q->cx->modes, str_of(text), &q->ast);
@@ -222,8 +224,11 @@ static unsigned defining_modes(const struct sql_query_context *cx, json_t *colum
 	static const unsigned others[] = { SQL_MODE_PIPES_AS_CONCAT, SQL_MODE_DOUBLE_EXPONENTS,
 		                           SQL_MODE_PIPES_AS_CONCAT | SQL_MODE_DOUBLE_EXPONENTS };
 	const unsigned modes = cx->modes & ~(unsigned)SQL_MODE_STANDARD;
+	struct sql_query_context unfolded = *cx;
+	unfolded.overflow |= BIND_AS_STORED;
 	for (size_t i = 0; i < ARRAY_LEN(others); i++)
-		if (is_defined_under(*cx, modes ^ others[i], columns, column))
+		if (is_defined_under(*cx, modes ^ others[i], columns, column) ||
+		    is_defined_under(unfolded, modes ^ others[i], columns, column))
 			return modes ^ others[i];
 	return modes;
 }

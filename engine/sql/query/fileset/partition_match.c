@@ -72,7 +72,7 @@ static json_t *expression_as_column(void *arg, json_t *node)
 		if (!json_object_get(c, "expression"))
 			continue;
 		int64_t digest = plan_row_digest(s, node);
-		bool outdated = digest != data_get_int(c, "expression.digest", -1);
+		bool outdated = !plan_is_partition_digest(s->table, c_at, digest);
 		if (outdated && digest != m->digests[c_at])
 			continue;
 		m->outdated[c_at] |= outdated;
