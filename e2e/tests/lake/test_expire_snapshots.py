@@ -9,7 +9,7 @@ from pyiceberg.table import StaticTable
 from faults_fixture import rng, rounds
 from lake_fixture import Lake, parquet, properties
 
-ALL = "older_than = now() + INTERVAL 1 DAY"
+ALL = "older_than = now(6)"
 
 
 @pytest.fixture(scope="module")
@@ -177,6 +177,18 @@ def test_a_task_expires_beside_inserts(lake):
             write.result()
     assert t.rows() == list(range(10))
     assert t.stored() >= t.needed()
+
+
+def test_a_doubtful_time_is_not_silent(lake):
+    t = Table(lake, "folder", "doubtful", 3)
+    for time in "'68.12.26'", "681226", "concat('68/12/', 26)":
+        lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots({time})", "future time in 2068")
+    for time in "' 2015-03-26'", "20150326", "DATE '2015-03-26'":
+        assert t.expire(time) == (0, ())
+    for time, count, reason in ("'15.03.26'", 0, "read as 2015"), ("now() + INTERVAL 1 DAY", 2, "in the future"):
+        expired, (warning,) = t.expire(time)
+        assert expired == count
+        assert reason in warning[2]
 
 
 def test_refusals(lake):

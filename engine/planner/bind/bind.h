@@ -63,9 +63,11 @@ struct bind_catalog { /* where tables come from */
 	                  struct err *err);
 	/* The start of the session's day, on which a TIME becomes a DATETIME, in microseconds. NULL: 1970-01-01. */
 	int (*today)(void *arg, int64_t *ret, struct err *err);
+	/* The text of a bound constant expression, malloc'd; NULL if it is NULL or fails. For warnings; may be NULL. */
+	char *(*compute)(void *arg, json_t *constant);
 	/* For tests; may be NULL. Gets [{expression, type}…], over a relation BIND_PROBED whose columns are named after their types. */
 	void (*check_types)(void *arg, const json_t *probes);
-	void *files_arg; /* of these five */
+	void *files_arg; /* of these six */
 	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
 	unsigned overflow; /* BIND_WRAPS and the like */
 	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */

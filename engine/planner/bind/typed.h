@@ -33,6 +33,7 @@ struct typed {
 	const json_t *widened;         /* the latest cast, if it is of an integer below BIGINT */
 	const struct typed_call *call; /* whose body is being bound */
 	size_t calls;                  /* that got a body so far */
+	size_t computed;               /* constants that the catalog has computed so far */
 	size_t wrapped;                /* names given to queries that were put into others */
 	size_t trials;                 /* bindings of recursive parts so far */
 	json_t *probes;                /* for the catalog's check_types, or NULL */
@@ -147,8 +148,8 @@ int bind_typed_defined(const struct typed_call *c, const struct plan_defined *f,
 /* typed_check.c: refuses arguments of a kind that the function does not take. */
 int bind_typed_check(const struct typed_call *c, const char *name);
 /* Adds a warning to the query if e is a constant, of type `from`, that is no value of the type `to`. */
-void bind_typed_warn(struct typed *t, const json_t *e, struct types_type from,
-                     struct types_type to);
+void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct types_type to);
+void bind_typed_warn_value(struct typed *t, const char *text, struct types_type to);
 void bind_typed_add_warning(struct typed *t, const char *message);
 /* A copy of the call, of another function. */
 json_t *bind_typed_renamed(const json_t *e, const char *name);

@@ -6,6 +6,7 @@
 #include "engine/common/types/names.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/macro.h"
@@ -96,15 +97,14 @@ static const char *cast_to_time(const struct typed_call *c)
 	                "1000000))[1]";
 }
 
-/* As in MySQL, fields have no sign, and the hours include those of whole days. */
+/* The arithmetic on its microseconds. As in MySQL, fields have no sign, and the hours include those of whole days. */
 static const char *field_of_time(const char *name)
 {
 	static const char *const fields[][2] = {
-		{ "hour", "(t) -> abs(t) // 3600000000" },
-		{ "minute", "(t) -> abs(t) // 60000000 % 60" },
-		{ "second", "(t) -> abs(t) // 1000000 % 60" },
-		{ "microsecond", "(t) -> abs(t) % 1000000" },
-		{ "roost_time_to_sec", "(t) -> t // 1000000" },
+		{ "hour", " // 3600000000" },
+		{ "minute", " // 60000000 % 60" },
+		{ "second", " // 1000000 % 60" },
+		{ "microsecond", " % 1000000" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
 		if (str_caseeqs(str_of(name), fields[i][0]))
@@ -135,19 +135,76 @@ static bool extreme_with_literals(const struct typed_call *c, struct types_type 
 	return true;
 }
 
+static bool may_hold_time(const struct typed_call *c, size_t i)
+{
+	return c->types[i].kind == TYPES_VARCHAR &&
+	       (!plan_constant(c->args[i], "STRING") || is_time_literal(c->args[i]));
+}
+
+/* Tables store a TIME as a string, so each value decides. As a DATETIME, 08:11:12 would be 2008-11-12. */
+static bool take_field(const struct typed_call *c, size_t i, const char *unit,
+                       struct types_type *ret)
+{
+	autofree char *macro = NULL;
+	if (is_time_literal(c->args[i]))
+		convert(c, i, TYPES_TIME);
+	if (c->types[i].kind == TYPES_TIME)
+		macro = xasprintf("(t) -> abs(t)%s", field_of_time(unit));
+	else if (may_hold_time(c, i))
+		macro = xasprintf("(s) -> coalesce(abs(roost_duration_micros(s))%s, "
+		                  "date_part('%s', roost_time(s)))",
+		                  field_of_time(unit), unit);
+	else
+		return false;
+	plan_become(c->e, sql_macro(macro, json_pack("[O]", c->args[i])));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+/* The same for the roost_units() in the body of timediff(). */
+static bool difference_of_texts(const struct typed_call *c, struct types_type *ret)
+{
+	if (!c->t->call || strcmp(ast_call_name(c->t->call->e), "timediff") != 0)
+		return false;
+	for (size_t i = 1; i <= 2; i++)
+		if (c->types[i].kind == TYPES_TIME && is_time_literal(c->args[3 - i]))
+			convert(c, i, TYPES_VARCHAR);
+	if (!may_hold_time(c, 1) || !may_hold_time(c, 2))
+		return false;
+	plan_become(c->e, sql_macro("(a, b) -> coalesce((roost_duration_micros(b) - "
+	                            "roost_duration_micros(a)) // 1000000, "
+	                            "roost_units('seconds', roost_time(a), roost_time(b)))",
+	                            json_pack("[O,O]", c->args[1], c->args[2])));
+	*ret = types_of(TYPES_BIGINT);
+	return true;
+}
+
+static void check_parsed(const struct typed_call *c)
+{
+	const char *text = plan_constant(c->args[0], "STRING"),
+		   *format = plan_constant(c->args[1], "STRING");
+	if (text && format &&
+	    !types_parse_mysql_time(str_of(text), str_of(format), &(int64_t){ 0 }))
+		bind_typed_warn_value(c->t, text, types_of(TYPES_DATETIME));
+}
+
 bool bind_time_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	if (bind_is_one_of(name, "greatest least"))
 		return extreme_with_literals(c, ret);
+	if (strcmp(name, "roost_units") == 0)
+		return difference_of_texts(c, ret);
+	if (strcmp(name, "roost_str_to_date") == 0)
+		check_parsed(c);
 	const size_t at = strcmp(name, "date_part") == 0;
 	if (c->n != at + 1)
 		return false;
 	const char *unit = at ? plan_constant(c->args[0], "STRING") : name;
-	if (field_of_time(unit) && strcmp(name, "roost_time_to_sec") != 0 &&
-	    is_time_literal(c->args[at]))
-		convert(c, at, TYPES_TIME);
-	const char *field = c->types[at].kind == TYPES_TIME ? field_of_time(unit) : NULL;
-	const char *macro = field;
+	if (field_of_time(unit))
+		return take_field(c, at, unit, ret);
+	const bool counts =
+		c->types[0].kind == TYPES_TIME && strcmp(name, "roost_time_to_sec") == 0;
+	const char *macro = counts ? "(t) -> t // 1000000" : NULL;
 	if (strcmp(name, "roost_clock") == 0)
 		macro = cast_to_time(c);
 	if (strcmp(name, "roost_seconds_time") == 0)
@@ -155,7 +212,7 @@ bool bind_time_call(const struct typed_call *c, const char *name, struct types_t
 	if (!macro)
 		return false;
 	plan_become(c->e, sql_macro(macro, json_pack("[O]", c->args[at])));
-	*ret = types_of(field ? TYPES_BIGINT : TYPES_TIME);
+	*ret = types_of(counts ? TYPES_BIGINT : TYPES_TIME);
 	return true;
 }
 

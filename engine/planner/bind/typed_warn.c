@@ -4,10 +4,13 @@
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
 enum { WARNINGS_MAX = 64, QUOTED_MAX = 128, UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
+enum { COMPUTED_MAX = 16, NODES_MAX = 512 };
 
 static bool text_converts(struct str text, struct types_type to)
 {
@@ -21,22 +24,72 @@ static bool text_converts(struct str text, struct types_type to)
 	return !(types_is_numeric(to) || to.kind == TYPES_DECIMAL256) || types_real_of(text, &real);
 }
 
-/* The text of a constant that does not convert; NULL for anything else. */
-static const char *unconvertible(const json_t *e, struct types_type from, struct types_type to)
+static int stop_at_variable(void *count, json_t *node, struct err *err)
 {
-	const char *text = plan_constant(e, "STRING");
-	int64_t number = 0, micros = 0;
-	if (text)
-		return from.kind == TYPES_VARCHAR && !text_converts(str_of(text), to) ? text : NULL;
-	return types_is_time(to) && ast_int(e, &number) && !types_time_of_number(number, &micros)
-	               ? plan_constant(e, "INTEGER")
-	               : NULL;
+	const struct plan_function *f = plan_function_of(node);
+	(void)err;
+	return -(++*(int *)count > NODES_MAX ||
+	         json_array_size(json_object_get(node, "column_names")) > 1 ||
+	         bind_is_one_of(ast_class(node), "SLOT SUBQUERY WINDOW") ||
+	         (f && f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_VOLATILE)));
 }
 
-void bind_typed_warn(struct typed *t, const json_t *e, struct types_type from, struct types_type to)
+static int stop_at_argument(void *arg, json_t *node, struct err *err)
 {
-	const char *text = unconvertible(e, from, to);
-	if (!text || json_array_size(t->q->warnings) >= WARNINGS_MAX)
+	(void)arg;
+	(void)err;
+	return -ast_is(node, "ARGUMENT");
+}
+
+/* The text of a constant expression, malloc'd; NULL for any other. Each costs a call of the FE's executor. */
+static char *computed(struct typed *t, json_t *e)
+{
+	if (!t->catalog->compute || t->computed == COMPUTED_MAX ||
+	    ast_walk(e, stop_at_variable, &(int){ 0 }, NULL) < 0 ||
+	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0))
+		return NULL;
+	t->computed++;
+	return t->catalog->compute(t->catalog->files_arg, e);
+}
+
+/* A computed number needs a four-digit year: 2026/02/01 is 1013, which would pass as 2000-10-13. */
+static bool is_full_date(const char *number)
+{
+	double real = 0;
+	return types_real_of(str_of(number), &real) && real >= 1e7 && real < 1e14 &&
+	       types_time_of_number((int64_t)real, &(int64_t){ 0 });
+}
+
+/* The text of a constant that does not convert, malloc'd; NULL for anything else. */
+static char *unconvertible(struct typed *t, json_t *e, struct types_type from, struct types_type to)
+{
+	const bool is_text = from.kind == TYPES_VARCHAR;
+	const char *text = plan_constant(e, "STRING");
+	int64_t number = 0;
+	if (text)
+		return is_text && !text_converts(str_of(text), to) ? xstrdup(text) : NULL;
+	if (!types_is_time(to) || !(is_text || types_is_numeric(from)))
+		return NULL;
+	if (ast_int(e, &number))
+		return types_time_of_number(number, &(int64_t){ 0 })
+		               ? NULL
+		               : xstrdup(plan_constant(e, "INTEGER"));
+	autofree char *value = computed(t, e);
+	return !value || (is_text ? text_converts(str_of(value), to) : is_full_date(value))
+	               ? NULL
+	               : TAKE_PTR(value);
+}
+
+void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct types_type to)
+{
+	autofree char *text = unconvertible(t, e, from, to);
+	if (text)
+		bind_typed_warn_value(t, text, to);
+}
+
+void bind_typed_warn_value(struct typed *t, const char *text, struct types_type to)
+{
+	if (json_array_size(t->q->warnings) >= WARNINGS_MAX)
 		return;
 	size_t len = strnlen(text, QUOTED_MAX);
 	while (len && ((unsigned char)text[len] & UTF8_MASK) == UTF8_CONTINUATION)

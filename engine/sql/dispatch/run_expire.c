@@ -2,6 +2,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/warnings.h"
+#include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -15,21 +16,54 @@ static int evaluate(struct sql_session *s, const char *expression, int64_t *ret,
 	return rc;
 }
 
+/* of_time: an expression over the argument as it was given, and as the DATETIME t. */
+static int evaluate_time(struct sql_session *s, const char *of_time, const char *given,
+                         int64_t *ret, struct err *err)
+{
+	autofree char *query = xasprintf(
+		"(SELECT %s FROM (SELECT (%s) given, CAST((%s) AS DATETIME) t) older_than)",
+		of_time, given, given);
+	return evaluate(s, query, ret, err);
+}
+
+/* Scripts use a future time to keep only retain_last snapshots. With a two-digit year it is a misread day, as in '31.12.26'. */
+static int read_older_than(struct sql_session *s, const char *given, int64_t *ret_ms,
+                           struct err *err)
+{
+	int64_t guessed_year = 0;
+	if (evaluate_time(s,
+	                  "unix_timestamp(t) * 1000 + CAST(date_format(t, '%f') AS INT) DIV 1000",
+	                  given, ret_ms, err) < 0 ||
+	    evaluate_time(s, "if(starts_with(trim(given), year(t)), 0, year(t))", given,
+	                  &guessed_year, err) < 0)
+		return err->code;
+	if (!*ret_ms)
+		return err_set(err, SQL_ERR(1064),
+		               "older_than must be a DATETIME after 1970-01-01 00:00:00");
+	const bool future = *ret_ms > clock_real_ms();
+	if (guessed_year && future)
+		return err_set(err, SQL_ERR(1292),
+		               "older_than has a two-digit year and would be a future time in %d; "
+		               "write it as 'YYYY-MM-DD'",
+		               (int)guessed_year);
+	if (guessed_year)
+		sql_warn(s, 1292,
+		         "older_than has a two-digit year, which was read as %d; write it as "
+		         "'YYYY-MM-DD'",
+		         (int)guessed_year);
+	if (future)
+		sql_warn(s, 1292, "older_than is in the future, so it retains no snapshot");
+	return 0;
+}
+
 static int read_arguments(struct sql_session *s, const json_t *given, struct lake_expiry *e,
                           struct err *err)
 {
 	const char *older_than = data_get_str(given, "older_than"),
 		   *retain_last = data_get_str(given, "retain_last");
-	autofree char *millis = xasprintf(
-		"(SELECT unix_timestamp(t) * 1000 + CAST(date_format(t, '%%f') AS INT) DIV "
-		"1000 FROM (SELECT CAST((%s) AS DATETIME) t) older_than)",
-		str_of(older_than).p);
-	if ((older_than && evaluate(s, millis, &e->older_than_ms, err) < 0) ||
+	if ((older_than && read_older_than(s, older_than, &e->older_than_ms, err) < 0) ||
 	    (retain_last && evaluate(s, retain_last, &e->retain_last, err) < 0))
 		return err->code;
-	if (older_than && !e->older_than_ms)
-		return err_set(err, SQL_ERR(1064),
-		               "older_than must be a DATETIME after 1970-01-01 00:00:00");
 	if (retain_last && !e->retain_last)
 		return err_set(err, SQL_ERR(1064), "retain_last must be a positive integer");
 	return 0;

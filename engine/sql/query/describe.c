@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/common/exec/exec.h"
+#include "engine/common/level.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/dialect/mode.h"
@@ -212,6 +213,20 @@ static void check_types(void *query, const json_t *probes)
 	sql_check_types(q->cx->server->parser, probes);
 }
 
+static char *compute(void *query, json_t *constant)
+{
+	struct exec *parser = ((const struct sql_query *)query)->cx->server->parser;
+	json_t *value = ast_new_cast(plan_lower(constant, FEATURE_LEVEL_SUPPORTED), "VARCHAR");
+	_cleanup_json_ json_t *inputs = json_array(), *tree = ast_new_statement(ast_new_select(
+							      json_pack("[o]", value), NULL, NULL));
+	autofree char *sql = NULL, *text = NULL;
+	struct err err = ERR_INIT; /* the query fails by itself */
+	if (exec_deparse(parser, tree, &sql, &err) < 0 ||
+	    exec_count(parser, inputs, sql, &text, &err) < 0)
+		return NULL;
+	return *text ? TAKE_PTR(text) : NULL;
+}
+
 struct bind_catalog sql_query_catalog(struct sql_query *q)
 {
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
@@ -228,6 +243,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.partitions = sql_partitions_view;
 	catalog.files_arg = q;
 	catalog.today = today;
+	catalog.compute = compute;
 	catalog.check_types = types_are_checked() ? check_types : NULL;
 	if (q->cx->session) {
 		catalog.may = sql_may_read;
