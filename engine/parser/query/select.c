@@ -1,5 +1,6 @@
 #include "engine/parser/query/parse_priv.h"
 
+#include "engine/parser/ast/convert.h"
 #include "engine/parser/dialect/mode.h"
 
 bool qp_begins_query(const struct sql_token *t)
@@ -229,6 +230,16 @@ json_t *qp_orders(struct qp *p)
 	return orders;
 }
 
+/* MySQL has no OFFSET without LIMIT, so clients send LIMIT 18446744073709551615. */
+static json_t *within_bigint(json_t *count)
+{
+	const char *digits = plan_constant(count, "INTEGER");
+	if (!digits || *digits == '-' || ast_int(count, &(int64_t){ 0 }))
+		return count;
+	json_decref(count);
+	return ast_new_int(INT64_MAX);
+}
+
 /* NULL: there is none. */
 static json_t *limit_clause(struct qp *p)
 {
@@ -250,7 +261,9 @@ static json_t *limit_clause(struct qp *p)
 			limit = qp_at(p, "ROW ROWS") ? ast_new_int(1) : qp_value(p);
 			qp_expect(p, qp_at(p, "ROW") ? "ROW ONLY" : "ROWS ONLY");
 		} else {
-			return limit || offset ? ast_new_limit(limit, offset) : NULL;
+			return limit || offset
+			               ? ast_new_limit(within_bigint(limit), within_bigint(offset))
+			               : NULL;
 		}
 	}
 }

@@ -291,16 +291,16 @@ int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink 
 int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                   struct err *err)
 {
-	_cleanup_buf_ struct buf limited = BUF_INIT(SQL_TEXT_MAX);
-	struct str text = st->query;
-	if (sql_variables_limit(s, text, &limited))
-		text = (struct str){ buf_cstr(&limited), limited.len };
-	int rc = sql_local_select(s, text, sink, err);
+	int rc = sql_local_select(s, st->query, sink, err);
 	if (rc != SQL_NOT_MINE)
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
 	cx.rewrites = sql_session_rewrites(s);
-	return sql_query_run(&cx, text, SQL_QUERY_SELECT, sink, err);
+	const char *limit = map_get(s->variables, "sql_select_limit");
+	autofree char *limited = limit ? xasprintf("%s\002%s", sql_query_scope(&cx), limit) : NULL;
+	cx.scope = limited ? limited : cx.scope;
+	cx.limited = limited != NULL;
+	return sql_query_run(&cx, st->query, SQL_QUERY_SELECT, sink, err);
 }
 
 int sql_run_explain(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -320,6 +320,7 @@ int sql_local_select(struct sql_session *s, struct str sql, struct sql_sink *sin
 	int rc = qp_parse(sql, &options, &node, err);
 	if (rc < 0)
 		return rc;
+	sql_variables_limit(s, node);
 	bool literal = data_is(node, "from_table.type", "EMPTY") &&
 	               json_is_null(json_object_get(node, "having")) &&
 	               json_is_null(json_object_get(node, "qualify")) &&

@@ -98,11 +98,9 @@ static void variables_as_values(void **state)
 	check(f, "select @i, @d, @t, @n, @`a b`, @w",
 	      "@i,@d,@t,@n,@`a b`,@w\n5,1.50,it's,NULL,5,on\n");
 	check(f, "select @none, @@global.wait_timeout w", "@none,w\nNULL,28800\n");
-	check(f, "set sql_select_limit = 3", "OK 0 ");
-	check(f, "select a from t -- all", "OK 0 planned");
-	assert_non_null(strstr(planned.p, "|select a from t LIMIT 3"));
-	check(f, "select a from t limit 9", "OK 0 planned");
-	assert_non_null(strstr(planned.p, "|select a from t limit 9"));
+	check(f, "set sql_select_limit = 0", "OK 0 ");
+	check(f, "select 1 a -- all", "a\n");
+	check(f, "select 1 a limit 9", "a\n1\n");
 	check(f, "set sql_select_limit = default", "OK 0 ");
 }
 

@@ -137,8 +137,11 @@ int sql_query_take_tree(struct sql_query *q, struct str sql, const json_t *tree)
 
 int sql_query_parse(struct sql_query *q)
 {
-	return sql_query_parse_text(q, q->cx->db ? q->cx->db : "", q->cx->modes, buf_str(&q->text),
-	                            &q->ast);
+	const int rc = sql_query_parse_text(q, q->cx->db ? q->cx->db : "", q->cx->modes,
+	                                    buf_str(&q->text), &q->ast);
+	if (rc == 0 && q->cx->limited && q->sink)
+		sql_variables_limit(q->cx->session, q->ast);
+	return rc;
 }
 
 /* == bind ==================================================================================================== */

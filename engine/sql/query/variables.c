@@ -2,6 +2,7 @@
 
 #include <strings.h>
 
+#include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/sql/session/run.h"
 
@@ -66,21 +67,16 @@ int sql_variable_literal(void *session, const struct sql_token *name, char **ret
 	return rc;
 }
 
-int sql_variables_limit(struct sql_session *s, struct str sql, struct buf *out)
+void sql_variables_limit(struct sql_session *s, json_t *query)
 {
-	struct sql_lexer lx;
-	struct sql_token t;
-	size_t end = 0;
-	if (!map_get(s->variables, "sql_select_limit"))
-		return 0;
-	sql_lex_init(&lx, sql);
-	while (sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END) {
-		if (lx.depth == 0 && t.kind == SQL_TOK_WORD && str_caseeqs(t.text, "LIMIT"))
-			return 0;
-		end = t.at + t.text.len;
-	}
-	(void)buf_add(out, sql.p, end);
-	(void)buf_addf(out, " LIMIT %lld",
-	               (long long)sql_session_int(s, "sql_select_limit", INT64_MAX));
-	return !out->overflow;
+	const int64_t rows = sql_session_int(s, "sql_select_limit", INT64_MAX);
+	json_t *modifiers = json_object_get(query, "modifiers");
+	json_t *last = json_array_get(modifiers, json_array_size(modifiers) - 1);
+	if (!map_get(s->variables, "sql_select_limit") ||
+	    json_is_object(json_object_get(last, "limit")))
+		return;
+	if (json_object_get(last, "offset"))
+		json_object_set_new(last, "limit", ast_new_int(rows));
+	else
+		json_array_append_new(modifiers, ast_new_limit(ast_new_int(rows), NULL));
 }

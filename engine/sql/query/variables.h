@@ -18,8 +18,8 @@ int sql_variable_literal(void *session, const struct sql_token *name, char **ret
 int sql_variables_eval(struct sql_session *s, const char *expression, char **ret_text,
                        char **ret_literal, struct err *err);
 
-/* The query with sql_select_limit as its LIMIT: 1; 0: it has one, or the variable is not set. */
-int sql_variables_limit(struct sql_session *s, struct str sql, struct buf *out);
+/* Gives a parsed query the session's sql_select_limit, unless it has a limit. */
+void sql_variables_limit(struct sql_session *s, json_t *query);
 
 void sql_put_text(struct buf *out, struct str text); /* 'text' */
 

@@ -40,6 +40,7 @@ struct sql_query_context {
 	struct sql_binding *binding; /* binding.h; NULL: a query, which is bound anew as a whole */
 	int64_t now_ms; /* the value of now(), for a statement of several queries; 0: the clock's */
 	bool rewrites;  /* materialized views may answer: only what a user asks for himself */
+	bool limited;   /* sql_select_limit applies to the result, and is part of scope */
 
 	bool cached, keep_results; /* enable_query_cache; and roost_enable_result_cache */
 	struct coord_cache cache;
