@@ -306,7 +306,7 @@ static int parse_elements(struct sql_parser *p, json_t *columns)
 int sql_parse_partition_by(struct sql_parser *p, json_t **ret)
 {
 	_cleanup_json_ json_t *columns = json_array(), *list = json_array();
-	bool explicit = sql_accept(p, "RANGE") || sql_accept(p, "LIST");
+	const bool listed = sql_accept(p, "LIST"), explicit = listed || sql_accept(p, "RANGE");
 	bool brackets = sql_accept(p, "(");
 	(void)parse_elements(p, columns);
 	if (brackets || explicit)
@@ -324,8 +324,8 @@ int sql_parse_partition_by(struct sql_parser *p, json_t **ret)
 		json_array_clear(list);
 	}
 	if (p->rc == 0)
-		*ret = json_pack("{s:{s:O, s:b}, s:O}", "by", "columns", columns, "auto", !explicit,
-		                 "list", list);
+		*ret = json_pack("{s:{s:O, s:b, s:o*}, s:O}", "by", "columns", columns, "auto",
+		                 !explicit, "list", listed ? json_true() : NULL, "list", list);
 	return p->rc;
 }
 
@@ -421,7 +421,8 @@ void sql_partitions_ddl(struct buf *b, const struct meta_table *t)
 	const json_t *columns = json_object_get(p->by, "columns");
 	bool loads_make = data_get_bool(p->by, "auto", false);
 	_cleanup_json_ json_t *first = p->n ? meta_partition_values(&p->v[0]) : NULL;
-	bool list = json_object_get(first, "in") != NULL;
+	bool list =
+		first ? json_object_get(first, "in") != NULL : data_get_bool(p->by, "list", false);
 	bool one = loads_make && json_array_size(columns) == 1 &&
 	           data_get_str(json_array_get(columns, 0), "unit");
 	(void)buf_addf(b, "\nPARTITION BY %s%s",

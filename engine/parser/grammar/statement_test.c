@@ -274,7 +274,7 @@ static void materialized_views(void **state)
 		{ "create materialized view v refresh async start('2026-01-01 00:00:00') "
 		  "every(interval 2 hour) as select 1",
 		  "create_table v keys= dist= as [select 1] refresh=EVERY 7200 buckets=0 "
-		  "{\"roost.mv_start\":\"2026-01-01 00:00:00\"}" },
+		  "{\"roost.mv_start\":\"2026-01-01 00:00:00\",\"roost.mv_unit\":\"HOUR\"}" },
 		{ "create materialized view v refresh async every(interval 2 fortnight) as select "
 		  "1",
 		  "error 1064" },

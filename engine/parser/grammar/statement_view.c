@@ -85,6 +85,7 @@ int sql_parse_alter_materialized(struct sql_parser *p, struct sql_statement *st)
 		json_object_set_new(set, SQL_SCHEDULE_START, json_string(""));
 		(void)sql_parse_schedule(p, &c);
 		json_object_set_new(set, SQL_MV_REFRESH, json_string(c.refresh));
+		json_object_set_new(set, SQL_MV_DEFERRED, json_string(c.deferred ? "0" : ""));
 		free(c.refresh);
 	} else if (sql_at(p, "ACTIVE") || sql_at(p, "INACTIVE")) {
 		json_object_set_new(set, SQL_MV_INACTIVE,

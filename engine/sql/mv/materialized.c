@@ -128,7 +128,8 @@ int sql_materialized_properties(const json_t *properties, struct err *err)
 		                             "mv_sort_keys",
 		                             "excluded_refresh_tables",
 		                             "enable_query_rewrite",
-		                             SQL_SCHEDULE_START };
+		                             SQL_SCHEDULE_START,
+		                             SQL_SCHEDULE_UNIT };
 	static const char *const ways[] = { "", "checked", "loose", "force_mv", "disable" };
 	if (json_object_get(properties, "partition_retention_condition"))
 		return err_set(err, SQL_ERR(1235),
@@ -197,8 +198,9 @@ static void add_asynchronous(struct buf *b, const struct meta_table *t)
 		sql_add_quoted(b, start);
 		(void)buf_addc(b, ')');
 	}
+	const char *unit = sql_schedule_unit(ast_str(t->properties, SQL_SCHEDULE_UNIT), &every);
 	if (every)
-		(void)buf_addf(b, " EVERY(INTERVAL %lld SECOND)", (long long)every);
+		(void)buf_addf(b, " EVERY(INTERVAL %lld %s)", (long long)every, unit);
 }
 
 void sql_materialized_ddl(struct buf *b, const struct meta_table *t)

@@ -14,8 +14,6 @@ int sql_mv_schedule(const struct sql_query_context *cx, json_t *properties, bool
 						    ast_str(properties, SQL_MV_REFRESH)) };
 	time_t now = (time_t)(clock_real_ms() / 1000);
 	int64_t slot = 0;
-	if (json_object_get(properties, SQL_MV_REFRESH)) /* ALTER ends a deferral */
-		json_object_set_new(properties, SQL_MV_DEFERRED, json_string(""));
 	if (!s.every)
 		return 0;
 	if (sql_schedule_start(ast_str(properties, SQL_SCHEDULE_START), now, &s, err) < 0 ||

@@ -4,13 +4,12 @@
 #ifndef ROOST_ENGINE_SQL_MV_TIMING_H
 #define ROOST_ENGINE_SQL_MV_TIMING_H
 
+#include "engine/parser/grammar/schedule.h"
 #include "engine/sql/session/query.h"
 
 #define SQL_MV_SCHEDULE "roost.mv_schedule" /* "start zone", as in jobs/schedule.h */
 #define SQL_MV_SLOT "roost.mv_slot"         /* the last scheduled refresh that was completed */
-#define SQL_MV_DEFERRED \
-	"roost.mv_deferred"           /* sql_mv_trigger_state() when it was created DEFERRED */
-#define SQL_MV_ERROR "roost.mv_error" /* of the last refresh; "": it succeeded */
+#define SQL_MV_ERROR "roost.mv_error"       /* of the last refresh; "": it succeeded */
 #define SQL_MV_ERROR_CODE "roost.mv_error_code"
 #define SQL_MV_ERROR_TS "roost.mv_error_ts" /* ms */
 
