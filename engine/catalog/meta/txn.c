@@ -173,7 +173,7 @@ static int object_output(struct meta *m, const struct meta_table *t,
 		json_object_set_new(output, "buckets", json_integer(t->buckets));
 		json_object_set_new(output, "split_rows", json_integer(meta_split_rows(t)));
 		/* The writer caches these objects: the next scan needs their keys for its delete vectors. */
-		if ((strcmp(t->keys_type, "PRIMARY") == 0 || strcmp(t->keys_type, "UNIQUE") == 0) &&
+		if ((t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE) &&
 		    !meta_table_is_uncached(t))
 			json_object_set_new(output, "segments", json_true());
 	}

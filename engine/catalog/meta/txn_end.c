@@ -129,7 +129,7 @@ static json_int_t total(const json_t *pieces, const char *field)
 /* The vectors of a key table change no row, so those that a file has now leave with it, whichever the statement has seen. */
 static json_t *files_leaving(const struct meta_table *t, const struct meta_txn_part *part)
 {
-	if (!t || part->resolved || strcmp(t->keys_type, "DUPLICATE") == 0)
+	if (!t || part->resolved || t->keys_type == META_KEYS_DUPLICATE)
 		return json_deep_copy(part->gone);
 	_cleanup_json_ json_t *names = json_object();
 	json_t *all = json_deep_copy(part->gone);
@@ -197,7 +197,7 @@ static json_int_t rows_read(struct meta *m, const struct meta_txn_part *part, co
 	for (size_t i = 0; i < gone.n; i++)
 		rows += *meta_file_at(t, gone.v[i]).rows;
 	vec_free(&gone);
-	*ret_keyed = strcmp(t->keys_type, "DUPLICATE") != 0;
+	*ret_keyed = t->keys_type != META_KEYS_DUPLICATE;
 	return (json_int_t)rows;
 }
 

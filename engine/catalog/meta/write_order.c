@@ -263,7 +263,7 @@ int meta_write_order_check(struct meta *m, const struct meta_txn_part *parts, si
 		const json_t *own = meta_state_txn(&m->state, p->txn);
 		const struct meta_table *t = meta_table_by_id(m, data_get_int(own, "table", 0));
 		if (t && t->changed && p->kind == META_TXN_COMPACTION &&
-		    strcmp(t->keys_type, "DUPLICATE") != 0 && overtakes(t, p->gone, own))
+		    t->keys_type != META_KEYS_DUPLICATE && overtakes(t, p->gone, own))
 			return meta_txn_conflict(t->db, t->name, err);
 		if (!t || !p->read || p->kind == META_TXN_COMPACTION || p->kind == META_TXN_REFRESH)
 			continue;

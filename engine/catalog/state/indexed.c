@@ -41,7 +41,7 @@ static void add_index(const struct meta_table *t, const char *text, json_t *colu
 /* Zone maps do not find a key among rows that are sorted by other columns. */
 static void add_unsorted_keys(const struct meta_table *t, json_t *columns)
 {
-	if (strcmp(t->keys_type, "PRIMARY") != 0 && strcmp(t->keys_type, "UNIQUE") != 0)
+	if (t->keys_type != META_KEYS_PRIMARY && t->keys_type != META_KEYS_UNIQUE)
 		return;
 	bool sorted = true;
 	for (size_t i = 0; i < t->n_columns && t->columns[i].key; i++) {

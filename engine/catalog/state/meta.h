@@ -15,6 +15,7 @@
 #include <jansson.h>
 
 #include "engine/catalog/state/command.h"
+#include "engine/catalog/state/keys_type.h"
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
@@ -113,7 +114,7 @@ struct meta_table {
 	char *db, *name, *comment;
 	struct meta_column *columns;
 	size_t n_columns;
-	char *keys_type;     /* DUPLICATE; or PRIMARY, UNIQUE, AGGREGATE: a key counts once */
+	enum meta_keys_type keys_type;
 	char **distribution; /* column names */
 	size_t n_distribution;
 	json_t *sort_key; /* [column name…]; empty: rows are stored in any order */

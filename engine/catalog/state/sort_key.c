@@ -48,7 +48,7 @@ uint32_t meta_sort_order(const struct meta_table *t)
 
 uint32_t meta_sort_order_before_16(const struct meta_table *t)
 {
-	if (t->storage != META_LOCAL || strcmp(t->keys_type, "DUPLICATE") == 0)
+	if (t->storage != META_LOCAL || t->keys_type == META_KEYS_DUPLICATE)
 		return 0;
 	_cleanup_json_ json_t *keys = key_columns(t);
 	return order_of(t, keys);

@@ -50,7 +50,6 @@ void meta_table_free(struct meta_table *t)
 	free(t->db);
 	free(t->name);
 	free(t->comment);
-	free(t->keys_type);
 	json_decref(t->properties);
 	json_decref(t->sort_key);
 	json_decref(t->alters);

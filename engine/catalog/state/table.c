@@ -275,12 +275,11 @@ static int decode_storage(const json_t *p, struct meta_table *t, struct err *err
 		return err_set(err, SQL_ERR(1064), "storage: local or bucket is wanted");
 	t->storage = storage[0] == 'l' ? META_LOCAL : META_BUCKET;
 	const char *keys_type = data_get_str(p, "keys_type");
-	static const char *const known[] = { "DUPLICATE", "PRIMARY", "UNIQUE", "AGGREGATE" };
-	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
-		if (strcmp(keys_type ? keys_type : known[0], known[i]) == 0)
-			t->keys_type = xstrdup(known[i]);
-	}
-	return t->keys_type
+	t->keys_type = keys_type ? META_KEYS_NONE : META_KEYS_DUPLICATE;
+	for (enum meta_keys_type k = META_KEYS_DUPLICATE; keys_type && k < META_KEYS_TYPES; k++)
+		if (strcmp(keys_type, meta_keys_name(k)) == 0)
+			t->keys_type = k;
+	return t->keys_type != META_KEYS_NONE
 	               ? 0
 	               : err_set(err, SQL_ERR(1064),
 	                         "keys_type: DUPLICATE, PRIMARY, UNIQUE or AGGREGATE is wanted");
@@ -296,7 +295,6 @@ static int decode_view(const json_t *p, struct meta_table *t, struct err *err)
 	int rc = meta_int(p, "mode", 0, UINT32_MAX, &mode, err);
 	if (rc < 0)
 		return rc;
-	t->keys_type = xstrdup("");
 	t->view = xcalloc(1, sizeof(*t->view));
 	*t->view = (struct meta_view){ xstrdup(query), xstrdup(db), mode,
 		                       data_get_bool(p, "own_names", false),
@@ -307,8 +305,8 @@ static int decode_view(const json_t *p, struct meta_table *t, struct err *err)
 /* Rows of one key must meet: in their tablet, and under names that tell what becomes of them. */
 static int check_keys(const struct meta_table *t, struct err *err)
 {
-	bool once = !t->view && strcmp(t->keys_type, "DUPLICATE") != 0;
-	bool sums = once && strcmp(t->keys_type, "AGGREGATE") == 0;
+	bool once = !t->view && t->keys_type != META_KEYS_DUPLICATE;
+	bool sums = once && t->keys_type == META_KEYS_AGGREGATE;
 	for (size_t i = 0; once && i < t->n_columns; i++) {
 		const struct meta_column *c = &t->columns[i];
 		if (sums && !c->key && !c->aggregate)
@@ -319,7 +317,7 @@ static int check_keys(const struct meta_table *t, struct err *err)
 		if (i == 0 && !c->key)
 			return err_set(err, SQL_ERR(1064),
 			               "%s KEY: the first column must be a key column",
-			               t->keys_type);
+			               meta_keys_name(t->keys_type));
 	}
 	for (size_t i = 0; i < t->n_columns; i++) {
 		const struct meta_column *c = &t->columns[i];
@@ -337,7 +335,7 @@ static int check_keys(const struct meta_table *t, struct err *err)
 	return once && !t->n_distribution ? err_set(err, SQL_ERR(1064),
 	                                            "A table of type %s KEY must be distributed by "
 	                                            "the hash of key columns",
-	                                            t->keys_type)
+	                                            meta_keys_name(t->keys_type))
 	                                  : 0;
 }
 
@@ -368,7 +366,7 @@ static int check_generated(const struct meta_table *t, struct err *err)
 			               "Generated columns must come after all others: '%s'",
 			               c->name);
 		if (c->key || !c->nullable || c->default_text ||
-		    strcmp(t->keys_type, "AGGREGATE") == 0)
+		    t->keys_type == META_KEYS_AGGREGATE)
 			return err_set(err, SQL_ERR(1064),
 			               "The generated column '%s' cannot be a key, NOT NULL, have "
 			               "a DEFAULT, or be in an AGGREGATE KEY table",
@@ -444,8 +442,8 @@ json_t *meta_table_encode(const struct meta_table *t)
 		json_array_append_new(distribution, json_string(t->distribution[i]));
 	return json_pack("{s:s, s:s, s:s*, s:o, s:o, s:s, s:i, s:i, s:s, s:O, s:o*}", "db", t->db,
 	                 "name", t->name, "comment", t->comment, "columns", encode_columns(t),
-	                 "distribution", distribution, "keys_type", t->keys_type, "buckets",
-	                 t->buckets, "replication_num", t->replication_num, "storage",
+	                 "distribution", distribution, "keys_type", meta_keys_name(t->keys_type),
+	                 "buckets", t->buckets, "replication_num", t->replication_num, "storage",
 	                 t->storage == META_LOCAL ? "local" : "bucket", "properties", t->properties,
 	                 "partitions",
 	                 t->partitions ? meta_partitions_encode(t->partitions) : NULL);
@@ -453,7 +451,7 @@ json_t *meta_table_encode(const struct meta_table *t)
 
 json_t *meta_table_merge(const struct meta_table *t)
 {
-	if (t->view || strcmp(t->keys_type, "DUPLICATE") == 0)
+	if (t->view || t->keys_type == META_KEYS_DUPLICATE)
 		return NULL;
 	json_t *keys = json_array(), *how = json_object();
 	for (size_t i = 0; i < t->n_columns; i++) {
@@ -463,9 +461,9 @@ json_t *meta_table_merge(const struct meta_table *t)
 		else if (c->aggregate)
 			json_object_set_new(how, c->name, json_string(c->aggregate));
 	}
-	bool sums = strcmp(t->keys_type, "AGGREGATE") == 0;
+	bool sums = t->keys_type == META_KEYS_AGGREGATE;
 	json_t *merge = json_pack("{s:o, s:O*, s:b}", "keys", keys, "how", sums ? how : NULL,
-	                          "deletes", strcmp(t->keys_type, "PRIMARY") == 0);
+	                          "deletes", t->keys_type == META_KEYS_PRIMARY);
 	json_decref(how);
 	return merge;
 }

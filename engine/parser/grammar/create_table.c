@@ -181,13 +181,10 @@ static int parse_names(struct sql_parser *p, sql_names *names)
 /* DUPLICATE KEY(a, b) and its kin; false: it is none. */
 static bool accept_keys(struct sql_parser *p, struct sql_create_table *c)
 {
-	static const char *const types[][2] = { { "DUPLICATE KEY", "DUPLICATE" },
-		                                { "PRIMARY KEY", "PRIMARY" },
-		                                { "UNIQUE KEY", "UNIQUE" },
-		                                { "AGGREGATE KEY", "AGGREGATE" } };
-	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		if (sql_accept(p, types[i][0])) {
-			c->keys_type = types[i][1];
+	for (enum meta_keys_type k = META_KEYS_DUPLICATE; k < META_KEYS_TYPES; k++) {
+		autofree char *words = xasprintf("%s KEY", meta_keys_name(k));
+		if (sql_accept(p, words)) {
+			c->keys_type = k;
 			(void)parse_names(p, &c->keys);
 			return true;
 		}
@@ -341,9 +338,9 @@ static int check_names(const struct sql_create_table *c, const sql_names *names,
 /* A key that counts once has a value, and its hash says where it lies. */
 static void complete_keys(struct sql_create_table *c)
 {
-	if (strcmp(c->keys_type, "DUPLICATE") == 0)
+	if (c->keys_type == META_KEYS_DUPLICATE)
 		return;
-	for (size_t i = 0; i < c->keys.n && strcmp(c->keys_type, "PRIMARY") == 0; i++)
+	for (size_t i = 0; i < c->keys.n && c->keys_type == META_KEYS_PRIMARY; i++)
 		c->columns.v[i].nullable = false;
 	bool none = !c->distribution.n && !c->random;
 	for (size_t i = 0; none && i < c->keys.n; i++)
@@ -370,14 +367,14 @@ static int check_indexes(const struct sql_create_table *c, struct err *err)
 	return rc;
 }
 
-int sql_check_reserved(const char *keys_type, const char *column, struct err *err)
+int sql_check_reserved(enum meta_keys_type keys_type, const char *column, struct err *err)
 {
-	if (strcmp(keys_type, "DUPLICATE") == 0 || !str_caseeqs(str_of(column), "__op"))
+	if (keys_type == META_KEYS_DUPLICATE || !str_caseeqs(str_of(column), "__op"))
 		return 0;
 	return err_set(
 		err, SQL_ERR(1166),
 		"Column name '%s' is reserved in %s KEY tables; use a table without such a column",
-		column, keys_type);
+		column, meta_keys_name(keys_type));
 }
 
 int sql_create_table_check(const struct sql_create_table *c, struct err *err)
@@ -387,7 +384,8 @@ int sql_create_table_check(const struct sql_create_table *c, struct err *err)
 		const struct sql_column_def *d = &c->columns.v[i];
 		if (find(c, d->name) != d)
 			return err_set(err, SQL_ERR(1060), "Duplicate column name '%s'", d->name);
-		if (sql_check_reserved(d->aggregate ? "AGGREGATE" : c->keys_type, d->name, err) < 0)
+		if (sql_check_reserved(d->aggregate ? META_KEYS_AGGREGATE : c->keys_type, d->name,
+		                       err) < 0)
 			return err->code;
 		counted += meta_is_auto(d->type.type, d->default_text);
 	}
@@ -422,7 +420,7 @@ static bool choose_aggregate(struct sql_create_table *c)
 		n++;
 	if (n == c->columns.n)
 		return false;
-	c->keys_type = "AGGREGATE";
+	c->keys_type = META_KEYS_AGGREGATE;
 	for (size_t i = 0; i < n; i++)
 		vec_push(&c->keys, xstrdup(c->columns.v[i].name));
 	return true;
@@ -461,7 +459,7 @@ static int parse(struct sql_parser *p, bool materialized, bool external,
 	c->properties = json_object();
 	c->indexes = json_object();
 	c->external = external;
-	c->keys_type = "DUPLICATE";
+	c->keys_type = META_KEYS_DUPLICATE;
 	bool as = materialized || !sql_at(p, "(") || at_bare_names(p);
 	if ((as ? sql_at(p, "(") && parse_name_list(p, materialized, &c->names) < 0
 	        : parse_columns(p, c) < 0) ||

@@ -6,6 +6,7 @@
 
 #include <jansson.h>
 
+#include "engine/catalog/state/keys_type.h"
 #include "engine/parser/dialect/syntax.h"
 #include "lib/base/vec.h"
 
@@ -30,7 +31,7 @@ bool sql_type_of_sum(const char *aggregate, const char *duck, struct sql_type_na
 /* [DEFAULT] CHARSET or COLLATE with its name; false: there is none. */
 bool sql_accept_charset(struct sql_parser *p);
 /* Tables with unique keys mark deleted rows in a hidden column, whose name they cannot use. */
-int sql_check_reserved(const char *keys_type, const char *column, struct err *err);
+int sql_check_reserved(enum meta_keys_type keys_type, const char *column, struct err *err);
 
 struct sql_column_def {
 	char *name, *default_text /* the value, without quotes; NULL: none */,
@@ -54,7 +55,7 @@ typedef VEC(char *) sql_names;
 
 struct sql_create_table {
 	VEC(struct sql_column_def) columns;
-	const char *keys_type; /* as meta_table's */
+	enum meta_keys_type keys_type;
 	sql_names keys, distribution, order_by;
 	bool random, default_key;
 	int64_t buckets; /* 0: ours to choose */

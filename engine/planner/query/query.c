@@ -138,9 +138,8 @@ struct plan_table *plan_table_copy(const struct meta_table *t)
 		                  .name = xstrdup(t->name),
 		                  .storage = t->storage,
 		                  .buckets = meta_object_buckets(t),
-		                  .unique = !t->view && t->keys_type &&
-		                            (strcmp(t->keys_type, "PRIMARY") == 0 ||
-		                             strcmp(t->keys_type, "UNIQUE") == 0),
+		                  .unique = t->keys_type == META_KEYS_PRIMARY ||
+		                            t->keys_type == META_KEYS_UNIQUE,
 		                  .uncached = meta_table_is_uncached(t),
 		                  .n_columns = t->n_columns };
 	c->columns = xcalloc(t->n_columns + 1, sizeof(*c->columns));

@@ -125,7 +125,7 @@ static void shorten_key(struct sql_session *s, const struct meta_table *next, js
 	size_t at = 0;
 	while (at < next->n_columns && next->columns[at].key && can_be_key(&next->columns[at]))
 		at++;
-	if (strcmp(next->keys_type, "DUPLICATE") != 0 || at == next->n_columns ||
+	if (next->keys_type != META_KEYS_DUPLICATE || at == next->n_columns ||
 	    !next->columns[at].key)
 		return;
 	sql_warn(s, 1105,

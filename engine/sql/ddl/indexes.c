@@ -99,7 +99,7 @@ int sql_show_indexes(struct sql_session *s, const struct sql_show *q, struct sql
 	const struct meta_table *t = sql_show_find(s, q->db, q->name, err);
 	void *at = t ? json_object_iter(t->properties) : NULL;
 	for (size_t k = 0, position = 0; t && k < t->n_columns; k++) {
-		if (!t->columns[k].key || strcmp(t->keys_type, "PRIMARY") != 0)
+		if (!t->columns[k].key || t->keys_type != META_KEYS_PRIMARY)
 			continue;
 		SQL_ROWS_ADD(rows, t->name, "0", "PRIMARY");
 		sql_rows_addf(rows, "%zu", ++position);

@@ -111,7 +111,7 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	const struct sql_query_context cx = sql_session_context(s);
 	const struct lake_name name = sql_external_name(x);
 	_cleanup_json_ json_t *described = NULL, *columns = json_array(), *there = NULL;
-	if (!c || c->refresh || strcmp(c->keys_type, "DUPLICATE") != 0 ||
+	if (!c || c->refresh || c->keys_type != META_KEYS_DUPLICATE ||
 	    strcasecmp(data_text(x->m.properties, "type"), "hive") == 0)
 		return err_set(err, SQL_ERR(1235),
 		               "Only plain Iceberg tables can be created in an external catalog; "

@@ -253,7 +253,7 @@ static int inherit(const struct meta_table *t, const struct meta_column *old, js
 	if (old->default_text && !data_get_bool(step, "names_default", false))
 		json_object_set_new(column, "default", json_string(old->default_text));
 	if (!data_get_bool(step, "names_null", false) ||
-	    (old->key && strcmp(t->keys_type, "PRIMARY") == 0))
+	    (old->key && t->keys_type == META_KEYS_PRIMARY))
 		json_object_set_new(column, "nullable", json_boolean(old->nullable));
 	if (!old->aggregate || data_is(column, "aggregate", old->aggregate))
 		return 0;

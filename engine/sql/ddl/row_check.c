@@ -88,9 +88,9 @@ static struct plan_table *new_rows(const struct sql_row_check *c, const struct m
 		*(files.v[i].tablet ? &files.v[i].rowset.deletes : &files.v[i].object.deletes) =
 			false;
 	_cleanup_(meta_table_slice_clear) struct meta_table rows = meta_table_with(t, &files);
-	rows.keys_type = (char *)"DUPLICATE";
+	rows.keys_type = META_KEYS_DUPLICATE;
 	struct plan_table *copy = plan_table_copy(&rows);
-	copy->derives = strcmp(t->keys_type, "DUPLICATE") != 0;
+	copy->derives = t->keys_type != META_KEYS_DUPLICATE;
 	return copy;
 }
 
@@ -155,7 +155,7 @@ static void add_shown(struct buf *out, const char *column)
 
 static const char *remedy(const struct scan *scan)
 {
-	return scan->current || strcmp(scan->table->keys_type, "DUPLICATE") == 0
+	return scan->current || scan->table->keys_type == META_KEYS_DUPLICATE
 	               ? "update or delete such rows first"
 	               : "its row has been overwritten, so run ALTER TABLE ... COMPACT first";
 }
@@ -253,8 +253,7 @@ static int run_check(struct scan scan, const json_t *check)
 	bool sums = old && str_eqs(str_of(old->aggregate),
 	                           "SUM"); /* a sum may not fit although its parts do */
 	int rc = run(&scan, check);
-	if (rc == 0 ? !sums
-	            : rc != SQL_ERR(1292) || strcmp(scan.table->keys_type, "DUPLICATE") == 0)
+	if (rc == 0 ? !sums : rc != SQL_ERR(1292) || scan.table->keys_type == META_KEYS_DUPLICATE)
 		return rc;
 	const struct err first = *scan.err;
 	scan.current = true;

@@ -113,7 +113,7 @@ static int complete_add(struct alter *a, json_t *step)
 /* As in CREATE TABLE, a primary key is never NULL. */
 static int complete_key(const struct meta_table *t, json_t *step, struct err *err)
 {
-	if (!data_get_bool(step, "column.key", false) || strcmp(t->keys_type, "PRIMARY") != 0)
+	if (!data_get_bool(step, "column.key", false) || t->keys_type != META_KEYS_PRIMARY)
 		return 0;
 	if (!json_object_get(step, "fill"))
 		return err_set(err, SQL_ERR(1064),

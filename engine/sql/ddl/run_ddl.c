@@ -309,7 +309,7 @@ static int complete_columns(struct sql_session *s, const json_t *columns, struct
  * one bucket. */
 static int64_t shared_data_buckets(struct sql_session *s, const struct sql_create_table *c)
 {
-	bool divided = strcmp(c->keys_type, "DUPLICATE") != 0 && c->distribution.n &&
+	bool divided = c->keys_type != META_KEYS_DUPLICATE && c->distribution.n &&
 	               !json_object_get(c->properties, "colocate_with") &&
 	               meta_level_reached(s->server->meta, META_LEVEL_15);
 	return divided ? SHARED_KEY_BUCKETS : 1;
@@ -337,10 +337,11 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 	_cleanup_json_ json_t *payload = json_pack(
 		"{s:s, s:s, s:b, s:o, s:s, s:o, s:o, s:I, s:I, s:s, s:o, s:s*, s:o*}", "db", db,
 		"name", name, "if_not_exists", st->if_exists && !c->query.p, "columns",
-		columns_json(c), "keys_type", c->keys_type, "keys", sql_names_json(&c->keys),
-		"distribution", sql_names_json(&c->distribution), "buckets", (json_int_t)buckets,
-		"replication_num", (json_int_t)replication, "storage", bucket ? "bucket" : "local",
-		"properties", table_properties(c), "comment", c->comment, "partitions",
+		columns_json(c), "keys_type", meta_keys_name(c->keys_type), "keys",
+		sql_names_json(&c->keys), "distribution", sql_names_json(&c->distribution),
+		"buckets", (json_int_t)buckets, "replication_num", (json_int_t)replication,
+		"storage", bucket ? "bucket" : "local", "properties", table_properties(c),
+		"comment", c->comment, "partitions",
 		c->partitions ? json_deep_copy(c->partitions) : NULL);
 	if (!payload)
 		return err_set(err, SQL_ERR(1064), "An index name or comment is not valid UTF-8");

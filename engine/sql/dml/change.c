@@ -43,7 +43,7 @@ void sql_change_clear(struct sql_change *c)
 bool sql_change_is_by_key(const struct meta_table *t)
 {
 	/* An older table may have a column with the name that marks tombstones. */
-	return (strcmp(t->keys_type, "PRIMARY") == 0 || strcmp(t->keys_type, "UNIQUE") == 0) &&
+	return (t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE) &&
 	       !meta_table_column(t, "__op");
 }
 
@@ -438,7 +438,7 @@ static void build_balance(const struct builder *b)
 static void build(const struct builder *b)
 {
 	struct sql_change *c = b->c;
-	bool moves = json_array_size(b->moving), keyed = strcmp(b->t->keys_type, "DUPLICATE") != 0;
+	bool moves = json_array_size(b->moving), keyed = b->t->keys_type != META_KEYS_DUPLICATE;
 	if (b->s->marks) {
 		c->marking = b->deletes && !b->merges ? SQL_MARKS_ONLY : SQL_MARKS_ROWS;
 		c->direct = !b->joins;

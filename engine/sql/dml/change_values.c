@@ -84,7 +84,7 @@ static int check_column(const struct meta_table *t, const struct meta_column *c,
 	if (!c)
 		return err_set(err, SQL_ERR(1054), "Unknown column '%.200s' in 'field list'", name);
 	/* Without other columns a new key overwrites no value. Alembic updates its version table so. */
-	if (!inserts && c->key && strcmp(t->keys_type, "PRIMARY") == 0 &&
+	if (!inserts && c->key && t->keys_type == META_KEYS_PRIMARY &&
 	    !t->columns[t->n_columns - 1].key)
 		return err_set(err, SQL_ERR(1064), "primary key column cannot be updated: %.200s",
 		               name);

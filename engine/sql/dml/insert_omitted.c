@@ -37,7 +37,7 @@ static bool is_computed(const struct meta_column *c)
 bool sql_insert_is_partial(const struct meta_table *t, const struct sql_insert *in)
 {
 	bool omits = false;
-	if (in->kind == META_TXN_OVERWRITE || strcmp(t->keys_type, "PRIMARY") != 0)
+	if (in->kind == META_TXN_OVERWRITE || t->keys_type != META_KEYS_PRIMARY)
 		return false;
 	for (const struct meta_column *c = t->columns; c < t->columns + t->n_columns; c++) {
 		if (sql_insert_omits(in, c) && c->key &&

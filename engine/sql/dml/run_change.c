@@ -67,7 +67,7 @@ static int build(struct change *c, const struct sql_query_context *cx, struct er
 	if (sql_binding_table(cx->binding, t, err) < 0)
 		return err->code;
 	_cleanup_(sql_txn_table_clear) struct sql_txn_table seen = { 0 };
-	c->by_file = strcmp(t->keys_type, "DUPLICATE") == 0;
+	c->by_file = t->keys_type == META_KEYS_DUPLICATE;
 	if ((c->st->partitions || c->by_file) && sql_txn_table(cx->txn, t, &seen, err) < 0)
 		return err->code;
 	if (c->st->partitions &&

@@ -31,7 +31,8 @@ static void insert_clear(struct insert *i)
 static struct meta_table outline_of(const struct meta_txn_begun *txn)
 {
 	bool primary = data_get_bool(txn->output, "merge.deletes", false);
-	struct meta_table t = { .id = txn->table, .keys_type = (char *)(primary ? "PRIMARY" : "") };
+	struct meta_table t = { .id = txn->table,
+		                .keys_type = primary ? META_KEYS_PRIMARY : META_KEYS_NONE };
 	t.columns = xcalloc(json_array_size(txn->columns), sizeof(*t.columns));
 	DATA_EACH(c, txn->columns)
 		t.columns[t.n_columns++] = (struct meta_column){

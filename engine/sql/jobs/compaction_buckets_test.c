@@ -157,7 +157,7 @@ static void the_newest_row_wins_and_few_objects_remain(void **unused)
 	for (unsigned seed = 1; seed <= 60; seed++) {
 		state = seed;
 		memset(model, 0, sizeof(model));
-		table = (struct meta_table){ .keys_type = (char[]){ "PRIMARY" },
+		table = (struct meta_table){ .keys_type = META_KEYS_PRIMARY,
 			                     .storage = META_BUCKET,
 			                     .distribution = distribution,
 			                     .n_distribution = 1,

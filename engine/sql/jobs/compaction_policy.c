@@ -349,7 +349,7 @@ void sql_compaction_choose(const struct meta_table *t,
 	struct chooser c = { settings,
 		             out,
 		             .local = t->storage == META_LOCAL,
-		             .keyed = strcmp(t->keys_type, "DUPLICATE") != 0,
+		             .keyed = t->keys_type != META_KEYS_DUPLICATE,
 		             .order = settings->sorts && !view ? meta_sort_order(t) : 0,
 		             .old_order = meta_sort_order_before_16(t) };
 	for (size_t i = 0; i < t->n_tablets; i++) {

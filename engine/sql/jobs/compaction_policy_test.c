@@ -42,10 +42,10 @@ static void add(size_t n, int64_t partition, uint64_t bytes)
 }
 
 /* Returns the number of files in all jobs. */
-static size_t choose(const char *keys, enum meta_storage storage)
+static size_t choose(enum meta_keys_type keys, enum meta_storage storage)
 {
 	struct meta_tablet tablet = { .rowsets = files, .n_rowsets = n_files };
-	const struct meta_table t = { .keys_type = (char *)(uintptr_t)keys,
+	const struct meta_table t = { .keys_type = keys,
 		                      .storage = storage,
 		                      .tablets = &tablet,
 		                      .n_tablets = storage == META_LOCAL,
@@ -74,9 +74,9 @@ static void only_small_files_of_due_partitions_are_chosen(void **state)
 	add(10, 8, 300);
 	add(12, 40000, 300);
 	for (int i = 0; i < 4; i++) {
-		assert_int_equal(
-			choose(i / 2 ? "PRIMARY" : "DUPLICATE", i % 2 ? META_LOCAL : META_BUCKET),
-			22);
+		assert_int_equal(choose(i / 2 ? META_KEYS_PRIMARY : META_KEYS_DUPLICATE,
+		                        i % 2 ? META_LOCAL : META_BUCKET),
+		                 22);
 		assert_int_equal(jobs.n, 1);
 	}
 }
@@ -87,8 +87,8 @@ static void full_objects_and_those_of_one_write_stay(void **state)
 	add(12, 1, 60 * MB);
 	for (int i = 0; i < 12; i++, version--)
 		add(1, 2, 300);
-	assert_int_equal(choose("DUPLICATE", META_BUCKET), 0);
-	assert_int_equal(choose("DUPLICATE", META_LOCAL), 24);
+	assert_int_equal(choose(META_KEYS_DUPLICATE, META_BUCKET), 0);
+	assert_int_equal(choose(META_KEYS_DUPLICATE, META_LOCAL), 24);
 }
 
 static void jobs_are_bounded(void **state)
@@ -96,7 +96,7 @@ static void jobs_are_bounded(void **state)
 	(void)state;
 	add(100, 1, 50 * MB);
 	add(2500, 2, 300);
-	assert_int_equal(choose("DUPLICATE", META_LOCAL), 2600);
+	assert_int_equal(choose(META_KEYS_DUPLICATE, META_LOCAL), 2600);
 	for (size_t i = 0; i < jobs.n; i++)
 		assert_true(jobs.v[i].bytes <= SQL_COMPACTION_BYTES &&
 		            json_object_size(jobs.v[i].files) <= SQL_COMPACTION_FILES_MAX);
@@ -108,11 +108,11 @@ static void tombstones_stay_until_the_base_is_merged(void **state)
 	add(1, 0, 3000 * MB);
 	add(10, 0, 300);
 	files[3].deletes = true;
-	assert_int_equal(choose("UNIQUE", META_LOCAL), 10);
+	assert_int_equal(choose(META_KEYS_UNIQUE, META_LOCAL), 10);
 	assert_true(jobs.v[0].tombstones);
 	for (size_t i = 1; i < n_files; i++)
 		files[i].bytes = 200 * MB;
-	assert_int_equal(choose("UNIQUE", META_LOCAL), 11);
+	assert_int_equal(choose(META_KEYS_UNIQUE, META_LOCAL), 11);
 	assert_false(jobs.v[0].tombstones);
 }
 
@@ -122,8 +122,8 @@ static void cold_key_partitions_are_merged(void **state)
 	add(2, 1, MB);
 	add(3, 2, MB);
 	settings.cold_version = version - 1;
-	assert_int_equal(choose("PRIMARY", META_LOCAL), 2);
-	assert_int_equal(choose("DUPLICATE", META_LOCAL), 0);
+	assert_int_equal(choose(META_KEYS_PRIMARY, META_LOCAL), 2);
+	assert_int_equal(choose(META_KEYS_DUPLICATE, META_LOCAL), 0);
 }
 
 static void old_rowsets_are_converted_in_batches(void **state)
@@ -134,9 +134,9 @@ static void old_rowsets_are_converted_in_batches(void **state)
 		*files[n_files - 1].id = 'a';
 	}
 	add(1, 1, 300);
-	assert_int_equal(choose("PRIMARY", META_LOCAL), 0);
+	assert_int_equal(choose(META_KEYS_PRIMARY, META_LOCAL), 0);
 	settings.converts = true;
-	assert_int_equal(choose("PRIMARY", META_LOCAL), 200);
+	assert_int_equal(choose(META_KEYS_PRIMARY, META_LOCAL), 200);
 	assert_int_equal(jobs.n, 5);
 	assert_int_equal(json_object_size(jobs.v[0].files), 1); /* it must stay below the segment */
 }
@@ -195,7 +195,7 @@ static void stream(bool keyed)
 		for (size_t i = 0; i < running.n; i++)
 			json_object_update(busy, running.v[i].files);
 		settings.busy = busy;
-		(void)choose(keyed ? "PRIMARY" : "DUPLICATE", META_LOCAL);
+		(void)choose(keyed ? META_KEYS_PRIMARY : META_KEYS_DUPLICATE, META_LOCAL);
 		json_decref(busy);
 		while (jobs.n)
 			vec_push(&running, jobs.v[--jobs.n]);

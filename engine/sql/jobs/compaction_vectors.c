@@ -84,8 +84,7 @@ static bool can_resolve(const struct meta_table *t, uint64_t rows)
 	for (size_t i = 0; i < t->n_columns; i++)
 		if (t->columns[i].key && t->columns[i].past)
 			return false;
-	return strcmp(t->keys_type, "AGGREGATE") != 0 && !meta_table_is_uncached(t) &&
-	       t->rows >= rows;
+	return t->keys_type != META_KEYS_AGGREGATE && !meta_table_is_uncached(t) && t->rows >= rows;
 }
 
 void sql_compaction_choose_vectors(const struct meta_table *t,
@@ -97,7 +96,7 @@ void sql_compaction_choose_vectors(const struct meta_table *t,
 	_cleanup_json_ json_t *taken = json_object();
 	struct chooser c = { settings,
 		             taken,
-		             strcmp(t->keys_type, "DUPLICATE") != 0,
+		             t->keys_type != META_KEYS_DUPLICATE,
 		             t->storage == META_LOCAL,
 		             .out = out,
 		             .first_job = out->n };

@@ -166,7 +166,7 @@ bool sql_pull_is_serial(const struct sql_pull *p)
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, p->job->db, p->table);
 	return json_object_get(p->headers, "merge_condition") ||
-	       (t && t->storage == META_BUCKET && strcmp(t->keys_type, "DUPLICATE") != 0);
+	       (t && t->storage == META_BUCKET && t->keys_type != META_KEYS_DUPLICATE);
 }
 
 int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)

@@ -205,7 +205,7 @@ static bool has_primary_key(const struct sql_job *j)
 	_cleanup_meta_rdunlock_ struct meta *m = j->meta;
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, j->db, j->table);
-	return t && strcmp(t->keys_type, "PRIMARY") == 0;
+	return t && t->keys_type == META_KEYS_PRIMARY;
 }
 
 static int check_format(const struct sql_job *j, struct err *err)

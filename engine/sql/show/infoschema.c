@@ -185,11 +185,11 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t, size_t
 	add_number(rows, types_parse(c->type).kind == TYPES_DATETIME ? 6 : -1);
 	sql_rows_addn(rows, 2, NULL);
 	add_type(rows, c, true);
-	sql_rows_add(rows, !c->key                                  ? ""
-	                   : strcmp(t->keys_type, "PRIMARY") == 0   ? "PRI"
-	                   : strcmp(t->keys_type, "UNIQUE") == 0    ? "UNI"
-	                   : strcmp(t->keys_type, "AGGREGATE") == 0 ? "AGG"
-	                                                            : "DUP");
+	sql_rows_add(rows, !c->key                               ? ""
+	                   : t->keys_type == META_KEYS_PRIMARY   ? "PRI"
+	                   : t->keys_type == META_KEYS_UNIQUE    ? "UNI"
+	                   : t->keys_type == META_KEYS_AGGREGATE ? "AGG"
+	                                                         : "DUP");
 	sql_rows_add(rows, meta_column_is_auto(c) ? "auto_increment" : "");
 	sql_rows_add(rows, "");
 	sql_rows_add(rows, c->comment ? c->comment : "");

@@ -17,27 +17,19 @@ static void add_names(struct sql_rows *rows, char *const *names, size_t n)
 
 static void add_config(struct sql_rows *rows, const struct meta_table *t)
 {
-	/* The words of CREATE TABLE and those of this table. */
-	static const char *const models[][2] = { { "DUPLICATE", "DUP_KEYS" },
-		                                 { "PRIMARY", "PRIMARY_KEYS" },
-		                                 { "UNIQUE", "UNIQUE_KEYS" },
-		                                 { "AGGREGATE", "AGG_KEYS" } };
-	const char *model = t->keys_type;
-	for (size_t i = 0; i < ARRAY_LEN(models); i++) {
-		if (strcmp(t->keys_type, models[i][0]) == 0)
-			model = models[i][1];
-	}
+	static const char *const models[META_KEYS_TYPES] = { "", "DUP_KEYS", "PRIMARY_KEYS",
+		                                             "UNIQUE_KEYS", "AGG_KEYS" };
 	autofree char **keys = xcalloc(t->n_columns + 1, sizeof(*keys));
 	size_t n = 0;
 	for (size_t i = 0; i < t->n_columns; i++) {
 		if (t->columns[i].key)
 			keys[n++] = t->columns[i].name;
 	}
-	bool unique = strcmp(model, "PRIMARY_KEYS") == 0 || strcmp(model, "UNIQUE_KEYS") == 0;
+	bool unique = t->keys_type == META_KEYS_PRIMARY || t->keys_type == META_KEYS_UNIQUE;
 	sql_rows_add(rows, t->db);
 	sql_rows_add(rows, t->name);
 	sql_rows_add(rows, "OLAP");
-	sql_rows_add(rows, model);
+	sql_rows_add(rows, models[t->keys_type]);
 	add_names(rows, keys, unique ? n : 0);
 	_cleanup_buf_ struct buf partition_key = BUF_INIT(SQL_TEXT_MAX);
 	DATA_EACH(c, t->partitions ? json_object_get(t->partitions->by, "columns") : NULL)

@@ -33,7 +33,7 @@ static void each_key_column(struct sql_session *s, struct sql_rows *rows, typeof
 	meta_rdlock(s->server->meta);
 	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));)
 		for (size_t i = 0, position = 0; i < t->n_columns; i++)
-			if (t->columns[i].key && strcmp(t->keys_type, "PRIMARY") == 0)
+			if (t->columns[i].key && t->keys_type == META_KEYS_PRIMARY)
 				add(rows, t, t->columns[i].name, ++position);
 	meta_rdunlock(s->server->meta);
 }

@@ -77,7 +77,7 @@ static int describe(struct sql_session *s, const char *db, const char *name, str
 	                 : err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, name);
 	if (rc < 0)
 		return rc;
-	d->t.keys_type = "DUPLICATE";
+	d->t.keys_type = META_KEYS_DUPLICATE;
 	d->t.columns = xcalloc(json_array_size(d->x->table->fields), sizeof(*d->t.columns));
 	DATA_EACH(f, d->x->table->fields) {
 		struct sql_type_name type;

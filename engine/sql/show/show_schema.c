@@ -163,7 +163,7 @@ int sql_show_data(struct sql_session *s, const struct sql_show *q, struct sql_ro
 /* What DESC calls Extra: how the rows of a key become one. */
 static const char *extra_of(const struct meta_table *t, const struct meta_column *c, bool full)
 {
-	bool replaces = !full && strcmp(t->keys_type, "UNIQUE") == 0 && !c->key;
+	bool replaces = !full && t->keys_type == META_KEYS_UNIQUE && !c->key;
 	if (c->generated)
 		return "STORED GENERATED";
 	if (meta_column_is_auto(c))
@@ -267,7 +267,7 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 	sql_indexes_ddl(b, t);
 	(void)buf_adds(b, "\n) ENGINE=OLAP");
 	if (keys)
-		(void)buf_addf(b, "\n%s KEY(", t->keys_type);
+		(void)buf_addf(b, "\n%s KEY(", meta_keys_name(t->keys_type));
 	for (size_t i = 0; i < keys; i++)
 		sql_add_name(b, i ? ", " : "", t->columns[i].name);
 	if (keys)

@@ -120,7 +120,7 @@ static int compare(const struct sql_txn *t, struct meta *m, struct meta_txn_part
 	const struct meta_table *stored = meta_table_by_id(m, c->first->table);
 	if (!stored)
 		return meta_txn_conflict(c->first->db, c->first->name, err);
-	c->keyed = strcmp(stored->keys_type, "DUPLICATE") != 0;
+	c->keyed = stored->keys_type != META_KEYS_DUPLICATE;
 	if (!c->keyed && !c->rewrites && !c->overwrites)
 		return 0;
 	for (size_t i = 0; i < t->parts.n; i++) {
@@ -141,7 +141,7 @@ static int compare(const struct sql_txn *t, struct meta *m, struct meta_txn_part
 static struct plan_table *all_rows(const struct meta_table *t, const void *arg)
 {
 	_cleanup_(meta_table_slice_clear) struct meta_table rows = meta_table_with(t, arg);
-	rows.keys_type = (char *)(uintptr_t)"DUPLICATE";
+	rows.keys_type = META_KEYS_DUPLICATE;
 	rows.partitions = NULL;
 	for (size_t i = 0; i < rows.n_tablets; i++)
 		for (size_t k = 0; k < rows.tablets[i].n_rowsets; k++)

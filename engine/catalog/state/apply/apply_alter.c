@@ -191,11 +191,11 @@ static int drop_column(struct alter *a, const json_t *step)
 	if (rc < 0)
 		return rc;
 	const char *exact = data_get_str(json_array_get(a->columns, at), "name");
-	if (strcmp(a->t->keys_type, "DUPLICATE") != 0 &&
+	if (a->t->keys_type != META_KEYS_DUPLICATE &&
 	    data_get_bool(json_array_get(a->columns, at), "key", false))
 		return err_set(a->err, SQL_ERR(1064),
-		               "Can not drop key column in %s KEY table: %.200s", a->t->keys_type,
-		               exact);
+		               "Can not drop key column in %s KEY table: %.200s",
+		               meta_keys_name(a->t->keys_type), exact);
 	if (check_unused(a, exact) < 0)
 		return a->err->code;
 	if (find_part(a, exact))
@@ -231,10 +231,10 @@ static int modify_column(struct alter *a, const json_t *step)
 	const char *using = data_get_str(step, "using");
 	bool other =
 		using || !json_equal(json_object_get(old, "type"), json_object_get(column, "type"));
-	if (other && strcmp(a->t->keys_type, "DUPLICATE") != 0 && data_get_bool(old, "key", false))
+	if (other && a->t->keys_type != META_KEYS_DUPLICATE && data_get_bool(old, "key", false))
 		return err_set(a->err, SQL_ERR(1064),
 		               "Can not modify key column of a %s KEY table: %.200s",
-		               a->t->keys_type, data_get_str(old, "name"));
+		               meta_keys_name(a->t->keys_type), data_get_str(old, "name"));
 	if (other && find_part(a, data_get_str(old, "name")))
 		return err_set(a->err, SQL_ERR(1064), "Can not modify partition column[%.200s]",
 		               data_get_str(old, "name"));

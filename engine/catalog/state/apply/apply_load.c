@@ -399,7 +399,7 @@ static void change_table(struct meta_state *s, struct ready *r)
 	struct meta_file_change change = { 0 };
 	/* Where a key counts once, rows that were loaded meanwhile are newer than those that take others' place. */
 	int64_t newest = r->gone ? drop_pieces(s, t, r->gone, origins, &change) : l->version;
-	bool once = strcmp(t->keys_type, "DUPLICATE") != 0 && !r->resolved;
+	bool once = t->keys_type != META_KEYS_DUPLICATE && !r->resolved;
 	if (r->marks)
 		meta_vectors_commit(t, r->pieces.said, r->resolved,
 		                    meta_origin(0, l->txn + l->ts, l->label), &change);

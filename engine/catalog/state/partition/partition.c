@@ -82,7 +82,7 @@ static int check_by(const struct meta_table *t, const json_t *by, struct err *er
 		DATA_EACH(source, json_object_get(expression, "of"))
 			column = column->key ? meta_table_column(t, json_string_value(source))
 			                     : column;
-		if (strcmp(t->keys_type, "DUPLICATE") != 0 && !column->key)
+		if (t->keys_type != META_KEYS_DUPLICATE && !column->key)
 			return err_set(err, SQL_ERR(1064), "Partition column[%s] is not key column",
 			               column->name);
 	}

@@ -67,7 +67,7 @@ bool meta_properties_need_12(const json_t *properties)
 bool meta_table_needs_12(const struct meta_table *t)
 {
 	bool needs = has_segments(t);
-	needs |= !t->view && strcmp(t->keys_type, "UNIQUE") == 0 && has_tombstones(t);
+	needs |= !t->view && t->keys_type == META_KEYS_UNIQUE && has_tombstones(t);
 	needs |= t->partitions && t->partitions->n > META_PARTITIONS_MAX_11;
 	needs |= meta_is_hidden(t->name);
 	for (size_t i = 0; i < t->n_columns; i++)
@@ -117,7 +117,7 @@ int meta_state_version(const struct meta_state *s)
 		if (t->discarded_ts)
 			return 6;
 		if (version < 3 && (t->schema || t->partitions || has_nested(t) ||
-		                    (!t->view && strcmp(t->keys_type, "DUPLICATE") != 0)))
+		                    (!t->view && t->keys_type != META_KEYS_DUPLICATE)))
 			version = 3;
 		else if (t->view && version < 2)
 			version = 2;

@@ -14,10 +14,12 @@ static void a_spared_partition_includes_files_that_came_later(void **state)
 	struct meta_rowset rowsets[] = { { .id = "changed", .partition = 1 },
 		                         { .id = "compacted", .partition = 2 } };
 	struct meta_tablet tablet = { .id = 1, .rowsets = rowsets, .n_rowsets = 2 };
-	char name[] = "t", keys[] = "DUPLICATE";
-	const struct meta_table t = {
-		.db = name, .name = name, .keys_type = keys, .tablets = &tablet, .n_tablets = 1
-	};
+	char name[] = "t";
+	const struct meta_table t = { .db = name,
+		                      .name = name,
+		                      .keys_type = META_KEYS_DUPLICATE,
+		                      .tablets = &tablet,
+		                      .n_tablets = 1 };
 	_cleanup_json_ json_t *spared = json_object();
 	_cleanup_(plan_table_freep) struct plan_table *rest = NULL;
 	sql_subset_add_partition(spared, 2);

@@ -82,7 +82,7 @@ int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool u
 	if (t && !t->discarded_ts)
 		*ret = (struct rewrite_view){ .stored = plan_table_copy(t),
 			                      .properties = json_deep_copy(t->properties),
-			                      .unsteady = strcmp(t->keys_type, "DUPLICATE") != 0 };
+			                      .unsteady = t->keys_type != META_KEYS_DUPLICATE };
 	meta_rdunlock(server->meta);
 	if (!ret->stored)
 		return err_set(err, SQL_ERR(1146), "The materialized view was dropped");
