@@ -152,6 +152,7 @@
 #define ROOST_ENGINE_RPC_H
 
 #include <errno.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -216,15 +217,24 @@ enum rpc_cause {
 	RPC_CAUSE_CONFLICT,      /* with a concurrent write or DDL statement */
 	RPC_CAUSE_SNAPSHOT,      /* it has expired, or cannot show a table */
 	RPC_CAUSE_STALE_BINDING, /* sql/session/binding.h */
+	RPC_CAUSE_LOAN_FAILED,   /* the query failed on BEs that it ran on in place of CNs */
+	RPC_CAUSE_TIMEOUT,       /* of a background job's statement */
+	RPC_CAUSE_UNKNOWN, /* a background job's error has neither a cause nor a specific number */
 	RPC_CAUSES
 };
 
 /* The cause that a detail refines. */
-static inline enum rpc_cause rpc_general_cause(int cause)
+static inline enum rpc_cause rpc_general_cause(enum rpc_cause cause)
 {
 	if (cause == RPC_CAUSE_INTEGER_OVERFLOW || cause == RPC_CAUSE_DECIMAL_OVERFLOW)
 		return RPC_CAUSE_OVERFLOW;
-	return cause == RPC_CAUSE_RAISED ? RPC_CAUSE_NONE : (enum rpc_cause)cause;
+	return cause == RPC_CAUSE_RAISED ? RPC_CAUSE_NONE : cause;
+}
+
+/* Whether an expression has failed for a value. */
+static inline bool rpc_is_raised(enum rpc_cause cause)
+{
+	return cause != rpc_general_cause(cause);
 }
 
 /* From the code of a failed read of an external table. */

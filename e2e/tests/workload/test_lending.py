@@ -90,8 +90,18 @@ def test_a_query_that_fails_on_the_backend_waits_for_a_cn(tmp_path):
         conf.write_text(conf.read_text().replace(bucket, ""))
         e.back("be0")
         e.wait_alive()
+
+        def profiled():
+            with e.connect(init_command="SET enable_profile = true") as connection, connection.cursor() as cursor:
+                cursor.execute("SELECT max(k) FROM d.facts WHERE rand() < 2")
+                rows = cursor.fetchall()
+                cursor.execute("SELECT get_query_profile(last_query_id())")
+                return rows, cursor.fetchone()[0]
+
         with busy_cn(e) as pool:
-            report = pool.submit(e.sql, "SELECT max(k) FROM d.facts WHERE rand() < 2")
+            report = pool.submit(profiled)
             e.wait("the BE has failed", lambda: report.done() or "has no roost_bucket_path" in (e.folder / "fe.log").read_text())
             assert not report.done()
-        assert report.result() == ((3000,),)
+        rows, profile = report.result()
+        assert rows == ((3000,),)
+        assert "lent_backend_failed: 1" in profile

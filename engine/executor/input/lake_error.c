@@ -75,8 +75,8 @@ void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err)
 	/* Errors that a query's own functions raise are not worth a second scan. */
 	bool raised =
 		str_starts(str_of(err->msg), "Invalid Input") && !strcasestr(err->msg, "parquet");
-	if ((err->code != -EINVAL && err->code != -EIO) || rpc_general_cause(err->cause) ||
-	    raised || !t->session.con)
+	if ((err->code != -EINVAL && err->code != -EIO) ||
+	    rpc_general_cause((enum rpc_cause)err->cause) || raised || !t->session.con)
 		return;
 	DATA_EACH(input, inputs) {
 		const json_t *files =

@@ -33,7 +33,7 @@ json_t *duck_refusal(const struct err *err)
 		message = json_string_nocheck("statement failed");
 	return json_pack("{s:b, s:{s:s, s:o, s:i, s:i}}", "ok", 0, "error", "code",
 	                 duck_rpc_code(err->code), "message", message, "cause",
-	                 (int)rpc_general_cause(err->cause), "detail", err->cause);
+	                 (int)rpc_general_cause((enum rpc_cause)err->cause), "detail", err->cause);
 }
 
 void duck_task_input(struct duck_task *t, const char *name, const char *select)

@@ -329,7 +329,7 @@ static int cause_of(const json_t *error)
 {
 	const int cause = (int)data_get_int(error, "cause", RPC_CAUSE_NONE),
 		  detail = (int)data_get_int(error, "detail", cause);
-	return (int)rpc_general_cause(detail) == cause ? detail : cause;
+	return (int)rpc_general_cause((enum rpc_cause)detail) == cause ? detail : cause;
 }
 
 /* An answer that is not 200: 0 when the task is to be tried again. */

@@ -4,8 +4,9 @@
 #include "engine/cluster/nodes/unwritable.h"
 #include "engine/scheduler/admit/demand.h"
 #include "engine/scheduler/coord/coord.h"
+#include "engine/sql/session/retry.h"
 
-enum { COPY_TRIES = 4, SUSPECT_MS = 500 };
+enum { SUSPECT_MS = 500 };
 
 static int go_on(void *arg, struct err *err)
 {
@@ -86,14 +87,15 @@ static int copy(void *arg, int64_t node, const json_t *message, json_t **ret, st
 {
 	struct sql_copier *j = arg;
 	struct choice c = { j, node, .turn = atomic_fetch_add(&j->asked, 1) };
-	for (int tries = 1;; tries++) {
+	for (struct sql_retry retry = { .scope = SQL_RETRY_COPY };;) {
 		if (go_on(j, err) < 0 || find_worker(&c, err) < 0)
 			return err->code;
 		const struct coord_question q = { c.worker.rpc, "/rpc/v1/copy", message,
 			                          j->by,        stops_copying,  j };
 		int rc = coord_ask(j->server->coord, &q, ret, err);
 		atomic_fetch_add(&j->copied, rc == 0);
-		if (rc >= 0 || node || tries == COPY_TRIES || !worker_left(&c))
+		if (rc >= 0 || node || !worker_left(&c) ||
+		    !sql_retry_again(&retry, RPC_CAUSE_NODE_LOST))
 			return rc;
 	}
 }

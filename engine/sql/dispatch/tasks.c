@@ -9,11 +9,11 @@
 #include "engine/catalog/state/level.h"
 #include "engine/common/background/background.h"
 #include "engine/sql/jobs/task_runs.h"
-#include "engine/common/rpc.h"
+#include "engine/sql/session/retry.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { POLL_MS = 20, EXPIRY_MS = 1000, TRIES = 5 };
+enum { POLL_MS = 20, EXPIRY_MS = 1000, SHOWN_AFTER = 5 };
 
 struct run {
 	struct sql_sink sink;
@@ -113,16 +113,14 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 	return rc < 0 || done ? rc : sql_session_run(s, sql, &r->sink, err);
 }
 
-static bool may_retry(const struct run *r, const struct err *err, unsigned tries,
-                      struct deadline patience)
+static enum rpc_cause cause_of(const struct run *r, int rc, const struct err *err)
 {
-	if (data_get_bool(r->is, "unsafe", false) || err->code == SQL_ERR(3024) ||
-	    err->cause == RPC_CAUSE_RAISED)
-		return false;
-	if (data_get(r->is, "schedule") ? background_is_transient(err) : background_is_outage(err))
-		return tries < TRIES || !deadline_passed(patience);
-	/* These codes also stand for errors without a known cause, such as those of older workers. */
-	return tries < TRIES && (err->code == SQL_ERR(1064) || sql_err_no(err->code) == 1105);
+	const enum rpc_cause cause = sql_retry_job_cause(rc, err);
+	if (data_get_bool(r->is, "unsafe", false) || cause == RPC_CAUSE_TIMEOUT)
+		return RPC_CAUSE_NONE;
+	const bool outage = data_get(r->is, "schedule") ? background_is_transient(err)
+	                                                : background_is_outage(err);
+	return outage ? RPC_CAUSE_UNAVAILABLE : cause;
 }
 
 static int run_step(struct run *r, struct sql_session *s, size_t step, struct err *err)
@@ -132,7 +130,7 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 	if (data_get(r->is, "schedule"))
 		(void)snprintf(s->label + strlen(s->label), sizeof(s->label) - strlen(s->label),
 		               "_%lld", (long long)data_get_int(r->is, "slot", 0));
-	struct deadline patience = { 0 };
+	struct sql_retry retry = { .scope = SQL_RETRY_TASK };
 	for (unsigned i = 1;; i++) {
 		int rc = try_step(
 			r, s,
@@ -140,12 +138,10 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 			err);
 		if (rc == 0)
 			break;
-		if (i == 1)
-			patience = deadline_in(BACKGROUND_PATIENCE_MS);
-		if (!may_retry(r, err, i, patience) || is_cancelled(&r->sink))
+		if (!sql_retry_again(&retry, cause_of(r, rc, err)) || is_cancelled(&r->sink))
 			return rc;
 		background_report(BACKGROUND_TASK, err, "%s", data_text(r->task, "name"));
-		if (i == TRIES) /* its owner sees why it takes long */
+		if (i == SHOWN_AFTER) /* its owner sees why it takes long */
 			(void)redefine(
 				r->all, r->task,
 				json_pack("{s:o}", "error", data_json_string(err->msg, "failed")),

@@ -97,7 +97,8 @@ static int clean_up(const struct sql_query *q, int rc, const json_t *kept)
 	if (cleanup == CLEANED || !q->took)
 		return rc;
 	struct sql_binding *binding = q->cx->session->binding;
-	const bool overflows = rc < 0 && rpc_general_cause(q->err->cause) == RPC_CAUSE_OVERFLOW;
+	const bool overflows =
+		rc < 0 && rpc_general_cause((enum rpc_cause)q->err->cause) == RPC_CAUSE_OVERFLOW;
 	const bool restarts = rc < 0 && binding && binding->stale;
 	if (restarts) /* the new statement would not know of these files */
 		binding->stale = false;

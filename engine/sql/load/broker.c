@@ -4,9 +4,10 @@
 #include "engine/sql/query/external/files.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/sql/session/retry.h"
 #include "lib/data/json.h"
 
-enum { TASK_BYTES = 256 * 1024 * 1024, TASK_FILES = 100, TIMEOUT_S = 14400, TRIES = 6 };
+enum { TASK_BYTES = 256 * 1024 * 1024, TASK_FILES = 100, TIMEOUT_S = 14400, SHOWN_AFTER = 5 };
 
 static json_t *options_of(const struct sql_job *j, const json_t *data)
 {
@@ -171,14 +172,23 @@ static int attempt(struct sql_job *j, struct sql_pull *pulls, struct deadline by
 	return sql_pull_commit(pulls, json_array_size(all), NULL, err);
 }
 
+static bool may_retry(struct sql_retry *retry, int rc, const struct err *err)
+{
+	if (rc == SQL_ERR(5905)) /* only the load's timeout limits the wait for a worker */
+		return true;
+	return rc != SQL_PULL_FATAL &&
+	       sql_retry_again(retry, background_is_outage(err) ? RPC_CAUSE_UNAVAILABLE
+	                                                        : RPC_CAUSE_UNKNOWN);
+}
+
 static int run(struct sql_job *j, struct err *err)
 {
 	size_t n = json_array_size(json_object_get(j->is, "data"));
 	struct deadline by =
 		deadline_in(data_get_int(j->is, "created", 0) +
 	                    1000 * sql_job_number(j, "timeout", TIMEOUT_S) - clock_real_ms());
-	struct deadline patience = by;
-	for (int tries = 0, rc = 0;; tries += rc != SQL_ERR(5905)) {
+	struct sql_retry retry = { .scope = SQL_RETRY_LOAD };
+	for (int rc = 0;;) {
 		/* The last attempt, perhaps another leader's, is decided before the next begins. */
 		int64_t txn = data_get_int(j->is, "txn", 0);
 		if (txn &&
@@ -188,18 +198,14 @@ static int run(struct sql_job *j, struct err *err)
 			return sql_job_end(j, "FINISHED", "", err);
 		if (deadline_passed(by))
 			return err_set(err, SQL_ERR(1317), "The load exceeded its timeout");
-		if (tries <= 1)
-			patience = deadline_in(BACKGROUND_PATIENCE_MS);
-		bool retries = tries < TRIES || rc == SQL_ERR(5905) ||
-		               (background_is_outage(err) && !deadline_passed(patience));
 		if (rc < 0 &&
-		    (rc == SQL_PULL_FATAL || !retries || !sql_job_sleep(j, sql_job_report(j, err))))
+		    (!may_retry(&retry, rc, err) || !sql_job_sleep(j, sql_job_report(j, err))))
 			return rc;
 		autofree struct sql_pull *pulls = xcalloc(n, sizeof(*pulls));
 		rc = attempt(j, pulls, by, err);
 		for (size_t i = 0; i < n; i++)
 			sql_pull_release(&pulls[i]);
-		if (rc < 0 && tries + 1 >= TRIES) /* its owner sees why it takes long */
+		if (rc < 0 && j->failures >= SHOWN_AFTER) /* its owner sees why it takes long */
 			sql_job_note(j, err->msg);
 	}
 }

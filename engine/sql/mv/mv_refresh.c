@@ -28,9 +28,11 @@ static bool is_cancelled(void *arg)
 static enum rpc_cause cause_of(struct sql_mv_step *s, int rc, const struct err *err)
 {
 	size_t units = json_object_size(s->v.batch);
-	if (units < 2 || (rc != SQL_ERR(1064) && rc != SQL_ERR(1105) && rc != SQL_ERR(3024)))
-		return sql_retry_cause(rc, NULL, err) == RPC_CAUSE_CONFLICT ? RPC_CAUSE_CONFLICT
-		                                                            : RPC_CAUSE_NONE;
+	const enum rpc_cause cause = sql_retry_job_cause(rc, err);
+	if (cause == RPC_CAUSE_NONE || cause == RPC_CAUSE_CONFLICT || rpc_is_raised(cause))
+		return cause;
+	if (units < 2 || rc > SQL_ERR(0)) /* only an SQL error proves that nothing was committed */
+		return RPC_CAUSE_NONE;
 	s->most = units / 2;
 	rewrite_view_clear(&s->v);
 	return RPC_CAUSE_LIMIT;

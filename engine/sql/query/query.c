@@ -454,8 +454,8 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 			                         q->err->msg);
 		profile_enter(&q->watch, PROFILE_PLANNING);
 		/* A checked run and a run on borrowed BEs are Roost's choice, so they do not use up query_timeout. */
-		if (rpc_general_cause((int)cause) == RPC_CAUSE_OVERFLOW ||
-		    (cause == RPC_CAUSE_NODE_LOST && admit_has_borrowed(q->ticket)))
+		if (rpc_general_cause(cause) == RPC_CAUSE_OVERFLOW ||
+		    cause == RPC_CAUSE_LOAN_FAILED)
 			x.by.at_ms = 0;
 		sql_query_adapt(q, cause);
 		/* What the last attempt has left is being dropped under its ID. An unload finds its files by the first half. */

@@ -44,17 +44,15 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 	/* These compute more than the statement asks for. */
 	if (d->cached.ranges || a->views.used || sql_query_aggregates_in_scan(q))
 		return true;
-	const bool raised = cause != rpc_general_cause((int)cause);
 	return d->stages[0].sql && !d->stages[0].ast && !(a->planned && a->planned->generic) &&
-	       (!raised || may_compute_extra_rows(a));
+	       (!rpc_is_raised(cause) || may_compute_extra_rows(a));
 }
 
 /* A BE may lack the CNs' speed, memory or access to object storage. */
 static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
 {
-	return q->attempt.run_failed && admit_has_borrowed(q->ticket) &&
-	       cause == rpc_general_cause((int)cause) && !sql_retry_allows(&q->retry, cause) &&
-	       rc != SQL_ERR(1317);
+	return q->attempt.run_failed && admit_has_borrowed(q->ticket) && !rpc_is_raised(cause) &&
+	       !sql_retry_allows(&q->retry, cause) && rc != SQL_ERR(1317);
 }
 
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
@@ -62,10 +60,12 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 	if (q->streamed)
 		return RPC_CAUSE_NONE;
 	if (rc > 0 && q->attempt.run_failed)
-		return rc == COORD_OVERSIZED ? RPC_CAUSE_BROADCAST : RPC_CAUSE_NODE_LOST;
+		return rc == COORD_OVERSIZED           ? RPC_CAUSE_BROADCAST
+		       : admit_has_borrowed(q->ticket) ? RPC_CAUSE_LOAN_FAILED
+		                                       : RPC_CAUSE_NODE_LOST;
 	const enum rpc_cause cause = sql_retry_cause(rc, q->cx->binding, q->err);
 	if (may_blame_loan(q, rc, cause))
-		return RPC_CAUSE_NODE_LOST;
+		return RPC_CAUSE_LOAN_FAILED;
 	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
 		return cause;
 	/* Only wrapping changes no type. Anything else must not happen for a row that the query discards. */
@@ -79,7 +79,7 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 {
-	switch (rpc_general_cause((int)cause)) {
+	switch (rpc_general_cause(cause)) {
 	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
 		sql_plan_drop(TAKE_PTR(q->generic));
 		q->generic_state = SQL_GENERIC_REFUSED;
@@ -91,8 +91,9 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 		q->single_node = q->refused = true;
 		break;
 	case RPC_CAUSE_NODE_LOST:
+	case RPC_CAUSE_LOAN_FAILED:
 		log_info("query=%s event=replan reason=\"%s\"", q->cx->query_id, q->err->msg);
-		if (admit_has_borrowed(q->ticket)) {
+		if (cause == RPC_CAUSE_LOAN_FAILED) {
 			admit_pause_loans(q->cx->server->admit);
 			admit_leave(TAKE_PTR(q->ticket));
 		}

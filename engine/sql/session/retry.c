@@ -1,5 +1,6 @@
 #include "engine/sql/session/retry.h"
 
+#include "engine/common/background/background.h"
 #include "engine/common/sqlerr.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/sql/session/binding.h"
@@ -22,6 +23,7 @@ static const struct rule {
 	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED },
 	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 4, 0, 0 }, /* once for each kind of arithmetic */
 	{ RPC_CAUSE_NODE_LOST, IN(QUERY), 8, 250, 0 },
+	{ RPC_CAUSE_LOAN_FAILED, IN(QUERY), 8, 0, 0 },
 	{ RPC_CAUSE_RESULT_LOST, IN(QUERY), 1, 0, 0 },
 	{ RPC_CAUSE_BROADCAST, IN(QUERY), 2, 0, 0 },
 	{ RPC_CAUSE_LAKE_STALE, IN(QUERY), 1, 0, 0 },
@@ -37,6 +39,17 @@ static const struct rule {
 	{ RPC_CAUSE_CONFLICT, IN(REFRESH), 19, 0, 0 }, /* another refresh was faster */
 	{ RPC_CAUSE_LIMIT, IN(REFRESH), 19, 0, 0 },    /* with half as many partitions */
 	{ RPC_CAUSE_STALE_BINDING, IN(STATEMENT), 99, 0, 0 },
+	{ RPC_CAUSE_NODE_LOST, IN(COPY), 3, 0, 0 },
+	/* Jobs pause themselves, so that they can be cancelled. An outage is also retried for BACKGROUND_PATIENCE_MS. */
+	{ RPC_CAUSE_UNAVAILABLE, IN(LOAD), 5, 0, 0 },
+	{ RPC_CAUSE_UNKNOWN, IN(LOAD), 5, 0, 0 },
+	{ RPC_CAUSE_UNAVAILABLE, IN(TASK), 4, 0, 0 },
+	{ RPC_CAUSE_UNKNOWN, IN(TASK), 4, 0, 0 },
+	{ RPC_CAUSE_OVERFLOW, IN(TASK), 4, 0, 0 }, /* assumed for any error of an older worker */
+	{ RPC_CAUSE_LIMIT, IN(TASK), 4, 0, 0 },
+	{ RPC_CAUSE_DENIED, IN(TASK), 4, 0, 0 },
+	{ RPC_CAUSE_LAKE, IN(TASK), 4, 0, 0 },
+	{ RPC_CAUSE_LAKE_STALE, IN(TASK), 4, 0, 0 },
 };
 
 static const char *const names[RPC_CAUSES] = {
@@ -45,6 +58,7 @@ static const char *const names[RPC_CAUSES] = {
 	[RPC_CAUSE_OVERFLOW] = "overflow",
 	[RPC_CAUSE_REJECTED_PLAN] = "rejected_plan",
 	[RPC_CAUSE_NODE_LOST] = "node_lost",
+	[RPC_CAUSE_LOAN_FAILED] = "lent_backend_failed",
 	[RPC_CAUSE_RESULT_LOST] = "result_lost",
 	[RPC_CAUSE_BROADCAST] = "broadcast_too_large",
 	[RPC_CAUSE_LAKE_STALE] = "stale_metadata",
@@ -68,17 +82,29 @@ enum rpc_cause sql_retry_cause(int rc, const struct sql_binding *binding, const 
 	                             : (enum rpc_cause)err->cause;
 }
 
+enum rpc_cause sql_retry_job_cause(int rc, const struct err *err)
+{
+	const enum rpc_cause cause = sql_retry_cause(rc, NULL, err);
+	if (rc == SQL_ERR(3024))
+		return RPC_CAUSE_TIMEOUT;
+	if (rc >= 0 || cause != RPC_CAUSE_NONE)
+		return cause;
+	return rc == SQL_ERR(1064) || sql_err_no(rc) == 1105 ? RPC_CAUSE_UNKNOWN : RPC_CAUSE_NONE;
+}
+
 bool sql_retry_may_blame_data(int rc, const struct err *err)
 {
-	const enum rpc_cause cause = rpc_general_cause(err->cause);
+	const enum rpc_cause cause = rpc_general_cause((enum rpc_cause)err->cause);
 	return rc == SQL_ERR(1064) && (cause == RPC_CAUSE_NONE || cause == RPC_CAUSE_OVERFLOW);
 }
 
 static const struct rule *find_rule(const struct sql_retry *r, enum rpc_cause cause)
 {
+	const bool patient = cause == RPC_CAUSE_UNAVAILABLE &&
+	                     clock_mono_ms() - r->outage_ms < BACKGROUND_PATIENCE_MS;
 	for (const struct rule *rule = rules; rule < rules + ARRAY_LEN(rules); rule++)
 		if (rule->cause == cause && rule->scopes & 1U << r->scope &&
-		    r->spent[cause] < rule->limit &&
+		    (patient || r->spent[cause] < rule->limit) &&
 		    (!rule->overflow || rule->overflow & ~r->overflow))
 			return rule;
 	return NULL;
@@ -94,7 +120,10 @@ bool sql_retry_again(struct sql_retry *r, enum rpc_cause cause)
 	const struct rule *rule = find_rule(r, cause);
 	if (!rule)
 		return false;
-	r->spent[cause]++;
+	if (cause == RPC_CAUSE_UNAVAILABLE && !r->spent[cause])
+		r->outage_ms = clock_mono_ms();
+	if (r->spent[cause] < UINT8_MAX)
+		r->spent[cause]++;
 	r->overflow |= rule->overflow;
 	if (r->history) {
 		r->history->retries[cause]++;

@@ -30,6 +30,9 @@ enum sql_retry_scope {
 	SQL_RETRY_REORGANIZE,   /* the table's copy */
 	SQL_RETRY_JOB_CONTROL,  /* the change to a load job's definition */
 	SQL_RETRY_STATEMENT,    /* everything, from parsing on */
+	SQL_RETRY_TASK,         /* a step of a task */
+	SQL_RETRY_LOAD,         /* the transaction of a Broker Load */
+	SQL_RETRY_COPY,         /* a worker's copy of files for a backup or restore */
 };
 
 /* Of all scopes of a statement. */
@@ -43,11 +46,14 @@ struct sql_retry {
 	struct sql_retry_history *history; /* may be NULL */
 	unsigned overflow;                 /* BIND_WRAPS and the like, for the next attempt */
 	uint8_t spent[RPC_CAUSES];
+	int64_t outage_ms; /* when the first outage began, on the monotonic clock */
 };
 
 struct sql_binding;
 /* Of an attempt's outcome. binding may be NULL. */
 enum rpc_cause sql_retry_cause(int rc, const struct sql_binding *binding, const struct err *err);
+/* The same for a background job, which also acts on timeouts and unexplained errors. */
+enum rpc_cause sql_retry_job_cause(int rc, const struct err *err);
 /* Whether a value may have caused the failure. Older workers do not tell that from a rejected plan. */
 bool sql_retry_may_blame_data(int rc, const struct err *err);
 

@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "engine/common/background/background.h"
 #include "engine/common/sqlerr.h"
 #include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
@@ -38,9 +39,27 @@ static void a_stale_binding_counts_only_if_nothing_was_committed(void **state)
 	assert_int_equal(sql_retry_cause(0, &stale, &err), RPC_CAUSE_NONE);
 }
 
+static void a_job_outlasts_an_outage_but_not_an_error(void **state)
+{
+	(void)state;
+	struct sql_retry retry = { .scope = SQL_RETRY_TASK };
+	struct err err = { .code = SQL_ERR(1064), .cause = RPC_CAUSE_DECIMAL_OVERFLOW };
+	assert_false(sql_retry_again(&retry, sql_retry_job_cause(err.code, &err)));
+	err.cause = RPC_CAUSE_NONE;
+	assert_false(sql_retry_again(&retry, sql_retry_job_cause(SQL_ERR(1146), &err)));
+	for (int i = 0; i < 300; i++) {
+		assert_int_equal(sql_retry_again(&retry, sql_retry_job_cause(err.code, &err)),
+		                 i < 4);
+		assert_true(sql_retry_again(&retry, RPC_CAUSE_UNAVAILABLE));
+	}
+	retry.outage_ms -= BACKGROUND_PATIENCE_MS;
+	assert_false(sql_retry_again(&retry, RPC_CAUSE_UNAVAILABLE));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_job_outlasts_an_outage_but_not_an_error),
 		cmocka_unit_test(every_retry_is_bounded_and_named),
 		cmocka_unit_test(a_stale_binding_counts_only_if_nothing_was_committed),
 	};

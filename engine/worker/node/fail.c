@@ -104,7 +104,7 @@ char *node_fail_text(const struct node_fail *f)
 	if (f->cause)
 		(void)json_object_set_new(json_object_get(body, "error"), "cause",
 		                          json_integer(f->cause));
-	if (f->detail != f->cause && rpc_general_cause((int)f->detail) == f->cause)
+	if (f->detail != f->cause && rpc_general_cause(f->detail) == f->cause)
 		(void)json_object_set_new(json_object_get(body, "error"), "detail",
 		                          json_integer(f->detail));
 	if (f->node[0])
