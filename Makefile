@@ -219,7 +219,7 @@ build-fuzzers: $(FUZZERS)
 .SECONDARY:
 
 # Only tests that start threads are worth a run under the thread sanitizer.
-TSAN_SRC := $(shell grep -l pthread_create $(TEST_SRC) /dev/null 2>/dev/null)
+TSAN_SRC := $(shell grep -l -e pthread_create -e background/pool.h $(TEST_SRC) /dev/null 2>/dev/null)
 .PHONY: build-tsan-tests
 build-tsan-tests: $(patsubst %.c,$(O)/tests/%,$(TSAN_SRC))
 

@@ -315,9 +315,9 @@ static int start_sql(struct fe *fe, struct err *err)
 	fe->reclaim = backup_reclaim_start(fe->meta, fe->cluster, fe->backup,
 	                                   retains ? (struct backup_place){ 0 } : place_of(fe));
 	fe->continuous = sql_continuous_start(&fe->sql);
-	fe->refresher = sql_refresher_start(&fe->sql);
-	fe->tasks =
-		sql_tasks_start(&fe->sql, fe->conf.tasks ? (size_t)fe->conf.tasks : sizes.tasks);
+	const size_t concurrency = fe->conf.tasks ? (size_t)fe->conf.tasks : sizes.tasks;
+	fe->refresher = sql_refresher_start(&fe->sql, concurrency);
+	fe->tasks = sql_tasks_start(&fe->sql, concurrency);
 	return start_wire(fe, err);
 }
 

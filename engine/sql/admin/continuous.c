@@ -1,7 +1,6 @@
 #include "engine/sql/admin/continuous.h"
 
 #include <errno.h>
-#include <pthread.h>
 
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/snapshot/stored.h"
@@ -9,6 +8,7 @@
 #include "engine/sql/admin/copier.h"
 #include "engine/sql/admin/repository.h"
 #include "engine/common/background/background.h"
+#include "engine/common/background/pool.h"
 #include "lib/data/json.h"
 
 enum { TICK_MS = 100, ROUND_MS = 86400 * 1000, WORKER_MS = 300 * 1000, EXPORT_SHARE = 10 };
@@ -17,7 +17,6 @@ static _Atomic int64_t current_at_ms;
 
 struct loop {
 	struct sql_continuous *all;
-	pthread_t thread;
 	json_t *repository;
 	char *target; /* see target_of() */
 	int64_t began_ms;
@@ -25,7 +24,8 @@ struct loop {
 
 struct sql_continuous {
 	struct sql_server *server;
-	atomic_bool stop, damaged;
+	struct background_group group;
+	atomic_bool damaged;
 	struct loop writing, expiring;
 	struct backup_writer writer;
 };
@@ -45,7 +45,7 @@ static bool should_stop(void *arg)
 	const struct loop *l = arg;
 	_cleanup_json_ json_t *repository = sql_repository_continuous(l->all->server->meta);
 	autofree char *target = target_of(l->all->server->meta, repository);
-	return l->all->stop || strcmp(target, l->target) != 0;
+	return l->all->group.stop || strcmp(target, l->target) != 0;
 }
 
 /* Returns whether the target has changed. */
@@ -72,7 +72,7 @@ static int run_round(struct loop *l, struct err *err)
 	l->began_ms = clock_mono_ms();
 	if (sql_repository_locate(c->server, l->repository, &r, err) < 0)
 		return err->code;
-	r.place.stop = &c->stop;
+	r.place.stop = &c->group.stop;
 	const struct backup_job job = sql_copier_job(&copier, r.place, copier.what);
 	return l == &c->writing ? backup_write_point(&job, &c->writer, err)
 	                        : backup_expire_points(&job, err);
@@ -104,57 +104,50 @@ static int64_t last_current(const json_t *repository)
 	               : now;
 }
 
-static void *write_points(void *arg)
+static int64_t write_point(void *arg)
 {
 	struct loop *l = arg;
 	struct backup_writer *w = &l->all->writer;
-	for (; !l->all->stop; clock_sleep_ms(TICK_MS)) {
-		struct err err = ERR_INIT;
-		int64_t passed = clock_mono_ms() - l->began_ms;
-		if (refresh(l)) {
-			backup_writer_release(w);
-			current_at_ms = *l->target ? last_current(l->repository) : 0;
-			passed = INT64_MAX;
-		}
-		/* The export holds the catalog's read lock, so it gets a bounded share of the time. */
-		if (!*l->target || passed < EXPORT_SHARE * w->export_ms ||
-		    passed < 1000 * data_get_int(l->repository, "is.continuous.interval_s", 0))
-			continue;
-		w->retention_s =
-			data_get_int(l->repository, "is.continuous.retention_s", INT32_MAX);
-		w->recheck |= atomic_exchange(&l->all->damaged, false);
-		int rc = run_round(l, &err);
-		if (w->until)
-			current_at_ms = w->until;
-		if (!should_stop(l))
-			report(l, rc < 0 ? &err : NULL);
+	struct err err = ERR_INIT;
+	int64_t passed = clock_mono_ms() - l->began_ms;
+	if (refresh(l)) {
+		backup_writer_release(w);
+		current_at_ms = *l->target ? last_current(l->repository) : 0;
+		passed = INT64_MAX;
 	}
-	backup_writer_release(w);
-	return NULL;
+	/* The export holds the catalog's read lock, so it gets a bounded share of the time. */
+	if (!*l->target || passed < EXPORT_SHARE * w->export_ms ||
+	    passed < 1000 * data_get_int(l->repository, "is.continuous.interval_s", 0))
+		return TICK_MS;
+	w->retention_s = data_get_int(l->repository, "is.continuous.retention_s", INT32_MAX);
+	w->recheck |= atomic_exchange(&l->all->damaged, false);
+	int rc = run_round(l, &err);
+	if (w->until)
+		current_at_ms = w->until;
+	if (!should_stop(l))
+		report(l, rc < 0 ? &err : NULL);
+	return TICK_MS;
 }
 
-static void *expire_points(void *arg)
+static int64_t expire_points(void *arg)
 {
 	struct loop *l = arg;
-	for (; !l->all->stop; clock_sleep_ms(TICK_MS)) {
-		struct err err = ERR_INIT;
-		bool changed = refresh(l);
-		int64_t period = backup_full_period_ms(
-			data_get_int(l->repository, "is.continuous.retention_s", INT32_MAX));
-		if (!*l->target || (!changed && clock_mono_ms() - l->began_ms < period))
-			continue;
-		int rc = run_round(l, &err);
-		if (rc > 0) {
-			l->all->damaged = true;
-			(void)err_set(
-				&err, -EAGAIN,
-				"The newest recovery point is incomplete, and is written again");
-		}
-		if (!should_stop(l))
-			background_report(BACKGROUND_CONTINUOUS_BACKUP, rc ? &err : NULL,
-			                  "%s: expiry", data_text(l->repository, "name"));
+	struct err err = ERR_INIT;
+	bool changed = refresh(l);
+	int64_t period = backup_full_period_ms(
+		data_get_int(l->repository, "is.continuous.retention_s", INT32_MAX));
+	if (!*l->target || (!changed && clock_mono_ms() - l->began_ms < period))
+		return TICK_MS;
+	int rc = run_round(l, &err);
+	if (rc > 0) {
+		l->all->damaged = true;
+		(void)err_set(&err, -EAGAIN,
+		              "The newest recovery point is incomplete, and is written again");
 	}
-	return NULL;
+	if (!should_stop(l))
+		background_report(BACKGROUND_CONTINUOUS_BACKUP, rc ? &err : NULL, "%s: expiry",
+		                  data_text(l->repository, "name"));
+	return TICK_MS;
 }
 
 struct sql_continuous *sql_continuous_start(struct sql_server *server)
@@ -162,15 +155,13 @@ struct sql_continuous *sql_continuous_start(struct sql_server *server)
 	struct sql_continuous *c = xcalloc(1, sizeof(*c));
 	c->server = server;
 	c->writing.all = c->expiring.all = c;
-	if (pthread_create(&c->writing.thread, NULL, write_points, &c->writing) != 0 ||
-	    pthread_create(&c->expiring.thread, NULL, expire_points, &c->expiring) != 0)
-		abort();
+	background_timer(&c->group, 0, write_point, &c->writing);
+	background_timer(&c->group, 0, expire_points, &c->expiring);
 	return c;
 }
 
-static void join(struct loop *l)
+static void release(struct loop *l)
 {
-	(void)pthread_join(l->thread, NULL);
 	json_decref(l->repository);
 	free(l->target);
 }
@@ -179,9 +170,10 @@ void sql_continuous_stop(struct sql_continuous *c)
 {
 	if (!c)
 		return;
-	c->stop = true;
-	join(&c->writing);
-	join(&c->expiring);
+	background_stop(&c->group);
+	backup_writer_release(&c->writer);
+	release(&c->writing);
+	release(&c->expiring);
 	free(c);
 }
 

@@ -1,5 +1,5 @@
 /* Continuous backup: the leader writes recovery points to the repository that asks for them, and expires them.
- * Thread: one of its own for each, so that a long expiry delays no point. */
+ * Thread: a background timer for each, so that a long expiry delays no point. */
 #ifndef ROOST_ENGINE_SQL_ADMIN_CONTINUOUS_H
 #define ROOST_ENGINE_SQL_ADMIN_CONTINUOUS_H
 

@@ -8,12 +8,12 @@
 #include "engine/sql/jobs/schedule.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/background/background.h"
+#include "engine/common/background/pool.h"
 #include "engine/sql/jobs/task_runs.h"
 #include "engine/sql/session/retry.h"
-#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
-enum { POLL_MS = 20, EXPIRY_MS = 1000, SHOWN_AFTER = 5 };
+enum { POLL_MS = 20, RESCAN_MS = 1000, SHOWN_AFTER = 5 };
 
 struct run {
 	struct sql_sink sink;
@@ -26,8 +26,9 @@ struct run {
 struct sql_tasks {
 	struct sql_server server; /* without connections: a task has none */
 	struct sql_jobs *loads;
-	pthread_t thread;
-	atomic_bool stop;
+	struct background_group group;
+	int64_t seen; /* meta_ddl_index() at the last scan */
+	struct deadline rescan;
 	size_t concurrency;
 	struct run runs[];
 };
@@ -47,7 +48,7 @@ static bool is_cancelled(struct sql_sink *sink)
 	struct meta *m = r->all->server.meta;
 	_cleanup_json_ json_t *now =
 		meta_definition(m, SQL_TASK, str_of(data_text(r->task, "name")));
-	return r->all->stop || !meta_leads(m) ||
+	return r->all->group.stop || !meta_leads(m) ||
 	       !json_equal(data_get(now, "id"), data_get(r->task, "id"));
 }
 
@@ -158,7 +159,7 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 	                err);
 }
 
-static void *run_task(void *arg)
+static void run_task(void *arg)
 {
 	struct run *r = arg;
 	struct sql_session *s = sql_owner_session(&r->all->server, r->is);
@@ -186,7 +187,6 @@ static void *run_task(void *arg)
 		               &err);
 	sql_session_free(s);
 	r->ended = true;
-	return NULL;
 }
 
 static bool is_idle(void *arg, const json_t *d)
@@ -259,19 +259,18 @@ static void start(struct sql_tasks *t, size_t idle)
 			           data_get(d, "is"),
 			           data_get_int(d, "is.rows", 0),
 			           false };
-		if (thread_detached(run_task, r, 0) < 0)
-			r->ended = true;
+		background_run(&t->group, run_task, r);
 	}
 }
 
 /* How many places are free. */
-static size_t reap(struct sql_tasks *t, bool *ret_any)
+static size_t reap(struct sql_tasks *t)
 {
 	size_t idle = 0;
 	for (struct run *r = t->runs; r < t->runs + t->concurrency; r++) {
 		if (r->task && r->ended) {
 			json_decref(TAKE_PTR(r->task));
-			*ret_any = true;
+			t->rescan = deadline_in(0);
 		}
 		idle += !r->task;
 	}
@@ -305,29 +304,29 @@ static void expire(struct sql_tasks *t, const char *kind)
 	}
 }
 
-static void *dispatch(void *arg)
+static int64_t dispatch(void *arg)
 {
 	struct sql_tasks *t = arg;
-	bool news = false;
-	for (int64_t seen = 0, next = 0; !t->stop; clock_sleep_ms(POLL_MS)) {
-		size_t idle = reap(t, &news);
-		int64_t shaped = meta_ddl_index(t->server.meta);
-		bool late = clock_mono_ms() >= next;
-		if (!meta_leads(t->server.meta) || (!news && !late && shaped == seen))
-			continue;
-		seen = shaped;
-		news = false;
-		start(t, idle);
-		if (!late)
-			continue;
-		next = clock_mono_ms() + EXPIRY_MS;
+	const size_t idle = reap(t);
+	const int64_t ddl_index = meta_ddl_index(t->server.meta);
+	if (!meta_leads(t->server.meta) || (ddl_index == t->seen && !deadline_passed(t->rescan)))
+		return POLL_MS;
+	t->seen = ddl_index;
+	t->rescan = deadline_in(RESCAN_MS);
+	start(t, idle);
+	return POLL_MS;
+}
+
+static int64_t follow_clock(void *arg)
+{
+	struct sql_tasks *t = arg;
+	const struct deadline next = deadline_in(RESCAN_MS);
+	if (meta_leads(t->server.meta)) {
 		reschedule(t);
 		expire(t, SQL_TASK);
 		expire(t, SQL_TEMPORARY);
 	}
-	while (reap(t, &news) < t->concurrency)
-		clock_sleep_ms(POLL_MS);
-	return NULL;
+	return deadline_left_ms(next);
 }
 
 struct sql_tasks *sql_tasks_start(struct sql_server *server, size_t concurrency)
@@ -337,8 +336,8 @@ struct sql_tasks *sql_tasks_start(struct sql_server *server, size_t concurrency)
 	t->server = *server;
 	t->server.connections = NULL;
 	t->loads = sql_jobs_start(&t->server, sql_session_run);
-	if (pthread_create(&t->thread, NULL, dispatch, t) != 0)
-		abort();
+	background_timer(&t->group, 0, dispatch, t);
+	background_timer(&t->group, 0, follow_clock, t);
 	return t;
 }
 
@@ -346,8 +345,9 @@ void sql_tasks_stop(struct sql_tasks *t)
 {
 	if (!t)
 		return;
-	t->stop = true;
+	t->group.stop = true;
 	sql_jobs_stop(t->loads);
-	(void)pthread_join(t->thread, NULL);
+	background_stop(&t->group);
+	(void)reap(t);
 	free(t);
 }

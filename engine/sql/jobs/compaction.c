@@ -14,6 +14,7 @@
 #include "engine/sql/query/fileset/subset.h"
 #include "engine/catalog/meta/write_order.h"
 #include "engine/common/background/background.h"
+#include "engine/common/background/pool.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -56,7 +57,6 @@ struct task {
 	struct table *table; /* NULL: the slot is free */
 	struct sql_compaction_job job;
 	char *db, *name;
-	pthread_t thread;
 	int rc;
 	int64_t took_ms;
 	atomic_bool done;
@@ -71,7 +71,7 @@ struct sql_compaction {
 	bool converts, splits, marks, sorts;
 	uint64_t vector_rows; /* 0: delete vectors are stored without delay */
 	int64_t survey_ms, cool_ms;
-	atomic_bool stop;
+	struct background_group group;
 	struct sql_compaction_stats stats;
 	pthread_mutex_t lock;
 	struct sql_compaction_stats published; /* under the lock */
@@ -84,7 +84,7 @@ static int lane_of(const struct sql_compaction_job *job)
 
 static bool is_stopping(void *arg)
 {
-	return ((struct sql_compaction *)arg)->stop;
+	return ((struct sql_compaction *)arg)->group.stop;
 }
 
 /* A statement changed or dropped the table first. */
@@ -93,7 +93,7 @@ static bool is_overtaken(int rc)
 	return rc == SQL_ERR(1213) || rc == SQL_ERR(1146);
 }
 
-static void *run_task(void *arg)
+static void run_task(void *arg)
 {
 	struct task *t = arg;
 	struct err err = ERR_INIT;
@@ -124,7 +124,7 @@ static void *run_task(void *arg)
 	t->rc = sql_copy_rows(&cx, &insert, t->name, &rows, &err);
 	t->took_ms = clock_mono_ms() - began;
 	static const char *const lanes[LANES] = { "cumulative", "base", "delete vectors" };
-	if (!is_overtaken(t->rc) && !t->owner->stop)
+	if (!is_overtaken(t->rc) && !t->owner->group.stop)
 		background_report(BACKGROUND_COMPACTION, t->rc < 0 ? &err : NULL, "%s.%s: %s",
 		                  t->db, t->name, lanes[lane_of(&t->job)]);
 	if (t->rc == 0 && t->job.vectors)
@@ -134,8 +134,9 @@ static void *run_task(void *arg)
 		log_info("table=%s.%s pieces=%zu bytes=%llu rows=%llu ms=%lld compacted", t->db,
 		         t->name, json_object_size(t->job.files), (unsigned long long)t->job.bytes,
 		         (unsigned long long)rows, (long long)t->took_ms);
-	t->done = true;
-	return NULL;
+	struct background_group *group = &t->owner->group;
+	t->done = true; /* its slot may be reused from here on */
+	background_wake(group);
 }
 
 static void release_task(struct task *t)
@@ -156,7 +157,6 @@ static void postpone(struct lane *lane, int64_t ms)
 static void finish_task(struct sql_compaction *c, struct task *t)
 {
 	struct lane *lane = &t->table->lanes[lane_of(&t->job)];
-	(void)pthread_join(t->thread, NULL);
 	lane->running--;
 	c->stats.running--;
 	if (t->rc == 0) {
@@ -188,12 +188,13 @@ static void start_task(struct sql_compaction *c, struct table *table, struct lan
 		t->name = xstrdup(now->name);
 	}
 	meta_rdunlock(c->server->meta);
-	if (!t->name || pthread_create(&t->thread, NULL, run_task, t) != 0) {
+	if (!t->name) {
 		release_task(t);
 		return;
 	}
 	lane->running++;
 	c->stats.running++;
+	background_run(&c->group, run_task, t);
 }
 
 static bool may_start(const struct sql_compaction *c, const struct table *table, int which)
@@ -450,8 +451,10 @@ static void publish(struct sql_compaction *c)
 	pthread_mutex_unlock(&c->lock);
 }
 
-bool sql_compaction_tick(struct sql_compaction *c)
+/* Collects finished jobs and starts others. */
+static int64_t tick(void *arg)
 {
+	struct sql_compaction *c = arg;
 	uint64_t before = c->stats.running;
 	bool due = clock_mono_ms() >= c->survey_ms;
 	for (struct task *t = c->tasks; t < c->tasks + JOBS_MAX; t++)
@@ -463,7 +466,7 @@ bool sql_compaction_tick(struct sql_compaction *c)
 	}
 	if (due || c->stats.running < before)
 		start_tasks(c);
-	return c->stats.running > 0;
+	return c->survey_ms - clock_mono_ms();
 }
 
 struct sql_compaction_stats sql_compaction_stats(struct sql_compaction *c)
@@ -474,19 +477,20 @@ struct sql_compaction_stats sql_compaction_stats(struct sql_compaction *c)
 	return s;
 }
 
-struct sql_compaction *sql_compaction_new(struct sql_server *server, uint64_t vector_rows)
+struct sql_compaction *sql_compaction_start(struct sql_server *server, uint64_t vector_rows)
 {
 	struct sql_compaction *c = xcalloc(1, sizeof(*c));
 	c->server = server;
 	c->vector_rows = vector_rows;
 	c->survey_ms = clock_mono_ms() + SURVEY_MS;
 	pthread_mutex_init(&c->lock, NULL);
+	background_timer(&c->group, SURVEY_MS, tick, c);
 	return c;
 }
 
-void sql_compaction_free(struct sql_compaction *c)
+void sql_compaction_stop(struct sql_compaction *c)
 {
-	c->stop = true;
+	background_stop(&c->group);
 	for (struct task *t = c->tasks; t < c->tasks + JOBS_MAX; t++)
 		if (t->table)
 			finish_task(c, t);

@@ -1,6 +1,6 @@
 /* Runs compaction jobs (compaction_policy.h) on the leader. Each is an INSERT that replaces the files it has read.
  *
- * Thread: one calls tick and free; each job has a thread of its own; stats may be read by any. */
+ * Thread: the scheduler and the jobs run in the background pool; stats may be read by any. */
 #ifndef ROOST_ENGINE_SQL_COMPACTION_H
 #define ROOST_ENGINE_SQL_COMPACTION_H
 
@@ -8,10 +8,8 @@
 
 struct sql_compaction;
 /* vector_rows: roost_delete_vector_rows */
-struct sql_compaction *sql_compaction_new(struct sql_server *server, uint64_t vector_rows);
-void sql_compaction_free(struct sql_compaction *c); /* cancels the jobs and waits for them */
-/* Collects finished jobs and starts others, without waiting. Returns whether any runs. */
-bool sql_compaction_tick(struct sql_compaction *c);
+struct sql_compaction *sql_compaction_start(struct sql_server *server, uint64_t vector_rows);
+void sql_compaction_stop(struct sql_compaction *c); /* cancels the jobs and waits for them */
 
 struct sql_compaction_stats {
 	uint64_t backlog_files, backlog_bytes, running;

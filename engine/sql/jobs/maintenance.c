@@ -1,8 +1,6 @@
 #include "engine/sql/jobs/maintenance.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
-
+#include "engine/common/background/pool.h"
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/meta.h"
 #include "engine/sql/jobs/expiry.h"
@@ -12,47 +10,51 @@
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
-enum { IDLE_MS = 50, BUSY_MS = 5, POLL_MS = 1000, PARTITIONS_MS = 60 * 1000 };
+enum { FLUSH_MS = 50, POLL_MS = 1000, PARTITIONS_MS = 60 * 1000, FILES_MS = 10 * 60 * 1000 };
 
 struct sql_maintenance {
 	struct sql_server *server;
-	pthread_t thread;
-	atomic_bool stop;
-	struct deadline files_due;
+	struct background_group group;
+	int64_t applied, minute; /* when partitions were last maintained */
 	struct sql_compaction *compaction;
 };
 
-static void check_files(struct sql_maintenance *u)
+static int64_t flush_audit(void *audit)
 {
-	enum { EVERY_MS = 10 * 60 * 1000 };
-	if (!deadline_passed(u->files_due))
-		return;
-	u->files_due = deadline_in(EVERY_MS);
-	sql_audit_expire(u->server->audit);
-	meta_checkpoint_repair(u->server->meta);
+	sql_audit_flush(audit);
+	return FLUSH_MS;
 }
 
-static void *run(void *arg)
+static int64_t check_files(void *arg)
+{
+	const struct sql_server *server = arg;
+	sql_audit_expire(server->audit);
+	meta_checkpoint_repair(server->meta);
+	return FILES_MS;
+}
+
+static int64_t sweep_transactions(void *meta)
+{
+	meta_txn_sweep_own(meta);
+	return POLL_MS;
+}
+
+static int64_t maintain_partitions(void *arg)
 {
 	struct sql_maintenance *u = arg;
-	int64_t next = clock_mono_ms() + POLL_MS, minute = 0, seen = 0;
-	while (!atomic_load(&u->stop)) {
-		clock_sleep_ms(sql_compaction_tick(u->compaction) ? BUSY_MS : IDLE_MS);
-		sql_audit_flush(u->server->audit);
-		if (clock_mono_ms() < next)
-			continue;
-		next = clock_mono_ms() + POLL_MS;
-		meta_txn_sweep_own(u->server->meta);
-		check_files(u);
-		int64_t applied = meta_last_applied(u->server->meta);
-		if (applied != seen || clock_real_ms() / PARTITIONS_MS != minute) {
-			seen = applied;
-			minute = clock_real_ms() / PARTITIONS_MS;
-			sql_maintain_partitions(u->server);
-		}
-		sql_trash_maintenance(u->server);
-	}
-	return NULL;
+	const int64_t applied = meta_last_applied(u->server->meta);
+	const int64_t minute = clock_real_ms() / PARTITIONS_MS;
+	if (applied != u->applied || minute != u->minute)
+		sql_maintain_partitions(u->server);
+	u->applied = applied;
+	u->minute = minute;
+	return POLL_MS;
+}
+
+static int64_t maintain_trash(void *server)
+{
+	sql_trash_maintenance(server);
+	return POLL_MS;
 }
 
 struct sql_compaction_stats sql_maintenance_stats(struct sql_maintenance *u)
@@ -64,9 +66,12 @@ struct sql_maintenance *sql_maintenance_start(struct sql_server *server, uint64_
 {
 	struct sql_maintenance *u = xcalloc(1, sizeof(*u));
 	u->server = server;
-	u->compaction = sql_compaction_new(server, vector_rows);
-	if (pthread_create(&u->thread, NULL, run, u) != 0)
-		abort();
+	u->compaction = sql_compaction_start(server, vector_rows);
+	background_timer(&u->group, FLUSH_MS, flush_audit, server->audit);
+	background_timer(&u->group, POLL_MS, check_files, server);
+	background_timer(&u->group, POLL_MS, sweep_transactions, server->meta);
+	background_timer(&u->group, POLL_MS, maintain_partitions, u);
+	background_timer(&u->group, POLL_MS, maintain_trash, server);
 	return u;
 }
 
@@ -74,8 +79,7 @@ void sql_maintenance_stop(struct sql_maintenance *u)
 {
 	if (!u)
 		return;
-	atomic_store(&u->stop, true);
-	(void)pthread_join(u->thread, NULL);
-	sql_compaction_free(u->compaction);
+	background_stop(&u->group);
+	sql_compaction_stop(u->compaction);
 	free(u);
 }

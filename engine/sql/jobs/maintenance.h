@@ -1,4 +1,4 @@
-/* The FE's background thread for tables: compaction, dynamic partitioning and the recycle bin. */
+/* The FE's background jobs for tables: compaction, dynamic partitioning and the recycle bin. */
 #ifndef ROOST_ENGINE_SQL_JOBS_MAINTENANCE_H
 #define ROOST_ENGINE_SQL_JOBS_MAINTENANCE_H
 

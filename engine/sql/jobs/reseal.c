@@ -1,8 +1,5 @@
 #include "engine/sql/jobs/reseal.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
-
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/access/secret.h"
@@ -12,18 +9,19 @@
 #include "engine/parser/dialect/seal.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/common/background/background.h"
+#include "engine/common/background/pool.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
-enum { STEP_MS = 50, KEYS_MS = 1000, SCAN_MS = 60 * 1000 };
+enum { KEYS_MS = 1000, SCAN_MS = 60 * 1000 };
 
 struct sql_reseal {
 	struct meta *meta;
 	const char *key_file;
-	pthread_t thread;
-	atomic_bool stop;
+	struct background_group group;
+	struct deadline scan;
 };
 
 static void note(json_t *texts, const char *name, const char *before, const char *after)
@@ -156,31 +154,24 @@ static bool read_keys(struct sql_reseal *r)
 	return rc > 0;
 }
 
-static void *run(void *arg)
+static int64_t follow_keys(void *arg)
 {
 	struct sql_reseal *r = arg;
-	for (int64_t next_keys = 0, next_scan = 0; !r->stop; clock_sleep_ms(STEP_MS)) {
-		struct err err = ERR_INIT;
-		int64_t now = clock_mono_ms();
-		if (now < next_keys)
-			continue;
-		next_keys = now + KEYS_MS;
-		int rc = conf_s3_reload(&err);
-		if (rc != CONF_S3_NO_FILES)
-			background_report(BACKGROUND_KEYS, rc < 0 ? &err : NULL,
-			                  "aws_s3 key files");
-		if (rc == CONF_S3_ROTATED)
-			log_info("read new keys for the built-in storage volume");
-		bool rotated = read_keys(r);
-		if (!meta_leads(r->meta) || !meta_level_reached(r->meta, META_LEVEL_13)) {
-			next_scan = 0;
-		} else if (rotated || now >= next_scan) {
-			next_scan = now + SCAN_MS;
-			background_report(BACKGROUND_KEYS, reseal(r->meta, &err) < 0 ? &err : NULL,
-			                  "stored secrets");
-		}
+	struct err err = ERR_INIT;
+	int rc = conf_s3_reload(&err);
+	if (rc != CONF_S3_NO_FILES)
+		background_report(BACKGROUND_KEYS, rc < 0 ? &err : NULL, "aws_s3 key files");
+	if (rc == CONF_S3_ROTATED)
+		log_info("read new keys for the built-in storage volume");
+	bool rotated = read_keys(r);
+	if (!meta_leads(r->meta) || !meta_level_reached(r->meta, META_LEVEL_13)) {
+		r->scan = deadline_in(0);
+	} else if (rotated || deadline_passed(r->scan)) {
+		r->scan = deadline_in(SCAN_MS);
+		background_report(BACKGROUND_KEYS, reseal(r->meta, &err) < 0 ? &err : NULL,
+		                  "stored secrets");
 	}
-	return NULL;
+	return KEYS_MS;
 }
 
 struct sql_reseal *sql_reseal_start(struct meta *m, const char *key_file)
@@ -189,8 +180,7 @@ struct sql_reseal *sql_reseal_start(struct meta *m, const char *key_file)
 	r->meta = m;
 	r->key_file = key_file;
 	(void)read_keys(r);
-	if (pthread_create(&r->thread, NULL, run, r) != 0)
-		abort();
+	background_timer(&r->group, 0, follow_keys, r);
 	return r;
 }
 
@@ -198,7 +188,6 @@ void sql_reseal_stop(struct sql_reseal *r)
 {
 	if (!r)
 		return;
-	r->stop = true;
-	(void)pthread_join(r->thread, NULL);
+	background_stop(&r->group);
 	free(r);
 }

@@ -1,5 +1,5 @@
 /* Follows the key files. The leader also encrypts, with the first catalog key, every stored secret that is in clear text or under
- * another key: after an upgrade, a restore or a rotation. Thread: one of its own. */
+ * another key: after an upgrade, a restore or a rotation. Thread: a background timer. */
 #ifndef ROOST_ENGINE_SQL_JOBS_RESEAL_H
 #define ROOST_ENGINE_SQL_JOBS_RESEAL_H
 

@@ -1,10 +1,11 @@
-/* Runs each active load job on a thread of the leader, and forgets ended ones after a while. */
+/* Runs each active load job on the leader, and forgets ended ones after a while. */
 #include "engine/catalog/state/frontends.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/load/job.h"
 #include "engine/sql/load/scan.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/level.h"
+#include "engine/common/background/pool.h"
 #include "lib/data/json.h"
 
 enum {
@@ -20,7 +21,6 @@ struct run {
 	const struct sql_job_type *type;
 	int64_t epoch;
 	uint64_t term;
-	pthread_t thread;
 	bool current;
 	atomic_bool ended;
 };
@@ -28,8 +28,9 @@ struct run {
 struct sql_jobs {
 	struct sql_server *server;
 	sql_job_execute execute;
-	pthread_t thread;
-	atomic_bool stop;
+	struct background_group dispatcher, running;
+	int64_t seen; /* meta_ddl_index() at the last scan */
+	struct deadline rescan;
 	VEC(struct run *) runs;
 	size_t batch_jobs, history;
 };
@@ -56,7 +57,7 @@ static int count_rows(struct sql_sink *sink, uint64_t rows, const char *info, st
 	return 0;
 }
 
-static void *run_job(void *arg)
+static void run_job(void *arg)
 {
 	struct run *r = arg;
 	struct sql_job *j = &r->job;
@@ -80,7 +81,6 @@ static void *run_job(void *arg)
 	}
 	background_forget(r->type->reported_as, name);
 	r->ended = true;
-	return NULL;
 }
 
 static void run_free(struct run *r)
@@ -105,10 +105,8 @@ static void start(struct sql_jobs *all, const json_t *d)
 	r->type = sql_job_type(is);
 	r->epoch = data_get_int(is, "epoch", 0);
 	r->term = meta_term(all->server->meta);
-	if (pthread_create(&r->thread, NULL, run_job, r) == 0)
-		vec_push(&all->runs, r);
-	else
-		run_free(r);
+	vec_push(&all->runs, r);
+	background_run(&all->running, run_job, r);
 }
 
 static void reap(struct sql_jobs *all, bool stop)
@@ -119,7 +117,6 @@ static void reap(struct sql_jobs *all, bool stop)
 			r->job.stop = true;
 		if (!r->ended)
 			continue;
-		(void)pthread_join(r->thread, NULL);
 		run_free(r);
 		all->runs.v[i] = all->runs.v[--all->runs.n];
 	}
@@ -173,21 +170,19 @@ static void rescan(struct sql_jobs *all)
 		                  NULL, &(struct err)ERR_INIT);
 }
 
-static void *dispatch(void *arg)
+static int64_t dispatch(void *arg)
 {
 	struct sql_jobs *all = arg;
 	struct meta *m = all->server->meta;
-	for (int64_t seen = 0, next = 0; !all->stop || all->runs.n; clock_sleep_ms(POLL_MS)) {
-		bool leads = !all->stop && meta_leads(m);
-		reap(all, !leads);
-		sql_scan_release(false);
-		if (!leads || (seen == meta_ddl_index(m) && clock_mono_ms() < next))
-			continue;
-		seen = meta_ddl_index(m);
-		next = clock_mono_ms() + RESCAN_MS;
+	const bool leads = meta_leads(m);
+	reap(all, !leads);
+	sql_scan_release(false);
+	if (leads && (all->seen != meta_ddl_index(m) || deadline_passed(all->rescan))) {
+		all->seen = meta_ddl_index(m);
+		all->rescan = deadline_in(RESCAN_MS);
 		rescan(all);
 	}
-	return NULL;
+	return POLL_MS;
 }
 
 struct sql_jobs *sql_jobs_start(struct sql_server *server, sql_job_execute execute)
@@ -195,15 +190,16 @@ struct sql_jobs *sql_jobs_start(struct sql_server *server, sql_job_execute execu
 	struct sql_jobs *all = xcalloc(1, sizeof(*all));
 	all->server = server;
 	all->execute = execute;
-	if (pthread_create(&all->thread, NULL, dispatch, all) != 0)
-		abort();
+	background_timer(&all->dispatcher, 0, dispatch, all);
 	return all;
 }
 
 void sql_jobs_stop(struct sql_jobs *all)
 {
-	all->stop = true;
-	(void)pthread_join(all->thread, NULL);
+	background_stop(&all->dispatcher);
+	reap(all, true); /* cancels the runs */
+	background_stop(&all->running);
+	reap(all, true);
 	sql_scan_release(true);
 	vec_free(&all->runs);
 	free(all);

@@ -7,6 +7,7 @@
 #include "engine/scheduler/admit/history.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/vars.h"
 #include "lib/data/json.h"
 
@@ -17,7 +18,9 @@ static void choose_group(struct sql_query *q)
 	const struct coord_cost *cost = &q->attempt.dag->cost;
 	struct meta *m = cx->server->meta;
 	meta_rdlock(m);
-	if (!cx->session) {
+	if (q->step) {
+		sql_mv_group(m, q->step->v.properties, &q->group);
+	} else if (!cx->session) {
 		(void)meta_group(m, *cx->group ? cx->group : META_DEFAULT_GROUP, &q->group);
 	} else if (!meta_group(m, cx->group, &q->group)) {
 		const struct meta_asker asker = { .who = { cx->user, cx->session->roles,

@@ -53,6 +53,20 @@ bool sql_is_tuning_property(const char *name)
 	return str_starts(str_of(name), "session.");
 }
 
+static void warn_unknown_group(struct sql_session *s, const char *name)
+{
+	if (!*name)
+		return;
+	meta_rdlock(s->server->meta);
+	const bool exists = meta_group(s->server->meta, name, &(struct meta_group){ 0 });
+	meta_rdunlock(s->server->meta);
+	if (!exists)
+		sql_warn(s, 1618,
+		         "Resource group '%.100s' does not exist; until it does, the view is "
+		         "refreshed in " META_MV_GROUP,
+		         name);
+}
+
 void sql_warn_properties(struct sql_session *s, const json_t *properties)
 {
 	static const char *const ignored[] = {
@@ -88,7 +102,6 @@ void sql_warn_properties(struct sql_session *s, const json_t *properties)
 		"enable_statistic_collect_on_first_load",
 		"partition_refresh_strategy",
 		"excluded_refresh_tables",
-		"resource_group",
 		"force_external_table_query_rewrite",
 		"mv_sort_keys",
 	};
@@ -102,4 +115,5 @@ void sql_warn_properties(struct sql_session *s, const json_t *properties)
 	const char *codec = data_get_str(properties, "compression");
 	if (codec && segment_compression_of(codec) == SEGMENT_COMPRESSION_AUTO)
 		sql_warn_ignored(s, "Compression", codec);
+	warn_unknown_group(s, data_text(properties, "resource_group"));
 }

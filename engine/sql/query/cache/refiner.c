@@ -1,8 +1,8 @@
 #include "engine/sql/query/cache/refiner.h"
 
 #include <pthread.h>
-#include <stdatomic.h>
 
+#include "engine/common/background/pool.h"
 #include "engine/scheduler/cache/cache.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/background.h"
@@ -20,17 +20,15 @@ struct job {
 
 struct sql_refiner {
 	struct sql_sink sink; /* first, for is_stopping() */
-	pthread_t thread;
+	struct background_group group;
 	pthread_mutex_t lock;
-	pthread_cond_t changed;
-	atomic_bool stop;
 	struct job jobs[JOBS_MAX]; /* a ring; the first may be running */
 	size_t first, end;
 };
 
 static bool is_stopping(struct sql_sink *sink)
 {
-	return ((struct sql_refiner *)sink)->stop;
+	return ((struct sql_refiner *)sink)->group.stop;
 }
 
 static void refine(struct sql_refiner *r, const struct job *j)
@@ -51,26 +49,18 @@ static void refine(struct sql_refiner *r, const struct job *j)
 	               (int)j->sql.len, j->sql.p);
 }
 
-static void *run(void *arg)
+static void run_first(void *arg)
 {
 	struct sql_refiner *r = arg;
+	struct job *j = &r->jobs[r->first % JOBS_MAX];
+	if (!r->group.stop)
+		refine(r, j);
+	sql_session_free(j->session);
+	buf_free(&j->sql);
 	pthread_mutex_lock(&r->lock);
-	while (!r->stop || r->first < r->end) {
-		if (r->first == r->end) {
-			pthread_cond_wait(&r->changed, &r->lock);
-			continue;
-		}
-		struct job *j = &r->jobs[r->first % JOBS_MAX];
-		pthread_mutex_unlock(&r->lock);
-		if (!r->stop)
-			refine(r, j);
-		sql_session_free(j->session);
-		buf_free(&j->sql);
-		pthread_mutex_lock(&r->lock);
-		r->first++;
-	}
+	if (++r->first < r->end)
+		background_run(&r->group, run_first, r);
 	pthread_mutex_unlock(&r->lock);
-	return NULL;
 }
 
 void sql_refiner_offer(const struct sql_query_context *cx, struct str sql, const char *family)
@@ -86,7 +76,8 @@ void sql_refiner_offer(const struct sql_query_context *cx, struct str sql, const
 		j->sql = (struct buf)BUF_INIT(sql.len + 1);
 		(void)buf_add(&j->sql, sql.p, sql.len);
 		memcpy(j->family, family, sizeof(j->family));
-		pthread_cond_signal(&r->changed);
+		if (r->end - r->first == 1)
+			background_run(&r->group, run_first, r);
 	}
 	pthread_mutex_unlock(&r->lock);
 }
@@ -96,9 +87,6 @@ struct sql_refiner *sql_refiner_start(void)
 	struct sql_refiner *r = xcalloc(1, sizeof(*r));
 	r->sink.cancelled = is_stopping;
 	pthread_mutex_init(&r->lock, NULL);
-	pthread_cond_init(&r->changed, NULL);
-	if (pthread_create(&r->thread, NULL, run, r) != 0)
-		abort();
 	return r;
 }
 
@@ -106,10 +94,6 @@ void sql_refiner_stop(struct sql_refiner *r)
 {
 	if (!r)
 		return;
-	pthread_mutex_lock(&r->lock);
-	r->stop = true;
-	pthread_cond_signal(&r->changed);
-	pthread_mutex_unlock(&r->lock);
-	(void)pthread_join(r->thread, NULL);
+	background_stop(&r->group);
 	free(r);
 }

@@ -1,7 +1,7 @@
 /* Materialized views (docs/materialized-views.md).
  *
  * In the catalog one is a table whose properties (mv_priv.h) hold its query, base tables and refresh schedule.
- * Thread: the refresher has one of its own; the others are the session's. */
+ * Thread: the refresher runs in the background pool; the others are the session's. */
 #ifndef ROOST_ENGINE_SQL_MATERIALIZED_H
 #define ROOST_ENGINE_SQL_MATERIALIZED_H
 
@@ -27,7 +27,7 @@ int sql_materialized_refresh(struct sql_session *s, const struct sql_statement *
                              struct err *err);
 
 struct sql_refresher;
-struct sql_refresher *sql_refresher_start(struct sql_server *server);
+struct sql_refresher *sql_refresher_start(struct sql_server *server, size_t concurrency);
 /* "bucket/key" has changed; views gets {"db.name": true} of those that are refreshed for it. Does not wait. */
 void sql_refresher_event(struct sql_refresher *r, const char *path, json_t *views);
 void sql_refresher_stop(struct sql_refresher *r); /* NULL is fine */

@@ -39,6 +39,8 @@ json_t *sql_mv_inlined(uint64_t hash);                             /* the value 
 int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
 /* Under meta's lock. Why it is not refreshed, or NULL. */
 const char *sql_mv_inactive(struct meta *m, const struct meta_table *view);
+/* Under meta's lock. The resource group of its refreshes: META_MV_GROUP unless it names one that exists. */
+void sql_mv_group(struct meta *m, const json_t *properties, struct meta_group *ret);
 /* As its query is read and refreshed; borrows from properties. */
 struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties);
 /* The view against its tables; properties has SQL_MV_PLACES as they are now. overflow: as the context's.

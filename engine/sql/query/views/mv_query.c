@@ -31,6 +31,12 @@ struct meta_view *sql_synchronous_view(const struct meta_table *t)
 	return v;
 }
 
+void sql_mv_group(struct meta *m, const json_t *properties, struct meta_group *ret)
+{
+	if (!meta_group(m, ast_str(properties, "resource_group"), ret))
+		(void)meta_group(m, META_MV_GROUP, ret);
+}
+
 struct sql_query_context sql_mv_context(struct sql_server *server, const json_t *properties)
 {
 	struct sql_query_context cx = {
