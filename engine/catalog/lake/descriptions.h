@@ -1,4 +1,4 @@
-/* The descriptions (lake_files' objects) of a cached manifest's data files. A manifest never changes and later snapshots list it again, so
+/* The descriptions (lake_files' objects) of a cached manifest's files. A manifest never changes and later snapshots list it again, so
  * each file is described once, by the first query that reads it.
  *
  * A description also depends on the names and types of the partition columns, of which `meaning` is a hash. Only the first is cached.

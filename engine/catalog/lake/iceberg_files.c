@@ -1,7 +1,8 @@
 /* The files of a snapshot that a query needs, each with the deletes that apply to it: "Scan Planning" of the specification. */
 #include "engine/catalog/lake/descriptions.h"
+#include "engine/catalog/lake/iceberg_deletes.h"
 
-enum { FILE_PATH_ID = 2147483546, BOUNDS_OF_FILES = 1000, GONE_MAX = 1000 * 1000 };
+enum { BOUNDS_OF_FILES = 1000, DELETE_FILES_MAX = 1000 * 1000 };
 enum { BOUNDS_STRIDE = 61 }; /* of further files, for estimates */
 enum { SMALL_MANIFEST = 64 };
 
@@ -30,8 +31,8 @@ struct scan {
 	VEC(struct part) parts;
 	uint64_t meaning;              /* a hash of the spec and its source columns */
 	const struct lake_entry *data; /* whose bounds count, or NULL */
-	json_t *deletes; /* by scope: [{object, below: it applies to lower sequence numbers}…] */
-	size_t gone;
+	struct lake_deletes *deletes;  /* NULL: none */
+	size_t n_deletes;
 	struct lake_files *to;
 };
 
@@ -39,7 +40,7 @@ static void scan_clear(struct scan *s)
 {
 	free(s->columns);
 	vec_free(&s->parts);
-	json_decref(s->deletes);
+	lake_deletes_free(s->deletes);
 }
 
 /* == pruning ================================================================================================= */
@@ -150,84 +151,50 @@ static int64_t sequence_of(const struct scan *s, const struct lake_entry *e)
 }
 
 /* "": of all partitions. */
-static char *scope_of(const struct scan *s, const json_t *partition)
+static char *scope_of(const struct scan *s, const struct lake_entry *e)
 {
+	if (!s->parts.n)
+		return xstrdup("");
+	_cleanup_json_ json_t *partition = lake_partition(s->t, s->spec, e->partition);
 	autofree char *values = data_json_text(partition);
 	return json_object_size(partition)
 	               ? xasprintf("%d%s", (int)data_get_int(s->listed, LIST_SPEC, 0), values)
 	               : xstrdup("");
 }
 
-static int compared_fields(const struct scan *s, const struct lake_entry *e, json_t *more)
+static int add_delete(struct scan *s, size_t entry)
 {
-	json_t *fields = json_array();
-	struct avro_value id;
-	bool plain = true;
-	json_object_set_new(more, "fields", fields);
-	for (struct avro_items ids = avro_items(e->equality); plain && avro_next(&ids, &id);) {
-		json_t *field = lake_any_field(s->t, avro_int(id, -1));
-		plain = json_array_append_new(fields, field) == 0 && !field_kids(field);
+	const struct lake_entry *e = &s->manifest->entries.v[entry];
+	json_t *object = s->t->m->s3 ? lake_description(s->manifest, s->meaning, entry) : NULL;
+	_cleanup_json_ json_t *described = object ? NULL : json_array();
+	if (!object) {
+		json_t *more = NULL;
+		int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", described, &more);
+		if (rc < 0)
+			return rc;
+		if (str_caseeqs(e->format, "puffin"))
+			json_object_set_new(more, "offset", json_integer(e->offset));
+		object = json_array_get(described, 0);
+		lake_keep_description(s->manifest, s->meaning, entry, object);
 	}
-	return plain && json_array_size(fields)
-	               ? 0
-	               : err_set(s->t->m->err, -ENOTSUP,
-	                         "%.*s: equality deletes by nested fields are not supported",
-	                         STR_ARG(e->path));
+	if (++s->n_deletes > DELETE_FILES_MAX)
+		return err_set(s->t->m->err, -E2BIG,
+		               "the query reads more than %d delete files: compact the table",
+		               DELETE_FILES_MAX);
+	autofree char *scope = scope_of(s, e);
+	s->deletes = s->deletes ? s->deletes : lake_deletes_new(s->t);
+	return lake_deletes_add(s->deletes,
+	                        &(struct lake_placed){ e, object, scope, sequence_of(s, e) });
 }
 
-static int add_delete(struct scan *s, const struct lake_entry *e)
-{
-	_cleanup_json_ json_t *one = json_array(),
-			      *partition = lake_partition(s->t, s->spec, e->partition);
-	json_t *more = NULL;
-	bool positions = e->content == LAKE_POSITIONS;
-	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", one, &more);
-	if (rc == 0 && !positions)
-		rc = compared_fields(s, e, more);
-	if (rc < 0)
-		return rc;
-	struct str first = avro_text(lake_of_column(e->lower, FILE_PATH_ID)),
-		   last = avro_text(lake_of_column(e->upper, FILE_PATH_ID));
-	if (e->referenced.len)
-		first = last = e->referenced;
-	if (str_caseeqs(e->format, "puffin"))
-		json_object_set_new(more, "offset", json_integer(e->offset));
-	autofree char *scope = positions && first.len && str_eq(first, last)
-	                               ? str_dup(first)
-	                               : scope_of(s, partition);
-	if (!json_object_get(s->deletes, scope))
-		json_object_set_new_nocheck(s->deletes, scope, json_array());
-	return json_array_append_new(
-		json_object_get(s->deletes, scope),
-		json_pack("{s:O, s:I}", "object", json_array_get(one, 0), "below",
-	                  (json_int_t)((__int128)sequence_of(s, e) + positions)));
-}
-
-/* To the last object, whose description other queries share. */
+/* To the last object. */
 static int attach_deletes(struct scan *s, const struct lake_entry *e)
 {
-	_cleanup_json_ json_t *gone = json_array(),
-			      *partition = lake_partition(s->t, s->spec, e->partition);
-	autofree char *path = str_dup(e->path), *own = scope_of(s, partition);
-	const char *scopes[] = { "", path, own };
-	for (size_t i = 0; i < ARRAY_LEN(scopes) - !*own; i++)
-		DATA_EACH(d, json_object_get(s->deletes, scopes[i]))
-			if (sequence_of(s, e) < data_get_int(d, "below", 0))
-				json_array_append(gone, json_object_get(d, "object"));
-	if (json_array_size(gone)) {
-		const size_t last = json_array_size(s->to->objects) - 1;
-		json_t *object = json_copy(json_array_get(s->to->objects, last)),
-		       *more = json_copy(json_object_get(object, "lake"));
-		json_object_update_new(more, json_pack("{s:O, s:s}", "gone", gone, "uri", path));
-		json_object_set_new(object, "lake", more);
-		json_array_set_new(s->to->objects, last, object);
-	}
-	s->gone += json_array_size(gone);
-	return s->gone > GONE_MAX
-	               ? err_set(s->t->m->err, -E2BIG,
-	                         "more than %d pairs of data and delete files: compact the table",
-	                         GONE_MAX)
-	               : 0;
+	const size_t last = json_array_size(s->to->objects) - 1;
+	autofree char *scope = scope_of(s, e);
+	const struct lake_placed file = { e, json_array_get(s->to->objects, last), scope,
+		                          sequence_of(s, e) };
+	return json_array_set_new(s->to->objects, last, lake_deletes_attach(s->deletes, &file));
 }
 
 /* == data ==================================================================================================== */
@@ -349,7 +316,7 @@ static int add_data(struct scan *s, size_t entry)
 		                      json_array_get(s->to->objects, n - 1));
 	if (n <= BOUNDS_OF_FILES || n % BOUNDS_STRIDE == 0)
 		widen_bounds(s, e);
-	return json_object_size(s->deletes) ? attach_deletes(s, e) : 0;
+	return s->deletes ? attach_deletes(s, e) : 0;
 }
 
 static int add_manifest(struct scan *s, struct lake_item *manifest)
@@ -368,16 +335,14 @@ static int add_manifest(struct scan *s, struct lake_item *manifest)
 			               "them as Parquet",
 			               STR_ARG(e->path), data ? "data" : "delete",
 			               STR_ARG(e->format));
-		rc = data ? add_data(s, i) : add_delete(s, e);
+		rc = data ? add_data(s, i) : add_delete(s, i);
 	}
 	return rc;
 }
 
 int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struct lake_files *ret)
 {
-	__attribute__((cleanup(scan_clear))) struct scan s = {
-		.t = t, .test = test, .deletes = json_object(), .to = ret
-	};
+	__attribute__((cleanup(scan_clear))) struct scan s = { .t = t, .test = test, .to = ret };
 	_cleanup_json_ json_t *list = NULL, *needed = json_array();
 	_cleanup_lake_items_ lake_items manifests = { 0 };
 	s.columns = xcalloc(json_array_size(t->fields), sizeof(*s.columns));
@@ -401,5 +366,6 @@ int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struc
 		(void)enter_manifest(&s, json_array_get(needed, i));
 		rc = add_manifest(&s, manifests.v[i]);
 	}
+	ret->delete_lists = lake_deletes_lists(s.deletes);
 	return rc;
 }

@@ -202,6 +202,7 @@ int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct la
 void lake_files_clear(struct lake_files *f)
 {
 	json_decref(f->objects);
+	json_decref(f->delete_lists);
 	free(f->distinct);
 	free(f->prunes);
 }

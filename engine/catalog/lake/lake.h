@@ -73,12 +73,13 @@ struct lake_wanted {
 	size_t batch;  /* a Hive table may list only so many partitions; 0: all */
 };
 struct lake_files {
-	json_t *objects;    /* rpc.h's OBJECT, with "lake" */
-	int64_t all;        /* files of Iceberg before pruning */
-	int64_t partitions; /* of Hive, that were listed */
-	bool partial;       /* other partitions were left out */
-	double *distinct;   /* by column, at most; 0: not known */
-	bool *prunes;       /* by column: its conditions excluded files of Iceberg */
+	json_t *objects;      /* rpc.h's OBJECT, with "lake" */
+	json_t *delete_lists; /* common/exec/delete_lists.h; or NULL */
+	int64_t all;          /* files of Iceberg before pruning */
+	int64_t partitions;   /* of Hive, that were listed */
+	bool partial;         /* other partitions were left out */
+	double *distinct;     /* by column, at most; 0: not known */
+	bool *prunes;         /* by column: its conditions excluded files of Iceberg */
 };
 /* Whether trying a batch first pays: if it is too small, it has cost at most a quarter more. */
 static inline bool lake_batch_pays(size_t batch, size_t all)

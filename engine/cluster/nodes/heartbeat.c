@@ -17,7 +17,7 @@ struct answer {
 	char *role, *version, *unwritable;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
-	bool draining, segments, spot;
+	bool draining, segments, spot, delete_lists;
 	int64_t settled, committed;
 	int64_t leader_ms; /* -1: it has heard none */
 	json_t *groups, *leases, *reach, *space;
@@ -36,17 +36,29 @@ static int decode(const json_t *j, struct answer *a, struct err *err)
 {
 #define NEED(name, type, needed) { #name, type, offsetof(struct answer, name), needed }
 	static const struct data_field fields[] = {
-		NEED(v, DATA_INT, true),           NEED(role, DATA_STR, true),
-		NEED(version, DATA_STR, true),     NEED(start_ts, DATA_INT, true),
-		NEED(be_port, DATA_INT, false),    NEED(http_port, DATA_INT, true),
-		NEED(brpc_port, DATA_INT, true),   NEED(cpu_cores, DATA_INT, false),
-		NEED(mem_limit, DATA_INT, false),  NEED(mem_used, DATA_INT, false),
-		NEED(disk_total, DATA_INT, false), NEED(disk_avail, DATA_INT, false),
-		NEED(data_used, DATA_INT, false),  NEED(running, DATA_INT, false),
-		NEED(slots, DATA_INT, true),       NEED(spot, DATA_BOOL, false),
-		NEED(draining, DATA_BOOL, false),  NEED(cached_bytes, DATA_INT, false),
-		NEED(damaged, DATA_INT, false),    NEED(segments, DATA_BOOL, false),
-		NEED(level, DATA_INT, false),      NEED(unwritable, DATA_STR, false),
+		NEED(v, DATA_INT, true),
+		NEED(role, DATA_STR, true),
+		NEED(version, DATA_STR, true),
+		NEED(start_ts, DATA_INT, true),
+		NEED(be_port, DATA_INT, false),
+		NEED(http_port, DATA_INT, true),
+		NEED(brpc_port, DATA_INT, true),
+		NEED(cpu_cores, DATA_INT, false),
+		NEED(mem_limit, DATA_INT, false),
+		NEED(mem_used, DATA_INT, false),
+		NEED(disk_total, DATA_INT, false),
+		NEED(disk_avail, DATA_INT, false),
+		NEED(data_used, DATA_INT, false),
+		NEED(running, DATA_INT, false),
+		NEED(slots, DATA_INT, true),
+		NEED(spot, DATA_BOOL, false),
+		NEED(draining, DATA_BOOL, false),
+		NEED(cached_bytes, DATA_INT, false),
+		NEED(damaged, DATA_INT, false),
+		NEED(segments, DATA_BOOL, false),
+		NEED(level, DATA_INT, false),
+		NEED(unwritable, DATA_STR, false),
+		NEED(delete_lists, DATA_BOOL, false),
 	};
 #undef NEED
 	int rc = data_decode(j, fields, ARRAY_LEN(fields), a, err);
@@ -82,6 +94,7 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->start_ts = a->start_ts;
 	n->cpu_cores = (int)a->cpu_cores;
 	n->spot = a->spot;
+	n->delete_lists = a->delete_lists;
 	n->level = (int)a->level;
 	n->slots = (int)a->slots;
 	n->running = (int)a->running;

@@ -29,6 +29,7 @@ static const struct field { const char *key; size_t offset; json_type type; } fi
 	FIELD("values", values, OBJECT),
 	FIELD("records", records, ARRAY),
 	FIELD("delete_files", delete_files, ARRAY),
+	FIELD("delete_lists", delete_lists, OBJECT),
 	FIELD("offset", offset, INTEGER),
 };
 /* clang-format on */

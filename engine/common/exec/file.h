@@ -35,8 +35,9 @@ struct exec_file {
 	json_t *fields;       /* its FIELDs that are read; of equality deletes, those compared */
 	json_t *values;       /* {column: text or null}, for columns that it lacks */
 	json_t *records;      /* [{column: value}…] in place of a file */
-	json_t *delete_files; /* [file…] */
-	int64_t offset;       /* of a deletion vector in its Puffin file; -1: it is none */
+	json_t *delete_files; /* [file…] that only it lists */
+	json_t *delete_lists; /* {name: n}: the last n files of these lists of its input (delete_lists.h) */
+	int64_t offset; /* of a deletion vector in its Puffin file; -1: it is none */
 };
 
 /* clang-format off */

@@ -29,7 +29,7 @@
  *      how: the values of a key become one by SUM, MIN, MAX, REPLACE or REPLACE_IF_NOT_NULL; absent: the last row wins.
  *      keep: rows with __op 1 are given, too, and __op may be among the columns
  *     disjoint: its files share no key that their delete vectors leave
- *    {name, kind:"lake", columns, lake, files:[FILE…]}
+ *    {name, kind:"lake", columns, lake, files:[FILE…], delete_lists?}   as in delete_lists.h, with FILEs
  *    {name, kind:"exchange", columns, files:[{path, from?, to?} or {data:base64}…]}   partitions [from, to); absent: all
  *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
  *      options, all optional: columns:[name…] the file's fields in order (absent: columns, in order; a field that is

@@ -92,7 +92,7 @@ static int assign_parts(struct duck_table *table, struct scan_part *parts, struc
 			rc = scan_source_add_part(table->source, &parts[i], err);
 			continue;
 		}
-		duck_lake_group_add(groups, table, parts, i, NULL);
+		duck_lake_group_add(groups, table, parts, i);
 		duck_table_count_rest(table, i, parts[i].file);
 	}
 	for (void *at = json_object_iter(groups); rc == 0 && at;

@@ -1,11 +1,13 @@
 /* Iceberg's position deletes, equality deletes and deletion vectors become one bitmap for each data file.
  *
- * The bitmap is cached with the file, followed by the sorted ids of the `newer` delete files that it includes. After a commit only
- * the new delete files are read. */
+ * A data file's deletes are spans of lists (common/exec/delete_lists.h). Its bitmap is cached with it, followed by the `newer` spans
+ * that it includes. A commit appends to the lists, so only the new delete files are read. Those of one list become one hash table
+ * from key to newest file, which all its data files probe. */
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -14,47 +16,70 @@
 #include "engine/executor/db/emit.h"
 #include "engine/executor/input/lake_priv.h"
 #include "engine/executor/scan/vectors.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
-#include "lib/data/json.h"
+#include "lib/base/map.h"
+#include "lib/data/member.h"
 
 enum { BLOB_BYTES_MAX = 1 << 30 };
 
-struct target {        /* a data file */
-	uint64_t *ids; /* of its delete files, sorted */
-	size_t n_ids;
+struct delete_file {
+	const char *path;
+	int64_t offset;
+	uint64_t before; /* the sum of the ids of the earlier files of its list */
+};
+
+struct lack {
+	size_t file, first; /* this data file lacks a list's files from `first` on */
+};
+
+struct list {
+	const json_t *fields; /* NULL: positions */
+	VEC(struct lack) lacks;
+	size_t unread; /* the least `first` among those */
+	bool has_vectors;
+	size_t n;
+	struct delete_file files[]; /* and one more, for its sum */
+};
+
+struct span { /* a list from `first` to its end */
+	struct list *list;
+	size_t first, cached; /* so many files are in the cached bitmap */
+};
+
+struct included { /* a span as it was when a bitmap was built */
+	uint64_t n, ids;
+};
+
+struct target { /* a data file */
+	VEC(struct span) spans;
 	struct scan_deletes *bitmap; /* being built; NULL: the cached one is current */
 	uint64_t *firsts; /* the position of each row group, and then the number of rows */
 	size_t n_groups, group;
+	size_t oldest; /* the first of the running statement's delete files that applies to it */
 };
 
 struct job {
 	const struct duck_table *table;
 	struct scan_part *parts;
 	struct target *targets;
+	struct map *lists;
 	json_t *positions,
 		*named; /* {path} of position deletes to read, and the files that they may name */
-	json_t *groups; /* of files that lack the same equality deletes */
-	json_t *equalities; /* by file: {fields as text: {fields, paths:{path}}} that it lacks */
 	pthread_mutex_t lock;
 	const json_t *members; /* of the running statement */
 };
 
-static uint64_t id_of(const struct exec_file *delete_file)
+static const struct included *included(const struct scan_deletes *d)
 {
-	return segment_hash_bytes(str_of(delete_file->path)) +
-	       segment_hash_int(delete_file->offset);
+	return (const void *)(d->bits + (d->bytes - sizeof(*d)) / sizeof(*d->bits));
 }
 
-static int by_id(const void *left, const void *right)
+/* Identifies its first n files. */
+static uint64_t ids_of(const struct span *s, size_t n)
 {
-	const uint64_t *a = left, *b = right;
-	return (*a > *b) - (*a < *b);
-}
-
-static const uint64_t *included(const struct scan_deletes *d)
-{
-	return d->bits + (d->bytes - sizeof(*d)) / sizeof(*d->bits);
+	return s->list->files[s->first + n].before - s->list->files[s->first].before;
 }
 
 /* A position that the file lacks deletes nothing. */
@@ -75,7 +100,7 @@ static void hide(struct target *t, uint64_t row)
 }
 
 /* A blob is a length in big-endian order, so many bytes, and a checksum. */
-static int read_blob(const struct exec_file *puffin, struct buf *out, struct err *err)
+static int read_blob(const struct delete_file *puffin, struct buf *out, struct err *err)
 {
 	_cleanup_(fd_closep) int fd = open(puffin->path, O_RDONLY | O_CLOEXEC);
 	struct stat st;
@@ -90,7 +115,7 @@ static int read_blob(const struct exec_file *puffin, struct buf *out, struct err
 	return 0;
 }
 
-static int apply_vector(struct target *t, const struct exec_file *puffin, struct err *err)
+static int apply_vector(struct target *t, const struct delete_file *puffin, struct err *err)
 {
 	_cleanup_buf_ struct buf blob = BUF_INIT(BLOB_BYTES_MAX);
 	autofree struct deletion_vector *v = xmalloc(sizeof(*v));
@@ -107,17 +132,22 @@ static int take_rows(void *arg, duckdb_vector rows, size_t n, struct err *err)
 {
 	struct job *j = arg;
 	const uint64_t *members = duckdb_vector_get_data(duckdb_struct_vector_get_child(rows, 0)),
-		       *positions = duckdb_vector_get_data(duckdb_struct_vector_get_child(rows, 1));
+		       *positions = duckdb_vector_get_data(duckdb_struct_vector_get_child(rows, 1)),
+		       *newest = duckdb_vector_get_data(duckdb_struct_vector_get_child(rows, 2));
 	size_t i = 0;
 	pthread_mutex_lock(&j->lock);
-	for (const json_t *file; i < n && (file = json_array_get(j->members, members[i])); i++)
-		hide(&j->targets[json_integer_value(file)], positions[i]);
+	for (const json_t *file; i < n && (file = json_array_get(j->members, members[i])); i++) {
+		struct target *t = &j->targets[json_integer_value(file)];
+		if (newest[i] >= t->oldest)
+			hide(t, positions[i]);
+	}
 	pthread_mutex_unlock(&j->lock);
 	INVARIANT(i == n, err);
 	return 0;
 }
 
-/* The statement returns two BIGINTs for each deleted row: the index of its file in `members`, and its position. */
+/* The statement returns three BIGINTs for each matching row: the index of its file in `members`, its position, and the index of the
+ * newest delete file that has its key. */
 static int apply_select(struct job *j, const json_t *members, const struct buf *sql,
                         struct err *err)
 {
@@ -128,23 +158,21 @@ static int apply_select(struct job *j, const json_t *members, const struct buf *
 	               : duck_emit(&j->table->task->session, buf_cstr(sql), &emit, err);
 }
 
-/* Leaves the call open for more options. */
-static void add_reader(struct buf *sql, json_t *paths)
-{
-	(void)buf_adds(sql, "read_parquet([");
-	for (void *at = json_object_iter(paths); at; at = json_object_iter_next(paths, at)) {
-		duck_literal(sql, json_object_iter_key(at));
-		(void)buf_addc(sql, ',');
-	}
-	(void)buf_adds(sql, "], hive_partitioning = false");
-}
-
 static int apply_positions(struct job *j, struct err *err)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	(void)buf_adds(&sql, "SELECT f.member, CAST(d.pos AS BIGINT) AS pos FROM ");
-	add_reader(&sql, j->positions);
-	(void)buf_addf(&sql, ") d JOIN (SELECT unnest(range(%zu)) AS member, unnest([",
+	(void)buf_addf(
+		&sql,
+		"SELECT f.member, CAST(d.pos AS BIGINT) AS pos, %lld AS newest FROM read_parquet([",
+		(long long)INT64_MAX);
+	for (void *at = json_object_iter(j->positions); at;
+	     at = json_object_iter_next(j->positions, at)) {
+		duck_literal(&sql, json_object_iter_key(at));
+		(void)buf_addc(&sql, ',');
+	}
+	(void)buf_addf(&sql,
+	               "], hive_partitioning = false) d JOIN (SELECT unnest(range(%zu)) AS member, "
+	               "unnest([",
 	               json_array_size(j->named));
 	DATA_EACH(file, j->named) {
 		const char *uri = j->table->files[json_integer_value(file)].uri;
@@ -156,35 +184,47 @@ static int apply_positions(struct job *j, struct err *err)
 	return apply_select(j, j->named, &sql, err);
 }
 
-static int apply_equality(struct job *j, const json_t *members, const json_t *deletes,
+/* A SELECT of each key in the list's unread files, as c0, c1 and so on, with the `newest` of those files that has it. */
+static void add_index(struct buf *sql, const struct list *l)
+{
+	(void)buf_adds(sql, "SELECT CAST(max(d.file_index) AS BIGINT) AS newest");
+	DATA_EACH(f, l->fields) {
+		autofree char *column = xasprintf("d.k%zu", f_at);
+		autofree char *key = duck_lake_opaque(column); /* it is read whole in any case */
+		autofree char *value = json_object_get(f, "nanos") ? xasprintf("epoch_ns(%s)", key)
+		                                                   : duck_lake_cast("CAST", key, f);
+		(void)buf_addf(sql, ", %s AS c%zu", value, f_at);
+	}
+	(void)buf_adds(sql, " FROM read_parquet([");
+	for (size_t i = l->unread; i < l->n; i++) {
+		duck_literal(sql, l->files[i].path);
+		(void)buf_addc(sql, ',');
+	}
+	(void)buf_adds(sql, "], hive_partitioning = false, schema = MAP {");
+	DATA_EACH(f, l->fields) {
+		autofree char *name = xasprintf("%s%s", field_stored(f),
+		                                json_object_get(f, "nanos") ? "_NS" : ""),
+			      *type = duck_quoted(name, '\'');
+		(void)buf_addf(sql, "%s%d: {name: 'k%zu', type: %s, default_value: NULL}",
+		               f_at ? ", " : "", (int)data_get_int(f, "id", 0), f_at, type);
+	}
+	(void)buf_adds(sql, "}) d GROUP BY ALL");
+}
+
+static int apply_equality(struct job *j, const json_t *members, const struct list *l,
                           struct err *err)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
 	struct duck_task *t = j->table->task;
 	const size_t sources = t->sources.n;
-	const json_t *fields = field_kids(deletes);
-	(void)buf_adds(&sql, "SELECT f.member, f.pos FROM (");
+	(void)buf_adds(&sql, "SELECT f.member, f.pos, d.newest FROM (");
 	int rc = duck_lake_group_keys(&(struct duck_lake_group){ j->table, j->parts, members },
-	                              fields, &sql, err);
-	(void)buf_adds(&sql, ") f SEMI JOIN ");
-	add_reader(&sql, json_object_get(deletes, "paths"));
-	DATA_EACH(f, fields) {
-		autofree char *name = xasprintf("%s%s", field_stored(f),
-		                                json_object_get(f, "nanos") ? "_NS" : ""),
-			      *type = duck_quoted(name, '\'');
-		(void)buf_addf(&sql, "%s%d: {name: 'c%zu', type: %s, default_value: NULL}",
-		               f_at ? ", " : ", schema = MAP {", (int)data_get_int(f, "id", 0),
-		               f_at, type);
-	}
-	DATA_EACH(f, fields) {
-		autofree char *column = xasprintf("d.c%zu", f_at),
-			      *key = duck_lake_opaque(column), /* it is read whole in any case */
-				      *value = json_object_get(f, "nanos")
-		                                       ? xasprintf("epoch_ns(%s)", key)
-		                                       : duck_lake_cast("CAST", key, f);
-		(void)buf_addf(&sql, "%s %s IS NOT DISTINCT FROM f.c%zu", f_at ? " AND" : "}) d ON",
-		               value, f_at);
-	}
+	                              l->fields, &sql, err);
+	(void)buf_adds(&sql, ") f JOIN (");
+	add_index(&sql, l);
+	for (size_t i = 0; i < json_array_size(l->fields); i++)
+		(void)buf_addf(&sql, "%s d.c%zu IS NOT DISTINCT FROM f.c%zu", i ? " AND" : ") d ON",
+		               i, i);
 	if (rc == 0)
 		rc = apply_select(j, members, &sql, err);
 	while (t->sources.n > sources) /* that scan is no input of the task */
@@ -192,24 +232,105 @@ static int apply_equality(struct job *j, const json_t *members, const json_t *de
 	return rc;
 }
 
-static int apply_equalities(struct job *j, const json_t *members, struct err *err)
+static int apply_equalities(struct job *j, const struct list *l, struct err *err)
 {
-	json_t *all = json_array_get(j->equalities,
-	                             (size_t)json_integer_value(json_array_get(members, 0)));
+	_cleanup_json_ json_t *groups = json_object();
+	for (size_t i = 0; i < l->lacks.n; i++) {
+		j->targets[l->lacks.v[i].file].oldest = l->lacks.v[i].first - l->unread;
+		duck_lake_group_add(groups, j->table, j->parts, l->lacks.v[i].file);
+	}
 	int rc = 0;
-	for (void *at = json_object_iter(all); rc == 0 && at; at = json_object_iter_next(all, at))
-		rc = apply_equality(j, members, json_object_iter_value(at), err);
+	for (void *at = json_object_iter(groups); rc == 0 && at;
+	     at = json_object_iter_next(groups, at))
+		rc = apply_equality(j, json_object_iter_value(at), l, err);
 	return rc;
 }
 
-static void add_equality(json_t *all, const struct exec_file *delete_file)
+static int apply_lists(struct job *j, struct err *err)
 {
-	autofree char *key = data_json_text(delete_file->fields);
-	if (!json_object_get(all, key))
-		json_object_set_new(
-			all, key, json_pack("{s:O, s:{}}", "fields", delete_file->fields, "paths"));
-	json_object_set_new_nocheck(json_object_get(json_object_get(all, key), "paths"),
-	                            delete_file->path, json_true());
+	void *value;
+	for (size_t at = 0; map_next(j->lists, &at, NULL, &value);) {
+		const struct list *l = value;
+		if (l->fields && apply_equalities(j, l, err) < 0)
+			return err->code;
+		for (size_t i = l->unread; !l->fields && i < l->n; i++)
+			if (l->files[i].offset < 0)
+				json_object_set_new_nocheck(j->positions, l->files[i].path,
+				                            json_true());
+	}
+	return json_object_size(j->positions) ? apply_positions(j, err) : 0;
+}
+
+static void list_free(void *arg)
+{
+	struct list *l = arg;
+	vec_free(&l->lacks);
+	free(l);
+}
+
+/* Gives the target the last n files of a list, which is decoded once for each name. */
+static int add_span(struct job *j, struct target *t, const char *name, const json_t *list, size_t n,
+                    struct err *err)
+{
+	struct list *l = map_get(j->lists, name);
+	const json_t *files = l ? NULL : json_object_get(list, "files");
+	if (!l) {
+		l = xcalloc(1, sizeof(*l) + (json_array_size(files) + 1) * sizeof(*l->files));
+		l->fields = field_kids(list);
+		l->unread = l->n = json_array_size(files);
+		map_put(j->lists, name, l);
+	}
+	DATA_EACH(json, files) {
+		struct exec_file file;
+		struct delete_file *d = &l->files[json_at];
+		if (exec_file_decode(json, &file, err) < 0)
+			return err_wrap(err, "a delete file");
+		INVARIANT(file.path, err);
+		d->path = file.path;
+		d->offset = file.offset;
+		d[1].before =
+			d->before + segment_hash_int((int64_t)(segment_hash_bytes(str_of(d->path)) +
+		                                               (uint64_t)d->offset));
+		l->has_vectors |= d->offset >= 0;
+	}
+	INVARIANT(n && n <= l->n, err);
+	vec_push(&t->spans, (struct span){ l, l->n - n, 0 });
+	return 0;
+}
+
+/* FEs before 0.4.1 list all delete files with each data file. Equal lists then get equal names, and share a statement. */
+static int add_own_spans(struct job *j, struct target *t, const json_t *files, struct err *err)
+{
+	_cleanup_json_ json_t *lists = json_object();
+	DATA_EACH(file, files) {
+		autofree char *key = field_kids(file) ? data_json_text(field_kids(file)) : NULL;
+		json_t *list = data_member(lists, key ? key : "", JSON_OBJECT);
+		(void)json_object_set(list, "fields", json_object_get(file, "fields"));
+		json_array_append(data_member(list, "files", JSON_ARRAY), file);
+	}
+	int rc = 0;
+	for (void *at = json_object_iter(lists); rc == 0 && at;
+	     at = json_object_iter_next(lists, at)) {
+		const json_t *list = json_object_iter_value(at);
+		autofree char *name = data_json_text(list);
+		rc = add_span(j, t, name, list, json_array_size(json_object_get(list, "files")),
+		              err);
+	}
+	return rc;
+}
+
+static int add_spans(struct job *j, struct target *t, const struct exec_file *file, struct err *err)
+{
+	const json_t *lists = json_object_get(j->table->input, EXEC_DELETE_LISTS);
+	const char *name;
+	json_t *n;
+	json_object_foreach(file->delete_lists, name, n)
+	{
+		if (add_span(j, t, name, json_object_get(lists, name),
+		             (size_t)json_integer_value(n), err) < 0)
+			return err->code;
+	}
+	return file->delete_files ? add_own_spans(j, t, file->delete_files, err) : 0;
 }
 
 /* A file that the scan cannot open counts as one row group. */
@@ -232,69 +353,71 @@ static int start_bitmap(struct target *t, const struct scan_part *part,
 	return 0;
 }
 
+static bool mark_cached(struct target *t, struct included old)
+{
+	for (size_t i = 0; i < t->spans.n; i++) {
+		struct span *s = &t->spans.v[i];
+		if (!s->cached && old.n <= s->list->n - s->first && old.ids == ids_of(s, old.n)) {
+			s->cached = old.n;
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Pins the cached bitmap, unless it includes a delete file that this snapshot lacks. */
-static const struct scan_deletes *find_cached(const struct target *t, struct scan_part *part)
+static void find_cached(struct target *t, struct scan_part *part)
 {
 	part->deletes = part->file ? scan_cache_get(&part->file->deletes) : NULL;
 	const struct scan_deletes *d = part->deletes ? part->deletes->data : NULL;
-	size_t found = 0;
-	for (size_t i = 0; d && i < t->n_ids && found < d->newer; i++)
-		found += t->ids[i] == included(d)[found];
-	if (d && found == d->newer)
-		return d;
+	bool valid = true;
+	for (size_t i = 0; d && valid && i < d->newer; i++)
+		valid = mark_cached(t, included(d)[i]);
+	if (valid)
+		return;
 	scan_cache_release(TAKE_PTR(part->deletes));
-	return NULL;
+	for (size_t i = 0; i < t->spans.n; i++)
+		t->spans.v[i].cached = 0;
 }
 
-/* Applies the file's new deletion vectors, and lists its other new delete files. */
+/* Applies the file's new deletion vectors, and notes which other delete files it lacks. */
 static int plan_file(struct job *j, size_t at, struct err *err)
 {
 	const struct exec_file *file = &j->table->files[at];
 	struct target *t = &j->targets[at];
-	t->n_ids = json_array_size(file->delete_files);
-	t->ids = xcalloc(t->n_ids, sizeof(*t->ids));
-	autofree struct exec_file *all = xcalloc(t->n_ids, sizeof(*all));
-	DATA_EACH(json, file->delete_files) {
-		if (exec_file_decode(json, &all[json_at], err) < 0)
-			return err_wrap(err, "inputs.files.%zu.delete_files", at);
-		t->ids[json_at] = id_of(&all[json_at]);
-	}
-	qsort(t->ids, t->n_ids, sizeof(*t->ids), by_id);
-	const struct scan_deletes *cached = find_cached(t, &j->parts[at]);
-	if (cached && cached->newer == t->n_ids)
-		return 0;
-	json_t *equalities = json_object();
-	json_array_set_new(j->equalities, at, equalities);
 	bool named = false;
-	int rc = start_bitmap(t, &j->parts[at], file, err);
-	for (const struct exec_file *d = all; rc == 0 && d < all + t->n_ids; d++) {
-		if (cached && bsearch(&(uint64_t){ id_of(d) }, included(cached), cached->newer,
-		                      sizeof(*t->ids), by_id))
+	int rc = add_spans(j, t, file, err);
+	find_cached(t, &j->parts[at]);
+	for (size_t i = 0; rc == 0 && i < t->spans.n; i++) {
+		struct list *l = t->spans.v[i].list;
+		const size_t first = t->spans.v[i].first + t->spans.v[i].cached;
+		if (first == l->n)
 			continue;
-		if (d->offset >= 0) {
-			rc = apply_vector(t, d, err);
-		} else if (d->fields) {
-			add_equality(equalities, d);
-		} else {
-			json_object_set_new_nocheck(j->positions, d->path, json_true());
-			named = true;
-		}
+		rc = t->bitmap ? 0 : start_bitmap(t, &j->parts[at], file, err);
+		for (size_t k = first; rc == 0 && l->has_vectors && k < l->n; k++)
+			rc = l->files[k].offset < 0 ? 0 : apply_vector(t, &l->files[k], err);
+		vec_push(&l->lacks, (struct lack){ at, first });
+		l->unread = MIN(l->unread, first);
+		named |= !l->fields;
 	}
 	if (named)
 		json_array_append_new(j->named, json_integer((json_int_t)at));
-	if (json_object_size(equalities))
-		duck_lake_group_add(j->groups, j->table, j->parts, at, json_incref(equalities));
 	return rc;
 }
 
 static void publish(struct target *t, struct scan_part *part)
 {
-	const struct str ids = { (const char *)t->ids, t->n_ids * sizeof(*t->ids) };
-	const size_t bytes = t->bitmap->bytes + ids.len;
+	const size_t bytes = t->bitmap->bytes + t->spans.n * sizeof(struct included);
 	struct scan_deletes *d = xrealloc(TAKE_PTR(t->bitmap), bytes);
-	memcpy((char *)d + d->bytes, ids.p, ids.len);
-	d->newer = t->n_ids;
-	d->stored = segment_hash_bytes(ids);
+	d->newer = t->spans.n;
+	d->stored = 0;
+	for (size_t i = 0; i < t->spans.n; i++) {
+		const struct span *s = &t->spans.v[i];
+		const size_t n = s->list->n - s->first;
+		const struct included all = { n, ids_of(s, n) };
+		memcpy((char *)d + d->bytes + i * sizeof(all), &all, sizeof(all));
+		d->stored += all.ids;
+	}
 	scan_cache_release(part->deletes);
 	part->deletes = scan_cache_put(part->file ? &part->file->deletes : NULL, d, bytes);
 }
@@ -302,27 +425,23 @@ static void publish(struct target *t, struct scan_part *part)
 int duck_lake_attach_deletes(const struct duck_table *table, struct scan_part *parts,
                              struct err *err)
 {
-	_cleanup_json_ json_t *positions = json_object(), *named = json_array(),
-			      *groups = json_object(), *equalities = json_array();
+	_cleanup_json_ json_t *positions = json_object(), *named = json_array();
+	_cleanup_(map_freep) struct map *lists = map_new(list_free);
 	autofree struct target *targets = xcalloc(table->n_files + 1, sizeof(*targets));
-	struct job j = { table, parts,  targets,    positions,
-		         named, groups, equalities, .lock = PTHREAD_MUTEX_INITIALIZER };
+	struct job j = {
+		table, parts, targets, lists, positions, named, .lock = PTHREAD_MUTEX_INITIALIZER
+	};
 	int rc = 0;
-	for (size_t i = 0; rc == 0 && i < table->n_files; i++) {
-		json_array_append_new(equalities, json_null());
-		if (json_array_size(table->files[i].delete_files))
+	for (size_t i = 0; rc == 0 && i < table->n_files; i++)
+		if (table->files[i].delete_files || table->files[i].delete_lists)
 			rc = plan_file(&j, i, err);
-	}
-	if (rc == 0 && json_array_size(named))
-		rc = apply_positions(&j, err);
-	for (void *at = json_object_iter(groups); rc == 0 && at;
-	     at = json_object_iter_next(groups, at))
-		rc = apply_equalities(&j, json_object_iter_value(at), err);
+	if (rc == 0)
+		rc = apply_lists(&j, err);
 	for (size_t i = 0; i < table->n_files; i++) {
 		if (rc == 0 && targets[i].bitmap)
 			publish(&targets[i], &parts[i]);
 		free(targets[i].bitmap);
-		free(targets[i].ids);
+		vec_free(&targets[i].spans);
 		free(targets[i].firsts);
 	}
 	return rc;

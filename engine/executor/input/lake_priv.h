@@ -12,9 +12,9 @@ struct duck_lake_group { /* files that one SELECT reads, since they have the sam
 	const json_t *members; /* positions among those */
 };
 
-/* lake_sql.c. Adds a file to its list of members in `groups`. Files with different `distinction`s (stolen; may be NULL) stay apart. */
+/* lake_sql.c. Adds a file to its list of members in `groups`. */
 void duck_lake_group_add(json_t *groups, const struct duck_table *table,
-                         const struct scan_part *parts, size_t file, json_t *distinction);
+                         const struct scan_part *parts, size_t file);
 /* Appends a SELECT of the input's columns, and takes over the parts. */
 int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struct err *err);
 /* Appends a SELECT of all rows with the columns `member`, `pos`, and these FIELDs in UTC as c0, c1 and so on.

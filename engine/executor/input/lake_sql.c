@@ -330,13 +330,13 @@ static struct scan scan_of(const struct duck_lake_group *g, bool may_scan, struc
 }
 
 void duck_lake_group_add(json_t *groups, const struct duck_table *table,
-                         const struct scan_part *parts, size_t file, json_t *distinction)
+                         const struct scan_part *parts, size_t file)
 {
 	const struct exec_file *f = &table->files[file];
 	_cleanup_json_ json_t *key =
-		json_pack("[O?, O?, O?, b, b, b, o, o?]", f->fields, f->format, f->stored,
-	                  f->delete_files != NULL, is_scannable(f, &parts[file]), is_refuted(f),
-	                  data_keys(f->values), distinction);
+		json_pack("[O?, O?, O?, b, b, b, o]", f->fields, f->format, f->stored,
+	                  parts[file].deletes != NULL, is_scannable(f, &parts[file]), is_refuted(f),
+	                  data_keys(f->values));
 	autofree char *text = data_json_text(key);
 	if (!json_object_get(groups, text))
 		json_object_set_new(groups, text, json_array());

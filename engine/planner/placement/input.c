@@ -1,6 +1,7 @@
 /* Describes the rowsets and objects that a task reads: rpc.h's INPUT of a scan. */
 #include "engine/planner/placement/shards.h"
 #include "engine/common/rowset/list.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/data/json.h"
 
 /* Where a node gets the rowsets that it lacks or has damaged. The task's own is among them, since another may run it. NULL: there
@@ -172,7 +173,8 @@ struct listing {
 	const void *arg;
 	bool *wanted; /* plan_wanted_buckets() */
 	struct buf text, keep;
-	bool shares; /* an object is read in part */
+	bool shares;     /* an object is read in part */
+	json_t *deletes; /* exec_deletes_need() */
 };
 
 static void list_object(struct listing *l, size_t at)
@@ -196,6 +198,7 @@ static void list_object(struct listing *l, size_t at)
 		return;
 	}
 	l->shares |= l->keep.len > 0;
+	exec_deletes_need(l->deletes, o->lake);
 	add_object(&l->text, t, o, buf_str(&l->keep));
 }
 
@@ -220,7 +223,8 @@ static void set_objects(json_t *input, const struct plan_scan *s, struct share s
 		             plan_wanted_buckets(s),
 		             BUF_INIT(SIZE_MAX / 4),
 		             BUF_INIT(SIZE_MAX / 4),
-		             false };
+		             false,
+		             json_object() };
 	(void)buf_addc(&l.text, '[');
 	for (size_t k = share.first; k < share.end; k++) {
 		/* A node's objects lie all over the memory: waiting for them was half of the time. */
@@ -234,6 +238,11 @@ static void set_objects(json_t *input, const struct plan_scan *s, struct share s
 	(void)json_object_del(input, "distribution");
 	if (l.shares)
 		json_object_set_new(input, "distribution", distribution_of(s->table));
+	(void)json_object_del(input, EXEC_DELETE_LISTS);
+	(void)json_object_set_new(
+		input, EXEC_DELETE_LISTS,
+		exec_deletes_select(json_object_get(s->table->lake, EXEC_DELETE_LISTS), l.deletes));
+	json_decref(l.deletes);
 	buf_free(&l.text);
 	buf_free(&l.keep);
 	free(l.wanted);

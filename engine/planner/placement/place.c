@@ -11,6 +11,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/planner/placement/shards.h"
 #include "engine/planner/query/kernels.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -403,6 +404,7 @@ void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wante
 			json_array_append(fields,
 			                  field_by_name(field_kids(t->lake), ast_str(c, "name")));
 		json_object_set_new(lake, "fields", fields);
+		(void)json_object_del(lake, EXEC_DELETE_LISTS); /* a task gets those of its files */
 		json_object_set_new(input, "lake", lake);
 	}
 	if (!t->schema || t->lake)

@@ -1,6 +1,7 @@
 /* A large scan is several tasks for each node, which the coordinator hands out as nodes become idle. */
 #include <math.h>
 
+#include "engine/common/exec/delete_lists.h"
 #include "engine/common/rpc.h"
 #include "engine/planner/placement/shards.h"
 
@@ -8,6 +9,7 @@
 #define SPLIT_FILES_MAX 20000
 #define LAKE_SPLIT_FILES 256 /* a task reads the footers of all its files before it scans one */
 #define REPEATED_RATIO 50    /* scanned rows for each row that every split builds a hash table of */
+#define FILE_COST_BYTES 4e6  /* opening a file takes about as long as scanning so many */
 
 static double split_bytes(const struct planner *p)
 {
@@ -53,6 +55,10 @@ size_t plan_split_count(const struct planner *p, const struct plan_scan *s,
 	double n = useful_splits(p, sum, s->table->lake != NULL);
 	if (sum.rows > 0) /* some lake files have no count */
 		n = fmin(n, sum.rows / (REPEATED_RATIO * repeated + 1));
+	const size_t shared =
+		exec_deletes_count(json_object_get(s->table->lake, EXEC_DELETE_LISTS));
+	if (shared) /* every split reads these delete files */
+		n = fmin(n, (sum.files + sum.bytes / FILE_COST_BYTES) / (double)shared);
 	n = fmax(n, ceil(sum.files / SPLIT_FILES_MAX));
 	n = fmin(n, fmin(SPLITS_MAX, (double)RPC_TASKS_MAX / (double)p->in->n_nodes));
 	return (size_t)fmax(1, fmin(n, (double)(place->first[node + 1] - place->first[node])));

@@ -2,6 +2,7 @@
 #include "engine/planner/rewrite/block.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/exact.h"
+#include "engine/common/exec/delete_lists.h"
 
 struct word {
 	char text[24];
@@ -72,6 +73,7 @@ static void digest(struct rewrite_view *v)
 		(void)json_object_del(lake, "told");
 		(void)json_object_del(lake, "whole_bytes");
 		(void)json_object_del(lake, "pruned_by");
+		(void)json_object_del(lake, EXEC_DELETE_LISTS); /* each file has its deletes_id */
 		const int64_t schema = take_uuid(v, lake, t->schema);
 		json_array_append_new(what, json_pack("[I,I,I,o*]", (json_int_t)t->id,
 		                                      (json_int_t)schema, (json_int_t)rows, lake));

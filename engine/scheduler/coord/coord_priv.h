@@ -120,7 +120,7 @@ void coord_keep(struct run *r); /* keep.c */
 /* What each stage took, as coord.h has it. */
 json_t *coord_profile(const struct run *r);
 void coord_tell_progress(struct run *r); /* when it is time to */
-/* The request of an attempt: {v, query, …} (rpc.h); malloc'd. */
+/* The request of an attempt: {v, query, …} (rpc.h); malloc'd. NULL: see r->err. */
 char *coord_request(const struct run *r, const struct run_task *t);
 /* The rows of a done task: 0 with a reader; negative: they could not be had (the attempt is to be repeated when
  * *ret_again). */

@@ -10,6 +10,7 @@
 #include "engine/common/exec/print.h"
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/base/buf.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
@@ -99,7 +100,7 @@ void coord_inputs_dump(const json_t *inputs, struct buf *out)
 		if (data_json_dump(rest ? rest : input, out) < 0 || !rest)
 			continue;
 		out->len--; /* its brace */
-		(void)buf_adds(out, ",\"objects\":");
+		(void)buf_addf(out, ",\"%s\":", exec_objects_key(input));
 		(void)buf_add(out, objects.p, objects.len);
 		(void)buf_addc(out, '}');
 	}

@@ -29,6 +29,7 @@ struct coord_node { /* a worker that this query may use */
 	enum meta_role role;
 	char rpc[META_NAME_MAX + 16];
 	bool spot;
+	bool delete_lists; /* it accepts them (common/exec/delete_lists.h) */
 };
 
 struct coord_task {

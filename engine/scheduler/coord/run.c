@@ -196,6 +196,8 @@ static int send_task(struct run *r, struct run_task *t)
 	t->reply = (struct http_reply)HTTP_REPLY_INIT;
 	t->state = TASK_RUNNING;
 	r->used[t->node] = true;
+	if (!t->body)
+		return r->err->code;
 	t->call = (struct http_call){
 		.method = "POST",
 		.url = t->url,

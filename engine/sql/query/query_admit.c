@@ -80,7 +80,10 @@ static int find_warehouse(struct sql_query *q, struct err *err)
 
 static struct coord_node node_of(const struct cluster_node *from)
 {
-	struct coord_node node = { .id = from->id, .role = from->role, .spot = from->spot };
+	struct coord_node node = { .id = from->id,
+		                   .role = from->role,
+		                   .spot = from->spot,
+		                   .delete_lists = from->delete_lists };
 	(void)snprintf(node.rpc, sizeof(node.rpc), "%s", from->rpc);
 	return node;
 }

@@ -9,6 +9,7 @@
 #include "engine/common/exec/file.h"
 #include "engine/common/exec/shared_fields.h"
 #include "engine/common/rowset/list.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/base/vec.h"
@@ -44,6 +45,7 @@ struct file {
 	const json_t *input;     /* of FILE_LAKE and FILE_OBJECT */
 	struct node_lake *table; /* of FILE_LAKE: its input's */
 	struct node_lake_file lake;
+	const char *list; /* of a FILE_LAKE in a delete list: its name */
 };
 
 struct input {
@@ -126,7 +128,8 @@ static void fetch_one(void *arg, size_t i)
 		(void)fetch_object(x->ctx, f);
 		break;
 	case FILE_LAKE:
-		(void)node_lake_open(x->ctx, f->table, f->from, &f->lake);
+		(void)(f->list ? node_lake_open_deletes : node_lake_open)(x->ctx, f->table, f->from,
+		                                                          &f->lake);
 		break;
 	case FILE_PART:
 		f->part.from = f->from;
@@ -270,6 +273,27 @@ static void list_objects(struct node_inputs *all, struct input *in)
 	}
 }
 
+static void add_lake_files(struct node_inputs *all, const struct input *in, const json_t *objects,
+                           const char *list)
+{
+	DATA_EACH(object, objects) {
+		struct file *f = add_file(all, FILE_LAKE, object);
+		f->input = in->json;
+		f->table = in->lake;
+		f->list = list;
+	}
+}
+
+static void list_lake(struct node_inputs *all, struct input *in)
+{
+	json_t *lists = json_object_get(in->json, EXEC_DELETE_LISTS);
+	in->lake = node_lake_new(in->json);
+	add_lake_files(all, in, json_object_get(in->json, exec_objects_key(in->json)), NULL);
+	for (void *at = json_object_iter(lists); at; at = json_object_iter_next(lists, at))
+		add_lake_files(all, in, json_object_get(json_object_iter_value(at), "files"),
+		               json_object_iter_key(at));
+}
+
 static int list_input(struct node_inputs *all, const json_t *json, struct err *err)
 {
 	struct input *in = vec_more(&all->inputs);
@@ -284,12 +308,7 @@ static int list_input(struct node_inputs *all, const json_t *json, struct err *e
 		rc = s3_target_decode(json_object_get(json, "s3"), &in->s3, err);
 		list_objects(all, in);
 	} else if (strcmp(kind, "lake") == 0) {
-		in->lake = node_lake_new(json);
-		DATA_EACH(object, json_object_get(json, "objects")) {
-			struct file *f = add_file(all, FILE_LAKE, object);
-			f->input = json;
-			f->table = in->lake;
-		}
+		list_lake(all, in);
 	} else {
 		json_array_foreach(json_object_get(json, "parts"), i, item)(void)
 			add_file(all, FILE_PART, item);
@@ -340,7 +359,7 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 {
 	json_t *files = json_array();
 	bool merge = json_object_get(in->json, "merge");
-	for (size_t i = in->first; i < in->end; i++) {
+	for (size_t i = in->first; i < in->end && !all->files.v[i].list; i++) {
 		const struct file *f = &all->files.v[i];
 		if (f->kind == FILE_LAKE)
 			json_array_append(files, f->lake.item);
@@ -353,6 +372,27 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 	if (in->lake)
 		exec_share_fields(files);
 	return files;
+}
+
+/* NULL: the input has none. */
+static json_t *exec_delete_lists(const struct node_inputs *all, const struct input *in)
+{
+	const json_t *given = json_object_get(in->json, EXEC_DELETE_LISTS);
+	json_t *lists = given ? json_object() : NULL, *files = NULL;
+	const char *name = NULL;
+	for (size_t i = in->first; given && i < in->end; i++) {
+		const struct file *f = &all->files.v[i];
+		if (f->list != name) {
+			name = f->list;
+			files = json_array();
+			json_t *list = json_copy(json_object_get(given, name));
+			json_object_set_new(list, "files", files);
+			json_object_set_new(lists, name, list);
+		}
+		if (name)
+			json_array_append(files, f->lake.item);
+	}
+	return lists;
 }
 
 static json_t *exec_inputs(const struct node_inputs *all)
@@ -379,6 +419,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 			(void)json_object_set_new(item, "disjoint", json_true());
 		(void)json_object_set(item, "hints", json_object_get(in->json, "hints"));
 		(void)json_object_set(item, "lake", json_object_get(in->json, "lake"));
+		(void)json_object_set_new(item, EXEC_DELETE_LISTS, exec_delete_lists(all, in));
 		(void)json_array_append_new(list, item);
 	}
 	return list;

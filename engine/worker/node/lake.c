@@ -6,6 +6,7 @@
 #include "engine/common/exec/file.h"
 #include "engine/common/formats/field.h"
 #include "engine/worker/node/jdbc.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/data/json.h"
 
 struct node_lake {
@@ -16,6 +17,7 @@ struct node_lake {
 	pthread_mutex_t lock; /* of what follows */
 	json_t *all, *read,
 		*stored; /* the last file's fields, and exec_file's two lists for them */
+	json_t *lists;   /* its "deletes", whose key columns are read too */
 };
 
 struct get {
@@ -38,7 +40,10 @@ struct node_lake *node_lake_new(const json_t *input)
 	*l = (struct node_lake){ .input = input,
 		                 .owner = data_text(input, "lake.owner"),
 		                 .lock = PTHREAD_MUTEX_INITIALIZER };
-	const struct node_object first = { .lake = input, .object = data_get(input, "objects.0") };
+	const struct node_object first = {
+		.lake = input,
+		.object = json_array_get(json_object_get(input, exec_objects_key(input)), 0)
+	};
 	if (node_lake_target(&first, &l->s3, &(struct err)ERR_INIT) == 0) /* else each file fails */
 		l->bucket = data_text(first.object, "lake.bucket");
 	return l;
@@ -121,16 +126,30 @@ static void add_read(const json_t *all, const json_t *wanted, json_t *read)
 	}
 }
 
+static bool same_keys(json_t *a, const json_t *b)
+{
+	for (void *at = json_object_iter(a); at; at = json_object_iter_next(a, at))
+		if (!json_object_get(b, json_object_iter_key(at)))
+			return false;
+	return json_object_size(a) == json_object_size(b);
+}
+
 /* Files with equal fields share one list of them (stub.h). */
 static void match_fields(struct get *g, json_t *all, struct exec_file *about)
 {
 	struct node_lake *l = g->lake;
 	(void)pthread_mutex_lock(&l->lock);
-	if (l->all != all) {
+	if (l->all != all || !same_keys(l->lists, about->delete_lists)) {
+		const json_t *lists = json_object_get(l->input, EXEC_DELETE_LISTS);
 		forget_fields(l);
 		l->all = json_incref(all);
 		l->read = json_array();
 		add_read(all, data_get(l->input, "lake.fields"), l->read);
+		l->lists = about->delete_lists;
+		for (void *at = json_object_iter(l->lists); at;
+		     at = json_object_iter_next(l->lists, at))
+			add_read(all, field_kids(json_object_get(lists, json_object_iter_key(at))),
+			         l->read);
 		l->stored = node_object_stored(all);
 	}
 	about->fields = hold(g, about->delete_files ? json_copy(l->read) : json_incref(l->read));
@@ -151,19 +170,36 @@ static int pin_parquet(struct get *g, const json_t *object, struct exec_file *ab
 	return pin(g, object, false, about->fields, about);
 }
 
+static int pin_delete_file(struct get *g, const json_t *object, json_t **ret)
+{
+	struct exec_file about = EXEC_FILE_INIT;
+	about.fields = data_get(object, "lake.fields");
+	about.offset = data_get_int(object, "lake.offset", -1);
+	const int rc = pin(g, object, false, NULL, &about);
+	*ret = rc == 0 ? exec_file_encode(&about) : json_object();
+	return rc;
+}
+
 static int pin_delete_files(struct get *g, const json_t *objects, struct exec_file *of)
 {
 	of->delete_files = json_array_size(objects) ? hold(g, json_array()) : NULL;
 	DATA_EACH(object, objects) {
-		struct exec_file about = EXEC_FILE_INIT;
-		about.fields = data_get(object, "lake.fields");
-		about.offset = data_get_int(object, "lake.offset", -1);
-		int rc = pin(g, object, false, NULL, &about);
+		json_t *item = NULL;
+		const int rc = pin_delete_file(g, object, &item);
+		json_array_append_new(of->delete_files, item);
 		if (rc < 0)
 			return rc;
-		json_array_append_new(of->delete_files, exec_file_encode(&about));
 	}
 	return 0;
+}
+
+int node_lake_open_deletes(struct node_ctx *c, struct node_lake *l, const json_t *object,
+                           struct node_lake_file *ret)
+{
+	_cleanup_json_ json_t *held = json_array();
+	struct get g = { c, l, ret, held, ERR_INIT };
+	return pin_delete_file(&g, object, &ret->item) == 0 ? 0
+	                                                    : node_lake_fail(c, l->input, &g.err);
 }
 
 int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object,
@@ -181,6 +217,7 @@ int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object
 	about.format = json_object_get(lake, "format");
 	about.values = json_object_get(lake, "values");
 	about.records = json_object_get(lake, "rows");
+	about.delete_lists = json_object_get(lake, "deletes");
 	int rc = pin_delete_files(&g, json_object_get(lake, "gone"), &about);
 	if (rc == 0 && about.format && !about.records)
 		rc = pin(&g, object, true, NULL, &about);

@@ -14,5 +14,8 @@ bool node_lake_is_known(struct node_ctx *c, const struct node_lake *l, const jso
 /* *ret is to be released after a failure too. */
 int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object,
                    struct node_lake_file *ret);
+/* The same for a file of a delete list. */
+int node_lake_open_deletes(struct node_ctx *c, struct node_lake *l, const json_t *object,
+                           struct node_lake_file *ret);
 
 #endif

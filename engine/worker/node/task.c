@@ -10,6 +10,7 @@
 #include "engine/common/s3/s3.h"
 #include "engine/common/colstats/colstats.h"
 #include "engine/common/exchange/wide_type.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/data/json.h"
 
 static int want_int(const json_t *from, const char *key, int64_t min, int64_t max, int64_t *ret,
@@ -278,6 +279,24 @@ static int check_needles(const json_t *input, struct err *err)
 	return rc;
 }
 
+static int check_lake_object(const json_t *item, void *lists, struct err *err)
+{
+	int rc = check_object(item, NULL, err);
+	return rc < 0 ? rc : exec_deletes_check(lists, json_object_get(item, "lake"), err);
+}
+
+static int check_lake(const json_t *input, struct err *err)
+{
+	json_t *lists = json_object_get(input, EXEC_DELETE_LISTS);
+	int rc = want_each(input, exec_objects_key(input), NODE_FILES_MAX, check_lake_object, lists,
+	                   err);
+	for (void *at = json_object_iter(lists); rc == 0 && at;
+	     at = json_object_iter_next(lists, at))
+		rc = want_each(json_object_iter_value(at), "files", NODE_FILES_MAX, check_object,
+		               NULL, err);
+	return rc;
+}
+
 static int check_input(const json_t *item, void *arg, struct err *err)
 {
 	const char *name, *kind;
@@ -298,7 +317,7 @@ static int check_input(const json_t *item, void *arg, struct err *err)
 	if (strcmp(kind, "exchange") == 0)
 		return want_each(item, "parts", NODE_FILES_MAX, check_part, NULL, err);
 	if (strcmp(kind, "lake") == 0)
-		return want_each(item, "objects", NODE_FILES_MAX, check_object, NULL, err);
+		return check_lake(item, err);
 	if (strcmp(kind, "objects") == 0) {
 		rc = check_s3(item, err);
 		return rc < 0 ? rc

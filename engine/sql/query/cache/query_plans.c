@@ -7,6 +7,7 @@
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/common/conf/s3_keys.h"
+#include "engine/common/exec/delete_lists.h"
 #include "lib/base/str.h"
 
 /* Plans of one text differ in which of equally good nodes they take, so that not all who ask it meet on one. The next is
@@ -66,6 +67,7 @@ static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
 		if (q->attempt.nodes[i].id != d->nodes[i].id ||
 		    q->attempt.nodes[i].role != d->nodes[i].role ||
 		    q->attempt.nodes[i].spot != d->nodes[i].spot ||
+		    q->attempt.nodes[i].delete_lists != d->nodes[i].delete_lists ||
 		    strcmp(q->attempt.nodes[i].rpc, d->nodes[i].rpc) != 0)
 			return false;
 	return true;
@@ -125,6 +127,7 @@ static size_t count_files(const struct coord_dag *d)
 				size_t at;
 				n += json_string_length(json_object_get(input, "objects")) /
 				     OBJECT_TEXT;
+				n += exec_deletes_count(json_object_get(input, EXEC_DELETE_LISTS));
 				json_array_foreach(json_object_get(input, "tablets"), at, tablet)
 					n += rowset_count(json_object_get(tablet, "rowsets"));
 			}

@@ -1,0 +1,34 @@
+/* Iceberg's delete files that several data files share, as a task names them: once.
+ *
+ * A lake input (rpc.h) has delete_lists:{name: {fields:[FIELD…]?, files:[OBJECT…]}}. A list has the equality deletes of one partition
+ * that compare those fields or, without fields, its position deletes. Its files are ordered by sequence number, so those that apply to
+ * a data file are the last ones: its LAKE has deletes:{name: their number}, and deletes_id, which identifies them in the FE's caches.
+ *
+ * Workers before 0.4.1 would ignore all this. So such an input's objects are sent as "data_files", which makes them reject the task.
+ * Thread: nobody changes a list. */
+#ifndef ROOST_ENGINE_COMMON_EXEC_DELETE_LISTS_H
+#define ROOST_ENGINE_COMMON_EXEC_DELETE_LISTS_H
+
+#include "lib/base/err.h"
+#include "lib/data/json.h"
+
+#define EXEC_DELETE_LISTS "delete_lists"
+enum { EXEC_DELETE_PAIRS_MAX = 1000 * 1000 };
+
+/* The key of an input's objects in a task. */
+static inline const char *exec_objects_key(const json_t *input)
+{
+	return json_object_get(input, EXEC_DELETE_LISTS) ? "data_files" : "objects";
+}
+
+size_t exec_deletes_count(json_t *lists); /* of their files */
+/* Raises the numbers in `needed` to those of a LAKE's deletes. */
+void exec_deletes_need(json_t *needed, const json_t *lake);
+/* New lists with only the needed files; NULL: none are needed. */
+json_t *exec_deletes_select(const json_t *lists, json_t *needed);
+/* -EINVAL: the LAKE refers to files that the lists lack. */
+int exec_deletes_check(const json_t *lists, const json_t *lake, struct err *err);
+/* For older workers: adds each object's shared delete files to its own. -E2BIG: over EXEC_DELETE_PAIRS_MAX in all. */
+int exec_deletes_expand(const json_t *lists, const json_t *objects, struct err *err);
+
+#endif
