@@ -127,6 +127,21 @@ def test_a_delete_alone_outdates_a_view_and_a_dimension(lake):
         assert lake.scalar("SELECT c FROM own.total") == 15 - (1 << k)
 
 
+@pytest.mark.parametrize("kind", ["keys", "places"])
+def test_a_damaged_delete_file_is_named(lake, kind):
+    t = Upserts(lake.put, kind)
+    places = t.append([{ACCOUNT: 1}], None)
+    t.commit()
+    if kind == "keys":
+        t.delete_keys([{ACCOUNT: 1}], [ACCOUNT], None)
+    else:
+        t.delete_places(places)
+    uri, size = map(t.pending[-1][2].get, (100, 104))
+    t.commit()
+    lake.put(uri.removeprefix("s3://lake/"), bytes(size))
+    lake.refused(f"SELECT count(*) FROM {t.name}", uri)
+
+
 @pytest.mark.long("limits")
 def test_over_a_million_pairs_of_data_and_delete_files(lake):
     t = Upserts(lake.put, "busy")

@@ -425,7 +425,7 @@ static json_t *exec_inputs(const struct node_inputs *all)
 	return list;
 }
 
-static bool is_remote(struct node_ctx *c, const struct file *f)
+static bool is_remote(struct node_ctx *c, struct file *f)
 {
 	if (f->kind == FILE_PART)
 		return json_object_get(f->from, "stored") ||
@@ -437,7 +437,7 @@ static bool is_remote(struct node_ctx *c, const struct file *f)
 		return !node_object_is_known(
 			c, &(struct node_object){ .s3 = f->s3, .object = f->from });
 	if (f->kind == FILE_LAKE)
-		return !node_lake_is_known(c, f->table, f->from);
+		return !node_lake_find(c, f->table, f->from, &f->lake);
 	autofree char *name = node_foreign_name(&f->rowset);
 	struct store_cached *copy =
 		store_cache_find(c->node->cache, STORE_CACHE_ROWSET, name, f->rowset.bytes);
@@ -451,7 +451,7 @@ static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
 {
 	unsigned far = 0, most = c->node->sizes.copy_threads;
 	for (size_t i = 0; i < all->files.n; i++) {
-		const struct file *f = &all->files.v[i];
+		struct file *f = &all->files.v[i];
 		far += is_remote(c, f);
 		most = f->kind == FILE_LAKE || f->kind == FILE_OBJECT ||
 		                       json_object_get(f->from, "stored")
@@ -544,7 +544,7 @@ void node_inputs_free(struct node_ctx *c, struct node_inputs *all)
 			store_unpin(c->node->store, f->replica);
 		if (f->cached)
 			store_cache_release(c->node->cache, f->cached);
-		if (f->lake.item)
+		if (f->kind == FILE_LAKE)
 			node_lake_release(c, f->input, &f->lake);
 		exec_inbox_free(&f->part.inbox);
 		json_decref(f->stored);

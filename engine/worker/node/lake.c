@@ -5,14 +5,18 @@
 
 #include "engine/common/exec/file.h"
 #include "engine/common/formats/field.h"
+#include "engine/worker/node/download.h"
 #include "engine/worker/node/jdbc.h"
+#include "engine/worker/node/stream.h"
+#include "engine/worker/node/stub.h"
 #include "engine/common/exec/delete_lists.h"
 #include "lib/data/json.h"
 
 struct node_lake {
 	const json_t *input;
 	const char *owner;
-	const char *bucket; /* that s3 is for: the first file's; NULL: none */
+	bool is_jdbc, is_files; /* the second: FILES() */
+	const char *bucket;     /* that s3 is for: the first file's; NULL: none */
 	struct s3_target s3;
 	pthread_mutex_t lock; /* of what follows */
 	json_t *all, *read,
@@ -39,6 +43,8 @@ struct node_lake *node_lake_new(const json_t *input)
 	struct node_lake *l = xmalloc(sizeof(*l));
 	*l = (struct node_lake){ .input = input,
 		                 .owner = data_text(input, "lake.owner"),
+		                 .is_jdbc = data_get(input, "lake.jdbc") != NULL,
+		                 .is_files = data_get(input, "lake.files") != NULL,
 		                 .lock = PTHREAD_MUTEX_INITIALIZER };
 	const struct node_object first = {
 		.lake = input,
@@ -73,13 +79,19 @@ static struct node_object object_of(const struct node_lake *l, const json_t *obj
 	};
 }
 
-bool node_lake_is_known(struct node_ctx *c, const struct node_lake *l, const json_t *object)
+bool node_lake_find(struct node_ctx *c, const struct node_lake *l, const json_t *object,
+                    struct node_lake_file *ret)
 {
-	struct node_object o = object_of(l, object);
-	if (data_get(l->input, "lake.jdbc") || data_get(object, "lake.format") ||
-	    !node_object_is_known(c, &o))
+	const json_t *lake = json_object_get(object, "lake");
+	if (l->is_jdbc || json_object_get(lake, "format"))
 		return false;
-	DATA_EACH(delete_file, data_get(object, "lake.gone")) {
+	struct node_object o = object_of(l, object);
+	_cleanup_(node_download_release) struct node_download d;
+	if (node_download_init(&d, c, &o, &(struct err)ERR_INIT) == 0)
+		ret->stub = store_cache_find_stub(d.cache, d.name, d.known.bytes);
+	if (!ret->stub && !node_object_is_known(c, &o))
+		return false;
+	DATA_EACH(delete_file, json_object_get(lake, "gone")) {
 		o = object_of(l, delete_file);
 		if (!node_object_is_known(c, &o))
 			return false;
@@ -93,6 +105,12 @@ static json_t *hold(struct get *g, json_t *value)
 	return value;
 }
 
+static json_t *shown_name(const json_t *object)
+{
+	return json_sprintf("s3://%s/%s", data_text(object, "lake.bucket"),
+	                    data_text(object, "key"));
+}
+
 static int pin(struct get *g, const json_t *object, bool whole, const json_t *columns,
                struct exec_file *about)
 {
@@ -100,14 +118,20 @@ static int pin(struct get *g, const json_t *object, bool whole, const json_t *co
 	struct store_cached *file = NULL;
 	o.whole = whole;
 	o.columns = columns;
-	int rc = node_object_fetch(g->ctx, &o, &file, &g->err);
-	if (rc < 0)
-		return rc;
-	vec_push(&g->file->pinned, file);
+	if (object == g->file->object && g->file->stub && !whole &&
+	    node_stream_reads(g->ctx->stream)) {
+		file = g->file->stub;
+		store_cached_read_by(file, g->ctx->id.query);
+		node_stream_add(g->ctx->stream, &o, file);
+	} else {
+		const int rc = node_object_fetch(g->ctx, &o, &file, &g->err);
+		if (rc < 0)
+			return rc;
+		vec_push(&g->file->pinned, file);
+	}
 	about->path = store_cached_path(file);
-	about->shown = json_string_value(
-		hold(g, json_sprintf("s3://%s/%s", data_text(object, "lake.bucket"),
-	                             data_text(object, "key"))));
+	if (whole || g->lake->is_files) /* rename_file() names the others */
+		about->shown = json_string_value(hold(g, shown_name(object)));
 	return 0;
 }
 
@@ -159,11 +183,13 @@ static void match_fields(struct get *g, json_t *all, struct exec_file *about)
 
 static int pin_parquet(struct get *g, const json_t *object, struct exec_file *about)
 {
-	_cleanup_json_ json_t *all = NULL;
-	const struct node_object footer = object_of(g->lake, object);
-	int rc = node_object_fields(g->ctx, &footer, &all, &g->err);
-	if (rc < 0)
-		return rc;
+	_cleanup_json_ json_t *all = g->file->stub ? node_stub_fields(g->file->stub) : NULL;
+	if (!all) {
+		const struct node_object footer = object_of(g->lake, object);
+		const int rc = node_object_fields(g->ctx, &footer, &all, &g->err);
+		if (rc < 0)
+			return rc;
+	}
 	match_fields(g, all, about);
 	DATA_EACH(delete_file, about->delete_files)
 		add_read(all, field_kids(delete_file), about->fields);
@@ -198,6 +224,7 @@ int node_lake_open_deletes(struct node_ctx *c, struct node_lake *l, const json_t
 {
 	_cleanup_json_ json_t *held = json_array();
 	struct get g = { c, l, ret, held, ERR_INIT };
+	ret->object = object;
 	return pin_delete_file(&g, object, &ret->item) == 0 ? 0
 	                                                    : node_lake_fail(c, l->input, &g.err);
 }
@@ -206,8 +233,9 @@ int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object
                    struct node_lake_file *ret)
 {
 	const json_t *input = l->input;
-	if (data_get(input, "lake.jdbc"))
+	if (l->is_jdbc)
 		return node_jdbc_get(c, input, object, ret);
+	ret->object = object;
 	_cleanup_json_ json_t *held = json_array();
 	struct get g = { c, l, ret, held, ERR_INIT };
 	const json_t *lake = json_object_get(object, "lake");
@@ -245,31 +273,36 @@ int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err)
 }
 
 /* An executor knows its copy's path alone. */
-static void rename_file(struct node_ctx *c, const json_t *input, const json_t *item)
+static void rename_file(struct node_ctx *c, const json_t *input, const json_t *object,
+                        const json_t *item)
 {
-	const char *path = data_text(item, "path");
+	const char *path = json_is_string(item) ? json_string_value(item) : data_text(item, "path");
 	autofree char *message = xstrdup(c->fail->message);
 	const char *at = *path ? strstr(message, path) : NULL;
 	if (at) {
+		_cleanup_json_ json_t *shown = object ? shown_name(object) : NULL;
 		if (c->fail->cause != RPC_CAUSE_UNAVAILABLE)
 			c->fail->cause = RPC_CAUSE_LAKE;
 		(void)snprintf(c->fail->message, sizeof(c->fail->message),
 		               RPC_LAKE_TABLE "%s: %.*s%s%s", data_text(input, "lake.table"),
-		               (int)(at - message), message, data_text(item, "shown"),
+		               (int)(at - message), message, shown ? json_string_value(shown) : "",
 		               at + strlen(path));
 	}
 	DATA_EACH(delete_file, json_object_get(item, "delete_files"))
-		rename_file(c, input, delete_file);
+		rename_file(c, input, json_array_get(data_get(object, "lake.gone"), delete_file_at),
+		            delete_file);
 }
 
 void node_lake_release(struct node_ctx *c, const json_t *input, struct node_lake_file *f)
 {
 	(void)pthread_mutex_lock(c->fail_lock);
 	if (c->fail->code)
-		rename_file(c, input, f->item);
+		rename_file(c, input, f->object, f->item);
 	(void)pthread_mutex_unlock(c->fail_lock);
 	for (size_t i = 0; i < f->pinned.n; i++)
 		store_cache_release(c->node->cache, f->pinned.v[i]);
+	if (f->stub)
+		store_cache_release(c->node->cache, f->stub);
 	vec_free(&f->pinned);
 	json_decref(f->item);
 }

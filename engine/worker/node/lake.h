@@ -9,8 +9,9 @@ struct node_lake;
 struct node_lake *node_lake_new(const json_t *input);
 void node_lake_free(struct node_lake *l); /* NULL is fine */
 
-/* Whether node_lake_open() most likely returns without a download. */
-bool node_lake_is_known(struct node_ctx *c, const struct node_lake *l, const json_t *object);
+/* Looks the file up in the cache, once for the task. True: opening it into the same *ret most likely needs no download. */
+bool node_lake_find(struct node_ctx *c, const struct node_lake *l, const json_t *object,
+                    struct node_lake_file *ret);
 /* *ret is to be released after a failure too. */
 int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object,
                    struct node_lake_file *ret);

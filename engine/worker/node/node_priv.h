@@ -220,7 +220,9 @@ int node_object_fields(struct node_ctx *c, const struct node_object *o, json_t *
 
 /* == lake.c ================================================================================================== */
 struct node_lake_file {
-	json_t *item; /* for the executor */
+	const json_t *object;      /* that was opened; NULL: none, or a JDBC table */
+	struct store_cached *stub; /* pinned by node_lake_find(); or NULL */
+	json_t *item;              /* for the executor */
 	VEC(struct store_cached *) pinned;
 };
 int node_lake_target(const struct node_object *o, struct s3_target *ret, struct err *err);

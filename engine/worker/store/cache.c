@@ -457,6 +457,22 @@ bool store_cache_has_object(struct store_cache *c, const char *name, int64_t byt
 	return has;
 }
 
+struct store_cached *store_cache_find_stub(struct store_cache *c, const char *name, int64_t bytes)
+{
+	char file[NAME_BYTES];
+	store_cache_file_name(STORE_CACHE_OBJECT, name, bytes, file);
+	autofree char *stub_file = exec_object_file(file, EXEC_STUB_SUFFIX);
+	(void)pthread_mutex_lock(&c->lock);
+	const struct store_cached *o = map_get(c->objects, file);
+	struct store_cached *stub = o && o->bytes ? map_get(c->objects, stub_file) : NULL;
+	const bool usable = stub && !stub->loading && !stub->condemned;
+	if (usable)
+		pin(c, stub);
+	c->stats.hits += usable;
+	unlock(c);
+	return usable ? stub : NULL;
+}
+
 void store_cache_find_all(struct store_cache *c, const char *prefix, store_pins *out)
 {
 	const size_t len = strlen(prefix);
