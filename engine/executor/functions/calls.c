@@ -246,6 +246,8 @@ static bool invalid(vectors v, idx_t at, vectors out)
 	while (len && len < value.len && (value.p[len] & UTF8_MASK) == UTF8_CONTINUATION)
 		len--;
 	(void)out;
+	if (!duck_text_at(&v[1], at).len) /* without a type, the value is the message */
+		return duck_refuse("%.*s", (int)len, value.p);
 	return duck_refuse("Incorrect %.*s value: '%.*s%s'", STR_ARG(duck_text_at(&v[1], at)),
 	                   (int)len, value.p, len < value.len ? "..." : "");
 }

@@ -102,7 +102,8 @@ static json_t *lowered(const void *lowering, json_t *node)
 		return value ? in_place_of(node, json_incref(value)) : NULL;
 	}
 	json_t *copy = data_copy_changed(node, lowered, l);
-	json_t *chosen = l->choose && (str_eqs(class, "FUNCTION") || str_eqs(class, "CAST"))
+	json_t *chosen = l->choose && (str_eqs(class, "FUNCTION") || str_eqs(class, "CAST") ||
+	                               str_eqs(class, "SUBQUERY"))
 	                         ? l->choose(copy ? copy : node, l->level)
 	                         : NULL;
 	if (!chosen)

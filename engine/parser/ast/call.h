@@ -28,7 +28,7 @@ const json_t *ast_call_value(const json_t *node);
 /* body is stolen. */
 void ast_call_set_body(json_t *call, json_t *body);
 
-/* For a FUNCTION or a CAST whose operands are lowered: what replaces it, or NULL. */
+/* For a FUNCTION, a CAST or a SUBQUERY whose operands are lowered: what replaces it, or NULL. */
 typedef json_t *(*ast_implementation)(json_t *node, int level);
 /* Replaces each call of a bound tree by its body, and asks `choose`, which may be NULL, for the implementation of each node.
  * Returns a new reference. The tree does not change, and the result shares its other nodes. */

@@ -4,8 +4,6 @@
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/parser/ast/convert.h"
-#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
 #include "lib/data/json.h"
@@ -47,52 +45,17 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 	return 0;
 }
 
-/* Before a subquery is bound, only the columns of outer queries are known. */
-static int stop_at_outer_column(void *typed, json_t *node, struct err *err)
-{
-	(void)err;
-	return -(ast_is(node, "COLUMN_REF") && bind_typed_column(typed, node));
-}
-
-static int stop_at_error(void *arg, json_t *node, struct err *err)
-{
-	(void)arg;
-	(void)err;
-	return -data_is(node, "function_name", "error");
-}
-
-/* For a correlated IN whose subquery is volatile to DuckDB 2.0.0, where a NULL in the result for one outer row would make IN
- * unknown for all. */
-static void search_list(struct typed *t, json_t *e, json_t *node)
-{
-	bind_typed_wrap(t, node, 1);
-	json_t *item = data_get(node, "select_list.0");
-	plan_become(item, ast_new_call1("list", ast_alias(json_copy(item), "")));
-	plan_become(e, sql_macro("(x, a) -> CASE WHEN a IS NULL THEN FALSE WHEN list_contains(a, "
-	                         "x) THEN TRUE "
-	                         "WHEN x IS NOT NULL AND NOT has_null(a) THEN FALSE END",
-	                         json_pack("[O,o]", json_object_get(e, "child"),
-	                                   ast_new_subquery_value("SCALAR", json_incref(node), NULL,
-	                                                          NULL))));
-}
-
 int bind_typed_subquery(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct typed_row row = { 0 };
 	json_t *child = json_object_get(e, "child");
 	json_t *node = json_object_get(json_object_get(e, "subquery"), "node");
-	const bool correlated_in = json_is_object(child) &&
-	                           data_is(e, "comparison_type", "COMPARE_EQUAL") &&
-	                           ast_walk(node, stop_at_outer_column, t, NULL) < 0;
 	int rc = bind_typed_node(t, node, &row);
 	bool scalar = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0;
 	*ret = scalar && row.n == 1 ? row.v[0] : types_of(scalar ? TYPES_UNKNOWN : TYPES_BOOLEAN);
 	if (rc == 0 && json_is_object(child))
 		rc = match_subquery(t, bind_typed_use(ast_str(e, "comparison_type")), child, node,
 		                    &row);
-	if (rc == 0 && correlated_in && row.n == 1 &&
-	    (plan_tree_is_volatile(node) || ast_walk(node, stop_at_error, NULL, NULL) < 0))
-		search_list(t, e, node);
 	free(row.v);
 	return rc;
 }

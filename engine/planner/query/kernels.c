@@ -6,6 +6,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/exact.h"
 #include "engine/parser/translate/macro.h"
+#include "engine/planner/query/correlated.h"
 #include "engine/planner/query/exact_json.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -180,10 +181,12 @@ static json_t *wide_sum_kernel(const json_t *call)
 	return ast_new_call2("roost_decimal_unpack", sum, ast_arg(text, 1));
 }
 
-/* For a call or a cast whose operands are lowered. NULL: it stays. */
+/* For a call, a cast or a subquery whose operands are lowered. NULL: it stays. */
 static json_t *implementation(json_t *node, int level)
 {
 	const char *name = ast_str(node, "function_name");
+	if (ast_is(node, "SUBQUERY"))
+		return plan_lower_correlated(node, level);
 	if (plan_is_exact_call(node))
 		return level && level < META_LEVEL_15 ? plan_exact_fallback(node) : NULL;
 	json_t *time = level && level < META_LEVEL_16 ? earlier_time(node, name) : NULL;

@@ -1,0 +1,10 @@
+/* Correlated subqueries in a form that DuckDB decorrelates correctly, whether it runs the query as one task or only plans it.
+ *
+ * DuckDB 2.0.0 evaluates a volatile correlated subquery for each outer row, and a NULL in the result for one row then makes ANY
+ * unknown for all. error() is volatile too, and DuckDB itself adds one to an uncorrelated scalar subquery. Thread: any. */
+#pragma once
+
+#include <jansson.h>
+
+/* For a SUBQUERY expression whose operands are lowered (kernels.h): what replaces it, or NULL. It does not change. */
+json_t *plan_lower_correlated(json_t *subquery, int level);
