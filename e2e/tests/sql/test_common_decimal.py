@@ -243,3 +243,15 @@ def test_a_full_width_value_compares_outside_its_table(e):
     e.sql("INSERT INTO d.target SELECT * FROM d.huge UNION ALL SELECT 2, 0.2")
     e.sql("MERGE INTO d.target USING d.t ON target.amount = t.rate WHEN MATCHED THEN DELETE")
     assert e.sql("SELECT k FROM d.target") == ((1,),)
+
+
+@pytest.mark.parametrize(("name", "formula", "value"), [
+    ("product", "a * r * (round(p, 2) / 100)", 18 * 10**12), ("added", "round(a * r * (round(p, 2) / 100) + a, 2)", 18002 * 10**9),
+    ("divided", "a * r * (round(p, 2) / 100) / 4", 45 * 10**11), ("either", "if(k > 0, a * r, a * r * (round(p, 2) / 100))", 18 * 10**13)])
+def test_the_places_of_a_quotient_cost_a_row_expression_no_range(e, name, formula, value):
+    e.sql(f"CREATE TABLE d.{name} (k INT, a DECIMAL(19, 4), r DECIMAL(20, 10), p DECIMAL(9, 6), loaded DECIMAL(22, 2), "
+          f"computed DECIMAL(22, 2) AS {formula})")
+    e.sql(f"INSERT INTO d.{name} (k, a, r, p, loaded) VALUES (1, 2e9, 90000, 10, {value})")
+    answer = e.stream_load("d", name, b"2\t2000000000\t90000\t10\n", columns=f"k, a, r, p, loaded = {formula}")
+    assert answer["Status"] == "Success", answer
+    assert e.sql(f"SELECT loaded, computed FROM d.{name}") == ((value, value),) * 2

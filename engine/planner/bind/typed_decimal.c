@@ -72,8 +72,10 @@ struct types_type bind_typed_ordinary(const struct typed *t, struct types_type t
 /* The type in which a result of at most `digits` integer digits is computed. After an overflow, additional places cost no range. */
 static struct types_type sized(struct typed *t, struct types_type type, int digits)
 {
-	if (t->widens_decimals && !t->catalog->is_row && type.origin.extended &&
-	    type.precision == TYPES_DECIMAL_MAX && digits > types_integer_digits(type)) {
+	/* A row expression cannot run again, so it is wide from the start, unless no value can overflow. */
+	if (t->widens_decimals && (!t->catalog->is_row || may_overflow(type)) &&
+	    type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
+	    digits > types_integer_digits(type)) {
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
