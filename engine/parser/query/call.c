@@ -80,7 +80,7 @@ static json_t *cast(struct qp *p)
 {
 	json_t *e = qp_expression(p);
 	qp_expect(p, "AS");
-	return qp_cast(e, qp_type(p));
+	return qp_explicit_cast(p, e);
 }
 
 static json_t *try_cast(struct qp *p)
@@ -95,7 +95,7 @@ static json_t *convert(struct qp *p)
 	qp_spell(p, p->t - 2, p->t - 1, "CAST");
 	json_t *e = qp_expression(p);
 	if (qp_accept_as(p, ",", " AS ") || qp_accept(p, "AS"))
-		return qp_cast(e, qp_type(p));
+		return qp_explicit_cast(p, e);
 	qp_expect(p, "USING");
 	json_decref(qp_name(p)); /* there is one character set */
 	qp_spell(p, p->t - 2, p->t, "AS VARCHAR");

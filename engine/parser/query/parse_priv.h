@@ -78,6 +78,8 @@ json_t *qp_constant(const char *kind, struct str text);
 json_t *qp_literal(struct qp *p); /* NULL: there is none */
 json_t *qp_type(struct qp *p);
 json_t *qp_cast(json_t *e, json_t *type);
+/* Parses the type. Its location distinguishes the cast from a typed literal. */
+json_t *qp_explicit_cast(struct qp *p, json_t *e);
 /* call.c, window.c */
 json_t *qp_call(struct qp *p);
 json_t *qp_method(struct qp *p, json_t *receiver); /* x.f(y) is f(x, y) */

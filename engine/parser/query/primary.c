@@ -229,7 +229,7 @@ json_t *qp_primary(struct qp *p)
 			e = ast_new_call2(function, e,
 			                  path ? atom(p) : qp_unexpected(p, "a path in quotes"));
 		} else if (qp_accept(p, "::")) {
-			e = qp_cast(e, qp_type(p));
+			e = qp_explicit_cast(p, e);
 		} else if (qp_accept(p, "COLLATE")) {
 			collation(p);
 		} else {

@@ -107,3 +107,9 @@ json_t *qp_cast(json_t *e, json_t *type)
 	json_object_set_new(cast, "type_expr", type);
 	return cast;
 }
+
+json_t *qp_explicit_cast(struct qp *p, json_t *e)
+{
+	const struct sql_token *first = p->t;
+	return qp_cast(e, qp_locate(p, qp_type(p), first));
+}

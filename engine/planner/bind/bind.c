@@ -392,6 +392,20 @@ struct recursion {
 static int bind_with(struct bind *b, const struct bind_cte *ctes, const struct bind_scope *parent,
                      json_t *node, size_t at, const struct recursion *r, struct bind_names *ret);
 
+/* DATE '…', curdate() and date(x) are casts too, but their type has no location in the text. A DECIMAL is always chosen, also
+ * where it comes from a function's body. */
+static json_t *explicit_casts(const json_t *query)
+{
+	json_t *casts = json_array();
+	while (data_get(query, "children.0"))
+		query = data_get(query, "children.0");
+	DATA_EACH(item, data_get(query, "select_list"))
+		json_array_append_new(
+			casts, json_boolean(data_get(item, "type_expr.query_location") ||
+		                            data_is(item, "type_expr.type_name", "DECIMAL")));
+	return casts;
+}
+
 /* The right part sees the entry itself, with the columns of the left. */
 static int bind_recursive(struct bind *b, const struct bind_cte *ctes,
                           const struct bind_scope *parent, json_t *node, const struct recursion *r)
@@ -412,6 +426,7 @@ static int bind_recursive(struct bind *b, const struct bind_cte *ctes,
 		rc = err_set(b->err, SQL_ERR(1064),
 		             "ORDER BY and LIMIT are not allowed in WITH RECURSIVE; move them to "
 		             "the outer query");
+	json_object_set_new(node, BIND_CASTS, explicit_casts(json_object_get(node, "left")));
 	json_object_set_new(node, "cte_name", json_string(self->unique));
 	json_object_set_new(node, "aliases", numbered_names(self->names.n));
 	return rc;

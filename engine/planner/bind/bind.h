@@ -26,6 +26,8 @@ enum {
 #define BIND_TRUSTED "trusted"
 /* Key of a derived table or WITH entry that stands for a table: the database with which its columns may be qualified. */
 #define BIND_QUALIFIER "qualifier"
+/* Key of an entry of WITH RECURSIVE, until it is typed: for each column, whether its first part is an explicit CAST. */
+#define BIND_CASTS "casts"
 #define BIND_PROBED "__probed"
 
 /* What replaces the checks of arithmetic, once a statement has overflowed. */

@@ -6,7 +6,10 @@
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/definition.h"
+#include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
 
@@ -22,6 +25,7 @@ struct column {
 	struct types_type first; /* in the first part */
 	bool is_cast;            /* there */
 	bool is_rounded;         /* each iteration would add decimal places */
+	bool is_forced;          /* it keeps a type that may not hold the recursive part's values */
 	int changes, scale_changes;
 };
 
@@ -49,7 +53,7 @@ struct search {
 	json_t *part;
 	bool (*accepts)(struct search *s, json_t *value);
 	int steps;
-	bool has_date;
+	size_t column;
 };
 
 struct relation {
@@ -110,6 +114,8 @@ static bool all_values(struct search *s, json_t *e)
 		       (*name && str_to_i64(str_of(name + 1), &column) == 0 &&
 		        all_outputs(s, query_of(s->part, relation), (size_t)column));
 	}
+	if (data_is(e, "subquery_type", "SCALAR"))
+		return s->accepts(s, e) || all_outputs(s, data_get(e, "subquery.node"), 0);
 	bool all = true;
 	if (ast_is(e, "CASE")) {
 		DATA_EACH(check, data_get(e, "case_checks"))
@@ -121,9 +127,10 @@ static bool all_values(struct search *s, json_t *e)
 			all = all && all_values(s, child);
 		return all;
 	}
-	if (!bind_is_one_of(ast_str(e, "function_name"), "if ifnull nullif greatest least"))
+	name = ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name");
+	if (!bind_is_one_of(name, "if ifnull nullif greatest least"))
 		return s->accepts(s, e);
-	for (size_t i = data_is(e, "function_name", "if"); i < ast_arg_count(e); i++)
+	for (size_t i = strcmp(name, "if") == 0; i < ast_arg_count(e); i++)
 		all = all && all_values(s, ast_argument(e, i));
 	return all;
 }
@@ -150,49 +157,114 @@ static bool is_counter(struct search *s, json_t *e)
 	       ast_int(ast_argument(e, !at), &step) && step >= INT8_MIN && step <= INT8_MAX;
 }
 
-static int stop_at_time_of_day(void *search, json_t *node, struct err *err)
+/* Whether e, once it is bound, is a whole day, a number of days or a part of a day's text. */
+static bool is_calendar(struct search *s, json_t *e)
 {
-	struct search *s = search;
-	const char *text = plan_constant(node, "STRING");
-	(void)err;
-	s->has_date |= column_kind(s->t, node) == TYPES_DATE;
-	return -((column_kind(s->t, node) == TYPES_DATETIME && !all_values(s, node)) ||
-	         (text && strchr(text, ':')) ||
-	         bind_is_one_of(ast_str(node, "function_name"),
-	                        "to_hours to_minutes to_seconds to_milliseconds to_microseconds"));
+	const struct plan_defined *f = plan_defined(plan_function_of(e));
+	const char *name = ast_str(e, "function_name"), *text = data_text(e, "literal.text");
+	if (column_kind(s->t, e) == TYPES_DATE || (f && f->result.type.kind == TYPES_DATE) ||
+	    (f && f->definition->time == PLAN_TIME_DAY) ||
+	    bind_is_one_of(name, "to_years to_quarters to_months to_weeks to_days"))
+		return true;
+	if (ast_is(e, "CONSTANT"))
+		return strlen(text) <= strlen("yyyy-mm-dd") && !strpbrk(text, ": ");
+	if (ast_is(e, "CAST"))
+		return types_parse(data_text(e, "type_expr.type_name")).kind == TYPES_DATE ||
+		       all_values(s, data_get(e, "child"));
+	if (ast_is(e, "CALL")) {
+		_cleanup_json_ json_t *body = ast_expanded(e);
+		return all_values(s, body);
+	}
+	bool all = bind_is_one_of(name, "+ - || min max date_trunc roost_moment roost_time "
+	                                "roost_time_text roost_format");
+	for (size_t i = 0; all && i < ast_arg_count(e); i++)
+		all = all_values(s, ast_argument(e, i));
+	return all;
 }
 
-static int stop_at_column(void *arg, json_t *node, struct err *err)
+static int stop_at_clock_interval(void *arg, json_t *node, struct err *err)
 {
 	(void)arg;
 	(void)err;
-	return -ast_is(node, "COLUMN_REF");
+	return -bind_is_one_of(ast_str(node, "function_name"),
+	                       "to_hours to_minutes to_seconds to_milliseconds to_microseconds");
 }
 
-/* day + INTERVAL 1 MONTH or a constant day, once it is bound. */
-static bool is_calendar(struct search *s, json_t *e)
+/* all_values() goes on into a derived table only if its column is not accepted. */
+static bool is_derived(const struct search *s, const json_t *e)
 {
-	if (column_kind(s->t, e) == TYPES_DATETIME)
-		return false;
-	const bool had_date = s->has_date;
-	s->has_date = false;
-	const bool whole = ast_walk(e, stop_at_time_of_day, s, NULL) == 0 &&
-	                   (s->has_date || ast_walk(e, stop_at_column, NULL, NULL) == 0);
-	s->has_date |= had_date;
-	return whole;
+	const char *relation = NULL, *name = NULL;
+	return ast_column(e, &relation, &name) && query_of(s->part, relation);
 }
 
-/* Whether the column keeps its type although the recursive part has a larger one. */
-static bool stays(const struct recursion *r, json_t *bound, size_t i, struct types_type given)
+static bool adds_no_hours(struct search *s, json_t *e)
 {
-	const enum types_kind kind = r->row->v[i].kind;
-	if (kind == TYPES_DATE && given.kind == TYPES_DATETIME) {
-		struct search s = { r->t, bound, .accepts = is_calendar };
-		return all_outputs(&s, bound, i) && s.has_date;
+	return !is_derived(s, e) && ast_walk(e, stop_at_clock_interval, NULL, NULL) == 0;
+}
+
+/* False for a word such as 'open', and for a path, which is the column itself with more text. e is as it was written. */
+static bool may_convert(struct search *s, json_t *e)
+{
+	const char *text = plan_constant(e, "STRING");
+	autofree char *own = xasprintf("c%zu", s->column);
+	const struct plan_function *f = plan_function_of(e);
+	if (text)
+		return strpbrk(text, "0123456789") != NULL;
+	bool all = !is_derived(s, e);
+	for (size_t i = 0;
+	     f && bind_is_one_of(f->name, "concat concat_ws ||") && i < ast_arg_count(e); i++) {
+		json_t *piece = ast_argument(e, i);
+		piece = ast_is(piece, "CAST") ? data_get(piece, "child") : piece;
+		all = all && !data_is(piece, "column_names.1", own) &&
+		      (!ast_arg_count(piece) || all_values(s, piece));
 	}
-	struct search s = { r->t, r->part, .accepts = kind == TYPES_INT ? is_counter : is_flag };
-	return (kind == TYPES_INT || kind == TYPES_BOOLEAN) && types_is_integer(given) &&
-	       all_outputs(&s, r->part, i);
+	return all;
+}
+
+/* '12.50' among the values of a numeric column is a number, unless it would then print differently. */
+static bool unquote(struct search *s, json_t *e)
+{
+	const char *text = plan_constant(e, "STRING");
+	char shown[TYPES_BIG_TEXT];
+	struct types_big number;
+	(void)s;
+	if (text && types_big_parse(str_of(text), &number) && number.scale <= TYPES_DECIMAL_MAX &&
+	    number.n <= TYPES_DECIMAL_MAX && str_eqs(types_big_text(&number, shown), text))
+		json_object_set_new(data_get(e, "literal"), "kind",
+		                    json_string(number.scale ? "NUMERIC" : "INTEGER"));
+	return true;
+}
+
+static bool holds(const struct recursion *r, json_t *part, size_t column,
+                  bool (*accepts)(struct search *s, json_t *value))
+{
+	return all_outputs(&(struct search){ r->t, part, accepts, 0, column }, part, column);
+}
+
+/* Whether the column keeps its type although the recursive part has a larger one. Otherwise it must hold *given. */
+static bool stays(const struct recursion *r, json_t *bound, size_t i, struct types_type *given)
+{
+	struct column *c = &r->columns[i];
+	const struct types_type type = r->row->v[i];
+	const bool text = given->kind == TYPES_VARCHAR && type.kind != TYPES_VARCHAR;
+	c->is_forced = false;
+	if (text && !holds(r, r->part, i, may_convert))
+		return false;
+	if (type.kind == TYPES_DATE && (text || given->kind == TYPES_DATETIME)) {
+		*given = types_of(TYPES_DATETIME);
+		if (holds(r, bound, i, is_calendar))
+			return true;
+		/* A DATE that advances by hours would never reach its end. */
+		c->is_forced = (text || c->is_cast) && holds(r, bound, i, adds_no_hours);
+		return c->is_forced;
+	}
+	if (c->is_cast || (text && (type.kind == TYPES_DATETIME || types_has_time(type)))) {
+		c->is_forced = text || (types_is_integer(type) && !types_is_integer(*given) &&
+		                        types_is_numeric(*given));
+		return true;
+	}
+	return (type.kind == TYPES_INT || type.kind == TYPES_BOOLEAN) && types_is_integer(*given) &&
+	       holds(r, r->part, i, type.kind == TYPES_INT ? is_counter : is_flag);
 }
 
 /* == types =================================================================================================== */
@@ -209,7 +281,7 @@ static struct types_type widest(bool wide, int scale)
 
 static struct types_type start_type(const struct column *c)
 {
-	if (c->is_rounded && !(c->is_cast && types_is_decimal(c->first)))
+	if (c->is_rounded)
 		return widest(c->first.kind == TYPES_DECIMAL256,
 		              larger(c->first.scale, ROUNDED_SCALE));
 	return c->first;
@@ -258,9 +330,10 @@ static bool widen(const struct recursion *r, json_t *bound, const struct typed_r
 	for (size_t i = 0; i < r->row->n && i < given->n; i++) {
 		struct column *c = &r->columns[i];
 		const struct types_type type = r->row->v[i];
-		if (c->is_rounded || c->changes == CHANGES_MAX || stays(r, bound, i, given->v[i]))
+		struct types_type other = given->v[i];
+		if (c->is_rounded || c->changes == CHANGES_MAX || stays(r, bound, i, &other))
 			continue;
-		r->row->v[i] = next_type(r->t, c, type, given->v[i]);
+		r->row->v[i] = next_type(r->t, c, type, other);
 		c->changes += !types_equal(type, r->row->v[i]);
 		changed |= !types_equal(type, r->row->v[i]);
 		rounded |= c->is_rounded;
@@ -311,6 +384,25 @@ static void back_to_time(json_t *e)
 	                                ast_new_function(PLAN_TODAY, json_array())));
 }
 
+static void warn_of_loss(const struct recursion *r, size_t i, struct types_type given)
+{
+	const struct types_type type = r->row->v[i];
+	autofree char *name = bind_typed_shown(type), *message = NULL;
+	if (r->columns[i].is_forced)
+		message =
+			xasprintf("Column %zu of a recursive query is converted to %s, the type of "
+		                  "its first part; use CAST there to choose another type",
+		                  i + 1, name);
+	else if (types_is_decimal(type) && (given.scale > type.scale || given.kind == TYPES_DOUBLE))
+		message =
+			xasprintf("Column %zu of a recursive query is rounded to %d decimal places "
+		                  "in each iteration; "
+		                  "use round() or CAST in its recursive part to choose the places",
+		                  i + 1, type.scale);
+	if (message)
+		bind_typed_add_warning(r->t, message);
+}
+
 static void convert_recursive(const struct recursion *r, const struct typed_row *given)
 {
 	for (size_t i = 0; i < given->n; i++) {
@@ -320,17 +412,11 @@ static void convert_recursive(const struct recursion *r, const struct typed_row 
 				json_array_get(bind_typed_outputs(r->t, r->part, given->n), i));
 			given->v[i] = type;
 		}
-		/* DuckDB's own cast fails if a counter overflows, where ours would give NULL. */
-		if (types_is_integer(type) && types_is_integer(given->v[i]))
+		warn_of_loss(r, i, given->v[i]);
+		/* DuckDB's own cast rounds, and fails on an overflow, where ours would give NULL. */
+		if (types_is_exact(type) && types_is_numeric(given->v[i]) &&
+		    !bind_typed_needs_cast(given->v[i], type))
 			given->v[i] = type;
-		if (!r->columns[i].is_rounded || given->v[i].scale <= type.scale)
-			continue;
-		autofree char *message =
-			xasprintf("Column %zu of a recursive query is rounded to %d decimal places "
-		                  "in each iteration; "
-		                  "use round() or CAST in its recursive part to choose the places",
-		                  i + 1, type.scale);
-		bind_typed_add_warning(r->t, message);
 	}
 	bind_typed_convert_part(r->t, TYPES_ONE_COLUMN, r->part, given, r->row);
 }
@@ -338,7 +424,6 @@ static void convert_recursive(const struct recursion *r, const struct typed_row 
 int bind_typed_recursive(struct typed *t, json_t *node, struct typed_row *ret)
 {
 	json_t *first = json_object_get(node, "left");
-	_cleanup_json_ json_t *written = json_deep_copy(json_object_get(first, "select_list"));
 	int rc = bind_typed_node(t, first, ret);
 	if (rc < 0)
 		return rc;
@@ -347,10 +432,14 @@ int bind_typed_recursive(struct typed *t, json_t *node, struct typed_row *ret)
 		                     xcalloc(1, sizeof(struct typed_row)) };
 	*r.row = (struct typed_row){ xcalloc(ret->n + 1, sizeof(*ret->v)), ret->n };
 	map_put(t->ctes, ast_str(node, "cte_name"), r.row);
-	for (size_t i = 0; i < ret->n; i++)
-		columns[i] =
-			(struct column){ .first = ret->v[i],
-			                 .is_cast = ast_is(json_array_get(written, i), "CAST") };
+	for (size_t i = 0; i < ret->n; i++) {
+		columns[i].first = ret->v[i];
+		columns[i].is_cast =
+			json_is_true(json_array_get(json_object_get(node, BIND_CASTS), i));
+		if (types_is_numeric(ret->v[i]))
+			(void)holds(&r, r.part, i, unquote);
+	}
+	(void)json_object_del(node, BIND_CASTS);
 	restart(&r);
 	struct typed_row given = { 0 };
 	for (rc = 1; rc > 0;)
