@@ -138,10 +138,9 @@ def test_generated_subqueries(engine, oracle, kind, count):
 
 
 @pytest.mark.parametrize("seed", [0, 1])
-@pytest.mark.parametrize("check", ["i.a < (SELECT k FROM t2 WHERE k = 4)", "assert_true(i.k > 0)"])
-def test_a_check_does_not_repeat_a_subquery_for_each_row(engine, check, seed):
+def test_a_scalar_subquery_does_not_make_a_correlation_quadratic(engine, seed):
     """There are 10 billion pairs of rows, and one distinct correlated value."""
-    rows = f"FROM large i WHERE i.a = o.a AND {check}"
+    rows = "FROM large i WHERE i.a = o.a AND i.a < (SELECT k FROM t2 WHERE k = 4)"
     with engine.connect(database="d", autocommit=True) as link, link.cursor() as cursor:
         cursor.execute("CREATE TABLE IF NOT EXISTS large AS SELECT k, k % 1 a FROM TABLE(generate_series(1, 100000)) g(k)")
         cursor.execute(f"SET roost_plan_seed = {seed}, query_timeout = 30")

@@ -4,6 +4,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/common/types/sketch.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
 #include "lib/data/json.h"
@@ -56,6 +57,12 @@ int bind_typed_subquery(struct typed *t, json_t *e, struct types_type *ret)
 	if (rc == 0 && json_is_object(child))
 		rc = match_subquery(t, bind_typed_use(ast_str(e, "comparison_type")), child, node,
 		                    &row);
+	/* DuckDB gives a subquery without a type its volatile row check in any case (query/correlated.h). */
+	if (rc == 0 && ret->kind == TYPES_NULL) {
+		plan_cast(json_array_get(bind_typed_outputs(t, node, 1), 0), "BOOLEAN");
+		plan_become(e, ast_new_case(ast_alias(json_copy(e), ""), ast_new_null(),
+		                            ast_new_null()));
+	}
 	free(row.v);
 	return rc;
 }

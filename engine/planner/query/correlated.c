@@ -36,7 +36,6 @@ static bool is_correlated(json_t *query)
 	return false;
 }
 
-/* DuckDB rejects any other as a value. */
 static bool has_one_column(const json_t *query)
 {
 	while (data_get(query, "children.0"))
@@ -61,7 +60,7 @@ static json_t *with_row_checks(const void *check, json_t *node)
 	_cleanup_json_ json_t *copy = data_copy_changed(node, with_row_checks, check);
 	json_t *query = data_get(copy ? copy : node, "subquery.node");
 	if (!data_is(node, "subquery_type", "SCALAR") || data_is(query, "from_table.alias", ROWS) ||
-	    !has_one_column(query) || is_correlated(query))
+	    is_correlated(query))
 		return TAKE_PTR(copy);
 	json_t *fails = sql_macro(check, json_pack("[o]", ast_new_call1("count", ast_new_int(1))));
 	json_t *first = ast_new_call1("first", ast_new_column(ROWS, "c0"));
