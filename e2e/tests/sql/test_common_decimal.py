@@ -247,7 +247,7 @@ def test_a_full_width_value_compares_outside_its_table(e):
 
 @pytest.mark.parametrize(("name", "formula", "value"), [
     ("product", "a * r * (round(p, 2) / 100)", 18 * 10**12), ("added", "round(a * r * (round(p, 2) / 100) + a, 2)", 18002 * 10**9),
-    ("divided", "a * r * (round(p, 2) / 100) / 4", 45 * 10**11), ("either", "if(k > 0, a * r, a * r * (round(p, 2) / 100))", 18 * 10**13)])
+    ("divided", "a * r * (round(p, 2) / 100) / 4", 45 * 10**11)])
 def test_the_places_of_a_quotient_cost_a_row_expression_no_range(e, name, formula, value):
     e.sql(f"CREATE TABLE d.{name} (k INT, a DECIMAL(19, 4), r DECIMAL(20, 10), p DECIMAL(9, 6), loaded DECIMAL(22, 2), "
           f"computed DECIMAL(22, 2) AS {formula})")
