@@ -3,11 +3,13 @@ import concurrent.futures
 import datetime
 import json
 
+import pyarrow as pa
 import pytest
 from pyiceberg.table import StaticTable
 
 from faults_fixture import rng, rounds
 from lake_fixture import Lake, parquet, properties
+from store_proxy import StoreProxy
 
 ALL = "older_than = now(6)"
 
@@ -115,6 +117,7 @@ def test_nothing_is_deleted_if_a_remaining_snapshot_is_unreadable(lake):
     lake.put(key(t.load().current_snapshot().manifest_list), b"damaged")
     assert "could not be deleted" in str(t.expire())
     assert t.stored() == before
+    assert lake.sql("SELECT state FROM information_schema.audit_log WHERE stmt LIKE 'DELETE EXPIRED%damaged%'") == (("ERR",),)
 
 
 def test_a_copied_directory_leaves_the_originals_files(lake):
@@ -138,6 +141,59 @@ def test_a_registered_copy_leaves_the_originals_files(lake):
     with lake.connect() as link:
         link.query(f"ALTER TABLE glue.d.backup EXECUTE expire_snapshots({ALL})")
         assert t.stored() >= needed and "copied" in str(link.show_warnings())
+
+
+def test_commits_to_a_registered_copy_leave_the_originals_metadata(lake):
+    t = Table(lake, "glue", "trimmed", 3, {"write.metadata.delete-after-commit.enabled": "true", "write.metadata.previous-versions-max": 2})
+    path = key(t.load().metadata_location)
+    copied = path.replace("/trimmed/", "/spare/")
+    lake.put(copied, lake.s3.get_object(Bucket="lake", Key=path)["Body"].read())
+    lake.judges["glue"].register_table("d.spare", f"s3://lake/{copied}")
+    for k in range(4):
+        lake.sql(f"INSERT INTO glue.d.spare VALUES ({k})")
+    assert len([lake.s3.head_object(Bucket="lake", Key=key(entry.metadata_file)) for entry in t.load().metadata.metadata_log]) == 2
+
+
+def overtaken(t, statement, other):
+    """Calls `other` just before the statement's first commit reaches the REST catalog. Returns the warnings."""
+    with StoreProxy(t.lake.rest_port) as proxy, t.lake.connect() as link:
+        proxy.reset(lambda r: r.method == "POST" and (proxy.reset(), other()))
+        t.lake.catalog(t.short, {"type": "iceberg", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": proxy.url})
+        try:
+            link.query(statement.format(f"{t.short}.d.{t.short}"))
+        finally:
+            proxy.shutdown()
+        return str(link.show_warnings())
+
+
+def test_an_insert_beside_a_commit_to_a_branch(lake):
+    t = Table(lake, "rest", "branched", 1)
+    t.load().manage_snapshots().create_branch(t.load().current_snapshot().snapshot_id, "audit").commit()
+    overtaken(t, "INSERT INTO {} VALUES (1)", lambda: t.load().append(pa.table({"k": [9]}), branch="audit"))
+    assert (t.rows(), t.rows("VERSION AS OF 'audit'")) == ([0, 1], [0, 9])
+
+
+def test_a_tag_that_is_created_during_the_expiry_keeps_its_files(lake):
+    t = Table(lake, "rest", "tagged", 1)
+    first = t.load().current_snapshot().snapshot_id
+    t.write(1, "OVERWRITE")
+    warnings = overtaken(t, f"ALTER TABLE {{}} EXECUTE expire_snapshots({ALL})",
+                         lambda: t.load().manage_snapshots().create_tag(first, "year_end").commit())
+    previous = t.load().metadata.metadata_log[-1].metadata_file
+    assert "year_end" in warnings and previous in warnings
+    assert StaticTable.from_metadata(previous, lake.file_io).scan(snapshot_id=first).to_arrow()["k"].to_pylist() == [0]
+
+
+def test_a_long_history_with_rollbacks(lake):
+    t = Table(lake, "folder", "long_history", 1)
+    path = key(t.load().metadata_location)
+    metadata = json.load(lake.s3.get_object(Bucket="lake", Key=path)["Body"])
+    head, = metadata["snapshots"]
+    snapshots = [head | {"snapshot-id": i, "parent-snapshot-id": i - 2} for i in range(1, 2001)] + [head | {"parent-snapshot-id": 2000}]
+    log = [{"snapshot-id": s["snapshot-id"], "timestamp-ms": s["timestamp-ms"]} for s in snapshots]
+    lake.put(path, json.dumps(metadata | {"snapshots": snapshots, "snapshot-log": log}))
+    assert lake.sql(f"SELECT snapshot_id, parent_id, is_current_ancestor FROM {t.name}$history ORDER BY 1 LIMIT 2000") == tuple(
+        (i, i - 2, i % 2 == 0) for i in range(1, 2001))
 
 
 def test_metadata_that_was_moved_is_no_copy(lake):

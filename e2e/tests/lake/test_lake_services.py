@@ -76,6 +76,22 @@ def test_oauth_and_headers_reach_the_workers_renewal(lake, proxy):
     assert "app:pw" not in str(lake.sql(f"SHOW CREATE CATALOG {name}"))
 
 
+def test_a_property_is_obeyed_or_reported(lake, proxy):
+    for values, authorization, expected in (
+            ({"token": "a", "security": "OAUTH2"}, ["Bearer a"], set()),
+            ({"token": "a", "oauth2.token": "b", "header.Authorization": "c"}, ["Bearer b"], {"token", "header.Authorization"}),
+            ({"header.Authorization": "Key c"}, ["Key c"], set()),
+            ({"rest.auth.type": "basic", "rest.auth.basic.username": "u", "rest.auth.basic.password": "p"}, ["Basic dTpw"], set()),
+            ({"rest.auth.type": "none", "token": "a"}, None, {"token"}),
+            ({"security": "jwt", "tokn": "a", "header.Content-Length": 9, "header.A": r"1\nB: 2"}, None,
+             {"security", "tokn", "header.Content-Length", "header.A"})):
+        proxy.reset(lambda r: reply(r, 200, {"namespaces": [["d"]]}))
+        name, ignored = create(lake, rest(proxy, values))
+        assert lake.sql(f"SHOW DATABASES FROM {name}") == (("d",),)
+        assert (proxy.seen[-1].headers.get_all("Authorization"), ignored) == (authorization, expected)
+    assert create(lake, lake.glue_keys | {"aws.s3.regoin": "x", "token": "a"})[1] == {"aws.s3.regoin", "token"}
+
+
 def test_a_refusal_shows_its_reason(lake, proxy):
     proxy.reset(lambda r: reply(r, 400, {"error": "invalid_scope", "error_description": "no such role"}))
     name, _ = create(lake, rest(proxy, {"oauth2.credential": "app:pw"}))

@@ -8,6 +8,7 @@
 #include "engine/common/types/sketch.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/metastore/jdbc.h"
+#include "engine/catalog/metastore/properties.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/jdbc/jdbc.h"
 #include "engine/parser/dialect/seal.h"
@@ -15,22 +16,6 @@
 #include "lib/data/json.h"
 
 enum { NAME_LONGEST = 64 };
-
-static void warn_of_jdbc_properties(struct sql_session *s, const json_t *given)
-{
-	static const char *const known[] = { "type",     "jdbc_uri",   "user",
-		                             "password", "driver_url", "driver_class" };
-	const char *name = NULL;
-	json_t *value = NULL;
-	json_object_foreach((json_t *)given, name, value)
-	{
-		bool found = false;
-		for (size_t i = 0; i < ARRAY_LEN(known); i++)
-			found |= strcmp(name, known[i]) == 0;
-		if (!found)
-			sql_warn_ignored(s, "The property", name);
-	}
-}
 
 static int check_jdbc(struct sql_session *s, const json_t *given, const struct metastore *m)
 {
@@ -44,7 +29,6 @@ static int check_jdbc(struct sql_session *s, const json_t *given, const struct m
 		               "\"password\" must be set together with \"jdbc_uri\" or \"type\"");
 	int rc = jdbc_uri_parse(str_of(data_text(m->s3, "jdbc_uri")), &(struct jdbc_uri){ 0 },
 	                        ignored, m->err);
-	warn_of_jdbc_properties(s, given);
 	DATA_EACH(name, ignored)
 		sql_warn_ignored(s, "The JDBC parameter", json_string_value(name));
 	return rc;
@@ -69,12 +53,16 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 	(void)json_object_update_missing(properties, data_get(old, "is.properties"));
 	if (meta_secret_open_all(properties, err) < 0)
 		return err->code;
-	return (old || st->command == META_DEFINE) &&
-	                       (metastore_open(&m) < 0 ||
-	                        (m.kind == &metastore_jdbc &&
-	                         check_jdbc(s, data_get(st->payload, "is.properties"), &m) < 0))
-	               ? err_set(err, SQL_ERR(1064), "Catalog %s: %s", st->name, err->msg)
-	               : 0;
+	if (!old && st->command != META_DEFINE)
+		return 0;
+	json_t *given = data_get(st->payload, "is.properties");
+	if (metastore_open(&m) < 0 || (m.kind == &metastore_jdbc && check_jdbc(s, given, &m) < 0))
+		return err_set(err, SQL_ERR(1064), "Catalog %s: %s", st->name, err->msg);
+	_cleanup_json_ json_t *names = data_keys(given);
+	DATA_EACH(name, names)
+		if (!metastore_obeys(&m, data_str(name).p))
+			sql_warn_ignored(s, "The property", data_str(name).p);
+	return 0;
 }
 
 int sql_run_catalog(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

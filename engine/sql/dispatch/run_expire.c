@@ -1,6 +1,7 @@
 /* ALTER TABLE … EXECUTE expire_snapshots. It is in this module because its arguments are expressions. */
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/variables.h"
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/clock.h"
 #include "lib/base/log.h"
@@ -99,6 +100,10 @@ int sql_run_expire_snapshots(struct sql_session *s, const struct sql_statement *
 		               name.db, name.table);
 		log_warn("%s", err->msg);
 		sql_warn(s, 1105, "%s", err->msg);
+		sql_audit_work(
+			s->server,
+			&(struct sql_audit_work){ s->user, s->peer, db, .rc = SQL_ERR(1105) },
+			"DELETE EXPIRED FILES OF `%s`.`%s`", name.db, name.table);
 	}
 	autofree char *info =
 		xasprintf("Expired snapshots: %zu  Deleted files: %zu", e.snapshots, e.files);
