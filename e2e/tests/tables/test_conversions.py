@@ -194,6 +194,16 @@ def test_an_overflow_names_the_inputs(sql, kind):
     assert sql("SELECT g FROM t") == ["2.0"]
 
 
+@pytest.mark.parametrize(("old", "new", "value", "warns"), [
+    ("STRING", "DATE", " 28/02/25", True), ("STRING", "DATETIME", "28-02-25 10:00:00", True), ("STRING", "DATE", "280225", True),
+    ("INT", "DATE", "10225", True), ("STRING", "DATE", "2025/2/28", False), ("INT", "DATE", "20250228", False)])
+def test_a_two_digit_year_is_reported(sql, old, new, value, warns):
+    sql(f"CREATE TABLE t (k INT, day {old}) DUPLICATE KEY (k) {KINDS['local']}")
+    sql(f"INSERT INTO t VALUES (1, '20240229'), (2, NULL), (3, '{value}')")
+    sql(f"ALTER TABLE t MODIFY COLUMN day {new}")
+    assert [f"'{value}'" in message for message in sql("SHOW WARNINGS")] == [True] * warns
+
+
 def test_a_kept_default_is_not_rounded_silently(sql):
     sql("CREATE TABLE t (k INT, day STRING DEFAULT '2024-02-29 10:00:00', rate STRING DEFAULT '1.555') DUPLICATE KEY (k)")
     for digits in 5, 50:

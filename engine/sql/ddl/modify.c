@@ -68,6 +68,7 @@ static bool holds(const struct xchg_column *from, const char *from_name,
 #define BLANKS "[ ]*"
 #define DAY "([0-9]{2}|[0-9]{4})[-/][0-9]{1,2}[-/][0-9]{1,2}"
 #define PACKED_DAY "[0-9]{6}|[0-9]{8}"
+#define SHORT_YEAR "^" BLANKS "([0-9]{2}[-/]|[0-9]{1,6}" BLANKS "$)"
 #define ISO_DAY "[0-9]{4}-[0-9]{2}-[0-9]{2}"
 #define TIME "[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,6})?"
 
@@ -345,6 +346,10 @@ int sql_modify_complete(struct sql_session *s, const struct meta_table *t, json_
 		                                        "type", m.declared, "condition",
 		                                        json_sprintf("%s IS NOT NULL AND (%s)",
 		                                                     m.name, buf_cstr(&m.misfit))));
+	if (rc == 0 && m.misfit.len && types_is_time(types_parse(m.type)))
+		json_object_set_new(
+			json_array_get(checks, json_array_size(checks) - 1), "short_year",
+			json_sprintf("CAST(%s AS STRING) REGEXP '" SHORT_YEAR "'", m.name));
 	buf_free(&m.misfit);
 	return rc < 0 ? rc : check_default(&m);
 }
