@@ -132,6 +132,18 @@ def test_alembic(engine, dialect, tmp_path):
     assert said["tables"] == "['alembic_version']"
 
 
+@pytest.mark.long("clients")
+def test_alembic_finds_its_models_unchanged(engine):
+    engine.sql("CREATE DATABASE models")
+    try:
+        said = run("alembic", PYTHON, SOURCES / "alembic_autogenerate.py", f"starrocks://root@127.0.0.1:{engine.query_port}/models")
+    finally:
+        engine.sql("DROP DATABASE models FORCE")
+    del said["version"]
+    assert said
+    assert not any(said.values()), "\n".join(f"{model}: {found}" for model, found in said.items() if found)
+
+
 def test_sqlalchemy_binary_and_time_columns(engine):
     said = run("sqlalchemy", PYTHON, SOURCES / "sqlalchemy_mysql.py", engine.query_port)
     assert said["blob"] == bytes(range(256)).hex() and "use VARCHAR" in said["time"]

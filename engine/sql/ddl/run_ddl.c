@@ -237,7 +237,7 @@ static json_t *table_properties(const struct sql_create_table *c)
 	if (c->default_key)
 		json_object_set_new(properties, META_DEFAULT_KEY, json_string("true"));
 	json_object_update(properties, c->indexes);
-	if (!c->buckets && !json_object_get(properties, "colocate_with"))
+	if (!c->buckets)
 		json_object_set_new(properties, SQL_AUTO_BUCKETS, json_string("true"));
 	return properties;
 }
@@ -436,6 +436,12 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 		json_object_set_new(st->create->properties, SQL_MADE_BY, json_string(s->label));
 	if (rc < 0 || (rc = sql_create_table_columns(st->create, columns, err)) < 0)
 		return rc;
+	DATA_EACH(c, columns)
+		if (data_get_bool(c, "is_time", false))
+			sql_warn(s, 1105,
+			         "Column '%.200s' stores a TIME as a string; cast it to TIME to "
+			         "sort or compare times that are negative or reach 100 hours",
+			         data_text(c, "name"));
 	if (!st->create->refresh && meta_level_reached(s->server->meta, META_LEVEL_12))
 		sql_temporary_begin(s->server, prefix);
 	const char *shown = sql_temporary_shown(st->name);

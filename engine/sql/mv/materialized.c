@@ -182,12 +182,6 @@ int sql_check_materialized(struct sql_server *server, const char *db, const char
 static void add_asynchronous(struct buf *b, const struct meta_table *t)
 {
 	const char *when = ast_str(t->properties, SQL_MV_REFRESH);
-	if (t->n_distribution)
-		(void)buf_adds(b, "\nDISTRIBUTED BY HASH(");
-	for (size_t i = 0; i < t->n_distribution; i++)
-		sql_add_name(b, i ? ", " : "", t->distribution[i]);
-	(void)buf_addf(b, "%s BUCKETS %d", t->n_distribution ? ")" : "\nDISTRIBUTED BY RANDOM",
-	               t->buckets);
 	const char *start = ast_str(t->properties, SQL_SCHEDULE_START);
 	int64_t every = sql_schedule_every(when);
 	(void)buf_addf(b, "\nREFRESH %s%s",
@@ -222,6 +216,7 @@ void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 		sql_add_quoted(b, t->comment);
 	}
 	sql_partitions_ddl(b, t);
+	sql_layout_ddl(b, t);
 	add_asynchronous(b, t);
 	sql_properties_ddl(b, t);
 	(void)buf_addf(b, "\nAS %s;", buf_cstr(&query));

@@ -1,4 +1,5 @@
 /* Catalog lookups that several kinds of statement share. */
+#include "engine/parser/grammar/create_table.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/show.h"
@@ -20,6 +21,21 @@ const struct meta_table *sql_show_find(struct sql_session *s, const char *db, co
 	if (!t)
 		(void)err_set(err, SQL_ERR(1146), "Table '%s.%s' doesn't exist", db, name);
 	return t;
+}
+
+void sql_layout_ddl(struct buf *b, const struct meta_table *t)
+{
+	(void)buf_adds(b, "\nDISTRIBUTED BY ");
+	for (size_t i = 0; i < t->n_distribution; i++)
+		sql_add_name(b, i ? ", " : "HASH(", t->distribution[i]);
+	(void)buf_adds(b, t->n_distribution ? ")" : "RANDOM");
+	/* A dump must recreate all tables of a colocation group with the same number. */
+	if (!json_object_get(t->properties, SQL_AUTO_BUCKETS) ||
+	    json_object_get(t->properties, "colocate_with"))
+		(void)buf_addf(b, " BUCKETS %d", t->buckets);
+	const char *order = json_string_value(json_object_get(t->properties, "roost.order_by"));
+	if (order && *order)
+		(void)buf_addf(b, "\nORDER BY(%s)", order);
 }
 
 void sql_properties_ddl(struct buf *b, const struct meta_table *t)

@@ -26,5 +26,6 @@ void sql_rows_add_bytes(struct sql_rows *rows, int64_t bytes);
 void sql_rows_add_percent(struct sql_rows *rows, int64_t part, int64_t whole);
 
 void sql_properties_ddl(struct buf *b, const struct meta_table *t);
+void sql_layout_ddl(struct buf *b, const struct meta_table *t); /* DISTRIBUTED BY and ORDER BY */
 
 #endif

@@ -1,4 +1,5 @@
 #include "engine/sql/session/infoschema.h"
+#include "lib/data/json.h"
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/parser/dialect/redact.h"
@@ -195,7 +196,8 @@ static void add_column(struct sql_rows *rows, const struct meta_table *t, size_t
 	sql_rows_add(rows, c->comment ? c->comment : "");
 	add_number(rows, precision >= 0 ? precision : length); /* COLUMN_SIZE */
 	add_number(rows, scale);
-	sql_rows_addn(rows, 2, NULL);
+	sql_rows_add(rows, data_get_str(c->generated, "text"));
+	sql_rows_add(rows, NULL);
 }
 
 static void add_columns(struct sql_rows *rows, const struct meta_table *t)

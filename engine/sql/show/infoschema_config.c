@@ -4,6 +4,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/vars.h"
 #include "engine/parser/dialect/syntax.h"
+#include "engine/parser/grammar/create_table.h"
 #include "lib/data/json.h"
 
 /* `a`, `b` */
@@ -15,7 +16,8 @@ static void add_names(struct sql_rows *rows, char *const *names, size_t n)
 	sql_rows_add(rows, buf_cstr(&all));
 }
 
-static void add_config(struct sql_rows *rows, const struct meta_table *t)
+static void add_config(const struct sql_session *s, struct sql_rows *rows,
+                       const struct meta_table *t)
 {
 	static const char *const models[META_KEYS_TYPES] = { "", "DUP_KEYS", "PRIMARY_KEYS",
 		                                             "UNIQUE_KEYS", "AGG_KEYS" };
@@ -37,7 +39,8 @@ static void add_config(struct sql_rows *rows, const struct meta_table *t)
 	sql_rows_add(rows, buf_cstr(&partition_key));
 	add_names(rows, t->distribution, t->n_distribution);
 	sql_rows_add(rows, t->n_distribution ? "HASH" : "RANDOM");
-	sql_rows_addf(rows, "%d", t->buckets);
+	sql_rows_addf(rows, "%d",
+	              json_object_get(t->properties, SQL_AUTO_BUCKETS) ? 0 : t->buckets);
 	_cleanup_buf_ struct buf sort_key = BUF_INIT(SQL_TEXT_MAX);
 	DATA_EACH(c, t->sort_key)
 		sql_add_name(&sort_key, c_at ? ", " : "", json_string_value(c));
@@ -51,7 +54,10 @@ static void add_config(struct sql_rows *rows, const struct meta_table *t)
 			json_object_set(properties, name, value);
 	}
 	autofree char *replicas = xasprintf("%d", t->replication_num);
-	json_object_set_new(properties, "replication_num", json_string(replicas));
+	/* Migration tools reset an undeclared number to StarRocks' default, which a small cluster rejects. */
+	if (json_object_get(properties, "replication_num") ||
+	    t->replication_num == (s->server->shared_data ? 1 : 3))
+		json_object_set_new(properties, "replication_num", json_string(replicas));
 	autofree char *text = json_dumps(properties, JSON_COMPACT | JSON_SORT_KEYS);
 	sql_rows_add(rows, text);
 	sql_rows_addf(rows, "%lld", (long long)t->id);
@@ -65,7 +71,7 @@ void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows)
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at)) {
 		if (!t->view)
-			add_config(rows, t);
+			add_config(s, rows, t);
 	}
 	meta_rdunlock(m);
 }

@@ -219,12 +219,6 @@ int sql_show_columns(struct sql_session *s, const struct sql_show *q, struct sql
 	return t ? 0 : err->code;
 }
 
-static void add_names(struct buf *b, char *const *names, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		sql_add_name(b, i ? ", " : "", names[i]);
-}
-
 static void add_column_ddl(struct buf *b, const struct meta_column *c)
 {
 	sql_add_name(b, "  ", c->name);
@@ -277,18 +271,7 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 		sql_add_quoted(b, t->comment);
 	}
 	sql_partitions_ddl(b, t);
-	if (t->n_distribution) {
-		(void)buf_adds(b, "\nDISTRIBUTED BY HASH(");
-		add_names(b, t->distribution, t->n_distribution);
-		(void)buf_addc(b, ')');
-	} else {
-		(void)buf_adds(b, "\nDISTRIBUTED BY RANDOM");
-	}
-	if (!json_object_get(t->properties, SQL_AUTO_BUCKETS))
-		(void)buf_addf(b, " BUCKETS %d", t->buckets);
-	const char *order = data_get_str(t->properties, "roost\\.order_by");
-	if (order && *order)
-		(void)buf_addf(b, "\nORDER BY(%s)", order);
+	sql_layout_ddl(b, t);
 	sql_properties_ddl(b, t);
 	(void)buf_addc(b, ';');
 }
