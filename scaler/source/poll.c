@@ -1,11 +1,9 @@
-/* Asks the FEs that have a load document: side by side on one thread for each SOURCE_POLLER_FES of them. The first call to each,
- * and whatever is not plain, is lib/net's; the others go over a socket of its own (plain.h). */
+/* Asks the FEs that have a load document: side by side on one thread for each SOURCE_POLLER_FES of them. */
 #include <errno.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
-#include "scaler/source/plain.h"
 #include "scaler/source/source_priv.h"
 
 enum {
@@ -13,7 +11,6 @@ enum {
 	TOKEN_REREAD_MS = 10000,
 	SCAN_MIN_MS = 20,
 	SCAN_MAX_MS = 100,
-	TURN_MS = 5, /* while calls of both kinds are under way */
 	CHUNK_BYTES = 2048
 };
 
@@ -21,11 +18,9 @@ struct source_poller {
 	struct source *s;
 	pthread_t thread;
 	struct http_batch *batch;
-	struct source_plain *plain;
 	VEC(struct fe *) fes; /* under the source's lock; the rest is the thread's own */
 	int64_t scan_ms;      /* when an FE may be due next */
 	int in_flight, in_flight_troubled;
-	size_t clumsy;          /* FEs whose connections lib/net keeps; under the lock */
 	size_t kept;            /* connections that the batch was told to keep */
 	VEC(struct fe *) asked; /* chosen, not sent yet */
 	size_t scanned; /* where the last scan ended for lack of room, so that all have their turn */
@@ -42,15 +37,8 @@ static void call_free(struct call *c)
 	free(c);
 }
 
-void source_fe_unplain(struct fe *f)
-{
-	fd_closep(&f->plain);
-	f->plain = -1;
-}
-
 void source_fe_free(struct fe *f)
 {
-	source_fe_unplain(f);
 	call_free(f->call);
 	source_login_free(&f->login);
 	mem_free_secret(f->token);
@@ -135,11 +123,11 @@ static bool room_for(const struct source_poller *p, const struct fe *f)
 	       (!f->failed || p->in_flight_troubled < share(p, SOURCE_IN_FLIGHT_TROUBLED));
 }
 
-/* A connection for each FE that lib/net goes on asking, since most calls are over at once and the next FE's would push it out.
+/* A connection for each FE, since most calls are over at once and the next FE's would push it out.
  * Under the lock. */
 static void keep_connections(struct source_poller *p)
 {
-	size_t n = p->clumsy + 1;
+	size_t n = p->fes.n + 1;
 	if (n <= p->kept && n + SOURCE_IN_FLIGHT >= p->kept)
 		return;
 	p->kept = n + n / 8;
@@ -184,9 +172,6 @@ static void send_one(struct source_poller *p, struct fe *f)
 		                  .fresh = f->call->fresh,
 		                  .follow_redirects = true };
 	struct http_done none = { .tag = f, .err = ERR_INIT };
-	if (f->plain >= 0 && source_plain_ask(p->plain, f->plain, &call, &f->call->reply, f) == 0)
-		return;
-	source_fe_unplain(f);
 	none.rc = http_batch_add(p->batch, &call, &f->call->reply, f, &none.err);
 	if (none.rc < 0)
 		completed(p, &none);
@@ -248,7 +233,6 @@ static void completed(struct source_poller *p, const struct http_done *done)
 	} else {
 		if (done->rc == 0 && !answered)
 			check_status(f, &err);
-		source_fe_unplain(f); /* it may lead to somebody else by now */
 		source_failed(s, f, &err);
 	}
 	if (f) {
@@ -258,76 +242,25 @@ static void completed(struct source_poller *p, const struct http_done *done)
 	(void)pthread_mutex_unlock(&s->lock);
 }
 
-/* A call of lib/net's that is over: true. *ret_idle: none is under way. */
-static bool take_clumsy(struct source_poller *p, int64_t wait, bool *ret_idle)
-{
-	struct http_done done;
-	struct err err = ERR_INIT;
-	int rc = http_batch_next(p->batch, deadline_in(wait), &done, &err);
-	*ret_idle = rc == HTTP_BATCH_IDLE;
-	if (rc == 0) {
-		struct fe *f = done.tag;
-		f->proven = false;
-		if (done.rc == 0 && done.reply->status == 200 && !f->clumsy)
-			f->plain = source_plain_connect(done.reply->peer);
-		completed(p, &done);
-	} else if (rc < 0) {
-		log_error("%s", err.msg);
-		clock_sleep_ms(SCAN_MAX_MS);
-	}
-	return rc == 0;
-}
-
-/* A plain call that is over. An FE that was silent is silent; whatever else went wrong lib/net tries at once, and knows why. */
-static void take_plain(struct source_poller *p, int64_t wait)
-{
-	void *tag = NULL;
-	int rc = source_plain_next(p->plain, wait, &tag);
-	struct fe *f = tag;
-	struct http_done done = { .tag = f, .rc = rc, .err = ERR_INIT };
-	if (rc == SOURCE_PLAIN_NONE)
-		return;
-	if (rc == 0) {
-		f->proven = true;
-		completed(p, &done);
-		return;
-	}
-	source_fe_unplain(f);
-	if (rc == -ETIMEDOUT) {
-		(void)err_set(&done.err, rc, "GET %s: no answer within %d ms", f->url,
-		              SOURCE_CALL_MS);
-		completed(p, &done);
-		return;
-	}
-	if (!f->proven) {
-		(void)pthread_mutex_lock(&p->s->lock);
-		p->clumsy += !f->clumsy && f->poller == p;
-		f->clumsy = true;
-		(void)pthread_mutex_unlock(&p->s->lock);
-	}
-	send_one(p, f);
-}
-
 static void *poll_all(void *arg)
 {
 	struct source_poller *p = arg;
-	bool idle = true; /* lib/net */
 	while (!atomic_load(&p->s->stop)) {
 		int64_t now = clock_mono_ms();
 		if (now >= p->scan_ms) {
 			choose_due(p, now);
 			send_asked(p);
-			idle = false;
 		}
-		int64_t wait = p->scan_ms - clock_mono_ms();
-		wait = wait < 0 ? 0 : wait;
-		bool both = source_plain_busy(p->plain) > 0;
-		if (!idle && take_clumsy(p, both ? 0 : wait, &idle))
-			wait = 0;
-		if (idle)
-			take_plain(p, wait);
-		else if (both)
-			take_plain(p, wait < TURN_MS ? wait : TURN_MS);
+		const struct deadline scan = { p->scan_ms };
+		struct http_done done;
+		struct err err = ERR_INIT;
+		int rc = http_batch_next(p->batch, scan, &done, &err);
+		if (rc < 0)
+			log_error("%s", err.msg);
+		if (rc == 0)
+			completed(p, &done);
+		else
+			clock_sleep_ms(deadline_left_ms(scan));
 	}
 	return NULL;
 }
@@ -339,13 +272,10 @@ int source_poller_add(struct source *s, struct err *err)
 	struct source_poller *p = xcalloc(1, sizeof(*p));
 	p->s = s;
 	int rc = http_batch_new(s->tls, &p->batch, err);
-	if (rc == 0)
-		rc = source_plain_new(&p->plain, err);
 	if (rc == 0 && (errno = pthread_create(&p->thread, NULL, poll_all, p)) != 0)
 		rc = err_errno(err, "cannot start a thread");
 	if (rc < 0) {
 		http_batch_free(p->batch);
-		source_plain_free(p->plain);
 		free(p);
 		return rc;
 	}
@@ -369,7 +299,6 @@ void source_poller_join(struct source *s, struct fe *f)
 	}
 	f->poller = least;
 	f->at = least->fes.n;
-	least->clumsy += f->clumsy;
 	vec_push(&least->fes, f);
 }
 
@@ -379,7 +308,6 @@ void source_poller_leave(struct fe *f)
 	if (!p)
 		return;
 	f->poller = NULL;
-	p->clumsy -= f->clumsy;
 	p->fes.v[f->at] = p->fes.v[--p->fes.n];
 	p->fes.v[f->at]->at = f->at;
 }
@@ -391,7 +319,6 @@ void source_pollers_stop(struct source *s)
 	for (size_t i = 0; i < s->pollers.n; i++) {
 		struct source_poller *p = s->pollers.v[i];
 		http_batch_free(p->batch); /* before the replies that its calls write to */
-		source_plain_free(p->plain);
 		vec_free(&p->asked);
 		vec_free(&p->fes);
 		free(p);

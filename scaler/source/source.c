@@ -253,8 +253,6 @@ static struct fe *fe_new(struct source *s, char *name /* taken over */, size_t u
 	f->url = name + url_at;
 	f->token_file = t->token_file ? xstrdup(t->token_file) : NULL;
 	f->token_later = t->token_later;
-	f->plain = -1;
-	f->clumsy = t->login.ca_secret || !str_starts(str_of(f->url), "http://");
 	source_login_copy(&t->login, &f->login);
 	if (f->login.host)
 		f->wanted = (f->login.secret ? SOURCE_PASSWORD : 0) |

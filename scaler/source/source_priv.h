@@ -30,10 +30,7 @@ struct fe {
 	bool troubled; /* the call under way counts among those */
 	bool failed;   /* the last answer was none: said in the log once */
 	int64_t next_ms;
-	struct call *call; /* while busy */
-	int plain;         /* its connection (plain.h), the poller's own; -1: lib/net asks */
-	bool proven;       /* that connection brought an answer */
-	bool clumsy;       /* none ever did: lib/net goes on asking, and keeps a connection */
+	struct call *call;            /* while busy */
 	struct source_poller *poller; /* who asks it; NULL: its asker */
 	size_t at;                    /* in the poller's table */
 };
@@ -56,8 +53,6 @@ struct call { /* what one call borrows; only those under way have one */
 	bool fresh;
 	char *headers[2]; /* its news */
 };
-
-void source_fe_unplain(struct fe *f);
 
 struct source {
 	struct source_events events;
