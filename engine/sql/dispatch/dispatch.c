@@ -13,7 +13,6 @@
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/scope_priv.h"
-#include "engine/sql/query/variables.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/reorganize.h"
@@ -23,66 +22,19 @@
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
-static bool database_exists(struct sql_session *s, const char *db)
+/* == translate =============================================================================================== */
+int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
 {
-	if (str_caseeqs(str_of(db), "information_schema"))
-		return true;
-	meta_rdlock(s->server->meta);
-	bool there = meta_has_db(s->server->meta, db) && sql_sees_db(s, db);
-	meta_rdunlock(s->server->meta);
-	return there;
+	if (sql_session_check_quoting(s, *sql, err) < 0)
+		return SQL_ERR(1064);
+	if (!s->trino)
+		return sql_standard_translate(sql, sql_hints_modes(s, *sql), to, err);
+	int rc = trino_translate(*sql, NULL, to, err);
+	*sql = buf_str(to);
+	return rc;
 }
 
-/* Naming the catalog that it is in leaves it in its database. */
-static int enter(struct sql_session *s, const char *db, struct err *err)
-{
-	bool external = meta_is_external(db);
-	if (external && sql_lake_check_db(s, db, err) < 0)
-		return err_set(err, err->code, "%s", meta_shown(err->msg));
-	if (strlen(db) >= sizeof(s->db) || (!external && *db && !database_exists(s, db)))
-		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", meta_db_name(db));
-	if (*meta_db_name(db) || !str_eq(meta_catalog_name(db), meta_catalog_name(s->db)))
-		(void)snprintf(s->db, sizeof(s->db), "%s", db);
-	if (s->server->connections)
-		sql_connections_doing(s->server->connections, s->id, (struct str){ NULL, 0 },
-		                      meta_db_name(s->db));
-	return 0;
-}
-
-int sql_session_use(struct sql_session *s, const char *db, struct err *err)
-{
-	/* COM_INIT_DB and USE also change catalog and warehouse in StarRocks. */
-	if (strncasecmp(db, "warehouse ", 10) == 0)
-		return sql_var_set(s, "warehouse", SQL_SCOPE_SESSION, db + 10, err);
-	const char *dot = strchr(db, '.');
-	autofree char *first = xstrndup(db, strcspn(db, "."));
-	_cleanup_json_ json_t *catalog =
-		dot && !database_exists(s, db)
-			? meta_definition(s->server->meta, META_CATALOG, str_of(first))
-			: NULL;
-	autofree char *in = strncasecmp(db, "catalog ", 8) == 0 ? meta_db_in(db + 8, "", NULL)
-	                    : catalog || (dot && strcmp(first, META_DEFAULT_CATALOG) == 0)
-	                            ? meta_db_in(first, dot + 1, NULL)
-	                            : meta_db_in(NULL, db, s->db);
-	return *db ? enter(s, in, err) : err_set(err, SQL_ERR(1049), "Unknown database ''");
-}
-
-static int call_handler(struct sql_session *s, const struct sql_statement *st,
-                        struct sql_sink *sink, struct err *err)
-{
-	int rc = sql_lake_run(s, st, sink, err);
-	if (rc != SQL_NOT_MINE)
-		return rc;
-	switch (st->kind) {
-#define X(NAME, name)              \
-	case SQL_STATEMENT_##NAME: \
-		return sql_run_##name(s, st, sink, err);
-		SQL_STATEMENTS(X)
-#undef X
-	}
-	return err_set(err, SQL_ERR(1105), "a statement of unknown kind");
-}
-
+/* == begin and end =========================================================================================== */
 static void warn_traps(struct sql_session *s, struct str sql)
 {
 	const unsigned traps = s->trino ? 0 : sql_standard_traps(sql);
@@ -127,8 +79,18 @@ static void begin_statement(struct sql_session *s, const struct sql_statement *s
 		sql_connections_doing(s->server->connections, s->id, sql, meta_db_name(s->db));
 }
 
+static void end_statement(struct sql_session *s, bool query, int rc, int64_t from)
+{
+	struct sql_connections *c = s->server->connections;
+	if (!c)
+		return;
+	sql_connections_doing(c, s->id, (struct str){ NULL, 0 }, meta_db_name(s->db));
+	sql_connections_count(c, query, rc < 0, (double)(clock_mono_us() - from) / 1e6);
+}
+
+/* == try a cached plan ======================================================================================= */
 /* SQL_NOT_MINE: it has to be parsed. */
-static int run_cached_plan(struct sql_session *s, struct str sql, struct sql_sink *sink,
+static int try_cached_plan(struct sql_session *s, struct str sql, struct sql_sink *sink,
                            struct err *err)
 {
 	struct sql_known known;
@@ -145,13 +107,21 @@ static int run_cached_plan(struct sql_session *s, struct str sql, struct sql_sin
 	return SQL_NOT_MINE;
 }
 
-static void end_statement(struct sql_session *s, bool query, int rc, int64_t from)
+/* == parse, check and call =================================================================================== */
+static int call_handler(struct sql_session *s, const struct sql_statement *st,
+                        struct sql_sink *sink, struct err *err)
 {
-	struct sql_connections *c = s->server->connections;
-	if (!c)
-		return;
-	sql_connections_doing(c, s->id, (struct str){ NULL, 0 }, meta_db_name(s->db));
-	sql_connections_count(c, query, rc < 0, (double)(clock_mono_us() - from) / 1e6);
+	int rc = sql_lake_run(s, st, sink, err);
+	if (rc != SQL_NOT_MINE)
+		return rc;
+	switch (st->kind) {
+#define X(NAME, name)              \
+	case SQL_STATEMENT_##NAME: \
+		return sql_run_##name(s, st, sink, err);
+		SQL_STATEMENTS(X)
+#undef X
+	}
+	return err_set(err, SQL_ERR(1105), "a statement of unknown kind");
 }
 
 static bool has_target(const struct sql_statement *st)
@@ -204,7 +174,7 @@ static int run_statement(struct sql_session *s, struct str text, struct sql_sink
 {
 	int64_t from = clock_mono_us();
 	s->killed = s->killed_connection;
-	int rc = sql_has_hints(text) ? SQL_NOT_MINE : run_cached_plan(s, text, sink, err);
+	int rc = sql_has_hints(text) ? SQL_NOT_MINE : try_cached_plan(s, text, sink, err);
 	if (rc != SQL_NOT_MINE) {
 		end_statement(s, true, rc, from);
 		return rc;
@@ -231,8 +201,9 @@ static int run_statement(struct sql_session *s, struct str text, struct sql_sink
 	}
 }
 
-static int run_audited(struct sql_session *s, struct str said, struct str sql,
-                       typeof(run_statement) *how, struct sql_sink *sink, struct err *err)
+/* == audit, around all of these ============================================================================== */
+static int with_audit(struct sql_session *s, struct str said, struct str sql,
+                      typeof(run_statement) *how, struct sql_sink *sink, struct err *err)
 {
 	struct sql_sink *outer = s->client;
 	s->client = sink;
@@ -249,7 +220,7 @@ static int run_audited(struct sql_session *s, struct str said, struct str sql,
 
 int sql_session_run(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
 {
-	return run_audited(s, sql, sql, run_statement, sink, err);
+	return with_audit(s, sql, sql, run_statement, sink, err);
 }
 
 static int send_ok(struct sql_session *s, struct str sql, struct sql_sink *sink, struct err *err)
@@ -264,17 +235,6 @@ static int keep_error(struct sql_session *s, struct str sql, struct sql_sink *si
 	return err->code;
 }
 
-int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to, struct err *err)
-{
-	if (sql_session_check_quoting(s, *sql, err) < 0)
-		return SQL_ERR(1064);
-	if (!s->trino)
-		return sql_standard_translate(sql, sql_hints_modes(s, *sql), to, err);
-	int rc = trino_translate(*sql, NULL, to, err);
-	*sql = buf_str(to);
-	return rc;
-}
-
 int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink *sink,
                          struct err *err)
 {
@@ -282,39 +242,8 @@ int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink 
 	_cleanup_buf_ struct buf opened = BUF_INIT(SQL_TEXT_MAX);
 	struct str ours = sql_open_comments(sql, &opened) ? str_trim(buf_str(&opened)) : sql;
 	if (sql.len && !ours.len)
-		return run_audited(s, sql, sql, send_ok, sink, err);
+		return with_audit(s, sql, sql, send_ok, sink, err);
 	return sql_session_translate(s, &ours, &text, err) < 0
-	               ? run_audited(s, sql, sql, keep_error, sink, err)
-	               : run_audited(s, sql, ours, run_statement, sink, err);
-}
-
-int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
-                  struct err *err)
-{
-	int rc = sql_local_select(s, st->query, sink, err);
-	if (rc != SQL_NOT_MINE)
-		return rc;
-	struct sql_query_context cx = sql_session_context(s);
-	cx.rewrites = sql_session_rewrites(s);
-	const char *limit = map_get(s->variables, "sql_select_limit");
-	autofree char *limited = limit ? xasprintf("%s\002%s", sql_query_scope(&cx), limit) : NULL;
-	cx.scope = limited ? limited : cx.scope;
-	cx.limited = limited != NULL;
-	return sql_query_run(&cx, st->query, SQL_QUERY_SELECT, sink, err);
-}
-
-int sql_run_explain(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
-                    struct err *err)
-{
-	struct sql_query_context cx = sql_session_context(s);
-	cx.rewrites = sql_session_rewrites(s);
-	return sql_query_run(&cx, st->query, st->analyze ? SQL_QUERY_ANALYZE : SQL_QUERY_EXPLAIN,
-	                     sink, err);
-}
-
-int sql_run_use(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
-                struct err *err)
-{
-	int rc = st->db ? enter(s, st->db, err) : sql_session_use(s, st->name, err);
-	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
+	               ? with_audit(s, sql, sql, keep_error, sink, err)
+	               : with_audit(s, sql, ours, run_statement, sink, err);
 }

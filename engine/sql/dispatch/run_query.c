@@ -1,0 +1,27 @@
+/* The handlers of a query and of EXPLAIN. query/query.c has their steps. */
+#include "engine/sql/session/query.h"
+#include "engine/sql/session/run.h"
+
+int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                  struct err *err)
+{
+	int rc = sql_local_select(s, st->query, sink, err);
+	if (rc != SQL_NOT_MINE)
+		return rc;
+	struct sql_query_context cx = sql_session_context(s);
+	cx.rewrites = sql_session_rewrites(s);
+	const char *limit = map_get(s->variables, "sql_select_limit");
+	autofree char *limited = limit ? xasprintf("%s\002%s", sql_query_scope(&cx), limit) : NULL;
+	cx.scope = limited ? limited : cx.scope;
+	cx.limited = limited != NULL;
+	return sql_query_run(&cx, st->query, SQL_QUERY_SELECT, sink, err);
+}
+
+int sql_run_explain(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
+                    struct err *err)
+{
+	struct sql_query_context cx = sql_session_context(s);
+	cx.rewrites = sql_session_rewrites(s);
+	return sql_query_run(&cx, st->query, st->analyze ? SQL_QUERY_ANALYZE : SQL_QUERY_EXPLAIN,
+	                     sink, err);
+}
