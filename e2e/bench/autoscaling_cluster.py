@@ -24,7 +24,7 @@ REPO = pathlib.Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(REPO / "e2e"), str(REPO / "e2e/tests/support")]
 from conftest import Cluster, wait_until  # noqa: E402
 from engine_fixture import Client  # noqa: E402
-from kubelet_fixture import IMAGE, NAME, Quick  # noqa: E402
+from kubelet_fixture import IMAGE, NAME, Quick, Scaler  # noqa: E402
 
 T = TypeVar("T")
 MOST = 16  # well above the need, or the maximum would size both pools
@@ -196,17 +196,21 @@ class Arm:
         return answers
 
     def replay(self, users: list[User]) -> dict[str, Any]:
-        """The waits are the FE's, and `pods` counts the CN pods once a second."""
-        began, pods = time.monotonic(), []
+        """The waits are the FE's, and `pods` counts the CN pods once a second. `decisions` explains Roost's counts."""
+        scaler = Scaler(self.cluster, self.namespace) if self.policy == "roost" else None
+        began, pods, decisions = time.monotonic(), [], {}
         with ThreadPoolExecutor(len(users)) as pool:
             visits = [pool.submit(self.browse, user, began) for user in users]
             for second in range(round(max(user.leaves for user in users))):
                 time.sleep(max(0, began + second + 0.5 - time.monotonic()))
                 pods.append(len(self.quick.pods()))
+                if scaler:
+                    with contextlib.suppress(OSError):  # 503 after a slow response of the FE
+                        decisions[second] = scaler.document()
         answers = {sql: answer for visit in visits for sql, answer in visit.result().items()}
         answered = [sql for sql, answer in answers.items() if not answer.exception()]
         lines = wait_until("the audit log is complete", lambda: (log := self.audit()).keys() >= set(answered) and log)
-        return {"pods": pods, "failures": [repr(a.exception()) for a in answers.values() if a.exception()],
+        return {"pods": pods, "decisions": decisions, "failures": [repr(a.exception()) for a in answers.values() if a.exception()],
                 "waits": [lines[sql]["PendingTimeMs"] / 1000 for sql in answered]}
 
 

@@ -87,6 +87,7 @@ static void measure_trend(struct policy_state *s, struct demand *d)
 	const double span_s =
 		over_s * (1 - exp(-fmax(beats(d, POLICY_YOUNG_BEATS), d->age_s) / over_s));
 	d->growth = fmax(0, (waiting - mean) * d->service_s / span_s);
+	d->level = mean * over_s / span_s >= (1 - POLICY_STANDING) * waiting;
 	d->draining = (d->recent - waiting) / d->beat_s *
 	                      fmax(d->start_s, beats(d, POLICY_LASTING_BEATS)) >
 	              waiting;
@@ -126,9 +127,9 @@ static void find_crowd(const struct source_limits *l, const struct source_snapsh
 	d->lasting = seen_s >= fmax(beats(d, POLICY_LASTING_BEATS),
 	                            fmin((double)POLICY_LASTING_SERVICES * d->service_s,
 	                                 beats(d, POLICY_LONGEST_BEATS)));
-	/* A burst needs a moment to show that it drains, and so does a backlog on new nodes. */
+	/* A burst needs a moment to show that it drains, and a backlog on cold nodes needs longer. */
 	d->surging =
-		seen_s >= fmax(d->beat_s * (seen_s < d->age_s ? 1 : 0.6),
+		seen_s >= fmax(d->beat_s * (seen_s < d->age_s ? (double)POLICY_COLD_BEATS : 0.6),
 	                       fmin(d->service_s, beats(d, POLICY_YOUNG_BEATS))) &&
 		(double)d->waiting > (double)POLICY_SURGE * slots &&
 		queued_s(d) + (d->growth * beats(d, POLICY_AHEAD_BEATS)) > l->wait_target_s * slots;
@@ -196,16 +197,15 @@ static double crowd_slots(const struct source_limits *l, const struct source_sna
 {
 	if (!d->surging && !d->lasting)
 		return 0;
-	const bool standing = d->lasting && d->growth * beats(d, POLICY_MEAN_BEATS) <=
-	                                            POLICY_STANDING * queued_s(d);
-	const bool generous = standing || (d->surging && !snap->overcommits);
-	const double sessions = (double)d->waiting + (generous ? coming_slots(d) : 0);
+	const bool standing = d->lasting && d->level;
+	const bool arriving = d->surging && !snap->overcommits;
+	const double sessions = (double)d->waiting + (arriving ? coming_slots(d) : 0);
 	const double cycle_s = (POLICY_AIM * l->wait_target_s) +
 	                       ((1.0 + (double)POLICY_THINK_SERVICES) * d->service_s);
 	const double hidden =
 		fmin(sessions,
 	             fmax((double)d->running, (double)POLICY_FEW_NODES * (double)d->node_slots));
-	return fmax(sessions * d->service_s / cycle_s, generous ? hidden : 0);
+	return fmax(sessions * d->service_s / cycle_s, standing || arriving ? hidden : 0);
 }
 
 static int64_t order_nodes(const struct source_limits *l, const struct source_snapshot *snap,
@@ -220,13 +220,17 @@ static int64_t order_nodes(const struct source_limits *l, const struct source_sn
 
 /* ---- the measurement -------------------------------------------------------------------------- */
 
-/* After new nodes have cleared a backlog, the average starts anew, and weighs its few samples equally. */
+/* After new nodes have cleared a backlog, the average restarts, and weighs its few samples equally. A pool of mostly new nodes
+ * gets faster for several periods of that average. */
 static double measure_busy(struct policy_state *s, int64_t now, struct demand *d)
 {
 	double over_s = beats(d, POLICY_MEAN_BEATS);
 	if (s->cleared_ms) {
 		const double seen_s = seconds(now - s->cleared_ms) - beats(d, POLICY_YOUNG_BEATS);
-		d->distorted = seen_s < over_s;
+		const int64_t period = (int64_t)(seen_s / over_s);
+		d->distorted = period < (2 * s->ordered > 3 * s->kept ? POLICY_WARM_UP_PERIODS : 1);
+		d->period_ended =
+			period > (int64_t)(fmax(0, seen_s - d->passed_s) / over_s) ? period : 0;
 		over_s = fmax(0.001, fmin(over_s, seen_s));
 	}
 	return smooth(&s->busy_milli, d->running, d->passed_s, over_s);

@@ -17,6 +17,7 @@ struct demand {
 	double recent;      /* the waiting slots at their last peak */
 	double stuck_s;     /* the oldest query's wait for the present nodes */
 	bool draining;      /* at its present rate the queue is gone before a node has started */
+	bool level;         /* it is near its average since it began */
 	bool panic;         /* somebody waits for more than half of what is allowed */
 	bool catching_up;   /* the oldest query was queued before the pool last grew */
 	bool relieved;      /* nodes have joined since the queue began, or there are none */
@@ -24,10 +25,11 @@ struct demand {
 	bool on_target;     /* the queue meets the target, and will until a node could start */
 	bool surging;       /* it is longer than random arrivals explain, and does not drain */
 	bool lasting;       /* it neither empties nor drains */
-	bool distorted;   /* new nodes are cold or clear a backlog, which inflates the busy slots */
-	int64_t measured; /* nodes for the slots in use */
-	int64_t average;  /* nodes for their average and its margin */
-	int64_t order;    /* nodes for the queue, an estimate; 0: it calls for none */
+	bool distorted; /* new nodes are cold or clear a backlog, which inflates the busy slots */
+	int64_t period_ended; /* with this snapshot, of the average since a backlog; from 1, or 0 */
+	int64_t measured;     /* nodes for the slots in use */
+	int64_t average;      /* nodes for their average and its margin */
+	int64_t order;        /* nodes for the queue, an estimate; 0: it calls for none */
 };
 
 /* Updates the state's measurements. */

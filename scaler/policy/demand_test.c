@@ -93,6 +93,51 @@ static void an_order_gives_way_to_the_measurement(void **state)
 	}
 }
 
+static void the_pool_shrinks_as_its_new_nodes_warm_up(void **state)
+{
+	(void)state;
+	struct run r = after_a_crowd(1);
+	step(&r, snap(r.d.desired, 40, 0, 0, 2), 75000);
+	assert_int_equal(r.d.desired, 22);
+	for (int second = 0; second < 180; second++)
+		step(&r, snap(r.d.desired, 20, 0, 0, 1), 1000);
+	assert_int_equal(r.d.desired, 12);
+}
+
+static void the_window_retains_the_nodes_of_a_crowd_that_pauses(void **state)
+{
+	(void)state;
+	struct run r = after_a_crowd(1);
+	step(&r, snap(r.d.desired, 40, 0, 0, 1), 75000);
+	step(&r, snap(22, 0, 0, 0, 1), 290000);
+	assert_int_equal(r.d.desired, 22);
+	step(&r, snap(22, 0, 0, 0, 1), 80000);
+	assert_int_equal(r.d.desired, 0);
+}
+
+static void cold_nodes_get_time_to_clear_the_backlog(void **state)
+{
+	(void)state;
+	struct run r = at_rest(1);
+	step(&r, snap(1, 2, 42, 20, 1), 500);
+	r.s.waiting_milli = 42000; /* it no longer grows */
+	step(&r, snap(1, 2, 42, 20, 1), 90000);
+	assert_int_equal(r.d.desired, 7);
+	step(&r, snap(7, 14, 30, 20, 3), 15000);
+	assert_true(r.d.desired < 10);
+	step(&r, snap(7, 14, 30, 20, 3), 10000);
+	assert_int_equal(r.d.desired, 14);
+}
+
+/* Short queries, or slots that BEs lend, keep the visible wait within the target. */
+static void an_exhausted_connection_pool_gets_one_order(void **state)
+{
+	(void)state;
+	struct run r = at_rest(1);
+	step(&r, snap(1, 2, 10, 1, 0.2), 35000);
+	assert_int_equal(r.d.desired, 6);
+}
+
 static void an_order_is_cancelled_when_its_queue_has_gone(void **state)
 {
 	(void)state;
@@ -247,6 +292,10 @@ int main(void)
 		cmocka_unit_test(only_a_second_burst_adds_nodes),
 		cmocka_unit_test(a_quiet_pool_grows_for_bursts_that_miss_the_target),
 		cmocka_unit_test(an_order_gives_way_to_the_measurement),
+		cmocka_unit_test(the_pool_shrinks_as_its_new_nodes_warm_up),
+		cmocka_unit_test(the_window_retains_the_nodes_of_a_crowd_that_pauses),
+		cmocka_unit_test(cold_nodes_get_time_to_clear_the_backlog),
+		cmocka_unit_test(an_exhausted_connection_pool_gets_one_order),
 		cmocka_unit_test(an_order_is_cancelled_when_its_queue_has_gone),
 		cmocka_unit_test(a_queue_that_never_empties_is_demand),
 		cmocka_unit_test(starrocks_gets_no_nodes_on_a_guess),

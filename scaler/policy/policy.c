@@ -137,8 +137,8 @@ static int64_t follow_window(const struct source_limits *l, const struct demand 
 	return most;
 }
 
-/* An order stands until its queue has been gone for a while. It then falls to the first average, and the window takes over once
- * that average can be trusted. */
+/* An order stands until its queue has been gone for a while. It then follows the average down while the nodes warm up. The window
+ * takes over after that, or as soon as the load itself falls. */
 static void follow_order(const struct source_limits *l, const struct demand *d, int64_t now,
                          struct policy_state *s)
 {
@@ -147,8 +147,12 @@ static void follow_order(const struct source_limits *l, const struct demand *d, 
 	const int64_t due_ms = s->called_ms + (int64_t)(1000 * settle_s);
 	if (now < due_ms) {
 		s->ordered = at_least(s->ordered, d->order);
+	} else if (s->ordered && d->period_ended > 1 && s->last_ms >= due_ms &&
+	           (double)d->average < POLICY_WARMING * (double)s->ordered) {
+		remember(l, s, now, s->ordered);
+		s->ordered = 0;
 	} else if (s->ordered && d->distorted) {
-		if (s->last_ms < due_ms)
+		if (s->last_ms < due_ms || d->period_ended)
 			s->ordered = at_most(s->ordered, d->average);
 	} else if (s->ordered) {
 		if (s->last_ms >= due_ms)

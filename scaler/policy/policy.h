@@ -24,6 +24,7 @@ enum {
 	POLICY_BEAT_MAX_MS = 5000,
 	POLICY_YOUNG_BEATS = 2,   /* too short for a trend or an average */
 	POLICY_AHEAD_BEATS = 4,   /* from a decision until the HPA has acted on it */
+	POLICY_COLD_BEATS = 4,    /* until new nodes show whether they clear the backlog */
 	POLICY_LASTING_BEATS = 6, /* a queue that old is worth a node, however slow its start */
 	POLICY_SETTLE_BEATS = 7,  /* an order outlasts its queue by so long */
 	POLICY_MEAN_BEATS =
@@ -39,20 +40,22 @@ enum {
 	POLICY_THINK_SERVICES = 2,    /* the assumed think time, in service times */
 	POLICY_FEW_NODES = 6,         /* a crowd may get so many more, whatever the pool's size */
 
-	POLICY_ROUNDS = 4,         /* service times of waiting that show a backlog */
-	POLICY_BURST_SLOTS = 2,    /* that a recurring burst gets in full */
-	POLICY_LATE_WINDOWS = 4,   /* after a backlog, peaks count in full for so long */
-	POLICY_CALM_SLICES = 6,    /* of the window, that suffice when the cycles foresee a lull */
-	POLICY_MISSED_WINDOWS = 4, /* nodes ordered so soon after one was taken: it was missed … */
-	POLICY_KEPT_WINDOWS = 3,   /* … and none is taken for so long, unless the load halves */
-	POLICY_SPARE_WINDOWS = 2,  /* a single node more than needed stays so much longer */
-	POLICY_RELIEF = 3,         /* seconds of the BEs' overload that one without it cancels */
+	POLICY_WARM_UP_PERIODS = 4, /* of the average, in which a new pool gets faster */
+	POLICY_ROUNDS = 4,          /* service times of waiting that show a backlog */
+	POLICY_BURST_SLOTS = 2,     /* that a recurring burst gets in full */
+	POLICY_LATE_WINDOWS = 4,    /* after a backlog, peaks count in full for so long */
+	POLICY_CALM_SLICES = 6,     /* of the window, that suffice when the cycles foresee a lull */
+	POLICY_MISSED_WINDOWS = 4,  /* nodes ordered so soon after one was taken: it was missed … */
+	POLICY_KEPT_WINDOWS = 3,    /* … and none is taken for so long, unless the load halves */
+	POLICY_SPARE_WINDOWS = 2,   /* a single node more than needed stays so much longer */
+	POLICY_RELIEF = 3,          /* seconds of the BEs' overload that one without it cancels */
 };
 #define POLICY_AIM 0.5      /* the mean wait that a crowd is sized for, as a share of the target */
 #define POLICY_STANDING 0.2 /* of the queue: the most that a standing one exceeds its average */
 #define POLICY_MARGIN 0.1   /* of the average busy slots, if 95% of queries end within the target */
 #define POLICY_MARGIN_MAX 0.5
 #define POLICY_MARGIN_SLOTS 1.5 /* the least margin, which matters to pools of a few slots */
+#define POLICY_WARMING 0.6      /* of the nodes: warm-up explains no deeper fall within a period */
 #define POLICY_QUIET 0.6 /* of the slots: with fewer busy on average, a long queue is a burst */
 #define POLICY_IN_USE \
 	0.25            /* of the needed slots: with fewer busy on average, no spare node stays */
