@@ -1,4 +1,4 @@
-"""What the files of an Iceberg table cost: a day of upserts, one commit a minute, and as many appends."""
+"""What the files of an Iceberg table cost: a day of upserts, one commit a minute, or as many appends."""
 import argparse
 import concurrent.futures
 import itertools
@@ -13,7 +13,7 @@ import clients_bench
 from lake_fixture import Lake
 from upsert_table import ACCOUNT, CENTS, REGION, Upserts
 
-ROWS, ROWS_PER_COMMIT, FIRST_RUNS, LATER_COMMITS = 300000, 20, 3, 7
+ROWS, ROWS_PER_COMMIT, FIRST_RUNS, LATER_COMMITS = 300000, 20, 3, 5
 NUMBERS = itertools.count(1)
 
 
@@ -71,7 +71,7 @@ class Stream:
 def measure(lake: Any, commits: int, upserts: bool) -> str:
     few, many = Stream(lake, commits // 10, upserts), Stream(lake, commits, upserts)
     few.first()  # starts the executor
-    first = [(few.first(), many.first()) for _ in range(FIRST_RUNS if upserts else 1)]
+    first = [(few.first(), many.first()) for _ in range(FIRST_RUNS)]
     later = [few.around_a_commit() + many.around_a_commit() for _ in range(LATER_COMMITS)]
     first_few, first_many = map(statistics.median, zip(*first, strict=True))
     warm_few, _, warm, after = map(statistics.median, zip(*later, strict=True))
@@ -83,6 +83,7 @@ def measure(lake: Any, commits: int, upserts: bool) -> str:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--commits", type=int, default=1440)
+    parser.add_argument("--appends", action="store_true", help="commits without deletes")
     parser.add_argument("--out", type=pathlib.Path)
     options = parser.parse_args()
     text = (f"## Iceberg commits\nA sum over {ROWS:,} rows and commits of {ROWS_PER_COMMIT} rows, on MinIO. The manifests are merged, and "
@@ -90,7 +91,7 @@ def main() -> None:
             f"| Commits | First query after {options.commits // 10:,} | After {options.commits:,} | Ratio | Warm query | "
             "First after one more commit | Ratio | µs per file, warm |\n|---|---|---|---|---|---|---|---|\n")
     with Lake(be=0, cn=1, worker_conf="mem_limit = 2G") as lake:
-        text += "".join(measure(lake, options.commits, upserts) for upserts in (True, False))
+        text += measure(lake, options.commits, not options.appends)
     print(text)
     if options.out:
         options.out.write_text(text)
