@@ -232,12 +232,44 @@ static int apply_equality(struct job *j, const json_t *members, const struct lis
 	return rc;
 }
 
+/* A quick, sufficient test that the scan reads the keys of both files in the same way. */
+static bool are_alike(const struct job *j, size_t a, size_t b)
+{
+	const struct exec_file *x = &j->table->files[a], *y = &j->table->files[b];
+	const struct scan_file *p = j->parts[a].file, *q = j->parts[b].file;
+	bool alike = p && q && p->segment->schema == q->segment->schema && x->fields == y->fields &&
+	             x->stored == y->stored &&
+	             (x->values == y->values || json_equal(x->values, y->values));
+	DATA_EACH(field, x->fields)
+		alike = alike && !field_kids(field) &&
+		        duck_part_has(&j->parts[b], data_text(field, "name"));
+	return alike;
+}
+
+/* After a commit, all data files of its partition come here, and most are alike. */
+static void add_to_group(const struct job *j, json_t *groups, const struct list *l, size_t file)
+{
+	enum { TRIED_MAX = 4 };
+	void *at = json_object_iter(groups);
+	DATA_EACH(field, l->fields)
+		at = json_object_get(field, "nanos") ? NULL : at; /* DuckDB reads those */
+	for (int i = 0; at && i < TRIED_MAX; i++, at = json_object_iter_next(groups, at)) {
+		json_t *members = json_object_iter_value(at);
+		const json_t *last = json_array_get(members, json_array_size(members) - 1);
+		if (are_alike(j, (size_t)json_integer_value(last), file)) {
+			json_array_append_new(members, json_integer((json_int_t)file));
+			return;
+		}
+	}
+	duck_lake_group_add(groups, j->table, j->parts, file);
+}
+
 static int apply_equalities(struct job *j, const struct list *l, struct err *err)
 {
 	_cleanup_json_ json_t *groups = json_object();
 	for (size_t i = 0; i < l->lacks.n; i++) {
 		j->targets[l->lacks.v[i].file].oldest = l->lacks.v[i].first - l->unread;
-		duck_lake_group_add(groups, j->table, j->parts, l->lacks.v[i].file);
+		add_to_group(j, groups, l, l->lacks.v[i].file);
 	}
 	int rc = 0;
 	for (void *at = json_object_iter(groups); rc == 0 && at;
