@@ -12,6 +12,7 @@ from lake_fixture import Lake, parquet, properties
 from lake_tables import DATA, EQUALITIES, Iceberg, with_ids
 
 NEW_YORK = {"init_command": "SET time_zone = 'America/New_York'"}
+BY_DUCKDB = "if(s IS NULL, 0, 1)"  # a whole struct sends the file to DuckDB's reader
 
 
 @pytest.fixture(scope="module")
@@ -50,14 +51,14 @@ def test_statistics_that_were_seen_to_be_false_are_never_used_again(lake):
         if restarts:
             lake.kill("be0")
             lake.back("be0")
-        for total in ("count(*)", "sum(s.n)"):
+        for total in ("count(*)", "count(s)"):
             assert lake.wait("an answer", lambda t=total: lake.sql(f"SELECT {t} FROM {table} WHERE x > 3000")) == ((1,),), (restarts, total)
 
 
 def test_one_contradiction_discredits_every_row_group(lake):
     body = parquet({"x": [1111, 2222, 3333, 4444], "s": [{"n": 1}] * 4}, row_group_size=2)
     table = folder(lake, "reversed", in_footer(in_footer(body, plain(2222), plain(1000)), plain(4444), plain(3334)))
-    for total in ("count(*)", "sum(s.n)"):
+    for total in ("count(*)", "count(s)"):
         assert lake.scalar(f"SELECT {total} FROM {table} WHERE x > 4000") == 1
 
 
@@ -70,7 +71,7 @@ def test_a_null_count_that_contradicts_the_bounds_is_ignored(lake, tmp_path):
     (tmp_path / "a.parquet").write_bytes(body)
     roost(lake, "load", tmp_path / "a.parquet", "own.miscounted")
     table, names = folder(lake, "miscounted", body), ", ".join(f"`{name}`" for name in values)
-    for source, other in (table, "1"), (table, "s.n"), (table, "u.n + 8"), ("own.miscounted", "1"):
+    for source, other in (table, "1"), (table, BY_DUCKDB), (table, "u.n + 8"), (table, f"u.n + 8 * {BY_DUCKDB}"), ("own.miscounted", "1"):
         assert lake.sql(f"SELECT {names}, {other} FROM {source} WHERE x IS NOT NULL") == ((*values.values(), 1),) * 21, (source, other)
 
 
@@ -126,7 +127,7 @@ def test_decimals_of_over_38_digits_are_exact(lake, tmp_path):
     (tmp_path / "a.parquet").write_bytes(parquet(rows))
     roost(lake, "load", tmp_path / "a.parquet", "own.wide")
     table = folder(lake, "wide", parquet(rows[:100]), parquet(rows[100:]))
-    for source, other in ("own.wide", "1"), (table, "1"), (table, "s.n"), (files(lake, "wide"), "1"):
+    for source, other in ("own.wide", "1"), (table, "1"), (table, BY_DUCKDB), (files(lake, "wide"), "1"):
         assert [row[0] for row in lake.sql(f"SELECT amount, {other} FROM {source} ORDER BY k")] == amounts, (source, other)
         assert lake.scalar(f"SELECT sum({other}) FROM {source} WHERE amount < 0") == sum(n < 0 for n in numbers)
 

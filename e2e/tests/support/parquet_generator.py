@@ -36,6 +36,7 @@ KINDS: dict[str, tuple[pa.DataType, Callable[[int], Any], list[Any]]] = {
     "instant": (pa.timestamp("us", "UTC"), lambda n: (490_000 + 97 * n) * HOUR, [FIRST + 12 * HOUR, -1, LAST - 9 * HOUR, LAST + 5 * HOUR]),
 }
 SHAPES = ["rare", "late", "gaps"]
+NESTED = ["double_rare", "text_gaps", "narrow_rare"]
 
 
 @dataclasses.dataclass
@@ -85,15 +86,31 @@ def column(r: random.Random, kind: str, shape: str, n: int) -> Column:
 
 
 def columns(r: random.Random, n: int) -> dict[str, Column]:
-    return {f"{kind}_{shape}": column(r, kind, shape, n) for kind in KINDS for shape in SHAPES}
+    """The struct `s` has a copy of each column of the shape "late", and `s.t` of some others. Their `id` is NULL where the struct is."""
+    made = {f"{kind}_{shape}": column(r, kind, shape, n) for kind in KINDS for shape in SHAPES}
+    outer = np.random.default_rng(r.getrandbits(32)).integers(40, size=n) == 0
+    outer[n // 3:n // 2] = True
+    for struct, names, absent in ("s", [f"{kind}_late" for kind in KINDS], outer), ("s.t", NESTED, outer | (np.arange(n) % 7 == 0)):
+        for name, c in [(name, made[name]) for name in names] + [("id", made["int_late"])]:
+            made[f"{struct}.{name}"] = Column(c.kind, c.values, np.where(absent, len(c.values) - 1, c.rows))
+    return made
+
+
+def struct_of(arrays: dict[str, pa.Array], path: str) -> pa.Array:
+    """Its member `id` is required."""
+    members = {name.rpartition(".")[2]: array for name, array in arrays.items() if name.rpartition(".")[0] == path}
+    fields = [pa.field(name, array.type, nullable=name != "id") for name, array in members.items()]
+    filled = members | {"id": members["id"].fill_null(0)}
+    return pa.StructArray.from_arrays(list(filled.values()), fields=fields, mask=members["id"].is_null())
 
 
 def table(of: dict[str, Column]) -> pa.Table:
-    """The struct `s` has `id` and a copy of each column of the shape "late"."""
+    """`id` and `r.id` are the row's number."""
     arrays = {name: c.array() for name, c in of.items()}
-    arrays["id"] = pa.array(np.arange(len(next(iter(of.values())).rows)))
-    members = [name for name in arrays if name == "id" or name.endswith("_late")]
-    return pa.table(arrays | {"s": pa.StructArray.from_arrays([arrays[name] for name in members], members)})
+    arrays["id"] = arrays["r.id"] = pa.array(np.arange(len(next(iter(of.values())).rows)))
+    for path in "r", "s.t", "s":
+        arrays[path] = struct_of(arrays, path)
+    return pa.table({name: array for name, array in arrays.items() if "." not in name})
 
 
 def filters(r: random.Random, kind: str, seen: list[Any]) -> list[tuple[str, list[bool]]]:

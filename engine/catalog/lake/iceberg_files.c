@@ -84,10 +84,22 @@ static bool overlaps(const struct scan *s, const struct lake_test *leaf)
 	                                          .values = c->nulls != e->rows });
 }
 
+/* By bounds alone: writers disagree on whether a NULL struct counts as a NULL of its members. */
+static bool member_overlaps(const struct scan *s, const struct lake_test *leaf)
+{
+	struct column c = { .id = data_get_int(leaf->member, "id", -1),
+		            .type = lake_type(leaf->member),
+		            .nanos = json_object_get(leaf->member, "nanos") };
+	if (!s->data || c.type.kind == TYPES_UNKNOWN)
+		return true;
+	read_bounds(s, &c, s->data, true);
+	return lake_overlaps(leaf, NULL, (struct lake_range){ c.low, c.high, true, true });
+}
+
 static bool may_hold(const struct lake_test *leaf, void *arg)
 {
 	const struct scan *s = arg;
-	const bool may = overlaps(s, leaf);
+	const bool may = leaf->member ? member_overlaps(s, leaf) : overlaps(s, leaf);
 	s->to->prunes[leaf->column] |= !may;
 	return may;
 }

@@ -59,6 +59,8 @@ lake_type(const json_t *field); /* unknown where files order it otherwise than q
 struct lake_test { /* true of every row that is needed; zeroed: of all */
 	enum { LAKE_ALL, LAKE_ANY, LAKE_RANGE, LAKE_NULL, LAKE_NOT_NULL } kind;
 	size_t column;
+	const json_t *
+		member; /* the FIELD in that column's struct, in a LAKE_RANGE of Iceberg; or NULL */
 	struct datum low, high; /* both included; not known: open */
 	VEC(struct lake_test) kids;
 };

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "engine/common/formats/compact.h"
-#include "engine/common/formats/field.h"
+#include "engine/common/formats/field_member.h"
 #include "engine/common/formats/parquet_trust.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/names.h"
@@ -30,7 +30,7 @@ struct wanted {
 };
 
 struct chunk {
-	struct str column; /* the first name of its path */
+	struct bytes path; /* the list of its names */
 	int64_t at, bytes;
 	int64_t more[3][2]; /* bloom filter, offset index, column index: from, length */
 	bool unreadable;
@@ -47,18 +47,21 @@ static void add(struct wanted *w, int64_t at, int64_t bytes)
 	                                              end < w->file_bytes ? end : w->file_bytes }));
 }
 
-static struct str first_name(struct bytes *in)
+/* Whether the leaf with this path belongs to the column, which may be a member of a struct. */
+static bool is_within(struct bytes path, const char *column)
 {
 	int type;
-	uint64_t n = compact_list(in, &type);
-	struct str name = { "", 0 };
-	if (n && type == COMPACT_BINARY) {
-		name = compact_text(in);
-		n--;
+	for (uint64_t n = compact_list(&path, &type); n && type == COMPACT_BINARY; n--) {
+		const struct str name = compact_text(&path);
+		if (path.bad || strlen(column) < name.len ||
+		    strncasecmp(column, name.p, name.len) != 0)
+			return false;
+		column += name.len;
+		if (!str_starts(str_of(column), FIELD_MEMBER_SEPARATOR))
+			return !*column;
+		column += strlen(FIELD_MEMBER_SEPARATOR);
 	}
-	for (; n && !in->bad; n--)
-		compact_skip(in, type);
-	return name;
+	return false;
 }
 
 static void column_meta(struct bytes *in, struct chunk *c)
@@ -67,7 +70,8 @@ static void column_meta(struct bytes *in, struct chunk *c)
 	for (int64_t id = 0; compact_field(in, &id, &type);) {
 		bool is_number = type == COMPACT_I64 || type == COMPACT_I32;
 		if (id == 3 && type == COMPACT_LIST) {
-			c->column = first_name(in);
+			c->path = *in;
+			compact_skip(in, type);
 		} else if (id == 7 && is_number) {
 			c->bytes = bytes_zigzag(in);
 		} else if ((id == 9 || id == 10 || id == 11) && is_number) {
@@ -84,7 +88,7 @@ static void column_meta(struct bytes *in, struct chunk *c)
 
 static void column_chunk(struct bytes *in, struct wanted *w)
 {
-	struct chunk c = { .column = { "", 0 } };
+	struct chunk c = { .path = bytes_of(STR_LIT("")) };
 	int type;
 	for (int64_t id = 0; compact_field(in, &id, &type);) {
 		if (id == 3 && type == COMPACT_STRUCT) {
@@ -97,8 +101,7 @@ static void column_chunk(struct bytes *in, struct wanted *w)
 		}
 	}
 	for (size_t i = 0; i < w->n; i++) {
-		if (strlen(w->columns[i]) != c.column.len ||
-		    strncasecmp(w->columns[i], c.column.p, c.column.len) != 0)
+		if (!is_within(c.path, w->columns[i]))
 			continue;
 		w->found[i] = true;
 		w->all = w->all || c.unreadable || !c.at;
@@ -108,7 +111,6 @@ static void column_chunk(struct bytes *in, struct wanted *w)
 				add(w, c.more[k][0], c.more[k][1]);
 			w->all = w->all || (c.more[k][0] && !c.more[k][1]);
 		}
-		return;
 	}
 }
 

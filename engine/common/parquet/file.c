@@ -132,13 +132,19 @@ static bool add_group(struct parquet_file *f, struct bytes *groups)
 	if (rows < 0 || rows >= COUNT_MAX || compact_list(&in, &type) != f->leaves.n)
 		return false;
 	vec_push(&f->group_rows, rows);
+	for (size_t i = 0; i < f->leaves.n; i++)
+		f->leaves.v[i].undecodable |= !add_chunk(f, &f->leaves.v[i], rows, &in);
+	return !in.bad;
+}
+
+static void clear_undecodable_types(struct parquet_file *f)
+{
 	for (size_t i = 0; i < f->columns.n; i++) {
 		struct parquet_column *c = &f->columns.v[i];
 		for (size_t k = 0; k < c->n_leaves; k++)
-			if (!add_chunk(f, &f->leaves.v[c->first_leaf + k], rows, &in))
+			if (f->leaves.v[c->first_leaf + k].undecodable)
 				*c->type = '\0';
 	}
-	return !in.bad;
 }
 
 static int parse_footer(struct parquet_file *f, struct str footer, struct err *err)
@@ -149,8 +155,7 @@ static int parse_footer(struct parquet_file *f, struct str footer, struct err *e
 		return rc;
 	struct bytes in = bytes_of(footer);
 	const struct compact_struct file = compact_read(&in);
-	DATA_EACH(field, fields)
-		parquet_add_column(f, field);
+	parquet_add_columns(f, fields);
 	struct bytes groups = bytes_of(file.bytes[FILE_GROUPS]);
 	uint64_t n = compact_list(&groups, &type);
 	if (n * f->leaves.n > CHUNKS_MAX)
@@ -159,6 +164,7 @@ static int parse_footer(struct parquet_file *f, struct str footer, struct err *e
 		n--;
 	if (n || in.bad || groups.bad)
 		return err_set(err, -EBADMSG, "the footer is damaged");
+	clear_undecodable_types(f);
 	f->chunks.cap = f->chunks.n + 1;
 	f->chunks.v = xreallocarray(f->chunks.v, f->chunks.cap, sizeof(*f->chunks.v));
 	f->memory += sizeof(*f) + f->columns.cap * sizeof(*f->columns.v) +

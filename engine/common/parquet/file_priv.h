@@ -52,6 +52,7 @@ struct parquet_leaf {
 	unsigned width;                  /* of its SQL type; 0 for strings */
 	unsigned definition, repetition; /* the greatest levels */
 	bool ordered, counts_nulls;      /* which statistics can be trusted */
+	bool undecodable;                /* one of its chunks is */
 };
 
 /* Nodes are in preorder. A map is a list of structs. */
@@ -61,6 +62,7 @@ struct parquet_node {
 	unsigned repetition; /* the lists around it */
 	size_t size;         /* itself and its descendants */
 	size_t first_leaf, n_leaves;
+	bool supported;
 };
 
 struct parquet_chunk_info {
@@ -86,8 +88,8 @@ SEGMENT_INLINE struct parquet_chunk_info *parquet_chunks_of(struct parquet_place
 /* file.c */
 int parquet_read_at(int fd, struct parquet_range range, void *to, struct err *err);
 
-/* schema.c. field: of parquet_schema(). */
-void parquet_add_column(struct parquet_file *f, const json_t *field);
+/* schema.c. fields: of parquet_schema(). */
+void parquet_add_columns(struct parquet_file *f, const json_t *fields);
 
 /* statistics.c. A bound's p is NULL and nulls is negative if they are absent. */
 struct parquet_bounds parquet_bounds_of(const struct parquet_leaf *l, struct str min,

@@ -29,10 +29,9 @@ void parquet_reader_free(struct parquet_reader *r)
 static bool read_validity(struct parquet_cursor *c, size_t n, uint64_t *valid, size_t first,
                           size_t *ret_values)
 {
-	struct parquet_runs required = { .value = 1, .end = n };
 	c->position += (int64_t)n;
-	return parquet_runs_bitmap(c->leaf->definition ? &c->definitions : &required, n, valid,
-	                           first, ret_values);
+	return parquet_runs_bitmap(&c->definitions, c->leaf->definition, n, valid, first,
+	                           ret_values);
 }
 
 static int seek(struct parquet_cursor *c, int fd, int64_t row, uint32_t step,

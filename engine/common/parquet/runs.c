@@ -55,17 +55,35 @@ bool parquet_runs_read(struct parquet_runs *r, size_t n, uint32_t *restrict out)
 	return true;
 }
 
-bool parquet_runs_bitmap(struct parquet_runs *r, size_t n, uint64_t *restrict bitmap, size_t first,
-                         size_t *ret_ones)
+static bool match_packed(const struct parquet_runs *r, uint32_t max, size_t n, uint64_t *ret)
+{
+	uint32_t values[LOADED_BITS];
+	uint64_t bits = 0;
+	bool valid = true;
+	unpack(r->packed, r->bits, r->at, n, values);
+	for (size_t i = 0; i < n; i++) {
+		bits |= (uint64_t)(values[i] == max) << i;
+		valid &= values[i] <= max;
+	}
+	*ret = bits;
+	return valid;
+}
+
+bool parquet_runs_bitmap(struct parquet_runs *r, uint32_t max, size_t n, uint64_t *restrict bitmap,
+                         size_t first, size_t *ret_ones)
 {
 	size_t ones = 0;
 	for (size_t at = first, count; at < first + n; at += count, r->at += count) {
 		if (r->at == r->end && !next_run(r))
 			return false;
 		count = MIN(MIN(first + n - at, r->end - r->at), LOADED_BITS);
-		const uint64_t bits = r->packed ? parquet_bits(r->packed, r->at, (unsigned)count)
-		                                : ((uint64_t)r->value << count) - r->value;
-		ones += r->packed ? (size_t)__builtin_popcountll(bits) : count * r->value;
+		const uint64_t one = r->value == max;
+		uint64_t bits = (one << count) - one;
+		if (r->packed && max == 1)
+			bits = parquet_bits(r->packed, r->at, (unsigned)count);
+		else if (r->packed ? !match_packed(r, max, count, &bits) : r->value > max)
+			return false;
+		ones += r->packed ? (size_t)__builtin_popcountll(bits) : count * one;
 		bitmap[at / 64] |= bits << at % 64;
 		bitmap[at / 64 + 1] |= bits >> 1 >> (63 - at % 64);
 	}

@@ -20,9 +20,10 @@ struct parquet_runs {
 };
 
 bool parquet_runs_read(struct parquet_runs *r, size_t n, uint32_t *out /* NULL: skips them */);
-/* Of 1-bit values: sets them in a cleared bitmap with a spare word, from bit `first` on, and counts the ones. */
-bool parquet_runs_bitmap(struct parquet_runs *r, size_t n, uint64_t *bitmap, size_t first,
-                         size_t *ret_ones);
+/* Marks the values that equal `max` in a cleared bitmap with a spare word, from bit `first` on, and counts them.
+ * max needs all of r->bits. A greater value is malformed. */
+bool parquet_runs_bitmap(struct parquet_runs *r, uint32_t max, size_t n, uint64_t *bitmap,
+                         size_t first, size_t *ret_ones);
 
 struct parquet_deltas {
 	struct bytes in, widths; /* widths: of the block's remaining miniblocks */

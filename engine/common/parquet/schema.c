@@ -1,6 +1,6 @@
 /* Decides how each column's physical values become those of its SQL type. What is not listed here is left to DuckDB. */
 #include "engine/common/exchange/format.h"
-#include "engine/common/formats/field.h"
+#include "engine/common/formats/field_member.h"
 #include "engine/common/parquet/file_priv.h"
 #include "lib/data/json.h"
 
@@ -118,21 +118,55 @@ static bool add_node(struct parquet_file *f, const json_t *field, unsigned repet
 	}
 	f->nodes.v[at].size = f->nodes.n - at;
 	f->nodes.v[at].n_leaves = f->leaves.n - node.first_leaf;
-	return supported;
+	return f->nodes.v[at].supported = supported;
 }
 
-void parquet_add_column(struct parquet_file *f, const json_t *field)
+static void add_column(struct parquet_file *f, const json_t *field, const char *name, size_t node)
 {
-	struct parquet_column c = { .name = xstrdup(data_text(field, "name")),
+	struct parquet_column c = { .name = xstrdup(name),
 		                    .nested = field_kids(field) != NULL,
-		                    .node = f->nodes.n,
-		                    .first_leaf = f->leaves.n };
-	bool supported = add_node(f, field, 0, false);
-	c.n_leaves = f->leaves.n - c.first_leaf;
-	for (size_t i = c.first_leaf; i < f->leaves.n; i++)
+		                    .node = node,
+		                    .first_leaf = f->nodes.v[node].first_leaf,
+		                    .n_leaves = f->nodes.v[node].n_leaves };
+	bool supported = f->nodes.v[node].supported;
+	for (size_t i = c.first_leaf; i < c.first_leaf + c.n_leaves; i++)
 		supported &= !c.nested || f->leaves.v[i].physical != PARQUET_INT96;
 	c.kind = c.nested ? SEGMENT_BYTES : f->leaves.v[c.first_leaf].kind;
 	c.type = xstrdup(supported ? decoded_type(field) : "");
 	f->memory += strlen(c.name) + strlen(c.type);
 	vec_push(&f->columns, c);
+}
+
+static void add_members(struct parquet_file *f, const json_t *field, const char *name, size_t node)
+{
+	if (f->nodes.v[node].shape != PARQUET_STRUCT || !has_known_annotation(field))
+		return;
+	size_t at = node + 1;
+	DATA_EACH(kid, field_kids(field)) {
+		autofree char *member = field_member_name(name, field, kid);
+		/* Writers disagree on whether a NULL struct counts as a NULL of its members. */
+		if (f->nodes.v[node].definition)
+			f->leaves.v[f->nodes.v[at].first_leaf].counts_nulls = false;
+		if (member) {
+			add_column(f, kid, member, at);
+			add_members(f, kid, member, at);
+		}
+		at += f->nodes.v[at].size;
+	}
+}
+
+void parquet_add_columns(struct parquet_file *f, const json_t *fields)
+{
+	DATA_EACH(field, fields) {
+		const size_t node = f->nodes.n;
+		(void)add_node(f, field, 0, false);
+		add_column(f, field, data_text(field, "name"), node);
+	}
+	f->n_top = f->columns.n;
+	DATA_EACH(field, fields)
+		add_members(f, field, data_text(field, "name"), f->columns.v[field_at].node);
+	/* A column with such a name could be taken for a member. */
+	for (size_t i = 0; f->columns.n > f->n_top && i < f->n_top; i++)
+		if (strstr(f->columns.v[i].name, FIELD_MEMBER_SEPARATOR))
+			*f->columns.v[i].type = '\0';
 }

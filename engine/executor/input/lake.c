@@ -1,5 +1,5 @@
 /* The files of an external table as the parts of one scan: their column maps. */
-#include "engine/common/formats/field.h"
+#include "engine/common/formats/field_member.h"
 #include "engine/common/formats/field_merge.h"
 #include "engine/executor/input/lake_priv.h"
 #include "lib/data/json.h"
@@ -33,15 +33,28 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 	const struct scan_column *column = &m->table->source->columns.v[i];
 	if (duck_table_skips(m->table, i, ret))
 		return true;
-	const json_t *field = field_by_name(field_kids(m->lake), column->name);
-	autofree char *constant = field ? duck_lake_constant(m->lake, m->file, field) : NULL;
+	const json_t *wanted = json_array_get(json_object_get(m->table->input, "columns"), i),
+		     *path = json_object_get(wanted, "path"),
+		     *field = field_member_root(field_kids(m->lake), wanted);
+	autofree char *constant =
+		field ? duck_lake_at(path, duck_lake_constant(m->lake, m->file, field)) : NULL;
 	if (constant)
 		return duck_constant(m->table->task, constant, column, ret);
 	const json_t *stored = field ? field_match(m->file->fields, field) : NULL;
+	const bool inferred = data_get_bool(field, "inferred", false);
+	_cleanup_(field_member_release) struct field_member member =
+		field_member_find(field, stored, path);
+	if (path) {
+		field = member.field;
+		stored = member.stored;
+	}
+	if (json_object_get(member.stored, "untyped") && !duck_lake_unsupported(field)) {
+		*ret = scan_origin_constant(column->type.kind, (struct str){ 0 });
+		return true;
+	}
 	const struct segment *segment = m->opened->segment;
 	const int at = stored ? segment_find(segment, data_text(stored, "name")) : -1;
-	if (at < 0 || duck_lake_is_pruned(stored) ||
-	    (data_get_bool(field, "inferred", false) && !field_holds(field, stored)))
+	if (at < 0 || duck_lake_is_pruned(stored) || (inferred && !field_holds(field, stored)))
 		return false;
 	const enum duck_lake_conversion how = duck_lake_conversion(field, stored);
 	const char *type = segment->columns[at].type;

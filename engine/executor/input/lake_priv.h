@@ -21,10 +21,12 @@ int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struc
  * Those with `nanos` are nanoseconds since 1970. */
 int duck_lake_group_keys(const struct duck_lake_group *g, const json_t *fields, struct buf *sql,
                          struct err *err);
-/* Whether DuckDB is to read this stored FIELD: it downloads only the needed members of a struct, and the scan all. */
+/* Whether DuckDB is to read this stored FIELD: of a whole struct, it downloads only the members that the statement uses. */
 bool duck_lake_is_pruned(const json_t *stored);
 /* The SQL of a field that has one value in the whole file, malloc'd; else NULL. */
 char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const json_t *field);
+/* The SQL of the value at a PATH in `whole`, which it takes over. Either may be NULL. */
+char *duck_lake_at(const json_t *path, char *whole);
 
 /* lake_deletes.c: sets `deletes` of the parts whose files have delete files. */
 int duck_lake_attach_deletes(const struct duck_table *table, struct scan_part *parts,

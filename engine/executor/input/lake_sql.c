@@ -1,7 +1,7 @@
 /* SQL for the files of an external table that have no column map. Per-file values are lists, indexed by a file's place in its group. */
 #include <errno.h>
 
-#include "engine/common/formats/field.h"
+#include "engine/common/formats/field_member.h"
 #include "engine/executor/input/fallback.h"
 #include "engine/executor/input/lake_priv.h"
 #include "engine/common/rpc.h"
@@ -83,6 +83,14 @@ char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const
 	return duck_lake_value(field, buf_cstr(&text), source);
 }
 
+char *duck_lake_at(const json_t *path, char *whole)
+{
+	if (!path || !whole)
+		return whole;
+	autofree char *from = whole;
+	return xasprintf("%s%s%s", data_text(path, "before"), from, data_text(path, "after"));
+}
+
 /* An ORC column that the table does not name, at the position of one that the file lacks, was renamed. */
 static const json_t *stored_field(const struct scan *s, const json_t *field)
 {
@@ -100,7 +108,16 @@ static const json_t *stored_field(const struct scan *s, const json_t *field)
 
 static char *column_of(const struct scan *s, const json_t *stored, const char *name)
 {
-	autofree char *quoted = duck_quoted(name, '"'), *column = xasprintf("f.%s", quoted);
+	const json_t *within = s->is_scanned ? NULL : json_object_get(stored, "within");
+	struct buf path = BUF_INIT(DUCK_SQL_MAX);
+	(void)buf_adds(&path, "f.");
+	duck_ident(&path, within ? data_text(within, "0") : name);
+	for (size_t i = 1; i < json_array_size(within); i++) {
+		(void)buf_addc(&path, '[');
+		duck_literal(&path, data_str(json_array_get(within, i)).p);
+		(void)buf_addc(&path, ']');
+	}
+	autofree char *column = buf_take(&path);
 	if (s->holder && duck_fallback_misreads(stored)) {
 		autofree char *index = file_index(s),
 			      *position = xasprintf("f.%s", s->names.position);
@@ -120,15 +137,33 @@ static json_t *approximation(const struct scan *s, const json_t *field, const js
 		return NULL;
 	json_t *real = field_new(str_of(data_text(stored, "name")), "DOUBLE");
 	field_mark(real, "unordered", true);
+	json_object_set(real, "within", json_object_get(stored, "within"));
 	return real;
 }
 
-static char *value_of(const struct scan *s, const json_t *field)
+/* Lets the scan supply the wide decimals in a struct that DuckDB reads. name: that of the stored FIELD's column. */
+static void supply_wide_members(const struct scan *s, json_t *stored, const char *name)
+{
+	DATA_EACH(kid, field_kids(stored)) {
+		autofree char *inner = field_member_name(name, stored, kid);
+		if (!inner)
+			continue;
+		supply_wide_members(s, kid, inner);
+		_cleanup_json_ json_t *flat = json_copy(kid);
+		json_object_set_new(flat, "name", json_string(inner));
+		if (!json_object_get(kid, "wide") || !duck_fallback_decodes(s->holder, flat))
+			continue;
+		autofree char *bytes = column_of(s, flat, inner);
+		json_object_set_new(kid, "bytes_sql", json_string(bytes));
+	}
+}
+
+static char *converted(const struct scan *s, const json_t *field, const json_t *stored,
+                       bool inferred)
 {
 	struct duck_lake_source source = { .zone = json_object_get(s->lake, "zone") };
 	_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
 	const char *name = data_text(field, "name");
-	const json_t *stored = stored_field(s, field);
 	if (duck_lake_unsupported(field)) {
 		autofree char *why =
 			xasprintf(RPC_LAKE_TABLE "%s: column %s has the type %s, which is not "
@@ -146,7 +181,7 @@ static char *value_of(const struct scan *s, const json_t *field)
 		return xasprintf("list_transform(CAST(%s AS VARCHAR[]), lambda __text: %s)[%s + 1]",
 		                 buf_cstr(&from), one, index);
 	}
-	if (stored && data_get_bool(field, "inferred", false) && !field_holds(field, stored)) {
+	if (stored && inferred && !field_holds(field, stored)) {
 		autofree char *why = xasprintf(
 			RPC_LAKE_TABLE "%s: column %s is %.100s, but %.100s in a file that was not "
 				       "sampled; read the folder with FILES() and a \"schema\"",
@@ -155,8 +190,11 @@ static char *value_of(const struct scan *s, const json_t *field)
 		duck_literal(&from, why);
 		return xasprintf("error(%s)", buf_cstr(&from));
 	}
-	_cleanup_json_ json_t *real = approximation(s, field, stored);
-	stored = real ? real : stored;
+	_cleanup_json_ json_t *adapted = s->holder && field_kids(stored)
+	                                         ? json_deep_copy(stored)
+	                                         : approximation(s, field, stored);
+	supply_wide_members(s, adapted, data_text(stored, "name"));
+	stored = adapted ? adapted : stored;
 	source.exact = stored && !json_object_get(s->lake, "files");
 	source.stored = stored;
 	source.decoded = s->is_scanned;
@@ -169,6 +207,22 @@ static char *value_of(const struct scan *s, const json_t *field)
 	}
 	autofree char *column = column_of(s, stored, stored ? data_text(stored, "name") : name);
 	return duck_lake_value(field, column, source);
+}
+
+static char *value_of(const struct scan *s, const json_t *field)
+{
+	return converted(s, field, stored_field(s, field), data_get_bool(field, "inferred", false));
+}
+
+/* Of one of the input's columns. */
+static char *column_value(const struct scan *s, const json_t *column)
+{
+	const json_t *root = field_member_root(field_kids(s->lake), column),
+		     *path = json_object_get(column, "path");
+	_cleanup_(field_member_release) struct field_member m =
+		field_member_find(root, s->format ? NULL : stored_field(s, root), path);
+	return m.stored ? converted(s, m.field, m.stored, data_get_bool(root, "inferred", false))
+	                : duck_lake_at(path, value_of(s, root));
 }
 
 /* A call of one of lake_reader.h; fields is stolen. */
@@ -249,7 +303,8 @@ static int add_scan(const struct scan *s, bool numbered, struct err *err)
 	int rc = scan_source_add_column(source, SCAN_VERSION, "BIGINT", err);
 	if (rc == 0 && numbered)
 		rc = scan_source_add_column(source, RPC_ROW_ID, "BIGINT", err);
-	DATA_EACH(field, s->first->fields)
+	_cleanup_json_ json_t *read = field_member_columns(s->group.table->input, s->first->fields);
+	DATA_EACH(field, read)
 		rc = rc < 0 ? rc
 		            : duck_source_add_stored(source, s->group.parts[member(s, 0)].file,
 		                                     data_text(field, "name"), err);
@@ -276,23 +331,25 @@ static void hide_deleted(const struct scan *s)
 	               holder->token, s->names.index, s->names.position);
 }
 
-static bool has_masked(const json_t *stored)
+static bool has_mark(const json_t *stored, const char *mark)
 {
-	bool any = json_object_get(stored, "masked") != NULL;
+	bool any = json_object_get(stored, mark) != NULL;
 	DATA_EACH(kid, field_kids(stored))
-		any = any || has_masked(kid);
+		any = any || has_mark(kid, mark);
 	return any;
 }
 
 bool duck_lake_is_pruned(const json_t *stored)
 {
-	return data_is(stored, "kind", "struct") && !has_masked(stored);
+	return data_is(stored, "kind", "struct") && !has_mark(stored, "masked");
 }
 
-static bool is_scannable(const struct exec_file *file, const struct scan_part *part)
+static bool is_scannable(const struct duck_table *table, const struct exec_file *file,
+                         const struct scan_part *part)
 {
+	_cleanup_json_ json_t *read = field_member_columns(table->input, file->fields);
 	bool all = part->file != NULL;
-	DATA_EACH(field, file->fields)
+	DATA_EACH(field, read)
 		all = all && !duck_lake_is_pruned(field) &&
 		      duck_part_has(part, data_text(field, "name"));
 	return all;
@@ -307,7 +364,7 @@ static const struct scan_source *hold_misread(const struct scan *s)
 {
 	bool any = false;
 	DATA_EACH(field, s->first->fields)
-		any |= duck_fallback_misreads(field);
+		any |= has_mark(field, "wide") || has_mark(field, "masked");
 	struct scan_source *holder = any ? duck_source_new(s->group.table->task) : NULL;
 	for (size_t i = 0; holder && i < s->n; i++)
 		duck_fallback_hold(holder, file_at(s, i)->path);
@@ -320,7 +377,7 @@ static struct scan scan_of(const struct duck_lake_group *g, bool may_scan, struc
 		          .lake = json_object_get(g->table->input, "lake"), .sql = sql };
 	s.first = &g->table->files[member(&s, 0)];
 	s.format = s.first->format;
-	s.is_scanned = may_scan && is_scannable(s.first, &g->parts[member(&s, 0)]);
+	s.is_scanned = may_scan && is_scannable(g->table, s.first, &g->parts[member(&s, 0)]);
 	s.is_refuted = !s.is_scanned && is_refuted(s.first);
 	s.holder = s.is_scanned ? NULL : hold_misread(&s);
 	s.names = s.is_scanned ? (struct duck_row_names){ SCAN_VERSION, RPC_ROW_ID }
@@ -335,8 +392,8 @@ void duck_lake_group_add(json_t *groups, const struct duck_table *table,
 	const struct exec_file *f = &table->files[file];
 	_cleanup_json_ json_t *key =
 		json_pack("[O?, O?, O?, b, b, b, o]", f->fields, f->format, f->stored,
-	                  parts[file].deletes != NULL, is_scannable(f, &parts[file]), is_refuted(f),
-	                  data_keys(f->values));
+	                  parts[file].deletes != NULL, is_scannable(table, f, &parts[file]),
+	                  is_refuted(f), data_keys(f->values));
 	autofree char *text = data_json_text(key);
 	if (!json_object_get(groups, text))
 		json_object_set_new(groups, text, json_array());
@@ -349,8 +406,8 @@ int duck_lake_group_rows(const struct duck_lake_group *g, struct buf *sql, struc
 	const struct duck_columns *columns = g->table->columns;
 	(void)buf_adds(sql, sql->len ? " UNION ALL SELECT " : "SELECT ");
 	for (size_t i = 0; i < columns->n; i++) {
-		autofree char *value =
-			value_of(&s, field_by_name(field_kids(s.lake), columns->v[i].name));
+		autofree char *value = column_value(
+			&s, json_array_get(json_object_get(g->table->input, "columns"), i));
 		duck_cast(sql, &columns->v[i], value);
 		(void)buf_adds(sql, " AS ");
 		duck_ident(sql, columns->v[i].name);

@@ -129,11 +129,12 @@ static char *of_stored(const json_t *field, const char *from, struct duck_lake_s
 	                             "id"); /* Iceberg's schema alone decides what a time means */
 	const enum types_kind wanted = types_kind_of(data_text(field, "type"));
 	const bool wide = json_object_get(s.stored, "wide");
-	if (wide && !s.depth)
-		become(&sql, duck_lake_wide(s.stored, sql));
+	const char *bytes = s.depth ? data_get_str(s.stored, "bytes_sql") : from;
+	if (wide && bytes)
+		become(&sql, duck_lake_wide(s.stored, bytes));
 	if (wide && wanted == TYPES_BOOLEAN)
 		become(&sql, xasprintf("CAST(%s AS DOUBLE)", sql));
-	else if (wide && s.depth && wanted != TYPES_DOUBLE && wanted != TYPES_FLOAT)
+	else if (wide && !bytes && wanted != TYPES_DOUBLE && wanted != TYPES_FLOAT)
 		become(&sql,
 		       xasprintf("if(%s IS NULL, NULL::VARCHAR, " DUCK_LAKE_NESTED_WIDE ")", sql));
 	if (json_object_get(s.stored, "int96") && !s.decoded)

@@ -45,8 +45,12 @@ static int check_column(struct duck_task *t, const json_t *input, const json_t *
 {
 	const char *name = data_text(field, "name");
 	bool inferred = data_get_bool(input, "lake.files.inferred", false), integers = false;
+	const json_t *checked = NULL; /* neighbours usually share their fields */
 	DATA_EACH(file, json_object_get(input, "files")) {
 		const json_t *stored = field_by_name(field_kids(file), name);
+		if (stored && stored == checked)
+			continue;
+		checked = stored;
 		if (!stored && field_kids(file) && !data_get_bool(input, "lake.files.fill", false))
 			return err_set(
 				err, -EINVAL,

@@ -25,7 +25,7 @@ static uint32_t rows_per_group(struct scan_parquet *p, size_t row_group)
 {
 	const int64_t rows = p->file->group_rows.v[row_group];
 	int64_t widest = 0, total = 0;
-	for (size_t i = 0; i < p->file->columns.n; i++) {
+	for (size_t i = 0; i < p->file->n_top; i++) {
 		const struct parquet_summary s =
 			parquet_summarize((struct parquet_place){ p->file, i, row_group });
 		const int64_t bytes = s.raw_bytes / rows +

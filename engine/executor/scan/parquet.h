@@ -1,6 +1,6 @@
 /* Parquet files as page sources of the scan.
  *
- * A Parquet file presents itself as a segment. file->segment has its top-level columns, typed as in common/parquet/file.h, and its
+ * A Parquet file presents itself as a segment. file->segment has the columns and members of common/parquet/file.h, and its
  * row groups cut into groups of at most SEGMENT_GROUP_ROWS rows, but no `pages`. A *span* is up to 64 groups of one
  * Parquet row group. The decoded pages of adjacent spans become a cached column (object.h), which later reads prefer.
  * Thread: a file is safe, and a reader belongs to one thread. */

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "engine/common/formats/field_member.h"
 #include "engine/executor/scan/cursor.h"
 #include "engine/executor/scan/nested.h"
 #include "lib/base/fd.h"
@@ -53,10 +54,15 @@ struct comparison {
 static bool ask_duckdb(struct comparison *x)
 {
 	const struct segment_column *column = &x->address.file->segment->columns[x->address.column];
+	autofree char *from = strstr(column->name, FIELD_MEMBER_SEPARATOR)
+	                              ? xasprintf("'%s'", column->name)
+	                              : xasprintf("#%u", x->address.column + 1);
+	for (char *quote = from; (quote = strchr(quote, '\''));)
+		*quote = '"';
 	autofree char *sql =
-		xasprintf("SELECT CAST(%s(#%u)) AS %s) FROM read_parquet('%s')",
-	                  x->type.id == XCHG_TIMESTAMP ? "make_timestamp(epoch_us" : "(",
-	                  x->address.column + 1, column->type, x->address.file->path);
+		xasprintf("SELECT CAST(%s(%s)) AS %s) FROM read_parquet('%s')",
+	                  x->type.id == XCHG_TIMESTAMP ? "make_timestamp(epoch_us" : "(", from,
+	                  column->type, x->address.file->path);
 	_cleanup_(duckdb_destroy_result) duckdb_result result;
 	_cleanup_buf_ struct buf value = BUF_INIT(SEGMENT_PAGE_MAX);
 	if (duckdb_query(con, sql, &result)) {
@@ -215,7 +221,7 @@ static void every_type_matches(void **state)
 		autofree char *path = write_file(select, cases[i][2]);
 		compare_file(path, &o);
 	}
-	assert_int_equal(o.equal, 21 * ARRAY_LEN(cases));
+	assert_int_equal(o.equal, 25 * ARRAY_LEN(cases));
 }
 
 static void a_row_group_has_several_spans(void **state)

@@ -40,10 +40,18 @@ static void set_kept(struct distributor *s, const struct rel *scan, uint64_t mat
 		(matches ? (double)matches : UNSEEN) / (double)s->known[scan->number]->sample_rows;
 }
 
+/* The stored column that is, or contains, this one. */
+static const char *root_of(const struct plan_table *t, const char *column)
+{
+	const json_t *path = plan_column_path(t, column);
+	return path ? data_text(path, "of") : column;
+}
+
 static bool is_absent(const struct distributor *s, const struct rel *scan, const char *column)
 {
 	const struct plan_table *t = s->p->q->scans[scan->number].table;
 	const struct stats_table *known = s->known[scan->number];
+	column = root_of(t, column);
 	for (size_t i = 0; t->lake && known && i < known->n_columns; i++)
 		if (known->columns[i].absent && strcmp(t->columns[i].name, column) == 0)
 			return true;
@@ -53,12 +61,12 @@ static bool is_absent(const struct distributor *s, const struct rel *scan, const
 enum plan_evidence plan_evidence(const struct distributor *s, const struct rel *scan,
                                  const struct rel_expr *condition)
 {
-	const json_t *pruned_by =
-		json_object_get(s->p->q->scans[scan->number].table->lake, "pruned_by");
+	const struct plan_table *t = s->p->q->scans[scan->number].table;
+	const json_t *pruned_by = json_object_get(t->lake, "pruned_by");
 	bool pruned = condition->uses.n > 0, sampled = s->known[scan->number];
 	for (size_t i = 0; i < condition->uses.n; i++) {
 		const char *name = s->q->columns[condition->uses.v[i]].name;
-		pruned &= name && data_has(pruned_by, name);
+		pruned &= name && data_has(pruned_by, root_of(t, name));
 		sampled &= !name || !is_absent(s, scan, name);
 	}
 	return pruned ? PLAN_PRUNED : sampled ? PLAN_SAMPLED : PLAN_UNKNOWN;
@@ -131,9 +139,9 @@ static const char *sample_columns(void *arg, const struct rel *n)
 		const json_t *path = plan_column_path(m->s->p->q->scans[n->number].table, name);
 		if (strcmp(name, RPC_ROW_ID) == 0)
 			(void)buf_adds(&m->table, "CAST(0 AS BIGINT) AS ");
-		if (is_absent(m->s, n, name))
+		if (is_absent(m->s, n, name)) {
 			(void)buf_adds(&m->table, "NULL AS ");
-		if (path) {
+		} else if (path) {
 			(void)buf_adds(&m->table, data_text(path, "before"));
 			buf_add_quoted(&m->table, data_text(path, "of"), '"');
 			(void)buf_addf(&m->table, "%s AS ", data_text(path, "after"));

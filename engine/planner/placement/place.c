@@ -406,6 +406,8 @@ void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wante
 		json_object_set_new(lake, "fields", fields);
 		(void)json_object_del(lake, EXEC_DELETE_LISTS); /* a task gets those of its files */
 		json_object_set_new(input, "lake", lake);
+		if (json_object_set(input, "columns", json_object_get(input, "select")) == 0)
+			json_object_del(input, "select");
 	}
 	if (!t->schema || t->lake)
 		return;

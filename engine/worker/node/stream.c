@@ -9,6 +9,7 @@
 
 #include "engine/common/exec/stream.h"
 #include "engine/worker/node/bypass.h"
+#include "engine/common/formats/field_member.h"
 #include "engine/worker/node/donor.h"
 #include "engine/worker/node/download.h"
 #include "engine/worker/node/readahead.h"
@@ -117,6 +118,7 @@ static bool has_column(const json_t *columns, const char *name)
 void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub)
 {
 	struct node *n = s->ctx->node;
+	_cleanup_json_ json_t *columns = field_member_columns(o->lake, (json_t *)o->columns);
 	bool cached = false;
 	pthread_mutex_lock(&s->lock);
 	struct file *f = map_get(s->by_stub, store_cached_file(stub));
@@ -125,7 +127,7 @@ void node_stream_add(struct node_stream *s, const struct node_object *o, struct 
 		vec_push(&s->files, f);
 		map_put(s->by_stub, store_cached_file(stub), f);
 	}
-	DATA_EACH(column, o->columns) {
+	DATA_EACH(column, columns) {
 		const char *name = data_text(column, "name");
 		if (node_stub_use_column(n->cache, stub, name, s->ctx->id.query))
 			cached = true;

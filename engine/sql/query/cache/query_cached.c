@@ -6,8 +6,28 @@
 #include "engine/scheduler/admit/history.h"
 #include "engine/scheduler/cache/uncached.h"
 #include "lib/data/json.h"
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/common/formats/field_member.h"
 
 enum { POLL_MS = 200 };
+
+/* Workers before 0.4.1 have its feature level, but read no path columns of external tables. Any worker may get a retried task. */
+static bool workers_read_paths(const struct sql_query *q)
+{
+	const struct plan_query *bound = q->attempt.bound;
+	bool members = false;
+	size_t n = 0;
+	for (size_t i = 0; i < bound->n_tables; i++)
+		members |= field_member_any(field_kids(bound->tables[i]->lake));
+	if (!members)
+		return true;
+	autofree struct cluster_node *all =
+		cluster_list(q->cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
+	for (size_t i = 0; i < n; i++)
+		if (all[i].alive && !all[i].delete_lists) /* new in the same release */
+			return false;
+	return true;
+}
 
 int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
 {
@@ -18,6 +38,7 @@ int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
 	                  admit_history_get(cx->server->history, q->statement, &known) &&
 	                  known.work_ms < PLAN_CACHED_MS_MIN;
 	in->cache = on && !fast ? &cx->cache : NULL;
+	in->paths &= workers_read_paths(q);
 	const int rc = plan_make(q->attempt.bound, in, &q->attempt.dag, q->err);
 	if (rc == 0 && fast && q->attempt.dag->cost.scan_rows >= cx->cache.scan_rows)
 		q->attempt.dag->cached.why = "it is as fast without the cache";
