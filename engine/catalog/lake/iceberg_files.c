@@ -289,6 +289,13 @@ static int describe(struct scan *s, const struct lake_entry *e)
 	int rc = lake_add_object(s->t, e->path, e->bytes, e->rows, "", s->to->objects, &more);
 	if (rc < 0)
 		return rc;
+	/* A file has no ETag here, and may have been removed, rewritten and added again. */
+	enum { SNAPSHOT_ID = 1 };
+	struct avro_value added_by;
+	avro_fields(e->whole, (const int[]){ SNAPSHOT_ID }, 1, &added_by);
+	const int64_t snapshot = avro_int(added_by, data_get_int(s->listed, LIST_SNAPSHOT, 0));
+	json_object_set_new(json_array_get(s->to->objects, json_array_size(s->to->objects) - 1),
+	                    "write", json_integer(snapshot & INT64_MAX));
 	/* Files that were imported from Hive lack these columns. */
 	struct avro_items all = avro_items(e->partition);
 	struct avro_value v;

@@ -139,7 +139,7 @@ static void add_object(struct buf *text, const struct plan_table *t, const struc
 		(void)buf_adds(text, ",\"partition\":");
 		data_json_add_int(text, o->partition);
 	}
-	if (merges && write) {
+	if ((merges || t->lake) && write) {
 		(void)buf_adds(text, ",\"write\":");
 		data_json_add_int(text, (int64_t)write);
 	}

@@ -27,7 +27,7 @@ static void add(range_list *all, json_t *merged, struct plan_cached_range one, c
 	if (one.rowset == SIZE_MAX)
 		json_object_setn_new_nocheck(merged, key, sizeof(one.partition),
 		                             json_integer((json_int_t)all->n));
-	one.id = cache_range(0, name);
+	one.id += cache_range(0, name);
 	vec_push(all, one);
 }
 
@@ -79,6 +79,11 @@ static void add_shards(range_list *all, const struct plan_scan *s)
 	}
 }
 
+uint64_t plan_file_version(const struct plan_table *t, size_t object)
+{
+	return t->lake ? t->objects[object].write : 0;
+}
+
 struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
 {
 	const struct plan_table *t = s->table;
@@ -109,7 +114,8 @@ struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n)
 			                         .at = i,
 			                         .rowset = t->merge ? SIZE_MAX : 0 };
 		autofree char *called = object_name(o);
-		one.origin = meta_origin(o->origin, 0, called);
+		one.id = plan_file_version(t, i);
+		one.origin = meta_origin(o->origin, 0, called) + one.id;
 		if (!plan_is_pruned(s, o->partition))
 			add(&all, merged, one, called);
 	}

@@ -37,6 +37,8 @@ struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n);
 void plan_ranges_input(const struct planner *p, const struct plan_scan *s,
                        const struct plan_cached_range *some, size_t n, json_t *input);
 void plan_keep_ranges(struct plan_table *t, const struct plan_cached_range *some, size_t n);
+/* Tells apart Iceberg files of one name; 0 for others. The id of a scan range has it as a summand, and plan_table_rows_id() omits it. */
+uint64_t plan_file_version(const struct plan_table *t, size_t object);
 uint64_t plan_table_rows_id(const struct plan_table *t); /* another when it has other scan ranges */
 uint64_t plan_scan_origin(const struct plan_scan *s);
 

@@ -69,6 +69,8 @@ static void digest(struct rewrite_view *v)
 		const struct plan_scan *s = &v->def->scans[i];
 		const struct plan_table *t = s->table;
 		uint64_t rows = s == v->fact ? 1 : plan_table_rows_id(t);
+		for (size_t k = 0; s != v->fact && k < t->n_objects; k++)
+			v->versions += plan_file_version(t, k);
 		json_t *lake = json_copy(t->lake);
 		(void)json_object_del(lake, "told");
 		(void)json_object_del(lake, "whole_bytes");
@@ -134,7 +136,17 @@ static size_t unit_called(struct rewrite_view *v, json_t *places, const char *ke
 	return v->units.n - 1;
 }
 
-static void assign_ranges(struct rewrite_view *v, json_t *places,
+/* With the ids that earlier releases stored. The versions of files are stored apart. */
+static struct plan_cached_range *fact_ranges(const struct rewrite_view *v, size_t *ret_n)
+{
+	struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, ret_n) : NULL;
+	for (size_t i = 0; ranges && i < *ret_n; i++)
+		ranges[i].id -= plan_file_version(v->fact->table, ranges[i].at);
+	return ranges;
+}
+
+/* versions: gets {id: plan_file_version()}. */
+static void assign_ranges(struct rewrite_view *v, json_t *places, json_t *versions,
                           const struct plan_cached_range *ranges, size_t n)
 {
 	const struct meta_partitions *p = v->fact->table->partitions;
@@ -156,6 +168,11 @@ static void assign_ranges(struct rewrite_view *v, json_t *places,
 		struct rewrite_unit *u = &v->units.v[at];
 		json_object_set_new(u->pieces, word_of(ranges[i].id).text, json_false());
 		u->all += ranges[i].id;
+		const uint64_t version = plan_file_version(v->fact->table, ranges[i].at);
+		u->versions += version;
+		if (version)
+			json_object_set_new(versions, word_of(ranges[i].id).text,
+			                    json_integer((json_int_t)version));
 		u->fact_rows += ranges[i].rows;
 		if (at && (!u->partitions.n ||
 		           u->partitions.v[u->partitions.n - 1] != ranges[i].partition))
@@ -163,14 +180,27 @@ static void assign_ranges(struct rewrite_view *v, json_t *places,
 	}
 }
 
+static bool has_versions(const struct rewrite_view *v, const struct rewrite_unit *u,
+                         const json_t *versions, const json_t *mark)
+{
+	const json_t *read = json_object_get(mark, "read");
+	uint64_t sum = v->versions + (read ? 0 : u->versions);
+	DATA_EACH(id, read)
+		sum += (uint64_t)json_integer_value(
+			json_object_get(versions, json_string_value(id)));
+	return data_get_int(mark, "versions", (int64_t)sum) == (int64_t)sum;
+}
+
 /* Takes its rows out of unclaimed. */
-static void evaluate(const struct rewrite_view *v, struct rewrite_unit *u, json_t *unclaimed)
+static void evaluate(const struct rewrite_view *v, struct rewrite_unit *u, const json_t *versions,
+                     json_t *unclaimed)
 {
 	autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", u->key);
 	_cleanup_json_ json_t *mark = NULL;
 	bool right = data_json_parse(str_of(ast_str(v->properties, name)), &mark, NULL) == 0 &&
 	             !v->unsteady && data_get_int(mark, "of", 0) == v->of &&
-	             data_get_int(mark, "uuids", v->uuids) == v->uuids;
+	             data_get_int(mark, "uuids", v->uuids) == v->uuids &&
+	             has_versions(v, u, versions, mark);
 	DATA_EACH(row, data_get(mark, "rows"))
 		right &= json_object_del(unclaimed, json_string_value(row)) == 0 &&
 		         json_object_set_new(u->rows, json_string_value(row), json_true()) == 0;
@@ -205,18 +235,18 @@ void rewrite_compare(struct rewrite_view *v)
 {
 	size_t n = 0;
 	_cleanup_json_ json_t *unclaimed = json_object(), *names = plan_file_names(v->stored),
-			      *places = json_object();
+			      *places = json_object(), *versions = json_object();
 	v->unsteady |= (rewrite_holds(v->def->node) & REWRITE_VOLATILE) != 0;
 	v->why = find_fact(v);
 	digest(v);
 	(void)unit_called(v, places, "");
-	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
+	autofree struct plan_cached_range *ranges = fact_ranges(v, &n);
 	if (v->fact)
-		assign_ranges(v, places, ranges, n);
+		assign_ranges(v, places, versions, ranges, n);
 	DATA_EACH(name, names)
 		json_object_set_new(unclaimed, json_string_value(name), json_true());
 	for (size_t i = 0; i < v->units.n; i++)
-		evaluate(v, &v->units.v[i], unclaimed);
+		evaluate(v, &v->units.v[i], versions, unclaimed);
 	if (json_object_size(unclaimed))
 		v->units.v[0].state = REWRITE_STALE;
 	json_object_update(v->units.v[0].rows, unclaimed);
@@ -250,7 +280,7 @@ void rewrite_narrow(struct rewrite_view *v)
 {
 	_cleanup_json_ json_t *tail = lacking(v), *right = json_object();
 	size_t n = 0, kept = 0;
-	autofree struct plan_cached_range *ranges = v->fact ? plan_ranges(v->fact, &n) : NULL;
+	autofree struct plan_cached_range *ranges = fact_ranges(v, &n);
 	for (size_t i = 0; i < n; i++)
 		if (json_object_get(tail, word_of(ranges[i].id).text))
 			ranges[kept++] = ranges[i];
@@ -311,6 +341,9 @@ static json_t *state_of(const struct rewrite_view *v, const struct rewrite_unit 
 		json_object_size(u->pieces) > REWRITE_RANGES_MAX ? NULL : data_keys(u->pieces));
 	if (v->uuids)
 		json_object_set_new(mark, "uuids", json_integer(v->uuids));
+	if (v->versions + u->versions)
+		json_object_set_new(mark, "versions",
+		                    json_integer((json_int_t)(v->versions + u->versions)));
 	autofree char *text = data_json_text(mark);
 	return json_string(text);
 }

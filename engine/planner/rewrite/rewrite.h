@@ -2,7 +2,8 @@
  *
  * A view's rows come in units, each made of some partitions of its largest table (the fact) and replaced alone. A unit's bookmark is
  * a property of the view that is committed with the rows: {of: digest of the query and the other tables, all: digest of the pieces,
- * read: [their ids], rows: [the view's own pieces], uuids: digest of its Iceberg tables' UUIDs, which 0.3.4 omits}.
+ * read: [their ids], rows: [the view's own pieces], uuids: digest of its Iceberg tables' UUIDs, which 0.3.4 omits,
+ * versions: the sum of plan_file_version() of all files that were read, which 0.4.0 omits}.
  * Pieces never change, so nothing has to invalidate a bookmark.
  * Thread: one owner. Limits: of a unit with over REWRITE_RANGES_MAX pieces it is known only whether it is fresh. */
 #ifndef ROOST_ENGINE_REWRITE_REWRITE_H
@@ -19,7 +20,7 @@ struct rewrite_unit {
 	enum { REWRITE_STALE, REWRITE_BEHIND /* pieces were only added */, REWRITE_FRESH } state;
 	json_t *pieces; /* {id: whether the view has it} */
 	json_t *rows;   /* {name: true} */
-	uint64_t all;
+	uint64_t all, versions;
 	int64_t fact_rows;
 	VEC(int64_t) partitions; /* of the fact */
 	json_t *written;         /* NULL unless it is in the batch: [name…] of its new files */
@@ -36,6 +37,7 @@ struct rewrite_view {
 	const char *why;        /* it answers no query; or NULL */
 	struct plan_scan *fact; /* or NULL */
 	json_int_t of, uuids;
+	uint64_t versions; /* of the tables other than the fact */
 	VEC(struct rewrite_unit) units;
 	json_t *batch;     /* rewrite_batch_choose()'s: {label: index of a unit} */
 	json_t *labelling; /* and how it reads the label of a data file */

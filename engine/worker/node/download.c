@@ -41,6 +41,10 @@ int node_download_init(struct node_download *d, struct node_ctx *c, const struct
 	int rc = o->s3 ? 0 : node_lake_target(o, &d->lake_s3, err);
 	if (rc < 0)
 		return rc;
+	char snapshot[24] = "";
+	const int64_t write = o->lake ? data_get_int(o->object, "write", 0) : 0;
+	if (write)
+		(void)snprintf(snapshot, sizeof(snapshot), "@%" PRIx64, write);
 	/* The last line keeps these files from releases that would read them without their checksums. */
 	const char *const parts[] = { d->key,
 		                      "\n",
@@ -50,6 +54,7 @@ int node_download_init(struct node_download *d, struct node_ctx *c, const struct
 		                      d->s3->bucket,
 		                      "\n",
 		                      d->known.etag,
+		                      snapshot,
 		                      "\nblocks" };
 	size_t bytes = 1;
 	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
