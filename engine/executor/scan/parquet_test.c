@@ -214,7 +214,7 @@ static void every_type_matches(void **state)
 			"* 1000000::BIGINT) AS t, t::TIMESTAMP_MS, t::TIMESTAMP_NS, "
 			"repeat('é' || n, k %% 4) AS s, encode(s), [k, NULL, k][:k %% 4] AS l, "
 			"if(k %% 5 = 1, NULL, {a: s, b: [l, [], NULL][:k %% 5], c: MAP {'d': d, "
-			"'e': -1}, w: w}) "
+			"'e': -1}, w: w}) AS m "
 			"FROM (SELECT (%s)::UBIGINT AS u, (u // 2)::BIGINT * if(u %% 2 = 0, 1, -1) "
 			"AS n FROM range(%s) r(i))",
 			cases[i][0], cases[i][1]);
