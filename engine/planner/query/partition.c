@@ -127,7 +127,61 @@ static bool matches_old_parser(const struct plan_scan *s, const json_t *node, co
 	       data_get_int(stored, "digest", -1) == plan_row_digest(s, old);
 }
 
-/* early: unless its text stays NULL, the bounds tell nothing about a partition in which this condition may hold. */
+struct old_fields {
+	const char *column;
+	bool extracts, found; /* written as extract(HOUR FROM s), not as hour(s) */
+};
+
+static bool is_field_of_time(const json_t *e)
+{
+	while (data_is(e, "function_name", "%") || data_is(e, "function_name", "//"))
+		e = ast_argument(e, 0);
+	return data_is(e, "function_name", "abs") &&
+	       data_is(ast_argument(e, 0), "function_name", "roost_duration_micros");
+}
+
+/* Undoes take_field() of bind/typed_time.c. */
+static int use_old_field(void *arg, json_t *node, struct err *err)
+{
+	struct old_fields *old = arg;
+	(void)err;
+	json_t *part = data_get(node, "children.1"), *time = ast_argument(part, 1);
+	const char *unit = plan_constant(ast_argument(part, 0), "STRING");
+	if (!data_is(node, "type", "OPERATOR_COALESCE") || !unit ||
+	    !is_field_of_time(data_get(node, "children.0")) ||
+	    !data_is(ast_argument(time, 0), "column_names.1", old->column))
+		return 0;
+	old->found = true;
+	plan_become(node,
+	            old->extracts ? json_incref(part) : ast_new_call1(unit, json_incref(time)));
+	return 0;
+}
+
+/* Before 0.4.1, hour(), minute() and second() read every string as a DATETIME. */
+static bool matches_old_fields(const struct plan_scan *s, const json_t *node, const json_t *stored)
+{
+	for (int extracts = 0; extracts < 2; extracts++) {
+		_cleanup_json_ json_t *copy = ast_expanded(node);
+		struct old_fields old = { data_text(stored, "of.0"), extracts, false };
+		(void)ast_walk(copy, use_old_field, &old, NULL);
+		if (!old.found || data_get_int(stored, "digest", -1) == plan_row_digest(s, copy))
+			return old.found;
+	}
+	return false;
+}
+
+/* Whether all strings of the partition's column start with one year, so that none is a TIME. */
+static bool has_only_dates(const struct meta_partitions *p, size_t partition, size_t column)
+{
+	const json_t *bounds = meta_partition_bounds(p, partition, column);
+	const char *least = data_text(bounds, "0");
+	const size_t digits = strspn(least, "0123456789");
+	return digits && (least[digits] == '-' || least[digits] == '/') &&
+	       strncmp(least, data_text(bounds, "1"), digits + 1) == 0;
+}
+
+/* early: unless its text stays NULL, the bounds tell nothing about a partition in which this condition may hold; with `source`,
+ * about one whose column may hold a TIME. */
 static bool is_element(const struct plan_scan *s, const json_t *node, struct meta_condition *ret,
                        struct meta_condition *early)
 {
@@ -141,10 +195,15 @@ static bool is_element(const struct plan_scan *s, const json_t *node, struct met
 		    (plain ? strcasecmp(ast_str(c, "name"), name) != 0 : !e))
 			continue;
 		if (!plain && !plan_is_partition_digest(s->table, c_at, plan_row_digest(s, node))) {
-			if (!matches_old_parser(s, node, e))
+			if (matches_old_parser(s, node, e))
+				*early = (struct meta_condition){ c_at, ast_str(e, "type"),
+					                          .op = META_LESS,
+					                          .text = "0100-01-01" };
+			else if (matches_old_fields(s, node, e))
+				*early =
+					(struct meta_condition){ c_at, .text = "", .source = true };
+			else
 				continue;
-			*early = (struct meta_condition){ c_at, ast_str(e, "type"), .op = META_LESS,
-				                          .text = "0100-01-01" };
 		}
 		ret->column = c_at;
 		ret->source = plain && e;
@@ -189,6 +248,8 @@ static bool find_column(const struct plan_scan *s, const json_t *node, struct me
 static bool may_be_early(const struct meta_partitions *p, size_t partition,
                          const struct meta_condition *early)
 {
+	if (early->source)
+		return !has_only_dates(p, partition, early->column);
 	return early->text && meta_partition_judge(p, partition, early) != META_NO_ROW;
 }
 
