@@ -1,6 +1,7 @@
 /* Warnings about constants that cannot be converted. They become NULL, as in StarRocks, so a filter silently matches nothing. */
 #include <string.h>
 
+#include "engine/common/types/calendar.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -41,10 +42,29 @@ static int stop_at_argument(void *arg, json_t *node, struct err *err)
 	return -ast_is(node, "ARGUMENT");
 }
 
+/* date_format(now(), '%Y-%m-01') is common in filters, and its format proves that it gives a date. */
+static bool formats_date(const json_t *e)
+{
+	const char *format = data_is(e, "function_name", "roost_format")
+	                             ? plan_constant(ast_argument(e, 1), "STRING")
+	                             : NULL;
+	/* The shortest month, and the greatest value of each field. */
+	static const char *const samples[] = { "2023-02-01", "2023-12-31 23:59:59" };
+	for (size_t i = 0; format && i < ARRAY_LEN(samples); i++) {
+		_cleanup_buf_ struct buf text = BUF_INIT(QUOTED_MAX);
+		int64_t micros = 0;
+		(void)types_time_of(str_of(samples[i]), &micros);
+		types_format(micros, str_of(format), &text);
+		if (text.overflow || !types_time_of(buf_str(&text), &micros))
+			return false;
+	}
+	return format != NULL;
+}
+
 /* The text of a constant expression, malloc'd; NULL for any other. Each costs a call of the FE's executor. */
 static char *computed(struct typed *t, json_t *e)
 {
-	if (!t->catalog->compute || t->computed == COMPUTED_MAX ||
+	if (!t->catalog->compute || t->computed == COMPUTED_MAX || formats_date(e) ||
 	    ast_walk(e, stop_at_variable, &(int){ 0 }, NULL) < 0 ||
 	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0))
 		return NULL;
