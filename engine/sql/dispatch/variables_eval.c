@@ -70,7 +70,9 @@ static char *literal_of(enum sql_type type, const char *text, size_t len)
 int sql_variables_eval(struct sql_session *s, const char *expression, char **ret_text,
                        char **ret_literal, struct err *err)
 {
-	autofree char *sql = xasprintf("SELECT %s", expression);
+	autofree char *sql =
+		xasprintf("SELECT %s%s", expression,
+	                  sql_session_int(s, "sql_select_limit", 1) ? "" : "\nLIMIT 1");
 	struct taken t = { .sink = { .columns = on_columns, .row = on_row, .done = on_done } };
 	const struct sql_statement st = { .kind = SQL_STATEMENT_QUERY, .query = str_of(sql) };
 	int rc = sql_run_query(s, &st, &t.sink, err);
