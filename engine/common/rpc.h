@@ -218,6 +218,7 @@ enum rpc_cause {
 	RPC_CAUSE_SNAPSHOT,      /* it has expired, or cannot show a table */
 	RPC_CAUSE_STALE_BINDING, /* sql/session/binding.h */
 	RPC_CAUSE_LOAN_FAILED,   /* the query failed on BEs that it ran on in place of CNs */
+	RPC_CAUSE_NARROW_COLUMN, /* of a recursive CTE: a value may not have fitted it */
 	RPC_CAUSE_TIMEOUT,       /* of a background job's statement */
 	RPC_CAUSE_UNKNOWN, /* a background job's error has neither a cause nor a specific number */
 	RPC_CAUSES
@@ -226,7 +227,8 @@ enum rpc_cause {
 /* The cause that a detail refines. */
 static inline enum rpc_cause rpc_general_cause(enum rpc_cause cause)
 {
-	if (cause == RPC_CAUSE_INTEGER_OVERFLOW || cause == RPC_CAUSE_DECIMAL_OVERFLOW)
+	if (cause == RPC_CAUSE_INTEGER_OVERFLOW || cause == RPC_CAUSE_DECIMAL_OVERFLOW ||
+	    cause == RPC_CAUSE_NARROW_COLUMN)
 		return RPC_CAUSE_OVERFLOW;
 	return cause == RPC_CAUSE_RAISED ? RPC_CAUSE_NONE : cause;
 }

@@ -316,6 +316,32 @@ def test_partition_expressions_with_date_arithmetic_prune_after_an_upgrade():
 
 
 @pytest.mark.long("faults")
+def test_definitions_with_corrected_expressions_work_after_an_upgrade():
+    fields = ["hour(s)", "extract(HOUR FROM s)", "minute(s) DIV 2"]
+    gross = "gross DECIMAL(22, 2) AS a * r * (1 + round(p, 2) / 100)"
+    with Mixed(release("1a3cc7bb"), fes=1, be=1) as e:
+        e.sql("CREATE DATABASE d")
+        for i, field in enumerate(fields):
+            e.sql(f"CREATE TABLE d.t{i} (k INT, s VARCHAR(30)) PARTITION BY ({field})")
+            e.sql(f"INSERT INTO d.t{i} VALUES (1, '08:16:12'), (2, '2026-01-01 08:16:00'), (3, '2026-01-01 09:30:00')")
+        e.sql(f"CREATE TABLE d.g (a DECIMAL(19, 4), r DECIMAL(20, 10), p DECIMAL(9, 6), {gross})")
+        e.sql("CREATE MATERIALIZED VIEW d.due REFRESH MANUAL AS WITH RECURSIVE r (n, day) AS (SELECT 1, DATE '2026-01-31' FROM d.g UNION ALL "
+              "SELECT n + 1, date_format(day + INTERVAL 1 MONTH, '%Y-%m-01') FROM r WHERE n < 2) SELECT n, day FROM r")
+        for name in "be0", "fe":
+            e.switch(name, BUILD)
+        for i, field in enumerate(fields):
+            query = f"SELECT k FROM d.t{i} WHERE {field} = 8 ORDER BY k"
+            assert "partitions=2/3" in str(e.sql(f"EXPLAIN {query}")), query
+            assert e.sql(query) == ((1,), (2,))
+        e.sql("INSERT INTO d.g VALUES (100, 2, 10)")
+        e.sql("REFRESH MATERIALIZED VIEW d.due WITH SYNC MODE")
+        assert e.sql("SELECT day FROM d.due WHERE n = 2") == (("2026-02-01",),)
+        e.sql(f"ALTER TABLE d.g MODIFY COLUMN {gross}")
+        e.sql("INSERT INTO d.g VALUES (2e9, 90000, 10)")
+        assert e.sql("SELECT gross FROM d.g ORDER BY 1") == ((220,), (198 * 10**12,))
+
+
+@pytest.mark.long("faults")
 def test_a_generated_column_with_date_arithmetic_is_checked_after_an_upgrade():
     with Mixed(release("1a3cc7bb"), fes=1, be=1) as e:
         e.sql("CREATE DATABASE d")

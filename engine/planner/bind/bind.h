@@ -36,6 +36,10 @@ enum {
 	BIND_WIDENS_INTEGERS = 2, /* abs() of a BIGINT and arithmetic on floor() get 128 bits */
 	BIND_WIDENS_DECIMALS = 4, /* narrowed decimals get their full precision */
 	BIND_UNCHECKED = BIND_WRAPS | BIND_WIDENS_INTEGERS | BIND_WIDENS_DECIMALS,
+	/* For recursive columns that keep the type of their first part: */
+	BIND_WIDENS_CASTS = 8,   /* numbers get more integer digits, which changes no value */
+	BIND_KEEPS_STRINGS = 16, /* strings are not converted */
+	BIND_IGNORES_CASTS = 32, /* the common type, as in a UNION */
 };
 
 struct bind_catalog { /* where tables come from */

@@ -1,14 +1,17 @@
 /* The columns of a recursive CTE take the common type of both parts. The types of the recursive part depend on the columns' own, so
  * copies of it are bound until nothing changes. docs/reference/select.md has the rules. */
+#include <ctype.h>
 #include <string.h>
 
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/decimal256.h"
+#include "engine/common/types/names.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/definition.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
@@ -25,7 +28,8 @@ struct column {
 	struct types_type first; /* in the first part */
 	bool is_cast;            /* there */
 	bool is_rounded;         /* each iteration would add decimal places */
-	bool is_forced;          /* it keeps a type that may not hold the recursive part's values */
+	bool is_forced;          /* it keeps a type that may drop a fraction or a time of day */
+	bool is_narrow;          /* a value that does not fit makes the statement run again */
 	int changes, scale_changes;
 };
 
@@ -39,6 +43,11 @@ struct recursion {
 static int larger(int a, int b)
 {
 	return a > b ? a : b;
+}
+
+static bool is_number(struct types_type type)
+{
+	return types_is_numeric(type) || types_is_decimal(type);
 }
 
 static enum types_kind column_kind(const struct typed *t, const json_t *e)
@@ -175,6 +184,11 @@ static bool is_calendar(struct search *s, json_t *e)
 		_cleanup_json_ json_t *body = ast_expanded(e);
 		return all_values(s, body);
 	}
+	if (strcmp(name, "roost_slice") == 0)
+		return bind_is_one_of(data_text(ast_argument(e, 2), "literal.text"),
+		                      "years quarters months weeks days");
+	if (bind_is_one_of(name, "left substr substring roost_substring"))
+		return all_values(s, ast_argument(e, 0));
 	bool all = bind_is_one_of(name, "+ - || min max date_trunc roost_moment roost_time "
 	                                "roost_time_text roost_format");
 	for (size_t i = 0; all && i < ast_arg_count(e); i++)
@@ -202,6 +216,14 @@ static bool adds_no_hours(struct search *s, json_t *e)
 	return !is_derived(s, e) && ast_walk(e, stop_at_clock_interval, NULL, NULL) == 0;
 }
 
+/* T and Z are parts of a timestamp. */
+static bool is_word(const json_t *e)
+{
+	const char *text = plan_constant(e, "STRING");
+	return text && isalpha((unsigned char)*text) &&
+	       (!strchr("TZ", *text) || isalpha((unsigned char)text[1]));
+}
+
 /* False for a word such as 'open', and for a path, which is the column itself with more text. e is as it was written. */
 static bool may_convert(struct search *s, json_t *e)
 {
@@ -209,13 +231,13 @@ static bool may_convert(struct search *s, json_t *e)
 	autofree char *own = xasprintf("c%zu", s->column);
 	const struct plan_function *f = plan_function_of(e);
 	if (text)
-		return strpbrk(text, "0123456789") != NULL;
+		return strpbrk(text, "0123456789") && !is_word(e);
 	bool all = !is_derived(s, e);
 	for (size_t i = 0;
 	     f && bind_is_one_of(f->name, "concat concat_ws ||") && i < ast_arg_count(e); i++) {
 		json_t *piece = ast_argument(e, i);
 		piece = ast_is(piece, "CAST") ? data_get(piece, "child") : piece;
-		all = all && !data_is(piece, "column_names.1", own) &&
+		all = all && !is_word(piece) && !data_is(piece, "column_names.1", own) &&
 		      (!ast_arg_count(piece) || all_values(s, piece));
 	}
 	return all;
@@ -241,30 +263,46 @@ static bool holds(const struct recursion *r, json_t *part, size_t column,
 	return all_outputs(&(struct search){ r->t, part, accepts, 0, column }, part, column);
 }
 
+/* Whether the CAST of the first part, to `type`, also applies to values of another type that is no string. */
+static bool cast_applies(unsigned overflow, struct types_type type, struct types_type given)
+{
+	if (overflow & BIND_IGNORES_CASTS)
+		return types_is_decimal(type) && types_is_decimal(given);
+	if (type.nested && given.nested)
+		return !types_holds(given.nested, TYPES_VARCHAR);
+	if (types_is_integer(type) && types_is_integer(given))
+		return !(overflow & BIND_WIDENS_CASTS);
+	return is_number(type) && is_number(given);
+}
+
 /* Whether the column keeps its type although the recursive part has a larger one. Otherwise it must hold *given. */
 static bool stays(const struct recursion *r, json_t *bound, size_t i, struct types_type *given)
 {
 	struct column *c = &r->columns[i];
 	const struct types_type type = r->row->v[i];
+	const unsigned overflow = r->t->catalog->overflow;
 	const bool text = given->kind == TYPES_VARCHAR && type.kind != TYPES_VARCHAR;
-	c->is_forced = false;
-	if (text && !holds(r, r->part, i, may_convert))
+	c->is_forced = c->is_narrow = false;
+	if (text && (overflow & BIND_KEEPS_STRINGS || !holds(r, r->part, i, may_convert)))
 		return false;
 	if (type.kind == TYPES_DATE && (text || given->kind == TYPES_DATETIME)) {
 		*given = types_of(TYPES_DATETIME);
+		c->is_narrow = text;
 		if (holds(r, bound, i, is_calendar))
 			return true;
 		/* A DATE that advances by hours would never reach its end. */
 		c->is_forced = (text || c->is_cast) && holds(r, bound, i, adds_no_hours);
 		return c->is_forced;
 	}
-	if (c->is_cast || (text && (type.kind == TYPES_DATETIME || types_has_time(type)))) {
-		c->is_forced = text || (types_is_integer(type) && !types_is_integer(*given) &&
-		                        types_is_numeric(*given));
+	if ((type.kind == TYPES_INT || type.kind == TYPES_BOOLEAN) && types_is_integer(*given) &&
+	    holds(r, r->part, i, type.kind == TYPES_INT ? is_counter : is_flag))
 		return true;
-	}
-	return (type.kind == TYPES_INT || type.kind == TYPES_BOOLEAN) && types_is_integer(*given) &&
-	       holds(r, r->part, i, type.kind == TYPES_INT ? is_counter : is_flag);
+	c->is_narrow = text ? c->is_cast || type.kind == TYPES_DATETIME || types_has_time(type)
+	                    : c->is_cast && !types_equal(type, *given) &&
+	                               cast_applies(overflow, type, *given);
+	c->is_forced =
+		c->is_narrow && (text || (types_is_integer(type) && !types_is_integer(*given)));
+	return c->is_narrow;
 }
 
 /* == types =================================================================================================== */
@@ -277,6 +315,17 @@ static struct types_type widest(bool wide, int scale)
 		type.origin.digits = TYPES_ORDINARY_DIGITS;
 	type.origin.extended = true; /* its added places must not make a product overflow */
 	return type;
+}
+
+/* The type of a narrow column, with more integer digits once a value has not fitted. */
+static struct types_type with_digits(unsigned overflow, struct types_type type)
+{
+	if (!(overflow & BIND_WIDENS_CASTS))
+		return type;
+	if (types_is_decimal(type))
+		return widest(type.kind == TYPES_DECIMAL256 || overflow & BIND_IGNORES_CASTS,
+		              type.scale);
+	return types_is_integer(type) && type.kind < TYPES_BIGINT ? types_of(TYPES_BIGINT) : type;
 }
 
 static struct types_type start_type(const struct column *c)
@@ -331,9 +380,12 @@ static bool widen(const struct recursion *r, json_t *bound, const struct typed_r
 		struct column *c = &r->columns[i];
 		const struct types_type type = r->row->v[i];
 		struct types_type other = given->v[i];
-		if (c->is_rounded || c->changes == CHANGES_MAX || stays(r, bound, i, &other))
+		if (c->is_rounded || c->changes == CHANGES_MAX)
 			continue;
-		r->row->v[i] = next_type(r->t, c, type, other);
+		if (!stays(r, bound, i, &other))
+			r->row->v[i] = next_type(r->t, c, type, other);
+		else if (c->is_narrow)
+			r->row->v[i] = with_digits(r->t->catalog->overflow, type);
 		c->changes += !types_equal(type, r->row->v[i]);
 		changed |= !types_equal(type, r->row->v[i]);
 		rounded |= c->is_rounded;
@@ -388,7 +440,13 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 {
 	const struct types_type type = r->row->v[i];
 	autofree char *name = bind_typed_shown(type), *message = NULL;
-	if (r->columns[i].is_forced)
+	const struct column *c = &r->columns[i];
+	if (r->t->catalog->overflow & BIND_KEEPS_STRINGS && type.kind != c->first.kind &&
+	    (c->is_cast || type.kind == TYPES_VARCHAR))
+		message = xasprintf("Column %zu of a recursive query is a %s, because some values "
+		                    "of the query do not fit the types of its first part",
+		                    i + 1, name);
+	else if (c->is_forced)
 		message =
 			xasprintf("Column %zu of a recursive query is converted to %s, the type of "
 		                  "its first part; use CAST there to choose another type",
@@ -403,6 +461,22 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 		bind_typed_add_warning(r->t, message);
 }
 
+/* The string e fails if its conversion would give NULL, or guess a century. */
+static void check_string(json_t *e, struct types_type type)
+{
+	json_t *text = ast_new_parameter("__text"), *value = json_deep_copy(text);
+	plan_convert(value, types_of(TYPES_VARCHAR), type);
+	json_t *checked = sql_macro(
+		"(s, v, start) -> CASE WHEN trim(s) <> '' AND (v IS NULL OR NOT regexp_matches(s, "
+		"start)) "
+		"THEN error('A string does not fit its column of a recursive query') ELSE s END",
+		json_pack("[o,o,o]", text, value,
+	                  ast_new_string(types_is_time(type) ? "^ *[0-9]{4}" : "")));
+	plan_become(e, sql_macro("(x, f) -> list_extract(list_transform([x], f), 1)",
+	                         json_pack("[o,o]", ast_alias(json_copy(e), ""),
+	                                   ast_new_lambda("__text", checked))));
+}
+
 static void convert_recursive(const struct recursion *r, const struct typed_row *given)
 {
 	for (size_t i = 0; i < given->n; i++) {
@@ -412,7 +486,22 @@ static void convert_recursive(const struct recursion *r, const struct typed_row 
 				json_array_get(bind_typed_outputs(r->t, r->part, given->n), i));
 			given->v[i] = type;
 		}
+		if (r->columns[i].is_narrow) {
+			r->t->q->may_wrap = r->t->q->has_narrow_column = true;
+			if (given->v[i].kind == TYPES_VARCHAR)
+				check_string(
+					json_array_get(bind_typed_outputs(r->t, r->part, given->n),
+				                       i),
+					type);
+		}
 		warn_of_loss(r, i, given->v[i]);
+		if (types_is_integer(type) && given->v[i].kind == TYPES_DECIMAL256) {
+			const struct types_type whole = types_decimal(TYPES_DECIMAL_MAX, 0);
+			bind_typed_merge(
+				json_array_get(bind_typed_outputs(r->t, r->part, given->n), i),
+				TYPES_ONE_COLUMN, given->v[i], whole);
+			given->v[i] = whole;
+		}
 		/* DuckDB's own cast rounds, and fails on an overflow, where ours would give NULL. */
 		if (types_is_exact(type) && types_is_numeric(given->v[i]) &&
 		    !bind_typed_needs_cast(given->v[i], type))
@@ -436,7 +525,7 @@ int bind_typed_recursive(struct typed *t, json_t *node, struct typed_row *ret)
 		columns[i].first = ret->v[i];
 		columns[i].is_cast =
 			json_is_true(json_array_get(json_object_get(node, BIND_CASTS), i));
-		if (types_is_numeric(ret->v[i]))
+		if (types_is_numeric(ret->v[i]) && holds(&r, r.part, i, may_convert))
 			(void)holds(&r, r.part, i, unquote);
 	}
 	(void)json_object_del(node, BIND_CASTS);

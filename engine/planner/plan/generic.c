@@ -258,6 +258,7 @@ static struct coord_dag *dag_of(const struct plan_generic *g, struct planner *p,
 {
 	struct coord_dag *d = p->dag = coord_dag_single(&p->in->nodes[node], g->output);
 	d->may_stream = !g->query->may_wrap;
+	d->has_narrow_column = g->query->has_narrow_column;
 	plan_cost_scans(p->q, &d->cost);
 	for (const struct plan_scan *s = p->q->scans; s < p->q->scans + p->q->n_scans; s++) {
 		json_t *input = plan_scan_input(p, s, NULL, node);

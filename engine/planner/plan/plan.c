@@ -156,6 +156,7 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 	struct planner p = { .q = q, .in = in, .dag = dag, .s3 = s3, .err = err };
 	dag->oversized = in->n_oversized ? in->oversized[in->n_oversized - 1].rows : 0;
 	dag->may_stream = !q->may_wrap;
+	dag->has_narrow_column = q->has_narrow_column;
 	dag->n_nodes = in->n_nodes;
 	dag->nodes = xcalloc(in->n_nodes + 1, sizeof(*dag->nodes));
 	if (in->n_nodes)

@@ -2,6 +2,7 @@
 
 #include "engine/cluster/nodes/cluster.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/planner/bind/bind.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/ddl/headroom.h"
@@ -405,15 +406,21 @@ static int create_and_fill(struct sql_session *s, const struct sql_statement *st
 static void start_again_if_wider(struct sql_binding *b, struct sql_query_context cx,
                                  struct str query, const json_t *columns, const struct err *why)
 {
-	_cleanup_json_ json_t *full = NULL;
-	if (!b || b->encloses || b->history.overflow == cx.overflow)
-		return;
-	cx.overflow = b->history.overflow;
-	if (sql_query_describe(&cx, query, NULL, NULL, &full, NULL, &(struct err)ERR_INIT) < 0 ||
-	    json_equal(columns, full))
-		return;
-	b->stale = true;
-	b->why = *why;
+	/* Later retries may have failed only on the table's columns, so the first that changes these counts. */
+	static const unsigned steps[] = { BIND_UNCHECKED | BIND_WIDENS_CASTS, BIND_KEEPS_STRINGS,
+		                          BIND_IGNORES_CASTS };
+	for (size_t i = 0;
+	     b && !b->encloses && b->history.overflow != cx.overflow && i < ARRAY_LEN(steps); i++) {
+		_cleanup_json_ json_t *full = NULL;
+		cx.overflow |= b->history.overflow & steps[i];
+		if (sql_query_describe(&cx, query, NULL, NULL, &full, NULL, &(struct err)ERR_INIT) <
+		            0 ||
+		    json_equal(columns, full))
+			continue;
+		b->history.overflow = cx.overflow;
+		b->stale = true;
+		b->why = *why;
+	}
 }
 
 /* AS: others see the table complete or not at all. A materialized view may be empty, and level 11 has no hidden tables. */

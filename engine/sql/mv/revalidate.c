@@ -28,8 +28,12 @@ static bool can_store(struct types_type from, struct types_type to)
 
 static bool can_round(struct types_type from, struct types_type to)
 {
-	return (from.nested && to.nested) || ((types_is_numeric(from) || types_is_decimal(from)) &&
-	                                      (types_is_numeric(to) || types_is_decimal(to)));
+	/* In 0.3 and 0.4.0, a recursive column that continued with strings was a string. */
+	if (to.kind == TYPES_VARCHAR)
+		return types_is_time(from) || types_is_numeric(from) || types_is_decimal(from);
+	return (from.nested && to.nested) || (types_is_time(from) && types_is_time(to)) ||
+	       ((types_is_numeric(from) || types_is_decimal(from)) &&
+	        (types_is_numeric(to) || types_is_decimal(to)));
 }
 
 /* same_inputs: only an upgrade can have changed a type, and the view goes on rounding as it did before. Returns 1 if so. */

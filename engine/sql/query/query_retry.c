@@ -63,7 +63,7 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 		return rc == COORD_OVERSIZED           ? RPC_CAUSE_BROADCAST
 		       : admit_has_borrowed(q->ticket) ? RPC_CAUSE_LOAN_FAILED
 		                                       : RPC_CAUSE_NODE_LOST;
-	const enum rpc_cause cause = sql_retry_cause(rc, q->cx->binding, q->err);
+	enum rpc_cause cause = sql_retry_cause(rc, q->cx->binding, q->err);
 	if (may_blame_loan(q, rc, cause))
 		return RPC_CAUSE_LOAN_FAILED;
 	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
@@ -72,6 +72,10 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 	const bool wraps = cause == RPC_CAUSE_INTEGER_OVERFLOW && !(q->retry.overflow & BIND_WRAPS);
 	if (!wraps && q->attempt.run_failed && may_blame_plan(q, cause))
 		return RPC_CAUSE_REJECTED_PLAN;
+	/* A failed conversion does not name its column. */
+	if (q->attempt.run_failed && q->attempt.dag->has_narrow_column &&
+	    !sql_retry_allows(&q->retry, cause))
+		q->err->cause = cause = RPC_CAUSE_NARROW_COLUMN;
 	/* An overflow changes an unload's columns, so its own scope retries. */
 	return data_get(q->output, "unload") && sql_retry_allows(&q->retry, cause) ? RPC_CAUSE_NONE
 	                                                                           : cause;
