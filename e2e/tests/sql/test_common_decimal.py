@@ -224,6 +224,8 @@ def test_quotients_keep_their_digits(e):
     ("ordinary", "coalesce(amount, 0.001) v FROM d.t", (AMOUNT,), 0),
     ("huge", "coalesce(amount, 0.001) v FROM d.huge", (10**36 - 1,), 1),
     ("declared", "CAST(amount AS DECIMAL(50, 20)) v FROM d.t", (AMOUNT,), 0),
+    ("recursive", "v FROM (WITH RECURSIVE r (k, v) AS (SELECT 0, CAST(1 AS DECIMAL(3, 1)) UNION ALL "
+     "SELECT k + 1, v + 500 FROM r WHERE k < 1) SELECT * FROM r) x", (501,), 0),
     ("places", "k, CAST(-amount AS DECIMAL(76, 40)) v, CAST(NULL AS DECIMAL(50, 2)) w FROM d.t", (1, -AMOUNT, None), 1),
     ("beyond", "CAST(amount AS DECIMAL(50, 2)) v, CAST(amount AS DECIMAL(50, 2)) + 0.001 w FROM d.huge",
      (10**36 - 1, f"{'9' * 36}.001"), 1)])
