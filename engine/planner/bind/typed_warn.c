@@ -4,6 +4,7 @@
 #include "engine/common/types/calendar.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/bind.h"
@@ -42,31 +43,51 @@ static int stop_at_argument(void *arg, json_t *node, struct err *err)
 	return -ast_is(node, "ARGUMENT");
 }
 
-/* date_format(now(), '%Y-%m-01') is common in filters, and its format proves that it gives a date. */
+/* Appends the text of e if each of its dates were that moment. False: it is not known.
+ * NOLINTNEXTLINE(misc-no-recursion): at most NODES_MAX nodes */
+static bool add_sample(const json_t *e, int64_t micros, struct buf *out)
+{
+	const char *name = ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name");
+	const char *format = strcmp(name, "roost_format") == 0
+	                             ? plan_constant(ast_argument(e, 1), "STRING")
+	                     : strcmp(name, "year") == 0  ? "%Y"
+	                     : strcmp(name, "month") == 0 ? "%c"
+	                                                  : NULL;
+	if (plan_constant(e, "STRING") || plan_constant(e, "INTEGER"))
+		return buf_adds(out, data_text(e, "literal.text")) == 0;
+	if (ast_is(e, "CAST") && data_is(e, "type_expr.type_name", "VARCHAR"))
+		return add_sample(json_object_get(e, "child"), micros, out);
+	if (format) {
+		types_format(micros, str_of(format), out);
+		return !out->overflow;
+	}
+	bool known = bind_is_one_of(name, "concat ||");
+	for (size_t i = 0; known && i < ast_arg_count(e); i++)
+		known = add_sample(ast_argument(e, i), micros, out);
+	return known;
+}
+
+/* Filters often have date_format(now(), '%Y-%m-01') or concat(year(now()), '-01-01'), which give a date on any day. */
 static bool formats_date(const json_t *e)
 {
-	const char *format = data_is(e, "function_name", "roost_format")
-	                             ? plan_constant(ast_argument(e, 1), "STRING")
-	                             : NULL;
 	/* The shortest month, and the greatest value of each field. */
 	static const char *const samples[] = { "2023-02-01", "2023-12-31 23:59:59" };
-	for (size_t i = 0; format && i < ARRAY_LEN(samples); i++) {
+	for (size_t i = 0; i < ARRAY_LEN(samples); i++) {
 		_cleanup_buf_ struct buf text = BUF_INIT(QUOTED_MAX);
 		int64_t micros = 0;
 		(void)types_time_of(str_of(samples[i]), &micros);
-		types_format(micros, str_of(format), &text);
-		if (text.overflow || !types_time_of(buf_str(&text), &micros))
+		if (!add_sample(e, micros, &text) || !types_time_of(buf_str(&text), &micros))
 			return false;
 	}
-	return format != NULL;
+	return true;
 }
 
 /* The text of a constant expression, malloc'd; NULL for any other. Each costs a call of the FE's executor. */
 static char *computed(struct typed *t, json_t *e)
 {
-	if (!t->catalog->compute || t->computed == COMPUTED_MAX || formats_date(e) ||
+	if (!t->catalog->compute || t->computed == COMPUTED_MAX ||
 	    ast_walk(e, stop_at_variable, &(int){ 0 }, NULL) < 0 ||
-	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0))
+	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0) || formats_date(e))
 		return NULL;
 	t->computed++;
 	return t->catalog->compute(t->catalog->files_arg, e);
