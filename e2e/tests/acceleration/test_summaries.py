@@ -153,10 +153,45 @@ def test_a_recurring_report_gets_summaries_that_serve_other_literals(engine):
         both.cursor.execute("SET roost_scan_summaries = 'always'")
 
 
+def monthly_ledger(engine, name):
+    """Four files that can have a summary."""
+    return ledger(engine, name, "auto", 240000, "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)")
+
+
+def append_month(both, number):
+    """One row in a new partition, so that no file is compacted."""
+    both.load("f", f"SELECT * REPLACE (DATE '2026-01-01' + {31 * number} AS day) FROM ({postings(1)})")
+
+
+BY_ENTITY = "SELECT entity, sum(amount) FROM f GROUP BY 1"
+
+
+def test_builds_are_spread_over_runs_and_spare_the_one_after_an_append(engine):
+    both = monthly_ledger(engine, "paced")
+    assert [use_of(both, BY_ENTITY).built for _ in range(4)] == [0, 0, 0, 1]
+    append_month(both, 0)
+    assert [use_of(both, BY_ENTITY).built for _ in range(4)] == [0, 1, 1, 1]
+    assert checked(both, BY_ENTITY).files == 4
+
+
+def test_a_table_that_grows_before_every_run_gets_summaries(engine):
+    both, built = monthly_ledger(engine, "growing"), []
+    for run in range(18):
+        append_month(both, run)
+        built.append(use_of(both, BY_ENTITY).built)
+    assert built == [0] * 16 + [1, 1]
+
+
 def test_a_summary_with_many_rows_is_refused(engine):
     both = ledger(engine, "refused", "auto")
     assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(5)} == {UNUSED}
     assert any(use_of(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2").files for _ in range(5))
+
+
+def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):
+    both = ledger(engine, "listed", "auto")
+    assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(6)} == {UNUSED}
+    assert any(use_of(both, "SELECT DISTINCT entity FROM f WHERE account > 3").built for _ in range(6))
 
 
 def test_what_zone_maps_answer_builds_nothing(engine):

@@ -269,6 +269,7 @@ int preagg_fill_cells(struct preagg *p, unsigned threads, struct err *err)
 	while (p->tables.n < threads)
 		vec_push(&p->tables, (struct preagg_hash){ .width = p->width });
 	thread_each(threads, threads, add_units, &x);
+	p->ended_early = x.ended && !x.failed;
 	while (!p->hashed && p->tables.n > 1) {
 		struct preagg_hash *all = p->tables.v, *own = &p->tables.v[--p->tables.n];
 		if (!all->cells) {

@@ -83,6 +83,7 @@ struct preagg {
 	uint64_t combinations;
 	size_t width; /* words of a cell */
 	bool hashed, regrouped, needs_row;
+	bool ended_early; /* the scan did not need all row groups */
 	atomic_size_t reserved_bytes;
 	VEC(struct preagg_hash)
 	tables; /* no two have the same combination; one array unless they are hashed */

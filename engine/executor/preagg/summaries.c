@@ -3,8 +3,7 @@
 #include "lib/data/json.h"
 
 /* Nanoseconds for a row. */
-enum { TEST_NS = 3, AGGREGATE_NS = 5, BUILD_NS = 16 };
-enum { SCANS_PER_RUN = 2 }; /* a run's builds may cost so many of its scans, or one file */
+enum { TEST_NS = 3, FASTEST_TEST_NS = 1, AGGREGATE_NS = 5, BUILD_NS = 16 };
 
 static uint64_t build_ns(const struct preagg_file *f)
 {
@@ -12,14 +11,29 @@ static uint64_t build_ns(const struct preagg_file *f)
 }
 
 /* Without a summary, for each row. */
-static double scan_ns(const struct preagg_summarizer *x)
+static double scan_ns(const struct preagg_summarizer *x, int test_ns)
 {
 	double passing = x->passing;
 	for (size_t i = 0; i < x->n_dimensions; i++) {
 		const struct preagg_key *k = x->dimensions[i].key;
 		passing *= k && k->classes && k->dictionary ? k->classes->keeps : 1;
 	}
-	return (double)TEST_NS + (double)AGGREGATE_NS * passing;
+	return test_ns + (double)AGGREGATE_NS * passing;
+}
+
+/* The files that cannot have a summary count as one, since they may be very many. */
+static bool meets_new_file(const struct preagg_summarizer *x)
+{
+	const struct scan_source *s = x->preagg->job.source;
+	struct preagg_account others = { .shape = x->files.v->account.shape };
+	bool any = false;
+	for (const struct scan_part *part = s->parts.v; part < s->parts.v + s->parts.n; part++)
+		others.file += part->file && !part->is_temporary ? part->file->id : 0;
+	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
+		others.file -= f->account.file;
+		any |= preagg_budget_meets(f->account);
+	}
+	return preagg_budget_meets(others) || any;
 }
 
 void preagg_summaries_open(struct preagg *p)
@@ -37,6 +51,8 @@ void preagg_summaries_open(struct preagg *p)
 	x->passing = (double)s->estimate / (double)rows;
 	if (!preagg_shape_open(x))
 		return;
+	x->has_filters = s->filters.n > 0;
+	x->follows_append = meets_new_file(x);
 	for (size_t i = 0; i < x->files.n && preagg_store_has_room(x); i++)
 		preagg_store_find(x, &x->files.v[i]);
 	for (const struct preagg_file *f = x->files.v; !x->expected && f < x->files.v + x->files.n;
@@ -71,32 +87,36 @@ static int by_shape_and_size(const void *a, const void *b)
 	return (f->account.rows < g->account.rows) - (f->account.rows > g->account.rows);
 }
 
+static struct preagg_pace pace_of(const struct preagg_summarizer *x)
+{
+	const double ns = scan_ns(x, FASTEST_TEST_NS);
+	double all = 0, saved = 0;
+	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
+		all += ns * (double)f->rows;
+		saved += f->is_taken ? ns * (double)f->rows : 0;
+	}
+	return preagg_budget_pace((uint64_t)all, (uint64_t)saved, x->follows_append);
+}
+
 /* Until a summary has proved small enough, one file is tried alone. */
 static int build_missing(struct preagg_summarizer *x, struct preagg_file **missing, size_t n,
                          struct err *err)
 {
 	enum { FILES_PER_BUILD = 16 };
-	double room = 0;
+	struct preagg_pace pace = pace_of(x);
 	uint32_t fitting = UINT32_MAX; /* such dimensions */
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
-		room += (double)SCANS_PER_RUN * scan_ns(x) * (double)f->rows;
+	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
 		fitting = f->block ? f->dimensions : fitting;
-	}
 	qsort((void *)missing, n, sizeof(*missing), by_shape_and_size);
-	for (size_t at = 0; at < n && (room > 0 || x->forced) && preagg_store_has_room(x);) {
+	for (size_t at = 0; at < n && preagg_store_has_room(x);) {
 		struct preagg_file *files[FILES_PER_BUILD];
 		const uint32_t dimensions = missing[at]->dimensions;
 		const size_t most = dimensions == fitting ? FILES_PER_BUILD : 1;
 		size_t taken = 0;
-		for (; at < n && missing[at]->dimensions == dimensions && taken < most &&
-		       (room > 0 || x->forced);
-		     at++) {
-			if (!x->forced &&
-			    !preagg_budget_spend(missing[at]->account, build_ns(missing[at])))
-				continue;
-			room -= (double)build_ns(missing[at]);
-			files[taken++] = missing[at];
-		}
+		for (; at < n && missing[at]->dimensions == dimensions && taken < most; at++)
+			if (x->forced ||
+			    preagg_budget_spend(missing[at]->account, build_ns(missing[at]), &pace))
+				files[taken++] = missing[at];
 		if (taken && preagg_build(x, files, taken, err) < 0)
 			return err->code;
 		fitting = taken && files[0]->block ? dimensions : fitting;
@@ -210,7 +230,8 @@ void preagg_summaries_close(struct preagg *p)
 	struct preagg_summarizer *x = TAKE_PTR(p->summarizer);
 	if (!x)
 		return;
-	const double ns = scan_ns(x);
+	/* Only filters make such a scan read all rows. */
+	const double ns = p->ended_early && !x->has_filters ? 0 : scan_ns(x, TEST_NS);
 	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
 		if (f->rows && !x->forced)
 			preagg_budget_note(f->account, (uint64_t)(ns * (double)f->rows),

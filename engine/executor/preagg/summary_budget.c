@@ -7,7 +7,8 @@
 
 enum { SHAPES = 1 << 12, FILES = 1 << 16, WAYS = 4 };
 enum { SCANS_SHARE = 10, SAVINGS_SHARE = 2, REFUSED_MS = 60 * 60 * 1000 };
-enum { LEAST_MISSES = 2 }; /* so that a first run, also after an append, builds nothing */
+enum { LEAST_MISSES = 2 };    /* so that a first run builds nothing */
+enum { OVERDUE_MISSES = 16 }; /* on a table that is loaded all day, every run follows an append */
 
 struct entry { /* of a shape, or of a shape and a file */
 	uint64_t key, used;
@@ -15,7 +16,7 @@ struct entry { /* of a shape, or of a shape and a file */
 	uint64_t refused_rows;
 	int64_t refused_until_ms;
 	uint32_t misses; /* since the last build */
-	bool was_built;
+	bool was_met, was_built;
 };
 
 static struct {
@@ -47,6 +48,22 @@ static struct entries lock_entries(struct preagg_account a)
 		                          segment_hash_int((int64_t)a.shape) ^ a.file) };
 }
 
+struct preagg_pace preagg_budget_pace(uint64_t scan_ns, uint64_t saved_ns, bool follows_append)
+{
+	return (struct preagg_pace){ .room_ns = saved_ns +
+		                                (follows_append ? 0 : scan_ns / SCANS_SHARE),
+		                     .follows_append = follows_append };
+}
+
+bool preagg_budget_meets(struct preagg_account a)
+{
+	struct entry *file = lock_entries(a).file;
+	const bool first = !file->was_met;
+	file->was_met = true;
+	pthread_mutex_unlock(&all.lock);
+	return first;
+}
+
 void preagg_budget_note(struct preagg_account a, uint64_t scan_ns, bool saved)
 {
 	const struct entries e = lock_entries(a);
@@ -75,11 +92,16 @@ bool preagg_budget_allows(struct preagg_account a, uint64_t build_ns)
 	return allows;
 }
 
-bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns)
+bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns, struct preagg_pace *pace)
 {
 	const struct entries e = lock_entries(a);
-	struct entry *payer = payer_of(e, a.rows, build_ns);
+	const bool fits = build_ns <= pace->room_ns,
+		   may_exceed = !pace->has_built &&
+	                        (!pace->follows_append || e.file->misses >= OVERDUE_MISSES);
+	struct entry *payer = fits || may_exceed ? payer_of(e, a.rows, build_ns) : NULL;
 	if (payer) {
+		pace->room_ns = fits ? pace->room_ns - build_ns : 0;
+		pace->has_built = true;
 		payer->credit_ns -= build_ns;
 		e.file->was_built = true;
 		e.file->misses = 0;

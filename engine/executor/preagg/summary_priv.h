@@ -64,7 +64,8 @@ struct preagg_file { /* a part of the source that may have a summary */
 
 struct preagg_summarizer {
 	struct preagg *preagg;
-	bool forced, expected;
+	bool forced, expected, has_filters;
+	bool follows_append; /* the shape has not read one of the files before */
 	struct preagg_dimension dimensions[PREAGG_DIMENSIONS_MAX];
 	size_t n_dimensions;
 	VEC(struct preagg_state) states;

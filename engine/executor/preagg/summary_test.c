@@ -67,13 +67,13 @@ static void a_first_build_waits_until_scans_have_cost_as_much(void **state)
 	const struct preagg_account a = { 1, 1, 1000 }, costly = { 2, 1, 1000 };
 	(void)state;
 	preagg_budget_note(costly, 1000000, false);
-	assert_false(preagg_budget_spend(costly, 100));
+	assert_false(preagg_budget_spend(costly, 100, &(struct preagg_pace){ 0 }));
 	for (int run = 0; run < 4; run++) {
-		assert_false(preagg_budget_spend(a, 100));
+		assert_false(preagg_budget_spend(a, 100, &(struct preagg_pace){ 0 }));
 		preagg_budget_note(a, 25, false);
 	}
-	assert_true(preagg_budget_spend(a, 100));
-	assert_false(preagg_budget_spend(a, 100));
+	assert_true(preagg_budget_spend(a, 100, &(struct preagg_pace){ 0 }));
+	assert_false(preagg_budget_spend(a, 100, &(struct preagg_pace){ 0 }));
 }
 
 static void summaries_that_never_answer_cost_a_tenth_of_the_scans(void **state)
@@ -82,7 +82,7 @@ static void summaries_that_never_answer_cost_a_tenth_of_the_scans(void **state)
 	unsigned builds = 0;
 	(void)state;
 	for (int run = 0; run < 1000; run++) {
-		builds += preagg_budget_spend(a, 200);
+		builds += preagg_budget_spend(a, 200, &(struct preagg_pace){ 0 });
 		preagg_budget_note(a, 100, false);
 	}
 	assert_in_range(builds, 40, 1 + 1000 * 100 / 10 / 200);
