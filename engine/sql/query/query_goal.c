@@ -64,19 +64,20 @@ struct plan_width sql_query_width(struct sql_query *q)
 	return plan_width(d, &work, sql_query_exchange(q));
 }
 
+enum { TABLE_BYTES = 1 << 30, NODE_MS = 500 };
+
 /* The rows of its tables in object storage if each CN can cache all of them, so that any CNs serve equally well; otherwise 0. */
-static int64_t cacheable_rows(const struct plan_query *bound)
+static int64_t cacheable_rows(const struct plan_query *bound, int64_t cache_bytes)
 {
-	enum { TABLE_BYTES = 1 << 30 };
 	int64_t bytes = 0, rows = 0;
 	for (size_t i = 0; i < bound->n_tables; i++) {
 		const struct plan_table *t = bound->tables[i];
-		bytes += t->lake ? data_get_int(t->lake, "whole_bytes", TABLE_BYTES)
+		bytes += t->lake ? data_get_int(t->lake, "whole_bytes", cache_bytes)
 		         : t->storage == META_BUCKET ? t->bytes
 		                                     : 0;
 		rows += t->storage == META_BUCKET ? t->rows : 0;
 	}
-	return bytes < TABLE_BYTES ? rows : 0;
+	return bytes < cache_bytes ? rows : 0;
 }
 
 static const struct plan_table *largest_shared(const struct plan_query *bound)
@@ -107,7 +108,7 @@ static size_t scan_width(const struct sql_query *q)
 {
 	struct coord_cost cost;
 	const struct plan_table *largest = largest_shared(q->attempt.bound);
-	if (!largest || cacheable_rows(q->attempt.bound) <= LEAST_ROWS)
+	if (!largest || cacheable_rows(q->attempt.bound, TABLE_BYTES) <= LEAST_ROWS)
 		return 0;
 	plan_cost_scans(q->attempt.bound, &cost);
 	json_decref(cost.dbs);
@@ -120,7 +121,6 @@ static size_t scan_width(const struct sql_query *q)
 /* A statement that has turned out to compute much more than it scans gets more. */
 static size_t useful_width(const struct sql_query *q)
 {
-	enum { NODE_MS = 500 };
 	struct admit_cost known = { 0 };
 	if (!q->scan_width || !q->cx->session || sql_session_is_set(q->cx->session, "query_goal"))
 		return 0;
@@ -178,6 +178,16 @@ static void keep_preferred(struct sql_query *q, size_t width, size_t skipped)
 	q->attempt.n_nodes = kept;
 }
 
+/* Filters and summaries make a report short however large its table is. Further tasks would then cost more than its scan. */
+static bool suits_any_cn(const struct sql_query *q)
+{
+	struct admit_cost known = { 0 };
+	const bool is_short = admit_history_get(q->cx->server->history, q->statement, &known) &&
+	                      known.work_ms < NODE_MS;
+	return cacheable_rows(q->attempt.bound, MAX(is_short ? q->node_memory : 0, TABLE_BYTES)) >
+	       0;
+}
+
 void sql_query_narrow(struct sql_query *q)
 {
 	int used = 0;
@@ -190,7 +200,7 @@ void sql_query_narrow(struct sql_query *q)
 		q->scan_width = q->output && !q->width ? 0 : scan_width(q);
 		q->affinity = affinity(q);
 	}
-	bool may_crowd = q->attempt.bound && !q->ticket && cacheable_rows(q->attempt.bound);
+	bool may_crowd = q->attempt.bound && !q->ticket && suits_any_cn(q);
 	size_t width = q->width ? q->width : useful_width(q);
 	if (!may_crowd && (!width || all <= width))
 		return;

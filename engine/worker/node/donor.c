@@ -17,6 +17,7 @@ enum {
 	PAUSE_MS = 60 * 1000, /* after a failure */
 	COPY_MS = 5000,       /* a selective query must not wait for all of a large table */
 	COPY_THREADS = 4,
+	CHUNK_BYTES = 512 * 1024, /* for each read and write */
 	CAPACITY_SHARE = 2,
 	LIST_BYTES_MAX = 16 << 20,
 };
@@ -97,7 +98,10 @@ static int load(void *arg, int fd, struct err *err)
 	const int64_t bytes = p->left;
 	p->fd = fd;
 	int rc = post(p->search, p->donor,
-	              (struct http_call){ .body = str_of(text), .on_body = take_body, .arg = p },
+	              (struct http_call){ .body = str_of(text),
+	                                  .on_body = take_body,
+	                                  .arg = p,
+	                                  .chunk = CHUNK_BYTES },
 	              &reply, err);
 	p->search->ctx->node->count.foreign_bytes += rc == 0 ? (uint64_t)bytes : 0;
 	return rc;
