@@ -32,6 +32,17 @@ class Limits:
         self.limit(group, True)
         return ["sh", "-c", 'echo 0 >"$0/cgroup.procs" && exec "$@"', str(group)]
 
+    def adopt(self, name: str, pid: int) -> None:
+        """Moves a running process and its children to their cgroup."""
+        group = self.top / name
+        group.mkdir(exist_ok=True)
+        self.limit(group, True)
+        (group / "cgroup.procs").write_text(str(pid))
+        for children in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # it has ended
+                for child in children.read_text().split():
+                    (group / "cgroup.procs").write_text(child)
+
     def limit(self, group: pathlib.Path, on: bool) -> None:
         quota = int(self.cores * PERIOD_US)
         if self.unified:

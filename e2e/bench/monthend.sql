@@ -21,7 +21,7 @@ SELECT account_code FROM journal GROUP BY 1
 -- @ values node
 SELECT account_code FROM account ORDER BY 1 LIMIT 30 OFFSET 1
 -- @ values document
-SELECT DISTINCT document_id FROM journal WHERE line_no = 0 AND hash(document_id) % 997 = 0
+SELECT DISTINCT document_id FROM journal WHERE day(posting_date) = 15 AND hash(document_id) % 31 = 0
 -- @ narrow totals 3
 SELECT source, count(*), sum(amount) FROM {journal} WHERE posting_date BETWEEN '{first}' AND '{last}' AND entity_code IN ({entities}) GROUP BY source ORDER BY source
 -- @ narrow trial 3

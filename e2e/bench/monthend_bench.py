@@ -1,6 +1,7 @@
 """A month end: many sessions send the reports of monthend.sql with their own filters, while the journal and a dimension change."""
 import argparse
 import calendar
+import collections
 import concurrent.futures
 import contextlib
 import dataclasses
@@ -10,6 +11,7 @@ import os
 import pathlib
 import queue
 import random
+import resource
 import statistics
 import threading
 import time
@@ -18,6 +20,7 @@ from typing import Any
 
 import duckdb
 
+import cpu_limits
 import scan_bench
 import ssb_oracle
 import tpc_engine
@@ -26,6 +29,8 @@ import workloads
 TABLES = {"iceberg": "Iceberg", "deletes": "Iceberg with position deletes", "shared": "Shared-data", "local": "Local"}
 MONTHS, LATE_ROWS = 24, 2000
 SUMMARIES = "roost_scan_summaries"
+CN_CORES = 0.6  # two such CNs leave enough to the FE, MinIO and the clients
+Response = tuple[float, float]  # when it arrived, and how long it took, in seconds
 Report = tuple[str, str]  # its name, and SQL in which only {journal} is open
 
 
@@ -137,17 +142,20 @@ class Bench:
         scan_bench.await_idle([self.engine])
         return Run((self.engine.cpu_seconds() - before) / len(responses), responses)
 
-    def check(self, mix: str) -> float:
-        """Compares results with DuckDB's. Returns its CPU seconds for each report, on the unchanged journal in its own file."""
-        duck, cursor, seconds = self.books.duck, self.sessions[0], []
-        for name, sql in self.users.draw(mix, self.args.checks):
+    def check(self, mix: str) -> None:
+        """Compares a result of each report with DuckDB's."""
+        duck, cursor = self.books.duck, self.sessions[0]
+        for name, sql in dict(self.users.draw(mix, 1)).items():
             cursor.execute(sql.format(journal=self.books.journal))
             wrong = ssb_oracle.difference(list(cursor.fetchall()), duck.execute(sql.format(journal="books")).fetchall())
             assert not wrong, f"{name}: {wrong}\n{sql}"
-            began = time.process_time()
-            duck.execute(sql.format(journal="journal")).fetchall()
-            seconds.append(time.process_time() - began)
-        return statistics.mean(seconds)
+
+    def baseline(self, mix: str) -> float:
+        """DuckDB's CPU seconds for each report, on the unchanged journal in its own file."""
+        reports, began = self.users.draw(mix, self.args.samples), time.process_time()
+        for _, sql in reports:
+            self.books.duck.execute(sql.format(journal="journal")).fetchall()
+        return (time.process_time() - began) / len(reports)
 
     def summaries(self, mix: str) -> str:
         """CPU time with them relative to without. The caches of results are off, since broad users have few different filters."""
@@ -156,7 +164,7 @@ class Bench:
         cpu = {"off": 0.0, "auto": 0.0}
         for setting in ("off", "auto", "auto", "off"):
             self.set(f"{SUMMARIES} = '{setting}', enable_query_cache = false, roost_enable_result_cache = false")
-            cpu[setting] += self.run(mix, self.args.reports // 8).cpu
+            cpu[setting] += self.run(mix, self.args.reports // 30).cpu
         self.set(f"{SUMMARIES} = DEFAULT, enable_query_cache = DEFAULT, roost_enable_result_cache = DEFAULT")
         return f"{cpu['auto'] / cpu['off']:.2f}"
 
@@ -171,20 +179,103 @@ class Bench:
         summaries = self.summaries(mix)
         while self.books.steps < 3:  # a short run has each kind of change too
             self.books.change()
+        self.check(mix)
         slowest = max(run.responses) / statistics.mean(run.responses)
-        return f"{mix} | {1000 * run.cpu:.1f} | {run.cpu / self.check(mix):.3f} | {slowest:.1f} | {summaries}"
+        return f"{mix} | {1000 * run.cpu:.1f} | {run.cpu / self.baseline(mix):.3f} | {slowest:.1f} | {summaries}"
 
 
-def measure(args: argparse.Namespace, rows: int, table: str) -> Iterator[str]:
+def load(bench: Bench, sessions: list[Any], seconds: float, pause: float = 0) -> list[Response]:
+    """Each session sends reports for so long, after pauses of that mean length."""
+    reports = collections.deque(report for _ in range(int(20 * seconds)) for report in bench.users.draw("narrow", 1))
+    start = time.perf_counter() + len(sessions) / 500  # once all threads exist
+
+    def user(number: int) -> list[Response]:
+        chance, responses, now = random.Random(number), [], start
+        while (due := now + pause * chance.expovariate(1)) < start + seconds:
+            time.sleep(max(0, due - time.perf_counter()))
+            sessions[number].execute(reports.popleft()[1].format(journal=bench.books.journal))
+            now = time.perf_counter()
+            responses.append((now - start, now - due))
+        return responses
+    with bench.books.changing(bench.args.changes), concurrent.futures.ThreadPoolExecutor(len(sessions)) as pool:
+        return [response for responses in pool.map(user, range(len(sessions))) for response in responses]
+
+
+def rate(responses: list[Response], begin: float, end: float) -> float:
+    return sum(begin <= arrived < end for arrived, _ in responses) / (end - begin)
+
+
+def crowd(bench: Bench) -> str:
+    args, engine, nodes = bench.args, bench.engine, ("cn0", "fe", "be0")
+    more = [engine.connect(database="ledger", autocommit=True, read_timeout=900) for _ in range(args.users - args.sessions)]
+    before = [engine.node_seconds(node) for node in nodes]
+    responses = load(bench, bench.sessions + [connection.cursor() for connection in more], args.seconds / 2, args.pause)
+    cpu = "; ".join(f"{1000 * (engine.node_seconds(node) - b) / len(responses):.1f}" for node, b in zip(nodes, before, strict=True))
+    for connection in more:
+        connection.close()
+    took = sorted(seconds for _, seconds in responses)
+    return (f"{rate(responses, 0, args.seconds / 2):.0f} | {cpu} | "
+            f"{statistics.median(took):.2f}; {took[len(took) * 95 // 100]:.2f}; {took[-1]:.2f}")
+
+
+def doubling(bench: Bench, limits: cpu_limits.Limits) -> str:
+    engine, seconds = bench.engine, bench.args.seconds
+    limits.adopt("cn0", engine.processes["cn0"].popen.pid)
+    before = rate(load(bench, bench.sessions, seconds / 3), seconds / 30, seconds / 3)
+    engine.start_worker("cn", "cn1")
+    engine.wait("the new CN", lambda: engine.alive("cn") == 2)
+    limits.adopt("cn1", engine.processes["cn1"].popen.pid)
+    cpu = {node: engine.node_seconds(node) for node in engine.processes}
+    with scan_bench.profiled(bench.args.perf and f"{bench.args.perf}.doubling"):
+        after = load(bench, bench.sessions, seconds)
+    print(*(f"{node} {1000 * (engine.node_seconds(node) - b) / len(after):.1f} ms" for node, b in cpu.items()), sep=", ")
+    limits.limit_all(False)
+    bench.check("narrow")
+    quarters = "; ".join(f"{rate(after, i * seconds / 4, (i + 1) * seconds / 4) / before:.2f}" for i in range(4))
+    return f"{before:.0f} | {rate(after, 0, seconds) / before:.2f} | {quarters}"
+
+
+def measure(args: argparse.Namespace, rows: int, table: str, limits: cpu_limits.Limits) -> Iterator[tuple[str, str]]:
+    """Yields the name of one of the report's tables, and cells for it."""
     data = scan_bench.kept(str(rows), lambda folder: scan_bench.generate(rows, folder))
     config: Any = {"memory_limit": f"{args.memory}iB", "default_null_order": "nulls_first_on_asc_last_on_desc"}
     with scan_bench.started(args, data, 0, table, 0) as engine, duckdb.connect(data / "native.duckdb", True, config) as duck:
+        engine.sql("SET GLOBAL roost_backend_lending = false")
         writer, *sessions = (engine.connect(database="ledger", autocommit=True, read_timeout=900).cursor()
                              for _ in range(1 + args.sessions))
         bench = Bench(args, engine, Books(duck, writer, data, table), Users(duck), sessions)
         for mix in args.mixes:
-            print(line := f"| {rows:,} | {TABLES[table]} | {bench.measure(mix)} |\n", end="", flush=True)
-            yield line
+            yield "mixes", f"{TABLES[table]} | {bench.measure(mix)}"
+        if table == "iceberg" and args.seconds:
+            yield "crowd", crowd(bench)
+            yield "doubling", doubling(bench, limits)
+
+
+def report(args: argparse.Namespace, lines: dict[str, str]) -> str:
+    return f"""# Month end
+`{scan_bench.command()}`.
+{args.sessions} sessions send {args.reports:,} reports on the ledger without a pause, and the second half is measured.
+Narrow users select a few entities, a department, an account or a document; broad users select a region, a
+division or an account type. Every {args.changes:g} s, {LATE_ROWS:,} rows are appended. Every third append comes with a DELETE, except on
+Iceberg, and every twelfth with an UPDATE of a dimension. The FE, one CN, one BE, MinIO and the clients share {os.cpu_count()} cores, so
+the BE lends no slots; the other settings are the defaults. Each worker and DuckDB have {args.memory}B of memory.
+
+CPU time includes the changes and background work, but not MinIO. DuckDB's is the mean of at least {args.samples} reports on its own file.
+A result of each report equals DuckDB's. The last column is the CPU time in interleaved runs without the query and result caches.
+
+| Rows | Table | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean | Summaries on relative to off |
+|---|---|---|---|---|---|---|
+{lines["mixes"]}
+Then {args.users:,} sessions send narrow reports on Iceberg for {args.seconds / 2:g} s, after random pauses of {args.pause:g} s on average.
+
+| Rows | Reports a second | CPU ms a report: CN; FE; BE | Response, s: median; p95; slowest |
+|---|---|---|---|
+{lines["crowd"]}
+Finally {args.sessions} sessions send them without a pause, and a second CN joins with empty caches. Each CN is limited to {CN_CORES} cores.
+
+| Rows | Reports a second on one CN | First {args.seconds:g} s on two, relative to that | Each {args.seconds / 4:g} s |
+|---|---|---|---|
+{lines["doubling"]}"""
 
 
 def main() -> None:
@@ -195,29 +286,29 @@ def main() -> None:
     parser.add_argument("--memory", default="4G", help="of each worker, and of DuckDB")
     parser.add_argument("--sessions", type=int, default=32)
     parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured")
-    parser.add_argument("--checks", type=int, default=50, help="reports of each mix that DuckDB runs too")
+    parser.add_argument("--samples", type=int, default=50, help="reports of each mix that time DuckDB")
     parser.add_argument("--changes", type=float, default=5, help="seconds between appends")
-    parser.add_argument("--perf", help="records profiles in PERF.narrow and PERF.broad")
+    parser.add_argument("--users", type=int, default=1000, help="sessions that pause between reports")
+    parser.add_argument("--pause", type=float, default=50, help="their mean, in seconds")
+    parser.add_argument("--seconds", type=float, default=60, help="after the CNs double; 0 omits that and the pausing users")
+    parser.add_argument("--perf", help="records profiles in PERF.narrow, PERF.broad and PERF.doubling")
     parser.add_argument("--out", type=pathlib.Path)
     parser.set_defaults(latency=[0], reload=False)
     args = parser.parse_args()
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     scan_bench.minio()
     tpc_engine.enter_namespace()
-    lines = [line for rows, table in itertools.product(args.rows, args.tables) for line in measure(args, rows, table)]
-    text = f"""# Month end
-`make bench PART=monthend`. {args.sessions} sessions send {args.reports:,} reports on the ledger without a pause, with default settings.
-The second half is measured. Narrow users select a few entities, a department, an account or a document; broad users select a region, a
-division or an account type. Every {args.changes:g} s, {LATE_ROWS:,} rows are appended. Every third append comes with a DELETE, except on
-Iceberg, and every twelfth with an UPDATE of a dimension. One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB
-have {args.memory}B of memory.
-
-CPU time includes the changes and background work, but not MinIO. DuckDB then runs at least {args.checks} further reports on its own file,
-with equal results. The last column is the CPU time in interleaved runs without the query and result caches.
-
-| Rows | Table | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean | Summaries on relative to off |
-|---|---|---|---|---|---|---|
-{"".join(lines)}"""
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most := resource.getrlimit(resource.RLIMIT_NOFILE)[1], most))
+    lines: dict[str, str] = collections.defaultdict(str)
+    limits = cpu_limits.Limits(f"roost-bench-{tpc_engine.RUN}", CN_CORES)
+    try:
+        for rows, table in itertools.product(args.rows, args.tables):
+            for name, cells in measure(args, rows, table, limits):
+                print(line := f"| {rows:,} | {cells} |\n", end="", flush=True)
+                lines[name] += line
+    finally:
+        limits.remove()
+    text = report(args, lines)
     print(text)
     if args.out:
         args.out.write_text(text)

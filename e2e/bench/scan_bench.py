@@ -58,10 +58,14 @@ class Engine(tpc_engine.Loaded):
                  f"'iceberg.catalog.warehouse' = 's3://roost/lake', 'aws.s3.endpoint' = 'http://127.0.0.1:{port}', "
                  "'aws.s3.access_key' = 'roost-test', 'aws.s3.secret_key' = 'roost-test', 'aws.s3.region' = 'us-east-1')")
 
+    def node_seconds(self, name: str) -> float:
+        """CPU time, with its executors."""
+        pid = self.processes[name].popen.pid
+        return time.clock_gettime(~pid << 3 | 2) + cpu_of_descendants(pid)
+
     def cpu_seconds(self) -> float:
         """Without MinIO."""
-        pids = (process.popen.pid for name, process in self.processes.items() if name != "s3")
-        return float(sum(time.clock_gettime(~pid << 3 | 2) + cpu_of_descendants(pid) for pid in pids))
+        return sum(self.node_seconds(name) for name in self.processes if name != "s3")
 
 
 def await_idle(engines: list[Engine]) -> None:
@@ -80,13 +84,14 @@ class Subject:
     answers: dict[str, list[tuple]] = dataclasses.field(default_factory=dict)
     samples: dict[tuple[str, str], list[tuple[float, float]]] = dataclasses.field(default_factory=lambda: collections.defaultdict(list))
 
-    def run(self, phase: str, name: str, sql: str) -> None:
+    def run(self, phase: str, name: str, sql: str) -> list[tuple]:
         cpu, began = self.cpu(), time.perf_counter()
         self.cursor.execute(sql)
         rows = list(self.cursor.fetchall())
         self.samples[phase, name].append((time.perf_counter() - began, self.cpu() - cpu))
         wrong = name in self.answers and ssb_oracle.difference(rows, self.answers[name], 1e-6)
         assert not wrong, f"{self.name}, {name}: {wrong}"
+        return rows
 
     def medians(self, phase: str, cpu: bool) -> list[float]:
         return [statistics.median(sample[cpu] for sample in samples) for key, samples in self.samples.items() if key[0] == phase]
@@ -252,16 +257,20 @@ def measure(args: argparse.Namespace, rows: int) -> str:
     return "".join(report(args, rows, subjects, peers))
 
 
-def method(args: argparse.Namespace) -> str:
+def command() -> str:
+    """That of this run, without the options that only name its report."""
     output = argparse.ArgumentParser()
     output.add_argument("--out", "--title")
-    command = shlex.join(["e2e/bench/scan_bench.py", *output.parse_known_args()[1]])
+    return shlex.join([f"e2e/bench/{output.prog}", *output.parse_known_args()[1]])
+
+
+def method(args: argparse.Namespace) -> str:
     unchecked = "Results are not compared with DuckDB's." if args.alone else ""
     if args.title != TITLE:
-        return f"`{command}`, by [the same method](#facts-in-object-storage). {unchecked}".strip()
+        return f"`{command()}`, by [the same method](#facts-in-object-storage). {unchecked}".strip()
     peer = ("DuckDB reads its own file." if args.no_parquet else
             "DuckDB reads local copies of the Parquet files in the first round, and its own file in the warm ones.")
-    return f"""`{command}`.
+    return f"""`{command()}`.
 {len(args.only)} reports of the ledger with a new literal in every run, and {args.set or "default settings"}.
 One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB have {args.memory}B of memory.
 Each cell gives the first round on a new CN{f", then the median of {args.rounds} warm rounds" if args.rounds else ""}.
