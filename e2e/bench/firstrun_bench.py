@@ -1,4 +1,4 @@
-"""What summaries and the query cache cost while they fill: consecutive runs of the ledger's reports with default settings, and without both."""
+"""What summaries and the query cache cost while they fill: consecutive runs of the ledger's reports, with and without both."""
 import argparse
 import os
 import pathlib
