@@ -55,6 +55,22 @@ def test_views_refresh_side_by_side_up_to_the_limit(e):
     assert e.processes.pop("fe").stop(signal.SIGTERM) == 0  # with a refresh running
 
 
+def test_refreshes_leave_slots_for_queries():
+    names = "v1", "v2", "v3", "v4"
+    with Engine(worker_conf="roost_slots = 2") as e:
+        create(e, *names, "urgent")
+        e.sql("SET GLOBAL query_queue_pending_timeout_second = 5")
+        for name in names:
+            hold(e, name)
+        e.wait("all are in the queue", lambda: len(e.sql("SHOW RUNNING QUERIES")) == len(names))
+        assert e.sql("SELECT sum(seconds) FROM d.v1_in WHERE rand() < 2") == ((3000,),)
+        e.sql("INSERT INTO d.urgent_in VALUES (0)")
+        e.wait("its automatic refresh waits", lambda: len(e.sql("SHOW RUNNING QUERIES")) == len(names) + 1)
+        with e.connect(read_timeout=20) as connection:
+            connection.query("REFRESH MATERIALIZED VIEW d.urgent WITH SYNC MODE")
+        assert e.sql("SELECT n FROM d.urgent") == ((1,),)
+
+
 def test_a_scheduled_view_waits_for_the_view_that_it_reads(e):
     create(e, "lower")
     e.sql("INSERT INTO d.lower_in VALUES (2)")

@@ -42,6 +42,7 @@ struct admit_limits { /* what a query costs, and the limits that hold for it; 0:
 	int64_t pause_ms, cycle_ms; /* since its session's last query of CNs ended; began */
 	int64_t borrow_ms;          /* after this wait for CNs, idle BEs may stand in for them */
 	int64_t unqueued;           /* 1: it waits only while there is no node */
+	int64_t background; /* 1: such queries together leave half of the capacity to others */
 };
 
 struct admit_request {

@@ -160,6 +160,8 @@ bool admit_is_free(const struct slots *n);
 int64_t admit_bytes(const struct admit_ticket *t, int64_t memory); /* of a node with so much */
 /* Not so of one that waits for compute nodes: backends would not help it, and they never leave by themselves. */
 bool admit_lacks_backends(const struct admit *a, const struct admit_ticket *t);
+/* Whether it waits for other background queries, which is no reason to add nodes. */
+bool admit_exceeds_share(const struct admit *a, const struct admit_ticket *t);
 /* The name of the limit of concurrency that holds it back, or NULL. */
 const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t);
 

@@ -41,11 +41,38 @@ static bool group_has_capacity(const struct admit_ticket *t, const struct slots 
 	return bytes <= most && (!t->limits.cores || queries < t->limits.cores);
 }
 
+/* A running query is never preempted, so weights alone would let long background queries fill a node. One always fits. */
+static bool has_share(const struct admit_ticket *t, const struct slots *n)
+{
+	if (!t->limits.background)
+		return true;
+	int64_t slots = 1, bytes = admit_bytes(t, n->memory);
+	for (const struct admit_ticket *o = t->owner->running.first; o; o = o->next) {
+		const struct hold *h =
+			o->limits.background && o->way == BY_SLOT ? admit_hold_of(o, n->id) : NULL;
+		slots += h != NULL;
+		bytes += h ? h->bytes : 0;
+	}
+	return slots == 1 ||
+	       (slots <= n->slots / 2 && bytes <= part_of(n->memory, t->limits.node_ppm) / 2);
+}
+
+/* The same for query_queue_concurrency_limit. */
+static bool has_share_of_limit(const struct admit_ticket *t)
+{
+	if (!t->limits.background || !t->limits.all_running)
+		return true;
+	int64_t queries = 1;
+	for (const struct admit_ticket *o = t->owner->running.first; o; o = o->next)
+		queries += o->limits.background != 0;
+	return queries == 1 || queries <= t->limits.all_running / 2;
+}
+
 typedef bool (*room_test)(const struct admit_ticket *t, const struct slots *n);
 
 static bool has_slot(const struct admit_ticket *t, const struct slots *n)
 {
-	return admit_is_free(n) && !n->blocked && has_memory(t, n);
+	return admit_is_free(n) && !n->blocked && has_memory(t, n) && has_share(t, n);
 }
 
 static bool has_slot_for_group(const struct admit_ticket *t, const struct slots *n)
@@ -103,6 +130,19 @@ static bool fits(const struct admit *a, const struct admit_ticket *t, room_test 
 bool admit_lacks_backends(const struct admit *a, const struct admit_ticket *t)
 {
 	return a->backends > 0 && !bes_have(a, t, has_slot) && cns_have(a, t, has_slot);
+}
+
+static bool is_any_node(const struct admit_ticket *t, const struct slots *n)
+{
+	(void)t;
+	(void)n;
+	return true;
+}
+
+bool admit_exceeds_share(const struct admit *a, const struct admit_ticket *t)
+{
+	return t->limits.background &&
+	       (!has_share_of_limit(t) || (fits(a, t, is_any_node) && !fits(a, t, has_share)));
 }
 
 static void hold(struct admit_ticket *t, struct slots *n)
@@ -164,15 +204,15 @@ const char *admit_limit_reached(const struct admit *a, const struct admit_ticket
 {
 	if (t->limits.group_running > 0 && t->queue->account.running >= t->limits.group_running)
 		return "concurrency_limit of the resource group";
-	return t->limits.all_running > 0 && a->running.n >= t->limits.all_running
+	return t->limits.all_running > 0 &&
+	                       (a->running.n >= t->limits.all_running || !has_share_of_limit(t))
 	               ? "query_queue_concurrency_limit"
 	               : NULL;
 }
 
 static bool is_open(const struct admit_ticket *t, const struct slots *n)
 {
-	(void)t;
-	return !n->blocked;
+	return !n->blocked && has_share(t, n);
 }
 
 /* One that needs a kind of node of which there is none keeps nothing from the others. */

@@ -222,6 +222,34 @@ static void some_run_beside_the_slots(void **state)
 	end(a);
 }
 
+static void background_queries_leave_half_to_others(void **state)
+{
+	(void)state;
+	static const struct {
+		int slots, mb, limit, running;
+	} cases[] = {
+		{ 2, 0, 0, 1 }, { 8, 0, 0, 4 }, { 8, 20, 0, 2 }, { 8, 60, 0, 1 }, { 8, 0, 4, 2 }
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct admit *a = make(cases[i].slots);
+		struct admit_load load;
+		for (int k = 0; k < 8; k++)
+			ASK(a, "g", "u", .background = 1, .bytes = (int64_t)cases[i].mb * MB,
+			    .all_running = cases[i].limit);
+		admit_leave(a->running.first);
+		admit_get_load(a, &load);
+		assert_int_equal(load.running, cases[i].running);
+		assert_int_equal(load.required_slots, cases[i].running);
+		assert_false(ASK(a, "g", "u", .work_ms = LARGE, .bytes = 40LL * MB,
+		                 .all_running = cases[i].limit)
+		                     ->pending);
+		ASK(a, "g", "u", .background = 1, .warehouse = 7);
+		admit_get_load_of(a, 7, NULL, &load);
+		assert_int_equal(load.required_slots, 1); /* a warehouse without CNs gets one */
+		end(a);
+	}
+}
+
 static void idle_backends_lend_half_of_their_slots(void **state)
 {
 	const struct admit_node nodes[] = {
@@ -280,6 +308,7 @@ int main(void)
 		cmocka_unit_test(what_runs_fits_into_memory),
 		cmocka_unit_test(a_group_at_its_limit_holds_up_no_other),
 		cmocka_unit_test(some_run_beside_the_slots),
+		cmocka_unit_test(background_queries_leave_half_to_others),
 		cmocka_unit_test(idle_backends_lend_half_of_their_slots),
 		cmocka_unit_test(history_averages_work_and_keeps_memory),
 	};

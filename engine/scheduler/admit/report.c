@@ -59,7 +59,8 @@ static void add_ticket(const struct admit *a, struct sum *s, const struct admit_
 	(*(t->pending ? &l->pending : &l->running))++;
 	if (t->pending &&
 	    ((t->limits.group_running && t->queue->counted >= t->limits.group_running) ||
-	     (t->limits.all_running && s->counted >= t->limits.all_running))) {
+	     (t->limits.all_running && s->counted >= t->limits.all_running) ||
+	     admit_exceeds_share(a, t))) {
 		l->held_back++;
 		return;
 	}

@@ -18,10 +18,15 @@ struct task_run {
 	char *error;
 };
 
+struct claim {
+	int64_t view;
+	bool awaited;
+};
+
 struct sql_task_runs {
 	pthread_mutex_t lock;
 	uint64_t begun;
-	VEC(int64_t) claimed;
+	VEC(struct claim) claimed;
 	struct task_run ring[SQL_TASK_RUNS];
 };
 
@@ -41,24 +46,41 @@ void sql_task_runs_free(struct sql_task_runs *t)
 	free(t);
 }
 
+static struct claim *claim_of(struct sql_task_runs *t, int64_t view)
+{
+	for (size_t i = 0; i < t->claimed.n; i++)
+		if (t->claimed.v[i].view == view)
+			return &t->claimed.v[i];
+	return NULL;
+}
+
 bool sql_task_runs_claim(struct sql_task_runs *t, int64_t view)
 {
-	bool idle = true;
 	pthread_mutex_lock(&t->lock);
-	for (size_t i = 0; i < t->claimed.n; i++)
-		idle &= t->claimed.v[i] != view;
-	if (idle)
-		vec_push(&t->claimed, view);
+	struct claim *other = claim_of(t, view);
+	if (other)
+		other->awaited = true;
+	else
+		vec_push(&t->claimed, (struct claim){ .view = view });
 	pthread_mutex_unlock(&t->lock);
-	return idle;
+	return !other;
+}
+
+bool sql_task_runs_awaited(struct sql_task_runs *t, int64_t view)
+{
+	pthread_mutex_lock(&t->lock);
+	const struct claim *claim = claim_of(t, view);
+	const bool awaited = claim && claim->awaited;
+	pthread_mutex_unlock(&t->lock);
+	return awaited;
 }
 
 void sql_task_runs_release(struct sql_task_runs *t, int64_t view)
 {
 	pthread_mutex_lock(&t->lock);
-	for (size_t i = 0; i < t->claimed.n; i++)
-		if (t->claimed.v[i] == view)
-			t->claimed.v[i] = t->claimed.v[--t->claimed.n];
+	struct claim *claim = claim_of(t, view);
+	if (claim)
+		*claim = t->claimed.v[--t->claimed.n];
 	pthread_mutex_unlock(&t->lock);
 }
 

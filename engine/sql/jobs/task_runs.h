@@ -24,6 +24,8 @@ void sql_task_runs_free(struct sql_task_runs *t);
 
 /* A view has one refresh at a time; false: another's. */
 bool sql_task_runs_claim(struct sql_task_runs *t, int64_t view);
+/* Whether another refresh has asked for the view since it was claimed. */
+bool sql_task_runs_awaited(struct sql_task_runs *t, int64_t view);
 void sql_task_runs_release(struct sql_task_runs *t, int64_t view);
 void sql_task_runs_cancel(struct sql_task_runs *t, int64_t view);
 

@@ -24,6 +24,11 @@ static bool is_cancelled(void *arg)
 	       sql_task_run_cancelled(s->r->server->task_runs, s->run);
 }
 
+static bool is_background(const struct sql_mv_step *s)
+{
+	return s->r->quiet && !sql_task_runs_awaited(s->r->server->task_runs, s->r->view);
+}
+
 /* A limit on memory, rows, files or time may admit fewer units. */
 static enum rpc_cause cause_of(struct sql_mv_step *s, int rc, const struct err *err)
 {
@@ -155,7 +160,7 @@ int sql_mv_refresh(const struct sql_refresh *r, struct err *err)
 	if (rc < 0 || p.total || !r->quiet) {
 		_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
 		struct sql_mv_step s = { r, .run = sql_task_run_begin(runs, r->view),
-			                 .pending = pending,
+			                 .pending = pending, .is_background = is_background,
 			                 .most = v.units.n > FEW_UNITS ? v.units.n / STEPS : 1 };
 		for (size_t i = 0; rc == 0 && i < v.units.n; i++) {
 			s.key = v.units.v[i].key;

@@ -9,6 +9,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/common/rpc.h"
 #include "engine/sql/query/cache/query_cached.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
@@ -196,7 +197,7 @@ static bool waits_for_wrong_role(const struct sql_query *q)
 
 struct waiter {
 	const struct sql_query *q;
-	bool replan;
+	bool background, replan;
 };
 
 static bool leaves_queue(void *arg)
@@ -204,7 +205,8 @@ static bool leaves_queue(void *arg)
 	struct waiter *w = arg;
 	if (w->q->cancelled && w->q->cancelled(w->q->cancelled_arg))
 		return true;
-	w->replan = waits_for_wrong_role(w->q);
+	w->replan = waits_for_wrong_role(w->q) ||
+	            (w->background && !w->q->step->is_background(w->q->step));
 	return w->replan;
 }
 
@@ -233,6 +235,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 		.arg = &waiter
 	};
 	int rc = sql_query_limits(q, &rq.limits);
+	waiter.background = rq.limits.background != 0;
 	if (rc == 0)
 		rc = admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
 	return waiter.replan ? 0 : rc;

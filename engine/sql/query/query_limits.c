@@ -116,6 +116,7 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		.work_ms = expected.work_ms,
 		.bytes = limit && limit < expected.bytes ? limit : expected.bytes,
 		.cn_demand = q->attempt.on_backends ? q->attempt.dag->slots_cn : 0,
+		.background = q->step && q->step->is_background(q->step),
 		.weight = g->cpu_weight,
 		.cores = g->exclusive_cpu_cores,
 		.group_ppm = (int64_t)ceil(g->mem_limit * 1e6),

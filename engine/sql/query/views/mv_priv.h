@@ -66,7 +66,8 @@ struct sql_mv_step {
 	uint64_t run;
 	const char *key; /* of its first unit */
 	json_t *pending; /* {key: true} of the units that are left; the commit removes its own */
-	size_t most;     /* units */
+	bool (*is_background)(const struct sql_mv_step *s); /* no statement waits for it */
+	size_t most;                                        /* units */
 	/* As it was planned last: */
 	struct rewrite_view v;
 	int64_t version, ts;
