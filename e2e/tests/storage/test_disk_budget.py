@@ -1,4 +1,5 @@
 """Tables, the data cache, spill files, the recycle bin and logs on disks that are too small for all of them."""
+import contextlib
 import os
 import re
 import signal
@@ -95,6 +96,23 @@ def test_backends_on_one_disk_free_its_space_once():
             e.sql(f"DROP TABLE d.{name}")
         e.fill("disk", 4)
         e.wait("the space is free", lambda: e.free("disk") >= 10 * MIB)
+        assert e.recycle_bin() == {"newer"}
+
+
+def test_space_that_a_neighbor_is_still_freeing_costs_no_further_table():
+    with OneDisk({"disk": 100}, be=2) as e, contextlib.ExitStack() as reader:
+        e.sql("CREATE DATABASE d")
+        for name in "older", "newer":
+            e.sql(f"CREATE TABLE d.{name} {KINDS['local']} PROPERTIES ('replication_num' = '2') AS {bulk(4)}")
+            e.sql(f"DROP TABLE d.{name}")
+        files = [path for path in (e.folder / "disk").rglob("*") if path.is_file() and path.stat().st_size > MIB / 10]
+        for path in files:
+            reader.enter_context(path.open("rb"))
+        e.fill("disk", 4)
+        e.wait("the first deletion", lambda: not all(path.exists() for path in files))
+        time.sleep(0.7)  # less than the three surveys that prove a shortage
+        reader.close()
+        time.sleep(3)
         assert e.recycle_bin() == {"newer"}
 
 

@@ -34,6 +34,7 @@ struct node_disk {
 	bool cache_with_spill, cache_with_data; /* on one file system */
 	char boot[FD_UUID]; /* of the kernel, within which device numbers are unique; or "" */
 	VEC(struct file_system) systems; /* for the surveys alone */
+	int64_t stored[SURVEYS];         /* likewise */
 	pthread_t thread;
 	_Atomic int64_t temporary; /* bytes of spill and scratch files, when last measured */
 	pthread_mutex_t lock;
@@ -138,6 +139,15 @@ static int64_t measure_room(struct node_disk *d, struct store_usage *u)
 	return u->disk_avail + cached + temporary;
 }
 
+/* The most of the last surveys, because deleted files take a moment to free their space. */
+static int64_t recent_peak(const struct node_disk *d, int64_t history[SURVEYS], int64_t bytes)
+{
+	history[d->surveys % SURVEYS] = bytes;
+	for (size_t i = 0; i < SURVEYS; i++)
+		bytes = MAX(bytes, history[i]);
+	return bytes;
+}
+
 static json_t *measure_system(const struct node_disk *d, struct file_system *fs)
 {
 	const struct fd_space before = fd_space_of(fs->path);
@@ -147,9 +157,7 @@ static json_t *measure_system(const struct node_disk *d, struct file_system *fs)
 		temporary += fd_space_used(store_cache_making(d->node->cache));
 	if (crowded && fs->spill)
 		temporary += fd_space_used(store_spill_root(d->node->spill));
-	fs->temporary[d->surveys % SURVEYS] = temporary;
-	for (size_t i = 0; i < SURVEYS; i++) /* deleted files take a moment to free their space */
-		temporary = MAX(temporary, fs->temporary[i]);
+	temporary = recent_peak(d, fs->temporary, temporary);
 	const struct fd_space after = fd_space_of(fs->path);
 	return json_pack("{s:o, s:b, s:I, s:I}", "id",
 	                 json_sprintf("%s/%llx", d->boot, (unsigned long long)fs->device), "data",
@@ -192,7 +200,8 @@ static void survey(struct node_disk *d)
 	}
 	pthread_mutex_lock(&d->lock);
 	json_decref(d->measured);
-	d->measured = json_pack("{s:I, s:o}", "stored", (json_int_t)u.bytes, "disks", disks);
+	d->measured = json_pack("{s:I, s:o}", "stored",
+	                        (json_int_t)recent_peak(d, d->stored, u.bytes), "disks", disks);
 	d->shortages[d->surveys++ % SURVEYS] =
 		shortage_of(&u, shortage, room, store_budget_lack(u.disk_total, room));
 	d->short_for_writes = with_writes > shortage ? d->short_for_writes + 1 : 0;
