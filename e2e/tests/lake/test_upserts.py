@@ -1,6 +1,9 @@
 """Seeded histories of upserts into Iceberg agree with a model, through every cache, and between releases."""
 import collections
+import re
+import signal
 
+import pyarrow as pa
 import pytest
 from faults_fixture import rng, rounds
 from lake_fixture import Lake
@@ -17,6 +20,17 @@ SETTINGS = ["roost_scan_summaries = 'force', enable_query_cache = false", "roost
 def running_lake():
     with Lake(be=1, cn=2) as lake:
         yield lake
+
+
+class Mixed(Lake):
+    """The processes named in `old` start from the previous release."""
+
+    def __init__(self, old, **options):
+        self.old = old
+        super().__init__(**options)
+
+    def start(self, name, *argv):
+        return super().start(name, release(PREVIOUS_RELEASE) / argv[0].name if name in self.old else argv[0], *argv[1:])
 
 
 class History:
@@ -157,9 +171,56 @@ def test_over_a_million_pairs_of_data_and_delete_files(lake):
 @pytest.mark.long("faults")
 @pytest.mark.parametrize("old", ["fe", "cn0"])
 def test_no_delete_is_ignored_during_an_upgrade(old):
-    class Mixed(Lake):
-        def start(self, name, *argv):
-            return super().start(name, release(PREVIOUS_RELEASE) / argv[0].name if name == old else argv[0], *argv[1:])
-
-    with Mixed(be=0, cn=1) as lake:
+    with Mixed({old}, be=0, cn=1) as lake:
         History(lake, "mixed", ["enable_query_cache = true"]).run(1)
+
+
+@pytest.mark.long("faults")
+def test_materialized_views_stay_fresh_after_an_upgrade():
+    with Mixed({"fe"}, be=1, cn=0) as lake:
+        history = History(lake, "viewed")
+        t = history.table
+        for step in [history.upsert, history.delete] * 6:
+            step()
+            t.delete_places([next(place for place in t.live if t.partitions[place[0]] == 1)])
+            t.commit()
+        lake.sql("CREATE DATABASE own")
+        lake.sql("CREATE TABLE own.facts AS SELECT range % 60 AS k FROM range(4000)")
+        lake.sql("CREATE TABLE glue.d.bills (k INT, s STRUCT<n INT>)")
+        for n in 1, 2:
+            bills = lake.judges["glue"].load_table("d.bills")
+            bills.append(pa.Table.from_pylist([{"k": 1, "s": {"n": n}}] * 9, bills.schema().as_arrow()))
+        lake.sql("REFRESH EXTERNAL TABLE glue.d.bills")
+        views = {"fact": f"SELECT region, sum(cents) c FROM {t.name} GROUP BY 1",
+                 "dimension": f"SELECT book, count(*) c FROM own.facts JOIN {t.name} ON k = account GROUP BY 1",
+                 "members": "SELECT k, count(*) c FROM glue.d.bills WHERE s.n = 1 GROUP BY 1"}
+
+        def used():
+            lake.sql(f"REFRESH EXTERNAL TABLE {t.name}")
+            for query in views.values():
+                assert set(lake.sql(query)) == set(lake.sql(query, init_command="SET enable_materialized_view_rewrite = false"))
+            return re.findall(r"MaterializedView: ([\w ]+)", "".join(map(lake.explain, views.values())))
+
+        def refresh():
+            for name, query in views.items():
+                lake.sql(f"CREATE MATERIALIZED VIEW IF NOT EXISTS own.{name} REFRESH DEFERRED MANUAL AS {query}")
+                lake.sql(f"REFRESH MATERIALIZED VIEW own.{name} WITH SYNC MODE")
+            assert used() == list(views)
+
+        refresh()
+        lake.old = set()
+        lake.kill("fe", signal.SIGINT)
+        lake.back("fe")
+        lake.wait_alive()
+        assert used() == list(views)
+        t.append(history.rows(1, 0), 0)
+        t.commit()
+        assert used() == ["fact and 1 newer rows", "members"]
+        live, manifests = t.live, t.manifests
+        t.delete_keys([{ACCOUNT: 1}], [ACCOUNT], None)
+        t.commit()
+        assert used() == ["members"]
+        t.live, t.manifests = live, manifests  # so that the refresh extends the earlier release's state
+        t.commit()
+        assert used() == ["fact and 1 newer rows", "members"]
+        refresh()

@@ -10,7 +10,7 @@ enum { FILE_PATH_ID = 2147483546, KEY_IDS_TEXT_MAX = 1 << 16 };
 
 struct delete_file {
 	json_t *object;
-	int64_t sequence;
+	int64_t sequence, rank;
 	uint64_t id; /* in a sorted list: of this file and the later ones */
 };
 
@@ -26,7 +26,8 @@ struct lake_deletes {
 	const struct lake_table *table;
 	struct map *by_partition, *by_path; /* the second: deletes of a single data file */
 	json_t *lists;
-	bool has_data;
+	int64_t n_files;
+	bool has_ranks, has_data;
 };
 
 static void lists_free(void *first)
@@ -42,11 +43,11 @@ static void lists_free(void *first)
 	}
 }
 
-struct lake_deletes *lake_deletes_new(const struct lake_table *t)
+struct lake_deletes *lake_deletes_new(const struct lake_table *t, bool ranks)
 {
 	struct lake_deletes *d = xmalloc(sizeof(*d));
 	*d = (struct lake_deletes){ t, map_new(lists_free), map_new(lists_free), json_object(),
-		                    false };
+		                    .has_ranks = ranks };
 	return d;
 }
 
@@ -119,7 +120,8 @@ int lake_deletes_add(struct lake_deletes *d, const struct lake_placed *file)
 	autofree char *path = positions ? only_target(e) : NULL;
 	struct list *l = path ? list_of(d->by_path, path, STR_LIT("p"))
 	                      : list_of(d->by_partition, file->partition, buf_str(&name));
-	vec_push(&l->files, (struct delete_file){ json_incref(file->object), file->sequence,
+	const int64_t rank = d->n_files++ + (*file->partition ? INT32_MAX : INT32_MIN);
+	vec_push(&l->files, (struct delete_file){ json_incref(file->object), file->sequence, rank,
 	                                          XXH3_64bits_withSeed(e->path.p, e->path.len,
 	                                                               (uint64_t)e->offset) });
 	return positions || l->fields ? 0 : set_fields(d->table, e, l);
@@ -136,14 +138,17 @@ static int by_sequence(const void *left, const void *right)
 
 static void sort_list(struct lake_deletes *d, struct list *l)
 {
-	json_t *files = json_array();
+	json_t *files = json_array(), *ranks = d->has_ranks ? json_array() : NULL;
 	qsort(l->files.v, l->files.n, sizeof(*l->files.v), by_sequence);
 	for (size_t i = 0; i < l->files.n; i++)
 		json_array_append(files, l->files.v[i].object);
+	for (size_t i = 0; ranks && i < l->files.n; i++)
+		json_array_append_new(ranks, json_integer(l->files.v[i].rank));
 	for (size_t i = l->files.n - 1; i > 0; i--)
 		l->files.v[i - 1].id += l->files.v[i].id;
 	json_object_set_new_nocheck(d->lists, l->name,
-	                            json_pack("{s:O*, s:o}", "fields", l->fields, "files", files));
+	                            json_pack("{s:O*, s:o, s:o*}", "fields", l->fields, "files",
+	                                      files, "ranks", ranks));
 	l->is_sorted = true;
 }
 
@@ -198,7 +203,7 @@ json_t *lake_deletes_attach(struct lake_deletes *d, const struct lake_placed *fi
 	if (id)
 		json_object_set_new_nocheck(lake, "deletes_id",
 		                            json_integer((json_int_t)(id >> 1)));
-	if (positions)
+	if (positions || d->has_ranks)
 		json_object_set_new_nocheck(lake, "uri", json_string(path));
 	json_t *object = json_copy(file->object);
 	json_object_update(lake, json_object_get(object, "lake"));

@@ -13,7 +13,7 @@ struct lake_placed { /* a file of the snapshot */
 };
 
 struct lake_deletes;
-struct lake_deletes *lake_deletes_new(const struct lake_table *t);
+struct lake_deletes *lake_deletes_new(const struct lake_table *t, bool ranks);
 void lake_deletes_free(struct lake_deletes *d); /* NULL is fine */
 
 /* All delete files come before the first data file. */

@@ -33,6 +33,7 @@ struct scan {
 	const struct lake_entry *data; /* whose bounds count, or NULL */
 	struct lake_deletes *deletes;  /* NULL: none */
 	size_t n_deletes;
+	bool ranks;
 	struct lake_files *to;
 };
 
@@ -194,7 +195,7 @@ static int add_delete(struct scan *s, size_t entry)
 		               "the query reads more than %d delete files: compact the table",
 		               DELETE_FILES_MAX);
 	autofree char *scope = scope_of(s, e);
-	s->deletes = s->deletes ? s->deletes : lake_deletes_new(s->t);
+	s->deletes = s->deletes ? s->deletes : lake_deletes_new(s->t, s->ranks);
 	return lake_deletes_add(s->deletes,
 	                        &(struct lake_placed){ e, object, scope, sequence_of(s, e) });
 }
@@ -359,9 +360,12 @@ static int add_manifest(struct scan *s, struct lake_item *manifest)
 	return rc;
 }
 
-int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struct lake_files *ret)
+int lake_iceberg_files(struct lake_table *t, const struct lake_wanted *wanted,
+                       struct lake_files *ret)
 {
-	__attribute__((cleanup(scan_clear))) struct scan s = { .t = t, .test = test, .to = ret };
+	__attribute__((cleanup(scan_clear))) struct scan s = {
+		.t = t, .test = &wanted->test, .ranks = wanted->ranks, .to = ret
+	};
 	_cleanup_json_ json_t *list = NULL, *needed = json_array();
 	_cleanup_lake_items_ lake_items manifests = { 0 };
 	s.columns = xcalloc(json_array_size(t->fields), sizeof(*s.columns));

@@ -190,7 +190,7 @@ int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct la
 	if (t->m->kind == &metastore_jdbc)
 		return lake_jdbc_files(t, wanted, ret);
 	if (!t->rows)
-		return t->metadata ? lake_iceberg_files(t, &wanted->test, ret)
+		return t->metadata ? lake_iceberg_files(t, wanted, ret)
 		                   : lake_hive_files(t, wanted, ret);
 	return json_array_append_new(ret->objects,
 	                             json_pack("{s:s, s:s, s:i, s:I, s:{s:O}}", "key", "metadata",

@@ -73,6 +73,7 @@ struct lake_wanted {
 	void *arg;
 	int64_t limit; /* any so many rows suffice; 0: all are needed */
 	size_t batch;  /* a Hive table may list only so many partitions; 0: all */
+	bool ranks;    /* of delete files, as in common/exec/delete_lists.h */
 };
 struct lake_files {
 	json_t *objects;      /* rpc.h's OBJECT, with "lake" */

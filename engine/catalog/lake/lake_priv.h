@@ -105,7 +105,8 @@ int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, stru
 /* == Iceberg ================================================================================================= */
 int lake_iceberg_load(struct metastore *m, json_t *table);
 int lake_iceberg_open(struct lake_table *t, const struct lake_name *name);
-int lake_iceberg_files(struct lake_table *t, const struct lake_test *test, struct lake_files *ret);
+int lake_iceberg_files(struct lake_table *t, const struct lake_wanted *wanted,
+                       struct lake_files *ret);
 int lake_inspect(struct lake_table *t, const char *what);
 /* The member of list ("schemas") whose key is the metadata's `current`. */
 json_t *lake_current(const json_t *metadata, const char *list, const char *key,

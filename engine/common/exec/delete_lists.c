@@ -43,6 +43,7 @@ json_t *exec_deletes_select(const json_t *lists, json_t *needed)
 		json_t *list = json_copy(json_object_get(lists, name)), *files = json_array();
 		append_last(files, files_of(lists, name), json_integer_value(n));
 		json_object_set_new(list, "files", files);
+		(void)json_object_del(list, "ranks");
 		json_object_set_new_nocheck(selected, name, list);
 	}
 	return selected;
@@ -63,7 +64,7 @@ int exec_deletes_check(const json_t *lists, const json_t *lake, struct err *err)
 	return 0;
 }
 
-static json_t *files_with_fields(const json_t *list)
+json_t *exec_deletes_with_fields(const json_t *list)
 {
 	json_t *files = json_deep_copy(json_object_get(list, "files"));
 	DATA_EACH(file, files)
@@ -92,7 +93,7 @@ int exec_deletes_expand(const json_t *lists, const json_t *objects, struct err *
 			if (!json_object_get(whole, name))
 				json_object_set_new(
 					whole, name,
-					files_with_fields(json_object_get(lists, name)));
+					exec_deletes_with_fields(json_object_get(lists, name)));
 			append_last(data_member(lake, "gone", JSON_ARRAY),
 			            json_object_get(whole, name), json_integer_value(n));
 		}

@@ -10,7 +10,7 @@
 #include "engine/planner/query/query.h"
 
 /* A flag beside BIND_WRAPS, for the query of a materialized view. Its refresh state has a digest of the bound query and lists the files
- * that pruning left, so both must stay as in 0.3.4: date arithmetic is not folded, and year() prunes no external files. */
+ * that pruning left, so both must stay as in 0.3.4: date arithmetic is not folded, and year() and struct members prune no files. */
 enum { BIND_AS_STORED = 1 << 8 };
 
 /* Whether a bound tree has an expression that bind_fold() can compute. */

@@ -1,5 +1,6 @@
 /* The units of a view, against its tables as they are. */
 #include "engine/planner/rewrite/block.h"
+#include "engine/planner/rewrite/legacy_ids.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/exact.h"
 #include "engine/common/exec/delete_lists.h"
@@ -61,14 +62,33 @@ static int64_t take_uuid(struct rewrite_view *v, json_t *lake, int64_t schema)
 	return (int64_t)(str_hash(str_of(text), 0) >> 1);
 }
 
+static bool shares_deletes(const struct plan_table *t)
+{
+	return json_object_get(t->lake, EXEC_DELETE_LISTS);
+}
+
+static bool reads_shared_deletes(const struct rewrite_view *v)
+{
+	for (size_t i = 0; i < v->def->n_scans; i++)
+		if (shares_deletes(v->def->scans[i].table))
+			return true;
+	return false;
+}
+
+static uint64_t legacy_rows_id(const struct plan_table *t)
+{
+	_cleanup_(rewrite_legacy_clear) struct rewrite_legacy l = { .table = t };
+	return shares_deletes(t) ? rewrite_legacy_id(&l, 0, t->n_objects) : plan_table_rows_id(t);
+}
+
 /* UUIDs are stored apart, so that the digest is the one that 0.3.4 writes and expects. */
-static void digest(struct rewrite_view *v)
+static void digest(struct rewrite_view *v, uint64_t (*rows_id)(const struct plan_table *t))
 {
 	_cleanup_json_ json_t *what = json_pack("[o]", ast_lower(v->def->node, without_hints, 0));
 	for (size_t i = 0; i < v->def->n_scans; i++) {
 		const struct plan_scan *s = &v->def->scans[i];
 		const struct plan_table *t = s->table;
-		uint64_t rows = s == v->fact ? 1 : plan_table_rows_id(t);
+		uint64_t rows = s == v->fact ? 1 : rows_id(t);
 		for (size_t k = 0; s != v->fact && k < t->n_objects; k++)
 			v->versions += plan_file_version(t, k);
 		json_t *lake = json_copy(t->lake);
@@ -191,14 +211,76 @@ static bool has_versions(const struct rewrite_view *v, const struct rewrite_unit
 	return data_get_int(mark, "versions", (int64_t)sum) == (int64_t)sum;
 }
 
+struct upgrade {
+	const struct plan_cached_range *ranges; /* of the fact */
+	size_t n;
+	/* From the first state that needs them: */
+	json_t *objects; /* {id: index in the fact} */
+	json_int_t of;   /* the earlier digest */
+	struct rewrite_legacy fact;
+};
+
+static void upgrade_start(struct upgrade *up, const struct rewrite_view *v)
+{
+	struct rewrite_view earlier = { .def = v->def, .fact = v->fact };
+	digest(&earlier, legacy_rows_id);
+	up->of = earlier.of;
+	up->objects = json_object();
+	up->fact.table = v->fact && shares_deletes(v->fact->table) ? v->fact->table : NULL;
+	for (size_t i = 0; up->fact.table && i < up->n; i++)
+		json_object_set_new(up->objects, word_of(up->ranges[i].id).text,
+		                    json_integer((json_int_t)up->ranges[i].at));
+}
+
+static void upgrade_clear(struct upgrade *up)
+{
+	json_decref(up->objects);
+	rewrite_legacy_clear(&up->fact);
+}
+
+/* In a state from before 0.4.1, replaces the ids that still match with today's. */
+static void upgrade_state(struct upgrade *up, const struct rewrite_view *v,
+                          const struct rewrite_unit *u, json_t *mark)
+{
+	if (json_object_get(mark, "versions") || !reads_shared_deletes(v))
+		return;
+	if (!up->objects)
+		upgrade_start(up, v);
+	if (data_get_int(mark, "of", 0) != up->of)
+		return;
+	json_object_set_new(mark, "of", json_integer(v->of));
+	if (!up->fact.table)
+		return;
+	_cleanup_json_ json_t *ids = data_keys(u->pieces), *renamed = json_object();
+	uint64_t all = 0;
+	DATA_EACH(id, ids) {
+		const json_t *at = json_object_get(up->objects, json_string_value(id));
+		const uint64_t earlier =
+			rewrite_legacy_id(&up->fact, (size_t)json_integer_value(at), 1);
+		if (!earlier)
+			return;
+		json_object_set(renamed, word_of(earlier).text, id);
+		all += earlier;
+	}
+	if ((uint64_t)data_get_int(mark, "all", 0) == all)
+		json_object_set_new(mark, "all", json_integer((json_int_t)u->all));
+	json_t *read = json_object_get(mark, "read");
+	DATA_EACH(id, read) {
+		json_t *today = json_object_get(renamed, json_string_value(id));
+		if (today)
+			json_array_set(read, id_at, today);
+	}
+}
+
 /* Takes its rows out of unclaimed. */
 static void evaluate(const struct rewrite_view *v, struct rewrite_unit *u, const json_t *versions,
-                     json_t *unclaimed)
+                     struct upgrade *up, json_t *unclaimed)
 {
 	autofree char *name = xasprintf(REWRITE_REFRESH_STATE "%s", u->key);
 	_cleanup_json_ json_t *mark = NULL;
-	bool right = data_json_parse(str_of(ast_str(v->properties, name)), &mark, NULL) == 0 &&
-	             !v->unsteady && data_get_int(mark, "of", 0) == v->of &&
+	if (data_json_parse(str_of(ast_str(v->properties, name)), &mark, NULL) == 0)
+		upgrade_state(up, v, u, mark);
+	bool right = mark && !v->unsteady && data_get_int(mark, "of", 0) == v->of &&
 	             data_get_int(mark, "uuids", v->uuids) == v->uuids &&
 	             has_versions(v, u, versions, mark);
 	DATA_EACH(row, data_get(mark, "rows"))
@@ -238,15 +320,16 @@ void rewrite_compare(struct rewrite_view *v)
 			      *places = json_object(), *versions = json_object();
 	v->unsteady |= (rewrite_holds(v->def->node) & REWRITE_VOLATILE) != 0;
 	v->why = find_fact(v);
-	digest(v);
+	digest(v, plan_table_rows_id);
 	(void)unit_called(v, places, "");
 	autofree struct plan_cached_range *ranges = fact_ranges(v, &n);
 	if (v->fact)
 		assign_ranges(v, places, versions, ranges, n);
 	DATA_EACH(name, names)
 		json_object_set_new(unclaimed, json_string_value(name), json_true());
+	_cleanup_(upgrade_clear) struct upgrade up = { .ranges = ranges, .n = n };
 	for (size_t i = 0; i < v->units.n; i++)
-		evaluate(v, &v->units.v[i], versions, unclaimed);
+		evaluate(v, &v->units.v[i], versions, &up, unclaimed);
 	if (json_object_size(unclaimed))
 		v->units.v[0].state = REWRITE_STALE;
 	json_object_update(v->units.v[0].rows, unclaimed);
@@ -341,9 +424,9 @@ static json_t *state_of(const struct rewrite_view *v, const struct rewrite_unit 
 		json_object_size(u->pieces) > REWRITE_RANGES_MAX ? NULL : data_keys(u->pieces));
 	if (v->uuids)
 		json_object_set_new(mark, "uuids", json_integer(v->uuids));
-	if (v->versions + u->versions)
-		json_object_set_new(mark, "versions",
-		                    json_integer((json_int_t)(v->versions + u->versions)));
+	/* Even if it is 0: upgrade_state() takes a state without it for an earlier release's. */
+	json_object_set_new(mark, "versions",
+	                    json_integer((json_int_t)(v->versions + u->versions)));
 	autofree char *text = data_json_text(mark);
 	return json_string(text);
 }
