@@ -13,7 +13,7 @@ import clients_bench
 from lake_fixture import Lake
 from upsert_table import ACCOUNT, CENTS, REGION, Upserts
 
-ROWS, ROWS_PER_COMMIT, FIRST_RUNS, LATER_COMMITS = 300000, 20, 3, 5
+ROWS, ROWS_PER_COMMIT, LATER_COMMITS = 300000, 20, 5
 NUMBERS = itertools.count(1)
 
 
@@ -71,9 +71,9 @@ class Stream:
 def measure(lake: Any, commits: int, upserts: bool) -> str:
     few, many = Stream(lake, commits // 10, upserts), Stream(lake, commits, upserts)
     few.first()  # starts the executor
-    first = [(few.first(), many.first()) for _ in range(FIRST_RUNS)]
+    earlier, first_many = few.first(), many.first()  # the second averages over thousands of downloads
+    first_few = statistics.median([earlier, few.first(), few.first()])
     later = [few.around_a_commit() + many.around_a_commit() for _ in range(LATER_COMMITS)]
-    first_few, first_many = map(statistics.median, zip(*first, strict=True))
     warm_few, _, warm, after = map(statistics.median, zip(*later, strict=True))
     per_file = 1000 * (warm - warm_few) / (commits - commits // 10) / (1 + upserts)
     return (f"| {'Upserts' if upserts else 'Appends'} | {first_few:.0f} | {first_many:.0f} | {first_many / first_few:.1f} | "
@@ -87,7 +87,7 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path)
     options = parser.parse_args()
     text = (f"## Iceberg commits\nA sum over {ROWS:,} rows and commits of {ROWS_PER_COMMIT} rows, on MinIO. The manifests are merged, and "
-            "earlier snapshots have expired.\nMedian CPU time of the FE and one CN, in ms.\n\n"
+            "earlier snapshots have expired.\nMedian CPU time of the FE and one CN, in ms; the larger first query runs once.\n\n"
             f"| Commits | First query after {options.commits // 10:,} | After {options.commits:,} | Ratio | Warm query | "
             "First after one more commit | Ratio | µs per file, warm |\n|---|---|---|---|---|---|---|---|\n")
     with Lake(be=0, cn=1, worker_conf="mem_limit = 2G") as lake:
