@@ -12,19 +12,12 @@
 #include "engine/common/exec/blocks.h"
 #include "engine/common/exec/stream.h"
 #include "engine/executor/scan/object.h"
+#include "engine/executor/scan/stub_index.h"
 #include "lib/base/fd.h"
 #include "lib/base/invariant.h"
 #include "lib/data/json.h"
 
 enum { ORPHAN_MS = 1000 }; /* a cancelled task that runs on for so long may own a stalled read */
-
-struct stub {
-	dev_t device;
-	ino_t inode;
-	const char *path;
-	uint32_t number;
-	bool uncached;
-};
 
 struct scan_stream {
 	const json_t *json;
@@ -37,7 +30,7 @@ struct scan_stream {
 	pthread_mutex_t lock; /* for what follows */
 	pthread_cond_t changed;
 	bool prepared; /* on first use: a task that finds all in memory makes no system call */
-	VEC(struct stub) stubs; /* by inode */
+	struct scan_stub_index stubs;
 	int calls;
 	uint64_t busy; /* a bit for each lane */
 	unsigned users;
@@ -46,7 +39,7 @@ struct scan_stream {
 /* A stream that stays open until route_release(), and one of its objects. */
 struct route {
 	struct scan_stream *stream;
-	const struct stub *stub;
+	const struct scan_stub *stub;
 };
 
 /* Reads share this lock; only the start and the end of a task take it exclusively. */
@@ -66,6 +59,7 @@ struct scan_stream *scan_stream_open(const json_t *request, const atomic_bool *c
 		                     .cancelled = cancelled,
 		                     .lock = PTHREAD_MUTEX_INITIALIZER,
 		                     .changed = PTHREAD_COND_INITIALIZER,
+		                     .stubs.stream = json,
 		                     .calls = -1 };
 	pthread_rwlock_wrlock(&streams_lock);
 	own->next = streams;
@@ -94,46 +88,25 @@ void scan_stream_close(struct scan_stream *s)
 	pthread_cond_destroy(&s->changed);
 	pthread_mutex_destroy(&s->lock);
 	fd_closep(&s->calls);
-	vec_free(&s->stubs);
+	scan_stub_index_release(&s->stubs);
 	free(s);
 }
 
 /* == finding an object's stream ============================================================================== */
-static int by_inode(const void *a, const void *b)
-{
-	const struct stub *x = a, *y = b;
-	if (x->inode != y->inode)
-		return x->inode < y->inode ? -1 : 1;
-	return x->device < y->device ? -1 : x->device > y->device;
-}
-
 static void prepare(struct scan_stream *s)
 {
-	uint32_t number = 0;
 	if (s->prepared)
 		return;
 	s->prepared = true;
-	for (int uncached = 0; uncached < 2; uncached++)
-		DATA_EACH(path, json_object_get(s->json, uncached ? "uncached" : "objects")) {
-			struct stat st;
-			if (json_is_string(path) && stat(json_string_value(path), &st) == 0)
-				*vec_more(&s->stubs) =
-					(struct stub){ st.st_dev, st.st_ino,
-					               json_string_value(path), number, uncached };
-			number++;
-		}
-	if (s->stubs.n)
-		qsort(s->stubs.v, s->stubs.n, sizeof(*s->stubs.v), by_inode);
 	autofree char *fifo = s->dir ? xasprintf(EXEC_CALL_FIFO, s->dir) : NULL;
 	s->calls = fifo ? open(fifo, EXEC_FIFO_FLAGS) : -1;
 }
 
-static struct route route_through(struct scan_stream *s, const struct stub *key)
+static struct route route_through(struct scan_stream *s, const struct scan_stub *key)
 {
 	pthread_mutex_lock(&s->lock);
 	prepare(s);
-	const struct stub *found =
-		s->stubs.n ? bsearch(key, s->stubs.v, s->stubs.n, sizeof(*key), by_inode) : NULL;
+	const struct scan_stub *found = scan_stub_find(&s->stubs, key);
 	s->users += found != NULL;
 	pthread_mutex_unlock(&s->lock);
 	return (struct route){ found ? s : NULL, found };
@@ -159,7 +132,8 @@ static bool is_cancelled(const struct scan_stream *s)
 	return *s->cancelled;
 }
 
-static struct route route_among(const struct stub *key, bool (*fits)(const struct scan_stream *s))
+static struct route route_among(const struct scan_stub *key,
+                                bool (*fits)(const struct scan_stream *s))
 {
 	struct route r = { 0 };
 	pthread_rwlock_rdlock(&streams_lock);
@@ -172,7 +146,7 @@ static struct route route_among(const struct stub *key, bool (*fits)(const struc
 
 static struct route route_to(const struct stat *st)
 {
-	const struct stub key = { .device = st->st_dev, .inode = st->st_ino };
+	const struct scan_stub key = { .device = st->st_dev, .inode = st->st_ino };
 	const struct route r = own ? route_through(own, &key) : (struct route){ 0 };
 	return r.stream ? r : route_among(&key, is_serving);
 }
