@@ -2,7 +2,7 @@
 
 #include "lib/base/mem.h"
 
-enum { DIGITS_MAX = 18, STACK_MEMBERS = 8 };
+enum { DIGITS_MAX = 19, STACK_MEMBERS = 8 };
 
 struct input {
 	const char *p, *end;
@@ -60,7 +60,8 @@ static json_t *parse_scalar(struct input *in)
 		digits &= *in->p >= '0' && *in->p <= '9';
 		value = 10 * value + (uint8_t)(*in->p - '0');
 	}
-	if (digits && s.len && s.len <= DIGITS_MAX && (s.len == 1 || *s.p != '0'))
+	if (digits && s.len && s.len <= DIGITS_MAX && value <= INT64_MAX &&
+	    (s.len == 1 || *s.p != '0'))
 		return json_integer((json_int_t)value);
 	if (str_eq(s, STR_LIT("null")))
 		return json_null();

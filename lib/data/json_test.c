@@ -24,6 +24,7 @@ static void bad_text_names_its_place(void **state)
 		{ STR_LIT("\"\\u0000\""), "NUL" },
 		{ STR_LIT("nan"), "line 1" },
 		{ STR_LIT("99999999999999999999"), "too big integer" },
+		{ STR_LIT("9223372036854775808"), "too big integer" },
 		{ STR_LIT("1e999"), "real number overflow" },
 		{ STR_LIT("\"\xff\""), "unable to decode byte" },
 	};

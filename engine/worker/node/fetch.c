@@ -16,6 +16,7 @@
 #include "lib/data/json.h"
 
 enum { BUCKET_THREADS = 32 };
+enum { FILES_PER_POLL = 64 }; /* of cached files: asking whether to stop is a system call */
 
 enum file_kind {
 	FILE_ROWSET,
@@ -114,9 +115,9 @@ static void fetch_one(void *arg, size_t i)
 {
 	struct fetch *x = arg;
 	struct file *f = &x->inputs->files.v[i];
-	if (f->path || node_ctx_failed(x->ctx))
+	if (f->path || f->lake.item || node_ctx_failed(x->ctx))
 		return;
-	if (x->ctx->should_stop(x->ctx->arg)) {
+	if ((!f->lake.stub || i % FILES_PER_POLL == 0) && x->ctx->should_stop(x->ctx->arg)) {
 		(void)node_ctx_fail(x->ctx, RPC_E_CANCELLED, false, "cancelled");
 		return;
 	}
@@ -446,13 +447,18 @@ static bool is_remote(struct node_ctx *c, struct file *f)
 	return !copy;
 }
 
-/* Threads for the files that may have to be waited for. */
-static unsigned threads_for(struct node_ctx *c, const struct node_inputs *all)
+/* Opens the cached lake files, for whose locks threads would only contend. Returns the threads for files that may need a download. */
+static unsigned open_cached(struct fetch *x)
 {
+	struct node_ctx *c = x->ctx;
+	const struct node_inputs *all = x->inputs;
 	unsigned far = 0, most = c->node->sizes.copy_threads;
 	for (size_t i = 0; i < all->files.n; i++) {
 		struct file *f = &all->files.v[i];
-		far += is_remote(c, f);
+		if (is_remote(c, f))
+			far++;
+		else if (f->lake.stub)
+			fetch_one(x, i);
 		most = f->kind == FILE_LAKE || f->kind == FILE_OBJECT ||
 		                       json_object_get(f->from, "stored")
 		               ? BUCKET_THREADS
@@ -480,7 +486,7 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 			all->files.v[k].s3 = &all->inputs.v[i].s3;
 	for (i = 0; i < all->files.n; i++)
 		pin_replica(c->node->store, &all->files.v[i]);
-	thread_each(all->files.n, threads_for(c, all), fetch_one, &fetch);
+	thread_each(all->files.n, open_cached(&fetch), fetch_one, &fetch);
 	if (node_ctx_failed(c))
 		return -1;
 	all->given = true;

@@ -36,6 +36,7 @@ struct file {
 	json_t *description; /* owns object.object */
 	json_t *lacking;     /* [{name}…]: the columns that are read, and have no cached pieces */
 	struct store_cached *stub;
+	int64_t bytes;
 	bool read, announced, guessed;
 };
 
@@ -102,7 +103,7 @@ static struct file *file_new(const struct node_object *o, struct store_cached *s
 {
 	struct file *f = xmalloc(sizeof(*f));
 	*f = (struct file){ *o, json_incref((json_t *)(uintptr_t)o->object), json_array(),
-		            .stub = stub };
+		            .stub = stub, .bytes = data_get_int(o->object, "bytes", 0) };
 	f->object.columns = f->lacking;
 	return f;
 }
@@ -129,7 +130,8 @@ void node_stream_add(struct node_stream *s, const struct node_object *o, struct 
 	}
 	DATA_EACH(column, columns) {
 		const char *name = data_text(column, "name");
-		if (node_stub_use_column(n->cache, stub, name, s->ctx->id.query))
+		if (f->bytes >= TINY_BYTES &&
+		    node_stub_use_column(n->cache, stub, name, s->ctx->id.query))
 			cached = true;
 		else if (!has_column(f->lacking, name))
 			json_array_append(f->lacking, column);
@@ -219,14 +221,9 @@ static void start_job(struct node_stream *s, struct node_pool *pool, void (*run)
 }
 
 /* == calls =================================================================================================== */
-static int64_t size_of(const struct file *f)
-{
-	return data_get_int(f->description, "bytes", 0);
-}
-
 static bool open_blocks(const struct file *f, struct exec_blocks *ret)
 {
-	return exec_blocks_open(store_cached_path(f->stub), size_of(f), false, ret, NULL) == 0;
+	return exec_blocks_open(store_cached_path(f->stub), f->bytes, false, ret, NULL) == 0;
 }
 
 static void start_ahead(void *arg, uint32_t object, struct s3_range range)
@@ -320,7 +317,7 @@ static bool handle(struct node_stream *s, const struct exec_call *call)
 	if (call->object >= s->files.n)
 		return false;
 	struct file *f = s->files.v[call->object];
-	const bool inside = call->at >= 0 && call->at < call->end && call->end <= size_of(f);
+	const bool inside = call->at >= 0 && call->at < call->end && call->end <= f->bytes;
 	switch (call->op) {
 	case EXEC_READ:
 	case EXEC_HAS_READ:
@@ -374,7 +371,7 @@ static void copy_from_donors(const struct node_stream *s)
 	for (size_t i = 0; s->use != NODE_STREAM_ONCE && i < s->files.n; i++) {
 		const struct file *f = s->files.v[i];
 		DATA_EACH(column, f->object.uncached || f->object.changed ? NULL : f->lacking)
-			vec_push(&wanted, (struct node_wanted){ f->stub, size_of(f),
+			vec_push(&wanted, (struct node_wanted){ f->stub, f->bytes,
 			                                        data_text(column, "name") });
 	}
 	node_donor_copy(s->ctx, wanted.v, wanted.n);
@@ -415,8 +412,8 @@ void node_stream_prefetch(struct node_stream *s)
 /* The columns of an object beyond the capacity would only evict each other. */
 static bool caches_columns(const struct node_stream *s, const struct file *f, int64_t capacity)
 {
-	return !f->object.uncached && !f->object.changed && size_of(f) >= TINY_BYTES &&
-	       size_of(f) <= capacity &&
+	return !f->object.uncached && !f->object.changed && f->bytes >= TINY_BYTES &&
+	       f->bytes <= capacity &&
 	       (s->use == NODE_STREAM_QUERY ||
 	        (s->use == NODE_STREAM_WRITE && store_cached_is_reused(f->stub)));
 }
