@@ -6,17 +6,23 @@ import time
 import urllib.parse
 import uuid
 
+import pymysql
 import pytest
 
+from engine_fixture import Engine
 from lake_fixture import Lake, parquet, properties
+from releases import release
 from store_proxy import StoreProxy
 
 FOLDER = {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/w"}
 
 
 @pytest.fixture(scope="module")
-def lake():
+def lake(tmp_path_factory):
+    key = tmp_path_factory.mktemp("catalog") / "key"
+    key.write_text(uuid.uuid4().hex * 2)
     e = Lake(be=1)
+    e.fe_conf += f"\nroost_catalog_key_file = {key}\n"
     with StoreProxy(urllib.parse.urlsplit(e.endpoint).port) as e.agent:
         e.environment = ["-i", *e.environment, f"AWS_CONTAINER_CREDENTIALS_FULL_URI={e.agent.url}/pod"]
         with e:
@@ -90,6 +96,66 @@ def test_a_property_is_obeyed_or_reported(lake, proxy):
         assert lake.sql(f"SHOW DATABASES FROM {name}") == (("d",),)
         assert (proxy.seen[-1].headers.get_all("Authorization"), ignored) == (authorization, expected)
     assert create(lake, lake.glue_keys | {"aws.s3.regoin": "x", "token": "a"})[1] == {"aws.s3.regoin", "token"}
+
+
+@pytest.mark.parametrize(("values", "header", "sent"), [
+    ({"oauth2.token": "b", "credential": "app:stale"}, "Authorization", "Bearer b"),
+    ({"rest.sigv4-enabled": "true", "credential": "app:stale"}, "Authorization", "AWS4"),
+    ({"vended-credentials-enabled": "true", "header.X-Iceberg-Access-Delegation": "remote-signing"},
+     "X-Iceberg-Access-Delegation", "vended-credentials")])
+def test_a_property_for_another_client_does_not_replace_a_working_login(lake, proxy, values, header, sent):
+    proxy.reset(lambda r: reply(r, 200 if r.headers.get(header, "").startswith(sent) and r.method == "GET" else 403, {"namespaces": [["d"]]}))
+    name, ignored = create(lake, rest(proxy, values))
+    assert lake.sql(f"SHOW DATABASES FROM {name}") == (("d",),)
+    assert ignored == {list(values)[-1]}
+
+
+class Upgraded(Engine):
+    """Its first FE is of 0.3.4."""
+
+    def start(self, name, *argv):
+        earlier = self.processes.pop(name, None)
+        if earlier:
+            earlier.stop()
+        return super().start(name, argv[0] if earlier else release("1a3cc7bb") / "roost-fe", *argv[1:])
+
+
+def test_properties_that_an_earlier_release_ignored_apply_only_when_set_again(proxy):
+    proxy.reset(lambda r: reply(r, 401 if r.method == "POST" or r.headers["Authorization"] else 200,
+                                {"namespaces": [[r.headers.get("Realm", "usual")]]}))
+    catalogs = {"a": {"credential": "app:stale", "header.Realm": "other"}, "b": {"token": "stale"},
+                "c": {"rest.auth.type": "basic", "rest.auth.basic.username": "u", "rest.auth.basic.password": "stale"}}
+    with Upgraded(be=0) as e:
+        for name, values in catalogs.items():
+            e.sql(f"CREATE EXTERNAL CATALOG {name} PROPERTIES ({properties(rest(proxy, values))})")
+        before = [e.sql(f"SHOW DATABASES FROM {name}") for name in catalogs]
+        e.start_fe()
+        assert [e.sql(f"SHOW DATABASES FROM {name}") for name in catalogs] == before
+        with e.connect() as link:
+            link.query("ALTER CATALOG a SET ('iceberg.catalog.header.Realm' = 'other')")
+            assert [message.split("'")[1] for _, _, message in link.show_warnings()] == ["iceberg.catalog.credential"]
+        e.sql("ALTER CATALOG a SET ('scope' = 'all')")
+        e.start_fe()
+        assert e.sql("SHOW DATABASES FROM a") == (("other",),)
+
+
+@pytest.mark.parametrize("prefix", ["", "iceberg.catalog."])
+@pytest.mark.parametrize("key", ["credential", "token", "rest.auth.basic.password", "s3.secret-access-key", "header.Cookie", "header.X-Auth"])
+def test_secrets_are_hidden_and_stay_with_their_address(lake, proxy, prefix, key):
+    secret = uuid.uuid4().hex
+    name, _ = create(lake, rest(proxy, {}) | {prefix + key: secret})
+    alter = f"ALTER CATALOG {name} SET ('{prefix}{key}' = '{secret}')"
+    lake.sql(alter)
+    shown = [lake.sql(f"SHOW CREATE CATALOG {name}")]
+    for malformed in alter[:-2], alter.replace("SET", "SAT"):
+        with pytest.raises(pymysql.MySQLError) as error:
+            lake.sql(malformed)
+        shown.append(error.value)
+    audited = lake.sql(f"SELECT * FROM information_schema.audit_log WHERE stmt LIKE '%CATALOG {name}%'")
+    assert audited and secret not in str([shown, audited])
+    stored = b"".join(f.read_bytes() for f in (*lake.folder.glob("*.log"), *lake.folder.glob("meta/**/*")) if f.is_file())
+    assert (name.encode() in stored, secret.encode() in stored) == (True, False)
+    lake.refused(f"ALTER CATALOG {name} SET ('iceberg.catalog.uri' = '{proxy.url}/other', {properties(lake.keys)})", f"'{prefix}{key}'")
 
 
 def test_a_refusal_shows_its_reason(lake, proxy):

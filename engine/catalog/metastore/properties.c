@@ -7,6 +7,8 @@
 #include "lib/data/base64.h"
 
 #define ICEBERG "iceberg.catalog."
+#define OAUTH "credential token scope audience resource oauth2-server-uri "
+#define BASIC "rest.auth.basic.username rest.auth.basic.password "
 #define AWS                                                                            \
 	"region endpoint enable_ssl access_key secret_key session_token iam_role_arn " \
 	"external_id sts.endpoint sts.region use_aws_sdk_default_behavior "            \
@@ -57,7 +59,12 @@ const char *metastore_oauth(const struct metastore *m, const char *name)
 {
 	autofree char *dotted = xasprintf("oauth2.%s", without("oauth2-", name));
 	const char *value = metastore_property(m, dotted);
-	return *value || has_auth_type(m, "none basic") ? value : metastore_property(m, name);
+	const bool has_other_login =
+		metastore_is_signed(m) || *metastore_property(m, "oauth2.token");
+	if (*value || has_auth_type(m, "none basic") ||
+	    (has_other_login && !*metastore_property(m, "oauth2.credential")))
+		return value;
+	return metastore_property(m, name);
 }
 
 bool metastore_is_signed(const struct metastore *m)
@@ -74,7 +81,8 @@ static bool has_token_or_signature(const struct metastore *m)
 
 static bool uses_basic(const struct metastore *m)
 {
-	return has_auth_type(m, "basic") && !has_token_or_signature(m);
+	return has_auth_type(m, "basic") && *metastore_property(m, "rest.auth.basic.username") &&
+	       !has_token_or_signature(m);
 }
 
 /* A property cannot replace the headers that frame or authenticate a request. */
@@ -87,6 +95,9 @@ static bool may_send(const struct metastore *m, const char *header, const char *
 		return false;
 	if (strcasecmp(header, "authorization") == 0)
 		return !has_token_or_signature(m) && !uses_basic(m);
+	if (strcasecmp(header, "x-iceberg-access-delegation") == 0)
+		return strstr(value, "vended-credentials") !=
+		       NULL; /* remote signing is not supported */
 	if (strncasecmp(header, "x-amz-", strlen("x-amz-")) == 0)
 		return !metastore_is_signed(m);
 	return !is_among(header,
@@ -99,12 +110,12 @@ static bool rest_obeys(const struct metastore *m, const char *name, const char *
 {
 	if (str_starts(str_of(name), "header."))
 		return may_send(m, without("header.", name), value);
-	if (is_among(name, "credential token scope audience resource oauth2-server-uri", str_eqs))
+	if (is_among(name, OAUTH, str_eqs))
 		return strcmp(metastore_oauth(m, name), value) == 0;
 	if (str_starts(str_of(name), "oauth2."))
 		return is_among(without("oauth2.", name),
 		                "credential token scope audience resource server-uri", str_eqs);
-	if (is_among(name, "rest.auth.basic.username rest.auth.basic.password", str_eqs))
+	if (is_among(name, BASIC, str_eqs))
 		return uses_basic(m);
 	if (!is_among(name, "rest.auth.type security", str_eqs))
 		return false;
@@ -128,6 +139,35 @@ bool metastore_obeys(const struct metastore *m, const char *key)
 			return true;
 	}
 	return m->kind == &metastore_rest && prevails && rest_obeys(m, name, value);
+}
+
+static bool needs_enabling(const char *key)
+{
+	const char *name = without(ICEBERG, key);
+	return str_starts(str_of(name), "header.") ||
+	       is_among(name, OAUTH BASIC "oauth2.audience oauth2.resource", str_eqs);
+}
+
+void metastore_enable_properties(json_t *is)
+{
+	_cleanup_json_ json_t *keys = data_keys(json_object_get(is, "properties")),
+			      *enabled = json_object();
+	DATA_EACH(key, keys)
+		if (needs_enabling(data_str(key).p))
+			json_object_set(enabled, data_str(key).p, json_true());
+	if (json_object_size(enabled))
+		json_object_set(is, "enabled", enabled);
+}
+
+json_t *metastore_enabled_properties(const json_t *is)
+{
+	json_t *properties = json_copy(json_object_get(is, "properties"));
+	_cleanup_json_ json_t *keys = data_keys(properties);
+	DATA_EACH(key, keys)
+		if (needs_enabling(data_str(key).p) &&
+		    !json_object_get(json_object_get(is, "enabled"), data_str(key).p))
+			(void)json_object_del(properties, data_str(key).p);
+	return properties;
 }
 
 json_t *metastore_headers(const struct metastore *m)

@@ -7,6 +7,11 @@
 /* False if the property is unknown, belongs to another kind of metastore, or is overridden by another spelling. */
 bool metastore_obeys(const struct metastore *m, const char *key);
 
+/* Releases before 0.4.1 stored Iceberg's login and header properties but ignored them, so a working catalog can have wrong values.
+ * Each applies only after a statement has set it again. is: a catalog's definition, {properties, enabled:{KEY:true…}?}. */
+void metastore_enable_properties(json_t *is);
+json_t *metastore_enabled_properties(const json_t *is); /* new; NULL without a definition */
+
 /* Of a REST catalog. name is Iceberg's; StarRocks' spelling takes precedence. "": absent. */
 const char *metastore_oauth(const struct metastore *m, const char *name);
 bool metastore_is_signed(const struct metastore *m);

@@ -60,6 +60,13 @@ static bool is_secret_name(struct str name)
 	return find_any(name, parts, ARRAY_LEN(parts)) < name.len;
 }
 
+/* Any header of a REST catalog can authenticate, except the one that Iceberg defines. */
+static bool is_secret_header(struct str name)
+{
+	return (str_starts(name, "header.") || str_starts(name, "iceberg.catalog.header.")) &&
+	       find(name, "x-iceberg-access-delegation") == name.len;
+}
+
 static bool is_url_with_secret(struct str s)
 {
 	static const char *const parameters[] = { "password=", "pwd=", "token=", "signature=",
@@ -76,7 +83,8 @@ static bool is_url_with_secret(struct str s)
 
 bool sql_is_secret_property(struct str name, struct str value)
 {
-	return is_secret_name(name) || is_url_with_secret(value) || str_starts(value, S3_SEALED);
+	return is_secret_name(name) || is_secret_header(name) || is_url_with_secret(value) ||
+	       str_starts(value, S3_SEALED);
 }
 
 static bool names_secret(const struct sql_token *t, const struct sql_token *previous)
@@ -86,10 +94,12 @@ static bool names_secret(const struct sql_token *t, const struct sql_token *prev
 		       find(t->text, "secret_") < t->text.len;
 	if (t->kind != SQL_TOK_STRING)
 		return false;
+	const struct str name = { t->text.p + 1, t->text.len - 2 };
 	/* After a keyword or a dot it is an operand, such as a quoted column in the Trino dialect. */
 	bool operand = previous->kind == SQL_TOK_WORD || str_eqs(previous->text, ".");
-	return (!operand || memchr(t->text.p, '.', t->text.len)) &&
-	       is_secret_name((struct str){ t->text.p + 1, t->text.len - 2 });
+	if (!operand && !str_starts(previous->text, "->") && is_secret_header(name))
+		return true;
+	return (!operand || memchr(t->text.p, '.', t->text.len)) && is_secret_name(name);
 }
 
 static bool names_credential(const struct sql_token *t, const struct sql_token *previous)
@@ -212,7 +222,7 @@ static void add(struct buf *out, struct str s)
 /* With unbalanced quotes, any part of the text may be a literal. */
 static struct str safe_prefix(struct str sql)
 {
-	static const char *const others[] = { "identified", "://" };
+	static const char *const others[] = { "identified", "://", "header." };
 	struct str safe = sql;
 	safe.len = find_any(safe, parts, ARRAY_LEN(parts));
 	safe.len = find_any(safe, endings, ARRAY_LEN(endings));
@@ -304,7 +314,7 @@ static bool contains_any(const char *text, const char *const *words, size_t n)
 /* Spares most statements the lexer: every rule above needs one of these words, which only an escape could hide. */
 static bool may_have_secret(struct str sql)
 {
-	static const char *const others[] = { "identified", "://", "crypt", "\\" };
+	static const char *const others[] = { "identified", "://", "header.", "crypt", "\\" };
 	char lower[4096];
 	if (!sql.len || sql.len >= sizeof(lower) || memchr(sql.p, 0, sql.len) ||
 	    memmem(sql.p, sql.len, S3_SEALED, strlen(S3_SEALED)))

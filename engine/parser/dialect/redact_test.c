@@ -23,6 +23,8 @@ static void secrets_are_masked(void **state)
 		{ "SELECT * FROM FILES('AWS.S3.Secret_Key' /**/ = 'it''s (plum') JOIN pay",
 		  "JOIN pay" },
 		{ "x ('a.token'='plum', \"b.credential\"=\"plum\", 'type'='rest')", "'rest'" },
+		{ "x ('header.Cookie' = 'plum', 'a' = 'b')", "'b'" },
+		{ "x ('header.Cookie' = 'plum)", "x (" },
 		{ "x ('a' = 'b' 'azure.shared_key' 'plum')", "'b'" },
 		{ "x ('a' = 'b, 'aws.s3.secret_key' = 'plum')", "x (" },
 		{ "x (aws.s3.secret_key = 'plum')", "x (" },
@@ -70,6 +72,7 @@ static void other_text_is_unchanged(void **state)
 	static const char *const cases[] = {
 		"",
 		"SELECT max(pay) FROM t WHERE job IN ('Secretary', 'Clerk') -- it's fine",
+		"SELECT 1 FROM t WHERE j->'header.id' = 'x' AND \"header.id\" = 3",
 		"SELECT password, identified FROM secret WHERE o_orderkey = '7'",
 		"SELECT 1 FROM t WHERE \"order_key\" = 'x' AND t.\"key\" = 3",
 		"INSERT INTO t VALUES ('token', 'http://host:80/a@b', '{\"key\": \"v\"}')",

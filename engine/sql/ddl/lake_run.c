@@ -48,9 +48,10 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 		               "An external catalog's name must have at most %d bytes and no dot, "
 		               "and cannot be default_catalog",
 		               NAME_LONGEST);
-	if (sql_check_new_address(data_get(old, "is.properties"), properties, err) < 0)
+	_cleanup_json_ json_t *kept = metastore_enabled_properties(json_object_get(old, "is"));
+	if (sql_check_new_address(kept, properties, err) < 0)
 		return err->code;
-	(void)json_object_update_missing(properties, data_get(old, "is.properties"));
+	(void)json_object_update_missing(properties, kept);
 	if (meta_secret_open_all(properties, err) < 0)
 		return err->code;
 	if (!old && st->command != META_DEFINE)
@@ -62,6 +63,13 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 	DATA_EACH(name, names)
 		if (!metastore_obeys(&m, data_str(name).p))
 			sql_warn_ignored(s, "The property", data_str(name).p);
+	_cleanup_json_ json_t *stored = data_keys(data_get(old, "is.properties"));
+	DATA_EACH(name, stored)
+		if (!json_object_get(properties, data_str(name).p))
+			sql_warn(s, 1105,
+			         "The property '%s' was stored by an earlier release and is "
+			         "ignored; set it again to apply it",
+			         data_str(name).p);
 	return 0;
 }
 
@@ -77,6 +85,7 @@ int sql_run_catalog(struct sql_session *s, const struct sql_statement *st, struc
 		rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(CREATE_EXTERNAL_CATALOG), err);
 	if (rc == 0 && defines)
 		rc = check_catalog(s, st, err);
+	metastore_enable_properties(json_object_get(st->payload, "is"));
 	if (rc == 0)
 		rc = sql_session_submit(s, st->command, json_incref(st->payload), err);
 	return rc < 0 ? rc : sink->ok(sink, 0, NULL, err);
