@@ -131,16 +131,27 @@ def test_a_copied_directory_leaves_the_originals_files(lake):
     assert t.stored() >= t.needed() and t.rows() == [0]
 
 
-def test_a_registered_copy_leaves_the_originals_files(lake):
-    t = Table(lake, "glue", "source", 1)
+@pytest.mark.parametrize(("catalog", "commits", "deletes"), [("glue", 1, False), ("glue", 6, True), ("rest", 6, False)])
+def test_a_registered_copy_leaves_the_originals_files(lake, catalog, commits, deletes):
+    t = Table(lake, catalog, f"source{commits}", 1,
+              {"write.metadata.previous-versions-max": 2, "write.metadata.delete-after-commit.enabled": deletes})
     path = key(t.load().metadata_location)
-    copied, needed = path.replace("/source/", "/backup/"), t.needed()
+    copied, needed = path.replace("/source", "/backup"), t.needed()
     lake.put(copied, lake.s3.get_object(Bucket="lake", Key=path)["Body"].read())
-    lake.judges["glue"].register_table("d.backup", f"s3://lake/{copied}")
-    lake.sql("INSERT OVERWRITE glue.d.backup VALUES (7)")
+    lake.judges[catalog].register_table(f"d.backup{commits}", f"s3://lake/{copied}")
+    for k in range(commits):
+        lake.sql(f"INSERT OVERWRITE {catalog}.d.backup{commits} VALUES ({k})")
     with lake.connect() as link:
-        link.query(f"ALTER TABLE glue.d.backup EXECUTE expire_snapshots({ALL})")
+        link.query(f"ALTER TABLE {catalog}.d.backup{commits} EXECUTE expire_snapshots({ALL})")
         assert t.stored() >= needed and "copied" in str(link.show_warnings())
+
+
+@pytest.mark.parametrize("deletes", [False, True])
+def test_a_short_metadata_log_is_no_sign_of_a_copy(lake, deletes):
+    t = Table(lake, "glue", f"short{deletes:d}", 4,
+              {"write.metadata.previous-versions-max": 1, "write.metadata.delete-after-commit.enabled": deletes})
+    assert t.expire() == (3, ())
+    assert t.stored() == t.needed() and len(t.load().metadata.metadata_log) == 1
 
 
 def test_commits_to_a_registered_copy_leave_the_originals_metadata(lake):
@@ -154,11 +165,12 @@ def test_commits_to_a_registered_copy_leave_the_originals_metadata(lake):
     assert len([lake.s3.head_object(Bucket="lake", Key=key(entry.metadata_file)) for entry in t.load().metadata.metadata_log]) == 2
 
 
-def overtaken(t, statement, other):
+def overtaken(t, statement, other, endpoint=None):
     """Calls `other` just before the statement's first commit reaches the REST catalog. Returns the warnings."""
     with StoreProxy(t.lake.rest_port) as proxy, t.lake.connect() as link:
         proxy.reset(lambda r: r.method == "POST" and (proxy.reset(), other()))
-        t.lake.catalog(t.short, {"type": "iceberg", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": proxy.url})
+        t.lake.catalog(t.short, {"type": "iceberg", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": proxy.url,
+                                 "aws.s3.endpoint": endpoint or t.lake.endpoint})
         try:
             link.query(statement.format(f"{t.short}.d.{t.short}"))
         finally:
@@ -182,6 +194,22 @@ def test_a_tag_that_is_created_during_the_expiry_keeps_its_files(lake):
     previous = t.load().metadata.metadata_log[-1].metadata_file
     assert "year_end" in warnings and previous in warnings
     assert StaticTable.from_metadata(previous, lake.file_io).scan(snapshot_id=first).to_arrow()["k"].to_pylist() == [0]
+
+
+def test_an_unreadable_commit_during_the_expiry_keeps_the_files(lake):
+    t = Table(lake, "rest", "unseen", 1)
+    first = t.load().current_snapshot().snapshot_id
+    t.write(1, "OVERWRITE")
+    before = t.stored()
+
+    def tag():
+        t.load().manage_snapshots().create_tag(first, "year_end").commit()
+        tagged = t.load().metadata_location
+        store.reset(lambda r: r.path.endswith(key(tagged)) and setattr(r, "answer", (403, "AccessDenied")))
+    with StoreProxy(int(lake.endpoint.rsplit(":", 1)[1])) as store:
+        warnings = overtaken(t, f"ALTER TABLE {{}} EXECUTE expire_snapshots({ALL})", tag, store.url)
+        store.shutdown()
+    assert t.stored() == before and "AccessDenied" in warnings
 
 
 def test_a_long_history_with_rollbacks(lake):

@@ -66,22 +66,29 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 	const char *limit = "write.metadata.previous-versions-max";
 	const bool understood = !*lake_property(t, limit) ||
 	                        str_to_i64(str_of(lake_property(t, limit)), &(int64_t){ 0 }) == 0;
-	while ((int64_t)json_array_size(log) > lake_number(t, limit, LOG_RETAINED)) {
-		if (understood)
-			json_array_append(expired, data_get(log, "0.metadata-file"));
-		json_array_remove(log, 0);
+	const size_t retained = (size_t)lake_number(t, limit, LOG_RETAINED);
+	const bool deletes =
+		understood && json_array_size(log) > retained && json_object_get(table, "raw") &&
+		strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"),
+	                   "true") == 0;
+	/* The log of a copy begins with the original's files. The copied file stays in it, so that later commits recognize the copy. */
+	const char *copied = deletes ? lake_copied_file(t->m, data_text(table, "metadata_location"),
+	                                                json_object_get(table, "metadata"))
+	                             : NULL;
+	for (size_t at = 0; json_array_size(log) > retained + at;) {
+		json_t *path = json_object_get(json_array_get(log, at), "metadata-file");
+		if (copied && !at && str_eqs(data_str(path), copied)) {
+			at++;
+			continue;
+		}
+		json_array_append(expired, path);
+		json_array_remove(log, at);
 	}
 	int rc = check_size(t, table, next);
 	if (rc == 0)
 		rc = t->m->kind->commit(t->m, table, next);
-	if (rc < 0 || !json_object_get(table, "raw") ||
-	    strcasecmp(lake_property(t, "write.metadata.delete-after-commit.enabled"), "true") != 0)
+	if (rc < 0 || !deletes || copied)
 		return rc;
-	/* The log of a copy begins with the original's files. */
-	if (!json_array_size(expired) ||
-	    lake_may_be_copy(t->m, data_text(table, "metadata_location"),
-	                     json_object_get(table, "metadata")))
-		return 0;
 	DATA_EACH(path, expired)
 		if (str_starts(data_str(path), directory))
 			(void)metastore_delete(t->m, data_str(path).p);

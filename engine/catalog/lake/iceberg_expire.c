@@ -209,8 +209,10 @@ static int check_new_refs(const struct lake_table *t, const json_t *base, const 
 		    data_get_int(json_array_get(log, i), "timestamp-ms", 0) < since)
 			break;
 		_cleanup_json_ json_t *then = json_pack("{s:s}", "metadata_location", path);
-		const char *name =
-			lake_iceberg_load(t->m, then) == 0 ? lost_ref(then, base, remaining) : NULL;
+		const int rc = lake_iceberg_load(t->m, then);
+		if (rc < 0 && rc != -ENOENT)
+			return rc;
+		const char *name = lost_ref(then, base, remaining);
 		if (name)
 			return err_set(t->m->err, -EBUSY,
 			               "branch or tag '%s' was created meanwhile and lost its "

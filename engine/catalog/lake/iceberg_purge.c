@@ -1,7 +1,8 @@
 /* Deletes the files that only expired snapshots reach. Nothing is deleted unless all remaining snapshots could be read. */
 #include "engine/catalog/lake/lake_priv.h"
 
-enum { BATCH = 32 }; /* manifests or manifest lists in memory */
+enum { BATCH = 32 };     /* manifests or manifest lists in memory */
+enum { LOGS_MAX = 100 }; /* metadata logs that are searched for a copied file */
 
 /* Sets are objects by s3://bucket/key, since writers also spell the scheme s3a or s3n. */
 struct reach {
@@ -97,38 +98,62 @@ static bool is_at_home(const char *path, const json_t *metadata)
 	       is_inside(path, s3_property(properties, "", "write.metadata.path"));
 }
 
-/* A commit to a registered copy writes into the original's location, so only the log still shows the copied file. A table that was
- * moved also has files elsewhere, but each is in the location that it names. */
-static bool has_copy_in_log(struct metastore *m, const json_t *metadata)
+/* *ret stays NULL if the file is gone or out of the catalog's reach. Other failures prove nothing, so they are errors. */
+static int load_earlier(struct metastore *m, const char *path, json_t **ret)
+{
+	_cleanup_json_ json_t *then = json_pack("{s:s}", "metadata_location", path);
+	m->wait.by = deadline_in(LAKE_REQUEST_MS);
+	const int rc = lake_iceberg_load(m, then);
+	if (rc < 0 && rc != -ENOENT && rc != -EACCES && rc != -EINVAL)
+		return rc;
+	*m->err = (struct err)ERR_INIT;
+	*ret = json_incref(json_object_get(then, "metadata"));
+	return 0;
+}
+
+/* The metadata of a copied directory still names the original's location. A commit to a registered copy writes there, so only the log
+ * still shows the copied file. A table that was moved also has files elsewhere, but each is in the location that it names. */
+const char *lake_copied_file(struct metastore *m, const char *current, const json_t *metadata)
 {
 	bool was_home = true;
+	if (*current && !is_at_home(current, metadata))
+		return current;
 	DATA_EACH(entry, json_object_get(metadata, "metadata-log")) {
 		const char *path = data_text(entry, "metadata-file");
 		const bool home = is_at_home(path, metadata), left = was_home && !home;
+		_cleanup_json_ json_t *then = NULL;
 		was_home = home;
-		if (!left)
-			continue;
-		_cleanup_json_ json_t *then = json_pack("{s:s}", "metadata_location", path);
-		m->wait.by = deadline_in(LAKE_REQUEST_MS);
-		const bool read = lake_iceberg_load(m, then) == 0;
-		*m->err = (struct err)ERR_INIT;
 		/* The oldest entries may be in a former location that is gone. */
-		if (read ? !is_at_home(path, json_object_get(then, "metadata")) : entry_at > 0)
-			return true;
+		if (left && (load_earlier(m, path, &then) < 0 ||
+		             (then ? !is_at_home(path, then) : entry_at > 0)))
+			return path;
 	}
-	return false;
+	return NULL;
 }
 
-/* The metadata of a copied directory still names the original's location. */
-bool lake_may_be_copy(struct metastore *m, const char *path, const json_t *metadata)
+static const char *oldest_at_home(const json_t *metadata)
 {
-	return (*path && !is_at_home(path, metadata)) || has_copy_in_log(m, metadata);
+	DATA_EACH(entry, json_object_get(metadata, "metadata-log"))
+		if (is_at_home(data_text(entry, "metadata-file"), metadata))
+			return data_text(entry, "metadata-file");
+	return NULL;
 }
 
+/* A log has only the latest entries, and continues in the log of its oldest file. */
 static int check_location(const struct lake_table *t)
 {
-	if (!lake_may_be_copy(t->m, data_text(t->is, "metadata_location"), t->metadata))
-		return 0;
+	_cleanup_json_ json_t *earlier = NULL;
+	const json_t *metadata = t->metadata;
+	const char *current = data_text(t->is, "metadata_location");
+	for (int logs = 1; !lake_copied_file(t->m, earlier ? "" : current, metadata); logs++) {
+		const char *oldest = oldest_at_home(metadata);
+		json_t *next = NULL;
+		const int rc = oldest && logs < LOGS_MAX ? load_earlier(t->m, oldest, &next) : 0;
+		if (!next)
+			return rc;
+		json_decref(earlier);
+		metadata = earlier = next;
+	}
 	return err_set(t->m->err, -EPERM,
 	               "its metadata is or was outside its location %s, so the files may belong to "
 	               "a table from which it was copied",

@@ -156,8 +156,8 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 bool lake_commit_is_refused(int rc); /* nothing was committed, and a retry cannot help */
 void lake_commit_pause(unsigned attempt);
 
-/* iceberg_purge.c. Whether the location in the metadata file at `path` may be that of another table, from which it was copied. */
-bool lake_may_be_copy(struct metastore *m, const char *path, const json_t *metadata);
+/* iceberg_purge.c. The metadata file, current or in its log, that may have been copied from another table; borrowed, or NULL. */
+const char *lake_copied_file(struct metastore *m, const char *current, const json_t *metadata);
 /* t has the metadata after the expiry of these snapshots. Adds to *ret_files. */
 int lake_purge(const struct lake_table *t, const json_t *before, const json_t *expired,
                size_t *ret_files);
