@@ -104,7 +104,8 @@ def test_a_property_is_obeyed_or_reported(lake, proxy):
     ({"vended-credentials-enabled": "true", "header.X-Iceberg-Access-Delegation": "remote-signing"},
      "X-Iceberg-Access-Delegation", "vended-credentials")])
 def test_a_property_for_another_client_does_not_replace_a_working_login(lake, proxy, values, header, sent):
-    proxy.reset(lambda r: reply(r, 200 if r.headers.get(header, "").startswith(sent) and r.method == "GET" else 403, {"namespaces": [["d"]]}))
+    proxy.reset(lambda r: reply(r, 200 if r.headers.get(header, "").startswith(sent) and r.method == "GET" else 403,
+                                {"namespaces": [["d"]]}))
     name, ignored = create(lake, rest(proxy, values))
     assert lake.sql(f"SHOW DATABASES FROM {name}") == (("d",),)
     assert ignored == {list(values)[-1]}
@@ -140,7 +141,8 @@ def test_properties_that_an_earlier_release_ignored_apply_only_when_set_again(pr
 
 
 @pytest.mark.parametrize("prefix", ["", "iceberg.catalog."])
-@pytest.mark.parametrize("key", ["credential", "token", "rest.auth.basic.password", "s3.secret-access-key", "header.Cookie", "header.X-Auth"])
+@pytest.mark.parametrize("key", ["credential", "token", "rest.auth.basic.password", "s3.secret-access-key",
+                                 "header.Cookie", "header.X-Auth"])
 def test_secrets_are_hidden_and_stay_with_their_address(lake, proxy, prefix, key):
     secret = uuid.uuid4().hex
     name, _ = create(lake, rest(proxy, {}) | {prefix + key: secret})
