@@ -16,7 +16,7 @@ from typing import NamedTuple
 REPO = pathlib.Path(__file__).resolve().parents[2]
 HPA = "HPA on CPU 70%"  # the simulator's name for it; --target changes the 70%
 TARGETS = (30, 40, 50, 60, 70, 80, 90)
-HELD_OUT = range(6001, 6021)
+HELD_OUT = range(7001, 7021)
 PATTERNS = {"cab": "Mix of 20 tenants", "onoff": "Hourly on and off", "sines": "Waves", "break": "Steady with a break",
             "constant": "Constant", "spikes": "Spikes", "burst": "One burst"}
 SETTINGS = ("--window=60", "--window=1200", "--headroom=1", "--headroom=2", "--spare=1")
@@ -41,7 +41,7 @@ TUNED = {
                                                                 "slots=1 max=16 cold=1",
     "Think time of 1 s, for 10 minutes": "think=1 stay=600",
 }
-UNSEEN = {
+FURTHER = {
     "600 users, 3 s every 20 s, arriving over 10 minutes": "users=600 report=3 think=20 ramp=600",
     "800 users, 2 s every 15 s, arriving at once": "users=800 report=2 think=15 ramp=1",
     "2,000 users, 0.3 s every 15 s, pool of 50, CNs of 8 slots": "users=2000 report=0.3 think=15 connections=50 slots=8",
@@ -50,6 +50,12 @@ UNSEEN = {
     "150 users, 15 s every 40 s, reconnecting, CNs of 4 slots": "users=150 report=15 think=40 reconnect slots=4",
     "Queries of 2 s; 100 users remain after 5 minutes; boots of 60 to 300 s": "report=2 stay=300 remain=100 boot=60-300",
     "500 users, 5 s every 20 s, reclaimed with boots of 150 s": "users=500 report=5 think=20 reclaim=1200 boot=150-150",
+}
+UNSEEN = {
+    "900 users, 1.5 s every 12 s, arriving over 3 minutes": "users=900 report=1.5 think=12 ramp=180",
+    "1,200 users, 0.5 s every 20 s, pool of 40, CNs of 4 slots": "users=1200 report=0.5 think=20 connections=40 slots=4",
+    "60 users, 5 queries of 4 s every 50 s, CNs of 2 slots": "users=60 dashboard=5 report=4 think=50 slots=2",
+    "700 users, 3 s every 18 s; 200 remain after 15 minutes; slow warm-up": "users=700 report=3 think=18 stay=900 remain=200 warm-up=1500",
 }
 LENT = 24  # half the slots of three BEs
 
@@ -137,7 +143,8 @@ def crowds(pool: ThreadPoolExecutor) -> Iterator[str]:
         of about 1 s, waits for it, and thinks for 10 s. Machines boot in 90 s, up to 40 of them. A cell gives the node hours (pod
         lifetimes), then the person hours waited, including waits for a pooled connection; means of seeds {HELD_OUT[0]} and {HELD_OUT[1]}.
         The third column adds {LENT} slots that idle BEs lend, and CNs that serve through a spot notice.""")
-    for title, group in ("Crowds that the policy was tuned on", TUNED), ("Crowds that no tuning used", UNSEEN):
+    groups = {"Crowds that the policy was tuned on": TUNED, "Further crowds of the tuning": FURTHER, "Crowds that no tuning used": UNSEEN}
+    for title, group in groups.items():
         results = [list(pool.map(lambda flags: means(*flags), [(*crowd_flags(changes), *run) for run in runs.values()]))
                    for changes in group.values()]
         yield from header(title, *runs)
