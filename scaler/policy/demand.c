@@ -87,7 +87,11 @@ static void measure_trend(struct policy_state *s, struct demand *d)
 	const double span_s =
 		over_s * (1 - exp(-fmax(beats(d, POLICY_YOUNG_BEATS), d->age_s) / over_s));
 	d->growth = fmax(0, (waiting - mean) * d->service_s / span_s);
-	d->level = mean * over_s / span_s >= (1 - POLICY_STANDING) * waiting;
+	/* An exhausted connection pool keeps the queue nearly constant, which shows before the smoothing has settled. */
+	const double since_began = mean * over_s / span_s;
+	d->level = (waiting - mean) * over_s / span_s <= POLICY_STANDING * waiting ||
+	           fmax(fabs(since_began - waiting), d->recent - waiting) <=
+	                   POLICY_STANDING / 2 * waiting;
 	d->draining = (d->recent - waiting) / d->beat_s *
 	                      fmax(d->start_s, beats(d, POLICY_LASTING_BEATS)) >
 	              waiting;

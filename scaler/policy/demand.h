@@ -17,7 +17,7 @@ struct demand {
 	double recent;      /* the waiting slots at their last peak */
 	double stuck_s;     /* the oldest query's wait for the present nodes */
 	bool draining;      /* at its present rate the queue is gone before a node has started */
-	bool level;         /* it is near its average since it began */
+	bool level;         /* it has stopped growing */
 	bool panic;         /* somebody waits for more than half of what is allowed */
 	bool catching_up;   /* the oldest query was queued before the pool last grew */
 	bool relieved;      /* nodes have joined since the queue began, or there are none */

@@ -115,6 +115,15 @@ static void the_window_retains_the_nodes_of_a_crowd_that_pauses(void **state)
 	assert_int_equal(r.d.desired, 0);
 }
 
+static void a_lower_load_at_the_same_speed_is_no_warm_up(void **state)
+{
+	(void)state;
+	struct run r = after_a_crowd(1);
+	step(&r, snap(r.d.desired, 40, 0, 0, 1), 75000);
+	step(&r, snap(22, 26, 0, 0, 1), 280000);
+	assert_int_equal(r.d.desired, 22);
+}
+
 static void cold_nodes_get_time_to_clear_the_backlog(void **state)
 {
 	(void)state;
@@ -294,6 +303,7 @@ int main(void)
 		cmocka_unit_test(an_order_gives_way_to_the_measurement),
 		cmocka_unit_test(the_pool_shrinks_as_its_new_nodes_warm_up),
 		cmocka_unit_test(the_window_retains_the_nodes_of_a_crowd_that_pauses),
+		cmocka_unit_test(a_lower_load_at_the_same_speed_is_no_warm_up),
 		cmocka_unit_test(cold_nodes_get_time_to_clear_the_backlog),
 		cmocka_unit_test(an_exhausted_connection_pool_gets_one_order),
 		cmocka_unit_test(an_order_is_cancelled_when_its_queue_has_gone),

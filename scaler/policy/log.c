@@ -83,6 +83,7 @@ static const struct data_field state_rows[] = {
 	{ "overload_ms", DATA_INT, offsetof(struct policy_state, overload_ms), false },
 	{ "forecast_source", DATA_INT, offsetof(struct policy_state, forecast_source), false },
 	{ "replicas", DATA_INT, offsetof(struct policy_state, replicas), false },
+	{ "cold_milli", DATA_INT, offsetof(struct policy_state, cold_milli), false },
 	{ "late_ms", DATA_INT, offsetof(struct policy_state, late_ms), false },
 	{ "needed_ms", DATA_INT, offsetof(struct policy_state, needed_ms), false },
 };

@@ -137,6 +137,19 @@ static int64_t follow_window(const struct source_limits *l, const struct demand 
 	return most;
 }
 
+/* From the second period on, the order falls only as far as shorter service times explain. The rest is a change of the load. */
+static int64_t warmed_order(const struct demand *d, struct policy_state *s)
+{
+	int64_t nodes = at_most(s->ordered, d->average);
+	if (d->period_ended > 1)
+		nodes = at_least(nodes, (int64_t)fmin((double)s->ordered,
+		                                      (double)s->cold_milli / 1000 * d->service_s));
+	else
+		s->cold_milli =
+			(int64_t)fmin(1e15, ceil(1000 * (double)nodes / fmax(d->service_s, 1e-6)));
+	return nodes;
+}
+
 /* An order stands until its queue has been gone for a while. It then follows the average down while the nodes warm up. The window
  * takes over after that, or as soon as the load itself falls. */
 static void follow_order(const struct source_limits *l, const struct demand *d, int64_t now,
@@ -153,10 +166,10 @@ static void follow_order(const struct source_limits *l, const struct demand *d, 
 		s->ordered = 0;
 	} else if (s->ordered && d->distorted) {
 		if (s->last_ms < due_ms || d->period_ended)
-			s->ordered = at_most(s->ordered, d->average);
+			s->ordered = warmed_order(d, s);
 	} else if (s->ordered) {
 		if (s->last_ms >= due_ms)
-			remember(l, s, now, at_most(s->ordered, d->average));
+			remember(l, s, now, warmed_order(d, s));
 		s->ordered = 0;
 	}
 }

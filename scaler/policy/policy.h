@@ -87,7 +87,8 @@ struct policy_state { /* zeroed before the first step */
 	int64_t grown_ms;      /* when those last grew; 0: never */
 	int64_t empty_ms;      /* when there last were none; 0: never */
 	int64_t late_ms;       /* when a backlog last missed the target; 0: never */
-	int64_t overload_ms;   /* for how long the BEs have been too few */
+	int64_t cold_milli; /* thousandths of nodes for each second of service time, on cold nodes */
+	int64_t overload_ms; /* for how long the BEs have been too few */
 	int64_t need; /* measured in the last snapshot, without orders and forecasts: what a history keeps */
 	/* Set by the caller before a step: nodes that prior days needed about now; 0: none. */
 	int64_t forecast;
