@@ -487,7 +487,11 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 				"Variable '%s' can't be set to the value of '%s': true or false",
 				v->name, value);
 	}
-	if (v->type == SQL_VAR_INT && str_to_i64(str_of(value), &n) < 0)
+	uint64_t rows = 0;
+	if (strcmp(v->name, "sql_select_limit") == 0 && str_to_u64(str_of(value), &rows) == 0 &&
+	    rows > INT64_MAX)
+		word = v->value; /* MySQL's default is 2^64 - 1 */
+	if (v->type == SQL_VAR_INT && str_to_i64(str_of(word), &n) < 0)
 		return err_set(err, SQL_ERR(1232),
 		               "Incorrect argument type to variable '%s': an integer", v->name);
 	if (strcmp(v->name, "time_zone") == 0)
@@ -551,6 +555,9 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 	bool obeyed = v->flags & OBEYED ||
 	              (strcmp(v->name, "autocommit") == 0 && scope == SQL_SCOPE_SESSION &&
 	               sql_session_bool(s, "roost_driver_transactions"));
+	/* Obeying a stored global limit would truncate results after an upgrade. */
+	if (scope == SQL_SCOPE_GLOBAL && strcmp(v->name, "sql_select_limit") == 0)
+		obeyed = false;
 	if (v->flags & CHARSET ? strcasecmp(text, "latin1") == 0 && scope == SQL_SCOPE_GLOBAL
 	                       : !obeyed && strcasecmp(text, v->value) != 0)
 		sql_warn_ignored(s, "Variable", v->name);
