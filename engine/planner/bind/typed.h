@@ -151,6 +151,8 @@ int bind_typed_check(const struct typed_call *c, const char *name);
 void bind_typed_warn(struct typed *t, json_t *e, struct types_type from, struct types_type to);
 void bind_typed_warn_value(struct typed *t, const char *text, struct types_type to);
 void bind_typed_add_warning(struct typed *t, const char *message);
+/* Whether the form of the bound string e shows that it is a date with a four-digit year. */
+bool bind_typed_formats_date(const json_t *e);
 /* A copy of the call, of another function. */
 json_t *bind_typed_renamed(const json_t *e, const char *name);
 /* typed_decimal.c: the type of a numeric literal, which is converted if DuckDB would round it. */

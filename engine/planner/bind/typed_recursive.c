@@ -196,6 +196,18 @@ static bool is_calendar(struct search *s, json_t *e)
 	return all;
 }
 
+/* Whether e, once it is bound, is a date or its text, and no label such as 'March' or '2026-03'. */
+static bool is_date_text(struct search *s, json_t *e)
+{
+	const char *name = ast_str(e, "function_name");
+	const struct plan_defined *f = plan_defined(plan_function_of(e));
+	if (ast_is(e, "CAST"))
+		return types_is_time(types_parse(data_text(e, "type_expr.type_name"))) ||
+		       all_values(s, data_get(e, "child"));
+	return column_kind(s->t, e) == TYPES_DATE || (f && types_is_time(f->result.type)) ||
+	       strcmp(name, "roost_time_text") == 0 || bind_typed_formats_date(e);
+}
+
 static int stop_at_clock_interval(void *arg, json_t *node, struct err *err)
 {
 	(void)arg;
@@ -283,7 +295,10 @@ static bool stays(const struct recursion *r, json_t *bound, size_t i, struct typ
 	const unsigned overflow = r->t->catalog->overflow;
 	const bool text = given->kind == TYPES_VARCHAR && type.kind != TYPES_VARCHAR;
 	c->is_forced = c->is_narrow = false;
-	if (text && (overflow & BIND_KEEPS_STRINGS || !holds(r, r->part, i, may_convert)))
+	if (text && (overflow & BIND_IGNORES_CASTS || !holds(r, r->part, i, may_convert)))
+		return false;
+	if (text && overflow & BIND_KEEPS_STRINGS &&
+	    !(types_is_time(type) && holds(r, bound, i, is_date_text)))
 		return false;
 	if (type.kind == TYPES_DATE && (text || given->kind == TYPES_DATETIME)) {
 		*given = types_of(TYPES_DATETIME);
@@ -470,8 +485,9 @@ static void check_string(json_t *e, struct types_type type)
 		"(s, v, start) -> CASE WHEN trim(s) <> '' AND (v IS NULL OR NOT regexp_matches(s, "
 		"start)) "
 		"THEN error('A string does not fit its column of a recursive query') ELSE s END",
-		json_pack("[o,o,o]", text, value,
-	                  ast_new_string(types_is_time(type) ? "^ *[0-9]{4}" : "")));
+		json_pack(
+			"[o,o,o]", text, value,
+			ast_new_string(types_is_time(type) ? "^ *[0-9]{4}([^0-9]|[0-9]{4})" : "")));
 	plan_become(e, sql_macro("(x, f) -> list_extract(list_transform([x], f), 1)",
 	                         json_pack("[o,o]", ast_alias(json_copy(e), ""),
 	                                   ast_new_lambda("__text", checked))));

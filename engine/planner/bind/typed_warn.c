@@ -67,8 +67,14 @@ static bool add_sample(const json_t *e, int64_t micros, struct buf *out)
 	return known;
 }
 
+static bool starts_with_year(const char *text)
+{
+	const size_t digits = strspn(text, "0123456789");
+	return digits == strlen("yyyy") || digits == strlen("yyyymmdd");
+}
+
 /* Filters often have date_format(now(), '%Y-%m-01') or concat(year(now()), '-01-01'), which give a date on any day. */
-static bool formats_date(const json_t *e)
+bool bind_typed_formats_date(const json_t *e)
 {
 	/* The shortest month, and the greatest value of each field. */
 	static const char *const samples[] = { "2023-02-01", "2023-12-31 23:59:59" };
@@ -76,7 +82,8 @@ static bool formats_date(const json_t *e)
 		_cleanup_buf_ struct buf text = BUF_INIT(QUOTED_MAX);
 		int64_t micros = 0;
 		(void)types_time_of(str_of(samples[i]), &micros);
-		if (!add_sample(e, micros, &text) || !types_time_of(buf_str(&text), &micros))
+		if (!add_sample(e, micros, &text) || !starts_with_year(buf_cstr(&text)) ||
+		    !types_time_of(buf_str(&text), &micros))
 			return false;
 	}
 	return true;
@@ -87,7 +94,8 @@ static char *computed(struct typed *t, json_t *e)
 {
 	if (!t->catalog->compute || t->computed == COMPUTED_MAX ||
 	    ast_walk(e, stop_at_variable, &(int){ 0 }, NULL) < 0 ||
-	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0) || formats_date(e))
+	    (t->call && ast_walk(e, stop_at_argument, NULL, NULL) < 0) ||
+	    bind_typed_formats_date(e))
 		return NULL;
 	t->computed++;
 	return t->catalog->compute(t->catalog->files_arg, e);

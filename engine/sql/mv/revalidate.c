@@ -1,6 +1,7 @@
 /* After a schema change or a replaced view, a materialized view is refreshed from the new definition or becomes inactive. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/planner/bind/bind.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/query/stars.h"
@@ -64,6 +65,17 @@ static int compare_columns(const json_t *stored, const json_t *now, bool same_in
 	return rounds;
 }
 
+/* A recursive column is created wider than its query's (ddl/headroom.c). */
+static int compare_widened(struct sql_query_context cx, struct str query, const json_t *stored,
+                           struct err *err)
+{
+	_cleanup_json_ json_t *wide = NULL;
+	cx.overflow |= BIND_WIDENS_CASTS | BIND_KEEPS_STRINGS;
+	if (sql_query_describe(&cx, query, NULL, NULL, &wide, NULL, err) < 0)
+		return err->code;
+	return compare_columns(stored, wide, false, err);
+}
+
 int sql_mv_check_unchanged(const struct sql_query_context *cx, struct str query, const char *db,
                            const char *name, const json_t *columns, struct err *err)
 {
@@ -99,6 +111,8 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 		(recorded ? json_equal(inlined, recorded) : !*ast_str(properties, SQL_MV_MISMATCH));
 	int rounds =
 		compare_columns(json_object_get(definition, "columns"), columns, same_inputs, err);
+	if (rounds < 0 && q.attempt.bound->has_narrow_column)
+		rounds = compare_widened(cx, query, json_object_get(definition, "columns"), err);
 	if (rounds < 0)
 		return err->code;
 	autofree char *expanded = before && !json_equal(types, before)

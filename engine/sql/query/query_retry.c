@@ -4,6 +4,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/warnings.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -83,6 +84,8 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 {
+	if (cause == RPC_CAUSE_NARROW_COLUMN && q->cx->session && q->attempt.bound)
+		sql_retract_warnings(q->cx->session, q->attempt.bound->warnings);
 	switch (rpc_general_cause(cause)) {
 	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
 		sql_plan_drop(TAKE_PTR(q->generic));

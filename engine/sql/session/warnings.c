@@ -32,6 +32,21 @@ void sql_warn_constants(struct sql_session *s, const json_t *messages)
 	}
 }
 
+void sql_retract_warnings(struct sql_session *s, const json_t *messages)
+{
+	DATA_EACH(message, messages) {
+		for (size_t i = json_array_size(s->warnings); i > 0; i--) {
+			if (!json_equal(
+				    json_object_get(json_array_get(s->warnings, i - 1), "message"),
+				    message))
+				continue;
+			json_array_remove(s->warnings, i - 1);
+			if (s->client && s->client->warnings)
+				s->client->warnings--;
+		}
+	}
+}
+
 void sql_warn_ignored(struct sql_session *s, const char *what, const char *name)
 {
 	sql_warn(s, 1618, "%s%s%.100s%s is accepted and ignored", what, name ? " '" : "",

@@ -13,6 +13,8 @@ void sql_warn(struct sql_session *s, int code, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 /* Warning 1292 for each of a bound query's messages, once however often it is bound. */
 void sql_warn_constants(struct sql_session *s, const json_t *messages);
+/* Removes them, because the query will be bound with other types. */
+void sql_retract_warnings(struct sql_session *s, const json_t *messages);
 /* Warning 1618 for something that is accepted without effect; name may be NULL. */
 void sql_warn_ignored(struct sql_session *s, const char *what, const char *name);
 /* The same for each such property of a table or materialized view. */
