@@ -4,6 +4,7 @@ import itertools
 import pyarrow as pa
 import pytest
 from lake_fixture import Lake, parquet, properties
+from upsert_table import ACCOUNT, Upserts
 
 ROWS = 40000
 CACHES = ["enable_query_cache = false, roost_scan_summaries = 'force', roost_scan_aggregation_rows = 1",
@@ -63,3 +64,19 @@ def test_materialized_views_read_the_new_file(lake):
             lake.sql(f"CREATE MATERIALIZED VIEW IF NOT EXISTS own.v{i} REFRESH DEFERRED MANUAL AS {sql}")
             lake.sql(f"REFRESH MATERIALIZED VIEW own.v{i} WITH SYNC MODE")
             assert lake.sql(f"SELECT * FROM own.v{i}") == ((f"n{amount}", ROWS * amount),), sql
+
+
+@pytest.mark.parametrize("files", [1, 2])  # that the newer deletes name
+def test_older_position_deletes_spare_a_file_that_was_added_again(lake, files):
+    t = Upserts(lake.put, f"restored{files}")
+    again, other = (t.append([{ACCOUNT: first + k} for k in range(3)], None) for first in (0, 10))
+    entry = t.pending[0]
+    t.delete_places([again[0], other[0]])
+    t.commit()
+    t.merge_manifests()
+    t.pending.remove(entry)
+    t.commit()
+    t.pending.append(entry | {3: t.sequence})
+    t.delete_places([again[1], other[1]][:files])
+    t.commit()
+    assert [k for (k,) in lake.sql(f"SELECT account FROM {t.name} ORDER BY 1")] == [0, 2, *range(10 + files, 13)]

@@ -39,6 +39,7 @@ struct list {
 	VEC(struct lack) lacks;
 	size_t unread; /* the least `first` among those */
 	bool has_vectors;
+	bool is_shared; /* else it came with a data file */
 	size_t n;
 	struct delete_file files[]; /* and one more, for its sum */
 };
@@ -57,7 +58,11 @@ struct target { /* a data file */
 	struct scan_deletes *bitmap; /* being built; NULL: the cached one is current */
 	uint64_t *firsts; /* the position of each row group, and then the number of rows */
 	size_t n_groups, group;
-	size_t oldest; /* the first of the running statement's delete files that applies to it */
+};
+
+struct place { /* of a delete file */
+	const struct list *list;
+	size_t at;
 };
 
 struct job {
@@ -65,10 +70,10 @@ struct job {
 	struct scan_part *parts;
 	struct target *targets;
 	struct map *lists;
-	json_t *positions,
-		*named; /* {path} of position deletes to read, and the files that they may name */
+	json_t *named; /* the data files that lack position deletes */
 	pthread_mutex_t lock;
-	const json_t *members; /* of the running statement */
+	const json_t *members;  /* of the running statement */
+	VEC(struct place) read; /* its delete files */
 };
 
 static const struct included *included(const struct scan_deletes *d)
@@ -128,6 +133,15 @@ static int apply_vector(struct target *t, const struct delete_file *puffin, stru
 	return rc < 0 ? err_set(err, -EINVAL, "%s: %s", puffin->path, err->msg) : 0;
 }
 
+/* Also of position deletes: a data file that was added again has the name that older ones refer to. */
+static bool applies(const struct target *t, struct place p)
+{
+	for (size_t i = 0; i < t->spans.n; i++)
+		if (t->spans.v[i].list == p.list)
+			return p.at >= t->spans.v[i].first;
+	return !p.list->is_shared;
+}
+
 static int take_rows(void *arg, duckdb_vector rows, size_t n, struct err *err)
 {
 	struct job *j = arg;
@@ -136,9 +150,11 @@ static int take_rows(void *arg, duckdb_vector rows, size_t n, struct err *err)
 		       *newest = duckdb_vector_get_data(duckdb_struct_vector_get_child(rows, 2));
 	size_t i = 0;
 	pthread_mutex_lock(&j->lock);
-	for (const json_t *file; i < n && (file = json_array_get(j->members, members[i])); i++) {
+	for (const json_t *file;
+	     i < n && newest[i] < j->read.n && (file = json_array_get(j->members, members[i]));
+	     i++) {
 		struct target *t = &j->targets[json_integer_value(file)];
-		if (newest[i] >= t->oldest)
+		if (applies(t, j->read.v[newest[i]]))
 			hide(t, positions[i]);
 	}
 	pthread_mutex_unlock(&j->lock);
@@ -146,8 +162,8 @@ static int take_rows(void *arg, duckdb_vector rows, size_t n, struct err *err)
 	return 0;
 }
 
-/* The statement returns three BIGINTs for each matching row: the index of its file in `members`, its position, and the index of the
- * newest delete file that has its key. */
+/* The statement returns three BIGINTs for each matching row: the index of its file in `members`, its position, and the index in `read`
+ * of the delete file that has its position, or of the newest that has its key. */
 static int apply_select(struct job *j, const json_t *members, const struct buf *sql,
                         struct err *err)
 {
@@ -158,18 +174,20 @@ static int apply_select(struct job *j, const json_t *members, const struct buf *
 	               : duck_emit(&j->table->task->session, buf_cstr(sql), &emit, err);
 }
 
+static void add_paths(struct buf *sql, const struct job *j)
+{
+	for (size_t i = 0; i < j->read.n; i++) {
+		duck_literal(sql, j->read.v[i].list->files[j->read.v[i].at].path);
+		(void)buf_addc(sql, ',');
+	}
+}
+
 static int apply_positions(struct job *j, struct err *err)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(DUCK_SQL_MAX);
-	(void)buf_addf(
-		&sql,
-		"SELECT f.member, CAST(d.pos AS BIGINT) AS pos, %lld AS newest FROM read_parquet([",
-		(long long)INT64_MAX);
-	for (void *at = json_object_iter(j->positions); at;
-	     at = json_object_iter_next(j->positions, at)) {
-		duck_literal(&sql, json_object_iter_key(at));
-		(void)buf_addc(&sql, ',');
-	}
+	(void)buf_adds(&sql, "SELECT f.member, CAST(d.pos AS BIGINT) AS pos, "
+	                     "CAST(d.file_index AS BIGINT) AS newest FROM read_parquet([");
+	add_paths(&sql, j);
 	(void)buf_addf(&sql,
 	               "], hive_partitioning = false) d JOIN (SELECT unnest(range(%zu)) AS member, "
 	               "unnest([",
@@ -185,7 +203,7 @@ static int apply_positions(struct job *j, struct err *err)
 }
 
 /* A SELECT of each key in the list's unread files, as c0, c1 and so on, with the `newest` of those files that has it. */
-static void add_index(struct buf *sql, const struct list *l)
+static void add_index(struct buf *sql, const struct job *j, const struct list *l)
 {
 	(void)buf_adds(sql, "SELECT CAST(max(d.file_index) AS BIGINT) AS newest");
 	DATA_EACH(f, l->fields) {
@@ -196,10 +214,7 @@ static void add_index(struct buf *sql, const struct list *l)
 		(void)buf_addf(sql, ", %s AS c%zu", value, f_at);
 	}
 	(void)buf_adds(sql, " FROM read_parquet([");
-	for (size_t i = l->unread; i < l->n; i++) {
-		duck_literal(sql, l->files[i].path);
-		(void)buf_addc(sql, ',');
-	}
+	add_paths(sql, j);
 	(void)buf_adds(sql, "], hive_partitioning = false, schema = MAP {");
 	DATA_EACH(f, l->fields) {
 		autofree char *name = xasprintf("%s%s", field_stored(f),
@@ -221,7 +236,7 @@ static int apply_equality(struct job *j, const json_t *members, const struct lis
 	int rc = duck_lake_group_keys(&(struct duck_lake_group){ j->table, j->parts, members },
 	                              l->fields, &sql, err);
 	(void)buf_adds(&sql, ") f JOIN (");
-	add_index(&sql, l);
+	add_index(&sql, j, l);
 	for (size_t i = 0; i < json_array_size(l->fields); i++)
 		(void)buf_addf(&sql, "%s d.c%zu IS NOT DISTINCT FROM f.c%zu", i ? " AND" : ") d ON",
 		               i, i);
@@ -267,10 +282,11 @@ static void add_to_group(const struct job *j, json_t *groups, const struct list 
 static int apply_equalities(struct job *j, const struct list *l, struct err *err)
 {
 	_cleanup_json_ json_t *groups = json_object();
-	for (size_t i = 0; i < l->lacks.n; i++) {
-		j->targets[l->lacks.v[i].file].oldest = l->lacks.v[i].first - l->unread;
+	for (size_t i = 0; i < l->lacks.n; i++)
 		add_to_group(j, groups, l, l->lacks.v[i].file);
-	}
+	j->read.n = 0;
+	for (size_t i = l->unread; i < l->n; i++)
+		vec_push(&j->read, (struct place){ l, i });
 	int rc = 0;
 	for (void *at = json_object_iter(groups); rc == 0 && at;
 	     at = json_object_iter_next(groups, at))
@@ -285,12 +301,20 @@ static int apply_lists(struct job *j, struct err *err)
 		const struct list *l = value;
 		if (l->fields && apply_equalities(j, l, err) < 0)
 			return err->code;
-		for (size_t i = l->unread; !l->fields && i < l->n; i++)
-			if (l->files[i].offset < 0)
-				json_object_set_new_nocheck(j->positions, l->files[i].path,
-				                            json_true());
 	}
-	return json_object_size(j->positions) ? apply_positions(j, err) : 0;
+	_cleanup_json_ json_t *seen = json_object(); /* older FEs repeat a file in many lists */
+	j->read.n = 0;
+	for (size_t at = 0; map_next(j->lists, &at, NULL, &value);) {
+		const struct list *l = value;
+		for (size_t i = l->unread; !l->fields && i < l->n; i++) {
+			const struct delete_file *d = &l->files[i];
+			if (d->offset < 0 && (l->is_shared || !json_object_get(seen, d->path)))
+				vec_push(&j->read, (struct place){ l, i });
+			if (!l->is_shared)
+				json_object_set_new_nocheck(seen, d->path, json_true());
+		}
+	}
+	return j->read.n ? apply_positions(j, err) : 0;
 }
 
 static void list_free(void *arg)
@@ -309,6 +333,9 @@ static int add_span(struct job *j, struct target *t, const char *name, const jso
 	if (!l) {
 		l = xcalloc(1, sizeof(*l) + (json_array_size(files) + 1) * sizeof(*l->files));
 		l->fields = field_kids(list);
+		l->is_shared =
+			list ==
+			json_object_get(json_object_get(j->table->input, EXEC_DELETE_LISTS), name);
 		l->unread = l->n = json_array_size(files);
 		map_put(j->lists, name, l);
 	}
@@ -457,12 +484,10 @@ static void publish(struct target *t, struct scan_part *part)
 int duck_lake_attach_deletes(const struct duck_table *table, struct scan_part *parts,
                              struct err *err)
 {
-	_cleanup_json_ json_t *positions = json_object(), *named = json_array();
+	_cleanup_json_ json_t *named = json_array();
 	_cleanup_(map_freep) struct map *lists = map_new(list_free);
 	autofree struct target *targets = xcalloc(table->n_files + 1, sizeof(*targets));
-	struct job j = {
-		table, parts, targets, lists, positions, named, .lock = PTHREAD_MUTEX_INITIALIZER
-	};
+	struct job j = { table, parts, targets, lists, named, .lock = PTHREAD_MUTEX_INITIALIZER };
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < table->n_files; i++)
 		if (table->files[i].delete_files || table->files[i].delete_lists)
@@ -476,5 +501,6 @@ int duck_lake_attach_deletes(const struct duck_table *table, struct scan_part *p
 		vec_free(&targets[i].spans);
 		free(targets[i].firsts);
 	}
+	vec_free(&j.read);
 	return rc;
 }
