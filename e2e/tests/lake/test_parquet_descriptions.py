@@ -138,7 +138,7 @@ def test_wide_decimals_in_other_types(lake):
     table = folder(lake, "mixed", parquet({"a": wide, "l": pa.ListArray.from_arrays([0, 1], wide)}), parquet({"a": [amount]}))
     for source in table, files(lake, "mixed", schema="a DECIMAL(38,9)"):
         assert lake.sql(f"SELECT a FROM {source}") == ((amount,),) * 2
-    lake.refused(f"SELECT l FROM {table}", "more than 38 digits")
+    assert lake.sql(f"SELECT l[1] FROM {table} WHERE l IS NOT NULL") == ((amount,),)
 
 
 @pytest.mark.parametrize("codec", ["snappy", "brotli"])

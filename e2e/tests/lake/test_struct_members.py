@@ -113,6 +113,19 @@ def test_a_decimal_of_over_38_digits_hinders_no_other_member(lake, codec):
         assert lake.sql(f"SELECT s.n, s.w FROM (SELECT DISTINCT s FROM {source}) v WHERE s IS NOT NULL") == ((7, amount),)
 
 
+def test_decimals_of_over_38_digits_in_arrays_and_maps(lake):
+    amount = decimal.Decimal("-1234567890123456.78")
+    kind, item = pa.struct({"n": pa.int32(), "w": pa.decimal256(76, 38)}), {"n": 7, "w": amount}
+    lake.put("folder/d/credits/0.parquet", parquet({"a": pa.array([[item, None], [{}], None], pa.list_(kind)), "s": [{"n": 1}] * 3,
+                                                    "m": pa.array([[("x", item)], [], None], pa.map_(pa.string(), kind))}))
+    schema = "a ARRAY<{0}>, m MAP<STRING, {0}>, s STRUCT<n INT>".format("STRUCT<n INT, w DECIMAL(38,9)>")
+    for source in files(lake, "credits", schema=schema), "folder.d.credits":
+        for where in "true", "s IS NOT NULL":
+            assert lake.sql(f"SELECT a[1].n, a[1].w, m['x'].w, array_length(a) FROM {source} WHERE {where}") == (
+                (7, amount, amount, 2), (None, None, None, 1), (None,) * 4)
+    assert "-1234567890123456." in lake.sql(f"SELECT a[1] FROM {files(lake, 'credits', schema='a ARRAY<STRING>')}")[0][0]
+
+
 def test_names_that_resemble_paths(lake):
     lake.put("folder/d/named/0.parquet", parquet({"s": [{"a": 1, "b": {"c": 2}, "b.c": 3, "b'.'c": 4}], "s.a": [5], "s'.'a": [6]}))
     for value, name in enumerate(["s.a", "s.b.c", "s.`b.c`", "s.`b'.'c`", "`s.a`", "`s'.'a`"], 1):

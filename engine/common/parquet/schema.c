@@ -66,6 +66,25 @@ static const char *decoded_type(const json_t *field)
 	return json_object_get(field, "wide") ? "BLOB" : data_text(field, "type");
 }
 
+/* A new FIELD with the decoded type of a nested one that contains a wide decimal; else NULL. */
+static json_t *with_wide_as_bytes(const json_t *field)
+{
+	_cleanup_json_ json_t *kids = NULL;
+	DATA_EACH(kid, field_kids(field)) {
+		json_t *decoded =
+			json_object_get(kid, "wide")
+				? field_new(str_of(data_text(kid, "name")), decoded_type(kid))
+				: with_wide_as_bytes(kid);
+		if (!decoded)
+			continue;
+		kids = kids ? kids : json_copy(json_object_get(field, "fields"));
+		json_array_set_new(kids, kid_at, decoded);
+	}
+	return kids ? field_new_nested(str_of(data_text(field, "name")), data_text(field, "kind"),
+	                               TAKE_PTR(kids))
+	            : NULL;
+}
+
 static bool describe_leaf(struct parquet_leaf *l, const json_t *field)
 {
 	static const uint8_t sizes[] = { 0, 4, 8, 12, 4, 8, 0 };
@@ -113,8 +132,7 @@ static bool add_node(struct parquet_file *f, const json_t *field, unsigned repet
 		supported &= add_node(f, field, repetition + 1, true);
 	} else {
 		DATA_EACH(kid, field_kids(field))
-			supported &= add_node(f, kid, repetition + list, false) &&
-			             !json_object_get(kid, "wide");
+			supported &= add_node(f, kid, repetition + list, false);
 	}
 	f->nodes.v[at].size = f->nodes.n - at;
 	f->nodes.v[at].n_leaves = f->leaves.n - node.first_leaf;
@@ -132,7 +150,8 @@ static void add_column(struct parquet_file *f, const json_t *field, const char *
 	for (size_t i = c.first_leaf; i < c.first_leaf + c.n_leaves; i++)
 		supported &= !c.nested || f->leaves.v[i].physical != PARQUET_INT96;
 	c.kind = c.nested ? SEGMENT_BYTES : f->leaves.v[c.first_leaf].kind;
-	c.type = xstrdup(supported ? decoded_type(field) : "");
+	_cleanup_json_ json_t *decoded = with_wide_as_bytes(field);
+	c.type = xstrdup(supported ? decoded_type(decoded ? decoded : field) : "");
 	f->memory += strlen(c.name) + strlen(c.type);
 	vec_push(&f->columns, c);
 }

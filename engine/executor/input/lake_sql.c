@@ -344,15 +344,33 @@ bool duck_lake_is_pruned(const json_t *stored)
 	return data_is(stored, "kind", "struct") && !has_mark(stored, "masked");
 }
 
+/* Whether a nested value with a wide decimal is cast as a whole, which would show the scan's bytes. */
+static bool casts_wide_bytes(const json_t *field, const json_t *stored)
+{
+	if (!field_kids(stored) || !has_mark(stored, "wide"))
+		return false;
+	bool any = !data_is(field, "kind", data_text(stored, "kind"));
+	DATA_EACH(kid, field_kids(field))
+		any = any ||
+		      casts_wide_bytes(kid, data_is(field, "kind", "struct")
+		                                    ? field_match(field_kids(stored), kid)
+		                                    : json_array_get(field_kids(stored), kid_at));
+	return any;
+}
+
 static bool is_scannable(const struct duck_table *table, const struct exec_file *file,
                          const struct scan_part *part)
 {
 	_cleanup_json_ json_t *read = field_member_columns(table->input, file->fields);
-	bool all = part->file != NULL;
-	DATA_EACH(field, read)
-		all = all && !duck_lake_is_pruned(field) &&
-		      duck_part_has(part, data_text(field, "name"));
-	return all;
+	bool all = part->file != NULL, pruned = false, wide = false;
+	DATA_EACH(field, read) {
+		all = all && duck_part_has(part, data_text(field, "name"));
+		pruned |= duck_lake_is_pruned(field);
+		wide |= field_kids(field) && has_mark(field, "wide");
+	}
+	DATA_EACH(field, wide ? data_get(table->input, "lake.fields") : NULL)
+		all = all && !casts_wide_bytes(field, field_match(file->fields, field));
+	return all && (wide || !pruned); /* only the scan reads wide decimals in lists exactly */
 }
 
 static bool is_refuted(const struct exec_file *file)

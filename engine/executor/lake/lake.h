@@ -17,7 +17,7 @@ int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, st
 void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err);
 
 /* lake_value.c: the table's `field` made of the expression `from`; malloc'd. Of a `wide` column, `from` is the bytes.
- * A `wide` member is exact only if its stored FIELD has their expression as `bytes_sql`. */
+ * A nested one is exact only if it is `decoded`, or if its stored FIELD has their expression as `bytes_sql`. */
 struct duck_lake_source {
 	const json_t *zone;   /* the session's: a name, or seconds east of UTC */
 	const json_t *stored; /* the FIELD in the file; NULL: from is text, or JSON */

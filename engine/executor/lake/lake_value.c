@@ -129,7 +129,7 @@ static char *of_stored(const json_t *field, const char *from, struct duck_lake_s
 	                             "id"); /* Iceberg's schema alone decides what a time means */
 	const enum types_kind wanted = types_kind_of(data_text(field, "type"));
 	const bool wide = json_object_get(s.stored, "wide");
-	const char *bytes = s.depth ? data_get_str(s.stored, "bytes_sql") : from;
+	const char *bytes = s.depth && !s.decoded ? data_get_str(s.stored, "bytes_sql") : from;
 	if (wide && bytes)
 		become(&sql, duck_lake_wide(s.stored, bytes));
 	if (wide && wanted == TYPES_BOOLEAN)
