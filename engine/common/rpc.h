@@ -58,6 +58,8 @@
  *        gone:[OBJECT with lake:{bucket, fields? (compared; absent: positions)}…]? (Iceberg's deletes)} or {rows:[{column:value}…]}
  *       A deletion vector has lake.offset. periods:{column:"2026-01" or null}?: Iceberg's time partitions, for the planner.
  *       FORMAT: {kind:"orc"}, or that of formats/serde.h
+ *       From 0.4.1 on, a column with path:PATH is a member of the struct `of` in `fields`, and its steps are positions from 1.
+ *       An OBJECT's `write` is the Iceberg snapshot that added it, and part of its cache key. Shared deletes: exec/delete_lists.h
  *    {name, kind:"exchange", columns:[…], rows:int,
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
  *       partitions [from, to) of those attempts' outputs of the same query; or a part is {data: one partition in base64};
