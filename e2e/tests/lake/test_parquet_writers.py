@@ -12,12 +12,13 @@ import pyarrow as pa
 import pyarrow.ipc
 import pyarrow.parquet
 import pytest
+from connector_fixture import Connector
 from engine_fixture import REPO
 from faults_fixture import SOAK, rng, rounds
 from lake_fixture import Lake, properties
 from parquet_writers import ENVIRONMENTS, write_all
 
-WRITERS = pytest.mark.parametrize("writer", ENVIRONMENTS)
+WRITERS = pytest.mark.parametrize("writer", [*ENVIRONMENTS, pytest.param("spark", marks=pytest.mark.soak)])
 DROPS_NAN = ("pandas", "fastparquet")  # they write it as NULL
 FILLED = {"id": [1, 2], "paid": [True, False], "due": [datetime.datetime(2026, 1, 2), None], "amount": [10, 9], "tags": [["a"], None]}
 BY_DUCKDB = "if(r IS NULL, 0, id)"  # a whole struct sends the file to DuckDB's reader
@@ -34,6 +35,18 @@ def lake():
         e.sql("SET GLOBAL enable_query_cache = false")
         e.sql("SET GLOBAL roost_scan_aggregation_rows = 1000")
         yield e
+
+
+class Spark(Connector):
+    program = "spark_iceberg"
+
+    def rewrite(self, directory):
+        """Spark reads no Arrow files."""
+        for source in directory.glob("*.pyarrow"):
+            out = source.with_suffix(".out")
+            self.sql(f"INSERT OVERWRITE DIRECTORY '{out}' USING parquet SELECT /*+ COALESCE(1) */ * FROM parquet.`{source}`")
+            [part] = out.glob("*.parquet")
+            part.rename(source.with_suffix(".spark"))
 
 
 def written(directory, **tables):
@@ -58,6 +71,11 @@ def case(request, tmp_path_factory):
 def upload(lake, case, writer, table, *files):
     """Returns the table, and the names of the columns that the writer supports."""
     number, _, directory = case
+    if writer == "spark" and not (directory / "facts.spark").exists():
+        # Without these settings Spark refuses times before 1900.
+        calendar = (f"-Dspark.sql.parquet.{kind}RebaseModeIn{way}=CORRECTED" for kind in ("datetime", "int96") for way in ("Read", "Write"))
+        with Spark(lake, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", *calendar) as spark:
+            spark.rewrite(directory)
     for i, name in enumerate(files):
         lake.put(f"folder/d/{table}_{writer}_{number}/{i}.parquet", (directory / f"{name}.{writer}").read_bytes())
     return f"d.{table}_{writer}_{number}", pa.parquet.read_schema(directory / f"{files[0]}.{writer}").names
@@ -135,7 +153,7 @@ def test_values_are_those_that_were_written(lake, case, writer):
             assert [(got, want) for got, want in pairs if (int(got) if c.kind == "unsigned" and got else got) != want] == [], (name, more)
 
 
-@WRITERS
+@pytest.mark.parametrize("writer", ENVIRONMENTS)  # Spark writes no column without a type
 def test_an_empty_column_takes_the_type_of_other_files(lake, case, writer):
     for name, files in ("first", ["empty", "filled"]), ("unsampled", ["filled", "filled", "filled", "empty", "filled"]):
         table, _ = upload(lake, case, writer, name, *files)
@@ -147,7 +165,7 @@ def test_an_empty_column_takes_the_type_of_other_files(lake, case, writer):
             assert writer == "fastparquet" or lake.scalar(f"SELECT sum(array_length(tags)) FROM {source}") == n
 
 
-@pytest.mark.parametrize("writer", [writer for writer in ENVIRONMENTS if writer != "fastparquet"])
+@pytest.mark.parametrize("writer", [writer for writer in WRITERS.args[1] if writer != "fastparquet"])
 def test_members_are_matched_by_name_in_each_file(lake, case, writer):
     table, _ = upload(lake, case, writer, "versions", *VERSIONS)
     paths = ["a", "b", "c", "t.x", "t.y"]
