@@ -78,8 +78,7 @@ struct http_reply {
 	int64_t date_ts;        /* Date, in ms since 1970; 0 when absent */
 	int64_t content_length; /* -1 when absent */
 	int64_t sent_ms; /* when the whole body had left, monotonic; 0: not yet. Set while the call is under way */
-	char crc[64];  /* X-Roost-Crc, when the peer sent one */
-	char peer[64]; /* who answered: "10.0.0.1:8030", "[::1]:8030" */
+	char crc[64]; /* X-Roost-Crc, when the peer sent one */
 };
 #define HTTP_REPLY_INIT { .body = BUF_INIT(0), .retry_after_ms = -1, .content_length = -1 }
 void http_reply_free(struct http_reply *r); /* also for the cleanup attribute */

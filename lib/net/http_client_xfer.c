@@ -530,22 +530,10 @@ static struct str place(const char *url)
 	return (struct str){ url + skip, s.len - skip };
 }
 
-static void note_peer(struct http_xfer *x)
-{
-	char *ip = NULL;
-	long port = 0;
-	x->reply->peer[0] = '\0';
-	if (curl_easy_getinfo(x->easy, CURLINFO_PRIMARY_IP, &ip) == CURLE_OK && ip && *ip &&
-	    curl_easy_getinfo(x->easy, CURLINFO_PRIMARY_PORT, &port) == CURLE_OK)
-		(void)snprintf(x->reply->peer, sizeof(x->reply->peer),
-		               strchr(ip, ':') ? "[%s]:%ld" : "%s:%ld", ip, port);
-}
-
 int http_xfer_end(struct http_xfer *x, CURLcode code, struct err *err)
 {
 	int rc = 0;
 	long status = 0;
-	note_peer(x);
 	curl_easy_getinfo(x->easy, CURLINFO_RESPONSE_CODE, &status);
 	x->reply->status = (int)status;
 	if (code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST)
