@@ -131,8 +131,9 @@ def test_a_copied_directory_leaves_the_originals_files(lake):
     assert t.stored() >= t.needed() and t.rows() == [0]
 
 
-@pytest.mark.parametrize(("catalog", "commits", "deletes"), [("glue", 1, False), ("glue", 6, True), ("rest", 6, False)])
-def test_a_registered_copy_leaves_the_originals_files(lake, catalog, commits, deletes):
+@pytest.mark.parametrize(("catalog", "commits", "deletes", "removed"), [
+    ("glue", 1, False, False), ("glue", 6, True, False), ("glue", 5, True, True), ("rest", 6, False, False)])
+def test_a_registered_copy_leaves_the_originals_files(lake, catalog, commits, deletes, removed):
     t = Table(lake, catalog, f"source{commits}", 1,
               {"write.metadata.previous-versions-max": 2, "write.metadata.delete-after-commit.enabled": deletes})
     path = key(t.load().metadata_location)
@@ -141,6 +142,8 @@ def test_a_registered_copy_leaves_the_originals_files(lake, catalog, commits, de
     lake.judges[catalog].register_table(f"d.backup{commits}", f"s3://lake/{copied}")
     for k in range(commits):
         lake.sql(f"INSERT OVERWRITE {catalog}.d.backup{commits} VALUES ({k})")
+        if removed:
+            lake.s3.delete_object(Bucket="lake", Key=copied)
     with lake.connect() as link:
         link.query(f"ALTER TABLE {catalog}.d.backup{commits} EXECUTE expire_snapshots({ALL})")
         assert t.stored() >= needed and "copied" in str(link.show_warnings())

@@ -53,6 +53,13 @@ static int check_size(const struct lake_table *t, const json_t *table, const jso
 	               snapshots, limit >> 20);
 }
 
+/* The entry before a copied file counts too: a missing file at the start of a log is taken for one in a former location. */
+static bool shows_copy(const json_t *log, size_t at, const char *copied)
+{
+	return data_is(json_array_get(log, at), "metadata-file", copied) ||
+	       data_is(json_array_get(log, at + 1), "metadata-file", copied);
+}
+
 /* A REST catalog expires metadata files itself. Without a metastore their names are the lock, so they must stay. */
 int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, int64_t now)
 {
@@ -77,7 +84,7 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 	                             : NULL;
 	for (size_t at = 0; json_array_size(log) > retained + at;) {
 		json_t *path = json_object_get(json_array_get(log, at), "metadata-file");
-		if (copied && !at && str_eqs(data_str(path), copied)) {
+		if (copied && shows_copy(log, at, copied)) {
 			at++;
 			continue;
 		}
