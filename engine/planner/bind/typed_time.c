@@ -141,6 +141,12 @@ static bool may_hold_time(const struct typed_call *c, size_t i)
 	       (!plan_constant(c->args[i], "STRING") || is_time_literal(c->args[i]));
 }
 
+/* 2026:01:02 is both a date and a time. In a column it stays a date, as before 0.4.1. */
+#define IS_DATE(s) \
+	"instr(" s ", ':') = 5 AND " s " BETWEEN '19' AND '21' AND roost_time(" s ") IS NOT NULL"
+#define TIME_UNLESS(is_date, s) \
+	"roost_duration_micros(CASE WHEN " is_date " THEN NULL ELSE " s " END)"
+
 /* Tables store a TIME as a string, so each value decides. As a DATETIME, 08:11:12 would be 2008-11-12. */
 static bool take_field(const struct typed_call *c, size_t i, const char *unit,
                        struct types_type *ret)
@@ -151,9 +157,9 @@ static bool take_field(const struct typed_call *c, size_t i, const char *unit,
 	if (c->types[i].kind == TYPES_TIME)
 		macro = xasprintf("(t) -> abs(t)%s", field_of_time(unit));
 	else if (may_hold_time(c, i))
-		macro = xasprintf("(s) -> coalesce(abs(roost_duration_micros(s))%s, "
-		                  "date_part('%s', roost_time(s)))",
-		                  field_of_time(unit), unit);
+		macro = xasprintf("(s) -> coalesce(abs(%s)%s, CAST(date_part('%s', roost_time(s)) "
+		                  "AS BIGINT))",
+		                  TIME_UNLESS(IS_DATE("s"), "s"), field_of_time(unit), unit);
 	else
 		return false;
 	plan_become(c->e, sql_macro(macro, json_pack("[O]", c->args[i])));
@@ -171,10 +177,11 @@ static bool difference_of_texts(const struct typed_call *c, struct types_type *r
 			convert(c, i, TYPES_VARCHAR);
 	if (!may_hold_time(c, 1) || !may_hold_time(c, 2))
 		return false;
-	plan_become(c->e, sql_macro("(a, b) -> coalesce((roost_duration_micros(b) - "
-	                            "roost_duration_micros(a)) // 1000000, "
-	                            "roost_units('seconds', roost_time(a), roost_time(b)))",
-	                            json_pack("[O,O]", c->args[1], c->args[2])));
+	autofree char *macro =
+		xasprintf("(a, b) -> coalesce((roost_duration_micros(b) - %s) // 1000000, "
+	                  "roost_units('seconds', roost_time(a), roost_time(b)))",
+	                  TIME_UNLESS(IS_DATE("a") " AND " IS_DATE("b"), "a"));
+	plan_become(c->e, sql_macro(macro, json_pack("[O,O]", c->args[1], c->args[2])));
 	*ret = types_of(TYPES_BIGINT);
 	return true;
 }

@@ -145,7 +145,7 @@ static int use_old_field(void *arg, json_t *node, struct err *err)
 {
 	struct old_fields *old = arg;
 	(void)err;
-	json_t *part = data_get(node, "children.1"), *time = ast_argument(part, 1);
+	json_t *part = data_get(node, "children.1.child"), *time = ast_argument(part, 1);
 	const char *unit = plan_constant(ast_argument(part, 0), "STRING");
 	if (!data_is(node, "type", "OPERATOR_COALESCE") || !unit ||
 	    !is_field_of_time(data_get(node, "children.0")) ||
