@@ -99,7 +99,8 @@ def test_backends_on_one_disk_free_its_space_once():
         assert e.recycle_bin() == {"newer"}
 
 
-def test_space_that_a_neighbor_is_still_freeing_costs_no_further_table():
+def purge_with_open_files():
+    """The recycle bin after a purge whose space is freed late. None: this process stalled, so the shortage may have been real."""
     with OneDisk({"disk": 100}, be=2) as e, contextlib.ExitStack() as reader:
         e.sql("CREATE DATABASE d")
         for name in "older", "newer":
@@ -108,12 +109,24 @@ def test_space_that_a_neighbor_is_still_freeing_costs_no_further_table():
         files = [path for path in (e.folder / "disk").rglob("*") if path.is_file() and path.stat().st_size > MIB / 10]
         for path in files:
             reader.enter_context(path.open("rb"))
+        start = intact = time.monotonic()
         e.fill("disk", 4)
-        e.wait("the first deletion", lambda: not all(path.exists() for path in files))
-        time.sleep(0.7)  # less than the three surveys that prove a shortage
+        while (now := time.monotonic()) < intact + 0.7:
+            assert now < start + 60, "nothing was deleted"
+            if all(path.exists() for path in files):
+                intact = now
+            time.sleep(0.01)
+        deleted = not all(path.exists() for path in files)
         reader.close()
+        if not deleted or time.monotonic() - intact > 0.85:  # three surveys, which prove a shortage, span at least 1 s
+            return None
         time.sleep(3)
-        assert e.recycle_bin() == {"newer"}
+        return e.recycle_bin()
+
+
+def test_space_that_a_neighbor_is_still_freeing_costs_no_further_table():
+    attempts = (purge_with_open_files() for _ in range(5))
+    assert next((kept for kept in attempts if kept is not None), "every attempt stalled") == {"newer"}
 
 
 def test_recover_names_what_was_purged(engine):
