@@ -1,9 +1,10 @@
 /* The columns of a recursive CTE take the common type of both parts. The types of the recursive part depend on the columns' own, so
  * copies of it are bound until nothing changes. docs/reference/select.md has the rules. */
-#include <ctype.h>
+#include <float.h>
 #include <string.h>
 
 #include "engine/common/sqlerr.h"
+#include "engine/common/types/calendar.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/names.h"
 #include "engine/common/types/parts.h"
@@ -11,7 +12,6 @@
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/definition.h"
-#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/data/json.h"
@@ -30,6 +30,7 @@ struct column {
 	bool is_rounded;         /* each iteration would add decimal places */
 	bool is_forced;          /* it keeps a type that may drop a fraction or a time of day */
 	bool is_narrow;          /* a value that does not fit makes the statement run again */
+	bool has_quoted_numbers;
 	int changes, scale_changes;
 };
 
@@ -62,7 +63,6 @@ struct search {
 	json_t *part;
 	bool (*accepts)(struct search *s, json_t *value);
 	int steps;
-	size_t column;
 };
 
 struct relation {
@@ -137,7 +137,10 @@ static bool all_values(struct search *s, json_t *e)
 		return all;
 	}
 	name = ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name");
-	if (!bind_is_one_of(name, "if ifnull nullif greatest least"))
+	bool compares_strings = bind_is_one_of(name, "nullif greatest least"); /* '9' > '10' */
+	for (size_t i = 0; compares_strings && i < ast_arg_count(e); i++)
+		compares_strings = plan_constant(ast_argument(e, i), "STRING") != NULL;
+	if (compares_strings || !bind_is_one_of(name, "if ifnull nullif greatest least"))
 		return s->accepts(s, e);
 	for (size_t i = strcmp(name, "if") == 0; i < ast_arg_count(e); i++)
 		all = all && all_values(s, ast_argument(e, i));
@@ -166,13 +169,44 @@ static bool is_counter(struct search *s, json_t *e)
 	       ast_int(ast_argument(e, !at), &step) && step >= INT8_MIN && step <= INT8_MAX;
 }
 
+enum { DAY_FIELDS = 3 };
+
+/* The number of fields of a literal or a date_format() that is always a valid yyyy-mm-dd[ hh:mm:ss.ffffff] and nothing more, or 0. */
+static size_t iso_fields(const json_t *e)
+{
+	static const struct {
+		const char *separator, *specifiers;
+		size_t digits;
+	} fields[] = { { "", "Y", 4 },  { "-", "m", 2 },  { "-", "d", 2 }, { " ", "H", 2 },
+		       { ":", "i", 2 }, { ":", "sS", 2 }, { ".", "f", 6 } };
+	const bool is_format = data_is(e, "function_name", "roost_format");
+	const char *p = plan_constant(is_format ? ast_argument(e, 1) : e, "STRING");
+	size_t n = 0;
+	if (!p || (is_format && *p != '%')) /* a fixed year may lack February 29 */
+		return 0;
+	for (; *p && n < ARRAY_LEN(fields); n++) {
+		if (is_format && n == DAY_FIELDS && strcmp(p, " %T") == 0)
+			p = " %H:%i:%s";
+		if (!str_starts(str_of(p), fields[n].separator))
+			return 0;
+		p += strlen(fields[n].separator);
+		if (is_format && *p == '%' && strspn(p + 1, fields[n].specifiers))
+			p += 2;
+		else if (strspn(p, "0123456789") == fields[n].digits)
+			p += fields[n].digits;
+		else
+			return 0;
+	}
+	return !*p && (n == DAY_FIELDS || n > DAY_FIELDS + 1) && bind_typed_formats_date(e) ? n : 0;
+}
+
 /* Whether e, once it is bound, is a whole day, a number of days or a part of a day's text. */
 static bool is_calendar(struct search *s, json_t *e)
 {
 	const struct plan_defined *f = plan_defined(plan_function_of(e));
 	const char *name = ast_str(e, "function_name"), *text = data_text(e, "literal.text");
 	if (column_kind(s->t, e) == TYPES_DATE || (f && f->result.type.kind == TYPES_DATE) ||
-	    (f && f->definition->time == PLAN_TIME_DAY) ||
+	    (f && f->definition->time == PLAN_TIME_DAY) || iso_fields(e) == DAY_FIELDS ||
 	    bind_is_one_of(name, "to_years to_quarters to_months to_weeks to_days"))
 		return true;
 	if (ast_is(e, "CONSTANT"))
@@ -203,9 +237,21 @@ static bool is_date_text(struct search *s, json_t *e)
 	const struct plan_defined *f = plan_defined(plan_function_of(e));
 	if (ast_is(e, "CAST"))
 		return types_is_time(types_parse(data_text(e, "type_expr.type_name"))) ||
-		       all_values(s, data_get(e, "child"));
+		       (data_is(e, "type_expr.type_name", "VARCHAR") &&
+		        all_values(s, data_get(e, "child")));
 	return column_kind(s->t, e) == TYPES_DATE || (f && types_is_time(f->result.type)) ||
-	       strcmp(name, "roost_time_text") == 0 || bind_typed_formats_date(e);
+	       strcmp(name, "roost_time_text") == 0 || iso_fields(e);
+}
+
+/* The same for a TIME. */
+static bool is_time_text(struct search *s, json_t *e)
+{
+	const char *text = plan_constant(e, "STRING");
+	(void)s;
+	if (text)
+		return strlen(text) == strlen("hh:mm:ss") && text[2] == ':' && text[5] == ':' &&
+		       types_duration_of(str_of(text), &(int64_t){ 0 });
+	return data_is(e, "function_name", "roost_duration_text");
 }
 
 static int stop_at_clock_interval(void *arg, json_t *node, struct err *err)
@@ -228,34 +274,22 @@ static bool adds_no_hours(struct search *s, json_t *e)
 	return !is_derived(s, e) && ast_walk(e, stop_at_clock_interval, NULL, NULL) == 0;
 }
 
-/* T and Z are parts of a timestamp. */
-static bool is_word(const json_t *e)
+/* Whether e, as it was written, is a number or a literal. */
+static bool is_number_or_literal(struct search *s, json_t *e)
 {
-	const char *text = plan_constant(e, "STRING");
-	return text && isalpha((unsigned char)*text) &&
-	       (!strchr("TZ", *text) || isalpha((unsigned char)text[1]));
-}
-
-/* False for a word such as 'open', and for a path, which is the column itself with more text. e is as it was written. */
-static bool may_convert(struct search *s, json_t *e)
-{
-	const char *text = plan_constant(e, "STRING");
-	autofree char *own = xasprintf("c%zu", s->column);
-	const struct plan_function *f = plan_function_of(e);
-	if (text)
-		return strpbrk(text, "0123456789") && !is_word(e);
-	bool all = !is_derived(s, e);
-	for (size_t i = 0;
-	     f && bind_is_one_of(f->name, "concat concat_ws ||") && i < ast_arg_count(e); i++) {
-		json_t *piece = ast_argument(e, i);
-		piece = ast_is(piece, "CAST") ? data_get(piece, "child") : piece;
-		all = all && !is_word(piece) && !data_is(piece, "column_names.1", own) &&
-		      (!ast_arg_count(piece) || all_values(s, piece));
-	}
+	if (ast_is(e, "CONSTANT") || is_number(types_of(column_kind(s->t, e))))
+		return true;
+	if (ast_is(e, "CAST"))
+		return is_number(types_parse(data_text(e, "type_expr.type_name")));
+	bool all =
+		bind_is_one_of(ast_is(e, "CALL") ? ast_call_name(e) : ast_str(e, "function_name"),
+	                       "+ - * / % abs round floor ceil");
+	for (size_t i = 0; all && i < ast_arg_count(e); i++)
+		all = all_values(s, ast_argument(e, i));
 	return all;
 }
 
-/* '12.50' among the values of a numeric column is a number, unless it would then print differently. */
+/* '12.50' among the values of a numeric column is a number, unless it would then print differently, even as a DOUBLE. */
 static bool unquote(struct search *s, json_t *e)
 {
 	const char *text = plan_constant(e, "STRING");
@@ -263,7 +297,7 @@ static bool unquote(struct search *s, json_t *e)
 	struct types_big number;
 	(void)s;
 	if (text && types_big_parse(str_of(text), &number) && number.scale <= TYPES_DECIMAL_MAX &&
-	    number.n <= TYPES_DECIMAL_MAX && str_eqs(types_big_text(&number, shown), text))
+	    number.n <= DBL_DIG && str_eqs(types_big_text(&number, shown), text))
 		json_object_set_new(data_get(e, "literal"), "kind",
 		                    json_string(number.scale ? "NUMERIC" : "INTEGER"));
 	return true;
@@ -272,7 +306,7 @@ static bool unquote(struct search *s, json_t *e)
 static bool holds(const struct recursion *r, json_t *part, size_t column,
                   bool (*accepts)(struct search *s, json_t *value))
 {
-	return all_outputs(&(struct search){ r->t, part, accepts, 0, column }, part, column);
+	return all_outputs(&(struct search){ r->t, part, accepts, 0 }, part, column);
 }
 
 /* Whether the CAST of the first part, to `type`, also applies to values of another type that is no string. */
@@ -281,9 +315,11 @@ static bool cast_applies(unsigned overflow, struct types_type type, struct types
 	if (overflow & BIND_IGNORES_CASTS)
 		return types_is_decimal(type) && types_is_decimal(given);
 	if (type.nested && given.nested)
-		return !types_holds(given.nested, TYPES_VARCHAR);
+		return !types_holds(given.nested, TYPES_VARCHAR) && !types_has_decimal256(type);
 	if (types_is_integer(type) && types_is_integer(given))
 		return !(overflow & BIND_WIDENS_CASTS);
+	if (type.kind == TYPES_DECIMAL256) /* nothing would check that a DOUBLE fits */
+		return types_is_exact(given) || types_is_decimal(given);
 	return is_number(type) && is_number(given);
 }
 
@@ -295,28 +331,26 @@ static bool stays(const struct recursion *r, json_t *bound, size_t i, struct typ
 	const unsigned overflow = r->t->catalog->overflow;
 	const bool text = given->kind == TYPES_VARCHAR && type.kind != TYPES_VARCHAR;
 	c->is_forced = c->is_narrow = false;
-	if (text && (overflow & BIND_IGNORES_CASTS || !holds(r, r->part, i, may_convert)))
+	if (text && type.kind == TYPES_TIME)
+		return holds(r, bound, i, is_time_text);
+	if (text && !(types_is_time(type) && holds(r, bound, i, is_date_text)))
 		return false;
-	if (text && overflow & BIND_KEEPS_STRINGS &&
-	    !(types_is_time(type) && holds(r, bound, i, is_date_text)))
-		return false;
+	if (text && type.kind == TYPES_DATETIME)
+		return true;
 	if (type.kind == TYPES_DATE && (text || given->kind == TYPES_DATETIME)) {
 		*given = types_of(TYPES_DATETIME);
-		c->is_narrow = text;
 		if (holds(r, bound, i, is_calendar))
 			return true;
 		/* A DATE that advances by hours would never reach its end. */
-		c->is_forced = (text || c->is_cast) && holds(r, bound, i, adds_no_hours);
+		c->is_forced = !text && c->is_cast && holds(r, bound, i, adds_no_hours);
 		return c->is_forced;
 	}
 	if ((type.kind == TYPES_INT || type.kind == TYPES_BOOLEAN) && types_is_integer(*given) &&
 	    holds(r, r->part, i, type.kind == TYPES_INT ? is_counter : is_flag))
 		return true;
-	c->is_narrow = text ? c->is_cast || type.kind == TYPES_DATETIME || types_has_time(type)
-	                    : c->is_cast && !types_equal(type, *given) &&
-	                               cast_applies(overflow, type, *given);
-	c->is_forced =
-		c->is_narrow && (text || (types_is_integer(type) && !types_is_integer(*given)));
+	c->is_narrow =
+		c->is_cast && !types_equal(type, *given) && cast_applies(overflow, type, *given);
+	c->is_forced = c->is_narrow && types_is_integer(type) && !types_is_integer(*given);
 	return c->is_narrow;
 }
 
@@ -335,7 +369,8 @@ static struct types_type widest(bool wide, int scale)
 /* The type of a narrow column, with more integer digits once a value has not fitted. */
 static struct types_type with_digits(unsigned overflow, struct types_type type)
 {
-	if (!(overflow & BIND_WIDENS_CASTS))
+	/* A conversion to a DECIMAL256 does not check its precision. */
+	if (!(overflow & BIND_WIDENS_CASTS) && type.kind != TYPES_DECIMAL256)
 		return type;
 	if (types_is_decimal(type))
 		return widest(type.kind == TYPES_DECIMAL256 || overflow & BIND_IGNORES_CASTS,
@@ -397,7 +432,10 @@ static bool widen(const struct recursion *r, json_t *bound, const struct typed_r
 		struct types_type other = given->v[i];
 		if (c->is_rounded || c->changes == CHANGES_MAX)
 			continue;
-		if (!stays(r, bound, i, &other))
+		if (other.kind == TYPES_VARCHAR && is_number(type) && !c->has_quoted_numbers &&
+		    holds(r, r->part, i, is_number_or_literal))
+			changed = c->has_quoted_numbers = true;
+		else if (!stays(r, bound, i, &other))
 			r->row->v[i] = next_type(r->t, c, type, other);
 		else if (c->is_narrow)
 			r->row->v[i] = with_digits(r->t->catalog->overflow, type);
@@ -421,6 +459,10 @@ static int try_types(const struct recursion *r, struct typed_row *ret)
 	for (size_t i = 0; i < r->row->n; i++)
 		r->row->v[i].origin.bound = 0; /* values may grow in each iteration */
 	_cleanup_json_ json_t *copy = json_deep_copy(r->part);
+	/* If other strings remain, the column becomes a string, and the next trial keeps the quotes. */
+	for (size_t i = 0; i < r->row->n; i++)
+		if (r->columns[i].has_quoted_numbers && is_number(r->row->v[i]))
+			(void)holds(r, copy, i, unquote);
 	struct typed_row given = { 0 };
 	const int rc = bind_typed_node(t, copy, &given);
 	autofree struct types_type *types = given.v;
@@ -456,8 +498,8 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 	const struct types_type type = r->row->v[i];
 	autofree char *name = bind_typed_shown(type), *message = NULL;
 	const struct column *c = &r->columns[i];
-	if (r->t->catalog->overflow & BIND_KEEPS_STRINGS && type.kind != c->first.kind &&
-	    (c->is_cast || type.kind == TYPES_VARCHAR))
+	if (r->t->catalog->overflow & BIND_IGNORES_CASTS && type.kind != c->first.kind &&
+	    c->is_cast && is_number(type))
 		message = xasprintf("Column %zu of a recursive query is a %s, because some values "
 		                    "of the query do not fit the types of its first part",
 		                    i + 1, name);
@@ -476,23 +518,6 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 		bind_typed_add_warning(r->t, message);
 }
 
-/* The string e fails if its conversion would give NULL, or guess a century. */
-static void check_string(json_t *e, struct types_type type)
-{
-	json_t *text = ast_new_parameter("__text"), *value = json_deep_copy(text);
-	plan_convert(value, types_of(TYPES_VARCHAR), type);
-	json_t *checked = sql_macro(
-		"(s, v, start) -> CASE WHEN trim(s) <> '' AND (v IS NULL OR NOT regexp_matches(s, "
-		"start)) "
-		"THEN error('A string does not fit its column of a recursive query') ELSE s END",
-		json_pack(
-			"[o,o,o]", text, value,
-			ast_new_string(types_is_time(type) ? "^ *[0-9]{4}([^0-9]|[0-9]{4})" : "")));
-	plan_become(e, sql_macro("(x, f) -> list_extract(list_transform([x], f), 1)",
-	                         json_pack("[o,o]", ast_alias(json_copy(e), ""),
-	                                   ast_new_lambda("__text", checked))));
-}
-
 static void convert_recursive(const struct recursion *r, const struct typed_row *given)
 {
 	for (size_t i = 0; i < given->n; i++) {
@@ -502,14 +527,8 @@ static void convert_recursive(const struct recursion *r, const struct typed_row 
 				json_array_get(bind_typed_outputs(r->t, r->part, given->n), i));
 			given->v[i] = type;
 		}
-		if (r->columns[i].is_narrow) {
+		if (r->columns[i].is_narrow)
 			r->t->q->may_wrap = r->t->q->has_narrow_column = true;
-			if (given->v[i].kind == TYPES_VARCHAR)
-				check_string(
-					json_array_get(bind_typed_outputs(r->t, r->part, given->n),
-				                       i),
-					type);
-		}
 		warn_of_loss(r, i, given->v[i]);
 		if (types_is_integer(type) && given->v[i].kind == TYPES_DECIMAL256) {
 			const struct types_type whole = types_decimal(TYPES_DECIMAL_MAX, 0);
@@ -541,8 +560,6 @@ int bind_typed_recursive(struct typed *t, json_t *node, struct typed_row *ret)
 		columns[i].first = ret->v[i];
 		columns[i].is_cast =
 			json_is_true(json_array_get(json_object_get(node, BIND_CASTS), i));
-		if (types_is_numeric(ret->v[i]) && holds(&r, r.part, i, may_convert))
-			(void)holds(&r, r.part, i, unquote);
 	}
 	(void)json_object_del(node, BIND_CASTS);
 	restart(&r);

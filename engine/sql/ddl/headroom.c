@@ -18,23 +18,6 @@ static int widen_casts(struct sql_query_context cx, struct str query, json_t *co
 	return 0;
 }
 
-/* A recursive date may continue with labels. A query that is invalid with strings keeps its dates. */
-static void allow_labels(struct sql_query_context cx, struct str query, json_t *columns)
-{
-	_cleanup_json_ json_t *labels = NULL;
-	cx.overflow |= BIND_KEEPS_STRINGS;
-	DATA_EACH(column, columns) {
-		if (!types_is_time(types_parse(data_text(column, "type"))))
-			continue;
-		if (!labels && sql_query_describe(&cx, query, NULL, NULL, &labels, NULL,
-		                                  &(struct err)ERR_INIT) < 0)
-			return;
-		json_t *other = json_array_get(labels, column_at);
-		if (types_parse(data_text(other, "type")).kind == TYPES_VARCHAR)
-			json_object_update(column, other);
-	}
-}
-
 int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *columns,
                      struct err *err)
 {
@@ -44,7 +27,6 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 	if (sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0 ||
 	    widen_casts(cx, query, columns, ordinary, err) < 0)
 		return err->code;
-	allow_labels(cx, query, columns);
 	DATA_EACH(column, columns) {
 		const struct types_type type = types_parse(data_text(column, "type"));
 		if (type.kind != TYPES_DECIMAL)

@@ -407,8 +407,7 @@ static void start_again_if_wider(struct sql_binding *b, struct sql_query_context
                                  struct str query, const json_t *columns, const struct err *why)
 {
 	/* Later retries may have failed only on the table's columns, so the first that changes these counts. */
-	static const unsigned steps[] = { BIND_UNCHECKED | BIND_WIDENS_CASTS, BIND_KEEPS_STRINGS,
-		                          BIND_IGNORES_CASTS };
+	static const unsigned steps[] = { BIND_UNCHECKED | BIND_WIDENS_CASTS, BIND_IGNORES_CASTS };
 	for (size_t i = 0;
 	     b && !b->encloses && b->history.overflow != cx.overflow && i < ARRAY_LEN(steps); i++) {
 		_cleanup_json_ json_t *full = NULL;

@@ -70,7 +70,7 @@ static int compare_widened(struct sql_query_context cx, struct str query, const 
                            struct err *err)
 {
 	_cleanup_json_ json_t *wide = NULL;
-	cx.overflow |= BIND_WIDENS_CASTS | BIND_KEEPS_STRINGS;
+	cx.overflow |= BIND_WIDENS_CASTS;
 	if (sql_query_describe(&cx, query, NULL, NULL, &wide, NULL, err) < 0)
 		return err->code;
 	return compare_columns(stored, wide, false, err);
