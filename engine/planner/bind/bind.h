@@ -38,8 +38,7 @@ enum {
 	BIND_UNCHECKED = BIND_WRAPS | BIND_WIDENS_INTEGERS | BIND_WIDENS_DECIMALS,
 	/* For recursive columns that keep the type of their first part: */
 	BIND_WIDENS_CASTS = 8,   /* numbers get more integer digits, which changes no value */
-	BIND_KEEPS_STRINGS = 16, /* strings are not converted */
-	BIND_IGNORES_CASTS = 32, /* the common type, as in a UNION */
+	BIND_IGNORES_CASTS = 16, /* the common type, as in a UNION */
 };
 
 struct bind_catalog { /* where tables come from */
