@@ -29,11 +29,17 @@ REPORTS = {
 }
 
 
+def arrow(sql: str) -> Any:
+    relation = duckdb.sql(sql)
+    assert relation is not None, sql
+    return relation.to_arrow_table()
+
+
 def load(lake: Lake, rows: int) -> None:
-    teams = duckdb.sql("SELECT i::INT owned, 't' || i % 12 team FROM range(900) r(i)").to_arrow_table()
+    teams = arrow("SELECT i::INT owned, 't' || i % 12 team FROM range(900) r(i)")
     lake.put("folder/d/teams/0.parquet", parquet(teams))
     for i in range(FILES):
-        nested = duckdb.sql(BILL.format(rows=rows, first=rows * i // FILES, end=rows * (i + 1) // FILES)).to_arrow_table()
+        nested = arrow(BILL.format(rows=rows, first=rows * i // FILES, end=rows * (i + 1) // FILES))
         flat = nested.flatten().flatten()
         lake.put(f"folder/d/nested/{i}.parquet", parquet(nested))
         lake.put(f"folder/d/flat/{i}.parquet", parquet(flat.rename_columns([name.replace(".", "_") for name in flat.column_names])))

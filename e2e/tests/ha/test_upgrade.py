@@ -325,8 +325,8 @@ def test_definitions_with_corrected_expressions_work_after_an_upgrade():
             e.sql(f"CREATE TABLE d.t{i} (k INT, s VARCHAR(30)) PARTITION BY ({field})")
             e.sql(f"INSERT INTO d.t{i} VALUES (1, '08:16:12'), (2, '2026-01-01 08:16:00'), (3, '2026-01-01 09:30:00')")
         e.sql(f"CREATE TABLE d.g (a DECIMAL(19, 4), r DECIMAL(20, 10), p DECIMAL(9, 6), {gross})")
-        e.sql("CREATE MATERIALIZED VIEW d.due REFRESH MANUAL AS WITH RECURSIVE r (n, day) AS (SELECT 1, DATE '2026-01-31' FROM d.g UNION ALL "
-              "SELECT n + 1, date_format(day + INTERVAL 1 MONTH, '%Y-%m-01') FROM r WHERE n < 2) SELECT n, day FROM r")
+        e.sql("CREATE MATERIALIZED VIEW d.due REFRESH MANUAL AS WITH RECURSIVE r (n, day) AS (SELECT 1, DATE '2026-01-31' FROM d.g "
+              "UNION ALL SELECT n + 1, date_format(day + INTERVAL 1 MONTH, '%Y-%m-01') FROM r WHERE n < 2) SELECT n, day FROM r")
         for name in "be0", "fe":
             e.switch(name, BUILD)
         for i, field in enumerate(fields):
