@@ -424,9 +424,9 @@ static json_t *state_of(const struct rewrite_view *v, const struct rewrite_unit 
 		json_object_size(u->pieces) > REWRITE_RANGES_MAX ? NULL : data_keys(u->pieces));
 	if (v->uuids)
 		json_object_set_new(mark, "uuids", json_integer(v->uuids));
+	const uint64_t versions = v->versions + u->versions;
 	/* Even if it is 0: upgrade_state() takes a state without it for an earlier release's. */
-	json_object_set_new(mark, "versions",
-	                    json_integer((json_int_t)(v->versions + u->versions)));
+	json_object_set_new(mark, "versions", json_integer((json_int_t)versions));
 	autofree char *text = data_json_text(mark);
 	return json_string(text);
 }

@@ -239,7 +239,7 @@ static json_t *table_properties(const struct sql_create_table *c)
 		json_object_set_new(properties, META_DEFAULT_KEY, json_string("true"));
 	json_object_update(properties, c->indexes);
 	if (!c->buckets)
-		json_object_set_new(properties, SQL_AUTO_BUCKETS, json_string("true"));
+		json_object_set_new(properties, SQL_AUTO_BUCKETS, json_string("omitted"));
 	return properties;
 }
 

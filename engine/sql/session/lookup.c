@@ -29,9 +29,12 @@ void sql_layout_ddl(struct buf *b, const struct meta_table *t)
 	for (size_t i = 0; i < t->n_distribution; i++)
 		sql_add_name(b, i ? ", " : "HASH(", t->distribution[i]);
 	(void)buf_adds(b, t->n_distribution ? ")" : "RANDOM");
+	const char *automatic = json_string_value(json_object_get(t->properties, SQL_AUTO_BUCKETS));
+	/* Releases before 0.4.1 stored "true", and showed a view's number. Its definition must not change. */
+	const bool is_older_view = automatic && str_eqs(str_of(automatic), "true") &&
+	                           json_object_get(t->properties, SQL_MV_REFRESH);
 	/* A dump must recreate all tables of a colocation group with the same number. */
-	if (!json_object_get(t->properties, SQL_AUTO_BUCKETS) ||
-	    json_object_get(t->properties, "colocate_with"))
+	if (!automatic || is_older_view || json_object_get(t->properties, "colocate_with"))
 		(void)buf_addf(b, " BUCKETS %d", t->buckets);
 	const char *order = json_string_value(json_object_get(t->properties, "roost.order_by"));
 	if (order && *order)
