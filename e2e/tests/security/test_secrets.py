@@ -1,6 +1,8 @@
 """Plants marked secrets wherever a statement accepts one, provokes errors, and searches every output and file for them."""
 import base64
+import contextlib
 import json
+import os
 import pathlib
 import re
 import secrets
@@ -61,9 +63,13 @@ USES = ["SELECT * FROM v", "REFRESH MATERIALIZED VIEW m FORCE WITH SYNC MODE", "
 
 def files_with(store, pattern):
     """Of the nodes and of object storage; fe.conf and the S3 server's own files have the password by design."""
-    return [str(path) for path in store.engine.folder.rglob("*")
-            if path.is_file() and path.name not in ("fe.conf", "s3.log") and ".minio" not in str(path)
-            and re.search(pattern.encode(), path.read_bytes())]
+    found = []
+    for path in (pathlib.Path(folder, name) for folder, _, names in os.walk(store.engine.folder) for name in names):
+        if path.is_file() and path.name not in ("fe.conf", "s3.log") and ".minio" not in str(path):
+            with contextlib.suppress(FileNotFoundError):  # a job has ended meanwhile
+                if re.search(pattern.encode(), path.read_bytes()):
+                    found.append(str(path))
+    return found
 
 
 def provoked(store):
