@@ -86,7 +86,7 @@ def main() -> None:
     parser.add_argument("--appends", action="store_true", help="commits without deletes")
     parser.add_argument("--out", type=pathlib.Path)
     options = parser.parse_args()
-    text = (f"## Iceberg commits\nA sum over {ROWS:,} rows and commits of {ROWS_PER_COMMIT} rows, on MinIO. The manifests are merged, and "
+    text = (f"# Iceberg commits\nA sum over {ROWS:,} rows and commits of {ROWS_PER_COMMIT} rows, on MinIO. The manifests are merged, and "
             "earlier snapshots have expired.\nMedian CPU time of the FE and one CN, in ms; the larger first query runs once.\n\n"
             f"| Commits | First query after {options.commits // 10:,} | After {options.commits:,} | Ratio | Warm query | "
             "First after one more commit | Ratio | µs per file, warm |\n|---|---|---|---|---|---|---|---|\n")
