@@ -27,6 +27,7 @@ from autoscaling_cluster import (
     crowds,
     measure,
 )
+from autoscaling_picture import picture
 from policies_bench import header, row
 
 # isort: split
@@ -100,7 +101,7 @@ def report(measured: dict[str, Any]) -> Iterator[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--out", type=pathlib.Path, default=REPO / "build/autoscaling.md", help="the raw results go beside it, as JSON")
+    parser.add_argument("--out", type=pathlib.Path, default=REPO / "build/autoscaling.md", help="raw results and a picture go beside it")
     parser.add_argument("--runs", type=int, default=3, help="of Roost against the HPA; 0 leaves only the declared close")
     parser.add_argument("--declared", action=argparse.BooleanOptionalAction, default=True, help="a last run under a declared close")
     parser.add_argument("--share", type=float, default=1, help="of each phase's length, for a trial")
@@ -119,6 +120,8 @@ def main() -> None:
         for measured in measure(Cluster(str(REPO / "build/cluster/kubeconfig"), False), args.runs, args.share, args.declared):
             args.out.with_suffix(".json").write_text(json.dumps(measured))
             args.out.write_text("\n".join(report(measured)) + "\n")
+            if measured["runs"]:
+                args.out.with_suffix(".svg").write_text(picture(measured["runs"], SPEED))
             print(f"the results so far are in {args.out}", flush=True)
     finally:
         run(TOOLS / "down", timeout=600)

@@ -101,6 +101,7 @@ class Arm:
         self.policy, self.cluster, self.namespace = policy, cluster, f"roost-bench-{policy}"
         self.quick = Quick(cluster, self.namespace, {"replicas": 1})
         self.numbers, self.session = itertools.count(), threading.local()
+        self.sent: dict[str, float] = {}  # by statement, in seconds since its run began
 
     def start(self) -> None:
         objects = {(o["kind"], o["metadata"]["name"]): o for o in self.quick.objects}
@@ -108,6 +109,9 @@ class Arm:
         objects["ConfigMap", f"{NAME}-cn-conf"]["data"]["cn.conf"] = "# The default size.\n"
         for spec in (*objects["StarRocksCluster", NAME]["spec"].values(), objects["Deployment", "s3"]["spec"]["template"]["spec"]):
             spec["nodeSelector"] = {"kubernetes.io/hostname": "roost"}
+        # An FE that the CNs starve makes reports wait for planning, which no autoscaler can help. The BE is idle.
+        for part, cpu in ("starRocksFeSpec", "140m"), ("starRocksBeSpec", "10m"):
+            objects["StarRocksCluster", NAME]["spec"][part]["requests"]["cpu"] = cpu
         # Without a request, busy CNs would starve MinIO.
         objects["Deployment", "s3"]["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "20m"}}
         self.cluster.kubectl("create", "namespace", self.namespace)
@@ -190,6 +194,7 @@ class Arm:
             while at < began + user.leaves:
                 time.sleep(max(0, at - time.monotonic()))
                 for report, number in zip(chance.sample(REPORTS, PANELS), self.numbers, strict=False):
+                    self.sent[statement(report, number)] = time.monotonic() - began
                     answers[statement(report, number)] = panels.submit(self.ask, report, number)
                 wait(answers.values())
                 at = time.monotonic() + chance.expovariate(SPEED / THINK)
@@ -198,12 +203,13 @@ class Arm:
     def replay(self, users: list[User]) -> dict[str, Any]:
         """The waits are the FE's, and `pods` counts the CN pods once a second. `decisions` explains Roost's counts."""
         scaler = Scaler(self.cluster, self.namespace) if self.policy == "roost" else None
-        began, pods, decisions = time.monotonic(), [], {}
+        began, pods, idle, decisions = time.monotonic(), [], [], {}
         with ThreadPoolExecutor(len(users)) as pool:
             visits = [pool.submit(self.browse, user, began) for user in users]
             for second in range(round(max(user.leaves for user in users))):
                 time.sleep(max(0, began + second + 0.5 - time.monotonic()))
                 pods.append(len(self.quick.pods()))
+                idle.append(float(pathlib.Path("/proc/uptime").read_text().split()[1]))
                 if scaler:
                     with contextlib.suppress(OSError):  # 503 after a slow response of the FE
                         decisions[second] = scaler.document()
@@ -211,7 +217,9 @@ class Arm:
         answered = [sql for sql, answer in answers.items() if not answer.exception()]
         lines = wait_until("the audit log is complete", lambda: (log := self.audit()).keys() >= set(answered) and log)
         return {"pods": pods, "decisions": decisions, "failures": [repr(a.exception()) for a in answers.values() if a.exception()],
-                "waits": [lines[sql]["PendingTimeMs"] / 1000 for sql in answered]}
+                "waits": [lines[sql]["PendingTimeMs"] / 1000 for sql in answered], "sent": [self.sent[sql] for sql in answered],
+                "idle_cores": [round(after - before, 2) for before, after in itertools.pairwise(idle)],
+                "users": [sum(user.comes <= second < user.leaves for user in users) for second in range(len(pods))]}
 
 
 @contextlib.contextmanager

@@ -2,10 +2,11 @@
 """publish.py NAME FILE: replaces the section of the benchmark NAME in docs/benchmarks with the report in FILE.
 
 A section begins with the line `<!-- bench: NAME -->`, and ends at the next such line or at the end of its page.
-What a report has between `<details>` and `</details>` is not published.
+What a report has between `<details>` and `</details>` is not published. A picture beside the report goes to docs/images.
 """
 import pathlib
 import re
+import shutil
 import sys
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
@@ -28,6 +29,8 @@ def main() -> None:
     for page in sorted(REPO.glob("docs/benchmarks/*.md")):
         if text := replace_section(page.read_text(), name, report.read_text(), version):
             page.write_text(text)
+            if report.with_suffix(".svg").exists():
+                shutil.copy(report.with_suffix(".svg"), REPO / f"docs/images/{name}.svg")
             print(f"bench: updated {page.relative_to(REPO)}")
             return
     print(f"bench: no page publishes {name}; its report is {report}")
