@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Programs that conda-forge builds too: seconds instead of minutes where micromamba is installed. Each is checked by its
 # own SHA-256, so that it does not matter which mirror the package came from. Sourced.
+# etcd is not among them: conda-forge's newest is 3.4.16, with which the API server cannot serve consistent reads from its cache.
 
 # packaged NAME -> lines of "package=version=build|program in its bin/|name here|SHA-256"
 packaged() {
