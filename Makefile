@@ -98,7 +98,7 @@ PROGRAMS := $(patsubst operator/main.c,roost-operator,$(patsubst scaler/main.c,r
 GEN_SRC := $(wildcard e2e/bench/ssbgen.c)
 
 .PHONY: all release deps third_party run down engine engine-down package check test test-long test-quick soak bench clean \
-	units tsan fuzz-corpora style
+	format compile_commands.json
 all: deps third_party
 	@$(MAKE) --no-print-directory CC=$(CC) SAN=$(SAN) build-programs
 release: all
@@ -251,6 +251,8 @@ test-quick: ; @e2e/tools/deps check && e2e/tools/test --quick
 soak: ; @e2e/tools/soak
 bench: ; @e2e/tools/bench
 fuzz: all ; @e2e/tools/fuzz
+format: ; @e2e/tools/deps check && e2e/tools/lint.py --format
+compile_commands.json: ; @e2e/tools/compile-commands >$@
 clean: ; rm -rf build/obj build/arm64 build/roost build/roost-* build/ssbgen
 
 -include $(shell find $(O) -name '*.d' 2>/dev/null)

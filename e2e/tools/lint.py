@@ -267,10 +267,13 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--objects", type=pathlib.Path)
     parser.add_argument("--map", action="store_true")
+    parser.add_argument("--format", action="store_true", help="rewrite the C files that are not formatted, and check nothing")
     args = parser.parse_args()
     findings = []
-    check_map(findings, args.map)
     sources = [p for pattern in ("*.c", "*.h") for p in tracked(pattern)]
+    if args.format:
+        return subprocess.run(["clang-format-19", "-i", *sources], cwd=ROOT).returncode
+    check_map(findings, args.map)
     known = mentions.names(path.relative_to(ROOT) for path in sources + tracked("*.py"))
     for path in sources:
         text = path.read_text()

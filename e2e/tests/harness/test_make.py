@@ -1,6 +1,7 @@
 """Wrong calls of make: one line that says what is wrong and what to do, and an exit code that is not 0."""
 
 import importlib
+import json
 import os
 import pathlib
 import shutil
@@ -123,3 +124,9 @@ def test_a_planted_bug_is_caught():
     done = subprocess.run([str(REPO / "e2e/mutants/run"), "banned"], cwd=REPO, text=True, capture_output=True, timeout=600)
     assert done.returncode == 0, done.stdout + done.stderr
     assert "1 of 1 planted bugs caught" in done.stdout
+
+
+def test_the_compilation_database_has_commands_that_compile(tmp_path):
+    commands = {entry["file"]: entry["arguments"] for entry in json.loads(subprocess.check_output(REPO / "e2e/tools/compile-commands"))}
+    for source in "lib/base/crc_test.c", "engine/duck_main.c":
+        subprocess.run([*commands[source], "-o", tmp_path / "object"], cwd=REPO, check=True)
