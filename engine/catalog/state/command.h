@@ -13,7 +13,7 @@
  * drop_database      {name, if_exists}  drops its tables as well
  * create_table       {db, name, if_not_exists, columns:[{name,type,declared,nullable,key,default?,comment?,generated:EXPRESSION?}…],
  *                     keys_type:"DUPLICATE"|…, keys:[…], distribution:[…], buckets, replication_num,
- *                     storage:"local"|"bucket", volume?, properties:{…}, comment?, replicas:[[node id…] per bucket],
+ *                     storage:"local"|"bucket", volume?, properties:{…}, comment?, policies?, replicas:[[node id…] per bucket],
  *                     partitions:{by:{columns:[{name, unit?, expression:EXPRESSION?}…], auto:bool}, list:[{name, values}…]}?}
  *                    unit: of date_trunc(); auto: loads make new ones; values: of meta_partition; name: beside an expression, its first column
  *                    EXPRESSION {text (as it was said), sql (DuckDB's), type, of:[column…], digest (plan_row_digest()), zone?}
@@ -26,8 +26,8 @@
  * recover_database   {name}, with all that went with it; recover_table {db, name}   the last that was discarded -> {id}
  * forget_discarded   {before, only:{ID:true}?}   ms; from level 17, only these tables and partitions
  * rename_table       {db, name, to}
- * swap_tables        {db, name, with}   each gets the other's name
- * alter_table        {db, name, ts, steps:[STEP…], comment?, replication_num?, seen?}   all or none -> {schema}
+ * swap_tables        {db, name, with}   each gets the other's name, and the policies of both
+ * alter_table        {db, name, ts, steps:[STEP…], comment?, replication_num?, policies?, seen?}   all or none -> {schema}
  *                    STEP {do:"add", column:{as create_table's}, fill?, first?, after?}   fill: in the rows that are there
  *                         {do:"drop", column}   {do:"rename", column, to}   {do:"comment", column, comment}
  *                         {do:"modify", column:{…}, was?, first?, after?}   was: its type so far
@@ -68,7 +68,7 @@
  * redefine           {kind, name, if_exists, id?, is?}   is: merged into what it is; absent: it is dropped
  * reseal             {texts:{digest: text}}   (secret.h) replaces stored strings that hold secrets
  * reserve_ids        {n} -> {from}   of tables and tablets, whose files are written before they are there
- * restore_tables     {ts, tables:[as stored.h has them…]}   all or none; what has their names is discarded
+ * restore_tables     {ts, tables:[as stored.h has them…], policies?}   all or none; what has their names is discarded
  * restore_cluster    {name, catalog, tables}   (transfer.h) only in a cluster without data
  * set_variable       {name, value} (SET GLOBAL)
  * found              {cluster_id, ts}  the first command of all; meta_open() submits it

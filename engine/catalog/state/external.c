@@ -4,6 +4,8 @@
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/state/volume.h"
+#include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/function.h"
 #include "lib/data/json.h"
 
 bool meta_is_external(const char *db)
@@ -154,6 +156,8 @@ int meta_apply_redefine(struct meta_state *s, const json_t *p, json_t **ret_resu
 			return err_set(err, SQL_ERR(1213), "The %s was changed concurrently", kind);
 	if (!more && strcmp(kind, META_VOLUME) == 0 && meta_volume_release(s, name, err) < 0)
 		return err->code;
+	if (meta_is_policy_kind(kind) && meta_policy_redefine(s, d, more, err) < 0)
+		return err->code;
 	if (more) {
 		meta_job_merge(json_object_get(d, "is"), more, json_object_get(p, "remove"));
 		return 0;
@@ -164,6 +168,21 @@ int meta_apply_redefine(struct meta_state *s, const json_t *p, json_t **ret_resu
 	if (!json_object_size(json_object_get(s->definitions, kind)))
 		json_object_del(s->definitions, kind);
 	return 0;
+}
+
+void meta_definitions_forget_db(struct meta_state *s, int64_t db)
+{
+	static const char *const kinds[] = { META_FUNCTION, META_ROW_POLICY, META_MASKING_POLICY };
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		json_t *all = json_object_get(s->definitions, kinds[i]);
+		_cleanup_json_ json_t *keys = data_keys(all);
+		DATA_EACH(key, keys)
+			if (data_get_int(json_object_get(all, data_str(key).p), "is.db_id", -1) ==
+			    db)
+				json_object_del(all, data_str(key).p);
+		if (!json_object_size(all))
+			(void)json_object_del(s->definitions, kinds[i]);
+	}
 }
 
 char *meta_external_grant_name(const char *db, const char *name)

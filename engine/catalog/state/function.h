@@ -11,8 +11,5 @@
 char *meta_function_key(int64_t db, const char *name, size_t parameters);
 /* The db_id: 0 for NULL, and -1 for an unknown database. Takes the read lock. */
 int64_t meta_function_scope(struct meta *m, const char *db);
-/* For a command after which the database cannot be recovered. */
-struct meta_state;
-void meta_functions_forget(struct meta_state *s, int64_t db);
 
 #endif

@@ -19,6 +19,7 @@ enum {
 	META_LEVEL_15 = 15,
 	META_LEVEL_16 = 16,
 	META_LEVEL_17 = 17,
+	META_LEVEL_18 = 18,
 };
 
 int meta_level(struct meta *m);

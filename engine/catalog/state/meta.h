@@ -134,6 +134,7 @@ struct meta_table {
 	struct meta_object *objects; /* META_BUCKET */
 	size_t n_objects;
 	json_t *properties;
+	json_t *policies;                   /* access/policy.h; NULL: none */
 	struct meta_partitions *partitions; /* NULL: none */
 	struct meta_view
 		*view; /* NULL: a table; of a view only names, columns and comment mean something */

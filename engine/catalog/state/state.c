@@ -43,6 +43,7 @@ void meta_table_free(struct meta_table *t)
 		free(t->objects[i].key);
 		free(t->objects[i].etag);
 	}
+	json_decref(t->policies);
 	free(t->columns);
 	free(t->distribution);
 	free(t->tablets);

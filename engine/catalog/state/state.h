@@ -15,7 +15,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 17,  /* of snapshots: docs/design/storage.md lists them */
+	META_STATE_VERSION = 18,  /* of snapshots: docs/design/storage.md lists them */
 	META_LOADS_MAX = 20000,   /* the load history; older labels are in old_labels */
 	META_FIRST_ID = 10001,    /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 200000, /* that a commit adds, and as many that it removes */
@@ -96,7 +96,8 @@ bool meta_state_has_role(const struct meta_state *s, const struct meta_account *
 void meta_account_free(void *account);
 /* What was granted on a thing goes with it, or is granted on what took its place. */
 void meta_grants_forget_table(struct meta_state *s, int64_t id);
-void meta_grants_forget_name(struct meta_state *s, enum meta_on on, const char *name);
+void meta_grants_forget_name(struct meta_state *s, enum meta_on on, int64_t db /* or 0 */,
+                             const char *name);
 /* Whether there are users of certain hosts or with certificates, or grants on more than META_ON_USER and those before it. */
 bool meta_accounts_need_8(const struct meta_state *s);
 void meta_grants_forget_db(struct meta_state *s, int64_t id);
@@ -120,6 +121,8 @@ char *meta_external_grant_name(const char *db,
 int64_t meta_state_catalog(const struct meta_state *s, const char *db); /* -1: there is none */
 json_t *meta_state_definitions(const struct meta_state *s, const char *kind /* NULL: all */);
 int meta_definition_decode(struct meta_state *s, const json_t *j, struct err *err);
+/* Drops the functions and policies of a database that cannot be recovered. */
+void meta_definitions_forget_db(struct meta_state *s, int64_t db);
 
 void meta_table_free(struct meta_table *t);
 void meta_load_free(struct meta_load *l);

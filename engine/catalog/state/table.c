@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/sort_key.h"
 #include "engine/catalog/state/files/vectors.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 enum { TYPE_MAX = 1000, DEFAULT_MAX = 4096, COMMENT_MAX = 4096, KEY_MAX = 1024 };
@@ -400,6 +401,9 @@ int meta_table_decode(const json_t *p, struct meta_table **ret, struct err *err)
 	const json_t *properties = json_object_get(p, "properties");
 	t->properties = json_is_object(properties) ? json_deep_copy(properties) : json_object();
 	t->sort_key = meta_sort_key_of(t);
+	rc = meta_policies_decode(t, json_object_get(p, "policies"), &t->policies, err);
+	if (rc < 0)
+		return rc;
 	*ret = TAKE_PTR(t);
 	return 0;
 }
@@ -440,13 +444,14 @@ json_t *meta_table_encode(const struct meta_table *t)
 	json_t *distribution = json_array();
 	for (size_t i = 0; i < t->n_distribution; i++)
 		json_array_append_new(distribution, json_string(t->distribution[i]));
-	return json_pack("{s:s, s:s, s:s*, s:o, s:o, s:s, s:i, s:i, s:s, s:O, s:o*}", "db", t->db,
-	                 "name", t->name, "comment", t->comment, "columns", encode_columns(t),
-	                 "distribution", distribution, "keys_type", meta_keys_name(t->keys_type),
-	                 "buckets", t->buckets, "replication_num", t->replication_num, "storage",
+	return json_pack("{s:s, s:s, s:s*, s:o, s:o, s:s, s:i, s:i, s:s, s:O, s:o*, s:o*}", "db",
+	                 t->db, "name", t->name, "comment", t->comment, "columns",
+	                 encode_columns(t), "distribution", distribution, "keys_type",
+	                 meta_keys_name(t->keys_type), "buckets", t->buckets, "replication_num",
+	                 t->replication_num, "storage",
 	                 t->storage == META_LOCAL ? "local" : "bucket", "properties", t->properties,
-	                 "partitions",
-	                 t->partitions ? meta_partitions_encode(t->partitions) : NULL);
+	                 "partitions", t->partitions ? meta_partitions_encode(t->partitions) : NULL,
+	                 "policies", json_deep_copy(t->policies));
 }
 
 json_t *meta_table_merge(const struct meta_table *t)

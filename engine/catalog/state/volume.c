@@ -42,7 +42,7 @@ int meta_volume_release(struct meta_state *s, const char *name, struct err *err)
 		if (str_eqs(str_of(db_volume(s, s->dbs.v[i].id)), name))
 			return err_set(err, SQL_ERR(1064),
 			               "Cannot drop storage volume '%s': a database uses it", name);
-	meta_grants_forget_name(s, META_ON_VOLUME, name);
+	meta_grants_forget_name(s, META_ON_VOLUME, 0, name);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include "engine/parser/grammar/partition.h"
 #include "engine/common/types/types.h"
 #include "engine/common/types/sketch.h"
+#include "engine/parser/grammar/policy.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -56,6 +57,7 @@ void sql_create_table_free(struct sql_create_table *c)
 	free(c->comment);
 	json_decref(c->properties);
 	json_decref(c->indexes);
+	json_decref(c->policies);
 	json_decref(c->partitions);
 	json_decref(c->transforms);
 	free(c->refresh);
@@ -110,7 +112,7 @@ static int parse_column_options(struct sql_parser *p, struct sql_column_def *c)
 			c->names_default = c->names_null = true;
 			c->nullable = false;
 		} else if (sql_accept(p, "AS") || sql_accept(p, "GENERATED ALWAYS AS")) {
-			(void)sql_expect_expression(p, ",|COMMENT|FIRST|AFTER|STORED",
+			(void)sql_expect_expression(p, ",|COMMENT|FIRST|AFTER|STORED|WITH MASKING",
 			                            &c->generated);
 			(void)sql_accept(p, "STORED");
 		} else if (sql_accept(p, "KEY")) {
@@ -221,7 +223,8 @@ static int parse_columns(struct sql_parser *p, struct sql_create_table *c)
 		if (c->columns.n >= META_COLUMNS_MAX)
 			return sql_unexpected(p, "at most 4096 columns");
 		struct sql_column_def *d = vec_more(&c->columns);
-		if (sql_parse_column(p, d) < 0)
+		if (sql_parse_column(p, d) < 0 ||
+		    (sql_accept_policy(p, d->name, &c->policies) && parse_column_options(p, d) < 0))
 			return p->rc;
 		if (d->generated.p && c->external)
 			return sql_not_built(p, "a generated column of an external table");
@@ -286,7 +289,8 @@ static int parse_options(struct sql_parser *p, struct sql_create_table *c)
 			return sql_expect_query(p, &c->query);
 		if (sql_accept(p, "ENGINE"))
 			(void)parse_engine(p);
-		else if (accept_keys(p, c) || sql_accept_charset(p))
+		else if (accept_keys(p, c) || sql_accept_charset(p) ||
+		         sql_accept_policy(p, NULL, &c->policies))
 			continue;
 		else if (sql_accept(p, "ROLLUP"))
 			(void)skip_rollups(p);

@@ -63,6 +63,7 @@ struct sql_create_table {
 	json_t *properties; /* name -> text */
 	json_t *indexes;    /* the same of its indexes */
 	json_t *partitions; /* create_table's (catalog/state/command.h); NULL: none */
+	json_t *policies;   /* policy.h's steps; NULL: none */
 	bool external;
 	json_t *transforms; /* in their place, of an external table: [{column, transform}…] */
 	char *refresh; /* of a materialized view: SYNC, MANUAL, ASYNC or EVERY seconds; NULL: a table */

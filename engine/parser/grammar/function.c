@@ -5,7 +5,7 @@
 
 enum { PARAMETERS_MAX = 64, BODY_MAX = 64 * 1024 };
 
-static void parse_parameters(struct sql_parser *p, bool named, json_t *list)
+void sql_parse_parameters(struct sql_parser *p, bool named, json_t *list)
 {
 	if (sql_expect(p, "(") < 0 || sql_accept(p, ")"))
 		return;
@@ -29,6 +29,13 @@ static void parse_parameters(struct sql_parser *p, bool named, json_t *list)
 	(void)sql_expect(p, ")");
 }
 
+void sql_set_body(struct sql_parser *p, struct str body, json_t *object)
+{
+	if (body.len > BODY_MAX || memchr(body.p, 0, body.len) ||
+	    json_object_set_new(object, "body", json_stringn(body.p, body.len)) < 0)
+		(void)sql_unexpected(p, "an expression in UTF-8 of at most 64 KiB");
+}
+
 bool sql_parse_function(struct sql_parser *p, struct sql_statement *st)
 {
 	struct sql_parser at = *p;
@@ -46,13 +53,11 @@ bool sql_parse_function(struct sql_parser *p, struct sql_statement *st)
 	st->payload = json_pack("{s:b, s:[]}", "global", global, "parameters");
 	(void)(global ? sql_expect_name(p, "a function", &st->name)
 	              : sql_expect_qualified(p, "a function", &st->db, &st->name));
-	parse_parameters(p, creates, json_object_get(st->payload, "parameters"));
+	sql_parse_parameters(p, creates, json_object_get(st->payload, "parameters"));
 	struct str body = { 0 };
 	if (creates && sql_expect(p, "RETURNS") == 0 &&
-	    sql_expect_expression(p, ";|PROPERTIES (", &body) == 0 &&
-	    (body.len > BODY_MAX || memchr(body.p, 0, body.len) ||
-	     json_object_set_new(st->payload, "body", json_stringn(body.p, body.len)) < 0))
-		(void)sql_unexpected(p, "an expression in UTF-8 of at most 64 KiB");
+	    sql_expect_expression(p, ";|PROPERTIES (", &body) == 0)
+		sql_set_body(p, body, st->payload);
 	(void)sql_expect_end(p);
 	return true;
 }

@@ -6,5 +6,8 @@
 
 /* False: it is another statement; else p->rc tells. */
 bool sql_parse_function(struct sql_parser *p, struct sql_statement *st);
+/* Policies share these. */
+void sql_parse_parameters(struct sql_parser *p, bool named, json_t *list);
+void sql_set_body(struct sql_parser *p, struct str body, json_t *object);
 
 #endif

@@ -270,7 +270,7 @@ static int parse_element(struct sql_parser *p, json_t *columns)
 {
 	static const char ends[] =
 		",|( PARTITION|( START|DISTRIBUTED|ORDER BY|PROPERTIES|COMMENT|REFRESH|ENGINE|AS|"
-		"DUPLICATE KEY|PRIMARY KEY|UNIQUE KEY|AGGREGATE KEY|( )";
+		"DUPLICATE KEY|PRIMARY KEY|UNIQUE KEY|AGGREGATE KEY|WITH ROW|( )";
 	autofree char *name = NULL, *unit = NULL;
 	struct str text = { 0 };
 	bool trunc = sql_accept(p, "date_trunc (");

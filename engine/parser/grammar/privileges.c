@@ -238,7 +238,9 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		      { "RESOURCE GROUP", "ALL RESOURCE GROUPS", META_ON_GROUP },
 		      { "STORAGE VOLUME", "ALL STORAGE VOLUMES", META_ON_VOLUME },
 		      { "FUNCTION", "ALL FUNCTIONS", META_ON_FUNCTION },
-		      { "GLOBAL FUNCTION", "ALL GLOBAL FUNCTIONS", META_ON_GLOBAL_FUNCTION } };
+		      { "GLOBAL FUNCTION", "ALL GLOBAL FUNCTIONS", META_ON_GLOBAL_FUNCTION },
+		      { "ROW ACCESS POLICY", "ALL ROW ACCESS POLICIES", META_ON_ROW_POLICY },
+		      { "MASKING POLICY", "ALL MASKING POLICIES", META_ON_MASKING_POLICY } };
 	static const char *const not_built[] = { "RESOURCE", "PIPE", "WAREHOUSE", "ALL" };
 	const char *on = NULL;
 	if (sql_accept(p, "SYSTEM")) {
@@ -246,9 +248,9 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		return p->rc;
 	}
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
-		bool rows = kinds[i].on <= META_ON_MATERIALIZED && kinds[i].on >= META_ON_TABLE;
+		bool in_db = (META_ON_ROWS | META_ON_POLICIES) & 1U << kinds[i].on;
 		if (sql_accept(p, kinds[i].all)) {
-			if (rows || kinds[i].on == META_ON_FUNCTION)
+			if (in_db || kinds[i].on == META_ON_FUNCTION)
 				return parse_all(p, r, kinds[i].words);
 			add_all(p, r, kinds[i].words);
 			return p->rc;
@@ -258,7 +260,7 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		if (META_ON_FUNCTIONS & 1U << kinds[i].on)
 			return sql_not_built(
 				p, "A privilege on a single function (use ALL FUNCTIONS)");
-		if (!rows)
+		if (!in_db)
 			return parse_named(p, r, kinds[i].on);
 		on = kinds[i].words;
 		break;
@@ -301,7 +303,10 @@ static int add_words(struct sql_parser *p, struct sql_rights *r, bool option)
 		json_t *may = json_array();
 		bool all = r->roles.n == 1 && (strcasecmp(r->roles.v[0], "ALL") == 0 ||
 		                               strcasecmp(r->roles.v[0], "ALL PRIVILEGES") == 0);
-		uint64_t rights = meta_rights_on(on ? meta_on_called(on) : META_ON_TABLE);
+		uint64_t rights = meta_rights_on(on ? meta_on_called(on) : META_ON_TABLE) &
+		                  ~META_MAY_SINCE_18;
+		if (all && r->take)
+			json_object_set_new(place, "revoke_all", json_true());
 		for (unsigned k = 0; all && k < META_RIGHT_COUNT; k++)
 			if (rights & 1ULL << k)
 				json_array_append_new(

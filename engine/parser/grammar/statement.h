@@ -31,6 +31,8 @@
 	X(ALTER_TABLE, alter_table)           \
 	X(REORGANIZE, reorganize)             \
 	X(EXPIRE_SNAPSHOTS, expire_snapshots) \
+	X(POLICY, policy)                     \
+	X(TABLE_POLICIES, table_policies)     \
 	X(RENAME_DATABASE, rename_database)   \
 	X(TRUNCATE_TABLE, truncate_table)     \
 	X(REFRESH, refresh)                   \

@@ -17,6 +17,7 @@
 #include "engine/server/mysql/follower.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/show/infoschema_nodes.h"
+#include "engine/sql/write/protected.h"
 
 static void get_stats(void *arg, struct front_stats *ret)
 {
@@ -53,7 +54,10 @@ static void audit(void *arg, const char *user, const char *peer, const char *db,
 
 static int plan_load(void *arg, const json_t *request, json_t *answer, struct err *err)
 {
-	return sql_load_plan(&((struct fe *)arg)->sql, request, answer, err);
+	struct sql_server *server = &((struct fe *)arg)->sql;
+	return sql_protected_stream_load(server, request, err) < 0
+	               ? err->code
+	               : sql_load_plan(server, request, answer, err);
 }
 
 static int plan_scan(void *arg, const json_t *request, json_t *answer, struct err *err)

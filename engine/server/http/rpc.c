@@ -102,6 +102,7 @@ static bool may_load(struct front *f, struct http_req *r, json_t *j, char user[M
 	if (!authenticate(f, r, j, user, &groups))
 		return false;
 	json_object_set_new(j, "user", json_string(user));
+	(void)(groups ? json_object_set(j, "groups", groups) : json_object_del(j, "groups"));
 	if (meta_may(f->config.meta, &(struct meta_who){ .user = user, .groups = groups },
 	             META_ON_ANY, text(j, "db"), text(j, "table"), META_MAY(INSERT)))
 		return true;

@@ -117,3 +117,16 @@ void sql_restored_views(struct sql_session *s, const json_t *tables, const char 
 		if (data_get(t, "def.view"))
 			restore_view(s, tables, json_object_get(t, "def"), from, to);
 }
+
+void sql_restored_body(json_t *policy, const char *from, const char *to)
+{
+	_cleanup_json_ json_t *qualified = json_array(), *view = json_copy(policy);
+	_cleanup_buf_ struct buf body = BUF_INIT(SQL_TEXT_MAX);
+	struct references r = { .db = from, .qualified = qualified };
+	json_object_set_new(view, "query", json_sprintf("SELECT %s", data_text(policy, "body")));
+	find_references(view, &r);
+	if (r.ambiguous || strcmp(from, to) == 0)
+		return;
+	requalify(str_of(data_text(policy, "body")), &r, to, &body);
+	json_object_set_new(policy, "body", json_string(buf_cstr(&body)));
+}

@@ -10,5 +10,7 @@
  * view that reads another table than those. */
 void sql_restored_views(struct sql_session *s, const json_t *tables, const char *from,
                         const char *to);
+/* Replaces it in the body of a policy. */
+void sql_restored_body(json_t *policy, const char *from, const char *to);
 
 #endif

@@ -16,6 +16,8 @@
 #include "engine/catalog/meta/readers.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/catalog/state/level.h"
+#include "engine/sql/admin/restored_policies.h"
+#include "engine/sql/write/protected.h"
 #include "lib/data/json.h"
 
 enum { LEASE_MS = 60 * 1000, TIMEOUT_S = 86400 };
@@ -200,6 +202,8 @@ static int take_tables(struct job *j, json_t *chosen, struct err *err)
 	int rc = meta_has_db(m, j->db)
 	                 ? choose(j, all, chosen, err)
 	                 : err_set(err, SQL_ERR(1049), "Unknown database '%s'", j->db);
+	if (rc == 0)
+		rc = sql_backup_add_policies(m, chosen, err);
 	json_array_clear(all); /* it shares values with the catalog */
 	meta_rdunlock(m);
 	DATA_EACH(t, chosen)
@@ -207,6 +211,8 @@ static int take_tables(struct job *j, json_t *chosen, struct err *err)
 		            : sql_may(j->s, META_ON_ANY, j->db, data_text(t, "def.name"),
 		                      data_get(t, "def.view") ? META_MAY(SELECT) : META_MAY(EXPORT),
 		                      err);
+	DATA_EACH(t, chosen)
+		rc = rc < 0 ? rc : sql_protected_read(j->s, j->db, data_text(t, "def.name"), err);
 	return rc;
 }
 
@@ -305,6 +311,8 @@ static int may_restore(struct job *j, const json_t *tables, struct err *err)
 			                      META_MAY(CREATE_DATABASE), err);
 		if (rc == 0 && there)
 			rc = sql_may(j->s, META_ON_ANY, j->db, name, META_MAY(DROP), err);
+		if (rc == 0 && there)
+			rc = sql_protected_read(j->s, j->db, name, err);
 	}
 	return rc;
 }
@@ -391,6 +399,7 @@ static int narrow(const struct job *j, json_t *snapshot, struct err *err)
 		if (data_is(t, "def.db", db) &&
 		    !json_object_get(data_get(t, "def.properties"), META_MATERIALIZED))
 			json_array_append(tables, t);
+	sql_snapshot_add_policies(json_object_get(snapshot, "catalog"), tables);
 	json_object_update_new(snapshot, json_pack("{s:s, s:o}", "db", db, "tables", tables));
 	return 0;
 }
@@ -444,7 +453,7 @@ int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struc
 {
 	_cleanup_(job_clear) struct job j = { s, st, sink, .kind = META_RESTORE,
 		                              .lock = PTHREAD_MUTEX_INITIALIZER };
-	_cleanup_json_ json_t *tables = json_array(), *snapshot = NULL;
+	_cleanup_json_ json_t *tables = json_array(), *policies = json_array(), *snapshot = NULL;
 	int rc = open_job(&j, err);
 	if (rc == 0 && st->number)
 		rc = sql_restored_read(&j.work, st, &snapshot, err);
@@ -469,6 +478,9 @@ int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struc
 		rc = choose(&j, json_object_get(snapshot, "tables"), tables, err);
 	if (rc == 0)
 		rc = may_restore(&j, tables, err);
+	if (rc == 0)
+		rc = sql_restored_policies(s, tables, data_text(snapshot, "db"), j.db, policies,
+		                           err);
 	DATA_EACH(t, tables)
 		rc = rc < 0 ? rc : settle(&j, t, err);
 	if (rc < 0 || (rc = begin(&j, "DOWNLOADING", err)) < 0)
@@ -480,8 +492,8 @@ int sql_run_restore(struct sql_session *s, const struct sql_statement *st, struc
 		rc = j.work.go_on(j.work.arg, err);
 	if (rc == 0)
 		rc = sql_session_submit(s, META_RESTORE_TABLES,
-		                        json_pack("{s:O, s:I}", "tables", tables, "ts",
-		                                  (json_int_t)clock_real_ms()),
+		                        json_pack("{s:O, s:O, s:I}", "tables", tables, "policies",
+		                                  policies, "ts", (json_int_t)clock_real_ms()),
 		                        err);
 	return end_restore(&j, snapshot, tables, rc, err);
 }

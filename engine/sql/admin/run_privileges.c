@@ -5,6 +5,7 @@
 #include "engine/catalog/meta/authenticate.h"
 #include "engine/catalog/meta/jwt.h"
 #include "engine/catalog/state/level.h"
+#include "engine/sql/ddl/policies.h"
 #include "lib/data/json.h"
 
 static const char *hash_of(const struct sql_rights *r, char out[SQL_PASSWORD_HASH_MAX])
@@ -95,11 +96,42 @@ static int check_logins(struct sql_session *s, const struct sql_rights *r, struc
 	return rc;
 }
 
+static int check_level(struct sql_session *s, const json_t *right, enum meta_on on, struct err *err)
+{
+	bool needs_18 = META_ON_POLICIES & 1U << on;
+	DATA_EACH(words, json_object_get(right, "may"))
+		needs_18 |= (META_MAY_SINCE_18 & 1ULL << meta_right_called(data_str(words).p)) != 0;
+	return needs_18 && !meta_level_reached(s->server->meta, META_LEVEL_18)
+	               ? err_set(err, SQL_ERR(1235),
+	                         "This privilege needs feature level 18; finish the upgrade first")
+	               : 0;
+}
+
+static int check_policy(struct sql_session *s, const json_t *right, enum meta_on on,
+                        struct err *err)
+{
+	_cleanup_json_ json_t *reference = json_deep_copy(right);
+	json_object_set_new(
+		reference, "kind",
+		json_string(on == META_ON_ROW_POLICY ? META_ROW_POLICY : META_MASKING_POLICY));
+	_cleanup_json_ json_t *is = sql_policy_get(s, reference);
+	if (meta_is_external(data_text(right, "db")))
+		return err_set(err, SQL_ERR(1064), "An external catalog has no policies");
+	return is || !json_object_get(right, "name")
+	               ? 0
+	               : err_set(err, SQL_ERR(1064), "The " META_POLICY " does not exist",
+	                         META_POLICY_ARG(reference));
+}
+
 static int check_named(struct sql_session *s, const json_t *right, struct err *err)
 {
 	const char *name = data_get_str(right, "name");
 	enum meta_on on = meta_on_called(str_of(data_get_str(right, "on")).p);
 	struct meta_group group;
+	if (check_level(s, right, on, err) < 0)
+		return err->code;
+	if (META_ON_POLICIES & 1U << on)
+		return check_policy(s, right, on, err);
 	if (!name || !(META_ON_NAMED & 1U << on))
 		return 0;
 	_cleanup_json_ json_t *volume = meta_definition(s->server->meta, META_VOLUME, str_of(name));
@@ -187,7 +219,7 @@ static int place_privileges(struct sql_session *s, const struct sql_rights *r, s
 	{
 		const char *db = NULL, *on = data_get_str(right, "on");
 		if (!data_get_str(right, "name") || data_get_str(right, "db") ||
-		    (on && meta_on_called(on) >= META_ON_USER))
+		    (on && !((META_ON_ROWS | META_ON_POLICIES) & 1U << meta_on_called(on))))
 			continue;
 		if (sql_session_resolve(s, NULL, &db, err) < 0)
 			return err->code;

@@ -13,6 +13,7 @@
 #include "engine/common/jdbc/jdbc.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/sql/ddl/policies.h"
 #include "lib/data/json.h"
 
 enum { NAME_LONGEST = 64 };
@@ -101,6 +102,29 @@ static int drop_database(struct metastore *m, const char *db)
 	return rc < 0 ? rc : m->kind->drop_database(m, db);
 }
 
+static int add_columns(struct sql_create_table *c, json_t *columns, struct err *err)
+{
+	for (size_t i = 0; i < c->columns.n; i++) {
+		autofree char *narrowed = types_narrowed(c->columns.v[i].type.type);
+		if (c->query.p && types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
+			(void)sql_type_of(narrowed, &c->columns.v[i].type);
+		if (types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
+			return err_set(err, SQL_ERR(1235),
+			               "A DECIMAL of more than 38 digits is not supported in "
+			               "Iceberg tables (column %s)",
+			               c->columns.v[i].name);
+		if (c->columns.v[i].default_text)
+			return err_set(err, SQL_ERR(1235),
+			               "DEFAULT is not supported in Iceberg tables (column %s)",
+			               c->columns.v[i].name);
+		enum types_kind sketch = types_sketch_named(c->columns.v[i].type.declared);
+		if (sketch && c->query.p)
+			(void)sql_type_of(types_sketch_array(sketch).nested, &c->columns.v[i].type);
+		json_array_append_new(columns, sql_column_json(&c->columns.v[i], false));
+	}
+	return 0;
+}
+
 static int create_table(struct sql_session *s, const struct sql_statement *st,
                         struct sql_external *x, uint64_t *ret_rows, struct err *err)
 {
@@ -122,38 +146,33 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	     sql_add_headroom(cx, c->query, described, err) < 0 ||
 	     sql_create_table_columns(c, described, err) < 0))
 		return err->code;
-	for (size_t i = 0; i < c->columns.n; i++) {
-		autofree char *narrowed = types_narrowed(c->columns.v[i].type.type);
-		if (c->query.p && types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
-			(void)sql_type_of(narrowed, &c->columns.v[i].type);
-		if (types_parse(c->columns.v[i].type.type).kind == TYPES_DECIMAL256)
-			return err_set(err, SQL_ERR(1235),
-			               "A DECIMAL of more than 38 digits is not supported in "
-			               "Iceberg tables (column %s)",
-			               c->columns.v[i].name);
-		if (c->columns.v[i].default_text)
-			return err_set(err, SQL_ERR(1235),
-			               "DEFAULT is not supported in Iceberg tables (column %s)",
-			               c->columns.v[i].name);
-		enum types_kind sketch = types_sketch_named(c->columns.v[i].type.declared);
-		if (sketch && c->query.p)
-			(void)sql_type_of(types_sketch_array(sketch).nested, &c->columns.v[i].type);
-		json_array_append_new(columns, sql_column_json(&c->columns.v[i], false));
-	}
+	if (add_columns(c, columns, err) < 0)
+		return err->code;
+	/* Some catalogs cannot drop the table again. */
+	_cleanup_json_ json_t *trial = json_pack("{s:s, s:O}", "db", x->db, "columns", columns);
+	if (sql_policies_change(s, c->policies, trial, err) < 0)
+		return err->code;
 	json_object_set_new(c->properties, "comment", json_string(c->comment));
 	int rc = sql_external_result(
 		x, lake_create(&x->m, &name, columns, c->transforms, c->properties));
-	if (rc < 0 || !c->query.p)
+	if (rc < 0)
 		return rc;
-	rc = sql_query_insert(
-		&cx, &(struct sql_insert){ .db = x->db, .table = x->name, .query = c->query },
-		ret_rows, err);
+	if (c->policies)
+		rc = sql_policies_change_external(s, x->db, x->name, columns, c->policies, err);
+	const bool attached = c->policies && rc == 0;
+	if (rc == 0 && c->query.p)
+		rc = sql_query_insert(
+			&cx,
+			&(struct sql_insert){ .db = x->db, .table = x->name, .query = c->query },
+			ret_rows, err);
 	struct err why = *err;
 	x->m.wait.by = deadline_in(LAKE_REQUEST_MS);
 	/* A table that could not be filled is dropped. S3 Tables accepts only a purge, which is safe where the catalog chose the location. */
 	if (rc < 0 && x->m.kind->drop_table(&x->m, name.db, name.table, false) == -EINVAL &&
 	    !json_object_get(c->properties, "location"))
 		(void)x->m.kind->drop_table(&x->m, name.db, name.table, true);
+	if (rc < 0 && attached && x->m.kind->table(&x->m, name.db, name.table, &there) == -ENOENT)
+		(void)sql_policies_forget_external(s, x->db, x->name, err);
 	*err = why;
 	return rc;
 }
@@ -187,7 +206,8 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 	                st->kind == SQL_STATEMENT_ANALYZE;
 	const char *db = of_db ? st->name : !of_table ? NULL : st->db ? st->db : s->db;
 	uint64_t rows = 0;
-	if (!meta_is_external(db) || st->kind == SQL_STATEMENT_EXPIRE_SNAPSHOTS)
+	if (!meta_is_external(db) || st->kind == SQL_STATEMENT_EXPIRE_SNAPSHOTS ||
+	    st->kind == SQL_STATEMENT_POLICY || st->kind == SQL_STATEMENT_TABLE_POLICIES)
 		return SQL_NOT_MINE;
 	int rc = sql_external_visit(s->server, db, of_db ? NULL : st->name, &x, err);
 	if (rc < 0)
@@ -205,6 +225,8 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 		             ? 0
 		             : sql_external_result(x, rc);
 	}
+	if (rc == 0 && st->kind == SQL_STATEMENT_DROP_TABLE)
+		rc = sql_policies_forget_external(s, db, st->name, err);
 	if (name.table)
 		lake_forget(s->server->lake, lake_id(&name));
 	return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);

@@ -140,6 +140,7 @@ int sql_staging_resolve(struct sql_session *s, struct sql_statement *st, struct 
 		return err_set(err, SQL_ERR(1235),
 		               "Temporary partitions are not supported with AUTO_INCREMENT; use "
 		               "INSERT OVERWRITE");
+	(void)json_object_del(t.definition, "policies"); /* the table's own apply */
 	autofree char *name = meta_staging_name(t.id);
 	if (!data_get(t.staged, "partitions.list.0") && !t.fits &&
 	    ((t.staged && drop(&t, name, err) < 0) || create_hidden(&t, name, true) < 0))

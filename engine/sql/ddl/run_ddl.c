@@ -26,6 +26,7 @@
 #include "engine/sql/ddl/definition.h"
 #include "engine/common/exchange/format.h"
 #include "engine/sql/session/binding.h"
+#include "engine/sql/ddl/policies.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -56,6 +57,8 @@ int sql_run_drop_database(struct sql_session *s, const struct sql_statement *st,
 {
 	int rc = sql_refuse_system(st->name, err);
 	bool keep = sql_setting(s->server, SQL_TRASH_SECONDS) && !st->force;
+	if (rc == 0 && !st->force)
+		rc = sql_policies_allow_drop(s, st->name, err);
 	if (rc == 0)
 		rc = sql_session_submit(s, keep ? META_DISCARD_DATABASE : META_DROP_DATABASE,
 		                        json_pack("{s:s, s:b, s:I}", "name", st->name, "if_exists",
@@ -346,7 +349,8 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 		c->partitions ? json_deep_copy(c->partitions) : NULL);
 	if (!payload)
 		return err_set(err, SQL_ERR(1064), "An index name or comment is not valid UTF-8");
-	if (complete_columns(s, json_object_get(payload, "columns"), err) < 0)
+	if (complete_columns(s, json_object_get(payload, "columns"), err) < 0 ||
+	    sql_policies_change(s, c->policies, payload, err) < 0)
 		return err->code;
 	rc = sql_expressions_compile(s, payload, err);
 	if (meta_level_reached(s->server->meta, META_LEVEL_13))

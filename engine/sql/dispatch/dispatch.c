@@ -19,6 +19,7 @@
 #include "engine/sql/dml/transactions.h"
 #include "engine/sql/session/secrets.h"
 #include "engine/sql/session/binding.h"
+#include "engine/sql/write/protected.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -128,7 +129,8 @@ static bool has_target(const struct sql_statement *st)
 {
 	return st->kind == SQL_STATEMENT_INSERT || st->kind == SQL_STATEMENT_UPDATE ||
 	       st->kind == SQL_STATEMENT_DELETE || st->kind == SQL_STATEMENT_MERGE ||
-	       st->kind == SQL_STATEMENT_ALTER_TABLE || st->kind == SQL_STATEMENT_REORGANIZE;
+	       st->kind == SQL_STATEMENT_ALTER_TABLE || st->kind == SQL_STATEMENT_REORGANIZE ||
+	       st->kind == SQL_STATEMENT_TABLE_POLICIES;
 }
 
 static int check_and_call(struct sql_session *s, struct sql_statement *st, struct str sql,
@@ -149,6 +151,8 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 		rc = sql_binding_verify(outer, s->server->meta, err);
 	if (rc == 0)
 		rc = sql_may_run(s, st, err);
+	if (rc == 0)
+		rc = sql_protected_statement(s, st, err);
 	if (rc ==
 	    0) /* outside the binding: a restart would hide the failure of an implicit COMMIT */
 		rc = sql_transaction_enter(s, st, err);

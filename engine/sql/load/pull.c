@@ -10,6 +10,7 @@
 #include "engine/sql/write/load_update.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/session/audit.h"
+#include "engine/sql/write/protected.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
 
@@ -157,6 +158,8 @@ int sql_pull_check(struct sql_job *j, const char *table, json_t *clauses, struct
 	_cleanup_(sql_pull_release) struct sql_pull p = { .job = j,
 		                                          .table = table,
 		                                          .headers = sql_pull_headers(j, clauses) };
+	if (sql_protected_load(j->session, j->db, table, err) < 0)
+		return err->code;
 	return plan(&p, err) == SQL_PULL_FATAL ? (err->code = SQL_ERR(1064)) : 0;
 }
 
@@ -183,7 +186,9 @@ int sql_pull_begin(struct sql_pull *p, const char *label, struct err *err)
 		                                  .resolve_arg = server->cluster,
 		                                  .s3_json = server->s3_json,
 		                                  .s3_path = server->s3_path };
-	int rc = meta_txn_begin(server->meta, &request, &p->txn, err);
+	int rc = sql_protected_load(p->job->session, request.db, request.table, err);
+	if (rc == 0)
+		rc = meta_txn_begin(server->meta, &request, &p->txn, err);
 	if (!p->txn.txn) /* the catalog reports how a transaction ends */
 		sql_audit_work(server,
 		               &(struct sql_audit_work){ request.user, request.client, request.db,

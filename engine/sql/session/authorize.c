@@ -219,6 +219,7 @@ static uint64_t right_on_table(const struct sql_statement *st)
 		return META_MAY(DELETE);
 	case SQL_STATEMENT_ALTER_TABLE:
 	case SQL_STATEMENT_REORGANIZE:
+	case SQL_STATEMENT_TABLE_POLICIES:
 	case SQL_STATEMENT_EXPIRE_SNAPSHOTS:
 		return META_MAY(ALTER);
 	case SQL_STATEMENT_DROP_TABLE:

@@ -169,6 +169,7 @@ int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struc
 	case SQL_STATEMENT_TRUNCATE_TABLE:
 	case SQL_STATEMENT_ANALYZE:
 	case SQL_STATEMENT_REORGANIZE:
+	case SQL_STATEMENT_TABLE_POLICIES:
 		if (st->materialized ||
 		    !replace(&st->name, sql_temporary_find(s, st->db, st->name)))
 			return st->swap ? reject_name(s, st->db, st->other, err) : 0;

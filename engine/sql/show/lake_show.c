@@ -2,6 +2,8 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/parser/grammar/policy.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 static bool sees(struct sql_session *s, const char *db, const char *name)
@@ -99,6 +101,10 @@ static void add_ddl(struct sql_rows *rows, const struct described *d)
 {
 	_cleanup_buf_ struct buf b = BUF_INIT(SQL_TEXT_MAX);
 	_cleanup_json_ json_t *partitions = lake_partitioning(d->x->table);
+	struct meta *m = d->x->server->meta;
+	meta_rdlock(m);
+	_cleanup_json_ json_t *policies = json_deep_copy(meta_policies_on(m, d->x->db, d->x->name));
+	meta_rdunlock(m);
 	(void)buf_adds(&b, "CREATE TABLE ");
 	buf_add_quoted(&b, d->x->name, '`');
 	for (size_t i = 0; i < d->t.n_columns; i++) {
@@ -106,8 +112,10 @@ static void add_ddl(struct sql_rows *rows, const struct described *d)
 		buf_add_quoted(&b, d->t.columns[i].name, '`');
 		(void)buf_addf(&b, " %s%s", d->t.columns[i].declared,
 		               d->t.columns[i].nullable ? "" : " NOT NULL");
+		sql_policies_ddl(&b, policies, d->t.columns[i].name, true);
 	}
 	(void)buf_adds(&b, "\n)");
+	sql_policies_ddl(&b, policies, NULL, true);
 	DATA_EACH(p, partitions) {
 		const char *how = data_is(p, "transform", "identity") ? ""
 		                                                      : data_text(p, "transform"),

@@ -48,6 +48,17 @@ static void add_external(struct buf *out, const struct meta_grant *g, const char
 		(void)buf_addf(out, "ALL %sS IN DATABASE %.*s", words, STR_ARG(db));
 }
 
+static void add_policy(struct meta *m, struct buf *out, const struct meta_grant *g)
+{
+	const char *kind = g->on == META_ON_ROW_POLICY ? "ROW ACCESS" : "MASKING";
+	if (g->name)
+		(void)buf_addf(out, "%s POLICY %s.%s", kind, db_called(m, g->db), g->name);
+	else if (g->db)
+		(void)buf_addf(out, "ALL %s POLICIES IN DATABASE %s", kind, db_called(m, g->db));
+	else
+		(void)buf_addf(out, "ALL %s POLICIES IN ALL DATABASES", kind);
+}
+
 static void add_place(struct meta *m, struct buf *out, const struct meta_grant *g)
 {
 	const char *words = meta_on_words(g->on);
@@ -55,6 +66,8 @@ static void add_place(struct meta *m, struct buf *out, const struct meta_grant *
 	bool rows = (META_ON_ROWS | META_ON(FUNCTION)) & (1U << g->on);
 	if (meta_catalog_called(m, g->db))
 		add_external(out, g, meta_catalog_called(m, g->db));
+	else if (META_ON_POLICIES & 1U << g->on)
+		add_policy(m, out, g);
 	else if (g->on == META_ON_SYSTEM)
 		(void)buf_adds(out, words);
 	else if (g->on == META_ON_CATALOG)

@@ -12,6 +12,7 @@
 #include "engine/common/types/defaults.h"
 #include "engine/sql/show/dump.h"
 #include "engine/common/types/parts.h"
+#include "engine/parser/grammar/policy.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -255,6 +256,7 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 	(void)buf_adds(b, " (\n");
 	for (size_t i = 0; i < t->n_columns; i++) {
 		add_column_ddl(b, &t->columns[i]);
+		sql_policies_ddl(b, t->policies, t->columns[i].name, false);
 		(void)buf_adds(b, i + 1 < t->n_columns ? ",\n" : "");
 		keys += t->columns[i].key;
 	}
@@ -270,6 +272,7 @@ static void add_table_ddl(struct buf *b, const struct meta_table *t)
 		(void)buf_adds(b, "\nCOMMENT ");
 		sql_add_quoted(b, t->comment);
 	}
+	sql_policies_ddl(b, t->policies, NULL, false);
 	sql_partitions_ddl(b, t);
 	sql_layout_ddl(b, t);
 	sql_properties_ddl(b, t);

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/access/login.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 enum { ROLES_DEEP = 16 };
@@ -62,7 +63,8 @@ static const struct {
 } built_in[] = {
 	{ "root", ~0U, META_MAY_ALL },
 	{ "db_admin",
-	  META_ON_ROWS | META_ON(DATABASE) | META_ON(CATALOG) | META_ON_NAMED | META_ON_FUNCTIONS,
+	  META_ON_ROWS | META_ON(DATABASE) | META_ON(CATALOG) | META_ON_NAMED | META_ON_FUNCTIONS |
+	          META_ON_POLICIES,
 	  0 },
 	{ "cluster_admin", 0, META_MAY(NODE) },
 	{ "user_admin", META_ON(USER), META_MAY(GRANT) },
@@ -232,6 +234,8 @@ static struct target target_of(struct meta_state *s, enum meta_on on, const char
 	const struct meta_table *table = d && name ? meta_state_table(s, db, name) : NULL;
 	if (db)
 		t.db = d ? d->id : NOT_THERE;
+	if (META_ON_POLICIES & 1U << on)
+		return (struct target){ .on = on, .db = t.db, .name = name };
 	if (db && name)
 		t.id = table ? table->id : NOT_THERE;
 	if (table)
@@ -289,6 +293,23 @@ bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db)
 	const struct meta_db *d = meta_state_db(&m->state, db);
 	const struct target target = { .on = META_ON_ANY, .db = d ? d->id : NOT_THERE };
 	return sum_of(&m->state, who, &target).may;
+}
+
+bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
+                            const char *name)
+{
+	const json_t *attachments = meta_policies_on(m, db, name);
+	if (!attachments)
+		return true;
+	DATA_EACH(a, attachments) {
+		const struct target policy =
+			target_of(&m->state, meta_on_called(data_text(a, "kind")),
+		                  data_text(a, "db"), data_text(a, "name"));
+		if (!(sum_of(&m->state, who, &policy).may & META_MAY(APPLY)))
+			return false;
+	}
+	const struct target table = target_of(&m->state, META_ON_ANY, db, name);
+	return sum_of(&m->state, who, &table).may & META_MAY(ALTER);
 }
 
 /* == what there is =========================================================================================== */

@@ -12,18 +12,20 @@
 #include "lib/base/vec.h"
 
 /* X(NAME, words): what a grant can be on. */
-#define META_ONS(X)                          \
-	X(SYSTEM, "SYSTEM")                  \
-	X(CATALOG, "CATALOG")                \
-	X(DATABASE, "DATABASE")              \
-	X(TABLE, "TABLE")                    \
-	X(VIEW, "VIEW")                      \
-	X(MATERIALIZED, "MATERIALIZED VIEW") \
-	X(USER, "USER")                      \
-	X(GROUP, "RESOURCE GROUP")           \
-	X(VOLUME, "STORAGE VOLUME")          \
-	X(FUNCTION, "FUNCTION")              \
-	X(GLOBAL_FUNCTION, "GLOBAL FUNCTION")
+#define META_ONS(X)                           \
+	X(SYSTEM, "SYSTEM")                   \
+	X(CATALOG, "CATALOG")                 \
+	X(DATABASE, "DATABASE")               \
+	X(TABLE, "TABLE")                     \
+	X(VIEW, "VIEW")                       \
+	X(MATERIALIZED, "MATERIALIZED VIEW")  \
+	X(USER, "USER")                       \
+	X(GROUP, "RESOURCE GROUP")            \
+	X(VOLUME, "STORAGE VOLUME")           \
+	X(FUNCTION, "FUNCTION")               \
+	X(GLOBAL_FUNCTION, "GLOBAL FUNCTION") \
+	X(ROW_POLICY, "ROW ACCESS POLICY")    \
+	X(MASKING_POLICY, "MASKING POLICY")
 
 enum meta_on {
 #define X(NAME, words) META_ON_##NAME,
@@ -35,40 +37,45 @@ enum meta_on {
 
 #define META_ON(NAME) (1U << META_ON_##NAME)
 #define META_ON_FUNCTIONS (META_ON(FUNCTION) | META_ON(GLOBAL_FUNCTION))
+#define META_ON_POLICIES (META_ON(ROW_POLICY) | META_ON(MASKING_POLICY))
 #define META_ON_NAMED (META_ON(GROUP) | META_ON(VOLUME))
 #define META_ON_ROWS (META_ON(TABLE) | META_ON(VIEW) | META_ON(MATERIALIZED))
 
 /* X(NAME, words, on): StarRocks' privileges. Some are of things that Roost has not; scripts that grant them run. */
-#define META_RIGHTS(X)                                                                             \
-	X(SELECT, "SELECT", META_ON_ROWS)                                                          \
-	X(INSERT, "INSERT", META_ON(TABLE))                                                        \
-	X(UPDATE, "UPDATE", META_ON(TABLE))                                                        \
-	X(DELETE, "DELETE", META_ON(TABLE))                                                        \
-	X(EXPORT, "EXPORT", META_ON(TABLE))                                                        \
-	X(ALTER, "ALTER", META_ON_ROWS | META_ON_NAMED | META_ON(DATABASE))                        \
-	X(DROP, "DROP",                                                                            \
-	  META_ON_ROWS | META_ON_NAMED | META_ON_FUNCTIONS | META_ON(DATABASE) | META_ON(CATALOG)) \
-	X(REFRESH, "REFRESH", META_ON(TABLE) | META_ON(MATERIALIZED))                              \
-	X(USAGE, "USAGE", META_ON(CATALOG) | META_ON(VOLUME) | META_ON_FUNCTIONS)                  \
-	X(CREATE_DATABASE, "CREATE DATABASE", META_ON(CATALOG))                                    \
-	X(CREATE_TABLE, "CREATE TABLE", META_ON(DATABASE))                                         \
-	X(CREATE_VIEW, "CREATE VIEW", META_ON(DATABASE))                                           \
-	X(CREATE_MATERIALIZED, "CREATE MATERIALIZED VIEW", META_ON(DATABASE))                      \
-	X(CREATE_FUNCTION, "CREATE FUNCTION", META_ON(DATABASE))                                   \
-	X(NODE, "NODE", META_ON(SYSTEM))                                                           \
-	X(GRANT, "GRANT", META_ON(SYSTEM))                                                         \
-	X(OPERATE, "OPERATE", META_ON(SYSTEM))                                                     \
-	X(SECURITY, "SECURITY", META_ON(SYSTEM))                                                   \
-	X(PLUGIN, "PLUGIN", META_ON(SYSTEM))                                                       \
-	X(FILE, "FILE", META_ON(SYSTEM))                                                           \
-	X(BLACKLIST, "BLACKLIST", META_ON(SYSTEM))                                                 \
-	X(REPOSITORY, "REPOSITORY", META_ON(SYSTEM))                                               \
-	X(CREATE_RESOURCE, "CREATE RESOURCE", META_ON(SYSTEM))                                     \
-	X(CREATE_RESOURCE_GROUP, "CREATE RESOURCE GROUP", META_ON(SYSTEM))                         \
-	X(CREATE_EXTERNAL_CATALOG, "CREATE EXTERNAL CATALOG", META_ON(SYSTEM))                     \
-	X(CREATE_GLOBAL_FUNCTION, "CREATE GLOBAL FUNCTION", META_ON(SYSTEM))                       \
-	X(CREATE_STORAGE_VOLUME, "CREATE STORAGE VOLUME", META_ON(SYSTEM))                         \
-	X(IMPERSONATE, "IMPERSONATE", META_ON(USER))
+#define META_RIGHTS(X)                                                                         \
+	X(SELECT, "SELECT", META_ON_ROWS)                                                      \
+	X(INSERT, "INSERT", META_ON(TABLE))                                                    \
+	X(UPDATE, "UPDATE", META_ON(TABLE))                                                    \
+	X(DELETE, "DELETE", META_ON(TABLE))                                                    \
+	X(EXPORT, "EXPORT", META_ON(TABLE))                                                    \
+	X(ALTER, "ALTER", META_ON_ROWS | META_ON_NAMED | META_ON_POLICIES | META_ON(DATABASE)) \
+	X(DROP, "DROP",                                                                        \
+	  META_ON_ROWS | META_ON_NAMED | META_ON_POLICIES | META_ON_FUNCTIONS |                \
+	          META_ON(DATABASE) | META_ON(CATALOG))                                        \
+	X(REFRESH, "REFRESH", META_ON(TABLE) | META_ON(MATERIALIZED))                          \
+	X(USAGE, "USAGE", META_ON(CATALOG) | META_ON(VOLUME) | META_ON_FUNCTIONS)              \
+	X(CREATE_DATABASE, "CREATE DATABASE", META_ON(CATALOG))                                \
+	X(CREATE_TABLE, "CREATE TABLE", META_ON(DATABASE))                                     \
+	X(CREATE_VIEW, "CREATE VIEW", META_ON(DATABASE))                                       \
+	X(CREATE_MATERIALIZED, "CREATE MATERIALIZED VIEW", META_ON(DATABASE))                  \
+	X(CREATE_FUNCTION, "CREATE FUNCTION", META_ON(DATABASE))                               \
+	X(NODE, "NODE", META_ON(SYSTEM))                                                       \
+	X(GRANT, "GRANT", META_ON(SYSTEM))                                                     \
+	X(OPERATE, "OPERATE", META_ON(SYSTEM))                                                 \
+	X(SECURITY, "SECURITY", META_ON(SYSTEM))                                               \
+	X(PLUGIN, "PLUGIN", META_ON(SYSTEM))                                                   \
+	X(FILE, "FILE", META_ON(SYSTEM))                                                       \
+	X(BLACKLIST, "BLACKLIST", META_ON(SYSTEM))                                             \
+	X(REPOSITORY, "REPOSITORY", META_ON(SYSTEM))                                           \
+	X(CREATE_RESOURCE, "CREATE RESOURCE", META_ON(SYSTEM))                                 \
+	X(CREATE_RESOURCE_GROUP, "CREATE RESOURCE GROUP", META_ON(SYSTEM))                     \
+	X(CREATE_EXTERNAL_CATALOG, "CREATE EXTERNAL CATALOG", META_ON(SYSTEM))                 \
+	X(CREATE_GLOBAL_FUNCTION, "CREATE GLOBAL FUNCTION", META_ON(SYSTEM))                   \
+	X(CREATE_STORAGE_VOLUME, "CREATE STORAGE VOLUME", META_ON(SYSTEM))                     \
+	X(IMPERSONATE, "IMPERSONATE", META_ON(USER))                                           \
+	X(APPLY, "APPLY", META_ON_POLICIES)                                                    \
+	X(CREATE_ROW_POLICY, "CREATE ROW ACCESS POLICY", META_ON(DATABASE))                    \
+	X(CREATE_MASKING_POLICY, "CREATE MASKING POLICY", META_ON(DATABASE))
 
 enum meta_right {
 #define X(NAME, words, on) META_RIGHT_##NAME,
@@ -78,6 +85,8 @@ enum meta_right {
 };
 #define META_MAY(NAME) (1ULL << META_RIGHT_##NAME)
 #define META_MAY_ALL UINT64_MAX
+/* GRANT ALL leaves these out, so that it means the same at every feature level. */
+#define META_MAY_SINCE_18 (META_MAY(CREATE_ROW_POLICY) | META_MAY(CREATE_MASKING_POLICY))
 
 const char *meta_on_words(enum meta_on on);
 /* A table, a view or a materialized view. */
@@ -132,5 +141,8 @@ bool meta_may_pass_on(struct meta *m, const struct meta_who *who, const json_t *
 /* Whether he may know that it is there: any right on it, or of a database on anything in it. Under the read lock. */
 bool meta_sees_table(struct meta *m, const struct meta_who *who, const struct meta_table *t);
 bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db);
+/* Whether the table has no policy that the user could not detach. Under the read lock. */
+bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
+                            const char *name);
 
 #endif

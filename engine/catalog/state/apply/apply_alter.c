@@ -5,13 +5,14 @@
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 enum { ALTERS_MAX = 100, RETAINED_ALTERS = 20, PAST_MAX = 1000, CONVERSIONS_MAX = 16 };
 
 struct alter {
 	const struct meta_table *t;
-	json_t *columns, *distribution, *properties;
+	json_t *columns, *distribution, *properties, *policies;
 	json_t *parts;  /* the columns that partition, or NULL */
 	int64_t schema; /* the new one */
 	bool reshaped;  /* its columns differ for who reads */
@@ -126,6 +127,29 @@ static int check_unused(const struct alter *a, const char *name)
 	            : 0;
 }
 
+static int check_no_policy(const struct alter *a, const char *name)
+{
+	DATA_EACH(policy, a->policies)
+		if (data_has(json_object_get(policy, "columns"), name))
+			return err_set(a->err, SQL_ERR(1064),
+			               "Column '%.200s' is used by the " META_POLICY
+			               "; detach it first",
+			               name, META_POLICY_ARG(policy));
+	return 0;
+}
+
+static void rename_in_policies(struct alter *a, const char *from, const char *to)
+{
+	DATA_EACH(policy, a->policies) {
+		json_t *names = json_object_get(policy, "columns");
+		DATA_EACH(name, names)
+			if (str_eqs(data_str(name), from))
+				json_array_set_new(names, name_at, json_string(to));
+		if (data_is(policy, "column", from))
+			json_object_set_new(policy, "column", json_string(to));
+	}
+}
+
 /* Its stored values are given up, for those of the new expression. */
 static int regenerate(struct alter *a, const json_t *old, json_t *column)
 {
@@ -196,7 +220,7 @@ static int drop_column(struct alter *a, const json_t *step)
 		return err_set(a->err, SQL_ERR(1064),
 		               "Can not drop key column in %s KEY table: %.200s",
 		               meta_keys_name(a->t->keys_type), exact);
-	if (check_unused(a, exact) < 0)
+	if (check_unused(a, exact) < 0 || check_no_policy(a, exact) < 0)
 		return a->err->code;
 	if (find_part(a, exact))
 		return err_set(a->err, SQL_ERR(1064), "Partition column[%.200s] cannot be dropped",
@@ -238,6 +262,9 @@ static int modify_column(struct alter *a, const json_t *step)
 	if (other && find_part(a, data_get_str(old, "name")))
 		return err_set(a->err, SQL_ERR(1064), "Can not modify partition column[%.200s]",
 		               data_get_str(old, "name"));
+	if ((other || json_object_get(old, "generated")) &&
+	    check_no_policy(a, data_text(old, "name")) < 0)
+		return a->err->code;
 	if (json_object_get(old, "generated") || json_object_get(column, "generated"))
 		rc = regenerate(a, old, column);
 	else if (other && (rc = check_unused(a, data_text(old, "name"))) == 0)
@@ -291,6 +318,7 @@ static int rename_column(struct alter *a, const json_t *step)
 	if (part)
 		json_object_set_new(part, "name", json_string(to));
 	rename_in_order(a, from, to);
+	rename_in_policies(a, from, to);
 	return rc;
 }
 
@@ -365,6 +393,7 @@ static void take_over(struct meta_table *t, struct meta_table *from)
 	SWAP(t->distribution, from->distribution);
 	SWAP(t->n_distribution, from->n_distribution);
 	SWAP(t->properties, from->properties);
+	SWAP(t->policies, from->policies);
 	SWAP(t->sort_key, from->sort_key);
 	SWAP(t->comment, from->comment);
 	t->replication_num = from->replication_num;
@@ -398,6 +427,10 @@ static int run_steps(struct alter *a, const json_t *p, struct meta_table **ret)
 	a->columns = json_object_get(definition, "columns");
 	a->distribution = json_object_get(definition, "distribution");
 	a->properties = json_object_get(definition, "properties");
+	if (json_object_get(p, "policies"))
+		json_object_set_new(definition, "policies",
+		                    json_deep_copy(json_object_get(p, "policies")));
+	a->policies = json_object_get(definition, "policies");
 	a->parts = data_get(definition, "partitions.by.columns");
 	a->schema = a->t->schema + 1;
 	if (json_object_get(p, "comment"))

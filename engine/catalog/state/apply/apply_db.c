@@ -1,7 +1,6 @@
 #include "engine/catalog/state/state.h"
 
 #include "engine/catalog/state/open_txn.h"
-#include "engine/catalog/state/function.h"
 #include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 
@@ -39,7 +38,7 @@ int meta_apply_drop_database(struct meta_state *s, const json_t *p, json_t **ret
 		if (strcmp(s->tables.v[i - 1]->db, name) == 0)
 			meta_state_drop_table(s, s->tables.v[i - 1]);
 	meta_grants_forget_db(s, db->id);
-	meta_functions_forget(s, db->id);
+	meta_definitions_forget_db(s, db->id);
 	meta_state_drop_db(s, name);
 	return 0;
 }

@@ -265,7 +265,7 @@ int meta_apply_drop_group(struct meta_state *s, const json_t *p, json_t **ret_re
 		return data_get_bool(p, "if_exists", false) ? 0 : missing(name, err);
 	if (is_built_in(&g->is))
 		return err_set(err, SQL_ERR(1064), "cannot drop builtin resource group [%s]", name);
-	meta_grants_forget_name(s, META_ON_GROUP, name);
+	meta_grants_forget_name(s, META_ON_GROUP, 0, name);
 	json_decref(g->classifiers);
 	s->groups.n--;
 	memmove(g, g + 1, (s->groups.n - (size_t)(g - s->groups.v)) * sizeof(*g));

@@ -95,13 +95,14 @@ static bool follow(struct meta_grant *g, const void *arg)
 static bool is_of_name(struct meta_grant *g, const void *arg)
 {
 	const struct meta_grant *like = arg;
-	return g->on == like->on && g->name && strcmp(g->name, like->name) == 0;
+	return g->on == like->on && (!like->db || g->db == like->db) && g->name &&
+	       strcmp(g->name, like->name) == 0;
 }
 
-void meta_grants_forget_name(struct meta_state *s, enum meta_on on, const char *name)
+void meta_grants_forget_name(struct meta_state *s, enum meta_on on, int64_t db, const char *name)
 {
 	each_grant(s, is_of_name,
-	           &(struct meta_grant){ .on = on, .name = (char *)(uintptr_t)name });
+	           &(struct meta_grant){ .on = on, .db = db, .name = (char *)(uintptr_t)name });
 }
 
 void meta_grants_forget_table(struct meta_state *s, int64_t id)
@@ -255,7 +256,7 @@ int meta_apply_drop_account(struct meta_state *s, const json_t *p, json_t **ret_
 		forget_role(s, name);
 	if (there && !is_role) {
 		meta_state_drop_user(s, name);
-		meta_grants_forget_name(s, META_ON_USER, name);
+		meta_grants_forget_name(s, META_ON_USER, 0, name);
 	}
 	*ret_result = json_object();
 	return 0;
@@ -329,14 +330,15 @@ static int read_place(struct meta_state *s, const json_t *p, struct meta_grant *
 	}
 	if (db && !d)
 		return err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
-	if (db && name && (!t || meta_on_of(t) != g->on))
+	const bool by_name = !db || META_ON_POLICIES & 1U << g->on;
+	if (!by_name && name && (!t || meta_on_of(t) != g->on))
 		return err_set(err, SQL_ERR(1146), "cannot find %s %s.%s", meta_on_words(g->on), db,
 		               name);
 	if (!db && name && g->on == META_ON_USER && !meta_state_user(s, name))
 		return unknown(false, name, err);
 	g->db = d ? d->id : 0;
-	g->id = t ? t->id : 0;
-	g->name = !db && name ? xstrdup(name) : NULL;
+	g->id = t && !by_name ? t->id : 0;
+	g->name = by_name && name ? xstrdup(name) : NULL;
 	return 0;
 }
 
@@ -355,6 +357,8 @@ static int read_grants(struct meta_state *s, const json_t *list, meta_grants *re
 			rc = read_words(json_object_get(p, "may"), g->on, &g->may, err);
 		if (rc < 0)
 			return rc;
+		if (data_get_bool(p, "revoke_all", false))
+			g->may |= META_MAY_SINCE_18;
 		g->option = data_get_bool(p, "option", false) ? g->may : 0;
 	}
 	return 0;

@@ -6,6 +6,7 @@
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition/partition_index.h"
 #include "engine/catalog/state/open_txn.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 static void rename_text(char **text, const char *from, const char *to)
@@ -55,6 +56,7 @@ int meta_apply_rename_database(struct meta_state *s, const json_t *p, json_t **r
 	int64_t id = meta_state_db(s, from)->id;
 	meta_state_drop_db(s, from);
 	meta_state_add_db(s, id, to);
+	meta_policies_rename_db(s, from, to);
 	for (size_t i = 0; i < s->tables.n; i++)
 		move_table(s, s->tables.v[i], from, to);
 	*ret_result = json_object();

@@ -1,6 +1,7 @@
 #include "engine/catalog/state/state.h"
 
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 /* Gives a table in META_LOCAL its tablets, as "replicas" of the payload says. */
@@ -196,6 +197,20 @@ int meta_apply_rename_table(struct meta_state *s, const json_t *p, json_t **ret_
 	return 0;
 }
 
+/* Both the rows and the name stay protected. */
+static int share_policies(struct meta_table *a, struct meta_table *b, struct err *err)
+{
+	_cleanup_json_ json_t *of_a = NULL, *of_b = NULL;
+	if (meta_policies_inherit(a, b, &of_a, err) < 0 ||
+	    meta_policies_inherit(b, a, &of_b, err) < 0)
+		return err->code;
+	json_decref(a->policies);
+	a->policies = TAKE_PTR(of_a);
+	json_decref(b->policies);
+	b->policies = TAKE_PTR(of_b);
+	return 0;
+}
+
 int meta_apply_swap_tables(struct meta_state *s, const json_t *p, json_t **ret_result,
                            struct err *err)
 {
@@ -210,6 +225,8 @@ int meta_apply_swap_tables(struct meta_state *s, const json_t *p, json_t **ret_r
 	rc = check_kind(t, false, err);
 	if (rc == 0)
 		rc = check_kind(other, false, err);
+	if (rc == 0)
+		rc = share_policies(t, other, err);
 	if (rc < 0)
 		return rc;
 	autofree char *name = xstrdup(t->name);

@@ -1,7 +1,6 @@
 /* The recycle bin. A dropped object keeps its id and rows for a while, and RECOVER restores its name. */
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition/detached.h"
-#include "engine/catalog/state/function.h"
 
 #include "lib/data/json.h"
 
@@ -25,7 +24,7 @@ int meta_apply_discard_database(struct meta_state *s, const json_t *p, json_t **
 	}
 	if (!full) {
 		meta_grants_forget_db(s, db->id);
-		meta_functions_forget(s, db->id);
+		meta_definitions_forget_db(s, db->id);
 	}
 	meta_state_drop_db(s, name);
 	*ret_result = json_object();
@@ -134,7 +133,7 @@ int meta_apply_forget_discarded(struct meta_state *s, const json_t *p, json_t **
 		meta_state_drop_table(s, t);
 		if (db && !is_of_some(s, db)) {
 			meta_grants_forget_db(s, db);
-			meta_functions_forget(s, db);
+			meta_definitions_forget_db(s, db);
 		}
 	}
 	*ret_result = json_object();

@@ -5,6 +5,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -63,6 +64,20 @@ static int check_restored(struct meta_state *s, const struct meta_table *t, int6
 	               : 0;
 }
 
+/* It gets the grants of the table that it replaces, so it needs that table's policies too. */
+static int inherit_policies(struct meta_state *s, struct meta_table *t, struct err *err)
+{
+	const struct meta_table *there = meta_state_table(s, t->db, t->name);
+	json_t *all = NULL;
+	if (!there)
+		return 0;
+	if (meta_policies_inherit(t, there, &all, err) < 0)
+		return err->code;
+	json_decref(t->policies);
+	t->policies = all;
+	return 0;
+}
+
 int meta_apply_restore_tables(struct meta_state *s, const json_t *p, json_t **ret_result,
                               struct err *err)
 {
@@ -77,6 +92,8 @@ int meta_apply_restore_tables(struct meta_state *s, const json_t *p, json_t **re
 		vec_push(&all, t);
 		rc = t->id > last ? check_restored(s, t, &next_id, err)
 		                  : err_set(err, SQL_ERR(1105), "tables are not in order");
+		if (rc == 0)
+			rc = inherit_policies(s, t, err);
 		last = t->id;
 	}
 	if (rc == 0)
@@ -95,6 +112,8 @@ int meta_apply_restore_tables(struct meta_state *s, const json_t *p, json_t **re
 		}
 		meta_state_add_table(s, t);
 	}
+	if (rc == 0)
+		meta_policies_restore(s, json_object_get(p, "policies"));
 	vec_free(&all);
 	return rc == -EBADMSG ? (err->code = SQL_ERR(1064)) : rc;
 }

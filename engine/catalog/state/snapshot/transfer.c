@@ -10,6 +10,7 @@
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/state/volume.h"
+#include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
 #define SWAP(a, b)                       \
@@ -30,7 +31,9 @@ static bool is_exported(const json_t *entry)
 			return true;
 	return data_is(entry, "k", "definition") &&
 	       (data_is(entry, "kind", META_CATALOG) || data_is(entry, "kind", META_DB_VOLUME) ||
-	        data_is(entry, "kind", META_VOLUME));
+	        data_is(entry, "kind", META_VOLUME) ||
+	        data_is(entry, "kind", META_EXTERNAL_POLICIES) ||
+	        meta_is_policy_kind(data_text(entry, "kind")));
 }
 
 /* Older releases lack these kinds, or would restore the jobs without pausing them. */
@@ -156,6 +159,8 @@ static bool has_used_databases(const struct meta_state *s)
 	return s->dbs.n &&
 	       (s->level < META_LEVEL_15 || json_object_get(s->definitions, META_FUNCTION) ||
 	        json_object_get(s->definitions, META_DB_VOLUME) ||
+	        json_object_get(s->definitions, META_ROW_POLICY) ||
+	        json_object_get(s->definitions, META_MASKING_POLICY) ||
 	        json_object_get(s->definitions, META_LOAD_JOB));
 }
 

@@ -1,0 +1,284 @@
+#include "engine/catalog/state/access/policy.h"
+
+#include <ctype.h>
+
+#include "engine/catalog/state/hidden.h"
+#include "engine/catalog/state/meta_priv.h"
+#include "lib/data/json.h"
+
+enum { ROW_POLICIES_MAX = 16 };
+
+char *meta_policy_key(int64_t db, const char *name)
+{
+	return xasprintf("%lld-%s", (long long)db, name);
+}
+
+char *meta_external_policies_key(const char *db, const char *name)
+{
+	char *key = meta_shown(xasprintf("%s.%.*s", db, (int)strcspn(name, "$" META_IN), name));
+	for (char *c = key; *c; c++)
+		*c = (char)tolower((unsigned char)*c);
+	return key;
+}
+
+bool meta_is_policy_kind(const char *kind)
+{
+	return strcmp(kind, META_ROW_POLICY) == 0 || strcmp(kind, META_MASKING_POLICY) == 0;
+}
+
+const json_t *meta_policy(struct meta *m, const json_t *reference)
+{
+	autofree char *key = meta_policy_key(meta_db_id(m, data_text(reference, "db")),
+	                                     data_text(reference, "name"));
+	const json_t *all = json_object_get(m->state.definitions, data_text(reference, "kind"));
+	return json_object_get(json_object_get(all, key), "is");
+}
+
+const json_t *meta_table_policies(struct meta *m, const struct meta_table *t)
+{
+	const struct meta_table *owner = meta_staging_owner(m, t);
+	return owner ? owner->policies : t->policies;
+}
+
+const json_t *meta_policies_on(struct meta *m, const char *db, const char *name)
+{
+	if (!meta_is_external(db)) {
+		const struct meta_table *t = meta_table(m, db, name);
+		return t ? meta_table_policies(m, t) : NULL;
+	}
+	autofree char *key = meta_external_policies_key(db, name);
+	const json_t *all = json_object_get(m->state.definitions, META_EXTERNAL_POLICIES);
+	return data_get(json_object_get(all, key), "is.policies");
+}
+
+int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **ret, struct err *err)
+{
+	_cleanup_json_ json_t *all = json_deep_copy(attachments);
+	DATA_EACH(a, all) {
+		const json_t *is = meta_policy(m, a);
+		if (!is || json_array_size(json_object_get(is, "parameters")) !=
+		                   json_array_size(json_object_get(a, "columns")))
+			return err_set(err, SQL_ERR(1142),
+			               "Access denied; the table's " META_POLICY
+			               " %s; create it again or detach it",
+			               META_POLICY_ARG(a),
+			               is ? "has other parameters" : "does not exist");
+		json_object_set_new(a, "is", json_deep_copy(is));
+	}
+	*ret = TAKE_PTR(all);
+	return 0;
+}
+
+/* == attachments ============================================================================================= */
+bool meta_policy_matches(const json_t *attachment, const json_t *pattern)
+{
+	static const char *const exact[] = { "kind", "db", "name" };
+	for (size_t i = 0; i < ARRAY_LEN(exact); i++)
+		if (json_object_get(pattern, exact[i]) &&
+		    !data_is(attachment, exact[i], data_text(pattern, exact[i])))
+			return false;
+	const char *column = data_get_str(pattern, "column");
+	return !column || str_caseeqs(str_of(column), data_text(attachment, "column"));
+}
+
+const json_t *meta_mask_of(const json_t *attachments, const char *column)
+{
+	DATA_EACH(a, attachments)
+		if (str_caseeqs(str_of(column), data_text(a, "column")))
+			return a;
+	return NULL;
+}
+
+static const json_t *first_equal(const json_t *attachments, const json_t *wanted)
+{
+	DATA_EACH(a, attachments)
+		if (json_equal(a, wanted))
+			return a;
+	return NULL;
+}
+
+int meta_policies_check(const json_t *attachments, struct err *err)
+{
+	size_t row_policies = 0;
+	DATA_EACH(a, attachments) {
+		const char *column = data_get_str(a, "column");
+		if (!data_is(a, "kind", column ? META_MASKING_POLICY : META_ROW_POLICY))
+			return err_set(err, SQL_ERR(1064), "policies: unknown kind");
+		if (column && meta_mask_of(attachments, column) != a)
+			return err_set(
+				err, SQL_ERR(1064),
+				"Column '%.200s' already has a masking policy; unset it first",
+				column);
+		if (!column && first_equal(attachments, a) != a)
+			return err_set(err, SQL_ERR(1064), "The table already has the " META_POLICY,
+			               META_POLICY_ARG(a));
+		if (!column && ++row_policies > ROW_POLICIES_MAX)
+			return err_set(err, SQL_ERR(1064),
+			               "A table can have at most %d row access policies",
+			               ROW_POLICIES_MAX);
+	}
+	return 0;
+}
+
+static int check_generated(const struct meta_column *c, const json_t *attachments, struct err *err)
+{
+	DATA_EACH(source, json_object_get(c->generated, "of"))
+		if (meta_mask_of(attachments, data_str(source).p) &&
+		    !meta_mask_of(attachments, c->name))
+			return err_set(
+				err, SQL_ERR(1064),
+				"The generated column '%.200s' would reveal the masked column "
+				"'%.200s'; it needs a masking policy too",
+				c->name, data_str(source).p);
+	return 0;
+}
+
+int meta_policies_decode(const struct meta_table *t, const json_t *attachments, json_t **ret,
+                         struct err *err)
+{
+	if (!json_array_size(attachments)) {
+		*ret = NULL;
+		return 0;
+	}
+	if (meta_on_of(t) != META_ON_TABLE)
+		return err_set(
+			err, SQL_ERR(1347),
+			"'%s.%s' is not BASE TABLE; attach the policy to the tables that it reads",
+			t->db, t->name);
+	DATA_EACH(a, attachments)
+		DATA_EACH(name, json_object_get(a, "columns"))
+			if (!json_is_string(name) || !meta_table_column(t, json_string_value(name)))
+				return err_set(err, SQL_ERR(1054), "policies: unknown column");
+	int rc = meta_policies_check(attachments, err);
+	for (size_t i = 0; rc == 0 && i < t->n_columns; i++)
+		rc = check_generated(&t->columns[i], attachments, err);
+	if (rc == 0)
+		*ret = json_deep_copy(attachments);
+	return rc;
+}
+
+int meta_policies_inherit(const struct meta_table *t, const struct meta_table *from, json_t **ret,
+                          struct err *err)
+{
+	_cleanup_json_ json_t *all = t->policies ? json_deep_copy(t->policies) : json_array();
+	DATA_EACH(a, from->policies) {
+		if (first_equal(all, a))
+			continue;
+		DATA_EACH(name, json_object_get(a, "columns")) {
+			const struct meta_column *own = meta_table_column(t, data_str(name).p),
+						 *other = meta_table_column(from, data_str(name).p);
+			if (!own || strcmp(own->name, other->name) != 0 ||
+			    strcmp(own->type, other->type) != 0)
+				return err_set(err, SQL_ERR(1064),
+				               "Cannot replace table '%.100s': its " META_POLICY
+				               " needs the column `%.100s` %.100s",
+				               from->name, META_POLICY_ARG(a), other->name,
+				               other->declared);
+		}
+		json_array_append(all, a);
+	}
+	return meta_policies_decode(t, all, ret, err);
+}
+
+/* == references ============================================================================================== */
+static bool any_matches(const json_t *attachments, const json_t *pattern)
+{
+	DATA_EACH(a, attachments)
+		if (meta_policy_matches(a, pattern))
+			return true;
+	return false;
+}
+
+static char *find_table(const struct meta_state *s, const json_t *pattern,
+                        enum meta_policy_search among)
+{
+	for (size_t i = 0; i < s->tables.n; i++) {
+		const struct meta_table *t = s->tables.v[i];
+		if (any_matches(t->policies, pattern) &&
+		    (among == META_DROPPED_TOO || (!t->discarded_ts && !meta_is_hidden(t->name))) &&
+		    (among != META_OTHER_DATABASES || !data_is(pattern, "db", t->db)))
+			return xasprintf("%s.%s", t->db, t->name);
+	}
+	json_t *all = json_object_get(s->definitions, META_EXTERNAL_POLICIES);
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at)) {
+		const json_t *is = json_object_get(json_object_iter_value(at), "is");
+		if (any_matches(json_object_get(is, "policies"), pattern) &&
+		    (among == META_DROPPED_TOO ||
+		     meta_state_catalog(s, data_text(is, "database")) > 0))
+			return xstrdup(json_object_iter_key(at));
+	}
+	return NULL;
+}
+
+char *meta_policy_find_table(struct meta *m, const json_t *pattern, enum meta_policy_search among)
+{
+	return find_table(&m->state, pattern, among);
+}
+
+bool meta_policy_same_types(const json_t *a, const json_t *b)
+{
+	const json_t *own = json_object_get(a, "parameters"),
+		     *other = json_object_get(b, "parameters");
+	DATA_EACH(p, own)
+		if (!data_is(json_array_get(other, p_at), "type", data_text(p, "type")))
+			return false;
+	return json_array_size(own) == json_array_size(other);
+}
+
+int meta_policy_redefine(struct meta_state *s, const json_t *definition, const json_t *next,
+                         struct err *err)
+{
+	const json_t *is = json_object_get(definition, "is");
+	const char *kind = data_text(definition, "kind"), *name = data_text(is, "name"), *db = "";
+	const int64_t db_id = data_get_int(is, "db_id", 0);
+	if (next && meta_policy_same_types(is, next))
+		return 0;
+	for (size_t i = 0; i < s->dbs.n; i++)
+		if (s->dbs.v[i].id == db_id)
+			db = s->dbs.v[i].name;
+	_cleanup_json_ json_t *reference =
+		json_pack("{s:s, s:s, s:s}", "kind", kind, "db", db, "name", name);
+	autofree char *table = find_table(s, reference, META_LIVE_TABLES);
+	if (table)
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot %s the " META_POLICY ": it is attached to table %.200s",
+		               next ? "change the parameter types of" : "drop",
+		               META_POLICY_ARG(reference), table);
+	if (!next)
+		meta_grants_forget_name(s, meta_on_called(kind), db_id, name);
+	return 0;
+}
+
+static void rename_db(const json_t *attachments, const char *from, const char *to)
+{
+	DATA_EACH(a, attachments)
+		if (data_is(a, "db", from))
+			json_object_set_new(a, "db", json_string(to));
+}
+
+void meta_policies_rename_db(struct meta_state *s, const char *from, const char *to)
+{
+	for (size_t i = 0; i < s->tables.n; i++) {
+		const struct meta_table *t = s->tables.v[i];
+		if (!t->discarded_db || strcmp(t->db, from) != 0) /* else of an earlier database */
+			rename_db(t->policies, from, to);
+	}
+	json_t *all = json_object_get(s->definitions, META_EXTERNAL_POLICIES);
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
+		rename_db(data_get(json_object_iter_value(at), "is.policies"), from, to);
+}
+
+void meta_policies_restore(struct meta_state *s, const json_t *policies)
+{
+	DATA_EACH(p, policies) {
+		const struct meta_db *db = meta_state_db(s, data_text(p, "db"));
+		if (!db || !meta_is_policy_kind(data_text(p, "kind")))
+			continue;
+		autofree char *key = meta_policy_key(db->id, data_text(p, "name"));
+		_cleanup_json_ json_t *definition = json_deep_copy(p);
+		json_object_set_new(definition, "name", json_string(key));
+		(void)data_set(definition, "is.db_id", json_integer(db->id));
+		/* After a failure it either exists already, or its tables deny access. */
+		(void)meta_apply_define(s, definition, NULL, &(struct err)ERR_INIT);
+	}
+}

@@ -1,0 +1,56 @@
+/* Row access policies and masking policies, from feature level 18.
+ *
+ * A policy is a definition (external.h) in a database, with
+ *   is: {name, db_id, parameters:[{name, type, declared}…], returns:{type, declared}, body, mode, comment?}
+ * An ATTACHMENT is {kind, db, name, columns:[argument…], column?}; column is the masked one. It refers to its policy by name, so that
+ * it stays valid in a backup. A table stores its own attachments. Those of an external table are a definition.
+ *
+ * Thread: under the catalog's lock. */
+#ifndef ROOST_ENGINE_CATALOG_STATE_POLICY_H
+#define ROOST_ENGINE_CATALOG_STATE_POLICY_H
+
+#include "engine/catalog/state/external.h"
+
+#define META_ROW_POLICY "row access policy"
+#define META_MASKING_POLICY "masking policy"
+#define META_EXTERNAL_POLICIES "external policies" /* is: {database, table, policies} */
+
+/* A reference is {kind, db, name}, as in an attachment. These show one in a message. */
+#define META_POLICY "%s %.100s.%.100s"
+#define META_POLICY_ARG(r) data_text(r, "kind"), data_text(r, "db"), data_text(r, "name")
+const json_t *meta_policy(struct meta *m, const json_t *reference); /* its "is", or NULL */
+
+/* [ATTACHMENT…], or NULL if there is none. Temporary partitions have those of their table. */
+const json_t *meta_table_policies(struct meta *m, const struct meta_table *t);
+/* The same by name. For an external table, case, a version and a suffix such as $files are ignored. */
+const json_t *meta_policies_on(struct meta *m, const char *db, const char *name);
+/* A copy in which each attachment has its policy's "is"; NULL for NULL. Error 1142 if a policy is missing. */
+int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **ret, struct err *err);
+/* The name of a table with a matching attachment, malloc'd, or NULL. */
+enum meta_policy_search { META_LIVE_TABLES, META_OTHER_DATABASES, META_DROPPED_TOO };
+char *meta_policy_find_table(struct meta *m, const json_t *pattern, enum meta_policy_search among);
+
+/* These need no lock. The names of the definitions are malloc'd. */
+char *meta_policy_key(int64_t db, const char *name);
+char *meta_external_policies_key(const char *db, const char *name);
+bool meta_is_policy_kind(const char *kind);
+bool meta_policy_same_types(const json_t *a, const json_t *b); /* of the parameters */
+/* A pattern has any of kind, db, name and column. */
+bool meta_policy_matches(const json_t *attachment, const json_t *pattern);
+const json_t *meta_mask_of(const json_t *attachments, const char *column);
+/* Rejects duplicates. */
+int meta_policies_check(const json_t *attachments, struct err *err);
+
+/* For commands. The first two return a checked value for t->policies; the second adds those of a table whose name t takes. */
+struct meta_state;
+int meta_policies_decode(const struct meta_table *t, const json_t *attachments, json_t **ret,
+                         struct err *err);
+int meta_policies_inherit(const struct meta_table *t, const struct meta_table *from, json_t **ret,
+                          struct err *err);
+/* Before a policy's "is" becomes next, or with NULL before it is dropped. */
+int meta_policy_redefine(struct meta_state *s, const json_t *definition, const json_t *next,
+                         struct err *err);
+void meta_policies_rename_db(struct meta_state *s, const char *from, const char *to);
+void meta_policies_restore(struct meta_state *s, const json_t *policies /* references with "is" */);
+
+#endif

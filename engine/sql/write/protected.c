@@ -1,0 +1,101 @@
+#include "engine/sql/write/protected.h"
+
+#include "engine/catalog/state/access/policy.h"
+#include "engine/sql/session/authorize.h"
+#include "engine/sql/session/background.h"
+#include "engine/sql/session/session_priv.h"
+#include "lib/data/json.h"
+
+enum { SQL_POLICY_ROWS = 1, SQL_POLICY_MASKS = 2 };
+
+static int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name,
+                                   unsigned what, struct err *err)
+{
+	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	DATA_EACH(a, meta_policies_on(m, db, name))
+		if (what & (data_get(a, "column") ? SQL_POLICY_MASKS : SQL_POLICY_ROWS))
+			return err_set(err, SQL_ERR(1142), "Access denied by the " META_POLICY,
+			               META_POLICY_ARG(a));
+	return 0;
+}
+
+static int check(struct sql_session *s, const char *db, const char *name, unsigned what,
+                 struct err *err)
+{
+	const struct meta_who me = sql_who(s);
+	meta_rdlock(s->server->meta);
+	const bool controls = meta_controls_policies(s->server->meta, &me, db, name);
+	meta_rdunlock(s->server->meta);
+	return controls ? 0 : sql_policy_unrestricted(s, db, name, what, err);
+}
+
+int sql_protected_read(struct sql_session *s, const char *db, const char *name, struct err *err)
+{
+	return check(s, db, name, SQL_POLICY_ROWS | SQL_POLICY_MASKS, err);
+}
+
+static int check_show(struct sql_session *s, const struct sql_show *q, struct err *err)
+{
+	static const char *const words[] = { "PARTITIONS", "TEMPORARY PARTITIONS", "TABLET",
+		                             "TABLETS" };
+	const char *db = q->db ? q->db : s->db;
+	/* To a user without privileges, the table does not exist. */
+	for (size_t i = 0; q->name && i < ARRAY_LEN(words); i++)
+		if (q->kind == sql_show_kind(words[i]) &&
+		    sql_may(s, META_ON_ANY, db, q->name, META_MAY_ALL, NULL) == 0)
+			return sql_protected_read(s, db, q->name, err);
+	return 0;
+}
+
+int sql_protected_statement(struct sql_session *s, const struct sql_statement *st, struct err *err)
+{
+	const char *db = st->db ? st->db : s->db;
+	switch (st->kind) {
+	case SQL_STATEMENT_SHOW:
+		return check_show(s, &st->show, err);
+	case SQL_STATEMENT_INSERT: /* even an administrator's query may read the table through its policies */
+		return st->overwrite && st->name
+		               ? sql_policy_unrestricted(s, db, st->name,
+		                                         SQL_POLICY_ROWS | SQL_POLICY_MASKS, err)
+		               : 0;
+	case SQL_STATEMENT_TRUNCATE_TABLE:
+	case SQL_STATEMENT_EXPIRE_SNAPSHOTS:
+		return check(s, db, st->name, SQL_POLICY_ROWS, err);
+	case SQL_STATEMENT_ALTER_TABLE: /* conversions quote values, and properties can expire partitions */
+		if (!st->steps && !st->names.n && !st->where.p)
+			return 0;
+		return sql_protected_read(s, db, st->name, err);
+	case SQL_STATEMENT_REORGANIZE:
+		return sql_protected_read(s, db, st->name, err);
+	default:
+		return 0;
+	}
+}
+
+static bool may_replace_hidden_rows(struct meta *m, const char *db, const char *name)
+{
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, db, name);
+	const bool may = t && t->keys_type != META_KEYS_DUPLICATE && meta_table_policies(m, t);
+	meta_rdunlock(m);
+	return may;
+}
+
+int sql_protected_load(struct sql_session *s, const char *db, const char *name, struct err *err)
+{
+	return may_replace_hidden_rows(s->server->meta, db, name)
+	               ? check(s, db, name, SQL_POLICY_ROWS, err)
+	               : 0;
+}
+
+int sql_protected_stream_load(struct sql_server *server, const json_t *request, struct err *err)
+{
+	const char *db = data_text(request, "db"), *name = data_text(request, "table");
+	if (!may_replace_hidden_rows(server->meta, db, name))
+		return 0;
+	_cleanup_(sql_session_freep) struct sql_session *s = sql_background_session(
+		server, data_text(request, "user"), data_text(request, "peer"));
+	sql_session_set_groups(s, json_object_get(request, "groups"));
+	return check(s, db, name, SQL_POLICY_ROWS, err);
+}

@@ -1,0 +1,17 @@
+/* Work that reads or deletes a table's rows outside the binder cannot apply its policies. It is refused with error 1142, unless the
+ * policies do not restrict the user, or the user could detach them.
+ *
+ * Thread: the session's, without the catalog's lock. */
+#ifndef ROOST_ENGINE_SQL_WRITE_PROTECTED_H
+#define ROOST_ENGINE_SQL_WRITE_PROTECTED_H
+
+#include "engine/parser/grammar/statement.h"
+#include "engine/sql/session/session.h"
+
+int sql_protected_statement(struct sql_session *s, const struct sql_statement *st, struct err *err);
+int sql_protected_read(struct sql_session *s, const char *db, const char *name, struct err *err);
+/* A load into a table with unique keys can replace hidden rows. request: {user, groups?, peer, db, table}. */
+int sql_protected_load(struct sql_session *s, const char *db, const char *name, struct err *err);
+int sql_protected_stream_load(struct sql_server *server, const json_t *request, struct err *err);
+
+#endif
