@@ -1,5 +1,6 @@
 #include "engine/parser/dialect/redact.h"
 
+#include "engine/parser/dialect/harmless.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/s3/sealed.h"
 #include "lib/base/mem.h"
@@ -28,6 +29,9 @@ static const char *const parts[] = { "secret",  "password", "passwd",
 static const char *const endings[] = { "key",         "key_id",      "key-id",
 	                               "key.pem",     "token",       "credential",
 	                               "credentials", "external_id", "user.info" };
+
+/* The words before a list of properties. */
+static const char *const openers[] = { "properties", "files", "kafka", "broker", "set" };
 
 /* Case-insensitive; s.len if absent. */
 static size_t find(struct str s, const char *word)
@@ -230,10 +234,14 @@ static struct str safe_prefix(struct str sql)
 	return safe;
 }
 
-static void add_untokenized(struct buf *out, struct str sql, bool ciphers)
+static void add_untokenized(struct buf *out, struct str sql, bool ciphers, bool valid)
 {
 	struct str safe = safe_prefix(sql);
 	safe.len = ciphers ? find(safe, "crypt") : safe.len;
+	if (ciphers && !valid) { /* any property may have lost its quote */
+		const size_t list = find(safe, "(");
+		safe.len = list + find((struct str){ safe.p + list, safe.len - list }, "=");
+	}
 	add(out, safe);
 	add(out, str_of(safe.len < sql.len ? SQL_REDACTED : ""));
 }
@@ -263,20 +271,89 @@ static bool is_cipher_key(struct ciphers *c, const struct sql_token *t, struct s
 	return false;
 }
 
-/* Adds the text with only its keys masked, so that a key cannot hide the tables beside it. */
-static void add_without_keys(struct buf *out, struct str text)
+struct properties {
+	struct sql_token last, before; /* the two previous tokens */
+	bool rejected;                 /* the statement may be malformed */
+	bool in_list, in_value;
+};
+
+static struct str unquoted_text(const struct sql_token *t)
+{
+	return t->kind == SQL_TOK_STRING || t->kind == SQL_TOK_QUOTED
+	               ? (struct str){ t->text.p + 1, t->text.len - 2 }
+	               : t->text;
+}
+
+static bool is_op(const struct sql_token *t, const char *any_of)
+{
+	return t->kind == SQL_TOK_OP && t->text.len == 1 && strchr(any_of, *t->text.p);
+}
+
+static bool opens_list(const struct properties *p)
+{
+	for (size_t i = 0; p->last.text.len && i < ARRAY_LEN(openers); i++)
+		if (str_caseeqs(unquoted_text(&p->last), openers[i]))
+			return true;
+	return p->before.kind == SQL_TOK_WORD && str_caseeqs(p->before.text, "broker");
+}
+
+/* Unlike is_url_with_secret(), it allows for a slash in the password. */
+static bool may_be_url_with_login(struct str s)
+{
+	bool colon = false;
+	for (size_t i = find(s, "://") + 3; i < s.len; i++) {
+		if (colon && s.p[i] == '@')
+			return !memchr(s.p, ' ', s.len);
+		colon |= s.p[i] == ':';
+	}
+	return false;
+}
+
+/* Advances by one token; true if that is a location or a property's value, and not known to be harmless. */
+static bool is_doubtful_value(struct properties *p, const struct sql_token *t)
+{
+	const bool string = t->kind == SQL_TOK_STRING, assigned = is_op(&p->last, "=");
+	bool value = false;
+	if (is_op(t, "("))
+		p->in_list |= opens_list(p);
+	else if (is_op(t, ")"))
+		p->in_list = p->in_value = false;
+	else if (is_op(t, "=,"))
+		p->in_value = p->in_list && is_op(t, "=");
+	else if (string && p->in_list)
+		value = p->in_value || !is_op(&p->last, "(,");
+	else if (p->rejected && t->kind != SQL_TOK_OP && t->kind != SQL_TOK_END)
+		value = p->in_value || (string && assigned && p->before.kind == SQL_TOK_STRING);
+	if (value && assigned && (string || t->kind == SQL_TOK_NUMBER))
+		value = !sql_is_harmless_property(unquoted_text(&p->before), unquoted_text(t));
+	p->before = p->last;
+	p->last = *t;
+	return value || (string && may_be_url_with_login(t->text));
+}
+
+/* Where SQL in a string or comment may begin to have keys or properties. */
+static size_t find_embedded(struct str text)
+{
+	const size_t cipher = find(text, "crypt"),
+		     list = find_any(text, openers, ARRAY_LEN(openers));
+	return cipher < list ? cipher : list;
+}
+
+/* Adds the text with only its keys and doubtful values masked, so that they cannot hide the tables beside them. */
+static void add_masked_from(struct buf *out, struct str text, size_t from)
 {
 	struct sql_lexer lx;
 	struct sql_token t;
 	struct ciphers c = { 0 };
 	struct str previous = STR_LIT("");
 	size_t at = 0;
-	const size_t from = find(text, "crypt");
+	struct properties p = { 0 };
 	add(out, (struct str){ text.p, from });
 	text = (struct str){ text.p + from, text.len - from };
 	sql_lex_init(&lx, text);
 	for (; sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END; previous = t.text) {
-		if (!is_cipher_key(&c, &t, previous) || t.kind != SQL_TOK_STRING)
+		const bool doubtful = is_doubtful_value(&p, &t);
+		if (!(is_cipher_key(&c, &t, previous) || doubtful) || t.kind != SQL_TOK_STRING)
 			continue;
 		add(out, (struct str){ text.p + at, t.at - at });
 		add(out, STR_LIT(SQL_REDACTED));
@@ -285,11 +362,20 @@ static void add_without_keys(struct buf *out, struct str text)
 	add(out, (struct str){ text.p + at, text.len - at });
 }
 
+/* Two passes, because the word at which one starts may be inside quotes. */
+static void add_without_keys(struct buf *out, struct str text)
+{
+	_cleanup_buf_ struct buf first = BUF_INIT(SQL_TEXT_MAX);
+	add_masked_from(&first, text, find(text, "crypt"));
+	add_masked_from(out, buf_str(&first), find_embedded(buf_str(&first)));
+}
+
 /* A string may hold SQL, as in PREPARE. */
 static void add_string_without_keys(struct buf *out, const struct sql_token *t)
 {
 	_cleanup_buf_ struct buf value = BUF_INIT(SQL_TEXT_MAX), masked = BUF_INIT(SQL_TEXT_MAX);
-	if (find(t->text, "crypt") < t->text.len && sql_token_bytes(t, &value) == 0)
+	if (has_quote(unquoted_text(t)) && find_embedded(t->text) < t->text.len &&
+	    sql_token_bytes(t, &value) == 0)
 		add_without_keys(&masked, buf_str(&value));
 	if (!masked.len || str_eq(buf_str(&masked), buf_str(&value))) {
 		add(out, t->text);
@@ -312,7 +398,7 @@ static bool contains_any(const char *text, const char *const *words, size_t n)
 }
 
 /* Spares most statements the lexer: every rule above needs one of these words, which only an escape could hide. */
-static bool may_have_secret(struct str sql)
+static bool may_have_secret(struct str sql, bool logged)
 {
 	static const char *const others[] = { "identified", "://", "header.", "crypt", "\\" };
 	char lower[4096];
@@ -322,19 +408,21 @@ static bool may_have_secret(struct str sql)
 	for (size_t i = 0; i < sql.len; i++)
 		lower[i] = (char)(sql.p[i] >= 'A' && sql.p[i] <= 'Z' ? sql.p[i] | ' ' : sql.p[i]);
 	lower[sql.len] = '\0';
-	return contains_any(lower, parts, ARRAY_LEN(parts)) ||
+	return (logged && contains_any(lower, openers, ARRAY_LEN(openers))) ||
+	       contains_any(lower, parts, ARRAY_LEN(parts)) ||
 	       contains_any(lower, others, ARRAY_LEN(others)) ||
 	       contains_any(lower, endings, ARRAY_LEN(endings));
 }
 
-/* ciphers: NULL leaves the keys of encryption functions, which a view's definition needs. */
+/* ciphers: NULL leaves the keys of encryption functions and unknown properties, which a view's definition needs. */
 static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, struct buf *out)
 {
 	struct sql_lexer lx;
 	struct sql_token t;
 	struct scan s = { .previous.text = STR_LIT(""), .valid = valid };
 	size_t start = out->len;
-	if (!may_have_secret(sql)) {
+	struct properties p = { .rejected = !valid };
+	if ((valid || !ciphers) && !may_have_secret(sql, ciphers != NULL)) {
 		add(out, sql);
 		return buf_str(out);
 	}
@@ -342,17 +430,18 @@ static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, st
 	for (size_t at = 0; at < sql.len && out->len < out->max; at = lx.at) {
 		if (sql_lex_next(&lx, &t, NULL) < 0) {
 			out->len = start;
-			add_untokenized(out, sql, ciphers != NULL);
+			add_untokenized(out, sql, ciphers != NULL, valid);
 			break;
 		}
 		struct str gap = { sql.p + at, t.at - at };
-		if (sql_comment_has_secret(gap))
+		if (sql_comment_has_secret(gap) || (p.in_list && has_quote(gap)))
 			add(out, STR_LIT(" /* " SQL_REDACTED " */ "));
 		else if (ciphers && has_quote(gap))
 			add_without_keys(out, gap);
 		else
 			add(out, gap);
 		bool secret = ciphers && is_cipher_key(ciphers, &t, s.previous.text);
+		secret |= ciphers && is_doubtful_value(&p, &t);
 		secret |= advance(&s, &t) || (t.kind == SQL_TOK_STRING && string_has_secret(&t));
 		if (!secret && ciphers && t.kind == SQL_TOK_STRING)
 			add_string_without_keys(out, &t);

@@ -13,7 +13,7 @@
 struct str sql_redact(struct str sql, struct buf *out);
 /* The same for a statement that is known to be valid. sql_redact() masks all that follows what looks like a missing quote. */
 struct str sql_redact_valid(struct str sql, struct buf *out);
-/* Either of them for the audit log, which also masks the keys of encryption functions. */
+/* Either of them for the audit log, which also masks the keys of encryption functions, and property values that are not known to be harmless. */
 struct str sql_redact_logged(bool valid, struct str sql, struct buf *out);
 /* A copy of the same length in which asterisks replace the secrets, for messages that quote by position; malloc'd. */
 char *sql_redact_in_place(struct str sql);

@@ -66,6 +66,35 @@ static void embedded_cipher_keys_are_not_logged(void **state)
 	}
 }
 
+static void only_harmless_properties_are_logged(void **state)
+{
+	(void)state;
+	static const struct {
+		bool valid;
+		const char *sql, *kept;
+	} cases[] = {
+		{ true, "x PROPERTIES ('aws.s3.secert' = 'plum', 'type' = 'hive')", "'hive'" },
+		{ true, "x PROPERTIES ('jdbc_uri' = 'jdbc:oracle:thin:me/plum@h')", "'jdbc_uri'" },
+		{ true, "x SET ('uri' = 'https://h/?sig=plum', 'new' = 'true')", "'true'" },
+		{ true, "x FROM KAFKA ('a.url' = 'me:plum@h', 'kafka_topic' = 't')", "'t'" },
+		{ true, "x WITH BROKER 'b' ('pin' = 'plum')", "'b'" },
+		{ true, "x LOCATION 's3://me:a/plum@b' y", " y" },
+		{ true, "FILES('a' = 'plum', 'path' = 's3://b/d=1/?') WHERE ('a' = 'b')",
+		  "d=1/?') WHERE ('a' = 'b')" },
+		{ true, "x PROPERTIES (\n-- 'pin' = 'plum',\n'type' = 'b')", "'b'" },
+		{ true, "PREPARE p FROM 'SELECT 1 FROM FILES(''pin'' = ''plum''), pay'", "pay" },
+		{ false, "x PROPRETIES ('pin' = 'plum')", "'pin'" },
+		{ false, "x PROPERTIES (pin = plum, 'a' 'plum', 'b': 'plum')", "'b'" },
+		{ false, "x PROPERTIES ('pin' = 'plum)", "'pin'" },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		_cleanup_buf_ struct buf out = BUF_INIT(1024);
+		const char *got = sql_redact_logged(cases[i].valid, str_of(cases[i].sql), &out).p;
+		if (strstr(got, "plum") || !strstr(got, cases[i].kept))
+			fail_msg("%s", got);
+	}
+}
+
 static void other_text_is_unchanged(void **state)
 {
 	(void)state;
@@ -100,6 +129,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = { cmocka_unit_test(secrets_are_masked),
 		                            cmocka_unit_test(embedded_cipher_keys_are_not_logged),
+		                            cmocka_unit_test(only_harmless_properties_are_logged),
 		                            cmocka_unit_test(other_text_is_unchanged),
 		                            cmocka_unit_test(a_mention_is_no_credential) };
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -291,6 +291,10 @@ static int execute_as(struct sql_session *s, const struct sql_rights *r, struct 
 	if (!sql_server_password(s->server, r->names.v[0], hash))
 		return err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
 		               META_USER_ARG(r->names.v[0]));
+	if (!*s->impersonator) {
+		memcpy(s->impersonator, s->user, sizeof(s->impersonator));
+		s->impersonator_made = s->made;
+	}
 	sql_session_become(s, r->names.v[0]);
 	json_decref(s->roles);
 	s->roles = NULL;

@@ -46,7 +46,8 @@ static int set_user(struct sql_session *s, struct sql_hints *h, const char *name
 		rc = evaluate(s, expression, &text, &literal, err);
 	sql_audit_work(
 		s->server,
-		&(struct sql_audit_work){ .user = s->user, .peer = s->peer, .db = s->db, .rc = rc },
+		&(struct sql_audit_work){
+			.user = s->user, .peer = s->peer, .db = s->db, .rc = rc, .session = s },
 		"(hint) SELECT %s", expression);
 	if (rc < 0)
 		return err_wrap(err, "the hint of @%s", name);

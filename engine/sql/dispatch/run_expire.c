@@ -100,10 +100,10 @@ int sql_run_expire_snapshots(struct sql_session *s, const struct sql_statement *
 		               name.db, name.table);
 		log_warn("%s", err->msg);
 		sql_warn(s, 1105, "%s", err->msg);
-		sql_audit_work(
-			s->server,
-			&(struct sql_audit_work){ s->user, s->peer, db, .rc = SQL_ERR(1105) },
-			"DELETE EXPIRED FILES OF `%s`.`%s`", name.db, name.table);
+		sql_audit_work(s->server,
+		               &(struct sql_audit_work){ s->user, s->peer, db, .rc = SQL_ERR(1105),
+		                                         .session = s },
+		               "DELETE EXPIRED FILES OF `%s`.`%s`", name.db, name.table);
 	}
 	autofree char *info =
 		xasprintf("Expired snapshots: %zu  Deleted files: %zu", e.snapshots, e.files);

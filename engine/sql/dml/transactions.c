@@ -26,9 +26,10 @@ int sql_transaction_commit(struct sql_session *s, struct err *err)
 	const bool wrote = s->txn.parts.n > 0;
 	int rc = commit(s, err);
 	if (wrote)
-		sql_audit_work(s->server,
-		               &(struct sql_audit_work){ s->user, s->peer, s->db, .rc = rc },
-		               "COMMIT /* implicit */");
+		sql_audit_work(
+			s->server,
+			&(struct sql_audit_work){ s->user, s->peer, s->db, .rc = rc, .session = s },
+			"COMMIT /* implicit */");
 	return rc;
 }
 
@@ -200,7 +201,8 @@ int sql_run_rollback(struct sql_session *s, const struct sql_statement *st, stru
 	if (s->autocommitted && !sql_session_bool(s, "autocommit")) {
 		sql_audit_work(
 			s->server,
-			&(struct sql_audit_work){ .user = s->user, .peer = s->peer, .db = s->db },
+			&(struct sql_audit_work){
+				.user = s->user, .peer = s->peer, .db = s->db, .session = s },
 			"COMMIT /* earlier writes were autocommitted */");
 		sql_warn(s, 1196,
 		         "Some non-transactional changed tables couldn't be rolled back: a "

@@ -5,6 +5,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/infoschema.h"
+#include "engine/sql/query/views/mv_definer.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/session_priv.h"
@@ -267,7 +268,8 @@ static void add_refresh(struct sql_session *s, const struct task_run *r, struct 
 			     : "SUCCESS",
 		"query_id", p->query_id, "done", (json_int_t)p->done, "total", (json_int_t)p->total,
 		"rows", (json_int_t)p->rows, "created", (json_int_t)r->began_ts, "ended",
-		(json_int_t)r->ended_ts, "code", r->error ? -1 : 0, "error", json_string(r->error));
+		(json_int_t)r->ended_ts, "code", r->error ? -1 : 0, "error",
+		json_string(sql_mv_shown_error(s, view->properties, r->error)));
 	add_run(s, name, is, rows);
 }
 
@@ -300,7 +302,8 @@ static void add_refresh_job(struct sql_session *s, const struct task_run *r, str
 		SQL_ROWS_ADD(rows, "RUNNING", NULL, NULL);
 	}
 	sql_rows_addn(rows, 5, NULL);
-	SQL_ROWS_ADD(rows, failed, failed, failed ? "-1" : NULL, r->error, NULL);
+	SQL_ROWS_ADD(rows, failed, failed, failed ? "-1" : NULL,
+	             sql_mv_shown_error(s, view->properties, r->error), NULL);
 }
 
 void sql_infoschema_refresh_jobs(struct sql_session *s, struct sql_rows *rows)

@@ -53,7 +53,7 @@ static int unload(struct sql_job *j, struct err *err)
 	int rc = sql_unload(j->session, &st, &j->sink, err);
 	sql_audit_work(j->session->server,
 	               &(struct sql_audit_work){ j->session->user, "export", j->db,
-	                                         j->session->query_id, j->rows, rc },
+	                                         j->session->query_id, j->rows, rc, j->session },
 	               "/* EXPORT */ %s", st.query.p);
 	return rc;
 }

@@ -193,7 +193,8 @@ int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answ
 	meta_reader_begin(server->meta, reader);
 	int rc = plan(&q, request, answer);
 	sql_audit_work(server,
-	               &(struct sql_audit_work){ s->user, s->peer, s->db, cx.query_id, .rc = rc },
+	               &(struct sql_audit_work){ s->user, s->peer, s->db, cx.query_id, .rc = rc,
+	                                         .session = s },
 	               "/* _query_plan */ %s", data_text(request, "sql"));
 	if (rc < 0)
 		reader_free(reader);

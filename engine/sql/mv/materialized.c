@@ -243,13 +243,13 @@ static void add_time(struct sql_rows *rows, int64_t ts)
 }
 
 /* The finish time, duration, state, error code and message. Only the FE that ran a refresh knows its duration. */
-static void add_last_refresh(struct sql_server *server, const struct meta_table *t,
+static void add_last_refresh(struct sql_session *s, const struct meta_table *t,
                              struct sql_rows *rows)
 {
 	const char *error = ast_str(t->properties, SQL_MV_ERROR);
 	int64_t began = 0, ended = 0, whole = sql_mv_number(t->properties, SQL_MV_ALL_FRESH),
 		recorded = *error ? sql_mv_number(t->properties, SQL_MV_ERROR_TS) : whole;
-	bool ran = sql_task_runs_last(server->task_runs, t->id, &began, &ended) &&
+	bool ran = sql_task_runs_last(s->server->task_runs, t->id, &began, &ended) &&
 	           (!ended || (*error ? ended + 1000 : ended) >= recorded);
 	add_time(rows, ran ? ended : recorded);
 	if (ran && ended)
@@ -262,7 +262,7 @@ static void add_last_refresh(struct sql_server *server, const struct meta_table 
 	                   : ran || whole  ? "SUCCESS"
 	                                   : NULL);
 	sql_rows_add(rows, *error ? ast_str(t->properties, SQL_MV_ERROR_CODE) : "0");
-	sql_rows_add(rows, error);
+	sql_rows_add(rows, sql_mv_shown_error(s, t->properties, error));
 }
 
 void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
@@ -283,7 +283,7 @@ void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
 		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
 		sql_materialized_ddl(&ddl, t);
 		sql_rows_add(rows, buf_cstr(&ddl));
-		add_last_refresh(s->server, t, rows);
+		add_last_refresh(s, t, rows);
 	}
 	meta_rdunlock(s->server->meta);
 }
@@ -339,7 +339,7 @@ int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
 		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
 		sql_rows_add(rows, buf_cstr(&ddl));
 		sql_rows_add(rows, why ? why : "");
-		add_last_refresh(s->server, t, rows);
+		add_last_refresh(s, t, rows);
 	}
 	meta_rdunlock(m);
 	return 0;
@@ -363,14 +363,22 @@ int sql_materialized_refresh(struct sql_session *s, const struct sql_statement *
 		.arg = s->client, .range = st->kind == SQL_STATEMENT_REFRESH ? st->payload : NULL,
 		.session = s
 	};
+	const char *notice = r.view ? sql_mv_error_notice(s, t->properties) : NULL;
 	meta_rdunlock(m);
 	if (!r.view)
 		return err_set(err, SQL_ERR(1064), "Can not find materialized view '%s.%s'", db,
 		               st->name);
-	if (st->alter != SQL_ALTER_CANCEL)
-		return sql_mv_refresh(&r, err);
-	sql_task_runs_cancel(s->server->task_runs, r.view);
-	return 0;
+	if (st->alter == SQL_ALTER_CANCEL) {
+		sql_task_runs_cancel(s->server->task_runs, r.view);
+		return 0;
+	}
+	const int rc = sql_mv_refresh(&r, err);
+	if (rc >= 0 || !notice || rc == SQL_ERR(1317) || rc == SQL_ERR(5203))
+		return rc;
+	const int cause = err->cause;
+	return err_cause(err, cause,
+	                 err_set(err, rc, "Could not refresh materialized view '%s.%s'. %s", db,
+	                         st->name, notice));
 }
 
 int sql_run_refresh(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -76,11 +76,11 @@ static int run_step(struct sql_mv_step *s, const struct rewrite_view *v, struct 
 		if (sql_mv_follow(cx.server, s->r->view, err) < 0)
 			rc = err->code;
 	} while (sql_retry_again(&retry, cause_of(s, rc, err)));
-	sql_audit_work(
-		cx.server,
-		&(struct sql_audit_work){ cx.user, "refresh", insert.db, p->query_id, rows, rc },
-		"REFRESH MATERIALIZED VIEW `%s`.`%s` AS %s", insert.db, insert.table,
-		insert.query.p);
+	sql_audit_work(cx.server,
+	               &(struct sql_audit_work){ cx.user, "refresh", insert.db, p->query_id, rows,
+	                                         rc, definer },
+	               "REFRESH MATERIALIZED VIEW `%s`.`%s` AS %s", insert.db, insert.table,
+	               insert.query.p);
 	rewrite_view_clear(&s->v);
 	if (rc == 0)
 		json_object_del(s->pending, s->key); /* also if that unit is gone */

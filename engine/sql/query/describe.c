@@ -13,6 +13,7 @@
 #include "engine/sql/query/fileset/subset.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/materialized.h"
+#include "engine/sql/query/views/mv_definer.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/query/fileset/partitions.h"
 #include "engine/sql/query/query_priv.h"
@@ -44,21 +45,32 @@ static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, ch
 	return rc;
 }
 
-static int named_table(void *meta, const char *db, const char *name, struct plan_table **ret,
+/* A synchronous view expands to its query, so each read needs the privileges of a refresh. */
+static int check_view(struct sql_server *server, struct plan_table **table, struct err *err)
+{
+	const int rc = (*table)->view ? sql_mv_check_definer(server, (*table)->id, err) : 0;
+	if (rc < 0)
+		plan_table_free(TAKE_PTR(*table));
+	return rc;
+}
+
+static int named_table(void *server, const char *db, const char *name, struct plan_table **ret,
                        struct err *err)
 {
+	struct meta *meta = ((struct sql_server *)server)->meta;
 	int rc = bind_meta(meta).table(meta, db, name, ret, err);
 	meta_rdlock(meta);
 	const struct meta_table *t = rc == 0 ? meta_table_by_id(meta, (*ret)->id) : NULL;
 	if (t && sql_is_synchronous(t))
 		(*ret)->view = sql_synchronous_view(t);
 	meta_rdunlock(meta);
-	return rc;
+	return rc < 0 ? rc : check_view(server, ret, err);
 }
 
-int sql_deferred_table(void *meta, const char *db, const char *name, struct plan_table **ret,
+int sql_deferred_table(void *server, const char *db, const char *name, struct plan_table **ret,
                        struct err *err)
 {
+	struct meta *meta = ((struct sql_server *)server)->meta;
 	meta_rdlock(meta);
 	const struct meta_table *t = meta_table(meta, db, name);
 	bool defers = t && t->partitions && t->partitions->n >= SQL_DEFERRED_PARTITIONS &&
@@ -66,7 +78,7 @@ int sql_deferred_table(void *meta, const char *db, const char *name, struct plan
 	if (defers)
 		*ret = sql_table_outline(t);
 	meta_rdunlock(meta);
-	return defers ? 0 : named_table(meta, db, name, ret, err);
+	return defers ? 0 : named_table(server, db, name, ret, err);
 }
 
 static int source_table(const struct sql_query *q, const struct sql_source *source,
@@ -125,8 +137,8 @@ static int find_seen(const struct sql_query *q, const char *db, const char *name
 	}
 	meta_rdunlock(m);
 	if (t)
-		return rc;
-	rc = named_table(m, db, name, ret, err);
+		return rc < 0 ? rc : check_view(q->cx->server, ret, err);
+	rc = named_table(q->cx->server, db, name, ret, err);
 	if (rc < 0)
 		return rc;
 	plan_table_free(TAKE_PTR(*ret)); /* it was created just now */
@@ -231,6 +243,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 {
 	struct bind_catalog catalog = bind_meta(q->cx->server->meta);
 	catalog.table = named_table;
+	catalog.arg = q->cx->server;
 	if (q->sources || q->subset || q->txn || q->cx->txn || q->cx->binding) {
 		catalog.table = seen_table;
 		catalog.target = target_table;

@@ -431,6 +431,19 @@ static int attempt(struct sql_query *q, struct execution *x, bool first)
 	return q->receive ? q->receive(q, rows) : 0;
 }
 
+/* A worker's error can quote a row. The code and cause stay, since retries depend on them. */
+static int without_values(const struct sql_query *q, int rc)
+{
+	const enum rpc_cause cause = (enum rpc_cause)q->err->cause;
+	if (!q->attempt.run_failed || rc == SQL_ERR(1317) || rc == SQL_ERR(3024) ||
+	    (cause != RPC_CAUSE_NONE && cause != RPC_CAUSE_OVERFLOW && !rpc_is_raised(cause)) ||
+	    !q->cx->session || !sql_reads_blindly(q->cx->session))
+		return rc;
+	return err_cause(
+		q->err, (int)cause,
+		err_set(q->err, rc, "Could not process the table's rows. " SQL_DETAILS_HIDDEN));
+}
+
 int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -448,7 +461,7 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 		const enum rpc_cause cause = sql_query_cause(q, rc);
 		if (!sql_retry_again(&q->retry, cause))
 			return rc <= 0 || !q->attempt.run_failed
-			               ? rc
+			               ? without_values(q, rc)
 			               : err_set(q->err, SQL_ERR(1105),
 			                         "no worker could run the query: %.400s",
 			                         q->err->msg);

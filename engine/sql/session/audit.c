@@ -35,6 +35,8 @@ struct sql_audit {
 
 struct entry {
 	const char *user, *peer, *db, *query_id;
+	const char *impersonator; /* NULL or "": none */
+	int64_t made;             /* of the account; 0: unknown */
 	struct str sql;
 	int64_t took_ms;
 	struct sql_spent spent;
@@ -190,8 +192,11 @@ static void add(struct sql_audit *a, const struct entry *e)
 	clock_sql(clock_real_ms(), now);
 	put_text(&line, "Timestamp", str_of(now));
 	put_text(&line, "Client", str_of(e->peer));
-	put_text(&line, "User", meta_user_name(e->user));
+	put_text(&line, "User",
+	         meta_user_name(str_of(e->impersonator).len ? e->impersonator : e->user));
 	put_text(&line, "AuthorizedUser", str_of(account));
+	if (e->made)
+		put_number(&line, "AuthorizedUserId", e->made);
 	put_text(&line, "ResourceGroup",
 	         str_of(*e->spent.group ? e->spent.group : META_DEFAULT_GROUP));
 	put_text(&line, "Catalog", meta_catalog_name(e->db));
@@ -240,7 +245,8 @@ void sql_audit_rollback(const struct sql_session *s, const char *why)
 	if (s->txn.parts.n)
 		sql_audit_work(
 			s->server,
-			&(struct sql_audit_work){ .user = s->user, .peer = s->peer, .db = s->db },
+			&(struct sql_audit_work){
+				.user = s->user, .peer = s->peer, .db = s->db, .session = s },
 			"ROLLBACK /* %s */", why);
 }
 
@@ -320,6 +326,8 @@ void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, c
 		given = NULL;
 	va_end(ap);
 	const struct entry e = { .user = w->user,
+		                 .impersonator = w->session ? w->session->impersonator : NULL,
+		                 .made = w->session ? w->session->made : 0,
 		                 .peer = w->peer,
 		                 .db = w->db,
 		                 .query_id = str_of(w->query_id).p,
@@ -433,6 +441,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_AUDIT_TEXT);
 	char before[sizeof(s->query_id)], user[sizeof(s->user)];
 	memcpy(user, s->user, sizeof(user)); /* EXECUTE AS changes it */
+	const int64_t made = s->made;
 	memcpy(before, s->query_id, sizeof(before));
 	s->last = (struct sql_spent){ 0 };
 	const bool trino = s->trino;
@@ -444,6 +453,8 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	if (!ran && !trino)
 		sql = sql_open_comments(original, &opened) ? str_trim(buf_str(&opened)) : original;
 	const struct entry e = { .user = user,
+		                 .impersonator = s->impersonator,
+		                 .made = made,
 		                 .peer = s->peer,
 		                 .db = s->db,
 		                 .query_id = strcmp(before, s->query_id) != 0 ? s->query_id : "",

@@ -33,6 +33,7 @@ struct sql_audit_work {
 	const char *user, *peer, *db, *query_id; /* query_id may be NULL */
 	uint64_t rows;
 	int rc;
+	const struct sql_session *session; /* for its impersonator and account; may be NULL */
 };
 /* The formatted text describes it, as the line's Stmt. */
 void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, const char *format,

@@ -132,6 +132,37 @@ bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 	                                              : meta_sees_table(s->server->meta, &me, t));
 }
 
+bool sql_reads_table(struct sql_session *s, const struct meta_table *t)
+{
+	const struct meta_who me = sql_who(s);
+	const struct meta_table *owner = meta_staging_owner(s->server->meta, t);
+	t = owner ? owner : t;
+	return meta_is_hidden(t->name) ? sql_sees_table(s, t)
+	                               : meta_may(s->server->meta, &me, META_ON_ANY, t->db, t->name,
+	                                          META_MAY(SELECT));
+}
+
+/* Declared partitions belong to the definition, and a period of time is no row's value. */
+bool sql_sees_partition_values(struct sql_session *s, const struct meta_table *t)
+{
+	if (!t->partitions || !data_get_bool(t->partitions->by, "auto", false))
+		return true;
+	DATA_EACH(column, json_object_get(t->partitions->by, "columns"))
+		if (!data_get_str(column, "unit"))
+			return sql_reads_table(s, t);
+	return true;
+}
+
+bool sql_reads_blindly(struct sql_session *s)
+{
+	if (!s->changes_table)
+		return false;
+	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	const struct meta_table *t = meta_table(m, s->changes_db, s->changes_table);
+	return t && !sql_reads_table(s, t);
+}
+
 bool sql_sees_load(struct sql_session *s, const struct meta_load *l)
 {
 	const struct meta_table *t = meta_table_by_id(s->server->meta, l->table);

@@ -25,6 +25,14 @@ bool sql_is_operator(const struct sql_session *s);
 char *sql_active_roles(const struct sql_session *s);
 
 bool sql_sees_table(struct sql_session *s, const struct meta_table *t);
+/* Whether metadata and errors may show values of the table's rows. */
+bool sql_reads_table(struct sql_session *s, const struct meta_table *t);
+/* False if the names and values of its partitions come from rows that the user cannot read. */
+bool sql_sees_partition_values(struct sql_session *s, const struct meta_table *t);
+/* Whether the running statement reads its target without SELECT. Takes the lock. */
+bool sql_reads_blindly(struct sql_session *s);
+#define SQL_DETAILS_HIDDEN \
+	"The details of this error can contain data, and need the SELECT privilege"
 bool sql_sees_load(struct sql_session *s, const struct meta_load *l);
 /* A load's errors quote its rows, so only the load's user and operators see them. Others get SQL_ERROR_HIDDEN. */
 bool sql_sees_errors_of(const struct sql_session *s, const char *user);

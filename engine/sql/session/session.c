@@ -19,12 +19,12 @@
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
-static int64_t made_of(const struct sql_session *s)
+static int64_t made_of(const struct sql_session *s, const char *user)
 {
-	if (strcmp(s->user, "root") == 0 || !s->server->meta)
+	if (strcmp(user, "root") == 0 || !s->server->meta)
 		return 0;
 	meta_rdlock(s->server->meta);
-	const struct meta_account *a = meta_account(s->server->meta, s->user, false);
+	const struct meta_account *a = meta_account(s->server->meta, user, false);
 	int64_t made = a ? a->made : -1;
 	meta_rdunlock(s->server->meta);
 	return made;
@@ -33,15 +33,24 @@ static int64_t made_of(const struct sql_session *s)
 void sql_session_become(struct sql_session *s, const char *user)
 {
 	(void)snprintf(s->user, sizeof(s->user), "%s", user);
-	s->made = made_of(s);
+	s->made = made_of(s, s->user);
+}
+
+static int check_account(const struct sql_session *s, const char *user, int64_t made,
+                         struct err *err)
+{
+	return made_of(s, user) == made ? 0
+	                                : err_set(err, SQL_ERR(1045),
+	                                          "Access denied; user " META_USER " was dropped",
+	                                          META_USER_ARG(user));
 }
 
 int sql_session_check_user(struct sql_session *s, struct err *err)
 {
-	return made_of(s) == s->made ? 0
-	                             : err_set(err, SQL_ERR(1045),
-	                                       "Access denied; user " META_USER " was dropped",
-	                                       META_USER_ARG(s->user));
+	const int rc = check_account(s, s->user, s->made, err);
+	return rc == 0 && *s->impersonator
+	               ? check_account(s, s->impersonator, s->impersonator_made, err)
+	               : rc;
 }
 
 struct sql_session *sql_background_session(struct sql_server *server, const char *user,
@@ -72,6 +81,8 @@ struct sql_session *sql_background_copy(const struct sql_session *from, const ch
 {
 	struct sql_session *s = sql_background_session(from->server, from->user, peer);
 	s->made = from->made;
+	memcpy(s->impersonator, from->impersonator, sizeof(s->impersonator));
+	s->impersonator_made = from->impersonator_made;
 	s->roles = json_deep_copy(from->roles);
 	s->groups = json_deep_copy(from->groups);
 	memcpy(s->db, from->db, sizeof(s->db));

@@ -15,7 +15,9 @@ struct sql_session {
 	struct sql_server *server;
 	uint32_t id;
 	char user[64], peer[64], db[META_NAME_MAX];
-	int64_t made;               /* as its user's account had it */
+	int64_t made;          /* as its user's account had it */
+	char impersonator[64]; /* after EXECUTE AS, the account that logged in; else "" */
+	int64_t impersonator_made;
 	struct map *variables;      /* name -> text: what SET SESSION changed */
 	struct map *user_variables; /* @name -> the literal that means its value */
 	struct map *prepared;       /* name -> text, of PREPARE */

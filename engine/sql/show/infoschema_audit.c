@@ -8,6 +8,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
+#include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -35,8 +36,19 @@ static struct tail tail_of(const char *path, size_t most)
 	return t;
 }
 
+/* An earlier account may have had the same name. made is also the time of creation, in microseconds. */
+static bool is_own(const json_t *line, const char *account, int64_t made)
+{
+	char created[CLOCK_RFC3339_MAX];
+	if (!data_is(line, "AuthorizedUser", account))
+		return false;
+	clock_sql(made / 1000, created);
+	const int64_t id = data_get_int(line, "AuthorizedUserId", 0);
+	return id ? id == made : strcmp(data_text(line, "Timestamp"), created) >= 0;
+}
+
 /* only: an account, or NULL for all. A line that was cut does not parse, and is skipped. */
-static void add_lines(const struct tail *t, const char *only, struct sql_rows *rows)
+static void add_lines(const struct tail *t, const char *only, int64_t made, struct sql_rows *rows)
 {
 	static const char *const fields[] = { "Timestamp",      "QueryId", "Client",     "User",
 		                              "AuthorizedUser", "Catalog", "Db",         "State",
@@ -44,7 +56,7 @@ static void add_lines(const struct tail *t, const char *only, struct sql_rows *r
 	for (struct str rest = { t->text, t->len }, line;
 	     rest.len && str_split(&rest, '\n', &line);) {
 		_cleanup_json_ json_t *j = json_loadb(line.p, line.len, JSON_ALLOW_NUL, NULL);
-		if (!json_is_object(j) || (only && !data_is(j, "AuthorizedUser", only)))
+		if (!json_is_object(j) || (only && !is_own(j, only, made)))
 			continue;
 		for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
 			const json_t *value = json_object_get(j, fields[i]);
@@ -77,7 +89,7 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 		vec_push(&tails, t);
 	} while (!t.cut && (t.text || tails.n == 1));
 	for (size_t i = tails.n; i--;) {
-		add_lines(&tails.v[i], only, rows);
+		add_lines(&tails.v[i], only, s->made, rows);
 		free(tails.v[i].text);
 	}
 	vec_free(&tails);

@@ -395,7 +395,7 @@ static struct measured *measure(const struct meta_table *t)
 
 /* p NULL: of a table without any, which is one. */
 static void add_partition(struct sql_rows *rows, const struct meta_table *t,
-                          const struct meta_partition *p, struct measured m)
+                          const struct meta_partition *p, struct measured m, bool masked)
 {
 	_cleanup_buf_ struct buf key = BUF_INIT(64 * 1024), values = BUF_INIT(1024 * 1024),
 				 hash = BUF_INIT(64 * 1024);
@@ -409,13 +409,13 @@ static void add_partition(struct sql_rows *rows, const struct meta_table *t,
 	if (p)
 		sql_partition_values(&values, holds);
 	sql_rows_addf(rows, "%lld", (long long)(p ? p->id : t->id));
-	sql_rows_add(rows, p ? p->name : t->name);
+	sql_rows_add(rows, masked ? SQL_REDACTED : p ? p->name : t->name);
 	sql_rows_addf(rows, "%lld", (long long)t->version);
 	sql_rows_add(rows, NULL);
 	sql_rows_add(rows, "0");
 	sql_rows_add(rows, "NORMAL");
 	sql_rows_add(rows, buf_cstr(&key));
-	sql_rows_add(rows, buf_cstr(&values));
+	sql_rows_add(rows, masked ? SQL_REDACTED : buf_cstr(&values));
 	sql_rows_add(rows, t->n_distribution ? buf_cstr(&hash) : "ALL KEY");
 	sql_rows_addf(rows, "%d", t->buckets);
 	sql_rows_addf(rows, "%d", t->replication_num);
@@ -428,17 +428,18 @@ static void add_partition(struct sql_rows *rows, const struct meta_table *t,
 	sql_rows_addf(rows, "%llu", (unsigned long long)m.rows);
 }
 
-static void add_partitions_meta(struct sql_rows *rows, const struct meta_table *t,
-                                const struct meta_table *holder)
+static void add_partitions_meta(struct sql_session *s, struct sql_rows *rows,
+                                const struct meta_table *t, const struct meta_table *holder)
 {
 	static const size_t shown[] = {
 		1, 0, 2, 3, 6, 7, 8, 9, 10, 11, 14, 17
 	}; /* of add_partition()'s columns */
 	autofree struct measured *sizes = holder ? measure(holder) : NULL;
+	const bool masked = holder && !sql_sees_partition_values(s, holder);
 	for (size_t i = 0; holder && i < (holder->partitions ? holder->partitions->n : 1); i++) {
 		_cleanup_sql_rows_ struct sql_rows one = { 0 };
 		add_partition(&one, holder, holder->partitions ? &holder->partitions->v[i] : NULL,
-		              sizes[i]);
+		              sizes[i], masked);
 		sql_rows_add(rows, t->db);
 		sql_rows_add(rows, t->name);
 		for (size_t k = 0; k < ARRAY_LEN(shown); k++)
@@ -452,8 +453,8 @@ void sql_infoschema_partitions(struct sql_session *s, struct sql_rows *rows)
 	size_t at = 0;
 	meta_rdlock(s->server->meta);
 	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));) {
-		add_partitions_meta(rows, t, t->view ? NULL : t);
-		add_partitions_meta(rows, t, meta_staging(s->server->meta, t));
+		add_partitions_meta(s, rows, t, t->view ? NULL : t);
+		add_partitions_meta(s, rows, t, meta_staging(s->server->meta, t));
 	}
 	meta_rdunlock(s->server->meta);
 }
@@ -472,10 +473,11 @@ int sql_show_partitions(struct sql_session *s, const struct sql_show *q, struct 
 	if (t && q->kind == sql_show_kind("TEMPORARY PARTITIONS"))
 		t = meta_staging(m, t);
 	autofree struct measured *sizes = t ? measure(t) : NULL;
+	const bool masked = t && !sql_sees_partition_values(s, t);
 	if (t && !t->partitions)
-		add_partition(rows, t, NULL, sizes[0]);
+		add_partition(rows, t, NULL, sizes[0], false);
 	for (size_t i = 0; t && t->partitions && i < t->partitions->n; i++)
-		add_partition(rows, t, &t->partitions->v[i], sizes[i]);
+		add_partition(rows, t, &t->partitions->v[i], sizes[i], masked);
 	meta_rdunlock(m);
 	return rc;
 }

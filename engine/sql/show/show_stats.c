@@ -97,7 +97,8 @@ int sql_show_analyze_status(struct sql_session *s, const struct sql_show *q, str
 		sql_rows_add_time(rows, r->began_ts);
 		sql_rows_add_time(rows, r->ended_ts);
 		sql_rows_add(rows, "{}");
-		sql_rows_add(rows, r->failed);
+		sql_rows_add(rows,
+		             !r->failed || sql_reads_table(s, t) ? r->failed : SQL_DETAILS_HIDDEN);
 	}
 	meta_rdunlock(s->server->meta);
 	stats_rounds_free(rounds, n);
@@ -105,7 +106,7 @@ int sql_show_analyze_status(struct sql_session *s, const struct sql_show *q, str
 }
 
 /* Calls fn for each table whose statistics are known, under the catalog's lock. */
-static void each(struct sql_session *s, struct sql_rows *rows,
+static void each(struct sql_session *s, bool shows_values, struct sql_rows *rows,
                  void (*fn)(struct sql_rows *rows, const struct meta_table *t,
                             const struct stats_table *st))
 {
@@ -115,7 +116,7 @@ static void each(struct sql_session *s, struct sql_rows *rows,
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at)) {
 		const struct stats_table *st = stats_peek(s->server->stats, t->id);
-		if (st && st->schema == t->schema)
+		if (st && st->schema == t->schema && (!shows_values || sql_reads_table(s, t)))
 			fn(rows, t, st);
 		stats_put(s->server->stats, st);
 	}
@@ -145,7 +146,7 @@ int sql_show_stats_meta(struct sql_session *s, const struct sql_show *q, struct 
 	(void)q;
 	(void)err;
 	sql_rows_init(rows, "Database,Table,Columns,Type,UpdateTime,Properties,Healthy");
-	each(s, rows, add_meta);
+	each(s, false, rows, add_meta);
 	return 0;
 }
 
@@ -183,5 +184,5 @@ static void add_columns(struct sql_rows *rows, const struct meta_table *t,
 
 void sql_stats_columns(struct sql_session *s, struct sql_rows *rows)
 {
-	each(s, rows, add_columns);
+	each(s, true, rows, add_columns);
 }

@@ -5,7 +5,8 @@
 #include "engine/catalog/state/access/policy.h"
 #include "lib/data/json.h"
 
-enum { ROLES_DEEP = 16 };
+/* The levels of roles that catalog commands follow. Fixed, because every version must apply the log alike. */
+enum { APPLIED_LEVELS = 17 };
 
 static const char *const on_words[] = {
 #define X(NAME, words) words,
@@ -92,6 +93,8 @@ struct target {
 	const char *name;
 	const char *
 		external; /* its database, when that is in another catalog: db is then the catalog */
+	const char *own,
+		*all; /* then the names of grants on it and on its database; set by sum_of() */
 };
 struct sum {
 	uint64_t may, option;
@@ -115,13 +118,11 @@ static bool covers_external(const struct meta_grant *g, const struct target *t)
 {
 	if (g->db != t->db)
 		return false;
-	autofree char *own = meta_external_grant_name(t->external, t->name),
-		      *all = meta_external_grant_name(t->external, NULL);
 	if (t->on == META_ON_ANY)
-		return !all ||
-		       (g->on != META_ON_CATALOG && (!g->name || str_starts(str_of(g->name), all)));
-	return g->on == t->on &&
-	       (!g->name || str_eqs(str_of(own), g->name) || str_eqs(str_of(all), g->name));
+		return !t->all || (g->on != META_ON_CATALOG &&
+		                   (!g->name || str_starts(str_of(g->name), t->all)));
+	return g->on == t->on && (!g->name || (t->all && (strcmp(t->own, g->name) == 0 ||
+	                                                  strcmp(t->all, g->name) == 0)));
 }
 
 static bool covers(const struct meta_grant *g, const struct target *t)
@@ -135,36 +136,77 @@ static bool covers(const struct meta_grant *g, const struct target *t)
 	       (!g->name || (t->name && strcmp(g->name, t->name) == 0));
 }
 
-static void add_account(const struct meta_state *s, const struct meta_account *a,
-                        const json_t *roles, const struct target *t, int deep, struct sum *sum);
+/* A set of roles, in the order of their discovery. It borrows the names. */
+struct role_set {
+	VEC(const char *) names;
+	struct map *seen;
+};
 
-static void add_role(const struct meta_state *s, const char *name, const struct target *t, int deep,
-                     struct sum *sum)
+static void role_set_clear(struct role_set *set)
 {
-	uint64_t all = built_in_privileges(name, t);
-	const struct meta_account *a = meta_state_account(s, name, true);
-	sum->may |= all;
-	sum->option |= strcmp(name, "root") == 0 ? all : 0;
-	if (a && deep < ROLES_DEEP)
-		add_account(s, a, a->roles, t, deep + 1, sum);
+	vec_free(&set->names);
+	map_freep(&set->seen);
 }
 
-static void add_account(const struct meta_state *s, const struct meta_account *a,
-                        const json_t *roles, const struct target *t, int deep, struct sum *sum)
+static void role_set_add(struct role_set *set, const char *name)
 {
-	size_t i;
-	json_t *role;
-	for (size_t k = 0; k < a->grants.n; k++) {
+	set->seen = set->seen ? set->seen : map_new(NULL);
+	if (map_get(set->seen, name))
+		return;
+	map_put(set->seen, name, set);
+	vec_push(&set->names, name);
+}
+
+/* Breadth first, so that each role is visited once however many paths lead to it. */
+static void add_inherited(const struct meta_state *s, struct role_set *set, size_t levels)
+{
+	for (size_t i = 0; i < set->names.n && --levels;) {
+		for (const size_t end = set->names.n; i < end; i++) {
+			const struct meta_account *a = meta_state_account(s, set->names.v[i], true);
+			DATA_EACH(role, a ? a->roles : NULL)
+				role_set_add(set, json_string_value(role));
+		}
+	}
+}
+
+static bool leads_to(const struct meta_state *s, const json_t *roles, const char *role,
+                     size_t levels)
+{
+	_cleanup_(role_set_clear) struct role_set set = { 0 };
+	if (data_has(roles, role))
+		return true;
+	DATA_EACH(one, roles)
+		role_set_add(&set, json_string_value(one));
+	add_inherited(s, &set, levels);
+	return set.seen && map_get(set.seen, role);
+}
+
+static void add_grants(const struct meta_account *a, const struct target *t, struct sum *sum)
+{
+	for (size_t k = 0; a && k < a->grants.n; k++) {
 		if (!covers(&a->grants.v[k], t))
 			continue;
 		sum->may |= a->grants.v[k].may;
 		sum->option |= a->grants.v[k].option;
 	}
-	json_array_foreach((json_t *)(uintptr_t)roles, i, role)
-	{
+}
+
+static void add_account(const struct meta_state *s, const struct meta_account *a,
+                        const json_t *roles, const struct target *t, struct sum *sum)
+{
+	_cleanup_(role_set_clear) struct role_set set = { 0 };
+	add_grants(a, t, sum);
+	DATA_EACH(role, roles) {
 		/* One that was chosen may have been revoked since. */
-		if (roles == a->roles || meta_state_has_role(s, a, json_string_value(role)))
-			add_role(s, json_string_value(role), t, deep, sum);
+		if (roles == a->roles || leads_to(s, a->roles, data_str(role).p, SIZE_MAX))
+			role_set_add(&set, data_str(role).p);
+	}
+	add_inherited(s, &set, SIZE_MAX);
+	for (size_t i = 0; i < set.names.n; i++) {
+		const uint64_t all = built_in_privileges(set.names.v[i], t);
+		sum->may |= all;
+		sum->option |= strcmp(set.names.v[i], "root") == 0 ? all : 0;
+		add_grants(meta_state_account(s, set.names.v[i], true), t, sum);
 	}
 }
 
@@ -209,12 +251,19 @@ static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
 		own.roles = granted = with_groups(a->roles, groups);
 		own.defaults = defaults = a->defaults ? with_groups(a->defaults, groups) : NULL;
 	}
+	autofree char *name = t->external ? meta_external_grant_name(t->external, t->name) : NULL;
+	autofree char *all = t->external ? meta_external_grant_name(t->external, NULL) : NULL;
+	struct target named = *t;
+	named.own = name;
+	named.all = all;
 	add_account(s, &own,
 	            who->roles     ? who->roles
 	            : own.defaults ? own.defaults
 	                           : own.roles,
-	            t, 0, &sum);
-	add_role(s, "public", t, 0, &sum);
+	            &named, &sum);
+	const struct meta_account *everyone = meta_state_account(s, "public", true);
+	if (everyone)
+		add_account(s, everyone, everyone->roles, &named, &sum);
 	return sum;
 }
 
@@ -325,23 +374,9 @@ const struct meta_account *meta_next_account(struct meta *m, size_t *at)
 	return map_next(m->state.accounts, at, &key, &value) ? value : NULL;
 }
 
-static bool leads_to(const struct meta_state *s, const json_t *roles, const char *role, int deep)
-{
-	size_t i;
-	json_t *one;
-	json_array_foreach((json_t *)(uintptr_t)roles, i, one)
-	{
-		const struct meta_account *a = meta_state_account(s, json_string_value(one), true);
-		if (strcmp(json_string_value(one), role) == 0 ||
-		    (a && deep < ROLES_DEEP && leads_to(s, a->roles, role, deep + 1)))
-			return true;
-	}
-	return false;
-}
-
 bool meta_state_has_role(const struct meta_state *s, const struct meta_account *a, const char *role)
 {
-	return a && leads_to(s, a->roles, role, 0);
+	return a && leads_to(s, a->roles, role, APPLIED_LEVELS);
 }
 
 json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_active)
@@ -355,7 +390,7 @@ json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_acti
 		return TAKE_PTR(granted);
 	json_t *active = who->roles ? json_deep_copy(who->roles) : with_groups(a->defaults, groups);
 	for (size_t i = json_array_size(active); i--;)
-		if (!leads_to(&m->state, granted, data_str(json_array_get(active, i)).p, 0))
+		if (!leads_to(&m->state, granted, data_str(json_array_get(active, i)).p, SIZE_MAX))
 			json_array_remove(active, i);
 	return active;
 }
@@ -363,7 +398,7 @@ json_t *meta_roles_of(struct meta *m, const struct meta_who *who, bool only_acti
 bool meta_has_role(struct meta *m, const struct meta_who *who, const char *role)
 {
 	_cleanup_json_ json_t *granted = meta_roles_of(m, who, false);
-	return leads_to(&m->state, granted, role, 0);
+	return leads_to(&m->state, granted, role, SIZE_MAX);
 }
 
 bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char *role)
@@ -373,5 +408,5 @@ bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char 
 	if (!meta_account(m, who->user, false))
 		return strcmp(who->user, "root") == 0 && strcmp(role, "root") == 0;
 	_cleanup_json_ json_t *active = meta_roles_of(m, who, true);
-	return leads_to(&m->state, active, role, 0);
+	return leads_to(&m->state, active, role, SIZE_MAX);
 }

@@ -44,9 +44,10 @@ static void refine(struct sql_refiner *r, const struct job *j)
 		rc = sql_query_run(&cx, buf_str(&j->sql), SQL_QUERY_DISCARD, &r->sink, &err);
 	if (rc < 0)
 		cache_stop_deferring(cx.server->cache, j->family);
-	sql_audit_work(cx.server,
-	               &(struct sql_audit_work){ cx.user, PEER, cx.db, cx.query_id, 0, rc }, "%.*s",
-	               (int)j->sql.len, j->sql.p);
+	sql_audit_work(
+		cx.server,
+		&(struct sql_audit_work){ cx.user, PEER, cx.db, cx.query_id, 0, rc, j->session },
+		"%.*s", (int)j->sql.len, j->sql.p);
 }
 
 static void run_first(void *arg)

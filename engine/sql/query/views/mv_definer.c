@@ -3,6 +3,7 @@
 #include "engine/catalog/state/access/login.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
 #include "engine/sql/session/session_priv.h"
@@ -46,4 +47,53 @@ int sql_mv_as_definer(struct sql_query_context *cx, const json_t *properties,
 	cx->session = *ret = s;
 	cx->user = s->user;
 	return sql_mv_name_definer(s, sql_session_check_user(s, err), err);
+}
+
+static bool is_definer(const struct sql_session *s, const json_t *properties)
+{
+	_cleanup_json_ json_t *definer = json_loads(ast_str(properties, DEFINER), 0, NULL);
+	return data_is(definer, "user", s->user) && data_get_int(definer, "made", 0) == s->made;
+}
+
+const char *sql_mv_error_notice(struct sql_session *s, const json_t *properties)
+{
+	if (sql_is_operator(s) || is_definer(s, properties))
+		return NULL;
+	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	for (struct str rest = str_of(ast_str(properties, SQL_MV_READS)), name, first;
+	     str_split(&rest, '\n', &name);) {
+		if (!name.len || !str_split(&name, '.', &first))
+			continue;
+		autofree char *db = str_dup(first), *table = str_dup(name);
+		const struct meta_table *t = meta_table(m, db, table);
+		if (t ? !sql_reads_table(s, t)
+		      : sql_may(s, META_ON_ANY, db, table, META_MAY(SELECT), NULL) < 0)
+			return SQL_DETAILS_HIDDEN " on the base tables";
+	}
+	return NULL;
+}
+
+const char *sql_mv_shown_error(struct sql_session *s, const json_t *properties, const char *error)
+{
+	const char *notice = error && *error ? sql_mv_error_notice(s, properties) : NULL;
+	return notice ? notice : error;
+}
+
+int sql_mv_check_definer(struct sql_server *server, int64_t view, struct err *err)
+{
+	/* The reader's query reaches nested views by itself, within the binder's depth limit. */
+	static _Thread_local bool checking;
+	meta_rdlock(server->meta);
+	const struct meta_table *t = checking ? NULL : meta_table_by_id(server->meta, view);
+	const bool needed = t && sql_is_synchronous(t) && json_object_get(t->properties, DEFINER);
+	meta_rdunlock(server->meta);
+	if (!needed)
+		return 0;
+	_cleanup_(rewrite_view_clear) struct rewrite_view opened = { 0 };
+	checking = true;
+	const int rc = sql_mv_open(server, view, 0, false, &opened, err);
+	checking = false;
+	/* 1045 would tell a driver that its own login has failed. */
+	return rc == SQL_ERR(1045) ? err->code = SQL_ERR(5203) : rc;
 }

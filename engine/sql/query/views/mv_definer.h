@@ -14,5 +14,11 @@ int sql_mv_as_definer(struct sql_query_context *cx, const json_t *properties,
                       struct sql_session **ret, struct err *err);
 /* Adds the creator to the message of a denial; returns rc. */
 int sql_mv_name_definer(const struct sql_session *definer, int rc, struct err *err);
+/* A refresh's error can quote rows of the base tables. Returns the text that replaces it, or NULL for their readers, the creator and operators. */
+const char *sql_mv_error_notice(struct sql_session *s, const json_t *properties);
+/* The error, which may be NULL or empty, or that notice. */
+const char *sql_mv_shown_error(struct sql_session *s, const json_t *properties, const char *error);
+/* Fails unless the creator can still run the query of this synchronous view. Not under the catalog's lock. */
+int sql_mv_check_definer(struct sql_server *server, int64_t view, struct err *err);
 
 #endif
