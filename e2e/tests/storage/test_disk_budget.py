@@ -99,34 +99,25 @@ def test_backends_on_one_disk_free_its_space_once():
         assert e.recycle_bin() == {"newer"}
 
 
-def purge_with_open_files():
-    """The recycle bin after a purge whose space is freed late. None: this process stalled, so the shortage may have been real."""
-    with OneDisk({"disk": 100}, be=2) as e, contextlib.ExitStack() as reader:
+@pytest.mark.parametrize("backends", [1, 2])
+def test_purged_files_that_stay_open_cost_no_further_table(backends):
+    with OneDisk({"disk": 100}, be=backends) as e, contextlib.ExitStack() as reader:
         e.sql("CREATE DATABASE d")
         for name in "older", "newer":
-            e.sql(f"CREATE TABLE d.{name} {KINDS['local']} PROPERTIES ('replication_num' = '2') AS {bulk(4)}")
+            e.sql(f"CREATE TABLE d.{name} {KINDS['local']} PROPERTIES ('replication_num' = '{backends}') AS {bulk(8 // backends)}")
             e.sql(f"DROP TABLE d.{name}")
         files = [path for path in (e.folder / "disk").rglob("*") if path.is_file() and path.stat().st_size > MIB / 10]
         for path in files:
             reader.enter_context(path.open("rb"))
-        start = intact = time.monotonic()
         e.fill("disk", 4)
-        while (now := time.monotonic()) < intact + 0.7:
-            assert now < start + 60, "nothing was deleted"
-            if all(path.exists() for path in files):
-                intact = now
-            time.sleep(0.01)
-        deleted = not all(path.exists() for path in files)
+        e.wait("the purge", lambda: not all(path.exists() for path in files))
+        time.sleep(6)  # three surveys, a heartbeat and a round of maintenance
+        assert e.recycle_bin() == {"newer"}
         reader.close()
-        if not deleted or time.monotonic() - intact > 0.85:  # three surveys, which prove a shortage, span at least 1 s
-            return None
-        time.sleep(3)
-        return e.recycle_bin()
-
-
-def test_space_that_a_neighbor_is_still_freeing_costs_no_further_table():
-    attempts = (purge_with_open_files() for _ in range(5))
-    assert next((kept for kept in attempts if kept is not None), "every attempt stalled") == {"newer"}
+        e.wait("the space is free", lambda: e.free("disk") >= 10 * MIB)
+        assert e.recycle_bin() == {"newer"}
+        (e.folder / "disk/foreign").write_bytes(bytes(e.free("disk") - 4 * MIB))
+        e.wait("a real shortage purges again", lambda: not e.recycle_bin())
 
 
 def test_recover_names_what_was_purged(engine):

@@ -127,7 +127,7 @@ static int64_t limit_spill(struct node_disk *d)
 	return disk.avail;
 }
 
-/* The bytes that would be free without the cache and temporary files. */
+/* The bytes that would be free without the cache, temporary files and deleted rowsets. */
 static int64_t measure_room(struct node_disk *d, struct store_usage *u)
 {
 	const struct node *n = d->node;
@@ -136,7 +136,7 @@ static int64_t measure_room(struct node_disk *d, struct store_usage *u)
 	const int64_t temporary = fd_space_used(store_spill_root(n->spill));
 	d->temporary = temporary;
 	store_usage(n->store, u);
-	return u->disk_avail + cached + temporary;
+	return u->disk_avail + cached + temporary + store_lingering_bytes(n->store, NULL);
 }
 
 /* The most of the last surveys, because deleted files take a moment to free their space. */
@@ -157,6 +157,7 @@ static json_t *measure_system(const struct node_disk *d, struct file_system *fs)
 		temporary += fd_space_used(store_cache_making(d->node->cache));
 	if (crowded && fs->spill)
 		temporary += fd_space_used(store_spill_root(d->node->spill));
+	temporary += store_lingering_bytes(d->node->store, &fs->device);
 	temporary = recent_peak(d, fs->temporary, temporary);
 	const struct fd_space after = fd_space_of(fs->path);
 	return json_pack("{s:o, s:b, s:I, s:I}", "id",
@@ -191,6 +192,7 @@ static void survey(struct node_disk *d)
 	json_t *disks = json_array();
 	for (size_t i = 0; *d->boot && i < d->systems.n; i++)
 		json_array_append_new(disks, measure_system(d, &d->systems.v[i]));
+	(void)store_lingering_bytes(d->node->store, NULL); /* releases the closed ones */
 	store_usage(d->node->store, &u);
 	if (store_budget_shortage(u.disk_total, u.disk_avail)) {
 		writes = bytes_of_writes(d);

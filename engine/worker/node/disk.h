@@ -14,7 +14,7 @@ void node_disk_stop(struct node_disk *d); /* NULL is allowed */
 void node_disk_write_begin(const struct node_ctx *c);
 void node_disk_write_end(const struct node_ctx *c);
 /* For the heartbeat: {stored, disks:[{id, data:bool, avail, temporary}…], SHORTAGE?, demand:{ts, bytes, room, SHORTAGE}?}.
- * stored: the bytes of rowsets. id: equal for workers that share a file system. temporary: this worker's cache and queries' files there.
+ * stored: the bytes of rowsets. id: equal for workers that share a file system. temporary: this worker's cache, queries' files and deleted rowsets there.
  * SHORTAGE is limit, capacity and lacks: the bytes of rowsets to keep, those that would fill the disks, and the further capacity that would end it.
  * demand: a write needs `bytes` more than `room`. The FE meets it once, because its limit leaves out that write's own rowsets.
  * Workers before 0.4.1 send no stored, disks, capacity or lacks. */

@@ -122,6 +122,8 @@ void store_close(struct store *s)
 	map_free(s->rowsets);
 	map_free(s->tablets);
 	for (size_t i = 0; i < s->n_volumes; i++) {
+		for (size_t k = 0; k < s->volumes[i].n_lingering; k++)
+			(void)close(s->volumes[i].lingering[k].fd);
 		level_lock_release(&s->volumes[i].lock);
 		free(s->volumes[i].root);
 	}
@@ -216,12 +218,15 @@ int store_read(struct store *s, int64_t tablet, const char *rowset, int *ret_fd,
 }
 
 /* The file goes first: a sum without a file is swept at start, a file without a sum is taken for torn. */
-bool store_remove_files(const struct store_volume *v, const struct store_rowset *rowset)
+bool store_remove_files(struct store_volume *v, const struct store_rowset *rowset)
 {
 	autofree char *data = store_file(v, rowset->tablet, rowset->id, STORE_DATA(rowset->id));
 	autofree char *sum = store_file(v, rowset->tablet, rowset->id, STORE_SUM);
-	if (unlink(data) < 0 && errno != ENOENT) {
-		log_warn("file=%s cannot be deleted: %s", data, strerror(errno));
+	const int fd = open(data, O_RDONLY | O_CLOEXEC);
+	const int failure = unlink(data) < 0 ? errno : 0;
+	store_watch_deleted(v, fd);
+	if (failure && failure != ENOENT) {
+		log_warn("file=%s cannot be deleted: %s", data, strerror(failure));
 		return false;
 	}
 	(void)unlink(sum);

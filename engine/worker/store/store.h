@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "engine/common/rpc.h"
 #include "lib/base/err.h"
@@ -101,6 +102,9 @@ struct store_usage {
 	int64_t disk_total, disk_avail; /* of the roots' file systems */
 };
 void store_usage(struct store *s, struct store_usage *ret);
+/* Of deleted rowsets that some process has had open since the last call, on one device or (NULL) on all.
+ * Call it regularly: it releases the space of those that are now closed. */
+int64_t store_lingering_bytes(struct store *s, const dev_t *device);
 /* Fails while the disk is nearly full, rejects writes or hangs. It does not wait for the disk. */
 int store_check_writable(struct store *s, struct err *err);
 /* Keeps releases below that feature level out of the volumes. One thread at a time. */

@@ -15,11 +15,20 @@
 #define STORE_DATA(rowset_id) (rpc_is_segment(rowset_id) ? "segment" : "duckdb")
 #define STORE_SUM "sum"
 
+enum { STORE_LINGERING_MAX = 256 };
+
+struct store_lingering { /* a deleted file that is still open elsewhere */
+	int fd;
+	int64_t bytes;
+};
+
 struct store_volume {
 	char *root;
 	struct level_lock lock;
 	dev_t device;
 	int64_t bytes; /* of its rowsets; under the store's lock */
+	struct store_lingering lingering[STORE_LINGERING_MAX]; /* likewise */
+	size_t n_lingering;
 };
 
 struct store_entry {
@@ -73,6 +82,9 @@ void store_quarantine_scan(struct store *s, const struct store_volume *v);
 void store_quarantine_recover(struct store *s, const struct store_rowset *rowset);
 int store_health_start(struct store *s, struct err *err);
 void store_health_stop(struct store *s);
-bool store_remove_files(const struct store_volume *v, const struct store_rowset *rowset);
+/* Under the lock. */
+bool store_remove_files(struct store_volume *v, const struct store_rowset *rowset);
+/* Under the lock. Takes over the descriptor of a file that may have been deleted; -1 is allowed. */
+void store_watch_deleted(struct store_volume *v, int fd);
 
 #endif
