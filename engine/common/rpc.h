@@ -212,17 +212,19 @@ enum rpc_cause {
 	RPC_CAUSE_DECIMAL_OVERFLOW = 11,
 	RPC_CAUSE_RAISED = 12, /* by an expression of the statement, for a value */
 	/* The others arise in the FE, and are never sent. */
-	RPC_CAUSE_REJECTED_PLAN, /* the failure may be that of the planner's own statements */
-	RPC_CAUSE_NODE_LOST,     /* and no other node can run its task */
-	RPC_CAUSE_BROADCAST,     /* exceeded its row limit */
-	RPC_CAUSE_TOO_FEW_ROWS,  /* the files that were tried first did not fill a LIMIT */
-	RPC_CAUSE_CONFLICT,      /* with a concurrent write or DDL statement */
-	RPC_CAUSE_SNAPSHOT,      /* it has expired, or cannot show a table */
-	RPC_CAUSE_STALE_BINDING, /* sql/session/binding.h */
-	RPC_CAUSE_LOAN_FAILED,   /* the query failed on BEs that it ran on in place of CNs */
-	RPC_CAUSE_NARROW_COLUMN, /* of a recursive CTE: a value may not have fitted it */
-	RPC_CAUSE_TIMEOUT,       /* of a background job's statement */
-	RPC_CAUSE_UNKNOWN, /* a background job's error has neither a cause nor a specific number */
+	RPC_CAUSE_REJECTED_PLAN,  /* the failure may be that of the planner's own statements */
+	RPC_CAUSE_NODE_LOST,      /* and no other node can run its task */
+	RPC_CAUSE_BROADCAST,      /* exceeded its row limit */
+	RPC_CAUSE_TOO_FEW_ROWS,   /* the files that were tried first did not fill a LIMIT */
+	RPC_CAUSE_CONFLICT,       /* with a concurrent write or DDL statement */
+	RPC_CAUSE_SNAPSHOT,       /* it has expired, or cannot show a table */
+	RPC_CAUSE_STALE_BINDING,  /* sql/session/binding.h */
+	RPC_CAUSE_LOAN_FAILED,    /* the query failed on BEs that it ran on in place of CNs */
+	RPC_CAUSE_NARROW_COLUMN,  /* of a recursive CTE: a value may not have fitted it */
+	RPC_CAUSE_DECIMAL_TRIAL,  /* it is not yet known which columns have overflowed */
+	RPC_CAUSE_PARTLY_WIDENED, /* the query failed with only some of its columns widened */
+	RPC_CAUSE_TIMEOUT,        /* the statement's time limit */
+	RPC_CAUSE_UNKNOWN,        /* unexplained, so a background job may try again */
 	RPC_CAUSES
 };
 

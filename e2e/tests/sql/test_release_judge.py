@@ -1,4 +1,5 @@
 """Formulas on money have the same values and types through every interface, and in earlier releases except for CORRECTIONS and CONFLICTS.
+Before 0.4.2 an overflow widened all columns, so a formula may instead match what it gave there alone.
 
 ROOST_SEED picks another sample, and ROOST_FORMULAS its size.
 """
@@ -140,6 +141,8 @@ def judge(readers, names, shape, formulas, corrected):
                     corrected["both fail" if new.kind == "error" else "equal"] += 1
                 elif correction := correction_of(commit, d):
                     corrected[correction] += 1
+                elif (alone := read(readers[commit], name, shape, [formula])[0]) == new or correction_of(commit, d._replace(old=alone)):
+                    corrected["another column's overflow changes nothing"] += 1
                 else:
                     faults.setdefault(commit, d)
         yield from map(fault, faults, faults.values())

@@ -8,7 +8,7 @@ enum { FIRST_MS = 500, LONGEST_MS = 30000 };
 
 bool background_is_outage(const struct err *err)
 {
-	if (err->cause)
+	if (err->cause && err->cause != RPC_CAUSE_UNKNOWN)
 		return err->cause == RPC_CAUSE_UNAVAILABLE || err->cause == RPC_CAUSE_CROWDED ||
 		       err->cause == RPC_CAUSE_RESULT_LOST;
 	switch (err->code) {

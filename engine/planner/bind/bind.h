@@ -12,6 +12,7 @@
 
 #include <jansson.h>
 
+#include "engine/planner/bind/fitting.h"
 #include "engine/catalog/state/external.h"
 #include "engine/planner/query/query.h"
 #include "lib/base/err.h"
@@ -74,7 +75,8 @@ struct bind_catalog { /* where tables come from */
 	void (*check_types)(void *arg, const json_t *probes);
 	void *files_arg; /* of these six */
 	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
-	unsigned overflow; /* BIND_WRAPS and the like */
+	unsigned overflow;           /* BIND_WRAPS and the like */
+	struct bind_fitting fitting; /* exempt from BIND_WIDENS_DECIMALS */
 	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */
 	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */
 	bool sketches; /* results keep the binary form of BITMAP, HLL and PERCENTILE */

@@ -242,6 +242,19 @@ static int modifiers(struct typed *t, json_t *node)
 	return rc;
 }
 
+static int select_item(struct typed *t, json_t *node, size_t i, struct types_type *ret)
+{
+	json_t *item = json_array_get(json_object_get(node, "select_list"), i);
+	if (!bind_is_widened(node, i))
+		return bind_typed_value(t, item, ret);
+	t->widens_decimals = true;
+	t->ordinary_keys = json_object_get(node, "group_expressions");
+	const int rc = bind_typed_value(t, item, ret);
+	t->widens_decimals = false;
+	t->ordinary_keys = NULL;
+	return rc;
+}
+
 static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 {
 	static const char *const parts[] = { "where_clause", "having", "qualify" };
@@ -251,7 +264,7 @@ static int select_node(struct typed *t, json_t *node, struct typed_row *ret)
 	t->keeps_constants |= bind_has_nullable_constant(node);
 	*ret = row_of(json_array_size(list));
 	for (size_t i = 0; rc == 0 && i < ret->n; i++)
-		rc = bind_typed_value(t, json_array_get(list, i), &ret->v[i]);
+		rc = select_item(t, node, i, &ret->v[i]);
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(parts); i++)
 		rc = bind_typed_condition(t, json_object_get(node, parts[i]));
 	DATA_EACH(key, json_object_get(node, "group_expressions"))
@@ -323,8 +336,8 @@ static size_t parts_of(json_t *node, json_t ***ret)
 	return at;
 }
 
-static int common_row(struct typed *t, json_t *const *parts, const struct typed_row *rows, size_t n,
-                      struct typed_row *ret)
+static int common_row(struct typed *t, const json_t *node, json_t *const *parts,
+                      const struct typed_row *rows, size_t n, struct typed_row *ret)
 {
 	autofree struct types_type *column = xcalloc(n + 1, sizeof(*column));
 	autofree json_t **items = xcalloc(n + 1, sizeof(json_t *));
@@ -332,7 +345,11 @@ static int common_row(struct typed *t, json_t *const *parts, const struct typed_
 	for (size_t c = 0; c < ret->n; c++) {
 		for (size_t i = 0; i < n; i++)
 			column[i] = rows[i].n == ret->n ? rows[i].v[c] : types_of(TYPES_UNKNOWN);
-		if (!bind_typed_common(t, TYPES_ONE_COLUMN, column, n, &ret->v[c]))
+		const bool outer = t->widens_decimals;
+		t->widens_decimals |= bind_is_widened(node, c);
+		const bool common = bind_typed_common(t, TYPES_ONE_COLUMN, column, n, &ret->v[c]);
+		t->widens_decimals = outer;
+		if (!common)
 			return err_set(
 				t->err, SQL_ERR(1064),
 				"Getting analyzing error. Detail message: Incompatible return "
@@ -366,7 +383,7 @@ static int set_node(struct typed *t, json_t *node, struct typed_row *ret)
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = bind_typed_node(t, parts[i], &rows[i]);
 	if (rc == 0 && n > 0)
-		rc = common_row(t, parts, rows, n, ret);
+		rc = common_row(t, node, parts, rows, n, ret);
 	for (size_t i = 0; i < n; i++) {
 		if (rc == 0 && rows[i].n == ret->n)
 			bind_typed_convert_part(t, TYPES_ONE_COLUMN, parts[i], &rows[i], ret);
@@ -430,6 +447,7 @@ int bind_typed_node(struct typed *t, json_t *node, struct typed_row *ret)
 	                                                : set_node(t, node, ret);
 	if (rc < 0)
 		return rc;
+	(void)json_object_del(node, BIND_WIDENED);
 	sort_bitmaps_as_arrays(node, ret);
 	return 0;
 }
@@ -492,6 +510,10 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 	struct typed_row row = { 0 };
 	t.has_narrow_abs = t.wraps && !t.widens_integers && bind_typed_may_hold_abs(NULL, q->node);
 	q->texts = map_new(free);
+	if (t.widens_decimals && catalog->fitting.any) {
+		bind_mark_widened(q->node, &catalog->fitting);
+		t.widens_decimals = false;
+	}
 	int rc = bind_typed_node(&t, q->node, &row);
 	if (rc == 0)
 		bind_time_results(&t, q->node, &row);

@@ -30,6 +30,7 @@ struct typed {
 	bool has_narrow_abs;           /* integers wrap around, and an abs() may still be widened */
 	bool decimal256;               /* more than a literal has that type */
 	bool keeps_constants;          /* bind_has_nullable_constant() of the SELECT at hand */
+	const json_t *ordinary_keys;   /* of GROUP BY, inside a widened column (fitting.h) */
 	const json_t *widened;         /* the latest cast, if it is of an integer below BIGINT */
 	const struct typed_call *call; /* whose body is being bound */
 	size_t calls;                  /* that got a body so far */

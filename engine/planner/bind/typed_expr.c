@@ -583,7 +583,10 @@ static int value(struct typed *t, json_t *e, struct types_type *ret)
 
 int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 {
+	const bool widens = t->widens_decimals;
+	t->widens_decimals = widens && !bind_is_group_key(t->ordinary_keys, e);
 	const int rc = value(t, e, ret);
+	t->widens_decimals = widens;
 	if (rc == 0 && t->probes)
 		bind_typed_probe(t, e, *ret);
 	return rc;

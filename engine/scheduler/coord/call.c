@@ -42,7 +42,7 @@ int coord_ask(struct coord *c, const struct coord_question *q, json_t **ret, str
 		return err_cause(
 			err,
 			(int)data_get_int(answer, "error.cause",
-		                          passes ? RPC_CAUSE_UNAVAILABLE : RPC_CAUSE_NONE),
+		                          passes ? RPC_CAUSE_UNAVAILABLE : RPC_CAUSE_UNKNOWN),
 			err_set(err, SQL_ERR(1064), "%.800s", why ? why : "the worker refused"));
 	*ret = json_incref(answer);
 	return 0;

@@ -224,22 +224,27 @@ static void print_statement(struct coord_stage *s)
 int coord_dag_finish(struct coord_dag *d, struct err *err)
 {
 	if (d->n_stages > RPC_STAGES_MAX)
-		return err_set(err, SQL_ERR(1064),
-		               "The query needs %zu stages, but at most %d are allowed; split it "
-		               "into queries that read fewer tables",
-		               d->n_stages, RPC_STAGES_MAX);
+		return err_cause(
+			err, RPC_CAUSE_LIMIT,
+			err_set(err, SQL_ERR(1064),
+		                "The query needs %zu stages, but at most %d are allowed; split it "
+		                "into queries that read fewer tables",
+		                d->n_stages, RPC_STAGES_MAX));
 	for (size_t i = 0; i < d->n_stages; i++) {
 		struct coord_stage *s = &d->stages[i];
 		if (s->n_tasks > RPC_TASKS_MAX)
-			return err_set(err, SQL_ERR(1064),
-			               "Stage %zu would have %zu tasks: at most %d are allowed", i,
-			               s->n_tasks, RPC_TASKS_MAX);
+			return err_cause(
+				err, RPC_CAUSE_LIMIT,
+				err_set(err, SQL_ERR(1064),
+			                "Stage %zu would have %zu tasks: at most %d are allowed", i,
+			                s->n_tasks, RPC_TASKS_MAX));
 		if (s->ast && levels(s->ast) > LEVELS_MAX)
-			return err_set(
-				err, SQL_ERR(1064),
-				"The statement is nested too deeply: %d levels, at most %d are "
-				"allowed",
-				levels(s->ast), LEVELS_MAX);
+			return err_cause(err, RPC_CAUSE_LIMIT,
+			                 err_set(err, SQL_ERR(1064),
+			                         "The statement is nested too deeply: %d levels, "
+			                         "at most %d are "
+			                         "allowed",
+			                         levels(s->ast), LEVELS_MAX));
 		if (s->ast && !s->sql)
 			print_statement(s);
 		stage_digest(d, s);

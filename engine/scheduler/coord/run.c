@@ -356,7 +356,7 @@ static int task_refused(struct run *r, struct run_task *t)
 	if (strcmp(code, RPC_E_SQL) == 0)
 		return err_cause(r->err, cause_of(e), fail(r, 1064, message));
 	if (strcmp(code, RPC_E_TIMEOUT) == 0)
-		return fail(r, 3024, message);
+		return err_cause(r->err, RPC_CAUSE_TIMEOUT, fail(r, 3024, message));
 	bool oom = strcmp(code, RPC_E_OOM) == 0;
 	t->out_of_memory += oom;
 	if (oom || strcmp(code, RPC_E_CRASHED) == 0)
@@ -442,7 +442,8 @@ static int check_time(struct run *r)
 	if (r->job->cancelled && r->job->cancelled(r->job->arg))
 		return fail(r, 1317, "Query execution was interrupted");
 	if (deadline_passed(r->job->by))
-		return fail(r, 3024, "Query exceeded its time limit (query_timeout)");
+		return err_cause(r->err, RPC_CAUSE_TIMEOUT,
+		                 fail(r, 3024, "Query exceeded its time limit (query_timeout)"));
 	return 0;
 }
 

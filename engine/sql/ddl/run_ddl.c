@@ -368,6 +368,12 @@ static int create_table(struct sql_session *s, const struct sql_statement *st, c
 	return rc;
 }
 
+static void apply_overflows(struct sql_query_context *cx, const struct sql_binding *b)
+{
+	cx->overflow = b ? b->history.overflow : 0;
+	cx->fitting = b ? b->history.fitting : (struct bind_fitting){ 0 };
+}
+
 static int fill(struct sql_session *s, const struct sql_statement *st, const char *db,
                 const char *name, uint64_t *ret_rows, struct err *err)
 {
@@ -378,7 +384,7 @@ static int fill(struct sql_session *s, const struct sql_statement *st, const cha
 		               : sql_materialized_refresh(s, st, db, err);
 	struct sql_query_context cx = sql_session_write_context(s);
 	cx.rewrites = sql_session_rewrites(s);
-	cx.overflow = s->binding ? s->binding->history.overflow : 0;
+	apply_overflows(&cx, s->binding);
 	return sql_query_insert(&cx, &(struct sql_insert){ db, name, .query = c->query }, ret_rows,
 	                        err);
 }
@@ -412,8 +418,15 @@ static void start_again_if_wider(struct sql_binding *b, struct sql_query_context
 {
 	/* Later retries may have failed only on the table's columns, so the first that changes these counts. */
 	static const unsigned steps[] = { BIND_UNCHECKED | BIND_WIDENS_CASTS, BIND_IGNORES_CASTS };
+	if (!b || b->encloses)
+		return;
+	/* If widening some columns was not enough, all are widened. */
+	const bool partly = cx.fitting.any;
+	if (partly)
+		b->history.fitting = (struct bind_fitting){ 0 };
+	cx.fitting = b->history.fitting;
 	for (size_t i = 0;
-	     b && !b->encloses && b->history.overflow != cx.overflow && i < ARRAY_LEN(steps); i++) {
+	     (b->history.overflow != cx.overflow || (partly && !i)) && i < ARRAY_LEN(steps); i++) {
 		_cleanup_json_ json_t *full = NULL;
 		cx.overflow |= b->history.overflow & steps[i];
 		if (sql_query_describe(&cx, query, NULL, NULL, &full, NULL, &(struct err)ERR_INIT) <
@@ -432,7 +445,7 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 {
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
 	struct sql_query_context cx = sql_session_write_context(s);
-	cx.overflow = s->binding && !st->create->refresh ? s->binding->history.overflow : 0;
+	apply_overflows(&cx, st->create->refresh ? NULL : s->binding);
 	char prefix[SQL_TEMPORARY_PREFIX] = "";
 	int rc = sql_query_describe(&cx, st->create->query, db,
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);

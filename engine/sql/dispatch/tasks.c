@@ -116,12 +116,15 @@ static int try_step(struct run *r, struct sql_session *s, struct str sql, struct
 
 static enum rpc_cause cause_of(const struct run *r, int rc, const struct err *err)
 {
-	const enum rpc_cause cause = sql_retry_job_cause(rc, err);
+	const enum rpc_cause cause = sql_retry_cause(rc, NULL, err);
 	if (data_get_bool(r->is, "unsafe", false) || cause == RPC_CAUSE_TIMEOUT)
 		return RPC_CAUSE_NONE;
 	const bool outage = data_get(r->is, "schedule") ? background_is_transient(err)
 	                                                : background_is_outage(err);
-	return outage ? RPC_CAUSE_UNAVAILABLE : cause;
+	if (outage)
+		return RPC_CAUSE_UNAVAILABLE;
+	const bool system_error = rc < 0 && rc > SQL_ERR(0);
+	return cause == RPC_CAUSE_NONE && system_error ? RPC_CAUSE_UNKNOWN : cause;
 }
 
 static int run_step(struct run *r, struct sql_session *s, size_t step, struct err *err)

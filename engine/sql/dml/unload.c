@@ -143,6 +143,11 @@ static int run(const struct sql_query_context *cx, struct str query,
 	sql_query_watch(&q, query, "FILES");
 	rc = sql_query_execute(&q, query, cx->query_id, &answer);
 	rc = clean_up(&q, rc, json_object_get(answer, "objects"));
+	if (rc < 0 && !(cx->overflow & BIND_WIDENS_DECIMALS) &&
+	    (err->cause == RPC_CAUSE_DECIMAL_OVERFLOW || err->cause == RPC_CAUSE_OVERFLOW)) {
+		sql_query_adapt(&q, RPC_CAUSE_OVERFLOW);
+		rc = sql_query_find_fitting(&q) < 0 ? err->code : rc;
+	}
 	*ret_rows = rc == 0 ? (uint64_t)data_get_int(answer, "rows", 0) : 0;
 	return sql_query_watched(&q, rc);
 }
@@ -228,8 +233,15 @@ static int run_until_fits(struct sql_query_context cx, struct str query, json_t 
 	char id[SQL_QUERY_ID];
 	for (;;) {
 		const int rc = attempt(&cx, query, output, ret_rows, err);
-		if (!sql_retry_again(&retry, sql_retry_cause(rc, cx.binding, err)))
+		enum rpc_cause cause = sql_retry_cause(rc, cx.binding, err);
+		if (cx.fitting.any && rpc_general_cause(cause) == RPC_CAUSE_OVERFLOW &&
+		    !sql_retry_allows(&retry, cause))
+			cause = RPC_CAUSE_PARTLY_WIDENED;
+		if (!sql_retry_again(&retry, cause))
 			return rc;
+		cx.fitting = retry.history && !retry.spent[RPC_CAUSE_PARTLY_WIDENED]
+		                     ? retry.history->fitting
+		                     : (struct bind_fitting){ 0 };
 		cx = sql_query_sibling(&cx, id);
 		cx.overflow = retry.overflow;
 		json_t *columns = NULL;

@@ -33,7 +33,7 @@ static bool is_background(const struct sql_mv_step *s)
 static enum rpc_cause cause_of(struct sql_mv_step *s, int rc, const struct err *err)
 {
 	size_t units = json_object_size(s->v.batch);
-	const enum rpc_cause cause = sql_retry_job_cause(rc, err);
+	const enum rpc_cause cause = sql_retry_cause(rc, NULL, err);
 	if (cause == RPC_CAUSE_NONE || cause == RPC_CAUSE_CONFLICT || rpc_is_raised(cause))
 		return cause;
 	if (units < 2 || rc > SQL_ERR(0)) /* only an SQL error proves that nothing was committed */

@@ -379,6 +379,7 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	struct bind_catalog catalog = others.all;
 	catalog.sketches = true;
 	catalog.overflow = cx->overflow;
+	catalog.fitting = cx->fitting;
 	if (name) {
 		catalog.table = other_table;
 		catalog.arg = &others;

@@ -1,5 +1,5 @@
 /* The steps of a query, in order: parse, bind, plan, admit (query_admit.c), run, and send the result. An attempt is all of these but
- * the first. sql_query_execute() is the only loop around them, and query_retry.c decides what another attempt changes. */
+ * the first. repeat() is the only loop around them, and query_retry.c decides what another attempt changes. */
 #include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/session/infoschema.h"
@@ -152,6 +152,7 @@ static int bind_tables(struct sql_query *q, bool defers)
 	catalog.table = defers ? sql_deferred_table : catalog.table;
 	catalog.sketches = q->sketches || q->shape;
 	catalog.overflow = sql_query_overflow(q);
+	catalog.fitting = q->fitting;
 	catalog.raises = cx->modes & SQL_MODE_ERROR_IF_OVERFLOW;
 	sql_lake_clear(q);
 	plan_query_free(TAKE_PTR(q->attempt.bound));
@@ -419,7 +420,7 @@ static int attempt(struct sql_query *q, struct execution *x, bool first)
 	int rc = plan_and_admit(q, x->sql, first);
 	if (rc == 0)
 		rc = run_plan(q, x, &rows);
-	if (rc != 0)
+	if (rc != 0 || q->in_trial)
 		return rc;
 
 	if (q->refused) /* the tests' engine fixture looks for this */
@@ -431,17 +432,31 @@ static int attempt(struct sql_query *q, struct execution *x, bool first)
 	return q->receive ? q->receive(q, rows) : 0;
 }
 
-/* A worker's error can quote a row. The code and cause stay, since retries depend on them. */
-static int without_values(const struct sql_query *q, int rc)
+static int repeat(struct sql_query *q, struct execution *x, bool first)
 {
-	const enum rpc_cause cause = (enum rpc_cause)q->err->cause;
-	if (!q->attempt.run_failed || rc == SQL_ERR(1317) || rc == SQL_ERR(3024) ||
-	    (cause != RPC_CAUSE_NONE && cause != RPC_CAUSE_OVERFLOW && !rpc_is_raised(cause)) ||
-	    !q->cx->session || !sql_reads_blindly(q->cx->session))
-		return rc;
-	return err_cause(
-		q->err, (int)cause,
-		err_set(q->err, rc, "Could not process the table's rows. " SQL_DETAILS_HIDDEN));
+	for (;; first = false) {
+		const int rc = attempt(q, x, first);
+		const enum rpc_cause cause = sql_query_cause(q, rc);
+		const unsigned before = q->retry.overflow;
+		if (!sql_retry_again(&q->retry, cause))
+			return sql_query_outcome(q, rc);
+		profile_enter(&q->watch, PROFILE_PLANNING);
+		if (sql_query_restarts_clock(q, cause))
+			x->by.at_ms = 0;
+		sql_query_adapt(q, cause);
+		if (q->retry.overflow & ~before & BIND_WIDENS_DECIMALS &&
+		    sql_query_find_fitting(q) < 0)
+			return q->err->code;
+		/* What the last attempt has left is being dropped under its ID. An unload finds its files by the first half. */
+		fd_random_hex(x->id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
+	}
+}
+
+int sql_query_trial(struct sql_query *q, struct deadline by)
+{
+	struct execution x = { buf_str(&q->text), .by = by };
+	fd_random_hex(x.id, RPC_ID_LEN / 2);
+	return repeat(q, &x, false);
 }
 
 int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, json_t **ret_answer)
@@ -456,24 +471,8 @@ int sql_query_execute(struct sql_query *q, struct str sql, const char *run_id, j
 	q->retry = (struct sql_retry){ .scope = SQL_RETRY_QUERY,
 		                       .history = cx->binding ? &cx->binding->history : &q->history,
 		                       .overflow = cx->overflow };
-	for (bool first = true;; first = false) {
-		const int rc = attempt(q, &x, first);
-		const enum rpc_cause cause = sql_query_cause(q, rc);
-		if (!sql_retry_again(&q->retry, cause))
-			return rc <= 0 || !q->attempt.run_failed
-			               ? without_values(q, rc)
-			               : err_set(q->err, SQL_ERR(1105),
-			                         "no worker could run the query: %.400s",
-			                         q->err->msg);
-		profile_enter(&q->watch, PROFILE_PLANNING);
-		/* A checked run and a run on borrowed BEs are Roost's choice, so they do not use up query_timeout. */
-		if (rpc_general_cause(cause) == RPC_CAUSE_OVERFLOW ||
-		    cause == RPC_CAUSE_LOAN_FAILED)
-			x.by.at_ms = 0;
-		sql_query_adapt(q, cause);
-		/* What the last attempt has left is being dropped under its ID. An unload finds its files by the first half. */
-		fd_random_hex(x.id + RPC_ID_LEN / 2, RPC_ID_LEN / 4);
-	}
+	q->fitting = cx->fitting;
+	return repeat(q, &x, true);
 }
 
 struct sql_query_context sql_query_sibling(const struct sql_query_context *cx,

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "engine/common/rpc.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/scheduler/coord/coord.h"
@@ -103,11 +104,13 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		s->last.mem_cost = cost->bytes;
 	}
 	if (g->big_query_scan_rows_limit && cost->scan_rows > g->big_query_scan_rows_limit)
-		return err_set(q->err, SQL_ERR(1064),
-		               "exceed big query scan_rows limit: current is %lld but limit is "
-		               "%lld (big_query_scan_rows_limit of resource group %s)",
-		               (long long)cost->scan_rows, (long long)g->big_query_scan_rows_limit,
-		               g->name);
+		return err_cause(
+			q->err, RPC_CAUSE_LIMIT,
+			err_set(q->err, SQL_ERR(1064),
+		                "exceed big query scan_rows limit: current is %lld but limit is "
+		                "%lld (big_query_scan_rows_limit of resource group %s)",
+		                (long long)cost->scan_rows, (long long)g->big_query_scan_rows_limit,
+		                g->name));
 	if (!q->attempt.dag->cached.hits)
 		(void)admit_history_get(q->cx->server->history, q->statement, &expected);
 	int64_t limit = memory_limit(q);

@@ -93,10 +93,12 @@ struct sql_query {
 	/* What earlier attempts have changed for the next. */
 	struct sql_retry retry;
 	struct sql_retry_history history; /* unless its context has a binding */
-	bool single_node;                 /* the planner writes no statements of its own */
-	bool refused;                     /* that is because a worker rejected one */
-	struct sql_txn *txn;              /* a snapshot of its own while it is bound, or NULL */
-	struct coord_side oversized[2];   /* broadcasts that exceeded their row limit */
+	struct bind_fitting fitting;
+	bool in_trial;                  /* query_fitting.c */
+	bool single_node;               /* the planner writes no statements of its own */
+	bool refused;                   /* that is because a worker rejected one */
+	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
+	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
 	size_t n_oversized;
 	struct {              /* lake_limit.c */
 		size_t files; /* to try first; 0: all */
@@ -166,6 +168,13 @@ int sql_query_bind(struct sql_query *q); /* its first half */
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc);
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause);
 bool sql_query_aggregates_in_scan(const struct sql_query *q);
+bool sql_query_restarts_clock(const struct sql_query *q, enum rpc_cause cause);
+/* The outcome of a query whose last attempt has returned rc. */
+int sql_query_outcome(const struct sql_query *q, int rc);
+/* query_fitting.c: sets q->fitting after the first decimal overflow. It fails only if the query is cancelled. */
+int sql_query_find_fitting(struct sql_query *q);
+/* With q->in_trial: runs it in its slots, and discards the result. */
+int sql_query_trial(struct sql_query *q, struct deadline by);
 
 /* mv_rewrite.c, mv_refresh.c: of a bound query. */
 void sql_query_rewrite(struct sql_query *q);

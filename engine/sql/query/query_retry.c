@@ -4,6 +4,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -56,7 +57,7 @@ static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cau
 	       !sql_retry_allows(&q->retry, cause) && rc != SQL_ERR(1317);
 }
 
-enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
+static enum rpc_cause cause_of(const struct sql_query *q, int rc)
 {
 	if (q->streamed)
 		return RPC_CAUSE_NONE;
@@ -82,6 +83,53 @@ enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
 	                                                                           : cause;
 }
 
+enum rpc_cause sql_query_cause(const struct sql_query *q, int rc)
+{
+	const enum rpc_cause cause = cause_of(q, rc);
+	/* Rows may have changed since the trials. */
+	const bool widens_all = rc < 0 && q->fitting.any && !q->in_trial && !q->streamed &&
+	                        (q->attempt.run_failed || !q->attempt.dag) && rc != SQL_ERR(1317) &&
+	                        cause != RPC_CAUSE_TIMEOUT && cause != RPC_CAUSE_STALE_BINDING &&
+	                        !data_get(q->output, "unload") &&
+	                        !sql_retry_allows(&q->retry, cause);
+	return widens_all ? RPC_CAUSE_PARTLY_WIDENED : cause;
+}
+
+/* A checked run and a run on borrowed BEs are Roost's choice, so they do not use up query_timeout. Trials share one deadline. */
+bool sql_query_restarts_clock(const struct sql_query *q, enum rpc_cause cause)
+{
+	return !q->in_trial &&
+	       (rpc_general_cause(cause) == RPC_CAUSE_OVERFLOW ||
+	        cause == RPC_CAUSE_PARTLY_WIDENED || cause == RPC_CAUSE_LOAN_FAILED);
+}
+
+/* A worker's error can quote a row. The code and cause stay, since retries depend on them. */
+static int without_values(const struct sql_query *q, int rc)
+{
+	const enum rpc_cause cause = (enum rpc_cause)q->err->cause;
+	if (!q->attempt.run_failed || rc == SQL_ERR(1317) || rc == SQL_ERR(3024) ||
+	    (cause != RPC_CAUSE_NONE && cause != RPC_CAUSE_OVERFLOW && !rpc_is_raised(cause)) ||
+	    !q->cx->session || !sql_reads_blindly(q->cx->session))
+		return rc;
+	return err_cause(
+		q->err, (int)cause,
+		err_set(q->err, rc, "Could not process the table's rows. " SQL_DETAILS_HIDDEN));
+}
+
+int sql_query_outcome(const struct sql_query *q, int rc)
+{
+	if (!q->attempt.run_failed)
+		return rc;
+	if (rc > 0)
+		rc = err_set(q->err, SQL_ERR(1105), "no worker could run the query: %.400s",
+		             q->err->msg);
+	else
+		rc = without_values(q, rc);
+	if (q->err->cause == RPC_CAUSE_NONE && rc != SQL_ERR(1317))
+		q->err->cause = RPC_CAUSE_UNKNOWN;
+	return rc;
+}
+
 void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 {
 	if (cause == RPC_CAUSE_NARROW_COLUMN && q->cx->session && q->attempt.bound)
@@ -91,6 +139,11 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 		sql_plan_drop(TAKE_PTR(q->generic));
 		q->generic_state = SQL_GENERIC_REFUSED;
 		if (q->refused) /* one node has only confirmed the overflow */
+			q->single_node = q->refused = false;
+		break;
+	case RPC_CAUSE_PARTLY_WIDENED:
+		q->fitting = (struct bind_fitting){ 0 };
+		if (q->refused)
 			q->single_node = q->refused = false;
 		break;
 	case RPC_CAUSE_REJECTED_PLAN:

@@ -35,6 +35,7 @@ static void name_timeout(struct sql_query *q)
 		              !writes ? ""
 		              : reads ? " (query_timeout, or insert_timeout for a write)"
 		                      : " (insert_timeout)");
+	q->err->cause = RPC_CAUSE_TIMEOUT;
 }
 
 int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret_answer,

@@ -6,6 +6,7 @@
 
 #include <stdint.h>
 
+#include "engine/planner/bind/fitting.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/catalog/state/access/workload.h"
 #include "engine/scheduler/coord/dag.h"
@@ -29,9 +30,10 @@ struct sql_query_context {
 	char group[META_WORKLOAD_NAME];     /* "": as classifiers say */
 	char warehouse[META_WORKLOAD_NAME]; /* "": default_warehouse */
 	uint32_t connection_id;
-	char zone[64];     /* time_zone, as dialect/zone.h keeps it; "": UTC */
-	unsigned modes;    /* SQL_MODE_… */
-	unsigned overflow; /* BIND_WRAPS and the like, from the first attempt on */
+	char zone[64];               /* time_zone, as dialect/zone.h keeps it; "": UTC */
+	unsigned modes;              /* SQL_MODE_… */
+	unsigned overflow;           /* BIND_WRAPS and the like, from the first attempt on */
+	struct bind_fitting fitting; /* likewise */
 	uint64_t plan_seed;
 	int64_t preagg_rows;
 	int summaries; /* of enum preagg_summaries */

@@ -21,6 +21,8 @@ static const struct rule {
 	{ RPC_CAUSE_INTEGER_OVERFLOW, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_INTEGERS },
 	{ RPC_CAUSE_DECIMAL_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_WIDENS_DECIMALS },
 	{ RPC_CAUSE_OVERFLOW, IN(QUERY) | IN(UNLOAD), 1, 0, BIND_UNCHECKED },
+	{ RPC_CAUSE_DECIMAL_TRIAL, IN(QUERY), 64, 0, 0 },
+	{ RPC_CAUSE_PARTLY_WIDENED, IN(QUERY) | IN(UNLOAD), 1, 0, 0 },
 	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_WIDENS_CASTS },
 	{ RPC_CAUSE_NARROW_COLUMN, IN(QUERY) | IN(UNLOAD), 2, 0, BIND_IGNORES_CASTS },
 	{ RPC_CAUSE_REJECTED_PLAN, IN(QUERY), 4, 0, 0 }, /* once for each kind of arithmetic */
@@ -58,6 +60,8 @@ static const char *const names[RPC_CAUSES] = {
 	[RPC_CAUSE_INTEGER_OVERFLOW] = "integer_overflow",
 	[RPC_CAUSE_DECIMAL_OVERFLOW] = "decimal_overflow",
 	[RPC_CAUSE_OVERFLOW] = "overflow",
+	[RPC_CAUSE_DECIMAL_TRIAL] = "decimal_trial",
+	[RPC_CAUSE_PARTLY_WIDENED] = "partly_widened",
 	[RPC_CAUSE_NARROW_COLUMN] = "narrow_column",
 	[RPC_CAUSE_REJECTED_PLAN] = "rejected_plan",
 	[RPC_CAUSE_NODE_LOST] = "node_lost",
@@ -85,20 +89,11 @@ enum rpc_cause sql_retry_cause(int rc, const struct sql_binding *binding, const 
 	                             : (enum rpc_cause)err->cause;
 }
 
-enum rpc_cause sql_retry_job_cause(int rc, const struct err *err)
-{
-	const enum rpc_cause cause = sql_retry_cause(rc, NULL, err);
-	if (rc == SQL_ERR(3024))
-		return RPC_CAUSE_TIMEOUT;
-	if (rc >= 0 || cause != RPC_CAUSE_NONE)
-		return cause;
-	return rc == SQL_ERR(1064) || sql_err_no(rc) == 1105 ? RPC_CAUSE_UNKNOWN : RPC_CAUSE_NONE;
-}
-
 bool sql_retry_may_blame_data(int rc, const struct err *err)
 {
 	const enum rpc_cause cause = rpc_general_cause((enum rpc_cause)err->cause);
-	return rc == SQL_ERR(1064) && (cause == RPC_CAUSE_NONE || cause == RPC_CAUSE_OVERFLOW);
+	return rc == SQL_ERR(1064) && (cause == RPC_CAUSE_NONE || cause == RPC_CAUSE_UNKNOWN ||
+	                               cause == RPC_CAUSE_OVERFLOW);
 }
 
 static const struct rule *find_rule(const struct sql_retry *r, enum rpc_cause cause)

@@ -13,6 +13,7 @@
 
 #include <jansson.h>
 
+#include "engine/planner/bind/fitting.h"
 #include "engine/common/rpc.h"
 #include "lib/base/err.h"
 
@@ -38,7 +39,8 @@ enum sql_retry_scope {
 /* Of all scopes of a statement. */
 struct sql_retry_history {
 	unsigned retries[RPC_CAUSES];
-	unsigned overflow; /* all that any of them has had */
+	unsigned overflow;           /* all that any of them has had */
+	struct bind_fitting fitting; /* after the latest decimal overflow */
 };
 
 struct sql_retry {
@@ -52,8 +54,6 @@ struct sql_retry {
 struct sql_binding;
 /* Of an attempt's outcome. binding may be NULL. */
 enum rpc_cause sql_retry_cause(int rc, const struct sql_binding *binding, const struct err *err);
-/* The same for a background job, which also acts on timeouts and unexplained errors. */
-enum rpc_cause sql_retry_job_cause(int rc, const struct err *err);
 /* Whether a value may have caused the failure. Older workers do not tell that from a rejected plan. */
 bool sql_retry_may_blame_data(int rc, const struct err *err);
 

@@ -44,11 +44,12 @@ static void a_job_outlasts_an_outage_but_not_an_error(void **state)
 	(void)state;
 	struct sql_retry retry = { .scope = SQL_RETRY_TASK };
 	struct err err = { .code = SQL_ERR(1064), .cause = RPC_CAUSE_DECIMAL_OVERFLOW };
-	assert_false(sql_retry_again(&retry, sql_retry_job_cause(err.code, &err)));
+	assert_false(sql_retry_again(&retry, sql_retry_cause(err.code, NULL, &err)));
 	err.cause = RPC_CAUSE_NONE;
-	assert_false(sql_retry_again(&retry, sql_retry_job_cause(SQL_ERR(1146), &err)));
+	assert_false(sql_retry_again(&retry, sql_retry_cause(err.code, NULL, &err)));
+	err.cause = RPC_CAUSE_UNKNOWN;
 	for (int i = 0; i < 300; i++) {
-		assert_int_equal(sql_retry_again(&retry, sql_retry_job_cause(err.code, &err)),
+		assert_int_equal(sql_retry_again(&retry, sql_retry_cause(err.code, NULL, &err)),
 		                 i < 4);
 		assert_true(sql_retry_again(&retry, RPC_CAUSE_UNAVAILABLE));
 	}

@@ -301,6 +301,7 @@ static int attempt(struct write *w)
 	int64_t definition = definition_version(w);
 	rc = sql_insert_execute(&q, &in, &txn, &answer);
 	w->cx.overflow = sql_query_overflow(&q);
+	w->cx.fitting = q.fitting;
 	/* It may have read rows of a partition that is newer than those which it can write. */
 	if (sql_retry_may_blame_data(rc, w->err) && q.attempt.bound &&
 	    count_scans(q.attempt.bound, w->table) && definition != definition_version(w))

@@ -1,4 +1,5 @@
 /* What queries need of materialized views: their definitions, and the steps of a refresh. */
+#include "engine/common/rpc.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/views/mv_priv.h"
@@ -99,9 +100,10 @@ int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part 
 {
 	struct sql_mv_step *s = q->step;
 	if (table != s->r->view)
-		return err_set(
-			q->err, SQL_ERR(1064),
-			"The materialized view was renamed during the refresh; refresh it again");
+		return err_cause(q->err, RPC_CAUSE_UNKNOWN,
+		                 err_set(q->err, SQL_ERR(1064),
+		                         "The materialized view was renamed during the refresh; "
+		                         "refresh it again"));
 	if (!rewrite_batch_assign(&s->v, part.pieces)) {
 		s->most = 1;
 		return err_set(q->err, SQL_ERR(1213),

@@ -1,0 +1,71 @@
+"""Beside a decimal that overflows, each column has the type and the values that it has alone. ROOST_SEED picks another sample."""
+import contextlib
+
+import pytest
+
+from engine_fixture import BUILD
+from faults_fixture import rng
+from interfaces import Interfaces, Release
+from money_generator import ROWS, Generator, ledger
+
+EUROS = "if(currency = 'EUR', amount, round(amount * rate, 2))"
+TAXED = "amount * rate * (1 + round(percent, 2) / 100)"
+FINE = "coalesce(round(amount, 0), CAST(0.5 AS DECIMAL(22, 22)))"
+HUGE = f"{FINE} * 100000000000000"
+OVERFLOWS = [HUGE, f"round({HUGE} / 100000000000000, 2)", f"{TAXED} * 1000000000000000", f"CAST({HUGE} AS STRING)"]
+SHAPES = {
+    "rows": "SELECT id, {items} FROM ledger",
+    "derived": "SELECT id, {names} FROM (SELECT id, {all} FROM ledger) s",
+    "cte": "WITH a AS (SELECT id, {all} FROM ledger), b AS (SELECT * FROM a) SELECT id, {names} FROM b JOIN ledger USING (id)",
+    "union": "SELECT id, {items} FROM ledger UNION ALL SELECT id + 100, {items} FROM ledger",
+    "groups": "SELECT g AS id, {sums} FROM (SELECT g, {all} FROM ledger) s GROUP BY g",
+}
+
+
+@pytest.fixture(scope="module")
+def reader():
+    with Release(BUILD, s3=True) as e, contextlib.ExitStack() as stack:
+        interfaces = Interfaces(stack, e, e.conf("fe")["aws_s3_endpoint"], browser=False)
+        interfaces.cursor.execute(ledger(ROWS))
+        yield interfaces
+
+
+def columns(reader, sql):
+    """The type and the exact text of all columns but the first."""
+    reader.cursor.execute(f"{sql} ORDER BY 1")
+    rows = reader.cursor.fetchall()
+    return [(d[1:6], [str(row[i]) for row in rows]) for i, d in enumerate(reader.cursor.description)][1:]
+
+
+def select(shape, formulas, chosen):
+    items = [f"{formula} AS v{i}" for i, formula in enumerate(formulas)]
+    return SHAPES[shape].format(all=", ".join(items), items=", ".join(items[i] for i in chosen),
+                                names=", ".join(f"v{i}" for i in chosen), sums=", ".join(f"sum(v{i})" for i in chosen))
+
+
+@pytest.mark.parametrize("shape", SHAPES)
+def test_generated_select_lists(reader, shape):
+    random = rng(f"independence {shape}")
+    for count in 1, 2:
+        formulas = [EUROS, TAXED, *random.sample(OVERFLOWS, count), *(Generator(random).amount(2).sql for _ in range(3))]
+        random.shuffle(formulas)
+        sql = select(shape, formulas, range(len(formulas)))
+        for i, column in enumerate(columns(reader, sql)):
+            assert [column] == columns(reader, select(shape, formulas, [i])), f"v{i} of {sql}"
+
+
+@pytest.mark.parametrize(("sql", "items"), [
+    (f"SELECT id, {{}} FROM (SELECT id, {FINE} AS x FROM ledger) s", ["x", "x * 100000000000000", "x + 1"]),
+    (f"SELECT min(id), {{}} FROM ledger GROUP BY {FINE}", [FINE, HUGE, f"sum({TAXED})"]),
+    (f"SELECT id, {{}} FROM ledger WHERE {HUGE} > 0", [EUROS, TAXED]),
+    ("SELECT DISTINCT id, {} FROM ledger", [f"sum({TAXED}) OVER ()", f"(SELECT max({HUGE}) FROM ledger)", f"[{EUROS}]", EUROS]),
+    ("SELECT id, {} FROM ledger", [HUGE, "xx_hash3_64(currency) * 31", EUROS, "parse_json('1')", "map{1: 2}", "NULL"]),
+], ids=["shared", "key", "filter", "subquery", "wraps"])
+def test_shared_inputs_and_clauses(reader, sql, items):
+    assert columns(reader, sql.format(", ".join(items))) == [columns(reader, sql.format(item))[0] for item in items]
+
+
+@pytest.mark.parametrize("interface", Interfaces.NAMES)
+def test_interfaces(reader, interface):
+    read, formulas = getattr(reader, interface), [f"sum({TAXED}) OVER ()", HUGE, EUROS]
+    assert read(select("rows", formulas, range(3))) == [read(select("rows", formulas, [i]))[0] for i in range(3)]
