@@ -3,6 +3,7 @@ import fnmatch
 import pathlib
 import re
 import subprocess
+import sys
 
 import pytest
 import yaml
@@ -40,8 +41,14 @@ def test_the_index_lists_every_page():
 
 
 def test_the_references_are_current():
-    done = subprocess.run([ROOT / "e2e/tools/reference", "--check"], capture_output=True, text=True)
+    done = subprocess.run([sys.executable, ROOT / "e2e/tools/reference", "--check"], capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
+
+
+def test_the_api_reference_has_every_kind():
+    kinds = {re.search(r"names:.*?\bkind: (\w+)", path.read_text(), re.S)[1] for path in ROOT.glob("crds/*.yaml")}
+    for part in ("spec", "status"):
+        assert set(re.findall(rf"generated: (\w+)\.{part} ", PAGES["docs/reference/resources.md"])) == kinds
 
 
 def exists(path):
