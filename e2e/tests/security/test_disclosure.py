@@ -46,7 +46,7 @@ def test_values_need_select(engine):
     run(engine, "CREATE TABLE pay (k INT NOT NULL, v STRING, n INT, short VARCHAR(2), day DATE) PRIMARY KEY (k)",
         "CREATE TABLE parted (k INT, v VARCHAR(20) NOT NULL) PARTITION BY (v)",
         "CREATE TABLE listed (k INT, v VARCHAR(20), w VARCHAR(20) NOT NULL) PARTITION BY LIST (w) (PARTITION a VALUES IN ('a'))",
-        "CREATE TABLE derived (k INT NOT NULL, v STRING, w STRING, g VARCHAR(7) AS concat(v, w)) PRIMARY KEY (k)",
+        "CREATE TABLE derived (k INT NOT NULL, v STRING, w STRING, g BOOLEAN AS assert_true(w = '', v)) PRIMARY KEY (k)",
         f"CREATE MATERIALIZED VIEW failing REFRESH DEFERRED MANUAL AS SELECT k FROM pay WHERE {FAILS}",
         f"INSERT INTO pay (k, v) VALUES (1, '{MARK}')", f"INSERT INTO parted VALUES (1, '{MARK}'), (2, '{MARK}2')",
         f"INSERT INTO listed VALUES (1, '{MARK}', 'a')", f"INSERT INTO derived (k, v, w) VALUES (1, '{MARK}', '')",
@@ -96,6 +96,21 @@ def test_an_impersonator_is_logged_and_can_be_dropped(engine):
         assert pytest.raises(pymysql.MySQLError, link.query, "SELECT 1").match("boss.*was dropped")
     run(engine, "DROP USER clerk", "CREATE USER clerk")
     assert engine.sql(logged, user="clerk") == ()
+
+
+def test_an_auditor_reads_the_log_and_all_grants_and_changes_nothing(engine):
+    run(engine, "CREATE TABLE books (k INT)", "CREATE ROLE keepers", "CREATE USER keeper DEFAULT ROLE keepers", "CREATE USER auditor",
+        "GRANT INSERT ON books TO keeper", "GRANT SELECT ON books TO ROLE keepers", "GRANT AUDIT ON SYSTEM TO auditor")
+    reads = ["SHOW USERS", "SHOW ROLES", "SHOW GRANTS FOR keeper", "SHOW GRANTS FOR ROLE keepers", "SHOW GRANTS ON d.books",
+             "SHOW ALL AUTHENTICATION", *(f"SELECT * FROM sys.{name}" for name in ("grants_to_users", "grants_to_roles", "role_edges")),
+             "SELECT stmt FROM information_schema.audit_log WHERE stmt LIKE 'CREATE ROLE%' AND user = 'root'"]
+    with engine.connect(user="auditor") as link:
+        assert [statement for statement in reads if "keeper" not in str(engine.sql(statement, user="auditor"))] == []
+        for statement in ("SELECT * FROM d.books", "GRANT keepers TO auditor", "GRANT AUDIT ON SYSTEM TO keeper", "DROP USER keeper",
+                          "SET PASSWORD FOR keeper = PASSWORD('a')", "SET GLOBAL query_timeout = 1", "EXECUTE AS keeper WITH NO REVERT"):
+            assert response(link, statement).startswith("(5203"), statement
+        run(engine, "REVOKE ALL ON SYSTEM FROM auditor")
+        assert [statement for statement in reads if "keeper" in response(link, statement)] == []
 
 
 def test_a_misspelled_secret_is_not_logged(engine):

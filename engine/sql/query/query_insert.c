@@ -17,6 +17,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/insert_mode.h"
 #include "engine/sql/query/fileset/marks.h"
+#include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -253,6 +254,17 @@ int sql_insert_parse(struct sql_query *q, const struct sql_insert *in)
 	return rc < 0 ? rc : sql_query_parse(q);
 }
 
+/* A partial update computes generated columns from stored values, which an error can quote. */
+static bool may_reveal_stored(const struct sql_query *q, const struct sql_insert *in,
+                              const json_t *columns)
+{
+	bool generates = false;
+	DATA_EACH(column, in->partial && q->cx->session ? columns : NULL)
+		generates |= json_object_get(column, "generated") != NULL;
+	return generates &&
+	       sql_may(q->cx->session, META_ON_ANY, in->db, in->table, META_MAY(SELECT), NULL) < 0;
+}
+
 int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
                        const struct meta_txn_begun *txn, json_t **ret_answer)
 {
@@ -282,6 +294,12 @@ int sql_insert_execute(struct sql_query *q, const struct sql_insert *insert,
 	q->output = txn->output;
 	int rc = sql_query_execute(q, insert->query, txn->query, ret_answer);
 	q->shape_arg = NULL;
+	const int cause = q->err->cause;
+	if (q->attempt.run_failed && sql_retry_may_blame_data(rc, q->err) &&
+	    may_reveal_stored(q, insert, txn->columns))
+		return err_cause(q->err, cause,
+		                 err_set(q->err, rc,
+		                         "Could not update the table's rows. " SQL_DETAILS_HIDDEN));
 	for (size_t i = 0; rc == 0 && insert->id_gaps && i < q->attempt.dag->n_stages; i++)
 		*insert->id_gaps |=
 			q->attempt.dag->stages[i].numbered && q->attempt.dag->stages[i].n_tasks > 1;

@@ -77,8 +77,9 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 	sql_audit_flush(s->server->audit);
 	size_t left = (size_t)TAIL_MIB << 20;
 	const char *current = sql_audit_path(s->server->audit);
-	autofree char *only =
-		sql_is_operator(s) ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
+	const bool all = sql_is_operator(s) ||
+	                 sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(AUDIT), NULL) == 0;
+	autofree char *only = all ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
 	VEC(struct tail) tails = { 0 };
 	struct tail t = { 0 };
 	do {

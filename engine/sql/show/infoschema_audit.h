@@ -1,4 +1,4 @@
-/* information_schema.audit_log: the end of this FE's audit log. Operators see every line, and others their own. */
+/* information_schema.audit_log: the end of this FE's audit log. Operators and auditors see every line, and others their own. */
 #ifndef ROOST_ENGINE_SQL_SHOW_INFOSCHEMA_AUDIT_H
 #define ROOST_ENGINE_SQL_SHOW_INFOSCHEMA_AUDIT_H
 

@@ -8,7 +8,7 @@
 /* A body may hold a salt, so the readers of its tables do not see it. */
 static int may_see(struct sql_session *s, const json_t *reference, struct err *err)
 {
-	if (sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err) == 0)
+	if (sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY_SEE_GRANTS, err) == 0)
 		return 0;
 	return sql_policy_may(s, reference, META_MAY(APPLY) | META_MAY(ALTER) | META_MAY(DROP),
 	                      err);

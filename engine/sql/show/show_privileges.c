@@ -141,12 +141,12 @@ static void add_root(struct sql_rows *rows)
 	sql_rows_add(rows, "GRANT ALL ON *.* TO 'root'@'%'");
 }
 
-/* Others' rights are for who may change them. */
+/* Others' rights are for who may change or audit them. */
 static int authorize_show(struct sql_session *s, const struct sql_show *q, struct err *err)
 {
 	if (!q->all && !q->role && (!q->name || strcmp(q->name, s->user) == 0))
 		return 0;
-	return sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
+	return sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY_SEE_GRANTS, err);
 }
 
 int sql_show_grants(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -203,7 +203,7 @@ int sql_show_grants_on(struct sql_session *s, const struct sql_show *q, struct s
 	_cleanup_json_ json_t *right =
 		json_pack("{s:s, s:s, s:[s]}", "db", db, "name", q->name, "may", "SELECT");
 	if (!(right && meta_may_pass_on(s->server->meta, &who, right)) &&
-	    sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err) < 0)
+	    sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY_SEE_GRANTS, err) < 0)
 		return err->code;
 	if (meta_is_external(db))
 		return err_set(err, SQL_ERR(1235),
@@ -211,7 +211,9 @@ int sql_show_grants_on(struct sql_session *s, const struct sql_show *q, struct s
 		               "sys.grants_to_users and sys.grants_to_roles");
 	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
 	meta_rdlock(m);
-	const struct meta_table *t = sql_show_find(s, q->db, q->name, err);
+	const struct meta_table *t = meta_table(m, db, q->name);
+	if (!t) /* the privilege above suffices to know of the table */
+		t = sql_show_find(s, q->db, q->name, err);
 	if (!t)
 		return err->code;
 	sql_rows_init(rows, "grantee,privilege_type,grantee_type,is_grantable");
@@ -246,11 +248,11 @@ static void add_sys_grant(struct meta *m, struct sql_rows *rows, const char *to,
 
 enum listing { USER_GRANTS, ROLE_GRANTS, ROLE_EDGES };
 
-/* Without the GRANT privilege, users see only their own. */
+/* Without GRANT or AUDIT, users see only their own. */
 static void list_accounts(struct sql_session *s, enum listing what, struct sql_rows *rows)
 {
 	struct meta *m = s->server->meta;
-	bool all = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), NULL) == 0;
+	bool all = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY_SEE_GRANTS, NULL) == 0;
 	size_t at = 0;
 	meta_rdlock(m);
 	for (const struct meta_account *a; (a = meta_next_account(m, &at));) {
@@ -290,7 +292,7 @@ int sql_show_users(struct sql_session *s, const struct sql_show *q, struct sql_r
                    struct err *err)
 {
 	size_t at = 0;
-	int rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
+	int rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY_SEE_GRANTS, err);
 	if (rc < 0)
 		return rc;
 	(void)q;
@@ -309,7 +311,7 @@ int sql_show_roles(struct sql_session *s, const struct sql_show *q, struct sql_r
                    struct err *err)
 {
 	size_t at = 0;
-	int rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
+	int rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY_SEE_GRANTS, err);
 	if (rc < 0)
 		return rc;
 	(void)q;

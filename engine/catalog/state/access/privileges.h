@@ -75,7 +75,8 @@ enum meta_on {
 	X(IMPERSONATE, "IMPERSONATE", META_ON(USER))                                           \
 	X(APPLY, "APPLY", META_ON_POLICIES)                                                    \
 	X(CREATE_ROW_POLICY, "CREATE ROW ACCESS POLICY", META_ON(DATABASE))                    \
-	X(CREATE_MASKING_POLICY, "CREATE MASKING POLICY", META_ON(DATABASE))
+	X(CREATE_MASKING_POLICY, "CREATE MASKING POLICY", META_ON(DATABASE))                   \
+	X(AUDIT, "AUDIT", META_ON(SYSTEM))
 
 enum meta_right {
 #define X(NAME, words, on) META_RIGHT_##NAME,
@@ -86,7 +87,9 @@ enum meta_right {
 #define META_MAY(NAME) (1ULL << META_RIGHT_##NAME)
 #define META_MAY_ALL UINT64_MAX
 /* GRANT ALL leaves these out, so that it means the same at every feature level. */
-#define META_MAY_SINCE_18 (META_MAY(CREATE_ROW_POLICY) | META_MAY(CREATE_MASKING_POLICY))
+#define META_MAY_SINCE_18 \
+	(META_MAY(CREATE_ROW_POLICY) | META_MAY(CREATE_MASKING_POLICY) | META_MAY(AUDIT))
+#define META_MAY_SEE_GRANTS (META_MAY(GRANT) | META_MAY(AUDIT))
 
 const char *meta_on_words(enum meta_on on);
 /* A table, a view or a materialized view. */
