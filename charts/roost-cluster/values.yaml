@@ -46,6 +46,8 @@ cluster:
   # TLS on every port. Without secretName, cert-manager issues the certificate: from issuerRef, or else from a new CA.
   # byOperator: the operator issues it instead.
   tls: {enabled: false, secretName: "", issuerRef: {}, byOperator: false, dnsNames: []}
+  # Lists of {name, secret}; the keys of a Secret are the properties. See docs/directory.md
+  directory: {integrations: [], groupProviders: []}
   # repository: as in a RoostBackup. restoreFrom: the snapshot that fills a new cluster.
   # Optional: continuous and retentionDays, as in a RoostScheduledBackup; restoreTime (a time, or latest) and restoreSource.
   backup: {repository: {}, schedule: "", keep: 7, restoreFrom: ""}

@@ -98,6 +98,7 @@ VARIANTS = {
         "load/connector_read": "a_scan_waits",
         "load/routine_load": "oauth_tokens msk_iam an_offline_partition each_message_is_loaded_once a_recreated_topic avro_values "
                              "nested_avro an_avro_boolean debezium_deletes the_halves_of a_batch_with_colliding",
+        "security/directory": r"an_open_session\w+\[(?!lea) a_leaver\w+\[(?!removed) an_outage\[down settings_from_files",
         "security/privileges": "the_table_of_grants",
         "security/query_port_tls": r"clients_connect\[(?!pem) what_cannot_serve",
         "security/secrets": "masking_neither views_follow comments_and_hints a_location_cannot a_new_address",

@@ -13,6 +13,10 @@ data:
     {{- if and (eq $role "fe") ($c.objectStorage).path }}
     {{- include "roost.objectStorageConf" $ | trim | nindent 4 }}
     {{- end }}
+    {{- if and (eq $role "fe") (or ($c.directory).integrations ($c.directory).groupProviders) }}
+    roost_security_dir = /etc/roost/security
+    authentication_chain = native{{ range $c.directory.integrations }},{{ .name }}{{ end }}
+    {{- end }}
     {{- (index $c $role).conf | nindent 4 }}
 {{- end }}
 {{- if ($c.serviceAccount).create }}
@@ -94,8 +98,17 @@ starRocks{{ title $role }}Spec:
   {{- if and (eq $role "fe") $c.timeZone }}
   - {name: TZ, value: {{ quote $c.timeZone }}}
   {{- end }}
-  {{- if and (eq $role "fe") ($c.objectStorage).credentialsSecret }}
-  secrets: [{name: {{ quote $c.objectStorage.credentialsSecret }}, mountPath: /etc/roost/s3}]
+  {{- if and (eq $role "fe") (or ($c.objectStorage).credentialsSecret ($c.directory).integrations ($c.directory).groupProviders) }}
+  secrets:
+  {{- with ($c.objectStorage).credentialsSecret }}
+  - {name: {{ quote . }}, mountPath: /etc/roost/s3}
+  {{- end }}
+  {{- range ($c.directory).integrations }}
+  - {name: {{ quote .secret }}, mountPath: /etc/roost/security/integrations/{{ .name }}}
+  {{- end }}
+  {{- range ($c.directory).groupProviders }}
+  - {name: {{ quote .secret }}, mountPath: /etc/roost/security/group-providers/{{ .name }}}
+  {{- end }}
   {{- end }}
   {{- if eq $role "cn" }}
   roostAutoscaling:

@@ -8,6 +8,7 @@ import pytest
 
 from engine_fixture import BUILD, REPO, Engine
 from issuer_fixture import Issuer
+from ldap_fixture import Directory, properties
 from query_tls import certificate
 
 SOURCES = REPO / "e2e/tests/drivers"
@@ -238,12 +239,29 @@ def test_a_client_without_the_old_method(engine):
         engine.sql("SET PASSWORD = ''", password=now)
 
 
-def test_connector_j_logs_in_with_a_token(tmp_path):
+@pytest.mark.parametrize("statement", ["CREATE USER ann IDENTIFIED WITH authentication_jwt",
+                                       "CREATE SECURITY INTEGRATION sso PROPERTIES ('type' = 'authentication_jwt')"], ids=["user", "chain"])
+def test_connector_j_logs_in_with_a_token(tmp_path, statement):
     with Issuer() as issuer, Engine(be=0, fe_conf=f"ssl_keystore_location = {certificate(tmp_path)}\njwt_jwks_url = {issuer.url}") as e:
-        e.sql("CREATE USER ann IDENTIFIED WITH authentication_jwt")
+        e.sql(statement)
+        e.sql("ADMIN SET FRONTEND CONFIG ('authentication_chain' = 'sso')")
         (tmp_path / "token").write_text(issuer.keys[0].token("ann"))
         url = f"jdbc:mysql://127.0.0.1:{e.query_port}/?user=ann&sslMode=REQUIRED&idTokenFile={tmp_path}/token"
         for plugin in "", "&defaultAuthenticationPlugin=authentication_openid_connect_client":
             said = run("connector-j", "java", "-XX:TieredStopAtLevel=1", "-cp",
                        f"{MADE}/java/classes:{MADE}/java/mysql-connector-j-26.10.0.jar", "Token", url + plugin)
             assert said["user"] == "'ann'@'%'"
+
+
+def test_drivers_log_in_with_a_directory_password(tmp_path):
+    with Directory(tmp_path) as directory, Engine(be=0, fe_conf=f"ssl_keystore_location = {tmp_path}\nauthentication_chain = corp") as e:
+        e.sql(f"CREATE SECURITY INTEGRATION corp PROPERTIES {properties(directory.integration())}")
+        password = directory.hire("ann")["password"]
+        for jar, options in [("mysql-connector-j-26.10.0", ""), ("mysql-connector-java-8.0.28", ""),
+                             ("mysql-connector-j-26.10.0", "&defaultAuthenticationPlugin=mysql_clear_password"),
+                             ("mariadb-java-client-4.0.0", f"&sslMode=verify-full&serverSslCert={tmp_path}/ca.crt")]:
+            url = f"jdbc:{jar.split('-')[0]}://127.0.0.1:{e.query_port}/?user=ann&password={password}{options}"
+            said = run(jar, "java", "-XX:TieredStopAtLevel=1", "-cp", f"{MADE}/java/classes:{MADE}/java/{jar}.jar", "Token", url)
+            assert said["user"] == "'ann'@'%'"
+        odbc = f"DRIVER={{MariaDB Unicode}};SERVER=127.0.0.1;PORT={e.query_port};UID=ann;PWD={password};SSLCA={tmp_path}/ca.crt"
+        assert "'ann'@'%'" in subprocess.check_output(["isql", "-v", "-b", "-k", odbc], input="SELECT current_user()\n", text=True)

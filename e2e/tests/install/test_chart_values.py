@@ -182,3 +182,15 @@ def test_replicas_are_spread_and_have_a_budget(program):
 def test_the_right_to_scale_deployments_can_be_withheld(value, granted):
     rules = one(rendered(f"--set=scaler.scaleDeployments={value}"), "ClusterRole", "roost-scaler")["rules"]
     assert any("deployments/scale" in rule["resources"] for rule in rules) == granted
+
+
+def test_directory_secrets_are_mounted_where_the_fe_reads_them():
+    directory = {"integrations": [{"name": "corp", "secret": "a"}, {"name": "sso", "secret": "b"}],
+                 "groupProviders": [{"name": "teams", "secret": "c"}]}
+    values = {"cluster": {"enabled": True, "directory": directory, "objectStorage": {"credentialsSecret": "s3"}}}
+    docs = rendered("-f", "-", stdin=yaml.safe_dump(values))
+    conf = dict(line.split(" = ") for line in one(docs, "ConfigMap", "fe-conf")["data"]["fe.conf"].strip().splitlines())
+    root, mounts = conf["roost_security_dir"], one(docs, "StarRocksCluster", "")["spec"]["starRocksFeSpec"]["secrets"]
+    assert conf["authentication_chain"] == "native,corp,sso"
+    assert {m["name"]: m["mountPath"] for m in mounts} == {"s3": "/etc/roost/s3", "a": f"{root}/integrations/corp",
+                                                           "b": f"{root}/integrations/sso", "c": f"{root}/group-providers/teams"}

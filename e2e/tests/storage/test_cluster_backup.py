@@ -10,7 +10,8 @@ from faults_fixture import KINDS, Faulty
 STATE = ["SHOW DATABASES", "SHOW GRANTS FOR ann", "SHOW GRANTS FOR ROLE readers", "SHOW CREATE MATERIALIZED VIEW d.m", "SHOW CATALOGS",
          "SHOW RESOURCE GROUPS ALL", "SELECT @@global.query_timeout", "SELECT * FROM d.m", "SELECT * FROM other.v",
          *(f"SELECT count(*), sum(k), max(s) FROM d.{name}" for name in KINDS), *(f"SHOW CREATE TABLE d.{name}" for name in KINDS),
-         "SELECT * FROM d.keyed ORDER BY k"]
+         "SELECT * FROM d.keyed ORDER BY k", "SHOW LOCKED USERS", "SHOW CREATE SECURITY INTEGRATION sso"]
+INTEGRATION = "CREATE SECURITY INTEGRATION {} PROPERTIES ('type' = 'authentication_jwt', 'jwks_url' = 'keys.json')"
 REPOSITORY = "CREATE REPOSITORY r WITH BROKER ON LOCATION 's3://roost/saved'"
 
 
@@ -42,6 +43,7 @@ def engine(tmp_path_factory):
                 "UPDATE d.keyed SET n = 9 WHERE k = 3", "CREATE VIEW other.v AS SELECT max(k) FROM d.local", "CREATE ROLE readers",
                 "CREATE USER ann IDENTIFIED BY 'plum'", "GRANT SELECT ON d.keyed TO ROLE readers", "GRANT readers TO ann",
                 "GRANT CREATE MATERIALIZED VIEW ON DATABASE d TO ann", "GRANT REPOSITORY ON SYSTEM TO ann",
+                INTEGRATION.format("sso"), INTEGRATION.format("in_both"), "CREATE USER gone", "ALTER USER gone ACCOUNT LOCK",
                 "CREATE RESOURCE GROUP g TO (user = 'bob') WITH ('cpu_weight' = '1', 'mem_limit' = '50%')",
                 "CREATE EXTERNAL CATALOG l PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
                 "'warehouse' = 's3://roost/l')"):
@@ -59,6 +61,7 @@ def test_a_second_snapshot_is_small_and_restores_everything(engine):
     assert 0 < uploaded < sum(stored(engine).values()) - first < 0.05 * first
     engine.sql("DROP SNAPSHOT first ON r")
     with cluster(engine.buckets) as new:
+        new.sql(INTEGRATION.format("in_both"))
         for statement in REPOSITORY, "CREATE USER carl", *["RESTORE CLUSTER SNAPSHOT second FROM r"] * 2, "DROP REPOSITORY r":
             new.sql(statement)
         for _ in range(2):

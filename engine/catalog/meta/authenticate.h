@@ -8,11 +8,20 @@
 
 #include "engine/catalog/state/access/login.h"
 
-/* As meta_login(), or -EBUSY if the signing keys are unavailable. The name may be "" if the credential is a token.
+struct meta_credentials {
+	const char *name; /* may be "" if the secret is a token */
+	const char *secret, *address;
+	bool secure;  /* it came by TLS, or from localhost */
+	bool patient; /* the caller has a thread of its own */
+};
+
+/* As meta_login(), or -EBUSY if the signing keys or the directory are unavailable.
  * *ret_groups is the caller's, and stays NULL for a password. */
-int meta_authenticate(struct meta *m, const char *name, const char *credential, const char *address,
-                      char out[META_USER_MAX], json_t **ret_groups, struct err *err);
+int meta_authenticate(struct meta *m, const struct meta_credentials *c, char out[META_USER_MAX],
+                      json_t **ret_groups, struct err *err);
 bool meta_uses_jwt(struct meta *m, const char *user);
+/* By JWT or through a security integration. */
+bool meta_is_external_user(struct meta *m, const char *user);
 /* -EACCES or -EBUSY; the reason goes to the FE's log, not to the client. patient: as in jwks.h. */
 int meta_authenticate_jwt(struct meta *m, const char *user, struct str token, const char *address,
                           bool patient, json_t **ret_groups, struct err *err);

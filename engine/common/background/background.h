@@ -30,6 +30,7 @@
 	X(CONTINUOUS_BACKUP, "continuous_backup") \
 	X(STATISTICS, "statistics")               \
 	X(AUDIT_LOG, "audit_log")                 \
+	X(DIRECTORY, "directory_refresh")         \
 	X(KEYS, "key_rotation")
 
 enum background_type {

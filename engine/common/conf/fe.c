@@ -197,6 +197,8 @@ static void read_texts(struct conf_fe *c)
 		                    conf_str(c->raw, "jwt_required_issuer", NULL),
 		                    conf_str(c->raw, "jwt_required_audience", NULL),
 		                    conf_str(c->raw, "roost_jwt_groups_field", NULL) };
+	c->authentication_chain = conf_str(c->raw, "authentication_chain", "native");
+	c->security_dir = conf_str(c->raw, "roost_security_dir", NULL);
 	c->key_file = conf_str(c->raw, "roost_catalog_key_file", getenv("ROOST_CATALOG_KEY_FILE"));
 	c->tls_authorities = conf_str(c->raw, "roost_client_ca_file", NULL);
 	c->tls_location = conf_str(c->raw, "ssl_keystore_location", c->tls.dir);

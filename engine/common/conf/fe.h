@@ -56,6 +56,7 @@ struct conf_fe {
 		const char *jwks_url, *principal_field, *issuer, *audience,
 			*groups_field; /* may be NULL */
 	} jwt;
+	const char *authentication_chain, *security_dir;
 	char *dir; /* of fe.conf */
 	const char *tls_location, *tls_password,
 		*tls_authorities; /* NULL: no TLS on the query_port */

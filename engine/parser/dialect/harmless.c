@@ -22,6 +22,8 @@ static const char patterns[] =
 	"kafka_partitions kafka_offsets property.kafka_default_offsets property.group.id "
 	"property.security.protocol property.sasl.mechanism "
 	/* Accounts from a directory */
+	"authentication_chain required_issuer required_audience groups_field *_attr *_root_dn "
+	"ldap_group_dn ldap_group_filter ldap_cache_max_stale_time *_trust_store_path "
 	"group_provider permitted_groups principal_field *_base_dn *_server_host *_server_port";
 
 static bool may_hold_login(struct str value)

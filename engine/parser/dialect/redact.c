@@ -26,9 +26,9 @@ struct scan {
 
 static const char *const parts[] = { "secret",  "password", "passwd",
 	                             "oauth2.", "jaas",     "authorization" };
-static const char *const endings[] = { "key",         "key_id",      "key-id",
-	                               "key.pem",     "token",       "credential",
-	                               "credentials", "external_id", "user.info" };
+static const char *const endings[] = { "key",       "key_id",     "key-id",      "key.pem",
+	                               "token",     "credential", "credentials", "external_id",
+	                               "user.info", "root_pwd",   "store_pwd" };
 
 /* The words before a list of properties. */
 static const char *const openers[] = { "properties", "files", "kafka", "broker", "set" };

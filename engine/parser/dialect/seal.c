@@ -191,6 +191,10 @@ static bool is_address(const char *name)
 		                               "servers",
 		                               "enable_ssl",
 		                               "security.protocol",
+		                               "server_host",
+		                               "server_port",
+		                               "conn_allow_insecure",
+		                               "trust_store_path",
 		                               NULL };
 	return ends_in_any(name, endings);
 }

@@ -1,6 +1,7 @@
 #include "engine/parser/grammar/privileges.h"
 
 #include "engine/catalog/state/access/privileges.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/base/mem.h"
 
 void sql_rights_free(struct sql_rights *r)
@@ -81,6 +82,16 @@ static int parse_names(struct sql_parser *p, bool users, sql_names *ret)
 }
 
 /* == users =================================================================================================== */
+static int parse_integration(struct sql_parser *p, struct sql_rights *r, const char *method)
+{
+	if (strcasecmp(method, META_INTEGRATION_LDAP) == 0 || sql_at(p, "BY") || sql_at(p, "AS"))
+		return sql_not_built(p, "Authentication other than by password, certificate, JWT "
+		                        "or the name of a security integration");
+	r->hashed = true;
+	r->password = xasprintf(META_BY_INTEGRATION "%s", method);
+	return 0;
+}
+
 /* BY 'text' | BY PASSWORD 'hash' | WITH method [BY 'text' | AS 'hash'] */
 static int parse_identified(struct sql_parser *p, struct sql_rights *r)
 {
@@ -105,8 +116,7 @@ static int parse_identified(struct sql_parser *p, struct sql_rights *r)
 		}
 		if (strcasecmp(method, "mysql_native_password") != 0 &&
 		    strcasecmp(method, "caching_sha2_password") != 0)
-			return sql_not_built(
-				p, "Authentication other than by password, certificate or JWT");
+			return parse_integration(p, r, method);
 		r->hashed = sql_accept(p, "AS");
 		if (!r->hashed && !sql_at(p, "BY")) {
 			r->password = xstrdup("");
@@ -142,6 +152,10 @@ static int parse_account(struct sql_parser *p, struct sql_rights *r)
 	if (r->does != SQL_CREATE_USER && r->does != SQL_ALTER_USER)
 		return 0;
 	(void)parse_identified(p, r);
+	r->lock = sql_accept(p, "ACCOUNT LOCK");
+	r->unlock = !r->lock && sql_accept(p, "ACCOUNT UNLOCK");
+	if (r->lock && r->does == SQL_CREATE_USER)
+		return sql_not_built(p, "ACCOUNT LOCK in CREATE USER (use ALTER USER)");
 	if (sql_at(p, "PROPERTIES") || sql_at(p, "SET"))
 		return sql_not_built(p, "properties of a user");
 	if (sql_accept(p, "DEFAULT ROLE"))
@@ -330,7 +344,7 @@ static int add_words(struct sql_parser *p, struct sql_rights *r, bool option)
 	return p->rc;
 }
 
-/* An external group is a role that logins by JWT grant and revoke. */
+/* An external group is a role that tokens and directories grant and revoke. */
 static int parse_group(struct sql_parser *p, struct sql_rights *r)
 {
 	autofree char *name = NULL;

@@ -32,6 +32,7 @@ struct sql_rights {
 	enum sql_roles which;
 	char *password; /* NULL: none was said */
 	bool hashed;
+	bool lock, unlock; /* ACCOUNT LOCK, ACCOUNT UNLOCK */
 	char *comment;
 	json_t *rights; /* as grant's of catalog/state/command.h; a table without db is in the session's */
 };

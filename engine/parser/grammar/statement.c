@@ -6,6 +6,7 @@
 #include "engine/parser/grammar/reorganize.h"
 #include "engine/parser/grammar/function.h"
 #include "engine/parser/grammar/policy.h"
+#include "engine/parser/grammar/integration.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -391,8 +392,8 @@ static int parse_one(struct sql_parser *p, const char *db, struct sql_statement 
 	if (parse_no_effect(p, st) || sql_parse_policy(p, st) || sql_parse_reorganize(p, st) ||
 	    sql_parse_workload(p, st) || sql_parse_catalog(p, st) || sql_parse_task(p, st) ||
 	    sql_parse_backup(p, st) || sql_parse_files(p, st) || sql_parse_prepared(p, st) ||
-	    sql_parse_volume(p, st) || sql_parse_load_job(p, st) || sql_parse_function(p, st) ||
-	    sql_parse_blacklist(p, st))
+	    sql_parse_volume(p, st) || sql_parse_integration(p, st) || sql_parse_load_job(p, st) ||
+	    sql_parse_function(p, st) || sql_parse_blacklist(p, st))
 		return p->rc;
 	if (sql_at_all(p, "CANCEL REFRESH MATERIALIZED")) {
 		sql_advance(p);

@@ -52,6 +52,7 @@
 	X(RESTORE, restore)                   \
 	X(DESCRIBE_FILES, describe_files)     \
 	X(VOLUME, volume)                     \
+	X(INTEGRATION, integration)           \
 	X(SET_CONFIG, set_config)             \
 	X(LOAD_JOB, load_job)                 \
 	X(SUBMIT, submit)                     \

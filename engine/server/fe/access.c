@@ -1,6 +1,8 @@
 /* Passes fe.conf's settings for logins to the catalog. */
 #include "engine/catalog/meta/jwt.h"
 #include "engine/server/fe/fe.h"
+#include "engine/catalog/meta/integration.h"
+#include "engine/sql/admin/integration_files.h"
 
 void fe_configure_access(const struct fe *fe)
 {
@@ -10,4 +12,6 @@ void fe_configure_access(const struct fe *fe)
 	                             c->issuer, "required_audience", c->audience, "groups_field",
 	                             c->groups_field),
 	                   fe->conf.dir);
+	meta_chain_configure(fe->conf.authentication_chain);
+	sql_integration_files_configure(fe->conf.security_dir);
 }

@@ -24,6 +24,7 @@ struct fe {
 	struct sql_server sql;
 	struct sql_maintenance *maintenance;
 	struct sql_reseal *reseal;
+	struct sql_leavers *leavers;
 	struct sql_refresher *refresher;
 	struct sql_continuous *continuous;
 	struct sql_tasks *tasks;

@@ -38,6 +38,7 @@
 #include "engine/sql/jobs/reseal.h"
 #include "engine/server/flight/flight.h"
 #include "engine/sql/show/infoschema_nodes.h"
+#include "engine/sql/admin/leavers.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -328,6 +329,8 @@ int fe_start(struct fe *fe, struct err *err)
 		rc = start_stats(fe, err);
 	if (rc == 0)
 		rc = start_sql(fe, err);
+	if (rc == 0)
+		fe->leavers = sql_leavers_start(&fe->sql);
 	return rc == 0 ? fe_start_http(fe, err) : rc;
 }
 
@@ -354,6 +357,7 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	if (fe->front) /* its statements use the wire's */
 		front_end_statements(fe->front, grace_ms < FE_STOP_MS ? grace_ms : FE_STOP_MS);
 	const struct deadline by = deadline_in(grace_ms);
+	sql_leavers_stop(fe->leavers);
 	flight_stop(fe->flight, grace_ms);
 	size_t killed = fe->wire ? wire_stop(fe->wire, deadline_left_ms(by)) : 0;
 	if (killed)

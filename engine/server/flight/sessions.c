@@ -6,6 +6,7 @@
 #include "engine/server/flight/flight_priv.h"
 #include "engine/server/mysql/tls.h"
 #include "engine/sql/session/audit.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/base/fd.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
@@ -54,9 +55,10 @@ static int authenticate(struct flight_request *r, char user[META_USER_MAX], json
 	meta_login_user(server->meta, name, c->address, user);
 	bool certified = sql_server_password(server, user, hash) &&
 	                 strcmp(hash, META_BY_CERTIFICATE) == 0 && wire_tls_proves(&c->io, name);
-	int rc = certified    ? 0
-	         : credential ? meta_authenticate(server->meta, name, credential, c->address, user,
-	                                          ret_groups, r->err)
+	const struct meta_credentials given = { name, credential, c->address,
+		                                c->io.ssl || http_is_localhost(c->address), false };
+	int rc = certified    ? meta_check_unlocked(server->meta, user, r->err)
+	         : credential ? meta_authenticate(server->meta, &given, user, ret_groups, r->err)
 	                      : err_set(r->err, -EACCES,
 	                                "Access denied: send a user name and password, or a JWT");
 	if (rc < 0)

@@ -13,6 +13,7 @@
 #include "engine/catalog/state/meta.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/catalog/state/access/login.h"
+#include "engine/catalog/meta/authenticate.h"
 #include "lib/net/http_proxy.h"
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"
@@ -122,8 +123,10 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **r
 int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
                        struct err *err);
 /* meta_authenticate(), with a line in the audit log for a refusal. */
-int front_authenticate(struct front *f, const char *name, const char *password, const char *peer,
-                       char out[META_USER_MAX], json_t **ret_groups, struct err *err);
+int front_authenticate(struct front *f, const struct meta_credentials *c, char out[META_USER_MAX],
+                       json_t **ret_groups, struct err *err);
+/* Rejects a request with a directory password that came, or would go to the leader, in clear text. True: answered. */
+bool front_rejects_relay(struct front *f, struct http_req *r);
 /* Adds WWW-Authenticate. The web UI has its own login page, and gets a scheme for which browsers open no dialog. */
 void front_challenge(struct http_req *r);
 /* session.c */

@@ -8,9 +8,13 @@
 #include "engine/sql/session/offline.h"
 #include "engine/common/sqlerr.h"
 #include "engine/catalog/meta/authenticate.h"
+#include "engine/catalog/meta/chain.h"
+#include "engine/catalog/meta/jwt.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
+#include "lib/net/address.h"
 #include "lib/net/http_login.h"
+#include "lib/net/node_tls.h"
 
 char *front_token(const struct front *f)
 {
@@ -29,27 +33,48 @@ bool front_has_token(const struct front *f, const struct http_req *r)
 	return has;
 }
 
-int front_authenticate(struct front *f, const char *name, const char *password, const char *peer,
-                       char out[META_USER_MAX], json_t **ret_groups, struct err *err)
+int front_authenticate(struct front *f, const struct meta_credentials *c, char out[META_USER_MAX],
+                       json_t **ret_groups, struct err *err)
 {
-	int rc = meta_authenticate(f->config.meta, name, password, peer, out, ret_groups, err);
+	int rc = meta_authenticate(f->config.meta, c, out, ret_groups, err);
 	if (rc < 0 && f->config.audit)
-		f->config.audit(f->config.arg, name, peer, "", "(login)", SQL_ERR(1045));
+		f->config.audit(f->config.arg, c->name, c->address, "", "(login)", SQL_ERR(1045));
 	return rc;
 }
 
-static int log_in(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
-                  struct err *err)
+bool front_rejects_relay(struct front *f, struct http_req *r)
+{
+	autofree char *name = NULL;
+	char *password = NULL;
+	if ((http_req_tls(r) && http_node_tls()) || http_is_localhost(http_req_peer(r)) ||
+	    !http_req_basic(r, &name, &password))
+		return false;
+	_cleanup_json_ json_t *token = meta_jwt_peek(str_of(password));
+	mem_free_secret(password);
+	if (token || meta_chain_method(f->config.meta, name, false) != META_CHAIN_INSECURE)
+		return false;
+	if (f->config.audit)
+		f->config.audit(f->config.arg, name, http_req_peer(r), "", "(login)",
+		                SQL_ERR(1045));
+	front_challenge(r);
+	http_answer_error(r, 401, META_CHAIN_NEEDS_TLS);
+	return true;
+}
+
+static int log_in(struct front *f, struct http_req *r, bool encrypted, char **ret_user,
+                  json_t **ret_groups, struct err *err)
 {
 	char *password = NULL, user[META_USER_MAX];
 	autofree char *name = NULL;
 	if (cluster_check_current(f->config.cluster, err) < 0)
 		return 503;
 	_cleanup_json_ json_t *groups = NULL;
+	const bool present = http_req_login(r, &name, &password);
+	const struct meta_credentials given = { name, password, http_req_peer(r),
+		                                encrypted || http_is_localhost(http_req_peer(r)),
+		                                false };
 	int rc =
-		http_req_login(r, &name, &password)
-			? front_authenticate(f, name, password, http_req_peer(r), user, &groups,
-	                                     err)
+		present ? front_authenticate(f, &given, user, &groups, err)
 			: err_set(err, -EACCES, "Access denied: HTTP Basic credentials are needed");
 	mem_free_secret(password);
 	if (rc == 0) {
@@ -70,18 +95,19 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **r
                 struct err *err)
 {
 	if (!meta_unfit(f->config.meta))
-		return log_in(f, r, ret_user, ret_groups, err);
+		return log_in(f, r, http_req_tls(r), ret_user, ret_groups, err);
 	(void)err_set(err, -EAGAIN, "This FE lags behind the leader; connect to another FE");
 	return 503;
 }
 
-/* A lagging FE still routes loads, which the leader authorizes again. */
+/* A lagging FE still routes loads, which the leader authorizes again. Their passwords also travel to a worker. */
 int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
                        struct err *err)
 {
 	return sql_check_online(f->config.meta, NULL, err) < 0
 	               ? 503
-	               : log_in(f, r, ret_user, ret_groups, err);
+	               : log_in(f, r, http_req_tls(r) && http_node_tls(), ret_user, ret_groups,
+	                        err);
 }
 
 void front_challenge(struct http_req *r)

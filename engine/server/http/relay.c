@@ -106,6 +106,8 @@ void front_at_leader(void *arg, struct http_req *r)
 		s->handler(f, r);
 		return;
 	}
+	if (front_rejects_relay(f, r))
+		return;
 	struct relayed *x = xcalloc(1, sizeof(*x));
 	*x = (struct relayed){
 		f, r, url_of(r, leader.host, s->rpc ? leader.rpc_port : leader.http_port)

@@ -11,6 +11,7 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
+#include "lib/net/address.h"
 #include "lib/base/stack.h"
 
 static void refuse(struct http_req *r, int status, const char *code, bool retryable,
@@ -75,8 +76,11 @@ static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
                          char user[META_USER_MAX], json_t **ret_groups)
 {
 	struct err err = ERR_INIT;
-	if (front_authenticate(f, text(j, "user"), text(j, "password"), text(j, "peer"), user,
-	                       ret_groups, &err) >= 0)
+	const bool secure = (data_get_bool(j, "tls", false) && http_req_tls(r)) ||
+	                    http_is_localhost(text(j, "peer"));
+	const struct meta_credentials given = { text(j, "user"), text(j, "password"),
+		                                text(j, "peer"), secure, false };
+	if (front_authenticate(f, &given, user, ret_groups, &err) >= 0)
 		return true;
 	if (err.code == -EBUSY)
 		refuse(r, 503, RPC_E_INTERNAL, true, err.msg);

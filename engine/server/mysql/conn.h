@@ -38,6 +38,7 @@ struct wire_conn {
 	struct deadline idle_until; /* wait_timeout */
 
 	char scramble[WIRE_SCRAMBLE_LEN + 1];
+	bool opened_clear;           /* its hello named mysql_clear_password */
 	bool only_sha2;              /* it has no mysql_native_password */
 	struct sql_session *session; /* NULL before the login */
 	VEC(struct wire_stmt *) stmts;

@@ -1,4 +1,4 @@
-/* From a user's name to a session: both methods of proving a password, a certificate and a JWT. */
+/* From a user's name to a session: both methods of proving a password, a certificate, a JWT and the authentication chain. */
 #include <errno.h>
 #include <sys/socket.h>
 
@@ -9,6 +9,8 @@
 #include "engine/server/mysql/sha2.h"
 #include "engine/server/mysql/tls.h"
 #include "engine/catalog/meta/authenticate.h"
+#include "engine/catalog/meta/chain.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 #include "lib/net/address.h"
 
@@ -70,6 +72,10 @@ static int enter(struct wire_conn *c, const char *name, bool good, bool password
 		return err_set(err, SQL_ERR(1045),
 		               "Access denied for user '%s'@'%s' (using password: %s)", name,
 		               address, password ? "YES" : "NO");
+	if (meta_check_unlocked(c->server->meta, c->user, err) < 0) {
+		sql_audit_refused(c->server, name, c->peer);
+		return err->code;
+	}
 	_cleanup_(sql_session_freep) struct sql_session *session = NULL;
 	int rc = sql_session_new(c->server, c->id, c->user, c->peer, &session, err);
 	if (rc < 0)
@@ -172,6 +178,50 @@ static int login_jwt(struct wire_conn *c, const char *user, struct str response,
 	return 0;
 }
 
+/* Under TLS, caching_sha2_password yields the password too, and clients need no option to allow it. */
+static int ask_secret(struct wire_conn *c, enum meta_chain_method method, struct deadline by,
+                      char **ret, struct err *err)
+{
+	const bool token = method == META_CHAIN_TOKEN && !c->opened_clear;
+	const bool sha2 = !token && c->io.ssl && !c->opened_clear;
+	struct str answer = STR_LIT("");
+	int rc = ask(c,
+	             token  ? "authentication_openid_connect_client"
+	             : sha2 ? WIRE_SHA2
+	                    : "mysql_clear_password",
+	             by, &answer, err);
+	if (rc < 0)
+		return rc;
+	if (sha2 && answer.len == WIRE_SHA2_LEN)
+		return ask_password(c, by, ret, err);
+	*ret = str_dup(token ? token_in(answer) : answer);
+	return 0;
+}
+
+static int login_chain(struct wire_conn *c, struct meta_credentials *given,
+                       enum meta_chain_method method, struct str response, struct deadline by,
+                       struct err *err)
+{
+	_cleanup_json_ json_t *groups = NULL;
+	char *secret = NULL;
+	/* Without TLS the client is not even asked for its password. */
+	if (token_in(response).len || method == META_CHAIN_INSECURE)
+		secret = str_dup(token_in(response));
+	else if (ask_secret(c, method, by, &secret, err) < 0)
+		return err->code;
+	given->secret = secret;
+	const int rc = meta_chain_login(c->server->meta, given, c->user, &groups, err);
+	mem_free_secret(secret);
+	if (rc < 0) {
+		sql_audit_refused(c->server, given->name, c->peer);
+		return err->code = SQL_ERR(rc == -EAGAIN ? 1129 : rc == -EBUSY ? 1105 : 1045);
+	}
+	if (enter(c, given->name, true, false, err) < 0)
+		return err->code;
+	sql_session_set_groups(c->session, groups);
+	return 0;
+}
+
 int wire_login(struct wire_conn *c, const char *user, struct str response, bool asked,
                struct deadline by, struct err *err)
 {
@@ -183,10 +233,17 @@ int wire_login(struct wire_conn *c, const char *user, struct str response, bool 
 			err, SQL_ERR(5205),
 			"Connections using insecure transport are prohibited: connect with TLS");
 	}
+	struct meta_credentials given = { user, NULL, address,
+		                          c->io.ssl || http_is_localhost(address), true };
+	const enum meta_chain_method method =
+		meta_chain_method(c->server->meta, user, given.secure);
+	if (method != META_CHAIN_NONE)
+		return login_chain(c, &given, method, response, by, err);
 	meta_login_user(c->server->meta, user, address, c->user);
 	bool known = sql_server_password(c->server, c->user, hash);
 	if (str_starts(str_of(hash), META_BY_JWT))
 		return login_jwt(c, user, response, by, err);
+	known &= !str_starts(str_of(hash), META_BY_INTEGRATION);
 	if (strcmp(hash, META_BY_CERTIFICATE) == 0) {
 		if (wire_tls_proves(&c->io, user))
 			return enter(c, user, true, false, err);

@@ -6,6 +6,7 @@
 #include "engine/catalog/state/snapshot/transfer.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/cluster/backup/points.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 
 /* RFC 3339. The zone is required, because a wrong guess would restore another hour. */
@@ -54,7 +55,7 @@ int sql_restored_check(struct meta *m, const json_t *snapshot, struct err *err)
 		return err->code;
 	DATA_EACH(entry, data_get(snapshot, "catalog")) {
 		if (!data_is(entry, "k", "definition") || data_is(entry, "kind", META_VOLUME) ||
-		    data_is(entry, "kind", META_ANCESTOR))
+		    data_is(entry, "kind", META_ANCESTOR) || meta_controls_logins(entry))
 			continue;
 		const char *kind = data_text(entry, "kind"), *key = data_text(entry, "name"),
 			   *name = data_get_str(entry, "is.name");

@@ -6,6 +6,8 @@
 #include "engine/catalog/meta/jwt.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/policies.h"
+#include "engine/catalog/meta/accounts.h"
+#include "engine/catalog/meta/integration.h"
 #include "lib/data/json.h"
 
 static const char *hash_of(const struct sql_rights *r, char out[SQL_PASSWORD_HASH_MAX])
@@ -35,6 +37,11 @@ static bool names_jwt(const struct sql_rights *r)
 	return r->hashed && str_starts(str_of(r->password), META_BY_JWT);
 }
 
+static bool names_integration(const struct sql_rights *r)
+{
+	return r->hashed && str_starts(str_of(r->password), META_BY_INTEGRATION);
+}
+
 /* Who may grant in general may do all of this; others pass on what they got WITH GRANT OPTION, and change their own password. */
 static int check_privileges(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
@@ -48,7 +55,9 @@ static int check_privileges(struct sql_session *s, const struct sql_rights *r, s
 		return sql_may(s, META_ON_USER, NULL, r->names.v[0], META_MAY(IMPERSONATE), err);
 	int rc = check_root(s, r, err);
 	/* A password would outlive the account at the issuer, and an issuer's URL makes the FE send requests. */
-	own &= !r->password || !(names_jwt(r) || meta_uses_jwt(s->server->meta, s->user));
+	own &= !r->password || !(names_jwt(r) || names_integration(r) ||
+	                         meta_is_external_user(s->server->meta, s->user));
+	own &= !r->lock && !r->unlock;
 	if (rc < 0 || (r->does == SQL_DEFAULT_ROLE && own) ||
 	    (r->does == SQL_ALTER_USER && own && r->which == SQL_ROLES_DEFAULT))
 		return rc;
@@ -75,6 +84,23 @@ static int check_jwt(struct sql_session *s, const struct sql_rights *r, struct e
 	               : 0;
 }
 
+static int check_integration(struct sql_session *s, const char *user, const char *name,
+                             struct err *err)
+{
+	_cleanup_json_ json_t *d = meta_definition(s->server->meta, META_INTEGRATION, str_of(name));
+	autofree char *account = meta_integration_user(str_of(user));
+	if (!d)
+		return err_set(err, SQL_ERR(1235),
+		               "Authentication method '%.100s' is not supported, and no security "
+		               "integration has that name",
+		               name);
+	return str_eqs(str_of(account), user)
+	               ? 0
+	               : err_set(err, SQL_ERR(1396),
+	                         "A user of a security integration must have a name in lower case, "
+	                         "other than root, and no host");
+}
+
 static int check_logins(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	int rc = 0;
@@ -87,6 +113,9 @@ static int check_logins(struct sql_session *s, const struct sql_rights *r, struc
 			rc = err_set(err, SQL_ERR(1396),
 			             "User root cannot be restricted to a host, and must use "
 			             "password authentication");
+		else if (names_integration(r))
+			rc = check_integration(s, user, r->password + strlen(META_BY_INTEGRATION),
+			                       err);
 		else if (names_jwt(r))
 			rc = check_jwt(s, r, err);
 		else if (!r->hashed)
@@ -172,12 +201,33 @@ static int default_roles(struct sql_session *s, const struct sql_rights *r, stru
 	return rc;
 }
 
+static int lock_users(struct sql_session *s, const struct sql_rights *r, struct err *err)
+{
+	char hash[SQL_PASSWORD_HASH_MAX];
+	if (!meta_level_reached(s->server->meta, META_LEVEL_18))
+		return err_set(err, SQL_ERR(1235),
+		               "Cannot lock accounts until the upgrade to format 18 is complete");
+	for (size_t i = 0; i < r->names.n; i++) {
+		const char *user = r->names.v[i];
+		if (r->lock && strcmp(user, "root") == 0)
+			return err_set(err, SQL_ERR(1396), "User root cannot be locked");
+		if (!r->exists && !sql_server_password(s->server, user, hash))
+			return err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
+			               META_USER_ARG(user));
+	}
+	for (size_t i = 0; i < r->names.n; i++)
+		if (sql_server_password(s->server, r->names.v[i], hash) &&
+		    meta_account_lock(s->server->meta, r->names.v[i], r->lock, err) < 0)
+			return err->code;
+	return 0;
+}
+
 static int alter_users(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	char hash[SQL_PASSWORD_HASH_MAX], there[SQL_PASSWORD_HASH_MAX];
-	int rc = 0;
+	int rc = r->lock || r->unlock ? lock_users(s, r, err) : 0;
 	if (r->exists && !sql_server_password(s->server, r->names.v[0], there))
-		return 0;
+		return rc;
 	for (size_t i = 0; rc == 0 && r->password && i < r->names.n; i++)
 		rc = sql_session_submit(
 			s, META_SET_PASSWORD,
@@ -291,6 +341,8 @@ static int execute_as(struct sql_session *s, const struct sql_rights *r, struct 
 	if (!sql_server_password(s->server, r->names.v[0], hash))
 		return err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
 		               META_USER_ARG(r->names.v[0]));
+	if (meta_check_unlocked(s->server->meta, r->names.v[0], err) < 0)
+		return err->code;
 	if (!*s->impersonator) {
 		memcpy(s->impersonator, s->user, sizeof(s->impersonator));
 		s->impersonator_made = s->made;

@@ -11,6 +11,7 @@
 #include "engine/common/background/pool.h"
 #include "engine/sql/jobs/task_runs.h"
 #include "engine/sql/session/retry.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 
 enum { POLL_MS = 20, RESCAN_MS = 1000, SHOWN_AFTER = 5 };
@@ -50,6 +51,16 @@ static bool is_cancelled(struct sql_sink *sink)
 		meta_definition(m, SQL_TASK, str_of(data_text(r->task, "name")));
 	return r->all->group.stop || !meta_leads(m) ||
 	       !json_equal(data_get(now, "id"), data_get(r->task, "id"));
+}
+
+static int check_owner(const struct run *r, struct err *err)
+{
+	return meta_check_unlocked(r->all->server.meta, data_text(r->is, "user"), err);
+}
+
+static bool is_interrupted(struct sql_sink *sink)
+{
+	return is_cancelled(sink) || check_owner((struct run *)sink, &(struct err)ERR_INIT) < 0;
 }
 
 static int count_rows(struct sql_sink *sink, uint64_t rows, const char *info, struct err *err)
@@ -142,6 +153,8 @@ static int run_step(struct run *r, struct sql_session *s, size_t step, struct er
 			err);
 		if (rc == 0)
 			break;
+		if (check_owner(r, err) < 0)
+			return err->code;
 		if (!sql_retry_again(&retry, cause_of(r, rc, err)) || is_cancelled(&r->sink))
 			return rc;
 		background_report(BACKGROUND_TASK, err, "%s", data_text(r->task, "name"));
@@ -256,7 +269,7 @@ static void start(struct sql_tasks *t, size_t idle)
 	DATA_EACH(d, waiting) {
 		while (r->task)
 			r++;
-		*r = (struct run){ { .ok = count_rows, .cancelled = is_cancelled },
+		*r = (struct run){ { .ok = count_rows, .cancelled = is_interrupted },
 			           t,
 			           json_incref(d),
 			           data_get(d, "is"),

@@ -16,7 +16,7 @@ struct meta_who sql_who(const struct sql_session *s)
 json_t *sql_stored_roles(const struct sql_session *s)
 {
 	const struct meta_who me = sql_who(s);
-	if (!s->groups && !(me.client && meta_uses_jwt(s->server->meta, s->user)))
+	if (!s->groups && !(me.client && meta_is_external_user(s->server->meta, s->user)))
 		return json_deep_copy(s->roles);
 	meta_rdlock(s->server->meta);
 	json_t *active = meta_roles_of(s->server->meta, &me, true);
@@ -275,8 +275,8 @@ static int may_set(struct sql_session *s, const struct sql_statement *st, struct
 		if (other && strcmp(a->name, "root") == 0)
 			rc = err_set(err, SQL_ERR(5203),
 			             "Access denied; only root can change the user root");
-		else if (other ||
-		         (a->kind == SQL_SET_PASSWORD && meta_uses_jwt(s->server->meta, s->user)))
+		else if (other || (a->kind == SQL_SET_PASSWORD &&
+		                   meta_is_external_user(s->server->meta, s->user)))
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
 		else if (a->kind == SQL_SET_VARIABLE && a->scope == SQL_SCOPE_GLOBAL)
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(OPERATE), err);

@@ -133,6 +133,15 @@ bool sql_connections_kill(struct sql_connections *c, uint32_t id, bool connectio
 	return e != NULL;
 }
 
+void sql_connections_kill_users(struct sql_connections *c, const json_t *users)
+{
+	pthread_mutex_lock(&c->lock);
+	for (size_t i = 0; i < c->entries.n; i++)
+		if (json_object_get(users, c->entries.v[i]->shown.user))
+			sql_session_kill(c->entries.v[i]->session, true);
+	pthread_mutex_unlock(&c->lock);
+}
+
 static int by_id(const void *a, const void *b)
 {
 	const struct sql_connection *x = a, *y = b;

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include <jansson.h>
+
 #include "lib/base/str.h"
 
 enum { SQL_INFO_MAX = 256 };
@@ -28,6 +30,8 @@ void sql_connections_warehouse(struct sql_connections *c /* may be NULL */, uint
 bool sql_connections_is_of(struct sql_connections *c, uint32_t id, const char *user);
 /* false: no such connection. */
 bool sql_connections_kill(struct sql_connections *c, uint32_t id, bool connection);
+/* Ends the connections that logged in as a key of this object. */
+void sql_connections_kill_users(struct sql_connections *c, const json_t *users);
 /* user NULL: whoever's it is. */
 bool sql_connections_kill_query(struct sql_connections *c, const char *query_id, const char *user);
 

@@ -15,6 +15,7 @@
 #include "engine/sql/session/background.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/parser/dialect/seal.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -39,10 +40,12 @@ void sql_session_become(struct sql_session *s, const char *user)
 static int check_account(const struct sql_session *s, const char *user, int64_t made,
                          struct err *err)
 {
-	return made_of(s, user) == made ? 0
-	                                : err_set(err, SQL_ERR(1045),
-	                                          "Access denied; user " META_USER " was dropped",
-	                                          META_USER_ARG(user));
+	if (made_of(s, user) != made)
+		return err_set(err, SQL_ERR(1045), "Access denied; user " META_USER " was dropped",
+		               META_USER_ARG(user));
+	return strcmp(user, "root") == 0 || !s->server->meta
+	               ? 0
+	               : meta_check_unlocked(s->server->meta, user, err);
 }
 
 int sql_session_check_user(struct sql_session *s, struct err *err)

@@ -4,6 +4,8 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 
 #define VARIABLE "roost.config.%s"
@@ -54,10 +56,32 @@ void sql_settings_show(const struct sql_server *server, struct sql_rows *rows)
 		sql_rows_add(rows, "true");
 		sql_rows_add(rows, "");
 	}
+	autofree char *chain = meta_chain_text(server->meta);
+	const char *const row[] = { META_CHAIN, "[]", chain, "String[]", "true", "" };
+	for (size_t i = 0; i < ARRAY_LEN(row); i++)
+		sql_rows_add(rows, row[i]);
+}
+
+static int set_chain(struct sql_session *s, const char *chain, struct err *err)
+{
+	_cleanup_json_ json_t *names = meta_integration_list(chain, ',');
+	DATA_EACH(name, names) {
+		_cleanup_json_ json_t *d =
+			meta_definition(s->server->meta, META_INTEGRATION, data_str(name));
+		if (!d && !str_caseeqs(data_str(name), "native"))
+			sql_warn(s, 1618,
+			         "Security integration '%.100s' is skipped until it is created",
+			         data_str(name).p);
+	}
+	return sql_session_submit(
+		s, META_SET_VARIABLE,
+		json_pack("{s:s, s:s}", "name", META_CHAIN_VARIABLE, "value", chain), err);
 }
 
 static int set(struct sql_session *s, const char *key, struct str value, struct err *err)
 {
+	if (strcmp(key, META_CHAIN) == 0 && meta_level_reached(s->server->meta, META_LEVEL_18))
+		return set_chain(s, value.p, err);
 	for (const struct setting *it = settings; it < settings + SQL_SETTINGS; it++) {
 		if (strcmp(it->key, key) != 0)
 			continue;

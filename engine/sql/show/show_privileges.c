@@ -2,6 +2,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/infoschema.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 
 enum { GRANT_TEXT = 16384 };
@@ -339,6 +340,11 @@ static void add_login(struct sql_session *s, struct sql_rows *rows, const char *
 	const char *hash = meta_password_hash(s->server->meta, name);
 	sql_rows_addf(rows, META_USER, META_USER_ARG(name));
 	sql_rows_add(rows, hash && *hash == '*' ? "Yes" : "No");
+	if (str_starts(str_of(hash), META_BY_INTEGRATION)) {
+		sql_rows_add(rows, "SECURITY_INTEGRATION");
+		sql_rows_add(rows, hash + strlen(META_BY_INTEGRATION));
+		return;
+	}
 	bool jwt = str_starts(str_of(hash), META_BY_JWT);
 	sql_rows_add(rows, jwt ? "AUTHENTICATION_JWT"
 	                   : str_eqs(str_of(hash), META_BY_CERTIFICATE)

@@ -405,5 +405,6 @@ const struct http_stream node_load_stream = { load_head, load_piece, load_end, l
 bool node_load_credentials(struct node_load *l, const struct http_req *req)
 {
 	(void)snprintf(l->peer, sizeof(l->peer), "%s", http_req_peer(req));
+	l->tls = http_req_tls(req);
 	return http_req_login(req, &l->user, &l->password);
 }

@@ -35,6 +35,7 @@ struct node_load {
 	struct http_req *req;
 	char *db, *table, *user, *password;
 	char peer[64];
+	bool tls; /* of the client's request; the FE requires it for a directory password */
 	struct node_load_spec spec;
 	struct node_ctx ctx; /* its fail, too */
 	struct node_fail fail;

@@ -47,6 +47,7 @@ static void add_credentials(const struct node_load *l, json_t *message)
 	(void)json_object_set_new(message, "user", node_json_text(l->user));
 	(void)json_object_set_new(message, "password", node_json_text(l->password));
 	(void)json_object_set_new(message, "peer", node_json_text(l->peer));
+	(void)json_object_set_new(message, "tls", json_boolean(l->tls));
 }
 
 /* == begin =================================================================================================== */

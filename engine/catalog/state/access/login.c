@@ -7,7 +7,9 @@
 
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/access/privileges.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/base/clock.h"
+#include "lib/data/json.h"
 
 enum { FORGET_MS = 60000, SOURCES_MAX = 20000 };
 
@@ -121,7 +123,9 @@ uint64_t meta_login_stamp(struct meta *m, const char *user)
 	meta_rdlock(m);
 	const struct meta_account *a = meta_account(m, user, false);
 	const char *hash = meta_password_hash(m, user);
-	autofree char *text = hash ? xasprintf("%lld %s", a ? (long long)a->made : 0, hash) : NULL;
+	const long long epoch =
+		(a ? a->made : 0) ^ data_get_int(meta_state_status(&m->state, user), "since", 0);
+	autofree char *text = hash ? xasprintf("%lld %s", epoch, hash) : NULL;
 	meta_rdunlock(m);
 	if (!text)
 		return 0;

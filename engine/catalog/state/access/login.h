@@ -36,7 +36,7 @@ int meta_login(struct meta *m, const char *name, const char *password, const cha
 #define META_LOGIN_SLOWED \
 	"Access denied: too many wrong passwords from this address; try again in a second"
 
-/* Changes when the user is dropped, recreated or given another password; 0 if there is no such user. */
+/* Changes when the user is dropped, recreated, locked or given another password; 0 if there is no such user. */
 uint64_t meta_login_stamp(struct meta *m, const char *user);
 
 /* Whether the plain password is the user's (no such user: false). */

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 
 /* The levels of roles that catalog commands follow. Fixed, because every version must apply the log alike. */
@@ -210,6 +211,15 @@ static void add_account(const struct meta_state *s, const struct meta_account *a
 	}
 }
 
+static json_t *only_groups(const json_t *roles)
+{
+	json_t *groups = json_array();
+	DATA_EACH(role, roles)
+		if (str_starts(data_str(role), META_GROUP_ROLE))
+			json_array_append_new(groups, json_copy(role));
+	return groups;
+}
+
 /* The group roles that replace those of the account, as a new array; NULL: those apply. */
 static json_t *groups_of(const struct meta_state *s, const struct meta_who *who,
                          const struct meta_account *a)
@@ -217,9 +227,14 @@ static json_t *groups_of(const struct meta_state *s, const struct meta_who *who,
 	bool any = false;
 	DATA_EACH(role, a->roles)
 		any |= str_starts(data_str(role), META_GROUP_ROLE);
-	if (who->groups || !any)
+	if (!who->groups && !any)
+		return NULL;
+	const enum meta_group_source source = meta_state_group_source(s, who->user);
+	if (source == META_GROUPS_DIRECTORY)
+		return only_groups(a->roles);
+	if (who->groups)
 		return json_deep_copy(who->groups);
-	if (str_starts(str_of(meta_state_user(s, who->user)), META_BY_JWT))
+	if (source == META_GROUPS_TOKEN)
 		return who->client ? json_array() : NULL;
 	/* Below feature level 17 an account kept its token's groups when it got a password. */
 	return json_object_get(json_object_get(s->definitions, META_TOKEN_TIME), who->user)

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/open_txn.h"
 #include "engine/catalog/state/level.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 
 int meta_apply_create_database(struct meta_state *s, const json_t *p, json_t **ret_result,
@@ -47,6 +48,7 @@ bool meta_is_hash(const char *hash)
 {
 	return hash && (!*hash || strcmp(hash, META_BY_CERTIFICATE) == 0 ||
 	                str_starts(str_of(hash), META_BY_JWT) ||
+	                str_starts(str_of(hash), META_BY_INTEGRATION) ||
 	                (strlen(hash) == 41 && hash[0] == '*' &&
 	                 strspn(hash + 1, "0123456789ABCDEFabcdef") == 40));
 }
@@ -64,7 +66,7 @@ static void forget_tokens(struct meta_state *s, const char *user)
 	const struct meta_account *a = meta_state_account(s, user, false);
 	const bool had_token =
 		json_object_del(json_object_get(s->definitions, META_TOKEN_TIME), user) == 0;
-	if (a && (had_token || str_starts(str_of(meta_state_user(s, user)), META_BY_JWT))) {
+	if (a && (had_token || meta_state_group_source(s, user) != META_GROUPS_NONE)) {
 		remove_groups(a->roles);
 		remove_groups(a->defaults);
 	}
@@ -85,6 +87,9 @@ int meta_apply_set_password(struct meta_state *s, const json_t *p, json_t **ret_
 		               "Password hash should be a 41-digit hexadecimal number");
 	if (s->level >= META_LEVEL_17 && !str_starts(str_of(hash), META_BY_JWT))
 		forget_tokens(s, user);
+	json_object_del(meta_state_status(s, user), "entry");
+	if (!str_starts(str_of(hash), META_BY_INTEGRATION))
+		json_object_del(meta_state_status(s, user), "suspended");
 	meta_state_set_user(s, user, hash);
 	*ret_result = json_object();
 	return 0;

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/catalog/state/state.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 
@@ -187,6 +188,7 @@ int meta_apply_create_user(struct meta_state *s, const json_t *p, json_t **ret_r
 	if (there)
 		return 0;
 	meta_state_set_user(s, name, hash);
+	meta_state_forget_status(s, name); /* a lock may have raced with DROP USER */
 	struct meta_account *a = add_account(s, name, false);
 	json_array_extend(a->roles, json_object_get(p, "roles"));
 	a->made = data_get_int(p, "made", 0);
@@ -256,6 +258,7 @@ int meta_apply_drop_account(struct meta_state *s, const json_t *p, json_t **ret_
 		forget_role(s, name);
 	if (there && !is_role) {
 		meta_state_drop_user(s, name);
+		meta_state_forget_status(s, name);
 		meta_grants_forget_name(s, META_ON_USER, 0, name);
 	}
 	*ret_result = json_object();

@@ -11,6 +11,7 @@
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 
 #define SWAP(a, b)                       \
@@ -31,7 +32,7 @@ static bool is_exported(const json_t *entry)
 			return true;
 	return data_is(entry, "k", "definition") &&
 	       (data_is(entry, "kind", META_CATALOG) || data_is(entry, "kind", META_DB_VOLUME) ||
-	        data_is(entry, "kind", META_VOLUME) ||
+	        data_is(entry, "kind", META_VOLUME) || meta_controls_logins(entry) ||
 	        data_is(entry, "kind", META_EXTERNAL_POLICIES) ||
 	        meta_is_policy_kind(data_text(entry, "kind")));
 }
@@ -220,6 +221,14 @@ static int keep_definitions(const struct meta_state *s, const char *origin, stru
 		if (data_is(d, "kind", META_VOLUME)) /* the files were restored into this one */
 			(void)json_object_del(json_object_get(into->definitions, META_VOLUME),
 			                      data_text(d, "name"));
+		if (data_is(d, "kind", META_ACCOUNT_STATUS) &&
+		    !data_get_bool(d, "is.locked", false))
+			json_object_set_new(d, "if_not_exists",
+			                    json_true()); /* either lock holds */
+		else if (meta_controls_logins(d))
+			(void)json_object_del(
+				json_object_get(into->definitions, data_text(d, "kind")),
+				data_text(d, "name"));
 		if (meta_apply_define(into, d, NULL, err) < 0)
 			return err->code;
 	}

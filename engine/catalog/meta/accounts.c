@@ -1,0 +1,190 @@
+#include "engine/catalog/meta/accounts.h"
+
+#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/state/access/privileges.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/level.h"
+#include "engine/common/sqlerr.h"
+#include "lib/base/clock.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+enum { RECORD_TRIES = 3, GROUPS_MAX = 100, ROLES_AT_ONCE = 16 };
+
+/* In batches, because the catalog counts a command's roles against the account's limit even when it revokes them. */
+static int change_roles(struct meta *m, const char *user, json_t *roles, bool take, struct err *err)
+{
+	for (size_t at = 0; at < json_array_size(roles);) {
+		json_t *batch = json_array();
+		while (at < json_array_size(roles) && json_array_size(batch) < ROLES_AT_ONCE)
+			json_array_append_new(batch, json_copy(json_array_get(roles, at++)));
+		if (meta_submit(m, META_GRANT_ROLES,
+		                json_pack("{s:s, s:b, s:b, s:o}", "to", user, "is_role", 0, "take",
+		                          take, "roles", batch),
+		                NULL, err) < 0)
+			return err->code;
+	}
+	return 0;
+}
+
+json_t *meta_roles_of_groups(struct meta *m, const json_t *groups)
+{
+	json_t *roles = json_array();
+	meta_rdlock(m);
+	DATA_EACH(group, groups) {
+		autofree char *role = xasprintf(META_GROUP_ROLE "%s", data_str(group).p);
+		if (meta_account(m, role, true) && !data_has(roles, role))
+			json_array_append_new(roles, json_string(role));
+	}
+	meta_rdunlock(m);
+	return roles;
+}
+
+/* Positive if the token is newer than the recorded one, negative if it is older. */
+static int compare_age(const json_t *claims, const json_t *record)
+{
+	const json_t *last = json_object_get(record, "is");
+	const char *claim = data_get_num(claims, "iat", 0) > 0 && data_get_num(last, "iat", 0) > 0
+	                            ? "iat"
+	                            : "exp";
+	const double ours = data_get_num(claims, claim, 0), theirs = data_get_num(last, claim, 0);
+	return (ours > theirs) - (ours < theirs);
+}
+
+/* A token that changes no group is recorded too, or an older one could change them afterwards. */
+enum meta_token_age meta_record_token(struct meta *m, const char *user, const json_t *claims)
+{
+	struct err err = ERR_INIT;
+	if (!claims || !meta_level_reached(m, META_LEVEL_15))
+		return META_TOKEN_NEWEST;
+	for (int tries = 0;; tries++) {
+		_cleanup_json_ json_t *last = meta_definition(m, META_TOKEN_TIME, str_of(user));
+		const int order = compare_age(claims, last);
+		if (order <= 0)
+			return order < 0 ? META_TOKEN_OLDER : META_TOKEN_NEWEST;
+		if (tries == RECORD_TRIES || meta_leaderless_ms(m) > 0 ||
+		    (err.code && err.code != SQL_ERR(1213) && err.code != SQL_ERR(1064)))
+			return META_TOKEN_UNRECORDED;
+		if (meta_submit(m, last ? META_REDEFINE : META_DEFINE,
+		                json_pack("{s:s, s:s, s:O*, s:{s:f, s:f}}", "kind", META_TOKEN_TIME,
+		                          "name", user, "if", json_object_get(last, "is"), "is",
+		                          "iat", data_get_num(claims, "iat", 0), "exp",
+		                          data_get_num(claims, "exp", 0)),
+		                NULL, &err) == 0)
+			return META_TOKEN_NEWEST;
+	}
+}
+
+/* A token whose age could not be recorded only removes groups. */
+int meta_account_set_groups(struct meta *m, const char *user, const json_t *roles,
+                            const json_t *claims, struct err *err)
+{
+	const enum meta_token_age age = meta_record_token(m, user, claims);
+	if (age == META_TOKEN_OLDER)
+		return 0;
+	_cleanup_json_ json_t *joined = json_array(), *left = json_array();
+	meta_rdlock(m);
+	const struct meta_account *a = meta_account(m, user, false);
+	DATA_EACH(role, a ? a->roles : NULL)
+		if (str_starts(data_str(role), META_GROUP_ROLE) &&
+		    !data_has(roles, data_str(role).p))
+			json_array_append_new(left, json_copy(role));
+	DATA_EACH(role, a && age == META_TOKEN_NEWEST ? roles : NULL)
+		if (!data_has(a->roles, data_str(role).p))
+			json_array_append(joined, role);
+	meta_rdunlock(m);
+	int rc = change_roles(m, user, left, true, err);
+	if (rc == 0)
+		rc = change_roles(m, user, joined, false, err);
+	/* The concurrent login of a newer token may not have seen these groups. */
+	if (rc == 0 && json_array_size(joined) &&
+	    meta_record_token(m, user, claims) == META_TOKEN_OLDER)
+		rc = change_roles(m, user, joined, true, err);
+	return rc < 0 ? err_wrap(err, "could not update the user's groups") : 0;
+}
+
+static json_t *status_of(struct meta *m, const char *user)
+{
+	return meta_definition(m, META_ACCOUNT_STATUS, str_of(user));
+}
+
+/* fields is stolen. */
+static int set_status(struct meta *m, const char *user, json_t *fields, bool locks, struct err *err)
+{
+	if (locks)
+		json_object_set_new(fields, "since", json_integer(clock_real_ms()));
+	_cleanup_json_ json_t *status = status_of(m, user),
+			      *payload = json_pack("{s:s, s:s, s:o}", "kind", META_ACCOUNT_STATUS,
+	                                           "name", user, "is", fields);
+	const int exists = SQL_ERR(1064),
+		  rc = status ? exists
+	                      : meta_submit(m, META_DEFINE, json_deep_copy(payload), NULL, err);
+	return rc == exists ? meta_submit(m, META_REDEFINE, TAKE_PTR(payload), NULL, err) : rc;
+}
+
+int meta_account_lock(struct meta *m, const char *user, bool locked, struct err *err)
+{
+	_cleanup_json_ json_t *status = status_of(m, user);
+	return data_get_bool(status, "is.locked", false) == locked
+	               ? 0
+	               : set_status(m, user, json_pack("{s:b}", "locked", locked), locked, err);
+}
+
+int meta_account_suspend(struct meta *m, const char *user, const char *reason, struct err *err)
+{
+	_cleanup_json_ json_t *status = status_of(m, user);
+	if (str_eqs(str_of(reason), data_text(status, "is.suspended")))
+		return 0;
+	if (set_status(m, user, json_pack("{s:s}", "suspended", str_of(reason).p), reason != NULL,
+	               err) < 0)
+		return err->code;
+	log_info("account %s: user=" META_USER " reason=\"%s\"", reason ? "locked" : "confirmed",
+	         META_USER_ARG(user), reason ? reason : "its security integration admits it again");
+	return 0;
+}
+
+const char *meta_account_denial(struct meta *m, const json_t *properties, const char *user,
+                                const json_t *person)
+{
+	if (json_object_get(person, "denied"))
+		return data_text(person, "denied");
+	const json_t *groups = json_object_get(person, "groups");
+	_cleanup_json_ json_t *status = status_of(m, user),
+			      *roles = meta_roles_of_groups(m, groups),
+			      *permitted = meta_integration_list(
+				      data_text(properties, "permitted_groups"), ',');
+	if (*data_text(status, "is.entry") && *data_text(person, "entry") &&
+	    !data_is(status, "is.entry", data_text(person, "entry")))
+		return "the account belongs to an earlier directory entry of this name; an "
+		       "administrator must drop it";
+	if (json_array_size(roles) > GROUPS_MAX)
+		return "the user is in more than 100 groups that have roles";
+	DATA_EACH(group, permitted)
+		if (data_has(groups, data_str(group).p))
+			return NULL;
+	return *data_text(properties, "permitted_groups")
+	               ? "the user is in none of the permitted groups"
+	               : NULL;
+}
+
+int meta_account_follow(struct meta *m, const json_t *properties, const char *user,
+                        const json_t *person, const json_t *claims, struct err *err)
+{
+	const enum meta_token_age age = meta_record_token(m, user, claims);
+	if (age == META_TOKEN_OLDER)
+		return 0;
+	const char *denial = meta_account_denial(m, properties, user, person),
+		   *entry = data_text(person, "entry");
+	_cleanup_json_ json_t *status = status_of(m, user),
+			      *roles = meta_roles_of_groups(
+				      m, denial ? NULL : json_object_get(person, "groups"));
+	if ((denial && meta_account_suspend(m, user, denial, err) < 0) ||
+	    meta_account_set_groups(m, user, roles, claims, err) < 0)
+		return err->code;
+	if (denial || age != META_TOKEN_NEWEST)
+		return 0;
+	if (*entry && !*data_text(status, "is.entry") &&
+	    set_status(m, user, json_pack("{s:s}", "entry", entry), false, err) < 0)
+		return err->code;
+	return meta_account_suspend(m, user, NULL, err);
+}

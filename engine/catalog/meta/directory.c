@@ -1,0 +1,275 @@
+#include "engine/catalog/meta/directory.h"
+
+#include <errno.h>
+
+#include "engine/catalog/meta/ldap.h"
+#include "engine/catalog/state/access/secret.h"
+#include "engine/catalog/state/external.h"
+#include "lib/base/vec.h"
+#include "lib/data/json.h"
+
+struct source {
+	const char *name, *prefix;
+	json_t *properties; /* NULL: the provider does not exist */
+	struct meta_ldap *ldap;
+	json_t *members; /* with ldap_user_search_attr: {user in lower case: [group…]} */
+};
+
+struct meta_directory {
+	struct source users;
+	json_t *provider_names;
+	VEC(struct source) providers;
+	struct deadline by;
+};
+
+struct meta_directory *meta_directory_new(struct meta *m, const json_t *properties,
+                                          struct deadline by)
+{
+	struct meta_directory *d = xmalloc(sizeof(*d));
+	*d = (struct meta_directory){
+		.users = { .prefix = META_LDAP_USERS, .properties = json_deep_copy(properties) },
+		.provider_names =
+			meta_integration_list(data_text(properties, "group_provider"), ','),
+		.by = by,
+	};
+	DATA_EACH(name, d->provider_names) {
+		_cleanup_json_ json_t *provider =
+			meta_definition(m, META_GROUP_PROVIDER, data_str(name));
+		const struct source s = { .name = data_str(name).p,
+			                  .prefix = META_LDAP_GROUPS,
+			                  .properties = json_incref(
+						  data_get(provider, "is.properties")) };
+		vec_push(&d->providers, s);
+	}
+	return d;
+}
+
+static void release(struct source *s)
+{
+	meta_ldap_close(s->ldap);
+	json_decref(s->properties);
+	json_decref(s->members);
+}
+
+void meta_directory_free(struct meta_directory *d)
+{
+	if (!d)
+		return;
+	release(&d->users);
+	for (size_t i = 0; i < d->providers.n; i++)
+		release(&d->providers.v[i]);
+	vec_free(&d->providers);
+	json_decref(d->provider_names);
+	free(d);
+}
+
+int64_t meta_directory_int(const struct meta_directory *d, const char *name)
+{
+	const json_t *least = d->users.properties;
+	for (size_t i = 0; i < d->providers.n; i++) {
+		const json_t *p = d->providers.v[i].properties;
+		if (*data_text(p, name) &&
+		    (!*data_text(least, name) ||
+		     meta_integration_int(p, name) < meta_integration_int(least, name)))
+			least = p;
+	}
+	return meta_integration_int(least, name);
+}
+
+static const char *setting(const struct source *s, const char *name)
+{
+	return meta_integration_text(s->properties, s->prefix, name);
+}
+
+static int open_source(struct source *s, struct deadline by, struct err *err)
+{
+	if (s->ldap)
+		return 0;
+	if (!s->properties)
+		return err_set(err, -ENOENT, "it does not exist");
+	if (meta_secret_open_all(s->properties, err) < 0)
+		return err->code;
+	autofree char *url = meta_integration_url(s->properties);
+	const struct meta_ldap_config config = {
+		.url = url,
+		.insecure = strcasecmp(setting(s, "ssl_conn_allow_insecure"), "true") == 0,
+		.ca_file = setting(s, "ssl_conn_trust_store_path"),
+		.dn = setting(s, "bind_root_dn"),
+		.password = setting(s, "bind_root_pwd"),
+		.connect_ms = meta_integration_int(s->properties, "ldap_conn_timeout"),
+		.read_ms = meta_integration_int(s->properties, "ldap_conn_read_timeout"),
+		.by = by,
+	};
+	return meta_ldap_open(&config, &s->ldap, err);
+}
+
+static const json_t *values_of(const json_t *entry, size_t attribute)
+{
+	return json_array_get(json_object_get(entry, "values"), attribute);
+}
+
+static struct str first_of(const json_t *entry, size_t attribute)
+{
+	return data_str(json_array_get(values_of(entry, attribute), 0));
+}
+
+enum { NAME, UUID, AD_GUID, AD_FLAGS, NS_LOCK, POLICY_LOCK };
+
+/* Not the temporary lockout after wrong passwords, with which anybody could end another person's sessions. */
+static bool is_disabled(const json_t *entry)
+{
+	enum { ACCOUNTDISABLE = 2 };
+	int64_t flags = 0;
+	return (str_to_i64(first_of(entry, AD_FLAGS), &flags) == 0 && flags & ACCOUNTDISABLE) ||
+	       str_caseeqs(first_of(entry, NS_LOCK), "true") ||
+	       str_eqs(first_of(entry, POLICY_LOCK), "000001010000Z");
+}
+
+static int find_user(struct meta_directory *d, const char *name, json_t **ret, struct err *err)
+{
+	struct source *s = &d->users;
+	if (!data_is(s->properties, "type", META_INTEGRATION_LDAP)) {
+		*ret = json_pack("{s:s, s:[]}", "name", name, "groups");
+		return 0;
+	}
+	if (open_source(s, d->by, err) < 0)
+		return err->code;
+	const char *const attributes[] = { [NAME] = setting(s, "user_search_attr"),
+		                           [UUID] = "entryUUID",
+		                           [AD_GUID] = "objectGUID",
+		                           [AD_FLAGS] = "userAccountControl",
+		                           [NS_LOCK] = "nsAccountLock",
+		                           [POLICY_LOCK] = "pwdAccountLockedTime",
+		                           NULL };
+	autofree char *filter = meta_ldap_equals(attributes[NAME], name);
+	const struct meta_ldap_search q = { setting(s, "bind_base_dn"), filter, false, attributes };
+	_cleanup_json_ json_t *entries = json_array();
+	if (meta_ldap_search(s->ldap, &q, entries, err) < 0)
+		return err->code;
+	const json_t *e = json_array_get(entries, 0);
+	/* The server also matches aliases and other spellings, which would give a locked person a second account. */
+	const char *denied =
+		json_array_size(entries) > 1 ? "the directory has several users of this name"
+		: !str_caseeqs(first_of(e, NAME), name) ? "the user is not in the directory"
+		: is_disabled(e)                        ? "the user is disabled in the directory"
+							: NULL;
+	*ret = denied ? json_pack("{s:s}", "denied", denied)
+	              : json_pack("{s:s, s:s, s:s, s:[]}", "name", first_of(e, NAME).p, "dn",
+	                          data_text(e, "dn"), "entry",
+	                          first_of(e, first_of(e, UUID).len ? UUID : AD_GUID).p, "groups");
+	return 0;
+}
+
+/* The provider's groups that meet the condition; without one, all of them and their members. */
+static int search_groups(struct source *s, const char *condition, json_t *entries, struct err *err)
+{
+	const char *const attributes[] = { setting(s, "group_identifier_attr"),
+		                           condition ? NULL : setting(s, "group_member_attr"),
+		                           NULL };
+	autofree char *filter = xasprintf("(&%s%s)", setting(s, "group_filter"),
+	                                  condition ? condition : "(objectClass=*)");
+	const bool listed = *setting(s, "group_dn");
+	_cleanup_json_ json_t *bases = listed ? meta_integration_list(setting(s, "group_dn"), ';')
+	                                      : json_pack("[s]", setting(s, "bind_base_dn"));
+	DATA_EACH(base, bases) {
+		const struct meta_ldap_search q = { data_str(base).p, filter, listed, attributes };
+		if (meta_ldap_search(s->ldap, &q, entries, err) < 0)
+			return err->code;
+	}
+	return 0;
+}
+
+static bool lists_names(const struct source *s)
+{
+	return strcasecmp(setting(s, "group_member_attr"), "memberUid") == 0;
+}
+
+static void add_member(struct source *s, const regex_t *pattern, struct str member,
+                       const char *group)
+{
+	regmatch_t match[2];
+	if (regexec(pattern, member.p, ARRAY_LEN(match), match, 0) == 0 && match[1].rm_so >= 0)
+		member = (struct str){ member.p + match[1].rm_so,
+			               (size_t)(match[1].rm_eo - match[1].rm_so) };
+	else if (!lists_names(s))
+		return;
+	autofree char *user = meta_integration_user(member);
+	if (!user)
+		return;
+	if (!json_object_get(s->members, user))
+		json_object_set_new(s->members, user, json_array());
+	json_array_append_new(json_object_get(s->members, user), json_string(group));
+}
+
+static int read_members(struct source *s, struct err *err)
+{
+	_cleanup_json_ json_t *entries = json_array();
+	regex_t pattern;
+	if (search_groups(s, NULL, entries, err) < 0)
+		return err->code;
+	if (!meta_integration_pattern(setting(s, "user_search_attr"), &pattern))
+		return err_set(err, -EINVAL, "ldap_user_search_attr is invalid");
+	s->members = json_object();
+	DATA_EACH(group, entries)
+		DATA_EACH(member, values_of(group, 1))
+			add_member(s, &pattern, data_str(member), first_of(group, NAME).p);
+	regfree(&pattern);
+	return 0;
+}
+
+static int add_groups_of(struct source *s, json_t *person, struct err *err)
+{
+	json_t *groups = json_object_get(person, "groups");
+	if (*setting(s, "user_search_attr")) {
+		autofree char *user = meta_integration_user(str_of(data_text(person, "name")));
+		if (!s->members && read_members(s, err) < 0)
+			return err->code;
+		json_array_extend(groups, json_object_get(s->members, user));
+		return 0;
+	}
+	const char *member = data_get_str(person, lists_names(s) ? "name" : "dn");
+	if (!member)
+		return err_set(err, -EINVAL,
+		               "a token has no DN, so ldap_user_search_attr is required");
+	autofree char *condition = meta_ldap_equals(setting(s, "group_member_attr"), member);
+	_cleanup_json_ json_t *entries = json_array();
+	if (search_groups(s, condition, entries, err) < 0)
+		return err->code;
+	DATA_EACH(group, entries)
+		json_array_append_new(groups, json_string(first_of(group, NAME).p));
+	return 0;
+}
+
+static int add_groups(struct meta_directory *d, json_t *person, struct err *err)
+{
+	for (size_t i = 0; i < d->providers.n; i++) {
+		struct source *s = &d->providers.v[i];
+		if (open_source(s, d->by, err) < 0 || add_groups_of(s, person, err) < 0)
+			return err_wrap(err, "group provider '%s'", s->name);
+	}
+	return 0;
+}
+
+int meta_directory_find(struct meta_directory *d, const char *name, json_t **ret, struct err *err)
+{
+	_cleanup_json_ json_t *person = NULL;
+	if (find_user(d, name, &person, err) < 0 ||
+	    (!json_object_get(person, "denied") && add_groups(d, person, err) < 0))
+		return err->code;
+	*ret = TAKE_PTR(person);
+	return 0;
+}
+
+int meta_directory_verify(struct meta_directory *d, const json_t *person, const char *password,
+                          struct err *err)
+{
+	return meta_ldap_bind(d->users.ldap, data_text(person, "dn"), password, err);
+}
+
+int meta_directory_probe(struct meta_directory *d, struct err *err)
+{
+	_cleanup_json_ json_t *found = NULL,
+			      *nobody = json_pack("{s:s, s:s, s:[]}", "name", "roost", "dn",
+	                                          "cn=roost", "groups");
+	return find_user(d, "roost", &found, err) < 0 ? err->code : add_groups(d, nobody, err);
+}

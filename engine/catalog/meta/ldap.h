@@ -1,0 +1,40 @@
+/* A connection to an LDAP server (RFC 4511), over OpenLDAP's client library. Referrals are not followed.
+ *
+ * Every call ends at its timeout with -ETIMEDOUT. After a failure, the connection can only be closed. Thread: one owner. */
+#pragma once
+
+#include <jansson.h>
+
+#include "lib/base/clock.h"
+#include "lib/base/err.h"
+#include "lib/base/mem.h"
+
+struct meta_ldap_config {
+	const char *url;           /* ldaps://, or ldap:// with StartTLS */
+	bool insecure;             /* ldap:// stays in clear text */
+	const char *ca_file;       /* "": the system's CAs */
+	const char *dn, *password; /* "": anonymous */
+	int64_t connect_ms, read_ms;
+	struct deadline by; /* of all calls */
+};
+struct meta_ldap;
+
+bool meta_ldap_is_url(const char *url);
+int meta_ldap_open(const struct meta_ldap_config *config, struct meta_ldap **ret, struct err *err);
+void meta_ldap_close(struct meta_ldap *c);
+DEFINE_CLEANUP(struct meta_ldap, meta_ldap_close)
+
+/* Returns META_LDAP_REJECTED for a wrong or empty password. */
+enum { META_LDAP_REJECTED = 1 };
+int meta_ldap_bind(struct meta_ldap *c, const char *dn, const char *password, struct err *err);
+
+struct meta_ldap_search {
+	const char *base, *filter;
+	bool only_base;                /* which need not exist */
+	const char *const *attributes; /* ends with NULL */
+};
+/* Appends {dn, values:[[text…] for each attribute]} for each entry. Binary values are in hexadecimal. A partial result is a failure. */
+int meta_ldap_search(struct meta_ldap *c, const struct meta_ldap_search *q, json_t *entries,
+                     struct err *err);
+/* The filter (attribute=value), with the value escaped; malloc'd. */
+char *meta_ldap_equals(const char *attribute, const char *value);

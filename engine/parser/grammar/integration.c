@@ -1,0 +1,34 @@
+/* Security integrations and group providers: name, and payload {verb, kind, properties}. */
+#include "engine/parser/grammar/integration.h"
+
+#include "engine/catalog/state/access/account_status.h"
+
+bool sql_parse_integration(struct sql_parser *p, struct sql_statement *st)
+{
+	static const struct {
+		const char *words, *verb, *kind, *condition, *before_properties;
+	} forms[] = {
+		{ "CREATE SECURITY INTEGRATION", "create", META_INTEGRATION, "IF NOT EXISTS",
+		  "PROPERTIES" },
+		{ "ALTER SECURITY INTEGRATION", "alter", META_INTEGRATION, NULL, "SET" },
+		{ "DROP SECURITY INTEGRATION", "drop", META_INTEGRATION, "IF EXISTS", NULL },
+		{ "CREATE GROUP PROVIDER", "create", META_GROUP_PROVIDER, "IF NOT EXISTS",
+		  "PROPERTIES" },
+		{ "ALTER GROUP PROVIDER", "alter", META_GROUP_PROVIDER, NULL, "SET" },
+		{ "DROP GROUP PROVIDER", "drop", META_GROUP_PROVIDER, "IF EXISTS", NULL },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		if (!sql_accept(p, forms[i].words))
+			continue;
+		st->kind = SQL_STATEMENT_INTEGRATION;
+		st->payload = json_pack("{s:s, s:s, s:{}}", "verb", forms[i].verb, "kind",
+		                        forms[i].kind, "properties");
+		st->if_exists = forms[i].condition && sql_accept(p, forms[i].condition);
+		(void)sql_expect_name(p, "a name", &st->name);
+		if (forms[i].before_properties && sql_expect(p, forms[i].before_properties) == 0)
+			(void)sql_parse_properties(p, json_object_get(st->payload, "properties"));
+		(void)sql_expect_end(p);
+		return true;
+	}
+	return false;
+}

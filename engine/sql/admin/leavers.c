@@ -1,0 +1,178 @@
+#include "engine/sql/admin/leavers.h"
+
+#include "engine/catalog/meta/accounts.h"
+#include "engine/catalog/meta/chain.h"
+#include "engine/catalog/meta/directory.h"
+#include "engine/catalog/state/external.h"
+#include "engine/catalog/state/frontends.h"
+#include "engine/catalog/state/level.h"
+#include "engine/common/background/background.h"
+#include "engine/common/background/pool.h"
+#include "engine/sql/admin/integration_files.h"
+#include "engine/sql/session/connections.h"
+#include "lib/base/map.h"
+#include "lib/data/json.h"
+
+enum { TICK_MS = 1000, REFRESH_MAX_MS = 30 * 60 * 1000 };
+
+struct progress {
+	int64_t tried_ms, good_ms; /* when the last refresh began, and the last that succeeded */
+	unsigned failures;
+};
+
+struct sql_leavers {
+	struct sql_server *server;
+	struct background_group group;
+	struct map *progress; /* by integration */
+	json_t *settings;     /* a change makes every refresh due */
+};
+
+/* Only a login shows that the issuer still knows the person. */
+static bool has_lapsed(struct meta *m, const json_t *properties, const char *user)
+{
+	/* Removal from the permitted groups is better evidence, unless the operator asks for both. */
+	const bool watched = *data_text(properties, "group_provider") &&
+	                     *data_text(properties, "permitted_groups") &&
+	                     !*data_text(properties, "roost_token_grace_second");
+	if (watched || !data_is(properties, "type", META_INTEGRATION_JWT))
+		return false;
+	_cleanup_json_ json_t *token = meta_definition(m, META_TOKEN_TIME, str_of(user));
+	return token && data_get_num(token, "is.exp", 0) +
+	                                (double)meta_integration_int(properties,
+	                                                             "roost_token_grace_second") <
+	                        (double)clock_real_ms() / 1000;
+}
+
+/* unchecked: gets the users that a failure leaves unconfirmed. */
+static void refresh(struct sql_leavers *l, struct meta_directory *d, const json_t *properties,
+                    const json_t *users, json_t *unchecked, struct err *err)
+{
+	struct meta *m = l->server->meta;
+	bool reachable = true;
+	DATA_EACH(one, users) {
+		const char *user = data_str(one).p;
+		_cleanup_json_ json_t *person = NULL;
+		int rc = 0;
+		if (l->group.stop || !meta_leads(m))
+			return;
+		autofree char *owner = meta_integration_of(m, user);
+		if (!owner) /* dropped or converted during the refresh */
+			continue;
+		if (has_lapsed(m, properties, user)) {
+			rc = meta_account_suspend(
+				m, user, "the user's last token has expired; log in again", err);
+		} else if (meta_integration_groups(properties) == META_GROUPS_DIRECTORY) {
+			reachable = reachable && meta_directory_find(d, user, &person, err) == 0;
+			rc = reachable ? meta_account_follow(m, properties, user, person, NULL, err)
+			               : -1;
+		}
+		if (rc < 0)
+			json_array_append(unchecked, one);
+	}
+}
+
+/* An earlier reason is the better one. */
+static void suspend_all(struct meta *m, const json_t *users, const char *reason)
+{
+	struct err err = ERR_INIT;
+	DATA_EACH(user, users)
+		if (meta_check_unlocked(m, data_str(user).p, &err) == 0 &&
+		    meta_account_suspend(m, data_str(user).p, reason, &err) < 0) {
+			background_report(BACKGROUND_DIRECTORY, &err, "locking accounts");
+			return;
+		}
+}
+
+static void refresh_if_due(struct sql_leavers *l, const json_t *integration, const json_t *users,
+                           bool changed)
+{
+	const char *name = data_text(integration, "name");
+	const json_t *properties = data_get(integration, "is.properties");
+	const int64_t now = clock_mono_ms();
+	struct progress *p = map_get(l->progress, name);
+	if (!p) {
+		p = xmalloc(sizeof(*p));
+		*p = (struct progress){ .good_ms = now };
+		map_put(l->progress, name, p);
+	}
+	_cleanup_(meta_directory_freep) struct meta_directory *d =
+		meta_directory_new(l->server->meta, properties, deadline_in(REFRESH_MAX_MS));
+	const int64_t waited = now - p->tried_ms;
+	if (!changed && waited < 1000 * meta_directory_int(d, "ldap_cache_refresh_interval") &&
+	    !(p->failures && waited >= background_backoff_ms(p->failures)))
+		return;
+	struct err err = ERR_INIT;
+	_cleanup_json_ json_t *unchecked = json_array();
+	refresh(l, d, properties, users, unchecked, &err);
+	p->tried_ms = now;
+	p->failures = json_array_size(unchecked) ? p->failures + 1 : 0;
+	background_report(BACKGROUND_DIRECTORY, p->failures ? &err : NULL, "%s", name);
+	if (!p->failures)
+		p->good_ms = now;
+	else if (clock_mono_ms() - p->good_ms >=
+	         1000 * meta_directory_int(d, "ldap_cache_max_stale_time"))
+		suspend_all(l->server->meta, unchecked,
+		            "the directory has been unavailable for longer than "
+		            "ldap_cache_max_stale_time");
+}
+
+static int64_t follow_directories(void *arg)
+{
+	struct sql_leavers *l = arg;
+	struct meta *m = l->server->meta;
+	_cleanup_json_ json_t *before = TAKE_PTR(l->settings);
+	if (!meta_leads(m) || !meta_level_reached(m, META_LEVEL_18)) {
+		map_free(l->progress);
+		l->progress = map_new(free);
+		return TICK_MS;
+	}
+	sql_integration_files_apply(m);
+	_cleanup_json_ json_t *accounts = meta_integration_accounts(m), *chain = meta_chain(m),
+			      *orphans = json_copy(accounts);
+	l->settings = json_pack("[O, o]", chain, meta_definitions(m, META_GROUP_PROVIDER));
+	DATA_EACH(integration, chain)
+		json_object_del(orphans, data_text(integration, "name"));
+	for (void *at = json_object_iter(orphans); at; at = json_object_iter_next(orphans, at))
+		suspend_all(m, json_object_iter_value(at),
+		            "its security integration was dropped or is not in " META_CHAIN);
+	DATA_EACH(integration, chain)
+		refresh_if_due(l, integration,
+		               json_object_get(accounts, data_text(integration, "name")),
+		               !json_equal(before, l->settings));
+	return TICK_MS;
+}
+
+static int64_t end_sessions(void *arg)
+{
+	const struct sql_server *server = arg;
+	_cleanup_json_ json_t *locked = meta_locked_accounts(server->meta);
+	if (json_object_size(locked))
+		sql_connections_kill_users(server->connections, locked);
+	return TICK_MS;
+}
+
+static int64_t probe(void *meta)
+{
+	meta_chain_probe(meta);
+	return TICK_MS;
+}
+
+struct sql_leavers *sql_leavers_start(struct sql_server *server)
+{
+	struct sql_leavers *l = xmalloc(sizeof(*l));
+	*l = (struct sql_leavers){ .server = server, .progress = map_new(free) };
+	background_timer(&l->group, 0, follow_directories, l);
+	background_timer(&l->group, TICK_MS, end_sessions, server);
+	background_timer(&l->group, TICK_MS, probe, server->meta);
+	return l;
+}
+
+void sql_leavers_stop(struct sql_leavers *l)
+{
+	if (!l)
+		return;
+	background_stop(&l->group);
+	map_free(l->progress);
+	json_decref(l->settings);
+	free(l);
+}
