@@ -165,7 +165,7 @@ $(O)/bin/roost-scaler: $(O)/scaler/main.o $(O)/libscaler.a $(O)/libroost.a
 $(O)/bin/roost-fe: $(O)/engine/fe_main.o $(O)/libengine.a $(O)/libroost.a
 	$(call link,$<,$(O)/libengine.a $(O)/libroost.a,$(JEMALLOC))
 $(O)/bin/roost-be: $(O)/engine/be_main.o $(O)/libengine.a $(O)/libroost.a
-	$(call link,$<,$(O)/libengine.a $(O)/libroost.a)
+	$(call link,$<,$(O)/libengine.a $(O)/libroost.a,$(JEMALLOC))
 $(O)/bin/roost: $(O)/engine/local_main.o $(O)/libengine.a $(O)/libroost.a
 	$(call link,$<,$(O)/libengine.a $(O)/libroost.a,-ledit)
 $(O)/bin/roost-duck: $(O)/engine/duck_main.o $(O)/libduck.a $(O)/libengine.a $(O)/libroost.a

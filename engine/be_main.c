@@ -17,7 +17,11 @@
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 #include "lib/base/version.h"
-#include "lib/data/pool.h"
+
+/* Read by jemalloc. As in the FE: many threads are idle, and the default number of arenas follows the host's CPUs. */
+extern const char *malloc_conf;
+const char *malloc_conf = "narenas:8,tcache_max:1024,dirty_decay_ms:2000,background_thread:true,"
+			  "max_background_threads:1";
 
 enum { EXIT_USAGE = 2 };
 
@@ -107,7 +111,6 @@ int main(int argc, char **argv)
 	const char *role = NULL, *conf = NULL;
 	struct node_config config;
 	struct err err = ERR_INIT;
-	data_pool_init();
 	int c;
 	opterr = 0;
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1) {

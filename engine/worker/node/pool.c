@@ -6,9 +6,6 @@
 #include <stdlib.h>
 
 #include "lib/base/mem.h"
-#include "lib/data/pool.h"
-
-enum { JSON_POOL_BYTES = 256 * 1024 };
 
 struct job {
 	void (*fn)(void *arg);
@@ -29,7 +26,6 @@ struct node_pool {
 static void *worker(void *arg)
 {
 	struct node_pool *p = arg;
-	data_pool_keep(JSON_POOL_BYTES);
 	(void)pthread_mutex_lock(&p->lock);
 	for (;;) {
 		struct job *j = p->first;
@@ -49,7 +45,6 @@ static void *worker(void *arg)
 		p->pending--;
 	}
 	(void)pthread_mutex_unlock(&p->lock);
-	data_pool_keep(0);
 	return NULL;
 }
 
