@@ -8,6 +8,7 @@
 
 #include "engine/common/exec/exec_priv.h"
 #include "engine/common/exec/frame.h"
+#include "engine/common/exec/shared_files.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -71,6 +72,7 @@ static void release(struct exec *e)
 	(void)pthread_cond_destroy(&e->gone);
 	json_decref(e->open_message);
 	buf_free(&e->in);
+	free(e->sent);
 	free(e->group);
 	free(e->program);
 	free(e->temp_dir);
@@ -281,15 +283,42 @@ int exec_tell_limits(struct exec *e, struct err *err)
 }
 
 /* A child that takes no bytes, or only a part, is of no more use. */
-static void send_bytes(struct exec *e, const struct buf *frame)
+static void send_locked(struct exec *e, const struct buf *frame)
 {
 	struct err err = ERR_INIT;
-	(void)pthread_mutex_lock(&e->write_lock);
 	if (e->fd >= 0 &&
 	    (exec_tell_limits(e, &err) < 0 ||
 	     exec_child_send(e->fd, frame->p, frame->len, deadline_in(WRITE_MS), &err) < 0))
 		(void)shutdown(e->fd, SHUT_RDWR); /* the supervisor sees the end of the stream */
+}
+
+static void send_bytes(struct exec *e, const struct buf *frame)
+{
+	(void)pthread_mutex_lock(&e->write_lock);
+	send_locked(e, frame);
 	(void)pthread_mutex_unlock(&e->write_lock);
+}
+
+static int send_request(struct exec *e, json_t *request, struct err *err)
+{
+	_cleanup_buf_ struct buf frame = BUF_INIT(EXEC_MESSAGE_MAX + 64);
+	if (!data_get_bool(request, "shares", false)) {
+		const int rc = exec_frame_add(&frame, request, err);
+		if (rc == 0)
+			send_bytes(e, &frame);
+		return rc;
+	}
+	(void)pthread_mutex_lock(&e->write_lock);
+	const bool connected = e->fd >= 0;
+	e->sent = e->sent ? e->sent : xcalloc(1, sizeof(*e->sent));
+	_cleanup_json_ json_t *abridged = exec_files_abridge(e->sent, request);
+	const int rc = exec_frame_add(&frame, abridged, err);
+	if (rc == 0 && connected)
+		send_locked(e, &frame);
+	else
+		free(TAKE_PTR(e->sent));
+	(void)pthread_mutex_unlock(&e->write_lock);
+	return rc;
 }
 
 static void send_cancel(struct exec *e, int64_t id)
@@ -348,7 +377,6 @@ static json_t *await(struct exec *e, const struct patience *p, struct exec_call 
 
 static json_t *run(struct exec *e, json_t *request, const struct patience *p, struct err *err)
 {
-	_cleanup_buf_ struct buf frame = BUF_INIT(EXEC_MESSAGE_MAX + 64);
 	struct exec_call *call = call_new();
 	call->alone = data_get_bool(request, "alone", false);
 	(void)pthread_mutex_lock(&e->lock);
@@ -362,10 +390,8 @@ static json_t *run(struct exec *e, json_t *request, const struct patience *p, st
 	if (first)
 		exec_wake(e); /* it sleeps longer while nothing runs */
 	(void)json_object_set_new(request, "id", json_integer((json_int_t)call->id));
-	if (exec_frame_add(&frame, request, err) == 0) {
-		send_bytes(e, &frame);
+	if (send_request(e, request, err) == 0)
 		return await(e, p, call);
-	}
 	/* Never sent: give the place back. */
 	(void)pthread_mutex_lock(&e->lock);
 	struct exec_call **at = &e->calls;

@@ -39,6 +39,7 @@ struct exec {
 
 	pthread_mutex_t write_lock;      /* around writes to fd; taken before lock, never after */
 	int64_t told_memory, told_spill; /* under write_lock */
+	struct exec_sent_files *sent;    /* likewise; NULL: none so far */
 
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t turn, gone;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stddef.h>
 
+#include "engine/common/exec/shared_files.h"
 #include "engine/common/segment/segment.h"
 
 /* clang-format off */
@@ -90,6 +91,8 @@ int exec_file_decode(json_t *json, struct exec_file *ret, struct err *err)
 	file.path = json_string_value(json);
 	for (void *at = json_object_iter(json); at; at = json_object_iter_next(json, at)) {
 		const char *key = json_object_iter_key(at);
+		if (strcmp(key, EXEC_SERIAL) == 0)
+			continue;
 		const struct field *f = fields, *end = fields + ARRAY_LEN(fields);
 		while (f < end && (*f->key != *key || strcmp(f->key, key) != 0))
 			f++;

@@ -9,7 +9,7 @@ void exec_share_fields(const json_t *files)
 		const json_t *fields = json_object_get(file, "fields");
 		if (fields && json_equal(fields, last))
 			json_object_set_new_nocheck(file, "fields", json_true());
-		else
+		else if (fields)
 			last = fields;
 	}
 }
@@ -21,7 +21,7 @@ void exec_restore_fields(const json_t *files)
 		json_t *fields = json_object_get(file, "fields");
 		if (json_is_true(fields) && last)
 			json_object_set_nocheck(file, "fields", last);
-		else
+		else if (fields)
 			last = fields;
 	}
 }

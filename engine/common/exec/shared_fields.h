@@ -1,5 +1,5 @@
 /* Most files of an external table have the same fields, which are longer than the rest of their description (file.h). In a request,
- * such a file has "fields": true for those of the file before it. Thread: values of one thread. */
+ * such a file has "fields": true for those of the last file that has any. Thread: values of one thread. */
 #ifndef ROOST_ENGINE_COMMON_EXEC_SHARED_FIELDS_H
 #define ROOST_ENGINE_COMMON_EXEC_SHARED_FIELDS_H
 

@@ -103,6 +103,7 @@ static void lose_child(struct exec *e, const char *code, const char *why)
 	e->pid = 0;
 	e->told_memory = e->memory_limit;
 	e->told_spill = e->temp_limit;
+	free(TAKE_PTR(e->sent));
 	e->stats.rss = 0;
 	if (strcmp(code, RPC_E_OOM) == 0)
 		e->stats.kills++;

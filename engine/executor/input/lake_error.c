@@ -1,6 +1,7 @@
 /* DuckDB names no file when a page or a cast fails. The files are then read one by one until the same error recurs. */
 #include <errno.h>
 
+#include "engine/common/exec/shared_files.h"
 #include "engine/common/formats/field.h"
 #include "engine/executor/input/lake_priv.h"
 #include "engine/common/rpc.h"
@@ -84,8 +85,15 @@ void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err)
 		DATA_EACH(file, files)
 			if (data_get(file, "path") && strstr(err->msg, data_text(file, "path")))
 				return;
-		DATA_EACH(file, files)
-			if (field_kids(file) && probe_file(&s, input, file, err))
+		json_t *fields = NULL;
+		DATA_EACH(file, files) {
+			_cleanup_json_ json_t *whole = json_copy(file);
+			fields = json_object_get(file, EXEC_SERIAL)
+			                 ? fields
+			                 : json_object_get(file, "fields");
+			if (json_object_set(whole, "fields", fields) == 0 &&
+			    probe_file(&s, input, whole, err))
 				return;
+		}
 	}
 }

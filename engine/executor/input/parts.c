@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "engine/common/exec/shared_fields.h"
+#include "engine/common/exec/shared_files.h"
 #include "engine/common/segment/compression.h"
 #include "engine/executor/db/emit.h"
 #include "engine/executor/db/meter.h"
@@ -105,9 +106,12 @@ int duck_table_init(struct duck_table *table, struct duck_task *t, const json_t 
 		                      .source = duck_source_new(t),
 		                      .rest = BUF_INIT(DUCK_SQL_MAX) };
 	exec_restore_fields(files);
-	DATA_EACH(file, files)
+	DATA_EACH(file, files) {
 		if (exec_file_decode(file, &table->files[file_at], err) < 0)
 			return err_wrap(err, "inputs.files.%zu", file_at);
+		if (file_at && json_object_get(file, EXEC_SERIAL))
+			table->files[file_at].fields = table->files[file_at - 1].fields;
+	}
 	return 0;
 }
 

@@ -14,6 +14,7 @@
 #include "engine/executor/task/task.h"
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/frame.h"
+#include "engine/common/exec/shared_files.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_space.h"
@@ -41,6 +42,7 @@ struct server {
 	pthread_t *threads; /* started on demand by the reading thread */
 	size_t n_threads, concurrency;
 	int64_t memory_limit; /* that is still to be set; 0: none. The reading thread's */
+	struct exec_received_files *files; /* likewise */
 };
 
 static int send_frame(struct server *s, struct buf *frame, struct err *err)
@@ -286,6 +288,11 @@ static int dispatch(struct server *s, json_t *request /* stolen */, struct err *
 	const char *op = data_get_str(request, "op");
 	int64_t id = data_get_int(request, "id", 0);
 	struct err why = ERR_INIT;
+	if (data_get_bool(request, "shares", false) &&
+	    exec_files_restore(s->files, request, err) < 0) {
+		json_decref(request);
+		return -EBADMSG;
+	}
 	if (op && strcmp(op, "run") == 0)
 		return enqueue(s, id, request, err);
 	int rc = 0;
@@ -335,6 +342,7 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 	int rc = begin(&s, false, sandbox, err);
 	if (rc == 0)
 		rc = duck_meter_start(s.duck, &s.duck->meter, err);
+	s.files = xcalloc(1, sizeof(*s.files));
 	s.threads = xcalloc(s.concurrency + 1, sizeof(*s.threads));
 	if (rc == 0 && !add_thread(&s))
 		rc = err_set(err, -EAGAIN, "cannot start threads");
@@ -350,6 +358,7 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 	for (size_t i = 0; i < s.n_threads; i++)
 		(void)pthread_join(s.threads[i], NULL);
 	free(s.threads);
+	exec_received_files_free(s.files);
 	duck_meter_stop(s.duck ? s.duck->meter : NULL);
 	duck_close(s.duck);
 	return rc == EXEC_FRAME_END ? 0 : rc;

@@ -1,7 +1,11 @@
 /* Describes the rowsets and objects that a task reads: rpc.h's INPUT of a scan. */
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include "engine/planner/placement/shards.h"
 #include "engine/common/rowset/list.h"
 #include "engine/common/exec/delete_lists.h"
+#include "engine/common/exec/chunks.h"
 #include "lib/data/json.h"
 
 /* Where a node gets the rowsets that it lacks or has damaged. The task's own is among them, since another may run it. NULL: there
@@ -173,6 +177,7 @@ struct listing {
 	const void *arg;
 	bool *wanted; /* plan_wanted_buckets() */
 	struct buf text, keep;
+	bool ends_chunk; /* the last object */
 	bool shares;     /* an object is read in part */
 	json_t *deletes; /* exec_deletes_need() */
 };
@@ -199,7 +204,10 @@ static void list_object(struct listing *l, size_t at)
 	}
 	l->shares |= l->keep.len > 0;
 	exec_deletes_need(l->deletes, o->lake);
+	if (l->ends_chunk)
+		(void)buf_addc(&l->text, EXEC_CHUNK_END);
 	add_object(&l->text, t, o, buf_str(&l->keep));
+	l->ends_chunk = XXH3_64bits(o->key, strlen(o->key)) % EXEC_CHUNK_FILES == 0;
 }
 
 static json_t *distribution_of(const struct plan_table *t)
@@ -223,6 +231,7 @@ static void set_objects(json_t *input, const struct plan_scan *s, struct share s
 		             plan_wanted_buckets(s),
 		             BUF_INIT(SIZE_MAX / 4),
 		             BUF_INIT(SIZE_MAX / 4),
+		             false,
 		             false,
 		             json_object() };
 	(void)buf_addc(&l.text, '[');

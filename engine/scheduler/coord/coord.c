@@ -31,6 +31,7 @@ struct coord {
 	struct coord_config config;
 	char *token_file;
 	struct coord_sweep *sweep;
+	struct coord_chunks *chunks;
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	pthread_t thread;
@@ -85,6 +86,11 @@ int coord_token(struct coord *c, struct buf *out, struct err *err)
 struct coord_sweep *coord_sweep(const struct coord *c)
 {
 	return c->sweep;
+}
+
+struct coord_chunks *coord_chunks(const struct coord *c)
+{
+	return c->chunks;
 }
 
 void coord_suspect(struct coord *c, const struct coord_node *n)
@@ -206,6 +212,7 @@ int coord_new(const struct coord_config *config, struct coord **ret, struct err 
 	_cleanup_(coord_freep) struct coord *c = xcalloc(1, sizeof(*c));
 	c->config = *config;
 	c->token = (struct buf)BUF_INIT(TOKEN_MAX);
+	c->chunks = coord_chunks_new();
 	c->token_file = config->token_file ? xstrdup(config->token_file) : NULL;
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->wake, NULL);
@@ -240,6 +247,7 @@ void coord_free(struct coord *c)
 	if (c->token.len)
 		explicit_bzero(c->token.p, c->token.len);
 	buf_free(&c->token);
+	coord_chunks_free(c->chunks);
 	free(c->token_file);
 	free(c);
 }

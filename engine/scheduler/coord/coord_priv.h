@@ -2,6 +2,7 @@
 #ifndef ROOST_ENGINE_COORD_COORD_PRIV_H
 #define ROOST_ENGINE_COORD_COORD_PRIV_H
 
+#include "engine/scheduler/coord/chunks.h"
 #include "engine/scheduler/coord/coord.h"
 #include "lib/base/buf.h"
 #include "lib/net/http_client.h"
@@ -28,6 +29,7 @@ bool coord_is_silent(struct coord *c, const struct coord_node *n);
 bool coord_is_cut_off(struct coord *c, const struct coord_node *n);
 
 struct coord_sweep *coord_sweep(const struct coord *c); /* NULL: there is no bucket */
+struct coord_chunks *coord_chunks(const struct coord *c);
 
 enum task_state { TASK_WAITING, TASK_RUNNING, TASK_DONE };
 
@@ -41,7 +43,9 @@ struct run_task {
 	bool avoid;                 /* the attempt before failed by itself: rather another node */
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
 	bool ahead;    /* it only reads, for the task of that number */
+	bool plain;    /* a request with chunks was rejected */
 	char *url, *body;
+	struct coord_chunked chunked;
 	struct http_call call; /* of the attempt that runs */
 	struct http_reply reply;
 	struct err last; /* why the attempt before failed */
@@ -121,7 +125,8 @@ void coord_keep(struct run *r); /* keep.c */
 json_t *coord_profile(const struct run *r);
 void coord_tell_progress(struct run *r); /* when it is time to */
 /* The request of an attempt: {v, query, …} (rpc.h); malloc'd. NULL: see r->err. */
-char *coord_request(const struct run *r, const struct run_task *t);
+char *coord_request(const struct run *r, struct run_task *t);
+void coord_input_dump(json_t *input, struct buf *out); /* with a plain list of objects */
 /* The rows of a done task: 0 with a reader; negative: they could not be had (the attempt is to be repeated when
  * *ret_again). */
 int coord_fetch(struct run *r, const struct run_task *t, struct xchg_reader **ret, bool *ret_again);

@@ -13,6 +13,8 @@
 #include "engine/common/exec/delete_lists.h"
 #include "lib/base/buf.h"
 #include "lib/base/invariant.h"
+#include "engine/common/exec/chunks.h"
+#include "engine/scheduler/coord/coord_priv.h"
 #include "lib/data/json.h"
 
 /* What a worker reads, less the levels of the request around a fragment. */
@@ -89,20 +91,26 @@ struct coord_task *coord_stage_task(struct coord_stage *s, size_t node)
 	return t;
 }
 
+void coord_input_dump(json_t *input, struct buf *out)
+{
+	struct str objects = data_str(json_object_get(input, "objects")), chunk;
+	_cleanup_json_ json_t *rest = objects.len ? json_copy(input) : NULL;
+	(void)json_object_del(rest, "objects");
+	if (data_json_dump(rest ? rest : input, out) < 0 || !rest)
+		return;
+	out->len--; /* its brace */
+	(void)buf_addf(out, ",\"%s\":", exec_objects_key(input));
+	while (str_split(&objects, EXEC_CHUNK_END, &chunk)) /* whitespace slows the parser down */
+		(void)buf_add(out, chunk.p, chunk.len);
+	(void)buf_addc(out, '}');
+}
+
 void coord_inputs_dump(const json_t *inputs, struct buf *out)
 {
 	(void)buf_addc(out, '[');
 	DATA_EACH(input, inputs) {
-		struct str objects = data_str(json_object_get(input, "objects"));
-		_cleanup_json_ json_t *rest = objects.len ? json_copy(input) : NULL;
-		(void)json_object_del(rest, "objects");
 		(void)buf_adds(out, input_at ? "," : "");
-		if (data_json_dump(rest ? rest : input, out) < 0 || !rest)
-			continue;
-		out->len--; /* its brace */
-		(void)buf_addf(out, ",\"%s\":", exec_objects_key(input));
-		(void)buf_add(out, objects.p, objects.len);
-		(void)buf_addc(out, '}');
+		coord_input_dump(input, out);
 	}
 	(void)buf_addc(out, ']');
 }

@@ -226,7 +226,7 @@ static int expand_deletes(json_t *inputs, struct err *err)
 	return 0;
 }
 
-char *coord_request(const struct run *r, const struct run_task *t)
+char *coord_request(const struct run *r, struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];
 	_cleanup_json_ json_t *all = head(r, t);
@@ -259,8 +259,14 @@ char *coord_request(const struct run *r, const struct run_task *t)
 	if (data_json_dump(all, &text) < 0)
 		return buf_take(&text); /* nothing: the worker refuses it */
 	text.len--;                     /* its brace */
-	(void)buf_adds(&text, ",\"inputs\":");
-	coord_inputs_dump(inputs, &text);
-	(void)buf_addc(&text, '}');
+	(void)buf_adds(&text, ",\"inputs\":[");
+	coord_chunked_release(&t->chunked);
+	DATA_EACH(input, inputs) {
+		(void)buf_adds(&text, input_at ? "," : "");
+		if (t->plain || !coord_chunks_dump(coord_chunks(r->c), r->d->nodes[t->node].rpc,
+		                                   input, &t->chunked, &text))
+			coord_input_dump(input, &text);
+	}
+	(void)buf_adds(&text, "]}");
 	return buf_take(&text);
 }

@@ -9,6 +9,7 @@
 #include "engine/common/rpc.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/log.h"
+#include "engine/common/exec/chunks.h"
 #include "lib/data/json.h"
 
 enum { SPARE_CONNECTIONS = 12 };
@@ -46,6 +47,7 @@ static void tasks_free(struct run_task *tasks, size_t n)
 		json_decref(tasks[i].answer);
 		free(tasks[i].url);
 		free(tasks[i].body);
+		coord_chunked_release(&tasks[i].chunked);
 		http_reply_free(&tasks[i].reply);
 	}
 	free(tasks);
@@ -351,6 +353,15 @@ static int task_refused(struct run *r, struct run_task *t)
 	code = code ? code : RPC_E_INTERNAL;
 	message = message ? message : "no message";
 	err_set(&t->last, SQL_ERR(1105), "%s: %s", r->d->nodes[t->node].rpc, message);
+	const bool missed = strcmp(code, EXEC_E_CHUNK) == 0;
+	/* A worker that was replaced by an older release finds the task malformed. */
+	if (t->chunked.bytes && (missed || (strcmp(code, RPC_E_INTERNAL) == 0 &&
+	                                    !data_get_bool(e, "retryable", false)))) {
+		coord_chunks_forget(coord_chunks(r->c), r->d->nodes[t->node].rpc);
+		t->plain = true;
+		t->attempts -= missed; /* it has not begun */
+		return 0;
+	}
 	if (data_get_int(e, "cause", 0) == RPC_CAUSE_LAKE) /* a damaged file is no outage */
 		t->last.cause = RPC_CAUSE_LAKE;
 	if (strcmp(code, RPC_E_SQL) == 0)
@@ -404,6 +415,7 @@ static int task_ended(struct run *r, struct run_task *t, const struct http_done 
 	if (rc < 0)
 		return 0;
 	t->state = TASK_DONE;
+	coord_chunks_answered(coord_chunks(r->c), r->d->nodes[t->node].rpc, &t->chunked, t->answer);
 	r->bucket_failed |= json_object_get(t->answer, "stored") && !coord_is_stored(t);
 	return 0;
 }

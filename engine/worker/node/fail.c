@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/base/mem.h"
+#include "engine/common/exec/chunks.h"
 #include "lib/data/json.h"
 
 static const struct {
@@ -18,7 +19,7 @@ static const struct {
 	{ RPC_E_DRAINING, 503, true },   { RPC_E_INPUT_LOST, 404, true },
 	{ RPC_E_CRASHED, 502, true },    { RPC_E_CLUSTER, 409, false },
 	{ RPC_E_PAST, 409, false },      { RPC_E_AUTH, 401, false },
-	{ RPC_E_INTERNAL, 500, false },
+	{ EXEC_E_CHUNK, 409, true },     { RPC_E_INTERNAL, 500, false },
 };
 
 static size_t kind_of(const char *code)

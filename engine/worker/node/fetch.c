@@ -46,6 +46,8 @@ struct file {
 	const json_t *input;     /* of FILE_LAKE and FILE_OBJECT */
 	struct node_lake *table; /* of FILE_LAKE: its input's */
 	struct node_lake_file lake;
+	node_opened_slot *slot; /* of a FILE_LAKE in a chunk */
+	bool reopened;
 	const char *list; /* of a FILE_LAKE in a delete list: its name */
 };
 
@@ -61,6 +63,7 @@ struct input {
 struct node_inputs {
 	VEC(struct input) inputs;
 	VEC(struct file) files;
+	const struct node_task_chunks *chunks;
 	bool given; /* to the executor: every file is here */
 };
 
@@ -290,6 +293,9 @@ static void list_lake(struct node_inputs *all, struct input *in)
 	json_t *lists = json_object_get(in->json, EXEC_DELETE_LISTS);
 	in->lake = node_lake_new(in->json);
 	add_lake_files(all, in, json_object_get(in->json, exec_objects_key(in->json)), NULL);
+	node_opened_slot *const *slots = node_task_slots(all->chunks, in->json);
+	for (size_t i = in->first; slots && i < all->files.n; i++)
+		all->files.v[i].slot = slots[i - in->first];
 	for (void *at = json_object_iter(lists); at; at = json_object_iter_next(lists, at))
 		add_lake_files(all, in, json_object_get(json_object_iter_value(at), "files"),
 		               json_object_iter_key(at));
@@ -359,9 +365,12 @@ static json_t *describe_stored(const struct file *f, const struct file *end, boo
 static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 {
 	json_t *files = json_array();
+	_cleanup_json_ json_t *with_fields = json_array();
 	bool merge = json_object_get(in->json, "merge");
 	for (size_t i = in->first; i < in->end && !all->files.v[i].list; i++) {
 		const struct file *f = &all->files.v[i];
+		if (f->kind == FILE_LAKE && !f->reopened)
+			json_array_append(with_fields, f->lake.item);
 		if (f->kind == FILE_LAKE)
 			json_array_append(files, f->lake.item);
 		else if (f->kind == FILE_PART)
@@ -370,8 +379,7 @@ static json_t *exec_files(const struct node_inputs *all, const struct input *in)
 			json_array_append_new(files,
 			                      describe_stored(f, all->files.v + in->end, merge));
 	}
-	if (in->lake)
-		exec_share_fields(files);
+	exec_share_fields(with_fields);
 	return files;
 }
 
@@ -455,10 +463,15 @@ static unsigned open_cached(struct fetch *x)
 	unsigned far = 0, most = c->node->sizes.copy_threads;
 	for (size_t i = 0; i < all->files.n; i++) {
 		struct file *f = &all->files.v[i];
+		f->reopened = f->slot && node_lake_reopen(c, f->table, f->from, f->slot, &f->lake);
+		if (f->reopened)
+			continue;
 		if (is_remote(c, f))
 			far++;
 		else if (f->lake.stub)
 			fetch_one(x, i);
+		if (f->slot)
+			node_lake_remember(f->table, f->slot, &f->lake);
 		most = f->kind == FILE_LAKE || f->kind == FILE_OBJECT ||
 		                       json_object_get(f->from, "stored")
 		               ? BUCKET_THREADS
@@ -475,6 +488,7 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 	struct err err = ERR_INIT;
 	size_t i;
 	json_t *input;
+	all->chunks = c->chunks;
 	*ret = all;
 	json_array_foreach(inputs, i, input)
 	{

@@ -10,6 +10,7 @@
 #include "engine/worker/node/stream.h"
 #include "engine/worker/node/stub.h"
 #include "engine/common/exec/delete_lists.h"
+#include "engine/common/exec/shared_files.h"
 #include "lib/data/json.h"
 
 struct node_lake {
@@ -20,8 +21,9 @@ struct node_lake {
 	struct s3_target s3;
 	pthread_mutex_t lock; /* of what follows */
 	json_t *all, *read,
-		*stored; /* the last file's fields, and exec_file's two lists for them */
-	json_t *lists;   /* its "deletes", whose key columns are read too */
+		*stored;   /* the last file's fields, and exec_file's two lists for them */
+	json_t *lists;     /* its "deletes", whose key columns are read too */
+	bool has_previous; /* they are exactly those of the file before the next node_lake_reopen() */
 };
 
 struct get {
@@ -253,6 +255,47 @@ int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object
 		rc = pin_parquet(&g, object, &about);
 	ret->item = rc == 0 ? exec_file_encode(&about) : json_object();
 	return rc == 0 ? 0 : node_lake_fail(c, input, &g.err);
+}
+
+bool node_lake_reopen(struct node_ctx *c, struct node_lake *l, const json_t *object,
+                      node_opened_slot *slot, struct node_lake_file *ret)
+{
+	const struct node_opened *opened = *slot;
+	if (!opened || !l->has_previous || !same_keys(l->lists, opened->lists))
+		return false;
+	struct store_cached *stub = store_cache_find_stub_file(c->node->cache, opened->stub);
+	if (!stub)
+		return false;
+	_cleanup_json_ json_t *all = node_stub_fields(stub);
+	if (all != l->all) {
+		store_cache_release(c->node->cache, stub);
+		return false;
+	}
+	*ret = (struct node_lake_file){ .object = object,
+		                        .stub = stub,
+		                        .item = json_incref(opened->item) };
+	const struct node_object o = {
+		.lake = l->input, .object = object, .columns = l->read, .owner = l->owner
+	};
+	store_cached_read_by(stub, c->id.query);
+	node_stream_add_opened(c->stream, &o, stub, opened);
+	return true;
+}
+
+void node_lake_remember(struct node_lake *l, node_opened_slot *slot, const struct node_lake_file *f)
+{
+	/* Further pins are for its own delete files, or for a task without a stream. */
+	l->has_previous =
+		f->stub && !f->pinned.n && !l->is_files && json_object_get(f->item, "fields");
+	if (!l->has_previous || *slot)
+		return;
+	const char *stub = store_cached_file(f->stub);
+	struct node_opened *opened = xmalloc(sizeof(*opened) + strlen(stub) + 1);
+	*opened = (struct node_opened){ exec_shared_file(f->item),
+		                        data_get(f->object, "lake.deletes"),
+		                        data_get_int(f->object, "bytes", 0) };
+	memcpy(opened->stub, stub, strlen(stub) + 1);
+	node_opened_set(slot, opened);
 }
 
 int node_lake_fail(struct node_ctx *c, const json_t *input, struct err *err)

@@ -64,6 +64,7 @@ struct node {
 	struct node_pool *task_pool, *begin_pool, *load_pool, *copy_pool, *backup_pool, *stats_pool;
 	struct node_pool *clone_pool; /* clones take minutes, and loads wait for copy_pool */
 	struct node_tasks *tasks;
+	struct node_chunks *chunks;
 	struct node_warmer *warmer;
 	struct node_txns *txns;
 	struct node_scan_server *scan_server;
@@ -144,9 +145,10 @@ struct node_ctx {
 	char *scratch; /* its folder; NULL for a task that node_task_is_light() */
 	bool writes_rowsets;
 	pthread_mutex_t *fail_lock;
-	struct node_fail *fail; /* the first failure, under fail_lock */
-	const json_t *bucket;   /* of a task (rpc.h); may be NULL */
-	int64_t began_ms;       /* of a task; monotonic */
+	struct node_fail *fail;                /* the first failure, under fail_lock */
+	const json_t *bucket;                  /* of a task (rpc.h); may be NULL */
+	const struct node_task_chunks *chunks; /* likewise */
+	int64_t began_ms;                      /* of a task; monotonic */
 	struct s3_usage usage;
 	struct node_stream *stream;   /* NULL: objects are downloaded before they are read */
 	struct node_uploads *uploads; /* NULL: objects are uploaded after the executor has ended */

@@ -8,6 +8,8 @@
 #include "engine/worker/node/jdbc.h"
 #include "engine/worker/node/upload.h"
 #include "engine/worker/node/warm.h"
+#include "engine/common/exec/chunks.h"
+#include "engine/worker/node/chunks.h"
 #include "lib/data/json.h"
 
 /* The flag is the process's, so an error with a reason of its own keeps it. */
@@ -97,12 +99,19 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 	(void)json_object_set(request, "profile", json_object_get(task->body, "profile"));
 	(void)json_object_set_new(request, "query", json_string(c->id.query));
 	(void)json_object_set_new(request, "stream", node_stream_start(c->stream));
+	if (task->chunks)
+		(void)json_object_set_new(request, "shares", json_true());
 	if ((combine ? node_combine(c, combine, request, &reply)
 	             : node_run_exec(c, TAKE_PTR(request), &reply)) < 0)
 		return -1;
 	if (node_ctx_failed(c)) /* by an upload */
 		return -1;
 	*ret_answer = answer_of(reply);
+	DATA_EACH(input, task->inputs)
+		if (json_object_get(input, "s3"))
+			(void)json_object_set_new(
+				*ret_answer, EXEC_CHUNK_CACHE,
+				json_integer((json_int_t)node_chunks_capacity(c->node->chunks)));
 	if (data_is(task->output, "kind", "exchange") && !json_object_get(task->body, "kept"))
 		node_warmer_note(c->node->warmer, task->inputs, inputs, reply);
 	return node_sink_finish(c, task->output, reply, *ret_answer);
@@ -128,6 +137,7 @@ int node_run_task(struct node_ctx *c, const struct node_task *task, char **ret_t
 	_cleanup_json_ json_t *inputs = NULL;
 	_cleanup_json_ json_t *answer = task->ahead ? answer_of(NULL) : NULL;
 	int64_t began = clock_mono_us();
+	c->chunks = task->chunks;
 	c->writes_rowsets = data_is(task->output, "kind", "tablets");
 	c->uploads = node_uploads_new(c, task->output);
 	c->stream =

@@ -35,6 +35,7 @@ struct file {
 	struct node_object object;
 	json_t *description; /* owns object.object */
 	json_t *lacking;     /* [{name}…]: the columns that are read, and have no cached pieces */
+	json_t *shared;      /* its description for the executor; or NULL */
 	struct store_cached *stub;
 	int64_t bytes;
 	bool read, announced, guessed;
@@ -99,11 +100,15 @@ bool node_stream_reads(struct node_stream *s)
 	return s && store_cache_sparse(s->ctx->node->cache) && open_calls(s);
 }
 
-static struct file *file_new(const struct node_object *o, struct store_cached *stub)
+static struct file *file_new(const struct node_object *o, struct store_cached *stub,
+                             const struct node_opened *opened)
 {
 	struct file *f = xmalloc(sizeof(*f));
-	*f = (struct file){ *o, json_incref((json_t *)(uintptr_t)o->object), json_array(),
-		            .stub = stub, .bytes = data_get_int(o->object, "bytes", 0) };
+	*f = (struct file){
+		*o,           json_incref((json_t *)(uintptr_t)o->object),
+		json_array(), .shared = opened ? opened->item : NULL,
+		.stub = stub, .bytes = opened ? opened->bytes : data_get_int(o->object, "bytes", 0)
+	};
 	f->object.columns = f->lacking;
 	return f;
 }
@@ -118,13 +123,19 @@ static bool has_column(const json_t *columns, const char *name)
 
 void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub)
 {
+	node_stream_add_opened(s, o, stub, NULL);
+}
+
+void node_stream_add_opened(struct node_stream *s, const struct node_object *o,
+                            struct store_cached *stub, const struct node_opened *opened)
+{
 	struct node *n = s->ctx->node;
 	_cleanup_json_ json_t *columns = field_member_columns(o->lake, (json_t *)o->columns);
 	bool cached = false;
 	pthread_mutex_lock(&s->lock);
 	struct file *f = map_get(s->by_stub, store_cached_file(stub));
 	if (!f) {
-		f = file_new(o, store_cache_repin(n->cache, stub));
+		f = file_new(o, store_cache_repin(n->cache, stub), opened);
 		vec_push(&s->files, f);
 		map_put(s->by_stub, store_cached_file(stub), f);
 	}
@@ -432,7 +443,9 @@ static void list_stubs(struct node_stream *s, int64_t capacity, json_t *stream)
 	}
 	for (size_t i = 0; i < s->files.n; i++)
 		json_array_append_new(i < n ? objects : uncached,
-		                      json_string_nocheck(store_cached_path(s->files.v[i]->stub)));
+		                      s->files.v[i]->shared ? json_incref(s->files.v[i]->shared)
+		                                            : json_string_nocheck(store_cached_path(
+								      s->files.v[i]->stub)));
 	json_object_set_new(stream, "objects", objects);
 	json_object_set_new(stream, "uncached", uncached);
 }

@@ -5,6 +5,7 @@
 #ifndef ROOST_ENGINE_NODE_STREAM_H
 #define ROOST_ENGINE_NODE_STREAM_H
 
+#include "engine/worker/node/chunks.h"
 #include "engine/worker/node/node_priv.h"
 
 enum node_stream_use {                    /* the objects of which the task caches columns */
@@ -19,6 +20,9 @@ struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use
 bool node_stream_reads(struct node_stream *s);
 /* o is copied, and the stub gets another pin. */
 void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub);
+/* The same with what is known of it, which is borrowed; or NULL. */
+void node_stream_add_opened(struct node_stream *s, const struct node_object *o,
+                            struct store_cached *stub, const struct node_opened *opened);
 /* In place of the start, for a task that only fills the cache. Failures are left to the task that reads. */
 void node_stream_prefetch(struct node_stream *s);
 /* Copies cached columns from other nodes. Returns the "stream" of the executor's request, or NULL if it needs none. */

@@ -11,6 +11,8 @@
 #include "engine/common/colstats/colstats.h"
 #include "engine/common/exchange/wide_type.h"
 #include "engine/common/exec/delete_lists.h"
+#include "engine/common/exec/chunks.h"
+#include "engine/worker/node/chunks.h"
 #include "lib/data/json.h"
 
 static int want_int(const json_t *from, const char *key, int64_t min, int64_t max, int64_t *ret,
@@ -285,11 +287,32 @@ static int check_lake_object(const json_t *item, void *lists, struct err *err)
 	return rc < 0 ? rc : exec_deletes_check(lists, json_object_get(item, "lake"), err);
 }
 
+/* Delete lists differ between tasks, so references to them are checked when a chunk is used. */
+static int check_chunk(const json_t *item, void *arg, struct err *err)
+{
+	int64_t bytes = 0;
+	const json_t *id = json_is_string(item) ? item : json_object_get(item, "id");
+	if (json_string_length(id) != EXEC_CHUNK_ID_LEN)
+		return err_set(err, -EINVAL, "id: must be text of %d bytes", EXEC_CHUNK_ID_LEN);
+	if (id == item)
+		return 0;
+	int rc = want_int(item, "bytes", 1, RPC_BODY_MAX, &bytes, err);
+	return rc < 0 ? rc
+	              : want_each(item, "objects", NODE_FILES_MAX, check_data_object, arg, err);
+}
+
+static int check_objects(const json_t *input, const char *key, check_fn fn, void *arg,
+                         struct err *err)
+{
+	return json_object_get(input, EXEC_CHUNKS) && !json_object_get(input, key)
+	               ? 0
+	               : want_each(input, key, NODE_FILES_MAX, fn, arg, err);
+}
+
 static int check_lake(const json_t *input, struct err *err)
 {
 	json_t *lists = json_object_get(input, EXEC_DELETE_LISTS);
-	int rc = want_each(input, exec_objects_key(input), NODE_FILES_MAX, check_lake_object, lists,
-	                   err);
+	int rc = check_objects(input, exec_objects_key(input), check_lake_object, lists, err);
 	for (void *at = json_object_iter(lists); rc == 0 && at;
 	     at = json_object_iter_next(lists, at))
 		rc = want_each(json_object_iter_value(at), "files", NODE_FILES_MAX, check_object,
@@ -310,6 +333,8 @@ static int check_input(const json_t *item, void *arg, struct err *err)
 		rc = check_forms(item, err);
 	if (rc == 0)
 		rc = check_needles(item, err);
+	if (rc == 0 && json_object_get(item, EXEC_CHUNKS))
+		rc = want_each(item, EXEC_CHUNKS, NODE_FILES_MAX, check_chunk, NULL, err);
 	if (rc < 0)
 		return rc;
 	if (strcmp(kind, "tablets") == 0)
@@ -320,9 +345,7 @@ static int check_input(const json_t *item, void *arg, struct err *err)
 		return check_lake(item, err);
 	if (strcmp(kind, "objects") == 0) {
 		rc = check_s3(item, err);
-		return rc < 0 ? rc
-		              : want_each(item, "objects", NODE_FILES_MAX, check_data_object, NULL,
-		                          err);
+		return rc < 0 ? rc : check_objects(item, "objects", check_data_object, NULL, err);
 	}
 	return err_set(err, -EINVAL, "kind: must be tablets, objects or exchange");
 }
@@ -501,6 +524,7 @@ int node_stats_check(const json_t *m, int64_t *ret_timeout_ms, struct err *err)
 void node_task_free(struct node_task *t)
 {
 	json_decref(t->body);
+	node_task_chunks_free(t->chunks);
 	*t = (struct node_task){ .timeout_ms = 0 };
 }
 

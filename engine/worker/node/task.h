@@ -27,6 +27,7 @@ struct node_task {
 	json_t *body;
 	struct node_limits limits;
 	const json_t *inputs, *output;
+	struct node_task_chunks *chunks; /* chunks.h; may be NULL */
 };
 /* Takes a reference to message. -EINVAL names the wrong field and what is allowed. */
 int node_task_decode(json_t *message, struct node_task *ret, struct err *err);

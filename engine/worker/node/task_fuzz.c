@@ -1,6 +1,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "engine/worker/node/chunks.h"
 #include "engine/worker/node/task.h"
 #include "lib/data/json.h"
 
@@ -22,6 +23,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (!store_id_valid(task.id.query) || !json_is_array(task.inputs) ||
 	    !json_is_object(task.output))
 		abort();
+	struct node_chunks *chunks = node_chunks_new(1 << 20);
+	(void)node_chunks_expand(chunks, task.inputs, &task.chunks, NULL);
+	node_chunks_free(chunks);
 	node_task_free(&task);
 	return 0;
 }

@@ -10,6 +10,7 @@
 
 #include "engine/worker/load/load.h"
 #include "engine/common/conf/machine.h"
+#include "engine/worker/node/chunks.h"
 #include "engine/worker/node/disk.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/node/warm.h"
@@ -231,6 +232,7 @@ static void *keeper(void *arg)
 		size_t old = store_spill_expire(n->spill, SPILL_AGE_MS);
 		if (old)
 			log_info("queries=%zu their exchange files were left behind", old);
+		node_chunks_expire(n->chunks);
 		node_tasks_expire(n->tasks, SPILL_AGE_MS);
 		node_txns_expire(n->txns);
 		node_kafka_expire(n->kafka);
@@ -284,6 +286,7 @@ static struct node *node_new(const struct node_config *config)
 	n->clone_pool = node_pool_new(n->sizes.copy_threads);
 	n->backup_pool = node_pool_new(n->sizes.copy_threads);
 	n->stats_pool = node_pool_new(n->sizes.stats_threads);
+	n->chunks = node_chunks_new(n->config.mem_limit);
 	n->tasks = node_tasks_new(n);
 	n->warmer = node_warmer_new(n);
 	n->txns = node_txns_new(n);
@@ -424,6 +427,7 @@ void node_stop(struct node *n)
 	node_disk_stop(n->disk);
 	node_executors_close(n->executors);
 	node_tasks_free(n->tasks);
+	node_chunks_free(n->chunks);
 	free_clients(n);
 	store_cache_close(n->cache);
 	store_spill_close(n->spill);

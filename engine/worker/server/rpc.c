@@ -8,6 +8,8 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/worker/node/activity.h"
+#include "engine/common/exec/chunks.h"
+#include "engine/worker/node/chunks.h"
 #include "engine/worker/node/disk.h"
 #include "engine/worker/node/stats.h"
 #include "engine/worker/node/node_priv.h"
@@ -49,6 +51,13 @@ void node_rpc_tasks(void *arg, struct http_req *req)
 		return;
 	if (node_task_decode(message, &task, &err) < 0) {
 		answer_fail(req, RPC_E_INTERNAL, false, err.msg);
+		return;
+	}
+	const int rc = node_chunks_expand(n->chunks, task.inputs, &task.chunks, &err);
+	if (rc < 0) {
+		answer_fail(req, rc == -ENOENT ? EXEC_E_CHUNK : RPC_E_INTERNAL, rc == -ENOENT,
+		            err.msg);
+		node_task_free(&task);
 		return;
 	}
 	json_decref(message); /* before another thread may hold the task */

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/common/conf/machine.h"
+#include "engine/worker/node/chunks.h"
 #include "engine/worker/node/activity.h"
 #include "engine/worker/node/node_priv.h"
 #include "engine/worker/server/host_metrics.h"
@@ -249,6 +250,9 @@ char *node_metrics_text(struct node *n)
 	add_tasks(n, &out);
 	add_disk(n, &out);
 	add_throughput(&n->count, &out);
+	prom_single(&out, "roost_file_description_hits_total", "counter",
+	            "Files of tasks whose descriptions were not sent again.",
+	            (double)node_chunks_hits(n->chunks));
 	node_activity_metrics(&out);
 	node_host_metrics(&out);
 	return buf_take(&out);

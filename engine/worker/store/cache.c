@@ -460,8 +460,13 @@ bool store_cache_has_object(struct store_cache *c, const char *name, int64_t byt
 struct store_cached *store_cache_find_stub(struct store_cache *c, const char *name, int64_t bytes)
 {
 	char file[NAME_BYTES];
-	store_cache_file_name(STORE_CACHE_OBJECT, name, bytes, file);
-	autofree char *stub_file = exec_object_file(file, EXEC_STUB_SUFFIX);
+	store_cache_file_name(STORE_CACHE_STUB, name, bytes, file);
+	return store_cache_find_stub_file(c, file);
+}
+
+struct store_cached *store_cache_find_stub_file(struct store_cache *c, const char *stub_file)
+{
+	autofree char *file = exec_object_file(stub_file, EXEC_DATA_SUFFIX);
 	(void)pthread_mutex_lock(&c->lock);
 	const struct store_cached *o = map_get(c->objects, file);
 	struct store_cached *stub = o && o->bytes ? map_get(c->objects, stub_file) : NULL;

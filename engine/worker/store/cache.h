@@ -72,6 +72,8 @@ struct store_cached *store_cache_find(struct store_cache *c, enum store_cache_ki
 bool store_cache_has_object(struct store_cache *c, const char *name, int64_t bytes);
 /* The pinned stub of such an object, which counts as a hit; or NULL. */
 struct store_cached *store_cache_find_stub(struct store_cache *c, const char *name, int64_t bytes);
+/* The same, by the store_cached_file() that it had. */
+struct store_cached *store_cache_find_stub_file(struct store_cache *c, const char *stub_file);
 /* Records that a query reads this pinned file. A query uses a file many times, so only another query protects it. */
 void store_cached_read_by(struct store_cached *o, const char *query);
 bool store_cached_is_reused(const struct store_cached *o);
