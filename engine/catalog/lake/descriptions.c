@@ -41,6 +41,10 @@ void lake_keep_description(struct lake_item *manifest, uint64_t meaning, size_t 
 	json_t *none = NULL;
 	if (!d || d->meaning != meaning)
 		return;
+	if (manifest->entries.v[entry].content == LAKE_DATA) {
+		autofree char *text = data_json_text(object);
+		(void)json_object_set_new(object, "text", json_string_nocheck(text));
+	}
 	if (atomic_compare_exchange_strong(&d->objects[entry], &none, json_incref(object)))
 		kept++;
 	else

@@ -13,6 +13,7 @@ enum { LAKE_DESCRIPTIONS_MAX = 50000, LAKE_BOUNDED_COLUMNS = 8 };
 
 /* Borrowed from the manifest, or NULL. */
 json_t *lake_description(const struct lake_item *manifest, uint64_t meaning, size_t entry);
+/* A data file's object gets "text": the rest of it as JSON, for tasks. A changed copy must not have that. */
 void lake_keep_description(struct lake_item *manifest, uint64_t meaning, size_t entry,
                            json_t *object);
 

@@ -206,6 +206,7 @@ json_t *lake_deletes_attach(struct lake_deletes *d, const struct lake_placed *fi
 	if (positions || d->has_ranks)
 		json_object_set_new_nocheck(lake, "uri", json_string(path));
 	json_t *object = json_copy(file->object);
+	(void)json_object_del(object, "text");
 	json_object_update(lake, json_object_get(object, "lake"));
 	json_object_set_nocheck(object, "lake", lake);
 	return object;

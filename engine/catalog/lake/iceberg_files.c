@@ -4,7 +4,10 @@
 
 enum { BOUNDS_OF_FILES = 1000, DELETE_FILES_MAX = 1000 * 1000 };
 enum { BOUNDS_STRIDE = 61 }; /* of further files, for estimates */
-enum { SMALL_MANIFEST = 64 };
+enum {
+	SMALL_MANIFEST = 64,
+	MANIFEST_SHARE = 8
+}; /* reading so much of one pays for caching its bounds */
 
 struct column {
 	int64_t id;
@@ -28,6 +31,7 @@ struct scan {
 	struct column *columns;
 	const json_t *listed, *spec; /* the manifest at hand */
 	struct lake_item *manifest;
+	size_t widened; /* of its entries */
 	VEC(struct part) parts;
 	uint64_t meaning;              /* a hash of the spec and its source columns */
 	const struct lake_entry *data; /* whose bounds count, or NULL */
@@ -214,12 +218,11 @@ static int attach_deletes(struct scan *s, const struct lake_entry *e)
 static void widen_bounds(struct scan *s, const struct lake_entry *e)
 {
 	size_t cached = 0; /* the other places are for pruning */
+	const bool pays = s->manifest->entries.n <= SMALL_MANIFEST + MANIFEST_SHARE * s->widened++;
 	for (struct column *c = s->columns; c < s->columns + json_array_size(s->t->fields); c++) {
 		if (!types_is_integer(c->type) && c->type.kind != TYPES_DATE)
 			continue;
-		read_bounds(s, c, e,
-		            s->manifest->entries.n <= SMALL_MANIFEST &&
-		                    cached++ < LAKE_BOUNDED_COLUMNS / 2);
+		read_bounds(s, c, e, pays && cached++ < LAKE_BOUNDED_COLUMNS / 2);
 		const struct datum low = c->low, high = c->high;
 		c->least = low.known && (!c->least.known || low.number < c->least.number)
 		                   ? low
@@ -343,6 +346,7 @@ static int add_manifest(struct scan *s, struct lake_item *manifest)
 {
 	int rc = 0;
 	s->manifest = manifest;
+	s->widened = 0;
 	for (size_t i = 0; rc == 0 && i < manifest->entries.n; i++) {
 		const struct lake_entry *e = &manifest->entries.v[i];
 		if (!enter_file(s, e))

@@ -127,7 +127,7 @@ static void add_object(struct buf *text, const struct plan_table *t, const struc
 	const struct meta_marks marks = marks_used(t, &o->marks);
 	const uint64_t write = marks.resolved ? marks.resolved : o->write;
 	const bool merges = t->merge;
-	(void)buf_adds(text, text->len > 1 ? ",{\"key\":" : "{\"key\":");
+	(void)buf_adds(text, "{\"key\":");
 	data_json_add_string(text, str_of(o->key));
 	(void)buf_adds(text, ",\"etag\":");
 	data_json_add_string(text, str_of(o->etag));
@@ -203,10 +203,16 @@ static void list_object(struct listing *l, size_t at)
 		return;
 	}
 	l->shares |= l->keep.len > 0;
-	exec_deletes_need(l->deletes, o->lake);
 	if (l->ends_chunk)
 		(void)buf_addc(&l->text, EXEC_CHUNK_END);
-	add_object(&l->text, t, o, buf_str(&l->keep));
+	if (l->text.len > 1)
+		(void)buf_addc(&l->text, ',');
+	if (o->text.len && !l->keep.len) {
+		(void)buf_add(&l->text, o->text.p, o->text.len);
+	} else {
+		exec_deletes_need(l->deletes, o->lake);
+		add_object(&l->text, t, o, buf_str(&l->keep));
+	}
 	l->ends_chunk = XXH3_64bits(o->key, strlen(o->key)) % EXEC_CHUNK_FILES == 0;
 }
 
@@ -240,6 +246,7 @@ static void set_objects(json_t *input, const struct plan_scan *s, struct share s
 		__builtin_prefetch(object_at(s, share, k + AHEAD + AHEAD));
 		__builtin_prefetch(object_at(s, share, k + AHEAD)->key);
 		__builtin_prefetch(object_at(s, share, k + AHEAD)->etag);
+		__builtin_prefetch(object_at(s, share, k + AHEAD)->text.p);
 		list_object(&l, share.order ? share.order[k] : k);
 	}
 	(void)buf_addc(&l.text, ']');

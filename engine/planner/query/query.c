@@ -197,11 +197,8 @@ void plan_table_drop_files(struct plan_table *t)
 	json_decref(TAKE_PTR(t->merge));
 	for (size_t i = 0; i < t->n_tablets; i++)
 		vec_free(&t->tablets[i].rowsets);
-	for (size_t i = 0; i < t->n_objects; i++) {
-		free(t->objects[i].key);
-		free(t->objects[i].etag);
-		json_decref(t->objects[i].lake);
-	}
+	for (size_t i = 0; i < t->n_objects; i++)
+		plan_object_release(&t->objects[i]);
 	for (size_t i = 0; i < t->vectors.n; i++) {
 		free(t->vectors.v[i].name);
 		free(t->vectors.v[i].etag);
@@ -452,4 +449,15 @@ void plan_show_json(const struct plan_query *q, json_t *node)
 	for (size_t i = 0; q->types && i < q->n_names; i++)
 		if (q->types[i].nested)
 			show_json(node, i, q->types[i]);
+}
+
+void plan_object_release(struct plan_object *o)
+{
+	if (o->description) {
+		json_decref(o->description);
+		return;
+	}
+	free(o->key);
+	free(o->etag);
+	json_decref(o->lake);
 }

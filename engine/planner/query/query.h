@@ -48,7 +48,10 @@ struct plan_object {
 	uint64_t origin, write;
 	size_t bucket; /* 1 + the bucket of all its rows; 0: it is mixed */
 	struct meta_marks marks;
+	json_t *description; /* of an external table's file; unless NULL, it owns key, etag, lake and text */
+	struct str text; /* rpc.h's OBJECT, or empty; only of a file without deletes */
 };
+void plan_object_release(struct plan_object *o);
 
 struct plan_vector { /* a stored delete vector */
 	uint64_t id;

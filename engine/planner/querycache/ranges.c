@@ -285,9 +285,7 @@ static void keep_objects(struct plan_table *t, const bool *wanted)
 			t->objects[n++] = t->objects[i];
 			continue;
 		}
-		free(t->objects[i].key);
-		free(t->objects[i].etag);
-		json_decref(t->objects[i].lake);
+		plan_object_release(&t->objects[i]);
 	}
 	t->n_objects = n;
 }
