@@ -83,6 +83,19 @@ def test_another_catalog_shares_nothing(lake):
     assert [reused(lake, t), reused(lake, t)] == [0, FILES]
 
 
+def test_a_damaged_file_is_named_and_read_again_once_repaired(lake):
+    t = Upserts(lake.put, "damaged")
+    uri = [t.append([{ACCOUNT: n, CENTS: n}, {ACCOUNT: -1, CENTS: -1}], 0) for n in range(9)][4][0][0]
+    t.commit()
+    key = uri.removeprefix("s3://lake/")
+    whole = lake.s3.get_object(Bucket="lake", Key=key)["Body"].read()
+    lake.put(key, whole[:4] + b"\xff" * 8 + whole[12:])  # the first page of the accounts
+    assert [reused(lake, t) for _ in range(4)][-1] == 9
+    lake.refused(f"SELECT account FROM {t.name}", uri)
+    lake.put(key, whole)
+    check(lake, t.name, t.live)
+
+
 def test_a_new_executor_and_a_new_worker_get_the_descriptions_again(lake):
     t, _ = described(lake, "restarted")
     os.kill(lake.executor("cn0"), signal.SIGKILL)
