@@ -4,6 +4,7 @@ import re
 
 import pymysql
 import pytest
+from engine_fixture import Engine
 from faults_fixture import KINDS, Faulty
 from lake_fixture import Lake, properties
 
@@ -196,3 +197,24 @@ def test_operations_outside_the_binder(root, user):
 
     assert "row access policy" in load(user)["Message"]
     assert load(root)["Status"] == "Success"
+
+
+def test_listings_do_not_depend_on_hidden_rows(root, user):
+    root("CREATE MATERIALIZED VIEW v REFRESH MANUAL AS SELECT * FROM t", "GRANT SELECT ON MATERIALIZED VIEW v TO ~")
+    listings = ["SHOW TABLE STATUS", "SHOW DATA", "SHOW DATA FROM t", "SHOW LOAD", "SHOW STATS META", "SHOW ANALYZE STATUS",
+                "SELECT * FROM _statistics_.column_statistics", "SELECT table_rows FROM information_schema.materialized_views",
+                *(f"SELECT * FROM information_schema.{name}" for name in ("tables", "partitions_meta", "be_tablets", "be_txns", "loads"))]
+    before = {(who, listing): who(listing) for who in (root, user) for listing in listings}
+    assert root.engine.stream_load(root.db, "t", "3\tIT\tthree\n")["Status"] == "Success"
+    root("REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "ANALYZE TABLE t", "ANALYZE TABLE v")
+    assert [listing for (who, listing), rows in before.items() if (who(listing) == rows) != (who is user)] == []
+
+
+def test_below_feature_level_18():
+    with Engine(be=1, fe_conf="roost_feature_level_hold = 17") as e:
+        e.sql("CREATE DATABASE d")
+        old = Books(e, "d")
+        assert "POLICY" not in str(old("CREATE USER u", "GRANT ALL ON DATABASE d TO u", "SHOW GRANTS FOR u"))
+        for statement in ("CREATE MASKING POLICY m AS (v INT) RETURNS INT -> 0", "GRANT CREATE MASKING POLICY ON DATABASE d TO u",
+                          "GRANT ALL ON ALL MASKING POLICIES IN ALL DATABASES TO u"):
+            old.fails(statement, "feature level 18")

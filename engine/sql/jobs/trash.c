@@ -110,7 +110,8 @@ static void add_partitions(struct sql_session *s, struct sql_rows *rows)
 	void *at = NULL;
 	for (const json_t *p; (p = meta_next_dropped(m, &at));) {
 		const struct meta_table *t = meta_table_by_id(m, data_get_int(p, "table", 0));
-		if (!t || !sql_sees_table(s, t) || !sql_sees_partition_values(s, t))
+		if (!t || !sql_sees_table(s, t) || !sql_sees_sizes(s, t) ||
+		    !sql_sees_partition_values(s, t))
 			continue;
 		sql_rows_add(rows, "Partition");
 		sql_rows_add(rows, data_text(p, "name"));

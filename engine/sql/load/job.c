@@ -145,7 +145,8 @@ json_t *sql_jobs_list(struct sql_session *s, const char *type, const char *db)
 	DATA_EACH(d, all) {
 		const struct meta_table *t = meta_table_by_id(m, data_get_int(d, "is.table_id", 0));
 		if ((db && meta_db_id(m, db) != data_get_int(d, "is.db_id", 0)) ||
-		    !(t ? sql_sees_table(s, t) : sees_all || data_is(d, "is.user", s->user)))
+		    (t && !sql_sees_table(s, t)) ||
+		    !(sees_all || data_is(d, "is.user", s->user) || (t && sql_sees_sizes(s, t))))
 			continue;
 		if (t)
 			json_object_update_new(

@@ -279,7 +279,7 @@ void sql_infoschema_materialized(struct sql_session *s, struct sql_rows *rows)
 		                                                                     : "RANGE");
 		sql_rows_addf(rows, "%lld", (long long)t->id);
 		sql_rows_add_time(rows, sql_mv_number(t->properties, SQL_MV_ALL_FRESH));
-		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
+		sql_rows_addf(rows, "%llu", sql_sees_sizes(s, t) ? (unsigned long long)t->rows : 0);
 		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
 		sql_materialized_ddl(&ddl, t);
 		sql_rows_add(rows, buf_cstr(&ddl));
@@ -336,7 +336,7 @@ int sql_show_materialized_views(struct sql_session *s, const struct sql_show *q,
 		_cleanup_buf_ struct buf ddl = BUF_INIT(SQL_TEXT_MAX);
 		sql_materialized_ddl(&ddl, t);
 		const char *why = add_view(m, t, rows);
-		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
+		sql_rows_addf(rows, "%llu", sql_sees_sizes(s, t) ? (unsigned long long)t->rows : 0);
 		sql_rows_add(rows, buf_cstr(&ddl));
 		sql_rows_add(rows, why ? why : "");
 		add_last_refresh(s, t, rows);

@@ -132,11 +132,21 @@ bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 	                                              : meta_sees_table(s->server->meta, &me, t));
 }
 
+bool sql_sees_sizes(struct sql_session *s, const struct meta_table *t)
+{
+	const struct meta_who me = sql_who(s);
+	const struct meta_table *owner = meta_staging_owner(s->server->meta, t);
+	t = owner ? owner : t;
+	return is_root(s) || meta_controls_policies(s->server->meta, &me, t->db, t->name);
+}
+
 bool sql_reads_table(struct sql_session *s, const struct meta_table *t)
 {
 	const struct meta_who me = sql_who(s);
 	const struct meta_table *owner = meta_staging_owner(s->server->meta, t);
 	t = owner ? owner : t;
+	if (!sql_sees_sizes(s, t))
+		return false;
 	return meta_is_hidden(t->name) ? sql_sees_table(s, t)
 	                               : meta_may(s->server->meta, &me, META_ON_ANY, t->db, t->name,
 	                                          META_MAY(SELECT));
@@ -167,7 +177,9 @@ bool sql_sees_load(struct sql_session *s, const struct meta_load *l)
 {
 	const struct meta_table *t = meta_table_by_id(s->server->meta, l->table);
 	bool own_failure = !l->table && strcmp(l->user, s->user) == 0; /* it records no table */
-	return is_root(s) || own_failure || (t && sql_sees_table(s, t));
+	return is_root(s) || own_failure ||
+	       (t && sql_sees_table(s, t) &&
+	        (strcmp(l->user, s->user) == 0 || sql_sees_sizes(s, t)));
 }
 
 bool sql_sees_errors_of(const struct sql_session *s, const char *user)

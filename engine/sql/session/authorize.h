@@ -25,6 +25,8 @@ bool sql_is_operator(const struct sql_session *s);
 char *sql_active_roles(const struct sql_session *s);
 
 bool sql_sees_table(struct sql_session *s, const struct meta_table *t);
+/* False if a policy may hide rows or values, which counts and sizes would reveal. */
+bool sql_sees_sizes(struct sql_session *s, const struct meta_table *t);
 /* Whether metadata and errors may show values of the table's rows. */
 bool sql_reads_table(struct sql_session *s, const struct meta_table *t);
 /* False if the names and values of its partitions come from rows that the user cannot read. */

@@ -17,6 +17,7 @@
 #include "engine/sql/session/vars.h"
 #include "engine/sql/show/infoschema_nodes.h"
 #include "engine/sql/show/infoschema_txns.h"
+#include "engine/sql/show/sizes.h"
 
 typedef void (*fill_fn)(struct sql_session *s, struct sql_rows *rows);
 
@@ -47,7 +48,7 @@ static void fill_schemata(struct sql_session *s, struct sql_rows *rows)
 }
 
 static void add_table(struct sql_rows *rows, const char *db, const char *name,
-                      const struct meta_table *t)
+                      const struct meta_table *t, bool with_sizes)
 {
 	sql_rows_add(rows, "def");
 	sql_rows_add(rows, db);
@@ -56,9 +57,7 @@ static void add_table(struct sql_rows *rows, const char *db, const char *name,
 	sql_rows_add(rows, view ? "VIEW" : t ? "BASE TABLE" : "SYSTEM VIEW");
 	sql_rows_add(rows, view ? NULL : t ? "StarRocks" : "MEMORY");
 	sql_rows_addn(rows, 2, NULL);
-	sql_rows_addf(rows, "%llu", (unsigned long long)(t ? t->rows : 0));
-	sql_rows_addf(rows, "%llu", (unsigned long long)(t && t->rows ? t->bytes / t->rows : 0));
-	sql_rows_addf(rows, "%llu", (unsigned long long)(t ? t->bytes : 0));
+	sql_rows_add_sizes(rows, with_sizes ? t : NULL);
 	sql_rows_addn(rows, 7, NULL);
 	sql_rows_add(rows, "utf8_general_ci");
 	sql_rows_addn(rows, 2, NULL);
@@ -70,11 +69,11 @@ static void fill_tables(struct sql_session *s, struct sql_rows *rows)
 	struct meta *m = s->server->meta;
 	size_t at = 0;
 	for (size_t i = 0; sql_infoschema_table(i); i++)
-		add_table(rows, "information_schema", sql_infoschema_table(i), NULL);
+		add_table(rows, "information_schema", sql_infoschema_table(i), NULL, false);
 	meta_rdlock(m);
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at))
-		add_table(rows, t->db, t->name, t);
+		add_table(rows, t->db, t->name, t, sql_sees_sizes(s, t));
 	meta_rdunlock(m);
 }
 
@@ -530,7 +529,7 @@ static void add_external_schema(struct sql_rows *rows, const struct meta_table *
 
 static void add_external_table(struct sql_rows *rows, const struct meta_table *t)
 {
-	add_table(rows, t->db, t->name, t);
+	add_table(rows, t->db, t->name, t, false);
 }
 
 int sql_infoschema_rows(struct sql_session *s, const char *table, struct sql_rows *rows,

@@ -109,7 +109,7 @@ void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows)
 	size_t at = 0;
 	meta_rdlock(s->server->meta);
 	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));)
-		for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t i = 0, n = sql_sees_sizes(s, t) ? t->n_tablets : 0; i < n; i++)
 			add_tablet(t, &t->tablets[i], rows);
 	meta_rdunlock(s->server->meta);
 }

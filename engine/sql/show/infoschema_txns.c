@@ -52,7 +52,7 @@ void sql_infoschema_be_txns(struct sql_session *s, struct sql_rows *rows)
 	}
 	at = 0;
 	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));)
-		for (size_t i = 0; i < t->n_tablets; i++)
+		for (size_t i = 0, n = sql_sees_sizes(s, t) ? t->n_tablets : 0; i < n; i++)
 			add_rowsets(rows, loads, t->id, &t->tablets[i]);
 	meta_rdunlock(s->server->meta);
 	map_free(loads);

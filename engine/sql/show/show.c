@@ -3,6 +3,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/show/sizes.h"
 #include "lib/base/clock.h"
 
 typedef int (*show_fn)(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -56,4 +57,11 @@ void sql_rows_add_bytes(struct sql_rows *rows, int64_t bytes)
 void sql_rows_add_percent(struct sql_rows *rows, int64_t part, int64_t whole)
 {
 	sql_rows_addf(rows, "%.2f %%", whole > 0 ? 100.0 * (double)part / (double)whole : 0.0);
+}
+
+void sql_rows_add_sizes(struct sql_rows *rows, const struct meta_table *t)
+{
+	sql_rows_addf(rows, "%llu", (unsigned long long)(t ? t->rows : 0));
+	sql_rows_addf(rows, "%llu", (unsigned long long)(t && t->rows ? t->bytes / t->rows : 0));
+	sql_rows_addf(rows, "%llu", (unsigned long long)(t ? t->bytes : 0));
 }

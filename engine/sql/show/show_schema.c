@@ -13,6 +13,7 @@
 #include "engine/sql/show/dump.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/grammar/policy.h"
+#include "engine/sql/show/sizes.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -102,9 +103,7 @@ int sql_show_table_status(struct sql_session *s, const struct sql_show *q, struc
 		sql_rows_add(rows, t->name);
 		sql_rows_add(rows, sql_shows_as_view(s, t) ? NULL : "StarRocks");
 		sql_rows_addn(rows, 2, NULL);
-		sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
-		sql_rows_addf(rows, "%llu", (unsigned long long)(t->rows ? t->bytes / t->rows : 0));
-		sql_rows_addf(rows, "%llu", (unsigned long long)t->bytes);
+		sql_rows_add_sizes(rows, sql_sees_sizes(s, t) ? t : NULL);
 		sql_rows_addn(rows, 7, NULL);
 		sql_rows_add(rows, "utf8_general_ci");
 		sql_rows_addn(rows, 2, NULL);
@@ -143,12 +142,13 @@ int sql_show_data(struct sql_session *s, const struct sql_show *q, struct sql_ro
 	for (const struct meta_table *t; (t = sql_next_table(s, db, &at));) {
 		if (t->view || (q->name && strcmp(q->name, t->name) != 0))
 			continue;
-		int64_t size = (int64_t)t->bytes * t->replication_num;
+		const bool shown = sql_sees_sizes(s, t);
+		int64_t size = shown ? (int64_t)t->bytes * t->replication_num : 0;
 		sql_rows_addn(rows, q->name ? 2 : 1, t->name);
 		sql_rows_add_bytes(rows, size);
 		sql_rows_addf(rows, "%zu", replicas_of(t));
 		if (q->name)
-			sql_rows_addf(rows, "%llu", (unsigned long long)t->rows);
+			sql_rows_addf(rows, "%llu", shown ? (unsigned long long)t->rows : 0);
 		bytes += size;
 		replicas += replicas_of(t);
 	}
@@ -453,6 +453,8 @@ void sql_infoschema_partitions(struct sql_session *s, struct sql_rows *rows)
 	size_t at = 0;
 	meta_rdlock(s->server->meta);
 	for (const struct meta_table *t; (t = sql_next_table(s, NULL, &at));) {
+		if (!sql_sees_sizes(s, t))
+			continue;
 		add_partitions_meta(s, rows, t, t->view ? NULL : t);
 		add_partitions_meta(s, rows, t, meta_staging(s->server->meta, t));
 	}

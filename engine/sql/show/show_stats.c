@@ -82,7 +82,7 @@ int sql_show_analyze_status(struct sql_session *s, const struct sql_show *q, str
 	for (size_t i = 0; i < n; i++) {
 		const struct stats_round *r = &rounds[i];
 		const struct meta_table *t = meta_table_by_id(s->server->meta, r->table);
-		if (!t || !sql_sees_table(s, t))
+		if (!t || !sql_sees_table(s, t) || !sql_sees_sizes(s, t))
 			continue;
 		sql_rows_addf(rows, "%lld", (long long)r->table);
 		sql_rows_add(rows, t->db);
@@ -116,7 +116,8 @@ static void each(struct sql_session *s, bool shows_values, struct sql_rows *rows
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at)) {
 		const struct stats_table *st = stats_peek(s->server->stats, t->id);
-		if (st && st->schema == t->schema && (!shows_values || sql_reads_table(s, t)))
+		if (st && st->schema == t->schema &&
+		    (shows_values ? sql_reads_table(s, t) : sql_sees_sizes(s, t)))
 			fn(rows, t, st);
 		stats_put(s->server->stats, st);
 	}

@@ -51,6 +51,37 @@ const json_t *meta_policies_on(struct meta *m, const char *db, const char *name)
 	return data_get(json_object_get(all, key), "is.policies");
 }
 
+void meta_policies_of_sources(struct meta *m, const struct meta_table *view, json_t *all)
+{
+	if (!view || !json_object_get(view->properties, META_MV_READS))
+		return;
+	_cleanup_json_ json_t *seen = json_object();
+	VEC(const struct meta_table *) views = { 0 };
+	vec_push(&views, view);
+	for (size_t i = 0; i < views.n; i++) {
+		for (struct str rest = data_str(
+					json_object_get(views.v[i]->properties, META_MV_READS)),
+		                line;
+		     rest.len && str_split(&rest, '\n', &line);) {
+			if (json_object_getn(seen, line.p, line.len))
+				continue;
+			json_object_setn_new(seen, line.p, line.len, json_true());
+			for (size_t dot = 0; dot < line.len; dot++) { /* either name may have one */
+				if (line.p[dot] != '.')
+					continue;
+				autofree char *db = xstrndup(line.p, dot),
+					      *name = xstrndup(line.p + dot + 1,
+				                               line.len - dot - 1);
+				DATA_EACH(a, meta_policies_on(m, db, name))
+					json_array_append_new(all, json_deep_copy(a));
+				if (meta_table(m, db, name))
+					vec_push(&views, meta_table(m, db, name));
+			}
+		}
+	}
+	vec_free(&views);
+}
+
 int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *all = json_deep_copy(attachments);

@@ -24,6 +24,9 @@ const json_t *meta_policy(struct meta *m, const json_t *reference); /* its "is",
 const json_t *meta_table_policies(struct meta *m, const struct meta_table *t);
 /* The same by name. For an external table, case, a version and a suffix such as $files are ignored. */
 const json_t *meta_policies_on(struct meta *m, const char *db, const char *name);
+/* Appends copies of those that protect the rows of a materialized view, which may be NULL. */
+#define META_MV_READS "roost.mv_reads" /* its property: "db.table", one a line */
+void meta_policies_of_sources(struct meta *m, const struct meta_table *view, json_t *all);
 /* A copy in which each attachment has its policy's "is"; NULL for NULL. Error 1142 if a policy is missing. */
 int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **ret, struct err *err);
 /* The name of a table with a matching attachment, malloc'd, or NULL. */

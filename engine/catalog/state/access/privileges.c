@@ -362,7 +362,10 @@ bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db)
 bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
                             const char *name)
 {
-	const json_t *attachments = meta_policies_on(m, db, name);
+	_cleanup_json_ json_t *of_sources = json_array();
+	meta_policies_of_sources(m, meta_table(m, db, name), of_sources);
+	const json_t *attachments =
+		json_array_size(of_sources) ? of_sources : meta_policies_on(m, db, name);
 	if (!attachments)
 		return true;
 	DATA_EACH(a, attachments) {

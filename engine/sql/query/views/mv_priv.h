@@ -7,10 +7,11 @@
 #include "engine/planner/rewrite/rewrite.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/catalog/state/access/policy.h"
 
 /* Properties, beside META_MATERIALIZED and SQL_MV_REFRESH; all are texts. */
-#define SQL_MV_READS "roost.mv_reads" /* "db.table", one a line */
-#define SQL_MV_DB "roost.mv_db"       /* these three: of the session that made it */
+#define SQL_MV_READS META_MV_READS
+#define SQL_MV_DB "roost.mv_db" /* these three: of the session that made it */
 #define SQL_MV_MODE "roost.mv_mode"
 #define SQL_MV_ZONE "roost.mv_zone"
 #define SQL_MV_TYPES "roost.mv_types"     /* of the columns that it read then */
