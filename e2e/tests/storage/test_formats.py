@@ -64,6 +64,17 @@ def test_engine_data(folder, catalog):
             if int(folder.name) >= 17:
                 assert e.scalar("SELECT count(*) FROM information_schema.task_runs WHERE task_name = 'ticking'") > 1
                 assert "archived" in str(e.sql("SHOW PIPES FROM second"))
+            if int(folder.name) >= 18:
+                e.sql("RESTORE SNAPSHOT again.guarded FROM saved")
+                e.sql("GRANT SELECT ON again.guarded TO ann")
+                for db in "shop", "again":
+                    assert "`shop`.`cut`" in e.sql(f"SHOW CREATE TABLE {db}.guarded")[0][1]
+                e.sql(e.folder_catalog("folder"))
+                assert "`shop`.`odd` ON (`k`)" in e.sql("SHOW CREATE TABLE folder.d.guarded")[0][1]
+                assert "teams" in str(e.sql("SHOW CREATE SECURITY INTEGRATION corp"))
+                assert "groupOfNames" in str(e.sql("SHOW CREATE GROUP PROVIDER teams"))
+                assert "corp" in str(e.sql("SHOW AUTHENTICATION FOR joiner"))
+                assert "leaver" in str(e.sql("SHOW LOCKED USERS"))
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")

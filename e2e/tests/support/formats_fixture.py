@@ -106,6 +106,12 @@ class Kept(Faulty):
             path.parent.mkdir(parents=True, exist_ok=True)
             self.bucket.download_file("roost", item["Key"], str(path))
 
+    def folder_catalog(self, name):
+        conf = self.conf("fe")
+        access = ", ".join(f"'aws.s3.{key}' = '{conf['aws_s3_' + key]}'" for key in ("endpoint", "access_key", "secret_key"))
+        return (f"CREATE EXTERNAL CATALOG {name} PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+                f"'iceberg.catalog.warehouse' = 's3://roost/{name}', {access})")
+
     def dump(self):
         """All that users stored, as they see it; text where JSON has no type of its own."""
         databases = [name for name, in self.sql("SHOW DATABASES") if name not in ("information_schema", "sys")]
