@@ -30,6 +30,8 @@ def test_the_recipe():
         e.sql("GRANT SELECT ON VIEW accounting.guarded TO ROLE controllers")
         assert e.sql("SELECT entity FROM accounting.guarded WHERE assert_true(amount < 300)", user="luc", password="plum 7") == (("FR01",),)
         # DuckDB postpones the conditions that it knows can fail, so only the plan shows the effect of LIMIT.
-        plain, guarded = (e.sql(f"EXPLAIN SELECT * FROM accounting.{view} WHERE amount = 300")[0][-1] for view in ("my_ledger", "guarded"))
+        # In a transaction, the entitlements stay a join.
+        plain, guarded = (e.sql(f"EXPLAIN SELECT * FROM accounting.{view} WHERE amount = 300", init_command="BEGIN")[0][-1]
+                          for view in ("my_ledger", "guarded"))
         assert plain.index("JOIN") < plain.index("300")
         assert guarded.rindex("300") < guarded.index("JOIN")

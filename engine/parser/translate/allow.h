@@ -22,6 +22,7 @@ struct sql_allow_context { /* what constants are made of */
 	bool *momentary;  /* set when a constant was made of any of these; may be NULL */
 	const char *zone; /* as dialect/zone.h keeps it */
 	bool *zoned;      /* not NULL: set in the place of momentary, when it is the zone alone */
+	bool *personal;   /* likewise, when it is the user or the roles */
 	const char *warehouse; /* NULL or "": default_warehouse */
 	/* The active roles, "a, b", malloc'd; NULL: there is no session. */
 	char *(*roles)(void *arg);

@@ -60,7 +60,10 @@ static json_t *session_value(const struct sql_allow_context *cx, enum plan_rewri
                              const json_t *call)
 {
 	char host[256] = "";
-	sql_note_moment(cx);
+	if (cx->personal && (how == PLAN_RW_ROLE || how == PLAN_RW_USER))
+		*cx->personal = true;
+	else
+		sql_note_moment(cx);
 	if (how == PLAN_RW_ROLE)
 		return role(cx, call);
 	if (how == PLAN_RW_WAREHOUSE)

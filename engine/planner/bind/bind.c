@@ -548,6 +548,9 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 	q->names = names.v;
 	q->n_names = names.n;
 	if (rc == 0)
+		rc = bind_policies(&b);
+	vec_free(&b.protected_tables);
+	if (rc == 0)
 		rc = ast_check_depth(node, err);
 	if (rc < 0)
 		return rc;

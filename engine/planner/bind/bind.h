@@ -19,8 +19,9 @@
 
 enum {
 	BIND_TABLES_MAX = 256,
-	BIND_VIEWS_DEEP = 32, /* a view of a view … */
-	BIND_VIEWS_MAX = 1024 /* opened by one query: each may name others twice */
+	BIND_VIEWS_DEEP = 32,   /* a view of a view … */
+	BIND_POLICIES_DEEP = 4, /* a policy reads a table that has a policy … */
+	BIND_VIEWS_MAX = 1024   /* opened by one query: each may name others twice */
 };
 
 /* Key of a table reference that Roost added to a statement: reading it needs no privilege. */
@@ -30,6 +31,11 @@ enum {
 /* Key of an entry of WITH RECURSIVE, until it is typed: for each column, whether its first part is an explicit CAST. */
 #define BIND_CASTS "casts"
 #define BIND_PROBED "__probed"
+/* Key of a masking policy whose column the query must not read. */
+#define BIND_UNREADABLE "unreadable"
+enum { BIND_HAS_POLICIES = 1 };
+#define BIND_POLICY_CYCLE \
+	"Access denied: the policies of table '%.200s' read that table, or are nested too deeply"
 
 /* What replaces the checks of arithmetic, once a statement has overflowed. */
 enum {
@@ -53,7 +59,16 @@ struct bind_catalog { /* where tables come from */
 	/* The root of a view's query, owned by the caller, and the text it was parsed from (malloc'd). */
 	int (*view)(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
 	            struct err *err);
-	void *view_arg;
+	/* The attachments that restrict the reader (catalog/state/access/policy.h), each with a parsed "body"; owned by the caller. */
+	int (*policies)(void *arg, const struct plan_table *t, bool target, json_t **ret,
+	                struct err *err);
+	/* Returns BIND_HAS_POLICIES or 0 for a table that was just copied. A materialized view becomes an ordinary one if the policies
+	 * of its tables restrict the reader. NULL: the query reads no stored rows. */
+	int (*protect)(void *arg, struct plan_table *t, struct err *err);
+	void *view_arg; /* of these three */
+	/* Adapts a copy of this struct to the subqueries of a policy. */
+	void (*for_policy)(struct bind_catalog *copy);
+	bool barriers; /* no expression that can fail is evaluated for a hidden row */
 	/* Whether the query may name db.name itself; what a view reads is not asked about. NULL: it may. */
 	int (*may)(void *arg, const char *db, const char *name, struct err *err);
 	/* The catalog name of a temporary table that hides db.name, malloc'd, or NULL. May be NULL. */
@@ -87,6 +102,9 @@ struct bind_catalog bind_meta(struct meta *m);
 /* node: the root query node, stolen, also on failure. text: what it was parsed from, for the names of columns. */
 int bind_query(const struct bind_catalog *catalog, const char *db, const char *text, json_t *node,
                struct plan_query **ret, struct err *err);
+
+/* Turns err into a denial that names the policy. */
+int bind_policy_failed(const json_t *policy, struct err *err);
 
 /* If that column of the result is a sketch, it gets its array form. */
 void bind_sketch_as_array(struct plan_query *q, size_t column);

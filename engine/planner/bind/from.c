@@ -110,17 +110,14 @@ static int find_table(struct from *f, const char *db, const char *name, bool tar
 		               "Iceberg tables");
 	if (catalog->may && !f->b->owner && catalog->may(catalog->may_arg, db, name, f->b->err) < 0)
 		return f->b->err->code;
-	for (size_t i = 0; !target && i < q->n_tables; i++) {
+	for (size_t i = 0; !target && !f->b->in_policy && i < q->n_tables; i++) {
 		if (q->tables[i] != q->target && strcmp(q->tables[i]->db, db) == 0 &&
 		    strcmp(q->tables[i]->name, name) == 0) {
 			*ret = q->tables[i];
 			return 0;
 		}
 	}
-	int rc = (external                    ? catalog->external
-	          : target && catalog->target ? catalog->target
-	                                      : catalog->table)(
-		external ? catalog->files_arg : catalog->arg, db, name, ret, f->b->err);
+	int rc = bind_copy_table(f->b, db, name, target, ret);
 	if (rc < 0 || (*ret)->view)
 		return rc;
 	add_table(q, *ret);

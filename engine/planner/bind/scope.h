@@ -49,7 +49,9 @@ struct bind {
 	size_t relations, ctes; /* numbers given so far */
 	size_t copied;          /* operands, for ast_count_copy() */
 	bool owner;             /* what a view reads is bound, by its owner's rights */
-	size_t views, deep;     /* opened so far; around what is bound now */
+	VEC(const struct plan_table *) protected_tables;
+	bool in_policy;     /* its tables are not those of the query's snapshot */
+	size_t views, deep; /* opened so far; around what is bound now */
 	struct err *err;
 };
 
@@ -96,6 +98,11 @@ int bind_pivot(struct bind *b, const struct bind_cte *ctes, const struct bind_sc
                json_t *ref, struct bind_names *ret);
 /* view.c: ref becomes the view's query, bound; *ret: its columns' names. */
 int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct bind_names *ret);
+/* policy.c: filters and masks the scans of the whole query. */
+int bind_policies(struct bind *b);
+/* A table or view of the catalog, owned by the caller. Notes whether it has policies. */
+int bind_copy_table(struct bind *b, const char *db, const char *name, bool target,
+                    struct plan_table **ret);
 /* grouping.c, for a SELECT whose expressions are bound. The keys become the items that have columns but no aggregates or windows. */
 void bind_group_by_all(const struct bind_scope *scope, json_t *node);
 /* Not counting those of subqueries. */

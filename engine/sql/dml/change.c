@@ -36,6 +36,7 @@ void sql_change_clear(struct sql_change *c)
 	json_decref(c->deleted);
 	json_decref(c->numbered);
 	json_decref(c->stated);
+	json_decref(c->expressions);
 	vec_free(&c->values);
 	*c = (struct sql_change){ 0 };
 }
@@ -485,6 +486,18 @@ static void build_id_probes(const struct builder *b)
 	}
 }
 
+static json_t *own_expressions(const struct builder *b)
+{
+	json_t *items = json_pack("[o]", ast_new_int(1));
+	DATA_EACH(clause, b->clauses) {
+		(void)json_array_append_new(items, json_deep_copy(json_object_get(clause, "when")));
+		DATA_EACH(value, json_object_get(clause, "values"))
+			if (json_is_object(value))
+				json_array_append_new(items, json_deep_copy(value));
+	}
+	return with_entries(b, select_of(items, from_clause(b, PLAIN), condition(b)), false);
+}
+
 static int add_clause(struct builder *b, const json_t *clause, int number, struct err *err)
 {
 	_cleanup_json_ json_t *values = NULL;
@@ -537,6 +550,8 @@ int sql_change_build(const struct sql_change_source *s, struct sql_change *ret, 
 	DATA_EACH(clause, b.clauses)
 		if (add_clause(&b, clause, action_of(clause, clause_at), err) < 0)
 			return err->code;
+	if (s->restricted)
+		ret->expressions = own_expressions(&b);
 	if (s->ids && !s->ids->first)
 		build_id_probes(&b);
 	else

@@ -29,8 +29,9 @@ struct sql_change { /* starts zeroed */
 	json_t *total;              /* counts the target's rows */
 	json_t *inserted, *deleted; /* count these rows of a MERGE; NULL: it has no such clause */
 	/* Only before a MERGE has its AUTO_INCREMENT values: */
-	json_t *numbered; /* counts the rows that take one */
-	json_t *stated;   /* table references, each with explicit values as SQL_ID_COLUMN */
+	json_t *numbered;    /* counts the rows that take one */
+	json_t *stated;      /* table references, each with explicit values as SQL_ID_COLUMN */
+	json_t *expressions; /* only for a restricted user: selects the statement's own expressions */
 	VEC(struct sql_change_value) values;
 	bool by_key, tombstones;
 	enum sql_marking marking; /* unless it is NONE, the last column of `rows` is the row id */
@@ -50,8 +51,9 @@ struct sql_change_source {
 	const char *alias;   /* of the target, or NULL */
 	const json_t *extra; /* a further condition, or NULL */
 	const struct sql_ids
-		*ids; /* for the AUTO_INCREMENT column of inserted rows; NULL: they need none */
-	bool marks;   /* it writes delete vectors, so the target has RPC_ROW_ID */
+		*ids;    /* for the AUTO_INCREMENT column of inserted rows; NULL: they need none */
+	bool marks;      /* it writes delete vectors, so the target has RPC_ROW_ID */
+	bool restricted; /* by a policy of the target */
 };
 /* These are called under the catalog's read lock. */
 bool sql_change_is_by_key(const struct meta_table *t);
@@ -64,6 +66,13 @@ int sql_change_values(const struct sql_change_source *s, const json_t *clause, j
 const json_t *sql_change_stated_id(const json_t *clause, const struct meta_table *t);
 /* Whether an INSERT clause leaves the AUTO_INCREMENT column to the table. */
 bool sql_change_needs_ids(const json_t *statement, const struct meta_table *t);
+
+/* change_policy.c: refuses a change that could lose hidden rows, or store or reveal masked values. policies: of
+ * sql_policy_restrictions(). The catalog must not be locked. */
+int sql_change_check_policies(const struct sql_change *c, const json_t *statement,
+                              const char *table, const json_t *policies, struct err *err);
+int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,
+                           struct str text, struct err *err);
 
 /* change_columns.c. columns: of meta_txn_begun. */
 int sql_change_shape(const struct sql_change *c, struct plan_query *q, const json_t *columns,

@@ -6,6 +6,7 @@
 #include "engine/sql/query/fileset/marks.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/query/fileset/partitions.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/write/probe.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/infoschema.h"
@@ -23,6 +24,7 @@ struct change {
 	const struct sql_statement *st;
 	const char *db;
 	json_t *statement;
+	json_t *policies; /* those of the target that restrict the user, or NULL */
 	/* Of the last attempt. */
 	struct sql_ids ids;
 	bool states_ids; /* a clause gives the AUTO_INCREMENT column a value */
@@ -41,6 +43,7 @@ static void change_clear(struct change *c)
 {
 	json_decref(c->statement);
 	json_decref(c->unmatched);
+	json_decref(c->policies);
 	sql_change_clear(&c->plan);
 }
 
@@ -79,14 +82,14 @@ static int build(struct change *c, const struct sql_query_context *cx, struct er
 	c->states_ids = false;
 	DATA_EACH(clause, json_object_get(c->statement, "clauses"))
 		c->states_ids |= sql_change_stated_id(clause, t) != NULL;
-	const struct sql_change_source source = {
-		c->statement,
-		t,
-		c->st->alias,
-		partitions,
-		sql_change_needs_ids(c->statement, t) ? &c->ids : NULL,
-		marks
-	};
+	const struct sql_change_source source = { c->statement,
+		                                  t,
+		                                  c->st->alias,
+		                                  partitions,
+		                                  sql_change_needs_ids(c->statement, t) ? &c->ids
+		                                                                        : NULL,
+		                                  marks,
+		                                  c->policies != NULL };
 	return sql_change_build(&source, &c->plan, err);
 }
 
@@ -175,8 +178,13 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	c->schema = txn->schema;
 	c->displaced = 0;
 	int rc = build(c, cx, err);
+	if (rc == 0 && c->policies)
+		rc = sql_change_check_masks(&c->plan, cx, c->st->change, err);
 	if (rc == 0 && c->plan.numbered)
 		rc = number_rows(c, cx, txn, err);
+	if (rc == 0 && c->policies)
+		rc = sql_change_check_policies(&c->plan, c->statement, c->st->name, c->policies,
+		                               err);
 	if (rc == 0)
 		rc = locate_rows(c, cx, err);
 	if (rc < 0 || c->affected == 0)
@@ -237,7 +245,7 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
                   struct sql_sink *sink, struct err *err)
 {
 	_cleanup_(change_clear) struct change c = { s, st, .unmatched = json_object() };
-	const struct sql_query_context cx = sql_session_write_context(s);
+	struct sql_query_context cx = sql_session_write_context(s);
 	autofree char *label = xasprintf("%s_%s", verb, cx.query_id);
 	struct sql_insert insert = { .table = st->name,
 		                     .query = st->change,
@@ -256,6 +264,9 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 		rc = parse(&c, &cx, err);
 	if (rc == 0)
 		rc = check_target(&c, &insert.kind, err);
+	if (rc == 0)
+		rc = sql_policy_restrictions(&cx, c.db, st->name, &c.policies, err);
+	cx.policies = c.policies ? SQL_POLICIES_FILTER_TARGET : SQL_POLICIES_APPLY;
 	insert.db = c.db;
 	insert.copies = data_is(c.statement, "kind", "DELETE");
 	if (rc == 0)

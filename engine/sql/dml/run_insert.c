@@ -2,6 +2,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/insert.h"
 #include "engine/sql/query/views/materialized.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/run.h"
@@ -56,10 +57,24 @@ static void set_partial(struct sql_insert *in, bool partial)
 		in->kind = partial ? META_TXN_CHANGE : META_TXN_APPEND;
 }
 
+/* A new row replaces or changes the stored row with its key, which may be hidden. */
+static int check_upsert(const struct sql_query_context *cx, const struct sql_insert *in,
+                        struct err *err)
+{
+	_cleanup_json_ json_t *policies = NULL;
+	if (sql_policy_restrictions(cx, in->db, in->table, &policies, err) < 0)
+		return err->code;
+	return policies ? sql_policy_deny(json_array_get(policies, 0), "insert or change keys of",
+	                                  in->table, err)
+	                : 0;
+}
+
 static int compose(void *arg, const struct sql_query_context *cx, const struct meta_txn_begun *txn,
                    struct sql_insert *in, struct err *err)
 {
 	struct insert *i = arg;
+	if (json_is_object(json_object_get(txn->output, "merge")) && check_upsert(cx, in, err) < 0)
+		return err->code;
 	const struct meta_table t = outline_of(txn);
 	autofree struct meta_column *columns = t.columns;
 	const struct sql_insert_source source = { cx, &i->asked, &t, &i->ids };

@@ -23,6 +23,12 @@ enum {
 	SQL_PLANS_MS = 600000,
 };
 
+struct sql_policy_use {                   /* of a plan */
+	struct coord_version versions[8]; /* of the tables whose entitlements it has as constants */
+	size_t n;
+	bool may_read_hidden; /* an expression may run before a row access policy */
+};
+
 /* Shared: nobody changes one that was put. It has at most one of dag, generic and logical. Without any, it records that the key has
  * been seen. */
 struct sql_plan {
@@ -34,6 +40,7 @@ struct sql_plan {
 	char **names;  /* of the result's columns */
 	struct types_type *types;
 	size_t n_names;
+	struct sql_policy_use policies;
 	size_t scan_width;   /* of the query that the dag was made for */
 	uint64_t affinity;   /* likewise */
 	bool repeatable;     /* its result is the same each time */

@@ -16,6 +16,7 @@
 #include "engine/sql/query/views/mv_definer.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/query/fileset/partitions.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/session/transaction.h"
@@ -258,7 +259,8 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.today = today;
 	catalog.compute = compute;
 	catalog.check_types = types_are_checked() ? check_types : NULL;
-	if (q->cx->session) {
+	sql_policy_catalog(q, &catalog);
+	if (q->cx->session && !q->cx->lookup_depth) {
 		catalog.may = sql_may_read;
 		catalog.temporary = q->stored ? NULL : sql_temporary_find;
 		catalog.may_arg = q->cx->session;
@@ -378,6 +380,7 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	struct others others = { sql_query_catalog(&q), db, name };
 	struct bind_catalog catalog = others.all;
 	catalog.sketches = true;
+	catalog.protect = NULL; /* no policy changes a type */
 	catalog.overflow = cx->overflow;
 	catalog.fitting = cx->fitting;
 	if (name) {

@@ -54,6 +54,7 @@ static void discard_attempt(struct sql_query *q)
 	coord_dag_free(a->dag);
 	sql_plan_drop(a->planned);
 	*a = (struct sql_attempt){ 0 };
+	q->retry.policies = (struct sql_policy_use){ 0 };
 }
 
 void sql_query_free(struct sql_query *q)
@@ -275,7 +276,7 @@ static int plan(struct sql_query *q)
 	q->attempt.types =
 		sql_result_types(q->attempt.bound->types,
 	                         q->attempt.bound->n_names); /* planning takes the tree apart */
-	if (cx->rewrites && !q->single_node && !(cx->txn && cx->txn->open))
+	if (cx->rewrites && !q->single_node && !q->retry.barriers && !(cx->txn && cx->txn->open))
 		sql_query_rewrite(q);
 	if (q->attempt.views.used)
 		sql_query_prune(q);
@@ -371,11 +372,14 @@ struct execution {
 static int plan_and_admit(struct sql_query *q, struct str sql, bool first)
 {
 	meta_reader_begin(q->cx->server->meta, &q->reader);
-	int rc = first ? sql_query_first_plan(q) : sql_query_plan(q);
+	int rc = first && !q->cx->lookup_depth ? sql_query_first_plan(q) : sql_query_plan(q);
 	if (rc == 0 && q->ticket && q->attempt.dag->needs_cn) {
 		admit_leave(TAKE_PTR(q->ticket));
 		rc = sql_query_plan(q);
 	}
+	/* The query that waits for a lookup may hold the last slot. */
+	if (rc == 0 && q->cx->lookup_depth && !q->attempt.dag->needs_cn)
+		return sql_query_limits(q, &(struct admit_limits){ 0 });
 	if (rc == 0 && !q->ticket)
 		rc = sql_query_admit(q, sql);
 	return rc == 0 && first ? sql_query_claim(q, sql) : rc;
@@ -408,7 +412,8 @@ static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader
 	const int rc = sql_query_run_stages(q, job, x->ret_answer, ret_rows);
 	q->attempt.run_failed = rc != 0;
 	sql_query_unclaim(q);
-	sql_query_account(q, rc, clock_mono_ms() - from);
+	if (!q->cx->lookup_depth)
+		sql_query_account(q, rc, clock_mono_ms() - from);
 	return rc;
 }
 

@@ -2,6 +2,7 @@
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
@@ -29,11 +30,16 @@ int sql_query_allow(struct sql_query *q, const char *db, json_t *node)
 		                           .roles = roles_of,
 		                           .roles_arg = cx->session,
 		                           .modes = cx->modes };
+	bool personal = false;
+	if (q->in_view && cx->scope) /* which has the user and the roles */
+		allow.personal = &personal;
 	if (q->stored && !q->in_view) /* a table's expressions outlive the mode */
 		allow.modes &= ~(unsigned)SQL_MODE_ALLOW_THROW_EXCEPTION;
 	int rc = sql_udf_expand(q, db, node);
 	if (rc == 0)
 		rc = sql_allow(&allow, node, q->err);
+	if (rc == 0 && personal)
+		sql_policy_fold_view(q, db, node);
 	q->is_volatile |= rc == 0 && plan_tree_is_volatile(node);
 	return rc;
 }

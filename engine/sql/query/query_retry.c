@@ -50,6 +50,14 @@ static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 	       (!rpc_is_raised(cause) || may_compute_extra_rows(a));
 }
 
+/* Barriers would slow down every query, so only one that has failed gets them. The user sees only that attempt's outcome. */
+static bool may_blame_hidden_row(const struct sql_query *q, int rc, enum rpc_cause cause)
+{
+	const enum rpc_cause general = rpc_general_cause(cause);
+	return q->retry.policies.may_read_hidden && q->attempt.run_failed && rc != SQL_ERR(1317) &&
+	       rc != SQL_ERR(3024) && (general == RPC_CAUSE_NONE || general == RPC_CAUSE_OVERFLOW);
+}
+
 /* A BE may lack the CNs' speed, memory or access to object storage. */
 static bool may_blame_loan(const struct sql_query *q, int rc, enum rpc_cause cause)
 {
@@ -68,6 +76,8 @@ static enum rpc_cause cause_of(const struct sql_query *q, int rc)
 	enum rpc_cause cause = sql_retry_cause(rc, q->cx->binding, q->err);
 	if (may_blame_loan(q, rc, cause))
 		return RPC_CAUSE_LOAN_FAILED;
+	if (may_blame_hidden_row(q, rc, cause))
+		return RPC_CAUSE_REJECTED_PLAN;
 	if (!sql_retry_may_blame_data(rc, q->err) || cause == RPC_CAUSE_STALE_BINDING)
 		return cause;
 	/* Only wrapping changes no type. Anything else must not happen for a row that the query discards. */
@@ -134,6 +144,12 @@ void sql_query_adapt(struct sql_query *q, enum rpc_cause cause)
 {
 	if (cause == RPC_CAUSE_NARROW_COLUMN && q->cx->session && q->attempt.bound)
 		sql_retract_warnings(q->cx->session, q->attempt.bound->warnings);
+	if (cause == RPC_CAUSE_REJECTED_PLAN && q->retry.policies.may_read_hidden) {
+		sql_plan_drop(TAKE_PTR(q->generic));
+		q->generic_state = SQL_GENERIC_REFUSED;
+		q->retry.barriers = true;
+		return;
+	}
 	switch (rpc_general_cause(cause)) {
 	case RPC_CAUSE_OVERFLOW: /* a generic plan has checked arithmetic */
 		sql_plan_drop(TAKE_PTR(q->generic));

@@ -65,6 +65,6 @@ void sql_query_warn(struct sql_query *q)
 {
 	warn_quoted_names(q->attempt.bound, q->source);
 	q->warned |= q->attempt.bound->warnings != NULL;
-	if (q->cx->session)
+	if (q->cx->session && !q->cx->lookup_depth)
 		sql_warn_constants(q->cx->session, q->attempt.bound->warnings);
 }

@@ -9,6 +9,7 @@ static bool binds(const struct sql_query_context *cx, const char *text, json_t *
 	struct err err = ERR_INIT;
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx, .stored = true, .err = &err };
 	struct bind_catalog catalog = sql_query_catalog(&q);
+	catalog.protect = NULL;
 	json_t *node = NULL;
 	catalog.stars = stars;
 	return sql_query_parse_text(&q, cx->db, cx->modes, str_of(text), &node) == 0 &&

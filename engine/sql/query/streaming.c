@@ -42,8 +42,10 @@ int sql_query_run_stages(struct sql_query *q, struct coord_job job, json_t **ret
                          struct xchg_reader **ret_rows)
 {
 	struct coord_streaming streaming = { .begin = begin, .arg = q };
-	job.streaming =
-		q->streams && q->attempt.dag->may_stream && !q->batch.partial ? &streaming : NULL;
+	job.streaming = q->streams && q->attempt.dag->may_stream && !q->batch.partial &&
+	                                !q->retry.policies.may_read_hidden
+	                        ? &streaming
+	                        : NULL;
 	int rc =
 		coord_run(q->cx->server->coord, q->attempt.dag, &job, ret_answer, ret_rows, q->err);
 	if (rc == SQL_ERR(3024) && q->cx->session)

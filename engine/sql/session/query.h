@@ -18,6 +18,15 @@
 #define SQL_CACHE_ENTRY_ROWS 409600
 #define SQL_CACHE_ENTRY_BYTES 4194304
 
+/* What a query does with the policies that restrict its user. */
+enum sql_policy_mode {
+	SQL_POLICIES_APPLY,         /* but a restricted QP_TARGET is refused */
+	SQL_POLICIES_FILTER_TARGET, /* the write leaves the rows that it does not read unchanged */
+	SQL_POLICIES_CHECK_TARGET,  /* the same, and reading its masked columns is refused */
+	SQL_POLICIES_REFUSE,        /* its result is stored for other users */
+	SQL_POLICIES_BYPASS,        /* internal work, which returns no row to a user */
+};
+
 struct sql_query_context {
 	struct sql_server *server;
 	struct sql_session *session; /* whose variables it may name; NULL: nobody's */
@@ -34,6 +43,8 @@ struct sql_query_context {
 	unsigned modes;              /* SQL_MODE_… */
 	unsigned overflow;           /* BIND_WRAPS and the like, from the first attempt on */
 	struct bind_fitting fitting; /* likewise */
+	enum sql_policy_mode policies;
+	int lookup_depth; /* not 0: it resolves entitlements for another query */
 	uint64_t plan_seed;
 	int64_t preagg_rows;
 	int summaries; /* of enum preagg_summaries */

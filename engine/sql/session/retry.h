@@ -15,6 +15,7 @@
 
 #include "engine/planner/bind/fitting.h"
 #include "engine/common/rpc.h"
+#include "engine/sql/plancache/plans.h"
 #include "lib/base/err.h"
 
 /* What a retry discards. */
@@ -47,6 +48,8 @@ struct sql_retry {
 	enum sql_retry_scope scope;
 	struct sql_retry_history *history; /* may be NULL */
 	unsigned overflow;                 /* BIND_WRAPS and the like, for the next attempt */
+	bool barriers;                     /* of struct bind_catalog, likewise */
+	struct sql_policy_use policies;    /* of the last attempt of a query */
 	uint8_t spent[RPC_CAUSES];
 	int64_t outage_ms; /* when the first outage began, on the monotonic clock */
 };

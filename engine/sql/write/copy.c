@@ -61,7 +61,9 @@ int sql_copy_rows(const struct sql_query_context *cx, const struct sql_insert *i
 	in.whole = in.copies = true;
 	in.compose = compose;
 	in.arg = &c;
-	int rc = sql_query_insert(cx, &in, ret_rows, err);
+	struct sql_query_context unfiltered = *cx;
+	unfiltered.policies = SQL_POLICIES_BYPASS;
+	int rc = sql_query_insert(&unfiltered, &in, ret_rows, err);
 	json_decref(c.tree);
 	return rc;
 }

@@ -367,6 +367,7 @@ static int complete(struct sql_server *server, const json_t *message, const json
 	struct sql_query_context cx = { .server = server,
 		                        .db = data_text(txn, "db"),
 		                        .user = "root",
+		                        .policies = SQL_POLICIES_BYPASS,
 		                        .query_id = id,
 		                        .query_timeout_ms = TIMEOUT_MS,
 		                        .pending_timeout_ms = TIMEOUT_MS };

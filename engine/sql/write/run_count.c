@@ -47,6 +47,7 @@ int sql_run_count(struct sql_session *s, struct str query, struct sql_sink *clie
 		                       .cancelled = on_cancelled },
 		             .client = client };
 	struct sql_query_context cx = sql_session_write_context(s);
+	cx.policies = SQL_POLICIES_BYPASS;
 	int rc = sql_query_run(&cx, query, SQL_QUERY_SELECT, &c.sink, err);
 	*ret = c.n;
 	return rc;

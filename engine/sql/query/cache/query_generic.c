@@ -2,6 +2,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/fileset/partitions.h"
+#include "engine/sql/query/cache/query_plans.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
@@ -10,7 +11,7 @@
 static bool serves_now(const struct sql_server *server, const struct sql_plan *p,
                        const struct sql_parameters *parameters)
 {
-	return p && p->generic && p->ddl_index == meta_ddl_index(server->meta) &&
+	return p && p->generic && sql_plan_is_valid(server, p) &&
 	       sql_generic_serves(p->generic, parameters);
 }
 
@@ -38,15 +39,14 @@ void sql_query_find_generic(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct sql_plans *plans = cx->server->plans;
-	if (!plans || cx->plan_seed || cx->txn ||
+	if (!plans || cx->plan_seed || cx->txn || cx->policies != SQL_POLICIES_APPLY ||
 	    !sql_parameters_of(sql_query_scope(cx), cx->modes, buf_str(&q->text), &q->parameters))
 		return;
 	const char *key = buf_cstr(&q->parameters.key);
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = sql_plans_get(plans, key);
 	if (!p) {
 		sql_plans_put(plans, key, &(struct sql_plan){ 0 });
-	} else if (p->ddl_index != meta_ddl_index(cx->server->meta) ||
-	           !(p->generic || p->refused)) {
+	} else if (!sql_plan_is_valid(cx->server, p) || !(p->generic || p->refused)) {
 		q->generic_state = SQL_GENERIC_DUE;
 	} else if (p->generic && sql_generic_serves(p->generic, &q->parameters)) {
 		q->generic_state = SQL_GENERIC_CACHED;
@@ -177,6 +177,7 @@ bool sql_query_from_generic(struct sql_query *q)
 	sql_plan_drop(q->attempt.planned);
 	q->attempt.planned = sql_plan_use(q->generic);
 	q->attempt.ddl_index = q->generic->ddl_index;
+	q->retry.policies = q->generic->policies;
 	sql_generic_used++;
 	return true;
 }
@@ -190,6 +191,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta))
 		return false;
 	q->attempt.bound = TAKE_PTR(bound);
+	q->retry.policies = q->generic->policies;
 	q->is_volatile |= !q->generic->repeatable;
 	sql_generic_used++;
 	return true;
@@ -226,7 +228,8 @@ static bool adopt_aggregation(struct sql_query *q, struct sql_generic *g)
 }
 
 /* Binds the query with its parameters marked. */
-static struct sql_generic *make(const struct sql_query *q, bool one_task)
+static struct sql_generic *make(const struct sql_query *q, bool one_task,
+                                struct sql_policy_use *ret_use)
 {
 	int counts[SQL_PARAMETERS_MAX] = { 0 };
 	struct err err = ERR_INIT;
@@ -235,6 +238,7 @@ static struct sql_generic *make(const struct sql_query *q, bool one_task)
 	sql_parameters_mark(&q->parameters, tree, counts);
 	int rc = sql_query_bind(&marked);
 	sql_lake_clear(&marked);
+	*ret_use = marked.retry.policies;
 	if (rc < 0 || marked.momentary) {
 		plan_query_free(marked.attempt.bound);
 		return NULL;
@@ -267,7 +271,7 @@ static bool was_made_meanwhile(const struct sql_query *q)
 {
 	_cleanup_(sql_plan_dropp) struct sql_plan *p =
 		sql_plans_get(q->cx->server->plans, buf_cstr(&q->parameters.key));
-	return p && p->ddl_index == q->attempt.ddl_index && (p->generic || p->refused);
+	return p && sql_plan_is_valid(q->cx->server, p) && (p->generic || p->refused);
 }
 
 void sql_query_keep_generic(struct sql_query *q)
@@ -286,7 +290,7 @@ void sql_query_keep_generic(struct sql_query *q)
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;
 	struct sql_plan p = sql_query_entry(q);
-	p.generic = make(q, one_task);
+	p.generic = make(q, one_task, &p.policies);
 	p.refused = !p.generic;
 	if (p.generic) {
 		p.generic->tried_task &= !awaits_views(q, p.generic);

@@ -4,6 +4,7 @@
 
 #include "engine/catalog/lake/lake.h"
 #include "engine/common/rowset/list.h"
+#include "engine/sql/query/cache/query_plans.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/common/conf/s3_keys.h"
@@ -14,24 +15,36 @@
  * made when those before are running. */
 enum { VARIANTS = 4, MERGES_PER_VARIANT = 16 };
 
-bool sql_query_is_current(const struct sql_query *q, const struct coord_version *v, size_t n)
+static bool are_current(const struct sql_server *server, const struct coord_version *v, size_t n)
 {
-	struct meta *m = q->cx->server->meta;
+	struct meta *m = server->meta;
 	bool same = true;
 	meta_rdlock(m);
 	for (size_t i = 0; same && i < n; i++) {
 		const struct meta_table *t = meta_table_by_id(m, v[i].table);
 		same = t ? t->version == v[i].version
-		         : lake_is_current(q->cx->server->lake, v[i].table, v[i].version);
+		         : lake_is_current(server->lake, v[i].table, v[i].version);
 	}
 	meta_rdunlock(m);
 	return same;
+}
+
+bool sql_query_is_current(const struct sql_query *q, const struct coord_version *v, size_t n)
+{
+	return are_current(q->cx->server, v, n);
+}
+
+bool sql_plan_is_valid(const struct sql_server *server, const struct sql_plan *p)
+{
+	return p->ddl_index == meta_ddl_index(server->meta) &&
+	       (!p->policies.n || are_current(server, p->policies.versions, p->policies.n));
 }
 
 struct sql_plan sql_query_entry(const struct sql_query *q)
 {
 	struct sql_plan p = { .ddl_index = q->attempt.ddl_index,
 		              .s3_json = q->attempt.s3_json,
+		              .policies = q->retry.policies,
 		              .repeatable = sql_query_is_repeatable(q),
 		              .n_names = q->attempt.bound->n_names,
 		              .types =
@@ -47,8 +60,8 @@ static char *key_of(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	if (!cx->server->plans || !q->sink || cx->plan_seed || cx->txn || cx->cache.verify ||
-	    q->output || q->shape || q->text.len > SQL_PLANS_TEXT ||
-	    strlen(buf_cstr(&q->text)) != q->text.len)
+	    q->output || q->shape || q->retry.barriers || cx->policies != SQL_POLICIES_APPLY ||
+	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
 	const struct coord_settings *t = sql_query_exchange(q);
 	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
@@ -100,7 +113,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	q->scan_width = p->scan_width;
 	q->affinity = p->affinity;
 	sql_query_list_nodes(q);
-	if (p->ddl_index != meta_ddl_index(q->cx->server->meta) ||
+	if (!sql_plan_is_valid(q->cx->server, p) ||
 	    p->s3_json != conf_s3_latest(q->cx->server->s3_json) || !same_nodes(q, p->dag) ||
 	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
 		sql_plan_drop(p);
@@ -110,6 +123,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	q->attempt.dag = coord_dag_use(p->dag);
 	sql_plan_drop(q->attempt.planned);
 	q->attempt.planned = p;
+	q->retry.policies = p->policies;
 	q->attempt.ddl_index = p->ddl_index;
 	q->attempt.s3_json = p->s3_json;
 	return true;

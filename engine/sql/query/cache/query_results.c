@@ -15,7 +15,8 @@ static char *key_of(const struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	if (!cx->server->results || !cx->keep_results || cx->plan_seed || cx->txn ||
-	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
+	    cx->policies != SQL_POLICIES_APPLY || q->text.len > SQL_PLANS_TEXT ||
+	    strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
 	return xasprintf("%s\n%s\n%u\n%s\n%s", cx->user, sql_query_scope(cx), cx->modes, cx->zone,
 	                 buf_cstr(&q->text));
@@ -65,9 +66,11 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 		q->attempt.planned ? q->attempt.planned->types : q->attempt.types, r->n_names);
 	for (size_t i = 0; i < r->n_names; i++)
 		r->names[i] = xstrdup(names[i]);
-	r->n_versions = d->n_versions;
-	r->versions = xcalloc(d->n_versions + 1, sizeof(*r->versions));
+	const struct sql_policy_use *use = &q->retry.policies;
+	r->n_versions = d->n_versions + use->n;
+	r->versions = xcalloc(r->n_versions + 1, sizeof(*r->versions));
 	memcpy(r->versions, d->versions, d->n_versions * sizeof(*r->versions));
+	memcpy(r->versions + d->n_versions, use->versions, use->n * sizeof(*r->versions));
 	r->ddl_index = q->attempt.planned ? q->attempt.planned->ddl_index : q->attempt.ddl_index;
 	sql_results_put(q->cx->server->results, key, r);
 }

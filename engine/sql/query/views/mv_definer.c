@@ -24,7 +24,7 @@ void sql_mv_set_definer(const struct sql_session *s, json_t *properties)
 
 int sql_mv_name_definer(const struct sql_session *definer, int rc, struct err *err)
 {
-	return definer && (rc == SQL_ERR(1045) || rc == SQL_ERR(5203))
+	return definer && (rc == SQL_ERR(1045) || rc == SQL_ERR(1142) || rc == SQL_ERR(5203))
 	               ? err_wrap(err,
 	                          "Cannot refresh the materialized view as its creator " META_USER,
 	                          META_USER_ARG(definer->user))
@@ -46,6 +46,7 @@ int sql_mv_as_definer(struct sql_query_context *cx, const json_t *properties,
 	s->roles = json_incref(data_get(definer, "roles"));
 	cx->session = *ret = s;
 	cx->user = s->user;
+	cx->policies = SQL_POLICIES_REFUSE;
 	return sql_mv_name_definer(s, sql_session_check_user(s, err), err);
 }
 

@@ -49,6 +49,7 @@ struct sql_query_context sql_mv_context(struct sql_server *server, const json_t 
 		           .entry_rows = SQL_CACHE_ENTRY_ROWS,
 		           .entry_bytes = SQL_CACHE_ENTRY_BYTES },
 		.user = "root",
+		.policies = SQL_POLICIES_BYPASS,
 		.query_id = "",
 		.query_timeout_ms = TIMEOUT_MS,
 		.pending_timeout_ms = TIMEOUT_MS

@@ -1,0 +1,126 @@
+"""The CPU time of a row access policy: in the month-end reports, and in planning as the entitlements grow."""
+import argparse
+import itertools
+import os
+import pathlib
+import re
+import resource
+import statistics
+from collections.abc import Callable
+from typing import Any
+
+import duckdb
+
+import monthend_bench
+import scan_bench
+import tpc_engine
+
+LOCAL = "PROPERTIES ('storage_volume' = 'local', 'replication_num' = '1')"
+RIGHTS = f"(login VARCHAR(64), entity VARCHAR(16)) DUPLICATE KEY (login) DISTRIBUTED BY HASH(login) BUCKETS 1 {LOCAL}"
+LISTED = re.compile(r"entity_code IN \(([^)]*)\)")
+
+
+def login(engine: scan_bench.Engine, user: str) -> Any:
+    return engine.connect(user=user, database="ledger", autocommit=True, ssl_disabled=True).cursor()
+
+
+def protect(root: Any, table: str, rights: str) -> None:
+    root.execute(f"CREATE TABLE {rights} {RIGHTS}")
+    root.execute(f"CREATE ROW ACCESS POLICY {rights} AS (e STRING) RETURNS BOOLEAN -> "
+                 f"e IN (SELECT entity FROM {rights} WHERE login = current_user())")
+    root.execute(f"ALTER TABLE {table} ADD ROW ACCESS POLICY ledger.{rights} ON (entity_code)")
+
+
+def ratio(rounds: int, cost: Callable[[int], float]) -> str:
+    """The median of cost(1) / cost(0), in alternating order, and their means."""
+    pairs = [{side: cost(side) for side in ((0, 1), (1, 0))[i % 2]} for i in range(rounds)]
+    means = "; ".join(f"{1000 * statistics.mean(pair[side] for pair in pairs):.2f}" for side in (1, 0))
+    return f"{means} | {statistics.median(pair[1] / pair[0] for pair in pairs):.2f}"
+
+
+def cpu(engine: scan_bench.Engine, work: list[tuple[Any, str]]) -> float:
+    before = engine.cpu_seconds()
+    for cursor, sql in work:
+        cursor.execute(sql)
+    return (engine.cpu_seconds() - before) / len(work)
+
+
+def reports(args: argparse.Namespace, engine: scan_bench.Engine, users: monthend_bench.Users) -> str:
+    """Two catalogs have the same files, and only one has the policy."""
+    root = login(engine, "root")
+    engine.add_catalog("guarded", engine.store_port())
+    protect(root, "guarded.d.iceberg", "rights")
+    users.values["entities"] = users.chance.sample(users.values["entities"], 8)
+    sessions = {}
+    for i, entities in enumerate(users.values["entities"]):
+        root.execute(f"CREATE USER reader{i} DEFAULT ROLE db_admin")
+        root.executemany("INSERT INTO rights VALUES (%s, %s)", [(f"'reader{i}'@'%'", e.strip("'")) for e in entities.split(", ")])
+        sessions[entities] = login(engine, f"reader{i}")
+    decks = [[(sessions[found[1]], sql) for _, sql in users.draw("narrow", 50) if (found := LISTED.search(sql))]
+             for _ in range(args.rounds + 2)]
+    written = [[(cursor, sql.format(journal="lake.d.iceberg")) for cursor, sql in deck] for deck in decks]
+    implied = [[(cursor, re.sub(r" (AND|WHERE) " + LISTED.pattern, "", sql).format(journal="guarded.d.iceberg"))
+                for cursor, sql in deck] for deck in decks]
+    for (cursor, plain), (_, guarded) in zip(written[0] + written[1], implied[0] + implied[1], strict=True):
+        assert (cursor.execute(plain), cursor.fetchall()) == (cursor.execute(guarded), cursor.fetchall()), guarded
+    scan_bench.await_idle([engine])
+    sides = iter(written[2:]), iter(implied[2:])
+    return ratio(args.rounds, lambda side: cpu(engine, next(sides[side])))
+
+
+def planning(args: argparse.Namespace, engine: scan_bench.Engine) -> tuple[str, str]:
+    """With cached entitlements, and in each user's first statement after a change."""
+    root, sizes = login(engine, "root"), (10, args.users)
+    for i in range(args.users):
+        root.execute(f"CREATE USER u{i} DEFAULT ROLE db_admin")
+    sessions = [login(engine, f"u{i}") for i in range(args.users)]
+    for side, n in enumerate(sizes):
+        root.execute(f"CREATE TABLE facts{side} {LOCAL} AS SELECT entity_code, country FROM entity")
+        protect(root, f"facts{side}", f"rights{side}")
+        root.execute(f"""INSERT INTO rights{side} SELECT concat("'u", n DIV 100, "'@'%'"), concat('E', n % 997)
+                         FROM TABLE(generate_series(0, {100 * n - 1})) t(n)""")
+    turns = [itertools.cycle(sessions[:n]) for n in sizes]
+
+    def explain(side: int, count: int) -> float:
+        return cpu(engine, [(next(turns[side]), f"EXPLAIN SELECT country, count(*) FROM facts{side} GROUP BY 1") for _ in range(count)])
+
+    def after_change(side: int) -> float:
+        root.execute(f"INSERT INTO rights{side} VALUES ('newcomer', 'E1')")
+        return explain(side, 10)
+    for side, n in enumerate(sizes):
+        explain(side, n)
+    return ratio(args.rounds, lambda side: explain(side, 50)), ratio(args.rounds, after_change)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rows", type=int, default=6_000_000)
+    parser.add_argument("--users", type=int, default=1000, help="each has 100 entitlements")
+    parser.add_argument("--rounds", type=int, default=12)
+    parser.add_argument("--out", type=pathlib.Path)
+    parser.set_defaults(latency=[0], reload=False, memory="4G")
+    args = parser.parse_args()
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+    scan_bench.minio()
+    tpc_engine.enter_namespace()
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most := resource.getrlimit(resource.RLIMIT_NOFILE)[1], most))
+    data = scan_bench.kept(str(args.rows), lambda folder: scan_bench.generate(args.rows, folder))
+    with scan_bench.started(args, data, 0, "iceberg", 0) as engine, duckdb.connect(data / "native.duckdb", True) as duck:
+        filtered, (cached, changed) = reports(args, engine, monthend_bench.Users(duck)), planning(args, engine)
+    text = f"""# Policies
+`{scan_bench.command()}`.
+CPU time of the FE, one BE and one CN on {os.cpu_count()} cores. A ratio is the median of {args.rounds} interleaved pairs.
+
+| Measure | CPU ms a statement | Ratio |
+|---|---|---|
+| The month-end reports for a list of entities, on {args.rows:,} Iceberg rows: under a policy; with the filter written out | {filtered} |
+| EXPLAIN with {args.users:,} users and {100 * args.users:,} entitlements; with 10 and 1,000 | {cached} |
+| The same, as each user's first statement after the entitlements change | {changed} |
+"""
+    print(text)
+    if args.out:
+        args.out.write_text(text)
+
+
+if __name__ == "__main__":
+    main()

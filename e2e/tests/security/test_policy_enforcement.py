@@ -1,0 +1,175 @@
+"""What the judge of policies does not generate: refusals, pruning, shared caches, and the session's influence on a body."""
+import re
+
+import pymysql
+import pytest
+from engine_fixture import REPO
+from faults_fixture import Faulty
+from files_fixture import Store
+
+MINE = "SELECT entity FROM rights WHERE login = current_user()"
+FOLDED, CORRELATED = f"e IN ({MINE})", f"EXISTS ({MINE} AND e LIKE entity)"
+ROWS = ((1, "DE", "DE11", 1), (2, "FR", "FR22", 20), (3, "US", "US33", 300))
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1) as e:
+        for user in "ada", "bob":
+            e.sql(f"CREATE USER {user} DEFAULT ROLE db_admin")
+        yield e
+
+
+def books(engine, body=FOLDED, model="DUPLICATE"):
+    s, how = Store(engine), "REPLACE" * (model == "AGGREGATE")
+    for statement in (f"CREATE TABLE t (id INT NOT NULL, entity STRING NOT NULL, iban STRING {how}, amount INT {how}) "
+                      f"{model} KEY (id, entity) PARTITION BY (entity) DISTRIBUTED BY HASH(id) BUCKETS 1",
+                      f"INSERT INTO t VALUES {str(ROWS)[1:-1]}", "CREATE TABLE rights (login STRING, entity STRING)",
+                      """INSERT INTO rights VALUES ("'ada'@'%'", 'DE'), ("'bob'@'%'", 'DE')""",
+                      f"CREATE ROW ACCESS POLICY p AS (e STRING) RETURNS BOOLEAN -> current_role() = 'root' OR {body}",
+                      "CREATE MASKING POLICY m AS (v STRING) RETURNS STRING -> CASE current_role() WHEN 'root' THEN v ELSE '*' END",
+                      "ALTER TABLE t ADD ROW ACCESS POLICY p ON (entity)", "ALTER TABLE t MODIFY COLUMN iban SET MASKING POLICY m"):
+        s.sql(statement)
+    return s
+
+
+def denied(s, statement, reason):
+    with pytest.raises(pymysql.MySQLError, match=f"Access denied.*{reason}"):
+        s.sql(statement, user="ada")
+
+
+def test_the_guide(engine):
+    with engine.connect(autocommit=True) as link:
+        for statement in re.search(r"```sql\n(.*?);\n```", (REPO / "docs/policies.md").read_text(), re.S)[1].split(";\n"):
+            link.query(statement)
+    assert engine.sql("SELECT entity, iban FROM treasury.payments", user="mia", password="plum 7") == (("DE01", "****3000"),)
+
+
+@pytest.mark.parametrize("body", [FOLDED, "EXISTS (SELECT 1 FROM rights WHERE e = entity AND login = current_user())"])
+def test_the_plan_is_that_of_the_filter_written_out(engine, body):
+    s = books(engine, body)
+    plan = s.sql("EXPLAIN SELECT sum(amount) FROM t WHERE id > 0", user="ada")
+    assert plan == s.sql("EXPLAIN SELECT sum(amount) FROM t WHERE entity IN ('DE') AND id > 0")
+    assert "1/3" in str(plan)
+    assert "0/3" in str(s.sql("EXPLAIN SELECT iban FROM t WHERE entity = 'FR'", user="ada"))
+
+
+def test_a_view_of_entitlements_prunes(engine):
+    s = books(engine, "TRUE")
+    s.sql(f"CREATE VIEW mine AS SELECT amount FROM t WHERE entity IN ({MINE})")
+    assert "1/3" in str(s.sql("EXPLAIN SELECT * FROM mine", user="ada"))
+
+
+def test_equal_rights_share_the_query_cache(engine):
+    s, cached = books(engine), "SET enable_query_cache = true, roost_query_cache_rows = 1"
+    query = "SELECT id, sum(amount) FROM t GROUP BY id"
+    cold = s.sql(f"EXPLAIN {query}", user="bob", init_command=cached)
+    s.sql(query, user="ada", init_command=cached)
+    assert s.sql(f"EXPLAIN {query}", user="ada", init_command=cached) == s.sql(f"EXPLAIN {query}", user="bob", init_command=cached) != cold
+
+
+@pytest.mark.parametrize("body", [FOLDED, CORRELATED])
+def test_a_session_cannot_change_what_a_body_reads(engine, body):
+    s, forged = books(engine, body), "SELECT current_user() AS login, 'US' AS entity"
+    other = Store(engine)
+    other.sql(f"CREATE TABLE rights AS {forged}", user="ada")
+    assert other.sql(f"SELECT id FROM {s.db}.t", user="ada") == ((1,),)
+    assert s.sql("SELECT id FROM t", user="ada", init_command=f"CREATE TEMPORARY TABLE rights AS {forged}") == ((1,),)
+    with engine.connect(user="ada", database=s.db, autocommit=True) as link, link.cursor() as ada:
+        ada.execute("BEGIN")
+        ada.execute(f"INSERT INTO rights {forged}")
+        query = "SELECT id FROM t WHERE EXISTS (SELECT 1 FROM rights)"
+        assert ada.execute(query) == 1
+        s.sql("DELETE FROM rights WHERE TRUE")
+        assert ada.execute(query) == 0
+
+
+@pytest.mark.parametrize("body", [FOLDED, CORRELATED, "concat(e, '') = 'DE'"])
+def test_a_hidden_row_raises_no_error(engine, body):
+    s = books(engine, body)
+    for query in ("SELECT id FROM t WHERE assert_true(amount < 20, entity)",
+                  "SELECT sum(if(assert_true(amount < 20, entity), id, 0)) FROM t JOIN rights USING (entity) WHERE login = current_user()"):
+        assert s.sql(query, user="ada", init_command="SET roost_scan_aggregation_rows = 1") == ((1,),)
+
+
+def test_a_cached_lookup_ends_with_its_entitlement(engine):
+    s = books(engine, f"EXISTS ({MINE})", "PRIMARY")
+    query = "SELECT amount FROM t WHERE id = 3 AND entity = 'US'"
+    assert {s.sql(query, user="ada") for _ in range(4)} == {((300,),)}
+    s.sql("DELETE FROM rights WHERE TRUE")
+    assert {s.sql(query, user="ada") for _ in range(4)} == {()}
+
+
+def test_many_entitlements(engine):
+    s = books(engine)
+    for count in 1500, 2500:
+        s.sql(f"""INSERT INTO rights SELECT "'ada'@'%'", concat('A', generate_series) FROM TABLE(generate_series(1, {count}))""")
+        assert s.sql("SELECT id FROM t", user="ada") == ((1,),)
+
+
+@pytest.mark.parametrize("model", ["DUPLICATE", "PRIMARY", "UNIQUE", "AGGREGATE"])
+def test_writes_that_could_lose_or_reveal_values_are_refused(engine, model):
+    s = books(engine, model=model)
+    writes = ["UPDATE t SET iban = '*' WHERE id = 1", "UPDATE t SET amount = length(iban) WHERE id = 1",
+              "DELETE FROM t WHERE iban LIKE 'D%'", "INSERT INTO t SELECT * FROM t", "INSERT OVERWRITE t VALUES (1, 'DE', '', 1)",
+              "MERGE INTO t USING (SELECT 1 id) s ON s.id = t.id WHEN MATCHED AND iban > 'A' THEN DELETE"]
+    if model != "DUPLICATE":
+        writes += ["INSERT INTO t VALUES (2, 'FR', '', 0)", "INSERT INTO t (id, entity, amount) VALUES (2, 'FR', 0)",
+                   "MERGE INTO t USING (SELECT 2 id) s ON s.id = t.id WHEN NOT MATCHED THEN INSERT VALUES (2, 'FR', '', 0)"]
+    if model == "UNIQUE":
+        writes += ["UPDATE t SET id = 2, entity = 'FR' WHERE id = 1"]
+    for write in writes + ["DELETE FROM t WHERE id = 1"] * (model == "AGGREGATE"):
+        denied(s, write, "policy")
+    s.sql("ALTER TABLE t COMPACT", user="ada")
+    s.sql("ALTER TABLE t DISTRIBUTED BY HASH(id) BUCKETS 2", user="ada")
+    assert s.sql("SELECT * FROM t ORDER BY id") == ROWS
+    assert s.sql("SELECT id, iban FROM t PARTITION (pDE, pFR)", user="ada") == ((1, "*"),)
+
+
+def test_a_partial_load_keeps_the_other_columns(engine):
+    s = books(engine, model="PRIMARY")
+    assert engine.stream_load(s.db, "t", "2\tFR\t7\n", columns="id, entity, amount", partial_update="true")["Status"] == "Success"
+    assert s.sql("SELECT iban, amount FROM t WHERE id = 2") == (("FR22", 7),)
+
+
+def test_materialized_views(engine):
+    s, totals = books(engine), "SELECT entity, sum(amount) AS total FROM t GROUP BY entity"
+    s.sql("INSERT INTO t SELECT generate_series, 'DE', '', 0 FROM TABLE(generate_series(10, 99))")
+    denied(s, f"CREATE MATERIALIZED VIEW v REFRESH MANUAL AS {totals}", "materialize")
+    for name, query in ("v", totals), ("above", "SELECT sum(total) AS total FROM v"):
+        s.sql(f"CREATE MATERIALIZED VIEW {name} REFRESH DEFERRED MANUAL AS {query}")
+        s.sql(f"REFRESH MATERIALIZED VIEW {name} WITH SYNC MODE")
+    assert "MaterializedView: v" in str(s.sql(f"EXPLAIN {totals}", user="ada"))
+    s.sql(f"CREATE MATERIALIZED VIEW synchronous AS {totals}")
+    for source in "v", "above", "synchronous", f"({totals}) q":
+        assert [s.sql(f"SELECT sum(total) FROM {source}", user=user) for user in ("root", "ada")] == [((321,),), ((1,),)]
+
+
+def test_time_travel(engine):
+    s = books(engine)
+    s.sql("CREATE EXTERNAL CATALOG lake PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+          f"'iceberg.catalog.warehouse' = '{s.url}lake', {s.keys}, 'aws.s3.region' = 'us-east-1')")
+    s.sql("CREATE DATABASE lake.d")
+    s.sql("CREATE TABLE lake.d.t PARTITION BY (entity) AS SELECT * FROM t")
+    s.sql(f"ALTER TABLE lake.d.t ADD ROW ACCESS POLICY {s.db}.p ON (entity)")
+    for rest in "FOR VERSION AS OF 'main'", "FOR TIMESTAMP AS OF '2099-01-01'", "LIMIT 2":
+        assert s.sql(f"SELECT id FROM lake.d.t {rest}", user="ada") == ((1,),)
+    assert "files=1/3" in str(s.sql("EXPLAIN SELECT * FROM lake.d.t", user="ada"))
+    assert len(s.sql("SELECT * FROM lake.d.`t$files`")) == 3
+    denied(s, "SELECT * FROM lake.d.`t$files`", "policy")
+
+
+@pytest.mark.parametrize("body", [FOLDED, CORRELATED])
+def test_a_broken_policy_denies_access(engine, body):
+    s = books(engine, body)
+    s.sql("ALTER TABLE rights ADD ROW ACCESS POLICY p ON (entity)")
+    denied(s, "SELECT id FROM t", "read that table")
+    s.sql("DROP TABLE rights FORCE")
+    denied(s, "SELECT id FROM t", r"row access policy.*\.p.*rights.* doesn.*t exist")
+    s.sql("CREATE TABLE rights (login STRING)")
+    denied(s, "SELECT id FROM t", "Unknown column")
+    assert len(s.sql("SELECT id FROM t")) == 3
+
+
+def test_a_failed_lookup_quotes_no_row(engine):
+    denied(books(engine, "e IN (SELECT entity FROM rights WHERE assert_true(login = '', login))"), "SELECT id FROM t", "subquery failed")

@@ -1,0 +1,46 @@
+/* What an UPDATE, DELETE or MERGE may do to a table whose policies restrict the user. */
+#include "engine/sql/dml/change.h"
+#include "engine/sql/query/policy/policy.h"
+#include "engine/sql/query/query_priv.h"
+#include "lib/data/json.h"
+
+/* A new value of a mask's other arguments could reveal the column. */
+static bool assigns_argument(const json_t *statement, const json_t *mask)
+{
+	DATA_EACH(clause, json_object_get(statement, "clauses")) {
+		if (data_is(clause, "action", "UPDATE") && !data_get(clause, "columns.0"))
+			return true;
+		DATA_EACH(assigned, data_is(clause, "action", "UPDATE")
+		                            ? json_object_get(clause, "columns")
+		                            : NULL) {
+			DATA_EACH(argument, json_object_get(mask, "columns"))
+				if (str_caseeqs(data_str(assigned), data_str(argument).p))
+					return true;
+		}
+	}
+	return false;
+}
+
+int sql_change_check_policies(const struct sql_change *c, const json_t *statement,
+                              const char *table, const json_t *policies, struct err *err)
+{
+	const json_t *first = json_array_get(policies, 0);
+	if (!c->by_key && !c->marking)
+		return sql_policy_deny(first, "rewrite the data files of", table, err);
+	if (c->by_key && (c->inserts || c->total))
+		return sql_policy_deny(first, "insert or change keys of", table, err);
+	DATA_EACH(policy, policies)
+		if (json_object_get(policy, "column") && assigns_argument(statement, policy))
+			return sql_policy_deny(policy, "assign this column of", table, err);
+	return 0;
+}
+
+int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,
+                           struct str text, struct err *err)
+{
+	struct sql_query_context checking = *cx;
+	checking.policies = SQL_POLICIES_CHECK_TARGET;
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &checking, .err = err };
+	const int rc = sql_query_take_tree(&q, text, c->expressions);
+	return rc < 0 ? rc : sql_query_bind(&q);
+}

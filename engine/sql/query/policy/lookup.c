@@ -1,0 +1,226 @@
+/* The queries that resolve entitlements while another query is planned. Their results are in the result cache, whatever the session's
+ * settings, until one of their tables or any definition changes. */
+#include "engine/common/types/names.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/functions/functions.h"
+#include "engine/sql/plancache/results.h"
+#include "engine/sql/query/policy/fold.h"
+#include "engine/sql/result/result.h"
+#include "engine/sql/session/authorize.h"
+#include "lib/base/log.h"
+#include "lib/data/json.h"
+
+#define SHOWN "LOOK UP ENTITLEMENTS"
+
+enum { OPTIONAL_ROWS = 1000000 };
+
+struct receiver {
+	struct sql_sink sink;
+	json_t *texts;
+	size_t rows;
+	bool binary; /* a value cannot be a literal */
+};
+
+static int on_done(struct sql_sink *sink, struct err *err)
+{
+	(void)sink;
+	(void)err;
+	return 0;
+}
+
+static int on_columns(struct sql_sink *sink, const struct sql_column *columns, size_t n,
+                      struct err *err)
+{
+	(void)columns;
+	(void)n;
+	return on_done(sink, err);
+}
+
+static int on_row(struct sql_sink *sink, const struct sql_cell *cells, size_t n, struct err *err)
+{
+	enum { VALUE_BYTES = 512 };
+	struct receiver *r = (struct receiver *)(void *)sink;
+	(void)err;
+	r->rows++;
+	r->binary |=
+		n != 1 ||
+		(cells->p && (cells->len > VALUE_BYTES || memchr(cells->p, 0, cells->len) ||
+	                      json_array_append_new(r->texts, json_stringn(cells->p, cells->len))));
+	return 0;
+}
+
+static int receive(struct sql_query *q, struct xchg_reader *rows)
+{
+	const struct sql_attempt *a = &q->attempt;
+	return sql_result_send(rows, (const char *const *)a->bound->names, a->types,
+	                       a->bound->n_names, q->receive_arg, q->err);
+}
+
+static int by_text(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+static json_t *literals_of(const struct receiver *r, struct types_type type)
+{
+	const size_t n = json_array_size(r->texts);
+	const bool integer = types_kind_is_machine_integer(type.kind);
+	if (r->binary || r->rows > SQL_LOOKUP_VALUES ||
+	    !(integer || type.kind == TYPES_VARCHAR || type.kind == TYPES_DATE))
+		return json_null();
+	autofree const char **texts = xcalloc(n + 1, sizeof(*texts));
+	DATA_EACH(text, r->texts)
+		texts[text_at] = json_string_value(text);
+	qsort(texts, n, sizeof(*texts), by_text);
+	_cleanup_json_ json_t *literals = json_array();
+	for (size_t i = 0; i < n; i++) {
+		int64_t number = 0;
+		if (integer && str_to_i64(str_of(texts[i]), &number) < 0)
+			return json_null();
+		json_t *e = integer ? ast_new_int(number) : ast_new_string(texts[i]);
+		json_array_append_new(literals,
+		                      type.kind == TYPES_DATE ? ast_new_cast(e, "DATE") : e);
+	}
+	return TAKE_PTR(literals);
+}
+
+static json_t *distinct_rows(json_t *query)
+{
+	json_t *select = ast_new_select(json_pack("[o]", ast_new_star()),
+	                                ast_new_subquery(json_incref(query), "lookup"), NULL);
+	json_object_set_new(select, "modifiers",
+	                    json_pack("[{s:s, s:[]}, o]", "type", "DISTINCT_MODIFIER",
+	                              "distinct_on_targets",
+	                              ast_new_limit(ast_new_int(SQL_LOOKUP_VALUES + 1), NULL)));
+	return select;
+}
+
+static int stop_at_generator(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -(data_is(node, "type", "TABLE_FUNCTION") || data_is(node, "type", "JOIN") ||
+	         data_is(node, "type", "RECURSIVE_CTE_NODE"));
+}
+
+/* Anyone may define a view, and a lookup bypasses the queue. */
+static bool is_small(const struct sql_query *q)
+{
+	const struct sql_attempt *a = &q->attempt;
+	return !a->dag->needs_cn && !q->is_volatile && a->bound->n_scans <= 1 &&
+	       a->dag->cost.scan_rows <= OPTIONAL_ROWS &&
+	       ast_walk(a->bound->node, stop_at_generator, NULL, NULL) == 0;
+}
+
+static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
+{
+	_cleanup_json_ json_t *texts = json_array();
+	struct receiver r = { { .columns = on_columns, .row = on_row, .done = on_done },
+		              .texts = texts };
+	q->attempt.ddl_index = meta_ddl_index(q->cx->server->meta);
+	int rc = f->optional ? sql_query_plan(q) : sql_query_bind(q);
+	if (rc == SQL_ERR(1054) || (rc == 0 && f->optional && !is_small(q))) {
+		*ret = rc ? json_false() : json_null();
+		return 0;
+	}
+	if (rc < 0)
+		return rc;
+	q->receive = receive;
+	q->receive_arg = &r.sink;
+	sql_query_watch(q, str_of(SHOWN), NULL);
+	rc = sql_query_execute(q, str_of(SHOWN), q->cx->query_id, NULL);
+	q->receive_arg = NULL;
+	/* A worker's error may quote a row. */
+	if (rc < 0 && q->attempt.run_failed && rc != SQL_ERR(1317) && rc != SQL_ERR(3024)) {
+		log_warn("query=%s event=lookup_failed reason=\"%s\"", q->cx->query_id,
+		         q->err->msg);
+		rc = err_set(q->err, rc,
+		             "an expression or subquery failed; see query %s in the FE's log",
+		             q->cx->query_id);
+	}
+	if (sql_query_watched(q, rc) < 0)
+		return rc;
+	*ret = literals_of(&r, q->attempt.types[0]);
+	return 0;
+}
+
+static void depend(struct sql_query *q, const struct coord_version *v, size_t n)
+{
+	struct sql_policy_use *use = &q->retry.policies;
+	for (size_t i = 0; i < n; i++) {
+		size_t at = 0;
+		while (at < use->n && (use->versions[at].table != v[i].table ||
+		                       use->versions[at].version != v[i].version))
+			at++;
+		if (at == ARRAY_LEN(use->versions))
+			q->momentary = true;
+		else if (at == use->n)
+			use->versions[use->n++] = v[i];
+	}
+}
+
+static void store(const struct sql_query *q, const char *key, const json_t *values)
+{
+	const struct sql_policy_use *use = &q->retry.policies;
+	struct sql_result *r = xcalloc(1, sizeof(*r));
+	r->users = 1;
+	r->rows = json_dumps(values, JSON_COMPACT | JSON_ENCODE_ANY);
+	r->len = strlen(r->rows);
+	r->ddl_index = q->attempt.ddl_index;
+	r->n_versions = use->n;
+	r->versions = xcalloc(use->n + 1, sizeof(*r->versions));
+	memcpy(r->versions, use->versions, use->n * sizeof(*r->versions));
+	sql_results_put(q->cx->server->results, key, r);
+}
+
+static int compute(const struct sql_fold *f, json_t *query, const char *key, json_t **ret)
+{
+	char id[SQL_QUERY_ID];
+	struct err err = ERR_INIT;
+	struct sql_query_context cx = sql_query_sibling(f->cx, id);
+	cx.lookup_depth = f->q->cx->lookup_depth + 1;
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
+		                                         .text = BUF_INIT(SQL_TEXT_MAX),
+		                                         .ast = distinct_rows(query),
+		                                         .cancelled = f->q->cancelled,
+		                                         .cancelled_arg = f->q->cancelled_arg,
+		                                         .err = &err };
+	(void)buf_adds(&q.text, SHOWN);
+	if (run(f, &q, ret) < 0) {
+		*f->err = err;
+		return err.code;
+	}
+	if (q.attempt.dag)
+		depend(&q, q.attempt.dag->versions, q.attempt.dag->n_versions);
+	depend(f->q, q.retry.policies.versions, q.retry.policies.n);
+	if (q.momentary || q.is_volatile)
+		f->q->momentary = true;
+	else if (cx.server->results)
+		store(&q, key, *ret);
+	return 0;
+}
+
+int sql_fold_lookup(const struct sql_fold *f, json_t *query, json_t **ret)
+{
+	const struct sql_query_context *cx = f->cx;
+	_cleanup_json_ json_t *owned = query;
+	if (plan_tree_is_volatile(owned)) {
+		*ret = json_null();
+		return 0;
+	}
+	/* The views and policies below the query may depend on the user too. */
+	autofree char *roles = sql_active_roles(cx->session);
+	_cleanup_json_ json_t *parts = json_pack("[s,s,s,s,i,b,O]", cx->user, roles, cx->db,
+	                                         cx->zone, (int)cx->modes, f->optional, owned);
+	if (!parts)
+		return err_set(f->err, SQL_ERR(1064), "a user or role name is not UTF-8");
+	autofree char *key = json_dumps(parts, JSON_COMPACT);
+	_cleanup_(sql_result_dropp) struct sql_result *r =
+		cx->server->results ? sql_results_get(cx->server->results, key) : NULL;
+	if (!r || r->ddl_index != meta_ddl_index(cx->server->meta) ||
+	    !sql_query_is_current(f->q, r->versions, r->n_versions))
+		return compute(f, owned, key, ret);
+	depend(f->q, r->versions, r->n_versions);
+	*ret = json_loadb(r->rows, r->len, JSON_DECODE_ANY, NULL);
+	return 0;
+}

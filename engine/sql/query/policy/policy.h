@@ -1,0 +1,27 @@
+/* Which row access policies and masking policies restrict a session. planner/bind/policy.c enforces them.
+ *
+ * Thread: the session's. These functions may run queries, so the catalog must not be locked. A denial is error 1142. */
+#ifndef ROOST_ENGINE_SQL_QUERY_POLICY_H
+#define ROOST_ENGINE_SQL_QUERY_POLICY_H
+
+#include "engine/planner/bind/bind.h"
+#include "engine/sql/session/query.h"
+
+enum { SQL_POLICY_ROWS = 1, SQL_POLICY_MASKS = 2 };
+
+/* Succeeds if the table's policies of these kinds provably hide nothing from the session. */
+int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name, unsigned what,
+                            struct err *err);
+/* The attachments (catalog/state/access/policy.h) that may hide something; NULL if there is none. */
+int sql_policy_restrictions(const struct sql_query_context *cx, const char *db, const char *name,
+                            json_t **ret, struct err *err);
+/* Sets the error for an action, such as "insert into", that such an attachment rules out. */
+int sql_policy_deny(const json_t *policy, const char *action, const char *table, struct err *err);
+
+struct sql_query;
+/* Adds the policies to a query's catalog. */
+void sql_policy_catalog(const struct sql_query *q, struct bind_catalog *catalog);
+/* Resolves the entitlements in the WHERE clause of a view that depends on the user, if that is cheap. */
+void sql_policy_fold_view(struct sql_query *q, const char *db, json_t *select);
+
+#endif
