@@ -2,13 +2,14 @@
 # What the entrypoints and the start and stop scripts of FE, BE and CN share.
 # Sourced, after `part=fe|be|cn` is set. All scripts lie in $code/scripts; the
 # names that a user knows are links to them.
+# Builtins replace programs where they can: a CN starts under its CPU limit while queries wait for it.
 
 STARROCKS_ROOT=${STARROCKS_ROOT:-/opt/starrocks}
-code=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd -P) # where the image's files lie
-home=$STARROCKS_ROOT/${part:?}                          # where volumes are mounted
-export STARROCKS_HOME=$home                             # conf files say ${STARROCKS_HOME}
+code=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd -P) # where the image's files lie
+home=$STARROCKS_ROOT/${part:?}                 # where volumes are mounted
+export STARROCKS_HOME=$home                    # conf files say ${STARROCKS_HOME}
 
-note() { printf '[%(%F %T)T] %s: %s\n' -1 "$(basename "$0")" "$*" >&2; }
+note() { printf '[%(%F %T)T] %s: %s\n' -1 "${0##*/}" "$*" >&2; }
 
 fail() {
   note "$*"
@@ -20,8 +21,9 @@ can_write() { [ -d "$1" ] && [ -w "$1" ] && : 2>/dev/null >"$1/.roost-probe" && 
 # An empty file fits even a full volume.
 has_room() {
   local status=0
+  [ -d "$1" ] && [ -w "$1" ] || return 1
   printf '%65536s' '' 2>/dev/null >"$1/.roost-probe" || status=1
-  rm -f "$1/.roost-probe"
+  rm -f "$1/.roost-probe" 2>/dev/null || status=1
   return $status
 }
 
@@ -31,7 +33,7 @@ runtime_dirs=("$home/log" "${TMPDIR:-/tmp}" /dev/shm)
 runtime_dir() {
   local d
   for d in "${runtime_dirs[@]}"; do
-    if can_write "$d" && has_room "$d"; then
+    if has_room "$d"; then
       echo "$d"
       return
     fi
@@ -40,7 +42,7 @@ runtime_dir() {
 }
 
 write_pid() {
-  rm -f "$home/log/$part.pid" 2>/dev/null
+  [ ! -e "$home/log/$part.pid" ] || rm -f "$home/log/$part.pid" 2>/dev/null
   echo $$ >"$(runtime_dir)/$part.pid"
 }
 
@@ -55,8 +57,10 @@ pid_file() {
 
 # conf_value FILE KEY DEFAULT: the last `key = value` wins, as in the programs.
 conf_value() {
-  local v
-  v=$(sed -nE "s/^[[:space:]]*$2[[:space:]]*=[[:space:]]*//p" "$1" 2>/dev/null | tail -n 1 | sed -E 's/[[:space:]]+$//')
+  local line v='' pattern="^[[:space:]]*$2[[:space:]]*=[[:space:]]*(.*[^[:space:]])?"
+  while IFS= read -r line || [ -n "$line" ]; do
+    if [[ $line == *"$2"* && $line =~ $pattern ]]; then v=${BASH_REMATCH[1]}; fi
+  done 2>/dev/null <"$1" || true
   echo "${v:-$3}"
 }
 
@@ -68,8 +72,8 @@ conf_source() {
   if [ -n "${CONFIGMAP_MOUNT_PATH:-}" ] && [ -d "$CONFIGMAP_MOUNT_PATH" ]; then
     for f in "$CONFIGMAP_MOUNT_PATH"/*; do
       [ -f "$f" ] || continue
-      if can_write "$home/conf"; then ln -sfn "$f" "$home/conf/$(basename "$f")"; fi
-      if [ "$(basename "$f")" = "$part.conf" ]; then file=$f; fi
+      if can_write "$home/conf"; then ln -sfn "$f" "$home/conf/${f##*/}"; fi
+      if [ "${f##*/}" = "$part.conf" ]; then file=$f; fi
     done
   fi
   echo "$file"

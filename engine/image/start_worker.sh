@@ -1,10 +1,11 @@
 #!/bin/bash
 # Runs a BE or a CN in the foreground; start_be.sh and start_cn.sh are links.
 set -u
-part=$(basename "$0" .sh)
-part=${part#start_}
+part=${0##*start_}
+part=${part%.sh}
+script=$(readlink -f "$0")
 # shellcheck source=common.sh
-. "$(dirname "$(readlink -f "$0")")/common.sh"
+. "${script%/*}/common.sh"
 leave_when_told
 
 self=
@@ -18,7 +19,7 @@ while [ $# -gt 0 ]; do
 done
 self=${self:-$(self_address)} || exit 1
 # The operator gives a CN no volume for its cache; mounted or not, it is made.
-mkdir -p "$home/storage" 2>/dev/null || true
+[ -d "$home/storage" ] || mkdir -p "$home/storage" 2>/dev/null || true
 conf=$(effective_conf "$self") || exit 1
 write_pid
 log_to_file "$conf"

@@ -3,9 +3,11 @@
 # to this file. Registers with the front end, then becomes the program.
 # Argument: the FE service's name.
 set -u
-part=$(basename "$0" _entrypoint.sh)
+part=${0##*/}
+part=${part%_entrypoint.sh}
+script=$(readlink -f "$0")
 # shellcheck source=common.sh
-. "$(dirname "$(readlink -f "$0")")/common.sh"
+. "${script%/*}/common.sh"
 leave_when_told
 case $part in
   be) kind=BACKEND list='SHOW BACKENDS' ;;
