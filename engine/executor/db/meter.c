@@ -11,6 +11,8 @@ enum {
 	RESIDENT_PERCENT = 92, /* of rss_limit; the smallest block cache takes another 3 */
 	GROWTH_SHARE = 32,     /* of the limit: so much growth prompts a look */
 	SETTLE_MS = 2000,      /* allocators return free memory after a second */
+	LOOK_CPU_US = 40000,
+	LOOK_AT_LATEST_MS = 1000,
 };
 
 /* Excludes caches, which DuckDB evicts on demand. NOT IN would become a hash join, which leaves dead entries in DuckDB's eviction
@@ -27,7 +29,8 @@ struct duck_meter {
 	pthread_mutex_t lock;
 	pthread_cond_t wake;
 	bool stop, asleep;
-	struct deadline settled;
+	struct deadline settled, next_look;
+	int64_t looked_cpu_us;
 	struct duck_usage *running;            /* youngest first */
 	int64_t n, cpu_us, bytes[DUCK_GAUGES]; /* the last two: of the process, at the last look */
 };
@@ -88,6 +91,8 @@ static void look(struct duck_meter *m, int64_t resident)
 	m->bytes[DUCK_RESIDENT] = resident;
 	measure(m);
 	share_out(m);
+	m->looked_cpu_us = m->cpu_us;
+	m->next_look = deadline_in(LOOK_AT_LATEST_MS);
 	if (m->bytes[DUCK_UNSPILLABLE] > d->memory_limit)
 		evict(m, DUCK_UNSPILLABLE);
 	else if (m->n > 1 && d->rss_limit && resident > d->rss_limit / 100 * RESIDENT_PERCENT)
@@ -109,6 +114,13 @@ static bool is_pressed(const struct duck_meter *m, int64_t resident)
 	       resident - m->bytes[DUCK_RESIDENT] > limit / GROWTH_SHARE;
 }
 
+/* A look runs a query. Tasks that are throttled or wait for downloads change little, and would lose much of their CPU time to it. */
+static bool has_progressed(struct duck_meter *m)
+{
+	share_out(m);
+	return m->cpu_us - m->looked_cpu_us >= LOOK_CPU_US || deadline_passed(m->next_look);
+}
+
 static void *watch(void *arg)
 {
 	struct duck_meter *m = arg;
@@ -126,8 +138,9 @@ static void *watch(void *arg)
 				m->bytes[DUCK_RESIDENT] = resident;
 			due = is_pressed(m, resident) || m->session.duck->headroom;
 		} while (!m->stop && !due && clock_mono_ms() < from + DUCK_METER_MS);
+		const bool progressed = has_progressed(m);
 		for (const struct duck_usage *u = m->running; u; u = u->next)
-			due |= u->began_ms <= from;
+			due |= progressed && u->began_ms <= from;
 		if (due)
 			look(m, resident);
 		m->asleep = !m->running && !m->stop;

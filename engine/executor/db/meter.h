@@ -4,7 +4,8 @@
  * At its limit DuckDB fails whichever statement allocates next, and the worker kills the whole process. The meter acts before both:
  * it gives DuckDB headroom as unspillable memory nears the limit, and at the limit evicts the task that most likely holds it.
  *
- * Thread: safe; its own thread samples every DUCK_METER_MS while a task has run that long, and more often under memory pressure. */
+ * Thread: safe; its own thread samples every DUCK_METER_MS while a task has run that long, more often under memory pressure,
+ * and once a second while tasks get little CPU time. */
 #ifndef ROOST_ENGINE_EXECUTOR_DB_METER_H
 #define ROOST_ENGINE_EXECUTOR_DB_METER_H
 
