@@ -1,6 +1,7 @@
 """Buckets of shared-data tables on several CNs, against a model: mixed and split objects, colocation, conversion and lost nodes."""
 
 import collections
+import json
 import re
 
 import pytest
@@ -168,6 +169,31 @@ def test_a_node_without_a_cache_copies_columns_from_its_peer():
         copied = sum(path.stat().st_size for path in (e.folder / "cn1/datacache").glob("*.column"))
         metrics = call(int(e.conf("cn1")["be_http_port"]), "GET", "/metrics")[2]
         assert float(re.search(r"^roost_foreign_rowset_bytes_total (\S+)", metrics, re.M)[1]) == copied > 0
+
+
+def test_small_pieces_are_copied_in_batches():
+    with Cluster(be=0, cn=1) as e:
+        e.sql("CREATE DATABASE d")
+        e.ask(f"CREATE TABLE t (p INT NOT NULL, v BIGINT) PARTITION BY (p) DISTRIBUTED BY HASH (v) BUCKETS 1 {SHARED}")
+        e.ask(f"INSERT INTO t SELECT x % 12, x * x * x % 1000000007 FROM TABLE(generate_series(1, {9 * LARGE})) g(x)")
+        e.ask("ANALYZE TABLE t")
+        sql, uncached = "SELECT sum(v % 7) FROM t", "SET enable_query_cache = false"
+        want = e.ask(sql, uncached)
+        e.start_worker("cn", "cn1")
+        e.wait("the new CN", lambda: e.alive("cn") == 2)
+        assert e.ask(sql, uncached) == want
+        copies = {path.name: path.read_bytes() for path in (e.folder / "cn1/datacache").glob("*.column")}
+        assert len(copies) > 1 and copies == {name: (e.folder / "cn0/datacache" / name).read_bytes() for name in copies}
+        metrics = call(int(e.conf("cn1")["be_http_port"]), "GET", "/metrics")[2]
+        assert float(re.search(r"^roost_foreign_rowset_bytes_total (\S+)", metrics, re.M)[1]) == sum(map(len, copies.values()))
+
+        def status(batch):
+            token = {"Authorization": "Bearer " + (e.folder / "meta/token").read_text().split()[0]}
+            return call(int(e.conf("cn0")["brpc_port"]), "POST", "/rpc/v1/segment", json.dumps({"v": 1, "batch": batch}), token)[0]
+        batch = [{"piece": name, "bytes": len(content)} for name, content in copies.items()]
+        assert status(batch) == 200
+        for wrong in ([batch[0] | {"bytes": 1}], [batch[0] | {"piece": "gone.column"}], batch[:1] * 200, [None]):
+            assert status(batch + wrong) == 404
 
 
 def test_one_bucket_with_half_of_the_rows(engine):

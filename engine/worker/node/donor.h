@@ -7,11 +7,15 @@
 
 #include "engine/worker/node/node_priv.h"
 
-/* {prefixes:[of a column's pieces…]} -> {pieces:[[{id, bytes}…]…]}; {piece:file} -> its bytes. Any other message, as of an
- * older release, is answered with 404. */
+/* {prefixes:[of a column's pieces…]} -> {pieces:[[{id, bytes}…]…]}; {piece:file} -> its bytes; {batch:[{piece, bytes}…]} -> the bytes of
+ * all. Any other message, as of another release, is answered with 404, and so is a batch of which a piece is missing or has another size. */
 #define NODE_SEGMENT_PATH "/rpc/v1/segment"
 
-enum { NODE_DONOR_PREFIXES_MAX = 512 };
+enum {
+	NODE_DONOR_PREFIXES_MAX = 512,
+	NODE_DONOR_BATCH_PIECES = 256,
+	NODE_DONOR_BATCH_BYTES = 4 << 20
+};
 
 struct node_wanted {
 	struct store_cached *stub;

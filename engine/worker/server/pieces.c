@@ -38,14 +38,39 @@ static void answer_lists(struct store_cache *cache, const json_t *prefixes, stru
 	http_answer_json(req, 200, text);
 }
 
-static struct store_cached *find_piece(struct store_cache *cache, const char *file)
+/* -1 if it is not cached. */
+static int open_piece(struct store_cache *cache, const char *file, off_t *ret_size)
 {
 	store_pins found = { 0 };
+	struct stat st;
 	if (str_ends(str_of(file), EXEC_PIECE_SUFFIX))
 		store_cache_find_all(cache, file, &found);
-	struct store_cached *piece = found.n ? found.v[--found.n] : NULL;
+	const int fd = found.n ? open(store_cached_path(found.v[0]), O_RDONLY | O_CLOEXEC) : -1;
 	store_cache_release_all(cache, &found);
-	return piece;
+	*ret_size = fd >= 0 && fstat(fd, &st) == 0 ? st.st_size : 0;
+	return fd;
+}
+
+static bool add_piece(struct store_cache *cache, const json_t *wanted, struct buf *out)
+{
+	off_t size = 0;
+	_cleanup_(fd_closep) int fd = open_piece(cache, data_text(wanted, "piece"), &size);
+	char *to = size && size == data_get_int(wanted, "bytes", 0) ? buf_reserve(out, (size_t)size)
+	                                                            : NULL;
+	if (!to || fd_read_exact(fd, to, (size_t)size, &(struct err)ERR_INIT) != 0)
+		return false;
+	out->len += (size_t)size;
+	return true;
+}
+
+static void answer_batch(struct store_cache *cache, const json_t *batch, struct http_req *req)
+{
+	_cleanup_buf_ struct buf body = BUF_INIT(NODE_DONOR_BATCH_BYTES + 1);
+	bool all = json_array_size(batch) <= NODE_DONOR_BATCH_PIECES;
+	DATA_EACH(wanted, batch)
+		all = all && add_piece(cache, wanted, &body);
+	http_answer(req, all ? 200 : 404, "application/octet-stream",
+	            all ? buf_str(&body) : STR_LIT(""));
 }
 
 void node_rpc_pieces(void *arg, struct http_req *req)
@@ -58,12 +83,12 @@ void node_rpc_pieces(void *arg, struct http_req *req)
 		answer_lists(n->cache, json_object_get(message, "prefixes"), req);
 		return;
 	}
-	struct store_cached *piece = find_piece(n->cache, data_text(message, "piece"));
-	_cleanup_(fd_closep) int fd =
-		piece ? open(store_cached_path(piece), O_RDONLY | O_CLOEXEC) : -1;
-	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
-	if (piece)
-		store_cache_release(n->cache, piece);
+	if (json_object_get(message, "batch")) {
+		answer_batch(n->cache, json_object_get(message, "batch"), req);
+		return;
+	}
+	off_t size = 0;
+	_cleanup_(fd_closep) int fd = open_piece(n->cache, data_text(message, "piece"), &size);
 	if (size <= 0)
 		http_answer(req, 404, "application/octet-stream", STR_LIT(""));
 	else
