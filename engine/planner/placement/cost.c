@@ -54,6 +54,20 @@ static int64_t bounded(double value)
 	return (int64_t)fmin(value, 1e15);
 }
 
+static int64_t column_bits(const struct plan_scan *s)
+{
+	enum { BITS = 63, LEAST_ROWS = 100000 };
+	const struct plan_table *t = s->table;
+	int64_t bits = 0;
+	if (t->storage != META_BUCKET || t->uncached ||
+	    (t->rows ? t->rows : t->bytes / ROW_BYTES) < LEAST_ROWS)
+		return 0;
+	const uint64_t first = str_hash(str_of(t->name), 0) % BITS;
+	for (size_t k = 0; k < t->n_columns; k++)
+		bits |= (int64_t)s->used[k] << (first + k) % BITS;
+	return bits;
+}
+
 void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret)
 {
 	double values = 0, held = 0, largest = 0;
@@ -69,6 +83,7 @@ void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret)
 			columns += s->used[k];
 		double kept = fmin(rows, plan_scan_rows(s)) * columns;
 		ret->scan_rows += bounded(rows);
+		ret->columns |= column_bits(s);
 		values += rows * fmax(columns, 1);
 		held += kept;
 		largest = fmax(largest, kept);

@@ -111,20 +111,25 @@ void admit_runs(struct admit *a, struct admit_ticket *t)
 	pthread_cond_signal(&t->granted);
 }
 
-void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
+static void forget_gone_nodes(struct admit *a)
 {
-	pthread_mutex_lock(&a->lock);
 	size_t kept = 0;
 	for (size_t i = 0; i < a->nodes.n; i++) {
 		struct slots *s = a->nodes.v[i];
-		s->slots = 0;
 		(void)INVARIANT_HOLDS(s->refs > 0 || (s->used == 0 && s->reserved == 0));
-		if (s->refs > 0 || s->owed > 0)
+		if (s->slots > 0 || s->refs > 0 || s->owed > 0)
 			a->nodes.v[kept++] = s;
 		else
 			free(s);
 	}
 	a->nodes.n = kept;
+}
+
+void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
+{
+	pthread_mutex_lock(&a->lock);
+	for (size_t i = 0; i < a->nodes.n; i++)
+		a->nodes.v[i]->slots = 0;
 	a->backends = 0;
 	double cores = 0;
 	for (size_t i = 0; i < n; i++) {
@@ -138,6 +143,8 @@ void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
 		cores += nodes[i].cores / (double)n;
 	}
 	a->cores = cores > 1 ? cores : 1;
+	forget_gone_nodes(a);
+	admit_locality_update(a);
 	admit_dispatch(a);
 	pthread_mutex_unlock(&a->lock);
 }

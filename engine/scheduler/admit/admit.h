@@ -24,6 +24,7 @@ enum {
 	ADMIT_PENDING_MAX = 16384,
 	ADMIT_SMALL_MS = 50, /* less work is a small query */
 	ADMIT_TINY_MS = 6,   /* less is a lookup */
+	ADMIT_COLUMN_BITS = 63,
 };
 
 struct admit;
@@ -43,6 +44,8 @@ struct admit_limits { /* what a query costs, and the limits that hold for it; 0:
 	int64_t borrow_ms;          /* after this wait for CNs, idle BEs may stand in for them */
 	int64_t unqueued;           /* 1: it waits only while there is no node */
 	int64_t background; /* 1: such queries together leave half of the capacity to others */
+	int64_t waited_ms;  /* by its statement before this entry; counts towards its priority */
+	int64_t columns;    /* as coord_cost's */
 };
 
 struct admit_request {
@@ -80,6 +83,8 @@ int admit_enter(struct admit *a, const struct admit_request *rq, struct admit_ti
 void admit_leave(struct admit_ticket *t);
 /* Before it leaves: the processor time that it took, which its group and user are charged in place of the estimate. */
 void admit_used(struct admit_ticket *t, int64_t work_ms);
+/* Whether it got a new CN that lacks its columns. Only the leader knows. */
+bool admit_runs_cold(const struct admit_ticket *t);
 /* The compute nodes of an admitted query: it is to be planned on them. At most max; how many there are is returned. */
 size_t admit_granted(struct admit_ticket *t, int64_t *out, size_t max);
 /* Whether it (may be NULL) was admitted to BEs in place of the CNs that it asked for; and whether a node is among those that it holds. */

@@ -33,6 +33,12 @@ struct slots { /* of a node; kept while a ticket holds some */
 	int refs;     /* holds that name it */
 	int owed;     /* to tasks of admitted queries, which come before those that wait */
 	bool blocked; /* while dispatch() looks: kept for somebody who came earlier */
+
+	/* locality.c; the arrays are by bit of admit_limits' columns. */
+	uint8_t reads[ADMIT_COLUMN_BITS];
+	float lacks[ADMIT_COLUMN_BITS]; /* 0 to 1, relative to the warehouse's warmest CN */
+	int64_t first_read_ms;
+	bool is_settled; /* it is no longer new */
 };
 
 struct hold {
@@ -58,6 +64,7 @@ struct queue { /* of a group in a warehouse */
 	int wanting_cns, borrowing;  /* of those */
 	double typical_ms;           /* the geometric mean of the work of recent arrivals */
 	int sampled;
+	const struct slots *next_cn; /* while admit_fair_next() looks; NULL: none is free */
 	bool full;       /* while dispatch() looks: the group has no memory for its first */
 	int64_t counted; /* while the load is summed */
 	struct service {
@@ -77,7 +84,7 @@ struct admit_ticket {
 	struct admit *owner;
 	struct admit_ticket *prev, *next;
 	pthread_cond_t granted;
-	bool pending;
+	bool pending, runs_cold;
 	enum way way;
 	enum beside_class beside;
 	struct admit_limits limits;
@@ -153,6 +160,14 @@ double admit_fair_priority(const struct admit_ticket *t, int64_t now_us); /* the
 typedef bool (*admit_test)(const struct admit *a, const struct admit_ticket *t);
 struct admit_ticket *admit_fair_next(struct admit *a, admit_test may); /* NULL: nobody may */
 void admit_fair_free(struct admit *a);
+
+/* locality.c, with the lock */
+void admit_locality_update(struct admit *a);                       /* after nodes have changed */
+void admit_locality_note(struct admit *a, struct admit_ticket *t); /* once it holds its nodes */
+/* The factor, from 1, by which the query counts as longer on that CN (may be NULL). */
+double admit_locality_penalty(const struct admit_ticket *t, const struct slots *n);
+/* Whether the CN lacks its columns, and another has them all. */
+bool admit_locality_is_cold(const struct admit_ticket *t, const struct slots *n);
 
 /* dispatch.c, with the lock */
 void admit_dispatch(struct admit *a);

@@ -92,7 +92,7 @@ static bool has_capacity_beside(const struct admit_ticket *t, const struct slots
 		return true;
 	if (t->limits.cores)
 		return group_has_capacity(t, n);
-	return has_short_slot(n);
+	return has_short_slot(n) && (t->want[CN] > 1 || !admit_locality_is_cold(t, n));
 }
 
 static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
@@ -151,7 +151,14 @@ static void hold(struct admit_ticket *t, struct slots *n)
 	admit_hold(t, (struct hold){ .node = n, .base = slot, .held = slot });
 }
 
-/* Up to what it wants: those of its plan, then the emptiest. */
+static bool is_better(const struct admit_ticket *t, const struct slots *n,
+                      const struct slots *other)
+{
+	const int more = (n->slots - n->used) - (other->slots - other->used);
+	return more ? more > 0 : admit_locality_penalty(t, n) < admit_locality_penalty(t, other);
+}
+
+/* Up to what it wants: those of its plan, then the emptiest, then the warmest. */
 static void hold_cns(struct admit *a, struct admit_ticket *t, room_test room)
 {
 	for (size_t i = 0; i < t->n_cn && (int)t->holds.n < t->want[CN]; i++) {
@@ -163,9 +170,8 @@ static void hold_cns(struct admit *a, struct admit_ticket *t, room_test room)
 		struct slots *best = NULL;
 		for (size_t i = 0; i < a->nodes.n; i++) {
 			struct slots *s = a->nodes.v[i];
-			if (is_its_cn(t, s) &&
-			    (!best || s->slots - s->used > best->slots - best->used) &&
-			    room(t, s) && !admit_hold_of(t, s->id))
+			if (is_its_cn(t, s) && (!best || is_better(t, s, best)) && room(t, s) &&
+			    !admit_hold_of(t, s->id))
 				best = s;
 		}
 		if (!best)
@@ -196,6 +202,7 @@ static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_te
 {
 	t->way = way;
 	hold_cns(a, t, room);
+	admit_locality_note(a, t);
 	hold_backends(a, t);
 	start(a, t);
 }

@@ -103,7 +103,8 @@ static void sample_work(struct queue *q, int64_t work_ms)
 double admit_fair_priority(const struct admit_ticket *t, int64_t now_us)
 {
 	const double ratio = t->queue->typical_ms / ((double)t->expected_ms + 1);
-	return (double)(now_us - t->since_us + HEAD_START_US) *
+	return ((double)(now_us - t->since_us + HEAD_START_US) +
+	        (1000 * (double)t->limits.waited_ms)) *
 	       fmin(1 + (ratio * ratio * ratio), PACE_MAX);
 }
 
@@ -181,9 +182,34 @@ struct choice {
 	double finish;
 };
 
+static const struct slots *emptiest_cn(const struct admit *a, int64_t warehouse)
+{
+	const struct slots *best = NULL;
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		const struct slots *n = a->nodes.v[i];
+		if (n->kind == CN && n->warehouse == warehouse && admit_is_free(n) &&
+		    (!best || n->slots - n->used > best->slots - best->used))
+			best = n;
+	}
+	return best;
+}
+
+static double penalty(const struct admit_ticket *t)
+{
+	return admit_locality_penalty(t, t->queue->next_cn);
+}
+
+/* A user's turn comes later by what a cold CN would add to the query. */
+static double user_finish(const struct admit_ticket *t)
+{
+	return t->account->served +
+	       fmin(((double)t->limits.work_ms + 1) * penalty(t), LOOKAHEAD_MS);
+}
+
 static bool precedes(const struct admit_ticket *t, const struct admit_ticket *other, int64_t now_us)
 {
-	return admit_fair_priority(t, now_us) > admit_fair_priority(other, now_us);
+	return admit_fair_priority(t, now_us) * penalty(other) >
+	       admit_fair_priority(other, now_us) * penalty(t);
 }
 
 static void consider(struct choice *best, struct admit_ticket *t, double finishes, int64_t now_us)
@@ -197,6 +223,10 @@ struct admit_ticket *admit_fair_next(struct admit *a, admit_test may)
 {
 	struct choice best = { 0 };
 	const int64_t now_us = clock_mono_us();
+	for (size_t i = 0; i < a->queues.n; i++) {
+		struct queue *q = a->queues.v[i];
+		q->next_cn = q->wanting_cns ? emptiest_cn(a, q->warehouse) : NULL;
+	}
 	for (struct admit_ticket *t = a->pending.first; t; t = t->next)
 		if ((!t->account->first || precedes(t, t->account->first, now_us)) && may(a, t))
 			t->account->first = t;
@@ -206,7 +236,7 @@ struct admit_ticket *admit_fair_next(struct admit *a, admit_test may)
 		for (size_t k = 0; k < q->users.n; k++) {
 			struct admit_ticket *t = TAKE_PTR(q->users.v[k]->first);
 			if (t)
-				consider(&its, t, finish(t->account, t, 1), now_us);
+				consider(&its, t, user_finish(t), now_us);
 		}
 		if (its.t)
 			consider(&best, its.t,

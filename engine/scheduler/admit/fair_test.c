@@ -77,6 +77,17 @@ static void a_lookup_overtakes_small_reports(void **state)
 	end(a);
 }
 
+static void a_query_that_enters_again_keeps_its_place(void **state)
+{
+	(void)state;
+	struct admit *a = make(1);
+	for (int i = 0; i < 10; i++)
+		asked(a, "g", "u", (struct admit_limits){ .work_ms = LARGE }, 5);
+	struct admit_ticket *again = ASK(a, "g", "u", .work_ms = LARGE, .waited_ms = 9000);
+	assert_ptr_equal(next(a), again);
+	end(a);
+}
+
 struct responses {
 	double mean_ms, slowest_ms, shortest_kind_ms;
 };
@@ -123,6 +134,69 @@ static void waits_stay_in_proportion_under_any_load(void **state)
 		assert_in_range(100 * r.slowest_ms / r.mean_ms, 100, 400);
 		assert_in_range(100 * r.shortest_kind_ms / r.mean_ms, 0, 35);
 	}
+}
+
+enum { FEW_COLUMNS = 0x7, OTHER_COLUMNS = 0x38, ALL_COLUMNS = 0x7ff };
+
+/* A CN that has read all columns, and whose slots are taken. */
+static struct admit *make_warm(int slots)
+{
+	struct admit *a = make(slots);
+	for (int i = 0; i < 20; i++)
+		admit_leave(ASK(a, "g", "u", .work_ms = LARGE, .columns = ALL_COLUMNS));
+	for (int i = 0; i < slots; i++)
+		ASK(a, "g", "u", .work_ms = LARGE);
+	return a;
+}
+
+static void add_cn(struct admit *a, int slots)
+{
+	const struct admit_node both[] = { { .id = 1, .cn = true, .slots = slots },
+		                           { .id = 2, .cn = true, .slots = slots } };
+	admit_set_nodes(a, both, 2);
+}
+
+static struct admit_ticket *reads(struct admit *a, const char *user, int64_t columns, int64_t ago_s)
+{
+	return asked(a, "g", user, (struct admit_limits){ .work_ms = 60, .columns = columns },
+	             ago_s);
+}
+
+static void a_new_cn_prefers_the_columns_that_it_has(void **state)
+{
+	(void)state;
+	for (int shared = 0; shared < 2; shared++) {
+		struct admit *a = make_warm(1);
+		struct admit_ticket *all = reads(a, shared ? "u" : "a", ALL_COLUMNS, 13);
+		struct admit_ticket *first = reads(a, shared ? "u" : "b", FEW_COLUMNS, 12);
+		struct admit_ticket *other = reads(a, shared ? "u" : "c", OTHER_COLUMNS, 11);
+		struct admit_ticket *again = reads(a, shared ? "u" : "d", FEW_COLUMNS, 10);
+		add_cn(a, 1);
+		assert_true(admit_holds_node(first, 2) && admit_runs_cold(first));
+		admit_leave(first);
+		assert_true(admit_holds_node(again, 2));
+		assert_ptr_equal(next(a), all); /* the warm CN takes the oldest */
+		assert_false(admit_runs_cold(all));
+		admit_leave(again);
+		assert_true(admit_holds_node(other, 2));
+		end(a);
+	}
+}
+
+static void a_cold_query_takes_no_short_slot(void **state)
+{
+	(void)state;
+	struct admit *a = make_warm(2);
+	add_cn(a, 2);
+	ASK(a, "g", "u", .work_ms = LARGE);
+	ASK(a, "g", "u", .work_ms = LARGE);
+	struct admit_ticket *first = ASK(a, "g", "u", .work_ms = 10, .columns = ALL_COLUMNS);
+	struct admit_ticket *second = ASK(a, "g", "u", .work_ms = 10, .columns = ALL_COLUMNS);
+	assert_true(admit_holds_node(first, 1) && second->pending);
+	assert_true(admit_holds_node(ASK(a, "g", "u", .work_ms = 10), 2));
+	admit_leave(first);
+	assert_true(admit_holds_node(second, 1));
+	end(a);
 }
 
 static void a_hundred_of_one_user_hold_up_nobody(void **state)
@@ -302,7 +376,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(short_ones_go_first_and_long_ones_age),
 		cmocka_unit_test(a_lookup_overtakes_small_reports),
+		cmocka_unit_test(a_query_that_enters_again_keeps_its_place),
 		cmocka_unit_test(waits_stay_in_proportion_under_any_load),
+		cmocka_unit_test(a_new_cn_prefers_the_columns_that_it_has),
+		cmocka_unit_test(a_cold_query_takes_no_short_slot),
 		cmocka_unit_test(a_hundred_of_one_user_hold_up_nobody),
 		cmocka_unit_test(groups_get_their_weights),
 		cmocka_unit_test(what_runs_fits_into_memory),

@@ -41,7 +41,8 @@ static const struct {
 } limits[] = { TERM(warehouse),   TERM(work_ms),   TERM(bytes),     TERM(weight),
 	       TERM(cores),       TERM(group_ppm), TERM(node_ppm),  TERM(group_running),
 	       TERM(all_running), TERM(unqueued),  TERM(cn_demand), TERM(pause_ms),
-	       TERM(cycle_ms),    TERM(session),   TERM(borrow_ms), TERM(background) };
+	       TERM(cycle_ms),    TERM(session),   TERM(borrow_ms), TERM(background),
+	       TERM(columns),     TERM(waited_ms) };
 
 static json_t *encode_limits(const struct admit_limits *from)
 {

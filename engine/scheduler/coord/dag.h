@@ -100,6 +100,7 @@ struct coord_version { /* an input of the query, as it was when planned */
 
 struct coord_cost {     /* the planner's estimate */
 	int64_t values; /* that are read: rows times columns */
+	int64_t columns; /* a bit for each that it reads of large tables in object storage; tables share the 63 bits */
 	int64_t work_ms;
 	int64_t bytes, scan_rows; /* on one node */
 	json_t *dbs;              /* [name…] of its tables */

@@ -1,5 +1,6 @@
 /* A query's way through the queue: which nodes it may be planned for, asks for and gets. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "engine/catalog/lake/lake.h"
 #include "engine/scheduler/admit/admit.h"
@@ -112,18 +113,22 @@ void sql_query_list_nodes(struct sql_query *q)
 	free(q->attempt.nodes);
 	q->attempt.nodes = xcalloc(n + 1, sizeof(*q->attempt.nodes));
 	q->attempt.n_nodes = 0;
+	q->least_cn_memory = INT64_MAX;
 	(void)find_warehouse(q, NULL);
 	for (size_t i = 0; i < n; i++) {
 		if (!all[i].alive || all[i].draining ||
 		    !is_granted(q, &all[i], granted, n_granted) ||
 		    (all[i].role == META_CN && all[i].warehouse != q->warehouse))
 			continue;
-		if (rpc_query_memory(all[i].mem_limit) > q->node_memory)
-			q->node_memory = rpc_query_memory(all[i].mem_limit);
+		const int64_t memory = rpc_query_memory(all[i].mem_limit);
+		q->node_memory = MAX(q->node_memory, memory);
+		if (all[i].role == META_CN)
+			q->least_cn_memory = MIN(q->least_cn_memory, memory);
 		q->attempt.nodes[q->attempt.n_nodes++] = node_of(&all[i]);
 		q->node_cores = all[i].cpu_cores > q->node_cores ? all[i].cpu_cores : q->node_cores;
 	}
 	free(all);
+	q->least_cn_memory = MIN(q->least_cn_memory, q->node_memory); /* BEs may stand in */
 	use_backends(q);
 	sql_query_narrow(q);
 }

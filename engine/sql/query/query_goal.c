@@ -3,8 +3,6 @@
 #include <sys/param.h>
 
 #include "engine/cluster/nodes/affinity.h"
-#include "engine/cluster/nodes/cluster.h"
-#include "engine/common/rpc.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/planner/placement/place.h"
@@ -180,17 +178,6 @@ static void keep_preferred(struct sql_query *q, size_t width, size_t skipped)
 	q->attempt.n_nodes = kept;
 }
 
-static int64_t smallest_cn_memory(const struct sql_query *q)
-{
-	size_t n = 0;
-	autofree struct cluster_node *cns = cluster_list(q->cx->server->cluster, 1U << META_CN, &n);
-	int64_t bytes = q->node_memory;
-	for (size_t i = 0; i < n; i++)
-		if (cns[i].alive && cns[i].warehouse == q->warehouse)
-			bytes = MIN(bytes, rpc_query_memory(cns[i].mem_limit));
-	return bytes;
-}
-
 /* Filters and summaries make a report short however large its table is. Further tasks would then cost more than its scan. */
 static bool suits_any_cn(const struct sql_query *q)
 {
@@ -198,7 +185,7 @@ static bool suits_any_cn(const struct sql_query *q)
 	const bool is_short = admit_history_get(q->cx->server->history, q->statement, &known) &&
 	                      known.work_ms < NODE_MS;
 	return cacheable_rows(q->attempt.bound, TABLE_BYTES) > 0 ||
-	       (is_short && cacheable_rows(q->attempt.bound, smallest_cn_memory(q)) > 0);
+	       (is_short && cacheable_rows(q->attempt.bound, q->least_cn_memory) > 0);
 }
 
 void sql_query_narrow(struct sql_query *q)

@@ -120,6 +120,8 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		.bytes = limit && limit < expected.bytes ? limit : expected.bytes,
 		.cn_demand = q->attempt.on_backends ? q->attempt.dag->slots_cn : 0,
 		.background = q->step && q->step->is_background(q->step),
+		.columns = q->attempt.on_backends ? 0 : cost->columns,
+		.waited_ms = s ? s->last.pending_ms : 0,
 		.weight = g->cpu_weight,
 		.cores = g->exclusive_cpu_cores,
 		.group_ppm = (int64_t)ceil(g->mem_limit * 1e6),
@@ -170,6 +172,11 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	used.exhausted = rc != 0 && short_of_memory;
 	if (used.exhausted) /* with all of it, each repeat would empty its nodes */
 		used.bytes = q->node_memory / 2;
+	/* Filling a new CN's caches says nothing of the statement's next run. */
+	struct admit_cost known = { 0 };
+	if (admit_runs_cold(q->ticket) &&
+	    admit_history_get(q->cx->server->history, q->statement, &known))
+		used.work_ms = MIN(used.work_ms, known.work_ms);
 	if (!q->attempt.dag->cached.hits &&
 	    (rc == 0 || short_of_memory || used.work_ms > q->attempt.dag->cost.work_ms))
 		admit_history_put(q->cx->server->history, q->statement, used);

@@ -108,6 +108,7 @@ struct sql_query {
 
 	/* Its resources. */
 	int64_t warehouse, node_memory; /* the second: for queries, of the largest of nodes */
+	int64_t least_cn_memory;        /* likewise, of the smallest CN */
 	int node_cores;
 	struct meta_group group; /* once it is planned */
 	bool has_terms;

@@ -1,0 +1,89 @@
+/* A CN's first reads of a column cost many times as much as later ones. While queries wait, a new CN therefore prefers those whose
+ * columns it has, and leaves the others to warm CNs (Pai et al., "Locality-aware request distribution", 1998). It never idles for that. */
+#include <sys/param.h>
+
+#include "engine/scheduler/admit/admit_priv.h"
+
+enum { WARMING_MS = 5 * 60 * 1000 }; /* from a CN's first read */
+
+static bool serves(const struct slots *n, int64_t warehouse)
+{
+	return n->kind == CN && n->slots > 0 && n->warehouse == warehouse;
+}
+
+/* A query reads only some of a column's files, so a column gets warm gradually. */
+static float cold_share(unsigned reads)
+{
+	return 1 / (float)(1 + reads);
+}
+
+static void compare_column(struct admit *a, int64_t warehouse, int column)
+{
+	unsigned most = 0;
+	for (size_t i = 0; i < a->nodes.n; i++)
+		if (serves(a->nodes.v[i], warehouse))
+			most = MAX(most, a->nodes.v[i]->reads[column]);
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		struct slots *n = a->nodes.v[i];
+		if (serves(n, warehouse))
+			n->lacks[column] = cold_share(n->reads[column]) - cold_share(most);
+	}
+}
+
+void admit_locality_update(struct admit *a)
+{
+	for (size_t i = 0; i < a->queues.n; i++)
+		for (int column = 0; column < ADMIT_COLUMN_BITS; column++)
+			compare_column(a, a->queues.v[i]->warehouse, column);
+}
+
+/* How many of the query's columns the CN lacks, and another has. */
+static double lacking(const struct admit_ticket *t, const struct slots *n)
+{
+	double sum = 0;
+	for (uint64_t rest = n->is_settled ? 0 : (uint64_t)t->limits.columns; rest;
+	     rest &= rest - 1)
+		sum += (double)n->lacks[__builtin_ctzll(rest)];
+	return sum;
+}
+
+double admit_locality_penalty(const struct admit_ticket *t, const struct slots *n)
+{
+	const double columns = n ? lacking(t, n) : 0;
+	return 1 + (3 * columns * columns);
+}
+
+bool admit_locality_is_cold(const struct admit_ticket *t, const struct slots *n)
+{
+	if (lacking(t, n) < 1)
+		return false;
+	for (size_t i = 0; i < t->owner->nodes.n; i++)
+		if (serves(t->owner->nodes.v[i], n->warehouse) &&
+		    lacking(t, t->owner->nodes.v[i]) < 1)
+			return true;
+	return false;
+}
+
+void admit_locality_note(struct admit *a, struct admit_ticket *t)
+{
+	const int64_t now_ms = clock_mono_ms();
+	for (size_t i = 0; t->limits.columns && i < t->holds.n; i++) {
+		struct slots *n = t->holds.v[i].node;
+		n->first_read_ms = n->first_read_ms ? n->first_read_ms : now_ms;
+		n->is_settled = now_ms - n->first_read_ms > WARMING_MS;
+		t->runs_cold |= admit_locality_is_cold(t, n);
+	}
+	for (uint64_t rest = (uint64_t)t->limits.columns; rest; rest &= rest - 1) {
+		const int column = __builtin_ctzll(rest);
+		for (size_t i = 0; i < t->holds.n; i++) {
+			uint8_t *reads = &t->holds.v[i].node->reads[column];
+			*reads = (uint8_t)MIN(*reads + 1, UINT8_MAX);
+		}
+		compare_column(a, t->limits.warehouse, column);
+	}
+}
+
+bool admit_runs_cold(const struct admit_ticket *t)
+{
+	return t->runs_cold;
+}
