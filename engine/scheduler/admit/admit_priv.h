@@ -72,7 +72,7 @@ struct queue { /* of a group in a warehouse */
 		int64_t slot_ms, expected_ms; /* the time in slots of CNs; its ticket's estimate */
 	} history[HISTORY], cn_history[HISTORY]; /* rings: of all queries; of those that use CNs */
 	struct think_time think;
-	uint64_t finished, cn_finished, arrivals, total, timeouts, rejected;
+	uint64_t started, finished, cn_finished, arrivals, total, timeouts, rejected;
 };
 
 struct gone { /* one of ours that is over */
@@ -91,7 +91,8 @@ struct admit_ticket {
 	struct queue *queue;
 	struct account *account; /* of its user */
 	double charged;
-	int64_t expected_ms; /* limits.work_ms on its arrival */
+	uint64_t overdue_after; /* so many starts in its queue */
+	int64_t expected_ms;    /* limits.work_ms on its arrival */
 	int want[KINDS];
 	int64_t *be, *cn; /* want[BE] of them; n_cn */
 	size_t n_cn;

@@ -2,6 +2,7 @@
  * corrected when it ends. A user's queries gain priority while they wait, short ones faster (Kleinrock, "A delay dependent queue
  * discipline", 1964), so the waits keep their proportions under any load. */
 #include <math.h>
+#include <sys/param.h>
 
 #include "engine/scheduler/admit/admit_priv.h"
 #include "lib/base/invariant.h"
@@ -9,6 +10,8 @@
 enum {
 	HEAD_START_US = 100000, /* orders queries that arrive together by their work */
 	PACE_MAX = 1000,
+	OVERDUE_ROUNDS = 2, /* of the queries that waited on its arrival */
+	OVERDUE_PACE = 4,
 	TYPICAL_OF = 64, /* arrivals */
 	LOOKAHEAD_MS =
 		1000, /* of a query's work counts before it has begun: a large one does not wait for others to catch up */
@@ -99,13 +102,27 @@ static void sample_work(struct queue *q, int64_t work_ms)
 }
 
 /* A query of typical work waits half as long as the largest. Only those well below it are much faster, and they take too little
- * time to starve the others. */
+ * time to starve the others. A report that is suddenly slow would still be overtaken by all others several times. */
 double admit_fair_priority(const struct admit_ticket *t, int64_t now_us)
 {
 	const double ratio = t->queue->typical_ms / ((double)t->expected_ms + 1);
 	return ((double)(now_us - t->since_us + HEAD_START_US) +
 	        (1000 * (double)t->limits.waited_ms)) *
-	       fmin(1 + (ratio * ratio * ratio), PACE_MAX);
+	       fmin(1 + (ratio * ratio * ratio), PACE_MAX) *
+	       (t->queue->started > t->overdue_after ? OVERDUE_PACE : 1);
+}
+
+/* Queries become overdue in the order of their arrival, even if another FE reports one late. */
+static uint64_t overdue_after(const struct admit_ticket *t)
+{
+	const struct queue *q = t->queue;
+	const struct admit_ticket *older = t->prev, *younger = t->next;
+	while (older && older->queue != q)
+		older = older->prev;
+	while (younger && younger->queue != q)
+		younger = younger->next;
+	const uint64_t own = q->started + (OVERDUE_ROUNDS * (uint64_t)q->account.pending);
+	return younger ? younger->overdue_after : MAX(own, older ? older->overdue_after : 0);
 }
 
 void admit_fair_join(struct admit *a, struct admit_ticket *t)
@@ -121,6 +138,7 @@ void admit_fair_join(struct admit *a, struct admit_ticket *t)
 	count_pending(t, t->pending);
 	arrive(&t->queue->account, t->queue->clock, t->pending);
 	arrive(t->account, t->queue->users_clock, t->pending);
+	t->overdue_after = t->pending ? overdue_after(t) : 0;
 }
 
 static double weight_of(const struct admit *a, const struct admit_ticket *t)
@@ -153,6 +171,7 @@ void admit_fair_begin(struct admit *a, struct admit_ticket *t)
 	q->account.served = fmax(q->account.served, q->clock - (double)CREDIT_MS);
 	t->account->served = fmax(t->account->served, q->users_clock - (double)CREDIT_MS);
 	count_pending(t, -1);
+	q->started++;
 	q->account.pending--;
 	t->account->pending--;
 	q->account.running++;

@@ -77,6 +77,23 @@ static void a_lookup_overtakes_small_reports(void **state)
 	end(a);
 }
 
+static void a_query_is_overtaken_for_two_rounds(void **state)
+{
+	enum { WAITING = 10 };
+	const struct admit_limits typical = { .work_ms = LARGE };
+	struct admit *a = make(1);
+	int overtaken = 0;
+	(void)state;
+	for (int i = 0; i < WAITING; i++)
+		asked(a, "g", "u", typical, 100);
+	const struct admit_ticket *slow =
+		asked(a, "g", "u", (struct admit_limits){ .work_ms = 1000 }, 100);
+	for (; overtaken < 100 && next(a) != slow; overtaken++)
+		asked(a, "g", "u", typical, 100);
+	assert_int_equal(overtaken, 2 * WAITING + 1);
+	end(a);
+}
+
 static void a_query_that_enters_again_keeps_its_place(void **state)
 {
 	(void)state;
@@ -376,6 +393,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(short_ones_go_first_and_long_ones_age),
 		cmocka_unit_test(a_lookup_overtakes_small_reports),
+		cmocka_unit_test(a_query_is_overtaken_for_two_rounds),
 		cmocka_unit_test(a_query_that_enters_again_keeps_its_place),
 		cmocka_unit_test(waits_stay_in_proportion_under_any_load),
 		cmocka_unit_test(a_new_cn_prefers_the_columns_that_it_has),
