@@ -9,12 +9,14 @@ enum { SHAPES = 1 << 12, FILES = 1 << 16, WAYS = 4 };
 enum { SCANS_SHARE = 10, SAVINGS_SHARE = 2, REFUSED_MS = 60 * 60 * 1000 };
 enum { LEAST_MISSES = 2 };    /* so that a first run builds nothing */
 enum { OVERDUE_MISSES = 16 }; /* on a table that is loaded all day, every run follows an append */
+/* A changed dimension outdates all of a report's summaries at once. If each of its frequent runs rebuilt one, they would fill the queue. */
+enum { REBUILD_PAUSE_BUILDS = 8 };
 
 struct entry { /* of a shape, or of a shape and a file */
 	uint64_t key, used;
 	uint64_t credit_ns;
 	uint64_t refused_rows;
-	int64_t refused_until_ms;
+	int64_t refused_until_ms, next_rebuild_ms;
 	uint32_t misses; /* since the last build */
 	bool was_met, was_built;
 };
@@ -98,10 +100,17 @@ bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns, struct prea
 	const bool fits = build_ns <= pace->room_ns,
 		   may_exceed = !pace->has_built &&
 	                        (!pace->follows_append || e.file->misses >= OVERDUE_MISSES);
-	struct entry *payer = fits || may_exceed ? payer_of(e, a.rows, build_ns) : NULL;
+	const int64_t now_ms = clock_mono_ms();
+	const bool pauses =
+		e.file->was_built && !pace->has_built && now_ms < e.shape->next_rebuild_ms;
+	struct entry *payer =
+		(fits || may_exceed) && !pauses ? payer_of(e, a.rows, build_ns) : NULL;
 	if (payer) {
 		pace->room_ns = fits ? pace->room_ns - build_ns : 0;
 		pace->has_built = true;
+		if (e.file->was_built)
+			e.shape->next_rebuild_ms =
+				now_ms + (int64_t)(build_ns / 1000000 * REBUILD_PAUSE_BUILDS);
 		payer->credit_ns -= build_ns;
 		e.file->was_built = true;
 		e.file->misses = 0;

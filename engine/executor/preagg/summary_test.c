@@ -88,6 +88,19 @@ static void summaries_that_never_answer_cost_a_tenth_of_the_scans(void **state)
 	assert_in_range(builds, 40, 1 + 1000 * 100 / 10 / 200);
 }
 
+static void frequent_runs_do_not_all_rebuild(void **state)
+{
+	const uint64_t build_ns = 60000000000;
+	const struct preagg_account files[] = { { 5, 1, 1000 }, { 5, 2, 1000 } };
+	struct preagg_pace first = { .room_ns = 2 * build_ns }, second = first;
+	(void)state;
+	for (int i = 0; i < 6; i++)
+		preagg_budget_note(files[i % 2], 10 * build_ns, i < 2);
+	assert_true(preagg_budget_spend(files[0], build_ns, &first));
+	assert_false(preagg_budget_spend(files[1], build_ns, &second));
+	assert_true(preagg_budget_spend(files[1], build_ns, &first));
+}
+
 static void a_refusal_spares_only_much_larger_files(void **state)
 {
 	const struct preagg_account a = { 4, 1, 1000 }, alike = { 4, 2, 1400 },
@@ -110,6 +123,7 @@ int main(void)
 		cmocka_unit_test(any_damaged_byte_and_any_truncation_is_rejected),
 		cmocka_unit_test(a_first_build_waits_until_scans_have_cost_as_much),
 		cmocka_unit_test(summaries_that_never_answer_cost_a_tenth_of_the_scans),
+		cmocka_unit_test(frequent_runs_do_not_all_rebuild),
 		cmocka_unit_test(a_refusal_spares_only_much_larger_files),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
