@@ -1,11 +1,12 @@
 """Defining and attaching policies, their life cycle, and the operations that cannot apply them."""
+import base64
 import itertools
 import re
 
 import pymysql
 import pytest
 from engine_fixture import Engine
-from faults_fixture import KINDS, Faulty
+from faults_fixture import KINDS, Faulty, call
 from lake_fixture import Lake, properties
 
 NUMBERS = itertools.count()
@@ -148,6 +149,7 @@ def test_the_database_of_a_policy(root, user):
     assert root.attached("t") == [*BOTH, "~b.q ON (k)"]
     root.fails("DROP DATABASE ~b", "one of its policies")
     root("BACKUP SNAPSHOT ~.~ TO r", "DROP DATABASE ~b FORCE")
+    root.fails("SELECT * FROM t", "q does not exist")
     root.fails("BACKUP SNAPSHOT ~.~2 TO r", "does not exist")
     root.fails("RESTORE SNAPSHOT ~.~ FROM r", "its database does not exist")
     root("CREATE DATABASE ~b", "GRANT CREATE ROW ACCESS POLICY ON DATABASE ~b TO ~")
@@ -179,6 +181,7 @@ def test_cluster_restore_and_restart(root):
         other.wait_alive()
         restored = Books(other, root.db)
         assert (restored.attached("t"), restored.attached("lake.~.u")) == (BOTH, BOTH[1:])
+        assert (restored("SELECT * FROM t"), restored("SELECT * FROM lake.~.u")) == (((1, "DE", "*"),), ())
         assert restored("SHOW CREATE MASKING POLICY m") == root("SHOW CREATE MASKING POLICY m")
 
 
@@ -197,6 +200,24 @@ def test_operations_outside_the_binder(root, user):
 
     assert "row access policy" in load(user)["Message"]
     assert load(root)["Status"] == "Success"
+    root("GRANT loader TO ~")
+    assert load(user)["Status"] == "Success"
+    user(*statements)
+
+
+def test_exports_and_connectors(root, user):
+    def scan():
+        login = {"Authorization": "Basic " + base64.b64encode(f"{user.user}:".encode()).decode()}
+        return call(root.engine.http_port, "POST", f"/api/{root.db}/t/_query_plan", '{"sql": "SELECT * FROM t"}', login)[2]
+
+    access = properties(root.engine.keys)
+    user(f"EXPORT TABLE t TO 's3://lake/~/out/' PROPERTIES ('column_separator' = ',') WITH BROKER ({access})")
+    root.engine.wait("the export ends", lambda: "FINISHED" in user("SHOW EXPORT")[0])
+    files = root.engine.s3.list_objects_v2(Bucket="lake", Prefix=f"{root.db}/out/")["Contents"]
+    assert b"".join(root.engine.s3.get_object(Bucket="lake", Key=f["Key"])["Body"].read() for f in files) == b"1,DE,*\n"
+    assert "policy" in scan()
+    root("GRANT loader TO ~")
+    assert "opaqued_query_plan" in scan()
 
 
 def test_listings_do_not_depend_on_hidden_rows(root, user):
@@ -208,6 +229,7 @@ def test_listings_do_not_depend_on_hidden_rows(root, user):
     assert root.engine.stream_load(root.db, "t", "3\tIT\tthree\n")["Status"] == "Success"
     root("REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "ANALYZE TABLE t", "ANALYZE TABLE v")
     assert [listing for (who, listing), rows in before.items() if (who(listing) == rows) != (who is user)] == []
+    user.fails("SHOW PARTITIONS FROM v", "1142")
 
 
 def test_below_feature_level_18():

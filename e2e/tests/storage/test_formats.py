@@ -68,7 +68,7 @@ def test_engine_data(folder, catalog):
                 e.sql("RESTORE SNAPSHOT again.guarded FROM saved")
                 e.sql("GRANT SELECT ON again.guarded TO ann")
                 for db in "shop", "again":
-                    assert "`shop`.`cut`" in e.sql(f"SHOW CREATE TABLE {db}.guarded")[0][1]
+                    assert e.sql(f"SELECT * FROM {db}.guarded", user="ann", password="plum 7") == ((1, "s"),)
                 e.sql(e.folder_catalog("folder"))
                 assert "`shop`.`odd` ON (`k`)" in e.sql("SHOW CREATE TABLE folder.d.guarded")[0][1]
                 assert "teams" in str(e.sql("SHOW CREATE SECURITY INTEGRATION corp"))

@@ -14,6 +14,7 @@
 #include "engine/sql/session/background.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/common/conf/s3_keys.h"
+#include "engine/sql/query/policy/policy.h"
 #include "lib/data/json.h"
 #include "lib/net/http_client.h"
 
@@ -159,6 +160,10 @@ static int plan(struct sql_query *q, const json_t *request, json_t *answer)
 	struct str sql = str_of(data_text(request, "sql"));
 	if (sql_reject_sealed(sql, q->err) < 0 || sql_query_normalise(q, sql) < 0 ||
 	    sql_query_bind(q) < 0)
+		return q->err->code;
+	if (sql_policy_unrestricted(q->cx->session, data_text(request, "db"),
+	                            data_text(request, "table"), SQL_POLICY_ROWS | SQL_POLICY_MASKS,
+	                            q->err) < 0)
 		return q->err->code;
 	if (!is_scan(q->attempt.bound, request))
 		return err_set(q->err, SQL_ERR(1235),

@@ -4,21 +4,8 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/background.h"
 #include "engine/sql/session/session_priv.h"
+#include "engine/sql/query/policy/policy.h"
 #include "lib/data/json.h"
-
-enum { SQL_POLICY_ROWS = 1, SQL_POLICY_MASKS = 2 };
-
-static int sql_policy_unrestricted(struct sql_session *s, const char *db, const char *name,
-                                   unsigned what, struct err *err)
-{
-	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
-	meta_rdlock(m);
-	DATA_EACH(a, meta_policies_on(m, db, name))
-		if (what & (data_get(a, "column") ? SQL_POLICY_MASKS : SQL_POLICY_ROWS))
-			return err_set(err, SQL_ERR(1142), "Access denied by the " META_POLICY,
-			               META_POLICY_ARG(a));
-	return 0;
-}
 
 static int check(struct sql_session *s, const char *db, const char *name, unsigned what,
                  struct err *err)
