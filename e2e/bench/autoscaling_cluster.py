@@ -110,10 +110,10 @@ class Arm:
         for spec in (*objects["StarRocksCluster", NAME]["spec"].values(), objects["Deployment", "s3"]["spec"]["template"]["spec"]):
             spec["nodeSelector"] = {"kubernetes.io/hostname": "roost"}
         # An FE that the CNs starve makes reports wait for planning, which no autoscaler can help. The BE is idle.
-        for part, cpu in ("starRocksFeSpec", "140m"), ("starRocksBeSpec", "10m"):
+        for part, cpu in ("starRocksFeSpec", "125m"), ("starRocksBeSpec", "10m"):
             objects["StarRocksCluster", NAME]["spec"][part]["requests"]["cpu"] = cpu
         # Without a request, busy CNs would starve MinIO.
-        objects["Deployment", "s3"]["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "20m"}}
+        objects["Deployment", "s3"]["spec"]["template"]["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "35m"}}
         self.cluster.kubectl("create", "namespace", self.namespace)
         self.quick.start()
 
