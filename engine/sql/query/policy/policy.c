@@ -107,35 +107,6 @@ static int keep_restrictions(struct sql_query *q, const char *table, unsigned wh
 }
 
 /* == attachments ============================================================================================= */
-/* Under the read lock. A materialized view has rows that the policies of its tables protect. */
-static void add_inherited(struct meta *m, const struct meta_table *view, json_t *all)
-{
-	_cleanup_json_ json_t *seen = json_object();
-	VEC(const struct meta_table *) views = { 0 };
-	if (view)
-		vec_push(&views, view);
-	for (size_t i = 0; i < views.n; i++) {
-		for (struct str rest = str_of(ast_str(views.v[i]->properties, SQL_MV_READS)), line;
-		     rest.len && str_split(&rest, '\n', &line);) {
-			if (json_object_getn(seen, line.p, line.len))
-				continue;
-			json_object_setn_new(seen, line.p, line.len, json_true());
-			for (size_t dot = 0; dot < line.len; dot++) { /* either name may have one */
-				if (line.p[dot] != '.')
-					continue;
-				autofree char *db = xstrndup(line.p, dot),
-					      *name = xstrndup(line.p + dot + 1,
-				                               line.len - dot - 1);
-				const json_t *own = meta_policies_on(m, db, name);
-				DATA_EACH(attachment, own)
-					json_array_append_new(all, json_deep_copy(attachment));
-				if (!own && meta_has_db(m, db) && meta_table(m, db, name))
-					vec_push(&views, meta_table(m, db, name));
-			}
-		}
-	}
-	vec_free(&views);
-}
 
 static int by_name(struct sql_query *q, const char *db, const char *name, unsigned what,
                    json_t **ret)
@@ -144,7 +115,7 @@ static int by_name(struct sql_query *q, const char *db, const char *name, unsign
 	_cleanup_json_ json_t *inherited = json_array(), *policies = NULL;
 	meta_rdlock(m);
 	const json_t *own = meta_policies_on(m, db, name);
-	add_inherited(m, meta_has_db(m, db) ? meta_table(m, db, name) : NULL, inherited);
+	meta_policies_of_sources(m, meta_has_db(m, db) ? meta_table(m, db, name) : NULL, inherited);
 	int rc = meta_policies_resolve(m, own ? own : inherited, &policies, q->err);
 	meta_rdunlock(m);
 	if (rc == 0)
@@ -226,7 +197,7 @@ static int open_materialized(struct sql_query *q, struct plan_table *t, struct e
 	_cleanup_json_ json_t *inherited = json_array(), *policies = NULL;
 	meta_rdlock(m);
 	const struct meta_table *stored = meta_table_by_id(m, t->id);
-	add_inherited(m, stored, inherited);
+	meta_policies_of_sources(m, stored, inherited);
 	const int rc =
 		stored ? meta_policies_resolve(m, inherited, &policies, err) : dropped(t, err);
 	meta_rdunlock(m);
