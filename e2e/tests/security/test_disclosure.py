@@ -1,5 +1,6 @@
 """What users with some privileges can learn: no value of a row without SELECT, and only their own audit lines."""
 import re
+import subprocess
 
 import pymysql
 import pytest
@@ -67,19 +68,34 @@ def test_values_need_select(engine):
         assert not {statement: shown for statement in revealing if MARK not in (shown := response(link, statement))}
 
 
-def test_a_synchronous_view_needs_the_privileges_of_its_creator(engine):
-    run(engine, "CREATE TABLE base AS SELECT 1 k, 5 n", "CREATE USER maker", "GRANT SELECT ON base TO maker",
-        "GRANT CREATE MATERIALIZED VIEW ON DATABASE d TO maker")
-    run(engine, "CREATE MATERIALIZED VIEW sums AS SELECT k, sum(n) total FROM base GROUP BY k", user="maker")
-    run(engine, "CREATE VIEW above AS SELECT * FROM sums")
-    for change in "REVOKE SELECT ON base FROM maker", "DROP USER maker":
-        run(engine, "GRANT SELECT ON base TO maker")
-        assert engine.sql("SELECT * FROM d.sums") == ((1, 5),)
+def test_a_partial_load_quotes_no_stored_value(engine):
+    run(engine, "CREATE TABLE fed (k INT NOT NULL, v STRING, w STRING, g BOOLEAN AS assert_true(w = '', v)) PRIMARY KEY (k)",
+        f"INSERT INTO fed (k, v, w) VALUES (1, '{MARK}', '')", "CREATE USER feeder", "GRANT INSERT ON fed TO feeder")
+    load = ["curl", "-s", "--noproxy", "*", "--location-trusted", "-ufeeder:", "-XPUT", "-HExpect: 100-continue", "-Hpartial_update: true",
+            "-Hcolumns: k,w", "-d1\tlong", f"http://127.0.0.1:{engine.http_port}/api/d/fed/_stream_load"]
+    answer = subprocess.check_output(load, text=True)
+    assert MARK not in answer + str(engine.sql("SELECT * FROM information_schema.loads", user="feeder"))
+    assert "SELECT privilege" in answer
+    run(engine, "GRANT SELECT ON fed TO feeder")
+    assert MARK in subprocess.check_output(load, text=True)
+
+
+def test_a_synchronous_view_needs_the_privileges_of_its_creator_or_reader(engine):
+    run(engine, "CREATE TABLE base AS SELECT 1 k, 5 n", "CREATE USER maker", "CREATE USER guest", "CREATE USER peer",
+        "GRANT SELECT ON base TO maker", "GRANT SELECT ON base TO peer",
+        "GRANT CREATE MATERIALIZED VIEW ON DATABASE d TO maker", "GRANT CREATE VIEW ON DATABASE d TO guest",
+        *(f"GRANT SELECT ON ALL MATERIALIZED VIEWS IN DATABASE d TO {user}" for user in ("maker", "guest", "peer")))
+    run(engine, "CREATE MATERIALIZED VIEW sums AS SELECT k, sum(n) total FROM base GROUP BY k",
+        "CREATE MATERIALIZED VIEW above AS SELECT k, sum(total) total FROM sums GROUP BY k", user="maker")
+    reads = ["SELECT * FROM d.sums", "SELECT * FROM d.above"]
+    for change in "REVOKE SELECT ON base FROM maker", "ALTER USER maker ACCOUNT LOCK", "DROP USER maker":
+        run(engine, "GRANT SELECT ON base TO maker", "ALTER USER maker ACCOUNT UNLOCK")
+        assert {engine.sql(read, user="guest") for read in reads * 3} == {((1, 5),)}
         run(engine, change)
-        for statement in "SELECT * FROM d.sums", "SELECT * FROM d.above", "INSERT INTO d.base SELECT * FROM d.sums":
-            with pytest.raises(pymysql.MySQLError, match=r"5203.*creator"):
-                engine.sql(statement)
-        assert engine.sql("SELECT k, sum(n) FROM d.base GROUP BY k") == ((1, 5),)
+        assert {engine.sql(read, user=user) for read in reads for user in ("root", "peer")} == {((1, 5),)}
+        for statement in *reads, "CREATE VIEW d.around AS SELECT * FROM d.sums":
+            with pytest.raises(pymysql.MySQLError, match=r"5203.*SELECT"):
+                engine.sql(statement, user="guest")
 
 
 def test_an_impersonator_is_logged_and_can_be_dropped(engine):

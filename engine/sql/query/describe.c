@@ -46,10 +46,11 @@ static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, ch
 	return rc;
 }
 
-/* A synchronous view expands to its query, so each read needs the privileges of a refresh. */
+/* A synchronous view expands to its query, which its creator or else its reader must be allowed to run. */
 static int check_view(struct sql_server *server, struct plan_table **table, struct err *err)
 {
-	const int rc = (*table)->view ? sql_mv_check_definer(server, (*table)->id, err) : 0;
+	struct meta_view *view = (*table)->view;
+	const int rc = view ? sql_mv_check_definer(server, (*table)->id, &view->invoker, err) : 0;
 	if (rc < 0)
 		plan_table_free(TAKE_PTR(*table));
 	return rc;

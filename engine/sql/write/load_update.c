@@ -11,6 +11,8 @@
 #include "engine/catalog/state/open_txn.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/sql/query/query_priv.h"
+#include "engine/sql/session/authorize.h"
+#include "engine/sql/session/retry.h"
 #include "engine/sql/session/show.h"
 #include "engine/common/types/defaults.h"
 #include "engine/sql/query/expression.h"
@@ -340,6 +342,20 @@ static bool table_exists(struct meta *m, int64_t id)
 	return exists;
 }
 
+/* Generated columns are computed from stored values, which an error can quote. */
+static bool may_reveal_stored(struct meta *m, const json_t *txn)
+{
+	const struct meta_who who = { .user = data_text(txn, "user"), .client = true };
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_table *t = meta_table_by_id(m, data_get_int(txn, "table", 0));
+	for (size_t i = 0; t && i < t->n_columns; i++)
+		if (t->columns[i].generated)
+			return !meta_may(m, &who, META_ON_ANY, t->db, t->name, META_MAY(SELECT)) ||
+			       !meta_controls_policies(m, &who, t->db, t->name);
+	return !t;
+}
+
 static int complete(struct sql_server *server, const json_t *message, const json_t *txn,
                     const json_t *pieces, struct err *err)
 {
@@ -379,7 +395,13 @@ static int complete(struct sql_server *server, const json_t *message, const json
 	meta_txn_assist(server->meta, insert.txn, true);
 	int rc = sql_query_insert(&cx, &insert, &rows, err);
 	meta_txn_assist(server->meta, insert.txn, false);
-	return rc;
+	if (!c.query.len || !sql_retry_may_blame_data(rc, err) ||
+	    !may_reveal_stored(server->meta, txn))
+		return rc;
+	const int cause = err->cause;
+	return err_cause(
+		err, cause,
+		err_set(err, rc, "Could not update the table's rows. " SQL_DETAILS_HIDDEN));
 }
 
 int sql_load_update(struct sql_server *server, const json_t *message, int64_t *ret_version,

@@ -81,20 +81,28 @@ const char *sql_mv_shown_error(struct sql_session *s, const json_t *properties, 
 	return notice ? notice : error;
 }
 
-int sql_mv_check_definer(struct sql_server *server, int64_t view, struct err *err)
+int sql_mv_check_definer(struct sql_server *server, int64_t view, bool *ret_invoker,
+                         struct err *err)
 {
-	/* The reader's query reaches nested views by itself, within the binder's depth limit. */
-	static _Thread_local bool checking;
+	enum { DEPTH_MAX = 2 }; /* each level binds all views below it again */
+	static _Thread_local int depth;
 	meta_rdlock(server->meta);
-	const struct meta_table *t = checking ? NULL : meta_table_by_id(server->meta, view);
+	const struct meta_table *t = meta_table_by_id(server->meta, view);
 	const bool needed = t && sql_is_synchronous(t) && json_object_get(t->properties, DEFINER);
 	meta_rdunlock(server->meta);
 	if (!needed)
 		return 0;
+	*ret_invoker = depth == DEPTH_MAX;
+	if (*ret_invoker)
+		return 0;
 	_cleanup_(rewrite_view_clear) struct rewrite_view opened = { 0 };
-	checking = true;
-	const int rc = sql_mv_open(server, view, 0, false, &opened, err);
-	checking = false;
-	/* 1045 would tell a driver that its own login has failed. */
-	return rc == SQL_ERR(1045) ? err->code = SQL_ERR(5203) : rc;
+	struct err why = ERR_INIT;
+	depth++;
+	const int rc = sql_mv_open(server, view, 0, false, &opened, &why);
+	depth--;
+	*ret_invoker = rc == SQL_ERR(1045) || rc == SQL_ERR(3118) || rc == SQL_ERR(5203);
+	if (rc == 0 || *ret_invoker)
+		return 0;
+	*err = why;
+	return rc;
 }

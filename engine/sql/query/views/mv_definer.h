@@ -18,7 +18,8 @@ int sql_mv_name_definer(const struct sql_session *definer, int rc, struct err *e
 const char *sql_mv_error_notice(struct sql_session *s, const json_t *properties);
 /* The error, which may be NULL or empty, or that notice. */
 const char *sql_mv_shown_error(struct sql_session *s, const json_t *properties, const char *error);
-/* Fails unless the creator can still run the query of this synchronous view. Not under the catalog's lock. */
-int sql_mv_check_definer(struct sql_server *server, int64_t view, struct err *err);
+/* Sets *ret_invoker if the creator may no longer run the query of this synchronous view. Not under the catalog's lock. */
+int sql_mv_check_definer(struct sql_server *server, int64_t view, bool *ret_invoker,
+                         struct err *err);
 
 #endif
