@@ -200,6 +200,51 @@ def test_a_namesake_does_not_inherit_an_account(engine, directory):
     assert engine.sql("SELECT 1", **second)
 
 
+def test_members_match_by_their_unescaped_names(engine, directory):
+    engine.sql("ALTER GROUP PROVIDER teams SET ('ldap_user_search_attr' = 'uid')")
+    for escaped in r"tom\+fin@example.com", r"Roe\, Tia", "zoë":
+        who = directory.hire(escaped) | {"user": escaped.replace("\\", "")}
+        directory.change(f"dn: cn=finance,{BASE}\nchangetype: modify\nadd: member\nmember: {dn(escaped)}")
+        assert ask(engine.http_port, who).endswith("200"), escaped
+    assert "permitted groups" in ask(engine.http_port, directory.hire("roe"))
+
+
+def test_property_names_ignore_case(engine):
+    engine.sql(f"ALTER GROUP PROVIDER teams SET ('LDAP_BIND_ROOT_PWD' = '{SECRET}', 'Comment' = 'rotated')")
+    assert engine.sql("SHOW GROUP PROVIDERS")[0][2] == "rotated"
+    assert "without the credentials" in refused(engine, f"ALTER GROUP PROVIDER teams SET ('LDAP_CONN_URL' = 'ldap://{REMOTE}')", {}, 1064)
+
+
+def test_automatic_changes_of_an_account_are_audited(engine, directory):
+    engine.sql("SELECT 1", **directory.hire("uma", "finance"))
+    query = "SELECT stmt FROM information_schema.audit_log WHERE stmt LIKE '(account)%uma%'"
+    assert len(engine.sql(query)) == 2
+    for verb, last in ("delete", "left"), ("add", "unlocked"):
+        directory.member(verb, "uma", "finance")
+        engine.wait("the refresh", lambda last=last: last in str(engine.sql(query)))
+    assert {line.removeprefix("(account) 'uma'@'%' ") for line, in engine.sql(query)} == {
+        "created by integration 'corp'", "joined group 'finance'", "locked because 'the user is in none of the permitted groups'",
+        "left group 'finance'", "unlocked because 'its security integration admits it again'"}
+
+
+def test_extending_the_chain_needs_grant_once_groups_have_roles(engine):
+    engine.sql("CREATE USER val DEFAULT ROLE security_admin")
+    change, val = "ADMIN SET FRONTEND CONFIG ('authentication_chain' = '{}')", {"user": "val"}
+    assert "GRANT" in refused(engine, change.format("corp, mine"), val)
+    engine.sql(change.format("corp"), **val)
+    engine.sql(change.format("native"), **val)
+    engine.sql("GRANT user_admin TO val")
+    engine.sql(change.format("corp"), **val)
+
+
+def test_an_auditor_sees_the_grants_of_groups_and_no_key(engine):
+    engine.sql("CREATE USER wes")
+    engine.sql("GRANT AUDIT ON SYSTEM TO wes")
+    engine.sql("CREATE SECURITY INTEGRATION sso PROPERTIES ('type' = 'authentication_jwt', 'jwks_url' = 'https://127.0.0.1/?api_key=fig')")
+    assert '"jwks_url" = "******"' in engine.sql("SHOW CREATE SECURITY INTEGRATION sso", user="wes")[0][1]
+    assert "writers" in str(engine.sql("SHOW GRANTS FOR EXTERNAL GROUP finance", user="wes"))
+
+
 def test_a_local_account_is_locked_and_unlocked(engine):
     ned = {"user": "ned", "password": "plum"}
     engine.sql("CREATE USER ned IDENTIFIED BY 'plum' DEFAULT ROLE writers")

@@ -11,10 +11,27 @@
 
 enum { RECORD_TRIES = 3, GROUPS_MAX = 100, ROLES_AT_ONCE = 16 };
 
+static _Atomic meta_account_watcher watcher;
+static void *watcher_arg;
+
+void meta_watch_accounts(meta_account_watcher fn, void *arg)
+{
+	watcher_arg = arg;
+	watcher = fn;
+}
+
+void meta_account_report(const char *user, const char *change, const char *detail)
+{
+	const meta_account_watcher fn = watcher;
+	if (fn)
+		fn(watcher_arg, user, change, detail);
+}
+
 /* In batches, because the catalog counts a command's roles against the account's limit even when it revokes them. */
 static int change_roles(struct meta *m, const char *user, json_t *roles, bool take, struct err *err)
 {
 	for (size_t at = 0; at < json_array_size(roles);) {
+		const size_t first = at;
 		json_t *batch = json_array();
 		while (at < json_array_size(roles) && json_array_size(batch) < ROLES_AT_ONCE)
 			json_array_append_new(batch, json_copy(json_array_get(roles, at++)));
@@ -23,6 +40,10 @@ static int change_roles(struct meta *m, const char *user, json_t *roles, bool ta
 		                          take, "roles", batch),
 		                NULL, err) < 0)
 			return err->code;
+		for (size_t i = first; i < at; i++)
+			meta_account_report(user, take ? "left group" : "joined group",
+			                    data_str(json_array_get(roles, i)).p +
+			                            strlen(META_GROUP_ROLE));
 	}
 	return 0;
 }
@@ -138,8 +159,10 @@ int meta_account_suspend(struct meta *m, const char *user, const char *reason, s
 	if (set_status(m, user, json_pack("{s:s}", "suspended", str_of(reason).p), reason != NULL,
 	               err) < 0)
 		return err->code;
+	const char *why = reason ? reason : "its security integration admits it again";
 	log_info("account %s: user=" META_USER " reason=\"%s\"", reason ? "locked" : "confirmed",
-	         META_USER_ARG(user), reason ? reason : "its security integration admits it again");
+	         META_USER_ARG(user), why);
+	meta_account_report(user, reason ? "locked because" : "unlocked because", why);
 	return 0;
 }
 

@@ -4,6 +4,12 @@
 
 #include "engine/catalog/state/access/account_status.h"
 
+/* Gets the changes that this process makes to accounts without a statement. It must outlast all logins and refreshes. */
+typedef void (*meta_account_watcher)(void *arg, const char *user, const char *change,
+                                     const char *detail);
+void meta_watch_accounts(meta_account_watcher fn, void *arg); /* once */
+void meta_account_report(const char *user, const char *change, const char *detail);
+
 /* The roles META_GROUP_ROLE… that exist for these groups; a new array. */
 json_t *meta_roles_of_groups(struct meta *m, const json_t *groups);
 

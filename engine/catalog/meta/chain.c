@@ -174,6 +174,7 @@ static int create_account(const struct attempt *a, struct err *err)
 		return err_set(err, -EBUSY, "the account was changed concurrently");
 	log_info("account created: user=" META_USER " integration=%s", META_USER_ARG(a->user),
 	         name);
+	meta_account_report(a->user, "created by integration", name);
 	return 0;
 }
 

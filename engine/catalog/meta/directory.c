@@ -1,5 +1,6 @@
 #include "engine/catalog/meta/directory.h"
 
+#include <ctype.h>
 #include <errno.h>
 
 #include "engine/catalog/meta/ldap.h"
@@ -184,6 +185,27 @@ static bool lists_names(const struct source *s)
 	return strcasecmp(setting(s, "group_member_attr"), "memberUid") == 0;
 }
 
+/* The account for a value of a DN, which has the escapes of RFC 4514. NULL: none can have that name. */
+static char *user_in_dn(struct str value)
+{
+	autofree char *name = str_dup(value);
+	size_t len = 0;
+	for (const char *c = name; *c; c++) {
+		if (*c != '\\') {
+			name[len++] = *c;
+		} else if (isxdigit((unsigned char)c[1]) && isxdigit((unsigned char)c[2])) {
+			const char digits[] = { c[1], c[2], 0 };
+			name[len++] = (char)strtol(digits, NULL, 16);
+			c += 2;
+		} else if (c[1]) {
+			name[len++] = *++c;
+		} else {
+			return NULL;
+		}
+	}
+	return meta_integration_user((struct str){ name, len });
+}
+
 static void add_member(struct source *s, const regex_t *pattern, struct str member,
                        const char *group)
 {
@@ -193,7 +215,7 @@ static void add_member(struct source *s, const regex_t *pattern, struct str memb
 			               (size_t)(match[1].rm_eo - match[1].rm_so) };
 	else if (!lists_names(s))
 		return;
-	autofree char *user = meta_integration_user(member);
+	autofree char *user = lists_names(s) ? meta_integration_user(member) : user_in_dn(member);
 	if (!user)
 		return;
 	if (!json_object_get(s->members, user))

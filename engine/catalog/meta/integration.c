@@ -161,12 +161,13 @@ static bool is_name(const char *text)
 
 bool meta_integration_pattern(const char *text, regex_t *ret)
 {
-	autofree char *pattern = is_name(text) ? xasprintf("^%s=([^,]+)", text) : xstrdup(text);
+	autofree char *pattern =
+		is_name(text) ? xasprintf("^%s=(([^,\\]|\\\\.)+)", text) : xstrdup(text);
 	/* Nested repetition counts would make regcomp() exhaust the memory. */
 	if (strlen(text) > PATTERN_MAX || strchr(text, '{') ||
 	    regcomp(ret, pattern, REG_EXTENDED | REG_ICASE) != 0)
 		return false;
-	if (ret->re_nsub == 1)
+	if (is_name(text) || ret->re_nsub == 1)
 		return true;
 	regfree(ret);
 	return false;

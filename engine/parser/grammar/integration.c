@@ -1,7 +1,23 @@
 /* Security integrations and group providers: name, and payload {verb, kind, properties}. */
 #include "engine/parser/grammar/integration.h"
 
+#include <ctype.h>
+
 #include "engine/catalog/state/access/account_status.h"
+#include "lib/data/json.h"
+
+/* Their names ignore case. */
+static void parse_properties(struct sql_parser *p, json_t *properties)
+{
+	_cleanup_json_ json_t *given = json_object();
+	(void)sql_parse_properties(p, given);
+	for (void *at = json_object_iter(given); at; at = json_object_iter_next(given, at)) {
+		autofree char *name = xstrdup(json_object_iter_key(at));
+		for (char *c = name; *c; c++)
+			*c = (char)tolower((unsigned char)*c);
+		json_object_set(properties, name, json_object_iter_value(at));
+	}
+}
 
 bool sql_parse_integration(struct sql_parser *p, struct sql_statement *st)
 {
@@ -26,7 +42,7 @@ bool sql_parse_integration(struct sql_parser *p, struct sql_statement *st)
 		st->if_exists = forms[i].condition && sql_accept(p, forms[i].condition);
 		(void)sql_expect_name(p, "a name", &st->name);
 		if (forms[i].before_properties && sql_expect(p, forms[i].before_properties) == 0)
-			(void)sql_parse_properties(p, json_object_get(st->payload, "properties"));
+			parse_properties(p, json_object_get(st->payload, "properties"));
 		(void)sql_expect_end(p);
 		return true;
 	}

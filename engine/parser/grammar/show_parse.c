@@ -1,6 +1,7 @@
 /* The grammar of SHOW; what each does is in show_*.c. */
 #include "engine/parser/grammar/show.h"
 
+#include "engine/catalog/state/access/login.h"
 #include "engine/parser/grammar/privileges.h"
 
 static const struct {
@@ -43,6 +44,11 @@ static int parse_object(struct sql_parser *p, int follows, struct sql_show *q)
 		return sql_expect_string(p, "a path in quotes", &q->path);
 	if (follows & SQL_SHOW_USER && sql_accept(p, "FOR CURRENT_USER")) {
 		(void)sql_accept(p, "( )");
+	} else if (follows & SQL_SHOW_USER && sql_accept(p, "FOR EXTERNAL GROUP")) {
+		autofree char *group = NULL;
+		q->role = true;
+		if (sql_parse_user(p, &group) == 0)
+			q->name = xasprintf(META_GROUP_ROLE "%s", group);
 	} else if (follows & SQL_SHOW_USER && sql_accept(p, "FOR")) {
 		q->role = sql_accept(p, "ROLE");
 		enum sql_token_kind next = sql_ahead(p).t.kind;

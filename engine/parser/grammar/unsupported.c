@@ -107,7 +107,6 @@ static const char *const statements[][2] = {
 	{ "CREATE|ALTER MATERIALIZED VIEW * INCREMENTAL", "use REFRESH ASYNC" },
 	{ "CREATE ?TEMPORARY TABLE * DISTRIBUTED BY RANGE", "distribute by HASH" },
 	{ "INSERT * VERSION AS OF", "write to the main branch" },
-	{ "SHOW * EXTERNAL GROUP", "use SHOW GRANTS FOR ROLE 'group:NAME'" },
 	{ "BACKUP|RESTORE * EXTERNAL CATALOG|CATALOGS", "use a cluster snapshot" },
 	{ "KILL|DROP ALL ?PENDING ANALYZE", "statistics are collected automatically" },
 	{ "ENABLE|DISABLE BASELINE", "inspect plans with EXPLAIN" },

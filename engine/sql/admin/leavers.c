@@ -9,6 +9,8 @@
 #include "engine/common/background/background.h"
 #include "engine/common/background/pool.h"
 #include "engine/sql/admin/integration_files.h"
+#include "engine/catalog/state/access/login.h"
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
@@ -27,14 +29,10 @@ struct sql_leavers {
 	json_t *settings;     /* a change makes every refresh due */
 };
 
-/* Only a login shows that the issuer still knows the person. */
+/* Only a login shows that the issuer still knows the person: a group can keep a deleted or disabled member. */
 static bool has_lapsed(struct meta *m, const json_t *properties, const char *user)
 {
-	/* Removal from the permitted groups is better evidence, unless the operator asks for both. */
-	const bool watched = *data_text(properties, "group_provider") &&
-	                     *data_text(properties, "permitted_groups") &&
-	                     !*data_text(properties, "roost_token_grace_second");
-	if (watched || !data_is(properties, "type", META_INTEGRATION_JWT))
+	if (!data_is(properties, "type", META_INTEGRATION_JWT))
 		return false;
 	_cleanup_json_ json_t *token = meta_definition(m, META_TOKEN_TIME, str_of(user));
 	return token && data_get_num(token, "is.exp", 0) +
@@ -157,10 +155,18 @@ static int64_t probe(void *meta)
 	return TICK_MS;
 }
 
+static void audit_change(void *server, const char *user, const char *change, const char *detail)
+{
+	sql_audit_work(server,
+	               &(struct sql_audit_work){ .user = user, .peer = "directory", .db = "" },
+	               "(account) " META_USER " %s '%s'", META_USER_ARG(user), change, detail);
+}
+
 struct sql_leavers *sql_leavers_start(struct sql_server *server)
 {
 	struct sql_leavers *l = xmalloc(sizeof(*l));
 	*l = (struct sql_leavers){ .server = server, .progress = map_new(free) };
+	meta_watch_accounts(audit_change, server);
 	background_timer(&l->group, 0, follow_directories, l);
 	background_timer(&l->group, TICK_MS, end_sessions, server);
 	background_timer(&l->group, TICK_MS, probe, server->meta);

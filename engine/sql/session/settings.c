@@ -5,6 +5,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/catalog/meta/integration.h"
+#include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
 
@@ -62,13 +63,32 @@ void sql_settings_show(const struct sql_server *server, struct sql_rows *rows)
 		sql_rows_add(rows, row[i]);
 }
 
+static bool has_external_groups(struct meta *m)
+{
+	bool has = false;
+	size_t at = 0;
+	meta_rdlock(m);
+	for (const struct meta_account *a; !has && (a = meta_next_account(m, &at));)
+		has = a->is_role && str_starts(str_of(a->name), META_GROUP_ROLE);
+	meta_rdunlock(m);
+	return has;
+}
+
 static int set_chain(struct sql_session *s, const char *chain, struct err *err)
 {
-	_cleanup_json_ json_t *names = meta_integration_list(chain, ',');
+	autofree char *current = meta_chain_text(s->server->meta);
+	_cleanup_json_ json_t *names = meta_integration_list(chain, ','),
+			      *trusted = meta_integration_list(current, ',');
 	DATA_EACH(name, names) {
+		if (str_caseeqs(data_str(name), "native"))
+			continue;
+		/* An integration in the chain hands out the roles of all external groups. */
+		if (!data_has(trusted, data_str(name).p) && has_external_groups(s->server->meta) &&
+		    sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err) < 0)
+			return err->code;
 		_cleanup_json_ json_t *d =
 			meta_definition(s->server->meta, META_INTEGRATION, data_str(name));
-		if (!d && !str_caseeqs(data_str(name), "native"))
+		if (!d)
 			sql_warn(s, 1618,
 			         "Security integration '%.100s' is skipped until it is created",
 			         data_str(name).p);

@@ -1,5 +1,6 @@
 /* SHOW of security integrations, group providers and locked accounts. */
 #include "engine/catalog/state/access/account_status.h"
+#include "engine/parser/dialect/harmless.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
@@ -18,6 +19,13 @@ static int list(struct sql_session *s, const char *kind, struct sql_rows *rows, 
 	}
 	sql_rows_sort(rows, 0, false);
 	return 0;
+}
+
+/* Any parameter of a URL can be a key. */
+static bool is_masked(struct str name, struct str value)
+{
+	return sql_is_secret_property(name, value) ||
+	       (str_ends(name, "_url") && !sql_is_harmless_property(name, value));
 }
 
 static int describe(struct sql_session *s, const char *kind, const char *name,
@@ -39,8 +47,7 @@ static int describe(struct sql_session *s, const char *kind, const char *name,
 		(void)buf_adds(&text, text.len ? ",\n" : "");
 		sql_add_quoted(&text, key);
 		(void)buf_adds(&text, " = ");
-		sql_add_quoted(&text,
-		               sql_is_secret_property(str_of(key), value) ? SQL_REDACTED : value.p);
+		sql_add_quoted(&text, is_masked(str_of(key), value) ? SQL_REDACTED : value.p);
 	}
 	sql_rows_init(rows, provider ? "Group Provider,Create Group Provider"
 	                             : "Security Integration,Create Security Integration");
