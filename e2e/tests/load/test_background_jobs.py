@@ -73,6 +73,20 @@ def test_a_pipe_retries_unreadable_files_and_loads_the_others(engine, store, kin
     engine.wait("the alert ends", lambda: metric(engine, 'job_retrying_seconds{type="pipe"}') == 0)
 
 
+def test_a_pipe_keeps_its_batch_after_an_unexplained_failure(engine, store):
+    def fail_first_run(request):
+        if "/part" in request.path and f'job="{store.db}.p" state=RETRYING' not in (engine.folder / "fe.log").read_text():
+            request.answer = OUTAGE
+
+    engine.proxy.reset(fail_first_run)
+    store.put({f"part{k}": b"%d\n" % k for k in range(3)})
+    store.sql("CREATE PIPE p PROPERTIES ('POLL_INTERVAL' = '1') "
+              f"AS INSERT INTO t SELECT * FROM {store.files('*', format='csv', schema='k INT')}")
+    holds(store, 0, 1, 2)
+    assert runs(engine, f"{store.db}.p", "RETRYING") == "transient"
+    assert engine.scalar(f"SELECT count(*) FROM information_schema.loads WHERE db_name = '{store.db}' AND state = 'FINISHED'") == 1
+
+
 def damaged_page():
     """Its footer is intact, so only the scan fails."""
     intact = columnar("parquet", k=list(range(300)))

@@ -169,7 +169,8 @@ static json_t *failed_entry(struct pipe *p, const json_t *object, const struct e
 /* An error of unknown cause is usually the cluster's, and batches load faster than single files. But one file may be to blame. */
 static bool keeps_batch(struct pipe *p, struct err *failure)
 {
-	if (sql_err_no(failure->code) != 1105 || failure->cause)
+	if (sql_err_no(failure->code) != 1105 ||
+	    (failure->cause != RPC_CAUSE_NONE && failure->cause != RPC_CAUSE_UNKNOWN))
 		return false;
 	failure->cause = RPC_CAUSE_UNAVAILABLE;
 	return !state_of(p->job, data_get(p->job->is, "batch.0")) && p->stalls++ < STALLS;
