@@ -1,5 +1,6 @@
 """Beside a decimal that overflows, each column has the type and the values that it has alone. ROOST_SEED picks another sample."""
 import contextlib
+import re
 
 import pytest
 
@@ -11,7 +12,7 @@ from money_generator import ROWS, Generator, ledger
 EUROS = "if(currency = 'EUR', amount, round(amount * rate, 2))"
 TAXED = "amount * rate * (1 + round(percent, 2) / 100)"
 FINE = "coalesce(round(amount, 0), CAST(0.5 AS DECIMAL(22, 22)))"
-HUGE = f"{FINE} * 100000000000000"
+HUGE = f"{FINE} * 10000000 * 10000000"  # one factor of 15 digits would give it the full precision at once
 OVERFLOWS = [HUGE, f"round({HUGE} / 100000000000000, 2)", f"{TAXED} * 1000000000000000", f"CAST({HUGE} AS STRING)"]
 SHAPES = {
     "rows": "SELECT id, {items} FROM ledger",
@@ -43,6 +44,23 @@ def select(shape, formulas, chosen):
                                 names=", ".join(f"v{i}" for i in chosen), sums=", ".join(f"sum(v{i})" for i in chosen))
 
 
+def retries(reader, items, clauses=""):
+    reader.cursor.execute(f"SELECT /*+ SET_VAR(enable_profile = true) */ {items} FROM ledger {clauses}")
+    reader.cursor.execute("SELECT get_query_profile(last_query_id())")
+    return {cause: int(n) for cause, n in re.findall(r"(decimal_\w+): (\d+)", reader.cursor.fetchone()[0])}
+
+
+@pytest.mark.parametrize("formula", OVERFLOWS, ids=range(len(OVERFLOWS)))
+def test_the_formulas_overflow(reader, formula):
+    assert retries(reader, formula) == {"decimal_overflow": 1}
+
+
+@pytest.mark.parametrize("clauses", [f"WHERE {HUGE} > id GROUP BY g", f"GROUP BY g HAVING sum({HUGE}) > 0"], ids=["where", "having"])
+def test_an_overflow_in_a_clause_takes_one_trial(reader, clauses):
+    months = ", ".join(f"sum(if(id = {month}, {TAXED}, 0))" for month in range(1, 13))
+    assert retries(reader, months, clauses) == {"decimal_overflow": 1, "decimal_trial": 1}
+
+
 @pytest.mark.parametrize("shape", SHAPES)
 def test_generated_select_lists(reader, shape):
     random = rng(f"independence {shape}")
@@ -55,7 +73,7 @@ def test_generated_select_lists(reader, shape):
 
 
 @pytest.mark.parametrize(("sql", "items"), [
-    (f"SELECT id, {{}} FROM (SELECT id, {FINE} AS x FROM ledger) s", ["x", "x * 100000000000000", "x + 1"]),
+    (f"SELECT id, {{}} FROM (SELECT id, {FINE} AS x FROM ledger) s", ["x", "x * 10000000 * 10000000", "x + 1"]),
     (f"SELECT min(id), {{}} FROM ledger GROUP BY {FINE}", [FINE, HUGE, f"sum({TAXED})"]),
     (f"SELECT id, {{}} FROM ledger WHERE {HUGE} > 0", [EUROS, TAXED]),
     ("SELECT DISTINCT id, {} FROM ledger", [f"sum({TAXED}) OVER ()", f"(SELECT max({HUGE}) FROM ledger)", f"[{EUROS}]", EUROS]),

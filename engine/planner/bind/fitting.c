@@ -130,14 +130,3 @@ bool bind_is_widened(const json_t *node, size_t column)
 {
 	return json_is_true(json_array_get(json_object_get(node, BIND_WIDENED), column));
 }
-
-bool bind_is_group_key(const json_t *keys, json_t *e)
-{
-	DATA_EACH(key, keys) {
-		_cleanup_json_ json_t *a = ast_alias(json_copy(key), ""),
-				      *b = ast_alias(json_copy(e), "");
-		if (json_equal(a, b))
-			return true;
-	}
-	return false;
-}

@@ -1,6 +1,7 @@
 /* GROUP BY ALL, HAVING without groups, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
+#include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
 #include "lib/base/map.h"
@@ -99,7 +100,7 @@ static bool is_same(json_t *a, json_t *b)
 	return true;
 }
 
-static bool is_key(const json_t *keys, json_t *e)
+bool bind_is_group_key(const json_t *keys, json_t *e)
 {
 	DATA_EACH(key, keys)
 		if (strcmp(ast_type(key), ast_type(e)) == 0 && is_same(key, e))
@@ -114,7 +115,8 @@ void bind_group_by_all(const struct bind_scope *scope, json_t *node)
 	DATA_EACH(item, json_object_get(node, "select_list")) {
 		g.has_column = g.has_aggregate = g.has_window = false;
 		(void)ast_walk(item, survey, &g, NULL);
-		if (!g.has_column || g.has_aggregate || g.has_window || is_key(keys, item))
+		if (!g.has_column || g.has_aggregate || g.has_window ||
+		    bind_is_group_key(keys, item))
 			continue;
 		json_array_append_new(set, json_integer((json_int_t)json_array_size(keys)));
 		json_array_append_new(keys, json_deep_copy(item));
@@ -144,7 +146,7 @@ static json_t *any_value(void *arg, json_t *node)
 {
 	const struct grouping *g = arg;
 	const json_t *user = NULL;
-	if (is_aggregate(node) || (*ast_class(node) && is_key(g->keys, node)))
+	if (is_aggregate(node) || (*ast_class(node) && bind_is_group_key(g->keys, node)))
 		return json_incref(node);
 	if (!is_own_column(g, node))
 		return NULL;

@@ -65,19 +65,24 @@ static bool run_trial(struct search *s)
 	return rc == 0;
 }
 
-static void bisect(struct search *s, size_t from, size_t to)
+static bool prove_fit(struct search *s, struct bind_fitting tried)
 {
-	if (s->cancelled || deadline_passed(s->by) ||
-	    !sql_retry_allows(&s->trials, RPC_CAUSE_DECIMAL_TRIAL))
-		return;
-	const struct bind_fitting tried = with_columns(s->proven, from, to);
 	json_t *tree = bound_with(s->q, tried);
 	const bool fits = tree && (json_equal(tree, s->fits) ||
 	                           (!json_equal(tree, s->fails) && run_trial(s)));
 	json_t **known = fits ? &s->fits : &s->fails;
 	json_decref(*known);
 	*known = tree;
-	if (fits) {
+	return fits;
+}
+
+static void bisect(struct search *s, size_t from, size_t to)
+{
+	if (s->cancelled || deadline_passed(s->by) ||
+	    !sql_retry_allows(&s->trials, RPC_CAUSE_DECIMAL_TRIAL))
+		return;
+	const struct bind_fitting tried = with_columns(s->proven, from, to);
+	if (prove_fit(s, tried)) {
 		s->proven = tried;
 	} else if (to - from > 1) {
 		bisect(s, from, (from + to) / 2);
@@ -118,6 +123,9 @@ static struct bind_fitting search(struct search *s, bool overflowed)
 	_cleanup_json_ json_t *wide_types = types_of_result(q->attempt.bound);
 	s->fits = json_incref(wide);
 	s->fails = overflowed ? bound_with(q, with_columns(none, 0, n)) : NULL;
+	/* Every column needs the clauses, so an overflow there would fail every trial. */
+	if (!prove_fit(s, (struct bind_fitting){ .any = true }))
+		return none;
 	bisect(s, 0, n);
 	_cleanup_json_ json_t *mixed = bound_with(q, s->proven);
 	return !mixed || json_equal(mixed, wide) || narrows_others(q, wide_types) ? none
