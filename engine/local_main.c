@@ -17,10 +17,12 @@ static int usage(FILE *to)
 	(void)fprintf(to,
 	              "usage: roost local [--nodes N] [--port N] [--stop] DIR\n"
 	              "  or:  roost load [OPTION]... FILE... DB.TABLE\n"
-	              "  or:  roost sql [OPTION]... [FILE]...\n\n"
+	              "  or:  roost sql [OPTION]... [FILE]...\n"
+	              "  or:  roost status [OPTION]...\n\n"
 	              "'roost local' runs the engine on this machine, with its data in DIR. It\n"
-	              "reads the root password from MYSQL_PWD. 'roost load' loads files and\n"
-	              "'roost sql' runs statements; each has its own --help.\n\n"
+	              "reads the root password from MYSQL_PWD. 'roost load' loads files,\n"
+	              "'roost sql' runs statements, and 'roost status' shows the nodes and\n"
+	              "queries; each has its own --help.\n\n"
 	              "Options:\n"
 	              "  --nodes N  the number of compute nodes, 0 to %d (initially 1)\n"
 	              "  --port N   the MySQL port, %d to %d (initially %d); the other\n"
@@ -76,6 +78,15 @@ static int number(const char *option, const char *text, int least, int most)
 	return -1;
 }
 
+static int unknown_command(const char *name)
+{
+	(void)fprintf(stderr, "roost: unknown command '%s'; %s\n\n", name,
+	              strcmp(name, "start") == 0  ? "use 'roost local DIR'"
+	              : strcmp(name, "stop") == 0 ? "use 'roost local --stop DIR'"
+	                                          : "the commands are local, load, sql and status");
+	return usage(stderr);
+}
+
 static int run_local(int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -115,5 +126,9 @@ int main(int argc, char **argv)
 		return local_load_main(argc - 1, argv + 1);
 	if (argc > 1 && strcmp(argv[1], "sql") == 0)
 		return local_sql_main(argc - 1, argv + 1);
+	if (argc > 1 && strcmp(argv[1], "status") == 0)
+		return local_status_main(argc - 1, argv + 1);
+	if (argc > 1 && *argv[1] != '-' && strcmp(argv[1], "local") != 0)
+		return unknown_command(argv[1]);
 	return run_local(argc, argv);
 }

@@ -43,14 +43,25 @@ int local_client_option(struct local_server *s, int option, const char *value, s
 		s->user = value;
 		return 0;
 	case 'p':
-		s->password = getpass("Password: ");
-		return s->password ? 0 : err_errno(err, "could not read the password");
+		s->asks_password = true;
+		return 0;
 	case 'C':
 		s->ca_file = value;
 		return access(value, R_OK) == 0 ? 0 : err_errno(err, "could not read %s", value);
 	default:
-		return err_set(err, -EINVAL, "see --help for the options");
+		return err_set(
+			err, -EINVAL, "%ssee --help for the options",
+			s->asks_password
+				? "-p prompts and takes no value, so set MYSQL_PWD in scripts; "
+				: "");
 	}
+}
+
+int local_ask_password(struct local_server *s, struct err *err)
+{
+	if (s->asks_password)
+		s->password = getpass("Password: ");
+	return s->password ? 0 : err_errno(err, "could not read the password");
 }
 
 static const char *connect_problem(MYSQL *m)

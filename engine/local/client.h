@@ -17,6 +17,7 @@ enum { LOCAL_REQUEST_S = 60 };
 struct local_server {
 	const char *host, *user, *password, *ca_file;
 	int port;
+	bool asks_password;
 };
 struct local_server local_server_defaults(void);
 
@@ -36,6 +37,8 @@ struct local_server local_server_defaults(void);
 	"  0 on success, 1 on failure, 2 for invalid arguments, 3 if the connection or\n" \
 	"  login fails, 130 if interrupted.\n"
 int local_client_option(struct local_server *s, int option, const char *value, struct err *err);
+/* After all options are known to be valid: prompts if -p was given. */
+int local_ask_password(struct local_server *s, struct err *err);
 int local_parse_port(const char *text, int *ret, struct err *err);
 
 /* timeout_s bounds each read; db may be NULL. */
@@ -57,5 +60,6 @@ int local_fail(const char *command, const struct err *err, int status);
 
 int local_load_main(int argc, char **argv);
 int local_sql_main(int argc, char **argv);
+int local_status_main(int argc, char **argv);
 
 #endif

@@ -129,7 +129,7 @@ static int parse_arguments(struct command *c, int argc, char **argv, struct err 
 	*dot = 0;
 	c->job.db = target;
 	c->job.table = dot + 1;
-	return 0;
+	return local_ask_password(&c->server, err);
 }
 
 static int load(struct command *c)

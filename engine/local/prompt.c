@@ -171,15 +171,22 @@ const char *local_prompt_read(struct local_prompt *p, const char *label)
 	return el_gets(p->editor, &n);
 }
 
-void local_prompt_remember(struct local_prompt *p, struct str entry)
+bool local_may_have_secret(const char *sql)
 {
 	static const char *const sensitive[] = { "identified", "password",   "secret", "token",
 		                                 "credential", "access_key", "aes_" };
+	for (size_t i = 0; i < ARRAY_LEN(sensitive); i++)
+		if (strcasestr(sql, sensitive[i]))
+			return true;
+	return false;
+}
+
+void local_prompt_remember(struct local_prompt *p, struct str entry)
+{
 	autofree char *text = str_dup(str_trim(entry));
 	HistEvent event;
-	for (size_t i = 0; i < ARRAY_LEN(sensitive); i++)
-		if (!*text || strcasestr(text, sensitive[i]))
-			return;
+	if (!*text || local_may_have_secret(text))
+		return;
 	(void)history(p->history, &event, H_ENTER, text);
 	if (p->history_path)
 		(void)history(p->history, &event, H_SAVE, p->history_path);

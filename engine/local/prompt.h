@@ -12,6 +12,7 @@ DEFINE_CLEANUP(struct local_prompt, local_prompt_close)
 
 /* A line with its newline, valid until the next call; NULL after Ctrl-D or Ctrl-C. */
 const char *local_prompt_read(struct local_prompt *p, const char *label);
+bool local_may_have_secret(const char *sql);
 /* Adds to the history. Entries that may contain credentials are left out. */
 void local_prompt_remember(struct local_prompt *p, struct str entry);
 

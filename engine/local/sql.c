@@ -9,6 +9,7 @@
 #include "engine/local/output.h"
 #include "engine/local/prompt.h"
 #include "engine/local/script.h"
+#include "engine/local/mistake.h"
 #include "lib/base/clock.h"
 
 enum {
@@ -89,11 +90,21 @@ static void await_response(const struct shell *sh, MYSQL **control, int64_t bega
 static int report_error(const struct shell *sh)
 {
 	unsigned code = mysql_errno(sh->mysql);
+	const char *message = mysql_error(sh->mysql), *sql = buf_cstr(&sh->script.statement);
+	struct local_mistake m = { .line = 1 };
+	const bool located = local_mistake_find(message, str_of(sql), &m);
+	/* The script's line replaces the statement's. */
+	autofree char *text = located && sh->source
+	                              ? xasprintf("%.*s%s", (int)(m.words.p - message), message,
+	                                          m.words.p + m.words.len)
+	                              : xstrdup(message);
 	if (sh->source)
-		(void)fprintf(stderr, "%s:%zu: ", sh->source, sh->statement_line);
+		(void)fprintf(stderr, "%s:%zu: ", sh->source, sh->statement_line + m.line - 1);
 	(void)fprintf(stderr, "ERROR %u: ", code);
-	(void)local_print_text(str_of(mysql_error(sh->mysql)), true, stderr);
+	(void)local_print_text(str_of(text), true, stderr);
 	(void)fputc('\n', stderr);
+	if (located && !local_may_have_secret(sql))
+		local_mistake_print(&m, stderr);
 	return code >= CR_MIN_ERROR && code <= CR_MAX_ERROR ? LOCAL_EXIT_CONNECTION : EXIT_FAILURE;
 }
 
@@ -309,7 +320,7 @@ static int parse_arguments(struct shell *sh, int argc, char **argv, char **state
 			rc = o == 'H' ? HELP : local_client_option(&sh->server, o, optarg, err);
 	}
 	sh->db = db ? xstrdup(db) : NULL;
-	return rc;
+	return rc ? rc : local_ask_password(&sh->server, err);
 }
 
 static void shell_release(struct shell *sh)

@@ -128,6 +128,8 @@ def test_the_statement_at_the_cursor_and_the_position_of_an_error(page):
     page.press("Enter", modifiers=10)
     page.shows("told", "1 row")
     assert page.text("rows") == "a;b" and not page.texts("#editor .failed")
+    page.ask("SELECT 'é';\nSELECT 1 + totl FROM (SELECT 1 AS total) t", "Statement 2 failed")
+    page.wait("document.querySelector('#editor .failed')?.textContent === 'totl'")
 
 
 def test_an_error_is_marked_where_its_text_occurs_first(page):

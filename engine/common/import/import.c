@@ -240,6 +240,17 @@ static void report_stored_sums(const struct import *im, const struct destination
 	im->job->report(im->job->arg, buf_cstr(&text));
 }
 
+static bool is_view(struct destination *d)
+{
+	_cleanup_json_ json_t *tables = NULL;
+	(void)run(d, "SHOW FULL TABLES FROM ", &d->db, " WHERE Table_type = 'VIEW'", &tables,
+	          &(struct err)ERR_INIT);
+	DATA_EACH(table, tables)
+		if (data_is(table, "0", d->job->table) && data_is(table, "1", "VIEW"))
+			return true;
+	return false;
+}
+
 static int load(struct import *im, struct destination *d, struct err *err)
 {
 	const struct import_job *job = im->job;
@@ -248,6 +259,10 @@ static int load(struct import *im, struct destination *d, struct err *err)
 		return err_set(err, -EINVAL, "specify either --widen or --round");
 	if (!job->dry_run)
 		(void)run(d, "SHOW COLUMNS FROM ", &d->table, "", &im->target, err);
+	if (im->target && is_view(d))
+		return err_set(err, -EINVAL,
+		               "cannot load into %s.%s, which is a view; load into a table",
+		               job->db, job->table);
 	if (im->target && im->inputs->parquet && job->n_files > 1 && !job->options.replace)
 		return err_set(
 			err, -EINVAL,

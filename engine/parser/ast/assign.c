@@ -174,6 +174,26 @@ json_t *plan_assign_lost(const json_t *source, const json_t *converted, struct t
 	return lost ? ast_new_case(whole, ast_new_not_null(source), lost) : whole;
 }
 
+json_t *plan_assign_error(const char *message, const json_t *source, struct types_type have)
+{
+	enum { QUOTED_MAX = 64 };
+	const bool text = types_is_text(have), printable = text || types_is_numeric(have);
+	const char *literal = printable ? data_get_str(source, "literal.text") : NULL;
+	if (literal && strlen(literal) <= QUOTED_MAX) {
+		autofree char *whole = xasprintf("%s: '%s'", message, literal);
+		return ast_new_call1("error", ast_new_string(whole));
+	}
+	if (!printable || !(ast_is(source, "COLUMN_REF") || ast_is(source, "SLOT")))
+		return ast_new_call1("error", ast_new_string(message));
+	autofree char *start = xasprintf("%s: '", message);
+	json_t *value = ast_alias(json_deep_copy(source), "");
+	value = text ? ast_new_call2("left", value, ast_new_int(QUOTED_MAX))
+	             : ast_new_cast(value, "VARCHAR");
+	return ast_new_call1("error",
+	                     ast_new_function("concat", json_pack("[o,o,o]", ast_new_string(start),
+	                                                          value, ast_new_string("'"))));
+}
+
 void plan_count_loss(json_t *value, const char *label, json_t *condition)
 {
 	if (condition)

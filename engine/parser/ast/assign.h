@@ -15,6 +15,8 @@ json_t *plan_assign(json_t *value, struct types_type have, const char *type, con
 json_t *plan_assign_lost(const json_t *source, const json_t *converted, struct types_type have,
                          const char *column, const char *type, const char *declared,
                          char **ret_message);
+/* A call that raises the message. It quotes the start of a source that is a column or literal, and text or a number. */
+json_t *plan_assign_error(const char *message, const json_t *source, struct types_type have);
 /* Makes the workers count the rows with a condition, which is stolen and may be NULL, whenever they compute `value`.
  * The counts come back as stats.losses: {label: count}. Requires feature level 13. */
 void plan_count_loss(json_t *value, const char *label, json_t *condition);

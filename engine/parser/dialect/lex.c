@@ -24,16 +24,6 @@ static void mask_quotation(char *detail, struct str rest, const char *masked)
 	}
 }
 
-static _Thread_local struct {
-	uintptr_t err;
-	const char *at;
-} latest;
-
-const char *sql_error_position(const struct err *err)
-{
-	return err->cause == RPC_CAUSE_SYNTAX && (uintptr_t)err == latest.err ? latest.at : NULL;
-}
-
 int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *detail, ...)
 {
 	char text[DETAIL_MAX];
@@ -51,8 +41,7 @@ int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *det
 	autofree char *masked = sql_redact_in_place(sql);
 	if (at < sql.len)
 		mask_quotation(text, (struct str){ sql.p + at, sql.len - at }, masked + at);
-	latest.err = (uintptr_t)err;
-	latest.at = sql.len ? sql.p + at : NULL;
+	const char *offending = sql.len ? sql.p + at : NULL;
 	sql.p = masked;
 	for (size_t i = 0; i < at; i++) {
 		column++;
@@ -72,7 +61,9 @@ int sql_syntax_error(struct str sql, size_t at, struct err *err, const char *det
 		err, SQL_ERR(1064),
 		"Getting syntax error at line %zu, column %zu, near '%.*s'. Detail message: %s.",
 		line, column, (int)n, n ? sql.p + at : "", text);
-	return err_cause(err, RPC_CAUSE_SYNTAX, SQL_ERR(1064));
+	err->cause = RPC_CAUSE_SYNTAX;
+	sql_error_mark(err, offending);
+	return SQL_ERR(1064);
 }
 
 static bool is_space(char c)

@@ -1,4 +1,5 @@
 #include "engine/parser/functions/definition.h"
+#include "engine/parser/ast/nearest.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -175,41 +176,12 @@ struct plan_parameter plan_parameter(const struct plan_function *f, size_t i)
 	return d->parameters[i < d->n_parameters ? i : d->n_parameters - 1];
 }
 
-enum { NAME_MAX_BYTES = 48 };
-
-static size_t least(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
-/* Counts insertions, deletions, substitutions and transpositions. */
-static size_t distance(struct str a, struct str b)
-{
-	size_t d[NAME_MAX_BYTES + 1][NAME_MAX_BYTES + 1];
-	for (size_t i = 0; i <= a.len; i++)
-		for (size_t k = 0; k <= b.len; k++) {
-			d[i][k] = i + k;
-			if (i && k)
-				d[i][k] = least(least(d[i - 1][k], d[i][k - 1]) + 1,
-				                d[i - 1][k - 1] + (a.p[i - 1] != b.p[k - 1]));
-			if (i > 1 && k > 1 && a.p[i - 1] == b.p[k - 2] && a.p[i - 2] == b.p[k - 1])
-				d[i][k] = least(d[i][k], d[i - 2][k - 2] + 1);
-		}
-	return d[a.len][b.len];
-}
-
 const char *plan_function_like(const char *name)
 {
-	const struct str given = str_of(name);
-	const char *best = NULL;
-	size_t bound = least(given.len / 3, 2) + 1;
-	for (size_t i = 0; given.len <= NAME_MAX_BYTES && plan_defined_at(i); i++) {
-		size_t edits = distance(given, str_of(all[i].function.name));
-		if (edits < bound && all[i].definition->about &&
-		    !(all[i].function.flags & PLAN_FN_MADE)) {
-			bound = edits;
-			best = edits ? all[i].function.name : NULL;
-		}
-	}
-	return best;
+	struct ast_nearest nearest = { .given = name };
+	for (size_t i = 0; plan_defined_at(i); i++)
+		if (all[i].definition->about && !(all[i].function.flags & PLAN_FN_MADE))
+			ast_nearest_offer(&nearest, all[i].function.name);
+	const struct plan_function *f = nearest.edits ? plan_function(nearest.best) : NULL;
+	return f ? f->name : NULL;
 }

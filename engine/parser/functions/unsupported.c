@@ -14,6 +14,8 @@ static const struct {
 	  "Dictionary lookups are not supported; join with the table instead." },
 	{ "inspect_* get_query_dump column_size column_compressed_size",
 	  "It describes StarRocks' internals; use information_schema, SHOW or EXPLAIN." },
+	{ "read_csv* read_json* read_parquet read_xlsx",
+	  "To read a file, use 'roost load' or FILES()." },
 	{ "http_request ai_query", "Queries cannot call external services." },
 	{ "last_query_id get_query_profile",
 	  "It is supported only on its own, as in SELECT get_query_profile(last_query_id())." },

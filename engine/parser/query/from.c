@@ -132,7 +132,7 @@ static void add_qualifiers(struct qp *p, struct buf *name)
 
 static json_t *base_table(struct qp *p)
 {
-	json_t *ref = ast_new_table("");
+	json_t *ref = qp_offset(p, ast_new_table(""), p->t);
 	int parts = 0;
 	do {
 		json_object_set(ref, "catalog_name", json_object_get(ref, "schema_name"));

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "engine/common/sqlerr.h"
+#include "engine/parser/ast/blame.h"
 #include "lib/base/stack.h"
 
 enum {
@@ -187,6 +188,13 @@ json_t *qp_locate(struct qp *p, json_t *node, const struct sql_token *first)
 	json_object_set_new(node, "query_location", json_integer((json_int_t)first->at));
 	json_object_set_new(node, "query_location_length",
 	                    json_integer((json_int_t)(last->at + last->text.len - first->at)));
+	return node;
+}
+
+json_t *qp_offset(const struct qp *p, json_t *node, const struct sql_token *first)
+{
+	if (p->options->offsets && !p->rc && !json_object_get(node, AST_OFFSET))
+		json_object_set_new(node, AST_OFFSET, json_integer((json_int_t)first->at));
 	return node;
 }
 

@@ -207,7 +207,8 @@ static void collation(struct qp *p)
 
 json_t *qp_primary(struct qp *p)
 {
-	for (json_t *e = atom(p);; qp_grow(p, 1)) {
+	const struct sql_token *first = p->t;
+	for (json_t *e = qp_offset(p, atom(p), first);; qp_grow(p, 1)) {
 		if (qp_peek(p, 2)->kind == SQL_TOK_STRING && qp_is(qp_peek(p, 3), "]") &&
 		    qp_is(qp_peek(p, 4), "]") && qp_accept_as(p, "[ [", "->")) {
 			e = ast_new_call2("json_query", e, atom(p));

@@ -91,7 +91,7 @@ static json_t *item(struct qp *p)
 	json_t *value, *e = star(p);
 	qp_count(p, 1);
 	if (e)
-		return qp_locate(p, e, first);
+		return qp_locate(p, qp_offset(p, e, first), first);
 	p->items++;
 	e = located(p);
 	if (!qp_at(p, "AS") && !qp_at_alias(p))

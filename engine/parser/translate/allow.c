@@ -13,6 +13,7 @@
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/types.h"
+#include "engine/parser/ast/blame.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -393,6 +394,7 @@ static void take_place(json_t *old, json_t *fresh)
 	ast_alias(old, ""); /* it may live on inside the new one */
 	(void)json_object_set(fresh, "query_name", json_object_get(old, "query_name"));
 	(void)json_object_del(old, "query_name");
+	(void)json_object_set(fresh, AST_OFFSET, json_object_get(old, AST_OFFSET));
 	(void)json_object_set(fresh, "query_location", json_object_get(old, "query_location"));
 	(void)json_object_set(fresh, "query_location_length",
 	                      json_object_get(old, "query_location_length"));
@@ -443,7 +445,7 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 			? sql_raising(e, written)
 			: NULL;
 	if (window || strcmp(class_, "FUNCTION") == 0)
-		rc = allow_function(a, e, ret_new, window);
+		rc = ast_blame(e, a->err, allow_function(a, e, ret_new, window));
 	if (strcmp(class_, "COLUMN_REF") == 0)
 		rc = allow_column(a, e, ret_new);
 	if (clock)
@@ -465,8 +467,11 @@ static int allow_table_function(struct allow *a, json_t *call)
 	static const struct kind k = { "FUNCTION", "function_name:S arguments:A order_bys:M" };
 	const char *name = ast_str(call, "function_name");
 	const struct plan_function *f = plan_function(name);
-	if (!f || !(f->flags & PLAN_FN_TABLE))
-		return refuse(a, "table function", name);
+	if (!f || !(f->flags & PLAN_FN_TABLE)) {
+		const int rc = refuse(a, "table function", name);
+		const char *reason = plan_function_unsupported(name);
+		return reason && a->err ? err_set(a->err, rc, "%s %s", a->err->msg, reason) : rc;
+	}
 	size_t n = json_array_size(json_object_get(call, "arguments"));
 	if (n < f->min_args || (n > f->max_args && f->max_args < PLAN_FN_MANY))
 		return refuse(a, "this number of arguments of", name);

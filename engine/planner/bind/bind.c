@@ -14,6 +14,7 @@
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 #include "engine/parser/ast/depth.h"
+#include "engine/parser/ast/blame.h"
 
 /* One SELECT while it is bound. */
 struct select {
@@ -82,7 +83,9 @@ static int open_star(struct select *s, const json_t *star)
 	if (s->names.n > before ||
 	    (data_get(star, "exclude_list.0") && !json_object_get(star, "query_location")))
 		return 0;
-	return *relation ? err_set(s->b->err, SQL_ERR(1051), "Unknown table '%.200s'", relation)
+	return *relation ? ast_blame(star, s->b->err,
+	                             err_set(s->b->err, SQL_ERR(1051), "Unknown table '%.200s'",
+	                                     relation))
 	                 : err_set(s->b->err, SQL_ERR(1096), "No tables used");
 }
 
@@ -140,8 +143,9 @@ static int ordinal(struct bind *b, const json_t *e, size_t columns, const char *
 	}
 	if (*ret >= 1 && (uint64_t)*ret <= columns)
 		return 0;
-	return err_set(b->err, SQL_ERR(1054), "Unknown column '%lld' in '%s'", (long long)*ret,
-	               clause);
+	return ast_blame(e, b->err,
+	                 err_set(b->err, SQL_ERR(1054), "Unknown column '%lld' in '%s'",
+	                         (long long)*ret, clause));
 }
 
 static int bind_groups(struct select *s)
@@ -299,8 +303,10 @@ static int bind_set_modifier(struct bind *b, const struct bind_cte *ctes, json_t
 				n = (int64_t)k + 1;
 		}
 		if (!n && name)
-			return err_set(b->err, SQL_ERR(1054),
-			               "Unknown column '%.200s' in 'order clause'", name);
+			return ast_blame(e, b->err,
+			                 err_set(b->err, SQL_ERR(1054),
+			                         "Unknown column '%.200s' in 'order clause'",
+			                         name));
 		if (!n)
 			return err_set(b->err, SQL_ERR(1064),
 			               "ORDER BY of a UNION accepts only the names or positions of "

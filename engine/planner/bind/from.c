@@ -8,6 +8,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/query/parse.h"
 #include "engine/common/sqlerr.h"
+#include "engine/parser/ast/blame.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 
@@ -572,8 +573,10 @@ static int from_ref(struct from *f, json_t *ref)
 		{ "EXPRESSION_LIST", from_values }, { "PIVOT", from_pivot },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
-		if (strcmp(ast_type(ref), kinds[i].type) == 0)
-			return kinds[i].fn(f, ref);
+		if (strcmp(ast_type(ref), kinds[i].type) != 0)
+			continue;
+		const int rc = kinds[i].fn(f, ref); /* a remote failure is 1064, and no mistake */
+		return rc == SQL_ERR(1064) ? rc : ast_blame(ref, f->b->err, rc);
 	}
 	if (strcmp(ast_type(ref), "EMPTY") == 0)
 		return 0;

@@ -8,6 +8,8 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/query/parse.h"
+#include "engine/parser/ast/blame.h"
+#include "engine/parser/ast/nearest.h"
 #include "lib/base/buf.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
@@ -277,7 +279,9 @@ static int bind_subquery(struct bind_context *cx, json_t *e)
 	bool one = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0 && names.n != 1;
 	bind_names_free(&names);
 	if (rc == 0 && one)
-		rc = err_set(cx->b->err, SQL_ERR(1241), "Operand should contain 1 column(s)");
+		rc = ast_blame(
+			e, cx->b->err,
+			err_set(cx->b->err, SQL_ERR(1241), "Operand should contain 1 column(s)"));
 	return rc < 0 ? rc : bind_key(cx, e, "child");
 }
 
@@ -290,6 +294,37 @@ int bind_key(struct bind_context *cx, json_t *holder, const char *key)
 	return rc;
 }
 
+/* For a diagnosis: the nearest visible name, with its table if the reference has one. */
+static void suggest_column(const struct bind_context *cx, json_t *ref)
+{
+	const json_t *names = json_object_get(ref, "column_names");
+	const size_t n = json_array_size(names);
+	const char *table = n > 1 ? json_string_value(json_array_get(names, n - 2)) : NULL;
+	struct ast_nearest own = { .given = json_string_value(json_array_get(names, n - 1)) };
+	const char *elsewhere = NULL;
+	for (const struct bind_scope *s = cx->scope; s; s = s->parent)
+		for (size_t i = 0; i < s->columns.n; i++) {
+			const struct bind_column *c = &s->columns.v[i];
+			const char *alias = s->relations.v[c->relation].alias;
+			if (s == cx->scope && c->relation < cx->from_relation)
+				continue;
+			if (!table || strcasecmp(alias, table) == 0)
+				ast_nearest_offer(&own, c->name);
+			else if (!elsewhere && *alias && strcasecmp(c->name, own.given) == 0)
+				elsewhere = alias;
+		}
+	for (size_t i = 0; !table && cx->aliases != BIND_NO_ALIASES && i < cx->alias_names->n; i++)
+		if (bind_alias(cx, cx->alias_names->v[i]) >= 0)
+			ast_nearest_offer(&own, cx->alias_names->v[i]);
+	if (elsewhere)
+		json_object_set_new(ref, AST_SUGGESTION,
+		                    json_sprintf("%s.%s", elsewhere, own.given));
+	else if (own.edits)
+		json_object_set_new(ref, AST_SUGGESTION,
+		                    table ? json_sprintf("%s.%s", table, own.best)
+		                          : json_string(own.best));
+}
+
 static int bind_object(struct bind_context *cx, json_t *e, json_t **ret_new)
 {
 	if (ast_is(e, "COLUMN_REF")) {
@@ -297,7 +332,9 @@ static int bind_object(struct bind_context *cx, json_t *e, json_t **ret_new)
 		if (rc == 0)
 			(void)json_object_set(*ret_new, PLAN_ARGUMENT_OF,
 			                      json_object_get(e, PLAN_ARGUMENT_OF));
-		return rc;
+		else if (cx->b->err->code == SQL_ERR(1054) && json_object_get(e, AST_OFFSET))
+			suggest_column(cx, e);
+		return ast_blame(e, cx->b->err, rc);
 	}
 	if (ast_is(e, "SUBQUERY"))
 		return bind_subquery(cx, e);

@@ -126,10 +126,10 @@ static int assigned(struct typed *t, const json_t *target, json_t *const *items,
 		if (data_get_bool(target, "counted", false))
 			plan_assign_count(items[i], value, types[i], data_text(target, "name"),
 			                  type, declared, !data_get_bool(target, "strict", false));
-		plan_become(items[i],
-		            lost ? ast_new_case(lost, ast_new_call1("error", ast_new_string(why)),
-		                                value)
-		                 : value);
+		plan_become(
+			items[i],
+			lost ? ast_new_case(lost, plan_assign_error(why, items[i], types[i]), value)
+			     : value);
 	}
 	*ret = want;
 	return 0;

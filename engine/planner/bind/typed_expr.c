@@ -18,6 +18,7 @@
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/convert_decimal256.h"
 #include "engine/parser/ast/convert_sketch.h"
+#include "engine/parser/ast/blame.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -585,7 +586,7 @@ int bind_typed_value(struct typed *t, json_t *e, struct types_type *ret)
 {
 	const bool widens = t->widens_decimals;
 	t->widens_decimals = widens && !bind_is_group_key(t->ordinary_keys, e);
-	const int rc = value(t, e, ret);
+	const int rc = ast_blame(e, t->err, value(t, e, ret));
 	t->widens_decimals = widens;
 	if (rc == 0 && t->probes)
 		bind_typed_probe(t, e, *ret);

@@ -8,6 +8,7 @@
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
 #include "engine/parser/ast/depth.h"
+#include "engine/parser/ast/blame.h"
 
 static int check(struct bind *b, const struct plan_table *view)
 {
@@ -129,6 +130,7 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	if (rc == 0)
 		rc = name_columns(b, view, ret);
 	json_t *derived = ast_new_subquery(node, "");
+	(void)json_object_set(derived, AST_OFFSET, json_object_get(ref, AST_OFFSET));
 	json_object_clear(ref);
 	json_object_update(ref, derived);
 	json_decref(derived);

@@ -20,6 +20,8 @@
 #include "engine/sql/session/secrets.h"
 #include "engine/sql/session/binding.h"
 #include "engine/sql/write/protected.h"
+#include "engine/sql/query/diagnose.h"
+#include "engine/parser/dialect/error_position.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -140,6 +142,7 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	struct sql_binding *outer = TAKE_PTR(s->binding);
 	const char *db = NULL;
 	bool trino = s->trino;
+	sql_error_mark(err, NULL);
 	int rc = sql_check_online(s->server->meta, st, err);
 	if (rc == 0)
 		rc = sql_temporary_resolve(s, st, err);
@@ -166,6 +169,8 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	if (rc == 0)
 		rc = call_handler(s, st, sink, err);
 	s->binding = outer;
+	if (rc < 0)
+		sql_diagnose(s, st, sql, err);
 	sql_hints_end(s, &hints);
 	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
 		s->trino = trino;
@@ -247,7 +252,11 @@ int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink 
 	struct str ours = sql_open_comments(sql, &opened) ? str_trim(buf_str(&opened)) : sql;
 	if (sql.len && !ours.len)
 		return with_audit(s, sql, sql, send_ok, sink, err);
-	return sql_session_translate(s, &ours, &text, err) < 0
-	               ? with_audit(s, sql, sql, keep_error, sink, err)
-	               : with_audit(s, sql, ours, run_statement, sink, err);
+	sql_error_mark(err, NULL);
+	if (sql_session_translate(s, &ours, &text, err) < 0)
+		return with_audit(s, sql, sql, keep_error, sink, err);
+	const int rc = with_audit(s, sql, ours, run_statement, sink, err);
+	if (rc < 0)
+		sql_error_locate(sql, ours, err);
+	return rc;
 }

@@ -74,6 +74,7 @@ static void convert(const struct sql_change *c, struct plan_query *q, const json
 	for (size_t i = 0; i < n; i++)
 		if (!c->direct || !is_assigned(c, i))
 			sql_copy_column(q, &targets[i], i);
+	sql_quote_rejected(c->session, q, targets, all);
 	sql_count_losses(c->session, q, targets, all, c->lenient);
 	DATA_EACH(item, c->direct ? NULL : json_object_get(q->node, "select_list")) {
 		autofree char *name = xasprintf("c%zu", item_at);

@@ -77,6 +77,28 @@ void sql_copy_column(struct plan_query *q, const struct plan_target *t, size_t a
 	                   ast_alias(ast_new_cast(sql_cast_source(q, t), t->type), t->name));
 }
 
+void sql_quote_rejected(const struct sql_session *session, struct plan_query *q,
+                        const struct plan_target *targets, size_t n)
+{
+	if (!session || !session->client || session->runs_stored || !q->types)
+		return;
+	for (size_t i = 0; i < n; i++) {
+		const struct plan_target *t = &targets[i];
+		json_t *check = data_get(json_array_get(json_object_get(q->node, "select_list"), i),
+		                         "case_checks.0");
+		const char *message =
+			data_get_str(check, "then_expr.arguments.0.expression.literal.text");
+		/* Every string has a length check, and planning is most of the cost of INSERT … VALUES. */
+		if (t->from < 0 || !message ||
+		    !data_is(check, "then_expr.function_name", "error") ||
+		    (t->max_bytes > 0 && !q->n_scans))
+			continue;
+		_cleanup_json_ json_t *source = sql_cast_source(q, t);
+		json_object_set_new(check, "then_expr",
+		                    plan_assign_error(message, source, q->types[t->from]));
+	}
+}
+
 bool sql_counts_losses(const struct sql_session *session)
 {
 	return session && meta_level_reached(session->server->meta, META_LEVEL_13);

@@ -14,6 +14,10 @@ void sql_cast_inserted(struct sql_session *session, struct plan_query *q,
 json_t *sql_cast_source(const struct plan_query *q, const struct plan_target *t);
 /* After plan_cast_columns(): column `at` has been read from the table, so it is neither converted nor checked again. */
 void sql_copy_column(struct plan_query *q, const struct plan_target *t, size_t at);
+/* After plan_cast_columns(): errors quote the rejected value, if they go to a client.
+ * sql_query_outcome() hides them from a user without SELECT. */
+void sql_quote_rejected(const struct sql_session *session, struct plan_query *q,
+                        const struct plan_target *targets, size_t n);
 bool sql_counts_losses(const struct sql_session *session);
 /* After plan_cast_columns() or sql_cast_inserted(): counts the changed values and the filtered rows. */
 void sql_count_losses(const struct sql_session *session, struct plan_query *q,

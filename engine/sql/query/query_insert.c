@@ -154,6 +154,8 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 	for (i = 0; i < n; i++)
 		if (in->rq->copies || (in->rq->partial && targets[i].from >= (int)given))
 			sql_copy_column(q, &targets[i], i);
+	if (!in->rq->step && !in->rq->copies)
+		sql_quote_rejected(in->session, q, targets, n);
 	sql_count_losses(in->session, q, targets, n, in->rq->lenient);
 	return 0;
 }

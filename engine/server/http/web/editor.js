@@ -69,12 +69,12 @@ function runStatement() {
 
 const clearMarks = () => editor.getAllMarks().filter((mark) => mark.className === "failed").forEach((mark) => mark.clear());
 
-// Underlines the token of a syntax error, or else the statement that failed. start: the position of the text in the editor.
+// Underlines the offending token, or else the statement that failed. start: the position of the text in the editor.
 function markError(text, start, position) {
   const statement = statementsOf(text)[position.statement - 1];
   if (!statement || !editor.getValue().startsWith(text, start)) return;
   const at = new TextDecoder().decode(new TextEncoder().encode(text).subarray(0, position.offset)).length;
-  const token = /^(?:[\p{L}\p{N}_]+|\S)/u.exec(text.slice(at))?.[0];
+  const token = /^(?:(?:[\p{L}\p{N}_.]|`[^`]*`)+|\S)/u.exec(text.slice(at))?.[0];
   const from = start + (token ? at : statement.from), length = token?.length ?? statement.to - statement.from;
   editor.markText(editor.posFromIndex(from), editor.posFromIndex(from + length), { className: "failed" });
   editor.scrollIntoView(editor.posFromIndex(from));
