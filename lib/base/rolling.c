@@ -20,6 +20,7 @@ struct rolling {
 	int fd;
 	int64_t quota; /* from volume_percent */
 	int64_t written_ms;
+	unsigned evicted;
 };
 
 static char *numbered(const struct rolling *r, int number)
@@ -56,7 +57,7 @@ static int open_current(struct rolling *r, struct err *err)
 	return 0;
 }
 
-static void prune(const struct rolling *r)
+static void prune(struct rolling *r)
 {
 	const int64_t oldest_ms = r->limits.max_age_ms ? clock_real_ms() - r->limits.max_age_ms : 0;
 	int64_t bytes = file_bytes(r);
@@ -72,8 +73,9 @@ static void prune(const struct rolling *r)
 		const bool surplus =
 			i >= most_files(r) ||
 			(i >= r->limits.files && bytes / r->limits.files > r->limits.file_bytes);
-		if (surplus || bytes > r->quota || st.st_mtime < oldest_ms / 1000)
-			(void)unlink(path);
+		const bool expired = st.st_mtime < oldest_ms / 1000;
+		if ((surplus || bytes > r->quota || expired) && unlink(path) == 0)
+			r->evicted += oldest_ms && !expired;
 	}
 }
 
@@ -138,6 +140,15 @@ void rolling_expire(struct rolling *r)
 	(void)prepare(r, 0, &(struct err)ERR_INIT);
 	prune(r);
 	(void)pthread_mutex_unlock(&r->lock);
+}
+
+unsigned rolling_take_evicted(struct rolling *r)
+{
+	(void)pthread_mutex_lock(&r->lock);
+	const unsigned evicted = r->evicted;
+	r->evicted = 0;
+	(void)pthread_mutex_unlock(&r->lock);
+	return evicted;
 }
 
 void rolling_resize(struct rolling *r, int64_t file_bytes, int files)

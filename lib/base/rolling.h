@@ -30,5 +30,7 @@ void rolling_resize(struct rolling *r, int64_t file_bytes, int files);
 int rolling_write(struct rolling *r, struct str line, struct err *err);
 /* Applies the limits to a log that gets no lines. */
 void rolling_expire(struct rolling *r);
+/* The files that the size limits have deleted before max_age_ms, since the last call. */
+unsigned rolling_take_evicted(struct rolling *r);
 
 #endif

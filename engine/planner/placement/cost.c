@@ -3,6 +3,7 @@
 
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/placement/place.h"
+#include "engine/catalog/state/external.h"
 #include "lib/data/json.h"
 
 enum {
@@ -68,13 +69,28 @@ static int64_t column_bits(const struct plan_scan *s)
 	return bits;
 }
 
+static char *table_names(const struct plan_query *q)
+{
+	struct buf names = BUF_INIT(SIZE_MAX / 4);
+	for (size_t i = 0; i < q->n_scans; i++) {
+		const struct plan_table *t = q->scans[i].table;
+		if (!t->db || !*t->db)
+			continue;
+		(void)buf_adds(&names, t->db);
+		(void)buf_addc(&names, '.');
+		(void)buf_add(&names, t->name, strcspn(t->name, META_IN));
+		(void)buf_addc(&names, ',');
+	}
+	return meta_shown(buf_take(&names));
+}
+
 void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret)
 {
 	double values = 0, held = 0, largest = 0;
 	int64_t most = INT64_MAX;
 	if (is_glance(q->node))
 		(void)ast_int(data_get(q->node, "modifiers.0.limit"), &most);
-	*ret = (struct coord_cost){ .dbs = json_array() };
+	*ret = (struct coord_cost){ .dbs = json_array(), .tables = table_names(q) };
 	for (size_t i = 0; i < q->n_scans; i++) {
 		const struct plan_scan *s = &q->scans[i];
 		double rows = s->needles ? 0 : fmin((double)rows_read(s), (double)most),

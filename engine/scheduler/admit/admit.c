@@ -432,7 +432,10 @@ int admit_enter(struct admit *a, const struct admit_request *rq, struct admit_ti
 	t->queue->arrivals += !a->follows;
 	admit_share_news(a, t);
 	admit_dispatch(a);
+	t->wait = admit_wait_of(a, t);
 	int rc = wait_for_slots(a, t, rq, err);
+	if (rq->ret_wait)
+		*rq->ret_wait = t->wait;
 	pthread_mutex_unlock(&a->lock);
 	if (rc < 0)
 		admit_ticket_free(t);

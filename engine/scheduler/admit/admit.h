@@ -16,6 +16,7 @@
 
 #include <jansson.h>
 
+#include "engine/scheduler/admit/wait.h"
 #include "lib/base/clock.h"
 #include "lib/base/err.h"
 #include "lib/base/think_time.h"
@@ -61,6 +62,7 @@ struct admit_request {
 	struct deadline by;           /* the pending timeout */
 	bool (*cancelled)(void *arg); /* polled by another thread (watch.h); may be NULL */
 	void *arg;
+	enum admit_wait *ret_wait; /* why it could not start on arrival; may be NULL */
 };
 
 int admit_new(struct admit **ret, struct err *err);
@@ -155,7 +157,8 @@ bool admit_is_crowded(struct admit *a, int64_t warehouse, int *ret_used);
 struct admit_query { /* a row of SHOW RUNNING QUERIES */
 	char query_id[40], user[64], group[64], sql[260];
 	bool pending;
-	int64_t since_ts; /* ms since 1970 */
+	enum admit_wait wait; /* what holds it back now */
+	int64_t since_ts;     /* ms since 1970 */
 	int64_t warehouse;
 	int slots;
 };

@@ -86,6 +86,7 @@ struct admit_ticket {
 	pthread_cond_t granted;
 	bool pending, runs_cold;
 	enum way way;
+	enum admit_wait wait; /* on its arrival */
 	enum beside_class beside;
 	struct admit_limits limits;
 	struct queue *queue;
@@ -172,6 +173,7 @@ bool admit_locality_is_cold(const struct admit_ticket *t, const struct slots *n)
 
 /* dispatch.c, with the lock */
 void admit_dispatch(struct admit *a);
+enum admit_wait admit_wait_of(const struct admit *a, const struct admit_ticket *t);
 bool admit_is_free(const struct slots *n);
 int64_t admit_bytes(const struct admit_ticket *t, int64_t memory); /* of a node with so much */
 /* Not so of one that waits for compute nodes: backends would not help it, and they never leave by themselves. */

@@ -217,6 +217,37 @@ const char *admit_limit_reached(const struct admit *a, const struct admit_ticket
 	               : NULL;
 }
 
+static bool has_free_slot(const struct admit_ticket *t, const struct slots *n)
+{
+	return t->limits.cores || admit_is_free(n);
+}
+
+enum admit_wait admit_wait_of(const struct admit *a, const struct admit_ticket *t)
+{
+	if (!t->pending)
+		return ADMIT_WAIT_NONE;
+	if (!cns_have(a, t, is_any_node))
+		return ADMIT_WAIT_NO_CN;
+	if (!bes_have(a, t, is_any_node))
+		return ADMIT_WAIT_NO_BE;
+	if (a->follows || a->settle_us)
+		return ADMIT_WAIT_LEADER;
+	if (t->limits.group_running > 0 && t->queue->account.running >= t->limits.group_running)
+		return ADMIT_WAIT_GROUP_CONCURRENCY;
+	if (admit_exceeds_share(a, t))
+		return ADMIT_WAIT_BACKGROUND_SHARE;
+	if (admit_limit_reached(a, t))
+		return ADMIT_WAIT_CONCURRENCY_LIMIT;
+	if (!cns_have(a, t, has_free_slot))
+		return ADMIT_WAIT_CN_SLOTS;
+	if (!bes_have(a, t, has_free_slot))
+		return ADMIT_WAIT_BE_SLOTS;
+	if (!t->limits.cores && !fits(a, t, has_slot))
+		return ADMIT_WAIT_MEMORY;
+	return fits(a, t, group_has_capacity) ? ADMIT_WAIT_EARLIER_QUERIES
+	                                      : ADMIT_WAIT_GROUP_CAPACITY;
+}
+
 static bool is_open(const struct admit_ticket *t, const struct slots *n)
 {
 	return !n->blocked && has_share(t, n);

@@ -204,6 +204,13 @@ static int take_news(struct admit *a, struct guest *g, const json_t *question, s
 	}
 	settle(a);
 	admit_dispatch(a);
+	DATA_EACH(ticket, tickets) {
+		char key[KEY_MAX];
+		key_of(key, g, (uint64_t)data_get_int(ticket, "n", 0));
+		t = map_get(a->theirs, key);
+		if (t && t->wait == ADMIT_WAIT_NONE)
+			t->wait = admit_wait_of(a, t);
+	}
 	return rc;
 }
 
@@ -214,9 +221,10 @@ static json_t *admitted(const struct admit *a, struct guest *g)
 		if (t->from != g || t->told)
 			continue;
 		t->told = true;
-		json_array_append_new(list, json_pack("{s:I, s:i, s:o}", "n", (json_int_t)t->number,
-		                                      "way", (int)t->way, "holds",
-		                                      admit_holds_encode(t)));
+		json_array_append_new(list,
+		                      json_pack("{s:I, s:s, s:i, s:o}", "n", (json_int_t)t->number,
+		                                "wait", admit_wait_name(t->wait), "way",
+		                                (int)t->way, "holds", admit_holds_encode(t)));
 	}
 	g->waits = false;
 	return json_pack("{s:o}", "admitted", list);

@@ -81,6 +81,16 @@ uint64_t admit_limiter_enter(struct admit_limiter *g, bool (*cancelled)(void *ar
 	return pass;
 }
 
+unsigned admit_limiter_waiting(struct admit_limiter *g)
+{
+	unsigned n = 0;
+	pthread_mutex_lock(&g->lock);
+	for (const struct waiter *w = TAILQ_FIRST(&g->line); w; w = TAILQ_NEXT(w, link))
+		n++;
+	pthread_mutex_unlock(&g->lock);
+	return n;
+}
+
 void admit_limiter_leave(struct admit_limiter *g, uint64_t pass)
 {
 	pthread_mutex_lock(&g->lock);

@@ -211,6 +211,7 @@ static void describe(const struct admit_ticket *t, struct admit_query *out)
 	memcpy(out->group, t->group, sizeof(out->group));
 	memcpy(out->sql, t->sql, sizeof(out->sql));
 	out->pending = t->pending;
+	out->wait = admit_wait_of(t->owner, t);
 	out->warehouse = t->limits.warehouse;
 	out->since_ts = t->since_ts;
 	out->slots = t->want[BE] + t->want[CN];
@@ -238,11 +239,12 @@ json_t *admit_queries_encode(const struct admit_query *q, size_t n)
 	for (size_t i = 0; i < n; i++)
 		json_array_append_new(
 			list,
-			json_pack("{s:s, s:o, s:s, s:o, s:b, s:I, s:i, s:I}", "query_id",
+			json_pack("{s:s, s:o, s:s, s:o, s:b, s:I, s:i, s:I, s:s}", "query_id",
 		                  q[i].query_id, "user", data_json_string(q[i].user, "?"), "group",
 		                  q[i].group, "sql", data_json_string(q[i].sql, "?"), "pending",
 		                  q[i].pending, "since_ts", (json_int_t)q[i].since_ts, "slots",
-		                  q[i].slots, "warehouse", (json_int_t)q[i].warehouse));
+		                  q[i].slots, "warehouse", (json_int_t)q[i].warehouse, "wait",
+		                  admit_wait_name(q[i].wait)));
 	return list;
 }
 
@@ -257,6 +259,7 @@ size_t admit_queries_decode(const json_t *list, struct admit_query *out, size_t 
 		data_get_copy(j, "group", out[i].group, sizeof(out[i].group));
 		data_get_copy(j, "sql", out[i].sql, sizeof(out[i].sql));
 		out[i].pending = data_get_bool(j, "pending", false);
+		out[i].wait = admit_wait_named(data_text(j, "wait"));
 		out[i].warehouse = data_get_int(j, "warehouse", 0);
 		out[i].since_ts = data_get_int(j, "since_ts", 0);
 		out[i].slots = (int)data_get_int(j, "slots", 0);

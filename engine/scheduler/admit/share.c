@@ -181,6 +181,8 @@ static void take_admitted(struct admit *a, const json_t *answer)
 		if (!t)
 			continue; /* it has given up, and the leader is told so */
 		admit_take_holds(a, t, j);
+		if (*data_text(j, "wait"))
+			t->wait = admit_wait_named(data_text(j, "wait"));
 		admit_runs(a, t);
 	}
 }

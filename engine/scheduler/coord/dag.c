@@ -60,6 +60,7 @@ void coord_dag_free(struct coord_dag *d)
 	free(d->versions);
 	free(d->views);
 	json_decref(d->cost.dbs);
+	free(d->cost.tables);
 	json_decref(d->cached.input);
 	free(d);
 }

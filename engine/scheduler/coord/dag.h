@@ -104,6 +104,7 @@ struct coord_cost {     /* the planner's estimate */
 	int64_t work_ms;
 	int64_t bytes, scan_rows; /* on one node */
 	json_t *dbs;              /* [name…] of its tables */
+	char *tables;             /* "db.a,db.b," */
 };
 
 struct coord_cache {                     /* how a session uses the query cache */

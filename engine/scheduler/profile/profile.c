@@ -177,6 +177,8 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 	json_object_set_new(j, "queue_us", json_integer(r->took_us[PROFILE_QUEUED]));
 	if (r->into)
 		json_object_set_new(j, "into", text_json(str_of(r->into)));
+	if (end)
+		profile_record_describe(&r->record, j);
 	if (end && end->error)
 		json_object_set_new(j, "error", text_json(str_of(end->error)));
 	if (end && end->group)

@@ -17,6 +17,7 @@
 
 #include <jansson.h>
 
+#include "engine/scheduler/profile/record.h"
 #include "lib/base/str.h"
 
 enum {
@@ -45,6 +46,7 @@ struct profile_run {
 	const char *query_id, *user, *db;
 	const char *into; /* the table of an INSERT, or NULL */
 	struct str sql;
+	struct profile_record record; /* shown once it has ended */
 	/* By the functions below. */
 	int64_t start_ts;        /* ms since 1970 */
 	int64_t began_us, at_us; /* monotonic: of the query, of its phase */

@@ -3,16 +3,20 @@
 
 #include "engine/parser/grammar/statement.h"
 #include "engine/server/flight/flight_priv.h"
+#include "engine/sql/session/audit.h"
 #include "lib/base/fd.h"
 
 static int only_statement(struct flight_request *r, struct str *sql)
 {
 	struct str rest = *sql, more;
+	const char *from = rest.p;
 	int rc = sql_session_split(r->session->sql, &rest, sql, r->err);
 	if (rc == 0)
 		return err_set(r->err, SQL_ERR(1065), "Query was empty");
 	if (rc > 0 && (rc = sql_session_split(r->session->sql, &rest, &more, r->err)) > 0)
 		return err_set(r->err, SQL_ERR(1064), "Cannot run several statements in one call");
+	if (rc == 0)
+		sql_audit_comment(r->session->sql, from, *sql);
 	return rc;
 }
 

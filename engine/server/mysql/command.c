@@ -8,6 +8,7 @@
 #include "engine/server/mysql/latin1.h"
 #include "engine/server/mysql/result.h"
 #include "engine/sql/session/resume.h"
+#include "engine/sql/session/audit.h"
 #include "lib/base/fd_tune.h"
 
 enum { CURSOR_READ_ONLY = 1 };
@@ -108,6 +109,7 @@ int wire_do_query(struct wire_conn *c, struct str payload)
 	if (to_utf8(c, &payload, &converted, &err) < 0)
 		return wire_send_failure(c, &err);
 	struct str rest = payload, one, next;
+	const char *from = payload.p;
 	int have = sql_session_split(c->session, &rest, &one, &err);
 	if (have == 0)
 		have = err_set(&err, SQL_ERR(1065), "Query was empty");
@@ -125,6 +127,8 @@ int wire_do_query(struct wire_conn *c, struct str payload)
 			break;
 		}
 		bool failed = false;
+		sql_audit_comment(c->session, from, one);
+		from = rest.p;
 		int rc = run_one(c, one, false, follows != 0, &failed);
 		if (rc < 0 || failed || follows == 0)
 			return rc;

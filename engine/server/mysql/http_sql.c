@@ -209,6 +209,8 @@ static int read_statement(const struct wire_http_sql *q, struct sql_session *ses
 	int rc = sql_session_split(session, &rest, ret, err);
 	if (rc > 0 && sql_session_split(session, &rest, &more, err) > 0)
 		return err_set(err, SQL_ERR(1064), "one statement a request");
+	if (rc > 0)
+		sql_audit_comment(session, text, *ret);
 	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 	struct str ours = rc > 0 ? *ret : str_of("");
 	if (rc >= 0)
@@ -261,7 +263,9 @@ static int run_script(struct json_sink *s, struct err *err)
 	const char *id = s->session->query_id;
 	size_t done = 0;
 	int rc = 0;
-	while (rc >= 0 && (rc = sql_session_split(s->session, &rest, &sql, err)) > 0) {
+	for (const char *from = rest.p;
+	     rc >= 0 && (rc = sql_session_split(s->session, &rest, &sql, err)) > 0; from = rest.p) {
+		sql_audit_comment(s->session, from, sql);
 		autofree char *previous = xstrdup(id);
 		s->rows = s->affected = 0;
 		rc = on_cancelled(&s->sink)

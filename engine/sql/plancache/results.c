@@ -22,6 +22,7 @@ void sql_result_drop(struct sql_result *r)
 	free(r->names);
 	free(r->types);
 	free(r->versions);
+	free(r->tables);
 	free(r->rows);
 	free(r);
 }

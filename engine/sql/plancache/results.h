@@ -26,6 +26,7 @@ struct sql_result {
 	size_t n_names;
 	struct coord_version *versions; /* of its tables */
 	size_t n_versions;
+	char *tables;      /* as in struct coord_cost */
 	int64_t ddl_index; /* meta_ddl_index() when it was planned */
 };
 void sql_result_drop(struct sql_result *r); /* NULL is fine */

@@ -171,16 +171,15 @@ static int64_t begin_wait(struct sql_query *q)
 	profile_enter(&q->watch, PROFILE_QUEUED);
 	if (q->cx->session)
 		q->cx->session->pending = true;
-	return clock_mono_ms();
+	return q->watch.at_us;
 }
 
-static void end_wait(struct sql_query *q, int64_t from)
+static void end_wait(struct sql_query *q, enum admit_wait why, int64_t from_us)
 {
 	profile_enter(&q->watch, PROFILE_PLANNING);
-	if (!q->cx->session)
-		return;
-	q->cx->session->pending = false;
-	q->cx->session->last.pending_ms += clock_mono_ms() - from;
+	profile_record_wait(&q->watch.record, why, q->watch.at_us - from_us);
+	if (q->cx->session)
+		q->cx->session->pending = false;
 }
 
 /* Whether the first CN has come, or the last one has left, since the query was planned. */
@@ -216,7 +215,7 @@ static bool leaves_queue(void *arg)
 }
 
 /* Without a ticket after success, the query has to be planned again. */
-static int enter(struct sql_query *q, struct str sql, struct deadline by)
+static int enter(struct sql_query *q, struct str sql, struct deadline by, enum admit_wait *ret_wait)
 {
 	autofree int64_t *be = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*be));
 	autofree int64_t *cn = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*cn));
@@ -240,6 +239,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by)
 		.arg = &waiter
 	};
 	int rc = sql_query_limits(q, &rq.limits);
+	rq.ret_wait = ret_wait;
 	waiter.background = rq.limits.background != 0;
 	if (rc == 0)
 		rc = admit_enter(q->cx->server->admit, &rq, &q->ticket, q->err);
@@ -328,10 +328,11 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 	struct deadline by = deadline_in(q->cx->pending_timeout_ms);
 	for (;;) {
 		sql_query_narrow_reader(q);
+		enum admit_wait why = ADMIT_WAIT_NONE;
 		int64_t before = begin_wait(q);
 		bool waits = q->attempt.dag->needs_cn;
-		int rc = enter(q, sql, by);
-		end_wait(q, before);
+		int rc = enter(q, sql, by, &why);
+		end_wait(q, why, before);
 		if (rc < 0)
 			return rc;
 		if (!q->ticket) {
@@ -341,7 +342,7 @@ int sql_query_admit(struct sql_query *q, struct str sql)
 			continue;
 		}
 		follow_grant(q);
-		const int64_t waited_ms = clock_mono_ms() - before;
+		const int64_t waited_ms = (clock_mono_us() - before) / 1000;
 		if (waits || (waited_ms > REPLAN_AFTER_MS && !is_current(q, waited_ms)) ||
 		    !is_as_planned(q)) {
 			sql_query_refresh_generic(q);
@@ -372,7 +373,7 @@ int sql_query_first_plan(struct sql_query *q)
 		return sql_query_plan_shared(q);
 	int64_t from = begin_wait(q);
 	uint64_t pass = admit_limiter_enter(server->planning, q->cancelled, q->cancelled_arg);
-	end_wait(q, from);
+	end_wait(q, ADMIT_WAIT_PLANNING, from);
 	if (!pass)
 		return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
 	rc = sql_query_plan_shared(q);

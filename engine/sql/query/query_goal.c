@@ -112,6 +112,7 @@ static size_t scan_width(const struct sql_query *q)
 		return 0;
 	plan_cost_scans(q->attempt.bound, &cost);
 	json_decref(cost.dbs);
+	free(cost.tables);
 	int64_t rows = MIN(cost.scan_rows, largest->rows);
 	if (rows / NODE_ROWS < 2) /* the second CN adds exchanges; further ones add only tasks */
 		return 1;

@@ -98,11 +98,6 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 	struct sql_session *s = q->cx->session;
 	struct admit_cost expected = { .work_ms = cost->work_ms, .bytes = cost->bytes };
 	choose_group(q);
-	if (s) {
-		memcpy(s->last.group, g->name, sizeof(s->last.group));
-		s->last.cpu_cost = cost->values;
-		s->last.mem_cost = cost->bytes;
-	}
 	if (g->big_query_scan_rows_limit && cost->scan_rows > g->big_query_scan_rows_limit)
 		return err_cause(
 			q->err, RPC_CAUSE_LIMIT,
@@ -150,20 +145,21 @@ void sql_query_limit_job(const struct sql_query *q, struct coord_job *job)
 void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 {
 	struct admit_cost used = { 0 };
+	struct profile_record *record = &q->watch.record;
 	bool short_of_memory = false;
 	for (size_t i = 0; i < json_array_size(q->took); i++) {
 		const json_t *stage = json_array_get(q->took, i);
 		int64_t bytes = data_get_int(stage, "mem_bytes", 0);
 		used.work_ms += data_get_int(stage, "cpu_ms", 0);
 		used.bytes = bytes > used.bytes ? bytes : used.bytes;
+		record->scan_bytes += data_get_int(stage, "input_bytes", 0);
+		record->spill_bytes += data_get_int(stage, "spill_bytes", 0);
 		short_of_memory |= data_get_int(stage, "out_of_memory", 0) > 0;
 	}
-	if (q->cx->session) {
-		q->cx->session->last.cpu_ms += used.work_ms;
-		q->cx->session->last.mem_bytes = used.bytes;
-		if (q->attempt.dag->slots_cn)
-			q->cx->session->cn_ended_ms = clock_mono_ms();
-	}
+	record->cpu_ms += used.work_ms;
+	record->mem_bytes = MAX(record->mem_bytes, used.bytes);
+	if (q->cx->session && q->attempt.dag->slots_cn)
+		q->cx->session->cn_ended_ms = clock_mono_ms();
 	/* Tasks that were broken off tell nothing. */
 	if (rc != 0 && ran_ms > used.work_ms)
 		used.work_ms = ran_ms;

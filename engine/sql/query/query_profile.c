@@ -2,6 +2,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/dialect/errors.h"
+#include "engine/sql/session/session_priv.h"
 #include "lib/data/json.h"
 
 void sql_query_watch(struct sql_query *q, struct str sql, const char *into)
@@ -26,10 +27,46 @@ void sql_query_progress(void *arg, const size_t *done, size_t n_stages)
 	profile_progress(p, &q->watch, done, n_stages);
 }
 
+/* Reading the session's prices would slow down a lookup, which costs next to nothing. */
+static double cost_of(struct sql_query *q)
+{
+	enum { LEAST_US = 10000 };
+	const struct coord_usage *u = &q->usage;
+	if (u->node_us < LEAST_US && !u->of[S3_GETS] && !u->of[S3_PUTS])
+		return 0;
+	_cleanup_json_ json_t *cost = coord_cost_json(u, &sql_query_exchange(q)->prices);
+	return data_get_num(cost, "money.total", 0);
+}
+
+static void complete_record(struct sql_query *q)
+{
+	struct profile_record *r = &q->watch.record;
+	const struct coord_dag *d = q->attempt.dag;
+	memcpy(r->group, q->group.name, sizeof(r->group));
+	r->remote_bytes = q->usage.of[S3_BYTES_READ];
+	r->cost = cost_of(q);
+	r->digest = q->generic     ? q->generic->generic->digest
+	            : q->statement ? q->statement
+	                           : sql_statement_digest(q->cx->db, buf_str(&q->text));
+	for (size_t i = 0; q->retry.history && i < RPC_CAUSES; i++)
+		r->retries += q->retry.history->retries[i];
+	if (d) {
+		r->cpu_cost = d->cost.values;
+		r->mem_cost = d->cost.bytes;
+		r->cache = d->cached.hits       ? PROFILE_QUERY_CACHE
+		           : q->attempt.planned ? PROFILE_PLAN_CACHE
+		                                : PROFILE_NO_CACHE;
+		profile_record_tables(r, d->cost.tables);
+	}
+	if (q->cx->session)
+		profile_record_add(&q->cx->session->record, r);
+}
+
 int sql_query_watched(struct sql_query *q, int rc)
 {
 	const struct sql_query_context *cx = q->cx;
 	int64_t ms = profile_age_ms(&q->watch);
+	complete_record(q);
 	if (rc < 0)
 		sql_words(q->err);
 	struct profile_end end = {

@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/redact.h"
@@ -14,6 +15,7 @@
 #include "engine/common/exchange/format.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
+#include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
@@ -39,7 +41,8 @@ struct entry {
 	int64_t made;             /* of the account; 0: unknown */
 	struct str sql;
 	int64_t took_ms;
-	struct sql_spent spent;
+	const struct profile_record *record; /* NULL: it ran no query */
+	struct str comment;                  /* that precedes sql */
 	uint64_t rows;
 	bool query;
 	bool in_doubt; /* it failed, but may have committed */
@@ -108,6 +111,10 @@ static void write_pending(struct sql_audit *a)
 	int rc = a->file ? 0 : open_file(a, &err);
 	if (rc == 0)
 		rc = rolling_write(a->file, buf_str(&a->pending), &err);
+	if (a->file && rolling_take_evicted(a->file))
+		log_warn("the audit log %s has reached its size limit; lines younger than "
+		         "audit_log_delete_age were deleted",
+		         a->path);
 	a->lost += rc < 0 ? a->pending_lines : 0;
 	a->pending_lines = 0;
 	buf_reset(&a->pending);
@@ -147,7 +154,7 @@ static void write_line(struct sql_audit *a, const struct buf *line, bool may_wai
 /* A text that was cut within a character, or never was one. */
 static json_t *text_of(struct str s)
 {
-	size_t n = s.len < SQL_AUDIT_TEXT ? s.len : SQL_AUDIT_TEXT;
+	const size_t n = s.len;
 	json_t *j = json_stringn(n ? s.p : "", n);
 	for (int cut = 1; !j && cut < 4 && (size_t)cut < n; cut++)
 		j = json_stringn(s.p, n - (size_t)cut);
@@ -169,10 +176,10 @@ static void put_name(struct buf *line, const char *name)
 static void put_text(struct buf *line, const char *name, struct str text)
 {
 	unsigned bits = 0;
+	text.len = MIN(text.len, (size_t)SQL_AUDIT_TEXT + NAME_BYTES); /* with room for a comment */
 	for (size_t i = 0; i < text.len; i++)
 		bits |= (unsigned char)text.p[i];
-	_cleanup_json_ json_t *valid =
-		bits >= 0x80 || text.len > SQL_AUDIT_TEXT ? text_of(text) : NULL;
+	_cleanup_json_ json_t *valid = bits >= 0x80 ? text_of(text) : NULL;
 	put_name(line, name);
 	data_json_add_string(line, valid ? data_str(valid) : text);
 }
@@ -183,9 +190,30 @@ static void put_number(struct buf *line, const char *name, int64_t number)
 	data_json_add_int(line, number);
 }
 
+static const struct profile_record no_record;
+
+static void put_record(struct buf *line, const struct profile_record *r)
+{
+	if (*r->group) {
+		put_number(line, "PendingTimeMs", r->wait_us / 1000);
+		put_number(line, "CpuCostNs", r->cpu_ms * 1000000);
+		put_number(line, "MemCostBytes", r->mem_bytes);
+		put_number(line, "PlanCpuCost", r->cpu_cost);
+		put_number(line, "PlanMemCost", r->mem_cost);
+		put_number(line, "ScanBytes", r->scan_bytes);
+	}
+	if (r->wait != ADMIT_WAIT_NONE)
+		put_text(line, "PendingReason", str_of(admit_wait_name(r->wait)));
+	if (r->spill_bytes)
+		put_number(line, "SpilledBytes", r->spill_bytes);
+	if (*r->tables)
+		put_text(line, "Tables", str_of(r->tables));
+}
+
 /* Without a JSON tree, which would cost as much as a short query. */
 static void add(struct sql_audit *a, const struct entry *e)
 {
+	const struct profile_record *r = e->record ? e->record : &no_record;
 	char now[CLOCK_RFC3339_MAX];
 	_cleanup_buf_ struct buf line = BUF_INIT((size_t)8 * SQL_AUDIT_TEXT);
 	autofree char *account = xasprintf(META_USER, META_USER_ARG(e->user));
@@ -197,8 +225,7 @@ static void add(struct sql_audit *a, const struct entry *e)
 	put_text(&line, "AuthorizedUser", str_of(account));
 	if (e->made)
 		put_number(&line, "AuthorizedUserId", e->made);
-	put_text(&line, "ResourceGroup",
-	         str_of(*e->spent.group ? e->spent.group : META_DEFAULT_GROUP));
+	put_text(&line, "ResourceGroup", str_of(*r->group ? r->group : META_DEFAULT_GROUP));
 	put_text(&line, "Catalog", meta_catalog_name(e->db));
 	put_text(&line, "Db", str_of(meta_db_name(e->db)));
 	put_text(&line, "State",
@@ -213,14 +240,13 @@ static void add(struct sql_audit *a, const struct entry *e)
 	put_name(&line, "IsQuery");
 	(void)buf_adds(&line, e->query ? "true" : "false");
 	put_text(&line, "feIp", str_of(a->host));
-	if (*e->spent.group) {
-		put_number(&line, "PendingTimeMs", e->spent.pending_ms);
-		put_number(&line, "CpuCostNs", e->spent.cpu_ms * 1000000);
-		put_number(&line, "MemCostBytes", e->spent.mem_bytes);
-		put_number(&line, "PlanCpuCost", e->spent.cpu_cost);
-		put_number(&line, "PlanMemCost", e->spent.mem_cost);
+	put_record(&line, r);
+	_cleanup_buf_ struct buf commented = BUF_INIT((size_t)2 * SQL_AUDIT_TEXT);
+	if (e->comment.len) {
+		(void)buf_add(&commented, e->comment.p, e->comment.len);
+		(void)buf_add(&commented, e->sql.p, e->sql.len);
 	}
-	put_text(&line, "Stmt", e->sql);
+	put_text(&line, "Stmt", commented.len ? buf_str(&commented) : e->sql);
 	if (buf_adds(&line, "}\n") == 0 && !line.overflow)
 		write_line(a, &line, a->batches && e->query && !e->error);
 }
@@ -289,7 +315,8 @@ static void add_names(struct sql_server *server, struct entry e, struct str sql)
 	struct map *seen = map_new(NULL);
 	e.rows = 0;
 	e.took_ms = 0;
-	e.spent = (struct sql_spent){ 0 };
+	e.record = NULL;
+	e.comment.len = 0;
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
 		struct sql_lexer lx;
 		struct sql_token t = { .kind = SQL_TOK_OP, .text = STR_LIT("") };
@@ -424,6 +451,20 @@ static struct str shown(bool ran, struct str original, struct str sql, struct bu
 	return sql_redact_logged(ran, sql, out);
 }
 
+void sql_audit_comment(struct sql_session *s, const char *from, struct str statement)
+{
+	static const char cut[] = "... */\n";
+	*s->comment = '\0';
+	while (from < statement.p && strchr("; \t\r\n", *from))
+		from++;
+	if (from >= statement.p)
+		return;
+	_cleanup_buf_ struct buf text = BUF_INIT(sizeof(s->comment) - sizeof(cut));
+	(void)sql_redact_logged(true, (struct str){ from, (size_t)(statement.p - from) }, &text);
+	(void)snprintf(s->comment, sizeof(s->comment), "%s%s", buf_cstr(&text),
+	               text.len == text.max || strlen(buf_cstr(&text)) < text.len ? cut : "");
+}
+
 int sql_audit_run(struct sql_session *s, struct str original, struct str sql, struct sql_sink *sink,
                   sql_run_fn run, struct err *err)
 {
@@ -443,7 +484,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	memcpy(user, s->user, sizeof(user)); /* EXECUTE AS changes it */
 	const int64_t made = s->made;
 	memcpy(before, s->query_id, sizeof(before));
-	s->last = (struct sql_spent){ 0 };
+	s->record = (struct profile_record){ 0 };
 	const bool trino = s->trino;
 	int rc = run(s, sql, &c.sink, err);
 	/* A statement that ran must not be able to hide its tables. */
@@ -460,7 +501,8 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 		                 .query_id = strcmp(before, s->query_id) != 0 ? s->query_id : "",
 		                 .sql = shown(ran, original, sql, &text),
 		                 .took_ms = clock_mono_ms() - from,
-		                 .spent = s->last,
+		                 .record = &s->record,
+		                 .comment = str_of(s->comment),
 		                 .rows = c.rows,
 		                 .query = c.query,
 		                 .in_doubt = failed && !c.query && rc == -ETIMEDOUT,
@@ -468,5 +510,6 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	add(s->server->audit, &e);
 	if (ran && e.sql.len == SQL_AUDIT_TEXT)
 		add_names(s->server, e, sql);
+	*s->comment = '\0';
 	return rc;
 }

@@ -9,6 +9,7 @@
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/session.h"
 #include "engine/sql/session/transaction.h"
+#include "engine/scheduler/profile/record.h"
 #include "lib/base/map.h"
 
 struct sql_session {
@@ -34,13 +35,12 @@ struct sql_session {
 	char scope[META_NAME_MAX + 96]; /* see query.h */
 	/* The table that the running UPDATE or DELETE may read without the right to. */
 	const char *changes_db, *changes_table;
-	struct sql_sink *client;     /* of the running statement */
-	struct sql_binding *binding; /* likewise, or NULL */
-	struct sql_spent {           /* by its queries, for the audit log */
-		char group[META_WORKLOAD_NAME];
-		int64_t pending_ms, cpu_ms, mem_bytes, cpu_cost, mem_cost;
-	} last;
-	atomic_bool pending; /* it waits in the queue */
+	struct sql_sink *client;      /* of the running statement */
+	struct sql_binding *binding;  /* likewise, or NULL */
+	struct profile_record record; /* likewise: the sum over its queries */
+	bool defines;                 /* it changes definitions, privileges or the cluster */
+	char comment[1024];           /* that precedes the next statement, redacted */
+	atomic_bool pending;          /* it waits in the queue */
 	/* sql_infoschema_rewrite(), set by the dispatcher: those tables are built in a higher module than queries. */
 	int (*system_tables)(struct sql_session *s, const char *db, json_t *query, struct err *err);
 	int64_t cn_began_ms, cn_ended_ms; /* of its last query of CNs, for the scaler; 0: none */

@@ -2,12 +2,15 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
+#include "engine/parser/dialect/zone.h"
+#include "engine/sql/session/vars.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
@@ -47,17 +50,31 @@ static bool is_own(const json_t *line, const char *account, int64_t made)
 	return id ? id == made : strcmp(data_text(line, "Timestamp"), created) >= 0;
 }
 
-/* only: an account, or NULL for all. A line that was cut does not parse, and is skipped. */
-static void add_lines(const struct tail *t, const char *only, int64_t made, struct sql_rows *rows)
+static void add_local_time(struct sql_rows *rows, const json_t *line, const char *zone)
 {
-	static const char *const fields[] = { "Timestamp",      "QueryId", "Client",     "User",
-		                              "AuthorizedUser", "Catalog", "Db",         "State",
-		                              "ErrorCode",      "Time",    "ReturnRows", "Stmt" };
+	struct tm tm = { 0 };
+	int offset = 0;
+	const int64_t utc = strptime(data_text(line, "Timestamp"), "%F %T", &tm) ? timegm(&tm) : 0;
+	(void)sql_zone_offset_at(zone, utc, &offset, &(struct err)ERR_INIT);
+	sql_rows_add_time(rows, (utc + offset) * 1000);
+}
+
+/* only: an account, or NULL for all. A line that was cut does not parse, and is skipped. */
+static void add_lines(const struct tail *t, const char *only, int64_t made, const char *zone,
+                      struct sql_rows *rows)
+{
+	static const char *const fields[] = { "QueryId",        "Client",        "User",
+		                              "AuthorizedUser", "Catalog",       "Db",
+		                              "State",          "ErrorCode",     "Time",
+		                              "ReturnRows",     "Stmt",          "ResourceGroup",
+		                              "PendingTimeMs",  "PendingReason", "CpuCostNs",
+		                              "MemCostBytes" };
 	for (struct str rest = { t->text, t->len }, line;
 	     rest.len && str_split(&rest, '\n', &line);) {
 		_cleanup_json_ json_t *j = json_loadb(line.p, line.len, JSON_ALLOW_NUL, NULL);
 		if (!json_is_object(j) || (only && !is_own(j, only, made)))
 			continue;
+		add_local_time(rows, j, zone);
 		for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
 			const json_t *value = json_object_get(j, fields[i]);
 			if (json_is_integer(value))
@@ -80,6 +97,7 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 	const bool all = sql_is_operator(s) ||
 	                 sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(AUDIT), NULL) == 0;
 	autofree char *only = all ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
+	autofree char *zone = sql_session_text(s, "time_zone");
 	VEC(struct tail) tails = { 0 };
 	struct tail t = { 0 };
 	do {
@@ -90,7 +108,7 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 		vec_push(&tails, t);
 	} while (!t.cut && (t.text || tails.n == 1));
 	for (size_t i = tails.n; i--;) {
-		add_lines(&tails.v[i], only, s->made, rows);
+		add_lines(&tails.v[i], only, s->made, zone, rows);
 		free(tails.v[i].text);
 	}
 	vec_free(&tails);

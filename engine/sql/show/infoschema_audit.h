@@ -7,7 +7,8 @@
 
 #define SQL_AUDIT_COLUMNS                                                                         \
 	"TIMESTAMP,QUERY_ID,CLIENT,USER,AUTHORIZED_USER,CATALOG,DB,STATE,ERROR_CODE:l,TIME_MS:l," \
-	"RETURN_ROWS:l,STMT"
+	"RETURN_ROWS:l,STMT,RESOURCE_GROUP,PENDING_TIME_MS:l,PENDING_REASON,CPU_COST_NS:l,MEM_"   \
+	"COST_BYTES:l"
 
 void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows);
 

@@ -75,10 +75,12 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 	admit_used(q->ticket, 1);
 	admit_leave(TAKE_PTR(q->ticket));
 	profile_enter(&q->watch, PROFILE_QUEUED);
+	const int64_t from_us = q->watch.at_us;
 	while (cache_wait(cache, key, POLL_MS) && !deadline_passed(by))
 		if (q->cancelled && q->cancelled(q->cancelled_arg))
 			return err_set(q->err, SQL_ERR(1317), "Query execution was interrupted");
 	profile_enter(&q->watch, PROFILE_PLANNING);
+	profile_record_wait(&q->watch.record, ADMIT_WAIT_SAME_QUERY, q->watch.at_us - from_us);
 	int rc = sql_query_plan_shared(q);
 	return rc < 0 ? rc : sql_query_admit(q, sql);
 }

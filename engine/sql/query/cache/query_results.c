@@ -33,6 +33,8 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	if (!*ret_found)
 		return 0;
 	sql_results_hit(q->cx->server->results);
+	q->watch.record.cache = PROFILE_RESULT_CACHE;
+	profile_record_tables(&q->watch.record, r->tables);
 	int rc = xchg_reader_open_mem(r->rows, r->len, &rows, q->err);
 	return rc < 0 ? rc
 	              : sql_result_send(rows, (const char *const *)r->names, r->types, r->n_names,
@@ -58,6 +60,7 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 		(const char *const *)(q->attempt.planned ? q->attempt.planned->names
 	                                                 : q->attempt.bound->names);
 	r->users = 1;
+	r->tables = str_dup(str_of(d->cost.tables));
 	r->len = bytes.len;
 	r->rows = buf_take(&bytes);
 	r->n_names = q->attempt.planned ? q->attempt.planned->n_names : q->attempt.bound->n_names;
