@@ -45,7 +45,7 @@ GROUPS = {
     "scheduler": ("cluster", "admit cache profile coord"),
     "parser": ("catalog", "ast functions dialect query translate grammar trino"),
     "planner": ("parser scheduler", "query bind rel placement querycache distribute rewrite plan"),
-    "sql": ("planner", "result plancache session query write jobs mv dml ddl admin load show dispatch"),
+    "sql": ("planner", "result plancache history session query write jobs mv dml ddl admin load show dispatch"),
     "server": ("sql", "http mysql flight fe"),
 }
 # Modules that use less than their place allows, so that they can be tested without a network or a catalog.
@@ -63,7 +63,7 @@ NARROW = {
     "engine/catalog/raft": ["lib/base"],
     "engine/scheduler/admit": LIB[:3] + ["engine/common", "engine/common/conf"],
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
-    "engine/scheduler/profile": LIB[:2],
+    "engine/scheduler/profile": LIB[:2] + ["engine/scheduler/admit"],
     "engine/planner/rel": LIB[:2] + ["engine/common/types", "engine/common/exchange", "engine/parser/functions"],
     "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/common/import"],
 }

@@ -92,3 +92,16 @@ def test_the_default_log_has_true_outcomes_and_expires():
         e.wait_alive()
         e.wait("the old file is deleted", lambda: not old.exists())
         assert logged("STREAM LOAD%same%") == outcomes
+
+
+def test_leading_comments_usage_and_time_zone():
+    with Faulty(be=1, s3=False) as e:
+        with e.connect(client_flag=pymysql.constants.CLIENT.MULTI_STATEMENTS) as connection, connection.cursor() as cursor:
+            cursor.execute(f"-- board 7\nSELECT 701; SELECT 702; /* {'x' * 70000} */ "
+                           "SELECT sum(n) + 703 FROM TABLE(generate_series(1, 9)) g(n)")
+        rows = e.sql("SELECT stmt, cpu_cost_ns FROM information_schema.audit_log "
+                     "WHERE stmt LIKE '% 70%' AND timestamp > now() - INTERVAL 1 HOUR",
+                     init_command="SET time_zone = 'Asia/Tokyo'")
+        assert rows[:2] == (("-- board 7\nSELECT 701", None), ("SELECT 702", None))
+        assert "x... */\nSELECT sum(n)" in rows[2][0]
+        assert rows[2][1] >= 0

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/snapshot/stored.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/catalog/state/access/login.h"
+#include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
 
 bool meta_has_db(struct meta *m, const char *db)
@@ -79,6 +80,8 @@ const char *meta_variable(struct meta *m, const char *name)
 
 const char *meta_next_db(struct meta *m, size_t *at)
 {
+	if (*at < m->state.dbs.n && meta_is_history(m->state.dbs.v[*at].name))
+		++*at;
 	return *at < m->state.dbs.n ? m->state.dbs.v[(*at)++].name : NULL;
 }
 
@@ -86,7 +89,7 @@ const struct meta_table *meta_next_table(struct meta *m, const char *db, size_t 
 {
 	while (*at < m->state.tables.n) {
 		const struct meta_table *t = m->state.tables.v[(*at)++];
-		if (!t->discarded_ts && (!db || strcmp(t->db, db) == 0))
+		if (!t->discarded_ts && (db ? strcmp(t->db, db) == 0 : !meta_is_history(t->db)))
 			return t;
 	}
 	return NULL;

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/volume.h"
 #include "engine/cluster/nodes/blame.h"
 #include "engine/cluster/nodes/cluster_priv.h"
+#include "engine/catalog/state/history.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -87,7 +88,7 @@ static bool has_last_replica(struct cluster *c, int64_t node)
 				here |= k->replicas[i] == node;
 				elsewhere |= k->replicas[i] != node && is_alive(c, k->replicas[i]);
 			}
-			if (here && !elsewhere)
+			if (here && !elsewhere && !meta_is_history(t->db))
 				return true;
 		}
 	return false;

@@ -31,6 +31,7 @@
 	X(STATISTICS, "statistics")               \
 	X(AUDIT_LOG, "audit_log")                 \
 	X(DIRECTORY, "directory_refresh")         \
+	X(QUERY_HISTORY, "query_history")         \
 	X(KEYS, "key_rotation")
 
 enum background_type {

@@ -7,7 +7,6 @@
 
 #include <jansson.h>
 
-#include "engine/catalog/state/access/workload.h"
 #include "engine/scheduler/admit/wait.h"
 
 enum { PROFILE_TABLES_BYTES = 1024 };
@@ -20,7 +19,7 @@ enum profile_cache {
 };
 
 struct profile_record {
-	char group[META_WORKLOAD_NAME]; /* "": it never reached the queue */
+	char group[64]; /* "": it never reached the queue */
 	int64_t wait_us, longest_wait_us;
 	enum admit_wait wait; /* the reason for the longest */
 	int64_t cpu_ms, spill_bytes, scan_bytes, remote_bytes;

@@ -126,7 +126,10 @@ static int open_audit(struct fe *fe, struct err *err)
 	enum { VOLUME_PERCENT = 20 }; /* the catalog needs the rest */
 	const struct conf_fe *c = &fe->conf;
 	autofree char *usual = xasprintf("%s/audit", c->meta_dir);
+	autofree char *history = xasprintf("%s/history", c->meta_dir);
 	const struct sql_audit_config config = {
+		.history_dir = history,
+		.history_only = !c->audits,
 		.dir = c->audit_dir ? c->audit_dir : usual,
 		.host = c->fe_host,
 		.meta = fe->meta,
@@ -137,7 +140,7 @@ static int open_audit(struct fe *fe, struct err *err)
 		            .max_age_ms = c->audit_age_s * 1000,
 		            .volume_percent = c->audit_dir ? 0 : VOLUME_PERCENT },
 	};
-	return c->audits ? sql_audit_open(&config, &fe->sql.audit, err) : 0;
+	return sql_audit_open(&config, &fe->sql.audit, err);
 }
 
 static int start_ground(struct fe *fe, struct err *err)

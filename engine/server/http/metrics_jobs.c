@@ -6,6 +6,7 @@
 #include "engine/server/http/front_priv.h"
 #include "engine/sql/mv/timing.h"
 #include "engine/common/background/background.h"
+#include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
 #include "lib/net/prom.h"
 
@@ -65,7 +66,7 @@ static void count_inserts(struct meta *m, int *counts)
 	_cleanup_json_ json_t *open = meta_txn_list(m);
 	size_t at = 0;
 	DATA_EACH(txn, open)
-		if (!*data_text(txn, "worker") &&
+		if (!*data_text(txn, "worker") && !meta_is_history(data_text(txn, "db")) &&
 		    !data_is(txn, "kind", meta_txn_kind_name(META_TXN_COMPACTION)))
 			count_load(counts, "LOADING");
 	meta_rdlock(m);

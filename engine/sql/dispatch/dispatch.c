@@ -178,6 +178,40 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	return rc;
 }
 
+/* Whether the history keeps it with the DDL. ddl_index: from before it ran. */
+static bool defines(struct sql_session *s, const struct sql_statement *st, int64_t ddl_index)
+{
+	switch (st->kind) {
+	case SQL_STATEMENT_QUERY:
+	case SQL_STATEMENT_INSERT:
+	case SQL_STATEMENT_UPDATE:
+	case SQL_STATEMENT_DELETE:
+	case SQL_STATEMENT_MERGE:
+	case SQL_STATEMENT_REFRESH:
+	case SQL_STATEMENT_USE:
+	case SQL_STATEMENT_KILL:
+	case SQL_STATEMENT_ANALYZE:
+	case SQL_STATEMENT_TEMPORARY:
+	case SQL_STATEMENT_PREPARE:
+	case SQL_STATEMENT_DEALLOCATE:
+	case SQL_STATEMENT_BEGIN:
+	case SQL_STATEMENT_COMMIT:
+	case SQL_STATEMENT_SAVEPOINT:
+	case SQL_STATEMENT_RELEASE:
+	case SQL_STATEMENT_ROLLBACK:
+	case SQL_STATEMENT_NOTHING:
+		return false;
+	case SQL_STATEMENT_SET: /* these may concern only the session */
+	case SQL_STATEMENT_RIGHTS:
+	case SQL_STATEMENT_WORKLOAD:
+	case SQL_STATEMENT_CATALOG:
+	case SQL_STATEMENT_EXECUTE:
+		return meta_ddl_index(s->server->meta) != ddl_index;
+	default:
+		return !meta_is_temporary(st->name);
+	}
+}
+
 static int run_statement(struct sql_session *s, struct str text, struct sql_sink *sink,
                          struct err *err)
 {
@@ -198,7 +232,9 @@ static int run_statement(struct sql_session *s, struct str text, struct sql_sink
 		if (rc < 0)
 			return rc;
 		begin_statement(s, st, sql);
+		const int64_t ddl_index = meta_ddl_index(s->server->meta);
 		rc = check_and_call(s, st, sql, &binding, sink, err);
+		s->defines = defines(s, st, ddl_index);
 		if (!s->killed && sql_retry_again(&retry, sql_retry_cause(rc, &binding, err)))
 			continue;
 		sql_transaction_leave(s, st, rc);

@@ -15,6 +15,8 @@
 #include "engine/catalog/meta/write_order.h"
 #include "engine/common/background/background.h"
 #include "engine/common/background/pool.h"
+#include "engine/scheduler/admit/admit.h"
+#include "engine/catalog/state/history.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -48,7 +50,7 @@ struct table {
 	int64_t cold_version, cooling_version;
 	meta_partition_ids due; /* with queued or running jobs, at that version */
 	bool job_ended;         /* since then */
-	bool shared, materialized;
+	bool shared, materialized, history;
 	struct lane lanes[LANES];
 };
 
@@ -197,6 +199,15 @@ static void start_task(struct sql_compaction *c, struct table *table, struct lan
 	background_run(&c->group, run_task, t);
 }
 
+/* The query history must not start or keep a CN, so it uses only a spare slot beside other work. */
+static bool has_spare_slot(const struct sql_compaction *c)
+{
+	struct admit_load load;
+	admit_get_load_of(c->server->admit, 0, NULL, &load);
+	return !c->stats.running && !load.pending && load.running_slots_cn &&
+	       load.running_slots_cn < load.slots_cn;
+}
+
 static bool may_start(const struct sql_compaction *c, const struct table *table, int which)
 {
 	const struct lane *lane = &table->lanes[which];
@@ -204,6 +215,8 @@ static bool may_start(const struct sql_compaction *c, const struct table *table,
 		return false;
 	if (table->materialized && table->lanes[SMALL].running + table->lanes[LARGE].running)
 		return false; /* each job changes its refresh state */
+	if (table->history && table->shared && !has_spare_slot(c))
+		return false;
 	unsigned limit = 2 * c->workers, large = 0, shared = 0, failing = 0;
 	limit = limit < JOBS_MIN ? JOBS_MIN : limit > JOBS_MAX ? JOBS_MAX : limit;
 	for (const struct task *t = c->tasks; t < c->tasks + JOBS_MAX; t++) {
@@ -325,7 +338,7 @@ static void fill_queues(struct sql_compaction *c, struct table *table, const str
 	for (const struct task *task = c->tasks; task < c->tasks + JOBS_MAX; task++)
 		if (task->table == table && task->job.depth > depth)
 			depth = task->job.depth;
-	meta_slowdown_set(table->id, depth);
+	meta_slowdown_set(table->id, table->history ? 0 : depth);
 }
 
 /* Returns whether the entry is still needed. */
@@ -365,19 +378,26 @@ static int by_id(const void *left, const void *right)
 	return ((*a)->id > (*b)->id) - ((*a)->id < (*b)->id);
 }
 
+static void add_if_new(struct sql_compaction *c, const struct meta_table *t, size_t known)
+{
+	const struct table entry = { .id = t->id,
+		                     .shared = t->storage == META_BUCKET,
+		                     .history = meta_is_history(t->db),
+		                     .materialized =
+		                             json_object_get(t->properties, META_MATERIALIZED) };
+	const struct table *key = &entry;
+	if (!known || !bsearch(&key, c->tables.v, known, sizeof(void *), by_id))
+		vec_push(&c->tables, memcpy(xmalloc(sizeof(entry)), key, sizeof(entry)));
+}
+
 static void add_new_tables(struct sql_compaction *c)
 {
 	size_t at = 0, known = c->tables.n;
 	meta_rdlock(c->server->meta);
-	for (const struct meta_table *t; (t = meta_next_table(c->server->meta, NULL, &at));) {
-		const struct table entry = { .id = t->id,
-			                     .shared = t->storage == META_BUCKET,
-			                     .materialized = json_object_get(t->properties,
-			                                                     META_MATERIALIZED) },
-				   *key = &entry;
-		if (!known || !bsearch(&key, c->tables.v, known, sizeof(void *), by_id))
-			vec_push(&c->tables, memcpy(xmalloc(sizeof(entry)), key, sizeof(entry)));
-	}
+	for (const struct meta_table *t; (t = meta_next_table(c->server->meta, NULL, &at));)
+		add_if_new(c, t, known);
+	if (meta_history(c->server->meta))
+		add_if_new(c, meta_history(c->server->meta), known);
 	meta_rdunlock(c->server->meta);
 	if (c->tables.n > known)
 		qsort(c->tables.v, c->tables.n, sizeof(void *), by_id);

@@ -7,6 +7,7 @@
 #include "engine/sql/jobs/trash.h"
 #include "engine/catalog/meta/checkpoint.h"
 #include "engine/sql/session/audit.h"
+#include "engine/sql/jobs/history.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
@@ -17,6 +18,7 @@ struct sql_maintenance {
 	struct background_group group;
 	int64_t applied, minute; /* when partitions were last maintained */
 	struct sql_compaction *compaction;
+	struct sql_history *history;
 };
 
 static int64_t flush_audit(void *audit)
@@ -67,6 +69,7 @@ struct sql_maintenance *sql_maintenance_start(struct sql_server *server, uint64_
 	struct sql_maintenance *u = xcalloc(1, sizeof(*u));
 	u->server = server;
 	u->compaction = sql_compaction_start(server, vector_rows);
+	u->history = sql_history_start(server);
 	background_timer(&u->group, FLUSH_MS, flush_audit, server->audit);
 	background_timer(&u->group, POLL_MS, check_files, server);
 	background_timer(&u->group, POLL_MS, sweep_transactions, server->meta);
@@ -80,6 +83,7 @@ void sql_maintenance_stop(struct sql_maintenance *u)
 	if (!u)
 		return;
 	background_stop(&u->group);
+	sql_history_stop(u->history);
 	sql_compaction_stop(u->compaction);
 	free(u);
 }

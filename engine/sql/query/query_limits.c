@@ -116,7 +116,7 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 		.cn_demand = q->attempt.on_backends ? q->attempt.dag->slots_cn : 0,
 		.background = q->step && q->step->is_background(q->step),
 		.columns = q->attempt.on_backends ? 0 : cost->columns,
-		.waited_ms = s ? s->last.pending_ms : 0,
+		.waited_ms = ((s ? s->record.wait_us : 0) + q->watch.record.wait_us) / 1000,
 		.weight = g->cpu_weight,
 		.cores = g->exclusive_cpu_cores,
 		.group_ppm = (int64_t)ceil(g->mem_limit * 1e6),

@@ -42,10 +42,12 @@ static void complete_record(struct sql_query *q)
 {
 	struct profile_record *r = &q->watch.record;
 	const struct coord_dag *d = q->attempt.dag;
+	_Static_assert(sizeof(r->group) == sizeof(q->group.name), "a name must fit");
 	memcpy(r->group, q->group.name, sizeof(r->group));
 	r->remote_bytes = q->usage.of[S3_BYTES_READ];
 	r->cost = cost_of(q);
-	r->digest = q->generic     ? q->generic->generic->digest
+	r->digest = !q->sink       ? 0 /* it is only a part of its statement */
+	            : q->generic   ? q->generic->generic->digest
 	            : q->statement ? q->statement
 	                           : sql_statement_digest(q->cx->db, buf_str(&q->text));
 	for (size_t i = 0; q->retry.history && i < RPC_CAUSES; i++)

@@ -11,12 +11,13 @@ void sql_rows_init(struct sql_rows *r, const char *columns)
 	struct str rest = str_of(columns), one;
 	VEC(struct sql_column) all = { 0 };
 	while (str_split(&rest, ',', &one)) {
-		bool integer = str_ends(one, ":l");
-		if (integer)
-			one.len -= 2;
-		vec_push(&all, (struct sql_column){ .name = str_dup(one),
-		                                    .type = integer ? SQL_TYPE_BIGINT
-		                                                    : SQL_TYPE_VARCHAR });
+		struct sql_column c = { .type = str_ends(one, ":l")   ? SQL_TYPE_BIGINT
+			                        : str_ends(one, ":d") ? SQL_TYPE_DOUBLE
+			                        : str_ends(one, ":t") ? SQL_TYPE_DATETIME
+			                                              : SQL_TYPE_VARCHAR };
+		one.len -= c.type == SQL_TYPE_VARCHAR ? 0 : 2;
+		c.name = str_dup(one);
+		vec_push(&all, c);
 	}
 	r->columns = all.v;
 	r->n_columns = all.n;

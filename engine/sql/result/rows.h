@@ -17,7 +17,7 @@ struct sql_rows {
 	VEC(char *) cells; /* row by row; NULL is SQL NULL */
 };
 
-/* columns: "Name,IP,Port:l": a VARCHAR each, a BIGINT with ":l". */
+/* columns: "Name,IP,Port:l": a VARCHAR each, a BIGINT with ":l", a DOUBLE with ":d", a DATETIME with ":t". */
 void sql_rows_init(struct sql_rows *r, const char *columns);
 void sql_rows_free(struct sql_rows *r);
 #define _cleanup_sql_rows_ __attribute__((cleanup(sql_rows_free)))

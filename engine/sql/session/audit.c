@@ -13,6 +13,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/common/background/background.h"
 #include "engine/common/exchange/format.h"
+#include "engine/sql/history/spool.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -28,6 +29,7 @@ struct sql_audit {
 	struct rolling_limits limits;
 	struct rolling *file; /* NULL: it could not be opened yet */
 	bool batches;
+	struct sql_spool *spool;
 	struct buf pending;
 	struct deadline pending_due;
 	uint64_t pending_lines, lost;
@@ -44,9 +46,10 @@ struct entry {
 	const struct profile_record *record; /* NULL: it ran no query */
 	struct str comment;                  /* that precedes sql */
 	uint64_t rows;
-	bool query;
-	bool in_doubt; /* it failed, but may have committed */
-	int error;     /* MySQL's number; 0: none */
+	bool query, defines;
+	bool continues; /* the previous line */
+	bool in_doubt;  /* it failed, but may have committed */
+	int error;      /* MySQL's number; 0: none */
 };
 
 /* == the file ================================================================================================ */
@@ -61,16 +64,19 @@ static void on_load_end(void *audit, const json_t *txn);
 int sql_audit_open(const struct sql_audit_config *config, struct sql_audit **ret, struct err *err)
 {
 	_cleanup_(sql_audit_closep) struct sql_audit *a = xmalloc(sizeof(*a));
-	*a = (struct sql_audit){ .dir = xstrdup(config->dir),
-		                 .path = xasprintf("%s/fe.audit.log", config->dir),
-		                 .host = xstrdup(config->host),
-		                 .meta = config->meta,
-		                 .batches = config->batches,
-		                 .pending = BUF_INIT((size_t)16 * SQL_AUDIT_TEXT),
-		                 .limits = config->limits };
+	*a = (struct sql_audit){
+		.dir = xstrdup(config->dir),
+		.spool = config->history_dir ? sql_spool_open(config->history_dir) : NULL,
+		.path = config->history_only ? NULL : xasprintf("%s/fe.audit.log", config->dir),
+		.host = xstrdup(config->host),
+		.meta = config->meta,
+		.batches = config->batches,
+		.pending = BUF_INIT((size_t)16 * SQL_AUDIT_TEXT),
+		.limits = config->limits
+	};
 	a->limits.mode = 0640;
 	pthread_mutex_init(&a->lock, NULL);
-	if (open_file(a, err) < 0 && config->required)
+	if (a->path && open_file(a, err) < 0 && config->required)
 		return err_wrap(err, "audit_log_dir");
 	if (a->meta)
 		meta_watch_loads(a->meta, on_load_end, a);
@@ -87,6 +93,7 @@ void sql_audit_close(struct sql_audit *a)
 	sql_audit_flush(a);
 	buf_free(&a->pending);
 	rolling_close(a->file);
+	sql_spool_close(a->spool);
 	pthread_mutex_destroy(&a->lock);
 	free(a->dir);
 	free(a->path);
@@ -211,35 +218,28 @@ static void put_record(struct buf *line, const struct profile_record *r)
 }
 
 /* Without a JSON tree, which would cost as much as a short query. */
-static void add(struct sql_audit *a, const struct entry *e)
+static void add_line(struct sql_audit *a, const struct sql_history_row *e)
 {
-	const struct profile_record *r = e->record ? e->record : &no_record;
-	char now[CLOCK_RFC3339_MAX];
+	const struct profile_record *r = e->record;
 	_cleanup_buf_ struct buf line = BUF_INIT((size_t)8 * SQL_AUDIT_TEXT);
-	autofree char *account = xasprintf(META_USER, META_USER_ARG(e->user));
-	clock_sql(clock_real_ms(), now);
-	put_text(&line, "Timestamp", str_of(now));
-	put_text(&line, "Client", str_of(e->peer));
-	put_text(&line, "User",
-	         meta_user_name(str_of(e->impersonator).len ? e->impersonator : e->user));
-	put_text(&line, "AuthorizedUser", str_of(account));
-	if (e->made)
-		put_number(&line, "AuthorizedUserId", e->made);
+	(void)buf_reserve(&line, 1000); /* spares four reallocations */
+	put_text(&line, "Timestamp", str_of(e->end));
+	put_text(&line, "Client", str_of(e->client));
+	put_text(&line, "User", e->user);
+	put_text(&line, "AuthorizedUser", str_of(e->account));
+	if (e->account_id)
+		put_number(&line, "AuthorizedUserId", e->account_id);
 	put_text(&line, "ResourceGroup", str_of(*r->group ? r->group : META_DEFAULT_GROUP));
-	put_text(&line, "Catalog", meta_catalog_name(e->db));
-	put_text(&line, "Db", str_of(meta_db_name(e->db)));
-	put_text(&line, "State",
-	         str_of(e->in_doubt ? "UNKNOWN"
-	                : e->error  ? "ERR"
-	                : e->query  ? "EOF"
-	                            : "OK"));
+	put_text(&line, "Catalog", e->catalog);
+	put_text(&line, "Db", str_of(e->db));
+	put_text(&line, "State", str_of(e->state));
 	put_number(&line, "ErrorCode", e->error);
 	put_number(&line, "Time", e->took_ms);
-	put_number(&line, "ReturnRows", (int64_t)e->rows);
+	put_number(&line, "ReturnRows", e->rows);
 	put_text(&line, "QueryId", str_of(e->query_id));
 	put_name(&line, "IsQuery");
 	(void)buf_adds(&line, e->query ? "true" : "false");
-	put_text(&line, "feIp", str_of(a->host));
+	put_text(&line, "feIp", str_of(e->fe));
 	put_record(&line, r);
 	_cleanup_buf_ struct buf commented = BUF_INIT((size_t)2 * SQL_AUDIT_TEXT);
 	if (e->comment.len) {
@@ -249,6 +249,44 @@ static void add(struct sql_audit *a, const struct entry *e)
 	put_text(&line, "Stmt", commented.len ? buf_str(&commented) : e->sql);
 	if (buf_adds(&line, "}\n") == 0 && !line.overflow)
 		write_line(a, &line, a->batches && e->query && !e->error);
+}
+
+static void add(struct sql_audit *a, const struct entry *e)
+{
+	char end[CLOCK_RFC3339_MAX];
+	autofree char *account = xasprintf(META_USER, META_USER_ARG(e->user));
+	struct sql_history_row row = {
+		.end_ts = clock_real_ms(),
+		.end = end,
+		.account = account,
+		.account_id = e->made,
+		.user = meta_user_name(str_of(e->impersonator).len ? e->impersonator : e->user),
+		.client = e->peer,
+		.fe = a->host,
+		.query_id = e->query_id,
+		.catalog = meta_catalog_name(e->db),
+		.db = meta_db_name(e->db),
+		.state = e->in_doubt ? "UNKNOWN"
+		         : e->error  ? "ERR"
+		         : e->query  ? "EOF"
+		                     : "OK",
+		.error = e->error,
+		.took_ms = e->took_ms,
+		.rows = (int64_t)e->rows,
+		.comment = e->comment,
+		.sql = e->sql,
+		.query = e->query,
+		.class = e->defines ? SQL_HISTORY_DEFINITIONS : SQL_HISTORY_ACTIVITY,
+		.record = e->record ? e->record : &no_record,
+	};
+	clock_sql(row.end_ts, end);
+	if (a->path)
+		add_line(a, &row);
+	if (!a->spool || e->continues)
+		return;
+	row.comment = str_trim(e->comment);
+	row.digest = row.record->digest ? row.record->digest : sql_statement_digest(e->db, e->sql);
+	sql_spool_add(a->spool, &row);
 }
 
 static void on_load_end(void *audit, const json_t *txn)
@@ -316,6 +354,7 @@ static void add_names(struct sql_server *server, struct entry e, struct str sql)
 	e.rows = 0;
 	e.took_ms = 0;
 	e.record = NULL;
+	e.continues = true;
 	e.comment.len = 0;
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
 		struct sql_lexer lx;
@@ -369,7 +408,12 @@ void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, c
 
 const char *sql_audit_path(const struct sql_audit *a)
 {
-	return a->path;
+	return a ? a->path : NULL;
+}
+
+struct sql_spool *sql_audit_spool(const struct sql_audit *a)
+{
+	return a ? a->spool : NULL;
 }
 
 /* == a statement ============================================================================================= */
@@ -485,6 +529,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	const int64_t made = s->made;
 	memcpy(before, s->query_id, sizeof(before));
 	s->record = (struct profile_record){ 0 };
+	s->defines = false;
 	const bool trino = s->trino;
 	int rc = run(s, sql, &c.sink, err);
 	/* A statement that ran must not be able to hide its tables. */
@@ -505,6 +550,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 		                 .comment = str_of(s->comment),
 		                 .rows = c.rows,
 		                 .query = c.query,
+		                 .defines = s->defines && !c.query && (!failed || rc == -ETIMEDOUT),
 		                 .in_doubt = failed && !c.query && rc == -ETIMEDOUT,
 		                 .error = failed ? sql_err_no(rc) : 0 };
 	add(s->server->audit, &e);

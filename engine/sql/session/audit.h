@@ -17,6 +17,8 @@ struct sql_audit_config {
 	bool required;     /* otherwise a file that cannot be opened is tried again for each line */
 	bool batches; /* lines of queries may wait for sql_audit_flush(); a write would slow short ones */
 	struct rolling_limits limits;
+	const char *history_dir; /* of the spool that gets the same records; NULL: none */
+	bool history_only;
 };
 int sql_audit_open(const struct sql_audit_config *config, struct sql_audit **ret, struct err *err);
 void sql_audit_flush(struct sql_audit *a);  /* NULL is fine */
@@ -40,8 +42,9 @@ struct sql_audit_work {
 /* The formatted text describes it, as the line's Stmt. */
 void sql_audit_work(struct sql_server *server, const struct sql_audit_work *w, const char *format,
                     ...) __attribute__((format(printf, 3, 4)));
-/* The path of the current file. Older ones have the suffixes .1, .2 and so on. */
+/* The path of the current file. Older ones have the suffixes .1, .2 and so on. NULL: the log is disabled. */
 const char *sql_audit_path(const struct sql_audit *a);
+struct sql_spool *sql_audit_spool(const struct sql_audit *a); /* both may be NULL */
 /* Before an open transaction ends without a statement: its writes were logged as OK. */
 void sql_audit_rollback(const struct sql_session *s, const char *why);
 /* Somebody was not let in. */

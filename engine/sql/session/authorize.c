@@ -3,6 +3,7 @@
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/catalog/meta/authenticate.h"
+#include "engine/catalog/state/history.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 
@@ -88,6 +89,10 @@ int sql_may(struct sql_session *s, enum meta_on on, const char *db, const char *
             uint64_t any_of, struct err *err)
 {
 	const struct meta_who me = sql_who(s);
+	if (meta_is_history(db))
+		return err_set(
+			err, SQL_ERR(1044),
+			"Access denied to database '%s'; use information_schema.query_history", db);
 	if (is_root(s) || (meta_is_hidden(name) && on == META_ON_ANY
 	                           ? sql_temporary_is_own(s, name)
 	                           : meta_may(s->server->meta, &me, on, db, name, any_of)))
@@ -128,6 +133,8 @@ bool sql_sees_table(struct sql_session *s, const struct meta_table *t)
 	const struct meta_who me = sql_who(s);
 	const struct meta_table *owner = meta_staging_owner(s->server->meta, t);
 	t = owner ? owner : t;
+	if (meta_is_history(t->db))
+		return false;
 	return is_root(s) || (meta_is_hidden(t->name) ? sql_temporary_is_own(s, t->name)
 	                                              : meta_sees_table(s->server->meta, &me, t));
 }
@@ -190,7 +197,7 @@ bool sql_sees_errors_of(const struct sql_session *s, const char *user)
 bool sql_sees_db(struct sql_session *s, const char *db)
 {
 	const struct meta_who me = sql_who(s);
-	return is_root(s) || meta_sees_db(s->server->meta, &me, db);
+	return !meta_is_history(db) && (is_root(s) || meta_sees_db(s->server->meta, &me, db));
 }
 
 const char *sql_next_db(struct sql_session *s, size_t *at)

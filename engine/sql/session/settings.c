@@ -20,6 +20,9 @@ static const struct setting {
 	[SQL_VALIDATE_PASSWORD] = { "enable_validate_password", 0, 1 },
 	[SQL_PASSWORD_REUSE] = { "enable_password_reuse", 0, 1 },
 	[SQL_LEVEL_HOLD] = { "roost_feature_level_hold", 0, INT16_MAX },
+	[SQL_HISTORY_DAYS] = { "roost_history_days", 0, 3660 },
+	[SQL_HISTORY_MB] = { "roost_history_mb", 1, INT32_MAX },
+	[SQL_HISTORY_FLUSH_SECONDS] = { "roost_history_flush_seconds", 0, 86400 },
 };
 
 static bool parse(const struct setting *s, struct str text, int64_t *ret)
@@ -31,10 +34,14 @@ static bool parse(const struct setting *s, struct str text, int64_t *ret)
 
 int64_t sql_setting(const struct sql_server *server, enum sql_setting which)
 {
-	const int64_t configured[SQL_SETTINGS] = { 3, server->trash_ms / 1000,
+	const int64_t configured[SQL_SETTINGS] = { 3,
+		                                   server->trash_ms / 1000,
 		                                   server->validate_password,
 		                                   !server->no_password_reuse,
-		                                   meta_upgrade_configured_hold(server->meta) };
+		                                   meta_upgrade_configured_hold(server->meta),
+		                                   [SQL_HISTORY_DAYS] = 45,
+		                                   [SQL_HISTORY_MB] = 4096,
+		                                   [SQL_HISTORY_FLUSH_SECONDS] = 300 };
 	autofree char *name = xasprintf(VARIABLE, settings[which].key);
 	int64_t value;
 	meta_rdlock(server->meta);

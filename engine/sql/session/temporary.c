@@ -4,6 +4,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "engine/catalog/state/external.h"
+#include "engine/catalog/state/history.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -138,7 +139,8 @@ int sql_temporary_reject(struct sql_session *s, const struct sql_statement *st, 
 
 int sql_temporary_resolve(struct sql_session *s, struct sql_statement *st, struct err *err)
 {
-	if (meta_is_hidden(st->name) || meta_is_hidden(st->other))
+	if (meta_is_hidden(st->name) || meta_is_hidden(st->other) || meta_is_history(st->db) ||
+	    meta_is_history(st->other_db))
 		return err_set(err, SQL_ERR(1103),
 		               "Names that begin with " META_HIDDEN " are reserved");
 	if (st->kind == SQL_STATEMENT_CREATE_VIEW || (st->create && st->create->refresh))

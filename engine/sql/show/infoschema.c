@@ -18,6 +18,7 @@
 #include "engine/sql/show/infoschema_nodes.h"
 #include "engine/sql/show/infoschema_txns.h"
 #include "engine/sql/show/sizes.h"
+#include "engine/sql/show/infoschema_history.h"
 
 typedef void (*fill_fn)(struct sql_session *s, struct sql_rows *rows);
 
@@ -373,6 +374,7 @@ static const struct infotable {
 	  "DATABASE_NAME,PIPE_ID:l,PIPE_NAME,PROPERTIES,STATE,TABLE_NAME,LOAD_STATUS,LAST_ERROR,"
 	  "CREATED_TIME",
 	  sql_infoschema_pipes },
+	{ SQL_HISTORY_VIEW, SQL_HISTORY_COLUMNS, fill_nothing }, /* see infoschema_history.h */
 	{ "referential_constraints",
 	  "CONSTRAINT_CATALOG,CONSTRAINT_SCHEMA,CONSTRAINT_NAME,UNIQUE_CONSTRAINT_CATALOG,"
 	  "UNIQUE_CONSTRAINT_SCHEMA,UNIQUE_CONSTRAINT_NAME,MATCH_OPTION,UPDATE_RULE,DELETE_RULE,"
@@ -563,8 +565,10 @@ int sql_infoschema_columns(const char *table, bool full, struct sql_rows *rows, 
 	sql_infoschema_complete(t->name, &shape);
 	for (size_t i = 0; i < shape.n_columns; i++) {
 		sql_rows_add(rows, shape.columns[i].name);
-		sql_rows_add(rows,
-		             shape.columns[i].type == SQL_TYPE_BIGINT ? "bigint" : "varchar(512)");
+		sql_rows_add(rows, shape.columns[i].type == SQL_TYPE_BIGINT     ? "bigint"
+		                   : shape.columns[i].type == SQL_TYPE_DOUBLE   ? "double"
+		                   : shape.columns[i].type == SQL_TYPE_DATETIME ? "datetime"
+		                                                                : "varchar(512)");
 		if (full)
 			sql_rows_add(rows, NULL);
 		sql_rows_add(rows, "YES");

@@ -85,18 +85,23 @@ static void add_lines(const struct tail *t, const char *only, int64_t made, cons
 	}
 }
 
+bool sql_audit_sees_all(struct sql_session *s)
+{
+	return sql_is_operator(s) ||
+	       sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(AUDIT), NULL) == 0;
+}
+
 void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 {
-	if (!s->server->audit) {
+	if (!sql_audit_path(s->server->audit)) {
 		sql_warn(s, 1105, "The audit log is disabled by roost_audit_log in fe.conf");
 		return;
 	}
 	sql_audit_flush(s->server->audit);
 	size_t left = (size_t)TAIL_MIB << 20;
 	const char *current = sql_audit_path(s->server->audit);
-	const bool all = sql_is_operator(s) ||
-	                 sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(AUDIT), NULL) == 0;
-	autofree char *only = all ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
+	autofree char *only =
+		sql_audit_sees_all(s) ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
 	autofree char *zone = sql_session_text(s, "time_zone");
 	VEC(struct tail) tails = { 0 };
 	struct tail t = { 0 };

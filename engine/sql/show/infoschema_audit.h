@@ -10,6 +10,7 @@
 	"RETURN_ROWS:l,STMT,RESOURCE_GROUP,PENDING_TIME_MS:l,PENDING_REASON,CPU_COST_NS:l,MEM_"   \
 	"COST_BYTES:l"
 
+bool sql_audit_sees_all(struct sql_session *s);
 void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows);
 
 #endif

@@ -11,6 +11,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/project.h"
 #include "engine/common/background/background.h"
+#include "engine/sql/show/infoschema_history.h"
 #include "lib/data/json.h"
 
 static json_t *workers(struct sql_session *s, const char *what)
@@ -142,11 +143,12 @@ json_t *sql_inspect_fe(const struct sql_server *server, const json_t *question)
 	                              ? metrics.text(metrics.arg)
 	                              : NULL;
 	pthread_mutex_unlock(&metrics.lock);
-	return json_pack("{s:o, s:s*, s:o*, s:o*}", "node",
+	return json_pack("{s:o, s:s*, s:o*, s:o*, s:o*}", "node",
 	                 json_sprintf("%s:%d", server->fe_host, server->edit_log_port), "metrics",
 	                 text, "threads",
 	                 data_is(question, "what", "threads") ? exec_threads() : NULL, "jobs",
-	                 data_is(question, "what", "jobs") ? background_history() : NULL);
+	                 data_is(question, "what", "jobs") ? background_history() : NULL, "history",
+	                 data_is(question, "what", "history") ? sql_history_inspect(server) : NULL);
 }
 
 static bool collect(void *answers, const json_t *answer)
@@ -155,10 +157,8 @@ static bool collect(void *answers, const json_t *answer)
 	return false;
 }
 
-static json_t *frontends(struct sql_session *s, const char *what)
+json_t *sql_inspect_frontends(struct sql_session *s, const char *what)
 {
-	if (!sql_is_operator(s))
-		return NULL;
 	autofree struct meta_frontend *all = xcalloc(META_FRONTENDS_MAX, sizeof(*all));
 	_cleanup_json_ json_t *question = json_pack("{s:s}", "what", what);
 	json_t *answers = json_pack("[o]", sql_inspect_fe(s->server, question));
@@ -169,6 +169,11 @@ static json_t *frontends(struct sql_session *s, const char *what)
 		sql_warn(s, 1105, "The rows of %zu of %zu FEs are missing",
 		         n - json_array_size(answers), n);
 	return answers;
+}
+
+static json_t *frontends(struct sql_session *s, const char *what)
+{
+	return sql_is_operator(s) ? sql_inspect_frontends(s, what) : NULL;
 }
 
 void sql_infoschema_fe_metrics(struct sql_session *s, struct sql_rows *rows)

@@ -22,6 +22,8 @@ void sql_add_metrics(struct sql_rows *rows, const char *node, const char *text);
 #define SQL_INSPECT_FE \
 	"inspect" /* as another FE asks for it, with {what: "metrics" or "threads"} */
 json_t *sql_inspect_fe(const struct sql_server *server, const json_t *question);
+/* The answers of all FEs, with a warning if some are missing. It checks no privilege. */
+json_t *sql_inspect_frontends(struct sql_session *s, const char *what);
 /* text returns this FE's /metrics, malloc'd. After a call with NULL, it is no longer running. */
 void sql_set_fe_metrics(char *(*text)(void *arg), void *arg);
 

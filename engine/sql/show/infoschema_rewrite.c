@@ -2,8 +2,11 @@
  * an expression for each value would take seconds to plan. */
 #include "engine/sql/session/infoschema.h"
 
+#include <errno.h>
+
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/syntax.h"
+#include "engine/sql/show/infoschema_history.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -84,8 +87,11 @@ static json_t *value_of(const struct sql_column *c, const char *null)
 	json_t *is_null =
 		ast_new_compare("COMPARE_EQUAL", json_deep_copy(text), ast_new_string(null));
 	json_t *value = ast_new_case(is_null, ast_new_null(), text);
-	return ast_alias(ast_new_cast(value, c->type == SQL_TYPE_BIGINT ? "BIGINT" : "VARCHAR"),
-	                 c->name);
+	const char *type = c->type == SQL_TYPE_BIGINT     ? "BIGINT"
+	                   : c->type == SQL_TYPE_DOUBLE   ? "DOUBLE"
+	                   : c->type == SQL_TYPE_DATETIME ? "TIMESTAMP"
+	                                                  : "VARCHAR";
+	return ast_alias(ast_new_cast(value, type), c->name);
 }
 
 /* An empty table is one row of NULLs, which is filtered out. */
@@ -108,6 +114,34 @@ static json_t *relation_of(struct rewriting *r, const struct sql_rows *rows, con
 	                        alias);
 }
 
+static json_t *history_of(struct rewriting *r, const char *alias, struct err *err)
+{
+	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
+	_cleanup_json_ json_t *columns = json_array();
+	json_t *query = NULL;
+	sql_history_recent(r->s, &rows);
+	json_array_append_new(r->named, json_string("KIND")); /* count(*) names none */
+	for (size_t i = SQL_HISTORY_HIDDEN_COLUMNS; i < rows.n_columns; i++)
+		if (is_named(r, rows.columns[i].name))
+			json_array_append_new(columns, json_string(rows.columns[i].name));
+	_cleanup_json_ json_t *recent = relation_of(r, &rows, "recent");
+	const struct sql_history_view view = { &rows, recent, columns };
+	return sql_history_query(r->s, &view, &query, err) < 0 ? NULL
+	                                                       : ast_new_subquery(query, alias);
+}
+
+static int find_history(void *db, json_t *node, struct err *err)
+{
+	(void)err;
+	autofree char *table = table_named(*(const char **)db, node);
+	return str_caseeqs(str_of(table), SQL_HISTORY_VIEW) ? -EEXIST : 0;
+}
+
+bool sql_history_is_read(const char *db, json_t *query)
+{
+	return ast_walk(query, find_history, (void *)&db, NULL) == -EEXIST;
+}
+
 static int replace_table(void *arg, json_t *node, struct err *err)
 {
 	struct rewriting *r = arg;
@@ -120,8 +154,11 @@ static int replace_table(void *arg, json_t *node, struct err *err)
 	int rc = table ? sql_infoschema_rows(r->s, table, &rows, err) : 0;
 	if (rc < 0 || !table)
 		return rc;
-	json_t *ref = relation_of(r, &rows,
-	                          ast_str(node, *ast_str(node, "alias") ? "alias" : "table_name"));
+	const char *alias = ast_str(node, *ast_str(node, "alias") ? "alias" : "table_name");
+	json_t *ref = str_caseeqs(str_of(table), SQL_HISTORY_VIEW) ? history_of(r, alias, err)
+	                                                           : relation_of(r, &rows, alias);
+	if (!ref)
+		return err->code;
 	json_object_clear(node);
 	json_object_update_new(node, ref);
 	if (r->bytes >= BYTES_MAX)

@@ -15,6 +15,7 @@
 #include "engine/sql/session/scope_priv.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/infoschema_input.h"
+#include "engine/sql/show/infoschema_history.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
@@ -120,6 +121,11 @@ static int bind_select(struct select *q, struct str sql, json_t *node, struct er
 		return rc;
 	if (allowed.is_volatile) /* sleep() would occupy the process that plans queries */
 		return SQL_NOT_MINE;
+	const bool history = sql_history_is_read(s->db, node);
+	if (history && sql_history_is_stored(s))
+		return SQL_NOT_MINE;
+	if (history && sql_infoschema_rewrite(s, s->db, node, err) < 0)
+		return err->code;
 	const struct bind_catalog catalog = { .table = open_table,
 		                              .arg = q,
 		                              .files = refuse_files,
@@ -130,7 +136,7 @@ static int bind_select(struct select *q, struct str sql, json_t *node, struct er
 		                              .raises = cx.modes & SQL_MODE_ERROR_IF_OVERFLOW };
 	autofree char *text = str_dup(sql);
 	rc = bind_query(&catalog, s->db, text, json_incref(node), &q->bound, err);
-	return q->foreign || (rc == 0 && !q->bound->n_scans) ? SQL_NOT_MINE : rc;
+	return q->foreign || (rc == 0 && !q->bound->n_scans && !history) ? SQL_NOT_MINE : rc;
 }
 
 /* What exceeds the limits of the FE's executor is left to a worker. */

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/meta/txn.h"
 #include "engine/cluster/nodes/health.h"
+#include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
 
 /* One cell for each of the comma-separated fields; 0 for one that is absent. */
@@ -80,6 +81,8 @@ int sql_show_open_transactions(struct sql_session *s, const struct sql_show *q,
 	sql_rows_init(rows, "TransactionId,DbName,TableId,Label,User,Coordinator,TransactionStatus,"
 	                    "PrepareTime,ExpireTime,Kind,ConnectionId,LockTime");
 	DATA_EACH(t, open) {
+		if (meta_is_history(data_text(t, "db")))
+			continue;
 		add_fields(rows, t, "txn,db,table,label,user");
 		add_fields(rows, t, *data_text(t, "worker") ? "worker" : "fe");
 		sql_rows_add(rows, json_object_get(t, "prepared") ? "PREPARED" : "PREPARE");

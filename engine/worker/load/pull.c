@@ -5,6 +5,7 @@
 
 #include "engine/worker/load/load.h"
 #include "lib/base/fd.h"
+#include "lib/data/base64.h"
 #include "lib/data/json.h"
 
 static const char *header(void *headers, const char *name)
@@ -53,6 +54,20 @@ static int download(struct node_load *l, const json_t *request, const json_t *ob
 	return rc;
 }
 
+static int save_data(struct node_load *l, struct str base64, struct err *err)
+{
+	_cleanup_buf_ struct buf data = BUF_INIT(RPC_BODY_MAX);
+	autofree char *path = xasprintf("%s/history.zst", l->ctx.scratch);
+	if (data_base64_decode(base64, &data) < 0)
+		return err_set(err, -EINVAL, "data: not base64");
+	_cleanup_(fd_closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	l->bytes = (int64_t)data.len;
+	json_array_append_new(l->batch.paths, json_string(path));
+	json_array_append_new(json_object_get(l->spec.options, "files"),
+	                      json_pack("{s:s}", "shown", "history.zst"));
+	return fd < 0 ? err_errno(err, "%s", path) : fd_write_all(fd, data.p, data.len, err);
+}
+
 static int gather(struct node_load *l, const json_t *request, struct err *err)
 {
 	bool kafka = json_object_get(request, "consumer");
@@ -61,6 +76,8 @@ static int gather(struct node_load *l, const json_t *request, struct err *err)
 	json_object_update_new(l->spec.options,
 	                       json_pack("{s:b, s:[], s:b, s:f}", "framed", kafka, "files",
 	                                 "may_be_empty", 1, "max_filter_ratio", 1.0));
+	if (data_get_str(request, "data"))
+		return save_data(l, data_str(json_object_get(request, "data")), err);
 	DATA_EACH(object, json_object_get(request, "objects"))
 		if (download(l, request, object, err) < 0)
 			return err->code;
@@ -86,10 +103,13 @@ static int write_rows(struct node_load *l, const json_t *request, json_t *answer
 	node_load_check_overflow(l, data_get(request, "plan.overflow_checks"));
 	int rc = gather(l, request, &err) < 0 ? node_ctx_fail_err(&l->ctx, &err)
 	                                      : node_load_write(l, &commit);
-	node_load_count(l, rc < 0 ? NODE_LOAD_FAIL : NODE_LOAD_SUCCESS);
+	const bool internal = json_object_get(request, "data");
+	if (!internal)
+		node_load_count(l, rc < 0 ? NODE_LOAD_FAIL : NODE_LOAD_SUCCESS);
 	if (rc < 0)
 		return rc;
-	node_load_keep_error(l);
+	if (!internal)
+		node_load_keep_error(l);
 	return json_object_update_new(answer,
 	                              json_pack("{s:o, s:o, s:s*}", "commit", commit, "report",
 	                                        node_load_report(l, NODE_LOAD_SUCCESS),

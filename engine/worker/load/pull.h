@@ -12,6 +12,7 @@
  *   pending    {partition: time in ms, or -2 for the beginning}; watermarks returns their offsets, and low is null for offline partitions
  *   anchors    {partition: [offset, digest]}; consume verifies them and returns new ones, and the number of tombstones
  *
+ * From level 18, write may have `data`: a zstd file of the query history, in base64. Load metrics and error logs omit it.
  * key_fields names the fields of change events that make up the table's key. consume returns the `types` of its messages' fields.
  *
  * All have timeout_ms. A failure that a retry cannot cure is answered with {fatal: message}. Thread: safe. */

@@ -4,6 +4,7 @@
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/access/account_status.h"
+#include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
 
 /* The levels of roles that catalog commands follow. Fixed, because every version must apply the log alike. */
@@ -323,7 +324,7 @@ bool meta_may(struct meta *m, const struct meta_who *who, enum meta_on on, const
 	struct target t = target_of(&m->state, on, db, name);
 	bool may = sum_of(&m->state, who, &t).may & any_of;
 	meta_rdunlock(m);
-	return may;
+	return may && !meta_is_history(db);
 }
 
 bool meta_may_pass_on(struct meta *m, const struct meta_who *who, const json_t *right)

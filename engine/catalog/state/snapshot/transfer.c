@@ -12,6 +12,7 @@
 #include "engine/catalog/state/volume.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/access/account_status.h"
+#include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
 
 #define SWAP(a, b)                       \
@@ -27,6 +28,8 @@ static bool is_exported(const json_t *entry)
 {
 	static const char *const kinds[] = { "state",   "db",    "load",    "user",
 		                             "account", "group", "variable" };
+	if (meta_is_history(data_text(entry, data_is(entry, "k", "db") ? "name" : "db")))
+		return false;
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
 		if (data_is(entry, "k", kinds[i]))
 			return true;

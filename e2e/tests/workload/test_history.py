@@ -1,0 +1,186 @@
+"""information_schema.query_history: what it records, who sees it, and how it is stored."""
+
+import datetime
+import pathlib
+import re
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+from faults_fixture import Faulty, rng, rounds
+from quorum_fixture import Quorum
+
+HISTORY = "information_schema.query_history"
+HIDDEN = "`#roost#history`.`#roost#history`"
+DAY_MS = 86400 * 1000
+
+
+def configure(e, **keys):
+    for key, value in keys.items():
+        e.sql(f"ADMIN SET FRONTEND CONFIG ('roost_history_{key}' = '{value}')")
+
+
+def make_table(e, layout="PROPERTIES ('replication_num' = '1')"):
+    e.sql("CREATE DATABASE d")
+    e.sql(f"CREATE TABLE d.t (k INT) {layout}")
+
+
+def store(e):
+    """Waits until all records so far have left the FEs' buffers."""
+    e.sql(f"SELECT count(*) FROM {HISTORY}")
+    files = list(e.folder.glob("meta*/history/*"))
+    assert files
+    configure(e, flush_seconds=0)
+    e.wait("the flush", lambda: not any(f.exists() for f in files))
+    configure(e, flush_seconds=300)
+
+
+def count(e, where, **options):
+    return e.sql(f"SELECT count(*) FROM {HISTORY} WHERE {where}", **options)[0][0]
+
+
+def test_records_are_the_same_before_and_after_they_are_stored():
+    with Faulty(be=1, s3=False, fe_conf="roost_audit_log = false") as e:
+        make_table(e)
+        e.sql("INSERT INTO d.t SELECT * FROM TABLE(generate_series(1, 200000))")
+        e.sql("CREATE USER ann")
+        e.sql("SELECT 'of the earlier account'", user="ann")
+        e.sql("DROP USER ann")
+        e.sql("/* password = 'plum' */ CREATE USER ann IDENTIFIED BY 'plum'")
+        e.sql("GRANT ALL ON ALL TABLES IN ALL DATABASES TO ann")
+        ann = {"user": "ann", "password": "plum"}
+        text = "SELECT max(md5(k)) AS m FROM d.t WHERE md5(k) <> 'ä\t\\\\N\"\r\n\x01\x02{}'"
+        for i in range(4):
+            e.sql("/* board 7 */ " + text.format(i), **ann)
+        board = f"SELECT * FROM {HISTORY} WHERE stmt_comment = '/* board 7 */' ORDER BY timestamp"
+
+        def check():
+            assert count(e, "stmt_comment = '/* board 7 */'", **ann) == 4
+            assert count(e, "user <> 'ann' OR stmt LIKE 'SELECT ''of the%'", **ann) == 0
+            # This fails only for others' rows.
+            assert count(e, "assert_true(user = 'ann', stmt)", **ann) >= 4
+            assert "plum" not in str(e.sql(f"SELECT * FROM {HISTORY}"))
+            assert count(e, "kind = 'ddl' AND stmt LIKE 'GRANT%'") == 1
+            rows = e.rows(board)
+            tokyo = e.sql(board, init_command="SET time_zone = 'Asia/Tokyo'")
+            assert tokyo[0][0] - rows[0]["TIMESTAMP"] == datetime.timedelta(hours=9)
+            return rows
+
+        rows = check()
+        assert [r["STMT"] for r in rows] == [text.format(i).replace("\x01\x02", "??") for i in range(4)]
+        assert {(r["DIGEST"], r["TABLES_READ"], r["KIND"], r["ATTEMPTS"]) for r in rows} == {(rows[0]["DIGEST"], "d.t", "query", 1)}
+        assert min(rows[0]["CPU_MS"], rows[0]["SCAN_BYTES"]) > 0
+        listings = ("SHOW DATABASES", "SHOW PROC '/statistic'", "SELECT label FROM information_schema.loads",
+                    "SELECT table_name FROM information_schema.tables", "SELECT tablet_id FROM information_schema.be_tablets")
+        before = [e.sql(s) for s in listings]
+        store(e)
+        assert check() == rows
+        assert [e.sql(s) for s in listings] == before
+        for who in ({}, ann):
+            for statement in (f"SELECT * FROM {HIDDEN}", f"DELETE FROM {HIDDEN} WHERE PART > 0", f"TRUNCATE TABLE {HIDDEN}",
+                              f"INSERT INTO {HIDDEN} (PART) VALUES (1)", f"CREATE VIEW d.v AS SELECT * FROM {HIDDEN}",
+                              "DROP DATABASE `#roost#history` FORCE", "ALTER DATABASE `#roost#history` RENAME mine"):
+                with pytest.raises(pymysql.MySQLError, match=r"denied|reserved"):
+                    e.sql(statement, **who)
+            assert e.stream_load("#roost#history", "#roost#history", "1\n", columns="PART", **who).get("Status") != "Success"
+        e.sql(f"CREATE TABLE d.copy AS {board}")
+        assert e.scalar("SELECT count(*) FROM d.copy") == 4
+        configure(e, days=0)
+        e.wait("the deletion", lambda: count(e, "true") == 0)
+
+
+def test_all_frontends_with_waits_and_failover():
+    with Quorum(be=1) as e, ThreadPoolExecutor() as pool:
+        make_table(e)
+        e.sql("INSERT INTO d.t VALUES (1)")
+        leader = e.leader()
+        follower = (leader + 1) % 3
+        e.sql("SET GLOBAL query_queue_concurrency_limit = 1")
+        pool.submit(e.sql, "SELECT sleep(3) FROM d.t")
+        e.wait("the first query", lambda: e.sql("SHOW RUNNING QUERIES"))
+        list(pool.map(lambda fe: e.sql(f"/* late */ SELECT k + {fe} FROM d.t", fe=fe), range(3)))
+        late = "stmt_comment = '/* late */' AND wait_reason = 'concurrency_limit' AND wait_ms > 0"
+        assert [count(e, late, fe=fe) for fe in range(3)] == [3] * 3
+        buffered = {f: f.read_bytes() for f in e.folder.glob(f"meta{leader or ''}/history/*")}
+        store(e)
+        e.kill_fe(leader)
+        e.wait("the failover", lambda: count(e, late, fe=follower) == 3)
+        # As if it had crashed between a commit and the deletion of the batch, in the middle of a row.
+        for f, rows in buffered.items():
+            f.write_bytes(rows + rows[:50])
+        e.run_fe(leader)
+        assert e.wait("the restart", lambda: count(e, late, fe=leader)) == 3
+        e.wait("the flush", lambda: not any(f.exists() for f in buffered))
+        assert count(e, late) == 3
+
+
+def test_it_follows_the_backends():
+    with Faulty(be=1, s3=False) as e:
+        make_table(e)
+        store(e)
+        e.sql("DROP TABLE d.t FORCE")
+        e.start_worker("be", "be1")
+        e.wait("a second replica", lambda: [int(n["TabletNum"]) for n in e.nodes("be")] == [1, 1])
+        e.sql(f'ALTER SYSTEM DECOMMISSION BACKEND "{e.addresses["be0"]}"')
+        e.wait("the first BE leaves", lambda: len(e.nodes("be")) == 1)
+        assert count(e, "stmt = 'CREATE DATABASE d'") == 1
+        e.sql(f'ALTER SYSTEM DECOMMISSION BACKEND "{e.addresses["be1"]}"')
+        e.wait("the last BE leaves", lambda: not e.nodes("be"))
+        assert count(e, "stmt LIKE 'ALTER SYSTEM DECOMMISSION%'") == 2
+
+
+def test_without_backends_it_asks_for_no_compute_node():
+    with Faulty(be=0, cn=0) as e:
+        make_table(e, "PROPERTIES ('storage_volume' = 'builtin_storage_volume')")
+        e.kill("fe", signal.SIGTERM)
+        e.back("fe")
+        assert count(e, "stmt = 'CREATE DATABASE d'") == 1
+        files = list(e.folder.glob("meta/history/*"))
+        configure(e, flush_seconds=0)
+        e.start_worker("cn", "cn0")
+        e.wait("the flush", lambda: not any(f.exists() for f in files))
+        assert set(re.findall(r"'(?:arrivals|required_slots)': (\d+)", str(e.load_document()))) == {"0"}
+        assert count(e, "stmt = 'CREATE DATABASE d'") == 1
+
+
+def test_the_documented_query_and_the_limits():
+    manual = (pathlib.Path(__file__).parents[3] / "docs/history.md").read_text()
+    chance, cpu = rng("history"), {}
+    with Faulty(be=1, s3=False) as e:
+        make_table(e)
+        names = ["BATCH", "PART", "ACCOUNT_ID", *(row[0] for row in e.sql(f"DESC {HISTORY}"))]
+        e.kill("fe", signal.SIGTERM)
+        spool = e.folder / "meta/history"
+        row = dict(zip(names, next(spool.iterdir()).read_text().split("\x02")[0].split("\x01"), strict=True))
+
+        def write(days_ago, ddl, n):
+            ms = int(time.time() * 1000) - days_ago * DAY_MS
+            row.update(BATCH=f"{ms}{ddl}{chance.randbytes(4).hex()}", PART=str(ms // DAY_MS * 2 + ddl), DB=f"{days_ago},{ddl}")
+            with (spool / row["BATCH"]).open("w") as f:
+                for _ in range(n):
+                    shape, used = str(chance.randrange(50)), chance.randrange(10**6)
+                    cpu[shape] = cpu.get(shape, 0) + used
+                    row.update(DIGEST=shape, CPU_MS=str(used), STMT=chance.randbytes(32).hex())
+                    f.write("\x01".join(row.values()) + "\x02")
+
+        for days_ago, ddl in ((44, 1), (30, 1), (30, 0)):
+            write(days_ago, ddl, 1)
+        for _ in range(rounds(2, 50)):
+            write(2, 0, 20000)
+        e.back("fe")
+        e.wait_alive()
+        store(e)
+        top = e.sql(re.findall(r"```sql\n(.*?);", manual, re.S)[0])
+        assert [(r[0], r[2]) for r in top] == sorted(cpu.items(), key=lambda item: -item[1])[:10]
+
+        def days():
+            return {db for db, in e.sql(f"SELECT DISTINCT db FROM {HISTORY} WHERE db LIKE '%,%'")}
+
+        assert len(days()) == 4
+        configure(e, days=40)
+        e.wait("the age limit", lambda: days() == {"30,1", "30,0", "2,0"})
+        configure(e, mb=1)
+        e.wait("the size limit", lambda: days() == {"30,1"})
+        assert count(e, "stmt = 'CREATE DATABASE d'") == 1
