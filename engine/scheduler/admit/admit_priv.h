@@ -92,8 +92,8 @@ struct admit_ticket {
 	struct queue *queue;
 	struct account *account; /* of its user */
 	double charged;
-	uint64_t overdue_after; /* so many starts in its queue */
-	int64_t expected_ms;    /* limits.work_ms on its arrival */
+	uint64_t overdue_after, any_cn_after; /* so many starts in its queue */
+	int64_t expected_ms;                  /* limits.work_ms on its arrival */
 	int want[KINDS];
 	int64_t *be, *cn; /* want[BE] of them; n_cn */
 	size_t n_cn;
@@ -168,8 +168,9 @@ void admit_locality_update(struct admit *a);                       /* after node
 void admit_locality_note(struct admit *a, struct admit_ticket *t); /* once it holds its nodes */
 /* The factor, from 1, by which the query counts as longer on that CN (may be NULL). */
 double admit_locality_penalty(const struct admit_ticket *t, const struct slots *n);
-/* Whether the CN lacks its columns, and another has them all. */
-bool admit_locality_is_cold(const struct admit_ticket *t, const struct slots *n);
+/* Whether that CN has the query's columns; whether any CN has. */
+bool admit_locality_is_warm(const struct admit_ticket *t, const struct slots *n);
+bool admit_locality_any_warm(const struct admit_ticket *t);
 
 /* dispatch.c, with the lock */
 void admit_dispatch(struct admit *a);

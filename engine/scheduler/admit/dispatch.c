@@ -92,7 +92,20 @@ static bool has_capacity_beside(const struct admit_ticket *t, const struct slots
 		return true;
 	if (t->limits.cores)
 		return group_has_capacity(t, n);
-	return has_short_slot(n) && (t->want[CN] > 1 || !admit_locality_is_cold(t, n));
+	return has_short_slot(n);
+}
+
+static bool has_warm_short_slot(const struct admit_ticket *t, const struct slots *n)
+{
+	return has_short_slot(n) && admit_locality_is_warm(t, n);
+}
+
+/* A query is not short on a CN that lacks its columns. */
+static room_test beside_test(const struct admit_ticket *t)
+{
+	return t->beside == SHORT_ON_CN && t->want[CN] == 1 && admit_locality_any_warm(t)
+	               ? has_warm_short_slot
+	               : has_capacity_beside;
 }
 
 static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
@@ -263,7 +276,7 @@ static bool may_have_slots(const struct admit *a, const struct admit_ticket *t)
 static bool may_run_beside(const struct admit *a, const struct admit_ticket *t)
 {
 	return t->beside != NEVER_BESIDE && (t->limits.unqueued || !admit_limit_reached(a, t)) &&
-	       fits(a, t, has_capacity_beside);
+	       fits(a, t, beside_test(t));
 }
 
 /* Spares most arrivals and departures a pass over a long queue. */
@@ -387,7 +400,7 @@ void admit_dispatch(struct admit *a)
 		a->queues.v[i]->full = false;
 	while (any_beside(a) && (t = admit_fair_next(a, may_run_beside)) != NULL)
 		grant(a, t, t->limits.unqueued || t->limits.cores ? BESIDE : BY_SHORT_SLOT,
-		      has_capacity_beside);
+		      beside_test(t));
 	while (any_loan(a) && (t = admit_fair_next(a, may_borrow)) != NULL)
 		lend(a, t);
 }

@@ -12,6 +12,7 @@ enum {
 	PACE_MAX = 1000,
 	OVERDUE_ROUNDS = 2, /* of the queries that waited on its arrival */
 	OVERDUE_PACE = 4,
+	WARM_ROUNDS = 4, /* then any CN will do: long queries may hold the warm ones */
 	TYPICAL_OF = 64, /* arrivals */
 	LOOKAHEAD_MS =
 		1000, /* of a query's work counts before it has begun: a large one does not wait for others to catch up */
@@ -139,6 +140,7 @@ void admit_fair_join(struct admit *a, struct admit_ticket *t)
 	arrive(&t->queue->account, t->queue->clock, t->pending);
 	arrive(t->account, t->queue->users_clock, t->pending);
 	t->overdue_after = t->pending ? overdue_after(t) : 0;
+	t->any_cn_after = t->queue->started + (WARM_ROUNDS * (uint64_t)t->queue->account.pending);
 }
 
 static double weight_of(const struct admit *a, const struct admit_ticket *t)
@@ -215,7 +217,8 @@ static const struct slots *emptiest_cn(const struct admit *a, int64_t warehouse)
 
 static double penalty(const struct admit_ticket *t)
 {
-	return admit_locality_penalty(t, t->queue->next_cn);
+	const struct queue *q = t->queue;
+	return q->started > t->any_cn_after ? 1 : admit_locality_penalty(t, q->next_cn);
 }
 
 /* A user's turn comes later by what a cold CN would add to the query. */

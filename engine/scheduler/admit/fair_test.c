@@ -200,6 +200,24 @@ static void a_new_cn_prefers_the_columns_that_it_has(void **state)
 	}
 }
 
+static void a_cold_query_does_not_starve_while_the_warm_cn_is_busy(void **state)
+{
+	enum { WAITING = 10 };
+	struct admit *a = make_warm(1);
+	int overtaken = 0;
+	(void)state;
+	add_cn(a, 1);
+	for (int i = 0; i < WAITING; i++)
+		reads(a, "u", FEW_COLUMNS, 100);
+	const struct admit_ticket *cold = reads(a, "u", ALL_COLUMNS, 100);
+	for (; overtaken < 100 && cold->pending; overtaken++) {
+		admit_leave(a->running.last);
+		reads(a, "u", FEW_COLUMNS, 100);
+	}
+	assert_in_range(overtaken, 4 * WAITING, 5 * WAITING);
+	end(a);
+}
+
 static void a_cold_query_takes_no_short_slot(void **state)
 {
 	(void)state;
@@ -397,6 +415,7 @@ int main(void)
 		cmocka_unit_test(a_query_that_enters_again_keeps_its_place),
 		cmocka_unit_test(waits_stay_in_proportion_under_any_load),
 		cmocka_unit_test(a_new_cn_prefers_the_columns_that_it_has),
+		cmocka_unit_test(a_cold_query_does_not_starve_while_the_warm_cn_is_busy),
 		cmocka_unit_test(a_cold_query_takes_no_short_slot),
 		cmocka_unit_test(a_hundred_of_one_user_hold_up_nobody),
 		cmocka_unit_test(groups_get_their_weights),

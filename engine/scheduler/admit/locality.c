@@ -37,11 +37,11 @@ void admit_locality_update(struct admit *a)
 			compare_column(a, a->queues.v[i]->warehouse, column);
 }
 
-/* How many of the query's columns the CN lacks, and another has. */
-static double lacking(const struct admit_ticket *t, const struct slots *n)
+/* How many of the query's columns the CN lacks, and another has. Stops counting at `enough`. */
+static double lacking(const struct admit_ticket *t, const struct slots *n, double enough)
 {
 	double sum = 0;
-	for (uint64_t rest = n->is_settled ? 0 : (uint64_t)t->limits.columns; rest;
+	for (uint64_t rest = n->is_settled ? 0 : (uint64_t)t->limits.columns; rest && sum < enough;
 	     rest &= rest - 1)
 		sum += (double)n->lacks[__builtin_ctzll(rest)];
 	return sum;
@@ -49,17 +49,20 @@ static double lacking(const struct admit_ticket *t, const struct slots *n)
 
 double admit_locality_penalty(const struct admit_ticket *t, const struct slots *n)
 {
-	const double columns = n ? lacking(t, n) : 0;
+	const double columns = n ? lacking(t, n, ADMIT_COLUMN_BITS) : 0;
 	return 1 + (3 * columns * columns);
 }
 
-bool admit_locality_is_cold(const struct admit_ticket *t, const struct slots *n)
+bool admit_locality_is_warm(const struct admit_ticket *t, const struct slots *n)
 {
-	if (lacking(t, n) < 1)
-		return false;
+	return lacking(t, n, 1) < 1;
+}
+
+bool admit_locality_any_warm(const struct admit_ticket *t)
+{
 	for (size_t i = 0; i < t->owner->nodes.n; i++)
-		if (serves(t->owner->nodes.v[i], n->warehouse) &&
-		    lacking(t, t->owner->nodes.v[i]) < 1)
+		if (serves(t->owner->nodes.v[i], t->limits.warehouse) &&
+		    admit_locality_is_warm(t, t->owner->nodes.v[i]))
 			return true;
 	return false;
 }
@@ -71,7 +74,7 @@ void admit_locality_note(struct admit *a, struct admit_ticket *t)
 		struct slots *n = t->holds.v[i].node;
 		n->first_read_ms = n->first_read_ms ? n->first_read_ms : now_ms;
 		n->is_settled = now_ms - n->first_read_ms > WARMING_MS;
-		t->runs_cold |= admit_locality_is_cold(t, n);
+		t->runs_cold |= !admit_locality_is_warm(t, n) && admit_locality_any_warm(t);
 	}
 	for (uint64_t rest = (uint64_t)t->limits.columns; rest; rest &= rest - 1) {
 		const int column = __builtin_ctzll(rest);
