@@ -218,6 +218,18 @@ static void a_cold_query_does_not_starve_while_the_warm_cn_is_busy(void **state)
 	end(a);
 }
 
+static void a_cn_is_new_for_five_minutes(void **state)
+{
+	(void)state;
+	struct admit *a = make_warm(1);
+	add_cn(a, 1);
+	admit_leave(reads(a, "u", FEW_COLUMNS, 0));
+	admit_find(a, 2)->first_read_ms -= 301000;
+	struct admit_ticket *t = reads(a, "u", ALL_COLUMNS, 0);
+	assert_true(admit_holds_node(t, 2) && !admit_runs_cold(t));
+	end(a);
+}
+
 static void a_cold_query_takes_no_short_slot(void **state)
 {
 	(void)state;
@@ -416,6 +428,7 @@ int main(void)
 		cmocka_unit_test(waits_stay_in_proportion_under_any_load),
 		cmocka_unit_test(a_new_cn_prefers_the_columns_that_it_has),
 		cmocka_unit_test(a_cold_query_does_not_starve_while_the_warm_cn_is_busy),
+		cmocka_unit_test(a_cn_is_new_for_five_minutes),
 		cmocka_unit_test(a_cold_query_takes_no_short_slot),
 		cmocka_unit_test(a_hundred_of_one_user_hold_up_nobody),
 		cmocka_unit_test(groups_get_their_weights),
