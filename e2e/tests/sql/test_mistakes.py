@@ -74,7 +74,7 @@ def failure(engine, sql, **options):
 
 def check(engine, marked, code, suggestion, **options):
     number, message = failure(engine, marked.replace("^", ""), **options)
-    lines = marked.removeprefix("-- totl\n").partition("^")[0].split("\n")  # lines count from the first keyword
+    lines = marked.partition("^")[0].split("\n")
     assert number == code, message
     assert re.findall(r" \(line (\d+), column (\d+)\)$", message) == [(str(len(lines)), str(len(lines[-1]) + 1))] * ("^" in marked), message
     assert re.findall(r"Did you mean '?(.*?)'?\?", message) == [suggestion] * bool(suggestion), message

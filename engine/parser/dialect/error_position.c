@@ -64,14 +64,17 @@ static const char *untranslated(struct str said, struct str run, size_t offset)
 	return sql_only_mention(run, name) ? sql_only_mention(said, name) : NULL;
 }
 
-void sql_error_locate(struct str said, struct str run, struct err *err)
+void sql_error_untranslate(struct str said, struct str run, const struct err *err)
 {
 	const size_t offset = (uintptr_t)sql_error_position(err) - (uintptr_t)run.p;
-	if (offset > run.len)
-		return;
-	const char *at = run.p == said.p ? said.p + offset : untranslated(said, run, offset);
-	sql_error_mark(err, at);
-	if (!at)
+	if (run.p != said.p && offset <= run.len)
+		sql_error_mark(err, untranslated(said, run, offset));
+}
+
+void sql_error_locate(struct str said, struct err *err)
+{
+	const char *at = sql_error_position(err);
+	if (!at || (uintptr_t)at - (uintptr_t)said.p > said.len)
 		return;
 	size_t line = 1, bytes = 0, characters = 0;
 	for (const char *c = said.p; c < at; c++) {

@@ -9,8 +9,10 @@
 void sql_error_mark(const struct err *err, const char *at);
 /* That byte, if err is this thread's latest marked error; else NULL. Only for comparison: the text may be gone. */
 const char *sql_error_position(const struct err *err);
-/* Writes the line and column into the message. `run` is the text that ran: `said`, or its translation. */
-void sql_error_locate(struct str said, struct str run, struct err *err);
+/* Moves the mark from `run`, a translation of `said`, to `said`, or removes it. */
+void sql_error_untranslate(struct str said, struct str run, const struct err *err);
+/* Writes the line and column into the message, if the mark lies in `said`, the whole text of a client's request. */
+void sql_error_locate(struct str said, struct err *err);
 /* Appends all of the text, or nothing if it does not fit. */
 void sql_error_append(struct err *err, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

@@ -4,6 +4,7 @@
 #include "engine/parser/grammar/statement.h"
 #include "engine/server/flight/flight_priv.h"
 #include "engine/sql/session/audit.h"
+#include "engine/parser/dialect/error_position.h"
 #include "lib/base/fd.h"
 
 static int only_statement(struct flight_request *r, struct str *sql)
@@ -31,10 +32,13 @@ int flight_run(struct flight_request *r, struct str sql, bool prepared, struct s
 	c->sink.compacts = true;
 	if (r->may_stream)
 		flight_allow_streaming(c);
+	const struct str request = sql;
 	int rc = prepared ? 0 : only_statement(r, &sql);
 	if (rc == 0)
 		rc = (prepared ? sql_session_run : sql_session_run_said)(r->session->sql, sql,
 		                                                         &c->sink, r->err);
+	if (rc < 0 && !prepared)
+		sql_error_locate(request, r->err);
 	if (rc < 0 || !ret)
 		return rc;
 	if (!c->columns) { /* as in StarRocks */

@@ -9,6 +9,7 @@
 #include "engine/server/mysql/result.h"
 #include "engine/sql/session/resume.h"
 #include "engine/sql/session/audit.h"
+#include "engine/parser/dialect/error_position.h"
 #include "lib/base/fd_tune.h"
 
 enum { CURSOR_READ_ONLY = 1 };
@@ -71,13 +72,17 @@ int wire_do_init_db(struct wire_conn *c, struct str payload)
 	return wire_send_ok(c);
 }
 
-static int run_one(struct wire_conn *c, struct str sql, bool binary, bool more, bool *ret_failed)
+/* request: the text that the client sent, which contains sql; empty for a prepared statement. */
+static int run_one(struct wire_conn *c, struct str request, struct str sql, bool binary, bool more,
+                   bool *ret_failed)
 {
 	struct err err = ERR_INIT;
 	struct wire_result r;
 	wire_result_init(&r, &c->io, c->session, c->caps, binary, more);
 	int rc = (binary ? sql_session_run : sql_session_run_said)(c->session, sql, &r.sink, &err);
 	*ret_failed = rc < 0;
+	if (rc < 0)
+		sql_error_locate(request, &err);
 	if (rc < 0 && sql_session_uses_latin1(c->session, "character_set_results")) {
 		_cleanup_buf_ struct buf message = BUF_INIT(sizeof(err.msg));
 		wire_to_latin1(str_of(err.msg), &message);
@@ -129,7 +134,7 @@ int wire_do_query(struct wire_conn *c, struct str payload)
 		bool failed = false;
 		sql_audit_comment(c->session, from, one);
 		from = rest.p;
-		int rc = run_one(c, one, false, follows != 0, &failed);
+		int rc = run_one(c, payload, one, false, follows != 0, &failed);
 		if (rc < 0 || failed || follows == 0)
 			return rc;
 		have = sql_session_split(c->session, &rest, &one,
@@ -217,7 +222,7 @@ int wire_do_process_kill(struct wire_conn *c, struct str payload)
 	char sql[32];
 	bool failed = false;
 	(void)snprintf(sql, sizeof(sql), "KILL %u", (unsigned)wire_get_int(&cursor, 4));
-	return run_one(c, str_of(sql), false, false, &failed);
+	return run_one(c, STR_LIT(""), str_of(sql), false, false, &failed);
 }
 
 int wire_do_change_user(struct wire_conn *c, struct str payload)
@@ -429,7 +434,8 @@ int wire_do_stmt_execute(struct wire_conn *c, struct str payload)
 	if (payload.p[4] & CURSOR_READ_ONLY)
 		return open_cursor(c, s, buf_str(&sql));
 	bool failed = false;
-	return run_one(c, (struct str){ buf_cstr(&sql), sql.len }, true, false, &failed);
+	return run_one(c, STR_LIT(""), (struct str){ buf_cstr(&sql), sql.len }, true, false,
+	               &failed);
 }
 
 int wire_do_stmt_send_long_data(struct wire_conn *c, struct str payload)

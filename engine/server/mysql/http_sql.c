@@ -247,10 +247,11 @@ static void put_session(const struct sql_session *session, struct buf *out)
 	(void)buf_adds(out, "}}}\n");
 }
 
-static void locate_error(const struct wire_http_sql *q, size_t statement, const struct err *err)
+static void locate_error(const struct wire_http_sql *q, size_t statement, struct err *err)
 {
 	const struct str script = str_of(data_text(q->request, "query"));
 	const uintptr_t offset = (uintptr_t)sql_error_position(err) - (uintptr_t)script.p;
+	sql_error_locate(script, err);
 	json_object_set_new(
 		q->failure, "position",
 		json_pack("{s:I, s:o*}", "statement", (json_int_t)statement, "offset",
@@ -336,6 +337,8 @@ int wire_http_sql(struct wire *w, const struct wire_http_sql *q, struct buf *out
 	s.sink.compacts = script;
 	(void)buf_addf(out, "{\"connectionId\":%u}\n", id);
 	rc = script ? run_script(&s, err) : sql_session_run_said(session, sql, &s.sink, err);
+	if (rc < 0 && !script)
+		sql_error_locate(str_of(data_text(q->request, "query")), err);
 	(void)snprintf(ret_query_id, 33, "%s", session->query_id);
 	free(s.types);
 	return rc;

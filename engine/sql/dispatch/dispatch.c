@@ -293,6 +293,6 @@ int sql_session_run_said(struct sql_session *s, struct str sql, struct sql_sink 
 		return with_audit(s, sql, sql, keep_error, sink, err);
 	const int rc = with_audit(s, sql, ours, run_statement, sink, err);
 	if (rc < 0)
-		sql_error_locate(sql, ours, err);
+		sql_error_untranslate(sql, ours, err);
 	return rc;
 }
