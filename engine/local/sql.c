@@ -71,6 +71,10 @@ static void show_progress(const struct shell *sh, MYSQL **control, int64_t began
 	else if (*data_text(rows, "0.6"))
 		(void)buf_addf(&text, ", %s of %s tasks done", data_text(rows, "0.5"),
 		               data_text(rows, "0.6"));
+	const double total = strtod(data_text(rows, "0.8"), NULL);
+	if (total > 0)
+		(void)buf_addf(&text, ", %.0f%% of %.0f rows scanned",
+		               100 * strtod(data_text(rows, "0.7"), NULL) / total, total);
 	local_status(buf_cstr(&text));
 }
 

@@ -88,3 +88,33 @@ json_t *policy_outlook(const struct policy_forecast *f, const struct source_limi
 		json_object_set_new(j, "error", data_json_string(f->error, "forecast is invalid"));
 	return j;
 }
+
+json_t *policy_outlook_brief(const struct policy_forecast *f, const struct source_limits *l,
+                             int64_t real_ms)
+{
+	enum { PERIODS_MAX = 12, WEEK = 7 };
+	static const struct policy_plan none;
+	if (!f)
+		return NULL;
+	const struct policy_calendar *c = policy_forecast_calendar(f);
+	const int64_t today = policy_calendar_day(c, real_ms);
+	autofree char *zone = data_zone_name(&c->zone);
+	json_t *days = json_array();
+	for (int64_t day = today; c->enabled && day <= today + 1; day++) {
+		const int64_t at = day - f->today + 1;
+		json_t *one = day_of(
+			c, c->learn && f->plans && at >= 0 && at <= 2 ? &f->plans[at] : &none, l,
+			day);
+		json_t *periods = json_object_get(one, "periods");
+		while (json_array_size(periods) > PERIODS_MAX)
+			json_array_remove(periods, PERIODS_MAX);
+		json_array_append_new(days, one);
+	}
+	struct policy_usage week = f->usage;
+	for (; week.n && week.days->day <= today - WEEK; week.n--)
+		week.days++;
+	return json_pack("{s:s, s:o, s:o, s:o, s:o*}", "timeZone", zone, "today",
+	                 policy_usage_date(today), "plan", days, "usage",
+	                 policy_usage_encode(&week), "error",
+	                 f->error ? data_json_string(f->error, "forecast is invalid") : NULL);
+}

@@ -10,5 +10,8 @@
  * "workingDayFromEnd", "periods": [{"from", "until", "replicas", "reason"}]}]} */
 json_t *policy_outlook(const struct policy_forecast *f, const struct source_limits *l,
                        int64_t real_ms);
+/* Cheap, and small enough for an HTTP header: the first periods of today and tomorrow, and a week's usage. NULL if f is. */
+json_t *policy_outlook_brief(const struct policy_forecast *f, const struct source_limits *l,
+                             int64_t real_ms);
 
 #endif

@@ -10,13 +10,16 @@
 #include "lib/base/log.h"
 #include "lib/base/map.h"
 #include "lib/base/vec.h"
+#include "lib/data/json.h"
 #include "scaler/policy/log.h"
+#include "scaler/policy/outlook.h"
 #include "scaler/serve/decisions.h"
 
 enum { SLICE = 64 /* pools copied while the others wait */, NAMES_MAX = 1024 * 1024 };
 /* A pool's daily plans take milliseconds under the lock of all pools, so after midnight the pools take turns. */
 enum { PLANS_PER_MINUTE = 100, PLANNING_MINUTES = 240 };
 enum { BACKOFF_MIN_MS = 2000, BACKOFF_MAX_MS = 600000 };
+enum { REPORT_MS = 30000, REPORT_QUEUE_MS = 3000 };
 
 const char *const serve_series_names[SERVE_SERIES] = {
 	[SERVE_DESIRED] = "roost_pool_desired",
@@ -44,7 +47,8 @@ struct pool {
 	struct source_limits limits;
 	struct policy_state state;
 	struct policy_decision decision;
-	bool untold; /* to its FE */
+	bool untold;         /* to its FE */
+	int64_t reported_ms; /* 0: a report is due */
 
 	struct source_snapshot snap;
 	int64_t at_ms; /* when the snapshot came; 0: none yet */
@@ -232,8 +236,11 @@ static void decide(struct serve_pools *p, const char *key, struct pool *pool,
 	if (moved)
 		log_info("pool=%s desired=%lld current=%lld reason=%s", key, (long long)is->desired,
 		         (long long)snap->nodes, is->reason);
-	if (p->decisions && (moved || is->active != was.active ||
-	                     !str_eq(kind_of(is->reason), kind_of(was.reason))))
+	const bool changed = moved || is->active != was.active ||
+	                     !str_eq(kind_of(is->reason), kind_of(was.reason));
+	if (changed || snap->epoch != pool->snap.epoch || snap->nodes != pool->snap.nodes)
+		pool->reported_ms = 0;
+	if (p->decisions && changed)
 		serve_decisions_add(p->decisions, key, &pool->limits, snap, now, &before, is);
 	if (p->follows && pool->adopted_ms && now - pool->adopted_ms <= SERVE_ADOPT_MS)
 		adopt(pool, pool->adopted, snap, now);
@@ -251,6 +258,28 @@ static char *news(void *arg, const char *key)
 	                     : NULL;
 	(void)pthread_mutex_unlock(&p->lock);
 	return text;
+}
+
+static char *report(void *arg, const char *key)
+{
+	struct serve_pools *p = arg;
+	_cleanup_json_ json_t *j = NULL;
+	const int64_t now = clock_mono_ms();
+	(void)pthread_mutex_lock(&p->lock);
+	struct pool *pool = p->follows ? NULL : map_get(p->pools, key);
+	if (pool &&
+	    (!pool->reported_ms ||
+	     now - pool->reported_ms >= (pool->snap.pending ? REPORT_QUEUE_MS : REPORT_MS))) {
+		pool->reported_ms = now;
+		j = json_pack("{s:s, s:s, s:i, s:i, s:i, s:i, s:s, s:o*}", "name", key, "role",
+		              pool->backends ? "BE" : "CN", "current", (int)pool->snap.nodes,
+		              "desired", (int)pool->decision.desired, "min", (int)pool->limits.min,
+		              "max", (int)pool->limits.max, "reason", pool->decision.reason,
+		              "outlook",
+		              policy_outlook_brief(pool->forecast, &pool->limits, clock_real_ms()));
+	}
+	(void)pthread_mutex_unlock(&p->lock);
+	return j ? data_json_text(j) : NULL;
 }
 
 static void on_snapshot(void *arg, const char *key, const struct source_snapshot *snap)
@@ -293,7 +322,9 @@ static void on_failure(void *arg, const char *key, const struct err *err)
 
 struct source_events serve_pools_events(struct serve_pools *p)
 {
-	return (struct source_events){ on_target, on_gone, on_snapshot, on_failure, p, news };
+	return (struct source_events){
+		on_target, on_gone, on_snapshot, on_failure, p, news, report
+	};
 }
 
 /* ---- answers ---------------------------------------------------------------------------------- */

@@ -262,7 +262,8 @@ static void pools_follow_the_clusters(void **state)
 	autofree char *text = kubeconfig_of(http_server_port(api));
 	if (kube_config_parse(str_of(text), ".", &kube, &err) < 0)
 		fail_msg("%s", err.msg);
-	struct source_events events = { on_target, on_gone, on_snapshot, on_failure, NULL, NULL };
+	struct source_events events = { on_target,  on_gone, on_snapshot,
+		                        on_failure, NULL,    .news = NULL };
 	assert_int_equal(source_start(&events, NULL, &source, NULL), 0);
 	struct source_discover_config dc = {
 		.kube = kube, .namespaces = " ns ,", .source = source, .on_complete = on_complete
@@ -321,7 +322,8 @@ static void without_warehouses_there_are_clusters(void **state)
 	autofree char *text = kubeconfig_of(http_server_port(api));
 	if (kube_config_parse(str_of(text), ".", &kube, &err) < 0)
 		fail_msg("%s", err.msg);
-	struct source_events events = { on_target, on_gone, on_snapshot, on_failure, NULL, NULL };
+	struct source_events events = { on_target,  on_gone, on_snapshot,
+		                        on_failure, NULL,    .news = NULL };
 	assert_int_equal(source_start(&events, NULL, &source, NULL), 0);
 	struct source_discover_config dc = { .kube = kube,
 		                             .namespaces = "ns,deleted",

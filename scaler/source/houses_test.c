@@ -284,7 +284,8 @@ static int64_t max_of(void)
 static void a_pool_follows_both_of_its_crs(void **state)
 {
 	(void)state;
-	struct source_events events = { on_target, on_gone, on_snapshot, on_failure, NULL, NULL };
+	struct source_events events = { on_target,  on_gone, on_snapshot,
+		                        on_failure, NULL,    .news = NULL };
 	struct source *source = NULL;
 	_cleanup_json_ json_t *w = json_of(WAREHOUSE("etl", SCALED));
 	_cleanup_json_ json_t *off = json_of(WAREHOUSE("etl", "{\"replicas\":2}"));

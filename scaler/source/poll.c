@@ -33,6 +33,7 @@ static void call_free(struct call *c)
 	mem_free_secret(c->token);
 	free(c->ca);
 	free(c->headers[0]);
+	free(c->headers[1]);
 	http_reply_free(&c->reply);
 	free(c);
 }
@@ -45,6 +46,7 @@ void source_fe_free(struct fe *f)
 	vec_free(&f->pools);
 	free(f->token_file);
 	free(f->news);
+	free(f->report);
 	free(f->name);
 	free(f);
 }
@@ -101,6 +103,7 @@ static void ask(struct source_poller *p, struct fe *f, int64_t now)
 	/* A Service may have led elsewhere while it was young, and a kept connection goes on leading there. */
 	c->fresh = f->failed;
 	c->headers[0] = TAKE_PTR(f->news);
+	c->headers[c->headers[0] != NULL] = TAKE_PTR(f->report);
 	f->next_ms = next_after(p, f, now);
 	f->call = c;
 	f->busy = true;

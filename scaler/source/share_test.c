@@ -95,7 +95,8 @@ static void on_failure(void *arg, const char *key, const struct err *err)
 
 static struct source *start(void)
 {
-	struct source_events events = { on_target, on_gone, on_snapshot, on_failure, NULL, NULL };
+	struct source_events events = { on_target,  on_gone, on_snapshot,
+		                        on_failure, NULL,    .news = NULL };
 	struct source *s = NULL;
 	memset(seen, 0, sizeof(seen));
 	atomic_store(&all, 0);
@@ -202,7 +203,8 @@ static void thousands_of_fes_are_shared_out(void **state)
 		/* One server stands for all FEs: it takes what each of them would. */
 		.limits = { .threads = 2, .connections = 4 * MANY_FES }
 	};
-	struct source_events events = { on_target, on_gone, count_each, on_failure, NULL, NULL };
+	struct source_events events = { on_target,  on_gone, count_each,
+		                        on_failure, NULL,    .news = NULL };
 	struct http_server *fe = NULL;
 	struct source *s = NULL;
 	assert_int_equal(http_server_start(&sc, &fe, NULL), 0);

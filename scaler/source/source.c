@@ -86,6 +86,11 @@ void source_known(struct source *s, struct fe *f, const struct source_load *load
 		e->failed = false;
 		snap.holds_data = role == SOURCE_BE;
 		s->events.on_snapshot(s->events.arg, e->key, &snap);
+		autofree char *report = s->events.report && f->poller && !f->report
+		                                ? s->events.report(s->events.arg, e->key)
+		                                : NULL;
+		if (report)
+			f->report = xasprintf("X-Roost-Pool: %s", report);
 		autofree char *news =
 			s->events.news && f->poller ? s->events.news(s->events.arg, e->key) : NULL;
 		if (news && !strpbrk(news, "\r\n") && str_of(f->news).len < SOURCE_NEWS_MAX) {

@@ -84,6 +84,8 @@ struct source_events {
 	void *arg;
 	/* After on_snapshot: one line that the FE is to be told with the next question, malloc'd, or NULL. May be NULL. */
 	char *(*news)(void *arg, const char *key);
+	/* Likewise, the pool's state for the web UI. A call carries that of one pool, so the others are asked later. */
+	char *(*report)(void *arg, const char *key);
 };
 
 struct http_tls;

@@ -22,7 +22,7 @@ struct fe {
 	VEC(struct entry *) pools; /* never empty while it is in the table */
 	char *token;
 	int64_t token_read_ms;
-	char *news; /* a header for its next call, or NULL */
+	char *news, *report; /* headers for its next call, or NULL */
 
 	unsigned wanted;         /* bits of enum source_secret */
 	int64_t secret_asked_ms; /* when its owner was last told so */
@@ -51,7 +51,7 @@ struct call { /* what one call borrows; only those under way have one */
 	struct http_reply reply;
 	char *token, *ca;
 	bool fresh;
-	char *headers[2]; /* its news */
+	char *headers[3]; /* its news and report */
 };
 
 struct source {

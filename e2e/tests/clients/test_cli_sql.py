@@ -98,6 +98,16 @@ def test_completion_and_history(engine, tmp_path):
         t.type("\x1b[A\n", r"678\.50")
 
 
+def test_scanned_rows(engine, tmp_path):
+    engine.sql("CREATE DATABASE progress")
+    engine.sql("CREATE TABLE progress.t AS SELECT range AS k FROM range(100000)")
+    with Terminal(engine, tmp_path) as t:
+        t.type("SELECT max(md5(repeat(concat(k, 'x'), 3000))) FROM progress.t a, range(1000) b WHERE (k + range) % 2 = 0;\n",
+               r"tasks done, \d+% of 100000 rows scanned")
+        os.write(t.fd, b"\x03")
+        t.expect("ERROR 1317.*> ")
+
+
 def test_queue_position_progress_and_cancellation(engine, tmp_path):
     engine.sql("CREATE USER ann")
     with Terminal(engine, tmp_path) as t:

@@ -277,7 +277,7 @@ def test_cluster(engine, page):
     page.shows("replicas", "shop")
     page.until("two samples", lambda: len(page.texts("#cn-chart circle")) > 1)
     assert page.texts("#cn-chart circle")[-1].endswith(": 1") and page.texts("#replicas .why") == []
-    fits_both_widths(page, "cluster")
+    fits_both_widths(page, "cluster-idle")
     for name in ("cn0", "be1"):
         engine.processes[name].stop()
     page.until("the CN count falls", lambda: page.texts("#cn-chart circle")[-1].endswith(": 0"))

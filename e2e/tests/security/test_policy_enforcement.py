@@ -38,6 +38,12 @@ def denied(s, statement, reason):
         s.sql(statement, user="ada")
 
 
+def test_measured_operators_have_no_expressions(engine):
+    s, query = books(engine), "EXPLAIN ANALYZE SELECT max(md5(amount)) FROM t"
+    restricted = str(s.sql(query, user="ada"))
+    assert "md5" in str(s.sql(query)) and "md5" not in restricted and "AGGREGATE (rows=1" in restricted
+
+
 def test_the_guide(engine):
     with engine.connect(autocommit=True) as link:
         for statement in re.search(r"```sql\n(.*?);\n```", (REPO / "docs/policies.md").read_text(), re.S)[1].split(";\n"):

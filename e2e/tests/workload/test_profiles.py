@@ -111,8 +111,6 @@ def test_operators_have_real_names_rows_and_time(engine, cursor):
     (planned,), (analyzed,) = engine.rows("EXPLAIN " + small), engine.rows("EXPLAIN ANALYZE " + small)
     assert planned["Inputs"].endswith("[k]") and "AGGREGATE sum(n.k)\n  SCAN n WHERE" in planned["Operators"]
     assert "SCAN n [k] (rows=7, time=" in analyzed["Operators"]
-    cursor.execute("SET enable_profile = false, big_query_profile_threshold = '1ms'")
-    assert operators(engine, ran(cursor, JOIN)[1]) == []
 
 
 def test_what_is_kept(engine, cursor):

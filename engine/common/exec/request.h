@@ -7,6 +7,7 @@
  * {"id":n,"op":"run", sql? or ast?, kept?, settings?, inputs:[INPUT…], output:OUTPUT, alone?, cpu?}
  *   cpu: as rpc.h's; kept.lookups: lookup.h
  *   profile: true, also in rpc.h's task, adds stats.operators:[{depth, name, detail, rows, time_us}…], parents first
+ *   operators_ms: n, likewise, adds them if the task takes that long, and leaves all expressions out; progress: progress.h
  *   alone: true waits until nothing else runs and lets nothing in beside it (exec.c; the child does not look)
  *   sql: one SELECT naming the inputs as tables, run as it is; ast: the same as json_serialize_sql()'s object;
  *    neither: all of the only input
@@ -14,7 +15,7 @@
  *   kept: {"sql","values":[integer or text…]}: the same as sql with ? for these, when more of its kind are to be expected
  *   settings: {"disabled_optimizers":"join_order"}
  *   -> {"id":n,"ok":true, rows, bytes, partitions:[{rows,bytes}…], columns:[{name,type}…],
- *       stats:{wall_ms,cpu_ms,mem,peak_mem,input_bytes,scan:{counter of executor/scan/source.h: rows}?},
+ *       stats:{wall_ms,cpu_ms,mem,spill_bytes?,peak_mem,input_bytes,scan:{counter of executor/scan/source.h: rows}?},
  *       rowsets:[{bucket,path,rows,bytes,crc:"8 hex"}…]   output "tablets": one a bucket that has rows
  *       objects:[{path,rows,bytes,upload?}…]              output "objects"; upload: its number in stream.h
  *       load:{total,loaded,filtered,unselected,first_error, errors:[text…]?, unread:[{Column,Count,FirstValue,FirstRow}…]?,

@@ -8,6 +8,7 @@
 
 #include "engine/common/exec/exec_priv.h"
 #include "engine/common/exec/frame.h"
+#include "engine/common/exec/progress.h"
 #include "engine/common/rpc.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -177,6 +178,7 @@ static bool opened(struct exec *e, const json_t *reply)
 static void deliver(struct exec *e, json_t *reply /* stolen */)
 {
 	int64_t id = data_get_int(reply, "id", -1);
+	exec_progress_note(json_object_get(reply, "progress"));
 	(void)pthread_mutex_lock(&e->lock);
 	struct exec_call *call = e->calls;
 	while (call && call->id != id)

@@ -19,6 +19,7 @@ enum {
  * queue on every poll. */
 static const char operators_memory[] =
 	"SELECT sum(memory_usage_bytes + temporary_storage_bytes) || ' ' || "
+	"sum(temporary_storage_bytes) || ' ' || "
 	"sum(if(tag = 'ALLOCATOR', memory_usage_bytes, 0)) FROM duckdb_memory() "
 	"WHERE tag <> 'BASE_TABLE' AND tag <> 'METADATA' AND tag <> 'OVERFLOW_STRINGS' "
 	"AND tag <> 'EXTERNAL_FILE_CACHE' AND tag <> 'OBJECT_CACHE'";
@@ -72,16 +73,20 @@ static void measure(struct duck_meter *m)
 	struct duck *d = m->session.duck;
 	autofree char *text = NULL;
 	int64_t bytes = m->bytes[DUCK_OPERATORS], unspillable = m->bytes[DUCK_UNSPILLABLE];
+	int64_t spilled = m->bytes[DUCK_SPILLED];
 	pthread_mutex_unlock(&m->lock);
 	if (duck_value(&m->session, operators_memory, &text, &err) == 0 && text) {
 		struct str rest = str_of(text), first = { 0 };
 		(void)str_split(&rest, ' ', &first);
 		(void)str_to_i64(first, &bytes);
+		(void)str_split(&rest, ' ', &first);
+		(void)str_to_i64(first, &spilled);
 		(void)str_to_i64(rest, &unspillable);
 	}
 	(void)duck_set_headroom(d, unspillable > d->memory_limit / 3 * 2, &err);
 	pthread_mutex_lock(&m->lock);
 	m->bytes[DUCK_OPERATORS] = bytes;
+	m->bytes[DUCK_SPILLED] = spilled;
 	m->bytes[DUCK_UNSPILLABLE] = unspillable;
 }
 
@@ -102,6 +107,8 @@ static void look(struct duck_meter *m, int64_t resident)
 			u->least[i] = m->bytes[i] < u->least[i] ? m->bytes[i] : u->least[i];
 		if (m->bytes[DUCK_OPERATORS] - u->least[DUCK_OPERATORS] > u->bytes)
 			u->bytes = m->bytes[DUCK_OPERATORS] - u->least[DUCK_OPERATORS];
+		if (m->bytes[DUCK_SPILLED] - u->least[DUCK_SPILLED] > u->spill_bytes)
+			u->spill_bytes = m->bytes[DUCK_SPILLED] - u->least[DUCK_SPILLED];
 		if (u->evicted || (u->cpu_limit_us && u->cpu_us > u->cpu_limit_us))
 			u->over(u->arg);
 	}
@@ -184,7 +191,7 @@ void duck_meter_begin(struct duck_meter *m, struct duck_usage *u)
 	pthread_mutex_lock(&m->lock);
 	share_out(m);
 	if (m->n++ == 0)
-		m->bytes[DUCK_OPERATORS] = m->bytes[DUCK_UNSPILLABLE] = 0;
+		m->bytes[DUCK_OPERATORS] = m->bytes[DUCK_SPILLED] = m->bytes[DUCK_UNSPILLABLE] = 0;
 	u->began_ms = clock_mono_ms();
 	memcpy(u->least, m->bytes, sizeof(u->least));
 	u->next = m->running;

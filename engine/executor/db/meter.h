@@ -17,6 +17,7 @@ enum duck_gauge {
 	DUCK_OPERATORS,   /* including what they have spilled */
 	DUCK_UNSPILLABLE, /* the part of that in aggregate states and hash table directories */
 	DUCK_RESIDENT,    /* outside the block cache, including what DuckDB does not count */
+	DUCK_SPILLED,
 	DUCK_GAUGES
 };
 
@@ -26,7 +27,7 @@ struct duck_usage {
 	void (*over)(void *arg);
 	void *arg;
 	/* To be read after duck_meter_end(). */
-	int64_t cpu_us, bytes;
+	int64_t cpu_us, bytes, spill_bytes;
 	bool evicted;
 	/* The meter's own. */
 	int64_t began_ms, least[DUCK_GAUGES];

@@ -26,6 +26,7 @@ struct scan_source *duck_source_new(struct duck_task *t)
 	s->threads = tasks > 1 ? ((unsigned)t->session.duck->threads + tasks - 1) / tasks : 0;
 	s->once = t->reads_once;
 	s->cancelled = &t->session.cancelled;
+	s->task = t;
 	vec_push(&t->sources, s);
 	return s;
 }

@@ -203,6 +203,18 @@ enum duck_preagg_outcome duck_preagg(struct duck_task *t, const json_t *inputs)
 	return DUCK_PREAGG_GAVE_UP;
 }
 
+struct duck_preagg_totals duck_preagg_totals(const struct duck_task *t)
+{
+	struct duck_preagg_totals all = { 0 };
+	for (size_t i = 0; t->preagg && i < t->preagg->scans.n; i++) {
+		const struct scanned *s = &t->preagg->scans.v[i];
+		all.input_rows += input_named(t, data_text(s->json, "input"))->source->rows;
+		all.groups += s->groups;
+		all.spill_bytes += preagg_spilled_bytes(s->preagg);
+	}
+	return all;
+}
+
 void duck_preagg_operators(const struct duck_task *t, json_t *operators)
 {
 	for (size_t i = 0; operators && t->preagg && i < t->preagg->scans.n; i++) {

@@ -15,6 +15,10 @@ enum duck_preagg_outcome {
 };
 
 enum duck_preagg_outcome duck_preagg(struct duck_task *t, const json_t *inputs);
+struct duck_preagg_totals {
+	uint64_t input_rows, groups, spill_bytes; /* input_rows: before any filter */
+};
+struct duck_preagg_totals duck_preagg_totals(const struct duck_task *t);
 /* Adds a line for each scan, or the reason for giving up, to a profile's operators. */
 void duck_preagg_operators(const struct duck_task *t, json_t *operators);
 /* The scan's result and its name, if the statement reads nothing else (the hint's groups_only); otherwise NULL. */

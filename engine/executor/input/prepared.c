@@ -216,6 +216,7 @@ static bool take_cached(struct duck_task *t, struct scan_source *source, int row
 			duck_fragment_limited(t, sql, source->rows < (uint64_t)rows ? 0 : rows);
 		/* The source outlives the task, whose own plan must add no filter to it. */
 		source->cancelled = NULL;
+		source->task = NULL;
 		source->readers++;
 		s->source = scan_source_find(source->token);
 		prepare(t->session.duck, s, fragment);

@@ -169,6 +169,7 @@ static void read_units(struct pass *x, struct preagg_worker *w)
 			w->table.capacity = p->combinations;
 			w->table.cells = preagg_words_new((p->combinations + 1) * p->width);
 		}
+		scan_source_advance(s);
 		scan_cursor_move(c, &s->units.v[i]);
 		add_unit(w);
 		if (x->narrows)

@@ -10,11 +10,13 @@
 #include "engine/executor/task/parse.h"
 #include "engine/executor/preagg/spill.h"
 #include "engine/executor/process/sandbox.h"
+#include "engine/executor/scan/source.h"
 #include "engine/executor/scan/stream.h"
 #include "engine/executor/task/task.h"
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/frame.h"
 #include "engine/common/exec/shared_files.h"
+#include "engine/common/exec/progress.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_space.h"
@@ -28,6 +30,7 @@ struct job {
 	json_t *request;
 	struct duck_task task;
 	bool running;
+	json_t *progress; /* the request's, or NULL */
 	struct job *next;
 };
 
@@ -41,6 +44,7 @@ struct server {
 	bool closing;
 	pthread_t *threads; /* started on demand by the reading thread */
 	size_t n_threads, concurrency;
+	struct deadline next_report;
 	int64_t memory_limit; /* that is still to be set; 0: none. The reading thread's */
 	struct exec_received_files *files; /* likewise */
 };
@@ -196,6 +200,7 @@ static void run_job(struct server *s, struct job *job)
 	                strstr(data_text(j, "error.message"), "previous fatal error");
 	if (!innocent && reply(s, job->id, j, &err) < 0)
 		log_warn("reply lost: %s", err.msg);
+	json_decref(job->progress);
 	json_decref(job->request);
 	free(job);
 	if (atomic_load(&s->duck->broken)) {
@@ -267,6 +272,7 @@ static int enqueue(struct server *s, int64_t id, json_t *request /* stolen */, s
 		at = &(*at)->next;
 	bool full = s->n_jobs >= QUEUE_MAX;
 	if (!full) {
+		job->progress = json_deep_copy(json_object_get(request, "progress"));
 		*at = job;
 		s->n_jobs++;
 		if (s->n_jobs > s->n_threads)
@@ -310,17 +316,43 @@ static int dispatch(struct server *s, json_t *request /* stolen */, struct err *
 	return rc;
 }
 
+/* Returns whether another report will be due. */
+static bool report_progress(struct server *s)
+{
+	_cleanup_json_ json_t *tasks = deadline_passed(s->next_report) ? json_array() : NULL;
+	bool any = false;
+	(void)pthread_mutex_lock(&s->lock);
+	for (const struct job *j = s->jobs; j; j = j->next) {
+		uint64_t scanned = 0, rows = 0;
+		any |= j->progress != NULL;
+		if (tasks && j->progress && j->running)
+			scan_progress(&j->task, &scanned, &rows);
+		if (rows)
+			json_array_append_new(tasks, json_pack("{s:o, s:I, s:I}", "of",
+			                                       json_deep_copy(j->progress),
+			                                       "scanned", (json_int_t)scanned,
+			                                       "rows", (json_int_t)rows));
+	}
+	(void)pthread_mutex_unlock(&s->lock);
+	if (tasks)
+		s->next_report = deadline_in(EXEC_PROGRESS_MS);
+	if (json_array_size(tasks))
+		(void)reply(s, -1, json_pack("{s:O}", "progress", tasks), &(struct err)ERR_INIT);
+	return any;
+}
+
 static int read_requests(struct server *s, struct err *err)
 {
 	for (;;) {
 		struct err why = ERR_INIT;
 		if (s->memory_limit && duck_set_memory(s->duck, s->memory_limit, &why) == 0)
 			s->memory_limit = 0;
-		bool interrupting = interrupt_cancelled(s);
+		bool interrupting = interrupt_cancelled(s), reporting = report_progress(s);
 		struct pollfd p = { .fd = s->fd, .events = POLLIN, .revents = 0 };
 		int n = poll(&p, 1,
 		             interrupting      ? INTERRUPT_MS
 		             : s->memory_limit ? DUCK_METER_MS
+		             : reporting       ? EXEC_PROGRESS_MS
 		                               : -1);
 		if (n == 0 || (n < 0 && errno == EINTR))
 			continue;

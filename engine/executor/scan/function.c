@@ -211,6 +211,7 @@ static bool next_unit(struct global *g, struct local *l)
 	size_t i = scan_cursor_take(c, &g->next);
 	if (i >= g->source->units.n)
 		return false;
+	scan_source_advance(g->source);
 	if (!g->ranking)
 		scan_cursor_move(c, &g->source->units.v[i]);
 	l->selected = g->ranking ? scan_ranking_filter(g->ranking, c, i) : scan_cursor_filter(c);

@@ -38,6 +38,24 @@ struct scan_source *scan_source_find(const char *token)
 	return s;
 }
 
+void scan_progress(const void *task, uint64_t *ret_scanned, uint64_t *ret_rows)
+{
+	void *value = NULL;
+	*ret_scanned = *ret_rows = 0;
+	pthread_mutex_lock(&registry.lock);
+	for (size_t at = 0; registry.sources && map_next(registry.sources, &at, NULL, &value);) {
+		struct scan_source *s = value;
+		if (s->task != task)
+			continue;
+		const uint64_t rows = s->counters[SCAN_ROWS_TOTAL], begun = s->units_begun,
+			       planned = s->units_planned;
+		*ret_rows += rows;
+		if (planned)
+			*ret_scanned += begun < planned ? rows * begun / planned : rows;
+	}
+	pthread_mutex_unlock(&registry.lock);
+}
+
 void scan_part_release(struct scan_part *part)
 {
 	scan_cache_release(TAKE_PTR(part->deletes));

@@ -107,12 +107,24 @@ struct scan_source {
 	unsigned threads;             /* its task's share while others run; 0: all */
 	const atomic_bool *cancelled; /* may be NULL */
 	_Atomic uint64_t counters[SCAN_N_COUNTERS];
+	/* For scan_progress(), on another thread. */
+	_Atomic(const void *) task;
+	atomic_size_t units_begun, units_planned;
 };
 
 struct scan_source *scan_source_new(void);
 struct scan_source *scan_source_find(const char *token); /* a new reference, or NULL */
 void scan_source_release(struct scan_source *s);
 DEFINE_CLEANUP(struct scan_source, scan_source_release)
+
+/* A scan that feeds the statement begins another unit. */
+SEGMENT_INLINE void scan_source_advance(struct scan_source *s)
+{
+	if (atomic_fetch_add_explicit(&s->units_begun, 1, memory_order_relaxed) == 0)
+		s->units_planned = s->units.n;
+}
+/* The rows of a task's sources, and about how many have been read or skipped. Thread: safe. */
+void scan_progress(const void *task, uint64_t *ret_scanned, uint64_t *ret_rows);
 
 /* All columns come before the first part. */
 int scan_source_add_column(struct scan_source *s, const char *name, const char *type,

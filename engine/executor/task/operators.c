@@ -1,8 +1,10 @@
 #include "engine/executor/task/operators.h"
 
 #include <ctype.h>
+#include <errno.h>
 
 #include "engine/executor/scan/source.h"
+#include "engine/executor/types/api.h"
 #include "lib/data/json.h"
 
 enum { OPERATORS_MAX = 1000, TEXT_MAX = 4096 };
@@ -11,7 +13,16 @@ int duck_operators_enable(struct duck_task *t, struct err *err)
 {
 	t->session.emitted = false;
 	t->kept = NULL; /* it would run on another connection */
-	return duck_run(&t->session, "SET enable_profiling = 'no_output'", err);
+	duckdb_v2_config_handle config = NULL;
+	if (duck_session_connect(&t->session, err) < 0)
+		return -EIO;
+	if (duckdb_v2_connection_get_config((duckdb_v2_connection_handle)t->session.con, &config,
+	                                    NULL) ||
+	    duckdb_v2_config_set_option_text(config, DUCK_V2_STR("enable_profiling"),
+	                                     DUCK_V2_STR("no_output"),
+	                                     DUCKDB_V2_SETTING_SCOPE_SESSION, NULL))
+		return err_set(err, -EIO, "could not enable profiling");
+	return 0;
 }
 
 static json_t *take_text(duckdb_value value)
@@ -80,6 +91,7 @@ struct listing {
 	const json_t *inputs;
 	json_t *operators;
 	bool wrapped; /* the aggregate of duck_emit() is still to come */
+	bool expressions;
 };
 
 static int resemblance(const struct listing *l, size_t at, const json_t *scan)
@@ -142,7 +154,8 @@ static json_t *detail_of(const struct listing *l, const json_t *node)
 	};
 	_cleanup_buf_ struct buf out = BUF_INIT(TEXT_MAX);
 	(void)buf_adds(&out, input_of(l, node));
-	for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+	/* All parts but the first can have constants, from views, policies or the data's statistics. */
+	for (size_t i = 0; i < (l->expressions ? ARRAY_LEN(parts) : 1); i++) {
 		const struct str text = str_trim(str_of(data_text(node, parts[i][0])));
 		/* o0, o1… of an exchange are another stage's names. */
 		bool foreign = data_is(node, "Function", "ROOST_EXCHANGE") && str_starts(text, "o");
@@ -201,14 +214,24 @@ static void add_tree(struct listing *l, const json_t *node, json_t *parent)
 		add_tree(l, child, parent);
 }
 
-json_t *duck_operators(const struct duck_task *t, const json_t *inputs, const json_t *reply)
+json_t *duck_operators(const struct duck_task *t, const json_t *inputs, const json_t *reply,
+                       bool expressions)
 {
 	duckdb_profiling_info info = duckdb_get_profiling_info(t->session.con);
 	if (!info)
 		return NULL;
 	_cleanup_json_ json_t *tree = read_tree(info);
-	struct listing l = { t, inputs, json_array(), t->session.emitted };
+	struct listing l = { t, inputs, json_array(), t->session.emitted, expressions };
 	add_tree(&l, tree,
 	         add_operator(&l, 0, "OUTPUT", json_string(""), data_get_num(reply, "rows", 0)));
+	return l.operators;
+}
+
+json_t *duck_operators_unmeasured(const json_t *reply, int64_t time_us)
+{
+	struct listing l = { .operators = json_array() };
+	json_object_set_new(
+		add_operator(&l, 0, "OUTPUT", json_string(""), data_get_num(reply, "rows", 0)),
+		"time_us", json_integer(time_us));
 	return l.operators;
 }

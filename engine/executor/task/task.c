@@ -197,19 +197,50 @@ static int output(struct duck_task *t, const json_t *request, json_t *reply, str
 	return err_set(err, -EINVAL, "output.kind: exchange, tablets, objects or stats is wanted");
 }
 
-static int profiled_output(struct duck_task *t, const json_t *request, json_t *reply,
-                           json_t **ret_operators, struct err *err)
+/* Whether DuckDB has so much to do that measuring it costs little in comparison. */
+static bool operators_matter(const struct duck_task *t)
 {
-	bool profiled = data_get_bool(request, "profile", false);
-	if (profiled)
+	enum { FEW_ROWS = 65536, FEW_BYTES = 1 << 20 };
+	const struct duck_preagg_totals scans = duck_preagg_totals(t);
+	const char *name = NULL;
+	if (t->kept)
+		return false;
+	if (duck_preagg_groups(t, &name))
+		return scans.groups > FEW_ROWS;
+	if (scans.input_rows)
+		return t->input_rows + scans.groups > scans.input_rows + FEW_ROWS;
+	/* Joins and table functions can make many rows of few. */
+	return t->inputs.n != 1 || t->input_rows > FEW_ROWS || t->input_bytes > FEW_BYTES;
+}
+
+static int profiled_output(struct duck_task *t, const json_t *request, int64_t began_ms,
+                           json_t *reply, json_t **ret_operators, struct err *err)
+{
+	const bool always = data_get_bool(request, "profile", false);
+	const int64_t slow_ms = data_get_int(request, "operators_ms", -1),
+		      from_us = clock_mono_us();
+	if (always)
 		duck_preagg_profile(t);
-	int rc = profiled ? duck_operators_enable(t, err) : 0;
+	const bool measured = always || (slow_ms >= 0 && operators_matter(t));
+	int rc = measured ? duck_operators_enable(t, err) : 0;
 	if (rc == 0)
 		rc = output(t, request, reply, err);
-	if (rc == 0 && profiled)
-		*ret_operators = duck_operators(t, json_object_get(request, "inputs"), reply);
+	if (rc != 0 || !(always || (slow_ms >= 0 && clock_mono_ms() - began_ms >= slow_ms)))
+		return rc;
+	*ret_operators =
+		measured ? duck_operators(t, json_object_get(request, "inputs"), reply, slow_ms < 0)
+			 : duck_operators_unmeasured(reply, clock_mono_us() - from_us);
 	duck_preagg_operators(t, *ret_operators);
-	return rc;
+	return 0;
+}
+
+static void add_counters(const struct duck_task *t, const struct duck_usage *used, json_t *stats)
+{
+	const int64_t spilled = used->spill_bytes + (int64_t)duck_preagg_totals(t).spill_bytes;
+	(void)json_object_set_new(stats, "preagg", duck_preagg_stats(t));
+	(void)json_object_set_new(stats, "losses", duck_losses_take(t->session.con));
+	if (spilled)
+		(void)json_object_set_new(stats, "spill_bytes", json_integer(spilled));
 }
 
 static void cancel(void *task)
@@ -249,7 +280,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 	if (rc == 0)
 		rc = choose_statement(t, request, &err);
 	if (rc == 0)
-		rc = profiled_output(t, request, reply, &operators, &err);
+		rc = profiled_output(t, request, began, reply, &operators, &err);
 	for (size_t i = 0; rc < 0 && i < t->tokens.n; i++)
 		if (duck_scan_is_lost(t->tokens.v[i]))
 			rc = err.code = -EBADMSG;
@@ -282,9 +313,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 	                                    (json_int_t)peak_memory(), "input_bytes",
 	                                    (json_int_t)t->input_bytes, "scan",
 	                                    duck_segments_stats(t), "operators", operators));
-	(void)json_object_set_new(json_object_get(reply, "stats"), "preagg", duck_preagg_stats(t));
-	(void)json_object_set_new(json_object_get(reply, "stats"), "losses",
-	                          duck_losses_take(t->session.con));
+	add_counters(t, &used, json_object_get(reply, "stats"));
 	if (t->load)
 		(void)json_object_set(reply, "load", t->load);
 	return TAKE_PTR(reply);

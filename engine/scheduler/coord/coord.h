@@ -24,6 +24,7 @@ struct cluster;
 struct admit;
 struct admit_ticket;
 struct coord;
+struct profile_scan;
 struct xchg_reader;
 
 struct coord_config {
@@ -67,6 +68,9 @@ struct coord_job {
 	 * owns it. NULL: nobody asks. */
 	json_t **profile;
 	bool operators; /* its stages get the sums of rpc.h's stats.operators */
+	/* Likewise, of the tasks that end after the run has lasted so long. Unless 0, operators have no expressions. */
+	int64_t operators_ms;
+	struct profile_scan *scan; /* is updated with `progress`; may be NULL */
 	struct coord_side
 		*oversized; /* filled with COORD_OVERSIZED; NULL: the plan runs whatever comes */
 	/* Told about ten times a second, not at once: how many tasks of each stage are done. May be NULL. */

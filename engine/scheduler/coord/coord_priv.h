@@ -44,6 +44,7 @@ struct run_task {
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
 	bool ahead;    /* it only reads, for the task of that number */
 	bool plain;    /* a request with chunks was rejected */
+	int64_t scanned, to_scan; /* rows, as last reported */
 	char *url, *body;
 	struct coord_chunked chunked;
 	struct http_call call; /* of the attempt that runs */
@@ -85,6 +86,8 @@ struct run {
 	bool waits;                 /* a task that could run has no slot */
 	int64_t look_ms;            /* when nodes are looked at next; monotonic */
 	int64_t tell_ms;            /* when progress is told next */
+	struct coord_poll *polls;   /* requests for progress that are under way */
+	int64_t poll_ms;            /* the run's age at the last ones */
 };
 
 /* assign.c */
@@ -123,7 +126,11 @@ void coord_count_end(struct run *r, const struct run_task *t);
 void coord_keep(struct run *r); /* keep.c */
 /* What each stage took, as coord.h has it. */
 json_t *coord_profile(const struct run *r);
+/* progress.c */
 void coord_tell_progress(struct run *r); /* when it is time to */
+bool coord_take_progress(struct run *r,
+                         const struct http_done *done); /* false: it is another call */
+void coord_polls_free(struct run *r);
 /* The request of an attempt: {v, query, …} (rpc.h); malloc'd. NULL: see r->err. */
 char *coord_request(const struct run *r, struct run_task *t);
 void coord_input_dump(json_t *input, struct buf *out); /* with a plain list of objects */

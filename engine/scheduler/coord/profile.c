@@ -1,4 +1,4 @@
-/* Collects each stage's resource use and progress from its tasks' responses. */
+/* Collects each stage's resource use from its tasks' responses. */
 #include "engine/scheduler/coord/coord_priv.h"
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
@@ -78,6 +78,29 @@ static json_t *operators(const struct run *r, size_t stage)
 	return json_array_size(all) ? TAKE_PTR(all) : NULL;
 }
 
+static void add_measurements(const struct run *r, size_t stage, json_t *to)
+{
+	const char *const sums[][2] = { { "task_ms", "stats.wall_ms" },
+		                        { "spill_bytes", "stats.spill_bytes" },
+		                        { "remote_bytes", s3_count_names[S3_BYTES_READ] } };
+	const struct run_task *tasks = &r->tasks[r->first[stage]];
+	const size_t n = r->d->stages[stage].n_tasks;
+	json_int_t measured = 0;
+	for (size_t k = 0; k < ARRAY_LEN(sums); k++) {
+		int64_t sum = 0;
+		for (size_t i = 0; i < n; i++)
+			sum += data_get_int(tasks[i].answer, sums[k][1], 0);
+		if (sum)
+			json_object_set_new(to, sums[k][0], json_integer(sum));
+	}
+	for (size_t i = 0; i < n; i++)
+		measured += data_get(tasks[i].answer, "stats.operators") != NULL;
+	if (!measured)
+		return;
+	json_object_set_new(to, "operator_tasks", json_integer(measured));
+	json_object_set_new(to, "operators", operators(r, stage));
+}
+
 json_t *coord_profile(const struct run *r)
 {
 	json_t *stages = json_array();
@@ -114,28 +137,9 @@ json_t *coord_profile(const struct run *r)
 		(void)json_object_set_new(json_array_get(stages, s), "losses",
 		                          sum_counters(r, s, "stats.losses"));
 		(void)json_object_set_new(json_array_get(stages, s), "preagg", preagg_stats(r, s));
-		if (r->job->operators)
-			(void)json_object_set_new(json_array_get(stages, s), "operators",
-			                          operators(r, s));
+		add_measurements(r, s, json_array_get(stages, s));
 	}
 	return stages;
-}
-
-void coord_tell_progress(struct run *r)
-{
-	size_t done[RPC_STAGES_MAX] = { 0 };
-	int64_t now = r->job->progress ? clock_mono_ms() : 0;
-	if (now < r->tell_ms || !r->job->progress)
-		return;
-	bool first = r->tell_ms == 0; /* most queries end before anybody could look */
-	r->tell_ms = now + COORD_TICK_MS;
-	if (first)
-		return;
-	for (size_t s = 0; s < r->d->n_stages; s++) {
-		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++)
-			done[s] += r->tasks[r->first[s] + i].state == TASK_DONE;
-	}
-	r->job->progress(r->job->progress_arg, done, r->d->n_stages);
 }
 
 void coord_count_begin(struct run *r, const struct run_task *t)

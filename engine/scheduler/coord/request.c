@@ -242,6 +242,10 @@ char *coord_request(const struct run *r, struct run_task *t)
 		json_object_set(all, "form", s->form);
 	if (r->job->operators)
 		json_object_set_new(all, "profile", json_true());
+	if (r->job->operators_ms) {
+		const int64_t left = r->job->operators_ms - (clock_mono_ms() - r->began_ms);
+		json_object_set_new(all, "operators_ms", json_integer(left > 0 ? left : 0));
+	}
 	_cleanup_json_ json_t *inputs = json_copy(s->tasks[t->task].inputs);
 	if (!r->d->nodes[t->node].delete_lists && expand_deletes(inputs, r->err) < 0)
 		return NULL;

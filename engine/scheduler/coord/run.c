@@ -57,6 +57,7 @@ static void run_free(struct run *r)
 {
 	coord_bucket_end(r);
 	coord_probe_free(r->probe);
+	coord_polls_free(r);
 	tasks_free(r->tasks, r->n_tasks);
 	tasks_free(r->aheads, r->n_tasks);
 	free(r->mostly_ms);
@@ -480,7 +481,7 @@ static int run_stages(struct run *r)
 			clock_sleep_ms(COORD_TICK_MS);
 		else if (rc == HTTP_BATCH_IDLE)
 			return err_set(r->err, -EIO, "a query with nothing left to run");
-		if (rc != 0)
+		if (rc != 0 || coord_take_progress(r, &done))
 			continue;
 		struct run_task *t = done.tag == r->probe ? NULL : done.tag;
 		rc = t ? call_ended(r, t, &done) : coord_streaming_probed(r, &done);
@@ -525,7 +526,7 @@ static int run_result(struct run *r, json_t **ret_answer, struct xchg_reader **r
 /* Gives back the slots of what still runs; true when nothing does. */
 static bool all_quiet(struct run *r)
 {
-	bool quiet = !r->probe;
+	bool quiet = !r->probe && !r->polls;
 	for (size_t i = 0; i < r->n_tasks; i++) {
 		if (r->aheads && r->aheads[i].state == TASK_RUNNING) {
 			quiet = false;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/scheduler/profile/cause.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
@@ -143,6 +144,8 @@ static void fill_row(const struct profile_run *r, const char *state, const json_
 {
 	*row = (struct profile_row){ .state = state,
 		                     .start_ts = r->start_ts,
+		                     .scanned = r->scan.rows,
+		                     .to_scan = r->scan.total,
 		                     .total_ms = profile_age_ms(r) };
 	(void)snprintf(row->query_id, sizeof(row->query_id), "%s", r->query_id);
 	(void)snprintf(row->user, sizeof(row->user), "%s", r->user);
@@ -196,6 +199,9 @@ static char *document(const struct profile_run *r, const struct profile_row *row
 	if (end && end->fallback)
 		json_object_set_new(j, "fallback", text_json(str_of(end->fallback)));
 	json_object_set_new(j, "stages", stages ? json_deep_copy(stages) : json_array());
+	autofree char *cause = end ? profile_cause(j) : NULL;
+	if (cause)
+		json_object_set_new(j, "cause", text_json(str_of(cause)));
 	return data_json_text(j);
 }
 

@@ -5,7 +5,8 @@
  * A profile: {query_id, user, db, into, sql, state: Planning|Queued|Running|Sending|Finished|Error, error, start_ts, total_ms,
  * plan_ms, queue_ms, queue_us, run_ms, send_ms, group, fallback, attempts, retries: {CAUSE: count},
  * stages: [{name, on, tasks, done, inputs, links: [{stage, flow}], est_rows,
- * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored}…], cost: {gets, puts, hedged, bytes_read,
+ * est_bytes, reason, rows, task_rows, bytes, input_bytes, wall_ms, cpu_ms, retries, stored, task_ms, spill_bytes, remote_bytes,
+ * operators, operator_tasks}…], cause, cost: {gets, puts, hedged, bytes_read,
  * bytes_written, node_seconds, money: {requests, bytes, nodes, total}}}. Unknown fields are omitted. */
 #ifndef ROOST_ENGINE_PROFILE_PROFILE_H
 #define ROOST_ENGINE_PROFILE_PROFILE_H
@@ -41,6 +42,10 @@ enum profile_phase {
 	PROFILE_PHASES
 };
 
+struct profile_scan { /* rows read or skipped so far, of those of the stages that have begun */
+	_Atomic int64_t rows, total;
+};
+
 struct profile_run {
 	/* By the caller, valid until profile_end(). */
 	const char *query_id, *user, *db;
@@ -53,6 +58,7 @@ struct profile_run {
 	_Atomic int64_t took_us[PROFILE_PHASES];
 	atomic_int phase;
 	json_t *stages; /* once it has run for a while */
+	struct profile_scan scan;
 	struct profile_run *next, *prev;
 };
 void profile_begin(struct profiles *p, struct profile_run *r);
@@ -85,7 +91,8 @@ struct profile_row { /* of SHOW PROFILELIST and the web page */
 	const char *state;
 	int64_t start_ts, total_ms;
 	size_t tasks, done; /* 0 tasks: not known */
-	char sql[132];      /* its beginning, whole characters */
+	int64_t scanned, to_scan;
+	char sql[132]; /* its beginning, whole characters */
 };
 /* Newest first: what runs, then what ended, as far as each is asked for. */
 enum { PROFILE_LIVE = 1, PROFILE_ENDED = 2 };

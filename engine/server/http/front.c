@@ -157,6 +157,7 @@ int front_start(const struct front_config *config, struct front **ret, struct er
 	f->config = *config;
 	pthread_mutex_init(&f->decisions_lock, NULL);
 	f->decisions = json_array();
+	f->pools = json_object();
 	f->start_ts = clock_real_ms();
 	set_routes(f);
 	set_rpc_routes(f);
@@ -203,6 +204,7 @@ void front_stop(struct front *f, int64_t grace_ms)
 	front_history_stop(f->history);
 	pthread_mutex_destroy(&f->keys.lock);
 	json_decref(f->decisions);
+	json_decref(f->pools);
 	free(f);
 }
 

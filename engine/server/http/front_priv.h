@@ -52,6 +52,7 @@ struct front {
 	size_t n_shared;
 	pthread_mutex_t decisions_lock;
 	json_t *decisions; /* newest first */
+	json_t *pools;     /* the scaler's last report of each, by name */
 
 	int64_t start_ts;
 	atomic_bool draining;
@@ -138,8 +139,10 @@ char *front_token(const struct front *f);   /* "": unreadable; mem_free_secret()
 bool front_has_token(const struct front *f, const struct http_req *r);
 /* decisions.c */
 #define FRONT_DECIDED "X-Roost-Decided" /* texts between | */
+#define FRONT_POOL "X-Roost-Pool"       /* JSON: see report() in scaler/serve/pools.c */
 void front_hear_decisions(struct front *f, const struct http_req *r);
 json_t *front_decisions(struct front *f);
+json_t *front_pools(struct front *f); /* those reports, with "at" and "stale" */
 /* Answers with the JSON (stolen). */
 void front_answer(struct http_req *r, int status, json_t *j);
 

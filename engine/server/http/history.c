@@ -1,10 +1,11 @@
-/* Samples the queue depth and the CN count, so that the web UI can chart the time before it was opened. */
+/* Samples the queue and the CN counts, so that the web UI can chart the time before it was opened. */
 #include <errno.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"
+#include "lib/data/json.h"
 
 enum { INTERVAL_MS = 5000, SAMPLES = 720 };
 
@@ -16,6 +17,45 @@ struct front_history {
 	json_t *samples;
 };
 
+json_t *front_waits(struct front *f)
+{
+	struct admit_load load;
+	admit_get_load(f->config.admit, &load);
+	const size_t max = load.pending ? (size_t)load.pending + (size_t)load.running : 0;
+	autofree struct admit_query *all = xcalloc(max + 1, sizeof(*all));
+	const size_t n = max ? admit_queries(f->config.admit, all, max) : 0;
+	const int64_t now = clock_real_ms();
+	json_t *waits = json_object();
+	for (const struct admit_query *q = all; q < all + n; q++) {
+		if (!q->pending)
+			continue;
+		const char *reason = admit_wait_name(q->wait);
+		const json_t *known = json_object_get(waits, reason);
+		const json_int_t longest = data_get_int(known, "longest_ms", 0),
+				 ms = now - q->since_ts;
+		json_object_set_new(waits, reason,
+		                    json_pack("{s:I, s:I}", "queries",
+		                              (json_int_t)data_get_int(known, "queries", 0) + 1,
+		                              "longest_ms", ms > longest ? ms : longest));
+	}
+	return waits;
+}
+
+/* null unless a scaler reports. */
+static json_t *desired_cns(struct front *f)
+{
+	_cleanup_json_ json_t *pools = front_pools(f);
+	json_int_t desired = 0;
+	bool known = false;
+	DATA_EACH(pool, pools) {
+		if (data_get_bool(pool, "stale", true) || !data_is(pool, "role", "CN"))
+			continue;
+		known = true;
+		desired += (int32_t)data_get_int(pool, "desired", 0);
+	}
+	return known ? json_integer(desired) : json_null();
+}
+
 static json_t *sample(struct front *f)
 {
 	struct admit_load load;
@@ -25,7 +65,8 @@ static json_t *sample(struct front *f)
 	for (size_t i = 0; i < n; i++)
 		alive += nodes[i].alive;
 	admit_get_load(f->config.admit, &load);
-	return json_pack("[Iiii]", (json_int_t)clock_real_ms(), load.running, load.pending, alive);
+	return json_pack("[Iiiioo]", (json_int_t)clock_real_ms(), load.running, load.pending, alive,
+	                 desired_cns(f), front_waits(f));
 }
 
 static void *run(void *arg)

@@ -63,7 +63,10 @@ static void *relay_main(void *arg)
 	autofree char *peer = xasprintf(HTTP_PEER ": %s", http_req_peer(x->req));
 	autofree char *decided = xasprintf(FRONT_DECIDED ": %.*s",
 	                                   STR_ARG(str_of(http_req_header(x->req, FRONT_DECIDED))));
-	const char *const headers[] = { proof, peer, decided, authorization ? login : NULL, NULL };
+	autofree char *pool = xasprintf(FRONT_POOL ": %.*s",
+	                                STR_ARG(str_of(http_req_header(x->req, FRONT_POOL))));
+	const char *const headers[] = { proof, peer, decided, pool, authorization ? login : NULL,
+		                        NULL };
 	const struct http_call call = {
 		.method = method,
 		.url = x->url,

@@ -23,6 +23,7 @@
 	SCRIPT(X, app)                                                                            \
 	SCRIPT(X, catalog)                                                                        \
 	SCRIPT(X, chart)                                                                          \
+	SCRIPT(X, cluster)                                                                        \
 	SCRIPT(X, download)                                                                       \
 	SCRIPT(X, saved)                                                                          \
 	SCRIPT(X, editor)                                                                         \
@@ -106,6 +107,8 @@ static void add_progress(json_t *j, const char *id, const struct profile_row *li
 			continue;
 		json_object_set_new(j, "done", json_integer((json_int_t)live[i].done));
 		json_object_set_new(j, "tasks", json_integer((json_int_t)live[i].tasks));
+		json_object_set_new(j, "scanned", json_integer(live[i].scanned));
+		json_object_set_new(j, "to_scan", json_integer(live[i].to_scan));
 		return;
 	}
 }
@@ -187,6 +190,8 @@ json_t *front_document(struct front *f, enum front_who who, const char *only)
 	json_object_set_new(j, "groups", front_groups(f));
 	json_object_set_new(j, "nodes", only ? json_array() : nodes_json(f));
 	json_object_set_new(j, "decisions", only ? json_array() : front_decisions(f));
+	json_object_set_new(j, "pools", only ? json_array() : front_pools(f));
+	json_object_set_new(j, "waits", front_waits(f));
 	json_object_set_new(j, "queries", queries_json(f, sql, only));
 	json_object_set_new(j, "ended", ended_json(f, sql, only, FRONT_ENDED_SHOWN));
 	return j;

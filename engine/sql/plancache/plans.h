@@ -26,6 +26,7 @@ enum {
 struct sql_policy_use {                   /* of a plan */
 	struct coord_version versions[8]; /* of the tables whose entitlements it has as constants */
 	size_t n;
+	bool restricted;      /* by a policy of either kind */
 	bool may_read_hidden; /* an expression may run before a row access policy */
 };
 

@@ -389,17 +389,23 @@ static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader
 {
 	if (!x->by.at_ms)
 		x->by = deadline_in(q->cx->query_timeout_ms);
-	struct coord_job job = { .query_id = x->id,
-		                 .by = x->by,
-		                 .ticket = q->ticket,
-		                 .cache = &q->cx->cache,
-		                 .profile = &q->took,
-		                 .operators = sql_query_is_profiled(q),
-		                 .usage = &q->usage,
-		                 .progress = sql_query_progress,
-		                 .progress_arg = q,
-		                 .cancelled = q->cancelled,
-		                 .arg = q->cancelled_arg };
+	struct coord_job job = {
+		.query_id = x->id,
+		.by = x->by,
+		.ticket = q->ticket,
+		.cache = &q->cx->cache,
+		.profile = &q->took,
+		.operators = sql_query_is_profiled(q),
+		/* DuckDB derives constants from statistics, also of hidden values. */
+		.operators_ms = sql_query_is_profiled(q) ? q->retry.policies.restricted
+		                                         : q->cx->big_query_ms,
+		.scan = &q->watch.scan,
+		.usage = &q->usage,
+		.progress = sql_query_progress,
+		.progress_arg = q,
+		.cancelled = q->cancelled,
+		.arg = q->cancelled_arg
+	};
 	sql_query_limit_job(q, &job);
 	sql_query_narrow_reader(q);
 	if (q->attempt.dag->n_stages > 1 || q->attempt.dag->slots_cn)

@@ -206,6 +206,7 @@ static bool is_tuning(const char *name)
 		"pipeline_",
 		"spill",
 		"runtime_filter",
+		"runtime_profile_report_interval",
 		"low_cardinality",
 		"skew_join",
 		"join_reorder",

@@ -62,6 +62,12 @@ static void add_text(struct buf *out, const json_t *j, const char *title, const 
 		(void)buf_addf(out, "    %s: %s\n", title, text);
 }
 
+static void add_count(struct buf *out, const json_t *j, const char *title, const char *key)
+{
+	if (data_get_int(j, key, 0))
+		(void)buf_addf(out, "    %s: %lld\n", title, (long long)data_get_int(j, key, 0));
+}
+
 static void add_summary(struct buf *out, const json_t *j)
 {
 	static const char *const times[][2] = { { "TotalTime", "total_ms" },
@@ -73,6 +79,9 @@ static void add_summary(struct buf *out, const json_t *j)
 	add_text(out, j, "QueryId", "query_id");
 	add_text(out, j, "State", "state");
 	add_text(out, j, "Error", "error");
+	add_text(out, j, "LikelyCause", "cause");
+	add_text(out, j, "WaitReason", "wait_reason");
+	add_text(out, j, "Cache", "cache");
 	add_text(out, j, "ResourceGroup", "group");
 	add_text(out, j, "InsertInto", "into");
 	add_text(out, j, "PlannedTheOlderWay", "fallback");
@@ -125,9 +134,12 @@ static void add_stage(struct buf *out, size_t number, const json_t *s)
 	               (long long)data_get_int(s, "input_bytes", 0),
 	               (long long)data_get_int(s, "bytes", 0));
 	add_times(out, s, times, ARRAY_LEN(times));
-	if (data_get_int(s, "stored", 0))
-		(void)buf_addf(out, "    OutputsInTheBucket: %lld\n",
-		               (long long)data_get_int(s, "stored", 0));
+	add_count(out, s, "PeakMemoryBytes", "mem_bytes");
+	add_count(out, s, "SpillBytes", "spill_bytes");
+	add_count(out, s, "ObjectStorageBytes", "remote_bytes");
+	add_count(out, s, "OutputsInTheBucket", "stored");
+	if (data_get_int(s, "operator_tasks", 0) < data_get_int(s, "tasks", 0))
+		add_count(out, s, "TasksWithOperators", "operator_tasks");
 	add_text(out, s, "Reason", "reason");
 	(void)buf_adds(out, json_object_get(s, "operators") ? "    Operators:\n" : "");
 	plan_operators_text(json_object_get(s, "operators"), 8, out);

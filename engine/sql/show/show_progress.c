@@ -1,4 +1,4 @@
-/* SHOW QUERY PROGRESS: the queue position and finished tasks of each connection's query. */
+/* SHOW QUERY PROGRESS: the queue position, finished tasks and scanned rows of each connection's query. */
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/sql/session/connections.h"
@@ -36,9 +36,8 @@ int sql_show_query_progress(struct sql_session *s, const struct sql_show *q, str
                             struct err *err)
 {
 	(void)q, (void)err;
-	sql_rows_init(
-		rows,
-		"ConnectionId:l,QueryId,State,QueuePosition:l,QueueLength:l,TasksDone:l,Tasks:l");
+	sql_rows_init(rows, "ConnectionId:l,QueryId,State,QueuePosition:l,QueueLength:l,TasksDone:"
+	                    "l,Tasks:l,RowsScanned:l,RowsToScan:l");
 	if (!s->server->connections)
 		return 0;
 	autofree struct sql_connection *all = xcalloc(CONNECTIONS_MAX, sizeof(*all));
@@ -59,6 +58,7 @@ int sql_show_query_progress(struct sql_session *s, const struct sql_show *q, str
 			sql_rows_add(rows, p->state);
 			add_position(rows, p->query_id, queue, n_queue);
 			add_fraction(rows, p->done, p->tasks);
+			add_fraction(rows, (size_t)p->scanned, (size_t)p->to_scan);
 		}
 	}
 	return 0;

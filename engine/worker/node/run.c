@@ -97,6 +97,13 @@ static int run_with_inputs(struct node_ctx *c, const struct node_task *task, jso
 		json_object_get(task->body, "cpu"));
 	(void)json_object_set(request, "form", json_object_get(task->body, "form"));
 	(void)json_object_set(request, "profile", json_object_get(task->body, "profile"));
+	(void)json_object_set(request, "operators_ms", json_object_get(task->body, "operators_ms"));
+	if (!data_get(task->body, "kept.lookups"))
+		(void)json_object_set_new(request, "progress",
+		                          json_pack("{s:s, s:I, s:I, s:I}", "query", c->id.query,
+		                                    "stage", (json_int_t)c->id.stage, "task",
+		                                    (json_int_t)c->id.task, "attempt",
+		                                    (json_int_t)c->id.attempt));
 	(void)json_object_set_new(request, "query", json_string(c->id.query));
 	(void)json_object_set_new(request, "stream", node_stream_start(c->stream));
 	if (task->chunks)

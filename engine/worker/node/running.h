@@ -6,7 +6,8 @@
 
 /* [{id, age_ms, output (its kind), compaction?}…] */
 json_t *node_tasks_list(struct node_tasks *t);
-char *node_sink_path(const struct node_ctx *c); /* malloc'd */
+void node_rpc_query_progress(void *arg, struct http_req *req); /* common/exec/progress.h */
+char *node_sink_path(const struct node_ctx *c);                /* malloc'd */
 /* That path of an attempt; NULL if it is not running, or may start its output again. */
 char *node_tasks_output(struct node_tasks *t, const struct store_attempt *id);
 

@@ -18,6 +18,7 @@
 #include "engine/worker/load/pull.h"
 #include "engine/worker/server/inspect.h"
 #include "engine/worker/server/pieces.h"
+#include "engine/worker/node/running.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_tune.h"
 #include "lib/base/log.h"
@@ -74,7 +75,7 @@ static int serve(struct node *n, const char *key, int port, const struct http_ro
 
 /* Routes are borrowed by their server, so they live as long as the node. */
 struct routes {
-	struct http_route heartbeat[1], brpc[18], web[6];
+	struct http_route heartbeat[1], brpc[19], web[6];
 };
 
 #define POST(at, run) { .method = "POST", .path = (at), .handler = (run) }
@@ -92,6 +93,9 @@ static struct routes *routes_new(struct node *n)
 		          { .method = "DELETE",
 		            .path = "/rpc/v1/queries/*",
 		            .handler = node_rpc_query_delete },
+		          { .method = "GET",
+		            .path = "/rpc/v1/queries/*",
+		            .handler = node_rpc_query_progress },
 		          { .method = "GET",
 		            .path = "/rpc/v1/exchange/*",
 		            .handler = node_rpc_exchange },

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/common/exchange/format.h"
+#include "engine/common/exec/progress.h"
 #include "engine/worker/node/activity.h"
 #include "engine/common/exec/chunks.h"
 #include "engine/worker/node/chunks.h"
@@ -76,6 +77,14 @@ void node_rpc_task_delete(void *arg, struct http_req *req)
 	}
 	node_tasks_cancel(n->tasks, &id);
 	answer_json(req, json_pack("{s:i}", "v", RPC_VERSION));
+}
+
+void node_rpc_query_progress(void *arg, struct http_req *req)
+{
+	(void)arg;
+	autofree char *query = str_dup(http_req_tail(req));
+	answer_json(req,
+	            json_pack("{s:i, s:o}", "v", RPC_VERSION, "tasks", exec_progress_of(query)));
 }
 
 void node_rpc_query_delete(void *arg, struct http_req *req)

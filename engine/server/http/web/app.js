@@ -89,13 +89,16 @@ function idCell(row, id) {
   cell(row, "", "mono").append(link);
 }
 
+const progressText = (q) => `${q.done} of ${q.tasks} tasks done` +
+  (q.to_scan ? `, ${Math.floor(100 * q.scanned / q.to_scan)}% of ${count(q.to_scan)} rows scanned` : "");
+
 function progress(row, q) {
   const td = cell(row, "");
   if (!q.tasks) return;
   const bar = document.createElement("progress");
-  bar.max = q.tasks;
-  bar.value = q.done;
-  td.append(bar, ` ${q.done} of ${q.tasks} tasks`);
+  bar.max = q.to_scan || q.tasks;
+  bar.value = q.to_scan ? q.scanned : q.done;
+  td.append(bar, ` ${progressText(q)}`);
 }
 
 function queryRow(q, shown) {
@@ -150,7 +153,8 @@ function show(d) {
   put("running", q.running);
   put("running-note", `${many(q.slots_be, "BE slot", "BE slots")}`);
   put("pending", q.pending);
-  put("pending-note", q.oldest_wait_s > 0 ? `longest for compute nodes: ${span(q.oldest_wait_s)}` : "");
+  showWaits(d.waits ?? {});
+  showPools(d);
   put("slots", `${q.running_slots_cn} / ${q.slots_cn}`);
   $("slots-bar").style.width = `${q.slots_cn ? Math.min(100, 100 * q.running_slots_cn / q.slots_cn) : 0}%`;
   put("p50", t.p50_s ? span(t.p50_s) : "–");
@@ -160,7 +164,8 @@ function show(d) {
   put("connections", t.connections);
   put("loads", many(t.loads, "load running", "loads running"));
   const alive = d.nodes.filter((n) => n.alive).length;
-  put("node-count", `${alive} of ${d.nodes.length} alive`);
+  put("node-count", `${alive} of ${d.nodes.length} workers alive`);
+  $("node-count").className = `operators pill ${alive < d.nodes.length ? "bad" : "good"}`;
   put("query-count", d.queries.length ? `${d.queries.length}` : "");
   fill("nodes", d.nodes.map(nodeRow), 9, "No backend or compute node has been added yet.");
   fill("groups", d.groups.map(groupRow), 6, "");
@@ -188,6 +193,7 @@ async function showProfile() {
   } catch (problem) {
     put("profile-id", id);
     put("profile-sql", "");
+    put("profile-cause", "");
     put("profile-about", `There is no profile to show: ${problem.message}`);
     $("plan").replaceChildren();
     $("stage").replaceChildren();

@@ -94,15 +94,14 @@ function tell(stage) {
     "Bytes in and out": stage.bytes === undefined ? "–" : `${bytes(stage.input_bytes)}, ${bytes(stage.bytes)}`,
     "Longest task, total CPU time": `${span((stage.wall_ms || 0) / 1000)}, ${span((stage.cpu_ms || 0) / 1000)}`,
     "Rows of the largest task": count(stage.task_rows),
+    "Peak memory, spill": `${bytes(stage.mem_bytes ?? 0)}, ${bytes(stage.spill_bytes ?? 0)}`,
+    ...stage.operator_tasks < stage.tasks && { "Tasks with operators": `${stage.operator_tasks} of ${stage.tasks}` },
     "Retried tasks": stage.retries || 0,
   };
-  $("stage").replaceChildren(...Object.entries(facts).flatMap(([name, value]) => {
-    const term = document.createElement("dt"), told = document.createElement("dd");
-    term.textContent = name;
-    told.textContent = value;
-    return [term, told];
-  }));
+  showFacts("stage", facts);
 }
+
+const showFacts = (id, facts) => $(id).replaceChildren(...Object.entries(facts).flatMap(([name, value]) => [element("dt", name), element("dd", value)]));
 
 let chosen = null; // the number of a stage
 
@@ -116,9 +115,11 @@ function drawProfile(p) {
   picture.setAttribute("height", height);
   put("profile-id", p.query_id);
   put("profile-sql", `${p.into ? `INSERT INTO ${p.into} ` : ""}${p.sql}`);
+  put("profile-cause", p.cause ? `Likely cause: ${p.cause}` : "");
   const phases = [["planning", p.plan_ms], ["waiting", p.queue_ms], ["running", p.run_ms], ["sending", p.send_ms]];
   put("profile-about", [`${p.state} after ${span(p.total_ms / 1000)}: ${phases.map(([name, ms]) => `${name} ${span(ms / 1000)}`).join(", ")}`,
     p.cost && `$${p.cost.money.total.toFixed(7)} for ${p.cost.node_seconds.toFixed(2)} node seconds and ${p.cost.gets + p.cost.puts} requests`,
+    p.wait_reason && `Wait: ${waitText(p.wait_reason)}`, p.cache && `Used the ${p.cache} cache`,
     p.error, p.fallback && `Fallback planner: ${p.fallback}`].filter(Boolean).join(" · "));
   const arrows = stages.flatMap((stage, i) => stage.links.map((link) =>
     arrow(places[link.stage], places[i], stages[link.stage], link.flow === "whole" && stage.tasks === 1 ? "gather" : link.flow)));

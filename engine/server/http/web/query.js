@@ -111,7 +111,7 @@ function setVariables({ enable_profile: _, ...others }) {
 function showProgress(text, from) {
   const mine = latest.queries.filter((q) => q.sql && q.user === me && text.includes(q.sql)).sort((a, b) => a.age_ms - b.age_ms)[0];
   put("told", `${mine?.pending ? "Waiting" : "Running"} for ${span((performance.now() - from) / 1000)}` +
-    (mine?.tasks ? `, ${mine.done} of ${mine.tasks} tasks done` : ""));
+    (mine?.tasks ? `, ${progressText(mine)}` : ""));
 }
 
 function summary(list) {

@@ -39,13 +39,6 @@ function showHistory() {
 
 const askHistory = () => ask("/api/roost/history");
 
-async function showSamples() {
-  const { samples } = await askHistory(), time = (at) => new Date(at).toTimeString().slice(0, 8);
-  const series = (name, i) => ({ name, points: samples.map((sample) => [sample[0], sample[i]]) });
-  plot($("queue-chart"), "steps", [series("running", 1), series("waiting", 2)], time, 140);
-  plot($("cn-chart"), "steps", [series("alive", 3)], time, 140);
-}
-
 const VIEWS = {
   query: () => [],
   queries: () => [askHistory().then((answer) => { ended = answer.ended; showHistory(); })],

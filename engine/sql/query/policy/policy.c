@@ -168,6 +168,7 @@ static int policies_of(void *query, const struct plan_table *t, bool target, jso
 	    keep_restrictions(q, t->name, BOTH_KINDS, policies) < 0)
 		return err->code;
 	const json_t *first = json_array_get(policies, 0);
+	q->retry.policies.restricted |= first != NULL;
 	const bool written = target || t->id == data_get_int(q->output, "table", -1);
 	if (first && t->lake && strchr(t->name, '$'))
 		return sql_policy_deny(first, "read the metadata", t->name, err);
