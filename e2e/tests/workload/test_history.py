@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-from faults_fixture import Faulty, rng, rounds
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty, rng, rounds
 from quorum_fixture import Quorum
 
 HISTORY = "information_schema.query_history"
@@ -184,3 +184,23 @@ def test_the_documented_query_and_the_limits():
         configure(e, mb=1)
         e.wait("the size limit", lambda: days() == {"30,1"})
         assert count(e, "stmt = 'CREATE DATABASE d'") == 1
+
+
+def test_feature_level_and_cluster_restore():
+    with Faulty(be=1, fe_conf="roost_feature_level_hold = 17") as e, Faulty(be=1, s3=False) as empty:
+        make_table(e, "DISTRIBUTED BY HASH(k) BUCKETS 1")
+        e.sql("INSERT INTO d.t VALUES (7)")
+        for cluster in (e, empty):
+            configure(cluster, flush_seconds=0)
+            cluster.sql(f"CREATE REPOSITORY r ON LOCATION 's3://roost/saved' PROPERTIES ('aws.s3.access_key' = '{S3_USER}', "
+                        f"'aws.s3.secret_key' = '{S3_PASSWORD}', 'aws.s3.endpoint' = '{e.conf('fe')['aws_s3_endpoint']}', "
+                        "'aws.s3.enable_path_style_access' = 'true')")
+        time.sleep(2)  # two chances to create the table
+        assert [int(cluster.nodes("be")[0]["TabletNum"]) for cluster in (e, empty)] == [1, 0]
+        e.sql("ADMIN SET FRONTEND CONFIG ('roost_feature_level_hold' = '0')")
+        store(e)
+        e.sql("BACKUP CLUSTER SNAPSHOT everything TO r")
+        empty.sql("RESTORE CLUSTER SNAPSHOT everything FROM r")
+        assert empty.scalar("SELECT k FROM d.t") == 7
+        store(empty)
+        assert (count(empty, "stmt LIKE 'RESTORE%'"), count(empty, "stmt LIKE 'INSERT%'")) == (1, 0)
