@@ -1,4 +1,5 @@
 """What the judge of policies does not generate: refusals, pruning, shared caches, and the session's influence on a body."""
+import contextlib
 import re
 
 import pymysql
@@ -163,6 +164,9 @@ def test_time_travel(engine):
     assert "files=1/3" in str(s.sql("EXPLAIN SELECT * FROM lake.d.t", user="ada"))
     assert len(s.sql("SELECT * FROM lake.d.`t$files`")) == 3
     denied(s, "SELECT * FROM lake.d.`t$files`", "policy")
+    s.sql(f"ALTER TABLE lake.d.t MODIFY COLUMN iban SET MASKING POLICY {s.db}.m")
+    for version in "", "FOR VERSION AS OF 'main'":
+        denied(s, f"INSERT INTO lake.d.t SELECT * FROM lake.d.t {version}", "masking policy")
 
 
 @pytest.mark.parametrize("body", [FOLDED, CORRELATED])
@@ -179,3 +183,58 @@ def test_a_broken_policy_denies_access(engine, body):
 
 def test_a_failed_lookup_quotes_no_row(engine):
     denied(books(engine, "e IN (SELECT entity FROM rights WHERE assert_true(login = '', login))"), "SELECT id FROM t", "subquery failed")
+
+
+@pytest.mark.parametrize("change", [
+    "ALTER TABLE t RENAME old", "DROP TABLE t", "DROP TABLE t FORCE; DROP ROW ACCESS POLICY p; DROP MASKING POLICY m",
+    "ALTER TABLE t RENAME old; ALTER TABLE blank RENAME t", "ALTER DATABASE {db} RENAME {db}2", "DROP DATABASE {db}",
+    "DROP DATABASE {db} FORCE", "DROP MATERIALIZED VIEW {marts}.v",
+    "ALTER VIEW source AS SELECT iban FROM blank; REFRESH MATERIALIZED VIEW {marts}.v WITH SYNC MODE"])
+def test_a_materialized_view_keeps_the_policies_of_a_former_table(engine, change):
+    s, marts = books(engine), Store(engine)
+    s.sql("CREATE TABLE blank (iban STRING)")
+    s.sql("CREATE VIEW source AS SELECT iban FROM t")
+    for name, source in ("v", f"{s.db}.source"), ("above", "v"):
+        marts.sql(f"CREATE MATERIALIZED VIEW {name} REFRESH DEFERRED MANUAL AS SELECT iban FROM {source}")
+        marts.sql(f"REFRESH MATERIALIZED VIEW {name} WITH SYNC MODE")
+    for statement in change.format(db=s.db, marts=marts.db).split("; "):
+        s.sql(statement)
+    for name in "v", "above":
+        with contextlib.suppress(pymysql.MySQLError):
+            assert set(marts.sql(f"SELECT * FROM {name}", user="ada")) <= {("*",)}
+    if not re.search("DROP (DATABASE|ROW)", change):
+        assert len(marts.sql("SELECT * FROM above")) == 3
+
+
+def test_a_stale_view_does_not_answer_for_another_table(engine):
+    s, query = books(engine), "SELECT entity, max(iban) AS iban FROM t GROUP BY entity"
+    for statement in (f"CREATE MATERIALIZED VIEW v REFRESH DEFERRED MANUAL PROPERTIES ('query_rewrite_consistency' = 'loose') AS {query}",
+                      "REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "ALTER TABLE t RENAME old",
+                      "CREATE TABLE t (entity STRING NOT NULL, iban STRING)",
+                      "INSERT INTO t SELECT 'IT', 'new' FROM TABLE(generate_series(1, 99))"):
+        s.sql(statement)
+    assert s.sql(query, user="ada") == s.sql("SELECT * FROM v", user="ada") == (("IT", "new"),)
+
+
+def test_a_write_cannot_lift_a_mask(engine):
+    s = Store(engine)
+    for statement in ("CREATE TABLE t (id INT NOT NULL, grade INT, iban STRING, shown BOOLEAN AS grade > 0) PRIMARY KEY (id)",
+                      "INSERT INTO t VALUES (1, 0, 'DE11')", "CREATE USER clerk", "GRANT INSERT ON t TO clerk",
+                      "CREATE MASKING POLICY m AS (v STRING, shown BOOLEAN) RETURNS STRING -> if(shown, v, '*')",
+                      "ALTER TABLE t MODIFY COLUMN iban SET MASKING POLICY m"):
+        s.sql(statement)
+    denied(s, "UPDATE t SET grade = 1 WHERE id = 1", "masking policy")
+    assert "masking policy" in engine.stream_load(s.db, "t", "1\t1\n", user="clerk", columns="id, grade", partial_update="true")["Message"]
+    assert "masking policy" in engine.stream_load(s.db, "t", "1\t0\t*\n", user="clerk")["Message"]
+
+
+def test_entitlements_with_wildcards_or_two_columns_prune(engine):
+    s = books(engine, "EXISTS (SELECT 1 FROM rights WHERE login = current_user() AND (entity = e OR entity = '*'))")
+    s.sql("""INSERT INTO rights VALUES ("'bob'@'%'", '*')""")
+    assert [s.sql("SELECT sum(amount) FROM t", user=user) for user in ("ada", "bob")] == [((1,),), ((321,),)]
+    assert "1/3" in str(s.sql("EXPLAIN SELECT id FROM t", user="ada"))
+    s.sql("CREATE TABLE pairs AS SELECT 'DE' entity, 2 id UNION ALL SELECT 'FR', 1 UNION ALL SELECT 'FR', 2")
+    s.sql("CREATE ROW ACCESS POLICY two AS (e STRING, i INT) RETURNS BOOLEAN -> EXISTS (SELECT 1 FROM pairs WHERE entity = e AND id = i)")
+    s.sql("ALTER TABLE t ADD ROW ACCESS POLICY two ON (entity, id)")
+    assert s.sql("SELECT id FROM t") == ((2,),)
+    assert "2/3" in str(s.sql("EXPLAIN SELECT id FROM t"))

@@ -66,6 +66,8 @@ int sql_change_values(const struct sql_change_source *s, const json_t *clause, j
 const json_t *sql_change_stated_id(const json_t *clause, const struct meta_table *t);
 /* Whether an INSERT clause leaves the AUTO_INCREMENT column to the table. */
 bool sql_change_needs_ids(const json_t *statement, const struct meta_table *t);
+/* Gives each policy "inputs": its arguments, and the columns from which they are generated. */
+void sql_change_expand_arguments(const struct meta_table *t, json_t *policies);
 
 /* change_policy.c: refuses a change that could lose hidden rows, or store or reveal masked values. policies: of
  * sql_policy_restrictions(). The catalog must not be locked. */

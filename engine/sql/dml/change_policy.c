@@ -4,6 +4,20 @@
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
 
+void sql_change_expand_arguments(const struct meta_table *t, json_t *policies)
+{
+	DATA_EACH(policy, policies) {
+		json_t *names = json_object_get(policy, "columns"), *inputs = json_copy(names);
+		DATA_EACH(name, names) {
+			const struct meta_column *c = meta_table_column(t, data_str(name).p);
+			if (c)
+				(void)json_array_extend(inputs,
+				                        json_object_get(c->generated, "of"));
+		}
+		json_object_set_new(policy, "inputs", inputs);
+	}
+}
+
 /* A new value of a mask's other arguments could reveal the column. */
 static bool assigns_argument(const json_t *statement, const json_t *mask)
 {
@@ -13,7 +27,7 @@ static bool assigns_argument(const json_t *statement, const json_t *mask)
 		DATA_EACH(assigned, data_is(clause, "action", "UPDATE")
 		                            ? json_object_get(clause, "columns")
 		                            : NULL) {
-			DATA_EACH(argument, json_object_get(mask, "columns"))
+			DATA_EACH(argument, json_object_get(mask, "inputs"))
 				if (str_caseeqs(data_str(assigned), data_str(argument).p))
 					return true;
 		}

@@ -79,6 +79,7 @@ static int build(struct change *c, const struct sql_query_context *cx, struct er
 		return err->code;
 	bool marks = c->by_file && meta_level_reached(locked, META_LEVEL_15) &&
 	             sql_marks_possible(&seen.table);
+	sql_change_expand_arguments(t, c->policies);
 	c->states_ids = false;
 	DATA_EACH(clause, json_object_get(c->statement, "clauses"))
 		c->states_ids |= sql_change_stated_id(clause, t) != NULL;

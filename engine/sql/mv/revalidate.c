@@ -132,6 +132,8 @@ int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err)
 	meta_rdlock(server->meta);
 	const struct meta_table *t = meta_table_by_id(server->meta, id);
 	_cleanup_json_ json_t *definition = t && !t->discarded_ts ? meta_table_definition(t) : NULL;
+	_cleanup_json_ json_t *policies = json_array();
+	meta_policies_of_sources(server->meta, t, policies);
 	meta_rdunlock(server->meta);
 	if (!definition)
 		return 0;
@@ -140,6 +142,13 @@ int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err)
 	int rc = examine(server, definition, set, &why);
 	if (rc < 0 && rc != SQL_ERR(1356) && rc != SQL_ERR(1054) && rc != SQL_ERR(1052))
 		return err_set(err, rc, "%s", why.msg);
+	if (rc == 0 && json_array_size(policies) &&
+	    strcmp(ast_str(set, SQL_MV_READS),
+	           ast_str(json_object_get(definition, "properties"), SQL_MV_READS)) != 0) {
+		/* It still stores rows of its former tables. */
+		autofree char *kept = data_json_text(policies);
+		json_object_set_new(set, META_MV_POLICIES, json_string(kept));
+	}
 	json_object_set_new(set, SQL_MV_MISMATCH,
 	                    data_json_string(rc < 0 ? why.msg : "", "its query is invalid"));
 	const char *name;

@@ -226,6 +226,7 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	mark_values(q->ast, &in);
 	q->shape = shape_insert;
 	q->shape_arg = &in;
+	q->external_insert = insert;
 	q->output = output;
 	sql_query_watch(q, insert->query, into);
 	rc = sql_query_execute(q, insert->query, q->cx->query_id, &answer);

@@ -52,17 +52,18 @@ struct sql_attempt {
 struct sql_query {
 	/* Set by the caller. */
 	const struct sql_query_context *cx;
-	struct sql_sink *sink;            /* NULL: an INSERT */
-	json_t *output;                   /* of an INSERT */
-	struct sql_mv_step *step;         /* of a refresh, or NULL */
-	const struct sql_source *sources; /* or NULL */
-	const struct sql_subset *subset;  /* of its target, or NULL */
-	bool explains, analyzes;          /* EXPLAIN; EXPLAIN ANALYZE */
-	bool stored;                      /* a definition, which cannot use variables */
-	bool sketches;                    /* bind.h; implied for a write */
-	bool uncached;                    /* external metadata is read again at each binding */
-	bool auto_increment;              /* as sql_insert's */
-	bool *zoned;                      /* allow.h */
+	struct sql_sink *sink;                    /* NULL: an INSERT */
+	json_t *output;                           /* of an INSERT */
+	const struct sql_insert *external_insert; /* if it writes an external table */
+	struct sql_mv_step *step;                 /* of a refresh, or NULL */
+	const struct sql_source *sources;         /* or NULL */
+	const struct sql_subset *subset;          /* of its target, or NULL */
+	bool explains, analyzes;                  /* EXPLAIN; EXPLAIN ANALYZE */
+	bool stored;                              /* a definition, which cannot use variables */
+	bool sketches;                            /* bind.h; implied for a write */
+	bool uncached;       /* external metadata is read again at each binding */
+	bool auto_increment; /* as sql_insert's */
+	bool *zoned;         /* allow.h */
 	/* What an INSERT does to the bound query. */
 	int (*shape)(struct plan_query *q, void *arg, struct err *err);
 	void *shape_arg;

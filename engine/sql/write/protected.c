@@ -72,7 +72,7 @@ static bool may_replace_hidden_rows(struct meta *m, const char *db, const char *
 int sql_protected_load(struct sql_session *s, const char *db, const char *name, struct err *err)
 {
 	return may_replace_hidden_rows(s->server->meta, db, name)
-	               ? check(s, db, name, SQL_POLICY_ROWS, err)
+	               ? sql_protected_read(s, db, name, err)
 	               : 0;
 }
 
@@ -84,5 +84,5 @@ int sql_protected_stream_load(struct sql_server *server, const json_t *request, 
 	_cleanup_(sql_session_freep) struct sql_session *s = sql_background_session(
 		server, data_text(request, "user"), data_text(request, "peer"));
 	sql_session_set_groups(s, json_object_get(request, "groups"));
-	return check(s, db, name, SQL_POLICY_ROWS, err);
+	return sql_protected_read(s, db, name, err);
 }

@@ -26,12 +26,17 @@ bool meta_is_policy_kind(const char *kind)
 	return strcmp(kind, META_ROW_POLICY) == 0 || strcmp(kind, META_MASKING_POLICY) == 0;
 }
 
+static const json_t *find_policy(struct meta_state *s, const json_t *reference)
+{
+	const struct meta_db *db = meta_state_db(s, data_text(reference, "db"));
+	autofree char *key = meta_policy_key(db ? db->id : 0, data_text(reference, "name"));
+	const json_t *all = json_object_get(s->definitions, data_text(reference, "kind"));
+	return json_object_get(json_object_get(all, key), "is");
+}
+
 const json_t *meta_policy(struct meta *m, const json_t *reference)
 {
-	autofree char *key = meta_policy_key(meta_db_id(m, data_text(reference, "db")),
-	                                     data_text(reference, "name"));
-	const json_t *all = json_object_get(m->state.definitions, data_text(reference, "kind"));
-	return json_object_get(json_object_get(all, key), "is");
+	return find_policy(&m->state, reference);
 }
 
 const json_t *meta_table_policies(struct meta *m, const struct meta_table *t)
@@ -40,46 +45,124 @@ const json_t *meta_table_policies(struct meta *m, const struct meta_table *t)
 	return owner ? owner->policies : t->policies;
 }
 
-const json_t *meta_policies_on(struct meta *m, const char *db, const char *name)
+static const json_t *of_external(const struct meta_state *s, const char *db, const char *name)
 {
-	if (!meta_is_external(db)) {
-		const struct meta_table *t = meta_table(m, db, name);
-		return t ? meta_table_policies(m, t) : NULL;
-	}
 	autofree char *key = meta_external_policies_key(db, name);
-	const json_t *all = json_object_get(m->state.definitions, META_EXTERNAL_POLICIES);
+	const json_t *all = json_object_get(s->definitions, META_EXTERNAL_POLICIES);
 	return data_get(json_object_get(all, key), "is.policies");
 }
 
-void meta_policies_of_sources(struct meta *m, const struct meta_table *view, json_t *all)
+const json_t *meta_policies_on(struct meta *m, const char *db, const char *name)
 {
-	if (!view || !json_object_get(view->properties, META_MV_READS))
+	if (meta_is_external(db))
+		return of_external(&m->state, db, name);
+	const struct meta_table *t = meta_table(m, db, name);
+	return t ? meta_table_policies(m, t) : NULL;
+}
+
+static const json_t *first_equal(const json_t *attachments, const json_t *wanted)
+{
+	DATA_EACH(a, attachments)
+		if (json_equal(a, wanted))
+			return a;
+	return NULL;
+}
+
+static void add_distinct(json_t *all, const json_t *attachments)
+{
+	DATA_EACH(a, attachments)
+		if (!first_equal(all, a))
+			json_array_append_new(all, json_deep_copy(a));
+}
+
+static struct str reads_of(const struct meta_table *view)
+{
+	return data_str(json_object_get(view->properties, META_MV_READS));
+}
+
+static json_t *kept_by(const struct meta_table *view)
+{
+	const char *text = json_string_value(json_object_get(view->properties, META_MV_POLICIES));
+	return text ? json_loads(text, 0, NULL) : NULL;
+}
+
+static void set_kept(struct meta_table *view, const json_t *attachments)
+{
+	if (!json_array_size(attachments))
 		return;
-	_cleanup_json_ json_t *seen = json_object();
-	VEC(const struct meta_table *) views = { 0 };
-	vec_push(&views, view);
-	for (size_t i = 0; i < views.n; i++) {
-		for (struct str rest = data_str(
-					json_object_get(views.v[i]->properties, META_MV_READS)),
-		                line;
+	autofree char *text = data_json_text(attachments);
+	_cleanup_json_ json_t *old = view->properties; /* others may hold it */
+	view->properties = json_copy(old);
+	json_object_set_new(view->properties, META_MV_POLICIES, json_string(text));
+}
+
+/* Returns whether any view among them keeps policies. */
+static bool add_sources(struct meta_state *s, const struct meta_table *view, json_t *all)
+{
+	_cleanup_json_ json_t *seen = json_object(), *kept = json_array();
+	VEC(const struct meta_table *) tables = { 0 };
+	bool orphaned = false;
+	vec_push(&tables, view);
+	for (size_t i = 0; i < tables.n; i++) {
+		_cleanup_json_ json_t *own = kept_by(tables.v[i]);
+		add_distinct(kept, own);
+		add_distinct(all, tables.v[i]->policies);
+		for (struct str rest = reads_of(tables.v[i]), line;
 		     rest.len && str_split(&rest, '\n', &line);) {
 			if (json_object_getn(seen, line.p, line.len))
 				continue;
 			json_object_setn_new(seen, line.p, line.len, json_true());
+			bool found = false;
 			for (size_t dot = 0; dot < line.len; dot++) { /* either name may have one */
 				if (line.p[dot] != '.')
 					continue;
 				autofree char *db = xstrndup(line.p, dot),
 					      *name = xstrndup(line.p + dot + 1,
 				                               line.len - dot - 1);
-				DATA_EACH(a, meta_policies_on(m, db, name))
-					json_array_append_new(all, json_deep_copy(a));
-				if (meta_table(m, db, name))
-					vec_push(&views, meta_table(m, db, name));
+				const struct meta_table *t = meta_state_table(s, db, name);
+				if (t)
+					vec_push(&tables, t);
+				else if (meta_is_external(db))
+					add_distinct(all, of_external(s, db, name));
+				found |= t || meta_is_external(db);
 			}
+			orphaned |= !found;
 		}
 	}
-	vec_free(&views);
+	vec_free(&tables);
+	DATA_EACH(a, kept)
+		if ((orphaned || find_policy(s, a)) && !first_equal(all, a))
+			json_array_append(all, a);
+	return json_array_size(kept);
+}
+
+bool meta_keeps_policies(struct meta *m, const struct meta_table *view)
+{
+	_cleanup_json_ json_t *all = json_array();
+	return add_sources(&m->state, view, all);
+}
+
+void meta_policies_of_sources(struct meta *m, const struct meta_table *view, json_t *all)
+{
+	if (view && json_object_get(view->properties, META_MV_READS))
+		add_sources(&m->state, view, all);
+}
+
+void meta_policies_keep(struct meta_state *s, const char *db, const char *name)
+{
+	autofree char *source = xasprintf("%s.%s", db, name ? name : "");
+	for (size_t i = 0; i < s->tables.n; i++) {
+		struct meta_table *view = s->tables.v[i];
+		bool reads = false;
+		for (struct str rest = reads_of(view), line;
+		     rest.len && str_split(&rest, '\n', &line);)
+			reads |= name ? str_eqs(line, source) : str_starts(line, source);
+		if (!reads)
+			continue;
+		_cleanup_json_ json_t *all = json_array();
+		add_sources(s, view, all);
+		set_kept(view, all);
+	}
 }
 
 int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **ret, struct err *err)
@@ -116,14 +199,6 @@ const json_t *meta_mask_of(const json_t *attachments, const char *column)
 {
 	DATA_EACH(a, attachments)
 		if (str_caseeqs(str_of(column), data_text(a, "column")))
-			return a;
-	return NULL;
-}
-
-static const json_t *first_equal(const json_t *attachments, const json_t *wanted)
-{
-	DATA_EACH(a, attachments)
-		if (json_equal(a, wanted))
 			return a;
 	return NULL;
 }
@@ -290,9 +365,13 @@ static void rename_db(const json_t *attachments, const char *from, const char *t
 void meta_policies_rename_db(struct meta_state *s, const char *from, const char *to)
 {
 	for (size_t i = 0; i < s->tables.n; i++) {
-		const struct meta_table *t = s->tables.v[i];
-		if (!t->discarded_db || strcmp(t->db, from) != 0) /* else of an earlier database */
-			rename_db(t->policies, from, to);
+		struct meta_table *t = s->tables.v[i];
+		if (t->discarded_db && strcmp(t->db, from) == 0) /* of an earlier database */
+			continue;
+		_cleanup_json_ json_t *kept = kept_by(t);
+		rename_db(t->policies, from, to);
+		rename_db(kept, from, to);
+		set_kept(t, kept);
 	}
 	json_t *all = json_object_get(s->definitions, META_EXTERNAL_POLICIES);
 	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))

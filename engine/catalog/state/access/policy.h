@@ -26,7 +26,11 @@ const json_t *meta_table_policies(struct meta *m, const struct meta_table *t);
 const json_t *meta_policies_on(struct meta *m, const char *db, const char *name);
 /* Appends copies of those that protect the rows of a materialized view, which may be NULL. */
 #define META_MV_READS "roost.mv_reads" /* its property: "db.table", one a line */
+#define META_MV_POLICIES \
+	"roost.mv_policies" /* another: the attachments of former sources, as JSON */
 void meta_policies_of_sources(struct meta *m, const struct meta_table *view, json_t *all);
+/* Whether it may store rows of a protected table that it no longer reads. */
+bool meta_keeps_policies(struct meta *m, const struct meta_table *view);
 /* A copy in which each attachment has its policy's "is"; NULL for NULL. Error 1142 if a policy is missing. */
 int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **ret, struct err *err);
 /* The name of a table with a matching attachment, malloc'd, or NULL. */
@@ -53,6 +57,8 @@ int meta_policies_inherit(const struct meta_table *t, const struct meta_table *f
 /* Before a policy's "is" becomes next, or with NULL before it is dropped. */
 int meta_policy_redefine(struct meta_state *s, const json_t *definition, const json_t *next,
                          struct err *err);
+/* Before a table, or with NULL a database, loses its name: the materialized views that store its rows keep its policies. */
+void meta_policies_keep(struct meta_state *s, const char *db, const char *name);
 void meta_policies_rename_db(struct meta_state *s, const char *from, const char *to);
 void meta_policies_restore(struct meta_state *s, const json_t *policies /* references with "is" */);
 

@@ -118,8 +118,10 @@ int meta_apply_drop_table(struct meta_state *s, const json_t *p, json_t **ret_re
 	int rc = meta_find_dropped(s, p, &t, err);
 	if (rc < 0)
 		return rc;
-	if (t)
+	if (t) {
+		meta_policies_keep(s, t->db, t->name);
 		meta_state_drop_table(s, t);
+	}
 	*ret_result = json_object();
 	return 0;
 }
@@ -192,6 +194,7 @@ int meta_apply_rename_table(struct meta_state *s, const json_t *p, json_t **ret_
 		return err->code;
 	if (meta_state_table(s, t->db, to))
 		return err_set(err, SQL_ERR(1050), "Table '%s' already exists", to);
+	meta_policies_keep(s, t->db, t->name);
 	meta_state_rename_table(s, t, to);
 	*ret_result = json_object();
 	return 0;
@@ -229,6 +232,10 @@ int meta_apply_swap_tables(struct meta_state *s, const json_t *p, json_t **ret_r
 		rc = share_policies(t, other, err);
 	if (rc < 0)
 		return rc;
+	if (!t->policies) { /* materialized views share none */
+		meta_policies_keep(s, t->db, t->name);
+		meta_policies_keep(s, t->db, with);
+	}
 	autofree char *name = xstrdup(t->name);
 	autofree char *other_name = xstrdup(other->name);
 	/* A name with a control character is nobody's. */

@@ -1,4 +1,5 @@
 /* The recycle bin. A dropped object keeps its id and rows for a while, and RECOVER restores its name. */
+#include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/state.h"
 #include "engine/catalog/state/partition/detached.h"
 
@@ -15,6 +16,7 @@ int meta_apply_discard_database(struct meta_state *s, const json_t *p, json_t **
 	bool full = false;
 	if (!db) /* says so, or not */
 		return meta_apply_drop_database(s, p, ret_result, err);
+	meta_policies_keep(s, name, NULL);
 	for (size_t i = 0; i < s->tables.n; i++) {
 		struct meta_table *t = s->tables.v[i];
 		if (t->discarded_ts || strcmp(t->db, name) != 0)
@@ -41,8 +43,10 @@ int meta_apply_discard_table(struct meta_state *s, const json_t *p, json_t **ret
 		rc = meta_find_dropped(s, p, &t, err);
 	if (rc < 0)
 		return rc;
-	if (t)
+	if (t) {
+		meta_policies_keep(s, t->db, t->name);
 		meta_state_hide_table(s, t, ts, 0);
+	}
 	*ret_result = json_object();
 	return 0;
 }

@@ -78,8 +78,6 @@ static int fold_exists(const struct sql_fold *f, json_t *e)
 {
 	const json_t *select = data_get(e, "subquery.node");
 	_cleanup_json_ json_t *conjuncts = json_array();
-	if (!only_filters(select))
-		return 0;
 	ast_conjuncts(json_object_get(select, "where_clause"), conjuncts);
 	DATA_EACH(c, conjuncts) {
 		const bool left = is_parameter(f, json_object_get(c, "left"));
@@ -98,6 +96,67 @@ static int fold_exists(const struct sql_fold *f, json_t *e)
 	return 0;
 }
 
+static int stop_at_parameter(void *arg, json_t *node, struct err *err)
+{
+	(void)err;
+	return -is_parameter(arg, node);
+}
+
+static int stop_at_subquery(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -ast_is(node, "SUBQUERY");
+}
+
+/* Folds a copy of the EXISTS for each term, with `common AND term` as its condition, and appends those that need no subquery. */
+static int fold_terms(const struct sql_fold *f, const json_t *e, const json_t *common,
+                      const json_t *terms, json_t *folded)
+{
+	DATA_EACH(term, terms) {
+		_cleanup_json_ json_t *copy = json_deep_copy(e), *all = json_deep_copy(common);
+		json_array_append_new(all, json_deep_copy(term));
+		(void)data_set(copy, "subquery.node.where_clause", ast_and(all));
+		if (sql_fold_condition(f, copy) < 0)
+			return f->err->code;
+		if (ast_walk(copy, stop_at_subquery, NULL, NULL) == 0)
+			json_array_append(folded, copy);
+	}
+	return 0;
+}
+
+/* EXISTS (a OR b) is EXISTS (a) OR EXISTS (b). EXISTS (a AND b) only implies both, so they prune and the subquery remains. */
+static int split_exists(const struct sql_fold *f, json_t *e)
+{
+	_cleanup_json_ json_t *all = json_array(), *common = json_array(), *terms = json_array(),
+			      *folded = json_array();
+	const json_t *select = data_get(e, "subquery.node");
+	struct sql_fold names = *f;
+	if (!only_filters(select))
+		return 0;
+	ast_conjuncts(json_object_get(select, "where_clause"), all);
+	DATA_EACH(c, all)
+		json_array_append(ast_walk(c, stop_at_parameter, &names, NULL) < 0 ? terms : common,
+		                  c);
+	if (json_array_size(terms) > 1) {
+		if (fold_terms(f, e, common, terms, folded) < 0)
+			return f->err->code;
+		json_array_append_new(folded, json_copy(e));
+		plan_become(e, ast_and(folded));
+		return 0;
+	}
+	if (!data_is(terms, "0.type", "CONJUNCTION_OR"))
+		return fold_exists(f, e);
+	const json_t *alternatives = data_get(terms, "0.children");
+	if (fold_terms(f, e, common, alternatives, folded) < 0)
+		return f->err->code;
+	if (json_array_size(folded) < json_array_size(alternatives))
+		return 0;
+	plan_become(e, json_copy(json_array_get(terms, 0)));
+	json_object_set(e, "children", folded);
+	return sql_fold_condition(f, e);
+}
+
 static int fold_constant(const struct sql_fold *f, json_t *e)
 {
 	_cleanup_json_ json_t *rows = NULL;
@@ -107,7 +166,8 @@ static int fold_constant(const struct sql_fold *f, json_t *e)
 		return f->err->code;
 	if (json_is_array(rows))
 		become_boolean(e, json_array_size(rows));
-	return json_is_false(rows) && data_is(e, "subquery_type", "EXISTS") ? fold_exists(f, e) : 0;
+	return json_is_false(rows) && data_is(e, "subquery_type", "EXISTS") ? split_exists(f, e)
+	                                                                    : 0;
 }
 
 static int fold_conjunction(const struct sql_fold *f, json_t *e)

@@ -158,6 +158,16 @@ static enum sql_policy_mode mode_of(const struct sql_query *q)
 	return strcmp(q->cx->user, "root") == 0 ? SQL_POLICIES_BYPASS : SQL_POLICIES_REFUSE;
 }
 
+static bool is_written(const struct sql_query *q, const struct plan_table *t)
+{
+	const struct sql_insert *in = q->external_insert;
+	if (!in)
+		return t->id == data_get_int(q->output, "table", -1);
+	autofree char *source = meta_external_policies_key(t->db, t->name),
+		      *target = meta_external_policies_key(in->db, in->table);
+	return t->lake && strcmp(source, target) == 0;
+}
+
 static int policies_of(void *query, const struct plan_table *t, bool target, json_t **ret,
                        struct err *err)
 {
@@ -169,7 +179,7 @@ static int policies_of(void *query, const struct plan_table *t, bool target, jso
 		return err->code;
 	const json_t *first = json_array_get(policies, 0);
 	q->retry.policies.restricted |= first != NULL;
-	const bool written = target || t->id == data_get_int(q->output, "table", -1);
+	const bool written = target || is_written(q, t);
 	if (first && t->lake && strchr(t->name, '$'))
 		return sql_policy_deny(first, "read the metadata", t->name, err);
 	if (first && mode == SQL_POLICIES_REFUSE)

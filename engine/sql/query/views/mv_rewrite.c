@@ -129,7 +129,7 @@ static bool reads_no_other(const struct meta_table *view, const struct plan_quer
 	return true;
 }
 
-/* [{id, db, name, sync}…] */
+/* [{id, db, name, sync, keeps_policies}…] */
 static json_t *candidates(const struct sql_query *q)
 {
 	struct meta *m = q->cx->server->meta;
@@ -139,10 +139,11 @@ static json_t *candidates(const struct sql_query *q)
 	for (const struct meta_table *t;
 	     json_array_size(all) < CANDIDATES_MAX && (t = meta_next_materialized(m, &at));)
 		if (reads_no_other(t, q->attempt.bound))
-			json_array_append_new(all,
-			                      json_pack("{s:I, s:s, s:s, s:b}", "id",
-			                                (json_int_t)t->id, "db", t->db, "name",
-			                                t->name, "sync", sql_is_synchronous(t)));
+			json_array_append_new(all, json_pack("{s:I, s:s, s:s, s:b, s:b}", "id",
+			                                     (json_int_t)t->id, "db", t->db, "name",
+			                                     t->name, "sync", sql_is_synchronous(t),
+			                                     "keeps_policies",
+			                                     meta_keeps_policies(m, t)));
 	meta_rdunlock(m);
 	return all;
 }
@@ -159,7 +160,7 @@ static void choice_clear(struct choice *c)
 	rewrite_match_clear(&c->m);
 }
 
-static const char *evaluate(const struct sql_query *q, struct choice *c)
+static const char *evaluate(const struct sql_query *q, struct choice *c, bool keeps_policies)
 {
 	const json_t *p = c->v.properties;
 	struct str how = str_of(ast_str(p, "query_rewrite_consistency"));
@@ -168,6 +169,7 @@ static const char *evaluate(const struct sql_query *q, struct choice *c)
 	bool loose = str_caseeqs(how, "loose") || str_caseeqs(how, "force_mv") ||
 	             (seconds && (clock_real_ms() - whole) / 1000 < seconds);
 	loose &= !json_object_get(p, SQL_MV_EXPIRED); /* expired rows are missing, not stale */
+	loose &= !keeps_policies; /* the query does not apply those of a former table */
 	bool tail = c->v.due && !(whole && loose), some = false;
 	if (str_caseeqs(how, "disable") ||
 	    str_caseeqs(str_of(ast_str(p, "enable_query_rewrite")), "false") ||
@@ -204,10 +206,11 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		    sql_may_read(q->cx->session, ast_str(one, "db"), ast_str(one, "name"), &err) <
 		            0)
 			continue;
-		const char *why = sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, false,
-		                              &c.v, &err) < 0
-		                          ? "its query fails"
-		                          : evaluate(q, &c);
+		const char *why =
+			sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, false, &c.v,
+		                    &err) < 0
+				? "its query fails"
+				: evaluate(q, &c, data_get_bool(one, "keeps_policies", false));
 		if (c.v.stored)
 			vec_push(&q->attempt.views.versions,
 			         ((struct coord_version){ c.v.stored->id, c.v.stored->version }));
