@@ -91,6 +91,49 @@ def test_records_are_the_same_before_and_after_they_are_stored():
         e.wait("the deletion", lambda: count(e, "true") == 0)
 
 
+def test_a_reader_cannot_fill_the_space_of_ddl():
+    with Faulty(be=1, s3=False) as e:
+        make_table(e)
+        for statement in ("CREATE USER ann", "GRANT SELECT ON TABLE d.t TO ann", "CREATE WAREHOUSE IF NOT EXISTS w"):
+            e.sql(statement)
+        own = ["SET PASSWORD FOR ann = PASSWORD('')", "SET DEFAULT ROLE NONE TO ann", "DROP TABLE IF EXISTS d.x", "DROP VIEW IF EXISTS d.x"]
+        for statement in (*own, "DROP TASK IF EXISTS x", "DROP PIPE IF EXISTS d.x", "CREATE WAREHOUSE IF NOT EXISTS w"):
+            e.sql(statement, user="ann")
+        assert count(e, "kind = 'ddl'", user="ann") == 0
+        for statement in (*own, "SET GLOBAL query_timeout = 99", "GRANT DROP ON TABLE d.t TO ann"):
+            before = count(e, "kind = 'ddl'")
+            e.sql(statement)
+            assert count(e, "kind = 'ddl'") == before + 1, statement
+        e.sql("DROP TABLE IF EXISTS d.t", user="ann")
+        assert count(e, "kind = 'ddl'", user="ann") == 1
+        assert count(e, "kind = 'ddl' AND stmt LIKE 'CREATE WAREHOUSE%'") == 1
+
+
+def test_passwords_in_comments_are_masked():
+    with Faulty(be=1, s3=False) as e:
+        for comment in ("-- CREATE USER u IDENTIFIED\n-- BY 'plum';\n", "/* Ann's: ALTER USER u IDENTIFIED BY 'plum' */",
+                        "/* a */ /* SET PASSWORD = PASSWORD('plum') */", "# 'aws.s3.secret_key' =\n# 'plum'\n", "/* Ann's board */"):
+            e.sql(comment + "SELECT 1")
+        for table in (HISTORY, "information_schema.audit_log"):
+            text = str(e.sql(f"SELECT * FROM {table}"))
+            assert "plum" not in text and "Ann's board" in text
+
+
+def test_an_operator_sees_no_rejected_value():
+    with Faulty(be=1, s3=False) as e:
+        make_table(e)
+        for statement in ("CREATE TABLE d.p (k INT, s STRING, n INT) PRIMARY KEY (k)", "INSERT INTO d.p VALUES (1, reverse('mulp'), 0)",
+                          "CREATE USER op", "GRANT OPERATE ON SYSTEM TO op", "GRANT INSERT ON ALL TABLES IN DATABASE d TO op"):
+            e.sql(statement)
+        for statement in ("INSERT INTO d.t SELECT s FROM d.p", "UPDATE d.p SET n = s WHERE k > 0"):
+            with pytest.raises(pymysql.MySQLError, match="plum"):
+                e.sql(statement, init_command="SET enable_profile = true")
+        for table in ("query_history", "audit_log", "loads"):
+            assert "plum" not in str(e.sql(f"SELECT * FROM information_schema.{table}", user="op"))
+        profiles = str([e.sql(f"SELECT get_query_profile('{row[0]}')", user="op") for row in e.sql("SHOW PROFILELIST")])
+        assert "Incorrect value for column k" in profiles and "plum" not in profiles
+
+
 def test_all_frontends_with_waits_and_failover():
     with Quorum(be=1) as e, ThreadPoolExecutor() as pool:
         make_table(e)

@@ -217,6 +217,21 @@ bool sql_comment_has_secret(struct str gap)
 	return false;
 }
 
+/* For logs: a statement may span several comments, or follow an apostrophe. */
+static bool comments_have_secret(struct str gap)
+{
+	if (!has_quote(gap))
+		return false;
+	autofree char *text = xmalloc(gap.len);
+	for (size_t i = 0; i < gap.len; i++)
+		text[i] = (char)(strchr("-#/*", gap.p[i]) ? ' ' : gap.p[i]);
+	const size_t starts[] = { 0, find(gap, "identified"), find(gap, "password") };
+	for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+		if (embeds_secret((struct str){ text + starts[i], gap.len - starts[i] }))
+			return true;
+	return false;
+}
+
 static void add(struct buf *out, struct str s)
 {
 	size_t room = out->max - out->len;
@@ -434,7 +449,8 @@ static struct str redact(bool valid, struct ciphers *ciphers, struct str sql, st
 			break;
 		}
 		struct str gap = { sql.p + at, t.at - at };
-		if (sql_comment_has_secret(gap) || (p.in_list && has_quote(gap)))
+		if (sql_comment_has_secret(gap) || (p.in_list && has_quote(gap)) ||
+		    (ciphers && comments_have_secret(gap)))
 			add(out, STR_LIT(" /* " SQL_REDACTED " */ "));
 		else if (ciphers && has_quote(gap))
 			add_without_keys(out, gap);

@@ -141,6 +141,7 @@ int sql_run_drop_task(struct sql_session *s, const struct sql_statement *st, str
 	_cleanup_json_ json_t *d = meta_definition(s->server->meta, SQL_TASK, str_of(st->name));
 	json_int_t id =
 		sql_is_operator(s) || sql_task_is_own(s, d) ? data_get_int(d, "id", -1) : -1;
+	s->skipped = id < 0;
 	if (st->payload && !meta_level_reached(s->server->meta, META_LEVEL_13))
 		return err_set(err, SQL_ERR(1235),
 		               "ALTER TASK requires that the upgrade of the cluster is finalized");

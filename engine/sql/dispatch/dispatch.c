@@ -1,5 +1,6 @@
 /* The steps of a statement, in order: translate its dialect, audit it, try a cached plan, parse it, check it, and call its handler.
  * When DDL makes its binding stale, it starts again from parsing. */
+#include "engine/parser/grammar/privileges.h"
 #include "engine/parser/grammar/standard.h"
 #include "engine/parser/trino/trino.h"
 #include "engine/sql/session/escapes.h"
@@ -178,8 +179,27 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	return rc;
 }
 
-/* Whether the history keeps it with the DDL. ddl_index: from before it ran. */
-static bool defines(struct sql_session *s, const struct sql_statement *st, int64_t ddl_index)
+static bool sets_for_others(const struct sql_session *s, const struct sql_statement *st)
+{
+	for (size_t i = 0; i < st->sets.n; i++) {
+		const struct sql_assignment *a = &st->sets.v[i];
+		if (a->kind == SQL_SET_PASSWORD
+		            ? str_of(a->name).len && strcmp(a->name, s->user) != 0
+		            : a->kind == SQL_SET_VARIABLE && a->scope == SQL_SCOPE_GLOBAL)
+			return true;
+	}
+	return false;
+}
+
+static bool changes_rights(struct sql_session *s, enum sql_rights_do does)
+{
+	if (does == SQL_ALTER_USER || does == SQL_DEFAULT_ROLE)
+		return sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), NULL) == 0;
+	return does != SQL_SET_ROLE && does != SQL_EXECUTE_AS;
+}
+
+/* Before it runs: whether the history keeps it with the DDL. What needs no privilege must not evict the record of a GRANT. */
+static bool defines(struct sql_session *s, const struct sql_statement *st)
 {
 	switch (st->kind) {
 	case SQL_STATEMENT_QUERY:
@@ -193,6 +213,7 @@ static bool defines(struct sql_session *s, const struct sql_statement *st, int64
 	case SQL_STATEMENT_ANALYZE:
 	case SQL_STATEMENT_TEMPORARY:
 	case SQL_STATEMENT_PREPARE:
+	case SQL_STATEMENT_EXECUTE:
 	case SQL_STATEMENT_DEALLOCATE:
 	case SQL_STATEMENT_BEGIN:
 	case SQL_STATEMENT_COMMIT:
@@ -201,14 +222,19 @@ static bool defines(struct sql_session *s, const struct sql_statement *st, int64
 	case SQL_STATEMENT_ROLLBACK:
 	case SQL_STATEMENT_NOTHING:
 		return false;
-	case SQL_STATEMENT_SET: /* these may concern only the session */
+	case SQL_STATEMENT_SET:
+		return sets_for_others(s, st);
 	case SQL_STATEMENT_RIGHTS:
-	case SQL_STATEMENT_WORKLOAD:
-	case SQL_STATEMENT_CATALOG:
-	case SQL_STATEMENT_EXECUTE:
-		return meta_ddl_index(s->server->meta) != ddl_index;
+		return changes_rights(s, st->rights->does);
+	case SQL_STATEMENT_WORKLOAD: /* each CN creates its warehouse when it starts */
+		return st->command != META_CREATE_WAREHOUSE ||
+		       meta_warehouse_id(s->server->meta, st->name, &(int64_t){ 0 }, NULL) != 0;
+	case SQL_STATEMENT_DROP_TABLE:
+	case SQL_STATEMENT_DROP_VIEW:
+		return !st->if_exists || sql_may(s, META_ON_ANY, st->db ? st->db : s->db, st->name,
+		                                 META_MAY(DROP), NULL) == 0;
 	default:
-		return !meta_is_temporary(st->name);
+		return true;
 	}
 }
 
@@ -232,9 +258,10 @@ static int run_statement(struct sql_session *s, struct str text, struct sql_sink
 		if (rc < 0)
 			return rc;
 		begin_statement(s, st, sql);
-		const int64_t ddl_index = meta_ddl_index(s->server->meta);
+		const bool ddl = defines(s, st);
+		s->skipped = false;
 		rc = check_and_call(s, st, sql, &binding, sink, err);
-		s->defines = defines(s, st, ddl_index);
+		s->defines = ddl && !s->skipped && !meta_is_temporary(st->name);
 		if (!s->killed && sql_retry_again(&retry, sql_retry_cause(rc, &binding, err)))
 			continue;
 		sql_transaction_leave(s, st, rc);

@@ -88,8 +88,9 @@ static int create(struct sql_job *last, const struct sql_statement *st, const ch
 	bool replace = last->is && strcmp(st->other, "replace") == 0;
 	_cleanup_json_ json_t *is = sql_owner_of(s);
 	struct sql_job j = { .session = s, .meta = last->meta, .is = is };
-	if (last->is && !replace &&
-	    (!data_get(last->is, "ended") || data_is(last->is, "state", "FINISHED")))
+	s->skipped = last->is && !replace &&
+	             (!data_get(last->is, "ended") || data_is(last->is, "state", "FINISHED"));
+	if (s->skipped)
 		return st->if_exists
 		               ? 0
 		               : err_set(err, SQL_ERR(1064),
@@ -201,6 +202,7 @@ static int run(struct sql_session *s, const struct sql_statement *st, const char
 	}
 	if (strcmp(st->other, "create") == 0 || strcmp(st->other, "replace") == 0)
 		return create(&last, st, db, &search, err);
+	s->skipped = !last.is;
 	if (!last.is)
 		return st->if_exists
 		               ? 0

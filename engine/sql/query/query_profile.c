@@ -64,6 +64,15 @@ static void complete_record(struct sql_query *q)
 		profile_record_add(&q->cx->session->record, r);
 }
 
+/* Operators read profiles without SELECT, so the value that plan_assign_error() quotes is cut off. */
+static char *profile_error(const struct sql_query *q)
+{
+	char *message = xstrdup(q->err->msg), *value = strstr(message, ": '");
+	if (value)
+		*value = '\0';
+	return message;
+}
+
 int sql_query_watched(struct sql_query *q, int rc)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -71,11 +80,12 @@ int sql_query_watched(struct sql_query *q, int rc)
 	complete_record(q);
 	if (rc < 0)
 		sql_words(q->err);
+	autofree char *error = rc < 0 ? profile_error(q) : NULL;
 	struct profile_end end = {
 		.keep = cx->server->profiles &&
 		        (cx->keep_profile || (cx->big_query_ms && ms >= cx->big_query_ms)),
 		.group = *q->group.name ? q->group.name : NULL,
-		.error = rc < 0 ? q->err->msg : NULL,
+		.error = error,
 	};
 	if (q->refused)
 		end.fallback = "a worker refused a statement of the plan";

@@ -39,6 +39,7 @@ struct sql_session {
 	struct sql_binding *binding;  /* likewise, or NULL */
 	struct profile_record record; /* likewise: the sum over its queries */
 	bool defines;                 /* it changes definitions, privileges or the cluster */
+	bool skipped;                 /* IF [NOT] EXISTS ended it before its privilege check */
 	char comment[1024];           /* that precedes the next statement, redacted */
 	atomic_bool pending;          /* it waits in the queue */
 	/* sql_infoschema_rewrite(), set by the dispatcher: those tables are built in a higher module than queries. */
