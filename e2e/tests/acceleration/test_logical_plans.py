@@ -11,6 +11,7 @@ ROWS = 40000
 FACTS = ("INSERT INTO f SELECT range, nullif(range % 120, 7), concat('s', range % 9), "
          "CAST(concat(1968 + range % 5, '-03-1', range % 7) AS DATE), CAST(concat('1969-12-31 1', range % 8, ':00:00') AS DATETIME), "
          "CAST((range - 20000) * 0.25 AS DECIMAL(28, 4)) FROM range({}, {})")
+LONG_LISTS = [tuple(range(n, 110)) for n in (1, 30, 12)]
 # The last value of each query must find the plan that the others left.
 REPORTS = [
     ("SELECT s, sum(k) FROM f WHERE d >= '{}' AND d < DATE '1971-03-12' GROUP BY 1 ORDER BY 1",
@@ -28,6 +29,10 @@ REPORTS = [
      "ORDER BY 1 LIMIT {0}", [1, 2, 3]),
     ("SELECT name, sum(k) FROM (SELECT * FROM f WHERE a > {}) v JOIN m ON m.g = v.g GROUP BY 1 ORDER BY 1", [-7, 8, 9]),
     ("SELECT count(m.g), sum(k) FROM f LEFT JOIN m ON m.g = f.g AND m.name = 'n{0}' WHERE s <> 's{0}'", [1, 77, 2]),
+    ("SELECT s, sum(k) FROM f WHERE g IN {} GROUP BY 1 ORDER BY 1", LONG_LISTS),
+    ("SELECT sum(k) FROM f WHERE (g IN {0} AND s = 's1') OR (g IN {0} AND k IN {0}) OR a IN {0}", LONG_LISTS),
+    ("SELECT name, sum(k) FROM f JOIN m ON m.g = f.g WHERE name IN {} GROUP BY 1 ORDER BY 1",
+     [tuple(f"n{n}" for n in numbers) for numbers in LONG_LISTS]),
 ]
 
 

@@ -103,7 +103,10 @@ static int stop_at_parameter(void *arg, json_t *node, struct err *err)
 /* Equal values share a number, so DuckDB still finds common conditions and subplans. Those that can differ in a later run do not. */
 static void make_parameter(struct sql_logical *l, json_t *e, const char *type, json_t *plain)
 {
-	_cleanup_json_ json_t *value = typed_value(type, plain);
+	_cleanup_json_ json_t *value =
+		json_is_array(plain) ? json_array() : typed_value(type, plain);
+	DATA_EACH(item, plain)
+		json_array_append_new(value, typed_value(type, item));
 	_cleanup_json_ json_t *origin =
 		ast_walk(e, stop_at_parameter, NULL, NULL) == 0
 			? json_null()
@@ -154,6 +157,16 @@ static json_t *operands_of(const json_t *e)
 	return operands;
 }
 
+/* A long list, such as a user's entitlements, becomes IN (first, others), so lists of all lengths share one plan. */
+static void take_list(struct sql_logical *l, json_t *children, const char *type, json_t *values)
+{
+	while (json_array_size(children) > 3)
+		json_array_remove(children, json_array_size(children) - 1);
+	make_parameter(l, json_array_get(children, 1), type, json_array_get(values, 0));
+	json_array_remove(values, 0);
+	make_parameter(l, json_array_get(children, 2), type, values);
+}
+
 /* All constants of a comparison or none: any other would affect their common type. */
 static void take_values(struct sql_logical *l, const struct scan *s, const json_t *e)
 {
@@ -162,11 +175,18 @@ static void take_values(struct sql_logical *l, const struct scan *s, const json_
 	_cleanup_json_ json_t *operands = operands_of(e), *values = json_array();
 	const char *type = column_type(s, json_array_get(operands, 0));
 	(void)json_array_remove(operands, 0);
-	if (!type || json_array_size(l->values) + json_array_size(operands) > SQL_LOGICAL_VALUES)
+	const size_t room = SQL_LOGICAL_VALUES - json_array_size(l->values);
+	const bool fits = json_array_size(operands) <= room;
+	if (!type || (!fits && (room < 2 || !data_is(e, "type", "COMPARE_IN") ||
+	                        ast_walk(operands, stop_at_parameter, NULL, NULL) < 0)))
 		return;
 	DATA_EACH(operand, operands)
 		if (json_array_append_new(values, value_of(operand, type)) < 0)
 			return;
+	if (!fits) {
+		take_list(l, json_object_get(e, "children"), type, values);
+		return;
+	}
 	DATA_EACH(operand, operands)
 		make_parameter(l, operand, type, json_array_get(values, operand_at));
 }
@@ -268,25 +288,60 @@ json_t *sql_logical_values(const struct sql_logical *l, const json_t *parameters
 	return TAKE_PTR(values);
 }
 
-/* NULL: the node has no parameter. */
-/* NOLINTNEXTLINE(misc-no-recursion): the JSON parser has limited the depth */
-static json_t *with_values(const void *values, json_t *node)
+struct instance {
+	const json_t *values;
+	bool *failed;
+};
+
+/* NULL: the node is no parameter. */
+static json_t *value_for(const struct instance *in, const json_t *node)
 {
 	uint64_t number = 0;
+	const json_t *name = json_object_get(node, "identifier");
+	return name && data_is(node, "expression_class", "BOUND_PARAMETER") &&
+	                       str_to_u64(data_str(name), &number) == 0
+	               ? json_array_get(in->values, number - 1)
+	               : NULL;
+}
+
+static json_t *constant_of(json_t *value)
+{
+	return json_pack("{s:s, s:s, s:O}", "expression_class", "BOUND_CONSTANT", "type",
+	                 "VALUE_CONSTANT", "value", value);
+}
+
+/* NULL: the node has no parameter. */
+/* NOLINTNEXTLINE(misc-no-recursion): the JSON parser has limited the depth */
+static json_t *with_values(const void *instance, json_t *node)
+{
+	const struct instance *in = instance;
 	if (!json_is_object(node) && !json_is_array(node))
 		return NULL;
-	const json_t *name = json_object_get(node, "identifier");
-	if (name && data_is(node, "expression_class", "BOUND_PARAMETER") &&
-	    str_to_u64(data_str(name), &number) == 0)
-		return json_pack("{s:s, s:s, s:O}", "expression_class", "BOUND_CONSTANT", "type",
-		                 "VALUE_CONSTANT", "value", json_array_get(values, number - 1));
-	return data_copy_changed(node, with_values, values);
+	json_t *value = value_for(in, node), *children = json_object_get(node, "children");
+	if (value) {
+		*in->failed |= json_is_array(value);
+		return constant_of(value);
+	}
+	const json_t *list = value_for(in, json_array_get(children, 2));
+	if (!json_is_array(list) || !data_is(node, "type", "COMPARE_IN"))
+		return data_copy_changed(node, with_values, in);
+	_cleanup_json_ json_t *others = json_copy(children);
+	json_array_remove(others, 2);
+	json_t *all = with_values(in, others), *copy = json_copy(node);
+	all = all ? all : TAKE_PTR(others);
+	DATA_EACH(item, list)
+		json_array_append_new(all, constant_of(item));
+	json_object_set_new(copy, "children", all);
+	return copy;
 }
 
 json_t *sql_logical_instance(json_t *plan, const json_t *values)
 {
-	json_t *fresh = json_array_size(values) ? with_values(values, plan) : NULL;
-	return fresh ? fresh : json_incref(plan);
+	bool failed = false;
+	_cleanup_json_ json_t *fresh =
+		json_array_size(values) ? with_values(&(struct instance){ values, &failed }, plan)
+					: NULL;
+	return failed ? NULL : json_incref(fresh ? fresh : plan);
 }
 
 static bool is_sorted(const json_t *op)

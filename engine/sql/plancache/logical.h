@@ -3,7 +3,7 @@
  * A constant that a scan's filter compares with a column becomes a parameter of the column's type, so DuckDB optimizes without
  * knowing it. The outermost LIMIT and OFFSET are left out. Each run puts its values into a copy of the plan, before the estimates,
  * join order and distribution that depend on them.
- * Thread: plain values. Limits: SQL_LOGICAL_VALUES parameters; further constants stay. */
+ * Thread: plain values. Limits: SQL_LOGICAL_VALUES parameters; further constants stay. A longer IN list takes two. */
 #ifndef ROOST_ENGINE_SQL_LOGICAL_H
 #define ROOST_ENGINE_SQL_LOGICAL_H
 
@@ -15,7 +15,7 @@ enum { SQL_LOGICAL_VALUES = 64 };
 
 struct sql_logical {
 	json_t *statement;
-	json_t *values; /* of $1, $2…, as a plan has them */
+	json_t *values; /* of $1, $2…, as a plan has them; an array for the rest of an IN list */
 	json_t *origins; /* of each value: {constant, type} if that has a parameter of a generic plan, else null */
 	int64_t limit, offset; /* limit 0: the statement has kept its own */
 };
@@ -30,7 +30,7 @@ void sql_logical_put_limit(const struct sql_logical *l, json_t *plan);
 
 /* For a statement with the parameters of a generic plan: l->values for other texts of those. NULL: a type cannot hold its value. */
 json_t *sql_logical_values(const struct sql_logical *l, const json_t *parameters);
-/* A plan with these values. It shares all other nodes with `plan`. */
+/* A plan with these values. It shares all other nodes with `plan`. NULL: DuckDB has taken such an IN list apart. */
 json_t *sql_logical_instance(json_t *plan, const json_t *values);
 
 #endif

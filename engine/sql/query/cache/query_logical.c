@@ -64,6 +64,7 @@ int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t *
 	if (rc == 0) {
 		sql_logical_put_limit(&l, plan);
 		*ret_plan = sql_logical_instance(plan, l.values);
+		rc = *ret_plan ? 0 : -EINVAL;
 	}
 	/* Some of DuckDB's rules need the values. */
 	return rc == -EINVAL && json_array_size(l.values) ? cached_plan(q, ddl, ast, ret_plan, err)
@@ -89,7 +90,10 @@ int sql_query_make_logical(const struct sql_query *q, const json_t *ddl, const j
 	if (rc < 0)
 		return rc;
 	sql_logical_put_limit(&l, plan);
-	autofree char *text = data_json_text(plan);
+	_cleanup_json_ json_t *instance = sql_logical_instance(plan, l.values);
+	if (!instance)
+		return err_set(err, -EINVAL, "the logical plan needs the values of an IN list");
+	autofree char *text = data_json_text(instance);
 	if (strlen(text) > PLAN_BYTES)
 		return err_set(err, -E2BIG, "the logical plan is too large to be cached");
 	*ret = (struct sql_generic_logical){ .plan = TAKE_PTR(plan),
