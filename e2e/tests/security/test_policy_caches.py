@@ -1,0 +1,103 @@
+"""Which users share cached results and logical plans under policies."""
+import re
+import urllib.request
+
+import pymysql
+import pytest
+from faults_fixture import Faulty
+from files_fixture import Store
+
+RIGHTS = {"ada": range(100), "bob": range(100), "cy": range(50, 200), "di": range(7, 300, 3)}
+REPORT = "SELECT sum(n), min(iban) FROM t"
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Faulty(be=1) as e:
+        for user in RIGHTS:
+            e.sql(f"CREATE USER {user}")
+        yield e
+
+
+class Books(Store):
+    def __init__(self, engine):
+        super().__init__(engine)
+        self.metrics = f"http://127.0.0.1:{engine.http_port}/metrics"
+        rights = [(f"'{user}'@'%'", f"E{n}") for user, numbers in RIGHTS.items() for n in numbers]
+        for statement in ("CREATE TABLE t (n INT, entity STRING, iban STRING)", "CREATE TABLE rights (login STRING, entity STRING)",
+                          "INSERT INTO t SELECT n, concat('E', n), 'DE11' FROM TABLE(generate_series(0, 299)) g(n)",
+                          f"INSERT INTO rights VALUES {str(rights)[1:-1]}",
+                          "CREATE ROW ACCESS POLICY p AS (e STRING) RETURNS BOOLEAN -> "
+                          "e IN (SELECT entity FROM rights WHERE login = current_user())",
+                          "ALTER TABLE t ADD ROW ACCESS POLICY p ON (entity)", *(f"GRANT SELECT ON TABLE t TO {user}" for user in RIGHTS)):
+            self.sql(statement)
+
+    def counter(self, name):
+        with urllib.request.urlopen(self.metrics, timeout=10) as answer:
+            return int(re.search(rf"^{name} (\d+)", answer.read().decode(), re.M)[1])
+
+    def read(self, user, query=REPORT, settings=""):
+        """The last row, and the hits of the result cache."""
+        before = self.counter("roost_fe_result_cache_hits_total")
+        with self.engine.connect(user=user, database=self.db, autocommit=True) as link, link.cursor() as cursor:
+            cursor.execute(f"SET enable_query_cache = true{settings}")
+            cursor.execute(query)
+            row = cursor.fetchall()[-1]
+            link.ping()  # a result is stored after it is sent
+        return *row, self.counter("roost_fe_result_cache_hits_total") - before
+
+
+def test_only_equal_rights_share_a_result(engine):
+    s = Books(engine)
+    assert [s.read(user) for user in RIGHTS] == [(sum(numbers), "DE11", user == "bob") for user, numbers in RIGHTS.items()]
+    s.sql("""INSERT INTO rights VALUES ("'bob'@'%'", 'E200')""")
+    assert [s.read("bob"), s.read("ada")] == [(5150, "DE11", 0), (4950, "DE11", 0)]
+
+
+def test_a_shared_result_follows_loads_and_settings(engine):
+    s, query = Books(engine), "SELECT n FROM t ORDER BY n"
+    assert [s.read("ada", query), s.read("bob", query, ", sql_select_limit = 3"), s.read("bob", query)] == [(99, 0), (2, 0), (99, 1)]
+    s.sql("INSERT INTO t VALUES (1000, 'E1', '')")
+    assert [s.read("bob", query), s.read("ada", query)] == [(1000, 0), (1000, 1)]
+
+
+@pytest.mark.parametrize(("mask", "ada", "bob"), [("if(current_user() LIKE '%ada%', v, '*')", "DE11", "*"), ("'*'", "*", "*"),
+                                                  ("current_user()", "'ada'@'%'", "'bob'@'%'")])
+def test_only_equal_masks_share_a_result(engine, mask, ada, bob):
+    s = Books(engine)
+    s.sql(f"CREATE MASKING POLICY m AS (v STRING) RETURNS STRING -> {mask}")
+    s.sql("ALTER TABLE t MODIFY COLUMN iban SET MASKING POLICY m")
+    assert [s.read("ada"), s.read("bob")] == [(4950, ada, 0), (4950, bob, ada == bob)]
+    s.sql("ALTER TABLE t DROP ROW ACCESS POLICY p")
+    assert [s.read("ada"), s.read("bob")] == [(44850, ada, 0), (44850, bob, ada == bob)]
+
+
+def test_a_result_that_names_its_user_is_not_shared(engine):
+    s, named, users = Books(engine), "SELECT current_user() AS who, sum(n) AS total FROM t", ("ada", "bob")
+    s.sql(f"CREATE VIEW v AS {named}")
+    for user in users:
+        s.sql(f"GRANT SELECT ON VIEW v TO {user}")
+    for query in named, "SELECT * FROM v":
+        assert [s.read(user, query) for user in users] == [(f"'{user}'@'%'", 4950, 0) for user in users]
+
+
+def test_a_shared_result_needs_the_privilege(engine):
+    s = Books(engine)
+    s.sql("GRANT INSERT ON TABLE t TO bob")  # so that he can still use the database
+    assert [s.read("ada")[-1], s.read("bob")[-1]] == [0, 1]
+    s.sql("REVOKE SELECT ON TABLE t FROM bob")
+    for _ in "before", "after ada has cached it again":
+        with pytest.raises(pymysql.MySQLError, match="SELECT"):
+            s.read("bob")
+        s.read("ada")
+
+
+def test_long_lists_of_entitlements_share_a_logical_plan(engine):
+    s, query, metric = Books(engine), "SELECT iban, sum(n) FROM t GROUP BY iban", "roost_fe_logical_plan_hits_total"
+    for _ in range(2):
+        s.sql(f"EXPLAIN {query}", user="ada")
+    for user in "cy", "di":
+        assert s.read(user) == (sum(RIGHTS[user]), "DE11", 0)  # the lookup has a plan too
+        before = s.counter(metric)
+        s.sql(f"EXPLAIN {query}", user=user)
+        assert s.counter(metric) > before
