@@ -1,6 +1,8 @@
 """The Cluster view in Chromium, with a real scaler. The test starts a CN itself. ROOST_PICTURES: where to save a screenshot."""
 import concurrent.futures
+import json
 import os
+import urllib.request
 
 from faults_fixture import Faulty
 from scaler_process import Scaler
@@ -27,6 +29,8 @@ def test_waits_and_scaling_fit_one_screen(tmp_path):
             "namespace": "finance", "name": "ledger", "fe": f"127.0.0.1:{engine.http_port}", "minReplicas": 0, "maxReplicas": 3,
             "tokenFile": str(engine.folder / "meta/token"), "forecast": FORECAST}]}).process
         page.shows("scaler", "Tomorrow07:30\N{EN DASH}19:00: 2 CNs, declared close")
+        with urllib.request.urlopen(f"http://127.0.0.1:{engine.http_port}/api/roost/ui", timeout=30) as anonymous:
+            assert json.load(anonymous)["pools"] == []
         for i in range(8):
             clients.submit(engine.sql, ENDLESS.format(8 + i))
         page.shows("waits", "No CN is running8")

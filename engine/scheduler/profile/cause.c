@@ -21,7 +21,7 @@ static size_t largest(const json_t *list, const char *key)
 	return at;
 }
 
-/* The rows of the leaves below an operator. Operators are listed parents first. */
+/* The rows of the leaves and table functions below an operator. Operators are listed parents first. */
 static double input_rows(const json_t *operators, size_t parent)
 {
 	const double depth = number(json_array_get(operators, parent), "depth");
@@ -30,7 +30,8 @@ static double input_rows(const json_t *operators, size_t parent)
 	                            i < json_array_size(operators);
 	     i++) {
 		const json_t *one = json_array_get(operators, i);
-		if (number(json_array_get(operators, i + 1), "depth") <= number(one, "depth"))
+		if (number(json_array_get(operators, i + 1), "depth") <= number(one, "depth") ||
+		    data_is(one, "name", "UNNEST") || data_is(one, "name", "INOUT_FUNCTION"))
 			rows += number(one, "rows");
 	}
 	return rows;
@@ -120,7 +121,27 @@ static char *slow_operator(const json_t *stage)
 	const double ms = number(top, "time_us") / 1000;
 	if (!top || ms < number(stage, "task_ms") / 4)
 		return NULL;
+	if (data_is(top, "name", "OUTPUT") && !data_get(stage, "operators.1"))
+		return xasprintf(
+			"the operators took %.0f ms together; EXPLAIN ANALYZE measures each", ms);
 	return xasprintf("%s was the slowest operator (%.0f ms)", data_text(top, "name"), ms);
+}
+
+/* Interrupted tasks leave no measurements, so the stages that did finish must not be blamed for their time. */
+static char *unfinished_stage(const json_t *profile)
+{
+	const json_t *stages = json_object_get(profile, "stages");
+	double finished_ms = 0;
+	DATA_EACH(stage, stages)
+		finished_ms += number(stage, "wall_ms");
+	if (!data_get(profile, "error") || finished_ms >= number(profile, "run_ms") / 2)
+		return NULL;
+	DATA_EACH(stage, stages)
+		if (number(stage, "done") < number(stage, "tasks"))
+			return xasprintf(
+				"Stage %zu had finished %.0f of %.0f tasks when the query stopped.",
+				stage_at, number(stage, "done"), number(stage, "tasks"));
+	return NULL;
 }
 
 static char *execution_cause(const json_t *profile)
@@ -162,5 +183,6 @@ char *profile_cause(const json_t *profile)
 	if (sent > total / 2)
 		return xasprintf("Sending the result to the client took %.0f of %.0f ms.", sent,
 		                 total);
-	return execution_cause(profile);
+	char *unfinished = unfinished_stage(profile);
+	return unfinished ? unfinished : execution_cause(profile);
 }

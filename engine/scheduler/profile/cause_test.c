@@ -20,6 +20,15 @@ static void the_cause_follows_the_measurements(void **state)
 {
 	static const char *const cases[][2] = {
 		{ "'queue_ms':900,'wait_reason':'no_cn'", "waited for 900 of 1000 ms (no_cn)" },
+		{ "'error':'x','run_ms':1000,'stages':[{'tasks':8,'done':8,'task_ms':400,'wall_ms':"
+		  "50},{'tasks':2}]",
+		  "Stage 1 had finished 0 of 2" },
+		{ STAGE("'cpu_ms':990,'operators':[{'name':'OUTPUT','time_us':9e5}]"),
+		  "900 ms together" },
+		{ STAGE("'cpu_ms':990,'operators':[{'depth':1,'name':'HASH_JOIN','rows':1e6},{'"
+		        "depth':2,'name':'UNNEST','rows':1e6,'time_us':9e5},{'depth':3,'rows':10}"
+		        "]"),
+		  "UNNEST was the slowest" },
 		{ "'plan_ms':900", "Planning" },
 		{ "'send_ms':900", "Sending" },
 		{ "'run_ms':1000,'attempts':3", "3 attempts" },

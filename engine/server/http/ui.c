@@ -190,7 +190,7 @@ json_t *front_document(struct front *f, enum front_who who, const char *only)
 	json_object_set_new(j, "groups", front_groups(f));
 	json_object_set_new(j, "nodes", only ? json_array() : nodes_json(f));
 	json_object_set_new(j, "decisions", only ? json_array() : front_decisions(f));
-	json_object_set_new(j, "pools", only ? json_array() : front_pools(f));
+	json_object_set_new(j, "pools", sql && !only ? front_pools(f) : json_array());
 	json_object_set_new(j, "waits", front_waits(f));
 	json_object_set_new(j, "queries", queries_json(f, sql, only));
 	json_object_set_new(j, "ended", ended_json(f, sql, only, FRONT_ENDED_SHOWN));
