@@ -102,6 +102,6 @@ def test_leading_comments_usage_and_time_zone():
         rows = e.sql("SELECT stmt, cpu_cost_ns FROM information_schema.audit_log "
                      "WHERE stmt LIKE '% 70%' AND timestamp > now() - INTERVAL 1 HOUR",
                      init_command="SET time_zone = 'Asia/Tokyo'")
-        assert rows[:2] == (("-- board 7\nSELECT 701", None), ("SELECT 702", None))
-        assert "x... */\nSELECT sum(n)" in rows[2][0]
+        assert rows[:2] == (("SELECT 701\n-- board 7", None), ("SELECT 702", None))
+        assert rows[2][0].startswith("SELECT sum(n)") and rows[2][0].endswith("x... */")
         assert rows[2][1] >= 0

@@ -125,13 +125,38 @@ def test_an_operator_sees_no_rejected_value():
         for statement in ("CREATE TABLE d.p (k INT, s STRING, n INT) PRIMARY KEY (k)", "INSERT INTO d.p VALUES (1, reverse('mulp'), 0)",
                           "CREATE USER op", "GRANT OPERATE ON SYSTEM TO op", "GRANT INSERT ON ALL TABLES IN DATABASE d TO op"):
             e.sql(statement)
-        for statement in ("INSERT INTO d.t SELECT s FROM d.p", "UPDATE d.p SET n = s WHERE k > 0"):
+        for statement in ("INSERT INTO d.t SELECT s FROM d.p", "UPDATE d.p SET n = s WHERE k > 0", "SELECT assert_true(k = 0, s) FROM d.p"):
             with pytest.raises(pymysql.MySQLError, match="plum"):
                 e.sql(statement, init_command="SET enable_profile = true")
         for table in ("query_history", "audit_log", "loads"):
             assert "plum" not in str(e.sql(f"SELECT * FROM information_schema.{table}", user="op"))
-        profiles = str([e.sql(f"SELECT get_query_profile('{row[0]}')", user="op") for row in e.sql("SHOW PROFILELIST")])
-        assert "Incorrect value for column k" in profiles and "plum" not in profiles
+        with pytest.raises(pymysql.MySQLError):
+            e.sql("SELECT missing FROM d.p", init_command="SET enable_profile = true")
+        own, others = (str([e.sql(f"SELECT get_query_profile('{row[0]}')", user=user) for row in e.sql("SHOW PROFILELIST")])
+                       for user in ("root", "op"))
+        assert own.count("plum") == 3
+        assert "missing" in others and "plum" not in others
+
+
+def test_a_long_comment_is_cut_between_characters():
+    with Faulty(be=1, s3=False) as e:
+        for pad in range(3):
+            e.sql(f"/*{' ' * pad}{'€' * 900} */ SELECT 'ä'")
+        assert count(e, "stmt_comment LIKE '%€... */'") == 3
+
+
+def test_damaged_records_do_not_block_the_others():
+    with Faulty(be=1, s3=False) as e:
+        make_table(e)
+        e.kill("fe", signal.SIGTERM)
+        for f in e.folder.glob("meta/history/*"):
+            rows = f.read_bytes()
+            f.write_bytes(bytes(4096) + rows[:rows.index(2) + 1] + b"\xff\x02" + rows + rows[:50])
+        e.back("fe")
+        e.wait_alive()
+        assert count(e, "stmt = 'CREATE DATABASE d'") == 1
+        store(e)
+        assert count(e, "stmt = 'CREATE DATABASE d'") == 1
 
 
 def test_all_frontends_with_waits_and_failover():

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "engine/scheduler/profile/cause.h"
+#include "engine/scheduler/profile/private.h"
 #include "lib/base/buf.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
@@ -18,6 +19,7 @@ struct kept {
 	struct profile_row row;
 	char *text;
 	size_t size;
+	char *own_text; /* for its user; NULL: the same */
 };
 
 struct profiles {
@@ -47,6 +49,7 @@ static void drop_oldest(struct profiles *p)
 	struct kept *k = &p->ring[p->first];
 	p->bytes -= k->size;
 	free(k->text);
+	free(k->own_text);
 	*k = (struct kept){ 0 };
 	p->first = (p->first + 1) % p->capacity;
 	p->n--;
@@ -209,6 +212,7 @@ static void keep(struct profiles *p, const struct kept *k)
 {
 	if (!p->capacity) {
 		free(k->text);
+		free(k->own_text);
 		return;
 	}
 	while (p->n && (p->n == p->capacity || p->bytes + k->size > p->bytes_max))
@@ -233,14 +237,21 @@ static void count_fallback(struct profiles *p, const char *reason)
 	f->queries++;
 }
 
-void profile_end(struct profiles *p, struct profile_run *r, struct profile_end *end)
+static void finish(struct profiles *p, struct profile_run *r, struct profile_end *end,
+                   bool hide_error)
 {
 	struct kept k = { 0 };
 	profile_enter(r, (enum profile_phase)atomic_load(&r->phase));
 	if (p && end->keep) {
 		fill_row(r, end->error ? "Error" : "Finished", end->stages, &k.row);
-		k.text = document(r, &k.row, end, end->stages);
-		k.size = strlen(k.text) + 1;
+		struct profile_end shown = *end;
+		if (hide_error) {
+			k.own_text = document(r, &k.row, end, end->stages);
+			shown.error =
+				"The message can quote data, so only the statement's user sees it";
+		}
+		k.text = document(r, &k.row, &shown, end->stages);
+		k.size = strlen(k.text) + 1 + str_of(k.own_text).len;
 	}
 	json_decref(end->stages);
 	end->stages = NULL;
@@ -262,6 +273,16 @@ void profile_end(struct profiles *p, struct profile_run *r, struct profile_end *
 	r->stages = NULL;
 }
 
+void profile_end(struct profiles *p, struct profile_run *r, struct profile_end *end)
+{
+	finish(p, r, end, false);
+}
+
+void profile_end_private(struct profiles *p, struct profile_run *r, struct profile_end *end)
+{
+	finish(p, r, end, true);
+}
+
 /* ---- reading ---- */
 
 static void plain_id(const char *id, char out[PROFILE_ID_MAX])
@@ -274,7 +295,7 @@ static void plain_id(const char *id, char out[PROFILE_ID_MAX])
 	out[n] = '\0';
 }
 
-char *profile_text(struct profiles *p, const char *query_id)
+static char *text_for(struct profiles *p, const char *query_id, const char *user)
 {
 	char id[PROFILE_ID_MAX], *text = NULL;
 	plain_id(query_id, id);
@@ -291,10 +312,22 @@ char *profile_text(struct profiles *p, const char *query_id)
 	for (size_t i = p->n; i-- > 0 && !text;) {
 		const struct kept *k = &p->ring[(p->first + i) % p->capacity];
 		if (strcmp(k->row.query_id, id) == 0)
-			text = xstrdup(k->text);
+			text = xstrdup(k->own_text && user && strcmp(k->row.user, user) == 0
+			                       ? k->own_text
+			                       : k->text);
 	}
 	pthread_mutex_unlock(&p->lock);
 	return text;
+}
+
+char *profile_text(struct profiles *p, const char *query_id)
+{
+	return text_for(p, query_id, NULL);
+}
+
+char *profile_own_text(struct profiles *p, const char *query_id, const char *user)
+{
+	return user && profile_is_of(p, query_id, user) ? text_for(p, query_id, user) : NULL;
 }
 
 bool profile_is_of(struct profiles *p, const char *query_id, const char *user)

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/txn.h"
+#include "engine/scheduler/profile/private.h"
 #include "lib/data/json.h"
 
 #define OWN(file) ".incbin \"engine/server/http/web/" file "\"\n"
@@ -264,8 +265,9 @@ void front_profile(void *arg, struct http_req *r)
 		http_answer_error(r, 400, "query_id is missing");
 		return;
 	}
-	bool may = who == FRONT_SIGNED_IN || profile_is_of(f->config.profiles, id, user);
-	autofree char *text = may ? profile_text(f->config.profiles, id) : NULL;
+	autofree char *text = profile_own_text(f->config.profiles, id, user);
+	if (!text && who == FRONT_SIGNED_IN)
+		text = profile_text(f->config.profiles, id);
 	http_answer_header(r, "Cache-Control", "no-store");
 	if (text)
 		http_answer_json(r, 200, text);

@@ -10,6 +10,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/session/scope_priv.h"
+#include "engine/sql/show/show_profile.h"
 #include "lib/data/json.h"
 #include "lib/base/clock.h"
 
@@ -198,10 +199,7 @@ static int eval_call(struct sql_session *s, const json_t *e, struct item *it)
 	if (choice && !strings && integers < 2)
 		rc = SQL_NOT_MINE; /* the binder knows the result's type */
 	if (rc == 0 && n == 1 && str_eqs(name, "get_query_profile"))
-		it->value = args[0] && (profile_is_of(s->server->profiles, args[0], s->user) ||
-		                        sql_is_operator(s))
-		                    ? sql_profile_text(s->server, args[0])
-		                    : NULL;
+		it->value = args[0] ? sql_visible_profile(s, args[0]) : NULL;
 	else if (rc == 0 && !sql_literal_call(name, args, n, &it->value, &integer))
 		rc = SQL_NOT_MINE;
 	it->column.type = integer              ? SQL_TYPE_BIGINT

@@ -1,5 +1,6 @@
 #include "engine/sql/history/row.h"
 
+#include <ctype.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -93,6 +94,41 @@ void sql_history_encode(const struct sql_history_row *row, struct buf *out)
 	add_text(out, row->comment);
 	add_text(out, row->sql);
 	(void)buf_addc(out, *SQL_HISTORY_ROW_END);
+}
+
+static bool is_hex(struct str text)
+{
+	for (size_t i = 0; i < text.len; i++)
+		if (!isxdigit((unsigned char)text.p[i]))
+			return false;
+	return true;
+}
+
+static bool split(struct str row, struct str cells[SQL_HISTORY_FIELDS])
+{
+	_cleanup_json_ json_t *valid = json_stringn(row.p, row.len);
+	if (!valid || memchr(row.p, '\0', row.len))
+		return false;
+	size_t n = 0;
+	for (struct str cell; str_split(&row, *SQL_HISTORY_FIELD_END, &cell); n++)
+		if (n < SQL_HISTORY_FIELDS)
+			cells[n] = cell;
+	/* The loader detects a file's encoding and format from its first bytes. */
+	return n == SQL_HISTORY_FIELDS && cells[0].len && is_hex(cells[0]);
+}
+
+bool sql_history_next(struct str *text, struct str *ret_row, struct str cells[SQL_HISTORY_FIELDS])
+{
+	while (text->len) {
+		const char *end = memchr(text->p, *SQL_HISTORY_ROW_END, text->len);
+		if (!end)
+			break;
+		*ret_row = (struct str){ text->p, (size_t)(end + 1 - text->p) };
+		*text = (struct str){ end + 1, text->len - ret_row->len };
+		if (split((struct str){ ret_row->p, ret_row->len - 1 }, cells))
+			return true;
+	}
+	return false;
 }
 
 json_t *sql_history_pack(struct str rows)

@@ -18,6 +18,7 @@
 #define SQL_HISTORY_STORED "BATCH,PART:l,ACCOUNT_ID:l," SQL_HISTORY_COLUMNS
 enum {
 	SQL_HISTORY_HIDDEN_COLUMNS = 3,
+	SQL_HISTORY_FIELDS = 31, /* of SQL_HISTORY_STORED */
 	SQL_HISTORY_TEXT = 16 * 1024,
 	SQL_HISTORY_DAY_MS = 86400 * 1000
 };
@@ -38,6 +39,8 @@ struct sql_history_row {
 
 /* Appends what follows the value of BATCH, as valid UTF-8. */
 void sql_history_encode(const struct sql_history_row *row, struct buf *out);
+/* Takes the next intact row off text, skipping what a power failure or a bad disk has damaged. ret_row includes its terminator. */
+bool sql_history_next(struct str *text, struct str *ret_row, struct str cells[SQL_HISTORY_FIELDS]);
 /* Rows for a message between nodes: zstd in base64. */
 json_t *sql_history_pack(struct str rows);
 bool sql_history_unpack(const json_t *packed, struct buf *out);

@@ -98,6 +98,20 @@ static int write_rows(struct sql_history *h, const char *worker, const struct me
 	                       &(int64_t){ 0 }, err);
 }
 
+/* A batch that the worker rejects would block all later ones. */
+static void drop_damaged(struct buf *rows)
+{
+	struct str rest = buf_str(rows), row, cells[SQL_HISTORY_FIELDS];
+	size_t kept = 0;
+	for (; sql_history_next(&rest, &row, cells); kept += row.len)
+		memmove(rows->p + kept, row.p, row.len);
+	if (kept == rows->len)
+		return;
+	log_warn("the query history has skipped %zu bytes of damaged records", rows->len - kept);
+	rows->len = kept;
+	rows->p[kept] = '\0';
+}
+
 static int load(struct sql_history *h, const char *worker, const struct sql_spool_batch *batch,
                 struct err *err)
 {
@@ -114,6 +128,7 @@ static int load(struct sql_history *h, const char *worker, const struct sql_spoo
 	_cleanup_meta_txn_ struct meta_txn_begun txn = { 0 };
 	_cleanup_buf_ struct buf rows = BUF_INIT((size_t)2 * SQL_SPOOL_BATCH_BYTES);
 	int rc = sql_spool_read(h->spool, batch, &rows, err);
+	drop_damaged(&rows);
 	if (rc < 0 || !rows.len)
 		return rc;
 	rc = meta_txn_begin(server->meta, &request, &txn, err);

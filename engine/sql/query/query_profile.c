@@ -1,5 +1,6 @@
 /* What others see of a query on its way, and which profiles are kept. */
 #include "engine/parser/dialect/redact.h"
+#include "engine/scheduler/profile/private.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/dialect/errors.h"
 #include "engine/sql/session/session_priv.h"
@@ -64,28 +65,26 @@ static void complete_record(struct sql_query *q)
 		profile_record_add(&q->cx->session->record, r);
 }
 
-/* Operators read profiles without SELECT, so the value that plan_assign_error() quotes is cut off. */
-static char *profile_error(const struct sql_query *q)
+static bool may_quote_data(const struct sql_query *q, int rc)
 {
-	char *message = xstrdup(q->err->msg), *value = strstr(message, ": '");
-	if (value)
-		*value = '\0';
-	return message;
+	const bool ran = q->watch.phase >= PROFILE_RUNNING || q->watch.took_us[PROFILE_RUNNING];
+	/* A subquery that ran during planning leaves its cause. */
+	return (ran || q->err->cause != RPC_CAUSE_NONE) && sql_retry_may_blame_data(rc, q->err);
 }
 
 int sql_query_watched(struct sql_query *q, int rc)
 {
 	const struct sql_query_context *cx = q->cx;
 	int64_t ms = profile_age_ms(&q->watch);
+	const bool quotes_data = rc < 0 && may_quote_data(q, rc);
 	complete_record(q);
 	if (rc < 0)
 		sql_words(q->err);
-	autofree char *error = rc < 0 ? profile_error(q) : NULL;
 	struct profile_end end = {
 		.keep = cx->server->profiles &&
 		        (cx->keep_profile || (cx->big_query_ms && ms >= cx->big_query_ms)),
 		.group = *q->group.name ? q->group.name : NULL,
-		.error = error,
+		.error = rc < 0 ? q->err->msg : NULL,
 	};
 	if (q->refused)
 		end.fallback = "a worker refused a statement of the plan";
@@ -99,6 +98,9 @@ int sql_query_watched(struct sql_query *q, int rc)
 		end.keep && q->retry.history ? sql_retry_json(q->retry.history) : NULL;
 	end.cost = cost;
 	end.retries = retries;
-	profile_end(cx->server->profiles, &q->watch, &end);
+	if (quotes_data)
+		profile_end_private(cx->server->profiles, &q->watch, &end);
+	else
+		profile_end(cx->server->profiles, &q->watch, &end);
 	return rc;
 }

@@ -243,8 +243,10 @@ static void add_line(struct sql_audit *a, const struct sql_history_row *e)
 	put_record(&line, r);
 	_cleanup_buf_ struct buf commented = BUF_INIT((size_t)2 * SQL_AUDIT_TEXT);
 	if (e->comment.len) {
-		(void)buf_add(&commented, e->comment.p, e->comment.len);
+		/* Programs classify statements by their first word. */
 		(void)buf_add(&commented, e->sql.p, e->sql.len);
+		(void)buf_addc(&commented, '\n');
+		(void)buf_add(&commented, e->comment.p, e->comment.len);
 	}
 	put_text(&line, "Stmt", commented.len ? buf_str(&commented) : e->sql);
 	if (buf_adds(&line, "}\n") == 0 && !line.overflow)
@@ -273,7 +275,7 @@ static void add(struct sql_audit *a, const struct entry *e)
 		.error = e->error,
 		.took_ms = e->took_ms,
 		.rows = (int64_t)e->rows,
-		.comment = e->comment,
+		.comment = str_trim(e->comment),
 		.sql = e->sql,
 		.query = e->query,
 		.class = e->defines ? SQL_HISTORY_DEFINITIONS : SQL_HISTORY_ACTIVITY,
@@ -284,7 +286,6 @@ static void add(struct sql_audit *a, const struct entry *e)
 		add_line(a, &row);
 	if (!a->spool || e->continues)
 		return;
-	row.comment = str_trim(e->comment);
 	row.digest = row.record->digest ? row.record->digest : sql_statement_digest(e->db, e->sql);
 	sql_spool_add(a->spool, &row);
 }
@@ -505,7 +506,8 @@ void sql_audit_comment(struct sql_session *s, const char *from, struct str state
 		return;
 	_cleanup_buf_ struct buf text = BUF_INIT(sizeof(s->comment) - sizeof(cut));
 	(void)sql_redact_logged(true, (struct str){ from, (size_t)(statement.p - from) }, &text);
-	(void)snprintf(s->comment, sizeof(s->comment), "%s%s", buf_cstr(&text),
+	_cleanup_json_ json_t *valid = text_of(buf_str(&text));
+	(void)snprintf(s->comment, sizeof(s->comment), "%s%s", json_string_value(valid),
 	               text.len == text.max || strlen(buf_cstr(&text)) < text.len ? cut : "");
 }
 

@@ -1,5 +1,7 @@
 #include "engine/sql/show/infoschema_history.h"
 
+#include <assert.h>
+
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/history.h"
 #include "engine/parser/ast/ast.h"
@@ -13,11 +15,7 @@
 #include "engine/sql/show/infoschema_nodes.h"
 #include "lib/data/json.h"
 
-enum {
-	FE_BYTES = 2 * SQL_SPOOL_BATCH_BYTES,
-	ALL_BYTES = 3 * SQL_SPOOL_BATCH_BYTES,
-	COLUMNS_MAX = 64
-};
+enum { FE_BYTES = 2 * SQL_SPOOL_BATCH_BYTES, ALL_BYTES = 3 * SQL_SPOOL_BATCH_BYTES };
 enum { BATCH, PART, ACCOUNT_ID, TIMESTAMP, ACCOUNT }; /* the first columns */
 
 json_t *sql_history_inspect(const struct sql_server *server)
@@ -58,17 +56,15 @@ static bool is_visible(const struct owner *o, const struct str *cells)
 /* False: the budget is spent. */
 static bool add_rows(struct str text, const struct owner *o, size_t *budget, struct sql_rows *rows)
 {
-	for (struct str row; text.len && str_split(&text, *SQL_HISTORY_ROW_END, &row);) {
-		struct str cells[COLUMNS_MAX], rest = row;
-		size_t n = 0;
-		while (n < COLUMNS_MAX && str_split(&rest, *SQL_HISTORY_FIELD_END, &cells[n]))
-			n++;
-		if (n <= ACCOUNT || n != rows->n_columns || !is_visible(o, cells))
+	struct str row, cells[SQL_HISTORY_FIELDS];
+	assert(rows->n_columns == SQL_HISTORY_FIELDS);
+	while (sql_history_next(&text, &row, cells)) {
+		if (!is_visible(o, cells))
 			continue;
 		if (row.len > *budget)
 			return false;
 		*budget -= row.len;
-		for (size_t i = 0; i < n; i++)
+		for (size_t i = 0; i < SQL_HISTORY_FIELDS; i++)
 			vec_push(&rows->cells, str_dup(cells[i]));
 	}
 	return true;

@@ -1,7 +1,9 @@
 /* SHOW PROFILELIST and ANALYZE PROFILE: what engine/scheduler/profile keeps, in StarRocks' columns. */
+#include "engine/sql/show/show_profile.h"
+
 #include <errno.h>
 
-#include "engine/scheduler/profile/profile.h"
+#include "engine/scheduler/profile/private.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/planner/plan/operators.h"
@@ -145,11 +147,10 @@ static void add_stage(struct buf *out, size_t number, const json_t *s)
 	plan_operators_text(json_object_get(s, "operators"), 8, out);
 }
 
-char *sql_profile_text(const struct sql_server *server, const char *query_id)
+static char *render(const char *text)
 {
 	struct buf out = BUF_INIT(TEXT_MAX);
 	_cleanup_json_ json_t *j = NULL;
-	autofree char *text = profile_text(server->profiles, query_id);
 	if (!text || data_json_parse(str_of(text), &j, NULL) < 0)
 		return NULL;
 	add_summary(&out, j);
@@ -161,14 +162,25 @@ char *sql_profile_text(const struct sql_server *server, const char *query_id)
 	return buf_take(&out);
 }
 
+char *sql_profile_text(const struct sql_server *server, const char *query_id)
+{
+	autofree char *text = profile_text(server->profiles, query_id);
+	return render(text);
+}
+
+char *sql_visible_profile(struct sql_session *s, const char *query_id)
+{
+	autofree char *own = profile_own_text(s->server->profiles, query_id, s->user);
+	if (own)
+		return render(own);
+	return sql_is_operator(s) ? sql_profile_text(s->server, query_id) : NULL;
+}
+
 int sql_run_profile(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                     struct err *err)
 {
 	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
-	autofree char *text =
-		profile_is_of(s->server->profiles, st->name, s->user) || sql_is_operator(s)
-			? sql_profile_text(s->server, st->name)
-			: NULL;
+	autofree char *text = sql_visible_profile(s, st->name);
 	if (!text)
 		return err_set(err, SQL_ERR(1064),
 		               "There is no profile of query '%.40s' on this FE; see SHOW "
