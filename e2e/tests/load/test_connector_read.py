@@ -134,6 +134,18 @@ def test_a_plan_ends_with_the_access_of_its_user(engine, change):
         read(planned, "bob:pw")
 
 
+def test_a_plan_ends_when_a_policy_restricts_its_user(engine):
+    for statement in ("CREATE TABLE d.guarded AS SELECT 1 AS k", "CREATE TABLE d.exempt AS SELECT current_user() AS login",
+                      "CREATE USER cy", "GRANT SELECT ON d.guarded TO cy",
+                      "CREATE ROW ACCESS POLICY d.p AS (n INT) RETURNS BOOLEAN -> current_user() IN (SELECT login FROM exempt)"):
+        engine.sql(statement)
+    exempt, restricted = (plan(engine, "guarded", "select k from d.guarded", login) for login in ("root:", "cy:"))
+    engine.sql("ALTER TABLE d.guarded ADD ROW ACCESS POLICY d.p ON (k)")
+    assert read(exempt) == [(1,)]
+    with pytest.raises(RuntimeError, match="restricts you"):
+        read(restricted, "cy:")
+
+
 def test_a_cluster_with_tls_needs_consent_for_clear_text(tmp_path):
     folder = certificate(tmp_path)
     with Faulty(s3=False) as e:

@@ -65,6 +65,11 @@ static int plan_scan(void *arg, const json_t *request, json_t *answer, struct er
 	return sql_scan_plan(&((struct fe *)arg)->sql, request, answer, err);
 }
 
+static int check_scan(void *arg, const json_t *request, struct err *err)
+{
+	return sql_scan_check(&((struct fe *)arg)->sql, request, err);
+}
+
 static int update_rows(void *arg, const json_t *message, int64_t *ret_version, struct err *err)
 {
 	return sql_load_update(&((struct fe *)arg)->sql, message, ret_version, err);
@@ -127,6 +132,7 @@ int fe_start_http(struct fe *fe, struct err *err)
 		                      .audit = audit,
 		                      .plan_load = plan_load,
 		                      .plan_scan = plan_scan,
+		                      .check_scan = check_scan,
 		                      .scans_refused = fe->conf.scans_refused,
 		                      .update = update_rows,
 		                      .sql = run_http_sql,

@@ -72,6 +72,7 @@ struct front_config {
 	int (*plan_load)(void *arg, const json_t *request, json_t *answer, struct err *err);
 	/* sql/load/scan.h; may be NULL */
 	int (*plan_scan)(void *arg, const json_t *request, json_t *answer, struct err *err);
+	int (*check_scan)(void *arg, const json_t *request, struct err *err);
 	/* load/commit of rows that are joined with their table first: engine/common/rpc.h's "update". Takes a while. NULL: none is. */
 	int (*update)(void *arg, const json_t *message, int64_t *ret_version, struct err *err);
 	/* Runs it for as long as it takes; out: lines of JSON. NULL: there is no such API. */

@@ -359,18 +359,27 @@ void front_load_abort(void *arg, struct http_req *r)
 }
 
 /* By id: grants follow a table through a rename. */
-static bool may_select(struct meta *m, const struct meta_who *who, int64_t table)
+static int check_scan(struct front *f, const struct meta_who *who, const json_t *j, struct err *err)
 {
+	struct meta *m = f->config.meta;
 	meta_rdlock(m);
-	const struct meta_table *t = meta_table_by_id(m, table);
+	const struct meta_table *t = meta_table_by_id(m, data_get_int(j, "table", 0));
 	autofree char *db = t ? xstrdup(t->db) : NULL, *name = t ? xstrdup(t->name) : NULL;
 	meta_rdunlock(m);
-	return db && meta_may(m, who, META_ON_ANY, db, name, META_MAY(SELECT));
+	if (!db || !meta_may(m, who, META_ON_ANY, db, name, META_MAY(SELECT)))
+		return err_set(err, -EACCES,
+		               "Access denied; the SELECT privilege was revoked, or the table was "
+		               "dropped");
+	_cleanup_json_ json_t *request =
+		json_pack("{s:s, s:O*, s:s, s:s, s:s}", "user", who->user, "groups", who->groups,
+	                  "peer", text(j, "peer"), "db", db, "table", name);
+	return f->config.check_scan ? f->config.check_scan(f->config.arg, request, err) : 0;
 }
 
 void front_scan_check(void *front, struct http_req *r)
 {
 	struct front *f = front;
+	struct err err = ERR_INIT;
 	char user[META_USER_MAX];
 	_cleanup_json_ json_t *j = message(r), *groups = NULL;
 	if (!j || !authenticate(f, r, j, user, &groups))
@@ -379,10 +388,8 @@ void front_scan_check(void *front, struct http_req *r)
 		refuse(r, 503, RPC_E_NO_LEADER, true, "no FE is the leader");
 	else if (f->config.scans_refused)
 		refuse(r, 403, RPC_E_AUTH, false, FRONT_SCANS_REFUSED);
-	else if (!may_select(f->config.meta, &(struct meta_who){ .user = user, .groups = groups },
-	                     data_get_int(j, "table", 0)))
-		refuse(r, 403, RPC_E_AUTH, false,
-		       "Access denied; the SELECT privilege was revoked, or the table was dropped");
+	else if (check_scan(f, &(struct meta_who){ .user = user, .groups = groups }, j, &err) < 0)
+		refuse(r, 403, RPC_E_AUTH, false, err.msg);
 	else
 		answer_done(r, 0, NULL);
 }

@@ -207,3 +207,12 @@ int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answ
 		retain(reader, q.attempt.bound->scans->table->id);
 	return rc;
 }
+
+int sql_scan_check(struct sql_server *server, const json_t *request, struct err *err)
+{
+	_cleanup_(sql_session_freep) struct sql_session *s = sql_background_session(
+		server, data_text(request, "user"), data_text(request, "peer"));
+	sql_session_set_groups(s, json_object_get(request, "groups"));
+	return sql_policy_unrestricted(s, data_text(request, "db"), data_text(request, "table"),
+	                               SQL_POLICY_ROWS | SQL_POLICY_MASKS, err);
+}

@@ -11,6 +11,8 @@
  * plan: {ast, columns, input, splits:{id: the input's tablets or objects}, expires, table, peer}. */
 int sql_scan_plan(struct sql_server *server, const json_t *request, json_t *answer,
                   struct err *err);
+/* Fails if a policy now restricts the user of a plan. request: {user, groups, peer, db, table}. */
+int sql_scan_check(struct sql_server *server, const json_t *request, struct err *err);
 /* The FE does not learn when a read ends, so it retains the files of a plan for a fixed time. */
 void sql_scan_release(bool all);
 
