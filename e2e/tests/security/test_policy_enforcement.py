@@ -238,3 +238,12 @@ def test_entitlements_with_wildcards_or_two_columns_prune(engine):
     s.sql("ALTER TABLE t ADD ROW ACCESS POLICY two ON (entity, id)")
     assert s.sql("SELECT id FROM t") == ((2,),)
     assert "2/3" in str(s.sql("EXPLAIN SELECT id FROM t"))
+
+
+@pytest.mark.parametrize("condition", [f"day IN ({MINE})", f"day = ({MINE})", "if(current_user() <> '', amount, 'a')"])
+def test_constants_do_not_change_the_conversions_of_a_view(engine, condition):
+    s, query = Store(engine), f"SELECT count(*) FROM t WHERE {condition}"
+    s.sql("CREATE TABLE t AS SELECT DATE '2024-01-02' AS day, 2.5 AS amount")
+    s.sql("CREATE TABLE rights AS SELECT current_user() AS login, '2024-01-02 10:00:00' AS entity")
+    s.sql(f"CREATE VIEW v AS {query}")
+    assert s.sql("SELECT * FROM v") == s.sql(query) == ((0,),)

@@ -287,6 +287,12 @@ static int part(struct typed *t, json_t *e, json_t *const *items, struct types_t
 	return rc;
 }
 
+/* The values that have replaced a subquery (policy/fold.c) are converted as its column would be. */
+static enum types_use take_list_use(json_t *e)
+{
+	return json_object_del(e, "from_subquery") == 0 ? TYPES_EQUAL : TYPES_IN;
+}
+
 static int operator(struct typed *t, json_t *e, struct types_type *ret)
 {
 	const char *type = ast_type(e);
@@ -313,7 +319,7 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 				return t->err->code;
 		return 0;
 	}
-	int rc = in ? members(t, TYPES_IN, items, n) : bind_typed_all(t, children);
+	int rc = in ? members(t, take_list_use(e), items, n) : bind_typed_all(t, children);
 	if (rc == 0 && in)
 		sql_evaluate_once(e, items, n);
 	return rc;

@@ -40,6 +40,7 @@ static int fold_membership(const struct sql_fold *f, json_t *e, json_t *column, 
 		json_array_insert(values, 0, column);
 		plan_become(e, json_pack("{s:s, s:s, s:s, s:O}", "class", "OPERATOR", "type",
 		                         "COMPARE_IN", "alias", "", "children", values));
+		json_object_set_new(e, "from_subquery", json_true());
 	} else if (json_is_array(values)) {
 		become_boolean(e, false);
 	}
@@ -198,6 +199,23 @@ static bool is_choice(const json_t *e)
 	return ast_is(e, "CASE") || data_is(e, "function_name", "if");
 }
 
+static bool is_predicate(const json_t *e)
+{
+	return ast_is(e, "COMPARISON") || ast_is(e, "CONJUNCTION") || plan_constant(e, "BOOLEAN") ||
+	       (ast_is(e, "SUBQUERY") && !data_is(e, "subquery_type", "SCALAR"));
+}
+
+/* Otherwise, removing a branch may change the type to which the others are converted. */
+static bool chooses_predicate(json_t *e)
+{
+	if (!ast_is(e, "CASE"))
+		return is_predicate(ast_argument(e, 1)) && is_predicate(ast_argument(e, 2));
+	DATA_EACH(check, json_object_get(e, "case_checks"))
+		if (!is_predicate(json_object_get(check, "then_expr")))
+			return false;
+	return is_predicate(json_object_get(e, "else_expr"));
+}
+
 static int fold_choice(const struct sql_fold *f, json_t *e,
                        int (*fold_branch)(const struct sql_fold *f, json_t *e))
 {
@@ -237,7 +255,7 @@ int sql_fold_condition(const struct sql_fold *f, json_t *e)
 		return f->err->code;
 	if (ast_is(e, "CONJUNCTION"))
 		return fold_conjunction(f, e);
-	if (is_choice(e))
+	if (is_choice(e) && (!f->optional || chooses_predicate(e)))
 		return fold_choice(f, e, sql_fold_condition);
 	if (!reads_row(e))
 		return plan_constant(e, "BOOLEAN") ? 0 : fold_constant(f, e);
