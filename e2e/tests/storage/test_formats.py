@@ -75,6 +75,9 @@ def test_engine_data(folder, catalog):
                 assert "groupOfNames" in str(e.sql("SHOW CREATE GROUP PROVIDER teams"))
                 assert "corp" in str(e.sql("SHOW AUTHENTICATION FOR joiner"))
                 assert "leaver" in str(e.sql("SHOW LOCKED USERS"))
+                assert e.sql("SELECT * FROM shop.guarded_copy", user="ann", password="plum 7") == ((1, "s"),)
+                assert e.sql("SELECT stmt FROM information_schema.query_history WHERE stmt LIKE 'SELECT % record_' ORDER BY 1") == (
+                    ("SELECT 'buffered record'",), ("SELECT 'stored record'",))
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")
