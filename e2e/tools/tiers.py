@@ -84,7 +84,7 @@ VARIANTS = {
     "variants": {
         "acceleration/generic_plans": r"reads_equal_a_model\w+\[(?!daily)",
         "acceleration/rewrite": r"a_generated_mix\[\d+-(?!both) a_view_created_during",
-        "acceleration/scan_aggregation": r"generated_stars\w+\[(monthly|upserted) common_spellings a_pivot_of_many",
+        "acceleration/scan_aggregation": r"generated_stars\w+\[upserted common_spellings a_pivot_of_many",
         "acceleration/scan_measures": "generated_measures",
         "acceleration/summaries": r"users_reports\w+\[monthly generated_reports",
         "acceleration/warming": "a_new_cn_copies a_damaged_list",
