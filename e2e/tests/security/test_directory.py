@@ -347,3 +347,14 @@ def test_settings_from_files_on_followers_and_after_a_failover(directory, tmp_pa
         q.wait("the new leader refreshes", lambda: "rae" in str(q.sql("SHOW LOCKED USERS", fe=fe)))
         q.wait("and reads the files", lambda: q.sql("SHOW SECURITY INTEGRATIONS", fe=fe)[0][2] is None)
         assert q.sql("SELECT 1", fe=fe, **sam)
+
+
+def test_a_policy_follows_the_roles_of_groups(engine, directory):
+    for statement in ("CREATE ROW ACCESS POLICY d.p AS (k INT) RETURNS BOOLEAN -> is_role_in_session('writers')",
+                      "CREATE TABLE d.guarded AS SELECT 1 AS k", "ALTER TABLE d.guarded ADD ROW ACCESS POLICY d.p",
+                      "GRANT SELECT ON TABLE d.guarded TO ROLE public"):
+        engine.sql(statement)
+    with engine.connect(**directory.hire("xena", "finance", "staff"), autocommit=True) as link, link.cursor() as xena:
+        assert {xena.execute("SELECT k FROM d.guarded") for _ in range(3)} == {1}
+        directory.member("delete", "xena", "finance")
+        engine.wait("the refresh", lambda: xena.execute("SELECT k FROM d.guarded") == 0)

@@ -1,6 +1,8 @@
 """What the judge of policies does not generate: refusals, pruning, shared caches, and the session's influence on a body."""
 import contextlib
 import re
+import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
@@ -247,3 +249,60 @@ def test_constants_do_not_change_the_conversions_of_a_view(engine, condition):
     s.sql("CREATE TABLE rights AS SELECT current_user() AS login, '2024-01-02 10:00:00' AS entity")
     s.sql(f"CREATE VIEW v AS {query}")
     assert s.sql("SELECT * FROM v") == s.sql(query) == ((0,),)
+
+
+def test_task_runs_do_not_count_hidden_rows(engine):
+    s = books(engine)
+    for statement in ("CREATE MATERIALIZED VIEW v REFRESH DEFERRED MANUAL AS SELECT id FROM t", "CREATE USER reader",
+                      "REFRESH MATERIALIZED VIEW v WITH SYNC MODE", "GRANT SELECT ON MATERIALIZED VIEW v TO reader"):
+        s.sql(statement)
+    query = f"SELECT extra_message FROM information_schema.task_runs WHERE `database` = '{s.db}'"
+    assert '"rows":3' in s.sql(query)[0][0]
+    assert s.sql(query, user="reader") == (('{"done":0,"rows":0,"total":0,"view":"v"}',),)
+
+
+def test_the_history_does_not_show_that_a_hidden_row_failed(engine):
+    s = books(engine, CORRELATED)
+    for guess in 300, 301:
+        s.sql(f"SELECT id FROM t WHERE assert_true(amount <> {guess})", user="ada")
+    query = f"SELECT attempts FROM information_schema.query_history WHERE db = '{s.db}' AND stmt LIKE 'SELECT id%'"
+    engine.wait("both records", lambda: len(s.sql(query, user="ada")) == 2)
+    assert s.sql(query, user="ada") == ((1,), (1,))
+
+
+def test_progress_does_not_count_hidden_rows(engine):
+    s = books(engine)
+    s.sql("INSERT INTO t SELECT generate_series, 'DE', '', 0 FROM TABLE(generate_series(1, 300000))")
+    with ThreadPoolExecutor() as pool:
+        pool.submit(s.sql, "SELECT max(md5(repeat(concat(id, 'x'), 3000))) FROM t", user="ada")
+        engine.wait("the query", lambda: engine.sql("SHOW QUERY PROGRESS WHERE Tasks > 0"))
+        time.sleep(2)  # workers report rows after a second
+        (progress,) = engine.rows("SHOW QUERY PROGRESS")
+        engine.sql(f"KILL QUERY {progress['ConnectionId']}")
+    assert progress["RowsToScan"] is None
+
+
+def test_a_failed_refresh_quotes_no_hidden_external_row(engine):
+    s = books(engine)
+    for statement in ("CREATE EXTERNAL CATALOG ice PROPERTIES ('type' = 'iceberg', 'iceberg.catalog.type' = 'hadoop', "
+                      f"'iceberg.catalog.warehouse' = '{s.url}ice', {s.keys}, 'aws.s3.region' = 'us-east-1')", "CREATE DATABASE ice.d",
+                      "CREATE TABLE ice.d.t AS SELECT * FROM t", f"ALTER TABLE ice.d.t ADD ROW ACCESS POLICY {s.db}.p ON (entity)",
+                      "CREATE MATERIALIZED VIEW v REFRESH DEFERRED MANUAL AS SELECT id FROM ice.d.t WHERE assert_true(id < 3, iban)",
+                      "CREATE USER eve", "GRANT SELECT ON MATERIALIZED VIEW v TO eve", "GRANT SELECT ON TABLE ice.d.t TO eve"):
+        s.sql(statement)
+    with pytest.raises(pymysql.MySQLError, match="US33"):
+        s.sql("REFRESH MATERIALIZED VIEW v WITH SYNC MODE")
+    shown = str(s.sql("SHOW MATERIALIZED VIEWS", user="eve"))
+    assert "FAILED" in shown and "US33" not in shown
+
+
+def test_inherited_roles_are_in_the_session(engine):
+    s = books(engine, "is_role_in_session(e) OR EXISTS (SELECT 1 FROM rights WHERE is_role_in_session('US'))")
+    for statement in ("CREATE ROLE DE", "CREATE ROLE US", "CREATE ROLE `x, FR`", "GRANT DE TO ROLE `x, FR`",
+                      "CREATE USER flo DEFAULT ROLE `x, FR`", "GRANT SELECT ON t TO flo"):
+        s.sql(statement)
+    for change, total in ("SELECT 1", 1), ("GRANT US TO ROLE DE", 321), ("REVOKE US FROM ROLE DE", 1):
+        s.sql(change)
+        assert {s.sql("SELECT sum(amount) FROM t", user="flo") for _ in range(3)} == {((total,),)}
+    roles = "SELECT is_role_in_session('DE'), is_role_in_session('NONE'), is_role_in_session('public'), is_role_in_session(NULL)"
+    assert s.sql(roles, user="flo", init_command="SET ROLE NONE") == ((0, 0, 1, None),)

@@ -139,7 +139,7 @@ const struct plan_definition plan_family_utility[] = {
 	  .example = "current_role() => root",
 	  .rewrite = PLAN_RW_ROLE },
 	{ .signature = "is_role_in_session(VARCHAR) -> BOOLEAN",
-	  .about = "Whether the role is active.",
+	  .about = "Whether the role is active, or an active role or group inherits it.",
 	  .example = "is_role_in_session('root') => 1",
 	  .rewrite = PLAN_RW_ROLE },
 	{ .signature = "current_warehouse() -> VARCHAR",

@@ -26,6 +26,7 @@ struct sql_allow_context { /* what constants are made of */
 	const char *warehouse; /* NULL or "": default_warehouse */
 	/* The active roles, "a, b", malloc'd; NULL: there is no session. */
 	char *(*roles)(void *arg);
+	json_t *(*all_roles)(void *arg); /* likewise, with those that they inherit: {name: true} */
 	void *roles_arg;
 	unsigned modes; /* SQL_MODE_… */
 };

@@ -49,10 +49,15 @@ static void count_many(json_t *call)
 /* current_role(), is_role_in_session('r') */
 static json_t *role(const struct sql_allow_context *cx, const json_t *call)
 {
-	autofree char *roles = cx->roles ? cx->roles(cx->roles_arg) : xstrdup("");
-	if (ast_arg_count(call) == 0)
+	if (ast_arg_count(call) == 0) {
+		autofree char *roles = cx->roles ? cx->roles(cx->roles_arg) : xstrdup("");
 		return ast_new_string(roles);
-	json_t *list = ast_new_call2("string_split", ast_new_string(roles), ast_new_string(", "));
+	}
+	_cleanup_json_ json_t *all = cx->all_roles ? cx->all_roles(cx->roles_arg) : NULL;
+	json_t *names = json_pack("[o]", ast_new_string("public"));
+	for (void *at = json_object_iter(all); at; at = json_object_iter_next(all, at))
+		json_array_append_new(names, ast_new_string(json_object_iter_key(at)));
+	json_t *list = ast_new_function("list_value", names);
 	return ast_new_call2("list_contains", list, ast_arg(call, 0));
 }
 

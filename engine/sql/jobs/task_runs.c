@@ -257,19 +257,21 @@ static void add_refresh(struct sql_session *s, const struct task_run *r, struct 
 	const struct meta_table *view = meta_table_by_id(s->server->meta, r->view);
 	if (!view || !sql_sees_table(s, view))
 		return;
-	const struct sql_progress *p = &r->progress;
+	static const struct sql_progress hidden;
+	const struct sql_progress *p = sql_sees_sizes(s, view) ? &r->progress : &hidden;
 	autofree char *name = xasprintf("mv-%lld", (long long)r->view);
-	_cleanup_json_ json_t *is = json_pack(
-		"{s:s, s:s, s:[O], s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:i, s:o*}", "view",
-		view->name, "db", view->db, "steps",
-		json_object_get(view->properties, META_MATERIALIZED), "state",
-		!r->ended_ts ? "RUNNING"
-		: r->error   ? "FAILED"
-			     : "SUCCESS",
-		"query_id", p->query_id, "done", (json_int_t)p->done, "total", (json_int_t)p->total,
-		"rows", (json_int_t)p->rows, "created", (json_int_t)r->began_ts, "ended",
-		(json_int_t)r->ended_ts, "code", r->error ? -1 : 0, "error",
-		json_string(sql_mv_shown_error(s, view->properties, r->error)));
+	_cleanup_json_ json_t *is =
+		json_pack("{s:s, s:s, s:[O], s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:i, s:o*}", "view",
+	                  view->name, "db", view->db, "steps",
+	                  json_object_get(view->properties, META_MATERIALIZED), "state",
+	                  !r->ended_ts ? "RUNNING"
+	                  : r->error   ? "FAILED"
+	                               : "SUCCESS",
+	                  "query_id", r->progress.query_id, "done", (json_int_t)p->done, "total",
+	                  (json_int_t)p->total, "rows", (json_int_t)p->rows, "created",
+	                  (json_int_t)r->began_ts, "ended", (json_int_t)r->ended_ts, "code",
+	                  r->error ? -1 : 0, "error",
+	                  json_string(sql_mv_shown_error(s, view->properties, r->error)));
 	add_run(s, name, is, rows);
 }
 

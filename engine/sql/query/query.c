@@ -399,7 +399,7 @@ static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader
 		/* DuckDB derives constants from statistics, also of hidden values. */
 		.operators_ms = sql_query_is_profiled(q) ? q->retry.policies.restricted
 		                                         : q->cx->big_query_ms,
-		.scan = &q->watch.scan,
+		.scan = q->retry.policies.restricted ? NULL : &q->watch.scan,
 		.usage = &q->usage,
 		.progress = sql_query_progress,
 		.progress_arg = q,

@@ -51,7 +51,8 @@ static void complete_record(struct sql_query *q)
 	            : q->generic   ? q->generic->generic->digest
 	            : q->statement ? q->statement
 	                           : sql_statement_digest(q->cx->db, buf_str(&q->text));
-	for (size_t i = 0; q->retry.history && i < RPC_CAUSES; i++)
+	/* A retry would show that an expression fails or overflows on a hidden row. */
+	for (size_t i = 0; q->retry.history && !q->retry.policies.restricted && i < RPC_CAUSES; i++)
 		r->retries += q->retry.history->retries[i];
 	if (d) {
 		r->cpu_cost = d->cost.values;

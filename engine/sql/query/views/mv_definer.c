@@ -60,6 +60,7 @@ const char *sql_mv_error_notice(struct sql_session *s, const json_t *properties)
 {
 	if (sql_is_operator(s) || is_definer(s, properties))
 		return NULL;
+	const struct meta_who me = sql_who(s);
 	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
 	meta_rdlock(m);
 	for (struct str rest = str_of(ast_str(properties, SQL_MV_READS)), name, first;
@@ -69,7 +70,8 @@ const char *sql_mv_error_notice(struct sql_session *s, const json_t *properties)
 		autofree char *db = str_dup(first), *table = str_dup(name);
 		const struct meta_table *t = meta_table(m, db, table);
 		if (t ? !sql_reads_table(s, t)
-		      : sql_may(s, META_ON_ANY, db, table, META_MAY(SELECT), NULL) < 0)
+		      : sql_may(s, META_ON_ANY, db, table, META_MAY(SELECT), NULL) < 0 ||
+		                    !meta_controls_policies(m, &me, db, table))
 			return SQL_DETAILS_HIDDEN " on the base tables";
 	}
 	return NULL;
