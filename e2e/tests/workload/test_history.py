@@ -1,15 +1,18 @@
 """information_schema.query_history: what it records, who sees it, and how it is stored."""
 
+import base64
 import datetime
+import json
 import pathlib
 import re
 import signal
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
-from faults_fixture import S3_PASSWORD, S3_USER, Faulty, rng, rounds
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty, call, rng, rounds
 from quorum_fixture import Quorum
 
 HISTORY = "information_schema.query_history"
@@ -136,6 +139,52 @@ def test_an_operator_sees_no_rejected_value():
                        for user in ("root", "op"))
         assert own.count("plum") == 3
         assert "missing" in others and "plum" not in others
+
+
+def test_root_sees_the_errors_of_others():
+    with Faulty(be=1, s3=False) as e:
+        make_table(e)
+        e.sql("INSERT INTO d.t VALUES (7)")
+        for user, grant in (("ann", "SELECT ON TABLE d.t"), ("op", "OPERATE ON SYSTEM"), ("boss", "root")):
+            for statement in (f"CREATE USER {user}", f"GRANT {grant} TO {user}", f"SET DEFAULT ROLE ALL TO {user}"):
+                e.sql(statement)
+        with pytest.raises(pymysql.MySQLError, match="plum7"):
+            e.sql("SELECT assert_true(k = 0, concat('plum', k)) FROM d.t", user="ann", init_command="SET enable_profile = true")
+        query = e.scalar("SHOW PROFILELIST", user="ann")
+        for user in ("ann", "op", "boss", "root"):
+            login = {"Authorization": "Basic " + base64.b64encode(f"{user}:".encode()).decode()}
+            for text in (e.scalar(f"SELECT get_query_profile('{query}')", user=user),
+                         call(e.http_port, "GET", f"/api/roost/profile?query_id={query}", headers=login)[2]):
+                assert ("plum7" in text) == (user != "op"), user
+
+
+def test_a_transaction_sees_records_that_are_stored_after_its_snapshot():
+    with Faulty(be=1, s3=False) as e, e.connect() as connection, connection.cursor() as cursor:
+        make_table(e)
+        for n in (1, 2):  # the first flush also creates the table
+            e.sql("/* before */ SELECT 1")
+            cursor.execute("BEGIN")
+            cursor.execute("SELECT * FROM d.t")
+            store(e)
+            cursor.execute(f"SELECT count(*) FROM {HISTORY} WHERE stmt_comment = '/* before */'")
+            assert cursor.fetchone() == (n,)
+
+
+def test_the_web_ui_shows_waits_for_planning():
+    with Faulty(be=1, s3=False) as e, ThreadPoolExecutor(140) as pool, socket.create_server(("127.0.0.1", 0)) as silent:
+        # More than the largest planning limit, and each waits for the file's schema.
+        for i in range(140):
+            pool.submit(e.sql, f"SELECT c{i} FROM FILES('path' = 's3://roost/{i}.parquet', 'format' = 'parquet', "
+                               "'aws.s3.access_key' = 'a', 'aws.s3.secret_key' = 'b', 'aws.s3.enable_path_style_access' = 'true', "
+                               f"'aws.s3.region' = 'us-east-1', 'aws.s3.endpoint' = 'http://127.0.0.1:{silent.getsockname()[1]}')")
+
+        def longest_ms():
+            return json.loads(call(e.http_port, "GET", "/api/roost/ui")[2])["waits"].get("planning", {}).get("longest_ms")
+
+        try:
+            e.wait("a wait for planning", longest_ms)
+        finally:
+            e.kill("fe")
 
 
 def test_a_long_comment_is_cut_between_characters():

@@ -10,6 +10,7 @@ enum { FIRST_WAIT_MS = ADMIT_LIMITER_MS / 2, OTHERS_WAIT_MS = 60 * 1000 };
 
 struct waiter {
 	pthread_cond_t first;
+	int64_t since_ms;
 	TAILQ_ENTRY(waiter) link;
 };
 
@@ -60,7 +61,7 @@ static void wake_first(struct admit_limiter *g)
 
 uint64_t admit_limiter_enter(struct admit_limiter *g, bool (*cancelled)(void *arg), void *arg)
 {
-	struct waiter me = { .first = PTHREAD_COND_INITIALIZER };
+	struct waiter me = { .first = PTHREAD_COND_INITIALIZER, .since_ms = clock_mono_ms() };
 	struct admit_watch watch = { &g->lock, &me.first, cancelled, .arg = arg };
 	uint64_t pass = 0;
 	pthread_mutex_lock(&g->lock);
@@ -81,12 +82,13 @@ uint64_t admit_limiter_enter(struct admit_limiter *g, bool (*cancelled)(void *ar
 	return pass;
 }
 
-unsigned admit_limiter_waiting(struct admit_limiter *g)
+unsigned admit_limiter_waiting(struct admit_limiter *g, int64_t *ret_longest_ms)
 {
 	unsigned n = 0;
 	pthread_mutex_lock(&g->lock);
 	for (const struct waiter *w = TAILQ_FIRST(&g->line); w; w = TAILQ_NEXT(w, link))
 		n++;
+	*ret_longest_ms = n ? clock_mono_ms() - TAILQ_FIRST(&g->line)->since_ms : 0;
 	pthread_mutex_unlock(&g->lock);
 	return n;
 }

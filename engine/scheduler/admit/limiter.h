@@ -16,6 +16,6 @@ void admit_limiter_free(struct admit_limiter *g);
 /* The pass to leave with; 0: cancelled (may be NULL) said so. */
 uint64_t admit_limiter_enter(struct admit_limiter *g, bool (*cancelled)(void *arg), void *arg);
 void admit_limiter_leave(struct admit_limiter *g, uint64_t pass);
-unsigned admit_limiter_waiting(struct admit_limiter *g);
+unsigned admit_limiter_waiting(struct admit_limiter *g, int64_t *ret_longest_ms);
 
 #endif

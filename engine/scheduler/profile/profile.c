@@ -19,7 +19,7 @@ struct kept {
 	struct profile_row row;
 	char *text;
 	size_t size;
-	char *own_text; /* for its user; NULL: the same */
+	char *own_text; /* with the private error; NULL: the same */
 };
 
 struct profiles {
@@ -247,8 +247,8 @@ static void finish(struct profiles *p, struct profile_run *r, struct profile_end
 		struct profile_end shown = *end;
 		if (hide_error) {
 			k.own_text = document(r, &k.row, end, end->stages);
-			shown.error =
-				"The message can quote data, so only the statement's user sees it";
+			shown.error = "The message can quote data, so only the statement's user "
+				      "and root see it";
 		}
 		k.text = document(r, &k.row, &shown, end->stages);
 		k.size = strlen(k.text) + 1 + str_of(k.own_text).len;
@@ -295,7 +295,7 @@ static void plain_id(const char *id, char out[PROFILE_ID_MAX])
 	out[n] = '\0';
 }
 
-static char *text_for(struct profiles *p, const char *query_id, const char *user)
+static char *text_for(struct profiles *p, const char *query_id, bool with_private)
 {
 	char id[PROFILE_ID_MAX], *text = NULL;
 	plain_id(query_id, id);
@@ -312,9 +312,7 @@ static char *text_for(struct profiles *p, const char *query_id, const char *user
 	for (size_t i = p->n; i-- > 0 && !text;) {
 		const struct kept *k = &p->ring[(p->first + i) % p->capacity];
 		if (strcmp(k->row.query_id, id) == 0)
-			text = xstrdup(k->own_text && user && strcmp(k->row.user, user) == 0
-			                       ? k->own_text
-			                       : k->text);
+			text = xstrdup(k->own_text && with_private ? k->own_text : k->text);
 	}
 	pthread_mutex_unlock(&p->lock);
 	return text;
@@ -322,12 +320,12 @@ static char *text_for(struct profiles *p, const char *query_id, const char *user
 
 char *profile_text(struct profiles *p, const char *query_id)
 {
-	return text_for(p, query_id, NULL);
+	return text_for(p, query_id, false);
 }
 
-char *profile_own_text(struct profiles *p, const char *query_id, const char *user)
+char *profile_private_text(struct profiles *p, const char *query_id)
 {
-	return user && profile_is_of(p, query_id, user) ? text_for(p, query_id, user) : NULL;
+	return text_for(p, query_id, true);
 }
 
 bool profile_is_of(struct profiles *p, const char *query_id, const char *user)

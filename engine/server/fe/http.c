@@ -107,6 +107,7 @@ int fe_start_http(struct fe *fe, struct err *err)
 		                      .threads = conf_fe_sizes(&fe->conf).http_threads,
 		                      .cluster = fe->cluster,
 		                      .admit = fe->admit,
+		                      .planning = fe->sql.planning,
 		                      .profiles = fe->profiles,
 		                      .listen_address = fe->conf.bind_address,
 		                      .http_port = (int)fe->conf.http_port,

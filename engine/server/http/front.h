@@ -19,6 +19,7 @@
 struct meta;
 struct cluster;
 struct admit;
+struct admit_limiter;
 struct profiles;
 struct front;
 
@@ -49,6 +50,7 @@ struct front_config {
 	struct backup *backup; /* NULL: no object storage */
 	struct admit *admit;
 	struct cache *cache;                     /* may be NULL */
+	struct admit_limiter *planning;          /* may be NULL */
 	struct profiles *profiles;               /* may be NULL */
 	int https_port;                          /* 0: none */
 	const char *tls_location, *tls_password; /* its certificate, as in server/mysql/tls.h */

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 
+#include "engine/scheduler/admit/limiter.h"
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -17,6 +18,16 @@ struct front_history {
 	json_t *samples;
 };
 
+static json_t *planning_waits(struct admit_limiter *planning)
+{
+	int64_t longest_ms = 0;
+	const unsigned n = planning ? admit_limiter_waiting(planning, &longest_ms) : 0;
+	if (!n)
+		return json_object();
+	return json_pack("{s:{s:I, s:I}}", admit_wait_name(ADMIT_WAIT_PLANNING), "queries",
+	                 (json_int_t)n, "longest_ms", (json_int_t)longest_ms);
+}
+
 json_t *front_waits(struct front *f)
 {
 	struct admit_load load;
@@ -25,7 +36,7 @@ json_t *front_waits(struct front *f)
 	autofree struct admit_query *all = xcalloc(max + 1, sizeof(*all));
 	const size_t n = max ? admit_queries(f->config.admit, all, max) : 0;
 	const int64_t now = clock_real_ms();
-	json_t *waits = json_object();
+	json_t *waits = planning_waits(f->config.planning);
 	for (const struct admit_query *q = all; q < all + n; q++) {
 		if (!q->pending)
 			continue;

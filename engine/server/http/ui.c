@@ -257,7 +257,8 @@ void front_profile(void *arg, struct http_req *r)
 {
 	struct front *f = arg;
 	autofree char *user = NULL;
-	enum front_who who = front_asks(f, r, true, &user);
+	_cleanup_json_ json_t *groups = NULL;
+	enum front_who who = asks(f, r, true, &user, &groups);
 	if (who == FRONT_REFUSED)
 		return;
 	const char *id = http_req_query(r, "query_id");
@@ -265,8 +266,14 @@ void front_profile(void *arg, struct http_req *r)
 		http_answer_error(r, 400, "query_id is missing");
 		return;
 	}
-	autofree char *text = profile_own_text(f->config.profiles, id, user);
-	if (!text && who == FRONT_SIGNED_IN)
+	const struct meta_who reader = { .user = user, .groups = groups };
+	meta_rdlock(f->config.meta);
+	const bool root = meta_role_is_active(f->config.meta, &reader, "root");
+	meta_rdunlock(f->config.meta);
+	autofree char *text = NULL;
+	if (root || profile_is_of(f->config.profiles, id, user))
+		text = profile_private_text(f->config.profiles, id);
+	else if (who == FRONT_SIGNED_IN)
 		text = profile_text(f->config.profiles, id);
 	http_answer_header(r, "Cache-Control", "no-store");
 	if (text)

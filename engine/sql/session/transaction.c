@@ -5,7 +5,7 @@
 #include "engine/catalog/meta/txn_lease.h"
 #include "engine/catalog/state/files/file_index.h"
 #include "engine/common/sqlerr.h"
-#include "engine/catalog/state/hidden.h"
+#include "engine/catalog/state/history.h"
 #include "engine/catalog/state/files/vectors.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
@@ -70,8 +70,9 @@ int sql_txn_table(const struct sql_txn *t, const struct meta_table *stored,
 	*ret = (struct sql_txn_table){ .table = *stored };
 	if (!t || stored->view)
 		return 0;
-	/* Nobody else writes a temporary table, so it needs no snapshot and may be newer than that. */
-	int rc = meta_is_temporary(stored->name)
+	/* Nobody else writes a temporary table, so it needs no snapshot and may be newer than that.
+	 * A snapshot of the history would miss the records that have left the FEs' buffers since. */
+	int rc = meta_is_temporary(stored->name) || meta_is_history(stored->db)
 	                 ? META_VIEW_CURRENT
 	                 : meta_read_view_files(t->view, stored, &ret->files, &own.partitions, err);
 	if (rc < 0 || (rc == META_VIEW_CURRENT && !has_written(t, stored->id)))

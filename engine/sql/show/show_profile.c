@@ -170,9 +170,14 @@ char *sql_profile_text(const struct sql_server *server, const char *query_id)
 
 char *sql_visible_profile(struct sql_session *s, const char *query_id)
 {
-	autofree char *own = profile_own_text(s->server->profiles, query_id, s->user);
-	if (own)
-		return render(own);
+	const struct meta_who who = sql_who(s);
+	meta_rdlock(s->server->meta);
+	const bool root = meta_role_is_active(s->server->meta, &who, "root");
+	meta_rdunlock(s->server->meta);
+	if (root || profile_is_of(s->server->profiles, query_id, s->user)) {
+		autofree char *text = profile_private_text(s->server->profiles, query_id);
+		return render(text);
+	}
 	return sql_is_operator(s) ? sql_profile_text(s->server, query_id) : NULL;
 }
 

@@ -152,7 +152,7 @@ function show(d) {
   put("state", d.draining ? "shutting down" : "live");
   put("running", q.running);
   put("running-note", `${many(q.slots_be, "BE slot", "BE slots")}`);
-  put("pending", q.pending);
+  put("pending", q.pending + (d.waits?.planning?.queries ?? 0));
   showWaits(d.waits ?? {});
   showPools(d);
   put("slots", `${q.running_slots_cn} / ${q.slots_cn}`);
