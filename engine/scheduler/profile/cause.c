@@ -5,7 +5,7 @@
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
-enum { MANY_ROWS = 100000, MULTIPLIES = 5, MIB = 1 << 20 };
+static const double MANY_ROWS = 100000, MULTIPLIES = 5, MIB = 1 << 20;
 
 static double number(const json_t *j, const char *path)
 {
