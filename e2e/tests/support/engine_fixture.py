@@ -143,7 +143,8 @@ class Engine:
         # Workers first: they tell the FE that they leave.
         for process in sorted(self.processes.values(), key=lambda p: p.name == "fe"):
             try:
-                process.stop()
+                if process.stop() in (-signal.SIGSEGV, -signal.SIGBUS, -signal.SIGABRT):
+                    print(f"{process.name} crashed:\n{process.tail(40)}")  # its log is about to be deleted
             except AssertionError as error:
                 problems.append(str(error))
         for log in self.folder.glob("*.log"):

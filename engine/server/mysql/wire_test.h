@@ -7,6 +7,7 @@
 
 #include "engine/sql/session/settings.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/charset.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/resume.h"
@@ -42,6 +43,16 @@ int sql_session_new(struct sql_server *server, uint32_t id, const char *user, co
 void sql_session_set_groups(struct sql_session *s, const json_t *groups)
 {
 	(void)s, (void)groups;
+}
+
+void sql_audit_comment(struct sql_session *s, const char *from, struct str statement)
+{
+	(void)s, (void)from, (void)statement;
+}
+
+void sql_audit_refused(struct sql_server *server, const char *user, const char *peer)
+{
+	(void)server, (void)user, (void)peer;
 }
 
 void sql_session_free(struct sql_session *s)
