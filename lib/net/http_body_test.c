@@ -284,6 +284,23 @@ static void a_body_that_pauses(void **state)
 	(void)pthread_join(it.resumer, NULL);
 }
 
+static void chunks_of_one_packet_pause_too(void **state)
+{
+	static const char chunks[] =
+		"1\r\na\r\n2\r\nbc\r\n1\r\nd\r\n3\r\nefg\r\n1\r\nh\r\n1\r\ni\r\n0\r\n\r\n";
+	char text[4096];
+	(void)state;
+	it.pauses = it.take = true;
+	_cleanup_(fd_closep) int fd = ask("Transfer-Encoding: chunked\r\n");
+	await_asked();
+	assert_int_equal(write(fd, chunks, strlen(chunks)), strlen(chunks));
+	atomic_store(&it.decide, true);
+	read_until(fd, "got 9", text, sizeof(text));
+	assert_non_null(strstr(text, "got 9"));
+	assert_int_equal(atomic_load(&it.pieces), 6);
+	(void)pthread_join(it.resumer, NULL);
+}
+
 static void no_body_at_all(void **state)
 {
 	char text[4096];
@@ -346,6 +363,7 @@ int main(void)
 		WITH_SERVER(a_body_that_is_wanted),
 		WITH_SERVER(a_body_that_is_not_wanted),
 		WITH_SERVER(a_body_that_pauses),
+		WITH_SERVER(chunks_of_one_packet_pause_too),
 		WITH_SERVER(decided_before_the_head_is_left),
 		WITH_SERVER(refused_before_the_head_is_left),
 		WITH_SERVER(no_body_at_all),

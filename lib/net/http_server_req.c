@@ -323,6 +323,16 @@ static enum MHD_Result on_end(struct http_req *r)
 	return give_answer(r);
 }
 
+/* libmicrohttpd offers the further chunks in its buffer even to a suspended connection. They must stay there: suspending twice
+ * corrupts its lists. */
+static bool is_paused(struct http_req *r)
+{
+	(void)pthread_mutex_lock(&r->lock);
+	const bool paused = r->suspended && !r->cut;
+	(void)pthread_mutex_unlock(&r->lock);
+	return paused;
+}
+
 enum MHD_Result http_on_request(void *cls, struct MHD_Connection *mhd, const char *url,
                                 const char *method, const char *version, const char *data,
                                 size_t *len, void **ctx)
@@ -340,6 +350,8 @@ enum MHD_Result http_on_request(void *cls, struct MHD_Connection *mhd, const cha
 		return await_body(r);
 	if (*len == 0)
 		return on_end(r);
+	if (is_paused(r))
+		return MHD_YES;
 	size_t n = *len;
 	*len = 0;
 	return on_piece(r, data, n);
