@@ -10,7 +10,7 @@ from lake_fixture import Lake
 from releases import release
 from upsert_table import ACCOUNT, BOOK, CENTS, REGION, Upserts
 
-from tools.tiers import PREVIOUS_RELEASE
+from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
 DESK = 5
 SETTINGS = ["roost_scan_summaries = 'force', enable_query_cache = false", "roost_scan_summaries = 'off', enable_query_cache = true"]
@@ -27,7 +27,7 @@ class Mixed(Lake):
 
     def __init__(self, old, **options):
         self.old = old
-        super().__init__(**options)
+        super().__init__(fe_conf=f"roost_feature_level_hold = {PREVIOUS_LEVEL}", **options)
 
     def start(self, name, *argv):
         return super().start(name, release(PREVIOUS_RELEASE) / argv[0].name if name in self.old else argv[0], *argv[1:])
