@@ -90,7 +90,7 @@ def test_jdbc(engine, jar, url, boolean, large):
     for empty in ("keys", "imported", "exported", "indexes", "procedures", "functions"):
         assert said[empty] == "", empty
     old = "-5.1." in jar or "-8." in jar
-    assert said["privileges"] == ("error 1049 42000 Unknown database 'mysql'" if old else "")
+    assert said["privileges"] == ("error 1049 42000 Unknown database 'mysql' (line 1, column 56)" if old else "")
     assert said["types"] == "true"
     assert said["columns before it runs"] == "15"
     assert said["session"].startswith("true shop")
