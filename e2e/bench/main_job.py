@@ -214,7 +214,7 @@ class Load:
     def __init__(self, fe, name="load", pause=0):
         self.fe, self.stop, self.done, self.errors = fe, threading.Event(), 0, []
         self.lock, self.name, self.pause = threading.Lock(), name, pause
-        self.threads, self.grown = [], 0.0
+        self.threads, self.grown, self.began = [], 0.0, {}
 
     def add(self, sessions: int) -> None:
         for _ in range(sessions):
@@ -227,7 +227,10 @@ class Load:
         if time.monotonic() - self.grown < wait_seconds + 1 or len(self.threads) >= LOAD_SESSIONS_MAX:
             return
         self.grown = time.monotonic()
-        if metric(self.fe, 8030, "roost_queue_oldest_wait_seconds") < wait_seconds:
+        with self.lock:
+            slowest = self.grown - min(self.began.values(), default=self.grown)
+        # Reports that are slow outside the queue lack CPU on the FE, which more sessions would only overload.
+        if slowest < 2 * wait_seconds and metric(self.fe, 8030, "roost_queue_oldest_wait_seconds") < wait_seconds:
             self.add(len(self.threads) or LOAD_SESSIONS)
             say(f"  {len(self.threads)} sessions")
             self.grown = time.monotonic()
@@ -236,7 +239,8 @@ class Load:
         try:
             session = Session(self.fe, database="ssb")
             while not self.stop.is_set():
-                began = time.monotonic()
+                with self.lock:
+                    began = self.began[threading.get_ident()] = time.monotonic()
                 session.rows(ledger.report(next(self.numbers)))
                 with self.lock:
                     self.done += 1

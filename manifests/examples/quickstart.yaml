@@ -51,6 +51,8 @@ spec:
           valueFrom: {secretKeyRef: {name: quickstart-s3, key: access_key}}
         - name: MINIO_ROOT_PASSWORD
           valueFrom: {secretKeyRef: {name: quickstart-s3, key: secret_key}}
+        resources:
+          requests: {cpu: 50m}
         ports:
         - {name: s3, containerPort: 9000}
         readinessProbe:
@@ -123,7 +125,8 @@ spec:
     replicas: 1
     runAsNonRoot: true
     readOnlyRootFilesystem: true
-    requests: {cpu: 50m, memory: 128Mi}
+    # Requests divide a busy node's CPU. With less than the CNs together, reports wait for the FE instead of in the queue.
+    requests: {cpu: 300m, memory: 128Mi}
     limits: {memory: 1Gi}
     configMapInfo: {configMapName: quickstart-fe-conf, resolveKey: fe.conf}
     secrets:

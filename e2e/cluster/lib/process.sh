@@ -24,6 +24,11 @@ cgroup_up() {
   done >"$run/groups"
   cgroup_make "$cgroup_name"
   cgroup_make "$cgroup_name/host"
+  # By default all pods together get the CPU share of one thread, so probes and elections time out on a busy machine.
+  for r in $(cgroup_roots); do
+    [ ! -e "$r/$cgroup_name/cpu.shares" ] || echo 4096 >"$r/$cgroup_name/cpu.shares"
+    [ ! -e "$r/$cgroup_name/cpu.weight" ] || echo 400 >"$r/$cgroup_name/cpu.weight"
+  done
 }
 
 cgroup_make() {

@@ -69,15 +69,6 @@ zone_up() (
 
 zone_is_held() { [ "$(cat "/proc/$(pid_of "zone-$1")/comm")" = sleep ]; }
 
-# cgroup_weigh NODES: otherwise the pods of all nodes together get the CPU share of one process, and elections time out on a busy machine.
-cgroup_weigh() {
-  local root
-  for root in $(cgroup_roots); do
-    [ ! -e "$root/$cgroup_name/cpu.shares" ] || echo $((1024 * $1)) >"$root/$cgroup_name/cpu.shares"
-    [ ! -e "$root/$cgroup_name/cpu.weight" ] || echo $((100 * $1)) >"$root/$cgroup_name/cpu.weight"
-  done
-}
-
 # The control plane's node cannot be cut off. It keeps the pods that it has, such as DNS, and gets new ones only if no zone can take them.
 zones_up() {
   local zone
@@ -87,7 +78,6 @@ zones_up() {
   for zone in $(zones); do
     node_name=$node_name-$zone wait_for 300 node_ready || die "the node of zone $zone is not Ready: $(reason_in "$log/kubelet-$zone.log")"
   done
-  cgroup_weigh $(($1 + 1))
   kube taint node "$node_name" --overwrite node-role.kubernetes.io/control-plane:PreferNoSchedule >/dev/null
   say "nodes of the zones $(zones | xargs) are Ready"
 }
@@ -124,7 +114,6 @@ zones_remove() {
     rm -rf --one-file-system "$data/zone-$zone" "$run/zone-$zone" "$run"/*-"$zone".pid
   done
   zones_down
-  cgroup_weigh 1
   kube taint node "$node_name" node-role.kubernetes.io/control-plane- >/dev/null 2>&1 || true
 }
 
