@@ -81,6 +81,15 @@
   {{ return(clauses) }}
 {% endmacro %}
 
+{# Packages set partition_by for BigQuery or Spark. The adapter would read a mapping's keys, or a string's letters, as columns. #}
+{% macro starrocks__partition_by(p_type, cols, init) %}
+  {% if cols is mapping or (cols is string and cols | length > 1) %}
+    {% do log(this ~ ": partition_by is ignored; to partition the table, specify a list and partition_type='Expr'", info=true) %}
+    {{ return('') }}
+  {% endif %}
+  {{ return(dbt.starrocks__partition_by(p_type, cols, init)) }}
+{% endmacro %}
+
 {% macro get_incremental_replace_keys_sql(args) %}
   {% set key = config.get('unique_key') %}
   {% do run_query('BEGIN') %}
@@ -122,7 +131,9 @@
     {% endcall %}
   {% else %}
     {% if about %}{% do run_query('ALTER TABLE ' ~ relation ~ ' COMMENT = ' ~ roost_string(about)) %}{% endif %}
-    {% if columns %}{% do run_query('ALTER TABLE ' ~ relation ~ ' MODIFY COLUMN ' ~ columns | join(', MODIFY COLUMN ')) %}{% endif %}
+    {% for some in columns | batch(100) %} {# the limit of one ALTER TABLE #}
+      {% do run_query('ALTER TABLE ' ~ relation ~ ' MODIFY COLUMN ' ~ some | join(', MODIFY COLUMN ')) %}
+    {% endfor %}
   {% endif %}
 {% endmacro %}
 

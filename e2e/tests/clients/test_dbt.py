@@ -1,5 +1,6 @@
 """A dbt project with StarRocks' own adapter: seeds, views, tables, incremental models, tests, documentation."""
 
+import json
 import os
 import shutil
 import subprocess
@@ -74,3 +75,25 @@ def test_snapshots_and_incremental_models_three_times(engine, dbt):
     for table in ("portable", "copied"):
         assert engine.sql(f"SELECT * FROM shop.{table}") == (("1.true", Decimal("1595.28"), 1, 1, 4, "", "1-2", "5", 1),)
         assert engine.rows(f"SHOW FULL COLUMNS FROM shop.{table}")[1]["Comment"] == "The clerk's sum"
+
+
+def test_settings_of_packages(engine, dbt, tmp_path):
+    shutil.copytree(REPO / "docs/dbt", tmp_path / "macros")
+    (tmp_path / "dbt_project.yml").write_text(
+        "{name: package, version: '1.0', profile: shop, models: {+materialized: table, +persist_docs: {columns: true}}}")
+    models = tmp_path / "models"
+    models.mkdir()
+    settings = {"bigquery": "{'field': 'day', 'data_type': 'date'}", "spark": "'day'",
+                "by_expression": """["date_trunc('month', day)"], partition_type='Expr'""",
+                "by_range": """['day'], partition_by_init=["PARTITION p VALUES LESS THAN ('2030-01-01')"]"""}
+    for name, setting in settings.items():
+        (models / f"{name}.sql").write_text("{{ config(partition_by=" + setting + ") }} select date '2026-05-01' as day")
+    names = [f"field_{i}" for i in range(205)]
+    (models / "described.sql").write_text("select " + ", ".join(f"0 as {name}" for name in names))
+    (models / "schema.yml").write_text(json.dumps(
+        {"version": 2, "models": [{"name": "described", "columns": [{"name": name, "description": name} for name in names]}]}))
+    dbt("run", "--project-dir", tmp_path, "--profiles-dir", ".")
+    assert [row["Comment"] for row in engine.rows("SHOW FULL COLUMNS FROM shop.described")] == names
+    for name in settings:
+        assert engine.sql(f"SELECT count(*) FROM shop.{name}") == ((1,),)
+        assert ("PARTITION BY" in engine.sql(f"SHOW CREATE TABLE shop.{name}")[0][1]) == name.startswith("by_")
