@@ -1,5 +1,6 @@
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/ast/nearest.h"
+#include "engine/parser/functions/standard_calls.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -121,7 +122,8 @@ static bool has_same_body(const struct plan_definition *a, const struct plan_def
 static const char *canonical_name(const struct plan_defined *d)
 {
 	const bool shares =
-		d->function.rewrite == PLAN_RW_MACRO || d->function.rewrite == PLAN_RW_LEFT;
+		(d->function.rewrite == PLAN_RW_MACRO || d->function.rewrite == PLAN_RW_LEFT) &&
+		!plan_standard_overload(d->function.name, d->function.min_args);
 	for (const struct plan_defined *e = all; shares && e < d; e++)
 		if (e->function.min_args == d->function.min_args &&
 		    e->is_variadic == d->is_variadic && !(e->function.flags & PLAN_FN_MADE) &&
@@ -154,6 +156,7 @@ static void parse_all(void)
 	parse_table(plan_trino_functions, false, 0);
 	for (size_t i = 0; i < ARRAY_LEN(families); i++)
 		parse_table(families[i], true, 0);
+	parse_table(plan_standard_functions, true, 0);
 }
 
 const struct plan_defined *plan_defined_at(size_t i)

@@ -1,6 +1,7 @@
 #include "engine/parser/grammar/standard.h"
 
 #include "engine/parser/dialect/mode.h"
+#include "engine/parser/functions/standard_calls.h"
 #include "engine/parser/grammar/statement.h"
 #include "lib/base/mem.h"
 
@@ -10,12 +11,18 @@ enum { FLOAT_BITS = 24 };
 
 enum bracket { PLAIN, CAST_VALUE, CONVERT_VALUE, CAST_TYPE, PROPERTIES };
 
+struct open_call {
+	const struct plan_standard_call *rule; /* NULL: it needs no mark */
+	unsigned argument;                     /* the current one, from 0 */
+};
+
 struct scan {
 	struct sql_parser p;
 	struct sql_token last, before_last;
 	unsigned modes, traps;
 	uint8_t *roles; /* sql_parser's, or NULL */
 	enum bracket brackets[SQL_DEPTH_MAX + 1];
+	struct open_call calls[SQL_DEPTH_MAX + 2];
 	int angles;      /* open ones of ARRAY<…> and its like */
 	struct buf *out; /* NULL: only the traps are wanted */
 	size_t copied;
@@ -139,6 +146,63 @@ static void concatenate(struct scan *s)
 	replace(s, s->p.t.at, s->p.last_end == s->p.t.at ? " OPERATOR(||)" : "OPERATOR(||)");
 }
 
+static struct str unquoted(struct sql_token t)
+{
+	const bool quoted = t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_QUOTED;
+	return quoted ? (struct str){ t.text.p + 1, t.text.len - 2 } : t.text;
+}
+
+/* At an opening parenthesis. The steps of a task have no roles, so the word before a table's name counts too. */
+static const struct plan_standard_call *rule_of_call(const struct scan *s)
+{
+	const struct plan_standard_call *rule = plan_standard_call(unquoted(s->last));
+	if (!rule || (s->roles && s->roles[s->last.at] != SQL_ROLE_UNKNOWN) ||
+	    is(s->before_last, ". INTO OVERWRITE TABLE VIEW EXISTS LABEL"))
+		return NULL;
+	const struct sql_parser first = sql_ahead(&s->p);
+	const bool is_field = is(s->last, "EXTRACT") ||
+	                      (str_starts(first.t.text, "'") && is(sql_ahead(&first).t, ","));
+	return rule->when == PLAN_STANDARD_BY_FIELD && is_field &&
+	                       !plan_standard_field(unquoted(first.t))
+	               ? NULL
+	               : rule;
+}
+
+static bool next_is_positive(const struct scan *s)
+{
+	const struct sql_parser next = sql_ahead(&s->p);
+	int64_t n = 0;
+	return str_to_i64(next.t.text, &n) == 0 && n > 0 && is(sql_ahead(&next).t, ") , FOR");
+}
+
+static void mark_call(struct scan *s, const struct open_call *c)
+{
+	if (!c->rule || (c->rule->when == PLAN_STANDARD_WITH_OPTIONS && c->argument < 3) ||
+	    is(s->last, "( ,") || (is(s->before_last, "USING") && is(s->last, "STANDARD")))
+		return;
+	/* The blanks before the parenthesis are part of the column's name. */
+	const size_t from = s->p.last_end;
+	autofree char *text =
+		xasprintf(" USING STANDARD%.*s)", (int)(s->p.t.at - from), s->p.sql.p + from);
+	replace(s, from, text);
+}
+
+static void track_calls(struct scan *s)
+{
+	const struct sql_token t = s->p.t;
+	struct open_call *c = &s->calls[s->p.lx.depth];
+	if (is(t, "( [ {")) {
+		*c = (struct open_call){ .rule = is(t, "(") ? rule_of_call(s) : NULL };
+	} else if (is(t, ")")) {
+		mark_call(s, c + 1);
+	} else if (c->rule && is(t, ", FROM") && !is(s->last, "DISTINCT")) {
+		c->argument++;
+		if (c->argument == 1 && c->rule->when == PLAN_STANDARD_UNLESS_POSITIVE &&
+		    next_is_positive(s))
+			c->rule = NULL;
+	}
+}
+
 /* Only the query parser knows $tag$…$tag$ as a string. */
 static void skip_dollar_quoted(struct scan *s)
 {
@@ -188,6 +252,8 @@ static int scan(struct scan *s, struct str sql, struct err *err)
 			return rc;
 	}
 	for (; s->p.rc == 0 && s->p.t.kind != SQL_TOK_END; sql_advance(&s->p)) {
+		if (s->out && s->modes & SQL_MODE_STANDARD && !(s->modes & SQL_STANDARD_NO_CALLS))
+			track_calls(s);
 		translate_token(s);
 		s->before_last = s->last;
 		s->last = s->p.t;

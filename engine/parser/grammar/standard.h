@@ -2,6 +2,7 @@
  *
  *     "a" || CAST(b AS NUMERIC)    becomes    `a` OPERATOR(||) CAST(b AS DECIMAL(38, 9))
  *     c::INT                       becomes    c::STANDARD INT
+ *     stddev(d)                    becomes    stddev(d USING STANDARD)
  *
  * So caches, prepared statements, stored definitions and dumps need not know of these modes. Translating again changes nothing.
  * Double quotes still enclose a string where no name can stand, as in properties and comments, because SHOW CREATE and
@@ -10,6 +11,8 @@
 #define ROOST_ENGINE_PARSER_GRAMMAR_STANDARD_H
 
 #include "engine/parser/dialect/lex.h"
+
+enum { SQL_STANDARD_NO_CALLS = 1 << 16 }; /* beside the modes: calls get no mark */
 
 /* modes: SQL_MODE_…. *sql may then lie in `to`, which must be empty. */
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err);

@@ -243,10 +243,13 @@ static json_t *ordinary(struct qp *p, json_t *args)
 			(void)qp_fail(p, "SEPARATOR takes a string constant");
 		json_array_append_new(args, ast_new_call1("separator", by));
 	}
+	const bool marked = qp_accept_mark(p);
 	const struct sql_token *close = p->t;
 	qp_expect(p, ")");
 	bool star = strcmp(name, "count") == 0 && json_array_size(args) == 0;
-	json_t *call = ast_new_function(name, args);
+	const bool has_unit = strcmp(name, "datediff") == 0 && json_array_size(args) == 3;
+	json_t *call = ast_new_function(has_unit ? "standard_datediff" : name, args);
+	qp_standard_call(p, call, marked);
 	json_object_set_new(call, "distinct", json_boolean(distinct));
 	json_object_set_new(json_object_get(call, "order_bys"), "orders", orders);
 	if (qp_accept(p, "FILTER (")) {
@@ -284,6 +287,7 @@ json_t *qp_call(struct qp *p)
 		if (!qp_accept(p, special[i].words))
 			continue;
 		json_t *e = special[i].rule(p);
+		qp_standard_call(p, e, qp_accept_mark(p));
 		qp_expect(p, ")");
 		return e;
 	}

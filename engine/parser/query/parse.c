@@ -176,6 +176,7 @@ json_t *qp_names(struct qp *p)
 	do
 		json_array_append_new(names, qp_name(p));
 	while (qp_comma(p));
+	(void)qp_accept_mark(p); /* WITH variance (a) looks like a call to grammar/standard.c */
 	qp_expect(p, ")");
 	return names;
 }

@@ -89,6 +89,9 @@ json_t *qp_lambda(struct qp *p); /* NULL: there is none */
 json_t *qp_over(struct qp *p, json_t *call, const struct sql_token *nulls);
 json_t *qp_window_clause(struct qp *p);
 void qp_resolve_windows(struct qp *p, json_t *node, const json_t *named); /* both borrowed */
+/* standard_call.c */
+bool qp_accept_mark(struct qp *p);
+void qp_standard_call(struct qp *p, json_t *call, bool marked); /* call is borrowed */
 /* select.c, values.c, group.c, from.c */
 bool qp_begins_query(const struct sql_token *t);
 bool qp_at_subquery(const struct qp *p);

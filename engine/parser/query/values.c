@@ -68,7 +68,8 @@ static bool is_data(const json_t *call, size_t i)
 		return false;
 	if (is_listed(name, "NAMED_STRUCT"))
 		return i % 2;
-	if (is_listed(name, "DATE_TRUNC DATE_PART DATE_DIFF TIMESTAMPADD TIMESTAMPDIFF"))
+	if (is_listed(name, "DATE_TRUNC DATE_PART DATE_DIFF TIMESTAMPADD TIMESTAMPDIFF DATEADD "
+	                    "STANDARD_DATEDIFF"))
 		return i > 0;
 	if (i == 0 || data_get_bool(call, "is_operator", false) ||
 	    is_listed(name, "CONCAT CONCAT_WS COALESCE IF IFNULL NULLIF REPLACE LIST_VALUE MAP ROW "

@@ -5,7 +5,7 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
-#include "engine/parser/functions/functions.h"
+#include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/common/sqlerr.h"
@@ -81,7 +81,7 @@ static json_t *in_session_zone(const struct sql_allow_context *cx, const struct 
 }
 
 /* == words as arguments ====================================================================================== */
-static int unit_of(const json_t *call, json_t **ret, struct err *err)
+static int unit_of(const char *function, const json_t *call, json_t **ret, struct err *err)
 {
 	static const char *const units[] = { "microsecond", "millisecond", "second", "minute",
 		                             "hour",        "day",         "week",   "month",
@@ -89,8 +89,10 @@ static int unit_of(const json_t *call, json_t **ret, struct err *err)
 	_cleanup_json_ json_t *word = ast_arg(call, 0);
 	const char *unit =
 		json_string_value(json_array_get(json_object_get(word, "column_names"), 0));
-	for (size_t i = 0; unit && i < ARRAY_LEN(units); i++) {
-		if (str_caseeqs(str_of(unit), units[i])) {
+	struct str singular = str_of(unit ? unit : text_of(word));
+	singular.len -= str_ends(singular, "s") || str_ends(singular, "S");
+	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+		if (str_caseeqs(singular, units[i])) {
 			*ret = ast_new_string(units[i]);
 			return 0;
 		}
@@ -99,28 +101,49 @@ static int unit_of(const json_t *call, json_t **ret, struct err *err)
 		err, SQL_ERR(1064),
 		"Getting analyzing error. Detail message: the unit of %s is one of MICROSECOND, "
 		"MILLISECOND, SECOND, MINUTE, HOUR, DAY, WEEK, MONTH, QUARTER, YEAR.",
-		ast_str(call, "function_name"));
+		function);
 }
 
 static int timestamp_diff(const json_t *call, json_t **ret, struct err *err)
 {
 	json_t *unit = NULL;
-	int rc = unit_of(call, &unit, err);
+	int rc = unit_of("timestampdiff", call, &unit, err);
 	if (rc == 0)
 		*ret = ast_new_function("roost_units", json_pack("[o,o,o]", unit, ast_arg(call, 1),
 		                                                 ast_arg(call, 2)));
 	return rc;
 }
 
-static int timestamp_add(const json_t *call, json_t **ret, struct err *err)
+/* datediff(unit, a, b) */
+static int boundaries(const json_t *call, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *unit = NULL;
-	int rc = unit_of(call, &unit, err);
+	int rc = unit_of("datediff with three arguments", call, &unit, err);
+	if (rc < 0)
+		return rc;
+	if (data_is(unit, "literal.text", "week"))
+		return err_set(
+			err, SQL_ERR(1064),
+			"datediff cannot count weeks, because warehouses start them on different "
+			"days; use timestampdiff(WEEK, earlier, later) for whole weeks");
+	*ret = sql_macro(
+		"(unit, a, b) -> roost_units(unit, date_trunc(unit, a), date_trunc(unit, b))",
+		json_pack("[O,o,o]", unit, ast_arg(call, 1), ast_arg(call, 2)));
+	return 0;
+}
+
+static int timestamp_add(const struct plan_function *f, const json_t *call, json_t **ret,
+                         struct err *err)
+{
+	_cleanup_json_ json_t *unit = NULL;
+	int rc = unit_of(f->name, call, &unit, err);
 	if (rc < 0)
 		return rc;
 	autofree char *to = xasprintf("to_%ss", text_of(unit));
+	const char *type =
+		plan_defined(f)->parameters[1].type.kind == TYPES_BIGINT ? "BIGINT" : "INTEGER";
 	*ret = ast_new_operator("+", ast_arg(call, 2),
-	                        ast_new_call1(to, ast_new_cast(ast_arg(call, 1), "INTEGER")));
+	                        ast_new_call1(to, ast_new_cast(ast_arg(call, 1), type)));
 	return 0;
 }
 
@@ -169,9 +192,10 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 {
 	switch (f->rewrite) {
 	case PLAN_RW_TIMESTAMPDIFF:
-		return timestamp_diff(call, ret_new, err);
+		return strcmp(f->name, "timestampdiff") == 0 ? timestamp_diff(call, ret_new, err)
+		                                             : boundaries(call, ret_new, err);
 	case PLAN_RW_TIMESTAMPADD:
-		return timestamp_add(call, ret_new, err);
+		return timestamp_add(f, call, ret_new, err);
 	case PLAN_RW_SLICE:
 		return slice(f, call, ret_new, err);
 	case PLAN_RW_ZONED:

@@ -4,6 +4,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/functions/standard_calls.h"
 #include "engine/parser/translate/body.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
@@ -35,8 +36,27 @@ static int bind_argument(const struct typed_call *c, size_t i, json_t **ret)
 	const int written = sql_weight(e);
 	if (bind_typed_value(c->t, e, &c->types[i]) < 0)
 		return c->t->err->code;
+	/* These bodies hoist a position, which hides that it is a sum of 128 bits. */
+	if (i > 0 && str_starts(str_of(ast_call_name(c->e)), PLAN_FN_STANDARD))
+		bind_typed_shorten_sum(c->t, e, c->types[i]);
 	*ret = ast_new_call_argument(i, c->t->calls == calls ? written : sql_weight(e), e);
 	(void)json_object_set(*ret, PLAN_ARGUMENT_OF, json_object_get(e, PLAN_ARGUMENT_OF));
+	return 0;
+}
+
+/* last: what stands for the last argument. A literal has no type yet, so a copy is bound. */
+static int choose_overload(const struct typed_call *c, const json_t *last,
+                           const struct plan_function **f)
+{
+	const struct plan_standard_overload *o = plan_standard_overload((*f)->name, c->n);
+	if (!o)
+		return 0;
+	struct types_type type = c->types[c->n - 1];
+	_cleanup_json_ json_t *literal = ast_is(last, "ARGUMENT") ? NULL : json_deep_copy(last);
+	if (literal && bind_typed_value(c->t, literal, &type) < 0)
+		return c->t->err->code;
+	if (type.kind == o->kind)
+		*f = plan_function(o->function);
 	return 0;
 }
 
@@ -53,6 +73,8 @@ int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret)
 			return t->err->code;
 		json_array_append_new(arguments, argument);
 	}
+	if (c.n && choose_overload(&c, json_array_get(arguments, c.n - 1), &f) < 0)
+		return t->err->code;
 	_cleanup_json_ json_t *written = ast_new_function(f->name, TAKE_PTR(arguments));
 	if (sql_body(f, written, &body, t->err) < 0)
 		return t->err->code;

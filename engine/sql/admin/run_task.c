@@ -2,7 +2,7 @@
 #include <ctype.h>
 
 #include "engine/parser/dialect/mode.h"
-#include "engine/parser/grammar/standard.h"
+#include "engine/sql/session/escapes.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/result/rows.h"
 #include "engine/sql/session/run.h"
@@ -89,7 +89,8 @@ static int add_variables(struct sql_session *s, const json_t *given, json_t *is,
 }
 
 /* The property session.sql_mode applies to the steps' text, too. */
-static int translate_steps(const struct sql_statement *st, struct err *err)
+static int translate_steps(const struct sql_session *s, const struct sql_statement *st,
+                           struct err *err)
 {
 	unsigned modes = 0;
 	DATA_EACH(pair, json_object_get(st->payload, "variables"))
@@ -98,7 +99,7 @@ static int translate_steps(const struct sql_statement *st, struct err *err)
 	DATA_EACH(step, st->steps) {
 		_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 		struct str sql = data_str(step);
-		if (sql_standard_translate(&sql, modes, &translated, err) < 0)
+		if (sql_mode_translate(s, &sql, modes, &translated, err) < 0)
 			return err->code;
 		(void)json_string_setn(step, sql.p, sql.len);
 	}
@@ -112,7 +113,7 @@ int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct
 	autofree char *name = st->name ? xstrdup(st->name)
 	                               : xasprintf("task-%s", sql_session_context(s).query_id);
 	bool repeats = json_object_get(st->payload, "refresh") != NULL;
-	if (translate_steps(st, err) < 0)
+	if (translate_steps(s, st, err) < 0)
 		return err->code;
 	DATA_EACH(step, st->steps)
 		if (check_step(s, json_string_value(step), repeats, err) < 0)

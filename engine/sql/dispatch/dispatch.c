@@ -32,7 +32,7 @@ int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to
 	if (sql_session_check_quoting(s, *sql, err) < 0)
 		return SQL_ERR(1064);
 	if (!s->trino)
-		return sql_standard_translate(sql, sql_hints_modes(s, *sql), to, err);
+		return sql_mode_translate(s, sql, sql_hints_modes(s, *sql), to, err);
 	int rc = trino_translate(*sql, NULL, to, err);
 	*sql = buf_str(to);
 	return rc;

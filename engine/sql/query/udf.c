@@ -88,6 +88,11 @@ static int substitute(void *arg, json_t *node, struct err *err)
 	struct instance *in = arg;
 	json_t *names = json_object_get(node, "column_names");
 	const json_t *keyword = ast_is(node, "FUNCTION") ? keyword_of(node) : NULL;
+	/* The user's own dateadd takes a value there. */
+	if (keyword && data_is(node, "function_name", "dateadd") &&
+	    (!ast_is(keyword, "COLUMN_REF") || position(in->parameters, keyword) ||
+	     position(in->variables, keyword)))
+		keyword = NULL;
 	for (size_t i = 0; keyword && i < ast_arg_count(node); i++)
 		if (ast_argument(node, i) != keyword)
 			(void)ast_walk(ast_argument(node, i), substitute, in, err);
@@ -217,11 +222,11 @@ static int inline_call(struct expansion *x, const json_t *function, const char *
 	return AST_SKIP;
 }
 
-/* Users may have defined these two before they were built in. */
+/* Users may have defined these before they were built in. */
 static bool is_reserved(const char *name)
 {
 	return plan_function(name) && strcasecmp(name, "to_char") != 0 &&
-	       strcasecmp(name, "to_timestamp") != 0;
+	       strcasecmp(name, "to_timestamp") != 0 && strcasecmp(name, "dateadd") != 0;
 }
 
 static int expand(void *arg, json_t *node, struct err *err)

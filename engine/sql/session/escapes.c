@@ -4,6 +4,7 @@
 #include "engine/common/sqlerr.h"
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/parser/grammar/standard.h"
 #include "engine/sql/session/session_priv.h"
 
 #define NO_ESCAPES "NO_BACKSLASH_ESCAPES"
@@ -40,4 +41,13 @@ int sql_mode_check(const struct sql_session *s, const char *mode, unsigned *ret,
 		               "cluster is finalized");
 	*ret = bits;
 	return 0;
+}
+
+int sql_mode_translate(const struct sql_session *s, struct str *sql, unsigned bits, struct buf *to,
+                       struct err *err)
+{
+	/* An older FE could not read a stored definition that has a marked call. */
+	if (bits & SQL_MODE_STANDARD && !meta_level_reached(s->server->meta, META_LEVEL_18))
+		bits |= SQL_STANDARD_NO_CALLS;
+	return sql_standard_translate(sql, bits, to, err);
 }

@@ -5,7 +5,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/session/temporary.h"
-#include "engine/parser/functions/definition.h"
+#include "engine/parser/functions/standard_calls.h"
 #include "engine/catalog/state/function.h"
 #include "engine/sql/session/authorize.h"
 #include "lib/data/json.h"
@@ -106,6 +106,7 @@ int sql_show_functions(struct sql_session *s, const struct sql_show *q, struct s
 	for (size_t i = 0; builtin && (f = plan_function_at(i)); i++) {
 		if (plan_function(f->name) != f || !isalpha((unsigned char)*f->name) ||
 		    str_starts(str_of(f->name), PLAN_FN_DUCK) ||
+		    str_starts(str_of(f->name), PLAN_FN_STANDARD) ||
 		    str_starts(str_of(f->name), "trino_") || !is_listed(q, f->name))
 			continue;
 		if (q->full)
