@@ -8,6 +8,7 @@
 
 struct step;
 
+#define STEP_ENGINE_CONFIG "spec.template.metadata.annotations.roost\\.io/config-engine"
 #define STEP_RESTART "spec.template.metadata.annotations.roost\\.io/restart"
 
 struct step_change {

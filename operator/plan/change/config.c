@@ -12,6 +12,7 @@
 
 #define FIRST "metadata.annotations.roost\\.io/config-first"
 #define LATE "metadata.annotations.roost\\.io/config-late"
+#define ENGINE_FIRST "metadata.annotations.roost\\.io/config-engine-first"
 #define IN_TEMPLATE "spec.template.metadata.annotations.roost\\.io/config"
 
 bool step_restarts_on_change(const struct model_cluster *m, enum model_role role)
@@ -128,6 +129,31 @@ static void carry_restart(const struct step *s, enum model_role role, const json
 		data_set(desired, STEP_RESTART, json_string(asked));
 }
 
+/* These keys have a digest of their own, because adding them to the other would restart pods when the operator is upgraded. */
+static void track_engine_keys(const struct step *s, enum model_role role, const char *conf,
+                              bool restarts, const json_t *live, json_t *desired)
+{
+	const char *has = carried(s, role, live, STEP_ENGINE_CONFIG);
+	const char *first = data_get_str(live, ENGINE_FIRST);
+	char now[17];
+	if (restarts && s->m->engine) {
+		_cleanup_json_ json_t *values = json_array();
+		for (const char *const *key = step_engine_keys(role); *key; key++) {
+			autofree char *value =
+				str_dup(model_conf_value(str_of(conf ? conf : ""), *key));
+			json_array_append_new(values, json_string(value));
+		}
+		step_digest(values, now);
+		first = first ? first : now;
+		if (has || strcmp(first, now) != 0)
+			has = now;
+	}
+	if (first)
+		data_set(desired, ENGINE_FIRST, json_string(first));
+	if (has)
+		data_set(desired, STEP_ENGINE_CONFIG, json_string(has));
+}
+
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired)
 {
 	carry_restart(s, role, live, desired);
@@ -137,7 +163,9 @@ void step_config(struct step *s, enum model_role role, const json_t *live, json_
 	char now[17], late[17];
 	/* Without the ConfigMap nothing is known: pods that run are not restarted into that. */
 	bool known = !s->m->part[role].conf_map || (conf && *conf);
-	if (!step_restarts_on_change(s->m, role) || !known) {
+	const bool restarts = step_restarts_on_change(s->m, role) && known;
+	track_engine_keys(s, role, conf, restarts, live, desired);
+	if (!restarts) {
 		if (has)
 			data_set(desired, IN_TEMPLATE, json_string(has));
 		if (first)

@@ -134,3 +134,11 @@ bool step_key_came_late(enum model_role role, const char *key)
 	return strcasecmp(key,
 	                  role == MODEL_FE ? "enable_udf" : "scanner_thread_pool_queue_size") == 0;
 }
+
+const char *const *step_engine_keys(enum model_role role)
+{
+	static const char *const fe[] = { "catalog_trash_expire_second", "label_keep_max_second",
+		                          "meta_delay_toleration_second", NULL };
+	static const char *const worker[] = { "streaming_load_max_mb", NULL };
+	return role == MODEL_FE ? fe : worker;
+}

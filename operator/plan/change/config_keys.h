@@ -10,5 +10,7 @@
 bool step_key_is_dynamic(enum model_role role, const char *key);
 /* Whether the key needs a restart and was long taken for a dynamic one: digests of older versions are without it (config.c). */
 bool step_key_came_late(enum model_role role, const char *key);
+/* Dynamic keys that Roost's engine reads from the file, which it does only at startup. NULL ends the list. */
+const char *const *step_engine_keys(enum model_role role);
 
 #endif

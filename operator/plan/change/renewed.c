@@ -81,9 +81,9 @@ static void digests(const struct step *s, enum model_role role, const json_t *de
 	char from[17], template[17];
 	_cleanup_json_ json_t *spec = without_numbers(s->m->part[role].spec);
 	_cleanup_json_ json_t *more = common(s->m, s->options, without);
-	_cleanup_json_ json_t *all =
-		json_pack("[O, O, s*, s*]", spec, more, data_get_str(desired, CONFIG),
-	                  data_get_str(desired, STEP_RESTART));
+	_cleanup_json_ json_t *all = json_pack(
+		"[O, O, s*, s*, s*]", spec, more, data_get_str(desired, CONFIG),
+		data_get_str(desired, STEP_RESTART), data_get_str(desired, STEP_ENGINE_CONFIG));
 	digest(all, from);
 	digest(data_get(desired, "spec.template"), template);
 	snprintf(made, 34, "%s.%s", from, template);
