@@ -106,9 +106,6 @@ def test_a_decimal_of_over_38_digits_hinders_no_other_member(lake, codec):
     lake.put(f"folder/d/{codec}/0.parquet", parquet({"s": pa.array([{"n": 7, "w": amount}, None], kind)}, compression=codec))
     for source in files(lake, codec, schema="s STRUCT<n INT, w DECIMAL(38,9)>"), f"folder.d.{codec}":
         assert lake.sql(f"SELECT s.n FROM {source}") == lake.sql(f"SELECT s.n FROM (SELECT * FROM {source}) v") == ((7,), (None,))
-        if codec == "brotli":
-            lake.refused(f"SELECT s.w FROM {source}", "over 38 digits")
-            continue
         assert lake.sql(f"SELECT s.w FROM {source} WHERE s.n = 7") == ((amount,),)
         assert lake.sql(f"SELECT s.n, s.w FROM (SELECT DISTINCT s FROM {source}) v WHERE s IS NOT NULL") == ((7, amount),)
 

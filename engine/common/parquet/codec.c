@@ -1,5 +1,6 @@
 /* Decompresses pages (Compression.md). A size that the input cannot have is refused before it is allocated. */
 #define ZLIB_CONST
+#include <brotli/decode.h>
 #include <lz4.h>
 #include <snappy-c.h>
 #include <zlib.h>
@@ -71,6 +72,25 @@ static bool gunzip(struct str in, void *to, size_t bytes)
 	return rc == Z_STREAM_END && total == bytes;
 }
 
+/* to NULL: only checks the size. */
+static bool unbrotli(struct str in, void *to, size_t bytes)
+{
+	autofree uint8_t *scratch = to ? NULL : xmalloc(TRIAL_BYTES);
+	BrotliDecoderState *b = BrotliDecoderCreateInstance(NULL, NULL, NULL);
+	if (!b)
+		abort();
+	const uint8_t *from = (const uint8_t *)in.p;
+	BrotliDecoderResult rc = BROTLI_DECODER_RESULT_ERROR;
+	size_t total = 0;
+	do {
+		uint8_t *next = to ? to : scratch;
+		size_t space = to ? bytes : TRIAL_BYTES;
+		rc = BrotliDecoderDecompressStream(b, &in.len, &from, &space, &next, &total);
+	} while (!to && rc == BROTLI_DECODER_RESULT_NEEDS_MORE_OUTPUT && total <= bytes);
+	BrotliDecoderDestroyInstance(b);
+	return rc == BROTLI_DECODER_RESULT_SUCCESS && total == bytes;
+}
+
 static bool is_plausible(enum parquet_codec codec, struct str in, size_t bytes)
 {
 	const bool usual = bytes <= TRUSTED_BYTES || bytes <= in.len * TRUSTED_RATIO;
@@ -81,6 +101,8 @@ static bool is_plausible(enum parquet_codec codec, struct str in, size_t bytes)
 		       claimed == bytes && bytes <= in.len * SNAPPY_RATIO_MAX;
 	case PARQUET_GZIP:
 		return usual || gunzip(in, NULL, bytes);
+	case PARQUET_BROTLI:
+		return usual || unbrotli(in, NULL, bytes);
 	case PARQUET_ZSTD:
 		return usual || zstd_has_size(in, bytes);
 	case PARQUET_LZ4_RAW:
@@ -97,6 +119,8 @@ static bool decompress(enum parquet_codec codec, struct str in, char *to, size_t
 		return snappy_uncompress(in.p, in.len, to, &bytes) == SNAPPY_OK;
 	case PARQUET_GZIP:
 		return gunzip(in, to, bytes);
+	case PARQUET_BROTLI:
+		return unbrotli(in, to, bytes);
 	case PARQUET_ZSTD:
 		return unzstd(in, to, bytes);
 	case PARQUET_LZ4_RAW:

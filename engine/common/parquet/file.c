@@ -74,8 +74,8 @@ static bool is_supported(const struct parquet_leaf *l, const struct compact_stru
 	}
 	/* Writers also list BIT_PACKED for levels that they do not store. */
 	return (rle || !bit_packed || !l->definition) && meta->number[META_TYPE] == l->physical &&
-	       ((codec >= PARQUET_RAW && codec <= PARQUET_GZIP) || codec == PARQUET_ZSTD ||
-	        codec == PARQUET_LZ4_RAW);
+	       ((codec >= PARQUET_RAW && codec <= PARQUET_GZIP) || codec == PARQUET_BROTLI ||
+	        codec == PARQUET_ZSTD || codec == PARQUET_LZ4_RAW);
 }
 
 static struct parquet_bounds chunk_bounds(const struct parquet_leaf *l, struct str statistics,

@@ -29,7 +29,14 @@ enum parquet_encoding {
 	PARQUET_DICTIONARY,
 	PARQUET_SPLIT
 };
-enum parquet_codec { PARQUET_RAW, PARQUET_SNAPPY, PARQUET_GZIP, PARQUET_ZSTD = 6, PARQUET_LZ4_RAW };
+enum parquet_codec {
+	PARQUET_RAW,
+	PARQUET_SNAPPY,
+	PARQUET_GZIP,
+	PARQUET_BROTLI = 4,
+	PARQUET_ZSTD = 6,
+	PARQUET_LZ4_RAW
+};
 
 /* From a physical value to a segment's. */
 enum parquet_conversion {

@@ -88,8 +88,8 @@ static struct scan_block *read_stored(struct scan_reader *r, struct scan_file *f
 	(void)err_set(
 		&r->err, -EINVAL,
 		"cannot read column '%s', which has over 38 digits or false NULL counts, from "
-		"a Parquet file that is damaged or uses a codec other than Snappy, gzip, zstd "
-		"and LZ4_RAW",
+		"a Parquet file that is damaged or uses a codec other than Snappy, gzip, Brotli, "
+		"zstd and LZ4_RAW",
 		column);
 	return NULL;
 }

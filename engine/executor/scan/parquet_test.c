@@ -199,6 +199,7 @@ static void every_type_matches(void **state)
 		{ "if(i // 17000 = 0, NULL, hash(i))", "36000",
 		  "COMPRESSION zstd, PARQUET_VERSION V2" },
 		{ "hash(i)", "17000", "COMPRESSION lz4_raw" },
+		{ "hash(i) % 7", "100", "COMPRESSION brotli" },
 		{ "i * 3", "4097", "COMPRESSION gzip, PARQUET_VERSION V2, ROW_GROUP_SIZE 2048" },
 		{ "NULL", "1", "COMPRESSION uncompressed" },
 	};
@@ -234,17 +235,14 @@ static void a_row_group_has_several_spans(void **state)
 	assert_int_equal(o.equal, 1);
 }
 
-static void other_types_and_codecs_are_declined(void **state)
+static void other_types_are_declined(void **state)
 {
 	autofree char *types = write_file(
-			      "SELECT uuid(), TIME '1:02:03', INTERVAL 1 DAY, [uuid()], 1",
-			      "COMPRESSION zstd"),
-		      *codec = write_file("SELECT 1", "COMPRESSION brotli");
+		"SELECT uuid(), TIME '1:02:03', INTERVAL 1 DAY, [uuid()], 1", "COMPRESSION zstd");
 	struct outcome o = { 0 };
 	(void)state;
 	compare_file(types, &o);
-	compare_file(codec, &o);
-	assert_int_equal(o.declined, 5);
+	assert_int_equal(o.declined, 4);
 	assert_int_equal(o.equal, 1);
 }
 
@@ -270,7 +268,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(every_type_matches),
 		cmocka_unit_test(a_row_group_has_several_spans),
-		cmocka_unit_test(other_types_and_codecs_are_declined),
+		cmocka_unit_test(other_types_are_declined),
 		cmocka_unit_test(files_of_other_writers_match),
 	};
 	return cmocka_run_group_tests(tests, setup, teardown);
