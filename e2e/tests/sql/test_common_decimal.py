@@ -257,3 +257,12 @@ def test_the_places_of_a_quotient_cost_a_row_expression_no_range(e, name, formul
     answer = e.stream_load("d", name, b"2\t2000000000\t90000\t10\n", columns=f"k, a, r, p, loaded = {formula}")
     assert answer["Status"] == "Success", answer
     assert e.sql(f"SELECT loaded, computed FROM d.{name}") == ((value, value),) * 2
+
+
+@pytest.mark.parametrize("call", ["json_object('v', {})", "json_array({})", "to_json({})", "json_set(json_object(), '$.v', {})"])
+def test_json_keeps_the_places_of_a_widened_row_expression(e, call):
+    table, formula = "d.of_" + call.split("(")[0], call.format("a * r * (1 + round(p, 2) / 100)")
+    e.sql(f"CREATE TABLE {table} (k INT, a DECIMAL(19, 4), r DECIMAL(20, 10), p DECIMAL(9, 6), j JSON AS {formula})")
+    e.sql(f"INSERT INTO {table} VALUES (1, -1.2347, 1.2345678901, 7.77), (2, 2, 3, 0), (3, NULL, 1, 1), (4, 0, 1, 1), (5, 2e9, 90000, 10)")
+    assert e.sql(f"SELECT j FROM {table} WHERE k < 5 ORDER BY k") == e.sql(f"SELECT {formula} FROM {table} WHERE k < 5 ORDER BY k")
+    assert "198000000000000" in e.scalar(f"SELECT j FROM {table} WHERE k = 5")

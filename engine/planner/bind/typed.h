@@ -29,6 +29,7 @@ struct typed {
 	bool wraps, widens_integers, widens_decimals, raises; /* of struct bind_catalog */
 	bool has_narrow_abs;           /* integers wrap around, and an abs() may still be widened */
 	bool decimal256;               /* more than a literal has that type */
+	bool widened_row;              /* a row expression got it only in case of an overflow */
 	bool keeps_constants;          /* bind_has_nullable_constant() of the SELECT at hand */
 	const json_t *ordinary_keys;   /* of GROUP BY, inside a widened column (fitting.h) */
 	const json_t *widened;         /* the latest cast, if it is of an integer below BIGINT */

@@ -9,6 +9,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/convert_decimal256.h"
 #include "engine/parser/ast/exact.h"
+#include "engine/parser/ast/json_call.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/bind.h"
@@ -76,6 +77,7 @@ static struct types_type sized(struct typed *t, struct types_type type, int digi
 	if (t->widens_decimals && (!t->catalog->is_row || may_overflow(type)) &&
 	    type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
 	    digits > types_integer_digits(type)) {
+		t->widened_row |= t->catalog->is_row;
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
@@ -266,6 +268,17 @@ static void match_last(const struct typed_call *c)
 	}
 }
 
+/* Whether it is a value in JSON that has over 38 digits only in a row expression. It keeps its places, as it does in a query. */
+static bool keeps_places(const struct typed_call *c, const char *name, size_t i)
+{
+	enum { PLACES_MAX = 26 }; /* more give a query 76 digits too */
+	if (!c->t->widened_row || !types_is_widened(c->types[i]) || c->types[i].scale > PLACES_MAX)
+		return false;
+	return bind_is_one_of(name, PLAN_JSON_ARRAY " " PLAN_JSON_OF) ||
+	       (strcmp(name, PLAN_JSON_OBJECT) == 0 && i % 2) ||
+	       (strcmp(name, PLAN_JSON_SET) == 0 && i == 2);
+}
+
 /* For a function that has no rule above 38 digits. A value that it cannot take is an error. */
 static void narrow_argument(const struct typed_call *c, const char *name, size_t i)
 {
@@ -325,7 +338,9 @@ int bind_typed_decimal(const struct typed_call *c, const char *name, struct type
 	if (bind_is_one_of(name, TRANSPARENT) || (known && bind_is_one_of(name, "+ - * / % //")))
 		return 0;
 	for (size_t i = 0; i < c->n; i++)
-		if (types_has_decimal256(c->types[i]))
+		if (keeps_places(c, name, i))
+			plan_decimal256_text(c->args[i], c->types[i]);
+		else if (types_has_decimal256(c->types[i]))
 			narrow_argument(c, name, i);
 	return 0;
 }

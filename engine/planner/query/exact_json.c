@@ -125,12 +125,12 @@ static json_t *text_of(json_t *e, const char *type)
 	return with_struct(e, apply(JOINED("{", "}"), ast_new_function("list_pack", members)));
 }
 
-/* An argument as DuckDB's JSON functions need it. */
+/* An argument as DuckDB's JSON functions need it. The binder has turned a DECIMAL256 into its text. */
 static json_t *prepared(const json_t *call, size_t i)
 {
 	const struct types_type type = plan_json_type(call, i);
 	json_t *e = json_copy(ast_argument(call, i));
-	if (type.kind == TYPES_JSON)
+	if (type.kind == TYPES_JSON || type.kind == TYPES_DECIMAL256)
 		plan_cast(e, "JSON");
 	plan_prepare_text(e, type, true);
 	return e;
@@ -138,6 +138,8 @@ static json_t *prepared(const json_t *call, size_t i)
 
 static json_t *argument_text(const json_t *call, size_t i)
 {
+	if (plan_json_type(call, i).kind == TYPES_DECIMAL256)
+		return ast_arg(call, i);
 	autofree char *type = types_text(plan_json_type(call, i));
 	return text_of(prepared(call, i), type);
 }
