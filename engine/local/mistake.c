@@ -32,16 +32,13 @@ bool local_mistake_find(const char *message, struct str sql, struct local_mistak
 {
 	const bool syntax = str_starts(str_of(message), SYNTAX " at ");
 	const char *last = strrchr(message, '(');
-	const char *from = syntax                   ? message + strlen(SYNTAX)
-	                   : last && last > message ? last - 1
-	                                            : "";
-	const char *p = from;
+	const char *p = syntax ? message + strlen(SYNTAX) : last && last > message ? last - 1 : "";
 	uint64_t line = 0, column = 0;
 	if (!take(&p, syntax ? " at line " : " (line ") || !take_number(&p, &line) || !line ||
 	    !take(&p, ", column ") || !take_number(&p, &column) ||
 	    (!syntax && (!take(&p, ")") || *p)))
 		return false;
-	struct local_mistake m = { .line = line, .words = { from, (size_t)(p - from) } };
+	struct local_mistake m = { .line = line };
 	while (line--)
 		if (!str_split(&sql, '\n', &m.text))
 			return false;
@@ -58,7 +55,7 @@ bool local_mistake_find(const char *message, struct str sql, struct local_mistak
 	return true;
 }
 
-void local_mistake_print(const struct local_mistake *m, FILE *to)
+void local_mistake_print(const struct local_mistake *m, size_t first_line, FILE *to)
 {
 	const size_t from = m->offset > BEFORE_MAX ? boundary(m->text, m->offset - BEFORE_MAX) : 0;
 	const size_t end = boundary(m->text, m->offset + AFTER_MAX);
@@ -67,7 +64,7 @@ void local_mistake_print(const struct local_mistake *m, FILE *to)
 		*c = ' ';
 	const size_t width = local_print_text((struct str){ text, strnlen(text, m->offset - from) },
 	                                      false, NULL);
-	(void)fputs("  ", to);
+	const int margin = fprintf(to, "  %zu | ", first_line + m->line - 1);
 	(void)local_print_text(str_of(text), false, to);
-	(void)fprintf(to, "\n  %*s^\n", (int)width, "");
+	(void)fprintf(to, "\n%*s^\n", margin + (int)width, "");
 }

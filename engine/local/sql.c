@@ -97,18 +97,13 @@ static int report_error(const struct shell *sh)
 	const char *message = mysql_error(sh->mysql), *sql = buf_cstr(&sh->script.statement);
 	struct local_mistake m = { .line = 1 };
 	const bool located = local_mistake_find(message, str_of(sql), &m);
-	/* The script's line replaces the statement's. */
-	autofree char *text = located && sh->source
-	                              ? xasprintf("%.*s%s", (int)(m.words.p - message), message,
-	                                          m.words.p + m.words.len)
-	                              : xstrdup(message);
 	if (sh->source)
-		(void)fprintf(stderr, "%s:%zu: ", sh->source, sh->statement_line + m.line - 1);
+		(void)fprintf(stderr, "%s:%zu: ", sh->source, sh->statement_line);
 	(void)fprintf(stderr, "ERROR %u: ", code);
-	(void)local_print_text(str_of(text), true, stderr);
+	(void)local_print_text(str_of(message), true, stderr);
 	(void)fputc('\n', stderr);
 	if (located && !local_may_have_secret(sql))
-		local_mistake_print(&m, stderr);
+		local_mistake_print(&m, sh->source ? sh->statement_line : 1, stderr);
 	return code >= CR_MIN_ERROR && code <= CR_MAX_ERROR ? LOCAL_EXIT_CONNECTION : EXIT_FAILURE;
 }
 

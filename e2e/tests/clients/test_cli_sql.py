@@ -44,7 +44,7 @@ def test_formats(engine):
 def test_scripts_and_exit_statuses(engine, tmp_path):
     script = tmp_path / "a.sql"
     script.write_text("\ufeff-- it's; a comment\r\nSELECT ';\\'' /* ; */ AS `a;`;;\n\nSELECT *\nFROM shop.missing;\nSELECT 2 b\n# end")
-    assert roost(engine, "sql", "--format", "csv", script, status=1).startswith(f"a;\n;'\n{script}:5: ERROR ")
+    assert roost(engine, "sql", "--format", "csv", script, status=1).startswith(f"a;\n;'\n{script}:4: ERROR ")
     assert "b\n2\n" in roost(engine, "sql", "--format", "csv", "--force", stdin=script.read_bytes(), status=1)
     assert roost(engine, "sql", "--format", "csv", "-e", "SET sql_dialect = 'trino'; SELECT '\\' a; SELECT 1 b") == "a\n\\\nb\n1\n"
     assert "not closed" in roost(engine, "sql", "-e", "SELECT 'a", status=1)

@@ -119,9 +119,11 @@ def test_command_line_marks_the_mistake(engine):
     def run(script):
         return roost(engine, "sql", "-D", "books", stdin=script.encode(), status=1).splitlines()
     assert run("-- report\n\nSELECT id,\n\t'茶', totl\nFROM bills;") == [
-        "-:4: ERROR 1054: Unknown column 'totl' in 'field list'. Did you mean 'total'?", "   '茶', totl", "         ^"]
+        "-:3: ERROR 1054: Unknown column 'totl' in 'field list'. Did you mean 'total'? (line 2, column 7)",
+        "  4 |  '茶', totl", "             ^"]
     lines = run("\nINSERT INTO bills\nSELECT 1\nFROM WHERE;")
-    assert lines[0].startswith("-:4: ERROR 1064: Getting syntax error, near 'WHERE'") and lines[1:] == ["  FROM WHERE", "       ^"]
+    assert lines[0].startswith("-:2: ERROR 1064: Getting syntax error at line 3, column 5, near 'WHERE'")
+    assert lines[1:] == ["  4 | FROM WHERE", "           ^"]
     assert "hush" not in str(run("CREATE USER u IDENTIFIED BY 'hush' oops"))
 
 
