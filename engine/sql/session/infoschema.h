@@ -37,6 +37,13 @@ void sql_infoschema_role_grants(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_role_edges(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_dependencies(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows);
+#define SQL_CONFIG_COLUMNS                                                                       \
+	"TABLE_SCHEMA,TABLE_NAME,TABLE_ENGINE,TABLE_MODEL,PRIMARY_KEY,PARTITION_KEY,DISTRIBUTE_" \
+	"KEY,"                                                                                   \
+	"DISTRIBUTE_TYPE,DISTRIBUTE_BUCKET:l,SORT_KEY,PROPERTIES,TABLE_ID:l"
+/* Initializes rows as tables_config for a migration tool, which would reset an undeclared replication_num to
+ * StarRocks' default. A small cluster rejects that, so any other undeclared number is omitted. */
+void sql_infoschema_declared_config(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_tablets(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_roles(struct sql_session *s, struct sql_rows *rows);
 void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows);

@@ -17,7 +17,7 @@ static void add_names(struct sql_rows *rows, char *const *names, size_t n)
 }
 
 static void add_config(const struct sql_session *s, struct sql_rows *rows,
-                       const struct meta_table *t)
+                       const struct meta_table *t, bool declared)
 {
 	static const char *const models[META_KEYS_TYPES] = { "", "DUP_KEYS", "PRIMARY_KEYS",
 		                                             "UNIQUE_KEYS", "AGG_KEYS" };
@@ -54,8 +54,7 @@ static void add_config(const struct sql_session *s, struct sql_rows *rows,
 			json_object_set(properties, name, value);
 	}
 	autofree char *replicas = xasprintf("%d", t->replication_num);
-	/* Migration tools reset an undeclared number to StarRocks' default, which a small cluster rejects. */
-	if (json_object_get(properties, "replication_num") ||
+	if (!declared || json_object_get(properties, "replication_num") ||
 	    t->replication_num == (s->server->shared_data ? 1 : 3))
 		json_object_set_new(properties, "replication_num", json_string(replicas));
 	autofree char *text = json_dumps(properties, JSON_COMPACT | JSON_SORT_KEYS);
@@ -63,7 +62,7 @@ static void add_config(const struct sql_session *s, struct sql_rows *rows,
 	sql_rows_addf(rows, "%lld", (long long)t->id);
 }
 
-void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows)
+static void add_configs(struct sql_session *s, struct sql_rows *rows, bool declared)
 {
 	struct meta *m = s->server->meta;
 	size_t at = 0;
@@ -71,9 +70,20 @@ void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows)
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at)) {
 		if (!t->view)
-			add_config(s, rows, t);
+			add_config(s, rows, t, declared);
 	}
 	meta_rdunlock(m);
+}
+
+void sql_infoschema_config(struct sql_session *s, struct sql_rows *rows)
+{
+	add_configs(s, rows, false);
+}
+
+void sql_infoschema_declared_config(struct sql_session *s, struct sql_rows *rows)
+{
+	sql_rows_init(rows, SQL_CONFIG_COLUMNS);
+	add_configs(s, rows, true);
 }
 
 void sql_infoschema_user_privileges(struct sql_session *s, struct sql_rows *rows)

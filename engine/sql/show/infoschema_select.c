@@ -23,6 +23,7 @@ struct select {
 	struct sql_session *session;
 	VEC(struct sql_rows) rows; /* by the id of a table */
 	bool foreign;              /* the query reads something else too */
+	bool reflects;             /* is_reflection() */
 	struct plan_query *bound;
 };
 
@@ -58,7 +59,11 @@ static int open_table(void *arg, const char *db, const char *name, struct plan_t
 		return refuse_table(arg, db, name, ret, err);
 	struct sql_rows *rows = vec_more(&q->rows);
 	*rows = (struct sql_rows){ 0 };
-	int rc = sql_infoschema_rows(q->session, known, rows, err);
+	int rc = 0;
+	if (q->reflects && strcmp(known, "tables_config") == 0)
+		sql_infoschema_declared_config(q->session, rows);
+	else
+		rc = sql_infoschema_rows(q->session, known, rows, err);
 	if (rc < 0)
 		return rc;
 	struct plan_table *t = *ret = xcalloc(1, sizeof(*t));
@@ -164,12 +169,21 @@ static int execute(struct select *q, struct buf *result, struct err *err)
 	               : 0;
 }
 
+/* The query with which StarRocks' SQLAlchemy dialect reads one table's definition. */
+static bool is_reflection(const json_t *node)
+{
+	return data_is(node, "from_table.table_name", "tables_config") &&
+	       ast_is(data_get(node, "select_list.0"), "STAR") &&
+	       data_is(node, "where_clause.children.0.left.column_names.0", "table_schema") &&
+	       data_is(node, "where_clause.children.1.left.column_names.0", "table_name");
+}
+
 int sql_infoschema_select(struct sql_session *s, struct str sql, json_t *node,
                           struct sql_sink *sink, struct err *err)
 {
 	if (!s->server->parser || prefers_worker(s, node))
 		return SQL_NOT_MINE;
-	_cleanup_(select_clear) struct select q = { .session = s };
+	_cleanup_(select_clear) struct select q = { .session = s, .reflects = is_reflection(node) };
 	int rc = bind_select(&q, sql, node, err);
 	if (rc != 0)
 		return rc;
