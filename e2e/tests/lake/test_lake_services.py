@@ -157,7 +157,22 @@ def test_secrets_are_hidden_and_stay_with_their_address(lake, proxy, prefix, key
     assert audited and secret not in str([shown, audited])
     stored = b"".join(f.read_bytes() for f in (*lake.folder.glob("*.log"), *lake.folder.glob("meta/**/*")) if f.is_file())
     assert (name.encode() in stored, secret.encode() in stored) == (True, False)
-    lake.refused(f"ALTER CATALOG {name} SET ('iceberg.catalog.uri' = '{proxy.url}/other', {properties(lake.keys)})", f"'{prefix}{key}'")
+    move = f"ALTER CATALOG {name} SET ('iceberg.catalog.uri' = '{proxy.url}/other', {properties(lake.keys)})"
+    if not key.startswith("header."):
+        lake.refused(move, f"'{prefix}{key}'")
+        return
+    sent = set()
+
+    def rule(r):
+        sent.add((r.path.startswith("/other"), r.headers.get(key.removeprefix("header."))))
+        reply(r, 200, {"namespaces": []})
+    proxy.reset(rule)
+    lake.sql(f"SHOW DATABASES FROM {name}")
+    with lake.connect() as link:
+        link.query(move)
+        assert f"'{prefix}{key}' was cleared" in link.show_warnings()[0][2]
+    lake.sql(f"SHOW DATABASES FROM {name}")
+    assert sent == {(False, secret), (True, None)}
 
 
 def test_a_refusal_shows_its_reason(lake, proxy):

@@ -99,9 +99,10 @@ def test_leading_comments_usage_and_time_zone():
         with e.connect(client_flag=pymysql.constants.CLIENT.MULTI_STATEMENTS) as connection, connection.cursor() as cursor:
             cursor.execute(f"-- board 7\nSELECT 701; SELECT 702; /* {'x' * 70000} */ "
                            "SELECT sum(n) + 703 FROM TABLE(generate_series(1, 9)) g(n)")
-        rows = e.sql("SELECT stmt, cpu_cost_ns FROM information_schema.audit_log "
+        rows = e.sql("SELECT stmt, cpu_cost_ns, stmt_comment FROM information_schema.audit_log "
                      "WHERE stmt LIKE '% 70%' AND timestamp > now() - INTERVAL 1 HOUR",
                      init_command="SET time_zone = 'Asia/Tokyo'")
-        assert rows[:2] == (("SELECT 701\n-- board 7", None), ("SELECT 702", None))
-        assert rows[2][0].startswith("SELECT sum(n)") and rows[2][0].endswith("x... */")
+        assert rows[:2] == (("SELECT 701", None, "-- board 7"), ("SELECT 702", None, None))
+        assert r'"Stmt":"SELECT 701\n-- board 7"' in (e.folder / "meta/audit/fe.audit.log").read_text()
+        assert rows[2][0].endswith("g(n)") and rows[2][2].endswith("x... */")
         assert rows[2][1] >= 0

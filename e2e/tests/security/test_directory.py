@@ -230,9 +230,13 @@ def test_automatic_changes_of_an_account_are_audited(engine, directory):
 def test_extending_the_chain_needs_grant_once_groups_have_roles(engine):
     engine.sql("CREATE USER val DEFAULT ROLE security_admin")
     change, val = "ADMIN SET FRONTEND CONFIG ('authentication_chain' = '{}')", {"user": "val"}
-    assert "GRANT" in refused(engine, change.format("corp, mine"), val)
+    with engine.connect(**val) as link:
+        link.query(change.format("corp, mine"))
+        assert "GRANT" in link.show_warnings()[0][2]
+    assert engine.sql("ADMIN SHOW FRONTEND CONFIG LIKE 'authentication_chain'")[0][2] == "native, corp"
     engine.sql(change.format("corp"), **val)
     engine.sql(change.format("native"), **val)
+    assert "GRANT" in refused(engine, change.format("corp"), val)
     engine.sql("GRANT user_admin TO val")
     engine.sql(change.format("corp"), **val)
 

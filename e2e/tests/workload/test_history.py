@@ -141,17 +141,18 @@ def test_an_operator_sees_no_rejected_value():
         assert "missing" in others and "plum" not in others
 
 
-def test_root_sees_the_errors_of_others():
+def test_administrators_see_the_errors_of_others():
     with Faulty(be=1, s3=False) as e:
         make_table(e)
         e.sql("INSERT INTO d.t VALUES (7)")
-        for user, grant in (("ann", "SELECT ON TABLE d.t"), ("op", "OPERATE ON SYSTEM"), ("boss", "root")):
+        for user, grant in (("ann", "SELECT ON TABLE d.t"), ("op", "OPERATE ON SYSTEM"), ("boss", "root"),
+                            ("dba", "db_admin, cluster_admin")):
             for statement in (f"CREATE USER {user}", f"GRANT {grant} TO {user}", f"SET DEFAULT ROLE ALL TO {user}"):
                 e.sql(statement)
         with pytest.raises(pymysql.MySQLError, match="plum7"):
             e.sql("SELECT assert_true(k = 0, concat('plum', k)) FROM d.t", user="ann", init_command="SET enable_profile = true")
         query = e.scalar("SHOW PROFILELIST", user="ann")
-        for user in ("ann", "op", "boss", "root"):
+        for user in ("ann", "op", "boss", "dba", "root"):
             login = {"Authorization": "Basic " + base64.b64encode(f"{user}:".encode()).decode()}
             for text in (e.scalar(f"SELECT get_query_profile('{query}')", user=user),
                          call(e.http_port, "GET", f"/api/roost/profile?query_id={query}", headers=login)[2]):

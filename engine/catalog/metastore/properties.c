@@ -141,10 +141,15 @@ bool metastore_obeys(const struct metastore *m, const char *key)
 	return m->kind == &metastore_rest && prevails && rest_obeys(m, name, value);
 }
 
+bool metastore_is_header(const char *key)
+{
+	return str_starts(str_of(without(ICEBERG, key)), "header.");
+}
+
 static bool needs_enabling(const char *key)
 {
 	const char *name = without(ICEBERG, key);
-	return str_starts(str_of(name), "header.") ||
+	return metastore_is_header(key) ||
 	       is_among(name, OAUTH BASIC "oauth2.audience oauth2.resource", str_eqs);
 }
 

@@ -6,6 +6,7 @@
 
 /* False if the property is unknown, belongs to another kind of metastore, or is overridden by another spelling. */
 bool metastore_obeys(const struct metastore *m, const char *key);
+bool metastore_is_header(const char *key);
 
 /* Releases before 0.4.1 stored Iceberg's login and header properties but ignored them, so a working catalog can have wrong values.
  * Each applies only after a statement has set it again. is: a catalog's definition, {properties, enabled:{KEY:true…}?}. */

@@ -1,4 +1,4 @@
-/* Errors that may quote stored values. Operators read profiles without SELECT, so only the query's user and root see such a message. */
+/* Errors that may quote stored values. Operators read profiles without SELECT, so only the query's user, root and db_admin see such a message. */
 #pragma once
 
 #include "engine/scheduler/profile/profile.h"

@@ -268,10 +268,11 @@ void front_profile(void *arg, struct http_req *r)
 	}
 	const struct meta_who reader = { .user = user, .groups = groups };
 	meta_rdlock(f->config.meta);
-	const bool root = meta_role_is_active(f->config.meta, &reader, "root");
+	const bool reads_all = meta_role_is_active(f->config.meta, &reader, "root") ||
+	                       meta_role_is_active(f->config.meta, &reader, "db_admin");
 	meta_rdunlock(f->config.meta);
 	autofree char *text = NULL;
-	if (root || profile_is_of(f->config.profiles, id, user))
+	if ((reads_all && who == FRONT_SIGNED_IN) || profile_is_of(f->config.profiles, id, user))
 		text = profile_private_text(f->config.profiles, id);
 	else if (who == FRONT_SIGNED_IN)
 		text = profile_text(f->config.profiles, id);

@@ -11,6 +11,7 @@
 #include "engine/catalog/metastore/properties.h"
 #include "engine/catalog/state/level.h"
 #include "engine/common/jdbc/jdbc.h"
+#include "engine/parser/dialect/redact.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/ddl/policies.h"
@@ -35,6 +36,22 @@ static int check_jdbc(struct sql_session *s, const json_t *given, const struct m
 	return rc;
 }
 
+/* Any header may be a secret, so a new address gets only those that the statement repeats. The others are returned, emptied. */
+static json_t *cleared_headers(json_t *kept, json_t *given)
+{
+	json_t *cleared = json_object();
+	if (sql_check_new_address(kept, given, &(struct err)ERR_INIT) == 0)
+		return cleared;
+	for (void *at = json_object_iter(kept); at; at = json_object_iter_next(kept, at)) {
+		const char *key = json_object_iter_key(at);
+		const struct str value = data_str(json_object_iter_value(at));
+		if (metastore_is_header(key) && value.len && !json_object_get(given, key) &&
+		    sql_is_secret_property(str_of(key), value))
+			json_object_set_new(cleared, key, json_string(""));
+	}
+	return cleared;
+}
+
 static int check_catalog(struct sql_session *s, const struct sql_statement *st, struct err *err)
 {
 	_cleanup_json_ json_t *old =
@@ -50,6 +67,8 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 		               "and cannot be default_catalog",
 		               NAME_LONGEST);
 	_cleanup_json_ json_t *kept = metastore_enabled_properties(json_object_get(old, "is"));
+	_cleanup_json_ json_t *cleared = cleared_headers(kept, properties);
+	(void)json_object_update(properties, cleared);
 	if (sql_check_new_address(kept, properties, err) < 0)
 		return err->code;
 	(void)json_object_update_missing(properties, kept);
@@ -71,6 +90,12 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 			         "The property '%s' was stored by an earlier release and is "
 			         "ignored; set it again to apply it",
 			         data_str(name).p);
+		else if (json_object_get(cleared, data_str(name).p))
+			sql_warn(s, 1105,
+			         "The property '%s' was cleared because the catalog's "
+			         "address changed; set it again to send it there",
+			         data_str(name).p);
+	(void)json_object_update(given, cleared);
 	return 0;
 }
 

@@ -243,6 +243,7 @@ static void add_line(struct sql_audit *a, const struct sql_history_row *e)
 	put_record(&line, r);
 	_cleanup_buf_ struct buf commented = BUF_INIT((size_t)2 * SQL_AUDIT_TEXT);
 	if (e->comment.len) {
+		put_text(&line, "StmtComment", e->comment);
 		/* Programs classify statements by their first word. */
 		(void)buf_add(&commented, e->sql.p, e->sql.len);
 		(void)buf_addc(&commented, '\n');

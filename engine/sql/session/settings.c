@@ -89,12 +89,20 @@ static int set_chain(struct sql_session *s, const char *chain, struct err *err)
 	DATA_EACH(name, names) {
 		if (str_caseeqs(data_str(name), "native"))
 			continue;
-		/* An integration in the chain hands out the roles of all external groups. */
-		if (!data_has(trusted, data_str(name).p) && has_external_groups(s->server->meta) &&
-		    sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err) < 0)
-			return err->code;
 		_cleanup_json_ json_t *d =
 			meta_definition(s->server->meta, META_INTEGRATION, data_str(name));
+		/* An integration in the chain hands out the roles of all external groups. */
+		if (!data_has(trusted, data_str(name).p) && has_external_groups(s->server->meta) &&
+		    sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), d ? err : NULL) < 0) {
+			if (d)
+				return err->code;
+			/* Scripts from before security integrations set the key with OPERATE alone. */
+			sql_warn(s, 1618,
+			         META_CHAIN " is unchanged: security integration '%.100s' "
+			                    "does not exist, and adding it requires GRANT",
+			         data_str(name).p);
+			return 0;
+		}
 		if (!d)
 			sql_warn(s, 1618,
 			         "Security integration '%.100s' is skipped until it is created",

@@ -59,6 +59,15 @@ static void add_local_time(struct sql_rows *rows, const json_t *line, const char
 	sql_rows_add_time(rows, (utc + offset) * 1000);
 }
 
+/* In the file, a line feed and the leading comments follow the statement. */
+static void remove_comment(json_t *line)
+{
+	const struct str text = data_str(json_object_get(line, "Stmt"));
+	const size_t comment = json_string_length(json_object_get(line, "StmtComment"));
+	if (comment && text.len > comment)
+		json_object_set_new(line, "Stmt", json_stringn(text.p, text.len - comment - 1));
+}
+
 /* only: an account, or NULL for all. A line that was cut does not parse, and is skipped. */
 static void add_lines(const struct tail *t, const char *only, int64_t made, const char *zone,
                       struct sql_rows *rows)
@@ -68,12 +77,13 @@ static void add_lines(const struct tail *t, const char *only, int64_t made, cons
 		                              "State",          "ErrorCode",     "Time",
 		                              "ReturnRows",     "Stmt",          "ResourceGroup",
 		                              "PendingTimeMs",  "PendingReason", "CpuCostNs",
-		                              "MemCostBytes" };
+		                              "MemCostBytes",   "StmtComment" };
 	for (struct str rest = { t->text, t->len }, line;
 	     rest.len && str_split(&rest, '\n', &line);) {
 		_cleanup_json_ json_t *j = json_loadb(line.p, line.len, JSON_ALLOW_NUL, NULL);
 		if (!json_is_object(j) || (only && !is_own(j, only, made)))
 			continue;
+		remove_comment(j);
 		add_local_time(rows, j, zone);
 		for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
 			const json_t *value = json_object_get(j, fields[i]);

@@ -8,7 +8,7 @@
 #define SQL_AUDIT_COLUMNS                                                                         \
 	"TIMESTAMP,QUERY_ID,CLIENT,USER,AUTHORIZED_USER,CATALOG,DB,STATE,ERROR_CODE:l,TIME_MS:l," \
 	"RETURN_ROWS:l,STMT,RESOURCE_GROUP,PENDING_TIME_MS:l,PENDING_REASON,CPU_COST_NS:l,MEM_"   \
-	"COST_BYTES:l"
+	"COST_BYTES:l,STMT_COMMENT"
 
 bool sql_audit_sees_all(struct sql_session *s);
 void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows);

@@ -172,9 +172,11 @@ char *sql_visible_profile(struct sql_session *s, const char *query_id)
 {
 	const struct meta_who who = sql_who(s);
 	meta_rdlock(s->server->meta);
-	const bool root = meta_role_is_active(s->server->meta, &who, "root");
+	const bool reads_all = meta_role_is_active(s->server->meta, &who, "root") ||
+	                       meta_role_is_active(s->server->meta, &who, "db_admin");
 	meta_rdunlock(s->server->meta);
-	if (root || profile_is_of(s->server->profiles, query_id, s->user)) {
+	if ((reads_all && sql_is_operator(s)) ||
+	    profile_is_of(s->server->profiles, query_id, s->user)) {
 		autofree char *text = profile_private_text(s->server->profiles, query_id);
 		return render(text);
 	}
