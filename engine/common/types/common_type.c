@@ -148,6 +148,7 @@ static struct types_type derived(struct types_type t, struct types_type a, struc
 		most = smaller(most, types_integer_digits(t));
 	t.origin.digits = (uint8_t)larger(most, 1);
 	t.origin.extended = a.origin.extended || b.origin.extended;
+	t.origin.rounded = a.origin.rounded || b.origin.rounded;
 	return t;
 }
 
@@ -473,6 +474,7 @@ struct types_type types_round(struct types_type t, long long places)
 		(wide ? TYPES_DECIMAL256_MAX : TYPES_DECIMAL_MAX) - types_integer_digits(t);
 	const int most = larger(summed_scale(TYPES_DECIMAL_MAX), larger(room, t.scale));
 	const int scale = places < 0 ? 0 : places > most ? t.scale : (int)places;
+	t.origin.rounded = false; /* the places are now the user's choice */
 	return bounded(result_of(t, t, TYPES_DECIMAL_MAX, scale, needed_digits(t) + 1),
 	               bound_of(t) + 1);
 }

@@ -61,6 +61,8 @@ struct types_origin {
 	bool narrowed : 1;     /* it has 38 digits, although extreme values need more */
 	bool extended : 1;     /* `places` or `exponent` took integer digits from it */
 	bool floored : 1;      /* of floor() or ceil() of an integer, which must not wrap around */
+	bool rounded : 1;      /* of a decimal quotient that may have lost places */
+	bool untyped : 1;      /* of a quoted literal (parser/ast/untyped.h) */
 };
 
 struct types_type {

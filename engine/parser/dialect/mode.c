@@ -88,3 +88,16 @@ int sql_mode_parse(const char *value, unsigned *ret, struct err *err)
 	*ret = does ^ SQL_MODE_LOOSE_GROUP_BY;
 	return 0;
 }
+
+void sql_mode_add_hint(unsigned bits, struct buf *out)
+{
+	const unsigned others = bits & (SQL_MODE_GROUP_CONCAT_LEGACY | SQL_MODE_ERROR_IF_OVERFLOW |
+	                                SQL_MODE_ALLOW_THROW_EXCEPTION | SQL_MODE_DOUBLE_EXPONENTS);
+	if (!(bits & SQL_MODE_STANDARD))
+		return;
+	(void)buf_adds(out, "/*+ SET_VAR(sql_mode = 'STANDARD_SQL");
+	for (size_t i = 0; i < ARRAY_LEN(modes); i++)
+		if (modes[i].does & others)
+			(void)buf_addf(out, ",%s", modes[i].name);
+	(void)buf_adds(out, "') */ ");
+}

@@ -5,6 +5,7 @@
 #ifndef ROOST_ENGINE_DIALECT_MODE_H
 #define ROOST_ENGINE_DIALECT_MODE_H
 
+#include "lib/base/buf.h"
 #include "lib/base/err.h"
 
 enum {
@@ -30,5 +31,7 @@ static inline unsigned sql_mode_stored(unsigned modes)
 
 /* value: names with commas between them, or MySQL's number. *ret: SQL_MODE_… bits; SQL_ERR(1231) names what is not known. */
 int sql_mode_parse(const char *value, unsigned *ret, struct err *err);
+/* For SHOW CREATE: a hint and a blank that restore the modes of a view of STANDARD_SQL; nothing for other views. */
+void sql_mode_add_hint(unsigned bits, struct buf *out);
 
 #endif

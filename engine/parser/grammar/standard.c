@@ -274,10 +274,39 @@ static bool may_have_trap(struct str sql)
 	return false;
 }
 
+/* The text starts with a comment that was meant as #>, #>> or #-. */
+static bool is_path_operator(struct str text)
+{
+	const size_t len = str_starts(text, "#>>") ? 3 : 2;
+	if (!str_starts(text, "#>") && !str_starts(text, "#-"))
+		return false;
+	const struct str rest = str_trim((struct str){ text.p + len, text.len - len });
+	return text.p[1] == '>' ? !str_starts(rest, ">") : str_starts(rest, "'");
+}
+
+int sql_standard_check_comments(struct str sql, struct err *err)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	if (!sql.len || !memchr(sql.p, '#', sql.len))
+		return 0;
+	sql.len = (size_t)(str_trim(sql).p - sql.p) + str_trim(sql).len;
+	for (sql_lex_init(&lx, sql); sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END;) {
+		const struct str rest = str_trim((struct str){ sql.p + lx.at, sql.len - lx.at });
+		if ((t.kind != SQL_TOK_OP || is(t, ") ]")) && is_path_operator(rest))
+			return sql_syntax_error(sql, (size_t)(rest.p - sql.p), err,
+			                        "the operators #>, #>> and #- are not supported; "
+			                        "write doc -> 'a' ->> 'b', or use json_remove()");
+	}
+	return 0;
+}
+
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err)
 {
 	if (!(modes & SQL_MODE_ANSI_QUOTES))
 		return 0;
+	if (modes & SQL_MODE_STANDARD && sql_standard_check_comments(*sql, err) < 0)
+		return SQL_ERR(1064);
 	struct scan s = { .modes = modes, .out = to };
 	int rc = scan(&s, *sql, err);
 	if (rc < 0 || !s.copied)

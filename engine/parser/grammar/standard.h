@@ -4,7 +4,7 @@
  *     c::INT                       becomes    c::STANDARD INT
  *     stddev(d)                    becomes    stddev(d USING STANDARD)
  *
- * So caches, prepared statements, stored definitions and dumps need not know of these modes. Translating again changes nothing.
+ * Translating again changes nothing. Quoted literals and predicates depend on the mode that the query parser is given instead.
  * Double quotes still enclose a string where no name can stand, as in properties and comments, because SHOW CREATE and
  * StarRocks' tools write them so. Thread: any. Limits: those of dialect/lex.h. Errors: those of sql_statement_parse(). */
 #ifndef ROOST_ENGINE_PARSER_GRAMMAR_STANDARD_H
@@ -16,6 +16,8 @@ enum { SQL_STANDARD_NO_CALLS = 1 << 16 }; /* beside the modes: calls get no mark
 
 /* modes: SQL_MODE_…. *sql may then lie in `to`, which must be empty. */
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err);
+/* Rejects PostgreSQL's JSON operators that start with #, which the lexer skips as comments. */
+int sql_standard_check_comments(struct str sql, struct err *err);
 
 enum { SQL_TRAP_PIPES = 1, SQL_TRAP_NUMERIC = 2, SQL_TRAP_FLOAT = 4 };
 /* What STANDARD_SQL would read differently, apart from quotes and STANDARD casts: SQL_TRAP_… bits. */

@@ -161,7 +161,7 @@ static bool is_associative(const struct term *terms, size_t n)
 static json_t *combine(const char *op, json_t *a, json_t *b, bool standard)
 {
 	json_t *e = ast_new_operator(op, a, b);
-	if (standard)
+	if (standard && !strchr("/%", *op))
 		json_object_set_new(e, "standard", json_true());
 	return e;
 }
@@ -183,8 +183,10 @@ static json_t *binary(struct qp *p, enum level above);
 static json_t *chain(struct qp *p, json_t *first, enum level level)
 {
 	enum { BALANCED_HEIGHT = 14 };
-	const bool standard = (level == WRAPPED && qp_is(qp_peek(p, 2), "||")) ||
-	                      (level == SUM && p->options->modes & SQL_MODE_STANDARD);
+	const bool warns = level == PRODUCT || level == BIT_XOR;
+	const bool standard =
+		(level == WRAPPED && qp_is(qp_peek(p, 2), "||")) ||
+		(qp_is_standard(p) && (level == SUM || (warns && !p->options->stored)));
 	VEC(struct term) terms = { 0 };
 	vec_push(&terms, (struct term){ "", first });
 	while (peek_level(p) == level) {

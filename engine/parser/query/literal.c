@@ -4,6 +4,7 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/query/parse_priv.h"
 #include "engine/common/types/types.h"
+#include "engine/parser/ast/untyped.h"
 
 json_t *qp_constant(const char *kind, struct str text)
 {
@@ -18,6 +19,13 @@ static json_t *binary_of(struct str bytes)
 	for (size_t i = 0; i < bytes.len; i++)
 		(void)buf_addf(&hex, "%02x", (unsigned char)bytes.p[i]);
 	return qp_constant("HEX", str_of(buf_cstr(&hex)));
+}
+
+static json_t *untyped(const struct qp *p, json_t *e)
+{
+	if (qp_is_standard(p) && data_is(e, "literal.kind", "STRING"))
+		json_object_set_new(e, AST_UNTYPED, json_true());
+	return e;
 }
 
 /* Adjacent strings are one. Drivers send binary values in quotes too, so what is not UTF-8 is VARBINARY. */
@@ -35,7 +43,7 @@ static json_t *string(struct qp *p, bool binary)
 		e = binary_of(text);
 	}
 	qp_spell_constant(p, first, e);
-	return cut ? ast_new_cast(e, "VARCHAR") : e;
+	return cut ? ast_new_cast(e, "VARCHAR") : untyped(p, e);
 }
 
 static json_t *hexadecimal(struct qp *p)
@@ -105,7 +113,7 @@ static json_t *escaped(struct qp *p)
 	                               ? sql_token_value(&t)
 	                               : NULL;
 	json_t *e = twice ? qp_constant("STRING", str_of(twice)) : NULL;
-	return e ? e : qp_fail(p, "E'…' contains an invalid escape sequence");
+	return e ? untyped(p, e) : qp_fail(p, "E'…' contains an invalid escape sequence");
 }
 
 /* $tag$text$tag$; NULL: the word is a name. */
@@ -126,7 +134,7 @@ static json_t *dollar_quoted(struct qp *p)
 		                    ? qp_constant("STRING",
 		                                  (struct str){ text.p + tag, text.len - 2 * tag })
 		                    : NULL;
-		return e ? e
+		return e ? untyped(p, e)
 		         : qp_fail(p, "a string in dollar quotes must be UTF-8 without zero bytes");
 	}
 	return qp_unexpected(p, "the closing dollar quote");

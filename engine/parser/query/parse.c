@@ -5,6 +5,7 @@
 
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/blame.h"
+#include "engine/parser/dialect/mode.h"
 #include "lib/base/stack.h"
 
 enum {
@@ -306,6 +307,11 @@ static int run(struct qp *p, json_t *(*rule)(struct qp *p), json_t **ret)
 	if (p->rc == 0)
 		*ret = TAKE_PTR(node);
 	return p->rc;
+}
+
+bool qp_is_standard(const struct qp *p)
+{
+	return p->options->modes & SQL_MODE_STANDARD;
 }
 
 bool qp_is_variable(const struct sql_token *t)

@@ -52,6 +52,7 @@ json_t *qp_name(struct qp *p);              /* any word, quoted name or string, 
 json_t *qp_names(struct qp *p);             /* (a, b) */
 json_t *qp_locate(struct qp *p, json_t *node, const struct sql_token *first);
 json_t *qp_offset(const struct qp *p, json_t *node, const struct sql_token *first);
+bool qp_is_standard(const struct qp *p); /* the mode is STANDARD_SQL */
 bool qp_is_variable(const struct sql_token *t);
 json_t *qp_variable(struct qp *p);
 /* Limits. qp_enter() and qp_leave() surround a recursive rule; qp_grow() counts levels put above what it has parsed. */

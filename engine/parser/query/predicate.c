@@ -1,4 +1,5 @@
 #include "engine/parser/query/parse_priv.h"
+#include "engine/parser/ast/convert.h"
 
 #define EQUAL "COMPARE_EQUAL"
 #define UNEQUAL "COMPARE_NOTEQUAL"
@@ -58,6 +59,19 @@ static json_t *compare(struct qp *p, const char *type, const char *strict, json_
 	return qp_conjunction(every ? "CONJUNCTION_AND" : "CONJUNCTION_OR", parts);
 }
 
+/* In standard SQL, the test of a row must hold for each of its values. */
+static json_t *null_test(const struct qp *p, json_t *left, bool negated)
+{
+	const char *type = negated ? "OPERATOR_IS_NOT_NULL" : "OPERATOR_IS_NULL";
+	if (!qp_is_standard(p) || !json_object_get(left, QP_TUPLE))
+		return qp_operator(type, json_pack("[o]", left));
+	json_t *all = json_array();
+	for (size_t i = 0; i < ast_arg_count(left); i++)
+		json_array_append_new(all, qp_operator(type, json_pack("[o]", ast_arg(left, i))));
+	json_decref(left);
+	return qp_conjunction("CONJUNCTION_AND", all);
+}
+
 static json_t *is_test(struct qp *p, json_t *left)
 {
 	bool negated = qp_accept(p, "NOT");
@@ -66,8 +80,7 @@ static json_t *is_test(struct qp *p, json_t *left)
 		                       qp_literal(p));
 	if (!qp_accept(p, "UNKNOWN"))
 		qp_expect(p, "NULL");
-	return qp_operator(negated ? "OPERATOR_IS_NOT_NULL" : "OPERATOR_IS_NULL",
-	                   json_pack("[o]", left));
+	return null_test(p, left, negated);
 }
 
 json_t *qp_comparison(struct qp *p, json_t *left, json_t *(*operand)(struct qp *p))
@@ -81,6 +94,8 @@ json_t *qp_comparison(struct qp *p, json_t *left, json_t *(*operand)(struct qp *
 		return qp_is(qp_next(p), "ALL") ? qp_not(qp_subquery(p, "ANY", left, c->opposite))
 		                                : qp_subquery(p, "ANY", left, c->type);
 	}
+	if (qp_is_standard(p) && qp_at(p, "ISNULL NOTNULL"))
+		return null_test(p, left, qp_is(qp_next(p), "NOTNULL"));
 	bool not_null = qp_at(p, "NOT") && qp_is(qp_peek(p, 1), "NULL");
 	return not_null || qp_accept(p, "IS") ? is_test(p, left) : NULL;
 }
@@ -175,7 +190,7 @@ static json_t *like(struct qp *p, json_t *left, bool negated, bool exact)
 {
 	const struct sql_token *first = p->t;
 	/* Trino's patterns are translated to LIKE (…), also in stored views. */
-	bool verbatim = qp_at(p, "(") || first[-1].kind == SQL_TOK_OP;
+	bool verbatim = !qp_is_standard(p) && (qp_at(p, "(") || first[-1].kind == SQL_TOK_OP);
 	json_t *pattern = qp_value(p);
 	json_t *escape = qp_accept(p, "ESCAPE") ? qp_value(p)
 	                 : !verbatim && ast_walk(pattern, find_backslash, NULL, NULL) < 0
@@ -189,6 +204,40 @@ static json_t *like(struct qp *p, json_t *left, bool negated, bool exact)
 	                                json_pack("[o,o,o]", left, pattern, escape));
 	json_object_set_new(call, "is_operator", json_true());
 	return negated ? qp_not(call) : call;
+}
+
+static json_t *replaced(const char *function, json_t *e, const char *from, const char *to)
+{
+	return ast_new_function(function,
+	                        json_pack("[o,o,o]", e, ast_new_string(from), ast_new_string(to)));
+}
+
+/* The pattern of SIMILAR TO, which may be a column, as a regular expression. Each token first gets a mark, so that escaped
+ * characters and those in brackets are not replaced. */
+static json_t *similar_pattern(struct qp *p)
+{
+#define MARK "\xef\xbf\xbf" /* U+FFFF is no character */
+	static const char *const tokens[][2] = { { MARK "%", ".*" },  { MARK "_", "." },
+		                                 { MARK ".", "\\." }, { MARK "^", "\\^" },
+		                                 { MARK "$", "\\$" }, { MARK "\\", "\\\\" },
+		                                 { MARK, "" } };
+	json_t *e = qp_value(p);
+	_cleanup_json_ json_t *given = qp_accept(p, "ESCAPE") ? qp_value(p) : ast_new_string("\\");
+	const char *escape = plan_constant(given, "STRING");
+	if (!escape || strlen(escape) != 1) {
+		json_decref(e);
+		return qp_fail(p, "the ESCAPE of SIMILAR TO must be one ASCII character in quotes");
+	}
+	autofree char *token =
+			      xasprintf("(?s)\\x%02x.|\\[\\^?\\]?(?:\\[:\\w+:\\]|\\\\.|[^]])*\\]|.",
+	                                (unsigned)*escape),
+		      *marked = xasprintf(MARK "%s", escape);
+	e = replaced("replace", replaced("regexp_replace", e, token, MARK "\\0"), marked, "\\");
+	for (size_t i = 0; i < ARRAY_LEN(tokens); i++)
+		e = replaced("replace", e, tokens[i][0], tokens[i][1]);
+	qp_grow(p, ARRAY_LEN(tokens) + 3);
+	return ast_new_operator("||", ast_new_string("(?s)"), e);
+#undef MARK
 }
 
 json_t *qp_predicate(struct qp *p, json_t *left)
@@ -212,7 +261,8 @@ json_t *qp_predicate(struct qp *p, json_t *left)
 	else if (qp_accept(p, "REGEXP") || qp_accept(p, "RLIKE") || qp_accept(p, "~"))
 		e = ast_new_call2("regexp", left, qp_value(p));
 	else if (qp_accept(p, "SIMILAR TO"))
-		e = ast_new_call2("regexp_full_match", left, qp_value(p));
+		e = ast_new_call2("regexp_full_match", left,
+		                  qp_is_standard(p) ? similar_pattern(p) : qp_value(p));
 	else
 		p->t = first;
 	return e && negated ? qp_not(e) : e;

@@ -1,6 +1,7 @@
 #include "engine/parser/query/parse_priv.h"
 
 #include "engine/parser/functions/functions.h"
+#include "engine/parser/dialect/mode.h"
 
 #define OPERAND "roost_operand"
 
@@ -137,6 +138,18 @@ static json_t *column(struct qp *p)
 	return e;
 }
 
+/* STANDARD_SQL(e), in the text of a generated column, which stores no mode. */
+static json_t *in_standard_mode(struct qp *p)
+{
+	const struct qp_options *outer = p->options;
+	struct qp_options options = *outer;
+	options.modes |= SQL_MODE_STANDARD;
+	p->options = &options;
+	json_t *e = parenthesized(p);
+	p->options = outer;
+	return e;
+}
+
 static json_t *word(struct qp *p)
 {
 	const struct sql_token *next = qp_peek(p, 1);
@@ -144,6 +157,14 @@ static json_t *word(struct qp *p)
 		return case_expression(p);
 	if (qp_is(next, "(") && qp_accept(p, "EXISTS"))
 		return qp_subquery(p, "EXISTS", NULL, NULL);
+	if (qp_is(next, "(") && qp_accept(p, "STANDARD_SQL"))
+		return in_standard_mode(p);
+	if (qp_is_standard(p) && qp_at(p, "ROW") && qp_is(next, "(")) {
+		json_t *row = qp_call(p);
+		if (ast_is(row, "FUNCTION") && ast_arg_count(row))
+			json_object_set_new(row, QP_TUPLE, json_true());
+		return row;
+	}
 	bool operand = next->kind == SQL_TOK_OP ? qp_is(next, "( - + ~")
 	               : next->kind == SQL_TOK_WORD
 	                       ? qp_is_name(next) || qp_is(next, "CASE NULL TRUE FALSE")

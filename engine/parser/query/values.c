@@ -6,13 +6,14 @@
 #include "engine/parser/ast/packed.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/query/parse_priv.h"
+#include "engine/parser/ast/untyped.h"
 #include "lib/base/map.h"
 
 enum { ROWS_MIN = 16, TEMPLATES_MAX = 256 /* of a column */, TYPE_NAME = 32 };
 
 struct slot { /* a literal that may differ between the cells of a template */
 	json_t *constant;
-	bool varies;
+	bool varies, untyped;
 };
 typedef VEC(struct slot) slots;
 
@@ -32,6 +33,7 @@ struct split {
 	struct buf shape;
 	slots slots;
 	bool aggregates;
+	bool meets; /* the literals at hand may take the type of other values */
 };
 
 /* False: the literal would mean something else as the value of a column. */
@@ -80,6 +82,41 @@ static bool is_data(const json_t *call, size_t i)
 	                        "REGEXP_EXTRACT_ALL STRUCT_EXTRACT ELEMENT_AT STRFTIME");
 }
 
+/* Other cells, such as arrays of strings, must not get a template for each combination of types. */
+static bool may_meet(const json_t *e)
+{
+	const char *name = ast_str(e, "function_name");
+	if (ast_is(e, "CAST"))
+		return is_listed(data_text(e, "type_expr.type_name"), "BOOL BOOLEAN TIME");
+	if (!is_listed(name, "LIST_VALUE"))
+		return !*name || is_listed(name, "+ - * / % & | ^ << >> COALESCE IF IFNULL NULLIF");
+	for (size_t i = 0; i < ast_arg_count(e); i++)
+		if (!plan_constant(ast_argument(e, i), "STRING"))
+			return true;
+	return false;
+}
+
+/* Literals share a slot only if they convert to the same types. False: it may be a boolean, which only the binder reads. */
+static bool add_conversions(struct split *s, const json_t *constant)
+{
+	static const enum types_kind kinds[] = { TYPES_BOOLEAN, TYPES_BIGINT, TYPES_DECIMAL,
+		                                 TYPES_DOUBLE,  TYPES_DATE,   TYPES_TIME };
+	if (!s->meets || !json_object_get(constant, AST_UNTYPED))
+		return true;
+	const char *text = plan_constant(constant, "STRING");
+	(void)buf_adds(&s->shape, ast_untyped_lacks_seconds(text) ? ":" : "");
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		struct types_type type;
+		_cleanup_json_ json_t *value = ast_untyped_as(text, types_of(kinds[i]), &type);
+		if (value && type.kind == TYPES_BOOLEAN)
+			return false;
+		if (value)
+			(void)buf_addf(&s->shape, "%d,%d,%d;", (int)type.kind, type.precision,
+			               type.scale);
+	}
+	return true;
+}
+
 static void split(struct split *s, json_t *v, bool data);
 
 static void split_member(struct split *s, json_t *node, const char *key, bool data)
@@ -106,8 +143,10 @@ static void split(struct split *s, json_t *v, bool data)
 	char type[TYPE_NAME];
 	const char *key = NULL;
 	json_t *value = NULL;
-	if (data && ast_is(v, "CONSTANT") && slot_type(v, type)) {
-		vec_push(&s->slots, (struct slot){ .constant = v });
+	if (data && ast_is(v, "CONSTANT") && slot_type(v, type) && add_conversions(s, v)) {
+		vec_push(&s->slots,
+		         (struct slot){ .constant = v,
+		                        .untyped = s->meets && json_object_get(v, AST_UNTYPED) });
 		(void)buf_addf(&s->shape, "?%s;", type);
 		return;
 	}
@@ -122,7 +161,10 @@ static void split(struct split *s, json_t *v, bool data)
 	               (long long)json_integer_value(v));
 	DATA_EACH(item, v)
 		split(s, item, data);
+	const bool outer = s->meets;
+	s->meets = *ast_class(v) ? may_meet(v) : outer;
 	json_object_foreach(v, key, value) split_member(s, v, key, data);
+	s->meets = outer;
 	(void)buf_addc(&s->shape, ')');
 }
 
@@ -143,6 +185,7 @@ static bool add_cell(struct column *c, json_t *cell, struct split *s)
 {
 	buf_reset(&s->shape);
 	s->slots.n = 0;
+	s->meets = true;
 	split(s, cell, true);
 	struct cell_template *t = map_get(c->templates, buf_cstr(&s->shape));
 	if (s->aggregates || s->shape.overflow || (!t && map_count(c->templates) == TEMPLATES_MAX))
@@ -170,10 +213,12 @@ static json_t *with_slots(struct cell_template *t)
 	char type[TYPE_NAME];
 	for (size_t i = 0; i < t->slots.n; i++)
 		if (t->slots.v[i].varies && slot_type(t->slots.v[i].constant, type))
-			plan_become(t->slots.v[i].constant,
-			            json_pack("{s:s, s:s, s:I, s:s}", "class", "SLOT", "type",
-			                      "VALUE_SLOT", "identifier", (json_int_t)i,
-			                      "value_type", type));
+			plan_become(
+				t->slots.v[i].constant,
+				json_pack("{s:s, s:s, s:I, s:s, s:O*}", "class", "SLOT", "type",
+			                  "VALUE_SLOT", "identifier", (json_int_t)i, "value_type",
+			                  type, AST_UNTYPED,
+			                  t->slots.v[i].untyped ? text_of(&t->slots.v[i]) : NULL));
 	return json_incref(t->cell);
 }
 

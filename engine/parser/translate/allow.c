@@ -71,8 +71,8 @@ static const struct kind modifiers[] = {
 
 static const struct kind expressions[] = {
 	{ "COLUMN_REF", "column_names:S" },
-	{ "CONSTANT", "literal:L has_exponent:S" },
-	{ "SLOT", "identifier:S value_type:S" },
+	{ "CONSTANT", "literal:L has_exponent:S untyped:S" },
+	{ "SLOT", "identifier:S value_type:S untyped:S" },
 	{ "FUNCTION", "function_name:S filter:E order_bys:M distinct:S is_operator:S arguments:A "
 	              "standard:S" },
 	{ "WINDOW", "function_name:S partitions:E orders:O start:S end:S start_expr:E end_expr:E "
@@ -457,6 +457,8 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 		json_decref(*ret_new);
 		*ret_new = TAKE_PTR(checked);
 	}
+	if (data_is(e, "function_name", "^"))
+		(void)json_object_set(*ret_new, "standard", json_object_get(e, "standard"));
 	if (rc == 0 && *ret_new)
 		take_place(e, *ret_new);
 	return rc;

@@ -20,6 +20,8 @@
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/parser/ast/untyped.h"
+#include "engine/planner/bind/typed_standard.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -97,6 +99,7 @@ static int assigned(struct typed *t, const json_t *target, json_t *const *items,
 	const char *type = data_text(target, "type"), *declared = data_text(target, "declared");
 	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
 	for (size_t i = 0; i < n; i++) {
+		ast_untyped_assign(items[i], type);
 		if (bind_typed_value(t, items[i], &types[i]) < 0)
 			return t->err->code;
 		types[i] = bind_time_as_text(t, items[i], types[i]);
@@ -343,8 +346,14 @@ static int common_row(struct typed *t, const json_t *node, json_t *const *parts,
 	autofree json_t **items = xcalloc(n + 1, sizeof(json_t *));
 	*ret = row_of(rows[0].n);
 	for (size_t c = 0; c < ret->n; c++) {
-		for (size_t i = 0; i < n; i++)
+		for (size_t i = 0; i < n; i++) {
 			column[i] = rows[i].n == ret->n ? rows[i].v[c] : types_of(TYPES_UNKNOWN);
+			items[i] = json_array_get(json_object_get(parts[i], "select_list"), c);
+		}
+		bind_standard_literals(t, TYPES_ONE_COLUMN, items, column, n);
+		for (size_t i = 0; i < n; i++)
+			if (rows[i].n == ret->n)
+				rows[i].v[c] = column[i];
 		const bool outer = t->widens_decimals;
 		t->widens_decimals |= bind_is_widened(node, c);
 		const bool common = bind_typed_common(t, TYPES_ONE_COLUMN, column, n, &ret->v[c]);
@@ -355,8 +364,6 @@ static int common_row(struct typed *t, const json_t *node, json_t *const *parts,
 				"Getting analyzing error. Detail message: Incompatible return "
 				"types in column %zu of a UNION.",
 				c + 1);
-		for (size_t i = 0; i < n; i++)
-			items[i] = json_array_get(json_object_get(parts[i], "select_list"), c);
 		if (bind_typed_stays_float(items, column, n, ret->v[c]))
 			ret->v[c] = types_of(TYPES_FLOAT);
 	}
@@ -479,6 +486,7 @@ static int finish(void *typed, json_t *node, struct err *err)
 {
 	(void)err;
 	(void)json_object_del(node, PLAN_ARGUMENT_OF);
+	(void)json_object_del(node, AST_UNTYPED);
 	if (strcmp(ast_str(node, "function_name"), PLAN_TODAY) == 0)
 		return bind_time_today(typed, node);
 	return ast_is(node, "CALL") && !json_object_get(node, AST_CALL_BODY)

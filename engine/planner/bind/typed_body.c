@@ -8,6 +8,7 @@
 #include "engine/parser/translate/body.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/parser/ast/untyped.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -20,6 +21,17 @@ static int stop_at_variable(void *arg, json_t *node, struct err *err)
 	         (f && f->flags & (PLAN_FN_AGGREGATE | PLAN_FN_VOLATILE)));
 }
 
+/* Equal calls must be equal trees in every mode. */
+static int drop_marks(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	(void)json_object_del(node, AST_UNTYPED);
+	if (bind_is_one_of(ast_str(node, "function_name"), "* xor"))
+		(void)json_object_del(node, "standard");
+	return 0;
+}
+
 /* What stands for argument i in the body. A literal is copied, because its conversion and the choice of the body may depend on
  * its value. */
 static int bind_argument(const struct typed_call *c, size_t i, json_t **ret)
@@ -29,7 +41,7 @@ static int bind_argument(const struct typed_call *c, size_t i, json_t **ret)
 	if (ast_walk(e, stop_at_variable, NULL, NULL) == 0) {
 		json_object_set_new(entry, AST_CALL_LITERAL, json_true());
 		*ret = json_deep_copy(e);
-		return 0;
+		return ast_walk(e, drop_marks, NULL, NULL);
 	}
 	/* Conversions are cheap to repeat, so they do not count. The bodies of nested calls do. */
 	const size_t calls = c->t->calls;

@@ -16,6 +16,7 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/ast/convert_sketch.h"
+#include "engine/planner/bind/typed_standard.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -110,11 +111,23 @@ static void divide_by(json_t *e)
 	sql_evaluate_once(e, &inside, 1);
 }
 
+/* An INTERVAL times a number, or divided by one. Fractions of a month become days, as in PostgreSQL. */
+static struct types_type scale_interval(const struct typed_call *c, const char *op)
+{
+	const size_t number = c->types[0].kind == TYPES_INTERVAL;
+	if (c->types[number].kind == TYPES_INTERVAL || types_is_time(c->types[number]))
+		return types_of(TYPES_UNKNOWN); /* DuckDB rejects it */
+	plan_convert_exactly(c->args[number], c->types[number], types_of(TYPES_DOUBLE));
+	if (*op == '/')
+		divide_by(c->args[number]);
+	return types_of(TYPES_INTERVAL);
+}
+
 static struct types_type arithmetic_type(const struct typed_call *c, const char *op)
 {
 	struct types_type left, right, result;
 	if (c->types[0].kind == TYPES_INTERVAL || c->types[1].kind == TYPES_INTERVAL)
-		return shift(c);
+		return bind_is_one_of(op, "* /") ? scale_interval(c, op) : shift(c);
 	for (size_t i = 0; i < c->n; i++) { /* beside what is not known it is a number, too */
 		if (c->types[i].kind == TYPES_BOOLEAN && c->types[!i].kind == TYPES_UNKNOWN)
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
@@ -501,27 +514,6 @@ static void pin_type(json_t *e, const char *name, struct types_type type)
 	plan_cast(e, text);
 }
 
-/* || spells booleans as words. A date as a number is rejected, not reinterpreted, because stored text has no mode. */
-static int standard_operands(const struct typed_call *c, const char *op)
-{
-	for (size_t i = 0; i < c->n; i++) {
-		const enum types_kind other = c->types[!i].kind;
-		if (strcmp(op, "||") == 0 && c->types[i].kind == TYPES_BOOLEAN) {
-			plan_cast(c->args[i], "VARCHAR");
-			c->types[i] = types_of(TYPES_VARCHAR);
-		} else if (bind_is_one_of(op, "+ -") && types_is_time(c->types[i]) &&
-		           other != TYPES_INTERVAL && other != TYPES_UNKNOWN) {
-			return err_set(c->t->err, SQL_ERR(1064),
-			               "With STANDARD_SQL, %s of a date or time requires an "
-			               "INTERVAL, as in "
-			               "day %s INTERVAL 30 DAY; for a difference, use "
-			               "datediff(later, earlier)",
-			               op, op);
-		}
-	}
-	return 0;
-}
-
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 {
 	each_percentile(e);
@@ -533,8 +525,8 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	const struct plan_defined *defined = plan_defined(plan_function_called(name));
 	defined = defined && defined->is_native ? defined : NULL;
 	int rc = arguments(&c, name, defined);
-	if (rc == 0 && json_object_del(e, "standard") == 0)
-		rc = standard_operands(&c, name);
+	if (rc == 0)
+		rc = bind_standard_call(&c, name);
 	if (rc < 0 || defined)
 		return rc < 0 ? rc : bind_typed_defined(&c, defined, ret);
 	bool has_null = false;

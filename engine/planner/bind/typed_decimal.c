@@ -14,6 +14,7 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_standard.h"
 #include "lib/data/json.h"
 
 /* These only move, count or compare their arguments. */
@@ -119,6 +120,10 @@ struct types_type bind_typed_decimal_operator(const struct typed_call *c, const 
 	                       (kernel == PLAN_EXACT_DIVIDE
 	                                ? c->types[1].scale
 	                                : types_integer_digits(c->types[1]) + 1));
+	if (kernel == PLAN_EXACT_DIVIDE)
+		result.origin.rounded |= bind_standard_is_rounded(c, result);
+	else if (*op != '+' && *op != '-') /* a product has warned of its operands */
+		result.origin.rounded = false;
 	json_t *a = json_incref(c->args[0]), *b = json_incref(c->args[1]);
 	plan_become(c->e,
 	            kernel == PLAN_EXACT_DIVIDE

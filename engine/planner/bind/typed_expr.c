@@ -19,6 +19,8 @@
 #include "engine/parser/ast/convert_decimal256.h"
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/parser/ast/blame.h"
+#include "engine/parser/ast/untyped.h"
+#include "engine/planner/bind/typed_standard.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -50,6 +52,7 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 		if (rc < 0)
 			return rc;
 	}
+	bind_standard_literals(t, use, items, types, n);
 	/* The check in CASE WHEN … THEN error() ELSE x END must not turn a TIME into text. */
 	for (size_t i = 0; i < n && types_has_time(types[n - 1]); i++)
 		if (data_is(items[i], "function_name", "error"))
@@ -157,6 +160,10 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 	if (rc < 0 ||
 	    bind_compare_prepared_dates(t, use, both, (struct types_type[]){ x, y }, 2, dates))
 		return rc;
+	struct types_type types[] = { x, y };
+	bind_standard_literals(t, use, both, types, 2);
+	x = types[0];
+	y = types[1];
 	if (x.kind == TYPES_JSON && y.kind == TYPES_JSON) {
 		plan_become(a, ast_new_call1("roost_json_key", json_copy(a)));
 		plan_become(b, ast_new_call1("roost_json_key", json_copy(b)));
@@ -225,6 +232,7 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		rc = bind_typed_expr(t, items[i], &types[i]);
 	if (rc < 0 || bind_compare_prepared_dates(t, use, items, types, n, dates))
 		return rc;
+	bind_standard_literals(t, use, items, types, n);
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
 		if (folds(t))
@@ -397,32 +405,6 @@ static void take_members(json_t *e)
 	                                  ast_new_string(shape_text ? shape_text : "null")));
 }
 
-/* CAST(x AS STANDARD type) rounds to integers and spells booleans as words, as DuckDB's own cast does. */
-static bool cast_standard(json_t *e, struct types_type from, struct types_type to)
-{
-	const bool rounds = types_is_integer(to) && !types_is_integer(from) &&
-	                    (types_is_numeric(from) || types_is_decimal(from)),
-		   spells = (from.kind == TYPES_BOOLEAN && to.kind == TYPES_VARCHAR) ||
-	                    (from.kind == TYPES_VARCHAR && to.kind == TYPES_BOOLEAN);
-	if (json_object_del(json_object_get(e, "type_expr"), "standard") < 0 || !(rounds || spells))
-		return false;
-	if (from.kind == TYPES_DECIMAL256)
-		plan_convert(json_object_get(e, "child"), from,
-		             types_decimal(TYPES_DECIMAL_MAX, 0));
-	if (to.kind == TYPES_BOOLEAN && spells) {
-		json_t *word = ast_new_call1("trim", json_incref(json_object_get(e, "child")));
-		for (int on = 0; on <= 1; on++)
-			word = ast_new_function(
-				"regexp_replace",
-				json_pack("[ooo]", word,
-			                  ast_new_string(on ? "(?i)^on$" : "(?i)^off$"),
-			                  ast_new_string(on ? "t" : "f")));
-		json_object_set_new(e, "child", word);
-	}
-	json_object_set_new(e, "try_cast", json_true());
-	return true;
-}
-
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
 {
 	struct types_type from;
@@ -434,7 +416,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
 	t->widened = types_is_integer(from) && from.kind < TYPES_BIGINT ? e : NULL;
-	if (cast_standard(e, from, *ret))
+	if (bind_standard_cast(e, from, *ret))
 		return 0;
 	if (!data_get_bool(e, "try_cast", false))
 		bind_typed_warn(t, json_object_get(e, "child"), from, *ret);
@@ -498,6 +480,8 @@ static struct types_type constant(json_t *e)
 		      { "NULL_LITERAL", TYPES_NULL },
 		      { "HEX", TYPES_VARBINARY } };
 	const json_t *literal = json_object_get(e, "literal");
+	if (json_object_del(e, AST_UNTYPED) == 0 && plan_constant(e, "STRING"))
+		return (struct types_type){ .kind = TYPES_VARCHAR, .origin.untyped = true };
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
 		if (strcmp(ast_str(literal, "kind"), kinds[i].kind) == 0)
 			return types_of(kinds[i].type);
@@ -522,6 +506,7 @@ int bind_typed_condition(struct typed *t, json_t *e)
 {
 	struct types_type type = { 0 };
 	int rc = json_is_object(e) ? bind_typed_expr(t, e, &type) : 0;
+	bind_standard_literal(e, &type, types_of(TYPES_BOOLEAN));
 	if (rc == 0 &&
 	    (types_is_text(type) || type.kind == TYPES_DECIMAL256 || types_is_time(type)))
 		plan_convert(e, type, types_of(TYPES_BOOLEAN));

@@ -14,6 +14,7 @@
 #include "engine/parser/functions/definition.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_standard.h"
 #include "lib/data/json.h"
 
 enum {
@@ -466,6 +467,9 @@ static int try_types(const struct recursion *r, struct typed_row *ret)
 	struct typed_row given = { 0 };
 	const int rc = bind_typed_node(t, copy, &given);
 	autofree struct types_type *types = given.v;
+	for (size_t i = 0; rc == 0 && i < given.n && i < r->row->n; i++)
+		bind_standard_literal(json_array_get(json_object_get(copy, "select_list"), i),
+		                      &types[i], r->row->v[i]);
 	if (rc < 0 || widen(r, copy, &given))
 		return rc < 0 ? rc : 1;
 	plan_become(r->part, TAKE_PTR(copy));

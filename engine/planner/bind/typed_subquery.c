@@ -7,6 +7,7 @@
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_standard.h"
 #include "lib/data/json.h"
 
 /* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
@@ -24,6 +25,7 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 		int rc = bind_typed_expr(t, operand, &x);
 		if (rc < 0)
 			return rc;
+		bind_standard_literal(operand, &x, y);
 		bind_typed_warn(t, operand, x, y);
 		if (!tuple && use == TYPES_ORDER &&
 		    bind_time_order_subquery_with_strings(t, left, x, node, row))

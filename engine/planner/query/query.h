@@ -135,7 +135,8 @@ struct plan_query {
 	size_t n_names;
 	struct types_type *types; /* of the same, in StarRocks' terms */
 	int level; /* the feature level that kernels.h lowers it for; 0: it stays as it is bound */
-	json_t *warnings;       /* [message…] about constants that cannot be converted, or NULL */
+	json_t *warnings;       /* [message…], or NULL */
+	size_t n_advice;        /* how many of them hold for all values, and so can be cached */
 	bool may_wrap;          /* after an overflow, it would run again with other arithmetic */
 	bool has_narrow_column; /* BIND_WIDENS_CASTS or a later flag would change a type */
 	struct map *texts;      /* of those that hold others, each to itself */

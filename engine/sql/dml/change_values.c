@@ -7,6 +7,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/defaults.h"
+#include "engine/parser/ast/untyped.h"
 #include "lib/data/json.h"
 
 static int fill_id(void *value, json_t *node, struct err *err)
@@ -52,6 +53,7 @@ static int explicit_value(const struct sql_change_source *s, const struct meta_c
 	if (s->ids && meta_column_is_auto(c))
 		return guard_id(s->ids, value, false, ret, err);
 	*ret = json_deep_copy(value);
+	ast_untyped_assign(*ret, c->type);
 	return 0;
 }
 

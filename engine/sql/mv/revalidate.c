@@ -29,9 +29,11 @@ static bool can_store(struct types_type from, struct types_type to)
 
 static bool can_round(struct types_type from, struct types_type to)
 {
-	/* In 0.3 and 0.4.0, a recursive column that continued with strings was a string. */
+	/* In 0.3 and 0.4.0, a recursive column that continued with strings was a string. Before 0.4.2, so was a value
+	 * beside a quoted literal of STANDARD_SQL. */
 	if (to.kind == TYPES_VARCHAR)
-		return types_is_time(from) || types_is_numeric(from) || types_is_decimal(from);
+		return types_is_time(from) || types_is_numeric(from) || types_is_decimal(from) ||
+		       from.kind == TYPES_BOOLEAN;
 	return (from.nested && to.nested) || (types_is_time(from) && types_is_time(to)) ||
 	       ((types_is_numeric(from) || types_is_decimal(from)) &&
 	        (types_is_numeric(to) || types_is_decimal(to)));

@@ -25,6 +25,7 @@ void sql_plan_drop(struct sql_plan *p)
 	coord_dag_free(p->dag);
 	sql_generic_free(p->generic);
 	free(p->logical);
+	json_decref(p->advice);
 	for (size_t i = 0; i < p->n_names; i++)
 		free(p->names[i]);
 	free(p->names);

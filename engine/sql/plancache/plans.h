@@ -36,9 +36,10 @@ struct sql_plan {
 	atomic_int users;
 	struct coord_dag *dag;
 	struct sql_generic *generic;
-	char *logical; /* DuckDB's optimized plan, as JSON */
-	bool refused;  /* no generic plan can be made */
-	char **names;  /* of the result's columns */
+	char *logical;  /* DuckDB's optimized plan, as JSON */
+	json_t *advice; /* warnings that each run repeats, or NULL */
+	bool refused;   /* no generic plan can be made */
+	char **names;   /* of the result's columns */
 	struct types_type *types;
 	size_t n_names;
 	struct sql_policy_use policies;

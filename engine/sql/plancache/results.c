@@ -23,6 +23,7 @@ void sql_result_drop(struct sql_result *r)
 	free(r->types);
 	free(r->versions);
 	free(r->tables);
+	json_decref(r->advice);
 	free(r->rows);
 	free(r);
 }

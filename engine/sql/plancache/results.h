@@ -26,6 +26,7 @@ struct sql_result {
 	size_t n_names;
 	struct coord_version *versions; /* of its tables */
 	size_t n_versions;
+	json_t *advice;    /* as in struct sql_plan */
 	char *tables;      /* as in struct coord_cost */
 	int64_t ddl_index; /* meta_ddl_index() when it was planned */
 };

@@ -396,6 +396,8 @@ int sql_query_describe(const struct sql_query_context *cx, struct str query, con
 	if (rc == 0)
 		rc = bind_query(&catalog, in, buf_cstr(&q.text), json_incref(q.ast),
 		                &q.attempt.bound, err);
+	if (rc == 0 && name && q.attempt.bound->n_advice)
+		sql_query_report(&q, q.attempt.bound->warnings);
 	if (rc == 0)
 		rc = add_columns(&q, columns);
 	if (rc == 0)

@@ -146,6 +146,35 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 	                              (json_int_t)plan_row_digest(q->attempt.bound->scans, bound)));
 }
 
+static bool is_defined_under(struct sql_query_context cx, unsigned modes, json_t *columns,
+                             const json_t *column)
+{
+	struct err ignored = ERR_INIT;
+	bool zoned = false;
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
+		                                         .err = &ignored,
+		                                         .zoned = &zoned };
+	autofree char *text =
+		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
+	                  data_text(column, "declared"));
+	cx.modes = modes;
+	return bind_row(&q, columns, text, true) == 0 &&
+	       (int64_t)plan_row_digest(q.attempt.bound->scans,
+	                                data_get(q.attempt.bound->node, "select_list.0")) ==
+	               data_get_int(column, "generated.digest", 0);
+}
+
+/* A generated column stores no mode, so its text must show if its meaning depends on STANDARD_SQL. */
+static void keep_mode(const struct sql_query_context *cx, json_t *columns, const char *declared,
+                      json_t *expression)
+{
+	_cleanup_json_ json_t *column =
+		json_pack("{s:s, s:O}", "declared", declared, "generated", expression);
+	const char *text = data_text(expression, "text");
+	if (!is_defined_under(*cx, cx->modes & ~(unsigned)SQL_MODE_STANDARD, columns, column))
+		json_object_set_new(expression, "text", json_sprintf("STANDARD_SQL(%s)", text));
+}
+
 int sql_expression_compile(struct sql_session *s, const json_t *columns, const char *declared,
                            json_t *expression, struct err *err)
 {
@@ -160,11 +189,17 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 	_cleanup_json_ json_t *own = json_deep_copy(columns);
 	bool zoned = false;
 	q.zoned = &zoned;
+	q.source = str_of(text);
 	int rc = bind_row(&q, own, text, true);
+	if (rc == 0 && q.attempt.bound->n_advice)
+		sql_query_report(&q, q.attempt.bound->warnings);
 	if (zoned)
 		json_object_set_new(expression, "zone", json_string(cx.zone));
 	if (rc == 0)
 		rc = translate(&q, own, expression);
+	if (rc == 0 && declared && cx.modes & SQL_MODE_STANDARD &&
+	    meta_level_reached(cx.server->meta, META_LEVEL_18))
+		keep_mode(&cx, own, declared, expression);
 	return rc < 0 ? err_wrap(err, "%.200s", written) : 0;
 }
 
@@ -197,24 +232,6 @@ static int generated_sql(const struct sql_query_context *cx, json_t *columns, co
 	if (rc == 0 && exec_deparse(cx->server->parser, tree, ret, err) < 0)
 		return err->code = SQL_ERR(1064);
 	return rc;
-}
-
-static bool is_defined_under(struct sql_query_context cx, unsigned modes, json_t *columns,
-                             const json_t *column)
-{
-	struct err ignored = ERR_INIT;
-	bool zoned = false;
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
-		                                         .err = &ignored,
-		                                         .zoned = &zoned };
-	autofree char *text =
-		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
-	                  data_text(column, "declared"));
-	cx.modes = modes;
-	return bind_row(&q, columns, text, true) == 0 &&
-	       (int64_t)plan_row_digest(q.attempt.bound->scans,
-	                                data_get(q.attempt.bound->node, "select_list.0")) ==
-	               data_get_int(column, "generated.digest", 0);
 }
 
 /* The sql_mode of a definition is not stored, but its digest shows what || and 1e9 meant in it. */

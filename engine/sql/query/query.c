@@ -112,6 +112,7 @@ int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, st
 		                            .variable =
 		                                    q->cx->session && !q->stored ? variable : NULL,
 		                            .arg = q,
+		                            .stored = text.p != q->text.p && text.p != q->source.p,
 		                            .metadata = reads_metadata(q, db, text) };
 	_cleanup_json_ json_t *node = NULL;
 	int rc = qp_parse(text, &options, &node, q->err);

@@ -18,6 +18,8 @@
 #include "engine/sql/query/insert_mode.h"
 #include "engine/sql/query/fileset/marks.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/untyped.h"
 #include "lib/data/json.h"
 
 struct insert {
@@ -160,7 +162,7 @@ static int shape_insert(struct plan_query *q, void *arg, struct err *err)
 	return 0;
 }
 
-/* Tells the binder which columns a VALUES list is stored in. */
+/* Tells the binder which columns a VALUES list is stored in, and converts the quoted literals of a select list. */
 static void mark_values(json_t *node, const struct insert *in)
 {
 	json_t *from = json_object_get(node, "from_table");
@@ -168,9 +170,9 @@ static void mark_values(json_t *node, const struct insert *in)
 		from = json_object_get(from, "left");
 	if (data_is(from, "alias", SQL_INSERT_SOURCE))
 		mark_values(data_get(from, "subquery.node"), in);
-	if (!data_is(from, "type", "EXPRESSION_LIST") || in->rq->by_name)
+	if (in->rq->by_name)
 		return;
-	json_t *targets = json_array();
+	_cleanup_json_ json_t *targets = json_array();
 	for (size_t i = 0; i < (in->rq->n ? in->rq->n : 1); i++)
 		DATA_EACH(c, in->wanted)
 			if (!in->rq->n || strcasecmp(in->rq->columns[i], data_text(c, "name")) == 0)
@@ -181,7 +183,13 @@ static void mark_values(json_t *node, const struct insert *in)
 				                                data_text(c, "declared"), "strict",
 				                                !in->rq->lenient, "counted",
 				                                sql_counts_losses(in->session)));
-	json_object_set_new(from, PLAN_VALUES_TARGETS, targets);
+	if (data_is(from, "type", "EXPRESSION_LIST"))
+		json_object_set(from, PLAN_VALUES_TARGETS, targets);
+	DATA_EACH(item, in->rq->shape ? NULL : json_object_get(node, "select_list")) {
+		if (ast_is(item, "STAR"))
+			break;
+		ast_untyped_assign(item, data_text(json_array_get(targets, item_at), "type"));
+	}
 }
 
 /* Compaction must produce the files that its policy expects, and workers without segments cannot route rows. */

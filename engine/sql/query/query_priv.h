@@ -262,5 +262,8 @@ void sql_query_progress(void *arg, const size_t *done, size_t n_stages);
 
 /* Gives the session the warnings of q->attempt.bound. */
 void sql_query_warn(struct sql_query *q);
+/* A copy of the warnings for a cache entry, or NULL; a query that uses the entry reports them. */
+json_t *sql_query_advice(const struct sql_query *q);
+void sql_query_report(const struct sql_query *q, const json_t *warnings);
 
 #endif

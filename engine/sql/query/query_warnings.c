@@ -64,7 +64,21 @@ static void warn_quoted_names(struct plan_query *bound, struct str sql)
 void sql_query_warn(struct sql_query *q)
 {
 	warn_quoted_names(q->attempt.bound, q->source);
-	q->warned |= q->attempt.bound->warnings != NULL;
+	q->warned |= json_array_size(q->attempt.bound->warnings) > q->attempt.bound->n_advice;
+	sql_query_report(q, q->attempt.bound->warnings);
+}
+
+void sql_query_report(const struct sql_query *q, const json_t *warnings)
+{
 	if (q->cx->session && !q->cx->lookup_depth)
-		sql_warn_constants(q->cx->session, q->attempt.bound->warnings);
+		sql_warn_constants(q->cx->session, warnings);
+}
+
+json_t *sql_query_advice(const struct sql_query *q)
+{
+	if (q->attempt.planned)
+		return json_deep_copy(q->attempt.planned->advice);
+	const json_t *own = q->attempt.bound ? q->attempt.bound->warnings : NULL;
+	const bool is_generic = q->generic && q->generic->ddl_index == q->attempt.ddl_index;
+	return json_deep_copy(is_generic ? q->generic->advice : own);
 }

@@ -16,6 +16,7 @@
 #include "engine/catalog/state/access/secret.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/catalog/state/access/account_status.h"
+#include "engine/parser/grammar/standard.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
@@ -331,7 +332,17 @@ int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, 
 {
 	if (sql_session_check_quoting(s, *rest, err) < 0)
 		return SQL_ERR(1064);
-	return s->trino ? trino_split(rest, ret) : sql_split(rest, ret, err);
+	if (s->trino)
+		return trino_split(rest, ret);
+	const int rc = sql_split(rest, ret, err);
+	if (rc <= 0)
+		return rc;
+	/* The statement loses the comments at its end. */
+	const struct str whole = { ret->p, (size_t)(rest->p - ret->p) };
+	if (memchr(ret->p + ret->len, '#', whole.len - ret->len) && modes(s) & SQL_MODE_STANDARD &&
+	    sql_standard_check_comments(whole, err) < 0)
+		return SQL_ERR(1064);
+	return rc;
 }
 
 int sql_run_nothing(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,

@@ -14,6 +14,7 @@
 #include "engine/common/types/parts.h"
 #include "engine/parser/grammar/policy.h"
 #include "engine/sql/show/sizes.h"
+#include "engine/parser/dialect/mode.h"
 #include "lib/data/json.h"
 
 int sql_show_databases(struct sql_session *s, const struct sql_show *q, struct sql_rows *rows,
@@ -296,6 +297,7 @@ static void add_view_ddl(struct buf *b, const struct meta_table *t)
 		sql_add_quoted(b, t->comment);
 	}
 	(void)buf_addf(b, "%s\nAS ", t->view->invoker ? "\nSECURITY INVOKER" : "");
+	sql_mode_add_hint(sql_mode_stored((unsigned)t->view->mode), b);
 	(void)sql_redact_valid(str_of(t->view->query), b);
 	(void)buf_addc(b, ';');
 }

@@ -178,6 +178,7 @@ bool sql_query_from_generic(struct sql_query *q)
 	q->attempt.planned = sql_plan_use(q->generic);
 	q->attempt.ddl_index = q->generic->ddl_index;
 	q->retry.policies = q->generic->policies;
+	sql_query_report(q, q->generic->advice);
 	sql_generic_used++;
 	return true;
 }
@@ -192,6 +193,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 		return false;
 	q->attempt.bound = TAKE_PTR(bound);
 	q->retry.policies = q->generic->policies;
+	sql_query_report(q, q->generic->advice);
 	q->is_volatile |= !q->generic->repeatable;
 	sql_generic_used++;
 	return true;

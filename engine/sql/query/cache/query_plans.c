@@ -45,6 +45,7 @@ struct sql_plan sql_query_entry(const struct sql_query *q)
 	struct sql_plan p = { .ddl_index = q->attempt.ddl_index,
 		              .s3_json = q->attempt.s3_json,
 		              .policies = q->retry.policies,
+		              .advice = sql_query_advice(q),
 		              .repeatable = sql_query_is_repeatable(q),
 		              .n_names = q->attempt.bound->n_names,
 		              .types =
@@ -124,6 +125,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	sql_plan_drop(q->attempt.planned);
 	q->attempt.planned = p;
 	q->retry.policies = p->policies;
+	sql_query_report(q, p->advice);
 	q->attempt.ddl_index = p->ddl_index;
 	q->attempt.s3_json = p->s3_json;
 	return true;

@@ -104,7 +104,8 @@ static char *shared_key_of(const struct sql_query *q, const char *marker)
 	               &probe.attempt.bound, &err) < 0)
 		return NULL;
 	const struct plan_query *bound = probe.attempt.bound;
-	if (!sql_query_is_repeatable(&probe) || bound->warnings ||
+	if (!sql_query_is_repeatable(&probe) ||
+	    json_array_size(bound->warnings) > bound->n_advice ||
 	    (q->attempt.dag && !has_tables_of(bound, q->attempt.dag)))
 		return NULL;
 	return digest_of(marker, bound, ddl_index);
@@ -143,6 +144,7 @@ int sql_query_from_results(struct sql_query *q, bool *ret_found)
 	*ret_found = r != NULL;
 	if (!*ret_found)
 		return 0;
+	sql_query_report(q, r->advice);
 	sql_results_hit(q->cx->server->results);
 	q->watch.record.cache = PROFILE_RESULT_CACHE;
 	profile_record_tables(&q->watch.record, r->tables);
@@ -172,6 +174,7 @@ void sql_query_keep_result(struct sql_query *q, struct xchg_reader *rows)
 	                                                 : q->attempt.bound->names);
 	r->users = 1;
 	r->tables = str_dup(str_of(d->cost.tables));
+	r->advice = sql_query_advice(q);
 	r->len = bytes.len;
 	r->rows = buf_take(&bytes);
 	r->n_names = q->attempt.planned ? q->attempt.planned->n_names : q->attempt.bound->n_names;

@@ -1,0 +1,252 @@
+"""STANDARD_SQL against PostgreSQL 15: quoted literals, operators, predicates and casts."""
+
+import json
+import tempfile
+from contextlib import ExitStack
+from datetime import date, datetime, time
+from decimal import Decimal
+from pathlib import Path
+
+import pymysql
+import pytest
+import remote_servers
+from engine_fixture import Engine, free_ports
+
+TABLE = """CREATE TABLE t (id INT, b BOOLEAN, i INT, big BIGINT, n NUMERIC(18, 2), f FLOAT, r REAL, d DATE, ts TIMESTAMP, s TEXT, j JSON)"""
+ROWS = """INSERT INTO t VALUES
+    (1, true, 9, 9007199254740993, 9.95, 0.1, 0.1, '2026-01-31', '2026-01-31 10:30:00', '4a.b', '{"a": {"b": [5, "x"]}, "z": null}'),
+    (2, false, -7, 9007199254740992, 1234567890123456.78, 2.5, 2.5, '2026-02-01', '2026-02-01', '50%_', '[1, {"a": true}]'),
+    (3, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL)"""
+ANSWER = """CREATE FUNCTION answer(query TEXT) RETURNS JSONB LANGUAGE plpgsql AS $$ DECLARE result JSONB; BEGIN
+    EXECUTE 'SELECT jsonb_agg(jsonb_build_array(pg_typeof(x), x)) FROM (' || query || ') q (x)' INTO result;
+    RETURN coalesce(result, '[]');
+    EXCEPTION WHEN OTHERS THEN RETURN 'null'; END $$"""
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=1) as e:
+        e.sql("CREATE DATABASE d")
+        for statement in (TABLE.replace("REAL", "FLOAT(24)"), ROWS):
+            e.sql(statement, database="d", sql_mode="STANDARD_SQL")
+        yield e
+
+
+def session(engine, mode):
+    with engine.connect(database="d", sql_mode=mode) as connection, connection.cursor() as cursor:
+        def run(statement):
+            cursor.execute(statement)
+            return list(cursor.fetchall())
+        yield run
+
+
+@pytest.fixture
+def standard(engine):
+    yield from session(engine, "STANDARD_SQL")
+
+
+@pytest.fixture
+def default(engine):
+    yield from session(engine, None)
+
+
+def comparable(value):
+    if isinstance(value, date) and not isinstance(value, datetime):
+        return datetime.combine(value, time())
+    return Decimal(str(value + 0)) if isinstance(value, (int, float)) else value
+
+
+def decoded(kind, value):
+    if value is not None and kind.startswith(("date", "timestamp")):
+        return datetime.fromisoformat(value)
+    return json.dumps(value, sort_keys=True) if value is not None and kind == "json" else comparable(value)
+
+
+@pytest.fixture(scope="module")
+def postgres(engine):
+    """Returns the column of each query, or None for an error."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp")))
+        folder.chmod(0o777)
+        psql = remote_servers.postgres(stack, folder, free_ports(1)[0])
+
+        def answers(queries):
+            lines = psql("SET datestyle = ISO, MDY;" + "".join(f"SELECT answer($q${query}$q$);" for query in queries)).splitlines()
+            results = [json.loads(line, parse_float=Decimal) for line in lines]
+            return [rows and [decoded(*row) for row in rows] for rows in results]
+
+        engine.wait("PostgreSQL accepts connections", lambda: psql("SELECT 1"))
+        psql(f"{TABLE}; {ROWS}; {ANSWER}")
+        yield answers
+
+
+def query_of(form):
+    return form if form.startswith(("SELECT", "WITH")) else f"SELECT {form}\nFROM t ORDER BY id"
+
+
+def column(run, query):
+    try:
+        return [comparable(row[0]) for row in run(query)]
+    except pymysql.MySQLError as error:
+        return error.args[1]
+
+
+def differences(run, postgres, forms):
+    queries = list(map(query_of, forms))
+    results = zip(forms, (column(run, query) for query in queries), postgres(queries), strict=True)
+    return [(form, ours, theirs) for form, ours, theirs in results if ours != theirs]
+
+
+LITERALS = {"b": ["t", " Off "], "i": ["9", " -07"], "big": ["9007199254740993"], "n": ["9.951", "1234567890123456.77", "1e1"],
+            "f": ["0.1"], "r": ["0.1"], "d": ["2026-2-1", "2026-01-31 10:00"], "ts": ["2026-02-01", "2026-01-31T10:30"], "s": ["007"]}
+MEETINGS = [
+    "{c} = {q}", "{q} < {c}", "{c} IS DISTINCT FROM {q}", "{c} IN ({q}, NULL)", "{q} IN ({c}, {c})", "{c} BETWEEN {q} AND {q}",
+    "{q} BETWEEN {c} AND {c}", "({c}, 1) >= ({q}, '1')", "{q} IN (SELECT {c} FROM t)", "CASE {c} WHEN {q} THEN 1 END",
+    "CASE WHEN id = 1 THEN {q} ELSE {c} END", "coalesce({c}, NULL, {q})", "nullif({c}, {q})", "(ARRAY[{c}, {q}])[2]",
+    "SELECT greatest({c}, {q}) FROM t WHERE id < 3 ORDER BY id", "SELECT least({q}, max({c}), {q}) FROM t WHERE id = 1",
+    "lag({c}, 1, {q}) OVER (ORDER BY id)", "SELECT {q} UNION SELECT {c} FROM t ORDER BY 1 NULLS FIRST",
+    "SELECT {c} FROM t INTERSECT SELECT {q}", "SELECT coalesce({c}, {q}) FROM t GROUP BY coalesce({c}, {q}) ORDER BY 1",
+]
+
+
+@pytest.mark.parametrize("name", LITERALS)
+def test_a_literal_takes_its_neighbours_type(standard, postgres, name):
+    meetings = [m for m in MEETINGS if name != "b" or "max(" not in m]
+    meetings += ["{c} + {q}", "{q} - {c}", "{c} % {q}", "{c} * '3'"] if name in ("i", "big", "n") else []
+    assert differences(standard, postgres, [m.format(c=name, q=f"'{q}'") for m in meetings for q in LITERALS[name]]) == []
+
+
+@pytest.mark.parametrize("repeats", [1, 8])
+def test_literals_in_short_and_packed_values(standard, postgres, repeats):
+    lists = [("true", "'f'", "'yes'"), ("1.5", "'10.125'", "'11.375'", "' 9'", "'1e2'", "'1'"),
+             ("DATE '2026-01-31'", "'2026-2-1'", "'2026-10-01'"),
+             ("'07'", "'t'", "'x'"), ("coalesce(NULL::int, '12') + '30'", "coalesce(NULL::int, '13') + '40'"),
+             ("'t'::boolean", "'of'::boolean"),
+             ("'9:15'::time::text", "'10:45'::time::text", "'10:45:01'::time::text")]
+    forms = [f"SELECT x FROM (VALUES ({'), ('.join(cells * repeats)})) v (x) ORDER BY x" for cells in lists]
+    assert differences(standard, postgres, forms) == []
+
+
+OPERATORS = r"""
+b AND 't'; NOT 'yes'; 't' IS TRUE; CASE WHEN 'on' THEN 1 END; BOOLEAN 't'; 'tr'::boolean; i::boolean; b::int; INT '5'
+coalesce(ts::time, '9:00')::text; ts::time > '9:00'; ts::time = '10:30'; TIME '10:00'::text; b = $$t$$; b = E't'
+n + '.5'; i - '-9'; coalesce(s, '1') || '2'; SELECT coalesce(sum(big), '0.5') FROM t WHERE id = 3
+WITH RECURSIVE q (x) AS (SELECT true UNION SELECT 'f' FROM q) SELECT x FROM q ORDER BY x; SELECT id FROM t ORDER BY id LIMIT 1 * 2
+i & 3; i | '3'; ~i; i << 2; i >> 1; i | 1 + 2; i << 1 || 'a'; i % -4; -n % 0.3; - - i; 2*-i; i<-1; 100 * 100 * 100 * 100
+s ~ 'a'; s !~ 'A'; s ~ '^[[:digit:]]'; s ~~ '4%'; s !~~* '4A%'; s LIKE '50\%\_'; s LIKE ('50\%' || '%'); s ~~ '50\%\_'
+s ILIKE '50\%%'; s LIKE '50!%!_' ESCAPE '!'; s LIKE '50%' ESCAPE ''; 'ä' LIKE '_'; s LIKE '%' ESCAPE NULL
+s SIMILAR TO '(4|5)%'; s NOT SIMILAR TO '4..b'; s SIMILAR TO '__.b'; s SIMILAR TO '50#%#_' ESCAPE '#'; s SIMILAR TO '%\%_'
+'50xy' SIMILAR TO s; s SIMILAR TO '[0-9]{2}[%_]+'; s SIMILAR TO '[^[:alpha:]_]+_'; '^$' SIMILAR TO '^$'; s SIMILAR TO '4|%b'
+s SIMILAR TO NULL; '' SIMILAR TO ''; 'ä' || chr(10) SIMILAR TO '__'; s SIMILAR TO '%[]%]_'; s SIMILAR TO '5!d%' ESCAPE '!'
+s || i; s || n; s || f; s || d; s || ts; s || b; s || NULL; (ARRAY[1] || ARRAY[2])[2]; ARRAY[1, 2] < ARRAY[1, 3]
+j -> 'a'; j ->> 'z'; j -> 'a' ->> 'b'; '#>' || s
+d + i * INTERVAL '1 day'; d - INTERVAL '1 month' * i; ts + INTERVAL '1 day' * 1.5; d + INTERVAL '1 month' * f; d + INTERVAL '1 day' / 2
+d + INTERVAL '1 month' / 4; d + 2 * INTERVAL '1 week' * '3'; d + (id - 1) * INTERVAL '3 months' - INTERVAL '1 day'
+d + NULL::int * INTERVAL '1 day'
+d + (INTERVAL '1 month' - INTERVAL '1 day') * id; INTERVAL '1 day' + d; d + INTERVAL '1.5' DAY; d + INTERVAL '1 year' * 0.5
+SELECT id FROM t WHERE d > DATE '2026-01-01' + 30 * INTERVAL '1 day'; SELECT max(d) + sum(i) * INTERVAL '1 day' FROM t
+i ISNULL; i NOTNULL; b IS UNKNOWN; b IS NOT TRUE; i = 9 IS TRUE; i IS NULL = b; NOT i = 9; NOT b IS NULL; i BETWEEN 1 AND 10 = b
+(i, s) IS NULL; (id, s) IS NOT NULL; ROW(id, s) IS NULL; ROW(id, i) = ROW(id, i); ROW(id, i) < (id, 1); i NOT IN (1, NULL)
+f::int; n::bigint; f::text; ' 5 '::int; '1e2'::numeric; ts::date; d::timestamp::text; 2.5::numeric(5); -2.5::int; 1.50::text
+"""
+
+
+def test_operators(standard, postgres):
+    assert differences(standard, postgres, OPERATORS.strip().replace("\n", "; ").split("; ")) == []
+
+
+@pytest.mark.parametrize(("form", "message"), [
+    ("j #>> '{a,b}'", "#>"), ("j::json#>'{a}'", "#>"), ("SELECT '[1]'::json #- '{0}'", "#-"), ("ts::time - ts::time", "timediff"),
+    ("coalesce(d, '2026-12-31') - least(d, '2026-01-01')", "datediff"), ("s SIMILAR TO 'a' ESCAPE s", "ESCAPE")])
+def test_refused_forms(standard, form, message):
+    with pytest.raises(pymysql.MySQLError, match=message):
+        standard(query_of(form))
+
+
+def test_other_statements_keep_their_results(standard, default):
+    assert standard("#> first\nSELECT 1 # one\n#--- two\n, #> three\n2 -- #> 'four'") == [(1, 2)]
+    assert standard("SELECT coalesce(n, 'none'), CASE id WHEN 3 THEN '07' WHEN 2 THEN '-' ELSE i END FROM t WHERE id = 3") == [
+        ("none", "07")]
+    assert default("SELECT b = 'true', coalesce(d, '2026-12-31'), s SIMILAR TO '4.*' #> 'a'\nFROM t WHERE id = 1") == [
+        (None, "2026-01-31", 1)]
+
+
+def test_writes(standard):
+    standard("CREATE TABLE flags (id INT NOT NULL, b BOOLEAN, s TEXT) PRIMARY KEY (id)")
+    standard("INSERT INTO flags VALUES " + ", ".join(f"('{k}', '{'fy'[k % 2]}', '0{k}')" for k in range(20)))
+    standard("INSERT INTO flags VALUES (20, 'on', 't')")
+    standard("INSERT INTO flags (s, b, id) SELECT 'n', 'n', 21")
+    standard("DELETE FROM flags WHERE b = 'no' AND id < 20 OR id BETWEEN '4' AND '19'")
+    standard("UPDATE flags SET b = 'f' WHERE b = 't' AND id = 1")
+    standard("""MERGE INTO flags USING t ON flags.id = t.id WHEN MATCHED AND t.id = 3 THEN UPDATE SET s = 5
+             WHEN NOT MATCHED THEN INSERT VALUES (t.id, 'yes', '007')""")
+    assert standard("SELECT * FROM flags ORDER BY id") == [(1, 0, "01"), (2, 1, "007"), (3, 1, "5"), (20, 1, "t"), (21, 0, "n")]
+
+
+def test_cached_plans_read_each_literal(standard, default):
+    for condition, answers in {"b =": {"t": [1], "f": [2]}, "n =": {"9.95": [1], "9.951": []},
+                               "d =": {"2026-01-31 10:00:00": [1], "2026-02-01 00:00:00": [2], "2026-02-01 09:00:00": [2]}}.items():
+        for literal, ids in answers.items():
+            for _ in range(4):
+                assert column(standard, f"SELECT id FROM t WHERE {condition} '{literal}'") == ids
+    assert default("SELECT id FROM t WHERE b = 't'") == []
+
+
+@pytest.mark.parametrize(("form", "spelling"), [
+    ("5000000 * (12 / 365.0)", "5000000 * 12 / 365.0"), ("n / 365 * i", "i * n / 365"), ("n ^ 2", "power(n, 2)"),
+    ("(1 + f) ^ i", "power(base, i)"), ("n * coalesce(1 + i / 360.0, 1)", "n * dividend / divisor"),
+    ("SELECT daily * 30 FROM (SELECT n / 365 AS daily FROM t) s", "30 * dividend / divisor"),
+    ("coalesce(d, 'infinity')", "cast the date to TEXT"),
+    ("n * i / 365.0", None), ("i * (n / 100)", None), ("i * (9 / 3.0)", None), ("round(n / 3, 2) * i", None),
+    ("f / 3 * i", None), ("i ^ 2", None)])
+def test_warnings(standard, default, form, spelling):
+    query = query_of(form)
+    for cache in ("false", "true"):
+        standard(f"SET enable_query_cache = {cache}")
+        for _ in range(4):
+            rows = standard(query)
+            assert [row[2][-len(spelling or ""):] for row in standard("SHOW WARNINGS")] == ([spelling] if spelling else [])
+    assert default(query) == rows
+    assert default("SHOW WARNINGS") == []
+
+
+def test_writes_and_definitions_warn(standard):
+    query = "SELECT id, 7 * (n / 365) AS x FROM t"
+    for statement in (f"CREATE TABLE w PRIMARY KEY (id) AS {query}", f"INSERT INTO w {query}", "INSERT INTO w VALUES (4, 1 / 3.0 * 3)",
+                      "UPDATE w SET x = x / 3 * 2 WHERE id = 1", f"CREATE VIEW warned AS {query}",
+                      f"CREATE MATERIALIZED VIEW warned_too REFRESH DEFERRED MANUAL AS {query}",
+                      "CREATE TABLE wg (n NUMERIC, x NUMERIC AS n / 3 * 2)"):
+        standard(statement)
+        assert sum("multiply first" in row[2] for row in standard("SHOW WARNINGS")) == 1, statement
+    standard("SELECT * FROM warned")
+    assert standard("SHOW WARNINGS") == []
+
+
+def test_definitions_keep_the_mode_in_dumps_and_after_a_restart(engine):
+    def run(statement, **options):
+        return engine.sql(statement, database="d", **options)
+
+    condition = "b = 't' AND s SIMILAR TO '4%'"
+    for statement in (f"CREATE TABLE g (id INT, b BOOLEAN, s TEXT, hit BOOLEAN AS {condition})",
+                      f"CREATE VIEW v AS SELECT id FROM t WHERE {condition}",
+                      f"CREATE MATERIALIZED VIEW m REFRESH DEFERRED MANUAL AS SELECT id FROM t WHERE {condition}",
+                      f"CREATE FUNCTION is_hit(b BOOLEAN, s TEXT) RETURNS {condition}",
+                      f"CREATE ROW ACCESS POLICY hits AS (b BOOLEAN, s TEXT) RETURNS BOOLEAN -> {condition}",
+                      "CREATE TABLE p AS SELECT id, b, s FROM t", "ALTER TABLE p ADD ROW ACCESS POLICY hits ON (b, s)",
+                      "CREATE USER clerk", "GRANT SELECT ON p TO clerk"):
+        run(statement, sql_mode="STANDARD_SQL")
+    for name in ("TABLE g", "VIEW v", "MATERIALIZED VIEW m"):
+        definition = run(f"SHOW CREATE {name}")[0][1]
+        for mode in ("STANDARD_SQL", None):
+            run(f"DROP {name}")
+            run(definition, sql_mode=mode)
+            assert run(f"SHOW CREATE {name}")[0][1] == definition
+    engine.processes["fe"].stop()
+    engine.start_fe()
+    engine.wait_alive()
+    run("INSERT INTO g SELECT id, b, s FROM t", sql_mode="ERROR_IF_OVERFLOW")
+    run("REFRESH MATERIALIZED VIEW m WITH SYNC MODE")
+    for source in ("g WHERE hit", "v", "m", "t WHERE is_hit(b, s)"):
+        assert run(f"SELECT id FROM {source}") == ((1,),), source
+    assert run("SELECT id FROM p", user="clerk") == ((1,),)
+    assert run(f"SELECT id FROM t WHERE {condition}") == ()

@@ -1,0 +1,244 @@
+#include "engine/planner/bind/typed_standard.h"
+
+#include <string.h>
+
+#include "engine/common/sqlerr.h"
+#include "engine/common/types/decimal256.h"
+#include "engine/common/types/value.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/untyped.h"
+#include "lib/base/mem.h"
+#include "lib/data/json.h"
+
+enum { ADVICE_MAX = 16, SPELLED_MAX = 64 };
+
+static void advise(struct typed *t, const char *message)
+{
+	const size_t before = json_array_size(t->q->warnings);
+	if (t->q->n_advice < ADVICE_MAX)
+		bind_typed_add_warning(t, message);
+	t->q->n_advice += json_array_size(t->q->warnings) - before;
+}
+
+/* == quoted literals ========================================================================================= */
+static const char *untyped_text(const json_t *e, struct types_type type)
+{
+	if (type.kind != TYPES_VARCHAR)
+		return NULL;
+	return type.origin.untyped ? plan_constant(e, "STRING")
+	                           : json_string_value(json_object_get(e, AST_UNTYPED));
+}
+
+void bind_standard_literal(json_t *e, struct types_type *type, struct types_type other)
+{
+	struct types_type taken;
+	const char *text = untyped_text(e, *type);
+	_cleanup_json_ json_t *constant = text ? ast_untyped_as(text, other, &taken) : NULL;
+	if (!constant)
+		return;
+	const bool is_slot = ast_is(e, "SLOT");
+	if (is_slot && ast_untyped_lacks_seconds(text))
+		plan_become(e, ast_new_operator("||", json_copy(e), ast_new_string(":00")));
+	if (is_slot)
+		plan_convert(e, *type, taken);
+	else
+		plan_become(e, TAKE_PTR(constant));
+	*type = taken;
+}
+
+/* bind_take_type() gives such an operand its type, and leaves it a parameter of a cached plan. */
+static bool compares_as_time(const char *text, struct types_type other)
+{
+	static const int64_t day = 86400LL * 1000 * 1000;
+	int64_t micros = 0;
+	return other.kind == TYPES_DATETIME ||
+	       (other.kind == TYPES_DATE && types_time_of(str_of(text), &micros) &&
+	        micros % day == 0);
+}
+
+static bool all_convert(struct typed *t, json_t *const *items, const struct types_type *types,
+                        size_t n, struct types_type other)
+{
+	for (size_t i = 0; i < n; i++) {
+		const char *text = untyped_text(items[i], types[i]);
+		_cleanup_json_ json_t *constant =
+			text ? ast_untyped_as(text, other, &(struct types_type){ 0 }) : NULL;
+		if (!text || constant)
+			continue;
+		if (types_is_time(other))
+			advise(t, "A date is combined with a literal that is not of the form "
+			          "'2026-12-31', so the result is a string; write the literal in "
+			          "that form, or cast the date to TEXT");
+		return false;
+	}
+	return true;
+}
+
+void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
+                            struct types_type *types, size_t n)
+{
+	struct types_type other = types_of(TYPES_NULL);
+	bool any = false;
+	for (size_t i = 0; !any && i < n; i++)
+		any = untyped_text(items[i], types[i]) != NULL;
+	for (size_t i = 0; any && i < n; i++)
+		any = untyped_text(items[i], types[i]) ||
+		      types_unify(TYPES_ONE_COLUMN, other, types[i], &other);
+	if (!any || (use == TYPES_ONE_COLUMN && !all_convert(t, items, types, n, other)))
+		return;
+	/* In IN and BETWEEN the first operand decides, and is never a parameter. */
+	if (use == TYPES_IN || use == TYPES_BETWEEN)
+		bind_standard_literal(items[0], &types[0], other);
+	for (size_t i = 0; i < n; i++) {
+		const char *text = untyped_text(items[i], types[i]);
+		if (text && (use == TYPES_ONE_COLUMN || !compares_as_time(text, other)))
+			bind_standard_literal(items[i], &types[i], other);
+	}
+}
+
+static void type_arguments(const struct typed_call *c, const char *name)
+{
+	if (c->n == 2 && bind_is_one_of(name, "+ - * / % & | << >> xor")) {
+		for (size_t i = 0; i < c->n; i++)
+			if (types_is_numeric(c->types[!i]) || types_is_decimal(c->types[!i]))
+				bind_standard_literal(c->args[i], &c->types[i], c->types[!i]);
+	} else if (bind_is_one_of(name, "nullif greatest least list_pack list_value")) {
+		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
+	} else if (c->n == 1 && strcmp(name, "roost_clock") == 0) { /* a cast to TIME */
+		const char *text = untyped_text(c->args[0], c->types[0]);
+		if (text && ast_untyped_lacks_seconds(text))
+			bind_standard_literal(c->args[0], &c->types[0], types_of(TYPES_TIME));
+	} else if (c->n == 3 && strcmp(name, "if") == 0) {
+		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
+	} else if (c->n == 3 && bind_is_one_of(name, "lag lead")) {
+		bind_standard_literal(c->args[2], &c->types[2], c->types[0]);
+	}
+}
+
+/* == operators =============================================================================================== */
+static const char *number_text(const json_t *e)
+{
+	const char *integer = plan_constant(e, "INTEGER");
+	return integer ? integer : plan_constant(e, "NUMERIC");
+}
+
+bool bind_standard_is_rounded(const struct typed_call *c, struct types_type result)
+{
+	struct types_big a, b;
+	if (!number_text(c->args[1]) || !types_big_parse(str_of(number_text(c->args[1])), &b))
+		return true;
+	/* Any dividend is a multiple of its last place. */
+	if (!number_text(c->args[0]) || !types_big_parse(str_of(number_text(c->args[0])), &a))
+		types_big_of_integer(1, c->types[0].scale, &a);
+	struct types_big rest = a;
+	__int128 unscaled = 0;
+	return !types_big_compute('/', &rest, &b, result.scale) ||
+	       !types_big_compute('*', &rest, &b, result.scale + b.scale) ||
+	       !types_big_compute('-', &rest, &a, rest.scale) ||
+	       !types_big_integer(&rest, &unscaled) || unscaled;
+}
+
+/* A number or a table's column as it is written; other operands have lost their text. */
+static const char *spelled(const struct typed *t, const json_t *e, const char *otherwise)
+{
+	const char *relation = NULL, *name = NULL;
+	if (!e || !ast_column(e, &relation, &name) || !plan_query_find(t->q, relation))
+		name = number_text(e);
+	return name && strlen(name) <= SPELLED_MAX ? name : otherwise;
+}
+
+static void warn_of_quotient(const struct typed_call *c, size_t i)
+{
+	const json_t *quotient =
+		str_starts(str_of(ast_str(c->args[i], "function_name")), "roost_divide_")
+			? c->args[i]
+			: NULL;
+	autofree char *message = xasprintf(
+		"A quotient is rounded to %d decimal places and then multiplied; for an exact "
+		"result, multiply first: %s * %s / %s",
+		c->types[i].scale, spelled(c->t, c->args[!i], "factor"),
+		spelled(c->t, ast_argument(quotient, 0), "dividend"),
+		spelled(c->t, ast_argument(quotient, 1), "divisor"));
+	advise(c->t, message);
+}
+
+static void warn_of_xor(const struct typed_call *c)
+{
+	autofree char *message =
+		xasprintf("^ is bitwise XOR and drops fractions; for a power, write power(%s, %s)",
+	                  spelled(c->t, c->args[0], "base"), spelled(c->t, c->args[1], "exponent"));
+	advise(c->t, message);
+}
+
+/* || spells booleans as words. A date as a number is rejected, not reinterpreted, because stored text has no mode. */
+static int check_operand(const struct typed_call *c, const char *op, size_t i)
+{
+	const struct types_type type = c->types[i];
+	const enum types_kind other = c->types[!i].kind;
+	if (strcmp(op, "||") == 0 && type.kind == TYPES_BOOLEAN) {
+		plan_cast(c->args[i], "VARCHAR");
+		c->types[i] = types_of(TYPES_VARCHAR);
+	} else if (strcmp(op, "*") == 0 && type.origin.rounded) {
+		warn_of_quotient(c, i);
+	} else if (strcmp(op, "xor") == 0 &&
+	           (type.scale || type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE)) {
+		warn_of_xor(c);
+	} else if (strcmp(op, "-") == 0 && type.kind == TYPES_TIME && other == TYPES_TIME) {
+		return err_set(c->t->err, SQL_ERR(1064),
+		               "With STANDARD_SQL, times cannot be subtracted; use "
+		               "timediff(later, earlier)");
+	} else if (bind_is_one_of(op, "+ -") && types_is_time(type) && other != TYPES_INTERVAL &&
+	           other != TYPES_UNKNOWN) {
+		return err_set(
+			c->t->err, SQL_ERR(1064),
+			"With STANDARD_SQL, %s of a date or time requires an INTERVAL, as in "
+			"day %s INTERVAL 30 DAY; for a difference, use "
+			"datediff(later, earlier)",
+			op, op);
+	}
+	return 0;
+}
+
+int bind_standard_call(const struct typed_call *c, const char *name)
+{
+	type_arguments(c, name);
+	if (json_object_del(c->e, "standard") < 0 || c->n != 2)
+		return 0;
+	const int rc = check_operand(c, name, 0);
+	return rc < 0 ? rc : check_operand(c, name, 1);
+}
+
+/* == casts =================================================================================================== */
+/* CAST(x AS STANDARD type) rounds to integers and spells booleans as words, as DuckDB's own cast does. */
+bool bind_standard_cast(json_t *e, struct types_type from, struct types_type to)
+{
+	if (to.kind == TYPES_BOOLEAN && from.kind == TYPES_VARCHAR) {
+		bind_standard_literal(json_object_get(e, "child"), &from, to);
+		if (from.kind == TYPES_BOOLEAN) {
+			(void)json_object_del(json_object_get(e, "type_expr"), "standard");
+			return true;
+		}
+	}
+	const bool rounds = types_is_integer(to) && !types_is_integer(from) &&
+	                    (types_is_numeric(from) || types_is_decimal(from)),
+		   spells = (from.kind == TYPES_BOOLEAN && to.kind == TYPES_VARCHAR) ||
+	                    (from.kind == TYPES_VARCHAR && to.kind == TYPES_BOOLEAN);
+	if (json_object_del(json_object_get(e, "type_expr"), "standard") < 0 || !(rounds || spells))
+		return false;
+	if (from.kind == TYPES_DECIMAL256)
+		plan_convert(json_object_get(e, "child"), from,
+		             types_decimal(TYPES_DECIMAL_MAX, 0));
+	if (to.kind == TYPES_BOOLEAN && spells) {
+		json_t *word = ast_new_call1("trim", json_incref(json_object_get(e, "child")));
+		for (int on = 0; on <= 1; on++)
+			word = ast_new_function(
+				"regexp_replace",
+				json_pack("[ooo]", word,
+			                  ast_new_string(on ? "(?i)^on$" : "(?i)^off$"),
+			                  ast_new_string(on ? "t" : "f")));
+		json_object_set_new(e, "child", word);
+	}
+	json_object_set_new(e, "try_cast", json_true());
+	return true;
+}
