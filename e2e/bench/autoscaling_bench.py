@@ -81,7 +81,8 @@ def comparison(runs: list[dict[str, Any]]) -> Iterator[str]:
 
 def report(measured: dict[str, Any]) -> Iterator[str]:
     runs, close = measured["runs"], Totals([measured["declared"]], "roost") if "declared" in measured else None
-    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 21 minutes on {os.cpu_count()} cores, as root.")
+    yield from ("# A month end on Kubernetes", "", f"`make bench PART=autoscaling` takes 14 minutes on {os.cpu_count()} cores, as root.")
+    yield "The machine must be otherwise idle: once its cores are saturated, reports wait for the FE, and Roost can cost more than the HPA."
     yield ""
     if runs:
         yield from comparison(runs)
@@ -102,7 +103,7 @@ def report(measured: dict[str, Any]) -> Iterator[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, default=REPO / "build/autoscaling.md", help="raw results and a picture go beside it")
-    parser.add_argument("--runs", type=int, default=3, help="of Roost against the HPA; 0 leaves only the declared close")
+    parser.add_argument("--runs", type=int, default=2, help="of Roost against the HPA; 0 leaves only the declared close")
     parser.add_argument("--declared", action=argparse.BooleanOptionalAction, default=True, help="a last run under a declared close")
     parser.add_argument("--share", type=float, default=1, help="of each phase's length, for a trial")
     parser.add_argument("--images", nargs="+", default=[], metavar="ARCHIVE", help="instead of building the engine, operator and MinIO")

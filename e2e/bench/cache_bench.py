@@ -64,18 +64,19 @@ class Table:
         self.wrong += sum(ssb_oracle.difference(sorted(rows), sorted(want)) is not None for _, rows in got)
         return statistics.fmean(took for took, _ in got)
 
-    def gain(self, query: str, days: tuple[int, int], clients: int = 1) -> float:
+    def ratio(self, query: str, days: tuple[int, int], clients: int = 1) -> float:
         ours, theirs = self.texts(query, days)
         want = self.duck.execute(theirs).fetchall()
-        return self.seconds(OFF, ours, want, clients) / self.seconds(ON, ours, want, clients)
+        off = self.seconds(OFF, ours, want, clients)
+        return self.seconds(ON, ours, want, clients) / off
 
     def once(self) -> list[float]:
-        return [self.gain(query, RANGES[1]) for query in self.queries.values()]
+        return [self.ratio(query, RANGES[1]) for query in self.queries.values()]
 
     def second_range(self, query: str) -> float:
-        gain = self.gain(query, RANGES[0])
+        ratio = self.ratio(query, RANGES[0])
         engine_bench.wait_until_idle(self.engine)  # its background run would slow down the next query's baseline
-        return gain
+        return ratio
 
     def restart(self) -> None:
         processes = [p for name, p in self.engine.processes.items() if name != "s3"]
@@ -85,7 +86,7 @@ class Table:
             self.engine.start(process.name, *process.popen.args)
         self.engine.wait_alive()
 
-    def gains(self) -> Iterator[list[float]]:
+    def ratios(self) -> Iterator[list[float]]:
         def read_without_cache() -> None:
             for query in [*self.queries.values()] * 2:
                 self.change(self.texts(query, (19910101, 19991231))[0])  # all rows, but another text, so that no plan is cached
@@ -93,7 +94,7 @@ class Table:
         read_without_cache()
         yield self.once()
         yield [self.second_range(query) for query in self.queries.values()]
-        yield [statistics.median(self.gain(query, days, CLIENTS) for days in RANGES) for query in self.queries.values()]
+        yield [statistics.median(self.ratio(query, days, CLIENTS) for days in RANGES) for query in self.queries.values()]
         self.restart()
         read_without_cache()
         yield self.once()
@@ -113,7 +114,7 @@ def main() -> int:
              f"`ROOST_BENCH_SCALE={SCALE} make bench PART=cache`, {os.cpu_count()} cores for all processes: "
              "one BE, one CN. The "
              "Star Schema Benchmark's 13\nqueries over tables partitioned by quarter, result cache off, answers compared with DuckDB's. "
-             f"Times faster than without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, "
+             f"Time relative to a session without the cache:\ngeometric mean (worst). Warm: {CLIENTS} clients, "
              "the median of five ranges of dates that "
              "widen, narrow and slide. The others: one client, once. After the second range, entries by partition are stored "
              "in the background.", "",
@@ -122,7 +123,7 @@ def main() -> int:
     with tpc_engine.loaded(suite, 1, 1) as engine:
         for title, flat, place in (("flat", True, LOCAL), ("star", False, LOCAL), ("star in object storage", False, BUCKET)):
             table = Table(engine, suite, title.replace(" ", "_"), flat, place)
-            lines.append(f"| {title} | " + " | ".join(f"{statistics.geometric_mean(g):.1f} ({min(g):.1f})" for g in table.gains()) + " |")
+            lines.append(f"| {title} | " + " | ".join(f"{statistics.geometric_mean(g):.2f} ({max(g):.2f})" for g in table.ratios()) + " |")
             print(lines[-1], f"{table.wrong} wrong", flush=True)
             wrong += table.wrong
     args.out.write_text("\n".join(lines) + "\n")

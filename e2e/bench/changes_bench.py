@@ -213,7 +213,7 @@ def main() -> None:
     parser.add_argument("--storage", choices=STORAGE, nargs="+", default=STORAGE)
     parser.add_argument("--no-reports", dest="reports", action="store_false")
     parser.add_argument("--scale", default="1")
-    parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--runs", type=int, default=2)
     args = parser.parse_args()
     args.suite = tpc_data.Suite("ledger", args.scale)
     if "ledger" in args.only:

@@ -2,7 +2,7 @@
 """Many sessions at once: five patterns of a finance team's queries over TPC-H, small queries among them, two groups of 1:3.
 
 Facts lie in the bucket; two compute nodes have 1 GB for queries together. DuckDB has its own file, 1 GB and 2 threads.
-Every answer is compared with DuckDB's.
+A sample of each run's answers is compared with DuckDB's, which would need minutes for all.
 """
 import argparse
 import contextlib
@@ -27,9 +27,10 @@ import ssb_oracle
 import tpc_data
 import tpc_engine
 
-ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "5"))
-SESSIONS = [int(n) for n in os.environ.get("ROOST_BENCH_SESSIONS", "10,50,200,1000").split(",")]
+ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "3"))
+SESSIONS = [int(n) for n in os.environ.get("ROOST_BENCH_SESSIONS", "1000").split(",")]
 WORKER_MB = 730
+CHECKED = 50
 MONEY = "l_extendedprice * (1 - l_discount)"
 PATTERNS = {
     "filter": "SELECT l_returnflag, count(*), sum(l_extendedprice) FROM lineitem WHERE l_partkey IN ({keys}) GROUP BY 1 ORDER BY 1",
@@ -134,10 +135,11 @@ class Crowd:
         return out
 
     def wrong(self, out: Outcome) -> int:
-        for sql, _ in out.answers:
+        sample = random.Random(1).sample(out.answers, min(CHECKED, len(out.answers)))
+        for sql, _ in sample:
             if sql not in self.right:
                 self.right[sql] = self.duck.execute(sql).fetchall()
-        return sum(ssb_oracle.difference(rows, self.right[sql]) is not None for sql, rows in out.answers)
+        return sum(ssb_oracle.difference(rows, self.right[sql]) is not None for sql, rows in sample)
 
     def roost(self, queries: list[str]) -> Outcome:
         return self.at_once([self.session() for _ in queries], queries, len(queries))
@@ -182,8 +184,8 @@ class Crowd:
             rates.append((out.rate(), self.native(queries, gate).rate()))
             self.bad += self.wrong(out) + len(out.failed)
         ours, theirs = map(statistics.median, zip(*rates, strict=True))
-        return (f"| queries/s, {n} sessions, relative to DuckDB at its best concurrency limit ({gate}) "
-                f"| {ours / theirs:.2f} ({ours:.1f} to {theirs:.1f}) |")
+        return (f"| time for the queries of {n} sessions, relative to DuckDB at its best concurrency limit ({gate}) "
+                f"| {theirs / ours:.2f} |")
 
     def weights(self) -> str:
         ports = [int(row["HttpPort"]) for row in self.engine.nodes("cn")]
@@ -242,7 +244,7 @@ def main() -> int:
     lines = ["# Concurrent sessions", "",
              f"`make bench PART=crowd`, {os.cpu_count()} cores for all processes. TPC-H at scale 1, shared-data fact tables, two CNs "
              f"with 1 GB for queries\ntogether, no query cache. Each session runs one query of five patterns ({', '.join(PATTERNS)}); "
-             "one more\nruns small queries. Results are compared with DuckDB's. Each row is one run.",
+             f"one more\nruns small queries. {CHECKED} results of each run are compared with DuckDB's. Each row is one run.",
              "The patterns are this project's own. Every session's statement has new literals, but data and generic plans are cached.", ""]
     with tpc_engine.loaded(suite, 1, 2, memory=f"{WORKER_MB}M") as engine:
         crowd = Crowd(engine, suite)

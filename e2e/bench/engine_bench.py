@@ -30,7 +30,7 @@ import tpc_literals
 
 REPO = pathlib.Path(__file__).resolve().parents[2]
 SCALE = os.environ.get("ROOST_BENCH_SCALE", "1")
-ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "5"))
+ROUNDS = int(os.environ.get("ROOST_BENCH_ROUNDS", "3"))
 SELECTED = re.compile(os.environ.get("ROOST_BENCH_WORK", ""))
 WARM = 2  # rounds before, in which workers make files of the columns that are read
 TICK = os.sysconf("SC_CLK_TCK")
@@ -53,15 +53,12 @@ class Work:
 
 
 EIGHT = ("q01", "q03", "q04", "q05", "q06", "q10", "q12", "q14")
-WORKS = [
-    Work("TPC-H, one BE", "tpch", peers=True),
+LAYOUTS = [
     Work("Eight queries, monthly partitions", "tpch", shape="monthly", only=EIGHT),
     Work("Eight queries, daily partitions", "tpch", shape="daily", only=EIGHT),
     Work("Eight queries, Primary Key after upserts", "tpch", shape="upserted", only=EIGHT),
     Work("Eight queries, Primary Key after upserts, shared-data, two CNs", "tpch", cn=2, shape="upserted", only=EIGHT),
     Work("Eight queries, monthly partitions, shared-data, two CNs", "tpch", cn=2, shape="monthly", only=EIGHT),
-    Work("SSB star, one BE", "ssb"),
-    Work("Ledger, one BE", "ledger"),
     Work("Ledger, shared-data, two CNs", "ledger", cn=2),
     Work("Web log, one BE", "weblog"),
     Work("TPC-H scale 10, monthly partitions, 2 GB of memory", "tpch", scale="10", shape="monthly", memory="2G"),
@@ -69,9 +66,13 @@ WORKS = [
     Work("TPC-H, shared-data, two CNs", "tpch", cn=2),
     Work("SSB star, shared-data, two CNs", "ssb", cn=2),
     Work("SSB flat, one BE", "ssbflat"),
-    Work("TPC-DS, three BEs", "tpcds", be=3),
 ]
-WORKS = [work for work in WORKS if SELECTED.search(work.title)]
+GROUPS = {
+    "engine": ("Finance reports, TPC-H, TPC-DS and SSB", [Work("Ledger, one BE", "ledger"), Work("TPC-H, one BE", "tpch"),
+                                                          Work("SSB star, one BE", "ssb"), Work("TPC-DS, three BEs", "tpcds", be=3)]),
+    "layouts": ("Table layouts", LAYOUTS),
+    "peers": ("Other engines, small queries and planning", [Work("TPC-H, one BE", "tpch", peers=True)]),
+}
 
 
 def cpu(engine: Any) -> dict[str, float]:
@@ -213,8 +214,8 @@ def line(run: Run) -> str:
     print(f"  CPU time of {run.work.title}: {shares}", flush=True)
     n = len(run.queries)
     return (f"| {run.work.title} | {mean(ratios):.2f} ({worst}) | {mean(run.first):.2f} | {n - len(run.wrong)} of {n} | "
-            f"{all_cpu / ROUNDS:.1f} s, {all_cpu / run.native:.2f} | "
-            f"{peak_gb('[0-9]*', 'roost'):.1f}, {peak_gb('self', ''):.1f} |")
+            f"{all_cpu / run.native:.2f} | "
+            f"{peak_gb('[0-9]*', 'roost'):.1f} | {peak_gb('self', ''):.1f} |")
 
 
 def peers_lines(run: Run) -> Iterator[str]:
@@ -261,9 +262,9 @@ def storage(engine: Any, suite: tpc_data.Suite, con: Any) -> list[str]:
         ours = timed(functools.partial(engine.stream_load, f"loaded{n}", csv))[0]
         with duckdb.connect(target, config={"threads": 2}) as own:
             own.execute(f"CREATE TABLE t ({columns})")
-            ratios.append(timed(functools.partial(own.execute, f"COPY t FROM '{csv}' (DELIMITER '|', HEADER false); CHECKPOINT"))[0] / ours)
+            ratios.append(ours / timed(functools.partial(own.execute, f"COPY t FROM '{csv}' (DELIMITER '|', HEADER false); CHECKPOINT"))[0])
         target.unlink()
-    lines = [f"| Stream Load of `lineitem`: throughput relative to COPY | {statistics.median(ratios):.2f} |",
+    lines = [f"| Stream Load of `lineitem`: time relative to DuckDB's COPY | {statistics.median(ratios):.2f} |",
              f"| Disk space for TPC-H, caches included, relative to DuckDB's file | {disk / suite.native.stat().st_size:.2f} |"]
     print(*lines, sep="\n", flush=True)
     return lines
@@ -332,48 +333,52 @@ def planning() -> list[str]:
     return lines
 
 
-def write(path: pathlib.Path, out: dict[str, list[str]]) -> None:
-    path.write_text("\n".join([
-        "# Finance reports, TPC-H, TPC-DS and SSB", "",
-        f"`ROOST_BENCH_SCALE={SCALE} make bench PART=engine`, {os.cpu_count()} cores. A row is one run, "
-        f"interleaved, median of {ROUNDS} after {WARM} that are not counted; every answer compared with DuckDB's. 1.00 is DuckDB "
-        f"{duckdb.__version__} on its own file with 2 threads. All of Roost's processes share the machine. "
-        "Each round has new literals or, failing that, a new LIMIT; the query and result caches are off. The first round follows a "
-        "restart of both engines, with the files in the page cache. The eight queries are TPC-H 1, 3, 4, 5, 6, 10, 12 and 14, with "
-        "`lineitem` and `orders` in the shape named; DuckDB's tables are never partitioned.", "",
-        "The ledger is this project's own workload, on which aggregation in the scan was developed: 17 finance reports over 6 million "
-        "rows at scale 1.", "Data, plans and the results of [dimension lookups](../design/aggregation.md) stay cached.", "",
-        "| work | time, geometric mean (worst) | first round, before warming | equal answers | CPU time of a round; relative to DuckDB | "
-        "peak GB: Roost, DuckDB |", "|---|---|---|---|---|---|", *out["works"], "",
-        "On a shared machine, the ratios of the same programs differ by up to 0.2 between runs.", "",
-        "| loading and storage | ratio |", "|---|---|", *out["storage"], "",
-        "TPC-H through others, over Parquet files, with 2 threads:", "",
-        "| engine | time, geometric mean | queries with equal answers |", "|---|---|---|", *out["peers"], "",
-        "Small queries on one BE:", "", "| query | Roost | DuckDB, in this process |", "|---|---|---|", *out["small"], "",
-        "Planning TPC-H Q8, by the size of the largest table:", "", "| nodes | scan ranges | planning | of it DuckDB's |",
-        "|---|---|---|---|", *out["planning"], "",
-        *(["Not equal:", "", *out["wrong"], ""] if out["wrong"] else [])]))
+def write(path: pathlib.Path, group: str, out: dict[str, list[str]]) -> None:
+    lines = [f"# {GROUPS[group][0]}",
+             f"`make bench PART={group}`. Scale {SCALE}, on {os.cpu_count()} cores. Times are relative to DuckDB {duckdb.__version__} on "
+             "its own file with 2 threads:",
+             f"medians of {ROUNDS} interleaved rounds, after {WARM} that are not counted. Every result is compared with DuckDB's.",
+             "Each round has new literals or, failing that, a new LIMIT. Summaries and the query and result caches are off.",
+             "Data, plans and the results of [dimension lookups](../design/aggregation.md) stay cached.",
+             "The first round follows a restart of both engines."]
+    notes = {"engine": "The ledger is this project's own workload, on which aggregation in the scan was developed: 17 finance reports "
+                       "over 6 million rows at scale 1.",
+             "layouts": "The eight queries are TPC-H 1, 3, 4, 5, 6, 10, 12 and 14, with `lineitem` and `orders` in the layout named. "
+                        "DuckDB's tables are never partitioned."}
+    headers = {"works": "Workload | Time, geometric mean (worst) | First round | Equal results | CPU time | Peak GB | DuckDB's peak GB",
+               "storage": "Loading and storage | Ratio",
+               "peers": "TPC-H on Parquet files, with 2 threads | Time, geometric mean | Equal results",
+               "small": "Small queries on one BE | Roost | DuckDB, in process",
+               "planning": "Planning TPC-H Q8: nodes | Scan ranges | Time | DuckDB's part of it"}
+    if group in notes:
+        lines += ["", notes[group]]
+    for name, header in headers.items():
+        if out[name] and (group, name) != ("peers", "works"):
+            lines += ["", f"| {header} |", "|---" * (header.count("|") + 1) + "|", *out[name]]
+    path.write_text("\n".join([*lines, *(["", "Not equal:", "", *out["wrong"]] if out["wrong"] else []), ""]))
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", required=True, type=pathlib.Path)
+    parser.add_argument("group", nargs="?", default="engine", choices=GROUPS)
     args = parser.parse_args()
+    works = [work for work in GROUPS[args.group][1] if SELECTED.search(work.title)]
     if not tpc_engine.RUN:
-        for work in WORKS:
+        for work in works:
             tpc_data.Suite(work.suite, work.scale).prepare()
         tpc_engine.c_client()
-        if any(work.peers for work in WORKS):
+        if any(work.peers for work in works):
             tpc_data.environment("peers", tpc_data.PEERS)
         subprocess.run([REPO / "e2e/cluster/build-bin", "minio"], check=True, stdout=subprocess.DEVNULL)
     tpc_engine.enter_namespace()
     out: dict[str, list[str]] = {name: [] for name in ("works", "storage", "peers", "small", "planning", "wrong")}
-    if SELECTED.search("Planning"):
+    if args.group == "peers" and SELECTED.search("Planning"):
         out["planning"] = planning()
-        write(args.out, out)
-    for work in WORKS:
+        write(args.out, args.group, out)
+    for work in works:
         measure(work, out)
-        write(args.out, out)  # what is measured stays when a later part fails
+        write(args.out, args.group, out)  # what is measured stays when a later part fails
     return 1 if out["wrong"] else 0
 
 

@@ -88,8 +88,8 @@ def totals_cost(engine: Engine, runs: int) -> list[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, required=True)
-    parser.add_argument("--megabytes", type=int, default=1000)
-    parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--megabytes", type=int, default=300)
+    parser.add_argument("--runs", type=int, default=3)
     args = parser.parse_args()
     runs: dict[str, list[list[float]]] = {}
     with Engine(worker_conf="mem_limit = 1G") as engine:
@@ -108,7 +108,7 @@ def main() -> None:
              f"`make bench PART=import`: {args.megabytes} MB of CSV, one BE, {os.cpu_count()} cores in total, median of {args.runs}.", "",
              "| Client | Seconds | Client CPU seconds | BE CPU seconds | Client peak MiB |", "|---|---|---|---|---|",
              *(f"| {name} | " + " | ".join(f"{value:.1f}" for value in values) + " |" for name, values in medians.items()), "",
-             f"`roost load` has {medians['curl'][0] / medians['roost load'][0]:.2f} of curl's throughput."]
+             f"`roost load` takes {medians['roost load'][0] / medians['curl'][0]:.2f} times as long as curl."]
     args.out.write_text("\n".join(lines + totals) + "\n")
 
 

@@ -25,7 +25,7 @@ from kafka_fixture import Kafka
 from tpc_data import Suite
 
 BLOCK_ROWS = 250000
-RUNS = 5
+RUNS = 3
 COLUMNS = "id BIGINT, customer INT, day DATE, city STRING, amount DECIMAL(12, 2), note STRING"
 
 
@@ -128,7 +128,7 @@ def throughput() -> str:
         runs = [(source.seconds(Source.stream_load), source.seconds(Source.routine_load)) for _ in range(RUNS)]
         stream, routine = map(statistics.median, zip(*runs, strict=True))
         return ("## Routine Load throughput\n"
-                f"Routine Load has {stream / routine:.2f} of Stream Load's throughput: {routine:.1f} s against {stream:.1f} s for the same "
+                f"Routine Load takes {routine / stream:.2f} of Stream Load's time: {routine:.1f} s against {stream:.1f} s for the same "
                 f"{source.rows:,} JSON rows ({source.path.stat().st_size // 10**6} MB).\nEach row is one message in one of four "
                 f"partitions, and the time starts at CREATE ROUTINE LOAD. Median of {RUNS} interleaved runs.")
 
@@ -187,7 +187,7 @@ def read_table(engine: Faulty, spark: Spark, table: str, warm_ups: int, runs: in
     assert len(answers) == 1, answers
     rows = engine.scalar(f"SELECT count(*) FROM d.{table}")
     medians = {name: list(map(statistics.median, zip(*each[warm_ups:], strict=True))) for name, each in results.items()}
-    return [f"| {rows:,} | {name} | " + " | ".join(f"{value:.1f}" for value in [medians["JDBC"][0] / values[0], *values]) + " |"
+    return [f"| {rows:,} | {name} | " + " | ".join(f"{value:.2f}" for value in [values[0] / medians["JDBC"][0], *values]) + " |"
             for name, values in medians.items()]
 
 
@@ -204,7 +204,7 @@ def spark_reads() -> str:
             "Spark hashes all columns of TPC-H `lineitem` in four tablets: a sixth of it (median of 3 interleaved runs after a warm-up),",
             "then all of it once. By default, the connector runs one task for each BE, and JDBC one in all.",
             "Spark has a heap of 8 GB, because the JDBC driver buffers the whole result.", "",
-            "| Rows | Source | Relative throughput | Seconds | Spark CPU seconds | Roost CPU seconds |", "|---" * 6 + "|",
+            "| Rows | Source | Time relative to JDBC | Seconds | Spark CPU seconds | Roost CPU seconds |", "|---" * 6 + "|",
             *read_table(engine, spark, "sixth", 1, 3), *read_table(engine, spark, "lineitem", 0, 1)])
 
 
@@ -213,9 +213,11 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--out", type=pathlib.Path, required=True)
     parser.add_argument("--only", nargs="+", choices=sections, default=list(sections))
+    parser.add_argument("--title", default="Routine Load")
     args = parser.parse_args()
-    method = f"`make bench PART=load`: an FE and a BE (`mem_limit = 2G`) share {os.cpu_count()} cores with Kafka, MinIO and Spark."
-    args.out.write_text("\n\n".join(["# Loading and connector reads", method, *(sections[name]() for name in args.only)]) + "\n")
+    method = (f"`e2e/bench/load_bench.py --only {' '.join(args.only)}`: an FE and a BE (`mem_limit = 2G`) share {os.cpu_count()} cores "
+              "with Kafka, MinIO and the clients.")
+    args.out.write_text("\n\n".join([f"# {args.title}", method, *(sections[name]() for name in args.only)]) + "\n")
 
 
 if __name__ == "__main__":

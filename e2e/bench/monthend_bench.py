@@ -210,12 +210,12 @@ def crowd(bench: Bench) -> str:
     more = [engine.connect(database="ledger", autocommit=True, read_timeout=900) for _ in range(args.users - args.sessions)]
     before = [engine.node_seconds(node) for node in nodes]
     responses = load(bench, bench.sessions + [connection.cursor() for connection in more], args.seconds / 2, args.pause)
-    cpu = "; ".join(f"{1000 * (engine.node_seconds(node) - b) / len(responses):.1f}" for node, b in zip(nodes, before, strict=True))
+    cpu = " | ".join(f"{1000 * (engine.node_seconds(node) - b) / len(responses):.1f}" for node, b in zip(nodes, before, strict=True))
     for connection in more:
         connection.close()
     took = sorted(seconds for _, seconds in responses)
     return (f"{rate(responses, 0, args.seconds / 2):.0f} | {cpu} | "
-            f"{statistics.median(took):.2f}; {took[len(took) * 95 // 100]:.2f}; {took[-1]:.2f}")
+            f"{statistics.median(took):.2f} | {took[len(took) * 95 // 100]:.2f} | {took[-1]:.2f}")
 
 
 def doubling(bench: Bench, limits: cpu_limits.Limits) -> str:
@@ -231,8 +231,8 @@ def doubling(bench: Bench, limits: cpu_limits.Limits) -> str:
     print(*(f"{node} {1000 * (engine.node_seconds(node) - b) / len(after):.1f} ms" for node, b in cpu.items()), sep=", ")
     limits.limit_all(False)
     bench.check("narrow")
-    quarters = "; ".join(f"{rate(after, i * seconds / 4, (i + 1) * seconds / 4) / before:.2f}" for i in range(4))
-    return f"{before:.0f} | {rate(after, 0, seconds) / before:.2f} | {quarters}"
+    quarters = ", ".join(f"{before / rate(after, i * seconds / 4, (i + 1) * seconds / 4):.2f}" for i in range(4))
+    return f"{before:.0f} | {before / rate(after, 0, seconds):.2f} | {quarters}"
 
 
 def measure(args: argparse.Namespace, rows: int, table: str, limits: cpu_limits.Limits) -> Iterator[tuple[str, str]]:
@@ -268,14 +268,16 @@ A result of each report equals DuckDB's. The last column is the CPU time in inte
 {lines["mixes"]}
 Then {args.users:,} sessions send narrow reports on Iceberg for {args.seconds / 2:g} s, after random pauses of {args.pause:g} s on average.
 
-| Rows | Reports a second | CPU ms a report: CN; FE; BE | Response, s: median; p95; slowest |
-|---|---|---|---|
+| Rows | Reports a second | CPU ms a report: CN | FE | BE | Response, s: median | p95 | Slowest |
+|---|---|---|---|---|---|---|---|
 {lines["crowd"]}
 Finally {args.sessions} sessions send them without a pause, and a second CN joins with empty caches. Each CN is limited to {CN_CORES} cores.
 
-| Rows | Reports a second on one CN | First {args.seconds:g} s on two, relative to that | Each {args.seconds / 4:g} s |
+| Rows | Reports a second on one CN | Relative time for each report on two: first {args.seconds:g} s | Each {args.seconds / 4:g} s |
 |---|---|---|---|
-{lines["doubling"]}"""
+{lines["doubling"]}
+A ratio below 0.5 means that each report also became cheaper during this one run.
+"""
 
 
 def main() -> None:

@@ -31,18 +31,18 @@ def second_runs(engine: Cluster, sql: str) -> tuple[Run, Run]:
 
 
 def measure(engine: Cluster, queries: dict[str, str]) -> Iterator[str]:
-    speedups, costs = {}, []
+    times, costs = {}, []
     for name, sql in queries.items():
         one, many = second_runs(engine, sql)
-        speedups[name] = one.seconds / many.seconds
+        times[name] = many.seconds / one.seconds
         work = [run.cpu["CN workers"] + run.cpu["CN executors"] for run in (one, many)]
         costs.append(work[1] / work[0])
-        yield f"| {name} | {one.seconds:.2f} | {many.seconds:.2f} | {speedups[name]:.2f} | {costs[-1]:.2f} |"
-    worst = ", ".join(f"`{name}` {speedups[name]:.2f}" for name in sorted(speedups, key=speedups.__getitem__)[:5])
+        yield f"| {name} | {one.seconds:.2f} | {many.seconds:.2f} | {times[name]:.2f} | {costs[-1]:.2f} |"
+    worst = ", ".join(f"`{name}` {times[name]:.2f}" for name in sorted(times, key=times.__getitem__, reverse=True)[:5])
     yield "\n</details>\n"
-    yield (f"{NODES} CNs are {statistics.geometric_mean(speedups.values()):.2f} times as fast as one, with "
+    yield (f"{NODES} CNs take {statistics.geometric_mean(times.values()):.2f} of one CN's time, with "
            f"{statistics.geometric_mean(costs):.2f} times its CPU time (geometric means of {len(costs)}).")
-    yield f"The worst speed-ups are {worst}."
+    yield f"The worst ratios are {worst}."
 
 
 def main() -> None:
@@ -56,13 +56,14 @@ def main() -> None:
     tpc_engine.enter_with()
     text = f"""# New CNs with default settings
 `{" ".join(["e2e/bench/newnodes_bench.py", *args.queries])}`, as root on {os.cpu_count()} cores.
-TPC-H at scale {float(suite.scale):g}, with the tables and CPU limits of
-[Scale-out](#scale-out). {NODES} CNs start with empty caches. Each query runs once without limits, and is then timed once, with new
+TPC-H at scale {float(suite.scale):g}, with shared-data fact tables of {scaleout_cluster.BUCKETS} buckets, and the others on a BE.
+The FE, the BE, MinIO and each CN have a fifth of a core, in cgroups. Several CNs also have more memory than one.
+{NODES} CNs start with empty caches. Each query runs once without limits, and is then timed once, with new
 literals. The same holds for the single CN, except that it keeps its disk cache. Results are equal.
 
 <details>
 
-| Query | One CN, s | {NODES} CNs, s | Speed-up | CPU time of the CNs, relative to one |
+| Query | One CN, s | {NODES} CNs, s | Ratio | CPU time of the CNs, relative to one |
 |---|---|---|---|---|
 """
     with scaleout_cluster.cluster(suite, 1) as engine:

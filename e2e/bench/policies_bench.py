@@ -135,19 +135,19 @@ def crowd_flags(changes: str) -> list[str]:
 def crowds(pool: ThreadPoolExecutor) -> Iterator[str]:
     def cell(results: Iterable[dict[str, float]]) -> str:
         hours, waited = (sum(values) for values in zip(*((one["pod_hours"], one["person_hours"]) for one in results), strict=True))
-        return f"{hours:.1f}; {waited:.1f}"
+        return f"{hours:.1f} | {waited:.1f}"
     runs = {"Roost": ("--only=roost", "--drain-at-notice"), "With BEs and spot notices": ("--only=roost", f"--lent={LENT}"),
             "HPA, 50%": (f"--only={HPA}", f"--target={50 / 70}")}
     yield from section("Crowds, simulated", f"""
         Unless a row says otherwise, 1,000 users arrive within a minute at one CN of 16 slots and stay for 30 minutes. Each sends a query
-        of about 1 s, waits for it, and thinks for 10 s. Machines boot in 90 s, up to 40 of them. A cell gives the node hours (pod
-        lifetimes), then the person hours waited, including waits for a pooled connection; means of seeds {HELD_OUT[0]} and {HELD_OUT[1]}.
-        The third column adds {LENT} slots that idle BEs lend, and CNs that serve through a spot notice.""")
+        of about 1 s, waits for it, and thinks for 10 s. Machines boot in 90 s, up to 40 of them. Node hours are pod lifetimes.
+        The hours waited are those of all users, including waits for a pooled connection; means of seeds {HELD_OUT[0]} and {HELD_OUT[1]}.
+        The second setup adds {LENT} slots that idle BEs lend, and CNs that serve through a spot notice.""")
     groups = {"Crowds that the policy was tuned on": TUNED, "Further crowds of the tuning": FURTHER, "Crowds that no tuning used": UNSEEN}
     for title, group in groups.items():
         results = [list(pool.map(lambda flags: means(*flags), [(*crowd_flags(changes), *run) for run in runs.values()]))
                    for changes in group.values()]
-        yield from header(title, *runs)
+        yield from header(title, *(column for name in runs for column in (f"{name}: node hours", "Hours waited")))
         yield from (row(name, *(cell([one]) for one in of)) for name, of in zip(group, results, strict=True))
         yield row("All", *map(cell, zip(*results, strict=True)))
 

@@ -70,8 +70,8 @@ class Pair:
     one: Run
     many: Run
 
-    def speedup(self) -> float:
-        return self.one.seconds / self.many.seconds
+    def ratio(self) -> float:
+        return self.many.seconds / self.one.seconds
 
     def work(self) -> float:
         return sum(self.many.cpu.values()) / sum(self.one.cpu.values())
@@ -96,19 +96,19 @@ def compare(engine: Cluster, queries: dict[str, Callable[[int], str]]) -> dict[s
         for one, many in rounds:
             assert ssb_oracle.difference(many.rows, one.rows) is None, f"{name}: the warehouses disagree"
         pairs[name] = Pair(*(sorted(runs, key=lambda run: run.seconds)[ROUNDS // 2] for runs in zip(*rounds, strict=True)))
-        print(f"  {name}: {pairs[name].speedup():.2f} times as fast, with {pairs[name].work():.2f} of the CPU time", flush=True)
+        print(f"  {name}: {pairs[name].ratio():.2f} of the time, with {pairs[name].work():.2f} of the CPU time", flush=True)
     return pairs
 
 
 def table(pairs: dict[str, Pair], nodes: int) -> Iterator[str]:
-    speedup, work = (statistics.geometric_mean(map(figure, pairs.values())) for figure in (Pair.speedup, Pair.work))
-    worst = ", ".join(f"`{name}` {pairs[name].speedup():.2f}" for name in sorted(pairs, key=lambda name: pairs[name].speedup())[:5])
-    yield f"{nodes} CNs are {speedup:.2f} times as fast as one, with {work:.2f} times the CPU time (geometric means of {len(pairs)})."
-    yield from (f"The worst speed-ups are {worst}.", "", "<details>", "", "The last five columns are CPU time in ms.", "")
-    yield f"| query | one CN, s | {nodes} CNs, s | speed-up | CPU time on one, ms | ratio | " + " | ".join(CAUSES) + " |"
+    ratio, work = (statistics.geometric_mean(map(figure, pairs.values())) for figure in (Pair.ratio, Pair.work))
+    worst = ", ".join(f"`{name}` {pairs[name].ratio():.2f}" for name in sorted(pairs, key=lambda name: -pairs[name].ratio())[:5])
+    yield f"{nodes} CNs take {ratio:.2f} times as long as one, with {work:.2f} times the CPU time (geometric means of {len(pairs)})."
+    yield from (f"The worst ratios are {worst}.", "", "<details>", "", "The last five columns are CPU time in ms.", "")
+    yield f"| query | one CN, s | {nodes} CNs, s | ratio | CPU time on one, ms | ratio | " + " | ".join(CAUSES) + " |"
     yield "|---" * (6 + len(CAUSES)) + "|"
     for name, p in pairs.items():
-        yield (f"| {name} | {p.one.seconds:.2f} | {p.many.seconds:.2f} | {p.speedup():.2f} | {1000 * sum(p.one.cpu.values()):.0f} | "
+        yield (f"| {name} | {p.one.seconds:.2f} | {p.many.seconds:.2f} | {p.ratio():.2f} | {1000 * sum(p.one.cpu.values()):.0f} | "
                f"{p.work():.2f} | " + " | ".join(f"{1000 * p.many.cpu[c]:.0f}" for c in CAUSES) + " |")
     yield from ("", "</details>")
 
@@ -207,8 +207,8 @@ def throughput(engine: Cluster) -> Iterator[str]:
         eight, cpu = crowd.measure()
         took = next(at + window for at in itertools.count() if crowd.rate(doubled + at, window) >= 0.8 * eight)
     yield from ("", f"## Throughput of {SESSIONS:,} sessions on that ledger", "",
-                "| CNs | reports a second | relative to one |", "|---|---|---|")
-    yield from (f"| {n} | {rate:.2f} | {rate / one:.2f} |" for n, rate in ((1, one), (4, four), (8, eight)))
+                "| CNs | reports a second | time for each report, relative to one CN |", "|---|---|---|")
+    yield from (f"| {n} | {rate:.2f} | {one / rate:.2f} |" for n, rate in ((1, one), (4, four), (8, eight)))
     workers = cpu["CN workers"] + cpu["CN executors"]
     yield from ("",
                 f"From four CNs to eight, the throughput of a {window:.0f} s window reached 80% of its new level in {took:.0f} s.",
@@ -243,7 +243,8 @@ def main() -> int:
              f"`make bench PART=scaleout` runs on {os.cpu_count()} cores, as root. The FE, the BE, MinIO and each CN have a fifth of",
              f"a core, in cgroups. Fact tables are shared-data tables with {scaleout_cluster.BUCKETS} buckets, the ledger's with a Primary",
              f"Key, and the other tables are on the BE. A query's time is the median of {ROUNDS} warm runs on all CNs of a warehouse,",
-             "interleaved with those of a warehouse with one CN. Each run has new literals, and the query cache is off."]
+             "interleaved with those of a warehouse with one CN. Each run has new literals, and the query cache is off.",
+             "By default a short query [uses one CN](../design/engine.md#admission-control), because each task has a fixed cost."]
     for name in chosen:
         lines += scaleout_locks.profile(SUITES[name]) if name == "locks" else {"tpch": tpch, "ledger": ledger}[name](args.queries)
     if args.out:

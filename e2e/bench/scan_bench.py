@@ -36,6 +36,7 @@ from functions_bench import cpu_of_descendants
 from store_proxy import StoreProxy
 
 LAKE_TABLES = ("iceberg", "deletes", "widened", "appended", "hive")
+PHASES = {"first": "New CN", "warm": "Warm"}
 TITLE = "Facts in object storage"
 VOLUMES = {"shared": "builtin_storage_volume", "local": "local"}
 WARMING_ROUNDS = 2
@@ -208,10 +209,9 @@ def run_rounds(args: argparse.Namespace, subjects: list[Subject], engines: list[
 
 
 def report(args: argparse.Namespace, rows: int, subjects: list[Subject], peers: dict[str, Subject]) -> Iterator[str]:
-    def ratio(ours: Subject, theirs: Subject | None, phase: str) -> str:
-        pairs = zip(ours.medians(phase, args.cpu), theirs.medians(phase, args.cpu), strict=True) if theirs else []
-        ratios = [a / b for a, b in pairs]
-        return f"{statistics.geometric_mean(ratios):.2f}" if ratios else "-"
+    def ratio(ours: Subject, phase: str, theirs: Subject, their_phase: str) -> str:
+        pairs = zip(ours.medians(phase, args.cpu), theirs.medians(their_phase, args.cpu), strict=True)
+        return f"{statistics.geometric_mean(a / b for a, b in pairs):.2f}"
 
     print(" " * 30, *(f"{name[:7]:>7}" for name in args.only), "CPU ms" if args.cpu else "ms")
     for phase, s in itertools.product(("first", "warming", "warm"), [*subjects, *peers.values()]):
@@ -219,9 +219,19 @@ def report(args: argparse.Namespace, rows: int, subjects: list[Subject], peers: 
             print(f"{phase:8}{s.name[-22:]:22}", *(f"{1000 * seconds:7.0f}" for seconds in s.medians(phase, args.cpu)))
     baselines = subjects[-len(subjects) // len(args.builds):] if args.builds[1:] else subjects[:1]
     for s, baseline in zip(subjects, itertools.cycle(baselines)):
-        cells = ((ratio(s, peers.get(phase), phase), ratio(s, baseline, phase), f"{sum(s.medians(phase, True)):.2f}")
-                 for phase in ("first", "warm") if s.medians(phase, True))
-        yield f"| {rows:,} | {s.name} | " + " | ".join(map("; ".join, zip(*cells, strict=True))) + " |\n"
+        phases = list(PHASES)[:1 + bool(args.rounds)]
+        cells = [ratio(s, phase, peer, their_phase) for their_phase, peer in peers.items() for phase in phases]
+        cells += [ratio(s, phase, baseline, phase) for phase in phases if subjects[1:]]
+        cells += [f"{sum(s.medians(phase, True)):.1f}" for phase in phases]
+        yield f"| {rows:,} | {s.name} | {' | '.join(cells)} |\n"
+
+
+def header(args: argparse.Namespace) -> str:
+    measures = [] if args.alone else ["relative to DuckDB"]
+    if args.builds[1:] or args.tables[1:] or args.latency[1:]:
+        measures.append(f"relative to {version_of(args.builds[-1]) if args.builds[1:] else 'the first table'}")
+    titles = [f"{phase}, {what}" for what in (*measures, "CPU seconds") for phase in list(PHASES.values())[:1 + bool(args.rounds)]]
+    return f"| Rows | Table | {' | '.join(titles)} |\n" + "|---" * (2 + len(titles)) + "|"
 
 
 def version_of(build: pathlib.Path) -> str:
@@ -249,10 +259,7 @@ def measure(args: argparse.Namespace, rows: int) -> str:
                                   for name in ([] if args.alone else args.only)}
             name = (f"{version_of(build)}, " if args.builds[1:] else "") + table + (f", {latency} ms" if latency else "")
             subjects.append(Subject(name, cursor, "journal" if table in VOLUMES else f"lake.d.{table}", engine.cpu_seconds, answers[files]))
-        peers = {} if args.alone else {"first": Subject("DuckDB on Parquet", duck, parquet_files(data, "iceberg")),
-                                       "warm": Subject("DuckDB", duck, "journal")}
-        if args.no_parquet:
-            peers.pop("first", None)
+        peers = {} if args.alone else {"warm" if args.rounds else "first": Subject("DuckDB", duck, "journal")}
         run_rounds(args, subjects, engines, peers)
     return "".join(report(args, rows, subjects, peers))
 
@@ -268,30 +275,27 @@ def method(args: argparse.Namespace) -> str:
     unchecked = "Results are not compared with DuckDB's." if args.alone else ""
     if args.title != TITLE:
         return f"`{command()}`, by [the same method](#facts-in-object-storage). {unchecked}".strip()
-    peer = ("DuckDB reads its own file." if args.no_parquet else
-            "DuckDB reads local copies of the Parquet files in the first round, and its own file in the warm ones.")
     return f"""`{command()}`.
-{len(args.only)} reports of the ledger with a new literal in every run, and {args.set or "default settings"}.
+{len(args.only)} reports of the ledger with a new literal in every run, without summaries, and with {args.set or "default settings"}.
 One CN, one BE and MinIO share {os.cpu_count()} cores. Each worker and DuckDB have {args.memory}B of memory.
-Each cell gives the first round on a new CN{f", then the median of {args.rounds} warm rounds" if args.rounds else ""}.
+The first round runs on a new CN with empty caches. Warm rounds: {args.rounds}, after {WARMING_ROUNDS} that are not counted.
 Ratios are geometric means of interleaved {"CPU " if args.cpu else ""}times; the client is PyMySQL.
-{unchecked or peer}"""
+{unchecked or "DuckDB reads its own file, and is warm in both ratios. All results are equal."}"""
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rows", type=int, nargs="+", default=[6_000_000, 60_000_000])
+    parser.add_argument("--rows", type=int, nargs="+", default=[60_000_000])
     parser.add_argument("--memory", default="2G", help="of each worker, and of DuckDB")
     parser.add_argument("--tables", nargs="+", default=["iceberg"], choices=[*LAKE_TABLES, *VOLUMES])
     parser.add_argument("--latency", type=int, nargs="+", default=[0], help="milliseconds for each request to a lake table")
     parser.add_argument("--builds", type=lambda path: pathlib.Path(path).resolve(), nargs="+", default=[engine_fixture.BUILD])
     parser.add_argument("--only", nargs="+", default=[name for name in workloads.queries("ledger") if name != "latest"],
                         choices=list(workloads.queries("ledger")), help="by default without latest, for which DuckDB sorts all rows")
-    parser.add_argument("--rounds", type=int, default=3, help="warm ones; 0 runs only the first round")
+    parser.add_argument("--rounds", type=int, default=1, help="warm ones; 0 runs only the first round")
     parser.add_argument("--set", help="session variables")
     parser.add_argument("--cpu", action="store_true", help="compares CPU time, for a busy machine")
     parser.add_argument("--alone", action="store_true", help="without DuckDB, so results are not checked")
-    parser.add_argument("--no-parquet", action="store_true", help="without DuckDB's slow first round on Parquet")
     parser.add_argument("--title", default=TITLE, help="a report with another title refers to that one for its method")
     parser.add_argument("--reload", action="store_true", help="loads Roost's own tables again")
     parser.add_argument("--explain", action="store_true", help="prints EXPLAIN ANALYZE at the end")
@@ -306,8 +310,7 @@ def main() -> None:
     text = f"""# {args.title}
 {method(args)}
 
-| Rows | Table | Relative to DuckDB | Relative to {version_of(args.builds[-1]) if args.builds[1:] else "the first table"} | CPU seconds |
-|---|---|---|---|---|
+{header(args)}
 {"".join(measure(args, rows) for rows in args.rows)}"""
     print(text)
     if args.out:

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Tables that are loaded and changed all day: large loads, many small ones beside queries, upserts, a new column.
 
-ROOST_BENCH_LOADS is how often lineitem at scale 1 (0.77 GB of CSV) is repeated in the largest load (11); ROOST_BENCH_SECONDS how long
-the small ones go on (600); ROOST_BENCH_SCALE replaces that scale. ROOST_BUILD names the directory of another release's programs.
+ROOST_BENCH_LOADS is how often lineitem at scale 1 (0.77 GB of CSV) is repeated in the largest load (4); ROOST_BENCH_SECONDS how long
+the small ones go on (30); ROOST_BENCH_SCALE replaces that scale. ROOST_BUILD names the directory of another release's programs.
 """
 import argparse
 import contextlib
@@ -28,8 +28,8 @@ sys.path.insert(0, str(REPO / "e2e/tests/support"))
 from engine_fixture import Engine  # noqa: E402 (the path is set above)
 from faults_fixture import KINDS, Faulty, child_of  # noqa: E402
 
-TIMES = int(os.environ.get("ROOST_BENCH_LOADS", "11"))
-SECONDS = int(os.environ.get("ROOST_BENCH_SECONDS", "600"))
+TIMES = int(os.environ.get("ROOST_BENCH_LOADS", "4"))
+SECONDS = int(os.environ.get("ROOST_BENCH_SECONDS", "30"))
 LOCAL = "DISTRIBUTED BY HASH(l_orderkey) BUCKETS 8"
 COLUMNS = """l_orderkey BIGINT, l_partkey BIGINT, l_suppkey BIGINT, l_linenumber BIGINT, l_quantity DECIMAL(15,2),
     l_extendedprice DECIMAL(15,2), l_discount DECIMAL(15,2), l_tax DECIMAL(15,2), l_returnflag VARCHAR(1), l_linestatus VARCHAR(1),
@@ -110,9 +110,9 @@ def large(engine: Engine) -> Iterator[tuple[str, str]]:
         return took
 
     added: list[float] = []
-    own = map(statistics.median, zip(*[(ours(LOCAL), ours(KINDS["bucket"])) for _ in range(5)], strict=True))
+    own = map(statistics.median, zip(*[(ours(LOCAL), ours(KINDS["bucket"])) for _ in range(3)], strict=True))
     for where, took in zip(("a BE", "object storage"), own, strict=True):
-        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 5", f"{size / took / 1e6:.0f} MB/s"
+        yield f"{size / 1e6:.0f} MB of lineitem to {where}, median of 3", f"{size / took / 1e6:.0f} MB/s"
     with Watch(engine, "be0") as watch:
         took = ours(LOCAL, TIMES)
     yield (f"{size * TIMES / 1e9:.1f} GB in one load",

@@ -55,12 +55,15 @@ def arguments() -> argparse.Namespace:
     parser.add_argument("--clickhouse", action="store_true", help="then run the queries through chDB, on MergeTree tables")
     parser.add_argument("--iceberg", action="store_true", help="with --cn: the fact tables are Iceberg tables")
     parser.add_argument("--upserts", type=int, default=0, metavar="ROWS", help="ledger and billing: repeat during upserts")
+    parser.add_argument("--out", type=pathlib.Path, help="clickbench: writes the report of make bench")
     parser.add_argument("--explain", action="store_true")
     parser.add_argument("--exec", metavar="COMMAND", help="a shell command instead of queries; $PORT: MySQL, $HTTP: the web page")
     parser.add_argument("--reload", action="store_true", help="load the tables again (after a change of what a load writes)")
     args = parser.parse_intermixed_args()
     if args.rewritings and args.suite != "tpch":
         parser.error("--rewritings needs tpch")
+    if args.out and args.suite != "clickbench":
+        parser.error("--out needs clickbench")
     if args.iceberg and not args.cn:
         parser.error("--iceberg needs --cn")
     if args.upserts and (args.iceberg or args.suite not in ("ledger", "billing")):
@@ -138,7 +141,19 @@ def measure(args: argparse.Namespace, engine: Any, queries: dict[str, str], vari
     if ratios:
         mean = math.exp(statistics.fmean(map(math.log, ratios)))
         print(f"{len(ratios)} queries, {wrong} wrong; geometric mean {mean:.2f}, worst {max(ratios):.2f}")
+        if args.out:
+            args.out.write_text(report(args, engine.sql("SELECT count(*) FROM clickbench.hits")[0][0], ratios))
     return times, wrong
+
+
+def report(args: argparse.Namespace, rows: int, ratios: list[float]) -> str:
+    return f"""# ClickBench
+`make bench PART=clickbench`, with `ROOST_CLICKBENCH` set to a clone of ClickBench. Its {len(ratios)} queries run on {rows:,} generated rows
+of the 25 columns that they name, so this is no ClickBench result. Times are medians of {args.runs} warm, interleaved runs on one BE, with
+new literals, and without summaries and the query cache. All results equal DuckDB's.
+
+Relative to DuckDB on its own file, the geometric mean is {statistics.geometric_mean(ratios):.2f}, and the worst ratio {max(ratios):.2f}.
+"""
 
 
 def compare(title: str, ours: dict[str, float], theirs: dict[str, float]) -> None:

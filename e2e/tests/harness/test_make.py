@@ -96,8 +96,16 @@ def test_a_failing_run_ends_with_its_failures(tmp_path):
 def test_bench_publishes_a_report_without_its_details(monkeypatch):
     monkeypatch.syspath_prepend(REPO / "e2e/bench")
     report = "# A\n\nmean\n\n<details>\n\nrows\n\n</details>\n\nworst\n\n<details>\nlocks\n</details>\n"
-    page = importlib.import_module("publish").replace_section("<!-- bench: a -->\nold\n<!-- bench: b -->\n", "a", report, "1")
-    assert page == "<!-- bench: a -->\n## A\nRelease 1. mean\n\nworst\n\n<!-- bench: b -->\n"
+    other = "\n<!-- bench: b 1.2.0 -->\n## B\nkept\n"
+    page = importlib.import_module("publish").updated_page("<!-- bench: a -->\n## Old\nold\n" + other, {"a": report}, "1.2.3")
+    assert page == "<!-- bench: a 1.2.3 -->\n## A\nmean\n\nworst\n" + other
+
+
+def test_bench_removes_the_figures_of_an_earlier_minor_release(monkeypatch):
+    monkeypatch.syspath_prepend(REPO / "e2e/bench")
+    page = importlib.import_module("publish").updated_page("<!-- bench: json 1.1.9 -->\n## JSON\n4711 ms\n", {}, "1.2.0")
+    assert page.startswith("<!-- bench: json -->\n## JSON\nNot measured on this release. `make bench PART=json` measures")
+    assert "4711" not in page
 
 
 def test_lint_rejects_a_comment_that_names_a_missing_file(monkeypatch):

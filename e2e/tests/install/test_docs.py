@@ -45,6 +45,11 @@ def test_the_references_are_current():
     assert done.returncode == 0, done.stderr
 
 
+def test_the_figures_are_of_this_release_and_the_readme_repeats_them():
+    done = subprocess.run([sys.executable, ROOT / "e2e/bench/publish.py", "--check"], capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
 def test_the_api_reference_has_every_kind():
     kinds = {re.search(r"names:.*?\bkind: (\w+)", path.read_text(), re.S)[1] for path in ROOT.glob("crds/*.yaml")}
     for part in ("spec", "status"):

@@ -1,0 +1,64 @@
+"""The README's figures, which are copied from the benchmark pages. A part that is not measured has no line."""
+import pathlib
+import re
+import sys
+from typing import NamedTuple
+
+
+class Section(NamedTuple):
+    page: pathlib.Path
+    title: str
+    body: str
+
+
+class Line(NamedTuple):
+    part: str
+    pattern: str  # matches the part's section, in which # stands for a number and | for itself
+    text: str  # has those numbers in order, and {link}
+
+
+SCAN = "have #GB.*?| # | iceberg | # | # |"
+HEADERS = {"table": "| Workload | Data | Caches | Time relative to DuckDB |\n|---|---|---|---|\n"}
+BLOCKS = {
+    "autoscaling": [
+        Line("autoscaling", "p95 wait is # times.*?with # times.*?p95 wait is # s",
+             "Users [wait {0} times as long]({link}) at the 95th percentile as under an HPA on CPU, for {1} times\n"
+             "its node hours. With a declared close, the p95 wait is {2} s."),
+    ],
+    "table": [
+        Line("monthend", "| # | Iceberg | narrow | # | # |",
+             "| [Month-end reports]({link}) during loads | {0} rows in Iceberg | All, with summaries and results | {2} (CPU time) |"),
+        Line("scan", SCAN, "| [Finance reports]({link}), with {0} GB of memory | {1} rows in Iceberg | Warm | {3} |"),
+        Line("scan", SCAN, "| The same on a new compute node | The same | Empty; DuckDB's are warm | {2} |"),
+        Line("engine", "Scale #.*?| TPC-H, one BE | #", "| [TPC-H]({link}) | Scale {0}, on one node's disk | Warm | {1} |"),
+        Line("engine", "Scale #.*?| TPC-DS, three BEs | #", "| [TPC-DS]({link}) | Scale {0}, on three nodes' disks | Warm | {1} |"),
+    ],
+    "scaling": [
+        Line("monthend", "Then # sessions.*?| # | # | # | # | # | # | # | # |",
+             "- With [{0} sessions]({link}) that send {2} month-end reports a second in all, 95% of the reports take at most {7} s."),
+        Line("newnodes", "at scale #.*?# CNs take # of",
+             "- [{1} compute nodes]({link}) take {2} of one node's time for TPC-H at scale {0}, with the facts in\n"
+             "  object storage and cached by one earlier run. Each node had a fifth of a core. Short reports gain nothing from more."),
+        Line("goal", "at scale #.*?| `cheap` | # | # | # |.*?| # of # |.*?| # of # |",
+             "- With the [query goal]({link}) `cheap`, TPC-H queries at scale {0} cost {3} times as much as with `fast`,\n"
+             "  and take {2} times as long. {4} of {5} met a deadline between the two, and {6} of {7} a budget."),
+    ],
+}
+
+
+def filled(line: Line, section: Section) -> str:
+    found = re.search(line.pattern.replace("|", r"\|").replace("#", r"(\d+(?:[.,]\d+)*)"), section.body, re.S)
+    if not found:
+        sys.exit(f"bench: the report of {line.part} lacks a figure of the README: {line.pattern}")
+    anchor = re.sub(r"[^\w -]", "", section.title.lower()).replace(" ", "-")
+    return line.text.format(*found.groups(), link=f"{section.page}#{anchor}") + "\n"
+
+
+def updated_readme(readme: str, sections: dict[str, Section]) -> str:
+    def block(old: re.Match[str]) -> str:
+        lines = "".join(filled(line, sections[line.part]) for line in BLOCKS[old[1]] if line.part in sections)
+        return f"<!-- figures: {old[1]} -->\n{HEADERS.get(old[1], '')}{lines}<!-- end -->"
+    text, count = re.subn(r"<!-- figures: (\w+) -->.*?<!-- end -->", block, readme, flags=re.S)
+    if count != len(BLOCKS):
+        sys.exit(f"bench: README.md must have these blocks of figures: {', '.join(BLOCKS)}")
+    return text

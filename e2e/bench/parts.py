@@ -1,0 +1,59 @@
+"""The parts of `make bench`."""
+from typing import NamedTuple
+
+
+class Part(NamedTuple):
+    subject: str  # completes "PART measures", in a section without current figures
+    command: str = ""  # by default PART_bench.py
+
+
+README = ["engine", "scan", "newnodes", "goal", "monthend", "autoscaling"]
+PARTS = {
+    "engine": Part("these workloads on local tables, relative to DuckDB."),
+    "scan": Part("finance reports on 60 million rows in Iceberg, on a new CN and on a warm one, relative to DuckDB."),
+    "newnodes": Part("TPC-H at scale 10 on six new CNs, relative to one."),
+    "goal": Part("the time and cost of TPC-H queries at scale 10 under each kind of `query_goal`."),
+    "monthend": Part("the reports of many sessions while the ledger changes.",
+                     "monthend_bench.py --rows 60000000 --tables iceberg --samples 12"),
+    "autoscaling": Part("waits and node hours under Roost and under an HPA on CPU."),
+    "tables": Part("large Stream Loads, upserts, ADD COLUMN, and queries during many small loads."),
+    "import": Part("`roost load` relative to curl, and the cost of checking totals. A file with totals is read twice."),
+    "sorting": Part("the CPU time that a sort key adds to a write, and the rows that it lets a filter skip."),
+    "load": Part("the latency and throughput of Routine Load.", "load_bench.py --only latency throughput"),
+    "connectors": Part("the memory of each load method, which [grows with the source](../design/segments.md#writing), and reads by Spark.",
+                       "load_bench.py --only memory spark_reads --title 'Memory of loads, and Spark reads'"),
+    "changes": Part("the statements of a month-end close, such as MERGE, UPDATE and DELETE, relative to DuckDB."),
+    "failover": Part("how long writes pause when a zone is cut off."),
+    "clickbench": Part("ClickBench's queries on generated rows, relative to DuckDB. Set `ROOST_CLICKBENCH` to a clone of ClickBench.",
+                       "tpc.py clickbench"),
+    "layouts": Part("partitioned, Primary Key and shared-data tables, and several nodes, relative to DuckDB.", "engine_bench.py layouts"),
+    "peers": Part("TPC-H in chDB and DataFusion, disk space, small queries, and planning for up to 300 nodes.", "engine_bench.py peers"),
+    "cache": Part("SSB with the query cache, relative to without it. A first run is slower, because it stores the entries."),
+    "firstrun": Part("what summaries and the query cache cost and save in the first runs of a report."),
+    "lookups": Part("the CPU time and rate of lookups by primary key, also during upserts."),
+    "functions": Part("the CPU time of scalar and aggregate functions, relative to DuckDB."),
+    "json": Part("queries on paths of a JSON column, relative to ClickHouse."),
+    "events": Part("these functions relative to ClickHouse, and the error of `approx_count_distinct`."),
+    "clients": Part("the CPU time of a large result over Flight SQL and over the MySQL protocol."),
+    "scan-large": Part("finance reports on local and shared-data Primary Key tables of 60 million rows.",
+                       "scan_bench.py --tables local shared --title 'Native tables larger than memory'"),
+    "scan-distinct": Part("two reports with many distinct values, on 60 million rows.",
+                          "scan_bench.py --only vendors unbalanced --title 'Distinct counts beyond memory'"),
+    "scan-changed": Part("finance reports after position deletes, a widened column and an append.",
+                         "scan_bench.py --rows 6000000 --tables iceberg deletes widened appended --rounds 5 --alone "
+                         "--title 'Iceberg tables after changes'"),
+    "scan-latency": Part("a new CN's first reports when each request takes 30 ms longer.",
+                         "scan_bench.py --latency 0 30 --rounds 0 --alone --title 'Latency of object storage'"),
+    "lake": Part("TPC-H on Iceberg and Hive relative to native tables, the bytes read, and planning with 100,000 files."),
+    "upserts": Part("queries on an Iceberg table after many small commits."),
+    "members": Part("reports on members of structs, relative to flat columns."),
+    "views": Part("the delay and cost of an incremental refresh, and 100 concurrent tasks."),
+    "policy": Part("the CPU time that a row access policy adds.", "policy_bench.py --rows 300000"),
+    "scaleout": Part("the time and throughput of short reports on up to eight CNs. A short report gains nothing from several CNs, so by\n"
+                     "default it [uses one](../design/engine.md#admission-control); further CNs serve further sessions.",
+                     "scaleout_bench.py ledger"),
+    "crowd": Part("1,000 simultaneous queries in little memory, small queries among them, and the weights of resource groups."),
+    "catalog": Part("planning, commits and the FE's memory with 10,000 tables and a million rowsets."),
+    "policies": Part("autoscaling policies in the simulator."),
+}
+UNPUBLISHED = ["fixedcost", "money", "reports"]
