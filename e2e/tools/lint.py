@@ -37,7 +37,7 @@ ARROWS = {
 }
 # Group of engine/ -> (the groups that it uses, transitively; its modules, each of which may use those before it).
 GROUPS = {
-    "common": ("", "conf level background types formats exchange arrow rowset segment parquet colstats s3 jdbc exec import"),
+    "common": ("", "conf level background types formats exchange arrow rowset segment parquet colstats s3 jdbc exec"),
     "executor": ("common", "types functions scan preagg memtable db task lake input output load process"),
     "worker": ("common", "store node load server"),
     "catalog": ("common", "raft log state meta metastore lake"),
@@ -65,7 +65,8 @@ NARROW = {
     "engine/scheduler/cache": ["lib/base", "engine/common/exchange"],
     "engine/scheduler/profile": LIB[:2] + ["engine/scheduler/admit"],
     "engine/planner/rel": LIB[:2] + ["engine/common/types", "engine/common/exchange", "engine/parser/functions"],
-    "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/common/import"],
+    "engine/import": LIB[:3] + ["engine/common/types", "engine/common/formats"],
+    "engine/local": LIB[:3] + ["lib/mysql", "engine/common/conf", "engine/import"],
 }
 # Files that register or dispatch to the modules above their own -> the module whose dependencies they have.
 DISPATCHERS = {f"engine/executor/{file}": "engine/executor/load" for file in ("db/db.c", "task/task.c", "input/input.c")}
@@ -83,6 +84,7 @@ def engine_arrows() -> dict[str, list[str]]:
 
 
 ARROWS |= engine_arrows()
+ARROWS["engine/server/http"].append("engine/import")
 
 # By module, or by group for those of its modules that are not listed; otherwise the module's name.
 PREFIXES = {
@@ -126,7 +128,7 @@ def rooms() -> str:
     """ARROWS as docs/MAP.md shows them; `x+` is x and all that x may include."""
     lines = []
     for room, allowed in ARROWS.items():
-        if room.startswith("engine/") and room != "engine/local":
+        if room.startswith("engine/") and room not in ("engine/import", "engine/local"):
             continue
         whole = {a: {a, *ARROWS[a]} for a in allowed if a in ARROWS and set(ARROWS[a]) <= set(allowed)}
         names, left = [], set(allowed)

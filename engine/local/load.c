@@ -1,10 +1,10 @@
-/* `roost load`: the command line of engine/common/import. */
+/* `roost load`: the command line of engine/import. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <unistd.h>
 
-#include "engine/common/import/import.h"
+#include "engine/import/import.h"
 #include "engine/local/client.h"
 #include "engine/local/output.h"
 #include "lib/base/clock.h"

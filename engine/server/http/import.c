@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "engine/common/import/import.h"
+#include "engine/import/import.h"
 #include "engine/server/http/await.h"
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"

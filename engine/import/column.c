@@ -2,8 +2,8 @@
 #include <float.h>
 #include <sys/param.h>
 
-#include "engine/common/import/import_priv.h"
-#include "engine/common/import/name.h"
+#include "engine/import/import_priv.h"
+#include "engine/import/name.h"
 
 enum {
 	NARROW_DIGITS = 18,

@@ -4,8 +4,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/common/import/import_priv.h"
-#include "engine/common/import/workbook.h"
+#include "engine/import/import_priv.h"
+#include "engine/import/workbook.h"
 #include "lib/base/fd.h"
 #include "lib/data/unpack.h"
 

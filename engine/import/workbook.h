@@ -4,7 +4,7 @@
 
 #include <expat.h>
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 
 /* Replaces in->fd with a temporary UTF-8 CSV file of one sheet. Shared strings are held in memory, up to 1 GiB. */
 int import_workbook_convert(const struct import_job *job, struct import_input *in, struct err *err);

@@ -1,4 +1,4 @@
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 
 enum option {
 	ENCODING,

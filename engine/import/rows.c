@@ -2,7 +2,7 @@
 #include <sys/param.h>
 
 #include "engine/common/formats/literal.h"
-#include "engine/common/import/tally.h"
+#include "engine/import/tally.h"
 
 enum {
 	NAME_MAX_BYTES = 240,

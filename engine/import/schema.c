@@ -3,7 +3,7 @@
 
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/parquet.h"
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 #include "engine/common/types/names.h"
 
 enum { SAMPLE_BYTES = 2 << 20, PROGRESS_ROWS = 4096 };

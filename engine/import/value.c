@@ -1,7 +1,7 @@
 /* Parses numbers, dates and booleans as spreadsheets write them, into the form that Stream Load expects. */
 #include <ctype.h>
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 #include "engine/common/types/fit.h"
 
 #define NBSP "\u00a0"

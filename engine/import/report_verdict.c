@@ -1,7 +1,7 @@
 /* Chooses the outline that holds for the whole file, reconciles it, and lists the totals and headings. */
 #include <sys/param.h>
 
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 enum {
 	REPEATS_MAX = 5

@@ -4,7 +4,7 @@
 
 #include <zlib.h>
 
-#include "engine/common/import/workbook.h"
+#include "engine/import/workbook.h"
 
 enum {
 	END_BYTES = 22,

@@ -3,7 +3,7 @@
 #include <float.h>
 #include <math.h>
 
-#include "engine/common/import/workbook.h"
+#include "engine/import/workbook.h"
 
 enum { LETTERS_MAX = 3, DIGITS_MAX = 7, PLACES_MAX = 10 };
 

@@ -1,5 +1,5 @@
 /* Describes each row of a file for the outlines. */
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 #include <sys/param.h>
 

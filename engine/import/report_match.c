@@ -3,7 +3,7 @@
 #include <math.h>
 #include <sys/param.h>
 
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 enum {
 	ROUNDING_MAX =

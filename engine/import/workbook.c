@@ -1,4 +1,4 @@
-#include "engine/common/import/workbook.h"
+#include "engine/import/workbook.h"
 
 #include <ctype.h>
 #include <sys/param.h>

@@ -1,5 +1,5 @@
 /* Pivot tables and cloud bills put a total above its lines. The first rows show the levels: each has more fields than the one before. */
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 enum { FAILURES_MAX = 20 };
 

@@ -6,8 +6,8 @@
 #include <iconv.h>
 
 #include "engine/common/formats/csv.h"
-#include "engine/common/import/import.h"
-#include "engine/common/import/name.h"
+#include "engine/import/import.h"
+#include "engine/import/name.h"
 #include "lib/base/mem.h"
 #include "lib/base/vec.h"
 

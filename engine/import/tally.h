@@ -2,7 +2,7 @@
 #ifndef ROOST_ENGINE_IMPORT_TALLY_H
 #define ROOST_ENGINE_IMPORT_TALLY_H
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 
 struct import_tally;
 /* Adds to the `sum` of im's columns. Unless in->checked, it also finds the file's totals and headings. */

@@ -2,7 +2,7 @@
 #include <ctype.h>
 #include <sys/param.h>
 
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 /* Empty for NULL and for numbers. */
 static struct str text_of(const struct report *r, size_t column)

@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <sys/param.h>
 
-#include "engine/common/import/tally.h"
+#include "engine/import/tally.h"
 
 enum {
 	PROBLEMS_MAX = 50,

@@ -1,6 +1,6 @@
-#include "engine/common/import/name.h"
+#include "engine/import/name.h"
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 
 /* Removes the last word from *name, and returns it. */
 static struct str take_word(struct str *name)

@@ -6,7 +6,7 @@
 #ifndef ROOST_ENGINE_IMPORT_REPORT_H
 #define ROOST_ENGINE_IMPORT_REPORT_H
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 
 enum {
 	REPORT_AMOUNTS = 128,  /* numeric columns that are compared */

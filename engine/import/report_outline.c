@@ -1,7 +1,7 @@
 /* Decides for each row whether it is a heading, a line, or the total of the last items. */
 #include <sys/param.h>
 
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 enum {
 	RUNS_MAX = 8,  /* that a total without a label can add up */

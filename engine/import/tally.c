@@ -1,8 +1,8 @@
-#include "engine/common/import/tally.h"
+#include "engine/import/tally.h"
 
 #include <sys/param.h>
 
-#include "engine/common/import/report.h"
+#include "engine/import/report.h"
 
 enum { FRACTION_PLACES = 36, WHOLE_DIGITS = 37, COMPARED_DIGITS = 27 };
 

@@ -1,7 +1,7 @@
 /* Detects the separator, title rows and header of a CSV file from its first records. */
 #include <sys/param.h>
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 
 enum { RECORDS = 200, PREAMBLE_MAX = 20, MASK_COLUMNS = 64, NUMBERED_MIN = 6 };
 

@@ -2,7 +2,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 #include "lib/base/fd.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -4,7 +4,7 @@
 
 #include <curl/curl.h>
 
-#include "engine/common/import/tally.h"
+#include "engine/import/tally.h"
 #include "lib/base/fd.h"
 #include "lib/net/http_client.h"
 

@@ -1,7 +1,7 @@
 /* Values that the columns of an existing table would change: the load stops, or widens the columns. */
 #include <sys/param.h>
 
-#include "engine/common/import/import_priv.h"
+#include "engine/import/import_priv.h"
 #include "engine/common/types/types.h"
 
 enum { TYPE_MAX = 64, VARCHAR_MAX = 1048576 };
