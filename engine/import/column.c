@@ -16,11 +16,9 @@ enum {
 
 static void remember(char **example, struct str text, const struct import_place *at)
 {
-	size_t n = MIN(text.len, EXAMPLE_MAX);
-	while (n && n < text.len && (text.p[n] & 0xc0) == 0x80)
-		n--;
+	text = import_clip(text, EXAMPLE_MAX);
 	if (!*example)
-		*example = xasprintf("'%.*s' (%s, %s %lld)", (int)n, text.p, at->file, at->unit,
+		*example = xasprintf("'%.*s' (%s, %s %lld)", STR_ARG(text), at->file, at->unit,
 		                     (long long)at->number);
 }
 
@@ -79,7 +77,7 @@ static bool is_changed_by_type(const struct import_column *c, const struct impor
 	return kept < v->len && v->text[kept] >= '1' && v->text[kept] <= '9';
 }
 
-static bool several(unsigned bits)
+static bool several(uint64_t bits)
 {
 	return bits & (bits - 1);
 }
@@ -169,6 +167,22 @@ static bool is_amount_by_name(const struct import_column *c, struct str text)
 	       ((digits || ends_with_digit) && c->named.amount);
 }
 
+/* 10.2026 or 2026.10 */
+static bool is_period(struct str text)
+{
+	struct str first;
+	uint64_t a = 0, b = 0;
+	return str_split(&text, '.', &first) && str_to_u64(first, &a) == 0 &&
+	       str_to_u64(text, &b) == 0 && MIN(a, b) >= 1 && MIN(a, b) <= 16 &&
+	       MAX(a, b) >= 1990 && MAX(a, b) < 2100;
+}
+
+bool import_has_codes(const struct import_column *c)
+{
+	return c->readings & READ_POINT && !c->named.amount && !c->named.additive &&
+	       (c->named.identifier || c->periods == c->typed);
+}
+
 /* Evidence for what the values mean, whatever type they get. */
 static void observe_meaning(struct import_column *c, struct str text, bool number,
                             const struct import_place *at)
@@ -176,6 +190,10 @@ static void observe_meaning(struct import_column *c, struct str text, bool numbe
 	struct import_value v;
 	if (number && c->compact == c->typed)
 		c->compact += import_parse_compact_date(text, &v);
+	c->periods += number && c->periods == c->typed && is_period(text);
+	if (number && text.p[text.len - 1] == '0' && memchr(text.p, '.', text.len - 1) &&
+	    text.p[text.len - 2] != '.')
+		remember(&c->padded, text, at);
 	const bool named = !number && is_amount_by_name(c, text);
 	if ((!named && leading_digits(text) == text.len) ||
 	    (c->readings && c->amounts + c->words > (int64_t)2 * SURELY_TEXT))
@@ -243,6 +261,7 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 static char *number_type(struct import_column *c)
 {
 	struct import_shape *s = &c->shape;
+	c->digits = s->digits;
 	/* A printed binary number has about 16 digits, and no fixed number of places. */
 	const bool binary =
 		s->significant >= DBL_DIG - 1 && (c->scales & (c->scales - 1) || c->typed == 1);
@@ -256,7 +275,6 @@ static char *number_type(struct import_column *c)
 	int precision = s->digits + s->scale <= NARROW_DIGITS && s->scale <= AMOUNT_SCALE_MAX
 	                        ? NARROW_DIGITS
 	                        : WIDE_DIGITS;
-	c->digits = s->digits;
 	s->digits = MAX(s->digits, (c->safe_digits ? c->safe_digits : precision) - s->scale);
 	c->type = IMPORT_EXACT;
 	return s->scale || s->currencies || precision == WIDE_DIGITS
@@ -273,6 +291,13 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 {
 	c->type =
 		c->typed || c->untyped || c->missing || !c->readings ? IMPORT_STRING : IMPORT_EMPTY;
+	/* As numbers, the periods 2026.1 and 2026.10 would be one. */
+	if (c->padded && import_has_codes(c) && !c->declared &&
+	    (c->has_stored_type ? c->stored_scale == 1 : several(c->scales))) {
+		c->outlier = TAKE_PTR(c->padded);
+		c->readings = 0;
+		c->amounts = 0;
+	}
 	if (c->readings & preferred)
 		c->readings &= preferred;
 	int rc = 0;

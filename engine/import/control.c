@@ -66,8 +66,8 @@ static void report_headings(struct import *im, const struct import_input *in)
 		               in->name);
 	else if (in->has_titles)
 		(void)buf_addf(&im->notes,
-		               "Warning: %s: headings are loaded as rows; to store them with their "
-		               "lines, add the column " IMPORT_HEADING " STRING to the table\n",
+		               "Warning: %s: to store the headings with their lines, add the "
+		               "column " IMPORT_HEADING " STRING to the table\n",
 		               in->name);
 }
 
@@ -76,11 +76,11 @@ void import_report_totals(struct import *im, const struct import_input *in)
 	const long long n = in->skipped;
 	report_headings(im, in);
 	if (in->mismatch && im->job->options.totals != IMPORT_TOTALS_FORCE)
-		import_problem(im, NULL,
-		               "%s, so --totals skip cannot reconcile the file; correct it, or "
-		               "specify --totals force to omit the totals anyway or --totals keep "
-		               "to load every row",
-		               in->mismatch);
+		import_problem(
+			im, NULL,
+			"%s, so --totals skip cannot reconcile the file; correct it, or "
+			"specify --totals force to omit %s, or --totals keep to load every row",
+			in->mismatch, buf_cstr(&in->examples));
 	else if (n && in->skips_totals)
 		(void)buf_addf(&im->notes, "%s: skipping %lld totals or footer row%s: %s\n",
 		               in->name, n, n == 1 ? "" : "s", buf_cstr(&in->examples));
@@ -117,10 +117,7 @@ void import_report_doubts(const struct import *im)
 static json_t *preview_value(const struct import_column *c, struct import_cell cell)
 {
 	char out[2 * PREVIEW_BYTES + IMPORT_VALUE_MAX];
-	size_t n = MIN(cell.text.len, PREVIEW_BYTES);
-	while (n && n < cell.text.len && (cell.text.p[n] & 0xc0) == 0x80)
-		n--;
-	cell.text.len = n;
+	cell.text = import_clip(cell.text, PREVIEW_BYTES);
 	const char *end = import_column_write(c, &cell, out);
 	if (end && *out == '\\')
 		return json_null();

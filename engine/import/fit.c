@@ -104,20 +104,16 @@ enum contents { HOLDS_TEXT, HOLDS_NUMBERS, HOLDS_NULLS };
 /* Samples a string column of the table. It is meant for text, unless it can stem from an empty column: a STRING with NULLs. */
 static enum contents stored_contents(const struct import *im, const struct import_column *c)
 {
-	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK), table = BUF_INIT(IMPORT_CHUNK);
+	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK);
 	_cleanup_json_ json_t *values = NULL, *rows = NULL;
 	struct err ignored = ERR_INIT;
 	const char *select =
 		"SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5, query_timeout = 15) */";
 	buf_add_quoted(&name, c->name, '`');
-	buf_add_quoted(&table, im->job->db, '`');
-	(void)buf_addc(&table, '.');
-	buf_add_quoted(&table, im->job->table, '`');
-	autofree char *filled =
-		xasprintf("%s left(%s, 80) FROM %s WHERE %s IS NOT NULL LIMIT 1000", select,
-	                  buf_cstr(&name), buf_cstr(&table), buf_cstr(&name));
-	autofree char *any = xasprintf("%s 1 FROM %s WHERE %s IS NULL LIMIT 1", select,
-	                               buf_cstr(&table), buf_cstr(&name));
+	autofree char *filled = xasprintf("%s left(%s, 80) FROM %s WHERE %s IS NOT NULL LIMIT 1000",
+	                                  select, buf_cstr(&name), im->quoted, buf_cstr(&name));
+	autofree char *any = xasprintf("%s 1 FROM %s WHERE %s IS NULL LIMIT 1", select, im->quoted,
+	                               buf_cstr(&name));
 	const long size = size_in(data_text(import_target(im, str_of(c->name)), "1"));
 	if ((size && size < IMPORT_STRING_MAX) ||
 	    im->job->sql(im->job->arg, filled, &values, &ignored) < 0)

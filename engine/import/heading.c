@@ -32,11 +32,6 @@ static void keep_keys(struct import_rows *r, bool total)
 	}
 }
 
-void import_heading_skip_total(struct import_rows *r)
-{
-	keep_keys(r, !r->in->totals_lead);
-}
-
 /* Returns whether the heading has text outside the key columns. */
 static bool open_title(struct import_rows *r, const struct import_heading *h)
 {
@@ -59,7 +54,7 @@ static bool open_title(struct import_rows *r, const struct import_heading *h)
 	return r->title.len > before;
 }
 
-bool import_heading_apply(struct import_rows *r)
+bool import_heading_apply(struct import_rows *r, bool total)
 {
 	struct import_input *in = r->in;
 	const int64_t line = r->place.number;
@@ -74,10 +69,10 @@ bool import_heading_apply(struct import_rows *r)
 			r->titles.n = i;
 		}
 	}
-	keep_keys(r, false);
+	keep_keys(r, total && !in->totals_lead);
 	if (heading) {
 		const struct import_heading *h = &in->headings.v[r->next_heading];
-		if ((!open_title(r, h) || r->title_cell) && !h->is_line) {
+		if ((!open_title(r, h) || r->title_cell) && !h->is_line && !total) {
 			in->skipped_headings++;
 			return false;
 		}

@@ -301,6 +301,7 @@ int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
 	buf_add_quoted(&d.db, job->db, '`');
 	(void)buf_addf(&d.table, "%s.", buf_cstr(&d.db));
 	buf_add_quoted(&d.table, job->table, '`');
+	im.quoted = buf_cstr(&d.table);
 	for (; rc == 0 && opened < job->n_files; im.bytes += inputs[opened++].size)
 		if (import_input_open(job, &job->files[opened], &inputs[opened], err) < 0)
 			rc = err_wrap(err, "%s", job->files[opened].name);

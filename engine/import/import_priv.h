@@ -63,7 +63,8 @@ struct import_value {
 	struct import_shape shape;
 };
 bool import_parse(struct str trimmed, unsigned reading, struct import_value *ret);
-struct str import_trim(struct str text); /* also no-break spaces */
+struct str import_trim(struct str text);               /* also no-break spaces */
+struct str import_clip(struct str text, size_t bytes); /* between characters */
 bool import_is_missing(struct str trimmed);
 static inline bool import_is_marker(struct str text)
 {
@@ -83,7 +84,7 @@ struct import_heading {
 	bool is_line;      /* it has amounts of its own */
 };
 struct import_input {
-	const char *name;
+	const char *name, *unit; /* unit: what its rows are called */
 	int fd;
 	int64_t size, offset;
 	size_t row_max;
@@ -168,6 +169,8 @@ struct import_column {
 	char *amount, *formatted; /* examples: of an amount; of one that SQL cannot cast */
 	bool unlike_list;         /* a formatted amount has more than digits and commas */
 	uint64_t scales;          /* a bit for each number of decimal places */
+	int64_t periods;          /* values such as 10.2026 and 2026.10 */
+	char *padded;             /* an example of a fraction that ends with 0 */
 	bool compact_dates;
 	bool guessed;  /* the Parquet files so far have no value that gives it a type */
 	bool verbatim; /* a string by --strings or --types */
@@ -184,6 +187,8 @@ struct import_column {
 	unsigned date_marks; /* a bit for each of . / - in local dates */
 	char *short_date;    /* an example of unparsed text that the server would read year first */
 };
+bool import_has_codes(
+	const struct import_column *c); /* numbers such as 10.2026 that are no amounts */
 bool import_has_text_amounts(const struct import_column *c);
 void import_column_observe(struct import_column *c, struct import_cell cell,
                            const struct import_place *at);
@@ -210,6 +215,7 @@ struct import {
 	bool quotes_strings; /* in a row that has NULL without quotes */
 	bool sampled_keys;   /* later JSON rows may have more columns */
 	const char *table;   /* that receives the rows */
+	const char *quoted;  /* the job's database and table, for SQL */
 	json_t *misfits;     /* {column: an example of a value that it would change} */
 	json_t *problems;    /* [{text, option?}] */
 	bool found_totals;   /* since the types were inferred */
@@ -225,9 +231,6 @@ int import_infer(struct import *im, bool sample, struct err *err);
 void import_schema_free(struct import *im);
 int import_progress(const struct import *im, const char *phase, const struct import_input *in,
                     struct err *err);
-
-/* report_label.c */
-bool import_mentions_total(struct str text);
 
 /* control.c. option: one that solves the problem, or NULL. */
 __attribute__((format(printf, 3, 4))) void import_problem(struct import *im, const char *option,
@@ -288,8 +291,7 @@ void import_rows_close(struct import_rows *r);
 DEFINE_CLEANUP(struct import_rows, import_rows_close)
 
 /* heading.c. Completes the cells of the current row; false if it is a heading that is not loaded. */
-bool import_heading_apply(struct import_rows *r);
-void import_heading_skip_total(struct import_rows *r);
+bool import_heading_apply(struct import_rows *r, bool total);
 
 /* upload.c: adds the committed rows to *rows. */
 int import_upload(struct import *im, int64_t *rows, struct err *err);

@@ -9,7 +9,8 @@ struct record {
 	size_t index, fields, extent;         /* extent: up to the last field that is not empty */
 	uint64_t typed, text, years, periods; /* by column; periods: also 202601 and dates */
 	uint64_t last, rising; /* the last integer; how many are 1 more than the one before */
-	bool comment, padded;
+	uint64_t names[2];     /* hashes of the last two texts */
+	bool comment, padded, repeats;
 };
 
 struct survey { /* of the records that are not blank */
@@ -46,6 +47,9 @@ static void classify(struct str field, size_t column, struct record *r)
 		typed = import_parse(text, reading, &v);
 		period = typed && reading & READ_DATE;
 	}
+	const uint64_t name = str_hash(text, 0);
+	r->repeats |= name == r->names[0] || name == r->names[1];
+	r->names[column % 2] = name;
 	r->periods |= period ? bit : 0;
 	*(typed ? &r->typed : &r->text) |= bit;
 	r->years |= year >= 1900 && year <= 2100 ? bit : 0;
@@ -156,20 +160,49 @@ static bool names_periods(const struct survey *s, size_t at)
 	       (r->years & (r->years - 1) || r->periods & ~r->years & amounts);
 }
 
+static int filled(const struct record *r)
+{
+	return __builtin_popcountll(r->text | r->typed);
+}
+
+/* The header ends where the amounts begin. Returns a later record than the first if the columns show that it does so there. */
+static size_t last_header_row(const struct survey *s, size_t first)
+{
+	size_t last = first;
+	bool data = false;
+	int widest = 0;
+	for (size_t i = first + 1; i + 1 < s->n && i < first + PREAMBLE_MAX; i++) {
+		const struct record *r = &s->records[i];
+		const bool labels = !r->typed && labels_columns(s, i);
+		const uint64_t amounts = r[1].typed & ~r[1].periods;
+		data |= r[-1].typed != r[-1].periods;
+		widest = MAX(widest, filled(r - 1));
+		if (labels ? r->index > r[-1].index + 1 || (amounts && filled(r) > widest) ||
+		                     (!data && i + 2 < s->n &&
+		                      (amounts || (i == first + 1 && !r[-1].typed)))
+		           : !data && filled(r) > widest && r->years & (r->years - 1) & amounts &&
+		                     names_periods(s, i))
+			last = i;
+	}
+	return last;
+}
+
 static int detect_header(const struct survey *s, size_t first, struct import_layout *l,
                          struct err *err)
 {
-	const struct record *r = &s->records[first];
+	const struct record *r = &s->records[first], *last = &s->records[last_header_row(s, first)],
+			    *top = last;
 	l->header = !r->typed;
-	for (size_t i = first + 1; i < s->n && i < first + PREAMBLE_MAX;
-	     i++) { /* a preamble as wide as the table */
-		const struct record *next = &s->records[i];
-		if (next->index > next[-1].index + 1 && !next->typed && labels_columns(s, i))
-			return err_set(err, -EINVAL,
-			               "row %zu or row %zu could be the header; specify --skip %zu "
-			               "or --header 1",
-			               next->index + 1, r->index + 1, next->index);
-	}
+	/* Rows above belong to the header until it gives each column a name of its own. */
+	while (top > r && top->index == top[-1].index + 1 && top[-1].extent > 1 &&
+	       top[-1].fields == top->fields &&
+	       (top->repeats || (top == last && filled(top) <= filled(top - 1))))
+		top--;
+	if (last > r)
+		return err_set(err, -EINVAL,
+		               "the header seems to end in row %zu; specify --skip %zu --header "
+		               "%td, or --header 1 if that row is data",
+		               last->index + 1, top->index, last - top + 1);
 	if (first && (r->typed || !follows_title(s, first)))
 		return err_set(
 			err, -EINVAL,
@@ -181,11 +214,6 @@ static int detect_header(const struct survey *s, size_t first, struct import_lay
 			err, -EINVAL,
 			"row %zu could be a header or data; specify --header 1 or --header 0",
 			r->index + 1);
-	if (!r->typed && first + 3 < s->n && !r[1].typed && labels_columns(s, first + 1))
-		return err_set(err, -EINVAL,
-		               "row %zu could be a second header row or data; specify --header 2 "
-		               "or --header 1, or --skip",
-		               r[1].index + 1);
 	return 0;
 }
 

@@ -1,31 +1,67 @@
 #include "engine/import/name.h"
 
+#include <ctype.h>
+#include <sys/param.h>
+
 #include "engine/import/import_priv.h"
+
+enum { LABEL_MAX = 96 };
+
+#define SEPARATORS " _.,()[]"
+#define ACCOUNTS "account|acct|konto|account number|account_number|科目|科目编码|科目代码"
+#define AMOUNTS "amount|betrag|montant|importe"
+
+enum place { WHOLE, START, END, WORD, ANYWHERE };
+
+/* The first of the words, which | separates, that has this place in the text. WORD and ANYWHERE need terminated text, and match case. */
+static struct str find(struct str text, enum place place, const char *words)
+{
+	for (size_t n; (n = (size_t)(strchrnul(words, '|') - words)); words += n + !!words[n]) {
+		if (n > text.len || (place == WHOLE && n < text.len) ||
+		    (place >= WORD && !strchr(text.p, *words)))
+			continue;
+		const char *at = place >= WORD ? memmem(text.p, text.len, words, n)
+		                               : text.p + (place == END ? text.len - n : 0);
+		if (at && strncasecmp(at, words, n) == 0 &&
+		    (place != WORD ||
+		     ((at == text.p || !isalnum((uint8_t)at[-1])) && !isalnum((uint8_t)at[n]))))
+			return (struct str){ words, n };
+	}
+	return STR_LIT("");
+}
+
+static bool has(struct str text, enum place place, const char *words)
+{
+	return find(text, place, words).len;
+}
 
 /* Removes the last word from *name, and returns it. */
 static struct str take_word(struct str *name)
 {
-	static const char separators[] = " _.,()[]";
-	while (name->len && strchr(separators, name->p[name->len - 1]))
+	while (name->len && strchr(SEPARATORS, name->p[name->len - 1]))
 		name->len--;
 	const size_t end = name->len;
-	while (name->len && !strchr(separators, name->p[name->len - 1]))
+	while (name->len && !strchr(SEPARATORS, name->p[name->len - 1]))
 		name->len--;
 	const struct str word = { name->p + name->len, end - name->len };
-	while (name->len && strchr(separators, name->p[name->len - 1]))
+	while (name->len && strchr(SEPARATORS, name->p[name->len - 1]))
 		name->len--;
 	return word;
 }
 
+void import_name_lower(struct str text, char *out, size_t size)
+{
+	const size_t n = MIN(text.len, size - 1);
+	for (size_t i = 0; i < n; i++)
+		out[i] = (char)(text.p[i] >= 'A' && text.p[i] <= 'Z' ? text.p[i] | ' ' : text.p[i]);
+	out[n] = 0;
+}
+
 bool import_name_is_currency(struct str word)
 {
-	static const char *const words[] = { "$",   "€",    "£",   "¥",   "usd", "eur", "gbp",
-		                             "chf", "jpy",  "cny", "inr", "cad", "aud", "nzd",
-		                             "sgd", "hkd",  "sek", "nok", "dkk", "pln", "czk",
-		                             "brl", "mxn",  "zar", "lcy", "huf", "ron", "Kč",
-		                             "zł",  "kr",   "kr.", "ft",  "lei", "rs",  "rs.",
-		                             "руб", "руб.", "円",  "元",  NULL };
-	return import_is_one_of(word, words);
+	return has(word, WHOLE,
+	           "$|€|£|¥|usd|eur|gbp|chf|jpy|cny|inr|cad|aud|nzd|sgd|hkd|sek|nok|dkk|pln|czk|"
+	           "brl|mxn|zar|lcy|huf|ron|Kč|zł|kr|kr.|ft|lei|rs|rs.|руб|руб.|円|元");
 }
 
 static struct str without_currency(const char *name)
@@ -38,45 +74,73 @@ static struct str without_currency(const char *name)
 	}
 }
 
-static bool ends_with_any(struct str stem, const char *const *endings)
-{
-	for (; *endings; endings++) {
-		const size_t n = strlen(*endings);
-		if (n <= stem.len && strncasecmp(stem.p + stem.len - n, *endings, n) == 0)
-			return true;
-	}
-	return false;
-}
-
 struct import_name import_name_classify(const char *name)
 {
-	static const char *const keys[] = { "key", "nr", "code", NULL };
-	static const char *const short_keys[] = { "id", "no", NULL }; /* only as whole words */
-	static const char *const accounts[] = { "account",        "acct",           "konto",
-		                                "account number", "account_number", NULL };
-	static const char *const codes[] = { "_id",    " id",       "dateid",  "_sk",
-		                             "_no",    " no",       "num",     "number",
-		                             "ref",    "reference", "version", "centre",
-		                             "center", "phone",     "mandate", NULL };
-	static const char *const amounts[] = { "amount", "betrag", "montant", "importe", NULL };
-	static const char *const values[] = { "amt", "balance", "price", "saldo", NULL };
-	static const char *const sides[] = { "net",           "debit",      "debits",
-		                             "credit",        "credits",    "debit amount",
-		                             "credit amount", "net amount", NULL };
-	static const char *const days[] = { "day", "dt", "dat", "data", "tag", "日", "日期", NULL };
-	const struct str whole = str_of(name), stem = without_currency(name);
-	struct str rest = whole;
-	const struct str last = take_word(&rest);
+	autofree char *lowered = xstrdup(name);
+	import_name_lower(str_of(name), lowered, strlen(name) + 1);
+	const struct str whole = str_of(lowered), stem = without_currency(lowered);
+	const struct str last = take_word(&(struct str){ whole.p, whole.len });
 	struct import_name is;
-	is.code = stem.len == whole.len && !str_caseeqs(whole, "on account") &&
-	          (ends_with_any(whole, keys) || ends_with_any(whole, accounts) ||
-	           ends_with_any(whole, codes));
-	is.identifier = import_is_one_of(whole, accounts) ||
-	                ((import_is_one_of(last, keys) || import_is_one_of(last, short_keys)) &&
-	                 !strcasestr(name, " of "));
-	is.amount = ends_with_any(stem, amounts) || ends_with_any(stem, values);
-	is.additive = import_is_one_of(stem, amounts) || import_is_one_of(stem, sides);
-	is.date = !is.code && (strcasestr(name, "date") || strcasestr(name, "datum") ||
-	                       strcasestr(name, "fecha") || ends_with_any(whole, days));
+	is.code = stem.len == whole.len && !has(whole, WHOLE, "on account") &&
+	          has(whole, END,
+	              ACCOUNTS "|key|nr|code|_id| id|dateid|_sk|_no| no|num|number|"
+	                       "ref|reference|version|centre|center|phone|mandate");
+	is.identifier = has(whole, WHOLE, ACCOUNTS) ||
+	                (has(last, WHOLE, "key|nr|code|id|no") && !has(whole, ANYWHERE, " of "));
+	is.amount = has(stem, END, AMOUNTS "|amt|balance|price|saldo");
+	is.additive = has(stem, WHOLE,
+	                  AMOUNTS "|net|debit|debits|credit|credits|debit amount|"
+	                          "credit amount|net amount");
+	is.date = !is.code && (has(whole, ANYWHERE, "date|datum|fecha") ||
+	                       has(whole, END, "day|dt|dat|data|tag|日|日期"));
+	is.ratio = has(whole, ANYWHERE, "%|pct|percent|margin|avg|average") ||
+	           has(whole, WORD, "rate|rates|ratio|ratios") ||
+	           has(str_of(name), ANYWHERE, "Rate|Ratio|RATE");
 	return is;
+}
+
+struct import_label import_label_classify(struct str text, size_t column)
+{
+	static const char totals[] =
+		"total|totaal|totaux|summe|gesamt|somme|summa|suma|razem|celkem|"
+		"toplam|того|合计|合計|小计|小計|总计|합계|ИТОГО";
+	char lowered[LABEL_MAX];
+	import_name_lower(text, lowered, sizeof(lowered));
+	text = str_of(lowered);
+	const struct str word = find(text, ANYWHERE, totals);
+	struct import_label is = { .column = column };
+	if (!word.len) {
+		is.posting = has(text, WHOLE, "d|c|dr|cr|debit|credit|s|h|soll|haben|借|贷");
+		is.balance = has(text, WHOLE,
+		                 "net movement|net change|closing balance|ending balance|"
+		                 "endsaldo|schlusssaldo|solde final|saldo final");
+		if (has(text, ANYWHERE, "profit|surplus|ergebnis|rohertrag|sultat|resultado") ||
+		    has(text, START,
+		        "net |gross |operating income|income before|earnings before|ebit|marge "))
+			is.word = WORD_RESULT;
+		return is;
+	}
+	const char *at = memmem(text.p, text.len, word.p, word.len), *after = at + word.len;
+	after += *after && strchr("seit", *after); /* Totals, Totale */
+	const bool ends = !after[strspn(after, ": ")];
+	if ((at == text.p && ends) || has(text, START, "grand total|gesamtsumme|total général"))
+		is.word = WORD_ALONE;
+	else if (has(text, START,
+	             "total for |subtotal|sub-total|sub total|sous-total|zwischensumme"))
+		is.word = WORD_PHRASE;
+	else
+		is.word = isalpha((uint8_t)*after) ? WORD_PART : WORD_TOTAL;
+	is.may_be_name = is.word == WORD_PHRASE && !ends && !has(str_of(after), START, ":| for ");
+	is.side = is.word == WORD_TOTAL &&
+	          has(text, WORD,
+	              "credits|debits|credit|debit|deposits|withdrawals|receipts|payments|in|out");
+	is.style = (at == text.p ? 2U : 1U) +
+	           2 * ((size_t)(word.p - totals) + sizeof(totals) * column);
+	return is;
+}
+
+bool import_name_ends_table(struct str label)
+{
+	return has(label, WHOLE,
+	           "total|totals|total:|grand total|sum|summe|gesamt|totale|totaal|合计");
 }

@@ -1,4 +1,4 @@
-/* What a column's name says: only it distinguishes a voucher 11.02 from an amount, or an invoice 20260114 from a date.
+/* Classifies the names of columns and the labels of rows. Only a name distinguishes a voucher 11.02 from an amount, or an invoice 20260114 from a date.
  * A currency at its end, as in "Amount (USD)", is ignored. Thread: any. */
 #ifndef ROOST_ENGINE_IMPORT_NAME_H
 #define ROOST_ENGINE_IMPORT_NAME_H
@@ -8,12 +8,30 @@
 #include "lib/base/str.h"
 
 struct import_name {
-	bool code, amount, date;
+	bool code, amount, date, ratio;
 	bool identifier; /* a code that cannot be a count or a balance */
 	bool additive;   /* if it has amounts: Debit may have accounts */
 };
 
+enum import_word {
+	WORD_NONE,
+	WORD_PART,   /* TotalEnergies, Gesamtkosten */
+	WORD_RESULT, /* Gross profit */
+	WORD_TOTAL,  /* Total Energies, Total income */
+	WORD_PHRASE, /* Total for Vehicles */
+	WORD_ALONE,  /* Total */
+};
+struct import_label {
+	enum import_word word;
+	size_t column, style; /* style: equal for labels with the same word in the same place */
+	bool may_be_name; /* of a phrase: Subtotal Software, but not Subtotal or Total for Vehicles */
+	bool balance, side, posting; /* Closing balance; Total credits; Cr */
+};
+
 struct import_name import_name_classify(const char *name);
+struct import_label import_label_classify(struct str text, size_t column);
+bool import_name_ends_table(struct str label);
+void import_name_lower(struct str text, char *out, size_t size);
 bool import_name_is_currency(struct str word);
 
 #endif

@@ -1,15 +1,33 @@
 /* Describes each row of a file for the outlines. */
 #include "engine/import/report.h"
 
+#include <float.h>
 #include <sys/param.h>
 
-enum { EXAMINED_ROWS = 2000 }; /* after a total, or the start of the file */
+#include "lib/base/fd.h"
 
 static bool has_decimals(const struct import_column *c)
 {
 	return !c->shape.percent &&
 	       (c->type == IMPORT_DOUBLE ||
 	        (c->type == IMPORT_EXACT && (c->shape.scale || c->shape.currencies)));
+}
+
+static void release(struct report_outline *o)
+{
+	free(o->before);
+	vec_free(&o->totals);
+	vec_free(&o->claims);
+	vec_free(&o->blanks);
+}
+
+void import_outline_reset(const struct report *r, struct report_outline *o, unsigned convention)
+{
+	release(o);
+	memset(o, 0, sizeof(*o));
+	o->convention = convention;
+	o->common = o->found.lack = ~(report_shape)0;
+	o->before = xcalloc(REPORT_ITEMS * r->n_amounts + 1, sizeof(*o->before));
 }
 
 struct report *import_model_new(const struct import *im, struct import_input *in)
@@ -19,7 +37,10 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 	r->in = in;
 	r->columns = im->columns.v;
 	r->n_columns = im->columns.n;
-	r->force = im->job->options.totals == IMPORT_TOTALS_FORCE;
+	r->job = im->job;
+	r->spill = -1;
+	r->rows.max = IMPORT_ROW_MAX;
+	r->readings = (1ULL << 2 * REPORT_CONVENTIONS) - (1ULL << 2 * BY_FIELDS);
 	r->above.max = IMPORT_CHUNK;
 	for (size_t i = 0; i < r->n_columns; i++)
 		decimals |= has_decimals(&r->columns[i]);
@@ -27,6 +48,9 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 		const struct import_column *c = &r->columns[i];
 		const uint64_t bit = i < IMPORT_KEY_COLUMNS ? 1ULL << i : 0;
 		const int scale = c->type == IMPORT_DOUBLE ? REPORT_REAL_SCALE : c->shape.scale;
+		if (c->type == IMPORT_STRING &&
+		    (!r->strings || (i <= r->key_columns + 1 && c->untyped > c->typed)) && bit)
+			r->key_columns = i + 1;
 		r->strings |= c->type == IMPORT_STRING ? bit : 0;
 		r->described |= has_decimals(c) ? 0 : bit;
 		if (c->type == IMPORT_STRING || c->type == IMPORT_DATE || c->compact_dates)
@@ -38,30 +62,34 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 				.index = i,
 				.scale = scale,
 				.measure = decimals ? has_decimals(c) : !c->shape.percent,
+				.noise =
+					scale > 4 && scale <= 2 * REPORT_REAL_SCALE &&
+							c->shape.significant >= DBL_DIG - 1
+						? import_power(MIN(c->digits - DBL_DIG, -4) + scale)
+						: 0,
 				.cent = scale > 2 ? import_power(scale - 2) : 0
 			};
 	}
 	r->only_codes = !decimals;
-	for (size_t i = 0; i < r->n_amounts; i++)
-		r->only_codes &= r->amounts[i].column->named.identifier;
-	for (unsigned i = 0; i < REPORT_CONVENTIONS; i++) {
-		struct report_outline *o = &r->outlines[i];
-		o->convention = i;
-		o->common = o->found.lack = ~(report_shape)0;
-		o->before = xcalloc(REPORT_ITEMS * r->n_amounts + 1, sizeof(*o->before));
+	for (struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++) {
+		const size_t last = r->amounts[r->n_amounts - 1].index,
+			     text = r->strings ? (size_t)__builtin_ctzll(r->strings) : 0;
+		a->code = a->column->named.identifier ||
+		          (a->index < text && text < last && !a->column->named.amount);
+		r->only_codes &= a->column->named.identifier;
 	}
+	for (unsigned i = 0; i < ARRAY_LEN(r->outlines); i++)
+		import_outline_reset(r, &r->outlines[i], i);
 	return r;
 }
 
 void import_model_free(struct report *r)
 {
-	for (struct report_outline *o = r->outlines; o < r->outlines + REPORT_CONVENTIONS; o++) {
-		free(o->before);
-		vec_free(&o->totals);
-		vec_free(&o->claims);
-		vec_free(&o->blanks);
-	}
-	vec_free(&r->leading.totals);
+	for (size_t i = 0; i < ARRAY_LEN(r->outlines); i++)
+		release(&r->outlines[i]);
+	release(&r->tree);
+	fd_closep(&r->spill);
+	buf_free(&r->rows);
 	buf_free(&r->above);
 	free(r);
 }
@@ -87,7 +115,6 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 	                import_is_listed(&r->in->formulas, &r->next_formula, line);
 	if (!r->n_amounts && !row->declared)
 		return;
-	row->fields = fields;
 	row->shape = shape_of(r, fields);
 	r->first_shape = row->line ? r->first_shape : row->shape;
 	row->after_gap = line > row->line + 1;
@@ -100,22 +127,22 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 		row->has_amounts |= a->measure && row->present[i];
 		row->nonzero |= a->measure && row->values[i];
 		a->negative |= row->values[i] < 0;
+		for (__int128 n = report_abs(row->values[i]), rest; n && r->readings;
+		     a->step = n, n = rest)
+			rest = a->step % n;
 	}
 	r->near_end = r->in->size - r->in->offset < IMPORT_CHUNK / 4;
-	row->examined = r->quiet++ < EXAMINED_ROWS || r->near_end || row->declared ||
-	                r->outlines->common & ~row->shape;
-	row->label = (struct report_label){ 0 };
-	row->name = STR_LIT("");
-	if (row->examined)
-		import_label_read(r);
-	for (size_t i = 0; i < REPORT_CONVENTIONS; i++)
+	row->examined = r->quiet++ < REPORT_EXAMINED || r->near_end || row->declared ||
+	                r->readings || r->outlines->common & ~row->shape;
+	import_label_read(r, fields);
+	for (size_t i = 0; i < ARRAY_LEN(r->outlines); i++)
 		if (!r->outlines[i].abandoned)
 			import_outline_add(r, &r->outlines[i]);
-	if (row->has_amounts) {
-		import_leading_add(r);
-		r->last_line = line;
+	if (row->has_amounts && !r->first.line)
+		r->first = *row;
+	r->last_line = row->has_amounts ? line : r->last_line;
+	if (r->readings && !r->err.code) {
+		import_rank_read(r, fields);
+		import_tree_keep(r);
 	}
-	r->above.len = 0;
-	if (row->examined)
-		import_keep_texts(r);
 }

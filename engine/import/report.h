@@ -1,60 +1,76 @@
 /* The model of a report: a sequence of headings, lines and groups. A total turns the items that it adds up into one group.
  *
- * Reports mark their totals in different ways, so one pass builds an outline for each convention. The verdict takes the outline that
- * holds for the whole file. A row that claims to be a total but does not add up stays a line; unless a later total includes it, the file
- * does not reconcile. Thread: one per report. */
+ * Reports mark their totals in different ways, so the rows give an outline for each convention. A convention only proposes totals: the
+ * verdict takes the outline whose sums hold for the whole file. A row that claims to be a total but does not add up stays a line; unless a
+ * later total includes it, the file does not reconcile. Thread: one per report. */
 #ifndef ROOST_ENGINE_IMPORT_REPORT_H
 #define ROOST_ENGINE_IMPORT_REPORT_H
 
 #include "engine/import/import_priv.h"
 
 enum {
-	REPORT_AMOUNTS = 128,  /* numeric columns that are compared */
-	REPORT_ITEMS = 512,    /* open items; older ones are merged */
-	REPORT_NAME = 96,      /* bytes of a label that are compared */
-	REPORT_LEVELS = 4,     /* of totals above their lines */
-	REPORT_REAL_SCALE = 9, /* decimal places at which DOUBLE columns are compared */
-	REPORT_DIGITS = 3,     /* significant digits that rarely agree by chance */
+	REPORT_AMOUNTS = 128,   /* numeric columns that are compared */
+	REPORT_ITEMS = 512,     /* open items; older ones are merged */
+	REPORT_NAME = 96,       /* bytes of a label that are compared */
+	REPORT_LEVELS = 4,      /* that the first rows can show */
+	REPORT_CODE = 24,       /* digits of a code that are compared */
+	REPORT_EXAMINED = 2000, /* rows after a total, or the start of the file */
+	REPORT_REAL_SCALE = 9,  /* decimal places at which DOUBLE columns are compared */
+	REPORT_DIGITS = 3,      /* significant digits that rarely agree by chance */
 	REPORT_SHAPE_BITS = 2 * IMPORT_KEY_COLUMNS,
 };
 
 /* By column: the filled fields other than decimal amounts; in the upper half, the strings that begin with a digit. */
 typedef unsigned __int128 report_shape;
 
-enum report_word {
-	WORD_NONE,
-	WORD_PART,   /* TotalEnergies, Gesamtkosten */
-	WORD_RESULT, /* Gross profit */
-	WORD_TOTAL,  /* Total Energies, Total income */
-	WORD_PHRASE, /* Total for Vehicles */
-	WORD_ALONE,  /* Total */
+enum report_convention {
+	BY_LABEL,  /* totals have a label or a formula, or combine such totals */
+	BY_SHAPE,  /* or they lack a field that the lines have */
+	BY_AMOUNT, /* or they just add up the rows above */
+	/* In a tree, a total adds up the adjacent rows of a deeper level. The level is shown by: */
+	BY_FIELDS, /* the fields, if each of the first rows has more than the one before */
+	BY_WORD,   /* a label or a formula */
+	BY_PREFIX, /* codes such as 4 and 4.1 */
+	BY_ZEROS,  /* codes such as 4000 and 4100 */
+	BY_INDENT, /* from here on, a journal can have the same form */
+	BY_LEFT,   /* the first filled column */
+	BY_RIGHT,  /* the last column with text */
+	BY_LEVEL,  /* a column of level numbers */
+	BY_SUM,    /* nothing */
+	BY_REPEAT, /* nothing, and a total may have a single line */
+	REPORT_CONVENTIONS
 };
-struct report_label {
-	enum report_word word;
-	size_t column, style; /* style: equal for labels with the same word in the same place */
-	bool may_be_name; /* of a phrase: Subtotal Software, but not Subtotal or Total for Vehicles */
+
+struct report_rank {
+	uint8_t depth[REPORT_CONVENTIONS];
+	char code[REPORT_CODE];
 };
 
 struct report_row {
-	const struct str *fields;
 	int64_t line;
 	report_shape shape;
-	struct report_label label;
-	struct str name;
+	struct import_label label;
+	struct report_rank rank;
+	int own;       /* fields that contain no text of the row above */
+	bool turns;    /* from debit to credit, or back */
 	bool declared; /* a total by its formula, or by its label and its place at the end */
 	bool has_amounts, nonzero, after_gap;
 	bool examined; /* it has its label and name; most rows of a large plain file do not */
 	bool present[REPORT_AMOUNTS];
-	__int128 values[REPORT_AMOUNTS];
+	__int128 values[REPORT_AMOUNTS];                  /* a kept row ends with its last value */
+	char name[REPORT_NAME], caption[2 * REPORT_NAME]; /* caption: the text with the label */
 };
 
 struct report_amount {
 	const struct import_column *column;
 	size_t index;
 	int scale;
-	bool measure;  /* no percentage, and no integer beside columns with decimals */
-	bool negative; /* some value was */
-	__int128 cent; /* in units, if they are smaller */
+	bool measure;   /* no percentage, and no integer beside columns with decimals */
+	bool code;      /* integers before the texts, or under the name of an identifier */
+	bool negative;  /* some value was */
+	__int128 step;  /* divides all values, as a price divides those of its orders */
+	__int128 noise; /* of a value that was printed from a binary number */
+	__int128 cent;  /* in units, if they are smaller */
 };
 
 struct report_match {     /* of a row with the sums of some items; counts are of columns */
@@ -78,33 +94,27 @@ struct report_item {
 	size_t run;          /* the first of the adjacent items of its kind and level */
 	int64_t line, lines; /* lines: with an amount, before it */
 	report_shape shape;
+	struct report_rank rank;
 	char name[REPORT_NAME];
 };
 
 struct report_claim { /* a line that resembles a total */
 	struct report_difference difference;
-	struct report_label label;
+	struct import_label label;
 	report_shape shape, lacks;
 	bool certain, record, after_group, after_line;
 	bool only_label; /* its fields, place and amount are those of a line */
 };
 
-struct report_blank {      /* a row without amounts, or a line that a total names */
+struct report_blank { /* a row without amounts, a line that a total names, or a group of a tree */
 	int64_t line, end; /* end: of the total that closes it, or 0 */
 	report_shape shape;
 	bool named, is_line;
 };
 
-enum report_convention {
-	BY_LABEL,  /* totals have a label or a formula, or combine such totals */
-	BY_SHAPE,  /* or they lack a field that the lines have */
-	BY_AMOUNT, /* or they just add up the rows above */
-	REPORT_CONVENTIONS
-};
-
 struct report_outline {
 	enum report_convention convention;
-	bool abandoned;
+	bool upward, abandoned;
 	struct report_item items[REPORT_ITEMS];
 	size_t n;
 	__int128 *before; /* for each item, `sums` as they were before it */
@@ -114,6 +124,7 @@ struct report_outline {
 		__int128 inflow, outflow;   /* their sums by sign */
 		int64_t added, carried;     /* totals that are its sum; its last value */
 		struct report_difference difference;
+		bool detail;                /* a total has left it empty */
 		bool optional, implausible; /* implausible: a total is no average either */
 	} columns[REPORT_AMOUNTS];
 
@@ -121,13 +132,22 @@ struct report_outline {
 	report_shape previous,
 		common;          /* of the last line; of all lines but about one for each total */
 	report_shape any, inner; /* of some line; of some line that does not begin a group */
+	report_shape again, named,
+		unkeyed; /* of two lines; of a row that a total names; not of all first lines */
+	struct {         /* the rows that fill the first column of the first row */
+		char name[REPORT_NAME];
+		bool varies, opens; /* opens: the next line continues a balance of such a row */
+		report_shape any, others; /* the fields of those rows; of other lines */
+	} keyed;
 	int lacking[REPORT_SHAPE_BITS]; /* lines without the field, less totals without it */
 	bool in_group, after_claim;
+	bool turns;
+	int own; /* both of the last row */
 
 	import_lines totals;
 	VEC(struct report_claim) claims;
 	VEC(struct report_blank) blanks;
-	struct report_label label; /* of the last labelled total */
+	struct import_label label; /* of the last labelled total */
 	size_t first_style;
 	struct report_difference rounded, halved, forced;
 	int64_t unchecked;           /* the line of a total without amounts */
@@ -135,44 +155,34 @@ struct report_outline {
 	int64_t restart;             /* a result that does not add up, but begins a group */
 	struct report_match closing; /* of the last line with all lines above */
 	struct {                     /* the totals that only this convention finds */
-		int64_t n, sums, convincing, postings, named;
+		int64_t n, sums, convincing, postings, named, misses, nested, certain;
 		report_shape lack, shape;
 	} found;
 };
 
-struct report_leading { /* totals above their lines */
-	struct report_level {
-		struct report_row row;
-		__int128 before[REPORT_AMOUNTS];
-		int64_t lines;
-		bool open;
-	} levels[REPORT_LEVELS + 1];
-	struct report_row first;
-	size_t depth;
-	bool settled, convincing;
-	__int128 sums[REPORT_AMOUNTS];
-	int64_t lines, failures;
-	report_shape any;
-	import_lines totals;
-	struct report_difference difference;
-};
-
 struct report {
+	const struct import_job *job;
 	struct import_input *in;
 	const struct import_column *columns;
 	size_t n_columns, n_amounts, next_formula;
+	size_t key_columns; /* the names and codes before the amounts */
 	struct report_amount amounts[REPORT_AMOUNTS];
 	uint64_t texts, strings,
 		described; /* columns: strings and dates; strings; those in a shape */
-	bool force, near_end;
-	bool only_codes; /* a list without amounts, such as a chart of accounts */
-	struct report_row row;
-	report_shape first_shape;
+	bool near_end, replays;
+	bool only_codes;              /* a list without amounts, such as a chart of accounts */
+	struct report_row row, first; /* first: with amounts */
+	report_shape first_shape, levels[REPORT_LEVELS + 1]; /* levels: for BY_FIELDS */
+	size_t depth, amount_rows;
 	__int128 scratch[REPORT_AMOUNTS];
 	struct buf above;         /* the texts of the previous row */
 	int64_t quiet, last_line; /* rows since a total; the last row with amounts */
-	struct report_outline outlines[REPORT_CONVENTIONS];
-	struct report_leading leading;
+	struct report_outline outlines[BY_FIELDS], tree;
+	uint64_t readings; /* of trees that may hold; without any, no more rows are kept */
+	struct buf rows;   /* the last kept rows; the others are in the file `spill` */
+	size_t kept;
+	int spill;
+	struct err err;
 };
 
 static inline bool report_is_null(struct str field)
@@ -206,19 +216,30 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 void import_model_add(struct report *r, const struct str *fields, const __int128 *values,
                       int64_t line);
 void import_model_free(struct report *r);
+void import_outline_reset(const struct report *r, struct report_outline *o, unsigned convention);
 /* report_verdict.c: stores the totals, headings, mismatch and warnings in r->in. */
 int import_model_end(struct report *r, struct err *err);
+/* Counts the lines that no total includes, except opening balances. *ret_first may be one. */
+int64_t import_loose_lines(const struct report_outline *o, int64_t *ret_first);
 
-/* report_outline.c and report_leading.c: add r->row. */
-void import_outline_add(struct report *r, struct report_outline *o);
-void import_leading_add(struct report *r);
-/* Whether the file has its totals above their lines. */
-bool import_leading_end(struct report *r);
+/* report_outline.c */
+void import_outline_add(struct report *r, struct report_outline *o);      /* r->row */
+void import_outline_add_node(struct report *r, struct report_outline *o); /* to a tree */
+
+/* report_tree.c */
+void import_tree_keep(struct report *r); /* r->row */
+bool import_tree_find(struct report *r); /* sets r->tree */
+/* Outlines the top level of r->tree, whose groups must be sorted. It may have results and a grand total. */
+void import_tree_summarize(struct report *r, struct report_outline *o);
 
 /* report_match.c */
 struct report_match import_match(const struct report *r, const struct report_outline *o,
                                  const struct report_row *row, const __int128 *sums,
                                  int64_t addends);
+bool import_match_restates(const struct report *r, const struct report_outline *o,
+                           const __int128 *sums, size_t i);
+void import_match_add(const struct report *r, struct report_outline *o);  /* a line, to the sums */
+void import_match_keys(const struct report *r, struct report_outline *o); /* updates o->keyed */
 /* Records in o how each column of a total compares with its sum. */
 void import_match_record(const struct report *r, struct report_outline *o,
                          const struct report_row *row, const __int128 *sums, int64_t addends);
@@ -226,11 +247,10 @@ struct report_difference
 import_match_difference(const struct report *r, const struct report_row *row, const __int128 *sums);
 
 /* report_label.c */
-void import_label_read(struct report *r); /* sets the label and name of r->row */
+void import_label_read(struct report *r, const struct str *fields); /* into r->row */
+void import_rank_read(struct report *r, const struct str *fields);
+bool import_outranks(unsigned convention, const struct report_rank *a, const struct report_rank *b);
 /* Whether r->row has the name as part of a longer text. */
 bool import_label_names(const struct report *r, const char *name);
-void import_keep_texts(struct report *r);
-/* Counts the fields of r->row that contain no text of the row above. */
-int import_own_texts(const struct report *r);
 
 #endif

@@ -1,141 +1,117 @@
-/* The texts of a report's rows, and the words for totals in the languages of common exports. */
+/* The texts of a report's rows: their names, labels and levels. */
 #include <ctype.h>
 #include <sys/param.h>
 
 #include "engine/import/report.h"
 
-/* Empty for NULL and for numbers. */
-static struct str text_of(const struct report *r, size_t column)
+static struct str unquoted(struct str field)
 {
-	if (column >= IMPORT_KEY_COLUMNS || !((r->texts & (uint64_t)r->row.shape) >> column & 1))
-		return STR_LIT("");
-	struct str text = r->row.fields[column];
-	if (*text.p == '"')
-		text = (struct str){ text.p + 1, text.len - 2 };
-	return str_trim(text);
+	return *field.p == '"' ? (struct str){ field.p + 1, field.len - 2 } : field;
 }
 
-static void lower(struct str text, char *out, size_t size)
+static bool repeats_any(struct str text, struct str others)
 {
-	const size_t n = MIN(text.len, size - 1);
-	for (size_t i = 0; i < n; i++)
-		out[i] = (char)(text.p[i] >= 'A' && text.p[i] <= 'Z' ? text.p[i] | ' ' : text.p[i]);
-	out[n] = 0;
+	bool same = !text.len || *text.p == '*'; /* SAP's mark of a total */
+	for (struct str other; !same && others.len && str_split(&others, IMPORT_SEPARATOR, &other);)
+		same = other.len > 1 ? memmem(text.p, text.len, other.p, other.len) != NULL
+		                     : str_eq(text, other);
+	return same;
 }
 
-static bool begins_with_any(const char *text, const char *const *words)
-{
-	for (; *words; words++)
-		if (*text == **words && str_starts(str_of(text), *words))
-			return true;
-	return false;
-}
-
-static bool is_result(const char *text)
-{
-	static const char *const starts[] = {
-		"net ",   "gross ", "operating income", "income before", "earnings before", "ebit",
-		"marge ", NULL
-	};
-	static const char *const parts[] = { "profit",    "surplus", "ergebnis",
-		                             "rohertrag", "sultat",  "resultado" };
-	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
-		if (strstr(text, parts[i]))
-			return true;
-	return begins_with_any(text, starts);
-}
-
-static struct report_label label_of(const char *text, size_t column)
-{
-	static const char *const words[] = { "total",  "totaal", "totaux", "summe", "gesamt",
-		                             "somme",  "summa",  "suma",   "razem", "celkem",
-		                             "toplam", "того",   "合计",   "合計",  "小计",
-		                             "小計",   "总计",   "합계",   "ИТОГО" };
-	static const char *const phrases[] = { "total for ", "subtotal",   "sub-total",
-		                               "sub total",  "sous-total", "zwischensumme",
-		                               NULL };
-	static const char *const grand[] = { "grand total", "gesamtsumme", "total général", NULL };
-	for (size_t i = 0; i < ARRAY_LEN(words); i++) {
-		const char *at = strstr(text, words[i]);
-		if (!at)
-			continue;
-		const char *after = at + strlen(words[i]);
-		after += *after && strchr("seit", *after); /* Totals, Totale */
-		const bool ends = !after[strspn(after, ": ")],
-			   phrase = begins_with_any(text, phrases);
-		const bool alone = (at == text && ends) || begins_with_any(text, grand);
-		return (struct report_label){
-			.word = alone                      ? WORD_ALONE
-			        : phrase                   ? WORD_PHRASE
-			        : isalpha((uint8_t)*after) ? WORD_PART
-			                                   : WORD_TOTAL,
-			.may_be_name = phrase && !(ends || *after == ':' ||
-			                           str_starts(str_of(after), " for ")),
-			.column = column,
-			.style = (at == text ? 2U : 1U) + 2 * (i + ARRAY_LEN(words) * column)
-		};
-	}
-	return (struct report_label){ .word = is_result(text) ? WORD_RESULT : WORD_NONE,
-		                      .column = column };
-}
-
-bool import_mentions_total(struct str text)
-{
-	char lowered[REPORT_NAME];
-	lower(text, lowered, sizeof(lowered));
-	return label_of(lowered, 0).word != WORD_NONE;
-}
-
-void import_label_read(struct report *r)
+void import_label_read(struct report *r, const struct str *fields)
 {
 	struct report_row *row = &r->row;
-	char lowered[REPORT_NAME];
-	for (uint64_t left = r->strings & (uint64_t)row->shape; left; left &= left - 1) {
+	const size_t above = r->above.len;
+	row->label = (struct import_label){ 0 };
+	row->turns = false;
+	row->own = *row->name = *row->caption = 0;
+	for (uint64_t left = r->texts & (uint64_t)row->shape; left && row->examined;
+	     left &= left - 1) {
 		const size_t column = (size_t)__builtin_ctzll(left);
-		const struct str text = text_of(r, column);
-		if (!row->name.len || isdigit((uint8_t)*row->name.p))
-			row->name = text;
-		lower(text, lowered, sizeof(lowered));
-		const struct report_label label = label_of(lowered, column);
+		const struct str text = str_trim(unquoted(fields[column]));
+		const bool own = above && !repeats_any(text, (struct str){ r->above.p, above });
+		row->own += own;
+		if (text.len && buf_add(&r->above, text.p, MIN(text.len, REPORT_NAME)) == 0)
+			(void)buf_addc(&r->above, IMPORT_SEPARATOR);
+		if (!(r->strings >> column & 1))
+			continue;
+		const struct import_label label = import_label_classify(text, column);
+		row->turns |= own && label.posting && column;
+		const bool names = !*row->name || isdigit((uint8_t)*row->name);
+		if (names)
+			import_name_lower(text, row->name, sizeof(row->name));
+		if (label.word > row->label.word || (names && !row->label.word))
+			import_name_lower(text, row->caption, sizeof(row->caption));
 		if (label.word > row->label.word)
 			row->label = label;
+		row->label.balance = names ? label.balance : row->label.balance;
 	}
+	buf_consume(&r->above, above);
 }
 
 bool import_label_names(const struct report *r, const char *name)
 {
-	const struct str text = r->row.label.word ? text_of(r, r->row.label.column) : r->row.name;
+	const char *text = r->row.caption;
 	const size_t n = strlen(name);
-	for (size_t i = 0; n && n < text.len && i + n <= text.len && i < REPORT_NAME; i++)
-		if ((text.p[i] | ' ') == (*name | ' ') &&
-		    (!i || !isalnum((uint8_t)text.p[i - 1])) &&
-		    strncasecmp(text.p + i, name, n) == 0 &&
-		    (i + n == text.len || n == REPORT_NAME - 1 || !isalnum((uint8_t)text.p[i + n])))
+	for (const char *at = text; n && (at = strstr(at, name)); at++)
+		if ((at == text ? at[n] : !isalnum((uint8_t)at[-1])) &&
+		    (n == REPORT_NAME - 1 || !isalnum((uint8_t)at[n])))
 			return true;
 	return false;
 }
 
-void import_keep_texts(struct report *r)
+static uint8_t depth_by_fields(struct report *r)
 {
-	for (uint64_t left = r->texts & (uint64_t)r->row.shape; left; left &= left - 1) {
-		const struct str text = text_of(r, (size_t)__builtin_ctzll(left));
-		if (text.len && buf_add(&r->above, text.p, MIN(text.len, REPORT_NAME)) == 0)
-			(void)buf_addc(&r->above, IMPORT_SEPARATOR);
+	const report_shape fields =
+		r->row.shape & ((report_shape)r->texts << IMPORT_KEY_COLUMNS | r->texts);
+	const uint64_t upper = (uint64_t)r->levels[r->depth], lower = (uint64_t)fields;
+	const bool deeper = upper == lower ? r->levels[r->depth] < fields
+	                                   : !(upper & ~lower) || (!(upper & (upper - 1)) &&
+	                                                           upper < (lower & -lower));
+	uint8_t depth = 0;
+	r->depth += r->row.has_amounts && r->amount_rows == r->depth + 1 &&
+	            r->depth < REPORT_LEVELS && deeper;
+	if (r->row.has_amounts && r->amount_rows++ == r->depth)
+		r->levels[r->depth] = fields;
+	while (depth < r->depth && r->levels[depth] != fields)
+		depth++;
+	return depth;
+}
+
+void import_rank_read(struct report *r, const struct str *fields)
+{
+	struct report_rank *rank = &r->row.rank;
+	const uint64_t filled = (uint64_t)r->row.shape;
+	*rank = (struct report_rank){ 0 };
+	rank->depth[BY_FIELDS] = depth_by_fields(r);
+	rank->depth[BY_WORD] = !r->row.declared && r->row.label.word < WORD_TOTAL;
+	rank->depth[BY_LEFT] = (uint8_t)__builtin_ffsll((int64_t)filled);
+	for (size_t i = 0, digits = 0; i < r->key_columns; i++) {
+		const struct str field = unquoted(fields[i]), text = import_trim(field);
+		if (report_is_null(fields[i]) || !text.len || r->columns[i].type == IMPORT_DATE)
+			continue;
+		rank->depth[BY_RIGHT] = (uint8_t)(i + 1);
+		size_t indent = (size_t)(text.p - field.p);
+		while (indent < field.len && strchr(" -.>", field.p[indent]))
+			indent++;
+		rank->depth[BY_INDENT] += (uint8_t)indent;
+		if (text.len == 1 && isdigit((uint8_t)*text.p) && !rank->depth[BY_LEVEL])
+			rank->depth[BY_LEVEL] = (uint8_t)*text.p;
+		for (size_t k = 0; k < text.len && digits + 1 < REPORT_CODE &&
+		                   (k < 2 || (uint8_t)text.p[k] < 'A');
+		     k++)
+			if (isdigit((uint8_t)text.p[k]))
+				rank->code[digits++] = text.p[k];
 	}
 }
 
-int import_own_texts(const struct report *r)
+bool import_outranks(unsigned convention, const struct report_rank *a, const struct report_rank *b)
 {
-	int own = 0;
-	for (uint64_t left = r->texts & (uint64_t)r->row.shape; left && r->above.len;
-	     left &= left - 1) {
-		const struct str text = text_of(r, (size_t)__builtin_ctzll(left));
-		bool same = !text.len || *text.p == '*'; /* SAP's mark of a total */
-		for (struct str rest = buf_str(&r->above), other;
-		     !same && rest.len && str_split(&rest, IMPORT_SEPARATOR, &other);)
-			same = other.len > 1 ? memmem(text.p, text.len, other.p, other.len) != NULL
-			                     : str_eq(text, other);
-		own += !same;
-	}
-	return own;
+	if (convention != BY_PREFIX && convention != BY_ZEROS)
+		return a->depth[convention] < b->depth[convention];
+	size_t i = 0;
+	while (a->code[i] &&
+	       (a->code[i] == b->code[i] || (convention == BY_ZEROS && a->code[i] == '0')))
+		i++;
+	return i && !a->code[i] && strcmp(a->code, b->code) < 0;
 }

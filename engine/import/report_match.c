@@ -1,5 +1,5 @@
 /* Compares the amounts of a row with sums of other rows. */
-#include <ctype.h>
+
 #include <math.h>
 #include <sys/param.h>
 
@@ -9,18 +9,21 @@ enum {
 	ROUNDING_MAX =
 		5, /* units in the last place by which a total may differ from its rounded addends */
 	ROUNDED_MIN = 10000, /* units; a smaller total must be exact */
+	MARKED_MIN = 50,     /* the same, for a total that its level or another column marks */
 	DOUBLE_BITS = 44,    /* that survive a long sum */
 
 };
 
-static bool adds_up(const struct report_amount *a, __int128 stated, __int128 sum, int64_t addends)
+static bool adds_up(const struct report_amount *a, __int128 stated, __int128 sum, int64_t addends,
+                    bool marked)
 {
 	const __int128 off = report_abs(stated - sum), size = report_abs(stated);
-	if (!off || (a->column->type == IMPORT_DOUBLE && off <= addends + (size >> DOUBLE_BITS)))
+	if (off <= addends * a->noise ||
+	    (a->column->type == IMPORT_DOUBLE && off <= addends + (size >> DOUBLE_BITS)))
 		return true;
 	if (stated && 2 * off <= a->cent && stated % a->cent == 0)
 		return true;
-	return a->measure && addends > 1 && size >= ROUNDED_MIN &&
+	return a->measure && addends > 1 && size >= (marked ? MARKED_MIN : ROUNDED_MIN) &&
 	       off <= MIN((addends + 1) / 2, ROUNDING_MAX);
 }
 
@@ -48,15 +51,19 @@ struct report_match import_match(const struct report *r, const struct report_out
                                  const struct report_row *row, const __int128 *sums,
                                  int64_t addends)
 {
+	const bool ranked = o->convention >= BY_FIELDS && o->convention < BY_SUM;
 	struct report_match m = { .addends = addends };
 	for (size_t i = 0; i < r->n_amounts; i++) {
 		const struct report_amount *a = &r->amounts[i];
 		const __int128 value = row->values[i], last = o->columns[i].last;
 		const bool serial = !a->scale && value == last + 1 && !row->label.word &&
 		                    !row->declared; /* 3 follows 1 and 2 */
+		if (r->replays && a->code)
+			continue;
 		if (!row->present[i]) {
-			m.missing += a->measure && sums[i] && o->columns[i].optional;
-		} else if (serial || !adds_up(a, value, sums[i], addends)) {
+			m.missing += a->measure && sums[i] && o->columns[i].optional &&
+			             !o->columns[i].detail;
+		} else if (serial || !adds_up(a, value, sums[i], addends, ranked)) {
 			m.missing += a->measure && !value;
 			m.wrong +=
 				a->measure && value != last; /* a balance or a rate is repeated */
@@ -64,28 +71,20 @@ struct report_match import_match(const struct report *r, const struct report_out
 		} else if (!value) {
 			m.zeros += a->measure;
 		} else if (a->measure || addends > 1) {
-			/* A sum of many positive amounts is larger than any line. */
-			const int size =
-				a->negative ? 0 : (int)MIN(MAX(addends - 2, 0), REPORT_DIGITS);
-			const int digits = significant_digits(a->cent ? value : sums[i]) -
+			/* A sum of many positive amounts is larger than any line. A tree tries many sums, so length counts against it. */
+			const int size = o->convention >= BY_FIELDS ? -(addends >= 10)
+			                 : a->negative
+			                         ? 0
+			                         : (int)MIN(MAX(addends - 2, 0), REPORT_DIGITS);
+			const int digits = significant_digits((a->cent ? value : sums[i]) /
+			                                      (r->replays ? a->step : 1)) -
 			                   (value != sums[i]) + size;
 			m.digits = MAX(m.digits, digits) + (m.equal++ == 1);
-			m.taxed |= addends == 2 && is_tax(last, value - last);
+			m.taxed = m.equal <= 3 &&
+			          (m.taxed || (addends == 2 && is_tax(last, value - last)));
 		}
 	}
 	return m;
-}
-
-static bool is_named_as_ratio(const char *name)
-{
-	static const char *const words[] = { "%",    "pct",    "percent", "ratio",
-		                             "rate", "margin", "avg",     "average" };
-	for (size_t i = 0; i < ARRAY_LEN(words); i++) {
-		const char *at = strcasestr(name, words[i]);
-		if (at && (at == name || !islower((uint8_t)at[-1]) || !islower((uint8_t)*at)))
-			return true;
-	}
-	return false;
 }
 
 /* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
@@ -102,9 +101,10 @@ void import_match_record(const struct report *r, struct report_outline *o,
 		struct report_column *c = &o->columns[i];
 		const __int128 value = row->values[i];
 		const struct report_difference d = { row->line, i, value, sums[i] };
-		if (!row->present[i] || a->column->shape.percent)
+		c->detail |= !row->present[i] && sums[i] && row->label.word >= WORD_TOTAL;
+		if (!row->present[i] || a->column->shape.percent || (r->replays && a->code))
 			continue;
-		if (adds_up(a, value, sums[i], addends)) {
+		if (adds_up(a, value, sums[i], addends, true)) {
 			c->added += value && addends > 1;
 			if (value != sums[i] && !o->rounded.line && a->column->type == IMPORT_EXACT)
 				o->rounded = d;
@@ -112,7 +112,7 @@ void import_match_record(const struct report *r, struct report_outline *o,
 			c->carried++;
 		} else {
 			c->difference = c->difference.line ? c->difference : d;
-			c->implausible |= !is_named_as_ratio(a->column->name) &&
+			c->implausible |= !a->column->named.ratio && !a->code &&
 			                  (is_additive(a) || c->optional || c->least <= 0 ||
 			                   value < c->least || value > c->most);
 		}
@@ -124,7 +124,67 @@ struct report_difference import_match_difference(const struct report *r,
 {
 	size_t at = 0;
 	for (size_t i = r->n_amounts; i--;)
-		if (r->amounts[i].measure && row->present[i] && row->values[i] != sums[i])
+		if (r->amounts[i].measure && !r->amounts[i].code && row->present[i] &&
+		    row->values[i] != sums[i])
 			at = i;
 	return (struct report_difference){ row->line, at, row->values[at], sums[at] };
+}
+
+/* Whether the amount i restates the sums in the way that the row's label announces. A ledger's balance is its debits less its credits. A
+ * statement has a total for each sign. A journal without signs counts one side. */
+bool import_match_restates(const struct report *r, const struct report_outline *o,
+                           const __int128 *sums, size_t i)
+{
+	const __int128 *values = r->row.values, size = report_abs(values[i]);
+	if (r->row.label.side && (size == o->columns[i].inflow || size == -o->columns[i].outflow))
+		return true;
+	for (size_t k = 1; r->row.label.balance && k < r->n_amounts; k++) {
+		const __int128 net = sums[k - 1] - sums[k];
+		if (!(values[k - 1] && values[k]) && values[k - 1] - values[k] == net &&
+		    (sums[k - 1] || sums[k]) &&
+		    (!size || size == report_abs(net) || size == report_abs(sums[i]) ||
+		     size == report_abs(o->columns[i].last)))
+			return true;
+	}
+	return !r->row.label.balance &&
+	       (!size || (2 * values[i] == sums[i] && report_is_journal(&r->outlines[BY_AMOUNT])));
+}
+
+void import_match_keys(const struct report *r, struct report_outline *o)
+{
+	const struct report_row *row = &r->row;
+	const report_shape key = r->first_shape & -r->first_shape;
+	if (!o->keyed.any)
+		memcpy(o->keyed.name, row->name, REPORT_NAME);
+	if (row->shape & key) {
+		const bool numbered = !(key & r->strings) || row->shape >> IMPORT_KEY_COLUMNS & key;
+		o->keyed.varies |=
+			o->keyed.any && (numbered || strcmp(o->keyed.name, row->name) != 0);
+		o->keyed.any |= row->shape;
+		return;
+	}
+	o->keyed.others |= row->has_amounts ? row->shape : 0;
+	for (size_t i = 0; o->previous & key && i < r->n_amounts; i++)
+		for (size_t k = 0; k < i; k++)
+			o->keyed.opens |= row->values[k] && row->values[i] &&
+			                  report_abs(row->values[i] - o->columns[i].last) ==
+			                          report_abs(row->values[k]);
+}
+
+void import_match_add(const struct report *r, struct report_outline *o)
+{
+	const struct report_row *row = &r->row;
+	for (size_t i = 0; i < r->n_amounts; i++) {
+		struct report_column *c = &o->columns[i];
+		o->sums[i] += row->values[i];
+		c->last = row->present[i] ? row->values[i] : c->last;
+		*(row->values[i] > 0 ? &c->inflow : &c->outflow) += row->values[i];
+		c->optional |= !row->present[i];
+		c->least = o->lines ? MIN(c->least, row->values[i]) : row->values[i];
+		c->most = MAX(c->most, row->values[i]);
+		if (row->label.balance && !row->label.word && row->values[i] &&
+		    r->amounts[i].column->named.additive)
+			o->balance = row->line;
+	}
+	o->lines += row->nonzero;
 }

@@ -15,6 +15,7 @@ enum {
 struct candidate { /* the current row as a total */
 	report_shape lacks;
 	bool record;  /* it has several texts, and a date or all fields of a line */
+	bool balance; /* of the group above */
 	size_t start; /* its first item */
 	bool named;
 	int tolerance; /* columns that need not add up, such as ratios */
@@ -65,8 +66,9 @@ static void push(const struct report *r, struct report_outline *o, unsigned kind
 		                      .run = begins ? o->n : item[-1].run,
 		                      .line = row->line,
 		                      .lines = o->lines,
-		                      .shape = row->shape };
-	memcpy(item->name, row->name.p, MIN(row->name.len, REPORT_NAME - 1));
+		                      .shape = row->shape,
+		                      .rank = row->rank };
+	memcpy(item->name, row->name, REPORT_NAME);
 	o->n++;
 	memcpy(sums_before(r, o, o->n - 1), o->sums, r->n_amounts * sizeof(*o->sums));
 }
@@ -92,7 +94,9 @@ static bool is_exact(struct report_match m)
 static bool is_posting(const struct report *r, const struct candidate *c)
 {
 	const struct report_match m = c->match;
-	const int own = import_own_texts(r) + (m.addends <= 2 ? m.codes : 0);
+	const int own = r->row.own + (m.addends <= 2 ? m.codes : 0);
+	if (r->row.turns && m.addends > 1)
+		return true;
 	if (own > 1)
 		return m.addends <= 2 || own < report_texts(r, r->row.shape);
 	return !c->lacks && (m.addends == 1 ? c->record : own && m.taxed);
@@ -112,8 +116,7 @@ static bool fits_label(const struct report *r, const struct report_outline *o,
 	    row->label.word != WORD_PHRASE) /* a payment to Total Energies */
 		return (begins || (c->named && m.addends > 1)) && m.equal > m.wrong && !m.missing &&
 		       (m.addends > 2 || row->label.style == o->label.style || !row->label.column ||
-		        (row->label.word == WORD_ALONE && m.addends > 1 &&
-		         import_own_texts(r) == 1));
+		        (row->label.word == WORD_ALONE && m.addends > 1 && r->row.own == 1));
 	const bool marked = c->named || c->lacks || row->declared || row->label.word >= WORD_PHRASE;
 	if (!begins && !c->named)
 		return m.equal > m.wrong &&
@@ -159,23 +162,6 @@ static bool find_labelled(const struct report *r, struct report_outline *o, stru
 	return best < o->n;
 }
 
-/* The total of a journal with unsigned amounts may count only one side. */
-static bool find_half(const struct report *r, struct report_outline *o, struct candidate *c)
-{
-	const size_t starts[] = { o->items[o->n - 1].run, 0 };
-	for (size_t k = 0; k < ARRAY_LEN(starts); k++) {
-		const int64_t addends = try_from(r, o, starts[k], c).addends;
-		const struct report_difference d = import_match_difference(r, &r->row, c->sums);
-		for (size_t i = 0; i < r->n_amounts; i++)
-			c->sums[i] /= 2;
-		if (is_exact(import_match(r, o, &r->row, c->sums, addends))) {
-			o->halved = d;
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Term k consists of the items from edges[k + 1] to edges[k]. */
 static bool try_signs(const struct report *r, struct report_outline *o, const size_t *edges,
                       size_t terms, int digits, struct candidate *c)
@@ -204,7 +190,7 @@ static bool try_signs(const struct report *r, struct report_outline *o, const si
 static bool find_result(const struct report *r, struct report_outline *o, bool by_runs,
                         struct candidate *c)
 {
-	const enum report_word word = r->row.label.word;
+	const enum import_word word = r->row.label.word;
 	const bool marked = r->row.declared || (word == WORD_RESULT && !c->record);
 	size_t edges[TERMS_MAX + 1] = { o->n }, terms = 0, groups = 0;
 	const struct report_claim *claim = o->claims.n ? &o->claims.v[o->claims.n - 1] : NULL;
@@ -232,86 +218,31 @@ static bool find_result(const struct report *r, struct report_outline *o, bool b
 	return false;
 }
 
-static bool is_balance(const struct report *r, const struct report_outline *o,
-                       const struct candidate *c)
+static bool find_restated(const struct report *r, struct report_outline *o, struct candidate *c)
 {
-	static const char *const names[] = { "net movement", "net change", "closing balance",
-		                             "ending balance", NULL };
-	return follows(o, ITEM_GROUP) && !c->record && import_is_one_of(r->row.name, names);
-}
-
-/* Whether the amounts i - 1 and i are a debit and a credit, of which the row has the difference. */
-static bool is_netted(const struct report *r, const __int128 *sums, size_t i)
-{
-	const __int128 *values = r->row.values;
-	return i && i < r->n_amounts && (sums[i - 1] || sums[i]) && !(values[i - 1] && values[i]) &&
-	       values[i - 1] - values[i] == sums[i - 1] - sums[i];
-}
-
-/* Each other amount of a balance is a sum, a running balance, or the net amount again. */
-static bool explains_balance(const struct report *r, const struct report_outline *o,
-                             const __int128 *sums, __int128 net)
-{
-	for (size_t i = 0; i < r->n_amounts; i++) {
-		const __int128 size = report_abs(r->row.values[i]);
-		if (size && r->amounts[i].measure && size != report_abs(net) &&
-		    size != report_abs(sums[i]) && size != report_abs(o->columns[i].last) &&
-		    !is_netted(r, sums, i) && !is_netted(r, sums, i + 1))
-			return false;
-	}
-	return true;
-}
-
-/* A ledger restates an account's total as debits less credits, with or without the opening balance. */
-static bool find_balance(const struct report *r, struct report_outline *o, struct candidate *c)
-{
-	const __int128 *values = r->row.values;
-	if (!is_balance(r, o, c))
-		return false;
-	const size_t items = o->n > 1 && o->items[o->n - 2].kind == ITEM_LINE ? 2 : 1;
-	for (size_t k = 1; k <= items; k++) {
-		(void)try_from(r, o, o->n - k, c);
-		for (size_t i = 1; i < r->n_amounts; i++) {
-			if (!is_netted(r, c->sums, i) ||
-			    !explains_balance(r, o, c->sums, values[i - 1] - values[i]))
-				continue;
-			memcpy(c->sums, values, r->n_amounts * sizeof(*values));
-			c->match = (struct report_match){ 0 };
-			return true;
-		}
+	const struct import_label *label = &r->row.label;
+	const bool opened = o->n > 1 && o->items[o->n - 2].kind == ITEM_LINE;
+	const size_t starts[] = { label->balance ? o->n - 1
+		                  : label->side  ? 0
+		                                 : o->items[o->n - 1].run,
+		                  label->balance ? o->n - 1 - opened : 0 };
+	if (label->side && o->after_claim)
+		return false; /* it would hide a wrong total of the other sign */
+	for (size_t k = 0; k < ARRAY_LEN(starts); k++) {
+		size_t i = 0;
+		(void)try_from(r, o, starts[k], c);
+		while (i < r->n_amounts &&
+		       (!r->amounts[i].measure || import_match_restates(r, o, c->sums, i)))
+			i++;
+		if (i < r->n_amounts)
+			continue;
+		if (!label->balance && !label->side)
+			o->halved = import_match_difference(r, &r->row, c->sums);
+		memcpy(c->sums, r->row.values, r->n_amounts * sizeof(*c->sums));
+		c->match.addends = 0;
+		return true;
 	}
 	return false;
-}
-
-/* A bank statement with signed amounts may have one total for each sign. */
-static bool is_side(const struct report *r, const struct candidate *c)
-{
-	static const char *const names[] = { "credits",  "debits",      "credit",   "debit",
-		                             "deposits", "withdrawals", "receipts", "payments",
-		                             "in",       "out" };
-	if (r->row.label.word != WORD_TOTAL || c->record || !r->row.nonzero)
-		return false;
-	bool named = false;
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		named |= import_label_names(r, names[i]);
-	return named;
-}
-
-static bool find_side(const struct report *r, struct report_outline *o, struct candidate *c)
-{
-	if (!is_side(r, c))
-		return false;
-	for (size_t i = 0; i < o->claims.n; i++)
-		if (o->claims.v[i].label.word >= WORD_TOTAL && !o->claims.v[i].record)
-			return false; /* it would hide a wrong total of the other sign */
-	for (size_t i = 0; i < r->n_amounts; i++) {
-		const __int128 size = report_abs(r->row.values[i]);
-		if (size && size != o->columns[i].inflow && size != -o->columns[i].outflow)
-			return false;
-	}
-	memcpy(c->sums, r->row.values, r->n_amounts * sizeof(*c->sums));
-	*c = (struct candidate){ .sums = c->sums };
-	return true;
 }
 
 static bool fits_unlabelled(const struct report *r, const struct candidate *c)
@@ -348,7 +279,7 @@ static bool find_unlabelled(const struct report *r, struct report_outline *o, st
 		o->found.sums += !repeats;
 		o->found.convincing += !repeats && report_is_convincing(c->match);
 		o->found.postings += is_posting(r, c);
-		o->found.named += !c->named && import_own_texts(r) + c->match.codes > 0;
+		o->found.named += !c->named && r->row.own + c->match.codes > 0;
 		o->found.lack &= ~r->row.shape & o->previous;
 		o->found.shape = o->found.n > 1 ? o->found.shape : r->row.shape;
 		return true;
@@ -381,6 +312,7 @@ static void close_heading(const struct report *r, struct report_outline *o, size
 		named = true;
 	}
 	const int texts = report_texts(r, item->shape);
+	o->named |= named ? item->shape & r->row.shape : 0;
 	if (texts > 1 && item + 1 < o->items + o->n && strcmp(item->name, item[1].name) == 0)
 		return; /* a line like the next, whose amounts are empty */
 	if (item->kind == ITEM_HEADING || (item->kind == ITEM_LINE && named && texts == 1))
@@ -388,14 +320,32 @@ static void close_heading(const struct report *r, struct report_outline *o, size
 		                                    item->kind == ITEM_LINE });
 }
 
+static int level_from(const struct report_outline *o, size_t start)
+{
+	int level = 0;
+	for (size_t i = start; i < o->n; i++)
+		level = MAX(level, o->items[i].kind == ITEM_GROUP ? o->items[i].level + 1 : 0);
+	return level;
+}
+
+static void merge(const struct report *r, struct report_outline *o, size_t start)
+{
+	struct report_item *item = &o->items[start];
+	item->level = level_from(o, start);
+	item->kind = ITEM_GROUP;
+	item->rank = r->row.rank;
+	item->run = start && item[-1].kind == ITEM_GROUP && item[-1].level == item->level
+	                    ? item[-1].run
+	                    : start;
+	o->n = start + 1;
+	vec_push(&o->totals, r->row.line);
+}
+
 static void close_group(struct report *r, struct report_outline *o, const struct candidate *c)
 {
 	const struct report_row *row = &r->row;
 	size_t start = c->start;
-	int level = 0;
-	for (size_t i = start; i < o->n; i++)
-		level = MAX(level, o->items[i].kind == ITEM_GROUP ? o->items[i].level + 1 : 0);
-	if (!c->named && !level && start && o->items[start].kind == ITEM_LINE &&
+	if (!c->named && !level_from(o, start) && start && o->items[start].kind == ITEM_LINE &&
 	    o->items[start - 1].kind == ITEM_HEADING)
 		start = o->items[start - 1].run;
 	struct report_item *item = &o->items[start];
@@ -406,17 +356,12 @@ static void close_group(struct report *r, struct report_outline *o, const struct
 		    claim->label.word == WORD_RESULT && row->label.word == WORD_RESULT)
 			o->restart = item->line;
 	}
-	item->kind = ITEM_GROUP;
-	item->level = level;
-	item->run = start && item[-1].kind == ITEM_GROUP && item[-1].level == level ? item[-1].run
-	                                                                            : start;
-	o->n = start + 1;
+	merge(r, o, start);
 	if (row->label.word >= WORD_TOTAL) {
 		o->label = row->label;
 		o->first_style = o->first_style ? o->first_style : row->label.style;
 	}
 	count_lacking(o, row->shape | ~o->previous, -1);
-	vec_push(&o->totals, row->line);
 	o->in_group = o->after_claim = false;
 	o->closing = (struct report_match){ 0 };
 	o->abandoned = o->totals.n > IMPORT_TOTALS_MAX ||
@@ -427,7 +372,7 @@ static void close_group(struct report *r, struct report_outline *o, const struct
 static bool find_items(const struct report *r, struct report_outline *o, struct candidate *c)
 {
 	const struct report_row *row = &r->row;
-	const enum report_word word = row->label.word;
+	const enum import_word word = row->label.word;
 	if ((word || row->declared) && find_labelled(r, o, c))
 		return true;
 	c->named = false;
@@ -446,8 +391,8 @@ static bool find_items(const struct report *r, struct report_outline *o, struct 
 			o->sums[i] = sums_before(r, o, c->start)[i] + c->sums[i];
 		return true;
 	}
-	return word >= WORD_TOTAL && c->lacks && report_is_journal(&r->outlines[BY_AMOUNT]) &&
-	       find_half(r, o, c);
+	return word >= WORD_TOTAL && row->nonzero &&
+	       (c->lacks || (row->label.side && !c->record)) && find_restated(r, o, c);
 }
 
 /* In a month without costs, a profit equals the income. So the reading in which all columns agree comes first. */
@@ -466,7 +411,7 @@ static struct report_claim claim_of(const struct report *r, struct report_outlin
                                     struct candidate *c)
 {
 	const struct report_row *row = &r->row;
-	const enum report_word word = row->label.word;
+	const enum import_word word = row->label.word;
 	size_t start = follows(o, ITEM_LINE) && (word != WORD_ALONE || o->label.word == WORD_ALONE)
 	                       ? o->items[o->n - 1].run
 	                       : 0;
@@ -492,26 +437,13 @@ static struct report_claim claim_of(const struct report *r, struct report_outlin
 		                      .shape = row->shape,
 		                      .lacks = c->lacks,
 		                      .record = c->record,
-		                      .certain = row->declared || (c->lacks && is_side(r, c)) ||
-		                                 (is_balance(r, o, c) && c->match.wrong) ||
+		                      .certain = row->declared ||
+		                                 (c->lacks && row->label.side && !c->record) ||
+		                                 (c->balance && c->match.wrong) ||
 		                                 (report_texts(r, row->shape) <= 2 && !c->record &&
 		                                  (c->named || word >= WORD_PHRASE)),
 		                      .after_group = follows(o, ITEM_GROUP),
 		                      .after_line = follows(o, ITEM_LINE) };
-}
-
-static bool has_balance_as_amount(const struct report *r)
-{
-	static const char *const names[] = {
-		"closing balance", "ending balance", "endsaldo", "schlusssaldo",
-		"solde final",     "saldo final",    NULL
-	};
-	if (!r->row.examined || !import_is_one_of(r->row.name, names))
-		return false;
-	for (size_t i = 0; i < r->n_amounts; i++)
-		if (r->row.values[i] && r->amounts[i].column->named.additive)
-			return true;
-	return false;
 }
 
 static void add_line(const struct report *r, struct report_outline *o, bool claims)
@@ -520,18 +452,8 @@ static void add_line(const struct report *r, struct report_outline *o, bool clai
 	/* An opening balance lacks fields of the lines after it. */
 	push(r, o, ITEM_LINE,
 	     row->after_gap || o->after_claim || (o->common & row->shape & ~o->previous));
-	for (size_t i = 0; i < r->n_amounts; i++) {
-		struct report_column *c = &o->columns[i];
-		o->sums[i] += row->values[i];
-		c->last = row->present[i] ? row->values[i] : c->last;
-		*(row->values[i] > 0 ? &c->inflow : &c->outflow) += row->values[i];
-		c->optional |= !row->present[i];
-		c->least = o->lines ? MIN(c->least, row->values[i]) : row->values[i];
-		c->most = MAX(c->most, row->values[i]);
-	}
-	o->lines += row->nonzero;
+	import_match_add(r, o);
 	o->after_claim = claims;
-	o->balance = has_balance_as_amount(r) ? row->line : o->balance;
 	if (claims)
 		return;
 	const bool titles = !o->in_group && o->any && report_texts(r, row->shape) == 1 &&
@@ -539,6 +461,8 @@ static void add_line(const struct report *r, struct report_outline *o, bool clai
 	count_lacking(o, row->shape, 1);
 	o->previous = row->shape;
 	o->undated += !(row->shape & 1);
+	o->again |= o->any & row->shape;
+	o->unkeyed |= o->in_group ? 0 : ~row->shape;
 	o->any |= row->shape;
 	o->inner |= o->in_group ? row->shape : 0;
 	o->in_group = !titles;
@@ -568,11 +492,14 @@ void import_outline_add(struct report *r, struct report_outline *o)
 	c.lacks = o->common & o->previous & ~row->shape;
 	c.record = (!c.lacks || (texts & ~r->strings && !(c.lacks & ~(report_shape)r->strings))) &&
 	           texts & (texts - 1);
-	if (o->n && (find_balance(r, o, &c) || find_total(r, o, &c) || find_side(r, o, &c))) {
+	c.balance = row->label.balance && follows(o, ITEM_GROUP) && !c.record;
+	if (o->n && ((c.balance && find_restated(r, o, &c)) || find_total(r, o, &c))) {
 		import_match_record(r, o, row, c.sums, c.match.addends);
 		close_group(r, o, &c);
 		return;
 	}
+	if (row->examined && !row->declared)
+		import_match_keys(r, o);
 	if (!row->has_amounts) {
 		add_heading(r, o, texts & (texts - 1) && !((uint64_t)c.lacks & r->texts));
 		return;
@@ -581,7 +508,7 @@ void import_outline_add(struct report *r, struct report_outline *o)
 	if (row->declared || (!r->only_codes && (row->label.word || c.lacks))) {
 		const struct report_claim claim = claim_of(r, o, &c);
 		claims = claim.certain;
-		if (claims && r->force && o->n) {
+		if (claims && r->job->options.totals == IMPORT_TOTALS_FORCE && o->n) {
 			o->forced = o->forced.line ? o->forced : claim.difference;
 			close_group(r, o, &c);
 			return;
@@ -595,4 +522,79 @@ void import_outline_add(struct report *r, struct report_outline *o)
 			o->closing.addends = 0;
 	}
 	add_line(r, o, claims);
+}
+
+/* Without a mark, a sum must have more digits than agree by chance. */
+static bool find_unmarked(const struct report *r, struct report_outline *o, struct candidate *c)
+{
+	for (size_t i = o->n, tries = 0; i && r->row.nonzero; tries++) {
+		i = tries < OUTER_ITEMS              ? i - 1
+		    : tries < OUTER_ITEMS + RUNS_MAX ? o->items[i - 1].run
+		                                     : 0;
+		const struct report_match m = try_from(r, o, i, c);
+		const bool whole = !i || (o->convention >= BY_SUM && o->items[i].run == i);
+		const bool repeats = !tries || m.addends < 2;
+		if (m.equal && !m.missing &&
+		    m.digits + MAX(m.equal - 3, 0) >=
+		            (whole ? REPORT_DIGITS : SURE_DIGITS) + m.wrong &&
+		    (!repeats || o->convention == BY_REPEAT))
+			return true;
+	}
+	return false;
+}
+
+void import_outline_add_node(struct report *r, struct report_outline *o)
+{
+	const struct report_row *row = &r->row;
+	const uint64_t dates = r->texts & ~r->strings;
+	const bool turns = o->upward ? o->turns : row->turns;
+	const int own = o->upward ? o->own : row->own;
+	struct candidate c = { .sums = r->scratch, .start = o->n };
+	o->own = row->own;
+	o->turns = row->turns;
+	while (c.start && import_outranks(o->convention, &row->rank, &o->items[c.start - 1].rank))
+		c.start--;
+	if (!c.start && o->n > 1 &&
+	    !try_from(r, o, 0, &c).equal) /* the first row may be the grand total */
+		c.start = try_from(r, o, 1, &c).equal > 0;
+	const struct report_match *m = &c.match;
+	const bool marked = c.start < o->n && row->has_amounts &&
+	                    (try_from(r, o, c.start, &c).addends || m->zeros > m->wrong) &&
+	                    m->equal + m->wrong + m->zeros;
+	if (!marked && !((o->convention >= BY_SUM ? !(row->shape & dates) && !turns
+	                                          : follows(o, ITEM_GROUP)) &&
+	                 find_unmarked(r, o, &c))) {
+		push(r, o, row->has_amounts ? ITEM_LINE : ITEM_HEADING,
+		     o->n && import_outranks(o->convention, &o->items[o->n - 1].rank, &row->rank));
+		if (row->has_amounts)
+			import_match_add(r, o);
+		return;
+	}
+	const bool sums = m->equal && m->addends > 1 && c.start + 1 < o->n;
+	if (m->wrong && !sums && m->equal < m->wrong) {
+		o->found.misses++;
+		o->forced = import_match_difference(r, row, c.sums);
+	} else {
+		o->found.n += m->equal > 0;
+		o->found.sums += sums;
+		o->found.convincing += sums && report_is_convincing(*m);
+		o->found.certain += sums && !m->taxed && m->digits >= SURE_DIGITS &&
+		                    m->digits + m->equal - m->wrong >= 2 * SURE_DIGITS;
+		o->found.nested += sums && m->digits >= SURE_DIGITS && follows(o, ITEM_GROUP) &&
+		                   !turns && (o->upward || !row->label.word);
+		o->found.postings += turns || (row->shape | o->items[c.start].shape) & dates ||
+		                     (o->convention != BY_INDENT &&
+		                      (m->taxed || m->addends == 1 ||
+		                       (own > 1 && own < report_texts(r, row->shape))));
+		import_match_record(r, o, row, c.sums, m->addends);
+	}
+	for (size_t i = c.start; marked && i < o->n; i++)
+		o->inner |= o->items[i].kind == ITEM_LINE ? o->items[i].shape : 0;
+	for (size_t i = 0; i < r->n_amounts; i++) /* outer totals add up the rounded ones */
+		o->sums[i] += row->present[i] ? row->values[i] - c.sums[i] : 0;
+	const int64_t far = o->items[c.start].line;
+	add_blank(o, (struct report_blank){ .line = MIN(far, row->line),
+	                                    .end = MAX(far, row->line),
+	                                    .shape = row->shape });
+	merge(r, o, c.start);
 }

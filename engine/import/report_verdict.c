@@ -4,17 +4,14 @@
 #include "engine/import/report.h"
 
 enum {
-	REPEATS_MAX = 5
-}; /* groups of one line for each larger group, if nothing marks their totals */
-
-static const char *unit_of(const struct report *r)
-{
-	return r->in->json ? "object" : r->in->workbook ? "row" : "line";
-}
+	REPEATS_MAX =
+		5,     /* groups of one line for each larger group, if nothing marks their totals */
+	FEW_LINES = 8, /* whose sum one payment can reach */
+};
 
 static void warn(const struct report *r, int64_t line, const char *text)
 {
-	(void)buf_addf(&r->in->warnings, "Warning: %s: %s %lld %s\n", r->in->name, unit_of(r),
+	(void)buf_addf(&r->in->warnings, "Warning: %s: %s %lld %s\n", r->in->name, r->in->unit,
 	               (long long)line, text);
 }
 
@@ -23,7 +20,7 @@ static char *describe(const struct report *r, struct report_difference d)
 	const struct report_amount *a = &r->amounts[d.amount];
 	char stated[IMPORT_VALUE_MAX], sum[IMPORT_VALUE_MAX];
 	return xasprintf("%s: %s %lld has the total %s in column '%s', but its rows add up to %s",
-	                 r->in->name, unit_of(r), (long long)d.line,
+	                 r->in->name, r->in->unit, (long long)d.line,
 	                 import_format_units(d.stated, a->scale, stated), a->column->name,
 	                 import_format_units(d.sum, a->scale, sum));
 }
@@ -47,8 +44,7 @@ static bool ends_with_total(const struct report *r, const import_lines *totals)
 	return totals->n && totals->v[totals->n - 1] >= r->last_line;
 }
 
-/* Counts the lines that no total includes, except opening balances. *ret_first may be one. */
-static int64_t loose_lines(const struct report_outline *o, int64_t *ret_first)
+int64_t import_loose_lines(const struct report_outline *o, int64_t *ret_first)
 {
 	int64_t loose = 0;
 	for (size_t i = o->n; i--;) {
@@ -64,6 +60,12 @@ static int64_t loose_lines(const struct report_outline *o, int64_t *ret_first)
 	return loose;
 }
 
+/* Whether the row is the largest, and within a third of the sum. */
+static bool is_near(const struct report_outline *o, const struct report_difference *d, __int128 sum)
+{
+	return d->stated >= o->columns[d->amount].most && 3 * report_abs(d->stated - sum) < sum;
+}
+
 /* The vendor Total, in a list without totals. */
 static bool is_list_entry(const struct report *r, const struct report_outline *o,
                           const struct report_claim *c)
@@ -71,9 +73,7 @@ static bool is_list_entry(const struct report *r, const struct report_outline *o
 	const struct report_difference *d = &c->difference;
 	if (d->line == r->last_line && c->label.word == WORD_ALONE)
 		return false;
-	const __int128 others = o->sums[d->amount] - d->stated;
-	const bool grand = r->in->skips_totals && d->stated == o->columns[d->amount].most &&
-	                   3 * report_abs(d->stated - others) < others;
+	const bool grand = r->in->skips_totals && is_near(o, d, o->sums[d->amount] - d->stated);
 	return c->certain && c->only_label && !o->totals.n && !grand &&
 	       !(o->common & o->previous & ~c->shape);
 }
@@ -83,10 +83,9 @@ static bool is_failed_total(const struct report *r, const struct report_outline 
 {
 	const bool last = c->difference.line == r->last_line, sparse = c->lacks & o->common;
 	const struct report_difference *d = &c->difference;
-	const bool near = d->stated == o->columns[d->amount].most &&
-	                  3 * report_abs(d->stated - d->sum) < d->sum;
-	if (c->certain ||
-	    (last && near && r->in->skips_totals && c->label.word == WORD_TOTAL && !c->record))
+	const bool near = (r->in->skips_totals && is_near(o, d, d->sum)) ||
+	                  (o->lines > FEW_LINES && is_near(o, d, o->sums[d->amount] - d->stated));
+	if (c->certain || (last && near && c->label.word == WORD_TOTAL && !c->record))
 		return true;
 	if (c->label.word >= WORD_TOTAL)
 		return (sparse && (last || o->totals.n) &&
@@ -110,7 +109,7 @@ static size_t count_failed(const struct report *r, const struct report_outline *
 static bool explains_all(const struct report *r, const struct report_outline *o)
 {
 	return o->totals.n && !o->halved.line && !count_failed(r, o) &&
-	       !loose_lines(o, &(int64_t){ 0 });
+	       !import_loose_lines(o, &(int64_t){ 0 });
 }
 
 static bool has_negatives(const struct report *r)
@@ -124,7 +123,7 @@ static bool has_negatives(const struct report *r)
 /* Whether the totals without labels are a pattern, and no coincidence. */
 static bool holds(const struct report *r, const struct report_outline *o)
 {
-	const int64_t loose = loose_lines(o, &(int64_t){ 0 });
+	const int64_t loose = import_loose_lines(o, &(int64_t){ 0 });
 	if (!o->found.n || report_is_journal(o) ||
 	    count_failed(r, o) > count_failed(r, r->outlines))
 		return false;
@@ -144,7 +143,7 @@ static bool holds(const struct report *r, const struct report_outline *o)
 /* The first or the last line may be the total of all others. Returns whether one is. */
 static bool find_grand_total(struct report *r, struct report_outline *o)
 {
-	const struct report_row *first = &r->leading.first;
+	const struct report_row *first = &r->first;
 	__int128 sums[REPORT_AMOUNTS] = { 0 };
 	for (size_t i = 0; i < r->n_amounts; i++)
 		sums[i] = o->sums[i] - first->values[i];
@@ -184,8 +183,7 @@ static void reconcile_columns(const struct report *r, const struct report_outlin
 		if (c->carried && c->carried >= c->added) /* a running balance */
 			continue;
 		const struct report_difference *d = &c->difference;
-		const bool near =
-			d->stated > c->most && 3 * report_abs(d->stated - d->sum) < d->sum;
+		const bool near = d->stated > c->most && is_near(o, d, d->sum);
 		if (c->added || (c->implausible && (r->amounts[i].measure || near)))
 			reject(r, c->difference);
 		else
@@ -197,6 +195,15 @@ static void reconcile_columns(const struct report *r, const struct report_outlin
 	excuse(r, o->halved, "Warning", "it is taken for one side of a journal");
 	if (o->unchecked && r->n_amounts)
 		warn(r, o->unchecked, "is skipped as a total, but has no amount to reconcile");
+}
+
+static void report_loose(const struct report *r, int64_t line, bool stops)
+{
+	if (!r->in->mismatch && stops)
+		r->in->mismatch = xasprintf("%s: %s %lld is in none of the totals, and may be one",
+		                            r->in->name, r->in->unit, (long long)line);
+	else if (!r->in->mismatch)
+		warn(r, line, "is in none of the totals, and counts as data");
 }
 
 static void reconcile_lines(const struct report *r, struct report_outline *o)
@@ -225,14 +232,10 @@ static void reconcile_lines(const struct report *r, struct report_outline *o)
 	if (o->balance && !o->totals.n)
 		warn(r, o->balance,
 		     "is a closing balance, but counts as data; exclude it from sums");
-	const int64_t lines = loose_lines(o, &loose);
-	if (!o->totals.n || o->unchecked || r->in->mismatch || !loose)
-		return;
-	if (lines && (grand || o->found.n || (lines > 1 && loose < o->restart)))
-		r->in->mismatch = xasprintf("%s: %s %lld is in none of the totals", r->in->name,
-		                            unit_of(r), (long long)loose);
-	else
-		warn(r, loose, "is in none of the totals, and counts as data");
+	const int64_t lines = import_loose_lines(o, &loose);
+	if (o->totals.n && !o->unchecked && loose)
+		report_loose(r, loose,
+		             lines && (grand || o->found.n || (lines > 1 && loose < o->restart)));
 }
 
 /* For line numbers, and for structs that begin with one. */
@@ -242,12 +245,11 @@ static int by_line(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
-/* The columns to the left of all lines, if the first row has a value there. */
+/* The columns to the left of all lines. */
 static uint64_t outer_columns(const struct report *r, report_shape lines)
 {
-	const uint64_t filled = (uint64_t)lines,
-		       left = filled ? ((filled & -filled) - 1) & r->described : 0;
-	return left & r->first_shape ? left : 0;
+	const uint64_t filled = (uint64_t)lines;
+	return filled ? ((filled & -filled) - 1) & r->described : 0;
 }
 
 /* A name in a column of dates or account numbers. */
@@ -257,29 +259,41 @@ static bool interrupts_column(const struct report_outline *o, report_shape shape
 	       o->common & o->previous & shape << IMPORT_KEY_COLUMNS;
 }
 
-/* A first row without amounts may be a void payment. If it shares fields with the lines, it must recur, and differ from a full line. */
-static bool begins_with_key(const struct report *r, const struct report_outline *o)
+/* It has a date and a number where the lines have theirs, as a void cheque does. */
+static bool is_document(const struct report *r, const struct report_outline *o, report_shape shape)
 {
-	const uint64_t outer = outer_columns(r, o->inner),
+	const uint64_t shared = (uint64_t)(shape & o->inner);
+	return shared & r->texts & ~r->strings && shared & ~r->texts;
+}
+
+/* The columns whose values apply to the rows below. A status or a project of one line does not, so the outline must prove it: the rows
+ * with such a value are no lines, or they begin the groups that the totals add up. */
+static uint64_t key_columns(const struct report *r, const struct report_outline *o)
+{
+	const uint64_t dates = r->texts & ~r->strings,
 		       shared = (uint64_t)(r->first_shape & o->inner);
-	const bool record = shared & r->texts & ~r->strings || shared & (shared - 1);
-	if (record && !(o->common & o->previous & ~r->first_shape))
-		return false;
-	for (size_t i = 0; i < o->blanks.n; i++) {
-		const struct report_blank *b = &o->blanks.v[i];
-		if (b->shape & outer && b->line > r->leading.first.line && b->line < r->last_line)
-			return true;
-	}
-	return !shared;
+	uint64_t outer = outer_columns(r, o->inner);
+	if (o->keyed.opens && o->keyed.varies && o->keyed.others & dates & ~o->keyed.any)
+		return outer_columns(r, o->keyed.others);
+	if (!(outer & r->first_shape))
+		return 0;
+	outer &= (uint64_t)(~o->any | o->named | (outer & ~o->unkeyed ? o->again : 0));
+	if (!o->blanks.n || o->blanks.v->line > r->first.line)
+		return o->totals.n > 1 ? outer : 0;
+	if (!shared || outer & o->named)
+		return outer;
+	const bool record = shared & dates || shared & (shared - 1);
+	if (is_document(r, o, r->first_shape) ||
+	    (record && o->totals.n < 2 && !(o->common & o->previous & ~r->first_shape)))
+		return 0;
+	return o->keyed.varies ? outer : 0;
 }
 
 static void list_headings(const struct report *r, struct report_outline *o)
 {
 	struct import_input *in = r->in;
-	const bool titled = o->blanks.n && o->blanks.v->line < r->leading.first.line;
-	const uint64_t outer = (titled && begins_with_key(r, o)) || o->totals.n > 1
-	                               ? outer_columns(r, o->inner)
-	                               : 0;
+	const bool titled = o->blanks.n && o->blanks.v->line < r->first.line;
+	const uint64_t outer = key_columns(r, o);
 	uint64_t filled = 0;
 	if (o->blanks.n)
 		qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), by_line);
@@ -293,7 +307,7 @@ static void list_headings(const struct report *r, struct report_outline *o)
 		const bool keyed = b->shape & outer && (sparse || !(o->any & outer));
 		const bool closed =
 			b->named ||
-			(b->end && o->totals.n > 1 &&
+			(b->end && o->totals.n > 1 && !is_document(r, o, b->shape) &&
 		         (report_texts(r, b->shape) == 1 ? sparse || titled : sparse && titled));
 		if (!closed && (b->line > r->last_line ||
 		                !(keyed || (titled && interrupts_column(o, r->first_shape) &&
@@ -307,48 +321,80 @@ static void list_headings(const struct report *r, struct report_outline *o)
 	}
 	in->keys = outer ? outer | (filled & ~(uint64_t)o->any) : 0;
 	in->has_titles = filled & ~in->keys;
-	if (!in->keys && r->columns->type == IMPORT_DATE && r->first_shape & 1 && o->undated > 2 &&
-	    2 * o->undated >= o->lines)
+	if (!(in->keys & 1) && !in->has_titles &&
+	    (r->columns->type == IMPORT_DATE || o->keyed.varies || o->totals.n > 1) &&
+	    r->first_shape & 1 && o->undated > 2 && 2 * o->undated >= o->lines)
 		(void)buf_addf(&in->warnings,
-		               "Warning: %s: column '%s' is empty in most rows; if a date also "
-		               "applies to the rows below it, "
-		               "fill it down in the file\n",
+		               "Warning: %s: column '%s' is empty in most rows; if a value also "
+		               "applies to the rows below it, fill it down in the file\n",
 		               in->name, r->columns->name);
+}
+
+static void add_totals(struct import_input *in, const struct report_outline *o)
+{
+	for (size_t i = 0; i < o->totals.n; i++)
+		vec_push(&in->totals, o->totals.v[i]);
+	if (in->totals.n)
+		qsort(in->totals.v, in->totals.n, sizeof(*in->totals.v), by_line);
+}
+
+/* A total above its lines is also their heading, unless the outline is incomplete. */
+static void accept_tree(struct report *r, struct report_outline *o)
+{
+	struct import_input *in = r->in;
+	qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), by_line);
+	reject(r, o->forced);
+	reconcile_columns(r, o);
+	add_totals(in, o);
+	in->totals_lead = o->upward && !in->json &&
+	                  (o->convention < BY_SUM || import_loose_lines(o, &(int64_t){ 0 }) <= 1);
+	in->keys = in->totals_lead ? outer_columns(r, o->inner) : 0;
+	for (size_t i = 0; in->totals_lead && o->convention != BY_FIELDS &&
+	                   o->convention != BY_WORD && i < o->blanks.n;
+	     i++) {
+		const struct report_blank *b = &o->blanks.v[i];
+		if (b->shape & r->strings & ~in->keys && (i || b->end < r->last_line))
+			vec_push(&in->headings, (struct import_heading){ b->line, b->end, true });
+	}
+	in->has_titles = in->headings.n;
+	import_tree_summarize(r, r->outlines);
 }
 
 int import_model_end(struct report *r, struct err *err)
 {
 	struct import_input *in = r->in;
 	struct report_outline *o = r->outlines;
-	for (size_t i = BY_SHAPE; i < REPORT_CONVENTIONS; i++)
+	int64_t loose = 0;
+	for (size_t i = BY_SHAPE; i < ARRAY_LEN(r->outlines); i++)
 		if (holds(r, &r->outlines[i]) &&
 		    (o == r->outlines ||
-		     (r->outlines[i].totals.n > o->totals.n && loose_lines(o, &(int64_t){ 0 }))))
+		     (r->outlines[i].totals.n > o->totals.n && import_loose_lines(o, &loose))))
 			o = &r->outlines[i];
-	if (o->abandoned || o->blanks.n >= (size_t)2 * IMPORT_TOTALS_MAX)
-		return err_set(err, -E2BIG,
-		               "%s has more than %d totals rows or headings; remove them, or "
-		               "specify --totals keep",
-		               in->name, IMPORT_TOTALS_MAX);
-	const bool leading = import_leading_end(r) && r->leading.totals.n > MAX(o->totals.n, 1);
-	const import_lines *totals = leading ? &r->leading.totals : &o->totals;
-	if (leading) {
-		reject(r, r->leading.difference);
-		in->keys = in->json ? 0 : outer_columns(r, r->leading.any);
-		in->totals_lead = true;
-	} else {
-		if (!find_grand_total(r, o))
-			reconcile_lines(r, o);
-		reconcile_columns(r, o);
-		if (!in->json)
-			list_headings(r, o);
-		in->may_be_journal =
-			o->found.named > 1 && 2 * o->found.named > (int64_t)o->totals.n;
+	const bool tree = import_tree_find(r) && !explains_all(r, o) &&
+	                  r->tree.totals.n + (o->convention == BY_AMOUNT) > o->totals.n;
+	if (o->abandoned || o->blanks.n >= (size_t)2 * IMPORT_TOTALS_MAX ||
+	    r->tree.totals.n > IMPORT_TOTALS_MAX)
+		(void)err_set(&r->err, -E2BIG, "it has more than %d totals rows or headings",
+		              IMPORT_TOTALS_MAX);
+	if (tree) {
+		accept_tree(r, &r->tree);
+		o = r->outlines;
 	}
-	for (size_t i = 0; i < totals->n; i++)
-		vec_push(&in->totals, totals->v[i]);
-	if (in->totals.n)
-		qsort(in->totals.v, in->totals.n, sizeof(*in->totals.v), by_line);
+	if (r->err.code)
+		return err_set(
+			err, r->err.code,
+			"could not check the totals of %s: %s; --totals keep loads every row",
+			in->name, r->err.msg);
+	const bool grand = find_grand_total(r, o);
+	if (!grand)
+		reconcile_lines(r, o);
+	if (tree && !grand && !explains_all(r, o) && import_loose_lines(&r->tree, &loose))
+		report_loose(r, loose, r->tree.convention >= BY_SUM);
+	reconcile_columns(r, o);
+	if (!in->json && !tree)
+		list_headings(r, o);
+	in->may_be_journal = o->found.named > 1 && 2 * o->found.named > (int64_t)o->totals.n;
+	add_totals(in, o);
 	if (r->last_line && ends_with_total(r, &in->totals))
 		in->footer = MAX(in->totals.v[in->totals.n - 1], o->last_record) + 1;
 	return 0;

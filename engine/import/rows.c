@@ -72,11 +72,8 @@ static bool only_notes_remain(const struct import_rows *r)
 /* A totals row or a note ends the table if only notes follow it. */
 static bool begins_footer(const struct import_rows *r, struct str label, bool note)
 {
-	static const char *const words[] = { "total",  "totals", "total:", "grand total",
-		                             "sum",    "summe",  "gesamt", "totale",
-		                             "totaal", "合计",   NULL };
 	return r->layout.width > 1 && r->in->offset == r->in->size &&
-	       (note || import_is_one_of(label, words)) &&
+	       (note || import_name_ends_table(label)) &&
 	       (only_remains(r->in, " \t\r\n,;|\"") || only_notes_remain(r));
 }
 
@@ -88,12 +85,10 @@ static bool skips(struct import_rows *r, struct str label, bool header)
 	if (!header && !(in->footer && line >= in->footer) &&
 	    !import_is_listed(&in->totals, &r->next_total, line))
 		return false;
-	size_t n = MIN(label.len, EXAMPLE_BYTES);
-	while (n < label.len && n && (label.p[n] & 0xc0) == 0x80)
-		n--;
+	label = import_clip(label, EXAMPLE_BYTES);
 	if (in->skipped < EXAMPLES)
 		(void)buf_addf(&in->examples, "%s%s %lld ('%.*s')", in->skipped ? ", " : "",
-		               r->place.unit, (long long)line, (int)n, label.p);
+		               r->place.unit, (long long)line, STR_ARG(label));
 	else if (in->skipped < listed)
 		(void)buf_addf(&in->examples, ", %lld", (long long)line);
 	else if (in->skipped == listed)
@@ -182,7 +177,7 @@ static int next_data(struct import_rows *r, struct str *ret_record, struct err *
 		                    str_hash(*ret_record, 0) == r->header_hash;
 		if (skips(r, label, header)) {
 			if (!header)
-				import_heading_skip_total(r);
+				(void)import_heading_apply(r, true);
 			continue;
 		}
 		if (r->place.number == r->in->last_total ||
@@ -239,7 +234,7 @@ static int next_csv(struct import_rows *r, struct err *err)
 		const int rc = next_data(r, &record, err);
 		if (rc != 0)
 			return rc;
-	} while (!import_heading_apply(r));
+	} while (!import_heading_apply(r, false));
 	if (r->in->workbook)
 		mark_numbers(r, record);
 	mark_nulls(r, record);
@@ -489,11 +484,8 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
 	r->json = in->json = !o->separator && !in->workbook && is_json(in);
-	r->place = (struct import_place){ in->name,
-		                          r->json        ? "object"
-		                          : in->workbook ? "row"
-		                                         : "line",
-		                          0 };
+	in->unit = r->json ? "object" : in->workbook ? "row" : "line";
+	r->place = (struct import_place){ in->name, in->unit, 0 };
 	in->skipped = in->skipped_headings = 0;
 	buf_reset(&in->examples);
 	if (r->json && (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))

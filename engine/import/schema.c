@@ -105,7 +105,8 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 		for (size_t i = 0; i < im->columns.n; i++) {
 			import_column_observe(&im->columns.v[i], r->cells[i], &r->place);
 			if (im->job->options.totals == IMPORT_TOTALS_SKIP && !im->mentions_total)
-				im->mentions_total = import_mentions_total(r->cells[i].text);
+				im->mentions_total =
+					import_label_classify(r->cells[i].text, i).word;
 		}
 		if (sample && in->offset > SAMPLE_BYTES) {
 			im->sampled = true;
@@ -148,7 +149,7 @@ static unsigned certain_readings(const struct import *im)
 	unsigned certain = 0;
 	for (size_t i = 0; i < im->columns.n; i++)
 		if (__builtin_popcount(im->columns.v[i].readings) == 1 &&
-		    !im->columns.v[i].numeric_cells)
+		    !im->columns.v[i].numeric_cells && !import_has_codes(&im->columns.v[i]))
 			certain |= im->columns.v[i].readings;
 	return certain;
 }
@@ -233,7 +234,7 @@ static void decide_marker(struct import *im)
 
 static int decide(struct import *im, bool commas, struct err *err)
 {
-	unsigned certain = certain_readings(im);
+	unsigned certain = certain_readings(im), asked = 0;
 	size_t values = 0;
 	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n; c++)
 		values += (size_t)(c->typed + c->untyped + c->missing);
@@ -243,8 +244,11 @@ static int decide(struct import *im, bool commas, struct err *err)
 	for (size_t i = 0; i < im->columns.n; i++) {
 		struct import_column *c = &im->columns.v[i];
 		struct err why;
-		if (import_column_decide(c, preferred(c, certain, commas), &why) < 0)
+		if (import_column_decide(c, preferred(c, certain, commas), &why) < 0 &&
+		    !(asked & c->readings)) {
 			import_problem(im, NULL, "%s", why.msg);
+			asked |= c->readings; /* one option settles all such columns */
+		}
 		note_column(im, c);
 	}
 	decide_marker(im);
@@ -438,15 +442,12 @@ static void warn_of_missing(struct import *im)
 
 static void offer_column(struct import *im, const struct import_column *c)
 {
-	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK), table = BUF_INIT(IMPORT_CHUNK);
+	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK);
 	buf_add_quoted(&name, c->name, '`');
-	buf_add_quoted(&table, im->job->db, '`');
-	(void)buf_addc(&table, '.');
-	buf_add_quoted(&table, im->job->table, '`');
 	import_problem(im, NULL,
 	               "table %s.%s has no column '%s'; load into a new table, or run: ALTER TABLE "
 	               "%s ADD COLUMN %s %s",
-	               im->job->db, im->job->table, c->name, buf_cstr(&table), buf_cstr(&name),
+	               im->job->db, im->job->table, c->name, im->quoted, buf_cstr(&name),
 	               c->sql_type);
 }
 
@@ -530,6 +531,7 @@ void import_schema_free(struct import *im)
 		free(im->columns.v[i].rounded);
 		free(im->columns.v[i].comma_rounded);
 		free(im->columns.v[i].short_date);
+		free(im->columns.v[i].padded);
 	}
 	vec_free(&im->columns);
 	buf_free(&im->notes);

@@ -57,6 +57,13 @@ struct str import_trim(struct str text)
 	return text;
 }
 
+struct str import_clip(struct str text, size_t bytes)
+{
+	while (bytes && bytes < text.len && (text.p[bytes] & 0xc0) == 0x80)
+		bytes--;
+	return bytes < text.len ? (struct str){ text.p, bytes } : text;
+}
+
 bool import_is_one_of(struct str text, const char *const *words)
 {
 	for (; text.len && *words; words++)
@@ -67,9 +74,12 @@ bool import_is_one_of(struct str text, const char *const *words)
 
 bool import_is_missing(struct str trimmed)
 {
-	static const char *const words[] = { "null", "na", "n/a", "#n/a", "nan",
-		                             "none", "-",  "--",  NULL };
-	return !trimmed.len || import_is_one_of(trimmed, words);
+	static const char *const words[] = { "null", "na", "n/a", "#n/a", "nan", "none", NULL };
+	struct str rest = trimmed;
+	while (take(&rest, "-") || take(&rest, ".") || take(&rest, "–") || take(&rest, "—") ||
+	       take(&rest, "…"))
+		continue;
+	return !rest.len || import_is_one_of(trimmed, words);
 }
 
 /* A space must separate it from the amount, because EUR12 may be an identifier. */

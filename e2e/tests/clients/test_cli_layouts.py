@@ -1,0 +1,97 @@
+"""`roost load` acts on what a file proves, or stops with an option that gives the right table."""
+import itertools
+import random
+from collections import Counter
+from decimal import Decimal
+
+import pytest
+from cli_fixture import roost
+from engine_fixture import BUILD, Engine
+from faults_fixture import rounds
+from ledger_judge import dry_run, judge
+from ledger_reports import Balances, Budget, OpenedLedger, Postings, Printout, Ranking, Register
+
+NAMES = (f"d.t{n}" for n in itertools.count())
+SKIP = ["--totals", "skip"]
+ROOST = BUILD / "roost"
+
+
+@pytest.fixture(scope="module")
+def engine():
+    with Engine(be=1, cn=0) as e:
+        yield e
+
+
+def stored(engine, content):
+    table = next(NAMES)
+    roost(engine, "load", *SKIP, "-", table, stdin=content.replace("|", "\n").encode())
+    return Counter(engine.sql(f"SELECT * FROM {table}"))
+
+
+def preview(content, *options):
+    return dry_run(ROOST, content.replace("|", "\n"), list(options))[1]
+
+
+@pytest.mark.parametrize("layout", [Budget, Printout])
+def test_the_advice_gives_the_lines(layout):
+    outcomes = [judge(ROOST, layout(seed))[0] for seed in range(rounds(27, 500))]
+    assert "wrong" not in outcomes, outcomes.index("wrong")
+    assert outcomes.count("refused") <= len(outcomes) // 50
+
+
+@pytest.mark.parametrize("layout", [Postings, Balances, Ranking])
+def test_sums_that_are_no_totals_do_not_stop(layout):
+    for seed in range(rounds(25, 500)):
+        assert judge(ROOST, layout(seed))[0] == "right", seed
+
+
+def test_a_wrong_total_in_a_tree_stops():
+    content = "item,plan|Parks,911.35|  Trees,800.10|  Paths,111.25|Roads,700.00|  Salt,45.15|  Tar,610.20|Ports,88.71|  Oil,8.41|  Tugs,80.30"
+    assert "line 5 has the total 700.00 in column 'plan', but its rows add up to 655.35" in preview(content, *SKIP)
+    assert "skipping 3 " in preview(content, "--totals", "force")
+
+
+def test_a_certain_sum_among_other_rows_stops():
+    others = "".join(f"|x{n},{7 ** n},{5 ** n}" for n in range(6))
+    assert "in none of the totals" in preview("k,plan,actual|ab,9135802,7358023|a,8012345,4123456|b,1123457,3234567" + others)
+
+
+def test_totals_above_become_headings(engine):
+    content = "item,net|Income,911.35|  Fees,800.10|  Other,111.25|Costs,655.35|  Rent,45.15|  Other,610.20|Net profit,256.00"
+    assert {(row[2], row[1]) for row in stored(engine, content)} == {
+        ("Income", Decimal("800.10")), ("Income", Decimal("111.25")), ("Costs", Decimal("45.15")), ("Costs", Decimal("610.20"))}
+
+
+@pytest.mark.parametrize("sizes", [[5] * 900, [2500, 3, 2100]], ids=["small groups", "large groups"])
+def test_a_tree_beyond_the_rows_in_memory(sizes):
+    dice, rows = random.Random(1), ["unit,item,cost"]
+    for n, size in enumerate(sizes):
+        costs = [dice.randint(1, 99999) for _ in range(size)]
+        rows += [f"U{n},,{sum(costs)}", *(f"U{n},x,{cost}" for cost in costs)]
+    assert f"{len(sizes)} rows look like a total" in preview("|".join(rows))
+
+
+@pytest.mark.parametrize("layout", [OpenedLedger, Register])
+def test_only_the_outline_repeats_a_value(engine, layout):
+    for seed in range(rounds(12, 200)):
+        report = layout(seed)
+        assert stored(engine, report.text()) == Counter(report.expected), seed
+
+
+@pytest.mark.parametrize(("content", "message"), [
+    ("Periode;Soll|11.2025;4.750|12.2025;310", "specify --decimal"), ("Nr;Soll|1.1;4.750|1.2;310", "specify --decimal"),
+    ("Preis;Menge|11.25;4.750|2.10;310", "`Menge` DECIMAL(18, 3)"), ("期间,net|2025.1,4|2025.10,7", "`期间` STRING"),
+    ("account,net|410.1,4|410.10,7", "`account` STRING"), ("k,cost|a,410.1|b,410.10", "`cost` DECIMAL"),
+    ("k,plan|a,.....|b,410|c,\u2014", "`plan` BIGINT"),
+    ("k,net|a,200000.666666667|b,-66666.6666666667|c,-133334|Total,0", "skipping 1 "),
+    ("k,part,net|In,,|a,70.15,|b,5.10,|ab,,75.25|c,,9.00|Total In,,84.25|Out,,|d,,7.10|e,,3.05|Total Out,,10.15|Net profit,,74.10",
+     "skipping 3 ")])
+def test_what_the_columns_prove(content, message):
+    output = preview(content, *SKIP)
+    assert message in output and "cannot reconcile" not in output
+
+
+def test_october_does_not_join_january(engine):
+    table = next(NAMES)
+    roost(engine, "load", "-", table, stdin=b"month,net\n2025.1,4\n")
+    assert "--widen to change it to STRING" in roost(engine, "load", "-", table, stdin=b"month,net\n2025.10,7\n", status=1)
