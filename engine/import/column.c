@@ -284,7 +284,11 @@ static char *number_type(struct import_column *c)
 
 bool import_has_text_amounts(const struct import_column *c)
 {
-	return c->type == IMPORT_STRING && !c->verbatim && c->amounts > c->words && !c->named.code;
+	/* Cents outweigh a name that only ends like that of a code. */
+	const bool cents =
+		c->formatted && !c->untyped && c->scales == 1U << 2 && !c->named.identifier;
+	return c->type == IMPORT_STRING && !c->verbatim && c->amounts > c->words &&
+	       (cents || !c->named.code);
 }
 
 int import_column_decide(struct import_column *c, unsigned preferred, struct err *err)

@@ -81,7 +81,7 @@ struct import_name import_name_classify(const char *name)
 	const struct str whole = str_of(lowered), stem = without_currency(lowered);
 	const struct str last = take_word(&(struct str){ whole.p, whole.len });
 	struct import_name is;
-	is.code = stem.len == whole.len && !has(whole, WHOLE, "on account") &&
+	is.code = stem.len == whole.len && !has(whole, WHOLE, "on account|skonto") &&
 	          has(whole, END,
 	              ACCOUNTS "|key|nr|code|_id| id|dateid|_sk|_no| no|num|number|"
 	                       "ref|reference|version|centre|center|phone|mandate");

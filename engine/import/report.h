@@ -169,6 +169,7 @@ struct report {
 	struct report_amount amounts[REPORT_AMOUNTS];
 	uint64_t texts, strings,
 		described; /* columns: strings and dates; strings; those in a shape */
+	uint64_t dates;    /* the columns whose dates vary */
 	bool near_end, replays;
 	bool only_codes;              /* a list without amounts, such as a chart of accounts */
 	struct report_row row, first; /* first: with amounts */

@@ -24,13 +24,15 @@ void import_label_read(struct report *r, const struct str *fields)
 	const size_t above = r->above.len;
 	row->label = (struct import_label){ 0 };
 	row->turns = false;
-	row->own = *row->name = *row->caption = 0;
+	row->own = 0;
+	*row->name = *row->caption = 0;
 	for (uint64_t left = r->texts & (uint64_t)row->shape; left && row->examined;
 	     left &= left - 1) {
 		const size_t column = (size_t)__builtin_ctzll(left);
 		const struct str text = str_trim(unquoted(fields[column]));
 		const bool own = above && !repeats_any(text, (struct str){ r->above.p, above });
 		row->own += own;
+		r->dates |= (uint64_t)own << column & ~r->strings;
 		if (text.len && buf_add(&r->above, text.p, MIN(text.len, REPORT_NAME)) == 0)
 			(void)buf_addc(&r->above, IMPORT_SEPARATOR);
 		if (!(r->strings >> column & 1))

@@ -546,7 +546,6 @@ static bool find_unmarked(const struct report *r, struct report_outline *o, stru
 void import_outline_add_node(struct report *r, struct report_outline *o)
 {
 	const struct report_row *row = &r->row;
-	const uint64_t dates = r->texts & ~r->strings;
 	const bool turns = o->upward ? o->turns : row->turns;
 	const int own = o->upward ? o->own : row->own;
 	struct candidate c = { .sums = r->scratch, .start = o->n };
@@ -561,7 +560,7 @@ void import_outline_add_node(struct report *r, struct report_outline *o)
 	const bool marked = c.start < o->n && row->has_amounts &&
 	                    (try_from(r, o, c.start, &c).addends || m->zeros > m->wrong) &&
 	                    m->equal + m->wrong + m->zeros;
-	if (!marked && !((o->convention >= BY_SUM ? !(row->shape & dates) && !turns
+	if (!marked && !((o->convention >= BY_SUM ? !(row->shape & r->dates) && !turns
 	                                          : follows(o, ITEM_GROUP)) &&
 	                 find_unmarked(r, o, &c))) {
 		push(r, o, row->has_amounts ? ITEM_LINE : ITEM_HEADING,
@@ -582,7 +581,7 @@ void import_outline_add_node(struct report *r, struct report_outline *o)
 		                    m->digits + m->equal - m->wrong >= 2 * SURE_DIGITS;
 		o->found.nested += sums && m->digits >= SURE_DIGITS && follows(o, ITEM_GROUP) &&
 		                   !turns && (o->upward || !row->label.word);
-		o->found.postings += turns || (row->shape | o->items[c.start].shape) & dates ||
+		o->found.postings += turns || (row->shape | o->items[c.start].shape) & r->dates ||
 		                     (o->convention != BY_INDENT &&
 		                      (m->taxed || m->addends == 1 ||
 		                       (own > 1 && own < report_texts(r, row->shape))));

@@ -45,7 +45,11 @@ static int64_t score(const struct report *r, const struct report_outline *o)
 	                                               report_is_journal(&r->outlines[BY_AMOUNT])));
 	if (journal && o->convention >= BY_INDENT)
 		return 0;
-	if (o->totals.n < 2 || o->found.misses >= o->found.n || 2 * loose > o->lines ||
+	/* A trial balance may have a single account with subaccounts. */
+	const bool local =
+		o->convention >= BY_PREFIX && o->convention <= BY_INDENT && o->found.convincing;
+	if (o->found.misses >= o->found.n ||
+	    (!local && (o->totals.n < 2 || 2 * loose > o->lines)) ||
 	    (marked && !loose && !o->found.misses ? !o->found.sums
 	                                          : o->found.convincing <= !marked))
 		return !marked && loose && CERTAIN_LINES * o->found.certain > o->lines;

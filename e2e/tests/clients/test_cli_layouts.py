@@ -46,7 +46,7 @@ def test_sums_that_are_no_totals_do_not_stop(layout):
 
 
 def test_a_wrong_total_in_a_tree_stops():
-    content = "item,plan|Parks,911.35|  Trees,800.10|  Paths,111.25|Roads,700.00|  Salt,45.15|  Tar,610.20|Ports,88.71|  Oil,8.41|  Tugs,80.30"
+    content = "k,plan|Parks,911.35|  Trees,800.10|  Paths,111.25|Roads,700.00|  Salt,45.15|  Tar,610.20|Ports,88.71|  Oil,8.41|  Tugs,80.30"
     assert "line 5 has the total 700.00 in column 'plan', but its rows add up to 655.35" in preview(content, *SKIP)
     assert "skipping 3 " in preview(content, "--totals", "force")
 
@@ -83,6 +83,8 @@ def test_only_the_outline_repeats_a_value(engine, layout):
     ("Preis;Menge|11.25;4.750|2.10;310", "`Menge` DECIMAL(18, 3)"), ("期间,net|2025.1,4|2025.10,7", "`期间` STRING"),
     ("account,net|410.1,4|410.10,7", "`account` STRING"), ("k,cost|a,410.1|b,410.10", "`cost` DECIMAL"),
     ("k,plan|a,.....|b,410|c,\u2014", "`plan` BIGINT"),
+    ("day,k,net|2026-01-31,a,91.35|2026-01-31, b,80.10|2026-01-31, c,11.25|2026-01-31,d,7.00", "skipping 1 "),
+    ("code,k,net|11,a,5.10|12,b,91.35|1201,c,80.10|1202,d,11.25|13,e,7.00|14,f,3.30", "skipping 1 "),
     ("k,net|a,200000.666666667|b,-66666.6666666667|c,-133334|Total,0", "skipping 1 "),
     ("k,part,net|In,,|a,70.15,|b,5.10,|ab,,75.25|c,,9.00|Total In,,84.25|Out,,|d,,7.10|e,,3.05|Total Out,,10.15|Net profit,,74.10",
      "skipping 3 ")])
@@ -91,7 +93,11 @@ def test_what_the_columns_prove(content, message):
     assert message in output and "cannot reconcile" not in output
 
 
-def test_october_does_not_join_january(engine):
+@pytest.mark.parametrize(("name", "first", "later", "kind"), [
+    ("month", "2025.1", "2025.10", "STRING"), ("Skonto", "", "1,5", "DECIMAL"), ("Sparkonto", "", "70,15", "DECIMAL")])
+def test_a_later_file_shows_the_type(engine, name, first, later, kind):
     table = next(NAMES)
-    roost(engine, "load", "-", table, stdin=b"month,net\n2025.1,4\n")
-    assert "--widen to change it to STRING" in roost(engine, "load", "-", table, stdin=b"month,net\n2025.10,7\n", status=1)
+    roost(engine, "load", "-", table, stdin=f"k;{name}\na;{first}\n".encode())
+    assert f"--widen to change it to {kind}" in roost(engine, "load", "-", table, stdin=f"k;{name}\nb;{later}\n".encode(), status=1)
+    roost(engine, "load", "--widen", "-", table, stdin=f"k;{name}\nb;{later}\n".encode())
+    assert engine.sql(f"SELECT count(DISTINCT `{name}`) FROM {table}") == ((1 + bool(first),),)

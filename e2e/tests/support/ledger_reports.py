@@ -161,7 +161,8 @@ class Budget(Report):
         forms: dict[str, list[Cell]] = {
             "nothing": [name], "indent": ["  " * (len(path) - 1) + name], "dots": [f"{'.'.join(digits)} {name}"],
             "prefix": ["0".join(digits), name], "zeros": [digits.ljust(5, "0"), name], "level": [len(path), name],
-            "number": [300 + path[0] if rest else None, name], "columns": [*[None] * (len(path) - 1), name, *rest], "gaps": [*names, *rest]}
+            "number": [300 + path[0] if rest else None, name], "columns": [*[None] * (len(path) - 1), name, *rest],
+            "gaps": [*names, *rest]}
         return forms[self.mark]
 
     def children(self, path: list[int]) -> tuple[Amounts, list[tuple[bool, list[Cell]]]]:
@@ -232,7 +233,7 @@ class Printout(Report):
 
     def __init__(self, seed: int) -> None:
         super().__init__(seed)
-        titles: list[list[Cell]] = [["Elm Ltd", None, None, "4:05 PM"], ["Balances", None, None, "03/14/2026"], ["March", None, None, "Cash"]]
+        titles: list[list[Cell]] = [["Elm", None, None, "4:05 PM"], ["Balances", None, None, "03/14/2026"], ["March", None, None, "Cash"]]
         headers: list[list[list[Cell]]] = [
             [["Code", "Name", "Debit", "Credit"]], [["Code", "Name", 2025, 2026]],
             [["Code", "Name", "Debit", "Credit"], [None, None, "EUR", "EUR"]],
