@@ -17,7 +17,7 @@ struct background_group {
 
 /* Calls job once, also in a stopping group, so it may own arg. */
 void background_run(struct background_group *g, void (*job)(void *arg), void *arg);
-/* Calls tick after first_ms, and again after the milliseconds that each call returns. Its calls never overlap. */
+/* Calls tick after first_ms, and again after the milliseconds that each call returns, plus up to 25. Its calls never overlap. */
 void background_timer(struct background_group *g, int64_t first_ms, int64_t (*tick)(void *arg),
                       void *arg);
 /* Makes the group's timers due. One that is running is called again. */

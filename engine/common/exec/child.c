@@ -106,10 +106,12 @@ int exec_child_send(int fd, const void *data, size_t len, struct deadline by, st
 		int64_t left = deadline_left_ms(by);
 		if (left == 0)
 			return err_set(err, -ETIMEDOUT, "the executor takes no bytes");
-		if (poll(&wait, 1, left > 1000 ? 1000 : (int)left) <= 0)
+		ssize_t n = send(fd, p, len, MSG_NOSIGNAL | MSG_DONTWAIT);
+		if (n < 0 && errno == EAGAIN) {
+			(void)poll(&wait, 1, left > 1000 ? 1000 : (int)left);
 			continue;
-		ssize_t n = send(fd, p, len, MSG_NOSIGNAL);
-		if (n < 0 && (errno == EINTR || errno == EAGAIN))
+		}
+		if (n < 0 && errno == EINTR)
 			continue;
 		if (n < 0)
 			return err_errno(err, "the executor takes no bytes");

@@ -381,14 +381,14 @@ static json_t *run(struct exec *e, json_t *request, const struct patience *p, st
 	call->alone = data_get_bool(request, "alone", false);
 	(void)pthread_mutex_lock(&e->lock);
 	json_t *failure = take_turn(e, p, call);
-	bool first = e->stats.running == 1;
+	const bool dozing = e->dozing;
 	(void)pthread_mutex_unlock(&e->lock);
 	if (failure) {
 		call_free(call);
 		return failure;
 	}
-	if (first)
-		exec_wake(e); /* it sleeps longer while nothing runs */
+	if (dozing)
+		exec_wake(e);
 	(void)json_object_set_new(request, "id", json_integer((json_int_t)call->id));
 	if (send_request(e, request, err) == 0)
 		return await(e, p, call);

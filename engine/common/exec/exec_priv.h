@@ -49,6 +49,7 @@ struct exec {
 	struct exec_call *calls;
 	int64_t last_id, rss_limit, spill_limit;
 	int users, waiting, waiting_alone;
+	bool dozing;    /* the supervisor must be woken to watch a new call */
 	bool alone;     /* the one call that runs wants no other beside it */
 	int bad_starts; /* in a row, up to now; why_down: what the last one failed of */
 	char *why_down;

@@ -272,14 +272,16 @@ static void watch_child(struct exec *e)
 	}
 }
 
-static int wait_ms(struct exec *e)
+/* quiet: the last wait timed out. Until then it keeps ticking, which spares a series of short calls a wakeup each. */
+static int wait_ms(struct exec *e, bool quiet)
 {
 	if (e->pid == 0) {
 		int64_t left = e->start_at_ms - clock_mono_ms();
 		return left < 0 ? 0 : (int)left;
 	}
 	(void)pthread_mutex_lock(&e->lock);
-	bool busy = e->calls || !e->ready;
+	const bool busy = e->calls || !e->ready || !quiet;
+	e->dozing = !busy;
 	(void)pthread_mutex_unlock(&e->lock);
 	return busy ? TICK_MS : IDLE_MS;
 }
@@ -308,11 +310,13 @@ void *exec_supervise(void *exec)
 {
 	struct exec *e = exec;
 	int64_t watched = 0;
+	int events = 0;
 	while (!closing(e)) {
 		if (e->pid == 0 && clock_mono_ms() >= e->start_at_ms)
 			start_child(e);
 		struct pollfd p[] = { { e->wake_fd, POLLIN, 0 }, { e->fd, POLLIN, 0 } };
-		if (poll(p, e->pid ? 2 : 1, wait_ms(e)) < 0 && errno != EINTR)
+		events = poll(p, e->pid ? 2 : 1, wait_ms(e, events == 0));
+		if (events < 0 && errno != EINTR)
 			clock_sleep_ms(TICK_MS);
 		uint64_t ignored = 0;
 		if (p[0].revents && read(e->wake_fd, &ignored, sizeof(ignored)) < 0)

@@ -277,9 +277,9 @@ static int enqueue(struct server *s, int64_t id, json_t *request /* stolen */, s
 		s->n_jobs++;
 		if (s->n_jobs > s->n_threads)
 			(void)add_thread(s); /* or it waits for a running one */
-		(void)pthread_cond_signal(&s->work);
 	}
 	(void)pthread_mutex_unlock(&s->lock);
+	(void)pthread_cond_signal(&s->work); /* unlocked, or the thread would wake only to block */
 	if (!full)
 		return 0;
 	json_decref(job->request);

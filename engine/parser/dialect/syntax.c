@@ -57,6 +57,9 @@ static bool match(struct sql_parser *p, const char *words)
 
 bool sql_at_all(const struct sql_parser *p, const char *words)
 {
+	/* A statement is tried against many phrases, and most differ in the first letter. */
+	if (p->t.text.len && (*p->t.text.p | 0x20) != (*words | 0x20))
+		return false;
 	struct sql_parser ahead = *p;
 	ahead.err = NULL;
 	return match(&ahead, words);

@@ -73,8 +73,8 @@ void node_pool_run(struct node_pool *p, void (*job)(void *arg), void *arg)
 	    pthread_create(&p->threads[p->started], NULL, worker, p) == 0)
 		p->started++;
 	here = p->started == 0;
-	(void)pthread_cond_signal(&p->work);
 	(void)pthread_mutex_unlock(&p->lock);
+	(void)pthread_cond_signal(&p->work); /* unlocked, or the thread would wake only to block */
 	if (here) /* not one thread can be made: aborting is what a lack of memory does, too */
 		abort();
 }
