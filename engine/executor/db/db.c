@@ -515,38 +515,6 @@ void duck_detach(struct duck_session *s, const char *name)
 	}
 }
 
-/* duckdb_query() would run them all. Only a semicolon can separate statements, which spares most texts a second parse. */
-static bool has_several(struct duck_session *s, const char *sql)
-{
-	duckdb_extracted_statements parsed = NULL;
-	bool several = strchr(sql, ';') && duckdb_extract_statements(s->con, sql, &parsed) > 1;
-	duckdb_destroy_extracted(&parsed);
-	return several;
-}
-
-static int select_once(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err)
-{
-	int rc = duck_session_connect(s, err);
-	if (rc == 0)
-		rc = s->faults ? duck_session_ready(s, err) : cancelled(s, err);
-	if (rc == 0 && has_several(s, sql))
-		rc = err_set(err, -EINVAL, "sql: a task is one SELECT");
-	if (rc < 0 || duckdb_query(s->con, sql, ret) == DuckDBSuccess)
-		return rc;
-	rc = duck_fail(s, duckdb_result_error_type(ret), duckdb_result_error(ret), err);
-	log_debug("failed sql=%s", sql);
-	duckdb_destroy_result(ret);
-	return rc;
-}
-
-int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err)
-{
-	int rc = select_once(s, sql, ret, err);
-	while (rc == -EIO && duck_session_replans(s))
-		rc = select_once(s, sql, ret, err);
-	return rc;
-}
-
 bool duck_wait(duckdb_pending_result pending)
 {
 	enum { PAUSE_NS = 100000, PAUSE_MAX_NS = 2000000, GROWTH = 32 };

@@ -28,6 +28,10 @@ struct duck_emit {
 /* DUCK_EMIT_UNSUPPORTED: no row was taken, nothing was opened; its columns are to be converted or have names that a subquery cannot give. */
 enum { DUCK_EMIT_UNSUPPORTED = 1 };
 int duck_emit(struct duck_session *s, const char *select, struct duck_emit *e, struct err *err);
+/* Likewise for a SELECT over little data, on the calling thread and in order. It spares the planning of the outer SELECT, and uses
+ * whichever optimizers are on. */
+int duck_emit_small(struct duck_session *s, const char *select, struct duck_emit *e,
+                    struct err *err);
 
 /* The constant first argument of a scalar function that is being bound, for duckdb_free(); or NULL. */
 char *duck_first_argument(duckdb_bind_info info);

@@ -323,19 +323,16 @@ static int finish(struct sink *s, json_t *reply, struct err *err)
 	return 0;
 }
 
-/* Little data: at once instead of as a stream, for a prepared statement is planned twice. MANY: more rows than are to be in
- * memory; it is to be streamed after all. */
+/* Over little data, planning costs most. MANY: the statement is to take the next path. */
 enum { AT_ONCE_INPUT = 1024 * 1024, AT_ONCE_ROWS = XCHG_BLOCK_ROWS, MANY = 1 };
 
 static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 {
 	const json_t *lookups = json_object_get(t->kept, "lookups");
+	struct duck_emit e = { open_sink, take_block, s, &s->columns, .in_order = false };
 	if (lookups)
-		return duck_lookups(t, lookups,
-		                    &(struct duck_emit){ open_sink, take_block, s, &s->columns,
-		                                         .in_order = false },
-		                    err);
-	/* Without a LIMIT the result may be as large as the input, and would then be computed twice. */
+		return duck_lookups(t, lookups, &e, err);
+	/* Without a LIMIT the result may be as large as the input. */
 	if (t->is_planned && t->order == DUCK_UNSORTED &&
 	    t->input_bytes > AT_ONCE_ROWS * sizeof(int64_t) && !t->kept &&
 	    !data_get_bool(t->form, "limit", false))
@@ -343,12 +340,14 @@ static int run_at_once(struct duck_task *t, struct sink *s, struct err *err)
 	if (!t->is_select || t->input_bytes + t->input_rows * sizeof(int64_t) > AT_ONCE_INPUT)
 		return MANY;
 	duckdb_result result = { 0 };
-	bool was_ready = duck_prepared_select(t, AT_ONCE_ROWS + 1, &result);
-	autofree char *sql =
-		was_ready ? NULL : duck_fragment_limited(t, t->fragment, AT_ONCE_ROWS + 1);
-	int rc = was_ready ? 0 : duck_select(&t->session, sql, &result, err);
-	if (rc < 0)
-		return rc;
+	int rc = 0;
+	if (!duck_prepared_select(t, AT_ONCE_ROWS + 1, &result)) {
+		rc = duck_emit_small(&t->session, t->fragment, &e, err);
+		if (rc != DUCK_EMIT_UNSUPPORTED)
+			return rc;
+		duck_columns_clear(&s->columns);
+		return MANY;
+	}
 	if (!duck_columns_of_result(&result, &s->columns) ||
 	    duckdb_row_count(&result) > AT_ONCE_ROWS) {
 		duck_columns_clear(&s->columns);

@@ -365,6 +365,14 @@ static int read_requests(struct server *s, struct err *err)
 	}
 }
 
+/* duck_emit_small() selects no optimizers, so the faulty ones must be off before the first task. */
+static int select_optimizers(struct duck *d, struct err *err)
+{
+	_cleanup_(duck_session_close) struct duck_session session = { .duck = d, .optimizers = "" };
+	const int rc = duck_session_connect(&session, err);
+	return rc < 0 ? rc : duck_session_ready(&session, err);
+}
+
 int duck_serve_executor(int fd, bool sandbox, struct err *err)
 {
 	struct server s = { .fd = fd };
@@ -372,6 +380,8 @@ int duck_serve_executor(int fd, bool sandbox, struct err *err)
 	(void)pthread_mutex_init(&s.write_lock, NULL);
 	(void)pthread_cond_init(&s.work, NULL);
 	int rc = begin(&s, false, sandbox, err);
+	if (rc == 0)
+		rc = select_optimizers(s.duck, err);
 	if (rc == 0)
 		rc = duck_meter_start(s.duck, &s.duck->meter, err);
 	s.files = xcalloc(1, sizeof(*s.files));

@@ -136,12 +136,6 @@ static const char *input_of(const struct listing *l, const json_t *scan)
 	return name;
 }
 
-/* The executor bounds a small statement with this limit. */
-static bool is_own_limit(const json_t *node, const char *key)
-{
-	return strtol(data_text(node, key), NULL, 10) == XCHG_BLOCK_ROWS + 1;
-}
-
 static json_t *detail_of(const struct listing *l, const json_t *node)
 {
 	static const char *const parts[][3] = {
@@ -159,7 +153,7 @@ static json_t *detail_of(const struct listing *l, const json_t *node)
 		const struct str text = str_trim(str_of(data_text(node, parts[i][0])));
 		/* o0, o1… of an exchange are another stage's names. */
 		bool foreign = data_is(node, "Function", "ROOST_EXCHANGE") && str_starts(text, "o");
-		if (!text.len || foreign || is_own_limit(node, parts[i][0]))
+		if (!text.len || foreign)
 			continue;
 		(void)buf_adds(&out, parts[i][1]);
 		add_resolved(node, text, &out);
@@ -174,7 +168,7 @@ static const char *name_of(const json_t *node)
 		return "AGGREGATED_ROWS";
 	if (data_is(node, "type", "TABLE_SCAN"))
 		return data_is(node, "Function", "ROOST_EXCHANGE") ? "EXCHANGE" : "SCAN";
-	return is_own_limit(node, "Top") ? "ORDER_BY" : data_text(node, "type");
+	return data_text(node, "type");
 }
 
 /* Projections, and the operators that the executor puts around a fragment. */
@@ -184,8 +178,7 @@ static bool is_hidden(const json_t *node, int depth)
 	for (size_t i = 0; i < ARRAY_LEN(types); i++)
 		if (data_is(node, "type", types[i]))
 			return true;
-	return depth == 1 &&
-	       (is_own_limit(node, "Limit") || data_is(node, "type", "STREAMING_WINDOW"));
+	return depth == 1 && data_is(node, "type", "STREAMING_WINDOW");
 }
 
 static json_t *add_operator(struct listing *l, int depth, const char *name, json_t *detail,

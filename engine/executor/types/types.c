@@ -6,6 +6,7 @@
 #include "engine/executor/types/nested.h"
 #include "engine/common/exchange/wide_type.h"
 #include "engine/common/types/names.h"
+#include "engine/executor/types/schema.h"
 #include "lib/data/json.h"
 
 void duck_ident(struct buf *sql, const char *name)
@@ -160,11 +161,16 @@ static bool is_nested(duckdb_logical_type type, struct xchg_column *ret, struct 
 }
 
 /* False when it travels only as text. */
-static bool add_column(struct duck_columns *c, const char *name, duckdb_logical_type type)
+static bool add_borrowed(struct duck_columns *c, const char *name, duckdb_logical_type type)
 {
 	size_t i = c->n++;
 	c->v[i].name = xstrdup(name ? name : "");
-	bool plain = duck_type_of(type, &c->v[i]) || is_nested(type, &c->v[i], &c->nested[i]);
+	return duck_type_of(type, &c->v[i]) || is_nested(type, &c->v[i], &c->nested[i]);
+}
+
+static bool add_column(struct duck_columns *c, const char *name, duckdb_logical_type type)
+{
+	const bool plain = add_borrowed(c, name, type);
 	duckdb_destroy_logical_type(&type);
 	return plain;
 }
@@ -193,6 +199,29 @@ bool duck_columns_of_result(duckdb_result *result, struct duck_columns *ret)
 		plain = add_column(ret, duckdb_column_name(result, i),
 		                   duckdb_column_logical_type(result, i)) &&
 		        plain;
+	return plain;
+}
+
+bool duck_columns_of_schema(duckdb_connection con, duckdb_v2_schema_handle schema,
+                            struct duck_columns *ret)
+{
+	idx_t n = 0;
+	duckdb_v2_factory_handle factory = NULL;
+	bool plain = !duckdb_v2_connection_get_factory((duckdb_v2_connection_handle)con, &factory,
+	                                               NULL) &&
+	             !duckdb_v2_schema_get_count(schema, &n, NULL);
+	columns_init(ret, n);
+	for (idx_t i = 0; plain && i < n; i++) {
+		duckdb_v2_identifier_t field = { "", 0 };
+		duckdb_v2_logical_type_handle type = NULL;
+		duckdb_v2_value_handle value = NULL; /* the two APIs share values, but not types */
+		if (duckdb_v2_schema_get_field(schema, i, &field, &type, NULL) ||
+		    duckdb_v2_value_create_null(factory, type, &value, NULL))
+			return false;
+		autofree char *name = xstrndup(field.len ? field.ptr : "", field.len);
+		plain = add_borrowed(ret, name, duckdb_get_value_type((duckdb_value)value));
+		(void)duckdb_v2_value_destroy(&value);
+	}
 	return plain;
 }
 
