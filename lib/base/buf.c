@@ -53,13 +53,16 @@ int buf_addf(struct buf *b, const char *fmt, ...)
 	va_list ap, again;
 	va_start(ap, fmt);
 	va_copy(again, ap);
-	int n = vsnprintf(NULL, 0, fmt, ap);
+	char text[256]; /* most fit, and are formatted once */
+	int n = vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	char *to = n < 0 ? NULL : buf_reserve(b, (size_t)n);
-	if (to) {
+	if (to && (size_t)n < sizeof(text))
+		memcpy(to, text, (size_t)n + 1);
+	else if (to)
 		(void)vsnprintf(to, (size_t)n + 1, fmt, again);
-		b->len += (size_t)n;
-	}
+	b->len += to ? (size_t)n : 0;
+	explicit_bzero(text, sizeof(text)); /* it may be a secret */
 	va_end(again);
 	return to ? 0 : -E2BIG;
 }

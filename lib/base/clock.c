@@ -59,10 +59,16 @@ void clock_rfc3339(int64_t real_ms, char out[CLOCK_RFC3339_MAX])
 
 void clock_sql(int64_t real_ms, char out[CLOCK_RFC3339_MAX])
 {
-	time_t seconds = (time_t)(real_ms / 1000);
-	struct tm tm;
-	gmtime_r(&seconds, &tm);
-	strftime(out, CLOCK_RFC3339_MAX, "%Y-%m-%d %H:%M:%S", &tm);
+	/* Every statement's record needs the current second, and gmtime_r() takes a global lock. */
+	static _Thread_local time_t seconds;
+	static _Thread_local char text[CLOCK_RFC3339_MAX];
+	if (!*text || seconds != real_ms / 1000) {
+		struct tm tm;
+		seconds = (time_t)(real_ms / 1000);
+		gmtime_r(&seconds, &tm);
+		strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &tm);
+	}
+	memcpy(out, text, strlen(text) + 1);
 }
 
 int clock_from_rfc3339(const char *text, int64_t *ret_real_ms)

@@ -150,3 +150,9 @@ def test_rows_that_come_all_the_time(engine):
         for least in (0, 1, 2):
             want = len([k for k in range(0, i + 1, 4) if k >= least])
             assert engine.sql(f"SELECT COUNT(*) FROM small.grows WHERE k >= {least}") == ((want,),)
+
+
+def test_variables_are_sorted_for_their_binary_search(engine):
+    names = [name for name, _ in engine.sql("SHOW VARIABLES")]
+    assert names == sorted(set(names))
+    assert len(engine.sql("SELECT " + ", ".join(f"@@{name.upper()}" for name in names))[0]) == len(names)

@@ -9,13 +9,13 @@
 #include "engine/cluster/backup/owner.h"
 #include "engine/cluster/nodes/cluster_priv.h"
 #include "engine/common/rpc.h"
+#include "engine/common/background/pool.h"
 #include "lib/base/invariant.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 #include "lib/net/node_tls.h"
 
 enum {
-	STEP_MS = 50,
 	ROUND_MS = 1000,
 	CALL_MS = 30 * 1000,
 	UNCACHE_MS = 2000,
@@ -30,7 +30,6 @@ struct reclaimer {
 	enum meta_storage storage;
 	meta_retired_list waiting; /* oldest first */
 	struct http_client *http;
-	pthread_t thread;
 };
 
 struct backup_reclaim {
@@ -39,7 +38,7 @@ struct backup_reclaim {
 	struct backup *copies;
 	struct backup_place place;
 	struct reclaimer each[2];
-	atomic_bool stop;
+	struct background_group group;
 };
 
 static json_t *rowsets_on(const meta_retired_list *files, int64_t node)
@@ -88,7 +87,7 @@ static void uncache(struct reclaimer *self, const meta_retired_list *files)
 			names, self->storage == META_LOCAL
 				       ? json_sprintf("%lld/%s", (long long)f->tablet, f->name)
 				       : json_string(f->name));
-	for (size_t i = 0; i < n && !self->owner->stop; i++)
+	for (size_t i = 0; i < n && !self->owner->group.stop; i++)
 		if (nodes[i].cached_bytes || self->storage == META_BUCKET)
 			(void)post(self, &nodes[i], "/rpc/v1/uncache", body, UNCACHE_MS);
 }
@@ -97,7 +96,7 @@ static void delete_rowsets(struct backup_reclaim *r, const meta_retired_list *fi
 {
 	size_t n = 0;
 	autofree struct cluster_node *nodes = cluster_list(r->cluster, 1U << META_BE, &n);
-	for (size_t i = 0; i < n && !r->stop; i++) {
+	for (size_t i = 0; i < n && !r->group.stop; i++) {
 		_cleanup_json_ json_t *body = json_pack("{s:i, s:o}", "v", RPC_VERSION, "rowsets",
 		                                        rowsets_on(files, nodes[i].id));
 		if (!data_get(body, "rowsets.0"))
@@ -116,13 +115,13 @@ static void delete_objects(struct backup_reclaim *r, const meta_retired_list *fi
 		return;
 	autofree char *own = meta_objects_folder(r->meta, b.prefix);
 	_cleanup_json_ json_t *unshared = json_object();
-	b.stop = &r->stop;
+	b.stop = &r->group.stop;
 	for (size_t i = 0; i < files->n; i++)
 		if (str_starts(str_of(files->v[i].name), own))
 			json_object_set_new(unshared, files->v[i].name, json_true());
 	if (backup_spare_shared(&b, r->meta, unshared, &err) < 0)
 		return;
-	for (size_t i = 0; i < files->n && !r->stop;) {
+	for (size_t i = 0; i < files->n && !r->group.stop;) {
 		const struct s3_wait wait = backup_bucket_wait(&b);
 		char *keys[S3_DELETES];
 		size_t n = 0;
@@ -206,21 +205,13 @@ static void reclaim(struct reclaimer *self, size_t *checked)
 	uncache(self, &unneeded);
 }
 
-static void *run(void *arg)
+static int64_t run_round(void *reclaimer)
 {
-	struct reclaimer *self = arg;
-	for (int64_t next = clock_mono_ms() + ROUND_MS; !self->owner->stop;
-	     clock_sleep_ms(STEP_MS)) {
-		if (clock_mono_ms() < next)
-			continue;
-		size_t checked = 0;
-		next = clock_mono_ms() + ROUND_MS;
-		reclaim(self, &checked);
-		next += (int64_t)MIN(checked / CHECKED_PER_MS, PAUSE_MAX_MS);
-	}
-	meta_retired_clear(&self->waiting);
-	http_client_free(self->http);
-	return NULL;
+	const int64_t next = clock_mono_ms() + ROUND_MS;
+	size_t checked = 0;
+	reclaim(reclaimer, &checked);
+	return deadline_left_ms(
+		(struct deadline){ next + (int64_t)MIN(checked / CHECKED_PER_MS, PAUSE_MAX_MS) });
 }
 
 struct backup_reclaim *backup_reclaim_start(struct meta *m, struct cluster *cluster,
@@ -231,8 +222,7 @@ struct backup_reclaim *backup_reclaim_start(struct meta *m, struct cluster *clus
 		                      .each = { { r, .storage = META_LOCAL },
 		                                { r, .storage = META_BUCKET } } };
 	for (size_t i = 0; i < ARRAY_LEN(r->each); i++)
-		if (pthread_create(&r->each[i].thread, NULL, run, &r->each[i]) != 0)
-			abort();
+		background_timer(&r->group, ROUND_MS, run_round, &r->each[i]);
 	return r;
 }
 
@@ -240,8 +230,10 @@ void backup_reclaim_stop(struct backup_reclaim *r)
 {
 	if (!r)
 		return;
-	r->stop = true;
-	for (size_t i = 0; i < ARRAY_LEN(r->each); i++)
-		(void)pthread_join(r->each[i].thread, NULL);
+	background_stop(&r->group);
+	for (size_t i = 0; i < ARRAY_LEN(r->each); i++) {
+		meta_retired_clear(&r->each[i].waiting);
+		http_client_free(r->each[i].http);
+	}
 	free(r);
 }

@@ -1,7 +1,7 @@
 /* Deletes replaced and dropped files as soon as no reader, backup or catalog copy needs them.
  *
  * The sweeps (nodes/keep.c, garbage.c) find what it misses.
- * Thread: one for rowsets and one for objects, so that slow object storage fills no disk. */
+ * Thread: one timer for rowsets and one for objects, so that slow object storage fills no disk. */
 #ifndef ROOST_ENGINE_BACKUP_RECLAIM_H
 #define ROOST_ENGINE_BACKUP_RECLAIM_H
 

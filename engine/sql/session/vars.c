@@ -31,7 +31,7 @@ enum {
 #define TEXT_OF(macro) TEXT(macro)
 
 static const struct var {
-	const char *name;
+	const char *name; /* sorted */
 	enum sql_var_type type;
 	const char *value;
 	int flags;
@@ -59,10 +59,10 @@ static const struct var {
 	{ "default_tmp_storage_engine", SQL_VAR_STRING, "OLAP", 0 },
 	{ "disable_function_fold_constants", SQL_VAR_BOOL, "false", 0 },
 	{ "div_precision_increment", SQL_VAR_INT, "4", FIXED },
+	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", OBEYED },
 	{ "enable_async_profile", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_exchange_pass_through", SQL_VAR_BOOL, "true", 0 },
 	{ "enable_group_level_query_queue", SQL_VAR_BOOL, "true", FIXED },
-	{ "dynamic_overwrite", SQL_VAR_BOOL, "false", OBEYED },
 	{ "enable_groupby_use_output_alias", SQL_VAR_BOOL, "false", OBEYED },
 	{ "enable_insert_strict", SQL_VAR_BOOL, "true", OBEYED },
 	{ "enable_load_profile", SQL_VAR_BOOL, "false", 0 },
@@ -246,13 +246,14 @@ static bool is_tuning(const char *name)
 	return false;
 }
 
+static int by_name(const void *name, const void *v)
+{
+	return strcasecmp(name, ((const struct var *)v)->name);
+}
+
 static const struct var *find(const char *name)
 {
-	for (size_t i = 0; i < ARRAY_LEN(vars); i++) {
-		if ((*name | 0x20) == *vars[i].name && strcasecmp(name, vars[i].name) == 0)
-			return &vars[i];
-	}
-	return NULL;
+	return bsearch(name, vars, ARRAY_LEN(vars), sizeof(*vars), by_name);
 }
 
 /* What only this server knows. */
@@ -266,13 +267,12 @@ static char *own_value(const struct sql_session *s, const struct var *v)
 		return xstrdup("shared_data");
 	if (strcmp(v->name, "port") == 0)
 		return xasprintf("%d", s->server->query_port);
-	return NULL;
+	return strcmp(v->name, "catalog") == 0 ? str_dup(meta_catalog_name(s->db)) : NULL;
 }
 
 static char *value_of(struct sql_session *s, const struct var *v, enum sql_scope scope)
 {
-	char *own = strcmp(v->name, "catalog") == 0 ? str_dup(meta_catalog_name(s->db))
-	                                            : own_value(s, v);
+	char *own = v->flags & READ_ONLY ? own_value(s, v) : NULL;
 	if (own)
 		return own;
 	const char *text = scope == SQL_SCOPE_SESSION ? map_get(s->variables, v->name) : NULL;
