@@ -1,5 +1,6 @@
 """Beside a decimal that overflows, each column has the type and the values that it has alone. ROOST_SEED picks another sample."""
 import contextlib
+import itertools
 import re
 
 import pytest
@@ -59,6 +60,29 @@ def test_the_formulas_overflow(reader, formula):
 def test_an_overflow_in_a_clause_takes_one_trial(reader, clauses):
     months = ", ".join(f"sum(if(id = {month}, {TAXED}, 0))" for month in range(1, 13))
     assert retries(reader, months, clauses) == {"decimal_overflow": 1, "decimal_trial": 1}
+
+
+def test_trials_are_repeated_only_when_the_data_has_changed(reader):
+    reader.cursor.execute("CREATE TABLE factors AS SELECT CAST(0 AS INT) AS factor")
+    sql = (f"SELECT /*+ SET_VAR(enable_profile = true) */ id, {HUGE}, {EUROS}, {FINE} * factor * 10000000 * 10000000 "
+           "FROM ledger CROSS JOIN factors")
+    scopes = itertools.count(10**6)
+
+    def run(text):
+        reader.cursor.execute(f"SET roost_scan_aggregation_rows = {next(scopes)}")  # no cached plan, as for another user
+        result = columns(reader, text)
+        reader.cursor.execute("SELECT get_query_profile(last_query_id())")
+        return result, "decimal_trial" in reader.cursor.fetchone()[0]
+
+    types = []
+    for factor in 0, 1, 0:
+        reader.cursor.execute(f"INSERT OVERWRITE factors VALUES ({factor})")
+        first, tried = run(sql)
+        assert tried and run(sql) == (first, False)
+        types.append(first[-1][0])
+    assert types[0] == types[2] != types[1]
+    assert [run(f"{sql} WHERE rand() < 2") for _ in range(2)] == [(first, True)] * 2
+    reader.cursor.execute("SET roost_scan_aggregation_rows = DEFAULT")
 
 
 @pytest.mark.parametrize("shape", SHAPES)

@@ -1,10 +1,13 @@
 /* Finds the columns that a decimal overflow does not concern. DuckDB does not report which operation has overflowed, so the proof is a
- * trial: a run that writes and sends nothing, in which those columns have their ordinary precision. Failed sets are bisected. */
+ * trial: a run that writes and sends nothing, in which those columns have their ordinary precision. Failed sets are bisected.
+ * A complete search is cached for the same bound query on the same data. */
 #include <string.h>
 #include <sys/param.h>
 
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/plancache/results.h"
+#include "engine/sql/query/cache/query_results.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
 
@@ -16,6 +19,7 @@ struct search {
 	struct sql_retry trials;
 	struct deadline by;
 	bool cancelled;
+	bool inconclusive; /* a step has failed, and not by an overflow */
 };
 
 /* Computes every value, but returns one row. */
@@ -35,10 +39,12 @@ static int select_maxima(struct plan_query *q, void *arg, struct err *err)
 }
 
 /* NULL if the query cannot be bound so. */
-static json_t *bound_with(struct sql_query *q, struct bind_fitting fitting)
+static json_t *bound_with(struct search *s, struct bind_fitting fitting)
 {
-	q->fitting = fitting;
-	return sql_query_bind(q) < 0 ? NULL : json_deep_copy(q->attempt.bound->node);
+	s->q->fitting = fitting;
+	const bool failed = sql_query_bind(s->q) < 0;
+	s->inconclusive |= failed;
+	return failed ? NULL : json_deep_copy(s->q->attempt.bound->node);
 }
 
 static struct bind_fitting with_columns(struct bind_fitting fitting, size_t from, size_t to)
@@ -62,12 +68,13 @@ static bool run_trial(struct search *s)
 	q->single_node = single_node;
 	q->retry = retry;
 	s->cancelled = rc == SQL_ERR(1317);
+	s->inconclusive |= rc != 0 && (q->err->cause != RPC_CAUSE_DECIMAL_OVERFLOW || s->cancelled);
 	return rc == 0;
 }
 
 static bool prove_fit(struct search *s, struct bind_fitting tried)
 {
-	json_t *tree = bound_with(s->q, tried);
+	json_t *tree = bound_with(s, tried);
 	const bool fits = tree && (json_equal(tree, s->fits) ||
 	                           (!json_equal(tree, s->fails) && run_trial(s)));
 	json_t **known = fits ? &s->fits : &s->fails;
@@ -116,20 +123,53 @@ static struct bind_fitting search(struct search *s, bool overflowed)
 {
 	const struct bind_fitting none = { 0 };
 	struct sql_query *q = s->q;
-	_cleanup_json_ json_t *wide = bound_with(q, none);
+	_cleanup_json_ json_t *wide = bound_with(s, none);
 	if (!wide || q->attempt.bound->n_names < 2)
 		return none;
 	const size_t n = MIN(q->attempt.bound->n_names, (size_t)BIND_FITTING_MAX);
 	_cleanup_json_ json_t *wide_types = types_of_result(q->attempt.bound);
 	s->fits = json_incref(wide);
-	s->fails = overflowed ? bound_with(q, with_columns(none, 0, n)) : NULL;
+	s->fails = overflowed ? bound_with(s, with_columns(none, 0, n)) : NULL;
 	/* Every column needs the clauses, so an overflow there would fail every trial. */
 	if (!prove_fit(s, (struct bind_fitting){ .any = true }))
 		return none;
 	bisect(s, 0, n);
-	_cleanup_json_ json_t *mixed = bound_with(q, s->proven);
+	_cleanup_json_ json_t *mixed = bound_with(s, s->proven);
 	return !mixed || json_equal(mixed, wide) || narrows_others(q, wide_types) ? none
 	                                                                          : s->proven;
+}
+
+static char *proof_key(struct search *s, bool overflowed)
+{
+	const struct sql_retry *r = &s->q->retry;
+	_cleanup_json_ json_t *wide = bound_with(s, (struct bind_fitting){ 0 });
+	autofree char *kind = xasprintf("fitting %d %u %d %d", overflowed, r->overflow, r->barriers,
+	                                s->q->single_node);
+	return wide ? sql_query_bound_key(s->q, kind) : NULL;
+}
+
+static struct bind_fitting cached_search(struct search *s, bool overflowed)
+{
+	struct sql_results *cache = s->q->cx->server->results;
+	autofree char *key = proof_key(s, overflowed);
+	_cleanup_(sql_result_dropp) struct sql_result *known =
+		key ? sql_results_get(cache, key) : NULL;
+	if (known)
+		return *(const struct bind_fitting *)known->rows;
+	const struct bind_fitting found = search(s, overflowed);
+	/* Each trial reads the latest rows, so they must not have changed. */
+	autofree char *after = key && !s->inconclusive && !deadline_passed(s->by)
+	                               ? proof_key(s, overflowed)
+	                               : NULL;
+	if (after && strcmp(key, after) == 0) {
+		struct sql_result *r = xmalloc(sizeof(*r));
+		*r = (struct sql_result){ .users = 1,
+			                  .rows = xmalloc(sizeof(found)),
+			                  .len = sizeof(found) };
+		memcpy(r->rows, &found, sizeof(found));
+		sql_results_put(cache, key, r);
+	}
+	return found;
 }
 
 int sql_query_find_fitting(struct sql_query *q)
@@ -146,7 +186,7 @@ int sql_query_find_fitting(struct sql_query *q)
 	q->shape = select_maxima;
 	q->output = NULL;
 	q->streams = q->auto_increment = false;
-	q->fitting = search(&s, !data_get(before.output, "unload"));
+	q->fitting = cached_search(&s, !data_get(before.output, "unload"));
 	q->retry = before.retry;
 	q->retry.history->fitting = q->fitting;
 	q->shape = before.shape;

@@ -1,4 +1,6 @@
 /* Reads and fills the result cache (results.h). */
+#include "engine/sql/query/cache/query_results.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -81,6 +83,15 @@ static char *digest_of(const char *marker, const struct plan_query *bound, int64
 		return NULL;
 	(void)EVP_EncodeBlock(encoded, digest, sizeof(digest));
 	return xstrdup((const char *)encoded);
+}
+
+char *sql_query_bound_key(const struct sql_query *q, const char *kind)
+{
+	const struct sql_query_context *cx = q->cx;
+	if (!cx->server->results || cx->plan_seed || cx->txn || !sql_query_is_repeatable(q))
+		return NULL;
+	autofree char *statement = marker_of(q), *marker = xasprintf("%s%s", kind, statement);
+	return digest_of(marker, q->attempt.bound, meta_ddl_index(cx->server->meta));
 }
 
 /* Binding checks the user's privileges, and leaves all that depends on the user in the tree: filters, masks and the values of
