@@ -163,6 +163,21 @@ def test_by_default_only_a_costly_query_that_recurs_is_cached(e):
     e.sql("DROP TABLE c.many FORCE")
 
 
+@pytest.mark.parametrize("buckets", [1, 2])  # a parameterized plan of one task, and a cached distributed plan
+def test_a_costly_report_is_cached_among_cheap_ones_of_the_same_statement(e, buckets):
+    table = f"c.uneven{buckets}"
+    e.sql(f"CREATE TABLE {table} DISTRIBUTED BY HASH(k) BUCKETS {buckets} PROPERTIES ('replication_num' = '1') "
+          "AS SELECT range AS k FROM range(21000000)")
+    report = f"SELECT max(sin(k) + ln(k + 1)) > 16 FROM {table} WHERE k < "
+    before = stat(e)["hit_count"]
+    for turn in range(5):
+        for n in range(10):
+            assert e.scalar(f"{report}{10 * turn + n + 1}") == 0
+        assert e.scalar(f"{report}20999999") == 1
+    assert stat(e)["hit_count"] > before
+    e.sql(f"DROP TABLE {table} FORCE")
+
+
 def test_equal_misses_compute_once(e):
     before = stat(e)
     with ThreadPoolExecutor(8) as pool:

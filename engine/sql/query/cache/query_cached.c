@@ -1,6 +1,8 @@
 /* Runs a query through the query cache (planner/querycache/cached.c). Equal concurrent misses are computed once. */
 #include "engine/sql/query/cache/query_cached.h"
 
+#include <sys/param.h>
+
 #include "engine/planner/querycache/worth.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
@@ -29,19 +31,49 @@ static bool workers_read_paths(const struct sql_query *q)
 	return true;
 }
 
-int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
+static const char as_fast[] = "it is as fast without the cache";
+
+/* With its literals, which can make one report far more costly than the statement's mean. */
+static uint64_t text_digest(const struct sql_query *q)
+{
+	return str_hash(buf_str(&q->text), q->statement);
+}
+
+bool sql_query_is_fast(const struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
 	struct admit_cost known = { 0 };
+	return cx->cache.scan_rows && !cx->cache.verify &&
+	       (admit_history_get(cx->server->history, text_digest(q), &known) ||
+	        admit_history_get(cx->server->history, q->statement, &known)) &&
+	       known.work_ms < PLAN_CACHED_MS_MIN;
+}
+
+bool sql_query_planned_as_fast(const struct coord_dag *d)
+{
+	return d->cached.why == as_fast;
+}
+
+/* A finished plan's scan_rows are those of one task (plan_cost_stages()). */
+static bool scans_enough(const struct sql_query *q)
+{
+	const struct coord_dag *d = q->attempt.dag;
+	size_t tasks = 1;
+	for (size_t i = 0; d->n_stages > 1 && i < d->n_stages; i++)
+		tasks = MAX(tasks, d->stages[i].n_tasks);
+	return d->cost.scan_rows >= q->cx->cache.scan_rows / (int64_t)tasks;
+}
+
+int sql_query_plan_cached(struct sql_query *q, struct plan_input *in)
+{
+	const struct sql_query_context *cx = q->cx;
 	const bool on = cx->cached && !q->single_node && !cx->txn,
-		   fast = on && cx->cache.scan_rows && !cx->cache.verify &&
-	                  admit_history_get(cx->server->history, q->statement, &known) &&
-	                  known.work_ms < PLAN_CACHED_MS_MIN;
+		   fast = on && sql_query_is_fast(q);
 	in->cache = on && !fast ? &cx->cache : NULL;
 	in->paths &= workers_read_paths(q);
 	const int rc = plan_make(q->attempt.bound, in, &q->attempt.dag, q->err);
-	if (rc == 0 && fast && q->attempt.dag->cost.scan_rows >= cx->cache.scan_rows)
-		q->attempt.dag->cached.why = "it is as fast without the cache";
+	if (rc == 0 && fast && scans_enough(q))
+		q->attempt.dag->cached.why = as_fast;
 	return rc;
 }
 
@@ -87,20 +119,29 @@ int sql_query_claim(struct sql_query *q, struct str sql)
 
 static void count_uncached(const struct sql_query *q)
 {
+	const struct coord_dag *d = q->attempt.dag;
+	struct admit_history *history = q->cx->server->history;
 	int64_t work_ms = 1;
 	DATA_EACH(stage, q->took)
 		work_ms += data_get_int(stage, "cpu_ms", 0);
-	cache_count_uncached(q->cx->server->cache, q->attempt.dag->cached.family,
-	                     (double)work_ms / (double)q->attempt.dag->cost.scan_rows);
+	if (d->cached.postponed)
+		cache_count_uncached(q->cx->server->cache, d->cached.family,
+		                     (double)work_ms / (double)d->cost.scan_rows);
+	/* Only misjudged texts get a record, or they would displace those of statements. */
+	if (!q->attempt.run_failed &&
+	    (admit_history_get(history, text_digest(q), &(struct admit_cost){ 0 }) ||
+	     (work_ms >= PLAN_CACHED_MS_MIN && sql_query_is_fast(q))))
+		admit_history_put(history, text_digest(q),
+		                  (struct admit_cost){ .work_ms = work_ms });
 }
 
 void sql_query_unclaim(struct sql_query *q)
 {
 	if (q->attempt.claimed)
 		cache_release(q->cx->server->cache, TAKE_PTR(q->attempt.claimed));
-	if (q->attempt.dag->cached.postponed)
-		count_uncached(q);
 	if (q->attempt.dag->cached.ranges)
 		cache_count(q->cx->server->cache, q->attempt.dag->cached.ranges,
 		            q->attempt.dag->cached.hits);
+	else if (q->cx->cached && scans_enough(q))
+		count_uncached(q);
 }

@@ -3,6 +3,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/fileset/partitions.h"
 #include "engine/sql/query/cache/query_plans.h"
+#include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
@@ -92,7 +93,7 @@ static bool needs_new_plan(const struct sql_query *q, const struct sql_generic *
 {
 	enum { GROWTH = 4, FEW_ROWS = 100000 };
 	return rows / GROWTH > g->scan_rows + FEW_ROWS ||
-	       (!g->lookup && ((may_cache(q, rows) && !g->tried_cache) ||
+	       (!g->lookup && ((may_cache(q, rows) && !g->tried_cache && !sql_query_is_fast(q)) ||
 	                       (may_aggregate(q, rows) && !g->tried_aggregation)));
 }
 
@@ -300,7 +301,8 @@ void sql_query_keep_generic(struct sql_query *q)
 		    (!p.generic->tried_task ||
 		     (aggregation_of(q->attempt.dag) && !adopt_aggregation(q, p.generic))))
 			json_decref(TAKE_PTR(p.generic->parts));
-		p.generic->tried_cache = may_cache(q, q->attempt.dag->cost.scan_rows);
+		p.generic->tried_cache = may_cache(q, q->attempt.dag->cost.scan_rows) &&
+		                         !sql_query_planned_as_fast(q->attempt.dag);
 		p.generic->tried_aggregation = may_aggregate(q, q->attempt.dag->cost.scan_rows);
 		p.generic->scan_rows = q->attempt.dag->cost.scan_rows;
 		p.generic->digest = q->statement;

@@ -5,6 +5,7 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/common/rowset/list.h"
 #include "engine/sql/query/cache/query_plans.h"
+#include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
 #include "engine/common/conf/s3_keys.h"
@@ -116,6 +117,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	sql_query_list_nodes(q);
 	if (!sql_plan_is_valid(q->cx->server, p) ||
 	    p->s3_json != conf_s3_latest(q->cx->server->s3_json) || !same_nodes(q, p->dag) ||
+	    (sql_query_planned_as_fast(p->dag) && !sql_query_is_fast(q)) ||
 	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
 		sql_plan_drop(p);
 		return false;
