@@ -337,7 +337,8 @@ static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *
 {
 	int be = admit_slots_of(a, BE, ADMIT_ANY, false),
 	    cn = admit_slots_of(a, CN, t->limits.warehouse, false), place = 1;
-	const char *missing = "", *limit = admit_limit_reached(a, t);
+	const char *missing = "";
+	const enum admit_wait limit = admit_limit_reached(a, t);
 	const int64_t now_us = clock_mono_us();
 	t->queue->timeouts++;
 	if (t->want[CN] && cn == 0)
@@ -353,7 +354,10 @@ static int timed_out(struct admit *a, const struct admit_ticket *t, struct err *
 	              "%s. Raise query_queue_pending_timeout_second or %s",
 	              (long long)((now_us - t->since_us) / 1000000), missing, t->want[BE],
 	              t->want[CN], be, cn, a->running.n, place, t->queue->account.pending, t->group,
-	              limit ? limit : "add nodes");
+	              limit == ADMIT_WAIT_GROUP_CONCURRENCY
+	                      ? "concurrency_limit of the resource group"
+	              : limit ? "query_queue_concurrency_limit"
+	                      : "add nodes");
 	return err_cause(err, RPC_CAUSE_UNAVAILABLE, SQL_ERR(1064));
 }
 

@@ -163,6 +163,11 @@ typedef bool (*admit_test)(const struct admit *a, const struct admit_ticket *t);
 struct admit_ticket *admit_fair_next(struct admit *a, admit_test may); /* NULL: nobody may */
 void admit_fair_free(struct admit *a);
 
+static inline bool admit_is_cn_of(const struct slots *n, int64_t warehouse)
+{
+	return n->kind == CN && n->slots > 0 && n->warehouse == warehouse;
+}
+
 /* locality.c, with the lock */
 void admit_locality_update(struct admit *a);                       /* after nodes have changed */
 void admit_locality_note(struct admit *a, struct admit_ticket *t); /* once it holds its nodes */
@@ -181,8 +186,8 @@ int64_t admit_bytes(const struct admit_ticket *t, int64_t memory); /* of a node 
 bool admit_lacks_backends(const struct admit *a, const struct admit_ticket *t);
 /* Whether it waits for other background queries, which is no reason to add nodes. */
 bool admit_exceeds_share(const struct admit *a, const struct admit_ticket *t);
-/* The name of the limit of concurrency that holds it back, or NULL. */
-const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t);
+/* The concurrency limit that holds it back, or ADMIT_WAIT_NONE (0). */
+enum admit_wait admit_limit_reached(const struct admit *a, const struct admit_ticket *t);
 
 /* admit.c, with the lock */
 struct slots *admit_find(const struct admit *a, int64_t id);

@@ -108,11 +108,6 @@ static room_test beside_test(const struct admit_ticket *t)
 	               : has_capacity_beside;
 }
 
-static bool is_its_cn(const struct admit_ticket *t, const struct slots *n)
-{
-	return n->kind == CN && n->slots > 0 && n->warehouse == t->limits.warehouse;
-}
-
 static bool bes_have(const struct admit *a, const struct admit_ticket *t, room_test room)
 {
 	for (int i = 0; i < t->want[BE]; i++) {
@@ -128,8 +123,9 @@ static bool cns_have(const struct admit *a, const struct admit_ticket *t, room_t
 {
 	int alive = 0, have = 0;
 	for (size_t i = 0; t->want[CN] && i < a->nodes.n; i++) {
-		alive += is_its_cn(t, a->nodes.v[i]);
-		have += is_its_cn(t, a->nodes.v[i]) && room(t, a->nodes.v[i]);
+		alive += admit_is_cn_of(a->nodes.v[i], t->limits.warehouse);
+		have += admit_is_cn_of(a->nodes.v[i], t->limits.warehouse) &&
+		        room(t, a->nodes.v[i]);
 	}
 	return t->want[CN] == 0 ||
 	       (have > 0 && 2 * have >= (t->want[CN] < alive ? t->want[CN] : alive));
@@ -176,14 +172,15 @@ static void hold_cns(struct admit *a, struct admit_ticket *t, room_test room)
 {
 	for (size_t i = 0; i < t->n_cn && (int)t->holds.n < t->want[CN]; i++) {
 		struct slots *s = admit_find(a, t->cn[i]);
-		if (s && is_its_cn(t, s) && room(t, s))
+		if (s && admit_is_cn_of(s, t->limits.warehouse) && room(t, s))
 			hold(t, s);
 	}
 	while ((int)t->holds.n < t->want[CN]) {
 		struct slots *best = NULL;
 		for (size_t i = 0; i < a->nodes.n; i++) {
 			struct slots *s = a->nodes.v[i];
-			if (is_its_cn(t, s) && (!best || is_better(t, s, best)) && room(t, s) &&
+			if (admit_is_cn_of(s, t->limits.warehouse) &&
+			    (!best || is_better(t, s, best)) && room(t, s) &&
 			    !admit_hold_of(t, s->id))
 				best = s;
 		}
@@ -220,14 +217,14 @@ static void grant(struct admit *a, struct admit_ticket *t, enum way way, room_te
 	start(a, t);
 }
 
-const char *admit_limit_reached(const struct admit *a, const struct admit_ticket *t)
+enum admit_wait admit_limit_reached(const struct admit *a, const struct admit_ticket *t)
 {
 	if (t->limits.group_running > 0 && t->queue->account.running >= t->limits.group_running)
-		return "concurrency_limit of the resource group";
+		return ADMIT_WAIT_GROUP_CONCURRENCY;
 	return t->limits.all_running > 0 &&
 	                       (a->running.n >= t->limits.all_running || !has_share_of_limit(t))
-	               ? "query_queue_concurrency_limit"
-	               : NULL;
+	               ? ADMIT_WAIT_CONCURRENCY_LIMIT
+	               : ADMIT_WAIT_NONE;
 }
 
 static bool has_free_slot(const struct admit_ticket *t, const struct slots *n)
@@ -245,12 +242,11 @@ enum admit_wait admit_wait_of(const struct admit *a, const struct admit_ticket *
 		return ADMIT_WAIT_NO_BE;
 	if (a->follows || a->settle_us)
 		return ADMIT_WAIT_LEADER;
-	if (t->limits.group_running > 0 && t->queue->account.running >= t->limits.group_running)
-		return ADMIT_WAIT_GROUP_CONCURRENCY;
-	if (admit_exceeds_share(a, t))
+	const enum admit_wait limit = admit_limit_reached(a, t);
+	if (limit != ADMIT_WAIT_GROUP_CONCURRENCY && admit_exceeds_share(a, t))
 		return ADMIT_WAIT_BACKGROUND_SHARE;
-	if (admit_limit_reached(a, t))
-		return ADMIT_WAIT_CONCURRENCY_LIMIT;
+	if (limit)
+		return limit;
 	if (!cns_have(a, t, has_free_slot))
 		return ADMIT_WAIT_CN_SLOTS;
 	if (!bes_have(a, t, has_free_slot))
@@ -306,7 +302,7 @@ static void block_for(struct admit *a, const struct admit_ticket *t)
 			n->blocked = true;
 	}
 	for (size_t i = 0; i < a->nodes.n && t->want[CN] > 0; i++)
-		a->nodes.v[i]->blocked |= is_its_cn(t, a->nodes.v[i]);
+		a->nodes.v[i]->blocked |= admit_is_cn_of(a->nodes.v[i], t->limits.warehouse);
 }
 
 static bool is_wanted(const struct admit *a, const struct slots *n)

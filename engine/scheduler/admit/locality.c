@@ -6,11 +6,6 @@
 
 enum { WARMING_MS = 5 * 60 * 1000 }; /* from a CN's first read */
 
-static bool serves(const struct slots *n, int64_t warehouse)
-{
-	return n->kind == CN && n->slots > 0 && n->warehouse == warehouse;
-}
-
 /* A query reads only some of a column's files, so a column gets warm gradually. */
 static float cold_share(unsigned reads)
 {
@@ -21,20 +16,25 @@ static void compare_column(struct admit *a, int64_t warehouse, int column)
 {
 	unsigned most = 0;
 	for (size_t i = 0; i < a->nodes.n; i++)
-		if (serves(a->nodes.v[i], warehouse))
+		if (admit_is_cn_of(a->nodes.v[i], warehouse))
 			most = MAX(most, a->nodes.v[i]->reads[column]);
 	for (size_t i = 0; i < a->nodes.n; i++) {
 		struct slots *n = a->nodes.v[i];
-		if (serves(n, warehouse))
+		if (admit_is_cn_of(n, warehouse))
 			n->lacks[column] = cold_share(n->reads[column]) - cold_share(most);
 	}
 }
 
 void admit_locality_update(struct admit *a)
 {
-	for (size_t i = 0; i < a->queues.n; i++)
-		for (int column = 0; column < ADMIT_COLUMN_BITS; column++)
-			compare_column(a, a->queues.v[i]->warehouse, column);
+	for (size_t i = 0; i < a->nodes.n; i++) {
+		const int64_t warehouse = a->nodes.v[i]->warehouse;
+		size_t first = 0; /* its first CN stands for a warehouse */
+		while (first <= i && !admit_is_cn_of(a->nodes.v[first], warehouse))
+			first++;
+		for (int column = 0; first == i && column < ADMIT_COLUMN_BITS; column++)
+			compare_column(a, warehouse, column);
+	}
 }
 
 /* How many of the query's columns the CN lacks, and another has. Stops counting at `enough`. */
@@ -61,7 +61,7 @@ bool admit_locality_is_warm(const struct admit_ticket *t, const struct slots *n)
 bool admit_locality_any_warm(const struct admit_ticket *t)
 {
 	for (size_t i = 0; i < t->owner->nodes.n; i++)
-		if (serves(t->owner->nodes.v[i], t->limits.warehouse) &&
+		if (admit_is_cn_of(t->owner->nodes.v[i], t->limits.warehouse) &&
 		    admit_locality_is_warm(t, t->owner->nodes.v[i]))
 			return true;
 	return false;
@@ -78,11 +78,14 @@ void admit_locality_note(struct admit *a, struct admit_ticket *t)
 	}
 	for (uint64_t rest = (uint64_t)t->limits.columns; rest; rest &= rest - 1) {
 		const int column = __builtin_ctzll(rest);
+		bool changed = false;
 		for (size_t i = 0; i < t->holds.n; i++) {
 			uint8_t *reads = &t->holds.v[i].node->reads[column];
+			changed |= *reads < UINT8_MAX;
 			*reads = (uint8_t)MIN(*reads + 1, UINT8_MAX);
 		}
-		compare_column(a, t->limits.warehouse, column);
+		if (changed)
+			compare_column(a, t->limits.warehouse, column);
 	}
 }
 
