@@ -76,9 +76,6 @@ int duck_prepare(struct duck_session *s, const char *sql, duckdb_prepared_statem
 int duck_run(struct duck_session *s, const char *sql, struct err *err);
 /* Also in a session that is cancelled. */
 void duck_detach(struct duck_session *s, const char *name);
-/* A SELECT over little, planned once, under whatever optimisers are on: a prepared one is planned again when it runs. All its
- * rows are in memory, outside of DuckDB's limit: the statement must bound them. */
-int duck_select(struct duck_session *s, const char *sql, duckdb_result *ret, struct err *err);
 /* Until the first rows are there, or all; false: it failed. DuckDB's own wait asks for work without a pause while other threads do it. */
 bool duck_wait(duckdb_pending_result pending);
 /* The first column of the first row as text, or NULL (also when there is no row). */
