@@ -147,6 +147,8 @@ d + (INTERVAL '1 month' - INTERVAL '1 day') * id; INTERVAL '1 day' + d; d + INTE
 SELECT id FROM t WHERE d > DATE '2026-01-01' + 30 * INTERVAL '1 day'; SELECT max(d) + sum(i) * INTERVAL '1 day' FROM t
 i ISNULL; i NOTNULL; b IS UNKNOWN; b IS NOT TRUE; i = 9 IS TRUE; i IS NULL = b; NOT i = 9; NOT b IS NULL; i BETWEEN 1 AND 10 = b
 (i, s) IS NULL; (id, s) IS NOT NULL; ROW(id, s) IS NULL; ROW(id, i) = ROW(id, i); ROW(id, i) < (id, 1); i NOT IN (1, NULL)
+date_trunc('day', d) < '2026-01-31 23:59:59'; coalesce(date_trunc('month', d), '2026-01-01 10:00')::timestamp; nullif(d, ts)
+n / '100'; round((5000000 * (12.0 / '365'))::numeric, 2); 9.95 * extract(second FROM ts + INTERVAL '7 seconds'); substring(s, 2, ' 2')
 f::int; n::bigint; f::text; ' 5 '::int; '1e2'::numeric; ts::date; d::timestamp::text; 2.5::numeric(5); -2.5::int; 1.50::text
 """
 
@@ -157,7 +159,8 @@ def test_operators(standard, postgres):
 
 @pytest.mark.parametrize(("form", "message"), [
     ("j #>> '{a,b}'", "#>"), ("j::json#>'{a}'", "#>"), ("SELECT '[1]'::json #- '{0}'", "#-"), ("ts::time - ts::time", "timediff"),
-    ("coalesce(d, '2026-12-31') - least(d, '2026-01-01')", "datediff"), ("s SIMILAR TO 'a' ESCAPE s", "ESCAPE")])
+    ("coalesce(d, '2026-12-31') - least(d, '2026-01-01')", "datediff"), ("s SIMILAR TO 'a' ESCAPE s", "ESCAPE"),
+    ("left(s, ARRAY[1])", "argument 2 of left")])
 def test_refused_forms(standard, form, message):
     with pytest.raises(pymysql.MySQLError, match=message):
         standard(query_of(form))
@@ -169,6 +172,13 @@ def test_other_statements_keep_their_results(standard, default):
         ("none", "07")]
     assert default("SELECT b = 'true', coalesce(d, '2026-12-31'), s SIMILAR TO '4.*' #> 'a'\nFROM t WHERE id = 1") == [
         (None, "2026-01-31", 1)]
+
+
+def test_types_of_fields_and_intervals(standard, default):
+    for run in (standard, default):
+        assert run("""SELECT 0.5 * extract(epoch FROM x), floor(extract(epoch FROM x)), 9.95 * date_part(lower('YEAR'), x)
+                   FROM (SELECT TIMESTAMP '1970-01-01 00:00:01.75' AS x) q""") == [(0.875, 1, Decimal("19601.50"))]
+        assert run("SELECT INTERVAL '1 day', typeof(nullif(d, ts)) FROM t WHERE id = 1") == [("1 day", "datetime")]
 
 
 def test_writes(standard):
@@ -197,6 +207,11 @@ def test_cached_plans_read_each_literal(standard, default):
     ("(1 + f) ^ i", "power(base, i)"), ("n * coalesce(1 + i / 360.0, 1)", "n * dividend / divisor"),
     ("SELECT daily * 30 FROM (SELECT n / 365 AS daily FROM t) s", "30 * dividend / divisor"),
     ("coalesce(d, 'infinity')", "cast the date to TEXT"),
+    ("i / (12 / 365.0)", "i * 365.0 / 12"), ("(n / 3)::numeric(38, 9) * i", "i * dividend / divisor"),
+    ("power(1 + 0.05 / 12, 360)", "dividend::FLOAT / divisor"), ("pow(1.05, i / 365.0)", "dividend::FLOAT / divisor"),
+    ("i # 3", "bitxor(a, b)"), ("i #> a note", "bitxor(a, b)"), (r"s ~ '^\d'", r"'\\d'"), (r"s ~ '#\\d\n'", None),
+    ("d > '2026-01-31 10:00:00'", "TIMESTAMP before the literal"), ("d BETWEEN '2026-01-01' AND '2026-01-31 23:59:59'", None),
+    ("n / 3 * -1", None), ("i * (i / 100::numeric(9, 2))", None), ("(n / 3)::numeric(18, 2) * i", None), ("power(1.05, i)", None),
     ("n * i / 365.0", None), ("i * (n / 100)", None), ("i * (9 / 3.0)", None), ("round(n / 3, 2) * i", None),
     ("f / 3 * i", None), ("i ^ 2", None)])
 def test_warnings(standard, default, form, spelling):

@@ -9,7 +9,6 @@ const struct plan_definition plan_internal_functions[] = {
 	{ .signature = "cosh(DOUBLE) -> DOUBLE" },
 	{ .signature = "cot(DOUBLE) -> DOUBLE" },
 	{ .signature = "date_diff(VARCHAR, ANY_DATE, ANY_DATE) -> BIGINT" },
-	{ .signature = "duck_date_part(VARCHAR, ANY_DATE) -> ANY" }, /* BIGINT or DOUBLE */
 	{ .signature = "encode(VARCHAR) -> VARBINARY" },
 	{ .signature = "flatten(ANY) -> ELEMENT_TYPE" },
 	{ .signature = "histogram(ANY) -> ANY", .flags = PLAN_FN_AGGREGATE },

@@ -15,20 +15,8 @@ static const struct plan_standard_call calls[] = {
 	{ "substring", "standard_substring", PLAN_STANDARD_UNLESS_POSITIVE },
 	{ "regexp_count", "standard_regexp_count", PLAN_STANDARD_ALWAYS },
 	{ "regexp_replace", "standard_regexp_replace", PLAN_STANDARD_WITH_OPTIONS },
-	{ "date_part", "standard_date_part", PLAN_STANDARD_BY_FIELD },
-	{ "extract", "standard_date_part", PLAN_STANDARD_BY_FIELD },
-};
-
-#define SECONDS "s|sec|secs|second|seconds"
-#define MILLISECONDS "ms|msec|msecs|msecond|mseconds|millisecond|milliseconds"
-
-static const struct {
-	const char *names, *function;
-} fields[] = {
-	{ SECONDS, "standard_second" },
-	{ MILLISECONDS, "standard_millisecond" },
-	{ "epoch", "standard_epoch" },
-	{ "julian|jd", "standard_julian" },
+	{ "date_part", "standard_epoch", PLAN_STANDARD_FOR_EPOCH },
+	{ "extract", "standard_epoch", PLAN_STANDARD_FOR_EPOCH },
 };
 
 static const struct plan_standard_overload overloads[] = {
@@ -41,10 +29,6 @@ static const struct plan_standard_overload overloads[] = {
 #define FROM_POSITION "(s, at) -> roost_substring(s, " POSITION ", 2147483647)"
 #define WITH_LENGTH \
 	"(s, at, n) -> roost_substring(s, " POSITION ", roost_at_least(n, 0) - if(at = 0, 1, 0))"
-/* Of the minute. Only second() reads a string such as 08:11:12 as a time. */
-#define MICROSECONDS                                                                           \
-	"(second(t) * 1000000 + coalesce(CAST(duck_date_part('microseconds', t) AS DOUBLE) % " \
-	"1000000, 0))"
 
 const struct plan_definition plan_standard_functions[] = {
 	{ .signature = "standard_left(VARCHAR, BIGINT) -> VARCHAR",
@@ -68,21 +52,9 @@ const struct plan_definition plan_standard_functions[] = {
 	{ .signature = "standard_regexp_replace(VARCHAR, VARCHAR, VARCHAR, VARCHAR) -> VARCHAR",
 	  .sql = { "(s, pattern, new, options) -> regexp_replace(s, if(regexp_matches(options, "
 	           "'[mn][^sp]*$'), '(?m)', '') || pattern, new, 's' || options)" } },
-	{ .signature = "standard_second(ANY_DATE) -> DOUBLE",
-	  .sql = { "(t) -> " MICROSECONDS " / 1000000" } },
-	{ .signature = "standard_millisecond(ANY_DATE) -> DOUBLE",
-	  .sql = { "(t) -> " MICROSECONDS " / 1000" } },
 	{ .signature = "standard_epoch(ANY_DATE) -> DOUBLE", .sql = { "(t) -> epoch(t)" } },
 	{ .signature = "standard_epoch_of_time(TIME) -> DOUBLE",
-	  .sql = { "(t) -> roost_time_to_sec(t) + " MICROSECONDS " % 1000000 / 1000000" } },
-	{ .signature = "standard_julian(ANY_DATE) -> DOUBLE",
-	  .sql = { "(t) -> epoch(t) / 86400 + 2440588" } },
-	{ .signature = "standard_date_part(VARCHAR, ANY_DATE) -> DOUBLE",
-	  .sql = { "(field, t) -> CASE WHEN regexp_full_match(lower(field), '" SECONDS
-	           "') THEN " MICROSECONDS
-	           " / 1000000 WHEN regexp_full_match(lower(field), '" MILLISECONDS
-	           "') THEN " MICROSECONDS
-	           " / 1000 ELSE CAST(duck_date_part(field, t) AS DOUBLE) END" } },
+	  .sql = { "(t) -> roost_time_to_sec(t) + date_part('microsecond', t) / 1000000" } },
 	/* datediff with three arguments, in every mode */
 	{ .signature = "standard_datediff(UNIT, DATETIME, DATETIME) -> BIGINT",
 	  .rewrite = PLAN_RW_TIMESTAMPDIFF },
@@ -94,15 +66,6 @@ const struct plan_standard_call *plan_standard_call(struct str name)
 	for (size_t i = 0; i < ARRAY_LEN(calls); i++)
 		if (str_caseeqs(name, calls[i].name))
 			return &calls[i];
-	return NULL;
-}
-
-const char *plan_standard_field(struct str field)
-{
-	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
-		for (struct str rest = str_of(fields[i].names), name; str_split(&rest, '|', &name);)
-			if (str_caseeq(field, name))
-				return fields[i].function;
 	return NULL;
 }
 

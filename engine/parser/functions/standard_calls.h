@@ -14,7 +14,7 @@ enum plan_standard_when {
 	PLAN_STANDARD_ALWAYS,
 	PLAN_STANDARD_UNLESS_POSITIVE, /* the second argument is no positive integer literal */
 	PLAN_STANDARD_WITH_OPTIONS,    /* there is a fourth argument */
-	PLAN_STANDARD_BY_FIELD, /* the first argument is no literal, or is a plan_standard_field() */
+	PLAN_STANDARD_FOR_EPOCH, /* the first argument is that field, which `function` lacks */
 };
 
 struct plan_standard_call {
@@ -22,9 +22,8 @@ struct plan_standard_call {
 	enum plan_standard_when when;
 };
 
-/* Both ignore case, and return NULL if the mode changes nothing. The second returns the function that extracts the field. */
+/* Ignores case. NULL if the mode changes nothing. */
 const struct plan_standard_call *plan_standard_call(struct str name);
-const char *plan_standard_field(struct str field);
 
 /* `function` gives its body to a call with so many arguments, the last of which has that type. */
 struct plan_standard_overload {

@@ -159,13 +159,8 @@ static const struct plan_standard_call *rule_of_call(const struct scan *s)
 	if (!rule || (s->roles && s->roles[s->last.at] != SQL_ROLE_UNKNOWN) ||
 	    is(s->before_last, ". INTO OVERWRITE TABLE VIEW EXISTS LABEL"))
 		return NULL;
-	const struct sql_parser first = sql_ahead(&s->p);
-	const bool is_field = is(s->last, "EXTRACT") ||
-	                      (str_starts(first.t.text, "'") && is(sql_ahead(&first).t, ","));
-	return rule->when == PLAN_STANDARD_BY_FIELD && is_field &&
-	                       !plan_standard_field(unquoted(first.t))
-	               ? NULL
-	               : rule;
+	const bool is_epoch = str_caseeqs(unquoted(sql_ahead(&s->p).t), "epoch");
+	return rule->when != PLAN_STANDARD_FOR_EPOCH || is_epoch ? rule : NULL;
 }
 
 static bool next_is_positive(const struct scan *s)
@@ -281,7 +276,12 @@ static bool is_path_operator(struct str text)
 	if (!str_starts(text, "#>") && !str_starts(text, "#-"))
 		return false;
 	const struct str rest = str_trim((struct str){ text.p + len, text.len - len });
-	return text.p[1] == '>' ? !str_starts(rest, ">") : str_starts(rest, "'");
+	return str_starts(rest, "'") || str_starts(rest, "ARRAY[") || str_starts(rest, "array[");
+}
+
+static bool may_end_operand(struct sql_token t)
+{
+	return t.kind != SQL_TOK_OP || is(t, ") ]");
 }
 
 int sql_standard_check_comments(struct str sql, struct err *err)
@@ -293,12 +293,35 @@ int sql_standard_check_comments(struct str sql, struct err *err)
 	sql.len = (size_t)(str_trim(sql).p - sql.p) + str_trim(sql).len;
 	for (sql_lex_init(&lx, sql); sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END;) {
 		const struct str rest = str_trim((struct str){ sql.p + lx.at, sql.len - lx.at });
-		if ((t.kind != SQL_TOK_OP || is(t, ") ]")) && is_path_operator(rest))
+		if (may_end_operand(t) && is_path_operator(rest))
 			return sql_syntax_error(sql, (size_t)(rest.p - sql.p), err,
 			                        "the operators #>, #>> and #- are not supported; "
 			                        "write doc -> 'a' ->> 'b', or use json_remove()");
 	}
 	return 0;
+}
+
+static bool drops_backslash(struct str literal)
+{
+	for (size_t i = 0; i + 1 < literal.len; i += literal.p[i] == '\\' ? 2 : 1)
+		if (literal.p[i] == '\\' && !strchr("0bnrtZ%_'\"\\", literal.p[i + 1]))
+			return true;
+	return false;
+}
+
+unsigned sql_standard_lexical_traps(struct str sql)
+{
+	struct sql_lexer lx;
+	struct sql_token t;
+	unsigned traps = 0;
+	for (sql_lex_init(&lx, sql); sql_lex_next(&lx, &t, NULL) == 0 && t.kind != SQL_TOK_END;) {
+		const struct str rest = { sql.p + lx.at, sql.len - lx.at };
+		if (may_end_operand(t) && (str_starts(rest, "#") || str_starts(rest, " #")))
+			traps |= SQL_TRAP_HASH;
+		if (t.kind == SQL_TOK_STRING && drops_backslash(t.text))
+			traps |= SQL_TRAP_BACKSLASH;
+	}
+	return traps;
 }
 
 int sql_standard_translate(struct str *sql, unsigned modes, struct buf *to, struct err *err)

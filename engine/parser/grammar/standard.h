@@ -23,4 +23,8 @@ enum { SQL_TRAP_PIPES = 1, SQL_TRAP_NUMERIC = 2, SQL_TRAP_FLOAT = 4 };
 /* What STANDARD_SQL would read differently, apart from quotes and STANDARD casts: SQL_TRAP_… bits. */
 unsigned sql_standard_traps(struct str sql);
 
+enum { SQL_TRAP_HASH = 8, SQL_TRAP_BACKSLASH = 16 };
+/* The forms that PostgreSQL reads differently even from STANDARD_SQL: a # b and '\d'. */
+unsigned sql_standard_lexical_traps(struct str sql);
+
 #endif

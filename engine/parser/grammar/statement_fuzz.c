@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 	struct str sql = { (const char *)data, size };
 	(void)sql_standard_traps(sql);
+	(void)sql_standard_lexical_traps(sql);
 	(void)sql_standard_translate(&sql, SQL_MODE_STANDARD | SQL_MODE_ANSI_QUOTES, &translated,
 	                             &err);
 	return 0;

@@ -161,7 +161,7 @@ static bool is_associative(const struct term *terms, size_t n)
 static json_t *combine(const char *op, json_t *a, json_t *b, bool standard)
 {
 	json_t *e = ast_new_operator(op, a, b);
-	if (standard && !strchr("/%", *op))
+	if (standard && strcmp(op, "//") != 0 && *op != '%')
 		json_object_set_new(e, "standard", json_true());
 	return e;
 }

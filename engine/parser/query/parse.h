@@ -21,7 +21,7 @@ struct qp_options {
 	bool metadata; /* accept any COLLATE and @x := …, which drivers use in queries on information_schema */
 	bool defaults; /* accept DEFAULT in a row of VALUES, as a node of the class QP_DEFAULT */
 	bool offsets;  /* operands and tables get AST_OFFSET */
-	bool stored;   /* a definition, whose readers get no warnings about its operators */
+	bool stored;   /* a definition, which STANDARD_SQL checked when it was created */
 };
 #define QP_DEFAULT "DEFAULT"
 

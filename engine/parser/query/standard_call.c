@@ -2,7 +2,6 @@
 #include "engine/parser/query/parse_priv.h"
 
 #include "engine/parser/ast/convert.h"
-#include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/standard_calls.h"
 
 bool qp_accept_mark(struct qp *p)
@@ -15,7 +14,7 @@ bool qp_accept_mark(struct qp *p)
 
 static bool is_one_of(const char *word, const char *words)
 {
-	return word &&
+	return word && *word &&
 	       qp_is(&(struct sql_token){ .kind = SQL_TOK_WORD, .text = str_of(word) }, words);
 }
 
@@ -52,7 +51,7 @@ static void check_form(struct qp *p, const char *name, const json_t *call)
 		qp_unsupported(p, "With STANDARD_SQL, split_part with an empty delimiter",
 		               "use substr() for one character");
 	else if (strcmp(name, "substring") == 0 && escape &&
-	         str_to_i64(str_of(escape), &(int64_t){ 0 }) < 0)
+	         str_to_i64(str_trim(str_of(escape)), &(int64_t){ 0 }) < 0)
 		qp_unsupported(p, "substring with an escape character",
 		               "use substring(string FROM regular_expression)");
 }
@@ -60,8 +59,11 @@ static void check_form(struct qp *p, const char *name, const json_t *call)
 void qp_standard_call(struct qp *p, json_t *call, bool marked)
 {
 	const char *name = ast_str(call, "function_name");
-	if (p->rc == 0 && p->options->modes & SQL_MODE_STANDARD)
+	if (p->rc == 0 && qp_is_standard(p) && !p->options->stored) {
 		check_form(p, name, call);
+		if (is_one_of(name, "POW POWER")) /* for the warning about a quotient */
+			json_object_set_new(call, "standard", json_true());
+	}
 	if (!marked)
 		return;
 	const struct plan_standard_call *c = plan_standard_call(str_of(name));
@@ -69,17 +71,15 @@ void qp_standard_call(struct qp *p, json_t *call, bool marked)
 		(void)qp_fail(p, "USING STANDARD does not apply to this function");
 		return;
 	}
+	if (c->when == PLAN_STANDARD_FOR_EPOCH) {
+		if (ast_arg_count(call) != 2 ||
+		    !is_one_of(plan_constant(ast_argument(call, 0), "STRING"), "EPOCH"))
+			return;
+		json_array_remove(json_object_get(call, "arguments"), 0);
+	}
 	/* The error about the number of arguments names the function as written. */
 	const struct plan_function *f = plan_function(c->function);
 	if (ast_arg_count(call) < f->min_args || ast_arg_count(call) > f->max_args)
 		return;
-	const char *field = c->when == PLAN_STANDARD_BY_FIELD
-	                            ? plan_constant(ast_argument(call, 0), "STRING")
-	                            : NULL;
-	const char *function = field ? plan_standard_field(str_of(field)) : c->function;
-	if (!function)
-		return;
-	if (field)
-		json_array_remove(json_object_get(call, "arguments"), 0);
-	json_object_set_new(call, "function_name", json_string(function));
+	json_object_set_new(call, "function_name", json_string(c->function));
 }

@@ -5,7 +5,7 @@
 #include <strings.h>
 
 #include "engine/parser/ast/ast.h"
-#include "engine/parser/functions/definition.h"
+#include "engine/parser/functions/standard_calls.h"
 #include "engine/parser/functions/unsupported.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/parser/translate/raising.h"
@@ -303,9 +303,11 @@ static int allow_type(struct allow *a, json_t *t)
 static void mark_arguments(const struct plan_function *f, const json_t *call)
 {
 	enum { MARKED_MAX = 4 };
+	const size_t prefix =
+		str_starts(str_of(f->name), PLAN_FN_STANDARD) ? strlen(PLAN_FN_STANDARD) : 0;
 	for (size_t i = 0; i < ast_arg_count(call) && i < MARKED_MAX; i++)
 		json_object_set_new(ast_argument(call, i), PLAN_ARGUMENT_OF,
-		                    json_sprintf("argument %zu of %s", i + 1, f->name));
+		                    json_sprintf("argument %zu of %s", i + 1, f->name + prefix));
 }
 
 static int wrong_argument_count(struct allow *a, const struct plan_function *f, const char *name,
@@ -457,7 +459,7 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 		json_decref(*ret_new);
 		*ret_new = TAKE_PTR(checked);
 	}
-	if (data_is(e, "function_name", "^"))
+	if (data_is(e, "function_name", "^") || (f && f->rewrite == PLAN_RW_FINITE))
 		(void)json_object_set(*ret_new, "standard", json_object_get(e, "standard"));
 	if (rc == 0 && *ret_new)
 		take_place(e, *ret_new);

@@ -27,7 +27,7 @@ static int drop_marks(void *arg, json_t *node, struct err *err)
 	(void)arg;
 	(void)err;
 	(void)json_object_del(node, AST_UNTYPED);
-	if (bind_is_one_of(ast_str(node, "function_name"), "* xor"))
+	if (ast_is(node, "CALL") || bind_is_one_of(ast_str(node, "function_name"), "* / xor"))
 		(void)json_object_del(node, "standard");
 	return 0;
 }
@@ -93,6 +93,7 @@ int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret)
 	t->call = &c;
 	const int rc = bind_typed_value(t, body, ret);
 	t->call = NULL;
+	(void)json_object_del(e, "standard");
 	if (rc < 0)
 		return rc;
 	t->calls++;

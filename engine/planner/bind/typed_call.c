@@ -313,6 +313,11 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 		take(c, i, plan_parameter(f, i), common);
 	if (c->n && plan_parameter(f, 0).generic == PLAN_TYPE_NUMBER && types_is_text(c->types[0]))
 		c->types[0] = types_of(TYPES_DOUBLE); /* take() has converted it */
+	if (n && plan_defined(f)->result.generic == PLAN_TYPE_FIRST &&
+	    plan_parameter(f, 0).generic == PLAN_TYPE_COMMON && common.kind == TYPES_DATETIME)
+		return common; /* nullif() of a DATE, which take() has converted */
+	if (c->n && strcmp(f->name, "date_part") == 0 && bind_time_field_is_double(c->args[0]))
+		return types_of(TYPES_DOUBLE);
 	if (!n && c->n && plan_defined(f)->result.generic == PLAN_TYPE_ARRAY)
 		common = c->types[c->n - 1];
 	return result_of(c, plan_defined(f)->result, common);

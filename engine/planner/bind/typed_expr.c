@@ -415,6 +415,7 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	if (json_object_del(e, SQL_KEEPS_LARGEINT) == 0 && from.kind == TYPES_LARGEINT)
 		json_object_set_new(e, "type_expr", ast_new_type("HUGEINT"));
 	*ret = written_type(t, e);
+	ret->origin.rounded = from.origin.rounded && ret->scale > from.scale;
 	t->widened = types_is_integer(from) && from.kind < TYPES_BIGINT ? e : NULL;
 	if (bind_standard_cast(e, from, *ret))
 		return 0;

@@ -207,6 +207,7 @@ static bool date_trunc(const struct typed_call *c, struct types_type *ret)
 		return false;
 	plan_cast(c->e, "DATE");
 	*ret = c->types[1];
+	ret->origin.truncated = true;
 	return true;
 }
 

@@ -30,10 +30,19 @@ static const char *untyped_text(const json_t *e, struct types_type type)
 	                           : json_string_value(json_object_get(e, AST_UNTYPED));
 }
 
+static bool has_time_of_day(const char *text)
+{
+	static const int64_t day = 86400LL * 1000 * 1000;
+	int64_t micros = 0;
+	return text && types_time_of(str_of(text), &micros) && micros % day != 0;
+}
+
 void bind_standard_literal(json_t *e, struct types_type *type, struct types_type other)
 {
 	struct types_type taken;
 	const char *text = untyped_text(e, *type);
+	if (other.origin.truncated && has_time_of_day(text))
+		other = types_of(TYPES_DATETIME);
 	_cleanup_json_ json_t *constant = text ? ast_untyped_as(text, other, &taken) : NULL;
 	if (!constant)
 		return;
@@ -50,11 +59,7 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 /* bind_take_type() gives such an operand its type, and leaves it a parameter of a cached plan. */
 static bool compares_as_time(const char *text, struct types_type other)
 {
-	static const int64_t day = 86400LL * 1000 * 1000;
-	int64_t micros = 0;
-	return other.kind == TYPES_DATETIME ||
-	       (other.kind == TYPES_DATE && types_time_of(str_of(text), &micros) &&
-	        micros % day == 0);
+	return other.kind == TYPES_DATETIME || (other.kind == TYPES_DATE && !has_time_of_day(text));
 }
 
 static bool all_convert(struct typed *t, json_t *const *items, const struct types_type *types,
@@ -87,21 +92,46 @@ void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *
 		      types_unify(TYPES_ONE_COLUMN, other, types[i], &other);
 	if (!any || (use == TYPES_ONE_COLUMN && !all_convert(t, items, types, n, other)))
 		return;
+	for (size_t i = 0; other.kind == TYPES_DATE && i < n; i++)
+		other.origin.truncated |= types[i].origin.truncated;
 	/* In IN and BETWEEN the first operand decides, and is never a parameter. */
 	if (use == TYPES_IN || use == TYPES_BETWEEN)
 		bind_standard_literal(items[0], &types[0], other);
 	for (size_t i = 0; i < n; i++) {
 		const char *text = untyped_text(items[i], types[i]);
-		if (text && (use == TYPES_ONE_COLUMN || !compares_as_time(text, other)))
-			bind_standard_literal(items[i], &types[i], other);
+		if (!text || (use != TYPES_ONE_COLUMN && compares_as_time(text, other)))
+			continue;
+		bind_standard_literal(items[i], &types[i], other);
+		/* Many drivers send a timestamp parameter as such a literal. */
+		if (types[i].kind == TYPES_DATE &&
+		    (use == TYPES_ORDER || (use == TYPES_BETWEEN && i == 1)))
+			advise(t, "A literal loses its time of day beside a DATE; to keep it, "
+			          "write TIMESTAMP before the literal");
 	}
+}
+
+/* A quotient that a DECIMAL would round stays a DOUBLE, which has more places. */
+static bool would_round(const struct typed_call *c, size_t i)
+{
+	struct types_type types[] = { c->types[0], c->types[1] }, left, right;
+	json_t *args[] = { c->args[0], c->args[1] };
+	const char *text = untyped_text(args[i], types[i]);
+	_cleanup_json_ json_t *number = text ? ast_untyped_as(text, types[!i], &types[i]) : NULL;
+	if (!number)
+		return false;
+	if (!ast_is(args[i], "SLOT"))
+		args[i] = number;
+	const struct types_type result = types_arithmetic("/", types[0], types[1], &left, &right);
+	return types_is_decimal(result) &&
+	       bind_standard_is_rounded(&(struct typed_call){ c->t, c->e, args, types, 2 }, result);
 }
 
 static void type_arguments(const struct typed_call *c, const char *name)
 {
 	if (c->n == 2 && bind_is_one_of(name, "+ - * / % & | << >> xor")) {
 		for (size_t i = 0; i < c->n; i++)
-			if (types_is_numeric(c->types[!i]) || types_is_decimal(c->types[!i]))
+			if ((types_is_numeric(c->types[!i]) || types_is_decimal(c->types[!i])) &&
+			    !(*name == '/' && would_round(c, i)))
 				bind_standard_literal(c->args[i], &c->types[i], c->types[!i]);
 	} else if (bind_is_one_of(name, "nullif greatest least list_pack list_value")) {
 		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
@@ -126,7 +156,11 @@ static const char *number_text(const json_t *e)
 bool bind_standard_is_rounded(const struct typed_call *c, struct types_type result)
 {
 	struct types_big a, b;
-	if (!number_text(c->args[1]) || !types_big_parse(str_of(number_text(c->args[1])), &b))
+	const char *divisor =
+		ast_is(c->args[1], "CAST")
+			? plan_constant(json_object_get(c->args[1], "child"), "INTEGER")
+			: number_text(c->args[1]);
+	if (!divisor || !types_big_parse(str_of(divisor), &b))
 		return true;
 	/* Any dividend is a multiple of its last place. */
 	if (!number_text(c->args[0]) || !types_big_parse(str_of(number_text(c->args[0])), &a))
@@ -148,18 +182,19 @@ static const char *spelled(const struct typed *t, const json_t *e, const char *o
 	return name && strlen(name) <= SPELLED_MAX ? name : otherwise;
 }
 
-static void warn_of_quotient(const struct typed_call *c, size_t i)
+static void warn_of_quotient(const struct typed_call *c, size_t i, bool divides)
 {
 	const json_t *quotient =
 		str_starts(str_of(ast_str(c->args[i], "function_name")), "roost_divide_")
 			? c->args[i]
 			: NULL;
-	autofree char *message = xasprintf(
-		"A quotient is rounded to %d decimal places and then multiplied; for an exact "
-		"result, multiply first: %s * %s / %s",
-		c->types[i].scale, spelled(c->t, c->args[!i], "factor"),
-		spelled(c->t, ast_argument(quotient, 0), "dividend"),
-		spelled(c->t, ast_argument(quotient, 1), "divisor"));
+	const char *parts[] = { spelled(c->t, ast_argument(quotient, 0), "dividend"),
+		                spelled(c->t, ast_argument(quotient, 1), "divisor") };
+	autofree char *message =
+		xasprintf("A quotient is rounded to %d decimal places and then %s; for an exact "
+	                  "result, multiply first: %s * %s / %s",
+	                  c->types[i].scale, divides ? "used as a divisor" : "multiplied",
+	                  spelled(c->t, c->args[!i], "factor"), parts[divides], parts[!divides]);
 	advise(c->t, message);
 }
 
@@ -171,6 +206,12 @@ static void warn_of_xor(const struct typed_call *c)
 	advise(c->t, message);
 }
 
+static bool is_unit(const json_t *e)
+{
+	double n = 0;
+	return types_real_of(str_of(number_text(e)), &n) && (n == 1 || n == -1);
+}
+
 /* || spells booleans as words. A date as a number is rejected, not reinterpreted, because stored text has no mode. */
 static int check_operand(const struct typed_call *c, const char *op, size_t i)
 {
@@ -179,8 +220,10 @@ static int check_operand(const struct typed_call *c, const char *op, size_t i)
 	if (strcmp(op, "||") == 0 && type.kind == TYPES_BOOLEAN) {
 		plan_cast(c->args[i], "VARCHAR");
 		c->types[i] = types_of(TYPES_VARCHAR);
-	} else if (strcmp(op, "*") == 0 && type.origin.rounded) {
-		warn_of_quotient(c, i);
+	} else if (strcmp(op, "*") == 0 && type.origin.rounded && !is_unit(c->args[!i])) {
+		warn_of_quotient(c, i, false);
+	} else if (strcmp(op, "/") == 0 && type.origin.rounded && i == 1) {
+		warn_of_quotient(c, i, true);
 	} else if (strcmp(op, "xor") == 0 &&
 	           (type.scale || type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE)) {
 		warn_of_xor(c);
@@ -203,6 +246,11 @@ static int check_operand(const struct typed_call *c, const char *op, size_t i)
 int bind_standard_call(const struct typed_call *c, const char *name)
 {
 	type_arguments(c, name);
+	if (c->t->call && json_object_get(c->t->call->e, "standard") &&
+	    bind_is_one_of(name, "pow power") &&
+	    (c->types[0].origin.rounded || c->types[1].origin.rounded))
+		advise(c->t, "A quotient is rounded and then used in a power; for more places, "
+		             "write dividend::FLOAT / divisor");
 	if (json_object_del(c->e, "standard") < 0 || c->n != 2)
 		return 0;
 	const int rc = check_operand(c, name, 0);

@@ -195,6 +195,23 @@ static void check_parsed(const struct typed_call *c)
 		bind_typed_warn_value(c->t, text, types_of(TYPES_DATETIME));
 }
 
+static int stop_at_unknown(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -(ast_is(node, "COLUMN_REF") || ast_is(node, "SUBQUERY"));
+}
+
+bool bind_time_field_is_double(json_t *field)
+{
+	while (ast_is(field, "CAST"))
+		field = json_object_get(field, "child");
+	const struct str name = str_of(plan_constant(field, "STRING"));
+	return str_caseeqs(name, "epoch") || str_caseeqs(name, "julian") ||
+	       str_caseeqs(name, "jd") || plan_constant(field, "NULL_LITERAL") ||
+	       ast_walk(field, stop_at_unknown, NULL, NULL) < 0;
+}
+
 bool bind_time_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	if (bind_is_one_of(name, "greatest least"))
@@ -216,6 +233,13 @@ bool bind_time_call(const struct typed_call *c, const char *name, struct types_t
 	}
 	if (field_of_time(unit))
 		return take_field(c, at, unit, ret);
+	if (at && unit && c->types[at].kind == TYPES_TIME &&
+	    !bind_time_field_is_double(c->args[0])) {
+		convert(c, at, TYPES_DATETIME);
+		plan_cast(c->e, "BIGINT"); /* as above, for a NULL */
+		*ret = types_of(TYPES_BIGINT);
+		return true;
+	}
 	const bool counts =
 		c->types[0].kind == TYPES_TIME && strcmp(name, "roost_time_to_sec") == 0;
 	const char *macro = counts ? "(t) -> t // 1000000" : NULL;

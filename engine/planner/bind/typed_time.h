@@ -27,5 +27,7 @@ void bind_time_order_with_strings(json_t *const *items, const struct types_type 
 /* The same for ANY and ALL. False: the operands have other types, and are unchanged. */
 bool bind_time_order_subquery_with_strings(struct typed *t, json_t *left, struct types_type type,
                                            json_t *node, const struct typed_row *row);
+/* Whether date_part() of that field is a DOUBLE: it has a fraction, or is not known before the rows are. */
+bool bind_time_field_is_double(json_t *field);
 
 #endif

@@ -38,7 +38,8 @@ static int note_reference(void *arg, json_t *node, struct err *err)
 static void find_references(const json_t *view, struct references *r)
 {
 	_cleanup_json_ json_t *tree = NULL;
-	const struct qp_options options = { .modes = (unsigned)data_get_int(view, "mode", 0) };
+	const struct qp_options options = { .modes = (unsigned)data_get_int(view, "mode", 0),
+		                            .stored = true };
 	(void)qp_parse(str_of(data_text(view, "query")), &options, &tree, &(struct err)ERR_INIT);
 	(void)ast_walk(tree, note_reference, r, NULL);
 	json_array_clear(r->tables);

@@ -41,7 +41,20 @@ int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to
 /* == begin and end =========================================================================================== */
 static void warn_traps(struct sql_session *s, struct str sql)
 {
-	const unsigned traps = s->trino ? 0 : sql_standard_traps(sql);
+	if (s->trino || !sql.len)
+		return;
+	unsigned traps = sql_standard_traps(sql);
+	if ((memchr(sql.p, '#', sql.len) || memchr(sql.p, '\\', sql.len)) &&
+	    sql_hints_modes(s, sql) & SQL_MODE_STANDARD)
+		traps |= sql_standard_lexical_traps(sql);
+	if (traps & SQL_TRAP_HASH)
+		sql_warn(s, 1105,
+		         "# starts a comment; write -- for a comment, -> for a JSON member, or "
+		         "bitxor(a, b)");
+	if (traps & SQL_TRAP_BACKSLASH)
+		sql_warn(
+			s, 1105,
+			"A backslash in a string is dropped; to keep it, double it, as in '\\\\d'");
 	if (traps & SQL_TRAP_PIPES && !(sql_hints_modes(s, sql) & SQL_MODE_PIPES_AS_CONCAT))
 		sql_warn(s, 1105,
 		         "|| means OR; to join strings, use concat() or the sql_mode STANDARD_SQL");

@@ -108,12 +108,13 @@ static int allow_tree(struct sql_query *q, const char *db, bool metadata, json_t
 int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, struct str text,
                          json_t **ret_ast)
 {
-	const struct qp_options options = { .modes = modes,
-		                            .variable =
-		                                    q->cx->session && !q->stored ? variable : NULL,
-		                            .arg = q,
-		                            .stored = text.p != q->text.p && text.p != q->source.p,
-		                            .metadata = reads_metadata(q, db, text) };
+	const struct qp_options options = {
+		.modes = modes,
+		.variable = q->cx->session && !q->stored ? variable : NULL,
+		.arg = q,
+		.stored = !q->cx->session || (text.p != q->text.p && text.p != q->source.p),
+		.metadata = reads_metadata(q, db, text)
+	};
 	_cleanup_json_ json_t *node = NULL;
 	int rc = qp_parse(text, &options, &node, q->err);
 	if (rc < 0 && text.p == q->text.p &&

@@ -143,7 +143,8 @@ static int parse(const json_t *function, struct instance *in, struct err *err)
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	_cleanup_json_ json_t *select = NULL;
 	const struct qp_options options = { .modes = sql_mode_stored(
-						    (unsigned)data_get_int(function, "mode", 0)) };
+						    (unsigned)data_get_int(function, "mode", 0)),
+		                            .stored = in->x != NULL };
 	in->parameters = json_object_get(function, "parameters");
 	in->variables = json_array();
 	(void)buf_addf(&text, "SELECT (%s\n)", data_text(function, "body"));

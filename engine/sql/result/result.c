@@ -110,7 +110,7 @@ static bool agrees(const struct xchg_column *c, struct types_type type)
 		[TYPES_BOOLEAN] = XCHG_BOOLEAN,    [TYPES_FLOAT] = XCHG_FLOAT,
 		[TYPES_DOUBLE] = XCHG_DOUBLE,      [TYPES_DATE] = XCHG_DATE,
 		[TYPES_DATETIME] = XCHG_TIMESTAMP, [TYPES_VARCHAR] = XCHG_VARCHAR,
-		[TYPES_VARBINARY] = XCHG_BLOB,
+		[TYPES_VARBINARY] = XCHG_BLOB,     [TYPES_INTERVAL] = XCHG_VARCHAR,
 	};
 	if (type.kind <= TYPES_NULL || c->type == XCHG_NULL)
 		return true;
