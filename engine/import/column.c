@@ -3,7 +3,6 @@
 #include <sys/param.h>
 
 #include "engine/import/import_priv.h"
-#include "engine/import/name.h"
 
 enum {
 	NARROW_DIGITS = 18,
@@ -82,17 +81,9 @@ static bool several(uint64_t bits)
 	return bits & (bits - 1);
 }
 
-static size_t leading_digits(struct str text)
-{
-	size_t n = 0;
-	while (n < text.len && (unsigned)(text.p[n] - '0') < 10)
-		n++;
-	return n;
-}
-
 static unsigned date_mark(struct str text)
 {
-	size_t n = leading_digits(text);
+	size_t n = import_leading_digits(text);
 	return n == text.len      ? 0
 	       : text.p[n] == '.' ? 1
 	       : text.p[n] == '/' ? 2
@@ -103,7 +94,7 @@ static unsigned date_mark(struct str text)
 /* 3.4.26 unless the year is known to be first, and 030426 if it is known not to be. */
 static bool is_short_date(struct str text, unsigned allowed)
 {
-	size_t n = leading_digits(text);
+	size_t n = import_leading_digits(text);
 	unsigned orders = allowed & READ_DATE;
 	if (n == strlen("ddmmyy"))
 		return orders && !(orders & READ_YMD);
@@ -132,7 +123,7 @@ static bool parse_for(const struct import_column *c, struct str text, unsigned r
 	if (reading & READ_NUMBER && has_leading_zero(text)) {
 		if (c->named.code)
 			return false;
-		if (leading_digits(text) < text.len && c->named.amount)
+		if (import_leading_digits(text) < text.len && c->named.amount)
 			while (*text.p == '0' && has_leading_zero(text))
 				text = (struct str){ text.p + 1, text.len - 1 };
 	}
@@ -142,7 +133,6 @@ static bool parse_for(const struct import_column *c, struct str text, unsigned r
 /* 1 200 Kč or 300 CR, but not the account 1200 Bank. */
 static bool has_money_unit(struct str text)
 {
-	static const char *const sides[] = { "cr", "dr", NULL };
 	const char *first = text.p, *end = text.p + text.len, *last = end;
 	while (first < end && (unsigned)(*first - '0') >= 10)
 		first++;
@@ -153,13 +143,13 @@ static bool has_money_unit(struct str text)
 	const struct str before = import_trim((struct str){ text.p, (size_t)(first - text.p) });
 	const struct str after = import_trim((struct str){ last, (size_t)(end - last) });
 	return import_name_is_currency(before) || import_name_is_currency(after) ||
-	       import_is_one_of(after, sides);
+	       import_is_one_of(after, "cr|dr");
 }
 
 static bool is_amount_by_name(const struct import_column *c, struct str text)
 {
 	enum { ACCOUNT_DIGITS = 7 };
-	const size_t digits = leading_digits(text);
+	const size_t digits = import_leading_digits(text);
 	const bool ends_with_digit = (unsigned)(text.p[text.len - 1] - '0') < 10;
 	const bool padded = ends_with_digit && has_leading_zero(text) &&
 	                    (digits > ACCOUNT_DIGITS || digits + strlen(".00") == text.len);
@@ -195,7 +185,7 @@ static void observe_meaning(struct import_column *c, struct str text, bool numbe
 	    text.p[text.len - 2] != '.')
 		remember(&c->padded, text, at);
 	const bool named = !number && is_amount_by_name(c, text);
-	if ((!named && leading_digits(text) == text.len) ||
+	if ((!named && import_leading_digits(text) == text.len) ||
 	    (c->readings && c->amounts + c->words > (int64_t)2 * SURELY_TEXT))
 		return;
 	if (!named && !import_is_amount(text)) {

@@ -2,15 +2,9 @@
 #include <stdarg.h>
 #include <sys/param.h>
 
-#include "engine/import/tally.h"
+#include "engine/import/import_priv.h"
 
-enum {
-	PROBLEMS_MAX = 50,
-	PREVIEW_ROWS = 10,
-	PREVIEW_BYTES = 200,
-	INTEGER_SUMS_MAX = 20,
-	TEXT_MAX = 1 << 20
-};
+enum { PROBLEMS_MAX = 50, PREVIEW_ROWS = 10, PREVIEW_BYTES = 200, INTEGER_SUMS_MAX = 20 };
 
 void import_problem(struct import *im, const char *option, const char *format, ...)
 {
@@ -26,6 +20,18 @@ void import_problem(struct import *im, const char *option, const char *format, .
 		                                "option", option));
 }
 
+void import_say(const struct import_job *job, const char *format, ...)
+{
+	char *text;
+	va_list ap;
+	va_start(ap, format);
+	if (vasprintf(&text, format, ap) < 0)
+		abort();
+	va_end(ap);
+	job->report(job->arg, text);
+	free(text);
+}
+
 int import_fail_on_problems(const struct import *im, struct err *err)
 {
 	_cleanup_buf_ struct buf options = BUF_INIT(ERR_MSG_MAX);
@@ -38,8 +44,7 @@ int import_fail_on_problems(const struct import *im, struct err *err)
 		return err_set(err, -EINVAL, "%s", first);
 	DATA_EACH(problem, im->problems) {
 		const char *option = data_get_str(problem, "option");
-		autofree char *line = xasprintf("Problem: %s\n", data_text(problem, "text"));
-		im->job->report(im->job->arg, line);
+		import_say(im->job, "Problem: %s\n", data_text(problem, "text"));
 		solved += option != NULL;
 		if (option && !strstr(buf_cstr(&options), option))
 			(void)buf_addf(&options, " %s", option);
@@ -101,16 +106,14 @@ void import_report_totals(struct import *im, const struct import_input *in)
 void import_report_doubts(const struct import *im)
 {
 	for (const struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
-		_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
 		if (in->mismatch)
-			(void)buf_addf(&text, "Warning: %s\n", in->mismatch);
+			import_say(im->job, "Warning: %s\n", in->mismatch);
 		if (in->may_be_journal)
-			(void)buf_addf(&text,
-			               "Warning: %s: the skipped rows may be journal lines; if "
-			               "they are, load the file with --totals keep instead\n",
-			               in->name);
-		(void)buf_adds(&text, buf_cstr(&in->warnings));
-		im->job->report(im->job->arg, buf_cstr(&text));
+			import_say(im->job,
+			           "Warning: %s: the skipped rows may be journal lines; if "
+			           "they are, load the file with --totals keep instead\n",
+			           in->name);
+		import_say(im->job, "%s", buf_cstr(&in->warnings));
 	}
 }
 
@@ -151,39 +154,30 @@ static int check_file(struct import *im, struct import_input *in, struct err *er
 	_cleanup_(import_rows_closep) struct import_rows *r = NULL;
 	_cleanup_buf_ struct buf row = BUF_INIT((size_t)3 * IMPORT_ROW_MAX);
 	int rc = import_rows_open(im, in, &r, err);
-	if (rc == 0)
-		r->tally = import_tally_new(im, in);
-	while (rc == 0 && (rc = import_rows_next(r, err)) == 0) {
+	while (rc == 0 && (rc = import_rows_convert(r, &row, err)) == 0) {
 		buf_reset(&row);
-		rc = import_rows_write(r, &row, err);
-		if (rc == 0)
-			rc = import_progress(im, "Checking", in, err);
+		rc = import_progress(im, "Checking", in, err);
 	}
-	return rc == IMPORT_END ? import_tally_end(r->tally, err) : MIN(rc, 0);
+	im->found_totals |= rc == IMPORT_TOTALS;
+	return rc;
 }
 
 int import_find_totals(struct import *im, struct err *err)
 {
-	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
-		if (in->checked)
-			continue;
-		const int rc = check_file(im, in, err);
-		if (rc < 0)
-			return rc;
-		im->found_totals |= rc == IMPORT_TOTALS;
-	}
+	for (struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++)
+		if (!in->checked && check_file(im, in, err) < 0)
+			return err->code;
 	return 0;
 }
 
 void import_report_control_totals(const struct import *im, int64_t loaded)
 {
-	_cleanup_buf_ struct buf text = BUF_INIT(TEXT_MAX);
 	int64_t skipped = 0, read = im->inputs->parquet ? loaded : im->sent;
 	for (size_t i = 0; i < im->job->n_files; i++)
 		skipped += im->inputs[i].skipped + im->inputs[i].skipped_headings;
-	(void)buf_addf(&text, "Rows: %lld read, %lld loaded, %lld skipped\n",
-	               (long long)read + skipped, (long long)loaded,
-	               (long long)read + skipped - loaded);
+	import_say(im->job, "Rows: %lld read, %lld loaded, %lld skipped\n",
+	           (long long)read + skipped, (long long)loaded,
+	           (long long)read + skipped - loaded);
 	for (size_t i = 0, integers = 0; i < im->columns.n; i++) {
 		const struct import_column *c = &im->columns.v[i];
 		const bool decimal = strncasecmp(data_text(import_target(im, str_of(c->name)), "1"),
@@ -192,9 +186,6 @@ void import_report_control_totals(const struct import *im, int64_t loaded)
 		if (c->type == IMPORT_EXACT ? !decimal && integers++ >= INTEGER_SUMS_MAX
 		                            : c->type != IMPORT_DOUBLE)
 			continue;
-		(void)buf_addf(&text, "Sum of %s: ", c->name);
-		import_add_sum(&text, c);
-		(void)buf_addc(&text, '\n');
+		import_say_sum(im->job, c);
 	}
-	im->job->report(im->job->arg, buf_cstr(&text));
 }

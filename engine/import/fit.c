@@ -7,25 +7,13 @@
 enum { TYPE_MAX = 64, VARCHAR_MAX = 1048576 };
 
 /* SHOW COLUMNS has "int(11)" and "decimal(18, 2)", and Parquet files "DECIMAL(9,2)". */
-static bool is_exact(const char *type, int *ret_scale)
-{
-	static const char *const names[] = { "tinyint",  "smallint", "int", "bigint",
-		                             "largeint", "decimal",  NULL };
-	const char *comma = strchr(type, ',');
-	*ret_scale = comma ? (int)strtol(comma + 1, NULL, 10) : 0;
-	return import_is_one_of((struct str){ type, strcspn(type, "(0123456789") }, names);
-}
-
 int import_stored_scale(const char *type)
 {
-	int scale = 0;
-	return is_exact(type, &scale) ? scale : -1;
-}
-
-bool import_is_numeric(const char *type)
-{
-	return is_exact(type, &(int){ 0 }) || str_caseeqs(str_of(type), "double") ||
-	       str_caseeqs(str_of(type), "float");
+	const struct str name = { type, strcspn(type, "(0123456789") };
+	const char *comma = strchr(type, ',');
+	if (!import_is_one_of(name, "tinyint|smallint|int|bigint|largeint|decimal"))
+		return -1;
+	return comma ? (int)strtol(comma + 1, NULL, 10) : 0;
 }
 
 static long size_in(const char *type)
@@ -39,12 +27,12 @@ static bool overflows(const char *old, const struct import_column *c, char out[T
 {
 	static const char *const integers[] = { "tinyint", "smallint", "int", "bigint" };
 	const struct str name = { old, strcspn(old, "(0123456789") };
-	int scale = 0;
+	const int scale = import_stored_scale(old);
 	if (str_eqs(name, "varchar") || str_eqs(name, "char")) {
 		(void)snprintf(out, TYPE_MAX, "%s", c->sql_type);
 		return size_in(old) && (size_t)size_in(old) < MIN(c->longest, VARCHAR_MAX);
 	}
-	if (c->type != IMPORT_EXACT || !is_exact(old, &scale))
+	if (c->type != IMPORT_EXACT || scale < 0)
 		return false;
 	int places = MAX(scale, c->shape.scale);
 	bool decimal = str_eqs(name, "decimal");
@@ -62,14 +50,14 @@ static bool overflows(const char *old, const struct import_column *c, char out[T
 /* The type that holds both the table's values and the file's; false: there is none. */
 static bool wider_type(const char *old, const struct import_column *c, char out[TYPE_MAX])
 {
-	int have = 0, want = 0;
+	const int have = c->stored_scale, want = import_stored_scale(c->sql_type);
 	if (c->retyped)
 		(void)snprintf(out, TYPE_MAX, "DECIMAL(%d, 2)", TYPES_DECIMAL_MAX);
-	else if (c->type == IMPORT_STRING && c->outlier && import_is_numeric(old))
+	else if (c->type == IMPORT_STRING && c->outlier && c->stored_as_number)
 		(void)snprintf(out, TYPE_MAX, "STRING");
 	else if (strcmp(old, "date") == 0 && strcmp(c->sql_type, "DATETIME") == 0)
 		(void)snprintf(out, TYPE_MAX, "DATETIME");
-	else if (is_exact(old, &have) && is_exact(c->sql_type, &want) && want > have)
+	else if (have >= 0 && want > have)
 		(void)snprintf(out, TYPE_MAX, "DECIMAL(%d, %d)", TYPES_DECIMAL_MAX, want);
 	else
 		return false;
@@ -97,6 +85,13 @@ static int check_unconverted(const struct import *im, const struct import_column
 			c->name, c->outlier,
 			im->job->n_files > 1 ? ", or load the files separately" : "");
 	return 0;
+}
+
+void import_set_misfit(struct import *im, struct import_column *c, char *example)
+{
+	free(c->misfit);
+	c->misfit = example;
+	im->misfits = true;
 }
 
 enum contents { HOLDS_TEXT, HOLDS_NUMBERS, HOLDS_NULLS };
@@ -142,7 +137,7 @@ static void check_text_amounts(struct import *im, struct import_column *c)
 	const bool convertible = contents == HOLDS_NULLS && !c->untyped;
 	c->retyped = convertible && (o->widen || o->replace);
 	if (c->retyped)
-		json_object_set_new(im->misfits, c->name, data_json_string(example, "?"));
+		import_set_misfit(im, c, xstrdup(example));
 	else if (c->formatted && contents != HOLDS_TEXT &&
 	         (contents == HOLDS_NULLS || !may_have_lists(c)) &&
 	         (c->typed >= c->untyped || c->named.amount))
@@ -173,20 +168,16 @@ void import_find_misfits(struct import *im)
 		if (im->job->options.round)
 			continue;
 		if ((c->type == IMPORT_EXACT || c->type == IMPORT_DATE) && c->rounded)
-			json_object_set_new(im->misfits, c->name,
-			                    data_json_string(c->rounded, "?"));
+			import_set_misfit(im, c, xstrdup(c->rounded));
 		char type[TYPE_MAX];
 		if (overflows(data_text(target, "1"), c, type))
-			json_object_set_new(
-				im->misfits, c->name,
-				c->type == IMPORT_EXACT
-					? json_sprintf("a number of %d digits", c->digits)
-					: json_sprintf("a text of %zu bytes", c->longest));
+			import_set_misfit(im, c,
+			                  c->type == IMPORT_EXACT
+			                          ? xasprintf("a number of %d digits", c->digits)
+			                          : xasprintf("a text of %zu bytes", c->longest));
 		/* The server would accept 01067 as a number. */
-		if (c->type == IMPORT_STRING && c->outlier && !c->declared &&
-		    import_is_numeric(data_text(target, "1")))
-			json_object_set_new(im->misfits, c->name,
-			                    data_json_string(c->outlier, "?"));
+		if (c->type == IMPORT_STRING && c->outlier && !c->declared && c->stored_as_number)
+			import_set_misfit(im, c, xstrdup(c->outlier));
 	}
 }
 
@@ -201,8 +192,7 @@ static void add_change(const json_t *target, const char *type, struct buf *out)
 	buf_add_quoted(out, data_text(target, "4"), '\'');
 }
 
-static void plan_column(struct import *im, const struct import_column *c, const char *example,
-                        struct buf *changes)
+static void plan_column(struct import *im, const struct import_column *c, struct buf *changes)
 {
 	const struct import_options *o = &im->job->options;
 	const json_t *target = import_target(im, str_of(c->name));
@@ -219,29 +209,20 @@ static void plan_column(struct import *im, const struct import_column *c, const 
 	if (!possible || !allowed) {
 		import_problem(im, possible ? "--widen" : NULL,
 		               "column '%s' is %s and cannot hold %s%s; %s%s%s", c->name, old,
-		               example, roundable ? " exactly" : "",
+		               c->misfit, roundable ? " exactly" : "",
 		               possible ? "specify --widen to change it to " : "change its type",
 		               possible ? type : "",
 		               roundable ? ", or specify --round to round or truncate it" : "");
 	} else if (changes) {
 		add_change(target, type, changes);
-		autofree char *note =
-			xasprintf("Widening column '%s' from %s to %s because of %s\n", c->name,
-		                  old, type, example);
-		im->job->report(im->job->arg, note);
+		import_say(im->job, "Widening column '%s' from %s to %s because of %s\n", c->name,
+		           old, type, c->misfit);
 	}
 }
 
 void import_plan_widening(struct import *im, struct buf *changes)
 {
-	_cleanup_json_ json_t *names = data_keys(im->misfits);
 	for (size_t i = 0; i < im->columns.n; i++)
-		DATA_EACH(name, names) {
-			if (!str_caseeqs(data_str(name), im->columns.v[i].name))
-				continue;
-			plan_column(im, &im->columns.v[i],
-			            data_str(json_object_get(im->misfits, data_str(name).p)).p,
-			            changes);
-			break;
-		}
+		if (im->columns.v[i].misfit)
+			plan_column(im, &im->columns.v[i], changes);
 }

@@ -54,17 +54,12 @@ static void undo(struct destination *d)
 	_cleanup_json_ json_t *foreign = NULL, *tables = NULL;
 	autofree char *beyond_ours = xasprintf(" LIMIT %lld, 1", (long long)d->rows);
 	if (d->created_table) {
-		(void)run(d,
-		          "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ 1 FROM ",
-		          &d->table, beyond_ours, &foreign, &err);
+		(void)run(d, IMPORT_SELECT "1 FROM ", &d->table, beyond_ours, &foreign, &err);
 		int rc = json_array_size(foreign)
 		                 ? err_set(&err, -EBUSY, "it contains rows")
 		                 : run(d, "DROP TABLE ", &d->table, " FORCE", NULL, &err);
-		if (rc < 0) {
-			autofree char *text =
-				xasprintf("Warning: could not drop the new table: %s\n", err.msg);
-			d->job->report(d->job->arg, text);
-		}
+		if (rc < 0)
+			import_say(d->job, "Warning: could not drop the new table: %s\n", err.msg);
 	}
 	if (d->created_db && run(d, "SHOW TABLES FROM ", &d->db, "", &tables, &err) == 0 &&
 	    !json_array_size(tables))
@@ -75,11 +70,9 @@ static void undo(struct destination *d)
 static void drop_staging(struct destination *d)
 {
 	struct err err = ERR_INIT;
-	if (d->created_staging && run(d, "DROP TABLE ", &d->staging, " FORCE", NULL, &err) < 0) {
-		autofree char *text = xasprintf("Warning: could not drop the table %s: %s\n",
-		                                buf_cstr(&d->staging), err.msg);
-		d->job->report(d->job->arg, text);
-	}
+	if (d->created_staging && run(d, "DROP TABLE ", &d->staging, " FORCE", NULL, &err) < 0)
+		import_say(d->job, "Warning: could not drop the table %s: %s\n",
+		           buf_cstr(&d->staging), err.msg);
 	d->created_staging = false;
 }
 
@@ -91,12 +84,7 @@ static int replace(struct import *im, struct destination *d, struct err *err)
 	if (run(d, "CREATE TABLE ", &d->staging, like, NULL, err) < 0)
 		return err_wrap(err, "--replace could not create a staging table");
 	d->created_staging = true;
-	for (size_t i = 0; i < im->columns.n; i++) {
-		if (im->columns.v[i].omitted)
-			continue;
-		(void)buf_adds(&names, names.len ? ", " : "");
-		buf_add_quoted(&names, im->columns.v[i].name, '`');
-	}
+	import_add_names(im, &names);
 	autofree char *rows = xasprintf(" (%s) SELECT %s FROM %s", buf_cstr(&names),
 	                                buf_cstr(&names), buf_cstr(&d->staging));
 	int rc = import_upload(im, &d->rows, err);
@@ -114,9 +102,8 @@ static int examine(struct import *im, bool sample, struct err *err)
 {
 	if (import_infer(im, sample, err) < 0)
 		return err->code;
-	json_object_clear(im->misfits);
 	import_find_misfits(im);
-	const bool stops = im->problems || json_object_size(im->misfits);
+	const bool stops = im->problems || im->misfits;
 	if (im->sampled && stops)
 		return examine(im, false, err);
 	if (!im->sampled && (stops || im->job->dry_run || im->bytes <= CHECKED_FIRST_BYTES) &&
@@ -144,7 +131,7 @@ static int attempt(struct import *im, struct destination *d, bool sample, struct
 	                                             : "Appending to the existing table\n");
 	if (job->dry_run)
 		return 0;
-	if (json_object_size(im->misfits))
+	if (im->misfits)
 		return IMPORT_INEXACT;
 	d->rows = 0;
 	if (im->target && job->options.replace)
@@ -178,18 +165,17 @@ static void warn_of_views(const struct import_job *job)
 	struct err ignored = ERR_INIT;
 	_cleanup_json_ json_t *rows = NULL;
 	(void)job->sql(job->arg,
-	               "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ "
+	               IMPORT_SELECT
 	               "object_database, object_name, ref_object_database, ref_object_name FROM "
 	               "sys.object_dependencies WHERE object_type = 'MATERIALIZED_VIEW'",
 	               &rows, &ignored);
 	DATA_EACH(row, rows) {
 		if (!data_is(row, "2", job->db) || !data_is(row, "3", job->table))
 			continue;
-		autofree char *text = xasprintf(
-			"Warning: materialized view %s.%s stops refreshing if this changes its "
-			"column types; check with REFRESH MATERIALIZED VIEW\n",
-			data_text(row, "0"), data_text(row, "1"));
-		job->report(job->arg, text);
+		import_say(job,
+		           "Warning: materialized view %s.%s stops refreshing if this changes its "
+		           "column types; check with REFRESH MATERIALIZED VIEW\n",
+		           data_text(row, "0"), data_text(row, "1"));
 	}
 }
 
@@ -213,15 +199,12 @@ static int widen(struct import *im, struct destination *d, struct err *err)
 /* Only the server reads the values of a Parquet file. */
 static void report_stored_sums(const struct import *im, const struct destination *d)
 {
-	_cleanup_buf_ struct buf query = BUF_INIT(TEXT_MAX), text = BUF_INIT(TEXT_MAX);
+	_cleanup_buf_ struct buf query = BUF_INIT(TEXT_MAX);
 	_cleanup_json_ json_t *names = json_array(), *rows = NULL;
 	for (size_t i = 0; i < im->columns.n; i++) {
 		if (types_kind_of(im->columns.v[i].sql_type) != TYPES_DECIMAL)
 			continue;
-		(void)buf_adds(&query,
-		               query.len ? ", CAST(sum("
-		                         : "SELECT /*+ SET_VAR(query_queue_pending_timeout_second "
-		                           "= 5) */ CAST(sum(");
+		(void)buf_adds(&query, query.len ? ", CAST(sum(" : IMPORT_SELECT "CAST(sum(");
 		buf_add_quoted(&query, im->columns.v[i].name, '`');
 		(void)buf_adds(&query, ") AS STRING)");
 		json_array_append_new(names, data_json_string(im->columns.v[i].name, "?"));
@@ -231,13 +214,11 @@ static void report_stored_sums(const struct import *im, const struct destination
 	struct err err = ERR_INIT;
 	(void)buf_adds(&query, " FROM ");
 	if (run(d, buf_cstr(&query), &d->table, "", &rows, &err) < 0)
-		(void)buf_addf(&text, "Note: could not sum the DECIMAL columns: %s\n", err.msg);
+		import_say(im->job, "Note: could not sum the DECIMAL columns: %s\n", err.msg);
 	DATA_EACH(sum, json_array_get(rows, 0))
-		(void)buf_addf(&text, "Sum of %s%s: %s\n",
-		               data_str(json_array_get(names, sum_at)).p,
-		               im->target && !im->job->options.replace ? " in the whole table" : "",
-		               json_is_string(sum) ? json_string_value(sum) : "NULL");
-	im->job->report(im->job->arg, buf_cstr(&text));
+		import_say(im->job, "Sum of %s%s: %s\n", data_str(json_array_get(names, sum_at)).p,
+		           im->target && !im->job->options.replace ? " in the whole table" : "",
+		           json_is_string(sum) ? json_string_value(sum) : "NULL");
 }
 
 static bool is_view(struct destination *d)
@@ -289,9 +270,7 @@ static int load(struct import *im, struct destination *d, struct err *err)
 int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
 {
 	autofree struct import_input *inputs = xcalloc(job->n_files, sizeof(*inputs));
-	struct import im = {
-		.job = job, .inputs = inputs, .misfits = json_object(), .notes = BUF_INIT(TEXT_MAX)
-	};
+	struct import im = { .job = job, .inputs = inputs, .notes = BUF_INIT(TEXT_MAX) };
 	struct destination d = { .job = job,
 		                 .db = BUF_INIT(TEXT_MAX),
 		                 .table = BUF_INIT(TEXT_MAX),
@@ -311,7 +290,6 @@ int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
 		import_input_close(&inputs[--opened]);
 	import_schema_free(&im);
 	json_decref(im.target);
-	json_decref(im.misfits);
 	buf_free(&d.staging);
 	buf_free(&d.db);
 	buf_free(&d.table);

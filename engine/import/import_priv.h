@@ -21,6 +21,7 @@ enum {
 	IMPORT_KEY_COLUMNS = 64,     /* in which labels and headings are recognized */
 };
 #define IMPORT_HEADING "report_heading" /* the column for headings that have none of their own */
+#define IMPORT_SELECT "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ "
 /* Outcomes. MISFIT: the data contradicts the inferred schema. INEXACT: the table's columns would change values.
  * TOTALS: the upload found totals rows. */
 enum { IMPORT_END = 1, IMPORT_MISFIT, IMPORT_INEXACT, IMPORT_TOTALS };
@@ -76,7 +77,7 @@ bool import_is_amount(struct str trimmed);
 __int128 import_power(int exponent); /* of ten, up to 38 */
 /* Returns a pointer into out. */
 const char *import_format_units(__int128 units, int scale, char out[IMPORT_VALUE_MAX]);
-bool import_is_one_of(struct str text, const char *const *words);
+size_t import_leading_digits(struct str text);
 
 /* input.c */
 struct import_heading {
@@ -155,7 +156,7 @@ struct import_column {
 	int digits; /* the most before the decimal mark; shape has those of the inferred type */
 	int64_t typed, untyped, missing;
 	char *name, *sql_type;
-	char *ambiguous, *outlier; /* examples with their place, for messages */
+	char *ambiguous, *outlier, *misfit; /* examples with their place, for messages */
 	bool unnamed, omitted;
 	char *declared;   /* its type in --types */
 	int safe_digits;  /* FLT_DIG or DBL_DIG if it is stored as FLOAT or DOUBLE, else 0 */
@@ -216,7 +217,7 @@ struct import {
 	bool sampled_keys;   /* later JSON rows may have more columns */
 	const char *table;   /* that receives the rows */
 	const char *quoted;  /* the job's database and table, for SQL */
-	json_t *misfits;     /* {column: an example of a value that it would change} */
+	bool misfits;        /* some column has one */
 	json_t *problems;    /* [{text, option?}] */
 	bool found_totals;   /* since the types were inferred */
 	bool mentions_total; /* only known with IMPORT_TOTALS_SKIP */
@@ -228,6 +229,8 @@ const json_t *import_target(const struct import *im,
 /* The index of the column, which is added if necessary. */
 int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err);
 int import_infer(struct import *im, bool sample, struct err *err);
+void import_add_names(const struct import *im,
+                      struct buf *out); /* of the loaded columns, for SQL */
 void import_schema_free(struct import *im);
 int import_progress(const struct import *im, const char *phase, const struct import_input *in,
                     struct err *err);
@@ -235,6 +238,8 @@ int import_progress(const struct import *im, const char *phase, const struct imp
 /* control.c. option: one that solves the problem, or NULL. */
 __attribute__((format(printf, 3, 4))) void import_problem(struct import *im, const char *option,
                                                           const char *format, ...);
+__attribute__((format(printf, 2, 3))) void import_say(const struct import_job *job,
+                                                      const char *format, ...);
 int import_fail_on_problems(const struct import *im, struct err *err);
 int import_find_totals(struct import *im, struct err *err);
 /* After the whole file was read: a note or a problem that names the rows that were left out. */
@@ -245,7 +250,7 @@ void import_report_control_totals(const struct import *im, int64_t loaded);
 
 /* fit.c */
 int import_stored_scale(const char *type); /* negative unless it is DECIMAL or an integer */
-bool import_is_numeric(const char *type);
+void import_set_misfit(struct import *im, struct import_column *c, char *example); /* takes it */
 void import_find_misfits(struct import *im);
 /* Writes the clauses of an ALTER TABLE that resolves the misfits, and reports them. What the options do not allow is a problem.
  * changes may be NULL. */
@@ -264,16 +269,17 @@ struct import_rows {
 	struct import_input *in;
 	struct import_place place;
 	size_t bytes; /* of the current record */
-	bool json, in_array, copyable;
-	unsigned copy_pause; /* rows until import_rows_copy() tries again */
+	bool in_array, copyable;
+	unsigned copy_pause; /* rows until copy_rows() tries again */
 	struct import_layout layout;
 	int64_t lines, malformed;
 	uint64_t header_hash, header_bytes;
 	struct buf keys[IMPORT_KEY_COLUMNS], title; /* of the open headings */
 	VEC(struct import_title) titles;
 	struct import_cell *title_cell;
-	size_t next_heading, next_total; /* in the lists of `in` */
-	struct import_tally *tally;      /* owned; needed to write or copy rows */
+	size_t next_heading, next_total;     /* in the lists of `in` */
+	struct report *report;               /* owned; only while the file is checked for totals */
+	__int128 values[IMPORT_COLUMNS_MAX]; /* of `written`, in units of the last place */
 	struct str written[IMPORT_COLUMNS_MAX];
 	struct buf scratch, text;
 	struct str fields[IMPORT_COLUMNS_MAX];
@@ -283,12 +289,15 @@ struct import_rows {
 int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
                      struct err *err);
 int import_rows_next(struct import_rows *r, struct err *err);
-/* Appends the current row to a Stream Load body, or returns IMPORT_MISFIT. */
-int import_rows_write(struct import_rows *r, struct buf *body, struct err *err);
-/* Appends the following rows to a Stream Load body, for as long as they need no conversion. */
-void import_rows_copy(struct import_rows *r, struct buf *out);
+/* Appends the next rows to a Stream Load body, or returns IMPORT_MISFIT. At the end of the file it sets in->checked, and returns
+ * IMPORT_TOTALS if the file must be read again because it has totals or headings. */
+int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err);
 void import_rows_close(struct import_rows *r);
 DEFINE_CLEANUP(struct import_rows, import_rows_close)
+
+/* tally.c. Adds r->written to the sums of the columns, and to the report. */
+void import_tally_add(struct import_rows *r, int64_t line);
+void import_say_sum(const struct import_job *job, const struct import_column *c);
 
 /* heading.c. Completes the cells of the current row; false if it is a heading that is not loaded. */
 bool import_heading_apply(struct import_rows *r, bool total);

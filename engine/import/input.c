@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/import/import_priv.h"
 #include "engine/import/workbook.h"
 #include "lib/base/fd.h"
 #include "lib/data/unpack.h"

@@ -22,7 +22,7 @@ static struct str find(struct str text, enum place place, const char *words)
 			continue;
 		const char *at = place >= WORD ? memmem(text.p, text.len, words, n)
 		                               : text.p + (place == END ? text.len - n : 0);
-		if (at && strncasecmp(at, words, n) == 0 &&
+		if (at && (*at | ' ') == (*words | ' ') && strncasecmp(at, words, n) == 0 &&
 		    (place != WORD ||
 		     ((at == text.p || !isalnum((uint8_t)at[-1])) && !isalnum((uint8_t)at[n]))))
 			return (struct str){ words, n };
@@ -33,6 +33,11 @@ static struct str find(struct str text, enum place place, const char *words)
 static bool has(struct str text, enum place place, const char *words)
 {
 	return find(text, place, words).len;
+}
+
+bool import_is_one_of(struct str text, const char *words)
+{
+	return has(text, WHOLE, words);
 }
 
 /* Removes the last word from *name, and returns it. */

@@ -39,7 +39,7 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 	r->n_columns = im->columns.n;
 	r->job = im->job;
 	r->spill = -1;
-	r->rows.max = IMPORT_ROW_MAX;
+	r->rows.max = r->block.max = IMPORT_ROW_MAX;
 	r->readings = (1ULL << 2 * REPORT_CONVENTIONS) - (1ULL << 2 * BY_FIELDS);
 	r->above.max = IMPORT_CHUNK;
 	for (size_t i = 0; i < r->n_columns; i++)
@@ -90,6 +90,8 @@ void import_model_free(struct report *r)
 	release(&r->tree);
 	fd_closep(&r->spill);
 	buf_free(&r->rows);
+	buf_free(&r->block);
+	vec_free(&r->ends);
 	buf_free(&r->above);
 	free(r);
 }
@@ -127,8 +129,9 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 		row->has_amounts |= a->measure && row->present[i];
 		row->nonzero |= a->measure && row->values[i];
 		a->negative |= row->values[i] < 0;
-		for (__int128 n = report_abs(row->values[i]), rest; n && r->readings;
-		     a->step = n, n = rest)
+		r->negative |= a->negative;
+		for (__int128 n = report_abs(row->values[i]), rest;
+		     n && r->readings && a->step != 1; a->step = n, n = rest)
 			rest = a->step % n;
 	}
 	r->near_end = r->in->size - r->in->offset < IMPORT_CHUNK / 4;

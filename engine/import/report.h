@@ -170,9 +170,9 @@ struct report {
 	uint64_t texts, strings,
 		described; /* columns: strings and dates; strings; those in a shape */
 	uint64_t dates;    /* the columns whose dates vary */
-	bool near_end, replays;
-	bool only_codes;              /* a list without amounts, such as a chart of accounts */
-	struct report_row row, first; /* first: with amounts */
+	bool near_end, replays, negative; /* negative: some amount was */
+	bool only_codes;                  /* a list without amounts, such as a chart of accounts */
+	struct report_row row, first;     /* first: with amounts */
 	report_shape first_shape, levels[REPORT_LEVELS + 1]; /* levels: for BY_FIELDS */
 	size_t depth, amount_rows;
 	__int128 scratch[REPORT_AMOUNTS];
@@ -180,8 +180,11 @@ struct report {
 	int64_t quiet, last_line; /* rows since a total; the last row with amounts */
 	struct report_outline outlines[BY_FIELDS], tree;
 	uint64_t readings; /* of trees that may hold; without any, no more rows are kept */
-	struct buf rows;   /* the last kept rows; the others are in the file `spill` */
-	size_t kept;
+	struct buf
+		rows; /* the last kept rows; the others are compressed blocks in the file `spill` */
+	VEC(size_t) ends; /* of each block in the file */
+	struct buf block; /* the one that was read last */
+	size_t block_number, kept, next_trial;
 	int spill;
 	struct err err;
 };
@@ -228,8 +231,8 @@ void import_outline_add(struct report *r, struct report_outline *o);      /* r->
 void import_outline_add_node(struct report *r, struct report_outline *o); /* to a tree */
 
 /* report_tree.c */
-void import_tree_keep(struct report *r); /* r->row */
-bool import_tree_find(struct report *r); /* sets r->tree */
+void import_tree_keep(struct report *r);             /* r->row */
+bool import_tree_find(struct report *r, bool trial); /* sets r->tree, unless it is a trial */
 /* Outlines the top level of r->tree, whose groups must be sorted. It may have results and a grand total. */
 void import_tree_summarize(struct report *r, struct report_outline *o);
 

@@ -2,25 +2,55 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include <zstd.h>
+
+#include "engine/common/formats/bytes.h"
 #include "engine/import/report.h"
 #include "lib/base/fd.h"
 
-enum { MISSES_MAX = 20, CERTAIN_LINES = 200 };
+enum { MISSES_MAX = 20, CERTAIN_LINES = 200, PROVEN_GROWTH = 32 };
 
 static size_t row_bytes(const struct report *r)
 {
 	return offsetof(struct report_row, values) + r->n_amounts * sizeof(*r->row.values);
 }
 
+/* Compressed, the rows take about as much space as their text, which the job limits. */
+static void write_block(struct report *r)
+{
+	const size_t room = ZSTD_compressBound(r->rows.len),
+		     start = r->ends.n ? r->ends.v[r->ends.n - 1] : 0;
+	autofree char *packed = xmalloc(room);
+	const size_t n = ZSTD_compress(packed, room, r->rows.p, r->rows.len, 1);
+	if (ZSTD_isError(n))
+		(void)err_set(&r->err, -ENOMEM, "could not compress a temporary file");
+	else if (r->spill >= 0 || (r->spill = import_temp_file(r->job->temp_dir, &r->err)) >= 0)
+		(void)fd_write_all(r->spill, packed, n, &r->err);
+	vec_push(&r->ends, start + n);
+	buf_reset(&r->rows);
+}
+
+static int read_block(struct report *r, size_t number)
+{
+	const size_t start = number ? r->ends.v[number - 1] : 0, n = r->ends.v[number] - start;
+	autofree char *packed = xmalloc(n);
+	r->block_number = number;
+	buf_reset(&r->block);
+	if (pread(r->spill, packed, n, (off_t)start) != (ssize_t)n)
+		return err_errno(&r->err, "could not read a temporary file");
+	return bytes_unpack(BYTES_ZSTD, (struct str){ packed, n }, REPORT_EXAMINED * row_bytes(r),
+	                    &r->block, &r->err);
+}
+
 static bool recall(struct report *r, size_t row)
 {
-	const size_t size = row_bytes(r), spilled = r->kept - r->rows.len / size;
+	const size_t size = row_bytes(r), number = row / REPORT_EXAMINED;
+	const bool spilled = number < r->ends.n, cached = r->block.len && r->block_number == number;
+	if (r->err.code || (spilled && !cached && read_block(r, number) < 0))
+		return false;
+	memcpy(&r->row, (spilled ? r->block.p : r->rows.p) + row % REPORT_EXAMINED * size, size);
 	*r->row.name = *r->row.caption = 0;
-	if (row >= spilled)
-		memcpy(&r->row, r->rows.p + (row - spilled) * size, size);
-	else if (pread(r->spill, &r->row, size, (off_t)(row * size)) != (ssize_t)size)
-		(void)err_errno(&r->err, "could not read a temporary file");
-	return !r->err.code;
+	return true;
 }
 
 /* Bit 0 of a reading is its direction, and the other bits are its convention. */
@@ -66,7 +96,7 @@ static bool is_unfinished(const struct report_outline *o)
 	        2 * report_abs(o->forced.stated) > c->inflow - c->outflow);
 }
 
-bool import_tree_find(struct report *r)
+bool import_tree_find(struct report *r, bool trial)
 {
 	unsigned best = 0;
 	int64_t most = 0;
@@ -80,27 +110,29 @@ bool import_tree_find(struct report *r)
 			r->readings &= ~(1ULL << reading);
 		best = points > most ? reading : best;
 		most = MAX(most, points);
+		/* In a long file, a trial needs only one tree, and no tree is better than one that explains every row. */
+		if (reading == best && r->ends.n &&
+		    (trial ? r->readings >> reading & 1
+		           : !r->tree.found.misses &&
+		                     !import_loose_lines(&r->tree, &(int64_t){ 0 })))
+			break;
 	}
-	if (most)
+	if (most && !trial && best != 2 * r->tree.convention + !r->tree.upward)
 		read_tree(r, best);
 	r->replays = false;
 	return most;
 }
 
+/* Trials on the rows so far end the keeping of a file that has no tree. */
 void import_tree_keep(struct report *r)
 {
 	(void)buf_add(&r->rows, &r->row, row_bytes(r));
 	if (++r->kept % REPORT_EXAMINED)
 		return;
-	if (__builtin_popcountll(r->kept / REPORT_EXAMINED) == 1)
-		(void)import_tree_find(r);
-	if (!recall(r, r->kept - 1) || !r->readings)
-		return;
-	if (r->kept * row_bytes(r) > (size_t)r->job->temp_max)
-		(void)err_set(&r->err, -E2BIG, "the report is too large");
-	else if (r->spill >= 0 || (r->spill = import_temp_file(r->job->temp_dir, &r->err)) >= 0)
-		(void)fd_write_all(r->spill, r->rows.p, r->rows.len, &r->err);
-	buf_reset(&r->rows);
+	if (r->kept >= r->next_trial)
+		r->next_trial = r->kept * (import_tree_find(r, true) ? PROVEN_GROWTH : 2);
+	if (recall(r, r->kept - 1) && r->readings)
+		write_block(r);
 }
 
 void import_tree_summarize(struct report *r, struct report_outline *o)

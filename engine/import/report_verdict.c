@@ -112,14 +112,6 @@ static bool explains_all(const struct report *r, const struct report_outline *o)
 	       !import_loose_lines(o, &(int64_t){ 0 });
 }
 
-static bool has_negatives(const struct report *r)
-{
-	for (size_t i = 0; i < r->n_amounts; i++)
-		if (r->amounts[i].negative)
-			return true;
-	return false;
-}
-
 /* Whether the totals without labels are a pattern, and no coincidence. */
 static bool holds(const struct report *r, const struct report_outline *o)
 {
@@ -137,7 +129,7 @@ static bool holds(const struct report *r, const struct report_outline *o)
 		return false;
 	return loose ? o->found.convincing > 1 && 2 * loose <= o->lines
 	             : o->found.convincing || o->label.word ||
-	                       (o->found.sums > 1 && r->texts && !has_negatives(r));
+	                       (o->found.sums > 1 && r->texts && !r->negative);
 }
 
 /* The first or the last line may be the total of all others. Returns whether one is. */
@@ -160,7 +152,7 @@ static bool find_grand_total(struct report *r, struct report_outline *o)
 		vec_push(&o->totals, first->line);
 		return true;
 	}
-	const bool possible = o->closing.addends > 1 && r->strings && !has_negatives(r);
+	const bool possible = o->closing.addends > 1 && r->strings && !r->negative;
 	const bool balance = o->closing.addends > 1 && o->balance == r->last_line;
 	if (balance || report_is_convincing(o->closing) || (possible && r->in->skips_totals)) {
 		vec_push(&o->totals, r->last_line);
@@ -370,7 +362,7 @@ int import_model_end(struct report *r, struct err *err)
 		    (o == r->outlines ||
 		     (r->outlines[i].totals.n > o->totals.n && import_loose_lines(o, &loose))))
 			o = &r->outlines[i];
-	const bool tree = import_tree_find(r) && !explains_all(r, o) &&
+	const bool tree = !explains_all(r, o) && import_tree_find(r, false) &&
 	                  r->tree.totals.n + (o->convention == BY_AMOUNT) > o->totals.n;
 	if (o->abandoned || o->blanks.n >= (size_t)2 * IMPORT_TOTALS_MAX ||
 	    r->tree.totals.n > IMPORT_TOTALS_MAX)

@@ -2,7 +2,7 @@
 #include <sys/param.h>
 
 #include "engine/common/formats/literal.h"
-#include "engine/import/tally.h"
+#include "engine/import/report.h"
 
 enum {
 	NAME_MAX_BYTES = 240,
@@ -465,10 +465,9 @@ static int next_json(struct import_rows *r, struct err *err)
 
 static bool is_json(const struct import_input *in)
 {
-	static const char *const extensions[] = { ".json", ".jsonl", ".ndjson", NULL };
 	struct str head = in->rest;
 	(void)literal_accept(&head, '[');
-	return import_is_one_of(str_of(strrchr(in->name, '.')), extensions) ||
+	return import_is_one_of(str_of(strrchr(in->name, '.')), ".json|.jsonl|.ndjson") ||
 	       (literal_accept(&head, '{') &&
 	        (literal_accept(&head, '"') || literal_accept(&head, '}')));
 }
@@ -483,14 +482,15 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	if (import_input_rewind(in, o->encoding, err) < 0)
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
-	r->json = in->json = !o->separator && !in->workbook && is_json(in);
-	in->unit = r->json ? "object" : in->workbook ? "row" : "line";
+	in->json = !o->separator && !in->workbook && is_json(in);
+	in->unit = r->in->json ? "object" : in->workbook ? "row" : "line";
 	r->place = (struct import_place){ in->name, in->unit, 0 };
 	in->skipped = in->skipped_headings = 0;
 	buf_reset(&in->examples);
-	if (r->json && (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))
+	if (r->in->json &&
+	    (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))
 		(void)buf_addf(&im->notes, "Warning: CSV options are ignored for %s\n", in->name);
-	int rc = r->json ? 0 : open_csv(r, err);
+	int rc = r->in->json ? 0 : open_csv(r, err);
 	if (rc == 0)
 		*ret = TAKE_PTR(r);
 	return rc < 0 ? err_wrap(err, "%s", in->name) : rc;
@@ -498,14 +498,14 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 
 int import_rows_next(struct import_rows *r, struct err *err)
 {
-	int rc = r->json ? next_json(r, err) : next_csv(r, err);
-	while (rc == 0 && r->json &&
+	int rc = r->in->json ? next_json(r, err) : next_csv(r, err);
+	while (rc == 0 && r->in->json &&
 	       skips(r, r->cells->text.p ? r->cells->text : STR_LIT(""), false))
 		rc = next_json(r, err);
 	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
 }
 
-int import_rows_write(struct import_rows *r, struct buf *body, struct err *err)
+static int write_row(struct import_rows *r, struct buf *body, struct err *err)
 {
 	const size_t n = r->im->columns.n;
 	char *start = buf_reserve(body, 2 * r->bytes + (n + 1) * IMPORT_VALUE_MAX), *out = start;
@@ -525,18 +525,22 @@ int import_rows_write(struct import_rows *r, struct buf *body, struct err *err)
 	if (out > start)
 		out[-1] = '\n';
 	body->len += (size_t)(out - start);
-	import_tally_add(r->tally, r->written, r->place.number);
-	r->im->sent++;
+	import_tally_add(r, r->place.number);
 	return 0;
 }
 
-void import_rows_copy(struct import_rows *r, struct buf *out)
+static bool is_rearranged(const struct import_input *in)
+{
+	return in->totals.n || in->footer || in->skipped || in->headings.n || in->keys;
+}
+
+/* Appends the following rows for as long as they need no conversion. */
+static void copy_rows(struct import_rows *r, struct buf *out)
 {
 	struct str *rest = &r->in->rest;
 	r->copy_pause -= r->copy_pause > 0;
 	/* The last window may hold a totals row. */
-	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause || r->in->totals.n ||
-	    r->in->headings.n || r->in->keys || r->in->skipped || r->in->footer)
+	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause || is_rearranged(r->in))
 		return;
 	r->copy_pause = COPY_PAUSE;
 	if (!buf_reserve(out, rest->len + 1))
@@ -552,16 +556,31 @@ void import_rows_copy(struct import_rows *r, struct buf *out)
 			return;
 		out->len += record.len + 1;
 		*rest = after;
-		import_tally_add(r->tally, r->written, ++r->lines);
-		r->im->sent++;
+		import_tally_add(r, ++r->lines);
 		r->copy_pause = 0;
 	}
+}
+
+int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err)
+{
+	struct import_input *in = r->in;
+	if (!r->report && !in->checked)
+		r->report = import_model_new(r->im, in);
+	copy_rows(r, body);
+	const int rc = import_rows_next(r, err);
+	if (rc != IMPORT_END || in->checked)
+		return rc ? rc : write_row(r, body, err);
+	in->checked = true;
+	if (import_model_end(r->report, err) < 0)
+		return err->code;
+	return is_rearranged(in) ? IMPORT_TOTALS : IMPORT_END;
 }
 
 void import_rows_close(struct import_rows *r)
 {
 	import_input_release(r->in);
-	import_tally_free(r->tally);
+	if (r->report)
+		import_model_free(r->report);
 	buf_free(&r->scratch);
 	buf_free(&r->text);
 	for (size_t i = 0; i < IMPORT_KEY_COLUMNS; i++)

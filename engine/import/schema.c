@@ -29,6 +29,16 @@ const json_t *import_target(const struct import *im, struct str name)
 	return NULL;
 }
 
+void import_add_names(const struct import *im, struct buf *out)
+{
+	for (size_t i = 0, n = 0; i < im->columns.n; i++) {
+		if (im->columns.v[i].omitted)
+			continue;
+		(void)buf_adds(out, n++ ? "," : "");
+		buf_add_quoted(out, im->columns.v[i].name, '`');
+	}
+}
+
 static char *declared_type(const struct import *im, struct str name)
 {
 	for (struct str rest = str_of(im->job->options.types), listed, type;
@@ -40,12 +50,12 @@ static char *declared_type(const struct import *im, struct str name)
 
 static bool stays_string(const struct import *im, struct str name, const char *type)
 {
-	static const char *const strings[] = { "varchar", "char", "string", "text", NULL };
 	for (struct str rest = str_of(im->job->options.strings), listed;
 	     str_split(&rest, ',', &listed);)
 		if (str_caseeq(str_trim(listed), name))
 			return true;
-	return import_is_one_of((struct str){ type, strcspn(type, "( ") }, strings);
+	return import_is_one_of((struct str){ type, strcspn(type, "( ") },
+	                        "varchar|char|string|text");
 }
 
 int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err)
@@ -69,7 +79,8 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
 			 .has_stored_type = *type != 0,
-			 .stored_as_number = import_is_numeric(type),
+			 .stored_as_number = import_stored_scale(type) >= 0 ||
+	                                     import_is_one_of(str_of(type), "float|double"),
 			 .stored_scale = import_stored_scale(type),
 			 .stored_without_time = str_caseeqs(str_of(type), "date"),
 			 .stored_as_date = strncasecmp(type, "date", 4) == 0,
@@ -85,15 +96,15 @@ static void describe_file(const struct import_rows *r, struct buf *out)
 		(void)buf_addf(out, "%s: Excel workbook", r->in->name);
 	else
 		(void)buf_addf(out, "%s: %s, %s", r->in->name,
-		               r->json             ? "JSON"
+		               r->in->json         ? "JSON"
 		               : separator == '\t' ? "TSV"
 		                                   : "CSV",
 		               r->in->encoding ? r->in->encoding : "UTF-8");
-	if (!r->json && !r->in->workbook && separator != '\t')
+	if (!r->in->json && !r->in->workbook && separator != '\t')
 		(void)buf_addf(out, ", separator '%c'", separator);
 	if (l->skip)
 		(void)buf_addf(out, ", %zu title row%s skipped", l->skip, l->skip == 1 ? "" : "s");
-	(void)buf_adds(out, r->json ? "\n" : l->header ? ", with header\n" : ", no header\n");
+	(void)buf_adds(out, r->in->json ? "\n" : l->header ? ", with header\n" : ", no header\n");
 }
 
 static int scan(struct import *im, struct import_input *in, bool sample, char *separator,
@@ -104,13 +115,14 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	for (int64_t n = 0; rc == 0 && (rc = import_rows_next(r, err)) == 0; n++) {
 		for (size_t i = 0; i < im->columns.n; i++) {
 			import_column_observe(&im->columns.v[i], r->cells[i], &r->place);
-			if (im->job->options.totals == IMPORT_TOTALS_SKIP && !im->mentions_total)
+			if (im->job->options.totals == IMPORT_TOTALS_SKIP && !im->mentions_total &&
+			    !(im->columns.v[i].readings & READ_SCALAR))
 				im->mentions_total =
 					import_label_classify(r->cells[i].text, i).word;
 		}
 		if (sample && in->offset > SAMPLE_BYTES) {
 			im->sampled = true;
-			im->sampled_keys |= r->json;
+			im->sampled_keys |= r->in->json;
 			break;
 		}
 		if (n % PROGRESS_ROWS == 0)
@@ -122,7 +134,7 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	(void)buf_adds(&im->notes, buf_cstr(&in->notes));
 	if (rc == IMPORT_END)
 		import_report_totals(im, in);
-	*separator = (char)(r->json        ? JSON_FILE
+	*separator = (char)(r->in->json    ? JSON_FILE
 	                    : in->workbook ? WORKBOOK_FILE
 	                                   : *r->layout.csv.separator.text);
 	return 0;
@@ -308,15 +320,6 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 	return 0;
 }
 
-static int decide_for_all(struct import *im, char separator, bool mixed, struct err *err)
-{
-	size_t n = im->job->n_files;
-	int rc = decide(im, has_commas(separator) && !mixed, err);
-	for (size_t i = 0; rc == 0 && !im->problems && n > 1 && i < n; i++)
-		rc = check_alone(im, &im->inputs[i], mixed, err);
-	return rc;
-}
-
 static void add_parquet_type(const json_t *field, struct buf *out)
 {
 	static const char *const renamed[][2] = { { "VARCHAR", "VARCHAR(1048576)" },
@@ -412,32 +415,24 @@ static void note_quoting(struct import *im)
 	}
 }
 
-/* A row of target has the name at 0 and Extra at 5. */
-static bool is_missing(struct import *im, const json_t *column)
+/* Returns whether the files lack a column. A row of target has the name at 0 and Extra at 5. */
+static bool warn_of_missing(struct import *im)
 {
-	size_t at = 0;
-	return !data_is(column, "5", "auto_increment") &&
-	       !data_is(column, "5", "STORED GENERATED") &&
-	       (import_column_named(im, str_of(data_text(column, "0")), &at, NULL) != 0 ||
-	        im->columns.v[at].omitted);
-}
-
-static bool has_missing(struct import *im)
-{
-	DATA_EACH(column, im->target)
-		if (is_missing(im, column))
-			return true;
-	return false;
-}
-
-static void warn_of_missing(struct import *im)
-{
-	DATA_EACH(column, im->target)
-		if (is_missing(im, column))
-			(void)buf_addf(&im->notes,
-			               "Warning: column '%s' is not in the file, and gets its "
-			               "default or NULL\n",
-			               data_text(column, "0"));
+	size_t at = 0, missing = 0;
+	DATA_EACH(column, im->target) {
+		const char *name = data_text(column, "0");
+		if (data_is(column, "5", "auto_increment") ||
+		    data_is(column, "5", "STORED GENERATED") ||
+		    (import_column_named(im, str_of(name), &at, NULL) == 0 &&
+		     !im->columns.v[at].omitted))
+			continue;
+		(void)buf_addf(
+			&im->notes,
+			"Warning: column '%s' is not in the file, and gets its default or NULL\n",
+			name);
+		missing++;
+	}
+	return missing;
 }
 
 static void offer_column(struct import *im, const struct import_column *c)
@@ -502,20 +497,18 @@ int import_infer(struct import *im, bool sample, struct err *err)
 	if (!im->columns.n)
 		return err_set(err, -EINVAL, "%s: the file has no columns", im->inputs->name);
 	im->decided = true;
-	/* Later rows may resolve an ambiguity. */
-	const int rc = parquet ? 0 : decide_for_all(im, separator, mixed, err);
-	if (im->sampled && (rc < 0 || im->problems))
-		return import_infer(im, false, err);
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; im->sampled && i < im->columns.n; i++)
-		if (needs_all_rows(&im->columns.v[i]))
-			return import_infer(im, false, err);
-	if (im->sampled_keys && has_missing(im))
+	int rc = parquet ? 0 : decide(im, has_commas(separator) && !mixed, err);
+	const size_t texts = parquet ? 0 : im->job->n_files;
+	for (size_t i = 0; rc == 0 && !im->problems && texts > 1 && i < texts; i++)
+		rc = check_alone(im, &im->inputs[i], mixed, err);
+	/* Later rows may resolve an ambiguity, or have a missing key. */
+	bool doubt = rc < 0 || (warn_of_missing(im) && im->sampled_keys) || im->problems;
+	for (size_t i = 0; i < im->columns.n; i++)
+		doubt |= needs_all_rows(&im->columns.v[i]);
+	if (im->sampled && doubt)
 		return import_infer(im, false, err);
 	note_quoting(im);
-	warn_of_missing(im);
-	return check_names(im, err);
+	return rc < 0 ? rc : check_names(im, err);
 }
 
 void import_schema_free(struct import *im)
@@ -532,9 +525,10 @@ void import_schema_free(struct import *im)
 		free(im->columns.v[i].comma_rounded);
 		free(im->columns.v[i].short_date);
 		free(im->columns.v[i].padded);
+		free(im->columns.v[i].misfit);
 	}
 	vec_free(&im->columns);
 	buf_free(&im->notes);
 	json_decref(TAKE_PTR(im->problems));
-	im->found_totals = im->decided = im->sampled = im->sampled_keys = false;
+	im->misfits = im->found_totals = im->decided = im->sampled = im->sampled_keys = false;
 }

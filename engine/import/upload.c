@@ -4,7 +4,7 @@
 
 #include <curl/curl.h>
 
-#include "engine/import/tally.h"
+#include "engine/import/import_priv.h"
 #include "lib/base/fd.h"
 #include "lib/net/http_client.h"
 
@@ -36,32 +36,18 @@ struct upload {
 	char label[2 * LABEL_BYTES + 1];
 };
 
-static int end_file(struct upload *u)
-{
-	const int rc = import_tally_end(u->rows->tally, u->err);
-	if (rc != 0)
-		return rc;
-	if (u->in == u->last)
-		return IMPORT_END;
-	import_rows_close(TAKE_PTR(u->rows));
-	u->in++;
-	return 0;
-}
-
 static int fill_text(struct upload *u)
 {
 	int rc = 0;
 	while (rc == 0 && !u->read_all && u->pending.len < IMPORT_CHUNK) {
 		if (!u->rows && (rc = import_rows_open(u->im, u->in, &u->rows, u->err)) != 0)
 			break;
-		if (!u->rows->tally)
-			u->rows->tally = import_tally_new(u->im, u->in);
-		import_rows_copy(u->rows, &u->pending);
-		rc = import_rows_next(u->rows, u->err);
-		if (rc == 0)
-			rc = import_rows_write(u->rows, &u->pending, u->err);
-		else if (rc == IMPORT_END)
-			rc = end_file(u);
+		rc = import_rows_convert(u->rows, &u->pending, u->err);
+		if (rc == IMPORT_END && u->in < u->last) {
+			import_rows_close(TAKE_PTR(u->rows));
+			u->in++;
+			rc = 0;
+		}
 	}
 	u->read_all |= rc == IMPORT_END;
 	return rc == IMPORT_END ? 0 : rc;
@@ -174,11 +160,9 @@ static struct curl_slist *make_headers(const struct upload *u)
 	else
 		(void)buf_addf(&text, "column_separator: \\x%02x\nenclose: \"\nescape: %c",
 		               IMPORT_SEPARATOR, IMPORT_ESCAPE);
-	for (size_t i = 0, n = 0; u->im->target && i < u->im->columns.n; i++) {
-		if (u->im->columns.v[i].omitted)
-			continue;
-		(void)buf_adds(&text, n++ ? "," : "\ncolumns: ");
-		buf_add_quoted(&text, u->im->columns.v[i].name, '`');
+	if (u->im->target) {
+		(void)buf_adds(&text, "\ncolumns: ");
+		import_add_names(u->im, &text);
 	}
 	add_date_expressions(u->im, &text);
 	for (char *rest = text.p; rest;)
@@ -237,12 +221,17 @@ static int read_response(const struct upload *u, const json_t *response, int64_t
 	if (data_is(response, "Status", "Publish Timeout"))
 		return unknown_outcome(u, "the commit timed out");
 	if (!data_is(response, "Status", "Success")) {
-		DATA_EACH(loss, job->options.round ? NULL : data_get(response, "TruncatedValues"))
-			json_object_set_new(
-				u->im->misfits, data_text(loss, "Column"),
-				json_sprintf("'%s' (row %lld)", data_text(loss, "FirstValue"),
-			                     (long long)data_get_int(loss, "FirstRow", 0)));
-		if (json_object_size(u->im->misfits))
+		const json_t *losses =
+			job->options.round ? NULL : data_get(response, "TruncatedValues");
+		size_t at = 0;
+		DATA_EACH(loss, losses)
+			if (import_column_named(u->im, str_of(data_text(loss, "Column")), &at,
+			                        NULL) == 0)
+				import_set_misfit(
+					u->im, &u->im->columns.v[at],
+					xasprintf("'%s' (row %lld)", data_text(loss, "FirstValue"),
+				                  (long long)data_get_int(loss, "FirstRow", 0)));
+		if (json_array_size(losses))
 			return IMPORT_INEXACT;
 		if (u->im->target && u->im->sampled && !job->options.round &&
 		    data_get_int(response, "NumberFilteredRows", 0))
@@ -252,14 +241,12 @@ static int read_response(const struct upload *u, const json_t *response, int64_t
 		return err_set(u->err, -EIO, "could not load into %s.%s: %s", job->db, job->table,
 		               data_text(response, "Message"));
 	}
-	DATA_EACH(loss, data_get(response, "TruncatedValues")) {
-		autofree char *warning =
-			xasprintf("Warning: %lld values of column '%s' were rounded or truncated, "
-		                  "first '%s'\n",
-		                  (long long)data_get_int(loss, "Count", 0),
-		                  data_text(loss, "Column"), data_text(loss, "FirstValue"));
-		job->report(job->arg, warning);
-	}
+	DATA_EACH(loss, data_get(response, "TruncatedValues"))
+		import_say(job,
+		           "Warning: %lld values of column '%s' were rounded or truncated, "
+		           "first '%s'\n",
+		           (long long)data_get_int(loss, "Count", 0), data_text(loss, "Column"),
+		           data_text(loss, "FirstValue"));
 	*rows += data_get_int(response, "NumberLoadedRows", 0);
 	return 0;
 }

@@ -34,11 +34,17 @@ static bool take_last(struct str *s, const char *suffix)
 	return found;
 }
 
+size_t import_leading_digits(struct str text)
+{
+	size_t n = 0;
+	while (n < text.len && (unsigned)(text.p[n] - '0') < 10)
+		n++;
+	return n;
+}
+
 static struct str take_digits(struct str *s)
 {
-	struct str digits = { s->p, 0 };
-	while (digits.len < s->len && (unsigned)(s->p[digits.len] - '0') < 10)
-		digits.len++;
+	const struct str digits = { s->p, import_leading_digits(*s) };
 	advance(s, digits.len);
 	return digits;
 }
@@ -64,22 +70,14 @@ struct str import_clip(struct str text, size_t bytes)
 	return bytes < text.len ? (struct str){ text.p, bytes } : text;
 }
 
-bool import_is_one_of(struct str text, const char *const *words)
-{
-	for (; text.len && *words; words++)
-		if ((*text.p | ' ') == (**words | ' ') && str_caseeqs(text, *words))
-			return true;
-	return false;
-}
-
 bool import_is_missing(struct str trimmed)
 {
-	static const char *const words[] = { "null", "na", "n/a", "#n/a", "nan", "none", NULL };
 	struct str rest = trimmed;
 	while (take(&rest, "-") || take(&rest, ".") || take(&rest, "–") || take(&rest, "—") ||
 	       take(&rest, "…"))
 		continue;
-	return !rest.len || import_is_one_of(trimmed, words);
+	return !rest.len || (trimmed.len <= strlen("null") && !isdigit((uint8_t)*trimmed.p) &&
+	                     import_is_one_of(trimmed, "null|na|n/a|#n/a|nan|none"));
 }
 
 /* A space must separate it from the amount, because EUR12 may be an identifier. */
@@ -355,9 +353,10 @@ bool import_is_amount(struct str trimmed)
 
 __int128 import_power(int exponent)
 {
-	__int128 n = 1;
-	while (exponent-- > 0)
-		n *= 10;
+	static const int64_t low[] = { 1, 10, 100, 1000, 10000, 100000, 1000000, 10000000 };
+	__int128 n = low[exponent > 0 ? exponent % 8 : 0];
+	for (; exponent >= 8; exponent -= 8)
+		n *= 100000000;
 	return n;
 }
 

@@ -143,8 +143,8 @@ static void open_index(struct book *b, const char *tag, const char **attributes)
 {
 	const char *wanted = b->job->options.sheet, *name = attribute(attributes, "name");
 	if (strcmp(tag, "workbookPr") == 0)
-		b->from_1904 = import_is_one_of(str_of(attribute(attributes, "date1904")),
-		                                (const char *const[]){ "1", "true", NULL });
+		b->from_1904 =
+			import_is_one_of(str_of(attribute(attributes, "date1904")), "1|true");
 	if (strcmp(tag, "sheet") != 0)
 		return;
 	const bool hidden = *attribute(attributes, "state") &&
