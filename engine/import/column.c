@@ -143,7 +143,7 @@ static bool has_money_unit(struct str text)
 	const struct str before = import_trim((struct str){ text.p, (size_t)(first - text.p) });
 	const struct str after = import_trim((struct str){ last, (size_t)(end - last) });
 	return import_name_is_currency(before) || import_name_is_currency(after) ||
-	       import_is_one_of(after, "cr|dr");
+	       import_is_one_of(after, IMPORT_WORDS("cr", "dr"));
 }
 
 static bool is_amount_by_name(const struct import_column *c, struct str text)

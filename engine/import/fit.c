@@ -11,7 +11,8 @@ int import_stored_scale(const char *type)
 {
 	const struct str name = { type, strcspn(type, "(0123456789") };
 	const char *comma = strchr(type, ',');
-	if (!import_is_one_of(name, "tinyint|smallint|int|bigint|largeint|decimal"))
+	if (!import_is_one_of(name, IMPORT_WORDS("tinyint", "smallint", "int", "bigint", "largeint",
+	                                         "decimal")))
 		return -1;
 	return comma ? (int)strtol(comma + 1, NULL, 10) : 0;
 }

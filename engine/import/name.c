@@ -8,36 +8,41 @@
 enum { LABEL_MAX = 96 };
 
 #define SEPARATORS " _.,()[]"
-#define ACCOUNTS "account|acct|konto|account number|account_number|科目|科目编码|科目代码"
-#define AMOUNTS "amount|betrag|montant|importe"
+#define ACCOUNTS                                                                            \
+	"account", "acct", "konto", "account number", "account_number", "科目", "科目编码", \
+		"科目代码"
+#define AMOUNTS "amount", "betrag", "montant", "importe"
 
 enum place { WHOLE, START, END, WORD, ANYWHERE };
 
-/* The first of the words, which | separates, that has this place in the text. WORD and ANYWHERE need terminated text, and match case. */
-static struct str find(struct str text, enum place place, const char *words)
+#define HAS(text, place, ...) (*find(text, place, IMPORT_WORDS(__VA_ARGS__)) != NULL)
+
+/* The first of the words that has this place in the text, or their end. WORD and ANYWHERE need terminated text, and match case. */
+static const char *const *find(struct str text, enum place place, const char *const *words)
 {
-	for (size_t n; (n = (size_t)(strchrnul(words, '|') - words)); words += n + !!words[n]) {
-		if (n > text.len || (place == WHOLE && n < text.len) ||
-		    (place >= WORD && !strchr(text.p, *words)))
+	uint64_t occurs = 1; /* a filter of its bytes, because every row is searched */
+	for (size_t i = 0; place >= WORD && i < text.len; i++)
+		occurs |= 1ULL << (text.p[i] & 63);
+	for (; *words; words++) {
+		if (place >= WORD && !(occurs >> (**words & 63) & occurs >> ((*words)[1] & 63) & 1))
 			continue;
-		const char *at = place >= WORD ? memmem(text.p, text.len, words, n)
-		                               : text.p + (place == END ? text.len - n : 0);
-		if (at && (*at | ' ') == (*words | ' ') && strncasecmp(at, words, n) == 0 &&
+		const char *at = place >= WORD ? strstr(text.p, *words) : text.p;
+		if (!at || !text.len || (place != END && (*at | ' ') != (**words | ' ')))
+			continue;
+		const size_t n = strlen(*words);
+		if (n > text.len || (place == WHOLE && n < text.len))
+			continue;
+		if (strncasecmp(at + (place == END ? text.len - n : 0), *words, n) == 0 &&
 		    (place != WORD ||
 		     ((at == text.p || !isalnum((uint8_t)at[-1])) && !isalnum((uint8_t)at[n]))))
-			return (struct str){ words, n };
+			break;
 	}
-	return STR_LIT("");
+	return words;
 }
 
-static bool has(struct str text, enum place place, const char *words)
+bool import_is_one_of(struct str text, const char *const *words)
 {
-	return find(text, place, words).len;
-}
-
-bool import_is_one_of(struct str text, const char *words)
-{
-	return has(text, WHOLE, words);
+	return *find(text, WHOLE, words);
 }
 
 /* Removes the last word from *name, and returns it. */
@@ -64,9 +69,10 @@ void import_name_lower(struct str text, char *out, size_t size)
 
 bool import_name_is_currency(struct str word)
 {
-	return has(word, WHOLE,
-	           "$|€|£|¥|usd|eur|gbp|chf|jpy|cny|inr|cad|aud|nzd|sgd|hkd|sek|nok|dkk|pln|czk|"
-	           "brl|mxn|zar|lcy|huf|ron|Kč|zł|kr|kr.|ft|lei|rs|rs.|руб|руб.|円|元");
+	return HAS(word, WHOLE, "$", "€", "£", "¥", "usd", "eur", "gbp", "chf", "jpy", "cny", "inr",
+	           "cad", "aud", "nzd", "sgd", "hkd", "sek", "nok", "dkk", "pln", "czk", "brl",
+	           "mxn", "zar", "lcy", "huf", "ron", "Kč", "zł", "kr", "kr.", "ft", "lei", "rs",
+	           "rs.", "руб", "руб.", "円", "元");
 }
 
 static struct str without_currency(const char *name)
@@ -86,66 +92,71 @@ struct import_name import_name_classify(const char *name)
 	const struct str whole = str_of(lowered), stem = without_currency(lowered);
 	const struct str last = take_word(&(struct str){ whole.p, whole.len });
 	struct import_name is;
-	is.code = stem.len == whole.len && !has(whole, WHOLE, "on account|skonto") &&
-	          has(whole, END,
-	              ACCOUNTS "|key|nr|code|_id| id|dateid|_sk|_no| no|num|number|"
-	                       "ref|reference|version|centre|center|phone|mandate");
-	is.identifier = has(whole, WHOLE, ACCOUNTS) ||
-	                (has(last, WHOLE, "key|nr|code|id|no") && !has(whole, ANYWHERE, " of "));
-	is.amount = has(stem, END, AMOUNTS "|amt|balance|price|saldo");
-	is.additive = has(stem, WHOLE,
-	                  AMOUNTS "|net|debit|debits|credit|credits|debit amount|"
-	                          "credit amount|net amount");
-	is.date = !is.code && (has(whole, ANYWHERE, "date|datum|fecha") ||
-	                       has(whole, END, "day|dt|dat|data|tag|日|日期"));
-	is.ratio = has(whole, ANYWHERE, "%|pct|percent|margin|avg|average") ||
-	           has(whole, WORD, "rate|rates|ratio|ratios") ||
-	           has(str_of(name), ANYWHERE, "Rate|Ratio|RATE");
+	is.code = stem.len == whole.len && !HAS(whole, WHOLE, "on account", "skonto") &&
+	          HAS(whole, END, ACCOUNTS, "key", "nr", "code", "_id", " id", "dateid", "_sk",
+	              "_no", " no", "num", "number", "ref", "reference", "version", "centre",
+	              "center", "phone", "mandate");
+	is.identifier =
+		HAS(whole, WHOLE, ACCOUNTS) || (HAS(last, WHOLE, "key", "nr", "code", "id", "no") &&
+	                                        !HAS(whole, ANYWHERE, " of "));
+	is.amount = HAS(stem, END, AMOUNTS, "amt", "balance", "price", "saldo");
+	is.additive = HAS(stem, WHOLE, AMOUNTS, "net", "debit", "debits", "credit", "credits",
+	                  "debit amount", "credit amount", "net amount");
+	is.date = !is.code && (HAS(whole, ANYWHERE, "date", "datum", "fecha") ||
+	                       HAS(whole, END, "day", "dt", "dat", "data", "tag", "日", "日期"));
+	is.ratio = HAS(whole, ANYWHERE, "%", "pct", "percent", "margin", "avg", "average") ||
+	           HAS(whole, WORD, "rate", "rates", "ratio", "ratios") ||
+	           HAS(str_of(name), ANYWHERE, "Rate", "Ratio", "RATE");
 	return is;
 }
 
 struct import_label import_label_classify(struct str text, size_t column)
 {
-	static const char totals[] =
-		"total|totaal|totaux|summe|gesamt|somme|summa|suma|razem|celkem|"
-		"toplam|того|合计|合計|小计|小計|总计|합계|ИТОГО";
+	const char *const *totals =
+		IMPORT_WORDS("total", "totaal", "totaux", "summe", "gesamt", "somme", "summa",
+	                     "suma", "razem", "celkem", "toplam", "того", "合计", "合計", "小计",
+	                     "小計", "总计", "합계", "ИТОГО");
 	char lowered[LABEL_MAX];
 	import_name_lower(text, lowered, sizeof(lowered));
 	text = str_of(lowered);
-	const struct str word = find(text, ANYWHERE, totals);
+	const char *const *word = find(text, ANYWHERE, totals);
 	struct import_label is = { .column = column };
-	if (!word.len) {
-		is.posting = has(text, WHOLE, "d|c|dr|cr|debit|credit|s|h|soll|haben|借|贷");
-		is.balance = has(text, WHOLE,
-		                 "net movement|net change|closing balance|ending balance|"
-		                 "endsaldo|schlusssaldo|solde final|saldo final");
-		if (has(text, ANYWHERE, "profit|surplus|ergebnis|rohertrag|sultat|resultado") ||
-		    has(text, START,
-		        "net |gross |operating income|income before|earnings before|ebit|marge "))
+	if (!*word) {
+		is.posting = HAS(text, WHOLE, "d", "c", "dr", "cr", "debit", "credit", "s", "h",
+		                 "soll", "haben", "借", "贷");
+		is.balance = HAS(text, WHOLE, "net movement", "net change", "closing balance",
+		                 "ending balance", "endsaldo", "schlusssaldo", "solde final",
+		                 "saldo final");
+		if (HAS(text, ANYWHERE, "profit", "surplus", "ergebnis", "rohertrag", "sultat",
+		        "resultado") ||
+		    HAS(text, START, "net ", "gross ", "operating income", "income before",
+		        "earnings before", "ebit", "marge "))
 			is.word = WORD_RESULT;
 		return is;
 	}
-	const char *at = memmem(text.p, text.len, word.p, word.len), *after = at + word.len;
+	const char *at = strstr(text.p, *word), *after = at + strlen(*word);
 	after += *after && strchr("seit", *after); /* Totals, Totale */
 	const bool ends = !after[strspn(after, ": ")];
-	if ((at == text.p && ends) || has(text, START, "grand total|gesamtsumme|total général"))
+	if ((at == text.p && ends) ||
+	    HAS(text, START, "grand total", "gesamtsumme", "total général"))
 		is.word = WORD_ALONE;
-	else if (has(text, START,
-	             "total for |subtotal|sub-total|sub total|sous-total|zwischensumme"))
+	else if (HAS(text, START, "total for ", "subtotal", "sub-total", "sub total", "sous-total",
+	             "zwischensumme"))
 		is.word = WORD_PHRASE;
 	else
 		is.word = isalpha((uint8_t)*after) ? WORD_PART : WORD_TOTAL;
-	is.may_be_name = is.word == WORD_PHRASE && !ends && !has(str_of(after), START, ":| for ");
+	is.may_be_name =
+		is.word == WORD_PHRASE && !ends && !HAS(str_of(after), START, ":", " for ");
 	is.side = is.word == WORD_TOTAL &&
-	          has(text, WORD,
-	              "credits|debits|credit|debit|deposits|withdrawals|receipts|payments|in|out");
+	          HAS(text, WORD, "credits", "debits", "credit", "debit", "deposits", "withdrawals",
+	              "receipts", "payments", "in", "out");
 	is.style = (at == text.p ? 2U : 1U) +
-	           2 * ((size_t)(word.p - totals) + sizeof(totals) * column);
+	           2 * ((size_t)(word - totals) * IMPORT_COLUMNS_MAX + column);
 	return is;
 }
 
 bool import_name_ends_table(struct str label)
 {
-	return has(label, WHOLE,
-	           "total|totals|total:|grand total|sum|summe|gesamt|totale|totaal|合计");
+	return HAS(label, WHOLE, "total", "totals", "total:", "grand total", "sum", "summe",
+	           "gesamt", "totale", "totaal", "合计");
 }

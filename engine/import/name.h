@@ -30,7 +30,8 @@ struct import_label {
 
 struct import_name import_name_classify(const char *name);
 struct import_label import_label_classify(struct str text, size_t column);
-bool import_is_one_of(struct str text, const char *words); /* which | separates; in any case */
+#define IMPORT_WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+bool import_is_one_of(struct str text, const char *const *words); /* in any case */
 bool import_name_ends_table(struct str label);
 void import_name_lower(struct str text, char *out, size_t size);
 bool import_name_is_currency(struct str word);

@@ -467,7 +467,8 @@ static bool is_json(const struct import_input *in)
 {
 	struct str head = in->rest;
 	(void)literal_accept(&head, '[');
-	return import_is_one_of(str_of(strrchr(in->name, '.')), ".json|.jsonl|.ndjson") ||
+	return import_is_one_of(str_of(strrchr(in->name, '.')),
+	                        IMPORT_WORDS(".json", ".jsonl", ".ndjson")) ||
 	       (literal_accept(&head, '{') &&
 	        (literal_accept(&head, '"') || literal_accept(&head, '}')));
 }

@@ -55,7 +55,7 @@ static bool stays_string(const struct import *im, struct str name, const char *t
 		if (str_caseeq(str_trim(listed), name))
 			return true;
 	return import_is_one_of((struct str){ type, strcspn(type, "( ") },
-	                        "varchar|char|string|text");
+	                        IMPORT_WORDS("varchar", "char", "string", "text"));
 }
 
 int import_column_named(struct import *im, struct str name, size_t *ret, struct err *err)
@@ -79,8 +79,9 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	                                : str_caseeqs(str_of(type), "double") ? DBL_DIG
 	                                                                      : 0,
 			 .has_stored_type = *type != 0,
-			 .stored_as_number = import_stored_scale(type) >= 0 ||
-	                                     import_is_one_of(str_of(type), "float|double"),
+			 .stored_as_number =
+				 import_stored_scale(type) >= 0 ||
+				 import_is_one_of(str_of(type), IMPORT_WORDS("float", "double")),
 			 .stored_scale = import_stored_scale(type),
 			 .stored_without_time = str_caseeqs(str_of(type), "date"),
 			 .stored_as_date = strncasecmp(type, "date", 4) == 0,

@@ -2,7 +2,7 @@
 #include <ctype.h>
 
 #include "engine/import/import_priv.h"
-#include "engine/common/types/fit.h"
+#include "engine/common/types/decimal256.h"
 
 #define NBSP "\u00a0"
 enum {
@@ -76,8 +76,8 @@ bool import_is_missing(struct str trimmed)
 	while (take(&rest, "-") || take(&rest, ".") || take(&rest, "–") || take(&rest, "—") ||
 	       take(&rest, "…"))
 		continue;
-	return !rest.len || (trimmed.len <= strlen("null") && !isdigit((uint8_t)*trimmed.p) &&
-	                     import_is_one_of(trimmed, "null|na|n/a|#n/a|nan|none"));
+	return !rest.len ||
+	       import_is_one_of(trimmed, IMPORT_WORDS("null", "na", "n/a", "#n/a", "nan", "none"));
 }
 
 /* A space must separate it from the amount, because EUR12 may be an identifier. */
@@ -362,15 +362,10 @@ __int128 import_power(int exponent)
 
 const char *import_format_units(__int128 units, int scale, char out[IMPORT_VALUE_MAX])
 {
-	char *p = out + IMPORT_VALUE_MAX;
-	unsigned __int128 n = units < 0 ? -(unsigned __int128)units : (unsigned __int128)units;
-	*--p = 0;
-	for (int i = 0; n || i <= scale; i++, n /= 10) {
-		if (i && i == scale)
-			*--p = '.';
-		*--p = (char)('0' + (int)(n % 10));
-	}
-	if (units < 0)
-		*--p = '-';
-	return p;
+	char text[TYPES_BIG_TEXT];
+	struct types_big n;
+	types_big_of_integer(units, scale, &n);
+	const struct str digits = types_big_text(&n, text);
+	(void)snprintf(out, IMPORT_VALUE_MAX, "%.*s", STR_ARG(digits));
+	return out;
 }

@@ -143,8 +143,8 @@ static void open_index(struct book *b, const char *tag, const char **attributes)
 {
 	const char *wanted = b->job->options.sheet, *name = attribute(attributes, "name");
 	if (strcmp(tag, "workbookPr") == 0)
-		b->from_1904 =
-			import_is_one_of(str_of(attribute(attributes, "date1904")), "1|true");
+		b->from_1904 = import_is_one_of(str_of(attribute(attributes, "date1904")),
+		                                IMPORT_WORDS("1", "true"));
 	if (strcmp(tag, "sheet") != 0)
 		return;
 	const bool hidden = *attribute(attributes, "state") &&
@@ -274,18 +274,17 @@ static void add_number(struct book *b)
 		fail(b, "a number is invalid");
 	} else if (style == STYLE_NUMBER || style >= STYLE_FIXED || n < 0 ||
 	           n > (double)SERIAL_MAX) {
+		const int places =
+			style > STYLE_FIXED && style < STYLE_PADDED ? style - STYLE_FIXED : 0;
 		if (strspn(b->text.p, "0123456789") == b->text.len)
 			for (int i = (int)b->text.len; i < style - STYLE_PADDED; i++)
 				(void)buf_addc(&b->out, '0');
 		if (strspn(b->text.p, "-0123456789") == b->text.len)
 			(void)buf_adds(&b->out, b->text.p);
 		else
-			import_add_result(&b->out, n,
-			                  style > STYLE_FIXED && style < STYLE_PADDED
-			                          ? style - STYLE_FIXED
-			                          : 0);
-		if (style > STYLE_FIXED && style < STYLE_PADDED)
-			pad_places(&b->out, start, style - STYLE_FIXED);
+			import_add_result(&b->out, n, places);
+		if (places)
+			pad_places(&b->out, start, places);
 	} else {
 		int64_t epoch =
 			b->from_1904 ? EPOCH_1904 : EPOCH_1900 - (n < (double)LEAP_DAY_1900);
@@ -322,8 +321,7 @@ static bool is_amount(struct str cell)
 	if (cell.len < 2 || *cell.p != '"')
 		return false;
 	const struct str text = import_trim((struct str){ cell.p + 1, cell.len - 2 });
-	return text.len &&
-	       (import_parse(text, READ_POINT, &v) || import_parse(text, READ_COMMA, &v)) &&
+	return (import_parse(text, READ_POINT, &v) || import_parse(text, READ_COMMA, &v)) &&
 	       (v.shape.currencies || memchr(text.p, '.', text.len) ||
 	        memchr(text.p, ',', text.len));
 }
@@ -351,8 +349,10 @@ static void keep_merged(struct book *b, size_t start)
 	}
 }
 
-static void add_value(struct book *b)
+static void add_cell(struct book *b)
 {
+	move_to(b, b->column);
+	const size_t start = b->out.len;
 	uint64_t at = 0;
 	if (strcmp(b->type, "s") == 0) {
 		if (str_to_u64(buf_str(&b->text), &at) < 0 || at >= b->ends.n) {
@@ -369,13 +369,6 @@ static void add_value(struct book *b)
 	} else {
 		add_string(&b->out, buf_str(&b->text));
 	}
-}
-
-static void add_cell(struct book *b)
-{
-	move_to(b, b->column);
-	const size_t start = b->out.len;
-	add_value(b);
 	b->has_value = true;
 	keep_merged(b, start);
 }

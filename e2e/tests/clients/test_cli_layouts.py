@@ -1,6 +1,8 @@
 """`roost load` acts on what a file proves, or stops with an option that gives the right table."""
 import itertools
 import random
+import resource
+import subprocess
 from collections import Counter
 from decimal import Decimal
 
@@ -101,3 +103,14 @@ def test_a_later_file_shows_the_type(engine, name, first, later, kind):
     assert f"--widen to change it to {kind}" in roost(engine, "load", "-", table, stdin=f"k;{name}\nb;{later}\n".encode(), status=1)
     roost(engine, "load", "--widen", "-", table, stdin=f"k;{name}\nb;{later}\n".encode())
     assert engine.sql(f"SELECT count(DISTINCT `{name}`) FROM {table}") == ((1 + bool(first),),)
+
+
+def test_a_long_tree_needs_no_more_temporary_space_than_its_text(tmp_path):
+    dice, rows, path = random.Random(1), ["unit,item,cost"], tmp_path / "report.csv"
+    for n in range(400):
+        costs = [dice.randint(1, 99999) for _ in range(20)]
+        rows += [f"Unit {n},,{sum(costs)}", *(f"Unit {n},Rent,{cost}" for cost in costs)]
+    size = path.write_text("\n".join(rows))
+    done = subprocess.run([ROOST, "load", "--dry-run", *SKIP, path, "d.t"], capture_output=True, text=True, timeout=60, check=True,
+                          preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)))
+    assert "skipping 400 " in done.stdout
