@@ -17,6 +17,7 @@ from scaleout_bench import Run
 from scaleout_cluster import CORES, Cluster
 
 GOALS = ("`fast`", "`cheap`", "A deadline", "A budget")
+STEADY_RUNS, WARM_RUNS_MAX = 4, 12
 
 
 class Outcome(NamedTuple):
@@ -28,18 +29,36 @@ class Outcome(NamedTuple):
     met: bool | None = None
 
 
+def last_profile(engine: Cluster, cursor: Any) -> Any:
+    cursor.execute("SELECT last_query_id()")
+    return json.loads(crowd_bench.get(engine.http_port, f"/api/roost/profile?query_id={cursor.fetchone()[0]}"))
+
+
+def tasks(profile: Any) -> int:
+    return max(int(stage["tasks"]) for stage in profile["stages"])
+
+
+def warm(engine: Cluster, cursor: Any, sql: str) -> None:
+    """The planner chooses the number of CNs from earlier runs, and each number has other caches to fill."""
+    widths = []
+    for _ in range(WARM_RUNS_MAX):
+        cursor.execute(sql)
+        widths.append(tasks(last_profile(engine, cursor)))
+        if widths[-STEADY_RUNS:] == widths[-1:] * STEADY_RUNS:
+            break
+    print("  tasks while warming:", *widths, flush=True)
+
+
 def run(engine: Cluster, sql: str, goal: str) -> Outcome:
     cursor = engine.cursor(False, f"query_goal = '{goal}'", "enable_profile = true", "roost_enable_result_cache = false")
-    for _ in range(2):  # each number of CNs has other caches to fill
-        cursor.execute(sql)
+    warm(engine, cursor, sql)
     engine.limits.limit_all(True)
     timed = Run.of(engine, cursor, sql)
     engine.limits.limit_all(False)
-    cursor.execute("SELECT last_query_id()")
-    profile: Any = json.loads(crowd_bench.get(engine.http_port, f"/api/roost/profile?query_id={cursor.fetchone()[0]}"))
+    profile = last_profile(engine, cursor)
     money = profile["cost"]["money"]
     outcome = Outcome(timed.seconds * CORES, money["requests"] + money["bytes"] + money["nodes"] * CORES,
-                      max(stage["tasks"] for stage in profile["stages"]), timed.rows)
+                      tasks(profile), timed.rows)
     print(f"  {goal}: {outcome.tasks} tasks, {outcome.seconds:.3f} s, ${outcome.dollars:.8f}", flush=True)
     return outcome
 
@@ -81,7 +100,9 @@ def main() -> None:
     args.out.write_text(f"""# Cost and latency goals
 `make bench PART=goal`, as root on {os.cpu_count()} cores. TPC-H's {", ".join(args.queries).upper()} at scale {suite.scale} run under each
 kind of [`query_goal`](../exchange.md), on the {NODES} CNs of [the section above](#new-cns-with-default-settings). A query is timed once,
-after two runs that warm it, without summaries and the query and result caches. Its results are equal under all goals.
+without summaries and the query and result caches. Its results are equal under all goals.
+Before that it runs up to {WARM_RUNS_MAX} times, until {STEADY_RUNS} runs in a row use the same number of CNs. The first run on another
+number has caches to fill, and can miss its goal by far.
 
 The planner assumes at least one core for each node, and these have {CORES}, so all times and node seconds are multiplied by {CORES}.
 The cost is that of the query's profile, at the default prices. A query's deadline is the geometric mean of its times under `fast` and
