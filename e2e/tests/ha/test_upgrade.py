@@ -542,3 +542,26 @@ def test_bitmaps_and_sketches_survive_upgrade_and_rollback():
                       f"FROM TABLE(generate_series({n - 14}, {n})) g(x) WHERE x > 0")
                 members = n - max(10 * table - 5, 0)
                 assert e.sql(f"SELECT bitmap_count(b), hll_cardinality(h) FROM d.t{table}") == ((members, members),)
+
+
+def test_definitions_with_calls_that_standard_sql_now_rejects_keep_working():
+    query = "SELECT split_part(s, '', 1) AS initial FROM t"
+    with Mixed(release(PREVIOUS_RELEASE), be=1, fes=1) as e:
+        def run(statement):
+            return e.sql(statement, database="d", sql_mode="STANDARD_SQL")
+
+        e.sql("CREATE DATABASE d")
+        for statement in ("CREATE TABLE t (s TEXT)", "CREATE TABLE copied (initial TEXT)", f"CREATE VIEW v AS {query}",
+                          f"CREATE MATERIALIZED VIEW m REFRESH DEFERRED MANUAL AS {query}",
+                          "CREATE FUNCTION initial_of(s TEXT) RETURNS split_part(s, '', 1)",
+                          f"SUBMIT TASK copying SCHEDULE EVERY (INTERVAL 10 SECOND) AS INSERT INTO copied {query}"):
+            run(statement)
+        e.switch("fe", BUILD)
+        run("INSERT INTO t VALUES ('ledger')")
+        run("REFRESH MATERIALIZED VIEW m WITH SYNC MODE")
+        assert run("SELECT v.initial, m.initial, initial_of(s) FROM v, m, t") == (("l", "l", "l"),)
+        outcome = ("SELECT initial FROM copied UNION "
+                   "SELECT error_message FROM information_schema.task_runs WHERE error_message LIKE '%split_part%'")
+        assert e.wait("the task runs", lambda: run(outcome)) == (("l",),)
+        with pytest.raises(pymysql.MySQLError, match="empty delimiter"):
+            run(query)

@@ -181,6 +181,36 @@ def test_types_of_fields_and_intervals(standard, default):
         assert run("SELECT INTERVAL '1 day', typeof(nullif(d, ts)) FROM t WHERE id = 1") == [("1 day", "datetime")]
 
 
+def test_epoch_keeps_its_text_and_type(standard, default):
+    for run in (standard, default):
+        (row,) = run("""SELECT concat(e), concat(e * 1000), round(e), floor(e - 1), (e - 30) / 60.0, (e DIV 60) * 1.5
+                     FROM (SELECT extract(epoch FROM TIMESTAMP '1970-01-01 00:01:00') AS e) q""")
+        assert repr(row) == repr(("60.0", "60000.0", 60.0, 59.0, 0.5, Decimal("1.5")))
+
+
+def test_arithmetic_with_a_quoted_integer_does_not_wrap_around(standard):
+    assert standard("SELECT big * '10000', i + '9223372036854775807' FROM t WHERE id = 1") == [(90071992547409930000, 2**63 + 8)]
+
+
+def test_dates_need_intervals_in_trinos_dialect_too(standard):
+    standard("SET sql_dialect = 'trino'")
+    with pytest.raises(pymysql.MySQLError, match="requires an INTERVAL"):
+        standard("SELECT d + 1 FROM t")
+    assert standard(r"SELECT 'a\b' LIKE 'a\%'") == [(1,)]
+
+
+def test_a_view_beside_a_temporary_table_has_the_modes_syntax(standard):
+    standard("CREATE TEMPORARY TABLE scratch (a INT)")
+    standard("CREATE VIEW unset AS SELECT id FROM t WHERE i ISNULL")
+    assert standard("SELECT * FROM unset") == [(3,)]
+
+
+def test_a_new_task_cannot_have_a_refused_call(standard, default):
+    for run, properties in ((standard, ""), (default, "PROPERTIES ('session.sql_mode' = 'STANDARD_SQL')")):
+        with pytest.raises(pymysql.MySQLError, match="empty delimiter"):
+            run(f"SUBMIT TASK initials {properties} AS CREATE TABLE initials AS SELECT split_part(s, '', 1) AS s FROM t")
+
+
 def test_writes(standard):
     standard("CREATE TABLE flags (id INT NOT NULL, b BOOLEAN, s TEXT) PRIMARY KEY (id)")
     standard("INSERT INTO flags VALUES " + ", ".join(f"('{k}', '{'fy'[k % 2]}', '0{k}')" for k in range(20)))

@@ -139,6 +139,8 @@ static struct types_type derived(struct types_type t, struct types_type a, struc
 	t.origin.places = (uint8_t)summed_scale(larger(unrounded_scale(a), unrounded_scale(b)));
 	if (types_is_integer(t)) {
 		t.origin.floored = a.origin.floored || b.origin.floored;
+		t.origin.truncated = (types_is_integer(a) && a.origin.truncated) ||
+		                     (types_is_integer(b) && b.origin.truncated);
 		return t;
 	}
 	most = smaller(most,

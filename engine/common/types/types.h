@@ -62,7 +62,7 @@ struct types_origin {
 	bool extended : 1;     /* `places` or `exponent` took integer digits from it */
 	bool floored : 1;      /* of floor() or ceil() of an integer, which must not wrap around */
 	bool rounded : 1;      /* of a decimal quotient that may have lost places */
-	bool truncated : 1;    /* of date_trunc() of a DATE, which is a timestamp in PostgreSQL */
+	bool truncated : 1;    /* stands for a timestamp (date_trunc) or a DOUBLE (date_part) */
 	bool untyped : 1;      /* of a quoted literal (parser/ast/untyped.h) */
 };
 

@@ -21,12 +21,14 @@ enum {
 	/* These two act before a statement is parsed (grammar/standard.h). The second implies the first. */
 	SQL_MODE_ANSI_QUOTES = 256,
 	SQL_MODE_STANDARD = 512,
+	/* The part of STANDARD_SQL that applies to Trino's dialect. It is not stored. */
+	SQL_MODE_DATES_NEED_INTERVALS = 1024,
 };
 
 /* Converts modes to the number that a view or function stores, and back. Older definitions lack the bit that they need. */
 static inline unsigned sql_mode_stored(unsigned modes)
 {
-	return modes ^ SQL_MODE_DOUBLE_EXPONENTS;
+	return (modes & ~(unsigned)SQL_MODE_DATES_NEED_INTERVALS) ^ SQL_MODE_DOUBLE_EXPONENTS;
 }
 
 /* value: names with commas between them, or MySQL's number. *ret: SQL_MODE_… bits; SQL_ERR(1231) names what is not known. */

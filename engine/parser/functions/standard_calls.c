@@ -52,7 +52,8 @@ const struct plan_definition plan_standard_functions[] = {
 	{ .signature = "standard_regexp_replace(VARCHAR, VARCHAR, VARCHAR, VARCHAR) -> VARCHAR",
 	  .sql = { "(s, pattern, new, options) -> regexp_replace(s, if(regexp_matches(options, "
 	           "'[mn][^sp]*$'), '(?m)', '') || pattern, new, 's' || options)" } },
-	{ .signature = "standard_epoch(ANY_DATE) -> DOUBLE", .sql = { "(t) -> epoch(t)" } },
+	{ .signature = "standard_epoch(ANY_DATE) -> DOUBLE",
+	  .sql = { "(t) -> date_part('epoch', t)" } },
 	{ .signature = "standard_epoch_of_time(TIME) -> DOUBLE",
 	  .sql = { "(t) -> roost_time_to_sec(t) + date_part('microsecond', t) / 1000000" } },
 	/* datediff with three arguments, in every mode */

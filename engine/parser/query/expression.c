@@ -186,6 +186,7 @@ static json_t *chain(struct qp *p, json_t *first, enum level level)
 	const bool warns = level == PRODUCT || level == BIT_XOR;
 	const bool standard =
 		(level == WRAPPED && qp_is(qp_peek(p, 2), "||")) ||
+		(level == SUM && p->options->modes & SQL_MODE_DATES_NEED_INTERVALS) ||
 		(qp_is_standard(p) && (level == SUM || (warns && !p->options->stored)));
 	VEC(struct term) terms = { 0 };
 	vec_push(&terms, (struct term){ "", first });

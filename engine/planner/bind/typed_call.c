@@ -133,6 +133,11 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
 		if (c->types[i].kind == TYPES_FLOAT) /* DuckDB would compute in 32 bits */
 			plan_cast(c->args[i], "DOUBLE");
+		if (types_is_integer(c->types[i]) && c->types[i].origin.truncated &&
+		    types_is_decimal(c->types[!i])) {
+			plan_cast(c->args[i], "DOUBLE");
+			c->types[i] = types_of(TYPES_DOUBLE);
+		}
 	}
 	result = types_arithmetic(op, c->types[0], c->types[1], &left, &right);
 	if (types_is_decimal(result))
@@ -316,8 +321,9 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 	if (n && plan_defined(f)->result.generic == PLAN_TYPE_FIRST &&
 	    plan_parameter(f, 0).generic == PLAN_TYPE_COMMON && common.kind == TYPES_DATETIME)
 		return common; /* nullif() of a DATE, which take() has converted */
+	/* As a DOUBLE it would have another text, from which users have built keys. */
 	if (c->n && strcmp(f->name, "date_part") == 0 && bind_time_field_is_double(c->args[0]))
-		return types_of(TYPES_DOUBLE);
+		return (struct types_type){ .kind = TYPES_BIGINT, .origin.truncated = true };
 	if (!n && c->n && plan_defined(f)->result.generic == PLAN_TYPE_ARRAY)
 		common = c->types[c->n - 1];
 	return result_of(c, plan_defined(f)->result, common);

@@ -246,7 +246,9 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 	            0) { /* DuckDB would make it a DOUBLE */
 		*ret = c->types[0];
 		ret->origin.floored = true;
-		plan_become(c->e, ast_new_call2("round", json_incref(c->args[0]), ast_new_int(0)));
+		if (!ret->origin.truncated)
+			plan_become(c->e, ast_new_call2("round", json_incref(c->args[0]),
+			                                ast_new_int(0)));
 		return true;
 	}
 	if (c->n > 1 || (kind != TYPES_FLOAT && kind != TYPES_DOUBLE && kind != TYPES_VARCHAR))

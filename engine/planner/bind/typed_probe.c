@@ -27,6 +27,12 @@ static int stop_at_dependent(void *count, json_t *node, struct err *err)
 	         strcmp(ast_str(node, "function_name"), "unnest") == 0);
 }
 
+static char *computed_type(struct types_type type)
+{
+	return types_text(types_is_integer(type) && type.origin.truncated ? types_of(TYPES_DOUBLE)
+	                                                                  : type);
+}
+
 static json_t *typed_column(void *probe, json_t *node)
 {
 	struct probe *p = probe;
@@ -44,7 +50,8 @@ static json_t *typed_column(void *probe, json_t *node)
 		                    bind_typed_column(p->t, json_object_get(node, "lhs")));
 		return NULL;
 	}
-	autofree char *text = types_text(type), *stored = types_with_leaves(text, "VARCHAR", NULL);
+	autofree char *text = computed_type(type),
+		      *stored = types_with_leaves(text, "VARCHAR", NULL);
 	p->is_complete &= *text && !strstr(text, TYPES_NULL_LEAF);
 	return ast_alias(ast_new_column(BIND_PROBED, stored), ast_str(node, "alias"));
 }
@@ -56,7 +63,7 @@ void bind_typed_probe(struct typed *t, json_t *e, struct types_type type)
 	    (type.kind == TYPES_BOOLEAN && ast_is(e, "OPERATOR")) ||
 	    ast_walk(e, stop_at_dependent, &(int){ 0 }, NULL) < 0)
 		return;
-	autofree char *text = types_text(type);
+	autofree char *text = computed_type(type);
 	_cleanup_json_ json_t *probe =
 		json_pack("{s:o, s:s}", "expression", ast_alias(ast_expanded(e), ""), "type", text);
 	struct probe p = { t, true };

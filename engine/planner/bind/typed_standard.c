@@ -41,7 +41,7 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 {
 	struct types_type taken;
 	const char *text = untyped_text(e, *type);
-	if (other.origin.truncated && has_time_of_day(text))
+	if (other.kind == TYPES_DATE && other.origin.truncated && has_time_of_day(text))
 		other = types_of(TYPES_DATETIME);
 	_cleanup_json_ json_t *constant = text ? ast_untyped_as(text, other, &taken) : NULL;
 	if (!constant)
@@ -126,13 +126,26 @@ static bool would_round(const struct typed_call *c, size_t i)
 	       bind_standard_is_rounded(&(struct typed_call){ c->t, c->e, args, types, 2 }, result);
 }
 
+static void type_operand(const struct typed_call *c, const char *op, size_t i)
+{
+	const struct types_type other = c->types[!i];
+	if (!untyped_text(c->args[i], c->types[i]) ||
+	    !(types_is_numeric(other) || types_is_decimal(other)) ||
+	    (*op == '/' && would_round(c, i)))
+		return;
+	bind_standard_literal(c->args[i], &c->types[i], other);
+	/* Arithmetic with a string does not wrap around in any mode. */
+	c->types[i].origin.floored =
+		bind_is_one_of(op, "+ - *") && types_is_integer(c->types[i]) &&
+		types_is_integer(other) &&
+		(other.kind == TYPES_BIGINT || c->types[i].kind == TYPES_BIGINT);
+}
+
 static void type_arguments(const struct typed_call *c, const char *name)
 {
 	if (c->n == 2 && bind_is_one_of(name, "+ - * / % & | << >> xor")) {
 		for (size_t i = 0; i < c->n; i++)
-			if ((types_is_numeric(c->types[!i]) || types_is_decimal(c->types[!i])) &&
-			    !(*name == '/' && would_round(c, i)))
-				bind_standard_literal(c->args[i], &c->types[i], c->types[!i]);
+			type_operand(c, name, i);
 	} else if (bind_is_one_of(name, "nullif greatest least list_pack list_value")) {
 		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
 	} else if (c->n == 1 && strcmp(name, "roost_clock") == 0) { /* a cast to TIME */

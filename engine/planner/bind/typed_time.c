@@ -224,7 +224,7 @@ bool bind_time_call(const struct typed_call *c, const char *name, struct types_t
 	if (c->n != at + 1)
 		return false;
 	const char *unit = at ? plan_constant(c->args[0], "STRING") : name;
-	if (at && unit && ast_is(c->args[at], "CAST") &&
+	if (at && unit && !bind_time_field_is_double(c->args[0]) && ast_is(c->args[at], "CAST") &&
 	    plan_constant(json_object_get(c->args[at], "child"), "NULL_LITERAL")) {
 		/* DuckDB's field of CAST(NULL AS DATE) is a DOUBLE. */
 		plan_become(c->e, ast_new_cast(ast_new_null(), "BIGINT"));

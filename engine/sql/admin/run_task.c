@@ -2,6 +2,8 @@
 #include <ctype.h>
 
 #include "engine/parser/dialect/mode.h"
+#include "engine/parser/query/parse.h"
+#include "engine/sql/query/variables.h"
 #include "engine/sql/session/escapes.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/result/rows.h"
@@ -18,8 +20,34 @@ static json_int_t expiry(const struct sql_statement *st)
 	return clock_real_ms() + 1000 * (st->number ? st->number : SQL_TASK_TTL_S);
 }
 
+static unsigned given_modes(const struct sql_statement *st, unsigned otherwise)
+{
+	unsigned modes = otherwise;
+	DATA_EACH(pair, json_object_get(st->payload, "variables"))
+		if (strcasecmp(data_text(pair, "0"), "sql_mode") == 0)
+			(void)sql_mode_parse(data_text(pair, "1"), &modes, NULL);
+	return modes;
+}
+
+/* A run accepts the calls that STANDARD_SQL rejects, because older tasks have them. It reports all other errors. */
+static int check_calls(struct sql_session *s, struct str query, unsigned modes, struct err *err)
+{
+	_cleanup_json_ json_t *lenient = NULL, *strict = NULL;
+	struct qp_options options = { .modes = modes,
+		                      .variable = sql_variable_literal,
+		                      .arg = s,
+		                      .defaults = true,
+		                      .stored = true };
+	if (!(modes & SQL_MODE_STANDARD) || !query.p ||
+	    qp_parse(query, &options, &lenient, &(struct err)ERR_INIT) < 0)
+		return 0;
+	options.stored = false;
+	return qp_parse(query, &options, &strict, err);
+}
+
 /* Rights are asked for again when it runs. */
-static int check_step(struct sql_session *s, const char *sql, bool repeats, struct err *err)
+static int check_step(struct sql_session *s, const char *sql, unsigned modes, bool repeats,
+                      struct err *err)
 {
 	_cleanup_(sql_statement_freep) struct sql_statement *st = NULL;
 	int rc = sql_statement_parse(str_of(sql), s->db, &st, err);
@@ -39,6 +67,8 @@ static int check_step(struct sql_session *s, const char *sql, bool repeats, stru
 		return err_set(err, SQL_ERR(1064),
 		               "Each step of a scheduled task must be an INSERT without a label, "
 		               "or expire_snapshots");
+	if (check_calls(s, st->create ? st->create->query : st->query, modes, err) < 0)
+		return err->code;
 	return sql_temporary_reject(s, st, err) < 0 ? err->code : sql_may_run(s, st, err);
 }
 
@@ -92,10 +122,7 @@ static int add_variables(struct sql_session *s, const json_t *given, json_t *is,
 static int translate_steps(const struct sql_session *s, const struct sql_statement *st,
                            struct err *err)
 {
-	unsigned modes = 0;
-	DATA_EACH(pair, json_object_get(st->payload, "variables"))
-		if (strcasecmp(data_text(pair, "0"), "sql_mode") == 0)
-			(void)sql_mode_parse(data_text(pair, "1"), &modes, NULL);
+	const unsigned modes = given_modes(st, 0);
 	DATA_EACH(step, st->steps) {
 		_cleanup_buf_ struct buf translated = BUF_INIT(SQL_TEXT_MAX);
 		struct str sql = data_str(step);
@@ -113,10 +140,11 @@ int sql_run_submit(struct sql_session *s, const struct sql_statement *st, struct
 	autofree char *name = st->name ? xstrdup(st->name)
 	                               : xasprintf("task-%s", sql_session_context(s).query_id);
 	bool repeats = json_object_get(st->payload, "refresh") != NULL;
+	const unsigned modes = given_modes(st, sql_session_context(s).modes);
 	if (translate_steps(s, st, err) < 0)
 		return err->code;
 	DATA_EACH(step, st->steps)
-		if (check_step(s, json_string_value(step), repeats, err) < 0)
+		if (check_step(s, json_string_value(step), modes, repeats, err) < 0)
 			return err->code;
 	json_t *is = sql_owner_of(s);
 	json_object_update_new(is, json_pack("{s:O, s:s, s:I, s:I}", "steps", st->steps, "state",

@@ -117,6 +117,7 @@ static int parse(const struct sql_query_context *cx, struct insert *i, sql_inser
 		                            .variable = sql_variable_literal,
 		                            .arg = cx->session,
 		                            .metadata = sql_infoschema_reads(cx->db, in->query),
+		                            .stored = cx->session->runs_stored,
 		                            .defaults = true };
 	if (qp_parse(in->query, &options, &i->parsed, err) < 0 ||
 	    (in->by_name &&

@@ -112,7 +112,8 @@ int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, st
 		.modes = modes,
 		.variable = q->cx->session && !q->stored ? variable : NULL,
 		.arg = q,
-		.stored = !q->cx->session || (text.p != q->text.p && text.p != q->source.p),
+		.stored = !q->cx->session || q->cx->session->runs_stored ||
+		          (text.p != q->text.p && text.p != q->source.p),
 		.metadata = reads_metadata(q, db, text)
 	};
 	_cleanup_json_ json_t *node = NULL;

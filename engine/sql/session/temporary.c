@@ -5,6 +5,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/history.h"
+#include "engine/sql/session/scope_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -128,7 +129,9 @@ int sql_temporary_reject(struct sql_session *s, const struct sql_statement *st, 
 {
 	_cleanup_json_ json_t *tree = NULL;
 	const struct str query = st->create ? st->create->query : st->query;
-	const struct qp_options options = { .variable = any_value };
+	const struct qp_options options = { .modes = modes(s),
+		                            .variable = any_value,
+		                            .stored = true };
 	if (st->kind == SQL_STATEMENT_INSERT && reject_name(s, st->db, st->name, err) < 0)
 		return err->code;
 	if (!*s->temporary || !query.p)
