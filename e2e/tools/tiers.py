@@ -33,7 +33,7 @@ GROUPS = {
     }),
     "variants": Group("engine/ lib/", "integration", {
         "acceleration": "generic_reports",
-        "clients": "cli_layouts cli_ledgers cli_load_again cli_reports",
+        "clients": "cli_layouts cli_ledgers cli_load_again cli_remedies cli_reports",
         "sql": "distributed_aggregation dump_types one_planner",
     }),
     "lint": Group("engine/ lib/ operator/ scaler/ .clang-tidy", "check", {}),

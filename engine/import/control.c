@@ -81,11 +81,12 @@ void import_report_totals(struct import *im, const struct import_input *in)
 	const long long n = in->skipped;
 	report_headings(im, in);
 	if (in->mismatch && im->job->options.totals != IMPORT_TOTALS_FORCE)
-		import_problem(
-			im, NULL,
-			"%s, so --totals skip cannot reconcile the file; correct it, or "
-			"specify --totals force to omit %s, or --totals keep to load every row",
-			in->mismatch, buf_cstr(&in->examples));
+		import_problem(im, NULL,
+		               "%s, so --totals skip cannot reconcile the file; correct it, or "
+		               "specify --totals force to omit %s, or --omit N,N with the rows "
+		               "that are no "
+		               "data, or --totals keep to load every row",
+		               in->mismatch, buf_cstr(&in->examples));
 	else if (n && in->skips_totals)
 		(void)buf_addf(&im->notes, "%s: skipping %lld totals or footer row%s: %s\n",
 		               in->name, n, n == 1 ? "" : "s", buf_cstr(&in->examples));

@@ -236,6 +236,8 @@ static int load(struct import *im, struct destination *d, struct err *err)
 {
 	const struct import_job *job = im->job;
 	char staging[] = "roost_import_0123456789abcdef";
+	if (job->options.omit && job->n_files > 1)
+		return err_set(err, -EINVAL, "--omit applies to one file; load them separately");
 	if (job->options.widen && job->options.round)
 		return err_set(err, -EINVAL, "specify either --widen or --round");
 	if (!job->dry_run)

@@ -7,7 +7,7 @@
 #include "lib/data/json.h"
 
 struct import_options { /* zero: detect */
-	const char *encoding, *strings, *types, *sheet;
+	const char *encoding, *strings, *types, *sheet, *omit;
 	char separator;
 	unsigned excluded; /* readings that --decimal and --date-order rule out */
 	bool has_skip, has_header, unquoted, backslash, ragged;
@@ -20,7 +20,7 @@ struct import_options { /* zero: detect */
 		IMPORT_TOTALS_FORCE
 	} totals;
 };
-enum { IMPORT_VALUED_OPTIONS = 12, IMPORT_OPTIONS = 16 }; /* the later ones are flags */
+enum { IMPORT_VALUED_OPTIONS = 13, IMPORT_OPTIONS = 17 }; /* the later ones are flags */
 extern const char *const import_option_names[IMPORT_OPTIONS];
 /* Borrows value. That of a flag is NULL, "true" or "false". */
 int import_option_set(struct import_options *o, const char *name, const char *value,

@@ -277,6 +277,7 @@ struct import_rows {
 	struct buf keys[IMPORT_KEY_COLUMNS], title; /* of the open headings */
 	VEC(struct import_title) titles;
 	struct import_cell *title_cell;
+	const char *omit;                    /* the rest of --omit */
 	size_t next_heading, next_total;     /* in the lists of `in` */
 	struct report *report;               /* owned; only while the file is checked for totals */
 	__int128 values[IMPORT_COLUMNS_MAX]; /* of `written`, in units of the last place */
@@ -289,14 +290,12 @@ struct import_rows {
 int import_rows_open(struct import *im, struct import_input *in, struct import_rows **ret,
                      struct err *err);
 int import_rows_next(struct import_rows *r, struct err *err);
-/* Appends the next rows to a Stream Load body, or returns IMPORT_MISFIT. At the end of the file it sets in->checked, and returns
- * IMPORT_TOTALS if the file must be read again because it has totals or headings. */
-int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err);
 void import_rows_close(struct import_rows *r);
 DEFINE_CLEANUP(struct import_rows, import_rows_close)
 
-/* tally.c. Adds r->written to the sums of the columns, and to the report. */
-void import_tally_add(struct import_rows *r, int64_t line);
+/* tally.c. Appends the next rows to a Stream Load body, or returns IMPORT_MISFIT. At the end of the file it sets in->checked, and returns
+ * IMPORT_TOTALS if the file must be read again because it has totals or headings. */
+int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err);
 void import_say_sum(const struct import_job *job, const struct import_column *c);
 
 /* heading.c. Completes the cells of the current row; false if it is a heading that is not loaded. */

@@ -175,11 +175,12 @@ static size_t last_header_row(const struct survey *s, size_t first)
 		const struct record *r = &s->records[i];
 		const bool labels = !r->typed && labels_columns(s, i);
 		const uint64_t amounts = r[1].typed & ~r[1].periods;
+		/* The first column is no proof: its codes may begin with a few words. */
 		data |= r[-1].typed != r[-1].periods;
 		widest = MAX(widest, filled(r - 1));
 		if (labels ? r->index > r[-1].index + 1 || (amounts && filled(r) > widest) ||
 		                     (!data && i + 2 < s->n &&
-		                      (amounts || (i == first + 1 && !r[-1].typed)))
+		                      (amounts >> 1 || (i == first + 1 && !r[-1].typed)))
 		           : !data && filled(r) > widest && r->years & (r->years - 1) & amounts &&
 		                     names_periods(s, i))
 			last = i;
@@ -203,13 +204,18 @@ static int detect_header(const struct survey *s, size_t first, struct import_lay
 		               "the header seems to end in row %zu; specify --skip %zu --header "
 		               "%td, or --header 1 if that row is data",
 		               last->index + 1, top->index, last - top + 1);
+	for (size_t i = first; r->typed && i; i--) /* headings follow the first blank row */
+		top = s->records[i].index > s->records[i - 1].index + 1 ? &s->records[i] : top;
+	const bool named = !r->typed || labels_columns(s, first) || names_periods(s, first);
 	if (first && (r->typed || !follows_title(s, first)))
 		return err_set(
 			err, -EINVAL,
 			"row %zu has more fields than the rows before it, but may not be the "
-			"header; specify --skip and --header, or --separator",
-			r->index + 1);
-	if (r->typed && (labels_columns(s, first) || names_periods(s, first)))
+			"header; specify --skip %zu --header %d if it is %s, or other values, or "
+			"--separator",
+			r->index + 1, (named ? r : top)->index, named,
+			named ? "the header" : "data");
+	if (r->typed && named)
 		return err_set(
 			err, -EINVAL,
 			"row %zu could be a header or data; specify --header 1 or --header 0",

@@ -13,6 +13,7 @@ enum option {
 	TYPES,
 	ESCAPE,
 	SHEET,
+	OMIT,
 	RAGGED,
 	REPLACE,
 	WIDEN,
@@ -21,18 +22,28 @@ enum option {
 enum { SKIP_MAX = 1000, HEADER_MAX = 9 };
 
 const char *const import_option_names[IMPORT_OPTIONS] = {
-	"encoding", "separator", "quote",  "skip",  "header", "totals",  "decimal", "date-order",
-	"strings",  "types",     "escape", "sheet", "ragged", "replace", "widen",   "round"
+	"encoding", "separator",  "quote",   "skip",  "header", "totals",
+	"decimal",  "date-order", "strings", "types", "escape", "sheet",
+	"omit",     "ragged",     "replace", "widen", "round"
 };
 static const char *const expected[IMPORT_OPTIONS] = {
-	"an encoding name",     "one character or 'tab'",
-	"double|none",          "a number from 0 to 1000",
-	"a number from 0 to 9", "skip|keep|force",
-	"point|comma",          "dmy|mdy|ymd",
-	"column names",         "NAME=TYPE,...",
-	"none|backslash",       "a sheet name",
-	"false|true",           "false|true",
-	"false|true",           "false|true",
+	"an encoding name",
+	"one character or 'tab'",
+	"double|none",
+	"a number from 0 to 1000",
+	"a number from 0 to 9",
+	"skip|keep|force",
+	"point|comma",
+	"dmy|mdy|ymd",
+	"column names",
+	"NAME=TYPE,...",
+	"none|backslash",
+	"a sheet name",
+	"row numbers such as 5,9",
+	"false|true",
+	"false|true",
+	"false|true",
+	"false|true",
 };
 
 bool import_next_type(struct str *rest, struct str *ret_name, struct str *ret_type)
@@ -86,6 +97,9 @@ static bool set(struct import_options *o, enum option option, const char *value)
 	case TYPES:
 		o->types = value;
 		return are_types(value);
+	case OMIT:
+		o->omit = value;
+		return *value && !value[strspn(value, "0123456789, ")];
 	case SHEET:
 		o->sheet = value;
 		return *value;

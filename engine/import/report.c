@@ -93,6 +93,7 @@ void import_model_free(struct report *r)
 	buf_free(&r->block);
 	vec_free(&r->ends);
 	buf_free(&r->above);
+	vec_free(&r->labelled);
 	free(r);
 }
 
@@ -115,7 +116,7 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 	struct report_row *row = &r->row;
 	row->declared = line == r->in->last_total ||
 	                import_is_listed(&r->in->formulas, &r->next_formula, line);
-	if (!r->n_amounts && !row->declared)
+	if (!r->n_amounts && !row->declared && !r->proven && r->quiet >= REPORT_EXAMINED)
 		return;
 	row->shape = shape_of(r, fields);
 	r->first_shape = row->line ? r->first_shape : row->shape;
@@ -130,14 +131,17 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 		row->nonzero |= a->measure && row->values[i];
 		a->negative |= row->values[i] < 0;
 		r->negative |= a->negative;
-		for (__int128 n = report_abs(row->values[i]), rest;
-		     n && r->readings && a->step != 1; a->step = n, n = rest)
-			rest = a->step % n;
+		if (r->readings && a->step != 1)
+			a->step = import_common_divisor(a->step, row->values[i]);
 	}
 	r->near_end = r->in->size - r->in->offset < IMPORT_CHUNK / 4;
-	row->examined = r->quiet++ < REPORT_EXAMINED || r->near_end || row->declared ||
-	                r->readings || r->outlines->common & ~row->shape;
+	row->examined = r->quiet++ < REPORT_EXAMINED || r->near_end || row->declared || r->proven ||
+	                (r->n_amounts && (r->readings || r->outlines->common & ~row->shape));
 	import_label_read(r, fields);
+	if (row->examined)
+		import_runs_add(r, fields, values);
+	if (!r->n_amounts && !row->declared)
+		return;
 	for (size_t i = 0; i < ARRAY_LEN(r->outlines); i++)
 		if (!r->outlines[i].abandoned)
 			import_outline_add(r, &r->outlines[i]);

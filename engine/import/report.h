@@ -73,11 +73,11 @@ struct report_amount {
 	__int128 cent;  /* in units, if they are smaller */
 };
 
-struct report_match {     /* of a row with the sums of some items; counts are of columns */
-	int equal, zeros; /* that add up: to another amount; to zero */
-	int wrong, codes; /* that do not: measures; other integers */
-	int missing;      /* empty or zero, unlike the sum */
-	int digits;
+struct report_match {          /* of a row with the sums of some items; counts are of columns */
+	int equal, zeros;      /* that add up: to another amount; to zero */
+	int wrong, codes;      /* that do not: measures; other integers */
+	int missing;           /* empty or zero, unlike the sum */
+	int digits, multiples; /* multiples: equal, but only a few times a common price */
 	int64_t addends;
 	bool taxed; /* one of two addends is a tax on the other */
 };
@@ -185,6 +185,16 @@ struct report {
 	VEC(size_t) ends; /* of each block in the file */
 	struct buf block; /* the one that was read last */
 	size_t block_number, kept, next_trial;
+	struct report_runs { /* by column */
+		struct report_run {
+			__int128 sum;
+			size_t n;
+		} last[2];     /* of lines; of labelled rows */
+		size_t proven; /* labelled rows */
+	} runs[IMPORT_KEY_COLUMNS];
+	import_lines labelled;
+	size_t proven; /* the most of any column */
+	bool in_totals;
 	int spill;
 	struct err err;
 };
@@ -236,7 +246,13 @@ bool import_tree_find(struct report *r, bool trial); /* sets r->tree, unless it 
 /* Outlines the top level of r->tree, whose groups must be sorted. It may have results and a grand total. */
 void import_tree_summarize(struct report *r, struct report_outline *o);
 
+/* report_runs.c */
+void import_runs_add(struct report *r, const struct str *fields, const __int128 *values);
+void import_runs_end(struct report *r, size_t outlined); /* outlined: totals */
+
 /* report_match.c */
+int import_significant_digits(__int128 n);
+__int128 import_common_divisor(__int128 a, __int128 b);
 struct report_match import_match(const struct report *r, const struct report_outline *o,
                                  const struct report_row *row, const __int128 *sums,
                                  int64_t addends);

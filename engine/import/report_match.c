@@ -11,7 +11,7 @@ enum {
 	ROUNDED_MIN = 10000, /* units; a smaller total must be exact */
 	MARKED_MIN = 50,     /* the same, for a total that its level or another column marks */
 	DOUBLE_BITS = 44,    /* that survive a long sum */
-
+	MULTIPLE_MAX = 50,   /* units of one price */
 };
 
 static bool adds_up(const struct report_amount *a, __int128 stated, __int128 sum, int64_t addends,
@@ -27,7 +27,14 @@ static bool adds_up(const struct report_amount *a, __int128 stated, __int128 sum
 	       off <= MIN((addends + 1) / 2, ROUNDING_MAX);
 }
 
-static int significant_digits(__int128 n)
+__int128 import_common_divisor(__int128 a, __int128 b)
+{
+	for (__int128 rest; b; a = b, b = rest)
+		rest = a % b;
+	return report_abs(a);
+}
+
+int import_significant_digits(__int128 n)
 {
 	int digits = 0;
 	for (; n; n /= 10)
@@ -76,8 +83,16 @@ struct report_match import_match(const struct report *r, const struct report_out
 			                 : a->negative
 			                         ? 0
 			                         : (int)MIN(MAX(addends - 2, 0), REPORT_DIGITS);
-			const int digits = significant_digits((a->cent ? value : sums[i]) /
-			                                      (r->replays ? a->step : 1)) -
+			/* Small multiples of one price add up by chance, and so do the columns that derive from them. */
+			const bool multiple =
+				o->convention >= BY_SUM && addends > 1 && last &&
+				report_abs(value) <=
+					MULTIPLE_MAX * import_common_divisor(value, last);
+			m.multiples += multiple;
+			const int digits = import_significant_digits(
+						   multiple ? 1
+							    : (a->cent ? value : sums[i]) /
+								      (r->replays ? a->step : 1)) -
 			                   (value != sums[i]) + size;
 			m.digits = MAX(m.digits, digits) + (m.equal++ == 1);
 			m.taxed = m.equal <= 3 &&

@@ -535,7 +535,7 @@ static bool find_unmarked(const struct report *r, struct report_outline *o, stru
 		const bool whole = !i || (o->convention >= BY_SUM && o->items[i].run == i);
 		const bool repeats = !tries || m.addends < 2;
 		if (m.equal && !m.missing &&
-		    m.digits + MAX(m.equal - 3, 0) >=
+		    m.digits + MAX(m.equal - m.multiples - 3, 0) >=
 		            (whole ? REPORT_DIGITS : SURE_DIGITS) + m.wrong &&
 		    (!repeats || o->convention == BY_REPEAT))
 			return true;

@@ -85,7 +85,8 @@ static bool is_failed_total(const struct report *r, const struct report_outline 
 	const struct report_difference *d = &c->difference;
 	const bool near = (r->in->skips_totals && is_near(o, d, d->sum)) ||
 	                  (o->lines > FEW_LINES && is_near(o, d, o->sums[d->amount] - d->stated));
-	if (c->certain || (last && near && c->label.word == WORD_TOTAL && !c->record))
+	if (c->certain || (last && c->label.word == WORD_TOTAL &&
+	                   ((near && !c->record) || (r->in->mismatch && !(c->shape & r->dates)))))
 		return true;
 	if (c->label.word >= WORD_TOTAL)
 		return (sparse && (last || o->totals.n) &&
@@ -365,7 +366,8 @@ int import_model_end(struct report *r, struct err *err)
 	const bool tree = !explains_all(r, o) && import_tree_find(r, false) &&
 	                  r->tree.totals.n + (o->convention == BY_AMOUNT) > o->totals.n;
 	if (o->abandoned || o->blanks.n >= (size_t)2 * IMPORT_TOTALS_MAX ||
-	    r->tree.totals.n > IMPORT_TOTALS_MAX)
+	    r->tree.totals.n > IMPORT_TOTALS_MAX ||
+	    (3 * r->proven > r->labelled.n && r->labelled.n > IMPORT_TOTALS_MAX))
 		(void)err_set(&r->err, -E2BIG, "it has more than %d totals rows or headings",
 		              IMPORT_TOTALS_MAX);
 	if (tree) {
@@ -386,6 +388,7 @@ int import_model_end(struct report *r, struct err *err)
 	if (!in->json && !tree)
 		list_headings(r, o);
 	in->may_be_journal = o->found.named > 1 && 2 * o->found.named > (int64_t)o->totals.n;
+	import_runs_end(r, o->totals.n + (tree ? r->tree.totals.n : 0));
 	add_totals(in, o);
 	if (r->last_line && ends_with_total(r, &in->totals))
 		in->footer = MAX(in->totals.v[in->totals.n - 1], o->last_record) + 1;

@@ -7,10 +7,10 @@
 enum {
 	NAME_MAX_BYTES = 240,
 	TOKEN_MAX = 16,
-	COPY_PAUSE = 16,
 	FOOTER_BYTES_MAX = 4096,
 	EXAMPLES = 5,
 	LISTED_MAX = 1000, /* line numbers of skipped rows */
+	DOUBTED_MAX = 50,  /* the same, in an error */
 	EXAMPLE_BYTES = 40
 };
 
@@ -81,7 +81,10 @@ static bool begins_footer(const struct import_rows *r, struct str label, bool no
 static bool skips(struct import_rows *r, struct str label, bool header)
 {
 	struct import_input *in = r->in;
-	const int64_t line = r->place.number, listed = in->skips_totals ? LISTED_MAX : EXAMPLES;
+	const bool stops = in->mismatch && r->im->job->options.totals != IMPORT_TOTALS_FORCE;
+	const int64_t line = r->place.number, listed = stops              ? DOUBTED_MAX
+	                                               : in->skips_totals ? LISTED_MAX
+	                                                                  : EXAMPLES;
 	if (!header && !(in->footer && line >= in->footer) &&
 	    !import_is_listed(&in->totals, &r->next_total, line))
 		return false;
@@ -94,6 +97,16 @@ static bool skips(struct import_rows *r, struct str label, bool header)
 	else if (in->skipped == listed)
 		(void)buf_adds(&in->examples, " and others");
 	in->skipped++;
+	return true;
+}
+
+static bool omits(struct import_rows *r)
+{
+	char *end;
+	if (!*r->omit || strtoll(r->omit, &end, 10) != r->place.number)
+		return false;
+	r->omit = end + strspn(end, ", ");
+	r->in->skipped_headings++;
 	return true;
 }
 
@@ -163,6 +176,8 @@ static int next_data(struct import_rows *r, struct str *ret_record, struct err *
 		int rc = next_filled(r, ret_record, &n, err);
 		if (rc != 0)
 			return rc;
+		if (omits(r))
+			continue;
 		const struct str label = first_filled(r, 0, n);
 		/* A single cell after a blank row. */
 		const bool note = r->place.number > before + 1 && !first_filled(r, 1, n).len;
@@ -327,7 +342,7 @@ static int open_csv(struct import_rows *r, struct err *err)
 			return err_set(err, -EINVAL,
 			               "column '%s' is not in all files; load them separately",
 			               r->im->columns.v[i].name);
-	r->copyable = l->width == r->im->columns.n && !l->csv.trim &&
+	r->copyable = !*r->omit && l->width == r->im->columns.n && !l->csv.trim &&
 	              *l->csv.delimiter.text == '\n' && strchr(",;|\t", *l->csv.separator.text);
 	for (size_t i = 0; i < l->width; i++)
 		r->copyable &= r->column_of[i] == i;
@@ -480,6 +495,7 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	const struct import_options *o = &im->job->options;
 	r->im = im;
 	r->in = in;
+	r->omit = o->omit ? o->omit : "";
 	if (import_input_rewind(in, o->encoding, err) < 0)
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
@@ -501,80 +517,12 @@ int import_rows_next(struct import_rows *r, struct err *err)
 {
 	int rc = r->in->json ? next_json(r, err) : next_csv(r, err);
 	while (rc == 0 && r->in->json &&
-	       skips(r, r->cells->text.p ? r->cells->text : STR_LIT(""), false))
+	       (omits(r) || skips(r, r->cells->text.p ? r->cells->text : STR_LIT(""), false)))
 		rc = next_json(r, err);
+	if (rc == IMPORT_END && *r->omit)
+		rc = err_set(err, -EINVAL, "--omit needs data rows in ascending order, at '%.20s'",
+		             r->omit);
 	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
-}
-
-static int write_row(struct import_rows *r, struct buf *body, struct err *err)
-{
-	const size_t n = r->im->columns.n;
-	char *start = buf_reserve(body, 2 * r->bytes + (n + 1) * IMPORT_VALUE_MAX), *out = start;
-	if (!out)
-		return err_set(err, -E2BIG, "%s: a row exceeds %d MiB", r->in->name,
-		               IMPORT_ROW_MAX >> 20);
-	for (size_t i = 0; i < n; i++) {
-		const struct import_column *c = &r->im->columns.v[i];
-		char *end = import_column_write(c, &r->cells[i], out);
-		if (!end)
-			return IMPORT_MISFIT;
-		r->written[i] =
-			c->omitted ? STR_LIT("\\N") : (struct str){ out, (size_t)(end - out) };
-		*end = IMPORT_SEPARATOR;
-		out = c->omitted ? out : end + 1;
-	}
-	if (out > start)
-		out[-1] = '\n';
-	body->len += (size_t)(out - start);
-	import_tally_add(r, r->place.number);
-	return 0;
-}
-
-static bool is_rearranged(const struct import_input *in)
-{
-	return in->totals.n || in->footer || in->skipped || in->headings.n || in->keys;
-}
-
-/* Appends the following rows for as long as they need no conversion. */
-static void copy_rows(struct import_rows *r, struct buf *out)
-{
-	struct str *rest = &r->in->rest;
-	r->copy_pause -= r->copy_pause > 0;
-	/* The last window may hold a totals row. */
-	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause || is_rearranged(r->in))
-		return;
-	r->copy_pause = COPY_PAUSE;
-	if (!buf_reserve(out, rest->len + 1))
-		return;
-	for (const char *end;
-	     (uint8_t)*rest->p > ' ' && (end = memchr(rest->p, '\n', rest->len));) {
-		struct str after = *rest,
-			   record = import_cut_record(&after, (size_t)(end - rest->p) + 1);
-		if (record.len > IMPORT_STRING_MAX ||
-		    !import_columns_copy(r->im->columns.v, r->layout.width,
-		                         *r->layout.csv.separator.text, record, out->p + out->len,
-		                         r->written))
-			return;
-		out->len += record.len + 1;
-		*rest = after;
-		import_tally_add(r, ++r->lines);
-		r->copy_pause = 0;
-	}
-}
-
-int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err)
-{
-	struct import_input *in = r->in;
-	if (!r->report && !in->checked)
-		r->report = import_model_new(r->im, in);
-	copy_rows(r, body);
-	const int rc = import_rows_next(r, err);
-	if (rc != IMPORT_END || in->checked)
-		return rc ? rc : write_row(r, body, err);
-	in->checked = true;
-	if (import_model_end(r->report, err) < 0)
-		return err->code;
-	return is_rearranged(in) ? IMPORT_TOTALS : IMPORT_END;
 }
 
 void import_rows_close(struct import_rows *r)

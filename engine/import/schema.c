@@ -41,11 +41,12 @@ void import_add_names(const struct import *im, struct buf *out)
 
 static char *declared_type(const struct import *im, struct str name)
 {
+	struct str last = { 0 };
 	for (struct str rest = str_of(im->job->options.types), listed, type;
 	     !im->target && import_next_type(&rest, &listed, &type);)
 		if (str_caseeq(listed, name))
-			return str_dup(type);
-	return NULL;
+			last = type;
+	return last.p ? str_dup(last) : NULL;
 }
 
 static bool stays_string(const struct import *im, struct str name, const char *type)
@@ -362,7 +363,8 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 	const struct import_options *o = &im->job->options;
 	bool text_dates = false;
 	if (o->encoding || o->strings || o->separator || o->excluded & READ_NUMBER || o->has_skip ||
-	    o->has_header || o->unquoted || o->totals || o->backslash || o->ragged || o->types)
+	    o->has_header || o->unquoted || o->totals || o->backslash || o->ragged || o->types ||
+	    o->omit)
 		return err_set(err, -EINVAL, "%s: format options do not apply to Parquet",
 		               in->name);
 	if (parquet_footer_read(in->fd, in->size, &footer, err) < 0 ||

@@ -1,7 +1,7 @@
-/* Adds up the converted rows of a file exactly. */
+/* Converts rows for Stream Load, and adds them up exactly. */
 #include "engine/import/report.h"
 
-enum { FRACTION_PLACES = 36, WHOLE_DIGITS = 37, COMPARED_DIGITS = 27 };
+enum { FRACTION_PLACES = 36, WHOLE_DIGITS = 37, COMPARED_DIGITS = 27, COPY_PAUSE = 16 };
 
 /* Adds the digits as they are written, and returns the value in units of REPORT_REAL_SCALE. */
 static __int128 add_real(struct import_column *c, struct str text)
@@ -49,7 +49,7 @@ static inline __int128 add_exact(struct import_column *c, struct str text)
 	return value;
 }
 
-void import_tally_add(struct import_rows *r, int64_t line)
+static void add_row(struct import_rows *r, int64_t line)
 {
 	const struct str *fields = r->written;
 	const __int128 limit = import_power(COMPARED_DIGITS); /* the model's sums cannot overflow */
@@ -82,4 +82,75 @@ void import_say_sum(const struct import_job *job, const struct import_column *c)
 		import_say(job, "Sum of %s: %s%s%.*s\n", c->name, borrows ? "-" : "",
 		           import_format_units(borrows ? -(c->sum + 1) : c->sum, scale, whole),
 		           STR_ARG(places));
+}
+
+static int write_row(struct import_rows *r, struct buf *body, struct err *err)
+{
+	const size_t n = r->im->columns.n;
+	char *start = buf_reserve(body, 2 * r->bytes + (n + 1) * IMPORT_VALUE_MAX), *out = start;
+	if (!out)
+		return err_set(err, -E2BIG, "%s: a row exceeds %d MiB", r->in->name,
+		               IMPORT_ROW_MAX >> 20);
+	for (size_t i = 0; i < n; i++) {
+		const struct import_column *c = &r->im->columns.v[i];
+		char *end = import_column_write(c, &r->cells[i], out);
+		if (!end)
+			return IMPORT_MISFIT;
+		r->written[i] =
+			c->omitted ? STR_LIT("\\N") : (struct str){ out, (size_t)(end - out) };
+		*end = IMPORT_SEPARATOR;
+		out = c->omitted ? out : end + 1;
+	}
+	if (out > start)
+		out[-1] = '\n';
+	body->len += (size_t)(out - start);
+	add_row(r, r->place.number);
+	return 0;
+}
+
+static bool is_rearranged(const struct import_input *in)
+{
+	return in->totals.n || in->footer || in->skipped || in->headings.n || in->keys;
+}
+
+/* Appends the following rows for as long as they need no conversion. */
+static void copy_rows(struct import_rows *r, struct buf *out)
+{
+	struct str *rest = &r->in->rest;
+	r->copy_pause -= r->copy_pause > 0;
+	/* The last window may hold a totals row. */
+	if (!r->copyable || r->in->offset == r->in->size || r->copy_pause || is_rearranged(r->in))
+		return;
+	r->copy_pause = COPY_PAUSE;
+	if (!buf_reserve(out, rest->len + 1))
+		return;
+	for (const char *end;
+	     (uint8_t)*rest->p > ' ' && (end = memchr(rest->p, '\n', rest->len));) {
+		struct str after = *rest,
+			   record = import_cut_record(&after, (size_t)(end - rest->p) + 1);
+		if (record.len > IMPORT_STRING_MAX ||
+		    !import_columns_copy(r->im->columns.v, r->layout.width,
+		                         *r->layout.csv.separator.text, record, out->p + out->len,
+		                         r->written))
+			return;
+		out->len += record.len + 1;
+		*rest = after;
+		add_row(r, ++r->lines);
+		r->copy_pause = 0;
+	}
+}
+
+int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err)
+{
+	struct import_input *in = r->in;
+	if (!r->report && !in->checked)
+		r->report = import_model_new(r->im, in);
+	copy_rows(r, body);
+	const int rc = import_rows_next(r, err);
+	if (rc != IMPORT_END || in->checked)
+		return rc ? rc : write_row(r, body, err);
+	in->checked = true;
+	if (import_model_end(r->report, err) < 0)
+		return err->code;
+	return is_rearranged(in) ? IMPORT_TOTALS : IMPORT_END;
 }

@@ -34,6 +34,7 @@ static const char help[] =
 	"      --header N        the number of header rows; 0 if there is none\n"
 	"      --totals ACTION   'skip' or 'keep' totals, subtotals and a footer;\n"
 	"                        'force' also skips totals that do not add up\n"
+	"      --omit N,N        omit these rows of the file, by ascending number\n"
 	"      --decimal MARK    'point' (1,234.5) or 'comma' (1.234,5)\n"
 	"      --date-order ORD  'dmy', 'mdy' or 'ymd', for dates such as 03/04/2025\n"
 	"      --strings A,B     load these columns as strings\n"
@@ -45,6 +46,7 @@ struct command {
 	struct import_job job;
 	MYSQL *mysql;
 	int64_t shown_ms;
+	char *lists[IMPORT_OPTIONS]; /* the joined values of repeated options */
 };
 
 static int run_sql(void *arg, const char *statement, json_t **ret_rows, struct err *err)
@@ -93,6 +95,21 @@ static int find_http_port(const struct command *c)
 	return c->server.port - HTTP_PORT_DISTANCE;
 }
 
+/* Each problem names its own --strings or --types, so a command can have several. */
+static const char *join_list(char **list, const char *name, const char *value)
+{
+	if (strcmp(name, "strings") != 0 && strcmp(name, "types") != 0 && strcmp(name, "omit") != 0)
+		return value;
+	autofree char *before = *list;
+	return *list = before ? xasprintf("%s,%s", before, value) : xstrdup(value);
+}
+
+static void command_free(struct command *c)
+{
+	for (size_t i = 0; i < IMPORT_OPTIONS; i++)
+		free(c->lists[i]);
+}
+
 static int parse_arguments(struct command *c, int argc, char **argv, struct err *err)
 {
 	struct option options[] = { [IMPORT_OPTIONS] = { "dry-run", no_argument, NULL, 'n' },
@@ -109,7 +126,9 @@ static int parse_arguments(struct command *c, int argc, char **argv, struct err 
 		if (o == 'H')
 			return HELP;
 		if (o < IMPORT_OPTIONS)
-			rc = import_option_set(&c->job.options, options[o].name, optarg, err);
+			rc = import_option_set(&c->job.options, options[o].name,
+			                       join_list(&c->lists[o], options[o].name, optarg),
+			                       err);
 		else if (o == 'n')
 			c->job.dry_run = true;
 		else if (o == 'w')
@@ -169,7 +188,7 @@ int local_load_main(int argc, char **argv)
 	autofree struct import_file *files = xcalloc((size_t)argc, sizeof(*files));
 	const struct import_file standard_input = { "standard input", STDIN_FILENO };
 	const char *temp = getenv("TMPDIR");
-	struct command c = {
+	_cleanup_(command_free) struct command c = {
 		.server = local_server_defaults(),
 		.job = { .files = files,
 		         .temp_dir = temp && *temp ? temp : "/tmp",
