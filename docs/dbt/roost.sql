@@ -84,6 +84,11 @@
 {# Packages set partition_by for BigQuery or Spark. The adapter would read a mapping's keys, or a string's letters, as columns. #}
 {% macro starrocks__partition_by(p_type, cols, init) %}
   {% if cols is mapping or (cols is string and cols | length > 1) %}
+    {% if config.get('materialized') == 'incremental'
+       and config.get('incremental_strategy') in ['insert_overwrite', 'dynamic_overwrite', 'microbatch'] %}
+      {% do exceptions.raise_compiler_error("partition_by is not a list, so each run would replace the whole table; "
+        ~ "specify a list, partition_type='Expr' and incremental_strategy='dynamic_overwrite'") %}
+    {% endif %}
     {% do log(this ~ ": partition_by is ignored; to partition the table, specify a list and partition_type='Expr'", info=true) %}
     {{ return('') }}
   {% endif %}

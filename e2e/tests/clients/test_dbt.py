@@ -97,3 +97,16 @@ def test_settings_of_packages(engine, dbt, tmp_path):
     for name in settings:
         assert engine.sql(f"SELECT count(*) FROM shop.{name}") == ((1,),)
         assert ("PARTITION BY" in engine.sql(f"SHOW CREATE TABLE shop.{name}")[0][1]) == name.startswith("by_")
+
+
+def test_a_model_that_overwrites_partitions_needs_them(engine, dbt, tmp_path):
+    shutil.copytree(REPO / "docs/dbt", tmp_path / "macros")
+    (tmp_path / "dbt_project.yml").write_text("{name: package, version: '1.0', profile: shop, models: {+materialized: incremental}}")
+    (tmp_path / "models").mkdir()
+    for strategy in ("insert_overwrite", "dynamic_overwrite", "append"):
+        (tmp_path / f"models/by_{strategy}.sql").write_text(
+            "{{ config(partition_by='day', incremental_strategy='" + strategy + "') }} "
+            "select date '2026-05-0{{ 2 if is_incremental() else 1 }}' as day")
+    with pytest.raises(AssertionError, match=r"(?s)would replace the whole table.*PASS=1 WARN=0 ERROR=2"):
+        dbt("run", "--project-dir", tmp_path, "--profiles-dir", ".")
+    assert engine.sql("SELECT count(*) FROM shop.by_append") == ((1,),)
