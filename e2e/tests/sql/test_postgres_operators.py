@@ -186,10 +186,13 @@ def test_epoch_keeps_its_text_and_type(standard, default):
         (row,) = run("""SELECT concat(e), concat(e * 1000), round(e), floor(e - 1), (e - 30) / 60.0, (e DIV 60) * 1.5
                      FROM (SELECT extract(epoch FROM TIMESTAMP '1970-01-01 00:01:00') AS e) q""")
         assert repr(row) == repr(("60.0", "60000.0", 60.0, 59.0, 0.5, Decimal("1.5")))
+        assert run("SELECT concat(extract(epoch FROM ts) * '1000') FROM t WHERE id = 1") == [("1769855400000",)]
 
 
 def test_arithmetic_with_a_quoted_integer_does_not_wrap_around(standard):
     assert standard("SELECT big * '10000', i + '9223372036854775807' FROM t WHERE id = 1") == [(90071992547409930000, 2**63 + 8)]
+    for factor in ("i * '1000'", "(i + '8991')", "i % '10' * 1000", "coalesce(i, '0') * 1000", "CASE WHEN b THEN '9000' ELSE i END"):
+        assert standard(f"SELECT {factor} * big FROM t WHERE id = 1") == [(9000 * 9007199254740993,)]
 
 
 def test_dates_need_intervals_in_trinos_dialect_too(standard):

@@ -102,6 +102,8 @@ void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *
 		if (!text || (use != TYPES_ONE_COLUMN && compares_as_time(text, other)))
 			continue;
 		bind_standard_literal(items[i], &types[i], other);
+		/* In other modes the result is a string, whose arithmetic does not wrap around. */
+		types[i].origin.floored = use == TYPES_ONE_COLUMN && types_is_integer(types[i]);
 		/* Many drivers send a timestamp parameter as such a literal. */
 		if (types[i].kind == TYPES_DATE &&
 		    (use == TYPES_ORDER || (use == TYPES_BETWEEN && i == 1)))
@@ -129,16 +131,15 @@ static bool would_round(const struct typed_call *c, size_t i)
 static void type_operand(const struct typed_call *c, const char *op, size_t i)
 {
 	const struct types_type other = c->types[!i];
-	if (!untyped_text(c->args[i], c->types[i]) ||
+	/* Beside epoch, a string already becomes a DOUBLE. */
+	if (!untyped_text(c->args[i], c->types[i]) || other.origin.truncated ||
 	    !(types_is_numeric(other) || types_is_decimal(other)) ||
 	    (*op == '/' && would_round(c, i)))
 		return;
 	bind_standard_literal(c->args[i], &c->types[i], other);
 	/* Arithmetic with a string does not wrap around in any mode. */
-	c->types[i].origin.floored =
-		bind_is_one_of(op, "+ - *") && types_is_integer(c->types[i]) &&
-		types_is_integer(other) &&
-		(other.kind == TYPES_BIGINT || c->types[i].kind == TYPES_BIGINT);
+	c->types[i].origin.floored = bind_is_one_of(op, "+ - * %") &&
+	                             types_is_integer(c->types[i]) && types_is_integer(other);
 }
 
 static void type_arguments(const struct typed_call *c, const char *name)
