@@ -141,10 +141,14 @@ def test_an_operator_sees_no_rejected_value():
         assert "missing" in others and "plum" not in others
 
 
-def test_administrators_see_the_errors_of_others():
+@pytest.mark.parametrize("policy", [False, True])
+def test_administrators_see_the_errors_of_others(policy):
     with Faulty(be=1, s3=False) as e:
         make_table(e)
         e.sql("INSERT INTO d.t VALUES (7)")
+        if policy:
+            e.sql("CREATE ROW ACCESS POLICY d.own AS (k BIGINT) RETURNS BOOLEAN -> current_user() LIKE '%ann%'")
+            e.sql("ALTER TABLE d.t ADD ROW ACCESS POLICY d.own ON (k)")
         for user, grant in (("ann", "SELECT ON TABLE d.t"), ("op", "OPERATE ON SYSTEM"), ("boss", "root"),
                             ("dba", "db_admin, cluster_admin")):
             for statement in (f"CREATE USER {user}", f"GRANT {grant} TO {user}", f"SET DEFAULT ROLE ALL TO {user}"):
@@ -156,7 +160,7 @@ def test_administrators_see_the_errors_of_others():
             login = {"Authorization": "Basic " + base64.b64encode(f"{user}:".encode()).decode()}
             for text in (e.scalar(f"SELECT get_query_profile('{query}')", user=user),
                          call(e.http_port, "GET", f"/api/roost/profile?query_id={query}", headers=login)[2]):
-                assert ("plum7" in text) == (user != "op"), user
+                assert ("plum7" in text) == (user not in (("op", "dba") if policy else ("op",))), user
 
 
 def test_a_transaction_sees_records_that_are_stored_after_its_snapshot():

@@ -1,6 +1,7 @@
 /* The web page: embedded files and the document that they show. */
 #include "engine/server/http/workbench.h"
 #include "engine/catalog/state/access/login.h"
+#include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/scheduler/profile/private.h"
@@ -268,8 +269,7 @@ void front_profile(void *arg, struct http_req *r)
 	}
 	const struct meta_who reader = { .user = user, .groups = groups };
 	meta_rdlock(f->config.meta);
-	const bool reads_all = meta_role_is_active(f->config.meta, &reader, "root") ||
-	                       meta_role_is_active(f->config.meta, &reader, "db_admin");
+	const bool reads_all = meta_reads_every_value(f->config.meta, &reader);
 	meta_rdunlock(f->config.meta);
 	autofree char *text = NULL;
 	if ((reads_all && who == FRONT_SIGNED_IN) || profile_is_of(f->config.profiles, id, user))

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "engine/catalog/state/access/policy.h"
 #include "engine/scheduler/profile/private.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
@@ -172,8 +173,7 @@ char *sql_visible_profile(struct sql_session *s, const char *query_id)
 {
 	const struct meta_who who = sql_who(s);
 	meta_rdlock(s->server->meta);
-	const bool reads_all = meta_role_is_active(s->server->meta, &who, "root") ||
-	                       meta_role_is_active(s->server->meta, &who, "db_admin");
+	const bool reads_all = meta_reads_every_value(s->server->meta, &who);
 	meta_rdunlock(s->server->meta);
 	if ((reads_all && sql_is_operator(s)) ||
 	    profile_is_of(s->server->profiles, query_id, s->user)) {

@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 
+#include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "lib/data/json.h"
@@ -319,6 +320,16 @@ static char *find_table(const struct meta_state *s, const json_t *pattern,
 char *meta_policy_find_table(struct meta *m, const json_t *pattern, enum meta_policy_search among)
 {
 	return find_table(&m->state, pattern, among);
+}
+
+bool meta_reads_every_value(struct meta *m, const struct meta_who *who)
+{
+	if (meta_role_is_active(m, who, "root"))
+		return true;
+	if (!meta_role_is_active(m, who, "db_admin"))
+		return false;
+	autofree char *guarded = find_table(&m->state, NULL, META_DROPPED_TOO);
+	return !guarded;
 }
 
 bool meta_policy_same_types(const json_t *a, const json_t *b)

@@ -36,6 +36,9 @@ int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **re
 /* The name of a table with a matching attachment, malloc'd, or NULL. */
 enum meta_policy_search { META_LIVE_TABLES, META_OTHER_DATABASES, META_DROPPED_TOO };
 char *meta_policy_find_table(struct meta *m, const json_t *pattern, enum meta_policy_search among);
+/* For messages that may quote any table: root, and db_admin while no table has a policy. */
+struct meta_who;
+bool meta_reads_every_value(struct meta *m, const struct meta_who *who);
 
 /* These need no lock. The names of the definitions are malloc'd. */
 char *meta_policy_key(int64_t db, const char *name);
