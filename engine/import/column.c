@@ -29,6 +29,7 @@ static void widen(struct import_shape *to, const struct import_shape *by)
 	to->significant = MAX(to->significant, by->significant);
 	to->currencies |= by->currencies;
 	to->exponent |= by->exponent;
+	to->lakh |= by->lakh;
 	to->time |= by->time;
 	to->percent |= by->percent;
 	to->plain |= by->plain;
@@ -158,13 +159,15 @@ static bool is_amount_by_name(const struct import_column *c, struct str text)
 }
 
 /* 10.2026 or 2026.10 */
-static bool is_period(struct str text)
+static bool observe_period(struct import_column *c, struct str text)
 {
 	struct str first;
 	uint64_t a = 0, b = 0;
-	return str_split(&text, '.', &first) && str_to_u64(first, &a) == 0 &&
-	       str_to_u64(text, &b) == 0 && MIN(a, b) >= 1 && MIN(a, b) <= 16 &&
-	       MAX(a, b) >= 1990 && MAX(a, b) < 2100;
+	if (!str_split(&text, '.', &first) || str_to_u64(first, &a) < 0 || str_to_u64(text, &b) < 0)
+		return false;
+	c->januaries |= (uint64_t)str_eqs(text, "1") << a % 64;
+	c->octobers |= (uint64_t)str_eqs(text, "10") << a % 64;
+	return MIN(a, b) >= 1 && MIN(a, b) <= 16 && MAX(a, b) >= 1990 && MAX(a, b) < 2100;
 }
 
 bool import_has_codes(const struct import_column *c)
@@ -180,7 +183,7 @@ static void observe_meaning(struct import_column *c, struct str text, bool numbe
 	struct import_value v;
 	if (number && c->compact == c->typed)
 		c->compact += import_parse_compact_date(text, &v);
-	c->periods += number && c->periods == c->typed && is_period(text);
+	c->periods += number && c->periods == c->typed && observe_period(c, text);
 	if (number && text.p[text.len - 1] == '0' && memchr(text.p, '.', text.len - 1) &&
 	    text.p[text.len - 2] != '.')
 		remember(&c->padded, text, at);
@@ -219,6 +222,10 @@ void import_column_observe(struct import_column *c, struct import_cell cell,
 	for (unsigned reading = 1; reading & READ_SCALAR; reading <<= 1) {
 		if (!(tried & reading) || !parse_for(c, text, reading, &v))
 			continue;
+		if (v.shape.lakh && cell.readings & READ_COMMA) {
+			c->lakh |= c->readings != 0;
+			continue;
+		}
 		v.shape.bits = c->stored_as_number && reading & READ_NUMBER ? bits_of(&v) : 0;
 		widen(reading == READ_COMMA ? &c->comma_shape : &c->shape, &v.shape);
 		c->scales |= v.shape.scale ? 1ULL << v.shape.scale : 0;
@@ -287,6 +294,7 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		c->typed || c->untyped || c->missing || !c->readings ? IMPORT_STRING : IMPORT_EMPTY;
 	/* As numbers, the periods 2026.1 and 2026.10 would be one. */
 	if (c->padded && import_has_codes(c) && !c->declared &&
+	    (c->named.identifier || c->named.period || c->januaries & c->octobers) &&
 	    (c->has_stored_type ? c->stored_scale == 1 : several(c->scales))) {
 		c->outlier = TAKE_PTR(c->padded);
 		c->readings = 0;
@@ -419,7 +427,8 @@ bool import_columns_copy(const struct import_column *c, size_t n, char separator
 static bool fits(const struct import_column *c, const struct import_shape *s)
 {
 	if (s->currencies & ~c->shape.currencies || s->time > c->shape.time ||
-	    s->percent > c->shape.percent || (s->plain && c->shape.percent))
+	    s->lakh > c->shape.lakh || s->percent > c->shape.percent ||
+	    (s->plain && c->shape.percent))
 		return false;
 	return c->type == IMPORT_DOUBLE
 	               ? c->shape.exponent || s->significant <= DOUBLE_DIGITS

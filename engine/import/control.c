@@ -76,16 +76,30 @@ static void report_headings(struct import *im, const struct import_input *in)
 		               in->name);
 }
 
+static void report_restated(struct import *im, const struct import_input *in)
+{
+	const bool fits = in->doubts.len < ERR_MSG_MAX / 4;
+	if (!fits)
+		import_say(im->job, "%s: --omit %s\n", in->name, buf_cstr(&in->doubts));
+	import_problem(
+		im, NULL,
+		"%s: some rows seem to restate others, as a total, part, average, ratio or "
+		"balance; check them and specify --omit %s, or --totals keep to load every row",
+		in->name, fits ? buf_cstr(&in->doubts) : "as above");
+}
+
 void import_report_totals(struct import *im, const struct import_input *in)
 {
 	const long long n = in->skipped;
+	const bool forced = im->job->options.totals == IMPORT_TOTALS_FORCE;
 	report_headings(im, in);
-	if (in->mismatch && im->job->options.totals != IMPORT_TOTALS_FORCE)
+	if (in->doubts.len && !forced)
+		report_restated(im, in);
+	else if (in->mismatch && !forced)
 		import_problem(im, NULL,
 		               "%s, so --totals skip cannot reconcile the file; correct it, or "
 		               "specify --totals force to omit %s, or --omit N,N with the rows "
-		               "that are no "
-		               "data, or --totals keep to load every row",
+		               "that are no data, or --totals keep to load every row",
 		               in->mismatch, buf_cstr(&in->examples));
 	else if (n && in->skips_totals)
 		(void)buf_addf(&im->notes, "%s: skipping %lld totals or footer row%s: %s\n",
@@ -109,6 +123,11 @@ void import_report_doubts(const struct import *im)
 	for (const struct import_input *in = im->inputs; in < im->inputs + im->job->n_files; in++) {
 		if (in->mismatch)
 			import_say(im->job, "Warning: %s\n", in->mismatch);
+		if (in->doubts.len)
+			import_say(im->job,
+			           "Warning: %s: rows that seem to restate others count as data; "
+			           "--omit %s omits them\n",
+			           in->name, buf_cstr(&in->doubts));
 		if (in->may_be_journal)
 			import_say(im->job,
 			           "Warning: %s: the skipped rows may be journal lines; if "

@@ -3,7 +3,7 @@
 
 #include "lib/base/fd.h"
 
-enum { TEXT_MAX = 8 << 20, STAGING_BYTES = 8, WIDENINGS_MAX = 3, CHECKED_FIRST_BYTES = 2 << 20 };
+enum { TEXT_MAX = 16 << 20, STAGING_BYTES = 8, WIDENINGS_MAX = 3, CHECKED_FIRST_BYTES = 2 << 20 };
 
 struct destination {
 	const struct import_job *job;

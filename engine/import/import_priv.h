@@ -56,6 +56,7 @@ struct import_shape {
 	int digits, scale, significant; /* digits: before the decimal mark */
 	int bits; /* of the integer part with its sign; only for a column that is stored as a number */
 	unsigned currencies;
+	bool lakh;                           /* 1,23,456 without a currency */
 	bool exponent, time, percent, plain; /* plain: a number other than 0 without % */
 };
 struct import_value {
@@ -109,6 +110,7 @@ struct import_input {
 	bool checked, skips_totals;        /* checked: for totals */
 	int64_t skipped, skipped_headings; /* by the last reader */
 	struct buf examples;               /* of those rows */
+	struct buf doubts;                 /* rows that restate others, as the value of --omit */
 };
 int import_input_open(const struct import_job *job, const struct import_file *file,
                       struct import_input *in, struct err *err);
@@ -166,12 +168,14 @@ struct import_column {
 	__int128 fraction; /* of a DOUBLE column, whose `sum` is rounded down to an integer */
 	bool sum_overflows;
 	int64_t amounts, words, compact,
-		markers;          /* values such as 1,200.50; no numbers; 20260131; NULL */
-	char *amount, *formatted; /* examples: of an amount; of one that SQL cannot cast */
-	bool unlike_list;         /* a formatted amount has more than digits and commas */
-	uint64_t scales;          /* a bit for each number of decimal places */
-	int64_t periods;          /* values such as 10.2026 and 2026.10 */
-	char *padded;             /* an example of a fraction that ends with 0 */
+		markers;              /* values such as 1,200.50; no numbers; 20260131; NULL */
+	uint64_t januaries, octobers; /* the years of 2026.1 and of 2026.10, modulo 64 */
+	bool lakh;                    /* a value such as 1,23,456 was taken for a list */
+	char *amount, *formatted;     /* examples: of an amount; of one that SQL cannot cast */
+	bool unlike_list;             /* a formatted amount has more than digits and commas */
+	uint64_t scales;              /* a bit for each number of decimal places */
+	int64_t periods;              /* values such as 10.2026 and 2026.10 */
+	char *padded;                 /* an example of a fraction that ends with 0 */
 	bool compact_dates;
 	bool guessed;  /* the Parquet files so far have no value that gives it a type */
 	bool verbatim; /* a string by --strings or --types */
@@ -188,6 +192,8 @@ struct import_column {
 	unsigned date_marks; /* a bit for each of . / - in local dates */
 	char *short_date;    /* an example of unparsed text that the server would read year first */
 };
+/* Compares line numbers, or structs that begin with one. */
+int import_by_line(const void *a, const void *b);
 bool import_has_codes(
 	const struct import_column *c); /* numbers such as 10.2026 that are no amounts */
 bool import_has_text_amounts(const struct import_column *c);
@@ -277,7 +283,8 @@ struct import_rows {
 	struct buf keys[IMPORT_KEY_COLUMNS], title; /* of the open headings */
 	VEC(struct import_title) titles;
 	struct import_cell *title_cell;
-	const char *omit;                    /* the rest of --omit */
+	import_lines omit;
+	size_t next_omitted;
 	size_t next_heading, next_total;     /* in the lists of `in` */
 	struct report *report;               /* owned; only while the file is checked for totals */
 	__int128 values[IMPORT_COLUMNS_MAX]; /* of `written`, in units of the last place */

@@ -100,7 +100,8 @@ int import_input_open(const struct import_job *job, const struct import_file *fi
 	if (in->fd < 0 || fstat(in->fd, &st) < 0)
 		return err_errno(err, "could not open the file");
 	in->size = st.st_size;
-	in->notes.max = in->warnings.max = in->examples.max = IMPORT_CHUNK;
+	in->notes.max = in->warnings.max = IMPORT_CHUNK;
+	in->examples.max = in->doubts.max = IMPORT_ROW_MAX;
 	in->checked = job->options.totals == IMPORT_TOTALS_KEEP;
 	in->skips_totals = job->options.totals == IMPORT_TOTALS_SKIP ||
 	                   job->options.totals == IMPORT_TOTALS_FORCE;
@@ -264,6 +265,7 @@ void import_input_close(struct import_input *in)
 	buf_free(&in->warnings);
 	buf_free(&in->notes);
 	buf_free(&in->examples);
+	buf_free(&in->doubts);
 }
 
 void import_input_release(struct import_input *in)

@@ -104,6 +104,10 @@ struct import_name import_name_classify(const char *name)
 	                  "debit amount", "credit amount", "net amount");
 	is.date = !is.code && (HAS(whole, ANYWHERE, "date", "datum", "fecha") ||
 	                       HAS(whole, END, "day", "dt", "dat", "data", "tag", "日", "日期"));
+	is.period = is.date || HAS(whole, END, "period", "periode", "période", "periodo", "month",
+	                           "monat", "mois", "期间", "月份");
+	is.document = HAS(whole, WORD, "doc", "document", "voucher", "beleg", "belegnr", "invoice",
+	                  "cheque", "transaction");
 	is.ratio = HAS(whole, ANYWHERE, "%", "pct", "percent", "margin", "avg", "average") ||
 	           HAS(whole, WORD, "rate", "rates", "ratio", "ratios") ||
 	           HAS(str_of(name), ANYWHERE, "Rate", "Ratio", "RATE");
@@ -127,6 +131,18 @@ struct import_label import_label_classify(struct str text, size_t column)
 		is.balance = HAS(text, WHOLE, "net movement", "net change", "closing balance",
 		                 "ending balance", "endsaldo", "schlusssaldo", "solde final",
 		                 "saldo final");
+		is.document = HAS(text, WORD, "invoice", "inv", "bill", "payment", "pmt", "receipt",
+		                  "refund", "deposit", "credit note", "credit memo", "rechnung",
+		                  "zahlung", "facture", "paiement", "factura", "pago");
+		is.part =
+			HAS(str_of(lowered + strspn(lowered, " -(.*")), START, "of which", "o/w ",
+		            "thereof", "davon:", "darunter", "dont:", "di cui", "waarvan", "其中");
+		is.statistic = HAS(text, WHOLE, "average", "average:", "avg", "mean", "median",
+		                   "min", "max", "minimum", "maximum", "count", "mittelwert",
+		                   "durchschnitt", "moyenne");
+		is.opening = HAS(text, START, "opening balance", "beginning balance", "balance at ",
+		                 "balance as ", "balance brought", "anfangssaldo", "solde initial");
+		is.sum = HAS(text, WHOLE, "sum", "sum:");
 		if (HAS(text, ANYWHERE, "profit", "surplus", "ergebnis", "rohertrag", "sultat",
 		        "resultado") ||
 		    HAS(text, START, "net ", "gross ", "operating income", "income before",

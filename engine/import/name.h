@@ -8,7 +8,7 @@
 #include "lib/base/str.h"
 
 struct import_name {
-	bool code, amount, date, ratio;
+	bool code, amount, date, ratio, period, document;
 	bool identifier; /* a code that cannot be a count or a balance */
 	bool additive;   /* if it has amounts: Debit may have accounts */
 };
@@ -25,7 +25,10 @@ struct import_label {
 	enum import_word word;
 	size_t column, style; /* style: equal for labels with the same word in the same place */
 	bool may_be_name; /* of a phrase: Subtotal Software, but not Subtotal or Total for Vehicles */
-	bool balance, side, posting; /* Closing balance; Total credits; Cr */
+	bool balance, side, posting;   /* Closing balance; Total credits; Cr */
+	bool document;                 /* Payment 17 */
+	bool part, statistic, opening; /* of which exports; Average; Opening balance */
+	bool sum;                      /* Sum, which is also a name */
 };
 
 struct import_name import_name_classify(const char *name);

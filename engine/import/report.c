@@ -94,6 +94,7 @@ void import_model_free(struct report *r)
 	vec_free(&r->ends);
 	buf_free(&r->above);
 	vec_free(&r->labelled);
+	vec_free(&r->doubts);
 	free(r);
 }
 
@@ -142,6 +143,7 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 		import_runs_add(r, fields, values);
 	if (!r->n_amounts && !row->declared)
 		return;
+	r->outlines[BY_ONLY_LABEL].abandoned |= line > REPORT_EXAMINED;
 	for (size_t i = 0; i < ARRAY_LEN(r->outlines); i++)
 		if (!r->outlines[i].abandoned)
 			import_outline_add(r, &r->outlines[i]);

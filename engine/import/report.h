@@ -24,9 +24,10 @@ enum {
 typedef unsigned __int128 report_shape;
 
 enum report_convention {
-	BY_LABEL,  /* totals have a label or a formula, or combine such totals */
-	BY_SHAPE,  /* or they lack a field that the lines have */
-	BY_AMOUNT, /* or they just add up the rows above */
+	BY_LABEL,      /* totals have a label or a formula, or combine such totals */
+	BY_SHAPE,      /* or they lack a field that the lines have */
+	BY_AMOUNT,     /* or they just add up the rows above */
+	BY_ONLY_LABEL, /* in a short file, results have a label too */
 	/* In a tree, a total adds up the adjacent rows of a deeper level. The level is shown by: */
 	BY_FIELDS, /* the fields, if each of the first rows has more than the one before */
 	BY_WORD,   /* a label or a formula */
@@ -53,6 +54,7 @@ struct report_row {
 	struct report_rank rank;
 	int own;       /* fields that contain no text of the row above */
 	bool turns;    /* from debit to credit, or back */
+	bool document; /* an invoice is no total of its payments */
 	bool declared; /* a total by its formula, or by its label and its place at the end */
 	bool has_amounts, nonzero, after_gap;
 	bool examined; /* it has its label and name; most rows of a large plain file do not */
@@ -141,8 +143,8 @@ struct report_outline {
 	} keyed;
 	int lacking[REPORT_SHAPE_BITS]; /* lines without the field, less totals without it */
 	bool in_group, after_claim;
-	bool turns;
-	int own; /* both of the last row */
+	bool turns, document;
+	int own; /* all of the last row */
 
 	import_lines totals;
 	VEC(struct report_claim) claims;
@@ -158,6 +160,11 @@ struct report_outline {
 		int64_t n, sums, convincing, postings, named, misses, nested, certain;
 		report_shape lack, shape;
 	} found;
+};
+
+struct report_doubt { /* a row that may repeat the amounts of others */
+	int64_t line;
+	enum report_doubt_kind { DOUBT_MEMO, DOUBT_BALANCE, DOUBT_TOTAL, DOUBT_DERIVED } kind;
 };
 
 struct report {
@@ -187,14 +194,17 @@ struct report {
 	size_t block_number, kept, next_trial;
 	struct report_runs { /* by column */
 		struct report_run {
-			__int128 sum;
+			__int128 sum, first;
 			size_t n;
-		} last[2];     /* of lines; of labelled rows */
-		size_t proven; /* labelled rows */
+		} last[2], all[2]; /* of lines; of labelled rows */
+		size_t proven;     /* labelled rows */
 	} runs[IMPORT_KEY_COLUMNS];
 	import_lines labelled;
 	size_t proven; /* the most of any column */
-	bool in_totals;
+	VEC(struct report_doubt) doubts;
+	uint64_t parent;  /* the columns with amounts in the last row that is no part of another */
+	int64_t sum_line; /* of the last row, if it is labelled Sum */
+	bool in_totals, in_summary, text_result;
 	int spill;
 	struct err err;
 };
@@ -212,6 +222,11 @@ static inline __int128 report_abs(__int128 n)
 static inline int report_texts(const struct report *r, report_shape shape)
 {
 	return __builtin_popcountll((uint64_t)shape & r->texts);
+}
+
+static inline bool report_is_exact(struct report_match m)
+{
+	return m.equal && !m.wrong && !m.missing;
 }
 
 static inline bool report_is_convincing(struct report_match m)
@@ -249,6 +264,7 @@ void import_tree_summarize(struct report *r, struct report_outline *o);
 /* report_runs.c */
 void import_runs_add(struct report *r, const struct str *fields, const __int128 *values);
 void import_runs_end(struct report *r, size_t outlined); /* outlined: totals */
+void import_runs_list_doubts(const struct report *r);    /* in r->in, after its totals */
 
 /* report_match.c */
 int import_significant_digits(__int128 n);

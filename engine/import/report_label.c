@@ -23,7 +23,7 @@ void import_label_read(struct report *r, const struct str *fields)
 	struct report_row *row = &r->row;
 	const size_t above = r->above.len;
 	row->label = (struct import_label){ 0 };
-	row->turns = false;
+	row->turns = row->document = false;
 	row->own = 0;
 	*row->name = *row->caption = 0;
 	for (uint64_t left = r->texts & (uint64_t)row->shape; left && row->examined;
@@ -39,6 +39,8 @@ void import_label_read(struct report *r, const struct str *fields)
 			continue;
 		const struct import_label label = import_label_classify(text, column);
 		row->turns |= own && label.posting && column;
+		row->document |=
+			label.document || (r->columns[column].named.document && (own || !above));
 		const bool names = !*row->name || isdigit((uint8_t)*row->name);
 		if (names)
 			import_name_lower(text, row->name, sizeof(row->name));
@@ -47,6 +49,10 @@ void import_label_read(struct report *r, const struct str *fields)
 		if (label.word > row->label.word)
 			row->label = label;
 		row->label.balance = names ? label.balance : row->label.balance;
+		row->label.part |= label.part;
+		row->label.opening |= label.opening;
+		row->label.statistic |= names && label.statistic;
+		row->label.sum |= label.sum;
 	}
 	buf_consume(&r->above, above);
 }

@@ -127,7 +127,10 @@ void import_match_record(const struct report *r, struct report_outline *o,
 			c->carried++;
 		} else {
 			c->difference = c->difference.line ? c->difference : d;
-			c->implausible |= !a->column->named.ratio && !a->code &&
+			/* A digit that is smaller than that of every line is a level. */
+			const bool level =
+				!a->scale && c->most < 10 && value >= 0 && value < c->least;
+			c->implausible |= !level && !a->column->named.ratio && !a->code &&
 			                  (is_additive(a) || c->optional || c->least <= 0 ||
 			                   value < c->least || value > c->most);
 		}

@@ -85,11 +85,6 @@ static struct report_match try_from(const struct report *r, struct report_outlin
 	return c->match;
 }
 
-static bool is_exact(struct report_match m)
-{
-	return m.equal && !m.wrong && !m.missing;
-}
-
 /* A subtotal has at most a name of its own. A journal's line has its own account, side or text. */
 static bool is_posting(const struct report *r, const struct candidate *c)
 {
@@ -109,7 +104,7 @@ static bool fits_label(const struct report *r, const struct report_outline *o,
 	const struct report_match m = c->match;
 	const bool begins = o->items[c->start].run == c->start;
 	if (row->label.word == WORD_RESULT && !row->declared)
-		return !c->record && is_exact(m) &&
+		return !c->record && report_is_exact(m) &&
 		       (c->named ? o->items[c->start].kind == ITEM_HEADING
 		                 : begins && m.addends > 1);
 	if (c->record && !row->declared &&
@@ -177,7 +172,7 @@ static bool try_signs(const struct report *r, struct report_outline *o, const si
 		}
 		const struct report_match m = c->match = import_match(
 			r, o, &r->row, c->sums, digits ? 1 : o->lines - o->items[c->start].lines);
-		if (digits ? is_exact(m) && m.digits >= digits
+		if (digits ? report_is_exact(m) && m.digits >= digits
 		           : !m.missing && m.wrong <= c->tolerance &&
 		                     (m.equal > m.wrong ||
 		                      (!r->row.nonzero && follows(o, ITEM_GROUP))))
@@ -253,8 +248,9 @@ static bool fits_unlabelled(const struct report *r, const struct candidate *c)
 		return terse && m.zeros && !m.wrong && !m.missing && m.addends > 1;
 	if (c->record && r->row.shape & r->texts & ~r->strings && m.wrong > m.equal)
 		return false; /* a dated sale of all the shares that were bought */
-	return is_exact(m) || (report_is_convincing(m) &&
-	                       (terse || (!m.missing && m.digits >= REPORT_DIGITS + 2 * m.wrong)));
+	return report_is_exact(m) ||
+	       (report_is_convincing(m) &&
+	        (terse || (!m.missing && m.digits >= REPORT_DIGITS + 2 * m.wrong)));
 }
 
 static bool find_unlabelled(const struct report *r, struct report_outline *o, struct candidate *c)
@@ -385,7 +381,9 @@ static bool find_items(const struct report *r, struct report_outline *o, struct 
 	const bool first =
 		follows(o, ITEM_HEADING) && o->items[o->n - 1].run == o->n - 1 && !row->declared;
 	if (word < WORD_PHRASE && !first &&
-	    (row->declared || word || (o->totals.n && (!c->record || follows(o, ITEM_GROUP)))) &&
+	    (row->declared || word ||
+	     (o->convention != BY_ONLY_LABEL && o->totals.n &&
+	      (!c->record || follows(o, ITEM_GROUP)))) &&
 	    (find_result(r, o, false, c) || find_result(r, o, true, c))) {
 		for (size_t i = 0; i < r->n_amounts; i++)
 			o->sums[i] = sums_before(r, o, c->start)[i] + c->sums[i];
@@ -546,10 +544,11 @@ static bool find_unmarked(const struct report *r, struct report_outline *o, stru
 void import_outline_add_node(struct report *r, struct report_outline *o)
 {
 	const struct report_row *row = &r->row;
-	const bool turns = o->upward ? o->turns : row->turns;
+	const bool turns = (o->upward ? o->turns : row->turns) || (o->document && row->document);
 	const int own = o->upward ? o->own : row->own;
 	struct candidate c = { .sums = r->scratch, .start = o->n };
 	o->own = row->own;
+	o->document = row->document;
 	o->turns = row->turns;
 	while (c.start && import_outranks(o->convention, &row->rank, &o->items[c.start - 1].rank))
 		c.start--;

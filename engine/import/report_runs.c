@@ -1,5 +1,6 @@
 /* Finds labelled totals that fit no outline: those with a row for each period and those in a column
- * of text. A run of labelled rows must add up to the run of lines beside it. That does not prove each row, so the load stops. */
+ * of text. A run of labelled rows must add up to the run of lines beside it. That does not prove each row, so the load stops.
+ * It also stops at rows that restate others, such as an average. Only the user can omit those. */
 #include <ctype.h>
 #include <math.h>
 #include <sys/param.h>
@@ -24,6 +25,46 @@ static bool agree(const struct report_run run[2], bool single)
 	       import_significant_digits(run[0].sum) >= REPORT_DIGITS;
 }
 
+static void extend(struct report_run *run, __int128 value)
+{
+	run->first = run->n++ ? run->first : value;
+	run->sum += value;
+}
+
+static void doubt(struct report *r, int64_t line, enum report_doubt_kind kind)
+{
+	if (r->doubts.n < IMPORT_TOTALS_MAX)
+		vec_push(&r->doubts, (struct report_doubt){ line, kind });
+}
+
+struct evidence { /* the columns in which a row has: */
+	uint64_t amounts, additive, means;
+	uint64_t results, ratios; /* both in text */
+};
+
+static void add_doubts(struct report *r, struct evidence e)
+{
+	const struct report_row *row = &r->row;
+	const struct import_label *is = &row->label;
+	const bool statistic = is->statistic && (r->in_summary || e.means);
+	const bool result = is->word == WORD_RESULT && e.results & (e.results - 1);
+	if (statistic && r->sum_line)
+		doubt(r, r->sum_line, DOUBT_MEMO);
+	if ((statistic || is->part) && e.amounts & r->parent)
+		doubt(r, row->line, DOUBT_MEMO);
+	else if (is->word >= WORD_PHRASE)
+		doubt(r, row->line, DOUBT_TOTAL);
+	else if (is->word == WORD_RESULT || (e.ratios && !(e.amounts & r->strings & ~e.ratios)))
+		doubt(r, row->line, DOUBT_DERIVED);
+	else if ((is->opening || is->balance) && e.additive && report_texts(r, row->shape) == 1 &&
+	         r->outlines->common & r->outlines->previous & ~row->shape)
+		doubt(r, row->line, DOUBT_BALANCE);
+	r->text_result |= result;
+	r->parent = is->part || statistic ? r->parent : e.amounts;
+	r->sum_line = is->sum ? row->line : 0;
+	r->in_summary = statistic || is->sum || is->word == WORD_ALONE;
+}
+
 void import_runs_add(struct report *r, const struct str *fields, const __int128 *values)
 {
 	const enum import_word word = r->row.label.word;
@@ -31,6 +72,7 @@ void import_runs_add(struct report *r, const struct str *fields, const __int128 
 	/* The outlines judge a single row of numbers. In text, the vendor Total can close a journal entry. */
 	const uint64_t others = (r->texts & ~r->strings) | ((1ULL << r->row.label.column) - 1);
 	const bool posting = word < WORD_PHRASE && r->row.shape & others;
+	struct evidence e = { 0 };
 	if (total && r->labelled.n <= IMPORT_TOTALS_MAX)
 		vec_push(&r->labelled, r->row.line);
 	for (size_t i = 0; i < MIN(r->n_columns, IMPORT_KEY_COLUMNS); i++) {
@@ -43,12 +85,57 @@ void import_runs_add(struct report *r, const struct str *fields, const __int128 
 			runs->last[total] = (struct report_run){ 0 };
 		if (!value)
 			continue;
-		runs->last[total].sum += value;
-		runs->last[total].n++;
+		const struct report_run *lines = runs->last;
+		const uint64_t bit = c->named.identifier ? 0 : 1ULL << i;
+		e.amounts |= bit;
+		e.additive |= c->named.additive ? bit : 0;
+		e.ratios |= text && str_ends(fields[i], "%") ? bit : 0;
+		if ((word || r->row.label.statistic) && lines->n > 1 &&
+		    import_significant_digits(value) >= REPORT_DIGITS) {
+			e.means |= report_abs(lines->sum / (int64_t)lines->n - value) <= 1 &&
+			                           value != lines->first
+			                   ? bit
+			                   : 0;
+			e.results |= text && (value == lines->sum ||
+			                      value == 2 * lines->first - lines->sum)
+			                     ? bit
+			                     : 0;
+		}
+		extend(&runs->last[total], value);
+		extend(&runs->all[word >= WORD_PHRASE], value);
 		runs->proven += agree(runs->last, text && !posting) ? runs->last[1].n : 0;
 		r->proven = MAX(r->proven, runs->proven);
 	}
 	r->in_totals = total;
+	add_doubts(r, e);
+}
+
+/* In any order, totals add up to all other rows. So does one side of a journal. */
+static bool has_scattered_totals(const struct report *r)
+{
+	enum { CHANCE_MAX = 99 };
+	for (const struct report_runs *c = r->runs; c < r->runs + IMPORT_KEY_COLUMNS; c++)
+		if (c->all[0].sum == c->all[1].sum && c->all[0].n >= 2 * c->all[1].n &&
+		    report_abs(c->all[0].sum) > CHANCE_MAX)
+			return !r->in->totals.n && !report_is_journal(&r->outlines[BY_AMOUNT]);
+	return false;
+}
+
+void import_runs_list_doubts(const struct report *r)
+{
+	struct import_input *in = r->in;
+	const bool scattered = has_scattered_totals(r);
+	for (size_t i = 0, next = 0; i < r->doubts.n; i++) {
+		const struct report_doubt d = r->doubts.v[i];
+		const bool holds[] = { [DOUBT_MEMO] = true,
+			               [DOUBT_BALANCE] = d.line == r->last_line,
+			               [DOUBT_TOTAL] = scattered,
+			               [DOUBT_DERIVED] = r->text_result };
+		if (holds[d.kind] && !import_is_listed(&in->totals, &next, d.line) &&
+		    (!in->footer || d.line < in->footer))
+			(void)buf_addf(&in->doubts, "%s%lld", in->doubts.len ? "," : "",
+			               (long long)d.line);
+	}
 }
 
 void import_runs_end(struct report *r, size_t outlined)

@@ -15,7 +15,7 @@ static size_t row_bytes(const struct report *r)
 	return offsetof(struct report_row, values) + r->n_amounts * sizeof(*r->row.values);
 }
 
-/* Compressed, the rows take about as much space as their text, which the job limits. */
+/* Compressed, the rows take about as much space as their text. */
 static void write_block(struct report *r)
 {
 	const size_t room = ZSTD_compressBound(r->rows.len),
@@ -24,6 +24,8 @@ static void write_block(struct report *r)
 	const size_t n = ZSTD_compress(packed, room, r->rows.p, r->rows.len, 1);
 	if (ZSTD_isError(n))
 		(void)err_set(&r->err, -ENOMEM, "could not compress a temporary file");
+	else if (start + n > (size_t)r->job->temp_max)
+		(void)err_set(&r->err, -E2BIG, "the report is too large");
 	else if (r->spill >= 0 || (r->spill = import_temp_file(r->job->temp_dir, &r->err)) >= 0)
 		(void)fd_write_all(r->spill, packed, n, &r->err);
 	vec_push(&r->ends, start + n);

@@ -231,8 +231,7 @@ static void reconcile_lines(const struct report *r, struct report_outline *o)
 		             lines && (grand || o->found.n || (lines > 1 && loose < o->restart)));
 }
 
-/* For line numbers, and for structs that begin with one. */
-static int by_line(const void *a, const void *b)
+int import_by_line(const void *a, const void *b)
 {
 	const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 	return (x > y) - (x < y);
@@ -289,7 +288,7 @@ static void list_headings(const struct report *r, struct report_outline *o)
 	const uint64_t outer = key_columns(r, o);
 	uint64_t filled = 0;
 	if (o->blanks.n)
-		qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), by_line);
+		qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), import_by_line);
 	for (size_t i = 0; i < o->blanks.n; i++) {
 		const struct report_blank *b = &o->blanks.v[i];
 		/* Totals list it again. */
@@ -328,14 +327,14 @@ static void add_totals(struct import_input *in, const struct report_outline *o)
 	for (size_t i = 0; i < o->totals.n; i++)
 		vec_push(&in->totals, o->totals.v[i]);
 	if (in->totals.n)
-		qsort(in->totals.v, in->totals.n, sizeof(*in->totals.v), by_line);
+		qsort(in->totals.v, in->totals.n, sizeof(*in->totals.v), import_by_line);
 }
 
 /* A total above its lines is also their heading, unless the outline is incomplete. */
 static void accept_tree(struct report *r, struct report_outline *o)
 {
 	struct import_input *in = r->in;
-	qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), by_line);
+	qsort(o->blanks.v, o->blanks.n, sizeof(*o->blanks.v), import_by_line);
 	reject(r, o->forced);
 	reconcile_columns(r, o);
 	add_totals(in, o);
@@ -363,6 +362,10 @@ int import_model_end(struct report *r, struct err *err)
 		    (o == r->outlines ||
 		     (r->outlines[i].totals.n > o->totals.n && import_loose_lines(o, &loose))))
 			o = &r->outlines[i];
+	/* The last line of a balance sheet resembles a result: it is the other side less the lines above. */
+	struct report_outline *strict = &r->outlines[BY_ONLY_LABEL];
+	if (!strict->abandoned && !explains_all(r, o) && explains_all(r, strict))
+		o = strict;
 	const bool tree = !explains_all(r, o) && import_tree_find(r, false) &&
 	                  r->tree.totals.n + (o->convention == BY_AMOUNT) > o->totals.n;
 	if (o->abandoned || o->blanks.n >= (size_t)2 * IMPORT_TOTALS_MAX ||
@@ -380,10 +383,12 @@ int import_model_end(struct report *r, struct err *err)
 			"could not check the totals of %s: %s; --totals keep loads every row",
 			in->name, r->err.msg);
 	const bool grand = find_grand_total(r, o);
+	const bool complete =
+		grand || explains_all(r, o) || (tree && !import_loose_lines(&r->tree, &loose));
+	if (tree && !complete)
+		report_loose(r, loose, r->tree.convention >= BY_SUM);
 	if (!grand)
 		reconcile_lines(r, o);
-	if (tree && !grand && !explains_all(r, o) && import_loose_lines(&r->tree, &loose))
-		report_loose(r, loose, r->tree.convention >= BY_SUM);
 	reconcile_columns(r, o);
 	if (!in->json && !tree)
 		list_headings(r, o);
@@ -392,5 +397,7 @@ int import_model_end(struct report *r, struct err *err)
 	add_totals(in, o);
 	if (r->last_line && ends_with_total(r, &in->totals))
 		in->footer = MAX(in->totals.v[in->totals.n - 1], o->last_record) + 1;
+	if (!complete || in->mismatch)
+		import_runs_list_doubts(r);
 	return 0;
 }

@@ -77,37 +77,48 @@ static bool begins_footer(const struct import_rows *r, struct str label, bool no
 	       (only_remains(r->in, " \t\r\n,;|\"") || only_notes_remain(r));
 }
 
+/* The cell that makes the row resemble a total. */
+static struct str total_label(const struct import_rows *r, struct str otherwise)
+{
+	for (size_t i = 0; i < r->im->columns.n; i++)
+		if (&r->cells[i] != r->title_cell && r->cells[i].text.p &&
+		    import_label_classify(r->cells[i].text, i).word)
+			return r->cells[i].text;
+	return otherwise;
+}
+
 /* Whether the current row is known to be no data; then it is counted. */
 static bool skips(struct import_rows *r, struct str label, bool header)
 {
 	struct import_input *in = r->in;
 	const bool stops = in->mismatch && r->im->job->options.totals != IMPORT_TOTALS_FORCE;
 	const int64_t line = r->place.number, listed = stops              ? DOUBTED_MAX
+	                                               : in->mismatch     ? INT64_MAX
 	                                               : in->skips_totals ? LISTED_MAX
 	                                                                  : EXAMPLES;
 	if (!header && !(in->footer && line >= in->footer) &&
 	    !import_is_listed(&in->totals, &r->next_total, line))
 		return false;
-	label = import_clip(label, EXAMPLE_BYTES);
-	if (in->skipped < EXAMPLES)
+	label = import_clip(in->mismatch ? total_label(r, label) : label, EXAMPLE_BYTES);
+	if (in->skipped < (in->mismatch && !stops ? LISTED_MAX : EXAMPLES))
 		(void)buf_addf(&in->examples, "%s%s %lld ('%.*s')", in->skipped ? ", " : "",
 		               r->place.unit, (long long)line, STR_ARG(label));
 	else if (in->skipped < listed)
 		(void)buf_addf(&in->examples, ", %lld", (long long)line);
 	else if (in->skipped == listed)
-		(void)buf_adds(&in->examples, " and others");
+		(void)buf_adds(&in->examples,
+		               stops ? " and others (--dry-run with it lists all)" : " and others");
 	in->skipped++;
 	return true;
 }
 
 static bool omits(struct import_rows *r)
 {
-	char *end;
-	if (!*r->omit || strtoll(r->omit, &end, 10) != r->place.number)
-		return false;
-	r->omit = end + strspn(end, ", ");
-	r->in->skipped_headings++;
-	return true;
+	const size_t first = r->next_omitted;
+	while (r->next_omitted < r->omit.n && r->omit.v[r->next_omitted] == r->place.number)
+		r->next_omitted++;
+	r->in->skipped_headings += r->next_omitted > first;
+	return r->next_omitted > first;
 }
 
 /* Skips blank rows. *ret_n: the number of fields. */
@@ -342,7 +353,7 @@ static int open_csv(struct import_rows *r, struct err *err)
 			return err_set(err, -EINVAL,
 			               "column '%s' is not in all files; load them separately",
 			               r->im->columns.v[i].name);
-	r->copyable = !*r->omit && l->width == r->im->columns.n && !l->csv.trim &&
+	r->copyable = !r->omit.n && l->width == r->im->columns.n && !l->csv.trim &&
 	              *l->csv.delimiter.text == '\n' && strchr(",;|\t", *l->csv.separator.text);
 	for (size_t i = 0; i < l->width; i++)
 		r->copyable &= r->column_of[i] == i;
@@ -495,7 +506,12 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	const struct import_options *o = &im->job->options;
 	r->im = im;
 	r->in = in;
-	r->omit = o->omit ? o->omit : "";
+	for (const char *p = o->omit; p && *p; p += strspn(p, ", ")) {
+		vec_push(&r->omit, strtoll(p, NULL, 10));
+		p += strcspn(p, ", ");
+	}
+	if (r->omit.n)
+		qsort(r->omit.v, r->omit.n, sizeof(*r->omit.v), import_by_line);
 	if (import_input_rewind(in, o->encoding, err) < 0)
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
@@ -519,9 +535,9 @@ int import_rows_next(struct import_rows *r, struct err *err)
 	while (rc == 0 && r->in->json &&
 	       (omits(r) || skips(r, r->cells->text.p ? r->cells->text : STR_LIT(""), false)))
 		rc = next_json(r, err);
-	if (rc == IMPORT_END && *r->omit)
-		rc = err_set(err, -EINVAL, "--omit needs data rows in ascending order, at '%.20s'",
-		             r->omit);
+	if (rc == IMPORT_END && r->next_omitted < r->omit.n)
+		rc = err_set(err, -EINVAL, "--omit needs data rows, but %s %lld is not one",
+		             r->place.unit, (long long)r->omit.v[r->next_omitted]);
 	return rc < 0 ? err_wrap(err, "%s", r->in->name) : rc;
 }
 
@@ -536,5 +552,6 @@ void import_rows_close(struct import_rows *r)
 		buf_free(&r->keys[i]);
 	buf_free(&r->title);
 	vec_free(&r->titles);
+	vec_free(&r->omit);
 	free(r);
 }

@@ -176,6 +176,8 @@ static unsigned preferred(const struct import_column *c, unsigned certain, bool 
 static void note_column(struct import *im, const struct import_column *c)
 {
 	const bool inferred = !im->target && !c->declared;
+	const char *remedy =
+		c->lakh ? "specify --decimal point if it is a number" : "correct the file";
 	if (inferred && c->type == IMPORT_STRING && c->quoted_values)
 		(void)buf_addf(
 			&im->notes,
@@ -187,14 +189,14 @@ static void note_column(struct import *im, const struct import_column *c)
 	         (im->mentions_total || im->sampled))
 		import_problem(im, NULL,
 		               "cannot reconcile column '%s' with its totals because of %s; "
-		               "correct the file, or specify --strings '%s' if it is text",
-		               c->name, c->outlier, c->name);
+		               "%s, or specify --strings '%s' if it is text",
+		               c->name, c->outlier, remedy, c->name);
 	else if (inferred && c->outlier && import_has_text_amounts(c))
 		(void)buf_addf(
 			&im->notes,
 			"Warning: column '%s' is a string because of %s, so sum() can miss its "
-			"amounts; correct the file, or specify --strings '%s' if it is text\n",
-			c->name, c->outlier, c->name);
+			"amounts; %s, or specify --strings '%s' if it is text\n",
+			c->name, c->outlier, remedy, c->name);
 	else if (inferred && c->readings & READ_NUMBER && import_has_text_amounts(c))
 		(void)buf_addf(
 			&im->notes,

@@ -110,7 +110,8 @@ static int write_row(struct import_rows *r, struct buf *body, struct err *err)
 
 static bool is_rearranged(const struct import_input *in)
 {
-	return in->totals.n || in->footer || in->skipped || in->headings.n || in->keys;
+	return in->totals.n || in->footer || in->skipped || in->headings.n || in->keys ||
+	       in->doubts.len;
 }
 
 /* Appends the following rows for as long as they need no conversion. */

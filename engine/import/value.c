@@ -129,10 +129,11 @@ static bool take_integer(struct str *s, const char *thousands, struct import_val
 	for (size_t i = 0; i < ARRAY_LEN(marks) && v->shape.digits == (int)first.len; i++) {
 		while (take(s, marks[i])) {
 			struct str group = take_digits(s);
-			bool lakh = group.len == 2 && v->shape.currencies &&
+			bool lakh = group.len == 2 && (v->shape.currencies || *marks[i] == ',') &&
 			            str_starts(*s, marks[i]); /* ₹1,23,456 */
 			if ((group.len != 3 && !lakh) || !first.len || first.len > 3 || zero)
 				return false;
+			v->shape.lakh |= lakh && !v->shape.currencies;
 			put(v, group);
 			v->shape.digits += (int)group.len;
 		}

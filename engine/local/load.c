@@ -34,7 +34,7 @@ static const char help[] =
 	"      --header N        the number of header rows; 0 if there is none\n"
 	"      --totals ACTION   'skip' or 'keep' totals, subtotals and a footer;\n"
 	"                        'force' also skips totals that do not add up\n"
-	"      --omit N,N        omit these rows of the file, by ascending number\n"
+	"      --omit N,N        omit these rows of the file, by number\n"
 	"      --decimal MARK    'point' (1,234.5) or 'comma' (1.234,5)\n"
 	"      --date-order ORD  'dmy', 'mdy' or 'ymd', for dates such as 03/04/2025\n"
 	"      --strings A,B     load these columns as strings\n"

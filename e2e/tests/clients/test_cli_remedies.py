@@ -34,6 +34,9 @@ def test_totals_by_period_or_in_text_stop(content, totals):
 @pytest.mark.parametrize("content", [
     "doc,net|a,8234.56|b,8234.56|c,77.10|d,-77.10|e,456.78|f,456.78|g,12.30|h,-12.30",
     "doc,k,net|J1,Fuel,101.00 Dr|J1,VAT,20.20 Dr|J1,Total Energies,121.20 Cr",
+    "k,net|Invoice 7,911.35|Payment a,800.10|Payment b,111.25|Invoice 8,655.35|Payment c,45.15|Payment d,610.20",
+    "voucher,net|RA,911.35|ZA,800.10|ZB,111.25|RB,655.35|ZC,45.15|ZD,610.20|RC,4.00",
+    "rating,net|Good,10.25|Poor,77.10|Average,31.40", "k,net,memo|Sales,910.50,|of which abroad,,300.10|Fees,4.10,",
     "code,name,parent|HQ,Head,none|EU,Europe,HQ|100,Sales,EU|200,Ops,EU|300,IT,EU"])
 def test_plain_lists_load(content):
     assert preview(content)[0] == 0
@@ -63,7 +66,7 @@ def test_repeated_lists_add_up():
 
 
 @pytest.mark.parametrize(("content", "rows", "expected"), [
-    (STATEMENT, "3,5", (2, Decimal("310.30"))), ('{"net":1}|{"net":5}|{"net":9}', "2", (2, 10)),
+    (STATEMENT, "5,3", (2, Decimal("310.30"))), ('{"net":1}|{"net":5}|{"net":9}', "2", (2, 10)),
     ("k,net" + "|a,1" * 300000, "9,150000", (299998, 299998))], ids=["csv", "json", "long"])
 def test_omit(engine, content, rows, expected):
     table = f"d.t{len(content)}"
@@ -72,7 +75,46 @@ def test_omit(engine, content, rows, expected):
     assert engine.sql(f"SELECT count(*), sum(net) FROM {table}") == (expected,)
 
 
-@pytest.mark.parametrize("rows", ["1", "6", "5,3"])
+@pytest.mark.parametrize("rows", ["1", "6", "3,0", ",", "9" * 30])
 def test_omit_ignores_no_number(rows):
     status, output = preview(STATEMENT, "--omit", rows)
     assert status and "--omit needs data rows" in output
+
+
+@pytest.mark.parametrize(("content", "rows"), [
+    ("k,net|Sales,910.50|- of which abroad,300.10|of which online,20.00|Fees,7.15", "3,4"),
+    ("k,net|a,10|b,40|c,10|Sum,60|Average,20|Max,40", "5,6,7"), ("k,net|a,10.15|b,40.20|Mean,25.18", "4"),
+    ("k,net|Rome,300|Total,1000|Ulm,450|York,250", "3"),
+    ("y,k,net|A,Rome,30.10|A,Total,75.25|A,Ulm,45.15|B,Rome,1.10|B,Total,9.30|B,Ulm,8.20", "3,6"),
+    ("day,k,credit|2026-01-05,a,5.10|2026-01-06,b,7.20|2026-01-07,c,1.00|Opening balance,,900.15", "5"),
+    ("k,plan,actual|Sales,9105,8204|Costs,6002,5003|Profit,3103,3201|Margin,34%,39%", "4,5")])
+def test_rows_that_restate_others_stop(content, rows):
+    status, output = preview(content)
+    assert status and f"specify --omit {rows}, or" in output
+    assert preview(content, "--totals", "skip")[0]
+    assert preview(content, "--omit", rows)[0] == preview(content, "--totals", "keep")[0] == 0
+
+
+@pytest.mark.parametrize(("content", "options", "message"), [
+    ("k,fee|a,2004.10|b,2031.5", "", "`fee` DECIMAL"), ("k,fp|a,2004.10|b,2004.1", "", "`fp` STRING"),
+    ('k,net|a,"4,10,250"|b,7', "", "specify --decimal point"), ('k,net|a,"4,10,250"|b,7', "--decimal point", "`net` BIGINT"),
+    ("k,net|Total,75.25|of which a,30.10|of which b,45.15", "--totals skip", "skipping 1 "),
+    ("k,net|a,800.10|b,111.25|Total funds,911.35|c,45.15|d,210.03|e,656.17|Total assets,911.35", "--totals skip", "skipping 2 "),
+    ("k,plan,actual,tier|a,101,202,2|b,310,420,2|Total,411,622,1", "--totals skip", "skipping 1 "),
+    ("k,net|ab,911.35|a,800.10|b,111.25|cd,655.35|c,45.15|d,610.20|TOWN TOTAL,99.00", "--totals force", "skipping 3 ")])
+def test_loads_with(content, options, message):
+    status, output = preview(content, *options.split())
+    assert not status and message in output
+
+
+def test_force_names_every_row():
+    group = "|May,a,10.25|June,a,11.35|May,b,20.10|June,b,21.22|May,Total fees,30.35|June,Total fees,32.57"
+    output = preview("m,k,net" + group * 9 + "|May,Total Energies,5.00" + group * 600, "--totals", "force")[1]
+    assert "line 56 ('Total Energies')" in output and ", 3656" in output
+
+
+def test_omit_beyond_a_long_file_loads_nothing(engine):
+    roost(engine, "load", "-", "d.beyond", stdin=b"k,net\na,1\n")
+    assert "line 3000000 is not" in roost(engine, "load", "--omit", "3000000", "-", "d.beyond",
+                                          stdin=b"k,net\n" + b"abcdefgh,1\n" * 900000, status=1)
+    assert engine.sql("SELECT count(*) FROM d.beyond") == ((1,),)
