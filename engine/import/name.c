@@ -122,6 +122,7 @@ struct import_label import_label_classify(struct str text, size_t column)
 	                     "小計", "总计", "합계", "ИТОГО");
 	char lowered[LABEL_MAX];
 	import_name_lower(text, lowered, sizeof(lowered));
+	const bool outward = str_starts(text, "O/W "); /* a bank's abbreviation */
 	text = str_of(lowered);
 	const char *const *word = find(text, ANYWHERE, totals);
 	struct import_label is = { .column = column };
@@ -134,13 +135,15 @@ struct import_label import_label_classify(struct str text, size_t column)
 		is.document = HAS(text, WORD, "invoice", "inv", "bill", "payment", "pmt", "receipt",
 		                  "refund", "deposit", "credit note", "credit memo", "rechnung",
 		                  "zahlung", "facture", "paiement", "factura", "pago");
-		is.part =
-			HAS(str_of(lowered + strspn(lowered, " -(.*")), START, "of which", "o/w ",
-		            "thereof", "davon:", "darunter", "dont:", "di cui", "waarvan", "其中");
-		is.statistic = HAS(text, WHOLE, "average", "average:", "avg", "mean", "median",
-		                   "min", "max", "minimum", "maximum", "count", "mittelwert",
-		                   "durchschnitt", "moyenne");
-		is.opening = HAS(text, START, "opening balance", "beginning balance", "balance at ",
+		is.part = !outward && HAS(str_of(lowered + strspn(lowered, " -(.*")), START,
+		                          "of which", "o/w ", "thereof", "davon:", "darunter",
+		                          "dont:", "di cui ", "di cui:", "waarvan", "其中");
+		is.statistic =
+			HAS(text, WHOLE, "average", "average:", "avg", "mean", "median", "minimum",
+		            "maximum", "count", "mittelwert", "durchschnitt", "moyenne");
+		is.extreme = HAS(text, WHOLE, "min", "max");
+		is.opening = !HAS(text, END, "equity") &&
+		             HAS(text, START, "opening balance", "beginning balance", "balance at ",
 		                 "balance as ", "balance brought", "anfangssaldo", "solde initial");
 		is.sum = HAS(text, WHOLE, "sum", "sum:");
 		if (HAS(text, ANYWHERE, "profit", "surplus", "ergebnis", "rohertrag", "sultat",

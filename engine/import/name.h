@@ -28,7 +28,7 @@ struct import_label {
 	bool balance, side, posting;   /* Closing balance; Total credits; Cr */
 	bool document;                 /* Payment 17 */
 	bool part, statistic, opening; /* of which exports; Average; Opening balance */
-	bool sum;                      /* Sum, which is also a name */
+	bool sum, extreme;             /* Sum; Min or Max. They are also names. */
 };
 
 struct import_name import_name_classify(const char *name);

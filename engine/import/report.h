@@ -152,12 +152,13 @@ struct report_outline {
 	struct import_label label; /* of the last labelled total */
 	size_t first_style;
 	struct report_difference rounded, halved, forced;
+	size_t n_forced;             /* totals that do not add up */
 	int64_t unchecked;           /* the line of a total without amounts */
 	int64_t balance;             /* the last closing balance that counts as a line */
 	int64_t restart;             /* a result that does not add up, but begins a group */
 	struct report_match closing; /* of the last line with all lines above */
 	struct {                     /* the totals that only this convention finds */
-		int64_t n, sums, convincing, postings, named, misses, nested, certain;
+		int64_t n, sums, convincing, postings, named, misses, nested, certain, shares;
 		report_shape lack, shape;
 	} found;
 };
@@ -200,11 +201,13 @@ struct report {
 		size_t proven;     /* labelled rows */
 	} runs[IMPORT_KEY_COLUMNS];
 	import_lines labelled;
+	report_shape labelled_shape;
 	size_t proven; /* the most of any column */
 	VEC(struct report_doubt) doubts;
 	uint64_t parent;  /* the columns with amounts in the last row that is no part of another */
 	int64_t sum_line; /* of the last row, if it is labelled Sum */
-	bool in_totals, in_summary, text_result;
+	size_t details;   /* rows with amounts, other than summaries */
+	bool in_totals, in_summary, after_statistic, text_result;
 	int spill;
 	struct err err;
 };

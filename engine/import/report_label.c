@@ -25,12 +25,15 @@ void import_label_read(struct report *r, const struct str *fields)
 	row->label = (struct import_label){ 0 };
 	row->turns = row->document = false;
 	row->own = 0;
+	bool described = false;
 	*row->name = *row->caption = 0;
 	for (uint64_t left = r->texts & (uint64_t)row->shape; left && row->examined;
 	     left &= left - 1) {
 		const size_t column = (size_t)__builtin_ctzll(left);
 		const struct str text = str_trim(unquoted(fields[column]));
 		const bool own = above && !repeats_any(text, (struct str){ r->above.p, above });
+		const bool first = !described; /* later texts are memos */
+		described |= own && !(r->strings >> column & 1 && isdigit((uint8_t)*text.p));
 		row->own += own;
 		r->dates |= (uint64_t)own << column & ~r->strings;
 		if (text.len && buf_add(&r->above, text.p, MIN(text.len, REPORT_NAME)) == 0)
@@ -49,9 +52,10 @@ void import_label_read(struct report *r, const struct str *fields)
 		if (label.word > row->label.word)
 			row->label = label;
 		row->label.balance = names ? label.balance : row->label.balance;
-		row->label.part |= label.part;
+		row->label.part |= first && label.part;
 		row->label.opening |= label.opening;
 		row->label.statistic |= names && label.statistic;
+		row->label.extreme |= names && label.extreme;
 		row->label.sum |= label.sum;
 	}
 	buf_consume(&r->above, above);

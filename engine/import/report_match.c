@@ -85,15 +85,16 @@ struct report_match import_match(const struct report *r, const struct report_out
 			                         : (int)MIN(MAX(addends - 2, 0), REPORT_DIGITS);
 			/* Small multiples of one price add up by chance, and so do the columns that derive from them. */
 			const bool multiple =
-				o->convention >= BY_SUM && addends > 1 && last &&
+				o->convention >= BY_PREFIX && addends > 1 && last &&
 				report_abs(value) <=
 					MULTIPLE_MAX * import_common_divisor(value, last);
 			m.multiples += multiple;
-			const int digits = import_significant_digits(
-						   multiple ? 1
+			const int digits =
+				import_significant_digits(
+					multiple && !ranked ? 1
 							    : (a->cent ? value : sums[i]) /
 								      (r->replays ? a->step : 1)) -
-			                   (value != sums[i]) + size;
+				(value != sums[i]) + size;
 			m.digits = MAX(m.digits, digits) + (m.equal++ == 1);
 			m.taxed = m.equal <= 3 &&
 			          (m.taxed || (addends == 2 && is_tax(last, value - last)));

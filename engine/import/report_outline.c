@@ -507,7 +507,7 @@ void import_outline_add(struct report *r, struct report_outline *o)
 		const struct report_claim claim = claim_of(r, o, &c);
 		claims = claim.certain;
 		if (claims && r->job->options.totals == IMPORT_TOTALS_FORCE && o->n) {
-			o->forced = o->forced.line ? o->forced : claim.difference;
+			o->forced = o->n_forced++ ? o->forced : claim.difference;
 			close_group(r, o, &c);
 			return;
 		}
@@ -575,6 +575,7 @@ void import_outline_add_node(struct report *r, struct report_outline *o)
 	} else {
 		o->found.n += m->equal > 0;
 		o->found.sums += sums;
+		o->found.shares += sums && m->multiples == m->equal;
 		o->found.convincing += sums && report_is_convincing(*m);
 		o->found.certain += sums && !m->taxed && m->digits >= SURE_DIGITS &&
 		                    m->digits + m->equal - m->wrong >= 2 * SURE_DIGITS;

@@ -42,11 +42,27 @@ struct evidence { /* the columns in which a row has: */
 	uint64_t results, ratios; /* both in text */
 };
 
+static bool is_statistic(const struct report *r, struct evidence e)
+{
+	const struct report_row *row = &r->row;
+	if (!r->details) /* a table of statistics restates nothing */
+		return false;
+	if (!row->label.extreme)
+		return row->label.statistic && (r->in_summary || e.means);
+	for (size_t i = 0; r->in_summary && i < r->n_amounts; i++) {
+		const struct report_column *c = &r->outlines->columns[i];
+		if (r->amounts[i].measure && row->values[i] &&
+		    (row->values[i] == c->least || row->values[i] == c->most))
+			return true;
+	}
+	return r->after_statistic;
+}
+
 static void add_doubts(struct report *r, struct evidence e)
 {
 	const struct report_row *row = &r->row;
 	const struct import_label *is = &row->label;
-	const bool statistic = is->statistic && (r->in_summary || e.means);
+	const bool statistic = is_statistic(r, e);
 	const bool result = is->word == WORD_RESULT && e.results & (e.results - 1);
 	if (statistic && r->sum_line)
 		doubt(r, r->sum_line, DOUBT_MEMO);
@@ -62,7 +78,9 @@ static void add_doubts(struct report *r, struct evidence e)
 	r->text_result |= result;
 	r->parent = is->part || statistic ? r->parent : e.amounts;
 	r->sum_line = is->sum ? row->line : 0;
-	r->in_summary = statistic || is->sum || is->word == WORD_ALONE;
+	r->after_statistic = statistic || is->sum;
+	r->in_summary = r->after_statistic || is->word == WORD_ALONE;
+	r->details += e.amounts && !r->in_summary && !is->statistic && !is->extreme;
 }
 
 void import_runs_add(struct report *r, const struct str *fields, const __int128 *values)
@@ -73,6 +91,7 @@ void import_runs_add(struct report *r, const struct str *fields, const __int128 
 	const uint64_t others = (r->texts & ~r->strings) | ((1ULL << r->row.label.column) - 1);
 	const bool posting = word < WORD_PHRASE && r->row.shape & others;
 	struct evidence e = { 0 };
+	r->labelled_shape |= total ? r->row.shape : 0;
 	if (total && r->labelled.n <= IMPORT_TOTALS_MAX)
 		vec_push(&r->labelled, r->row.line);
 	for (size_t i = 0; i < MIN(r->n_columns, IMPORT_KEY_COLUMNS); i++) {
@@ -114,8 +133,15 @@ void import_runs_add(struct report *r, const struct str *fields, const __int128 
 static bool has_scattered_totals(const struct report *r)
 {
 	enum { CHANCE_MAX = 99 };
-	for (const struct report_runs *c = r->runs; c < r->runs + IMPORT_KEY_COLUMNS; c++)
-		if (c->all[0].sum == c->all[1].sum && c->all[0].n >= 2 * c->all[1].n &&
+	uint64_t others = 0; /* such as quantities beside amounts */
+	for (const struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++)
+		others |= !a->measure && a->index < IMPORT_KEY_COLUMNS ? 1ULL << a->index : 0;
+	if (r->labelled.n == 1 && r->dates & r->labelled_shape)
+		return false; /* a payment to Total */
+	for (const struct report_runs *c = r->runs; c < r->runs + IMPORT_KEY_COLUMNS;
+	     c++, others >>= 1)
+		if ((!(others & 1) || import_significant_digits(c->all[0].sum) >= REPORT_DIGITS) &&
+		    c->all[0].sum == c->all[1].sum && c->all[0].n >= 2 * c->all[1].n &&
 		    report_abs(c->all[0].sum) > CHANCE_MAX)
 			return !r->in->totals.n && !report_is_journal(&r->outlines[BY_AMOUNT]);
 	return false;

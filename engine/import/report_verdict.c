@@ -5,8 +5,9 @@
 
 enum {
 	REPEATS_MAX =
-		5,     /* groups of one line for each larger group, if nothing marks their totals */
-	FEW_LINES = 8, /* whose sum one payment can reach */
+		5, /* groups of one line for each larger group, if nothing marks their totals */
+	SPLIT_LINES = 3, /* into which a list commonly splits an amount */
+	FEW_LINES = 8,   /* whose sum one payment can reach */
 };
 
 static void warn(const struct report *r, int64_t line, const char *text)
@@ -352,6 +353,38 @@ static void accept_tree(struct report *r, struct report_outline *o)
 	import_tree_summarize(r, r->outlines);
 }
 
+/* A list can have an amount beside its parts, as an allocation or a payslip does. Sums alone do not tell it from a flat report. */
+static bool may_be_list(const struct report *r, const struct report_outline *tree)
+{
+	const int64_t loose = import_loose_lines(tree, &(int64_t){ 0 });
+	size_t columns = 0;
+	if (tree->convention == BY_PREFIX || tree->convention == BY_ZEROS)
+		return loose && tree->totals.n == 1 && tree->found.shares;
+	for (size_t i = 0; i < tree->n; i++)
+		if (tree->items[i].level)
+			return false;
+	for (size_t i = 0; i < r->n_amounts; i++)
+		columns += tree->columns[i].added > 0;
+	return tree->convention >= BY_SUM && columns == 1 &&
+	       tree->lines - loose <= SPLIT_LINES * (int64_t)tree->totals.n;
+}
+
+/* Whether a tree explains the file better than the outline. */
+static bool prefers_tree(struct report *r, const struct report_outline *o)
+{
+	const import_lines *totals = &r->tree.totals;
+	if (explains_all(r, o) || !import_tree_find(r, false) ||
+	    totals->n + (o->convention == BY_AMOUNT) + o->n_forced <= o->totals.n)
+		return false;
+	if (o->totals.n || r->labelled.n || r->in->formulas.n ||
+	    r->job->options.totals == IMPORT_TOTALS_FORCE || !may_be_list(r, &r->tree))
+		return true;
+	warn(r, MIN(totals->v[0], totals->v[totals->n - 1]),
+	     "is the sum of adjacent rows, but counts as data; if such rows are totals, --totals "
+	     "force omits them");
+	return false;
+}
+
 int import_model_end(struct report *r, struct err *err)
 {
 	struct import_input *in = r->in;
@@ -366,8 +399,7 @@ int import_model_end(struct report *r, struct err *err)
 	struct report_outline *strict = &r->outlines[BY_ONLY_LABEL];
 	if (!strict->abandoned && !explains_all(r, o) && explains_all(r, strict))
 		o = strict;
-	const bool tree = !explains_all(r, o) && import_tree_find(r, false) &&
-	                  r->tree.totals.n + (o->convention == BY_AMOUNT) > o->totals.n;
+	const bool tree = prefers_tree(r, o);
 	if (o->abandoned || o->blanks.n >= (size_t)2 * IMPORT_TOTALS_MAX ||
 	    r->tree.totals.n > IMPORT_TOTALS_MAX ||
 	    (3 * r->proven > r->labelled.n && r->labelled.n > IMPORT_TOTALS_MAX))

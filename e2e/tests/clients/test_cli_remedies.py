@@ -118,3 +118,32 @@ def test_omit_beyond_a_long_file_loads_nothing(engine):
     assert "line 3000000 is not" in roost(engine, "load", "--omit", "3000000", "-", "d.beyond",
                                           stdin=b"k,net\n" + b"abcdefgh,1\n" * 900000, status=1)
     assert engine.sql("SELECT count(*) FROM d.beyond") == ((1,),)
+
+
+@pytest.mark.parametrize("content", [
+    "unit,k,net|20,Head office,844.30|201,East,422.15|202,West,422.15|21,Depot,70.45|22,Lab,9.10",
+    "k,net|Ann,911.35|Bob,800.10|Cy,111.25|Di,655.35|Ed,45.15|Flo,610.20",
+    "k,net|Ann,911.35|Bob,800.10|Cy,111.25|Di,655.35|Ed,45.15|Flo,610.20|Gus,4.00"])
+def test_an_amount_beside_its_parts_loads_with_a_warning(content):
+    for options in ([], ["--totals", "skip"]):
+        status, output = preview(content, *options)
+        assert not status and "line 2 is the sum of adjacent rows" in output and "skipping" not in output
+    assert "skipping" in preview(content, "--totals", "force")[1]
+
+
+@pytest.mark.parametrize("content", [
+    "k,net|Ann,1200|Bob,1300|Max,1250|Zoe,900", "k,net|Rewe,12.50|Total,61.20|Max,9.99|Aldi,33.10",
+    "k,net|count,120|sum,5512.40|mean,45.94|min,1.20|max,410.00",
+    "k,memo,net|Shop,food,12.50|Hotel,of which VAT 10.20,61.20", "k,net|ATM,120.50|O/W CLG 1234,61.20|Di Cuisine,3.10",
+    "code,k,debit,credit|1000,Cash,500.25,|2000,Loans,,120.10|4000,Sales,,80.00|,Opening Balance Equity,,300.15",
+    "day,k,net|2026-01-04,Aral,20.00|2026-01-05,Total,50.00|2026-01-06,Esso,30.00",
+    "k,net,litres|Aral,20.15,50|Total,57.10,100|Esso,30.99,50"])
+def test_names_and_memos_restate_nothing(content):
+    assert preview(content)[0] == 0
+
+
+def test_force_omits_the_rows_that_the_stop_lists():
+    content = ("k,net|Fees,4.10|Subtotal North,911.35|  a,800.10|  b,111.25|Subtotal South,655.35|  c,45.15|  d,610.20"
+               "|West,88.71|  e,8.41|  f,80.30|Subtotal East,700.00|  g,13.15|  h,410.20|Total,17.00")
+    listed = preview(content)[1].partition("force to omit ")[2].partition(", or --omit")[0]
+    assert listed and listed in preview(content, "--totals", "force")[1]
