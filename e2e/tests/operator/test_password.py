@@ -45,7 +45,10 @@ def forwarded(address, port, to):
                             threading.Thread(target=pump, args=(a, b), daemon=True).start()
 
             threading.Thread(target=serve, daemon=True).start()
-            yield
+            try:
+                yield
+            finally:
+                server.shutdown(socket.SHUT_RDWR)
     finally:
         subprocess.run(["ip", "addr", "del", f"{address}/32", "dev", "lo"], check=True)
 

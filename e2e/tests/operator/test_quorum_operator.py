@@ -190,6 +190,7 @@ def test_from_one_to_three_asleep_and_back(plane, tmp_path):
             assert ("kept",) in sql("SHOW DATABASES")
         finally:
             if service:
+                service.socket.shutdown(socket.SHUT_RDWR)
                 service.socket.close()
             if kubelet:
                 kubelet.stop()

@@ -70,8 +70,10 @@ def forwarded(address, site):
                 while data := (source := select.select(list(peers), [], [])[0][0]).recv(65536):
                     peers[source].sendall(data)
 
-    with socketserver.ThreadingTCPServer((address, 9030), Forward) as server:
-        server.daemon_threads = True
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = daemon_threads = True
+
+    with Server((address, 9030), Forward) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
             yield

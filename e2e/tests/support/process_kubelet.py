@@ -68,6 +68,8 @@ class ProcessKubelet(Poller):
         for pod in self.pods.values():
             pod.process.stop(signal.SIGKILL)
         for listener in self.listeners.values():
+            with contextlib.suppress(OSError):
+                listener.shutdown(socket.SHUT_RDWR)  # a blocked accept() would keep the address
             listener.close()
 
     def spawn(self, name, *argv):
