@@ -11,6 +11,7 @@ import pymysql
 import pytest
 import remote_servers
 from engine_fixture import Engine, free_ports
+from mode_session import session
 
 TABLE = """CREATE TABLE t (id INT, b BOOLEAN, i INT, big BIGINT, n NUMERIC(18, 2), f FLOAT, r REAL, d DATE, ts TIMESTAMP, s TEXT, j JSON)"""
 ROWS = """INSERT INTO t VALUES
@@ -30,14 +31,6 @@ def engine():
         for statement in (TABLE.replace("REAL", "FLOAT(24)"), ROWS):
             e.sql(statement, database="d", sql_mode="STANDARD_SQL")
         yield e
-
-
-def session(engine, mode):
-    with engine.connect(database="d", sql_mode=mode) as connection, connection.cursor() as cursor:
-        def run(statement):
-            cursor.execute(statement)
-            return list(cursor.fetchall())
-        yield run
 
 
 @pytest.fixture

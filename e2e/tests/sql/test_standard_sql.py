@@ -7,6 +7,7 @@ import duckdb
 import pymysql
 import pytest
 from engine_fixture import Engine
+from mode_session import session
 
 TABLE = '''CREATE TABLE "t" (index INT, "left" TEXT, "a""b`" TEXT, amount NUMERIC, rate FLOAT, "float" INT, "interval" INT)'''
 ROWS = '''INSERT INTO "t" VALUES (1, 'x', '"' || '||', 1595.28, 16777217.25, 3, 4), (2, 'y', NULL, 0.01, 0.5, NULL, 5),
@@ -20,14 +21,6 @@ def engine(tmp_path_factory):
         for statement in (TABLE, ROWS):
             e.sql(statement, database="d", sql_mode="STANDARD_SQL")
         yield e
-
-
-def session(engine, mode):
-    with engine.connect(database="d", sql_mode=mode) as connection, connection.cursor() as cursor:
-        def run(statement):
-            cursor.execute(statement)
-            return list(cursor.fetchall())
-        yield run
 
 
 @pytest.fixture
