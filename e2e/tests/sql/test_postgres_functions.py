@@ -1,22 +1,18 @@
 """In STANDARD_SQL, each function that PostgreSQL also has gives PostgreSQL's result, the manual's, or an error."""
 
-import contextlib
 import functools
 import itertools
 import json
 import math
-import os
-import pathlib
 import random
 import re
-import tempfile
 from datetime import date, datetime
 from decimal import Decimal
 
 import pymysql
 import pytest
-from engine_fixture import Engine, free_ports
-from remote_servers import postgres
+from engine_fixture import Engine
+from postgres_oracle import empty_postgres
 from faults_fixture import rounds
 
 
@@ -170,10 +166,7 @@ def engine():
 @pytest.fixture(scope="module")
 def oracle(engine):
     """For each query, its only column, or None if PostgreSQL rejects it."""
-    with tempfile.TemporaryDirectory(dir="/tmp") as folder, contextlib.ExitStack() as stack:
-        os.chmod(folder, 0o777)
-        psql = postgres(stack, pathlib.Path(folder), free_ports(1)[0])
-        engine.wait("PostgreSQL responds", lambda: psql("SELECT 1"))
+    with empty_postgres(engine) as psql:
         psql("CREATE DATABASE d TEMPLATE template0 LC_CTYPE 'C.UTF-8'")
         start = "\\c d\nSET TimeZone = UTC; SET DateStyle = ISO; SET client_encoding = UTF8;"
         psql(start + ";".join(FACTS) + """; CREATE FUNCTION attempt(query TEXT, OUT result JSONB) LANGUAGE plpgsql AS $$ BEGIN

@@ -2,18 +2,15 @@
 
 DuckDB is no oracle for them, because Roost uses its decorrelation. ROOST_SEED picks another sample, and ROOST_SUBQUERIES its size.
 """
-import contextlib
 import itertools
 import os
-import pathlib
-import tempfile
 
 import pymysql
 import pytest
 
-from engine_fixture import Engine, free_ports
+from engine_fixture import Engine
+from postgres_oracle import empty_postgres
 from faults_fixture import rng, rounds
-from remote_servers import postgres
 
 COUNT = int(os.environ.get("ROOST_SUBQUERIES", rounds(100, 5000)))
 ROWS = {"t0": 12, "t1": 9, "t2": 5}
@@ -105,10 +102,7 @@ def engine():
 
 @pytest.fixture(scope="module")
 def oracle(engine):
-    with tempfile.TemporaryDirectory(dir="/tmp") as folder, contextlib.ExitStack() as stack:
-        os.chmod(folder, 0o777)
-        psql = postgres(stack, pathlib.Path(folder), free_ports(1)[0])
-        engine.wait("PostgreSQL responds", lambda: psql("SELECT 1"))
+    with empty_postgres(engine) as psql:
         psql(";".join([*schema(), f"CREATE TABLE w ({COLUMNS})", "CREATE FUNCTION assert_true(ok BOOLEAN) RETURNS BOOLEAN RETURN ok"]))
         yield psql
 
