@@ -52,6 +52,7 @@ def warm(engine: Cluster, cursor: Any, sql: str) -> None:
 def run(engine: Cluster, sql: str, goal: str) -> Outcome:
     cursor = engine.cursor(False, f"query_goal = '{goal}'", "enable_profile = true", "roost_enable_result_cache = false")
     warm(engine, cursor, sql)
+    engine.settle()
     engine.limits.limit_all(True)
     timed = Run.of(engine, cursor, sql)
     engine.limits.limit_all(False)

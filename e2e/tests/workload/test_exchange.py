@@ -215,6 +215,19 @@ def test_a_goal_chooses_the_tasks(engine):
     assert any(f" {NODES} PUT" in line for line, in engine.sql(f"ANALYZE PROFILE FROM '{fast['query_id']}'"))
 
 
+def test_a_budget_starts_from_the_nodes_of_its_own_last_run(engine):
+    sql, direct = "SELECT max(md5(repeat(v, 20))) FROM t", "exchange_medium = 'direct'"
+    engine.run(sql, direct)
+    for _ in range(2):
+        assert engine.run(sql, direct, "query_goal = '$1'")["stages"][0]["tasks"] == NODES
+    engine.sql("SET GLOBAL roost_price_node_hour = 1000000")
+    try:
+        for goal, tasks in ("$1", NODES // 2), ("$2", 1):
+            assert f"out of reach: {tasks} task" in engine.explain(sql, direct, f"query_goal = '{goal}'")[-1][-2]
+    finally:
+        engine.sql("SET GLOBAL roost_price_node_hour = DEFAULT")
+
+
 @pytest.mark.parametrize("variable", ["exchange_medium = 's3'", "query_goal = 'soon'", "query_goal = '$-1'", "roost_price_gb = 'nan'",
                                       "exchange_bucket_threshold = 'long'"])
 def test_a_bad_value_is_refused(engine, variable):

@@ -2,12 +2,13 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
 
 static const double TASK_MS = 10, PUT_MS = 50, GET_MS = S3_LINK_LATENCY_MS,
-		    BYTES_A_MS = S3_LINK_BYTES_A_MS, ROW_BYTES = 24;
+		    BYTES_A_MS = S3_LINK_BYTES_A_MS, ROW_BYTES = 24, CHANGE_MARGIN = 1.2;
 
 bool plan_is_stored(const struct coord_settings *settings, const struct coord_node *node)
 {
@@ -105,17 +106,26 @@ static bool is_better(const struct plan_width *a, const struct plan_width *b, en
 	return (goal == COORD_MONEY) != a->missed ? a->seconds < b->seconds : a->money < b->money;
 }
 
+static bool misses(struct plan_width w, double margin, const struct coord_settings *settings)
+{
+	return (settings->goal == COORD_SECONDS && w.seconds * margin > settings->limit) ||
+	       (settings->goal == COORD_MONEY && w.money * margin > settings->limit);
+}
+
 struct plan_width plan_width(const struct coord_dag *d, const struct plan_work *work,
                              const struct coord_settings *settings)
 {
 	size_t most = (size_t)(d->slots_cn ? d->slots_cn : d->slots_be);
 	size_t least = (size_t)fmax(1, fmin(ceil(work->bytes / work->node_bytes), (double)most));
+	const size_t last = MIN(work->last_cns, most);
+	const bool met = last >= least && !misses(estimate(d, last, work, settings), 1, settings);
+	/* The measured work includes the overhead of those CNs, and overstates that of far fewer. */
+	least = MAX(least, work->resized ? last : (last + 1) / 2);
 	struct plan_width best = { 0 };
 	for (size_t n = settings->goal == COORD_FAST || !d->slots_cn ? most : least; n <= most;
 	     n++) {
 		struct plan_width w = estimate(d, n, work, settings);
-		w.missed = (settings->goal == COORD_SECONDS && w.seconds > settings->limit) ||
-		           (settings->goal == COORD_MONEY && w.money > settings->limit);
+		w.missed = misses(w, met && n != last ? CHANGE_MARGIN : 1, settings);
 		if (!best.tasks || is_better(&w, &best, settings->goal))
 			best = w;
 	}

@@ -26,13 +26,16 @@ size_t plan_combine(struct coord_dag *d, size_t stage, const size_t *nodes, size
 struct plan_work {                     /* of the whole query */
 	double cpu_ms, bytes;          /* bytes: of memory */
 	double node_cores, node_bytes; /* of one node */
+	size_t last_cns;               /* of its last run under this deadline or budget; 0: none */
+	bool resized;                  /* cpu_ms has no warm run on last_cns yet */
 };
 struct plan_width {
 	size_t tasks; /* a stage */
 	double seconds, money;
 	bool missed; /* the limit: this comes nearest */
 };
-/* How many of d's compute nodes the goal is worth; d was planned for all. */
+/* How many of d's compute nodes the goal is worth; d was planned for all.
+ * While last_cns meets the limit, another number must meet it with a margin, so that noise does not change the choice. */
 struct plan_width plan_width(const struct coord_dag *d, const struct plan_work *work,
                              const struct coord_settings *settings);
 

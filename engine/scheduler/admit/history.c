@@ -45,6 +45,9 @@ void admit_history_put(struct admit_history *h, uint64_t key, struct admit_cost 
 	pthread_mutex_lock(&h->lock);
 	struct entry *e = &h->entries[key % ADMIT_HISTORY_MAX];
 	if (e->key == key) {
+		used.resized = used.cns != e->cost.cns;
+		if (used.resized && used.work_ms > e->cost.work_ms)
+			used.work_ms = e->cost.work_ms;
 		used.work_ms += (e->cost.work_ms - used.work_ms) / 2;
 		if (used.bytes < e->cost.bytes)
 			used.bytes += (e->cost.bytes - used.bytes) / 4 * 3;

@@ -13,6 +13,8 @@ struct admit_cost {
 	int64_t work_ms; /* of processors, on all nodes */
 	int64_t bytes;   /* of memory, on one */
 	bool exhausted;  /* its last run failed for lack of memory */
+	bool resized;    /* its last run changed cns; set by the history */
+	uint32_t cns;    /* of its last run, under a deadline or budget; otherwise 0 */
 };
 
 struct admit_history;
@@ -21,7 +23,8 @@ void admit_history_free(struct admit_history *h);
 
 /* False: it has not run. h may be NULL. */
 bool admit_history_get(struct admit_history *h, uint64_t key, struct admit_cost *ret);
-/* Work is a moving mean. Memory rises at once and falls slowly: too little costs a second attempt, too much only waiting. */
+/* Work is a moving mean. Memory rises at once and falls slowly: too little costs a second attempt, too much only waiting.
+ * A run on another number of CNs has caches to fill, so it does not raise the work. */
 void admit_history_put(struct admit_history *h, uint64_t key, struct admit_cost used);
 
 #endif

@@ -52,11 +52,42 @@ static struct admit_cost known_cost(const struct sql_query *q)
 	return known;
 }
 
+/* Each deadline or budget has its own history, since the work depends on the CNs that it chooses. 0: another goal. */
+static uint64_t goal_key(struct sql_query *q)
+{
+	const struct coord_settings *t = sql_query_exchange(q);
+	if (!q->attempt.dag->slots_cn || (t->goal != COORD_SECONDS && t->goal != COORD_MONEY))
+		return 0;
+	return str_hash((struct str){ (const char *)&t->limit, sizeof(t->limit) },
+	                q->statement + (uint64_t)t->goal);
+}
+
+void sql_query_account_goal(struct sql_query *q, int64_t work_ms)
+{
+	struct admit_history *history = q->cx->server->history;
+	const uint64_t key = goal_key(q);
+	struct admit_cost cost = { 0 };
+	if (!key)
+		return;
+	if (!admit_history_get(history, key, &cost) &&
+	    admit_history_get(history, q->statement, &cost))
+		admit_history_put(history, key, cost);
+	cost.work_ms = work_ms;
+	cost.cns = q->width ? (uint32_t)q->width : (uint32_t)q->attempt.dag->slots_cn;
+	admit_history_put(history, key, cost);
+}
+
 struct plan_width sql_query_width(struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
 	const struct admit_cost known = known_cost(q);
-	const struct plan_work work = { .cpu_ms = (double)known.work_ms,
+	const uint64_t key = goal_key(q);
+	struct admit_cost under_goal = known;
+	if (key)
+		(void)admit_history_get(q->cx->server->history, key, &under_goal);
+	const struct plan_work work = { .cpu_ms = (double)under_goal.work_ms,
+		                        .last_cns = under_goal.cns,
+		                        .resized = under_goal.resized,
 		                        .bytes = fmax((double)d->cost.bytes * d->slots_cn,
 		                                      (double)known.bytes),
 		                        .node_cores = fmax(q->node_cores, 1),

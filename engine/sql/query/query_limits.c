@@ -174,6 +174,8 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	    admit_history_get(q->cx->server->history, q->statement, &known))
 		used.work_ms = MIN(used.work_ms, known.work_ms);
 	if (!q->attempt.dag->cached.hits &&
-	    (rc == 0 || short_of_memory || used.work_ms > q->attempt.dag->cost.work_ms))
+	    (rc == 0 || short_of_memory || used.work_ms > q->attempt.dag->cost.work_ms)) {
+		sql_query_account_goal(q, used.work_ms);
 		admit_history_put(q->cx->server->history, q->statement, used);
+	}
 }

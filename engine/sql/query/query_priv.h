@@ -202,6 +202,8 @@ struct plan_target sql_insert_target(const json_t *column,
 /* query_goal.c */
 const struct coord_settings *sql_query_exchange(struct sql_query *q);
 struct plan_width sql_query_width(struct sql_query *q); /* once it is planned for all nodes */
+/* Records a run under a deadline or budget. Call it before the run enters the statement's own history. */
+void sql_query_account_goal(struct sql_query *q, int64_t work_ms);
 /* Whether its plan exchanges so many rows between CNs that this costs more than all its other work. */
 bool sql_query_shuffle_dominates(const struct sql_query *q);
 void sql_query_narrow(struct sql_query *q); /* leaves q->width compute nodes in q->attempt.nodes */
