@@ -39,14 +39,23 @@ static uint64_t text_digest(const struct sql_query *q)
 	return str_hash(buf_str(&q->text), q->statement);
 }
 
+static bool may_bypass(const struct sql_query *q)
+{
+	return q->cx->cache.scan_rows && !q->cx->cache.verify;
+}
+
+static bool was_fast(const struct sql_query *q, uint64_t digest)
+{
+	struct admit_history *history = q->cx->server->history;
+	struct admit_cost known = { 0 };
+	return (admit_history_get(history, digest, &known) ||
+	        admit_history_get(history, q->statement, &known)) &&
+	       known.work_ms < PLAN_CACHED_MS_MIN;
+}
+
 bool sql_query_is_fast(const struct sql_query *q)
 {
-	const struct sql_query_context *cx = q->cx;
-	struct admit_cost known = { 0 };
-	return cx->cache.scan_rows && !cx->cache.verify &&
-	       (admit_history_get(cx->server->history, text_digest(q), &known) ||
-	        admit_history_get(cx->server->history, q->statement, &known)) &&
-	       known.work_ms < PLAN_CACHED_MS_MIN;
+	return may_bypass(q) && was_fast(q, text_digest(q));
 }
 
 bool sql_query_planned_as_fast(const struct coord_dag *d)
@@ -127,12 +136,12 @@ static void count_uncached(const struct sql_query *q)
 	if (d->cached.postponed)
 		cache_count_uncached(q->cx->server->cache, d->cached.family,
 		                     (double)work_ms / (double)d->cost.scan_rows);
+	const uint64_t digest = text_digest(q);
 	/* Only misjudged texts get a record, or they would displace those of statements. */
 	if (!q->attempt.run_failed &&
-	    (admit_history_get(history, text_digest(q), &(struct admit_cost){ 0 }) ||
-	     (work_ms >= PLAN_CACHED_MS_MIN && sql_query_is_fast(q))))
-		admit_history_put(history, text_digest(q),
-		                  (struct admit_cost){ .work_ms = work_ms });
+	    (admit_history_get(history, digest, &(struct admit_cost){ 0 }) ||
+	     (work_ms >= PLAN_CACHED_MS_MIN && may_bypass(q) && was_fast(q, digest))))
+		admit_history_put(history, digest, (struct admit_cost){ .work_ms = work_ms });
 }
 
 void sql_query_unclaim(struct sql_query *q)
