@@ -141,6 +141,55 @@ def test_wide_decimals_in_other_types(lake):
     assert lake.sql(f"SELECT l[1] FROM {table} WHERE l IS NOT NULL") == ((amount,),)
 
 
+def nested_amounts(kind):
+    """The same rows for each decimal type. A TIME leaves its whole column to DuckDB."""
+    r = rng("nested amounts")
+
+    def some(make):
+        return None if r.random() < 0.1 else [None if r.random() < 0.1 else make() for _ in range(r.randrange(4))]
+
+    def amount():
+        return decimal.Decimal(r.randint(-10**24, 10**24)).scaleb(-r.randrange(10))
+
+    def line():
+        return {"t": datetime.time(9, 30), "w": r.choice([amount(), None]), "l": some(amount)}
+
+    item = pa.struct({"t": pa.time64("us"), "w": kind, "l": pa.list_(kind)})
+    schema = pa.schema({"k": pa.int32(), "a": pa.list_(kind), "s": item, "b": pa.list_(item), "m": pa.map_(kind, pa.list_(kind))})
+    return pa.Table.from_pylist([{"k": k, "a": some(amount), "s": line() if k % 7 else None, "b": some(line),
+                                  "m": [(amount(), some(amount)) for _ in range(k % 3)] if k % 5 else None} for k in range(5000)], schema)
+
+
+@pytest.mark.parametrize("reader", ["load", "files"])
+def test_nested_wide_decimals_equal_narrow_ones(lake, reader):
+    item = "STRUCT<t STRING, w #, l ARRAY<#>>"
+    schema = f"k INT, a ARRAY<#>, s {item}, b ARRAY<{item}>, m MAP<#, ARRAY<#>>".replace("#", "DECIMAL(38,9)")
+    sources = []
+    for name, kind in ("narrow_items", pa.decimal128(38, 9)), ("wide_items", pa.decimal256(76, 38)):
+        rows = nested_amounts(kind)
+        if reader == "load":
+            lake.sql(f"CREATE TABLE own.{name} ({schema})")
+            answer = lake.stream_load("own", name, parquet(rows, row_group_size=4500), format="parquet", strict_mode="true")
+            assert answer["Status"] == "Success", answer
+        else:
+            folder(lake, name, parquet(rows[:100]), parquet(rows[100:], row_group_size=4500))
+        sources.append(f"own.{name}" if reader == "load" else files(lake, name, schema=schema))
+    for query in "SELECT * FROM {} ORDER BY k", "SELECT s.t, s.w, s.l FROM {} WHERE k % 3 = 1 ORDER BY k", "SELECT sum(s.w) FROM {}":
+        narrow, wide = (lake.sql(query.format(source)) for source in sources)
+        assert narrow and [pair for pair in zip(narrow, wide, strict=True) if pair[0] != pair[1]][:1] == []
+
+
+def test_wide_decimals_load_into_integers_and_expressions_beside_a_row_number(lake):
+    number = 2**53 + 1
+    wide = pa.array([number], pa.decimal256(76, 38))
+    items = pa.ListArray.from_arrays([0, 1], wide)
+    lake.sql("CREATE TABLE own.numbered (file_row_number INT, w DECIMAL(38,9), a ARRAY<BIGINT>, x STRING)")
+    answer = lake.stream_load("own", "numbered", parquet({"file_row_number": [7], "w": wide, "a": items, "b": items}),
+                              format="parquet", columns="file_row_number, w, a, b, x = b")
+    assert answer["Status"] == "Success", answer
+    assert lake.sql("SELECT * FROM own.numbered") == ((7, number, f"[{number}]", f"[{number}.0]"),)
+
+
 @pytest.mark.parametrize("codec", ["snappy", "brotli"])
 def test_wide_decimals_in_inexact_types(lake, tmp_path, codec):
     body = parquet({"k": [1], "a": pa.array([decimal.Decimal("12.5")], pa.decimal256(76, 38))}, compression=codec)

@@ -97,6 +97,14 @@ void field_mark(json_t *field, const char *flag, bool set)
 		json_object_set(field, flag, json_true());
 }
 
+bool field_has_mark(const json_t *field, const char *flag)
+{
+	bool any = json_object_get(field, flag) != NULL;
+	DATA_EACH(kid, field_kids(field))
+		any = any || field_has_mark(kid, flag);
+	return any;
+}
+
 static json_t *parse_plain(const char **at, struct str name, struct str type)
 {
 	static const char *const types[][2] = {

@@ -33,6 +33,7 @@ int field_parse(struct str name, const char *type, json_t **ret, struct err *err
 /* The same for a column that another program declared: an unknown type gives an `unsupported` field. */
 json_t *field_declared(struct str name, const char *type);
 void field_mark(json_t *field, const char *flag, bool set);
+bool field_has_mark(const json_t *field, const char *flag); /* itself, or a field inside it */
 
 const json_t *field_kids(const json_t *field);
 const char *field_stored(const json_t *field);

@@ -28,6 +28,14 @@ char *field_member_name(const char *outer_name, const json_t *outer, const json_
 	return xasprintf("%s" FIELD_MEMBER_SEPARATOR "%s", outer_name, name);
 }
 
+char *field_member_wide_name(const char *outer_name, size_t nth)
+{
+	/* No member's name has a quote. */
+	return strnlen(outer_name, NAME_BYTES) < NAME_BYTES
+	               ? xasprintf("%s" FIELD_MEMBER_SEPARATOR "'%zu", outer_name, nth)
+	               : NULL;
+}
+
 const json_t *field_member_root(const json_t *fields, const json_t *column)
 {
 	return field_by_name(

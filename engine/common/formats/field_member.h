@@ -13,6 +13,9 @@ bool field_member_any(const json_t *fields); /* whether one is a struct */
 /* The name of the column of `kid`, malloc'd. outer_name: that of `outer`.
  * NULL: `outer` is no struct, or the name would be ambiguous or very long. */
 char *field_member_name(const char *outer_name, const json_t *outer, const json_t *kid);
+/* The name of the column that has only the nth `wide` leaf of a nested column: its bytes, in one list for each list or map
+ * around it. malloc'd; NULL: it would be very long. */
+char *field_member_wide_name(const char *outer_name, size_t nth);
 /* The table's FIELD that is, or contains, the column. */
 const json_t *field_member_root(const json_t *fields, const json_t *column);
 

@@ -23,7 +23,7 @@ struct parquet_column {
 
 struct parquet_file {
 	VEC(struct parquet_column) columns;
-	size_t n_top; /* so many come first; the others are members of structs (formats/field_member.h) */
+	size_t n_top; /* so many come first; the others are parts of them (formats/field_member.h) */
 	VEC(int64_t) group_rows; /* of the row groups that have rows */
 	int64_t bytes;
 	size_t memory;

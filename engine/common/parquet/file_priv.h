@@ -69,7 +69,7 @@ struct parquet_node {
 	unsigned repetition; /* the lists around it */
 	size_t size;         /* itself and its descendants */
 	size_t first_leaf, n_leaves;
-	bool supported;
+	bool supported, wide;
 };
 
 struct parquet_chunk_info {

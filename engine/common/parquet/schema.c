@@ -120,7 +120,8 @@ static bool add_node(struct parquet_file *f, const json_t *field, unsigned repet
 		                           .definition = (unsigned)data_get_int(field, "level", 0) +
 		                                         is_entry,
 		                           .repetition = repetition,
-		                           .first_leaf = f->leaves.n };
+		                           .first_leaf = f->leaves.n,
+		                           .wide = json_object_get(field, "wide") != NULL };
 	bool supported = has_known_annotation(field);
 	vec_push(&f->nodes, node);
 	if (node.shape == PARQUET_LEAF) {
@@ -156,9 +157,56 @@ static void add_column(struct parquet_file *f, const json_t *field, const char *
 	vec_push(&f->columns, c);
 }
 
+struct wide_leaves {
+	const char *name; /* of the nested column */
+	size_t n;
+	VEC(struct parquet_node) path; /* the lists around a leaf, and the leaf */
+};
+
+/* Its nodes omit the structs, so it can be decoded whatever types their other members have. */
+static void add_wide_leaf(struct parquet_file *f, struct wide_leaves *w)
+{
+	const struct parquet_node leaf = w->path.v[w->path.n - 1];
+	autofree char *name = field_member_wide_name(w->name, w->n++);
+	if (!name)
+		return;
+	_cleanup_json_ json_t *field = field_new(STR_LIT("item"), "BLOB");
+	for (size_t i = 0; i < w->path.n; i++) {
+		struct parquet_node node = w->path.v[i];
+		node.size = w->path.n - i;
+		node.first_leaf = leaf.first_leaf;
+		node.n_leaves = 1;
+		node.supported = leaf.supported;
+		vec_push(&f->nodes, node);
+		if (node.shape == PARQUET_LIST)
+			field = field_new_nested(STR_LIT("item"), "list", json_pack("[o]", field));
+	}
+	f->leaves.v[leaf.first_leaf].counts_nulls = false;
+	add_column(f, field, name, f->nodes.n - w->path.n);
+}
+
+static void add_wide_leaves(struct parquet_file *f, struct wide_leaves *w, size_t at)
+{
+	const struct parquet_node node = f->nodes.v[at];
+	const size_t depth = w->path.n;
+	if (node.shape != PARQUET_STRUCT)
+		vec_push(&w->path, node);
+	if (node.wide)
+		add_wide_leaf(f, w);
+	for (size_t kid = at + 1; kid < at + node.size; kid += f->nodes.v[kid].size)
+		add_wide_leaves(f, w, kid);
+	w->path.n = depth;
+}
+
 static void add_members(struct parquet_file *f, const json_t *field, const char *name, size_t node)
 {
-	if (f->nodes.v[node].shape != PARQUET_STRUCT || !has_known_annotation(field))
+	const bool wide = field_kids(field) && field_has_mark(field, "wide");
+	if (wide) {
+		struct wide_leaves w = { .name = name };
+		add_wide_leaves(f, &w, node);
+		vec_free(&w.path);
+	}
+	if (f->nodes.v[node].shape != PARQUET_STRUCT || !(wide || has_known_annotation(field)))
 		return;
 	size_t at = node + 1;
 	DATA_EACH(kid, field_kids(field)) {

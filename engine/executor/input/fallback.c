@@ -4,6 +4,7 @@
 
 #include "engine/common/rpc.h"
 #include "engine/common/exchange/wide_type.h"
+#include "engine/common/formats/field_member.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/names.h"
 #include "engine/executor/input/input.h"
@@ -15,7 +16,8 @@
 #include "engine/executor/scan/nested.h"
 #include "lib/data/json.h"
 
-/* (token of a source, index of its part, position, column): the bytes of a string, or the text of a number or of a time's count. */
+/* (token of a source, index of its part, position, column): the bytes of a string, or the text of a number or of a time's count.
+ * The name ends with the number of lists around the bytes. */
 #define DUCK_STORED_BYTES "roost_stored_bytes"
 
 struct group { /* the row group of the previous row */
@@ -128,7 +130,7 @@ static void stored_bytes(duckdb_function_info info, duckdb_data_chunk args, duck
 	struct scan_type type = { 0 };
 	char text[TYPES_BIG_TEXT];
 	struct group g = { 0 };
-	duckdb_vector_ensure_validity_writable(out);
+	_cleanup_(scan_shape_freep) struct scan_shape *shape = scan_shape_new(out);
 	for (idx_t i = 0; i < n; i++) {
 		if (!page || files[i] != g.file || rows[i] - g.first >= g.rows) {
 			scan_cache_release(TAKE_PTR(page));
@@ -144,11 +146,17 @@ static void stored_bytes(duckdb_function_info info, duckdb_data_chunk args, duck
 			break;
 		}
 		if (segment_is_null(page->data, rows[i] - g.first)) {
-			duckdb_validity_set_row_invalid(duckdb_vector_get_validity(out), i);
+			scan_nested_null(shape, out, i);
 			continue;
 		}
 		const struct str value = bytes_at(&type, page->data, rows[i] - g.first, text);
-		duckdb_vector_assign_string_element_len(out, i, value.p, value.len);
+		if (type.id != XCHG_NESTED) {
+			duckdb_vector_assign_string_element_len(out, i, value.p, value.len);
+		} else if (!scan_nested_read(shape, value, out, i)) {
+			duckdb_scalar_function_set_error(info,
+			                                 "a nested value of a file is damaged");
+			break;
+		}
 	}
 	scan_cache_release(page);
 	scan_reader_close(&reader);
@@ -159,12 +167,17 @@ bool duck_fallback_misreads(const json_t *stored)
 	return json_object_get(stored, "wide") || json_object_get(stored, "masked");
 }
 
+static char *bytes_sql(const char *column, int lists, struct duck_fallback_row row)
+{
+	autofree char *name = duck_quoted(column, '\'');
+	return xasprintf(DUCK_STORED_BYTES "%d('%s', CAST(%s AS UBIGINT), %s, %s)", lists,
+	                 row.holder->token, row.index, row.position, name);
+}
+
 char *duck_fallback_value(const json_t *stored, const char *column, struct duck_fallback_row row)
 {
 	const enum types_kind kind = types_kind_of(data_text(stored, "type"));
-	autofree char *name = duck_quoted(data_text(stored, "name"), '\''),
-		      *bytes = xasprintf(DUCK_STORED_BYTES "('%s', CAST(%s AS UBIGINT), %s, %s)",
-	                                 row.holder->token, row.index, row.position, name);
+	autofree char *bytes = bytes_sql(data_text(stored, "name"), 0, row);
 	if (json_object_get(stored, "wide") || kind == TYPES_VARBINARY)
 		return TAKE_PTR(bytes);
 	return xasprintf(
@@ -181,22 +194,58 @@ void duck_fallback_hold(struct scan_source *holder, const char *path)
 	vec_push(&holder->parts, part);
 }
 
-bool duck_fallback_decodes(const struct scan_source *holder, const json_t *stored)
+static bool decodes(const struct scan_source *holder, const char *column)
 {
 	struct scan_type type;
 	for (size_t i = 0; i < holder->parts.n; i++)
-		if (find_stored(holder->parts.v[i].file, data_text(stored, "name"), &type) < 0)
+		if (find_stored(holder->parts.v[i].file, column, &type) < 0)
 			return false;
 	return true;
 }
 
+bool duck_fallback_decodes(const struct scan_source *holder, const json_t *stored)
+{
+	return decodes(holder, data_text(stored, "name"));
+}
+
+struct supply {
+	const char *column;
+	struct duck_fallback_row row;
+	size_t leaves;
+};
+
+static bool supply(struct supply *s, json_t *stored, int lists)
+{
+	bool all = true;
+	DATA_EACH(kid, field_kids(stored))
+		all &= supply(s, kid, lists + !data_is(stored, "kind", "struct"));
+	if (!json_object_get(stored, "wide"))
+		return all;
+	autofree char *name = field_member_wide_name(s->column, s->leaves++);
+	if (!name || lists > FIELD_DEPTH_MAX || !decodes(s->row.holder, name))
+		return false;
+	autofree char *bytes = bytes_sql(name, lists, s->row);
+	json_object_set_new(stored, "bytes_sql", json_string(bytes));
+	return true;
+}
+
+bool duck_fallback_supply(json_t *stored, struct duck_fallback_row row)
+{
+	return supply(&(struct supply){ data_text(stored, "name"), row, 0 }, stored, 0);
+}
+
 static bool add_function(duckdb_connection con, const char *name, duckdb_scalar_function_t run,
-                         duckdb_type result, size_t n_parameters)
+                         duckdb_type result, int lists, size_t n_parameters)
 {
 	static const duckdb_type parameters[] = { DUCKDB_TYPE_VARCHAR, DUCKDB_TYPE_UBIGINT,
 		                                  DUCKDB_TYPE_BIGINT, DUCKDB_TYPE_VARCHAR };
 	duckdb_scalar_function f = duckdb_create_scalar_function();
 	duckdb_logical_type type = duckdb_create_logical_type(result);
+	for (int i = 0; i < lists; i++) {
+		duckdb_logical_type item = type;
+		type = duckdb_create_list_type(item);
+		duckdb_destroy_logical_type(&item);
+	}
 	duckdb_scalar_function_set_return_type(f, type);
 	duckdb_destroy_logical_type(&type);
 	for (size_t i = 0; i < n_parameters; i++) {
@@ -215,11 +264,12 @@ static bool add_function(duckdb_connection con, const char *name, duckdb_scalar_
 
 int duck_fallback_register(duckdb_connection con, struct err *err)
 {
-	return add_function(con, DUCK_IS_LIVE, is_live, DUCKDB_TYPE_BOOLEAN, 3) &&
-	                       add_function(con, DUCK_STORED_BYTES, stored_bytes, DUCKDB_TYPE_BLOB,
-	                                    4)
-	               ? 0
-	               : err_set(err, -EIO, "cannot register the functions on a file's rows");
+	bool added = add_function(con, DUCK_IS_LIVE, is_live, DUCKDB_TYPE_BOOLEAN, 0, 3);
+	for (int lists = 0; added && lists <= FIELD_DEPTH_MAX; lists++) {
+		autofree char *name = xasprintf(DUCK_STORED_BYTES "%d", lists);
+		added = add_function(con, name, stored_bytes, DUCKDB_TYPE_BLOB, lists, 4);
+	}
+	return added ? 0 : err_set(err, -EIO, "cannot register the functions on a file's rows");
 }
 
 struct duck_row_names duck_fallback_names(const struct exec_file *file)

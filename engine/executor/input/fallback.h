@@ -23,6 +23,8 @@ struct duck_fallback_row { /* SQL for the index of a row's file in the holder, a
 /* Replaces `column`, which is DuckDB's reading of such a FIELD without members. It has the same type, or is the bytes of a `wide`
  * one; malloc'd. */
 char *duck_fallback_value(const json_t *stored, const char *column, struct duck_fallback_row row);
+/* Sets `bytes_sql` (lake.h) in each `wide` leaf of a nested FIELD that the scan can decode. Returns whether those are all. */
+bool duck_fallback_supply(json_t *stored, struct duck_fallback_row row);
 
 struct duck_row_names { /* the columns with the index of a row's file, and its position in that file */
 	const char *index, *position;

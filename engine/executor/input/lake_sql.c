@@ -141,21 +141,13 @@ static json_t *approximation(const struct scan *s, const json_t *field, const js
 	return real;
 }
 
-/* Lets the scan supply the wide decimals in a struct that DuckDB reads. name: that of the stored FIELD's column. */
-static void supply_wide_members(const struct scan *s, json_t *stored, const char *name)
+/* A copy of a nested FIELD that DuckDB reads, whose wide decimals the scan supplies. */
+static json_t *with_wide_leaves(const struct scan *s, const json_t *stored)
 {
-	DATA_EACH(kid, field_kids(stored)) {
-		autofree char *inner = field_member_name(name, stored, kid);
-		if (!inner)
-			continue;
-		supply_wide_members(s, kid, inner);
-		_cleanup_json_ json_t *flat = json_copy(kid);
-		json_object_set_new(flat, "name", json_string(inner));
-		if (!json_object_get(kid, "wide") || !duck_fallback_decodes(s->holder, flat))
-			continue;
-		autofree char *bytes = column_of(s, flat, inner);
-		json_object_set_new(kid, "bytes_sql", json_string(bytes));
-	}
+	json_t *copy = json_deep_copy(stored);
+	autofree char *index = file_index(s), *position = xasprintf("f.%s", s->names.position);
+	(void)duck_fallback_supply(copy, (struct duck_fallback_row){ s->holder, index, position });
+	return copy;
 }
 
 static char *converted(const struct scan *s, const json_t *field, const json_t *stored,
@@ -191,9 +183,8 @@ static char *converted(const struct scan *s, const json_t *field, const json_t *
 		return xasprintf("error(%s)", buf_cstr(&from));
 	}
 	_cleanup_json_ json_t *adapted = s->holder && field_kids(stored)
-	                                         ? json_deep_copy(stored)
+	                                         ? with_wide_leaves(s, stored)
 	                                         : approximation(s, field, stored);
-	supply_wide_members(s, adapted, data_text(stored, "name"));
 	stored = adapted ? adapted : stored;
 	source.exact = stored && !json_object_get(s->lake, "files");
 	source.stored = stored;
@@ -331,23 +322,15 @@ static void hide_deleted(const struct scan *s)
 	               holder->token, s->names.index, s->names.position);
 }
 
-static bool has_mark(const json_t *stored, const char *mark)
-{
-	bool any = json_object_get(stored, mark) != NULL;
-	DATA_EACH(kid, field_kids(stored))
-		any = any || has_mark(kid, mark);
-	return any;
-}
-
 bool duck_lake_is_pruned(const json_t *stored)
 {
-	return data_is(stored, "kind", "struct") && !has_mark(stored, "masked");
+	return data_is(stored, "kind", "struct") && !field_has_mark(stored, "masked");
 }
 
 /* Whether a nested value with a wide decimal is cast as a whole, which would show the scan's bytes. */
 static bool casts_wide_bytes(const json_t *field, const json_t *stored)
 {
-	if (!field_kids(stored) || !has_mark(stored, "wide"))
+	if (!field_kids(stored) || !field_has_mark(stored, "wide"))
 		return false;
 	bool any = !data_is(field, "kind", data_text(stored, "kind"));
 	DATA_EACH(kid, field_kids(field))
@@ -366,11 +349,11 @@ static bool is_scannable(const struct duck_table *table, const struct exec_file 
 	DATA_EACH(field, read) {
 		all = all && duck_part_has(part, data_text(field, "name"));
 		pruned |= duck_lake_is_pruned(field);
-		wide |= field_kids(field) && has_mark(field, "wide");
+		wide |= field_kids(field) && field_has_mark(field, "wide");
 	}
 	DATA_EACH(field, wide ? data_get(table->input, "lake.fields") : NULL)
 		all = all && !casts_wide_bytes(field, field_match(file->fields, field));
-	return all && (wide || !pruned); /* only the scan reads wide decimals in lists exactly */
+	return all && (wide || !pruned); /* else wide decimals would be read twice */
 }
 
 static bool is_refuted(const struct exec_file *file)
@@ -382,7 +365,7 @@ static const struct scan_source *hold_misread(const struct scan *s)
 {
 	bool any = false;
 	DATA_EACH(field, s->first->fields)
-		any |= has_mark(field, "wide") || has_mark(field, "masked");
+		any |= field_has_mark(field, "wide") || field_has_mark(field, "masked");
 	struct scan_source *holder = any ? duck_source_new(s->group.table->task) : NULL;
 	for (size_t i = 0; holder && i < s->n; i++)
 		duck_fallback_hold(holder, file_at(s, i)->path);

@@ -17,15 +17,17 @@ int duck_lake_orc_file(const char *path, const json_t *zone, struct buf *sql, st
 void duck_lake_blame(struct duck_task *t, const json_t *inputs, struct err *err);
 
 /* lake_value.c: the table's `field` made of the expression `from`; malloc'd. Of a `wide` column, `from` is the bytes.
- * A nested one is exact only if it is `decoded`, or if its stored FIELD has their expression as `bytes_sql`. */
+ * A nested one is exact only if it is `decoded`, or if its stored FIELD has their expression as `bytes_sql`, with one
+ * list for each list or map around it. */
 struct duck_lake_source {
 	const json_t *zone;   /* the session's: a name, or seconds east of UTC */
 	const json_t *stored; /* the FIELD in the file; NULL: from is text, or JSON */
 	const json_t *format; /* serde.h's; NULL: the text is from the table's metadata */
 	bool json;
-	bool quoted;  /* by types_json_quote() */
-	bool exact;   /* a value that the field's type would round is an error */
-	bool decoded; /* by the scan, which itself obeys the trust in statistics */
+	bool quoted;    /* by types_json_quote() */
+	bool exact;     /* a value that the field's type would round is an error */
+	bool decoded;   /* by the scan, which itself obeys the trust in statistics */
+	bool only_wide; /* leaves with `bytes_sql` become their text, and nothing else is converted */
 	int depth;
 };
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source);

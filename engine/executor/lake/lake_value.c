@@ -267,13 +267,31 @@ static char *of_struct(const json_t *field, const char *from, struct duck_lake_s
 	return buf_take(&sql);
 }
 
+/* Appends the supplied lists inside a stored FIELD to the n arguments of list_zip(), and replaces each with its part of `item`. */
+static void zip_supplied(json_t *stored, const char *item, struct buf *arguments, int *n)
+{
+	DATA_EACH(kid, field_kids(stored))
+		zip_supplied(kid, item, arguments, n);
+	if (!json_object_get(stored, "bytes_sql"))
+		return;
+	(void)buf_addf(arguments, ", %s", data_text(stored, "bytes_sql"));
+	json_object_set_new(stored, "bytes_sql", json_sprintf("%s[%d]", item, ++*n));
+}
+
 /* A list of the field's kid number i. */
 static char *each(const json_t *field, size_t i, char *list /* taken over */,
                   struct duck_lake_source s)
 {
+	_cleanup_buf_ struct buf supplied = BUF_INIT(DUCK_SQL_MAX);
+	_cleanup_json_ json_t *stored = json_deep_copy(json_array_get(field_kids(s.stored), i));
 	autofree char *from = list, *item = xasprintf("__item%d", s.depth);
-	autofree char *value = duck_lake_value(json_array_get(field_kids(field), i), item,
-	                                       below(s, json_array_get(field_kids(s.stored), i)));
+	zip_supplied(stored, item, &supplied, &(int){ 1 });
+	if (supplied.len)
+		become(&from, xasprintf("if(%1$s IS NULL, NULL, list_zip(%1$s%2$s))", from,
+		                        buf_cstr(&supplied)));
+	autofree char *own = xasprintf("%s%s", item, supplied.len ? "[1]" : "");
+	autofree char *value =
+		duck_lake_value(json_array_get(field_kids(field), i), own, below(s, stored));
 	return xasprintf("list_transform(%s, lambda %s: %s)", from, item, value);
 }
 
@@ -364,8 +382,19 @@ enum duck_lake_conversion duck_lake_conversion(const json_t *field, const json_t
 	                                                             : DUCK_LAKE_CAST;
 }
 
+/* Without trailing zeros, like the text of the DOUBLE that it replaces. */
+static char *supplied_text(const json_t *stored)
+{
+	autofree char *text = duck_lake_wide(stored, data_text(stored, "bytes_sql"));
+	return xasprintf("regexp_replace(%s, '(\\.\\d+?)0+$', '\\1')", text);
+}
+
 char *duck_lake_value(const json_t *field, const char *from, struct duck_lake_source source)
 {
+	if (source.only_wide && !field_has_mark(source.stored, "bytes_sql"))
+		return xstrdup(from);
+	if (source.only_wide && !field_kids(source.stored))
+		return supplied_text(source.stored);
 	if (json_object_get(source.stored, "untyped"))
 		return duck_lake_cast("CAST", "NULL", field);
 	autofree char *guarded = duck_lake_guarded(source.decoded ? NULL : source.stored, from);

@@ -8,7 +8,6 @@
 
 #include "engine/common/formats/field.h"
 #include "engine/common/formats/parquet.h"
-#include "engine/common/types/decimal256.h"
 #include "engine/executor/input/fallback.h"
 #include "engine/executor/lake/lake.h"
 #include "engine/executor/load/load_priv.h"
@@ -65,12 +64,13 @@ static void release_holder(struct duck_load_query *q)
 	q->holder = NULL;
 }
 
-/* The depth of a type is limited where it is parsed. */
-static bool has_decimal(const struct duck_target *t)
+/* Whether it holds numbers that a DOUBLE would round. The depth of a type is limited where it is parsed. */
+static bool has_long_numbers(const struct duck_target *t)
 {
-	bool any = t->type == XCHG_DECIMAL || t->wide_precision;
+	bool any = t->type == XCHG_DECIMAL || t->type == XCHG_BIGINT || t->type == XCHG_HUGEINT ||
+	           t->wide_precision;
 	for (size_t i = 0; !any && t->children && i < t->parts.of.n; i++)
-		any = has_decimal(&t->children[i]);
+		any = has_long_numbers(&t->children[i]);
 	return any;
 }
 
@@ -83,31 +83,45 @@ static const struct duck_target *target_of(const struct duck_load *l, const char
 	return NULL;
 }
 
-static char *stored_value(const struct duck_load *l, const json_t *fields, const char *name)
+static char *nested_value(const json_t *stored, const char *column, struct duck_fallback_row row)
+{
+	_cleanup_json_ json_t *supplied = json_deep_copy(stored);
+	if (!duck_fallback_supply(supplied, row))
+		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
+	return duck_lake_value(supplied, column,
+	                       (struct duck_lake_source){ .stored = supplied, .only_wide = true });
+}
+
+static char *stored_value(const struct duck_load *l, const struct exec_file *file, const char *name)
 {
 	struct duck_load_query *q = l->query;
-	const json_t *stored = field_by_name(fields, name);
+	const json_t *stored = field_by_name(file->fields, name);
 	const struct duck_target *target = target_of(l, name);
 	autofree char *quoted = duck_quoted(name, '"'), *column = xasprintf("f.%s", quoted);
-	if (field_kids(stored) && types_has_decimal256(types_parse(data_text(stored, "type"))) &&
-	    target && has_decimal(target))
-		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
-	if (!duck_fallback_misreads(stored))
+	const bool nested = field_kids(stored) && field_has_mark(stored, "wide") &&
+	                    (!target || has_long_numbers(target));
+	if (!nested && !duck_fallback_misreads(stored))
 		return duck_lake_guarded(stored, column);
 	if (!q->holder)
 		duck_fallback_hold(q->holder = scan_source_new(), l->paths.v[q->file]);
-	const bool numbered = !field_by_name(fields, "file_row_number"),
-		   real = target && (target->type == XCHG_DOUBLE || target->type == XCHG_FLOAT);
-	if (real && json_object_get(stored, "wide") &&
-	    !(numbered && duck_fallback_decodes(q->holder, stored)))
+	autofree char *position = xasprintf("f.%s", duck_fallback_names(file).position);
+	const struct duck_fallback_row row = { q->holder, "0", position };
+	if (nested)
+		return nested_value(stored, column, row);
+	const bool real = target && (target->type == XCHG_DOUBLE || target->type == XCHG_FLOAT);
+	if (real && json_object_get(stored, "wide") && !duck_fallback_decodes(q->holder, stored))
 		return duck_lake_opaque(column); /* the column would round it in any case */
-	if (!numbered)
-		return xstrdup(
-			"CAST(error('cannot load a column with over 38 digits or false NULL counts "
-			"from a file that has a column named file_row_number') AS VARCHAR)");
-	autofree char *value = duck_fallback_value(
-		stored, column, (struct duck_fallback_row){ q->holder, "0", "f.file_row_number" });
+	autofree char *value = duck_fallback_value(stored, column, row);
 	return json_object_get(stored, "wide") ? duck_lake_wide(stored, value) : TAKE_PTR(value);
+}
+
+/* The names of all fields if one hides DuckDB's row number; else NULL. */
+static json_t *hiding_names(const json_t *fields)
+{
+	json_t *names = field_by_name(fields, "file_row_number") ? json_array() : NULL;
+	DATA_EACH(field, names ? fields : NULL)
+		json_array_append(names, json_object_get(field, "name"));
+	return names;
 }
 
 static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struct err *err)
@@ -116,6 +130,8 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 		json_object_get(json_array_get(data_get(l->options, "files"), at), "values");
 	bool orc = data_is(l->input, "format", "orc");
 	_cleanup_json_ json_t *fields = orc ? NULL : describe(l->paths.v[at]);
+	_cleanup_json_ json_t *names = hiding_names(fields);
+	const struct exec_file file = { .fields = fields, .stored = names };
 	release_holder(l->query);
 	(void)buf_adds(sql, "(SELECT 0::BIGINT AS " DUCK_LOAD_ROW);
 	for (size_t i = 0; i < l->fields.n; i++) {
@@ -123,7 +139,7 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 			json_string_value(json_object_get(values, l->fields.v[i].name));
 		autofree char *name = duck_quoted(l->fields.v[i].name, '"');
 		autofree char *value = i < l->stored_fields
-		                               ? stored_value(l, fields, l->fields.v[i].name)
+		                               ? stored_value(l, &file, l->fields.v[i].name)
 		                       : constant ? duck_quoted(constant, '\'')
 		                                  : xstrdup("NULL");
 		/* Expressions were typed for fields that are strings. */
@@ -132,12 +148,13 @@ static int add_file(const struct duck_load *l, size_t at, struct buf *sql, struc
 		               "decode(%1$s::VARCHAR::BLOB) ELSE %1$s::VARCHAR END AS %3$s",
 		               value, i, name);
 	}
-	(void)buf_adds(sql, orc ? " FROM " : " FROM read_parquet([");
+	autofree char *path = duck_quoted(l->paths.v[at], '\''), *paths = xasprintf("[%s]", path);
+	(void)buf_adds(sql, " FROM ");
 	if (!orc)
-		duck_literal(sql, l->paths.v[at]);
+		duck_fallback_parquet(sql, &file, paths);
 	else if (duck_lake_orc_file(l->paths.v[at], data_get(l->options, "zone"), sql, err) < 0)
 		return err->code;
-	(void)buf_adds(sql, orc ? " f)" : "], hive_partitioning = false, can_have_nan = true) f)");
+	(void)buf_adds(sql, " f)");
 	return 0;
 }
 
