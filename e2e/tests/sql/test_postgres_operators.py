@@ -1,17 +1,14 @@
 """STANDARD_SQL against PostgreSQL 15: quoted literals, operators, predicates and casts."""
 
 import json
-import tempfile
-from contextlib import ExitStack
 from datetime import date, datetime, time
 from decimal import Decimal
-from pathlib import Path
 
 import pymysql
 import pytest
-import remote_servers
-from engine_fixture import Engine, free_ports
+from engine_fixture import Engine
 from mode_session import session
+from postgres_oracle import empty_postgres
 
 TABLE = """CREATE TABLE t (id INT, b BOOLEAN, i INT, big BIGINT, n NUMERIC(18, 2), f FLOAT, r REAL, d DATE, ts TIMESTAMP, s TEXT, j JSON)"""
 ROWS = """INSERT INTO t VALUES
@@ -58,17 +55,12 @@ def decoded(kind, value):
 @pytest.fixture(scope="module")
 def postgres(engine):
     """Returns the column of each query, or None for an error."""
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(dir="/tmp")))
-        folder.chmod(0o777)
-        psql = remote_servers.postgres(stack, folder, free_ports(1)[0])
-
+    with empty_postgres(engine) as psql:
         def answers(queries):
             lines = psql("SET datestyle = ISO, MDY;" + "".join(f"SELECT answer($q${query}$q$);" for query in queries)).splitlines()
             results = [json.loads(line, parse_float=Decimal) for line in lines]
             return [rows and [decoded(*row) for row in rows] for rows in results]
 
-        engine.wait("PostgreSQL accepts connections", lambda: psql("SELECT 1"))
         psql(f"{TABLE}; {ROWS}; {ANSWER}")
         yield answers
 
@@ -150,8 +142,78 @@ def test_operators(standard, postgres):
     assert differences(standard, postgres, OPERATORS.strip().replace("\n", "; ").split("; ")) == []
 
 
+def test_a_truncated_date_keeps_a_literals_time(standard, default, postgres):
+    month, late = "date_trunc('month', d)", "'2026-02-01 23:59:59'"
+    sources = [month, f"coalesce({month}, d)", f"CASE WHEN id < 3 THEN {month} END", f"least(d, {month})", f"max({month}) OVER ()",
+               f"(ARRAY[{month}, d])[1]", f"nullif({month}, DATE '2000-01-01')", f"(SELECT max({month}) FROM t)"]
+    uses = [f"{name}(m, 1, {late}) OVER (ORDER BY id)::timestamp" for name in ("lag", "lead")]
+    uses += [f"m < {late}", f"m IN ({late}, {late})", f"coalesce(m, {late})::timestamp", f"nullif(m, {late})::timestamp"]
+    forms = [f"SELECT {use} FROM (SELECT id, {source} AS m FROM t) q ORDER BY id" for source in sources for use in uses]
+    forms += [f"SELECT count(*) FROM (SELECT d FROM t UNION ALL SELECT {month} FROM t) q WHERE d < {late}",
+              f"lead(d, 1, TIMESTAMP {late}) OVER (ORDER BY id)"]
+    assert differences(standard, postgres, forms) == []
+    for run, last in (standard, "'2026-02-01'"), (standard, "d + INTERVAL '1 day'"), (default, f"TIMESTAMP {late}"):
+        assert run(query_of(f"lead({month}, 1, {last}) OVER (ORDER BY id)"))[0] == (date(2026, 2, 1),)
+
+
+def test_a_difference_of_times(standard, default, postgres):
+    gaps = ["ts::time - TIME '09:45'", "ts::time - '9:45'", "'23:00:01' - ts::time", "ts::time - ts::time", "ts::time - NULL::time"]
+    uses = ["({})::text", "{} > '00:40:00'", "extract(epoch FROM {})", "max({}) OVER ()::text"]
+    forms = [use.format(gap) for gap in gaps for use in uses]
+    assert differences(standard, postgres, [*forms, "extract(epoch FROM ts::time - '00:00:01.5')"]) == []
+    gap = "(ts::time - TIME '09:30:00')"
+    for run in default, standard:
+        assert run(f"SELECT {gap} > 0, {gap} = 10000, {gap} / 10000 FROM t WHERE id = 1") == [(1, 1, 1)]
+    assert "time_to_sec" in standard("SHOW WARNINGS")[0][2]
+
+
+def test_a_quoted_number_does_not_make_a_decimal_overflow(standard, postgres):
+    rate = "'1.0833333333333333'"
+    products = [f"n::numeric * {rate}", f"n * {rate} * {rate}", f"{rate} * n * big", "n * '1e30'", "n * '1000000' * n",
+                "n + '0.000000000000000000000000000001'", "coalesce(n, '0') * n * n", "n * '1e18' / 0.01"]
+    forms = [*products, f"SELECT sum(n::numeric * {rate}) FROM t", f"SELECT id FROM t WHERE n::numeric * {rate} > 100",
+             f"SELECT 1234567890123456.78::numeric * {rate}"]
+    assert differences(standard, postgres, forms) == []
+    assert standard(f"SELECT typeof(n::numeric * {rate}), n * '1e18' / 0 FROM t WHERE id = 1") == [("decimal128(38, 25)", None)]
+    assert standard("SELECT big * '1000000' * n FROM t WHERE id = 2") == [(9007199254740992 * 1234567890123456780000,)]
+    standard(f"CREATE TABLE rated AS SELECT id, {products[0]} AS x FROM t")
+    standard(f"CREATE MATERIALIZED VIEW rated_view REFRESH DEFERRED MANUAL AS SELECT id, {products[0]} AS x FROM t")
+    standard("REFRESH MATERIALIZED VIEW rated_view WITH SYNC MODE")
+    standard(f"CREATE TABLE rated_rows (id INT, n NUMERIC, x NUMERIC(38, 18) AS n * {rate})")
+    standard("INSERT INTO rated_rows SELECT id, n FROM t")
+    for table in "rated", "rated_view", "rated_rows":
+        assert [column(standard, f"SELECT x FROM {table} ORDER BY id")] == postgres([query_of(products[0])]), table
+
+
+@pytest.mark.parametrize("query", [
+    r"SELECT count(*) FROM t WHERE 'a\b' LIKE 'a\%'",
+    "SELECT count(*) AS c FROM t, UNNEST(ARRAY[1]) AS u (x) WHERE ROW(id, i) IS NOT NULL AND x = 1",
+    """WITH q AS (SELECT *, sum(i) OVER (ORDER BY id ROWS BETWEEN UNBOUNDED PRECEDING AND CURRENT ROW) w FROM t)
+    SELECT count(CASE WHEN true OR q.b THEN 1 END) FROM (SELECT id FROM t) a JOIN q ON a.id = q.id WHERE (q.id, q.i) IS NOT NULL"""])
+def test_an_old_view_in_trinos_dialect_keeps_its_results(standard, default, query):
+    default("SET sql_dialect = 'trino'")
+    default(f"CREATE OR REPLACE VIEW translated AS {query}")
+    text = default("SHOW CREATE VIEW translated")[0][1].partition("\nAS ")[2]
+    standard(f"CREATE OR REPLACE VIEW old AS {text}")  # the text and the mode that 0.4.1 stored
+    assert standard("SELECT * FROM old") == standard("SELECT * FROM translated") == [(3,)]
+    assert "STANDARD_SQL" not in standard("SHOW CREATE VIEW old")[0][1]
+
+
+def test_an_aligned_view_keeps_the_mode(standard):
+    for start in 'SELECT "id"\n FROM   "t"', 'SELECT id FROM   "t"', 'SELECT "id" FROM   t', 'SELECT   "id" FROM   "t"':
+        standard(f"CREATE OR REPLACE VIEW aligned AS {start} WHERE (i, s) IS NULL")
+        assert standard("SELECT * FROM aligned") == [(3,)], start
+
+
+def test_a_task_in_trinos_dialect_keeps_its_results(engine, standard):
+    standard("CREATE TABLE matched (c BIGINT)")
+    standard("SET sql_dialect = 'trino'")
+    standard(r"SUBMIT TASK matching AS INSERT INTO matched SELECT count(*) FROM t WHERE 'a\b' LIKE 'a\%'")
+    assert engine.wait("the task has run", lambda: standard("SELECT c FROM matched")) == [(3,)]
+
+
 @pytest.mark.parametrize(("form", "message"), [
-    ("j #>> '{a,b}'", "#>"), ("j::json#>'{a}'", "#>"), ("SELECT '[1]'::json #- '{0}'", "#-"), ("ts::time - ts::time", "timediff"),
+    ("j #>> '{a,b}'", "#>"), ("j::json#>'{a}'", "#>"), ("SELECT '[1]'::json #- '{0}'", "#-"),
     ("coalesce(d, '2026-12-31') - least(d, '2026-01-01')", "datediff"), ("s SIMILAR TO 'a' ESCAPE s", "ESCAPE"),
     ("left(s, ARRAY[1])", "argument 2 of left")])
 def test_refused_forms(standard, form, message):
@@ -239,7 +301,7 @@ def test_cached_plans_read_each_literal(standard, default):
     ("d > '2026-01-31 10:00:00'", "TIMESTAMP before the literal"), ("d BETWEEN '2026-01-01' AND '2026-01-31 23:59:59'", None),
     ("n / 3 * -1", None), ("i * (i / 100::numeric(9, 2))", None), ("(n / 3)::numeric(18, 2) * i", None), ("power(1.05, i)", None),
     ("n * i / 365.0", None), ("i * (n / 100)", None), ("i * (9 / 3.0)", None), ("round(n / 3, 2) * i", None),
-    ("f / 3 * i", None), ("i ^ 2", None)])
+    ("lag(d, 1, ts) OVER (ORDER BY id)", "the first argument to TIMESTAMP"), ("f / 3 * i", None), ("i ^ 2", None)])
 def test_warnings(standard, default, form, spelling):
     query = query_of(form)
     for cache in ("false", "true"):

@@ -137,10 +137,11 @@ static struct types_type derived(struct types_type t, struct types_type a, struc
 	    !(types_is_decimal(t) || types_is_integer(t)))
 		return t;
 	t.origin.places = (uint8_t)summed_scale(larger(unrounded_scale(a), unrounded_scale(b)));
+	t.origin.quoted = a.origin.quoted || b.origin.quoted;
 	if (types_is_integer(t)) {
 		t.origin.floored = a.origin.floored || b.origin.floored;
-		t.origin.truncated = (types_is_integer(a) && a.origin.truncated) ||
-		                     (types_is_integer(b) && b.origin.truncated);
+		t.origin.as_double = (types_is_integer(a) && a.origin.as_double) ||
+		                     (types_is_integer(b) && b.origin.as_double);
 		return t;
 	}
 	most = smaller(most,
@@ -273,6 +274,9 @@ bool types_unify(enum types_use use, struct types_type a, struct types_type b,
 	*ret = derived(*ret, a, b, larger(needed_digits(a), needed_digits(b)));
 	*ret = bounded(*ret, larger(bound_of(a), bound_of(b)));
 	ret->origin.exponent = (uint8_t)larger(a.origin.exponent, b.origin.exponent);
+	ret->origin.timestamp =
+		ret->kind == TYPES_DATE && (a.origin.timestamp || b.origin.timestamp);
+	ret->origin.elapsed = ret->kind == TYPES_TIME && (a.origin.elapsed || b.origin.elapsed);
 	return true;
 }
 
@@ -335,6 +339,7 @@ static struct types_type as_operand(struct types_type t)
 		t.kind < TYPES_INT ? types_decimal(SMALL_DIGITS, 0) : as_decimal(t);
 	operand.origin.digits = (uint8_t)types_integer_digits(t);
 	operand.origin.bound = (uint8_t)bound_of(t);
+	operand.origin.quoted = t.origin.quoted;
 	return operand;
 }
 

@@ -62,7 +62,10 @@ struct types_origin {
 	bool extended : 1;     /* `places` or `exponent` took integer digits from it */
 	bool floored : 1;      /* of floor() or ceil() of an integer, which must not wrap around */
 	bool rounded : 1;      /* of a decimal quotient that may have lost places */
-	bool truncated : 1;    /* stands for a timestamp (date_trunc) or a DOUBLE (date_part) */
+	bool timestamp : 1;    /* a DATE from date_trunc(), which is a timestamp in PostgreSQL */
+	bool as_double : 1;    /* a BIGINT that is computed as a DOUBLE, such as the field epoch */
+	bool elapsed : 1;      /* a difference of TIMEs, which is an INTERVAL in PostgreSQL */
+	bool quoted : 1;       /* computed from a quoted number, so an overflow widens it */
 	bool untyped : 1;      /* of a quoted literal (parser/ast/untyped.h) */
 };
 

@@ -55,7 +55,8 @@ const struct plan_definition plan_standard_functions[] = {
 	{ .signature = "standard_epoch(ANY_DATE) -> DOUBLE",
 	  .sql = { "(t) -> date_part('epoch', t)" } },
 	{ .signature = "standard_epoch_of_time(TIME) -> DOUBLE",
-	  .sql = { "(t) -> roost_time_to_sec(t) + date_part('microsecond', t) / 1000000" } },
+	  .sql = { "(t) -> roost_time_to_sec(t) + date_part('microsecond', t) / "
+	           "if(t < '00:00:00', -1000000, 1000000)" } },
 	/* datediff with three arguments, in every mode */
 	{ .signature = "standard_datediff(UNIT, DATETIME, DATETIME) -> BIGINT",
 	  .rewrite = PLAN_RW_TIMESTAMPDIFF },

@@ -89,6 +89,8 @@ json_t *qp_over(struct qp *p, json_t *call, const struct sql_token *nulls)
 		nulls != NULL, "filter_expr", json_object_get(call, "filter"), "distinct",
 		json_object_get(call, "distinct"), "arg_orders", data_get(call, "order_bys.orders"),
 		"arguments", json_object_get(call, "arguments"));
+	if (qp_is_standard(p) && (strcmp(name, "lag") == 0 || strcmp(name, "lead") == 0))
+		json_object_set_new(window, "standard", json_true());
 	json_decref(call);
 	json_object_update_new(window, definition(p));
 	if (json_object_get(window, BASE))

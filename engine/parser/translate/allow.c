@@ -77,7 +77,7 @@ static const struct kind expressions[] = {
 	              "standard:S" },
 	{ "WINDOW", "function_name:S partitions:E orders:O start:S end:S start_expr:E end_expr:E "
 	            "offset_expr:E default_expr:E ignore_nulls:S has_ignore_nulls:S filter_expr:E "
-	            "exclude_clause=NO_OTHER distinct:S arg_orders:O arguments:A" },
+	            "exclude_clause=NO_OTHER distinct:S arg_orders:O arguments:A standard:S" },
 	{ "OPERATOR", "children:E" },
 	{ "COMPARISON", "left:E right:E" },
 	{ "CONJUNCTION", "children:E" },

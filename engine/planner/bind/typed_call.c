@@ -133,7 +133,7 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 			plan_convert(c->args[i], c->types[i], types_of(TYPES_TINYINT));
 		if (c->types[i].kind == TYPES_FLOAT) /* DuckDB would compute in 32 bits */
 			plan_cast(c->args[i], "DOUBLE");
-		if (types_is_integer(c->types[i]) && c->types[i].origin.truncated &&
+		if (types_is_integer(c->types[i]) && c->types[i].origin.as_double &&
 		    types_is_decimal(c->types[!i])) {
 			plan_cast(c->args[i], "DOUBLE");
 			c->types[i] = types_of(TYPES_DOUBLE);
@@ -323,7 +323,7 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 		return common; /* nullif() of a DATE, which take() has converted */
 	/* As a DOUBLE it would have another text, from which users have built keys. */
 	if (c->n && strcmp(f->name, "date_part") == 0 && bind_time_field_is_double(c->args[0]))
-		return (struct types_type){ .kind = TYPES_BIGINT, .origin.truncated = true };
+		return (struct types_type){ .kind = TYPES_BIGINT, .origin.as_double = true };
 	if (!n && c->n && plan_defined(f)->result.generic == PLAN_TYPE_ARRAY)
 		common = c->types[c->n - 1];
 	return result_of(c, plan_defined(f)->result, common);
@@ -537,9 +537,11 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	defined = defined && defined->is_native ? defined : NULL;
 	int rc = arguments(&c, name, defined);
 	if (rc == 0)
-		rc = bind_standard_call(&c, name);
-	if (rc < 0 || defined)
-		return rc < 0 ? rc : bind_typed_defined(&c, defined, ret);
+		rc = bind_standard_call(&c, name, ret);
+	if (rc != 0)
+		return rc < 0 ? rc : 0;
+	if (defined)
+		return bind_typed_defined(&c, defined, ret);
 	bool has_null = false;
 	for (size_t i = 0; i < n; i++)
 		has_null |= types[i].kind == TYPES_NULL;

@@ -71,19 +71,25 @@ struct types_type bind_typed_ordinary(const struct typed *t, struct types_type t
 	return type;
 }
 
+/* In other modes, arithmetic with a quoted number has the range of a DOUBLE. */
+static bool quoted_may_overflow(struct types_type type)
+{
+	return type.kind == TYPES_DECIMAL && type.origin.quoted && may_overflow(type);
+}
+
 /* The type in which a result of at most `digits` integer digits is computed. After an overflow, additional places cost no range. */
 static struct types_type sized(struct typed *t, struct types_type type, int digits)
 {
+	const bool extended = type.origin.extended && type.precision == TYPES_DECIMAL_MAX,
+		   quoted = quoted_may_overflow(type);
 	/* A row expression cannot run again, so it is wide from the start, unless no value can overflow. */
 	if (t->widens_decimals && (!t->catalog->is_row || may_overflow(type)) &&
-	    type.origin.extended && type.precision == TYPES_DECIMAL_MAX &&
-	    digits > types_integer_digits(type)) {
+	    (quoted || (extended && digits > types_integer_digits(type)))) {
 		t->widened_row |= t->catalog->is_row;
 		type.kind = TYPES_DECIMAL256;
 		type.precision = TYPES_DECIMAL256_MAX;
 	}
-	t->q->may_wrap |= !t->widens_decimals && type.origin.extended &&
-	                  type.precision == TYPES_DECIMAL_MAX && may_overflow(type);
+	t->q->may_wrap |= !t->widens_decimals && (quoted || (extended && may_overflow(type)));
 	type = bind_typed_ordinary(t, type);
 	t->decimal256 |= type.kind == TYPES_DECIMAL256 && type.origin.digits;
 	return type;
@@ -95,8 +101,9 @@ static json_t *quotient(const struct typed *t, json_t *a, struct types_type a_ty
 {
 	if (result.kind == TYPES_DECIMAL256)
 		return plan_exact_call(PLAN_EXACT_DIVIDE, a, a_type, b, b_type, result);
-	const bool fails = t->raises || result.origin.narrowed ||
-	                   (result.origin.extended && !t->widens_decimals);
+	const bool fails =
+		t->raises || result.origin.narrowed ||
+		((result.origin.extended || quoted_may_overflow(result)) && !t->widens_decimals);
 	autofree char *name = xasprintf("roost_divide_%d", result.scale);
 	return ast_new_function(name, json_pack("[o,o,o*]", a, b, fails ? ast_new_int(1) : NULL));
 }
@@ -277,7 +284,12 @@ static void match_last(const struct typed_call *c)
 static bool keeps_places(const struct typed_call *c, const char *name, size_t i)
 {
 	enum { PLACES_MAX = 26 }; /* more give a query 76 digits too */
-	if (!c->t->widened_row || !types_is_widened(c->types[i]) || c->types[i].scale > PLACES_MAX)
+	const struct types_type type = c->types[i];
+	const bool widened = types_is_widened(type)
+	                             ? type.scale <= PLACES_MAX
+	                             : type.kind == TYPES_DECIMAL256 && type.origin.quoted &&
+	                                       type.scale <= TYPES_DECIMAL_MAX;
+	if (!c->t->widened_row || !widened)
 		return false;
 	return bind_is_one_of(name, PLAN_JSON_ARRAY " " PLAN_JSON_OF) ||
 	       (strcmp(name, PLAN_JSON_OBJECT) == 0 && i % 2) ||

@@ -207,7 +207,7 @@ static bool date_trunc(const struct typed_call *c, struct types_type *ret)
 		return false;
 	plan_cast(c->e, "DATE");
 	*ret = c->types[1];
-	ret->origin.truncated = true;
+	ret->origin.timestamp = true;
 	return true;
 }
 
@@ -246,7 +246,7 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 	            0) { /* DuckDB would make it a DOUBLE */
 		*ret = c->types[0];
 		ret->origin.floored = true;
-		if (!ret->origin.truncated)
+		if (!ret->origin.as_double)
 			plan_become(c->e, ast_new_call2("round", json_incref(c->args[0]),
 			                                ast_new_int(0)));
 		return true;

@@ -29,7 +29,7 @@ static int stop_at_dependent(void *count, json_t *node, struct err *err)
 
 static char *computed_type(struct types_type type)
 {
-	return types_text(types_is_integer(type) && type.origin.truncated ? types_of(TYPES_DOUBLE)
+	return types_text(types_is_integer(type) && type.origin.as_double ? types_of(TYPES_DOUBLE)
 	                                                                  : type);
 }
 

@@ -41,7 +41,7 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 {
 	struct types_type taken;
 	const char *text = untyped_text(e, *type);
-	if (other.kind == TYPES_DATE && other.origin.truncated && has_time_of_day(text))
+	if (other.kind == TYPES_DATE && other.origin.timestamp && has_time_of_day(text))
 		other = types_of(TYPES_DATETIME);
 	_cleanup_json_ json_t *constant = text ? ast_untyped_as(text, other, &taken) : NULL;
 	if (!constant)
@@ -54,6 +54,7 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 	else
 		plan_become(e, TAKE_PTR(constant));
 	*type = taken;
+	type->origin.quoted = types_is_exact(taken);
 }
 
 /* bind_take_type() gives such an operand its type, and leaves it a parameter of a cached plan. */
@@ -92,8 +93,6 @@ void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *
 		      types_unify(TYPES_ONE_COLUMN, other, types[i], &other);
 	if (!any || (use == TYPES_ONE_COLUMN && !all_convert(t, items, types, n, other)))
 		return;
-	for (size_t i = 0; other.kind == TYPES_DATE && i < n; i++)
-		other.origin.truncated |= types[i].origin.truncated;
 	/* In IN and BETWEEN the first operand decides, and is never a parameter. */
 	if (use == TYPES_IN || use == TYPES_BETWEEN)
 		bind_standard_literal(items[0], &types[0], other);
@@ -132,7 +131,7 @@ static void type_operand(const struct typed_call *c, const char *op, size_t i)
 {
 	const struct types_type other = c->types[!i];
 	/* Beside epoch, a string already becomes a DOUBLE. */
-	if (!untyped_text(c->args[i], c->types[i]) || other.origin.truncated ||
+	if (!untyped_text(c->args[i], c->types[i]) || other.origin.as_double ||
 	    !(types_is_numeric(other) || types_is_decimal(other)) ||
 	    (*op == '/' && would_round(c, i)))
 		return;
@@ -140,6 +139,30 @@ static void type_operand(const struct typed_call *c, const char *op, size_t i)
 	/* Arithmetic with a string does not wrap around in any mode. */
 	c->types[i].origin.floored = bind_is_one_of(op, "+ - * %") &&
 	                             types_is_integer(c->types[i]) && types_is_integer(other);
+}
+
+static int stop_at_time_of_day(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -has_time_of_day(plan_constant(node, "STRING"));
+}
+
+/* lag() and lead() cast their default to the type of their first argument. A DATE stays unless a literal would lose its time,
+ * because a default such as day + INTERVAL 1 DAY has none. */
+static void type_default(const struct typed_call *c)
+{
+	bind_standard_literal(c->args[2], &c->types[2], c->types[0]);
+	if (!json_object_get(c->e, "standard") || c->types[0].kind != TYPES_DATE ||
+	    c->types[2].kind != TYPES_DATETIME)
+		return;
+	if (ast_walk(c->args[2], stop_at_time_of_day, NULL, NULL) < 0) {
+		plan_cast(c->args[0], "TIMESTAMP");
+		c->types[0] = types_of(TYPES_DATETIME);
+	} else {
+		advise(c->t, "lag and lead of a DATE drop any time of day from their default; to "
+		             "keep it, cast the first argument to TIMESTAMP");
+	}
 }
 
 static void type_arguments(const struct typed_call *c, const char *name)
@@ -156,7 +179,7 @@ static void type_arguments(const struct typed_call *c, const char *name)
 	} else if (c->n == 3 && strcmp(name, "if") == 0) {
 		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
 	} else if (c->n == 3 && bind_is_one_of(name, "lag lead")) {
-		bind_standard_literal(c->args[2], &c->types[2], c->types[0]);
+		type_default(c);
 	}
 }
 
@@ -241,10 +264,6 @@ static int check_operand(const struct typed_call *c, const char *op, size_t i)
 	} else if (strcmp(op, "xor") == 0 &&
 	           (type.scale || type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE)) {
 		warn_of_xor(c);
-	} else if (strcmp(op, "-") == 0 && type.kind == TYPES_TIME && other == TYPES_TIME) {
-		return err_set(c->t->err, SQL_ERR(1064),
-		               "With STANDARD_SQL, times cannot be subtracted; use "
-		               "timediff(later, earlier)");
 	} else if (bind_is_one_of(op, "+ -") && types_is_time(type) && other != TYPES_INTERVAL &&
 	           other != TYPES_UNKNOWN) {
 		return err_set(
@@ -257,8 +276,33 @@ static int check_operand(const struct typed_call *c, const char *op, size_t i)
 	return 0;
 }
 
-int bind_standard_call(const struct typed_call *c, const char *name)
+static bool subtracts_times(const struct typed_call *c, const char *name)
 {
+	if (c->n != 2 || strcmp(name, "-") != 0 || !json_object_get(c->e, "standard"))
+		return false;
+	for (size_t i = 0; i < c->n; i++)
+		if (c->types[!i].kind == TYPES_TIME)
+			bind_standard_literal(c->args[i], &c->types[i], c->types[!i]);
+	return c->types[0].kind == TYPES_TIME && c->types[1].kind == TYPES_TIME;
+}
+
+static void check_elapsed(const struct typed_call *c, const char *name)
+{
+	for (size_t i = 0; i < c->n; i++)
+		if (c->types[i].origin.elapsed && bind_is_one_of(name, "+ - * / // % sum avg"))
+			advise(c->t, "A difference of times is a TIME, not an INTERVAL, and as a "
+			             "number 01:02:03 is 10203; to compute with it, write "
+			             "time_to_sec(later - earlier)");
+}
+
+int bind_standard_call(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	if (subtracts_times(c, name)) { /* both are microseconds */
+		(void)json_object_del(c->e, "standard");
+		*ret = (struct types_type){ .kind = TYPES_TIME, .origin.elapsed = true };
+		return 1;
+	}
+	check_elapsed(c, name);
 	type_arguments(c, name);
 	if (c->t->call && json_object_get(c->t->call->e, "standard") &&
 	    bind_is_one_of(name, "pow power") &&

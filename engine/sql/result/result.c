@@ -122,7 +122,7 @@ static bool agrees(const struct xchg_column *c, struct types_type type)
 	if (types_is_integer(type))
 		return (c->type >= XCHG_TINYINT && c->type <= XCHG_HUGEINT) ||
 		       (c->type >= XCHG_UTINYINT && c->type <= XCHG_UBIGINT) ||
-		       (type.origin.truncated && c->type == XCHG_DOUBLE);
+		       (type.origin.as_double && c->type == XCHG_DOUBLE);
 	return c->type == same[types_stored(type).kind];
 }
 
