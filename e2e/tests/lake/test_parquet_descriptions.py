@@ -190,6 +190,16 @@ def test_wide_decimals_load_into_integers_and_expressions_beside_a_row_number(la
     assert lake.sql("SELECT * FROM own.numbered") == ((7, number, f"[{number}]", f"[{number}.0]"),)
 
 
+@pytest.mark.parametrize("others", [{}, {"file_row_number": [1], "": [2]}])
+def test_a_loaded_wide_decimal_is_a_number_in_json(lake, others):
+    wide, name = pa.decimal256(76, 38), f"members{len(others)}"
+    s = pa.array([{"j": [decimal.Decimal("12.5")], "t": 1, "n": 2**53 + 1}], pa.struct({"j": pa.list_(wide), "t": wide, "n": wide}))
+    lake.sql(f"CREATE TABLE own.{name} (k INT, s STRUCT<N BIGINT, j JSON, t STRING>)")
+    answer = lake.stream_load("own", name, parquet({"k": [1], "s": s} | others), format="parquet")
+    assert answer["Status"] == "Success", answer
+    assert lake.sql(f"SELECT s.n, s.j, s.t FROM own.{name}") == ((2**53 + 1, "[12.5]", "1"),)
+
+
 @pytest.mark.parametrize("codec", ["snappy", "brotli"])
 def test_wide_decimals_in_inexact_types(lake, tmp_path, codec):
     body = parquet({"k": [1], "a": pa.array([decimal.Decimal("12.5")], pa.decimal256(76, 38))}, compression=codec)

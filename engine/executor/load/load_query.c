@@ -83,11 +83,30 @@ static const struct duck_target *target_of(const struct duck_load *l, const char
 	return NULL;
 }
 
-static char *nested_value(const json_t *stored, const char *column, struct duck_fallback_row row)
+/* Other members stay DOUBLEs: a supplied value is a text, which JSON would store as a string. */
+static void keep_long_numbers(json_t *supplied, const struct duck_target *t)
+{
+	if (!t || !has_long_numbers(t))
+		(void)json_object_del(supplied, "bytes_sql");
+	const bool is_struct = data_is(supplied, "kind", "struct");
+	if (t && t->children && is_struct != (t->parts.shape == TYPES_STRUCT))
+		return; /* between a map and a struct, any member may need its digits */
+	DATA_EACH(kid, field_kids(supplied)) {
+		const size_t i =
+			t && is_struct ? types_find(&t->parts, data_text(kid, "name")) : kid_at;
+		keep_long_numbers(kid,
+		                  t && t->children && i < t->parts.of.n ? &t->children[i] : NULL);
+	}
+}
+
+static char *nested_value(const json_t *stored, const struct duck_target *target,
+                          const char *column, struct duck_fallback_row row)
 {
 	_cleanup_json_ json_t *supplied = json_deep_copy(stored);
 	if (!duck_fallback_supply(supplied, row))
 		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
+	if (target)
+		keep_long_numbers(supplied, target);
 	return duck_lake_value(supplied, column,
 	                       (struct duck_lake_source){ .stored = supplied, .only_wide = true });
 }
@@ -107,7 +126,7 @@ static char *stored_value(const struct duck_load *l, const struct exec_file *fil
 	autofree char *position = xasprintf("f.%s", duck_fallback_names(file).position);
 	const struct duck_fallback_row row = { q->holder, "0", position };
 	if (nested)
-		return nested_value(stored, column, row);
+		return nested_value(stored, target, column, row);
 	const bool real = target && (target->type == XCHG_DOUBLE || target->type == XCHG_FLOAT);
 	if (real && json_object_get(stored, "wide") && !duck_fallback_decodes(q->holder, stored))
 		return duck_lake_opaque(column); /* the column would round it in any case */
@@ -115,12 +134,14 @@ static char *stored_value(const struct duck_load *l, const struct exec_file *fil
 	return json_object_get(stored, "wide") ? duck_lake_wide(stored, value) : TAKE_PTR(value);
 }
 
-/* The names of all fields if one hides DuckDB's row number; else NULL. */
+/* The names of all fields if one hides DuckDB's row number; else NULL. SQL has no empty name. */
 static json_t *hiding_names(const json_t *fields)
 {
 	json_t *names = field_by_name(fields, "file_row_number") ? json_array() : NULL;
 	DATA_EACH(field, names ? fields : NULL)
-		json_array_append(names, json_object_get(field, "name"));
+		json_array_append_new(names, *data_text(field, "name")
+		                                     ? json_incref(json_object_get(field, "name"))
+		                                     : json_sprintf("C%zu", field_at));
 	return names;
 }
 
