@@ -152,19 +152,24 @@ def test_a_truncated_date_keeps_a_literals_time(standard, default, postgres):
     forms += [f"SELECT count(*) FROM (SELECT d FROM t UNION ALL SELECT {month} FROM t) q WHERE d < {late}",
               f"lead(d, 1, TIMESTAMP {late}) OVER (ORDER BY id)"]
     assert differences(standard, postgres, forms) == []
-    for run, last in (standard, "'2026-02-01'"), (standard, "d + INTERVAL '1 day'"), (default, f"TIMESTAMP {late}"):
+    for run, last in [(standard, "'2026-02-01'"), (standard, "d + INTERVAL '1 day'"), (default, f"TIMESTAMP {late}"),
+                      (standard, f"date_trunc('day', TIMESTAMP {late})")]:
         assert run(query_of(f"lead({month}, 1, {last}) OVER (ORDER BY id)"))[0] == (date(2026, 2, 1),)
 
 
 def test_a_difference_of_times(standard, default, postgres):
     gaps = ["ts::time - TIME '09:45'", "ts::time - '9:45'", "'23:00:01' - ts::time", "ts::time - ts::time", "ts::time - NULL::time"]
-    uses = ["({})::text", "{} > '00:40:00'", "extract(epoch FROM {})", "max({}) OVER ()::text"]
+    uses = ["({})::text", "{} > '00:40:00'", "extract(epoch FROM {})", "max({}) OVER ()::text", "{} > '0'", "nullif({}, '0')::text"]
     forms = [use.format(gap) for gap in gaps for use in uses]
     assert differences(standard, postgres, [*forms, "extract(epoch FROM ts::time - '00:00:01.5')"]) == []
     gap = "(ts::time - TIME '09:30:00')"
     for run in default, standard:
+        assert run("SELECT id FROM t WHERE if(ts::time - TIME '10:30:00', true, false)") == [(2,)]
+        assert run("SELECT count(nullif(ts::time - TIME '10:30:00', 0)) FROM t") == [(1,)]
         assert run(f"SELECT {gap} > 0, {gap} = 10000, {gap} / 10000 FROM t WHERE id = 1") == [(1, 1, 1)]
     assert "time_to_sec" in standard("SHOW WARNINGS")[0][2]
+    standard(f"SELECT {gap} > '30 minutes' FROM t")
+    assert "compared as text" in standard("SHOW WARNINGS")[0][2]
 
 
 def test_a_quoted_number_does_not_make_a_decimal_overflow(standard, postgres):
@@ -185,31 +190,22 @@ def test_a_quoted_number_does_not_make_a_decimal_overflow(standard, postgres):
         assert [column(standard, f"SELECT x FROM {table} ORDER BY id")] == postgres([query_of(products[0])]), table
 
 
-@pytest.mark.parametrize("query", [
-    r"SELECT count(*) FROM t WHERE 'a\b' LIKE 'a\%'",
-    "SELECT count(*) AS c FROM t, UNNEST(ARRAY[1]) AS u (x) WHERE ROW(id, i) IS NOT NULL AND x = 1",
-    """WITH q AS (SELECT *, sum(i) OVER (ORDER BY id ROWS BETWEEN UNBOUNDED PRECEDING AND CURRENT ROW) w FROM t)
-    SELECT count(CASE WHEN true OR q.b THEN 1 END) FROM (SELECT id FROM t) a JOIN q ON a.id = q.id WHERE (q.id, q.i) IS NOT NULL"""])
-def test_an_old_view_in_trinos_dialect_keeps_its_results(standard, default, query):
-    default("SET sql_dialect = 'trino'")
-    default(f"CREATE OR REPLACE VIEW translated AS {query}")
-    text = default("SHOW CREATE VIEW translated")[0][1].partition("\nAS ")[2]
-    standard(f"CREATE OR REPLACE VIEW old AS {text}")  # the text and the mode that 0.4.1 stored
-    assert standard("SELECT * FROM old") == standard("SELECT * FROM translated") == [(3,)]
-    assert "STANDARD_SQL" not in standard("SHOW CREATE VIEW old")[0][1]
-
-
-def test_an_aligned_view_keeps_the_mode(standard):
-    for start in 'SELECT "id"\n FROM   "t"', 'SELECT id FROM   "t"', 'SELECT "id" FROM   t', 'SELECT   "id" FROM   "t"':
-        standard(f"CREATE OR REPLACE VIEW aligned AS {start} WHERE (i, s) IS NULL")
-        assert standard("SELECT * FROM aligned") == [(3,)], start
-
-
-def test_a_task_in_trinos_dialect_keeps_its_results(engine, standard):
-    standard("CREATE TABLE matched (c BIGINT)")
-    standard("SET sql_dialect = 'trino'")
-    standard(r"SUBMIT TASK matching AS INSERT INTO matched SELECT count(*) FROM t WHERE 'a\b' LIKE 'a\%'")
-    assert engine.wait("the task has run", lambda: standard("SELECT c FROM matched")) == [(3,)]
+@pytest.mark.parametrize(("overall", "own", "given", "count"), [
+    ("StarRocks", "trino", None, 3), ("trino", "StarRocks", None, 2), ("StarRocks", None, "trino", 2), ("trino", "trino", "StarRocks", 3)])
+def test_a_task_has_the_dialect_of_its_session(engine, standard, overall, own, given, count):
+    query = "SELECT count(*) FROM t WHERE (id, i) IS NOT NULL"
+    name, properties = f"task_{own}_{given}".lower(), f"PROPERTIES ('session.sql_dialect' = '{given}')" if given else ""
+    standard(f"CREATE TABLE {name} (c BIGINT)")
+    engine.sql(f"SET GLOBAL sql_dialect = '{overall}'")
+    try:
+        if own:
+            standard(f"SET sql_dialect = '{own}'")
+        standard(f"SUBMIT TASK {name} {properties} AS INSERT INTO {name} {query}")
+        warnings = standard("SHOW WARNINGS")
+        assert engine.wait("the task has run", lambda: standard(f"SELECT c FROM {name}")) == standard(query) == [(count,)]
+        assert bool(warnings) == bool(given)
+    finally:
+        engine.sql("SET GLOBAL sql_dialect = 'StarRocks'")
 
 
 @pytest.mark.parametrize(("form", "message"), [

@@ -1,9 +1,6 @@
 #include "engine/parser/dialect/mode.h"
 
-#include <string.h>
-
 #include "engine/common/sqlerr.h"
-#include "engine/parser/dialect/lex.h"
 #include "lib/base/mem.h"
 #include "lib/base/str.h"
 
@@ -90,44 +87,6 @@ int sql_mode_parse(const char *value, unsigned *ret, struct err *err)
 	}
 	*ret = does ^ SQL_MODE_LOOSE_GROUP_BY;
 	return 0;
-}
-
-static bool ends_translated_item(struct sql_token t)
-{
-	return t.kind == SQL_TOK_QUOTED || t.kind == SQL_TOK_SYSVAR || str_eqs(t.text, "*") ||
-	       str_starts(t.text, "_col");
-}
-
-/* Before 0.4.2, a view in Trino's dialect stored STANDARD_SQL too, and only the translator's layout records its dialect: one line
- * without comments, quoted names, and three blanks before each relation of a FROM clause but nowhere else. */
-static bool is_from_trino(const char *query)
-{
-	struct sql_lexer lx;
-	struct sql_token t, last = { .text = STR_LIT("") }, before_last = last;
-	bool has_from = false;
-	if (!strstr(query, " FROM   "))
-		return false;
-	for (sql_lex_init(&lx, str_of(query)); sql_lex_next(&lx, &t, NULL) == 0;
-	     before_last = last, last = t) {
-		if (t.kind == SQL_TOK_END)
-			return has_from;
-		const size_t end = last.at + last.text.len, gap = t.at - end;
-		const bool from = str_eqs(last.text, "FROM") && ends_translated_item(before_last),
-			   relation = gap == 3 && (from || (has_from && str_eqs(last.text, ","))) &&
-		                      (t.kind == SQL_TOK_QUOTED || str_eqs(t.text, "(") ||
-		                       str_eqs(t.text, "unnest"));
-		if (strspn(query + end, " ") != gap || (gap >= 3 && !relation) ||
-		    str_eqs(t.text, "STANDARD") || str_eqs(t.text, "OPERATOR"))
-			return false;
-		has_from |= relation;
-	}
-	return false;
-}
-
-unsigned sql_mode_of_view(int64_t stored, const char *query)
-{
-	const unsigned bits = sql_mode_stored((unsigned)stored);
-	return bits & SQL_MODE_STANDARD && is_from_trino(query) ? sql_mode_for_trino(bits) : bits;
 }
 
 void sql_mode_add_hint(unsigned bits, struct buf *out)

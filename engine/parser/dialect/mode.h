@@ -31,17 +31,6 @@ static inline unsigned sql_mode_stored(unsigned modes)
 	return (modes & ~(unsigned)SQL_MODE_DATES_NEED_INTERVALS) ^ SQL_MODE_DOUBLE_EXPONENTS;
 }
 
-/* The modes for text that was translated from Trino's dialect, which relies on the default rules. */
-static inline unsigned sql_mode_for_trino(unsigned modes)
-{
-	return modes & SQL_MODE_STANDARD
-	               ? modes ^ (SQL_MODE_STANDARD | SQL_MODE_DATES_NEED_INTERVALS)
-	               : modes;
-}
-
-/* The modes in which the stored query of a view or materialized view is read. */
-unsigned sql_mode_of_view(int64_t stored, const char *query);
-
 /* value: names with commas between them, or MySQL's number. *ret: SQL_MODE_… bits; SQL_ERR(1231) names what is not known. */
 int sql_mode_parse(const char *value, unsigned *ret, struct err *err);
 /* For SHOW CREATE: a hint and a blank that restore the modes of a view of STANDARD_SQL; nothing for other views. */

@@ -43,6 +43,8 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 	const char *text = untyped_text(e, *type);
 	if (other.kind == TYPES_DATE && other.origin.timestamp && has_time_of_day(text))
 		other = types_of(TYPES_DATETIME);
+	if (other.origin.elapsed && !ast_is(e, "SLOT") && str_eqs(str_of(text), "0"))
+		text = "00:00:00";
 	_cleanup_json_ json_t *constant = text ? ast_untyped_as(text, other, &taken) : NULL;
 	if (!constant)
 		return;
@@ -101,6 +103,9 @@ void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *
 		if (!text || (use != TYPES_ONE_COLUMN && compares_as_time(text, other)))
 			continue;
 		bind_standard_literal(items[i], &types[i], other);
+		if (other.origin.elapsed && types[i].kind != TYPES_TIME)
+			advise(t, "A difference of times is compared as text with a literal that "
+			          "is not of the form '00:30:00'; write the literal in that form");
 		/* In other modes the result is a string, whose arithmetic does not wrap around. */
 		types[i].origin.floored = use == TYPES_ONE_COLUMN && types_is_integer(types[i]);
 		/* Many drivers send a timestamp parameter as such a literal. */
@@ -141,13 +146,6 @@ static void type_operand(const struct typed_call *c, const char *op, size_t i)
 	                             types_is_integer(c->types[i]) && types_is_integer(other);
 }
 
-static int stop_at_time_of_day(void *arg, json_t *node, struct err *err)
-{
-	(void)arg;
-	(void)err;
-	return -has_time_of_day(plan_constant(node, "STRING"));
-}
-
 /* lag() and lead() cast their default to the type of their first argument. A DATE stays unless a literal would lose its time,
  * because a default such as day + INTERVAL 1 DAY has none. */
 static void type_default(const struct typed_call *c)
@@ -156,7 +154,8 @@ static void type_default(const struct typed_call *c)
 	if (!json_object_get(c->e, "standard") || c->types[0].kind != TYPES_DATE ||
 	    c->types[2].kind != TYPES_DATETIME)
 		return;
-	if (ast_walk(c->args[2], stop_at_time_of_day, NULL, NULL) < 0) {
+	if (ast_is(c->args[2], "CAST") &&
+	    has_time_of_day(plan_constant(json_object_get(c->args[2], "child"), "STRING"))) {
 		plan_cast(c->args[0], "TIMESTAMP");
 		c->types[0] = types_of(TYPES_DATETIME);
 	} else {
@@ -286,8 +285,17 @@ static bool subtracts_times(const struct typed_call *c, const char *name)
 	return c->types[0].kind == TYPES_TIME && c->types[1].kind == TYPES_TIME;
 }
 
-static void check_elapsed(const struct typed_call *c, const char *name)
+static void bind_elapsed(const struct typed_call *c, const char *name)
 {
+	if (c->n == 3 && strcmp(name, "if") == 0 && c->types[0].origin.elapsed) {
+		plan_cast(c->args[0], "BOOLEAN");
+		c->types[0] = types_of(TYPES_BOOLEAN);
+	}
+	/* nullif(gap, 0) would compare texts, and never find a zero. */
+	if (c->n == 2 && strcmp(name, "nullif") == 0 && c->types[0].origin.elapsed &&
+	    str_eqs(str_of(data_text(c->args[1], "literal.text")), "0")) {
+		plan_become(c->args[1], ast_untyped_as("00:00:00", c->types[0], &c->types[1]));
+	}
 	for (size_t i = 0; i < c->n; i++)
 		if (c->types[i].origin.elapsed && bind_is_one_of(name, "+ - * / // % sum avg"))
 			advise(c->t, "A difference of times is a TIME, not an INTERVAL, and as a "
@@ -302,7 +310,7 @@ int bind_standard_call(const struct typed_call *c, const char *name, struct type
 		*ret = (struct types_type){ .kind = TYPES_TIME, .origin.elapsed = true };
 		return 1;
 	}
-	check_elapsed(c, name);
+	bind_elapsed(c, name);
 	type_arguments(c, name);
 	if (c->t->call && json_object_get(c->t->call->e, "standard") &&
 	    bind_is_one_of(name, "pow power") &&

@@ -10,6 +10,7 @@
 #include "engine/sql/session/run.h"
 #include "engine/sql/jobs/tasks.h"
 #include "engine/sql/session/temporary.h"
+#include "engine/sql/session/warnings.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/jobs/schedule.h"
 #include "engine/sql/session/vars.h"
@@ -111,7 +112,13 @@ static int add_variables(struct sql_session *s, const json_t *given, json_t *is,
 		const char *value = map_get(s->variables, name);
 		if (!value)
 			continue;
-		json_object_set_new(json_object_get(is, "variables"), name, json_string(value));
+		if (strcmp(name, "sql_dialect") != 0)
+			json_object_set_new(json_object_get(is, "variables"), name,
+			                    json_string(value));
+		else if (strcasecmp(value, data_text(is, "variables.sql_dialect")) != 0)
+			sql_warn(s, 1105,
+			         "A task has the dialect of the session that submits it; set "
+			         "sql_dialect before SUBMIT TASK");
 		if (sql_var_set(s, name, SQL_SCOPE_SESSION, before, err) < 0)
 			return err->code;
 	}

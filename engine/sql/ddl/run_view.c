@@ -65,8 +65,7 @@ static int set_security(struct sql_session *s, const char *db, const struct sql_
 	if (!payload)
 		return err->code;
 	cx.db = data_text(payload, "view.db");
-	cx.modes = sql_mode_of_view(data_get_int(payload, "view.mode", 0),
-	                            data_text(payload, "view.query"));
+	cx.modes = sql_mode_stored((unsigned)data_get_int(payload, "view.mode", 0));
 	int rc = sql_query_describe(&cx, str_of(data_text(payload, "view.query")), db, st->name,
 	                            &columns, NULL, err);
 	return rc < 0 ? rc

@@ -134,9 +134,9 @@ static columns of_definition(const struct scope *user, const struct meta_table *
 		                 .depth = user->depth };
 	const int64_t mode = t->view ? t->view->mode : sql_mv_number(t->properties, SQL_MV_MODE);
 	json_t *tree = NULL;
-	const char *query = t->view ? t->view->query : ast_str(t->properties, META_MATERIALIZED);
-	if (qp_parse(str_of(query),
-	             &(struct qp_options){ .modes = sql_mode_of_view(mode, query), .stored = true },
+	if (qp_parse(str_of(t->view ? t->view->query : ast_str(t->properties, META_MATERIALIZED)),
+	             &(struct qp_options){ .modes = sql_mode_stored((unsigned)mode),
+	                                   .stored = true },
 	             &tree, &(struct err)ERR_INIT) == 0)
 		json_array_append_new(s.trace->trees, tree);
 	return of_query(&s, tree);

@@ -200,8 +200,7 @@ static void add_asynchronous(struct buf *b, const struct meta_table *t)
 void sql_materialized_ddl(struct buf *b, const struct meta_table *t)
 {
 	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
-	sql_mode_add_hint(sql_mode_of_view(sql_mv_number(t->properties, SQL_MV_MODE),
-	                                   ast_str(t->properties, META_MATERIALIZED)),
+	sql_mode_add_hint(sql_mode_stored((unsigned)sql_mv_number(t->properties, SQL_MV_MODE)),
 	                  &query);
 	(void)sql_redact_valid(str_of(ast_str(t->properties, META_MATERIALIZED)), &query);
 	if (sql_is_synchronous(t)) {

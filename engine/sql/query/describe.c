@@ -38,7 +38,7 @@ static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, ch
 	struct sql_query *q = arg;
 	q->inlined += str_hash(str_of(v->query), 0);
 	q->in_view = !v->invoker;
-	int rc = sql_query_parse_text(q, v->db, sql_mode_of_view(v->mode, v->query),
+	int rc = sql_query_parse_text(q, v->db, sql_mode_stored((unsigned)v->mode),
 	                              str_of(v->query), ret_node);
 	q->in_view = false;
 	if (rc == 0)

@@ -11,10 +11,11 @@ static inline unsigned modes(struct sql_session *s)
 	autofree char *value = sql_session_text(s, "sql_mode");
 	unsigned ret = 0;
 	(void)sql_mode_parse(value, &ret, NULL); /* one of an older version: as if not set */
-	/* A job runs translated text, but has the variables of the session that created it. */
-	if (s->trino ||
-	    (s->runs_stored && str_caseeqs(str_of(map_get(s->variables, "sql_dialect")), "trino")))
-		ret = sql_mode_for_trino(ret);
+	/* A job's text was translated when it was created, whatever the global dialect is now. */
+	const char *stored = s->runs_stored ? map_get(s->variables, "sql_dialect") : NULL;
+	const bool trino = stored ? str_caseeqs(str_of(stored), "trino") : s->trino;
+	if (trino && ret & SQL_MODE_STANDARD) /* its translation relies on the default rules */
+		ret ^= SQL_MODE_STANDARD | SQL_MODE_DATES_NEED_INTERVALS;
 	/* Jobs do not store the type that 1e9 had when they were created. */
 	return ret | (s->runs_stored ? SQL_MODE_DOUBLE_EXPONENTS : 0) |
 	       (sql_session_bool(s, "enable_groupby_use_output_alias") ? SQL_MODE_ALIASES_FIRST

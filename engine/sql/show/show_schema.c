@@ -297,7 +297,7 @@ static void add_view_ddl(struct buf *b, const struct meta_table *t)
 		sql_add_quoted(b, t->comment);
 	}
 	(void)buf_addf(b, "%s\nAS ", t->view->invoker ? "\nSECURITY INVOKER" : "");
-	sql_mode_add_hint(sql_mode_of_view(t->view->mode, t->view->query), b);
+	sql_mode_add_hint(sql_mode_stored((unsigned)t->view->mode), b);
 	(void)sql_redact_valid(str_of(t->view->query), b);
 	(void)buf_addc(b, ';');
 }

@@ -43,8 +43,7 @@ struct sql_query_context sql_mv_context(struct sql_server *server, const json_t 
 	struct sql_query_context cx = {
 		.server = server,
 		.db = ast_str(properties, SQL_MV_DB),
-		.modes = sql_mode_of_view(sql_mv_number(properties, SQL_MV_MODE),
-		                          ast_str(properties, META_MATERIALIZED)),
+		.modes = sql_mode_stored((unsigned)sql_mv_number(properties, SQL_MV_MODE)),
 		.group = META_MV_GROUP,
 		.cache = { server->cache, .least_rows = SQL_CACHE_LEAST_ROWS,
 		           .entry_rows = SQL_CACHE_ENTRY_ROWS,
