@@ -200,6 +200,15 @@ int fd_rm_rf(const char *path, struct err *err)
 	return rc;
 }
 
+int fd_temp_file(const char *dir, struct err *err)
+{
+	autofree char *path = xasprintf("%s/roost-XXXXXX", dir);
+	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
+	if (fd < 0 || unlink(path) < 0)
+		return err_errno(err, "could not create a temporary file in %s", dir);
+	return TAKE_FD(fd);
+}
+
 bool fd_exists(const char *path)
 {
 	struct stat st;

@@ -39,6 +39,8 @@ int fd_mkdir_p(const char *path, unsigned mode, struct err *err);
 int fd_rm_rf(const char *path,
              struct err *err); /* a missing path is success; never follows links */
 bool fd_exists(const char *path);
+/* The descriptor of a new, unlinked file, or a negative error. */
+int fd_temp_file(const char *dir, struct err *err);
 
 /* 2n hexadecimal digits of the kernel's randomness into out[2n + 1]. */
 void fd_random_hex(char *out, size_t n);

@@ -96,11 +96,9 @@ int backup_bucket_inventory(const struct backup_bucket *b, const char *prefix, j
 /* A file that has no name but the one in *ret_path, so that no crash leaves it behind. */
 static int open_scratch(const struct backup_bucket *b, char **ret_path, struct err *err)
 {
-	autofree char *name = xasprintf("%s/copy-XXXXXX", b->dir);
-	int fd = mkostemp(name, O_CLOEXEC);
+	int fd = fd_temp_file(b->dir, err);
 	if (fd < 0)
-		return err_errno(err, "%s", name);
-	(void)unlink(name);
+		return fd;
 	*ret_path = xasprintf("/proc/self/fd/%d", fd);
 	return fd;
 }

@@ -22,12 +22,11 @@ static int decompress(struct duck_session *s, enum data_unpack kind, int *fd, st
 	autofree char *dir = NULL, *chunk = xmalloc(READ_BYTES);
 	if (duck_value(s, "SELECT current_setting('temp_directory')", &dir, err) < 0)
 		return err->code;
-	autofree char *path = xasprintf("%s/load-XXXXXX", dir);
 	_cleanup_(fd_closep) int from = *fd;
 	(void)mkdir(dir, 0700);
-	*fd = mkostemp(path, O_CLOEXEC);
-	if (*fd < 0 || unlink(path) < 0)
-		return err_errno(err, "could not create a temporary file");
+	*fd = fd_temp_file(dir, err);
+	if (*fd < 0)
+		return err->code;
 	_cleanup_(data_unpack_freep) struct data_unpacker *u =
 		data_unpack_new(kind, DECOMPRESSED_MAX, write_out, fd);
 	int rc = 0;

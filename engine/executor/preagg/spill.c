@@ -33,9 +33,8 @@ static void *map_file(size_t bytes)
 	const struct fd_space disk = fd_space_of(directory);
 	if (disk.total && disk.avail - (int64_t)bytes < disk.total / FREE_PART)
 		return NULL;
-	autofree char *path = xasprintf("%s/aggregation-XXXXXX", directory);
-	_cleanup_(fd_closep) int fd = mkostemp(path, O_CLOEXEC);
-	if (fd < 0 || unlink(path) < 0 || fallocate(fd, 0, 0, (off_t)bytes) < 0)
+	_cleanup_(fd_closep) int fd = fd_temp_file(directory, NULL);
+	if (fd < 0 || fallocate(fd, 0, 0, (off_t)bytes) < 0)
 		return NULL;
 	void *p = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
 	return p == MAP_FAILED ? NULL : p;
