@@ -24,7 +24,8 @@ struct http_xfer {
 	struct http_reply *reply;
 	struct curl_slist *headers, *connect_to;
 	int body_fd;
-	int why; /* set when a callback ended the call */
+	bool streaming; /* read_body has been called */
+	int why;        /* set when a callback ended the call */
 	size_t header_bytes;
 	int64_t asked_ms;       /* when should_stop was last asked */
 	int64_t stalled_ms;     /* when a stall was last reported */

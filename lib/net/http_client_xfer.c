@@ -250,6 +250,8 @@ static size_t on_read(char *to, size_t size, size_t n, void *arg)
 static int on_seek(void *arg, curl_off_t offset, int origin)
 {
 	struct http_xfer *x = arg;
+	if (x->call.read_body)
+		return x->streaming ? CURL_SEEKFUNC_CANTSEEK : CURL_SEEKFUNC_OK;
 	return lseek(x->body_fd, offset, origin) < 0 ? CURL_SEEKFUNC_CANTSEEK : CURL_SEEKFUNC_OK;
 }
 
@@ -273,6 +275,7 @@ static int set_body_file(struct http_xfer *x, struct err *err)
 static size_t on_read_stream(char *to, size_t size, size_t n, void *arg)
 {
 	struct http_xfer *x = arg;
+	x->streaming = true;
 	int64_t got = x->call.read_body(x->call.arg, to, size * n);
 	if (got < 0)
 		x->why = -ECANCELED;
@@ -284,6 +287,10 @@ static int set_body_stream(struct http_xfer *x)
 	curl_easy_setopt(x->easy, CURLOPT_UPLOAD, 1L);
 	curl_easy_setopt(x->easy, CURLOPT_READFUNCTION, on_read_stream);
 	curl_easy_setopt(x->easy, CURLOPT_READDATA, x);
+	curl_easy_setopt(x->easy, CURLOPT_SEEKFUNCTION, on_seek);
+	curl_easy_setopt(x->easy, CURLOPT_SEEKDATA, x);
+	if (x->call.chunk)
+		curl_easy_setopt(x->easy, CURLOPT_UPLOAD_BUFFERSIZE, (long)x->call.chunk);
 	curl_easy_setopt(x->easy, CURLOPT_INFILESIZE_LARGE, (curl_off_t)x->call.read_bytes);
 	curl_easy_setopt(x->easy, CURLOPT_EXPECT_100_TIMEOUT_MS,
 	                 (long)deadline_left_ms(x->call.by));
