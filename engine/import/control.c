@@ -20,16 +20,26 @@ void import_problem(struct import *im, const char *option, const char *format, .
 		                                "option", option));
 }
 
-void import_say(const struct import_job *job, const char *format, ...)
+void import_report(const struct import_job *job, char *text)
 {
-	char *text;
-	va_list ap;
-	va_start(ap, format);
-	if (vasprintf(&text, format, ap) < 0)
-		abort();
-	va_end(ap);
 	job->report(job->arg, text);
 	free(text);
+}
+
+int import_execute(const struct import_job *job, char *statement, json_t **ret_rows,
+                   struct err *err)
+{
+	_cleanup_json_ json_t *rows = NULL;
+	autofree char *owned = statement;
+	struct err ignored = ERR_INIT;
+	return job->sql(job->arg, owned, ret_rows ? ret_rows : &rows, err ? err : &ignored);
+}
+
+char *import_quote(const char *name)
+{
+	struct buf quoted = BUF_INIT(IMPORT_ROW_MAX);
+	buf_add_quoted(&quoted, name, '`');
+	return buf_take(&quoted);
 }
 
 int import_fail_on_problems(const struct import *im, struct err *err)
@@ -60,20 +70,19 @@ int import_fail_on_problems(const struct import *im, struct err *err)
 static void report_headings(struct import *im, const struct import_input *in)
 {
 	if (in->keys)
-		(void)buf_addf(&im->notes,
-		               "Note: %s: the values of each heading are repeated in the rows "
-		               "below it; --totals keep loads the rows unchanged\n",
-		               in->name);
+		import_note(im,
+		            "Note: %s: the values of each heading are repeated in the rows "
+		            "below it; --totals keep loads the rows unchanged\n",
+		            in->name);
 	if (in->has_titles && im->titled)
-		(void)buf_addf(&im->notes,
-		               "Note: %s: column '" IMPORT_HEADING
-		               "' has the headings of each row\n",
-		               in->name);
+		import_note(im,
+		            "Note: %s: column '" IMPORT_HEADING "' has the headings of each row\n",
+		            in->name);
 	else if (in->has_titles)
-		(void)buf_addf(&im->notes,
-		               "Warning: %s: to store the headings with their lines, add the "
-		               "column " IMPORT_HEADING " STRING to the table\n",
-		               in->name);
+		import_note(im,
+		            "Warning: %s: to store the headings with their lines, add the "
+		            "column " IMPORT_HEADING " STRING to the table\n",
+		            in->name);
 }
 
 static void report_restated(struct import *im, const struct import_input *in)
@@ -102,8 +111,8 @@ void import_report_totals(struct import *im, const struct import_input *in)
 		               "that are no data, or --totals keep to load every row",
 		               in->mismatch, buf_cstr(&in->examples));
 	else if (n && in->skips_totals)
-		(void)buf_addf(&im->notes, "%s: skipping %lld totals or footer row%s: %s\n",
-		               in->name, n, n == 1 ? "" : "s", buf_cstr(&in->examples));
+		import_note(im, "%s: skipping %lld totals or footer row%s: %s\n", in->name, n,
+		            n == 1 ? "" : "s", buf_cstr(&in->examples));
 	else if (n && in->may_be_journal)
 		import_problem(
 			im, NULL,
@@ -206,6 +215,15 @@ void import_report_control_totals(const struct import *im, int64_t loaded)
 		if (c->type == IMPORT_EXACT ? !decimal && integers++ >= INTEGER_SUMS_MAX
 		                            : c->type != IMPORT_DOUBLE)
 			continue;
-		import_say_sum(im->job, c);
+		char text[TYPES_BIG_TEXT];
+		struct str sum =
+			c->type == IMPORT_DOUBLE
+				? types_big_text(&c->sum.real, text)
+				: str_of(import_format_units(c->sum.units, c->shape.scale, text));
+		while (c->type == IMPORT_DOUBLE && memchr(sum.p, '.', sum.len) &&
+		       strchr("0.", sum.p[sum.len - 1]))
+			sum.len--;
+		sum = c->sum.overflows ? STR_LIT("more than 38 digits") : sum;
+		import_say(im->job, "Sum of %s: %.*s\n", c->name, STR_ARG(sum));
 	}
 }

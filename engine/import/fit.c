@@ -100,24 +100,21 @@ enum contents { HOLDS_TEXT, HOLDS_NUMBERS, HOLDS_NULLS };
 /* Samples a string column of the table. It is meant for text, unless it can stem from an empty column: a STRING with NULLs. */
 static enum contents stored_contents(const struct import *im, const struct import_column *c)
 {
-	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK);
 	_cleanup_json_ json_t *values = NULL, *rows = NULL;
-	struct err ignored = ERR_INIT;
 	const char *select =
 		"SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5, query_timeout = 15) */";
-	buf_add_quoted(&name, c->name, '`');
-	autofree char *filled = xasprintf("%s left(%s, 80) FROM %s WHERE %s IS NOT NULL LIMIT 1000",
-	                                  select, buf_cstr(&name), im->quoted, buf_cstr(&name));
-	autofree char *any = xasprintf("%s 1 FROM %s WHERE %s IS NULL LIMIT 1", select, im->quoted,
-	                               buf_cstr(&name));
 	const long size = size_in(data_text(import_target(im, str_of(c->name)), "1"));
 	if ((size && size < IMPORT_STRING_MAX) ||
-	    im->job->sql(im->job->arg, filled, &values, &ignored) < 0)
+	    import_sql(im->job, &values, NULL,
+	               "%s left(%s, 80) FROM %s WHERE %s IS NOT NULL LIMIT 1000", select, c->quoted,
+	               im->quoted, c->quoted) < 0)
 		return HOLDS_TEXT;
 	DATA_EACH(row, values)
 		if (str_to_double(str_trim(str_of(data_text(row, "0"))), &(double){ 0 }) < 0)
 			return HOLDS_TEXT;
-	if (im->job->sql(im->job->arg, any, &rows, &ignored) < 0 || !json_array_size(rows))
+	(void)import_sql(im->job, &rows, NULL, "%s 1 FROM %s WHERE %s IS NULL LIMIT 1", select,
+	                 im->quoted, c->quoted);
+	if (!json_array_size(rows))
 		return HOLDS_TEXT;
 	return json_array_size(values) ? HOLDS_NUMBERS : HOLDS_NULLS;
 }
@@ -148,10 +145,10 @@ static void check_text_amounts(struct import *im, struct import_column *c)
 		               c->name, example,
 		               convertible ? "specify --widen" : "use ALTER TABLE", c->name);
 	else
-		(void)buf_addf(&im->notes,
-		               "Warning: column '%s' is a string, so amounts such as %s are stored "
-		               "as text; change it to DECIMAL, or specify --strings '%s'\n",
-		               c->name, example, c->name);
+		import_note(im,
+		            "Warning: column '%s' is a string, so amounts such as %s are stored "
+		            "as text; change it to DECIMAL, or specify --strings '%s'\n",
+		            c->name, example, c->name);
 }
 
 void import_find_misfits(struct import *im)

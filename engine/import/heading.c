@@ -41,8 +41,7 @@ static bool open_title(struct import_rows *r, const struct import_heading *h)
 	for (size_t field = 0; field < r->layout.width; field++) {
 		const struct str text = text_at(r, r->column_of[field]);
 		if (!text.len || is_key(r, r->column_of[field]) || import_is_missing(text) ||
-		    (h->is_line &&
-		     (import_parse(text, READ_POINT, &v) || import_parse(text, READ_COMMA, &v))))
+		    (h->is_line && import_parse(text, READ_NUMBER, &v)))
 			continue;
 		(void)buf_addf(&r->title, "%s%.*s",
 		               r->title.len > before ? " "

@@ -7,41 +7,30 @@ enum { TEXT_MAX = 16 << 20, STAGING_BYTES = 8, WIDENINGS_MAX = 3, CHECKED_FIRST_
 
 struct destination {
 	const struct import_job *job;
-	struct buf db, table; /* quoted; the table with its database */
-	struct buf staging;   /* with --replace, the rows are loaded into this table first */
-	bool created_db, created_table, created_staging;
+	const char *db, *table; /* quoted; the table with its database */
+	const char *staging;    /* with --replace, the rows are loaded into this table first */
+	bool created_db, created_table;
 	int64_t rows;
 };
 
-static int run(const struct destination *d, const char *verb, const struct buf *object,
-               const char *tail, json_t **ret, struct err *err)
-{
-	autofree char *statement = xasprintf("%s%s%s", verb, buf_cstr(object), tail);
-	_cleanup_json_ json_t *ignored = NULL;
-	return d->job->sql(d->job->arg, statement, ret ? ret : &ignored, err);
-}
-
 static void add_definition(const struct import *im, const struct destination *d, struct buf *out)
 {
-	(void)buf_addf(out, "CREATE TABLE %s (", buf_cstr(&d->table));
-	for (size_t i = 0, n = 0; i < im->columns.n; i++) {
-		if (im->columns.v[i].omitted)
-			continue;
-		(void)buf_adds(out, n++ ? ",\n  " : "\n  ");
-		buf_add_quoted(out, im->columns.v[i].name, '`');
-		(void)buf_addf(out, " %s", im->columns.v[i].sql_type);
-	}
+	(void)buf_addf(out, "CREATE TABLE %s (", d->table);
+	for (size_t i = 0, n = 0; i < im->columns.n; i++)
+		if (!im->columns.v[i].omitted)
+			(void)buf_addf(out, "%s\n  %s %s", n++ ? "," : "", im->columns.v[i].quoted,
+			               im->columns.v[i].sql_type);
 	(void)buf_adds(out, "\n);\n");
 }
 
 static int create(struct destination *d, const struct buf *definition, struct err *err)
 {
-	if (run(d, "SHOW TABLES FROM ", &d->db, "", NULL, err) < 0) {
-		if (run(d, "CREATE DATABASE ", &d->db, "", NULL, err) < 0)
+	if (import_sql(d->job, NULL, err, "SHOW TABLES FROM %s", d->db) < 0) {
+		if (import_sql(d->job, NULL, err, "CREATE DATABASE %s", d->db) < 0)
 			return err_wrap(err, "could not create database %s", d->job->db);
 		d->created_db = true;
 	}
-	if (run(d, "", definition, "", NULL, err) < 0)
+	if (import_sql(d->job, NULL, err, "%s", buf_cstr(definition)) < 0)
 		return err_wrap(err, "could not create table %s.%s", d->job->db, d->job->table);
 	d->created_table = true;
 	return 0;
@@ -52,48 +41,39 @@ static void undo(struct destination *d)
 {
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *foreign = NULL, *tables = NULL;
-	autofree char *beyond_ours = xasprintf(" LIMIT %lld, 1", (long long)d->rows);
 	if (d->created_table) {
-		(void)run(d, IMPORT_SELECT "1 FROM ", &d->table, beyond_ours, &foreign, &err);
+		(void)import_sql(d->job, &foreign, NULL, IMPORT_SELECT "1 FROM %s LIMIT %lld, 1",
+		                 d->table, (long long)d->rows);
 		int rc = json_array_size(foreign)
 		                 ? err_set(&err, -EBUSY, "it contains rows")
-		                 : run(d, "DROP TABLE ", &d->table, " FORCE", NULL, &err);
+		                 : import_sql(d->job, NULL, &err, "DROP TABLE %s FORCE", d->table);
 		if (rc < 0)
 			import_say(d->job, "Warning: could not drop the new table: %s\n", err.msg);
 	}
-	if (d->created_db && run(d, "SHOW TABLES FROM ", &d->db, "", &tables, &err) == 0 &&
+	if (d->created_db && import_sql(d->job, &tables, &err, "SHOW TABLES FROM %s", d->db) == 0 &&
 	    !json_array_size(tables))
-		(void)run(d, "DROP DATABASE ", &d->db, " FORCE", NULL, &err);
+		(void)import_sql(d->job, NULL, &err, "DROP DATABASE %s FORCE", d->db);
 	d->created_db = d->created_table = false;
-}
-
-static void drop_staging(struct destination *d)
-{
-	struct err err = ERR_INIT;
-	if (d->created_staging && run(d, "DROP TABLE ", &d->staging, " FORCE", NULL, &err) < 0)
-		import_say(d->job, "Warning: could not drop the table %s: %s\n",
-		           buf_cstr(&d->staging), err.msg);
-	d->created_staging = false;
 }
 
 /* One statement replaces the rows, so that readers see either the old or the new ones. */
 static int replace(struct import *im, struct destination *d, struct err *err)
 {
 	_cleanup_buf_ struct buf names = BUF_INIT(TEXT_MAX);
-	autofree char *like = xasprintf(" LIKE %s", buf_cstr(&d->table));
-	if (run(d, "CREATE TABLE ", &d->staging, like, NULL, err) < 0)
+	struct err why = ERR_INIT;
+	if (import_sql(d->job, NULL, err, "CREATE TABLE %s LIKE %s", d->staging, d->table) < 0)
 		return err_wrap(err, "--replace could not create a staging table");
-	d->created_staging = true;
 	import_add_names(im, &names);
-	autofree char *rows = xasprintf(" (%s) SELECT %s FROM %s", buf_cstr(&names),
-	                                buf_cstr(&names), buf_cstr(&d->staging));
 	int rc = import_upload(im, &d->rows, err);
 	if (rc == 0)
-		rc = run(d,
-		         "INSERT /*+ SET_VAR(dynamic_overwrite = false, enable_insert_strict = "
-		         "true) */ OVERWRITE ",
-		         &d->table, rows, NULL, err);
-	drop_staging(d);
+		rc = import_sql(
+			d->job, NULL, err,
+			"INSERT /*+ SET_VAR(dynamic_overwrite = false, enable_insert_strict = "
+			"true) */ OVERWRITE %s (%s) SELECT %s FROM %s",
+			d->table, buf_cstr(&names), buf_cstr(&names), d->staging);
+	if (import_sql(d->job, NULL, &why, "DROP TABLE %s FORCE", d->staging) < 0)
+		import_say(d->job, "Warning: could not drop the table %s: %s\n", d->staging,
+		           why.msg);
 	return rc;
 }
 
@@ -162,13 +142,11 @@ static int infer_and_load(struct import *im, struct destination *d, struct err *
 /* A view whose result type changes fails only at its next refresh, and then keeps its old rows. */
 static void warn_of_views(const struct import_job *job)
 {
-	struct err ignored = ERR_INIT;
 	_cleanup_json_ json_t *rows = NULL;
-	(void)job->sql(job->arg,
-	               IMPORT_SELECT
-	               "object_database, object_name, ref_object_database, ref_object_name FROM "
-	               "sys.object_dependencies WHERE object_type = 'MATERIALIZED_VIEW'",
-	               &rows, &ignored);
+	(void)import_sql(job, &rows, NULL,
+	                 IMPORT_SELECT
+	                 "object_database, object_name, ref_object_database, ref_object_name FROM "
+	                 "sys.object_dependencies WHERE object_type = 'MATERIALIZED_VIEW'");
 	DATA_EACH(row, rows) {
 		if (!data_is(row, "2", job->db) || !data_is(row, "3", job->table))
 			continue;
@@ -189,11 +167,11 @@ static int widen(struct import *im, struct destination *d, struct err *err)
 	if (!changes.len)
 		return err_set(err, -ERANGE,
 		               "values would be rounded or truncated; specify --round");
-	if (run(d, "ALTER TABLE ", &d->table, buf_cstr(&changes), NULL, err) < 0)
+	if (import_sql(d->job, NULL, err, "ALTER TABLE %s%s", d->table, buf_cstr(&changes)) < 0)
 		return err_wrap(err, "could not widen the columns");
 	warn_of_views(d->job);
 	json_decref(TAKE_PTR(im->target));
-	return run(d, "SHOW COLUMNS FROM ", &d->table, "", &im->target, err);
+	return import_sql(d->job, &im->target, err, "SHOW COLUMNS FROM %s", d->table);
 }
 
 /* Only the server reads the values of a Parquet file. */
@@ -204,16 +182,12 @@ static void report_stored_sums(const struct import *im, const struct destination
 	for (size_t i = 0; i < im->columns.n; i++) {
 		if (types_kind_of(im->columns.v[i].sql_type) != TYPES_DECIMAL)
 			continue;
-		(void)buf_adds(&query, query.len ? ", CAST(sum(" : IMPORT_SELECT "CAST(sum(");
-		buf_add_quoted(&query, im->columns.v[i].name, '`');
-		(void)buf_adds(&query, ") AS STRING)");
+		(void)buf_addf(&query, "%sCAST(sum(%s) AS STRING)",
+		               query.len ? ", " : IMPORT_SELECT, im->columns.v[i].quoted);
 		json_array_append_new(names, data_json_string(im->columns.v[i].name, "?"));
 	}
-	if (!query.len)
-		return;
 	struct err err = ERR_INIT;
-	(void)buf_adds(&query, " FROM ");
-	if (run(d, buf_cstr(&query), &d->table, "", &rows, &err) < 0)
+	if (query.len && import_sql(d->job, &rows, &err, "%s FROM %s", query.p, d->table) < 0)
 		import_say(im->job, "Note: could not sum the DECIMAL columns: %s\n", err.msg);
 	DATA_EACH(sum, json_array_get(rows, 0))
 		import_say(im->job, "Sum of %s%s: %s\n", data_str(json_array_get(names, sum_at)).p,
@@ -224,8 +198,8 @@ static void report_stored_sums(const struct import *im, const struct destination
 static bool is_view(struct destination *d)
 {
 	_cleanup_json_ json_t *tables = NULL;
-	(void)run(d, "SHOW FULL TABLES FROM ", &d->db, " WHERE Table_type = 'VIEW'", &tables,
-	          &(struct err)ERR_INIT);
+	(void)import_sql(d->job, &tables, NULL,
+	                 "SHOW FULL TABLES FROM %s WHERE Table_type = 'VIEW'", d->db);
 	DATA_EACH(table, tables)
 		if (data_is(table, "0", d->job->table) && data_is(table, "1", "VIEW"))
 			return true;
@@ -241,7 +215,7 @@ static int load(struct import *im, struct destination *d, struct err *err)
 	if (job->options.widen && job->options.round)
 		return err_set(err, -EINVAL, "specify either --widen or --round");
 	if (!job->dry_run)
-		(void)run(d, "SHOW COLUMNS FROM ", &d->table, "", &im->target, err);
+		(void)import_sql(d->job, &im->target, err, "SHOW COLUMNS FROM %s", d->table);
 	if (im->target && is_view(d))
 		return err_set(err, -EINVAL,
 		               "cannot load into %s.%s, which is a view; load into a table",
@@ -251,7 +225,8 @@ static int load(struct import *im, struct destination *d, struct err *err)
 			err, -EINVAL,
 			"cannot append several Parquet files atomically; load them one at a time");
 	fd_random_hex(staging + strlen("roost_import_"), STAGING_BYTES);
-	(void)buf_addf(&d->staging, "%s.%s", buf_cstr(&d->db), staging);
+	autofree char *qualified = xasprintf("%s.%s", d->db, staging);
+	d->staging = qualified;
 	im->table = im->target && job->options.replace ? staging : job->table;
 	int rc = infer_and_load(im, d, err);
 	for (int i = 0; rc == IMPORT_INEXACT && i < WIDENINGS_MAX; i++) {
@@ -259,7 +234,7 @@ static int load(struct import *im, struct destination *d, struct err *err)
 		if (rc == 0)
 			rc = infer_and_load(im, d, err);
 	}
-	im->table = NULL;
+	im->table = d->staging = NULL;
 	if (rc == 0)
 		import_report_doubts(im);
 	if (rc == 0 && !job->dry_run)
@@ -272,17 +247,12 @@ static int load(struct import *im, struct destination *d, struct err *err)
 int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
 {
 	autofree struct import_input *inputs = xcalloc(job->n_files, sizeof(*inputs));
-	struct import im = { .job = job, .inputs = inputs, .notes = BUF_INIT(TEXT_MAX) };
-	struct destination d = { .job = job,
-		                 .db = BUF_INIT(TEXT_MAX),
-		                 .table = BUF_INIT(TEXT_MAX),
-		                 .staging = BUF_INIT(TEXT_MAX) };
+	autofree char *db = import_quote(job->db), *name = import_quote(job->table);
+	autofree char *table = xasprintf("%s.%s", db, name);
+	struct import im = { .job = job, .inputs = inputs, .quoted = table, .notes.max = TEXT_MAX };
+	struct destination d = { .job = job, .db = db, .table = table };
 	size_t opened = 0;
 	int rc = 0;
-	buf_add_quoted(&d.db, job->db, '`');
-	(void)buf_addf(&d.table, "%s.", buf_cstr(&d.db));
-	buf_add_quoted(&d.table, job->table, '`');
-	im.quoted = buf_cstr(&d.table);
 	for (; rc == 0 && opened < job->n_files; im.bytes += inputs[opened++].size)
 		if (import_input_open(job, &job->files[opened], &inputs[opened], err) < 0)
 			rc = err_wrap(err, "%s", job->files[opened].name);
@@ -292,8 +262,5 @@ int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err)
 		import_input_close(&inputs[--opened]);
 	import_schema_free(&im);
 	json_decref(im.target);
-	buf_free(&d.staging);
-	buf_free(&d.db);
-	buf_free(&d.table);
 	return rc;
 }

@@ -55,9 +55,6 @@ struct import_job {
 	void *arg;
 };
 
-/* The descriptor of a new, unlinked file, or a negative error. */
-int import_temp_file(const char *dir, struct err *err);
-
 /* On failure, drops the table and database if it created them. Columns that it widened stay so. */
 int import_run(const struct import_job *job, int64_t *ret_rows, struct err *err);
 

@@ -6,6 +6,7 @@
 #include <iconv.h>
 
 #include "engine/common/formats/csv.h"
+#include "engine/common/types/decimal256.h"
 #include "engine/import/import.h"
 #include "engine/import/name.h"
 #include "lib/base/mem.h"
@@ -18,7 +19,8 @@ enum {
 	IMPORT_VALUE_MAX = 80, /* of a number or date in canonical form */
 	IMPORT_STRING_MAX = 65533,
 	IMPORT_TOTALS_MAX = 1 << 20, /* of one file */
-	IMPORT_KEY_COLUMNS = 64,     /* in which labels and headings are recognized */
+	IMPORT_HEADINGS_MAX = 2 << 20,
+	IMPORT_KEY_COLUMNS = 64, /* in which labels and headings are recognized */
 };
 #define IMPORT_HEADING "report_heading" /* the column for headings that have none of their own */
 #define IMPORT_SELECT "SELECT /*+ SET_VAR(query_queue_pending_timeout_second = 5) */ "
@@ -83,7 +85,8 @@ size_t import_leading_digits(struct str text);
 /* input.c */
 struct import_heading {
 	int64_t line, end; /* end: the line of its total; 0: it applies up to the next heading */
-	bool is_line;      /* it has amounts of its own */
+	unsigned __int128 shape;
+	bool is_line, named; /* it has amounts of its own; its total names it */
 };
 struct import_input {
 	const char *name, *unit; /* unit: what its rows are called */
@@ -157,16 +160,18 @@ struct import_column {
 	size_t longest;
 	int digits; /* the most before the decimal mark; shape has those of the inferred type */
 	int64_t typed, untyped, missing;
-	char *name, *sql_type;
+	char *name, *quoted, *sql_type;
 	char *ambiguous, *outlier, *misfit; /* examples with their place, for messages */
 	bool unnamed, omitted;
 	char *declared;   /* its type in --types */
 	int safe_digits;  /* FLT_DIG or DBL_DIG if it is stored as FLOAT or DOUBLE, else 0 */
 	int stored_scale; /* of the table's DECIMAL or integer column, else negative */
 	char *rounded, *comma_rounded; /* examples of values that the stored type changes */
-	__int128 sum;                  /* in units of shape.scale */
-	__int128 fraction; /* of a DOUBLE column, whose `sum` is rounded down to an integer */
-	bool sum_overflows;
+	struct import_sum {
+		__int128 units;        /* of shape.scale */
+		struct types_big real; /* of a DOUBLE column */
+		bool overflows;
+	} sum;
 	int64_t amounts, words, compact,
 		markers;              /* values such as 1,200.50; no numbers; 20260131; NULL */
 	uint64_t januaries, octobers; /* the years of 2026.1 and of 2026.10, modulo 64 */
@@ -192,7 +197,9 @@ struct import_column {
 	unsigned date_marks; /* a bit for each of . / - in local dates */
 	char *short_date;    /* an example of unparsed text that the server would read year first */
 };
-/* Compares line numbers, or structs that begin with one. */
+/* Sorts a vector of line numbers, or of structs that begin with one. */
+#define import_sort_lines(vec) \
+	((vec)->n ? qsort((vec)->v, (vec)->n, sizeof(*(vec)->v), import_by_line) : (void)0)
 int import_by_line(const void *a, const void *b);
 bool import_has_codes(
 	const struct import_column *c); /* numbers such as 10.2026 that are no amounts */
@@ -226,8 +233,8 @@ struct import {
 	bool misfits;        /* some column has one */
 	json_t *problems;    /* [{text, option?}] */
 	bool found_totals;   /* since the types were inferred */
-	bool mentions_total; /* only known with IMPORT_TOTALS_SKIP */
-	int64_t sent;        /* rows */
+
+	int64_t sent; /* rows */
 	struct buf notes;
 };
 const json_t *import_target(const struct import *im,
@@ -244,8 +251,14 @@ int import_progress(const struct import *im, const char *phase, const struct imp
 /* control.c. option: one that solves the problem, or NULL. */
 __attribute__((format(printf, 3, 4))) void import_problem(struct import *im, const char *option,
                                                           const char *format, ...);
-__attribute__((format(printf, 2, 3))) void import_say(const struct import_job *job,
-                                                      const char *format, ...);
+/* These take the text. ret_rows and err may be NULL. */
+void import_report(const struct import_job *job, char *text);
+int import_execute(const struct import_job *job, char *statement, json_t **ret_rows,
+                   struct err *err);
+#define import_note(im, ...) ((void)buf_addf(&(im)->notes, __VA_ARGS__))
+#define import_say(job, ...) import_report(job, xasprintf(__VA_ARGS__))
+#define import_sql(job, rows, err, ...) import_execute(job, xasprintf(__VA_ARGS__), rows, err)
+char *import_quote(const char *name);
 int import_fail_on_problems(const struct import *im, struct err *err);
 int import_find_totals(struct import *im, struct err *err);
 /* After the whole file was read: a note or a problem that names the rows that were left out. */
@@ -303,7 +316,6 @@ DEFINE_CLEANUP(struct import_rows, import_rows_close)
 /* tally.c. Appends the next rows to a Stream Load body, or returns IMPORT_MISFIT. At the end of the file it sets in->checked, and returns
  * IMPORT_TOTALS if the file must be read again because it has totals or headings. */
 int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err);
-void import_say_sum(const struct import_job *job, const struct import_column *c);
 
 /* heading.c. Completes the cells of the current row; false if it is a heading that is not loaded. */
 bool import_heading_apply(struct import_rows *r, bool total);

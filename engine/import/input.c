@@ -25,16 +25,6 @@ static int append(void *arg, const char *data, size_t len, struct err *err)
 	               : 0;
 }
 
-int import_temp_file(const char *dir, struct err *err)
-{
-	autofree char *path = xasprintf("%s/roost-import-XXXXXX", dir);
-	int fd = mkostemp(path, O_CLOEXEC);
-	if (fd < 0)
-		return err_errno(err, "could not create a temporary file in %s", dir);
-	(void)unlink(path);
-	return fd;
-}
-
 /* Replaces in->fd with an unlinked copy, decompressed if there is an unpacker. */
 static int spool(const struct import_job *job, struct import_input *in,
                  struct data_unpacker *unpacker, struct err *err)
@@ -42,7 +32,7 @@ static int spool(const struct import_job *job, struct import_input *in,
 	_cleanup_(fd_closep) int from = in->fd;
 	autofree char *chunk = xmalloc(IMPORT_CHUNK);
 	in->size = 0;
-	in->fd = import_temp_file(job->temp_dir, err);
+	in->fd = fd_temp_file(job->temp_dir, err);
 	if (in->fd < 0)
 		return err->code;
 	if (unpacker)

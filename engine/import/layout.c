@@ -142,6 +142,8 @@ static bool labels_columns(const struct survey *s, size_t at)
 static bool follows_title(const struct survey *s, size_t at)
 {
 	const struct record *r = &s->records[at], *title = r - 1;
+	if (at > PREAMBLE_MAX) /* so many rows may be a table of their own */
+		return title->comment;
 	return title->comment || r->index > title->index + 1 ||
 	       (title->extent == 1 && r->extent > 2) || (at + 1 < s->n && r->text & r[1].typed) ||
 	       labels_columns(s, at);
@@ -174,7 +176,9 @@ static size_t last_header_row(const struct survey *s, size_t first)
 	for (size_t i = first + 1; i + 1 < s->n && i < first + PREAMBLE_MAX; i++) {
 		const struct record *r = &s->records[i];
 		const bool labels = !r->typed && labels_columns(s, i);
-		const uint64_t amounts = r[1].typed & ~r[1].periods;
+		const struct record *line =
+			r + 1 + (filled(r + 1) == 1 && !r[1].typed && i + 2 < s->n);
+		const uint64_t amounts = line->typed & ~line->periods;
 		/* The first column is no proof: its codes may begin with a few words. */
 		data |= r[-1].typed != r[-1].periods;
 		widest = MAX(widest, filled(r - 1));

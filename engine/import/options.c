@@ -87,35 +87,21 @@ static bool set(struct import_options *o, enum option option, const char *value)
 	unsigned choice = 0;
 	uint64_t n = 0;
 	bool chosen = choose(option, value, &choice), numeric = str_to_u64(str_of(value), &n) == 0;
-	switch (option) {
-	case ENCODING:
-		o->encoding = value;
-		return *value;
-	case STRINGS:
-		o->strings = value;
-		return *value;
-	case TYPES:
-		o->types = value;
-		return are_types(value);
-	case OMIT:
-		o->omit = value;
-		return *value && !value[strspn(value, "0123456789, ")];
-	case SHEET:
-		o->sheet = value;
-		return *value;
-	case ESCAPE:
-	case RAGGED:
-	case REPLACE:
-	case WIDEN:
-	case ROUND: {
-		bool *const flags[] = { [ESCAPE] = &o->backslash,
-			                [RAGGED] = &o->ragged,
-			                [REPLACE] = &o->replace,
-			                [WIDEN] = &o->widen,
-			                [ROUND] = &o->round };
-		*flags[option] = choice;
-		break;
+	const char **const texts[IMPORT_OPTIONS] = { [ENCODING] = &o->encoding,
+		                                     [STRINGS] = &o->strings,
+		                                     [TYPES] = &o->types,
+		                                     [SHEET] = &o->sheet,
+		                                     [OMIT] = &o->omit };
+	bool *const flags[IMPORT_OPTIONS] = {
+		[QUOTE] = &o->unquoted,  [ESCAPE] = &o->backslash, [RAGGED] = &o->ragged,
+		[REPLACE] = &o->replace, [WIDEN] = &o->widen,      [ROUND] = &o->round
+	};
+	if (texts[option]) {
+		*texts[option] = value;
+		return *value && (option != TYPES || are_types(value)) &&
+		       (option != OMIT || !value[strspn(value, "0123456789, ")]);
 	}
+	switch (option) {
 	case SEPARATOR:
 		value = strcmp(value, "tab") == 0 || strcmp(value, "\\t") == 0 ? "\t" : value;
 		o->separator = *value;
@@ -128,9 +114,6 @@ static bool set(struct import_options *o, enum option option, const char *value)
 		o->has_header = true;
 		o->header = n;
 		return numeric && n <= HEADER_MAX;
-	case QUOTE:
-		o->unquoted = choice;
-		break;
 	case TOTALS:
 		o->totals = IMPORT_TOTALS_SKIP + choice;
 		break;
@@ -140,6 +123,8 @@ static bool set(struct import_options *o, enum option option, const char *value)
 	case DATE_ORDER:
 		o->excluded = (o->excluded | READ_DATE) & ~((unsigned)READ_DMY << choice);
 		break;
+	default:
+		*flags[option] = choice;
 	}
 	return chosen;
 }

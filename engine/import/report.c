@@ -1,100 +1,77 @@
-/* Describes each row of a file for the outlines. */
+/* Keeps a window of a file's rows. When it is full, grouped rows leave it, and runs of similar rows become one. */
 #include "engine/import/report.h"
 
+#include <ctype.h>
 #include <float.h>
-#include <sys/param.h>
+#include <math.h>
 
-#include "lib/base/fd.h"
+enum { RUN_HEAD = 4, FILE_HEAD = 32 }; /* rows that stay apart, because they may be totals */
 
-static bool has_decimals(const struct import_column *c)
+static void add_column(struct report *r, size_t i)
 {
-	return !c->shape.percent &&
-	       (c->type == IMPORT_DOUBLE ||
-	        (c->type == IMPORT_EXACT && (c->shape.scale || c->shape.currencies)));
-}
-
-static void release(struct report_outline *o)
-{
-	free(o->before);
-	vec_free(&o->totals);
-	vec_free(&o->claims);
-	vec_free(&o->blanks);
-}
-
-void import_outline_reset(const struct report *r, struct report_outline *o, unsigned convention)
-{
-	release(o);
-	memset(o, 0, sizeof(*o));
-	o->convention = convention;
-	o->common = o->found.lack = ~(report_shape)0;
-	o->before = xcalloc(REPORT_ITEMS * r->n_amounts + 1, sizeof(*o->before));
+	const struct import_column *c = &r->columns[i];
+	const uint64_t bit = i < IMPORT_KEY_COLUMNS ? 1ULL << i : 0;
+	/* One cell such as #DIV/0! makes a column of amounts a string. */
+	const bool spoiled = c->type == IMPORT_STRING && r->strings && !c->named.code &&
+	                     ((c->typed > c->untyped && c->shape.digits) || c->amounts > c->words);
+	const bool string = c->type == IMPORT_STRING && !spoiled;
+	const bool text = string || c->type == IMPORT_DATE || c->compact_dates;
+	const bool real = c->type == IMPORT_DOUBLE, number = real || c->type == IMPORT_EXACT;
+	const int scale = real ? REPORT_REAL_SCALE : number ? c->shape.scale : 2;
+	const bool decimals = number && !c->shape.percent && (scale || c->shape.currencies);
+	const bool ratio = c->named.ratio || (number && !decimals && (scale || c->digits == 1));
+	const bool binary = scale > 4 && scale <= 18 && c->shape.significant >= DBL_DIG - 1;
+	if (string && bit && (!r->strings || (i <= r->key_columns + 1 && c->untyped > c->typed)))
+		r->key_columns = i + 1;
+	r->strings |= string ? bit : 0;
+	r->texts |= text ? bit : 0;
+	r->described |= decimals ? 0 : bit;
+	if (!text && (number || spoiled) && r->n_amounts < REPORT_AMOUNTS)
+		r->amounts[r->n_amounts++] = (struct report_amount){
+			.column = c,
+			.scale = scale,
+			.weight = c->named.identifier ? 0
+			          : ratio             ? 1
+			                              : 2 + (decimals || (spoiled && c->scales)),
+			.noise = binary ? import_power(MIN(c->digits - DBL_DIG, -4) + scale) : 0,
+			.cent = scale > 2 ? import_power(scale - 2) : 0
+		};
 }
 
 struct report *import_model_new(const struct import *im, struct import_input *in)
 {
 	struct report *r = xcalloc(1, sizeof(*r));
-	bool decimals = false;
+	int most = 0;
 	r->in = in;
 	r->columns = im->columns.v;
-	r->n_columns = im->columns.n;
-	r->job = im->job;
-	r->spill = -1;
-	r->rows.max = r->block.max = IMPORT_ROW_MAX;
-	r->readings = (1ULL << 2 * REPORT_CONVENTIONS) - (1ULL << 2 * BY_FIELDS);
+	r->forces = im->job->options.totals == IMPORT_TOTALS_FORCE;
 	r->above.max = IMPORT_CHUNK;
-	for (size_t i = 0; i < r->n_columns; i++)
-		decimals |= has_decimals(&r->columns[i]);
-	for (size_t i = 0; i < r->n_columns; i++) {
-		const struct import_column *c = &r->columns[i];
-		const uint64_t bit = i < IMPORT_KEY_COLUMNS ? 1ULL << i : 0;
-		const int scale = c->type == IMPORT_DOUBLE ? REPORT_REAL_SCALE : c->shape.scale;
-		if (c->type == IMPORT_STRING &&
-		    (!r->strings || (i <= r->key_columns + 1 && c->untyped > c->typed)) && bit)
-			r->key_columns = i + 1;
-		r->strings |= c->type == IMPORT_STRING ? bit : 0;
-		r->described |= has_decimals(c) ? 0 : bit;
-		if (c->type == IMPORT_STRING || c->type == IMPORT_DATE || c->compact_dates)
-			r->texts |= bit;
-		else if ((c->type == IMPORT_EXACT || c->type == IMPORT_DOUBLE) &&
-		         r->n_amounts < REPORT_AMOUNTS)
-			r->amounts[r->n_amounts++] = (struct report_amount){
-				.column = c,
-				.index = i,
-				.scale = scale,
-				.measure = decimals ? has_decimals(c) : !c->shape.percent,
-				.noise =
-					scale > 4 && scale <= 2 * REPORT_REAL_SCALE &&
-							c->shape.significant >= DBL_DIG - 1
-						? import_power(MIN(c->digits - DBL_DIG, -4) + scale)
-						: 0,
-				.cent = scale > 2 ? import_power(scale - 2) : 0
-			};
+	while (r->n_columns < im->columns.n)
+		add_column(r, r->n_columns++);
+	const struct import_column *text = r->columns + MAX(ffsll((int64_t)r->strings) - 1, 0);
+	struct report_amount *const end = r->amounts + r->n_amounts;
+	for (struct report_amount *a = r->amounts; a < end; a++) {
+		if (a->column < text && text < end[-1].column && !a->column->named.amount &&
+		    !a->scale)
+			a->weight = 0; /* a code before the names */
+		most = MAX(most, a->weight);
 	}
-	r->only_codes = !decimals;
-	for (struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++) {
-		const size_t last = r->amounts[r->n_amounts - 1].index,
-			     text = r->strings ? (size_t)__builtin_ctzll(r->strings) : 0;
-		a->code = a->column->named.identifier ||
-		          (a->index < text && text < last && !a->column->named.amount);
-		r->only_codes &= a->column->named.identifier;
+	r->only_codes = !most;
+	r->only_text = r->n_amounts;
+	for (struct report_amount *a = r->amounts; a < end; a++) {
+		a->measure = a->weight == most;
+		r->only_text &= !a->measure || a->column->type == IMPORT_STRING;
 	}
-	for (unsigned i = 0; i < ARRAY_LEN(r->outlines); i++)
-		import_outline_reset(r, &r->outlines[i], i);
+	r->before = xcalloc((REPORT_WINDOW + 1) * r->n_amounts + 1, sizeof(*r->before));
 	return r;
 }
 
 void import_model_free(struct report *r)
 {
-	for (size_t i = 0; i < ARRAY_LEN(r->outlines); i++)
-		release(&r->outlines[i]);
-	release(&r->tree);
-	fd_closep(&r->spill);
-	buf_free(&r->rows);
-	buf_free(&r->block);
-	vec_free(&r->ends);
+	while (r->n_rows)
+		free(r->rows[--r->n_rows]);
 	buf_free(&r->above);
-	vec_free(&r->labelled);
-	vec_free(&r->doubts);
+	free(r->before);
 	free(r);
 }
 
@@ -111,47 +88,138 @@ static report_shape shape_of(const struct report *r, const struct str *fields)
 	return (report_shape)(digit & r->strings) << IMPORT_KEY_COLUMNS | (filled & r->described);
 }
 
+static __int128 cents_in(struct str text)
+{
+	struct import_value v;
+	double n = 0;
+	while (text.len && isalpha((uint8_t)text.p[text.len - 1]))
+		text.len--;
+	text = import_trim(text);
+	if (import_parse(text, READ_NUMBER, &v) && !v.shape.percent)
+		(void)str_to_double((struct str){ v.text, v.len }, &n);
+	return fabs(n) < 1e15 ? llround(n * 100) : 0;
+}
+
+static void add_amounts(struct report *r, struct report_row *row, const struct str *fields,
+                        const __int128 *values)
+{
+	const bool restates =
+		row->label.side || row->label.balance || row->label.word >= WORD_PHRASE;
+	bool nonzero = false;
+	for (size_t i = 0; i < r->n_amounts; i++) {
+		struct report_amount *a = &r->amounts[i];
+		const ptrdiff_t at = a->column - r->columns;
+		const bool text = a->column->type == IMPORT_STRING;
+		const __int128 value = text && a->measure ? cents_in(fields[at]) : values[at];
+		row->values[i] += value;
+		row->present[i] |= text ? value != 0 : !report_is_null(fields[at]);
+		row->ratio |= text && str_ends(fields[at], "%");
+		row->kind = a->measure && row->present[i] ? ROW_LINE : row->kind;
+		nonzero |= a->measure && value;
+		r->negative |= value < 0;
+		a->flows[value < 0] += restates ? 0 : value;
+		a->open += value;
+		if (!r->skims && a->step != 1)
+			a->step = import_common_divisor(a->step, value);
+	}
+	row->lines += nonzero;
+}
+
+static void retire(struct report *r, struct report_row *row)
+{
+	const bool line = row->kind != ROW_HEADING, first = row->line < r->first_line;
+	const bool unusual = first || r->usual & ~row->shape || row->shape & ~r->fields.inner;
+	const struct import_heading h = { row->line, row->end, row->shape, line, row->named };
+	if ((row->end || (!line && unusual && r->first_line)) &&
+	    r->in->headings.n <= IMPORT_HEADINGS_MAX)
+		vec_push(&r->in->headings, h);
+	free(row);
+}
+
+static void compact(struct report *r, bool all)
+{
+	size_t n = 0;
+	for (size_t i = 0, run = 0; i < r->n_rows; i++) {
+		struct report_row *row = r->rows[i], *last = r->rows[n - (n > 0)];
+		const bool old = i + REPORT_EDGE + REPORT_EDGE < r->n_rows;
+		if (old && row->grouped) {
+			retire(r, row);
+			continue;
+		}
+		const bool alike = n && last->kind == row->kind && last->level == row->level;
+		run = alike && !row->pinned ? run + 1 : 0;
+		if (!old || (all ? n < FILE_HEAD : run <= RUN_HEAD)) {
+			r->rows[n++] = row;
+			continue;
+		}
+		for (size_t k = 0; k < r->n_amounts; k++)
+			last->values[k] += row->values[k];
+		last->lines += row->lines;
+		retire(r, row);
+	}
+	r->n_rows = n;
+}
+
+static void make_room(struct report *r)
+{
+	import_settle(r);
+	import_find_doubts(r);
+	import_survey_fields(r);
+	compact(r, false);
+	if (r->n_rows > REPORT_WINDOW / 2) {
+		(void)import_outline(r, 0, READ_JUDGE);
+		compact(r, true);
+	}
+	for (size_t k = 0; k < r->n_amounts; k++) {
+		r->amounts[k].open = 0;
+		for (size_t i = r->n_rows;
+		     i-- && r->rows[i]->kind != ROW_TOTAL && !r->rows[i]->pinned;)
+			r->amounts[k].open += r->rows[i]->values[k];
+	}
+}
+
 void import_model_add(struct report *r, const struct str *fields, const __int128 *values,
                       int64_t line)
 {
-	struct report_row *row = &r->row;
-	row->declared = line == r->in->last_total ||
-	                import_is_listed(&r->in->formulas, &r->next_formula, line);
-	if (!r->n_amounts && !row->declared && !r->proven && r->quiet >= REPORT_EXAMINED)
-		return;
-	row->shape = shape_of(r, fields);
-	r->first_shape = row->line ? r->first_shape : row->shape;
-	row->after_gap = line > row->line + 1;
-	row->line = line;
-	row->has_amounts = row->nonzero = false;
-	for (size_t i = 0; i < r->n_amounts; i++) {
-		struct report_amount *a = &r->amounts[i];
-		row->values[i] = values[a->index];
-		row->present[i] = !report_is_null(fields[a->index]);
-		row->has_amounts |= a->measure && row->present[i];
-		row->nonzero |= a->measure && row->values[i];
-		a->negative |= row->values[i] < 0;
-		r->negative |= a->negative;
-		if (r->readings && a->step != 1)
-			a->step = import_common_divisor(a->step, row->values[i]);
-	}
-	r->near_end = r->in->size - r->in->offset < IMPORT_CHUNK / 4;
-	row->examined = r->quiet++ < REPORT_EXAMINED || r->near_end || row->declared || r->proven ||
-	                (r->n_amounts && (r->readings || r->outlines->common & ~row->shape));
-	import_label_read(r, fields);
-	if (row->examined)
-		import_runs_add(r, fields, values);
-	if (!r->n_amounts && !row->declared)
-		return;
-	r->outlines[BY_ONLY_LABEL].abandoned |= line > REPORT_EXAMINED;
-	for (size_t i = 0; i < ARRAY_LEN(r->outlines); i++)
-		if (!r->outlines[i].abandoned)
-			import_outline_add(r, &r->outlines[i]);
-	if (row->has_amounts && !r->first.line)
-		r->first = *row;
-	r->last_line = row->has_amounts ? line : r->last_line;
-	if (r->readings && !r->err.code) {
-		import_rank_read(r, fields);
-		import_tree_keep(r);
-	}
+	struct import_input *in = r->in;
+	const report_shape shape = shape_of(r, fields);
+	const bool declared =
+		line == in->last_total || import_is_listed(&in->formulas, &r->next_formula, line);
+	const size_t bytes = sizeof(**r->rows) + (r->n_amounts + 1) * sizeof(*values);
+	if (r->n_rows == REPORT_WINDOW)
+		make_room(r);
+	r->skims &= !declared && in->size - in->offset >= IMPORT_CHUNK / 4;
+	for (const struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++)
+		r->skims &= !a->open || a->open != values[a->column - r->columns];
+	/* The plain rows of a long list are only added up. */
+	r->plain = r->skims && !(r->usual & ~shape) ? r->plain + 1 : 0;
+	if (r->plain <= 2)
+		r->rows[r->n_rows++] = xcalloc(1, bytes);
+	struct report_row *row = r->rows[r->n_rows - 1];
+	row->shape |= shape;
+	row->declared = declared;
+	row->after_gap = !r->plain && line > r->line + 1;
+	row->line = r->line = line;
+	if (r->plain <= 2)
+		import_label_read(r, row, fields);
+	add_amounts(r, row, fields, values);
+	r->last_line = row->kind == ROW_LINE ? line : r->last_line;
+	r->first_line = r->first_line ? r->first_line : r->last_line;
+}
+
+void import_model_end(struct report *r)
+{
+	struct import_input *in = r->in;
+	r->ended = true;
+	import_settle(r);
+	import_find_doubts(r);
+	import_reconcile(r);
+	import_survey_fields(r);
+	while (r->n_rows)
+		retire(r, r->rows[--r->n_rows]);
+	import_sort_lines(&in->totals);
+	if (in->headings.n <= IMPORT_HEADINGS_MAX)
+		import_list_headings(r);
+	if (r->last_line && in->totals.n && in->totals.v[in->totals.n - 1] >= r->last_line)
+		in->footer = MAX(in->totals.v[in->totals.n - 1], r->fields.last_record) + 1;
 }

@@ -1,6 +1,5 @@
 /* The texts of a report's rows: their names, labels and levels. */
 #include <ctype.h>
-#include <sys/param.h>
 
 #include "engine/import/report.h"
 
@@ -18,17 +17,34 @@ static bool repeats_any(struct str text, struct str others)
 	return same;
 }
 
-void import_label_read(struct report *r, const struct str *fields)
+static void read_depths(const struct report *r, struct report_row *row, const struct str *fields)
 {
-	struct report_row *row = &r->row;
+	row->depth[BY_LABEL] = !row->declared && row->label.word < WORD_TOTAL;
+	row->depth[BY_LEFT] = (uint8_t)__builtin_ffsll((int64_t)row->shape);
+	for (size_t i = 0, digits = 0; i < r->key_columns; i++) {
+		const struct str field = unquoted(fields[i]), text = import_trim(field);
+		if (report_is_null(fields[i]) || !text.len || r->columns[i].type == IMPORT_DATE)
+			continue;
+		row->depth[BY_RIGHT] = (uint8_t)(i + 1);
+		size_t indent = (size_t)(text.p - field.p);
+		while (indent < field.len && strchr(" -.>", field.p[indent]))
+			indent++;
+		row->depth[BY_INDENT] += (uint8_t)indent;
+		if (text.len == 1 && isdigit((uint8_t)*text.p) && !row->depth[BY_LEVEL])
+			row->depth[BY_LEVEL] = (uint8_t)*text.p;
+		for (size_t k = 0; k < text.len && digits + 1 < REPORT_CODE &&
+		                   (k < 2 || (uint8_t)text.p[k] < 'A');
+		     k++)
+			if (isdigit((uint8_t)text.p[k]))
+				row->code[digits++] = text.p[k];
+	}
+}
+
+void import_label_read(struct report *r, struct report_row *row, const struct str *fields)
+{
 	const size_t above = r->above.len;
-	row->label = (struct import_label){ 0 };
-	row->turns = row->document = false;
-	row->own = 0;
-	bool described = false;
-	*row->name = *row->caption = 0;
-	for (uint64_t left = r->texts & (uint64_t)row->shape; left && row->examined;
-	     left &= left - 1) {
+	bool described = false, document = false;
+	for (uint64_t left = r->texts & (uint64_t)row->shape; left; left &= left - 1) {
 		const size_t column = (size_t)__builtin_ctzll(left);
 		const struct str text = str_trim(unquoted(fields[column]));
 		const bool own = above && !repeats_any(text, (struct str){ r->above.p, above });
@@ -42,7 +58,7 @@ void import_label_read(struct report *r, const struct str *fields)
 			continue;
 		const struct import_label label = import_label_classify(text, column);
 		row->turns |= own && label.posting && column;
-		row->document |=
+		document |=
 			label.document || (r->columns[column].named.document && (own || !above));
 		const bool names = !*row->name || isdigit((uint8_t)*row->name);
 		if (names)
@@ -58,12 +74,15 @@ void import_label_read(struct report *r, const struct str *fields)
 		row->label.extreme |= names && label.extreme;
 		row->label.sum |= label.sum;
 	}
+	row->label.document = document;
 	buf_consume(&r->above, above);
+	read_depths(r, row, fields);
+	r->labelled |= !row->depth[BY_LABEL];
 }
 
-bool import_label_names(const struct report *r, const char *name)
+bool import_label_names(const struct report_row *row, const char *name)
 {
-	const char *text = r->row.caption;
+	const char *text = row->caption;
 	const size_t n = strlen(name);
 	for (const char *at = text; n && (at = strstr(at, name)); at++)
 		if ((at == text ? at[n] : !isalnum((uint8_t)at[-1])) &&
@@ -72,58 +91,18 @@ bool import_label_names(const struct report *r, const char *name)
 	return false;
 }
 
-static uint8_t depth_by_fields(struct report *r)
+bool import_names_heading(const struct report_outline *o, size_t next)
 {
-	const report_shape fields =
-		r->row.shape & ((report_shape)r->texts << IMPORT_KEY_COLUMNS | r->texts);
-	const uint64_t upper = (uint64_t)r->levels[r->depth], lower = (uint64_t)fields;
-	const bool deeper = upper == lower ? r->levels[r->depth] < fields
-	                                   : !(upper & ~lower) || (!(upper & (upper - 1)) &&
-	                                                           upper < (lower & -lower));
-	uint8_t depth = 0;
-	r->depth += r->row.has_amounts && r->amount_rows == r->depth + 1 &&
-	            r->depth < REPORT_LEVELS && deeper;
-	if (r->row.has_amounts && r->amount_rows++ == r->depth)
-		r->levels[r->depth] = fields;
-	while (depth < r->depth && r->levels[depth] != fields)
-		depth++;
-	return depth;
+	return next && !o->upward && o->items[next - 1].kind == ROW_HEADING &&
+	       import_label_names(o->row, o->items[next - 1].name);
 }
 
-void import_rank_read(struct report *r, const struct str *fields)
+bool import_outranks(enum report_mark mark, const struct report_row *a, const struct report_row *b)
 {
-	struct report_rank *rank = &r->row.rank;
-	const uint64_t filled = (uint64_t)r->row.shape;
-	*rank = (struct report_rank){ 0 };
-	rank->depth[BY_FIELDS] = depth_by_fields(r);
-	rank->depth[BY_WORD] = !r->row.declared && r->row.label.word < WORD_TOTAL;
-	rank->depth[BY_LEFT] = (uint8_t)__builtin_ffsll((int64_t)filled);
-	for (size_t i = 0, digits = 0; i < r->key_columns; i++) {
-		const struct str field = unquoted(fields[i]), text = import_trim(field);
-		if (report_is_null(fields[i]) || !text.len || r->columns[i].type == IMPORT_DATE)
-			continue;
-		rank->depth[BY_RIGHT] = (uint8_t)(i + 1);
-		size_t indent = (size_t)(text.p - field.p);
-		while (indent < field.len && strchr(" -.>", field.p[indent]))
-			indent++;
-		rank->depth[BY_INDENT] += (uint8_t)indent;
-		if (text.len == 1 && isdigit((uint8_t)*text.p) && !rank->depth[BY_LEVEL])
-			rank->depth[BY_LEVEL] = (uint8_t)*text.p;
-		for (size_t k = 0; k < text.len && digits + 1 < REPORT_CODE &&
-		                   (k < 2 || (uint8_t)text.p[k] < 'A');
-		     k++)
-			if (isdigit((uint8_t)text.p[k]))
-				rank->code[digits++] = text.p[k];
-	}
-}
-
-bool import_outranks(unsigned convention, const struct report_rank *a, const struct report_rank *b)
-{
-	if (convention != BY_PREFIX && convention != BY_ZEROS)
-		return a->depth[convention] < b->depth[convention];
+	if (mark != BY_PREFIX && mark != BY_ZEROS)
+		return a->depth[mark] < b->depth[mark];
 	size_t i = 0;
-	while (a->code[i] &&
-	       (a->code[i] == b->code[i] || (convention == BY_ZEROS && a->code[i] == '0')))
+	while (a->code[i] && (a->code[i] == b->code[i] || (mark == BY_ZEROS && a->code[i] == '0')))
 		i++;
 	return i && !a->code[i] && strcmp(a->code, b->code) < 0;
 }

@@ -1,16 +1,14 @@
 /* Compares the amounts of a row with sums of other rows. */
-
 #include <math.h>
-#include <sys/param.h>
 
 #include "engine/import/report.h"
 
 enum {
-	ROUNDING_MAX =
-		5, /* units in the last place by which a total may differ from its rounded addends */
+	ROUNDING_MAX = 5,    /* units in the last place, between a total and its rounded addends */
 	ROUNDED_MIN = 10000, /* units; a smaller total must be exact */
 	MARKED_MIN = 50,     /* the same, for a total that its level or another column marks */
 	DOUBLE_BITS = 44,    /* that survive a long sum */
+	WHOLE_BITS = 19,     /* that must agree, for a larger difference of rounded integers */
 	MULTIPLE_MAX = 50,   /* units of one price */
 };
 
@@ -23,8 +21,9 @@ static bool adds_up(const struct report_amount *a, __int128 stated, __int128 sum
 		return true;
 	if (stated && 2 * off <= a->cent && stated % a->cent == 0)
 		return true;
+	const bool whole = !a->scale && off <= size >> WHOLE_BITS;
 	return a->measure && addends > 1 && size >= (marked ? MARKED_MIN : ROUNDED_MIN) &&
-	       off <= MIN((addends + 1) / 2, ROUNDING_MAX);
+	       off <= (whole ? addends : MIN((addends + 1) / 2, ROUNDING_MAX));
 }
 
 __int128 import_common_divisor(__int128 a, __int128 b)
@@ -54,156 +53,157 @@ static bool is_tax(__int128 a, __int128 b)
 	       fabs(net * rate - tax) < 0.7; /* it may be rounded from the gross amount */
 }
 
-struct report_match import_match(const struct report *r, const struct report_outline *o,
-                                 const struct report_row *row, const __int128 *sums,
-                                 int64_t addends)
+static void add_terms(struct report_outline *o, const size_t *edges, size_t terms, unsigned signs)
 {
-	const bool ranked = o->convention >= BY_FIELDS && o->convention < BY_SUM;
+	const struct report *r = o->report;
+	const struct report_row *row = o->row;
+	/* Accounts often have their totals one column to the right. */
+	const bool outer = !o->record && (!row->depth[BY_LABEL] || (!o->texts && o->lacks));
+	for (size_t i = 0, n = r->n_amounts; i < n; i++) {
+		__int128 *sum = &o->sums[i], *before = r->before + i;
+		*sum = 0;
+		for (size_t k = 0; k < terms; k++) {
+			const __int128 term = before[edges[k] * n] - before[edges[k + 1] * n];
+			*sum += signs >> k & 1 ? -term : term;
+		}
+		if (outer && i && !row->present[i - 1] && !r->amounts[i].column->named.additive &&
+		    row->values[i] && row->values[i] == *sum + sum[-1]) {
+			*sum += sum[-1];
+			sum[-1] = 0;
+		}
+	}
+	o->start = edges[terms];
+}
+
+struct report_match import_match(struct report_outline *o, const size_t *edges, size_t terms,
+                                 unsigned signs, bool strict)
+{
+	add_terms(o, edges, terms, signs);
+	const int64_t addends = strict ? 1 : o->items[o->n].lines - o->items[o->start].lines;
+	const bool labelled = o->word || o->row->declared;
+	/* A sum of many positive amounts is larger than any line. But length counts against one of many sums that are tried. */
+	const bool many = !labelled && (o->ranked || o->mark + o->upward >= BY_SUM);
+	const int size = many ? -(addends >= 10) : (int)MIN(MAX(addends - 2, 0), REPORT_DIGITS);
 	struct report_match m = { .addends = addends };
-	for (size_t i = 0; i < r->n_amounts; i++) {
-		const struct report_amount *a = &r->amounts[i];
-		const __int128 value = row->values[i], last = o->columns[i].last;
-		const bool serial = !a->scale && value == last + 1 && !row->label.word &&
-		                    !row->declared; /* 3 follows 1 and 2 */
-		if (r->replays && a->code)
-			continue;
-		if (!row->present[i]) {
-			m.missing += a->measure && sums[i] && o->columns[i].optional &&
-			             !o->columns[i].detail;
-		} else if (serial || !adds_up(a, value, sums[i], addends, ranked)) {
+	for (size_t i = 0; i < o->report->n_amounts; i++) {
+		const struct report_amount *a = &o->report->amounts[i];
+		const struct report_column *c = &o->columns[i];
+		const __int128 value = o->row->values[i], last = c->last, sum = o->sums[i];
+		const bool serial = !a->scale && value == last + 1; /* 3 after 1 and 2 */
+		if (!o->row->present[i]) {
+			m.missing += a->measure && sum && c->optional && !c->detail;
+		} else if (((serial || !a->weight) && !labelled) ||
+		           !adds_up(a, value, sum, addends, o->ranked || (labelled && a->scale))) {
 			m.missing += a->measure && !value;
-			m.wrong +=
-				a->measure && value != last; /* a balance or a rate is repeated */
+			m.wrong += a->measure && value != last; /* a balance or rate repeats */
 			m.codes += !a->scale && !serial && value != last;
 		} else if (!value) {
 			m.zeros += a->measure;
 		} else if (a->measure || addends > 1) {
-			/* A sum of many positive amounts is larger than any line. A tree tries many sums, so length counts against it. */
-			const int size = o->convention >= BY_FIELDS ? -(addends >= 10)
-			                 : a->negative
-			                         ? 0
-			                         : (int)MIN(MAX(addends - 2, 0), REPORT_DIGITS);
 			/* Small multiples of one price add up by chance, and so do the columns that derive from them. */
-			const bool multiple =
-				o->convention >= BY_PREFIX && addends > 1 && last &&
-				report_abs(value) <=
-					MULTIPLE_MAX * import_common_divisor(value, last);
-			m.multiples += multiple;
-			const int digits =
-				import_significant_digits(
-					multiple && !ranked ? 1
-							    : (a->cent ? value : sums[i]) /
-								      (r->replays ? a->step : 1)) -
-				(value != sums[i]) + size;
+			const __int128 price = many ? import_common_divisor(value, last) : 0;
+			const bool few =
+				addends > 1 && last && report_abs(value) <= MULTIPLE_MAX * price;
+			const __int128 n = (a->cent ? value : sum) / (many ? MAX(a->step, 1) : 1);
+			const int digits = import_significant_digits(few && !o->ranked ? 1 : n) -
+			                   (value != sum) + (a->flows[1] ? MIN(size, 0) : size);
+			m.multiples += few;
 			m.digits = MAX(m.digits, digits) + (m.equal++ == 1);
-			m.taxed = m.equal <= 3 &&
-			          (m.taxed || (addends == 2 && is_tax(last, value - last)));
+			m.taxed |= addends == 2 && is_tax(last, value - last);
 		}
 	}
-	return m;
+	m.taxed &= m.equal <= 3;
+	m.exact = m.equal && !m.wrong && !m.missing;
+	m.convincing = addends > 1 && m.digits >= REPORT_DIGITS;
+	m.sums = m.equal && addends > 1 && o->start + 1 < o->n;
+	return o->match = m;
 }
 
-/* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
-static bool is_additive(const struct report_amount *a)
+void import_match_record(struct report_outline *o)
 {
-	return a->scale && a->column->named.additive;
-}
-
-void import_match_record(const struct report *r, struct report_outline *o,
-                         const struct report_row *row, const __int128 *sums, int64_t addends)
-{
-	for (size_t i = 0; i < r->n_amounts; i++) {
-		const struct report_amount *a = &r->amounts[i];
+	struct report *r = o->report;
+	for (size_t i = 0; i < r->n_amounts && !o->match.unchecked; i++) {
+		struct report_amount *a = &r->amounts[i];
 		struct report_column *c = &o->columns[i];
-		const __int128 value = row->values[i];
-		const struct report_difference d = { row->line, i, value, sums[i] };
-		c->detail |= !row->present[i] && sums[i] && row->label.word >= WORD_TOTAL;
-		if (!row->present[i] || a->column->shape.percent || (r->replays && a->code))
+		const __int128 value = o->row->values[i];
+		const struct report_difference d = { o->row->line, i, value, o->sums[i] };
+		/* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
+		const bool additive = a->scale && a->column->named.additive;
+		const bool adds = adds_up(a, value, d.sum, o->match.addends, true);
+		c->detail |= !o->row->present[i] && d.sum && o->word >= WORD_TOTAL;
+		o->sums[i] = adds && !a->cent ? value : d.sum; /* outer totals add rounded ones */
+		if (o->mode == READ_TRY || !o->row->present[i] || a->column->shape.percent ||
+		    !a->weight || a->column->type == IMPORT_STRING)
 			continue;
-		if (adds_up(a, value, sums[i], addends, true)) {
-			c->added += value && addends > 1;
-			if (value != sums[i] && !o->rounded.line && a->column->type == IMPORT_EXACT)
-				o->rounded = d;
-		} else if (value == c->last && !is_additive(a)) {
-			c->carried++;
+		if (adds) {
+			a->added += value && o->match.addends > 1;
+			if (value != d.sum && !r->rounded.line && a->column->type == IMPORT_EXACT)
+				r->rounded = d;
+		} else if (value == c->last && !additive) {
+			a->carried++;
 		} else {
-			c->difference = c->difference.line ? c->difference : d;
-			/* A digit that is smaller than that of every line is a level. */
-			const bool level =
-				!a->scale && c->most < 10 && value >= 0 && value < c->least;
-			c->implausible |= !level && !a->column->named.ratio && !a->code &&
-			                  (is_additive(a) || c->optional || c->least <= 0 ||
+			const bool near = value > c->most && 3 * report_abs(value - d.sum) < d.sum;
+			a->difference = a->difference.line ? a->difference : d;
+			a->implausible |= a->weight > 1 && (a->measure || near) &&
+			                  (additive || c->optional || c->least <= 0 ||
 			                   value < c->least || value > c->most);
 		}
 	}
 }
 
-struct report_difference import_match_difference(const struct report *r,
-                                                 const struct report_row *row, const __int128 *sums)
+struct report_difference import_match_difference(const struct report_outline *o)
 {
+	const struct report_row *row = o->row;
 	size_t at = 0;
-	for (size_t i = r->n_amounts; i--;)
-		if (r->amounts[i].measure && !r->amounts[i].code && row->present[i] &&
-		    row->values[i] != sums[i])
+	for (size_t i = o->report->n_amounts; i--;)
+		if (o->report->amounts[i].measure && row->present[i] &&
+		    row->values[i] != o->sums[i])
 			at = i;
-	return (struct report_difference){ row->line, at, row->values[at], sums[at] };
+	return (struct report_difference){ row->line, at, row->values[at], o->sums[at] };
 }
 
-/* Whether the amount i restates the sums in the way that the row's label announces. A ledger's balance is its debits less its credits. A
+/* Whether each amount restates the sums in the way that the row's label announces. A ledger's balance is its debits less its credits. A
  * statement has a total for each sign. A journal without signs counts one side. */
-bool import_match_restates(const struct report *r, const struct report_outline *o,
-                           const __int128 *sums, size_t i)
+bool import_restates(struct report_outline *o, size_t start)
 {
-	const __int128 *values = r->row.values, size = report_abs(values[i]);
-	if (r->row.label.side && (size == o->columns[i].inflow || size == -o->columns[i].outflow))
-		return true;
-	for (size_t k = 1; r->row.label.balance && k < r->n_amounts; k++) {
-		const __int128 net = sums[k - 1] - sums[k];
-		if (!(values[k - 1] && values[k]) && values[k - 1] - values[k] == net &&
-		    (sums[k - 1] || sums[k]) &&
-		    (!size || size == report_abs(net) || size == report_abs(sums[i]) ||
-		     size == report_abs(o->columns[i].last)))
-			return true;
-	}
-	return !r->row.label.balance &&
-	       (!size || (2 * values[i] == sums[i] && report_is_journal(&r->outlines[BY_AMOUNT])));
-}
-
-void import_match_keys(const struct report *r, struct report_outline *o)
-{
-	const struct report_row *row = &r->row;
-	const report_shape key = r->first_shape & -r->first_shape;
-	if (!o->keyed.any)
-		memcpy(o->keyed.name, row->name, REPORT_NAME);
-	if (row->shape & key) {
-		const bool numbered = !(key & r->strings) || row->shape >> IMPORT_KEY_COLUMNS & key;
-		o->keyed.varies |=
-			o->keyed.any && (numbered || strcmp(o->keyed.name, row->name) != 0);
-		o->keyed.any |= row->shape;
-		return;
-	}
-	o->keyed.others |= row->has_amounts ? row->shape : 0;
-	for (size_t i = 0; o->previous & key && i < r->n_amounts; i++)
-		for (size_t k = 0; k < i; k++)
-			o->keyed.opens |= row->values[k] && row->values[i] &&
-			                  report_abs(row->values[i] - o->columns[i].last) ==
-			                          report_abs(row->values[k]);
-}
-
-void import_match_add(const struct report *r, struct report_outline *o)
-{
-	const struct report_row *row = &r->row;
+	struct report *r = o->report;
+	const __int128 *values = o->row->values, *sums = o->sums;
+	const bool total = o->word >= WORD_TOTAL, side = o->row->label.side;
+	__int128 net = -1;
+	(void)import_match_from(o, start);
+	for (size_t k = 1; k < r->n_amounts && net < 0; k++)
+		if (!(values[k - 1] && values[k]) && (sums[k - 1] || sums[k]) &&
+		    values[k - 1] - values[k] == sums[k - 1] - sums[k])
+			net = report_abs(sums[k - 1] - sums[k]);
 	for (size_t i = 0; i < r->n_amounts; i++) {
-		struct report_column *c = &o->columns[i];
-		o->sums[i] += row->values[i];
-		c->last = row->present[i] ? row->values[i] : c->last;
-		*(row->values[i] > 0 ? &c->inflow : &c->outflow) += row->values[i];
-		c->optional |= !row->present[i];
-		c->least = o->lines ? MIN(c->least, row->values[i]) : row->values[i];
-		c->most = MAX(c->most, row->values[i]);
-		if (row->label.balance && !row->label.word && row->values[i] &&
-		    r->amounts[i].column->named.additive)
-			o->balance = row->line;
+		const __int128 size = report_abs(values[i]), *flows = r->amounts[i].flows;
+		const bool half = (side && (size == flows[0] || size == -flows[1])) ||
+		                  (r->journal && 2 * values[i] == sums[i]);
+		const bool balance = size == net || size == report_abs(sums[i]) ||
+		                     size == report_abs(o->columns[i].last);
+		if (r->amounts[i].measure && size && !(total ? half : balance))
+			return false;
 	}
-	o->lines += row->nonzero;
+	r->halved = total && !side && o->mode != READ_TRY ? import_match_difference(o) : r->halved;
+	o->match = (struct report_match){ .unchecked = true };
+	return total || net >= 0;
+}
+
+void import_differs(const struct report *r, struct report_difference d, const char *excuse)
+{
+	const struct report_amount *a = &r->amounts[d.amount];
+	char stated[IMPORT_VALUE_MAX], sum[IMPORT_VALUE_MAX];
+	if (!d.line)
+		return;
+	autofree char *text =
+		xasprintf("%s: %s %lld has the total %s in column '%s', but its rows add up to %s",
+	                  r->in->name, r->in->unit, (long long)d.line,
+	                  import_format_units(d.stated, a->scale, stated), a->column->name,
+	                  import_format_units(d.sum, a->scale, sum));
+	const bool rounded = d.line == r->rounded.line && d.amount == r->rounded.amount;
+	if (excuse)
+		(void)buf_addf(&r->in->warnings, "%s: %s; %s\n", rounded ? "Note" : "Warning", text,
+		               excuse);
+	else if (!r->in->mismatch)
+		r->in->mismatch = TAKE_PTR(text);
 }

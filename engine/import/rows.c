@@ -112,6 +112,12 @@ static bool skips(struct import_rows *r, struct str label, bool header)
 	return true;
 }
 
+int import_by_line(const void *a, const void *b)
+{
+	const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+	return (x > y) - (x < y);
+}
+
 static bool omits(struct import_rows *r)
 {
 	const size_t first = r->next_omitted;
@@ -417,10 +423,10 @@ static bool unwrap(struct import_rows *r, struct str members)
 	}
 	if (arrays != 1)
 		return false;
-	(void)buf_addf(&r->im->notes,
-	               "%s: reading only the array %.*s; to load the object as one row, enclose it "
-	               "in [ ]\n",
-	               r->in->name, STR_ARG(name));
+	import_note(r->im,
+	            "%s: reading only the array %.*s; to load the object as one row, enclose it "
+	            "in [ ]\n",
+	            r->in->name, STR_ARG(name));
 	r->in->rest = array;
 	return true;
 }
@@ -510,8 +516,7 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 		vec_push(&r->omit, strtoll(p, NULL, 10));
 		p += strcspn(p, ", ");
 	}
-	if (r->omit.n)
-		qsort(r->omit.v, r->omit.n, sizeof(*r->omit.v), import_by_line);
+	import_sort_lines(&r->omit);
 	if (import_input_rewind(in, o->encoding, err) < 0)
 		return err_wrap(err, "%s", in->name);
 	r->scratch.max = r->text.max = in->window.max + 1;
@@ -522,7 +527,7 @@ int import_rows_open(struct import *im, struct import_input *in, struct import_r
 	buf_reset(&in->examples);
 	if (r->in->json &&
 	    (o->has_skip || o->has_header || o->unquoted || o->backslash || o->ragged))
-		(void)buf_addf(&im->notes, "Warning: CSV options are ignored for %s\n", in->name);
+		import_note(im, "Warning: CSV options are ignored for %s\n", in->name);
 	int rc = r->in->json ? 0 : open_csv(r, err);
 	if (rc == 0)
 		*ret = TAKE_PTR(r);

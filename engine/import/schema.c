@@ -31,12 +31,9 @@ const json_t *import_target(const struct import *im, struct str name)
 
 void import_add_names(const struct import *im, struct buf *out)
 {
-	for (size_t i = 0, n = 0; i < im->columns.n; i++) {
-		if (im->columns.v[i].omitted)
-			continue;
-		(void)buf_adds(out, n++ ? "," : "");
-		buf_add_quoted(out, im->columns.v[i].name, '`');
-	}
+	for (size_t i = 0, n = 0; i < im->columns.n; i++)
+		if (!im->columns.v[i].omitted)
+			(void)buf_addf(out, "%s%s", n++ ? "," : "", im->columns.v[i].quoted);
 }
 
 static char *declared_type(const struct import *im, struct str name)
@@ -73,6 +70,7 @@ int import_column_named(struct import *im, struct str name, size_t *ret, struct 
 	vec_push(&im->columns,
 	         (struct import_column){
 			 .name = copy,
+			 .quoted = import_quote(copy),
 			 .named = import_name_classify(copy),
 			 .declared = declared,
 			 .verbatim = stays_string(im, name, declared ? declared : ""),
@@ -115,13 +113,8 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	_cleanup_(import_rows_closep) struct import_rows *r = NULL;
 	int rc = import_rows_open(im, in, &r, err);
 	for (int64_t n = 0; rc == 0 && (rc = import_rows_next(r, err)) == 0; n++) {
-		for (size_t i = 0; i < im->columns.n; i++) {
+		for (size_t i = 0; i < im->columns.n; i++)
 			import_column_observe(&im->columns.v[i], r->cells[i], &r->place);
-			if (im->job->options.totals == IMPORT_TOTALS_SKIP && !im->mentions_total &&
-			    !(im->columns.v[i].readings & READ_SCALAR))
-				im->mentions_total =
-					import_label_classify(r->cells[i].text, i).word;
-		}
 		if (sample && in->offset > SAMPLE_BYTES) {
 			im->sampled = true;
 			im->sampled_keys |= r->in->json;
@@ -179,53 +172,42 @@ static void note_column(struct import *im, const struct import_column *c)
 	const char *remedy =
 		c->lakh ? "specify --decimal point if it is a number" : "correct the file";
 	if (inferred && c->type == IMPORT_STRING && c->quoted_values)
-		(void)buf_addf(
-			&im->notes,
-			"Note: column '%s' is a string because its numbers are quoted; specify "
-			"--types '%s=DECIMAL(18,2)' to convert them\n",
-			c->name, c->name);
-	else if (inferred && c->outlier && import_has_text_amounts(c) && c->typed > c->untyped &&
-	         im->job->options.totals == IMPORT_TOTALS_SKIP &&
-	         (im->mentions_total || im->sampled))
-		import_problem(im, NULL,
-		               "cannot reconcile column '%s' with its totals because of %s; "
-		               "%s, or specify --strings '%s' if it is text",
-		               c->name, c->outlier, remedy, c->name);
+		import_note(im,
+		            "Note: column '%s' is a string because its numbers are quoted; specify "
+		            "--types '%s=DECIMAL(18,2)' to convert them\n",
+		            c->name, c->name);
 	else if (inferred && c->outlier && import_has_text_amounts(c))
-		(void)buf_addf(
-			&im->notes,
-			"Warning: column '%s' is a string because of %s, so sum() can miss its "
-			"amounts; %s, or specify --strings '%s' if it is text\n",
-			c->name, c->outlier, remedy, c->name);
+		import_note(im,
+		            "Warning: column '%s' is a string because of %s, so sum() can miss its "
+		            "amounts; %s, or specify --strings '%s' if it is text\n",
+		            c->name, c->outlier, remedy, c->name);
 	else if (inferred && c->readings & READ_NUMBER && import_has_text_amounts(c))
-		(void)buf_addf(
-			&im->notes,
+		import_note(
+			im,
 			"Warning: column '%s' is a string because its numbers need more than 38 "
 			"digits; for an amount, specify --types '%s=DECIMAL(38,12)' --round\n",
 			c->name, c->name);
 	else if (inferred && c->outlier && c->typed >= c->untyped)
-		(void)buf_addf(&im->notes, "Note: column '%s' is a string because of %s\n", c->name,
-		               c->outlier);
+		import_note(im, "Note: column '%s' is a string because of %s\n", c->name,
+		            c->outlier);
 	if (inferred && c->type == IMPORT_DOUBLE)
-		(void)buf_addf(&im->notes,
-		               "Note: column '%s' is DOUBLE, which is not exact, because it has "
-		               "%s; for an amount, specify --types '%s=DECIMAL(38,12)' --round\n",
-		               c->name,
-		               c->shape.exponent ? "exponents" : "more than 10 decimal places",
-		               c->name);
+		import_note(im,
+		            "Note: column '%s' is DOUBLE, which is not exact, because it has "
+		            "%s; for an amount, specify --types '%s=DECIMAL(38,12)' --round\n",
+		            c->name,
+		            c->shape.exponent ? "exponents" : "more than 10 decimal places",
+		            c->name);
 	if (inferred && c->compact_dates && c->type != IMPORT_DATE)
-		(void)buf_addf(
-			&im->notes,
+		import_note(
+			im,
 			"Note: column '%s' is BIGINT; if it has dates, specify --types '%s=DATE'\n",
 			c->name, c->name);
 	if (c->shape.percent && c->type != IMPORT_STRING)
-		(void)buf_addf(&im->notes,
-		               "Note: percentages in column '%s' become fractions: 19%% is 0.19\n",
-		               c->name);
+		import_note(im, "Note: percentages in column '%s' become fractions: 19%% is 0.19\n",
+		            c->name);
 	if (c->missing && c->type != IMPORT_STRING)
-		(void)buf_addf(&im->notes,
-		               "Note: placeholders such as N/A in column '%s' become NULL\n",
-		               c->name);
+		import_note(im, "Note: placeholders such as N/A in column '%s' become NULL\n",
+		            c->name);
 }
 
 /* The word NULL is the file's marker if it also occurs among numbers or dates, fills a column, or lacks the quotes of strings. */
@@ -242,9 +224,9 @@ static void decide_marker(struct import *im)
 		if (!c->markers || c->type != IMPORT_STRING || c->verbatim || noted[c->nulls])
 			continue;
 		noted[c->nulls] = true;
-		(void)buf_addf(&im->notes, "Note: the word NULL, as in column '%s', %s\n", c->name,
-		               c->nulls ? "is a missing value; --strings keeps it as text"
-		                        : "is stored as text");
+		import_note(im, "Note: the word NULL, as in column '%s', %s\n", c->name,
+		            c->nulls ? "is a missing value; --strings keeps it as text"
+		                     : "is stored as text");
 	}
 }
 
@@ -284,7 +266,8 @@ static bool date_marks_differ(const struct import *all, const struct import *alo
 
 /* Other files must not turn this one's 950.125 into 950125. They may resolve an ambiguity, unless the separators of fields or dates
  * are `mixed`, which suggests another locale. */
-static int check_alone(struct import *im, struct import_input *in, bool mixed, struct err *err)
+static int check_alone(struct import *im, struct import_input *in, bool mixed, bool sample,
+                       struct err *err)
 {
 	_cleanup_(import_schema_free) struct import alone = { .job = im->job,
 		                                              .inputs = im->inputs,
@@ -293,19 +276,14 @@ static int check_alone(struct import *im, struct import_input *in, bool mixed, s
 		                                              .titled = im->titled,
 		                                              .notes = BUF_INIT(SAMPLE_BYTES) };
 	char separator = ',';
-	if (scan(&alone, in, im->sampled && !mixed, &separator, err) < 0)
+	if (scan(&alone, in, sample && !mixed, &separator, err) < 0)
 		return err->code;
 	if (!mixed && date_marks_differ(im, &alone))
-		return check_alone(im, in, true, err);
+		return check_alone(im, in, true, false, err);
 	/* Beyond the sample, a 950.125 may contradict the other files' decimal comma. */
-	unsigned certain = certain_readings(&alone);
-	if (alone.sampled && has_commas(separator) &&
-	    certain_readings(im) & ~certain & READ_COMMA) {
-		import_schema_free(&alone);
-		if (scan(&alone, in, false, &separator, err) < 0)
-			return err->code;
-		certain = certain_readings(&alone);
-	}
+	const unsigned certain = certain_readings(&alone);
+	if (alone.sampled && has_commas(separator) && certain_readings(im) & ~certain & READ_COMMA)
+		return check_alone(im, in, mixed, false, err);
 	for (size_t i = 0, at = 0; i < alone.columns.n; i++) {
 		const struct import_column *c = &alone.columns.v[i];
 		if (!c->ambiguous || !c->readings ||
@@ -403,21 +381,21 @@ static int scan_parquet(struct import *im, const struct import_input *in, struct
 		               "%s: in Parquet, --date-order applies only to strings for the DATE "
 		               "and DATETIME columns of an existing table",
 		               in->name);
-	(void)buf_addf(&im->notes, "%s: Parquet\n", in->name);
+	import_note(im, "%s: Parquet\n", in->name);
 	return 0;
 }
 
 /* In double quotes such a name is a string constant, which gives a wrong result without an error. */
 static void note_quoting(struct import *im)
 {
-	for (size_t i = 0; !im->target && i < im->columns.n; i++) {
-		if (!strpbrk(im->columns.v[i].name, " -"))
-			continue;
-		(void)buf_adds(&im->notes, "Note: in SQL, quote names such as ");
-		buf_add_quoted(&im->notes, im->columns.v[i].name, '`');
-		(void)buf_adds(&im->notes, " with backticks, not double quotes\n");
-		return;
-	}
+	size_t i = 0;
+	while (i < im->columns.n && !strpbrk(im->columns.v[i].name, " -"))
+		i++;
+	if (i < im->columns.n && !im->target)
+		import_note(
+			im,
+			"Note: in SQL, quote names such as %s with backticks, not double quotes\n",
+			im->columns.v[i].quoted);
 }
 
 /* Returns whether the files lack a column. A row of target has the name at 0 and Extra at 5. */
@@ -431,24 +409,13 @@ static bool warn_of_missing(struct import *im)
 		    (import_column_named(im, str_of(name), &at, NULL) == 0 &&
 		     !im->columns.v[at].omitted))
 			continue;
-		(void)buf_addf(
-			&im->notes,
+		import_note(
+			im,
 			"Warning: column '%s' is not in the file, and gets its default or NULL\n",
 			name);
 		missing++;
 	}
 	return missing;
-}
-
-static void offer_column(struct import *im, const struct import_column *c)
-{
-	_cleanup_buf_ struct buf name = BUF_INIT(IMPORT_CHUNK);
-	buf_add_quoted(&name, c->name, '`');
-	import_problem(im, NULL,
-	               "table %s.%s has no column '%s'; load into a new table, or run: ALTER TABLE "
-	               "%s ADD COLUMN %s %s",
-	               im->job->db, im->job->table, c->name, im->quoted, buf_cstr(&name),
-	               c->sql_type);
 }
 
 static int check_names(struct import *im, struct err *err)
@@ -467,9 +434,13 @@ static int check_names(struct import *im, struct err *err)
 	if (im->target && im->job->options.types)
 		(void)buf_adds(&im->notes,
 		               "Warning: --types is ignored because the table exists\n");
-	for (size_t i = 0; im->target && i < im->columns.n; i++)
-		if (!im->columns.v[i].omitted && !import_target(im, str_of(im->columns.v[i].name)))
-			offer_column(im, &im->columns.v[i]);
+	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n; c++)
+		if (im->target && !c->omitted && !import_target(im, str_of(c->name)))
+			import_problem(im, NULL,
+			               "table %s.%s has no column '%s'; load into a new table, or "
+			               "run: ALTER TABLE %s ADD COLUMN %s %s",
+			               im->job->db, im->job->table, c->name, im->quoted, c->quoted,
+			               c->sql_type);
 	return 0;
 }
 
@@ -505,7 +476,7 @@ int import_infer(struct import *im, bool sample, struct err *err)
 	int rc = parquet ? 0 : decide(im, has_commas(separator) && !mixed, err);
 	const size_t texts = parquet ? 0 : im->job->n_files;
 	for (size_t i = 0; rc == 0 && !im->problems && texts > 1 && i < texts; i++)
-		rc = check_alone(im, &im->inputs[i], mixed, err);
+		rc = check_alone(im, &im->inputs[i], mixed, im->sampled, err);
 	/* Later rows may resolve an ambiguity, or have a missing key. */
 	bool doubt = rc < 0 || (warn_of_missing(im) && im->sampled_keys) || im->problems;
 	for (size_t i = 0; i < im->columns.n; i++)
@@ -519,18 +490,13 @@ int import_infer(struct import *im, bool sample, struct err *err)
 void import_schema_free(struct import *im)
 {
 	for (size_t i = 0; i < im->columns.n; i++) {
-		free(im->columns.v[i].name);
-		free(im->columns.v[i].sql_type);
-		free(im->columns.v[i].declared);
-		free(im->columns.v[i].ambiguous);
-		free(im->columns.v[i].outlier);
-		free(im->columns.v[i].amount);
-		free(im->columns.v[i].formatted);
-		free(im->columns.v[i].rounded);
-		free(im->columns.v[i].comma_rounded);
-		free(im->columns.v[i].short_date);
-		free(im->columns.v[i].padded);
-		free(im->columns.v[i].misfit);
+		const struct import_column *c = &im->columns.v[i];
+		char *const owned[] = { c->name,      c->quoted,        c->sql_type,   c->declared,
+			                c->ambiguous, c->outlier,       c->amount,     c->formatted,
+			                c->rounded,   c->comma_rounded, c->short_date, c->padded,
+			                c->misfit };
+		for (size_t k = 0; k < ARRAY_LEN(owned); k++)
+			free(owned[k]);
 	}
 	vec_free(&im->columns);
 	buf_free(&im->notes);

@@ -1,38 +1,19 @@
 /* Converts rows for Stream Load, and adds them up exactly. */
 #include "engine/import/report.h"
 
-enum { FRACTION_PLACES = 36, WHOLE_DIGITS = 37, COMPARED_DIGITS = 27, COPY_PAUSE = 16 };
+enum { COMPARED_DIGITS = 27, COPY_PAUSE = 16 };
 
 /* Adds the digits as they are written, and returns the value in units of REPORT_REAL_SCALE. */
 static __int128 add_real(struct import_column *c, struct str text)
 {
-	const int sign = *text.p == '-' ? -1 : 1;
-	const char *p = text.p + (sign < 0), *end = p, *last = text.p + text.len;
-	const __int128 one = import_power(FRACTION_PLACES);
-	__int128 whole = 0, fraction = 0;
-	while (end < last && (*end | ' ') != 'e')
-		end++;
-	const char *point = memchr(p, '.', (size_t)(end - p));
-	long place = (point ? point : end) - p + (end < last ? strtol(end + 1, NULL, 10) : 0);
-	for (; p < end; p++) {
-		place -= *p != '.';
-		if (*p == '.' || *p == '0')
-			continue;
-		if (place >= WHOLE_DIGITS || place < -FRACTION_PLACES)
-			c->sum_overflows = true;
-		else if (place >= 0)
-			whole += (*p - '0') * import_power((int)place);
-		else
-			fraction += (*p - '0') * import_power(FRACTION_PLACES + (int)place);
-	}
-	c->fraction += sign * fraction;
-	const int carry = (c->fraction >= one) - (c->fraction < 0);
-	c->fraction -= carry * one;
-	c->sum_overflows |= __builtin_add_overflow(c->sum, sign * whole + carry, &c->sum);
-	if (whole >= import_power(COMPARED_DIGITS))
-		return 0;
-	const __int128 unit = import_power(FRACTION_PLACES - REPORT_REAL_SCALE);
-	return sign * (whole * import_power(REPORT_REAL_SCALE) + (fraction + unit / 2) / unit);
+	struct types_big v = { .n = 0 };
+	__int128 units = 0;
+	c->sum.overflows |=
+		!types_big_parse(text, &v) || v.scale > TYPES_DECIMAL_MAX ||
+		v.n - v.scale > TYPES_DECIMAL_MAX ||
+		!types_big_compute('+', &c->sum.real, &v, MAX(v.scale, c->sum.real.scale));
+	(void)types_big_rescale(&v, REPORT_REAL_SCALE, TYPES_HALF_UP);
+	return types_big_integer(&v, &units) ? units : 0;
 }
 
 /* Returns the value in units of the column's last decimal place. */
@@ -45,7 +26,7 @@ static inline __int128 add_exact(struct import_column *c, struct str text)
 	for (int scale = c->shape.scale; scale > 0; scale--)
 		n = n * 10 + (++p < end ? (unsigned)(*p - '0') : 0);
 	const __int128 value = (__int128)(*text.p == '-' ? -n : n);
-	c->sum_overflows |= __builtin_add_overflow(c->sum, value, &c->sum);
+	c->sum.overflows |= __builtin_add_overflow(c->sum.units, value, &c->sum.units);
 	return value;
 }
 
@@ -65,23 +46,6 @@ static void add_row(struct import_rows *r, int64_t line)
 	r->im->sent++;
 	if (r->report)
 		import_model_add(r->report, fields, r->values, line);
-}
-
-void import_say_sum(const struct import_job *job, const struct import_column *c)
-{
-	char whole[IMPORT_VALUE_MAX], fraction[IMPORT_VALUE_MAX];
-	const bool borrows = c->fraction && c->sum < 0;
-	const __int128 rest = borrows ? import_power(FRACTION_PLACES) - c->fraction : c->fraction;
-	const int scale = c->type == IMPORT_EXACT ? c->shape.scale : 0;
-	struct str places = str_of(1 + import_format_units(rest, FRACTION_PLACES, fraction));
-	while (str_ends(places, "0") || str_ends(places, "."))
-		places.len--;
-	if (c->sum_overflows)
-		import_say(job, "Sum of %s: more than 38 digits\n", c->name);
-	else
-		import_say(job, "Sum of %s: %s%s%.*s\n", c->name, borrows ? "-" : "",
-		           import_format_units(borrows ? -(c->sum + 1) : c->sum, scale, whole),
-		           STR_ARG(places));
 }
 
 static int write_row(struct import_rows *r, struct buf *body, struct err *err)
@@ -151,7 +115,11 @@ int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err
 	if (rc != IMPORT_END || in->checked)
 		return rc ? rc : write_row(r, body, err);
 	in->checked = true;
-	if (import_model_end(r->report, err) < 0)
-		return err->code;
+	import_model_end(r->report);
+	if (in->totals.n > IMPORT_TOTALS_MAX || in->headings.n > IMPORT_HEADINGS_MAX)
+		return err_set(err, -E2BIG,
+		               "%s has more than %d totals rows or headings; --totals keep loads "
+		               "every row",
+		               in->name, IMPORT_TOTALS_MAX);
 	return is_rearranged(in) ? IMPORT_TOTALS : IMPORT_END;
 }

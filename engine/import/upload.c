@@ -2,35 +2,26 @@
 #include <sys/param.h>
 #include <unistd.h>
 
-#include <curl/curl.h>
-
 #include "engine/import/import_priv.h"
 #include "lib/base/fd.h"
+#include "lib/data/base64.h"
 #include "lib/net/http_client.h"
 
-enum {
-	TIMEOUT_S = 4 * 3600,
-	CONNECT_S = 10,
-	REDIRECTS_MAX = 3,
-	RESPONSE_MAX = 4 << 20,
-	LABEL_BYTES = 12,
-	REJECTED_SHOWN = 5
-};
+enum { TIMEOUT_S = 4 * 3600, REJECTED_MS = 10000, REJECTED_SHOWN = 5 };
+enum { RESPONSE_MAX = 4 << 20, LABEL_BYTES = 12, HEADERS_MAX = 16 };
 
 #define SHORT_FIRST "^[[:space:]]*[0-9][0-9]?[^0-9]"
 #define YEAR_LAST "^ *([0-9][0-9]?)[-./]([0-9][0-9]?)[-./]([0-9]{4}|[0-9]{2})([ T]|$)"
-
-DEFINE_CLEANUP(CURL, curl_easy_cleanup)
-DEFINE_CLEANUP(struct curl_slist, curl_slist_free_all)
 
 struct upload {
 	struct import *im;
 	struct import_input *in, *last;
 	struct import_rows *rows;
-	struct curl_slist *connect_to;
-	struct buf pending, response;
+	struct http_client *client;
+	const char *authorization, *connect_to;
+	struct buf pending;
 	size_t sent; /* of pending */
-	bool started, read_all, complete;
+	bool read_all, complete;
 	int rc; /* of reading the files */
 	struct err *err;
 	char label[2 * LABEL_BYTES + 1];
@@ -64,44 +55,32 @@ static int fill_parquet(struct upload *u)
 	return 0;
 }
 
-/* The body is chunked, so the server rolls back an aborted one. */
-static size_t on_read(char *to, size_t size, size_t count, void *arg)
-{
-	struct upload *u = arg;
-	u->started = true;
-	if (u->sent == u->pending.len) {
-		u->sent = u->pending.len = 0;
-		if ((u->rc = u->in->parquet ? fill_parquet(u) : fill_text(u)) != 0)
-			return CURL_READFUNC_ABORT;
-	}
-	size_t n = MIN(size * count, u->pending.len - u->sent);
-	memcpy(to, buf_cstr(&u->pending) + u->sent, n);
-	u->sent += n;
-	u->complete = !n;
-	return n;
-}
-
-static int on_seek(void *arg, curl_off_t offset, int origin)
-{
-	(void)offset, (void)origin;
-	return ((struct upload *)arg)->started ? CURL_SEEKFUNC_FAIL : CURL_SEEKFUNC_OK;
-}
-
-static size_t on_write(char *data, size_t size, size_t count, void *arg)
-{
-	return buf_add(arg, data, size * count) == 0 ? size * count : 0;
-}
-
 /* Once the body is complete the load may commit, so cancelling would only hide the outcome. */
-static int on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+static bool should_stop(void *arg)
 {
 	struct upload *u = arg;
-	(void)a, (void)b, (void)c, (void)d;
 	if (u->complete)
 		(void)import_progress(u->im, "Committing", u->in, NULL);
 	else if (u->rc == 0)
 		u->rc = import_progress(u->im, "Loading", u->in, u->err);
 	return u->rc != 0;
+}
+
+/* The body is chunked, so the server rolls back an aborted one. */
+static int64_t read_body(void *arg, char *to, size_t max)
+{
+	struct upload *u = arg;
+	if (u->sent == u->pending.len) {
+		u->sent = u->pending.len = 0;
+		u->rc = u->in->parquet ? fill_parquet(u) : fill_text(u);
+	}
+	if (should_stop(u))
+		return -1;
+	size_t n = MIN(max, u->pending.len - u->sent);
+	memcpy(to, buf_cstr(&u->pending) + u->sent, n);
+	u->sent += n;
+	u->complete = !n;
+	return (int64_t)n;
 }
 
 /* A NULL, or an error for a date that would be misread. One check covers all columns, because the size of headers is limited. */
@@ -115,12 +94,9 @@ static void add_date_check(const struct import *im, bool ordered, struct buf *ou
 			: SHORT_FIRST,
 		ordered ? "write dates as in 31.01.2026 or 01/31/2026"
 			: "specify --date-order dmy, mdy or ymd");
-	for (size_t i = 0, n = 0; i < im->columns.n; i++) {
-		if (!im->columns.v[i].text_dates)
-			continue;
-		(void)buf_addc(out, n++ ? ',' : '[');
-		buf_add_quoted(out, im->columns.v[i].name, '`');
-	}
+	for (size_t i = 0, n = 0; i < im->columns.n; i++)
+		if (im->columns.v[i].text_dates)
+			(void)buf_addf(out, "%c%s", n++ ? ',' : '[', im->columns.v[i].quoted);
 	(void)buf_adds(out, "])),");
 }
 
@@ -132,79 +108,52 @@ static void add_date_expressions(const struct import *im, struct buf *out)
 	for (size_t i = 0, n = 0; orders != READ_YMD && i < im->columns.n; i++) {
 		if (!im->columns.v[i].text_dates || (n && !ordered))
 			continue;
-		_cleanup_buf_ struct buf name = BUF_INIT(RESPONSE_MAX);
-		buf_add_quoted(&name, im->columns.v[i].name, '`');
-		(void)buf_addf(out, ",%s=coalesce(", buf_cstr(&name));
+		const char *name = im->columns.v[i].quoted;
+		(void)buf_addf(out, ",%s=coalesce(", name);
 		if (!n++)
 			add_date_check(im, ordered, out);
 		if (ordered)
 			(void)buf_addf(out, "regexp_replace(%s,'" YEAR_LAST "','\\\\3-%s\\\\4'))",
-			               buf_cstr(&name),
-			               orders == READ_DMY ? "\\\\2-\\\\1" : "\\\\1-\\\\2");
+			               name, orders == READ_DMY ? "\\\\2-\\\\1" : "\\\\1-\\\\2");
 		else
-			(void)buf_addf(out, "%s)", buf_cstr(&name));
+			(void)buf_addf(out, "%s)", name);
 	}
 }
 
-static struct curl_slist *make_headers(const struct upload *u)
+static void add_headers(const struct upload *u, struct buf *out)
 {
-	_cleanup_buf_ struct buf text = BUF_INIT(RESPONSE_MAX);
-	struct curl_slist *list = NULL;
-	(void)buf_addf(&text,
-	               "Expect: 100-continue\nstrict_mode: true\ntimeout: %d\nlabel: import_%s\n",
-	               TIMEOUT_S, u->label);
-	if (!u->im->job->options.round)
-		(void)buf_adds(&text, "exact_values: true\n");
+	(void)buf_addf(out, "strict_mode: true\ntimeout: %d\nlabel: import_%s\n%s", TIMEOUT_S,
+	               u->label, u->im->job->options.round ? "" : "exact_values: true\n");
 	if (u->in->parquet)
-		(void)buf_adds(&text, "format: parquet");
+		(void)buf_adds(out, "format: parquet");
 	else
-		(void)buf_addf(&text, "column_separator: \\x%02x\nenclose: \"\nescape: %c",
+		(void)buf_addf(out, "column_separator: \\x%02x\nenclose: \"\nescape: %c",
 		               IMPORT_SEPARATOR, IMPORT_ESCAPE);
 	if (u->im->target) {
-		(void)buf_adds(&text, "\ncolumns: ");
-		import_add_names(u->im, &text);
+		(void)buf_adds(out, "\ncolumns: ");
+		import_add_names(u->im, out);
 	}
-	add_date_expressions(u->im, &text);
-	for (char *rest = text.p; rest;)
-		list = curl_slist_append(list, strsep(&rest, "\n"));
-	return list;
-}
-
-static CURL *new_request(const struct upload *u, const char *url, long timeout_s,
-                         struct buf *response)
-{
-	const struct import_job *job = u->im->job;
-	CURL *curl = curl_easy_init();
-	curl_easy_setopt(curl, CURLOPT_CONNECT_TO, u->connect_to);
-	curl_easy_setopt(curl, CURLOPT_URL, url);
-	curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, job->ca_file ? "https" : "http,https");
-	curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
-	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, (long)CONNECT_S);
-	curl_easy_setopt(curl, CURLOPT_TIMEOUT, timeout_s);
-	curl_easy_setopt(curl, CURLOPT_USERNAME, job->user);
-	curl_easy_setopt(curl, CURLOPT_PASSWORD, job->password);
-	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_write);
-	curl_easy_setopt(curl, CURLOPT_WRITEDATA, response);
-	if (job->ca_file)
-		curl_easy_setopt(curl, CURLOPT_CAINFO, job->ca_file);
-	return curl;
+	add_date_expressions(u->im, out);
 }
 
 static void report_rejected_rows(const struct upload *u, const char *url)
 {
-	const struct import_job *job = u->im->job;
-	_cleanup_buf_ struct buf rows = BUF_INIT(RESPONSE_MAX);
-	_cleanup_(curl_easy_cleanupp) CURL *curl = new_request(u, url, CONNECT_S, &rows);
-	if (curl_easy_perform(curl) != CURLE_OK)
+	_cleanup_http_reply_ struct http_reply rows = HTTP_REPLY_INIT;
+	const struct http_call call = { .url = url,
+		                        .headers = IMPORT_WORDS(u->authorization),
+		                        .connect_to = u->connect_to,
+		                        .by = deadline_in(REJECTED_MS),
+		                        .body_max = RESPONSE_MAX };
+	if ((u->im->job->ca_file && !str_starts(str_of(url), "https:")) ||
+	    http_call(u->client, &call, &rows, NULL) < 0)
 		return;
-	for (size_t i = 0, lines = 0; i < rows.len; i++) {
-		if (rows.p[i] == IMPORT_SEPARATOR)
-			rows.p[i] = '|';
-		if (rows.p[i] == '\n' && ++lines == REJECTED_SHOWN)
-			rows.p[i + 1] = 0;
+	for (size_t i = 0, lines = 0; i < rows.body.len; i++) {
+		if (rows.body.p[i] == IMPORT_SEPARATOR)
+			rows.body.p[i] = '|';
+		if (rows.body.p[i] == '\n' && ++lines == REJECTED_SHOWN)
+			rows.body.p[i + 1] = 0;
 	}
-	job->report(job->arg, buf_cstr(&rows));
+	import_say(u->im->job, "%s", buf_cstr(&rows.body));
 }
 
 static int unknown_outcome(const struct upload *u, const char *reason)
@@ -253,58 +202,55 @@ static int read_response(const struct upload *u, const json_t *response, int64_t
 
 static int send_body(struct upload *u, const char *url, int64_t *rows)
 {
-	char reason[CURL_ERROR_SIZE] = "";
-	_cleanup_(curl_slist_free_allp) struct curl_slist *headers = make_headers(u);
-	_cleanup_(curl_easy_cleanupp) CURL *curl = new_request(u, url, TIMEOUT_S, &u->response);
+	_cleanup_buf_ struct buf text = BUF_INIT(RESPONSE_MAX);
+	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	_cleanup_json_ json_t *response = NULL;
-	curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, reason);
-	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
-	curl_easy_setopt(curl, CURLOPT_UPLOAD, 1L);
-	curl_easy_setopt(curl, CURLOPT_UPLOAD_BUFFERSIZE, (long)IMPORT_CHUNK * 2);
-	curl_easy_setopt(curl, CURLOPT_EXPECT_100_TIMEOUT_MS, TIMEOUT_S * 1000L);
-	curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
-	curl_easy_setopt(curl, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-	curl_easy_setopt(curl, CURLOPT_UNRESTRICTED_AUTH, 1L); /* the FE redirects to a worker */
-	curl_easy_setopt(curl, CURLOPT_READFUNCTION, on_read);
-	curl_easy_setopt(curl, CURLOPT_READDATA, u);
-	curl_easy_setopt(curl, CURLOPT_SEEKFUNCTION, on_seek);
-	curl_easy_setopt(curl, CURLOPT_SEEKDATA, u);
-	curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-	curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
-	curl_easy_setopt(curl, CURLOPT_XFERINFODATA, u);
-	if (curl_easy_perform(curl) == CURLE_OK)
-		(void)snprintf(reason, sizeof(reason), "unexpected response: %.200s",
-		               buf_cstr(&u->response));
+	const char *headers[HEADERS_MAX + 1] = { u->authorization };
+	struct err why = ERR_INIT;
+	add_headers(u, &text);
+	char *rest = text.p;
+	for (size_t i = 1; i < HEADERS_MAX; i++)
+		headers[i] = strsep(&rest, "\n");
+	const struct http_call call = { .method = "PUT",
+		                        .url = url,
+		                        .connect_to = u->connect_to,
+		                        .headers = headers,
+		                        .by = deadline_in(TIMEOUT_S * 1000L),
+		                        .body_max = RESPONSE_MAX,
+		                        .chunk = IMPORT_CHUNK,
+		                        .follow_redirects = true, /* to a worker */
+		                        .read_body = read_body,
+		                        .read_bytes = -1,
+		                        .should_stop = should_stop,
+		                        .arg = u };
+	if (http_call(u->client, &call, &reply, &why) == 0)
+		(void)err_set(&why, -EIO, "unexpected response: %.200s", buf_cstr(&reply.body));
 	if (u->rc != 0)
 		return u->rc;
-	if (data_json_parse(buf_str(&u->response), &response, NULL) == 0 &&
+	if (data_json_parse(buf_str(&reply.body), &response, NULL) == 0 &&
 	    data_get(response, "Status"))
 		return read_response(u, response, rows);
-	return u->complete ? unknown_outcome(u, reason)
+	return u->complete ? unknown_outcome(u, why.msg)
 	                   : err_set(u->err, -EIO, "could not send the data through %s:%d: %s",
-	                             u->im->job->host, u->im->job->port, reason);
+	                             u->im->job->host, u->im->job->port, why.msg);
 }
 
 int import_upload(struct import *im, int64_t *rows, struct err *err)
 {
-	_cleanup_buf_ struct buf url = BUF_INIT(RESPONSE_MAX);
-	struct import_input *last = &im->inputs[im->job->n_files - 1];
-	int rc = 0;
-	_cleanup_(curl_slist_free_allp) struct curl_slist *connect_to = NULL;
+	const struct import_job *job = im->job;
+	_cleanup_buf_ struct buf url = BUF_INIT(RESPONSE_MAX), address = BUF_INIT(RESPONSE_MAX);
+	_cleanup_(http_client_freep) struct http_client *client = NULL;
+	autofree char *login = xasprintf("%s:%s", str_of(job->user).p, str_of(job->password).p);
+	autofree char *encoded = data_base64_encode(str_of(login));
+	autofree char *authorization = xasprintf("Authorization: Basic %s", encoded);
+	struct import_input *last = &im->inputs[job->n_files - 1];
+	int rc = http_client_new(&(struct http_tls){ .ca_file = job->ca_file }, &client, err);
 	im->sent = 0;
-	for (size_t i = 0; i < im->columns.n; i++) {
-		im->columns.v[i].sum = im->columns.v[i].fraction = 0;
-		im->columns.v[i].sum_overflows = false;
-	}
-	if (im->job->server_name) {
-		(void)buf_adds(&url, "::");
-		(void)http_host_port(im->job->host, im->job->port, &url);
-		connect_to = curl_slist_append(NULL, buf_cstr(&url));
-		buf_reset(&url);
-	}
-	(void)buf_adds(&url, im->job->ca_file ? "https://" : "http://");
-	(void)http_host_port(connect_to ? im->job->server_name : im->job->host, im->job->port,
-	                     &url);
+	for (size_t i = 0; i < im->columns.n; i++)
+		im->columns.v[i].sum = (struct import_sum){ 0 };
+	(void)http_host_port(job->host, job->port, &address);
+	(void)buf_adds(&url, job->ca_file ? "https://" : "http://");
+	(void)http_host_port(job->server_name ? job->server_name : job->host, job->port, &url);
 	(void)buf_adds(&url, "/api/");
 	(void)http_url_encode(str_of(im->job->db), false, &url);
 	(void)buf_addc(&url, '/');
@@ -315,8 +261,9 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 			            .in = in,
 			            .last = in->parquet ? in : last,
 			            .pending = BUF_INIT((size_t)3 * IMPORT_ROW_MAX),
-			            .response = BUF_INIT(RESPONSE_MAX),
-			            .connect_to = connect_to,
+			            .client = client,
+			            .authorization = authorization,
+			            .connect_to = job->server_name ? address.p : NULL,
 			            .err = err };
 		in->offset = 0;
 		fd_random_hex(u.label, LABEL_BYTES);
@@ -324,7 +271,6 @@ int import_upload(struct import *im, int64_t *rows, struct err *err)
 		in = u.last;
 		import_rows_closep(&u.rows);
 		buf_free(&u.pending);
-		buf_free(&u.response);
 	}
 	return rc;
 }

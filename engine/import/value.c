@@ -307,6 +307,9 @@ static bool parse_date(struct str s, unsigned order, struct import_value *v)
 
 bool import_parse(struct str trimmed, unsigned reading, struct import_value *ret)
 {
+	if (reading == READ_NUMBER)
+		return import_parse(trimmed, READ_POINT, ret) ||
+		       import_parse(trimmed, READ_COMMA, ret);
 	ret->len = 0;
 	ret->shape = (struct import_shape){ 0 };
 	if (!trimmed.len || trimmed.len > TEXT_MAX)
@@ -347,9 +350,7 @@ bool import_is_amount(struct str trimmed)
 	if (str_starts(s, "00"))
 		while (s.len > 1 && isdigit((uint8_t)s.p[1]) && take(&s, "0"))
 			continue;
-	const bool point = import_parse(s, READ_POINT, &v);
-	return (point || import_parse(s, READ_COMMA, &v)) &&
-	       (v.shape.scale > 1 || memchr(s.p, ',', s.len));
+	return import_parse(s, READ_NUMBER, &v) && (v.shape.scale > 1 || memchr(s.p, ',', s.len));
 }
 
 __int128 import_power(int exponent)

@@ -321,7 +321,7 @@ static bool is_amount(struct str cell)
 	if (cell.len < 2 || *cell.p != '"')
 		return false;
 	const struct str text = import_trim((struct str){ cell.p + 1, cell.len - 2 });
-	return (import_parse(text, READ_POINT, &v) || import_parse(text, READ_COMMA, &v)) &&
+	return import_parse(text, READ_NUMBER, &v) &&
 	       (v.shape.currencies || memchr(text.p, '.', text.len) ||
 	        memchr(text.p, ',', text.len));
 }
@@ -385,12 +385,6 @@ static void add_merge(struct book *b, const char *range)
 	if (b->merges.n == MERGES_MAX)
 		fail(b, "the sheet has too many merged cells");
 	vec_push(&b->merges, (struct merge){ from.row, to.row, from.column });
-}
-
-static int by_first_row(const void *a, const void *b)
-{
-	const struct merge *x = a, *y = b;
-	return (x->first > y->first) - (x->first < y->first);
 }
 
 static void begin_merges(struct book *b)
@@ -518,9 +512,8 @@ static int convert(struct book *b)
 	if (!b->width)
 		return err_set(b->err, -EINVAL, "the sheet is empty");
 	b->row = 0;
-	if (b->merges.n)
-		qsort(b->merges.v, b->merges.n, sizeof(*b->merges.v), by_first_row);
-	b->fd = import_temp_file(b->job->temp_dir, b->err);
+	import_sort_lines(&b->merges);
+	b->fd = fd_temp_file(b->job->temp_dir, b->err);
 	if (b->fd >= 0 && parse(b, b->path, INT64_MAX, open_cell, close_cell) == 0)
 		flush(b);
 	if (b->filled)

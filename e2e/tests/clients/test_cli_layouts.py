@@ -10,7 +10,7 @@ import pytest
 from cli_fixture import roost
 from engine_fixture import BUILD, Engine
 from faults_fixture import rounds
-from ledger_judge import dry_run, judge
+from ledger_judge import dry_run, judge, skipped_lines
 from ledger_reports import Balances, Budget, OpenedLedger, Postings, Printout, Ranking, Register
 
 NAMES = (f"d.t{n}" for n in itertools.count())
@@ -114,3 +114,45 @@ def test_a_long_tree_needs_no_more_temporary_space_than_its_text(tmp_path):
     done = subprocess.run([ROOST, "load", "--dry-run", *SKIP, path, "d.t"], capture_output=True, text=True, timeout=60, check=True,
                           preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_FSIZE, (size, size)))
     assert "skipping 400 " in done.stdout
+
+
+@pytest.mark.parametrize(("content", "totals"), [
+    ("k,part,whole|Cash,70.15,|Stock,5.10,|,,75.25|Land,,9.00|Total assets,,84.25", [4, 6]),
+    ("id,k,net|411,a,911.35|4111,b,800.10|4112,c,111.25|412,d,45.15|41,e,956.50|421,f,8.41|422,g,80.30|42,h,88.71|4,i,1045.21",
+     [2, 6, 9, 10]),
+    ("k,net|Sales,9000.10|a,1.15|b,20.30|c,7.11|d,410.05|e,3.99|f,65.00|g,12.12|Operating profit,8480.38", [10]),
+    ("k,net|In,911.35| a,800.10| b,111.25|Goods,55.35| c,45.15| d,10.20|Gross profit,856.00|Other,88.71| e,8.41| f,80.30|Net profit,767.29",
+     [2, 5, 8, 9, 12]),
+    ("day,k,debit,credit|2026-01-14,a,210.15,|2026-01-15,b,,33.21|,Total,210.15,33.21|,Rest,176.94,", [4, 5]),
+    ("k,net|a,26.29|b,0.63|c,19.99|Total stock,46.90", [5])],
+    ids=["outer column", "above and below", "many costs", "results between", "balance", "rounded"])
+def test_the_sums_prove_these_totals(content, totals):
+    assert skipped_lines(preview(content, *SKIP)) == totals
+
+
+@pytest.mark.parametrize("mark", ["indent", "nothing", "gaps"])
+@pytest.mark.parametrize("above", [True, False])
+def test_nested_groups_span_the_windows(mark, above):
+    dice, rows, totals = random.Random(2), [], itertools.count()
+
+    def group(path):
+        parts = [group([*path, f"n{n}"]) for n in range(dice.randint(2, 5))] if len(path) < 4 else []
+        cost = sum(part[0] for part in parts) or dice.randint(10 ** 6, 10 ** 9)
+        keys = {"indent": " " * len(path) + "x", "nothing": "x", "gaps": ",".join(path + [""] * (4 - len(path)))}
+        own, inner = [f"{keys[mark]},{cost}"], [row for part in parts for row in part[1]]
+        if parts:
+            next(totals)
+        return cost, own + inner if above else inner + own
+
+    while len(rows) < 13000:
+        rows += group(["top"])[1]
+    header = "a,b,c,d,cost" if mark == "gaps" else "a,cost"
+    assert f"skipping {next(totals)} " in preview("|".join([header, *rows]), *SKIP)
+
+
+@pytest.mark.parametrize(("content", "message"), [
+    ("k,net" + "".join(f"|x,{7 ** n}" for n in range(9)) + "|TOTAL FUND,99000000", "line 11 has the total"),
+    ("k,net," + "|x,1.15," * 25 + "||a,b,c|x,y,2.10", "specify --skip"),
+    ("Ledger,,North|Account,Code,Total|Income,,|Fees,41,7.15|Rent,42,9.10", "the header seems to end in row 2")])
+def test_no_rows_are_misread_silently(content, message):
+    assert message in preview(content)

@@ -15,10 +15,14 @@ def dry_run(program: Path, text: str, options: list[str]) -> tuple[int, str]:
     return done.returncode, done.stdout + done.stderr
 
 
+def skipped_lines(output: str) -> list[int]:
+    skipped = re.search(r"skipping \d+ .*?: (.*)", output)
+    return [int(line) for line in re.findall(r"\d+", re.sub(r"\('.*?'\)", "", skipped[1]))] if skipped else []
+
+
 def is_right(report: Report, output: str) -> bool:
-    skipped, titles = re.search(r"skipping \d+ .*?: (.*)", output), re.search(r"(\d+) title row", output)
-    lines = re.findall(r"\d+", re.sub(r"\('.*?'\)", "", skipped[1])) if skipped else []
-    return ([int(line) - 1 for line in lines] == report.totals and (int(titles[1]) if titles else 0) == report.titles
+    titles = re.search(r"(\d+) title row", output)
+    return ([line - 1 for line in skipped_lines(output)] == report.totals and (int(titles[1]) if titles else 0) == report.titles
             and "is a string" not in output)
 
 

@@ -153,7 +153,7 @@ static int prepare(struct upload *u, struct err *err)
 		    import_option_set(&u->job.options, import_option_names[i], value, err) < 0)
 			return err->code;
 	}
-	u->file.fd = import_temp_file(u->job.temp_dir, err);
+	u->file.fd = fd_temp_file(u->job.temp_dir, err);
 	return u->file.fd < 0 ? err->code : 0;
 }
 
