@@ -170,11 +170,12 @@ static void make_room(struct report *r)
 		(void)import_outline(r, 0, READ_JUDGE);
 		compact(r, true);
 	}
-	for (size_t k = 0; k < r->n_amounts; k++) {
-		r->amounts[k].open = 0;
-		for (size_t i = r->n_rows;
-		     i-- && r->rows[i]->kind != ROW_TOTAL && !r->rows[i]->pinned;)
-			r->amounts[k].open += r->rows[i]->values[k];
+	for (size_t i = 0; i < r->n_rows; i++) {
+		const struct report_row *row = r->rows[i];
+		for (struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++)
+			a->open = row->level || row->pinned
+			                  ? 0
+			                  : (i ? a->open : 0) + row->values[a - r->amounts];
 	}
 }
 

@@ -30,7 +30,7 @@ static bool miss(struct report_outline *o)
 	return true;
 }
 
-/* Counts a total that the mark proposed. False: the next window may have more of its lines. */
+/* Counts a total that the mark proposed, unless the next window may have more of its lines. */
 static bool weigh(struct report_outline *o, struct report_match m)
 {
 	struct report_row *row = o->row, *far = o->items[o->start].row;
@@ -40,8 +40,9 @@ static bool weigh(struct report_outline *o, struct report_match m)
 		const struct report_difference d = import_match_difference(o);
 		if (m.addends > REPORT_EDGE && 2 * report_abs(d.stated) > report_abs(d.sum))
 			row->pinned = o->unfinished = true;
+		o->match = (struct report_match){ .unchecked = true };
 		row->deferred = true;
-		return false;
+		return !o->ranked; /* it groups for this reading only, so that outer totals wait too */
 	}
 	if (!m.sums && m.equal < m.wrong)
 		return miss(o);
@@ -67,10 +68,10 @@ static bool claims(struct report_outline *o)
 	const bool labelled = o->word >= WORD_TOTAL && !o->record;
 	const bool like_others = o->row->label.style == o->label.style && o->after == ROW_LINE;
 	size_t start = o->after == ROW_LINE && !grand ? o->items[o->n - 1].run : 0;
-	for (size_t i = o->n; labelled && i-- && (!o->named || start == i + 1);)
-		if (import_label_names(o->row, o->items[i].name)) {
+	for (size_t i = o->n; labelled && i && (!o->named || start == i); i--)
+		if (import_label_names(o->row, o->items[i - 1].name)) {
 			o->named = true;
-			start = i;
+			start = i - 1;
 		}
 	if ((import_match_from(o, start).wrong && o->balance) || o->row->declared)
 		return true;
@@ -175,9 +176,9 @@ static void close_group(struct report *r, struct report_outline *o)
 		level + 1, items[o->n].lines - items[start].lines, 0
 	};
 	o->points += o->match.sums ? 1 + o->match.convincing + !o->match.wrong : 0;
-	o->closes = true;
+	o->closes |= !row->deferred;
 	import_match_record(o);
-	if (o->mode != READ_TRY) {
+	if (o->mode != READ_TRY && !row->deferred) {
 		row->end = o->upward ? MAX(items[start].row->line, items[start].row->end) : 0;
 		if (below)
 			close_heading(r, o, start);
@@ -214,7 +215,7 @@ static void observe(struct report_outline *o, const struct report_row *row, bool
 	}
 	o->any |= o->previous = total ? o->previous : row->shape;
 	o->label = total && o->word >= WORD_TOTAL ? row->label : o->label;
-	o->totals += total;
+	o->totals += total && !row->deferred;
 }
 
 static void read_row(struct report *r, struct report_outline *o, struct report_row *row)
@@ -269,8 +270,8 @@ struct report_outline *import_outline(struct report *r, unsigned reading, enum r
 		const bool opening = i + 1 < o->n && o->items[i + 1].kind != ROW_LINE &&
 		                     !o->upward && o->common & o->previous & ~row->shape &&
 		                     !row->label.word;
-		if (o->items[i].kind == ROW_LINE && row->lines) {
-			o->loose += opening ? 0 : row->lines;
+		if ((o->items[i].kind == ROW_LINE || row->deferred) && row->lines) {
+			o->loose += opening ? 0 : o->items[i + 1].lines - o->items[i].lines;
 			o->first_loose = row->line;
 		}
 	}

@@ -41,7 +41,7 @@ static bool fits_unlabelled(const struct report_outline *o, struct report_match 
 	const bool plain = o->label.word && !o->lacks && !import_names_heading(o, o->start);
 	const int digits = m.digits + MAX(m.equal - m.multiples - 3, 0) - m.wrong;
 	if (!m.equal)
-		return lenient && terse && m.zeros && !m.missing && m.addends > 1;
+		return lenient && terse && m.zeros && !m.missing && (m.addends > 1 || o->found.n);
 	if (o->upward && o->mark == BY_END && !o->row->depth[BY_LABEL])
 		return !m.missing;
 	if (o->upward && !o->lacks && o->items[o->start].row->label.word == WORD_RESULT)
@@ -72,12 +72,13 @@ static bool find_sum(struct report_outline *o, bool labelled)
 		const int tolerance = m.equal && (i >= o->claimed || agree > 0) ? o->tolerance : 0;
 		if (agree < most && most > 0 && item->kind == ROW_TOTAL && longest)
 			break;
-		if (agree < most || m.wrong > tolerance || (o->claimed && item->row->claims))
+		if (agree < most || m.wrong > tolerance)
 			continue;
 		o->named = labelled && import_label_names(o->row, item->name);
 		const size_t length = o->named ? 2 * strlen(item->name) + (size_t)heading : 0;
 		const bool whole = !i && !longest && o->word == WORD_ALONE && !heading;
 		if ((agree == most && length <= longest && !whole) ||
+		    (o->claimed && item->row->claims && !strstr(o->row->caption + 1, item->name)) ||
 		    !(labelled ? fits_label(o, m) : fits_unlabelled(o, m)))
 			continue;
 		best = i;

@@ -153,6 +153,6 @@ def test_nested_groups_span_the_windows(mark, above):
 @pytest.mark.parametrize(("content", "message"), [
     ("k,net" + "".join(f"|x,{7 ** n}" for n in range(9)) + "|TOTAL FUND,99000000", "line 11 has the total"),
     ("k,net," + "|x,1.15," * 25 + "||a,b,c|x,y,2.10", "specify --skip"),
-    ("Ledger,,North|Account,Code,Total|Income,,|Fees,41,7.15|Rent,42,9.10", "the header seems to end in row 2")])
+    (",,Unit|,,North|Account,Code,Total|Income,,|Fees,41,7.15|Rent,42,9.10", "the header seems to end in row 3")])
 def test_no_rows_are_misread_silently(content, message):
     assert message in preview(content)
