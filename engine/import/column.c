@@ -85,11 +85,8 @@ static bool several(uint64_t bits)
 static unsigned date_mark(struct str text)
 {
 	size_t n = import_leading_digits(text);
-	return n == text.len      ? 0
-	       : text.p[n] == '.' ? 1
-	       : text.p[n] == '/' ? 2
-	       : text.p[n] == '-' ? 4
-	                          : 0;
+	static const uint8_t marks[256] = { ['.'] = 1, ['/'] = 2, ['-'] = 4 };
+	return n < text.len ? marks[(uint8_t)text.p[n]] : 0;
 }
 
 /* 3.4.26 unless the year is known to be first, and 030426 if it is known not to be. */
@@ -260,8 +257,7 @@ static char *number_type(struct import_column *c)
 	struct import_shape *s = &c->shape;
 	c->digits = s->digits;
 	/* A printed binary number has about 16 digits, and no fixed number of places. */
-	const bool binary =
-		s->significant >= DBL_DIG - 1 && (c->scales & (c->scales - 1) || c->typed == 1);
+	const bool binary = s->significant >= DBL_DIG - 1 && (several(c->scales) || c->typed == 1);
 	if (s->exponent || (s->significant <= DOUBLE_DIGITS && s->scale > AMOUNT_SCALE_MAX &&
 	                    (binary || c->safe_digits || s->scale > NARROW_DIGITS))) {
 		c->type = IMPORT_DOUBLE;

@@ -1,23 +1,18 @@
 /* What the user is told besides the schema: all problems of a job, or its control totals. */
-#include <stdarg.h>
 #include <sys/param.h>
 
 #include "engine/import/import_priv.h"
 
 enum { PROBLEMS_MAX = 50, PREVIEW_ROWS = 10, PREVIEW_BYTES = 200, INTEGER_SUMS_MAX = 20 };
 
-void import_problem(struct import *im, const char *option, const char *format, ...)
+void import_add_problem(struct import *im, const char *option, char *text)
 {
-	char text[2 * ERR_MSG_MAX];
-	va_list ap;
-	va_start(ap, format);
-	(void)vsnprintf(text, sizeof(text), format, ap);
-	va_end(ap);
 	im->problems = im->problems ? im->problems : json_array();
 	if (json_array_size(im->problems) < PROBLEMS_MAX)
 		json_array_append_new(im->problems,
 		                      json_pack("{s:o, s:s*}", "text", data_json_string(text, "?"),
 		                                "option", option));
+	free(text);
 }
 
 void import_report(const struct import_job *job, char *text)

@@ -248,13 +248,12 @@ void import_schema_free(struct import *im);
 int import_progress(const struct import *im, const char *phase, const struct import_input *in,
                     struct err *err);
 
-/* control.c. option: one that solves the problem, or NULL. */
-__attribute__((format(printf, 3, 4))) void import_problem(struct import *im, const char *option,
-                                                          const char *format, ...);
-/* These take the text. ret_rows and err may be NULL. */
+/* control.c. These take the text. option: one that solves the problem. It, ret_rows and err may be NULL. */
+void import_add_problem(struct import *im, const char *option, char *text);
 void import_report(const struct import_job *job, char *text);
 int import_execute(const struct import_job *job, char *statement, json_t **ret_rows,
                    struct err *err);
+#define import_problem(im, option, ...) import_add_problem(im, option, xasprintf(__VA_ARGS__))
 #define import_note(im, ...) ((void)buf_addf(&(im)->notes, __VA_ARGS__))
 #define import_say(job, ...) import_report(job, xasprintf(__VA_ARGS__))
 #define import_sql(job, rows, err, ...) import_execute(job, xasprintf(__VA_ARGS__), rows, err)

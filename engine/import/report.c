@@ -11,28 +11,26 @@ static void add_column(struct report *r, size_t i)
 {
 	const struct import_column *c = &r->columns[i];
 	const uint64_t bit = i < IMPORT_KEY_COLUMNS ? 1ULL << i : 0;
+	const bool string = c->type == IMPORT_STRING, real = c->type == IMPORT_DOUBLE;
+	const bool number = (real || c->type == IMPORT_EXACT) && !c->compact_dates;
 	/* One cell such as #DIV/0! makes a column of amounts a string. */
-	const bool spoiled = c->type == IMPORT_STRING && r->strings && !c->named.code &&
+	const bool spoiled = string && r->strings && !c->named.code &&
 	                     ((c->typed > c->untyped && c->shape.digits) || c->amounts > c->words);
-	const bool string = c->type == IMPORT_STRING && !spoiled;
-	const bool text = string || c->type == IMPORT_DATE || c->compact_dates;
-	const bool real = c->type == IMPORT_DOUBLE, number = real || c->type == IMPORT_EXACT;
 	const int scale = real ? REPORT_REAL_SCALE : number ? c->shape.scale : 2;
 	const bool decimals = number && !c->shape.percent && (scale || c->shape.currencies);
-	const bool ratio = c->named.ratio || (number && !decimals && (scale || c->digits == 1));
 	const bool binary = scale > 4 && scale <= 18 && c->shape.significant >= DBL_DIG - 1;
+	const int weight = decimals ? 3 - c->named.ratio : 1 + (!scale && c->digits > 1);
 	if (string && bit && (!r->strings || (i <= r->key_columns + 1 && c->untyped > c->typed)))
 		r->key_columns = i + 1;
 	r->strings |= string ? bit : 0;
-	r->texts |= text ? bit : 0;
+	r->texts |= string || c->type == IMPORT_DATE || c->compact_dates ? bit : 0;
 	r->described |= decimals ? 0 : bit;
-	if (!text && (number || spoiled) && r->n_amounts < REPORT_AMOUNTS)
+	r->spoiled |= spoiled ? bit : 0;
+	if ((number || spoiled) && r->n_amounts < REPORT_AMOUNTS)
 		r->amounts[r->n_amounts++] = (struct report_amount){
 			.column = c,
 			.scale = scale,
-			.weight = c->named.identifier ? 0
-			          : ratio             ? 1
-			                              : 2 + (decimals || (spoiled && c->scales)),
+			.weight = c->named.identifier ? 0 : weight,
 			.noise = binary ? import_power(MIN(c->digits - DBL_DIG, -4) + scale) : 0,
 			.cent = scale > 2 ? import_power(scale - 2) : 0
 		};
@@ -56,12 +54,15 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 			a->weight = 0; /* a code before the names */
 		most = MAX(most, a->weight);
 	}
-	r->only_codes = !most;
-	r->only_text = r->n_amounts;
+	r->only_text = r->spoiled && most == 1;
+	r->only_codes = !most || r->only_text;
 	for (struct report_amount *a = r->amounts; a < end; a++) {
-		a->measure = a->weight == most;
-		r->only_text &= !a->measure || a->column->type == IMPORT_STRING;
+		const bool string = a->column->type == IMPORT_STRING;
+		a->measure = a->weight == most && (string || !a->column->shape.percent);
+		r->only_codes &= !string || !a->column->amounts;
 	}
+	r->texts &= r->only_text ? ~r->spoiled : r->texts;
+	r->strings &= r->texts;
 	r->before = xcalloc((REPORT_WINDOW + 1) * r->n_amounts + 1, sizeof(*r->before));
 	return r;
 }
@@ -110,9 +111,9 @@ static void add_amounts(struct report *r, struct report_row *row, const struct s
 		struct report_amount *a = &r->amounts[i];
 		const ptrdiff_t at = a->column - r->columns;
 		const bool text = a->column->type == IMPORT_STRING;
-		const __int128 value = text && a->measure ? cents_in(fields[at]) : values[at];
+		const __int128 value = text && !r->plain ? cents_in(fields[at]) : values[at];
 		row->values[i] += value;
-		row->present[i] |= text ? value != 0 : !report_is_null(fields[at]);
+		row->present[i] |= text ? value && a->measure : !report_is_null(fields[at]);
 		row->ratio |= text && str_ends(fields[at], "%");
 		row->kind = a->measure && row->present[i] ? ROW_LINE : row->kind;
 		nonzero |= a->measure && value;
@@ -130,7 +131,7 @@ static void retire(struct report *r, struct report_row *row)
 	const bool line = row->kind != ROW_HEADING, first = row->line < r->first_line;
 	const bool unusual = first || r->usual & ~row->shape || row->shape & ~r->fields.inner;
 	const struct import_heading h = { row->line, row->end, row->shape, line, row->named };
-	if ((row->end || (!line && unusual && r->first_line)) &&
+	if ((row->end || (!line && unusual && r->n_amounts)) &&
 	    r->in->headings.n <= IMPORT_HEADINGS_MAX)
 		vec_push(&r->in->headings, h);
 	free(row);
@@ -146,7 +147,8 @@ static void compact(struct report *r, bool all)
 			retire(r, row);
 			continue;
 		}
-		const bool alike = n && last->kind == row->kind && last->level == row->level;
+		const bool heads = row->kind == ROW_HEADING && r->usual & ~row->shape;
+		const bool alike = n && last->level == row->level && !heads;
 		run = alike && !row->pinned ? run + 1 : 0;
 		if (!old || (all ? n < FILE_HEAD : run <= RUN_HEAD)) {
 			r->rows[n++] = row;
@@ -155,6 +157,7 @@ static void compact(struct report *r, bool all)
 		for (size_t k = 0; k < r->n_amounts; k++)
 			last->values[k] += row->values[k];
 		last->lines += row->lines;
+		last->kind = last->kind == ROW_HEADING ? row->kind : last->kind;
 		retire(r, row);
 	}
 	r->n_rows = n;
@@ -191,7 +194,8 @@ void import_model_add(struct report *r, const struct str *fields, const __int128
 		make_room(r);
 	r->skims &= !declared && in->size - in->offset >= IMPORT_CHUNK / 4;
 	for (const struct report_amount *a = r->amounts; a < r->amounts + r->n_amounts; a++)
-		r->skims &= !a->open || a->open != values[a->column - r->columns];
+		r->skims &= !a->open || !import_adds_up(a, values[a->column - r->columns], a->open,
+		                                        REPORT_EDGE, false);
 	/* The plain rows of a long list are only added up. */
 	r->plain = r->skims && !(r->usual & ~shape) ? r->plain + 1 : 0;
 	if (r->plain <= 2)

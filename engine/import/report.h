@@ -70,9 +70,9 @@ struct report_difference {
 struct report_amount {
 	const struct import_column *column;
 	int scale;
-	int weight;              /* of a code, a ratio, integers and decimals, in this order */
-	bool measure;            /* no other column has more weight */
-	__int128 step;           /* divides all values, as a price divides those of its orders */
+	int weight;    /* 0: codes; 1: text, percentages, digits; 2: integers, rates; 3: decimals */
+	bool measure;  /* no other column has more weight */
+	__int128 step; /* divides all values, as a price divides those of its orders */
 	__int128 noise, cent;    /* of a value that was printed from a binary number; in units */
 	__int128 flows[2], open; /* sums by sign; since the last possible total */
 	int64_t added, carried;  /* totals that are its sum; its last value */
@@ -114,9 +114,10 @@ struct report_outline { /* one reading of the rows */
 	report_shape previous, any, common;  /* of the last line; of some; of all but about one */
 	int lacking[2 * IMPORT_KEY_COLUMNS]; /* lines without the field, less totals without it */
 	struct import_label label;           /* of the last labelled total */
-	int64_t totals, points, loose, first_loose; /* loose: lines in no total */
-	struct report_found {                       /* the totals that only this mark proposes */
-		int64_t n, sums, convincing, postings, named, misses, nested, certain, simple;
+	int64_t totals, points, waiting, loose, first_loose; /* loose: lines in no total */
+	struct report_found { /* the totals that only this mark proposes */
+		int64_t n, sums, convincing, certain, misses, postings, named, nested;
+		int64_t simple, alike; /* like a split amount; shaped like an inner total */
 		report_shape lack;
 		const struct report_row *row; /* the first */
 		struct report_match match;
@@ -141,7 +142,7 @@ struct report {
 	size_t key_columns, style; /* before the amounts; of the first labelled total */
 	struct report_amount amounts[REPORT_AMOUNTS];
 	uint64_t texts, strings, described; /* columns: strings and dates; strings; in a shape */
-	uint64_t dates;                     /* the columns whose dates vary */
+	uint64_t dates, spoiled;            /* with dates that vary; with amounts as text */
 	bool forces, negative, labelled, only_codes, only_text, journal;
 	bool flat, leads, titled, periodic; /* totals: have no depth; are above; head; repeat */
 	bool skims, ended;                  /* skims: the last window had nothing but lines */
@@ -205,6 +206,8 @@ struct report_match import_match(struct report_outline *o, const size_t *edges, 
 bool import_restates(struct report_outline *o, size_t start);
 void import_match_record(struct report_outline *o);
 struct report_difference import_match_difference(const struct report_outline *o);
+bool import_adds_up(const struct report_amount *a, __int128 stated, __int128 sum, int64_t addends,
+                    bool marked);
 int import_significant_digits(__int128 n);
 __int128 import_common_divisor(__int128 a, __int128 b);
 /* The load stops, unless there is an excuse. */

@@ -35,7 +35,10 @@ static size_t compare_runs(const struct report *r, size_t amount, bool *scattere
 		last[total] = (struct run){ last[total].sum + value, last[total].n + 1 };
 		all[phrase] = (struct run){ all[phrase].sum + value, all[phrase].n + 1 };
 		undated += phrase && !(row->shape & r->dates);
-		if (agree(last) && last[1].n > 1 &&
+		/* The outline judges a single row of numbers. */
+		const bool single = !r->amounts[amount].measure && !row->declared &&
+		                    (phrase || !row->label.column);
+		if (agree(last) && last[1].n > !single &&
 		    import_significant_digits(last->sum) >= REPORT_DIGITS)
 			proven += last[1].n;
 	}

@@ -91,13 +91,14 @@ void import_list_headings(const struct report *r)
 {
 	const struct report_fields *f = &r->fields;
 	struct import_input *in = r->in;
-	const size_t candidates = in->json ? 0 : in->headings.n;
+	const bool unproven = in->json || r->only_text;
+	const size_t candidates = unproven ? 0 : in->headings.n;
 	import_sort_lines(&in->headings);
 	const bool titled = candidates && in->headings.v->line < r->first_line;
 	/* The first row has a name in a column of dates or account numbers. */
 	const bool interrupts =
 		titled && !(f->first & (f->first - 1)) && r->usual & f->first << IMPORT_KEY_COLUMNS;
-	const uint64_t outer = in->json ? 0 : key_columns(r, titled);
+	const uint64_t outer = unproven ? 0 : key_columns(r, titled);
 	uint64_t filled = 0;
 	in->headings.n = 0;
 	for (size_t i = 0; i < candidates; i++) {
@@ -120,7 +121,7 @@ void import_list_headings(const struct report *r)
 	}
 	in->keys = outer ? outer | (filled & ~(uint64_t)f->any) : 0;
 	in->has_titles = in->totals_lead ? in->headings.n : filled & ~in->keys;
-	if (!(in->keys & 1) && !in->has_titles && !in->json &&
+	if (!(in->keys & 1) && !in->has_titles && !unproven &&
 	    (r->columns->type == IMPORT_DATE || f->varies || in->totals.n > 1) && f->first & 1 &&
 	    f->undated > 2 && 2 * f->undated >= f->lines)
 		(void)buf_addf(&in->warnings,

@@ -12,7 +12,7 @@ enum {
 	MULTIPLE_MAX = 50,   /* units of one price */
 };
 
-static bool adds_up(const struct report_amount *a, __int128 stated, __int128 sum, int64_t addends,
+bool import_adds_up(const struct report_amount *a, __int128 stated, __int128 sum, int64_t addends,
                     bool marked)
 {
 	const __int128 off = report_abs(stated - sum), size = report_abs(stated);
@@ -92,10 +92,13 @@ struct report_match import_match(struct report_outline *o, const size_t *edges, 
 		const bool serial = !a->scale && value == last + 1; /* 3 after 1 and 2 */
 		if (!o->row->present[i]) {
 			m.missing += a->measure && sum && c->optional && !c->detail;
-		} else if (((serial || !a->weight) && !labelled) ||
-		           !adds_up(a, value, sum, addends, o->ranked || (labelled && a->scale))) {
+		} else if (((serial || !(a->weight || a->measure)) && !labelled) ||
+		           !import_adds_up(a, value, sum, addends,
+		                           o->ranked || (labelled && a->scale))) {
 			m.missing += a->measure && !value;
-			m.wrong += a->measure && value != last; /* a balance or rate repeats */
+			/* A balance repeats, and a ratio follows from other columns. */
+			m.wrong += a->measure && value != last &&
+			           !(m.equal > 1 && a->column->named.ratio);
 			m.codes += !a->scale && !serial && value != last;
 		} else if (!value) {
 			m.zeros += a->measure;
@@ -129,7 +132,7 @@ void import_match_record(struct report_outline *o)
 		const struct report_difference d = { o->row->line, i, value, o->sums[i] };
 		/* Its total is neither an average nor a running balance. Integers under Debit may be accounts. */
 		const bool additive = a->scale && a->column->named.additive;
-		const bool adds = adds_up(a, value, d.sum, o->match.addends, true);
+		const bool adds = import_adds_up(a, value, d.sum, o->match.addends, true);
 		c->detail |= !o->row->present[i] && d.sum && o->word >= WORD_TOTAL;
 		o->sums[i] = adds && !a->cent ? value : d.sum; /* outer totals add rounded ones */
 		if (o->mode == READ_TRY || !o->row->present[i] || a->column->shape.percent ||
@@ -144,7 +147,8 @@ void import_match_record(struct report_outline *o)
 		} else {
 			const bool near = value > c->most && 3 * report_abs(value - d.sum) < d.sum;
 			a->difference = a->difference.line ? a->difference : d;
-			a->implausible |= a->weight > 1 && (a->measure || near) &&
+			a->implausible |= a->weight > 1 && !a->column->named.ratio &&
+			                  (a->measure || near) &&
 			                  (additive || c->optional || c->least <= 0 ||
 			                   value < c->least || value > c->most);
 		}

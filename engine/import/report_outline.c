@@ -1,7 +1,7 @@
 /* Reads the rows in one direction, groups them by their totals, and counts the evidence for the reading. */
 #include "engine/import/report.h"
 
-enum { FEW_LINES = 8 }; /* whose sum one payment can reach */
+enum { FEW_LINES = 8, LEVELS_MAX = 5 }; /* whose sum one payment can reach; of open groups */
 
 /* A subtotal has at most a name of its own. A journal's line has its own account, side, document or date. */
 static bool is_posting(const struct report_outline *o, struct report_match m)
@@ -54,6 +54,7 @@ static bool weigh(struct report_outline *o, struct report_match m)
 	o->found.certain += sure && !m.taxed && m.digits + m.equal - m.wrong >= 2 * REPORT_SURE;
 	o->found.nested += sure && o->after == ROW_TOTAL && !row->turns && !o->neighbour->turns;
 	o->found.simple += m.equal == (o->ranked ? m.multiples : 1);
+	o->found.alike += o->after == ROW_TOTAL && o->neighbour->shape == row->shape;
 	o->found.postings += posting;
 	o->found.named += !o->named && row->own + m.codes > 0;
 	o->found.lack &= ~row->shape & o->previous;
@@ -68,7 +69,7 @@ static bool claims(struct report_outline *o)
 	const bool labelled = o->word >= WORD_TOTAL && !o->record;
 	const bool like_others = o->row->label.style == o->label.style && o->after == ROW_LINE;
 	size_t start = o->after == ROW_LINE && !grand ? o->items[o->n - 1].run : 0;
-	for (size_t i = o->n; labelled && i && (!o->named || start == i); i--)
+	for (size_t i = o->n; labelled && !o->upward && i && (!o->named || start == i); i--)
 		if (import_label_names(o->row, o->items[i - 1].name)) {
 			o->named = true;
 			start = i - 1;
@@ -89,8 +90,10 @@ static bool is_wrong_total(const struct report *r, const struct report_outline *
 	const bool sparse = r->usual & ~row->shape, report = r->in->totals.n;
 	const bool footer = o->last && o->match.addends >= FEW_LINES;
 	const bool expected = o->named || footer || (r->in->skips_totals && o->match.addends != 1);
-	const bool large = (expected && 3 * report_abs(report_abs(d.stated) - sum) < sum) ||
-	                   (footer && d.stated > sum && !flows[1]);
+	const __int128 off = report_abs(report_abs(d.stated) - sum);
+	const bool near = o->match.addends > 2 && 200 * off < sum && !o->record;
+	const bool large =
+		near || (expected && 3 * off < sum) || (footer && d.stated > sum && !flows[1]);
 	if (claim)
 		return report || sparse || large || row->declared || r->forces ||
 		       (o->word == WORD_ALONE
@@ -98,7 +101,7 @@ static bool is_wrong_total(const struct report *r, const struct report_outline *
 		                : o->word == WORD_PHRASE && !row->label.may_be_name) ||
 		       (o->n && o->items[o->named ? o->start : 0].kind == ROW_HEADING);
 	if (o->word >= WORD_TOTAL)
-		return (report && sparse) || (o->last && r->in->mismatch && !o->dated) ||
+		return near || (report && sparse) || (o->last && r->in->mismatch && !o->dated) ||
 		       (row->label.style == r->style && (!o->record || o->word >= o->label.word)) ||
 		       (o->last && !o->record && (large || r->flat || (sparse && o->texts <= 2)));
 	if (o->after == ROW_TOTAL)
@@ -232,13 +235,16 @@ static void read_row(struct report *r, struct report_outline *o, struct report_r
 	o->balance = row->label.balance && o->after == ROW_TOTAL && !o->record;
 	o->named = o->proposed = false;
 	row->deferred = o->upward && !r->ended && row->line >= r->line - REPORT_EDGE;
-	bool total = open && o->n && import_find_total(o) && (!o->proposed || weigh(o, o->match));
+	bool total = open && o->n && r->n_amounts && import_find_total(o) &&
+	             (!o->proposed || weigh(o, o->match));
 	const bool marked = row->declared ? !r->only_text : !r->only_codes && (o->word || o->lacks);
 	const bool line = !total && row->kind == ROW_LINE, suspect = open && line && marked;
 	const bool claim = suspect && claims(o);
-	row->deferred |= suspect && o->lacks && o->upward && !r->ended && !o->ranked;
+	if (suspect && o->lacks && o->upward && !r->ended && !o->ranked && !row->deferred)
+		row->deferred = o->waiting++ < LEVELS_MAX;
 	row->pinned |= claim || (suspect && r->usual & ~row->shape);
-	total = total || (open && o->mode == READ_JUDGE && judge(r, o, suspect, claim));
+	total = total || (open && o->mode == READ_JUDGE && (o->n || r->ended) &&
+	                  judge(r, o, suspect, claim));
 	o->expects |= line && o->word == WORD_RESULT && !o->dated && o->after == ROW_LINE &&
 	              !o->neighbour->grouped;
 	o->expects |= o->last && !line && o->word == WORD_ALONE;

@@ -12,6 +12,7 @@ static bool fits_label(const struct report_outline *o, struct report_match m)
 	const struct report_item *first = &o->items[o->start];
 	const struct report_row *row = o->row;
 	const bool begins = first->run == o->start, sparse = (uint64_t)o->lacks;
+	const bool alike = row->label.style == o->label.style;
 	const bool marked = o->named || o->lacks || row->declared || o->word >= WORD_PHRASE;
 	if (o->word == WORD_RESULT && !row->declared)
 		return !o->record && m.exact &&
@@ -19,13 +20,14 @@ static bool fits_label(const struct report_outline *o, struct report_match m)
 		                 : begins && m.addends > !sparse);
 	if (o->record && !row->declared && o->word != WORD_PHRASE) /* a payment to Total Energies */
 		return (begins || (o->named && m.addends > 1)) && m.equal > m.wrong && !m.missing &&
-		       (m.addends > 2 || row->label.style == o->label.style || !row->label.column ||
+		       (m.addends > 2 || alike || !row->label.column ||
 		        (o->word == WORD_ALONE && m.addends > 1 && row->own == 1));
 	if (!begins && !o->named)
 		return m.equal > m.wrong && (m.convincing || (row->declared && m.addends > 1));
 	if (m.equal)
 		return marked || (m.equal > m.wrong && (m.addends > 1 || o->word != WORD_PART));
-	return marked && !m.missing && o->word != WORD_PART && (m.zeros || o->named);
+	return (marked || (alike && o->after == ROW_HEADING)) && !m.missing &&
+	       o->word != WORD_PART && (m.zeros || o->named);
 }
 
 /* The less marks a total and the start of its group, the more digits must agree. */
@@ -61,7 +63,8 @@ static bool find_sum(struct report_outline *o, bool labelled)
 {
 	const bool by_runs = !labelled && !o->ranked && o->mark < BY_SUM;
 	const size_t near = by_runs ? 0 : labelled && !o->record ? NAMED_ITEMS : NEAR_ITEMS;
-	const size_t far = by_runs && o->mark == BY_END ? 0 : near + NEAR_ITEMS;
+	const size_t runs = labelled || o->mark == BY_SHAPE ? o->n : NEAR_ITEMS;
+	const size_t far = by_runs && o->mark == BY_END ? 0 : near + runs;
 	size_t best = o->n, longest = 0;
 	int most = INT_MIN;
 	for (size_t i = o->n, tries = 0; i; tries++) {
@@ -70,7 +73,8 @@ static bool find_sum(struct report_outline *o, bool labelled)
 		const struct report_match m = import_match_from(o, i);
 		const int agree = m.equal - m.wrong, heading = item->kind == ROW_HEADING;
 		const int tolerance = m.equal && (i >= o->claimed || agree > 0) ? o->tolerance : 0;
-		if (agree < most && most > 0 && item->kind == ROW_TOTAL && longest)
+		if (agree < most && most > 0 && item->kind == ROW_TOTAL &&
+		    (longest || tries > NEAR_ITEMS))
 			break;
 		if (agree < most || m.wrong > tolerance)
 			continue;

@@ -92,7 +92,8 @@ static void apply(struct report *r, unsigned reading)
 	if (o->upward && o->mark != BY_END && !r->leads) {
 		r->leads = true;
 		r->in->totals_lead = o->mark < BY_RUN || o->loose <= 1 || !r->ended;
-		r->titled = o->mark != BY_LABEL && !(o->found.lack & o->common & ~numbers);
+		r->titled = o->mark != BY_LABEL &&
+		            (o->found.alike || !(o->found.lack & o->common & ~numbers));
 	}
 }
 
@@ -124,7 +125,7 @@ void import_settle(struct report *r)
 	/* The first group may be longer than a window. */
 	const unsigned late =
 		r->proven ? 0 : 2U << 2 * BY_SHAPE | (r->journal ? 0 : 1U << 2 * BY_RUN);
-	r->dropped = ~(r->proven | unfinished | late | 1U << 2 * BY_LABEL | 1U << 2 * BY_SHAPE);
+	r->dropped = ~(r->proven | unfinished | late | 1U | (r->leads ? 0 : 1U << 2 * BY_SHAPE));
 }
 
 void import_reconcile(struct report *r)

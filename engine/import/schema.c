@@ -92,14 +92,10 @@ static void describe_file(const struct import_rows *r, struct buf *out)
 {
 	const struct import_layout *l = &r->layout;
 	char separator = *l->csv.separator.text;
-	if (r->in->workbook)
-		(void)buf_addf(out, "%s: Excel workbook", r->in->name);
-	else
-		(void)buf_addf(out, "%s: %s, %s", r->in->name,
-		               r->in->json         ? "JSON"
-		               : separator == '\t' ? "TSV"
-		                                   : "CSV",
-		               r->in->encoding ? r->in->encoding : "UTF-8");
+	const char *format = r->in->json ? "JSON" : separator == '\t' ? "TSV" : "CSV";
+	(void)buf_addf(out, "%s: %s", r->in->name, r->in->workbook ? "Excel workbook" : format);
+	if (!r->in->workbook)
+		(void)buf_addf(out, ", %s", r->in->encoding ? r->in->encoding : "UTF-8");
 	if (!r->in->json && !r->in->workbook && separator != '\t')
 		(void)buf_addf(out, ", separator '%c'", separator);
 	if (l->skip)
@@ -129,7 +125,7 @@ static int scan(struct import *im, struct import_input *in, bool sample, char *s
 	(void)buf_adds(&im->notes, buf_cstr(&in->notes));
 	if (rc == IMPORT_END)
 		import_report_totals(im, in);
-	*separator = (char)(r->in->json    ? JSON_FILE
+	*separator = (char)(in->json       ? JSON_FILE
 	                    : in->workbook ? WORKBOOK_FILE
 	                                   : *r->layout.csv.separator.text);
 	return 0;

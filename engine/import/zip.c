@@ -72,15 +72,10 @@ static int find(const struct import_input *in, const char *name, struct member *
 	return IMPORT_END;
 }
 
-static void end_inflating(z_stream *z)
-{
-	(void)inflateEnd(z);
-}
-
 static int stream(const struct import_input *in, struct member m, XML_Parser parser,
                   struct err *err)
 {
-	_cleanup_(end_inflating) z_stream z = { 0 };
+	_cleanup_(inflateEnd) z_stream z = { 0 };
 	autofree uint8_t *raw = xmalloc(CHUNK_BYTES), *plain = xmalloc(CHUNK_BYTES);
 	uLong crc = 0;
 	if ((m.method && m.method != Z_DEFLATED) || inflateInit2(&z, -MAX_WBITS) != Z_OK)

@@ -152,7 +152,36 @@ def test_nested_groups_span_the_windows(mark, above):
 
 @pytest.mark.parametrize(("content", "message"), [
     ("k,net" + "".join(f"|x,{7 ** n}" for n in range(9)) + "|TOTAL FUND,99000000", "line 11 has the total"),
+    ("k,net|a,9000.15|b,810.20|c,7.11|Total stock,9825.00|d,4.10", "line 5 has the total"),
     ("k,net," + "|x,1.15," * 25 + "||a,b,c|x,y,2.10", "specify --skip"),
     (",,Unit|,,North|Account,Code,Total|Income,,|Fees,41,7.15|Rent,42,9.10", "the header seems to end in row 3")])
 def test_no_rows_are_misread_silently(content, message):
     assert message in preview(content)
+
+
+@pytest.mark.parametrize(("content", "totals"), [
+    ("k,note,net|a,4.10,1025|b,6.1a,3040|c,7.25,17|,,4082", [5]), ("k,year,margin|a,2025,10.25|b,2025,30.40|c,2025,1.17|,,41.82", [5]),
+    ("name,kind|Revenue,|Fees,x|Total Revenue,|Costs,", []),
+    ("k,net|a,5.10|b,7.25|Subtotal,12.35" + "|x,1.15|y," * 400 + "|Subtotal,460.00|a,1.00|b,2.15|Subtotal,3.15", [4, 805, 808])],
+    ids=["notes", "margin", "no amounts", "empty amounts"])
+def test_other_columns_hide_no_total(content, totals):
+    status, output = dry_run(ROOST, content.replace("|", "\n"), SKIP)
+    assert (status, skipped_lines(output)) == (0, totals)
+
+
+def test_postcodes_prove_no_headings(engine):
+    rows = stored(engine, "state,name,zip|closed,Ann,|,Bob,10115|,Cy,20095|moved,Di,|,Ed,SW1A|,Flo,80331")
+    assert len(rows) == 6 and {row[1] for row in rows if row[0]} == {"Ann", "Di"}
+
+
+@pytest.mark.parametrize("above", [True, False])
+def test_groups_longer_than_a_window(above):
+    """Totals below their lines are one unit off, as after rounding."""
+    dice, rows = random.Random(3), []
+    for _ in range(2):
+        units = [[dice.randint(100, 99999) for _ in range(6000)] for _ in range(2)]
+        rows += [f"Region,{sum(map(sum, units))}"] * above
+        for costs in units:
+            lines = [f"  {'x' * 40},{cost}" for cost in costs]
+            rows += [f" Unit,{sum(costs)}", *lines] if above else [*lines, f"Subtotal,{sum(costs) + 1}"]
+    assert skipped_lines(preview("|".join(["k,cost", *rows]), *SKIP)) == [n for n, row in enumerate(rows, 2) if "x" not in row]
