@@ -160,16 +160,26 @@ def test_a_truncated_date_keeps_a_literals_time(standard, default, postgres):
 def test_a_difference_of_times(standard, default, postgres):
     gaps = ["ts::time - TIME '09:45'", "ts::time - '9:45'", "'23:00:01' - ts::time", "ts::time - ts::time", "ts::time - NULL::time"]
     uses = ["({})::text", "{} > '00:40:00'", "extract(epoch FROM {})", "max({}) OVER ()::text", "{} > '0'", "nullif({}, '0')::text"]
+    uses += ["extract(hour FROM {})", "date_part('minute', {})", "greatest(coalesce({}, '0'), '0')::text", "('08:00' - ({}))::text"]
     forms = [use.format(gap) for gap in gaps for use in uses]
     assert differences(standard, postgres, [*forms, "extract(epoch FROM ts::time - '00:00:01.5')"]) == []
     gap = "(ts::time - TIME '09:30:00')"
     for run in default, standard:
         assert run("SELECT id FROM t WHERE if(ts::time - TIME '10:30:00', true, false)") == [(2,)]
         assert run("SELECT count(nullif(ts::time - TIME '10:30:00', 0)) FROM t") == [(1,)]
-        assert run(f"SELECT {gap} > 0, {gap} = 10000, {gap} / 10000 FROM t WHERE id = 1") == [(1, 1, 1)]
-    assert "time_to_sec" in standard("SHOW WARNINGS")[0][2]
-    standard(f"SELECT {gap} > '30 minutes' FROM t")
-    assert "compared as text" in standard("SHOW WARNINGS")[0][2]
+        assert run(f"SELECT {gap} > 0 FROM t WHERE id = 1") == [(1,)]
+    assert column(standard, query_of(f"{gap} BETWEEN 0 AND '1:00'")) == [1, 0, None]
+    assert standard(f"SELECT time_format({gap}, '%H:%i'), time_to_sec({gap}) FROM t WHERE id = 2") == [("-09:30", -34200)]
+
+
+def test_a_difference_of_times_becomes_no_text_or_number(standard):
+    forms = """CASE WHEN b THEN # ELSE 0 END; SELECT # FROM t UNION SELECT 0; coalesce(#, 0); ifnull(#, i); if(b, 0, #); greatest(#, 0)
+        lag(#, 1, 0) OVER (ORDER BY id); # > '30 minutes'; # IN ('1 hour', '0'); # > 1800; # > INTERVAL '1 hour'; nullif(#, '1 hour')
+        coalesce(#, '1 hour'); '1 hour' IN (SELECT # FROM t); sum(#) OVER (); # * 2; -#; # + INTERVAL '1 hour'; ts::time - #
+        extract(day FROM #); to_char(#, 'HH24'); #::timestamp
+        WITH RECURSIVE q (x) AS (SELECT 0 UNION SELECT # FROM q, t) SELECT x FROM q"""
+    queries = [query_of(form.strip().replace("#", "(ts::time - TIME '09:30')")) for form in forms.replace("\n", ";").split(";")]
+    assert [query for query in queries if "time_to_sec" not in column(standard, query)] == []
 
 
 def test_a_quoted_number_does_not_make_a_decimal_overflow(standard, postgres):
@@ -182,7 +192,12 @@ def test_a_quoted_number_does_not_make_a_decimal_overflow(standard, postgres):
     assert standard(f"SELECT typeof(n::numeric * {rate}), n * '1e18' / 0 FROM t WHERE id = 1") == [("decimal128(38, 25)", None)]
     assert standard("SELECT big * '1000000' * n FROM t WHERE id = 2") == [(9007199254740992 * 1234567890123456780000,)]
     standard(f"CREATE TABLE rated AS SELECT id, {products[0]} AS x FROM t")
-    standard(f"CREATE MATERIALIZED VIEW rated_view REFRESH DEFERRED MANUAL AS SELECT id, {products[0]} AS x FROM t")
+    view = "CREATE MATERIALIZED VIEW {} REFRESH DEFERRED MANUAL AS SELECT id, {} AS x FROM t"
+    standard(view.format("rated_tight", products[0]))
+    assert standard("DESC rated_tight")[1][1].replace(" ", "").endswith("(38,25)")
+    with pytest.raises(pymysql.MySQLError):
+        standard("REFRESH MATERIALIZED VIEW rated_tight WITH SYNC MODE")
+    standard(view.format("rated_view", f"({products[0]})::numeric(38, 18)"))
     standard("REFRESH MATERIALIZED VIEW rated_view WITH SYNC MODE")
     standard(f"CREATE TABLE rated_rows (id INT, n NUMERIC, x NUMERIC(38, 18) AS n * {rate})")
     standard("INSERT INTO rated_rows SELECT id, n FROM t")

@@ -12,6 +12,8 @@
 /* A flag beside BIND_WRAPS, for the query of a materialized view. Its refresh state has a digest of the bound query and lists the files
  * that pruning left, so both must stay as in 0.3.4: date arithmetic is not folded, and year() and struct members prune no files. */
 enum { BIND_AS_STORED = 1 << 8 };
+/* Another, for the types of new columns: a quoted number widens a result only after an actual overflow. */
+enum { BIND_KEEPS_QUOTED = 1 << 9 };
 
 /* Whether a bound tree has an expression that bind_fold() can compute. */
 bool bind_may_fold(json_t *tree);

@@ -13,6 +13,7 @@
 #include "engine/parser/functions/definition.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "lib/data/json.h"
@@ -81,7 +82,8 @@ static bool quoted_may_overflow(struct types_type type)
 static struct types_type sized(struct typed *t, struct types_type type, int digits)
 {
 	const bool extended = type.origin.extended && type.precision == TYPES_DECIMAL_MAX,
-		   quoted = quoted_may_overflow(type);
+		   quoted =
+			   quoted_may_overflow(type) && !(t->catalog->overflow & BIND_KEEPS_QUOTED);
 	/* A row expression cannot run again, so it is wide from the start, unless no value can overflow. */
 	if (t->widens_decimals && (!t->catalog->is_row || may_overflow(type)) &&
 	    (quoted || (extended && digits > types_integer_digits(type)))) {

@@ -465,11 +465,14 @@ static int try_types(const struct recursion *r, struct typed_row *ret)
 		if (r->columns[i].has_quoted_numbers && is_number(r->row->v[i]))
 			(void)holds(r, copy, i, unquote);
 	struct typed_row given = { 0 };
-	const int rc = bind_typed_node(t, copy, &given);
+	int rc = bind_typed_node(t, copy, &given);
 	autofree struct types_type *types = given.v;
-	for (size_t i = 0; rc == 0 && i < given.n && i < r->row->n; i++)
+	for (size_t i = 0; rc == 0 && i < given.n && i < r->row->n; i++) {
 		bind_standard_literal(json_array_get(json_object_get(copy, "select_list"), i),
 		                      &types[i], r->row->v[i]);
+		rc = bind_standard_elapsed(t, TYPES_ONE_COLUMN, (json_t *[]){ NULL, NULL },
+		                           (struct types_type[]){ types[i], r->row->v[i] }, 2);
+	}
 	if (rc < 0 || widen(r, copy, &given))
 		return rc < 0 ? rc : 1;
 	plan_become(r->part, TAKE_PTR(copy));

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/common/sqlerr.h"
+#include "engine/common/types/calendar.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
@@ -57,6 +58,7 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 		plan_become(e, TAKE_PTR(constant));
 	*type = taken;
 	type->origin.quoted = types_is_exact(taken);
+	type->origin.elapsed = other.origin.elapsed;
 }
 
 /* bind_take_type() gives such an operand its type, and leaves it a parameter of a cached plan. */
@@ -103,9 +105,6 @@ void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *
 		if (!text || (use != TYPES_ONE_COLUMN && compares_as_time(text, other)))
 			continue;
 		bind_standard_literal(items[i], &types[i], other);
-		if (other.origin.elapsed && types[i].kind != TYPES_TIME)
-			advise(t, "A difference of times is compared as text with a literal that "
-			          "is not of the form '00:30:00'; write the literal in that form");
 		/* In other modes the result is a string, whose arithmetic does not wrap around. */
 		types[i].origin.floored = use == TYPES_ONE_COLUMN && types_is_integer(types[i]);
 		/* Many drivers send a timestamp parameter as such a literal. */
@@ -282,25 +281,82 @@ static bool subtracts_times(const struct typed_call *c, const char *name)
 	for (size_t i = 0; i < c->n; i++)
 		if (c->types[!i].kind == TYPES_TIME)
 			bind_standard_literal(c->args[i], &c->types[i], c->types[!i]);
-	return c->types[0].kind == TYPES_TIME && c->types[1].kind == TYPES_TIME;
+	/* A time of day minus a difference would have to wrap around at midnight. */
+	return c->types[0].kind == TYPES_TIME && c->types[1].kind == TYPES_TIME &&
+	       (c->types[0].origin.elapsed || !c->types[1].origin.elapsed);
 }
 
-static void bind_elapsed(const struct typed_call *c, const char *name)
+static int refuse_elapsed(struct typed *t)
 {
-	if (c->n == 3 && strcmp(name, "if") == 0 && c->types[0].origin.elapsed) {
-		plan_cast(c->args[0], "BOOLEAN");
-		c->types[0] = types_of(TYPES_BOOLEAN);
+	return err_set(t->err, SQL_ERR(1064),
+	               "With STANDARD_SQL, a difference of times is a TIME, not a number or an "
+	               "INTERVAL; write a value beside it as '00:30:00', or compute with "
+	               "time_to_sec(later - earlier)");
+}
+
+static bool suits_elapsed(const json_t *e, struct types_type type)
+{
+	const char *text = plan_constant(e, "STRING");
+	if (text)
+		return types_duration_of(str_of(text), &(int64_t){ 0 });
+	/* Tables store a TIME as a string. */
+	return type.kind == TYPES_TIME || type.kind == TYPES_NULL || type.kind == TYPES_VARCHAR ||
+	       data_is(e, "function_name", "error");
+}
+
+int bind_standard_elapsed(struct typed *t, enum types_use use, json_t *const *items,
+                          struct types_type *types, size_t n)
+{
+	bool any = false;
+	for (size_t i = 0; !any && i < n; i++)
+		any = types[i].origin.elapsed;
+	for (size_t i = 0; any && i < n; i++) {
+		if (str_eqs(str_of(plan_constant(items[i], "STRING")), "0") ||
+		    (use != TYPES_ONE_COLUMN && str_eqs(str_of(number_text(items[i])), "0")))
+			plan_become(items[i],
+			            ast_untyped_as("00:00:00", types_of(TYPES_TIME), &types[i]));
+		else if (!suits_elapsed(items[i], types[i]))
+			return refuse_elapsed(t);
 	}
-	/* nullif(gap, 0) would compare texts, and never find a zero. */
-	if (c->n == 2 && strcmp(name, "nullif") == 0 && c->types[0].origin.elapsed &&
-	    str_eqs(str_of(data_text(c->args[1], "literal.text")), "0")) {
-		plan_become(c->args[1], ast_untyped_as("00:00:00", c->types[0], &c->types[1]));
-	}
+	return 0;
+}
+
+/* Whether the call would read 01:02:03 as the number 10203, or as a time of the current day. */
+static bool misreads_elapsed(const struct typed_call *c, const char *name)
+{
+	static const char *const fields[] = { "hour", "minute", "second", "microsecond" };
+	for (size_t i = 0; strcmp(name, "date_part") == 0 && i < ARRAY_LEN(fields); i++)
+		if (str_caseeqs(str_of(plan_constant(c->args[0], "STRING")), fields[i]))
+			return false;
+	return bind_is_one_of(name, "+ - * / // % abs sum avg date_part date_trunc roost_format");
+}
+
+static int bind_elapsed(const struct typed_call *c, const char *name)
+{
+	bool any = false;
 	for (size_t i = 0; i < c->n; i++)
-		if (c->types[i].origin.elapsed && bind_is_one_of(name, "+ - * / // % sum avg"))
-			advise(c->t, "A difference of times is a TIME, not an INTERVAL, and as a "
-			             "number 01:02:03 is 10203; to compute with it, write "
-			             "time_to_sec(later - earlier)");
+		any |= c->types[i].origin.elapsed;
+	if (!any)
+		return 0;
+	if (c->n == 3 && strcmp(name, "if") == 0) {
+		if (c->types[0].origin.elapsed) {
+			plan_cast(c->args[0], "BOOLEAN");
+			c->types[0] = types_of(TYPES_BOOLEAN);
+		}
+		return bind_standard_elapsed(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
+	}
+	if (c->n == 3 && bind_is_one_of(name, "lag lead")) {
+		bind_standard_literal(c->args[2], &c->types[2], c->types[0]);
+		return suits_elapsed(c->args[0], c->types[0]) &&
+		                       suits_elapsed(c->args[2], c->types[2])
+		               ? 0
+		               : refuse_elapsed(c->t);
+	}
+	if (strcmp(name, "nullif") == 0)
+		return bind_standard_elapsed(c->t, TYPES_EQUAL, c->args, c->types, c->n);
+	if (bind_is_one_of(name, "greatest least list_pack list_value"))
+		return bind_standard_elapsed(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
+	return misreads_elapsed(c, name) ? refuse_elapsed(c->t) : 0;
 }
 
 int bind_standard_call(const struct typed_call *c, const char *name, struct types_type *ret)
@@ -310,7 +366,8 @@ int bind_standard_call(const struct typed_call *c, const char *name, struct type
 		*ret = (struct types_type){ .kind = TYPES_TIME, .origin.elapsed = true };
 		return 1;
 	}
-	bind_elapsed(c, name);
+	if (bind_elapsed(c, name) < 0)
+		return c->t->err->code;
 	type_arguments(c, name);
 	if (c->t->call && json_object_get(c->t->call->e, "standard") &&
 	    bind_is_one_of(name, "pow power") &&

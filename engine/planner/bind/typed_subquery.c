@@ -25,6 +25,10 @@ static int match_subquery(struct typed *t, enum types_use use, json_t *left, jso
 		int rc = bind_typed_expr(t, operand, &x);
 		if (rc < 0)
 			return rc;
+		struct types_type pair[] = { x, y };
+		if (bind_standard_elapsed(t, use, (json_t *[]){ operand, NULL }, pair, 2) < 0)
+			return t->err->code;
+		x = pair[0];
 		bind_standard_literal(operand, &x, y);
 		bind_typed_warn(t, operand, x, y);
 		if (!tuple && use == TYPES_ORDER &&

@@ -154,7 +154,10 @@ static bool take_field(const struct typed_call *c, size_t i, const char *unit,
 	autofree char *macro = NULL;
 	if (is_time_literal(c->args[i]))
 		convert(c, i, TYPES_TIME);
-	if (c->types[i].kind == TYPES_TIME)
+	/* The fields of PostgreSQL's INTERVAL have its sign. The body of epoch signs the fraction itself. */
+	if (c->types[i].origin.elapsed && !str_caseeqs(str_of(unit), "microsecond"))
+		macro = xasprintf("(t) -> t%s", field_of_time(unit));
+	else if (c->types[i].kind == TYPES_TIME)
 		macro = xasprintf("(t) -> abs(t)%s", field_of_time(unit));
 	else if (may_hold_time(c, i))
 		macro = xasprintf("(s) -> coalesce(abs(%s)%s, CAST(date_part('%s', roost_time(s)) "

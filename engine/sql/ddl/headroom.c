@@ -2,6 +2,7 @@
 
 #include "engine/common/types/types.h"
 #include "engine/planner/bind/bind.h"
+#include "engine/planner/bind/fold.h"
 #include "lib/data/json.h"
 
 /* A recursive column may outgrow the CAST of its first part. */
@@ -24,6 +25,7 @@ int sql_add_headroom(struct sql_query_context cx, struct str query, json_t *colu
 	_cleanup_json_ json_t *ordinary = NULL, *full = NULL;
 	struct sql_query_context wraps = cx;
 	wraps.overflow = BIND_UNCHECKED | BIND_WIDENS_CASTS;
+	wraps.overflow |= BIND_KEEPS_QUOTED;
 	if (sql_query_describe(&cx, query, NULL, NULL, &ordinary, NULL, err) < 0 ||
 	    widen_casts(cx, query, columns, ordinary, err) < 0)
 		return err->code;
