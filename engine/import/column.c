@@ -325,12 +325,10 @@ int import_column_decide(struct import_column *c, unsigned preferred, struct err
 		c->type = reading == READ_JSON ? IMPORT_JSON : IMPORT_BOOLEAN;
 		c->sql_type = xstrdup(reading == READ_JSON ? "JSON" : "BOOLEAN");
 	}
-	if (!c->sql_type)
-		c->sql_type =
-			xstrdup(c->longest > IMPORT_STRING_MAX ? "VARCHAR(1048576)" : "STRING");
-	if (c->declared) {
+	if (c->declared || !c->sql_type) {
+		const char *text = c->longest > IMPORT_STRING_MAX ? "VARCHAR(1048576)" : "STRING";
 		free(c->sql_type);
-		c->sql_type = xstrdup(c->declared);
+		c->sql_type = xstrdup(c->declared ? c->declared : text);
 	}
 	c->omitted = !c->declared && c->unnamed && c->type == IMPORT_EMPTY;
 	return rc;

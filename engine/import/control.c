@@ -1,6 +1,4 @@
 /* What the user is told besides the schema: all problems of a job, or its control totals. */
-#include <sys/param.h>
-
 #include "engine/import/import_priv.h"
 
 enum { PROBLEMS_MAX = 50, PREVIEW_ROWS = 10, PREVIEW_BYTES = 200, INTEGER_SUMS_MAX = 20 };
@@ -204,9 +202,9 @@ void import_report_control_totals(const struct import *im, int64_t loaded)
 	           (long long)read + skipped - loaded);
 	for (size_t i = 0, integers = 0; i < im->columns.n; i++) {
 		const struct import_column *c = &im->columns.v[i];
-		const bool decimal = strncasecmp(data_text(import_target(im, str_of(c->name)), "1"),
-		                                 "decimal", strlen("decimal")) == 0 ||
-		                     strncasecmp(c->sql_type, "decimal", strlen("decimal")) == 0;
+		const char *stored = data_text(import_target(im, str_of(c->name)), "1");
+		const bool decimal =
+			strcasestr(stored, "decimal") || strcasestr(c->sql_type, "decimal");
 		if (c->type == IMPORT_EXACT ? !decimal && integers++ >= INTEGER_SUMS_MAX
 		                            : c->type != IMPORT_DOUBLE)
 			continue;

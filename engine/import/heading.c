@@ -1,6 +1,4 @@
 /* Gives each line of a report the values of its headings: in their own columns, or else in IMPORT_HEADING. */
-#include <sys/param.h>
-
 #include "engine/import/import_priv.h"
 
 static struct str text_at(const struct import_rows *r, size_t column)

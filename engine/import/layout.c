@@ -142,7 +142,7 @@ static bool labels_columns(const struct survey *s, size_t at)
 static bool follows_title(const struct survey *s, size_t at)
 {
 	const struct record *r = &s->records[at], *title = r - 1;
-	if (at > PREAMBLE_MAX) /* so many rows may be a table of their own */
+	if (at > PREAMBLE_MAX && title->extent > 1) /* they may be a table of their own */
 		return title->comment;
 	return title->comment || r->index > title->index + 1 ||
 	       (title->extent == 1 && r->extent > 2) || (at + 1 < s->n && r->text & r[1].typed) ||

@@ -19,7 +19,7 @@ static void add_column(struct report *r, size_t i)
 	const int scale = real ? REPORT_REAL_SCALE : number ? c->shape.scale : 2;
 	const bool decimals = number && !c->shape.percent && (scale || c->shape.currencies);
 	const bool binary = scale > 4 && scale <= 18 && c->shape.significant >= DBL_DIG - 1;
-	const int weight = decimals ? 3 - c->named.ratio : 1 + (!scale && c->digits > 1);
+	const int other = !scale ? 2 : string && c->named.additive && c->scales ? 3 : 1;
 	if (string && bit && (!r->strings || (i <= r->key_columns + 1 && c->untyped > c->typed)))
 		r->key_columns = i + 1;
 	r->strings |= string ? bit : 0;
@@ -30,7 +30,9 @@ static void add_column(struct report *r, size_t i)
 		r->amounts[r->n_amounts++] = (struct report_amount){
 			.column = c,
 			.scale = scale,
-			.weight = c->named.identifier ? 0 : weight,
+			.weight = c->named.identifier ? 0
+			          : decimals          ? 4 - 2 * c->named.ratio
+			                              : other,
 			.noise = binary ? import_power(MIN(c->digits - DBL_DIG, -4) + scale) : 0,
 			.cent = scale > 2 ? import_power(scale - 2) : 0
 		};
@@ -43,6 +45,7 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 	r->in = in;
 	r->columns = im->columns.v;
 	r->forces = im->job->options.totals == IMPORT_TOTALS_FORCE;
+	r->omits = im->job->options.omit;
 	r->above.max = IMPORT_CHUNK;
 	while (r->n_columns < im->columns.n)
 		add_column(r, r->n_columns++);
@@ -54,7 +57,7 @@ struct report *import_model_new(const struct import *im, struct import_input *in
 			a->weight = 0; /* a code before the names */
 		most = MAX(most, a->weight);
 	}
-	r->only_text = r->spoiled && most == 1;
+	r->only_text = r->spoiled && (most == 1 || most == 3);
 	r->only_codes = !most || r->only_text;
 	for (struct report_amount *a = r->amounts; a < end; a++) {
 		const bool string = a->column->type == IMPORT_STRING;

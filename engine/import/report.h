@@ -70,7 +70,7 @@ struct report_difference {
 struct report_amount {
 	const struct import_column *column;
 	int scale;
-	int weight;    /* 0: codes; 1: text, percentages, digits; 2: integers, rates; 3: decimals */
+	int weight;    /* codes < text, percentages < integers, rates < spoiled Amount < decimals */
 	bool measure;  /* no other column has more weight */
 	__int128 step; /* divides all values, as a price divides those of its orders */
 	__int128 noise, cent;    /* of a value that was printed from a binary number; in units */
@@ -143,7 +143,7 @@ struct report {
 	struct report_amount amounts[REPORT_AMOUNTS];
 	uint64_t texts, strings, described; /* columns: strings and dates; strings; in a shape */
 	uint64_t dates, spoiled;            /* with dates that vary; with amounts as text */
-	bool forces, negative, labelled, only_codes, only_text, journal;
+	bool forces, omits, negative, labelled, only_codes, only_text, journal;
 	bool flat, leads, titled, periodic; /* totals: have no depth; are above; head; repeat */
 	bool skims, ended;                  /* skims: the last window had nothing but lines */
 	struct report_row *rows[REPORT_WINDOW];

@@ -37,7 +37,7 @@ static size_t compare_runs(const struct report *r, size_t amount, bool *scattere
 		undated += phrase && !(row->shape & r->dates);
 		/* The outline judges a single row of numbers. */
 		const bool single = !r->amounts[amount].measure && !row->declared &&
-		                    (phrase || !row->label.column);
+		                    !r->in->totals.n && (phrase || !row->label.column);
 		if (agree(last) && last[1].n > !single &&
 		    import_significant_digits(last->sum) >= REPORT_DIGITS)
 			proven += last[1].n;

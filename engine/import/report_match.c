@@ -57,8 +57,10 @@ static void add_terms(struct report_outline *o, const size_t *edges, size_t term
 {
 	const struct report *r = o->report;
 	const struct report_row *row = o->row;
-	/* Accounts often have their totals one column to the right. */
-	const bool outer = !o->record && (!row->depth[BY_LABEL] || (!o->texts && o->lacks));
+	/* Accounts often have their totals one column to the right. So has a journal its credits, but with names or dates. */
+	const bool headed = o->items->kind == ROW_HEADING && !r->dates && !o->record;
+	const bool outer =
+		row->shape ? row->declared || (headed && o->word >= WORD_TOTAL) : o->lacks;
 	for (size_t i = 0, n = r->n_amounts; i < n; i++) {
 		__int128 *sum = &o->sums[i], *before = r->before + i;
 		*sum = 0;
@@ -145,9 +147,10 @@ void import_match_record(struct report_outline *o)
 		} else if (value == c->last && !additive) {
 			a->carried++;
 		} else {
+			const bool level = c->most < 10 && value < c->least && !a->scale;
 			const bool near = value > c->most && 3 * report_abs(value - d.sum) < d.sum;
 			a->difference = a->difference.line ? a->difference : d;
-			a->implausible |= a->weight > 1 && !a->column->named.ratio &&
+			a->implausible |= !level && !a->column->named.ratio &&
 			                  (a->measure || near) &&
 			                  (additive || c->optional || c->least <= 0 ||
 			                   value < c->least || value > c->most);

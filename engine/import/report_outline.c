@@ -91,9 +91,9 @@ static bool is_wrong_total(const struct report *r, const struct report_outline *
 	const bool footer = o->last && o->match.addends >= FEW_LINES;
 	const bool expected = o->named || footer || (r->in->skips_totals && o->match.addends != 1);
 	const __int128 off = report_abs(report_abs(d.stated) - sum);
-	const bool near = o->match.addends > 2 && 200 * off < sum && !o->record;
-	const bool large =
-		near || (expected && 3 * off < sum) || (footer && d.stated > sum && !flows[1]);
+	const bool near = o->match.addends > 2 && off && 200 * off < sum && o->texts == 1;
+	const bool large = near || (expected && 3 * off < sum && (claim || d.stated > 0)) ||
+	                   (footer && d.stated > sum && !flows[1]);
 	if (claim)
 		return report || sparse || large || row->declared || r->forces ||
 		       (o->word == WORD_ALONE
@@ -104,9 +104,10 @@ static bool is_wrong_total(const struct report *r, const struct report_outline *
 		return near || (report && sparse) || (o->last && r->in->mismatch && !o->dated) ||
 		       (row->label.style == r->style && (!o->record || o->word >= o->label.word)) ||
 		       (o->last && !o->record && (large || r->flat || (sparse && o->texts <= 2)));
-	if (o->after == ROW_TOTAL)
+	if (o->after == ROW_TOTAL && !(r->leads && row->shape == r->total_shape))
 		return o->word == WORD_RESULT && !o->record ? d.stated != 0 : sparse && o->last;
-	return sparse && r->flat && o->after == ROW_LINE && row->shape == r->total_shape;
+	return sparse && (r->leads || (r->flat && o->after == ROW_LINE)) &&
+	       row->shape == r->total_shape;
 }
 
 /* Whether a row that no reading explains is omitted all the same. */
@@ -226,7 +227,7 @@ static void read_row(struct report *r, struct report_outline *o, struct report_r
 	const bool open = !row->grouped && row->kind != ROW_TOTAL && row->lines <= 1;
 	const bool has_date = row->shape & r->texts & ~r->strings;
 	o->row = row;
-	o->word = row->label.word;
+	o->word = row->turns && row->label.word == WORD_PART ? WORD_NONE : row->label.word;
 	o->texts = report_texts(r, row->shape);
 	o->dated = row->shape & r->dates;
 	o->last = r->ended && row->line == (o->upward ? r->first_line : r->last_line);
@@ -275,7 +276,7 @@ struct report_outline *import_outline(struct report *r, unsigned reading, enum r
 		const struct report_row *row = o->items[i].row;
 		const bool opening = i + 1 < o->n && o->items[i + 1].kind != ROW_LINE &&
 		                     !o->upward && o->common & o->previous & ~row->shape &&
-		                     !row->label.word;
+		                     !row->label.word && row->lines == 1;
 		if ((o->items[i].kind == ROW_LINE || row->deferred) && row->lines) {
 			o->loose += opening ? 0 : o->items[i + 1].lines - o->items[i].lines;
 			o->first_loose = row->line;

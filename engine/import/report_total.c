@@ -17,13 +17,15 @@ static bool fits_label(const struct report_outline *o, struct report_match m)
 	if (o->word == WORD_RESULT && !row->declared)
 		return !o->record && m.exact &&
 		       (o->named ? sparse || first->kind == ROW_HEADING
-		                 : begins && m.addends > !sparse);
+		                 : begins && m.addends > !(sparse && o->totals));
 	if (o->record && !row->declared && o->word != WORD_PHRASE) /* a payment to Total Energies */
 		return (begins || (o->named && m.addends > 1)) && m.equal > m.wrong && !m.missing &&
 		       (m.addends > 2 || alike || !row->label.column ||
 		        (o->word == WORD_ALONE && m.addends > 1 && row->own == 1));
 	if (!begins && !o->named)
-		return m.equal > m.wrong && (m.convincing || (row->declared && m.addends > 1));
+		return m.equal > m.wrong && m.addends > 1 &&
+		       (row->declared ||
+		        m.digits > (o->word == WORD_PART ? REPORT_SURE : REPORT_DIGITS - 1));
 	if (m.equal)
 		return marked || (m.equal > m.wrong && (m.addends > 1 || o->word != WORD_PART));
 	return (marked || (alike && o->after == ROW_HEADING)) && !m.missing &&

@@ -143,7 +143,7 @@ void import_reconcile(struct report *r)
 	const char *average = "the column is taken for an average or a code, and is not reconciled";
 	const struct report_outline *o = import_outline(r, 0, READ_JUDGE);
 	struct import_input *in = r->in;
-	if (in->totals.n && !in->mismatch && o->loose && (o->expects || r->flat))
+	if (in->totals.n && !in->mismatch && o->loose && (o->expects || (r->flat && !r->omits)))
 		in->mismatch = xasprintf("%s: %s %lld is in none of the totals, and may be one",
 		                         in->name, in->unit, (long long)o->first_loose);
 	r->warnings[WARN_LOOSE] = in->totals.n && !in->mismatch ? o->first_loose : 0;

@@ -1,6 +1,4 @@
 /* Reads the rows of one CSV or JSON file and maps their fields to columns. */
-#include <sys/param.h>
-
 #include "engine/common/formats/literal.h"
 #include "engine/import/report.h"
 

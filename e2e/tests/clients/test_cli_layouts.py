@@ -185,3 +185,18 @@ def test_groups_longer_than_a_window(above):
             lines = [f"  {'x' * 40},{cost}" for cost in costs]
             rows += [f" Unit,{sum(costs)}", *lines] if above else [*lines, f"Subtotal,{sum(costs) + 1}"]
     assert skipped_lines(preview("|".join(["k,cost", *rows]), *SKIP)) == [n for n, row in enumerate(rows, 2) if "x" not in row]
+
+
+@pytest.mark.parametrize("content", [
+    "k,Dr,Cr|Fuel,100.40,|VAT,19.08,|Total Energies,,119.48|Rent,500.00,|Bank,,500.00",
+    "k,n|a,40|b,3|c,9|d,4|e,2|f,7|TotalEnergies,25|g,8", "Note|" * 25 + "k,m,net|a,x,1.15" + "|b,y,2.30" * 30,
+    "day,k,Dr,Cr|2026-01-13,a,9,|,b,4,|,c,,13|2026-01-14,a,8,|,b,7,|,c,,15"],
+    ids=["credit", "small sum", "long title", "small debits"])
+def test_every_line_loads(content):
+    status, output = dry_run(ROOST, content.replace("|", "\n"), [])
+    assert not status and "heading" not in output
+
+
+def test_a_quantity_does_not_hide_totals_of_text_amounts():
+    rows = "a,x,15,91.72|a,y,38,10.10|a,,,101.82|b,x,17,76.91|b,y,40,62.00|b,z,2,#REF!|b,,,138.91"
+    assert skipped_lines(preview("unit,k,qty,amount|" + rows, "--totals", "force")) == [4, 8]
