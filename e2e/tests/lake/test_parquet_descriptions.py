@@ -200,6 +200,15 @@ def test_a_loaded_wide_decimal_is_a_number_in_json(lake, others):
     assert lake.sql(f"SELECT s.n, s.j, s.t FROM own.{name}") == ((2**53 + 1, "[12.5]", "1"),)
 
 
+def test_a_nested_wide_decimal_loads_as_the_nearest_double(lake):
+    wide = pa.array([decimal.Decimal("0.1")], pa.decimal256(76, 38))
+    columns = {"k": [1], "s": pa.StructArray.from_arrays([wide, wide], ["n", "f"]), "a": pa.ListArray.from_arrays([0, 1], wide)}
+    lake.sql("CREATE TABLE own.nearest (k INT, s STRUCT<n DECIMAL(9,2), f DOUBLE>, a ARRAY<DOUBLE>)")
+    answer = lake.stream_load("own", "nearest", parquet(columns), format="parquet")
+    assert answer["Status"] == "Success", answer
+    assert lake.sql("SELECT s.f, a[1] FROM own.nearest") == ((0.1, 0.1),)
+
+
 @pytest.mark.parametrize("codec", ["snappy", "brotli"])
 def test_wide_decimals_in_inexact_types(lake, tmp_path, codec):
     body = parquet({"k": [1], "a": pa.array([decimal.Decimal("12.5")], pa.decimal256(76, 38))}, compression=codec)

@@ -205,6 +205,14 @@ def test_a_quoted_number_does_not_make_a_decimal_overflow(standard, postgres):
         assert [column(standard, f"SELECT x FROM {table} ORDER BY id")] == postgres([query_of(products[0])]), table
 
 
+def test_a_generated_column_keeps_the_places_of_nested_products(standard):
+    items = "ARRAY[w * '1.0833333333333333']"
+    text, joined = f"CAST({items} AS TEXT)", f"array_join({items}, ',')"
+    standard(f"CREATE TABLE listed (id INT, w NUMERIC, x TEXT AS {text}, y TEXT AS {joined})")
+    standard("INSERT INTO listed VALUES (1, 9.95), (2, 0.123456789)")
+    assert standard("SELECT x, y FROM listed ORDER BY id") == standard(f"SELECT {text}, {joined} FROM listed ORDER BY id")
+
+
 @pytest.mark.parametrize(("overall", "own", "given", "count"), [
     ("StarRocks", "trino", None, 3), ("trino", "StarRocks", None, 2), ("StarRocks", None, "trino", 2), ("trino", "trino", "StarRocks", 3)])
 def test_a_task_has_the_dialect_of_its_session(engine, standard, overall, own, given, count):

@@ -64,13 +64,14 @@ static void release_holder(struct duck_load_query *q)
 	q->holder = NULL;
 }
 
-/* Whether it holds numbers that a DOUBLE would round. The depth of a type is limited where it is parsed. */
-static bool has_long_numbers(const struct duck_target *t)
+/* Whether it holds numbers that a DOUBLE would round. or_double: or a DOUBLE, which DuckDB does not round correctly.
+ * The depth of a type is limited where it is parsed. */
+static bool has_long_numbers(const struct duck_target *t, bool or_double)
 {
 	bool any = t->type == XCHG_DECIMAL || t->type == XCHG_BIGINT || t->type == XCHG_HUGEINT ||
-	           t->wide_precision;
+	           t->wide_precision || (or_double && t->type == XCHG_DOUBLE);
 	for (size_t i = 0; !any && t->children && i < t->parts.of.n; i++)
-		any = has_long_numbers(&t->children[i]);
+		any = has_long_numbers(&t->children[i], or_double);
 	return any;
 }
 
@@ -86,11 +87,14 @@ static const struct duck_target *target_of(const struct duck_load *l, const char
 /* Other members stay DOUBLEs: a supplied value is a text, which JSON would store as a string. */
 static void keep_long_numbers(json_t *supplied, const struct duck_target *t)
 {
-	if (!t || !has_long_numbers(t))
+	if (!t || !has_long_numbers(t, true))
 		(void)json_object_del(supplied, "bytes_sql");
 	const bool is_struct = data_is(supplied, "kind", "struct");
-	if (t && t->children && is_struct != (t->parts.shape == TYPES_STRUCT))
-		return; /* between a map and a struct, any member may need its digits */
+	if (t && t->children && is_struct != (t->parts.shape == TYPES_STRUCT)) {
+		if (has_long_numbers(t, false))
+			return; /* between a map and a struct, any member may need its digits */
+		t = NULL;
+	}
 	DATA_EACH(kid, field_kids(supplied)) {
 		const size_t i =
 			t && is_struct ? types_find(&t->parts, data_text(kid, "name")) : kid_at;
@@ -103,7 +107,7 @@ static char *nested_value(const json_t *stored, const struct duck_target *target
                           const char *column, struct duck_fallback_row row)
 {
 	_cleanup_json_ json_t *supplied = json_deep_copy(stored);
-	if (!duck_fallback_supply(supplied, row))
+	if (!duck_fallback_supply(supplied, row) && (!target || has_long_numbers(target, false)))
 		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
 	if (target)
 		keep_long_numbers(supplied, target);
@@ -118,7 +122,7 @@ static char *stored_value(const struct duck_load *l, const struct exec_file *fil
 	const struct duck_target *target = target_of(l, name);
 	autofree char *quoted = duck_quoted(name, '"'), *column = xasprintf("f.%s", quoted);
 	const bool nested = field_kids(stored) && field_has_mark(stored, "wide") &&
-	                    (!target || has_long_numbers(target));
+	                    (!target || has_long_numbers(target, true));
 	if (!nested && !duck_fallback_misreads(stored))
 		return duck_lake_guarded(stored, column);
 	if (!q->holder)

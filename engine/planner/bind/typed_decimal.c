@@ -320,6 +320,7 @@ struct types_type bind_typed_narrow(struct typed *t, json_t *e, struct types_typ
 		bind_typed_merge(e, TYPES_ONE_COLUMN, type, narrowed);
 		return narrowed;
 	}
+	t->q->may_wrap |= t->widened_row; /* it is bound again, with BIND_KEEPS_QUOTED */
 	autofree char *name = types_with_leaves(narrowed.nested, "VARCHAR", NULL);
 	plan_cast(e, name);
 	if (!bind_typed_cast_or_fail(e, type, narrowed))

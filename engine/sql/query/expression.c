@@ -47,7 +47,7 @@ static bool is_alone(json_t *node)
 
 static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool lasting)
 {
-	const struct bind_catalog catalog = {
+	struct bind_catalog catalog = {
 		.table = row_table,
 		.arg = columns,
 		.overflow = BIND_UNCHECKED | (q->cx->overflow & BIND_AS_STORED),
@@ -71,7 +71,14 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 		return err_set(q->err, SQL_ERR(1064),
 		               "the expression must depend on its row alone; time, session, "
 		               "user-defined and random functions are not allowed");
-	return bind_query(&catalog, db, text, json_incref(q->ast), &q->attempt.bound, q->err);
+	_cleanup_json_ json_t *unbound = json_deep_copy(q->ast);
+	rc = bind_query(&catalog, db, text, json_incref(q->ast), &q->attempt.bound, q->err);
+	if (rc < 0 || !q->attempt.bound->may_wrap)
+		return rc;
+	/* A nested value had to return to 38 digits, so widening it would only cost places. */
+	plan_query_free(TAKE_PTR(q->attempt.bound));
+	catalog.overflow |= BIND_KEEPS_QUOTED;
+	return bind_query(&catalog, db, text, TAKE_PTR(unbound), &q->attempt.bound, q->err);
 }
 
 static json_t *select_of(const struct sql_query *q, json_t *of)
