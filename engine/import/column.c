@@ -1,6 +1,5 @@
 /* Each value rules out readings of its column. The reading that remains determines the type. */
 #include <float.h>
-#include <sys/param.h>
 
 #include "engine/import/import_priv.h"
 

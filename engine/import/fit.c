@@ -1,6 +1,4 @@
 /* Values that the columns of an existing table would change: the load stops, or widens the columns. */
-#include <sys/param.h>
-
 #include "engine/import/import_priv.h"
 #include "engine/common/types/types.h"
 

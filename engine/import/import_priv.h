@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <iconv.h>
+#include <sys/param.h>
 
 #include "engine/common/formats/csv.h"
 #include "engine/common/types/decimal256.h"

@@ -1,6 +1,5 @@
 /* Presents a file as a sliding window of UTF-8 text that can be rewound. */
 #include <fcntl.h>
-#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

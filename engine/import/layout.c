@@ -1,6 +1,4 @@
 /* Detects the separator, title rows and header of a CSV file from its first records. */
-#include <sys/param.h>
-
 #include "engine/import/import_priv.h"
 
 enum { RECORDS = 200, PREAMBLE_MAX = 20, MASK_COLUMNS = 64, NUMBERED_MIN = 6 };
@@ -175,7 +173,7 @@ static size_t last_header_row(const struct survey *s, size_t first)
 	int widest = 0;
 	for (size_t i = first + 1; i + 1 < s->n && i < first + PREAMBLE_MAX; i++) {
 		const struct record *r = &s->records[i];
-		const bool labels = !r->typed && labels_columns(s, i);
+		const bool labels = !r->typed && (r->extent > 1 || !data) && labels_columns(s, i);
 		const struct record *line =
 			r + 1 + (filled(r + 1) == 1 && !r[1].typed && i + 2 < s->n);
 		const uint64_t amounts = line->typed & ~line->periods;

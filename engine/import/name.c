@@ -1,7 +1,6 @@
 #include "engine/import/name.h"
 
 #include <ctype.h>
-#include <sys/param.h>
 
 #include "engine/import/import_priv.h"
 

@@ -74,6 +74,12 @@ void import_model_free(struct report *r)
 {
 	while (r->n_rows)
 		free(r->rows[--r->n_rows]);
+	if (!r->ended) { /* the file is read again, with other types */
+		r->in->totals.n = r->in->headings.n = 0;
+		r->in->totals_lead = r->in->may_be_journal = false;
+		buf_reset(&r->in->doubts);
+		free(TAKE_PTR(r->in->mismatch));
+	}
 	buf_free(&r->above);
 	free(r->before);
 	free(r);

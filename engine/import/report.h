@@ -6,8 +6,6 @@
 #ifndef ROOST_ENGINE_IMPORT_REPORT_H
 #define ROOST_ENGINE_IMPORT_REPORT_H
 
-#include <sys/param.h>
-
 #include "engine/import/import_priv.h"
 
 enum {

@@ -32,10 +32,8 @@ static void read_depths(const struct report *r, struct report_row *row, const st
 		row->depth[BY_INDENT] += (uint8_t)indent;
 		if (text.len == 1 && isdigit((uint8_t)*text.p) && !row->depth[BY_LEVEL])
 			row->depth[BY_LEVEL] = (uint8_t)*text.p;
-		for (size_t k = 0; k < text.len && digits + 1 < REPORT_CODE &&
-		                   (k < 2 || (uint8_t)text.p[k] < 'A');
-		     k++)
-			if (isdigit((uint8_t)text.p[k]))
+		for (size_t k = 0; k < text.len && (k < 2 || (uint8_t)text.p[k] < 'A'); k++)
+			if (isdigit((uint8_t)text.p[k]) && digits + 1 < REPORT_CODE)
 				row->code[digits++] = text.p[k];
 	}
 }

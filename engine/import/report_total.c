@@ -28,8 +28,8 @@ static bool fits_label(const struct report_outline *o, struct report_match m)
 		        m.digits > (o->word == WORD_PART ? REPORT_SURE : REPORT_DIGITS - 1));
 	if (m.equal)
 		return marked || (m.equal > m.wrong && (m.addends > 1 || o->word != WORD_PART));
-	return (marked || (alike && o->after == ROW_HEADING)) && !m.missing &&
-	       o->word != WORD_PART && (m.zeros || o->named);
+	return (marked || (alike && o->after != ROW_TOTAL)) && o->word != WORD_PART &&
+	       (m.missing ? m.zeros && o->named && begins : m.zeros || o->named);
 }
 
 /* The less marks a total and the start of its group, the more digits must agree. */
@@ -82,7 +82,11 @@ static bool find_sum(struct report_outline *o, bool labelled)
 			continue;
 		o->named = labelled && import_label_names(o->row, item->name);
 		const size_t length = o->named ? 2 * strlen(item->name) + (size_t)heading : 0;
-		const bool whole = !i && !longest && o->word == WORD_ALONE && !heading;
+		/* The first lines of a run can cancel out. */
+		const bool cancel = best < o->n && o->items[best].run == i && !item->level &&
+		                    item->row->shape == o->items[best].row->shape;
+		const bool whole =
+			!longest && !heading && (cancel || (!i && o->word == WORD_ALONE));
 		if ((agree == most && length <= longest && !whole) ||
 		    (o->claimed && item->row->claims && !strstr(o->row->caption + 1, item->name)) ||
 		    !(labelled ? fits_label(o, m) : fits_unlabelled(o, m)))
@@ -94,8 +98,7 @@ static bool find_sum(struct report_outline *o, bool labelled)
 	}
 	o->named = longest || (!labelled && best < o->n && import_names_heading(o, best));
 	(void)import_match_from(o, best);
-	const size_t run =
-		o->items[best].run; /* it must not omit lines of the section that it names */
+	const size_t run = o->items[best].run; /* a section that it names must be whole */
 	return best < o->n && (longest || run == best || !import_names_heading(o, run));
 }
 
@@ -125,7 +128,9 @@ static bool find_result(struct report_outline *o, bool by_runs)
 			continue;
 		edges[++terms] = i = by_runs && i ? MAX(o->items[i].run, 1) : i;
 		groups += o->items[i].kind == ROW_TOTAL;
-		const bool unlikely = (groups < terms && !o->last) || o->record;
+		const bool unlikely = groups < terms
+		                              ? !o->last || o->record
+		                              : o->record && (o->dated || o->word != WORD_RESULT);
 		const int digits = unlikely ? REPORT_SURE : o->word ? 1 : REPORT_DIGITS;
 		if ((marked ? groups || terms > 1 : groups && i + 1 < o->n) &&
 		    try_signs(o, edges, terms, marked ? 0 : digits))

@@ -1,5 +1,4 @@
 /* Sends the files by Stream Load: all text files as one converted CSV body, Parquet files unchanged and one by one. */
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "engine/import/import_priv.h"

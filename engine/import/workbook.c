@@ -1,7 +1,6 @@
 #include "engine/import/workbook.h"
 
 #include <ctype.h>
-#include <sys/param.h>
 
 #include "engine/common/types/value.h"
 #include "lib/base/fd.h"

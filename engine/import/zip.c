@@ -1,5 +1,4 @@
 /* Streams one XML member of a ZIP archive into a parser (APPNOTE 4.3; without ZIP64 and encryption). */
-#include <sys/param.h>
 #include <unistd.h>
 
 #include <zlib.h>

@@ -200,3 +200,23 @@ def test_every_line_loads(content):
 def test_a_quantity_does_not_hide_totals_of_text_amounts():
     rows = "a,x,15,91.72|a,y,38,10.10|a,,,101.82|b,x,17,76.91|b,y,40,62.00|b,z,2,#REF!|b,,,138.91"
     assert skipped_lines(preview("unit,k,qty,amount|" + rows, "--totals", "force")) == [4, 8]
+
+
+@pytest.mark.parametrize(("content", "totals"), [
+    ("k,net|In,|a,931.38|b,16.59|Total,947.97|Out,|c,45.05|d,-45.05|e,91.55|f,35.65|Total,127.20|Gross profit,820.77", [5, 11, 12]),
+    ("k,net|a,57.30|b,14.27|Total fees,71.57|c,0|d,0|Total goods,0|Gross profit,71.57", [4, 7, 8]),
+    ("k,unit,net|a,EUR,400|b,EUR,200|Total fees,EUR,600|c,EUR,100|d,EUR,300|Total goods,EUR,400|Gross profit,EUR,200", [4, 7, 8]),
+    ("day,k,net|Rent,,|2026-01-13,a,4.15|2026-01-14,b,9.20|,,13.35||Fees,,|2026-01-13,a,3.11|2026-01-15,c,5.02|,,8.13", [5, 10])],
+    ids=["reversal", "zeros", "currency", "heading after a gap"])
+def test_ordinary_sections(content, totals):
+    assert skipped_lines(preview(content, *SKIP)) == totals
+
+
+def test_a_long_report_is_checked_again_when_a_type_changes(engine):
+    dice, rows, table = random.Random(4), ["unit,ref,memo,net"], next(NAMES)
+    costs = [[dice.randint(100, 99999) for _ in range(9)] for _ in range(3000)]
+    for n, group in enumerate(costs):
+        rows += [*(f"u,{'r' * (n > 2900)}71,{'x' * 100},{cost}" for cost in group), f",,,{sum(group)}"]
+    output = roost(engine, "load", *SKIP, "-", table, stdin="\n".join(rows).encode())
+    assert "restarting" in output and "Warning" not in output
+    assert engine.sql(f"SELECT count(*), sum(net) FROM {table}") == ((27000, sum(map(sum, costs))),)
