@@ -102,5 +102,5 @@ bool import_outranks(enum report_mark mark, const struct report_row *a, const st
 	size_t i = 0;
 	while (a->code[i] && (a->code[i] == b->code[i] || (mark == BY_ZEROS && a->code[i] == '0')))
 		i++;
-	return i && !a->code[i] && strcmp(a->code, b->code) < 0;
+	return i > (mark == BY_ZEROS) && !a->code[i] && strcmp(a->code, b->code) < 0;
 }

@@ -109,7 +109,8 @@ struct report_match import_match(struct report_outline *o, const size_t *edges, 
 			const __int128 price = many ? import_common_divisor(value, last) : 0;
 			const bool few =
 				addends > 1 && last && report_abs(value) <= MULTIPLE_MAX * price;
-			const __int128 n = (a->cent ? value : sum) / (many ? MAX(a->step, 1) : 1);
+			const bool priced = many || (o->mark == BY_RUN && !labelled);
+			const __int128 n = (a->cent ? value : sum) / (priced ? MAX(a->step, 1) : 1);
 			const int digits = import_significant_digits(few && !o->ranked ? 1 : n) -
 			                   (value != sum) + (a->flows[1] ? MIN(size, 0) : size);
 			m.multiples += few;
