@@ -45,7 +45,7 @@ GROUPS = {
     "cluster": ("catalog", "nodes stats backup"),
     "scheduler": ("cluster", "admit cache profile coord"),
     "parser": ("catalog", "ast functions dialect query translate grammar trino"),
-    "planner": ("parser scheduler", "query normalize bind rel placement querycache distribute rewrite plan"),
+    "planner": ("parser scheduler", "query normalize bind rel placement querycache optimize star distribute rewrite plan"),
     "sql": ("planner", "result plancache history session query write jobs mv dml ddl admin load show dispatch"),
     "server": ("sql", "http mysql flight fe"),
 }

@@ -9,7 +9,7 @@
 #include "engine/common/types/types.h"
 #include "engine/parser/functions/functions.h"
 
-/* How a function that DuckDB calls reads a time. It lets a scan group by periods (planner/distribute/star_time.c). */
+/* How a function that DuckDB calls reads a time. It lets a scan group by periods (planner/star/star_time.c). */
 enum plan_time_use {
 	PLAN_TIME_ANYHOW, /* nothing is known */
 	/* Its result is the same throughout a day, an hour or a minute, */

@@ -3,7 +3,8 @@
 #include <string.h>
 
 #include "engine/parser/ast/ast.h"
-#include "engine/planner/distribute/preagg.h"
+#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/star/preagg.h"
 #include "engine/planner/distribute/writers.h"
 #include "engine/planner/distribute/describe.h"
 #include "engine/planner/placement/shards.h"

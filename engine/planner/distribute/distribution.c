@@ -22,12 +22,6 @@ double plan_bytes(const struct rel *n)
 	return n->rows * plan_row_bytes(n);
 }
 
-size_t plan_dice(struct distributor *s, size_t n)
-{
-	s->random = s->random * 6364136223846793005u + 1442695040888963407u;
-	return n ? (size_t)(s->random >> 33) % n : 0;
-}
-
 void plan_set_distribution(struct distributor *s, struct rel *n,
                            const struct plan_distribution *distribution)
 {
@@ -167,14 +161,6 @@ static bool all_have_kind(const struct rel *n, enum plan_distribution_kind kind)
 	for (size_t i = 0; i < n->n_kids; i++)
 		all &= n->kids[i]->distribution->kind == kind;
 	return all;
-}
-
-double plan_table_rows(const struct distributor *s, const struct rel *n)
-{
-	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
-	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
-		rows += plan_table_rows(s, n->kids[i]);
-	return rows;
 }
 
 bool plan_is_pinned(const struct distributor *s, const struct rel *n)

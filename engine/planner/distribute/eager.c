@@ -2,7 +2,8 @@
 #include <string.h>
 
 #include "engine/parser/functions/aggregates.h"
-#include "engine/planner/distribute/preagg.h"
+#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/star/preagg.h"
 #include "engine/common/types/names.h"
 
 #define ROWS_MIN 200000

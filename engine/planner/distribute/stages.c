@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "engine/common/exchange/format.h"
-#include "engine/parser/ast/ast.h"
 #include "engine/planner/placement/price.h"
-#include "engine/planner/distribute/preagg.h"
+#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/star/preagg.h"
 #include "engine/planner/query/hints.h"
 #include "engine/planner/distribute/describe.h"
 #include "lib/base/str.h"

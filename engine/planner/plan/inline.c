@@ -1,11 +1,11 @@
 /* CTEs that only select, join and filter facts. Scanning the facts for each reader is faster than materializing them. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/planner/distribute/preagg.h"
+#include "engine/planner/star/preagg.h"
 #include "engine/planner/plan/simplify.h"
 #include "engine/planner/query/rename.h"
 #include "lib/data/json.h"
-#include "engine/planner/distribute/fanout.h"
+#include "engine/planner/optimize/fanout.h"
 
 enum { READERS_MAX = 6, SCANS_MAX = 64, FEW_VALUES = 4096 };
 

@@ -7,7 +7,8 @@
 #include "engine/common/exec/print.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
-#include "engine/planner/distribute/preagg.h"
+#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/star/preagg.h"
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/placement/shards.h"
 #include "engine/planner/plan/simplify.h"
@@ -23,7 +24,7 @@
 #include "engine/parser/ast/convert_sketch.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
-#include "engine/planner/distribute/fanout.h"
+#include "engine/planner/optimize/fanout.h"
 
 static int no_node(struct planner *p)
 {

@@ -1,5 +1,5 @@
 /* The variance of integers and decimals as (n * sum(x * x) - sum(x) * sum(x)) / n / (n - 1). The sums are exact, so nothing cancels. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 
 enum { SCALE_MAX = 9 };
 #define ROWS_MAX 2e9 /* a square has 64 bits, and the numerator 38 digits */

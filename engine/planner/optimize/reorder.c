@@ -4,7 +4,7 @@
  * when its parts meet, nor counts twice as selective. */
 #include <string.h>
 
-#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/optimize/optimize.h"
 #include "lib/base/vec.h"
 
 enum { PARTS_MAX = 24 /* more keep the order that they have: each step looks at all pairs */ };

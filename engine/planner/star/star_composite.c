@@ -1,5 +1,5 @@
 /* Aggregates that follow from several measures: variance, covariance and correlation in floating point, max_by and min_by. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "lib/data/json.h"
 
 enum kind { VARIANCE, DEVIATION, COVARIANCE, CORRELATION, AT_MAX, AT_MIN };

@@ -1,9 +1,9 @@
 /* Finds the aggregates of a stage that its scans can compute, and writes the statements of the hint. */
-#include "engine/planner/distribute/preagg.h"
+#include "engine/planner/star/preagg.h"
 
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "engine/planner/query/rename.h"
 #include "lib/data/json.h"
 

@@ -4,7 +4,7 @@
 #ifndef ROOST_ENGINE_PLAN_PREAGG_H
 #define ROOST_ENGINE_PLAN_PREAGG_H
 
-#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/optimize/optimize.h"
 
 /* A table with at most a fifth of the largest one's rows is a dimension. */
 enum { PLAN_DIMENSION_SHARE = 5 };
@@ -21,9 +21,6 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
                     const struct rel_writer *stage);
 /* For a query that is one task; q is its tree, as it was read. */
 json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q);
-json_t *plan_preaggregate(struct planner *p); /* both of these, in distribute.c */
-/* For a query that has qualified before, with its logical plan at hand. */
-json_t *plan_preaggregate_with(struct planner *p, const json_t *logical);
 /* Gives it to each task of the stage, or appends `why` to the stage's reason. hint is stolen, and may be NULL. */
 void plan_preagg_attach(struct coord_stage *stage, json_t *hint);
 

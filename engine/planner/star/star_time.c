@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "engine/parser/functions/definition.h"
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 
 enum { MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR, ZONE = 15 * MINUTE, MICROS = 1000000 };

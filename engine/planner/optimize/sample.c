@@ -2,14 +2,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/optimize/optimize.h"
 #include "engine/planner/placement/statistics.h"
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
-#include "engine/planner/distribute/fanout.h"
+#include "engine/planner/optimize/fanout.h"
 
 /* A sample without a single match may yet miss some. */
 #define UNSEEN 0.3

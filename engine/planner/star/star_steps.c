@@ -1,5 +1,5 @@
 /* The expressions that a scan computes for each row, as steps of engine/common/exec/preagg.h. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 

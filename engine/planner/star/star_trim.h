@@ -1,7 +1,7 @@
 /* The scan is fastest in 64 bits, which amount * (percent / 100) exceeds only because its last places are always zero. */
 #pragma once
 
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 
 /* The measure sum(e), of that type. has_factor: it will be multiplied, which limits its values to 64 bits. */
 const struct rel_expr *plan_star_sum(struct plan_star *x, const struct rel_expr *e,

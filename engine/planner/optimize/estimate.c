@@ -3,7 +3,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/optimize/optimize.h"
 #include "engine/planner/placement/statistics.h"
 #include "engine/common/formats/field.h"
 #include "lib/data/json.h"
@@ -426,4 +426,18 @@ void plan_estimate(struct distributor *s, struct rel *n)
 		break;
 	}
 	n->rows = least(most(n->rows, LEAST), MOST);
+}
+
+double plan_table_rows(const struct distributor *s, const struct rel *n)
+{
+	double rows = n->op == REL_SCAN ? (double)s->p->q->scans[n->number].table->rows : 0;
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
+		rows += plan_table_rows(s, n->kids[i]);
+	return rows;
+}
+
+size_t plan_dice(struct distributor *s, size_t n)
+{
+	s->random = s->random * 6364136223846793005u + 1442695040888963407u;
+	return n ? (size_t)(s->random >> 33) % n : 0;
 }

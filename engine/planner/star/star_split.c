@@ -4,7 +4,7 @@
  * CASE WHEN quarter = 1 THEN sum(amount) * rate END, which is then summed again. */
 #include <math.h>
 
-#include "engine/planner/distribute/star_trim.h"
+#include "engine/planner/star/star_trim.h"
 #include "lib/data/json.h"
 
 enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value with a factor has at most 19 digits */

@@ -1,5 +1,5 @@
 /* What summaries (docs/design/summaries.md) need to know of a lookup apart from its literals. A poor answer costs only time. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 
 struct loosening {

@@ -3,7 +3,7 @@
  * They need not be equal: one may want columns that the other does without. */
 #include <string.h>
 
-#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/optimize/optimize.h"
 #include "lib/base/vec.h"
 
 /* A join that reads fewer rows is as quickly done again as kept; so is one that gives more than a part of what it reads. */

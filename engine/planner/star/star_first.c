@@ -1,7 +1,7 @@
 /* The first rows of each partition, as in row_number() OVER (PARTITION BY account ORDER BY day DESC) <= 3.
  *
  * The scan drops rows that are certainly later, and the statement stays as it is. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 

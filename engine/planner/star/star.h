@@ -1,4 +1,4 @@
-/* Inside planner/distribute: one aggregate over a large scan, while it is divided between the scan and the statement.
+/* Inside planner/star: one aggregate over a large scan, while it is divided between the scan and the statement.
  *
  * The operators between the two keep or repeat rows of the scan, each row independently, so they commute. One that depends on a single
  * column of the scan moves into that key's lookup, which reads the column's dictionary. The others stay above the scan's result.
@@ -8,7 +8,7 @@
 
 #include "engine/common/exchange/format.h"
 #include "engine/common/exec/preagg.h"
-#include "engine/planner/distribute/distribution.h"
+#include "engine/planner/optimize/optimize.h"
 #include "lib/base/vec.h"
 
 struct plan_star_key {

@@ -1,5 +1,5 @@
 /* Where each condition, join and computed column of a star goes. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 
 #include <stdarg.h>
 

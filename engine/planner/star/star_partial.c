@@ -1,8 +1,8 @@
 /* A scan cannot aggregate through UNION ALL, or through an outer join that extends its rows with NULLs. A partial aggregate below
  * them gives it one that it can compute. So does one below an operator that ignores duplicates. */
 #include "engine/parser/functions/aggregates.h"
-#include "engine/planner/distribute/preagg.h"
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/preagg.h"
+#include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 
 enum { ROWS_PER_GROUP = 8, ROWS_PER_MATCH = 32, ROWS_PER_GUESSED_MATCH = 2 };

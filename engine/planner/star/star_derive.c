@@ -1,5 +1,5 @@
 /* Expressions in terms of the scan's columns, and keys with few values that stand for a column with many. */
-#include "engine/planner/distribute/star.h"
+#include "engine/planner/star/star.h"
 #include "lib/base/stack.h"
 
 enum { HEIGHT_MAX = 200, SMALL = 32 };

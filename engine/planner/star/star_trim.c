@@ -1,4 +1,4 @@
-#include "engine/planner/distribute/star_trim.h"
+#include "engine/planner/star/star_trim.h"
 
 #include <sys/param.h>
 

@@ -1,4 +1,4 @@
-#include "engine/planner/distribute/fanout.h"
+#include "engine/planner/optimize/fanout.h"
 
 #include <math.h>
 
