@@ -436,6 +436,11 @@ double plan_table_rows(const struct distributor *s, const struct rel *n)
 	return rows;
 }
 
+size_t plan_larger_input(const struct distributor *s, const struct rel *n)
+{
+	return n->op == REL_JOIN && plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0]);
+}
+
 size_t plan_dice(struct distributor *s, size_t n)
 {
 	s->random = s->random * 6364136223846793005u + 1442695040888963407u;

@@ -45,6 +45,8 @@ double plan_join_rows(const struct distributor *s, enum rel_join join, const str
                       size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r);
 /* Of the tables that n's own stage reads. */
 double plan_table_rows(const struct distributor *s, const struct rel *n);
+/* The position of the input that leads to the facts. It is 0 unless n is a join. */
+size_t plan_larger_input(const struct distributor *s, const struct rel *n);
 /* A number below n of the test's random choice. */
 size_t plan_dice(struct distributor *s, size_t n);
 

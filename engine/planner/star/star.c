@@ -507,7 +507,7 @@ const struct rel *plan_star_below(const struct distributor *s, const struct rel 
 	}
 	if (n->op != REL_JOIN)
 		return NULL;
-	bool right = plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0]);
+	bool right = plan_larger_input(s, n);
 	bool commutes =
 		n->join == REL_INNER ||
 		(right ? n->join == REL_RIGHT

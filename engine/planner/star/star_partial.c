@@ -126,8 +126,7 @@ static struct rel *below_union(struct rel_query *q, const struct rel *partial)
 
 static struct rel **larger_input(const struct distributor *s, struct rel *n)
 {
-	return &n->kids[n->op == REL_JOIN &&
-	                plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0])];
+	return &n->kids[plan_larger_input(s, n)];
 }
 
 /* NULL unless it leaves far fewer rows. Equal floating-point values can be told apart. */
