@@ -148,7 +148,8 @@ class Iceberg(Table):
         if kind.endswith("[]"):
             return {"type": "list", "element-id": inner, "element": self.type_of(kind[:-2], 0)}
         if kind.startswith("MAP"):
-            return {"type": "map", "key-id": inner, "key": "string", "value-id": inner + 1, "value": "int"}
+            return {"type": "map", "key-id": inner, "key": "string", "value-id": inner + 1,
+                    "value": self.type_of(kind.removeprefix("MAP(VARCHAR, ")[:-1], 0)}
         if kind.startswith("STRUCT"):
             return {"type": "struct", "fields": [{"id": inner, "name": "a", "type": "int"},
                                                  {"id": inner + 1, "name": "z", "type": self.type_of("VARCHAR[]", inner + 2)}]}

@@ -20,7 +20,7 @@
  *   apart the values that sql would for any literals. Both only guide which summaries are built (docs/design/summaries.md).
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
- *   A sum with wide:true may have values beyond 64 bits, because sql does not multiply it.
+ *   A sum with wide:true may have values beyond 64 bits, because sql does not multiply it, or notices if the product of a row overflows.
  *   or {op:"total_rows"}: as "rows", and the result, which has no attributes, has a row even for no input
  *   or, of DOUBLEs, {op:"mean"|"other_mean"|"comoment", step, other:step, type}; the last sums the products of their deviations
  *   or {op:"at_max"|"at_min", step, of:column, type}: that column in a row with the step's greatest or least value
@@ -28,6 +28,7 @@
  *   op: "column" or "presence" (only whether it is NULL) with column; "constant" with value (text; absent: NULL); "compare" with orders (bits: 1 less, 2 equal, 4 greater);
  *   "operand" with key (its id) and position; "cast" (rounds half away from zero), "/" (NULL for a zero divisor),
  *   "round" with places, and "single" (to the precision of a FLOAT), of a DOUBLE; a FLOAT column is read only by a cast to DOUBLE;
+ *   "summand" (from 0.4.5 on): a DOUBLE as it is; the scan gives up if it is finite, but so large that a sum might not be;
  *   "floor", "ceil", "//", "%", "negate", "abs", "+", "-", "*", "coalesce", "if", "and", "or", "not", "is_null"
  * The answer's stats.preagg is {rows, groups, summaries:{files, rows, read, built}?} or {why}. */
 #ifndef ROOST_ENGINE_EXEC_PREAGG_H

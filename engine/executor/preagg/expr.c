@@ -260,6 +260,8 @@ static bool init_operator(struct preagg_step *step, const struct preagg_step *st
 		return a->type.id == XCHG_BOOLEAN && is_alike(step, b) && is_alike(step, c);
 	case OP_COMPARE:
 		return is_alike(a, b);
+	case OP_SUMMAND:
+		return real && is_alike(step, a);
 	case OP_IS_NULL:
 		step->nullable = false;
 		return true;

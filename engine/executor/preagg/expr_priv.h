@@ -11,7 +11,8 @@
 	X(FLOOR, "floor", 1) X(CEIL, "ceil", 1) X(ROUND, "round", 1) X(SINGLE, "single", 1) X(QUOTIENT, "//", 2) X(REMAINDER, "%", 2) \
 	X(NEGATE, "negate", 1) X(ABS, "abs", 1) \
 	X(ADD, "+", 2) X(SUBTRACT, "-", 2) X(MULTIPLY, "*", 2) X(DIVIDE, "/", 2) X(COALESCE, "coalesce", 2) X(IF, "if", 3) \
-	X(COMPARE, "compare", 2) X(AND, "and", 2) X(OR, "or", 2) X(NOT, "not", 1) X(IS_NULL, "is_null", 1)
+	X(COMPARE, "compare", 2) X(AND, "and", 2) X(OR, "or", 2) X(NOT, "not", 1) X(IS_NULL, "is_null", 1) \
+	X(SUMMAND, "summand", 1)
 enum op {
 #define X(id, name, n) OP_##id,
 	OPS(X)

@@ -189,6 +189,8 @@ SEGMENT_INLINE void run_values(const struct preagg_step *step, bool real_operand
 		EACH((a[i] | !a_valid[i]) & (b[i] | !b_valid[i]) & 1);
 	else if (step->op == OP_OR)
 		EACH((a[i] & a_valid[i]) | (b[i] & b_valid[i]));
+	else if (step->op == OP_SUMMAND)
+		EACH(a[i]);
 	else if (step->op == OP_NOT)
 		EACH(a[i] ^ 1);
 	else
@@ -293,6 +295,21 @@ static bool load(const struct preagg_step *step, struct scan_cursor *c, const ui
 	return true;
 }
 
+/* A sum that overflows would stay infinite, however small its factor is. */
+static bool check_summands(const struct preagg_register *r, size_t n, struct err *err)
+{
+	const uint32_t large = 0x7c0, infinite = 0x7ff; /* exponents: 2^961, and not finite */
+	uint32_t any = 0;
+	for (size_t i = 0; i < n; i++) {
+		const int32_t top = (int32_t)((uint64_t)r->values[i] >> 32);
+		const uint32_t exponent = (uint32_t)(top ^ top >> 31) >> 20;
+		any |= (uint32_t)(exponent - large < infinite - large) & r->valid[i];
+	}
+	if (any)
+		(void)err_set(err, -ERANGE, "a sum may exceed the range of DOUBLE");
+	return !any;
+}
+
 bool preagg_program_run(const struct preagg_program *p, enum preagg_phase phase,
                         struct scan_cursor *c, const struct preagg_view *views,
                         const uint16_t *rows, size_t n, struct preagg_register *registers)
@@ -309,6 +326,8 @@ bool preagg_program_run(const struct preagg_program *p, enum preagg_phase phase,
 			                 views[step->column], rows, n, &registers[i]);
 		if (step->op > OP_CONSTANT)
 			(portable ? run_portable : run_fast)(p->steps, i, n, registers);
+		if (step->op == OP_SUMMAND && !check_summands(&registers[i], n, &c->reader.err))
+			return false;
 	}
 	return true;
 }

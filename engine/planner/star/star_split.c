@@ -4,10 +4,11 @@
  * CASE WHEN quarter = 1 THEN sum(amount) * rate END, which is then summed again. */
 #include <math.h>
 
+#include "engine/planner/star/star_factor.h"
 #include "engine/planner/star/star_trim.h"
 #include "lib/data/json.h"
 
-enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* a value with a factor has at most 19 digits */
+enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* times 64 bits, such a factor fits */
 enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
 enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE, WIDE_SUM };
@@ -25,6 +26,7 @@ struct split {
 	struct plan_star *x;
 	enum function function;
 	bool has_factor;
+	bool may_be_wide;  /* in spite of that factor, since no overflow of a row goes unnoticed */
 	bool in_long_case; /* whose branches had better share their measures */
 };
 
@@ -220,6 +222,17 @@ static bool distributes(const struct rel_expr *product, const struct rel_expr *f
 	return all.precision == WIDEST || all.precision >= digits_of(&a) + digits_of(&b);
 }
 
+static struct plan_star_totals totals_of(struct split s, const struct rel_expr *e, bool extremes)
+{
+	s.has_factor = true;
+	struct plan_star_totals of = { .sum = split(s, e) };
+	if (extremes) {
+		of.min = split((struct split){ .x = s.x, .function = MIN }, e);
+		of.max = split((struct split){ .x = s.x, .function = MAX }, e);
+	}
+	return of;
+}
+
 static const struct rel_expr *split_product(struct split s, const struct rel_expr *e)
 {
 	for (size_t i = 0; !s.has_factor && i < 2; i++) {
@@ -227,15 +240,12 @@ static const struct rel_expr *split_product(struct split s, const struct rel_exp
 		if (!plan_star_is_factor(s.x, factor) || plan_star_is_factor(s.x, value) ||
 		    !distributes(e, factor, value))
 			continue;
-		s.has_factor = true;
+		const struct xchg_column a = own_type(factor), b = own_type(value);
+		const bool fits = digits_of(&a) + digits_of(&b) <= WIDEST;
+		s.may_be_wide = fits || plan_star_expects_wide(s.x, value);
 		factor = plan_star_lift(s.x, factor);
-		value = split(s, value);
-		if (e->args.n == 2)
-			return rel_new_operator(s.x->q, "*", value, factor);
-		return rel_new_call(s.x->q, e->name,
-		                    REL_ARGS(value, factor,
-		                             rel_new_constant(s.x->q, "INTEGER", "38"),
-		                             e->args.v[3]));
+		return plan_star_exact_product(s.x->q, e, factor,
+		                               totals_of(s, value, s.may_be_wide && !fits));
 	}
 	return NULL;
 }
@@ -267,7 +277,7 @@ const struct rel_expr *plan_star_measure(struct plan_star *x, const char *op, co
 static const struct rel_expr *row_measure(struct split s, const struct rel_expr *e,
                                           const char *type)
 {
-	return s.function == SUM ? plan_star_sum(s.x, e, type, s.has_factor)
+	return s.function == SUM ? plan_star_sum(s.x, e, type, s.has_factor && !s.may_be_wide)
 	                         : plan_star_measure(s.x, functions[s.function], type, e, NULL);
 }
 
@@ -306,6 +316,9 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 		return row_measure(s, out, type);
 	if (counts_column || (e->uses.n && plan_star_computes(x, e)))
 		return row_measure(s, e, type);
+	if (s.function <= COUNT && !s.has_factor && (out = plan_star_scaled_value(x, e)))
+		return s.function == SUM ? plan_star_scaled_sum(x, e, totals_of(s, out, true))
+		                         : plan_star_scaled_count(x, e, split(s, out));
 	if (s.function == SUM && *plan_star_operator(e) == '*')
 		out = split_product(s, e);
 	else if (s.function == SUM && is_widening(e) && !s.has_factor && !plan_star_is_factor(x, e))

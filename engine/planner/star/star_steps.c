@@ -1,5 +1,5 @@
 /* The expressions that a scan computes for each row, as steps of engine/common/exec/preagg.h. */
-#include "engine/planner/star/star.h"
+#include "engine/planner/star/star_factor.h"
 #include "lib/base/str.h"
 #include "lib/data/json.h"
 
@@ -140,6 +140,8 @@ static const char *arithmetic_of(const struct rel_expr *e)
 	const struct xchg_column type = plan_star_type(e->type);
 	if (plan_star_is_named(e, "COALESCE"))
 		return "coalesce";
+	if (plan_star_is_named(e, PLAN_STAR_SUMMAND))
+		return "summand";
 	if (is_conversion(e, &type))
 		return can_cast(e->args.v[0], &type) ? "cast" : "";
 	if (plan_star_is_named(e, "round"))
@@ -224,8 +226,10 @@ bool plan_star_computes(const struct plan_star *x, const struct rel_expr *e)
 /* NULL unless the expression is an operand. */
 static struct plan_star_key *key_of_operand(struct plan_star *x, const struct rel_expr *e)
 {
-	return is_storable(e->type) && !plan_star_computes(x, e) ? plan_star_lookup_of(x, &e->uses)
-	                                                         : NULL;
+	return is_storable(e->type) && !plan_star_computes(x, e) &&
+	                       !plan_star_is_named(e, PLAN_STAR_SUMMAND)
+	               ? plan_star_lookup_of(x, &e->uses)
+	               : NULL;
 }
 
 bool plan_star_computes_with_lookups(struct plan_star *x, const struct rel_expr *e)

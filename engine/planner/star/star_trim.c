@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "engine/common/types/types.h"
+#include "engine/planner/star/star_factor.h"
 
 enum {
 	NODES_MAX = 256,
@@ -108,7 +109,12 @@ static const struct rel_expr *trim(struct rel_query *q, const struct rel_expr *e
 const struct rel_expr *plan_star_sum(struct plan_star *x, const struct rel_expr *e,
                                      const char *type, bool has_factor)
 {
-	const bool wide = !has_factor && e->args.n && plan_star_type(type).type == XCHG_DECIMAL;
+	const bool wide = !has_factor && plan_star_type(type).type == XCHG_DECIMAL;
+	if (has_factor && plan_star_type(type).type == XCHG_DOUBLE)
+		e = rel_expr_new(x->q, (struct rel_expr){ .kind = REL_EXPR_CALL,
+		                                          .name = PLAN_STAR_SUMMAND,
+		                                          .type = type,
+		                                          .args = REL_ARGS(e) });
 	return plan_star_measure(x, "sum", type, e, wide ? json_pack("{s:b}", "wide", 1) : NULL);
 }
 

@@ -1,0 +1,98 @@
+"""The scan aggregates the types of a lake, in Iceberg and native tables, and they get summaries."""
+import collections
+
+import pymysql
+import pytest
+from faults_fixture import rng, rounds
+from lake_fixture import Lake
+from lake_tables import Iceberg
+from scan_fixture import LOCAL, USED, Both
+from star_types import TypedQuery, TypedStar
+
+TABLES = ["folder.d.typed", "native"]
+RATES = "JOIN rates r ON r.day = f.posted AND r.currency = f.currency"
+
+
+@pytest.fixture(name="lake", scope="module")
+def running_lake():
+    with Lake(be=1, cn=1) as lake:
+        yield lake
+
+
+@pytest.fixture(name="star", scope="module")
+def typed_star():
+    return TypedStar(rng("typed"))
+
+
+@pytest.fixture(name="both", scope="module")
+def loaded(lake, star):
+    both = Both(lake, "typed")
+    for name, select in star.small_tables().items():
+        both.create(name, select, properties=LOCAL)
+    table = Iceberg(lake, both.duck, star.chance, both.name, star.fact_rows(0))
+    table.append(star.fact_rows(36000))
+    table.append(star.fact_rows("36000, 45000"))
+    table.delete_by_vector("k % 13 = 0")
+    table.commit()
+    both.run(f"CREATE TABLE native DISTRIBUTED BY HASH(k) BUCKETS 1 PROPERTIES ({LOCAL}) AS SELECT * FROM {table.name}",
+             f"CREATE TABLE native AS FROM {table.name}")
+    return both
+
+
+def outcome(both, sql, summaries="off", least_rows=1):
+    """The types and the rows as text, or the error's code."""
+    both.cursor.execute(f"SET roost_scan_summaries = '{summaries}', roost_scan_aggregation_rows = {least_rows}")
+    try:
+        both.cursor.execute(sql)
+    except pymysql.MySQLError as error:
+        return error.args[0]
+    return both.cursor.description, sorted(map(repr, both.cursor.fetchall()))
+
+
+def check_against_rows(both, sql):
+    """DuckDB has other rules for result types and overflows, so the reference is the plan that aggregates above the scan."""
+    expected = outcome(both, sql, least_rows=10**12)
+    assert outcome(both, sql) == expected, sql
+    assert outcome(both, sql, "force") == expected, sql
+
+
+@pytest.mark.parametrize("table", TABLES)
+@pytest.mark.parametrize("shape", ["doubles"])
+def test_generated_stars(both, star, shape, table):
+    paths = collections.Counter()
+    for _ in range(rounds(12, 300)):
+        sql = TypedQuery(star, table, shape).sql
+        for summaries in ("off", "force"):
+            both.cursor.execute(f"SET roost_scan_summaries = '{summaries}'")
+            assert not both.difference(sql)
+        paths[both.path(sql)] += 1
+    assert paths[USED] > paths.total() / 3, paths
+
+
+@pytest.mark.parametrize("table", TABLES)
+@pytest.mark.parametrize("measure", [
+    "sum(weight * rate)", "avg(weight * rate)", "sum(-(rate * weight) / (r.n % 3))", "sum(units * CAST(rate AS DOUBLE))",
+])
+def test_a_measure_gets_summaries(both, measure, table):
+    sql = f"SELECT side, {measure} FROM {table} f {RATES} GROUP BY 1"
+    check_against_rows(both, sql)
+    assert "summaries answered" in both.profile(sql)
+
+
+@pytest.mark.parametrize(("exponent", "path"), [(900, USED), (1023, "a sum may exceed the range of DOUBLE")])
+def test_factors_and_amounts_that_are_not_finite(lake, both, exponent, path):
+    """Each pair of amounts meets each factor."""
+    values = f"(['0', '-0.0', '2', '-2', '8', 'inf', '-inf', 'nan', NULL, (2 ** {exponent})::VARCHAR])[1 + {{}}]::DOUBLE"
+    selects = {"pairs": f"SELECT k, k // 2 % 100 AS pair, k // 200 AS id, {values.format('k // (2 + k % 2 * 18) % 10')} AS amount "
+                        "FROM range(2000) r(k)",
+               "factors": f"SELECT k, {values.format('k')} AS factor FROM range(10) r(k)"}
+    for name, select in selects.items():
+        table = Iceberg(lake, both.duck, rng(name), f"{name}{exponent}", select)
+        table.append(select)
+        table.commit()
+    for value in ("amount * factor", "amount / factor", "-(factor * amount) * factor"):
+        for groups in ("pair, id", "pair, id, factor"):
+            sql = (f"SELECT {groups}, CAST(sum({value}) AS STRING), sum({value}) > 0, count({value}) "
+                   f"FROM folder.d.pairs{exponent} JOIN folder.d.factors{exponent} d ON d.k = id GROUP BY {groups}")
+            check_against_rows(both, sql)
+            assert both.path(sql) == path

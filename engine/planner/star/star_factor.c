@@ -1,0 +1,173 @@
+#include "engine/planner/star/star_factor.h"
+
+#include <math.h>
+#include <sys/param.h>
+
+#include "engine/common/types/types.h"
+#include "engine/planner/placement/statistics.h"
+
+enum {
+	FACTORS_MAX = 8,
+	FEW_FACTOR_VALUES = 256,
+	NARROW_DIGITS = 18,
+	MANY_PLACES = 10, /* with so many, a billion exceeds 64 bits */
+};
+
+static double values_of(const struct plan_star *x, uint32_t col)
+{
+	const struct rel_column *c = &x->q->columns[col];
+	if (!c->home || c->home->op != REL_SCAN)
+		return c->home_rows;
+	const size_t scan = c->home->number;
+	const double values =
+		plan_column_values(x->s->known[scan], x->s->p->q->scans[scan].table, c->name);
+	return values > 0 ? values : c->home_rows;
+}
+
+/* A price for each product would multiply the slots, so it stays an operand. A file has only few dates. */
+static bool leaves_sum(struct plan_star *x, const struct rel_expr *e)
+{
+	if (!plan_star_is_factor(x, e))
+		return false;
+	bool many = false;
+	for (size_t i = 0; i < e->uses.n; i++)
+		many |= values_of(x, e->uses.v[i]) > (double)FEW_FACTOR_VALUES;
+	const struct plan_star_key *k = many ? plan_star_lookup_of(x, &e->uses) : NULL;
+	return !k || plan_star_type(x->q->columns[k->col].type).type == XCHG_DATE;
+}
+
+static bool is_double(const struct rel_expr *e)
+{
+	return plan_star_type(e->type).type == XCHG_DOUBLE;
+}
+
+/* The argument that e negates, or multiplies or divides by a factor; NULL if there is none. */
+static const struct rel_expr *scaled_argument(struct plan_star *x, const struct rel_expr *e)
+{
+	if (!is_double(e) || plan_star_computes(x, e) || plan_star_is_factor(x, e))
+		return NULL;
+	if (e->args.n == 1 && plan_star_is_named(e, "-"))
+		return e->args.v[0];
+	const bool multiplies = plan_star_is_named(e, "*");
+	if (!multiplies && !plan_star_is_named(e, "/"))
+		return NULL;
+	if (leaves_sum(x, e->args.v[1]))
+		return e->args.v[0];
+	return multiplies && leaves_sum(x, e->args.v[0]) ? e->args.v[1] : NULL;
+}
+
+struct chain { /* each node is the scaled argument of the one before */
+	const struct rel_expr *nodes[FACTORS_MAX + 1];
+	size_t last;
+};
+
+static struct chain chain_of(struct plan_star *x, const struct rel_expr *e)
+{
+	struct chain c = { .nodes = { e } };
+	while (c.last < FACTORS_MAX) {
+		const struct rel_expr *next = scaled_argument(x, c.nodes[c.last]);
+		if (!next || !is_double(next))
+			break;
+		c.nodes[++c.last] = next;
+	}
+	return c;
+}
+
+const struct rel_expr *plan_star_scaled_value(struct plan_star *x, const struct rel_expr *e)
+{
+	const struct chain c = chain_of(x, e);
+	return c.last ? c.nodes[c.last] : NULL;
+}
+
+/* The chain's expression above the scan, with `value` in place of its last node. */
+static const struct rel_expr *scaled(struct plan_star *x, const struct chain *c,
+                                     const struct rel_expr *value)
+{
+	for (size_t at = c->last; at > 0; at--) {
+		struct rel_expr copy = *c->nodes[at - 1];
+		const struct rel_exprs args = copy.args;
+		copy.args = (struct rel_exprs){ 0 };
+		for (size_t i = 0; i < args.n; i++)
+			rel_exprs_push(x->q, &copy.args,
+			               args.v[i] == c->nodes[at] ? value
+			                                         : plan_star_lift(x, args.v[i]));
+		value = rel_expr_new(x->q, copy);
+	}
+	return value;
+}
+
+const struct rel_expr *plan_star_scaled_sum(struct plan_star *x, const struct rel_expr *e,
+                                            struct plan_star_totals of)
+{
+	struct rel_query *q = x->q;
+	const struct chain c = chain_of(x, e);
+	const struct rel_expr *low = scaled(x, &c, of.min), *high = scaled(x, &c, of.max);
+	const struct rel_expr finite = { .kind = REL_EXPR_AND,
+		                         .type = "BOOLEAN",
+		                         .args = REL_ARGS(
+						 rel_new_call(q, "isfinite", REL_ARGS(low)),
+						 rel_new_call(q, "isfinite", REL_ARGS(high))) };
+	/* A sum starts at 0, so it is never -0. */
+	const struct rel_expr *sum =
+		rel_new_operator(q, "+", scaled(x, &c, of.sum), rel_new_constant(q, "DOUBLE", "0"));
+	return plan_star_case(q, "DOUBLE", rel_expr_new(q, finite), sum,
+	                      rel_new_operator(q, "+", low, high));
+}
+
+const struct rel_expr *plan_star_scaled_count(struct plan_star *x, const struct rel_expr *e,
+                                              const struct rel_expr *count)
+{
+	const struct chain c = chain_of(x, e);
+	const struct rel_expr *one = scaled(x, &c, rel_new_constant(x->q, "DOUBLE", "1"));
+	return plan_star_case(x->q, "BIGINT", plan_star_not_null(x->q, one), count, NULL);
+}
+
+/* The greatest magnitude in the statistics of a column of the facts; 0 if they have none. */
+static double known_magnitude(const struct plan_star *x, const char *name)
+{
+	const struct stats_table *known = x->s->known[x->scan->number];
+	const struct plan_table *t = x->s->p->q->scans[x->scan->number].table;
+	for (size_t i = 0; known && i < MIN(known->n_columns, t->n_columns); i++) {
+		const struct stats_column *c = &known->columns[i];
+		if (c->min && c->max && str_eqs(str_of(name), t->columns[i].name))
+			return fmax(-strtod(c->min, NULL), strtod(c->max, NULL));
+	}
+	return 0;
+}
+
+bool plan_star_expects_wide(const struct plan_star *x, const struct rel_expr *e)
+{
+	for (size_t i = 0; i < e->uses.n; i++) {
+		const struct rel_column *c = &x->q->columns[e->uses.v[i]];
+		const struct xchg_column type = plan_star_type(c->type);
+		if (plan_star_is_fact(x, e->uses.v[i]) && type.type == XCHG_DECIMAL &&
+		    type.precision > NARROW_DIGITS &&
+		    (type.scale >= MANY_PLACES ||
+		     known_magnitude(x, c->name) >= pow(10, NARROW_DIGITS - type.scale)))
+			return true;
+	}
+	return false;
+}
+
+static const struct rel_expr *times(struct rel_query *q, const struct rel_expr *product,
+                                    const struct rel_expr *value, const struct rel_expr *factor)
+{
+	if (product->args.n == 2)
+		return rel_new_operator(q, "*", value, factor);
+	return rel_new_call(q, product->name,
+	                    REL_ARGS(value, factor, plan_star_integer(q, TYPES_DECIMAL_MAX),
+	                             product->args.v[3]));
+}
+
+const struct rel_expr *plan_star_exact_product(struct rel_query *q, const struct rel_expr *product,
+                                               const struct rel_expr *factor,
+                                               struct plan_star_totals of)
+{
+	const struct rel_expr *sum = times(q, product, of.sum, factor);
+	if (!of.min)
+		return sum;
+	/* The comparison only makes DuckDB compute both products. It is NULL if the sum is. */
+	const struct rel_expr *both = rel_new_compare(
+		q, REL_LESS, times(q, product, of.min, factor), times(q, product, of.max, factor));
+	return plan_star_case(q, NULL, plan_star_not_null(q, both), sum, NULL);
+}
