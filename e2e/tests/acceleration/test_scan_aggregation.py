@@ -66,7 +66,8 @@ def small_tables(engine):
     ("SELECT sum(big), sum(-big), sum(k - 3) FROM f", USED),
     ("SELECT n, sum(-big) FROM f JOIN d ON code = twice GROUP BY 1", USED),
     ("SELECT sum(abs(big - n)) FROM f JOIN d ON code = twice", "a value of 'code' joins several rows"),
-    ("SELECT code, sum(wide) FROM f GROUP BY 1", "a value may exceed 64 bits or its type"),
+    ("SELECT code, sum(wide) FROM f GROUP BY 1", USED),
+    ("SELECT code, sum(floor(wide)) FROM f GROUP BY 1", "a value may exceed 64 bits or its type"),
 ])
 def test_the_profile_says_why_the_scan_did_not_aggregate(small, sql, path):
     assert small.check(sql) == path

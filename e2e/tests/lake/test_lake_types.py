@@ -57,7 +57,7 @@ def check_against_rows(both, sql):
 
 
 @pytest.mark.parametrize("table", TABLES)
-@pytest.mark.parametrize("shape", ["doubles"])
+@pytest.mark.parametrize("shape", ["doubles", "decimals"])
 def test_generated_stars(both, star, shape, table):
     paths = collections.Counter()
     for _ in range(rounds(12, 300)):
@@ -72,6 +72,8 @@ def test_generated_stars(both, star, shape, table):
 @pytest.mark.parametrize("table", TABLES)
 @pytest.mark.parametrize("measure", [
     "sum(weight * rate)", "avg(weight * rate)", "sum(-(rate * weight) / (r.n % 3))", "sum(units * CAST(rate AS DOUBLE))",
+    "sum(spark), avg(spark), min(spark), max(spark), count(spark)", "sum(rare), min(rare), max(-rare)", "sum(spark * r.n)",
+    "sum(rare * rate)", "sum(spark / 3), sum(spark * fee)", "sum(if(spark > 100, spark, 50))", "sum(CAST(weight AS DECIMAL(18, 1)))",
 ])
 def test_a_measure_gets_summaries(both, measure, table):
     sql = f"SELECT side, {measure} FROM {table} f {RATES} GROUP BY 1"
@@ -96,3 +98,29 @@ def test_factors_and_amounts_that_are_not_finite(lake, both, exponent, path):
                    f"FROM folder.d.pairs{exponent} JOIN folder.d.factors{exponent} d ON d.k = id GROUP BY {groups}")
             check_against_rows(both, sql)
             assert both.path(sql) == path
+
+
+@pytest.mark.parametrize("value", [
+    "CAST(spark AS DOUBLE)", "CAST(rare AS DOUBLE)", "CAST(spark * fee AS DOUBLE)", "CAST(CAST(spark AS DECIMAL(18, 13)) AS DOUBLE)",
+    "CAST(round(spark * 1000000000000000, 0) AS DOUBLE)", "CAST(weight / 50 AS DECIMAL(18, 2))", "CAST(weight / 7 AS DECIMAL(38, 15))",
+])
+def test_conversions_round_as_those_of_rows_do(both, value):
+    sql = f"SELECT posted, units, min({value}), max({value}) FROM native GROUP BY 1, 2"
+    check_against_rows(both, sql)
+    assert both.path(sql) == USED
+
+
+@pytest.mark.parametrize("signs", [(1, 0, 0, 0), (1, -1, 0, 0), (1, 1, 0, 0), (-1, 0, 0, -1), (1, 1, 1, 1)])
+def test_decimals_overflow_as_rows_do(both, signs):
+    """Large amounts in two files cancel, exceed 38 digits, or would wrap around to a small sum."""
+    both.cursor.execute("DROP TABLE IF EXISTS large")
+    both.cursor.execute(f"CREATE TABLE large (k INT, amount DECIMAL(38, 18)) DISTRIBUTED BY HASH(k) BUCKETS 1 PROPERTIES ({LOCAL})")
+    for some in (signs[:2], signs[2:]):
+        large = "".join(f" UNION ALL SELECT 2, CAST({sign * 8 * 10**19} AS DECIMAL(38, 18))" for sign in some)
+        both.cursor.execute(f"INSERT INTO large SELECT n % 3, n FROM TABLE(generate_series(1, 500)) g(n){large}")
+    sql = "SELECT tier, {} FROM large JOIN bands ON n = k GROUP BY 1 ORDER BY 2 LIMIT 2"
+    for measure in ("sum(amount)", "avg(amount)", "min(amount), max(amount)", "sum(amount * n)", "sum(amount * k)", "count(amount * k)",
+                    "sum(amount + amount)", "sum(CAST(amount AS DECIMAL(30, 18)))", "count(CAST(amount AS DECIMAL(18, 2)))",
+                    "sum(CAST(CAST(amount AS DOUBLE) AS DECIMAL(18, 2)))"):
+        check_against_rows(both, sql.format(measure))
+    assert abs(sum(signs)) > 1 or both.path(sql.format("sum(amount)")) == USED

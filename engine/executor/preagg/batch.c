@@ -226,11 +226,15 @@ SEGMENT_INLINE void add_wide_values(struct preagg_worker *w, size_t at, bool cou
 	const struct preagg_register *r = &w->registers[w->preagg->words.v[at].input];
 	uint64_t *restrict cells = w->table.cells + at;
 	const size_t width = w->table.capacity == 1 ? 0 : w->table.width;
+	bool overflow = false;
 	for (size_t i = 0; i < n; i++) {
 		uint64_t *sum = &cells[w->slots[i] * width];
 		sum[-1] += counts;
 		preagg_add_wide(sum, preagg_wide_value(r, i) & -(int64_t)r->valid[i]);
+		overflow |= preagg_sum_is_too_large(sum[1]);
 	}
+	if (overflow)
+		(void)preagg_sum_overflow(&w->cursor->reader.err);
 }
 
 /* Returns how many words it has updated. */
@@ -330,6 +334,10 @@ SEGMENT_INLINE void update_words(struct preagg_worker *w, const uint16_t *rows, 
 			update_moments(w, at, n);
 		else if (word->kind == PREAGG_KEEPS_ROW)
 			update_chosen(w, at, rows, n);
+		else if (word->kind == PREAGG_KEEPS_WIDE)
+			preagg_keep_wide_values(&p->program.steps[word->input],
+			                        &w->registers[word->input], word->flip, w->slots, n,
+			                        w->table.cells + at, p->width);
 		else if (word->kind == PREAGG_ADDS_WIDE &&
 		         preagg_step_is_wide(&p->program.steps[word->input]))
 			add_wide_values(w, at, at == 1 && !single, n);

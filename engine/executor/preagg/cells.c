@@ -225,6 +225,8 @@ static bool merge_cell(const struct preagg *p, uint64_t *to, const uint64_t *fro
 			preagg_add_real(&to[i], real);
 		else if (p->words.v[i].kind == PREAGG_ADDS_WIDE)
 			preagg_add_wide(&to[i], from[i]);
+		else if (p->words.v[i].kind == PREAGG_KEEPS_WIDE)
+			preagg_keep_wide(&to[i], from[i], from[i + 1]);
 		else if (p->words.v[i].kind == PREAGG_RANKS)
 			preagg_add_rank(to, p->words.n, from[i]);
 		else if (p->words.v[i].kind == PREAGG_KEEPS_GREATEST)
@@ -237,6 +239,7 @@ static bool merge_cell(const struct preagg *p, uint64_t *to, const uint64_t *fro
 		else if (p->words.v[i].kind != PREAGG_CONTINUES)
 			overflow |= __builtin_add_overflow((int64_t)to[i], (int64_t)from[i],
 			                                   (int64_t *)&to[i]);
+		overflow |= p->words.v[i].kind == PREAGG_CARRIES && preagg_sum_is_too_large(to[i]);
 	}
 	return overflow;
 }
@@ -284,7 +287,7 @@ int preagg_fill_cells(struct preagg *p, unsigned threads, struct err *err)
 	}
 	for (size_t i = 0; !x.failed && i < p->n_groups; i++)
 		overflow |= spread_lists(p, &p->keys[i]);
-	return x.failed ? err->code : overflow ? err_set(err, -ERANGE, "a sum exceeds 64 bits") : 0;
+	return x.failed ? err->code : overflow ? preagg_sum_overflow(err) : 0;
 }
 
 int preagg_narrow(struct preagg *p, struct err *err)

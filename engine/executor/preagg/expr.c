@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <math.h>
+#include <sys/param.h>
 
 #include "engine/executor/scan/condition.h"
 #include "lib/data/json.h"
@@ -14,6 +15,8 @@ static const struct { const char *name; size_t n_args; } ops[] = {
 #undef X
 };
 /* clang-format on */
+
+enum { DIGITS_MAX = 18 }; /* of a step's power of ten */
 
 struct preagg_zone preagg_zone_of(struct scan_source *s, size_t column)
 {
@@ -46,9 +49,10 @@ static bool can_run_wide(const struct preagg_step *step, const struct preagg_ste
 {
 	if (step->op == OP_DIVIDE && preagg_step_is_wide(&steps[step->args[1]]))
 		return false;
-	return step->op == OP_COMPARE ||
+	return step->op == OP_COMPARE || (step->op == OP_CAST && step->type.id == XCHG_DOUBLE) ||
 	       (step->type.id == XCHG_DECIMAL &&
-	        (step->op == OP_CAST || (step->op >= OP_NEGATE && step->op <= OP_IF)));
+	        (step->op == OP_COLUMN || step->op == OP_CONSTANT || step->op == OP_CAST ||
+	         (step->op >= OP_NEGATE && step->op <= OP_IF)));
 }
 
 /* The greatest magnitude that both the type and a register hold. */
@@ -88,6 +92,7 @@ static bool init_leaf(struct preagg_step *step, const json_t *json, struct scan_
 		bool valid = !value || read_constant(&step->type, data_str(value).p, &n);
 		step->nullable = !value;
 		step->value = (int64_t)n;
+		step->high = (int64_t)(n >> 64);
 		step->bound = magnitude(n);
 		step->real_bound =
 			step->type.id == XCHG_DOUBLE ? size_of(&step->type, step->value) : 0;
@@ -102,6 +107,13 @@ static bool init_leaf(struct preagg_step *step, const json_t *json, struct scan_
 	if (step->op == OP_PRESENCE)
 		return step->type.id == XCHG_BOOLEAN;
 	step->bound = z.min <= z.max ? greater(magnitude(z.min), magnitude(z.max)) : 0;
+	/* Zone maps are clamped to 64 bits, and a computed page has none. */
+	step->is_checked |= own->id == XCHG_DECIMAL
+	                            ? step->bound >= INT64_MAX
+	                            : own->digits && own->kind == SEGMENT_INT &&
+	                                      z.min == INT64_MIN && z.max == INT64_MAX;
+	if (step->is_checked)
+		step->bound = UNBOUNDED;
 	if (z.min <= z.max && scan_is_float(own))
 		step->real_bound = fmax(size_of(own, z.min), size_of(own, z.max));
 	return own->id == step->type.id && own->scale == step->type.scale;
@@ -136,33 +148,42 @@ static bool init_operand(struct preagg_step *step, const json_t *json,
 
 static bool set_power(struct preagg_step *step, int digits)
 {
-	enum { DIGITS_MAX = 18 };
 	step->value = 1;
 	for (int i = 0; i < digits && i < DIGITS_MAX; i++)
 		step->value *= 10;
 	return digits >= 0 && digits <= DIGITS_MAX;
 }
 
+static bool init_real_cast(struct preagg_step *step, const struct preagg_step *from)
+{
+	const bool decimal = step->type.id == XCHG_DECIMAL;
+	if (decimal && !set_power(step, (int)step->type.scale))
+		return false;
+	const double bound = from->real_bound * (decimal ? (double)step->value : 1);
+	step->bound = bound < 0x1p62 ? (int64_t)bound + 1 : INT64_MAX;
+	step->is_checked |= decimal; /* Parquet's statistics do not rule out NaN */
+	return from->type.id == XCHG_FLOAT ? step->type.id == XCHG_DOUBLE : step->type.digits != 0;
+}
+
+/* Whether a cast needs a loop of expr_wide.c even for 64-bit values. */
+static bool is_long_cast(const struct preagg_step *step, const struct preagg_step *from)
+{
+	return step->op == OP_CAST && from->type.id == XCHG_DECIMAL &&
+	       (from->type.scale > step->type.scale + DIGITS_MAX ||
+	        (step->type.id == XCHG_DOUBLE && from->type.scale && from->bound >= 1LL << 53));
+}
+
 static bool init_cast(struct preagg_step *step, const struct preagg_step *from)
 {
-	int more = (int)step->type.scale - (int)from->type.scale;
-	if (scan_is_float(&from->type)) {
-		step->bound = from->real_bound < 0x1p62 ? (int64_t)from->real_bound + 1 : INT64_MAX;
-		return from->type.id == XCHG_FLOAT
-		               ? step->type.id == XCHG_DOUBLE
-		               : step->type.digits && step->type.id != XCHG_DECIMAL;
-	}
-	if (more < 0 && step->type.id == XCHG_DECIMAL && preagg_step_is_wide(from)) {
-		step->bound = from->bound / power_of_ten(-more) + 1;
-		return true;
-	}
-	if ((!from->type.digits && from->type.id != XCHG_BOOLEAN) || !set_power(step, abs(more)))
+	const int more = (int)step->type.scale - (int)from->type.scale;
+	if (scan_is_float(&from->type))
+		return init_real_cast(step, from);
+	if ((!from->type.digits && from->type.id != XCHG_BOOLEAN) ||
+	    (!set_power(step, abs(more)) && more > 0))
 		return false;
-	/* DuckDB converts a longer decimal in two parts, and may round differently. */
-	if (step->type.id == XCHG_DOUBLE)
-		return !from->type.scale || from->bound < 1LL << 53;
-	step->bound = more < 0 ? from->bound / step->value + 1 : times(from->bound, step->value);
-	return step->type.digits;
+	step->bound =
+		more < 0 ? from->bound / power_of_ten(-more) + 1 : times(from->bound, step->value);
+	return step->type.digits || step->type.id == XCHG_DOUBLE;
 }
 
 static bool init_division(struct preagg_step *step, const struct preagg_step *a,
@@ -196,7 +217,7 @@ static double real_bound_of(const struct preagg_step *step, const struct preagg_
 	const struct preagg_step *a = &steps[step->args[0]], *b = &steps[step->args[1]];
 	double bound = a->real_bound + b->real_bound + steps[step->args[2]].real_bound;
 	if (step->op == OP_CAST && !scan_is_float(&a->type))
-		bound = (double)a->bound / (double)step->value;
+		bound = (double)a->bound / (double)power_of_ten((int)a->type.scale);
 	else if (ops[step->op].n_args == 1)
 		bound = a->real_bound + (step->op >= OP_FLOOR && step->op <= OP_ROUND);
 	else if (step->op == OP_MULTIPLY)
@@ -291,13 +312,46 @@ static bool init_step(struct preagg_program *p, size_t at, const json_t *json,
 			json_array_get(args, i < json_array_size(args) ? i : 0));
 		if (step->args[i] >= at)
 			return false;
+		step->is_checked |= p->steps[step->args[i]].is_checked;
 	}
 	if (!init_operator(step, p->steps, json))
 		return false;
 	step->real_bound = step->type.id == XCHG_DOUBLE ? real_bound_of(step, p->steps) : 0;
+	if (step->is_checked || is_long_cast(step, &p->steps[step->args[0]]))
+		return true; /* the types of its arguments still matter */
 	for (size_t i = 0; i < ARRAY_LEN(step->args); i++)
 		step->args[i] = preagg_program_origin(p, step->args[i], NULL);
 	return true;
+}
+
+static bool needs_wide_loop(const struct preagg_step *step, const struct preagg_step *steps)
+{
+	bool needs = preagg_step_is_wide(step) || is_long_cast(step, &steps[step->args[0]]);
+	for (size_t i = 0; step->op != OP_IS_NULL && i < ops[step->op].n_args; i++)
+		needs |= preagg_step_is_wide(&steps[step->args[i]]);
+	return needs;
+}
+
+/* The greatest bound that a batch of a checked step may have. */
+static __int128 checked_limit(const struct preagg_step *step, const struct preagg_step *steps)
+{
+	const bool may_be_wide =
+		step->type.id == XCHG_DECIMAL &&
+		(step->op != OP_CAST || !scan_is_float(&steps[step->args[0]].type));
+	return may_be_wide ? limit_of(&step->type) : MIN(limit_of(&step->type), INT64_MAX - 1);
+}
+
+void preagg_step_rebound(struct preagg_step *steps, size_t index)
+{
+	struct preagg_step *step = &steps[index];
+	if (!scan_is_float(&step->type))
+		(void)init_operator(step, steps, NULL);
+	step->runs_wide = needs_wide_loop(step, steps);
+}
+
+int preagg_step_overflow(struct err *err)
+{
+	return err_set(err, -ERANGE, "a value may exceed 64 bits or its type");
 }
 
 int preagg_program_init(struct preagg_program *p, const json_t *steps, struct scan_source *s,
@@ -305,22 +359,24 @@ int preagg_program_init(struct preagg_program *p, const json_t *steps, struct sc
 {
 	if (json_array_size(steps) > PREAGG_STEPS_MAX)
 		return err_set(err, -E2BIG, "the expressions are too long");
-	preagg_program_release(p);
+	autofree struct preagg_step *before = p->steps;
 	p->n = json_array_size(steps);
 	p->steps = xcalloc(p->n + 1, sizeof(*p->steps));
 	DATA_EACH(json, steps) {
 		struct preagg_step *step = &p->steps[json_at];
+		step->is_checked = before && before[json_at].is_checked;
 		if (!init_step(p, json_at, json, s))
 			return err_set(err, -EINVAL, "an expression is not supported");
 		if (scan_is_float(&step->type))
 			step->bound = 0;
-		/* No column is wide: INT64_MAX in a zone map may stand for more. */
-		step->runs_wide = preagg_step_is_wide(step);
-		for (size_t i = 0; step->op != OP_IS_NULL && i < ops[step->op].n_args; i++)
-			step->runs_wide |= preagg_step_is_wide(&p->steps[step->args[i]]);
+		else if (step->is_checked)
+			step->bound = MIN(step->bound, checked_limit(step, p->steps));
+		step->runs_wide = needs_wide_loop(step, p->steps);
+		step->has_wide_extremes =
+			before ? before[json_at].has_wide_extremes : preagg_step_is_wide(step);
 		if (step->bound > limit_of(&step->type) ||
 		    (step->runs_wide && !can_run_wide(step, p->steps)))
-			return err_set(err, -ERANGE, "a value may exceed 64 bits or its type");
+			return preagg_step_overflow(err);
 	}
 	return 0;
 }
@@ -345,12 +401,18 @@ size_t preagg_program_origin(const struct preagg_program *p, size_t step, __int1
 	for (;; step = p->steps[step].args[0]) {
 		const struct preagg_step *s = &p->steps[step], *b = &p->steps[s->args[1]];
 		bool shifts = offset && (s->op == OP_ADD || s->op == OP_SUBTRACT) &&
-		              b->op == OP_CONSTANT && !b->nullable;
-		if (!s->type.digits || !(shifts || (s->op == OP_CAST && s->value == 1)))
+		              b->op == OP_CONSTANT && !b->nullable && !preagg_step_is_wide(b);
+		if (s->is_checked || !s->type.digits ||
+		    !(shifts || (s->op == OP_CAST && s->value == 1)))
 			return step;
 		if (shifts)
 			*offset += s->op == OP_ADD ? b->value : -b->value;
 	}
+}
+
+bool preagg_step_runs_for_count(const struct preagg_step *step)
+{
+	return step->nullable || (step->is_checked && !preagg_step_is_stored(step));
 }
 
 bool preagg_step_is_stored(const struct preagg_step *step)

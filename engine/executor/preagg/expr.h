@@ -1,7 +1,8 @@
-/* Arithmetic and conditions over the numeric columns of a scan, a batch of rows at a time. Values have 64 bits, except for computed
+/* Arithmetic and conditions over the numeric columns of a scan, a batch of rows at a time. Values have 64 bits, except for
  * decimals that need 128, which are called wide.
  *
- * A program is accepted only if the zone maps prove that no step overflows its SQL type, so it raises no errors. A DOUBLE is held as
+ * Bounds prove that no step overflows its SQL type. They come from the zone maps, or else from the values of each batch: such steps are
+ * called checked, and use 128 bits only for the batches that need them. A batch without a proof fails the scan. A DOUBLE is held as
  * segments store it (scan/column.h). Thread: a program is read-only; each thread has registers of its own. */
 #ifndef ROOST_ENGINE_PREAGG_EXPR_H
 #define ROOST_ENGINE_PREAGG_EXPR_H
@@ -29,10 +30,13 @@ struct preagg_step {
 	struct scan_type type;
 	size_t args[3], column;
 	int64_t value;     /* of a constant; the power of ten of a cast, a division or a rounding */
+	int64_t high;      /* the upper half of a constant */
 	__int128 bound;    /* of the magnitude */
 	double real_bound; /* the same of a FLOAT or DOUBLE; it may be infinite */
 	bool nullable;
 	bool runs_wide; /* it is wide, or an operand is */
+	/* These two outlast a later preagg_program_init(), since they decide which states a summary has. */
+	bool is_checked, has_wide_extremes;
 };
 
 struct preagg_program {
@@ -57,6 +61,9 @@ SEGMENT_INLINE __int128 preagg_wide_value(const struct preagg_register *r, size_
 {
 	return (__int128)((unsigned __int128)r->high[i] << 64 | (uint64_t)r->values[i]);
 }
+
+/* Whether counting its values needs the rows, to find NULLs or an overflow. */
+bool preagg_step_runs_for_count(const struct preagg_step *step);
 
 /* steps: as engine/common/exec/preagg.h describes them. The caller sets the keys.
  * It may be called early, to reject a program, but the last call comes after those are classified. */

@@ -55,6 +55,21 @@ SEGMENT_INLINE double widened(int64_t stored)
 	return single;
 }
 
+/* ---- expr.c ---- */
+/* In a thread's copy of the steps: derives the bound of a checked operator from those of its arguments in this batch. */
+void preagg_step_rebound(struct preagg_step *steps, size_t index);
+int preagg_step_overflow(struct err *err);
+
+/* ---- expr_check.c ---- */
+/* Fills the values of a register whose validity is set, and returns their bound. */
+__int128 preagg_load_checked(const struct segment_page *page, const uint16_t *rows, size_t n,
+                             struct preagg_register *r);
+double preagg_real_bound(const struct preagg_register *r, size_t n);
+bool preagg_check_summands(const struct preagg_register *r, size_t n, struct err *err);
+
+/* ---- expr_wide.c ---- */
+void preagg_extend(struct preagg_register *r,
+                   size_t n); /* sets the upper halves of 64-bit values */
 /* Computes the values of a step with runs_wide, but not their validity. */
 void preagg_run_wide(const struct preagg_step *steps, size_t index, size_t n,
                      struct preagg_register *r);

@@ -6,16 +6,26 @@
 #include "engine/executor/preagg/expr_priv.h"
 #include "engine/executor/scan/condition.h"
 
+/* After a thread's registers comes its copy of the steps, with the bounds of the current batch. */
+static struct preagg_step *own_steps(const struct preagg_program *p, struct preagg_register *r)
+{
+	return (void *)(r + p->n + 1);
+}
+
 struct preagg_register *preagg_registers_new(const struct preagg_program *p)
 {
-	struct preagg_register *r = xmalloc((p->n + 1) * sizeof(*r));
+	struct preagg_register *r = xmalloc((p->n + 1) * sizeof(*r) + p->n * sizeof(*p->steps));
 	for (size_t i = 0; i < p->n; i++) {
 		const struct preagg_step *step = &p->steps[i];
+		own_steps(p, r)[i] = *step;
 		if (!step->phases)
 			continue;
 		memset(r[i].valid, !step->nullable, PREAGG_BATCH);
 		for (size_t k = 0; step->op <= OP_CONSTANT && k < PREAGG_BATCH; k++)
 			r[i].values[k] = step->value;
+		for (size_t k = 0; step->op == OP_CONSTANT && step->runs_wide && k < PREAGG_BATCH;
+		     k++)
+			r[i].high[k] = step->high;
 	}
 	return r;
 }
@@ -115,6 +125,8 @@ SEGMENT_INLINE void run_cast(const struct preagg_step *step, const struct scan_t
 	const int64_t *a = x.a->values, power = step->value;
 	if (from->id == XCHG_FLOAT)
 		EACH(stored(widened(a[i])));
+	else if (from->id == XCHG_DOUBLE && step->type.id == XCHG_DECIMAL)
+		EACH(llround(preagg_real(a[i]) * (double)power));
 	else if (from->id == XCHG_DOUBLE) /* the value of a NULL may be out of range */
 		EACH(llrint(preagg_real(a[i])));
 	else if (step->type.id == XCHG_DOUBLE)
@@ -276,38 +288,40 @@ SEGMENT_INLINE void load_operand(unsigned width, struct preagg_operand o, struct
 	}
 }
 
-static bool load(const struct preagg_step *step, struct scan_cursor *c, const uint16_t *rows,
-                 size_t n, struct preagg_register *r)
+static bool load(struct preagg_step *step, struct scan_cursor *c, const uint16_t *rows, size_t n,
+                 struct preagg_register *r)
 {
 	if (step->op == OP_PRESENCE && !step->nullable)
 		return true;
 	const struct segment_page *page = scan_cursor_page(c, step->column);
-	if (page && page->offsets && step->op == OP_COLUMN)
+	if (page && page->offsets && step->op == OP_COLUMN && !step->is_checked)
 		(void)err_set(&c->reader.err, -ERANGE, "a value exceeds 64 bits");
 	if (!page || c->reader.err.code)
 		return false;
-	if (step->op == OP_COLUMN)
-		scan_kernels()->gather(page, rows, n, sizeof(int64_t), r->values);
 	if (step->nullable && !page->valid)
 		memset(r->valid, 1, n);
 	if (page->valid)
 		load_validity(page->valid, rows, n, r->valid);
+	if (step->is_checked)
+		step->bound = preagg_load_checked(page, rows, n, r);
+	else if (step->op == OP_COLUMN)
+		scan_kernels()->gather(page, rows, n, sizeof(int64_t), r->values);
 	return true;
 }
 
-/* A sum that overflows would stay infinite, however small its factor is. */
-static bool check_summands(const struct preagg_register *r, size_t n, struct err *err)
+/* Whether the step's values in this batch are within the bound that the program allows. */
+static bool check_bound(const struct preagg_program *p, size_t at, size_t n,
+                        struct preagg_register *r, struct err *err)
 {
-	const uint32_t large = 0x7c0, infinite = 0x7ff; /* exponents: 2^961, and not finite */
-	uint32_t any = 0;
-	for (size_t i = 0; i < n; i++) {
-		const int32_t top = (int32_t)((uint64_t)r->values[i] >> 32);
-		const uint32_t exponent = (uint32_t)(top ^ top >> 31) >> 20;
-		any |= (uint32_t)(exponent - large < infinite - large) & r->valid[i];
-	}
-	if (any)
-		(void)err_set(err, -ERANGE, "a sum may exceed the range of DOUBLE");
-	return !any;
+	struct preagg_step *steps = own_steps(p, r), *step = &steps[at], *a = &steps[step->args[0]];
+	if (step->op == OP_CAST && a->type.id == XCHG_DOUBLE)
+		a->real_bound = preagg_real_bound(&r[step->args[0]], n);
+	if (step->op > OP_CONSTANT)
+		preagg_step_rebound(steps, at);
+	if (step->bound <= p->steps[at].bound)
+		return true;
+	(void)preagg_step_overflow(err);
+	return false;
 }
 
 bool preagg_program_run(const struct preagg_program *p, enum preagg_phase phase,
@@ -315,8 +329,9 @@ bool preagg_program_run(const struct preagg_program *p, enum preagg_phase phase,
                         const uint16_t *rows, size_t n, struct preagg_register *registers)
 {
 	bool portable = scan_kernels() == &scan_kernels_portable;
+	struct preagg_step *steps = own_steps(p, registers);
 	for (size_t i = 0; i < p->n; i++) {
-		const struct preagg_step *step = &p->steps[i];
+		struct preagg_step *step = &steps[i];
 		if (!(step->phases & phase))
 			continue;
 		if (preagg_step_is_stored(step) && !load(step, c, rows, n, &registers[i]))
@@ -324,9 +339,14 @@ bool preagg_program_run(const struct preagg_program *p, enum preagg_phase phase,
 		if (step->operand)
 			SEGMENT_BY_WIDTH(views[step->column].width, load_operand, *step->operand,
 			                 views[step->column], rows, n, &registers[i]);
+		if (step->is_checked && !check_bound(p, i, n, registers, &c->reader.err))
+			return false;
 		if (step->op > OP_CONSTANT)
-			(portable ? run_portable : run_fast)(p->steps, i, n, registers);
-		if (step->op == OP_SUMMAND && !check_summands(&registers[i], n, &c->reader.err))
+			(portable ? run_portable : run_fast)(steps, i, n, registers);
+		if (preagg_step_is_wide(&p->steps[i]) && !preagg_step_is_wide(step))
+			preagg_extend(&registers[i], n);
+		if (step->op == OP_SUMMAND &&
+		    !preagg_check_summands(&registers[i], n, &c->reader.err))
 			return false;
 	}
 	return true;

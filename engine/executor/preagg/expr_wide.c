@@ -75,7 +75,33 @@ SEGMENT_INLINE wide chosen(int64_t mask, wide a, wide b)
 	return b ^ ((a ^ b) & bits);
 }
 
-static void extend(struct preagg_register *r, size_t n)
+/* As DuckDB converts an integer of that many bytes, which for 16 may round twice. */
+SEGMENT_INLINE double real_of(size_t width, __int128 value)
+{
+	const int64_t high = (int64_t)(value >> 64);
+	if (width < sizeof(value))
+		return (double)(int64_t)value;
+	return high == -1 ? -(double)~(uint64_t)value - 1
+	                  : (double)(uint64_t)value + (double)high * 0x1p64;
+}
+
+/* DuckDB converts the integer part and the fraction of a long decimal separately. */
+static void cast_to_real(const struct scan_type *from, struct operands x, int64_t *restrict out)
+{
+	const struct types_divisor d = types_divisor_of((wide)power_of_ten((int)from->scale));
+	const double power = (double)d.by;
+	for (size_t i = 0; i < x.n; i++) {
+		const int64_t sign = x.a->high[i] >> 63;
+		const wide value = at(x.a, i), size = with_sign(value, sign),
+			   whole = size >> 53 && from->scale
+		                           ? with_sign(types_divide128(size, d), sign)
+		                           : 0;
+		out[i] = stored(real_of(from->width, (__int128)whole) +
+		                real_of(from->width, (__int128)(value - whole * d.by)) / power);
+	}
+}
+
+void preagg_extend(struct preagg_register *r, size_t n)
 {
 	for (size_t i = 0; i < n; i++)
 		r->high[i] = r->values[i] >> 63;
@@ -96,8 +122,10 @@ void preagg_run_wide(const struct preagg_step *steps, size_t index, size_t n,
 	for (size_t i = 0; i < ARRAY_LEN(step->args); i++)
 		if (!preagg_step_is_wide(&steps[step->args[i]]) &&
 		    (!i || (step->op != OP_DIVIDE && step->args[i] != step->args[0])))
-			extend(&r[step->args[i]], n);
-	if (step->op == OP_CAST && step->type.scale < a->type.scale)
+			preagg_extend(&r[step->args[i]], n);
+	if (step->type.id == XCHG_DOUBLE)
+		cast_to_real(&a->type, x, out->values);
+	else if (step->op == OP_CAST && step->type.scale < a->type.scale)
 		scale(1, power_of_ten((int)(a->type.scale - step->type.scale)), x, out);
 	else if (step->op == OP_CAST)
 		scale(power, 1, x, out);

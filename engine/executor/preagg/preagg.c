@@ -100,6 +100,16 @@ static size_t word_of(struct preagg *p, enum preagg_word_kind kind, size_t input
 	return p->words.n - 1;
 }
 
+/* A state of several words. */
+static size_t words_of(struct preagg *p, enum preagg_word_kind kind, size_t input, uint64_t flip,
+                       size_t bytes)
+{
+	const size_t before = p->words.n, first = word_of(p, kind, input, flip);
+	while (first == before && (p->words.n - first) * sizeof(uint64_t) < bytes)
+		vec_push(&p->words, (struct preagg_word){ .kind = PREAGG_CONTINUES });
+	return first;
+}
+
 static size_t sum_of(struct preagg *p, size_t at)
 {
 	const struct preagg_step *step = &p->program.steps[at];
@@ -123,17 +133,15 @@ static int need_condition(struct preagg *p, size_t step, enum preagg_phase phase
 	return 0;
 }
 
-/* Whether the measure can take the step's values. A total of wide values must stay below 2^125, which has 38 digits. */
+/* Whether the measure can take the step's values. */
 static bool has_room(const struct preagg *p, const json_t *json, size_t at)
 {
 	if (at >= p->program.n || !preagg_step_is_wide(&p->program.steps[at]) ||
 	    data_is(json, "op", "count"))
 		return true;
-	bool repeats_rows = p->unnested;
-	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
-		repeats_rows |= k->classes && k->classes->lists;
-	return data_is(json, "op", "sum") && data_get_bool(json, "wide", false) && !repeats_rows &&
-	       p->program.steps[at].bound < ((__int128)1 << 125) / (p->job.source->estimate + 1);
+	if (data_is(json, "op", "min") || data_is(json, "op", "max"))
+		return p->program.steps[at].has_wide_extremes;
+	return data_is(json, "op", "sum") && data_get_bool(json, "wide", false);
 }
 
 static bool add_state(struct preagg *p, struct preagg_measure *m, const json_t *json)
@@ -147,7 +155,7 @@ static bool add_state(struct preagg *p, struct preagg_measure *m, const json_t *
 	if (step->type.id == XCHG_FLOAT)
 		return false;
 	at = preagg_program_origin(&p->program, at, m->op == PREAGG_SUM ? &m->offset : NULL);
-	if (m->op != PREAGG_COUNT || step->nullable)
+	if (m->op != PREAGG_COUNT || preagg_step_runs_for_count(step))
 		preagg_program_need(&p->program, at, PREAGG_FOR_MEASURES);
 	size_t sum = m->op == PREAGG_SUM ? sum_of(p, at) : 0;
 	m->word = m->values = step->nullable ? word_of(p, PREAGG_COUNTS_VALUES, at, 0) : 0;
@@ -158,20 +166,12 @@ static bool add_state(struct preagg *p, struct preagg_measure *m, const json_t *
 		return real ? type.id == XCHG_DOUBLE
 		            : type.kind == SEGMENT_WIDE && scan_types_match(&type, &step->type);
 	}
-	m->word =
-		word_of(p, PREAGG_KEEPS_GREATEST, at, m->op == PREAGG_MAX ? 1ULL << 63 : INT64_MAX);
+	const uint64_t flip = m->op == PREAGG_MAX ? 1ULL << 63 : INT64_MAX;
+	m->word = p->program.steps[at].has_wide_extremes
+	                  ? words_of(p, PREAGG_KEEPS_WIDE, at, flip, sizeof(__int128))
+	                  : word_of(p, PREAGG_KEEPS_GREATEST, at, flip);
 	return type.id == step->type.id && type.digits == step->type.digits &&
 	       type.scale == step->type.scale;
-}
-
-/* A state of several words. */
-static size_t words_of(struct preagg *p, enum preagg_word_kind kind, size_t input, uint64_t flip,
-                       size_t bytes)
-{
-	const size_t before = p->words.n, first = word_of(p, kind, input, flip);
-	while (first == before && (p->words.n - first) * sizeof(uint64_t) < bytes)
-		vec_push(&p->words, (struct preagg_word){ .kind = PREAGG_CONTINUES });
-	return first;
 }
 
 static bool add_composite(struct preagg *p, struct preagg_measure *m, const json_t *json)

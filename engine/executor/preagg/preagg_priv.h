@@ -11,6 +11,7 @@
 #include "engine/executor/functions/moments.h"
 #include "engine/executor/preagg/expr.h"
 #include "engine/executor/preagg/hash.h"
+#include "engine/executor/preagg/wide.h"
 
 enum preagg_op {
 	PREAGG_ROWS,
@@ -38,6 +39,7 @@ enum preagg_word_kind {
 	PREAGG_RANKS,          /* one of the greatest ranks, in descending order */
 	PREAGG_KEEPS_GREATEST, /* of value ^ flip, as unsigned numbers */
 	PREAGG_KEEPS_ROW,      /* likewise; the next word has its position, or 0 (chosen.c) */
+	PREAGG_KEEPS_WIDE,     /* the greatest in 128 bits, with the next word */
 	PREAGG_ADDS_MOMENTS,   /* a duck_moments begins here; flip is the step of y */
 	PREAGG_CONTINUES,      /* one of those */
 };

@@ -5,7 +5,7 @@
 #include "engine/executor/preagg/preagg_priv.h"
 #include "lib/data/json.h"
 
-#define RANK_OF_NULL ((__int128)1 << 126) /* beyond any sum */
+#define RANK_OF_NULL ((__int128)3 << 125) /* beyond any sum */
 
 /* False for NULL. A DOUBLE is returned as its bits. */
 SEGMENT_INLINE bool value_of(const struct preagg *p, const struct preagg_measure *m,
@@ -17,6 +17,8 @@ SEGMENT_INLINE bool value_of(const struct preagg *p, const struct preagg_measure
 	                                                   : state;
 	if (word->kind == PREAGG_ADDS_WIDE)
 		memcpy(ret, cell + m->word, sizeof(*ret));
+	if (word->kind == PREAGG_KEEPS_WIDE)
+		*ret = (__int128)(preagg_wide_state(cell + m->word) ^ preagg_wide_flip(word->flip));
 	if (m->offset)
 		*ret += m->offset * cell[m->values];
 	return m->op == PREAGG_ROWS || m->op >= PREAGG_COUNT || cell[m->values];

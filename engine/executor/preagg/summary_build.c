@@ -86,11 +86,9 @@ static int open_program(struct build *b, struct err *err)
 		return unsuitable(err);
 	for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++) {
 		const struct preagg_step *step = &b->program.steps[s->step];
-		if (s->kind != PREAGG_COUNTS_VALUES && preagg_step_is_wide(step) &&
-		    (s->kind != PREAGG_ADDS_WIDE ||
-		     step->bound >= ((__int128)1 << 125) / (b->source.rows + 1)))
+		if (s->kind == PREAGG_KEEPS_GREATEST && preagg_step_is_wide(step))
 			return unsuitable(err);
-		if (s->kind != PREAGG_COUNTS_VALUES || step->nullable)
+		if (s->kind != PREAGG_COUNTS_VALUES || preagg_step_runs_for_count(step))
 			preagg_program_need(&b->program, s->step, PREAGG_FOR_MEASURES);
 	}
 	return 0;

@@ -58,7 +58,8 @@ static int match_words(const struct preagg_summarizer *x, size_t *from, struct e
 		for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
 			if (s->kind == kind && s->step == w->input && s->flip == w->flip)
 				from[at] = s->word;
-		INVARIANT(from[at] || w->kind == PREAGG_CARRIES, err);
+		INVARIANT(from[at] || w->kind == PREAGG_CARRIES || w->kind == PREAGG_CONTINUES,
+		          err);
 	}
 	return 0;
 }
@@ -79,15 +80,17 @@ static void gather(const struct folding *m, size_t word, int64_t *out)
 		memset(out, 0, m->n * sizeof(*out));
 }
 
-static void add_word(struct folding *m, size_t at)
+/* Returns whether a sum is too large. */
+static bool add_word(struct folding *m, size_t at)
 {
 	const enum preagg_word_kind kind = m->summarizer->preagg->words.v[at].kind;
 	uint64_t *restrict cells = m->table->cells + at;
 	const size_t width = m->table->width, n = m->n;
 	const uint32_t *slots = m->slots;
 	const int64_t *values = m->values;
+	bool overflow = false;
 	gather(m, m->from[at], m->values);
-	if (kind == PREAGG_ADDS_WIDE)
+	if (kind == PREAGG_ADDS_WIDE || kind == PREAGG_KEEPS_WIDE)
 		gather(m, m->from[at] + 1, m->highs);
 	for (size_t i = 0; kind == PREAGG_COUNTS_VALUES && i < n; i++)
 		cells[slots[i] * width] += (uint64_t)m->counts[i] - (uint64_t)values[i];
@@ -96,6 +99,7 @@ static void add_word(struct folding *m, size_t at)
 	for (size_t i = 0; kind == PREAGG_ADDS_WIDE && i < n; i++) {
 		preagg_add_wide(&cells[slots[i] * width], values[i]);
 		cells[slots[i] * width + 1] += (uint64_t)m->highs[i];
+		overflow |= preagg_sum_is_too_large(cells[slots[i] * width + 1]);
 	}
 	for (size_t i = 0; kind == PREAGG_ADDS_REALS && i < n; i++) {
 		double real;
@@ -106,6 +110,10 @@ static void add_word(struct folding *m, size_t at)
 		uint64_t *cell = &cells[slots[i] * width];
 		*cell = (uint64_t)values[i] > *cell ? (uint64_t)values[i] : *cell;
 	}
+	for (size_t i = 0; kind == PREAGG_KEEPS_WIDE && i < n; i++)
+		preagg_keep_wide(&cells[slots[i] * width], (uint64_t)values[i],
+		                 (uint64_t)m->highs[i]);
+	return overflow;
 }
 
 static void combine(struct folding *m, const uint16_t *classes, const int32_t *to, uint64_t stride)
@@ -145,8 +153,8 @@ static int add_batch(struct folding *m, struct err *err)
 	}
 	m->kept += kept;
 	for (size_t at = 1; at < p->words.n; at++)
-		if (m->from[at])
-			add_word(m, at);
+		if (m->from[at] && add_word(m, at))
+			return preagg_sum_overflow(err);
 	m->n = 0;
 	return 0;
 }

@@ -124,7 +124,8 @@ static bool code_step(struct axis *a, const struct preagg_register *r, const uin
 	return within;
 }
 
-static void update_state(struct summing *m, const struct preagg_state *s, size_t n)
+/* Returns whether a sum is too large. */
+static bool update_state(struct summing *m, const struct preagg_state *s, size_t n)
 {
 	const struct preagg_step *step = &m->pass->program->steps[s->step];
 	const struct preagg_register *r = &m->registers[s->step];
@@ -132,12 +133,15 @@ static void update_state(struct summing *m, const struct preagg_state *s, size_t
 	uint64_t *restrict cells = m->table.cells + s->word;
 	const size_t width = m->table.width;
 	const bool wide = preagg_step_is_wide(step);
+	bool overflow = false;
 	for (size_t i = 0; s->kind == PREAGG_COUNTS_VALUES && step->nullable && i < n; i++)
 		cells[slots[i] * width] += !r->valid[i];
-	for (size_t i = 0; s->kind == PREAGG_ADDS_WIDE && i < n; i++)
+	for (size_t i = 0; s->kind == PREAGG_ADDS_WIDE && i < n; i++) {
 		preagg_add_wide(&cells[slots[i] * width],
 		                (wide ? preagg_wide_value(r, i) : r->values[i]) &
 		                        -(int64_t)r->valid[i]);
+		overflow |= wide && preagg_sum_is_too_large(cells[slots[i] * width + 1]);
+	}
 	for (size_t i = 0; s->kind == PREAGG_ADDS_REALS && i < n; i++)
 		preagg_add_real(&cells[slots[i] * width],
 		                r->valid[i] ? preagg_real(r->values[i]) : 0);
@@ -146,6 +150,9 @@ static void update_state(struct summing *m, const struct preagg_state *s, size_t
 		uint64_t *cell = &cells[slots[i] * width];
 		*cell = value > *cell ? value : *cell;
 	}
+	if (s->kind == PREAGG_KEEPS_WIDE)
+		preagg_keep_wide_values(step, r, s->flip, slots, n, cells, width);
+	return overflow;
 }
 
 static int add_batch(struct summing *m, const uint16_t *rows, size_t n, struct err *err)
@@ -170,7 +177,8 @@ static int add_batch(struct summing *m, const uint16_t *rows, size_t n, struct e
 	for (size_t i = 0; i < n; i++)
 		m->table.cells[m->slots[i] * m->table.width]++;
 	for (size_t i = 0; i < x->states.n; i++)
-		update_state(m, &x->states.v[i], n);
+		if (update_state(m, &x->states.v[i], n))
+			return preagg_sum_overflow(err);
 	return m->table.n > m->pass->max_rows ? too_large(err) : 0;
 }
 

@@ -44,11 +44,13 @@ static void add_state(struct naming *n, enum preagg_word_kind kind, size_t step,
 		if (s->kind == kind && s->step == step && s->flip == flip)
 			return;
 	vec_push(&x->states, (struct preagg_state){ kind, step, x->n_words, flip });
-	x->n_words += kind == PREAGG_ADDS_WIDE ? 2 : 1;
-	(void)buf_addc(&n->states, kind == PREAGG_COUNTS_VALUES    ? 'c'
-	                           : kind != PREAGG_KEEPS_GREATEST ? 's'
-	                           : flip == INT64_MAX             ? '<'
-	                                                           : '>');
+	x->n_words += kind == PREAGG_ADDS_WIDE || kind == PREAGG_KEEPS_WIDE ? 2 : 1;
+	if (kind == PREAGG_KEEPS_WIDE)
+		(void)buf_addc(&n->states, 'w');
+	(void)buf_addc(&n->states, kind == PREAGG_COUNTS_VALUES ? 'c'
+	                           : !flip                      ? 's'
+	                           : flip == INT64_MAX          ? '<'
+	                                                        : '>');
 	(void)buf_add(&n->states, &n->steps[step], sizeof(*n->steps));
 }
 
@@ -68,7 +70,10 @@ static bool add_measure(struct naming *n, const struct preagg_program *program, 
 	if (sum)
 		add_state(n, real ? PREAGG_ADDS_REALS : PREAGG_ADDS_WIDE, step, 0);
 	if (min || max)
-		add_state(n, PREAGG_KEEPS_GREATEST, step, max ? 1ULL << 63 : INT64_MAX);
+		add_state(n,
+		          program->steps[step].has_wide_extremes ? PREAGG_KEEPS_WIDE
+		                                                 : PREAGG_KEEPS_GREATEST,
+		          step, max ? 1ULL << 63 : INT64_MAX);
 	return n->summarizer->n_words <= PREAGG_SUMMARY_WORDS_MAX;
 }
 

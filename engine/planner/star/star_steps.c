@@ -116,6 +116,8 @@ static const char *rounding_of(const struct rel_expr *e)
 static bool can_cast(const struct rel_expr *e, const struct xchg_column *to)
 {
 	const struct xchg_column from = plan_star_type(e->type);
+	if (from.type == XCHG_DOUBLE && to->type == XCHG_DECIMAL)
+		return true;
 	if (plan_star_is_real(from.type))
 		return to->type == XCHG_DOUBLE ? from.type == XCHG_FLOAT
 		                               : plan_star_is_exact(to) &&
