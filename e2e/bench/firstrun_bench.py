@@ -1,72 +1,114 @@
-"""What summaries and the query cache cost while they fill: consecutive runs of the ledger's reports, with and without both."""
+"""What summaries cost while they are built: consecutive runs of TPC-H's queries and the ledger's reports, with and without them."""
 import argparse
+import dataclasses
 import os
 import pathlib
 import statistics
-from collections.abc import Iterator
+import time
+from collections.abc import Callable
+from typing import Any
 
 import scan_bench
 import ssb_oracle
+import tpc_data
 import tpc_engine
 import workloads
 
 
-def ratios(names: list[str], default: list[float], off: list[float]) -> str:
-    each = {name: a / b for name, a, b in zip(names, default, off, strict=True)}
-    print(*(f"{name} {each[name]:.2f} of {1000 * b:.0f} ms" for name, b in zip(names, off, strict=True)), sep=", ", flush=True)
-    worst = max(each, key=each.__getitem__)
-    return f"{statistics.geometric_mean(each.values()):.2f} (`{worst}` {each[worst]:.2f})"
+@dataclasses.dataclass
+class Runs:
+    """Times of one query, relative to its median without summaries."""
+    name: str
+    auto: list[float]
+    off: list[float]
 
 
-def measure(args: argparse.Namespace, engine: scan_bench.Engine) -> Iterator[str]:
-    table = "journal" if args.table in scan_bench.VOLUMES else f"lake.d.{args.table}"
-    queries = {name: workloads.queries("ledger")[name].replace("FROM journal", f"FROM {table}") for name in args.only}
-    default, off = (scan_bench.Subject(name, engine.connect(database="ledger", autocommit=True).cursor(), table, engine.cpu_seconds)
-                    for name in ("default", "off"))
-    off.cursor.execute("SET enable_query_cache = false, roost_scan_summaries = off")
+def timed(cursor: Any, sql: str, clock: Callable[[], float]) -> tuple[float, list[tuple]]:
+    began = clock()
+    cursor.execute(sql)
+    rows = list(cursor.fetchall())
+    return clock() - began, rows
+
+
+def compare(args: argparse.Namespace, engine: Any, database: str, queries: dict[str, str]) -> list[Runs]:
+    auto, off = (engine.connect(database=database, autocommit=True, init_command=(
+        f"SET enable_query_cache = false, roost_scan_summaries = '{mode}'")).cursor() for mode in ("auto", "off"))
+    queries = {name: sql for name, sql in queries.items() if not args.only or name in args.only}
+    clock, results = engine.cpu_seconds if args.cpu else time.perf_counter, []
     for sql in [*queries.values()] * scan_bench.WARMING_ROUNDS:
-        off.cursor.execute(sql)
+        off.execute(sql)
     scan_bench.await_idle([engine])
-    for run in range(1, args.runs + 1):
-        title = f"{run}, after an append" if run in args.appends else str(run)
-        if run in args.appends:
-            off.cursor.execute(f"INSERT INTO {table} SELECT * FROM {table} WHERE posting_date = '2025-12-31' LIMIT 2000")
-            off.cursor.execute(f"SELECT count(*) FROM {table}")  # or the first report would pay for the new snapshot
-        for position, (name, sql) in enumerate(queries.items()):
-            first, second = (subject.run(title, name, sql) for subject in ((off, default) if (run + position) % 2 else (default, off)))
-            wrong = ssb_oracle.difference(first, second, 1e-6)
+    for name, sql in queries.items():
+        with_them, without = [], []
+        for run in range(args.runs):
+            if run % args.every == 0:
+                seconds, expected = timed(off, sql, clock)
+                without.append(seconds)
+            seconds, rows = timed(auto, sql, clock)
+            with_them.append(seconds)
+            wrong = ssb_oracle.difference(rows, expected, 1e-6)
             assert not wrong, f"{name}: {wrong}"
-        time, cpu = (ratios(args.only, default.medians(title, cpu), off.medians(title, cpu)) for cpu in (False, True))
-        yield f"| {title} | {time} | {cpu} |\n"
+        usual = statistics.median(without)
+        results.append(runs := Runs(name, [s / usual for s in with_them], [s / usual for s in without]))
+        print(f"{name:12} {1000 * usual:4.0f} ms, slowest {max(runs.auto):.2f} (off {max(runs.off):.2f}):",
+              *(f"{ratio:.1f}" for ratio in runs.auto), flush=True)
+    return results
+
+
+def row(title: str, results: list[Runs]) -> str:
+    def cell(figure: Callable[[Runs], float]) -> str:
+        worst = max(results, key=figure)
+        return f"{statistics.geometric_mean(map(figure, results)):.2f} (`{worst.name}` {figure(worst):.2f})"
+    cells = [cell(lambda r: max(r.auto)), cell(lambda r: max(r.off)), cell(lambda r: statistics.mean(r.auto)), cell(lambda r: r.auto[-1])]
+    return f"| {title}, {len(results)} queries | {' | '.join(cells)} |\n"
+
+
+def ledger(args: argparse.Namespace) -> str:
+    table = "journal" if args.table in scan_bench.VOLUMES else f"lake.d.{args.table}"
+    queries = {name: sql.replace("FROM journal", f"FROM {table}") for name, sql in workloads.queries("ledger").items()
+               if name not in ("balance", "latest", "document", "search")}  # these do not aggregate their scan
+    data = scan_bench.kept(str(args.rows), lambda folder: scan_bench.generate(args.rows, folder))
+    with scan_bench.started(args, data, 0, args.table, 0) as engine:
+        return row(f"Ledger ({args.rows:,} rows, {args.table})", compare(args, engine, "ledger", queries))
+
+
+def tpch(args: argparse.Namespace) -> str:
+    suite = tpc_data.Suite("tpch", args.scale)
+    with tpc_engine.loaded(suite, 1, 0, memory=args.memory) as engine:
+        for table in suite.tables():
+            engine.sql(f"ANALYZE TABLE tpch.{table}")
+        return row(f"TPC-H (scale {args.scale}, one BE)", compare(args, engine, "tpch", suite.queries()))
 
 
 def main() -> None:
+    suites = {"tpch": tpch, "ledger": ledger}
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rows", type=int, default=60_000_000, help="by default the query cache serves scans of 20 million or more")
+    parser.add_argument("--suites", nargs="+", default=list(suites), choices=list(suites))
+    parser.add_argument("--scale", default="1", help="of TPC-H")
+    parser.add_argument("--rows", type=int, default=60_000_000, help="of the ledger")
     parser.add_argument("--table", default="iceberg", choices=["iceberg", *scan_bench.VOLUMES])
-    parser.add_argument("--only", nargs="+", default=[name for name in workloads.queries("ledger")
-                                                      if name not in ("balance", "latest", "document", "search")],
-                        help="by default the reports that aggregate their scan")
-    parser.add_argument("--runs", type=int, default=8)
-    parser.add_argument("--appends", type=int, nargs="*", default=[4, 8], help="the runs that follow one")
+    parser.add_argument("--only", nargs="+", help="names of queries")
+    parser.add_argument("--runs", type=int, default=40)
+    parser.add_argument("--every", type=int, default=5, help="runs with summaries for each one without")
+    parser.add_argument("--cpu", action="store_true", help="compares CPU time, for a busy machine")
     parser.add_argument("--out", required=True, type=pathlib.Path)
     parser.set_defaults(memory="8G", latency=[0], reload=False)
     args = parser.parse_args()
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+    if "tpch" in args.suites:
+        tpc_data.Suite("tpch", args.scale).prepare()
     scan_bench.minio()
     tpc_engine.enter_namespace()
-    data = scan_bench.kept(str(args.rows), lambda folder: scan_bench.generate(args.rows, folder))
-    with scan_bench.started(args, data, 0, args.table, 0) as engine:
-        rows = "".join(measure(args, engine))
+    rows = "".join(suites[name](args) for name in args.suites)
     print(rows)
     args.out.write_text(f"""# First runs
-`make bench PART=firstrun`. Consecutive runs of {len(args.only)} reports of the ledger ({args.rows:,} rows, {args.table}) with default
-settings, relative to a session without summaries and the query cache: geometric mean (worst) of single interleaved runs, with equal
-results. A one-off query is run 1. An append has 2,000 rows. The data cache is warm.
-One CN with {args.memory}B, one BE and MinIO share {os.cpu_count()} cores.
+`make bench PART=firstrun`. The {"CPU " * args.cpu}times of each query's first {args.runs} runs, which build its summaries, relative to its
+median without summaries: geometric mean (worst). The runs follow without a pause, and every {args.every} of them alternate with one
+without summaries, whose slowest shows the noise. Results are equal, the data cache is warm, and the query cache is off.
+The workers have {args.memory}B each, and all nodes share {os.cpu_count()} cores.
 
-| Run | Time | CPU time |
-|---|---|---|
+| Queries | Slowest run | Slowest without summaries | Mean of the runs | Last run |
+|---|---|---|---|---|
 {rows}""")
 
 

@@ -14,6 +14,7 @@ from star_generator import Star
 
 Use = collections.namedtuple("Use", "rows files read built")
 UNUSED = Use(0, 0, 0, 0)
+RUNS = 12  # until a small file has its summary: the scans that pay for it, a run for each row group, and two to write and store it
 ENTITIES = "SELECT k::INT AS k, 'e' || k AS code, 'r' || k % 5 AS region, 'c' || k % 10 AS country FROM range(38) r(k)"
 ACCOUNTS = "SELECT k::INT AS k, ((k - 1) // 3)::INT AS parent, 'l' || k % 6 AS line FROM range(1, 28) r(k)"
 
@@ -143,7 +144,7 @@ def test_generated_reports_agree_with_duckdb(engine):
 def test_a_recurring_report_gets_summaries_that_serve_other_literals(engine):
     both = ledger(engine, "recurring", "auto")
     assert [use_of(both, by_region(0)) for _ in range(2)] == [UNUSED] * 2
-    assert any(use_of(both, by_region(0)).built for _ in range(12))
+    assert any(use_of(both, by_region(0)).built for _ in range(RUNS))
     for region in range(1, 6):
         use = checked(both, by_region(region))
         assert (use.rows, use.files, use.built) == (40000, 1, 0) and use.read < 10
@@ -156,9 +157,9 @@ def test_a_recurring_report_gets_summaries_that_serve_other_literals(engine):
         both.cursor.execute("SET roost_scan_summaries = 'always'")
 
 
-def monthly_ledger(engine, name):
-    """Four files that can have a summary."""
-    return ledger(engine, name, "auto", 240000, "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)")
+def monthly_ledger(engine, name, place=LOCAL):
+    """Four files that can have a summary, with four row groups each."""
+    return ledger(engine, name, "auto", 240000, "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)", place)
 
 
 def append_month(both, number):
@@ -169,32 +170,61 @@ def append_month(both, number):
 BY_ENTITY = "SELECT entity, sum(amount) FROM f GROUP BY 1"
 
 
-def test_builds_are_spread_over_runs_and_spare_the_one_after_an_append(engine):
-    both = monthly_ledger(engine, "paced")
-    assert [use_of(both, BY_ENTITY).built for _ in range(4)] == [0, 0, 0, 1]
-    append_month(both, 0)
-    assert [use_of(both, BY_ENTITY).built for _ in range(4)] == [0, 1, 1, 1]
-    assert checked(both, BY_ENTITY).files == 4
+def built_rows(engine, node, by=("query", "idle")):
+    return sum(metric(engine, node, f"summary_{who}_build_rows") for who in by)
+
+
+def begin_builds(engine, both, node, sql=BY_ENTITY):
+    before = built_rows(engine, node, ["query"])
+    assert any(not both.difference(sql) and built_rows(engine, node, ["query"]) > before for _ in range(8))
+
+
+def test_no_run_builds_a_whole_file(engine):
+    both, shares = ledger(engine, "paced", "auto", 200000), []
+    for _ in range(20):
+        before = built_rows(engine, "be0", ["query"])
+        assert not both.difference(BY_ENTITY)
+        shares.append(built_rows(engine, "be0", ["query"]) - before)
+    assert shares[:2] == [0, 0] and 0 < max(shares) <= 200000 / 4 + 16384
+    assert checked(both, BY_ENTITY).rows == 200000
+
+
+def test_idle_workers_finish_what_one_run_began():
+    with Faulty(be=1, cn=1) as engine:
+        for node, place in ("be0", LOCAL), ("cn0", SHARED):
+            both = monthly_ledger(engine, node, place)
+            begin_builds(engine, both, node, by_region(0))
+            engine.wait("all rows are read once", lambda node=node: built_rows(engine, node) == 240000)
+            assert built_rows(engine, node, ["idle"]) > 120000
+            assert sum(use_of(both, by_region(region)).built for region in range(4)) == 4
+            assert checked(both, by_region(4)).files == 4 and built_rows(engine, node) == 240000
+
+
+@pytest.mark.parametrize("change", ["DELETE FROM f WHERE k % 7 = 0", "UPDATE entities SET region = 'r1' WHERE k = 2", "TRUNCATE TABLE f"],
+                         ids=lambda sql: sql.split()[0])
+def test_a_change_during_a_build_is_seen(engine, change):
+    both = ledger(engine, "during_" + change.split()[0].lower(), "auto", 70000, "PRIMARY KEY(k)")
+    both.run("DELETE FROM f WHERE k % 100 = 1")
+    begin_builds(engine, both, "be0", by_region(1))
+    both.run(change)
+    assert not any(both.difference(by_region(1)) for _ in range(8))
 
 
 def test_a_table_that_grows_before_every_run_gets_summaries(engine):
-    both, built = monthly_ledger(engine, "growing"), []
-    for run in range(18):
-        append_month(both, run)
-        built.append(use_of(both, BY_ENTITY).built)
-    assert built == [0] * 16 + [1, 1]
+    both = monthly_ledger(engine, "growing")
+    assert any(append_month(both, run) or use_of(both, BY_ENTITY).built for run in range(18))
 
 
 def test_a_summary_with_many_rows_is_refused(engine):
     both = ledger(engine, "refused", "auto")
-    assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(5)} == {UNUSED}
-    assert any(use_of(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2").files for _ in range(5))
+    assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(RUNS)} == {UNUSED}
+    assert any(use_of(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2").files for _ in range(RUNS))
 
 
 def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):
     both = ledger(engine, "listed", "auto")
-    assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(6)} == {UNUSED}
-    assert any(use_of(both, "SELECT DISTINCT entity FROM f WHERE account > 3").built for _ in range(6))
+    assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(RUNS)} == {UNUSED}
+    assert any(use_of(both, "SELECT DISTINCT entity FROM f WHERE account > 3").built for _ in range(RUNS))
 
 
 def test_what_zone_maps_answer_builds_nothing(engine):

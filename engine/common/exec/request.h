@@ -57,7 +57,9 @@
  *    {kind:"stats", path, codec}   of the only input, which has one file: statistics (engine/common/tally) instead of rows, and a
  *     sample as exchange file at path; -> rows, seen, columns:[{name,type,nulls,min?,max?,ndv}…] as colstats_from_json()
  *    {kind:"warm", files:[path of a segment…], columns:[name…], keys:[name…], table}   without inputs: reads the columns into the block
- *     cache, and encodes the keys as preagg.h would for that table; -> pages, cancelled
+ *     cache, and encodes the keys as preagg.h would for that table; -> pages, cancelled. Any other request to run cancels it.
+ *    {kind:"warm", summaries:true}   continues the builds of summaries for up to a second; -> rows, cancelled
+ * A task's answer may have backlog:{idle_work:bool, rows}: whether such builds wait, and the rows that queries have read for them.
  * stats: cpu_ms and mem are the task's (executor/db/meter.h), peak_mem is the whole process'.
  * {"id":n,"op":"cancel","target":id}   no answer of its own: the target's answer comes sooner
  * {"op":"limits","memory_limit":bytes?,"temp_limit":bytes?}   no answer: each holds as soon as what runs fits into it

@@ -1,6 +1,7 @@
 #include "engine/executor/input/warm.h"
 
 #include "engine/executor/preagg/dictionary.h"
+#include "engine/executor/preagg/preagg.h"
 #include "lib/data/json.h"
 
 struct warming {
@@ -70,6 +71,9 @@ json_t *duck_warm(const json_t *output, int64_t memory_limit, const atomic_bool 
 	DATA_EACH(path, json_object_get(output, "files"))
 		if (has_room() && !*cancelled)
 			warm_file(&w, data_str(path).p);
-	return json_pack("{s:b, s:I, s:b}", "ok", 1, "pages", w.pages, "cancelled",
-	                 (int)*cancelled);
+	const uint64_t rows = data_get_bool(output, "summaries", false)
+	                              ? preagg_backlog_finish(memory_limit, cancelled)
+	                              : 0;
+	return json_pack("{s:b, s:I, s:I, s:b}", "ok", 1, "pages", w.pages, "rows",
+	                 (json_int_t)rows, "cancelled", (int)*cancelled);
 }

@@ -1,6 +1,6 @@
-/* Output "warm" of engine/common/exec/request.h: reads pages, and encodes keys, before a query needs them.
+/* Output "warm" of engine/common/exec/request.h: reads pages, encodes keys and finishes summaries before a query needs them.
  *
- * Thread: the task's alone. Limits: it stops when the block cache is three quarters full, so it evicts nothing. */
+ * Thread: the task's alone. Limits: it stops reading ahead when the block cache is three quarters full, so it evicts nothing. */
 #ifndef ROOST_ENGINE_EXECUTOR_INPUT_WARM_H
 #define ROOST_ENGINE_EXECUTOR_INPUT_WARM_H
 

@@ -44,4 +44,12 @@ struct preagg_summary_stats {
 };
 struct preagg_summary_stats preagg_summary_stats(const struct preagg *p);
 
+struct preagg_backlog { /* of the process's summary builds */
+	bool has_idle_work;
+	uint64_t query_rows; /* that queries have read for builds since the last call */
+};
+struct preagg_backlog preagg_backlog_take(void);
+/* Continues the builds that queries have begun, on this thread and from cached data, for up to a second. Returns the rows read. */
+uint64_t preagg_backlog_finish(int64_t memory_limit, const atomic_bool *cancelled);
+
 #endif

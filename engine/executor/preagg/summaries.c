@@ -2,12 +2,12 @@
 #include <sys/param.h>
 
 #include "engine/executor/preagg/summary_priv.h"
+#include "lib/base/clock.h"
+#include "lib/base/thread.h"
 #include "lib/data/json.h"
 
 /* Nanoseconds for a row. */
-enum { TEST_NS = 3, FASTEST_TEST_NS = 1, AGGREGATE_NS = 5, BUILD_NS = 16 };
-/* A long scan has too many files to get their summaries one by one, and nearly always follows an append. */
-enum { LONG_SCAN_ROWS = 1 << 25, OVERDUE_RUNS = 4 };
+enum { TEST_NS = 3, AGGREGATE_NS = 5, BUILD_NS = 16 };
 
 static uint64_t build_ns(const struct preagg_file *f)
 {
@@ -15,29 +15,33 @@ static uint64_t build_ns(const struct preagg_file *f)
 }
 
 /* Without a summary, for each row. */
-static double scan_ns(const struct preagg_summarizer *x, int test_ns)
+static double scan_ns(const struct preagg_summarizer *x)
 {
 	double passing = x->passing;
 	for (size_t i = 0; i < x->n_dimensions; i++) {
 		const struct preagg_key *k = x->dimensions[i].key;
 		passing *= k && k->classes && k->dictionary ? k->classes->keeps : 1;
 	}
-	return test_ns + (double)AGGREGATE_NS * passing;
+	return (double)TEST_NS + (double)AGGREGATE_NS * passing;
 }
 
-/* The files that cannot have a summary count as one, since they may be very many. */
-static bool meets_new_file(const struct preagg_summarizer *x)
+static bool is_due(const struct preagg_summarizer *x, const struct preagg_file *f)
 {
-	const struct scan_source *s = x->preagg->job.source;
-	struct preagg_account others = { .shape = x->files.v->account.shape };
-	bool any = false;
-	for (const struct scan_part *part = s->parts.v; part < s->parts.v + s->parts.n; part++)
-		others.file += part->file && !part->is_temporary ? part->file->id : 0;
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
-		others.file -= f->account.file;
-		any |= preagg_budget_meets(f->account);
+	return x->forced || (!f->is_queued && preagg_budget_allows(f->account, build_ns(f)));
+}
+
+/* Storing a finished summary can take longer than scanning a small file, so that is paced too. */
+static void find_queued(struct preagg_summarizer *x)
+{
+	int64_t until_us = 0;
+	for (struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
+		const uint64_t before = x->stats.built;
+		preagg_queue_find(
+			x, f, preagg_store_has_room(x) && (!before || clock_mono_us() < until_us));
+		if (x->stats.built > before)
+			until_us = (before ? until_us : preagg_pace_before_scan(x)) +
+			           (int64_t)preagg_pace_scan_us(x, f);
 	}
-	return preagg_budget_meets(others) || any;
 }
 
 void preagg_summaries_open(struct preagg *p)
@@ -56,13 +60,16 @@ void preagg_summaries_open(struct preagg *p)
 	if (!preagg_shape_open(x))
 		return;
 	x->has_filters = s->filters.n > 0;
-	x->follows_append = meets_new_file(x);
+	x->began_us = clock_mono_us();
+	if (!x->forced)
+		find_queued(x);
+	x->building_us = clock_mono_us() - x->began_us;
 	for (size_t i = 0; i < x->files.n && preagg_store_has_room(x); i++)
-		preagg_store_find(x, &x->files.v[i]);
+		if (!x->files.v[i].block)
+			preagg_store_find(x, &x->files.v[i]);
 	for (const struct preagg_file *f = x->files.v; !x->expected && f < x->files.v + x->files.n;
 	     f++)
-		x->expected =
-			x->forced || f->block || preagg_budget_allows(f->account, build_ns(f));
+		x->expected = f->block || is_due(x, f);
 }
 
 bool preagg_summaries_expected(const struct preagg *p)
@@ -91,47 +98,96 @@ static int by_shape_and_size(const void *a, const void *b)
 	return (f->account.rows < g->account.rows) - (f->account.rows > g->account.rows);
 }
 
-static struct preagg_pace pace_of(const struct preagg_summarizer *x)
+/* The files that are scanned, and either have a build or not; for free(). */
+static struct preagg_file **list_missing(const struct preagg_summarizer *x, bool queued,
+                                         size_t *ret_n)
 {
-	const double ns = scan_ns(x, FASTEST_TEST_NS);
-	double all = 0, saved = 0;
-	uint64_t rows = 0;
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
-		all += ns * (double)f->rows;
-		saved += f->is_taken ? ns * (double)f->rows : 0;
-		rows += f->rows;
-	}
-	struct preagg_pace pace =
-		preagg_budget_pace((uint64_t)all, (uint64_t)saved, x->follows_append);
-	pace.overdue_ns = rows < LONG_SCAN_ROWS ? 0 : rows * BUILD_NS / OVERDUE_RUNS;
-	return pace;
+	struct preagg_file **missing = (struct preagg_file **)xcalloc(x->files.n, sizeof(*missing));
+	*ret_n = 0;
+	for (struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
+		if (f->rows && !f->is_taken && f->is_queued == queued)
+			missing[(*ret_n)++] = f;
+	qsort((void *)missing, *ret_n, sizeof(*missing), by_shape_and_size);
+	return missing;
 }
 
-/* Until a summary has proved small enough, one file is tried alone. */
-static int build_missing(struct preagg_summarizer *x, struct preagg_file **missing, size_t n,
-                         struct err *err)
+struct batch { /* of files with the same dimensions */
+	struct preagg_summarizer *summarizer;
+	struct preagg_file *files[PREAGG_BUILD_FILES_MAX];
+	struct preagg_build *builds[PREAGG_BUILD_FILES_MAX];
+	size_t n;
+};
+
+static void force_build(void *arg, size_t i)
 {
-	enum { FILES_PER_BUILD = 16, FILES_PER_BUILD_MAX = 256 };
-	const size_t batch = MIN(MAX(FILES_PER_BUILD, x->preagg->job.threads), FILES_PER_BUILD_MAX);
-	struct preagg_pace pace = pace_of(x);
-	uint32_t fitting = UINT32_MAX; /* such dimensions */
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
-		fitting = f->block ? f->dimensions : fitting;
-	qsort((void *)missing, n, sizeof(*missing), by_shape_and_size);
-	for (size_t at = 0; at < n && preagg_store_has_room(x);) {
-		struct preagg_file *files[FILES_PER_BUILD_MAX];
-		const uint32_t dimensions = missing[at]->dimensions;
-		const size_t most = dimensions == fitting ? batch : 1;
-		size_t taken = 0;
-		for (; at < n && missing[at]->dimensions == dimensions && taken < most; at++)
-			if (x->forced ||
-			    preagg_budget_spend(missing[at]->account, build_ns(missing[at]), &pace))
-				files[taken++] = missing[at];
-		if (taken && preagg_build(x, files, taken, err) < 0)
-			return err->code;
-		fitting = taken && files[0]->block ? dimensions : fitting;
+	struct batch *b = arg;
+	struct preagg_pace pace = { .until_us = INT64_MAX,
+		                    .max_rows = UINT64_MAX,
+		                    .cancelled = b->summarizer->preagg->job.source->cancelled };
+	if (b->builds[i] && preagg_build_continue(b->builds[i], &pace) != 0)
+		preagg_build_free(TAKE_PTR(b->builds[i]));
+}
+
+static int begin_batch(struct batch *b, int64_t until_us, struct err *err)
+{
+	struct preagg_summarizer *x = b->summarizer;
+	if (preagg_builds_begin(x, b->files, b->n, until_us, b->builds, err) < 0)
+		return err->code;
+	if (x->forced)
+		thread_each(b->n, x->preagg->job.threads, force_build, b);
+	for (size_t i = 0; i < b->n; i++) {
+		struct preagg_file *f = b->files[i];
+		if (!b->builds[i])
+			continue;
+		if (x->forced)
+			preagg_build_deliver(b->builds[i], x, f);
+		else
+			f->is_queued = preagg_budget_spend(f->account, build_ns(f));
+		(f->is_queued ? preagg_queue_add : preagg_build_free)(b->builds[i]);
 	}
 	return 0;
+}
+
+static int begin_builds(struct preagg_summarizer *x, struct err *err)
+{
+	enum { FILES_PER_BATCH = 16 };
+	const struct preagg_job *job = &x->preagg->job;
+	const size_t most = MIN(MAX(FILES_PER_BATCH, job->threads), PREAGG_BUILD_FILES_MAX);
+	const int64_t began_us = clock_mono_us();
+	int64_t until_us = INT64_MAX;
+	size_t n = 0;
+	autofree struct preagg_file **missing = list_missing(x, false, &n);
+	for (size_t at = 0; at < n && preagg_store_has_room(x) && clock_mono_us() < until_us;) {
+		struct batch b = { .summarizer = x };
+		const uint32_t dimensions = missing[at]->dimensions;
+		for (; at < n && missing[at]->dimensions == dimensions && b.n < most; at++)
+			if (is_due(x, missing[at]))
+				b.files[b.n++] = missing[at];
+		if (!b.n || (!x->forced && !preagg_queue_has_room(job->memory_limit)))
+			continue;
+		if (!x->forced && until_us == INT64_MAX)
+			until_us = preagg_pace_before_scan(x);
+		if (begin_batch(&b, until_us, err) < 0)
+			return err->code;
+	}
+	x->building_us += clock_mono_us() - began_us;
+	return 0;
+}
+
+/* After the scan, its time is known and its pages are in the caches. */
+static void continue_builds(struct preagg_summarizer *x, bool has_scanned)
+{
+	if (!x || !x->files.n || x->forced || x->has_continued)
+		return;
+	size_t n = 0;
+	autofree struct preagg_file **queued = list_missing(x, true, &n);
+	x->has_continued = true;
+	if (has_scanned)
+		preagg_pace_measure(x);
+	if (!n)
+		return;
+	struct preagg_pace pace = preagg_pace_after_scan(x, has_scanned);
+	preagg_queue_continue(x, queued, n, &pace);
 }
 
 static int prove_all(struct preagg_summarizer *x, struct err *err)
@@ -170,18 +226,11 @@ int preagg_summaries_take(struct preagg *p, struct err *err)
 	struct preagg_summarizer *x = p->summarizer;
 	if (!x || !x->files.n)
 		return 0;
-	autofree struct preagg_file **missing =
-		(struct preagg_file **)xcalloc(x->files.n, sizeof(*missing));
-	size_t n = 0;
 	count_rows(x);
 	if (!x->expected) /* a key may have another dictionary by now */
 		return 0;
-	if (prove_all(x, err) < 0)
-		return err->code;
-	for (struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
-		if (f->rows && !f->is_taken)
-			missing[n++] = f;
-	if (build_missing(x, missing, n, err) < 0 || (x->stats.built && prove_all(x, err) < 0))
+	/* A build may give the keys more codes, and with them other classes. */
+	if (prove_all(x, err) < 0 || begin_builds(x, err) < 0 || prove_all(x, err) < 0)
 		return err->code;
 	set_aside(x);
 	return x->units.n ? 0 : preagg_check_rows(p, err);
@@ -218,7 +267,7 @@ uint64_t preagg_summaries_rows(const struct preagg *p)
 	return rows;
 }
 
-int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err)
+static int fill(struct preagg *p, unsigned threads, struct err *err)
 {
 	if (!preagg_is_summarized(p))
 		return preagg_fill_cells(p, threads, err);
@@ -228,6 +277,13 @@ int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err)
 	if (rc == 0)
 		rc = preagg_fill_cells(p, threads, err);
 	return rc == 0 && p->hashed ? preagg_fold_into_hash(p->summarizer, err) : rc;
+}
+
+int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err)
+{
+	const int rc = fill(p, threads, err);
+	continue_builds(p->summarizer, rc == 0);
+	return rc;
 }
 
 struct preagg_summary_stats preagg_summary_stats(const struct preagg *p)
@@ -240,8 +296,9 @@ void preagg_summaries_close(struct preagg *p)
 	struct preagg_summarizer *x = TAKE_PTR(p->summarizer);
 	if (!x)
 		return;
+	continue_builds(x, false);
 	/* Only filters make such a scan read all rows. */
-	const double ns = p->ended_early && !x->has_filters ? 0 : scan_ns(x, TEST_NS);
+	const double ns = p->ended_early && !x->has_filters ? 0 : scan_ns(x);
 	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
 		if (f->rows && !x->forced)
 			preagg_budget_note(f->account, (uint64_t)(ns * (double)f->rows),

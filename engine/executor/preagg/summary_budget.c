@@ -10,18 +10,17 @@
 enum { SHAPES_PART = 32, FILES_PART = 2 }; /* of preagg_slots_count() */
 enum { WAYS = 8, LOCKS = 64, CACHE_LINE = 64 };
 enum { SCANS_SHARE = 10, SAVINGS_SHARE = 2, REFUSED_MS = 60 * 60 * 1000 };
-enum { LEAST_MISSES = 2 };    /* so that a first run builds nothing */
-enum { OVERDUE_MISSES = 16 }; /* on a table that is loaded all day, every run follows an append */
-/* A changed dimension outdates all of a report's summaries at once. If each of its frequent runs rebuilt one, they would fill the queue. */
-enum { REBUILD_PAUSE_BUILDS = 8 };
+enum { LEAST_MISSES = 2 }; /* so that a first run builds nothing */
+enum { RISE_PART = 4 };
 
 struct entry { /* of a shape, or of a shape and a file */
 	uint64_t key, used;
 	uint64_t credit_ns;
 	uint64_t refused_rows;
-	int64_t refused_until_ms, next_rebuild_ms;
+	int64_t refused_until_ms;
+	double row_us;
 	uint32_t misses; /* since the last build */
-	bool was_met, was_built;
+	bool was_built;
 };
 
 struct stripe { /* guards the sets of a table whose numbers are congruent to its own */
@@ -98,20 +97,22 @@ static void unlock_entries(struct entries e)
 	unlock_entry(&shapes, e.shape);
 }
 
-struct preagg_pace preagg_budget_pace(uint64_t scan_ns, uint64_t saved_ns, bool follows_append)
+double preagg_budget_row_us(struct preagg_account a)
 {
-	return (struct preagg_pace){ .room_ns = saved_ns +
-		                                (follows_append ? 0 : scan_ns / SCANS_SHARE),
-		                     .follows_append = follows_append };
+	const struct entry *file = lock_file(a);
+	const double us = file->row_us;
+	unlock_entry(&files, file);
+	return us;
 }
 
-bool preagg_budget_meets(struct preagg_account a)
+void preagg_budget_measure(struct preagg_account a, double row_us)
 {
 	struct entry *file = lock_file(a);
-	const bool first = !file->was_met;
-	file->was_met = true;
+	const double before = file->row_us;
+	file->row_us = before > 0 && row_us > before
+	                       ? before + (row_us - before) / (double)RISE_PART
+	                       : row_us;
 	unlock_entry(&files, file);
-	return first;
 }
 
 void preagg_budget_note(struct preagg_account a, uint64_t scan_ns, bool saved)
@@ -124,11 +125,15 @@ void preagg_budget_note(struct preagg_account a, uint64_t scan_ns, bool saved)
 	unlock_entries(e);
 }
 
+static bool is_refused(const struct entry *shape, uint64_t rows)
+{
+	return rows <= shape->refused_rows && clock_mono_ms() < shape->refused_until_ms;
+}
+
 /* The entry that can pay, or NULL. */
 static struct entry *payer_of(struct entries e, uint64_t rows, uint64_t build_ns)
 {
-	if (e.file->misses < LEAST_MISSES ||
-	    (rows <= e.shape->refused_rows && clock_mono_ms() < e.shape->refused_until_ms))
+	if (e.file->misses < LEAST_MISSES || is_refused(e.shape, rows))
 		return NULL;
 	if (!e.file->was_built && e.file->credit_ns >= build_ns)
 		return e.file;
@@ -143,26 +148,11 @@ bool preagg_budget_allows(struct preagg_account a, uint64_t build_ns)
 	return allows;
 }
 
-bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns, struct preagg_pace *pace)
+bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns)
 {
 	const struct entries e = lock_entries(a);
-	const bool fits = build_ns <= pace->room_ns,
-		   may_exceed = !pace->has_built &&
-	                        (!pace->follows_append || e.file->misses >= OVERDUE_MISSES);
-	const int64_t now_ms = clock_mono_ms();
-	const bool pauses =
-		e.file->was_built && !pace->has_built && now_ms < e.shape->next_rebuild_ms;
-	const bool overdue = !fits && !e.file->was_built && build_ns <= pace->overdue_ns &&
-	                     e.file->credit_ns >= build_ns + build_ns / 2;
-	struct entry *payer =
-		(fits || may_exceed || overdue) && !pauses ? payer_of(e, a.rows, build_ns) : NULL;
+	struct entry *payer = payer_of(e, a.rows, build_ns);
 	if (payer) {
-		pace->room_ns = fits ? pace->room_ns - build_ns : 0;
-		pace->overdue_ns -= overdue ? build_ns : 0;
-		pace->has_built = true;
-		if (e.file->was_built)
-			e.shape->next_rebuild_ms =
-				now_ms + (int64_t)(build_ns / 1000000 * REBUILD_PAUSE_BUILDS);
 		payer->credit_ns -= build_ns;
 		e.file->was_built = true;
 		e.file->misses = 0;
@@ -174,7 +164,17 @@ bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns, struct prea
 void preagg_budget_refuse(struct preagg_account a)
 {
 	const struct entries e = lock_entries(a);
-	e.shape->refused_rows = a.rows + a.rows / 2;
+	const uint64_t rows = a.rows + a.rows / 2;
+	if (!is_refused(e.shape, rows))
+		e.shape->refused_rows = rows;
 	e.shape->refused_until_ms = clock_mono_ms() + REFUSED_MS;
 	unlock_entries(e);
+}
+
+bool preagg_budget_is_refused(struct preagg_account a)
+{
+	const struct entry *shape = lock_entry(&shapes, a.shape);
+	const bool refused = is_refused(shape, a.rows);
+	unlock_entry(&shapes, shape);
+	return refused;
 }

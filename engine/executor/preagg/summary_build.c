@@ -1,10 +1,12 @@
-/* Builds the summaries of some files within a query: codes for all their rows, then the groupings, then a pass over each file. */
+/* Builds summaries. A query begins with codes for all rows of some files, and chooses the groupings. The pass over each file follows in
+ * steps, from any query or in idle time. */
 #include <errno.h>
 #include <sys/param.h>
 
 #include "engine/executor/preagg/summary_priv.h"
 #include "engine/executor/scan/transfer.h"
-#include "lib/base/thread.h"
+#include "lib/base/clock.h"
+#include "lib/base/fd.h"
 #include "lib/data/json.h"
 
 enum {
@@ -13,63 +15,60 @@ enum {
 		4096, /* a file with so few numbers, such as a month's days, gets its own grouping */
 };
 
-struct job { /* one file */
-	struct preagg_pass pass;
-	struct buf own[PREAGG_DIMENSIONS_MAX], summary;
-	struct err err;
-};
-
-struct build {
-	struct preagg_summarizer *summarizer;
-	const struct preagg_file *sample; /* all files need its dimensions */
-	uint64_t rows;
-	struct scan_source source; /* shares the columns and parts of the query's */
+struct preagg_recipe {
+	atomic_size_t refs;
+	size_t n_files;
+	struct scan_source *source; /* an excerpt of the query's, with a part for each file */
 	struct preagg_program program;
 	struct preagg_draft drafts[PREAGG_DIMENSIONS_MAX];
-	struct job *jobs;
-	size_t n_jobs;
+	/* Open dictionaries count toward a limit, so the keys' are open only while a pass runs. */
+	int64_t table;
+	uint64_t dictionary_ids[PREAGG_DIMENSIONS_MAX];
+	struct preagg_summarizer shape; /* see preagg_pass */
+	struct preagg memory;           /* only holds the reservations of the passes */
+
+	/* These serve only the query that begins the builds. */
+	struct preagg_summarizer *summarizer;
+	const struct preagg_file *sample; /* all files need its dimensions */
+	int64_t until_us;
+	atomic_bool lacks_codes[PREAGG_BUILD_FILES_MAX]; /* by part */
 };
 
-static void build_free(struct build *b)
+static void recipe_release(struct preagg_recipe *b)
 {
-	for (size_t i = 0; i < b->source.units.n; i++)
-		free(b->source.units.v[i].mask);
-	vec_free(&b->source.units);
+	if (--b->refs)
+		return;
 	preagg_program_release(&b->program);
-	for (size_t i = 0; i < PREAGG_DIMENSIONS_MAX; i++) {
-		scan_cache_release(b->drafts[i].proposal.block);
+	scan_source_release(b->source);
+	for (size_t i = 0; i < PREAGG_DIMENSIONS_MAX; i++)
 		buf_free(&b->drafts[i].shared);
-		for (size_t k = 0; k < b->n_jobs; k++)
-			buf_free(&b->jobs[k].own[i]);
-	}
-	for (size_t k = 0; k < b->n_jobs; k++)
-		buf_free(&b->jobs[k].summary);
-	free(b->jobs);
+	vec_free(&b->shape.states);
 	free(b);
 }
-DEFINE_CLEANUP(struct build, build_free)
+DEFINE_CLEANUP(struct preagg_recipe, recipe_release)
 
-static void open_source(struct build *b, struct preagg_file *const *files, size_t n)
+static struct preagg_recipe *recipe_new(struct preagg_summarizer *x,
+                                        struct preagg_file *const *files, size_t n)
 {
-	const struct scan_source *from = b->summarizer->preagg->job.source;
-	struct scan_source *s = &b->source;
-	memcpy(s->token, from->token, sizeof(s->token));
-	s->token[0] = '-'; /* its read-ahead is its own */
-	s->columns = from->columns;
-	s->parts = from->parts;
-	s->schemas = from->schemas;
-	s->cancelled = from->cancelled;
-	for (size_t i = 0; i < n; i++) {
-		const struct segment *segment = s->parts.v[files[i]->part].file->segment;
-		uint64_t first = 0;
-		for (uint32_t g = 0; g < segment->n_groups; first += segment->group_rows[g++])
-			vec_push(&s->units, (struct scan_unit){ .part = files[i]->part,
-			                                        .group = g,
-			                                        .size = segment->group_rows[g],
-			                                        .rows = segment->group_rows[g],
-			                                        .first = first });
-		s->estimate = s->rows += segment->rows;
-	}
+	const struct preagg_job *job = &x->preagg->job;
+	struct preagg_recipe *b = xcalloc(1, sizeof(*b));
+	uint32_t parts[PREAGG_BUILD_FILES_MAX] = { 0 };
+	for (size_t i = 0; i < n; i++)
+		parts[i] = files[i]->part;
+	b->refs = 1;
+	b->n_files = n;
+	b->source = scan_source_excerpt(job->source, parts, n);
+	b->source->cancelled = job->source->cancelled;
+	b->table = data_get_int(job->scan, "table", 0);
+	b->memory.job.memory_limit = job->memory_limit;
+	b->shape = (struct preagg_summarizer){ .preagg = &b->memory,
+		                               .n_dimensions = x->n_dimensions,
+		                               .n_words = x->n_words };
+	for (size_t i = 0; i < x->states.n; i++)
+		vec_push(&b->shape.states, x->states.v[i]);
+	b->summarizer = x;
+	b->sample = files[0];
+	return b;
 }
 
 static int unsuitable(struct err *err)
@@ -78,11 +77,11 @@ static int unsuitable(struct err *err)
 }
 
 /* The bounds that the query has proved cover only its own row groups. */
-static int open_program(struct build *b, struct err *err)
+static int open_program(struct preagg_recipe *b, struct err *err)
 {
 	const struct preagg_summarizer *x = b->summarizer;
 	if (preagg_program_init(&b->program, json_object_get(x->preagg->job.scan, "steps"),
-	                        &b->source, err) < 0)
+	                        b->source, err) < 0)
 		return unsuitable(err);
 	for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++) {
 		const struct preagg_step *step = &b->program.steps[s->step];
@@ -95,27 +94,27 @@ static int open_program(struct build *b, struct err *err)
 }
 
 /* More would cost more than the summaries save. */
-static uint32_t most_codes(const struct build *b, const struct preagg_dimension *d)
+static uint32_t most_codes(const struct preagg_recipe *b, const struct preagg_dimension *d)
 {
 	const bool by_class = d->key && json_object_get(d->key->json, "sql") && !d->filters.n;
-	return by_class && b->source.rows > PREAGG_NO_CLASS ? PREAGG_GROUPING_CODES_MAX - 1
-	                                                    : PREAGG_NO_CLASS - 1;
+	return by_class && b->source->rows > PREAGG_NO_CLASS ? PREAGG_GROUPING_CODES_MAX - 1
+	                                                     : PREAGG_NO_CLASS - 1;
 }
 
-static int open_key(struct build *b, struct preagg_dimension *d, struct preagg_key *k,
+static int open_key(struct preagg_recipe *b, struct preagg_dimension *d, struct preagg_key *k,
                     struct err *err)
 {
 	*k = (struct preagg_key){
 		.column = d->column, .step = d->step, .unit = d->unit, .nulls = true
 	};
-	k->about = d->step == SIZE_MAX ? &b->source.columns.v[d->column] : &k->computed;
+	k->about = d->step == SIZE_MAX ? &b->source->columns.v[d->column] : &k->computed;
 	if (d->is_coded) {
 		k->dictionary = preagg_dimension_dictionary(b->summarizer, d);
 		return k->dictionary ? 0 : unsuitable(err);
 	}
 	__int128 min = 0, max = 1;
 	if (d->step == SIZE_MAX) {
-		const struct preagg_zone z = preagg_zone_of(&b->source, d->column);
+		const struct preagg_zone z = preagg_zone_of(b->source, d->column);
 		min = z.min <= z.max ? z.min - ((__int128)z.min % d->unit + d->unit) % d->unit : 0;
 		max = z.min <= z.max ? z.max : 0;
 	} else {
@@ -134,11 +133,23 @@ static int open_key(struct build *b, struct preagg_dimension *d, struct preagg_k
 	return 0;
 }
 
+/* The dictionaries remember which pages they cover, so a later run continues from here. */
+static bool may_encode(struct preagg_recipe *b, const struct scan_cursor *c)
+{
+	const bool may = clock_mono_us() < b->until_us;
+	if (!may)
+		b->lacks_codes[c->unit->part] = true;
+	return may;
+}
+
 static void encode_unit(void *arg, struct scan_cursor *c)
 {
-	struct build *b = arg;
+	struct preagg_recipe *b = arg;
 	for (size_t i = 0; i < b->summarizer->n_dimensions && !c->reader.err.code; i++) {
 		struct preagg_key *k = &b->drafts[i].key;
+		if (k->dictionary && !preagg_dictionary_max(k->dictionary, c, k->column) &&
+		    !may_encode(b, c))
+			return;
 		if (k->dictionary)
 			preagg_key_encode(k, c);
 		if (k->dictionary && k->max_code > most_codes(b, &b->summarizer->dimensions[i]))
@@ -146,7 +157,7 @@ static void encode_unit(void *arg, struct scan_cursor *c)
 	}
 }
 
-static int open_keys(struct build *b, struct err *err)
+static int open_keys(struct preagg_recipe *b, struct err *err)
 {
 	struct preagg_summarizer *x = b->summarizer;
 	int rc = open_program(b, err);
@@ -154,12 +165,13 @@ static int open_keys(struct build *b, struct err *err)
 		if (preagg_file_needs(b->sample, i))
 			rc = open_key(b, &x->dimensions[i], &b->drafts[i].key, err);
 	if (rc == 0)
-		rc = scan_apply_filters(&b->source, x->preagg->job.threads, encode_unit, b, err);
+		rc = scan_apply_filters(b->source, x->preagg->job.threads, encode_unit, b, err);
 	for (size_t i = 0; rc == 0 && i < x->n_dimensions; i++) {
 		struct preagg_dimension *d = &x->dimensions[i];
 		struct preagg_key *k = &b->drafts[i].key;
 		if (!k->dictionary)
 			continue;
+		b->dictionary_ids[i] = preagg_dictionary_id(k->dictionary);
 		/* With all codes of the dictionary, later builds arrive at the same grouping. */
 		const uint32_t known = preagg_dictionary_size(k->dictionary);
 		k->max_code = known <= most_codes(b, d) ? known : k->max_code;
@@ -179,43 +191,49 @@ static const struct preagg_grouping *finest(const struct preagg_dimension *d)
 	return most;
 }
 
-static struct preagg_zone zone_of_file(struct build *b, const struct preagg_file *f, size_t column)
+/* A view of the recipe's source with the row groups of one file. It is not released. */
+static struct scan_source source_of(const struct preagg_build *build)
 {
-	const struct scan_unit *units = b->source.units.v;
-	size_t first = 0, end = b->source.units.n;
+	const struct preagg_recipe *b = build->recipe;
+	const struct preagg_file *f = &build->file;
+	const struct scan_unit *units = b->source->units.v;
+	size_t first = 0, end = b->source->units.n;
 	while (first < end && units[first].part != f->part)
 		first++;
 	while (first < end && units[end - 1].part != f->part)
 		end--;
-	struct scan_source own = { .columns = b->source.columns, .parts = b->source.parts };
-	own.units.v = b->source.units.v + first;
+	struct scan_source own = { .columns = b->source->columns,
+		                   .parts = b->source->parts,
+		                   .schemas = b->source->schemas };
+	own.units.v = b->source->units.v + first;
 	own.units.n = end - first;
-	return preagg_zone_of(&own, column);
+	return own;
 }
 
-static bool group(struct build *b, struct job *job, size_t dimension)
+static bool group(struct preagg_build *build, const struct preagg_file *f, size_t dimension)
 {
+	struct preagg_recipe *b = build->recipe;
 	const struct preagg_dimension *d = &b->summarizer->dimensions[dimension];
-	const struct preagg_file *f = job->pass.file;
+	struct scan_source source = source_of(build);
 	struct preagg_draft *draft = &b->drafts[dimension];
 	const struct preagg_key *k = &draft->key;
 	const struct preagg_zone z = d->is_coded || d->step != SIZE_MAX
 	                                     ? (struct preagg_zone){ .min = 1 }
-	                                     : zone_of_file(b, f, d->column);
+	                                     : preagg_zone_of(&source, d->column);
 	const __int128 first = ((__int128)z.min - k->min) / k->unit + 1,
 		       last = ((__int128)z.max - k->min) / k->unit + 1;
 	if (z.min <= z.max && z.min >= k->min && last <= k->max_code && last - first < FEW_CODES) {
-		struct buf *own = &job->own[dimension];
+		struct buf *own = &build->own[dimension];
 		const bool fits =
 			preagg_draft_write(d, draft, (uint32_t)first, (uint32_t)last,
 		                           f->block ? f->proofs[dimension]->grouping : NULL, own);
-		job->pass.groupings[dimension] = buf_str(own);
+		build->pass.groupings[dimension] = buf_str(own);
 		return fits;
 	}
 	if (!draft->shared.len &&
 	    !preagg_draft_write(d, draft, 1, k->max_code, finest(d), &draft->shared))
 		return false;
-	job->pass.groupings[dimension] = buf_str(&draft->shared);
+	build->pass.groupings[dimension] = buf_str(&draft->shared);
 	return true;
 }
 
@@ -227,66 +245,137 @@ static size_t most_bytes(const struct preagg_summarizer *x)
 	return MIN(MAX(share, (size_t)ALWAYS_BYTES), (size_t)PREAGG_SUMMARY_BYTES_MAX);
 }
 
-static int group_all(struct build *b, struct preagg_file *const *files, struct err *err)
+void preagg_build_free(struct preagg_build *build)
+{
+	preagg_summing_freep(&build->summing);
+	for (size_t i = 0; i < PREAGG_DIMENSIONS_MAX; i++)
+		buf_free(&build->own[i]);
+	buf_free(&build->summary);
+	recipe_release(build->recipe);
+	free(build);
+}
+DEFINE_CLEANUP(struct preagg_build, preagg_build_free)
+
+static int build_new(struct preagg_recipe *b, const struct preagg_file *f, uint32_t part,
+                     struct preagg_build **ret, struct err *err)
+{
+	const struct preagg_summarizer *x = b->summarizer;
+	_cleanup_(preagg_build_freep) struct preagg_build *build = xcalloc(1, sizeof(*build));
+	b->refs++;
+	build->recipe = b;
+	build->file = (struct preagg_file){
+		.part = part, .dimensions = f->dimensions, .account = f->account, .name = f->name
+	};
+	build->data = b->source->parts.v[part].file;
+	build->summary = (struct buf)BUF_INIT(most_bytes(x));
+	build->pass = (struct preagg_pass){ .summarizer = &b->shape,
+		                            .file = &build->file,
+		                            .scan_groups = x->preagg->job.source->units.n,
+		                            .program = &b->program,
+		                            .drafts = b->drafts,
+		                            .max_rows = f->account.rows /
+		                                        (x->forced ? 1 : ROWS_PER_SUMMARY_ROW) };
+	for (size_t i = 0; i < x->n_dimensions; i++) {
+		build->own[i] = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
+		if (preagg_file_needs(f, i) && !group(build, f, i))
+			return unsuitable(err);
+	}
+	*ret = TAKE_PTR(build);
+	return 0;
+}
+
+static int group_all(struct preagg_recipe *b, struct preagg_file *const *files,
+                     struct preagg_build **ret, struct err *err)
 {
 	struct preagg_summarizer *x = b->summarizer;
+	int rc = 0;
 	for (size_t i = 0; i < x->n_dimensions; i++) {
 		b->drafts[i].shared = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
 		if (preagg_file_needs(b->sample, i))
 			preagg_draft_propose(x, i, &b->drafts[i]);
 	}
-	for (size_t k = 0; k < b->n_jobs; k++) {
-		struct job *job = &b->jobs[k];
-		job->summary = (struct buf)BUF_INIT(most_bytes(x));
-		job->pass =
-			(struct preagg_pass){ .summarizer = x,
-			                      .file = files[k],
-			                      .source = &b->source,
-			                      .program = &b->program,
-			                      .drafts = b->drafts,
-			                      .max_rows = files[k]->account.rows /
-			                                  (x->forced ? 1 : ROWS_PER_SUMMARY_ROW) };
-		for (size_t i = 0; i < x->n_dimensions; i++) {
-			job->own[i] = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
-			if (preagg_file_needs(b->sample, i) && !group(b, job, i))
-				return unsuitable(err);
-		}
-	}
-	return 0;
+	for (uint32_t i = 0; rc == 0 && i < b->n_files; i++)
+		if (!b->lacks_codes[i])
+			rc = build_new(b, files[i], i, &ret[i], err);
+	for (size_t i = 0; i < x->n_dimensions; i++)
+		scan_cache_release(TAKE_PTR(b->drafts[i].proposal.block));
+	return rc;
 }
 
-static void run_job(void *arg, size_t i)
+int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
+                        int64_t until_us, struct preagg_build **ret, struct err *err)
 {
-	struct job *job = &((struct job *)arg)[i];
-	(void)preagg_summarize(&job->pass, &job->summary, &job->err);
-}
-
-int preagg_build(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
-                 struct err *err)
-{
-	_cleanup_(build_freep) struct build *b = xcalloc(1, sizeof(*b));
+	_cleanup_(recipe_releasep) struct preagg_recipe *b = recipe_new(x, files, n);
 	struct err why = ERR_INIT;
-	b->summarizer = x;
-	b->sample = files[0];
-	b->jobs = xcalloc(n, sizeof(*b->jobs));
-	b->n_jobs = n;
-	open_source(b, files, n);
+	b->until_us = until_us;
 	int rc = open_keys(b, &why);
+	if (rc == 0 && b->lacks_codes[0])
+		return 0;
 	if (rc == 0 && preagg_classify_lookups(x->preagg, err) < 0)
 		return err->code;
 	if (rc == 0)
-		rc = group_all(b, files, &why);
-	if (rc == 0)
-		thread_each(n, x->preagg->job.threads, run_job, b->jobs);
-	for (size_t i = 0; i < n; i++) {
-		const struct job *job = &b->jobs[i];
-		const int outcome = rc < 0 ? rc : job->err.code;
-		if (outcome == -E2BIG && !x->forced)
-			preagg_budget_refuse(files[i]->account);
-		if (outcome < 0)
-			continue;
-		preagg_store_add(x, files[i], buf_str(&job->summary), job->pass.groupings);
-		x->stats.built++;
-	}
+		rc = group_all(b, files, ret, &why);
+	if (rc == -E2BIG && !x->forced)
+		preagg_budget_refuse(files[0]->account);
 	return 0;
+}
+
+/* False: the block cache has evicted one, and the groupings have lost their codes. */
+static bool open_dictionaries(const struct preagg_recipe *b, struct preagg_dictionary **ret)
+{
+	const size_t max_bytes = (size_t)b->memory.job.memory_limit / PREAGG_DICTIONARY_SHARE;
+	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
+		if (!b->dictionary_ids[i])
+			continue;
+		ret[i] = preagg_dictionary_open(b->table, b->drafts[i].key.about, max_bytes);
+		if (!ret[i] || preagg_dictionary_id(ret[i]) != b->dictionary_ids[i])
+			return false;
+	}
+	return true;
+}
+
+int preagg_build_continue(struct preagg_build *build, struct preagg_pace *pace)
+{
+	struct preagg_dictionary *dictionaries[PREAGG_DIMENSIONS_MAX] = { 0 };
+	struct scan_source source = source_of(build);
+	struct err err = ERR_INIT;
+	fd_random_hex(source.token, SCAN_TOKEN_LEN / 2); /* its read-ahead is its own */
+	source.cancelled = pace->cancelled;
+	source.once = pace->is_idle;
+	int rc = open_dictionaries(build->recipe, dictionaries) ? 0 : -ESTALE;
+	if (rc == 0 && !build->summing)
+		rc = preagg_summing_new(&build->pass, &build->summing, &err);
+	if (rc == 0)
+		rc = preagg_summarize(build->summing, &source, pace, &build->summary, &err);
+	if (rc <= 0 && build->summing)
+		preagg_summing_free(TAKE_PTR(build->summing));
+	for (size_t i = 0; i < PREAGG_DIMENSIONS_MAX; i++)
+		preagg_dictionary_close(dictionaries[i]);
+	return rc;
+}
+
+/* The two queries may differ in dimensions that the file does not need. */
+void preagg_build_deliver(const struct preagg_build *build, struct preagg_summarizer *x,
+                          struct preagg_file *f)
+{
+	struct str groupings[PREAGG_DIMENSIONS_MAX] = { 0 };
+	for (uint32_t from = build->file.dimensions, to = f->dimensions; from && to;
+	     from &= from - 1, to &= to - 1)
+		groupings[__builtin_ctz(to)] = build->pass.groupings[__builtin_ctz(from)];
+	preagg_store_add(x, f, buf_str(&build->summary), groupings);
+	x->stats.built++;
+}
+
+size_t preagg_build_bytes(const struct preagg_build *build)
+{
+	const struct preagg_recipe *b = build->recipe;
+	size_t own = sizeof(*build) + build->summary.len + build->data->block.bytes,
+	       shared = sizeof(*b);
+	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
+		own += build->own[i].len;
+		shared += b->drafts[i].shared.len;
+	}
+	if (b->source->parts.v[build->file.part].deletes) /* and the masks of its row groups */
+		own += 2 * b->source->parts.v[build->file.part].deletes->bytes;
+	return own + shared / b->refs;
 }

@@ -53,6 +53,7 @@ struct preagg_file { /* a part of the source that may have a summary */
 		dimensions; /* a bit for each that it needs: filters that all its rows pass need none */
 	bool is_whole;      /* no row group was pruned when the keys were opened */
 	bool is_taken;      /* its summary answers */
+	bool is_queued;     /* a build of its summary has begun */
 	uint64_t rows;      /* of the row groups that the query would read */
 	struct preagg_account account;
 	struct segment_digest name;
@@ -65,7 +66,9 @@ struct preagg_file { /* a part of the source that may have a summary */
 struct preagg_summarizer {
 	struct preagg *preagg;
 	bool forced, expected, has_filters;
-	bool follows_append; /* the shape has not read one of the files before */
+	bool has_continued; /* the run has done its share of building */
+	int64_t began_us,
+		building_us; /* when the run began; what it has spent on builds before its scan */
 	struct preagg_dimension dimensions[PREAGG_DIMENSIONS_MAX];
 	size_t n_dimensions;
 	VEC(struct preagg_state) states;
@@ -118,25 +121,81 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
                         uint32_t first, uint32_t last, const struct preagg_grouping *previous,
                         struct buf *out);
 
+/* ---- summary_pace.c ---- */
+struct preagg_pace { /* how much building the threads of a run may do together */
+	int64_t until_us;
+	uint64_t max_rows;
+	const atomic_bool *cancelled; /* may be NULL */
+	bool is_idle;                 /* no query waits, and only cached data can be read */
+	_Atomic uint64_t rows;        /* that have been read */
+	atomic_bool has_begun;
+};
+/* The time that a scan of the file would take. */
+double preagg_pace_scan_us(const struct preagg_summarizer *x, const struct preagg_file *f);
+/* Until when the run may work on builds before its scan. */
+int64_t preagg_pace_before_scan(const struct preagg_summarizer *x);
+/* Records the time of the scan that has just ended. */
+void preagg_pace_measure(const struct preagg_summarizer *x);
+/* has_scanned: false if the rows are left to DuckDB. */
+struct preagg_pace preagg_pace_after_scan(const struct preagg_summarizer *x, bool has_scanned);
+/* Whether a step of that duration fits. The first always does, so that every build ends. */
+bool preagg_pace_allows(const struct preagg_pace *pace, int64_t step_us);
+
 /* ---- summary_rows.c ---- */
 struct preagg_pass { /* over one file */
+	/* A pass outlives its query, so these two are copies: of the states and sizes, and of what identifies the file. */
 	const struct preagg_summarizer *summarizer;
 	const struct preagg_file *file;
-	struct scan_source *source; /* with all row groups of the file, and no filters */
+	size_t scan_groups; /* of the query's scan, by which the block cache ranks pages */
 	const struct preagg_program *program;
 	struct preagg_draft *drafts;                 /* by dimension */
 	struct str groupings[PREAGG_DIMENSIONS_MAX]; /* likewise */
 	uint64_t max_rows;
 };
-/* Writes the file's summary. -E2BIG: it has more rows than that. */
-int preagg_summarize(const struct preagg_pass *pass, struct buf *out, struct err *err);
+struct preagg_summing; /* the state of a pass */
+int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **ret,
+                       struct err *err);
+void preagg_summing_free(struct preagg_summing *m);
+DEFINE_CLEANUP(struct preagg_summing, preagg_summing_free)
+size_t preagg_summing_bytes(const struct preagg_summing *m);
+/* Reads on in `source`, which has all row groups of the file and no filters, and at the end writes the summary. -E2BIG: it has more than
+ * max_rows. The pass can continue after PREAGG_PAUSED, and after PREAGG_UNREADABLE: its next row group could not be read. */
+enum { PREAGG_PAUSED = 1, PREAGG_UNREADABLE };
+int preagg_summarize(struct preagg_summing *m, struct scan_source *source, struct preagg_pace *pace,
+                     struct buf *out, struct err *err);
 /* Room for another batch. */
 int preagg_hash_make_room(struct preagg *p, struct preagg_hash *h, struct err *err);
 
 /* ---- summary_build.c ---- */
-/* For files that need the same dimensions. A file that cannot have a summary is left as it is; a failure is that of a lookup. */
-int preagg_build(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
-                 struct err *err);
+struct preagg_build { /* of one file's summary; it needs nothing of the query that began it */
+	struct preagg_recipe *recipe; /* shared with the builds that began with it */
+	struct preagg_file file;
+	const struct scan_file *data;
+	struct preagg_pass pass;
+	struct preagg_summing *summing; /* NULL before and after the pass */
+	struct buf own[PREAGG_DIMENSIONS_MAX], summary;
+};
+enum { PREAGG_BUILD_FILES_MAX = 256 };
+/* Chooses the groupings for files that need the same dimensions, and fills ret by file. It leaves NULL for a file whose keys are not
+ * encoded by until_us, and for one that cannot have a summary, which is refused. A failure is that of a lookup. */
+int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
+                        int64_t until_us, struct preagg_build **ret, struct err *err);
+/* Returns as preagg_summarize(). */
+int preagg_build_continue(struct preagg_build *build, struct preagg_pace *pace);
+/* Gives a finished summary to the file that has its name, in any query. */
+void preagg_build_deliver(const struct preagg_build *build, struct preagg_summarizer *x,
+                          struct preagg_file *f);
+size_t preagg_build_bytes(const struct preagg_build *build); /* without its summing */
+void preagg_build_free(struct preagg_build *build);
+
+/* ---- summary_queue.c ---- */
+bool preagg_queue_has_room(int64_t memory_limit);
+void preagg_queue_add(struct preagg_build *build); /* takes it over */
+/* Sets the file's is_queued, or delivers its finished build if that is allowed. */
+void preagg_queue_find(struct preagg_summarizer *x, struct preagg_file *f, bool may_deliver);
+/* Works on the builds of these files. */
+void preagg_queue_continue(const struct preagg_summarizer *x, struct preagg_file *const *files,
+                           size_t n, struct preagg_pace *pace);
 
 /* ---- summary_fold.c ---- */
 uint64_t preagg_fold_rows(const struct preagg_file *f); /* at most so many are added */

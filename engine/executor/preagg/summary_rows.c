@@ -4,7 +4,7 @@
 #include "engine/executor/preagg/batch.h"
 #include "engine/executor/preagg/summary_priv.h"
 
-enum { FEW_SLOTS = 4096, ROWS_PER_SLOT = 4 };
+enum { FEW_SLOTS = 4096, ROWS_PER_SLOT = 4, WRITTEN_SLOTS_PER_US = 50 };
 
 struct axis { /* a dimension that the file needs */
 	struct preagg_key *key;
@@ -14,7 +14,7 @@ struct axis { /* a dimension that the file needs */
 	uint32_t scratch[SEGMENT_GROUP_ROWS];
 };
 
-struct summing {
+struct preagg_summing {
 	const struct preagg_pass *pass;
 	struct preagg *preagg;
 	struct preagg_summary_head head;
@@ -23,6 +23,8 @@ struct summing {
 	struct preagg_register *registers;
 	struct preagg_hash table;
 	bool hashed;
+	bool is_torn; /* only some rows of a row group were added */
+	size_t next_unit;
 	uint64_t combinations[PREAGG_BATCH];
 	uint32_t slots[PREAGG_BATCH];
 	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
@@ -62,7 +64,7 @@ static uint32_t open_axis(struct axis *a, struct preagg_key *k, struct str group
 	return head.n_classes;
 }
 
-static int lay_out(struct summing *m, struct err *err)
+static int lay_out(struct preagg_summing *m, struct err *err)
 {
 	const struct preagg_pass *pass = m->pass;
 	const struct preagg_summarizer *x = pass->summarizer;
@@ -97,19 +99,30 @@ static int lay_out(struct summing *m, struct err *err)
 }
 
 /* Returns whether all rows have a class. */
-SEGMENT_INLINE bool combine(unsigned width, const struct axis *a, const uint16_t *rows, size_t n,
-                            uint64_t *restrict combinations)
+SEGMENT_INLINE bool combine(unsigned width, bool run, const struct axis *a, const uint16_t *rows,
+                            size_t n, uint64_t *restrict combinations)
 {
 	const struct preagg_view view = a->view;
 	const uint16_t *classes = a->classes;
 	const uint64_t stride = a->stride;
+	const size_t start = rows[0];
 	uint32_t beyond = 0;
+#pragma GCC unroll 4
 	for (size_t i = 0; i < n; i++) {
-		const uint32_t class = classes[preagg_code(width, view, rows[i])];
+		uint32_t class = classes[preagg_code(width, view, run ? start + i : rows[i])];
+		__asm__("" : "+r"(class)); /* an emulated gather is slower */
 		beyond |= class + 1;
 		combinations[i] += class * stride;
 	}
 	return beyond <= PREAGG_NO_CLASS;
+}
+
+/* Consecutive rows need no index. */
+static bool add_axis(const struct axis *a, const uint16_t *rows, size_t n, uint64_t *combinations)
+{
+	if (rows[0] + n - 1 == rows[n - 1])
+		return SEGMENT_BY_WIDTH(a->view.width, combine, true, a, rows, n, combinations);
+	return SEGMENT_BY_WIDTH(a->view.width, combine, false, a, rows, n, combinations);
 }
 
 static bool code_step(struct axis *a, const struct preagg_register *r, const uint16_t *rows,
@@ -125,7 +138,7 @@ static bool code_step(struct axis *a, const struct preagg_register *r, const uin
 }
 
 /* Returns whether a sum is too large. */
-static bool update_state(struct summing *m, const struct preagg_state *s, size_t n)
+static bool update_state(struct preagg_summing *m, const struct preagg_state *s, size_t n)
 {
 	const struct preagg_step *step = &m->pass->program->steps[s->step];
 	const struct preagg_register *r = &m->registers[s->step];
@@ -155,18 +168,19 @@ static bool update_state(struct summing *m, const struct preagg_state *s, size_t
 	return overflow;
 }
 
-static int add_batch(struct summing *m, const uint16_t *rows, size_t n, struct err *err)
+static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, struct err *err)
 {
 	const struct preagg_summarizer *x = m->pass->summarizer;
 	uint8_t added[PREAGG_BATCH];
 	if (!preagg_program_run(m->pass->program, PREAGG_FOR_MEASURES, m->cursor, NULL, rows, n,
 	                        m->registers))
 		return err->code;
+	m->is_torn = true;
 	memset(m->combinations, 0, n * sizeof(*m->combinations));
 	for (struct axis *a = m->axes; a < m->axes + m->head.n_dimensions; a++)
 		if ((preagg_key_is_computed(a->key) &&
 		     !code_step(a, &m->registers[a->key->step], rows, n)) ||
-		    !SEGMENT_BY_WIDTH(a->view.width, combine, a, rows, n, m->combinations))
+		    !add_axis(a, rows, n, m->combinations))
 			return err_set(err, -EIO, "a value is outside its zone map");
 	if (m->hashed && preagg_hash_make_room(m->preagg, &m->table, err) < 0)
 		return err->code;
@@ -174,22 +188,24 @@ static int add_batch(struct summing *m, const uint16_t *rows, size_t n, struct e
 		preagg_hash_add(&m->table, m->combinations, n, m->slots, added);
 	for (size_t i = 0; !m->hashed && i < n; i++)
 		m->slots[i] = (uint32_t)m->combinations[i];
+	const struct preagg_hash table = m->table; /* or each row would reload its fields */
 	for (size_t i = 0; i < n; i++)
-		m->table.cells[m->slots[i] * m->table.width]++;
+		table.cells[m->slots[i] * table.width]++;
 	for (size_t i = 0; i < x->states.n; i++)
 		if (update_state(m, &x->states.v[i], n))
 			return preagg_sum_overflow(err);
 	return m->table.n > m->pass->max_rows ? too_large(err) : 0;
 }
 
-static void add_unit(struct summing *m)
+static void add_unit(struct preagg_summing *m)
 {
 	struct scan_cursor *c = m->cursor;
 	struct axis *end = m->axes + m->head.n_dimensions;
 	size_t n = scan_cursor_filter(c);
 	n = scan_kernels()->select(c->mask, n ? segment_words(c->rows) : 0, m->rows);
 	for (struct axis *a = m->axes; n && a < end; a++)
-		n = preagg_key_view(a->key, c, m->rows, n, a->scratch, &a->view) ? n : 0;
+		if (!preagg_key_view_zone(a->key, c, &a->view))
+			n = preagg_key_view(a->key, c, m->rows, n, a->scratch, &a->view) ? n : 0;
 	for (size_t at = 0; at < n && !c->reader.err.code; at += PREAGG_BATCH)
 		(void)add_batch(m, m->rows + at, n - at < PREAGG_BATCH ? n - at : PREAGG_BATCH,
 		                &c->reader.err);
@@ -197,7 +213,7 @@ static void add_unit(struct summing *m)
 		scan_cache_release(TAKE_PTR(a->view.block));
 }
 
-static int write_cells(struct summing *m, struct buf *out, struct err *err)
+static int write_cells(struct preagg_summing *m, struct buf *out, struct err *err)
 {
 	const struct preagg_summarizer *x = m->pass->summarizer;
 	struct preagg_summary_head *h = &m->head;
@@ -226,40 +242,64 @@ static int write_cells(struct summing *m, struct buf *out, struct err *err)
 	return out->overflow ? too_large(err) : 0;
 }
 
-static void summing_free(struct summing *m)
+void preagg_summing_free(struct preagg_summing *m)
 {
 	for (size_t i = 0; i < m->head.n_dimensions; i++)
 		free(m->axes[i].classes);
 	free(m->axes);
-	scan_cursor_free(m->cursor);
 	free(m->registers);
 	free(m->table.cells);
 	preagg_unreserve(m->preagg, m->table.capacity * m->table.width * sizeof(uint64_t));
 	free(m);
 }
-DEFINE_CLEANUP(struct summing, summing_free)
 
-int preagg_summarize(const struct preagg_pass *pass, struct buf *out, struct err *err)
+int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **ret, struct err *err)
 {
-	struct scan_source *s = pass->source;
-	_cleanup_(summing_freep) struct summing *m = xcalloc(1, sizeof(*m));
+	_cleanup_(preagg_summing_freep) struct preagg_summing *m = xcalloc(1, sizeof(*m));
 	m->pass = pass;
 	m->preagg = pass->summarizer->preagg;
 	m->head.name = pass->file->name;
 	m->head.n_words = (uint32_t)pass->summarizer->n_words;
 	m->axes = xcalloc(pass->summarizer->n_dimensions + 1, sizeof(*m->axes));
-	m->cursor = scan_cursor_new(s);
 	m->registers = preagg_registers_new(pass->program);
 	if (lay_out(m, err) < 0)
 		return err->code;
-	for (size_t i = 0; i < s->units.n && !m->cursor->reader.err.code; i++) {
-		if (s->units.v[i].part != pass->file->part)
-			continue;
-		scan_cursor_move(m->cursor, &s->units.v[i]);
+	*ret = TAKE_PTR(m);
+	return 0;
+}
+
+size_t preagg_summing_bytes(const struct preagg_summing *m)
+{
+	size_t bytes = sizeof(*m) + m->pass->program->n * sizeof(*m->registers) +
+	               m->table.capacity * m->table.width * sizeof(uint64_t);
+	for (size_t i = 0; i < m->head.n_dimensions; i++)
+		bytes += sizeof(*m->axes) + m->axes[i].key->max_code * sizeof(uint16_t);
+	return bytes;
+}
+
+int preagg_summarize(struct preagg_summing *m, struct scan_source *source, struct preagg_pace *pace,
+                     struct buf *out, struct err *err)
+{
+	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(source);
+	c->reader.groups = m->pass->scan_groups;
+	m->cursor = c;
+	for (; m->next_unit < source->units.n; m->next_unit++) {
+		if (pace->rows >= pace->max_rows || !preagg_pace_allows(pace, 0))
+			return PREAGG_PAUSED;
+		pace->has_begun = true;
+		m->is_torn = false;
+		scan_cursor_move(c, &source->units.v[m->next_unit]);
 		add_unit(m);
+		if (c->reader.err.code && !m->is_torn)
+			return c->reader.err.code == -ECANCELED ? PREAGG_PAUSED : PREAGG_UNREADABLE;
+		if (c->reader.err.code) {
+			*err = c->reader.err;
+			return err->code;
+		}
+		pace->rows += c->rows;
 	}
-	if (!m->cursor->reader.err.code)
-		return write_cells(m, out, err);
-	*err = m->cursor->reader.err;
-	return err->code;
+	if (!preagg_pace_allows(pace, (int64_t)(m->table.capacity / WRITTEN_SLOTS_PER_US)))
+		return PREAGG_PAUSED;
+	pace->has_begun = true;
+	return write_cells(m, out, err);
 }

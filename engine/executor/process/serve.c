@@ -8,6 +8,7 @@
 #include "engine/executor/db/meter.h"
 #include "engine/executor/input/warm.h"
 #include "engine/executor/task/parse.h"
+#include "engine/executor/preagg/preagg.h"
 #include "engine/executor/preagg/slots.h"
 #include "engine/executor/preagg/spill.h"
 #include "engine/executor/process/sandbox.h"
@@ -33,7 +34,8 @@ struct job {
 	json_t *request;
 	struct duck_task task;
 	bool running;
-	json_t *progress; /* the request's, or NULL */
+	bool is_idle_work; /* it yields to any other job */
+	json_t *progress;  /* the request's, or NULL */
 	struct job *next;
 };
 
@@ -187,12 +189,21 @@ static void remove_job(struct server *s, struct job *job)
 	s->n_jobs--;
 }
 
+static void add_backlog(json_t *answer)
+{
+	const struct preagg_backlog b = preagg_backlog_take();
+	if (b.has_idle_work || b.query_rows)
+		(void)json_object_set_new(answer, "backlog",
+		                          json_pack("{s:b, s:I}", "idle_work", (int)b.has_idle_work,
+		                                    "rows", (json_int_t)b.query_rows));
+}
+
 static void run_job(struct server *s, struct job *job)
 {
 	struct scan_stream *stream = scan_stream_open(job->request, &job->task.session.cancelled);
 	const uint64_t disk_full = err_disk_full_count();
 	/* It is no task for the meter, or a query that arrives meanwhile would get fewer threads. */
-	json_t *j = data_is(job->request, "output.kind", "warm")
+	json_t *j = job->is_idle_work
 	                    ? duck_warm(json_object_get(job->request, "output"),
 	                                s->duck->memory_limit, &job->task.session.cancelled)
 	                    : duck_task_run(s->duck, &job->task, job->request);
@@ -208,6 +219,8 @@ static void run_job(struct server *s, struct job *job)
 		(void)json_object_set_new(j, EXEC_MAPPINGS, json_integer(duck_memory_mappings()));
 	duck_task_close(&job->task);
 	scan_stream_close(stream);
+	if (!job->is_idle_work)
+		add_backlog(j);
 	struct err err = ERR_INIT;
 	/* Another statement broke it: without an answer this one runs again in the next executor. */
 	bool innocent = atomic_load(&s->duck->broken) &&
@@ -280,10 +293,12 @@ static int enqueue(struct server *s, int64_t id, json_t *request /* stolen */, s
 	struct job *job = xcalloc(1, sizeof(*job));
 	job->id = id;
 	job->request = request;
+	job->is_idle_work = data_is(request, "output.kind", "warm");
 	(void)pthread_mutex_lock(&s->lock);
 	struct job **at = &s->jobs;
-	while (*at)
-		at = &(*at)->next;
+	for (; *at; at = &(*at)->next)
+		if ((*at)->is_idle_work)
+			duck_task_cancel(&(*at)->task);
 	bool full = s->n_jobs >= QUEUE_MAX;
 	if (!full) {
 		job->progress = json_deep_copy(json_object_get(request, "progress"));

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "engine/common/rpc.h"
+#include "engine/executor/scan/deletes.h"
 #include "engine/executor/scan/parquet.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
@@ -19,7 +20,7 @@ static struct {
 struct scan_source *scan_source_new(void)
 {
 	struct scan_source *s = xcalloc(1, sizeof(*s));
-	s->refs = 1;
+	s->refs = s->column_users = 1;
 	fd_random_hex(s->token, SCAN_TOKEN_LEN / 2);
 	pthread_mutex_lock(&registry.lock);
 	registry.sources = registry.sources ? registry.sources : map_new(NULL);
@@ -75,12 +76,9 @@ static void free_map(struct scan_origin *map, size_t n)
 	free(map);
 }
 
-void scan_source_release(struct scan_source *s)
+static void release_columns(struct scan_source *s)
 {
-	pthread_mutex_lock(&registry.lock);
-	bool last = --s->refs == 0 && map_del(registry.sources, s->token);
-	pthread_mutex_unlock(&registry.lock);
-	if (!last)
+	if (--s->column_users)
 		return;
 	for (size_t i = 0; i < s->columns.n; i++) {
 		free(s->columns.v[i].name);
@@ -90,10 +88,22 @@ void scan_source_release(struct scan_source *s)
 		scan_path_freep(&s->columns.v[i].path);
 		vec_free(&s->columns.v[i].dictionary);
 	}
-	for (size_t i = 0; i < s->parts.n; i++)
-		scan_part_release(&s->parts.v[i]);
 	for (size_t i = 0; i < s->schemas.n; i++)
 		free_map(s->schemas.v[i].map, s->columns.n);
+	vec_free(&s->columns);
+	vec_free(&s->schemas);
+	free(s);
+}
+
+void scan_source_release(struct scan_source *s)
+{
+	pthread_mutex_lock(&registry.lock);
+	bool last = --s->refs == 0 && map_del(registry.sources, s->token);
+	pthread_mutex_unlock(&registry.lock);
+	if (!last)
+		return;
+	for (size_t i = 0; i < s->parts.n; i++)
+		scan_part_release(&s->parts.v[i]);
 	for (size_t i = 0; i < s->units.n; i++)
 		free(s->units.v[i].mask);
 	for (size_t i = 0; i < s->filters.n; i++)
@@ -101,12 +111,13 @@ void scan_source_release(struct scan_source *s)
 	for (size_t i = 0; i < s->certain.n; i++)
 		scan_predicate_free(s->certain.v[i]);
 	vec_free(&s->certain);
-	vec_free(&s->columns);
 	vec_free(&s->parts);
-	vec_free(&s->schemas);
 	vec_free(&s->units);
 	vec_free(&s->filters);
-	free(s);
+	struct scan_source *lender = s->lender;
+	release_columns(lender ? lender : s);
+	if (lender)
+		free(s);
 }
 
 int scan_source_add_column(struct scan_source *s, const char *name, const char *type,
@@ -273,6 +284,27 @@ int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct e
 	s->estimate = s->rows += segment->rows;
 	atomic_store_explicit(&s->counters[SCAN_ROWS_TOTAL], s->rows, memory_order_relaxed);
 	return 0;
+}
+
+struct scan_source *scan_source_excerpt(struct scan_source *from, const uint32_t *parts, size_t n)
+{
+	struct scan_source *s = scan_source_new();
+	s->lender = from->lender ? from->lender : from;
+	s->lender->column_users++;
+	s->columns = from->columns;
+	s->schemas = from->schemas;
+	for (size_t i = 0; i < n; i++) {
+		struct scan_part part = from->parts.v[parts[i]];
+		const struct scan_deletes *d = part.deletes ? part.deletes->data : NULL;
+		scan_cache_pin(&part.file->block);
+		if (d) /* a block outside the cache cannot be pinned twice */
+			part.deletes = scan_cache_put(NULL, memcpy(xmalloc(d->bytes), d, d->bytes),
+			                              d->bytes);
+		part.derived = NULL;
+		part.vectors = NULL;
+		(void)scan_source_add_part(s, &part, NULL); /* only a part without a map can fail */
+	}
+	return s;
 }
 
 size_t scan_column_seek(const struct scan_column *c, struct str value)

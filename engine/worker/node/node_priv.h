@@ -38,6 +38,7 @@ struct node_counters {
 	atomic_uint_fast64_t columns_read; /* objects that had cached columns */
 	atomic_uint_fast64_t warmed_pages;
 	atomic_uint_fast64_t summary_hits, summary_rows, summary_builds;
+	atomic_uint_fast64_t summary_query_rows, summary_idle_rows; /* read for builds */
 	atomic_uint_fast64_t object_bytes, cache_damaged; /* downloaded; reads that met damage */
 	struct s3_usage bucket;                           /* of tasks that have ended */
 };

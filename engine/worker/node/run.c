@@ -30,6 +30,7 @@ int node_run_exec(struct node_ctx *c, json_t *request, json_t **ret_reply)
 	node_disk_write_end(c);
 	if (rc < 0)
 		return node_ctx_fail_err(c, &err);
+	node_warmer_note_backlog(c->node->warmer, c->limits, *ret_reply);
 	if (rc == EXEC_FAILED) {
 		(void)pthread_mutex_lock(c->fail_lock);
 		(void)node_fail_json(c->fail, *ret_reply, "the executor");

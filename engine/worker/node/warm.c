@@ -17,6 +17,7 @@ enum {
 	PLACES_MAX = 1024,
 	FILES_MAX = 4096, /* of a place */
 	STATE_BYTES_MAX = 64 << 20,
+	BACKLOGS_MAX = 64,
 	LEAST_ROWS = 200000,
 	RECENT_DAYS = 7,
 	DAY_MS = 24 * 60 * 60 * 1000,
@@ -37,6 +38,9 @@ struct node_warmer {
 	pthread_cond_t wake;
 	json_t *places;
 	json_int_t changes, saved;
+	struct node_limits backlogs
+		[BACKLOGS_MAX]; /* the resource groups whose executors have summaries to finish */
+	size_t n_backlogs;
 	atomic_bool stop;
 };
 
@@ -251,6 +255,18 @@ static json_t *wanted(struct node_warmer *w, const char *name)
 	return now;
 }
 
+/* The scaler does not count this time as work. False: the request has yielded, and is to be repeated. Any other failure is not. */
+static bool run_idle(struct node_warmer *w, const struct node_limits *limits, json_t *request,
+                     json_t **ret_reply)
+{
+	node_work_begin(NODE_WORK_WARMING);
+	(void)node_executors_run(w->node->executors, limits, request, deadline_in(REQUEST_MS),
+	                         is_busy, w, ret_reply, &(struct err)ERR_INIT);
+	node_work_end(NODE_WORK_WARMING);
+	return !data_get_bool(*ret_reply, "cancelled", false) &&
+	       !data_is(*ret_reply, "error.code", RPC_E_CANCELLED);
+}
+
 /* Returns the pages that it read. */
 static int64_t warm_place(struct node_warmer *w, const char *name)
 {
@@ -265,20 +281,17 @@ static int64_t warm_place(struct node_warmer *w, const char *name)
 		if (!same || !json_object_get(json_object_get(before, "files"), path))
 			json_array_append_new(files, json_string(path));
 	}
-	node_work_begin(NODE_WORK_WARMING);
+	bool ended = true;
 	if (json_array_size(files))
-		(void)node_executors_run(
-			w->node->executors, NULL,
+		ended = run_idle(
+			w, NULL,
 			json_pack("{s:s, s:o*, s:{s:s, s:O, s:O, s:O, s:O}}", "op", "run", "stream",
 		                  *name == '/' ? NULL : json_pack("{s:O}", "objects", files),
 		                  "output", "kind", "warm", "files", files, "columns",
 		                  data_get(now, "columns"), "keys", data_get(now, "keys"), "table",
 		                  data_get(now, "table")),
-			deadline_in(REQUEST_MS), is_busy, w, &reply, &(struct err)ERR_INIT);
-	node_work_end(NODE_WORK_WARMING);
-	/* Any other failure is not repeated. */
-	if (now && !data_get_bool(reply, "cancelled", false) &&
-	    !data_is(reply, "error.code", RPC_E_CANCELLED))
+			&reply);
+	if (now && ended)
 		json_object_set(w->done, name, now);
 	return data_get_int(reply, "pages", 0);
 }
@@ -319,6 +332,61 @@ static void warm_all(struct node_warmer *w)
 	w->node->count.warmed_pages += (uint64_t)pages;
 }
 
+/* ---- summaries ---- */
+
+static void add_backlog(struct node_warmer *w, const struct node_limits *limits)
+{
+	pthread_mutex_lock(&w->lock);
+	size_t at = 0;
+	while (at < w->n_backlogs && strcmp(w->backlogs[at].group, limits->group) != 0)
+		at++;
+	if (at < BACKLOGS_MAX) {
+		w->backlogs[at] = *limits;
+		w->n_backlogs += at == w->n_backlogs;
+	}
+	pthread_mutex_unlock(&w->lock);
+}
+
+void node_warmer_note_backlog(struct node_warmer *w, const struct node_limits *limits,
+                              const json_t *reply)
+{
+	const json_t *backlog = json_object_get(reply, "backlog");
+	if (!backlog)
+		return;
+	w->node->count.summary_query_rows += (uint64_t)data_get_int(backlog, "rows", 0);
+	/* With a limit of its own, a task has any of several executors. */
+	if (limits && !limits->mem_limit && data_get_bool(backlog, "idle_work", false))
+		add_backlog(w, limits);
+}
+
+static bool take_backlog(struct node_warmer *w, struct node_limits *ret)
+{
+	pthread_mutex_lock(&w->lock);
+	const bool any = w->n_backlogs > 0;
+	if (any)
+		*ret = w->backlogs[--w->n_backlogs];
+	pthread_mutex_unlock(&w->lock);
+	return any;
+}
+
+static void finish_summaries(struct node_warmer *w)
+{
+	for (struct node_limits limits; !is_busy(w) && take_backlog(w, &limits);) {
+		_cleanup_json_ json_t *reply = NULL;
+		json_t *request = json_pack("{s:s, s:{s:s, s:b}}", "op", "run", "output", "kind",
+		                            "warm", "summaries", 1);
+		const bool ended = run_idle(w, &limits, request, &reply);
+		const int64_t rows = data_get_int(reply, "rows", 0);
+		w->node->count.summary_idle_rows += (uint64_t)rows;
+		if (!ended || rows)
+			add_backlog(w, &limits);
+		if (!ended)
+			return;
+	}
+}
+
+/* ---- the thread ---- */
+
 /* Losing it costs only time. */
 static void save(struct node_warmer *w)
 {
@@ -336,6 +404,7 @@ static void *run(void *arg)
 	enum { TICKS_PER_SAVE = 5 };
 	struct node_warmer *w = arg;
 	for (unsigned tick = 1; !w->stop; tick++) {
+		finish_summaries(w);
 		warm_all(w);
 		const struct timespec at = clock_timespec(clock_mono_ms() + TICK_MS);
 		pthread_mutex_lock(&w->lock);

@@ -174,6 +174,11 @@ static void add_throughput(const struct node_counters *c, struct buf *out)
 	            "Rows of those files that were not scanned.", (double)c->summary_rows);
 	prom_single(out, "roost_summary_builds_total", "counter", "Summaries that were built.",
 	            (double)c->summary_builds);
+	prom_single(out, "roost_summary_query_build_rows_total", "counter",
+	            "Rows that queries read to build summaries.", (double)c->summary_query_rows);
+	prom_single(out, "roost_summary_idle_build_rows_total", "counter",
+	            "Rows that were read in idle time to build summaries.",
+	            (double)c->summary_idle_rows);
 	prom_single(out, "starrocks_be_push_request_write_rows", "counter",
 	            "Rows written by SQL statements and compaction.", (double)c->written_rows);
 	prom_single(out, "starrocks_be_push_request_write_bytes", "counter",

@@ -1,0 +1,88 @@
+/* A run's share of building: what its summaries save, and a small part of its scan. These are measured times, since a build costs
+ * anything from two to thirty scans. */
+#include <math.h>
+
+#include "engine/executor/preagg/summary_priv.h"
+#include "lib/base/clock.h"
+
+#define SCAN_SHARE 0.2
+/* Users of a busy node mostly wait for each other's scans, which summaries end. */
+#define BUSY_SCAN_SHARE 0.4
+#define FASTEST_ROW_US 0.001       /* on one thread */
+enum { LEAST_US = 250 };           /* nobody notices so much */
+enum { SCANNED_ROWS_PER_ROW = 4 }; /* limits a run that was slow for another reason */
+
+static double share_us(const struct preagg_summarizer *x, double scan_us)
+{
+	const bool busy = x->preagg->job.source->threads > 0;
+	return (double)LEAST_US + scan_us * (busy ? BUSY_SCAN_SHARE : SCAN_SHARE);
+}
+
+double preagg_pace_scan_us(const struct preagg_summarizer *x, const struct preagg_file *f)
+{
+	const double row_us = preagg_budget_row_us(f->account);
+	return (double)f->rows * (row_us > 0 ? row_us : FASTEST_ROW_US / x->preagg->job.threads);
+}
+
+/* The time of the run without summaries. */
+static double whole_us(const struct preagg_summarizer *x)
+{
+	double us = 0;
+	for (size_t i = 0; i < x->files.n; i++)
+		us += preagg_pace_scan_us(x, &x->files.v[i]);
+	return us;
+}
+
+static uint64_t scanned_rows(const struct preagg_summarizer *x)
+{
+	uint64_t rows = 0;
+	for (size_t i = 0; i < x->files.n; i++)
+		rows += x->files.v[i].rows;
+	return rows - x->stats.rows;
+}
+
+static double elapsed_us(const struct preagg_summarizer *x)
+{
+	return (double)(clock_mono_us() - x->began_us - x->building_us);
+}
+
+int64_t preagg_pace_before_scan(const struct preagg_summarizer *x)
+{
+	return clock_mono_us() + (int64_t)share_us(x, whole_us(x));
+}
+
+void preagg_pace_measure(const struct preagg_summarizer *x)
+{
+	/* With many summaries, the fixed costs of a run would count for too few rows. */
+	const uint64_t rows = scanned_rows(x);
+	if (rows <= x->stats.rows * SCANNED_ROWS_PER_ROW)
+		return;
+	const double row_us = elapsed_us(x) / (double)(rows + x->stats.rows);
+	for (size_t i = 0; i < x->files.n; i++)
+		preagg_budget_measure(x->files.v[i].account, row_us);
+}
+
+struct preagg_pace preagg_pace_after_scan(const struct preagg_summarizer *x, bool has_scanned)
+{
+	const uint64_t rows = scanned_rows(x);
+	const double elapsed = elapsed_us(x);
+	double whole = whole_us(x), saved = 0;
+	if (has_scanned) {
+		/* Other literals may have made the earlier scans slower. */
+		whole = fmin(whole, elapsed * (double)(rows + x->stats.rows) / (double)(rows + 1));
+		saved = fmax(whole - elapsed, 0);
+	}
+	return (struct preagg_pace){
+		.until_us =
+			clock_mono_us() + (int64_t)(saved + share_us(x, whole)) - x->building_us,
+		.max_rows = x->stats.rows + rows / SCANNED_ROWS_PER_ROW + 1,
+		.cancelled = x->preagg->job.source->cancelled,
+	};
+}
+
+bool preagg_pace_allows(const struct preagg_pace *pace, int64_t step_us)
+{
+	if (pace->cancelled && *pace->cancelled)
+		return false;
+	return !pace->has_begun || clock_mono_us() + step_us < pace->until_us;
+}
