@@ -62,6 +62,8 @@ JOIN = "JOIN information_schema.tables t ON t.table_schema = c.table_schema AND 
     ("WHERE table_schema NOT IN ('d', 'secret', 'E') AND table_name LIKE 't1_'", [("e", "t10"), ("e", "t11")], 1, 2),
     ("WHERE table_schema <> 'd' AND table_name LIKE 't\\_'", [], 2, 0),
     ("WHERE (table_schema = 'd' AND table_name = 't1') OR (table_schema = 'e' AND table_name = 't2')", [("d", "t1"), ("e", "t2")], 2, 2),
+    ("JOIN information_schema.tables t USING (table_schema, table_name) WHERE table_schema = 'e' AND table_name = 't7'",
+     [("e", "t7")], 1, 1),
     (JOIN + "WHERE t.table_schema = 'e' AND t.table_name = 't7'", [("e", "t7")], 1, 1),
     ("WHERE table_schema = 'e' AND table_name = 't7' UNION " + COLUMNS + "WHERE table_schema = 'e' AND table_name = 't8'",
      [("e", "t7"), ("e", "t8")], 0, 4)])
@@ -80,6 +82,16 @@ def test_conditions_apply_before_tables_are_loaded(cursor, glue, rest, want, lis
     "WHERE EXISTS (SELECT 1 FROM information_schema.columns c WHERE c.table_name = 't1')"])
 def test_other_conditions_hide_no_table(cursor, rest):
     assert rows(cursor, COLUMNS + rest) == sorted(EVERY)
+
+
+@pytest.mark.parametrize("rest", [
+    "ON o.table_name = c.table_name WHERE o.table_name = '7'",
+    "ON o.table_name = c.table_name WHERE o.table_name LIKE '7%'",
+    "USING (table_name) WHERE table_name = '7'"])
+def test_a_name_that_equals_a_number_may_have_another_text(lake, rest):
+    lake.sql("CREATE TABLE IF NOT EXISTS folder.d.`007` (k INT)")
+    query = "SELECT c.table_name FROM (SELECT 7 AS table_name) o JOIN information_schema.columns c " + rest
+    assert lake.sql(query, database="folder.d") == (("007",),)
 
 
 def test_tables_are_loaded_in_parallel(cursor, glue):

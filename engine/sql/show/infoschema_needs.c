@@ -62,7 +62,28 @@ static enum role role_of(const struct reference *r, const json_t *e)
 	return ROLES;
 }
 
-static void add_equal_columns(const struct reference *r)
+static const char *alias_of(const json_t *ref)
+{
+	return ast_str(ref, *ast_str(ref, "alias") ? "alias" : "table_name");
+}
+
+/* Names are strings in information_schema. Elsewhere a column may equal a name and have another text, as 7 equals '007'. */
+static bool has_string_names(const json_t *ref)
+{
+	return data_is(ref, "type", "BASE_TABLE") && !data_get(ref, "column_name_alias.0") &&
+	       str_caseeqs(str_of(ast_str(ref, "schema_name")), "information_schema");
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
+static const json_t *find_relation(const json_t *from, struct str alias, int depth)
+{
+	if (!data_is(from, "type", "JOIN") || depth > DEPTH_MAX)
+		return alias.len && str_eqs(alias, alias_of(from)) ? from : NULL;
+	const json_t *left = find_relation(json_object_get(from, "left"), alias, depth + 1);
+	return left ? left : find_relation(json_object_get(from, "right"), alias, depth + 1);
+}
+
+static void add_equal_columns(const struct reference *r, const json_t *from)
 {
 	static const char *const sides[] = { "left", "right" };
 	DATA_EACH(e, r->conjuncts) {
@@ -71,7 +92,8 @@ static void add_equal_columns(const struct reference *r)
 			const enum role role = role_of(r, json_object_get(e, sides[i]));
 			json_t *other =
 				json_object_get(json_object_get(e, sides[!i]), "column_names");
-			if (role < ROLES && role_by_name(last_name(other)) == role)
+			if (role < ROLES && role_by_name(last_name(other)) == role &&
+			    has_string_names(find_relation(from, relation_name(other), 0)))
 				json_array_append(r->columns[role], other);
 		}
 	}
@@ -84,8 +106,9 @@ static bool is_reference(const struct sql_needs *n, const json_t *node)
 }
 
 struct place {
-	json_t *conjuncts; /* Rows that fail one of these do not affect the result. */
-	bool owns_names;   /* An unqualified name that the table has can mean nothing else. */
+	const json_t *from; /* This is the whole FROM clause. */
+	json_t *conjuncts;  /* Rows that fail one of these do not affect the result. */
+	bool owns_names;    /* An unqualified name that the table has can mean nothing else. */
 	int depth;
 };
 
@@ -94,14 +117,14 @@ static void add_reference(struct sql_needs *n, const json_t *ref, struct place a
 	const bool schemata = str_caseeqs(str_of(n->table), "schemata");
 	const char *const names[ROLES] = { schemata ? "schema_name" : "table_schema",
 		                           schemata ? NULL : "table_name" };
-	const char *alias = ast_str(ref, *ast_str(ref, "alias") ? "alias" : "table_name");
+	const char *alias = alias_of(ref);
 	struct reference r = { json_copy(at.conjuncts), { json_array(), json_array() } };
 	for (enum role role = DATABASE; role < ROLES && names[role]; role++) {
 		json_array_append_new(r.columns[role], json_pack("[s, s]", alias, names[role]));
 		if (at.owns_names)
 			json_array_append_new(r.columns[role], json_pack("[s]", names[role]));
 	}
-	add_equal_columns(&r);
+	add_equal_columns(&r, at.from);
 	vec_push(&n->references, r);
 }
 
@@ -127,10 +150,12 @@ static void search_from(struct sql_needs *n, const json_t *ref, struct place at)
 		json_t *on = json_object_get(ref, "condition");
 		if (json_is_object(on) && (inner || strcmp(type, sides[i].outer_type) == 0))
 			ast_conjuncts(on, conjuncts);
+		/* A column of an inner join's USING has the value of the left side. */
+		const bool keeps_names =
+			!data_get(ref, "using_columns.0") ||
+			(inner && (i == 0 || has_string_names(json_object_get(ref, "left"))));
 		search_from(n, json_object_get(ref, sides[i].member),
-		            (struct place){ conjuncts,
-		                            at.owns_names &&
-		                                    (inner || !data_get(ref, "using_columns.0")),
+		            (struct place){ at.from, conjuncts, at.owns_names && keeps_names,
 		                            at.depth + 1 });
 	}
 }
@@ -147,7 +172,8 @@ static int search_node(void *arg, json_t *node, struct err *err)
 	json_t *where = json_object_get(node, "where_clause");
 	if (json_is_object(where))
 		ast_conjuncts(where, conjuncts);
-	search_from(n, json_object_get(node, "from_table"), (struct place){ conjuncts, true, 0 });
+	const json_t *from = json_object_get(node, "from_table");
+	search_from(n, from, (struct place){ from, conjuncts, true, 0 });
 	return 0;
 }
 

@@ -1,7 +1,7 @@
 /* The databases and tables that a parsed query may need from a table of information_schema. An external catalog then loads only those.
  *
  * The query still applies its conditions, so any answer errs towards more names. Conditions count if they compare the name of a database or
- * table with string constants, in the WHERE or ON of the SELECT that reads the table, also through the equalities of a join.
+ * table with string constants, in the WHERE or ON of the SELECT that reads the table, also through a join within information_schema.
  * Thread: one. Ownership: it holds references into the query. */
 #ifndef ROOST_ENGINE_SQL_SHOW_INFOSCHEMA_NEEDS_H
 #define ROOST_ENGINE_SQL_SHOW_INFOSCHEMA_NEEDS_H
