@@ -55,6 +55,17 @@ def test_statistics_that_were_seen_to_be_false_are_never_used_again(lake):
             assert lake.wait("an answer", lambda t=total: lake.sql(f"SELECT {t} FROM {table} WHERE x > 3000")) == ((1,),), (restarts, total)
 
 
+@pytest.mark.parametrize("count", [8, 40], ids=["lookup", "scan"])
+def test_equality_deletes_apply_to_many_files_with_false_statistics(lake, count):
+    table = Iceberg(lake, duckdb.connect(), rng("false keys"), f"false_keys{count}", "SELECT 1::BIGINT AS k, 1::BIGINT AS v")
+    body = parquet(with_ids(pa.table({"k": [1000, 5555, 2000], "v": [1, 10, 100]}), [1, 2]))
+    for i in range(count):
+        table.add_file(f"data{i}.parquet", in_footer(body, plain(5555), plain(2000)), 3, DATA)
+    table.add_file("keys.parquet", parquet(with_ids(pa.table({"k": [1000, 5555]}), [1])), 2, EQUALITIES, {135: [1]})
+    table.commit()
+    assert lake.scalar(f"SELECT sum(v) FROM {table.name}") == 100 * count
+
+
 def test_one_contradiction_discredits_every_row_group(lake):
     body = parquet({"x": [1111, 2222, 3333, 4444], "s": [{"n": 1}] * 4}, row_group_size=2)
     table = folder(lake, "reversed", in_footer(in_footer(body, plain(2222), plain(1000)), plain(4444), plain(3334)))

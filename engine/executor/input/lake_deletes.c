@@ -16,6 +16,7 @@
 #include "engine/executor/db/emit.h"
 #include "engine/executor/input/lake_claims.h"
 #include "engine/executor/input/lake_deletes.h"
+#include "engine/executor/scan/declined.h"
 #include "engine/executor/scan/vectors.h"
 #include "engine/common/exec/delete_lists.h"
 #include "lib/base/fd.h"
@@ -477,6 +478,9 @@ int duck_lake_attach_deletes(const struct duck_table *table, struct scan_part *p
 	for (size_t i = 0; i < table->n_files; i++) {
 		if (rc == 0 && targets[i].bitmap)
 			publish(&targets[i], &parts[i]);
+		/* The task looks for such files only in its sources, which do not have these yet. */
+		if (rc < 0 && parts[i].file && scan_is_declined(parts[i].file))
+			scan_suspect_schema(parts[i].file, table->task->query);
 		free(targets[i].bitmap);
 		vec_free(&targets[i].spans);
 		free(targets[i].firsts);
