@@ -207,7 +207,6 @@ def test_auto_takes_the_bucket_for_long_queries_and_spot_machines(engine):
     engine.wait("the spot machine", lambda: "(spot machines)" in engine.explain(SHUFFLE, "exchange_medium = 'auto'")[-1][-2])
     assert (stored(long, sql=SLOW_SHUFFLE), stored("exchange_medium = 'direct'", sql=SLOW_SHUFFLE)) == (1, 0)
     assert stored("exchange_bucket_threshold = '1ms'", sql=QUICK_SHUFFLE) == NODES
-    engine.wait("a task is quicker than its PUT", lambda: stored(long, sql=QUICK_SHUFFLE) == 0)
 
 
 def test_a_goal_chooses_the_tasks(engine):

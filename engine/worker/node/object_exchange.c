@@ -5,6 +5,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "engine/common/exec/storing.h"
 #include "engine/worker/node/node_priv.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
@@ -57,17 +58,6 @@ static void upload(void *arg, size_t i)
 		node_s3_give(u->ctx->node, client);
 }
 
-/* terms.worth: {ms, bytes_per_ms, until_ms}. A task that ends before until_ms stores its output only if it has taken longer than ms
- * and the transfer together. */
-static bool is_worth_storing(const json_t *terms, int64_t took_ms, int64_t bytes)
-{
-	const int64_t rate = data_get_int(terms, "worth.bytes_per_ms", 0);
-	if (took_ms < data_get_int(terms, "after_ms", 0))
-		return false;
-	return rate <= 0 || took_ms >= data_get_int(terms, "worth.until_ms", 0) ||
-	       took_ms - bytes / rate >= data_get_int(terms, "worth.ms", 0);
-}
-
 int node_bucket_put(struct node_ctx *c, const char *path, json_t *answer)
 {
 	struct upload all[RPC_KEYS_MAX] = { 0 };
@@ -75,8 +65,8 @@ int node_bucket_put(struct node_ctx *c, const char *path, json_t *answer)
 	size_t n = json_array_size(keys);
 	if (!n || !data_get_int(answer, "rows", 0) ||
 	    data_get_int(answer, "bytes", 0) > S3_PUT_MAX ||
-	    !is_worth_storing(c->bucket, clock_mono_ms() - c->began_ms,
-	                      data_get_int(answer, "bytes", 0)))
+	    !exec_is_worth_storing(c->bucket, clock_mono_ms() - c->began_ms,
+	                           data_get_int(answer, "bytes", 0)))
 		return 0;
 	for (size_t i = 0; i < n; i++)
 		all[i] = (struct upload){ .ctx = c,
