@@ -15,7 +15,7 @@ LONG_LISTS = [tuple(range(n, 110)) for n in (1, 30, 12)]
 
 
 def midnights(year, hour):
-    return tuple(f"{year}-{month:02}-{day:02} {hour}:00:00" for month in range(1, year - 1964) for day in range(1, 29))
+    return tuple(f"{year}-{month:02}-{day:02} {hour}:00:00" for month in range(1, year - 1964) for day in range(1, 29) if day % 7)
 
 
 # The last value of each query must find the plan that the others left.
@@ -39,6 +39,7 @@ REPORTS = [
     ("SELECT sum(k) FROM f WHERE (g IN {0} AND s = 's1') OR (g IN {0} AND k IN {0}) OR a IN {0}", LONG_LISTS),
     ("SELECT name, sum(k) FROM f JOIN m ON m.g = f.g WHERE name IN {} GROUP BY 1 ORDER BY 1",
      [tuple(f"n{n}" for n in numbers) for numbers in LONG_LISTS]),
+    ("SELECT count(k) FROM f WHERE d < current_date AND g > {}", [1, 2, 3]),
     ("SELECT count(k) FROM f WHERE s IN ('{}')", ["s1", "s2", "none", "s3"]),
     ("SELECT s, sum(k) FROM f WHERE CAST(d AS DATETIME) IN {} GROUP BY 1 ORDER BY 1",
      [midnights(1969, "00"), midnights(1970, "01"), midnights(1968, "00"), midnights(1971, "00")]),

@@ -7,6 +7,7 @@
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/normalize/day_lists.h"
 #include "engine/planner/normalize/normalize.h"
 #include "engine/planner/query/rules.h"
 #include "engine/parser/ast/ast.h"
@@ -587,6 +588,8 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		bind_sketch_as_array(q, i);
 	if (catalog->normalizes && (b.relations || b.ctes))
 		normalize_query(q, options_of(q, catalog));
+	if (catalog->normalizes && !(q->disabled_rules & PLAN_RULE_DERIVE))
+		normalize_day_lists(q);
 	plan_query_collect(q);
 	(void)ast_walk(q->node, shield_disjunction, NULL, NULL);
 	*ret = TAKE_PTR(q);

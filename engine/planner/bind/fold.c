@@ -6,6 +6,7 @@
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/planner/bind/unfolded.h"
+#include "engine/planner/normalize/day_lists.h"
 #include "lib/data/json.h"
 
 /* Beyond these limits DuckDB computes the value, or its NULL or error. */
@@ -190,7 +191,8 @@ static int stop_at_computed(void *arg, json_t *node, struct err *err)
 {
 	(void)arg;
 	(void)err;
-	return -(*ast_class(node) && computed(node).kind != UNKNOWN);
+	return -(*ast_class(node) &&
+	         (computed(node).kind != UNKNOWN || normalize_lists_days(node)));
 }
 
 bool bind_may_fold(json_t *tree)

@@ -15,7 +15,7 @@ enum { BIND_AS_STORED = 1 << 8 };
 /* Another, for the types of new columns: a quoted number widens a result only after an actual overflow. */
 enum { BIND_KEEPS_QUOTED = 1 << 9 };
 
-/* Whether a bound tree has an expression that bind_fold() can compute. */
+/* Whether a bound tree has an expression that bind_fold() can compute, or a list for normalize_day_lists(). */
 bool bind_may_fold(json_t *tree);
 /* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
 bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other);

@@ -183,40 +183,13 @@ static void unwrap_single_value(const struct scan *s, json_t *e)
 	json_object_update_new(e, equality);
 }
 
-/* BI tools list days as midnights, and cast the DATE column. Without the cast, a long list becomes a parameter. */
-static void unwrap_days(const struct scan *s, json_t *e)
-{
-	const json_t *children = json_object_get(e, "children"),
-		     *cast = json_array_get(children, 0);
-	json_t *column = json_object_get(cast, "child");
-	if (json_array_size(children) <= SQL_LOGICAL_VALUES + 1 || !ast_is(cast, "CAST") ||
-	    !data_is(cast, "type_expr.type_name", "TIMESTAMP") ||
-	    data_get(cast, "type_expr.children.0"))
-		return;
-	const char *type = column_type(s, column);
-	if (!type || strcmp(type, "DATE") != 0 || ast_walk(e, stop_at_parameter, NULL, NULL) < 0)
-		return;
-	_cleanup_json_ json_t *days = json_pack("[O]", column);
-	for (size_t i = 1; i < json_array_size(children); i++) {
-		char text[TYPES_TIME_TEXT];
-		_cleanup_json_ json_t *micros = value_of(json_array_get(children, i), "TIMESTAMP");
-		if (!json_is_integer(micros) || json_integer_value(micros) % day_micros)
-			return;
-		types_time_text(json_integer_value(micros), true, text);
-		json_array_append_new(days, ast_new_cast(ast_new_string(text), "DATE"));
-	}
-	json_object_set(e, "children", days);
-}
-
 /* All constants of a comparison or none: any other would affect their common type. */
 static void take_values(struct sql_logical *l, const struct scan *s, json_t *e)
 {
 	DATA_EACH(child, ast_is(e, "CONJUNCTION") ? json_object_get(e, "children") : NULL)
 		take_values(l, s, child);
-	if (data_is(e, "type", "COMPARE_IN")) {
-		unwrap_days(s, e);
+	if (data_is(e, "type", "COMPARE_IN"))
 		unwrap_single_value(s, e);
-	}
 	_cleanup_json_ json_t *operands = operands_of(e), *values = json_array();
 	const char *type = column_type(s, json_array_get(operands, 0));
 	(void)json_array_remove(operands, 0);

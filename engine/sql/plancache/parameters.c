@@ -102,14 +102,34 @@ static void advance(struct context *c, const struct sql_token *t)
 	c->compares = is_comparison(t) || lower || upper || (c->in_list && !literal);
 }
 
+struct position {
+	size_t n, key_len, copied;
+};
+
+/* The binder accepts a list only whole. One that does not fit stays in the key, and leaves room for later parameters. */
+static void give_up_list(struct sql_parameters *p, struct position start, size_t *copied)
+{
+	while (p->n > start.n)
+		json_array_remove(p->texts, --p->n);
+	p->key.len = start.key_len;
+	*copied = start.copied;
+}
+
 static bool find_parameters(struct sql_lexer *lx, struct sql_parameters *p)
 {
 	struct sql_token t = { 0 };
+	struct position list = { 0 };
 	size_t copied = 0;
 	for (struct context c = { 0 }; sql_lex_next(lx, &t, NULL) == 0; advance(&c, &t)) {
 		if (t.kind == SQL_TOK_END)
 			return buf_add(&p->key, lx->sql.p + copied, lx->sql.len - copied) == 0;
 		enum types_kind type = TYPES_UNKNOWN;
+		if (c.after_in)
+			list = (struct position){ p->n, p->key.len, copied };
+		if (c.compares && c.in_list && p->n == SQL_PARAMETERS_MAX) {
+			give_up_list(p, list, &copied);
+			c = (struct context){ 0 };
+		}
 		if (!c.compares || p->n == SQL_PARAMETERS_MAX)
 			continue;
 		json_t *text = (c.negates ? negative_value_of : value_of)(&t, &type);

@@ -76,6 +76,20 @@ static void keys_differ_by_types_and_not_by_values(void **state)
 	assert_false(share_key("SELECT k = 1 LIMIT 1", "SELECT k = 1 LIMIT 2"));
 }
 
+static void a_long_list_leaves_room_for_later_parameters(void **state)
+{
+	(void)state;
+	_cleanup_buf_ struct buf list = BUF_INIT(SQL_PARAMETERS_TEXT);
+	for (int i = 0; i < SQL_PARAMETERS_MAX; i++)
+		assert_int_equal(buf_addf(&list, ", %d", -1 - i), 0);
+	autofree char *a = xasprintf("SELECT a = 1 AND b IN (7%s) AND c IN (2)", list.p),
+		      *b = xasprintf("SELECT a = 3 AND b IN (7%s) AND c IN (4)", list.p),
+		      *c = xasprintf("SELECT a = 1 AND b IN (8%s) AND c IN (2)", list.p);
+	expect(a, "BIGINT 1;BIGINT 2;");
+	assert_true(share_key(a, b));
+	assert_false(share_key(a, c));
+}
+
 static void a_digest_ignores_literals_and_spelling(void **state)
 {
 	(void)state;
@@ -93,6 +107,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(literals_after_comparisons_are_parameters),
 		cmocka_unit_test(keys_differ_by_types_and_not_by_values),
+		cmocka_unit_test(a_long_list_leaves_room_for_later_parameters),
 		cmocka_unit_test(a_digest_ignores_literals_and_spelling),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,10 +22,10 @@ static bool was_seen(struct sql_plans *plans, const char *request)
 	return p != NULL;
 }
 
-/* NULL: the plan is not cached. */
+/* The clock and the session's variables are constants in the statement by now. NULL: the plan is not cached. */
 static char *key_of(const struct sql_query *q, const json_t *ddl, const json_t *ast)
 {
-	if (!q->cx->server->plans || q->cx->plan_seed || q->momentary || q->is_volatile)
+	if (!q->cx->server->plans || q->cx->plan_seed || q->is_volatile)
 		return NULL;
 	autofree char *tables = data_json_text(ddl), *sql = exec_print(ast, NULL);
 	return sql ? xasprintf("%s\n%s", tables, sql) : NULL;
