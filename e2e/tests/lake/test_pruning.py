@@ -1,7 +1,11 @@
 """Each way to write a period prunes local, shared-data, Iceberg and Hive tables alike, and returns the rows that DuckDB returns."""
+import datetime
 import re
+import time
 import types
+import urllib.request
 
+import pymysql
 import pytest
 from faults_fixture import rng
 from lake_fixture import Lake
@@ -374,11 +378,86 @@ def test_a_stale_materialized_view_of_a_small_table_loses_no_rows(both, kind):
     run(f"CREATE MATERIALIZED VIEW closed REFRESH MANUAL PROPERTIES ('query_rewrite_consistency' = 'loose') AS {days}")
     try:
         run("REFRESH MATERIALIZED VIEW closed WITH SYNC MODE")
-        sql = f"SELECT month(day), count(*) FROM {KINDS[kind]} WHERE day IN ({days}) GROUP BY 1"
-        assert (rows(both, sql), kept(both, sql)) == ([(3, 10)], 1)
+        sql = f"SELECT month(day), count(*) FROM {KINDS[kind]} WHERE day IN ({days}) AND k < 200 GROUP BY 1"
+        for n in range(3):  # These leave a generic plan.
+            assert (rows(both, sql.replace("200", f"20{n}")), kept(both, sql)) == ([(3, 10)], 1)
         run(f"UPDATE {small} SET day = '2025-04-15' WHERE id > 0")
         assert "MaterializedView: closed, stale" in explain(both, sql)
         for _ in range(3):
             assert rows(both, sql) == [(3, 10)]
     finally:
         run("DROP MATERIALIZED VIEW closed")
+
+
+def days_from(start, count, step=1, clock=""):
+    return ", ".join(f"'{datetime.date.fromisoformat(start) + datetime.timedelta(i * step)}{clock}'" for i in reversed(range(count)))
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_listed_days_become_ranges(both, kind):
+    spring = days_from("2025-03-15", 32, clock=" 00:00:00")
+    lists = [spring, spring.replace("04-15", "04-16"), spring.replace("03-15 00", "03-15 01"), f"{spring}, NULL", f"{spring}, {spring}",
+             f"{spring}, '2025-09-15'", days_from("2025-01-01", 90, step=2), *(days_from(f"2025-0{n}-16", 30) for n in range(1, 7))]
+    view = "SELECT count(*), sum(k) FROM (SELECT k, CAST(day AS DATETIME) AS moment FROM T) v WHERE moment IN ({})"
+    for shape in (view, view + " OR k = 7", view.replace(" IN", " NOT IN"), view.replace("moment IN", "date(moment) IN")):
+        for case in map(shape.format, lists):
+            assert rows(both, on(KINDS[kind], case)) == expected(both, case), case
+    check(both, KINDS[kind], [(2, view.format(spring)), *where(2, f"day IN ({spring})")])
+    assert "2025-04-14" not in explain(both, on(KINDS[kind], view.format(spring)))
+
+
+def test_listed_midnights_exclude_other_times_of_their_days(both):
+    both.run(f"CREATE TABLE moments (k INT, t DATETIME) PROPERTIES ({LOCAL})", "CREATE TABLE moments (k INT, t DATETIME)")
+    both.run("INSERT INTO moments VALUES (1, '2025-03-01 00:00:00'), (2, '2025-03-02 10:00:00'), (3, '2025-03-31 23:59:59'), "
+             "(4, '2025-04-01 00:00:00'), (5, NULL)")
+    for operand in ("t", "CAST(t AS DATETIME)", "date(t)", "CAST(CAST(t AS DATE) AS DATETIME)"):
+        sql = f"SELECT k FROM moments WHERE {operand} IN ({days_from('2025-03-01', 31)})"
+        assert rows(both, sql) == expected(both, sql), sql
+
+
+def generic_hits(both):
+    with urllib.request.urlopen(f"http://127.0.0.1:{both.engine.http_port}/metrics") as reply:
+        return float(re.search(r"^roost_fe_generic_plan_hits_total (\S+)", reply.read().decode(), re.MULTILINE)[1])
+
+
+@pytest.mark.parametrize("kind", ["iceberg", "hive"])
+def test_a_generic_plan_chooses_external_files_for_each_run(both, kind):
+    for condition in ("f.day = '2025-0{}-15'", "month(f.day) = {}", "period = '2025-0{}'", "4 = {}"):
+        before = generic_hits(both)
+        for month in range(1, 6):
+            case = f"SELECT k FROM (SELECT * FROM T) f JOIN calendar c ON c.day = f.day WHERE {condition.format(month)}"
+            assert rows(both, on(KINDS[kind], case)) == expected(both, case), case
+        assert generic_hits(both) >= before + 3, condition
+
+
+def test_a_generic_plan_follows_an_external_table(both):
+    run, sql = both.cursor.execute, "SELECT * FROM (SELECT * FROM glue.d.changing) v WHERE k = {}"
+    run("CREATE TABLE glue.d.changing (k INT)")
+    for n in range(1, 5):
+        run(f"INSERT INTO glue.d.changing VALUES ({n})")
+        assert rows(both, sql.format(n)) == [(n,)]
+        assert rows(both, "SELECT count(*) FROM (SELECT * FROM glue.d.changing) v") == [(n,)]
+    run("DROP TABLE glue.d.changing FORCE")
+    run("CREATE TABLE glue.d.changing AS SELECT 'new' AS note, 5 AS k")
+    assert rows(both, sql.format(5)) == [("new", 5)]
+
+
+def test_a_cached_plan_serves_only_its_time_zone(both):
+    sql = "SELECT hour(convert_tz(day, '+00:00', @@session.time_zone)) FROM stored WHERE k = {}"
+    before = generic_hits(both)
+    try:
+        for hour in (1, 2, 1):
+            both.cursor.execute(f"SET time_zone = '+0{hour}:00'")
+            assert [rows(both, sql.format(k)) for k in range(4)] == [[(hour,)]] * 4
+    finally:
+        both.cursor.execute("SET time_zone = DEFAULT")
+    assert generic_hits(both) >= before + 4
+
+
+def test_lookups_count_toward_the_timeout(both):
+    slow = ("SELECT max(a.day) FROM calendar a, calendar b, calendar c, calendar d "
+            "WHERE md5(concat(a.day, b.day, c.day, d.day)) > 'f'")
+    started = time.monotonic()
+    with pytest.raises(pymysql.Error, match="time limit"):
+        rows(both, f"SELECT /*+ SET_VAR(query_timeout = 3) */ k FROM stored WHERE day = ({slow})")
+    assert time.monotonic() - started < 6

@@ -71,7 +71,11 @@ static bool open_tables(const struct plan_query *from, const struct bind_catalog
 	q->tables = xcalloc(from->n_tables + 1, sizeof(struct plan_table *));
 	for (size_t i = 0; i < from->n_tables; i++) {
 		const struct plan_table *old = from->tables[i];
-		if (catalog->table(catalog->arg, old->db, old->name, &q->tables[i], &ignored) < 0)
+		const int rc = old->lake ? catalog->external(catalog->files_arg, old->db, old->name,
+		                                             &q->tables[i], &ignored)
+		                         : catalog->table(catalog->arg, old->db, old->name,
+		                                          &q->tables[i], &ignored);
+		if (rc < 0)
 			return false;
 		q->n_tables++;
 		if (q->tables[i]->id != old->id || q->tables[i]->schema != old->schema)
@@ -104,7 +108,7 @@ struct plan_query *plan_generic_query(const struct plan_generic *g,
 	q->may_fail_early = from->may_fail_early;
 	q->holds_rows = from->holds_rows;
 	q->level = from->level;
-	q->disabled_rules = from->disabled_rules;
+	q->disabled_rules = from->disabled_rules | catalog->disabled_rules;
 	q->n_names = from->n_names;
 	q->names = xcalloc(q->n_names + 1, sizeof(*q->names));
 	q->types = xcalloc(q->n_names + 1, sizeof(*q->types));

@@ -10,7 +10,7 @@
 
 struct plan_generic;
 
-/* q is taken over: it is bound with parameters (ast/parameter.h), and reads no external table. */
+/* q is taken over: it is bound with parameters (ast/parameter.h), and does not read FILES(). With an external table, it has no task. */
 struct plan_generic *plan_generic_new(struct plan_query *q);
 void plan_generic_free(struct plan_generic *g);
 

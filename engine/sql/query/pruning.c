@@ -20,6 +20,8 @@
 
 enum {
 	LOOKUP_MS = 10000,
+	TIMEOUT_SHARE =
+		4, /* Lookups get a quarter of query_timeout, so the query can run without them. */
 	FEW_ROWS = 100000, /* A cached task reads so many faster than the query is planned again. */
 };
 
@@ -125,12 +127,16 @@ static int execute(struct sql_query *q, struct xchg_reader **ret_rows)
 
 static char *run(void *query, struct plan_query *lookup, bool *ret_timed_out)
 {
-	const struct sql_query *of = query;
+	struct sql_query *of = query;
+	const int64_t from = clock_mono_ms(),
+		      left = of->cx->query_timeout_ms / TIMEOUT_SHARE - of->lookup_ms;
+	if (left <= 0)
+		return NULL;
 	char id[SQL_QUERY_ID];
 	struct err ignored = ERR_INIT;
 	struct sql_query_context cx = sql_query_sibling(of->cx, id);
 	cx.lookup_depth++;
-	cx.query_timeout_ms = MIN(cx.query_timeout_ms, LOOKUP_MS);
+	cx.query_timeout_ms = MIN(left, LOOKUP_MS);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
 		                                         .attempt.bound = lookup,
 		                                         .cancelled = of->cancelled,
@@ -142,6 +148,7 @@ static char *run(void *query, struct plan_query *lookup, bool *ret_timed_out)
 	if (rc == 0)
 		(void)sql_result_send(rows, (const char *const *)lookup->names, lookup->types, 1,
 		                      &r.sink, &ignored);
+	of->lookup_ms += clock_mono_ms() - from;
 	*ret_timed_out = rc == SQL_ERR(3024) && cx.query_timeout_ms == LOOKUP_MS;
 	q.attempt.bound = NULL; /* The caller owns it. */
 	return r.text;

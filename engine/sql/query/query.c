@@ -76,19 +76,22 @@ void sql_query_free(struct sql_query *q)
 }
 
 /* == bind ==================================================================================================== */
-/* without: a mask of further rules that pruning does not apply. */
-static int bind_tables(struct sql_query *q, bool defers, bool normalizes, unsigned without)
+/* defers: the files of partitioned tables are copied later (fileset/deferred.h).
+ * without: a mask of further rules that pruning does not apply. */
+static struct bind_catalog catalog_of(struct sql_query *q, bool defers, bool normalizes,
+                                      unsigned without)
 {
-	const struct sql_query_context *cx = q->cx;
 	struct bind_catalog catalog = sql_query_catalog(q);
 	catalog.table = defers ? sql_deferred_table : catalog.table;
 	catalog.normalizes = normalizes;
 	catalog.disabled_rules |= without;
 	sql_query_adapt_catalog(q, &catalog);
-	sql_lake_clear(q);
-	plan_query_free(TAKE_PTR(q->attempt.bound));
-	if (sql_query_bind_generic(q, &catalog))
-		return 0;
+	return catalog;
+}
+
+static int bind_tree(struct sql_query *q, struct bind_catalog catalog)
+{
+	const struct sql_query_context *cx = q->cx;
 	int rc = q->ast ? 0 : sql_query_parse(q);
 	if (rc == 0)
 		rc = bind_query(&catalog, cx->db ? cx->db : "", buf_cstr(&q->text),
@@ -99,22 +102,32 @@ static int bind_tables(struct sql_query *q, bool defers, bool normalizes, unsign
 		return rc;
 	q->attempt.bound->level = meta_level(cx->server->meta);
 	sql_query_warn(q);
-	return sql_lake_files(q);
+	return 0;
 }
 
-int sql_query_bind_with(struct sql_query *q, bool defers, bool normalizes)
+static int bind_tables(struct sql_query *q, struct bind_catalog catalog)
 {
-	return bind_tables(q, defers, normalizes, 0);
+	sql_lake_clear(q);
+	plan_query_free(TAKE_PTR(q->attempt.bound));
+	if (sql_query_bind_generic(q, &catalog))
+		return q->attempt.externals.n ? sql_lake_files(q) : 0;
+	const int rc = bind_tree(q, catalog);
+	return rc < 0 ? rc : sql_lake_files(q);
+}
+
+int sql_query_bind_normalized(struct sql_query *q)
+{
+	return bind_tree(q, catalog_of(q, false, true, 0));
 }
 
 int sql_query_bind(struct sql_query *q)
 {
-	return sql_query_bind_with(q, false, false);
+	return bind_tables(q, catalog_of(q, false, false, 0));
 }
 
 static int bind_once(struct sql_query *q, bool defers, unsigned without)
 {
-	int rc = bind_tables(q, defers, true, without);
+	int rc = bind_tables(q, catalog_of(q, defers, true, without));
 	if (rc == 0 && q->step)
 		rc = sql_mv_step_plan(q);
 	if (rc == 0 && q->shape)
@@ -194,7 +207,7 @@ static uint64_t spread_of(const struct sql_query *q)
 	return str_hash(str_of(q->cx->query_id), 0);
 }
 
-/* Returns 1 if the query now reads a stale materialized view beside other tables. */
+/* Returns 1 if the query now reads a materialized view of another snapshot beside other tables. */
 static int bind_and_rewrite(struct sql_query *q, bool defers, unsigned without)
 {
 	const struct sql_query_context *cx = q->cx;
@@ -213,12 +226,8 @@ static int bind_and_rewrite(struct sql_query *q, bool defers, unsigned without)
 	                         q->attempt.bound->n_names); /* planning takes the tree apart */
 	if (!cx->rewrites || q->single_node || q->retry.barriers || (cx->txn && cx->txn->open))
 		return 0;
-	const bool momentary = q->momentary;
-	q->momentary = false; /* Of the views, only a stale one sets it. */
 	sql_query_rewrite(q);
-	const bool stale = q->momentary;
-	q->momentary |= momentary;
-	return stale && q->attempt.bound->n_scans > 1;
+	return q->attempt.views.differs && q->attempt.bound->n_scans > 1;
 }
 
 static int plan(struct sql_query *q)
@@ -226,7 +235,7 @@ static int plan(struct sql_query *q)
 	const struct sql_query_context *cx = q->cx;
 	int rc = bind_and_rewrite(q, q->sink && !q->step && !q->shape && !cx->txn && !cx->binding,
 	                          0);
-	/* Current rows have chosen the files, but the view's older rows may match others. */
+	/* The bound tables have chosen the files, but the view's rows may match others. */
 	if (rc > 0)
 		rc = bind_and_rewrite(q, false, PLAN_RULE_LOOKUP | PLAN_RULE_BOUNDS);
 	if (rc < 0)
@@ -341,7 +350,7 @@ static int plan_and_admit(struct sql_query *q, struct str sql, bool first)
 static int run_plan(struct sql_query *q, struct execution *x, struct xchg_reader **ret_rows)
 {
 	if (!x->by.at_ms)
-		x->by = deadline_in(q->cx->query_timeout_ms);
+		x->by = deadline_in(q->cx->query_timeout_ms - q->lookup_ms);
 	struct coord_job job = {
 		.query_id = x->id,
 		.by = x->by,

@@ -14,9 +14,26 @@ int sql_query_normalise(struct sql_query *q, struct str sql)
 	return qp_canonical(sql, &q->text, q->err);
 }
 
+/* Returns whether the variable is the time zone that a session's scope, and so the key of each cache, includes. */
+static bool is_zone_of_scope(const struct sql_query_context *cx, const struct sql_token *token)
+{
+	enum sql_scope scope = SQL_SCOPE_SESSION;
+	autofree char *name = sql_token_value(token);
+	if (token->kind == SQL_TOK_USERVAR || !cx->scope || !*cx->scope)
+		return false;
+	return str_caseeqs(str_of(sql_var_scoped(name, &scope)), "time_zone") &&
+	       scope == SQL_SCOPE_SESSION;
+}
+
 static int variable(void *arg, const struct sql_token *name, char **ret, struct err *err)
 {
 	struct sql_query *q = arg;
+	if (is_zone_of_scope(q->cx, name)) {
+		struct buf literal = BUF_INIT(SQL_TEXT_MAX);
+		sql_put_text(&literal, str_of(q->cx->zone));
+		*ret = buf_take(&literal);
+		return 0;
+	}
 	q->momentary = true;
 	return sql_variable_literal(q->cx->session, name, ret, err);
 }

@@ -34,6 +34,7 @@ struct sql_attempt {
 	struct types_type *types;             /* of the result: see sql/result/result.h */
 	struct {                              /* materialized ones */
 		bool used;
+		bool differs; /* One has older or newer rows than the bound tables. */
 		char *explanation;
 		VEC(struct coord_version) versions; /* that the choice depends on */
 	} views;
@@ -121,6 +122,7 @@ struct sql_query {
 	size_t scan_width;              /* the CNs that its scans are worth; 0: all */
 	uint64_t affinity;              /* decides which CNs those are */
 	size_t width;                   /* compute nodes at most; 0: all */
+	int64_t lookup_ms; /* Lookups for pruning have used this much of query_timeout. */
 	struct admit_ticket *ticket;
 	struct meta_reader reader; /* keeps the files of its plan */
 
@@ -169,8 +171,8 @@ int sql_files_target(const struct sql_query_context *cx, const json_t *options, 
 int sql_query_plan(struct sql_query *q);
 
 int sql_query_bind(struct sql_query *q); /* Views stay derived tables, with all their columns. */
-/* defers: the files of partitioned tables are copied later (fileset/deferred.h). */
-int sql_query_bind_with(struct sql_query *q, bool defers, bool normalizes);
+/* Binds it for the first time, and merges views. External tables have no files until sql_lake_files(). */
+int sql_query_bind_normalized(struct sql_query *q);
 
 /* query_retry.c: the cause of an attempt's outcome, and what it changes for the next attempt. */
 enum rpc_cause sql_query_cause(const struct sql_query *q, int rc);

@@ -53,13 +53,15 @@ static inline const char *scope(struct sql_session *s)
 			: 0;
 	preagg = preagg << 2 | (uint64_t)(summaries(s) ^ PREAGG_SUMMARIES_AUTO);
 	const unsigned rules = disabled_rules(s);
+	autofree char *zone = sql_session_text(s, "time_zone");
 	if (!cached && !preagg && !plain && !rules && !*s->temporary &&
-	    strcmp(s->user, "root") == 0)
+	    strcmp(s->user, "root") == 0 && str_eqs(str_of(zone), "UTC"))
 		return s->db;
 	autofree char *roles = s->roles ? json_dumps(s->roles, JSON_COMPACT) : NULL;
 	autofree char *groups = s->groups ? json_dumps(s->groups, JSON_COMPACT) : NULL;
 	const char *token = groups ? groups : s->id ? "" : "background";
-	const uint64_t rest = str_hash(str_of(token), str_hash(str_of(s->temporary), preagg));
+	const uint64_t rest = str_hash(
+		str_of(token), str_hash(str_of(s->temporary), str_hash(str_of(zone), preagg)));
 	(void)snprintf(s->scope, sizeof(s->scope), "%s\001%s\001%016llx%d%s", s->db, s->user,
 	               (unsigned long long)str_hash(str_of(roles), rest),
 	               cached + 3 * plain + 6 * (int)rules, s->changes_table ? "\001" : "");

@@ -191,8 +191,10 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 		return false;
 	_cleanup_(plan_query_freep) struct plan_query *bound =
 		plan_generic_query(q->generic->generic->plan, catalog, q->parameters.texts);
-	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta))
+	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta)) {
+		sql_lake_clear(q);
 		return false;
+	}
 	q->attempt.bound = TAKE_PTR(bound);
 	q->retry.policies = q->generic->policies;
 	sql_query_report(q, q->generic->advice);
@@ -253,7 +255,7 @@ static struct sql_generic *make(const struct sql_query *q, bool one_task,
 	_cleanup_json_ json_t *tree = json_deep_copy(q->ast);
 	struct sql_query marked = { .cx = q->cx, .text = q->text, .ast = tree, .err = &err };
 	sql_parameters_mark(&q->parameters, tree, counts);
-	int rc = sql_query_bind_with(&marked, false, true);
+	int rc = sql_query_bind_normalized(&marked);
 	sql_lake_clear(&marked);
 	*ret_use = marked.retry.policies;
 	if (rc < 0 || marked.momentary) {
@@ -266,12 +268,13 @@ static struct sql_generic *make(const struct sql_query *q, bool one_task,
 	return sql_generic_new(marked.attempt.bound, pruning, &q->parameters, counts);
 }
 
-static bool reads_external(const struct sql_query *q)
+/* A query of external tables is planned for each run, so it saves only binding.
+ * Whether a policy fits such a table depends on its metadata, which only binding checks. */
+static bool repays_generic(const struct sql_query *q)
 {
-	for (size_t i = 0; i < q->attempt.bound->n_tables; i++)
-		if (q->attempt.bound->tables[i]->lake)
-			return true;
-	return q->attempt.externals.n > 0;
+	enum { LONG_TEXT = 2048 };
+	const bool costly = q->inlined || q->attempt.bound->merged || q->text.len > LONG_TEXT;
+	return !q->attempt.externals.n || (costly && !q->retry.policies.restricted);
 }
 
 /* A materialized view may serve other values, or these after its next refresh. */
@@ -293,9 +296,9 @@ void sql_query_keep_generic(struct sql_query *q)
 	if (q->generic_state != SQL_GENERIC_DUE)
 		return;
 	q->generic_state = SQL_GENERIC_REFUSED;
-	if (q->momentary || q->warned || q->refused || reads_external(q))
+	if (q->momentary || q->warned || q->refused || !repays_generic(q))
 		return;
-	const bool one_task = is_one_task(q);
+	const bool one_task = !q->attempt.externals.n && is_one_task(q);
 	if (q->generic && q->generic->ddl_index == q->attempt.ddl_index &&
 	    (!one_task || awaits_views(q, q->generic->generic)))
 		return;

@@ -104,6 +104,17 @@ static void report_rejection(struct buf *b, const struct choice *c, const char *
 		(void)buf_addf(b, "; not from %s: %s", c->v.stored->name, why);
 }
 
+/* A view's definition is bound after the query, so a load may have come between. */
+static bool has_same_versions(const struct plan_query *a, const struct plan_query *b)
+{
+	for (size_t i = 0; i < a->n_tables; i++)
+		for (size_t k = 0; k < b->n_tables; k++)
+			if (a->tables[i]->id == b->tables[k]->id &&
+			    a->tables[i]->version != b->tables[k]->version)
+				return false;
+	return true;
+}
+
 static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 {
 	_cleanup_json_ json_t *all = candidates(q);
@@ -133,6 +144,7 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 	if (!best.v.stored)
 		return false;
 	bool stale = best.v.due && !best.m.tail;
+	q->attempt.views.differs |= stale || !has_same_versions(q->attempt.bound, best.v.def);
 	(void)buf_addf(used, "; MaterializedView: %s%s", best.v.stored->name,
 	               stale ? ", stale within the allowed limit" : "");
 	if (best.m.tail) {
