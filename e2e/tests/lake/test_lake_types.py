@@ -5,7 +5,7 @@ import pymysql
 import pytest
 from faults_fixture import rng, rounds
 from lake_fixture import Lake
-from lake_tables import Iceberg
+from lake_tables import Hive, Iceberg
 from scan_fixture import LOCAL, USED, Both
 from star_types import TypedQuery, TypedStar
 
@@ -57,7 +57,7 @@ def check_against_rows(both, sql):
 
 
 @pytest.mark.parametrize("table", TABLES)
-@pytest.mark.parametrize("shape", ["doubles", "decimals"])
+@pytest.mark.parametrize("shape", ["doubles", "decimals", "maps"])
 def test_generated_stars(both, star, shape, table):
     paths = collections.Counter()
     for _ in range(rounds(12, 300)):
@@ -74,6 +74,8 @@ def test_generated_stars(both, star, shape, table):
     "sum(weight * rate)", "avg(weight * rate)", "sum(-(rate * weight) / (r.n % 3))", "sum(units * CAST(rate AS DOUBLE))",
     "sum(spark), avg(spark), min(spark), max(spark), count(spark)", "sum(rare), min(rare), max(-rare)", "sum(spark * r.n)",
     "sum(rare * rate)", "sum(spark / 3), sum(spark * fee)", "sum(if(spark > 100, spark, 50))", "sum(CAST(weight AS DECIMAL(18, 1)))",
+    "sum(if(tags['team'] = 'team 1', amount, 0))", "sum(if(tags['Team'] = 'team 1', amount, 0))", "sum(counts['cores'])",
+    "sum(counts['key7'])",
 ])
 def test_a_measure_gets_summaries(both, measure, table):
     sql = f"SELECT side, {measure} FROM {table} f {RATES} GROUP BY 1"
@@ -124,3 +126,19 @@ def test_decimals_overflow_as_rows_do(both, signs):
                     "sum(CAST(CAST(amount AS DOUBLE) AS DECIMAL(18, 2)))"):
         check_against_rows(both, sql.format(measure))
     assert abs(sum(signs)) > 1 or both.path(sql.format("sum(amount)")) == USED
+
+
+def test_elements_of_maps_in_files_of_each_kind(lake, both):
+    """The map is a column or a member, is missing, or is in a file that SQL reads."""
+    tags = "CASE WHEN k % 7 > 0 THEN MAP {'a': nullif(k % 3, 0), '': 5, 'it''s \"a\".b': k % 2, '1': 9} END::MAP(VARCHAR, INTEGER)"
+    rows = f"SELECT k::INT AS k, 0 AS p, {tags} AS m, CASE WHEN k % 5 > 0 THEN {{'n': 1, 'm': {tags}}} END AS s FROM range"
+    table = Hive(lake, both.duck, rng("tagged"), "tagged", f"{rows}(0) r(k)", by=["p"])
+    table.append(f"{rows}(20000) r(k)", [1])
+    table.append(f"{rows}(300) r(k)", [2], without=["m", "s"])
+    table.append(f"{rows}(200) r(k)", [3], orc=True)
+    table.commit()
+    for key in ("'a'", "''", "'it''s \"a\".b'", "'1'", "'A'"):
+        for element in (f"m[{key}]", f"s.m[{key}]"):
+            assert both.check(f"SELECT {element}, sum(k) FROM {table.name} GROUP BY 1") == USED
+            assert not both.difference(f"SELECT k, {element}, s IS NULL, cardinality(m) FROM {table.name} WHERE k < 40")
+            assert not both.difference(f"SELECT count(*) FROM {table.name} WHERE {element} > 1")

@@ -11,7 +11,8 @@ from lake_fixture import parquet
 
 ICEBERG_TYPES = {"INTEGER": "int", "TINYINT": "int", "SMALLINT": "int", "BIGINT": "long", "VARCHAR": "string"}
 HIVE_TYPES = {"INTEGER": "int", "VARCHAR": "string", "INTEGER[]": "array<int>", "MAP(VARCHAR, INTEGER)": "map<string,int>",
-              "STRUCT(a INTEGER, z VARCHAR[])": "struct<a:int,z:array<string>>"}
+              "STRUCT(a INTEGER, z VARCHAR[])": "struct<a:int,z:array<string>>",
+              "STRUCT(n INTEGER, m MAP(VARCHAR, INTEGER))": "struct<n:int,m:map<string,int>>"}
 DATA, POSITIONS, EQUALITIES = range(3)
 
 

@@ -13,9 +13,15 @@ static bool is_struct(const json_t *field)
 bool field_member_any(const json_t *fields)
 {
 	DATA_EACH(field, fields)
-		if (is_struct(field))
+		if (is_struct(field) || data_is(field, "kind", "map"))
 			return true;
 	return false;
+}
+
+const char *field_member_key(const json_t *path)
+{
+	const json_t *steps = json_object_get(path, "steps");
+	return json_string_value(json_array_get(steps, json_array_size(steps) - 1));
 }
 
 char *field_member_name(const char *outer_name, const json_t *outer, const json_t *kid)
@@ -49,6 +55,8 @@ struct field_member field_member_find(const json_t *field, const json_t *stored,
 	autofree char *name = xstrdup(data_text(stored, "name"));
 	_cleanup_json_ json_t *within = json_pack("[s]", name);
 	DATA_EACH(step, json_object_get(path, "steps")) {
+		if (json_is_string(step))
+			break;
 		const json_t *outer = stored;
 		field = json_array_get(field_kids(field), (size_t)json_integer_value(step) - 1);
 		if (!field)

@@ -58,6 +58,10 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 		return false;
 	const enum duck_lake_conversion how = duck_lake_conversion(field, stored);
 	const char *type = segment->columns[at].type;
+	if (column->path) {
+		*ret = (struct scan_origin){ .kind = SCAN_PATH, .column = at };
+		return how == DUCK_LAKE_CAST && strcmp(type, column->of_type) == 0;
+	}
 	return how != DUCK_LAKE_COMPUTE &&
 	       scan_origin_widen(at, type, data_text(field, "type"), ret) &&
 	       scan_origin_widen(at, type, column->type_name, ret) &&
@@ -89,6 +93,24 @@ static int open_file(struct duck_table *table, size_t i, struct scan_part *part,
 	return duck_orc_describe(json, err) < 0 ? err->code : exec_file_decode(json, file, err);
 }
 
+/* A map's element is a path column, whose path starts at the map even if that is a member of a struct. */
+static bool add_column(struct duck_table *table, size_t i)
+{
+	const json_t *wanted = json_array_get(json_object_get(table->input, "columns"), i),
+		     *path = json_object_get(wanted, "path");
+	if (!field_member_key(path))
+		return duck_table_add_column(table, i);
+	const json_t *root = field_member_root(data_get(table->input, "lake.fields"), wanted);
+	_cleanup_(field_member_release) struct field_member map =
+		field_member_find(root, root, path);
+	_cleanup_json_ json_t *element = json_copy((json_t *)wanted);
+	json_object_set_new(element, "path",
+	                    json_pack("{s:s, s:[s]}", "of", data_text(map.stored, "name"), "steps",
+	                              field_member_key(path)));
+	return map.field &&
+	       scan_source_add_path(table->source, element, data_text(map.field, "type"));
+}
+
 static int assign_parts(struct duck_table *table, struct scan_part *parts, struct err *err)
 {
 	struct mapping m = { .table = table, .lake = json_object_get(table->input, "lake") };
@@ -96,7 +118,7 @@ static int assign_parts(struct duck_table *table, struct scan_part *parts, struc
 	bool scans = true;
 	int rc = 0;
 	for (size_t i = 0; scans && i < table->columns->n; i++)
-		scans = duck_table_add_column(table, i);
+		scans = add_column(table, i);
 	table->n_seen = table->columns->n;
 	for (size_t i = 0; rc == 0 && i < table->n_files; i++) {
 		if (scans && parts[i].file)

@@ -212,8 +212,15 @@ static char *column_value(const struct scan *s, const json_t *column)
 		     *path = json_object_get(column, "path");
 	_cleanup_(field_member_release) struct field_member m =
 		field_member_find(root, s->format ? NULL : stored_field(s, root), path);
-	return m.stored ? converted(s, m.field, m.stored, data_get_bool(root, "inferred", false))
-	                : duck_lake_at(path, value_of(s, root));
+	if (!m.stored || m.field == root)
+		return duck_lake_at(path, value_of(s, root));
+	autofree char *value =
+		converted(s, m.field, m.stored, data_get_bool(root, "inferred", false));
+	if (!field_member_key(path))
+		return TAKE_PTR(value);
+	_cleanup_buf_ struct buf key = BUF_INIT(DUCK_SQL_MAX);
+	duck_literal(&key, field_member_key(path));
+	return xasprintf("(%s)[%s]", value, buf_cstr(&key));
 }
 
 /* A call of one of lake_reader.h; fields is stolen. */

@@ -175,13 +175,14 @@ static bool choose_dimensions(const struct naming *n, struct scan_cursor *c, str
 	return true;
 }
 
-/* Adds where the file has the column's values. *stores: cleared if a later process might read other values there. */
+/* Adds where the file has the column's values; the name of a path column stands for its path.
+ * *stores: cleared if a later process might read other values there. */
 static bool name_column(struct naming *n, struct preagg_file *f, size_t column, bool *stores)
 {
 	const struct scan_part *part = &n->source->parts.v[f->part];
 	const struct scan_column *c = &n->source->columns.v[column];
 	const struct scan_origin *o = &part->map[column];
-	if (o->kind == SCAN_VIRTUAL || c->path)
+	if (o->kind == SCAN_VIRTUAL)
 		return false;
 	autofree char *origin = scan_origin_name(o, c->type.kind);
 	(void)buf_addf(&n->text, "%s %s;", origin, c->type_name);

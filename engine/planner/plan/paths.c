@@ -187,6 +187,15 @@ static bool match_json(const struct rewrite *r, const json_t *e, struct path *p)
 	return types_json_steps(str_of(text), p->steps);
 }
 
+/* In an external table, a path leads through structs, and may end at a scalar in a map. */
+static bool lake_reads(const char *type, const struct types_parts *parts)
+{
+	if (parts->shape != TYPES_MAP)
+		return parts->shape == TYPES_STRUCT && types_parse(type).kind != TYPES_DECIMAL256;
+	_cleanup_types_parts_ struct types_parts value = types_split(parts->of.v[1].type, NULL);
+	return value.shape == TYPES_LEAF;
+}
+
 static bool match_nested(const struct rewrite *r, const json_t *operand, const json_t *subscript,
                          struct path *p)
 {
@@ -196,8 +205,7 @@ static bool match_nested(const struct rewrite *r, const json_t *operand, const j
 		return false;
 	_cleanup_types_parts_ struct types_parts parts = types_split(p->type, NULL);
 	size_t part = parts.of.n - 1;
-	if (p->scan->table->lake &&
-	    (parts.shape != TYPES_STRUCT || types_parse(p->type).kind == TYPES_DECIMAL256))
+	if (p->scan->table->lake && !lake_reads(p->type, &parts))
 		return false;
 	if (parts.shape == TYPES_STRUCT) {
 		part = key ? types_find(&parts, key) : (size_t)at - 1;
@@ -210,6 +218,10 @@ static bool match_nested(const struct rewrite *r, const json_t *operand, const j
 		(void)buf_addf(&p->after, "[%lld]", (long long)at);
 	} else if (parts.shape == TYPES_MAP && key &&
 	           types_parse(parts.of.v[0].type).kind == TYPES_VARCHAR) {
+		if (p->scan->table->lake && !p->before.len) { /* the map may be any expression */
+			(void)buf_addc(&p->before, '(');
+			(void)buf_addc(&p->after, ')');
+		}
 		(void)buf_addc(&p->after, '[');
 		buf_add_quoted(&p->after, key, '\'');
 		(void)buf_addc(&p->after, ']');
