@@ -245,6 +245,17 @@ def test_a_proposal_does_not_pair_all_users_with_all_values(engine, users, propo
     assert [checked(both, sql.format(user))[1::2] for user in (0, 1, 4)] == [(1, 1), (1, int(not proposed)), (1, 0)]
 
 
+def test_a_proposal_in_several_slices_serves_other_literals(engine):
+    both = session(engine, "sliced", "auto")
+    both.create("f", "SELECT k::INT AS k, 'c' || hash(k) % 20000 AS center FROM range(200000) r(k)", properties=LOCAL)
+    both.create("centers", "SELECT k::INT AS k, 'c' || k AS code, (hash(k) % 7)::INT AS unit FROM range(20000) r(k)", properties=LOCAL)
+    sql = "SELECT sum(f.k) FROM f JOIN centers ON code = center WHERE unit = {}"
+    assert any(use_of(both, sql.format(0)).rows == 200000 for _ in range(3 * RUNS))
+    for unit in range(1, 4):
+        use = checked(both, sql.format(unit))
+        assert (use.rows, use.read, use.built) == (200000, use.files, 0)
+
+
 def test_only_what_splits_a_class_or_changes_a_file_outdates_a_summary(engine):
     both = ledger(engine, "outdated", "force", keys="PRIMARY KEY(k)")
     assert checked(both, by_region(1)).built

@@ -288,13 +288,14 @@ static int group_all(struct preagg_recipe *b, struct preagg_file *const *files,
                      struct preagg_build **ret, struct err *err)
 {
 	struct preagg_summarizer *x = b->summarizer;
+	bool proposed = true;
 	int rc = 0;
 	for (size_t i = 0; i < x->n_dimensions; i++) {
 		b->drafts[i].shared = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
-		if (preagg_file_needs(b->sample, i))
-			preagg_draft_propose(x, i, &b->drafts[i]);
+		if (proposed && preagg_file_needs(b->sample, i))
+			proposed = preagg_draft_propose(x, i, b->until_us, &b->drafts[i]);
 	}
-	for (uint32_t i = 0; rc == 0 && i < b->n_files; i++)
+	for (uint32_t i = 0; proposed && rc == 0 && i < b->n_files; i++)
 		if (!b->lacks_codes[i])
 			rc = build_new(b, files[i], i, &ret[i], err);
 	for (size_t i = 0; i < x->n_dimensions; i++)

@@ -8,13 +8,13 @@
 /* Without its literals, a lookup in a table of grants pairs each value with each of its users. */
 enum { PROPOSAL_REPEATS_MAX = 1 << 18 };
 
-void preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension,
+bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, int64_t until_us,
                           struct preagg_draft *draft)
 {
 	const struct preagg_key *own = x->dimensions[dimension].key, *k = &draft->key;
 	struct preagg_job job = x->preagg->job;
 	if (!own || !json_object_get(own->json, "sql"))
-		return;
+		return true;
 	const json_t *json = json_object_get(own->json, "grouping");
 	struct preagg_key *p = &draft->proposal;
 	*p = (struct preagg_key){ .json = json ? json : own->json,
@@ -29,9 +29,11 @@ void preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension,
 		                  .most_repeats = PROPOSAL_REPEATS_MAX };
 	job.select = job.select_anew;
 	/* The query's own classes cover a dictionary, but perhaps not all numbers of these files. */
-	if ((json || !k->dictionary) && !preagg_key_recall(p, &job) &&
-	    preagg_key_classify(p, &job, &(struct err)ERR_INIT) < 0)
-		p->classes = NULL;
+	const bool covered =
+		k->dictionary || (!x->dimensions[dimension].filters.n && own->min <= k->min &&
+	                          own->min + (__int128)own->max_code * own->unit >=
+	                                  k->min + (__int128)k->max_code * k->unit);
+	return (!json && covered) || preagg_proposal_continue(draft, &job, until_us);
 }
 
 static uint64_t month_of(int64_t days)
@@ -98,7 +100,6 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
                         struct buf *out)
 {
 	const struct preagg_key *k = &draft->key;
-	const struct preagg_classes *proposed = draft->proposal.classes;
 	struct preagg_grouping_head head = { .n_codes = last + 2 - first };
 	if (!d->is_coded) {
 		head.min = k->min + (first - 1) * k->unit;
@@ -114,8 +115,8 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 		const int32_t own = preagg_treat(d, &head, code);
 		uint64_t label = mix((uint64_t)own, previous_class(previous, &head, code));
 		kept += own >= 0;
-		if (proposed)
-			label = mix(label, (uint64_t)proposed->map[code + first - 1]);
+		if (draft->labels)
+			label = mix(label, (uint64_t)draft->labels[code + first - 1]);
 		if (by_month)
 			label = mix(label, month_of(head.min + code - 1));
 		labels[code] = by_code && (d->key || !by_month) ? code : label >> 2 | 1ULL << 62;

@@ -111,15 +111,23 @@ bool preagg_store_has_room(const struct preagg_summarizer *x);
 struct preagg_draft {               /* the groupings of one dimension, for the files of a build */
 	struct preagg_key key;      /* has codes for all their rows */
 	struct preagg_key proposal; /* the same, with the classes that the planner proposes */
-	struct buf shared;          /* a stored form; empty: each file gets its own */
-	double keeps;               /* the share of the codes that the query keeps */
+	const int32_t
+		*labels; /* by code, equal within such a class; in the proposal's block, or NULL */
+	struct buf shared; /* a stored form; empty: each file gets its own */
+	double keeps;      /* the share of the codes that the query keeps */
 };
-void preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension,
+/* False: the proposal was not complete by until_us, and a later run continues it. */
+bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, int64_t until_us,
                           struct preagg_draft *draft);
 /* Writes a grouping for the codes from `first` to `last`, which also refines `previous` (may be NULL). False: it is too large. */
 bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *draft,
                         uint32_t first, uint32_t last, const struct preagg_grouping *previous,
                         struct buf *out);
+
+/* ---- summary_proposal.c ---- */
+/* Looks up further codes of the draft's proposal. Returns whether all have their labels. */
+bool preagg_proposal_continue(struct preagg_draft *draft, const struct preagg_job *job,
+                              int64_t until_us);
 
 /* ---- summary_pace.c ---- */
 struct preagg_pace { /* how much building the threads of a run may do together */
@@ -176,8 +184,8 @@ struct preagg_build { /* of one file's summary; it needs nothing of the query th
 	struct buf own[PREAGG_DIMENSIONS_MAX], summary;
 };
 enum { PREAGG_BUILD_FILES_MAX = 256 };
-/* Chooses the groupings for files that need the same dimensions, and fills ret by file. It leaves NULL for a file whose keys are not
- * encoded by until_us, and for one that cannot have a summary, which is refused. A failure is that of a lookup. */
+/* Chooses the groupings for files that need the same dimensions, and fills ret by file. It leaves NULL for a file whose codes or proposals
+ * are not ready by until_us, and for one that cannot have a summary, which is refused. A failure is that of a lookup. */
 int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
                         int64_t until_us, struct preagg_build **ret, struct err *err);
 /* Returns as preagg_summarize(). */
