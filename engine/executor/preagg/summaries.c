@@ -131,6 +131,8 @@ static void force_build(void *arg, size_t i)
 static int begin_batch(struct batch *b, int64_t until_us, struct err *err)
 {
 	struct preagg_summarizer *x = b->summarizer;
+	if (!preagg_budget_may_postpone(b->files[0]->account))
+		until_us = INT64_MAX;
 	if (preagg_builds_begin(x, b->files, b->n, until_us, b->builds, err) < 0)
 		return err->code;
 	if (x->forced)

@@ -11,7 +11,7 @@ enum { SHAPES_PART = 32, FILES_PART = 2 }; /* of preagg_slots_count() */
 enum { WAYS = 8, LOCKS = 64, CACHE_LINE = 64 };
 enum { SCANS_SHARE = 10, SAVINGS_SHARE = 2, REFUSED_MS = 60 * 60 * 1000 };
 enum { LEAST_MISSES = 2 }; /* so that a first run builds nothing */
-enum { RISE_PART = 4 };
+enum { RISE_PART = 4, ATTEMPTS_MAX = 48 };
 
 struct entry { /* of a shape, or of a shape and a file */
 	uint64_t key, used;
@@ -19,7 +19,7 @@ struct entry { /* of a shape, or of a shape and a file */
 	uint64_t refused_rows;
 	int64_t refused_until_ms;
 	double row_us;
-	uint32_t misses; /* since the last build */
+	uint32_t misses, attempts; /* since the last build */
 	bool was_built;
 };
 
@@ -155,10 +155,18 @@ bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns)
 	if (payer) {
 		payer->credit_ns -= build_ns;
 		e.file->was_built = true;
-		e.file->misses = 0;
+		e.file->misses = e.shape->attempts = 0;
 	}
 	unlock_entries(e);
 	return payer != NULL;
+}
+
+bool preagg_budget_may_postpone(struct preagg_account a)
+{
+	struct entry *shape = lock_entry(&shapes, a.shape);
+	const bool may = ++shape->attempts % ATTEMPTS_MAX != 0;
+	unlock_entry(&shapes, shape);
+	return may;
 }
 
 void preagg_budget_refuse(struct preagg_account a)

@@ -19,6 +19,8 @@ void preagg_budget_note(struct preagg_account a, uint64_t scan_ns, bool saved);
 bool preagg_budget_allows(struct preagg_account a, uint64_t build_ns);
 /* The same, and pays. Concurrent runs then leave the file to this one. */
 bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns);
+/* Counts an attempt to begin builds. False after many that led to none, as when each run's proposal has other literals. */
+bool preagg_budget_may_postpone(struct preagg_account a);
 /* The summary was too large. For an hour that is assumed of all files with up to half as many rows again. */
 void preagg_budget_refuse(struct preagg_account a);
 bool preagg_budget_is_refused(struct preagg_account a);
