@@ -370,8 +370,7 @@ void preagg_build_deliver(const struct preagg_build *build, struct preagg_summar
 size_t preagg_build_bytes(const struct preagg_build *build)
 {
 	const struct preagg_recipe *b = build->recipe;
-	size_t own = sizeof(*build) + build->summary.len + build->data->block.bytes,
-	       shared = sizeof(*b);
+	size_t own = sizeof(*build) + build->summary.len, shared = sizeof(*b);
 	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
 		own += build->own[i].len;
 		shared += b->drafts[i].shared.len;

@@ -100,6 +100,8 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
                         struct buf *out)
 {
 	const struct preagg_key *k = &draft->key;
+	const int32_t *proposed =
+		draft->proposal.classes ? draft->proposal.classes->map : draft->labels;
 	struct preagg_grouping_head head = { .n_codes = last + 2 - first };
 	if (!d->is_coded) {
 		head.min = k->min + (first - 1) * k->unit;
@@ -115,8 +117,8 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 		const int32_t own = preagg_treat(d, &head, code);
 		uint64_t label = mix((uint64_t)own, previous_class(previous, &head, code));
 		kept += own >= 0;
-		if (draft->labels)
-			label = mix(label, (uint64_t)draft->labels[code + first - 1]);
+		if (proposed)
+			label = mix(label, (uint64_t)proposed[code + first - 1]);
 		if (by_month)
 			label = mix(label, month_of(head.min + code - 1));
 		labels[code] = by_code && (d->key || !by_month) ? code : label >> 2 | 1ULL << 62;

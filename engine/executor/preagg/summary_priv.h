@@ -111,10 +111,9 @@ bool preagg_store_has_room(const struct preagg_summarizer *x);
 struct preagg_draft {               /* the groupings of one dimension, for the files of a build */
 	struct preagg_key key;      /* has codes for all their rows */
 	struct preagg_key proposal; /* the same, with the classes that the planner proposes */
-	const int32_t
-		*labels; /* by code, equal within such a class; in the proposal's block, or NULL */
-	struct buf shared; /* a stored form; empty: each file gets its own */
-	double keeps;      /* the share of the codes that the query keeps */
+	const int32_t *labels; /* These replace its classes after a lookup in slices; or NULL. */
+	struct buf shared;     /* a stored form; empty: each file gets its own */
+	double keeps;          /* the share of the codes that the query keeps */
 };
 /* False: the proposal was not complete by until_us, and a later run continues it. */
 bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, int64_t until_us,
@@ -193,7 +192,7 @@ int preagg_build_continue(struct preagg_build *build, struct preagg_pace *pace);
 /* Gives a finished summary to the file that has its name, in any query. */
 void preagg_build_deliver(const struct preagg_build *build, struct preagg_summarizer *x,
                           struct preagg_file *f);
-size_t preagg_build_bytes(const struct preagg_build *build); /* without its summing */
+size_t preagg_build_bytes(const struct preagg_build *build); /* without its summing and its file */
 void preagg_build_free(struct preagg_build *build);
 
 /* ---- summary_queue.c ---- */

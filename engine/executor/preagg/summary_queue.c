@@ -10,10 +10,10 @@
 #include "lib/data/json.h"
 
 enum { BUCKETS = 1024, BUILDS_MAX = 8 * BUCKETS };
-/* Shares of the memory limit. Beyond the first no build is added, and beyond the others no pass starts. */
-enum { ADDING_SHARE = 32, BUILDS_SHARE = 16, PASSES_SHARE = 32 };
+/* Shares of the memory limit. Beyond the first two no build is added, and beyond the others no pass starts. */
+enum { ADDING_SHARE = 32, FOOTERS_SHARE = 8, BUILDS_SHARE = 16, PASSES_SHARE = 8 };
 /* A build that nobody has used for so long is dropped: if others need its room, and in any case. */
-enum { STALE_MS = 10 * 1000, EXPIRED_MS = 25 * 60 * 60 * 1000, SWEEP_MS = 1000 };
+enum { STALE_MS = 30 * 1000, EXPIRED_MS = 25 * 60 * 60 * 1000, SWEEP_MS = 1000 };
 
 enum { IDLE_STEP_US = 1000 * 1000 };
 
@@ -23,6 +23,7 @@ struct entry {
 	struct preagg_build *build;
 	enum state state;
 	size_t bytes, pass_bytes;
+	size_t footer_bytes;       /* The builds of a file all pin its footer, which counts once. */
 	struct scan_block *charge; /* makes the block cache leave room for `bytes` */
 	int64_t used_ms;
 	struct entry *next;
@@ -33,7 +34,7 @@ static struct {
 	struct entry *buckets[BUCKETS];
 	struct deadline next_sweep;
 	/* These are read without the lock. */
-	atomic_size_t n, n_waiting, bytes, pass_bytes;
+	atomic_size_t n, n_waiting, bytes, pass_bytes, footer_bytes;
 	_Atomic uint64_t query_rows;
 } queue = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
@@ -42,7 +43,7 @@ static struct {
 /* The link to the entry, or the end of its bucket. A build pins its file, so the address identifies that. */
 static struct entry **link_of(const struct scan_file *data, struct segment_digest name)
 {
-	struct entry **at = &queue.buckets[(data->id ^ name.low) % BUCKETS];
+	struct entry **at = &queue.buckets[data->id % BUCKETS];
 	while (*at &&
 	       ((*at)->build->data != data || !segment_digest_equal((*at)->build->file.name, name)))
 		at = &(*at)->next;
@@ -52,6 +53,14 @@ static struct entry **link_of(const struct scan_file *data, struct segment_diges
 static struct entry **link_of_file(const struct preagg_summarizer *x, const struct preagg_file *f)
 {
 	return link_of(x->preagg->job.source->parts.v[f->part].file, f->name);
+}
+
+static const struct entry *any_of(const struct scan_file *data)
+{
+	const struct entry *e = queue.buckets[data->id % BUCKETS];
+	while (e && e->build->data != data)
+		e = e->next;
+	return e;
 }
 
 static void set_state(struct entry *e, enum state state)
@@ -68,6 +77,7 @@ static struct entry *take(struct entry **at)
 	*at = TAKE_PTR(e->next);
 	set_state(e, RUNNING);
 	queue.n--;
+	queue.footer_bytes -= any_of(e->build->data) ? 0 : e->footer_bytes;
 	return e;
 }
 
@@ -138,8 +148,9 @@ static void sweep(bool lacks_room, bool lacks_room_for_pass)
 
 bool preagg_queue_has_room(int64_t memory_limit)
 {
-	const bool has_room =
-		queue.n < BUILDS_MAX && queue.bytes < (size_t)memory_limit / ADDING_SHARE;
+	const bool has_room = queue.n < BUILDS_MAX &&
+	                      queue.bytes < (size_t)memory_limit / ADDING_SHARE &&
+	                      queue.footer_bytes < (size_t)memory_limit / FOOTERS_SHARE;
 	sweep(!has_room, false);
 	return has_room;
 }
@@ -162,6 +173,9 @@ void preagg_queue_add(struct preagg_build *build)
 	pthread_mutex_lock(&queue.lock);
 	struct entry **at = link_of(build->data, build->file.name);
 	if (!*at) {
+		const struct entry *other = any_of(build->data);
+		e->footer_bytes = other ? other->footer_bytes : build->data->block.bytes;
+		queue.footer_bytes += other ? 0 : e->footer_bytes;
 		set_state(e, WAITING);
 		*at = TAKE_PTR(e);
 		queue.n++;
