@@ -82,6 +82,7 @@ VARIANTS = {
         "operator/stored_state": rf"clusters_and_their_status\[(?!{RECENT}) a_history_foresees\[(?!{RECENT})",
     },
     "variants": {
+        "acceleration/compound_keys": r"generated_models\w+\[monthly",
         "acceleration/generic_plans": r"reads_equal_a_model\w+\[(?!daily)",
         "acceleration/rewrite": r"a_generated_mix\[\d+-(?!both) a_view_created_during",
         "acceleration/scan_aggregation": r"generated_stars\w+\[upserted common_spellings a_pivot_of_many",

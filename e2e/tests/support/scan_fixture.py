@@ -87,11 +87,11 @@ class Both:
         assert not self.difference(sql, duck)
         return self.path(sql)
 
-    def compare(self, star, table, n):
+    def compare(self, star, table, n, query=Query):
         """Returns how often each path was taken. Every third query has a random plan, which may shuffle the facts, and is not counted."""
         wrong, paths = [], collections.Counter()
         for i in range(n):
-            sql = Query(star, table).sql
+            sql = query(star, table).sql
             self.cursor.execute(f"SET roost_plan_seed = {len(sql) if i % 3 == 2 else 0}")
             difference = self.difference(sql)
             wrong += [difference] if difference else []

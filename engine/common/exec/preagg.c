@@ -12,3 +12,9 @@ int exec_summaries_named(const char *text)
 		mode--;
 	return mode;
 }
+
+bool exec_is_period_type(enum xchg_type type)
+{
+	return (type >= XCHG_TINYINT && type <= XCHG_BIGINT) || type == XCHG_DATE ||
+	       type == XCHG_TIMESTAMP;
+}

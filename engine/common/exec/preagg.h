@@ -19,6 +19,11 @@
  *   form?: a number that is equal for lookups that differ only in literals. grouping?:{sql, inputs, attributes}: a lookup that tells
  *   apart the values that sql would for any literals. Both only guide which summaries are built (docs/design/summaries.md).
  *   inputs: those, if sql is deterministic. Without sql the value is the only attribute.
+ *   A compound key has match:MATCH instead of column, as has its grouping. Its sql reads no dictionary. In place of the code it returns 1,
+ *   a value for each equality, and the period's bounds. A row that starts with NULL is the result for facts that match no other.
+ *   component:"value"|"period": only one compound key reads this key's attribute, so the result omits it. "period" has no sql or seconds.
+ * MATCH: {components:[{key:id of an earlier one, attribute:position, type, nulls:NULL equals NULL}…], lower:BOUND?, upper:BOUND?, semi:bool}
+ *   With bounds, the last component lies between them. semi: a fact counts once. BOUND: {open:bool, optional:a NULL bound always passes}
  * MEASURE: {op:"rows"} or {op:"sum"|"min"|"max"|"count", step, type} or {op:"distinct", column, step:condition?}
  *   A sum with wide:true may have values beyond 64 bits, because sql does not multiply it, or notices if the product of a row overflows.
  *   or {op:"total_rows"}: as "rows", and the result, which has no attributes, has a row even for no input
@@ -34,10 +39,13 @@
 #ifndef ROOST_ENGINE_EXEC_PREAGG_H
 #define ROOST_ENGINE_EXEC_PREAGG_H
 
+#include "engine/common/exchange/format.h"
+
 #define PREAGG_DICTIONARY "dictionary"
 
 enum {
 	PREAGG_KEYS_MAX = 32,
+	PREAGG_COMPONENTS_MAX = 8,
 	PREAGG_STEPS_MAX = 512,
 	PREAGG_MEASURES_MAX = 256,
 	PREAGG_TOP_MAX = 1 << 16,
@@ -47,5 +55,7 @@ enum {
 enum preagg_summaries { PREAGG_SUMMARIES_OFF, PREAGG_SUMMARIES_AUTO, PREAGG_SUMMARIES_FORCE };
 /* From a value of roost_scan_summaries; -1 for any other text. */
 int exec_summaries_named(const char *text);
+/* Whether the period of a MATCH may have that type. */
+bool exec_is_period_type(enum xchg_type type);
 
 #endif

@@ -222,9 +222,11 @@ void duck_preagg_operators(const struct duck_task *t, json_t *operators)
 		_cleanup_buf_ struct buf detail = BUF_INIT(4096);
 		(void)buf_adds(&detail, data_text(s->json, "input"));
 		DATA_EACH(key, json_object_get(s->json, "keys"))
-			(void)buf_addf(&detail, "%s%s", key_at ? ", " : " BY ",
-			               json_object_get(key, "step") ? "an expression"
-			                                            : data_text(key, "column"));
+			if (!json_object_get(key, "match"))
+				(void)buf_addf(&detail, "%s%s", key_at ? ", " : " BY ",
+				               json_object_get(key, "step")
+				                       ? "an expression"
+				                       : data_text(key, "column"));
 		if (preagg_spilled_bytes(s->preagg))
 			(void)buf_addf(&detail, "; spilled %zu bytes",
 			               preagg_spilled_bytes(s->preagg));

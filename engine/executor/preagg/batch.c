@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "engine/executor/preagg/compound.h"
+
 enum { TRIAL_GROUPS = 1 << 15, CACHED_WORDS = 1 << 16 };
 
 /* Loops over a map stay scalar: gather instructions, and their emulation, are slower. */
@@ -48,6 +50,17 @@ SEGMENT_INLINE size_t add_key(unsigned width, const struct preagg_key *k, struct
 	return n;
 }
 
+/* A compound key gets its codes only for the rows that the other keys have kept. */
+SEGMENT_INLINE struct preagg_view view_of(struct preagg_worker *w, size_t key, const uint16_t *rows,
+                                          size_t n)
+{
+	const struct preagg_key *keys = w->preagg->keys;
+	if (keys[key].is_compound)
+		preagg_compound_encode(keys, &keys[key], w->views, rows, n,
+		                       w->scratch + key * SEGMENT_GROUP_ROWS);
+	return w->views[key];
+}
+
 /* ---- hashing ---- */
 
 SEGMENT_INLINE size_t combine(unsigned width, const struct preagg_key *k, struct preagg_view v,
@@ -83,9 +96,10 @@ static size_t hash_rows(struct preagg_worker *w, uint16_t *restrict rows, size_t
 	size_t kept = 0;
 	w->rows_read += n;
 	memset(w->combinations, 0, n * sizeof(*w->combinations));
-	for (const size_t *key = w->order; key < w->order + w->n_order; key++)
-		n = SEGMENT_BY_WIDTH(w->views[*key].width, combine, &p->keys[*key], w->views[*key],
-		                     rows, w->combinations, n);
+	for (const size_t *key = w->order; key < w->order + w->n_order; key++) {
+		const struct preagg_view v = view_of(w, *key, rows, n);
+		n = SEGMENT_BY_WIDTH(v.width, combine, &p->keys[*key], v, rows, w->combinations, n);
+	}
 	if (!run_phase(w, PREAGG_FOR_WHERE, rows, n) || !preagg_make_room(w))
 		return 0;
 	const struct preagg_share share = w->share;
@@ -418,8 +432,8 @@ SEGMENT_INLINE size_t place_rows(struct preagg_worker *w, uint16_t *rows, size_t
 	memset(w->slots, 0, n * sizeof(*w->slots));
 	for (size_t i = 0; n && i < w->n_order; i++) {
 		size_t key = w->order[i];
-		n = SEGMENT_BY_WIDTH(w->views[key].width, add_key, &p->keys[key], w->views[key],
-		                     rows, w->slots, n);
+		const struct preagg_view v = view_of(w, key, rows, n);
+		n = SEGMENT_BY_WIDTH(v.width, add_key, &p->keys[key], v, rows, w->slots, n);
 	}
 	if (w->takes_all)
 		discard_unselected(w, rows[0], n);

@@ -21,7 +21,8 @@ static void order_keys(struct preagg_worker *w)
 {
 	const struct preagg_key *keys = w->preagg->keys;
 	for (size_t i = 0; i < w->preagg->n_groups; i++) {
-		if (keys[i].classes->keeps == 1 && keys[i].classes->n == 1)
+		if (keys[i].is_compound ||
+		    (keys[i].classes->keeps == 1 && (keys[i].classes->n == 1 || keys[i].compound)))
 			continue;
 		size_t at = w->n_order++;
 		for (; at > 0 && keys[w->order[at - 1]].classes->keeps > keys[i].classes->keeps;
@@ -29,6 +30,9 @@ static void order_keys(struct preagg_worker *w)
 			w->order[at] = w->order[at - 1];
 		w->order[at] = i;
 	}
+	for (size_t i = 0; i < w->preagg->n_groups; i++)
+		if (keys[i].is_compound) /* it may read an earlier one */
+			w->order[w->n_order++] = i;
 }
 
 static bool zone_answers(const struct preagg_word *w, struct segment_page_info z)

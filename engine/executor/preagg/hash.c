@@ -39,6 +39,11 @@ SEGMENT_INLINE uint32_t probe(const struct preagg_hash *h, uint32_t slot, uint64
 	}
 }
 
+const uint64_t *preagg_hash_find(const struct preagg_hash *h, uint64_t key)
+{
+	return h->cells + probe(h, home_of(h, key), key) * h->width;
+}
+
 void preagg_hash_resize(struct preagg_hash *h, size_t capacity)
 {
 	const struct preagg_hash old = *h, to = { preagg_words_new(capacity * h->width), h->width,

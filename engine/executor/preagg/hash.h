@@ -22,5 +22,7 @@ void preagg_hash_filter(struct preagg_hash *h, bool (*keeps)(const void *arg, ui
 /* Finds or adds the cell of each key; there is room for all. added: 1 where the key is new, else 0. */
 void preagg_hash_add(struct preagg_hash *h, const uint64_t *keys, size_t n, uint32_t *slots,
                      uint8_t *added);
+/* Returns the cell of the key, or else an empty one. */
+const uint64_t *preagg_hash_find(const struct preagg_hash *h, uint64_t key);
 
 #endif

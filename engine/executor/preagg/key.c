@@ -21,7 +21,7 @@ enum {
 
 #define MINUTE_US 60000000LL
 #define HOUR_US (60 * MINUTE_US)
-#define DAY_US (24 * HOUR_US)
+#define DAY_US PREAGG_DAY_US
 
 static int open_truncated(struct preagg_key *k, struct preagg_zone z, int64_t seconds,
                           struct err *err)
@@ -36,6 +36,33 @@ static int open_truncated(struct preagg_key *k, struct preagg_zone z, int64_t se
 	k->min = z.min - (z.min % k->unit + k->unit) % k->unit;
 	k->max_code = (uint32_t)((z.max - k->min) / k->unit) + 1;
 	return 0;
+}
+
+/* Whether all cuts near the zone are multiples of the unit. */
+static bool is_aligned(const struct preagg_component *period, struct preagg_zone z, int64_t unit)
+{
+	for (size_t i = 0; i < period->cuts.n; i++) {
+		const __int128 cut = period->cuts.v[i];
+		if (cut + unit > z.min && cut - unit < z.max && period->cuts.v[i] % unit)
+			return false;
+	}
+	return true;
+}
+
+int preagg_key_open_instants(struct preagg_key *k, const struct preagg_job *job, struct err *err)
+{
+	static const int64_t units[] = { DAY_US, HOUR_US };
+	const struct preagg_component *period = preagg_key_component(k);
+	const struct preagg_zone z = preagg_zone_of(job->source, k->column);
+	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
+		k->by_cuts = !is_aligned(period, z, units[i]) ||
+		             open_truncated(k, z, units[i] / 1000000, &(struct err)ERR_INIT) < 0;
+		if (!k->by_cuts)
+			return 0;
+	}
+	k->nulls = true;
+	k->max_code = period->n_classes - 1;
+	return preagg_key_classify(k, job, err);
 }
 
 static int open_dictionary(struct preagg_key *k, const struct preagg_job *job, struct err *err)
@@ -66,6 +93,12 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
 	k->unit = 1;
 	k->step =
 		json_object_get(json, "column") ? SIZE_MAX : (size_t)data_get_int(json, "step", -1);
+	k->is_compound = json_object_get(json, "match");
+	if (k->is_compound) {
+		k->computed.type_name = (char *)"INTEGER";
+		k->about = &k->computed;
+		return 0;
+	}
 	if (preagg_key_is_computed(k)) {
 		const json_t *step = json_array_get(json_object_get(job->scan, "steps"), k->step);
 		k->computed = (struct scan_column){ .name = (char *)"an expression",
@@ -82,6 +115,9 @@ int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const js
 	struct preagg_zone z = preagg_zone_of(s, k->column);
 	uint64_t span = z.min <= z.max ? (uint64_t)z.max - (uint64_t)z.min : 0;
 	k->nulls = z.nulls;
+	k->by_cuts = k->about->type.id == XCHG_TIMESTAMP && data_is(json, "component", "period");
+	if (k->by_cuts)
+		return 0;
 	if (k->about->type.id == XCHG_TIMESTAMP && data_get_int(json, "seconds", 0))
 		return open_truncated(k, z, data_get_int(json, "seconds", 0), err);
 	if (k->about->type.kind == SEGMENT_INT && span < DENSE_CODES_MAX &&
@@ -124,6 +160,9 @@ void preagg_key_close(struct preagg_key *k)
 	preagg_dictionary_close(k->dictionary);
 	scan_cache_release(k->block);
 	free((void *)k->used);
+	for (size_t i = 0; i < k->links.n; i++)
+		free(k->links.v[i].offsets);
+	vec_free(&k->links);
 	if (k->unnests)
 		free(k->computed.type_name);
 }
@@ -235,6 +274,24 @@ static bool view_numbers(const struct preagg_key *k, const struct segment_page *
 	return SEGMENT_BY_WIDTH(ret->width, is_within, *ret, p->rows, k->max_code);
 }
 
+/* Only the cuts within the page's zone are searched. */
+static void view_instants(const struct preagg_key *k, const struct segment_page *p,
+                          struct segment_page_info z, const uint16_t *rows, size_t n,
+                          uint32_t *restrict out)
+{
+	const struct preagg_component *period = preagg_key_component(k);
+	const bool known = !z.unknown && z.min <= z.max;
+	const uint32_t first = known ? preagg_period_class(period, z.min) : 1,
+		       last = preagg_period_class(period, known ? z.max : INT64_MAX);
+	const int64_t *cuts = first < last ? period->cuts.v + first - 1 : NULL;
+	for (size_t i = 0; i < (rows ? n : p->rows); i++) {
+		const size_t row = rows ? rows[i] : i;
+		out[row] = first +
+		           (cuts ? preagg_count_up_to(cuts, last - first, segment_int(p, row)) : 0);
+	}
+	preagg_clear_nulls(p, out);
+}
+
 static void raise_max_code(struct preagg_key *k, uint32_t max)
 {
 	uint32_t known = k->max_code;
@@ -306,12 +363,14 @@ bool preagg_key_view(struct preagg_key *k, struct scan_cursor *c, const uint16_t
 		return true;
 	}
 	*ret = (struct preagg_view){ scratch, sizeof(*scratch), 0, NULL };
-	if (preagg_key_is_computed(k))
+	if (preagg_key_is_computed(k) || k->is_compound)
 		return true;
 	const struct segment_page *p = scan_cursor_page(c, k->column);
 	if (!p)
 		return false;
-	if (view_numbers(k, p, rows, n, scratch, ret))
+	if (k->by_cuts)
+		view_instants(k, p, scan_cursor_zone(c, k->column), rows, n, scratch);
+	if (k->by_cuts || view_numbers(k, p, rows, n, scratch, ret))
 		return true;
 	(void)err_set(&c->reader.err, -EIO, "a value is outside its zone map");
 	return false;
@@ -321,7 +380,7 @@ bool preagg_key_view_zone(const struct preagg_key *k, const struct scan_cursor *
                           struct preagg_view *ret)
 {
 	static const uint8_t zeros[SEGMENT_GROUP_ROWS];
-	if (k->dictionary || preagg_key_is_computed(k))
+	if (k->dictionary || preagg_key_is_computed(k) || k->is_compound || k->by_cuts)
 		return false;
 	const struct segment_page_info z = scan_cursor_zone(c, k->column);
 	const uint64_t first = ((uint64_t)z.min - (uint64_t)k->min) / (uint64_t)k->unit,
@@ -398,6 +457,21 @@ size_t preagg_key_count(const struct preagg_key *k)
 	return used ? n : end - !k->nulls;
 }
 
+SEGMENT_INLINE struct str value_of(const struct preagg_key *k, const struct preagg_values *values,
+                                   uint32_t code, __int128 *number)
+{
+	*number = (__int128)k->min + (__int128)((int64_t)code - 1) * k->unit;
+	return !code    ? (struct str){ 0 }
+	       : values ? preagg_values_get(values, code)
+	                : (struct str){ (const char *)number, sizeof(*number) };
+}
+
+struct str preagg_key_value(const struct preagg_key *k, uint32_t code, __int128 *number)
+{
+	return value_of(k, k->dictionary ? preagg_dictionary_values(k->dictionary) : NULL, code,
+	                number);
+}
+
 void preagg_key_values(const struct preagg_key *k, const uint32_t *codes, size_t n,
                        struct preagg_output *o)
 {
@@ -406,10 +480,7 @@ void preagg_key_values(const struct preagg_key *k, const uint32_t *codes, size_t
 	for (size_t i = 0; i < n; i++) {
 		if (values && i + AHEAD < n)
 			preagg_values_expect(values, codes[i + AHEAD / 2], codes[i + AHEAD]);
-		__int128 number = (__int128)k->min + (__int128)((int64_t)codes[i] - 1) * k->unit;
-		preagg_output_put(o, i,
-		                  !codes[i] ? (struct str){ 0 }
-		                  : values  ? preagg_values_get(values, codes[i])
-		                           : (struct str){ (const char *)&number, sizeof(number) });
+		__int128 number;
+		preagg_output_put(o, i, value_of(k, values, codes[i], &number));
 	}
 }

@@ -6,6 +6,7 @@
 #define ROOST_ENGINE_PREAGG_KEY_H
 
 #include "engine/executor/preagg/dictionary.h"
+#include "engine/executor/preagg/index.h"
 #include "engine/executor/preagg/preagg.h"
 
 enum { PREAGG_DROPPED = -1 };
@@ -31,6 +32,12 @@ struct preagg_classes { /* read-only once they are a key's */
 	VEC(struct xchg_column) attributes;
 	struct str *values; /* of the attributes, by class */
 	VEC(struct preagg_operand) operands;
+	struct preagg_index *index; /* finds the codes of a compound key */
+};
+
+struct preagg_link { /* A compound key reads a component from this attribute of another key. */
+	size_t key, attribute;
+	uint64_t *offsets; /* what each class of that key, plus one, adds to a cell of the index */
 };
 
 struct preagg_key {
@@ -49,6 +56,13 @@ struct preagg_key {
 	size_t most_repeats; /* rows of its lookup beyond one for each code; 0: any number */
 	atomic_uchar *used;  /* by code, whether a row has it; NULL: not known */
 
+	bool is_compound; /* see compound.h; min is then the least value of its period */
+	bool by_cuts;     /* a timestamp's code is its class in a period */
+	VEC(struct preagg_link) links;
+	/* A key that only this compound key reads has the classes of that component, and forms no slots. */
+	const struct preagg_key *compound;
+	size_t component;
+
 	const struct preagg_classes *classes; /* NULL: not yet classified */
 	struct scan_block *block;             /* of those, pinned */
 	uint64_t stride;
@@ -56,7 +70,19 @@ struct preagg_key {
 
 int preagg_key_open(struct preagg_key *k, const struct preagg_job *job, const json_t *json,
                     struct err *err);
+/* Gives a key with by_cuts its codes, once its compound key has classes. It uses whole days or hours if the bounds allow that. */
+int preagg_key_open_instants(struct preagg_key *k, const struct preagg_job *job, struct err *err);
 void preagg_key_close(struct preagg_key *k);
+
+SEGMENT_INLINE bool preagg_key_has_lookup(const struct preagg_key *k)
+{
+	return k->compound || json_object_get(k->json, "sql");
+}
+
+SEGMENT_INLINE const struct preagg_component *preagg_key_component(const struct preagg_key *k)
+{
+	return preagg_index_component(k->compound->classes->index, k->component);
+}
 
 SEGMENT_INLINE bool preagg_key_is_computed(const struct preagg_key *k)
 {
@@ -101,6 +127,8 @@ double preagg_key_matching_groups(const struct preagg_key *k, struct scan_source
 /* Sets `used` for the cursor's selected rows. */
 void preagg_key_mark(struct preagg_key *k, struct scan_cursor *c);
 size_t preagg_key_count(const struct preagg_key *k); /* of the codes that rows may have */
+/* Returns the value of a code, which may point to *number. */
+struct str preagg_key_value(const struct preagg_key *k, uint32_t code, __int128 *number);
 void preagg_key_values(const struct preagg_key *k, const uint32_t *codes, size_t n,
                        struct preagg_output *o);
 
@@ -112,5 +140,15 @@ int preagg_key_classify(struct preagg_key *k, const struct preagg_job *job, stru
 /* The attribute of each of these classes. */
 void preagg_key_output(const struct preagg_key *k, size_t attribute, const uint32_t *classes,
                        size_t n, struct preagg_output *o);
+/* Fails unless the component can read that attribute. Then the second returns the component's class for one of the key's. */
+int preagg_key_check_component(const struct preagg_key *k, size_t attribute,
+                               const struct preagg_component *component, struct err *err);
+uint32_t preagg_key_match(const struct preagg_key *k, uint32_t own, size_t attribute,
+                          const struct preagg_component *component);
+
+/* ---- lookup.c ---- */
+/* Runs the key's sql over c->codes, whose values have the type `own`, and fills c. */
+int preagg_key_select(const struct preagg_key *k, struct preagg_classes *c,
+                      const struct preagg_job *job, const struct xchg_column *own, struct err *err);
 
 #endif

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#include "engine/executor/preagg/compound.h"
 #include "engine/executor/preagg/preagg_priv.h"
 #include "engine/executor/scan/transfer.h"
 #include "lib/data/json.h"
@@ -85,9 +86,16 @@ void preagg_free(struct preagg *p)
 
 static int open_key(struct preagg *p, const json_t *json, struct err *err)
 {
-	return p->n_keys < PREAGG_KEYS_MAX
-	               ? preagg_key_open(&p->keys[p->n_keys++], &p->job, json, err)
-	               : err_set(err, -E2BIG, "there are too many keys");
+	if (p->n_keys == PREAGG_KEYS_MAX ||
+	    (size_t)data_get_int(json, "operands", 0) > PREAGG_STEPS_MAX)
+		return err_set(err, -E2BIG, "there are too many keys");
+	struct preagg_key *k = &p->keys[p->n_keys++];
+	int rc = preagg_key_open(k, &p->job, json, err);
+	if (rc < 0 || !k->is_compound)
+		return rc;
+	p->has_compounds = true;
+	rc = preagg_compound_open(p->keys, k, &p->job, err);
+	return rc < 0 ? rc : preagg_reserve(p, k->block->bytes, err);
 }
 
 static size_t word_of(struct preagg *p, enum preagg_word_kind kind, size_t input, uint64_t flip)
@@ -282,6 +290,8 @@ static int open_keys(struct preagg *p, struct err *err)
 	for (const struct preagg_key *k = p->keys; rc == 0 && k < p->keys + p->n_keys; k++) {
 		if (k->unnests && (p->unnested || json_object_get(p->job.scan, "first")))
 			rc = err_set(err, -EINVAL, "an array is not supported");
+		if (k->by_cuts && !k->compound)
+			rc = err_set(err, -EINVAL, "a join is not supported");
 		p->unnested = k->unnests ? k : p->unnested;
 	}
 	DATA_EACH(measure, json_object_get(p->job.scan, "measures"))
@@ -307,19 +317,10 @@ static int open_measures(struct preagg *p, struct err *err)
 
 /* ---- classes ---- */
 
-static bool has_lookup(const struct preagg_key *k)
-{
-	return json_object_get(k->json, "sql");
-}
-
 static int reserve_codes(struct preagg *p, const struct preagg_key *k, struct err *err)
 {
 	size_t operands = (size_t)data_get_int(k->json, "operands", 0);
-	return preagg_reserve(p,
-	                      operands > PREAGG_STEPS_MAX
-	                              ? SIZE_MAX
-	                              : k->max_code * (CODE_BYTES + operands * OPERAND_BYTES),
-	                      err);
+	return preagg_reserve(p, k->max_code * (CODE_BYTES + operands * OPERAND_BYTES), err);
 }
 
 /* A lookup of all codes is cached, so one that recurs pays off however few rows this task has. */
@@ -345,7 +346,7 @@ static int classify_codes(struct preagg *p, struct preagg_key *k, struct err *er
 
 static int classify(struct preagg *p, struct preagg_key *k, struct err *err)
 {
-	size_t codes = has_lookup(k) ? preagg_key_count(k) : 0;
+	size_t codes = preagg_key_has_lookup(k) ? preagg_key_count(k) : 0;
 	uint64_t rows = data_get(k->json, "inputs.0") ? ROWS_PER_LOOKUP : ROWS_PER_EXPRESSION;
 	if (codes > k->max_code / 2) /* only a lookup of all codes serves later tasks */
 		free((void *)TAKE_PTR(k->used));
@@ -367,7 +368,7 @@ static bool recall(struct preagg *p, struct preagg_key *k)
 int preagg_classify_lookups(struct preagg *p, struct err *err)
 {
 	for (struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
-		if (has_lookup(k) && !recall(p, k) && classify_codes(p, k, err) < 0)
+		if (preagg_key_has_lookup(k) && !recall(p, k) && classify_codes(p, k, err) < 0)
 			return err->code;
 	return 0;
 }
@@ -376,7 +377,8 @@ int preagg_classify_lookups(struct preagg *p, struct err *err)
 static int classify_numbers(struct preagg *p, struct preagg_key *k, struct err *err)
 {
 	int rc = reserve_codes(p, k, err);
-	if (rc < 0 || !has_lookup(k) || (!preagg_key_recall(k, &p->job) && is_sparse(p, k)))
+	if (rc < 0 || k->classes || !preagg_key_has_lookup(k) ||
+	    (!preagg_key_recall(k, &p->job) && is_sparse(p, k)))
 		return rc;
 	rc = k->classes ? 0 : classify(p, k, err);
 	if (rc < 0 || k->classes->keeps == 1 || k->classes->map[0] != PREAGG_DROPPED ||
@@ -437,9 +439,10 @@ static int classify_rest(struct preagg *p, bool lookups, struct err *err)
 	double slots = 1;
 	bool marks = false;
 	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++)
-		slots *= k->classes ? k->classes->n : (double)preagg_key_count(k);
+		if (!k->compound)
+			slots *= k->classes ? k->classes->n : (double)preagg_key_count(k);
 	for (struct preagg_key *k = p->keys; k < p->keys + p->n_groups; k++) {
-		if (k->classes || has_lookup(k) != lookups || preagg_is_summarized(p) ||
+		if (k->classes || preagg_key_has_lookup(k) != lookups || preagg_is_summarized(p) ||
 		    !(lookups ? is_sparse(p, k) : is_crowded(p, k, slots)))
 			continue;
 		k->used = xcalloc((size_t)k->max_code + 1, sizeof(*k->used));
@@ -447,7 +450,7 @@ static int classify_rest(struct preagg *p, bool lookups, struct err *err)
 	}
 	int rc = marks ? scan_apply_filters(p->job.source, p->job.threads, mark_unit, p, err) : 0;
 	for (struct preagg_key *k = p->keys; rc == 0 && k < p->keys + p->n_groups; k++)
-		if (!k->classes && has_lookup(k) == lookups)
+		if (!k->classes && preagg_key_has_lookup(k) == lookups)
 			rc = classify(p, k, err);
 	return rc;
 }
@@ -469,7 +472,7 @@ static int classify_all(struct preagg *p, struct err *err)
 	if (rc == 0 && preagg_is_summarized(p))
 		rc = preagg_classify_lookups(p, err);
 	for (size_t i = 0; rc == 0 && i < p->n_groups; i++)
-		if (p->keys[i].dictionary && has_lookup(&p->keys[i]))
+		if (p->keys[i].dictionary && preagg_key_has_lookup(&p->keys[i]))
 			(void)recall(p, &p->keys[i]);
 	if (rc == 0)
 		rc = classify_rest(p, true, err);
@@ -507,6 +510,10 @@ static int lay_out_slots(struct preagg *p, struct err *err)
 		    (p->n_keys > p->n_groups || p->first.rows)) /* distinct counts do not add up */
 			return err_set(err, -EINVAL, "a value of '%s' joins several rows",
 			               k->about->name);
+		if (preagg_compound_link(p->keys, k, err) < 0)
+			return err->code;
+		if (k->compound)
+			continue;
 		k->stride = p->combinations;
 		overflow |= __builtin_mul_overflow(k->stride, k->classes->n, &p->combinations);
 	}

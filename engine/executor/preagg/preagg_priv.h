@@ -84,7 +84,7 @@ struct preagg {
 	struct scan_top first; /* rows 0: it aggregates */
 	uint64_t combinations;
 	size_t width; /* words of a cell */
-	bool hashed, regrouped, needs_row;
+	bool hashed, regrouped, needs_row, has_compounds;
 	bool ended_early; /* the scan did not need all row groups */
 	atomic_size_t reserved_bytes;
 	VEC(struct preagg_hash)

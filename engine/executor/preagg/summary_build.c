@@ -96,7 +96,7 @@ static int open_program(struct preagg_recipe *b, struct err *err)
 /* More would cost more than the summaries save. */
 static uint32_t most_codes(const struct preagg_recipe *b, const struct preagg_dimension *d)
 {
-	const bool by_class = d->key && json_object_get(d->key->json, "sql") && !d->filters.n;
+	const bool by_class = d->key && preagg_key_has_lookup(d->key) && !d->filters.n;
 	return by_class && b->source->rows > PREAGG_NO_CLASS ? PREAGG_GROUPING_CODES_MAX - 1
 	                                                     : PREAGG_NO_CLASS - 1;
 }

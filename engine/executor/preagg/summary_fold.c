@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/executor/preagg/batch.h"
+#include "engine/executor/preagg/compound.h"
 #include "engine/executor/preagg/summary_priv.h"
 #include "lib/base/invariant.h"
 #include "lib/base/thread.h"
@@ -17,6 +18,7 @@ struct folding {
 	uint32_t rows[PREAGG_BATCH], slots[PREAGG_BATCH];
 	uint64_t combinations[PREAGG_BATCH];
 	int64_t values[PREAGG_BATCH], counts[PREAGG_BATCH], highs[PREAGG_BATCH];
+	int32_t classes[][PREAGG_BATCH]; /* by key */
 };
 
 /* The proof of the dimension by which the file's summary is sorted; NULL if it has none. */
@@ -128,6 +130,37 @@ static void combine(struct folding *m, const uint16_t *classes, const int32_t *t
 	m->n = kept;
 }
 
+/* The other keys are the first dimensions, and every file needs those. */
+static void combine_compounds(struct folding *m)
+{
+	const struct preagg *p = m->summarizer->preagg;
+	bool dropped[PREAGG_BATCH] = { false };
+	const size_t n = m->n;
+	size_t kept = 0;
+	for (size_t key = 0, dimension = 0; key < p->n_groups; key++) {
+		const struct preagg_key *k = &p->keys[key];
+		int32_t *classes = m->classes[key];
+		if (!k->is_compound) {
+			const int32_t *to = m->file->proofs[dimension]->to;
+			const uint16_t *stored = m->summary->classes[dimension++];
+			for (size_t i = 0; i < n; i++)
+				classes[i] = to[stored[m->rows[i]]];
+			continue;
+		}
+		preagg_compound_classify(p->keys, k, m->classes, n);
+		for (size_t i = 0; i < n; i++) {
+			m->combinations[i] += (uint64_t)classes[i] * k->stride;
+			dropped[i] |= classes[i] == PREAGG_DROPPED;
+		}
+	}
+	for (size_t i = 0; i < n; i++) {
+		m->combinations[kept] = m->combinations[i];
+		m->rows[kept] = m->rows[i];
+		kept += !dropped[i];
+	}
+	m->n = kept;
+}
+
 static int add_batch(struct folding *m, struct err *err)
 {
 	struct preagg_summarizer *x = m->summarizer;
@@ -139,6 +172,8 @@ static int add_batch(struct folding *m, struct err *err)
 		if (preagg_file_needs(m->file, i))
 			combine(m, m->summary->classes[at++], m->file->proofs[i]->to,
 			        x->dimensions[i].key ? x->dimensions[i].key->stride : 0);
+	if (p->has_compounds)
+		combine_compounds(m);
 	if (p->hashed && preagg_hash_make_room(p, m->table, err) < 0)
 		return err->code;
 	if (p->hashed)
@@ -205,7 +240,7 @@ static void fold_on_thread(void *arg, size_t thread)
 	struct pass *pass = arg;
 	struct preagg *p = pass->summarizer->preagg;
 	struct err err = ERR_INIT;
-	autofree struct folding *m = xmalloc(sizeof(*m));
+	autofree struct folding *m = xmalloc(sizeof(*m) + p->n_groups * sizeof(*m->classes));
 	m->summarizer = pass->summarizer;
 	m->table = &p->tables.v[thread];
 	m->from = pass->from;

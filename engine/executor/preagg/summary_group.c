@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/common/types/value.h"
+#include "engine/executor/preagg/compound.h"
 #include "engine/executor/preagg/summary_priv.h"
 #include "lib/data/json.h"
 
@@ -13,7 +14,7 @@ bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, i
 {
 	const struct preagg_key *own = x->dimensions[dimension].key, *k = &draft->key;
 	struct preagg_job job = x->preagg->job;
-	if (!own || !json_object_get(own->json, "sql"))
+	if (!own || !preagg_key_has_lookup(own))
 		return true;
 	const json_t *json = json_object_get(own->json, "grouping");
 	struct preagg_key *p = &draft->proposal;
@@ -28,6 +29,10 @@ bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, i
 		                  .nulls = k->nulls,
 		                  .most_repeats = PROPOSAL_REPEATS_MAX };
 	job.select = job.select_anew;
+	if (own->compound) {
+		preagg_compound_propose(own, p, &job);
+		return true;
+	}
 	/* The query's own classes cover a dictionary, but perhaps not all numbers of these files. */
 	const bool covered =
 		k->dictionary || (!x->dimensions[dimension].filters.n && own->min <= k->min &&
@@ -110,8 +115,8 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 	autofree uint64_t *labels = xcalloc(head.n_codes, sizeof(*labels));
 	autofree uint16_t *classes = xcalloc(head.n_codes, sizeof(*classes));
 	const bool by_month = keeps_months(d, draft, &head),
-		   by_code = (d->filters.n && !by_month) || !d->key ||
-	                     !json_object_get(d->key->json, "sql");
+		   by_code =
+			   (d->filters.n && !by_month) || !d->key || !preagg_key_has_lookup(d->key);
 	size_t kept = 0;
 	for (uint32_t code = 1; code < head.n_codes; code++) { /* NULL has a class of its own */
 		const int32_t own = preagg_treat(d, &head, code);

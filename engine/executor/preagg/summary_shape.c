@@ -89,7 +89,10 @@ static bool add_key(struct preagg_summarizer *x, struct preagg_key *k)
 {
 	const bool repeatable =
 		!json_object_get(k->json, "sql") || json_object_get(k->json, "inputs");
-	return repeatable && !k->unnests && !data_get_int(k->json, "operands", 0) &&
+	if (!repeatable || k->unnests || k->by_cuts || data_get_int(k->json, "operands", 0))
+		return false;
+	/* The classes of its components determine that of a compound key. */
+	return k->is_compound ||
 	       add_dimension(x, (struct preagg_dimension){
 					.key = k,
 					.column = preagg_key_is_computed(k) ? SIZE_MAX : k->column,

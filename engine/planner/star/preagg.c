@@ -91,29 +91,30 @@ static bool is_deterministic(const struct rel *n)
 }
 
 /* {sql, order}, or of a lookup {sql, inputs}; NULL if it is too long. */
-static json_t *write_statement(const struct rewriting *r, const struct rel *dictionary,
+static json_t *write_statement(const struct rewriting *r, const struct plan_star_key *key,
                                const struct rel *top, const struct rel_cols *cols)
 {
 	_cleanup_buf_ struct buf sql = BUF_INIT(SQL_MAX);
 	_cleanup_json_ json_t *form = json_object(), *inputs = json_array();
-	struct statement w = { r, dictionary, inputs, BUF_INIT(SQL_MAX) };
+	struct statement w = { r, key && !key->match ? key->dictionary : NULL, inputs,
+		               BUF_INIT(SQL_MAX) };
 	autofree uint32_t *names = xcalloc(r->s->q->n_columns + 1, sizeof(*names));
 	/* Profiles label both statements by the stage's names. Lookups are cached by their own text. */
-	if (!dictionary && r->stage->names)
+	if (!key && r->stage->names)
 		memcpy(names, r->stage->names, r->stage_columns * sizeof(*names));
 	rel_sql(&(struct rel_writer){ .out = &sql,
-	                              .n_names = dictionary ? 0 : r->stage->n_names,
+	                              .n_names = key ? 0 : r->stage->n_names,
 	                              .names = names,
 	                              .q = r->s->q,
 	                              .input = table_of,
 	                              .arg = &w,
-	                              .form = dictionary ? NULL : form },
+	                              .form = key ? NULL : form },
 	        top, cols);
 	buf_free(&w.table);
 	return sql.overflow ? NULL
 	                    : json_pack("{s:s, s:O*, s:O*}", "sql", buf_cstr(&sql), "order",
 	                                json_object_get(form, "order"), "inputs",
-	                                dictionary && is_deterministic(top) ? inputs : NULL);
+	                                key && is_deterministic(top) ? inputs : NULL);
 }
 
 /* ---- one aggregate ---- */
@@ -140,8 +141,9 @@ static void add_grouping(const struct rewriting *r, const struct plan_star_key *
                          struct rel_cols cols, json_t *json)
 {
 	const struct rel *loose = plan_star_grouping(r->s->q, k, &cols);
-	json_t *grouping = loose ? write_statement(r, k->dictionary, loose, &cols) : NULL;
-	json_object_set_new(grouping, "attributes", json_integer((json_int_t)cols.n - 1));
+	json_t *grouping = loose ? write_statement(r, k, loose, &cols) : NULL;
+	json_object_set_new(grouping, "attributes",
+	                    json_integer((json_int_t)(cols.n - k->codes.n)));
 	json_object_set_new(json, "grouping", grouping);
 	json_object_set_new(json, "form",
 	                    json_integer((json_int_t)(plan_star_form(r->s->q, k) >> 1)));
@@ -151,24 +153,25 @@ static json_t *key_json(const struct rewriting *r, struct plan_star *x,
                         const struct plan_star_key *k)
 {
 	struct rel_query *q = r->s->q;
-	struct rel_cols cols = rel_cols_new(q, &k->code, 1, k->attributes.n + k->operands.n);
+	struct rel_cols cols =
+		rel_cols_new(q, k->codes.v, k->codes.n, k->attributes.n + k->operands.n);
 	for (size_t i = 0; i < k->attributes.n; i++)
 		rel_cols_push(&cols, k->attributes.v[i]);
 	for (size_t i = 0; i < k->operands.n; i++)
 		rel_cols_push(&cols, k->operands.v[i]);
 	list_columns(q, k->lookup, k->dictionary);
-	json_t *json = k->lookup == k->dictionary
-	                       ? json_object()
-	                       : write_statement(r, k->dictionary, k->lookup, &cols);
-	if (r->s->p->in->summaries && k->lookup != k->dictionary && !k->operands.n)
+	json_t *json =
+		plan_star_has_lookup(k) ? write_statement(r, k, k->lookup, &cols) : json_object();
+	if (r->s->p->in->summaries && plan_star_has_lookup(k) && !k->operands.n)
 		add_grouping(r, k, cols, json);
 	if (k->source && !k->seconds && !k->unnests)
 		json_object_set_new(json, "step",
 		                    json_integer((json_int_t)plan_star_step(x, k->source)));
-	else
+	else if (!k->match)
 		json_object_set_new(
 			json, "column",
 			json_string(q->columns[k->source ? k->source->column : k->col].name));
+	plan_star_describe_match(x, k, json);
 	if (k->unnests)
 		json_object_set_new(json, "unnests", json_true());
 	if (k->matches > 0)
@@ -197,16 +200,18 @@ static json_t *keys_json(const struct rewriting *r, struct plan_star *x)
 	size_t n = x->measured.n;
 	double slots = x->scan->where.n ? 1 / (double)FILTERED_SLOTS : 1;
 	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
-		n += k->attributes.n;
+		n += plan_star_is_component(k) ? 0 : k->attributes.n;
 	struct rel_cols cols = rel_cols_new(x->q, NULL, 0, n);
 	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++) {
-		if (k->lookup == k->dictionary && !k->attributes.n)
+		if (!plan_star_has_lookup(k) && !k->attributes.n && !k->n_readers)
 			continue;
 		if (json_array_append_new(keys, key_json(r, x, k)) < 0)
 			plan_star_decline(x, PLAN_STAR_TOO_LARGE);
+		if (plan_star_is_component(k))
+			continue;
 		for (size_t i = 0; i < k->attributes.n; i++)
 			rel_cols_push(&cols, k->attributes.v[i]);
-		if (k->lookup == k->dictionary && !is_filtered(x->scan, k->col) &&
+		if (!plan_star_has_lookup(k) && !is_filtered(x->scan, k->col) &&
 		    plan_star_values(x, k->col) > 1)
 			slots *= plan_star_values(x, k->col);
 	}
@@ -252,9 +257,11 @@ static void star_free(struct plan_star *x)
 	json_decref(x->top);
 }
 
-/* What replaces top, an aggregate or a filter on a window; NULL: nothing does. */
+/* What replaces top, an aggregate or a filter on a window; NULL: nothing does.
+ * NOLINTNEXTLINE(misc-no-recursion): each further attempt sets another bit of plain_joins */
 static const struct rel *divide(struct rewriting *r, const struct rel *top, const struct rel *input,
-                                const struct rel *scan, const struct rel *sort)
+                                const struct rel *scan, const struct rel *sort,
+                                uint64_t plain_joins)
 {
 	const struct planner *p = r->s->p;
 	struct rel *result = rel_new(r->s->q, REL_SCAN, 0);
@@ -264,6 +271,7 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 		                                    .scan = scan,
 		                                    .sort = sort,
 		                                    .fuel = FUEL,
+		                                    .plain_joins = plain_joins,
 		                                    .result = result,
 		                                    .above = result,
 		                                    .filters = json_array(),
@@ -275,7 +283,10 @@ static const struct rel *divide(struct rewriting *r, const struct rel *top, cons
 	_cleanup_json_ json_t *first =
 		x.failed || top->op == REL_AGG ? NULL : plan_star_first(&x, top);
 	const struct rel *n = x.failed ? NULL : first ? top : plan_star_aggregate(&x, top);
-	_cleanup_json_ json_t *keys = n ? keys_json(r, &x) : NULL;
+	_cleanup_json_ json_t *keys = n && !plan_star_poor_joins(&x) ? keys_json(r, &x) : NULL;
+	const uint64_t poor_joins = plan_star_poor_joins(&x);
+	if (poor_joins)
+		return divide(r, top, input, scan, sort, plain_joins | poor_joins);
 	r->why = x.failed ? x.why : r->why;
 	if (x.failed)
 		return NULL;
@@ -342,7 +353,7 @@ static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const
 			 *scan = input && count_facts(r, n) == 1 ? plan_star_scan(r->s, input)
 	                                                         : NULL;
 	if (scan && count_facts(r, scan) && is_eligible(r->s->p, scan->number))
-		return divide(r, n, input, scan, sort);
+		return divide(r, n, input, scan, sort, 0);
 	if (scan)
 		return NULL;
 	if (n->op == REL_AGG && !r->why)
@@ -381,7 +392,7 @@ static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 	const struct rel *scan = plan_star_scan(r->s, top),
 			 *filter = scan ? plan_star_ranking_of(r->s, r->s->q->root, top) : NULL;
 	return filter && !r->s->p->pin && is_eligible(r->s->p, scan->number) &&
-	                       divide(r, filter, top, scan, NULL)
+	                       divide(r, filter, top, scan, NULL, 0)
 	               ? top
 	               : NULL;
 }
@@ -395,7 +406,7 @@ bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 	bool all = agg->rows <= rows / (double)ROWS_PER_GROUP &&
 	           plan_table_rows(s, agg) - rows <= rows / (double)ROWS_PER_MEMBER;
 	for (const struct rel *n = agg->kids[0]; all && n != scan; n = plan_star_below(s, n))
-		all = n->op != REL_JOIN || n->n_eq == 1;
+		all = n->op != REL_JOIN || n->n_eq > 0;
 	return all;
 }
 

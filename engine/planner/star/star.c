@@ -1,4 +1,4 @@
-/* Where each condition, join and computed column of a star goes. */
+/* Where each condition and computed column of a star goes. */
 #include "engine/planner/star/star.h"
 
 #include <stdarg.h>
@@ -10,11 +10,8 @@
 enum {
 	KEY_VALUES_MIN = 1 << 23, /* that any worker's dictionary takes */
 	MEMORY_PER_KEY_VALUE = 1024,
-	FEW_VALUES = 4096,
-	ROWS_PER_LOOKUP = 8, /* with fewer, a lookup costs as much as the join */
 	ROWS_PER_EXPRESSION = 3,
 	ROWS_PER_KEY = 2,
-	ROWS_PER_FILTER = 32,
 	WHY_MAX = 160,
 	OPERATORS_MAX = 256,
 	LOOKUP_COLUMNS_MAX = 1024,
@@ -78,15 +75,22 @@ static int64_t all_rows(const struct plan_star *x)
 	return known && t->lake && known->rows > t->rows ? known->rows : t->rows;
 }
 
-static bool has_rows_per_value(const struct plan_star *x, uint32_t col, double rows)
+bool plan_star_has_rows_per_value(const struct plan_star *x, uint32_t col, double rows)
 {
-	return plan_star_values(x, col) <= (double)FEW_VALUES + (double)all_rows(x) / rows;
+	return plan_star_values(x, col) <=
+	       (double)PLAN_STAR_FEW_VALUES + (double)all_rows(x) / rows;
+}
+
+bool plan_star_is_worth_lookup(const struct plan_star *x, double values)
+{
+	return values <= (double)PLAN_STAR_FEW_VALUES +
+	                         (double)all_rows(x) / (double)PLAN_STAR_ROWS_PER_LOOKUP;
 }
 
 /* A dictionary of such a column pays only if few groups leave the scan. */
 bool plan_star_is_nearly_unique(const struct plan_star *x, uint32_t col)
 {
-	return plan_star_is_fact(x, col) && !has_rows_per_value(x, col, ROWS_PER_KEY);
+	return plan_star_is_fact(x, col) && !plan_star_has_rows_per_value(x, col, ROWS_PER_KEY);
 }
 
 static double most_key_values(const struct plan_star *x)
@@ -104,7 +108,7 @@ bool plan_star_may_be_key(const struct plan_star *x, uint32_t col)
 	double share = read < all ? (double)read / (double)all : 1;
 	return type && type != XCHG_FLOAT && type != XCHG_DOUBLE &&
 	       plan_star_values(x, col) * share < most_key_values(x) &&
-	       (has_rows_per_value(x, col, ROWS_PER_KEY) || x->selects_first_groups);
+	       (plan_star_has_rows_per_value(x, col, ROWS_PER_KEY) || x->selects_first_groups);
 }
 
 bool plan_star_has_many_values(const struct plan_star *x, const struct rel_expr *e)
@@ -114,32 +118,39 @@ bool plan_star_has_many_values(const struct plan_star *x, const struct rel_expr 
 		enum xchg_type type = plan_star_type(x->q->columns[col].type).type;
 		double values = plan_star_values(x, col);
 		if (plan_star_is_fact(x, col) && type != XCHG_DATE && type != XCHG_BOOLEAN &&
-		    (values == 0 || values > (double)FEW_VALUES || !plan_star_may_be_key(x, col)))
+		    (values == 0 || values > (double)PLAN_STAR_FEW_VALUES ||
+		     !plan_star_may_be_key(x, col)))
 			return true;
 	}
 	return false;
 }
 
-static void place(struct plan_star *x, uint32_t col, struct plan_star_key *key,
-                  const struct rel_expr *definition)
+void plan_star_place(struct plan_star *x, uint32_t col, struct plan_star_key *key,
+                     const struct rel_expr *definition)
 {
 	*plan_star_column(x, col) = (struct plan_star_column){ .is_placed = true,
 		                                               .definition = definition,
 		                                               .key = key };
 }
 
-static struct plan_star_key *add_key(struct plan_star *x, uint32_t col)
+struct plan_star_key *plan_star_add_key(struct plan_star *x, uint32_t col)
 {
 	struct plan_star_key *k = &x->keys[x->n_keys++];
 	struct rel *n = rel_new(x->q, REL_SCAN, 0);
+	const uint32_t code = rel_column_new(x->q, "INTEGER");
 	*k = (struct plan_star_key){
-		.col = col, .code = rel_column_new(x->q, "INTEGER"), .dictionary = n, .lookup = n
+		.col = col, .codes = rel_cols_new(x->q, &code, 1, 0), .dictionary = n, .lookup = n
 	};
-	n->cols = rel_cols_new(x->q, (uint32_t[]){ col, k->code }, 2, 0);
+	n->cols = rel_cols_new(x->q, (uint32_t[]){ col, code }, 2, 0);
 	n->sources = rel_alloc(x->q, 2 * sizeof(*n->sources));
 	for (; n->n_sources < 2; n->n_sources++)
 		n->sources[n->n_sources].col = n->cols.v[n->n_sources];
 	return k;
+}
+
+bool plan_star_has_lookup(const struct plan_star_key *k)
+{
+	return k->match || k->lookup != k->dictionary;
 }
 
 /* The key that determines the column, or NULL. */
@@ -148,9 +159,11 @@ static struct plan_star_key *key_of(struct plan_star *x, uint32_t col)
 	if (!plan_star_is_fact(x, col))
 		return plan_star_column(x, col)->key;
 	for (size_t i = 0; i < x->n_keys; i++)
-		if (x->keys[i].col == col)
+		if (x->keys[i].col == col && !x->keys[i].is_private)
 			return &x->keys[i];
-	return x->n_keys < PREAGG_KEYS_MAX && plan_star_may_be_key(x, col) ? add_key(x, col) : NULL;
+	return x->n_keys < PREAGG_KEYS_MAX && plan_star_may_be_key(x, col)
+	               ? plan_star_add_key(x, col)
+	               : NULL;
 }
 
 const struct rel_expr *plan_star_derive(struct plan_star *x, const struct rel_expr *source,
@@ -161,10 +174,10 @@ const struct rel_expr *plan_star_derive(struct plan_star *x, const struct rel_ex
 			return rel_new_column(x->q, k->col);
 	if (x->n_keys == PREAGG_KEYS_MAX)
 		return source;
-	struct plan_star_key *k = add_key(x, rel_column_new(x->q, source->type));
+	struct plan_star_key *k = plan_star_add_key(x, rel_column_new(x->q, source->type));
 	k->source = source;
 	k->seconds = seconds;
-	place(x, k->col, k, NULL);
+	plan_star_place(x, k->col, k, NULL);
 	return rel_new_column(x->q, k->col);
 }
 
@@ -177,7 +190,13 @@ struct plan_star_key *plan_star_lookup_of(struct plan_star *x, const struct rel_
 			return NULL;
 		one = k;
 	}
-	return one && has_rows_per_value(x, one->col, ROWS_PER_EXPRESSION) ? one : NULL;
+	return one && plan_star_has_rows_per_value(x, one->col, ROWS_PER_EXPRESSION) ? one : NULL;
+}
+
+struct plan_star_key *plan_star_join_key(struct plan_star *x, const struct rel_cols *cols)
+{
+	struct plan_star_key *k = plan_star_lookup_of(x, cols);
+	return k && plan_star_is_worth_lookup(x, plan_star_values(x, k->col)) ? k : NULL;
 }
 
 const struct rel_expr *plan_star_map(struct plan_star *x, const struct rel_expr *e,
@@ -191,7 +210,7 @@ const struct rel_expr *plan_star_map(struct plan_star *x, const struct rel_expr 
 	return rel_expr_new(x->q, copy);
 }
 
-static void append(struct rel_query *q, struct rel_cols *cols, uint32_t col)
+void plan_star_append(struct rel_query *q, struct rel_cols *cols, uint32_t col)
 {
 	if (rel_cols_has(cols, col))
 		return;
@@ -200,8 +219,7 @@ static void append(struct rel_query *q, struct rel_cols *cols, uint32_t col)
 	rel_cols_push(cols, col);
 }
 
-/* Puts an operator on top of a key's lookup, or above the scan. Its columns are listed later. */
-static struct rel *stack(struct plan_star *x, struct plan_star_key *k, enum rel_op op)
+struct rel *plan_star_stack(struct plan_star *x, struct plan_star_key *k, enum rel_op op)
 {
 	struct rel **top = k ? &k->lookup : &x->above;
 	if (op == REL_FILTER && (*top)->op == REL_FILTER)
@@ -213,12 +231,6 @@ static struct rel *stack(struct plan_star *x, struct plan_star_key *k, enum rel_
 	return *top = n;
 }
 
-static void need_all(struct plan_star *x, const struct rel_cols *cols)
-{
-	for (size_t i = 0; i < cols->n; i++)
-		plan_star_need(x, cols->v[i]);
-}
-
 /* NOLINTNEXTLINE(misc-no-recursion): the columns of an expanded expression have no definitions */
 void plan_star_compute(struct plan_star *x, uint32_t col, const struct rel_expr *e)
 {
@@ -226,11 +238,12 @@ void plan_star_compute(struct plan_star *x, uint32_t col, const struct rel_expr 
 	if (!k)
 		e = plan_star_lift(x, e);
 	struct rel *top = k ? k->lookup : x->above;
-	rel_made_push(x->q, rel_can_compute(top, e) ? top : stack(x, k, REL_PROJECT), col, e);
-	place(x, col, k, NULL);
+	rel_made_push(x->q, rel_can_compute(top, e) ? top : plan_star_stack(x, k, REL_PROJECT), col,
+	              e);
+	plan_star_place(x, col, k, NULL);
 }
 
-static void compute_definition(struct plan_star *x, uint32_t col)
+void plan_star_compute_definition(struct plan_star *x, uint32_t col)
 {
 	if (!plan_star_column(x, col)->definition)
 		return;
@@ -241,7 +254,7 @@ static void compute_definition(struct plan_star *x, uint32_t col)
 
 void plan_star_need(struct plan_star *x, uint32_t col)
 {
-	compute_definition(x, col);
+	plan_star_compute_definition(x, col);
 	struct plan_star_key *k = key_of(x, col);
 	const struct rel_column *about = &x->q->columns[col];
 	if (k && !plan_star_type(about->type).type)
@@ -252,8 +265,10 @@ void plan_star_need(struct plan_star *x, uint32_t col)
 	else if (!k && !plan_star_column(x, col)->is_placed)
 		plan_star_decline(x, "'%s' is needed for each row, and cannot be a key",
 		                  about->name ? about->name : "a row number");
-	if (k)
-		append(x->q, &k->attributes, col);
+	if (!k)
+		return;
+	k->is_needed = true;
+	plan_star_append(x->q, &k->attributes, col);
 }
 
 uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
@@ -261,7 +276,7 @@ uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
 {
 	if (e->kind == REL_EXPR_COLUMN)
 		return e->column;
-	for (const struct rel *n = k->lookup; n->n_kids; n = n->kids[0])
+	for (const struct rel *n = k->lookup; n != k->dictionary; n = n->kids[0])
 		for (size_t i = 0; i < n->n_made; i++)
 			if (rel_expr_same(n->made[i].expr, e))
 				return n->made[i].col;
@@ -288,7 +303,8 @@ static const struct rel_expr *lift_parts(struct plan_star *x, const struct rel_e
 const struct rel_expr *plan_star_lift(struct plan_star *x, const struct rel_expr *e)
 {
 	e = lift_parts(x, plan_star_coarsen(x, e));
-	need_all(x, &e->uses);
+	for (size_t i = 0; i < e->uses.n; i++)
+		plan_star_need(x, e->uses.v[i]);
 	return e;
 }
 
@@ -298,8 +314,8 @@ static bool is_faster_on_codes(const struct plan_star *x, const struct rel_expr 
 	uint32_t col = e->uses.v[0];
 	return e->kind != REL_EXPR_IS_NULL && plan_star_is_fact(x, col) &&
 	       plan_star_type(x->q->columns[col].type).type == XCHG_VARCHAR &&
-	       plan_star_values(x, col) > (double)FEW_VALUES &&
-	       has_rows_per_value(x, col, ROWS_PER_FILTER);
+	       plan_star_values(x, col) > (double)PLAN_STAR_FEW_VALUES &&
+	       plan_star_has_rows_per_value(x, col, PLAN_STAR_ROWS_PER_FILTER);
 }
 
 /* NULL unless the scan has a predicate for it. */
@@ -323,14 +339,14 @@ static bool is_text_search(const struct plan_star *x, const struct rel_expr *e)
 	for (size_t i = 0; e->args.n == 2 && e->name && i < ARRAY_LEN(names); i++)
 		searches |= strcmp(e->name, names[i]) == 0;
 	return searches && e->uses.n == 1 && plan_star_is_fact(x, e->uses.v[0]) &&
-	       !has_rows_per_value(x, e->uses.v[0], ROWS_PER_LOOKUP * 2);
+	       !plan_star_has_rows_per_value(x, e->uses.v[0], PLAN_STAR_ROWS_PER_LOOKUP * 2);
 }
 
-static void add_condition(struct plan_star *x, const struct rel_expr *e)
+void plan_star_add_condition(struct plan_star *x, const struct rel_expr *e)
 {
 	if (e->kind == REL_EXPR_AND) {
 		for (size_t i = 0; i < e->args.n; i++)
-			add_condition(x, e->args.v[i]);
+			plan_star_add_condition(x, e->args.v[i]);
 		return;
 	}
 	json_t *filter = predicate_of(x, e);
@@ -348,8 +364,9 @@ static void add_condition(struct plan_star *x, const struct rel_expr *e)
 	} else {
 		if (filter)
 			json_array_append_new(x->prune, filter);
+		k = k && k->is_outer ? NULL : k;
 		e = k ? e : plan_star_lift(x, e);
-		rel_exprs_push(x->q, &stack(x, k, REL_FILTER)->where, e);
+		rel_exprs_push(x->q, &plan_star_stack(x, k, REL_FILTER)->where, e);
 	}
 }
 
@@ -358,123 +375,8 @@ static void add_conditions(struct plan_star *x, const struct rel_exprs *list)
 	for (size_t i = 0; i < list->n; i++) {
 		const struct rel_expr *e = plan_star_expand(x, list->v[i]);
 		if (!x->failed)
-			add_condition(x, e);
+			plan_star_add_condition(x, e);
 	}
-}
-
-static bool defines(const struct rel *n, uint32_t number)
-{
-	bool found = n->op == REL_CTE && n->number == number;
-	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
-		found |= defines(n->kids[i], number);
-	return found;
-}
-
-/* Whether n, a part of `all`, refers to no WITH entry of the statement around it. */
-static bool stands_alone(const struct plan_star *x, const struct rel *all, const struct rel *n)
-{
-	bool alone =
-		n->op != REL_REF || defines(all, n->number) || x->stage->input(x->stage->arg, n);
-	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
-		alone &= stands_alone(x, all, n->kids[i]);
-	return alone;
-}
-
-/* Like that of rates with periods of validity: a lookup would repeat each slot for all periods of its currency. */
-static bool is_range_join(const struct plan_star *x, const struct rel *n,
-                          const struct rel *dimension, uint32_t key)
-{
-	size_t bounds = 0;
-	for (size_t i = 0; i < n->where.n; i++) {
-		const struct rel_expr *e = n->where.v[i];
-		if (!rel_expr_within(e, &dimension->cols))
-			bounds += e->kind == REL_EXPR_BETWEEN
-			                  ? 2
-			                  : e->compare >= REL_LESS && e->compare <= REL_AT_LEAST;
-	}
-	return bounds >= 2 && plan_star_values(x, key) <= (double)FEW_VALUES;
-}
-
-static bool is_filtered(const struct rel *n)
-{
-	bool any = n->where.n > 0;
-	for (size_t i = 0; !any && i < n->n_kids; i++)
-		any = is_filtered(n->kids[i]);
-	return any;
-}
-
-/* As when invoice lines join some of their headers: a runtime filter drops more rows than grouping by invoice would. */
-static bool needs_runtime_filter(const struct plan_star *x, const struct rel *join,
-                                 const struct rel *dimension)
-{
-	enum { ROWS_PER_MATCH = 100 };
-	/* A task has only its share of the rows, but meets all values. */
-	bool selective = x->s->n_workers > 1 && join->rows * (double)ROWS_PER_MATCH < x->scan->rows;
-	double rows = (double)ROWS_PER_LOOKUP * (selective ? (double)x->s->n_workers : 1);
-	bool fine = false;
-	for (size_t i = 0; i < join->n_eq; i++)
-		fine |= plan_star_is_fact(x, join->eq[i].left) &&
-		        !has_rows_per_value(x, join->eq[i].left, rows);
-	return fine && (join->join == REL_INNER || join->join == REL_SEMI) &&
-	       (selective || is_filtered(dimension));
-}
-
-/* The executor can tell whether a runtime filter of so few values would skip most row groups. */
-static void note_matches(struct plan_star *x, struct plan_star_key *k, const struct rel *join,
-                         struct rel *dimension)
-{
-	if ((join->join != REL_INNER && join->join != REL_SEMI) || join->n_eq != 1 ||
-	    join->eq->left != k->col || k->source || !is_filtered(dimension))
-		return;
-	plan_estimate(x->s, dimension);
-	double matches = plan_distinct(dimension, join->eq->right);
-	if (matches * (double)ROWS_PER_FILTER < plan_star_values(x, k->col) &&
-	    (k->matches == 0 || matches < k->matches))
-		k->matches = matches;
-}
-
-static void add_join(struct plan_star *x, const struct rel *n, bool from_right)
-{
-	struct rel *dimension = n->kids[!from_right], join = *n;
-	struct rel_cols reads = { 0 };
-	join.join = n->join == REL_RIGHT ? REL_LEFT : n->join;
-	join.eq = rel_alloc(x->q, (n->n_eq + 1) * sizeof(*join.eq));
-	join.where = (struct rel_exprs){ 0 };
-	for (size_t i = 0; i < n->n_eq; i++) {
-		const struct rel_eq *e = &n->eq[i];
-		join.eq[i] = from_right ? (struct rel_eq){ e->right, e->left, e->nulls } : *e;
-		compute_definition(x, join.eq[i].left);
-		append(x->q, &reads, join.eq[i].left);
-	}
-	bool filters_after = n->join == REL_INNER && n->n_eq;
-	for (size_t i = 0; !filters_after && i < n->where.n; i++) {
-		const struct rel_expr *e = plan_star_expand(x, n->where.v[i]);
-		rel_exprs_push(x->q, &join.where, e);
-		for (size_t k = 0; k < e->uses.n; k++)
-			if (!rel_cols_has(&dimension->cols, e->uses.v[k]))
-				append(x->q, &reads, e->uses.v[k]);
-	}
-	struct plan_star_key *key =
-		stands_alone(x, dimension, dimension) ? plan_star_lookup_of(x, &reads) : NULL;
-	if (key && (!has_rows_per_value(x, key->col, ROWS_PER_LOOKUP) ||
-	            (filters_after && is_range_join(x, n, dimension, key->col))))
-		key = NULL;
-	if (needs_runtime_filter(x, &join, dimension))
-		plan_star_decline(x, "a join would lose its runtime filter");
-	if (!key)
-		need_all(x, &reads);
-	else
-		note_matches(x, key, &join, dimension);
-	struct rel *placed = stack(x, key, REL_JOIN);
-	join.kids = placed->kids;
-	join.kids[1] = dimension;
-	*placed = join;
-	for (size_t i = 0; rel_join_returns_right(join.join) && i < dimension->cols.n; i++)
-		place(x, dimension->cols.v[i], key, NULL);
-	if (n->join == REL_MARK)
-		place(x, n->mark, key, NULL);
-	if (filters_after)
-		add_conditions(x, &n->where);
 }
 
 static void add_unnest(struct plan_star *x, const struct rel_made *made)
@@ -489,10 +391,10 @@ static void add_unnest(struct plan_star *x, const struct rel_made *made)
 		plan_star_decline(x, "unnest is supported for one stored array of exact values");
 		return;
 	}
-	struct plan_star_key *k = add_key(x, made->col);
+	struct plan_star_key *k = plan_star_add_key(x, made->col);
 	k->source = array;
 	k->unnests = true;
-	place(x, k->col, k, NULL);
+	plan_star_place(x, k->col, k, NULL);
 }
 
 const struct rel *plan_star_below(const struct distributor *s, const struct rel *n)
@@ -541,34 +443,12 @@ void plan_star_divide(struct plan_star *x, const struct rel *n)
 		return;
 	}
 	if (n->op == REL_JOIN)
-		add_join(x, n, below == n->kids[1]);
+		plan_star_add_join(x, n, below == n->kids[1]);
 	else
 		add_conditions(x, &n->where);
 	for (size_t i = 0; i < n->n_made; i++)
-		place(x, n->made[i].col, NULL, n->made[i].expr);
+		plan_star_place(x, n->made[i].col, NULL, n->made[i].expr);
 	for (size_t i = 0; n->op == REL_CTE && i < n->kids[1]->cols.n; i++)
-		place(x, n->kids[1]->cols.v[i], NULL,
-		      rel_new_column(x->q, n->kids[1]->maps[0].v[i]));
-}
-
-/* An estimate: counts of distinct values are approximate. */
-static bool may_repeat_rows(struct distributor *s, const struct rel *join)
-{
-	const double nearly_all = 0.95;
-	bool repeats = rel_join_returns_right(join->join) && join->join != REL_SINGLE;
-	struct rel *dimension = join->kids[1];
-	plan_estimate(s, dimension);
-	for (size_t i = 0; i < join->n_eq; i++)
-		repeats &=
-			plan_distinct(dimension, join->eq[i].right) < nearly_all * dimension->rows;
-	return repeats;
-}
-
-bool plan_star_allows_operands(const struct plan_star *x)
-{
-	for (const struct plan_star_key *k = x->keys; k < x->keys + x->n_keys; k++)
-		for (const struct rel *n = k->lookup; n != k->dictionary; n = n->kids[0])
-			if (n->op == REL_JOIN && may_repeat_rows(x->s, n))
-				return false;
-	return true;
+		plan_star_place(x, n->kids[1]->cols.v[i], NULL,
+		                rel_new_column(x->q, n->kids[1]->maps[0].v[i]));
 }

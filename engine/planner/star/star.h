@@ -1,7 +1,8 @@
 /* Inside planner/star: one aggregate over a large scan, while it is divided between the scan and the statement.
  *
  * The operators between the two keep or repeat rows of the scan, each row independently, so they commute. One that depends on a single
- * column of the scan moves into that key's lookup, which reads the column's dictionary. The others stay above the scan's result.
+ * column of the scan moves into that key's lookup, which reads the column's dictionary. A join on several keys becomes a compound key,
+ * with a lookup of its own. The others stay above the scan's result.
  * Ownership: the query's arena, apart from the JSON. The stage's own tree is only read. */
 #ifndef ROOST_ENGINE_PLAN_STAR_H
 #define ROOST_ENGINE_PLAN_STAR_H
@@ -11,8 +12,15 @@
 #include "engine/planner/optimize/optimize.h"
 #include "lib/base/vec.h"
 
+enum {
+	PLAN_STAR_FEW_VALUES = 4096,
+	PLAN_STAR_ROWS_PER_LOOKUP = 8, /* with fewer, a lookup costs as much as the join */
+	PLAN_STAR_ROWS_PER_FILTER = 32,
+};
+
 struct plan_star_key {
-	uint32_t col, code;
+	uint32_t col;
+	struct rel_cols codes;                /* the columns that identify a row of the lookup */
 	struct rel *dictionary, *lookup;      /* the same while nothing has moved into it */
 	struct rel_cols attributes, operands; /* for the statement; for steps */
 	const struct rel_expr *
@@ -20,6 +28,11 @@ struct plan_star_key {
 	int seconds;
 	bool unnests;   /* source is an array, and a row counts once for each element */
 	double matches; /* an estimate of the values that its joins keep; 0: all */
+	const struct plan_star_match *match; /* it is a compound key */
+	bool is_outer; /* its lookup must drop no rows, or their facts would count as unmatched */
+	size_t n_readers; /* so many components of compound keys read it */
+	bool is_private;  /* nothing else may */
+	bool is_needed;   /* the statement reads an attribute */
 };
 
 struct plan_star_column {
@@ -30,6 +43,7 @@ struct plan_star_column {
 };
 
 #define PLAN_STAR_TOO_LARGE "its expressions are too large"
+#define PLAN_STAR_NEARLY_ALL 0.95 /* Counts of distinct values are approximate. */
 
 struct plan_star {
 	struct distributor *s;
@@ -40,7 +54,8 @@ struct plan_star {
 	const char *why; /* it failed */
 	size_t fuel;     /* nodes that may still be repeated */
 	struct plan_star_key keys[PREAGG_KEYS_MAX];
-	size_t n_keys;
+	size_t n_keys, n_joins;
+	uint64_t plain_joins;      /* a bit for each join that is not to be a compound key */
 	size_t operators, lookups; /* that were added: operators, and columns of lookups */
 	VEC(struct plan_star_column) columns; /* by ID */
 	struct rel *result, *above;           /* the scan's result, and the operators that stay */
@@ -79,8 +94,21 @@ bool plan_star_has_many_values(const struct plan_star *x,
                                const struct rel_expr *e); /* any of its columns may */
 /* The key whose lookup has all these columns; NULL if there is none. */
 struct plan_star_key *plan_star_lookup_of(struct plan_star *x, const struct rel_cols *cols);
-/* A lookup with several rows for a value cannot have operands. */
-bool plan_star_allows_operands(const struct plan_star *x);
+/* The same, if the key has enough rows for each value that a join pays. */
+struct plan_star_key *plan_star_join_key(struct plan_star *x, const struct rel_cols *cols);
+bool plan_star_is_worth_lookup(const struct plan_star *x, double values);
+struct plan_star_key *plan_star_add_key(struct plan_star *x, uint32_t col); /* there is room */
+bool plan_star_has_lookup(const struct plan_star_key *k);
+void plan_star_append(struct rel_query *q, struct rel_cols *cols,
+                      uint32_t col); /* unless it is there */
+/* Adds an operator to a key's lookup, or above the scan. Its columns are listed later. */
+struct rel *plan_star_stack(struct plan_star *x, struct plan_star_key *k, enum rel_op op);
+/* Records that the key's lookup has the column, or that it is computed above or still has that definition. */
+void plan_star_place(struct plan_star *x, uint32_t col, struct plan_star_key *key,
+                     const struct rel_expr *definition);
+void plan_star_compute_definition(struct plan_star *x, uint32_t col);        /* if it has one */
+void plan_star_add_condition(struct plan_star *x, const struct rel_expr *e); /* it is expanded */
+bool plan_star_has_rows_per_value(const struct plan_star *x, uint32_t col, double rows);
 /* The column of that lookup that has the expression's value. */
 uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
                           const struct rel_expr *e);
@@ -95,6 +123,31 @@ const struct rel_expr *plan_star_map(struct plan_star *x, const struct rel_expr 
 void plan_star_need(struct plan_star *x, uint32_t col);
 const struct rel_expr *plan_star_lift(struct plan_star *x, const struct rel_expr *e);
 struct xchg_column plan_star_type(const char *name); /* type 0: not one that is exchanged */
+
+/* ---- star_join.c ---- */
+/* from_right: the facts are its right input. */
+void plan_star_add_join(struct plan_star *x, const struct rel *n, bool from_right);
+/* Estimates whether the lookup has several rows for a value. */
+bool plan_star_may_repeat(const struct plan_star *x, const struct plan_star_key *k);
+/* Such a lookup cannot have operands. */
+bool plan_star_allows_operands(const struct plan_star *x);
+
+/* ---- star_compound.c ---- */
+/* Reads the expanded conditions of a join whose left input has the facts. */
+struct plan_star_match *plan_star_match(struct plan_star *x, const struct rel *join,
+                                        struct rel *dimension);
+/* Returns the value that lies between two bounds of the dimension, or NULL. */
+const struct rel_expr *plan_star_period(const struct plan_star_match *m);
+/* Returns a new key whose lookup has the dimension's columns, or NULL. ret_rest: the conditions that are still to apply. */
+struct plan_star_key *plan_star_compound(struct plan_star *x, struct plan_star_match *m,
+                                         struct rel_exprs *ret_rest);
+bool plan_star_match_repeats(const struct plan_star_match *m); /* an estimate */
+/* Once the star is divided or declined: further plain_joins with which to try again. */
+uint64_t plan_star_poor_joins(const struct plan_star *x);
+bool plan_star_is_component(const struct plan_star_key *k); /* and has no other use */
+/* Adds to a KEY (preagg.h) what it has as a compound key or as a component. */
+void plan_star_describe_match(const struct plan_star *x, const struct plan_star_key *k,
+                              json_t *json);
 
 /* ---- star_derive.c ---- */
 /* Without columns that are only definitions, and with periods for timestamps. */

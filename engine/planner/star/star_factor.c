@@ -33,7 +33,7 @@ static bool leaves_sum(struct plan_star *x, const struct rel_expr *e)
 	for (size_t i = 0; i < e->uses.n; i++)
 		many |= values_of(x, e->uses.v[i]) > (double)FEW_FACTOR_VALUES;
 	const struct plan_star_key *k = many ? plan_star_lookup_of(x, &e->uses) : NULL;
-	return !k || plan_star_type(x->q->columns[k->col].type).type == XCHG_DATE;
+	return !k || k->match || plan_star_type(x->q->columns[k->col].type).type == XCHG_DATE;
 }
 
 static bool is_double(const struct rel_expr *e)

@@ -563,7 +563,7 @@ struct rel *plan_star_aggregate(struct plan_star *x, const struct rel *agg)
 		return NULL;
 	bool has_columns = false;
 	for (size_t i = 0; i < x->n_keys; i++)
-		has_columns |= x->keys[i].attributes.n > 0;
+		has_columns |= x->keys[i].is_needed;
 	if (!agg->n_groups && !x->regrouped)
 		(void)measure(x, "BIGINT", json_pack("{s:s}", "op", "total_rows"));
 	else if (!has_columns)
