@@ -1,5 +1,7 @@
 """The requests that an FE sends for the metadata of a catalog with many tables."""
 import collections
+import concurrent.futures
+import itertools
 import json
 import threading
 import time
@@ -152,6 +154,37 @@ def test_unchanged_metadata_is_not_downloaded_again(lake, kind):
     assert lake.sql("DESC again.d.same")[0][0] == "k"
     lake.put(last["Key"], lake.s3.get_object(Bucket="lake", Key=last["Key"])["Body"].read().replace(b'"k"', b'"j"'))
     assert lake.sql("DESC again.d.same")[0][0] == "j"
+
+
+@pytest.mark.parametrize(("end", "code"), [("killed", 1317), ("denied", 1064)])
+def test_a_query_that_ends_waits_for_no_manifest(lake, end, code):
+    manifests, numbers, all_asked, released = 4, itertools.count(), threading.Event(), threading.Event()
+    lake.sql(f"CREATE TABLE folder.d.{end} (k INT)")
+    for k in range(manifests):
+        lake.sql(f"INSERT INTO folder.d.{end} VALUES ({k})")
+
+    def stall(request):
+        if request.path.endswith(".avro") and (number := next(numbers)):  # the manifest list comes first
+            if number == manifests:
+                all_asked.set()
+            if number == manifests and end == "denied":
+                request.answer = 403, "AccessDenied"
+            else:
+                request.hold = released.wait
+    with StoreProxy(int(lake.endpoint.rpartition(":")[2])) as store, lake.connect() as connection:
+        lake.catalog(end, {"type": "iceberg", "iceberg.catalog.type": "hadoop", "warehouse": "s3://lake/folder",
+                           "aws.s3.endpoint": store.url})
+        store.reset(stall)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            try:
+                query = pool.submit(connection.cursor().execute, f"SELECT sum(k) FROM {end}.d.{end}")
+                lake.wait("all manifests are requested", all_asked.is_set)
+                if end == "killed":
+                    lake.sql(f"KILL QUERY {connection.thread_id()}")
+                assert query.exception(timeout=20).args[0] == code
+            finally:
+                released.set()
+        store.shutdown()
 
 
 def test_a_failed_early_refresh_is_not_the_last(lake, glue):

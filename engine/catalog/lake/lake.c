@@ -286,6 +286,15 @@ static int find_or_make(const struct all *a, struct metastore *m, const json_t *
 	return rc;
 }
 
+/* Only the asking thread may look at the client's connection. The others stop once any thread has failed. */
+static bool should_stop(void *arg)
+{
+	const struct all *a = arg;
+	const struct s3_wait *wait = &a->t->m->wait;
+	return a->failed || (pthread_equal(pthread_self(), a->asker) && wait->should_stop &&
+	                     wait->should_stop(wait->arg));
+}
+
 static void *work(void *arg)
 {
 	struct all *a = arg;
@@ -296,8 +305,8 @@ static void *work(void *arg)
 		                                   .s3 = json_deep_copy(of->s3),
 		                                   .wait = of->wait,
 		                                   .err = &err };
-	if (!pthread_equal(pthread_self(), a->asker))
-		m.wait.should_stop = NULL; /* the client's connection is its thread's */
+	m.wait.should_stop = should_stop;
+	m.wait.arg = a;
 	for (size_t i; !a->failed && (i = a->next++) < json_array_size(a->jobs);) {
 		const json_t *job = json_array_get(a->jobs, i);
 		if (!a->items[i] && find_or_make(a, &m, job, &a->items[i]) < 0 &&
@@ -305,6 +314,18 @@ static void *work(void *arg)
 			*of->err = err;
 	}
 	return NULL;
+}
+
+static void await_thread(struct all *a, pthread_t thread)
+{
+	enum { STEP_MS = 100 };
+	for (;;) {
+		const struct timespec until = clock_timespec(clock_real_ms() + STEP_MS);
+		if (pthread_timedjoin_np(thread, NULL, &until) != ETIMEDOUT)
+			return;
+		if (should_stop(a) && !atomic_exchange(&a->failed, true))
+			(void)err_set(a->t->m->err, -ECANCELED, "cancelled");
+	}
 }
 
 /* The threads mostly wait for the network, so their number does not follow the CPUs. */
@@ -317,7 +338,7 @@ static void work_on(struct all *a, size_t threads)
 	if (threads)
 		(void)work(a);
 	for (size_t i = 0; i < started; i++)
-		(void)pthread_join(others[i], NULL);
+		await_thread(a, others[i]);
 }
 
 /* Each query may have LISTING_THREADS. All queries share MANIFEST_THREADS slots for further ones. */
