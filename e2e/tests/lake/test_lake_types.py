@@ -142,3 +142,17 @@ def test_elements_of_maps_in_files_of_each_kind(lake, both):
             assert both.check(f"SELECT {element}, sum(k) FROM {table.name} GROUP BY 1") == USED
             assert not both.difference(f"SELECT k, {element}, s IS NULL, cardinality(m) FROM {table.name} WHERE k < 40")
             assert not both.difference(f"SELECT count(*) FROM {table.name} WHERE {element} > 1")
+
+
+@pytest.mark.parametrize("table", TABLES)
+def test_duckdb_groups_a_cached_element_by_codes(both, table):
+    """A Hive table's rows are estimated from its bytes, so the scan of a well compressed one may not aggregate."""
+    both.cursor.execute("SET roost_scan_aggregation_rows = 0")
+    try:
+        for key in ("absent", "key3", "team"):
+            sql = f"SELECT tags['{key}'], sum(fee) FROM {table} GROUP BY 1"
+            for _ in range(2):
+                assert not both.difference(sql)
+        assert "PERFECT_HASH_GROUP_BY" in both.profile(sql)
+    finally:
+        both.cursor.execute("SET roost_scan_aggregation_rows = 1")

@@ -76,6 +76,13 @@ static void free_map(struct scan_origin *map, size_t n)
 	free(map);
 }
 
+static void free_codes(struct scan_column *c)
+{
+	for (size_t i = 0; i < c->dictionary.n; i++)
+		free((void *)c->dictionary.v[i].p);
+	vec_free(&c->dictionary);
+}
+
 static void release_columns(struct scan_source *s)
 {
 	if (--s->column_users)
@@ -86,7 +93,7 @@ static void release_columns(struct scan_source *s)
 		free(s->columns.v[i].of);
 		free(s->columns.v[i].of_type);
 		scan_path_freep(&s->columns.v[i].path);
-		vec_free(&s->columns.v[i].dictionary);
+		free_codes(&s->columns.v[i]);
 	}
 	for (size_t i = 0; i < s->schemas.n; i++)
 		free_map(s->schemas.v[i].map, s->columns.n);
@@ -336,35 +343,62 @@ static struct str listed_values(const struct scan_part *part, size_t column, uin
 	return len == p->offsets[1] ? (struct str){ p->bytes, len + !p->valid } : (struct str){ 0 };
 }
 
-void scan_source_use_codes(struct scan_source *s, size_t column)
+static void add_code(struct scan_column *c, struct str value)
+{
+	const size_t at = scan_column_seek(c, value), after = c->dictionary.n - at;
+	if (after && str_eq(c->dictionary.v[at], value))
+		return;
+	(void)vec_more(&c->dictionary);
+	memmove(&c->dictionary.v[at + 1], &c->dictionary.v[at], after * sizeof(value));
+	c->dictionary.v[at] = (struct str){ xstrndup(value.p, value.len), value.len };
+}
+
+/* No footer lists the values of a path, but its pages may be in memory. A longer scan aggregates by itself. */
+static bool add_codes_of_page(struct scan_source *s, const struct scan_unit *u, size_t column)
+{
+	enum { UNITS_MAX = 256 };
+	struct scan_block *block =
+		scan_cache_get(&scan_part_pages(&s->parts.v[u->part], column).pages[u->group]);
+	const struct segment_page *page = block ? block->data : NULL;
+	bool listed = page && page->entries <= SEGMENT_VALUES_MAX && s->units.n <= UNITS_MAX;
+	for (size_t i = 0; listed && i < page->entries; i++) {
+		const struct str value = segment_entry(page, i);
+		listed = value.len <= UINT8_MAX && !memchr(value.p, 0, value.len);
+		if (listed)
+			add_code(&s->columns.v[column], value);
+	}
+	scan_cache_release(block);
+	return listed;
+}
+
+static bool add_codes(struct scan_source *s, size_t column)
 {
 	struct scan_column *c = &s->columns.v[column];
 	const char *merged = NULL;
-	for (size_t i = 0; c->type.id == XCHG_VARCHAR && !c->path && i < s->units.n;
-	     i = scan_source_span_end(s, s->units.v, i)) {
+	for (size_t i = 0; i < s->units.n && c->dictionary.n <= SEGMENT_VALUES_MAX;
+	     i = c->path ? i + 1 : scan_source_span_end(s, s->units.v, i)) {
 		const struct scan_unit *u = &s->units.v[i];
-		if (i && u[-1].part == u->part && !s->parts.v[u->part].is_parquet)
+		const struct scan_part *part = &s->parts.v[u->part];
+		if (part->map[column].kind == SCAN_PATH) {
+			if (!add_codes_of_page(s, u, column))
+				return false;
 			continue;
-		struct str values = listed_values(&s->parts.v[u->part], column, u->group);
-		if (values.p && values.p == merged)
-			continue;
+		}
+		const struct str values = listed_values(part, column, u->group);
+		if (!values.p)
+			return false;
+		for (size_t at = 0; values.p != merged && at < values.len;
+		     at += strlen(values.p + at) + 1)
+			add_code(c, str_of(values.p + at));
 		merged = values.p;
-		for (size_t offset = 0; offset < values.len;) {
-			struct str value = str_of(values.p + offset);
-			size_t at = scan_column_seek(c, value), after = c->dictionary.n - at;
-			offset += value.len + 1;
-			if (after && str_eq(c->dictionary.v[at], value))
-				continue;
-			(void)vec_more(&c->dictionary);
-			memmove(&c->dictionary.v[at + 1], &c->dictionary.v[at],
-			        after * sizeof(value));
-			c->dictionary.v[at] = value;
-		}
-		if (!values.p || c->dictionary.n > SEGMENT_VALUES_MAX) {
-			vec_free(&c->dictionary);
-			return;
-		}
 	}
+	return c->dictionary.n <= SEGMENT_VALUES_MAX;
+}
+
+void scan_source_use_codes(struct scan_source *s, size_t column)
+{
+	if (s->columns.v[column].type.id == XCHG_VARCHAR && !add_codes(s, column))
+		free_codes(&s->columns.v[column]);
 }
 
 size_t scan_source_span_end(const struct scan_source *s, const struct scan_unit *units, size_t unit)

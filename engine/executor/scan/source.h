@@ -146,7 +146,7 @@ const struct scan_origin *scan_source_map(struct scan_source *s, const struct sc
 /* Takes over the part's pins, also on failure. Without a map, its columns must have the source's names and types. */
 int scan_source_add_part(struct scan_source *s, struct scan_part *part, struct err *err);
 void scan_part_release(struct scan_part *part);
-/* Gives the column a dictionary, if the footers list few enough values for it. */
+/* Gives the column a dictionary, if the footers, or the cached pages of a path, list few enough values for it. */
 void scan_source_use_codes(struct scan_source *s, size_t column);
 size_t scan_column_seek(const struct scan_column *c,
                         struct str value); /* the first entry that is not less */
