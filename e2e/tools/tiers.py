@@ -94,6 +94,7 @@ VARIANTS = {
         "lake/lake": r"overwrite_and_manifest\w+\[(?!rest) no_commit_is_lost\w+\[(?!folder) a_databases_life\[rest",
         "lake/lake_aggregation": "generated_stars_on_hive",
         "lake/lake_files": r"orc\[(?!0.12-zlib) wide_binary views_refresh_by_iceberg_partition\[(?!day.ts.-date) a_bitmap_is_copied",
+        "lake/lake_types": r"generated_stars\[\w+-native",
         "lake/parquet_decoder": r"first_and_later_answers\w+\[(?!indexed)",
         "lake/parquet_writers": r"filters_find\w+\[\d+-(pyarrow|pandas|duckdb)",
         "security/policy_histories": r"histories\[(?![01]\]) at_feature_level_18",

@@ -112,6 +112,14 @@ def test_conversions_round_as_those_of_rows_do(both, value):
     assert both.path(sql) == USED
 
 
+@pytest.mark.parametrize("join", [RATES, "LEFT JOIN rates r ON r.n = f.units"])
+def test_rates_beyond_64_bits(both, join):
+    rate = "CAST(nullif(r.n - 20, 3) * rate AS DECIMAL(38, 18))"
+    sql = f"SELECT side, sum(amount * {rate}), sum(round(fee * {rate}, 2)), sum(spark * rate) FROM native f {join} GROUP BY 1"
+    check_against_rows(both, sql)
+    assert both.path(sql) == USED
+
+
 @pytest.mark.parametrize("signs", [(1, 0, 0, 0), (1, -1, 0, 0), (1, 1, 0, 0), (-1, 0, 0, -1), (1, 1, 1, 1)])
 def test_decimals_overflow_as_rows_do(both, signs):
     """Large amounts in two files cancel, exceed 38 digits, or would wrap around to a small sum."""

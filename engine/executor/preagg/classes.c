@@ -20,6 +20,7 @@ static void classes_free(void *data)
 	vec_free(&c->attributes);
 	for (size_t i = 0; i < c->operands.n; i++) {
 		free(c->operands.v[i].values);
+		free(c->operands.v[i].high);
 		free(c->operands.v[i].valid);
 	}
 	vec_free(&c->operands);
@@ -36,7 +37,7 @@ static size_t memory_of(const struct preagg_classes *c)
 	return sizeof(*c) + (c->name ? strlen(c->name) : 0) + c->codes.cap * sizeof(uint32_t) +
 	       (c->map ? c->max_code * sizeof(*c->map) : 0) + (c->lists ? c->lists->bytes : 0) +
 	       (c->kept ? c->max_code / 8 : 0) + c->attributes.cap * sizeof(*c->attributes.v) +
-	       c->operands.n * c->max_code * (sizeof(int64_t) + 1) +
+	       c->operands.n * c->max_code * (sizeof(__int128) + 1) +
 	       (c->index ? preagg_index_bytes(c->index) : 0) +
 	       (c->tuples ? c->tuples->bytes + c->tuples->n * c->attributes.n * sizeof(*c->values)
 	                  : 0);

@@ -51,8 +51,7 @@ static bool can_run_wide(const struct preagg_step *step, const struct preagg_ste
 		return false;
 	return step->op == OP_COMPARE || (step->op == OP_CAST && step->type.id == XCHG_DOUBLE) ||
 	       (step->type.id == XCHG_DECIMAL &&
-	        (step->op == OP_COLUMN || step->op == OP_CONSTANT || step->op == OP_CAST ||
-	         (step->op >= OP_NEGATE && step->op <= OP_IF)));
+	        (step->op <= OP_CAST || (step->op >= OP_NEGATE && step->op <= OP_IF)));
 }
 
 /* The greatest magnitude that both the type and a register hold. */

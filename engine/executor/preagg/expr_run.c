@@ -286,6 +286,8 @@ SEGMENT_INLINE void load_operand(unsigned width, struct preagg_operand o, struct
 		if (o.nulls)
 			r->valid[i] = o.valid[code];
 	}
+	for (size_t i = 0; o.high && o.bound >= INT64_MAX && i < n; i++)
+		r->high[i] = o.high[preagg_code(width, v, rows[i])];
 }
 
 static bool load(struct preagg_step *step, struct scan_cursor *c, const uint16_t *rows, size_t n,

@@ -14,6 +14,7 @@ enum { PREAGG_DROPPED = -1 };
 struct preagg_operand { /* a result of a lookup that expressions read for each row */
 	struct scan_type type;
 	int64_t *values; /* by code, as in a register */
+	int64_t *high;   /* the upper halves, for a type of 128 bits; else NULL */
 	uint8_t *valid;
 	__int128 bound; /* of the magnitude */
 	bool nulls;

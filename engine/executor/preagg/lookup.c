@@ -118,6 +118,8 @@ static int add_code(struct classing *x, struct err *err)
 		for (size_t i = 0; i < c->operands.n; i++) {
 			struct preagg_operand *o = &c->operands.v[i];
 			o->values = xreallocarray(o->values, x->room, sizeof(*o->values));
+			o->high =
+				o->high ? xreallocarray(o->high, x->room, sizeof(*o->high)) : NULL;
 			o->valid = xreallocarray(o->valid, x->room, sizeof(*o->valid));
 		}
 	}
@@ -187,20 +189,25 @@ static int list_classes(struct classing *x, struct err *err)
 }
 
 /* The steps that read the operand check its type and bound. */
-static void take_operand(struct preagg_operand *o, uint32_t code, const struct xchg_column *type,
-                         const struct xchg_vector *v, uint32_t row)
+static void take_operand(struct preagg_operand *o, size_t room, uint32_t code,
+                         const struct xchg_column *type, const struct xchg_vector *v, uint32_t row)
 {
 	unsigned width = (unsigned)xchg_width(type);
-	o->values[code] = 0;
+	__int128 value = 0;
 	o->valid[code] = width && xchg_bit(v->validity, row);
 	o->nulls |= !o->valid[code];
-	if (!o->valid[code])
-		return;
-	o->values[code] = width > sizeof(int64_t)
-	                          ? segment_clamp(segment_wide_of((struct str){
-					    (const char *)v->data + (size_t)row * width, width }))
-	                          : scan_stored_int(width, type->type == XCHG_DOUBLE, v->data, row);
-	__int128 size = o->values[code] < 0 ? -(__int128)o->values[code] : o->values[code];
+	if (o->valid[code] && width == sizeof(value))
+		memcpy(&value, v->data + (size_t)row * width, sizeof(value));
+	else if (o->valid[code])
+		value = scan_stored_int(width, type->type == XCHG_DOUBLE, v->data, row);
+	o->values[code] = (int64_t)value;
+	if (width == sizeof(value)) {
+		o->high = o->high ? o->high : xcalloc(room, sizeof(*o->high));
+		o->high[code] = (int64_t)(value >> 64);
+	}
+	/* The least LARGEINT cannot be negated. */
+	value = type->type == XCHG_DECIMAL ? value : segment_clamp(value);
+	const __int128 size = value < 0 ? -value : value;
 	o->bound = size > o->bound ? size : o->bound;
 }
 
@@ -226,8 +233,8 @@ static int take_row(struct classing *x, const struct xchg_block *b, uint32_t row
 	if (add_class(x, code, member, err) < 0)
 		return err->code;
 	for (size_t i = 0, at = x->first_attribute + x->n_attributes; i < c->operands.n; i++, at++)
-		take_operand(&c->operands.v[i], code, &x->reader.columns.v[at], &b->columns[at],
-		             row);
+		take_operand(&c->operands.v[i], x->room, code, &x->reader.columns.v[at],
+		             &b->columns[at], row);
 	return 0;
 }
 
