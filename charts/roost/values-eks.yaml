@@ -61,7 +61,8 @@ cluster:
     minReplicas: 0
     maxReplicas: 20
     forecast:
-      timeZone: America/New_York                   # CHANGE: your users' zone, or the forecast misses changes of the clocks
+      # An empty zone means cluster.timeZone, or else UTC, in which the forecast misses changes of the clocks.
+      timeZone: ""                                 # CHANGE: your users' zone, such as America/New_York
       # holidays: ["01-01", "07-04", "12-25"]      # CHANGE
       # Starts the CNs before the users of each close arrive, and more of them at year end:
       # closes:

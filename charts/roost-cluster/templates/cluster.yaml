@@ -30,6 +30,7 @@ kind: ServiceAccount
 {{- if $spec.Error }}{{ fail $spec.Error }}{{ end }}
 {{- include "roost.merge" (list $spec $c.spec) }}
 {{- include "roost.selectOwnPools" (list . $spec) }}
+{{- include "roost.resolveForecastZone" $spec }}
 {{- $annotations := dict "roost.io/engine" "true" }}
 {{- if or ($c.backup).restoreFrom ($c.backup).restoreTime }}{{ $_ := set $annotations "roost.io/await-restore" $c.name }}{{ end }}
 ---
@@ -38,6 +39,17 @@ kind: StarRocksCluster
 {{ include "roost.metadata" (list . $c.name) }}
   annotations: {{- include "roost.texts" (mergeOverwrite $annotations ($c.annotations | default dict)) | nindent 4 }}
 spec: {{- toYaml $spec | nindent 2 }}
+{{- end }}
+
+{{- /* An empty zone follows the FE's TZ. Without one, the manifest shows that the forecast is in UTC. */}}
+{{- define "roost.resolveForecastZone" }}
+{{- $forecast := ((.starRocksCnSpec).roostAutoscaling).forecast | default dict }}
+{{- if and (hasKey $forecast "timeZone") (not $forecast.timeZone) }}
+{{- $_ := set $forecast "timeZone" "UTC" }}
+{{- range (.starRocksFeSpec).feEnvVars }}
+{{- if eq .name "TZ" }}{{ $_ := unset $forecast "timeZone" }}{{ end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- define "roost.objectStorageConf" }}

@@ -186,6 +186,13 @@ def test_the_reference_values_add_no_holidays_to_a_calendar():
     assert spec["starRocksCnSpec"]["roostAutoscaling"]["forecast"] == forecast
 
 
+@pytest.mark.parametrize("cluster, forecast", [
+    ({}, {"timeZone": "UTC"}), ({"timeZone": "Asia/Tokyo"}, {}),
+    ({"spec": {"starRocksFeSpec": {"feEnvVars": [{"name": "TZ", "value": "Asia/Tokyo"}]}}}, {})])
+def test_the_reference_values_leave_the_forecast_in_the_zone_of_the_cluster(cluster, forecast):
+    assert eks(cluster=cluster)["StarRocksCluster", "analytics"]["starRocksCnSpec"]["roostAutoscaling"]["forecast"] == forecast
+
+
 def test_the_reference_values_show_a_calendar():
     text = (CHART / "values-eks.yaml").read_text()
     values = yaml.safe_load(re.sub(r"# (closes:|- \{.*WorkingDay)", r"\1", text))

@@ -4783,7 +4783,7 @@ spec:
                               - rule: '!has(self.firstWorkingDay) || !has(self.lastWorkingDay) || self.firstWorkingDay <= self.lastWorkingDay || (self.firstWorkingDay > 0 && self.lastWorkingDay < 0)'
                                 message: lastWorkingDay must be firstWorkingDay or later
                       targetUtilization:
-                        description: The percentage of the CNs' CPUs and slots that the load is to use. The default is 85 for short queries and 70 for long ones.
+                        description: The percentage of the CNs' CPUs and slots that the load is to use. The default is 70 to 90, lower for long queries.
                         type: integer
                         format: int32
                         minimum: 10
