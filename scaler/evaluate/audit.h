@@ -8,6 +8,7 @@
 #include "lib/base/err.h"
 #include "lib/base/vec.h"
 #include "scaler/evaluate/line.h"
+#include "scaler/evaluate/progress.h"
 
 enum { EVALUATE_QUERIES_MAX = 100000000, EVALUATE_LINE_MAX = 16 << 20, EVALUATE_NAMED_LINES = 5 };
 
@@ -34,6 +35,7 @@ struct evaluate_audit { /* Zero it, and set the filter. */
 	VEC(struct evaluate_unread) unread;
 	char warehouse[EVALUATE_NAME_MAX]; /* This is the first that was seen. */
 	bool several_warehouses;
+	struct deadline progress;
 
 	/* These describe the file that is being read. */
 	const char *file;

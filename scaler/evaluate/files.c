@@ -42,6 +42,9 @@ static int read_stream(struct evaluate_audit *a, FILE *in, struct err *err)
 			unpacker = unpacker_for(a, (struct str){ chunk, n });
 		rc = unpacker ? data_unpack_add(unpacker, chunk, n, err)
 		              : add_bytes(a, chunk, n, err);
+		if (evaluate_progress_is_due(&a->progress))
+			fprintf(stderr, "Reading file %zu: %zu queries so far\n", a->files,
+			        a->queries.n);
 	}
 	if (rc == 0 && unpacker)
 		rc = data_unpack_end(unpacker, err);

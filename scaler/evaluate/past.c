@@ -202,6 +202,7 @@ struct job {
 	const struct evaluate_comparison *comparison;
 	struct evaluate_run *run;
 	struct estimate estimate;
+	const char *name;
 	pthread_t thread;
 	bool threaded;
 	int rc;
@@ -212,10 +213,15 @@ static void *replay(void *arg)
 {
 	struct job *j = arg;
 	const double pool = pool_cores_of(j->comparison);
-	for (size_t i = 0; j->rc == 0 && i < j->audit->queries.n; i++)
+	struct deadline progress = { 0 };
+	for (size_t i = 0; j->rc == 0 && i < j->audit->queries.n; i++) {
+		if (evaluate_progress_is_due(&progress))
+			fprintf(stderr, "Simulating %s: %zu%%\n", j->name,
+			        100 * i / j->audit->queries.n);
 		j->rc = evaluate_run_add(j->comparison, j->run,
 		                         logged_of(&j->audit->queries.v[i], j->estimate, pool),
 		                         &j->err);
+	}
 	if (j->rc == 0)
 		j->rc = evaluate_run_sum(j->comparison, j->run, true, &j->err);
 	return NULL;
@@ -224,8 +230,8 @@ static void *replay(void *arg)
 static int replay_all(const struct evaluate_audit *a, const struct estimate e[EVALUATE_ESTIMATES],
                       struct evaluate_comparison *c, struct err *err)
 {
-	static const char *const names[EVALUATE_POOLS] = { "today's pool (--nodes, --cores)",
-		                                           "the HPA (--max)", "Roost (--max)" };
+	static const char *const names[EVALUATE_POOLS] = { "today's pool", "the HPA", "Roost" };
+	static const char *const flags[EVALUATE_POOLS] = { "--nodes, --cores", "--max", "--max" };
 	struct job jobs[RUNS];
 	int rc = 0;
 	for (int i = 0; i < RUNS; i++) {
@@ -235,6 +241,7 @@ static int replay_all(const struct evaluate_audit *a, const struct estimate e[EV
 			           .comparison = c,
 			           .run = &c->runs[pool][estimate],
 			           .estimate = e[estimate],
+			           .name = names[pool],
 			           .err = ERR_INIT };
 		j->threaded = j->run->replay && pthread_create(&j->thread, NULL, replay, j) == 0;
 		if (j->run->replay && !j->threaded)
@@ -244,8 +251,8 @@ static int replay_all(const struct evaluate_audit *a, const struct estimate e[EV
 		if (jobs[i].threaded)
 			(void)pthread_join(jobs[i].thread, NULL);
 		if (rc == 0 && jobs[i].rc < 0)
-			rc = err_set(err, jobs[i].rc, "%s: %s", names[i / EVALUATE_ESTIMATES],
-			             jobs[i].err.msg);
+			rc = err_set(err, jobs[i].rc, "%s (%s): %s", jobs[i].name,
+			             flags[i / EVALUATE_ESTIMATES], jobs[i].err.msg);
 	}
 	return rc;
 }

@@ -7,6 +7,7 @@ import html.parser
 import json
 import signal
 import subprocess
+import time
 import zoneinfo
 
 import pytest
@@ -106,6 +107,16 @@ def test_the_close_is_found_in_the_users_time_zone(tmp_path):
         "timeZone": "Asia/Tokyo",
         "closes": [{"firstWorkingDay": -1, "lastWorkingDay": 2, "from": "09:00", "until": "11:00", "replicas": 5}]}
     assert found["roost"]["low"]["most_nodes"] >= 5 and found["manifest"] in Page(tmp_path).text
+
+
+def test_a_long_read_reports_its_progress(tmp_path):
+    text = "".join(hour())
+    with subprocess.Popen([BUILD / "roost-scaler", "evaluate", *POOL, "-"], cwd=tmp_path, text=True, stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as run:
+        run.stdin.write(text * 2)  # This exceeds the pipe's buffer, so reading has begun.
+        time.sleep(5.1)
+        out, err = run.communicate(text)
+    assert run.returncode == 0 and "Reading file 1" in err and "Reading" not in out
 
 
 def test_nothing_is_written_for_a_part(tmp_path):
