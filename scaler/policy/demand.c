@@ -353,5 +353,9 @@ struct demand policy_demand(const struct source_limits *l, const struct source_s
 		s->cleared_ms = d.relieved ? now : s->cleared_ms;
 	}
 	measure_load(l, snap, s, now, &d);
+	if (d.for_contention) {
+		d.order = at_least(d.order, d.for_contention);
+		s->called_ms = now;
+	}
 	return d;
 }

@@ -34,16 +34,17 @@ struct demand {
 	double average_s;     /* The averages cover this time. */
 	double work;          /* the nodes that the work fills, on average */
 	int64_t for_work;     /* nodes for that work at the target utilization */
-	int64_t measured;     /* nodes for the work, the slots and the memory in use */
-	int64_t average;      /* the same for their averages alone */
-	int64_t order;        /* nodes for the queue, an estimate; 0: it calls for none */
+	int64_t for_contention; /* Saturated CPUs order so many nodes, or 0. */
+	int64_t measured;       /* nodes for the work, the slots and the memory in use */
+	int64_t average;        /* the same for their averages alone */
+	int64_t order;          /* nodes for the queue, an estimate; 0: it calls for none */
 };
 
 /* Updates the state's measurements. */
 struct demand policy_demand(const struct source_limits *l, const struct source_snapshot *snap,
                             struct policy_state *s, int64_t now);
 
-/* work.c: sets the demand's targets, `work` and `for_work`, and returns the nodes for the average work. */
+/* work.c: sets the demand's targets, `work`, `for_work` and `for_contention`, and returns the nodes for the average work. */
 int64_t policy_measure_work(const struct source_limits *l, const struct source_snapshot *snap,
                             struct policy_state *s, int64_t now, struct demand *d);
 /* Whether a removal would cut short the queries of a busy node, or its work is not known well enough. */

@@ -280,7 +280,8 @@ static void say_up(const struct step *t, struct policy_decision *ret)
 		say(ret, "%s: %lld slots wait up to %.1f s, %lld run",
 		    d->surging || d->lasting ? "crowd" : kind, (long long)d->waiting,
 		    t->snap->oldest_wait_s, (long long)d->running);
-	else if (t->s->desired > t->l->min && d->for_work + t->snap->blacklisted >= t->s->desired)
+	else if (t->s->desired > t->l->min &&
+	         at_least(d->for_contention, d->for_work + t->snap->blacklisted) >= t->s->desired)
 		say_work(t, "work", ret);
 	else if (t->s->desired > t->l->min && t->l->headroom > 0 && t->s->busy_milli)
 		say(ret, "headroom: %.1f slots are busy on average",

@@ -39,6 +39,8 @@ enum {
 	POLICY_LASTING_SERVICES = 10, /* service times, which a random queue rarely outlasts */
 	POLICY_THINK_SERVICES = 2,    /* the assumed think time, in service times */
 	POLICY_FEW_NODES = 6,         /* a crowd may get so many more, whatever the pool's size */
+	POLICY_CONTENDED_NODES = 4,   /* Contention may order so many more, likewise. */
+	POLICY_SHARING_TASKS = 3,     /* Processor sharing at 75% has so many tasks on a node. */
 
 	POLICY_WARM_UP_PERIODS = 4, /* of the average, in which a new pool gets faster */
 	POLICY_ROUNDS = 4,          /* service times of waiting that show a backlog */
@@ -52,10 +54,14 @@ enum {
 };
 #define POLICY_AIM 0.5      /* the mean wait that a crowd is sized for, as a share of the target */
 #define POLICY_STANDING 0.2 /* of the queue: the most that a standing one exceeds its average */
-#define POLICY_TARGET_SHORT \
-	0.85 /* the default utilization if 95% of queries end within the wait target */
-#define POLICY_TARGET_LONG 0.7 /* the same if they take POLICY_LONG_TARGETS times that */
+/* These are the default utilizations of CPUs and of slots. Queries are short if 95% end within the wait target, and long at
+ * POLICY_LONG_TARGETS times that. */
+#define POLICY_TARGET_SHORT 0.83
+#define POLICY_TARGET_LONG 0.75
+#define POLICY_SLOTS_SHORT 0.9
+#define POLICY_SLOTS_LONG 0.7
 #define POLICY_LONG_TARGETS 3.0
+#define POLICY_CONTENDED 0.9  /* Large queries wait for CPUs that are this busy. */
 #define POLICY_SATURATED 0.95 /* of the CPUs: small queries need a node even without a queue */
 #define POLICY_FREE_SLOTS 1.5 /* at least, which matters to pools of a few slots */
 #define POLICY_WARMING 0.6    /* of the nodes: warm-up explains no deeper fall within a period */

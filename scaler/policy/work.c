@@ -20,18 +20,42 @@ static double largeness(const struct policy_state *s, const struct demand *d)
 	return ramp(d->work / fmax(slots, 1e-3), 1.1, 1.5);
 }
 
-/* Contention multiplies waits and response times. Short queries can afford that within the wait target, so their pool is tighter. */
+static bool queries_spread(const struct source_snapshot *snap)
+{
+	return snap->slots_asked > snap->pending + snap->running;
+}
+
+/* A task fills at most one node. Each slot of StarRocks can be a task on every node. */
+static bool is_mostly_background(const struct source_snapshot *snap, const struct policy_state *s,
+                                 const struct demand *d)
+{
+	const double tasks =
+		(double)s->busy_milli / 1000 * (snap->overcommits ? (double)snap->nodes : 1);
+	return d->work > 2 * fmax(tasks, (double)snap->tasks);
+}
+
+static double between(double from, double to, double share)
+{
+	return from + (share * (to - from));
+}
+
+/* Contention multiplies waits and response times. Short queries can afford that within the wait target, so their pool is tighter.
+ * Each node has background work, so no number of them would bring that down to a low target. */
 static void set_targets(const struct source_limits *l, const struct source_snapshot *snap,
                         const struct policy_state *s, struct demand *d)
 {
 	const double p95_s = fmax(snap->service_p50_s, snap->service_p95_s);
 	const double length =
 		p95_s > 0 ? ramp(p95_s / fmax(l->wait_target_s, 0.001), 1, POLICY_LONG_TARGETS) : 1;
-	const double lower = length * (POLICY_TARGET_SHORT - POLICY_TARGET_LONG);
-	d->slot_target = POLICY_TARGET_SHORT - lower;
-	d->target = POLICY_TARGET_SHORT - (lower * largeness(s, d));
+	d->slot_target = between(POLICY_SLOTS_SHORT, POLICY_SLOTS_LONG, length);
+	const double large = largeness(s, d);
+	d->target = large > 0 || queries_spread(snap)
+	                    ? between(POLICY_TARGET_SHORT, POLICY_TARGET_LONG, length * large)
+	                    : POLICY_SLOTS_SHORT;
 	if (l->target_pct > 0)
 		d->slot_target = d->target = (double)l->target_pct / 100;
+	if (is_mostly_background(snap, s, d))
+		d->target = fmax(d->target, POLICY_TARGET_LONG);
 }
 
 /* The nodes that the reported work fills now. StarRocks divides its figure by the host's CPUs. */
@@ -49,8 +73,7 @@ static double filled(const struct source_limits *l, const struct source_snapshot
 /* A busy node without a figure may be saturated. An FE before 0.4.4 has none at all: there, a query on one CN counts as its slot. */
 static double doubtful(const struct source_snapshot *snap, const struct policy_state *s)
 {
-	const bool spread = snap->slots_asked > snap->pending + snap->running;
-	return s->sees_work || spread ? (double)snap->unmeasured : 0;
+	return s->sees_work || queries_spread(snap) ? (double)snap->unmeasured : 0;
 }
 
 /* Only the queue decides between no node and one, because an idle node has some work too. */
@@ -58,6 +81,16 @@ static int64_t nodes_at_target(const struct demand *d, double work)
 {
 	const double nodes = ceil(fmin(work / d->target, POLICY_NEED_MAX) - 1e-3);
 	return nodes > 1 ? (int64_t)nodes : 0;
+}
+
+static int64_t within_ceiling(const struct source_limits *l, int64_t nodes)
+{
+	return l->caps_work ? at_most(nodes, l->work_max) : nodes;
+}
+
+static bool is_above_for(const struct policy_state *s, int64_t now, double seconds)
+{
+	return s->above_ms && (double)(now - s->above_ms) >= 1000 * seconds;
 }
 
 /* Work retains the nodes that there are. Running queries cannot use a new one, so only work that goes on orders it. Small queries
@@ -74,10 +107,27 @@ static int64_t most_for_work(const struct source_limits *l, const struct source_
 		s->above_ms = now;
 		s->arrivals = snap->arrivals;
 	}
-	if (!s->above_ms || (double)(now - s->above_ms) < 1000 * beats(d, POLICY_LASTING_BEATS) ||
+	if (!is_above_for(s, now, beats(d, POLICY_LASTING_BEATS)) ||
 	    (large <= 0 && snap->arrivals && snap->arrivals == s->arrivals))
 		return there;
-	return at_least(there, l->caps_work ? at_most(wanted, l->work_max) : wanted);
+	return at_least(there, within_ceiling(l, wanted));
+}
+
+/* Saturation hides the demand, so the target alone would add only a third with each start. Tasks that contend for the CPUs are a
+ * queue in effect, and get an order like one. */
+static int64_t order_for_contention(const struct source_limits *l,
+                                    const struct source_snapshot *snap,
+                                    const struct policy_state *s, int64_t now,
+                                    const struct demand *d)
+{
+	if (!is_above_for(s, now, beats(d, POLICY_YOUNG_BEATS)) ||
+	    filled(l, snap) < POLICY_CONTENDED * (double)snap->nodes || largeness(s, d) <= 0 ||
+	    (d->service_s > 0 && d->service_s <= l->wait_target_s))
+		return 0;
+	const int64_t most = snap->nodes + at_least(snap->nodes, POLICY_CONTENDED_NODES);
+	const int64_t nodes =
+		clamp(within_ceiling(l, at_most(snap->tasks / POLICY_SHARING_TASKS, most)), l);
+	return nodes > snap->nodes ? nodes : 0;
 }
 
 int64_t policy_measure_work(const struct source_limits *l, const struct source_snapshot *snap,
@@ -91,6 +141,7 @@ int64_t policy_measure_work(const struct source_limits *l, const struct source_s
 	const double bound = d->work + average(&s->doubt_micro, doubt, d);
 	set_targets(l, snap, s, d);
 	const int64_t most = most_for_work(l, snap, s, now, d);
+	d->for_contention = order_for_contention(l, snap, s, now, d);
 	/* The window, not the average, decides how long nodes outlast their work. */
 	d->for_work = at_most(nodes_at_target(d, fmin(bound, work + doubt)), most);
 	return at_most(nodes_at_target(d, bound), most);

@@ -96,6 +96,37 @@ static void the_settings_bound_the_growth(void **state)
 	}
 }
 
+static void contention_orders_cns_until_the_load_is_measured(void **state)
+{
+	(void)state;
+	struct run r = with_defaults(), capped = with_defaults();
+	struct source_snapshot s = reports(6, 1);
+	s.running = 12, s.slots_asked = s.tasks = 72;
+	step(&r, s, MINUTE / 4);
+	assert_int_equal(r.d.desired, 12);
+	assert_non_null(strstr(r.d.reason, "6 of 12"));
+	step(&r, reports(12, 0.49), 3 * MINUTE);
+	assert_int_equal(r.d.desired, 8);
+	capped.l.caps_work = true;
+	step(&capped, s, 10 * MINUTE);
+	assert_int_equal(capped.d.desired, 6);
+}
+
+static void a_target_below_the_idle_use_neither_adds_nor_keeps_cns(void **state)
+{
+	(void)state;
+	struct run r = with_defaults();
+	struct source_snapshot s = reports(4, 0.15);
+	r.l.target_pct = 10;
+	s.running = s.slots_asked = s.tasks = 0;
+	step(&r, s, 4 * MINUTE);
+	assert_int_equal(r.d.desired, 4);
+	step(&r, s, 2 * MINUTE);
+	assert_int_equal(r.d.desired, 0);
+	step(&r, reports(4, 0.15), MINUTE);
+	assert_int_equal(r.d.desired, 6);
+}
+
 static void short_queries_get_a_tighter_pool(void **state)
 {
 	(void)state;
@@ -103,7 +134,7 @@ static void short_queries_get_a_tighter_pool(void **state)
 	struct source_snapshot s = reports(20, 0.42);
 	s.service_p50_s = s.service_p95_s = 1;
 	step(&r, s, 30 * MINUTE);
-	assert_int_equal(r.d.desired, 10);
+	assert_int_equal(r.d.desired, 11); /* Long ones get 12. */
 }
 
 static void a_missing_or_absurd_figure_removes_no_cn(void **state)
@@ -188,6 +219,8 @@ int main(void)
 		cmocka_unit_test(cns_that_compute_stay_and_the_others_leave),
 		cmocka_unit_test(only_sustained_work_adds_cns),
 		cmocka_unit_test(the_settings_bound_the_growth),
+		cmocka_unit_test(contention_orders_cns_until_the_load_is_measured),
+		cmocka_unit_test(a_target_below_the_idle_use_neither_adds_nor_keeps_cns),
 		cmocka_unit_test(short_queries_get_a_tighter_pool),
 		cmocka_unit_test(a_missing_or_absurd_figure_removes_no_cn),
 		cmocka_unit_test(work_neither_keeps_an_idle_pool_nor_adds_a_be),

@@ -47,7 +47,7 @@ static const char usage[] =
 	"  --wait-target S     seconds (5)\n"
 	"  --window S          scale-in window, seconds (300)\n"
 	"  --headroom N        free slots, in square roots of the busy ones (0)\n"
-	"  --utilization P     Roost's target, in percent (70 to 85, by the queries' duration)\n"
+	"  --utilization P     Roost's target, in percent (70 to 90, by the kind of queries)\n"
 	"  --max-without-queue N  work alone raises Roost's count no higher (--max)\n"
 	"  --graceful-exit S   of StarRocks' CNs; with it, Roost's policy removes busy ones\n"
 	"  --spare N           machines that placeholder pods hold for Roost's policy (0)\n"

@@ -207,6 +207,13 @@ def test_large_reports_cost_less_than_under_an_hpa_on_each_engine(tmp_path):
         assert theirs["pod_hours"] <= 1.2 * ours["pod_hours"] and theirs["response_p95_s"] <= 2 * ours["response_p95_s"]
 
 
+def test_a_saturated_pool_grows_nearly_as_fast_as_under_an_hpa(tmp_path):
+    morning = (*ANALYSTS, "--hours=2", "--seeds=2")
+    assert sim("--only=HPA on CPU 70%", "--spot-hours=0", *morning, "--json", tmp_path / "hpa.json").returncode == 0
+    hpa = means(json.loads((tmp_path / "hpa.json").read_text()))["HPA on CPU 70%"]
+    assert of_roost(tmp_path, *morning)["response_p95_s"] <= 2 * hpa["response_p95_s"]
+
+
 def test_endless_work_grows_to_its_ceiling_unless_cns_do_not_speed_it_up(tmp_path):
     batch = ("--users=4", "--cpu=600", "--think=0", "--slots=16", "--min=1", "--max=12", "--hours=1.5", "--seeds=1")
     limits = ([], ["--max-without-queue=3"], ["--max-without-queue=0"], ["--width=1"])
