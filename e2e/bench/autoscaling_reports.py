@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Analysts whose large reports use every CN, on a new local Kubernetes, under roost-scaler and under an HPA on CPU. Needs root.
 
-The same load then runs in the simulator, with the costs that were measured here.
+The same load then runs in the simulator, with the costs that were measured here. `roost-scaler evaluate` estimates each run from both
+clusters, in shadow mode and from their audit logs.
 """
 import argparse
 import bisect
@@ -33,13 +34,14 @@ from kubelet_fixture import Scaler
 
 ANALYSTS, THINK, ARRIVAL = 30, 90, 60  # the times are seconds before compression
 CORES, WORK, SPREAD = 16, 300, 0.7  # A CN stands for so many cores, and a report for so many CPU seconds, lognormal.
-MOST, REQUEST = 20, 32  # Two full pools request as many millicores as in the month end.
+MOST, REQUEST = 20, 28  # The request is in millicores, and lets two full pools fit on two cores.
 MILLICORES = int(CPU[:-1])
 ROWS, BUCKETS, PARTS = 1_200_000, 60, 10000
 TABLE = ("CREATE DATABASE ledger",
          f"CREATE TABLE ledger.lines (id BIGINT NOT NULL, account INT, part INT) DISTRIBUTED BY HASH(id) BUCKETS {BUCKETS} "
          "PROPERTIES ('storage_volume' = 'builtin_storage_volume')",
          f"INSERT INTO ledger.lines SELECT range, range % 50, range * 7919 % {PARTS} FROM range({ROWS})")
+SCALER = REPO / "build/roost-scaler"
 EVERY_CN = "SET query_goal = 'fast'"  # A table of over 1 GiB needs no such setting.
 
 
@@ -58,6 +60,14 @@ class Cost(NamedTuple):
 
     def seconds(self, parts: int) -> float:
         return self.fixed + parts * self.per_part
+
+
+def evaluate(text: str, *flags: str) -> dict[str, Any]:
+    """The figures of `roost-scaler evaluate`, whose last argument is a file with that text."""
+    with tempfile.TemporaryDirectory() as folder:
+        pathlib.Path(folder, "input").write_text(text)
+        subprocess.run([SCALER, "evaluate", "--json=out", *flags, "input"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+        return dict(json.loads(pathlib.Path(folder, "out").read_text()))
 
 
 class Analysts(Arm):
@@ -116,11 +126,17 @@ class Analysts(Arm):
                 one["reason"] = scaler.document()["reason"]
         return one
 
-    def serve(self, seed: int, cost: Cost, seconds: float) -> dict[str, Any]:
+    def shadow(self, start: float, seconds: float) -> dict[str, Any]:
+        pool = {"namespace": self.namespace, "name": "analysts", "fe": f"{self.quick.fe}:8030", "minReplicas": 1, "maxReplicas": MOST,
+                "waitTarget": WAIT_TARGET // SPEED, "scaleInWindow": WINDOW // SPEED}
+        return evaluate(json.dumps({"clusters": [pool]}), f"--speed={SPEED}", f"--boot={start}", f"--hours={seconds / 3600}", "--shadow")
+
+    def serve(self, seed: int, cost: Cost, start: float, seconds: float) -> dict[str, Any]:
         """Samples once a second until `seconds`, after which no report starts."""
         scaler = Scaler(self.cluster, self.namespace) if self.policy == "roost" else None
         began, samples = time.monotonic(), []
-        with ThreadPoolExecutor(ANALYSTS) as pool:
+        with ThreadPoolExecutor(ANALYSTS + 1) as pool:
+            shadow = pool.submit(self.shadow, start, seconds)
             visits = [pool.submit(self.analyst, 1000 * seed + i, cost, began, seconds) for i in range(ANALYSTS)]
             for second in range(round(seconds)):
                 time.sleep(max(0, began + second + 0.5 - time.monotonic()))
@@ -128,7 +144,8 @@ class Analysts(Arm):
         reports = [one for visit in visits for one in visit.result()]
         answered = {one["sql"] for one in reports if "sql" in one}
         log = wait_until("the audit log is complete", lambda: (lines := self.audit()).keys() >= answered and lines)
-        return {"reports": reports, "samples": samples, "audit": [line for sql, line in log.items() if sql in answered]}
+        return {"reports": reports, "samples": samples, "shadow": shadow.result(),
+                "audit": [line for sql, line in log.items() if sql in answered]}
 
 
 def p95(values: list[float]) -> float:
@@ -172,10 +189,38 @@ def model_flags(measured: dict[str, Any]) -> list[str]:
 def modelled(flags: list[str], target: int | None) -> Figures:
     only = ["--only=roost"] if target is None else [f"--only={HPA}", f"--target={target / 70}"]
     with tempfile.NamedTemporaryFile() as out:
-        subprocess.run([REPO / "build/roost-scaler", "sim", *flags, *only, "--seeds=10", f"--json={out.name}"], check=True,
+        subprocess.run([SCALER, "sim", *flags, *only, "--seeds=10", f"--json={out.name}"], check=True,
                        stdout=subprocess.DEVNULL)
         measures = json.loads(pathlib.Path(out.name).read_text())["scalers"][0]["measures"]
     return Figures(measures["pod_hours"]["mean"] - 5 / 60, measures["response_p95_s"]["mean"])
+
+
+def at_full_scale(line: dict[str, Any], first: datetime.datetime) -> dict[str, Any]:
+    """The line as CNs of CORES cores would have written it in uncompressed time."""
+    end = first + (datetime.datetime.fromisoformat(line["Timestamp"]) - first) * SPEED
+    factors = {"Time": SPEED, "PendingTimeMs": SPEED, "CpuCostNs": SPEED * CORES * 1000 // MILLICORES}
+    return line | {key: line[key] * factor for key, factor in factors.items() if key in line} | {
+        "Timestamp": end.isoformat(sep=line["Timestamp"][10], timespec="milliseconds" if "." in line["Timestamp"] else "seconds")}
+
+
+def from_log(arm: dict[str, Any], start: float) -> dict[str, Any]:
+    """The evaluation assumes a fixed pool, for which the mean count stands in."""
+    first = min(datetime.datetime.fromisoformat(line["Timestamp"]) for line in arm["audit"])
+    nodes = round(statistics.mean(one["serving"] for one in arm["samples"] if "serving" in one))
+    log = "".join(json.dumps(at_full_scale(line, first)) + "\n" for line in arm["audit"])
+    return evaluate(log, f"--nodes={nodes}", f"--cores={CORES}", f"--max={MOST}", f"--boot={start * SPEED}")
+
+
+def evaluations(measured: dict[str, Any]) -> Iterator[str]:
+    def ratio(found: dict[str, Any], speed: int, hours: float) -> str:
+        return " to ".join(sorted({f"{one['pod_hours'] * speed / hours:.2f}" for one in found["roost"].values()}))
+    yield from ("", "The [evaluation's](../evaluation.md) estimate of Roost's node hours, relative to the measured ones:")
+    yield from header("Run", "Cluster that it read", "Its mean work, CNs", "From the audit log", "Shadow mode")
+    for number, run in enumerate(measured["runs"], 1):
+        hours = Figures.of(run["roost"]).hours
+        for name, arm in ("Roost's", run["roost"]), ("The HPA's", run["hpa"]):
+            work = statistics.mean(one["work"] for one in arm["samples"] if "work" in one)
+            yield row(number, name, f"{work:.1f}", ratio(from_log(arm, measured["start"]), 1, hours), ratio(arm["shadow"], SPEED, hours))
 
 
 def cells(arm: dict[str, Any], model: Figures) -> list[object]:
@@ -198,6 +243,7 @@ def report(measured: dict[str, Any]) -> Iterator[str]:
     for number, run in enumerate(runs, 1):
         yield row(number, "Roost", *cells(run["roost"], modelled(flags, None)))
         yield row(number, f"HPA, {run['target']}%", *cells(run["hpa"], modelled(flags, run["target"])))
+    yield from evaluations(measured)
     idle = min((s[-1]["idle"] - s[0]["idle"]) / (s[-1]["at"] - s[0]["at"]) for s in (run["roost"]["samples"] for run in runs))
     yield textwrap.dedent(f"""
         - Two clusters run side by side, each with 1 to {MOST} CNs of {CPU} CPU and {CORES} slots. Such a CN stands for one of
@@ -205,34 +251,13 @@ def report(measured: dict[str, Any]) -> Iterator[str]:
         - {ANALYSTS} analysts arrive within {ARRIVAL} s at one CN, and stay for {measured["minutes"]:g} minutes.
           Each waits for a report and thinks for {THINK} s on average. A report runs on every CN. On one it takes
           {WORK / CORES:.0f} s on average, as do {WORK} CPU seconds on {CORES} cores.
+        - The machine's cores are saturated at times while both pools are large, which slows both.
         - The p95 of a short run is that of the climb from one CN. Node hours are the lifetimes of the CN pods during the run.
         - Time runs {SPEED} times as fast, as in the [month end](#a-month-end-on-kubernetes), and all times here are multiplied by {SPEED}.
+        - A larger pool does more work: its analysts ask again sooner, and more CNs repeat a part of each report. An estimate from it is
+          therefore high. Shadow mode gives a range because both pools were saturated at times.
         - The simulated figures are means of ten seeds. The start time and the work that each CN repeats are measured in these runs:
           `roost-scaler sim {" ".join(flags)}`.""")
-
-
-def at_full_scale(line: dict[str, Any], first: datetime.datetime) -> dict[str, Any]:
-    """The line as CNs of CORES cores would have written it in uncompressed time."""
-    end = first + (datetime.datetime.fromisoformat(line["Timestamp"]) - first) * SPEED
-    factors = {"Time": SPEED, "PendingTimeMs": SPEED, "CpuCostNs": SPEED * CORES * 1000 // MILLICORES}
-    return line | {key: line[key] * factor for key, factor in factors.items() if key in line} | {
-        "Timestamp": end.isoformat(sep=line["Timestamp"][10], timespec="milliseconds" if "." in line["Timestamp"] else "seconds")}
-
-
-def keep(measured: dict[str, Any], out: pathlib.Path) -> None:
-    """A directory for each run of each cluster, with which an evaluation from audit logs can be checked."""
-    out.with_suffix(".json").write_text(json.dumps(measured))
-    for number, run in enumerate(measured["runs"], 1):
-        for policy in "roost", "hpa":
-            folder, lines, figures = out.with_suffix("") / f"{number}-{policy}", run[policy]["audit"], Figures.of(run[policy])
-            first = min(datetime.datetime.fromisoformat(line["Timestamp"]) for line in lines)
-            for name, log in ("measured", lines), ("full-scale", [at_full_scale(line, first) for line in lines]):
-                (folder / name).mkdir(parents=True, exist_ok=True)
-                (folder / name / "fe.audit.log").write_text("".join(json.dumps(line, separators=(",", ":")) + "\n" for line in log))
-            (folder / "full-scale.json").write_text(json.dumps({
-                "node_hours": figures.hours, "response_p95_s": figures.p95, "minutes": measured["minutes"], "cores": CORES, "min": 1,
-                "max": MOST, "start_s": measured["start"] * SPEED, "wait_target_s": WAIT_TARGET, "window_s": WINDOW,
-                "hpa_target": run["target"] if policy == "hpa" else None}, indent=1))
 
 
 def policy_of(arm: Analysts, target: int) -> dict[str, Any]:
@@ -241,9 +266,9 @@ def policy_of(arm: Analysts, target: int) -> dict[str, Any]:
     return hpa_policy(target, MILLICORES / REQUEST, MOST)
 
 
-def compare(arms: list[Analysts], seed: int, target: int, cost: Cost, minutes: float) -> dict[str, Any]:
+def compare(arms: list[Analysts], seed: int, target: int, cost: Cost, start: float, minutes: float) -> dict[str, Any]:
     each(arms, lambda arm: arm.autoscale(policy_of(arm, target)))
-    return {"target": target, **dict(each(arms, lambda arm: (arm.policy, arm.serve(seed, cost, minutes * 60 / SPEED))))}
+    return {"target": target, **dict(each(arms, lambda arm: (arm.policy, arm.serve(seed, cost, start, minutes * 60 / SPEED))))}
 
 
 def measure(cluster: Cluster, targets: list[int], minutes: float) -> Iterator[dict[str, Any]]:
@@ -255,22 +280,22 @@ def measure(cluster: Cluster, targets: list[int], minutes: float) -> Iterator[di
     cost = Cost(*map(statistics.mean, zip(*each(arms, Analysts.cost), strict=True)))
     print(f"a CN starts in {start:.0f} s; {cost}", flush=True)
     for seed, target in enumerate(targets, 1):
-        runs.append(compare(arms, seed, target, cost, minutes))
+        runs.append(compare(arms, seed, target, cost, start, minutes))
         yield {"start": start, "cost": cost, "minutes": minutes, "runs": runs}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--out", type=pathlib.Path, default=REPO / "build/analysts.md", help="raw results and audit logs go beside it")
+    parser.add_argument("--out", type=pathlib.Path, default=REPO / "build/analysts.md", help="raw results go beside it")
     parser.add_argument("--targets", type=int, nargs="+", default=[70, 50], metavar="PERCENT", help="a run against the HPA at each")
-    parser.add_argument("--minutes", type=float, default=20, help=f"of a run, which takes 1/{SPEED} of that")
+    parser.add_argument("--minutes", type=float, default=45, help=f"of a run, which takes 1/{SPEED} of that")
     parser.add_argument("--images", nargs="+", default=[], metavar="ARCHIVE", help="instead of building the engine, operator and MinIO")
     args = parser.parse_args()
-    if not (REPO / "build/roost-scaler").exists():
+    if not SCALER.exists():
         sys.exit("The simulator is missing. Run make first.")
     with kubernetes(args.images) as cluster:
         for measured in measure(cluster, args.targets, args.minutes):
-            keep(measured, args.out)
+            args.out.with_suffix(".json").write_text(json.dumps(measured))
             args.out.write_text("\n".join(report(measured)) + "\n")
             print(f"the results so far are in {args.out}", flush=True)
 

@@ -58,10 +58,11 @@ UNSEEN = {
     "700 users, 3 s every 18 s; 200 remain after 15 minutes; slow warm-up": "users=700 report=3 think=18 stay=900 remain=200 warm-up=1500",
 }
 # Each query spreads over all CNs of 16 cores, unless its load says otherwise.
-WORK = "slots=16 max=20 boot=120-120 pod-start=0-0 spot-hours=0 report=0.3 spread=0.7 ramp=600 hours=6 seeds=2"
+WORK = "slots=16 max=20 boot=120-120 pod-start=0-0 spot-hours=0 report=0.3 spread=0.7 repeated=0.0045 ramp=600 hours=6 seeds=2"
 SHIFTS = "users=1000 think=50 stay=6900 remain=300 away=7200"
 LOADS = {
     "30 analysts, 300 CPU s every 90 s": "users=30 cpu=300 think=90",
+    "The same, if each CN repeats 1.5% of a report, as on Kubernetes": "users=30 cpu=295.5 repeated=4.5 think=90",
     "1,000 users, 2.6 CPU s every 50 s": f"{SHIFTS} cpu=2.6",
     "1,000 users, 8 CPU s every 50 s": f"{SHIFTS} cpu=8",
     "100 users, 40 CPU s on up to 8 CNs every minute": "users=100 cpu=40 think=60 width=8",
@@ -171,7 +172,7 @@ def work(pool: ThreadPoolExecutor) -> Iterator[str]:
     yield from section("Queries that use every CN, simulated", """
         The users arrive within ten minutes and stay for six hours; 700 of the 1,000 are away for the middle two. Up to 20 CNs of 16 cores
         start in 120 s. On StarRocks, busy CNs leave through a graceful exit of 110 s. Each cell has the node hours and the p95 response
-        time in seconds.""")
+        time in seconds. Each CN adds 4.5 ms of CPU time to a query, as [measured](#large-reports-on-kubernetes).""")
     yield from header("Load", *runs)
     for name, load in LOADS.items():
         flags = [f"--{word}" for word in f"{WORK} {load}".split()]
