@@ -1,6 +1,7 @@
 """Lookups on several columns agree with plain DuckDB. ROOST_SOAK runs more schemas and queries."""
 import re
 
+import pymysql
 import pytest
 from faults_fixture import Faulty, rng, rounds
 from model_generator import Model, ModelQuery
@@ -105,3 +106,19 @@ def test_each_line_is_converted_in_the_scan(ledger, joins, value):
         results.append((ledger.cursor.description, ledger.cursor.fetchall()))
     assert results[0] == results[1]
     assert groups_of(ledger.profile(sql)) <= 15
+
+
+@pytest.mark.parametrize("value", ["amount * sign * coalesce(rate, 1)", "sign * (rate * amount)", "amount * sign * sign * rate"])
+def test_several_factors_leave_a_sum(ledger, value):
+    sql = f"SELECT line, sum({value}) FROM f JOIN {ACCOUNTS} LEFT JOIN {RATES} f.currency GROUP BY 1"
+    assert not ledger.difference(sql)
+    assert "summaries answered" in ledger.profile(sql)
+
+
+def test_lines_that_overflow_do_not_cancel(ledger):
+    ledger.create("g", "SELECT k::INT AS k, 'a' AS code, ((1 - k % 2 * 2) * 900000000000000)::DECIMAL(18, 2) AS amount FROM range(90) r(k)")
+    ledger.create("d", "SELECT 1 AS n, 'a' AS code, -2000000000 AS units, 900000000000::DECIMAL(18, 6) AS rate")
+    for rows in 0, 1:
+        ledger.cursor.execute(f"SET roost_scan_aggregation_rows = {rows}")
+        with pytest.raises(pymysql.MySQLError, match=r"(?i)overflow|out of range"):
+            ledger.cursor.execute("SELECT sum(amount * units * rate) FROM g JOIN d USING (code)")

@@ -8,6 +8,7 @@
 
 enum {
 	FACTORS_MAX = 8,
+	FACTOR_DIGITS = 18, /* times 64 bits, such a factor fits */
 	FEW_FACTOR_VALUES = 256,
 	NARROW_DIGITS = 18,
 	MANY_PLACES = 10, /* with so many, a billion exceeds 64 bits */
@@ -149,8 +150,8 @@ bool plan_star_expects_wide(const struct plan_star *x, const struct rel_expr *e)
 	return false;
 }
 
-static const struct rel_expr *times(struct rel_query *q, const struct rel_expr *product,
-                                    const struct rel_expr *value, const struct rel_expr *factor)
+const struct rel_expr *plan_star_times(struct rel_query *q, const struct rel_expr *product,
+                                       const struct rel_expr *value, const struct rel_expr *factor)
 {
 	if (product->args.n == 2)
 		return rel_new_operator(q, "*", value, factor);
@@ -163,11 +164,89 @@ const struct rel_expr *plan_star_exact_product(struct rel_query *q, const struct
                                                const struct rel_expr *factor,
                                                struct plan_star_totals of)
 {
-	const struct rel_expr *sum = times(q, product, of.sum, factor);
+	const struct rel_expr *sum = plan_star_times(q, product, of.sum, factor);
 	if (!of.min)
 		return sum;
 	/* The comparison only makes DuckDB compute both products. It is NULL if the sum is. */
-	const struct rel_expr *both = rel_new_compare(
-		q, REL_LESS, times(q, product, of.min, factor), times(q, product, of.max, factor));
+	const struct rel_expr *both =
+		rel_new_compare(q, REL_LESS, plan_star_times(q, product, of.min, factor),
+	                        plan_star_times(q, product, of.max, factor));
 	return plan_star_case(q, NULL, plan_star_not_null(q, both), sum, NULL);
+}
+
+static unsigned digits_of(const struct xchg_column *type)
+{
+	static const unsigned digits[] = { [XCHG_TINYINT] = 3,
+		                           [XCHG_SMALLINT] = 5,
+		                           [XCHG_INTEGER] = 10,
+		                           [XCHG_BIGINT] = 19,
+		                           [XCHG_HUGEINT] = 39 };
+	return type->type == XCHG_DECIMAL ? type->precision : digits[type->type];
+}
+
+bool plan_star_is_widening(const struct rel_expr *e)
+{
+	if (e->kind != REL_EXPR_CAST)
+		return false;
+	const struct xchg_column to = plan_star_type(e->type),
+				 from = plan_star_type(e->args.v[0]->type);
+	return plan_star_is_exact(&to) && plan_star_is_exact(&from) && to.scale >= from.scale &&
+	       digits_of(&to) - to.scale >= digits_of(&from) - from.scale &&
+	       (to.type == XCHG_DECIMAL || from.type != XCHG_DECIMAL);
+}
+
+const struct rel_expr *plan_star_unwidened(const struct rel_expr *e)
+{
+	while (plan_star_is_widening(e) &&
+	       plan_star_type(e->type).scale == plan_star_type(e->args.v[0]->type).scale)
+		e = e->args.v[0];
+	return e;
+}
+
+/* The narrowest type that is known to hold its values, at the same scale. */
+static struct xchg_column own_type(const struct rel_expr *e)
+{
+	return plan_star_type(plan_star_unwidened(e)->type);
+}
+
+/* Neither the product of a row nor that of a sum may overflow, or one of them would be an error that the other is not. */
+static bool distributes(const struct rel_expr *product, const struct rel_expr *factor,
+                        const struct rel_expr *value)
+{
+	const struct xchg_column all = plan_star_type(product->type), a = own_type(factor),
+				 b = own_type(value);
+	if (!plan_star_is_exact(&all) || !plan_star_is_exact(&a) || !plan_star_is_exact(&b) ||
+	    digits_of(&a) > FACTOR_DIGITS || all.scale != a.scale + b.scale)
+		return false;
+	bool decimal = all.type == XCHG_DECIMAL;
+	if (product->args.n > 2) /* a kernel, whose type holds the product of a row */
+		return true;
+	if (decimal != (plan_star_type(factor->type).type == XCHG_DECIMAL) ||
+	    decimal != (plan_star_type(value->type).type == XCHG_DECIMAL))
+		return false;
+	if (!decimal)
+		return xchg_width(&a) + xchg_width(&b) <= xchg_width(&all);
+	return all.precision == TYPES_DECIMAL_MAX || all.precision >= digits_of(&a) + digits_of(&b);
+}
+
+int plan_star_factor_of(const struct plan_star *x, const struct rel_expr *e)
+{
+	for (int i = 0; *plan_star_operator(e) == '*' && i < 2; i++)
+		if (plan_star_is_factor(x, e->args.v[i]) &&
+		    !plan_star_is_factor(x, e->args.v[!i]) &&
+		    distributes(e, e->args.v[i], e->args.v[!i]))
+			return i;
+	return -1;
+}
+
+int plan_star_further_factor_of(struct plan_star *x, const struct rel_expr *e)
+{
+	const int at = plan_star_computes(x, e) ? -1 : plan_star_factor_of(x, e);
+	return at >= 0 && leaves_sum(x, e->args.v[at]) ? at : -1;
+}
+
+bool plan_star_product_fits(const struct rel_expr *e)
+{
+	const struct xchg_column a = own_type(e->args.v[0]), b = own_type(e->args.v[1]);
+	return digits_of(&a) + digits_of(&b) <= TYPES_DECIMAL_MAX;
 }

@@ -26,3 +26,16 @@ bool plan_star_expects_wide(const struct plan_star *x, const struct rel_expr *e)
 const struct rel_expr *plan_star_exact_product(struct rel_query *q, const struct rel_expr *product,
                                                const struct rel_expr *factor,
                                                struct plan_star_totals of);
+/* Multiplies as `product` does, with 38 digits. */
+const struct rel_expr *plan_star_times(struct rel_query *q, const struct rel_expr *product,
+                                       const struct rel_expr *value, const struct rel_expr *factor);
+
+bool plan_star_is_widening(const struct rel_expr *e); /* a cast that keeps all values */
+/* Removes such casts, if they keep the scale. */
+const struct rel_expr *plan_star_unwidened(const struct rel_expr *e);
+/* Returns the position of a factor that can leave the sum of an exact product, or -1. */
+int plan_star_factor_of(const struct plan_star *x, const struct rel_expr *e);
+/* The same of a value that is multiplied again, as amount * sign is by a rate. As an operand, the sign would rule out summaries. */
+int plan_star_further_factor_of(struct plan_star *x, const struct rel_expr *e);
+/* Whether the types of an exact product's arguments rule out more than 38 digits. */
+bool plan_star_product_fits(const struct rel_expr *e);

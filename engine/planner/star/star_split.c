@@ -8,7 +8,7 @@
 #include "engine/planner/star/star_trim.h"
 #include "lib/data/json.h"
 
-enum { FACTOR_DIGITS = 18, WIDEST = 38 }; /* times 64 bits, such a factor fits */
+enum { WIDEST = 38 };
 enum { FEW_BRANCHES = 4, BRANCHES_MAX = 512 };
 
 enum function { SUM, COUNT, MIN, MAX, AVG, OTHER, VARIANCE, COMPOSITE, WIDE_SUM };
@@ -172,82 +172,43 @@ static const struct rel_expr *split_case(struct split s, const struct rel_expr *
 	return case_of(q, type, out);
 }
 
-static unsigned digits_of(const struct xchg_column *type)
+/* Returns the value of e in the row with the least or greatest value before its factors.
+ * NOLINTNEXTLINE(misc-no-recursion): plan_star_expand() limits the height */
+static const struct rel_expr *extreme_of(struct plan_star *x, enum function function,
+                                         const struct rel_expr *e)
 {
-	static const unsigned digits[] = { [XCHG_TINYINT] = 3,
-		                           [XCHG_SMALLINT] = 5,
-		                           [XCHG_INTEGER] = 10,
-		                           [XCHG_BIGINT] = 19,
-		                           [XCHG_HUGEINT] = 39 };
-	return type->type == XCHG_DECIMAL ? type->precision : digits[type->type];
-}
-
-static bool is_widening(const struct rel_expr *e)
-{
-	if (e->kind != REL_EXPR_CAST)
-		return false;
-	const struct xchg_column to = plan_star_type(e->type),
-				 from = plan_star_type(e->args.v[0]->type);
-	return plan_star_is_exact(&to) && plan_star_is_exact(&from) && to.scale >= from.scale &&
-	       digits_of(&to) - to.scale >= digits_of(&from) - from.scale &&
-	       (to.type == XCHG_DECIMAL || from.type != XCHG_DECIMAL);
-}
-
-/* The narrowest type that is known to hold its values, at the same scale. */
-static struct xchg_column own_type(const struct rel_expr *e)
-{
-	while (is_widening(e) &&
-	       plan_star_type(e->type).scale == plan_star_type(e->args.v[0]->type).scale)
-		e = e->args.v[0];
-	return plan_star_type(e->type);
-}
-
-/* Neither the product of a row nor that of a sum may overflow, or one of them would be an error that the other is not. */
-static bool distributes(const struct rel_expr *product, const struct rel_expr *factor,
-                        const struct rel_expr *value)
-{
-	const struct xchg_column all = plan_star_type(product->type), a = own_type(factor),
-				 b = own_type(value);
-	if (!plan_star_is_exact(&all) || !plan_star_is_exact(&a) || !plan_star_is_exact(&b) ||
-	    digits_of(&a) > FACTOR_DIGITS || all.scale != a.scale + b.scale)
-		return false;
-	bool decimal = all.type == XCHG_DECIMAL;
-	if (product->args.n > 2) /* a kernel, whose type holds the product of a row */
-		return true;
-	if (decimal != (plan_star_type(factor->type).type == XCHG_DECIMAL) ||
-	    decimal != (plan_star_type(value->type).type == XCHG_DECIMAL))
-		return false;
-	if (!decimal)
-		return xchg_width(&a) + xchg_width(&b) <= xchg_width(&all);
-	return all.precision == WIDEST || all.precision >= digits_of(&a) + digits_of(&b);
+	const struct rel_expr *product = plan_star_unwidened(e);
+	const int at = plan_star_further_factor_of(x, product);
+	if (at < 0)
+		return split((struct split){ .x = x, .function = function }, e);
+	const struct rel_expr *factor = plan_star_lift(x, product->args.v[at]),
+			      *value = extreme_of(x, function, product->args.v[!at]);
+	return rel_new_cast(x->q, plan_star_times(x->q, product, value, factor), e->type, 0);
 }
 
 static struct plan_star_totals totals_of(struct split s, const struct rel_expr *e, bool extremes)
 {
-	s.has_factor = true;
+	s.has_factor = plan_star_further_factor_of(s.x, plan_star_unwidened(e)) < 0;
 	struct plan_star_totals of = { .sum = split(s, e) };
 	if (extremes) {
-		of.min = split((struct split){ .x = s.x, .function = MIN }, e);
-		of.max = split((struct split){ .x = s.x, .function = MAX }, e);
+		of.min = extreme_of(s.x, MIN, e);
+		of.max = extreme_of(s.x, MAX, e);
 	}
 	return of;
 }
 
 static const struct rel_expr *split_product(struct split s, const struct rel_expr *e)
 {
-	for (size_t i = 0; !s.has_factor && i < 2; i++) {
-		const struct rel_expr *factor = e->args.v[i], *value = e->args.v[!i];
-		if (!plan_star_is_factor(s.x, factor) || plan_star_is_factor(s.x, value) ||
-		    !distributes(e, factor, value))
-			continue;
-		const struct xchg_column a = own_type(factor), b = own_type(value);
-		const bool fits = digits_of(&a) + digits_of(&b) <= WIDEST;
-		s.may_be_wide = fits || plan_star_expects_wide(s.x, value);
-		factor = plan_star_lift(s.x, factor);
-		return plan_star_exact_product(s.x->q, e, factor,
-		                               totals_of(s, value, s.may_be_wide && !fits));
-	}
-	return NULL;
+	const int at = s.has_factor ? -1 : plan_star_factor_of(s.x, e);
+	if (at < 0)
+		return NULL;
+	const struct rel_expr *factor = e->args.v[at], *value = e->args.v[!at];
+	const bool fits = plan_star_product_fits(e);
+	s.may_be_wide = fits || plan_star_expects_wide(s.x, value) ||
+	                plan_star_further_factor_of(s.x, plan_star_unwidened(value)) >= 0;
+	factor = plan_star_lift(s.x, factor);
+	return plan_star_exact_product(s.x->q, e, factor,
+	                               totals_of(s, value, s.may_be_wide && !fits));
 }
 
 /* Of a value that all rows of a result row share. */
@@ -321,7 +282,8 @@ static const struct rel_expr *split(struct split s, const struct rel_expr *e)
 		                         : plan_star_scaled_count(x, e, split(s, out));
 	if (s.function == SUM && *plan_star_operator(e) == '*')
 		out = split_product(s, e);
-	else if (s.function == SUM && is_widening(e) && !s.has_factor && !plan_star_is_factor(x, e))
+	else if (s.function == SUM && plan_star_is_widening(e) && !s.has_factor &&
+	         !plan_star_is_factor(x, e))
 		out = split(s, e->args.v[0]);
 	/* As an attribute, a number of the facts would multiply the slots. */
 	if (!out && (!plan_star_is_factor(x, e) || plan_star_has_many_values(x, e)) &&
