@@ -295,21 +295,6 @@ static struct types_type result_of(const struct typed_call *c, struct plan_param
 	}
 }
 
-/* nullif() has converted both arguments to compare them, but its result has the type of the first. */
-static struct types_type restore_first(const struct typed_call *c, struct types_type common)
-{
-	const struct types_type first = c->types[0];
-	/* A number does not hold all of a time, so it is not converted back. */
-	if (common.kind == TYPES_DATETIME || (types_is_time(first) && types_is_numeric(common)))
-		return common;
-	const bool converted = types_is_numeric(first)
-	                               ? types_is_text(common)
-	                               : types_is_time(first) || first.kind == TYPES_BOOLEAN;
-	if (converted && common.kind != TYPES_UNKNOWN && common.kind != first.kind)
-		plan_convert(c->e, common, first);
-	return first;
-}
-
 static struct types_type function(const struct typed_call *c, const struct plan_function *f)
 {
 	struct types_type common = types_of(TYPES_UNKNOWN);
@@ -334,8 +319,8 @@ static struct types_type function(const struct typed_call *c, const struct plan_
 	if (c->n && plan_parameter(f, 0).generic == PLAN_TYPE_NUMBER && types_is_text(c->types[0]))
 		c->types[0] = types_of(TYPES_DOUBLE); /* take() has converted it */
 	if (n && plan_defined(f)->result.generic == PLAN_TYPE_FIRST &&
-	    plan_parameter(f, 0).generic == PLAN_TYPE_COMMON)
-		return restore_first(c, common);
+	    plan_parameter(f, 0).generic == PLAN_TYPE_COMMON && common.kind == TYPES_DATETIME)
+		return common; /* nullif() of a DATE, which take() has converted */
 	/* As a DOUBLE it would have another text, from which users have built keys. */
 	if (c->n && strcmp(f->name, "date_part") == 0 && bind_time_field_is_double(c->args[0]))
 		return (struct types_type){ .kind = TYPES_BIGINT, .origin.as_double = true };
@@ -481,24 +466,6 @@ static json_t *type_name(json_t *e, const char *name)
 	return ast_new_case(ast_new_not_null(e), ast_new_string(name), ast_new_string(name));
 }
 
-/* A default such as 'n/a' is no number or time, so lag() and lead() then return strings. */
-static void admit_text_default(const struct typed_call *c)
-{
-	static const char *const values[] = { "true", "false",    "t",         "f",    "yes",
-		                              "no",   "y",        "n",         "nan",  "inf",
-		                              "-inf", "infinity", "-infinity", "epoch" };
-	const struct types_type first = c->types[0];
-	const char *text = plan_constant(c->args[2], "STRING");
-	if (!text || strpbrk(text, "0123456789") ||
-	    !(types_is_numeric(first) || types_is_time(first) || first.kind == TYPES_BOOLEAN))
-		return;
-	for (size_t i = 0; i < ARRAY_LEN(values); i++)
-		if (str_caseeqs(str_of(text), values[i]))
-			return;
-	c->types[0] = types_of(TYPES_VARCHAR);
-	plan_convert(c->args[0], first, c->types[0]);
-}
-
 /* For a function that DuckDB or a macro implements. */
 static int overloaded_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
@@ -518,8 +485,6 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 	if (bind_time_call(c, name, ret))
 		return 0;
 	bind_time_arguments(c, name);
-	if (c->n == 3 && bind_is_one_of(name, "lag lead"))
-		admit_text_default(c);
 	if (c->n == 2)
 		bind_typed_unify_items(c->t, name, c->args, c->types);
 	if (strcmp(name, "len") == 0 && bind_typed_shape(c->types[0]) == TYPES_MAP)
