@@ -9,7 +9,8 @@
 #include "engine/catalog/lake/lake_priv.h"
 
 /* Borrowed from the manifest, or NULL. */
-json_t *lake_description(const struct lake_item *manifest, uint64_t meaning, size_t entry);
+const struct lake_file *lake_description(const struct lake_item *manifest, uint64_t meaning,
+                                         size_t entry);
 /* A data file's object gets "text": the rest of it as JSON, for tasks. A changed copy must not have that. */
 void lake_keep_description(const struct lake *l, struct lake_item *manifest, uint64_t meaning,
                            size_t entry, json_t *object);

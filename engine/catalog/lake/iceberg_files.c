@@ -38,6 +38,11 @@ static void enter_manifest(struct scan *s, const struct lake_chosen *chosen)
 	s->meaning = str_hash(str_of(text), 0);
 }
 
+static const struct lake_file *known_file(const struct scan *s, size_t entry)
+{
+	return s->t->m->s3 ? lake_description(s->manifest, s->meaning, entry) : NULL;
+}
+
 /* == deletes ================================================================================================= */
 static int64_t sequence_of(const struct scan *s, const struct lake_entry *e)
 {
@@ -59,7 +64,8 @@ static char *scope_of(const struct scan *s, const struct lake_entry *e)
 static int add_delete(struct scan *s, size_t entry)
 {
 	const struct lake_entry *e = &s->manifest->entries.v[entry];
-	json_t *object = s->t->m->s3 ? lake_description(s->manifest, s->meaning, entry) : NULL;
+	const struct lake_file *known = known_file(s, entry);
+	json_t *object = known ? known->object : NULL;
 	_cleanup_json_ json_t *described = object ? NULL : json_array();
 	if (!object) {
 		json_t *more = NULL;
@@ -216,10 +222,11 @@ static int add_data(struct scan *s, size_t entry)
 	struct lake_item *manifest = s->manifest;
 	const struct lake_entry *e = &manifest->entries.v[entry];
 	const size_t n = json_array_size(s->to->objects) + 1;
-	json_t *known = s->t->m->s3 ? lake_description(manifest, s->meaning, entry) : NULL;
-	const int rc = known ? json_array_append(s->to->objects, known) : describe(s, e);
+	const struct lake_file *known = known_file(s, entry);
+	const int rc = known ? json_array_append(s->to->objects, known->object) : describe(s, e);
 	if (rc < 0)
 		return rc;
+	vec_push(&s->to->known, known ? *known : (struct lake_file){ 0 });
 	if (!known)
 		lake_keep_description(s->t->lake, manifest, s->meaning, entry,
 		                      json_array_get(s->to->objects, n - 1));

@@ -242,6 +242,7 @@ void lake_files_clear(struct lake_files *f)
 	json_decref(f->delete_lists);
 	free(f->distinct);
 	free(f->prunes);
+	vec_free(&f->known);
 }
 
 /* == many at once ============================================================================================ */

@@ -77,15 +77,23 @@ struct lake_wanted {
 	size_t batch;  /* so many files, or partitions of Hive, may suffice; 0: all are needed */
 	bool ranks;    /* of delete files, as in common/exec/delete_lists.h */
 };
-struct lake_files {
-	json_t *objects;      /* rpc.h's OBJECT, with "lake" */
-	json_t *delete_lists; /* common/exec/delete_lists.h; or NULL */
-	int64_t all;          /* files of Iceberg before pruning */
-	int64_t partitions;   /* of Hive, that were listed */
-	bool partial;         /* others were left out for a batch */
-	double *distinct;     /* by column, at most; 0: not known */
-	bool *prunes;         /* by column: its conditions excluded files of Iceberg */
+/* These members are borrowed from `object`. Looking them up for thousands of files would take much of a query's planning. */
+struct lake_file {
+	json_t *object, *lake;
+	struct str key, etag, text;
+	int64_t bytes, rows, write;
 };
+struct lake_files {
+	json_t *objects;             /* rpc.h's OBJECT, with "lake" */
+	json_t *delete_lists;        /* common/exec/delete_lists.h; or NULL */
+	int64_t all;                 /* files of Iceberg before pruning */
+	int64_t partitions;          /* of Hive, that were listed */
+	bool partial;                /* others were left out for a batch */
+	double *distinct;            /* by column, at most; 0: not known */
+	bool *prunes;                /* by column: its conditions excluded files of Iceberg */
+	VEC(struct lake_file) known; /* lake_file_at() uses those that still match `objects`. */
+};
+struct lake_file lake_file_at(const struct lake_files *f, size_t i);
 enum { LAKE_BATCH_SHARE = 4 };
 /* Whether trying a batch first pays: if it is too small, it has cost at most a quarter more. */
 static inline bool lake_batch_pays(size_t batch, size_t all)
