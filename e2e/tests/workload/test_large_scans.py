@@ -44,6 +44,23 @@ def test_several_threads_fold_summaries(lake):
     assert lake.metric("cn", "roost_summary_hits_total") - before == 100
 
 
+def test_recent_months_stay_in_a_full_data_cache():
+    with VirtualLake(cn_conf="mem_limit = 1G\ndatacache_disk_size = 4M") as small:
+        table = small.table("journal", 48, columns=4, rows=20000, days=1461)
+
+        def report(first_month, months):
+            for least in 1, 2, 3:
+                small.run(f"SELECT max(account_code), max(entity_code) FROM {table.name} WHERE amount > {least} "
+                          f"AND posting_date >= DATE '2022-01-15' + INTERVAL {first_month} MONTH "
+                          f"AND posting_date < DATE '2022-01-15' + INTERVAL {first_month + months} MONTH")
+            return set(small.folder.glob("cn0/datacache/*.column"))
+
+        recent = report(47, 1)
+        older = [report(first, 2) for first in range(0, 46, 2)]
+        assert recent and [len(recent - cached) for cached in older] == [0] * len(older)
+        assert older[-1] < set().union(*older), "nothing was evicted"
+
+
 @pytest.fixture(scope="module")
 def four():
     with VirtualLake(cn=4, cn_conf="num_cores = 2\nmem_limit = 512M\nroost_slots = 3") as engine:

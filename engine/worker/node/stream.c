@@ -17,6 +17,7 @@
 #include "engine/worker/node/stub.h"
 #include "engine/worker/node/upload.h"
 #include "engine/worker/node/work.h"
+#include "engine/worker/store/demand.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/map.h"
@@ -48,6 +49,7 @@ struct node_stream {
 	int64_t began_ms;
 	pthread_mutex_t lock; /* until the start, after which the listener owns what follows */
 	VEC(struct file *) files;
+	VEC(uint64_t) subjects; /* These are the columns of each file, for demand.h. */
 	struct map *by_stub;
 	char *call_path;
 	int calls, lanes[EXEC_LANES];
@@ -151,6 +153,8 @@ void node_stream_add_opened(struct node_stream *s, const struct node_object *o,
 	}
 	DATA_EACH(column, columns) {
 		const char *name = data_text(column, "name");
+		vec_push(&s->subjects,
+		         store_demand_subject(store_cached_file(stub), exec_column_hash(name)));
 		if (f->bytes >= TINY_BYTES &&
 		    node_stub_use_column(n->cache, stub, name, s->ctx->id.query))
 			cached = true;
@@ -271,6 +275,12 @@ static void find_missing(const struct file *f, struct exec_holes *out)
 		node_download_missing(&blocks, f->lacking, out);
 }
 
+/* Each task has one vote, which its files share. A report on one month thus outweighs many scans of all years. */
+static void add_demand(const struct node_stream *s, uint64_t subject)
+{
+	store_demand_add(subject, 1 / (float)s->files.n, s->began_ms);
+}
+
 static void count_use(const struct node_stream *s, const char *file)
 {
 	store_pins found = { 0 };
@@ -286,6 +296,7 @@ static void note_read(struct node_stream *s, struct file *f, const struct exec_c
 	if (!f->read) {
 		autofree char *data =
 			exec_object_file(store_cached_file(f->stub), EXEC_DATA_SUFFIX);
+		add_demand(s, store_demand_subject(data, 0));
 		count_use(s, data);
 		f->read = true;
 	}
@@ -476,6 +487,8 @@ json_t *node_stream_start(struct node_stream *s)
 		json_pack("{s:s, s:s, s:b}", "dir", c->scratch, "making",
 	                  store_cache_making(c->node->cache), "uploads", c->uploads != NULL);
 	list_stubs(s, cache.capacity, stream);
+	for (size_t i = 0; i < s->subjects.n; i++)
+		add_demand(s, s->subjects.v[i]);
 	copy_from_donors(s);
 	s->readahead =
 		(struct readahead){ .window = serial ? 0 : cache.capacity / WINDOWS_PER_CACHE,
@@ -564,6 +577,7 @@ void node_stream_free(struct node_stream *s)
 	node_readahead_release(&s->readahead);
 	node_bypass_free(s->bypass);
 	vec_free(&s->files);
+	vec_free(&s->subjects);
 	map_free(s->by_stub);
 	fd_closep(&s->calls);
 	free(s->call_path);

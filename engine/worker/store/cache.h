@@ -1,7 +1,8 @@
 /* Files that others keep, as local copies: objects of a bucket, and rowsets of which this node has no replica. Fetched
  * once and kept while they are used, together with their decoded columns. engine/common/exec/stream.h lists an object's files.
  * All kinds share one eviction order: entries that two queries have read are protected, up to four fifths of the capacity; the
- * others go first. Summaries go last, up to a quarter of the capacity. Within each group the least recently used goes first.
+ * others go first. If more qualify, demand.h decides.
+ * Summaries go last, up to a quarter of the capacity. Within each group the least recently used goes first.
  *
  * Thread: safe. Ownership: a struct store_cached pins its file until store_cache_release().
  * A file is found by what names its bytes (of an object: endpoint, bucket, key and etag), so that it never goes stale.

@@ -65,6 +65,14 @@ bool store_cache_file_is_summary(const char *file)
 	return (strtoul(tag, NULL, 16) & EXEC_SUMMARY_TAG) != 0;
 }
 
+uint64_t store_cache_file_column(const char *file)
+{
+	char hex[2 * sizeof(uint64_t) + 1] = "";
+	if (store_cache_file_kind(file) == STORE_CACHE_PIECE)
+		(void)snprintf(hex, sizeof(hex), "%s", file + strcspn(file, ".") + 1);
+	return strtoull(hex, NULL, 16);
+}
+
 int64_t store_cache_file_bytes(const char *file)
 {
 	struct str s = str_of(file), digits;

@@ -1,6 +1,8 @@
+#include <math.h>
 #include <sys/param.h>
 
 #include "engine/worker/store/cache_priv.h"
+#include "engine/worker/store/demand.h"
 
 enum { PROBATION_SHARE = 5 }; /* new entries always have a fifth of the capacity */
 enum { SUMMARY_SHARE = 4 };   /* summaries go last while they take at most a quarter */
@@ -37,6 +39,43 @@ static struct store_cached_list *list_of(struct store_order *o, const struct sto
 	return e->is_protected ? &o->protected : &o->probation;
 }
 
+static bool is_footer(const struct store_cached *e)
+{
+	enum { FOOTER_BYTES = 512 << 10, FOOTER_PART = 16 };
+	return e->kind == STORE_CACHE_OBJECT && e->bytes <= FOOTER_BYTES &&
+	       e->bytes <= store_cache_file_bytes(e->name) / FOOTER_PART;
+}
+
+/* Stubs and footers are small, and each task needs them. */
+static float demand_for(const struct store_cached *e, int64_t now_ms)
+{
+	if (e->kind == STORE_CACHE_STUB || is_footer(e))
+		return INFINITY;
+	return store_demand_of(store_demand_subject(e->name, store_cache_file_column(e->name)),
+	                       now_ms);
+}
+
+/* Chooses among the newest protected entry and a few of the oldest. Those move to the end, so that later calls meet the
+ * others. Files that are fetched whole have no demand, and take turns by their last use. */
+static struct store_cached *least_wanted(struct store_order *o, struct store_cached *newest)
+{
+	enum { CANDIDATES = 8 };
+	const float own = newest->is_protected ? demand_for(newest, newest->used_ms) : 0;
+	struct store_cached *least = own > 0 ? newest : TAILQ_FIRST(&o->protected);
+	float lowest = demand_for(least, newest->used_ms);
+	for (int i = 0; i < CANDIDATES && lowest > 0; i++) {
+		struct store_cached *e = TAILQ_FIRST(&o->protected);
+		const float demand = demand_for(e, newest->used_ms);
+		if (demand < lowest) {
+			least = e;
+			lowest = demand;
+		}
+		TAILQ_REMOVE(&o->protected, e, in_segment);
+		TAILQ_INSERT_TAIL(&o->protected, e, in_segment);
+	}
+	return least;
+}
+
 void store_order_add(struct store_order *o, struct store_cached *e)
 {
 	e->used_ms = clock_mono_ms();
@@ -50,7 +89,7 @@ void store_order_add(struct store_order *o, struct store_cached *e)
 	TAILQ_INSERT_TAIL(list, e, in_segment);
 	o->protected_bytes += e->is_protected ? e->bytes : 0;
 	while (o->protected_bytes > room)
-		demote(o, TAILQ_FIRST(&o->protected));
+		demote(o, least_wanted(o, e));
 }
 
 void store_order_remove(struct store_order *o, struct store_cached *e)
@@ -65,9 +104,7 @@ void store_order_remove(struct store_order *o, struct store_cached *e)
 
 void store_order_protect_footer(struct store_order *o, struct store_cached *e)
 {
-	enum { FOOTER_BYTES = 512 << 10, FOOTER_PART = 16 };
-	if (e->is_protected || e->bytes > FOOTER_BYTES ||
-	    e->bytes > store_cache_file_bytes(e->name) / FOOTER_PART)
+	if (e->is_protected || !is_footer(e))
 		return;
 	store_order_remove(o, e);
 	e->reused = true;

@@ -37,6 +37,8 @@ void store_cache_file_name(enum store_cache_kind kind, const char *name, int64_t
                            char out[NAME_BYTES]);
 enum store_cache_kind store_cache_file_kind(const char *file);
 bool store_cache_file_is_summary(const char *file);
+/* Returns the exec_column_hash() of a piece, and 0 for the other kinds. */
+uint64_t store_cache_file_column(const char *file);
 /* BYTES of the name, which for a stub or piece is the object's size; -1 for a foreign name. */
 int64_t store_cache_file_bytes(const char *file);
 bool store_cache_has_holes(const char *dir);
@@ -65,7 +67,7 @@ struct store_order {
 };
 void store_order_init(struct store_order *o, int64_t capacity);
 void store_order_resize(struct store_order *o, int64_t capacity);
-/* As the most recently used entry; protected if it was reused. */
+/* As the most recently used entry; protected if it was reused, unless all room is taken by entries in more demand. */
 void store_order_add(struct store_order *o, struct store_cached *e);
 void store_order_remove(struct store_order *o, struct store_cached *e);
 /* Protects an object that has little more than its footer. Each task needs that, even if it reads only pieces. */

@@ -15,6 +15,7 @@
 
 #include "engine/common/exec/stream.h"
 #include "engine/worker/store/cache_priv.h"
+#include "engine/worker/store/demand.h"
 #include "lib/base/fd.h"
 
 struct place {
@@ -287,6 +288,42 @@ static void protected_entries_leave_room_for_new_ones(void **state)
 	assert_int_equal(stats_of(p).misses, 12);
 }
 
+/* Two queries read a column of each of these months at the same time. Returns how many were not cached. */
+static int read_months(struct place *p, int first, int end)
+{
+	int misses = 0;
+	for (int month = first; month < end; month++) {
+		autofree char *name = xasprintf("month %d", month), *piece = piece_of(p, name, 20);
+		store_demand_add(store_demand_subject(piece, 1), 2 / (float)(end - first),
+		                 clock_mono_ms());
+		misses += add_columns(p, name, 10) == 0;
+		read_by(p, name, 20, "1");
+		read_by(p, name, 20, "2");
+	}
+	return misses;
+}
+
+static void recent_months_outlast_repeated_scans_of_all(void **state)
+{
+	struct place *p = *state;
+	for (int months = 24; months < 30; months++) {
+		for (int report = 0; report < 3; report++)
+			(void)read_months(p, months - 3, months);
+		(void)read_months(p, 0, months);
+		(void)read_months(p, 0, months - 3);
+		assert_int_equal(read_months(p, months - 3, months), 0);
+	}
+}
+
+static void demand_fades(void **state)
+{
+	(void)state;
+	const int64_t later_ms = 3L * STORE_DEMAND_HALF_LIFE_MS;
+	store_demand_add(1, 16, 0);
+	store_demand_add(1, 1, later_ms);
+	assert_int_equal((int)store_demand_of(1, later_ms), 3);
+}
+
 static void a_piece_is_admitted_to_a_full_cache(void **state)
 {
 	struct place *p = *state;
@@ -471,6 +508,9 @@ int main(void)
 		                                setup, teardown),
 		cmocka_unit_test_setup_teardown(protected_entries_leave_room_for_new_ones, setup,
 		                                teardown),
+		cmocka_unit_test_setup_teardown(recent_months_outlast_repeated_scans_of_all, setup,
+		                                teardown),
+		cmocka_unit_test(demand_fades),
 		cmocka_unit_test_setup_teardown(a_piece_is_admitted_to_a_full_cache, setup,
 		                                teardown),
 		cmocka_unit_test_setup_teardown(
