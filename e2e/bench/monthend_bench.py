@@ -31,6 +31,7 @@ import workloads
 
 TABLES = {"iceberg": "Iceberg", "deletes": "Iceberg with position deletes", "shared": "Shared-data", "local": "Local"}
 MONTHS, LATE_ROWS = 24, 2000
+STEPS_WHEN_NEW, STEPS_AFTER_RESTART = 4, 2  # A run with --copies has so many steps of --reports.
 SUMMARIES = "roost_scan_summaries"
 CN_CORES = 0.6  # two such CNs leave enough to the FE, MinIO and the clients
 Response = tuple[float, float]  # when it arrived, and how long it took, in seconds
@@ -164,7 +165,7 @@ class Bench:
 
     def summaries(self, mix: str) -> str:
         """CPU time with them relative to without. The caches of results are off, since broad users have few different filters."""
-        if self.books.copies > 1 or not self.sessions[0].execute(f"SHOW VARIABLES LIKE '{SUMMARIES}'"):
+        if not self.sessions[0].execute(f"SHOW VARIABLES LIKE '{SUMMARIES}'"):
             return "-"
         cpu = {"off": 0.0, "auto": 0.0}
         for setting in ("off", "auto", "auto", "off"):
@@ -241,10 +242,10 @@ def doubling(bench: Bench, limits: cpu_limits.Limits) -> str:
 
 
 @contextlib.contextmanager
-def started(args: argparse.Namespace, rows: int, table: str, worker_conf: str = "") -> Iterator[Bench]:
+def started(args: argparse.Namespace, rows: int, table: str) -> Iterator[Bench]:
     data = scan_bench.kept(str(rows), lambda folder: scan_bench.generate(rows, folder))
     config: Any = {"memory_limit": f"{args.memory}iB", "default_null_order": "nulls_first_on_asc_last_on_desc"}
-    with scan_bench.started(args, data, 0, table, 0, worker_conf) as engine, duckdb.connect(data / "native.duckdb", True, config) as duck:
+    with scan_bench.started(args, data, 0, table, 0) as engine, duckdb.connect(data / "native.duckdb", True, config) as duck:
         engine.sql("SET GLOBAL roost_backend_lending = false")
         if args.copies > 1:
             linked_table.link(engine, table, table := "linked", lambda _: args.copies)
@@ -263,29 +264,53 @@ def measure(args: argparse.Namespace, rows: int, table: str, limits: cpu_limits.
             yield "doubling", doubling(bench, limits)
 
 
-def measure_copies(args: argparse.Namespace, rows: int) -> Iterator[str]:
-    """The first run shows how much the data cache needs."""
-    needed = 0
-    for share in None, *args.cache_shares:
-        with started(args, rows, "iceberg", f"datacache_disk_size = {int(needed * share)}" if share else "") as bench:
-            cells = [bench.measure(mix).rpartition(" | ")[0] for mix in args.mixes]
-            metrics = urllib.request.urlopen(f"http://127.0.0.1:{bench.engine.http_port_of('cn0')}/metrics", timeout=60).read().decode()
-        used, evictions = (int(float(re.findall(rf"^roost_datacache_{name} (\S+)", metrics, re.M)[0]))
-                           for name in ("used_bytes", "evictions_total"))
-        needed = needed or used
-        for cell in cells:
-            print(line := f"| {rows * args.copies:,} | {used / 1e9:.2f} | {evictions:,} | {cell} |\n", end="", flush=True)
-            yield line
+def cache_metric(engine: scan_bench.Engine, name: str) -> int:
+    metrics = urllib.request.urlopen(f"http://127.0.0.1:{engine.http_port_of('cn0')}/metrics", timeout=60).read().decode()
+    return int(float(re.findall(rf"^roost_datacache_{name} (\S+)", metrics, re.M)[0]))
+
+
+def restart_with_cache(engine: scan_bench.Engine, size: int) -> None:
+    process = engine.processes.pop("cn0")
+    process.stop()
+    with open(engine.folder / "cn0.conf", "a", encoding="utf-8") as conf:
+        conf.write(f"datacache_disk_size = {size}\n")
+    engine.start("cn0", *process.popen.args)
+    engine.wait("the CN", lambda: cache_metric(engine, "used_bytes") <= size and engine.alive("cn") == 1, timeout=300)
+
+
+def measure_copies(args: argparse.Namespace, rows: int, mix: str) -> Iterator[str]:
+    """Yields the rows of the report's table."""
+    with started(args, rows, "iceberg") as bench:
+        engine, baseline = bench.engine, bench.baseline(mix)
+
+        def steps(cache: str, count: int) -> Iterator[str]:
+            for step in range(count):
+                with scan_bench.profiled(args.perf and f"{args.perf}.{cache}.{step}"):
+                    cpu = bench.run(mix, args.reports).cpu
+                cells = (f"{rows * args.copies:,}", mix, cache, f"{cache_metric(engine, 'used_bytes') / 1e9:.1f}",
+                         f"{step * args.reports + 1:,} to {(step + 1) * args.reports:,}", f"{1000 * cpu:,.0f}", f"{cpu / baseline:.3f}")
+                print(line := f"| {' | '.join(cells)} |\n", end="", flush=True)
+                yield line
+        yield from steps("Default", STEPS_WHEN_NEW)
+        needed = cache_metric(engine, "used_bytes")
+        for share in sorted(args.cache_shares, reverse=True):
+            restart_with_cache(engine, int(needed * share))
+            yield from steps(f"{share:.0%}", STEPS_AFTER_RESTART)
+        bench.check(mix)
 
 
 def report_of_copies(args: argparse.Namespace, lines: str) -> str:
     return f"""# Month end on a larger ledger
-`{scan_bench.command()}`, by [the same method](#month-end).
-The Iceberg table lists {args.copies} hard links to each file, and DuckDB's time for one copy is multiplied by {args.copies}.
-The first run has the default data cache; the others limit it to a share of what the first has cached.
-Roost reads and caches each link separately, but the copies add no distinct values, and MinIO serves them from the same pages.
+`{scan_bench.command()}`.
+This is one run of [the same workload](#month-end), with fewer reports and {args.memory}B for each worker, on {os.cpu_count()} cores.
+The Iceberg table lists {args.copies} hard links to each file. Roost reads and caches each link separately, but the copies add no
+distinct values, and MinIO serves them from the same pages. DuckDB's time is the mean of at least {args.samples} reports on one copy,
+multiplied by {args.copies}.
 
-| Rows | Data cache, GB | Evictions | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean |
+The CN starts with empty caches. Later it restarts with a data cache that is limited to a share of what it has cached, and keeps its
+stored summaries. At the end, a result of each report equals DuckDB's.
+
+| Rows | Users | Data cache | Cached, GB | Reports since the start | CPU ms a report | Relative to DuckDB |
 |---|---|---|---|---|---|---|
 {lines}"""
 
@@ -321,7 +346,8 @@ A ratio below 0.5 means that each report also became cheaper during this one run
 
 def measure_all(args: argparse.Namespace) -> str:
     if args.copies > 1:
-        return report_of_copies(args, "".join(line for rows in args.rows for line in measure_copies(args, rows)))
+        runs = itertools.product(args.rows, args.mixes)
+        return report_of_copies(args, "".join(line for rows, mix in runs for line in measure_copies(args, rows, mix)))
     lines: dict[str, str] = collections.defaultdict(str)
     limits = cpu_limits.Limits(f"roost-bench-{tpc_engine.RUN}", CN_CORES)
     try:
@@ -341,14 +367,14 @@ def main() -> None:
     parser.add_argument("--mixes", nargs="+", default=["narrow", "broad"], choices=["narrow", "broad"])
     parser.add_argument("--memory", default="4G", help="of each worker, and of DuckDB")
     parser.add_argument("--sessions", type=int, default=32)
-    parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured")
+    parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured. With --copies: of each step")
     parser.add_argument("--samples", type=int, default=50, help="reports of each mix that time DuckDB")
     parser.add_argument("--changes", type=float, default=5, help="seconds between appends")
     parser.add_argument("--users", type=int, default=1000, help="sessions that pause between reports")
     parser.add_argument("--pause", type=float, default=50, help="their mean, in seconds")
     parser.add_argument("--seconds", type=float, default=60, help="after the CNs double; 0 omits that and the pausing users")
     parser.add_argument("--copies", type=int, default=1, help="hard links to each Iceberg file; above 1, only the mixes run")
-    parser.add_argument("--cache-shares", type=float, nargs="*", default=[], help="with --copies: further runs with smaller data caches")
+    parser.add_argument("--cache-shares", type=float, nargs="*", default=[], help="with --copies: further steps with smaller data caches")
     parser.add_argument("--perf", help="records profiles in PERF.narrow, PERF.broad and PERF.doubling")
     parser.add_argument("--out", type=pathlib.Path)
     parser.set_defaults(latency=[0], reload=False)

@@ -17,7 +17,7 @@ PARTS = {
                      "monthend_bench.py --rows 60000000 --tables iceberg --samples 12"),
     "monthend-large": Part("the month end on 600 million rows, with a data cache that holds them and with a quarter of it.",
                            "monthend_bench.py --rows 60000000 --copies 10 --cache-shares 0.25 --tables iceberg "
-                           "--mixes narrow --samples 12"),
+                           "--mixes narrow --memory 16G --reports 200 --samples 25"),
     "bi": Part("reports through views, calendars and finance models, relative to hand-written forms and to DuckDB."),
     "terabytes": Part("planning, tasks and requests on Iceberg tables of up to 150,000 files of 256 MB, with 200 columns."),
     "autoscaling": Part("waits and node hours under Roost and under an HPA on CPU."),

@@ -162,14 +162,11 @@ def load(data: pathlib.Path, table: str, position: int, folder: pathlib.Path) ->
 
 
 @contextlib.contextmanager
-def started(args: argparse.Namespace, data: pathlib.Path, position: int, table: str, latency_ms: int,
-            worker_conf: str = "") -> Iterator[Engine]:
+def started(args: argparse.Namespace, data: pathlib.Path, position: int, table: str, latency_ms: int) -> Iterator[Engine]:
     name = f"{data.name}-{table if table in VOLUMES else 'lake'}-{position}-{zlib.crc32(bytes(engine_fixture.BUILD)):x}"
     folder = tpc_data.STORE / "run" / tpc_engine.RUN / str(position)
     tpc_engine.copy(kept(name, lambda draft: load(data, table, position, draft), args.reload), folder)
-    engine = Engine(folder, position, args.memory)
-    engine.worker_conf += f"\n{worker_conf}"
-    with engine:
+    with Engine(folder, position, args.memory) as engine:
         port = engine.store_port()
         if any(args.latency):  # all pay for the proxy
             proxy = StoreProxy(port)
