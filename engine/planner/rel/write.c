@@ -219,8 +219,8 @@ static void select_list(struct rel_writer *w, const struct rel *n, const struct 
 			column(w, items->as ? items->as->v[i] : col);
 		}
 	}
-	if (!items->cols->n) /* only rows are counted */
-		add(w, n->op == REL_AGG && !n->n_groups ? "count(*) AS one" : "1 AS one");
+	if (!items->cols->n) /* only rows are counted; a hint must return the same type */
+		add(w, n->op == REL_AGG && !n->n_groups ? "min(1) AS one" : "1 AS one");
 }
 
 static void group_by(struct rel_writer *w, const struct rel *n)
