@@ -18,6 +18,7 @@ struct equalities {
 	const struct plan_query *q;
 	struct member v[MEMBERS_MAX];
 	size_t n;
+	bool *is_own;       /* by scan; a subquery meets only the distinct values of the others */
 	json_t *subqueries; /* of expressions: their tables are joined with each other first */
 };
 
@@ -48,6 +49,9 @@ static int add_equality(void *arg, json_t *node, struct err *err)
 	struct equalities *all = arg;
 	const json_t *left = json_object_get(node, "left"), *right = json_object_get(node, "right");
 	(void)err;
+	const struct plan_scan *scan = plan_query_find(all->q, ast_str(node, "table_name"));
+	if (scan)
+		all->is_own[scan - all->q->scans] = true;
 	if (ast_is(node, "SUBQUERY")) {
 		json_array_append(all->subqueries, json_object_get(node, "subquery"));
 		return AST_SKIP;
@@ -83,7 +87,9 @@ static bool has_many_matches(const struct equalities *all, struct stats *stats, 
 {
 	for (const struct member *a = all->v; a < all->v + all->n; a++) {
 		for (const struct member *b = all->v; b < a; b++) {
-			if (a->class != b->class || a->scan == b->scan)
+			if (a->class != b->class || a->scan == b->scan ||
+			    !all->is_own[a->scan - all->q->scans] ||
+			    !all->is_own[b->scan - all->q->scans])
 				continue;
 			double larger =
 				fmax((double)a->scan->table->rows, (double)b->scan->table->rows);
@@ -104,7 +110,8 @@ bool plan_may_fan_out(const struct plan_query *q, struct stats *stats)
 		return false;
 	_cleanup_json_ json_t *blocks = json_pack("[O]", q->node);
 	for (size_t i = 0; i < json_array_size(blocks); i++) {
-		struct equalities all = { .q = q, .subqueries = blocks };
+		autofree bool *is_own = xcalloc(q->n_scans, sizeof(*is_own));
+		struct equalities all = { .q = q, .is_own = is_own, .subqueries = blocks };
 		(void)ast_walk(json_array_get(blocks, i), add_equality, &all, NULL);
 		if (has_many_matches(&all, stats, largest))
 			return true;
