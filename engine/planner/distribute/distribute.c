@@ -167,8 +167,8 @@ static const struct {
 	void (*apply)(struct distributor *s);
 	bool unless_pinned; /* it would move the query cache's scan out of its stage */
 } rules[] = {
-	{ reorder_joins, false },   { plan_preagg_expose, true }, { aggregate_early, false },
-	{ plan_share_joins, true }, { sink_entries, true },
+	{ plan_preagg_correlate, true }, { reorder_joins, false },   { plan_preagg_expose, true },
+	{ aggregate_early, false },      { plan_share_joins, true }, { sink_entries, true },
 };
 
 static int distribute(struct distributor *s, char *why, size_t why_size)

@@ -4,7 +4,7 @@
 #include "engine/parser/functions/aggregates.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/star/preagg.h"
-#include "engine/common/types/names.h"
+#include "engine/planner/star/partial.h"
 
 #define ROWS_MIN 200000
 #define ROWS_PER_GROUP 4
@@ -21,134 +21,24 @@ static bool is_mergeable(const struct distributor *s, const struct rel *n)
 	return all;
 }
 
-/* Of sum(CASE WHEN … THEN column END), as pivots have it, the column: it can be summed before the condition is known. Else NULL. */
-static const struct rel_expr *pivoted(const struct rel_agg *a)
-{
-	const struct rel_expr *e = a->arg;
-	if (!e || a->filter || strcmp(a->function, "sum") != 0 || e->kind != REL_EXPR_CASE ||
-	    e->args.n != 3)
-		return NULL;
-	const struct rel_expr *when = e->args.v[0], *then = e->args.v[1], *other = e->args.v[2];
-	bool neutral = other->kind == REL_EXPR_CONSTANT &&
-	               (!other->name || !other->name[strspn(other->name, "0.")]);
-	return neutral && when->uses.n && then->kind == REL_EXPR_COLUMN ? then : NULL;
-}
-
-static void need(bool *needed, const struct rel_expr *e)
-{
-	for (size_t i = 0; i < e->uses.n; i++)
-		needed[e->uses.v[i]] = true;
-}
-
-static bool has_arguments(const struct rel *agg, const struct rel *side, bool *needed)
-{
-	for (const struct rel_agg *a = agg->aggs; agg->n_aggs && a < agg->aggs + agg->n_aggs; a++) {
-		if (rel_expr_within(a->call, &side->cols))
-			continue;
-		const struct rel_expr *value = pivoted(a);
-		if (!value || !rel_cols_has(&side->cols, value->column))
-			return false;
-		need(needed, a->arg->args.v[0]);
-	}
-	return true;
-}
-
 /* Whether the aggregate may go down to n's first input. Adds the columns that the operator reads. */
 static bool pass(const struct rel *agg, const struct rel *n, bool *needed)
 {
 	bool join = n->op == REL_JOIN && (n->join == REL_INNER || n->join == REL_LEFT);
 	if ((!join && n->op != REL_PROJECT) || rel_is_volatile(n) ||
-	    !has_arguments(agg, n->kids[0], needed))
+	    !plan_partial_splits(agg, n->kids[0], false, needed))
 		return false;
-	for (size_t i = 0; i < n->n_eq; i++)
-		needed[n->eq[i].left] = true;
-	for (size_t i = 0; i < n->where.n; i++)
-		need(needed, n->where.v[i]);
-	for (size_t i = 0; i < n->n_made; i++)
-		need(needed, n->made[i].expr);
+	plan_partial_need(n, needed);
 	return true;
 }
 
-/* NULL: there is no column to group by, or one whose equal values can be told apart. */
-static struct rel *grouped(struct distributor *s, size_t n_aggs, struct rel *input,
-                           const bool *needed)
+static struct rel *grouped(struct distributor *s, struct rel *input, const bool *needed)
 {
-	struct rel *n = rel_new(s->q, REL_AGG, 1);
-	n->kids[0] = input;
-	n->partial = true;
-	n->cols = rel_cols_new(s->q, NULL, 0, input->cols.n + n_aggs);
-	n->groups = rel_alloc(s->q, (input->cols.n + 1) * sizeof(*n->groups));
-	for (const uint32_t *col = input->cols.v; col < input->cols.v + input->cols.n; col++) {
-		const char *type = s->q->columns[*col].type;
-		if (!needed[*col] || rel_cols_has(&n->cols, *col))
-			continue;
-		if (!type || types_holds(type, TYPES_DOUBLE) || types_holds(type, TYPES_FLOAT) ||
-		    types_holds(type, TYPES_INTERVAL))
-			return NULL;
-		n->groups[n->n_groups++] = (struct rel_group){ *col, *col };
-		rel_cols_push(&n->cols, *col);
-	}
-	plan_estimate(s, n);
-	return n->n_groups ? n : NULL;
+	struct rel *n = plan_partial_new(s, input, needed);
+	return n && n->n_groups ? n : NULL;
 }
 
-static void set_call(struct rel_query *q, struct rel_agg *a, const char *function,
-                     const struct rel_expr *arg)
-{
-	const struct rel_expr *call = rel_new_aggregate(q, function, REL_ARGS(arg), NULL, 0);
-	*a = (struct rel_agg){ .col = a->col,
-		               .function = function,
-		               .arg = arg,
-		               .call = rel_new_cast(q, call, q->columns[a->col].type, REL_POSTFIX),
-		               .plain = true };
-}
-
-static uint32_t add_partial(struct rel_query *q, struct rel *first, struct rel_agg call)
-{
-	for (size_t i = 0; i < first->n_aggs; i++)
-		if (rel_expr_same(first->aggs[i].call, call.call))
-			return first->aggs[i].col;
-	call.col = rel_column_new(q, q->columns[call.col].type);
-	first->aggs[first->n_aggs++] = call;
-	rel_cols_push(&first->cols, call.col);
-	return call.col;
-}
-
-/* Moves the call into `first`, and leaves what merges its results. */
-static void split_call(struct rel_query *q, struct rel_agg *a, struct rel *first)
-{
-	struct rel_agg partial = *a;
-	bool pivots = !rel_expr_within(a->call, &first->kids[0]->cols);
-	if (pivots)
-		set_call(q, &partial, "sum", pivoted(a));
-	const struct rel_expr *arg = rel_new_column(q, add_partial(q, first, partial));
-	if (pivots)
-		arg = rel_new_list(q, REL_EXPR_CASE,
-		                   REL_ARGS(a->arg->args.v[0], arg, a->arg->args.v[2]));
-	set_call(q, a, plan_aggregate(a->function, 1)->merge, arg);
-}
-
-static void insert(struct rel_query *q, struct rel *agg, struct rel *first)
-{
-	first->aggs = rel_alloc(q, (agg->n_aggs + 1) * sizeof(*first->aggs));
-	for (size_t i = 0; i < agg->n_aggs; i++)
-		split_call(q, &agg->aggs[i], first);
-	struct rel **at = &agg->kids[0];
-	for (; *at != first->kids[0]; at = &(*at)->kids[0]) {
-		(*at)->rows = -1;
-		const struct rel_cols had = (*at)->cols;
-		(*at)->cols = rel_cols_new(q, NULL, 0, had.n + first->n_aggs);
-		for (size_t i = 0; i < had.n; i++)
-			if (rel_cols_has(&first->cols, had.v[i]) ||
-			    !rel_cols_has(&first->kids[0]->cols, had.v[i]))
-				rel_cols_push(&(*at)->cols, had.v[i]);
-		for (size_t i = 0; i < first->n_aggs; i++)
-			rel_cols_push(&(*at)->cols, first->aggs[i].col);
-	}
-	*at = first;
-}
-
-/* A merged count of no rows would be NULL. */
+/* A merged count of no rows would need a projection above the aggregate. */
 static bool counts_nothing(const struct rel *n)
 {
 	bool counts = false;
@@ -164,7 +54,7 @@ static void deduplicate_inputs(struct distributor *s, struct rel *setop)
 		bool *needed = rel_alloc(s->q, s->q->n_columns);
 		for (size_t k = 0; k < setop->maps[i].n; k++)
 			needed[setop->maps[i].v[k]] = true;
-		struct rel *input = setop->kids[i], *once = grouped(s, 0, input, needed);
+		struct rel *input = setop->kids[i], *once = grouped(s, input, needed);
 		if (once && (s->random ? plan_dice(s, 2) > 0
 		                       : input->rows > ROWS_MIN &&
 		                                 once->rows * ROWS_PER_GROUP < input->rows))
@@ -184,15 +74,13 @@ void plan_aggregate_early(struct distributor *s, struct rel *n)
 	if (plan_preagg_joins_all(s, n))
 		return;
 	bool *needed = rel_alloc(s->q, s->q->n_columns);
-	for (size_t i = 0; i < n->n_groups; i++)
-		needed[n->groups[i].from] = true;
+	plan_partial_need(n, needed);
 	struct rel *best = NULL;
-	bool pivots = n->n_aggs > 1 && pivoted(n->aggs);
+	bool pivots = n->n_aggs > 1 && plan_partial_pivoted(n->aggs);
 	double rows = n->kids[0]->rows;
 	for (struct rel *above = n->kids[0]; pass(n, above, needed); above = above->kids[0]) {
-		struct rel *first = above->op == REL_JOIN
-		                            ? grouped(s, n->n_aggs, above->kids[0], needed)
-		                            : NULL;
+		struct rel *first =
+			above->op == REL_JOIN ? grouped(s, above->kids[0], needed) : NULL;
 		/* Grouping by a key is much cheaper than by many of its attributes. */
 		double gain = first && n->n_groups > 2 * first->n_groups ? ROWS_PER_NARROW_GROUP
 		                                                         : ROWS_PER_GROUP;
@@ -204,5 +92,5 @@ void plan_aggregate_early(struct distributor *s, struct rel *n)
 			best = first;
 	}
 	if (best)
-		insert(s->q, n, best);
+		(void)plan_partial_insert(s->q, n, best, false);
 }

@@ -141,7 +141,7 @@ static const char *input_name(void *arg, const struct rel *n)
 	if (n->op == REL_CTE)
 		return b->c->ctes[n->number] ? "" : NULL;
 	for (size_t i = 0; i < b->leaves.n; i++) {
-		if (b->leaves.v[i].n == n)
+		if (rel_same_leaf(b->leaves.v[i].n, n))
 			return b->leaves.v[i].name;
 	}
 	return NULL;

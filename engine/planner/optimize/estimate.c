@@ -16,6 +16,8 @@
 #define RECURSION_GROWS 100
 /* Arrays have no statistics. */
 #define ARRAY_ELEMENTS 5
+/* An aggregate with so many rows of its tables for each group counts as a dimension. */
+#define ROWS_PER_TOTAL 8
 #define LEAST 1e-3
 /* Stages keep their estimates as integers. */
 #define MOST 1e18
@@ -223,7 +225,7 @@ static double scan_selectivity(const struct distributor *s, const struct rel *n)
 	return unsampled * (reliable ? sampled : least(sampled, lowest));
 }
 
-static void scan(struct distributor *s, struct rel *n)
+static void scan(const struct distributor *s, struct rel *n)
 {
 	const struct plan_table *t = s->p->q->scans[n->number].table;
 	const double part = scan_selectivity(s, n), rows = (double)t->rows * part;
@@ -244,7 +246,7 @@ static void scan(struct distributor *s, struct rel *n)
 }
 
 /* Of the columns of one table there are no more combinations than it has rows. */
-static double groups(struct distributor *s, const struct rel *n, const struct rel *kid)
+static double groups(const struct distributor *s, const struct rel *n, const struct rel *kid)
 {
 	double all = 1;
 	for (size_t i = 0; i < n->n_groups; i++) {
@@ -264,7 +266,7 @@ static double groups(struct distributor *s, const struct rel *n, const struct re
 	return all;
 }
 
-static void aggregate(struct distributor *s, struct rel *n)
+static void aggregate(const struct distributor *s, struct rel *n)
 {
 	const struct rel *kid = n->kids[0];
 	struct rel_cols cols = rel_cols_new(s->q, NULL, 0, n->n_groups);
@@ -328,7 +330,7 @@ double plan_join_rows(const struct distributor *s, enum rel_join join, const str
 }
 
 /* Rows like those of another operator, under other columns. */
-static void renamed(struct distributor *s, struct rel *n, const struct rel *from,
+static void renamed(const struct distributor *s, struct rel *n, const struct rel *from,
                     const struct rel_cols *map)
 {
 	n->rows = from->rows;
@@ -337,7 +339,7 @@ static void renamed(struct distributor *s, struct rel *n, const struct rel *from
 		n->distinct[i] = plan_distinct(from, map->v[i]);
 }
 
-static void setop(struct distributor *s, struct rel *n)
+static void setop(const struct distributor *s, struct rel *n)
 {
 	n->rows = 0;
 	for (size_t k = 0; k < n->n_kids; k++)
@@ -350,7 +352,7 @@ static void setop(struct distributor *s, struct rel *n)
 }
 
 /* A computed column has about as many values as the richest column in it. */
-static void computed(struct distributor *s, struct rel *n)
+static void computed(const struct distributor *s, struct rel *n)
 {
 	const struct rel *kid = n->kids[0];
 	n->rows = kid->rows * (n->op == REL_UNNEST ? ARRAY_ELEMENTS : 1);
@@ -363,7 +365,7 @@ static void computed(struct distributor *s, struct rel *n)
 	}
 }
 
-static void reference(struct distributor *s, struct rel *n)
+static void reference(const struct distributor *s, struct rel *n)
 {
 	const struct rel *cte = s->q->ctes[n->number];
 	struct rel *def = cte->recursive ? cte->kids[0]->kids[0] : cte->kids[0];
@@ -373,7 +375,7 @@ static void reference(struct distributor *s, struct rel *n)
 		n->rows = n->distinct[i] = most(def->rows, 1) * RECURSION_GROWS;
 }
 
-void plan_estimate(struct distributor *s, struct rel *n)
+void plan_estimate(const struct distributor *s, struct rel *n)
 {
 	if (n->rows >= 0)
 		return;
@@ -436,9 +438,28 @@ double plan_table_rows(const struct distributor *s, const struct rel *n)
 	return rows;
 }
 
+bool plan_is_small_aggregate(const struct distributor *s, struct rel *n)
+{
+	if (n->op != REL_AGG)
+		return false;
+	plan_estimate(s, n);
+	return n->rows * ROWS_PER_TOTAL <= plan_table_rows(s, n);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+double plan_input_rows(const struct distributor *s, struct rel *n)
+{
+	if (plan_is_small_aggregate(s, n))
+		return n->rows;
+	double rows = n->op == REL_SCAN ? plan_table_rows(s, n) : 0;
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++)
+		rows += plan_input_rows(s, n->kids[i]);
+	return rows;
+}
+
 size_t plan_larger_input(const struct distributor *s, const struct rel *n)
 {
-	return n->op == REL_JOIN && plan_table_rows(s, n->kids[1]) > plan_table_rows(s, n->kids[0]);
+	return n->op == REL_JOIN && plan_input_rows(s, n->kids[1]) > plan_input_rows(s, n->kids[0]);
 }
 
 size_t plan_dice(struct distributor *s, size_t n)

@@ -1,6 +1,6 @@
 /* What statistics say about a bound query, before the optimizer is called. Thread: one. */
-#ifndef ROOST_ENGINE_PLANNER_DISTRIBUTE_FANOUT_H
-#define ROOST_ENGINE_PLANNER_DISTRIBUTE_FANOUT_H
+#ifndef ROOST_ENGINE_PLANNER_OPTIMIZE_FANOUT_H
+#define ROOST_ENGINE_PLANNER_OPTIMIZE_FANOUT_H
 
 #include "engine/planner/placement/plan.h"
 

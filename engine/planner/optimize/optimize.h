@@ -36,7 +36,7 @@ void plan_get_statistics(struct distributor *s);
 void plan_forget_tables(struct distributor *s);
 
 /* ---- estimate.c ---- */
-void plan_estimate(struct distributor *s, struct rel *n); /* once; and what lies below */
+void plan_estimate(const struct distributor *s, struct rel *n); /* once; and what lies below */
 double plan_distinct(const struct rel *n, uint32_t col);
 double plan_table_distinct(const struct distributor *s, uint32_t scan,
                            const char *name); /* unfiltered */
@@ -45,6 +45,10 @@ double plan_join_rows(const struct distributor *s, enum rel_join join, const str
                       size_t n_eq, size_t n_other, const struct rel *l, const struct rel *r);
 /* Of the tables that n's own stage reads. */
 double plan_table_rows(const struct distributor *s, const struct rel *n);
+/* Returns whether n is an aggregate with far fewer rows than its tables. */
+bool plan_is_small_aggregate(const struct distributor *s, struct rel *n);
+/* Like plan_table_rows(), but such an aggregate counts with its own rows. */
+double plan_input_rows(const struct distributor *s, struct rel *n);
 /* The position of the input that leads to the facts. It is 0 unless n is a join. */
 size_t plan_larger_input(const struct distributor *s, const struct rel *n);
 /* A number below n of the test's random choice. */
@@ -56,7 +60,7 @@ struct rel *plan_reorder(struct distributor *s, struct rel *n);
 /* ---- share.c ---- */
 /* Equal joins become one WITH entry, where that pays. */
 void plan_share_joins(struct distributor *s);
-/* A WITH entry with one reader goes right above it: then it is no stage of its own. */
+/* A WITH entry with one reader goes right above it: then it is no stage of its own. One without readers is dropped. */
 struct rel *plan_sink_entries(struct rel *n);
 
 #endif

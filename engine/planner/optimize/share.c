@@ -304,9 +304,11 @@ struct rel *plan_sink_entries(struct rel *n)
 	struct rel **ref = NULL;
 	for (size_t i = 0; i < n->n_kids; i++)
 		n->kids[i] = plan_sink_entries(n->kids[i]);
-	if (n->op != REL_CTE || find_refs(&n->kids[1], n->number, &ref) != 1 || ref == &n->kids[1])
+	if (n->op != REL_CTE || find_refs(&n->kids[1], n->number, &ref) > 1 || ref == &n->kids[1])
 		return n;
 	struct rel *body = n->kids[1];
+	if (!ref)
+		return body;
 	n->kids[1] = *ref;
 	n->cols = (*ref)->cols;
 	n->rows = -1;

@@ -15,7 +15,7 @@ enum {
 	LEAST_BYTES = 4 << 20,
 };
 
-static int64_t rows_read(const struct plan_scan *s)
+int64_t plan_rows_read(const struct plan_scan *s)
 {
 	const struct plan_table *t = s->table;
 	int64_t rows = 0;
@@ -95,7 +95,7 @@ void plan_cost_scans(const struct plan_query *q, struct coord_cost *ret)
 	*ret = (struct coord_cost){ .dbs = json_array(), .tables = table_names(q) };
 	for (size_t i = 0; i < q->n_scans; i++) {
 		const struct plan_scan *s = &q->scans[i];
-		double rows = s->needles ? 0 : fmin((double)rows_read(s), (double)most),
+		double rows = s->needles ? 0 : fmin((double)plan_rows_read(s), (double)most),
 		       columns = 0;
 		for (size_t k = 0; k < s->table->n_columns; k++)
 			columns += s->used[k];

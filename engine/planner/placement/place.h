@@ -75,6 +75,7 @@ json_t *plan_columns(const struct plan_scan *s);
 /* What is read of it, roughly: bytes by columns used and filters; rows by filters. */
 int64_t plan_scan_bytes(const struct plan_scan *s);
 double plan_scan_rows(const struct plan_scan *s);
+int64_t plan_rows_read(const struct plan_scan *s); /* after pruning */
 /* Sets an INPUT's columns, and how older pieces of t have them. */
 void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wanted);
 /* INPUT of the pieces that `place` gives to node; place NULL: of all. */

@@ -75,6 +75,11 @@ struct rel *rel_new(struct rel_query *q, enum rel_op op, size_t n_kids)
 	return n;
 }
 
+bool rel_same_leaf(const struct rel *a, const struct rel *b)
+{
+	return a == b || (a->op == REL_SCAN && a->sources == b->sources);
+}
+
 bool rel_is_volatile(const struct rel *n)
 {
 	bool any = n->order && n->order->is_volatile;
@@ -138,4 +143,19 @@ size_t rel_cols_find(const struct rel_cols *c, uint32_t col)
 bool rel_cols_has(const struct rel_cols *c, uint32_t col)
 {
 	return rel_cols_find(c, col) < c->n;
+}
+
+struct rel *rel_new_projection(struct rel_query *q, struct rel *input)
+{
+	struct rel *n = rel_new(q, REL_PROJECT, 1);
+	n->kids[0] = input;
+	n->cols = rel_cols_new(q, input->cols.v, input->cols.n, 1);
+	return n;
+}
+
+void rel_project(struct rel_query *q, struct rel *projection, uint32_t col,
+                 const struct rel_expr *e)
+{
+	rel_made_push(q, projection, col, e);
+	rel_cols_push(&projection->cols, col);
 }

@@ -138,8 +138,14 @@ char *rel_strndup(struct rel_query *q, const char *s, size_t n);
 uint32_t rel_column_new(struct rel_query *q, const char *type);
 struct rel *rel_new(struct rel_query *q, enum rel_op op, size_t n_kids);
 void rel_made_push(struct rel_query *q, struct rel *n, uint32_t col, const struct rel_expr *e);
+struct rel *rel_new_projection(struct rel_query *q, struct rel *input);
+/* Makes a new projection compute and return one more column. */
+void rel_project(struct rel_query *q, struct rel *projection, uint32_t col,
+                 const struct rel_expr *e);
 /* Whether n is a projection that can compute e beside its own columns. */
 bool rel_can_compute(const struct rel *n, const struct rel_expr *e);
+/* Returns whether both are one operator, or variants of one scan with different conditions. */
+bool rel_same_leaf(const struct rel *a, const struct rel *b);
 bool rel_is_volatile(const struct rel *n);       /* the operator itself */
 bool rel_join_returns_right(enum rel_join join); /* whether it has columns of its right input */
 

@@ -1,10 +1,8 @@
 /* Finds the aggregates of a stage that its scans can compute, and writes the statements of the hint. */
 #include "engine/planner/star/preagg.h"
 
-#include "engine/parser/ast/ast.h"
-#include "engine/parser/functions/functions.h"
+#include "engine/planner/rel/copy.h"
 #include "engine/planner/star/star.h"
-#include "engine/planner/query/rename.h"
 #include "lib/data/json.h"
 
 enum {
@@ -19,15 +17,22 @@ enum {
 
 #define WHY_SEVERAL "it combines several large tables"
 
+struct replacement {
+	const struct rel *aggregate, *by;
+};
+
 struct rewriting {
 	struct distributor *s;
 	const struct rel_writer *stage;
 	size_t stage_columns;      /* those that its names cover */
+	int64_t *rows;             /* by scan: those of its table, or 0 if pruning has left none */
 	int64_t fact_rows;         /* a table with more is no dimension */
 	VEC(struct rel *) results; /* of the scans, which stand for them in the tree */
+	VEC(struct replacement) replacements;
+	VEC(struct rel *) lesser; /* inputs beside the facts, which may have smaller facts */
 	json_t *scans;
-	const char *why;   /* an aggregate of a large table does not qualify */
-	bool leaves_facts; /* a large table is still read by the statement */
+	const char *why;     /* an aggregate of a large table does not qualify */
+	size_t unaggregated; /* scans of large tables that the statement still reads */
 };
 
 struct statement { /* one that is being written */
@@ -42,12 +47,15 @@ static int64_t rows_of(const struct planner *p, uint32_t scan)
 	return p->q->scans[scan].table->rows;
 }
 
+bool plan_is_plain_scan(const struct plan_scan *s)
+{
+	return !s->needles && !json_object_get(s->table->lake, "files") &&
+	       !json_object_get(s->table->lake, "jdbc");
+}
+
 static bool is_eligible(const struct planner *p, uint32_t scan)
 {
-	const struct plan_scan *s = &p->q->scans[scan];
-	return s->table->rows >= p->in->preagg_rows && !s->needles &&
-	       !json_object_get(s->table->lake, "files") &&
-	       !json_object_get(s->table->lake, "jdbc");
+	return rows_of(p, scan) >= p->in->preagg_rows && plan_is_plain_scan(&p->q->scans[scan]);
 }
 
 /* ---- statements ---- */
@@ -73,13 +81,35 @@ static const char *table_of(void *arg, const struct rel *n)
 	struct statement *w = arg;
 	if (n == w->dictionary)
 		return PREAGG_DICTIONARY;
-	for (size_t i = 0; i < w->r->results.n; i++)
-		if (n == w->r->results.v[i])
-			return data_text(json_array_get(w->r->scans, i), "name");
+	for (size_t i = 0; i < w->r->results.n; i++) {
+		if (n != w->r->results.v[i])
+			continue;
+		/* The task has no such input, so a lookup that lists it is never cached. */
+		json_t *name = json_object_get(json_array_get(w->r->scans, i), "name");
+		json_array_append(w->inputs, name);
+		return json_string_value(name);
+	}
 	const char *input = w->r->stage->input(w->r->stage->arg, n);
 	if (input && n->op != REL_CTE && !data_has(w->inputs, input))
 		json_array_append_new(w->inputs, json_string(input));
 	return n->op == REL_SCAN ? projected(w, n, input) : input;
+}
+
+/* Returns the tree with the scans' results in place of their aggregates. It copies what it changes.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static const struct rel *replaced(const struct rewriting *r, const struct rel *n)
+{
+	for (size_t i = 0; i < r->replacements.n; i++)
+		n = n == r->replacements.v[i].aggregate ? r->replacements.v[i].by : n;
+	struct rel *copy = NULL;
+	for (size_t i = 0; n->op != REL_EXCHANGE && i < n->n_kids; i++) {
+		const struct rel *kid = replaced(r, n->kids[i]);
+		if (kid == n->kids[i])
+			continue;
+		copy = copy ? copy : rel_copy_node(r->s->q, n);
+		copy->kids[i] = (struct rel *)kid;
+	}
+	return copy ? copy : n;
 }
 
 static bool is_deterministic(const struct rel *n)
@@ -94,6 +124,7 @@ static bool is_deterministic(const struct rel *n)
 static json_t *write_statement(const struct rewriting *r, const struct plan_star_key *key,
                                const struct rel *top, const struct rel_cols *cols)
 {
+	top = replaced(r, top);
 	_cleanup_buf_ struct buf sql = BUF_INIT(SQL_MAX);
 	_cleanup_json_ json_t *form = json_object(), *inputs = json_array();
 	struct statement w = { r, key && !key->match ? key->dictionary : NULL, inputs,
@@ -318,62 +349,117 @@ static size_t first_own(const struct rewriting *r, const struct rel *n)
 	                             : n->op == REL_CTE && r->stage->input(r->stage->arg, n);
 }
 
-struct census {
-	int64_t most_rows;
-	size_t facts;
-	bool *seen, repeats;
-};
-
-static void count_scans(const struct rewriting *r, const struct rel *n, struct census *c)
+/* Returns the rows of the largest table that has any left after pruning.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static int64_t most_rows(const struct rewriting *r, const struct rel *n)
 {
-	if (n->op == REL_SCAN) {
-		int64_t rows = rows_of(r->s->p, n->number);
-		c->most_rows = rows > c->most_rows ? rows : c->most_rows;
-		c->facts += rows > r->fact_rows;
-		c->repeats |= c->seen && c->seen[n->number];
-		if (c->seen)
-			c->seen[n->number] = true;
+	int64_t most = n->op == REL_SCAN ? r->rows[n->number] : 0;
+	for (size_t i = first_own(r, n); i < n->n_kids; i++) {
+		const int64_t rows = most_rows(r, n->kids[i]);
+		most = rows > most ? rows : most;
 	}
-	for (size_t i = first_own(r, n); i < n->n_kids; i++)
-		count_scans(r, n->kids[i], c);
+	return most;
 }
 
+static bool has_facts(const struct rewriting *r, const struct rel *n)
+{
+	return most_rows(r, n) > r->fact_rows;
+}
+
+/* Counts the scans of facts, except below small aggregates, which are dimensions.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
 static size_t count_facts(const struct rewriting *r, const struct rel *n)
 {
-	struct census c = { 0 };
-	count_scans(r, n, &c);
-	return c.facts;
+	size_t facts = n->op == REL_SCAN && has_facts(r, n);
+	for (size_t i = first_own(r, n); i < n->n_kids; i++)
+		facts += plan_is_small_aggregate(r->s, n->kids[i]) ? 0 : count_facts(r, n->kids[i]);
+	return facts;
 }
 
-/* Copies what it changes. NULL: an aggregate of a large table does not qualify.
- * sort: the operator that reads all rows of n, if it is a SORT. */
-static const struct rel *rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort)
+static bool replace(struct rewriting *r, const struct rel *n, const struct rel *input,
+                    const struct rel *scan, const struct rel *sort)
+{
+	const struct rel *by =
+		is_eligible(r->s->p, scan->number) ? divide(r, n, input, scan, sort, 0) : NULL;
+	if (by)
+		vec_push(&r->replacements, (struct replacement){ n, by });
+	return by;
+}
+
+static bool rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort);
+
+/* Scans run in order, so those in a star's dimensions come first.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static bool rewrite_star(struct rewriting *r, const struct rel *n, const struct rel *input,
+                         const struct rel *scan, const struct rel *sort)
+{
+	const size_t results = r->results.n, unaggregated = r->unaggregated;
+	for (const struct rel *m = input; m != scan; m = plan_star_below(r->s, m)) {
+		const struct rel *dimension =
+			m->op == REL_JOIN ? m->kids[!plan_larger_input(r->s, m)] : NULL;
+		if (dimension && has_facts(r, dimension) && !rewrite(r, dimension, NULL))
+			return false;
+	}
+	if (r->unaggregated > unaggregated)
+		r->why = WHY_SEVERAL;
+	else if (replace(r, n, input, scan, sort))
+		return true;
+	r->unaggregated++;
+	return r->results.n > results;
+}
+
+/* Notes the replacements below n. Returns false if an aggregate of a large table does not qualify.
+ * sort: the operator that reads all rows of n, if it is a SORT.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static bool rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort)
 {
 	const struct rel *input = n->op == REL_AGG ? n->kids[0] : plan_star_ranked(r->s, n),
 			 *scan = input && count_facts(r, n) == 1 ? plan_star_scan(r->s, input)
 	                                                         : NULL;
-	if (scan && count_facts(r, scan) && is_eligible(r->s->p, scan->number))
-		return divide(r, n, input, scan, sort, 0);
-	if (scan)
-		return NULL;
+	if (scan && has_facts(r, scan))
+		return rewrite_star(r, n, input, scan, sort);
 	if (n->op == REL_AGG && !r->why)
 		r->why = count_facts(r, n) > 1 ? WHY_SEVERAL
 		                               : "an operator between the scan and the aggregate "
 		                                 "needs unaggregated rows";
-	r->leaves_facts |= n->op == REL_SCAN;
-	if (n->op == REL_SCAN || n->recursive)
-		return n->recursive ? NULL : n;
-	struct rel *copy = rel_new(r->s->q, n->op, n->n_kids), **kids = copy->kids;
+	r->unaggregated += n->op == REL_SCAN;
 	sort = n->op == REL_SORT ? n : n->op == REL_PROJECT ? sort : NULL;
-	*copy = *n;
-	copy->kids = kids;
-	for (size_t i = 0; i < n->n_kids; i++) {
-		bool changes = i >= first_own(r, n) && count_facts(r, n->kids[i]);
-		kids[i] = changes ? (struct rel *)rewrite(r, n->kids[i], sort) : n->kids[i];
-		if (!kids[i])
-			return NULL;
+	bool qualifies = !n->recursive;
+	for (size_t i = first_own(r, n); qualifies && i < n->n_kids; i++) {
+		if (has_facts(r, n->kids[i]) &&
+		    most_rows(r, n->kids[i]) >= r->s->p->in->preagg_rows)
+			qualifies = rewrite(r, n->kids[i], sort);
+		else
+			vec_push(&r->lesser, n->kids[i]);
 	}
-	return copy;
+	return qualifies;
+}
+
+/* Returns the aggregate's scan if all joins are likely to become lookups, or else NULL. */
+static const struct rel *plain_star(const struct distributor *s, const struct rel *agg)
+{
+	const struct rel *scan = plan_star_scan(s, agg->kids[0]);
+	if (!scan || !is_eligible(s->p, scan->number))
+		return NULL;
+	double rows = (double)rows_of(s->p, scan->number);
+	bool all = plan_input_rows(s, agg->kids[0]) - rows <= rows / (double)ROWS_PER_MEMBER;
+	for (const struct rel *n = agg->kids[0]; all && n != scan; n = plan_star_below(s, n))
+		all = n->op != REL_JOIN || n->n_eq > 0;
+	return all ? scan : NULL;
+}
+
+/* As for a budget beside the actuals. If one scan gives up, all do, so only plain stars qualify, and however few of their rows pass.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static void rewrite_lesser(struct rewriting *r, struct rel *n)
+{
+	if (n->recursive || most_rows(r, n) < r->s->p->in->preagg_rows)
+		return;
+	const struct rel *scan = plan_is_small_aggregate(r->s, n) ? plain_star(r->s, n) : NULL;
+	for (size_t i = first_own(r, n); !scan && i < n->n_kids; i++)
+		rewrite_lesser(r, n->kids[i]);
+	if (scan && most_rows(r, scan) && replace(r, n, n->kids[0], scan, NULL))
+		json_object_set_new(json_array_get(r->scans, r->results.n - 1), "least_rows",
+		                    json_integer(0));
 }
 
 /* Whether an input could give others a runtime filter, which the hint's statement does not get. */
@@ -399,15 +485,8 @@ static const struct rel *rank_early(struct rewriting *r, const struct rel *top)
 
 bool plan_preagg_joins_all(const struct distributor *s, const struct rel *agg)
 {
-	const struct rel *scan = plan_star_scan(s, agg->kids[0]);
-	if (!scan || !s->p->in->preagg_rows || s->random || !is_eligible(s->p, scan->number))
-		return false;
-	double rows = (double)rows_of(s->p, scan->number);
-	bool all = agg->rows <= rows / (double)ROWS_PER_GROUP &&
-	           plan_table_rows(s, agg) - rows <= rows / (double)ROWS_PER_MEMBER;
-	for (const struct rel *n = agg->kids[0]; all && n != scan; n = plan_star_below(s, n))
-		all = n->op != REL_JOIN || n->n_eq > 0;
-	return all;
+	const struct rel *scan = s->p->in->preagg_rows && !s->random ? plain_star(s, agg) : NULL;
+	return scan && agg->rows <= plan_table_rows(s, scan) / (double)ROWS_PER_GROUP;
 }
 
 /* Whether the statement has no join or other input, so that it needs no optimizer and has about as many rows as the scan's result. */
@@ -426,14 +505,19 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 	struct rewriting r = {
 		.s = s, .stage = stage, .stage_columns = s->q->n_columns, .scans = scans
 	};
-	struct census all = { .seen = rel_alloc(s->q, s->p->q->n_scans + 1) };
-	count_scans(&r, top, &all);
-	/* Filters belong to a source, so each source serves one statement. */
-	if (!s->p->in->preagg_rows || all.most_rows < s->p->in->preagg_rows || all.repeats)
+	r.rows = rel_alloc(s->q, (s->p->q->n_scans + 1) * sizeof(*r.rows));
+	for (uint32_t i = 0; i < s->p->q->n_scans; i++)
+		r.rows[i] = plan_rows_read(&s->p->q->scans[i]) ? rows_of(s->p, i) : 0;
+	const int64_t most = most_rows(&r, top);
+	if (!s->p->in->preagg_rows || most < s->p->in->preagg_rows)
 		return NULL;
-	r.fact_rows = all.most_rows / PLAN_DIMENSION_SHARE;
-	const struct rel *other = rewrite(&r, top, NULL);
-	if (other && r.leaves_facts && (!r.results.n || has_selective_input(&r, other)))
+	r.fact_rows = most / PLAN_DIMENSION_SHARE;
+	const bool qualifies = rewrite(&r, top, NULL);
+	/* Among several tasks, one without files of the smaller table would ignore the hint. */
+	for (size_t i = 0; qualifies && !r.unaggregated && !s->n_workers && i < r.lesser.n; i++)
+		rewrite_lesser(&r, r.lesser.v[i]);
+	const struct rel *other = qualifies ? replaced(&r, top) : NULL;
+	if (other && r.unaggregated && (!r.results.n || has_selective_input(&r, other)))
 		other = NULL;
 	if (!other && !r.results.n)
 		other = rank_early(&r, top);
@@ -441,130 +525,10 @@ json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct r
 	if (hint && reads_only_groups(&r, other))
 		json_object_set_new(hint, "groups_only", json_true());
 	vec_free(&r.results);
+	vec_free(&r.replacements);
+	vec_free(&r.lesser);
 	json_object_set(hint, "scans", scans);
 	return hint || !r.why ? hint
 	                      : json_pack("{s:o}", "why",
 	                                  data_json_string(r.why, "a column is not supported"));
-}
-
-void plan_preagg_attach(struct coord_stage *stage, json_t *hint)
-{
-	const char *why = data_get_str(hint, "why");
-	size_t at = strlen(stage->reason);
-	if (why)
-		(void)snprintf(stage->reason + at, sizeof(stage->reason) - at,
-		               "%snot aggregated in the scan: %s", at ? "; " : "", why);
-	for (size_t i = 0; hint && !why && i < stage->n_tasks; i++) {
-		json_t *input = json_array_get(stage->tasks[i].inputs, 0),
-		       *shared = json_object_get(input, "hints"),
-		       *hints = shared ? json_copy(shared) : json_object();
-		json_object_set(hints, "preagg", hint);
-		json_object_set_new(input, "hints", hints);
-	}
-	json_decref(hint);
-}
-
-/* ---- a query that is one task ---- */
-
-static int find_aggregate(void *arg, json_t *node, struct err *err)
-{
-	const struct plan_function *f =
-		ast_is(node, "FUNCTION") ? plan_function_called(ast_str(node, "function_name"))
-					 : NULL;
-	(void)err;
-	*(bool *)arg |=
-		(f && f->flags & PLAN_FN_AGGREGATE) ||
-		strcmp(ast_type(node), "DISTINCT_MODIFIER") == 0 ||
-		(ast_is(node, "WINDOW") && plan_star_is_ranking(ast_str(node, "function_name")));
-	return 0;
-}
-
-bool plan_select_aggregates(json_t *select)
-{
-	bool aggregates = json_array_size(json_object_get(select, "group_expressions"));
-	(void)ast_walk(json_object_get(select, "select_list"), find_aggregate, &aggregates, NULL);
-	(void)ast_walk(json_object_get(select, "modifiers"), find_aggregate, &aggregates, NULL);
-	(void)ast_walk(json_object_get(select, "qualify"), find_aggregate, &aggregates, NULL);
-	return aggregates;
-}
-
-struct aggregations {
-	size_t selects, branches; /* a further branch of a union may get an aggregate of its own */
-	size_t grouping;          /* selects with a GROUP BY */
-	size_t sets;              /* inputs whose duplicates do not matter */
-};
-
-static int count_aggregations(void *arg, json_t *node, struct err *err)
-{
-	struct aggregations *n = arg;
-	(void)err;
-	n->selects += data_is(node, "type", "SELECT_NODE") && plan_select_aggregates(node);
-	n->grouping += json_array_size(json_object_get(node, "group_expressions")) > 0;
-	n->sets +=
-		data_is(node, "subquery_type", "EXISTS") || data_is(node, "subquery_type", "ANY");
-	if (!data_is(node, "type", "SET_OPERATION_NODE"))
-		return 0;
-	size_t inputs = data_get(node, "children.0")
-	                        ? json_array_size(json_object_get(node, "children"))
-	                        : 2;
-	if (json_is_true(json_object_get(node, "setop_all")))
-		n->branches += inputs - 1;
-	else
-		n->sets += inputs;
-	return 0;
-}
-
-bool plan_may_preaggregate(const struct planner *p)
-{
-	int64_t most = 0;
-	size_t facts = 0;
-	struct aggregations aggregations = { 0 };
-	if (!p->in->preagg_rows || !p->in->optimise || p->in->auto_increment ||
-	    p->dag->cost.scan_rows < p->in->preagg_rows)
-		return false;
-	autofree bool *eliminated = plan_eliminated_scans(p->q);
-	for (uint32_t i = 0; i < p->q->n_scans; i++)
-		most = !eliminated[i] && rows_of(p, i) > most ? rows_of(p, i) : most;
-	for (uint32_t i = 0; i < p->q->n_scans; i++) {
-		if (eliminated[i] || rows_of(p, i) <= most / PLAN_DIMENSION_SHARE)
-			continue;
-		if (!is_eligible(p, i))
-			return false;
-		facts++;
-	}
-	(void)ast_walk(p->q->node, count_aggregations, &aggregations, NULL);
-	bool grouped_subquery =
-		aggregations.grouping > !!data_get(p->q->node, "group_expressions.0");
-	if (facts && facts <= aggregations.sets)
-		return true;
-	return facts && aggregations.selects &&
-	       (grouped_subquery || facts <= aggregations.selects + aggregations.branches);
-}
-
-static const char *scan_name(void *arg, const struct rel *n)
-{
-	const struct plan_query *q = arg;
-	return n->op == REL_SCAN ? q->scans[n->number].name : NULL;
-}
-
-json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q)
-{
-	struct plan_input in = *p->in;
-	struct planner unsampled = *p;
-	struct distributor s = { .p = &unsampled, .q = q };
-	in.count = NULL; /* the executor orders the joins that remain */
-	unsampled.in = &in;
-	rel_prune(q);
-	plan_get_statistics(&s);
-	q->root = plan_reorder(&s, q->root);
-	rel_prune(q);
-	plan_preagg_expose(&s);
-	q->root = plan_sink_entries(q->root);
-	json_t *hint =
-		rel_verify(q, q->root, NULL) < 0
-			? NULL
-			: plan_preagg(&s, q->root, &q->result,
-	                              &(struct rel_writer){ .input = scan_name, .arg = p->q });
-	plan_forget_tables(&s);
-	return hint;
 }

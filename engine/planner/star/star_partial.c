@@ -1,204 +1,275 @@
 /* A scan cannot aggregate through UNION ALL, or through an outer join that extends its rows with NULLs. A partial aggregate below
  * them gives it one that it can compute. So does one below an operator that ignores duplicates. */
-#include "engine/parser/functions/aggregates.h"
+#include "engine/planner/rel/copy.h"
+#include "engine/planner/star/partial.h"
 #include "engine/planner/star/preagg.h"
 #include "engine/planner/star/star.h"
 #include "lib/base/str.h"
 
-enum { ROWS_PER_GROUP = 8, ROWS_PER_MATCH = 32, ROWS_PER_GUESSED_MATCH = 2 };
+enum {
+	ROWS_PER_GROUP = 8,
+	ROWS_PER_MATCH = 32,
+	ROWS_PER_GUESSED_MATCH = 2,
+	ROWS_PER_COPIED_ROW = 8,
+	GROUPS_PER_SCAN = 16,  /* so many times fewer groups are worth a second scan */
+	COLUMNS_MAX = 1 << 13, /* copies stop once the query has so many */
+	BRANCHES_MAX = 32,     /* more get no copies of joins */
+};
 
-static void need(bool *needed, const struct rel_expr *e)
+static bool is_union_all(const struct rel *n)
 {
-	for (size_t i = 0; i < e->uses.n; i++)
-		needed[e->uses.v[i]] = true;
+	return n->op == REL_SETOP && strcmp(n->setop, "UNION ALL") == 0;
 }
 
-static void need_inputs(bool *needed, const struct rel *n)
+/* Returns whether it may return NULLs in place of a row of the facts. */
+static bool extends_facts(const struct distributor *s, const struct rel *n)
 {
-	for (size_t i = 0; i < n->n_eq; i++)
-		needed[n->eq[i].left] = needed[n->eq[i].right] = true;
-	for (size_t i = 0; i < n->where.n; i++)
-		need(needed, n->where.v[i]);
-	for (size_t i = 0; i < n->n_made; i++)
-		need(needed, n->made[i].expr);
-	for (size_t i = 0; i < n->n_groups; i++)
-		needed[n->groups[i].from] = true;
+	return n->op == REL_JOIN &&
+	       (n->join == REL_FULL || n->join == (plan_larger_input(s, n) ? REL_LEFT : REL_RIGHT));
 }
 
-/* Whether it is NULL when its columns are. */
-static bool is_strict(const struct rel_expr *e)
+/* Returns the first operator on the way to the facts that a scan cannot aggregate through, or else the scan. */
+static struct rel *barrier_below(const struct distributor *s, struct rel *n)
 {
-	if (*plan_star_operator(e))
-		return is_strict(e->args.v[0]) || is_strict(e->args.v[1]);
-	return e->kind == REL_EXPR_CAST ? is_strict(e->args.v[0]) : e->kind == REL_EXPR_COLUMN;
-}
-
-static bool can_split(const struct rel *agg, const struct rel *input, bool outer)
-{
-	bool all = true;
-	for (size_t i = 0; all && i < agg->n_aggs; i++) {
-		const struct rel_agg *a = &agg->aggs[i];
-		bool counts = strcmp(a->function, "count") == 0;
-		/* A merged count of no rows would be NULL. */
-		all = counts ? agg->n_groups && !agg->n_sets
-		             : strcmp(a->function, "sum") == 0 || strcmp(a->function, "min") == 0 ||
-		                       strcmp(a->function, "max") == 0;
-		all &= a->plain && !a->filter && a->call->type &&
-		       rel_expr_within(a->call, &input->cols) &&
-		       (!outer || !a->arg || is_strict(a->arg));
-	}
-	return all;
-}
-
-static struct rel *new_partial(struct rel_query *q, struct rel *input,
-                               const struct rel_cols *groups, size_t n_aggs)
-{
-	struct rel *n = rel_new(q, REL_AGG, 1);
-	n->kids[0] = input;
-	n->partial = true;
-	n->cols = rel_cols_new(q, NULL, 0, groups->n + n_aggs);
-	n->groups = rel_alloc(q, groups->n * sizeof(*n->groups));
-	n->aggs = rel_alloc(q, (n_aggs + 1) * sizeof(*n->aggs));
-	for (size_t i = 0; i < groups->n; i++) {
-		if (rel_cols_has(&n->cols, groups->v[i]))
-			continue;
-		n->groups[n->n_groups++] = (struct rel_group){ groups->v[i], groups->v[i] };
-		rel_cols_push(&n->cols, groups->v[i]);
-	}
+	while (plan_star_below(s, n) && !rel_is_volatile(n))
+		n = n->kids[plan_larger_input(s, n)];
 	return n;
 }
 
-static struct rel_agg new_call(struct rel_query *q, uint32_t col, const char *function,
-                               const struct rel_expr *arg)
+/* Returns whether an aggregate of n can be brought down to a scan of a large table.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static bool reaches_facts(const struct distributor *s, struct rel *n)
 {
-	const struct rel_expr *call = rel_new_aggregate(
-		q, function, arg ? REL_ARGS(arg) : (struct rel_exprs){ 0 }, NULL, 0);
-	return (struct rel_agg){ .col = col,
-		                 .function = function,
-		                 .arg = arg,
-		                 .call = rel_new_cast(q, call, q->columns[col].type, 0),
-		                 .plain = true };
+	n = barrier_below(s, n);
+	if (extends_facts(s, n))
+		return !rel_is_volatile(n) && reaches_facts(s, n->kids[plan_larger_input(s, n)]);
+	bool any = n->op == REL_SCAN && plan_table_rows(s, n) >= (double)s->p->in->preagg_rows;
+	for (size_t i = 0; !any && is_union_all(n) && i < n->n_kids; i++)
+		any = reaches_facts(s, n->kids[i]);
+	return any;
 }
 
-static uint32_t add_call(struct rel_query *q, struct rel *partial, const struct rel_agg *like,
-                         const struct rel_expr *arg)
+/* Returns whether its calls are among those that a scan computes and that do not depend on the order of rows. */
+static bool has_scan_calls(const struct rel *agg)
 {
-	uint32_t col = rel_column_new(q, like->call->type);
-	partial->aggs[partial->n_aggs++] = new_call(q, col, like->function, arg);
-	rel_cols_push(&partial->cols, col);
-	return col;
+	static const char *const names[] = { "sum", "count", "min",
+		                             "max", "avg",   "roost_decimal_sum" };
+	size_t known = 0;
+	for (size_t i = 0; i < agg->n_aggs; i++)
+		for (size_t k = 0; k < ARRAY_LEN(names); k++)
+			known += strcmp(agg->aggs[i].function, names[k]) == 0;
+	return known == agg->n_aggs;
 }
 
-static const struct rel_expr *in_branch(struct rel_query *q, const struct rel *all, size_t branch,
-                                        const struct rel_expr *e)
+/* Returns whether two evaluations give the same rows. A limit or a window may break ties differently.
+ * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
+static bool can_copy(const struct distributor *s, const struct rel *n)
 {
-	if (!e || !e->uses.n)
-		return e;
-	if (e->kind == REL_EXPR_COLUMN)
-		return rel_new_column(q, all->maps[branch].v[rel_cols_find(&all->cols, e->column)]);
-	struct rel_expr copy = *e;
-	copy.args = (struct rel_exprs){ 0 };
-	for (size_t i = 0; i < e->args.n; i++)
-		rel_exprs_push(q, &copy.args, in_branch(q, all, branch, e->args.v[i]));
-	return rel_expr_new(q, copy);
-}
-
-/* Moves the aggregate into each branch of its input. */
-static struct rel *below_union(struct rel_query *q, const struct rel *partial)
-{
-	struct rel *all = partial->kids[0];
-	for (size_t k = 0; k < all->n_kids; k++) {
-		struct rel_cols map = rel_cols_new(q, NULL, 0, partial->cols.n);
-		for (size_t i = 0; i < partial->n_groups; i++)
-			rel_cols_push(
-				&map,
-				all->maps[k].v[rel_cols_find(&all->cols, partial->groups[i].from)]);
-		all->kids[k] = new_partial(q, all->kids[k], &map, partial->n_aggs);
-		for (size_t i = 0; i < partial->n_aggs; i++)
-			rel_cols_push(&map, add_call(q, all->kids[k], &partial->aggs[i],
-			                             in_branch(q, all, k, partial->aggs[i].arg)));
-		all->maps[k] = map;
-	}
-	all->cols = partial->cols;
-	all->rows = -1;
+	bool all = !s->p->pin && s->q->n_columns < COLUMNS_MAX && !rel_is_volatile(n) &&
+	           n->op != REL_SORT && n->op != REL_WINDOW && n->join != REL_ASOF &&
+	           n->join != REL_ASOF_LEFT && has_scan_calls(n) &&
+	           (n->op != REL_SCAN || plan_is_plain_scan(&s->p->q->scans[n->number]));
+	for (size_t i = 0; i < n->n_aggs; i++) /* the last digits of a sum may differ */
+		all &= !plan_star_is_real(plan_star_type(n->aggs[i].call->type).type);
+	for (size_t i = 0; all && i < n->n_kids; i++)
+		all = can_copy(s, n->kids[i]);
 	return all;
 }
 
-static struct rel **larger_input(const struct distributor *s, struct rel *n)
+static bool can_copy_dimension(const struct distributor *s, const struct rel *join)
 {
-	return &n->kids[plan_larger_input(s, n)];
+	const size_t facts = plan_larger_input(s, join);
+	return can_copy(s, join->kids[!facts]) &&
+	       plan_table_rows(s, join->kids[!facts]) * (double)ROWS_PER_COPIED_ROW <=
+	               plan_table_rows(s, join->kids[facts]);
 }
 
-/* NULL unless it leaves far fewer rows. Equal floating-point values can be told apart. */
-static struct rel *grouped(struct distributor *s, struct rel *input, const bool *needed,
-                           size_t n_aggs)
+static bool shrinks(const struct rel *partial, const struct rel *facts)
 {
-	struct rel_cols groups = rel_cols_new(s->q, NULL, 0, input->cols.n);
-	for (const uint32_t *col = input->cols.v; col < input->cols.v + input->cols.n; col++) {
-		if (!needed[*col])
-			continue;
-		enum xchg_type type = plan_star_type(s->q->columns[*col].type).type;
-		if (!type || type == XCHG_FLOAT || type == XCHG_DOUBLE)
+	return partial && partial->rows * (double)ROWS_PER_GROUP < facts->rows;
+}
+
+/* Returns a partial aggregate of an operator below agg, or NULL unless it has far fewer rows than `facts`, which is further down. */
+static struct rel *partial_of(struct distributor *s, struct rel *agg, struct rel *input,
+                              const struct rel *facts, bool outer)
+{
+	bool *needed = rel_alloc(s->q, s->q->n_columns);
+	for (const struct rel *n = agg; n != input; n = n->kids[plan_larger_input(s, n)]) {
+		if (n->op == REL_CTE || n->op == REL_UNNEST)
 			return NULL;
-		rel_cols_push(&groups, *col);
+		plan_partial_need(n, needed);
 	}
-	if (!groups.n)
+	if (!plan_partial_splits(agg, input, outer, needed))
 		return NULL;
-	struct rel *n = new_partial(s->q, input, &groups, n_aggs);
-	plan_estimate(s, n);
-	bool shrinks = n->rows * (double)ROWS_PER_GROUP < input->rows;
-	n->rows = -1;
-	return shrinks ? n : NULL;
+	struct rel *partial = plan_partial_new(s, input, needed);
+	if (!shrinks(partial, facts))
+		return NULL;
+	/* Without groups it has a row even for no input, which only merged totals ignore. */
+	bool is_total = input == agg->kids[0] && agg->n_aggs;
+	for (size_t i = 0; i < agg->n_aggs; i++)
+		is_total &= agg->aggs[i].plain;
+	/* Selective joins above would lose their runtime filters. */
+	plan_estimate(s, agg->kids[0]);
+	const bool selective = agg->kids[0]->rows * (double)ROWS_PER_MATCH < input->rows;
+	return (partial->n_groups || is_total) && !selective ? partial : NULL;
 }
 
-static void split_calls(struct distributor *s, struct rel *agg, struct rel *partial)
+/* ---- UNION ALL ---- */
+
+static struct rel *new_union(struct rel_query *q, const struct rel_cols *cols, size_t branches)
+{
+	struct rel *n = rel_new(q, REL_SETOP, branches);
+	n->setop = "UNION ALL";
+	n->cols = *cols;
+	n->maps = rel_alloc(q, branches * sizeof(*n->maps));
+	return n;
+}
+
+/* Returns a copier that puts one branch in the place of the union. */
+static struct rel_copier branch_copier(struct rel_query *q, const struct rel *all, size_t branch)
+{
+	const struct rel_cols *map = &all->maps[branch];
+	struct rel_copier c = rel_copier_new(q);
+	c.replaced = all;
+	c.replacement = rel_new_projection(q, all->kids[branch]);
+	for (size_t i = 0; i < map->n; i++) {
+		if (rel_cols_find(map, map->v[i]) == i)
+			rel_copy_as(&c, all->cols.v[i], map->v[i]);
+		else /* an operator cannot return a column twice */
+			rel_project(q, c.replacement, rel_copy_column(&c, all->cols.v[i]),
+			            rel_new_column(q, map->v[i]));
+	}
+	return c;
+}
+
+/* Each branch gets a copy of the partial aggregate, and of the operators between it and the union. */
+static void split_branches(struct rel_query *q, struct rel *agg, struct rel *partial,
+                           const struct rel *all)
+{
+	struct rel **at = plan_partial_insert(q, agg, partial, false);
+	struct rel *n = *at = new_union(q, &partial->cols, all->n_kids);
+	/* Complete aggregates get stages of their own, so a task without rows of one table does not fall back for the others. */
+	partial->partial = false;
+	for (size_t i = 0; i < all->n_kids; i++) {
+		struct rel_copier c = branch_copier(q, all, i);
+		n->kids[i] = rel_copy(&c, partial);
+		n->maps[i] = rel_copy_columns(&c, &partial->cols);
+	}
+}
+
+/* Returns the highest operator below agg that can be copied down to the barrier. The copies of a dimension must not read more rows
+ * than they are joined with. */
+static struct rel *copied_part(const struct distributor *s, const struct rel *agg,
+                               struct rel *barrier)
+{
+	plan_estimate(s, barrier);
+	const double branch_rows = barrier->rows / (double)barrier->n_kids;
+	struct rel *top = agg->kids[0];
+	for (struct rel *n = top; n != barrier;) {
+		const size_t facts = plan_larger_input(s, n);
+		if (n->op == REL_JOIN &&
+		    (barrier->n_kids > BRANCHES_MAX || !can_copy_dimension(s, n) ||
+		     plan_table_rows(s, n->kids[!facts]) > branch_rows))
+			top = n->kids[facts];
+		n = n->kids[facts];
+	}
+	return top;
+}
+
+/* ---- outer joins ---- */
+
+/* Returns a copy of a join as one of another kind, whose left input is the given one. */
+static struct rel *copy_join(struct rel_copier *c, const struct rel *join, enum rel_join kind,
+                             size_t left)
+{
+	struct rel *n = rel_copy(c, join), *right = n->kids[!left];
+	n->join = kind;
+	n->kids[0] = n->kids[left];
+	n->kids[1] = right;
+	for (size_t i = 0; left && i < n->n_eq; i++)
+		n->eq[i] = (struct rel_eq){ n->eq[i].right, n->eq[i].left, n->eq[i].nulls };
+	return n;
+}
+
+/* An outer join is the union of a join that a scan can aggregate through, and of the dimension's rows without a match. */
+static struct rel *as_union(const struct distributor *s, const struct rel *join)
 {
 	struct rel_query *q = s->q;
-	for (size_t i = 0; i < agg->n_aggs; i++) {
-		struct rel_agg *a = &agg->aggs[i];
-		uint32_t col = add_call(q, partial, a, a->arg);
-		const struct rel_expr *arg = rel_new_column(q, col);
-		if (strcmp(a->function, "count") == 0) /* count(*) includes a row without a match */
-			arg = rel_new_call(
-				q, "coalesce",
-				REL_ARGS(arg, rel_new_constant(q, NULL, a->arg ? "0" : "1")));
-		*a = new_call(q, a->col, plan_aggregate(a->function, 1)->merge, arg);
-		for (struct rel *n = agg->kids[0]; n != partial->kids[0]; n = *larger_input(s, n)) {
-			n->cols = rel_cols_new(q, n->cols.v, n->cols.n, 1);
-			rel_cols_push(&n->cols, col);
-			n->rows = -1;
-		}
+	const size_t facts = plan_larger_input(s, join);
+	struct rel *all = new_union(q, &join->cols, 2);
+	struct rel_copier c = rel_copier_new(q);
+	all->kids[0] = copy_join(&c, join, join->join == REL_FULL ? REL_LEFT : REL_INNER, facts);
+	all->maps[0] = rel_copy_columns(&c, &join->cols);
+	c = rel_copier_new(q);
+	struct rel *unmatched = copy_join(&c, join, REL_ANTI, !facts);
+	unmatched->cols = unmatched->kids[0]->cols;
+	all->kids[1] = rel_new_projection(q, unmatched);
+	all->maps[1] = rel_copy_columns(&c, &join->cols);
+	for (uint32_t *col = all->maps[1].v; col < all->maps[1].v + all->cols.n; col++) {
+		if (rel_cols_has(&unmatched->cols, *col))
+			continue;
+		*col = rel_column_new(q, q->columns[*col].type);
+		rel_project(q, all->kids[1], *col,
+		            rel_new_constant(q, q->columns[*col].type, NULL));
 	}
+	return all;
+}
+
+/* Returns the distinct values that a join or a set operation reads of an input, or NULL unless they are few. */
+static struct rel *distinct_of(struct distributor *s, const struct rel *n, size_t input)
+{
+	bool *needed = rel_alloc(s->q, s->q->n_columns);
+	plan_partial_need(n, needed);
+	for (size_t i = 0; n->op == REL_SETOP && i < n->maps[input].n; i++)
+		needed[n->maps[input].v[i]] = true;
+	struct rel *distinct = plan_partial_new(s, n->kids[input], needed);
+	return shrinks(distinct, n->kids[input]) && distinct->n_groups ? distinct : NULL;
+}
+
+static bool has_plain_columns(const struct rel_query *q, const struct rel *n)
+{
+	bool all = true;
+	for (size_t i = 0; i < n->cols.n; i++)
+		all &= plan_star_type(q->columns[n->cols.v[i]].type).type != 0;
+	return all;
+}
+
+/* Below the join, the facts are grouped by raw keys, and measures cannot read the dimensions. Above it, they need a second scan. */
+static bool split_outer(struct distributor *s, struct rel *agg, struct rel *join)
+{
+	const size_t side = plan_larger_input(s, join);
+	struct rel *facts = join->kids[side], *below = partial_of(s, agg, facts, facts, true);
+	const struct rel *matches =
+		can_copy(s, facts) && can_copy_dimension(s, join) && has_plain_columns(s->q, join)
+			? distinct_of(s, join, side)
+			: NULL;
+	struct rel *above =
+		matches ? partial_of(s, agg, copied_part(s, agg, join), facts, false) : NULL;
+	if (above &&
+	    (!below || below->rows > (above->rows + matches->rows) * (double)GROUPS_PER_SCAN)) {
+		*join = *as_union(s, join);
+		split_branches(s->q, agg, above, join);
+	} else if (below) {
+		(void)plan_partial_insert(s->q, agg, below, true);
+	}
+	return above || below;
 }
 
 static bool split(struct distributor *s, struct rel *agg)
 {
-	bool *needed = rel_alloc(s->q, s->q->n_columns), outer = false;
-	struct rel **at = &agg, *n = agg;
-	for (; !outer && n->op != REL_SETOP; n = *at) {
-		bool commutes = n == agg ||
-		                (n->op != REL_CTE && n->op != REL_UNNEST && plan_star_below(s, n));
-		outer = !commutes && n->op == REL_JOIN &&
-		        (n->join == REL_LEFT || n->join == REL_RIGHT);
-		if ((!commutes && !outer) || rel_is_volatile(n))
-			return false;
-		need_inputs(needed, n);
-		at = larger_input(s, n);
-	}
-	if ((!outer && strcmp(n->setop, "UNION ALL") != 0) ||
-	    plan_table_rows(s, n) < (double)s->p->in->preagg_rows || !can_split(agg, n, outer))
+	struct rel *barrier = barrier_below(s, agg->kids[0]);
+	if (barrier->op == REL_SCAN || rel_is_volatile(agg) || !has_scan_calls(agg) ||
+	    !reaches_facts(s, barrier))
 		return false;
-	struct rel *partial = grouped(s, n, needed, agg->n_aggs);
-	if (!partial)
-		return false;
-	/* Selective joins above would lose their runtime filters. */
-	plan_estimate(s, agg->kids[0]);
-	if (agg->kids[0]->rows * (double)ROWS_PER_MATCH < n->rows)
-		return false;
-	split_calls(s, agg, partial);
-	*at = outer ? partial : below_union(s->q, partial);
-	return true;
+	if (!is_union_all(barrier))
+		return split_outer(s, agg, barrier);
+	struct rel *partial = partial_of(s, agg, copied_part(s, agg, barrier), barrier, false);
+	if (partial)
+		split_branches(s->q, agg, partial, barrier);
+	return partial;
 }
+
+/* ---- operators that ignore duplicates ---- */
 
 static bool ignores_duplicates(const struct distributor *s, const struct rel *n, size_t input)
 {
@@ -226,20 +297,13 @@ static bool filters_many_values(const struct distributor *s, const struct rel *n
 /* As for the accounts that have no postings. */
 static bool deduplicate(struct distributor *s, struct rel *n, size_t input)
 {
-	const struct rel *scan =
-		ignores_duplicates(s, n, input) ? plan_star_scan(s, n->kids[input]) : NULL;
-	if (!scan || plan_table_rows(s, scan) < (double)s->p->in->preagg_rows)
+	if (!ignores_duplicates(s, n, input) || !reaches_facts(s, n->kids[input]))
 		return false;
-	bool *needed = rel_alloc(s->q, s->q->n_columns);
-	need_inputs(needed, n);
-	for (size_t i = 0; n->op == REL_SETOP && i < n->maps[input].n; i++)
-		needed[n->maps[input].v[i]] = true;
-	struct rel *distinct = grouped(s, n->kids[input], needed, 0);
+	struct rel *distinct = distinct_of(s, n, input);
 	if (!distinct)
 		return false;
 	/* A join with few of the values would lose its runtime filter. */
 	plan_estimate(s, n->kids[0]);
-	plan_estimate(s, distinct);
 	double factor =
 		filters_many_values(s, n->kids[0]) ? ROWS_PER_GUESSED_MATCH : ROWS_PER_MATCH;
 	if (n->op == REL_JOIN && n->kids[0]->rows * factor < distinct->rows)
@@ -260,6 +324,9 @@ static bool split_all(struct distributor *s, struct rel *n)
 
 void plan_preagg_expose(struct distributor *s)
 {
-	if (s->p->in->preagg_rows && split_all(s, s->q->root))
+	if (!s->p->in->preagg_rows)
+		return;
+	s->q->root = plan_sink_entries(s->q->root); /* they are copied with their readers */
+	if (split_all(s, s->q->root))
 		rel_prune(s->q);
 }

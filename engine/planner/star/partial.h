@@ -1,0 +1,19 @@
+/* A partial aggregate further down in an aggregate's input. Its groups are the columns that the operators between the two read.
+ *
+ * Those operators must treat each row independently. With `outer`, one of them may also return NULLs in place of a row.
+ * `needed` has an element for each column of the query. Thread: one. Ownership: the query's arena. */
+#pragma once
+
+#include "engine/planner/optimize/optimize.h"
+
+/* Marks the columns that the operator reads, apart from the arguments of aggregates. */
+void plan_partial_need(const struct rel *n, bool *needed);
+/* Returns the column of sum(CASE WHEN … THEN column END), which can be summed before the condition is known; else NULL. */
+const struct rel_expr *plan_partial_pivoted(const struct rel_agg *a);
+/* Returns whether all calls follow from partial results of the input, and marks the columns that they still read. */
+bool plan_partial_splits(const struct rel *agg, const struct rel *input, bool outer, bool *needed);
+/* Returns an estimated aggregate without calls, or NULL if equal values of a needed column can be told apart. */
+struct rel *plan_partial_new(struct distributor *s, struct rel *input, const bool *needed);
+/* Moves the calls into `partial`, and puts it in the place of its input. Returns that place. The tree then needs rel_prune(). */
+struct rel **plan_partial_insert(struct rel_query *q, struct rel *agg, struct rel *partial,
+                                 bool outer);
