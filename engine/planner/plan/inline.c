@@ -3,6 +3,7 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/star/preagg.h"
 #include "engine/planner/plan/simplify.h"
+#include "engine/planner/query/correlated.h"
 #include "engine/planner/query/rename.h"
 #include "lib/data/json.h"
 #include "engine/planner/optimize/fanout.h"
@@ -16,12 +17,39 @@ struct entry {
 	size_t aggregated;           /* of the readers */
 };
 
-static size_t count_readers(const json_t *ref, const char *name)
+static bool is_union_all(const json_t *node)
 {
-	return ref ? data_is(ref, "table_name", name) +
-	                       count_readers(json_object_get(ref, "left"), name) +
-	                       count_readers(json_object_get(ref, "right"), name)
-	           : 0;
+	return data_is(node, "setop_type", "UNION") && data_get_bool(node, "setop_all", false) &&
+	       !data_get(node, "modifiers.0");
+}
+
+/* What the rows of a table reference or a query come from, one by one. */
+struct origins {
+	int64_t fact_rows; /* of the largest table in each branch */
+	size_t readers;    /* of the entry, unless they are joined to each other */
+};
+
+/* NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth */
+static struct origins origins_of(const struct entry *e, const json_t *node)
+{
+	const struct plan_scan *s = plan_query_find(e->q, ast_str(node, "table_name"));
+	struct origins all = { s ? s->table->rows : 0, data_is(node, "table_name", e->name) };
+	if (data_is(node, "type", "SUBQUERY"))
+		return origins_of(e, data_get(node, "subquery.node"));
+	if (data_is(node, "type", "SELECT_NODE") && plan_is_projection(node))
+		return origins_of(e, json_object_get(node, "from_table"));
+	if (data_is(node, "type", "JOIN")) {
+		const struct origins l = origins_of(e, json_object_get(node, "left")),
+				     r = origins_of(e, json_object_get(node, "right"));
+		all.fact_rows = l.fact_rows > r.fact_rows ? l.fact_rows : r.fact_rows;
+		all.readers = l.readers && r.readers ? 0 : l.readers + r.readers;
+	}
+	DATA_EACH(branch, is_union_all(node) ? json_object_get(node, "children") : NULL) {
+		const struct origins one = origins_of(e, branch);
+		all.fact_rows += one.fact_rows;
+		all.readers += one.readers;
+	}
+	return all;
 }
 
 static int find_readers(void *arg, json_t *node, struct err *err)
@@ -30,8 +58,8 @@ static int find_readers(void *arg, json_t *node, struct err *err)
 	(void)err;
 	if (data_is(node, "table_name", e->name))
 		json_array_append(e->readers, node);
-	e->aggregated += count_readers(json_object_get(node, "from_table"), e->name) == 1 &&
-	                 plan_select_aggregates(node);
+	if (data_is(node, "type", "SELECT_NODE") && plan_select_aggregates(node))
+		e->aggregated += origins_of(e, json_object_get(node, "from_table")).readers;
 	return 0;
 }
 
@@ -42,28 +70,29 @@ static int find_relations(void *arg, json_t *node, struct err *err)
 	const struct plan_function *f = plan_function_called(ast_str(node, "function_name"));
 	(void)err;
 	if ((f && f->flags & (PLAN_FN_VOLATILE | PLAN_FN_TABLE)) || ast_is(node, "WINDOW") ||
-	    ast_is(node, "SUBQUERY") || json_is_object(json_object_get(node, "sample")) ||
-	    data_get(node, "cte_map.map.0") || data_is(node, "type", "SET_OPERATION_NODE") ||
+	    json_is_object(json_object_get(node, "sample")) || data_get(node, "cte_map.map.0") ||
+	    (data_is(node, "type", "SET_OPERATION_NODE") && !is_union_all(node)) ||
 	    data_is(node, "ref_type", "ASOF") ||
-	    (data_is(node, "type", "SELECT_NODE") && !plan_is_projection(node)))
+	    (data_is(node, "type", "SELECT_NODE") &&
+	     (plan_select_aggregates(node) || data_get(node, "modifiers.0") ||
+	      json_is_object(json_object_get(node, "having")))))
 		return -1;
 	if (!*ast_class(node) && (*ast_str(node, "table_name") || *ast_str(node, "alias")))
 		json_array_append(e->relations, node);
 	return 0;
 }
 
-static bool has_one_fact(const struct entry *e, int64_t rows)
+static bool is_star(const struct entry *e, const json_t *select, int64_t rows)
 {
-	int64_t most = 0, all = 0;
+	const int64_t facts = origins_of(e, select).fact_rows;
+	int64_t all = 0;
 	DATA_EACH(ref, e->relations) {
 		const struct plan_scan *s = plan_query_find(e->q, ast_str(ref, "table_name"));
-		if (s && (s->needles || json_object_get(s->table->lake, "files") ||
-		          json_object_get(s->table->lake, "jdbc")))
+		if (s && !plan_is_plain_scan(s))
 			return false;
 		all += s ? s->table->rows : 0;
-		most = s && s->table->rows > most ? s->table->rows : most;
 	}
-	return most >= rows && all - most <= most / PLAN_DIMENSION_SHARE;
+	return facts >= rows && all - facts <= facts / PLAN_DIMENSION_SHARE;
 }
 
 struct cost {
@@ -151,8 +180,8 @@ static bool inline_entry(struct plan_query *q, const json_t *json, int64_t rows,
 	struct entry e = { q, ast_str(json, "key"), readers, relations, 0 };
 	json_t *select = data_get(json, "value.query_node");
 	if (data_is(json, "value.materialized", "CTE_MATERIALIZE_ALWAYS") ||
-	    !plan_is_projection(select) || ast_walk(select, find_relations, &e, NULL) < 0 ||
-	    !has_one_fact(&e, rows))
+	    ast_walk(select, find_relations, &e, NULL) < 0 || !is_star(&e, select, rows) ||
+	    plan_is_correlated(select))
 		return false;
 	(void)ast_walk(q->node, find_readers, &e, NULL);
 	size_t n = json_array_size(readers);
@@ -175,12 +204,29 @@ static bool inline_entry(struct plan_query *q, const json_t *json, int64_t rows,
 	return true;
 }
 
+static int find_entries(void *lists, json_t *node, struct err *err)
+{
+	json_t *entries = json_object_get(json_object_get(node, "cte_map"), "map");
+	(void)err;
+	if (json_array_size(entries))
+		json_array_append(lists, entries);
+	return 0;
+}
+
 void plan_inline_facts(struct plan_query *q, int64_t rows, struct stats *stats)
 {
-	json_t *entries = rows && !q->target ? data_get(q->node, "cte_map.map") : NULL;
-	for (size_t i = 0; i < json_array_size(entries);)
-		if (inline_entry(q, json_array_get(entries, i), rows, stats))
-			json_array_remove(entries, i);
-		else
-			i++;
+	bool has_facts = false;
+	for (size_t i = 0; i < q->n_scans; i++)
+		has_facts |= q->scans[i].table->rows >= rows;
+	if (!rows || !has_facts || q->target)
+		return;
+	_cleanup_json_ json_t *lists = json_array();
+	(void)ast_walk(q->node, find_entries, lists, NULL);
+	DATA_EACH(entries, lists) {
+		for (size_t i = 0; i < json_array_size(entries);)
+			if (inline_entry(q, json_array_get(entries, i), rows, stats))
+				json_array_remove(entries, i);
+			else
+				i++;
+	}
 }
