@@ -19,7 +19,7 @@ def number(value):
 
 
 def order(row):
-    return [(v is not None, f"{v or 0:.6f}" if isinstance(v, int | float | decimal.Decimal) else str(v)) for v in row]
+    return [(v is not None, f"{decimal.Decimal(v or 0):.6f}" if isinstance(v, int | float | decimal.Decimal) else str(v)) for v in row]
 
 
 def same(ours, theirs):
