@@ -35,7 +35,7 @@ PARTS = {
     "layouts": Part("partitioned, Primary Key and shared-data tables, and several nodes, relative to DuckDB.", "engine_bench.py layouts"),
     "peers": Part("TPC-H in chDB and DataFusion, disk space, small queries, and planning for up to 300 nodes.", "engine_bench.py peers"),
     "cache": Part("SSB with the query cache, relative to without it. A first run is slower, because it stores the entries."),
-    "firstrun": Part("what summaries and the query cache cost and save in the first runs of a report."),
+    "firstrun": Part("what summaries cost and save in the first runs of a report."),
     "lookups": Part("the CPU time and rate of lookups by primary key, also during upserts."),
     "functions": Part("the CPU time of scalar and aggregate functions, relative to DuckDB."),
     "json": Part("queries on paths of a JSON column, relative to ClickHouse."),

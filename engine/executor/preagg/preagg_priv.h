@@ -119,14 +119,14 @@ int preagg_add_filters(struct preagg *p, struct err *err);
 void preagg_summaries_open(struct preagg *p);
 bool preagg_summaries_expected(
 	const struct preagg *p); /* some exist or are due; then the next function checks the rows */
-/* Builds those that are due, and takes the files for which one answers out of the source. No filter has been applied yet. */
+/* Begins those that are due, and takes the files for which one answers out of the source. No filter has been applied yet. */
 int preagg_summaries_take(struct preagg *p, struct err *err);
 bool preagg_is_summarized(const struct preagg *p);
 /* Runs a step that derives bounds from the source, with those files in it. */
 int preagg_summaries_cover(struct preagg *p, int (*step)(struct preagg *p, struct err *err),
                            struct err *err);
 uint64_t preagg_summaries_rows(const struct preagg *p); /* at most so many will be read */
-/* As preagg_fill_cells(), and adds the summaries. */
+/* As preagg_fill_cells(), adds the summaries, and does the run's share of building. */
 int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err);
 void preagg_summaries_close(struct preagg *p);
 
