@@ -22,6 +22,7 @@ enum {
 	RECENT_DAYS = 7,
 	DAY_MS = 24 * 60 * 60 * 1000,
 	TICK_MS = 1000,
+	BACKLOG_MS = 20, /* Summaries also use the short gaps between tasks. */
 	REQUEST_MS = 60 * 1000,
 };
 
@@ -337,6 +338,8 @@ static void warm_all(struct node_warmer *w)
 static void add_backlog(struct node_warmer *w, const struct node_limits *limits)
 {
 	pthread_mutex_lock(&w->lock);
+	if (!w->n_backlogs)
+		pthread_cond_signal(&w->wake);
 	size_t at = 0;
 	while (at < w->n_backlogs && strcmp(w->backlogs[at].group, limits->group) != 0)
 		at++;
@@ -399,18 +402,28 @@ static void save(struct node_warmer *w)
 		log_debug("recent columns are not saved: %s", err.msg);
 }
 
+/* Returns false if it was woken. */
+static bool rest(struct node_warmer *w, int64_t until_ms)
+{
+	pthread_mutex_lock(&w->lock);
+	const struct timespec at =
+		clock_timespec(w->n_backlogs ? clock_mono_ms() + BACKLOG_MS : until_ms);
+	const bool has_rested =
+		!w->stop && pthread_cond_clockwait(&w->wake, &w->lock, CLOCK_MONOTONIC, &at) != 0;
+	pthread_mutex_unlock(&w->lock);
+	return has_rested;
+}
+
 static void *run(void *arg)
 {
 	enum { TICKS_PER_SAVE = 5 };
 	struct node_warmer *w = arg;
 	for (unsigned tick = 1; !w->stop; tick++) {
-		finish_summaries(w);
 		warm_all(w);
-		const struct timespec at = clock_timespec(clock_mono_ms() + TICK_MS);
-		pthread_mutex_lock(&w->lock);
-		if (!w->stop)
-			(void)pthread_cond_clockwait(&w->wake, &w->lock, CLOCK_MONOTONIC, &at);
-		pthread_mutex_unlock(&w->lock);
+		const int64_t until_ms = clock_mono_ms() + TICK_MS;
+		while (!w->stop && clock_mono_ms() < until_ms)
+			if (rest(w, until_ms))
+				finish_summaries(w);
 		if (tick % TICKS_PER_SAVE == 0)
 			save(w);
 	}
