@@ -9,12 +9,12 @@ import pymysql
 import pytest
 from faults_fixture import Faulty, rng, rounds
 from report_generator import TIMES, report, tables
-from scan_fixture import LOCAL, SHARED, Both
+from scan_fixture import LOCAL, SHARED, USED, Both
 from star_generator import Star
 
 Use = collections.namedtuple("Use", "rows files read built")
 UNUSED = Use(0, 0, 0, 0)
-RUNS = 12  # until a small file has its summary: the scans that pay for it, a run for each row group, and two to write and store it
+NO_IDLE_BUILDS = f"SET query_mem_limit = {200 << 20}"  # The executors of such queries get no idle work.
 ENTITIES = "SELECT k::INT AS k, 'e' || k AS code, 'r' || k % 5 AS region, 'c' || k % 10 AS country FROM range(38) r(k)"
 ACCOUNTS = "SELECT k::INT AS k, ((k - 1) // 3)::INT AS parent, 'l' || k % 6 AS line FROM range(1, 28) r(k)"
 
@@ -71,6 +71,27 @@ def metric(engine, node, name):
         return int(float(re.search(rf"^roost_{name}_total (\S+)", answer.read().decode(), re.M)[1]))
 
 
+def built_rows(engine, node="be0", by=("query", "idle")):
+    return sum(metric(engine, node, f"summary_{who}_build_rows") for who in by)
+
+
+def begin_builds(both, sql):
+    before = built_rows(both.engine)
+    assert any(not both.difference(sql) and built_rows(both.engine) > before for _ in range(8))
+
+
+def await_builds(engine, rows):
+    engine.wait("the idle worker reads the other rows", lambda: built_rows(engine) >= rows)
+
+
+def first_use(both, sql, runs, rows=40000):
+    """The use after so many runs, which begin the builds, and after the idle time that finishes them."""
+    before = built_rows(both.engine)
+    assert {use_of(both, sql) for _ in range(runs)} == {UNUSED}
+    await_builds(both.engine, before + rows)
+    return use_of(both, sql)
+
+
 def restricted(chance):
     """One of a few reports, so that shapes recur, with literals of its own."""
     def day():
@@ -116,6 +137,20 @@ def test_users_reports_agree_with_duckdb_while_all_tables_change(engine, name, k
     assert metric(engine, "be0" if place == LOCAL else "cn0", "summary_hits") > before
 
 
+def test_paused_builds_agree_with_duckdb_while_the_tables_change(engine):
+    both, chance = ledger(engine, "resumed", "auto", 70000, "PRIMARY KEY(k)"), rng("resumed")
+    before = metric(engine, "be0", "summary_hits")
+    for number in range(rounds(4, 100)):
+        sql, moment = restricted(chance) if number else by_region(1), chance.randrange(3, 9)
+        change = chance.choice([f"UPDATE entities SET region = 'r{number % 5}' WHERE k = {number % 38}",
+                                f"INSERT INTO f (k, entity, account, amount) VALUES ({-1 - number}, 'e{40 + number}', 3, 1)"])
+        for run in range(20):
+            if run == moment:
+                both.run(change)
+            assert not both.difference(sql)
+    assert metric(engine, "be0", "summary_hits") > before
+
+
 @pytest.mark.parametrize("schema", range(rounds(1, 5)))
 def test_generated_stars_agree_with_duckdb(engine, schema):
     both, star = session(engine, f"stars{schema}", "force"), Star(rng(f"summaries{schema}"))
@@ -143,8 +178,7 @@ def test_generated_reports_agree_with_duckdb(engine):
 
 def test_a_recurring_report_gets_summaries_that_serve_other_literals(engine):
     both = ledger(engine, "recurring", "auto")
-    assert [use_of(both, by_region(0)) for _ in range(2)] == [UNUSED] * 2
-    assert any(use_of(both, by_region(0)).built for _ in range(RUNS))
+    assert first_use(both, by_region(0), 6).built == 1
     for region in range(1, 6):
         use = checked(both, by_region(region))
         assert (use.rows, use.files, use.built) == (40000, 1, 0) and use.read < 10
@@ -170,30 +204,22 @@ def append_month(both, number):
 BY_ENTITY = "SELECT entity, sum(amount) FROM f GROUP BY 1"
 
 
-def built_rows(engine, node, by=("query", "idle")):
-    return sum(metric(engine, node, f"summary_{who}_build_rows") for who in by)
-
-
-def begin_builds(engine, both, node, sql=BY_ENTITY):
-    before = built_rows(engine, node, ["query"])
-    assert any(not both.difference(sql) and built_rows(engine, node, ["query"]) > before for _ in range(8))
-
-
 def test_no_run_builds_a_whole_file(engine):
     both, shares = ledger(engine, "paced", "auto", 200000), []
-    for _ in range(20):
-        before = built_rows(engine, "be0", ["query"])
+    both.cursor.execute(NO_IDLE_BUILDS)
+    for _ in range(24):
+        before = built_rows(engine, by=["query"])
         assert not both.difference(BY_ENTITY)
-        shares.append(built_rows(engine, "be0", ["query"]) - before)
-    assert shares[:2] == [0, 0] and 0 < max(shares) <= 200000 / 4 + 16384
-    assert checked(both, BY_ENTITY).rows == 200000
+        shares.append(built_rows(engine, by=["query"]) - before)
+    assert shares[:3] == [0, 0, 0] and max(shares) <= 200000 / 4 + 16384
+    assert checked(both, BY_ENTITY).rows == sum(shares) == 200000
 
 
 def test_idle_workers_finish_what_one_run_began():
     with Faulty(be=1, cn=1) as engine:
         for node, place in ("be0", LOCAL), ("cn0", SHARED):
             both = monthly_ledger(engine, node, place)
-            begin_builds(engine, both, node, by_region(0))
+            assert {use_of(both, by_region(0)) for _ in range(6)} == {UNUSED}
             engine.wait("all rows are read once", lambda node=node: built_rows(engine, node) == 240000)
             assert built_rows(engine, node, ["idle"]) > 120000
             assert sum(use_of(both, by_region(region)).built for region in range(4)) == 4
@@ -205,26 +231,51 @@ def test_idle_workers_finish_what_one_run_began():
 def test_a_change_during_a_build_is_seen(engine, change):
     both = ledger(engine, "during_" + change.split()[0].lower(), "auto", 70000, "PRIMARY KEY(k)")
     both.run("DELETE FROM f WHERE k % 100 = 1")
-    begin_builds(engine, both, "be0", by_region(1))
+    both.cursor.execute(NO_IDLE_BUILDS)
+    begin_builds(both, by_region(1))
     both.run(change)
     assert not any(both.difference(by_region(1)) for _ in range(8))
 
 
 def test_a_table_that_grows_before_every_run_gets_summaries(engine):
-    both = monthly_ledger(engine, "growing")
-    assert any(append_month(both, run) or use_of(both, BY_ENTITY).built for run in range(18))
+    both, before = monthly_ledger(engine, "growing"), built_rows(engine)
+    assert [append_month(both, run) or use_of(both, BY_ENTITY) for run in range(4)] == [UNUSED] * 4
+    await_builds(engine, before + 240000)
+    uses = [append_month(both, run) or use_of(both, BY_ENTITY) for run in range(4, 8)]
+    assert uses[0].built and sum(use.built for use in uses) == uses[-1].files == 4
 
 
 def test_a_summary_with_many_rows_is_refused(engine):
     both = ledger(engine, "refused", "auto")
-    assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(RUNS)} == {UNUSED}
-    assert any(use_of(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2").files for _ in range(RUNS))
+    assert first_use(both, "SELECT entity, account, sum(amount) FROM f GROUP BY 1, 2", 4).files == 1
+    assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(12)} == {UNUSED}
 
 
 def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):
-    both = ledger(engine, "listed", "auto")
-    assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(RUNS)} == {UNUSED}
-    assert any(use_of(both, "SELECT DISTINCT entity FROM f WHERE account > 3").built for _ in range(RUNS))
+    both, before = ledger(engine, "listed", "auto"), built_rows(engine)
+    assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(6)} == {UNUSED}
+    assert built_rows(engine) == before
+    assert first_use(both, "SELECT DISTINCT entity FROM f WHERE account > 3", 4).built == 1
+
+
+def test_a_lookup_that_fails_only_for_a_build_is_not_repeated_by_each_run(engine):
+    """The center with too many rows in the dimension is only in a pruned row group."""
+    both = session(engine, "failing", "auto")
+    both.create("f", "SELECT (k // 16384)::INT AS k, CASE WHEN k < 49152 THEN 'c' || k % 9 ELSE 'x' END AS center FROM range(50000) r(k)",
+                properties=LOCAL)
+    both.create("centers", "SELECT k::INT AS k, CASE WHEN k < 9 THEN 'c' || k ELSE 'x' END AS code FROM range(1100) r(k)", properties=LOCAL)
+    paths = [both.path("SELECT c.k, sum(f.k) FROM f JOIN centers c ON code = center WHERE f.k < 3 GROUP BY 1") for _ in range(12)]
+    assert [path for path in paths if path != USED] == ["a value of 'center' joins too many rows"]
+
+
+def test_a_paused_build_leaves_a_lower_memory_limit_to_the_queries(engine):
+    """Queries with their own limits share an executor. The build holds 11 MB."""
+    both = session(engine, "paused", "auto")
+    both.create("f", "SELECT (k % 25000)::INT AS k, (k % 7)::INT AS n FROM range(200000) r(k)", properties=LOCAL)
+    both.cursor.execute(NO_IDLE_BUILDS)
+    begin_builds(both, f"SELECT k, {', '.join(f'sum(n * {i})' for i in range(2, 20))} FROM f GROUP BY 1")
+    both.cursor.execute(f"SET query_mem_limit = {36 << 20}")
+    assert both.check("SELECT n, sum(k) FROM f GROUP BY 1") == USED
 
 
 def test_what_zone_maps_answer_builds_nothing(engine):
@@ -250,7 +301,7 @@ def test_a_proposal_in_several_slices_serves_other_literals(engine):
     both.create("f", "SELECT k::INT AS k, 'c' || hash(k) % 20000 AS center FROM range(200000) r(k)", properties=LOCAL)
     both.create("centers", "SELECT k::INT AS k, 'c' || k AS code, (hash(k) % 7)::INT AS unit FROM range(20000) r(k)", properties=LOCAL)
     sql = "SELECT sum(f.k) FROM f JOIN centers ON code = center WHERE unit = {}"
-    assert any(use_of(both, sql.format(0)).rows == 200000 for _ in range(3 * RUNS))
+    assert any(use_of(both, sql.format(0)).rows == 200000 for _ in range(36))
     for unit in range(1, 4):
         use = checked(both, sql.format(unit))
         assert (use.rows, use.read, use.built) == (200000, use.files, 0)

@@ -56,7 +56,7 @@ int preagg_check_rows(struct preagg *p, struct err *err)
 	uint64_t least = (uint64_t)data_get_int(p->job.scan, "least_rows", 0), read = 0;
 	bool prepares = false;
 	for (const struct preagg_key *k = p->keys; k < p->keys + p->n_keys; k++)
-		prepares |= k->dictionary || json_object_get(k->json, "sql");
+		prepares |= k->dictionary || (json_object_get(k->json, "sql") && !k->classes);
 	for (size_t i = 0; i < s->units.n; i++)
 		read += s->units.v[i].size;
 	const bool few = s->estimate < least, narrow = least && s->estimate < read / READ_PER_ROW;

@@ -118,7 +118,8 @@ int preagg_add_filters(struct preagg *p, struct err *err);
 /* With open keys: finds the summaries that the files have. */
 void preagg_summaries_open(struct preagg *p);
 bool preagg_summaries_expected(
-	const struct preagg *p); /* some exist or are due; then the next function checks the rows */
+	const struct preagg
+		*p); /* some exist or are coming; then the next function checks the rows */
 /* Begins those that are due, and takes the files for which one answers out of the source. No filter has been applied yet. */
 int preagg_summaries_take(struct preagg *p, struct err *err);
 bool preagg_is_summarized(const struct preagg *p);

@@ -49,6 +49,7 @@ void preagg_summaries_open(struct preagg *p)
 	const int64_t mode = data_get_int(p->job.scan, "summaries", PREAGG_SUMMARIES_OFF);
 	const struct scan_source *s = p->job.source;
 	uint64_t rows = 1;
+	preagg_queue_sweep(p->job.memory_limit);
 	if (mode == PREAGG_SUMMARIES_OFF || s->once)
 		return;
 	struct preagg_summarizer *x = p->summarizer = xcalloc(1, sizeof(*x));
@@ -69,7 +70,7 @@ void preagg_summaries_open(struct preagg *p)
 			preagg_store_find(x, &x->files.v[i]);
 	for (const struct preagg_file *f = x->files.v; !x->expected && f < x->files.v + x->files.n;
 	     f++)
-		x->expected = f->block || is_due(x, f);
+		x->expected = f->block || f->is_queued || is_due(x, f);
 }
 
 bool preagg_summaries_expected(const struct preagg *p)
@@ -169,8 +170,13 @@ static int begin_builds(struct preagg_summarizer *x, struct err *err)
 			continue;
 		if (!x->forced && until_us == INT64_MAX)
 			until_us = preagg_pace_before_scan(x);
-		if (begin_batch(&b, until_us, err) < 0)
+		if (begin_batch(&b, until_us, err) < 0) {
+			/* The attempt is paid for, or each run would repeat it and leave its rows to DuckDB. */
+			for (size_t i = 0; !x->forced && i < n; i++)
+				(void)preagg_budget_spend(missing[i]->account,
+				                          build_ns(missing[i]));
 			return err->code;
+		}
 	}
 	x->building_us += clock_mono_us() - began_us;
 	return 0;

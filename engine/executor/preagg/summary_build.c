@@ -17,7 +17,6 @@ enum {
 
 struct preagg_recipe {
 	atomic_size_t refs;
-	size_t n_files;
 	struct scan_source *source; /* an excerpt of the query's, with a part for each file */
 	struct preagg_program program;
 	struct preagg_draft drafts[PREAGG_DIMENSIONS_MAX];
@@ -56,7 +55,6 @@ static struct preagg_recipe *recipe_new(struct preagg_summarizer *x,
 	for (size_t i = 0; i < n; i++)
 		parts[i] = files[i]->part;
 	b->refs = 1;
-	b->n_files = n;
 	b->source = scan_source_excerpt(job->source, parts, n);
 	b->source->cancelled = job->source->cancelled;
 	b->table = data_get_int(job->scan, "table", 0);
@@ -284,23 +282,15 @@ static int build_new(struct preagg_recipe *b, const struct preagg_file *f, uint3
 	return 0;
 }
 
-static int group_all(struct preagg_recipe *b, struct preagg_file *const *files,
-                     struct preagg_build **ret, struct err *err)
+static bool propose_all(struct preagg_recipe *b)
 {
-	struct preagg_summarizer *x = b->summarizer;
-	bool proposed = true;
-	int rc = 0;
-	for (size_t i = 0; i < x->n_dimensions; i++) {
+	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
 		b->drafts[i].shared = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
-		if (proposed && preagg_file_needs(b->sample, i))
-			proposed = preagg_draft_propose(x, i, b->until_us, &b->drafts[i]);
+		if (preagg_file_needs(b->sample, i) &&
+		    !preagg_draft_propose(b->summarizer, i, b->until_us, &b->drafts[i]))
+			return false;
 	}
-	for (uint32_t i = 0; proposed && rc == 0 && i < b->n_files; i++)
-		if (!b->lacks_codes[i])
-			rc = build_new(b, files[i], i, &ret[i], err);
-	for (size_t i = 0; i < x->n_dimensions; i++)
-		scan_cache_release(TAKE_PTR(b->drafts[i].proposal.block));
-	return rc;
+	return true;
 }
 
 int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
@@ -310,15 +300,17 @@ int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *
 	struct err why = ERR_INIT;
 	b->until_us = until_us;
 	int rc = open_keys(b, &why);
-	if (rc == 0 && b->lacks_codes[0])
-		return 0;
-	if (rc == 0 && preagg_classify_lookups(x->preagg, err) < 0)
-		return err->code;
-	if (rc == 0)
-		rc = group_all(b, files, ret, &why);
+	/* The query's own lookup of all codes comes last, since it may differ in each run. */
+	const bool is_ready = rc == 0 && !b->lacks_codes[0] && propose_all(b);
+	const bool has_failed = is_ready && preagg_classify_lookups(x->preagg, err) < 0;
+	for (uint32_t i = 0; is_ready && !has_failed && rc == 0 && i < n; i++)
+		if (!b->lacks_codes[i])
+			rc = build_new(b, files[i], i, &ret[i], &why);
+	for (size_t i = 0; i < x->n_dimensions; i++)
+		scan_cache_release(TAKE_PTR(b->drafts[i].proposal.block));
 	if (rc == -E2BIG && !x->forced)
 		preagg_budget_refuse(files[0]->account);
-	return 0;
+	return has_failed ? err->code : 0;
 }
 
 /* False: the block cache has evicted one, and the groupings have lost their codes. */

@@ -57,10 +57,13 @@ static bool keeps_months(const struct preagg_dimension *d, const struct preagg_d
 	filters.key = NULL;
 	bool all = !d->is_coded && d->filters.n && draft->key.about->type.id == XCHG_DATE &&
 	           head->min > -DAYS_MAX && head->min < DAYS_MAX;
-	for (uint32_t code = 2; all && code < head->n_codes; code++)
-		all = preagg_treat(&filters, head, code) ==
-		              preagg_treat(&filters, head, code - 1) ||
+	int32_t before = 0;
+	for (uint32_t code = 1; all && code < head->n_codes; code++) {
+		const int32_t own = preagg_treat(&filters, head, code);
+		all = code == 1 || own == before ||
 		      month_of(head->min + code - 1) != month_of(head->min + code - 2);
+		before = own;
+	}
 	return all;
 }
 
@@ -84,11 +87,11 @@ static bool number_labels(const uint64_t *labels, struct preagg_grouping_head *h
 	struct preagg_hash h = { .width = 2 };
 	uint32_t slots[PREAGG_BATCH];
 	uint8_t added[PREAGG_BATCH];
-	const size_t most = head->n_codes < PREAGG_NO_CLASS ? head->n_codes : PREAGG_NO_CLASS;
-	preagg_hash_resize(&h, 2 * (most + PREAGG_BATCH));
 	for (size_t at = 0; at < head->n_codes && h.n <= PREAGG_NO_CLASS; at += PREAGG_BATCH) {
 		const size_t n =
 			head->n_codes - at < PREAGG_BATCH ? head->n_codes - at : PREAGG_BATCH;
+		if (2 * (h.n + n) > h.capacity)
+			preagg_hash_resize(&h, 4 * (h.n + n));
 		preagg_hash_add(&h, labels + at, n, slots, added);
 		for (size_t i = 0; i < n; i++) {
 			uint64_t *class = &h.cells[slots[i] * h.width];
@@ -112,24 +115,30 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 		head.min = k->min + (first - 1) * k->unit;
 		head.unit = k->unit;
 	}
-	autofree uint64_t *labels = xcalloc(head.n_codes, sizeof(*labels));
-	autofree uint16_t *classes = xcalloc(head.n_codes, sizeof(*classes));
 	const bool by_month = keeps_months(d, draft, &head),
-		   by_code =
-			   (d->filters.n && !by_month) || !d->key || !preagg_key_has_lookup(d->key);
+		   by_code = d->key ? !preagg_key_has_lookup(d->key) || (d->filters.n && !by_month)
+	                            : !by_month;
+	autofree uint64_t *labels = by_code ? NULL : xcalloc(head.n_codes, sizeof(*labels));
+	autofree uint16_t *classes = xcalloc(head.n_codes, sizeof(*classes));
 	size_t kept = 0;
 	for (uint32_t code = 1; code < head.n_codes; code++) { /* NULL has a class of its own */
 		const int32_t own = preagg_treat(d, &head, code);
-		uint64_t label = mix((uint64_t)own, previous_class(previous, &head, code));
 		kept += own >= 0;
+		if (by_code) {
+			classes[code] = (uint16_t)code;
+			continue;
+		}
+		uint64_t label =
+			(uint64_t)(uint32_t)own << 16 | previous_class(previous, &head, code);
 		if (proposed)
 			label = mix(label, (uint64_t)proposed[code + first - 1]);
 		if (by_month)
 			label = mix(label, month_of(head.min + code - 1));
-		labels[code] = by_code && (d->key || !by_month) ? code : label >> 2 | 1ULL << 62;
+		labels[code] = label << 2 | 1;
 	}
 	draft->keeps = (double)(kept + 1) / head.n_codes;
-	if (!number_labels(labels, &head, classes))
+	head.n_classes = by_code ? head.n_codes : 0;
+	if (by_code ? head.n_classes > PREAGG_NO_CLASS : !number_labels(labels, &head, classes))
 		return false;
 	(void)buf_add(out, &head, sizeof(head));
 	(void)buf_add(out, classes, head.n_codes * sizeof(*classes));

@@ -72,9 +72,10 @@ struct preagg_pace preagg_pace_after_scan(const struct preagg_summarizer *x, boo
 		whole = fmin(whole, elapsed * (double)(rows + x->stats.rows) / (double)(rows + 1));
 		saved = fmax(whole - elapsed, 0);
 	}
+	const int64_t left_us = (int64_t)(saved + share_us(x, whole)) - x->building_us;
 	return (struct preagg_pace){
-		.until_us =
-			clock_mono_us() + (int64_t)(saved + share_us(x, whole)) - x->building_us,
+		.until_us = clock_mono_us() + left_us,
+		.has_begun = left_us <= 0,
 		.max_rows = x->stats.rows + rows / SCANNED_ROWS_PER_ROW + 1,
 		.cancelled = x->preagg->job.source->cancelled,
 	};

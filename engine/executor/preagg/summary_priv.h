@@ -145,7 +145,7 @@ int64_t preagg_pace_before_scan(const struct preagg_summarizer *x);
 void preagg_pace_measure(const struct preagg_summarizer *x);
 /* has_scanned: false if the rows are left to DuckDB. */
 struct preagg_pace preagg_pace_after_scan(const struct preagg_summarizer *x, bool has_scanned);
-/* Whether a step of that duration fits. The first always does, so that every build ends. */
+/* Whether a step of that duration fits. A run's first always does, so that every build ends. */
 bool preagg_pace_allows(const struct preagg_pace *pace, int64_t step_us);
 
 /* ---- summary_rows.c ---- */
@@ -196,6 +196,8 @@ size_t preagg_build_bytes(const struct preagg_build *build); /* without its summ
 void preagg_build_free(struct preagg_build *build);
 
 /* ---- summary_queue.c ---- */
+/* Drops the builds that are unused or exceed their memory. Passes grow, and the limit can fall. */
+void preagg_queue_sweep(int64_t memory_limit);
 bool preagg_queue_has_room(int64_t memory_limit);
 void preagg_queue_add(struct preagg_build *build); /* takes it over */
 /* Sets the file's is_queued, or delivers its finished build if that is allowed. */

@@ -45,6 +45,7 @@ static bool look_up(const struct preagg_key *whole, const struct preagg_job *job
 	struct preagg_key k = *whole;
 	autofree void *used = xcalloc(end, sizeof(*k.used));
 	memset((char *)used + first, 1, end - first);
+	k.block = NULL;
 	k.used = used;
 	k.max_code = (uint32_t)end - 1;
 	k.most_repeats = 1 + whole->most_repeats * (end - first) / (whole->max_code + 1UL);

@@ -10,14 +10,15 @@
 #include "lib/data/json.h"
 
 enum { BUCKETS = 1024, BUILDS_MAX = 8 * BUCKETS };
-/* Shares of the memory limit. Beyond the first two no build is added, and beyond the others no pass starts. */
-enum { ADDING_SHARE = 32, FOOTERS_SHARE = 8, BUILDS_SHARE = 16, PASSES_SHARE = 8 };
+/* Shares of the memory limit. Beyond its share no build is added and no pass starts. Beyond twice as much, builds are dropped. */
+enum { BUILDS_SHARE = 16, FOOTERS_SHARE = 8, PASSES_SHARE = 16 };
 /* A build that nobody has used for so long is dropped: if others need its room, and in any case. */
 enum { STALE_MS = 30 * 1000, EXPIRED_MS = 25 * 60 * 60 * 1000, SWEEP_MS = 1000 };
 
 enum { IDLE_STEP_US = 1000 * 1000 };
 
 enum state { WAITING, NEEDS_QUERY, RUNNING, FINISHED };
+enum need { NO_NEED, ROOM_FOR_BUILD, ROOM_FOR_PASS, NEEDS };
 
 struct entry {
 	struct preagg_build *build;
@@ -32,11 +33,19 @@ struct entry {
 static struct {
 	pthread_mutex_t lock;
 	struct entry *buckets[BUCKETS];
-	struct deadline next_sweep;
+	struct deadline next_sweep[NEEDS];
 	/* These are read without the lock. */
 	atomic_size_t n, n_waiting, bytes, pass_bytes, footer_bytes;
 	_Atomic uint64_t query_rows;
 } queue = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+static void count(struct entry *e, size_t bytes, size_t pass_bytes)
+{
+	queue.bytes += bytes - e->bytes;
+	queue.pass_bytes += pass_bytes - e->pass_bytes;
+	e->bytes = bytes;
+	e->pass_bytes = pass_bytes;
+}
 
 /* ---- under the lock ---- */
 
@@ -76,6 +85,7 @@ static struct entry *take(struct entry **at)
 	struct entry *e = *at;
 	*at = TAKE_PTR(e->next);
 	set_state(e, RUNNING);
+	count(e, 0, 0);
 	queue.n--;
 	queue.footer_bytes -= any_of(e->build->data) ? 0 : e->footer_bytes;
 	return e;
@@ -95,10 +105,7 @@ static bool claim(struct entry *e, bool may_start)
 /* No other thread can use the entry. */
 static void charge(struct entry *e, size_t bytes, size_t pass_bytes)
 {
-	queue.bytes += bytes - e->bytes;
-	queue.pass_bytes += pass_bytes - e->pass_bytes;
-	e->bytes = bytes;
-	e->pass_bytes = pass_bytes;
+	count(e, bytes, pass_bytes);
 	scan_cache_release(e->charge);
 	e->charge = bytes ? scan_cache_put_as(SCAN_COSTLY, NULL, NULL, bytes) : NULL;
 }
@@ -119,23 +126,40 @@ static void drop(struct entry *e)
 	entry_free(e);
 }
 
+static bool builds_fit(size_t limit)
+{
+	return queue.bytes < limit / BUILDS_SHARE && queue.footer_bytes < limit / FOOTERS_SHARE;
+}
+
+static bool passes_fit(size_t limit)
+{
+	return queue.pass_bytes < limit / PASSES_SHARE;
+}
+
 /* The passes have their own share, so they do not displace builds that have none. */
-static void sweep(bool lacks_room, bool lacks_room_for_pass)
+static int64_t lifetime_ms(const struct entry *e, size_t limit, enum need need)
+{
+	if (!builds_fit(2 * limit) || (e->pass_bytes && !passes_fit(2 * limit)))
+		return 0;
+	return need == ROOM_FOR_BUILD || (need == ROOM_FOR_PASS && e->pass_bytes) ? STALE_MS
+	                                                                          : EXPIRED_MS;
+}
+
+static void sweep(size_t limit, enum need need)
 {
 	VEC(struct entry *) dropped = { 0 };
-	const int64_t now_ms = clock_mono_ms();
+	if (!queue.n)
+		return;
 	pthread_mutex_lock(&queue.lock);
-	const bool due = deadline_passed(queue.next_sweep);
+	const int64_t now_ms = clock_mono_ms();
+	const bool due = deadline_passed(queue.next_sweep[need]) || !passes_fit(2 * limit);
 	if (due)
-		queue.next_sweep = deadline_in(SWEEP_MS);
+		queue.next_sweep[need] = deadline_in(SWEEP_MS);
 	for (size_t i = 0; due && i < BUCKETS; i++)
 		for (struct entry **at = &queue.buckets[i]; *at;) {
 			const struct entry *e = *at;
 			if (e->state != RUNNING &&
-			    now_ms - e->used_ms >
-			            (lacks_room || (lacks_room_for_pass && e->pass_bytes)
-			                     ? STALE_MS
-			                     : EXPIRED_MS))
+			    now_ms - e->used_ms >= lifetime_ms(e, limit, need))
 				vec_push(&dropped, take(at));
 			else
 				at = &(*at)->next;
@@ -146,21 +170,30 @@ static void sweep(bool lacks_room, bool lacks_room_for_pass)
 	vec_free(&dropped);
 }
 
+void preagg_queue_sweep(int64_t memory_limit)
+{
+	sweep((size_t)memory_limit, NO_NEED);
+}
+
+/* Half of the share is left for the summaries of the builds that are there. */
 bool preagg_queue_has_room(int64_t memory_limit)
 {
-	const bool has_room = queue.n < BUILDS_MAX &&
-	                      queue.bytes < (size_t)memory_limit / ADDING_SHARE &&
-	                      queue.footer_bytes < (size_t)memory_limit / FOOTERS_SHARE;
-	sweep(!has_room, false);
+	const size_t limit = (size_t)memory_limit;
+	const bool has_room =
+		queue.n < BUILDS_MAX && builds_fit(limit) && queue.bytes < limit / BUILDS_SHARE / 2;
+	if (!has_room)
+		sweep(limit, ROOM_FOR_BUILD);
 	return has_room;
 }
 
 static bool may_start_pass(int64_t memory_limit)
 {
-	const bool builds_fit = queue.bytes < (size_t)memory_limit / BUILDS_SHARE,
-		   passes_fit = queue.pass_bytes < (size_t)memory_limit / PASSES_SHARE;
-	sweep(!builds_fit, !passes_fit);
-	return builds_fit && passes_fit;
+	const size_t limit = (size_t)memory_limit;
+	const bool summary_fits = queue.bytes < limit / BUILDS_SHARE;
+	if (summary_fits && passes_fit(limit))
+		return true;
+	sweep(limit, summary_fits ? ROOM_FOR_PASS : ROOM_FOR_BUILD);
+	return false;
 }
 
 /* ---- queries ---- */
