@@ -320,7 +320,7 @@ static void say_surplus(const struct step *t, struct policy_decision *ret)
 	else if (by_forecast(t))
 		say_forecast(t, "hold", ret);
 	else if (s->kept < s->desired)
-		say(ret, "hold: %lld ordered for a queue, until the load is measured",
+		say(ret, "hold: %lld ordered for an overload, until the load is measured",
 		    (long long)s->desired);
 	else if (t->most < s->kept && s->calm > s->kept)
 		say(ret,

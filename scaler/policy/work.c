@@ -93,6 +93,12 @@ static bool is_above_for(const struct policy_state *s, int64_t now, double secon
 	return s->above_ms && (double)(now - s->above_ms) >= 1000 * seconds;
 }
 
+/* Whether the FE has counted no new query since the work exceeded its target. */
+static bool none_arrived(const struct source_snapshot *snap, const struct policy_state *s)
+{
+	return snap->arrivals && snap->arrivals == s->arrivals;
+}
+
 /* Work retains the nodes that there are. Running queries cannot use a new one, so only work that goes on orders it. Small queries
  * have the cores that they can use, unless they saturate the pool and more of them come. */
 static int64_t most_for_work(const struct source_limits *l, const struct source_snapshot *snap,
@@ -108,25 +114,32 @@ static int64_t most_for_work(const struct source_limits *l, const struct source_
 		s->arrivals = snap->arrivals;
 	}
 	if (!is_above_for(s, now, beats(d, POLICY_LASTING_BEATS)) ||
-	    (large <= 0 && snap->arrivals && snap->arrivals == s->arrivals))
+	    (large <= 0 && none_arrived(snap, s)))
 		return there;
 	return at_least(there, within_ceiling(l, wanted));
 }
 
+/* Processor sharing at a utilization u has u / (1 - u) tasks on a node, so a user who sets a high target accepts more of them. */
+static double accepted_tasks(const struct source_limits *l)
+{
+	return fmax(POLICY_SHARING_TASKS,
+	            (double)l->target_pct / fmax(100 - (double)l->target_pct, 1));
+}
+
 /* Saturation hides the demand, so the target alone would add only a third with each start. Tasks that contend for the CPUs are a
- * queue in effect, and get an order like one. */
+ * queue in effect, and get an order like one. Only new queries can use those nodes. */
 static int64_t order_for_contention(const struct source_limits *l,
                                     const struct source_snapshot *snap,
                                     const struct policy_state *s, int64_t now,
                                     const struct demand *d)
 {
-	if (!is_above_for(s, now, beats(d, POLICY_YOUNG_BEATS)) ||
+	if (!is_above_for(s, now, beats(d, POLICY_YOUNG_BEATS)) || none_arrived(snap, s) ||
 	    filled(l, snap) < POLICY_CONTENDED * (double)snap->nodes || largeness(s, d) <= 0 ||
 	    (d->service_s > 0 && d->service_s <= l->wait_target_s))
 		return 0;
 	const int64_t most = snap->nodes + at_least(snap->nodes, POLICY_CONTENDED_NODES);
-	const int64_t nodes =
-		clamp(within_ceiling(l, at_most(snap->tasks / POLICY_SHARING_TASKS, most)), l);
+	const int64_t wanted = (int64_t)((double)snap->tasks / accepted_tasks(l));
+	const int64_t nodes = clamp(within_ceiling(l, at_most(wanted, most)), l);
 	return nodes > snap->nodes ? nodes : 0;
 }
 

@@ -112,6 +112,33 @@ static void contention_orders_cns_until_the_load_is_measured(void **state)
 	assert_int_equal(capped.d.desired, 6);
 }
 
+static void the_contention_of_one_dashboard_orders_no_cn(void **state)
+{
+	(void)state;
+	struct run r = with_defaults();
+	struct source_snapshot s = reports(6, 1);
+	s.arrivals = s.running = 12, s.slots_asked = s.tasks = 72;
+	step(&r, s, MINUTE / 3);
+	assert_int_equal(r.d.desired, 6);
+	s.arrivals++;
+	step(&r, s, 2000);
+	assert_int_equal(r.d.desired, 12);
+}
+
+static void a_high_target_accepts_more_contention(void **state)
+{
+	(void)state;
+	struct run r = with_defaults();
+	struct source_snapshot s = reports(6, 1);
+	r.l.target_pct = 90;
+	s.running = 8, s.slots_asked = s.tasks = 48;
+	step(&r, s, MINUTE);
+	assert_int_equal(r.d.desired, 7);
+	s.running = 15, s.slots_asked = s.tasks = 90;
+	step(&r, s, MINUTE);
+	assert_int_equal(r.d.desired, 10);
+}
+
 static void a_target_below_the_idle_use_neither_adds_nor_keeps_cns(void **state)
 {
 	(void)state;
@@ -220,6 +247,8 @@ int main(void)
 		cmocka_unit_test(only_sustained_work_adds_cns),
 		cmocka_unit_test(the_settings_bound_the_growth),
 		cmocka_unit_test(contention_orders_cns_until_the_load_is_measured),
+		cmocka_unit_test(the_contention_of_one_dashboard_orders_no_cn),
+		cmocka_unit_test(a_high_target_accepts_more_contention),
 		cmocka_unit_test(a_target_below_the_idle_use_neither_adds_nor_keeps_cns),
 		cmocka_unit_test(short_queries_get_a_tighter_pool),
 		cmocka_unit_test(a_missing_or_absurd_figure_removes_no_cn),
