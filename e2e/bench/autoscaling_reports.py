@@ -255,7 +255,7 @@ def report(measured: dict[str, Any]) -> Iterator[str]:
         - The p95 of a short run is that of the climb from one CN. Node hours are the lifetimes of the CN pods during the run.
         - Time runs {SPEED} times as fast, as in the [month end](#a-month-end-on-kubernetes), and all times here are multiplied by {SPEED}.
         - A larger pool does more work: its analysts ask again sooner, and more CNs repeat a part of each report. An estimate from it is
-          therefore high. Shadow mode gives a range because both pools were saturated at times.
+          therefore high. Shadow mode gives a range if a pool stayed saturated.
         - The simulated figures are means of ten seeds. The start time and the work that each CN repeats are measured in these runs:
           `roost-scaler sim {" ".join(flags)}`.""")
 

@@ -111,6 +111,14 @@ static struct sim_replay_config config_of(const struct evaluate_comparison *c,
 	return r;
 }
 
+/* The slowness falls linearly from `cold` to 1, so the useful share of the warm-up is the mean of its inverse. */
+double evaluate_warm_up_ms(const struct evaluate_comparison *c)
+{
+	const struct sim_machines m = config_of(c, EVALUATE_ROOST).machines;
+	const double useful = m.cold > 1 ? log(m.cold) / (m.cold - 1) : 1;
+	return 1000 * m.warm_s * (1 - useful) / (double)c->settings.speed;
+}
+
 int evaluate_start(struct evaluate_comparison *c, const char *forecast, bool ranged,
                    struct err *err)
 {

@@ -55,6 +55,9 @@ void evaluate_notes_clear(struct evaluate_comparison *c);
 void evaluate_add_work(struct evaluate_comparison *c, struct sim_logged query);
 struct evaluate_load evaluate_load_of(const struct evaluate_comparison *c);
 
+/* Returns the CPU time that the cold cache of a simulated CN costs. */
+double evaluate_warm_up_ms(const struct evaluate_comparison *c);
+
 /* forecast: as policy_calendar_parse() takes it. */
 int evaluate_start(struct evaluate_comparison *c, const char *forecast, bool ranged,
                    struct err *err);

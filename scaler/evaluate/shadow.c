@@ -5,6 +5,8 @@
 #include <sys/param.h>
 
 enum { INTERVAL_MS = 5000, FRESH_MS = 15000, QUERIES_MAX = 10000 /* of an interval */ };
+#define MEAN_MS 60000.0
+#define COLD 0.3      /* A warm-up takes about this share of the work. */
 #define SATURATED 0.9 /* This share of the CPUs is as good as all. */
 #define IDLE 0.02     /* Nodes use up to this share without any query. */
 
@@ -52,14 +54,42 @@ static int send_queries(struct evaluate_shadow *s, int64_t ms, int64_t duration_
 				                                          (double)(n - i)) };
 			s->cpu_ms[estimate] -= (double)q.cpu_ms;
 			for (int pool = 0; pool < EVALUATE_POOLS; pool++) {
-				const int rc =
-					evaluate_run_add(c, &c->runs[pool][estimate], q, err);
+				struct evaluate_run *run = &c->runs[pool][estimate];
+				if (run->replay)
+					sim_replay_set_logged_nodes(run->replay, s->last.nodes);
+				const int rc = evaluate_run_add(c, run, q, err);
 				if (rc < 0)
 					return rc;
 			}
 		}
 	}
 	return 0;
+}
+
+static void add_to_mean(const struct evaluate_comparison *c, double *mean, double value, int64_t ms)
+{
+	const double before_ms =
+		fmin((double)(c->until_ms - c->from_ms), MEAN_MS / (double)c->settings.speed);
+	*mean += (value - *mean) * (double)ms / (before_ms + (double)ms);
+}
+
+/* The FE's percentiles remember an overload long after its end, which would pack the work into a few huge queries. Little's law
+ * gives the present duration. Arrivals include queries that use only BEs, so the CNs' median limits that correction. */
+static double duration_ms_of(const struct evaluate_shadow *s)
+{
+	const double p50_ms = 1000 * s->last.service_p50_s;
+	double ms = p50_ms > 0 ? sqrt(p50_ms * fmax(p50_ms, 1000 * s->last.service_p95_s)) : 1000;
+	if (s->mean.arrivals_per_ms > 0)
+		ms = fmax(s->mean.running / s->mean.arrivals_per_ms, p50_ms / 2);
+	return fmin(fmax(ms, 100), 30000 / (double)s->c->settings.speed);
+}
+
+/* The simulated pools add the warm-up of their own CNs, so that of the watched pool must not count too. */
+static double without_warm_up(struct evaluate_shadow *s, double cpu_ms)
+{
+	const double cold_ms = fmin(s->warm_up_ms, COLD * cpu_ms);
+	s->warm_up_ms -= cold_ms;
+	return cpu_ms - cold_ms;
 }
 
 static int pass(struct evaluate_shadow *s, int64_t ms, struct err *err)
@@ -69,24 +99,39 @@ static int pass(struct evaluate_shadow *s, int64_t ms, struct err *err)
 	const double cores = c->settings.cores, capacity = cores * (double)snap->nodes;
 	const double reported = busy_cores(&c->settings, snap);
 	const double busy = snap->tasks || reported > IDLE * capacity ? reported : 0;
-	const bool saturated = (busy > 0 && busy >= SATURATED * capacity) ||
-	                       (snap->pending && snap->oldest_wait_s >= 1);
 	/* Work without a running query was that of short ones between two readings. */
 	const double running =
 		snap->tasks && snap->running ? (double)snap->running : busy / fmin(cores, 1);
-	const double typical_s =
-		sqrt(snap->service_p50_s * fmax(snap->service_p50_s, snap->service_p95_s));
-	const double duration_ms = typical_s > 0 ? fmin(fmax(1000 * typical_s, 100), 30000) : 1000;
+	const bool queued = snap->pending && snap->oldest_wait_s >= 1;
+	add_to_mean(c, &s->mean.running, running, ms);
+	add_to_mean(c, &s->mean.arrivals_per_ms, s->arrivals_per_ms, ms);
+	add_to_mean(c, &s->mean.utilization, fmin(1, busy / fmax(capacity, cores)), ms);
+	/* One large query fills any pool for a moment. That only delays work, which the next readings show. */
+	const bool saturated = queued || s->mean.utilization >= SATURATED;
+	const double duration_ms = duration_ms_of(s);
+	const double cpu_ms = without_warm_up(s, busy * (double)ms);
 	s->queries += running * (double)ms / duration_ms;
-	s->cpu_ms[EVALUATE_LOW] += busy * (double)ms;
+	s->cpu_ms[EVALUATE_LOW] += cpu_ms;
 	s->cpu_ms[EVALUATE_HIGH] +=
-		((saturated ? 2 * busy : busy) + (cores * (double)snap->unmeasured)) * (double)ms;
+		(saturated ? 2 * cpu_ms : cpu_ms) + (cores * (double)(snap->unmeasured * ms));
 	s->saturated_ms += saturated || snap->unmeasured ? ms : 0;
 	c->measured.node_hours += (double)((snap->nodes + snap->draining) * ms) / 3600000;
 	evaluate_add_work(c, (struct sim_logged){ c->until_ms, ms, llround(busy * (double)ms) });
 	const int rc = send_queries(s, ms, llround(duration_ms), err);
 	c->until_ms += ms;
 	return rc;
+}
+
+static void take_reading(struct evaluate_shadow *s, const struct source_snapshot *snap,
+                         int64_t now_ms)
+{
+	const int64_t arrived =
+		snap->epoch == s->last.epoch ? snap->arrivals - s->last.arrivals : 0;
+	const double joined = (double)(snap->nodes - s->last.nodes);
+	s->arrivals_per_ms = (double)MAX(arrived, 0) / (double)MAX(now_ms - s->read_ms, 1);
+	s->warm_up_ms = fmax(0, s->warm_up_ms + (joined * evaluate_warm_up_ms(s->c)));
+	s->last = *snap;
+	s->read_ms = now_ms;
 }
 
 int evaluate_shadow_see(struct evaluate_shadow *s, const struct source_snapshot *snap,
@@ -101,10 +146,8 @@ int evaluate_shadow_see(struct evaluate_shadow *s, const struct source_snapshot 
 		s->unobserved_ms += c->until_ms + ms - s->read_ms > FRESH_MS ? ms : 0;
 		rc = pass(s, ms, err);
 	}
-	if (snap) {
-		s->last = *snap;
-		s->read_ms = now_ms;
-	}
+	if (snap)
+		take_reading(s, snap, now_ms);
 	return rc;
 }
 

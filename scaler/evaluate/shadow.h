@@ -1,7 +1,7 @@
 /* Shadow mode: turns readings of a live pool into queries for the simulated pools.
  *
- * A reading has the pool's work and its running queries, but no single query. So each interval becomes equal queries of the typical
- * duration, which together have that concurrency and that work. A saturated pool hides demand, so the high estimate doubles its work.
+ * A reading has the pool's work and its running queries, but no single query. So each interval becomes equal queries of the mean
+ * duration, which together have that concurrency and that work. Lasting saturation hides demand, so the high estimate doubles its work.
  * Thread: one owner; no clock, no I/O. Times are real time. */
 #ifndef ROOST_SCALER_EVALUATE_SHADOW_H
 #define ROOST_SCALER_EVALUATE_SHADOW_H
@@ -14,6 +14,11 @@ struct evaluate_shadow {
 	int64_t read_ms;                   /* The last reading is of this time. */
 	double queries;                    /* This fraction of a query has yet to be sent, */
 	double cpu_ms[EVALUATE_ESTIMATES]; /* with this work. */
+	double warm_up_ms; /* The pool's new CNs have yet to spend this CPU time on their caches. */
+	double arrivals_per_ms; /* This is the rate between the last two readings; 0 means none or unknown. */
+	struct {
+		double running, arrivals_per_ms, utilization;
+	} mean; /* These cover about a minute. */
 	int64_t saturated_ms, unobserved_ms;
 };
 

@@ -92,11 +92,104 @@ static void the_pools_follow_the_work(void **state)
 	            1.3 * hours_of(&full, EVALUATE_ROOST, EVALUATE_LOW));
 }
 
+/* Ten minutes of readings, one each second. */
+static void watch(struct evaluate_comparison *c, struct source_snapshot (*at)(int64_t second))
+{
+	struct evaluate_shadow s = { .c = c };
+	struct err err = ERR_INIT;
+	struct source_snapshot snap = at(0);
+	assert_int_equal(evaluate_shadow_begin(&s, &snap, NULL, FROM_MS, &err), 0);
+	for (int64_t second = 1; second <= 600; second++) {
+		snap = at(second);
+		assert_int_equal(evaluate_shadow_see(&s, &snap, FROM_MS + (1000 * second), &err),
+		                 0);
+	}
+	assert_int_equal(evaluate_shadow_sum(&s, true, &err), 0);
+}
+
+/* A query arrives each second. Halfway, another FE leads, which has its own counter. */
+static struct source_snapshot after_an_overload(int64_t second)
+{
+	struct source_snapshot snap = reading_of(3);
+	snap.service_p95_s = 200;
+	snap.epoch = second > 300;
+	snap.arrivals = second + (100000 * snap.epoch);
+	return snap;
+}
+
+static struct source_snapshot with_lookups_on_bes(int64_t second)
+{
+	struct source_snapshot snap = reading_of(3);
+	snap.arrivals = 500 * second;
+	return snap;
+}
+
+static void the_queries_follow_the_arrivals(void **state)
+{
+	(void)state;
+	COMPARISON stale = comparison_of(0), mixed = comparison_of(0);
+	watch(&stale, after_an_overload);
+	assert_in_range(stale.queries, 570, 630);
+	watch(&mixed, with_lookups_on_bes);
+	assert_in_range(mixed.queries, 600, 1200);
+}
+
+static struct source_snapshot with_peaks(int64_t second)
+{
+	return reading_of(second % 10 < 7 ? 1 : 8);
+}
+
+static void brief_saturation_gives_no_range(void **state)
+{
+	(void)state;
+	COMPARISON c = comparison_of(0);
+	watch(&c, with_peaks);
+	assert_float_equal(hours_of(&c, EVALUATE_ROOST, EVALUATE_HIGH),
+	                   hours_of(&c, EVALUATE_ROOST, EVALUATE_LOW), 0.001);
+}
+
+static struct source_snapshot grown_from_one_cn(int64_t second)
+{
+	struct source_snapshot snap = reading_of(second ? 3 : 0);
+	snap.nodes = second ? snap.nodes : 1;
+	return snap;
+}
+
+static void the_first_count_does_not_shorten_later_queries(void **state)
+{
+	(void)state;
+	COMPARISON c = comparison_of(0);
+	c.settings.limits.min = 8;
+	watch(&c, grown_from_one_cn);
+	assert_true(c.runs[EVALUATE_ROOST][EVALUATE_LOW].figures.response_p50_s > 2);
+}
+
+/* Each CN that joins takes its warm-up out of the work, until that is spent. */
+static void the_warm_up_of_the_watched_pool_is_not_replayed(void **state)
+{
+	(void)state;
+	COMPARISON c = comparison_of(0);
+	struct evaluate_shadow s = { .c = &c };
+	struct err err = ERR_INIT;
+	const struct source_snapshot one = grown_from_one_cn(0), eight = grown_from_one_cn(1);
+	assert_int_equal(evaluate_shadow_begin(&s, &one, NULL, FROM_MS, &err), 0);
+	assert_int_equal(evaluate_shadow_see(&s, &eight, FROM_MS, &err), 0);
+	assert_int_equal(evaluate_shadow_see(&s, &eight, FROM_MS + 500, &err), 0);
+	assert_true(s.cpu_ms[EVALUATE_LOW] < 48 * 500);
+	assert_int_equal(evaluate_shadow_see(&s, &eight, FROM_MS + MINUTE_MS, &err), 0);
+	assert_int_equal(evaluate_shadow_see(&s, &eight, FROM_MS + MINUTE_MS + 500, &err), 0);
+	assert_float_equal(s.cpu_ms[EVALUATE_LOW], 48 * 500, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(too_little_evidence_gives_no_figures),
 		cmocka_unit_test(the_pools_follow_the_work),
+		cmocka_unit_test(the_queries_follow_the_arrivals),
+		cmocka_unit_test(brief_saturation_gives_no_range),
+		cmocka_unit_test(the_first_count_does_not_shorten_later_queries),
+		cmocka_unit_test(the_warm_up_of_the_watched_pool_is_not_replayed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -80,6 +80,11 @@ void sim_replay_free(struct sim_replay *r)
 	free(r);
 }
 
+void sim_replay_set_logged_nodes(struct sim_replay *r, int64_t nodes)
+{
+	r->logged_nodes = MAX(nodes, 1);
+}
+
 static void count_ended(struct sim_replay *r)
 {
 	for (size_t i = 0; i < r->w.arrived; i++) {
