@@ -1,6 +1,5 @@
 /* The pass over a file's rows that computes its summary. */
 #include <errno.h>
-#include <sys/param.h>
 
 #include "engine/executor/preagg/batch.h"
 #include "engine/executor/preagg/summary_priv.h"
@@ -22,9 +21,7 @@ struct preagg_summing {
 	struct axis *axes;
 	struct scan_cursor *cursor;
 	struct preagg_register *registers;
-	/* Many combinations get their cells in order of arrival, and a narrow index finds them. Resizing a hash table of whole cells
-	 * would take longer than a short query, and cannot pause. */
-	struct preagg_hash table, index;
+	struct preagg_hash table;
 	bool hashed;
 	bool is_torn; /* only some rows of a row group were added */
 	size_t next_unit;
@@ -92,12 +89,11 @@ static int lay_out(struct preagg_summing *m, struct err *err)
 	}
 	m->hashed = (uint64_t)slots > FEW_SLOTS + pass->file->account.rows / ROWS_PER_SLOT;
 	m->table.width = x->n_words + m->hashed;
-	m->index.width = 2;
 	if (m->hashed)
 		return 0;
 	if (preagg_reserve(m->preagg, (size_t)slots * x->n_words * sizeof(uint64_t), NULL) < 0)
 		return err_set(err, -ENOMEM, "the groups exceed their memory");
-	m->table.n = m->table.capacity = (size_t)slots;
+	m->table.capacity = (size_t)slots;
 	m->table.cells = preagg_words_new(m->table.capacity * x->n_words);
 	return 0;
 }
@@ -172,37 +168,10 @@ static bool update_state(struct preagg_summing *m, const struct preagg_state *s,
 	return overflow;
 }
 
-/* The last word of a cell is its combination. */
-static int find_cells(struct preagg_summing *m, size_t n, struct err *err)
-{
-	struct preagg_hash *t = &m->table;
-	const size_t bytes = t->width * sizeof(*t->cells);
-	uint8_t added[PREAGG_BATCH];
-	if (t->n + n > t->capacity) {
-		const size_t capacity = MIN(2 * t->n, m->pass->max_rows) + PREAGG_BATCH;
-		if (preagg_reserve(m->preagg, (capacity - t->capacity) * bytes, NULL) < 0)
-			return err_set(err, -ENOMEM, "the groups exceed their memory");
-		t->cells = xreallocarray(t->cells, capacity, bytes);
-		t->capacity = capacity;
-	}
-	if (preagg_hash_make_room(m->preagg, &m->index, err) < 0)
-		return err->code;
-	preagg_hash_add(&m->index, m->combinations, n, m->slots, added);
-	for (size_t i = 0; i < n; i++) {
-		uint64_t *place = &m->index.cells[m->slots[i] * m->index.width];
-		if (added[i]) {
-			uint64_t *cell = memset(t->cells + t->n * t->width, 0, bytes);
-			cell[t->width - 1] = m->combinations[i];
-			*place = t->n++;
-		}
-		m->slots[i] = (uint32_t)*place;
-	}
-	return t->n > m->pass->max_rows ? too_large(err) : 0;
-}
-
 static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, struct err *err)
 {
 	const struct preagg_summarizer *x = m->pass->summarizer;
+	uint8_t added[PREAGG_BATCH];
 	if (!preagg_program_run(m->pass->program, PREAGG_FOR_MEASURES, m->cursor, NULL, rows, n,
 	                        m->registers))
 		return err->code;
@@ -213,8 +182,10 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, s
 		     !code_step(a, &m->registers[a->key->step], rows, n)) ||
 		    !add_axis(a, rows, n, m->combinations))
 			return err_set(err, -EIO, "a value is outside its zone map");
-	if (m->hashed && find_cells(m, n, err) < 0)
+	if (m->hashed && preagg_hash_make_room(m->preagg, &m->table, err) < 0)
 		return err->code;
+	if (m->hashed)
+		preagg_hash_add(&m->table, m->combinations, n, m->slots, added);
 	for (size_t i = 0; !m->hashed && i < n; i++)
 		m->slots[i] = (uint32_t)m->combinations[i];
 	const struct preagg_hash table = m->table; /* or each row would reload its fields */
@@ -223,7 +194,7 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, s
 	for (size_t i = 0; i < x->states.n; i++)
 		if (update_state(m, &x->states.v[i], n))
 			return preagg_sum_overflow(err);
-	return 0;
+	return m->table.n > m->pass->max_rows ? too_large(err) : 0;
 }
 
 static void add_unit(struct preagg_summing *m)
@@ -248,17 +219,17 @@ static int write_cells(struct preagg_summing *m, struct buf *out, struct err *er
 	struct preagg_summary_head *h = &m->head;
 	const size_t width = m->table.width;
 	size_t rows = 0;
-	for (size_t slot = 0; slot < m->table.n; slot++)
+	for (size_t slot = 0; slot < m->table.capacity; slot++)
 		rows += m->table.cells[slot * width] != 0;
 	if (rows > m->pass->max_rows)
 		return too_large(err);
 	autofree uint16_t *classes = xcalloc(rows * h->n_dimensions + 1, sizeof(*classes));
 	autofree const uint64_t **cells = xcalloc(rows + 1, sizeof(*cells));
-	for (size_t slot = 0; slot < m->table.n; slot++) {
+	for (size_t slot = 0; slot < m->table.capacity; slot++) {
 		uint64_t *cell = m->table.cells + slot * width;
 		if (!*cell)
 			continue;
-		uint64_t combination = m->hashed ? cell[width - 1] : slot;
+		uint64_t combination = m->hashed ? cell[width - 1] - 1 : slot;
 		for (size_t d = 0; d < h->n_dimensions; combination /= h->n_classes[d++])
 			classes[(size_t)h->rows * h->n_dimensions + d] =
 				(uint16_t)(combination % h->n_classes[d]);
@@ -271,12 +242,6 @@ static int write_cells(struct preagg_summing *m, struct buf *out, struct err *er
 	return out->overflow ? too_large(err) : 0;
 }
 
-static size_t reserved_bytes(const struct preagg_summing *m)
-{
-	return (m->table.capacity * m->table.width + m->index.capacity * m->index.width) *
-	       sizeof(uint64_t);
-}
-
 void preagg_summing_free(struct preagg_summing *m)
 {
 	for (size_t i = 0; i < m->head.n_dimensions; i++)
@@ -284,8 +249,7 @@ void preagg_summing_free(struct preagg_summing *m)
 	free(m->axes);
 	free(m->registers);
 	free(m->table.cells);
-	free(m->index.cells);
-	preagg_unreserve(m->preagg, reserved_bytes(m));
+	preagg_unreserve(m->preagg, m->table.capacity * m->table.width * sizeof(uint64_t));
 	free(m);
 }
 
@@ -306,7 +270,8 @@ int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **r
 
 size_t preagg_summing_bytes(const struct preagg_summing *m)
 {
-	size_t bytes = sizeof(*m) + m->pass->program->n * sizeof(*m->registers) + reserved_bytes(m);
+	size_t bytes = sizeof(*m) + m->pass->program->n * sizeof(*m->registers) +
+	               m->table.capacity * m->table.width * sizeof(uint64_t);
 	for (size_t i = 0; i < m->head.n_dimensions; i++)
 		bytes += sizeof(*m->axes) + m->axes[i].key->max_code * sizeof(uint16_t);
 	return bytes;
@@ -333,8 +298,7 @@ int preagg_summarize(struct preagg_summing *m, struct scan_source *source, struc
 		}
 		pace->rows += c->rows;
 	}
-	if (!preagg_pace_allows(pace,
-	                        (int64_t)((m->table.n + m->index.capacity) / WRITTEN_SLOTS_PER_US)))
+	if (!preagg_pace_allows(pace, (int64_t)(m->table.capacity / WRITTEN_SLOTS_PER_US)))
 		return PREAGG_PAUSED;
 	pace->has_begun = true;
 	return write_cells(m, out, err);
