@@ -167,9 +167,9 @@ static bool init_real_cast(struct preagg_step *step, const struct preagg_step *f
 /* Whether a cast needs a loop of expr_wide.c even for 64-bit values. */
 static bool is_long_cast(const struct preagg_step *step, const struct preagg_step *from)
 {
-	return step->op == OP_CAST && from->type.id == XCHG_DECIMAL &&
+	return step->op == OP_CAST && from->type.digits &&
 	       (from->type.scale > step->type.scale + DIGITS_MAX ||
-	        (step->type.id == XCHG_DOUBLE && from->type.scale && from->bound >= 1LL << 53));
+	        (step->type.id == XCHG_DOUBLE && from->bound >= 1LL << 53));
 }
 
 static bool init_cast(struct preagg_step *step, const struct preagg_step *from)

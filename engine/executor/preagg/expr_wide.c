@@ -85,19 +85,43 @@ SEGMENT_INLINE double real_of(size_t width, __int128 value)
 	                  : (double)(uint64_t)value + (double)high * 0x1p64;
 }
 
-/* DuckDB converts the integer part and the fraction of a long decimal separately. */
+/* Zero has one bit. */
+SEGMENT_INLINE int bits_of(wide value)
+{
+	return value >> 64 ? 128 - __builtin_clzll((uint64_t)(value >> 64))
+	                   : 64 - __builtin_clzll((uint64_t)value | 1);
+}
+
+/* The DOUBLE nearest to size / 10^places. fives: 5^places, which has at most 89 bits. */
+SEGMENT_INLINE double nearest_real(wide size, int places, struct types_divisor fives)
+{
+	/* The dividend is shifted so that the quotient has 61 or 62 bits, if need be in two steps. */
+	const int up = 128 - bits_of(size), missing = bits_of(fives.by) + 61 - 128;
+	wide whole = types_divide128(size << up, fives), rest = (size << up) - whole * fives.by;
+	if (missing >= 0) {
+		const wide more = types_divide128(rest << missing, fives);
+		rest = (rest << missing) - more * fives.by;
+		whole = whole << missing | more;
+	} else {
+		rest |= whole << (128 + missing);
+		whole >>= -missing;
+	}
+	const double unit = preagg_real((int64_t)(1023 - up - missing - places) << 52);
+	/* The last bit distinguishes a tie from a value just above it. */
+	return (double)((int64_t)whole | (rest != 0)) * unit;
+}
+
+/* DuckDB rounds a decimal with places only once. */
 static void cast_to_real(const struct scan_type *from, struct operands x, int64_t *restrict out)
 {
-	const struct types_divisor d = types_divisor_of((wide)power_of_ten((int)from->scale));
-	const double power = (double)d.by;
-	for (size_t i = 0; i < x.n; i++) {
+	const int places = (int)from->scale;
+	const struct types_divisor fives = types_divisor_of((wide)power_of_ten(places) >> places);
+	for (size_t i = 0; !places && i < x.n; i++)
+		out[i] = stored(real_of(from->width, preagg_wide_value(x.a, i)));
+	for (size_t i = 0; places && i < x.n; i++) {
 		const int64_t sign = x.a->high[i] >> 63;
-		const wide value = at(x.a, i), size = with_sign(value, sign),
-			   whole = size >> 53 && from->scale
-		                           ? with_sign(types_divide128(size, d), sign)
-		                           : 0;
-		out[i] = stored(real_of(from->width, (__int128)whole) +
-		                real_of(from->width, (__int128)(value - whole * d.by)) / power);
+		const double size = nearest_real(with_sign(at(x.a, i), sign), places, fives);
+		out[i] = stored(size * (double)(sign | 1));
 	}
 }
 
