@@ -1,10 +1,12 @@
 """The scan aggregates the types of a lake, in Iceberg and native tables, and they get summaries."""
 import collections
+from decimal import Decimal
 
+import pyarrow as pa
 import pymysql
 import pytest
 from faults_fixture import rng, rounds
-from lake_fixture import Lake
+from lake_fixture import Lake, parquet, properties
 from lake_tables import Hive, Iceberg
 from scan_fixture import LOCAL, USED, Both
 from star_types import TypedQuery, TypedStar
@@ -112,6 +114,20 @@ def test_conversions_round_as_those_of_rows_do(both, value):
     assert both.path(sql) == USED
 
 
+@pytest.mark.parametrize(("digits", "places"), [(18, 0), (18, 17), (38, 0), (38, 1), (38, 18), (38, 27), (38, 30), (38, 38)])
+def test_decimals_of_each_size_convert_to_doubles_as_rows_do(both, digits, places):
+    """Each value is a group. Some are halfway between two DOUBLEs."""
+    chance, table = rng("doubles"), f"sizes_{digits}_{places}"
+    sizes = [chance.randrange(10**length // 2) for length in range(1, digits + 1) for _ in range(20)]
+    sizes += [(2**53 + odd) * 5**places + near for odd in (1, 3) for near in (-1, 0, 1)]
+    values = [format(Decimal(f"{sign * size}e-{places}"), "f") for size in sizes for sign in (1, -1) if size < 10**digits]
+    both.create(table, f"SELECT k // 16 AS k, ({values})[1 + k // 16]::DECIMAL({digits}, {places}) AS amount "
+                       f"FROM range({16 * len(values)}) r(k)", properties=LOCAL)
+    sql = f"SELECT k, max(CAST(amount AS DOUBLE)), max(CAST(CAST(amount AS DECIMAL(38, {places})) AS DOUBLE)) FROM {table} GROUP BY 1"
+    check_against_rows(both, sql)
+    assert both.path(sql) == USED
+
+
 @pytest.mark.parametrize("join", [RATES, "LEFT JOIN rates r ON r.n = f.units"])
 def test_rates_beyond_64_bits(both, join):
     rate = "CAST(nullif(r.n - 20, 3) * rate AS DECIMAL(38, 18))"
@@ -150,6 +166,18 @@ def test_elements_of_maps_in_files_of_each_kind(lake, both):
             assert both.check(f"SELECT {element}, sum(k) FROM {table.name} GROUP BY 1") == USED
             assert not both.difference(f"SELECT k, {element}, s IS NULL, cardinality(m) FROM {table.name} WHERE k < 40")
             assert not both.difference(f"SELECT count(*) FROM {table.name} WHERE {element} > 1")
+
+
+@pytest.mark.parametrize("copies", [1, 300])
+def test_a_repeated_key_has_its_first_value_even_if_that_is_null(lake, both, copies):
+    """With many rows, the cache stores the element apart from its map."""
+    maps = [[("a", "x"), ("a", "y")], [("a", None), ("b", "y"), ("a", "z")], [("b", None), ("a", "x")]] * copies
+    name = f"repeated{copies}"
+    lake.put(name, parquet({"k": range(len(maps)), "m": pa.array(maps, pa.map_(pa.string(), pa.string()))}))
+    files = f"FILES({properties(lake.keys | {'path': f's3://lake/{name}', 'format': 'parquet'})})"
+    for _ in range(2):
+        both.cursor.execute(f"SELECT m['a'], m['b'], count(*) FROM {files} GROUP BY 1, 2 ORDER BY 1")
+        assert both.cursor.fetchall() == ((None, "y", copies), ("x", None, 2 * copies))
 
 
 @pytest.mark.parametrize("table", TABLES)

@@ -71,11 +71,15 @@ static int advance(struct segment_members *m, struct str *rest)
 		uint8_t valid = 1;
 		m->member = l->children.v[l->kind == SEGMENT_STRUCT ? m->at : l->children.n - 1];
 		m->at++;
-		if ((m->nulls && !segment_take(rest, &valid, 1)) ||
-		    (valid && l->kind == SEGMENT_MAP && !take_key(m, rest)) ||
-		    (valid && l->kind != SEGMENT_ARRAY && !take_validity(rest, &valid)))
+		if (m->nulls && !segment_take(rest, &valid, 1))
 			return -1;
-		if (valid)
+		if (!valid)
+			continue;
+		if ((l->kind == SEGMENT_MAP && !take_key(m, rest)) ||
+		    (l->kind != SEGMENT_ARRAY && !take_validity(rest, &valid)))
+			return -1;
+		m->is_null = !valid;
+		if (valid || l->kind == SEGMENT_MAP)
 			return 1;
 	}
 	return 0;
@@ -97,9 +101,14 @@ bool segment_skip_value(const struct segment_layout *l, struct str *rest)
 	if (l->kind == SEGMENT_ARRAY && !m.nulls && l->children.v[0]->width)
 		return segment_take(rest, NULL, m.n * l->children.v[0]->width);
 	while ((rc = advance(&m, rest)) > 0)
-		if (!segment_skip_value(m.member, rest))
+		if (!segment_skip_member(&m, rest))
 			return false;
 	return rc == 0;
+}
+
+bool segment_skip_member(const struct segment_members *m, struct str *rest)
+{
+	return m->is_null || segment_skip_value(m->member, rest);
 }
 
 bool segment_members_open(struct segment_members *m, const struct segment_layout *l,

@@ -133,8 +133,8 @@ static bool count_value(struct segment_split *s, struct node *n, struct str *res
 	*rest = inside;
 	while ((rc = segment_members_next(&m, rest, &s->key)) > 0) {
 		struct node *child = child_of(s, n, &m, true);
-		if (!(is_first_visit(s, child) ? count_value(s, child, rest)
-		                               : segment_skip_value(m.member, rest)))
+		if (!(is_first_visit(s, child) && !m.is_null ? count_value(s, child, rest)
+		                                             : segment_skip_member(&m, rest)))
 			return false;
 	}
 	return rc == 0;
@@ -200,8 +200,8 @@ static bool cut_value(struct segment_split *s, struct node *n, struct str *rest)
 			*guess = child;
 			guess = &child->next;
 		}
-		if (!(is_first_visit(s, child) ? cut_value(s, child, rest)
-		                               : segment_skip_value(m.member, rest)))
+		if (!(is_first_visit(s, child) && !m.is_null ? cut_value(s, child, rest)
+		                                             : segment_skip_member(&m, rest)))
 			return false;
 	}
 	return rc == 0;

@@ -177,9 +177,9 @@ static bool find_member(const struct segment_layout *l, const char *key, struct 
 	struct segment_members m;
 	for (bool valid = segment_members_open(&m, l, rest);
 	     valid && segment_members_next(&m, rest, scratch) > 0;
-	     valid = segment_skip_value(m.member, rest))
+	     valid = segment_skip_member(&m, rest))
 		if (str_eqs(m.key, key))
-			return true;
+			return !m.is_null;
 	return false;
 }
 
