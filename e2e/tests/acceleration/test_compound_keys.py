@@ -122,3 +122,10 @@ def test_lines_that_overflow_do_not_cancel(ledger):
         ledger.cursor.execute(f"SET roost_scan_aggregation_rows = {rows}")
         with pytest.raises(pymysql.MySQLError, match=r"(?i)overflow|out of range"):
             ledger.cursor.execute("SELECT sum(amount * units * rate) FROM g JOIN d USING (code)")
+
+
+def test_nested_periods_are_refused_before_they_fill_the_memory(ledger):
+    ledger.create("nested", """SELECT n::INT AS n, 'a1' AS account, DATE '2025-11-01' + n::INT AS since, DATE '9999-12-31' AS till
+        FROM range(4000) r(n)""")
+    sql = "SELECT n % 3, sum(amount) FROM f LEFT JOIN nested h ON h.account = f.account AND day BETWEEN since AND till GROUP BY 1"
+    assert ledger.check(sql) == "a value of 'account' joins too many rows"

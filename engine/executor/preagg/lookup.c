@@ -81,6 +81,11 @@ static int out_of_memory(const struct classing *x, struct err *err)
 	               x->key->about->name);
 }
 
+static int too_many_rows(const struct classing *x, struct err *err)
+{
+	return err_set(err, -E2BIG, "a value of '%s' joins too many rows", x->key->about->name);
+}
+
 /* member: the code of a tuple; 0 if it had no room. */
 static int add_class(struct classing *x, uint32_t code, uint32_t member, struct err *err)
 {
@@ -94,7 +99,7 @@ static int add_class(struct classing *x, uint32_t code, uint32_t member, struct 
 	if (c->map[code] != PREAGG_DROPPED && c->operands.n)
 		return err_set(err, -EINVAL, "a value of '%s' joins several rows", k->about->name);
 	if (k->most_repeats && x->further.n >= k->most_repeats)
-		return err_set(err, -E2BIG, "a value of '%s' joins too many rows", k->about->name);
+		return too_many_rows(x, err);
 	if (c->map[code] != PREAGG_DROPPED) {
 		vec_push(&x->further, (uint64_t)code << 32 | (member - 1));
 		return 0;
@@ -131,6 +136,8 @@ static int add_code(struct classing *x, struct err *err)
 static int unite_rows(void *arg, const uint32_t *codes, size_t n, struct err *err)
 {
 	struct classing *x = arg;
+	if (n > LIST_MAX) /* The lists of nested periods grow quadratically. */
+		return too_many_rows(x, err);
 	const int code = add_code(x, err);
 	const int32_t *map = x->classes->map;
 	size_t least = 0;
@@ -166,7 +173,6 @@ static int by_number(const void *a, const void *b)
 
 static int list_classes(struct classing *x, struct err *err)
 {
-	const struct preagg_key *k = x->key;
 	struct preagg_classes *c = x->classes;
 	autofree int32_t *list = xmalloc((x->further.n + 1) * sizeof(*list));
 	qsort(x->further.v, x->further.n, sizeof(*x->further.v), by_number);
@@ -180,8 +186,7 @@ static int list_classes(struct classing *x, struct err *err)
 		const struct str bytes = { (const char *)list, n * sizeof(*list) };
 		uint32_t member = preagg_values_add(c->lists, bytes, segment_hash_bytes(bytes));
 		if (!member || n > LIST_MAX)
-			return err_set(err, -E2BIG, "a value of '%s' joins too many rows",
-			               k->about->name);
+			return too_many_rows(x, err);
 		c->map[code] = (int32_t)(c->tuples->n + member - 1);
 	}
 	c->n += c->lists->n;
