@@ -7,9 +7,6 @@
 
 enum { TRIAL_GROUPS = 1 << 15, CACHED_WORDS = 1 << 16 };
 
-/* Loops over a map stay scalar: gather instructions, and their emulation, are slower. */
-#define SCALAR(value) __asm__("" : "+r"(value))
-
 SEGMENT_INLINE size_t add_classes(unsigned width, bool run, bool drops, const struct preagg_key *k,
                                   struct preagg_view v, uint16_t *restrict rows,
                                   uint32_t *restrict slots, size_t n)
@@ -21,7 +18,7 @@ SEGMENT_INLINE size_t add_classes(unsigned width, bool run, bool drops, const st
 	for (size_t i = 0; i < n; i++) {
 		size_t row = run ? start + i : rows[i];
 		int32_t class = map[preagg_code(width, v, row)];
-		SCALAR(class);
+		PREAGG_SCALAR(class);
 		slots[kept] = slots[i] + (uint32_t)class * stride;
 		if (drops)
 			rows[kept] = (uint16_t)row;

@@ -103,29 +103,45 @@ int preagg_compound_link(const struct preagg_key *keys, struct preagg_key *k, st
 	return 0;
 }
 
-SEGMENT_INLINE void add_component(unsigned width, const struct preagg_key *from,
+SEGMENT_INLINE void add_component(unsigned width, bool run, const struct preagg_key *from,
                                   struct preagg_view v, const uint64_t *offsets,
                                   const uint16_t *rows, size_t n, uint64_t *restrict cells)
 {
 	const int32_t *map = from->classes->map;
-	const uint32_t nulls = from->nulls;
-	for (size_t i = 0; map && i < n; i++)
-		cells[i] += offsets[map[preagg_code(width, v, rows[i])] + 1];
-	for (size_t i = 0; !map && i < n; i++)
-		cells[i] += offsets[preagg_code(width, v, rows[i]) + nulls];
+	const size_t start = rows[0];
+	if (!map) {
+		for (size_t i = 0; i < n; i++)
+			cells[i] += offsets[preagg_code(width, v, rows[i]) + from->nulls];
+		return;
+	}
+#pragma GCC unroll 4
+	for (size_t i = 0; i < n; i++) {
+		int64_t class = map[preagg_code(width, v, run ? start + i : rows[i])];
+		PREAGG_SCALAR(class);
+		cells[i] += offsets[class + 1];
+	}
 }
 
 void preagg_compound_encode(const struct preagg_key *keys, const struct preagg_key *k,
                             const struct preagg_view *views, const uint16_t *rows, size_t n,
                             uint32_t *scratch)
 {
+	if (!n)
+		return;
+	const bool run = (size_t)(rows[n - 1] - rows[0]) == n - 1;
 	uint64_t cells[PREAGG_BATCH] = { 0 };
 	uint32_t codes[PREAGG_BATCH];
-	for (const struct preagg_link *l = k->links.v; l < k->links.v + k->links.n; l++)
-		SEGMENT_BY_WIDTH(views[l->key].width, add_component, &keys[l->key], views[l->key],
-		                 l->offsets, rows, n, cells);
-	preagg_index_find(k->classes->index, cells, n, codes);
-	for (size_t i = 0; i < n; i++)
+	for (const struct preagg_link *l = k->links.v; l < k->links.v + k->links.n; l++) {
+		const struct preagg_view v = views[l->key];
+		if (run)
+			SEGMENT_BY_WIDTH(v.width, add_component, true, &keys[l->key], v, l->offsets,
+			                 rows, n, cells);
+		else
+			SEGMENT_BY_WIDTH(v.width, add_component, false, &keys[l->key], v,
+			                 l->offsets, rows, n, cells);
+	}
+	preagg_index_find(k->classes->index, cells, n, run ? scratch + rows[0] : codes);
+	for (size_t i = 0; !run && i < n; i++)
 		scratch[rows[i]] = codes[i];
 }
 

@@ -1,6 +1,7 @@
 /* Reads the rows of a compound key's lookup, and searches the finished index. */
 #include <stdatomic.h>
 
+#include "engine/executor/preagg/expr.h"
 #include "engine/executor/preagg/index_priv.h"
 #include "lib/data/json.h"
 
@@ -50,7 +51,7 @@ void preagg_index_free(struct preagg_index *x)
 	vec_free(&x->entries);
 	vec_free(&x->span_starts);
 	vec_free(&x->span_codes);
-	free(x->dense);
+	free(x->table);
 	free(x->runs.cells);
 	free(x);
 }
@@ -58,7 +59,7 @@ void preagg_index_free(struct preagg_index *x)
 size_t preagg_index_bytes(const struct preagg_index *x)
 {
 	size_t bytes = sizeof(*x) + x->entries.n * sizeof(*x->entries.v) +
-	               (x->dense ? x->n_cells * sizeof(*x->dense) : 0) +
+	               x->table_size * sizeof(*x->table) +
 	               x->runs.capacity * x->runs.width * sizeof(*x->runs.cells) +
 	               x->span_starts.cap * (sizeof(int64_t) + sizeof(uint32_t)) +
 	               x->components[x->n_equalities].cuts.cap * sizeof(int64_t);
@@ -174,22 +175,58 @@ uint32_t preagg_component_class(const struct preagg_component *c, struct str val
 	return id ? c->classes[id] : 0;
 }
 
-static uint32_t find_span(const struct preagg_index *x, uint64_t cell)
+/* Finds the codes of the n listed cells. Separate loops let their cache misses overlap. */
+static void search_spans(const struct preagg_index *x, const uint64_t *cells,
+                         const uint16_t *listed, size_t n, uint32_t *codes)
 {
-	const uint64_t run = *preagg_hash_find(&x->runs, cell >> x->period_bits), start = run >> 32;
-	if (!run)
-		return 0;
-	const int64_t class = (int64_t)(cell & ((1ULL << x->period_bits) - 1));
-	const uint32_t begun = preagg_count_up_to(x->span_starts.v + start, (uint32_t)run, class);
-	return begun ? x->span_codes.v[start + begun - 1] : 0;
+	uint64_t runs[PREAGG_BATCH];
+	for (size_t i = 0; i < n; i++) {
+		runs[i] = *preagg_hash_find(&x->runs, cells[listed[i]] >> x->period_bits);
+		__builtin_prefetch(x->span_starts.v + (runs[i] >> 32));
+		__builtin_prefetch(x->span_codes.v + (runs[i] >> 32));
+	}
+	for (size_t i = 0; i < n; i++) {
+		const uint64_t start = runs[i] >> 32;
+		const int64_t class = (int64_t)(cells[listed[i]] & ((1ULL << x->period_bits) - 1));
+		const uint32_t begun =
+			preagg_count_up_to(x->span_starts.v + start, (uint32_t)runs[i], class);
+		codes[listed[i]] = begun ? x->span_codes.v[start + begun - 1] : 0;
+	}
+}
+
+/* Lists the cells whose codes the table lacks, and returns their number. */
+static size_t read_buckets(const struct preagg_index *x, const uint64_t *cells, size_t n,
+                           uint32_t *codes, uint16_t *missing)
+{
+	const uint32_t *table = x->table, stride = (uint32_t)x->n_combinations;
+	const unsigned period_bits = x->period_bits, bucket_bits = x->bucket_bits;
+	const uint32_t mask = (1U << period_bits) - 1;
+	size_t n_missing = 0;
+	for (size_t i = 0; i < n; i++)
+		codes[i] = preagg_bucket_of(bucket_bits, (uint32_t)cells[i] & mask) * stride +
+		           (uint32_t)(cells[i] >> period_bits);
+#pragma GCC unroll 4
+	for (size_t i = 0; i < n; i++) {
+		codes[i] = table[codes[i]];
+		missing[n_missing] = (uint16_t)i;
+		n_missing += codes[i] == PREAGG_CODE_VARIES;
+	}
+	return n_missing;
 }
 
 void preagg_index_find(const struct preagg_index *x, const uint64_t *cells, size_t n,
                        uint32_t *codes)
 {
-	const uint32_t *dense = x->dense;
-	for (size_t i = 0; dense && i < n; i++)
-		codes[i] = dense[cells[i]];
-	for (size_t i = 0; !dense && i < n; i++)
-		codes[i] = find_span(x, cells[i]);
+	const uint32_t *table = x->table;
+	uint16_t missing[PREAGG_BATCH];
+	if (!table) {
+		for (size_t i = 0; i < n; i++)
+			missing[i] = (uint16_t)i;
+		search_spans(x, cells, missing, n, codes);
+	} else if (x->bucket_bits) {
+		search_spans(x, cells, missing, read_buckets(x, cells, n, codes, missing), codes);
+	} else {
+		for (size_t i = 0; i < n; i++)
+			codes[i] = table[cells[i]];
+	}
 }

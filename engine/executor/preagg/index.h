@@ -46,7 +46,7 @@ int preagg_index_separate(struct preagg_index *x, preagg_unite_fn unite, void *a
 int preagg_index_finish(struct preagg_index *x, const uint32_t *alike, struct err *err);
 
 const struct preagg_component *preagg_index_component(const struct preagg_index *x, size_t i);
-/* A cell without a row gets code 0. */
+/* n is at most PREAGG_BATCH. A cell without a row gets code 0. */
 void preagg_index_find(const struct preagg_index *x, const uint64_t *cells, size_t n,
                        uint32_t *codes);
 bool preagg_component_has_type(const struct preagg_component *c, const struct xchg_column *type);

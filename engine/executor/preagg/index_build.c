@@ -186,34 +186,70 @@ static void classify_equality(struct preagg_index *x, size_t component)
 	c->n_classes = seen->n + 1;
 }
 
-/* Gives the equalities strides from `stride` on. Returns the number of cells, or UINT64_MAX. */
-static uint64_t set_strides(struct preagg_index *x, uint64_t stride)
+static int set_strides(struct preagg_index *x, struct err *err)
 {
+	while (1ULL << x->period_bits < period_of(x)->n_classes)
+		x->period_bits++;
+	uint64_t stride = 1ULL << x->period_bits;
+	period_of(x)->stride = 1;
 	for (size_t i = 0; i < x->n_equalities; i++) {
 		x->components[i].stride = stride;
 		if (__builtin_mul_overflow(stride, x->components[i].n_classes, &stride))
-			return UINT64_MAX;
+			return err_set(err, -E2BIG, "its keys have too many combinations");
 	}
-	return stride;
+	x->n_combinations = stride >> x->period_bits;
+	return 0;
 }
 
-static uint64_t first_cell(const struct preagg_index *x, const struct preagg_entry *e)
+static uint64_t combination_of(const struct preagg_index *x, const struct preagg_entry *e)
 {
 	uint64_t cell = 0;
 	for (size_t i = 0; i < x->n_equalities; i++)
 		cell += e->ids[i] * x->components[i].stride;
-	return cell;
+	return cell >> x->period_bits;
 }
 
-static void fill_dense(struct preagg_index *x)
+/* Chooses the narrowest buckets that fit. Returns false if none do. Wider ones leave room for the spans, since the
+ * block cache keeps no large index. */
+static bool size_table(struct preagg_index *x, uint64_t most_cells)
 {
-	x->dense = xcalloc(x->n_cells, sizeof(*x->dense));
+	for (; x->bucket_bits <= x->period_bits; x->bucket_bits++) {
+		const uint64_t buckets =
+			preagg_bucket_of(x->bucket_bits, period_of(x)->n_classes - 1) + 1;
+		if (buckets * x->n_combinations <= (x->bucket_bits ? most_cells / 2 : most_cells)) {
+			x->table_size = buckets * x->n_combinations;
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Entries are disjoint, so no other one touches a bucket that one covers. */
+static void fill_table(struct preagg_index *x)
+{
+	const unsigned bits = x->bucket_bits;
+	const uint64_t stride = x->n_combinations;
+	x->table = xcalloc(x->table_size, sizeof(*x->table));
 	for (size_t i = 0; i < x->entries.n; i++) {
 		const struct preagg_entry *e = &x->entries.v[i];
-		uint32_t *cells = x->dense + first_cell(x, e);
-		for (int64_t at = e->first; at <= e->last; at++)
-			cells[at] = e->code;
+		const uint32_t begin = (uint32_t)e->first, end = (uint32_t)e->last + 1;
+		const uint32_t first = preagg_bucket_of(bits, begin),
+			       last = preagg_bucket_of(bits, end - 1);
+		uint32_t *codes = x->table + combination_of(x, e);
+		for (uint64_t bucket = first; bucket <= last; bucket++)
+			codes[bucket * stride] = e->code;
+		if (begin > 0 && preagg_bucket_of(bits, begin - 1) == first)
+			codes[first * stride] = PREAGG_CODE_VARIES;
+		if (end < period_of(x)->n_classes && preagg_bucket_of(bits, end) == last)
+			codes[last * stride] = PREAGG_CODE_VARIES;
 	}
+}
+
+static void address_table_directly(struct preagg_index *x)
+{
+	for (size_t i = 0; i < x->n_equalities; i++)
+		x->components[i].stride >>= x->period_bits;
+	period_of(x)->stride = x->n_combinations;
 }
 
 static void add_span(struct preagg_index *x, int64_t start, uint32_t code)
@@ -224,7 +260,7 @@ static void add_span(struct preagg_index *x, int64_t start, uint32_t code)
 
 static void add_run(struct preagg_index *x, const struct preagg_entry *run, size_t n)
 {
-	const uint64_t start = x->span_starts.n, key = first_cell(x, run) >> x->period_bits;
+	const uint64_t start = x->span_starts.n, key = combination_of(x, run);
 	uint32_t slot = 0;
 	uint8_t added = 0;
 	for (size_t i = 0; i < n; i++) {
@@ -236,36 +272,32 @@ static void add_run(struct preagg_index *x, const struct preagg_entry *run, size
 	x->runs.cells[slot * x->runs.width] = start << 32 | (x->span_starts.n - start);
 }
 
-static int fill_sparse(struct preagg_index *x, struct err *err)
+static void fill_runs(struct preagg_index *x)
 {
-	while (1ULL << x->period_bits < period_of(x)->n_classes)
-		x->period_bits++;
-	if (set_strides(x, 1ULL << x->period_bits) == UINT64_MAX)
-		return err_set(err, -E2BIG, "its keys have too many combinations");
 	x->runs.width = 2;
-	preagg_hash_resize(&x->runs, 2 * x->entries.n + 1);
+	preagg_hash_resize(&x->runs, 2 * MIN(x->entries.n, x->n_combinations) + 1);
 	for (size_t at = 0, length = 0; at < x->entries.n; at += length) {
 		length = run_length(x->entries.v + at, x->entries.n - at);
 		add_run(x, x->entries.v + at, length);
 	}
-	return 0;
 }
 
 int preagg_index_finish(struct preagg_index *x, const uint32_t *alike, struct err *err)
 {
 	const uint64_t most_cells = FEW_CELLS + CELLS_PER_ENTRY * x->entries.n;
-	int rc = 0;
 	for (size_t i = 0; alike && i < x->entries.n; i++)
 		x->entries.v[i].code = alike[x->entries.v[i].code];
 	coalesce(x);
 	for (size_t i = 0; i < x->n_equalities; i++)
 		classify_equality(x, i);
-	period_of(x)->stride = 1;
-	x->n_cells = set_strides(x, period_of(x)->n_classes);
-	if (x->n_cells <= most_cells)
-		fill_dense(x);
+	if (set_strides(x, err) < 0)
+		return err->code;
+	if (size_table(x, most_cells))
+		fill_table(x);
+	if (x->table && !x->bucket_bits)
+		address_table_directly(x);
 	else
-		rc = fill_sparse(x, err);
+		fill_runs(x);
 	vec_free(&x->entries);
-	return rc;
+	return 0;
 }

@@ -28,13 +28,26 @@ struct preagg_index {
 	int64_t least;
 	VEC(struct preagg_entry) entries; /* until it is finished */
 
-	uint64_t n_cells;
-	uint32_t *dense; /* a code for each cell; NULL if there are too many */
-	/* Otherwise a cell's low bits are the period's class, and the others find a run of spans: its start << 32 | its length. */
+	uint64_t n_combinations; /* The equalities' classes have so many. */
+	/* A bucket is 1 << bucket_bits consecutive classes of the period. The table has a code for each bucket and combination, or is
+	 * NULL if those are too many. Facts arrive roughly by date, so the codes of one bucket are adjacent. */
+	unsigned bucket_bits;
+	uint32_t *table;
+	size_t table_size;
+	/* If each class has its own bucket, a cell is a position in the table. Otherwise its low bits are the period's class, and the
+	 * others are a combination, which finds a run of spans: its start << 32 | its length. */
 	unsigned period_bits;
 	struct preagg_hash runs;
 	VEC(int64_t) span_starts;
 	VEC(uint32_t) span_codes;
 };
+
+#define PREAGG_CODE_VARIES UINT32_MAX /* The code changes within the bucket. */
+
+/* The class of NULL has a bucket of its own. */
+SEGMENT_INLINE uint32_t preagg_bucket_of(unsigned bucket_bits, uint32_t class)
+{
+	return (class + (1U << bucket_bits) - 1) >> bucket_bits;
+}
 
 #endif

@@ -15,8 +15,9 @@ enum {
 	UPPER_OPEN = 4,
 	OPTIONAL = 8,
 	SEMI = 16,
-	SPARSE = 32,
-	FORMS = 64
+	MANY_CUTS = 32,
+	MANY_VALUES = 64,
+	FORMS = 96
 };
 
 struct model {
@@ -44,11 +45,11 @@ static int unite(void *arg, const uint32_t *codes, size_t n, struct err *err)
 
 static void fill(struct model *m)
 {
-	const uint64_t span = m->form & SPARSE ? 5000 : 12;
+	const uint64_t span = m->form & (MANY_CUTS | MANY_VALUES) ? 5000 : 12;
 	vec_push(&m->weights, 0);
 	for (size_t row = 0; row < ROWS; row++) {
-		m->values[FIRST][row] = draw(m, 60);
-		m->values[SECOND][row] = draw(m, 12);
+		m->values[FIRST][row] = draw(m, m->form & MANY_VALUES ? 50000 : 60);
+		m->values[SECOND][row] = draw(m, m->form & MANY_VALUES ? 50000 : 12);
 		m->values[SINCE][row] = draw(m, span) - 3;
 		m->values[TILL][row] = m->values[SINCE][row] + draw(m, span / 2) - 1;
 		for (size_t i = 0; i < COLUMNS; i++)
@@ -129,7 +130,9 @@ static void an_index_finds_the_rows_that_a_loop_finds(void **state)
 		m->seed = (int64_t)form << 20;
 		fill(m);
 		struct preagg_index *x = index_of(m);
-		assert_int_equal(!x->dense, !!(form & SPARSE));
+		assert_int_equal(!x->table, !!(form & MANY_VALUES));
+		if (x->table)
+			assert_int_equal(x->bucket_bits > 0, !!(form & MANY_CUTS));
 		for (size_t i = 0; i < PROBES; i++)
 			check_probe(m, x);
 		preagg_index_free(x);

@@ -113,6 +113,9 @@ void preagg_key_cover(struct preagg_key *k, struct scan_source *s);
 /* Of a key with a dictionary: makes its codes cover the row group. The page is read only the first time. */
 void preagg_key_encode(struct preagg_key *k, struct scan_cursor *c);
 
+/* Loops over a map stay scalar: gather instructions, and their emulation, are slower. */
+#define PREAGG_SCALAR(value) __asm__("" : "+r"(value))
+
 SEGMENT_INLINE uint32_t preagg_code(unsigned width, struct preagg_view v, size_t row)
 {
 	return v.offset + (uint32_t)segment_load(v.stored, width, row);
