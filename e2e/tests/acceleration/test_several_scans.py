@@ -92,3 +92,17 @@ def test_each_scan_aggregates(model, report):
     both, (scans, sql) = model[0], REPORTS[report]
     assert not both.difference(sql)
     assert aggregated(both, sql) == scans, both.profile(sql)
+
+
+def test_partial_sums_of_an_average_are_exact(model):
+    """As DOUBLEs, sums that cancel out would lose their difference."""
+    both = model[0]
+    both.create("offsets", "SELECT k, (k % 4)::INT AS part, (k % 2 * 2 - 1) * 9000000000000000000 + 1 AS v FROM range(9000) r(k)",
+                *LAYOUTS[both.name])
+    both.cursor.execute("ANALYZE TABLE offsets")
+    sources = ("offsets", "d0 LEFT JOIN offsets ON n - 1 = part",
+               "(SELECT * FROM offsets WHERE v > 0 UNION ALL SELECT * FROM offsets WHERE v < 0) f")
+    queries = [f"SELECT part, avg({value}) FROM {source} GROUP BY ROLLUP (part)" for source in sources for value in ("v", "part")]
+    queries += [f"SELECT avg(v) FILTER (WHERE part < 2) FROM {source}" for source in sources]
+    wrong = list(filter(None, map(both.difference, queries)))
+    assert not wrong, "\n".join(wrong)

@@ -212,7 +212,11 @@ static void split_aggregate(const struct splitter *x, const struct rel_agg *a)
 	struct rel_query *q = x->q;
 	struct rel *n = x->merging;
 	if (a->plain && is_call(a, "avg")) {
-		const struct rel_expr *sum = merged(x, "DOUBLE", "sum", a);
+		/* Partial sums of integers stay exact, because they may cancel out. */
+		const enum xchg_type of = plan_star_type(a->arg_type).type;
+		const char *type = of >= XCHG_TINYINT && of <= XCHG_HUGEINT ? "HUGEINT" : "DOUBLE";
+		const struct rel_expr *sum =
+			rel_new_cast(q, merged(x, type, "sum", a), "DOUBLE", 0);
 		rel_made_push(q, x->finish, a->col,
 		              rel_new_operator(q, "/", sum, merged(x, "BIGINT", "count", a)));
 	} else if (a->plain && is_call(a, "count") && (!n->n_groups || n->n_sets)) {
