@@ -20,6 +20,7 @@ ifneq ($(filter-out gcc% clang% $(ARM64_CC),$(notdir $(CC))),)
 $(error CC=$(CC) is not supported: use CC=gcc or CC=clang)
 endif
 comma := ,
+quoted = '$(subst ','\'',$(1))'
 ifeq ($(filter $(SAN),address address$(comma)undefined undefined thread),)
 ifneq ($(SAN),)
 $(error SAN=$(SAN) is not supported: use SAN=address$(comma)undefined or SAN=thread)
@@ -64,7 +65,7 @@ else
 # Their reports need only line numbers; add CFLAGS=-g2 for a debugger.
 HARDEN := -O1 -g1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all
 endif
-CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(CURDIR)=. \
+CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(call quoted,$(CURDIR))=. \
 	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
 # Two hundred test programs are linked, which lld does faster; what is shipped is linked by the system's linker.
 LLD := $(if $(wildcard /usr/lib/llvm-19/bin/ld.lld),-B/usr/lib/llvm-19/bin -fuse-ld=lld)
@@ -77,7 +78,7 @@ LIBS := -ljansson -lyaml -lcurl -lmicrohttpd -lwebsockets -lgnutls -lmariadb -ls
 DUCK_LIBS := -L$(DUCKDB)/lib -lduckdb -Wl,-rpath,'$$ORIGIN:$$ORIGIN/third_party/duckdb/lib'
 # glibc's malloc is a fifth of what a small statement costs. The sanitizers have their own.
 JEMALLOC := $(if $(SAN),,-l:libjemalloc_pic.a)
-DUCK_TEST_LIBS := $(DUCK_LIBS) -Wl,-rpath,$(abspath $(DUCKDB))/lib
+DUCK_TEST_LIBS := $(DUCK_LIBS) -Wl,-rpath,$(call quoted,$(abspath $(DUCKDB)))/lib
 
 plain = $(filter-out %_test.c %_fuzz.c,$(wildcard $(1)))
 LIB_SRC := $(call plain,lib/*/*.c)
@@ -124,10 +125,22 @@ third_party: deps
 third_party_headers = $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING))
 # Depend mode saves a preprocessor pass but ignores system headers, so it is not for shipped code or for users of pinned libraries.
 ccache_mode = $(if $(SAN),$(if $(third_party_headers),,CCACHE_DEPEND=1))
+compile = $(ccache_mode) $(CCACHE) $(CC) $(CFLAGS_ALL) $(third_party_headers) -c -o $@ $<
+# A newer compiler's warning must not stop a user's build, so the file is compiled again without -Werror, and its object is marked.
+# WERROR=1, which the tests set, has no second attempt and rebuilds only the marked objects.
+ifeq ($(WERROR),1)
+.PHONY: warned
+$(basename $(shell find $(O) -name '*.o.warned' 2>/dev/null)): warned
+endif
 $(O)/%.o: %.c
 	@mkdir -p $(@D)
 	@echo "  CC    $<"
-	@$(ccache_mode) $(CCACHE) $(CC) $(CFLAGS_ALL) $(third_party_headers) -c -o $@ $<
+ifeq ($(WERROR),1)
+	@$(compile)
+	@rm -f $@.warned
+else
+	@if $(compile) 2>/dev/null; then rm -f $@.warned; else touch $@.warned && $(compile) -Wno-error; fi
+endif
 
 # A library, so it is built in one way for all variants.
 $(O)/croaring.o: $(ROARING)/roaring.c
@@ -224,12 +237,14 @@ TSAN_SRC := $(shell grep -l -e pthread_create -e background/pool.h -e thread_poo
 list-tsan-tests: ; @echo $(TSAN_SRC)
 build-tsan-tests: $(patsubst %.c,$(O)/tests/%,$(TSAN_SRC))
 
+check test test-long test-quick soak: export WERROR := 1
+
 check: deps third_party
 	@e2e/tools/deps check && e2e/tools/check
 
 # Tests one module: make t/lib/base  (ASan+UBSan)
 t/%:
-	@$(MAKE) --no-print-directory SAN=address,undefined module-$(subst /,+,$*)
+	@$(MAKE) --no-print-directory SAN=address,undefined WERROR=1 module-$(subst /,+,$*)
 module = $(subst +,/,$*)
 module_tests = $(filter $(O)/tests/$(module)/%,$(TESTS))
 # Two modules at once (make t/a t/b) build one after the other: they make the same objects and archives.

@@ -161,7 +161,7 @@ def prepare_metadata_for_build_wheel(metadata_directory: str, config_settings: o
 
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
     if not shutil.which("dpkg-query"):
-        sys.exit("Cannot build Roost on this system: the build requires Debian 12. Install a wheel that was built there.")
+        sys.exit("Cannot build Roost on this system: the build requires Debian or Ubuntu. Install a wheel that was built there.")
     env = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "MFLAGS")}
     for command in (["e2e/tools/deps", "build", "bundle"], ["make", "CC=gcc", "SAN=", "all"]):
         if code := subprocess.run(command, cwd=ROOT, env=env).returncode:

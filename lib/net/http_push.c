@@ -246,8 +246,9 @@ int http_push_start(const struct http_push_config *config, struct http_push **re
 		.options = LWS_SERVER_OPTION_SKIP_SERVER_CANONICAL_NAME,
 		.fd_limit_per_thread = p->config.watchers + SPARE_FDS,
 		.retry_and_idle_policy = &idle,
-		.gid = -1,
-		.uid = -1,
+		/* The types of these fields differ between versions of libwebsockets. */
+		.gid = (typeof(info.gid))-1,
+		.uid = (typeof(info.uid))-1,
 		.user = p,
 	};
 	p->lws = lws_create_context(&info);

@@ -4,6 +4,7 @@ import os
 import shutil
 import sys
 
+import debian_root
 import first_job
 import pytest
 from conftest import REPO, run
@@ -11,11 +12,6 @@ from conftest import REPO, run
 pytestmark = [pytest.mark.soak, pytest.mark.skipif("ROOST_ALONE" in os.environ, reason="needs a network")]
 ALONE = REPO / "e2e/tools/alone"
 BUILD_SECONDS = 3600
-ENTER = """
-mount --rbind /dev "$0/dev"
-mount -t proc proc "$0/proc"
-exec chroot --userspec="$1:$1" "$0" env -iC /tmp PATH=/usr/sbin:/usr/bin HOME=/tmp DEBIAN_FRONTEND=noninteractive bash -ec "$2"
-"""
 
 
 @pytest.fixture(scope="module")
@@ -28,11 +24,7 @@ def packages():
 @pytest.mark.parametrize("release", ["bookworm", "trixie"])
 def test_an_unprivileged_user_of_a_minimal_debian(packages, release, tmp_path):
     root = tmp_path / "root"
-
-    def shell(uid, script):
-        return run(ALONE, "unshare", "--mount", "--pid", "--fork", "--kill-child=KILL", "sh", "-ec", ENTER, root, uid, script).stdout
-
-    run("cp", "-a", "--reflink=auto", run(REPO / "e2e/tools/debian-root", release).stdout.strip(), root)
+    shell = debian_root.create(release, root)
     run("install", "-m644", *packages, root / "opt")
     shutil.rmtree(root / "usr/share/zoneinfo", ignore_errors=True)
     first_job.check(shell(1000, "mkdir a; cd a; tar -xf /opt/*.tar.gz; mv roost-* moved; PATH=$PWD/moved/bin:$PATH" + first_job.JOB))

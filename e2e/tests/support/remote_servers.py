@@ -26,8 +26,8 @@ def start(stack: ExitStack, stop: int, *argv: object, **options: Any) -> None:
 
 
 def postgres(stack: ExitStack, folder: Path, port: int) -> Client:
-    server, client = run(REPO / "e2e/tools/unpacked", "postgresql-15", "postgresql-client-15").split()
-    programs = "usr/lib/postgresql/15/bin"
+    server, client = run(REPO / "e2e/tools/unpacked", "postgresql", "postgresql-client").split()
+    programs = next(Path(server).glob("usr/lib/postgresql/*/bin")).relative_to(server)
     # It refuses to run as root.
     user = {"user": "nobody", "cwd": folder} if os.getuid() == 0 else {}
     shutil.copytree(f"{server}/usr", folder / "usr", symlinks=True, ignore=shutil.ignore_patterns("bitcode", "locale", "man"))

@@ -111,7 +111,7 @@ static int find_or_load(struct lake_table *t, const struct lake_name *name, cons
 	int rc = lake_load_item(t, name->db, name->table, old);
 	if (rc < 0)
 		return rc;
-	if (t->item == old) {
+	if (old && t->item == old) {
 		old->refreshing = false; /* a failed refresh leaves it set */
 		return 0;
 	}

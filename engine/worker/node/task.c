@@ -68,7 +68,7 @@ static int each(const json_t *list, const char *key, check_fn fn, void *arg, str
 static int want_each(const json_t *from, const char *key, size_t max, check_fn fn, void *arg,
                      struct err *err)
 {
-	const json_t *list;
+	const json_t *list = NULL;
 	int rc = want_array(from, key, max, &list, err);
 	return rc < 0 ? rc : each(list, key, fn, arg, err);
 }
@@ -376,7 +376,7 @@ static int check_exchange_output(const json_t *o, struct err *err)
 
 static int check_tablets_output(const json_t *o, struct err *err)
 {
-	const json_t *tablets;
+	const json_t *tablets = NULL;
 	int rc = want_each(o, "columns", XCHG_COLUMNS_MAX, check_column, NULL, err);
 	if (rc == 0)
 		rc = want_each(o, "distribution", XCHG_COLUMNS_MAX, check_name, NULL, err);
