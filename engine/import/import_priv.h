@@ -300,6 +300,7 @@ struct import_rows {
 	size_t next_omitted;
 	size_t next_heading, next_total;     /* in the lists of `in` */
 	struct report *report;               /* owned; only while the file is checked for totals */
+	struct import_warnings *warnings;    /* The reader owns them while it has a report. */
 	__int128 values[IMPORT_COLUMNS_MAX]; /* of `written`, in units of the last place */
 	struct str written[IMPORT_COLUMNS_MAX];
 	struct buf scratch, text;

@@ -121,11 +121,4 @@ void import_list_headings(const struct report *r)
 	}
 	in->keys = outer ? outer | (filled & ~(uint64_t)f->any) : 0;
 	in->has_titles = in->totals_lead ? in->headings.n : filled & ~in->keys;
-	if (!(in->keys & 1) && !in->has_titles && !unproven &&
-	    (r->columns->type == IMPORT_DATE || f->varies || in->totals.n > 1) && f->first & 1 &&
-	    f->undated > 2 && 2 * f->undated >= f->lines)
-		(void)buf_addf(&in->warnings,
-		               "Warning: %s: column '%s' is empty in most rows; if a value also "
-		               "applies to the rows below it, fill it down in the file\n",
-		               in->name, r->columns->name);
 }

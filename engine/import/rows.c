@@ -1,6 +1,6 @@
 /* Reads the rows of one CSV or JSON file and maps their fields to columns. */
 #include "engine/common/formats/literal.h"
-#include "engine/import/report.h"
+#include "engine/import/warnings.h"
 
 enum {
 	NAME_MAX_BYTES = 240,
@@ -547,8 +547,10 @@ int import_rows_next(struct import_rows *r, struct err *err)
 void import_rows_close(struct import_rows *r)
 {
 	import_input_release(r->in);
-	if (r->report)
+	if (r->report) {
+		import_warnings_free(r->warnings);
 		import_model_free(r->report);
+	}
 	buf_free(&r->scratch);
 	buf_free(&r->text);
 	for (size_t i = 0; i < IMPORT_KEY_COLUMNS; i++)

@@ -162,6 +162,22 @@ static unsigned preferred(const struct import_column *c, unsigned certain, bool 
 	return certain & c->readings ? certain : conventional(c, commas);
 }
 
+/* The other column may be no amount: the outline number 1.1 would turn 48.000 into 48. */
+static void warn_of_borrowed_mark(struct import *im, const struct import_column *c,
+                                  unsigned certain, bool commas)
+{
+	const unsigned mark = certain & READ_NUMBER;
+	if (!c->ambiguous || (c->readings & READ_NUMBER) != READ_NUMBER)
+		return;
+	if (!mark || mark == READ_NUMBER || mark == conventional(c, commas))
+		return;
+	import_note(im,
+	            "Warning: column '%s': %s is read with a decimal %s only because another "
+	            "column has one; if that is wrong, specify --decimal %s\n",
+	            c->name, c->ambiguous, mark == READ_POINT ? "point" : "comma",
+	            mark == READ_POINT ? "comma" : "point");
+}
+
 static void note_column(struct import *im, const struct import_column *c)
 {
 	const bool inferred = !im->target && !c->declared;
@@ -238,6 +254,7 @@ static int decide(struct import *im, bool commas, struct err *err)
 	for (size_t i = 0; i < im->columns.n; i++) {
 		struct import_column *c = &im->columns.v[i];
 		struct err why;
+		warn_of_borrowed_mark(im, c, certain, commas);
 		if (import_column_decide(c, preferred(c, certain, commas), &why) < 0 &&
 		    !(asked & c->readings)) {
 			import_problem(im, NULL, "%s", why.msg);

@@ -1,5 +1,5 @@
 /* Converts rows for Stream Load, and adds them up exactly. */
-#include "engine/import/report.h"
+#include "engine/import/warnings.h"
 
 enum { COMPARED_DIGITS = 27, COPY_PAUSE = 16 };
 
@@ -44,8 +44,10 @@ static void add_row(struct import_rows *r, int64_t line)
 		r->values[i] = value < limit && value > -limit ? value : 0;
 	}
 	r->im->sent++;
-	if (r->report)
+	if (r->report) {
 		import_model_add(r->report, fields, r->values, line);
+		import_warnings_observe(r->warnings, fields);
+	}
 }
 
 static int write_row(struct import_rows *r, struct buf *body, struct err *err)
@@ -108,14 +110,17 @@ static void copy_rows(struct import_rows *r, struct buf *out)
 int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err)
 {
 	struct import_input *in = r->in;
-	if (!r->report && !in->checked)
+	if (!r->report && !in->checked) {
 		r->report = import_model_new(r->im, in);
+		r->warnings = import_warnings_new(r->report);
+	}
 	copy_rows(r, body);
 	const int rc = import_rows_next(r, err);
 	if (rc != IMPORT_END || in->checked)
 		return rc ? rc : write_row(r, body, err);
 	in->checked = true;
 	import_model_end(r->report);
+	import_warnings_write(r->warnings);
 	if (in->totals.n > IMPORT_TOTALS_MAX || in->headings.n > IMPORT_HEADINGS_MAX)
 		return err_set(err, -E2BIG,
 		               "%s has more than %d totals rows or headings; --totals keep loads "

@@ -138,7 +138,8 @@ static bool quoted_field(struct splitter *s, struct str *ret)
 	if (s->p == s->end)
 		return false;
 	*ret = (struct str){ is_null(from, s->p++) ? NULL : first, (size_t)(s->out - first) };
-	skip_spaces(s);
+	while (!at_field_end(s) && (*s->p == ' ' || *s->p == '\t'))
+		s->p++;
 	return at_field_end(s);
 }
 
