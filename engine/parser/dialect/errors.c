@@ -10,6 +10,7 @@
 #include "lib/base/str.h"
 
 #define ANALYZING "Getting analyzing error. Detail message: "
+#define UNGROUPED "' must be an aggregate expression or appear in GROUP BY clause."
 
 /* The kinds of DuckDB's messages. */
 static const char *const kinds[][2] = {
@@ -77,11 +78,7 @@ static bool known_fault(const char *msg, struct buf *out)
 {
 	struct str name;
 	if (between(msg, "column \"", "\" must appear in the GROUP BY clause", &name)) {
-		(void)buf_addf(
-			out,
-			ANALYZING
-			"'%.*s' must be an aggregate expression or appear in GROUP BY clause.",
-			STR_ARG(name));
+		(void)buf_addf(out, ANALYZING "'%.*s" UNGROUPED, STR_ARG(name));
 		return true;
 	}
 	if (between(msg, "Could not cast value ", " to DECIMAL(", &name)) {
@@ -97,6 +94,11 @@ static bool known_fault(const char *msg, struct buf *out)
 	add_signature(name, out);
 	(void)buf_addc(out, '.');
 	return true;
+}
+
+bool sql_error_is_ungrouped(const struct err *err, struct str *ret_name)
+{
+	return between(err->msg, ANALYZING "'", UNGROUPED, ret_name);
 }
 
 void sql_words(struct err *err)

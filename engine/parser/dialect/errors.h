@@ -9,5 +9,7 @@
 
 /* Rewrites err->msg; what is said in our own words already stays. */
 void sql_words(struct err *err);
+/* Whether err, after sql_words(), rejects an ungrouped column. DuckDB has no code for that. *ret_name points into err. */
+bool sql_error_is_ungrouped(const struct err *err, struct str *ret_name);
 
 #endif

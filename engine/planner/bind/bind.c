@@ -268,6 +268,8 @@ static int bind_select(struct bind *b, const struct bind_cte *ctes, const struct
 	int rc = bind_select_parts(&s);
 	if (rc == 0 && s.modes & SQL_MODE_LOOSE_GROUP_BY)
 		bind_ungrouped(&s.scope, node);
+	if (rc == 0 && b->catalog->ungrouped)
+		bind_list_ungrouped(&s.scope, node, b->catalog->ungrouped);
 	for (size_t i = 0; rc == 0 && i < s.names.n; i++) {
 		char number[24];
 		snprintf(number, sizeof(number), "c%zu", i);

@@ -90,6 +90,8 @@ struct bind_catalog { /* where tables come from */
 	void (*check_types)(void *arg, const json_t *probes);
 	void *files_arg; /* of these six */
 	json_t *stars; /* not NULL: gets {at, length, table, column} for each column that a * in the text stands for */
+	/* If not NULL, this array gets the column references that seem neither grouped nor aggregated. */
+	json_t *ungrouped;
 	unsigned overflow;           /* BIND_WRAPS and the like */
 	struct bind_fitting fitting; /* exempt from BIND_WIDENS_DECIMALS */
 	unsigned disabled_rules;     /* The bound query inherits this mask of enum plan_rule. */

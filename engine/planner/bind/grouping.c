@@ -1,5 +1,6 @@
 /* GROUP BY ALL, HAVING without groups, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/blame.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/scope.h"
@@ -10,6 +11,7 @@
 struct grouping {
 	struct map *relations; /* of the SELECT's own FROM */
 	const json_t *keys;
+	json_t *ungrouped;
 	bool in_subquery, has_totals;
 	bool has_column, has_aggregate, has_window; /* set by survey() */
 };
@@ -93,7 +95,7 @@ static bool is_same(json_t *a, json_t *b)
 	{
 		if (!bind_is_one_of(key,
 		                    "alias qualified_name query_location query_location_length "
-		                    "query_name " PLAN_ARGUMENT_OF) &&
+		                    "query_name " AST_OFFSET " " PLAN_ARGUMENT_OF) &&
 		    !is_same(value, json_object_get(b, key)))
 			return false;
 	}
@@ -140,13 +142,18 @@ static json_t *unless_total(const json_t *key, json_t *value)
 	                    ast_new_null());
 }
 
+static bool is_grouped(const struct grouping *g, json_t *node)
+{
+	return is_aggregate(node) || (*ast_class(node) && bind_is_group_key(g->keys, node));
+}
+
 /* The column may be part of another spelling of a key, so it is NULL where that key is totaled. In several keys it stays ungrouped,
  * which is an error. */
 static json_t *any_value(void *arg, json_t *node)
 {
 	const struct grouping *g = arg;
 	const json_t *user = NULL;
-	if (is_aggregate(node) || (*ast_class(node) && bind_is_group_key(g->keys, node)))
+	if (is_grouped(g, node))
 		return json_incref(node);
 	if (!is_own_column(g, node))
 		return NULL;
@@ -182,6 +189,27 @@ void bind_ungrouped(const struct bind_scope *scope, json_t *node)
 		ast_replace(holder, any_value, &g);
 		json_object_set(node, parts[i], json_array_get(holder, 0));
 	}
+}
+
+static int note_ungrouped(void *arg, json_t *node, struct err *err)
+{
+	const struct grouping *g = arg;
+	(void)err;
+	if (is_grouped(g, node))
+		return AST_SKIP;
+	if (is_own_column(g, node))
+		json_array_append_new(g->ungrouped, json_deep_copy(node));
+	return 0;
+}
+
+void bind_list_ungrouped(const struct bind_scope *scope, json_t *node, json_t *columns)
+{
+	_cleanup_(grouping_release) struct grouping g = grouping_of(scope, node);
+	if (!aggregates(&g, node))
+		return;
+	g.ungrouped = columns;
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		(void)ast_walk(json_object_get(node, parts[i]), note_ungrouped, &g, NULL);
 }
 
 void bind_having_as_where(const struct bind_scope *scope, json_t *node)

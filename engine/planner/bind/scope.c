@@ -329,6 +329,8 @@ static int bind_object(struct bind_context *cx, json_t *e, json_t **ret_new)
 {
 	if (ast_is(e, "COLUMN_REF")) {
 		int rc = bind_resolve(cx, e, ret_new);
+		if (rc == 0 && cx->b->catalog->ungrouped)
+			(void)json_object_set(*ret_new, AST_OFFSET, json_object_get(e, AST_OFFSET));
 		if (rc == 0)
 			(void)json_object_set(*ret_new, PLAN_ARGUMENT_OF,
 			                      json_object_get(e, PLAN_ARGUMENT_OF));

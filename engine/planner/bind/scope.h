@@ -109,6 +109,8 @@ void bind_group_by_all(const struct bind_scope *scope, json_t *node);
 bool bind_has_aggregate(json_t *e);
 /* If it aggregates, the columns that are neither grouped nor aggregated become calls of any_value. */
 void bind_ungrouped(const struct bind_scope *scope, json_t *node);
+/* Appends copies of those columns to the array. */
+void bind_list_ungrouped(const struct bind_scope *scope, json_t *node, json_t *columns);
 /* Without any aggregation HAVING filters rows, as in MySQL. */
 void bind_having_as_where(const struct bind_scope *scope, json_t *node);
 /* shuffle.c: windows of a bound SELECT whose order is one of chance. */

@@ -3,6 +3,7 @@
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/ast/nearest.h"
 #include "engine/parser/dialect/error_position.h"
+#include "engine/parser/dialect/errors.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/query/variables.h"
@@ -92,8 +93,9 @@ static json_t *parse(struct sql_session *s, const struct sql_statement *st)
 	return tree;
 }
 
+/* Returns the node that causes the first error again, or NULL. ungrouped: as in struct bind_catalog. */
 static json_t *bind_again(struct sql_session *s, const struct sql_statement *st,
-                          const struct err *first)
+                          const struct err *first, json_t *ungrouped)
 {
 	_cleanup_json_ json_t *parsed = parse(s, st), *node = NULL;
 	if (!parsed)
@@ -105,7 +107,8 @@ static json_t *bind_again(struct sql_session *s, const struct sql_statement *st,
 	cx.txn = NULL; /* a diagnosis must not start a snapshot */
 	cx.binding = NULL;
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = &err };
-	const struct bind_catalog catalog = sql_query_catalog(&q);
+	struct bind_catalog catalog = sql_query_catalog(&q);
+	catalog.ungrouped = ungrouped;
 	int rc = sql_query_take_tree(&q, text_of(st), tree);
 	if (rc == 0)
 		rc = bind_query(&catalog, s->db, buf_cstr(&q.text), json_incref(q.ast),
@@ -126,7 +129,7 @@ static bool is_mistake(const struct err *err)
 static const char *diagnose_query(struct sql_session *s, const struct sql_statement *st,
                                   struct err *err)
 {
-	_cleanup_json_ json_t *node = is_mistake(err) ? bind_again(s, st, err) : NULL;
+	_cleanup_json_ json_t *node = is_mistake(err) ? bind_again(s, st, err, NULL) : NULL;
 	if (!node)
 		return NULL;
 	const char *at = text_of(st).p + data_get_int(node, AST_OFFSET, 0);
@@ -140,6 +143,22 @@ static const char *diagnose_query(struct sql_session *s, const struct sql_statem
 	else
 		(void)suggest_object(s, *schema ? db : s->db, table, err);
 	return at;
+}
+
+/* A worker has rejected the column. It knows a derived table's columns by other names, so a single candidate needs no match. */
+static const char *diagnose_ungrouped(struct sql_session *s, const struct sql_statement *st,
+                                      struct str name, const struct err *err)
+{
+	_cleanup_json_ json_t *candidates = json_array();
+	json_decref(bind_again(s, st, err, candidates));
+	DATA_EACH(node, candidates) {
+		if (json_array_size(candidates) > 1 &&
+		    !str_caseeqs(name, data_text(node, "column_names.1")))
+			continue;
+		const int64_t offset = data_get_int(node, AST_OFFSET, -1);
+		return offset < 0 ? NULL : text_of(st).p + offset;
+	}
+	return NULL;
 }
 
 /* == mistakes in the statement's own object ================================================================== */
@@ -205,6 +224,11 @@ void sql_diagnose(struct sql_session *s, const struct sql_statement *st, struct 
 	/* Other users can read the errors of jobs. */
 	if (sql.len > TEXT_MAX || s->runs_stored || s->killed || sql_error_position(err))
 		return;
-	sql_error_mark(err,
-	               of_binder ? diagnose_query(s, st, err) : diagnose_object(s, st, sql, err));
+	struct str column;
+	if (of_binder)
+		sql_error_mark(err, diagnose_query(s, st, err));
+	else if (sql_error_is_ungrouped(err, &column))
+		sql_error_mark(err, diagnose_ungrouped(s, st, column, err));
+	else
+		sql_error_mark(err, diagnose_object(s, st, sql, err));
 }
