@@ -10,12 +10,20 @@ enum { INTERVAL_MS = 5000, FRESH_MS = 15000, QUERIES_MAX = 10000 /* of an interv
 #define SATURATED 0.9 /* This share of the CPUs is as good as all. */
 #define IDLE 0.02     /* Nodes use up to this share without any query. */
 
+/* The watched CNs can be resized, while the simulated ones keep the first size. */
+static double cores_of_a_cn(const struct evaluate_settings *s, const struct source_snapshot *snap)
+{
+	return snap->measured > 0 ? (double)snap->capacity_milli / 1000 / (double)snap->measured
+	                          : s->cores;
+}
+
 /* StarRocks reports CPU use relative to the host. */
 static double busy_cores(const struct evaluate_settings *s, const struct source_snapshot *snap)
 {
-	const double factor = fmax(1, (double)s->limits.host_cores / s->cores);
+	const double cores = cores_of_a_cn(s, snap);
+	const double factor = fmax(1, (double)s->limits.host_cores / cores);
 	return fmin(factor * (double)snap->work_milli / 1000,
-	            s->cores * (double)(snap->nodes + snap->draining));
+	            cores * (double)(snap->nodes + snap->draining));
 }
 
 int evaluate_shadow_begin(struct evaluate_shadow *s, const struct source_snapshot *snap,
@@ -31,7 +39,7 @@ int evaluate_shadow_begin(struct evaluate_shadow *s, const struct source_snapsho
 				: "the cluster has no running CN, so the size of one is unknown");
 	c->live = true;
 	c->from_ms = c->until_ms = s->read_ms = now_ms;
-	c->settings.cores = (double)snap->capacity_milli / 1000 / (double)snap->measured;
+	c->settings.cores = cores_of_a_cn(&c->settings, snap);
 	c->settings.nodes = c->settings.nodes ? c->settings.nodes : snap->nodes;
 	if (!c->settings.limits.slots_per_node)
 		c->settings.limits.slots_per_node = snap->slots_of_a_node;
@@ -39,14 +47,26 @@ int evaluate_shadow_begin(struct evaluate_shadow *s, const struct source_snapsho
 	return evaluate_start(c, forecast, true, err);
 }
 
+/* Returns the CNs that the next query uses, of so many. */
+static int64_t next_width(struct evaluate_shadow *s, double nodes)
+{
+	s->width += fmax(1, nodes * s->mean.tasks / s->mean.running);
+	const double whole = floor(s->width);
+	s->width -= whole;
+	return (int64_t)whole;
+}
+
 /* Spreads the whole queries that are due over the interval. */
 static int send_queries(struct evaluate_shadow *s, int64_t ms, int64_t duration_ms, struct err *err)
 {
 	struct evaluate_comparison *c = s->c;
 	const int64_t n = (int64_t)fmin(s->queries, QUERIES_MAX);
+	const double nodes =
+		(double)s->last.nodes * cores_of_a_cn(&c->settings, &s->last) / c->settings.cores;
 	s->queries -= floor(s->queries);
 	c->queries += (size_t)n;
 	for (int64_t i = 0; i < n; i++) {
+		const int64_t width = next_width(s, nodes);
 		for (int estimate = 0; estimate < EVALUATE_ESTIMATES; estimate++) {
 			const struct sim_logged q = { .start_ms = c->until_ms + (ms * i / n),
 				                      .duration_ms = duration_ms,
@@ -56,7 +76,8 @@ static int send_queries(struct evaluate_shadow *s, int64_t ms, int64_t duration_
 			for (int pool = 0; pool < EVALUATE_POOLS; pool++) {
 				struct evaluate_run *run = &c->runs[pool][estimate];
 				if (run->replay)
-					sim_replay_set_logged_nodes(run->replay, s->last.nodes);
+					sim_replay_set_logged_nodes(run->replay, llround(nodes),
+					                            width);
 				const int rc = evaluate_run_add(c, run, q, err);
 				if (rc < 0)
 					return rc;
@@ -92,30 +113,56 @@ static double without_warm_up(struct evaluate_shadow *s, double cpu_ms)
 	return cpu_ms - cold_ms;
 }
 
+/* Roost's FE also counts the queries that wait for BEs. */
+static bool waits_for_cns(const struct source_snapshot *snap)
+{
+	return snap->pending && snap->oldest_wait_s >= 1 &&
+	       (snap->overcommits || snap->slots_asked > snap->slots);
+}
+
+/* A query keeps its slot on a CN whose task has ended. */
+static double tasks_of_a_cn(const struct source_snapshot *snap)
+{
+	const int64_t slots = snap->overcommits ? 0 : MIN(snap->slots_asked, snap->slots);
+	return (double)MAX(snap->tasks, slots) / (double)MAX(snap->nodes, 1);
+}
+
+/* Simulated queries arrive whatever the backlog, so assumed work beyond the largest pool would pile up without end. */
+static double with_hidden_work(const struct evaluate_settings *s, double cpu_ms, double hidden_ms,
+                               int64_t ms)
+{
+	const double most_ms = SATURATED * s->cores * (double)(s->limits.max * ms);
+	return fmax(cpu_ms, fmin(cpu_ms + hidden_ms, most_ms));
+}
+
 static int pass(struct evaluate_shadow *s, int64_t ms, struct err *err)
 {
 	struct evaluate_comparison *c = s->c;
 	const struct source_snapshot *snap = &s->last;
-	const double cores = c->settings.cores, capacity = cores * (double)snap->nodes;
+	const double cores = cores_of_a_cn(&c->settings, snap),
+		     capacity = cores * (double)snap->nodes;
 	const double reported = busy_cores(&c->settings, snap);
 	const double busy = snap->tasks || reported > IDLE * capacity ? reported : 0;
-	/* Work without a running query was that of short ones between two readings. */
-	const double running =
-		snap->tasks && snap->running ? (double)snap->running : busy / fmin(cores, 1);
-	const bool queued = snap->pending && snap->oldest_wait_s >= 1;
+	/* Work without a running query was that of short ones between two readings. A query without a task uses only BEs. */
+	const double running = snap->tasks && snap->running
+	                               ? (double)MIN(snap->running, snap->tasks)
+	                               : busy / fmin(cores, 1);
+	add_to_mean(c, &s->mean.tasks, tasks_of_a_cn(snap), ms);
 	add_to_mean(c, &s->mean.running, running, ms);
 	add_to_mean(c, &s->mean.arrivals_per_ms, s->arrivals_per_ms, ms);
 	add_to_mean(c, &s->mean.utilization, fmin(1, busy / fmax(capacity, cores)), ms);
 	/* One large query fills any pool for a moment. That only delays work, which the next readings show. */
-	const bool saturated = queued || s->mean.utilization >= SATURATED;
+	const bool saturated = waits_for_cns(snap) || s->mean.utilization >= SATURATED;
 	const double duration_ms = duration_ms_of(s);
 	const double cpu_ms = without_warm_up(s, busy * (double)ms);
+	const double hidden_ms =
+		(saturated ? cpu_ms : 0) + (cores * (double)(snap->unmeasured * ms));
 	s->queries += running * (double)ms / duration_ms;
 	s->cpu_ms[EVALUATE_LOW] += cpu_ms;
-	s->cpu_ms[EVALUATE_HIGH] +=
-		(saturated ? 2 * cpu_ms : cpu_ms) + (cores * (double)(snap->unmeasured * ms));
+	s->cpu_ms[EVALUATE_HIGH] += with_hidden_work(&c->settings, cpu_ms, hidden_ms, ms);
 	s->saturated_ms += saturated || snap->unmeasured ? ms : 0;
-	c->measured.node_hours += (double)((snap->nodes + snap->draining) * ms) / 3600000;
+	c->measured.node_hours +=
+		cores / c->settings.cores * (double)((snap->nodes + snap->draining) * ms) / 3600000;
 	evaluate_add_work(c, (struct sim_logged){ c->until_ms, ms, llround(busy * (double)ms) });
 	const int rc = send_queries(s, ms, llround(duration_ms), err);
 	c->until_ms += ms;
@@ -175,11 +222,12 @@ int evaluate_shadow_sum(struct evaluate_shadow *s, bool last, struct err *err)
 	evaluate_note(c, "The cluster does not report single queries. Response times are those of "
 	                 "typical ones; the audit logs give better figures.");
 	if (s->saturated_ms)
-		evaluate_note(c,
-		              "The demand was unknown for %.1f of %.1f minutes, because the pool "
-		              "was saturated or a CN reported no CPU use. "
-		              "Each range goes up to twice the work in that time.",
-		              (double)s->saturated_ms / 60000, minutes);
+		evaluate_note(
+			c,
+			"The demand was unknown for %.1f of %.1f minutes, because the pool "
+			"was saturated or a CN reported no CPU use. "
+			"Each range goes up to twice the work in that time, within maxReplicas.",
+			(double)s->saturated_ms / 60000, minutes);
 	if (s->unobserved_ms)
 		evaluate_note(c,
 		              "The FE gave no reading for %.1f minutes, in which the last load was "

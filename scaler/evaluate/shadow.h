@@ -14,11 +14,13 @@ struct evaluate_shadow {
 	int64_t read_ms;                   /* The last reading is of this time. */
 	double queries;                    /* This fraction of a query has yet to be sent, */
 	double cpu_ms[EVALUATE_ESTIMATES]; /* with this work. */
+	double width;                      /* This fraction of a CN goes to the next query. */
 	double warm_up_ms; /* The pool's new CNs have yet to spend this CPU time on their caches. */
 	double arrivals_per_ms; /* This is the rate between the last two readings; 0 means none or unknown. */
 	struct {
 		double running, arrivals_per_ms, utilization;
-	} mean; /* These cover about a minute. */
+		double tasks; /* A CN has so many. */
+	} mean;               /* These cover about a minute. */
 	int64_t saturated_ms, unobserved_ms;
 };
 

@@ -29,6 +29,7 @@ static struct source_snapshot reading_of(double busy)
 {
 	return (struct source_snapshot){ .nodes = 8,
 		                         .measured = 8,
+		                         .slots = 128,
 		                         .slots_of_a_node = 16,
 		                         .capacity_milli = 128000,
 		                         .work_milli = (int64_t)(16000 * busy),
@@ -181,6 +182,92 @@ static void the_warm_up_of_the_watched_pool_is_not_replayed(void **state)
 	assert_float_equal(s.cpu_ms[EVALUATE_LOW], 48 * 500, 1);
 }
 
+static int64_t most_of(const struct evaluate_comparison *c, enum evaluate_estimate estimate)
+{
+	return c->runs[EVALUATE_ROOST][estimate].figures.most_nodes;
+}
+
+static struct source_snapshot with_overloaded_bes(int64_t second)
+{
+	struct source_snapshot snap = reading_of(0.5);
+	snap.tasks = snap.slots_asked = 8;
+	snap.running = 100;
+	snap.pending = 20;
+	snap.oldest_wait_s = (double)second;
+	return snap;
+}
+
+static void queries_on_bes_need_no_cns(void **state)
+{
+	(void)state;
+	COMPARISON c = comparison_of(0);
+	watch(&c, with_overloaded_bes);
+	assert_in_range(most_of(&c, EVALUATE_LOW), 1, 4);
+	assert_float_equal(hours_of(&c, EVALUATE_ROOST, EVALUATE_HIGH),
+	                   hours_of(&c, EVALUATE_ROOST, EVALUATE_LOW), 0.001);
+}
+
+static struct source_snapshot steady(int64_t second)
+{
+	(void)second;
+	return reading_of(5);
+}
+
+/* Two CNs of 64 cores replace the eight. */
+static struct source_snapshot resized(int64_t second)
+{
+	struct source_snapshot snap = steady(second);
+	snap.nodes = snap.measured = second ? 2 : 8;
+	return snap;
+}
+
+static void cns_of_another_size_count_by_their_cores(void **state)
+{
+	(void)state;
+	COMPARISON same = comparison_of(0), c = comparison_of(0);
+	watch(&same, steady);
+	watch(&c, resized);
+	assert_float_equal(hours_of(&c, EVALUATE_ROOST, EVALUATE_LOW),
+	                   hours_of(&same, EVALUATE_ROOST, EVALUATE_LOW), 0.001);
+	assert_float_equal(c.measured.node_hours, same.measured.node_hours, 0.001);
+}
+
+static struct source_snapshot saturated(int64_t second)
+{
+	(void)second;
+	return reading_of(7.5);
+}
+
+/* A backlog that grows without end would reach the simulator's limit, and end the evaluation. */
+static void hidden_demand_fits_the_largest_pool(void **state)
+{
+	(void)state;
+	COMPARISON c = comparison_of(0);
+	c.settings.limits.min = c.settings.limits.max = 10;
+	watch(&c, saturated);
+	assert_in_range(c.runs[EVALUATE_ROOST][EVALUATE_HIGH].figures.response_p95_s, 1, 10);
+}
+
+/* Each query uses one core of one CN. */
+static struct source_snapshot with_narrow_queries(int64_t second)
+{
+	struct source_snapshot snap = reading_of(2);
+	snap.running = snap.tasks = snap.slots_asked = 30;
+	snap.service_p50_s = snap.service_p95_s = 15;
+	snap.arrivals = 2 * second;
+	return snap;
+}
+
+static void queries_keep_their_width(void **state)
+{
+	(void)state;
+	COMPARISON c = comparison_of(0);
+	c.settings.limits.min = 3;
+	watch(&c, with_narrow_queries);
+	assert_in_range(c.runs[EVALUATE_FIXED][EVALUATE_LOW].figures.response_p95_s, 12, 18);
+	assert_in_range(most_of(&c, EVALUATE_LOW), 3, 4);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -190,6 +277,10 @@ int main(void)
 		cmocka_unit_test(brief_saturation_gives_no_range),
 		cmocka_unit_test(the_first_count_does_not_shorten_later_queries),
 		cmocka_unit_test(the_warm_up_of_the_watched_pool_is_not_replayed),
+		cmocka_unit_test(queries_on_bes_need_no_cns),
+		cmocka_unit_test(cns_of_another_size_count_by_their_cores),
+		cmocka_unit_test(hidden_demand_fits_the_largest_pool),
+		cmocka_unit_test(queries_keep_their_width),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ struct sim_replay {
 	struct sim_world w;
 	struct sim_scaling *scaling;
 	struct sim_decider decider;
-	int64_t logged_nodes;
+	int64_t logged_nodes, logged_width;
 	VEC(int64_t) logged_ends; /* of the queries that were running in the log */
 	size_t forget_at;
 	size_t responses[BINS], counted;
@@ -80,9 +80,10 @@ void sim_replay_free(struct sim_replay *r)
 	free(r);
 }
 
-void sim_replay_set_logged_nodes(struct sim_replay *r, int64_t nodes)
+void sim_replay_set_logged_nodes(struct sim_replay *r, int64_t nodes, int64_t width)
 {
 	r->logged_nodes = MAX(nodes, 1);
+	r->logged_width = width;
 }
 
 static void count_ended(struct sim_replay *r)
@@ -134,12 +135,27 @@ static void forget(struct sim_replay *r)
 	r->forget_at = (2 * kept) + FORGET_AT;
 }
 
+/* Returns the CNs that a query can use. Its CPU time suggests a count, but the logged pool may have run more queries than its slots
+ * would then allow. One that also left its share of the cores unused gets only the CNs that its speed requires. */
+static int64_t width_of(const struct sim_replay *r, int64_t cpu_ms, int64_t duration_ms)
+{
+	const int64_t nodes = r->logged_nodes, running = (int64_t)r->logged_ends.n;
+	const int64_t width = MIN(1 + (cpu_ms / CN_WORK_MS), SIM_SLOTS_MAX);
+	const double cores = sim_world_cores(&r->w);
+	const double used = (double)cpu_ms / (double)MAX(duration_ms, 1);
+	if (r->logged_width > 0 && r->logged_width < nodes)
+		return MIN(width, r->logged_width);
+	if (running * MIN(width, nodes) <= r->w.pool.slots * nodes ||
+	    used * (double)running >= cores * (double)nodes)
+		return width;
+	return MIN(width, (int64_t)ceil(used / sim_work_threads(&r->w.cfg.work, cores)));
+}
+
 /* The logged duration, less the time that the query computed: on its own threads, or on its share of a contended pool. */
 static struct sim_arrival arrival_of(struct sim_replay *r, struct sim_logged q)
 {
 	const int64_t cpu_ms = MIN(MAX(q.cpu_ms, 1), INT32_MAX);
 	const int64_t duration_ms = MIN(MAX(q.duration_ms, 0), DAY_MS);
-	const int64_t width = MIN(1 + (cpu_ms / CN_WORK_MS), SIM_SLOTS_MAX);
 	const double cores = sim_world_cores(&r->w);
 	size_t running = 0;
 	vec_push(&r->logged_ends, r->w.now + duration_ms + 1);
@@ -147,6 +163,7 @@ static struct sim_arrival arrival_of(struct sim_replay *r, struct sim_logged q)
 		if (r->logged_ends.v[i] > r->w.now)
 			r->logged_ends.v[running++] = r->logged_ends.v[i];
 	r->logged_ends.n = running;
+	const int64_t width = width_of(r, cpu_ms, duration_ms);
 	const double rate =
 		fmin(sim_work_threads(&r->w.cfg.work, cores) * (double)MIN(width, r->logged_nodes),
 	             cores * (double)r->logged_nodes / (double)running);

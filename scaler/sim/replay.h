@@ -43,8 +43,8 @@ struct sim_replay;
 /* -EINVAL: the pool's limits or its CNs' size are out of range. */
 int sim_replay_new(const struct sim_replay_config *c, struct sim_replay **ret, struct err *err);
 void sim_replay_free(struct sim_replay *r);
-/* The next queries were logged on so many CNs. */
-void sim_replay_set_logged_nodes(struct sim_replay *r, int64_t nodes);
+/* The next queries were logged on a pool of so many CNs, and each used `width` of them; 0 means unknown. */
+void sim_replay_set_logged_nodes(struct sim_replay *r, int64_t nodes, int64_t width);
 /* Queries come in the order of their starts; one that is late arrives now. -E2BIG: a limit is exceeded, which `err` names. */
 int sim_replay_add(struct sim_replay *r, struct sim_logged query, struct err *err);
 int sim_replay_advance(struct sim_replay *r, int64_t until_ms, struct err *err);

@@ -61,6 +61,24 @@ static void some_work_does_not_speed_up(void **state)
 	assert_near(reports(c, 4).response_mean_s, 20, 0.01);
 }
 
+/* Thirty queries ran at once on half a core each, where 16 on every CN would have taken all slots. */
+static void the_logged_pool_admits_what_it_ran(void **state)
+{
+	(void)state;
+	_cleanup_(sim_replay_freep) struct sim_replay *r = NULL;
+	struct sim_replay_config c = fixed(8);
+	c.logged_nodes = 8;
+	assert_int_equal(sim_replay_new(&c, &r, NULL), 0);
+	for (int64_t ms = 0; ms < 1000000; ms += 1000) {
+		const struct sim_logged q = { .start_ms = ms,
+			                      .duration_ms = 30000,
+			                      .cpu_ms = 15000 };
+		assert_int_equal(sim_replay_add(r, q, NULL), 0);
+	}
+	assert_int_equal(sim_replay_drain(r, NULL), 0);
+	assert_near(sim_replay_figures(r).response_p95_s, 30, 3);
+}
+
 static void only_starrocks_35_admits_every_query(void **state)
 {
 	(void)state;
@@ -121,6 +139,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(queries_share_the_cores_of_all_cns),
 		cmocka_unit_test(some_work_does_not_speed_up),
+		cmocka_unit_test(the_logged_pool_admits_what_it_ran),
 		cmocka_unit_test(only_starrocks_35_admits_every_query),
 		cmocka_unit_test(a_long_stream_loses_no_query),
 		cmocka_unit_test(limits_are_errors),
