@@ -6,6 +6,9 @@
 
 #include "engine/planner/placement/plan.h"
 
+/* A failed write that reads so many values does not run again on a single node. */
+enum { PLAN_ONE_NODE_VALUES = 1000 * 1000 * 1000 };
+
 /* A scan whose rows must not move: each task of the last stage answers the whole query for its share of them. */
 struct plan_pin {
 	size_t scan;

@@ -46,15 +46,27 @@ static bool is_strict(const struct rel_expr *e)
 	return e->kind == REL_EXPR_CAST ? is_strict(e->args.v[0]) : e->kind == REL_EXPR_COLUMN;
 }
 
-/* Returns whether it only compares and chooses values. Then it raises no error for a row that a join would have dropped.
+/* Returns whether it only compares, chooses and converts values. A conversion that can fail counts only with `any_cast`.
  * NOLINTNEXTLINE(misc-no-recursion): bounded as expr.h says */
-static bool only_chooses(const struct rel_expr *e)
+static bool only_chooses(const struct rel_expr *e, bool any_cast)
 {
-	bool all = e->kind <= REL_EXPR_CAST ||
+	bool all = e->kind < REL_EXPR_CAST ||
+	           (e->kind == REL_EXPR_CAST && (any_cast || e->flags & REL_TRY)) ||
 	           (e->kind == REL_EXPR_CALL && strcasecmp(e->name, "coalesce") == 0);
 	for (size_t i = 0; all && i < e->args.n; i++)
-		all = only_chooses(e->args.v[i]);
+		all = only_chooses(e->args.v[i], any_cast);
 	return all;
+}
+
+bool plan_partial_may_fail(const struct rel *agg)
+{
+	bool any = false;
+	for (size_t i = 0; i < agg->n_aggs; i++) {
+		const struct rel_agg *a = &agg->aggs[i];
+		any |= a->arg && !only_chooses(a->arg, false);
+		any |= a->filter && !only_chooses(a->filter, false);
+	}
+	return any;
 }
 
 static bool is_call(const struct rel_agg *a, const char *function)
@@ -70,8 +82,8 @@ static bool can_merge(const struct rel_agg *a, bool outer)
 		return false;
 	const bool basic = is_call(a, "sum") || is_call(a, "count") || is_call(a, "avg") ||
 	                   is_call(a, "min") || is_call(a, "max");
-	return !outer ||
-	       (basic && !a->filter && (!a->arg || is_strict(a->arg) || only_chooses(a->arg)));
+	return !outer || (basic && !a->filter &&
+	                  (!a->arg || is_strict(a->arg) || only_chooses(a->arg, true)));
 }
 
 bool plan_partial_splits(const struct rel *agg, const struct rel *input, bool outer, bool *needed)

@@ -12,6 +12,8 @@ void plan_partial_need(const struct rel *n, bool *needed);
 const struct rel_expr *plan_partial_pivoted(const struct rel_agg *a);
 /* Returns whether all calls follow from partial results of the input, and marks the columns that they still read. */
 bool plan_partial_splits(const struct rel *agg, const struct rel *input, bool outer, bool *needed);
+/* Returns whether the argument or filter of a call may raise an error for some row. */
+bool plan_partial_may_fail(const struct rel *agg);
 /* Returns an estimated aggregate without calls, or NULL if equal values of a needed column can be told apart. */
 struct rel *plan_partial_new(struct distributor *s, struct rel *input, const bool *needed);
 /* Moves the calls into `partial`, and puts it in the place of its input. Returns that place. The tree then needs rel_prune(). */

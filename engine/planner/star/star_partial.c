@@ -1,5 +1,6 @@
 /* A scan cannot aggregate through UNION ALL, or through an outer join that extends its rows with NULLs. A partial aggregate below
  * them gives it one that it can compute. So does one below an operator that ignores duplicates. */
+#include "engine/planner/placement/place.h"
 #include "engine/planner/rel/copy.h"
 #include "engine/planner/star/partial.h"
 #include "engine/planner/star/preagg.h"
@@ -89,6 +90,24 @@ static bool shrinks(const struct rel *partial, const struct rel *facts)
 	return partial && partial->rows * (double)ROWS_PER_GROUP < facts->rows;
 }
 
+/* Returns whether a partial aggregate of the input may fail for a row that does not reach agg. The statement must then be able to
+ * run again without it. */
+static bool may_fail_early(const struct rel *agg, const struct rel *input)
+{
+	const struct rel *n = agg->kids[0];
+	while (n != input && n->op == REL_PROJECT)
+		n = n->kids[0];
+	return n != input && plan_partial_may_fail(agg);
+}
+
+static struct rel **insert_partial(struct distributor *s, struct rel *agg, struct rel *partial,
+                                   bool outer)
+{
+	if (may_fail_early(agg, partial->kids[0]))
+		s->p->dag->may_stream = false;
+	return plan_partial_insert(s->q, agg, partial, outer);
+}
+
 /* Returns a partial aggregate of an operator below agg, or NULL unless it has far fewer rows than `facts`, which is further down. */
 static struct rel *partial_of(struct distributor *s, struct rel *agg, struct rel *input,
                               const struct rel *facts, bool outer)
@@ -99,7 +118,9 @@ static struct rel *partial_of(struct distributor *s, struct rel *agg, struct rel
 			return NULL;
 		plan_partial_need(n, needed);
 	}
-	if (!plan_partial_splits(agg, input, outer, needed))
+	const bool runs_once = s->p->in->output && s->p->dag->cost.values >= PLAN_ONE_NODE_VALUES;
+	if (!plan_partial_splits(agg, input, outer, needed) ||
+	    (runs_once && may_fail_early(agg, input)))
 		return NULL;
 	struct rel *partial = plan_partial_new(s, input, needed);
 	if (!shrinks(partial, facts))
@@ -143,10 +164,11 @@ static struct rel_copier branch_copier(struct rel_query *q, const struct rel *al
 }
 
 /* Each branch gets a copy of the partial aggregate, and of the operators between it and the union. */
-static void split_branches(struct rel_query *q, struct rel *agg, struct rel *partial,
+static void split_branches(struct distributor *s, struct rel *agg, struct rel *partial,
                            const struct rel *all)
 {
-	struct rel **at = plan_partial_insert(q, agg, partial, false);
+	struct rel_query *q = s->q;
+	struct rel **at = insert_partial(s, agg, partial, false);
 	struct rel *n = *at = new_union(q, &partial->cols, all->n_kids);
 	/* Complete aggregates get stages of their own, so a task without rows of one table does not fall back for the others. */
 	partial->partial = false;
@@ -248,9 +270,9 @@ static bool split_outer(struct distributor *s, struct rel *agg, struct rel *join
 	if (above &&
 	    (!below || below->rows > (above->rows + matches->rows) * (double)GROUPS_PER_SCAN)) {
 		*join = *as_union(s, join);
-		split_branches(s->q, agg, above, join);
+		split_branches(s, agg, above, join);
 	} else if (below) {
-		(void)plan_partial_insert(s->q, agg, below, true);
+		(void)insert_partial(s, agg, below, true);
 	}
 	return above || below;
 }
@@ -265,7 +287,7 @@ static bool split(struct distributor *s, struct rel *agg)
 		return split_outer(s, agg, barrier);
 	struct rel *partial = partial_of(s, agg, copied_part(s, agg, barrier), barrier, false);
 	if (partial)
-		split_branches(s->q, agg, partial, barrier);
+		split_branches(s, agg, partial, barrier);
 	return partial;
 }
 

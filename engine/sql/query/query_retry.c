@@ -3,6 +3,7 @@
 #include "engine/scheduler/coord/coord.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/planner/placement/place.h"
 #include "engine/planner/query/rules.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
@@ -38,12 +39,11 @@ static bool may_compute_extra_rows(const struct sql_attempt *a)
 /* Whether the user's own statement, run on a single node, may not fail as the planner's statements did. */
 static bool may_blame_plan(const struct sql_query *q, enum rpc_cause cause)
 {
-	enum { ONE_NODE_VALUES = 1000 * 1000 * 1000 };
 	const struct sql_attempt *a = &q->attempt;
 	const struct coord_dag *d = a->dag;
 	/* A larger write would be gathered only to fail again. */
 	if (q->single_node || !d->n_stages ||
-	    (d->stages[d->n_stages - 1].n_tasks != 1 && d->cost.values >= ONE_NODE_VALUES))
+	    (d->stages[d->n_stages - 1].n_tasks != 1 && d->cost.values >= PLAN_ONE_NODE_VALUES))
 		return false;
 	/* These compute more than the statement asks for. */
 	if (d->cached.ranges || a->views.used || sql_query_aggregates_in_scan(q))
