@@ -192,3 +192,35 @@ def test_duckdb_groups_a_cached_element_by_codes(both, table):
         assert "PERFECT_HASH_GROUP_BY" in both.profile(sql)
     finally:
         both.cursor.execute("SET roost_scan_aggregation_rows = 1")
+
+
+def test_each_json_path_gets_its_own_summary(both):
+    """The paths differ only in case, nesting or result. The reference has a column for each."""
+    both.create("flat", "SELECT k::INT AS k, nullif(k % 7, 0) AS a, k % 5 AS b, k % 3 AS c FROM range(40000) r(k)", properties=LOCAL)
+    both.cursor.execute(f"CREATE TABLE documents DISTRIBUTED BY HASH(k) BUCKETS 1 PROPERTIES ({LOCAL}) AS "
+                        "SELECT k, json_object('n', a, 'N', b, 'o', json_object('n', c + 0.5)) AS j FROM flat")
+    both.cursor.execute("SET roost_scan_summaries = 'force', roost_scan_aggregation_rows = 1")
+    for path, column in [("get_json_int(j, '$.n')", "a"), ("get_json_int(j, '$.N')", "b"), ("get_json_int(j, '$.o.n')", "c"),
+                         ("get_json_double(j, '$.o.n')", "c + 0.5")]:
+        for form in ("SELECT sum({0}), count({0}) FROM {1}", "SELECT sum(if({0} > 1, k, 0)) FROM {1}"):
+            assert "summaries answered" in both.profile(form.format(path, "documents"))
+            assert not both.difference(form.format(path, "documents"), form.format(column, "flat"))
+    for key, column in ("n", "a"), ("N", "b"):
+        sql = f"SELECT get_json_string(j, '$.{key}'), sum(k) FROM documents GROUP BY 1"
+        assert "summaries answered" in both.profile(sql)
+        assert not both.difference(sql, f"SELECT {column}, sum(k) FROM flat GROUP BY 1")
+
+
+def test_long_operands_count_in_full_toward_the_memory_of_a_lookup(lake):
+    """A lookup gets a sixteenth of the limit. The operands take 4.5 MB with 12 digits, and 8.5 MB with 38."""
+    both = Both(lake, "operands")
+    keys = "SELECT (k % 130)::INT AS a, (k // 130 % 130)::INT AS b, k::INT AS n FROM range({}) r(k)"
+    both.create("f", keys.format(140000), properties=LOCAL)
+    both.cursor.execute(f"SET query_mem_limit = {128 << 20}")
+    measures = ", ".join(f"max(f.n + r{i})" for i in range(16))
+    for digits in 12, 38:
+        rates = ", ".join(f"(n + {i})::DECIMAL({digits}, 2) AS r{i}" for i in range(16))
+        both.create(f"d{digits}", f"SELECT a, b, {rates} FROM ({keys.format(16900)})", properties=LOCAL)
+    sql = f"SELECT {measures} FROM f JOIN {{}} d ON d.a = f.a AND d.b = f.b"
+    lake.wait("the loads leave the query its whole limit", lambda: both.check(sql.format("d12")) == USED)
+    assert both.check(sql.format("d38")) == "the attributes of 'a' exceed their memory"

@@ -37,7 +37,7 @@ static size_t memory_of(const struct preagg_classes *c)
 	return sizeof(*c) + (c->name ? strlen(c->name) : 0) + c->codes.cap * sizeof(uint32_t) +
 	       (c->map ? c->max_code * sizeof(*c->map) : 0) + (c->lists ? c->lists->bytes : 0) +
 	       (c->kept ? c->max_code / 8 : 0) + c->attributes.cap * sizeof(*c->attributes.v) +
-	       c->operands.n * c->max_code * (sizeof(__int128) + 1) +
+	       c->max_code * preagg_operand_bytes(c) +
 	       (c->index ? preagg_index_bytes(c->index) : 0) +
 	       (c->tuples ? c->tuples->bytes + c->tuples->n * c->attributes.n * sizeof(*c->values)
 	                  : 0);

@@ -151,6 +151,8 @@ uint32_t preagg_key_match(const struct preagg_key *k, uint32_t own, size_t attri
                           const struct preagg_component *component);
 
 /* ---- lookup.c ---- */
+/* Returns the memory that all operands take for one code. */
+size_t preagg_operand_bytes(const struct preagg_classes *c);
 /* Runs the key's sql over c->codes, whose values have the type `own`, and fills c. */
 int preagg_key_select(const struct preagg_key *k, struct preagg_classes *c,
                       const struct preagg_job *job, const struct xchg_column *own, struct err *err);

@@ -109,11 +109,21 @@ static int add_class(struct classing *x, uint32_t code, uint32_t member, struct 
 	return 0;
 }
 
+size_t preagg_operand_bytes(const struct preagg_classes *c)
+{
+	size_t bytes = 0;
+	for (size_t i = 0; i < c->operands.n; i++) {
+		const struct preagg_operand *o = &c->operands.v[i];
+		bytes += sizeof(*o->values) + sizeof(*o->valid) + (o->high ? sizeof(*o->high) : 0);
+	}
+	return bytes;
+}
+
 /* A compound key gets a code for each row of its lookup. Returns that, or a negative error. */
 static int add_code(struct classing *x, struct err *err)
 {
 	struct preagg_classes *c = x->classes;
-	const size_t operand_bytes = x->room * c->operands.n * sizeof(int64_t);
+	const size_t operand_bytes = x->room * preagg_operand_bytes(c);
 	if (c->max_code + 2 >= PREAGG_CODES_USUAL ||
 	    preagg_index_bytes(c->index) + operand_bytes > x->max_bytes)
 		return out_of_memory(x, err);

@@ -22,7 +22,7 @@ enum {
 	ROWS_PER_CACHED_CODE = 2,
 	MEMORY_PER_CACHED_CODE = 2048, /* the block cache refuses large blocks */
 	CODE_BYTES = 1 + 4 + 4,        /* used, map and codes */
-	OPERAND_BYTES = 8 + 1,
+	OPERAND_BYTES = 8 + 1,         /* only the lookup shows whether it also has upper halves */
 };
 
 static _Atomic size_t reserved_bytes;
@@ -340,8 +340,11 @@ static bool is_sparse(const struct preagg *p, const struct preagg_key *k)
 static int classify_codes(struct preagg *p, struct preagg_key *k, struct err *err)
 {
 	int rc = preagg_key_classify(k, &p->job, err);
-	return rc == 0 && k->classes->tuples ? preagg_reserve(p, k->classes->tuples->bytes, err)
-	                                     : rc;
+	if (rc < 0 || !k->classes->tuples)
+		return rc;
+	const struct preagg_classes *c = k->classes;
+	const size_t upper_bytes = preagg_operand_bytes(c) - c->operands.n * OPERAND_BYTES;
+	return preagg_reserve(p, c->tuples->bytes + c->max_code * upper_bytes, err);
 }
 
 static int classify(struct preagg *p, struct preagg_key *k, struct err *err)
