@@ -1,7 +1,9 @@
 # One file, three images: `--target engine` (FE, BE or CN), `--target standalone`
 # (all of them in one container) and `--target operator`
 # (operator and scaler). Programs are compiled here, from the sources, so that an
-# image never depends on what lay about on somebody's machine.
+# image never depends on what lay about on somebody's machine. Only the tests' images
+# set PROGRAMS=host, to take the programs that e2e/cluster/image has collected.
+ARG PROGRAMS=build
 FROM docker.io/library/debian:bookworm-slim AS build
 WORKDIR /src
 COPY e2e/tools/packages.build e2e/tools/
@@ -24,18 +26,25 @@ COPY crds crds
 ARG FRESH=
 RUN --mount=type=cache,id=roost-obj,target=/src/build/obj engine/image/compile.sh $FRESH
 
-FROM docker.io/library/debian:bookworm-slim AS engine
+FROM scratch AS host
+COPY build/image-programs/ /out/
+
+FROM ${PROGRAMS} AS programs
+
+FROM docker.io/library/debian:bookworm-slim AS runtime
 COPY e2e/tools/packages.run /tmp/
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
         $(cat /tmp/packages.run) bash default-mysql-client procps hostname netcat-openbsd && \
     rm -rf /tmp/packages.run /var/lib/apt/lists/* /var/cache/apt/* /var/log/apt /var/log/dpkg.log && \
     groupadd -g 1000 starrocks && useradd -u 1000 -g 1000 -d /opt/starrocks -M -s /bin/bash starrocks
+
+FROM runtime AS engine
 COPY engine/image/common.sh engine/image/fe_entrypoint.sh engine/image/worker_entrypoint.sh \
      engine/image/start_fe.sh engine/image/start_worker.sh engine/image/stop.sh /opt/starrocks/scripts/
-COPY --from=build /out/roost-fe /out/roost-be /out/roost-duck /opt/starrocks/lib/
-COPY --from=build /out/duckdb/ /opt/starrocks/lib/
-COPY --from=build /usr/share/doc/libjemalloc-dev/copyright /usr/share/doc/roost/copyright.jemalloc
+COPY --from=programs /out/roost-fe /out/roost-be /out/roost-duck /opt/starrocks/lib/
+COPY --from=programs /out/duckdb/ /opt/starrocks/lib/
+COPY --from=programs /out/copyright.jemalloc /usr/share/doc/roost/copyright.jemalloc
 COPY NOTICE NOTICE.duckdb LICENSE /usr/share/doc/roost/
 COPY engine/image/fe.conf /opt/starrocks/fe/conf/
 COPY engine/image/be.conf /opt/starrocks/be/conf/
@@ -55,7 +64,7 @@ WORKDIR /opt/starrocks
 USER 1000:1000
 
 FROM engine AS standalone
-COPY --from=build /out/roost /opt/starrocks/lib/
+COPY --from=programs /out/roost /opt/starrocks/lib/
 COPY engine/image/standalone.sh engine/image/standalone.conf /opt/starrocks/scripts/
 USER 0:0
 RUN ln -s /opt/starrocks/lib/roost /usr/bin/roost && install -d -o 1000 -g 1000 /data
@@ -65,9 +74,11 @@ EXPOSE 8030 9030
 CMD ["/opt/starrocks/scripts/standalone.sh", "/data"]
 
 # The operator's root file system: our programs, what they load, the CA bundle.
-FROM build AS operator-root
+FROM runtime AS operator-root
+COPY engine/image/collect_root.sh /
+COPY --from=programs /out/roost-operator /out/roost-scaler /out/
 # /sroperator is what the Deployment of upstream's manifest and chart starts.
-RUN engine/image/collect_root.sh /root-fs /out/roost-operator /out/roost-scaler && \
+RUN /collect_root.sh /root-fs /out/roost-operator /out/roost-scaler && \
     ln -s usr/bin/roost-operator /root-fs/sroperator
 
 FROM scratch AS operator

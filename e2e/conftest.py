@@ -48,6 +48,17 @@ def run(*args, timeout=120, check=True, stdin=None):
     return done
 
 
+@functools.cache
+def privileged():
+    """Whether tests may mount file systems and create namespaces. Root in an unprivileged container may not."""
+    return run("unshare", "--mount", "--net", "true", check=False).returncode == 0
+
+
+def need_privileges():
+    if not privileged():
+        pytest.skip("it mounts a file system or creates a namespace")
+
+
 def wait_until(what, probe, timeout=60, every=0.5):
     """Polls until probe() is true and returns its value; `what` names it in the failure. Whoever does not answer is asked again.
     `timeout` says what an idle machine needs at most; it matters only where it is longer than PATIENCE."""

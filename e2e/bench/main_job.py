@@ -2,21 +2,24 @@
 """The main job on a running cluster: load the Star Schema Benchmark, check its 13 answers against DuckDB, run finance
 reports until a second compute node joins, go on with a light load and wait until it has left. Prints each step as it happens.
 
-Usage: main_job.py --namespace NS --cluster NAME --data FOLDER --kubectl "CMD…" [--no-scale]
+Usage: main_job.py --namespace NS --cluster NAME --data FOLDER --kubectl "CMD…" [--no-scale] [--port-forward]
 """
 import argparse
+import atexit
 import base64
 import http.client
 import itertools
 import json
 import os
 import pathlib
+import re
 import shlex
 import subprocess
 import sys
 import threading
 import time
 import urllib.parse
+from typing import NamedTuple
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import main_job_ledger as ledger  # noqa: E402
@@ -42,9 +45,18 @@ class Failed(Exception):
     """A step that did not come true; the message is for a person."""
 
 
+Address = tuple[str, int]
+
+
+class Frontend(NamedTuple):
+    sql: Address
+    http: Address
+
+
 class Kube:
-    def __init__(self, command, namespace, cluster):
+    def __init__(self, command, namespace, cluster, port_forward):
         self.command, self.namespace, self.cluster = shlex.split(command), namespace, cluster
+        self.port_forward = port_forward
 
     def get(self, *args):
         out = subprocess.run([*self.command, "-n", self.namespace, "get", *args, "-o", "json"], capture_output=True,
@@ -53,25 +65,40 @@ class Kube:
             raise Failed(f"kubectl get {' '.join(args)}: {out.stderr.strip()}")
         return json.loads(out.stdout)
 
-    def service_ip(self, name):
-        return self.get("service", name)["spec"]["clusterIP"]
+    def address(self, kind: str, name: str, port: int) -> Address:
+        """Where this machine reaches a port of a Service or a pod."""
+        if not self.port_forward:
+            found = self.get(kind, name)
+            return found["spec"]["clusterIP"] if kind == "service" else found["status"]["podIP"], port
+        tunnel = subprocess.Popen([*self.command, "-n", self.namespace, "port-forward", "--address=127.0.0.1",
+                                   f"{kind}/{name}", f":{port}"],
+                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        atexit.register(tunnel.terminate)
+        said = ""
+        for said in tunnel.stdout:
+            if local := re.match(r"Forwarding from 127\.0\.0\.1:(\d+)", said):
+                threading.Thread(target=tunnel.stdout.read, daemon=True).start()  # it logs each connection
+                return "127.0.0.1", int(local[1])
+        raise Failed(f"kubectl port-forward {kind}/{name}: {said.strip()}")
 
     def pods(self, component):
         return self.get("pods", "-l", f"app.starrocks.ownerreference/name={self.cluster}-{component}")["items"]
+
+    def pod_name(self, host: str) -> str:
+        """A worker registers with its pod's address or DNS name."""
+        names = {pod["status"].get("podIP"): pod["metadata"]["name"] for pod in self.get("pods")["items"]}
+        return names.get(host, host.split(".")[0])
 
     def s3(self) -> dict[str, str]:
         keys = self.get("secret", f"{self.cluster}-s3")["data"]
         return {"endpoint": f"http://s3.{self.namespace}.svc:9000", "region": "us-east-1",
                 **{key: base64.b64decode(keys[key]).decode() for key in ("access_key", "secret_key")}}
 
-    def pod_ip(self, name):
-        return self.get("pod", name)["status"]["podIP"]
-
 
 class Session:
     """One MySQL connection; statements go in, rows come out."""
 
-    def __init__(self, host, port=9030, database=None):
+    def __init__(self, host, port, database=None):
         import pymysql
 
         self.con = pymysql.connect(host=host, port=port, user="root", database=database, connect_timeout=10,
@@ -110,14 +137,13 @@ def stream_load(fe, kube, table, path):
     # A label of the content: running again loads nothing twice.
     headers = {"Authorization": auth, "column_separator": "|", "label": f"quickstart_{table}_{path.stat().st_size}",
                "Expect": "100-continue"}
-    con = http.client.HTTPConnection(fe, 8030, timeout=30)
+    con = http.client.HTTPConnection(*fe.http, timeout=30)
     con.request("PUT", f"/api/ssb/{table}/_stream_load", headers=headers)
     reply = con.getresponse()
     if reply.status != 307:
         raise Failed(f"stream load of {table}: FE answered {reply.status} {reply.read()[:200]!r}, not 307")
     target = urllib.parse.urlsplit(reply.headers["Location"])
-    host = target.hostname if target.hostname[0].isdigit() else kube.pod_ip(target.hostname.split(".")[0])
-    con = http.client.HTTPConnection(host, target.port, timeout=STEP_SECONDS)
+    con = http.client.HTTPConnection(*kube.address("pod", kube.pod_name(target.hostname), target.port), timeout=STEP_SECONDS)
     with open(path, "rb") as body:
         con.request("PUT", target.path, body=body, headers=headers | {"Content-Length": str(path.stat().st_size)})
         answer = json.loads(con.getresponse().read())
@@ -230,14 +256,14 @@ class Load:
         with self.lock:
             slowest = self.grown - min(self.began.values(), default=self.grown)
         # Reports that are slow outside the queue lack CPU on the FE, which more sessions would only overload.
-        if slowest < 2 * wait_seconds and metric(self.fe, 8030, "roost_queue_oldest_wait_seconds") < wait_seconds:
+        if slowest < 2 * wait_seconds and metric(*self.fe.http, "roost_queue_oldest_wait_seconds") < wait_seconds:
             self.add(len(self.threads) or LOAD_SESSIONS)
             say(f"  {len(self.threads)} sessions")
             self.grown = time.monotonic()
 
     def one(self):
         try:
-            session = Session(self.fe, database="ssb")
+            session = Session(*self.fe.sql, database="ssb")
             while not self.stop.is_set():
                 with self.lock:
                     began = self.began[threading.get_ident()] = time.monotonic()
@@ -277,17 +303,18 @@ def scale(fe, session, kube):
         took, done = time.monotonic() - began, work.done
         say(f"  a compute node joined after {took:.1f} s of load ({alive_cns(session)} alive)")
         time.sleep(RATE_SECONDS)
-        say(f"  reports a second: {done / took:.1f} before the scale-out, {(work.done - done) / RATE_SECONDS:.1f} after it "
-            f"(local nodes share this machine's {os.cpu_count()} cores)")
+        say(f"  reports a second: {done / took:.1f} before the scale-out, {(work.done - done) / RATE_SECONDS:.1f} after it"
+            + ("" if kube.port_forward else f" (local nodes share this machine's {os.cpu_count()} cores)"))
         tasks = wait_for("a task on a new compute node", lambda: sum(
-            metric(pod["status"]["podIP"], 8040, "roost_tasks_total") for pod in kube.pods("cn") if pod["metadata"]["name"] not in first))
+            metric(*kube.address("pod", pod["metadata"]["name"], 8040), "roost_tasks_total")
+            for pod in kube.pods("cn") if pod["metadata"]["name"] not in first))
         say(f"  the new compute nodes ran {tasks:.0f} tasks")
     finally:
         work.end()
     scale_in(fe, session, kube, before)
 
 
-def scale_in(fe: str, session: Session, kube: Kube, before: int) -> None:
+def scale_in(fe: Frontend, session: Session, kube: Kube, before: int) -> None:
     say(f"light load: {LIGHT_SESSIONS} sessions that pause between reports; {alive_cns(session)} compute nodes now")
     work, began = Load(fe, "light load", LIGHT_PAUSE), time.monotonic()
     try:
@@ -304,11 +331,11 @@ def scale_in(fe: str, session: Session, kube: Kube, before: int) -> None:
 
 
 def run(args):
-    kube = Kube(args.kubectl, args.namespace, args.cluster)
+    kube = Kube(args.kubectl, args.namespace, args.cluster, args.port_forward)
     say("waiting for the cluster's status to say running")
     wait_for("phase running", lambda: kube.get("starrockscluster", args.cluster).get("status", {}).get("phase") == "running")
-    fe = kube.service_ip(f"{args.cluster}-fe-service")
-    session = wait_for("a MySQL session with the FE", lambda: Session(fe))
+    fe = Frontend(*(kube.address("service", f"{args.cluster}-fe-service", port) for port in (9030, 8030)))
+    session = wait_for("a MySQL session with the FE", lambda: Session(*fe.sql))
     wait_for("an alive backend", lambda: any(str(n["Alive"]).lower() == "true" for n in session.dicts("SHOW BACKENDS")))
     wait_for("an alive compute node", lambda: alive_cns(session) >= 1)
     say("the cluster runs: " + ", ".join(f"{p['metadata']['name']}" for c in ("fe", "be", "cn") for p in kube.pods(c)))
@@ -323,7 +350,10 @@ def run(args):
     if not args.no_scale:
         scale(fe, session, kube)
     say("done. How to connect:")
-    print(f"  mysql -h {fe} -P 9030 -u root ssb\n  http://{fe}:8030/\n  e2e/cluster/kubectl -n {args.namespace} get starrocksclusters,pods")
+    if args.port_forward:
+        print(f"  kubectl -n {args.namespace} port-forward service/{args.cluster}-fe-service 9030 8030 &")
+    print(f"  mysql -h {fe.sql[0]} -P 9030 -u root ssb\n  http://{fe.http[0]}:8030/")
+    print(f"  e2e/cluster/kubectl -n {args.namespace} get starrocksclusters,pods")
 
 
 def main():
@@ -333,6 +363,7 @@ def main():
     parser.add_argument("--data", type=pathlib.Path, required=True)
     parser.add_argument("--kubectl", default="e2e/cluster/kubectl")
     parser.add_argument("--no-scale", action="store_true")
+    parser.add_argument("--port-forward", action="store_true", help="for a cluster whose addresses this machine cannot reach")
     try:
         run(parser.parse_args())
     except Failed as e:

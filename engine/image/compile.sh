@@ -33,8 +33,5 @@ make CC=gcc release
 # Only now: after a failure the same files count as changed again.
 cp /tmp/sources.sha256 "$sums"
 
-mkdir -p /out/duckdb
-cp build/roost build/roost-{operator,scaler,fe,be,duck} /out/
-cp -P build/third_party/duckdb/lib/* /out/duckdb/
-strip --strip-debug /out/roost /out/roost-*
+engine/image/collect_programs.sh build /out
 sha256sum /out/roost-*

@@ -113,8 +113,22 @@ minio_image() {
   add_name localhost/roost/minio:1 "$out"
 }
 
+# Programs of another distribution need other versions of the image's libraries.
+host_matches_image() { grep -qx 'ID=debian' /etc/os-release && grep -qx 'VERSION_CODENAME=bookworm' /etc/os-release; }
+
+# build/ may hold programs with sanitizers, so the images take the optimized variant's.
+collect_programs() {
+  local from=build/obj/gcc/bin make=(env -u MAKEFLAGS -u MAKELEVEL make -C "$repo" CC=gcc SAN=)
+  if ! long "fetching DuckDB" "$log/make.log" "${make[@]}" third_party ||
+    ! long compiling "$log/make.log" "${make[@]}" "$from"/roost{,-operator,-scaler,-fe,-be,-duck}; then
+    die "the programs do not build: $(reason_in "$log/make.log"); see $log/make.log"
+  fi
+  rm -rf "$repo/build/image-programs"
+  env -C "$repo" engine/image/collect_programs.sh "$from" build/image-programs
+}
+
 # Everything that can change what an image contains.
-image_inputs() {
+image_inputs() { # PROGRAMS
   (
     cd "$repo"
     {
@@ -122,16 +136,17 @@ image_inputs() {
         -type f ! -name '*.pyc' ! -name '*_test.c' ! -name '*_fuzz.c' ! -name '*.md' -print0 2>/dev/null
       find build/third_party -type f -print0 2>/dev/null
     } | sort -z | xargs -0 sha256sum
+    echo "$1"
     stat -c '%s %y' "$builder/bookworm.tar"
   ) | sha256sum | cut -d ' ' -f 1
 }
 
-# build_image TARGET: into build/images/TARGET.tar, unless nothing changed.
+# build_image TARGET PROGRAMS: into build/images/TARGET.tar, unless nothing changed. PROGRAMS is the Dockerfile's argument.
 build_image() {
-  local target=$1 want out=$images/$1.tar buildah
+  local target=$1 programs=$2 want out=$images/$1.tar buildah
   buildah_command
   [ -s "$builder/bookworm.tar" ] || base_image
-  want=$(image_inputs)
+  want=$(image_inputs "$programs")
   # The last archive of each target is kept for other clones.
   local last=$builder/last/$target
   if [ "$(cat "$images/.$target.inputs" 2>/dev/null)" != "$want" ] && [ -s "$last/$want.sha256" ]; then
@@ -144,17 +159,22 @@ build_image() {
     return 0
   fi
   base_image
-  say "building roost/$target:dev (Dockerfile, 4 min when cold)"
+  if [ "$programs" = host ]; then
+    say "building roost/$target:dev with this machine's programs"
+    collect_programs
+  else
+    say "building roost/$target:dev from source, in Debian 12"
+  fi
   "${buildah[@]}" rm --all >/dev/null 2>&1 || true
   rm -f "$images/.$target.inputs"
   # What this machine has compiled before is not compiled again; double-build goes without.
   local compiled=${CCACHE_DIR:-$HOME/.cache/ccache}
   mkdir -p "$compiled"
-  long "building the $target image" "$log/image-$target.log" "${buildah[@]}" bud --layers --pull-never \
+  long "building the $target image" "$log/image-$target.log" "${buildah[@]}" bud --layers --pull-never --build-arg "PROGRAMS=$programs" \
     --timestamp 0 --volume "$compiled:/root/.cache/ccache" --target "$target" -t "docker.io/roost/$target:dev" -f "$repo/Dockerfile" "$repo" ||
     die "the $target image does not build: $(reason_in "$log/image-$target.log"); see $log/image-$target.log"
   export_image "docker.io/roost/$target:dev" "$out"
-  add_name "localhost/roost/$target:$(sed -n 's/^#define ROOST_VERSION "\(.*\)"$/\1/p' "$repo/lib/base/version.h")" "$out"
+  add_name "localhost/roost/$target:$(roost_version)" "$out"
   echo "$want" >"$images/.$target.inputs"
   rm -rf "$last"
   mkdir -p "$last"

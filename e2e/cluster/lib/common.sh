@@ -8,6 +8,9 @@ state=$(readlink -m "$repo/build/cluster") # everything that may be deleted; wor
 bin=$state/bin                   # kept by `down`
 cache=$state/cache               # kept by `down`: images, root file systems
 data=$state/data                 # etcd, containerd, kubelet, volumes
+# The kubelet's sockets need a short path, and mount options a plain one.
+[[ $data =~ ^[A-Za-z0-9/._-]{1,70}$ ]] || data=/var/lib/roost-cluster-$(cksum <<<"$state" | cut -d ' ' -f 1)
+processes=$repo/build/processes  # the state of the cluster whose pods are processes
 log=$state/log
 pki=$state/pki
 run=/run/roost-cluster           # sockets need short paths; one cluster per machine
@@ -110,6 +113,21 @@ take_lock() {
   lock_or_wait "$run/lock" "up or down"
 }
 
+# The cluster of processes holds this lock while it runs.
+processes_run() { [ -e "$processes/running" ] && ! flock -n -s "$processes/running" true; }
+
+# The kubeconfig of whichever local cluster runs.
+local_kubeconfig() {
+  if processes_run; then
+    echo "$processes/kubeconfig"
+  else
+    [ -s "$kubeconfig" ] || die "no cluster runs here; start it with e2e/cluster/up"
+    echo "$kubeconfig"
+  fi
+}
+
+roost_version() { sed -n 's/^#define ROOST_VERSION "\(.*\)"$/\1/p' "$repo/lib/base/version.h"; }
+
 kube() { "$bin/kubectl" --kubeconfig "$kubeconfig" "$@"; }
 
 ctr_k8s() (
@@ -119,6 +137,13 @@ ctr_k8s() (
 
 # True when tests shall use a cluster of the user's instead of ours.
 use_foreign() { [ "${ROOST_USE_KUBECONFIG:-}" = 1 ] && [ -n "${KUBECONFIG:-}" ]; }
+
+# Prints the name of the user's cluster if make run loads the images into it with kind. Building them needs root.
+kind_cluster() {
+  if [ -z "${ROOST_REGISTRY:-}" ] && [ "$(id -u)" = 0 ] && command -v kind >/dev/null; then
+    "$here/kubectl" config current-context | sed -n 's/^kind-//p'
+  fi
+}
 
 # A kubectl for the user's cluster: the user's own, else the one built here.
 foreign_kubectl() {

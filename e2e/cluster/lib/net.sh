@@ -56,9 +56,10 @@ guard_services() {
 has_guard() { iptables -w -n -L ROOST-GUARD >/dev/null 2>&1; }
 
 # Two kube-proxies overwrite each other's rules.
+has_other_kubernetes() { ! has_guard && [ -n "$({ iptables-save; ip6tables-save; } 2>/dev/null | sed -n '/^:KUBE-/p')" ]; }
+
 check_no_other_kubernetes() {
-  ! has_guard || return 0
-  [ -z "$({ iptables-save; ip6tables-save; } 2>/dev/null | sed -n '/^:KUBE-/p')" ] ||
+  ! has_other_kubernetes ||
     die "another Kubernetes has iptables chains (KUBE-*) here: stop it and remove them, or use it with ROOST_USE_KUBECONFIG=1"
 }
 

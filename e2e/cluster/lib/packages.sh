@@ -30,13 +30,48 @@ use_runtime() {
 }
 
 check_machine() {
-  local mem disk
+  local mem disk folder=$state
   mem=$(awk '/^MemAvailable/ {print int($2 / 1024)}' /proc/meminfo)
   ((mem >= ${ROOST_MIN_MEMORY_MB:-6144})) || die "only $mem MiB of memory are free, the cluster needs 6 GiB: end something large"
-  mkdir -p "$state"
-  disk=$(df -Pm "$state" | awk 'NR == 2 {print $4}')
+  [ -d "$folder" ] || folder=$repo
+  disk=$(df -Pm "$folder" | awk 'NR == 2 {print $4}')
   ((disk >= ${ROOST_MIN_DISK_MB:-12288})) || die "only $disk MiB of disk are free under $state, the cluster needs 12 GiB: delete something"
-  [ ${#data} -le 70 ] || die "$repo is too long a path for the kubelet's sockets: clone into a shorter one"
+}
+
+# Prints why containers cannot run here, or nothing. The probes use namespaces of their own, so they change nothing.
+why_no_containers() {
+  if [ "$(id -u)" != 0 ]; then
+    echo "they need root"
+  elif processes_run; then
+    echo "a cluster of processes is running, which make down removes"
+  elif ! unshare --mount --net --pid --fork --mount-proc true 2>/dev/null; then
+    echo "root may not create namespaces, as in an unprivileged container"
+  elif [ ! -w "$(cgroup_roots | tail -n 1)" ]; then
+    echo "/sys/fs/cgroup is missing or read-only"
+  elif [ ! -w /proc/sys/net/ipv4/ip_forward ] || [ ! -w /proc/sys/vm/overcommit_memory ]; then
+    echo "/proc/sys is read-only"
+  elif command -v ip >/dev/null && ! unshare --net ip link add probe type bridge 2>/dev/null; then
+    echo "a network bridge cannot be created"
+  elif command -v iptables >/dev/null && ! unshare --net iptables -w -t nat -N PROBE 2>/dev/null; then
+    echo "iptables cannot create a NAT chain"
+  elif has_other_kubernetes; then
+    echo "another Kubernetes has iptables chains (KUBE-*) here"
+  fi
+}
+
+need_containers() {
+  local why
+  why=$(why_no_containers)
+  [ -z "$why" ] || die "containers cannot run here: $why. 'ROOST_PODS=processes make run' needs none."
+}
+
+# Pods that are processes have loopback addresses of their own, so only wildcard listeners clash with them.
+check_pod_ports() {
+  local port
+  for port in 8030 8040 8060 8080 8081 9000 9010 9020 9030 9050 9060 9091; do
+    ! grep -qsE ": 0+:$(printf %04X "$port") 0+:0000 0A" /proc/net/tcp{,6} ||
+      die "the pods need port $port, on which a program listens on all addresses: stop it, or bind it to 127.0.0.1"
+  done
 }
 
 # Ports of ours that somebody else holds. The control plane listens on our own

@@ -13,7 +13,7 @@ import types
 
 import pytest
 
-from conftest import wait_until
+from conftest import need_privileges, wait_until
 from engine_fixture import BUILD, Process, free_ports
 from keda_fixture import KedaPlane, keda_programs
 from operator_fixture import condition, cr, operators, part
@@ -61,6 +61,7 @@ def shown(plane, namespace, folder):
 @contextlib.contextmanager
 def roost(plane, namespace, folder):
     """The scaler finds the FE's Service on loopback."""
+    need_privileges()
     port = free_ports(1)[0]
     (folder / "hosts").write_text(f"127.0.0.1 localhost c-fe-service.{namespace}.svc\n")
     (folder / "token").write_text("caller\n")

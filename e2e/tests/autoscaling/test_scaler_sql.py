@@ -4,7 +4,6 @@ chart, against the strict double. Nothing is said as root or in the clear that t
 
 import base64
 import json
-import os
 import re
 import urllib.error
 import urllib.request
@@ -14,7 +13,7 @@ import yaml
 
 import double_fixture
 import operator_fixture
-from conftest import REPO, wait_until
+from conftest import REPO, privileged, wait_until
 from double_fixture import world
 from engine_fixture import BUILD, Process, free_ports
 from tls_authority import authority, put
@@ -81,7 +80,7 @@ class FileScaler(Scaler):
 
 @pytest.fixture
 def w(plane, tmp_path, monkeypatch):
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a mount namespace takes root")
     hosts = tmp_path / "hosts"
     hosts.write_text("127.0.0.1 localhost\n")

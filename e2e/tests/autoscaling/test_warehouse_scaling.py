@@ -3,7 +3,6 @@ out. Its cluster's nodes and those of a warehouse in another namespace follow th
 """
 
 import json
-import os
 import re
 import urllib.error
 import urllib.request
@@ -12,7 +11,7 @@ import pytest
 import yaml
 
 import double_fixture
-from conftest import REPO, wait_until
+from conftest import REPO, privileged, wait_until
 from double_fixture import FeDouble, Kubelet
 from engine_fixture import BUILD, Process, free_ports
 from operator_fixture import operators
@@ -123,7 +122,7 @@ class Scene:
 
 @pytest.fixture
 def s(plane, tmp_path):
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a mount namespace takes root")
     data, far = plane.new_namespace(), plane.new_namespace()
     (tmp_path / "hosts").write_text("127.0.0.1 localhost\n")

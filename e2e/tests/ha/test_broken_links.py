@@ -7,7 +7,6 @@ import contextlib
 import http.client
 import itertools
 import json
-import os
 import signal
 import socket
 import time
@@ -15,11 +14,12 @@ import time
 import pymysql
 import pytest
 
+from conftest import privileged
 from engine_fixture import BUILD, PATIENCE
 from faults_fixture import S3_PASSWORD, S3_USER, minio
 from partition_fixture import CutQuorum
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
+pytestmark = pytest.mark.skipif(not privileged(), reason="it creates network namespaces")
 FES, CNS, STORE = (0, 1, 2), (3, 4, 5), 6
 TOTALS = ((5000, 20000),)
 

@@ -17,12 +17,13 @@ import pymysql
 import pytest
 import requests
 
+from conftest import privileged
 from engine_fixture import REPO
 from faults_fixture import SOAK, call
 from ha_fixture import Replicated
 from ledger import Ledger
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it mounts file systems")
+pytestmark = pytest.mark.skipif(not privileged(), reason="it mounts file systems")
 
 
 class Ailing(Replicated):

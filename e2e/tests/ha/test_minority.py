@@ -1,7 +1,6 @@
 """An FE that lost its leader serves nobody while the others have one, or once it knows that it lacks changes."""
 
 import contextlib
-import os
 import signal
 import time
 
@@ -10,11 +9,12 @@ import pytest
 import requests
 import websocket
 
+from conftest import privileged
 from engine_fixture import PATIENCE
 from partition_fixture import CutQuorum
 from quorum_fixture import Quorum
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="it creates network namespaces")
+pytestmark = pytest.mark.skipif(not privileged(), reason="it creates network namespaces")
 
 
 def refuses(q, fe):

@@ -10,7 +10,7 @@ import subprocess
 import pymysql
 import pytest
 
-from conftest import PATIENCE
+from conftest import PATIENCE, need_privileges
 from engine_fixture import Engine
 from quorum_fixture import Quorum
 
@@ -24,6 +24,7 @@ class Small(Quorum):
         return self.folder / (f"meta{i}" if i else "meta")
 
     def __enter__(self):
+        need_privileges()
         for i in range(self.fes):
             self.folder_of(i).mkdir()
             subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "none", self.folder_of(i)], check=True)

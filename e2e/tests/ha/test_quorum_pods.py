@@ -8,7 +8,7 @@ import subprocess
 import pymysql
 import pytest
 
-from conftest import wait_until
+from conftest import privileged, wait_until
 from engine_fixture import BUILD
 from formats_fixture import in_own_network
 from image_layout import lay_out
@@ -46,7 +46,7 @@ class Pod:
             return False
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs a network of its own")
+@pytest.mark.skipif(not privileged(), reason="needs a network of its own")
 def test_found_join_restart_and_lose_a_disk(tmp_path):
     (tmp_path / "mysql").write_text(MYSQL)
     (tmp_path / "mysql").chmod(0o755)

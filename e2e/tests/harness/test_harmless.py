@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from conftest import REPO, TOOLS, run
+from conftest import REPO, TOOLS, need_privileges, run
 
 LIBRARY = f". {TOOLS}/lib/all.sh"
 # What k3s with flannel, and Podman with a published port, have on a machine.
@@ -38,6 +38,7 @@ SHOW = "for t in filter nat mangle; do iptables -t $t -S; ip6tables -t $t -S; do
 
 
 def in_new_network(tmp_path, *steps, check=True):
+    need_privileges()
     script = "\n".join(["set -euo pipefail", LIBRARY, f"state={tmp_path}", "ip link set lo up", *steps])
     return run("unshare", "--net", "bash", "-c", script, check=check)
 

@@ -25,7 +25,7 @@ def test_the_variants_name_tests_that_exist():
 
 def test_groups_with_changed_sources_run_first():
     order = tiers.changed_first({"Dockerfile", "e2e/tests/clients/test_dbt.py"})
-    assert order[:3] == ["clients", "cluster", "operator"] and sorted(order) == sorted(tiers.DEFAULT_GROUPS)
+    assert order[:4] == ["clients", "packages", "cluster", "operator"] and sorted(order) == sorted(tiers.DEFAULT_GROUPS)
 
 
 def test_make_test_has_the_test_of_every_mutant():

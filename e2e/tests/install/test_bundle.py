@@ -13,7 +13,7 @@ import threading
 
 import first_job
 import pytest
-from conftest import PATIENCE, REPO, run
+from conftest import PATIENCE, REPO, privileged, run
 
 PROGRAMS = os.environ.get("ROOST_BUILD", REPO / "build")
 
@@ -64,7 +64,7 @@ def test_the_authentication_plugin_for_mysql_8_is_bundled(top):
             assert f"{top}/lib/mariadb-plugins/" in pathlib.Path(f"/proc/{client.pid}/maps").read_text()
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="hiding the system's CAs requires root")
+@pytest.mark.skipif(not privileged(), reason="hiding the system's CAs requires root")
 def test_the_bundled_cas_apply_only_if_the_system_has_none(top, tmp_path):
     requests = []
 

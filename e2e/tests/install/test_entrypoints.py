@@ -8,7 +8,7 @@ import time
 
 import pytest
 
-from conftest import PATIENCE, wait_until
+from conftest import PATIENCE, privileged, wait_until
 from engine_fixture import BUILD
 from image_layout import lay_out
 
@@ -62,7 +62,7 @@ def statements(root):
     return (root.parent / "fake" / "statements").read_text().splitlines()
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a file system")
+@pytest.mark.skipif(not privileged(), reason="it mounts a file system")
 def test_a_full_log_volume_prevents_no_start(root, tmp_path):
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=1m", "none", root / "be/log"], check=True)
     try:
@@ -202,7 +202,7 @@ def test_the_front_end_gets_roots_password(root):
 @pytest.mark.parametrize("part", ["be", "cn", "fe"])
 def test_a_pod_that_waits_to_join_leaves_when_told(root, part):
     """As process 1, which hears no signal by default; its preStop hook does not fail either."""
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a process namespace takes root")
     (root.parent / "fake/no-leader").touch()
     inside = ["unshare", "--pid", "--fork", "--kill-child=KILL", "--mount-proc", "bash", f"{root}/{part}_entrypoint.sh", "fe"]
@@ -218,7 +218,7 @@ def test_a_pod_that_waits_to_join_leaves_when_told(root, part):
 
 @pytest.mark.parametrize("part", ["cn", "fe"])
 def test_a_pod_that_prepares_its_program_leaves_when_told(root, part):
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a process namespace takes root")
     fake = root.parent / "fake"
     (fake / "hostname").write_text('#!/bin/sh\ntouch "$FAKE/asked"\nuntil [ -e "$FAKE/go" ]; do sleep 0.1; done\necho 10.0.0.1\n')
@@ -237,7 +237,7 @@ def test_a_pod_that_prepares_its_program_leaves_when_told(root, part):
 
 def test_a_hook_does_not_wait_for_process_1(root):
     """Which would take it along: the kubelet's own SIGTERM follows."""
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a process namespace takes root")
     shutil.copy(shutil.which("sleep"), root / "lib/roost-be")
     (root / "cn/log/cn.pid").write_text("1")

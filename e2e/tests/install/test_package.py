@@ -1,11 +1,10 @@
 """What `make package` makes, used as by somebody who has no checkout."""
 
-import os
 import shutil
 import subprocess
 
 import pytest
-from conftest import PATIENCE, REPO, run
+from conftest import PATIENCE, REPO, privileged, run
 
 # Runs as process 1 of a machine that has just this root; the transcript is what the README promises.
 MACHINE = """
@@ -44,7 +43,7 @@ def deb():
 
 
 def test_a_clean_debian(deb, tmp_path):
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a root of one's own takes root")
     root = tmp_path / "root"
     run("cp", "-a", "--reflink=auto", run(REPO / "e2e/tools/debian-root", timeout=600).stdout.strip(), root)

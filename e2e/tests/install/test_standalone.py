@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 import yaml
-from conftest import PATIENCE, REPO, TOOLS, run, wait_until
+from conftest import PATIENCE, REPO, TOOLS, privileged, run, wait_until
 
 SERVICE = yaml.safe_load((REPO / "compose.yaml").read_text())["services"]["roost"]
 SCRIPT = REPO / "engine/image/standalone.sh"
@@ -26,7 +26,7 @@ def container(data):
     assert process.returncode == 0 and "3 processes ended" in output
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="a network namespace requires root")
+@pytest.mark.skipif(not privileged(), reason="a network namespace requires root")
 def test_the_script_serves_through_the_fe_and_keeps_the_data(tmp_path):
     # A server that binds to 127.0.0.1 does not accept this address.
     sql = "roost", "sql", "--host=127.0.0.2", "--format=csv", "-e"

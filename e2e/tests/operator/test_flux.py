@@ -2,19 +2,15 @@
 
 import contextlib
 import http.server
-import os
-import re
 import shutil
 import subprocess
 import threading
-import urllib.request
 
 import pymysql
 import pytest
 import yaml
 
 import go_modules
-import process_kubelet
 from conftest import REPO, TOOLS, run, wait_until
 from engine_fixture import BUILD, Process, free_ports
 from faults_fixture import Faulty
@@ -55,58 +51,9 @@ class Git(http.server.BaseHTTPRequestHandler):
 
 
 class Engines(ProcessKubelet):
-    def launch(self, pod):
+    def engine_programs(self, pod):
         tag = pod.container["image"].partition(":")[2]
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(process_kubelet, "BUILD", BUILD if tag == "dev" else release(tag))
-            return super().launch(pod)
-
-
-class ChartPods(ProcessKubelet):
-    """Runs the operator, the scaler and the chart's Job with their pods' arguments and ServiceAccounts."""
-
-    def __init__(self, plane, engines, folder):
-        super().__init__(plane, SYSTEM, folder)
-        self.plane, self.engines = plane, engines
-
-    def launch(self, pod):
-        volumes = {volume["name"]: volume for volume in pod.spec.get("volumes", [])}
-        for mount in pod.container.get("volumeMounts", []):
-            path = pod.root / mount["mountPath"][1:]
-            path.mkdir(parents=True, exist_ok=True)
-            for name, text in self.files(pod, volumes[mount["name"]]).items():
-                (path / name).write_text(text)
-        token = self.plane.kubectl("-n", SYSTEM, "create", "token", pod.spec["serviceAccountName"]).strip()
-        env = {variable["name"]: self.value(pod, variable) for variable in pod.container.get("env", [])}
-        env["KUBECONFIG"] = self.plane.write_kubeconfig(self.folder / pod.metadata["name"], token)
-        program, *args = (re.sub(r"=(\[::\])?:", f"={pod.ip}:", pod.moved(a).replace("$(POD_NAMESPACE)", SYSTEM))
-                          .replace("/var/log", f"{pod.root}/var/log") for a in pod.container["command"] + pod.container["args"])
-        if pod.container["name"] == "scaler":
-            self.engines.publish(f"roost-scaler.{SYSTEM}.svc", pod.ip)
-        pod.process = self.engines.spawn(pod.metadata["name"], "env", *(f"{name}={value}" for name, value in env.items()),
-                                         BUILD / os.path.basename(program), *args)
-        return pod
-
-    def probe(self, pod):
-        get = pod.container["readinessProbe"]["httpGet"]
-        port, = (p["containerPort"] for p in pod.container["ports"] if p["name"] == get["port"])
-        with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{pod.ip}:{port}{get['path']}", timeout=5):
-            return True
-        return False
-
-    def look(self):
-        wanted = {p["metadata"]["uid"]: p for p in self.call("pods")["items"]}
-        for uid in self.pods.keys() - wanted.keys():
-            self.pods.pop(uid).process.stop()
-        for uid, manifest in wanted.items():
-            if uid not in self.pods:
-                with contextlib.suppress(AssertionError):  # until the Job has created the Secret
-                    self.pods[uid] = self.launch(process_kubelet.Pod(manifest, self.folder))
-            elif "readinessProbe" in self.pods[uid].container:
-                if (ready := self.probe(self.pods[uid])) != self.pods[uid].ready:
-                    self.report(self.pods[uid], ready)
-            elif self.pods[uid].process.popen.poll() == 0 and manifest["status"]["phase"] != "Succeeded":
-                self.plane.set_status(SYSTEM, "pod", manifest["metadata"]["name"], {"phase": "Succeeded"})
+        return BUILD if tag == "dev" else release(tag)
 
 
 class Site:
@@ -185,9 +132,8 @@ def start_flux(plane, folder, stack):
 @pytest.fixture
 def site(tmp_path):
     release(OLD_ENGINE)
-    (tmp_path / "system").mkdir()
-    with (Plane() as plane, Faulty(be=0) as minio, Engines(plane, NAMESPACE, tmp_path) as engines,
-          ChartPods(plane, engines, tmp_path / "system"), http.server.ThreadingHTTPServer(("127.0.0.1", 0), Git) as server,
+    with (Plane() as plane, Faulty(be=0) as minio, Engines(plane, NAMESPACE, tmp_path, every_pod=True) as engines,
+          http.server.ThreadingHTTPServer(("127.0.0.1", 0), Git) as server,
           contextlib.ExitStack() as stack):
         server.folder = tmp_path / "git"
         threading.Thread(target=server.serve_forever, daemon=True).start()

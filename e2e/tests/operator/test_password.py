@@ -5,7 +5,6 @@ Service's address.
 import base64
 import contextlib
 import json
-import os
 import socket
 import subprocess
 import threading
@@ -13,7 +12,7 @@ import threading
 import pymysql
 import pytest
 
-from conftest import wait_until
+from conftest import privileged, wait_until
 from engine_fixture import Engine
 from operator_fixture import condition, cr, part
 from cluster_status import events, make_ready
@@ -31,7 +30,7 @@ def pump(a, b):
 @contextlib.contextmanager
 def forwarded(address, port, to):
     """What kube-proxy would do: the Service's address leads to the FE's port on the loopback interface."""
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("an address on the loopback interface takes root")
     subprocess.run(["ip", "addr", "add", f"{address}/32", "dev", "lo"], check=True)
     try:

@@ -15,7 +15,7 @@ import urllib.request
 import pymysql
 import pytest
 
-from conftest import wait_until
+from conftest import privileged, wait_until
 from double_fixture import Poller, World, now
 from engine_fixture import BUILD
 from operator_fixture import operators
@@ -145,7 +145,7 @@ def hibernate(w, on):
     w.plane.kubectl("-n", w.namespace, "patch", "src", "c", "--type=merge", "-p", json.dumps({"spec": {"hibernate": on}}))
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounts")
+@pytest.mark.skipif(not privileged(), reason="mounts")
 def test_from_one_to_three_asleep_and_back(plane, tmp_path):
     namespace = plane.new_namespace()
     kubelet = service = None

@@ -4,13 +4,12 @@ the clear, and nobody else notices. The FE's name leads to its Service's address
 
 import base64
 import json
-import os
 import re
 
 import pytest
 
 import operator_fixture
-from conftest import wait_until
+from conftest import privileged, wait_until
 from double_fixture import world
 from tls_authority import authority, put
 
@@ -18,7 +17,7 @@ from tls_authority import authority, put
 @pytest.fixture
 def w(plane, tmp_path, monkeypatch):
     """The operator in a mount namespace of its own with /etc/hosts of the test's."""
-    if os.geteuid() != 0:
+    if not privileged():
         pytest.skip("a mount namespace takes root")
     hosts, start = tmp_path / "hosts", tmp_path / "operator"
     hosts.write_text("127.0.0.1 localhost\n")

@@ -4,10 +4,12 @@ import subprocess
 
 import pymysql
 import pytest
+from conftest import need_privileges
 from engine_fixture import Engine
 
 
 def test_a_result_cannot_fill_the_volume(tmp_path):
+    need_privileges()
     rows = "SELECT md5(i) FROM TABLE(generate_series(1, {})) g(i)"
     subprocess.run(["mount", "-t", "tmpfs", "-o", "size=24m", "none", tmp_path], check=True)
     try:

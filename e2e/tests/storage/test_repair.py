@@ -6,6 +6,7 @@ import subprocess
 
 import pymysql
 import pytest
+from conftest import privileged
 from faults_fixture import Faulty
 
 ROWS = 20000
@@ -120,7 +121,7 @@ def test_new_backends_get_their_share_and_buckets_go_on_meeting():
         assert e.sql(ALL) == RIGHT
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a file system")
+@pytest.mark.skipif(not privileged(), reason="it mounts a file system")
 @pytest.mark.parametrize(("folder", "option", "words"), [("be0", "size={used}", "No space left"), ("be0/data", "ro", "Read-only"),
                                                          ("meta", "size={used}", "No space left")])
 def test_a_disk_that_takes_nothing(folder, option, words):

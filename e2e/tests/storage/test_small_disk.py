@@ -1,5 +1,4 @@
 """Writes to object storage that are larger than the CN's disk."""
-import os
 import re
 import subprocess
 
@@ -7,9 +6,10 @@ import pyarrow.compute as pc
 import pyarrow.dataset
 import pyarrow.fs
 import pytest
+from conftest import privileged
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty
 
-pytestmark = [pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a file system"), pytest.mark.long("variants")]
+pytestmark = [pytest.mark.skipif(not privileged(), reason="it mounts a file system"), pytest.mark.long("variants")]
 ROWS = 1_200_000
 SOURCE = f"SELECT range k, {', '.join(f'rand() x{i}' for i in range(10))}, concat('a ', range % 6) p FROM range({ROWS})"  # 90 MB
 

@@ -1,14 +1,14 @@
 """An engine whose nodes have small disks of their own. Mounting them needs root."""
-import os
 import pathlib
 import shutil
 import subprocess
 
 import pytest
+from conftest import privileged
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty, call
 
 MIB = 1 << 20
-needs_mount = pytest.mark.skipif(os.geteuid() != 0, reason="it mounts a file system")
+needs_mount = pytest.mark.skipif(not privileged(), reason="it mounts a file system")
 
 
 def bulk(mib, seed=0):

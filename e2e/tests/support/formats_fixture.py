@@ -6,6 +6,7 @@ side, on any machine.
 
 import concurrent.futures
 import ctypes
+import errno
 import fcntl
 import functools
 import json
@@ -17,6 +18,7 @@ import tarfile
 
 import boto3
 import botocore.exceptions
+import pytest
 
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty, minio
 
@@ -39,7 +41,9 @@ def in_own_network(work):
     def enter():
         libc = ctypes.CDLL(None, use_errno=True)
         if libc.unshare(CLONE_NEWNET):
-            raise OSError(ctypes.get_errno(), f"a network namespace (root only): {os.strerror(ctypes.get_errno())}")
+            if ctypes.get_errno() == errno.EPERM:
+                pytest.skip("a network namespace needs root")
+            raise OSError(ctypes.get_errno(), f"a network namespace: {os.strerror(ctypes.get_errno())}")
         with socket.socket() as s:
             fcntl.ioctl(s, SIOCSIFFLAGS, struct.pack("16sh14x", b"lo", UP_AND_RUNNING))
         return work()

@@ -78,9 +78,9 @@ class StubScaler:
 class KedaPlane(Plane):
     """A Plane with kwok's pods and the aggregation layer; KEDA runs after start_keda(). gate: per-HPA tolerance."""
 
-    def __init__(self, gate):
+    def __init__(self, gate, kwok=True):
         off = () if gate else ("--feature-gates=HPAConfigurableTolerance=false",)
-        super().__init__(kwok=True, apiserver_flags=(*HEADERS, *off), controller_flags=off)
+        super().__init__(kwok=kwok, apiserver_flags=(*HEADERS, *off), controller_flags=off)
         self.apiserver_flags += tuple(f"--{flag}={self.folder}/front/{file}" for flag, file in (
             ("requestheader-client-ca-file", "ca.crt"), ("proxy-client-cert-file", "proxy.crt"), ("proxy-client-key-file", "proxy.key")))
 
@@ -99,11 +99,11 @@ class KedaPlane(Plane):
         """An authority of its own, and one pair signed by it."""
         at = self.folder / folder
         at.mkdir()
-        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-keyout", at / "ca.key", "-out", at / "ca.crt",
+        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "365", "-keyout", at / "ca.key", "-out", at / "ca.crt",
             "-subj", f"/CN={folder}")
         run("openssl", "req", "-newkey", "rsa:2048", "-nodes", "-keyout", at / f"{name}.key", "-out", at / "req", "-subj", f"/CN={common_name}")
         (at / "ext").write_text(f"subjectAltName={names}\nextendedKeyUsage=serverAuth,clientAuth\n")
-        run("openssl", "x509", "-req", "-in", at / "req", "-CA", at / "ca.crt", "-CAkey", at / "ca.key", "-CAcreateserial", "-days", "2",
+        run("openssl", "x509", "-req", "-in", at / "req", "-CA", at / "ca.crt", "-CAkey", at / "ca.key", "-CAcreateserial", "-days", "365",
             "-out", at / f"{name}.crt", "-extfile", at / "ext")
         return at
 
@@ -125,7 +125,7 @@ class KedaPlane(Plane):
         wait_until("KEDA's objects are accepted", lambda: self.kubectl("apply", "--server-side", "-f", "-", stdin=text, check=False))
         names = ["localhost", "keda-operator.keda.svc", "keda-metrics-apiserver.keda.svc", "keda-operator.keda.svc.cluster.local"]
         certs = self.certificates("keda", "tls", "keda", ",".join(["IP:127.0.0.1", *(f"DNS:{n}" for n in names)]))
-        token = self.kubectl("-n", "keda", "create", "token", "keda-operator", "--duration=24h").strip()
+        token = self.token_of("keda", "keda-operator")
         # As its own account, not as an administrator: what its rights do not allow must show.
         config = self.write_kubeconfig(self.folder / "keda.kubeconfig", token)
         env = {"POD_NAMESPACE": "keda", "KEDA_CLUSTER_OBJECT_NAMESPACE": "keda", "WATCH_NAMESPACE": "", "KUBECONFIG": str(config)}
@@ -135,7 +135,8 @@ class KedaPlane(Plane):
         self.start("keda-adapter", "env", *(f"{k}={v}" for k, v in env.items()), BIN / "keda-adapter", f"--secure-port={secure}",
                    f"--tls-cert-file={certs}/tls.crt", f"--tls-private-key-file={certs}/tls.key", f"--cert-dir={certs}",
                    f"--client-ca-file={certs}/ca.crt", f"--lister-kubeconfig={config}", f"--authentication-kubeconfig={config}",
-                   f"--authorization-kubeconfig={config}", f"--metrics-service-address=127.0.0.1:{grpc}", "--bind-address=127.0.0.1")
+                   f"--authorization-kubeconfig={config}", f"--metrics-service-address=127.0.0.1:{grpc}", "--bind-address=127.0.0.1",
+                   "--port=0")
         self.kubectl("apply", "-f", "-", stdin=yaml.safe_dump_all([
             {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "keda-metrics-apiserver", "namespace": "keda"},
              "spec": {"type": "ExternalName", "externalName": "localhost", "ports": [{"port": secure}]}},

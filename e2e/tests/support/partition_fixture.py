@@ -11,6 +11,7 @@ import itertools
 import os
 import subprocess
 
+from conftest import need_privileges
 from engine_fixture import BUILD
 from quorum_fixture import Quorum
 
@@ -23,6 +24,7 @@ def ip(*words, check=True, stdin=None):
 
 class CutQuorum(Quorum):
     def __init__(self, fes=3, **options):
+        need_privileges()
         super().__init__(fes, be=0, **options)
         number = (os.getpid() + 7 * next(NUMBERS)) % 4096
         self.bridge = f"rq{number}"

@@ -163,6 +163,9 @@ class Plane(Cluster):
         more = ("--request-timeout=300s",) if "apply" in args else ()
         return run(BIN / "kubectl", f"--kubeconfig={self.kubeconfig}", *more, *args, stdin=stdin, check=check, timeout=timeout).stdout
 
+    def token_of(self, namespace, account):
+        return self.kubectl("-n", namespace, "create", "token", account, "--duration=8760h").strip()
+
     def crds(self):
         """Our CRDs, established."""
         self.kubectl("apply", "--server-side", "--force-conflicts", "-f", REPO / "crds" / "starrocks.com_starrocksclusters.yaml",
