@@ -71,6 +71,8 @@ static int read_roost(struct reader *r, struct source_snapshot *ret, struct err 
 		                        .follow_redirects = true };
 	if ((rc = http_call(r->http, &call, &reply, err)) < 0)
 		return rc;
+	if (reply.status >= 500)
+		return err_set(err, -EIO, "%s returns %d", call.url, reply.status);
 	if (reply.status != 200)
 		return err_set(
 			err, -EIO,
