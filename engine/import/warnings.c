@@ -168,7 +168,7 @@ static bool labelled_rows_are_large(const struct import_warnings *w)
 			size += w->labelled.v[i].size;
 		}
 	}
-	if (n < 2 || !w->unlabelled || TOTALS_SHARE * size < w->unlabelled_size)
+	if (n < 2 || !w->unlabelled || (double)TOTALS_SHARE * size < w->unlabelled_size)
 		return false;
 	return size / (double)n > 1.5 * w->unlabelled_size / (double)w->unlabelled;
 }

@@ -17,7 +17,7 @@ int preagg_sum_overflow(struct err *err);
 /* Extends the `flip` of a word to 128 bits. */
 SEGMENT_INLINE unsigned __int128 preagg_wide_flip(uint64_t flip)
 {
-	return (unsigned __int128)flip << 64 | -(flip & 1);
+	return (unsigned __int128)flip << 64 | (uint64_t)(0 - (flip & 1));
 }
 
 SEGMENT_INLINE unsigned __int128 preagg_wide_state(const uint64_t *cell)
