@@ -191,6 +191,10 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 		return false;
 	_cleanup_(plan_query_freep) struct plan_query *bound =
 		plan_generic_query(q->generic->generic->plan, catalog, q->parameters.texts);
+	/* An external table changes without DDL, so nothing else would replace the plan. */
+	if (!bound && q->attempt.externals.n)
+		sql_plans_put(q->cx->server->plans, buf_cstr(&q->parameters.key),
+		              &(struct sql_plan){ 0 });
 	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta)) {
 		sql_lake_clear(q);
 		return false;
