@@ -1,15 +1,37 @@
 #include "engine/executor/scan/bloom.h"
 
 enum {
-	PROBES_MAX = 16,   /* each passes about one page in 200 by mistake */
-	KEYS_PER_WORD = 4, /* two bytes for each */
+	PROBES_MAX = 16,   /* each passes about one page in 3,000 by mistake */
+	KEYS_PER_WORD = 6, /* Each key is in both halves of a filter, so it takes 21 bits. */
 	ROWS_MIN = 1024,
 };
 
 struct bloom {
-	size_t n; /* 0: the page has been read in vain once */
-	uint64_t words[];
+	size_t n;         /* 0: the page has been read in vain once */
+	uint64_t words[]; /* Each half has n. */
 };
+
+/* A false match may cost the download of a column chunk. Two independent halves have far fewer than one filter of their size. */
+static uint64_t second_hash(uint64_t hash)
+{
+	return segment_hash_int((int64_t)hash);
+}
+
+static bool may_have(const struct bloom *b, const struct scan_predicate *p)
+{
+	for (size_t i = 0, n = scan_predicate_probes(p); i < n; i++) {
+		const uint64_t hash = scan_predicate_hash(p, i);
+		if (segment_bloom_has(b->words, b->n, hash) &&
+		    segment_bloom_has(b->words + b->n, b->n, second_hash(hash)))
+			return true;
+	}
+	return false;
+}
+
+static void add_hash(uint64_t *words, size_t n, uint64_t hash)
+{
+	words[segment_bloom_word(hash, n)] |= segment_bloom_bits(hash);
+}
 
 /* NULL: a filter would not serve the predicate. */
 static struct scan_block **slot_of(const struct scan_predicate *p, const struct scan_cursor *c)
@@ -29,7 +51,7 @@ bool scan_bloom_may_match(const struct scan_predicate *p, struct scan_cursor *c)
 {
 	struct scan_block **slot = slot_of(p, c), *block = slot ? scan_cache_get(slot) : NULL;
 	const struct bloom *b = block ? block->data : NULL;
-	const bool may = !b || !b->n || scan_predicate_in_bloom(p, b->words, b->n);
+	const bool may = !b || !b->n || may_have(b, p);
 	scan_cache_release(block);
 	return may;
 }
@@ -46,10 +68,12 @@ static struct bloom *bloom_of(enum segment_kind kind, const struct segment_page 
 		n += !n || hashes[n] != hashes[n - 1];
 	}
 	const size_t words = n / KEYS_PER_WORD + 1;
-	struct bloom *b = xcalloc(1, sizeof(*b) + words * sizeof(*b->words));
+	struct bloom *b = xcalloc(1, sizeof(*b) + 2 * words * sizeof(*b->words));
 	b->n = words;
-	for (size_t i = 0; i < n; i++)
-		b->words[segment_bloom_word(hashes[i], words)] |= segment_bloom_bits(hashes[i]);
+	for (size_t i = 0; i < n; i++) {
+		add_hash(b->words, words, hashes[i]);
+		add_hash(b->words + words, words, second_hash(hashes[i]));
+	}
 	return b;
 }
 
@@ -76,7 +100,7 @@ void scan_bloom_note_miss(const struct scan_predicate *p, struct scan_cursor *c)
 		return;
 	struct bloom *b = first ? xcalloc(1, sizeof(*b))
 	                        : bloom_of(c->source->columns.v[p->column].type.kind, page);
-	const size_t bytes = sizeof(*b) + b->n * sizeof(*b->words);
+	const size_t bytes = sizeof(*b) + 2 * b->n * sizeof(*b->words);
 	/* It spares reading a far larger page. */
 	const enum scan_priority priority = scan_cache_priority(bytes, c->source->units.n) + 1;
 	scan_cache_release(scan_cache_put_as(priority, slot, b, bytes));

@@ -1,4 +1,5 @@
 /* What a cursor does for Parquet files: runs of adjacent row groups, page indexes, Bloom filters and read-ahead. */
+#include "engine/executor/scan/bloom.h"
 #include "engine/executor/scan/cursor.h"
 #include "engine/executor/scan/parquet_priv.h"
 
@@ -121,6 +122,8 @@ static bool is_pruned(struct scan_cursor *c, const struct scan_unit *u)
 	scan_cursor_point(c, u);
 	for (size_t i = c->source->judged; !pruned && i < c->source->filters.n; i++)
 		pruned = scan_predicate_classify(c->source->filters.v[i], c) == SCAN_NO_ROW;
+	for (size_t i = 0; !pruned && i < c->steps.n; i++)
+		pruned = !scan_bloom_may_match(c->steps.v[i].filter, c);
 	scan_cursor_point(c, own);
 	return pruned;
 }

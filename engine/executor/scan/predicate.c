@@ -225,14 +225,17 @@ size_t scan_predicate_probes(const struct scan_predicate *p)
 	               : p->op == SCAN_RANGE && p->low == p->high;
 }
 
-bool scan_predicate_in_bloom(const struct scan_predicate *p, const uint64_t *bloom, size_t words)
+uint64_t scan_predicate_hash(const struct scan_predicate *p, size_t probe)
+{
+	return p->strings.n ? segment_hash_bytes(p->strings.v[probe])
+	                    : segment_hash_wide(p->numbers.n ? p->numbers.v[probe] : p->low);
+}
+
+static bool in_bloom(const struct scan_predicate *p, const uint64_t *bloom, size_t words)
 {
 	bool found = false;
 	for (size_t i = 0, n = scan_predicate_probes(p); !found && i < n; i++)
-		found = segment_bloom_has(
-			bloom, words,
-			p->strings.n ? segment_hash_bytes(p->strings.v[i])
-				     : segment_hash_wide(p->numbers.n ? p->numbers.v[i] : p->low));
+		found = segment_bloom_has(bloom, words, scan_predicate_hash(p, i));
 	return found;
 }
 
@@ -243,7 +246,7 @@ bool scan_predicate_may_match(const struct scan_predicate *p, struct scan_cursor
 	                             ? 0
 	                             : scan_cursor_zone(c, p->column).bloom_words;
 	struct scan_block *bloom = words ? scan_cursor_bloom(c, p->column) : NULL;
-	const bool found = !bloom || scan_predicate_in_bloom(p, bloom->data, words);
+	const bool found = !bloom || in_bloom(p, bloom->data, words);
 	scan_cache_release(bloom);
 	return found;
 }

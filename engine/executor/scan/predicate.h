@@ -53,7 +53,7 @@ bool scan_predicate_equal(const struct scan_predicate *a, const struct scan_pred
 unsigned scan_predicate_cost(const struct scan_predicate *p); /* per row, relative */
 /* The values that a row must have one of to pass; 0: it is no such predicate. */
 size_t scan_predicate_probes(const struct scan_predicate *p);
-bool scan_predicate_in_bloom(const struct scan_predicate *p, const uint64_t *bloom, size_t words);
+uint64_t scan_predicate_hash(const struct scan_predicate *p, size_t probe);
 
 /* For the cursor's row group. */
 struct scan_cursor;
