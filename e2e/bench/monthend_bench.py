@@ -31,7 +31,7 @@ import workloads
 
 TABLES = {"iceberg": "Iceberg", "deletes": "Iceberg with position deletes", "shared": "Shared-data", "local": "Local"}
 MONTHS, LATE_ROWS = 24, 2000
-STEPS_WHEN_NEW, STEPS_AFTER_RESTART = 4, 2  # A run with --copies has so many steps of --reports.
+STEPS_WHEN_NEW, STEPS_AFTER_RESTART = 4, 2  # With --copies, each step doubles the number of reports since the start.
 SUMMARIES = "roost_scan_summaries"
 CN_CORES = 0.6  # two such CNs leave enough to the FE, MinIO and the clients
 Response = tuple[float, float]  # when it arrived, and how long it took, in seconds
@@ -285,10 +285,12 @@ def measure_copies(args: argparse.Namespace, rows: int, mix: str) -> Iterator[st
 
         def steps(cache: str, count: int) -> Iterator[str]:
             for step in range(count):
+                end = args.reports << step
+                begin = end // 2 if step else 0
                 with scan_bench.profiled(args.perf and f"{args.perf}.{cache}.{step}"):
-                    cpu = bench.run(mix, args.reports).cpu
+                    cpu = bench.run(mix, end - begin).cpu
                 cells = (f"{rows * args.copies:,}", mix, cache, f"{cache_metric(engine, 'used_bytes') / 1e9:.1f}",
-                         f"{step * args.reports + 1:,} to {(step + 1) * args.reports:,}", f"{1000 * cpu:,.0f}", f"{cpu / baseline:.3f}")
+                         f"{begin + 1:,} to {end:,}", f"{1000 * cpu:,.0f}", f"{cpu / baseline:.3f}")
                 print(line := f"| {' | '.join(cells)} |\n", end="", flush=True)
                 yield line
         yield from steps("Default", STEPS_WHEN_NEW)
@@ -308,7 +310,7 @@ distinct values, and MinIO serves them from the same pages. DuckDB's time is the
 multiplied by {args.copies}.
 
 The CN starts with empty caches. Later it restarts with a data cache that is limited to a share of what it has cached, and keeps its
-stored summaries. At the end, a result of each report equals DuckDB's.
+stored summaries. The last row of each cache is the second half of its reports. At the end, a result of each report equals DuckDB's.
 
 | Rows | Users | Data cache | Cached, GB | Reports since the start | CPU ms a report | Relative to DuckDB |
 |---|---|---|---|---|---|---|
@@ -367,7 +369,7 @@ def main() -> None:
     parser.add_argument("--mixes", nargs="+", default=["narrow", "broad"], choices=["narrow", "broad"])
     parser.add_argument("--memory", default="4G", help="of each worker, and of DuckDB")
     parser.add_argument("--sessions", type=int, default=32)
-    parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured. With --copies: of each step")
+    parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured. With --copies: of step 1")
     parser.add_argument("--samples", type=int, default=50, help="reports of each mix that time DuckDB")
     parser.add_argument("--changes", type=float, default=5, help="seconds between appends")
     parser.add_argument("--users", type=int, default=1000, help="sessions that pause between reports")
