@@ -58,7 +58,19 @@ def test_recent_months_stay_in_a_full_data_cache():
         recent = report(47, 1)
         older = [report(first, 2) for first in range(0, 46, 2)]
         assert recent and [len(recent - cached) for cached in older] == [0] * len(older)
-        assert older[-1] < set().union(*older), "nothing was evicted"
+        assert small.metric("cn", "roost_datacache_evictions_total") >= len(older)
+
+
+def test_a_crowded_data_cache_takes_no_column_that_is_decoded_once():
+    with VirtualLake(cn_conf="mem_limit = 1G\ndatacache_disk_size = 4M") as small:
+        def new_columns(name, files):
+            table, before = small.table(name, files, columns=4, rows=20000), set(small.folder.glob("cn0/datacache/*.column"))
+            small.run(f"SELECT max(account_code), max(entity_code) FROM {table.name} WHERE amount > 1")
+            return set(small.folder.glob("cn0/datacache/*.column")) - before
+
+        assert new_columns("early", 1)
+        new_columns("large", 48)
+        assert not new_columns("late", 1)
 
 
 @pytest.fixture(scope="module")

@@ -6,7 +6,7 @@
  *   BASE.HEX.column      a piece of a cached column
  * A task pins only its stubs. The executor reads the other files itself, and asks the worker for what is missing or damaged.
  *
- * A "run" request may have stream:{dir, objects:[stub…], uncached:[stub…], making, uploads}. The executor writes each struct exec_call
+ * A "run" request may have stream:{dir, objects:[stub…], uncached:[stub…], making, uploads, crowded}. The executor writes each struct exec_call
  * to the call FIFO in dir. The worker replies on the call's lane, which it creates on first use: one byte of enum exec_reply, and then
  * the bytes of a read. It ends the stream by deleting the call FIFO. */
 #ifndef ROOST_ENGINE_EXEC_STREAM_H

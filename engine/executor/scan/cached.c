@@ -11,6 +11,8 @@
  * new PREAGG_SUMMARY_VERSION. */
 enum { CACHED_VERSION = 2 };
 enum { DICTIONARIES_BYTES = 64 << 20 };
+/* Writing an extent costs about as much as decoding it, and displaces up to several times as many rows of compressed Parquet. */
+enum { PROVEN_DECODES = 3 };
 
 struct scan_fill {
 	struct scan_address address;
@@ -84,8 +86,9 @@ int scan_cached_open(struct scan_address a, const struct segment **ret)
 
 static struct scan_fill *fill_new(struct scan_address a)
 {
-	const struct scan_piece piece = piece_of(a);
+	struct scan_piece piece = piece_of(a);
 	const struct scan_extent *extent = scan_extent_of(a);
+	piece.speculative = scan_chunk_of(a)->spent < PROVEN_DECODES * extent->n;
 	char *path = scan_piece_begin(&piece);
 	if (!path)
 		return NULL;

@@ -327,9 +327,10 @@ void scan_piece_discard(const struct scan_piece *p)
 char *scan_piece_begin(const struct scan_piece *p)
 {
 	_cleanup_(route_release) struct route r = route_to_path(p->path);
-	const char *making = r.stream && (!r.stub->uncached || !*p->column)
-	                             ? data_get_str(r.stream->json, "making")
-	                             : NULL;
+	if (!r.stream || (r.stub->uncached && *p->column) ||
+	    (p->speculative && data_get_bool(r.stream->json, "crowded", false)))
+		return NULL;
+	const char *making = data_get_str(r.stream->json, "making");
 	uint32_t draft;
 	return making && getrandom(&draft, sizeof(draft), 0) == (ssize_t)sizeof(draft)
 	               ? xasprintf(EXEC_DRAFT_FILE, making, (uint64_t)getpid() << 32 | draft)

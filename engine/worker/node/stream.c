@@ -483,9 +483,9 @@ json_t *node_stream_start(struct node_stream *s)
 	const bool serial = node_s3_wait(c).serial;
 	struct store_cache_stats cache;
 	store_cache_stats(c->node->cache, &cache);
-	json_t *stream =
-		json_pack("{s:s, s:s, s:b}", "dir", c->scratch, "making",
-	                  store_cache_making(c->node->cache), "uploads", c->uploads != NULL);
+	json_t *stream = json_pack("{s:s, s:s, s:b, s:b}", "dir", c->scratch, "making",
+	                           store_cache_making(c->node->cache), "uploads",
+	                           c->uploads != NULL, "crowded", cache.crowded);
 	list_stubs(s, cache.capacity, stream);
 	for (size_t i = 0; i < s->subjects.n; i++)
 		add_demand(s, s->subjects.v[i]);

@@ -133,7 +133,7 @@ static void unpin(struct store_cache *c, struct store_cached *o)
 	}
 }
 
-/* Queries read pieces in place of the object's blocks, so those lose their protection. */
+/* Queries read pieces in place of the object's blocks, so those lose their protection. A crowded cache has too few pieces for that. */
 static void supersede(struct store_cache *c, const char *piece)
 {
 	autofree char *name = xasprintf("%.*s" EXEC_DATA_SUFFIX, (int)strcspn(piece, "."), piece);
@@ -154,7 +154,7 @@ static struct store_cached *object_add(struct store_cache *c, const char *name, 
 	o->is_summary = store_cache_file_is_summary(name);
 	o->path = xasprintf("%s/%s", c->dir, name);
 	o->bytes = bytes;
-	if (o->kind == STORE_CACHE_PIECE)
+	if (o->kind == STORE_CACHE_PIECE && !store_order_is_crowded(&c->order))
 		supersede(c, name);
 	store_order_add(&c->order, o);
 	c->stats.used += bytes;
@@ -173,6 +173,7 @@ static void shrink(struct store_cache *c, int64_t more)
 		if (!o || !INVARIANT_HOLDS(!o->pins && !o->loading))
 			return;
 		c->stats.evictions += o->kind != STORE_CACHE_STUB;
+		store_order_note_eviction(&c->order, o);
 		object_delete(c, o);
 	}
 }
@@ -586,5 +587,6 @@ void store_cache_stats(struct store_cache *c, struct store_cache_stats *ret)
 {
 	(void)pthread_mutex_lock(&c->lock);
 	*ret = c->stats;
+	ret->crowded = store_order_is_crowded(&c->order);
 	unlock(c);
 }

@@ -105,6 +105,7 @@ struct store_cache_stats {
 	size_t objects, rowsets, columns /* files of them */, stubs, pinned;
 	uint64_t hits, misses, evictions; /* a shared download is a hit */
 	uint64_t bytes_fetched, dropped;
+	bool crowded; /* The cache has evicted data that was used in the last ten minutes. */
 };
 void store_cache_stats(struct store_cache *c, struct store_cache_stats *ret);
 

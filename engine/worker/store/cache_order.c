@@ -118,6 +118,18 @@ struct store_cached *store_order_victim(const struct store_order *o)
 	return other && o->summary_bytes <= o->summary_max ? other : TAILQ_FIRST(&o->summaries);
 }
 
+void store_order_note_eviction(struct store_order *o, const struct store_cached *e)
+{
+	if (e->reader) /* The others may only have been found at the start. */
+		o->crowded_until_ms =
+			MAX(o->crowded_until_ms, e->used_ms + STORE_DEMAND_HALF_LIFE_MS);
+}
+
+bool store_order_is_crowded(const struct store_order *o)
+{
+	return clock_mono_ms() < o->crowded_until_ms;
+}
+
 struct store_cached *store_order_next_idle(struct store_order *o, int64_t before_ms)
 {
 	struct store_cached *e = TAILQ_FIRST(&o->aging);

@@ -64,6 +64,7 @@ struct store_order {
 	int64_t protected_bytes,
 		protected_max; /* summaries reduce the room for the protected ones */
 	int64_t summary_bytes, summary_max;
+	int64_t crowded_until_ms;
 };
 void store_order_init(struct store_order *o, int64_t capacity);
 void store_order_resize(struct store_order *o, int64_t capacity);
@@ -74,6 +75,9 @@ void store_order_remove(struct store_order *o, struct store_cached *e);
 void store_order_protect_footer(struct store_order *o, struct store_cached *e);
 /* The next entry to evict, or NULL. */
 struct store_cached *store_order_victim(const struct store_order *o);
+void store_order_note_eviction(struct store_order *o, const struct store_cached *e);
+/* Whether an entry that was used in the last ten minutes has been evicted. */
+bool store_order_is_crowded(const struct store_order *o);
 /* Ends the protection of an entry last used at or before that time, and returns it. Each is returned once; then NULL. */
 struct store_cached *store_order_next_idle(struct store_order *o, int64_t before_ms);
 
