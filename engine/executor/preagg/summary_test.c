@@ -68,13 +68,13 @@ static void a_first_build_waits_until_scans_have_cost_as_much(void **state)
 	const struct preagg_account a = { 1, 1, 1000 }, costly = { 2, 1, 1000 };
 	(void)state;
 	preagg_budget_note(costly, 1000000, false);
-	assert_false(preagg_budget_spend(costly, 100, &(struct preagg_pace){ 0 }));
+	assert_false(preagg_budget_spend(costly, 100));
 	for (int run = 0; run < 4; run++) {
-		assert_false(preagg_budget_spend(a, 100, &(struct preagg_pace){ 0 }));
+		assert_false(preagg_budget_spend(a, 100));
 		preagg_budget_note(a, 25, false);
 	}
-	assert_true(preagg_budget_spend(a, 100, &(struct preagg_pace){ 0 }));
-	assert_false(preagg_budget_spend(a, 100, &(struct preagg_pace){ 0 }));
+	assert_true(preagg_budget_spend(a, 100));
+	assert_false(preagg_budget_spend(a, 100));
 }
 
 static void summaries_that_never_answer_cost_a_tenth_of_the_scans(void **state)
@@ -83,23 +83,20 @@ static void summaries_that_never_answer_cost_a_tenth_of_the_scans(void **state)
 	unsigned builds = 0;
 	(void)state;
 	for (int run = 0; run < 1000; run++) {
-		builds += preagg_budget_spend(a, 200, &(struct preagg_pace){ 0 });
+		builds += preagg_budget_spend(a, 200);
 		preagg_budget_note(a, 100, false);
 	}
 	assert_in_range(builds, 40, 1 + 1000 * 100 / 10 / 200);
 }
 
-static void frequent_runs_do_not_all_rebuild(void **state)
+static void concurrent_runs_begin_a_rebuild_once(void **state)
 {
-	const uint64_t build_ns = 60000000000;
-	const struct preagg_account files[] = { { 5, 1, 1000 }, { 5, 2, 1000 } };
-	struct preagg_pace first = { .room_ns = 2 * build_ns }, second = first;
+	const struct preagg_account a = { 5, 1, 1000 };
 	(void)state;
-	for (int i = 0; i < 6; i++)
-		preagg_budget_note(files[i % 2], 10 * build_ns, i < 2);
-	assert_true(preagg_budget_spend(files[0], build_ns, &first));
-	assert_false(preagg_budget_spend(files[1], build_ns, &second));
-	assert_true(preagg_budget_spend(files[1], build_ns, &first));
+	for (int run = 0; run < 3; run++)
+		preagg_budget_note(a, 1000, run == 0);
+	assert_true(preagg_budget_spend(a, 100));
+	assert_false(preagg_budget_spend(a, 100));
 }
 
 static void a_refusal_spares_only_much_larger_files(void **state)
@@ -117,22 +114,14 @@ static void a_refusal_spares_only_much_larger_files(void **state)
 	assert_true(preagg_budget_allows(large, 100));
 }
 
-static void a_long_scan_builds_its_overdue_files_after_an_append(void **state)
+static void a_build_is_not_postponed_for_ever(void **state)
 {
-	enum { FILES = 100, BUILD_NS = 1000, ROOM_FILES = 25 };
+	const struct preagg_account a = { 20, 1, 1000 };
+	unsigned runs = 1;
 	(void)state;
-	for (int run = 0; run < 4; run++) {
-		struct preagg_pace pace = { .overdue_ns = (uint64_t)ROOM_FILES * BUILD_NS,
-			                    .follows_append = true };
-		unsigned builds = 0;
-		for (uint64_t file = 0; file < FILES; file++) {
-			const struct preagg_account a = { 20, segment_hash_int((int64_t)file),
-				                          1000 };
-			builds += preagg_budget_spend(a, BUILD_NS, &pace);
-			preagg_budget_note(a, BUILD_NS / 2, false);
-		}
-		assert_int_equal(builds, run < 3 ? 0 : ROOM_FILES);
-	}
+	while (runs < 1000 && preagg_budget_may_postpone(a))
+		runs++;
+	assert_int_equal(runs, 48);
 }
 
 static void a_large_node_remembers_many_reports_of_many_files(void **state)
@@ -140,12 +129,16 @@ static void a_large_node_remembers_many_reports_of_many_files(void **state)
 	enum { REPORTS = 40, FILES = 4000 };
 	unsigned met = 0;
 	(void)state;
-	for (int i = 0; i < 2 * REPORTS * FILES; i++)
-		met += preagg_budget_meets((struct preagg_account){
+	for (int i = 0; i < 2 * REPORTS * FILES; i++) {
+		const struct preagg_account a = {
 			(uint64_t)(100 + (i / FILES % REPORTS)),
 			segment_hash_bytes(
 				(struct str){ (const char *)&(int){ i % FILES }, sizeof(int) }),
-			1000 });
+			1000
+		};
+		met += preagg_budget_row_us(a) == 0;
+		preagg_budget_measure(a, 1);
+	}
 	assert_in_range(met, REPORTS * FILES, REPORTS * FILES / 100 * 101);
 }
 
@@ -157,8 +150,8 @@ int main(void)
 		cmocka_unit_test(any_damaged_byte_and_any_truncation_is_rejected),
 		cmocka_unit_test(a_first_build_waits_until_scans_have_cost_as_much),
 		cmocka_unit_test(summaries_that_never_answer_cost_a_tenth_of_the_scans),
-		cmocka_unit_test(frequent_runs_do_not_all_rebuild),
-		cmocka_unit_test(a_long_scan_builds_its_overdue_files_after_an_append),
+		cmocka_unit_test(concurrent_runs_begin_a_rebuild_once),
+		cmocka_unit_test(a_build_is_not_postponed_for_ever),
 		cmocka_unit_test(a_large_node_remembers_many_reports_of_many_files),
 		cmocka_unit_test(a_refusal_spares_only_much_larger_files),
 	};
