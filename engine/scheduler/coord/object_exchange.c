@@ -56,7 +56,8 @@ static int64_t unstored_input_ms(const struct run *r, const struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];
 	int64_t ms = 0;
-	for (const struct coord_link *link = s->links; link < s->links + s->n_links; link++) {
+	for (size_t k = 0; k < s->n_links; k++) {
+		const struct coord_link *link = &s->links[k];
 		for (size_t i = 0; i < r->d->stages[link->stage].n_tasks; i++) {
 			const struct run_task *from = &r->tasks[r->first[link->stage] + i];
 			if (from->node == t->node && !coord_is_stored(from) &&
