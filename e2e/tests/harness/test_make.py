@@ -32,17 +32,19 @@ def test_wrong_variable(args, words):
     assert words in done.stdout + done.stderr
 
 
-def test_without_root_it_says_so(tmp_path):
-    shutil.copytree(REPO / "e2e/tools", tmp_path / "e2e/tools")
+def test_containers_without_root_say_so(tmp_path):
+    for folder in ("e2e/tools", "e2e/cluster", "lib/base"):
+        shutil.copytree(REPO / folder, tmp_path / folder)
     for path in [tmp_path, *tmp_path.rglob("*")]:
         path.chmod(0o755)
     for parent in tmp_path.parents:
         if not os.access(parent, os.X_OK) or parent.stat().st_mode & 0o001 == 0:
             parent.chmod(parent.stat().st_mode | 0o011)
     done = subprocess.run(["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "bash", str(tmp_path / "e2e/tools/run")],
-                          text=True, capture_output=True, timeout=60)
+                          env=os.environ | {"ROOST_PODS": "containers"}, text=True, capture_output=True, timeout=60)
     assert done.returncode != 0
-    assert done.stderr.strip().splitlines()[-1].startswith("make run: ") and "root" in done.stderr
+    last = done.stderr.strip().splitlines()[-1]
+    assert "containers cannot run here" in last and "root" in last
 
 
 @pytest.mark.parametrize("target", ["run", "engine"])
