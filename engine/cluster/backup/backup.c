@@ -17,6 +17,7 @@
 #include "lib/data/json.h"
 
 enum { STEP_MS = 100, SHARE = 100, EARLY_MS = 3000, RENEW_MS = 30 * 1000 };
+enum { LARGE_BYTES = 256 << 10, LARGE_EVERY_MS = 60 * 1000 };
 
 #define INCREMENT ".log"
 
@@ -88,6 +89,12 @@ static int put_copy(struct backup *b, const char *folder, uint64_t generation, i
 	return backup_bucket_put(&b->bucket, key, bytes, err);
 }
 
+static bool may_increment(const struct backup *b, const char *folder)
+{
+	return b->full.folder && strcmp(b->full.folder, folder) == 0 &&
+	       b->full.term == meta_term(b->meta) && meta_level_reached(b->meta, META_LEVEL_15);
+}
+
 static int write_full(struct backup *b, const char *folder, struct err *err)
 {
 	_cleanup_buf_ struct buf copy = BUF_INIT(META_COPY_MAX);
@@ -104,18 +111,16 @@ static int write_full(struct backup *b, const char *folder, struct err *err)
 	b->full.term = term;
 	b->full.generation = generation;
 	b->full.last = index;
+	/* A fast CPU alone would upload a large catalog again for every replaced file. */
+	if (copy.len >= LARGE_BYTES && may_increment(b, folder) &&
+	    b->full.next_at < began + LARGE_EVERY_MS)
+		b->full.next_at = began + LARGE_EVERY_MS;
 	rc = backup_bucket_list(&b->bucket, folder, &old, err);
 	const struct s3_wait wait = backup_bucket_wait(&b->bucket);
 	for (size_t i = 0, end = full_copy_at(old, BACKUP_RETAINED); rc == 0 && i < end; i++)
 		rc = s3_delete(b->bucket.client, &b->bucket.target,
 		               json_string_value(json_array_get(old, i)), &wait, err);
 	return rc;
-}
-
-static bool may_increment(const struct backup *b, const char *folder)
-{
-	return b->full.folder && strcmp(b->full.folder, folder) == 0 &&
-	       b->full.term == meta_term(b->meta) && meta_level_reached(b->meta, META_LEVEL_15);
 }
 
 /* Full copies take at most one part in SHARE of a core. Increments keep the interval between them. */
