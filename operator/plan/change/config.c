@@ -129,14 +129,29 @@ static void carry_restart(const struct step *s, enum model_role role, const json
 		data_set(desired, STEP_RESTART, json_string(asked));
 }
 
+/* Records the first digest, and puts the current one into the pod template once they differ. A NULL `now` keeps both as they are. */
+static void track_digest(const char *now, const char *has, const char *first_path,
+                         const char *template_path, const json_t *live, json_t *desired)
+{
+	const char *first = data_get_str(live, first_path);
+	if (!first)
+		first = now;
+	if (now && (has || strcmp(first, now) != 0))
+		has = now;
+	if (first)
+		data_set(desired, first_path, json_string(first));
+	if (has)
+		data_set(desired, template_path, json_string(has));
+}
+
 /* These keys have a digest of their own, because adding them to the other would restart pods when the operator is upgraded. */
 static void track_engine_keys(const struct step *s, enum model_role role, const char *conf,
                               bool restarts, const json_t *live, json_t *desired)
 {
 	const char *has = carried(s, role, live, STEP_ENGINE_CONFIG);
-	const char *first = data_get_str(live, ENGINE_FIRST);
+	const bool tracked = restarts && s->m->engine;
 	char now[17];
-	if (restarts && s->m->engine) {
+	if (tracked) {
 		_cleanup_json_ json_t *values = json_array();
 		for (const char *const *key = step_engine_keys(role); *key; key++) {
 			autofree char *value =
@@ -144,14 +159,8 @@ static void track_engine_keys(const struct step *s, enum model_role role, const 
 			json_array_append_new(values, json_string(value));
 		}
 		step_digest(values, now);
-		first = first ? first : now;
-		if (has || strcmp(first, now) != 0)
-			has = now;
 	}
-	if (first)
-		data_set(desired, ENGINE_FIRST, json_string(first));
-	if (has)
-		data_set(desired, STEP_ENGINE_CONFIG, json_string(has));
+	track_digest(tracked ? now : NULL, has, ENGINE_FIRST, STEP_ENGINE_CONFIG, live, desired);
 }
 
 void step_config(struct step *s, enum model_role role, const json_t *live, json_t *desired)
@@ -159,17 +168,13 @@ void step_config(struct step *s, enum model_role role, const json_t *live, json_
 	carry_restart(s, role, live, desired);
 	const char *conf = data_get_str(json_object_get(s->world, "conf"), MODEL_ROLE_NAME[role]);
 	const char *has = carried(s, role, live, IN_TEMPLATE);
-	const char *first = data_get_str(live, FIRST);
 	char now[17], late[17];
 	/* Without the ConfigMap nothing is known: pods that run are not restarted into that. */
 	bool known = !s->m->part[role].conf_map || (conf && *conf);
 	const bool restarts = step_restarts_on_change(s->m, role) && known;
 	track_engine_keys(s, role, conf, restarts, live, desired);
 	if (!restarts) {
-		if (has)
-			data_set(desired, IN_TEMPLATE, json_string(has));
-		if (first)
-			data_set(desired, FIRST, json_string(first));
+		track_digest(NULL, has, FIRST, IN_TEMPLATE, live, desired);
 		if (data_get_str(live, LATE))
 			data_set(desired, LATE, json_string(data_get_str(live, LATE)));
 		return;
@@ -177,9 +182,5 @@ void step_config(struct step *s, enum model_role role, const json_t *live, json_
 	late_first(s, role, str_of(conf ? conf : ""), live, has, late);
 	digest_of(s, role, str_of(conf ? conf : ""), late, now);
 	data_set(desired, LATE, json_string(late));
-	if (!first)
-		first = now;
-	data_set(desired, FIRST, json_string(first));
-	if (has || strcmp(first, now) != 0)
-		data_set(desired, IN_TEMPLATE, json_string(now));
+	track_digest(now, has, FIRST, IN_TEMPLATE, live, desired);
 }
