@@ -351,9 +351,8 @@ static int common_row(struct typed *t, const json_t *node, json_t *const *parts,
 			column[i] = rows[i].n == ret->n ? rows[i].v[c] : types_of(TYPES_UNKNOWN);
 			items[i] = json_array_get(json_object_get(parts[i], "select_list"), c);
 		}
-		if (bind_standard_elapsed(t, TYPES_ONE_COLUMN, items, column, n) < 0)
+		if (bind_standard_literals(t, TYPES_ONE_COLUMN, items, column, n) < 0)
 			return t->err->code;
-		bind_standard_literals(t, TYPES_ONE_COLUMN, items, column, n);
 		for (size_t i = 0; i < n; i++)
 			if (rows[i].n == ret->n)
 				rows[i].v[c] = column[i];

@@ -52,9 +52,8 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 		if (rc < 0)
 			return rc;
 	}
-	if (bind_standard_elapsed(t, use, items, types, n) < 0)
+	if (bind_standard_literals(t, use, items, types, n) < 0)
 		return t->err->code;
-	bind_standard_literals(t, use, items, types, n);
 	/* The check in CASE WHEN … THEN error() ELSE x END must not turn a TIME into text. */
 	for (size_t i = 0; i < n && types_has_time(types[n - 1]); i++)
 		if (data_is(items[i], "function_name", "error"))
@@ -163,9 +162,8 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 	    bind_compare_prepared_dates(t, use, both, (struct types_type[]){ x, y }, 2, dates))
 		return rc;
 	struct types_type types[] = { x, y };
-	if (bind_standard_elapsed(t, use, both, types, 2) < 0)
+	if (bind_standard_literals(t, use, both, types, 2) < 0)
 		return t->err->code;
-	bind_standard_literals(t, use, both, types, 2);
 	x = types[0];
 	y = types[1];
 	if (x.kind == TYPES_JSON && y.kind == TYPES_JSON) {
@@ -236,9 +234,8 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		rc = bind_typed_expr(t, items[i], &types[i]);
 	if (rc < 0 || bind_compare_prepared_dates(t, use, items, types, n, dates))
 		return rc;
-	if (bind_standard_elapsed(t, use, items, types, n) < 0)
+	if (bind_standard_literals(t, use, items, types, n) < 0)
 		return t->err->code;
-	bind_standard_literals(t, use, items, types, n);
 	accept_parameters(t, use, items + 1, n - 1, types[0]);
 	for (size_t i = 1; i < n; i++) {
 		if (folds(t))

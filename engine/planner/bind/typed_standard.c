@@ -85,8 +85,8 @@ static bool all_convert(struct typed *t, json_t *const *items, const struct type
 	return true;
 }
 
-void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
-                            struct types_type *types, size_t n)
+static void type_literals(struct typed *t, enum types_use use, json_t *const *items,
+                          struct types_type *types, size_t n)
 {
 	struct types_type other = types_of(TYPES_NULL);
 	bool any = false;
@@ -169,13 +169,13 @@ static void type_arguments(const struct typed_call *c, const char *name)
 		for (size_t i = 0; i < c->n; i++)
 			type_operand(c, name, i);
 	} else if (bind_is_one_of(name, "nullif greatest least list_pack list_value")) {
-		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
+		type_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
 	} else if (c->n == 1 && strcmp(name, "roost_clock") == 0) { /* a cast to TIME */
 		const char *text = untyped_text(c->args[0], c->types[0]);
 		if (text && ast_untyped_lacks_seconds(text))
 			bind_standard_literal(c->args[0], &c->types[0], types_of(TYPES_TIME));
 	} else if (c->n == 3 && strcmp(name, "if") == 0) {
-		bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
+		type_literals(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
 	} else if (c->n == 3 && bind_is_one_of(name, "lag lead")) {
 		type_default(c);
 	}
@@ -319,6 +319,15 @@ int bind_standard_elapsed(struct typed *t, enum types_use use, json_t *const *it
 			return refuse_elapsed(t);
 	}
 	return 0;
+}
+
+int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
+                           struct types_type *types, size_t n)
+{
+	const int rc = bind_standard_elapsed(t, use, items, types, n);
+	if (rc == 0)
+		type_literals(t, use, items, types, n);
+	return rc;
 }
 
 /* Whether the call would read 01:02:03 as the number 10203, or as a time of the current day. */

@@ -6,12 +6,12 @@
 #include "engine/planner/bind/typed.h"
 
 /* The quoted literals among the items take the common type of the others; an item may be NULL. In one column, they all remain
- * strings if one is no value of that type. */
-void bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
-                            struct types_type *types, size_t n);
+ * strings if one is no value of that type. The items must pass bind_standard_elapsed(). */
+int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
+                           struct types_type *types, size_t n);
 /* The same for e beside one value. */
 void bind_standard_literal(json_t *e, struct types_type *type, struct types_type other);
-/* Before those: refuses items that would make a text or a number of a difference of times. A compared 0 becomes a TIME. */
+/* This check refuses items that would make a text or a number of a difference of times. A compared 0 becomes a TIME. */
 int bind_standard_elapsed(struct typed *t, enum types_use use, json_t *const *items,
                           struct types_type *types, size_t n);
 /* Types the literals among the arguments, and checks the operands of an operator. 1: the call is bound, and *ret is its type. */
