@@ -216,11 +216,12 @@ static void keep_preferred(struct sql_query *q, size_t width, size_t skipped)
 /* Filters and summaries make a report short however large its table is. Further tasks would then cost more than its scan. */
 static bool suits_any_cn(const struct sql_query *q)
 {
+	if (cacheable_rows(q->attempt.bound, TABLE_BYTES) > 0)
+		return true;
 	struct admit_cost known = { 0 };
 	const bool is_short = admit_history_get(q->cx->server->history, q->statement, &known) &&
 	                      known.work_ms < NODE_MS;
-	return cacheable_rows(q->attempt.bound, TABLE_BYTES) > 0 ||
-	       (is_short && cacheable_rows(q->attempt.bound, q->least_cn_memory) > 0);
+	return is_short && cacheable_rows(q->attempt.bound, q->least_cn_memory) > 0;
 }
 
 void sql_query_narrow(struct sql_query *q)
