@@ -1,4 +1,4 @@
-"""The CPU time of a row access policy: in the month-end reports, and in planning as the entitlements grow."""
+"""The CPU time of a row access policy: in the month-end reports, in planning as the entitlements grow, and by their form."""
 import argparse
 import itertools
 import os
@@ -18,6 +18,13 @@ import tpc_engine
 LOCAL = "PROPERTIES ('storage_volume' = 'local', 'replication_num' = '1')"
 RIGHTS = f"(login VARCHAR(64), entity VARCHAR(16)) DUPLICATE KEY (login) DISTRIBUTED BY HASH(login) BUCKETS 1 {LOCAL}"
 LISTED = re.compile(r"entity_code IN \(([^)]*)\)")
+
+MINE = "FROM scopes WHERE login = current_user()"
+RANGE = "{c} BETWEEN {low} AND {high}"
+# Each form has its column, its condition, and the number of blocks of 50 cost centers to which each of three users is entitled.
+FORMS = {"2 ranges": ("center", RANGE, 2), "20 ranges": ("center", RANGE, 20), "2 patterns": ("code", "{c} LIKE {pattern}", 2),
+         "20 patterns": ("code", "{c} LIKE {pattern}", 20), "A branch of 50 cost centers": ("code", "", 1),
+         "A branch of 150": ("code", "", 3), "A branch of 1,950": ("code", "", 39)}
 
 
 def login(engine: scan_bench.Engine, user: str) -> Any:
@@ -48,7 +55,6 @@ def cpu(engine: scan_bench.Engine, work: list[tuple[Any, str]]) -> float:
 def reports(args: argparse.Namespace, engine: scan_bench.Engine, users: monthend_bench.Users) -> str:
     """Two catalogs have the same files, and only one has the policy."""
     root = login(engine, "root")
-    engine.add_catalog("guarded", engine.store_port())
     protect(root, "guarded.d.iceberg", "rights")
     users.values["entities"] = users.chance.sample(users.values["entities"], 8)
     sessions = {}
@@ -92,22 +98,66 @@ def planning(args: argparse.Namespace, engine: scan_bench.Engine) -> tuple[str, 
     return ratio(args.rounds, lambda side: explain(side, 50)), ratio(args.rounds, after_change)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rows", type=int, default=6_000_000)
-    parser.add_argument("--users", type=int, default=1000, help="each has 100 entitlements")
-    parser.add_argument("--rounds", type=int, default=12)
-    parser.add_argument("--out", type=pathlib.Path)
-    parser.set_defaults(latency=[0], reload=False, memory="4G")
-    args = parser.parse_args()
-    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
-    scan_bench.minio()
-    tpc_engine.enter_namespace()
-    resource.setrlimit(resource.RLIMIT_NOFILE, (most := resource.getrlimit(resource.RLIMIT_NOFILE)[1], most))
-    data = scan_bench.kept(str(args.rows), lambda folder: scan_bench.generate(args.rows, folder))
-    with scan_bench.started(args, data, 0, "iceberg", 0) as engine, duckdb.connect(data / "native.duckdb", True) as duck:
+def load_postings(root: Any, rows: int) -> None:
+    root.execute(f"CREATE TABLE centers {LOCAL} AS SELECT CAST(n AS INT) AS number, concat('C', n DIV 50, '-', n % 50) AS leaf, "
+                 "n DIV 50 AS branch FROM TABLE(generate_series(0, 8999)) t(n)")
+    root.execute(f"CREATE TABLE scopes (login STRING, branch BIGINT, low INT, high INT, pattern STRING) {LOCAL}")
+    root.execute("CREATE TABLE lake.d.postings AS SELECT n % 499 AS account, number AS center, leaf AS code, "
+                 f"CAST(n % 1009 AS DECIMAL(18, 2)) AS amount FROM TABLE(generate_series(1, {rows})) t(n) "
+                 "JOIN centers ON number = n * 7919 % 9000")
+    root.execute("ANALYZE TABLE centers")
+
+
+def entitle(root: Any, user: str, column: str, condition: str, blocks: range) -> str:
+    """Returns the user's filter in literals."""
+    root.execute(f"CREATE USER {user} DEFAULT ROLE db_admin")
+    rows = [(f"'{user}'@'%'", b, 50 * b, 50 * b + 49, f"C{b}-%") for b in blocks]
+    root.executemany("INSERT INTO scopes VALUES (%s, %s, %s, %s, %s)", rows)
+    if not condition:
+        return f"{column} IN {tuple(f'C{b}-{i}' for b in blocks for i in range(50))}"
+    return " OR ".join(condition.format(c=column, low=low, high=high, pattern=repr(pattern)) for _, _, low, high, pattern in rows)
+
+
+def form(args: argparse.Namespace, engine: scan_bench.Engine, number: int, name: str) -> str:
+    """A recurring report under the policy, with literals and with the subquery. Each has its own measure, and so its own summaries."""
+    root, (column, condition, blocks) = login(engine, "root"), FORMS[name]
+    subquery = (f"EXISTS (SELECT 1 {MINE} AND {condition.format(c=column, low='low', high='high', pattern='pattern')})" if condition
+                else f"{column} IN (SELECT leaf FROM centers JOIN scopes USING (branch) WHERE login = current_user())")
+    root.execute(f"CREATE ROW ACCESS POLICY form{number} AS (center INT, code STRING) RETURNS BOOLEAN -> {subquery}")
+    root.execute(f"ALTER TABLE guarded.d.postings ADD ROW ACCESS POLICY ledger.form{number} ON (center, code)")
+    sides: list[list[tuple[Any, str]]] = [[], [], []]
+    for i in range(3):
+        literals = entitle(root, f"manager{number}_{i}", column, condition, range(i, 4 * blocks, 4))
+        cursor, answers = login(engine, f"manager{number}_{i}"), set()
+        for side, source in enumerate(("guarded.d.postings", f"lake.d.postings WHERE {literals}", f"lake.d.postings WHERE {subquery}")):
+            sql = f"SELECT account, sum(least(amount, {2000 + 3 * number + side})) FROM {source} GROUP BY 1 ORDER BY 1"
+            sides[side].append((cursor, sql))
+            answers.add((cursor.execute(sql), cursor.fetchall()))
+        assert len(answers) == 1, name
+    for work in sides:
+        cpu(engine, work * args.warm)
+    rounds = [[cpu(engine, work * 2) for work in sides] for _ in range(args.rounds)]
+    root.execute("ALTER TABLE guarded.d.postings DROP ALL ROW ACCESS POLICIES")
+    policy, *written = (1000 * statistics.median(times) for times in zip(*rounds, strict=True))
+    return f"| {name} | {policy:.1f} | {written[0]:.1f} | {written[1]:.1f} | {policy / min(written):.2f} |\n"
+
+
+def forms(args: argparse.Namespace, engine: scan_bench.Engine) -> str:
+    load_postings(login(engine, "root"), args.forms)
+    return f"""# Forms of entitlements
+`{scan_bench.command()}`.
+Three users repeat a report on {args.forms:,} Iceberg rows with 9,000 cost centers, after {args.warm} runs each.
+Times are CPU ms of the FE, one BE and one CN on {os.cpu_count()} cores, as medians of {args.rounds} interleaved rounds.
+
+| Entitlement | Policy | Written literals | Written subquery | Relative to the faster |
+|---|---|---|---|---|
+""" + "".join(form(args, engine, number, name) for number, name in enumerate(FORMS))
+
+
+def lists(args: argparse.Namespace, engine: scan_bench.Engine, data: pathlib.Path) -> str:
+    with duckdb.connect(data / "native.duckdb", True) as duck:
         filtered, (cached, changed) = reports(args, engine, monthend_bench.Users(duck)), planning(args, engine)
-    text = f"""# Policies
+    return f"""# Policies
 `{scan_bench.command()}`.
 CPU time of the FE, one BE and one CN on {os.cpu_count()} cores. A ratio is the median of {args.rounds} interleaved pairs.
 
@@ -117,6 +167,26 @@ CPU time of the FE, one BE and one CN on {os.cpu_count()} cores. A ratio is the 
 | EXPLAIN with {args.users:,} users and {100 * args.users:,} entitlements; with 10 and 1,000 | {cached} |
 | The same, as each user's first statement after the entitlements change | {changed} |
 """
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--rows", type=int, default=6_000_000)
+    parser.add_argument("--users", type=int, default=1000, help="each has 100 entitlements")
+    parser.add_argument("--rounds", type=int, default=12)
+    parser.add_argument("--forms", type=int, metavar="ROWS", help="measure ranges, patterns and a hierarchy instead, on so many rows")
+    parser.add_argument("--warm", type=int, default=30, help="each user's runs before a form is measured")
+    parser.add_argument("--out", type=pathlib.Path)
+    parser.set_defaults(latency=[0], reload=False, memory="4G")
+    args = parser.parse_args()
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+    scan_bench.minio()
+    tpc_engine.enter_namespace()
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most := resource.getrlimit(resource.RLIMIT_NOFILE)[1], most))
+    data = scan_bench.kept(str(args.rows), lambda folder: scan_bench.generate(args.rows, folder))
+    with scan_bench.started(args, data, 0, "iceberg", 0) as engine:
+        engine.add_catalog("guarded", engine.store_port())
+        text = forms(args, engine) if args.forms else lists(args, engine, data)
     print(text)
     if args.out:
         args.out.write_text(text)

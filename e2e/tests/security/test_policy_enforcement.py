@@ -11,7 +11,7 @@ from faults_fixture import Faulty
 from files_fixture import Store
 
 MINE = "SELECT entity FROM rights WHERE login = current_user()"
-FOLDED, CORRELATED = f"e IN ({MINE})", f"EXISTS ({MINE} AND e LIKE entity)"
+FOLDED, CORRELATED = f"e IN ({MINE})", f"EXISTS ({MINE} AND e LIKE entity GROUP BY entity)"
 ROWS = ((1, "DE", "DE11", 1), (2, "FR", "FR22", 20), (3, "US", "US33", 300))
 
 

@@ -1,6 +1,6 @@
 """Under generated policies, a statement has the same outcome as on a copy with only the permitted rows and the masked values.
 
-test_policy_histories.py judges histories of DDL.
+test_policy_histories.py judges histories of DDL, and test_policy_forms.py the forms and types of entitlements.
 """
 import contextlib
 import io
@@ -109,7 +109,7 @@ def compare(real, copy, statements, runs=1):
             assert real.outcome(statement) == expected, statement
 
 
-@pytest.mark.parametrize("seed", range(200 if os.environ.get("ROOST_SOAK") else 8))
+@pytest.mark.parametrize("seed", range(200 if os.environ.get("ROOST_SOAK") else len(generator.FILTERS)))
 def test_statements(engine, seed):
     world, layout = generator.world(seed), LAYOUTS[seed % len(LAYOUTS)]
     rows, rights = world.rows(range(60)), world.rights()

@@ -37,6 +37,9 @@ FILTERS: dict[str, Callable[[Row, Rights], bool]] = {
     f"u = (SELECT max(unit) {MINE})": lambda r, m: r.unit == max((u for _, u in m), default=None),
     f"if(EXISTS (SELECT 1 {MINE} AND unit = 0), u < 2, lower(e) = 'de')":
         lambda r, m: r.unit < 2 if 0 in [u for _, u in m] else r.entity == "DE",
+    f"EXISTS (SELECT 1 {MINE} AND u BETWEEN unit AND unit + 1)": lambda r, m: any(u <= r.unit <= u + 1 for _, u in m),
+    f"NOT EXISTS (SELECT 1 {MINE} AND e LIKE concat(entity, '%'))": lambda r, m: not has_entity(r, m),
+    f"(SELECT count(*) {MINE} AND entity = e) > 0": has_entity,
 }
 MASKS: dict[str, Callable[[Row, Rights], str | None]] = {
     "'***'": lambda r, m: "***",

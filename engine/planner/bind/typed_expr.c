@@ -298,7 +298,7 @@ static int part(struct typed *t, json_t *e, json_t *const *items, struct types_t
 	return rc;
 }
 
-/* The values that have replaced a subquery (policy/fold.c) are converted as its column would be. */
+/* The values that have replaced a subquery (policy/template.c) are converted as its column would be. */
 static enum types_use take_list_use(json_t *e)
 {
 	return json_object_del(e, "from_subquery") == 0 ? TYPES_EQUAL : TYPES_IN;

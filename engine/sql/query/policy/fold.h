@@ -5,9 +5,8 @@
 #ifndef ROOST_ENGINE_SQL_QUERY_POLICY_FOLD_H
 #define ROOST_ENGINE_SQL_QUERY_POLICY_FOLD_H
 
+#include "engine/sql/query/policy/template.h"
 #include "engine/sql/query/query_priv.h"
-
-enum { SQL_LOOKUP_VALUES = 2000 }; /* a longer list stays a subquery */
 
 struct sql_fold {
 	struct sql_query *q;                /* comes to depend on the tables that are read */
@@ -20,10 +19,9 @@ struct sql_fold {
 /* In a condition, NULL may become FALSE. After a failure, e is still valid. */
 int sql_fold_condition(const struct sql_fold *f, json_t *e);
 int sql_fold_value(const struct sql_fold *f, json_t *e);
-bool sql_fold_is(const json_t *e, bool value);
 
-/* lookup.c. *ret: the distinct values of a query's only column as sorted literals, without NULL. It is JSON false if the query is
- * correlated, and JSON null if literals cannot replace it. The query is stolen. */
+/* lookup.c. *ret is {types: [name…], rows: [[text or null…]…]}, with the query's distinct rows in a fixed order. It is JSON false if the
+ * query is correlated, and JSON null if literals cannot replace it. The query is stolen. */
 int sql_fold_lookup(const struct sql_fold *f, json_t *query, json_t **ret);
 
 #endif

@@ -1,6 +1,7 @@
 /* The queries that resolve entitlements while another query is planned. Their results are in the result cache, whatever the session's
  * settings, until one of their tables or any definition changes. */
 #include "engine/common/types/names.h"
+#include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/sql/plancache/results.h"
@@ -16,8 +17,7 @@ enum { OPTIONAL_ROWS = 1000000 };
 
 struct receiver {
 	struct sql_sink sink;
-	json_t *texts;
-	size_t rows;
+	json_t *rows;
 	bool binary; /* a value cannot be a literal */
 };
 
@@ -41,11 +41,12 @@ static int on_row(struct sql_sink *sink, const struct sql_cell *cells, size_t n,
 	enum { VALUE_BYTES = 512 };
 	struct receiver *r = (struct receiver *)(void *)sink;
 	(void)err;
-	r->rows++;
-	r->binary |=
-		n != 1 ||
-		(cells->p && (cells->len > VALUE_BYTES || memchr(cells->p, 0, cells->len) ||
-	                      json_array_append_new(r->texts, json_stringn(cells->p, cells->len))));
+	json_t *row = json_array();
+	for (const struct sql_cell *c = cells; !r->binary && c < cells + n; c++)
+		r->binary =
+			(c->p && (c->len > VALUE_BYTES || memchr(c->p, 0, c->len))) ||
+			json_array_append_new(row, c->p ? json_stringn(c->p, c->len) : json_null());
+	json_array_append_new(r->rows, row);
 	return 0;
 }
 
@@ -56,32 +57,47 @@ static int receive(struct sql_query *q, struct xchg_reader *rows)
 	                       a->bound->n_names, q->receive_arg, q->err);
 }
 
-static int by_text(const void *a, const void *b)
+static int by_texts(const void *a, const void *b)
 {
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
+	DATA_EACH(cell, *(json_t *const *)a) {
+		const char *x = json_string_value(cell),
+			   *y = json_string_value(json_array_get(*(json_t *const *)b, cell_at));
+		const int order = x && y ? strcmp(x, y) : !y - !x;
+		if (order)
+			return order;
+	}
+	return 0;
 }
 
-static json_t *literals_of(const struct receiver *r, struct types_type type)
+/* The text of these types loses nothing. */
+static bool has_literals(struct types_type type)
 {
-	const size_t n = json_array_size(r->texts);
-	const bool integer = types_kind_is_machine_integer(type.kind);
-	if (r->binary || r->rows > SQL_LOOKUP_VALUES ||
-	    !(integer || type.kind == TYPES_VARCHAR || type.kind == TYPES_DATE))
+	return types_kind_is_machine_integer(type.kind) || types_is_time(type) ||
+	       type.kind == TYPES_VARCHAR || type.kind == TYPES_DECIMAL ||
+	       type.kind == TYPES_BOOLEAN;
+}
+
+static json_t *rows_of(const struct receiver *r, const struct sql_attempt *a)
+{
+	/* A large branch of a hierarchy stays a join, from which summaries get one class for each branch. */
+	const bool is_list = a->bound->n_names == 1 && a->bound->n_scans <= 1;
+	const size_t n = json_array_size(r->rows);
+	if (r->binary || n > (is_list ? SQL_TEMPLATE_VALUES : SQL_TEMPLATE_ROWS))
 		return json_null();
-	autofree const char **texts = xcalloc(n + 1, sizeof(*texts));
-	DATA_EACH(text, r->texts)
-		texts[text_at] = json_string_value(text);
-	qsort(texts, n, sizeof(*texts), by_text);
-	_cleanup_json_ json_t *literals = json_array();
-	for (size_t i = 0; i < n; i++) {
-		int64_t number = 0;
-		if (integer && str_to_i64(str_of(texts[i]), &number) < 0)
+	_cleanup_json_ json_t *types = json_array(), *sorted = json_array();
+	for (size_t i = 0; i < a->bound->n_names; i++) {
+		if (!has_literals(a->types[i]))
 			return json_null();
-		json_t *e = integer ? ast_new_int(number) : ast_new_string(texts[i]);
-		json_array_append_new(literals,
-		                      type.kind == TYPES_DATE ? ast_new_cast(e, "DATE") : e);
+		autofree char *name = types_text(a->types[i]);
+		json_array_append_new(types, json_string(name));
 	}
-	return TAKE_PTR(literals);
+	autofree json_t **rows = (json_t **)xcalloc(n + 1, sizeof(json_t *));
+	DATA_EACH(row, r->rows)
+		rows[row_at] = row;
+	qsort((void *)rows, n, sizeof(json_t *), by_texts);
+	for (size_t i = 0; i < n; i++)
+		json_array_append(sorted, rows[i]);
+	return json_pack("{s:O, s:O}", "types", types, "rows", sorted);
 }
 
 static json_t *distinct_rows(json_t *query)
@@ -91,7 +107,7 @@ static json_t *distinct_rows(json_t *query)
 	json_object_set_new(select, "modifiers",
 	                    json_pack("[{s:s, s:[]}, o]", "type", "DISTINCT_MODIFIER",
 	                              "distinct_on_targets",
-	                              ast_new_limit(ast_new_int(SQL_LOOKUP_VALUES + 1), NULL)));
+	                              ast_new_limit(ast_new_int(SQL_TEMPLATE_VALUES + 1), NULL)));
 	return select;
 }
 
@@ -114,9 +130,9 @@ static bool is_small(const struct sql_query *q)
 
 static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 {
-	_cleanup_json_ json_t *texts = json_array();
+	_cleanup_json_ json_t *rows = json_array();
 	struct receiver r = { { .columns = on_columns, .row = on_row, .done = on_done },
-		              .texts = texts };
+		              .rows = rows };
 	q->attempt.ddl_index = meta_ddl_index(q->cx->server->meta);
 	int rc = f->optional ? sql_query_plan(q) : sql_query_bind(q);
 	if (rc == SQL_ERR(1054) || (rc == 0 && f->optional && !is_small(q))) {
@@ -140,7 +156,7 @@ static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 	}
 	if (sql_query_watched(q, rc) < 0)
 		return rc;
-	*ret = literals_of(&r, q->attempt.types[0]);
+	*ret = rows_of(&r, &q->attempt);
 	return 0;
 }
 

@@ -35,7 +35,7 @@ static int resolve(struct sql_query *q, json_t *policy)
 	const bool open = masks ? !data_get(body, "column_names.1") &&
 	                                  str_caseeqs(str_of(data_text(is, "parameters.0.name")),
 	                                              data_text(body, "column_names.0"))
-	                        : sql_fold_is(body, true);
+	                        : sql_condition_is(body, true);
 	return open ? 0 : json_object_set(policy, "body", body);
 }
 
