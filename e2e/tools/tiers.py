@@ -97,6 +97,7 @@ VARIANTS = {
         "lake/lake_types": r"generated_stars\[\w+-native",
         "lake/parquet_decoder": r"first_and_later_answers\w+\[(?!indexed)",
         "lake/parquet_writers": r"filters_find\w+\[\d+-(pyarrow|pandas|duckdb)",
+        "security/policy_forms": r"forms\[(?!INT) conversions\[(?!DATE-STRING)",
         "security/policy_histories": r"histories\[(?![01]\]) at_feature_level_18",
         "security/policy_judge": r"statements\[(?![034]\])",
         "load/connector_read": "a_scan_waits",
