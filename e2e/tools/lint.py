@@ -41,7 +41,7 @@ GROUPS = {
     "common": ("", "conf level background types formats exchange arrow rowset segment parquet colstats s3 jdbc exec"),
     "executor": ("common", "types functions scan preagg memtable db task lake input output load process"),
     "worker": ("common", "store node load server"),
-    "catalog": ("common", "raft log state meta metastore lake"),
+    "catalog": ("common", "raft log state meta auth metastore lake"),
     "cluster": ("catalog", "nodes stats backup"),
     "scheduler": ("cluster", "admit cache profile coord"),
     "parser": ("catalog", "ast functions dialect query translate grammar trino"),

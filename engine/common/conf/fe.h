@@ -20,7 +20,7 @@
  *   roost_catalog_copy_second 60 (0: none)  how often the leader copies the catalog to the bucket
  *   roost_catalog_restore        true or a cluster's id: an FE with an empty disk begins with the copy (environment:
  *                                RESTORE_CLUSTER_SNAPSHOT)
- *   jwt_jwks_url, jwt_principal_field, jwt_required_issuer, jwt_required_audience, roost_jwt_groups_field    see catalog/meta/jwt.h
+ *   jwt_jwks_url, jwt_principal_field, jwt_required_issuer, jwt_required_audience, roost_jwt_groups_field    see catalog/auth/jwt.h
  *   roost_web_session_second 28800 (1..2592000)
  *   roost_catalog_key_file (else the environment's ROOST_CATALOG_KEY_FILE)    see catalog/state/access/secret.h
  *   roost_audit_log true, audit_log_dir, audit_log_roll_num, audit_log_delete_age   see sql/session/audit.h

@@ -1,17 +1,17 @@
 /* Passes fe.conf's settings for logins to the catalog. */
-#include "engine/catalog/meta/jwt.h"
+#include "engine/catalog/auth/jwt.h"
 #include "engine/server/fe/fe.h"
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 #include "engine/sql/admin/integration_files.h"
 
 void fe_configure_access(const struct fe *fe)
 {
 	const struct conf_jwt *c = &fe->conf.jwt;
-	meta_jwt_configure(json_pack("{s:s*, s:s*, s:s*, s:s*, s:s*}", "jwks_url", c->jwks_url,
+	auth_jwt_configure(json_pack("{s:s*, s:s*, s:s*, s:s*, s:s*}", "jwks_url", c->jwks_url,
 	                             "principal_field", c->principal_field, "required_issuer",
 	                             c->issuer, "required_audience", c->audience, "groups_field",
 	                             c->groups_field),
 	                   fe->conf.dir);
-	meta_chain_configure(fe->conf.authentication_chain);
+	auth_chain_configure(fe->conf.authentication_chain);
 	sql_integration_files_configure(fe->conf.security_dir);
 }

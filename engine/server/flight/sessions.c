@@ -1,8 +1,8 @@
 /* Logins, and the sessions that their bearer tokens stand for. */
 #include <errno.h>
 
-#include "engine/catalog/meta/authenticate.h"
-#include "engine/catalog/meta/web_session.h"
+#include "engine/catalog/auth/authenticate.h"
+#include "engine/catalog/auth/web_session.h"
 #include "engine/server/flight/flight_priv.h"
 #include "engine/server/mysql/tls.h"
 #include "engine/sql/session/audit.h"
@@ -49,16 +49,16 @@ static int authenticate(struct flight_request *r, char user[META_USER_MAX], json
 	}
 	/* A session opened with the web UI's token would outlive its sign-out and expiry. */
 	autofree char *web_session =
-		credential && !*name ? meta_web_session_name(credential) : NULL;
+		credential && !*name ? auth_web_session_name(credential) : NULL;
 	if (web_session)
 		credential = NULL;
 	meta_login_user(server->meta, name, c->address, user);
 	bool certified = sql_server_password(server, user, hash) &&
 	                 strcmp(hash, META_BY_CERTIFICATE) == 0 && wire_tls_proves(&c->io, name);
-	const struct meta_credentials given = { name, credential, c->address,
+	const struct auth_credentials given = { name, credential, c->address,
 		                                c->io.ssl || http_is_localhost(c->address), false };
 	int rc = certified    ? meta_check_unlocked(server->meta, user, r->err)
-	         : credential ? meta_authenticate(server->meta, &given, user, ret_groups, r->err)
+	         : credential ? auth_verify_login(server->meta, &given, user, ret_groups, r->err)
 	                      : err_set(r->err, -EACCES,
 	                                "Access denied: send a user name and password, or a JWT");
 	if (rc < 0)

@@ -13,7 +13,7 @@
 #include "engine/catalog/state/meta.h"
 #include "engine/scheduler/profile/profile.h"
 #include "engine/catalog/state/access/login.h"
-#include "engine/catalog/meta/authenticate.h"
+#include "engine/catalog/auth/authenticate.h"
 #include "lib/net/http_proxy.h"
 #include "lib/net/http_push.h"
 #include "lib/net/http_server.h"
@@ -123,8 +123,8 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **r
 /* For routes that read or load tables, which a cluster that awaits its restore refuses. */
 int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
                        struct err *err);
-/* meta_authenticate(), with a line in the audit log for a refusal. */
-int front_authenticate(struct front *f, const struct meta_credentials *c, char out[META_USER_MAX],
+/* auth_verify_login(), with a line in the audit log for a refusal. */
+int front_authenticate(struct front *f, const struct auth_credentials *c, char out[META_USER_MAX],
                        json_t **ret_groups, struct err *err);
 /* Rejects a request with a directory password that came, or would go to the leader, in clear text. True: answered. */
 bool front_rejects_relay(struct front *f, struct http_req *r);

@@ -6,7 +6,7 @@
 #include <openssl/hmac.h>
 
 #include "engine/server/http/front_priv.h"
-#include "engine/catalog/meta/web_session.h"
+#include "engine/catalog/auth/web_session.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/cluster/nodes/standing.h"
 #include "lib/base/fd.h"
@@ -34,7 +34,7 @@ static enum front_who who_is(struct front *f, const char *identity)
 	const char *session = data_get_str(j, "session");
 	_cleanup_json_ json_t *groups = session ? NULL : json_incref(data_get(j, "groups"));
 	autofree char *owner =
-		session ? meta_web_session_user(f->config.meta, session, &groups) : NULL;
+		session ? auth_web_session_user(f->config.meta, session, &groups) : NULL;
 	bool same = (!session || owner) && meta_login_stamp(f->config.meta, user) ==
 	                                           (uint64_t)data_get_int(j, "stamp", -1);
 	return same && front_is_operator(f, user, groups) ? FRONT_SIGNED_IN : FRONT_REFUSED;

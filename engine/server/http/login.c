@@ -7,9 +7,9 @@
 #include "engine/cluster/nodes/standing.h"
 #include "engine/sql/session/offline.h"
 #include "engine/common/sqlerr.h"
-#include "engine/catalog/meta/authenticate.h"
-#include "engine/catalog/meta/chain.h"
-#include "engine/catalog/meta/jwt.h"
+#include "engine/catalog/auth/authenticate.h"
+#include "engine/catalog/auth/chain.h"
+#include "engine/catalog/auth/jwt.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 #include "lib/net/address.h"
@@ -33,10 +33,10 @@ bool front_has_token(const struct front *f, const struct http_req *r)
 	return has;
 }
 
-int front_authenticate(struct front *f, const struct meta_credentials *c, char out[META_USER_MAX],
+int front_authenticate(struct front *f, const struct auth_credentials *c, char out[META_USER_MAX],
                        json_t **ret_groups, struct err *err)
 {
-	int rc = meta_authenticate(f->config.meta, c, out, ret_groups, err);
+	int rc = auth_verify_login(f->config.meta, c, out, ret_groups, err);
 	if (rc < 0 && f->config.audit)
 		f->config.audit(f->config.arg, c->name, c->address, "", "(login)", SQL_ERR(1045));
 	return rc;
@@ -49,15 +49,15 @@ bool front_rejects_relay(struct front *f, struct http_req *r)
 	if ((http_req_tls(r) && http_node_tls()) || http_is_localhost(http_req_peer(r)) ||
 	    !http_req_basic(r, &name, &password))
 		return false;
-	_cleanup_json_ json_t *token = meta_jwt_peek(str_of(password));
+	_cleanup_json_ json_t *token = auth_jwt_peek(str_of(password));
 	mem_free_secret(password);
-	if (token || meta_chain_method(f->config.meta, name, false) != META_CHAIN_INSECURE)
+	if (token || auth_chain_method(f->config.meta, name, false) != AUTH_CHAIN_INSECURE)
 		return false;
 	if (f->config.audit)
 		f->config.audit(f->config.arg, name, http_req_peer(r), "", "(login)",
 		                SQL_ERR(1045));
 	front_challenge(r);
-	http_answer_error(r, 401, META_CHAIN_NEEDS_TLS);
+	http_answer_error(r, 401, AUTH_CHAIN_NEEDS_TLS);
 	return true;
 }
 
@@ -70,7 +70,7 @@ static int log_in(struct front *f, struct http_req *r, bool encrypted, char **re
 		return 503;
 	_cleanup_json_ json_t *groups = NULL;
 	const bool present = http_req_login(r, &name, &password);
-	const struct meta_credentials given = { name, password, http_req_peer(r),
+	const struct auth_credentials given = { name, password, http_req_peer(r),
 		                                encrypted || http_is_localhost(http_req_peer(r)),
 		                                false };
 	int rc =

@@ -78,7 +78,7 @@ static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
 	struct err err = ERR_INIT;
 	const bool secure = (data_get_bool(j, "tls", false) && http_req_tls(r)) ||
 	                    http_is_localhost(text(j, "peer"));
-	const struct meta_credentials given = { text(j, "user"), text(j, "password"),
+	const struct auth_credentials given = { text(j, "user"), text(j, "password"),
 		                                text(j, "peer"), secure, false };
 	if (front_authenticate(f, &given, user, ret_groups, &err) >= 0)
 		return true;

@@ -1,5 +1,5 @@
 /* POST and DELETE /api/roost/session: the web UI's login and logout. */
-#include "engine/catalog/meta/web_session.h"
+#include "engine/catalog/auth/web_session.h"
 #include "engine/server/http/workbench.h"
 #include "lib/data/json.h"
 #include "lib/net/http_login.h"
@@ -8,7 +8,7 @@ char *front_session_of(const struct http_req *r)
 {
 	autofree char *user = NULL;
 	char *token = NULL, *name = http_req_login(r, &user, &token) && !*user
-	                                    ? meta_web_session_name(token)
+	                                    ? auth_web_session_name(token)
 	                                    : NULL;
 	mem_free_secret(token);
 	return name;
@@ -29,7 +29,7 @@ void front_session_open(void *front, struct http_req *r)
 		http_answer_error(r, denied, "%s", err.msg);
 	else if (current)
 		http_answer_error(r, 403, "A session cannot be extended; sign in again");
-	else if (meta_web_session_open(f->config.meta, user, groups, 1000 * f->config.session_s,
+	else if (auth_web_session_open(f->config.meta, user, groups, 1000 * f->config.session_s,
 	                               &token, &err) < 0)
 		http_answer_error(r, 503, "Could not start a session: %s", err.msg);
 	else
@@ -46,7 +46,7 @@ void front_session_close(void *front, struct http_req *r)
 	autofree char *name = front_session_of(r);
 	if (!name)
 		http_answer_error(r, 400, "The session's token is required, as a bearer token");
-	else if (meta_web_session_close(f->config.meta, name, &err) < 0)
+	else if (auth_web_session_close(f->config.meta, name, &err) < 0)
 		http_answer_error(r, 503, "Could not end the session: %s", err.msg);
 	else
 		front_answer(r, 200, json_object());

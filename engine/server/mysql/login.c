@@ -8,8 +8,8 @@
 #include "engine/server/mysql/handshake.h"
 #include "engine/server/mysql/sha2.h"
 #include "engine/server/mysql/tls.h"
-#include "engine/catalog/meta/authenticate.h"
-#include "engine/catalog/meta/chain.h"
+#include "engine/catalog/auth/authenticate.h"
+#include "engine/catalog/auth/chain.h"
 #include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 #include "lib/net/address.h"
@@ -170,7 +170,7 @@ static int login_jwt(struct wire_conn *c, const char *user, struct str response,
 	if (rc < 0)
 		return rc;
 	_cleanup_json_ json_t *groups = NULL;
-	rc = meta_authenticate_jwt(c->server->meta, c->user, token_in(response), c->peer, true,
+	rc = auth_verify_login_jwt(c->server->meta, c->user, token_in(response), c->peer, true,
 	                           &groups, err);
 	if (enter(c, user, rc == 0, false, err) < 0)
 		return err->code;
@@ -179,10 +179,10 @@ static int login_jwt(struct wire_conn *c, const char *user, struct str response,
 }
 
 /* Under TLS, caching_sha2_password yields the password too, and clients need no option to allow it. */
-static int ask_secret(struct wire_conn *c, enum meta_chain_method method, struct deadline by,
+static int ask_secret(struct wire_conn *c, enum auth_chain_method method, struct deadline by,
                       char **ret, struct err *err)
 {
-	const bool token = method == META_CHAIN_TOKEN && !c->opened_clear;
+	const bool token = method == AUTH_CHAIN_TOKEN && !c->opened_clear;
 	const bool sha2 = !token && c->io.ssl && !c->opened_clear;
 	struct str answer = STR_LIT("");
 	int rc = ask(c,
@@ -198,19 +198,19 @@ static int ask_secret(struct wire_conn *c, enum meta_chain_method method, struct
 	return 0;
 }
 
-static int login_chain(struct wire_conn *c, struct meta_credentials *given,
-                       enum meta_chain_method method, struct str response, struct deadline by,
+static int login_chain(struct wire_conn *c, struct auth_credentials *given,
+                       enum auth_chain_method method, struct str response, struct deadline by,
                        struct err *err)
 {
 	_cleanup_json_ json_t *groups = NULL;
 	char *secret = NULL;
 	/* Without TLS the client is not even asked for its password. */
-	if (token_in(response).len || method == META_CHAIN_INSECURE)
+	if (token_in(response).len || method == AUTH_CHAIN_INSECURE)
 		secret = str_dup(token_in(response));
 	else if (ask_secret(c, method, by, &secret, err) < 0)
 		return err->code;
 	given->secret = secret;
-	const int rc = meta_chain_login(c->server->meta, given, c->user, &groups, err);
+	const int rc = auth_chain_login(c->server->meta, given, c->user, &groups, err);
 	mem_free_secret(secret);
 	if (rc < 0) {
 		sql_audit_refused(c->server, given->name, c->peer);
@@ -233,11 +233,11 @@ int wire_login(struct wire_conn *c, const char *user, struct str response, bool 
 			err, SQL_ERR(5205),
 			"Connections using insecure transport are prohibited: connect with TLS");
 	}
-	struct meta_credentials given = { user, NULL, address,
+	struct auth_credentials given = { user, NULL, address,
 		                          c->io.ssl || http_is_localhost(address), true };
-	const enum meta_chain_method method =
-		meta_chain_method(c->server->meta, user, given.secure);
-	if (method != META_CHAIN_NONE)
+	const enum auth_chain_method method =
+		auth_chain_method(c->server->meta, user, given.secure);
+	if (method != AUTH_CHAIN_NONE)
 		return login_chain(c, &given, method, response, by, err);
 	meta_login_user(c->server->meta, user, address, c->user);
 	bool known = sql_server_password(c->server, c->user, hash);

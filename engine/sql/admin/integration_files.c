@@ -3,7 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/external.h"
 #include "engine/common/background/background.h"
@@ -61,8 +61,8 @@ static int read_properties(const char *kind, const char *name, json_t *propertie
 		if (str_eqs(data_str(file), TRUST_STORE)) {
 			json_object_set_new(properties,
 			                    strcmp(kind, META_INTEGRATION) == 0
-			                            ? META_LDAP_USERS "ssl_conn_trust_store_path"
-			                            : META_LDAP_GROUPS "ssl_conn_trust_store_path",
+			                            ? AUTH_LDAP_USERS "ssl_conn_trust_store_path"
+			                            : AUTH_LDAP_GROUPS "ssl_conn_trust_store_path",
 			                    json_string(path));
 			continue;
 		}
@@ -75,7 +75,7 @@ static int read_properties(const char *kind, const char *name, json_t *propertie
 		                        json_stringn(value.p, value.len)) < 0)
 			return err_set(err, -EINVAL, "%s is not valid UTF-8", path);
 	}
-	return meta_integration_check(kind, name, properties, err);
+	return auth_integration_check(kind, name, properties, err);
 }
 
 static int apply(struct meta *m, const char *kind, const char *name, struct err *err)

@@ -1,8 +1,8 @@
 #include "engine/sql/admin/leavers.h"
 
-#include "engine/catalog/meta/accounts.h"
-#include "engine/catalog/meta/chain.h"
-#include "engine/catalog/meta/directory.h"
+#include "engine/catalog/auth/accounts.h"
+#include "engine/catalog/auth/chain.h"
+#include "engine/catalog/auth/directory.h"
 #include "engine/catalog/state/external.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
@@ -36,13 +36,13 @@ static bool has_lapsed(struct meta *m, const json_t *properties, const char *use
 		return false;
 	_cleanup_json_ json_t *token = meta_definition(m, META_TOKEN_TIME, str_of(user));
 	return token && data_get_num(token, "is.exp", 0) +
-	                                (double)meta_integration_int(properties,
+	                                (double)auth_integration_int(properties,
 	                                                             "roost_token_grace_second") <
 	                        (double)clock_real_ms() / 1000;
 }
 
 /* unchecked: gets the users that a failure leaves unconfirmed. */
-static void refresh(struct sql_leavers *l, struct meta_directory *d, const json_t *properties,
+static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_t *properties,
                     const json_t *users, json_t *unchecked, struct err *err)
 {
 	struct meta *m = l->server->meta;
@@ -57,11 +57,11 @@ static void refresh(struct sql_leavers *l, struct meta_directory *d, const json_
 		if (!owner) /* dropped or converted during the refresh */
 			continue;
 		if (has_lapsed(m, properties, user)) {
-			rc = meta_account_suspend(
+			rc = auth_account_suspend(
 				m, user, "the user's last token has expired; log in again", err);
 		} else if (meta_integration_groups(properties) == META_GROUPS_DIRECTORY) {
-			reachable = reachable && meta_directory_find(d, user, &person, err) == 0;
-			rc = reachable ? meta_account_follow(m, properties, user, person, NULL, err)
+			reachable = reachable && auth_directory_find(d, user, &person, err) == 0;
+			rc = reachable ? auth_account_follow(m, properties, user, person, NULL, err)
 			               : -1;
 		}
 		if (rc < 0)
@@ -75,7 +75,7 @@ static void suspend_all(struct meta *m, const json_t *users, const char *reason)
 	struct err err = ERR_INIT;
 	DATA_EACH(user, users)
 		if (meta_check_unlocked(m, data_str(user).p, &err) == 0 &&
-		    meta_account_suspend(m, data_str(user).p, reason, &err) < 0) {
+		    auth_account_suspend(m, data_str(user).p, reason, &err) < 0) {
 			background_report(BACKGROUND_DIRECTORY, &err, "locking accounts");
 			return;
 		}
@@ -93,10 +93,10 @@ static void refresh_if_due(struct sql_leavers *l, const json_t *integration, con
 		*p = (struct progress){ .good_ms = now };
 		map_put(l->progress, name, p);
 	}
-	_cleanup_(meta_directory_freep) struct meta_directory *d =
-		meta_directory_new(l->server->meta, properties, deadline_in(REFRESH_MAX_MS));
+	_cleanup_(auth_directory_freep) struct auth_directory *d =
+		auth_directory_new(l->server->meta, properties, deadline_in(REFRESH_MAX_MS));
 	const int64_t waited = now - p->tried_ms;
-	if (!changed && waited < 1000 * meta_directory_int(d, "ldap_cache_refresh_interval") &&
+	if (!changed && waited < 1000 * auth_directory_int(d, "ldap_cache_refresh_interval") &&
 	    !(p->failures && waited >= background_backoff_ms(p->failures)))
 		return;
 	struct err err = ERR_INIT;
@@ -108,7 +108,7 @@ static void refresh_if_due(struct sql_leavers *l, const json_t *integration, con
 	if (!p->failures)
 		p->good_ms = now;
 	else if (clock_mono_ms() - p->good_ms >=
-	         1000 * meta_directory_int(d, "ldap_cache_max_stale_time"))
+	         1000 * auth_directory_int(d, "ldap_cache_max_stale_time"))
 		suspend_all(l->server->meta, unchecked,
 		            "the directory has been unavailable for longer than "
 		            "ldap_cache_max_stale_time");
@@ -125,14 +125,14 @@ static int64_t follow_directories(void *arg)
 		return TICK_MS;
 	}
 	sql_integration_files_apply(m);
-	_cleanup_json_ json_t *accounts = meta_integration_accounts(m), *chain = meta_chain(m),
+	_cleanup_json_ json_t *accounts = meta_integration_accounts(m), *chain = auth_chain(m),
 			      *orphans = json_copy(accounts);
 	l->settings = json_pack("[O, o]", chain, meta_definitions(m, META_GROUP_PROVIDER));
 	DATA_EACH(integration, chain)
 		json_object_del(orphans, data_text(integration, "name"));
 	for (void *at = json_object_iter(orphans); at; at = json_object_iter_next(orphans, at))
 		suspend_all(m, json_object_iter_value(at),
-		            "its security integration was dropped or is not in " META_CHAIN);
+		            "its security integration was dropped or is not in " AUTH_CHAIN);
 	DATA_EACH(integration, chain)
 		refresh_if_due(l, integration,
 		               json_object_get(accounts, data_text(integration, "name")),
@@ -151,7 +151,7 @@ static int64_t end_sessions(void *arg)
 
 static int64_t probe(void *meta)
 {
-	meta_chain_probe(meta);
+	auth_chain_probe(meta);
 	return TICK_MS;
 }
 
@@ -166,7 +166,7 @@ struct sql_leavers *sql_leavers_start(struct sql_server *server)
 {
 	struct sql_leavers *l = xmalloc(sizeof(*l));
 	*l = (struct sql_leavers){ .server = server, .progress = map_new(free) };
-	meta_watch_accounts(audit_change, server);
+	auth_watch_accounts(audit_change, server);
 	background_timer(&l->group, 0, follow_directories, l);
 	background_timer(&l->group, TICK_MS, end_sessions, server);
 	background_timer(&l->group, TICK_MS, probe, server->meta);

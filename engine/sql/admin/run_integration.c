@@ -1,5 +1,5 @@
 /* CREATE, ALTER and DROP of security integrations and group providers. */
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 #include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/admin/integration_files.h"
@@ -11,7 +11,7 @@
 static int create(struct sql_session *s, const struct sql_statement *st, const char *kind,
                   json_t *given, struct err *err)
 {
-	if (meta_integration_check(kind, st->name, given, err) < 0)
+	if (auth_integration_check(kind, st->name, given, err) < 0)
 		return err->code;
 	return sql_session_submit(s, META_DEFINE,
 	                          json_pack("{s:s, s:s, s:b, s:{s:O}}", "kind", kind, "name",
@@ -31,7 +31,7 @@ static int alter(struct sql_session *s, const char *name, const char *kind, json
 	json_object_update(merged, given);
 	if (!data_is(merged, "type", data_text(stored, "type")))
 		return err_set(err, SQL_ERR(1064), "Cannot change the type of %s '%s'", kind, name);
-	if (meta_integration_check(kind, name, merged, err) < 0 ||
+	if (auth_integration_check(kind, name, merged, err) < 0 ||
 	    sql_check_new_address(stored, given, err) < 0)
 		return err->code;
 	return sql_session_submit(s, META_REDEFINE,
@@ -56,7 +56,7 @@ static void warn_of_missing_providers(struct sql_session *s)
 	_cleanup_json_ json_t *all = meta_definitions(s->server->meta, META_INTEGRATION);
 	DATA_EACH(d, all) {
 		_cleanup_json_ json_t *names =
-			meta_integration_list(data_text(d, "is.properties.group_provider"), ',');
+			auth_integration_list(data_text(d, "is.properties.group_provider"), ',');
 		DATA_EACH(name, names) {
 			_cleanup_json_ json_t *provider = meta_definition(
 				s->server->meta, META_GROUP_PROVIDER, data_str(name));

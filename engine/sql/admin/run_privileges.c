@@ -2,12 +2,12 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/catalog/state/volume.h"
-#include "engine/catalog/meta/authenticate.h"
-#include "engine/catalog/meta/jwt.h"
+#include "engine/catalog/auth/authenticate.h"
+#include "engine/catalog/auth/jwt.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/policies.h"
-#include "engine/catalog/meta/accounts.h"
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/accounts.h"
+#include "engine/catalog/auth/integration.h"
 #include "lib/data/json.h"
 
 static const char *hash_of(const struct sql_rights *r, char out[SQL_PASSWORD_HASH_MAX])
@@ -56,7 +56,7 @@ static int check_privileges(struct sql_session *s, const struct sql_rights *r, s
 	int rc = check_root(s, r, err);
 	/* A password would outlive the account at the issuer, and an issuer's URL makes the FE send requests. */
 	own &= !r->password || !(names_jwt(r) || names_integration(r) ||
-	                         meta_is_external_user(s->server->meta, s->user));
+	                         auth_is_external_user(s->server->meta, s->user));
 	own &= !r->lock && !r->unlock;
 	if (rc < 0 || (r->does == SQL_DEFAULT_ROLE && own) ||
 	    (r->does == SQL_ALTER_USER && own && r->which == SQL_ROLES_DEFAULT))
@@ -79,7 +79,7 @@ static int check_jwt(struct sql_session *s, const struct sql_rights *r, struct e
 		return err_set(
 			err, SQL_ERR(1235),
 			"Cannot use authentication_jwt until the upgrade to format 13 is complete");
-	return meta_jwt_settings(str_of(r->password + strlen(META_BY_JWT)), &settings, err) < 0
+	return auth_jwt_settings(str_of(r->password + strlen(META_BY_JWT)), &settings, err) < 0
 	               ? err_set(err, SQL_ERR(1064), "Invalid authentication_jwt: %s", err->msg)
 	               : 0;
 }
@@ -88,7 +88,7 @@ static int check_integration(struct sql_session *s, const char *user, const char
                              struct err *err)
 {
 	_cleanup_json_ json_t *d = meta_definition(s->server->meta, META_INTEGRATION, str_of(name));
-	autofree char *account = meta_integration_user(str_of(user));
+	autofree char *account = auth_integration_user(str_of(user));
 	if (!d)
 		return err_set(err, SQL_ERR(1235),
 		               "Authentication method '%.100s' is not supported, and no security "
@@ -217,7 +217,7 @@ static int lock_users(struct sql_session *s, const struct sql_rights *r, struct 
 	}
 	for (size_t i = 0; i < r->names.n; i++)
 		if (sql_server_password(s->server, r->names.v[i], hash) &&
-		    meta_account_lock(s->server->meta, r->names.v[i], r->lock, err) < 0)
+		    auth_account_lock(s->server->meta, r->names.v[i], r->lock, err) < 0)
 			return err->code;
 	return 0;
 }

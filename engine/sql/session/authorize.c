@@ -2,7 +2,7 @@
 
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/temporary.h"
-#include "engine/catalog/meta/authenticate.h"
+#include "engine/catalog/auth/authenticate.h"
 #include "engine/catalog/state/history.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
@@ -17,7 +17,7 @@ struct meta_who sql_who(const struct sql_session *s)
 json_t *sql_stored_roles(const struct sql_session *s)
 {
 	const struct meta_who me = sql_who(s);
-	if (!s->groups && !(me.client && meta_is_external_user(s->server->meta, s->user)))
+	if (!s->groups && !(me.client && auth_is_external_user(s->server->meta, s->user)))
 		return json_deep_copy(s->roles);
 	meta_rdlock(s->server->meta);
 	json_t *active = meta_roles_of(s->server->meta, &me, true);
@@ -295,7 +295,7 @@ static int may_set(struct sql_session *s, const struct sql_statement *st, struct
 			rc = err_set(err, SQL_ERR(5203),
 			             "Access denied; only root can change the user root");
 		else if (other || (a->kind == SQL_SET_PASSWORD &&
-		                   meta_is_external_user(s->server->meta, s->user)))
+		                   auth_is_external_user(s->server->meta, s->user)))
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
 		else if (a->kind == SQL_SET_VARIABLE && a->scope == SQL_SCOPE_GLOBAL)
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(OPERATE), err);

@@ -4,7 +4,7 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/warnings.h"
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/level.h"
 #include "lib/data/json.h"
@@ -64,8 +64,8 @@ void sql_settings_show(const struct sql_server *server, struct sql_rows *rows)
 		sql_rows_add(rows, "true");
 		sql_rows_add(rows, "");
 	}
-	autofree char *chain = meta_chain_text(server->meta);
-	const char *const row[] = { META_CHAIN, "[]", chain, "String[]", "true", "" };
+	autofree char *chain = auth_chain_text(server->meta);
+	const char *const row[] = { AUTH_CHAIN, "[]", chain, "String[]", "true", "" };
 	for (size_t i = 0; i < ARRAY_LEN(row); i++)
 		sql_rows_add(rows, row[i]);
 }
@@ -83,9 +83,9 @@ static bool has_external_groups(struct meta *m)
 
 static int set_chain(struct sql_session *s, const char *chain, struct err *err)
 {
-	autofree char *current = meta_chain_text(s->server->meta);
-	_cleanup_json_ json_t *names = meta_integration_list(chain, ','),
-			      *trusted = meta_integration_list(current, ',');
+	autofree char *current = auth_chain_text(s->server->meta);
+	_cleanup_json_ json_t *names = auth_integration_list(chain, ','),
+			      *trusted = auth_integration_list(current, ',');
 	DATA_EACH(name, names) {
 		if (str_caseeqs(data_str(name), "native"))
 			continue;
@@ -98,7 +98,7 @@ static int set_chain(struct sql_session *s, const char *chain, struct err *err)
 				return err->code;
 			/* Scripts from before security integrations set the key with OPERATE alone. */
 			sql_warn(s, 1618,
-			         META_CHAIN " is unchanged: security integration '%.100s' "
+			         AUTH_CHAIN " is unchanged: security integration '%.100s' "
 			                    "does not exist, and adding it requires GRANT",
 			         data_str(name).p);
 			return 0;
@@ -110,12 +110,12 @@ static int set_chain(struct sql_session *s, const char *chain, struct err *err)
 	}
 	return sql_session_submit(
 		s, META_SET_VARIABLE,
-		json_pack("{s:s, s:s}", "name", META_CHAIN_VARIABLE, "value", chain), err);
+		json_pack("{s:s, s:s}", "name", AUTH_CHAIN_VARIABLE, "value", chain), err);
 }
 
 static int set(struct sql_session *s, const char *key, struct str value, struct err *err)
 {
-	if (strcmp(key, META_CHAIN) == 0 && meta_level_reached(s->server->meta, META_LEVEL_18))
+	if (strcmp(key, AUTH_CHAIN) == 0 && meta_level_reached(s->server->meta, META_LEVEL_18))
 		return set_chain(s, value.p, err);
 	for (const struct setting *it = settings; it < settings + SQL_SETTINGS; it++) {
 		if (strcmp(it->key, key) != 0)

@@ -12,7 +12,7 @@
 
 #define META_AT "'@'"
 #define META_BY_CERTIFICATE "certificate" /* in the place of a password's hash */
-#define META_BY_JWT "jwt:" /* the same, followed by the user's settings as JSON (meta/jwt.h) */
+#define META_BY_JWT "jwt:" /* the same, followed by the user's settings as JSON (auth/jwt.h) */
 /* A definition by user name: {iat, exp} of the newest token; iat is 0 if it has none. */
 #define META_TOKEN_TIME "token time"
 #define META_GROUP_ROLE "group:" /* begins the name of the role that stands for an external group */

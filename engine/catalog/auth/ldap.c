@@ -1,4 +1,4 @@
-#include "engine/catalog/meta/ldap.h"
+#include "engine/catalog/auth/ldap.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +18,7 @@
 
 enum { WATCH_MS = 100, RESULT_MAX = 64 * 1024 * 1024, VALUE_OVERHEAD = 64 };
 
-struct meta_ldap {
+struct auth_ldap {
 	LDAP *ld;
 	int fd; /* the library has a duplicate */
 	int64_t read_ms;
@@ -34,7 +34,7 @@ DEFINE_CLEANUP(LDAPMessage, ldap_msgfree)
 /* The library's own timeouts cover neither a TLS handshake nor half a message. */
 static int64_t watch(void *arg)
 {
-	struct meta_ldap *c = arg;
+	struct auth_ldap *c = arg;
 	const int64_t end = c->call_ends_ms;
 	if (end && clock_mono_ms() >= end) {
 		c->timed_out = true;
@@ -43,12 +43,12 @@ static int64_t watch(void *arg)
 	return WATCH_MS;
 }
 
-static void begin_call(struct meta_ldap *c)
+static void begin_call(struct auth_ldap *c)
 {
 	c->call_ends_ms = deadline_min(c->by, deadline_in(c->read_ms)).at_ms;
 }
 
-static int end_call(struct meta_ldap *c, int code, const char *what, struct err *err)
+static int end_call(struct auth_ldap *c, int code, const char *what, struct err *err)
 {
 	c->call_ends_ms = 0;
 	if (code == LDAP_SUCCESS)
@@ -77,7 +77,7 @@ static LDAPURLDesc *parse_url(const char *text)
 	               : NULL;
 }
 
-bool meta_ldap_is_url(const char *url)
+bool auth_ldap_is_url(const char *url)
 {
 	_cleanup_(ldap_free_urldescp) LDAPURLDesc *parsed = parse_url(url);
 	return parsed != NULL;
@@ -102,7 +102,7 @@ static int connect_address(const char *address, int port, int64_t ms)
 	return rc;
 }
 
-static int connect_host(struct meta_ldap *c, const LDAPURLDesc *url, struct deadline by,
+static int connect_host(struct auth_ldap *c, const LDAPURLDesc *url, struct deadline by,
                         struct err *err)
 {
 	struct http_addresses all;
@@ -118,7 +118,7 @@ static int connect_host(struct meta_ldap *c, const LDAPURLDesc *url, struct dead
 	return 0;
 }
 
-static int attach(struct meta_ldap *c, const char *url, struct err *err)
+static int attach(struct auth_ldap *c, const char *url, struct err *err)
 {
 	Sockbuf *socket = NULL;
 	const int fd = fcntl(c->fd, F_DUPFD_CLOEXEC, 0);
@@ -133,7 +133,7 @@ static int attach(struct meta_ldap *c, const char *url, struct err *err)
 }
 
 /* A context of its own, so that neither ldap.conf nor the environment can weaken the verification. */
-static int start_tls(struct meta_ldap *c, const char *ca_file, bool ldaps, struct err *err)
+static int start_tls(struct auth_ldap *c, const char *ca_file, bool ldaps, struct err *err)
 {
 	if (!*ca_file)
 		ca_file = fd_bundle_ca_file() ? fd_bundle_ca_file()
@@ -151,13 +151,13 @@ static int start_tls(struct meta_ldap *c, const char *ca_file, bool ldaps, struc
 	                err);
 }
 
-int meta_ldap_open(const struct meta_ldap_config *config, struct meta_ldap **ret, struct err *err)
+int auth_ldap_open(const struct auth_ldap_config *config, struct auth_ldap **ret, struct err *err)
 {
 	_cleanup_(ldap_free_urldescp) LDAPURLDesc *url = parse_url(config->url);
 	if (!url)
 		return err_set(err, -EINVAL, "the LDAP URL is invalid");
-	_cleanup_(meta_ldap_closep) struct meta_ldap *c = xmalloc(sizeof(*c));
-	*c = (struct meta_ldap){ .fd = -1, .read_ms = config->read_ms, .by = config->by };
+	_cleanup_(auth_ldap_closep) struct auth_ldap *c = xmalloc(sizeof(*c));
+	*c = (struct auth_ldap){ .fd = -1, .read_ms = config->read_ms, .by = config->by };
 	const bool ldaps = strcmp(url->lud_scheme, "ldaps") == 0;
 	if (connect_host(c, url, deadline_min(c->by, deadline_in(config->connect_ms)), err) < 0 ||
 	    attach(c, config->url, err) < 0)
@@ -165,15 +165,15 @@ int meta_ldap_open(const struct meta_ldap_config *config, struct meta_ldap **ret
 	background_timer(&c->watchdog, WATCH_MS, watch, c);
 	int rc = ldaps || !config->insecure ? start_tls(c, config->ca_file, ldaps, err) : 0;
 	if (rc == 0 && *config->dn)
-		rc = meta_ldap_bind(c, config->dn, config->password, err);
-	if (rc == META_LDAP_REJECTED)
+		rc = auth_ldap_bind(c, config->dn, config->password, err);
+	if (rc == AUTH_LDAP_REJECTED)
 		return err_set(err, -EIO, "the LDAP server rejected bind_root_dn or its password");
 	if (rc == 0)
 		*ret = TAKE_PTR(c);
 	return rc;
 }
 
-void meta_ldap_close(struct meta_ldap *c)
+void auth_ldap_close(struct auth_ldap *c)
 {
 	if (!c)
 		return;
@@ -185,18 +185,18 @@ void meta_ldap_close(struct meta_ldap *c)
 	free(c);
 }
 
-int meta_ldap_bind(struct meta_ldap *c, const char *dn, const char *password, struct err *err)
+int auth_ldap_bind(struct auth_ldap *c, const char *dn, const char *password, struct err *err)
 {
 	/* A server may accept these as an anonymous bind (RFC 4513, section 5.1.2). */
 	if (!*dn || !*password)
-		return META_LDAP_REJECTED;
+		return AUTH_LDAP_REJECTED;
 	struct berval secret = { strlen(password), (char *)(uintptr_t)password };
 	begin_call(c);
 	const int code = ldap_sasl_bind_s(c->ld, dn, LDAP_SASL_SIMPLE, &secret, NULL, NULL, NULL);
 	const int rc = end_call(c, code, "the LDAP bind failed", err);
 	return code == LDAP_INVALID_CREDENTIALS || code == LDAP_INAPPROPRIATE_AUTH ||
 	                       code == LDAP_CONSTRAINT_VIOLATION
-	               ? META_LDAP_REJECTED
+	               ? AUTH_LDAP_REJECTED
 	               : rc;
 }
 
@@ -248,7 +248,7 @@ static int add_entry(LDAP *ld, LDAPMessage *entry, const char *const *attributes
 	                                                    : LDAP_SUCCESS;
 }
 
-int meta_ldap_search(struct meta_ldap *c, const struct meta_ldap_search *q, json_t *entries,
+int auth_ldap_search(struct auth_ldap *c, const struct auth_ldap_search *q, json_t *entries,
                      struct err *err)
 {
 	int id = 0;
@@ -272,7 +272,7 @@ int meta_ldap_search(struct meta_ldap *c, const struct meta_ldap_search *q, json
 	                "the LDAP search failed", err);
 }
 
-char *meta_ldap_equals(const char *attribute, const char *value)
+char *auth_ldap_equals(const char *attribute, const char *value)
 {
 	struct buf filter = BUF_INIT(strlen(attribute) + 3 * strlen(value) + sizeof("(=)"));
 	(void)buf_addf(&filter, "(%s=", attribute);

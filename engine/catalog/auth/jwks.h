@@ -2,18 +2,18 @@
  *
  * A file is read at each call. A URL is fetched by a thread of its own and cached for five minutes, or until a token names an unknown
  * key. While it is unreachable, its last keys are used for a day. Thread: safe. */
-#ifndef ROOST_ENGINE_CATALOG_META_JWKS_H
-#define ROOST_ENGINE_CATALOG_META_JWKS_H
+#ifndef ROOST_ENGINE_CATALOG_AUTH_JWKS_H
+#define ROOST_ENGINE_CATALOG_AUTH_JWKS_H
 
 #include <jansson.h>
 #include <stdbool.h>
 
 #include "lib/base/err.h"
 
-bool meta_jwks_is_url(const char *location);
+bool auth_jwks_is_url(const char *location);
 /* *ret: [JWK…]. kid may be NULL. A caller that lacks its key waits for the fetch, and gets -EBUSY if that fails.
  * patient: it has a thread of its own. Others wait only a second for a provider whose last fetch timed out. */
-int meta_jwks_get(const char *location, const char *kid, bool patient, json_t **ret,
+int auth_jwks_get(const char *location, const char *kid, bool patient, json_t **ret,
                   struct err *err);
 
 #endif

@@ -1,9 +1,9 @@
-#include "engine/catalog/meta/directory.h"
+#include "engine/catalog/auth/directory.h"
 
 #include <ctype.h>
 #include <errno.h>
 
-#include "engine/catalog/meta/ldap.h"
+#include "engine/catalog/auth/ldap.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/external.h"
 #include "lib/base/vec.h"
@@ -12,32 +12,32 @@
 struct source {
 	const char *name, *prefix;
 	json_t *properties; /* NULL: the provider does not exist */
-	struct meta_ldap *ldap;
+	struct auth_ldap *ldap;
 	json_t *members; /* with ldap_user_search_attr: {user in lower case: [group…]} */
 };
 
-struct meta_directory {
+struct auth_directory {
 	struct source users;
 	json_t *provider_names;
 	VEC(struct source) providers;
 	struct deadline by;
 };
 
-struct meta_directory *meta_directory_new(struct meta *m, const json_t *properties,
+struct auth_directory *auth_directory_new(struct meta *m, const json_t *properties,
                                           struct deadline by)
 {
-	struct meta_directory *d = xmalloc(sizeof(*d));
-	*d = (struct meta_directory){
-		.users = { .prefix = META_LDAP_USERS, .properties = json_deep_copy(properties) },
+	struct auth_directory *d = xmalloc(sizeof(*d));
+	*d = (struct auth_directory){
+		.users = { .prefix = AUTH_LDAP_USERS, .properties = json_deep_copy(properties) },
 		.provider_names =
-			meta_integration_list(data_text(properties, "group_provider"), ','),
+			auth_integration_list(data_text(properties, "group_provider"), ','),
 		.by = by,
 	};
 	DATA_EACH(name, d->provider_names) {
 		_cleanup_json_ json_t *provider =
 			meta_definition(m, META_GROUP_PROVIDER, data_str(name));
 		const struct source s = { .name = data_str(name).p,
-			                  .prefix = META_LDAP_GROUPS,
+			                  .prefix = AUTH_LDAP_GROUPS,
 			                  .properties = json_incref(
 						  data_get(provider, "is.properties")) };
 		vec_push(&d->providers, s);
@@ -47,12 +47,12 @@ struct meta_directory *meta_directory_new(struct meta *m, const json_t *properti
 
 static void release(struct source *s)
 {
-	meta_ldap_close(s->ldap);
+	auth_ldap_close(s->ldap);
 	json_decref(s->properties);
 	json_decref(s->members);
 }
 
-void meta_directory_free(struct meta_directory *d)
+void auth_directory_free(struct auth_directory *d)
 {
 	if (!d)
 		return;
@@ -64,22 +64,22 @@ void meta_directory_free(struct meta_directory *d)
 	free(d);
 }
 
-int64_t meta_directory_int(const struct meta_directory *d, const char *name)
+int64_t auth_directory_int(const struct auth_directory *d, const char *name)
 {
 	const json_t *least = d->users.properties;
 	for (size_t i = 0; i < d->providers.n; i++) {
 		const json_t *p = d->providers.v[i].properties;
 		if (*data_text(p, name) &&
 		    (!*data_text(least, name) ||
-		     meta_integration_int(p, name) < meta_integration_int(least, name)))
+		     auth_integration_int(p, name) < auth_integration_int(least, name)))
 			least = p;
 	}
-	return meta_integration_int(least, name);
+	return auth_integration_int(least, name);
 }
 
 static const char *setting(const struct source *s, const char *name)
 {
-	return meta_integration_text(s->properties, s->prefix, name);
+	return auth_integration_text(s->properties, s->prefix, name);
 }
 
 static int open_source(struct source *s, struct deadline by, struct err *err)
@@ -90,18 +90,18 @@ static int open_source(struct source *s, struct deadline by, struct err *err)
 		return err_set(err, -ENOENT, "it does not exist");
 	if (meta_secret_open_all(s->properties, err) < 0)
 		return err->code;
-	autofree char *url = meta_integration_url(s->properties);
-	const struct meta_ldap_config config = {
+	autofree char *url = auth_integration_url(s->properties);
+	const struct auth_ldap_config config = {
 		.url = url,
 		.insecure = strcasecmp(setting(s, "ssl_conn_allow_insecure"), "true") == 0,
 		.ca_file = setting(s, "ssl_conn_trust_store_path"),
 		.dn = setting(s, "bind_root_dn"),
 		.password = setting(s, "bind_root_pwd"),
-		.connect_ms = meta_integration_int(s->properties, "ldap_conn_timeout"),
-		.read_ms = meta_integration_int(s->properties, "ldap_conn_read_timeout"),
+		.connect_ms = auth_integration_int(s->properties, "ldap_conn_timeout"),
+		.read_ms = auth_integration_int(s->properties, "ldap_conn_read_timeout"),
 		.by = by,
 	};
-	return meta_ldap_open(&config, &s->ldap, err);
+	return auth_ldap_open(&config, &s->ldap, err);
 }
 
 static const json_t *values_of(const json_t *entry, size_t attribute)
@@ -126,7 +126,7 @@ static bool is_disabled(const json_t *entry)
 	       str_eqs(first_of(entry, POLICY_LOCK), "000001010000Z");
 }
 
-static int find_user(struct meta_directory *d, const char *name, json_t **ret, struct err *err)
+static int find_user(struct auth_directory *d, const char *name, json_t **ret, struct err *err)
 {
 	struct source *s = &d->users;
 	if (!data_is(s->properties, "type", META_INTEGRATION_LDAP)) {
@@ -142,10 +142,10 @@ static int find_user(struct meta_directory *d, const char *name, json_t **ret, s
 		                           [NS_LOCK] = "nsAccountLock",
 		                           [POLICY_LOCK] = "pwdAccountLockedTime",
 		                           NULL };
-	autofree char *filter = meta_ldap_equals(attributes[NAME], name);
-	const struct meta_ldap_search q = { setting(s, "bind_base_dn"), filter, false, attributes };
+	autofree char *filter = auth_ldap_equals(attributes[NAME], name);
+	const struct auth_ldap_search q = { setting(s, "bind_base_dn"), filter, false, attributes };
 	_cleanup_json_ json_t *entries = json_array();
-	if (meta_ldap_search(s->ldap, &q, entries, err) < 0)
+	if (auth_ldap_search(s->ldap, &q, entries, err) < 0)
 		return err->code;
 	const json_t *e = json_array_get(entries, 0);
 	/* The server also matches aliases and other spellings, which would give a locked person a second account. */
@@ -170,11 +170,11 @@ static int search_groups(struct source *s, const char *condition, json_t *entrie
 	autofree char *filter = xasprintf("(&%s%s)", setting(s, "group_filter"),
 	                                  condition ? condition : "(objectClass=*)");
 	const bool listed = *setting(s, "group_dn");
-	_cleanup_json_ json_t *bases = listed ? meta_integration_list(setting(s, "group_dn"), ';')
+	_cleanup_json_ json_t *bases = listed ? auth_integration_list(setting(s, "group_dn"), ';')
 	                                      : json_pack("[s]", setting(s, "bind_base_dn"));
 	DATA_EACH(base, bases) {
-		const struct meta_ldap_search q = { data_str(base).p, filter, listed, attributes };
-		if (meta_ldap_search(s->ldap, &q, entries, err) < 0)
+		const struct auth_ldap_search q = { data_str(base).p, filter, listed, attributes };
+		if (auth_ldap_search(s->ldap, &q, entries, err) < 0)
 			return err->code;
 	}
 	return 0;
@@ -203,7 +203,7 @@ static char *user_in_dn(struct str value)
 			return NULL;
 		}
 	}
-	return meta_integration_user((struct str){ name, len });
+	return auth_integration_user((struct str){ name, len });
 }
 
 static void add_member(struct source *s, const regex_t *pattern, struct str member,
@@ -215,7 +215,7 @@ static void add_member(struct source *s, const regex_t *pattern, struct str memb
 			               (size_t)(match[1].rm_eo - match[1].rm_so) };
 	else if (!lists_names(s))
 		return;
-	autofree char *user = lists_names(s) ? meta_integration_user(member) : user_in_dn(member);
+	autofree char *user = lists_names(s) ? auth_integration_user(member) : user_in_dn(member);
 	if (!user)
 		return;
 	if (!json_object_get(s->members, user))
@@ -229,7 +229,7 @@ static int read_members(struct source *s, struct err *err)
 	regex_t pattern;
 	if (search_groups(s, NULL, entries, err) < 0)
 		return err->code;
-	if (!meta_integration_pattern(setting(s, "user_search_attr"), &pattern))
+	if (!auth_integration_pattern(setting(s, "user_search_attr"), &pattern))
 		return err_set(err, -EINVAL, "ldap_user_search_attr is invalid");
 	s->members = json_object();
 	DATA_EACH(group, entries)
@@ -243,7 +243,7 @@ static int add_groups_of(struct source *s, json_t *person, struct err *err)
 {
 	json_t *groups = json_object_get(person, "groups");
 	if (*setting(s, "user_search_attr")) {
-		autofree char *user = meta_integration_user(str_of(data_text(person, "name")));
+		autofree char *user = auth_integration_user(str_of(data_text(person, "name")));
 		if (!s->members && read_members(s, err) < 0)
 			return err->code;
 		json_array_extend(groups, json_object_get(s->members, user));
@@ -253,7 +253,7 @@ static int add_groups_of(struct source *s, json_t *person, struct err *err)
 	if (!member)
 		return err_set(err, -EINVAL,
 		               "a token has no DN, so ldap_user_search_attr is required");
-	autofree char *condition = meta_ldap_equals(setting(s, "group_member_attr"), member);
+	autofree char *condition = auth_ldap_equals(setting(s, "group_member_attr"), member);
 	_cleanup_json_ json_t *entries = json_array();
 	if (search_groups(s, condition, entries, err) < 0)
 		return err->code;
@@ -262,7 +262,7 @@ static int add_groups_of(struct source *s, json_t *person, struct err *err)
 	return 0;
 }
 
-static int add_groups(struct meta_directory *d, json_t *person, struct err *err)
+static int add_groups(struct auth_directory *d, json_t *person, struct err *err)
 {
 	for (size_t i = 0; i < d->providers.n; i++) {
 		struct source *s = &d->providers.v[i];
@@ -272,7 +272,7 @@ static int add_groups(struct meta_directory *d, json_t *person, struct err *err)
 	return 0;
 }
 
-int meta_directory_find(struct meta_directory *d, const char *name, json_t **ret, struct err *err)
+int auth_directory_find(struct auth_directory *d, const char *name, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *person = NULL;
 	if (find_user(d, name, &person, err) < 0 ||
@@ -282,13 +282,13 @@ int meta_directory_find(struct meta_directory *d, const char *name, json_t **ret
 	return 0;
 }
 
-int meta_directory_verify(struct meta_directory *d, const json_t *person, const char *password,
+int auth_directory_verify(struct auth_directory *d, const json_t *person, const char *password,
                           struct err *err)
 {
-	return meta_ldap_bind(d->users.ldap, data_text(person, "dn"), password, err);
+	return auth_ldap_bind(d->users.ldap, data_text(person, "dn"), password, err);
 }
 
-int meta_directory_probe(struct meta_directory *d, struct err *err)
+int auth_directory_probe(struct auth_directory *d, struct err *err)
 {
 	_cleanup_json_ json_t *found = NULL,
 			      *nobody = json_pack("{s:s, s:s, s:[]}", "name", "roost", "dn",

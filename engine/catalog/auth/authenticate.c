@@ -1,13 +1,13 @@
-#include "engine/catalog/meta/authenticate.h"
+#include "engine/catalog/auth/authenticate.h"
 
 #include <errno.h>
 
-#include "engine/catalog/meta/jwt.h"
-#include "engine/catalog/meta/web_session.h"
+#include "engine/catalog/auth/jwt.h"
+#include "engine/catalog/auth/web_session.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/common/sqlerr.h"
-#include "engine/catalog/meta/accounts.h"
-#include "engine/catalog/meta/chain.h"
+#include "engine/catalog/auth/accounts.h"
+#include "engine/catalog/auth/chain.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -24,16 +24,16 @@ static char *settings_of(struct meta *m, const char *user)
 	return text;
 }
 
-bool meta_uses_jwt(struct meta *m, const char *user)
+bool auth_uses_jwt(struct meta *m, const char *user)
 {
 	autofree char *settings = settings_of(m, user);
 	return settings != NULL;
 }
 
-bool meta_is_external_user(struct meta *m, const char *user)
+bool auth_is_external_user(struct meta *m, const char *user)
 {
 	autofree char *integration = meta_integration_of(m, user);
-	return integration || meta_uses_jwt(m, user);
+	return integration || auth_uses_jwt(m, user);
 }
 
 /* The name of a user who logs in by JWT, in whatever case, unless some user has exactly this one. malloc'd. */
@@ -63,8 +63,8 @@ static int check_token(struct meta *m, const char *user, struct str token, bool 
 {
 	autofree char *text = settings_of(m, user);
 	_cleanup_json_ json_t *settings = NULL, *claims = NULL;
-	if (meta_jwt_settings(str_of(text), &settings, err) < 0 ||
-	    meta_jwt_verify(settings, token, patient, &claims, err) < 0)
+	if (auth_jwt_settings(str_of(text), &settings, err) < 0 ||
+	    auth_jwt_verify(settings, token, patient, &claims, err) < 0)
 		return err->code;
 	const struct str principal = data_str(json_object_get(claims, "principal"));
 	autofree char *name = str_eq(principal, meta_user_name(user))
@@ -72,14 +72,14 @@ static int check_token(struct meta *m, const char *user, struct str token, bool 
 	                              : name_in_any_case(m, principal);
 	if (!principal.len || strlen(name) != principal.len || !str_eqs(meta_user_name(user), name))
 		return err_set(err, -EACCES, "the token is for another user");
-	_cleanup_json_ json_t *roles = meta_roles_of_groups(m, json_object_get(claims, "groups"));
-	if (meta_account_set_groups(m, user, roles, claims, err) < 0)
+	_cleanup_json_ json_t *roles = auth_roles_of_groups(m, json_object_get(claims, "groups"));
+	if (auth_account_set_groups(m, user, roles, claims, err) < 0)
 		return err->code;
 	*ret_groups = TAKE_PTR(roles);
 	return 0;
 }
 
-int meta_authenticate_jwt(struct meta *m, const char *user, struct str token, const char *address,
+int auth_verify_login_jwt(struct meta *m, const char *user, struct str token, const char *address,
                           bool patient, json_t **ret_groups, struct err *err)
 {
 	struct err why = ERR_INIT;
@@ -95,24 +95,24 @@ int meta_authenticate_jwt(struct meta *m, const char *user, struct str token, co
 }
 
 /* Each user has a principal_field of their own, so any claim may be the name. */
-static int by_any_claim(struct meta *m, const struct meta_credentials *c, char out[META_USER_MAX],
+static int by_any_claim(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                         json_t **ret_groups, struct err *err)
 {
 	const char *token = c->secret, *address = c->address;
-	_cleanup_json_ json_t *claims = meta_jwt_peek(str_of(token));
+	_cleanup_json_ json_t *claims = auth_jwt_peek(str_of(token));
 	size_t n = 0;
 	for (void *at = json_object_iter(claims); at && n++ < CLAIMS_MAX;
 	     at = json_object_iter_next(claims, at)) {
 		autofree char *name = name_in_any_case(m, data_str(json_object_iter_value(at)));
 		meta_login_user(m, name, address, out);
-		int rc = meta_uses_jwt(m, out)
-		                 ? meta_authenticate_jwt(m, out, str_of(token), address, false,
+		int rc = auth_uses_jwt(m, out)
+		                 ? auth_verify_login_jwt(m, out, str_of(token), address, false,
 		                                         ret_groups, err)
 		                 : -EACCES;
 		if (rc != -EACCES)
 			return rc;
 	}
-	const int rc = meta_chain_login(m, c, out, ret_groups, err);
+	const int rc = auth_chain_login(m, c, out, ret_groups, err);
 	if (claims && rc == -EACCES)
 		log_warn("login refused: client=%s reason=\"no user accepts the bearer token\"",
 		         address);
@@ -123,7 +123,7 @@ static int by_session(struct meta *m, const char *session, const char *address,
                       char out[META_USER_MAX], json_t **ret_groups, struct err *err)
 {
 	_cleanup_json_ json_t *groups = NULL;
-	autofree char *user = meta_web_session_user(m, session, &groups),
+	autofree char *user = auth_web_session_user(m, session, &groups),
 		      *name = user ? str_dup(meta_user_name(user)) : NULL;
 	if (user)
 		meta_login_user(m, name, address, out);
@@ -133,23 +133,23 @@ static int by_session(struct meta *m, const char *session, const char *address,
 	return 0;
 }
 
-static int identify(struct meta *m, const struct meta_credentials *c, char out[META_USER_MAX],
+static int identify(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                     json_t **ret_groups, struct err *err)
 {
-	autofree char *session = *c->name ? NULL : meta_web_session_name(c->secret);
+	autofree char *session = *c->name ? NULL : auth_web_session_name(c->secret);
 	if (session)
 		return by_session(m, session, c->address, out, ret_groups, err);
 	if (!*c->name)
 		return by_any_claim(m, c, out, ret_groups, err);
-	if (meta_chain_method(m, c->name, c->secure) != META_CHAIN_NONE)
-		return meta_chain_login(m, c, out, ret_groups, err);
+	if (auth_chain_method(m, c->name, c->secure) != AUTH_CHAIN_NONE)
+		return auth_chain_login(m, c, out, ret_groups, err);
 	meta_login_user(m, c->name, c->address, out);
-	return meta_uses_jwt(m, out) ? meta_authenticate_jwt(m, out, str_of(c->secret), c->address,
+	return auth_uses_jwt(m, out) ? auth_verify_login_jwt(m, out, str_of(c->secret), c->address,
 	                                                     c->patient, ret_groups, err)
 	                             : meta_login(m, c->name, c->secret, c->address, out, err);
 }
 
-int meta_authenticate(struct meta *m, const struct meta_credentials *c, char out[META_USER_MAX],
+int auth_verify_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                       json_t **ret_groups, struct err *err)
 {
 	_cleanup_json_ json_t *groups = NULL;

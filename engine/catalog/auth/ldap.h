@@ -9,7 +9,7 @@
 #include "lib/base/err.h"
 #include "lib/base/mem.h"
 
-struct meta_ldap_config {
+struct auth_ldap_config {
 	const char *url;           /* ldaps://, or ldap:// with StartTLS */
 	bool insecure;             /* ldap:// stays in clear text */
 	const char *ca_file;       /* "": the system's CAs */
@@ -17,24 +17,24 @@ struct meta_ldap_config {
 	int64_t connect_ms, read_ms;
 	struct deadline by; /* of all calls */
 };
-struct meta_ldap;
+struct auth_ldap;
 
-bool meta_ldap_is_url(const char *url);
-int meta_ldap_open(const struct meta_ldap_config *config, struct meta_ldap **ret, struct err *err);
-void meta_ldap_close(struct meta_ldap *c);
-DEFINE_CLEANUP(struct meta_ldap, meta_ldap_close)
+bool auth_ldap_is_url(const char *url);
+int auth_ldap_open(const struct auth_ldap_config *config, struct auth_ldap **ret, struct err *err);
+void auth_ldap_close(struct auth_ldap *c);
+DEFINE_CLEANUP(struct auth_ldap, auth_ldap_close)
 
-/* Returns META_LDAP_REJECTED for a wrong or empty password. */
-enum { META_LDAP_REJECTED = 1 };
-int meta_ldap_bind(struct meta_ldap *c, const char *dn, const char *password, struct err *err);
+/* Returns AUTH_LDAP_REJECTED for a wrong or empty password. */
+enum { AUTH_LDAP_REJECTED = 1 };
+int auth_ldap_bind(struct auth_ldap *c, const char *dn, const char *password, struct err *err);
 
-struct meta_ldap_search {
+struct auth_ldap_search {
 	const char *base, *filter;
 	bool only_base;                /* which need not exist */
 	const char *const *attributes; /* ends with NULL */
 };
 /* Appends {dn, values:[[text…] for each attribute]} for each entry. Binary values are in hexadecimal. A partial result is a failure. */
-int meta_ldap_search(struct meta_ldap *c, const struct meta_ldap_search *q, json_t *entries,
+int auth_ldap_search(struct auth_ldap *c, const struct auth_ldap_search *q, json_t *entries,
                      struct err *err);
 /* The filter (attribute=value), with the value escaped; malloc'd. */
-char *meta_ldap_equals(const char *attribute, const char *value);
+char *auth_ldap_equals(const char *attribute, const char *value);

@@ -1,4 +1,4 @@
-#include "engine/catalog/meta/jwks.h"
+#include "engine/catalog/auth/jwks.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -32,7 +32,7 @@ struct source { /* never freed; only administrators name URLs */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct map *sources;
 
-bool meta_jwks_is_url(const char *location)
+bool auth_jwks_is_url(const char *location)
 {
 	return str_starts(str_of(location), "https://") || str_starts(str_of(location), "http://");
 }
@@ -142,11 +142,11 @@ static int get_cached(const char *url, const char *kid, bool patient, json_t **r
 	return rc;
 }
 
-int meta_jwks_get(const char *location, const char *kid, bool patient, json_t **ret,
+int auth_jwks_get(const char *location, const char *kid, bool patient, json_t **ret,
                   struct err *err)
 {
 	_cleanup_buf_ struct buf text = BUF_INIT(BYTES_MAX);
-	int rc = meta_jwks_is_url(location) ? get_cached(location, kid, patient, ret, err)
+	int rc = auth_jwks_is_url(location) ? get_cached(location, kid, patient, ret, err)
 	         : fd_read_file(location, &text, err) < 0 ? err->code
 	                                                  : parse(buf_str(&text), ret, err);
 	return rc < 0 ? err_wrap(err, "could not read the JWKS") : 0;

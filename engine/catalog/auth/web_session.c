@@ -1,4 +1,4 @@
-#include "engine/catalog/meta/web_session.h"
+#include "engine/catalog/auth/web_session.h"
 
 #include <openssl/sha.h>
 
@@ -13,7 +13,7 @@
 
 enum { TOKEN_BYTES = 32, NAME_BYTES = 20, PER_USER = 32, CLOSED_AT_ONCE = 4 };
 
-char *meta_web_session_name(const char *token)
+char *auth_web_session_name(const char *token)
 {
 	unsigned char digest[SHA256_DIGEST_LENGTH];
 	struct buf name = BUF_INIT((size_t)2 * NAME_BYTES);
@@ -33,7 +33,7 @@ static bool is_live(struct meta *m, const json_t *d)
 	               (uint64_t)data_get_int(d, "is.stamp", -1);
 }
 
-char *meta_web_session_user(struct meta *m, const char *name, json_t **ret_groups)
+char *auth_web_session_user(struct meta *m, const char *name, json_t **ret_groups)
 {
 	_cleanup_json_ json_t *d = meta_definition(m, KIND, str_of(name));
 	*ret_groups = json_deep_copy(data_get(d, "is.groups"));
@@ -47,7 +47,7 @@ static int forget(struct meta *m, const char *name, struct err *err)
 	                   NULL, err);
 }
 
-int meta_web_session_close(struct meta *m, const char *name, struct err *err)
+int auth_web_session_close(struct meta *m, const char *name, struct err *err)
 {
 	/* A follower may not have the session yet. An unknown token must not grow the log. */
 	int rc = meta_catch_up(m, deadline_in(META_PATIENCE_MS), err);
@@ -75,13 +75,13 @@ static int evict(struct meta *m, const char *user, struct err *err)
 	return 0;
 }
 
-int meta_web_session_open(struct meta *m, const char *user, const json_t *groups, int64_t life_ms,
+int auth_web_session_open(struct meta *m, const char *user, const json_t *groups, int64_t life_ms,
                           char **ret_token, struct err *err)
 {
 	char random[2 * TOKEN_BYTES + 1];
 	json_int_t stamp = (json_int_t)meta_login_stamp(m, user);
 	fd_random_hex(random, TOKEN_BYTES);
-	autofree char *token = xasprintf(PREFIX "%s", random), *name = meta_web_session_name(token);
+	autofree char *token = xasprintf(PREFIX "%s", random), *name = auth_web_session_name(token);
 	if (evict(m, user, err) < 0 ||
 	    meta_submit(m, META_DEFINE,
 	                json_pack("{s:s, s:s, s:{s:s, s:I, s:I, s:o*}}", "kind", KIND, "name", name,

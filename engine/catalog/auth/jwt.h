@@ -2,25 +2,25 @@
  *
  * Settings: {jwks_url, principal_field?, required_issuer?, required_audience?, groups_field?}. The two `required` ones are lists:
  * arrays, or strings with commas. Thread: safe. */
-#ifndef ROOST_ENGINE_CATALOG_META_JWT_H
-#define ROOST_ENGINE_CATALOG_META_JWT_H
+#ifndef ROOST_ENGINE_CATALOG_AUTH_JWT_H
+#define ROOST_ENGINE_CATALOG_AUTH_JWT_H
 
 #include <jansson.h>
 
 #include "lib/base/err.h"
 #include "lib/base/str.h"
 
-enum { META_JWT_MAX = 16 * 1024 };
+enum { AUTH_JWT_MAX = 16 * 1024 };
 
 /* Before the first login: fe.conf's settings (stolen), and the directory of relative JWKS paths. */
-void meta_jwt_configure(json_t *defaults, const char *dir);
+void auth_jwt_configure(json_t *defaults, const char *dir);
 /* A user's settings, completed by the defaults. -EINVAL names an invalid one. */
-int meta_jwt_settings(struct str text, json_t **ret, struct err *err);
+int auth_jwt_settings(struct str text, json_t **ret, struct err *err);
 
 /* The claims without any verification; NULL if it is not a token. */
-json_t *meta_jwt_peek(struct str token);
+json_t *auth_jwt_peek(struct str token);
 /* *ret: {principal?, groups:[name…], iat?, exp}. A failure gives the reason, and never quotes the token. patient: as in jwks.h. */
-int meta_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
+int auth_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
                     struct err *err);
 
 #endif

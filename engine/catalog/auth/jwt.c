@@ -1,4 +1,4 @@
-#include "engine/catalog/meta/jwt.h"
+#include "engine/catalog/auth/jwt.h"
 
 #include <errno.h>
 
@@ -6,7 +6,7 @@
 #include <jose/cfg.h>
 #include <jose/jws.h>
 
-#include "engine/catalog/meta/jwks.h"
+#include "engine/catalog/auth/jwks.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -16,7 +16,7 @@ enum { SKEW_S = 60 }; /* by which the issuer's clock may be ahead */
 static json_t *default_settings;
 static char *conf_dir;
 
-void meta_jwt_configure(json_t *defaults, const char *dir)
+void auth_jwt_configure(json_t *defaults, const char *dir)
 {
 	json_decref(default_settings);
 	free(conf_dir);
@@ -43,7 +43,7 @@ static bool is_valid_setting(const char *name, const json_t *value)
 	return json_is_string(value) || json_is_array(value);
 }
 
-int meta_jwt_settings(struct str text, json_t **ret, struct err *err)
+int auth_jwt_settings(struct str text, json_t **ret, struct err *err)
 {
 	_cleanup_json_ json_t *settings = NULL;
 	if (data_json_parse(text, &settings, NULL) < 0 || !json_is_object(settings))
@@ -64,7 +64,7 @@ int meta_jwt_settings(struct str text, json_t **ret, struct err *err)
 static json_t *split(struct str token)
 {
 	struct str header, payload, signature, more;
-	if (token.len > META_JWT_MAX || !str_split(&token, '.', &header) ||
+	if (token.len > AUTH_JWT_MAX || !str_split(&token, '.', &header) ||
 	    !str_split(&token, '.', &payload) || !str_split(&token, '.', &signature) ||
 	    str_split(&token, '.', &more))
 		return NULL;
@@ -79,7 +79,7 @@ static json_t *decode(const json_t *jws, const char *part)
 	return json_is_object(j) ? TAKE_PTR(j) : NULL;
 }
 
-json_t *meta_jwt_peek(struct str token)
+json_t *auth_jwt_peek(struct str token)
 {
 	_cleanup_json_ json_t *jws = split(token);
 	return decode(jws, "payload");
@@ -117,10 +117,10 @@ static int check_signature(const json_t *settings, const json_t *jws, bool patie
 		return err_set(err, -EACCES, "the token is not signed with RSA or ECDSA");
 	if (json_object_get(header, "crit"))
 		return err_set(err, -EACCES, "the token requires an unsupported extension");
-	autofree char *location = meta_jwks_is_url(given) || *given == '/' || !conf_dir
+	autofree char *location = auth_jwks_is_url(given) || *given == '/' || !conf_dir
 	                                  ? xstrdup(given)
 	                                  : xasprintf("%s/%s", conf_dir, given);
-	if (meta_jwks_get(location, kid, patient, &keys, err) < 0)
+	if (auth_jwks_get(location, kid, patient, &keys, err) < 0)
 		return err->code;
 	return is_signed_by(jws, keys, kid)
 	               ? 0
@@ -169,13 +169,13 @@ static int check_claims(const json_t *settings, const json_t *claims, struct err
 	return 0;
 }
 
-int meta_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
+int auth_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
                     struct err *err)
 {
 	_cleanup_json_ json_t *jws = split(token), *claims = decode(jws, "payload");
 	if (!claims)
 		return err_set(err, -EACCES, "the credential is not a JWT of at most %d bytes",
-		               META_JWT_MAX);
+		               AUTH_JWT_MAX);
 	if (check_signature(settings, jws, patient, err) < 0 ||
 	    check_claims(settings, claims, err) < 0)
 		return err->code;

@@ -3,12 +3,12 @@
  * A login by JWT returns the roles META_GROUP_ROLE… of the token's groups, which belong to its session (struct meta_who). The account
  * has those of the user's newest token, for background work only: so a job loses a group at its owner's next login.
  * Thread: safe; not under the read lock. */
-#ifndef ROOST_ENGINE_CATALOG_META_AUTHENTICATE_H
-#define ROOST_ENGINE_CATALOG_META_AUTHENTICATE_H
+#ifndef ROOST_ENGINE_CATALOG_AUTH_AUTHENTICATE_H
+#define ROOST_ENGINE_CATALOG_AUTH_AUTHENTICATE_H
 
 #include "engine/catalog/state/access/login.h"
 
-struct meta_credentials {
+struct auth_credentials {
 	const char *name; /* may be "" if the secret is a token */
 	const char *secret, *address;
 	bool secure;  /* it came by TLS, or from localhost */
@@ -17,13 +17,13 @@ struct meta_credentials {
 
 /* As meta_login(), or -EBUSY if the signing keys or the directory are unavailable.
  * *ret_groups is the caller's, and stays NULL for a password. */
-int meta_authenticate(struct meta *m, const struct meta_credentials *c, char out[META_USER_MAX],
+int auth_verify_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                       json_t **ret_groups, struct err *err);
-bool meta_uses_jwt(struct meta *m, const char *user);
+bool auth_uses_jwt(struct meta *m, const char *user);
 /* By JWT or through a security integration. */
-bool meta_is_external_user(struct meta *m, const char *user);
+bool auth_is_external_user(struct meta *m, const char *user);
 /* -EACCES or -EBUSY; the reason goes to the FE's log, not to the client. patient: as in jwks.h. */
-int meta_authenticate_jwt(struct meta *m, const char *user, struct str token, const char *address,
+int auth_verify_login_jwt(struct meta *m, const char *user, struct str token, const char *address,
                           bool patient, json_t **ret_groups, struct err *err);
 
 #endif

@@ -4,25 +4,25 @@
  * Thread: one owner; not under the read lock. */
 #pragma once
 
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
-struct meta_directory;
+struct auth_directory;
 
 /* Connects only when needed. by: of all calls. */
-struct meta_directory *meta_directory_new(struct meta *m, const json_t *properties,
+struct auth_directory *auth_directory_new(struct meta *m, const json_t *properties,
                                           struct deadline by);
-void meta_directory_free(struct meta_directory *d);
-DEFINE_CLEANUP(struct meta_directory, meta_directory_free)
+void auth_directory_free(struct auth_directory *d);
+DEFINE_CLEANUP(struct auth_directory, auth_directory_free)
 
 /* The least value that the integration and its providers set for a property, or its default. */
-int64_t meta_directory_int(const struct meta_directory *d, const char *name);
+int64_t auth_directory_int(const struct auth_directory *d, const char *name);
 
 /* *ret: a PERSON, {name, dn?, entry?, groups:[name…]} or {denied: reason}. */
-int meta_directory_find(struct meta_directory *d, const char *name, json_t **ret, struct err *err);
-/* As meta_ldap_bind(). It must be the handle's last call. */
-int meta_directory_verify(struct meta_directory *d, const json_t *person, const char *password,
+int auth_directory_find(struct auth_directory *d, const char *name, json_t **ret, struct err *err);
+/* As auth_ldap_bind(). It must be the handle's last call. */
+int auth_directory_verify(struct auth_directory *d, const json_t *person, const char *password,
                           struct err *err);
 /* Runs a search on each server. */
-int meta_directory_probe(struct meta_directory *d, struct err *err);
+int auth_directory_probe(struct auth_directory *d, struct err *err);

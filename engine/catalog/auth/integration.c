@@ -1,7 +1,7 @@
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 
-#include "engine/catalog/meta/jwt.h"
-#include "engine/catalog/meta/ldap.h"
+#include "engine/catalog/auth/jwt.h"
+#include "engine/catalog/auth/ldap.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/external.h"
 #include "engine/common/sqlerr.h"
@@ -32,16 +32,16 @@ static const struct property {
 	{ "comment", USERS | TOKENS | GROUPS, TEXT, "" },
 	{ "group_provider", USERS | TOKENS, TEXT, "" },
 	{ "permitted_groups", USERS | TOKENS, TEXT, "" },
-	{ META_LDAP_USERS "server_host", USERS, TEXT, "127.0.0.1" },
-	{ META_LDAP_USERS "server_port", USERS, POSITIVE, "" },
-	{ META_LDAP_USERS "bind_base_dn", USERS, TEXT, "" },
-	{ META_LDAP_USERS "bind_root_dn", USERS, TEXT, "" },
-	{ META_LDAP_USERS "bind_root_pwd", USERS, TEXT, "" },
-	{ META_LDAP_USERS "bind_dn_pattern", USERS, NO_DIRECT_BIND, "" },
-	{ META_LDAP_USERS "user_search_attr", USERS, ATTRIBUTE, "uid" },
-	{ META_LDAP_USERS "ssl_conn_allow_insecure", USERS, BOOLEAN, "" },
-	{ META_LDAP_USERS "ssl_conn_trust_store_path", USERS, TEXT, "" },
-	{ META_LDAP_USERS "ssl_conn_trust_store_pwd", USERS, NO_KEYSTORE, "" },
+	{ AUTH_LDAP_USERS "server_host", USERS, TEXT, "127.0.0.1" },
+	{ AUTH_LDAP_USERS "server_port", USERS, POSITIVE, "" },
+	{ AUTH_LDAP_USERS "bind_base_dn", USERS, TEXT, "" },
+	{ AUTH_LDAP_USERS "bind_root_dn", USERS, TEXT, "" },
+	{ AUTH_LDAP_USERS "bind_root_pwd", USERS, TEXT, "" },
+	{ AUTH_LDAP_USERS "bind_dn_pattern", USERS, NO_DIRECT_BIND, "" },
+	{ AUTH_LDAP_USERS "user_search_attr", USERS, ATTRIBUTE, "uid" },
+	{ AUTH_LDAP_USERS "ssl_conn_allow_insecure", USERS, BOOLEAN, "" },
+	{ AUTH_LDAP_USERS "ssl_conn_trust_store_path", USERS, TEXT, "" },
+	{ AUTH_LDAP_USERS "ssl_conn_trust_store_pwd", USERS, NO_KEYSTORE, "" },
 	{ "roost_allow_insecure_clients", USERS, BOOLEAN, "" },
 	{ "jwks_url", TOKENS, TEXT, "" },
 	{ "principal_field", TOKENS, TEXT, "" },
@@ -69,21 +69,21 @@ static const struct property {
 
 static const char *configured_chain;
 
-void meta_chain_configure(const char *chain)
+void auth_chain_configure(const char *chain)
 {
 	configured_chain = chain;
 }
 
-char *meta_chain_text(struct meta *m)
+char *auth_chain_text(struct meta *m)
 {
 	meta_rdlock(m);
-	const char *set = meta_variable(m, META_CHAIN_VARIABLE);
+	const char *set = meta_variable(m, AUTH_CHAIN_VARIABLE);
 	char *text = xstrdup(set && *set ? set : configured_chain ? configured_chain : "native");
 	meta_rdunlock(m);
 	return text;
 }
 
-json_t *meta_integration_list(const char *text, char separator)
+json_t *auth_integration_list(const char *text, char separator)
 {
 	json_t *items = json_array();
 	for (struct str rest = str_of(text), one; str_split(&rest, separator, &one);) {
@@ -94,10 +94,10 @@ json_t *meta_integration_list(const char *text, char separator)
 	return items;
 }
 
-json_t *meta_chain(struct meta *m)
+json_t *auth_chain(struct meta *m)
 {
-	autofree char *text = meta_chain_text(m);
-	_cleanup_json_ json_t *names = meta_integration_list(text, ',');
+	autofree char *text = auth_chain_text(m);
+	_cleanup_json_ json_t *names = auth_integration_list(text, ',');
 	json_t *chain = json_array();
 	DATA_EACH(name, names)
 		json_array_append_new(chain, meta_definition(m, META_INTEGRATION, data_str(name)));
@@ -112,29 +112,29 @@ static const struct property *find(const char *name)
 	return NULL;
 }
 
-const char *meta_integration_text(const json_t *properties, const char *prefix, const char *name)
+const char *auth_integration_text(const json_t *properties, const char *prefix, const char *name)
 {
 	autofree char *key = xasprintf("%s%s", prefix, name);
 	const struct property *p = find(key);
 	return *data_text(properties, key) || !p ? data_text(properties, key) : p->fallback;
 }
 
-int64_t meta_integration_int(const json_t *properties, const char *name)
+int64_t auth_integration_int(const json_t *properties, const char *name)
 {
 	int64_t value = 0;
-	(void)str_to_i64(str_of(meta_integration_text(properties, "", name)), &value);
+	(void)str_to_i64(str_of(auth_integration_text(properties, "", name)), &value);
 	return value;
 }
 
-char *meta_integration_url(const json_t *properties)
+char *auth_integration_url(const json_t *properties)
 {
 	enum { PLAIN = 389, TLS = 636, GLOBAL_PLAIN = 3268, GLOBAL_TLS = 3269 };
 	if (!data_is(properties, "type", META_INTEGRATION_LDAP))
 		return xstrdup(data_text(properties, "ldap_conn_url"));
-	const char *host = meta_integration_text(properties, META_LDAP_USERS, "server_host");
-	const int port = (int)meta_integration_int(properties, META_LDAP_USERS "server_port");
+	const char *host = auth_integration_text(properties, AUTH_LDAP_USERS, "server_host");
+	const int port = (int)auth_integration_int(properties, AUTH_LDAP_USERS "server_port");
 	const bool ldaps =
-		strcasecmp(data_text(properties, META_LDAP_USERS "ssl_conn_allow_insecure"),
+		strcasecmp(data_text(properties, AUTH_LDAP_USERS "ssl_conn_allow_insecure"),
 	                   "true") == 0
 			? port == TLS || port == GLOBAL_TLS
 			: port && port != PLAIN && port != GLOBAL_PLAIN;
@@ -142,7 +142,7 @@ char *meta_integration_url(const json_t *properties)
 	return port ? xasprintf("%s%s:%d", scheme, host, port) : xasprintf("%s%s", scheme, host);
 }
 
-int meta_integration_jwt(const json_t *properties, json_t **ret, struct err *err)
+int auth_integration_jwt(const json_t *properties, json_t **ret, struct err *err)
 {
 	static const char *const names[] = { "jwks_url", "principal_field", "required_issuer",
 		                             "required_audience", "groups_field" };
@@ -151,7 +151,7 @@ int meta_integration_jwt(const json_t *properties, json_t **ret, struct err *err
 		if (*data_text(properties, names[i]))
 			json_object_set(given, names[i], json_object_get(properties, names[i]));
 	autofree char *text = data_json_text(given);
-	return meta_jwt_settings(str_of(text), ret, err);
+	return auth_jwt_settings(str_of(text), ret, err);
 }
 
 static bool is_name(const char *text)
@@ -159,7 +159,7 @@ static bool is_name(const char *text)
 	return *text && !text[strspn(text, NAME_CHARACTERS)];
 }
 
-bool meta_integration_pattern(const char *text, regex_t *ret)
+bool auth_integration_pattern(const char *text, regex_t *ret)
 {
 	autofree char *pattern =
 		is_name(text) ? xasprintf("^%s=(([^,\\]|\\\\.)+)", text) : xstrdup(text);
@@ -197,7 +197,7 @@ static const char *objection(enum format format, struct str value)
 		               ? NULL
 		               : "must be an LDAP filter in parentheses";
 	case PATTERN:
-		if (!meta_integration_pattern(value.p, &pattern))
+		if (!auth_integration_pattern(value.p, &pattern))
 			return "must be an attribute, or a short regular expression with one group "
 			       "and no braces";
 		regfree(&pattern);
@@ -206,23 +206,23 @@ static const char *objection(enum format format, struct str value)
 		return "is not supported; use a PEM file as the trust store";
 	case NO_DIRECT_BIND:
 		return "is not supported, because detecting removed users needs a search; "
-		       "set " META_LDAP_USERS "bind_base_dn";
+		       "set " AUTH_LDAP_USERS "bind_base_dn";
 	}
 	return NULL;
 }
 
 static int check_ldap(const json_t *p, unsigned type, struct err *err)
 {
-	const char *prefix = type == USERS ? META_LDAP_USERS : META_LDAP_GROUPS;
-	autofree char *url = meta_integration_url(p);
-	if (!meta_ldap_is_url(url))
+	const char *prefix = type == USERS ? AUTH_LDAP_USERS : AUTH_LDAP_GROUPS;
+	autofree char *url = auth_integration_url(p);
+	if (!auth_ldap_is_url(url))
 		return err_set(err, SQL_ERR(1064),
 		               "Property '%s%s' must name one server, as in ldaps://HOST:PORT",
 		               prefix, type == USERS ? "server_host" : "conn_url");
-	if (!*meta_integration_text(p, prefix, "bind_base_dn") && !*data_text(p, "ldap_group_dn"))
+	if (!*auth_integration_text(p, prefix, "bind_base_dn") && !*data_text(p, "ldap_group_dn"))
 		return err_set(err, SQL_ERR(1064), "Property '%sbind_base_dn' is required", prefix);
-	if (!*meta_integration_text(p, prefix, "bind_root_dn") !=
-	    !*meta_integration_text(p, prefix, "bind_root_pwd"))
+	if (!*auth_integration_text(p, prefix, "bind_root_dn") !=
+	    !*auth_integration_text(p, prefix, "bind_root_pwd"))
 		return err_set(
 			err, SQL_ERR(1064),
 			"Properties '%sbind_root_dn' and '%sbind_root_pwd' must be set together",
@@ -245,12 +245,12 @@ static int check_jwt(const json_t *p, struct err *err)
 		return err_set(
 			err, SQL_ERR(1064),
 			"Properties 'groups_field' and 'group_provider' cannot be set together");
-	return meta_integration_jwt(p, &settings, err) < 0
+	return auth_integration_jwt(p, &settings, err) < 0
 	               ? err_set(err, SQL_ERR(1064), "Invalid authentication_jwt: %s", err->msg)
 	               : 0;
 }
 
-int meta_integration_check(const char *kind, const char *name, json_t *properties, struct err *err)
+int auth_integration_check(const char *kind, const char *name, json_t *properties, struct err *err)
 {
 	const bool provider = strcmp(kind, META_GROUP_PROVIDER) == 0;
 	const unsigned type = provider                                            ? GROUPS
@@ -283,7 +283,7 @@ int meta_integration_check(const char *kind, const char *name, json_t *propertie
 	return type == TOKENS ? check_jwt(properties, err) : check_ldap(properties, type, err);
 }
 
-char *meta_integration_user(struct str name)
+char *auth_integration_user(struct str name)
 {
 	_cleanup_json_ json_t *utf8 = json_stringn(name.p, name.len);
 	if (!utf8 || !name.len || name.len >= META_USER_MAX || memchr(name.p, 0, name.len))

@@ -1,6 +1,6 @@
-#include "engine/catalog/meta/accounts.h"
+#include "engine/catalog/auth/accounts.h"
 
-#include "engine/catalog/meta/integration.h"
+#include "engine/catalog/auth/integration.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/state/frontends.h"
 #include "engine/catalog/state/level.h"
@@ -11,18 +11,18 @@
 
 enum { RECORD_TRIES = 3, GROUPS_MAX = 100, ROLES_AT_ONCE = 16 };
 
-static _Atomic meta_account_watcher watcher;
+static _Atomic auth_account_watcher watcher;
 static void *watcher_arg;
 
-void meta_watch_accounts(meta_account_watcher fn, void *arg)
+void auth_watch_accounts(auth_account_watcher fn, void *arg)
 {
 	watcher_arg = arg;
 	watcher = fn;
 }
 
-void meta_account_report(const char *user, const char *change, const char *detail)
+void auth_account_report(const char *user, const char *change, const char *detail)
 {
-	const meta_account_watcher fn = watcher;
+	const auth_account_watcher fn = watcher;
 	if (fn)
 		fn(watcher_arg, user, change, detail);
 }
@@ -41,14 +41,14 @@ static int change_roles(struct meta *m, const char *user, json_t *roles, bool ta
 		                NULL, err) < 0)
 			return err->code;
 		for (size_t i = first; i < at; i++)
-			meta_account_report(user, take ? "left group" : "joined group",
+			auth_account_report(user, take ? "left group" : "joined group",
 			                    data_str(json_array_get(roles, i)).p +
 			                            strlen(META_GROUP_ROLE));
 	}
 	return 0;
 }
 
-json_t *meta_roles_of_groups(struct meta *m, const json_t *groups)
+json_t *auth_roles_of_groups(struct meta *m, const json_t *groups)
 {
 	json_t *roles = json_array();
 	meta_rdlock(m);
@@ -73,35 +73,35 @@ static int compare_age(const json_t *claims, const json_t *record)
 }
 
 /* A token that changes no group is recorded too, or an older one could change them afterwards. */
-enum meta_token_age meta_record_token(struct meta *m, const char *user, const json_t *claims)
+enum auth_token_age auth_record_token(struct meta *m, const char *user, const json_t *claims)
 {
 	struct err err = ERR_INIT;
 	if (!claims || !meta_level_reached(m, META_LEVEL_15))
-		return META_TOKEN_NEWEST;
+		return AUTH_TOKEN_NEWEST;
 	for (int tries = 0;; tries++) {
 		_cleanup_json_ json_t *last = meta_definition(m, META_TOKEN_TIME, str_of(user));
 		const int order = compare_age(claims, last);
 		if (order <= 0)
-			return order < 0 ? META_TOKEN_OLDER : META_TOKEN_NEWEST;
+			return order < 0 ? AUTH_TOKEN_OLDER : AUTH_TOKEN_NEWEST;
 		if (tries == RECORD_TRIES || meta_leaderless_ms(m) > 0 ||
 		    (err.code && err.code != SQL_ERR(1213) && err.code != SQL_ERR(1064)))
-			return META_TOKEN_UNRECORDED;
+			return AUTH_TOKEN_UNRECORDED;
 		if (meta_submit(m, last ? META_REDEFINE : META_DEFINE,
 		                json_pack("{s:s, s:s, s:O*, s:{s:f, s:f}}", "kind", META_TOKEN_TIME,
 		                          "name", user, "if", json_object_get(last, "is"), "is",
 		                          "iat", data_get_num(claims, "iat", 0), "exp",
 		                          data_get_num(claims, "exp", 0)),
 		                NULL, &err) == 0)
-			return META_TOKEN_NEWEST;
+			return AUTH_TOKEN_NEWEST;
 	}
 }
 
 /* A token whose age could not be recorded only removes groups. */
-int meta_account_set_groups(struct meta *m, const char *user, const json_t *roles,
+int auth_account_set_groups(struct meta *m, const char *user, const json_t *roles,
                             const json_t *claims, struct err *err)
 {
-	const enum meta_token_age age = meta_record_token(m, user, claims);
-	if (age == META_TOKEN_OLDER)
+	const enum auth_token_age age = auth_record_token(m, user, claims);
+	if (age == AUTH_TOKEN_OLDER)
 		return 0;
 	_cleanup_json_ json_t *joined = json_array(), *left = json_array();
 	meta_rdlock(m);
@@ -110,7 +110,7 @@ int meta_account_set_groups(struct meta *m, const char *user, const json_t *role
 		if (str_starts(data_str(role), META_GROUP_ROLE) &&
 		    !data_has(roles, data_str(role).p))
 			json_array_append_new(left, json_copy(role));
-	DATA_EACH(role, a && age == META_TOKEN_NEWEST ? roles : NULL)
+	DATA_EACH(role, a && age == AUTH_TOKEN_NEWEST ? roles : NULL)
 		if (!data_has(a->roles, data_str(role).p))
 			json_array_append(joined, role);
 	meta_rdunlock(m);
@@ -119,7 +119,7 @@ int meta_account_set_groups(struct meta *m, const char *user, const json_t *role
 		rc = change_roles(m, user, joined, false, err);
 	/* The concurrent login of a newer token may not have seen these groups. */
 	if (rc == 0 && json_array_size(joined) &&
-	    meta_record_token(m, user, claims) == META_TOKEN_OLDER)
+	    auth_record_token(m, user, claims) == AUTH_TOKEN_OLDER)
 		rc = change_roles(m, user, joined, true, err);
 	return rc < 0 ? err_wrap(err, "could not update the user's groups") : 0;
 }
@@ -143,7 +143,7 @@ static int set_status(struct meta *m, const char *user, json_t *fields, bool loc
 	return rc == exists ? meta_submit(m, META_REDEFINE, TAKE_PTR(payload), NULL, err) : rc;
 }
 
-int meta_account_lock(struct meta *m, const char *user, bool locked, struct err *err)
+int auth_account_lock(struct meta *m, const char *user, bool locked, struct err *err)
 {
 	_cleanup_json_ json_t *status = status_of(m, user);
 	return data_get_bool(status, "is.locked", false) == locked
@@ -151,7 +151,7 @@ int meta_account_lock(struct meta *m, const char *user, bool locked, struct err 
 	               : set_status(m, user, json_pack("{s:b}", "locked", locked), locked, err);
 }
 
-int meta_account_suspend(struct meta *m, const char *user, const char *reason, struct err *err)
+int auth_account_suspend(struct meta *m, const char *user, const char *reason, struct err *err)
 {
 	_cleanup_json_ json_t *status = status_of(m, user);
 	if (str_eqs(str_of(reason), data_text(status, "is.suspended")))
@@ -162,19 +162,19 @@ int meta_account_suspend(struct meta *m, const char *user, const char *reason, s
 	const char *why = reason ? reason : "its security integration admits it again";
 	log_info("account %s: user=" META_USER " reason=\"%s\"", reason ? "locked" : "confirmed",
 	         META_USER_ARG(user), why);
-	meta_account_report(user, reason ? "locked because" : "unlocked because", why);
+	auth_account_report(user, reason ? "locked because" : "unlocked because", why);
 	return 0;
 }
 
-const char *meta_account_denial(struct meta *m, const json_t *properties, const char *user,
+const char *auth_account_denial(struct meta *m, const json_t *properties, const char *user,
                                 const json_t *person)
 {
 	if (json_object_get(person, "denied"))
 		return data_text(person, "denied");
 	const json_t *groups = json_object_get(person, "groups");
 	_cleanup_json_ json_t *status = status_of(m, user),
-			      *roles = meta_roles_of_groups(m, groups),
-			      *permitted = meta_integration_list(
+			      *roles = auth_roles_of_groups(m, groups),
+			      *permitted = auth_integration_list(
 				      data_text(properties, "permitted_groups"), ',');
 	if (*data_text(status, "is.entry") && *data_text(person, "entry") &&
 	    !data_is(status, "is.entry", data_text(person, "entry")))
@@ -190,24 +190,24 @@ const char *meta_account_denial(struct meta *m, const json_t *properties, const 
 	               : NULL;
 }
 
-int meta_account_follow(struct meta *m, const json_t *properties, const char *user,
+int auth_account_follow(struct meta *m, const json_t *properties, const char *user,
                         const json_t *person, const json_t *claims, struct err *err)
 {
-	const enum meta_token_age age = meta_record_token(m, user, claims);
-	if (age == META_TOKEN_OLDER)
+	const enum auth_token_age age = auth_record_token(m, user, claims);
+	if (age == AUTH_TOKEN_OLDER)
 		return 0;
-	const char *denial = meta_account_denial(m, properties, user, person),
+	const char *denial = auth_account_denial(m, properties, user, person),
 		   *entry = data_text(person, "entry");
 	_cleanup_json_ json_t *status = status_of(m, user),
-			      *roles = meta_roles_of_groups(
+			      *roles = auth_roles_of_groups(
 				      m, denial ? NULL : json_object_get(person, "groups"));
-	if ((denial && meta_account_suspend(m, user, denial, err) < 0) ||
-	    meta_account_set_groups(m, user, roles, claims, err) < 0)
+	if ((denial && auth_account_suspend(m, user, denial, err) < 0) ||
+	    auth_account_set_groups(m, user, roles, claims, err) < 0)
 		return err->code;
-	if (denial || age != META_TOKEN_NEWEST)
+	if (denial || age != AUTH_TOKEN_NEWEST)
 		return 0;
 	if (*entry && !*data_text(status, "is.entry") &&
 	    set_status(m, user, json_pack("{s:s}", "entry", entry), false, err) < 0)
 		return err->code;
-	return meta_account_suspend(m, user, NULL, err);
+	return auth_account_suspend(m, user, NULL, err);
 }

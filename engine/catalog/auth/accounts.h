@@ -5,28 +5,28 @@
 #include "engine/catalog/state/access/account_status.h"
 
 /* Gets the changes that this process makes to accounts without a statement. It must outlast all logins and refreshes. */
-typedef void (*meta_account_watcher)(void *arg, const char *user, const char *change,
+typedef void (*auth_account_watcher)(void *arg, const char *user, const char *change,
                                      const char *detail);
-void meta_watch_accounts(meta_account_watcher fn, void *arg); /* once */
-void meta_account_report(const char *user, const char *change, const char *detail);
+void auth_watch_accounts(auth_account_watcher fn, void *arg); /* once */
+void auth_account_report(const char *user, const char *change, const char *detail);
 
 /* The roles META_GROUP_ROLE… that exist for these groups; a new array. */
-json_t *meta_roles_of_groups(struct meta *m, const json_t *groups);
+json_t *auth_roles_of_groups(struct meta *m, const json_t *groups);
 
-enum meta_token_age { META_TOKEN_OLDER, META_TOKEN_NEWEST, META_TOKEN_UNRECORDED };
+enum auth_token_age { AUTH_TOKEN_OLDER, AUTH_TOKEN_NEWEST, AUTH_TOKEN_UNRECORDED };
 /* Records the token's time if it is the user's newest. */
-enum meta_token_age meta_record_token(struct meta *m, const char *user, const json_t *claims);
+enum auth_token_age auth_record_token(struct meta *m, const char *user, const json_t *claims);
 /* Makes these the account's group roles. claims: NULL, or of the token that they come from, which must be the newest. */
-int meta_account_set_groups(struct meta *m, const char *user, const json_t *roles,
+int auth_account_set_groups(struct meta *m, const char *user, const json_t *roles,
                             const json_t *claims, struct err *err);
 
 /* An administrator's lock and an integration's are independent. reason: NULL lifts the latter. */
-int meta_account_lock(struct meta *m, const char *user, bool locked, struct err *err);
-int meta_account_suspend(struct meta *m, const char *user, const char *reason, struct err *err);
+int auth_account_lock(struct meta *m, const char *user, bool locked, struct err *err);
+int auth_account_suspend(struct meta *m, const char *user, const char *reason, struct err *err);
 
 /* Why the integration with these properties does not admit the PERSON (directory.h); NULL if it does. Borrowed. */
-const char *meta_account_denial(struct meta *m, const json_t *properties, const char *user,
+const char *auth_account_denial(struct meta *m, const json_t *properties, const char *user,
                                 const json_t *person);
 /* Suspends the account, or gives it the person's groups and lifts its suspension. claims: as above. */
-int meta_account_follow(struct meta *m, const json_t *properties, const char *user,
+int auth_account_follow(struct meta *m, const json_t *properties, const char *user,
                         const json_t *person, const json_t *claims, struct err *err);

@@ -1,4 +1,4 @@
-#include "engine/catalog/meta/jwt.h"
+#include "engine/catalog/auth/jwt.h"
 #include "lib/data/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -9,9 +9,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *settings = json_pack("{s:s}", "jwks_url", "/dev/null"),
 			      *parsed = NULL, *groups = NULL;
-	json_decref(meta_jwt_peek(in));
-	(void)meta_jwt_settings(in, &parsed, &err);
-	if (meta_jwt_verify(settings, in, false, &groups, &err) == 0)
+	json_decref(auth_jwt_peek(in));
+	(void)auth_jwt_settings(in, &parsed, &err);
+	if (auth_jwt_verify(settings, in, false, &groups, &err) == 0)
 		abort();
 	return 0;
 }

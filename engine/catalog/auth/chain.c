@@ -1,13 +1,13 @@
-#include "engine/catalog/meta/chain.h"
+#include "engine/catalog/auth/chain.h"
 
 #include <errno.h>
 #include <pthread.h>
 
-#include "engine/catalog/meta/accounts.h"
-#include "engine/catalog/meta/directory.h"
+#include "engine/catalog/auth/accounts.h"
+#include "engine/catalog/auth/directory.h"
 #include "engine/catalog/meta/forward.h"
-#include "engine/catalog/meta/jwt.h"
-#include "engine/catalog/meta/ldap.h"
+#include "engine/catalog/auth/jwt.h"
+#include "engine/catalog/auth/ldap.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -35,16 +35,16 @@ static void note_result(const json_t *integration, int rc, struct deadline slow)
 	pthread_mutex_unlock(&stalled_lock);
 }
 
-void meta_chain_probe(struct meta *m)
+void auth_chain_probe(struct meta *m)
 {
-	_cleanup_json_ json_t *chain = meta_chain(m);
+	_cleanup_json_ json_t *chain = auth_chain(m);
 	DATA_EACH(integration, chain) {
 		if (!is_stalled(integration))
 			continue;
 		const struct deadline slow = deadline_in(SLOW_MS);
-		_cleanup_(meta_directory_freep) struct meta_directory *d = meta_directory_new(
+		_cleanup_(auth_directory_freep) struct auth_directory *d = auth_directory_new(
 			m, data_get(integration, "is.properties"), deadline_in(LOGIN_MS));
-		note_result(integration, meta_directory_probe(d, &(struct err)ERR_INIT), slow);
+		note_result(integration, auth_directory_probe(d, &(struct err)ERR_INIT), slow);
 	}
 }
 
@@ -62,21 +62,21 @@ static bool may_open(struct meta *m, const json_t *integration, const char *user
 	return may;
 }
 
-static enum meta_chain_method method_of(const json_t *integration, bool secure)
+static enum auth_chain_method method_of(const json_t *integration, bool secure)
 {
 	const json_t *p = data_get(integration, "is.properties");
 	if (data_is(p, "type", META_INTEGRATION_JWT))
-		return META_CHAIN_TOKEN;
+		return AUTH_CHAIN_TOKEN;
 	return secure || strcasecmp(data_text(p, "roost_allow_insecure_clients"), "true") == 0
-	               ? META_CHAIN_PASSWORD
-	               : META_CHAIN_INSECURE;
+	               ? AUTH_CHAIN_PASSWORD
+	               : AUTH_CHAIN_INSECURE;
 }
 
-enum meta_chain_method meta_chain_method(struct meta *m, const char *name, bool secure)
+enum auth_chain_method auth_chain_method(struct meta *m, const char *name, bool secure)
 {
-	autofree char *user = meta_integration_user(str_of(name));
-	_cleanup_json_ json_t *chain = user ? meta_chain(m) : NULL;
-	enum meta_chain_method best = META_CHAIN_NONE;
+	autofree char *user = auth_integration_user(str_of(name));
+	_cleanup_json_ json_t *chain = user ? auth_chain(m) : NULL;
+	enum auth_chain_method best = AUTH_CHAIN_NONE;
 	DATA_EACH(integration, chain)
 		if (method_of(integration, secure) > best && may_open(m, integration, user))
 			best = method_of(integration, secure);
@@ -86,7 +86,7 @@ enum meta_chain_method meta_chain_method(struct meta *m, const char *name, bool 
 /* One integration's part in a login. Its steps return -ENOENT if the next integration may try, and -EACCES if none may. */
 struct attempt {
 	struct meta *meta;
-	const struct meta_credentials *given;
+	const struct auth_credentials *given;
 	const json_t *integration, *properties;
 	struct deadline by;
 	char *user;
@@ -102,7 +102,7 @@ static void attempt_release(struct attempt *a)
 
 static int choose_account(struct attempt *a, struct str name, struct err *err)
 {
-	a->user = meta_integration_user(name);
+	a->user = auth_integration_user(name);
 	return may_open(a->meta, a->integration, a->user)
 	               ? 0
 	               : err_set(err, -ENOENT, "the name is invalid or belongs to another account");
@@ -114,15 +114,15 @@ static int ask_directory(struct attempt *a, const char *password, struct err *er
 	if (is_stalled(a->integration))
 		return err_set(err, -EBUSY, "the LDAP server does not respond");
 	const struct deadline slow = deadline_in(SLOW_MS);
-	_cleanup_(meta_directory_freep) struct meta_directory *d =
-		meta_directory_new(a->meta, a->properties, a->by);
-	int rc = meta_directory_find(d, a->user, &a->person, err);
+	_cleanup_(auth_directory_freep) struct auth_directory *d =
+		auth_directory_new(a->meta, a->properties, a->by);
+	int rc = auth_directory_find(d, a->user, &a->person, err);
 	if (rc == 0 && json_object_get(a->person, "denied"))
 		return err_set(err, -ENOENT, "%s", data_text(a->person, "denied"));
 	if (rc == 0 && password)
-		rc = meta_directory_verify(d, a->person, password, err);
+		rc = auth_directory_verify(d, a->person, password, err);
 	note_result(a->integration, rc, slow);
-	if (rc == META_LDAP_REJECTED)
+	if (rc == AUTH_LDAP_REJECTED)
 		return err_set(err, -EACCES, "the directory rejected the password");
 	return rc < 0 ? err->code = -EBUSY : 0;
 }
@@ -137,8 +137,8 @@ static int by_password(struct attempt *a, struct err *err)
 static int by_token(struct attempt *a, struct err *err)
 {
 	_cleanup_json_ json_t *settings = NULL;
-	if (meta_integration_jwt(a->properties, &settings, err) < 0 ||
-	    meta_jwt_verify(settings, str_of(a->given->secret), a->given->patient, &a->claims,
+	if (auth_integration_jwt(a->properties, &settings, err) < 0 ||
+	    auth_jwt_verify(settings, str_of(a->given->secret), a->given->patient, &a->claims,
 	                    err) < 0)
 		return err->code == -EBUSY ? err_set(err, -EBUSY,
 		                                     "the identity provider's keys are unavailable")
@@ -174,32 +174,32 @@ static int create_account(const struct attempt *a, struct err *err)
 		return err_set(err, -EBUSY, "the account was changed concurrently");
 	log_info("account created: user=" META_USER " integration=%s", META_USER_ARG(a->user),
 	         name);
-	meta_account_report(a->user, "created by integration", name);
+	auth_account_report(a->user, "created by integration", name);
 	return 0;
 }
 
 static int admit(const struct attempt *a, json_t **ret_groups, struct err *err)
 {
-	const char *denial = meta_account_denial(a->meta, a->properties, a->user, a->person);
+	const char *denial = auth_account_denial(a->meta, a->properties, a->user, a->person);
 	const bool from_token = meta_integration_groups(a->properties) == META_GROUPS_TOKEN;
 	if (!denial && !has_account(a) && create_account(a, err) < 0)
 		return -EBUSY;
 	if (a->claims && !denial && !from_token)
-		(void)meta_record_token(a->meta, a->user, a->claims);
-	if (has_account(a) && meta_account_follow(a->meta, a->properties, a->user, a->person,
+		(void)auth_record_token(a->meta, a->user, a->claims);
+	if (has_account(a) && auth_account_follow(a->meta, a->properties, a->user, a->person,
 	                                          from_token ? a->claims : NULL, err) < 0)
 		return -EBUSY;
 	if (denial)
 		return err_set(err, -EPERM, "%s", denial);
 	if (from_token)
-		*ret_groups = meta_roles_of_groups(a->meta, json_object_get(a->person, "groups"));
+		*ret_groups = auth_roles_of_groups(a->meta, json_object_get(a->person, "groups"));
 	return 0;
 }
 
-static int try_each(struct meta *m, const struct meta_credentials *c, enum meta_chain_method method,
+static int try_each(struct meta *m, const struct auth_credentials *c, enum auth_chain_method method,
                     char out[META_USER_MAX], json_t **ret_groups, struct err *err)
 {
-	_cleanup_json_ json_t *chain = meta_chain(m);
+	_cleanup_json_ json_t *chain = auth_chain(m);
 	const struct deadline by = deadline_in(LOGIN_MS);
 	(void)err_set(err, -EACCES, "Access denied: wrong user or password");
 	DATA_EACH(integration, chain) {
@@ -214,7 +214,7 @@ static int try_each(struct meta *m, const struct meta_credentials *c, enum meta_
 			.by = by
 		};
 		const char *name = data_text(integration, "name");
-		int rc = method == META_CHAIN_TOKEN ? by_token(&a, &why) : by_password(&a, &why);
+		int rc = method == AUTH_CHAIN_TOKEN ? by_token(&a, &why) : by_password(&a, &why);
 		if (rc == 0)
 			rc = admit(&a, ret_groups, &why);
 		if (rc == 0) {
@@ -237,21 +237,21 @@ static int try_each(struct meta *m, const struct meta_credentials *c, enum meta_
 	return err->code;
 }
 
-int meta_chain_login(struct meta *m, const struct meta_credentials *c, char out[META_USER_MAX],
+int auth_chain_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                      json_t **ret_groups, struct err *err)
 {
-	_cleanup_json_ json_t *token = meta_jwt_peek(str_of(c->secret));
+	_cleanup_json_ json_t *token = auth_jwt_peek(str_of(c->secret));
 	if (token || !*c->name)
-		return try_each(m, c, META_CHAIN_TOKEN, out, ret_groups, err);
-	if (meta_chain_method(m, c->name, c->secure) == META_CHAIN_INSECURE)
-		return err_set(err, -EACCES, META_CHAIN_NEEDS_TLS);
+		return try_each(m, c, AUTH_CHAIN_TOKEN, out, ret_groups, err);
+	if (auth_chain_method(m, c->name, c->secure) == AUTH_CHAIN_INSECURE)
+		return err_set(err, -EACCES, AUTH_CHAIN_NEEDS_TLS);
 	if (!*c->secret)
 		return err_set(err, -EACCES, "Access denied: wrong user or password");
 	const int64_t wait = meta_login_turn(m, c->name, c->address, c->patient ? LOGIN_MS : 0);
 	if (wait < 0)
 		return err_set(err, -EAGAIN, META_LOGIN_SLOWED);
 	clock_sleep_ms(wait);
-	const int rc = try_each(m, c, META_CHAIN_PASSWORD, out, ret_groups, err);
+	const int rc = try_each(m, c, AUTH_CHAIN_PASSWORD, out, ret_groups, err);
 	/* An outage must not throttle the local accounts behind the same proxy. */
 	if (rc != -EBUSY)
 		meta_login_tried(m, c->name, c->address, rc == 0);
