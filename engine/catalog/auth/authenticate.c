@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/auth/jwt.h"
+#include "engine/catalog/auth/throttle.h"
 #include "engine/catalog/auth/web_session.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/common/sqlerr.h"
@@ -133,6 +134,19 @@ static int by_session(struct meta *m, const char *session, const char *address,
 	return 0;
 }
 
+static int by_password(struct meta *m, const struct auth_credentials *c, const char *user,
+                       struct err *err)
+{
+	struct auth_turn turn = { .name = c->name, .address = c->address };
+	/* An empty password is no guess: programs use it to learn whether root has one yet. */
+	if (*c->secret && auth_turn_begin(&turn, false, err) < 0)
+		return -EAGAIN;
+	const bool good = meta_password_ok(m, user, c->secret);
+	if (*c->secret)
+		auth_turn_end(&turn, good ? AUTH_RIGHT : AUTH_WRONG);
+	return good ? 0 : err_set(err, -EACCES, "Access denied: wrong user or password");
+}
+
 static int identify(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                     json_t **ret_groups, struct err *err)
 {
@@ -146,7 +160,7 @@ static int identify(struct meta *m, const struct auth_credentials *c, char out[M
 	meta_login_user(m, c->name, c->address, out);
 	return auth_uses_jwt(m, out) ? auth_verify_login_jwt(m, out, str_of(c->secret), c->address,
 	                                                     c->patient, ret_groups, err)
-	                             : meta_login(m, c->name, c->secret, c->address, out, err);
+	                             : by_password(m, c, out, err);
 }
 
 int auth_verify_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],

@@ -15,7 +15,7 @@ struct auth_credentials {
 	bool patient; /* the caller has a thread of its own */
 };
 
-/* As meta_login(), or -EBUSY if the signing keys or the directory are unavailable.
+/* Fails with -EACCES, -EAGAIN if the attempt is throttled, or -EBUSY if the signing keys or the directory are unavailable.
  * *ret_groups is the caller's, and stays NULL for a password. */
 int auth_verify_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                       json_t **ret_groups, struct err *err);

@@ -8,6 +8,7 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/auth/jwt.h"
 #include "engine/catalog/auth/ldap.h"
+#include "engine/catalog/auth/throttle.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -247,13 +248,12 @@ int auth_chain_login(struct meta *m, const struct auth_credentials *c, char out[
 		return err_set(err, -EACCES, AUTH_CHAIN_NEEDS_TLS);
 	if (!*c->secret)
 		return err_set(err, -EACCES, "Access denied: wrong user or password");
-	const int64_t wait = meta_login_turn(m, c->name, c->address, c->patient ? LOGIN_MS : 0);
-	if (wait < 0)
-		return err_set(err, -EAGAIN, META_LOGIN_SLOWED);
-	clock_sleep_ms(wait);
+	autofree char *user = auth_integration_user(str_of(c->name));
+	struct auth_turn turn = { .name = str_of(user).p, .address = c->address };
+	if (auth_turn_begin(&turn, c->patient, err) < 0)
+		return -EAGAIN;
 	const int rc = try_each(m, c, AUTH_CHAIN_PASSWORD, out, ret_groups, err);
 	/* An outage must not throttle the local accounts behind the same proxy. */
-	if (rc != -EBUSY)
-		meta_login_tried(m, c->name, c->address, rc == 0);
+	auth_turn_end(&turn, rc == 0 ? AUTH_RIGHT : rc == -EBUSY ? AUTH_UNDECIDED : AUTH_WRONG);
 	return rc;
 }

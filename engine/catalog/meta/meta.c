@@ -105,9 +105,7 @@ void meta_close(struct meta *m)
 	meta_read_views_free(m->views);
 	meta_state_free(&m->state);
 	pthread_mutex_destroy(&m->writer);
-	pthread_mutex_destroy(&m->logins_lock);
 	pthread_mutex_destroy(&m->readers_lock);
-	map_free(m->logins);
 	pthread_mutex_destroy(&m->members);
 	pthread_rwlock_destroy(&m->lock);
 	pthread_rwlock_destroy(&m->answer.lock);

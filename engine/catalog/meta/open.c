@@ -255,9 +255,7 @@ int meta_open_as(const struct meta_config *config, struct meta **ret, struct err
 	pthread_rwlock_init(&m->lock, NULL);
 	pthread_rwlock_init(&m->answer.lock, NULL);
 	pthread_mutex_init(&m->writer, NULL);
-	pthread_mutex_init(&m->logins_lock, NULL);
 	pthread_mutex_init(&m->readers_lock, NULL);
-	m->logins = map_new(free);
 	pthread_mutex_init(&m->materialized.lock, NULL);
 	pthread_mutex_init(&m->members, NULL);
 	meta_txns_init(&m->txns);

@@ -52,8 +52,6 @@ struct meta_answer { /* meta/forward.h */
 
 struct meta {
 	pthread_mutex_t writer;
-	pthread_mutex_t logins_lock;
-	struct map *logins; /* login.c: by address; by address and name, who got in */
 
 	pthread_rwlock_t lock;
 	atomic_bool writer_waits; /* for that lock */

@@ -10,6 +10,7 @@
 #include "engine/server/mysql/tls.h"
 #include "engine/catalog/auth/authenticate.h"
 #include "engine/catalog/auth/chain.h"
+#include "engine/catalog/auth/throttle.h"
 #include "engine/catalog/state/access/account_status.h"
 #include "lib/data/json.h"
 #include "lib/net/address.h"
@@ -57,17 +58,15 @@ static char *address_of(const struct wire_conn *c)
 /* Makes c->session of who has proved it, or 1045. The turn is waited for whatever the answer is, or its time would tell. */
 static int enter(struct wire_conn *c, const char *name, bool good, bool password, struct err *err)
 {
-	enum { PATIENCE_MS = 10000 };
 	autofree char *address = address_of(c);
-	int64_t wait = password ? meta_login_turn(c->server->meta, name, address, PATIENCE_MS) : 0;
-	if (wait > 0)
-		clock_sleep_ms(wait);
-	if (password && wait >= 0)
-		meta_login_tried(c->server->meta, name, address, good);
-	if (!good || wait < 0)
+	struct auth_turn turn = { .name = name, .address = address };
+	const bool throttled = password && auth_turn_begin(&turn, true, err) < 0;
+	if (password && !throttled)
+		auth_turn_end(&turn, good ? AUTH_RIGHT : AUTH_WRONG);
+	if (!good || throttled)
 		sql_audit_refused(c->server, name, c->peer);
-	if (wait < 0)
-		return err_set(err, SQL_ERR(1129), META_LOGIN_SLOWED);
+	if (throttled)
+		return err->code = SQL_ERR(1129);
 	if (!good)
 		return err_set(err, SQL_ERR(1045),
 		               "Access denied for user '%s'@'%s' (using password: %s)", name,
@@ -127,7 +126,8 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 		return enter(c, user, known && !hash[0], false, err);
 	/* That it has failed would be told at once, and uncounted: a source that is slowed says the password itself. */
 	autofree char *address = address_of(c);
-	if (known && meta_login_turn(c->server->meta, user, address, 0) == 0 &&
+	const struct auth_turn turn = { .name = user, .address = address };
+	if (known && !auth_turn_is_needed(&turn) &&
 	    wire_sha2_check(wire_sha2_of(c->wire), user, hash, c->scramble, response)) {
 		wire_begin(&c->io);
 		(void)buf_addle(&c->io.out, 1 | FAST_GOOD << 8, 2);
@@ -137,7 +137,7 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 	autofree char *password = NULL;
 	rc = ask_password(c, by, &password, err);
 	if (rc < 0) {
-		meta_login_tried(c->server->meta, user, address, false);
+		auth_turn_end(&turn, AUTH_WRONG);
 		return rc;
 	}
 	char mine[SQL_PASSWORD_HASH_MAX];

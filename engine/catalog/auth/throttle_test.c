@@ -1,0 +1,98 @@
+#include <pthread.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "engine/catalog/auth/throttle.h"
+#include "lib/base/clock.h"
+#include "lib/base/mem.h"
+
+enum { FREE_TRIES = 5, SPARE_TURNS = 5, TURN_MS = 500, THREADS = 16, RUN_MS = 1200, CHECK_MS = 2 };
+
+/* Whether the password was checked. */
+static bool attempt(const char *name, const char *address, enum auth_outcome outcome)
+{
+	struct auth_turn turn = { .name = name, .address = address };
+	const bool admitted = auth_turn_begin(&turn, false, &(struct err)ERR_INIT) == 0;
+	clock_sleep_ms(CHECK_MS);
+	if (admitted)
+		auth_turn_end(&turn, outcome);
+	return admitted;
+}
+
+struct guesses {
+	const char *address;
+	int per_name, burst;
+	struct deadline by;
+	atomic_int sent, checked;
+};
+
+static void guess(struct guesses *g)
+{
+	autofree char *name = xasprintf("user%d", g->sent++ / g->per_name);
+	g->checked += attempt(name, g->address, AUTH_WRONG);
+}
+
+static void *keep_guessing(void *arg)
+{
+	struct guesses *g = arg;
+	while (!deadline_passed(g->by))
+		guess(g);
+	return NULL;
+}
+
+static void guesses_are_slow_for_one_account_or_many(void **state)
+{
+	(void)state;
+	struct guesses all[] = { { .address = "one", .per_name = INT32_MAX, .burst = 1 },
+		                 { .address = "many", .per_name = 1, .burst = 1 },
+		                 { .address = "mixed", .per_name = 40, .burst = SPARE_TURNS } };
+	for (struct guesses *g = all; g < all + ARRAY_LEN(all); g++) {
+		pthread_t threads[THREADS];
+		const int64_t began = clock_mono_ms();
+		for (int i = 0; i < FREE_TRIES; i++)
+			guess(g);
+		g->by = deadline_in(RUN_MS);
+		for (int i = 0; i < THREADS; i++)
+			assert_int_equal(pthread_create(&threads[i], NULL, keep_guessing, g), 0);
+		for (int i = 0; i < THREADS; i++)
+			pthread_join(threads[i], NULL);
+		assert_in_range(g->checked, FREE_TRIES + 1,
+		                FREE_TRIES + g->burst + (clock_mono_ms() - began) / TURN_MS);
+	}
+}
+
+static void colleagues_pass_an_account_that_keeps_failing(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 100; i++) {
+		autofree char *name = xasprintf("colleague%d", i);
+		(void)attempt("stale", "proxy", AUTH_WRONG);
+		if (i == 50)
+			assert_true(attempt(name, "proxy", AUTH_WRONG));
+		assert_true(attempt(name, "proxy", AUTH_RIGHT));
+	}
+	assert_true(
+		auth_turn_is_needed(&(struct auth_turn){ .name = "stale", .address = "proxy" }));
+}
+
+static void an_outage_is_no_failure(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 4 * FREE_TRIES; i++)
+		assert_true(attempt("ann", "outage", AUTH_UNDECIDED));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(guesses_are_slow_for_one_account_or_many),
+		cmocka_unit_test(colleagues_pass_an_account_that_keeps_failing),
+		cmocka_unit_test(an_outage_is_no_failure),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
