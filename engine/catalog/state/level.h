@@ -21,6 +21,7 @@ enum {
 	META_LEVEL_17 = 17,
 	META_LEVEL_18 = 18,
 	META_LEVEL_19 = 19,
+	META_LEVEL_20 = 20,
 };
 
 int meta_level(struct meta *m);

@@ -49,7 +49,7 @@ static const char SINCE_15[] =
 	"str_to_date time_format time_to_sec to_datetime unix_timestamp ";
 static const char SINCE_16[] = "decimal_sum_keys duration_micros duration_text ";
 
-_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_19, "list the functions of 19");
+_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_20, "list the functions of 20");
 
 /* DuckDB's spelling of a time zone. */
 #define ZONE(z)                                           \
@@ -133,7 +133,7 @@ static int level_of(const char *name)
 	       : is_listed(SINCE_14, name) ? META_LEVEL_14
 	       : is_listed(SINCE_15, name) ? META_LEVEL_15
 	       : is_listed(SINCE_16, name) ? META_LEVEL_16
-	                                   : META_LEVEL_18; /* 17 and 19 added none */
+	                                   : META_LEVEL_18; /* 17, 19 and 20 added none */
 }
 
 struct lowering {
