@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/catalog/auth/jwt.h"
+#include "engine/catalog/auth/subject.h"
 #include "engine/catalog/auth/throttle.h"
 #include "engine/catalog/auth/web_session.h"
 #include "engine/catalog/state/access/privileges.h"
@@ -74,7 +75,8 @@ static int check_token(struct meta *m, const char *user, struct str token, bool 
 	if (!principal.len || strlen(name) != principal.len || !str_eqs(meta_user_name(user), name))
 		return err_set(err, -EACCES, "the token is for another user");
 	_cleanup_json_ json_t *roles = auth_roles_of_groups(m, json_object_get(claims, "groups"));
-	if (auth_account_set_groups(m, user, roles, claims, err) < 0)
+	if (auth_subject_bind(m, user, claims, err) < 0 ||
+	    auth_account_set_groups(m, user, roles, claims, err) < 0)
 		return err->code;
 	*ret_groups = TAKE_PTR(roles);
 	return 0;

@@ -8,6 +8,7 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/auth/jwt.h"
 #include "engine/catalog/auth/ldap.h"
+#include "engine/catalog/auth/subject.h"
 #include "engine/catalog/auth/throttle.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "lib/base/log.h"
@@ -185,6 +186,9 @@ static int admit(const struct attempt *a, json_t **ret_groups, struct err *err)
 	const bool from_token = meta_integration_groups(a->properties) == META_GROUPS_TOKEN;
 	if (!denial && !has_account(a) && create_account(a, err) < 0)
 		return -EBUSY;
+	/* A namesake's token must neither lock the account nor change its groups. */
+	if ((denial ? auth_subject_check : auth_subject_bind)(a->meta, a->user, a->claims, err) < 0)
+		return err->code;
 	if (a->claims && !denial && !from_token)
 		(void)auth_record_token(a->meta, a->user, a->claims);
 	if (has_account(a) && auth_account_follow(a->meta, a->properties, a->user, a->person,

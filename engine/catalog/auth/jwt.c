@@ -185,5 +185,8 @@ int auth_jwt_verify(const json_t *settings, struct str token, bool patient, json
 	                 json_is_array(groups) ? json_incref(groups) : json_pack("[O*]", groups),
 	                 "iat", json_object_get(claims, "iat"), "exp",
 	                 json_object_get(claims, "exp"));
+	static const char *const identity[] = { "iss", "sub", "oid" };
+	for (size_t i = 0; i < ARRAY_LEN(identity); i++)
+		json_object_set(*ret, identity[i], json_object_get(claims, identity[i]));
 	return 0;
 }

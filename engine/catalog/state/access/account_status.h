@@ -11,7 +11,7 @@
 #define META_INTEGRATION_LDAP "authentication_ldap_simple"
 #define META_INTEGRATION_JWT "authentication_jwt"
 /* A definition by user name: {locked?: by ALTER USER, suspended?: the integration's reason or "", since?: ms of the last of either,
- * entry?: the directory's ID of the person}. */
+ * entry?: the directory's ID of the person, subjects?: {issuer: {sub, oid?}} of the tokens}. */
 #define META_ACCOUNT_STATUS "account status"
 
 struct meta_state;

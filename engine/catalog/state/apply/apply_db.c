@@ -90,6 +90,7 @@ int meta_apply_set_password(struct meta_state *s, const json_t *p, json_t **ret_
 	if (s->level >= META_LEVEL_17 && !str_starts(str_of(hash), META_BY_JWT))
 		forget_tokens(s, user);
 	json_object_del(meta_state_status(s, user), "entry");
+	json_object_del(meta_state_status(s, user), "subjects");
 	if (!str_starts(str_of(hash), META_BY_INTEGRATION))
 		json_object_del(meta_state_status(s, user), "suspended");
 	meta_state_set_user(s, user, hash);

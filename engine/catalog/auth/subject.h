@@ -1,0 +1,11 @@
+/* Binds an account to one subject for each issuer of tokens, because a name can pass to another person (OpenID Connect Core,
+ * section 5.7). From feature level 20. claims: from auth_jwt_verify(); NULL, or those without a subject, always pass.
+ * Thread: safe; not under the read lock. */
+#pragma once
+
+#include "engine/catalog/state/meta.h"
+
+/* Fails with -EPERM if the account is bound to another subject. */
+int auth_subject_check(struct meta *m, const char *user, const json_t *claims, struct err *err);
+/* The same, and records a first subject. While the catalog cannot be written, a later login records it. */
+int auth_subject_bind(struct meta *m, const char *user, const json_t *claims, struct err *err);
