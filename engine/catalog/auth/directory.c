@@ -3,17 +3,24 @@
 #include <ctype.h>
 #include <errno.h>
 
-#include "engine/catalog/auth/ldap.h"
+#include "engine/catalog/auth/servers.h"
 #include "engine/catalog/state/access/secret.h"
 #include "engine/catalog/state/external.h"
+#include "lib/base/buf.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
+
+enum { NESTED_MAX = 5000, MEMBERS_AT_ONCE = 50, FILTER_MAX = 1024 * 1024 };
+
+/* The provider's groups are known by name. Nesting also leads through any other group under the base DN, which is known by its DN. */
+enum groups { PROVIDED, ANY, GROUP_KINDS };
 
 struct source {
 	const char *name, *prefix;
 	json_t *properties; /* NULL: the provider does not exist */
-	struct auth_ldap *ldap;
-	json_t *members; /* with ldap_user_search_attr: {user in lower case: [group…]} */
+	struct auth_servers *servers;
+	json_t *members
+		[GROUP_KINDS]; /* with ldap_user_search_attr: {user in lower case: [group…]} */
 };
 
 struct auth_directory {
@@ -47,9 +54,10 @@ struct auth_directory *auth_directory_new(struct meta *m, const json_t *properti
 
 static void release(struct source *s)
 {
-	auth_ldap_close(s->ldap);
+	auth_servers_free(s->servers);
 	json_decref(s->properties);
-	json_decref(s->members);
+	json_decref(s->members[PROVIDED]);
+	json_decref(s->members[ANY]);
 }
 
 void auth_directory_free(struct auth_directory *d)
@@ -84,15 +92,13 @@ static const char *setting(const struct source *s, const char *name)
 
 static int open_source(struct source *s, struct deadline by, struct err *err)
 {
-	if (s->ldap)
+	if (s->servers)
 		return 0;
 	if (!s->properties)
 		return err_set(err, -ENOENT, "it does not exist");
 	if (meta_secret_open_all(s->properties, err) < 0)
 		return err->code;
-	autofree char *url = auth_integration_url(s->properties);
 	const struct auth_ldap_config config = {
-		.url = url,
 		.insecure = strcasecmp(setting(s, "ssl_conn_allow_insecure"), "true") == 0,
 		.ca_file = setting(s, "ssl_conn_trust_store_path"),
 		.dn = setting(s, "bind_root_dn"),
@@ -101,7 +107,8 @@ static int open_source(struct source *s, struct deadline by, struct err *err)
 		.read_ms = auth_integration_int(s->properties, "ldap_conn_read_timeout"),
 		.by = by,
 	};
-	return auth_ldap_open(&config, &s->ldap, err);
+	s->servers = auth_servers_new(auth_integration_urls(s->properties), &config);
+	return 0;
 }
 
 static const json_t *values_of(const json_t *entry, size_t attribute)
@@ -145,7 +152,7 @@ static int find_user(struct auth_directory *d, const char *name, json_t **ret, s
 	autofree char *filter = auth_ldap_equals(attributes[NAME], name);
 	const struct auth_ldap_search q = { setting(s, "bind_base_dn"), filter, false, attributes };
 	_cleanup_json_ json_t *entries = json_array();
-	if (auth_ldap_search(s->ldap, &q, entries, err) < 0)
+	if (auth_servers_search(s->servers, &q, entries, err) < 0)
 		return err->code;
 	const json_t *e = json_array_get(entries, 0);
 	/* The server also matches aliases and other spellings, which would give a locked person a second account. */
@@ -161,20 +168,24 @@ static int find_user(struct auth_directory *d, const char *name, json_t **ret, s
 	return 0;
 }
 
-/* The provider's groups that meet the condition; without one, all of them and their members. */
-static int search_groups(struct source *s, const char *condition, json_t *entries, struct err *err)
+/* The groups that meet the condition; without one, all of them and their members. */
+static int search_groups(struct source *s, enum groups which, const char *condition,
+                         json_t *entries, struct err *err)
 {
 	const char *const attributes[] = { setting(s, "group_identifier_attr"),
 		                           condition ? NULL : setting(s, "group_member_attr"),
 		                           NULL };
-	autofree char *filter = xasprintf("(&%s%s)", setting(s, "group_filter"),
-	                                  condition ? condition : "(objectClass=*)");
-	const bool listed = *setting(s, "group_dn");
+	autofree char *all = xasprintf("(%s=*)", setting(s, "group_member_attr"));
+	autofree char *filter = xasprintf("(&%s%s)", which == ANY ? "" : setting(s, "group_filter"),
+	                                  condition      ? condition
+	                                  : which == ANY ? all
+	                                                 : "(objectClass=*)");
+	const bool listed = which == PROVIDED && *setting(s, "group_dn");
 	_cleanup_json_ json_t *bases = listed ? auth_integration_list(setting(s, "group_dn"), ';')
 	                                      : json_pack("[s]", setting(s, "bind_base_dn"));
 	DATA_EACH(base, bases) {
 		const struct auth_ldap_search q = { data_str(base).p, filter, listed, attributes };
-		if (auth_ldap_search(s->ldap, &q, entries, err) < 0)
+		if (auth_servers_search(s->servers, &q, entries, err) < 0)
 			return err->code;
 	}
 	return 0;
@@ -206,8 +217,8 @@ static char *user_in_dn(struct str value)
 	return auth_integration_user((struct str){ name, len });
 }
 
-static void add_member(struct source *s, const regex_t *pattern, struct str member,
-                       const char *group)
+static void add_member(const struct source *s, json_t *members, const regex_t *pattern,
+                       struct str member, const char *group)
 {
 	regmatch_t match[2];
 	if (regexec(pattern, member.p, ARRAY_LEN(match), match, 0) == 0 && match[1].rm_so >= 0)
@@ -218,48 +229,108 @@ static void add_member(struct source *s, const regex_t *pattern, struct str memb
 	autofree char *user = lists_names(s) ? auth_integration_user(member) : user_in_dn(member);
 	if (!user)
 		return;
-	if (!json_object_get(s->members, user))
-		json_object_set_new(s->members, user, json_array());
-	json_array_append_new(json_object_get(s->members, user), json_string(group));
+	if (!json_object_get(members, user))
+		json_object_set_new(members, user, json_array());
+	json_array_append_new(json_object_get(members, user), json_string(group));
 }
 
-static int read_members(struct source *s, struct err *err)
+static const char *label_of(const json_t *group, enum groups which)
+{
+	return which == ANY ? data_text(group, "dn") : first_of(group, NAME).p;
+}
+
+static int read_members(struct source *s, enum groups which, struct err *err)
 {
 	_cleanup_json_ json_t *entries = json_array();
 	regex_t pattern;
-	if (search_groups(s, NULL, entries, err) < 0)
+	if (search_groups(s, which, NULL, entries, err) < 0)
 		return err->code;
 	if (!auth_integration_pattern(setting(s, "user_search_attr"), &pattern))
 		return err_set(err, -EINVAL, "ldap_user_search_attr is invalid");
-	s->members = json_object();
+	s->members[which] = json_object();
 	DATA_EACH(group, entries)
 		DATA_EACH(member, values_of(group, 1))
-			add_member(s, &pattern, data_str(member), first_of(group, NAME).p);
+			add_member(s, s->members[which], &pattern, data_str(member),
+			           label_of(group, which));
 	regfree(&pattern);
 	return 0;
 }
 
-static int add_groups_of(struct source *s, json_t *person, struct err *err)
+/* Appends the groups that have one of these members. */
+static int add_parents(struct source *s, enum groups which, const json_t *members, json_t *groups,
+                       struct err *err)
 {
-	json_t *groups = json_object_get(person, "groups");
+	for (size_t at = 0; at < json_array_size(members);) {
+		_cleanup_buf_ struct buf terms = BUF_INIT(FILTER_MAX);
+		for (int n = 0; n < MEMBERS_AT_ONCE && at < json_array_size(members); n++) {
+			autofree char *term =
+				auth_ldap_equals(setting(s, "group_member_attr"),
+			                         data_str(json_array_get(members, at++)).p);
+			if (buf_adds(&terms, term) < 0)
+				return err_set(err, -E2BIG, "the DN of a member is too long");
+		}
+		autofree char *condition = xasprintf("(|%s)", buf_cstr(&terms));
+		_cleanup_json_ json_t *entries = json_array();
+		if (search_groups(s, which, condition, entries, err) < 0)
+			return err->code;
+		DATA_EACH(group, entries)
+			json_array_append_new(groups, json_string(label_of(group, which)));
+	}
+	return 0;
+}
+
+static int add_direct_groups(struct source *s, enum groups which, const json_t *person,
+                             json_t *groups, struct err *err)
+{
 	if (*setting(s, "user_search_attr")) {
 		autofree char *user = auth_integration_user(str_of(data_text(person, "name")));
-		if (!s->members && read_members(s, err) < 0)
+		if (!s->members[which] && read_members(s, which, err) < 0)
 			return err->code;
-		json_array_extend(groups, json_object_get(s->members, user));
+		json_array_extend(groups, json_object_get(s->members[which], user));
 		return 0;
 	}
 	const char *member = data_get_str(person, lists_names(s) ? "name" : "dn");
 	if (!member)
 		return err_set(err, -EINVAL,
 		               "a token has no DN, so ldap_user_search_attr is required");
-	autofree char *condition = auth_ldap_equals(setting(s, "group_member_attr"), member);
-	_cleanup_json_ json_t *entries = json_array();
-	if (search_groups(s, condition, entries, err) < 0)
+	_cleanup_json_ json_t *members = json_pack("[s]", member);
+	return add_parents(s, which, members, groups, err);
+}
+
+/* The search is breadth first and visits each group once, so a cycle ends it. */
+static int add_nested_groups(struct source *s, json_t *person, struct err *err)
+{
+	_cleanup_json_ json_t *seen = json_object(), *found = json_array();
+	if (add_direct_groups(s, ANY, person, found, err) < 0)
 		return err->code;
-	DATA_EACH(group, entries)
-		json_array_append_new(groups, json_string(first_of(group, NAME).p));
-	return 0;
+	while (json_array_size(found)) {
+		_cleanup_json_ json_t *level = json_array();
+		DATA_EACH(dn, found) {
+			if (!json_object_get(seen, data_str(dn).p))
+				json_array_append(level, dn);
+			json_object_set_new(seen, data_str(dn).p, json_true());
+		}
+		/* A failure would count as an outage, and end the refresh of all other accounts. */
+		if (json_object_size(seen) > NESTED_MAX) {
+			json_object_set_new(
+				person, "denied",
+				json_sprintf("the user is in more than %d nested groups",
+			                     NESTED_MAX));
+			return 0;
+		}
+		json_array_clear(found);
+		if (add_parents(s, ANY, level, found, err) < 0)
+			return err->code;
+	}
+	_cleanup_json_ json_t *all = data_keys(seen);
+	return add_parents(s, PROVIDED, all, json_object_get(person, "groups"), err);
+}
+
+static int add_groups_of(struct source *s, json_t *person, struct err *err)
+{
+	if (add_direct_groups(s, PROVIDED, person, json_object_get(person, "groups"), err) < 0)
+		return err->code;
+	return auth_integration_is_nested(s->properties) ? add_nested_groups(s, person, err) : 0;
 }
 
 static int add_groups(struct auth_directory *d, json_t *person, struct err *err)
@@ -285,7 +356,7 @@ int auth_directory_find(struct auth_directory *d, const char *name, json_t **ret
 int auth_directory_verify(struct auth_directory *d, const json_t *person, const char *password,
                           struct err *err)
 {
-	return auth_ldap_bind(d->users.ldap, data_text(person, "dn"), password, err);
+	return auth_servers_bind(d->users.servers, data_text(person, "dn"), password, err);
 }
 
 int auth_directory_probe(struct auth_directory *d, struct err *err)

@@ -24,5 +24,5 @@ int auth_directory_find(struct auth_directory *d, const char *name, json_t **ret
 /* As auth_ldap_bind(). It must be the handle's last call. */
 int auth_directory_verify(struct auth_directory *d, const json_t *person, const char *password,
                           struct err *err);
-/* Runs a search on each server. */
+/* Runs a search in the directory of the integration and of each provider. */
 int auth_directory_probe(struct auth_directory *d, struct err *err);

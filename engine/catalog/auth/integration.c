@@ -4,11 +4,14 @@
 #include "engine/catalog/auth/ldap.h"
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/external.h"
+#include "engine/catalog/state/level.h"
 #include "engine/common/sqlerr.h"
 #include "lib/data/json.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+#define NESTED "roost_nested_groups"
 
+enum { SERVERS_MAX = 16 };
 enum { USERS = 1, TOKENS = 2, GROUPS = 4, VALUE_MAX = 16384, PATTERN_MAX = 256, NAME_LIMIT = 64 };
 enum format {
 	TEXT,
@@ -61,6 +64,7 @@ static const struct property {
 	{ "ldap_group_identifier_attr", GROUPS, ATTRIBUTE, "cn" },
 	{ "ldap_group_member_attr", GROUPS, ATTRIBUTE, "member" },
 	{ "ldap_user_search_attr", GROUPS, PATTERN, "" },
+	{ NESTED, GROUPS, BOOLEAN, "" },
 	{ "ldap_conn_timeout", USERS | GROUPS, POSITIVE, "3000" },
 	{ "ldap_conn_read_timeout", USERS | GROUPS, POSITIVE, "3000" },
 	{ "ldap_cache_refresh_interval", USERS | GROUPS, POSITIVE, "300" },
@@ -126,12 +130,9 @@ int64_t auth_integration_int(const json_t *properties, const char *name)
 	return value;
 }
 
-char *auth_integration_url(const json_t *properties)
+static char *url_of(const json_t *properties, const char *host)
 {
 	enum { PLAIN = 389, TLS = 636, GLOBAL_PLAIN = 3268, GLOBAL_TLS = 3269 };
-	if (!data_is(properties, "type", META_INTEGRATION_LDAP))
-		return xstrdup(data_text(properties, "ldap_conn_url"));
-	const char *host = auth_integration_text(properties, AUTH_LDAP_USERS, "server_host");
 	const int port = (int)auth_integration_int(properties, AUTH_LDAP_USERS "server_port");
 	const bool ldaps =
 		strcasecmp(data_text(properties, AUTH_LDAP_USERS "ssl_conn_allow_insecure"),
@@ -140,6 +141,27 @@ char *auth_integration_url(const json_t *properties)
 			: port && port != PLAIN && port != GLOBAL_PLAIN;
 	const char *scheme = strstr(host, "://") ? "" : ldaps ? "ldaps://" : "ldap://";
 	return port ? xasprintf("%s%s:%d", scheme, host, port) : xasprintf("%s%s", scheme, host);
+}
+
+json_t *auth_integration_urls(const json_t *properties)
+{
+	const bool hosts = data_is(properties, "type", META_INTEGRATION_LDAP);
+	autofree char *text =
+		xstrdup(hosts ? auth_integration_text(properties, AUTH_LDAP_USERS, "server_host")
+	                      : data_text(properties, "ldap_conn_url"));
+	for (char *space = text; (space = strchr(space, ' '));)
+		*space = ',';
+	json_t *urls = auth_integration_list(text, ',');
+	DATA_EACH(host, hosts ? urls : NULL) {
+		autofree char *url = url_of(properties, data_str(host).p);
+		json_string_set(host, url);
+	}
+	return urls;
+}
+
+bool auth_integration_is_nested(const json_t *properties)
+{
+	return strcasecmp(data_text(properties, NESTED), "true") == 0;
 }
 
 int auth_integration_jwt(const json_t *properties, json_t **ret, struct err *err)
@@ -211,14 +233,48 @@ static const char *objection(enum format format, struct str value)
 	return NULL;
 }
 
-static int check_ldap(const json_t *p, unsigned type, struct err *err)
+static int check_servers(struct meta *m, const json_t *p, const char *property, struct err *err)
 {
-	const char *prefix = type == USERS ? AUTH_LDAP_USERS : AUTH_LDAP_GROUPS;
-	autofree char *url = auth_integration_url(p);
-	if (!auth_ldap_is_url(url))
+	_cleanup_json_ json_t *urls = auth_integration_urls(p);
+	bool valid = json_array_size(urls) && json_array_size(urls) <= SERVERS_MAX;
+	DATA_EACH(url, urls)
+		valid = valid && auth_ldap_is_url(data_str(url).p);
+	if (!valid)
 		return err_set(err, SQL_ERR(1064),
-		               "Property '%s%s' must name one server, as in ldaps://HOST:PORT",
-		               prefix, type == USERS ? "server_host" : "conn_url");
+		               "Property '%s' must name 1 to %d servers, as in ldaps://HOST:PORT, "
+		               "separated by commas",
+		               property, SERVERS_MAX);
+	return strpbrk(data_text(p, property), ", ") && !meta_level_reached(m, META_LEVEL_20)
+	               ? err_set(err, SQL_ERR(1235),
+	                         "A list of LDAP servers needs feature level 20; finish the "
+	                         "upgrade first")
+	               : 0;
+}
+
+static int check_nested(struct meta *m, const json_t *p, struct err *err)
+{
+	if (json_object_get(p, NESTED) && !meta_level_reached(m, META_LEVEL_20))
+		return err_set(err, SQL_ERR(1235),
+		               "Property '" NESTED
+		               "' needs feature level 20; finish the upgrade first");
+	if (!auth_integration_is_nested(p))
+		return 0;
+	if (strcasecmp(data_text(p, "ldap_group_member_attr"), "memberUid") == 0)
+		return err_set(err, SQL_ERR(1064),
+		               "Property '" NESTED
+		               "' cannot be used with memberUid, which lists no groups");
+	return *data_text(p, "ldap_bind_base_dn")
+	               ? 0
+	               : err_set(err, SQL_ERR(1064),
+	                         "Property '" NESTED "' requires 'ldap_bind_base_dn'");
+}
+
+static int check_ldap(struct meta *m, const json_t *p, unsigned type, struct err *err)
+{
+	const char *prefix = type == USERS ? AUTH_LDAP_USERS : AUTH_LDAP_GROUPS,
+		   *servers = type == USERS ? AUTH_LDAP_USERS "server_host" : "ldap_conn_url";
+	if (check_servers(m, p, servers, err) < 0 || check_nested(m, p, err) < 0)
+		return err->code;
 	if (!*auth_integration_text(p, prefix, "bind_base_dn") && !*data_text(p, "ldap_group_dn"))
 		return err_set(err, SQL_ERR(1064), "Property '%sbind_base_dn' is required", prefix);
 	if (!*auth_integration_text(p, prefix, "bind_root_dn") !=
@@ -250,7 +306,8 @@ static int check_jwt(const json_t *p, struct err *err)
 	               : 0;
 }
 
-int auth_integration_check(const char *kind, const char *name, json_t *properties, struct err *err)
+int auth_integration_check(struct meta *m, const char *kind, const char *name, json_t *properties,
+                           struct err *err)
 {
 	const bool provider = strcmp(kind, META_GROUP_PROVIDER) == 0;
 	const unsigned type = provider                                            ? GROUPS
@@ -280,7 +337,7 @@ int auth_integration_check(const char *kind, const char *name, json_t *propertie
 			return err_set(err, SQL_ERR(1064), "Property '%.100s' %s",
 			               json_object_iter_key(at), why);
 	}
-	return type == TOKENS ? check_jwt(properties, err) : check_ldap(properties, type, err);
+	return type == TOKENS ? check_jwt(properties, err) : check_ldap(m, properties, type, err);
 }
 
 char *auth_integration_user(struct str name)

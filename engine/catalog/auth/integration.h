@@ -19,14 +19,16 @@ char *auth_chain_text(struct meta *m);
 json_t *auth_chain(struct meta *m);
 
 /* kind: META_INTEGRATION or META_GROUP_PROVIDER. Error 1064 names the invalid property. */
-int auth_integration_check(const char *kind, const char *name, json_t *properties, struct err *err);
+int auth_integration_check(struct meta *m, const char *kind, const char *name, json_t *properties,
+                           struct err *err);
 
 /* The value of prefix + name, or its default, or "". */
 const char *auth_integration_text(const json_t *properties, const char *prefix, const char *name);
 int64_t auth_integration_int(const json_t *properties, const char *name);
 /* The trimmed, non-empty items of a list; a new array. */
 json_t *auth_integration_list(const char *text, char separator);
-char *auth_integration_url(const json_t *properties);
+json_t *auth_integration_urls(const json_t *properties); /* a new [URL…] */
+bool auth_integration_is_nested(const json_t *properties);
 /* As auth_jwt_settings(). */
 int auth_integration_jwt(const json_t *properties, json_t **ret, struct err *err);
 /* Compiles ldap_user_search_attr. Its first group is the user's name in a member's value. */

@@ -14,13 +14,16 @@
 #include "lib/base/buf.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_bundle.h"
+#include "lib/data/json.h"
 #include "lib/net/resolve.h"
 
 enum { WATCH_MS = 100, RESULT_MAX = 64 * 1024 * 1024, VALUE_OVERHEAD = 64 };
+enum { PAGE_ENTRIES = 500, PAGE_SHRINK = 5, PAGES_MAX = 100000 };
 
 struct auth_ldap {
 	LDAP *ld;
-	int fd; /* the library has a duplicate */
+	int fd;           /* the library has a duplicate */
+	int page_entries; /* 0: the server refuses paging */
 	int64_t read_ms;
 	struct deadline by;
 	_Atomic int64_t call_ends_ms; /* 0 between calls */
@@ -30,6 +33,7 @@ struct auth_ldap {
 
 DEFINE_CLEANUP(LDAPURLDesc, ldap_free_urldesc)
 DEFINE_CLEANUP(LDAPMessage, ldap_msgfree)
+DEFINE_CLEANUP(LDAPControl, ldap_control_free)
 
 /* The library's own timeouts cover neither a TLS handshake nor half a message. */
 static int64_t watch(void *arg)
@@ -53,8 +57,11 @@ static int end_call(struct auth_ldap *c, int code, const char *what, struct err 
 	c->call_ends_ms = 0;
 	if (code == LDAP_SUCCESS)
 		return 0;
+	const bool refused = !LDAP_API_ERROR(code) && code != LDAP_BUSY &&
+	                     code != LDAP_UNAVAILABLE && code != LDAP_OTHER;
 	return c->timed_out ? err_set(err, -ETIMEDOUT, "the LDAP server did not respond in time")
-	                    : err_set(err, -EIO, "%s: %s", what, ldap_err2string(code));
+	                    : err_set(err, refused ? -EPROTO : -EIO, "%s: %s", what,
+	                              ldap_err2string(code));
 }
 
 static void initialize(void)
@@ -151,16 +158,20 @@ static int start_tls(struct auth_ldap *c, const char *ca_file, bool ldaps, struc
 	                err);
 }
 
-int auth_ldap_open(const struct auth_ldap_config *config, struct auth_ldap **ret, struct err *err)
+int auth_ldap_open(const char *url, const struct auth_ldap_config *config, struct auth_ldap **ret,
+                   struct err *err)
 {
-	_cleanup_(ldap_free_urldescp) LDAPURLDesc *url = parse_url(config->url);
-	if (!url)
+	_cleanup_(ldap_free_urldescp) LDAPURLDesc *parsed = parse_url(url);
+	if (!parsed)
 		return err_set(err, -EINVAL, "the LDAP URL is invalid");
 	_cleanup_(auth_ldap_closep) struct auth_ldap *c = xmalloc(sizeof(*c));
-	*c = (struct auth_ldap){ .fd = -1, .read_ms = config->read_ms, .by = config->by };
-	const bool ldaps = strcmp(url->lud_scheme, "ldaps") == 0;
-	if (connect_host(c, url, deadline_min(c->by, deadline_in(config->connect_ms)), err) < 0 ||
-	    attach(c, config->url, err) < 0)
+	*c = (struct auth_ldap){
+		.fd = -1, .page_entries = PAGE_ENTRIES, .read_ms = config->read_ms, .by = config->by
+	};
+	const bool ldaps = strcmp(parsed->lud_scheme, "ldaps") == 0;
+	if (connect_host(c, parsed, deadline_min(c->by, deadline_in(config->connect_ms)), err) <
+	            0 ||
+	    attach(c, url, err) < 0)
 		return err->code;
 	background_timer(&c->watchdog, WATCH_MS, watch, c);
 	int rc = ldaps || !config->insecure ? start_tls(c, config->ca_file, ldaps, err) : 0;
@@ -248,26 +259,75 @@ static int add_entry(LDAP *ld, LDAPMessage *entry, const char *const *attributes
 	                                                    : LDAP_SUCCESS;
 }
 
-int auth_ldap_search(struct auth_ldap *c, const struct auth_ldap_search *q, json_t *entries,
-                     struct err *err)
+struct pages {
+	json_t *entries;
+	size_t bytes;
+	struct berval cookie; /* empty before the first page and after the last */
+};
+
+static void pages_release(struct pages *p)
 {
+	json_decref(p->entries);
+	ber_memfree(p->cookie.bv_val);
+}
+
+static int end_page(LDAP *ld, LDAPMessage *result, struct pages *p)
+{
+	LDAPControl **controls = NULL;
+	int code = LDAP_SUCCESS;
+	ber_memfree(p->cookie.bv_val);
+	p->cookie = (struct berval){ 0 };
+	if (ldap_parse_result(ld, result, &code, NULL, NULL, NULL, &controls, 0))
+		return LDAP_DECODING_ERROR;
+	LDAPControl *paged = ldap_control_find(LDAP_CONTROL_PAGEDRESULTS, controls, NULL);
+	if (code == LDAP_SUCCESS && paged)
+		code = ldap_parse_pageresponse_control(ld, paged, &(ber_int_t){ 0 }, &p->cookie);
+	ldap_controls_free(controls);
+	return code;
+}
+
+/* Returns an LDAP result code. The control is not critical, so a server without paging ignores it. */
+static int read_page(struct auth_ldap *c, const struct auth_ldap_search *q, struct pages *p)
+{
+	_cleanup_(ldap_control_freep) LDAPControl *paged = NULL;
+	if (c->page_entries &&
+	    ldap_create_page_control(c->ld, c->page_entries, &p->cookie, 0, &paged))
+		return LDAP_ENCODING_ERROR;
+	LDAPControl *controls[] = { paged, NULL };
 	int id = 0;
-	size_t bytes = 0;
 	begin_call(c);
 	int code = ldap_search_ext(
 		c->ld, q->base, q->only_base ? LDAP_SCOPE_BASE : LDAP_SCOPE_SUBTREE, q->filter,
-		(char **)(uintptr_t)q->attributes, 0, NULL, NULL, NULL, LDAP_NO_LIMIT, &id);
+		(char **)(uintptr_t)q->attributes, 0, controls, NULL, NULL, LDAP_NO_LIMIT, &id);
 	for (int type = 0; code == LDAP_SUCCESS && type != LDAP_RES_SEARCH_RESULT;) {
 		_cleanup_(ldap_msgfreep) LDAPMessage *message = NULL;
 		type = ldap_result(c->ld, id, LDAP_MSG_ONE, NULL, &message);
 		if (type <= 0)
 			code = LDAP_SERVER_DOWN;
 		else if (type == LDAP_RES_SEARCH_ENTRY)
-			code = add_entry(c->ld, message, q->attributes, entries, &bytes);
-		else if (type == LDAP_RES_SEARCH_RESULT &&
-		         ldap_parse_result(c->ld, message, &code, NULL, NULL, NULL, NULL, 0))
-			code = LDAP_DECODING_ERROR;
+			code = add_entry(c->ld, message, q->attributes, p->entries, &p->bytes);
+		else if (type == LDAP_RES_SEARCH_RESULT)
+			code = end_page(c->ld, message, p);
 	}
+	return code;
+}
+
+int auth_ldap_search(struct auth_ldap *c, const struct auth_ldap_search *q, json_t *entries,
+                     struct err *err)
+{
+	_cleanup_(pages_release) struct pages p = { .entries = json_array() };
+	int code = read_page(c, q, &p);
+	/* A server can limit the size of pages, or forbid paging to this account. */
+	while ((code == LDAP_ADMINLIMIT_EXCEEDED || code == LDAP_INSUFFICIENT_ACCESS ||
+	        code == LDAP_UNWILLING_TO_PERFORM) &&
+	       c->page_entries && !p.bytes) {
+		c->page_entries /= PAGE_SHRINK;
+		code = read_page(c, q, &p);
+	}
+	for (int pages = 1; code == LDAP_SUCCESS && p.cookie.bv_len; pages++)
+		code = pages < PAGES_MAX ? read_page(c, q, &p) : LDAP_SIZELIMIT_EXCEEDED;
+	if (code == LDAP_SUCCESS)
+		json_array_extend(entries, p.entries);
 	return end_call(c, q->only_base && code == LDAP_NO_SUCH_OBJECT ? LDAP_SUCCESS : code,
 	                "the LDAP search failed", err);
 }

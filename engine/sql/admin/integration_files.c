@@ -75,7 +75,7 @@ static int read_properties(const char *kind, const char *name, json_t *propertie
 		                        json_stringn(value.p, value.len)) < 0)
 			return err_set(err, -EINVAL, "%s is not valid UTF-8", path);
 	}
-	return auth_integration_check(kind, name, properties, err);
+	return 0;
 }
 
 static int apply(struct meta *m, const char *kind, const char *name, struct err *err)
@@ -83,7 +83,8 @@ static int apply(struct meta *m, const char *kind, const char *name, struct err 
 	_cleanup_json_ json_t *is = json_pack("{s:{}}", "properties"),
 			      *d = meta_definition(m, kind, str_of(name));
 	json_t *properties = json_object_get(is, "properties");
-	if (read_properties(kind, name, properties, err) < 0)
+	if (read_properties(kind, name, properties, err) < 0 ||
+	    auth_integration_check(m, kind, name, properties, err) < 0)
 		return err->code;
 	if (meta_secret_enabled(m))
 		sql_seal_definition(is);

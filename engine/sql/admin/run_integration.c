@@ -11,7 +11,7 @@
 static int create(struct sql_session *s, const struct sql_statement *st, const char *kind,
                   json_t *given, struct err *err)
 {
-	if (auth_integration_check(kind, st->name, given, err) < 0)
+	if (auth_integration_check(s->server->meta, kind, st->name, given, err) < 0)
 		return err->code;
 	return sql_session_submit(s, META_DEFINE,
 	                          json_pack("{s:s, s:s, s:b, s:{s:O}}", "kind", kind, "name",
@@ -31,7 +31,7 @@ static int alter(struct sql_session *s, const char *name, const char *kind, json
 	json_object_update(merged, given);
 	if (!data_is(merged, "type", data_text(stored, "type")))
 		return err_set(err, SQL_ERR(1064), "Cannot change the type of %s '%s'", kind, name);
-	if (auth_integration_check(kind, name, merged, err) < 0 ||
+	if (auth_integration_check(s->server->meta, kind, name, merged, err) < 0 ||
 	    sql_check_new_address(stored, given, err) < 0)
 		return err->code;
 	return sql_session_submit(s, META_REDEFINE,
