@@ -211,3 +211,15 @@ int auth_account_follow(struct meta *m, const json_t *properties, const char *us
 		return err->code;
 	return auth_account_suspend(m, user, NULL, err);
 }
+
+/* Only a login shows that the issuer still knows the person: a group can keep a deleted or disabled member. */
+bool auth_account_has_lapsed(struct meta *m, const json_t *properties, const char *user)
+{
+	if (!data_is(properties, "type", META_INTEGRATION_JWT))
+		return false;
+	_cleanup_json_ json_t *token = meta_definition(m, META_TOKEN_TIME, str_of(user));
+	return token && data_get_num(token, "is.exp", 0) +
+	                                (double)auth_integration_int(properties,
+	                                                             "roost_token_grace_second") <
+	                        (double)clock_real_ms() / 1000;
+}

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/catalog/auth/integration.h"
 #include "engine/catalog/auth/jwt.h"
 #include "engine/catalog/auth/subject.h"
 #include "engine/catalog/auth/throttle.h"
@@ -58,6 +59,13 @@ static char *name_in_any_case(struct meta *m, struct str claim)
 	char *copy = str_dup(found);
 	meta_rdunlock(m);
 	return copy;
+}
+
+char *auth_account_called(struct meta *m, const char *name)
+{
+	return auth_chain_method(m, name, true) == AUTH_CHAIN_NONE
+	               ? name_in_any_case(m, str_of(name))
+	               : auth_integration_user(str_of(name));
 }
 
 static int check_token(struct meta *m, const char *user, struct str token, bool patient,

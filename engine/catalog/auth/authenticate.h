@@ -19,6 +19,8 @@ struct auth_credentials {
  * *ret_groups is the caller's, and stays NULL for a password. */
 int auth_verify_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                       json_t **ret_groups, struct err *err);
+/* The account that a name means, which need not exist yet; malloc'd. The names of external users match in any case. */
+char *auth_account_called(struct meta *m, const char *name);
 bool auth_uses_jwt(struct meta *m, const char *user);
 /* By JWT or through a security integration. */
 bool auth_is_external_user(struct meta *m, const char *user);

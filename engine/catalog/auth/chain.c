@@ -11,6 +11,7 @@
 #include "engine/catalog/auth/subject.h"
 #include "engine/catalog/auth/throttle.h"
 #include "engine/catalog/state/access/privileges.h"
+#include "engine/common/sqlerr.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -110,7 +111,7 @@ static int choose_account(struct attempt *a, struct str name, struct err *err)
 	               : err_set(err, -ENOENT, "the name is invalid or belongs to another account");
 }
 
-/* password: NULL after a token. */
+/* password: NULL after a token, and for EXECUTE AS. */
 static int ask_directory(struct attempt *a, const char *password, struct err *err)
 {
 	if (is_stalled(a->integration))
@@ -260,4 +261,62 @@ int auth_chain_login(struct meta *m, const struct auth_credentials *c, char out[
 	/* An outage must not throttle the local accounts behind the same proxy. */
 	auth_turn_end(&turn, rc == 0 ? AUTH_RIGHT : rc == -EBUSY ? AUTH_UNDECIDED : AUTH_WRONG);
 	return rc;
+}
+
+static int refresh_account(struct attempt *a, struct err *err)
+{
+	if (auth_account_has_lapsed(a->meta, a->properties, a->user))
+		return auth_account_suspend(a->meta, a->user, AUTH_LAPSED, err);
+	if (meta_integration_groups(a->properties) != META_GROUPS_DIRECTORY)
+		return 0;
+	if (ask_directory(a, NULL, err) == -EBUSY)
+		return -EBUSY;
+	return auth_account_follow(a->meta, a->properties, a->user, a->person, NULL, err);
+}
+
+static int look_up(struct attempt *a, const json_t *scope, struct err *err)
+{
+	if (has_account(a))
+		return refresh_account(a, err) < 0 ? -EBUSY : 0;
+	/* Only a token shows that an issuer knows the person. */
+	if (!data_is(a->properties, "type", META_INTEGRATION_LDAP))
+		return -ENOENT;
+	if (ask_directory(a, NULL, err) == -EBUSY)
+		return -EBUSY;
+	if (data_get_bool(a->person, "absent", false))
+		return -ENOENT;
+	_cleanup_json_ json_t *roles = auth_roles_of_groups(a->meta,
+	                                                    json_object_get(a->person, "groups")),
+			      *unused = NULL;
+	return scope && !meta_roles_in_scope(a->meta, roles, scope) ? 0 : admit(a, &unused, err);
+}
+
+int auth_chain_look_up(struct meta *m, const char *user, const json_t *scope, struct err *err)
+{
+	_cleanup_json_ json_t *chain = auth_chain(m);
+	const struct deadline by = deadline_in(LOGIN_MS);
+	DATA_EACH(integration, chain) {
+		struct err why = ERR_INIT;
+		_cleanup_(attempt_release) struct attempt a = {
+			.meta = m,
+			.integration = integration,
+			.properties = data_get(integration, "is.properties"),
+			.by = by
+		};
+		int rc = choose_account(&a, str_of(user), &why);
+		if (rc == 0)
+			rc = look_up(&a, scope, &why);
+		if (rc == 0)
+			break;
+		if (rc == -EPERM)
+			return err_set(err, SQL_ERR(3118),
+			               "Access denied for user " META_USER ": %s",
+			               META_USER_ARG(user), why.msg);
+		if (rc != -ENOENT)
+			return err_set(
+				err, SQL_ERR(1105),
+				"Could not look up user '%s' through security integration '%s': %s",
+				user, data_text(integration, "name"), why.msg);
+	}
+	return 0;
 }

@@ -21,6 +21,10 @@ enum auth_chain_method auth_chain_method(struct meta *m, const char *name, bool 
 /* As auth_verify_login(), which also checks the lock. */
 int auth_chain_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                      json_t **ret_groups, struct err *err);
+/* For EXECUTE AS: updates the user's groups and lock from the directory, or creates the account. A name that the chain does not know
+ * is no failure. scope: NULL, or the roles outside of which a person without an account counts as unknown.
+ * Fails with error 1105 if a directory cannot answer, or 3118 if it does not admit the person. */
+int auth_chain_look_up(struct meta *m, const char *user, const json_t *scope, struct err *err);
 /* After a directory has timed out, its logins fail at once, so that they do not occupy the HTTP threads. This call ends that state
  * when the directory responds; every FE makes it regularly. */
 void auth_chain_probe(struct meta *m);

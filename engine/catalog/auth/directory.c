@@ -121,7 +121,7 @@ static struct str first_of(const json_t *entry, size_t attribute)
 	return data_str(json_array_get(values_of(entry, attribute), 0));
 }
 
-enum { NAME, UUID, AD_GUID, AD_FLAGS, NS_LOCK, POLICY_LOCK };
+enum { NAME, UUID, AD_GUID, AD_FLAGS, NS_LOCK, POLICY_LOCK, AD_EXPIRY, SHADOW_EXPIRY };
 
 /* Not the temporary lockout after wrong passwords, with which anybody could end another person's sessions. */
 static bool is_disabled(const json_t *entry)
@@ -131,6 +131,18 @@ static bool is_disabled(const json_t *entry)
 	return (str_to_i64(first_of(entry, AD_FLAGS), &flags) == 0 && flags & ACCOUNTDISABLE) ||
 	       str_caseeqs(first_of(entry, NS_LOCK), "true") ||
 	       str_eqs(first_of(entry, POLICY_LOCK), "000001010000Z");
+}
+
+/* Active Directory counts steps of 100 ns since 1601, and RFC 2307 days since 1970. Zero and negative values mean never. */
+static bool has_expired(const json_t *entry)
+{
+	const int64_t now = clock_real_ms() / 1000, steps_per_s = 10000000,
+		      s_before_1970 = 11644473600, s_per_day = 86400;
+	int64_t steps = 0, days = 0;
+	(void)str_to_i64(first_of(entry, AD_EXPIRY), &steps);
+	(void)str_to_i64(first_of(entry, SHADOW_EXPIRY), &days);
+	return (steps > 0 && steps / steps_per_s - s_before_1970 <= now) ||
+	       (days > 0 && days <= now / s_per_day);
 }
 
 static int find_user(struct auth_directory *d, const char *name, json_t **ret, struct err *err)
@@ -148,6 +160,8 @@ static int find_user(struct auth_directory *d, const char *name, json_t **ret, s
 		                           [AD_FLAGS] = "userAccountControl",
 		                           [NS_LOCK] = "nsAccountLock",
 		                           [POLICY_LOCK] = "pwdAccountLockedTime",
+		                           [AD_EXPIRY] = "accountExpires",
+		                           [SHADOW_EXPIRY] = "shadowExpire",
 		                           NULL };
 	autofree char *filter = auth_ldap_equals(attributes[NAME], name);
 	const struct auth_ldap_search q = { setting(s, "bind_base_dn"), filter, false, attributes };
@@ -160,8 +174,9 @@ static int find_user(struct auth_directory *d, const char *name, json_t **ret, s
 		json_array_size(entries) > 1 ? "the directory has several users of this name"
 		: !str_caseeqs(first_of(e, NAME), name) ? "the user is not in the directory"
 		: is_disabled(e)                        ? "the user is disabled in the directory"
+		: has_expired(e)                        ? "the user has expired in the directory"
 							: NULL;
-	*ret = denied ? json_pack("{s:s}", "denied", denied)
+	*ret = denied ? json_pack("{s:s, s:b}", "denied", denied, "absent", !e)
 	              : json_pack("{s:s, s:s, s:s, s:[]}", "name", first_of(e, NAME).p, "dn",
 	                          data_text(e, "dn"), "entry",
 	                          first_of(e, first_of(e, UUID).len ? UUID : AD_GUID).p, "groups");

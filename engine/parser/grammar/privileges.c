@@ -238,6 +238,25 @@ static int parse_named(struct sql_parser *p, struct sql_rights *r, enum meta_on 
 	return p->rc;
 }
 
+/* ROLE is not reserved: without a name after it, it is a table or a database. */
+static bool accept_role(struct sql_parser *p)
+{
+	return !sql_at_all(p, "ROLE .") && !sql_at_all(p, "ROLE ,") && !sql_at_all(p, "ROLE TO") &&
+	       !sql_at_all(p, "ROLE FROM") && sql_accept(p, "ROLE");
+}
+
+static int parse_on_groups(struct sql_parser *p, struct sql_rights *r)
+{
+	do {
+		autofree char *name = NULL;
+		if (parse_name(p, "a group", &name) < 0)
+			return p->rc;
+		autofree char *role = xasprintf(META_GROUP_ROLE "%s", name);
+		add_place(r, meta_on_words(META_ON_ROLE), NULL, role);
+	} while (sql_accept(p, ","));
+	return p->rc;
+}
+
 static int parse_on(struct sql_parser *p, struct sql_rights *r)
 {
 	static const struct {
@@ -261,6 +280,10 @@ static int parse_on(struct sql_parser *p, struct sql_rights *r)
 		add_place(r, "SYSTEM", NULL, NULL);
 		return p->rc;
 	}
+	if (accept_role(p))
+		return parse_named(p, r, META_ON_ROLE);
+	if (sql_accept(p, "EXTERNAL GROUP"))
+		return parse_on_groups(p, r);
 	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
 		bool in_db = (META_ON_ROWS | META_ON_POLICIES) & 1U << kinds[i].on;
 		if (sql_accept(p, kinds[i].all)) {

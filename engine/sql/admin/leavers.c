@@ -29,18 +29,6 @@ struct sql_leavers {
 	json_t *settings;     /* a change makes every refresh due */
 };
 
-/* Only a login shows that the issuer still knows the person: a group can keep a deleted or disabled member. */
-static bool has_lapsed(struct meta *m, const json_t *properties, const char *user)
-{
-	if (!data_is(properties, "type", META_INTEGRATION_JWT))
-		return false;
-	_cleanup_json_ json_t *token = meta_definition(m, META_TOKEN_TIME, str_of(user));
-	return token && data_get_num(token, "is.exp", 0) +
-	                                (double)auth_integration_int(properties,
-	                                                             "roost_token_grace_second") <
-	                        (double)clock_real_ms() / 1000;
-}
-
 /* unchecked: gets the users that a failure leaves unconfirmed. */
 static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_t *properties,
                     const json_t *users, json_t *unchecked, struct err *err)
@@ -56,9 +44,8 @@ static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_
 		autofree char *owner = meta_integration_of(m, user);
 		if (!owner) /* dropped or converted during the refresh */
 			continue;
-		if (has_lapsed(m, properties, user)) {
-			rc = auth_account_suspend(
-				m, user, "the user's last token has expired; log in again", err);
+		if (auth_account_has_lapsed(m, properties, user)) {
+			rc = auth_account_suspend(m, user, AUTH_LAPSED, err);
 		} else if (meta_integration_groups(properties) == META_GROUPS_DIRECTORY) {
 			reachable = reachable && auth_directory_find(d, user, &person, err) == 0;
 			rc = reachable ? auth_account_follow(m, properties, user, person, NULL, err)

@@ -5,6 +5,7 @@
 #include "engine/catalog/auth/authenticate.h"
 #include "engine/catalog/auth/jwt.h"
 #include "engine/catalog/state/level.h"
+#include "engine/sql/admin/execute_as.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/catalog/auth/accounts.h"
 #include "engine/catalog/auth/integration.h"
@@ -49,10 +50,8 @@ static int check_privileges(struct sql_session *s, const struct sql_rights *r, s
 	bool own = r->names.n == 1 && strcmp(r->names.v[0], s->user) == 0;
 	size_t i;
 	json_t *right;
-	if (r->does == SQL_SET_ROLE)
-		return 0;
-	if (r->does == SQL_EXECUTE_AS)
-		return sql_may(s, META_ON_USER, NULL, r->names.v[0], META_MAY(IMPERSONATE), err);
+	if (r->does == SQL_SET_ROLE || r->does == SQL_EXECUTE_AS)
+		return 0; /* these check for themselves */
 	int rc = check_root(s, r, err);
 	/* A password would outlive the account at the issuer, and an issuer's URL makes the FE send requests. */
 	own &= !r->password || !(names_jwt(r) || names_integration(r) ||
@@ -130,9 +129,11 @@ static int check_level(struct sql_session *s, const json_t *right, enum meta_on 
 	bool needs_18 = META_ON_POLICIES & 1U << on;
 	DATA_EACH(words, json_object_get(right, "may"))
 		needs_18 |= (META_MAY_SINCE_18 & 1ULL << meta_right_called(data_str(words).p)) != 0;
-	return needs_18 && !meta_level_reached(s->server->meta, META_LEVEL_18)
+	const int level = on == META_ON_ROLE ? META_LEVEL_20 : needs_18 ? META_LEVEL_18 : 0;
+	return level && !meta_level_reached(s->server->meta, level)
 	               ? err_set(err, SQL_ERR(1235),
-	                         "This privilege needs feature level 18; finish the upgrade first")
+	                         "This privilege needs feature level %d; finish the upgrade first",
+	                         level)
 	               : 0;
 }
 
@@ -278,16 +279,36 @@ static int place_privileges(struct sql_session *s, const struct sql_rights *r, s
 	return 0;
 }
 
+/* The role of an external group exists from the first GRANT that names the group. */
+static int create_if_group(struct sql_session *s, const char *role, struct err *err)
+{
+	if (!str_starts(str_of(role), META_GROUP_ROLE))
+		return 0;
+	return sql_session_submit(s, META_CREATE_ROLE,
+	                          json_pack("{s:s, s:b}", "role", role, "if_not_exists", 1), err);
+}
+
+static int prepare_scope(struct sql_session *s, const char *role, struct err *err)
+{
+	if (meta_role_is_built_in(role) && strcmp(role, "public") != 0)
+		return err_set(err, SQL_ERR(1064),
+		               "Cannot grant IMPERSONATE on role %s, whose members are "
+		               "administrators; grant it on a user",
+		               role);
+	return create_if_group(s, role, err);
+}
+
 static int grant(struct sql_session *s, const struct sql_rights *r, struct err *err)
 {
 	bool roles = r->does == SQL_GRANT_ROLES;
 	int rc = 0;
 	for (size_t i = 0; rc == 0 && i < json_array_size(r->rights); i++)
 		rc = check_named(s, json_array_get(r->rights, i), err);
-	if (roles && r->to_roles && !r->take && str_starts(str_of(r->names.v[0]), META_GROUP_ROLE))
-		rc = sql_session_submit(
-			s, META_CREATE_ROLE,
-			json_pack("{s:s, s:b}", "role", r->names.v[0], "if_not_exists", 1), err);
+	DATA_EACH(right, r->take ? NULL : r->rights)
+		if (rc == 0 && data_is(right, "on", meta_on_words(META_ON_ROLE)))
+			rc = prepare_scope(s, data_text(right, "name"), err);
+	if (roles && r->to_roles && !r->take)
+		rc = create_if_group(s, r->names.v[0], err);
 	for (size_t i = 0; rc == 0 && i < r->names.n; i++)
 		rc = sql_session_submit(
 			s, roles ? META_GRANT_ROLES : META_GRANT,
@@ -334,26 +355,6 @@ static int set_role(struct sql_session *s, const struct sql_rights *r, struct er
 	return 0;
 }
 
-/* The session is the other user's from now on. */
-static int execute_as(struct sql_session *s, const struct sql_rights *r, struct err *err)
-{
-	char hash[SQL_PASSWORD_HASH_MAX];
-	if (!sql_server_password(s->server, r->names.v[0], hash))
-		return err_set(err, SQL_ERR(1133), "cannot find user " META_USER "!",
-		               META_USER_ARG(r->names.v[0]));
-	if (meta_check_unlocked(s->server->meta, r->names.v[0], err) < 0)
-		return err->code;
-	if (!*s->impersonator) {
-		memcpy(s->impersonator, s->user, sizeof(s->impersonator));
-		s->impersonator_made = s->made;
-	}
-	sql_session_become(s, r->names.v[0]);
-	json_decref(s->roles);
-	s->roles = NULL;
-	sql_session_set_groups(s, NULL);
-	return 0;
-}
-
 int sql_run_rights(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                    struct err *err)
 {
@@ -368,7 +369,7 @@ int sql_run_rights(struct sql_session *s, const struct sql_statement *st, struct
 		[SQL_GRANT_ROLES] = grant,
 		[SQL_SET_ROLE] = set_role,
 		[SQL_DEFAULT_ROLE] = default_roles,
-		[SQL_EXECUTE_AS] = execute_as,
+		[SQL_EXECUTE_AS] = sql_execute_as,
 	};
 	const struct sql_rights *r = st->rights;
 	int rc = place_privileges(s, r, err);

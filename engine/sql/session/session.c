@@ -51,7 +51,9 @@ static int check_account(const struct sql_session *s, const char *user, int64_t 
 
 int sql_session_check_user(struct sql_session *s, struct err *err)
 {
-	const int rc = check_account(s, s->user, s->made, err);
+	int rc = check_account(s, s->user, s->made, err);
+	if (rc == 0 && s->impersonated_by_role)
+		rc = meta_check_no_administrator(s->server->meta, s->user, err);
 	return rc == 0 && *s->impersonator
 	               ? check_account(s, s->impersonator, s->impersonator_made, err)
 	               : rc;
@@ -87,6 +89,7 @@ struct sql_session *sql_background_copy(const struct sql_session *from, const ch
 	s->made = from->made;
 	memcpy(s->impersonator, from->impersonator, sizeof(s->impersonator));
 	s->impersonator_made = from->impersonator_made;
+	s->impersonated_by_role = from->impersonated_by_role;
 	s->roles = json_deep_copy(from->roles);
 	s->groups = json_deep_copy(from->groups);
 	memcpy(s->db, from->db, sizeof(s->db));

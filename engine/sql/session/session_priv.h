@@ -19,6 +19,7 @@ struct sql_session {
 	int64_t made;          /* as its user's account had it */
 	char impersonator[64]; /* after EXECUTE AS, the account that logged in; else "" */
 	int64_t impersonator_made;
+	bool impersonated_by_role;  /* the session then ends if its user becomes an administrator */
 	struct map *variables;      /* name -> text: what SET SESSION changed */
 	struct map *user_variables; /* @name -> the literal that means its value */
 	struct map *prepared;       /* name -> text, of PREPARE */

@@ -60,6 +60,18 @@ static void add_policy(struct meta *m, struct buf *out, const struct meta_grant 
 		(void)buf_addf(out, "ALL %s POLICIES IN ALL DATABASES", kind);
 }
 
+static void add_role(struct buf *out, struct str role)
+{
+	const bool group = str_starts(role, META_GROUP_ROLE);
+	(void)buf_adds(out, group ? "EXTERNAL GROUP '" : "ROLE '");
+	for (const char *c = role.p + (group ? strlen(META_GROUP_ROLE) : 0); *c; c++) {
+		if (*c == '\'' || *c == '\\')
+			(void)buf_addc(out, *c);
+		(void)buf_addc(out, *c);
+	}
+	(void)buf_addc(out, '\'');
+}
+
 static void add_place(struct meta *m, struct buf *out, const struct meta_grant *g)
 {
 	const char *words = meta_on_words(g->on);
@@ -81,6 +93,8 @@ static void add_place(struct meta *m, struct buf *out, const struct meta_grant *
 		(void)buf_addf(out, "ALL %sS IN ALL DATABASES", words);
 	else if (g->on == META_ON_USER && g->name)
 		(void)buf_addf(out, "%s " META_USER, words, META_USER_ARG(g->name));
+	else if (g->on == META_ON_ROLE)
+		add_role(out, str_of(g->name));
 	else if (g->name)
 		(void)buf_addf(out, "%s %s", words, g->name);
 	else if (g->db)
@@ -100,9 +114,10 @@ static void add_grant(struct meta *m, struct sql_rows *rows, const struct meta_a
 	if (!may || (gone && !catalog))
 		return;
 	sql_rows_add(rows, a->is_role ? a->name : to);
-	sql_rows_add(rows, catalog || g->on == META_ON_SYSTEM || g->on == META_ON_USER
-	                           ? catalog
-	                           : "default_catalog");
+	sql_rows_add(rows,
+	             catalog || (META_ON(SYSTEM) | META_ON(USER) | META_ON(ROLE)) & 1U << g->on
+	                     ? catalog
+	                     : "default_catalog");
 	(void)buf_adds(&text, "GRANT ");
 	add_words(&text, may);
 	(void)buf_adds(&text, " ON ");

@@ -428,3 +428,91 @@ bool meta_role_is_active(struct meta *m, const struct meta_who *who, const char 
 	_cleanup_json_ json_t *active = meta_roles_of(m, who, true);
 	return leads_to(&m->state, active, role, SIZE_MAX);
 }
+
+/* == impersonation by role =================================================================================== */
+static void add_with_inherited(const struct meta_state *s, struct role_set *set,
+                               const json_t *roles)
+{
+	DATA_EACH(role, roles)
+		role_set_add(set, data_str(role).p);
+	add_inherited(s, set, SIZE_MAX);
+}
+
+static void add_scope(const struct meta_account *a, json_t *scope)
+{
+	for (size_t i = 0; a && i < a->grants.n; i++) {
+		const struct meta_grant *g = &a->grants.v[i];
+		if (g->on == META_ON_ROLE && g->name && g->may & META_MAY(IMPERSONATE))
+			json_array_append_new(scope, json_string(g->name));
+	}
+}
+
+json_t *meta_impersonation_scope(struct meta *m, const struct meta_who *who)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	_cleanup_json_ json_t *active = meta_roles_of(m, who, true);
+	_cleanup_(role_set_clear) struct role_set set = { 0 };
+	json_t *scope = json_array();
+	role_set_add(&set, "public");
+	add_with_inherited(&m->state, &set, active);
+	add_scope(meta_account(m, who->user, false), scope);
+	for (size_t i = 0; i < set.names.n; i++)
+		add_scope(meta_account(m, set.names.v[i], true), scope);
+	return scope;
+}
+
+static bool is_in_scope(const struct meta_state *s, const json_t *roles, const json_t *scope)
+{
+	DATA_EACH(role, scope)
+		if (str_eqs(data_str(role), "public") ||
+		    leads_to(s, roles, data_str(role).p, SIZE_MAX))
+			return true;
+	return false;
+}
+
+bool meta_roles_in_scope(struct meta *m, const json_t *roles, const json_t *scope)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	return is_in_scope(&m->state, roles, scope);
+}
+
+bool meta_user_in_scope(struct meta *m, const char *user, const json_t *scope)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	_cleanup_json_ json_t *roles = meta_roles_of(m, &(struct meta_who){ .user = user }, false);
+	return meta_state_user(&m->state, user) && is_in_scope(&m->state, roles, scope);
+}
+
+/* IMPERSONATE counts, because a second EXECUTE AS could reach an administrator. */
+static bool administers(const struct meta_account *a)
+{
+	for (size_t i = 0; a && i < a->grants.n; i++)
+		if (a->grants.v[i].on == META_ON_SYSTEM ||
+		    a->grants.v[i].may & META_MAY(IMPERSONATE))
+			return true;
+	return false;
+}
+
+int meta_check_no_administrator(struct meta *m, const char *user, struct err *err)
+{
+	_cleanup_meta_rdunlock_ struct meta *locked = m;
+	meta_rdlock(locked);
+	const struct meta_account *a = meta_account(m, user, false);
+	_cleanup_(role_set_clear) struct role_set set = { 0 };
+	add_with_inherited(&m->state, &set, a ? a->roles : NULL);
+	bool is = strcmp(user, "root") == 0 || administers(a);
+	for (size_t i = 0; !is && i < set.names.n; i++) {
+		const char *role = set.names.v[i];
+		is = strcmp(role, "public") != 0 &&
+		     (meta_role_is_built_in(role) || administers(meta_account(m, role, true)));
+	}
+	return is ? err_set(err, SQL_ERR(5203),
+	                    "Access denied; user " META_USER
+	                    " is an administrator, and IMPERSONATE on a role or group excludes "
+	                    "administrators",
+	                    META_USER_ARG(user))
+	          : 0;
+}

@@ -25,7 +25,8 @@
 	X(FUNCTION, "FUNCTION")               \
 	X(GLOBAL_FUNCTION, "GLOBAL FUNCTION") \
 	X(ROW_POLICY, "ROW ACCESS POLICY")    \
-	X(MASKING_POLICY, "MASKING POLICY")
+	X(MASKING_POLICY, "MASKING POLICY")   \
+	X(ROLE, "ROLE")
 
 enum meta_on {
 #define X(NAME, words) META_ON_##NAME,
@@ -72,7 +73,7 @@ enum meta_on {
 	X(CREATE_EXTERNAL_CATALOG, "CREATE EXTERNAL CATALOG", META_ON(SYSTEM))                 \
 	X(CREATE_GLOBAL_FUNCTION, "CREATE GLOBAL FUNCTION", META_ON(SYSTEM))                   \
 	X(CREATE_STORAGE_VOLUME, "CREATE STORAGE VOLUME", META_ON(SYSTEM))                     \
-	X(IMPERSONATE, "IMPERSONATE", META_ON(USER))                                           \
+	X(IMPERSONATE, "IMPERSONATE", META_ON(USER) | META_ON(ROLE))                           \
 	X(APPLY, "APPLY", META_ON_POLICIES)                                                    \
 	X(CREATE_ROW_POLICY, "CREATE ROW ACCESS POLICY", META_ON(DATABASE))                    \
 	X(CREATE_MASKING_POLICY, "CREATE MASKING POLICY", META_ON(DATABASE))                   \
@@ -104,7 +105,7 @@ uint64_t meta_rights_on(enum meta_on on);
 struct meta_grant {
 	enum meta_on on;
 	int64_t db, id;       /* 0: all of them; a grant on a database has it in db */
-	char *name;           /* of a user, group or volume; NULL: all */
+	char *name;           /* of a user, role, group or volume; NULL: all */
 	uint64_t may, option; /* option: those that it may pass on */
 };
 struct meta_account { /* a user but root, or a role but those of StarRocks */
@@ -147,5 +148,13 @@ bool meta_sees_db(struct meta *m, const struct meta_who *who, const char *db);
 /* Whether the table has no policy that the user could not detach. Under the read lock. */
 bool meta_controls_policies(struct meta *m, const struct meta_who *who, const char *db,
                             const char *name);
+
+/* IMPERSONATE on a role covers its members, except administrators. These functions take the read lock.
+ * A scope is a new array of the roles on which a user has that privilege. Inherited and inactive roles make a member too. */
+json_t *meta_impersonation_scope(struct meta *m, const struct meta_who *who);
+bool meta_roles_in_scope(struct meta *m, const json_t *roles, const json_t *scope);
+bool meta_user_in_scope(struct meta *m, const char *user, const json_t *scope);
+/* Fails with error 5203 if the user has a built-in role, a privilege on SYSTEM or IMPERSONATE, other than through public. */
+int meta_check_no_administrator(struct meta *m, const char *user, struct err *err);
 
 #endif

@@ -236,6 +236,7 @@ static void forget_role(struct meta_state *s, const char *name)
 		remove_name(a->roles, name);
 		remove_name(a->defaults, name);
 	}
+	meta_grants_forget_name(s, META_ON_ROLE, 0, name);
 }
 
 int meta_apply_drop_account(struct meta_state *s, const json_t *p, json_t **ret_result,
@@ -339,6 +340,8 @@ static int read_place(struct meta_state *s, const json_t *p, struct meta_grant *
 		               name);
 	if (!db && name && g->on == META_ON_USER && !meta_state_user(s, name))
 		return unknown(false, name, err);
+	if (g->on == META_ON_ROLE && !role_exists(s, str_of(name).p))
+		return unknown(true, str_of(name).p, err);
 	g->db = d ? d->id : 0;
 	g->id = t && !by_name ? t->id : 0;
 	g->name = by_name && name ? xstrdup(name) : NULL;
