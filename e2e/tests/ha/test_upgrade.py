@@ -17,6 +17,7 @@ from disk_fixture import s3_access
 from engine_fixture import BUILD, PATIENCE
 from faults_fixture import S3_PASSWORD, S3_USER, SOAK, call
 from ha_fixture import Replicated
+from issuer_fixture import Issuer
 from releases import release
 from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
@@ -128,6 +129,31 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
         for name in ("fe", "be0") if rises else ():
             assert_refused(e, name, old, "use a newer release" if level > 12 else "Is a directory")
             writer.check()
+
+
+@pytest.mark.long("faults")
+def test_directory_features_wait_for_level_20():
+    provider = ("CREATE GROUP PROVIDER {} PROPERTIES ('type' = 'ldap', 'ldap_bind_base_dn' = 'dc=example', "
+                "'ldap_group_filter' = '(cn=*)', 'ldap_conn_url' = {})").format
+    newer = ["GRANT IMPERSONATE ON EXTERNAL GROUP finance TO ann", provider("two", "'ldap://127.0.0.1,ldap://127.0.0.2'"),
+             provider("nested", "'ldap://127.0.0.1', 'roost_nested_groups' = 'true'")]
+    with Mixed(release(PREVIOUS_RELEASE), fes=3, be=0) as e, Issuer() as issuer:
+        def admits(sub, fe):
+            bearer = {"Authorization": "Bearer " + issuer.keys[0].token(sub, name="ann")}
+            return call(e.fe_ports[fe][0], "GET", "/api/roost/ui", headers=bearer)[0] == 200
+
+        e.sql(f"CREATE USER ann IDENTIFIED WITH authentication_jwt AS '{json.dumps({'jwks_url': issuer.url, 'principal_field': 'name'})}'")
+        for fe in 2, 1:
+            e.switch(e.name(fe), BUILD)
+            assert all(admits(f"person {i}", i) for i in range(3))
+            for statement in newer:
+                with pytest.raises(pymysql.MySQLError, match="feature level 20"):
+                    e.sql(statement, fe=fe)
+        e.switch("fe", BUILD)
+        e.wait("the level rises", lambda: e.level() == (20, "CURRENT"))
+        for statement in newer:
+            e.sql(statement, fe=0)
+        assert [admits(sub, 0) for sub in ("first", "second", "first")] == [True, False, True]
 
 
 @pytest.mark.long("faults")

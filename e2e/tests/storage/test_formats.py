@@ -86,6 +86,11 @@ def test_engine_data(folder, catalog):
                 for table, why in ("heir", "inherited"), ("by_list", "Unknown column"):
                     with pytest.raises(pymysql.MySQLError, match=why):
                         e.sql(f"SELECT * FROM shop.{table}", user="ann", password="plum 7")
+            if int(folder.name) >= 20:
+                e.sql("EXECUTE AS viewer WITH NO REVERT", user="bi", password="")
+                assert "EXTERNAL GROUP 'finance'" in str(e.sql("SHOW GRANTS FOR bi"))
+                assert "roost_nested_groups" in str(e.sql("SHOW CREATE GROUP PROVIDER teams"))
+                assert [e.admits_holder(sub) for sub in ("second", "first")] == [False, True]
             for table in ("shop.kept", "shop.lake"):  # a new column and a delete on top
                 e.sql(f"INSERT INTO {table} (k, g) VALUES (-1, 'new')")
                 e.sql(f"ALTER TABLE {table} ADD COLUMN later BIGINT AS k + 1")

@@ -20,7 +20,8 @@ import boto3
 import botocore.exceptions
 import pytest
 
-from faults_fixture import S3_PASSWORD, S3_USER, Faulty, minio
+from faults_fixture import S3_PASSWORD, S3_USER, Faulty, call, minio
+from issuer_fixture import Key
 
 PASSWORD = "root's own"
 # In the order of the fixtures: http, rpc, MySQL, edit log; be_port, http, heartbeat, brpc; S3, console.
@@ -66,6 +67,12 @@ class Kept(Faulty):
                 archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Debian 12's Python has no filters
                 archive.extractall(self.folder)
             (self.folder / catalog).rename(self.folder / "meta")
+
+    def admits_holder(self, sub):
+        """Whether the JWT user of the samples can log in with this subject."""
+        key = Key("sample", "ES256")
+        (self.folder / "keys").write_text(json.dumps({"keys": [key.public()]}))
+        return call(self.http_port, "GET", "/api/roost/ui", headers={"Authorization": "Bearer " + key.token(sub, name="holder")})[0] == 200
 
     def __enter__(self):
         if self.kept:

@@ -23,7 +23,7 @@ def dn(name: str) -> str:
 class Directory:
     """Like Active Directory, it accepts an empty password as an anonymous bind."""
 
-    def __init__(self, folder: pathlib.Path) -> None:
+    def __init__(self, folder: pathlib.Path, settings: str = "") -> None:
         roots = subprocess.check_output([REPO / "e2e/tools/unpacked", "slapd", "ldap-utils", "libwrap0", "libltdl7"], text=True).split()
         self.server, self.tools = roots[:2]
         self.env = {"LD_LIBRARY_PATH": ":".join(str(path) for root in roots for path in pathlib.Path(root).glob("usr/lib/*-linux-gnu"))}
@@ -31,7 +31,8 @@ class Directory:
         schemas = "".join(f"include {self.server}/etc/ldap/schema/{name}.schema\n" for name in ("core", "cosine", "nis"))
         (folder / "slapd.conf").write_text(
             f"{schemas}attributetype (1.2.840.113556.1.4.8 NAME 'userAccountControl' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27)\n"
-            f"moduleload {self.server}/usr/lib/ldap/back_mdb.so\nallow bind_anon_dn\n"
+            "attributetype (1.2.840.113556.1.4.159 NAME 'accountExpires' SYNTAX 1.3.6.1.4.1.1466.115.121.1.27)\n"
+            f"moduleload {self.server}/usr/lib/ldap/back_mdb.so\nallow bind_anon_dn\n{settings}"
             f"TLSCertificateFile {folder}/tls.crt\nTLSCertificateKeyFile {folder}/tls.key\n"
             f"database mdb\ndbnosync\nsuffix {BASE}\nrootdn {ADMIN}\nrootpw {SECRET}\ndirectory {folder}\n")
 

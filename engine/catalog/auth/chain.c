@@ -189,7 +189,7 @@ static int admit(const struct attempt *a, json_t **ret_groups, struct err *err)
 		return -EBUSY;
 	/* A namesake's token must neither lock the account nor change its groups. */
 	if ((denial ? auth_subject_check : auth_subject_bind)(a->meta, a->user, a->claims, err) < 0)
-		return err->code;
+		return err->code == -EPERM ? -EPERM : -EBUSY;
 	if (a->claims && !denial && !from_token)
 		(void)auth_record_token(a->meta, a->user, a->claims);
 	if (has_account(a) && auth_account_follow(a->meta, a->properties, a->user, a->person,

@@ -79,8 +79,8 @@ int auth_subject_bind(struct meta *m, const char *user, const json_t *claims, st
 		rc = meta_leaderless_ms(m) > 0 ? -EAGAIN : record(m, user, status, claims);
 		if (rc < 0 && rc != SQL_ERR(1213) && rc != SQL_ERR(1064))
 			return 0;
-		if (meta_catch_up(m, deadline_in(META_PATIENCE_MS), err) < 0)
+		if (rc < 0 && meta_catch_up(m, deadline_in(META_PATIENCE_MS), err) < 0)
 			break;
 	}
-	return err_set(err, -EBUSY, "could not record the token's subject; try again");
+	return err_set(err, -EAGAIN, "could not record the token's subject; try again");
 }

@@ -53,8 +53,8 @@ static int check_privileges(struct sql_session *s, const struct sql_rights *r, s
 	if (r->does == SQL_SET_ROLE || r->does == SQL_EXECUTE_AS)
 		return 0; /* these check for themselves */
 	int rc = check_root(s, r, err);
-	/* A password would outlive the account at the issuer, and an issuer's URL makes the FE send requests. */
-	own &= !r->password || !(names_jwt(r) || names_integration(r) ||
+	/* A password would outlive the account at the issuer or an impersonation, and an issuer's URL makes the FE send requests. */
+	own &= !r->password || !(names_jwt(r) || names_integration(r) || s->impersonated_by_role ||
 	                         auth_is_external_user(s->server->meta, s->user));
 	own &= !r->lock && !r->unlock;
 	if (rc < 0 || (r->does == SQL_DEFAULT_ROLE && own) ||

@@ -295,7 +295,8 @@ static int may_set(struct sql_session *s, const struct sql_statement *st, struct
 			rc = err_set(err, SQL_ERR(5203),
 			             "Access denied; only root can change the user root");
 		else if (other || (a->kind == SQL_SET_PASSWORD &&
-		                   auth_is_external_user(s->server->meta, s->user)))
+		                   (s->impersonated_by_role ||
+		                    auth_is_external_user(s->server->meta, s->user))))
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(GRANT), err);
 		else if (a->kind == SQL_SET_VARIABLE && a->scope == SQL_SCOPE_GLOBAL)
 			rc = sql_may(s, META_ON_SYSTEM, NULL, NULL, META_MAY(OPERATE), err);
