@@ -61,7 +61,7 @@ GROUPS = {
     "down": Group("e2e/cluster/", "e2e", {"harness": "cluster_down"}),
 }
 # Further variants of features that `make test` covers: patterns for the start of a test's name after `test_`, by group and file.
-RECENT = f"(17|{PREVIOUS_LEVEL}|19)"  # the formats of the last minor release and of this one
+RECENT = f"(17|{PREVIOUS_LEVEL}|19|20)"  # the formats of the last minor release and of this one
 VARIANTS = {
     "operator": {
         "autoscaling/keda": "operator_follows_keda the_operator_yields a_manifest_that_ends cns_start_but a_warehouse_has "
@@ -103,6 +103,7 @@ VARIANTS = {
         "load/connector_read": "a_scan_waits",
         "load/routine_load": "oauth_tokens msk_iam an_offline_partition each_message_is_loaded_once a_recreated_topic avro_values "
                              "nested_avro an_avro_boolean debezium_deletes the_halves_of a_batch_with_colliding",
+        "security/company_directory": r"size_limits\[(?!size=30) nested_groups\w+\[(?!dn) too_many a_replica\w+\[frozen",
         "security/directory": r"an_open_session\w+\[(?!lea) a_leaver\w+\[(?!removed) an_outage\[down settings_from_files",
         "security/privileges": "the_table_of_grants",
         "security/query_port_tls": r"clients_connect\[(?!pem) what_cannot_serve",
