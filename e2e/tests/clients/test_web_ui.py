@@ -43,6 +43,7 @@ def test_from_the_catalog_by_keyboard_to_a_chart(page):
     page.go("loads")
     page.shows("views", "daily")
     page.shows("tasks", "success")
+    page.shows("tasks", "Refresh of daily")
     page.go("query")
     page.click("#tree summary", "sales")
     page.click("#tree button", "Partitions")
@@ -123,6 +124,7 @@ def test_one_stops_and_kills_ones_own_and_sees_no_others(engine, page):
         page.shows("running-queries", "range")
         seen = page.run("JSON.stringify(latest)")
         page.run("document.querySelector('#running-queries button').click()")
+        page.click("#kill button", "Kill query")
         page.ask(f"KILL QUERY '{query}'", "Unknown query id")
         assert own.exception().args[0] == 1317 and not others.done()
         engine.sql(f"KILL QUERY '{query}'")
@@ -138,7 +140,8 @@ def test_a_thousand_queries_at_once(engine, page):
         engine.wait("all are there", lambda: len(engine.sql("SHOW RUNNING QUERIES")) == 1000)
         page.wait("document.querySelectorAll('#running-queries button').length === 200")
         victim = page.run("(b => (b.click(), b.title))(document.querySelector('#running-queries button'))").split()[1]
-        page.until("its end", lambda: victim[:13] not in page.text("running-queries"))
+        page.click("#kill button", "Kill query")
+        page.until("its end", lambda: victim[:8] not in page.text("running-queries"))
         assert len(engine.sql("SHOW RUNNING QUERIES")) == 999
     page.shows("running-queries", "Nothing is running")
 

@@ -233,10 +233,10 @@ def test_history_filters_and_the_profile(page):
     assert page.texts("#plan .stage")
     page.shows("operators", "OUTPUT")
     page.choose("filter-text", "VISITS")
-    assert len(page.texts("#ended a")) == 1
-    fits_both_widths(page, "queries")
+    page.until("one match", lambda: len(page.texts("#ended a")) == 1)
+    fits_both_widths(page, "profile")
     page.choose("filter-state", "Error")
-    assert page.text("ended") == "No query matches."
+    page.shows("ended", "No query matches.")
 
 
 def request(engine, method, path, body=None, user="root", **headers):

@@ -209,8 +209,7 @@ def test_the_page_draws_a_profile(engine, cursor):
     assert len(rows) == 3
     with Browser(credentials=("root", "")) as browser:
         browser.open(f"http://127.0.0.1:{engine.http_port}/#/queries")
-        browser.wait("document.querySelectorAll('#ended a').length > 0")
-        assert browser.run("document.getElementById('ended').textContent.includes('SELECT')") is False, "nobody has signed in"
+        browser.wait("document.getElementById('ended')?.textContent === 'Sign in to see the history.'")
         browser.log_in()
         browser.wait("document.getElementById('ended').textContent.includes('SELECT')")
         browser.run(f"document.querySelector('#ended a[title=\"{query}\"]').click()")

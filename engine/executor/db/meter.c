@@ -218,6 +218,23 @@ void duck_meter_end(struct duck_meter *m, struct duck_usage *u)
 	pthread_mutex_unlock(&m->lock);
 }
 
+json_t *duck_meter_report(struct duck_meter *m, const void *arg)
+{
+	json_t *stats = NULL;
+	if (!m)
+		return NULL;
+	pthread_mutex_lock(&m->lock);
+	for (const struct duck_usage *u = m->running; u && !stats; u = u->next)
+		if (u->arg == arg && u->cpu_us)
+			stats = json_pack("{s:I, s:I, s:I, s:I}", "cpu_ms",
+			                  (json_int_t)(u->cpu_us / 1000), "mem",
+			                  (json_int_t)u->bytes, "spill_bytes",
+			                  (json_int_t)u->spill_bytes, "input_bytes",
+			                  (json_int_t)u->input_bytes);
+	pthread_mutex_unlock(&m->lock);
+	return stats;
+}
+
 unsigned duck_meter_running(struct duck_meter *m)
 {
 	unsigned n = 0;

@@ -26,6 +26,7 @@ struct duck_usage {
 	int64_t cpu_limit_us;
 	void (*over)(void *arg);
 	void *arg;
+	_Atomic int64_t input_bytes; /* The caller may set it at any time. */
 	/* To be read after duck_meter_end(). */
 	int64_t cpu_us, bytes, spill_bytes;
 	bool evicted;
@@ -39,6 +40,8 @@ int duck_meter_start(struct duck *d, struct duck_meter **ret, struct err *err);
 void duck_meter_stop(struct duck_meter *m); /* NULL is fine, here and below */
 void duck_meter_begin(struct duck_meter *m, struct duck_usage *u);
 void duck_meter_end(struct duck_meter *m, struct duck_usage *u);
+/* Returns {cpu_ms, mem, spill_bytes, input_bytes} so far of the running task with that `arg`, or NULL. */
+json_t *duck_meter_report(struct duck_meter *m, const void *arg);
 unsigned duck_meter_running(struct duck_meter *m);
 
 #endif

@@ -354,13 +354,16 @@ static bool report_progress(struct server *s)
 	for (const struct job *j = s->jobs; j; j = j->next) {
 		uint64_t scanned = 0, rows = 0;
 		any |= j->progress != NULL;
-		if (tasks && j->progress && j->running)
-			scan_progress(&j->task, &scanned, &rows);
-		if (rows)
-			json_array_append_new(tasks, json_pack("{s:o, s:I, s:I}", "of",
-			                                       json_deep_copy(j->progress),
-			                                       "scanned", (json_int_t)scanned,
-			                                       "rows", (json_int_t)rows));
+		if (!tasks || !j->progress || !j->running)
+			continue;
+		scan_progress(&j->task, &scanned, &rows);
+		json_t *stats = duck_meter_report(s->duck->meter, &j->task);
+		if (rows || stats)
+			json_array_append_new(tasks,
+			                      json_pack("{s:o, s:I, s:I, s:o*}", "of",
+			                                json_deep_copy(j->progress), "scanned",
+			                                (json_int_t)scanned, "rows",
+			                                (json_int_t)rows, "stats", stats));
 	}
 	(void)pthread_mutex_unlock(&s->lock);
 	if (tasks)

@@ -277,6 +277,7 @@ json_t *duck_task_run(struct duck *d, struct duck_task *t, const json_t *request
 		rc = settings(t, request, &err);
 	if (rc == 0)
 		rc = inputs(t, request, &err);
+	used.input_bytes = (int64_t)t->input_bytes;
 	if (rc == 0)
 		rc = choose_statement(t, request, &err);
 	if (rc == 0)

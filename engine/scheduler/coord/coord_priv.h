@@ -44,7 +44,7 @@ struct run_task {
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
 	bool ahead;    /* it only reads, for the task of that number */
 	bool plain;    /* a request with chunks was rejected */
-	int64_t scanned, to_scan; /* rows, as last reported */
+	json_t *report; /* This is its last entry of common/exec/progress.h, or NULL. */
 	char *url, *body;
 	struct coord_chunked chunked;
 	struct http_call call; /* of the attempt that runs */
@@ -128,6 +128,8 @@ void coord_keep(struct run *r); /* keep.c */
 json_t *coord_profile(const struct run *r);
 /* progress.c */
 void coord_tell_progress(struct run *r); /* when it is time to */
+/* After a failure, this briefly waits for the last reports of the unfinished tasks. */
+void coord_collect_progress(struct run *r);
 bool coord_take_progress(struct run *r,
                          const struct http_done *done); /* false: it is another call */
 void coord_polls_free(struct run *r);

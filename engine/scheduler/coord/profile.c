@@ -3,6 +3,12 @@
 #include "engine/common/rpc.h"
 #include "lib/data/json.h"
 
+/* A task that failed or was interrupted counts with its last report. */
+static int64_t used_by(const struct run_task *t, const char *path)
+{
+	return data_get_int(t->answer ? t->answer : t->report, path, 0);
+}
+
 /* The sums of the tasks' counters under a path; NULL if none has any. */
 static json_t *sum_counters(const struct run *r, size_t stage, const char *path)
 {
@@ -89,7 +95,7 @@ static void add_measurements(const struct run *r, size_t stage, json_t *to)
 	for (size_t k = 0; k < ARRAY_LEN(sums); k++) {
 		int64_t sum = 0;
 		for (size_t i = 0; i < n; i++)
-			sum += data_get_int(tasks[i].answer, sums[k][1], 0);
+			sum += used_by(&tasks[i], sums[k][1]);
 		if (sum)
 			json_object_set_new(to, sums[k][0], json_integer(sum));
 	}
@@ -111,15 +117,15 @@ json_t *coord_profile(const struct run *r)
 			const struct run_task *t = &r->tasks[r->first[s] + i];
 			int64_t ms = data_get_int(t->answer, "stats.wall_ms", 0);
 			int64_t made = data_get_int(t->answer, "rows", 0);
-			int64_t held = data_get_int(t->answer, "stats.mem", 0);
+			int64_t held = used_by(t, "stats.mem");
 			memory = held > memory ? held : memory;
 			out_of_memory += t->out_of_memory;
 			rows += made;
 			stored += coord_is_stored(t);
 			most = made > most ? made : most;
 			bytes += data_get_int(t->answer, "bytes", 0);
-			input += data_get_int(t->answer, "stats.input_bytes", 0);
-			cpu += data_get_int(t->answer, "stats.cpu_ms", 0);
+			input += used_by(t, "stats.input_bytes");
+			cpu += used_by(t, "stats.cpu_ms");
 			wall = ms > wall ? ms : wall;
 			retries += t->attempts > 1 ? t->attempts - 1 : 0;
 			done += t->state == TASK_DONE;

@@ -2,12 +2,13 @@
  * has no effect. */
 #include <sys/param.h>
 
+#include "engine/common/exec/progress.h"
 #include "engine/common/rpc.h"
 #include "engine/scheduler/coord/coord_priv.h"
 #include "engine/scheduler/profile/profile.h"
 #include "lib/data/json.h"
 
-enum { POLL_MS = 1000, POLL_TIMEOUT_MS = 5000, REPLY_MAX = 256 * 1024 };
+enum { POLL_MS = 1000, POLL_TIMEOUT_MS = 5000, LAST_POLL_MS = 200, REPLY_MAX = 256 * 1024 };
 #define TASK_ROWS_MAX (INT64_C(1) << 40)
 
 struct coord_poll {
@@ -31,6 +32,8 @@ void coord_polls_free(struct run *r)
 {
 	while (r->polls)
 		remove_poll(&r->polls);
+	for (size_t i = 0; i < r->n_tasks; i++)
+		json_decref(TAKE_PTR(r->tasks[i].report));
 }
 
 static void poll_node(struct run *r, const struct run_task *t)
@@ -76,8 +79,8 @@ bool coord_take_progress(struct run *r, const struct http_done *done)
 		struct run_task *t = &r->tasks[r->first[stage] + task];
 		if (data_get_int(one, "of.attempt", -1) != t->attempts - 1)
 			continue;
-		t->scanned = rows_at(one, "scanned");
-		t->to_scan = rows_at(one, "rows");
+		json_decref(t->report);
+		t->report = json_incref(one);
 	}
 	return true;
 }
@@ -91,9 +94,9 @@ static void count_rows(const struct run *r, struct profile_scan *to)
 		for (size_t i = 0; i < r->d->stages[s].n_tasks; i++) {
 			const struct run_task *t = &r->tasks[r->first[s] + i];
 			const bool done = t->state == TASK_DONE;
-			const int64_t all =
-				done ? rows_at(t->answer, "stats.scan.rows") : t->to_scan;
-			scanned += done ? all : t->scanned;
+			const int64_t all = done ? rows_at(t->answer, "stats.scan.rows")
+			                         : rows_at(t->report, "rows");
+			scanned += done ? all : rows_at(t->report, "scanned");
 			rows += all;
 			known += done || all;
 		}
@@ -119,13 +122,25 @@ void coord_tell_progress(struct run *r)
 			done[s] += r->tasks[r->first[s] + i].state == TASK_DONE;
 	}
 	r->job->progress(r->job->progress_arg, done, r->d->n_stages);
-	if (!r->job->scan)
-		return;
-	count_rows(r, r->job->scan);
+	if (r->job->scan)
+		count_rows(r, r->job->scan);
 	if (now - r->began_ms < r->poll_ms + POLL_MS)
 		return;
 	r->poll_ms = now - r->began_ms;
 	for (size_t i = 0; i < r->n_tasks; i++)
 		if (r->tasks[i].state == TASK_RUNNING)
 			poll_node(r, &r->tasks[i]);
+}
+
+void coord_collect_progress(struct run *r)
+{
+	if (!r->job->progress || clock_mono_ms() - r->began_ms < EXEC_PROGRESS_MS)
+		return;
+	for (size_t i = 0; i < r->n_tasks; i++)
+		if (r->tasks[i].attempts && r->tasks[i].state != TASK_DONE)
+			poll_node(r, &r->tasks[i]);
+	const struct deadline by = deadline_in(LAST_POLL_MS);
+	struct http_done done;
+	while (r->polls && http_batch_next(r->batch, by, &done, &(struct err)ERR_INIT) == 0)
+		(void)coord_take_progress(r, &done);
 }

@@ -576,6 +576,8 @@ int coord_run(struct coord *c, const struct coord_dag *d, const struct coord_job
 	rc = run_result(&r, ret_answer, ret_rows);
 	if (rc == 0)
 		coord_keep(&r);
+	else
+		coord_collect_progress(&r);
 	if (job->profile) {
 		json_decref(*job->profile);
 		*job->profile = coord_profile(&r);

@@ -127,7 +127,7 @@ static char *slow_operator(const json_t *stage)
 	return xasprintf("%s was the slowest operator (%.0f ms)", data_text(top, "name"), ms);
 }
 
-/* Interrupted tasks leave no measurements, so the stages that did finish must not be blamed for their time. */
+/* Interrupted tasks report no duration, so the stages that did finish must not be blamed for their time. */
 static char *unfinished_stage(const json_t *profile)
 {
 	const json_t *stages = json_object_get(profile, "stages");

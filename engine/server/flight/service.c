@@ -4,6 +4,7 @@
 #include "engine/catalog/state/external.h"
 #include "engine/server/flight/flight_priv.h"
 #include "engine/sql/query/variables.h"
+#include "engine/sql/session/audit.h"
 
 #define SERVICE "/arrow.flight.protocol.FlightService/"
 
@@ -35,6 +36,7 @@ static int run_prepared(struct flight_request *r, struct str handle, struct sql_
 	const struct flight_prepared *p = flight_prepared_find(r, handle);
 	if (!p)
 		return r->err->code;
+	sql_audit_restore_comment(r->session->sql, p->stmt->comment);
 	if (!p->stmt->n_params)
 		return flight_run(r, (struct str){ p->stmt->sql, p->stmt->sql_len }, true, ret);
 	struct str rest = buf_str(&p->bound);
@@ -44,11 +46,13 @@ static int run_prepared(struct flight_request *r, struct str handle, struct sql_
 		               ? flight_run(r, sql.bytes, true, ret)
 		               : err_set(r->err, -EINVAL,
 		                         "A query needs exactly one row of parameters");
-	for (size_t row = 1; flight_next_field(&rest, &sql); row++)
+	for (size_t row = 1; flight_next_field(&rest, &sql); row++) {
+		sql_audit_restore_comment(r->session->sql, p->stmt->comment);
 		if (flight_run(r, sql.bytes, true, NULL) < 0)
 			return row > 1 ? err_wrap(r->err,
 			                          "Row %zu failed (the earlier ones have run)", row)
 			               : r->err->code;
+	}
 	return 0;
 }
 

@@ -106,6 +106,7 @@ int flight_prepare(struct flight_request *r, struct str sql)
 		               WIRE_STMTS_MAX, WIRE_STMTS_BYTES_MAX);
 	if (wire_stmt_new(sql, 0, &p.stmt, r->err) < 0)
 		return r->err->code;
+	p.stmt->comment = sql_audit_take_comment(s->sql);
 	fd_random_hex(p.handle, FLIGHT_ID / 2);
 	vec_push(&s->prepared, p);
 	flight_put(&r->out, HANDLE, str_of(p.handle));

@@ -3,8 +3,9 @@
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/access/privileges.h"
+#include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/txn.h"
-#include "engine/scheduler/profile/private.h"
+#include "engine/scheduler/profile/request.h"
 #include "lib/data/json.h"
 
 #define OWN(file) ".incbin \"engine/server/http/web/" file "\"\n"
@@ -32,6 +33,7 @@
 	SCRIPT(X, import)                                                                         \
 	SCRIPT(X, login)                                                                          \
 	SCRIPT(X, profile)                                                                        \
+	SCRIPT(X, queries)                                                                        \
 	SCRIPT(X, query)                                                                          \
 	SCRIPT(X, views)
 
@@ -136,6 +138,8 @@ static json_t *queries_json(struct front *f, bool sql, const char *only)
 			json_object_set_new(j, "sql", whole_text(q->sql));
 			json_object_set_new(j, "user", whole_text(q->user));
 		}
+		if (q->pending)
+			json_object_set_new(j, "wait", json_string(admit_wait_name(q->wait)));
 		add_progress(j, q->query_id, live, n_live);
 		json_array_append_new(list, j);
 	}
@@ -253,6 +257,14 @@ void front_ui(void *arg, struct http_req *r)
 	front_answer(r, 200, j);
 }
 
+static bool take_profile(void *ret_text, const json_t *answer)
+{
+	const char *text = data_get_str(answer, "text");
+	if (text)
+		*(char **)ret_text = xstrdup(text);
+	return text != NULL;
+}
+
 /* ?query_id=…: it names tables and holds the statement. */
 void front_profile(void *arg, struct http_req *r)
 {
@@ -272,10 +284,13 @@ void front_profile(void *arg, struct http_req *r)
 	const bool reads_all = meta_reads_every_value(f->config.meta, &reader);
 	meta_rdunlock(f->config.meta);
 	autofree char *text = NULL;
-	if ((reads_all && who == FRONT_SIGNED_IN) || profile_is_of(f->config.profiles, id, user))
-		text = profile_private_text(f->config.profiles, id);
-	else if (who == FRONT_SIGNED_IN)
-		text = profile_text(f->config.profiles, id);
+	_cleanup_json_ json_t *request =
+		json_pack("{s:s, s:s, s:b, s:b}", "query_id", id, "user", user, "is_operator",
+	                  who == FRONT_SIGNED_IN, "reads_all", reads_all);
+	_cleanup_json_ json_t *own = request ? profile_answer(f->config.profiles, request) : NULL;
+	if (request && !take_profile((void *)&text, own))
+		meta_ask_others(f->config.meta, PROFILE_REQUEST, request, deadline_in(META_ASK_MS),
+		                take_profile, (void *)&text);
 	http_answer_header(r, "Cache-Control", "no-store");
 	if (text)
 		http_answer_json(r, 200, text);

@@ -362,6 +362,10 @@ int wire_do_stmt_prepare(struct wire_conn *c, struct str payload)
 	_cleanup_buf_ struct buf converted = BUF_INIT(3 * (size_t)WIRE_PACKET_MAX);
 	if (to_utf8(c, &payload, &converted, &err) < 0)
 		return wire_send_failure(c, &err);
+	struct str rest = payload, one;
+	if (sql_session_split(c->session, &rest, &one, &(struct err)ERR_INIT) > 0)
+		sql_audit_comment(c->session, payload.p, one);
+	autofree char *comment = sql_audit_take_comment(c->session);
 	int rc = sql_session_translate(c->session, &payload, &ours, &err);
 	if (c->stmts.n >= WIRE_STMTS_MAX || c->stmt_bytes + payload.len > WIRE_STMTS_BYTES_MAX)
 		rc = err_set(&err, SQL_ERR(1461),
@@ -371,6 +375,7 @@ int wire_do_stmt_prepare(struct wire_conn *c, struct str payload)
 		rc = wire_stmt_new(payload, ++c->last_stmt, &s, &err);
 	if (rc < 0)
 		return wire_send_failure(c, &err);
+	s->comment = TAKE_PTR(comment);
 	vec_push(&c->stmts, s);
 	c->stmt_bytes += s->sql_len;
 	return send_prepared(c, s);
@@ -431,6 +436,7 @@ int wire_do_stmt_execute(struct wire_conn *c, struct str payload)
 	wire_stmt_reset(s);
 	if (rc < 0)
 		return wire_send_failure(c, &err);
+	sql_audit_restore_comment(c->session, s->comment);
 	if (payload.p[4] & CURSOR_READ_ONLY)
 		return open_cursor(c, s, buf_str(&sql));
 	bool failed = false;

@@ -9,6 +9,7 @@
 #include "engine/cluster/nodes/standing.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/scheduler/profile/request.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/show/infoschema_nodes.h"
 #include "lib/base/log.h"
@@ -115,6 +116,17 @@ static int answer(void *arg, const char *what, const json_t *p, json_t **ret_r, 
 	}
 	if (strcmp(what, SQL_INSPECT_FE) == 0) {
 		*ret_r = sql_inspect_fe(f->config.server, p);
+		return 0;
+	}
+	if (strcmp(what, SQL_KILL_QUERY) == 0) {
+		struct sql_connections *c = f->config.server->connections;
+		*ret_r = json_pack("{s:b}", "done",
+		                   c && sql_connections_kill_query(c, data_text(p, "query_id"),
+		                                                   data_get_str(p, "user")));
+		return 0;
+	}
+	if (strcmp(what, PROFILE_REQUEST) == 0) {
+		*ret_r = profile_answer(f->config.server->profiles, p);
 		return 0;
 	}
 	if (strcmp(what, "admit") == 0)

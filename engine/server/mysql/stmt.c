@@ -84,6 +84,7 @@ void wire_stmt_free(struct wire_stmt *s)
 	wire_stmt_reset(s);
 	free(s->params);
 	free(s->sql);
+	free(s->comment);
 	free(s);
 }
 

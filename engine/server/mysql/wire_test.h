@@ -50,6 +50,17 @@ void sql_audit_comment(struct sql_session *s, const char *from, struct str state
 	(void)s, (void)from, (void)statement;
 }
 
+char *sql_audit_take_comment(struct sql_session *s)
+{
+	(void)s;
+	return NULL;
+}
+
+void sql_audit_restore_comment(struct sql_session *s, const char *comment)
+{
+	(void)s, (void)comment;
+}
+
 void sql_audit_refused(struct sql_server *server, const char *user, const char *peer)
 {
 	(void)server, (void)user, (void)peer;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "engine/parser/dialect/lex.h"
+#include "engine/sql/session/audit.h"
 #include "engine/sql/session/escapes.h"
 #include "engine/sql/dispatch/hints.h"
 #include "engine/sql/session/run.h"
@@ -65,6 +66,9 @@ int sql_run_execute(struct sql_session *s, const struct sql_statement *st, struc
 	const char *prepared = map_get(s->prepared, st->name);
 	if (!prepared)
 		return unknown(st->name, err);
+	struct str rest = str_of(prepared), one;
+	if (!*s->comment && sql_split(&rest, &one, &(struct err)ERR_INIT) > 0)
+		sql_audit_comment(s, prepared, one);
 	size_t marks = fill(s, str_of(prepared), st, &text);
 	if (marks != st->names.n)
 		return err_set(err, SQL_ERR(1210),

@@ -4,6 +4,7 @@
 #include "engine/sql/load/job.h"
 #include "engine/sql/query/external/files.h"
 #include "engine/sql/load/redact.h"
+#include "engine/sql/result/local_time.h"
 #include "lib/data/json.h"
 
 static void add_row(struct sql_rows *rows, json_t *row /* stolen */)
@@ -44,7 +45,7 @@ static json_t *number_at(const json_t *from, const char *path)
 static json_t *time_at(const json_t *from, const char *path)
 {
 	char text[CLOCK_RFC3339_MAX];
-	clock_sql(data_get_int(from, path, 0), text);
+	sql_local_time_text(data_get_int(from, path, 0), text);
 	return data_get_int(from, path, 0) ? json_string(text) : NULL;
 }
 

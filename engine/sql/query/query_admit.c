@@ -231,6 +231,17 @@ static int64_t count_owners(const struct sql_query *q)
 	return n;
 }
 
+/* BI tools name the person in a comment. It leaves half of the text to the statement. */
+static void add_comment(const struct sql_session *s, struct buf *text)
+{
+	enum { UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
+	const char *comment = s ? s->comment : "";
+	size_t len = strnlen(comment, text->max / 2);
+	while (len && ((unsigned char)comment[len] & UTF8_MASK) == UTF8_CONTINUATION)
+		len--;
+	(void)buf_addf(text, "%.*s%s", (int)len, comment, comment[len] ? "... */\n" : "");
+}
+
 /* Without a ticket after success, the query has to be planned again. */
 static int enter(struct sql_query *q, struct str sql, struct deadline by, enum admit_wait *ret_wait)
 {
@@ -238,6 +249,7 @@ static int enter(struct sql_query *q, struct str sql, struct deadline by, enum a
 	autofree int64_t *cn = xcalloc(q->attempt.dag->n_nodes + 1, sizeof(*cn));
 	const char *into = q->watch.into;
 	_cleanup_buf_ struct buf text = BUF_INIT(256);
+	add_comment(q->cx->session, &text);
 	if (into)
 		(void)buf_addf(&text, "INSERT INTO %s ", into);
 	struct waiter waiter = { .q = q };

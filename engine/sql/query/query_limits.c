@@ -3,12 +3,14 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "engine/catalog/state/history.h"
 #include "engine/common/rpc.h"
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/admit/history.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/query/views/mv_priv.h"
+#include "engine/sql/session/authorize.h"
 #include "engine/sql/session/vars.h"
 #include "lib/data/json.h"
 
@@ -78,6 +80,16 @@ static void add_globals(const struct sql_query *q, struct admit_limits *limits)
 	meta_rdunlock(m);
 }
 
+/* An operator must be able to see who waits while the limit is reached. */
+static bool is_exempt_from_limit(const struct sql_query *q)
+{
+	const struct plan_query *bound = q->attempt.bound;
+	bool only_history = q->sink && q->cx->session && bound && bound->n_tables;
+	for (size_t i = 0; only_history && i < bound->n_tables; i++)
+		only_history = meta_is_history(bound->tables[i]->db);
+	return only_history && sql_is_operator(q->cx->session);
+}
+
 /* For the scaler. A query that enters the queue again has had no pause. */
 static void add_pause(struct sql_session *s, struct admit_limits *limits)
 {
@@ -124,6 +136,8 @@ int sql_query_limits(struct sql_query *q, struct admit_limits *ret)
 	};
 	ret->borrow_ms = borrow_ms(q, expected.work_ms);
 	add_globals(q, ret);
+	if (ret->all_running && is_exempt_from_limit(q))
+		ret->all_running = 0;
 	if (s && q->attempt.dag->slots_cn)
 		add_pause(s, ret);
 	return 0;
@@ -160,7 +174,7 @@ void sql_query_account(struct sql_query *q, int rc, int64_t ran_ms)
 	record->mem_bytes = MAX(record->mem_bytes, used.bytes);
 	if (q->cx->session && q->attempt.dag->slots_cn)
 		q->cx->session->cn_ended_ms = clock_mono_ms();
-	/* Tasks that were broken off tell nothing. */
+	/* Interrupted tasks may not have reported their time. */
 	if (rc != 0 && ran_ms > used.work_ms)
 		used.work_ms = ran_ms;
 	used.work_ms += used.work_ms == 0;

@@ -2,7 +2,7 @@
 
 #include <stdarg.h>
 
-#include "lib/base/clock.h"
+#include "engine/sql/result/local_time.h"
 #include "lib/base/mem.h"
 
 void sql_rows_init(struct sql_rows *r, const char *columns)
@@ -208,8 +208,7 @@ void sql_add_quoted(struct buf *b, const char *text)
 
 void sql_rows_add_time(struct sql_rows *rows, int64_t ts)
 {
-	char text[CLOCK_RFC3339_MAX] = "";
-	if (ts)
-		clock_sql(ts, text);
+	char text[CLOCK_RFC3339_MAX];
+	sql_local_time_text(ts, text);
 	sql_rows_add(rows, text);
 }

@@ -512,6 +512,18 @@ void sql_audit_comment(struct sql_session *s, const char *from, struct str state
 	               text.len == text.max || strlen(buf_cstr(&text)) < text.len ? cut : "");
 }
 
+char *sql_audit_take_comment(struct sql_session *s)
+{
+	char *comment = xstrdup(s->comment);
+	*s->comment = '\0';
+	return comment;
+}
+
+void sql_audit_restore_comment(struct sql_session *s, const char *comment)
+{
+	(void)snprintf(s->comment, sizeof(s->comment), "%s", comment);
+}
+
 int sql_audit_run(struct sql_session *s, struct str original, struct str sql, struct sql_sink *sink,
                   sql_run_fn run, struct err *err)
 {

@@ -1,5 +1,6 @@
 #include "engine/sql/session/session.h"
 
+#include "engine/catalog/meta/forward.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/connections.h"
 #include "engine/sql/session/authorize.h"
@@ -357,6 +358,22 @@ int sql_run_nothing(struct sql_session *s, const struct sql_statement *st, struc
 	return sink->ok(sink, 0, NULL, err);
 }
 
+static bool note_killed(void *killed, const json_t *answer)
+{
+	return *(bool *)killed = data_get_bool(answer, "done", false);
+}
+
+static bool kill_query(const struct sql_server *server, const char *query_id, const char *user)
+{
+	bool killed = sql_connections_kill_query(server->connections, query_id, user);
+	_cleanup_json_ json_t *question = json_pack("{s:s}", "query_id", query_id);
+	if (!killed && question &&
+	    (!user || json_object_set_new(question, "user", json_string(user)) == 0))
+		meta_ask_others(server->meta, SQL_KILL_QUERY, question, deadline_in(META_ASK_MS),
+		                note_killed, &killed);
+	return killed;
+}
+
 int sql_run_kill(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
                  struct err *err)
 {
@@ -366,11 +383,11 @@ int sql_run_kill(struct sql_session *s, const struct sql_statement *st, struct s
 	/* Another's is as good as none to who may not. */
 	bool all = sql_is_operator(s), may = c && (all || sql_connections_is_of(c, id, s->user));
 	if (st->name)
-		return c && sql_connections_kill_query(c, st->name, all ? NULL : s->user)
+		return c && kill_query(server, st->name, all ? NULL : s->user)
 		               ? sink->ok(sink, 0, NULL, err)
 		               : err_set(err, SQL_ERR(1094),
-		                         "Unknown query id: %.40s (it has ended, or runs at "
-		                         "another FE)",
+		                         "Unknown query id: %.40s (it has ended, or its FE did not "
+		                         "answer)",
 		                         st->name);
 	if ((!may || !sql_connections_kill(c, id, !st->kill_query)) &&
 	    (!server->kill_elsewhere ||

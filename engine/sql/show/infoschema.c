@@ -1,3 +1,4 @@
+#include "engine/sql/result/local_time.h"
 #include "engine/sql/session/infoschema.h"
 #include "lib/data/json.h"
 
@@ -544,6 +545,8 @@ int sql_infoschema_needed_rows(struct sql_session *s, const char *table, json_t 
 	const struct infotable *t = find(table, err);
 	if (!t)
 		return SQL_ERR(1109);
+	_cleanup_(sql_local_time_end) const struct data_zone outer =
+		sql_local_time_begin(sql_session_text(s, "time_zone"));
 	sql_rows_init(rows, t->columns);
 	static const struct {
 		fill_fn own;

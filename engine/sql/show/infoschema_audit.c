@@ -9,8 +9,6 @@
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/warnings.h"
-#include "engine/parser/dialect/zone.h"
-#include "engine/sql/session/vars.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/base/vec.h"
@@ -50,13 +48,11 @@ static bool is_own(const json_t *line, const char *account, int64_t made)
 	return id ? id == made : strcmp(data_text(line, "Timestamp"), created) >= 0;
 }
 
-static void add_local_time(struct sql_rows *rows, const json_t *line, const char *zone)
+static void add_time(struct sql_rows *rows, const json_t *line)
 {
 	struct tm tm = { 0 };
-	int offset = 0;
 	const int64_t utc = strptime(data_text(line, "Timestamp"), "%F %T", &tm) ? timegm(&tm) : 0;
-	(void)sql_zone_offset_at(zone, utc, &offset, &(struct err)ERR_INIT);
-	sql_rows_add_time(rows, (utc + offset) * 1000);
+	sql_rows_add_time(rows, utc * 1000);
 }
 
 /* In the file, a line feed and the leading comments follow the statement. */
@@ -69,8 +65,7 @@ static void remove_comment(json_t *line)
 }
 
 /* only: an account, or NULL for all. A line that was cut does not parse, and is skipped. */
-static void add_lines(const struct tail *t, const char *only, int64_t made, const char *zone,
-                      struct sql_rows *rows)
+static void add_lines(const struct tail *t, const char *only, int64_t made, struct sql_rows *rows)
 {
 	static const char *const fields[] = { "QueryId",        "Client",        "User",
 		                              "AuthorizedUser", "Catalog",       "Db",
@@ -84,7 +79,7 @@ static void add_lines(const struct tail *t, const char *only, int64_t made, cons
 		if (!json_is_object(j) || (only && !is_own(j, only, made)))
 			continue;
 		remove_comment(j);
-		add_local_time(rows, j, zone);
+		add_time(rows, j);
 		for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
 			const json_t *value = json_object_get(j, fields[i]);
 			if (json_is_integer(value))
@@ -112,7 +107,6 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 	const char *current = sql_audit_path(s->server->audit);
 	autofree char *only =
 		sql_audit_sees_all(s) ? NULL : xasprintf(META_USER, META_USER_ARG(s->user));
-	autofree char *zone = sql_session_text(s, "time_zone");
 	VEC(struct tail) tails = { 0 };
 	struct tail t = { 0 };
 	do {
@@ -123,7 +117,7 @@ void sql_infoschema_audit_log(struct sql_session *s, struct sql_rows *rows)
 		vec_push(&tails, t);
 	} while (!t.cut && (t.text || tails.n == 1));
 	for (size_t i = tails.n; i--;) {
-		add_lines(&tails.v[i], only, s->made, zone, rows);
+		add_lines(&tails.v[i], only, s->made, rows);
 		free(tails.v[i].text);
 	}
 	vec_free(&tails);

@@ -1,8 +1,10 @@
 #include "engine/sql/session/show.h"
 
 #include "engine/sql/query/external/lake.h"
+#include "engine/sql/result/local_time.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
+#include "engine/sql/session/vars.h"
 #include "engine/sql/show/sizes.h"
 #include "lib/base/clock.h"
 
@@ -21,6 +23,8 @@ int sql_run_show(struct sql_session *s, const struct sql_statement *st, struct s
 {
 	const struct sql_show *q = &st->show;
 	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
+	_cleanup_(sql_local_time_end) const struct data_zone outer =
+		sql_local_time_begin(sql_session_text(s, "time_zone"));
 	int rc = sql_lake_show(s, q, &rows, err);
 	if (rc == SQL_NOT_MINE)
 		rc = runs[q->kind](s, q, &rows, err);

@@ -1,6 +1,7 @@
 /* SHOW BACKENDS, COMPUTE NODES: columns and order are StarRocks' (scripts read them by number, the
  * operator by name), and no cell is NULL (that panics the operator). */
 #include "engine/cluster/nodes/location.h"
+#include "engine/sql/result/local_time.h"
 #include "engine/sql/session/show.h"
 #include "engine/sql/show/show_health.h"
 #include "engine/sql/show/show_level.h"
@@ -57,9 +58,8 @@ static void add_backend(struct meta *m, struct sql_rows *rows, const struct clus
 	sql_rows_add_percent(rows, total - avail, total); /* MaxDiskUsedPct: there is one path */
 	add_error(rows, n);
 	sql_rows_add(rows, n->version);
-	char at[CLOCK_RFC3339_MAX] = "";
-	if (n->last_heartbeat_ts)
-		clock_sql(n->last_heartbeat_ts, at);
+	char at[CLOCK_RFC3339_MAX];
+	sql_local_time_text(n->last_heartbeat_ts, at);
 	sql_rows_addf(rows, "{\"lastSuccessReportTabletsTime\":\"%s\"}", at[0] ? at : "N/A");
 	sql_rows_add_bytes(rows, used + avail); /* DataTotalCapacity */
 	sql_rows_add_percent(rows, used, used + avail);

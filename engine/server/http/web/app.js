@@ -55,7 +55,8 @@ function fill(id, rows, columns, none) {
     rows = [row];
   }
   const focused = body.contains(document.activeElement) && document.activeElement.title; // the keyboard keeps its place
-  body.replaceChildren(...rows);
+  for (const row of [...body.rows]) if (!rows.includes(row)) row.remove();
+  rows.forEach((row, i) => body.rows[i] === row || body.insertBefore(row, body.rows[i] ?? null));
   if (focused) [...body.querySelectorAll("a, button")].find((one) => one.title === focused)?.focus({ preventScroll: true });
 }
 
@@ -81,42 +82,6 @@ function nodeRow(n) {
   return row;
 }
 
-function idCell(row, id) {
-  const link = document.createElement("a");
-  link.href = `#/queries/${id}`;
-  link.title = id;
-  link.textContent = id.slice(0, 13);
-  cell(row, "", "mono").append(link);
-}
-
-const progressText = (q) => `${q.done} of ${q.tasks} tasks done` +
-  (q.to_scan ? `, ${Math.floor(100 * q.scanned / q.to_scan)}% of ${count(q.to_scan)} rows scanned` : "");
-
-function progress(row, q) {
-  const td = cell(row, "");
-  if (!q.tasks) return;
-  const bar = document.createElement("progress");
-  bar.max = q.to_scan || q.tasks;
-  bar.value = q.to_scan ? q.scanned : q.done;
-  td.append(bar, ` ${progressText(q)}`);
-}
-
-function queryRow(q, shown) {
-  const row = document.createElement("tr");
-  idCell(row, q.id);
-  pill(row, q.pending ? "waiting" : "running", q.pending ? "wait" : "run");
-  progress(row, q);
-  cell(row, span(q.age_ms / 1000), "num");
-  cell(row, q.slots, "num");
-  cell(row, q.group);
-  cell(row, shown ? q.user : "–");
-  cell(row, shown ? q.sql : "–", "mono sql").title = shown ? q.sql : "";
-  const kill = Object.assign(element("button", "Kill"), { title: `Kill ${q.id}`, hidden: !shown });
-  kill.addEventListener("click", () => sql(`KILL QUERY ${literal(q.id)}`).then(() => "", (problem) => problem.message).then((text) => put("kill-error", text)));
-  cell(row, "").append(kill);
-  return row;
-}
-
 function decisionRow(d) {
   const row = element("tr");
   cell(row, new Date(d.at).toLocaleString());
@@ -129,17 +94,6 @@ function groupRow(g) {
   cell(row, g.name);
   for (const n of [g.running, g.pending + g.held_back, g.arrivals]) cell(row, n, "num");
   for (const s of [g.service_time_s.p50, g.service_time_s.p95]) cell(row, s ? span(s) : "–", "num");
-  return row;
-}
-
-function endedRow(q, shown) {
-  const row = document.createElement("tr");
-  idCell(row, q.id);
-  pill(row, q.state.toLowerCase(), q.state === "Error" ? "bad" : "good");
-  cell(row, new Date(q.start).toLocaleTimeString());
-  cell(row, span(q.total_ms / 1000), "num");
-  cell(row, shown ? q.user : "–");
-  cell(row, shown ? q.sql : "–", "mono sql").title = shown ? q.sql : "";
   return row;
 }
 
@@ -166,10 +120,9 @@ function show(d) {
   const alive = d.nodes.filter((n) => n.alive).length;
   put("node-count", `${alive} of ${d.nodes.length} workers alive`);
   $("node-count").className = `operators pill ${alive < d.nodes.length ? "bad" : "good"}`;
-  put("query-count", d.queries.length ? `${d.queries.length}` : "");
   fill("nodes", d.nodes.map(nodeRow), 9, "No backend or compute node has been added yet.");
   fill("groups", d.groups.map(groupRow), 6, "");
-  fill("running-queries", d.queries.map((one) => queryRow(one, d.sql)), 9, "Nothing is running.");
+  showQueue();
   fill("decisions", d.decisions.map(decisionRow), 2, "None since this FE started.");
   $("login").hidden = Boolean(me);
   $("logout").hidden = !me;
@@ -191,13 +144,16 @@ async function showProfile() {
     drawProfile(profile);
     if (!["Finished", "Error"].includes(profile.state)) setTimeout(showProfile, 1000);
   } catch (problem) {
+    if (watched !== id) return;
     put("profile-id", id);
     put("profile-sql", "");
     put("profile-cause", "");
     put("profile-about", `There is no profile to show: ${problem.message}`);
-    $("plan").replaceChildren();
+    $("plan").parentNode.hidden = true;
     $("stage").replaceChildren();
+    drawOperators([]);
     $("profile").hidden = false;
+    if (me) showRecord(id).catch(trouble);
   }
 }
 
@@ -217,6 +173,7 @@ async function connect() {
       showSaved();
       showCatalog();
       refreshView();
+      if (view === "queries") showHistory();
       showProfile();
     }
     show(first);

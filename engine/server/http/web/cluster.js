@@ -58,7 +58,7 @@ function showPools({ pools = [], decisions }) {
 }
 
 async function showSamples() {
-  const { samples } = await askHistory();
+  const { samples } = await ask("/api/roost/history");
   const series = (name, value) => ({ name, points: samples.map((sample) => [sample[0], value(sample) ?? null]) });
   const draw = (id, ...all) => plot($(id), "steps", all, timeOfDay, CHART_HEIGHT);
   const reasons = [...new Set(longestFirst(samples.flatMap((s) => Object.entries(s[5] ?? {}))).map(([reason]) => reason))].slice(0, WAITS_CHARTED);

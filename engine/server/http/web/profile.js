@@ -41,7 +41,7 @@ function arrow(from, to, stage, flow) {
   return group;
 }
 
-function box(at, stage, slowest, choose) {
+function box(at, stage, number, slowest, choose) {
   const group = shape("g", { class: "stage", tabindex: 0, role: "button", transform: `translate(${at.x} ${at.y})` });
   const part = slowest ? (stage.wall_ms || 0) / slowest : 0;
   const done = stage.tasks ? (stage.done || 0) / stage.tasks : 0;
@@ -49,7 +49,7 @@ function box(at, stage, slowest, choose) {
   group.append(
     shape("rect", { class: "box", width: BOX.width, height: BOX.height, rx: 6 }),
     shape("rect", { class: "heat", width: BOX.width, height: BOX.height, rx: 6, opacity: 0.35 * part }),
-    shape("text", { class: "title", x: 10, y: 20 }, stage.name),
+    shape("text", { class: "title", x: 10, y: 20 }, `${number}: ${stage.name}`),
     shape("text", { class: "soft", x: BOX.width - 10, y: 20, "text-anchor": "end" }, span((stage.wall_ms || 0) / 1000)),
     shape("text", { x: 10, y: 40 }, stage.rows === undefined ? "rows: not yet" : rowCount(stage.rows)),
     shape("text", { class: off >= 10 ? "off" : "soft", x: 10, y: 57 }, `estimated: ${count(stage.est_rows)}`),
@@ -65,12 +65,34 @@ function box(at, stage, slowest, choose) {
 
 const ROW = { height: 24, indent: 16, bar: 80, time: 76, rows: 190, tree: 204, character: 7 };
 
+const DECIMAL_SIGNS = { add: "+", subtract: "-", multiply: "*", divide: "/", quotient: "DIV", remainder: "%" };
+
+// Shows roost_exact_multiply(a, b, precision, scale) as (a * b). A call that was cut off only loses its prefix.
+function plainExpression(text = "") {
+  const calls = [{ args: [""] }], add = (more) => calls.at(-1).args.push(calls.at(-1).args.pop() + more);
+  const opening = ({ name, args }) => `${name.replace(/^roost_(exact_)?/, "")}(${args.join(",")}`;
+  for (const [token, name] of text.matchAll(/'[^']*'|(\w*)\(|\w+|[^]/g)) {
+    if (name !== undefined) calls.push({ name, args: [""] });
+    else if (calls.length === 1 || !",)".includes(token)) add(token);
+    else if (token === ",") calls.at(-1).args.push("");
+    else {
+      const call = calls.pop(), sign = DECIMAL_SIGNS[/^roost_exact_(\w+)/.exec(call.name)?.[1]];
+      add(sign ? `(${call.args[0]} ${sign}${call.args[1]})` : `${opening(call)})`);
+    }
+  }
+  return calls[0].args[0] + calls.slice(1).map(opening).join("");
+}
+
+// Shows "i0 (lake of journal, files=3)" as "journal (files=3)", and "x1 (stage 0)" as "stage 0".
+const plainInputs = (text = "") => text.replace(/\w+ \((stage \d+)\)/g, "$1")
+  .replace(/\w+ \(\w+ of ([^,)]+)(, |\))/g, (_, table, next) => next === ")" ? table : `${table} (`);
+
 // A row for each operator, below the one that reads it: its share of the time, its rows and what it does.
 function drawOperators(operators) {
   const longest = Math.max(1, ...operators.map((o) => o.time_us || 0)), parents = [];
   let width = 0;
   $("operators").replaceChildren(...operators.map((o, i) => {
-    const x = ROW.tree + o.depth * ROW.indent, y = (i + 1) * ROW.height, text = `${o.name} ${o.detail}`;
+    const x = ROW.tree + o.depth * ROW.indent, y = (i + 1) * ROW.height, text = `${o.name} ${plainExpression(o.detail)}`;
     const group = shape("g", { class: "operator" }), ran = o.rows !== undefined;
     if (o.depth) group.append(shape("path", { class: "flow", d: `M${x - 12} ${parents[o.depth - 1] + 4}V${y - 4}h9` }));
     parents[o.depth] = y;
@@ -89,8 +111,7 @@ function drawOperators(operators) {
 function tell(stage) {
   drawOperators(stage.operators || []);
   const facts = {
-    Stage: stage.name, Why: stage.reason || "–", Reads: stage.inputs?.replace(/__\w+ \((?:(\w+) of ([^,)]+)|(stage \d+)\))/g,
-      (_, kind, table, other) => other ?? `${table} (${kind}`) || "–",
+    Stage: `${chosen}: ${stage.name}`, Why: stage.reason || "–", Reads: plainInputs(stage.inputs) || "–",
     "Bytes in and out": stage.bytes === undefined ? "–" : `${bytes(stage.input_bytes)}, ${bytes(stage.bytes)}`,
     "Longest task, total CPU time": `${span((stage.wall_ms || 0) / 1000)}, ${span((stage.cpu_ms || 0) / 1000)}`,
     "Rows of the largest task": count(stage.task_rows),
@@ -110,6 +131,7 @@ function drawProfile(p) {
   const picture = $("plan");
   const width = Math.max(0, ...places.map((at) => at.x)) + BOX.width + 8;
   const height = Math.max(0, ...places.map((at) => at.y)) + BOX.height + 8;
+  picture.parentNode.hidden = false;
   picture.setAttribute("viewBox", `0 0 ${width} ${height}`);
   picture.setAttribute("width", width);
   picture.setAttribute("height", height);
@@ -123,7 +145,7 @@ function drawProfile(p) {
     p.error, p.fallback && `Fallback planner: ${p.fallback}`].filter(Boolean).join(" · "));
   const arrows = stages.flatMap((stage, i) => stage.links.map((link) =>
     arrow(places[link.stage], places[i], stages[link.stage], link.flow === "whole" && stage.tasks === 1 ? "gather" : link.flow)));
-  picture.replaceChildren(...arrows, ...stages.map((stage, i) => box(places[i], stage, slowest, () => {
+  picture.replaceChildren(...arrows, ...stages.map((stage, i) => box(places[i], stage, i, slowest, () => {
     chosen = i;
     tell(stage);
   })));

@@ -36,8 +36,9 @@ async function runScript(query, database, sessionVariables, signal) {
   return script;
 }
 
-// For the UI's own statements, which stay out of the history.
-const sql = async (query) => (await runScript(query, "", { big_query_profile_threshold: "0", enable_profile: false, sql_dialect: "StarRocks" })).results[0];
+// The UI's own statements leave no profile, and their comment lets the Queries view omit them.
+const OWN_COMMENT = "/* Roost web UI */", OWN_VARIABLES = { big_query_profile_threshold: "0", enable_profile: false, sql_dialect: "StarRocks" };
+const sql = async (query, signal) => (await runScript(`${OWN_COMMENT} ${query}`, "", OWN_VARIABLES, signal)).results[0];
 const rowsOf = async (query) => (await sql(query)).lines.map(rowOf);
 
 const compare = (a, b) => a < b ? -1 : a > b ? 1 : 0;
@@ -109,7 +110,7 @@ function setVariables({ enable_profile: _, ...others }) {
 }
 
 function showProgress(text, from) {
-  const mine = latest.queries.filter((q) => q.sql && q.user === me && text.includes(q.sql)).sort((a, b) => a.age_ms - b.age_ms)[0];
+  const mine = latest.queries.filter((q) => q.sql && q.user === me && text.includes(q.sql.split("... */\n").pop())).sort((a, b) => a.age_ms - b.age_ms)[0];
   put("told", `${mine?.pending ? "Waiting" : "Running"} for ${span((performance.now() - from) / 1000)}` +
     (mine?.tasks ? `, ${progressText(mine)}` : ""));
 }

@@ -1,7 +1,7 @@
 "use strict";
 // Routing, and the data that only the visible view needs.
 const REFRESH_MS = 3000, STATES = { good: /^(finished|success|alive|active)$/i, bad: /^(cancelled|failed|error|dead|inactive)$/i, run: /^(running|loading)$/i };
-let view = "", ended = [], refreshing = 0;
+let view = "", refreshing = 0;
 
 function statusCell(row, title, value) {
   if (title === "State") return pill(row, value.toLowerCase(), Object.keys(STATES).find((kind) => STATES[kind].test(value)) ?? "wait");
@@ -28,20 +28,14 @@ async function showList(id, query, fields) {
   }
 }
 
-function showHistory() {
-  const text = $("filter-text").value.toLowerCase();
-  const shown = ended.filter((q) => [q.sql, q.user, q.id].some((field) => field?.toLowerCase().includes(text)) &&
-    q.state.startsWith($("filter-state").value) && q.total_ms >= Number($("filter-time").value));
-  put("ended-count", `${shown.length} of ${ended.length}`);
-  fill("ended", shown.map((q) => endedRow(q, "sql" in q)), 6,
-    ended.length ? "No query matches." : "Queries from this editor, and others that take at least 100 ms, appear here.");
+function runDetails(run) {
+  const { view: name, rows, done, total, seconds_left: left } = JSON.parse(run.extra_message || "{}");
+  return [name && `Refresh of ${name}`, rows && rowCount(rows), total > 1 && `${done} of ${total} done`, left && `${span(left)} left`].filter(Boolean).join(", ");
 }
-
-const askHistory = () => ask("/api/roost/history");
 
 const VIEWS = {
   query: () => [],
-  queries: () => [askHistory().then((answer) => { ended = answer.ended; showHistory(); })],
+  queries: () => [],
   loads: () => [
     showList("load-list", `SELECT * FROM information_schema.loads ORDER BY create_time DESC LIMIT ${PAGE}`, {
       Table: (r) => [r.db_name, r.table_name].filter(Boolean).join("."), State: "state", Progress: "progress", Rows: "sink_rows",
@@ -53,7 +47,7 @@ const VIEWS = {
       Pipe: (r) => `${r.database_name}.${r.pipe_name}`, State: "state", Table: "table_name", Rows: (r) => JSON.parse(r.load_status).loadedRows ?? 0,
       Files: (r) => JSON.parse(r.load_status).loadedFiles, "Failed files": (r) => JSON.parse(r.load_status).failedFiles, Error: "last_error" }),
     showList("tasks", `SELECT * FROM information_schema.task_runs ORDER BY create_time DESC LIMIT ${PAGE}`, {
-      Task: "task_name", State: "state", Progress: "progress", Database: "database", Started: "create_time", Details: "extra_message", Error: "error_message" }),
+      Task: "task_name", State: "state", Progress: "progress", Database: "database", Started: "create_time", Details: runDetails, Error: "error_message" }),
     showList("views", "SELECT * FROM information_schema.materialized_views", {
       View: (r) => `${r.table_schema}.${r.table_name}`, State: (r) => r.is_active === "true" ? "active" : "inactive", Refresh: "refresh_type", Error: "inactive_reason" }),
   ],
@@ -73,7 +67,7 @@ async function refreshView() {
 
 // #/VIEW, #/queries/QUERY_ID, or the short form #QUERY_ID.
 function route() {
-  const [short, name, id] = location.hash.slice(1).split("/");
+  const [short, name, id] = location.hash.slice(1).split("/"), before = view;
   view = short ? "queries" : Object.hasOwn(VIEWS, name) ? name : "query";
   for (const link of document.querySelectorAll("nav a")) {
     const current = link.hash === `#/${view}`;
@@ -89,9 +83,9 @@ function route() {
   showResult(first);
   showProfile();
   refreshView();
+  if (view === "queries" && before !== view) showHistory();
 }
 
-$("filters").addEventListener("input", showHistory);
 $("profile-close").addEventListener("click", () => { location.hash = "/queries"; });
 $("profile-edit").addEventListener("click", () => { addStatement($("profile-sql").textContent); location.hash = "/query"; });
 window.addEventListener("hashchange", route);
