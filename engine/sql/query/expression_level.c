@@ -133,7 +133,7 @@ static int level_of(const char *name)
 	       : is_listed(SINCE_14, name) ? META_LEVEL_14
 	       : is_listed(SINCE_15, name) ? META_LEVEL_15
 	       : is_listed(SINCE_16, name) ? META_LEVEL_16
-	                                   : META_LEVEL_18; /* 17, 19 and 20 added none */
+	                                   : META_LEVEL_20; /* 17 to 19 added none */
 }
 
 struct lowering {
