@@ -151,6 +151,8 @@ static void take_header(struct http_reply *r, struct str name, struct str value)
 		keep(r->location, sizeof(r->location), value);
 	else if (str_caseeqs(name, "x-amz-bucket-region"))
 		keep(r->region, sizeof(r->region), value);
+	else if (str_caseeqs(name, "x-amzn-errortype") && str_split(&value, ':', &name))
+		keep(r->error_type, sizeof(r->error_type), name); /* a URL may follow it */
 	else if (str_caseeqs(name, "x-roost-crc"))
 		keep(r->crc, sizeof(r->crc), value);
 	else if (str_caseeqs(name, "date"))

@@ -4,6 +4,7 @@
 #include <pthread.h>
 
 #include "engine/common/conf/aws.h"
+#include "engine/common/s3/lake_formation.h"
 #include "engine/common/s3/request.h"
 #include "lib/base/fd.h"
 #include "lib/base/map.h"
@@ -183,6 +184,9 @@ static int from_keys(struct ask *a)
 	if (due && json_object_get(a->identity, "renew") &&
 	    s3_vended_renew(a->identity, &renewed, a->err) < 0)
 		return a->err->code;
+	if (json_object_get(a->identity, S3_LAKE_FORMATION) &&
+	    s3_lake_formation_fetch(a->identity, &renewed, a->err) < 0)
+		return a->err->code;
 	const json_t *is = renewed ? renewed : a->identity;
 	int rc = set_keys(a, data_text(is, "access_key"), data_text(is, "secret_key"),
 	                  data_text(is, "session_token"), NULL);
@@ -319,7 +323,7 @@ int s3_keys_get(const json_t *identity, struct s3_keys *ret, struct err *err)
 bool s3_keys_expire(const json_t *identity)
 {
 	if (!data_get(identity, "source") && !data_get(identity, "role_arn") &&
-	    !data_get(identity, "renew"))
+	    !data_get(identity, "renew") && !data_get(identity, S3_LAKE_FORMATION))
 		return false;
 	autofree char *name = data_json_text(identity);
 	pthread_mutex_lock(&lock);

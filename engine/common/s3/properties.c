@@ -1,6 +1,7 @@
 /* StarRocks' properties aws.s3.… and aws.glue.…. */
 #include "engine/common/s3/identity.h"
 #include "engine/common/conf/aws.h"
+#include "engine/common/s3/lake_formation.h"
 #include "lib/data/json.h"
 
 const char *s3_property(const json_t *properties, const char *prefix, const char *name)
@@ -92,7 +93,8 @@ json_t *s3_with_identity(const json_t *properties, json_t *identity)
 	_cleanup_json_ json_t *is = identity;
 	autofree char *endpoint = s3_endpoint_of(properties, prefix, "s3");
 	bool plain = !json_object_get(is, "source") && !json_object_get(is, "role_arn") &&
-	             !json_object_get(is, "session_token");
+	             !json_object_get(is, "session_token") &&
+	             !json_object_get(is, S3_LAKE_FORMATION);
 	bool by_path = is_on(properties, prefix, "enable_path_style_access",
 	                     *s3_property(properties, prefix, "endpoint"));
 	if (!is)

@@ -268,6 +268,8 @@ void s3_request_free(struct s3_request *r)
 char *s3_error_code(const struct http_reply *reply)
 {
 	_cleanup_json_ json_t *json = NULL;
+	if (*reply->error_type)
+		return xstrdup(reply->error_type);
 	return data_json_parse(buf_str(&reply->body), &json, NULL) == 0
 	               ? xasprintf("%s%s", data_text(json, "__type"), data_text(json, "error.type"))
 	               : s3_xml_text(buf_str(&reply->body), "Code");
