@@ -7,6 +7,7 @@ import pyarrow as pa
 import pytest
 from faults_fixture import rng, rounds
 from lake_fixture import Lake
+from lake_tables import EQUALITIES
 from releases import release
 from upsert_table import ACCOUNT, BOOK, CENTS, REGION, Upserts
 
@@ -154,6 +155,15 @@ def test_a_damaged_delete_file_is_named(lake, kind):
     t.commit()
     lake.put(uri.removeprefix("s3://lake/"), bytes(size))
     lake.refused(f"SELECT count(*) FROM {t.name}", uri)
+
+
+def test_an_equality_delete_file_without_field_ids_is_refused(lake):
+    t = Upserts(lake.put, "unnumbered")
+    t.append([{ACCOUNT: 1}, {CENTS: 2}], None)
+    t.commit()
+    uri = t.add_file(pa.table({"account": [1]}), None, {134: EQUALITIES, 135: [ACCOUNT]})
+    t.commit()
+    lake.refused(f"SELECT cents FROM {t.name}", uri, "field IDs")
 
 
 @pytest.mark.long("limits")

@@ -13,6 +13,7 @@
 
 #include "engine/common/formats/deletion_vector.h"
 #include "engine/common/formats/field.h"
+#include "engine/common/formats/parquet.h"
 #include "engine/executor/db/emit.h"
 #include "engine/executor/input/lake_claims.h"
 #include "engine/executor/input/lake_deletes.h"
@@ -229,6 +230,26 @@ static void add_to_group(const struct job *j, json_t *groups, const struct list 
 	duck_lake_group_add(groups, j->table, j->parts, file);
 }
 
+/* add_index() would read the keys of a file without field IDs as NULLs. */
+static int check_field_ids(const char *path, struct err *err)
+{
+	_cleanup_(fd_closep) int fd = open(path, O_RDONLY | O_CLOEXEC);
+	_cleanup_buf_ struct buf footer = { 0 };
+	_cleanup_json_ json_t *fields = NULL;
+	struct stat st;
+	if (fd < 0 || fstat(fd, &st) < 0)
+		return err_errno(err, "could not read a delete file");
+	if (parquet_footer_read(fd, st.st_size, &footer, err) < 0 ||
+	    parquet_fields(buf_str(&footer), &fields, err) < 0)
+		return 0; /* DuckDB reports the damage */
+	return data_get(fields, "0.id")
+	               ? 0
+	               : err_set(err, -EINVAL,
+	                         "%s: an equality delete file has no field IDs; compact the table "
+	                         "with the program that writes it",
+	                         path);
+}
+
 static int apply_equalities(struct job *j, struct list *l, struct err *err)
 {
 	_cleanup_json_ json_t *groups = json_object();
@@ -240,6 +261,8 @@ static int apply_equalities(struct job *j, struct list *l, struct err *err)
 	for (size_t i = l->unread; i < l->n; i++)
 		vec_push(&j->read, (struct place){ l, i });
 	int rc = 0;
+	for (size_t i = l->unread; rc == 0 && l->lacks.n && i < l->n; i++)
+		rc = check_field_ids(l->files[i].path, err);
 	for (void *at = json_object_iter(groups); rc == 0 && at;
 	     at = json_object_iter_next(groups, at))
 		rc = apply_equality(j, json_object_iter_value(at), l, err);
