@@ -9,6 +9,7 @@ import subprocess
 import duckdb
 import pyarrow as pa
 import pytest
+import requests
 from hive_metastore import ttypes
 from pyiceberg.expressions import EqualTo
 from pyiceberg.table import StaticTable
@@ -199,3 +200,29 @@ def test_create_table_as_has_room_for_large_totals(lake):
     lake.sql("CREATE TABLE rest.d.large_total AS SELECT coalesce(sum(CAST(n * 3e15 AS DECIMAL(18, 2))), CAST(0.5 AS DECIMAL(22, 22))) v "
              "FROM TABLE(generate_series(1, 3)) s(n)")
     assert lake.sql("SELECT v FROM rest.d.large_total") == ((18 * 10**15,),)
+
+
+def rest_view(lake, name, **dialects):
+    version = {"version-id": 1, "timestamp-ms": 1, "schema-id": 0, "summary": {}, "default-catalog": "theirs", "default-namespace": ["d"],
+               "representations": [{"type": "sql", "dialect": dialect, "sql": sql} for dialect, sql in dialects.items()]}
+    schema = {"type": "struct", "schema-id": 0, "fields": [{"id": 1, "name": "half", "type": "double", "required": False}]}
+    requests.post(f"http://127.0.0.1:{lake.rest_port}/v1/namespaces/d/views", timeout=60,
+                  json={"name": name, "schema": schema, "view-version": version, "properties": {}}).raise_for_status()
+
+
+def test_views_of_a_rest_catalog(lake):
+    lake.sql("CREATE TABLE rest.d.viewed AS SELECT 7 n")
+    rest_view(lake, "by_trino", spark="SELECT 0", trino='SELECT "n" / 2 FROM theirs.d.viewed')
+    rest_view(lake, "by_starrocks", trino="SELECT 0", starrocks="SELECT `n` / 2 FROM viewed")
+    rest_view(lake, "by_spark", spark="SELECT 0")
+    rest_view(lake, "of_files", starrocks=f"SELECT * FROM FILES('path' = 's3://lake/f', 'aws.s3.endpoint' = '{lake.endpoint}')")
+    assert lake.sql("SELECT * FROM rest.d.by_trino, rest.d.by_starrocks") == ((3, 3.5),)
+    lake.refused("SELECT * FROM rest.d.by_spark", 1235, "'spark'")
+    lake.refused("SELECT * FROM rest.d.of_files", 1235, "FILES()")
+    assert "SELECT 0" in lake.sql("SHOW CREATE VIEW rest.d.by_spark")[0][1]
+    lake.refused("DROP TABLE rest.d.by_trino", 1347, "DROP VIEW")
+    lake.sql("DROP TABLE IF EXISTS rest.d.by_trino")
+    assert {("by_trino", "VIEW"), ("viewed", "BASE TABLE")} <= set(lake.sql("SHOW FULL TABLES FROM rest.d"))
+    for name in ("by_trino", "by_starrocks", "by_spark", "of_files"):
+        lake.sql(f"DROP VIEW rest.d.{name}")
+        lake.refused(f"SELECT * FROM rest.d.{name}", 1146)

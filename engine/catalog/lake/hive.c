@@ -1,4 +1,5 @@
 /* Hive tables: lists the files of the partitions that a query needs. */
+#include "engine/catalog/lake/hive_locations.h"
 #include "engine/catalog/lake/lake_priv.h"
 
 enum { ROW_BYTES = 50 };
@@ -23,8 +24,6 @@ static bool is_provided_by(const struct lake_table *t, const char *format)
 /* Their folders hold files that are no rows of the table, or not all. */
 static const char *unreadable(const struct lake_table *t)
 {
-	if (data_get_bool(t->is, "view", false))
-		return "a view of another engine";
 	if (is_set(t, "transactional"))
 		return "a transactional (ACID) Hive table";
 	if (is_provided_by(t, "delta"))
@@ -69,6 +68,22 @@ static void choose_access(struct lake_table *t)
 	}
 }
 
+static void warn_of_overrides(struct lake_table *t)
+{
+	const char *name = NULL;
+	json_t *value = NULL;
+	json_object_foreach(data_get(t->is, "storage.parameters"), name, value)
+	{
+		const json_t *of_table =
+			json_object_get(json_object_get(t->is, "parameters"), name);
+		if (of_table && !json_equal(of_table, value))
+			json_array_append_new(t->warnings,
+			                      json_sprintf("its property %s has one value for the "
+			                                   "table and another for the SerDe",
+			                                   name));
+	}
+}
+
 int lake_hive_open(struct lake_table *t)
 {
 	if (unreadable(t))
@@ -81,6 +96,7 @@ int lake_hive_open(struct lake_table *t)
 		return err_set(t->m->err, -ENOTSUP, "the metastore knows none of its columns");
 	if (rc == 0)
 		rc = add_columns(t, "partition_columns", true);
+	warn_of_overrides(t);
 	choose_access(t);
 	return rc;
 }
@@ -91,7 +107,7 @@ static int list_files(struct metastore *m, const json_t *job, struct lake_item *
 	to->json = json_array();
 	if (json_object_get(job, "root"))
 		return metastore_check_plain(m, data_text(job, "root"));
-	return metastore_files(m, data_text(job, "location"), 0, METASTORE_NAMES_MAX + 1, to->json);
+	return lake_list_job(m, job, to->json);
 }
 
 /* Each folder with files is a partition, which has them. */
@@ -99,11 +115,11 @@ static int discover(struct metastore *m, const json_t *table, json_t *list)
 {
 	_cleanup_json_ json_t *files = json_deep_copy(json_object_get(table, "files"));
 	json_t *last = NULL;
-	int rc = files ? 0
-	               : metastore_files(
-				 m, data_text(table, "storage.location"),
-				 json_array_size(json_object_get(table, "partition_columns")),
-				 METASTORE_NAMES_MAX + 1, files = json_array());
+	const struct lake_location at = {
+		data_text(table, "storage.location"),
+		json_array_size(json_object_get(table, "partition_columns")), .may_be_file = true
+	};
+	int rc = files ? 0 : lake_list_location(m, at, files = json_array());
 	DATA_EACH(file, files) {
 		_cleanup_json_ json_t *values = metastore_values_in(
 			table, str_of(data_text(file, "path") + data_get_int(file, "at", 0)));
@@ -220,20 +236,21 @@ int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, stru
 	_cleanup_json_ json_t *partitions = NULL, *jobs = json_array();
 	_cleanup_lake_items_ lake_items listed = { 0 };
 	int rc = needed_partitions(t, wanted, &partitions, &ret->partial);
-	DATA_EACH(p, data_get(partitions, "0.files") ? NULL : partitions) {
-		const char *at = data_text(p, "storage.location");
-		json_array_append_new(jobs,
-		                      json_pack("{s:s+, s:s}", "name", "in ", at, "location", at));
-	}
+	const bool projected = is_set(t, "projection.enabled");
+	if (rc == 0 && projected && !data_get(partitions, "0.files"))
+		rc = lake_list_together(t, partitions);
+	if (rc == 0 && !data_get(partitions, "0.files"))
+		rc = lake_location_jobs(t, partitions, projected, jobs);
 	/* A crawler registers the partitions of a Delta or Hudi table as plain Parquet. */
 	if (json_array_size(jobs) && strcasestr(data_text(t->is, "storage.serde"), "parquet") &&
-	    !is_set(t, "projection.enabled"))
+	    !projected)
 		json_array_append_new(jobs,
 		                      json_pack("{s:s, s:s}", "name", "root", "root", t->location));
 	if (rc == 0 && !json_array_size(partitions)) /* an unsupported table must not look empty */
 		rc = add_files(t, t->is, NULL, NULL);
 	if (rc == 0)
 		rc = lake_hive_list(t, jobs, &listed);
+	lake_add_partition_keys(t, jobs);
 	DATA_EACH(p, partitions)
 		if (rc == 0)
 			rc = add_files(

@@ -15,6 +15,14 @@ static bool may_hold(const struct lake_test *leaf, void *arg)
 	const json_t *value = json_array_get(c->values, (size_t)data_get_int(field, "at", 0));
 	if (!data_get_bool(field, "partition", false) || !value || json_is_false(value))
 		return true;
+	if (json_is_array(value)) {
+		const struct datum low = datum_parse(lake_type(field),
+		                                     data_str(json_array_get(value, 0))),
+				   high = datum_parse(lake_type(field),
+		                                      data_str(json_array_get(value, 1)));
+		return !low.known || !high.known ||
+		       lake_overlaps(leaf, NULL, (struct lake_range){ low, high, .values = true });
+	}
 	struct datum d = datum_parse(lake_type(field), data_str(value));
 	return lake_overlaps(leaf, NULL,
 	                     (struct lake_range){ d, d, !json_is_string(value) || !d.known,

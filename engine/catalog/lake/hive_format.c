@@ -13,7 +13,12 @@ struct build {
 struct str lake_hive_option(const struct lake_table *t, const json_t *storage, const char *name)
 {
 	const json_t *value = json_object_get(json_object_get(storage, "parameters"), name);
-	value = value ? value : json_object_get(json_object_get(t->is, "parameters"), name);
+	const json_t *of_table = json_object_get(json_object_get(t->is, "parameters"), name);
+	/* As in Hive, the table's property overrides that of its SerDe. A partition may still have its own. */
+	if (of_table &&
+	    (!value ||
+	     json_equal(value, json_object_get(data_get(t->is, "storage.parameters"), name))))
+		value = of_table;
 	return (struct str){ json_string_value(value), json_string_length(value) };
 }
 

@@ -1,5 +1,7 @@
 /* Athena's partition projection: partitions are computed from table properties instead of being read from the metastore.
  * Source: "Supported types for partition projection" in Athena's user guide. */
+#include <ctype.h>
+
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/common/formats/calendar.h"
 
@@ -191,6 +193,98 @@ static bool date_bound(struct str text, struct str format, int64_t *ret)
 	return calendar_parse(format, buf_str(&out), ret);
 }
 
+/* Whether a later time never prints as a smaller text. */
+static bool sorts_as_text(struct str format)
+{
+	const char *expected = "yyyyMMddHHmmssSSS";
+	bool quoted = false;
+	for (size_t i = 0; i < format.len; i++) {
+		const char c = format.p[i];
+		quoted ^= c == '\'';
+		if (quoted || !isalpha((unsigned char)c))
+			continue;
+		const size_t n = strspn(expected, (char[]){ *expected, '\0' });
+		if ((c == 'u' ? 'y' : c) != *expected ||
+		    strspn(format.p + i, (char[]){ c, '\0' }) != n)
+			return false;
+		expected += n;
+		i += n - 1;
+	}
+	return true;
+}
+
+/* Whether printing and parsing a time only truncates it. */
+static bool sorts_as_time(struct str format)
+{
+	bool sorts = memmem(format.p, format.len, "yyyy", 4) && !calendar_uses(format, 'h');
+	for (const char *letter = "MdHmsS"; letter[1]; letter++)
+		sorts = sorts &&
+		        (calendar_uses(format, letter[0]) || !calendar_uses(format, letter[1]));
+	return sorts;
+}
+
+struct series {
+	struct str format, as; /* These are the patterns of the path and of the value. */
+	const struct unit *unit;
+	int64_t first, last, step;
+	bool is_time, sorted;
+};
+
+/* Returns false, and the end of the range, if the series has fewer dates. */
+static bool date_at(const struct series *s, int64_t index, int64_t *ret)
+{
+	const bool exists = advance(s->first, s->unit, index * s->step, ret) && *ret <= s->last;
+	*ret = exists ? *ret : s->last;
+	return exists;
+}
+
+static json_t *date_value(const struct series *s, int64_t time, struct buf *in_path)
+{
+	_cleanup_buf_ struct buf value = BUF_INIT(S3_KEY_MAX);
+	buf_reset(in_path);
+	calendar_print(s->format, time, in_path);
+	if (s->is_time)
+		(void)calendar_parse(s->format, buf_str(in_path), &time);
+	calendar_print(s->as, time, &value);
+	return json_string(buf_cstr(&value));
+}
+
+static bool dates_may_pass(struct projection *p, const struct series *s, int64_t from, int64_t to)
+{
+	_cleanup_buf_ struct buf in_path = BUF_INIT(S3_KEY_MAX);
+	const size_t at = json_array_size(p->choices) - 1;
+	json_array_set_new(
+		p->values, at,
+		json_pack("[o, o]", date_value(s, from, &in_path), date_value(s, to, &in_path)));
+	const bool may = lake_hive_may_pass(p->t, p->test, p->values);
+	json_array_set(p->values, at, json_false());
+	return may;
+}
+
+/* The span that is skipped doubles while the test excludes it, so the cost follows the selected dates. */
+static int offer_dates(struct projection *p, const struct series *s)
+{
+	enum { RUN = 16 };
+	_cleanup_buf_ struct buf in_path = BUF_INIT(S3_KEY_MAX);
+	int64_t at = 0, span = 1, time = 0, end = 0;
+	int rc = 0;
+	while (rc == 0 && date_at(s, at, &time)) {
+		(void)date_at(s, at + span - 1, &end);
+		if (s->sorted && !dates_may_pass(p, s, time, end)) {
+			at += span;
+			span *= 2;
+		} else if (span > 1) {
+			span /= 2;
+		} else {
+			for (int i = 0; rc == 0 && i < RUN && date_at(s, at, &time); i++, at++) {
+				_cleanup_json_ json_t *value = date_value(s, time, &in_path);
+				rc = offer(p, buf_str(&in_path), data_str(value));
+			}
+		}
+	}
+	return rc;
+}
+
 static int dates(struct projection *p)
 {
 	struct str format = property(p, "format"), high = property(p, "range"), low;
@@ -199,7 +293,7 @@ static int dates(struct projection *p)
 	struct str as = type.kind == TYPES_DATE       ? STR_LIT("yyyy-MM-dd")
 	                : type.kind == TYPES_DATETIME ? STR_LIT("yyyy-MM-dd HH:mm:ss.SSS")
 	                                              : format;
-	int64_t first = 0, last = 0, step, time = 0;
+	int64_t first = 0, last = 0, step;
 	if (!format.len || !calendar_supports(format))
 		return invalid(p, "format", "a date pattern with the letters y M d H h a m s S E");
 	if (!str_split(&high, ',', &low) || !high.p || !date_bound(low, format, &first) ||
@@ -213,18 +307,10 @@ static int dates(struct projection *p)
 		return invalid(
 			p, "interval.unit",
 			"YEARS, MONTHS, WEEKS, DAYS, HOURS, MINUTES, SECONDS or MILLISECONDS");
-	int rc = 0;
-	for (int64_t n = 0; rc == 0 && advance(first, unit, n, &time) && time <= last; n += step) {
-		_cleanup_buf_ struct buf in_path = BUF_INIT(S3_KEY_MAX),
-					 value = BUF_INIT(S3_KEY_MAX);
-		int64_t shown = time;
-		calendar_print(format, time, &in_path);
-		if (types_is_time(type))
-			(void)calendar_parse(format, buf_str(&in_path), &shown);
-		calendar_print(as, shown, &value);
-		rc = offer(p, buf_str(&in_path), buf_str(&value));
-	}
-	return rc;
+	const bool is_time = types_is_time(type);
+	const bool sorted = sorts_as_text(format) || (is_time && sorts_as_time(format));
+	return offer_dates(
+		p, &(struct series){ format, as, unit, first, last, step, is_time, sorted });
 }
 
 static int add_choices(struct projection *p)

@@ -165,7 +165,7 @@ static int64_t snapshot_at(const json_t *metadata, int64_t ts)
 	return id;
 }
 
-static json_t *fields_of_schema(const json_t *metadata, const json_t *schema)
+json_t *lake_schema_fields(const json_t *metadata, const json_t *schema)
 {
 	_cleanup_json_ json_t *mapping = NULL;
 	(void)data_json_parse(
@@ -180,7 +180,7 @@ static json_t *current_fields(const struct lake_table *t)
 	json_t *shared = t->item ? t->item->fields : NULL;
 	if (shared)
 		return json_copy(shared);
-	json_t *fields = fields_of_schema(
+	json_t *fields = lake_schema_fields(
 		       t->metadata,
 		       lake_current(t->metadata, "schemas", "schema-id", "current-schema-id")),
 	       *copy = json_copy(fields);
@@ -222,7 +222,7 @@ int lake_iceberg_open(struct lake_table *t, const struct lake_name *name)
 			? data_find_int(json_object_get(t->metadata, "schemas"), "schema-id",
 	                                data_get_int(t->snapshot, "schema-id", -1))
 			: NULL;
-	t->fields = schema ? fields_of_schema(t->metadata, schema) : current_fields(t);
+	t->fields = schema ? lake_schema_fields(t->metadata, schema) : current_fields(t);
 	return json_array_size(t->fields) ? 0
 	                                  : err_set(t->m->err, -ENOTSUP,
 	                                            "its schema is empty, too deep, or has names "

@@ -20,6 +20,8 @@ static bool is_unwritable(const json_t *field)
 static int check_writable(const struct lake_table *t)
 {
 	const json_t *spec = lake_default_spec(t);
+	if (t->view)
+		return err_set(t->m->err, -ENOTSUP, "it is a view, which cannot be written");
 	if (t->rows || data_get_int(t->metadata, "format-version", 0) != 2 || !spec ||
 	    !lake_current(t->metadata, "schemas", "schema-id", "current-schema-id"))
 		return err_set(t->m->err, -ENOTSUP,
@@ -65,6 +67,8 @@ int lake_output(struct lake_table *t, json_t **ret)
 	autofree char *directory = data_directory(t);
 	struct str bucket, prefix;
 	int rc = check_writable(t);
+	if (rc == 0)
+		rc = lake_take_write_keys(t);
 	if (rc == 0)
 		rc = metastore_split(t->m, str_of(directory), &bucket, &prefix);
 	if (rc < 0)

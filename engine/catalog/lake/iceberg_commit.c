@@ -92,6 +92,10 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 		json_array_append(expired, path);
 		json_array_remove(log, at);
 	}
+	if (data_get_int(next, "format-version", 0) !=
+	    data_get_int(t->metadata, "format-version", 0))
+		return err_set(t->m->err, -ENOTSUP,
+		               "its format version changed during the statement");
 	int rc = check_size(t, table, next);
 	if (rc == 0)
 		rc = t->m->kind->commit(t->m, table, next);

@@ -133,7 +133,7 @@ static int add_spec(const json_t *fields, const json_t *partitions, json_t *spec
 static int choose_location(struct metastore *m, const struct lake_name *name, char **ret)
 {
 	autofree char *of_db = NULL, *inside = xasprintf("%s.db/%s", name->db, name->table);
-	int rc = m->kind->location ? m->kind->location(m, name->db, &of_db) : 0;
+	int rc = m->kind->location(m, name->db, &of_db);
 	if (rc < 0 || !of_db)
 		return rc;
 	if (!*of_db && !*metastore_warehouse(m))

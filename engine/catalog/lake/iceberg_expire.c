@@ -229,6 +229,8 @@ int lake_expire(struct lake_table *t, struct lake_expiry *e)
 	struct lake_table view;
 	if (!t->metadata || t->rows)
 		return err_set(t->m->err, -ENOTSUP, "expire_snapshots requires an Iceberg table");
+	if (lake_take_write_keys(t) < 0)
+		return t->m->err->code;
 	int rc = commit(t, e, seen, &base);
 	lake_forget(t->lake, t->id);
 	if (rc < 0 || !json_object_size(seen))

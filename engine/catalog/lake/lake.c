@@ -4,6 +4,7 @@
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/lake/jdbc.h"
+#include "engine/common/s3/lake_formation.h"
 
 enum { LISTING_THREADS = 16, MANIFEST_THREADS = 128, NAMES_PER_REQUEST = 1000 };
 
@@ -31,6 +32,22 @@ void lake_forget(struct lake *l, int64_t id)
 {
 	autofree char *key = key_of(id);
 	lake_keep(l, key, NULL);
+}
+
+static void take_keys(struct metastore *m, const json_t *table)
+{
+	const json_t *lent = json_object_get(table, "s3");
+	if (!lent)
+		return;
+	json_decref(m->s3);
+	m->s3 = json_deep_copy(lent);
+}
+
+static int explain_denial(struct metastore *m, const json_t *table, int rc)
+{
+	return rc == -EACCES && *data_text(table, "denied")
+	               ? err_wrap(m->err, "%s", data_text(table, "denied"))
+	               : rc;
 }
 
 static int load_metadata(struct metastore *m, json_t *table)
@@ -64,6 +81,39 @@ static bool has_same_file(const struct lake_item *old, json_t *table)
 	return json_equal(whole, old->json);
 }
 
+static bool keys_last(const json_t *identity, int64_t until_ts)
+{
+	const int64_t ends = data_get_int(identity, "ends", INT64_MAX);
+	return ends > until_ts && ends != INT64_MAX;
+}
+
+/* A REST catalog vends new keys with each response. An unchanged table keeps its old ones while they last, and so its version. */
+static bool differs_only_in_keys(const struct metastore *m, const json_t *old, json_t *table)
+{
+	enum { SPARE_MS = 10 * 60 * 1000 };
+	const int64_t until_ts = clock_real_ms() + lake_fresh_ms(m) + SPARE_MS;
+	json_t *identity = data_get(old, "s3.identity");
+	bool last =
+		keys_last(identity, until_ts) && json_equal(json_object_get(identity, "renew"),
+	                                                    data_get(table, "s3.identity.renew"));
+	DATA_EACH(other, json_object_get(identity, "others"))
+		last = last && keys_last(other, until_ts);
+	if (!last)
+		return false;
+	_cleanup_json_ json_t *whole = json_copy(table),
+			      *s3 = json_copy(json_object_get(table, "s3"));
+	json_object_set(s3, "identity", identity);
+	json_object_set(whole, "s3", s3);
+	return json_equal(whole, old);
+}
+
+/* The files of a Hive table change without its record. */
+static bool is_unchanged(const struct metastore *m, const json_t *old, json_t *table)
+{
+	return (json_object_get(table, "metadata") || data_get_bool(table, "view", false)) &&
+	       (json_equal(old, table) || differs_only_in_keys(m, old, table));
+}
+
 int lake_load_item(struct lake_table *t, const char *db, const char *name, struct lake_item *old)
 {
 	const int64_t now = clock_mono_ms();
@@ -73,11 +123,13 @@ int lake_load_item(struct lake_table *t, const char *db, const char *name, struc
 		return rc;
 	json_object_set_new(table, "catalog", json_integer(t->catalog));
 	const bool same_file = has_same_file(old, table);
-	rc = same_file ? 0 : load_metadata(t->m, table);
+	take_keys(t->m, table);
+	rc = s3_lake_formation_check(data_get(table, "s3.identity"), t->m->err);
+	if (rc == 0 && !same_file)
+		rc = load_metadata(t->m, table);
 	if (rc < 0)
-		return rc;
-	if (old &&
-	    (same_file || (json_object_get(table, "metadata") && json_equal(old->json, table)))) {
+		return explain_denial(t->m, table, rc);
+	if (old && (same_file || is_unchanged(t->m, old->json, table))) {
 		old->users++; /* its version stays, and so do plans and results */
 		t->item = old;
 	} else {
@@ -90,11 +142,14 @@ int lake_load_item(struct lake_table *t, const char *db, const char *name, struc
 
 void lake_take_keys(const struct lake_table *t)
 {
-	const json_t *lent = json_object_get(t->item->json, "s3");
-	if (!lent)
-		return;
-	json_decref(t->m->s3);
-	t->m->s3 = json_deep_copy(lent);
+	take_keys(t->m, t->item->json);
+}
+
+int lake_take_write_keys(const struct lake_table *t)
+{
+	json_t *identity = json_object_get(t->m->s3, "identity");
+	s3_lake_formation_allow_writes(identity);
+	return s3_lake_formation_check(identity, t->m->err);
 }
 
 static int find_or_load(struct lake_table *t, const struct lake_name *name, const char *key)
@@ -154,12 +209,15 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	t->age_ms = clock_mono_ms() - t->item->made_ms;
 	t->metadata = json_object_get(t->is, "metadata");
 	t->location = data_text(t->is, t->metadata ? "metadata.location" : "storage.location");
+	t->warnings = json_pack("[s*]", data_get_str(t->is, "warning"));
 	lake_take_keys(t);
 	if (!t->metadata && (inspected || name->version || name->at_ts))
 		return err_set(m->err, -ENOTSUP,
 		               "only Iceberg tables have versions and metadata tables");
 	if (m->kind == &metastore_jdbc)
 		t->fields = json_deep_copy(json_object_get(t->is, "fields"));
+	else if (data_get_bool(t->is, "view", false))
+		rc = lake_view_open(t);
 	else
 		rc = t->metadata ? lake_iceberg_open(t, name) : lake_hive_open(t);
 	if (rc == 0 && inspected)
@@ -178,6 +236,8 @@ void lake_close(struct lake_table *t)
 	lake_item_drop(t->item);
 	json_decref(t->fields);
 	json_decref(t->rows);
+	json_decref(t->view);
+	json_decref(t->warnings);
 	json_decref(t->names);
 	free(t);
 }
@@ -227,8 +287,9 @@ int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct la
 	if (t->m->kind == &metastore_jdbc)
 		return lake_jdbc_files(t, wanted, ret);
 	if (!t->rows)
-		return t->metadata ? lake_iceberg_files(t, wanted, ret)
-		                   : lake_hive_files(t, wanted, ret);
+		return explain_denial(t->m, t->is,
+		                      t->metadata ? lake_iceberg_files(t, wanted, ret)
+		                                  : lake_hive_files(t, wanted, ret));
 	return json_array_append_new(ret->objects,
 	                             json_pack("{s:s, s:s, s:i, s:I, s:{s:O}}", "key", "metadata",
 	                                       "etag", "", "bytes", 1, "rows",

@@ -40,6 +40,8 @@ struct lake_table {
 	const char *location;
 	json_t *fields; /* formats/field.h's */
 	json_t *rows;   /* of a metadata table, or NULL */
+	json_t *view; /* A view has {sql, dialect, catalog, db}, where the last two complete its names. A table has NULL. */
+	json_t *warnings; /* These texts are for its readers. */
 	json_t *names; /* of all columns, if a renamed ORC column is found by its position; or NULL */
 	const bool *
 		estimated; /* by column, set by the user: lake_files() gives its `distinct`; NULL: none */
@@ -64,6 +66,7 @@ struct lake_test { /* true of every row that is needed; zeroed: of all */
 	const json_t *
 		member; /* the FIELD in that column's struct, in a LAKE_RANGE of Iceberg; or NULL */
 	struct datum low, high; /* both included; not known: open */
+	bool prefix;            /* The values of this LAKE_RANGE also begin with `low`. */
 	VEC(struct lake_test) kids;
 };
 void lake_test_clear(struct lake_test *t);

@@ -90,6 +90,7 @@ int lake_load(struct metastore *m, const char *db, const char *name, json_t **re
 /* Loads the table into t->item. That is `old`, which may be NULL, if an Iceberg table is unchanged. */
 int lake_load_item(struct lake_table *t, const char *db, const char *name, struct lake_item *old);
 void lake_take_keys(const struct lake_table *t); /* that the catalog lends for it */
+int lake_take_write_keys(const struct lake_table *t);
 /* For each of jobs what is kept under its "key", or else what make() makes, many at once. A job with "once" is not cached, and
  * a manifest only if there is room. */
 typedef VEC(struct lake_item *) lake_items;
@@ -113,19 +114,22 @@ bool lake_may_pass(const struct lake_test *t, bool (*leaf)(const struct lake_tes
 bool lake_overlaps(const struct lake_test *leaf, const struct datum_transform *through,
                    struct lake_range r);
 
+/* == view.c ================================================================================================== */
+int lake_view_open(struct lake_table *t);
+
 /* == Hive ==================================================================================================== */
-/* A SerDe property of the storage, or else the table's; p is NULL if neither has it. */
+/* A property of the table, or of the storage's SerDe; p is NULL if neither has it. */
 struct str lake_hive_option(const struct lake_table *t, const json_t *storage, const char *name);
 /* rpc.h's FORMAT; *ret stays NULL for Parquet. */
 int lake_hive_format(const struct lake_table *t, const json_t *storage, json_t **ret);
-/* Whether a partition may pass. values: by partition column; false or absent: any. */
+/* Whether a partition may pass. values: by partition column; false or absent: any; [low, high]: a range. */
 bool lake_hive_may_pass(const struct lake_table *t, const struct lake_test *test,
                         const json_t *values);
 /* Conditions for a metastore, each weaker than the one before; the last is "". */
 json_t *lake_hive_filters(const struct lake_table *t, const struct lake_test *test);
 /* Appends the PARTITIONs of Athena's partition projection that may pass. */
 int lake_hive_project(const struct lake_table *t, const struct lake_test *test, json_t *list);
-/* The listings of t's version; jobs: [{name, location | root | of}…], which get their keys. */
+/* The listings of t's version; jobs: [{name, location | common | root | of}…], which get their keys. */
 int lake_hive_list(const struct lake_table *t, json_t *jobs, lake_items *ret);
 int lake_hive_open(struct lake_table *t);
 int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
@@ -136,6 +140,7 @@ int lake_iceberg_open(struct lake_table *t, const struct lake_name *name);
 int lake_iceberg_files(struct lake_table *t, const struct lake_wanted *wanted,
                        struct lake_files *ret);
 int lake_inspect(struct lake_table *t, const char *what);
+json_t *lake_schema_fields(const json_t *metadata, const json_t *schema); /* new, or NULL */
 /* The member of list ("schemas") whose key is the metadata's `current`. */
 json_t *lake_current(const json_t *metadata, const char *list, const char *key,
                      const char *current);

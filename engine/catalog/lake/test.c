@@ -43,5 +43,9 @@ bool lake_overlaps(const struct lake_test *leaf, const struct datum_transform *t
 		high.number += through->kind >= DATUM_YEAR && through->kind <= DATUM_HOUR &&
 		               high.number < 0;
 	}
+	if (leaf->prefix) {
+		high = low;
+		r.low.text.len = r.low.text.len < low.text.len ? r.low.text.len : low.text.len;
+	}
 	return !is_below(high, r.low) && !is_below(r.high, low);
 }

@@ -19,8 +19,9 @@ static int location(struct metastore *m, const char *db, char **ret)
 	return path_of(m, db, "", ret);
 }
 
-static int tables(struct metastore *m, const char *db, json_t *names)
+static int tables(struct metastore *m, const char *db, json_t *names, json_t *views)
 {
+	(void)views;
 	_cleanup_json_ json_t *entries = json_array();
 	autofree char *directory = NULL;
 	int rc = location(m, db, &directory);
@@ -35,7 +36,7 @@ static int tables(struct metastore *m, const char *db, json_t *names)
 
 static int databases(struct metastore *m, json_t *names)
 {
-	return tables(m, "", names);
+	return tables(m, "", names, NULL);
 }
 
 /* v12.metadata.json, 00012-….gz.metadata.json */

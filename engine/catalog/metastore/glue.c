@@ -1,17 +1,23 @@
-/* AWS Glue's Data Catalog: docs.aws.amazon.com/glue/latest/webapi. */
+/* AWS Glue's Data Catalog: docs.aws.amazon.com/glue/latest/webapi.
+ *
+ * TARGET: {DatabaseName, Name?, CatalogId?, Region?}, as in a resource link. The catalog's properties supply what it lacks. */
 #include "engine/catalog/metastore/metastore_priv.h"
+#include "engine/common/s3/lake_formation.h"
+#include "engine/common/s3/request.h"
 
 #define PREFIX "aws.glue."
+
+enum { LINKS_MAX = 4, CHANGE_TRIES = 4, PAUSE_MS = 100, PAUSE_MAX_MS = 2000 };
 
 static const char *const column_keys[] = { "Name", "Type", "Comment" };
 
 static int refused(struct metastore *m, const char *action, int status, const json_t *answer)
 {
 	const char *type = data_text(answer, "__type");
-	int code = strstr(type, "EntityNotFound") ? -ENOENT
-	           : strstr(type, "AlreadyExists") || strstr(type, "ConcurrentModification") ||
-	                           strstr(type, "VersionMismatch")
-	                   ? -EEXIST
+	int code = strstr(type, "EntityNotFound")  ? -ENOENT
+	           : strstr(type, "AlreadyExists") ? -EEXIST
+	           : strstr(type, "ConcurrentModification") || strstr(type, "VersionMismatch")
+	                   ? -EBUSY
 	           : strstr(type, "AccessDenied") || status == 403 ? -EACCES
 	           : status == 400                                 ? -EINVAL
 	                                                           : -EIO;
@@ -19,13 +25,34 @@ static int refused(struct metastore *m, const char *action, int status, const js
 	               data_text(answer, "Message"), data_text(answer, "message"), status);
 }
 
-/* ret NULL: it changes something. */
-static int call(struct metastore *m, const char *action, json_t *request /* stolen */, json_t **ret)
+static const char *region_of(const struct metastore *m, const json_t *target)
+{
+	return *data_text(target, "Region") ? data_text(target, "Region")
+	                                    : s3_region_of(m->properties, PREFIX);
+}
+
+static const char *catalog_id_of(const struct metastore *m, const json_t *target)
+{
+	const char *id = data_text(target, "CatalogId");
+	id = *id ? id : metastore_property(m, PREFIX "catalog_id");
+	return *id ? id : metastore_property(m, "hive.metastore.glue.catalogid");
+}
+
+static char *endpoint_of(const struct metastore *m, const char *service, const json_t *target)
+{
+	autofree char *prefix = xasprintf("aws.%s.", service), *key = xasprintf("%sregion", prefix);
+	_cleanup_json_ json_t *properties = json_deep_copy(m->properties);
+	json_object_set_new(properties, key, json_string(region_of(m, target)));
+	return s3_endpoint_of(properties, prefix, service);
+}
+
+/* ret NULL: it changes something. The TARGET may be NULL. */
+static int call(struct metastore *m, const json_t *target, const char *action,
+                json_t *request /* stolen */, json_t **ret)
 {
 	_cleanup_json_ json_t *body = request, *identity = s3_identity_of(m->properties, PREFIX),
 			      *answer = NULL;
-	const char *id = metastore_property(m, PREFIX "catalog_id");
-	id = *id ? id : metastore_property(m, "hive.metastore.glue.catalogid");
+	const char *id = catalog_id_of(m, target);
 	if (!identity)
 		return err_set(m->err, -EACCES,
 		               "the catalog has no credentials for Glue: give it "
@@ -36,12 +63,11 @@ static int call(struct metastore *m, const char *action, json_t *request /* stol
 		return err_set(m->err, -EINVAL, "a name is not UTF-8");
 	if (*id)
 		json_object_set_new(body, "CatalogId", json_string(id));
-	autofree char *url = s3_endpoint_of(m->properties, PREFIX, "glue"),
-		      *target = xasprintf("AWSGlue.%s", action), *text = data_json_text(body);
+	autofree char *url = endpoint_of(m, "glue", target),
+		      *operation = xasprintf("AWSGlue.%s", action), *text = data_json_text(body);
 	int rc = metastore_call(m,
-	                        &(struct s3_service){ identity, "glue",
-	                                              s3_region_of(m->properties, PREFIX), target,
-	                                              .once = !ret },
+	                        &(struct s3_service){ identity, "glue", region_of(m, target),
+	                                              operation, .once = !ret },
 	                        (struct http_call){ .method = "POST",
 	                                            .url = url,
 	                                            .body = str_of(text),
@@ -54,13 +80,44 @@ static int call(struct metastore *m, const char *action, json_t *request /* stol
 	return 0;
 }
 
-static int pages(struct metastore *m, const char *action, json_t *request /* stolen */,
-                 const char *member, json_t *(*of)(const json_t *item), json_t *list)
+enum { MAY_BE_DONE = 1 };
+
+/* Creates or deletes something, with retries. `done` is the error that a repetition gets if an unanswered attempt has succeeded. */
+static int change(struct metastore *m, const char *action, json_t *request /* stolen */, int done)
+{
+	_cleanup_json_ json_t *body = request;
+	struct err doubt = ERR_INIT;
+	for (unsigned attempt = 0;; attempt++) {
+		const int rc = call(m, NULL, action, json_incref(body), NULL);
+		if (rc == -EIO && !doubt.code)
+			doubt = *m->err;
+		if ((rc != -EIO && rc != -EBUSY) || attempt + 1 == CHANGE_TRIES) {
+			if (rc == 0 || !doubt.code)
+				return rc;
+			*m->err = doubt;
+			return rc == done ? MAY_BE_DONE : -EIO;
+		}
+		if (s3_pause(http_backoff_ms(attempt, PAUSE_MS, PAUSE_MAX_MS), &m->wait, m->err) <
+		    0)
+			return -ECANCELED;
+	}
+}
+
+/* This is change() where it does not matter whose request had the effect. */
+static int ensure(struct metastore *m, const char *action, json_t *request /* stolen */, int done)
+{
+	const int rc = change(m, action, request, done);
+	return rc == MAY_BE_DONE ? 0 : rc;
+}
+
+static int pages(struct metastore *m, const json_t *target, const char *action,
+                 json_t *request /* stolen */, const char *member,
+                 json_t *(*of)(const json_t *item), json_t *list)
 {
 	_cleanup_json_ json_t *body = request;
 	for (;;) {
 		_cleanup_json_ json_t *page = NULL;
-		int rc = call(m, action, json_incref(body), &page);
+		int rc = call(m, target, action, json_incref(body), &page);
 		DATA_EACH(item, json_object_get(page, member))
 			json_array_append_new(list, of(item));
 		if (rc == 0)
@@ -79,17 +136,64 @@ static json_t *name_of(const json_t *item)
 static int databases(struct metastore *m, json_t *names)
 {
 	const char *shared = metastore_property(m, PREFIX "resource_share_type");
-	return pages(m, "GetDatabases",
+	return pages(m, NULL, "GetDatabases",
 	             json_pack("{s:s*}", "ResourceShareType", *shared ? shared : NULL),
 	             "DatabaseList", name_of, names);
 }
 
-static int tables(struct metastore *m, const char *db, json_t *names)
+static int follow(struct metastore *m, json_t *link, json_t *target)
 {
-	return pages(m, "GetTables",
-	             json_pack("{s:s, s:[s, s]}", "DatabaseName", db, "AttributesToGet", "NAME",
+	if (!s3_is_region(data_text(link, "Region"))) /* it becomes part of a host's name */
+		return err_set(m->err, -EBADMSG, "its resource link has an invalid region");
+	(void)json_object_update(target, link);
+	return 0;
+}
+
+/* Returns whether the target's database is a resource link. It keeps the pending error. */
+static bool follow_database(struct metastore *m, json_t *target)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	const struct err pending = *m->err;
+	(void)call(m, target, "GetDatabase",
+	           json_pack("{s:s}", "Name", data_text(target, "DatabaseName")), &answer);
+	json_t *link = data_get(answer, "Database.TargetDatabase");
+	const bool followed = json_is_object(link) && follow(m, link, target) == 0;
+	*m->err = pending;
+	return followed;
+}
+
+static bool is_view(const json_t *t)
+{
+	return data_is(t, "TableType", "VIRTUAL_VIEW");
+}
+
+static json_t *entry_of(const json_t *item)
+{
+	return json_pack("{s:o, s:b}", "name", name_of(item), "view", is_view(item));
+}
+
+static int get_tables(struct metastore *m, const json_t *target, json_t *entries)
+{
+	return pages(m, target, "GetTables",
+	             json_pack("{s:s, s:[s, s]}", "DatabaseName",
+	                       data_get_str(target, "DatabaseName"), "AttributesToGet", "NAME",
 	                       "TABLE_TYPE"),
-	             "TableList", name_of, names);
+	             "TableList", entry_of, entries);
+}
+
+static int tables(struct metastore *m, const char *db, json_t *names, json_t *views)
+{
+	_cleanup_json_ json_t *target = json_pack("{s:s}", "DatabaseName", db),
+			      *entries = json_array();
+	int rc = get_tables(m, target, entries);
+	if ((rc == 0 || rc == -ENOENT) && !json_array_size(entries) && follow_database(m, target))
+		rc = get_tables(m, target, entries);
+	DATA_EACH(entry, entries) {
+		json_array_append(names, json_object_get(entry, "name"));
+		if (data_get_bool(entry, "view", false))
+			json_object_set(views, data_text(entry, "name"), json_true());
+	}
+	return rc;
 }
 
 static json_t *storage_of(const json_t *item)
@@ -101,26 +205,96 @@ static json_t *storage_of(const json_t *item)
 	                 data_get(s, "SerdeInfo.Parameters"));
 }
 
+/* Glue resolves a resource link itself if it can. Otherwise the target is moved to where the link leads. */
+static int get_table(struct metastore *m, json_t *target, json_t **ret)
+{
+	for (int links = 0; links <= LINKS_MAX; links++) {
+		_cleanup_json_ json_t *answer = NULL;
+		const int rc = call(m, target, "GetTable",
+		                    json_pack("{s:s, s:s}", "DatabaseName",
+		                              data_get_str(target, "DatabaseName"), "Name",
+		                              data_get_str(target, "Name")),
+		                    &answer);
+		if (rc == -ENOENT && follow_database(m, target))
+			continue;
+		if (rc < 0)
+			return links ? err_wrap(m->err, "the target %s.%s of its resource link",
+			                        data_text(target, "DatabaseName"),
+			                        data_text(target, "Name"))
+			             : rc;
+		json_t *t = json_object_get(answer, "Table"),
+		       *link = json_object_get(t, "TargetTable");
+		if (!json_is_object(link) || *data_text(t, "StorageDescriptor.Location") ||
+		    data_get(t, "Parameters.metadata_location")) {
+			*ret = json_incref(t);
+			return 0;
+		}
+		if (follow(m, link, target) < 0)
+			return m->err->code;
+	}
+	return err_set(m->err, -ELOOP,
+	               "its resource links form a cycle, or a chain of more than %d", LINKS_MAX);
+}
+
+/* Lake Formation knows a shared table by its owner's names. */
+static int add_vended_keys(struct metastore *m, const json_t *raw, json_t *table)
+{
+	_cleanup_json_ json_t *owner = json_copy(json_object_get(table, "target")),
+			      *signer = s3_identity_of(m->properties, PREFIX);
+	json_object_set(owner, "CatalogId", json_object_get(raw, "CatalogId"));
+	json_object_set(owner, "DatabaseName", json_object_get(raw, "DatabaseName"));
+	if (follow(m, json_object_get(raw, "TargetTable"), owner) < 0)
+		return m->err->code;
+	autofree char *url = endpoint_of(m, "lakeformation", owner);
+	const struct s3_glue_table named = { region_of(m, owner), catalog_id_of(m, owner),
+		                             data_text(owner, "DatabaseName"),
+		                             data_text(owner, "Name") };
+	json_object_set_new(
+		table, "s3",
+		s3_with_identity(m->properties, s3_lake_formation_table(url, signer, &named)));
+	return 0;
+}
+
+static int add_lake_formation(struct metastore *m, const json_t *raw, json_t *table)
+{
+	const bool enabled = metastore_uses_lake_formation(m),
+		   registered = data_get_bool(raw, "IsRegisteredWithLakeFormation", false);
+	if (registered && !enabled) {
+		json_object_set_new(
+			table, "warning",
+			json_string(
+				"it is registered with Lake Formation, whose grants and filters do "
+				"not apply without the catalog property \"" METASTORE_LAKE_FORMATION
+				"\""));
+		json_object_set(table, "denied", json_object_get(table, "warning"));
+	}
+	if (enabled && !registered)
+		json_object_set_new(
+			table, "denied",
+			json_string("it is not registered with Lake Formation, so it needs a "
+		                    "catalog without \"" METASTORE_LAKE_FORMATION "\""));
+	return enabled ? add_vended_keys(m, raw, table) : 0;
+}
+
 static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
-	_cleanup_json_ json_t *answer = NULL;
-	int rc = call(m, "GetTable", json_pack("{s:s, s:s}", "DatabaseName", db, "Name", name),
-	              &answer);
+	_cleanup_json_ json_t *t = NULL,
+			      *target = json_pack("{s:s, s:s}", "DatabaseName", db, "Name", name);
+	int rc = get_table(m, target, &t);
 	if (rc < 0)
 		return rc;
-	json_t *t = json_object_get(answer, "Table");
-	return metastore_finish(
-		m,
-		json_pack(
-			"{s:s, s:s, s:O, s:O*, s:b, s:o, s:o, s:o}", "db", db, "name", name, "raw",
-			t, "parameters", json_object_get(t, "Parameters"), "view",
-			data_is(t, "TableType", "VIRTUAL_VIEW"), "storage", storage_of(t),
-			"columns",
-			metastore_columns(data_get(t, "StorageDescriptor.Columns"), column_keys,
-	                                  NULL),
-			"partition_columns",
-			metastore_columns(json_object_get(t, "PartitionKeys"), column_keys, NULL)),
-		ret);
+	_cleanup_json_ json_t *found = json_pack(
+		"{s:s, s:s, s:O, s:O, s:O*, s:b, s:o, s:o, s:o}", "db", db, "name", name, "target",
+		target, "raw", t, "parameters", json_object_get(t, "Parameters"), "view",
+		is_view(t), "storage", storage_of(t), "columns",
+		metastore_columns(data_get(t, "StorageDescriptor.Columns"), column_keys, NULL),
+		"partition_columns",
+		metastore_columns(json_object_get(t, "PartitionKeys"), column_keys, NULL));
+	if (is_view(t))
+		json_object_set(found, "view_text", json_object_get(t, "ViewOriginalText"));
+	else
+		rc = add_lake_formation(m, t, found);
+	return rc < 0 ? rc : metastore_finish(m, TAKE_PTR(found), ret);
 }
 
 static json_t *partition_of(const json_t *item)
@@ -130,18 +304,18 @@ static json_t *partition_of(const json_t *item)
 
 static int partitions(struct metastore *m, const json_t *t, const char *filter, json_t *list)
 {
-	return pages(m, "GetPartitions",
-	             json_pack("{s:s, s:s, s:s*, s:b, s:i}", "DatabaseName", data_text(t, "db"),
-	                       "TableName", data_text(t, "name"), "Expression",
-	                       *filter ? filter : NULL, "ExcludeColumnSchema", 1, "MaxResults",
-	                       1000),
+	return pages(m, json_object_get(t, "target"), "GetPartitions",
+	             json_pack("{s:s, s:s, s:s*, s:b, s:i}", "DatabaseName",
+	                       data_text(t, "target.DatabaseName"), "TableName",
+	                       data_text(t, "target.Name"), "Expression", *filter ? filter : NULL,
+	                       "ExcludeColumnSchema", 1, "MaxResults", 1000),
 	             "Partitions", partition_of, list);
 }
 
 static int location(struct metastore *m, const char *db, char **ret)
 {
 	_cleanup_json_ json_t *answer = NULL;
-	int rc = call(m, "GetDatabase", json_pack("{s:s}", "Name", db), &answer);
+	int rc = call(m, NULL, "GetDatabase", json_pack("{s:s}", "Name", db), &answer);
 	if (rc == 0)
 		*ret = xstrdup(data_text(answer, "Database.LocationUri"));
 	return rc;
@@ -149,22 +323,31 @@ static int location(struct metastore *m, const char *db, char **ret)
 
 static int create_database(struct metastore *m, const char *db, const char *at)
 {
-	return call(m, "CreateDatabase",
-	            json_pack("{s:{s:s, s:s*}}", "DatabaseInput", "Name", db, "LocationUri",
-	                      *at ? at : NULL),
-	            NULL);
+	return ensure(m, "CreateDatabase",
+	              json_pack("{s:{s:s, s:s*}}", "DatabaseInput", "Name", db, "LocationUri",
+	                        *at ? at : NULL),
+	              -EEXIST);
 }
 
 static int drop_database(struct metastore *m, const char *db)
 {
-	return call(m, "DeleteDatabase", json_pack("{s:s}", "Name", db), NULL);
+	return ensure(m, "DeleteDatabase", json_pack("{s:s}", "Name", db), -ENOENT);
 }
 
 static int drop_table(struct metastore *m, const char *db, const char *name, bool purge)
 {
 	(void)purge;
-	return call(m, "DeleteTable", json_pack("{s:s, s:s}", "DatabaseName", db, "Name", name),
-	            NULL);
+	return ensure(m, "DeleteTable", json_pack("{s:s, s:s}", "DatabaseName", db, "Name", name),
+	              -ENOENT);
+}
+
+/* After -EIO the caller finds out whose table it is. */
+static int create_table(struct metastore *m, const char *db, json_t *input /* stolen */)
+{
+	const int rc =
+		change(m, "CreateTable",
+	               json_pack("{s:s, s:o}", "DatabaseName", db, "TableInput", input), -EEXIST);
+	return rc == MAY_BE_DONE ? -EIO : rc;
 }
 
 static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
@@ -176,21 +359,29 @@ static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 	if (raw && !data_get_str(raw, "VersionId"))
 		return err_set(m->err, -ENOTSUP,
 		               "Glue returned no VersionId, so a concurrent commit could be lost");
+	if (!raw && metastore_uses_lake_formation(m))
+		return err_set(
+			m->err, -ENOTSUP,
+			"cannot create it in a catalog with \"" METASTORE_LAKE_FORMATION
+			"\", because Lake Formation vends credentials only for existing tables");
 	int rc = metastore_next_parameters(m, t, metadata, &parameters);
 	if (rc < 0)
 		return rc;
 	json_t *input = json_pack(
-		"{s:s, s:s, s:o, s:{s:s, s:o}}", "Name", data_text(t, "name"), "TableType",
-		"EXTERNAL_TABLE", "Parameters", parameters, "StorageDescriptor", "Location",
-		data_text(metadata, "location"), "Columns",
+		"{s:s, s:s, s:o, s:{s:s, s:o}}", "Name", data_text(t, raw ? "target.Name" : "name"),
+		"TableType", "EXTERNAL_TABLE", "Parameters", parameters, "StorageDescriptor",
+		"Location", data_text(metadata, "location"), "Columns",
 		metastore_columns(json_object_get(t, "columns"), NULL, column_keys));
 	for (size_t i = 0; i < ARRAY_LEN(kept); i++)
 		json_object_set(input, kept[i], json_object_get(raw, kept[i]));
-	return call(m, raw ? "UpdateTable" : "CreateTable",
-	            json_pack("{s:s, s:o, s:s*, s:o*}", "DatabaseName", data_text(t, "db"),
-	                      "TableInput", input, "VersionId", data_get_str(raw, "VersionId"),
-	                      "SkipArchive", raw ? json_true() : NULL),
-	            NULL);
+	if (!raw)
+		return create_table(m, data_text(t, "db"), input);
+	rc = call(m, json_object_get(t, "target"), "UpdateTable",
+	          json_pack("{s:s, s:o, s:s, s:b}", "DatabaseName",
+	                    data_text(t, "target.DatabaseName"), "TableInput", input, "VersionId",
+	                    data_text(raw, "VersionId"), "SkipArchive", 1),
+	          NULL);
+	return rc == -EBUSY ? (m->err->code = -EEXIST) : rc;
 }
 
 const struct metastore_kind metastore_glue = {

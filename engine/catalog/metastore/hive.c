@@ -53,8 +53,9 @@ static int databases(struct metastore *m, json_t *names)
 	return names_of(m, "get_all_databases", json_object(), names);
 }
 
-static int tables(struct metastore *m, const char *db, json_t *names)
+static int tables(struct metastore *m, const char *db, json_t *names, json_t *views)
 {
+	(void)views;
 	return names_of(m, "get_all_tables", json_pack("{s:s}", "1s", db), names);
 }
 

@@ -217,8 +217,9 @@ static int list_databases(struct metastore *m, json_t *names)
 	return ask(&(struct answer){ m, names, 0 }, dialect_of(m)->databases, NULL, NULL);
 }
 
-static int list_tables(struct metastore *m, const char *db, json_t *names)
+static int list_tables(struct metastore *m, const char *db, json_t *names, json_t *views)
 {
+	(void)views;
 	return ask(&(struct answer){ m, names, 0 }, dialect_of(m)->tables, db, NULL);
 }
 

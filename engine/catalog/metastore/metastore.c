@@ -17,6 +17,12 @@ const char *metastore_warehouse(const struct metastore *m)
 	return metastore_property(m, "warehouse");
 }
 
+bool metastore_uses_lake_formation(const struct metastore *m)
+{
+	return m->kind == &metastore_glue &&
+	       strcasecmp(s3_property(m->properties, "", METASTORE_LAKE_FORMATION), "true") == 0;
+}
+
 /* Its tree takes about eight times as much as its text. */
 size_t metastore_metadata_max(void)
 {
@@ -62,7 +68,7 @@ int metastore_open(struct metastore *m)
 		               "\"%s\" is missing; it is required when \"%s\" is %s",
 		               kinds[k].needs, types[t][1], kinds[k].name);
 	m->kind = kinds[k].kind;
-	m->s3 = s3_of_properties(m->properties);
+	m->s3 = metastore_uses_lake_formation(m) ? NULL : s3_of_properties(m->properties);
 	return 0;
 }
 
@@ -85,6 +91,10 @@ int metastore_call(struct metastore *m, const struct s3_service *service, struct
 	json_error_t why;
 	*ret = json_loadb(buf_cstr(&reply.body), reply.body.len, JSON_ALLOW_NUL,
 	                  &why); /* NUL is a common delimiter */
+	if (reply.status != 200 && *reply.error_type) {
+		*ret = *ret ? *ret : json_object();
+		json_object_set_new(*ret, "__type", json_string(reply.error_type));
+	}
 	if (rc == 0 && reply.status == 200 && !*ret && !service->once)
 		return err_set(m->err, -EBADMSG,
 		               "the response is not valid JSON (line %d, column %d)", why.line,

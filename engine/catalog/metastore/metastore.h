@@ -1,9 +1,11 @@
 /* A session with the metastore of an external catalog.
  *
- * TABLE: {db, name, parameters:{…}, view:bool?, raw (the service's own, for a commit)} and
+ * TABLE: {db, name, parameters:{…}, view:bool?, warning? (for its readers), denied? (the likely cause of an -EACCES),
+ *   raw (the service's own, for a commit)} and
  *   of Iceberg: metadata_location, metadata_etag? (of that file), metadata? (when the service gives it), s3? (with keys that it lends)
  *   of Hive: columns and partition_columns:[{name, type, doc?}…] or fields (formats/field.h), storage:STORAGE, discover:true? (the
  *   service knows no partitions: they are the folders name=value), files? (as metastore_files() gives them, if already listed)
+ *   of a view: view_text (Glue's ViewOriginalText) or view_metadata (Iceberg's)
  * STORAGE: {location, input (format's class), serde, parameters}
  * PARTITION: {values:[text or null…], storage?, name?}
  * Thread: one for each session. Limits: metastore_metadata_max() an answer, METASTORE_NAMES_MAX a list.
@@ -27,7 +29,8 @@ struct metastore {
 /* Lists are appended to. */
 struct metastore_kind {
 	int (*databases)(struct metastore *m, json_t *names);
-	int (*tables)(struct metastore *m, const char *db, json_t *names);
+	/* The names include those of views, which also become keys of `views`; that may be NULL. */
+	int (*tables)(struct metastore *m, const char *db, json_t *names, json_t *views);
 	int (*table)(struct metastore *m, const char *db, const char *name, json_t **ret);
 	/* filter: a condition in Glue's syntax, or ""; more may come. -EINVAL: it was rejected. locate gives those with a name their storage. */
 	int (*partitions)(struct metastore *m, const json_t *table, const char *filter,
@@ -35,12 +38,14 @@ struct metastore_kind {
 	int (*locate)(struct metastore *m, const json_t *table, const json_t *partitions,
 	              json_t *list);
 
-	/* Where its new tables go; "": it does not say. NULL: the service places them. */
+	/* Where its new tables go; "": it does not say. *ret stays NULL if the service places them. */
 	int (*location)(struct metastore *m, const char *db, char **ret);
 	int (*create_database)(struct metastore *m, const char *db, const char *location);
 	int (*drop_database)(struct metastore *m, const char *db);
 	/* purge: a REST catalog is asked to delete the files too; the others never do. */
 	int (*drop_table)(struct metastore *m, const char *db, const char *name, bool purge);
+	/* It is NULL where drop_table() drops views too. */
+	int (*drop_view)(struct metastore *m, const char *db, const char *name);
 	/* Iceberg: metadata is the table's from now on, if that is still as it was read; a table without metadata_location is new, and
 	 * has columns. After other errors than -EEXIST nobody knows whether it is. */
 	int (*commit)(struct metastore *m, const json_t *table, const json_t *metadata);
@@ -52,6 +57,7 @@ void metastore_close(struct metastore *m);
 #define _cleanup_metastore_ __attribute__((cleanup(metastore_close)))
 const char *metastore_property(const struct metastore *m, const char *name); /* "": absent */
 const char *metastore_warehouse(const struct metastore *m);
+bool metastore_uses_lake_formation(const struct metastore *m);
 
 /* Of an Iceberg metadata file or an answer: METASTORE_BYTES_MAX, or more on a large FE. */
 size_t metastore_metadata_max(void);
@@ -64,6 +70,8 @@ int metastore_put(struct metastore *m, const char *path, struct str bytes); /* -
  * levels: of partition directories. -ENOTSUP: it holds a Delta Lake or Hudi table. */
 int metastore_files(struct metastore *m, const char *directory, size_t levels, size_t most,
                     json_t *list);
+/* Appends the file at the path in the same form, if there is one. */
+int metastore_file(struct metastore *m, const char *path, json_t *list);
 /* The same check without listing the data files. */
 int metastore_check_plain(struct metastore *m, const char *directory);
 /* A PARTITION's values, by the folders name=value in a file's path. */

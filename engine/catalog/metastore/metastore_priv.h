@@ -7,6 +7,7 @@
 #include "engine/catalog/metastore/metastore.h"
 #include "lib/data/json.h"
 
+#define METASTORE_LAKE_FORMATION "aws.lakeformation.enabled"
 #define METASTORE_NULL "__HIVE_DEFAULT_PARTITION__"
 
 extern const struct metastore_kind metastore_rest, metastore_glue, metastore_hive,

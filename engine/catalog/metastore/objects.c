@@ -238,6 +238,21 @@ int metastore_files(struct metastore *m, const char *directory, size_t levels, s
 	                                        .err = m->err });
 }
 
+int metastore_file(struct metastore *m, const char *path, json_t *list)
+{
+	_cleanup_s3_target_ struct s3_target t = { 0 };
+	struct s3_object found = { 0 };
+	const char *key = NULL;
+	int rc = target_of(m, path, &t, &key);
+	if (rc == 0 && *key)
+		rc = s3_head(m->objects, &t, key, &m->wait, &found, m->err);
+	if (rc == 0 && found.bytes > 0)
+		json_array_append_new(list, json_pack("{s:s, s:I, s:s, s:I}", "path", path, "at",
+		                                      (json_int_t)strlen(path), "etag", found.etag,
+		                                      "bytes", (json_int_t)found.bytes));
+	return rc < 0 ? rc : 0;
+}
+
 int metastore_tagged_entries(struct metastore *m, const char *directory, json_t *names,
                              json_t *etags)
 {

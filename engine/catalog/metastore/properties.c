@@ -29,6 +29,7 @@ static const struct {
 	  AWS "enable_path_style_access sse.type sse.key requester_pays multipart.part_size" },
 	{ &metastore_hive, NULL, "hive.metastore.uris" },
 	{ &metastore_glue, "aws.glue.", AWS "catalog_id resource_share_type" },
+	{ &metastore_glue, "aws.lakeformation.", "endpoint" },
 	{ &metastore_glue, NULL, "hive.metastore.glue.catalogid" },
 	{ &metastore_rest, NULL,
 	  "uri prefix vended-credentials-enabled rest.nested-namespace-enabled "
@@ -130,6 +131,8 @@ bool metastore_obeys(const struct metastore *m, const char *key)
 {
 	const char *name = without(ICEBERG, key), *value = s3_property(m->properties, "", key);
 	const bool prevails = strcmp(metastore_property(m, name), value) == 0;
+	if (strcmp(key, METASTORE_LAKE_FORMATION) == 0)
+		return m->kind == &metastore_glue && is_among(value, "true false", str_caseeqs);
 	for (size_t i = 0; i < ARRAY_LEN(known); i++) {
 		const char *prefix = known[i].prefix;
 		if (known[i].kind ? known[i].kind != m->kind : m->kind == &metastore_jdbc)

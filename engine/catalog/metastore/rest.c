@@ -5,10 +5,11 @@
 #include "engine/catalog/metastore/properties.h"
 
 enum { URL_MAX = 16 * 1024, LOGINS_MAX = 1000 };
+#define LEVEL_MARK "\x1f" /* in a path, it stands for the server's separator of namespace levels */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static json_t *
-	logins; /* by a catalog's properties: {base, token?, oauth?, defaults?, overrides?}, until the token is refused */
+	logins; /* by a catalog's properties: {base, token?, oauth?, defaults?, overrides?, endpoints?}, until the token is refused */
 
 static bool is_on(const struct metastore *m, const char *name, bool absent)
 {
@@ -133,6 +134,7 @@ static int log_in(struct metastore *m, json_t **ret)
 	                                        *prefix ? prefix : metastore_property(m, "prefix"),
 	                                        "defaults", json_object_get(config, "defaults"),
 	                                        "overrides", json_object_get(config, "overrides")));
+	json_object_set(login, "endpoints", json_object_get(config, "endpoints"));
 	*ret = TAKE_PTR(login);
 	return 0;
 }
@@ -156,6 +158,24 @@ static int login_of(struct metastore *m, bool anew, json_t **ret)
 	return rc;
 }
 
+static const char *setting_of(const json_t *login, const char *name)
+{
+	const char *value = s3_property(json_object_get(login, "overrides"), "", name);
+	return *value ? value : s3_property(json_object_get(login, "defaults"), "", name);
+}
+
+static char *url_of(const json_t *login, const char *path)
+{
+	_cleanup_buf_ struct buf below = BUF_INIT((size_t)4 * URL_MAX);
+	const char *separator = setting_of(login, "namespace-separator"); /* it is URL-encoded */
+	for (struct str rest = str_of(path), part; str_split(&rest, *LEVEL_MARK, &part);)
+		(void)buf_addf(&below, "%.*s%s", STR_ARG(part),
+		               !rest.p      ? ""
+		               : *separator ? separator
+		                            : "%1F");
+	return metastore_join(data_text(login, "base"), buf_cstr(&below));
+}
+
 /* path and body are taken over; ret may be NULL. */
 static int call(struct metastore *m, const char *method, char *path, json_t *body, json_t **ret)
 {
@@ -166,7 +186,7 @@ static int call(struct metastore *m, const char *method, char *path, json_t *bod
 	for (int again = 0; rc == -EKEYEXPIRED && again < 2; again++) {
 		_cleanup_json_ json_t *login = NULL;
 		rc = login_of(m, again, &login);
-		autofree char *url = metastore_join(data_text(login, "base"), below);
+		autofree char *url = url_of(login, below);
 		if (rc == 0)
 			rc = send_one(m, login,
 			              (struct http_call){
@@ -181,19 +201,25 @@ static int call(struct metastore *m, const char *method, char *path, json_t *bod
 	return rc;
 }
 
-/* name: NULL, of the namespace; "", of its tables. */
-static char *path_of(const char *db, const char *name)
+/* name: NULL, of the namespace; "", of its collection. */
+static char *path_in(const char *db, const char *collection, const char *name)
 {
 	struct buf path = BUF_INIT(URL_MAX);
 	struct str rest = str_of(db), level;
 	(void)buf_adds(&path, "namespaces/");
 	while (str_split(&rest, '.', &level)) {
 		(void)http_url_encode(level, false, &path);
-		(void)buf_adds(&path, rest.p ? "%1F" : "");
+		(void)buf_adds(&path, rest.p ? LEVEL_MARK : "");
 	}
-	(void)buf_adds(&path, !name ? "" : *name ? "/tables/" : "/tables");
+	if (name)
+		(void)buf_addf(&path, "/%s%s", collection, *name ? "/" : "");
 	(void)http_url_encode(str_of(name), false, &path);
 	return buf_take(&path);
+}
+
+static char *path_of(const char *db, const char *name)
+{
+	return path_in(db, "tables", name);
 }
 
 /* With a parent, the names are of its child namespaces. A server that ignores the parameter returns none that is deep enough. */
@@ -239,10 +265,60 @@ static int databases(struct metastore *m, json_t *names)
 	return rc;
 }
 
-static int tables(struct metastore *m, const char *db, json_t *names)
+enum views { VIEWS_ABSENT, VIEWS_UNKNOWN, VIEWS_PRESENT };
+
+/* Some servers have views but do not list their endpoints. */
+static enum views views_of(struct metastore *m)
 {
-	autofree char *path = path_of(db, "");
-	return pages(m, path, "", "identifiers", "name", names);
+	_cleanup_json_ json_t *login = NULL;
+	if (login_of(m, false, &login) < 0 || !data_get(login, "endpoints.0"))
+		return VIEWS_UNKNOWN;
+	DATA_EACH(endpoint, json_object_get(login, "endpoints"))
+		if (strstr(data_str(endpoint).p, "/views"))
+			return VIEWS_PRESENT;
+	return VIEWS_ABSENT;
+}
+
+/* A login that is limited to tables, or a server without views, must not fail a statement. */
+static bool views_have_failed(enum views support, int rc)
+{
+	return rc < 0 && rc != -ENOENT && rc != -EACCES && rc != -EINVAL &&
+	       (support == VIEWS_PRESENT || rc == -ECANCELED);
+}
+
+static int tables(struct metastore *m, const char *db, json_t *names, json_t *views)
+{
+	autofree char *path = path_of(db, ""), *of_views = path_in(db, "views", "");
+	_cleanup_json_ json_t *listed = json_array();
+	int rc = pages(m, path, "", "identifiers", "name", names);
+	const enum views support = rc < 0 ? VIEWS_ABSENT : views_of(m);
+	if (support == VIEWS_ABSENT)
+		return rc;
+	rc = pages(m, of_views, "", "identifiers", "name", listed);
+	DATA_EACH(name, listed)
+		json_object_set(views, data_str(name).p, json_true());
+	json_array_extend(names, listed);
+	return views_have_failed(support, rc) ? rc : 0;
+}
+
+/* m->err says that there is no such table, and stays if there is no such view. */
+static int view(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	const struct err missing = *m->err;
+	const enum views support = views_of(m);
+	const int rc = support == VIEWS_ABSENT
+	                       ? -ENOENT
+	                       : call(m, "GET", path_in(db, "views", name), NULL, &answer);
+	if (rc == 0)
+		return metastore_finish(m,
+		                        json_pack("{s:s, s:s, s:b, s:O}", "db", db, "name", name,
+		                                  "view", 1, "view_metadata",
+		                                  json_object_get(answer, "metadata")),
+		                        ret);
+	if (!views_have_failed(support, rc))
+		*m->err = missing;
+	return m->err->code;
 }
 
 /* The vended IDENTITY, with all that a worker needs to renew it; or NULL. */
@@ -254,7 +330,7 @@ static json_t *vended_identity(const struct metastore *m, const json_t *login, c
 	const char *own = s3_property(config, "", "token"),
 		   *token = *own ? own : data_text(login, "token");
 	bool route = *s3_property(config, "client.", "refresh-credentials-endpoint");
-	autofree char *url = metastore_join(data_text(login, "base"), path);
+	autofree char *url = url_of(login, path);
 	_cleanup_json_ json_t *renew = signing(m), *others = json_array();
 	json_object_update_new(renew, json_pack("{s:s+, s:s*, s:O*}", "url", url,
 	                                        route ? "/credentials" : "", "token",
@@ -304,22 +380,48 @@ static int vended_storage(struct metastore *m, const char *path, const json_t *a
 	return 0;
 }
 
+static const char *warning_of(struct metastore *m, const json_t *answer)
+{
+	_cleanup_json_ json_t *login = NULL;
+	const char *mode = data_text(answer, "config.scan-planning-mode");
+	if (!*mode && login_of(m, false, &login) == 0)
+		mode = setting_of(login, "scan-planning-mode");
+	return strcasecmp(mode, "server") == 0
+	               ? "its scan-planning-mode is server, but Roost plans the scan itself, "
+	                 "without any filters of the catalog"
+	               : NULL;
+}
+
 static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *answer = NULL;
 	autofree char *path = path_of(db, name);
 	json_t *s3 = NULL;
 	int rc = call(m, "GET", xstrdup(path), NULL, &answer);
+	if (rc == -ENOENT)
+		return view(m, db, name, ret);
 	if (rc == 0 && wants_vended(m))
 		rc = vended_storage(m, path, answer, &s3);
 	return rc < 0 ? rc
 	              : metastore_finish(m,
-	                                 json_pack("{s:s, s:s, s:s, s:O, s:o*}", "db", db, "name",
-	                                           name, "metadata_location",
+	                                 json_pack("{s:s, s:s, s:s, s:O, s:o*, s:s*}", "db", db,
+	                                           "name", name, "metadata_location",
 	                                           data_text(answer, "metadata-location"),
 	                                           "metadata", json_object_get(answer, "metadata"),
-	                                           "s3", s3),
+	                                           "s3", s3, "warning", warning_of(m, answer)),
 	                                 ret);
+}
+
+/* Glue's endpoint chooses no location, except in S3 Tables, whose namespaces have none. */
+static int location(struct metastore *m, const char *db, char **ret)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	if (strcmp(metastore_property(m, "rest.signing-name"), "glue") != 0)
+		return 0;
+	const int rc = call(m, "GET", path_of(db, NULL), NULL, &answer);
+	if (*data_text(answer, "properties.location"))
+		*ret = xstrdup(data_text(answer, "properties.location"));
+	return rc == -EACCES ? 0 : rc;
 }
 
 static int create_database(struct metastore *m, const char *db, const char *at)
@@ -345,6 +447,11 @@ static int drop_table(struct metastore *m, const char *db, const char *name, boo
 	autofree char *path = path_of(db, name);
 	return call(m, "DELETE", xasprintf("%s?purgeRequested=%s", path, purge ? "true" : "false"),
 	            NULL, NULL);
+}
+
+static int drop_view(struct metastore *m, const char *db, const char *name)
+{
+	return call(m, "DELETE", path_in(db, "views", name), NULL, NULL);
 }
 
 /* The remaining snapshots are in their old order. No branch or tag may have moved, as it could now point to an expired one. */
@@ -411,8 +518,10 @@ const struct metastore_kind metastore_rest = {
 	.databases = databases,
 	.tables = tables,
 	.table = table,
+	.location = location,
 	.create_database = create_database,
 	.drop_database = drop_database,
 	.drop_table = drop_table,
+	.drop_view = drop_view,
 	.commit = commit,
 };

@@ -23,6 +23,7 @@
 #include "engine/planner/bind/typed_time.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_standard.h"
+#include "engine/planner/bind/typed_view.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -224,8 +225,10 @@ static int from(struct typed *t, json_t *ref)
 	json_t *node = json_object_get(json_object_get(ref, "subquery"), "node");
 	int rc = bind_typed_node(t, node, &row);
 	keep_stored_precision(ref, &row);
-	if (rc == 0)
+	if (rc == 0) {
+		bind_typed_view(t, ref, &row);
 		know_row(t, ast_str(ref, "alias"), "c", &row);
+	}
 	free(row.v);
 	return rc;
 }
@@ -525,6 +528,16 @@ static int check_depth(const struct typed *t)
 	return lowered ? ast_check_depth(lowered, t->err) : rc;
 }
 
+/* These warnings hold for all values, so cached plans repeat them. */
+static void warn_of_tables(struct typed *t)
+{
+	const size_t before = json_array_size(t->q->warnings);
+	for (size_t i = 0; i < t->q->n_tables; i++)
+		DATA_EACH(message, json_object_get(t->q->tables[i]->lake, "warnings"))
+			bind_typed_add_warning(t, data_str(message).p);
+	t->q->n_advice += json_array_size(t->q->warnings) - before;
+}
+
 int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct err *err)
 {
 	_cleanup_json_ json_t *probes = catalog->check_types ? json_array() : NULL;
@@ -538,6 +551,7 @@ int bind_types(struct plan_query *q, const struct bind_catalog *catalog, struct 
 		           .err = err,
 		           .columns = map_new(free),
 		           .ctes = map_new(row_free) };
+	warn_of_tables(&t);
 	struct typed_row row = { 0 };
 	t.has_narrow_abs = t.wraps && !t.widens_integers && bind_typed_may_hold_abs(NULL, q->node);
 	q->texts = map_new(free);

@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "engine/planner/bind/scope.h"
-#include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_view.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/buf.h"
@@ -135,5 +135,7 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	json_object_update(ref, derived);
 	json_decref(derived);
 	json_object_set_new(ref, BIND_STORED_TYPES, stored_types(view));
+	(void)json_object_set_new(ref, BIND_VIEW_FIELDS,
+	                          json_deep_copy(json_object_get(view->lake, "fields")));
 	return rc;
 }

@@ -1,4 +1,5 @@
 /* Users, roles, GRANT and REVOKE. */
+#include "engine/sql/admin/external_grants.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/run.h"
 #include "engine/catalog/state/volume.h"
@@ -310,12 +311,13 @@ static int grant(struct sql_session *s, const struct sql_rights *r, struct err *
 	if (roles && r->to_roles && !r->take)
 		rc = create_if_group(s, r->names.v[0], err);
 	for (size_t i = 0; rc == 0 && i < r->names.n; i++)
-		rc = sql_session_submit(
-			s, roles ? META_GRANT_ROLES : META_GRANT,
-			json_pack("{s:s, s:b, s:b, s:o}", "to", r->names.v[i], "is_role",
-		                  r->to_roles, "take", r->take, roles ? "roles" : "rights",
-		                  roles ? sql_names_json(&r->roles) : json_deep_copy(r->rights)),
-			err);
+		rc = sql_session_submit(s, roles ? META_GRANT_ROLES : META_GRANT,
+		                        json_pack("{s:s, s:b, s:b, s:o}", "to", r->names.v[i],
+		                                  "is_role", r->to_roles, "take", r->take,
+		                                  roles ? "roles" : "rights",
+		                                  roles ? sql_names_json(&r->roles)
+		                                        : sql_stored_rights(s, r, r->names.v[i])),
+		                        err);
 	return rc;
 }
 

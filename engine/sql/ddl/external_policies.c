@@ -1,5 +1,6 @@
 /* The attachments of external tables, which are stored under their names. */
 #include "engine/catalog/state/apply/guard.h"
+#include "engine/catalog/state/external_case.h"
 #include "engine/catalog/state/level.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/query/external/lake.h"
@@ -77,6 +78,11 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 		return err_set(err, SQL_ERR(1235),
 		               "Cannot change the policies of '%.200s', whose name contains $",
 		               name);
+	if (x && x->table->view && sql_policies_attach_any(steps))
+		return err_set(
+			err, SQL_ERR(1347),
+			"Cannot attach a policy to view '%.200s'; attach it to the view's tables",
+			name);
 	const bool was_dropped = data_get_bool(old, "is.dropped", false);
 	_cleanup_json_ json_t *table =
 		json_pack("{s:s, s:o*, s:o*}", "db", db, "columns",
@@ -128,9 +134,15 @@ int sql_policies_external_dropped(struct sql_session *s, const char *db, const c
                                   struct err *err)
 {
 	_cleanup_json_ json_t *old = definition_of(s, db, name);
+	_cleanup_json_ json_t *catalog =
+		meta_definition(s->server->meta, META_CATALOG, meta_catalog_name(db));
 	/* In a case-sensitive catalog, another spelling is another table. */
-	if (!data_is(old, "is.database", db) || !data_is(old, "is.table", name) ||
-	    !data_get(old, "is.policies.0"))
+	const bool same =
+		meta_catalog_ignores_case(catalog)
+			? str_eq(meta_catalog_name(db),
+	                         meta_catalog_name(data_text(old, "is.database")))
+			: data_is(old, "is.database", db) && data_is(old, "is.table", name);
+	if (!same || !data_get(old, "is.policies.0"))
 		return 0;
 	_cleanup_json_ json_t *commands = keeping_commands(s->server->meta, db, name),
 			      *policies = json_deep_copy(data_get(old, "is.policies"));

@@ -10,6 +10,7 @@
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/metastore/properties.h"
 #include "engine/catalog/state/level.h"
+#include "engine/common/conf/aws.h"
 #include "engine/common/jdbc/jdbc.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/parser/dialect/seal.h"
@@ -52,6 +53,25 @@ static json_t *cleared_headers(json_t *kept, json_t *given)
 	return cleared;
 }
 
+/* The SDKs would obey these variables. */
+static void warn_of_endpoints(struct sql_session *s, const struct metastore *m)
+{
+	static const char *const services[][2] = { { "aws.s3.", "AWS_ENDPOINT_URL_S3" },
+		                                   { "aws.glue.", "AWS_ENDPOINT_URL_GLUE" } };
+	for (size_t i = 0; i < ARRAY_LEN(services); i++) {
+		const char *prefix = services[i][0], *name = conf_aws_env(services[i][1], NULL)
+		                                                     ? services[i][1]
+		                                                     : "AWS_ENDPOINT_URL";
+		_cleanup_json_ json_t *identity = s3_identity_of(m->properties, prefix);
+		if (identity && conf_aws_env(name, NULL) &&
+		    !*s3_property(m->properties, prefix, "endpoint"))
+			sql_warn(s, 1105,
+			         "The environment variable %s is ignored; set the property "
+			         "'%sendpoint'",
+			         name, prefix);
+	}
+}
+
 static int check_catalog(struct sql_session *s, const struct sql_statement *st, struct err *err)
 {
 	_cleanup_json_ json_t *old =
@@ -79,6 +99,7 @@ static int check_catalog(struct sql_session *s, const struct sql_statement *st, 
 	json_t *given = data_get(st->payload, "is.properties");
 	if (metastore_open(&m) < 0 || (m.kind == &metastore_jdbc && check_jdbc(s, given, &m) < 0))
 		return err_set(err, SQL_ERR(1064), "Catalog %s: %s", st->name, err->msg);
+	warn_of_endpoints(s, &m);
 	_cleanup_json_ json_t *names = data_keys(given);
 	DATA_EACH(name, names)
 		if (!metastore_obeys(&m, data_str(name).p))
@@ -121,7 +142,7 @@ int sql_run_catalog(struct sql_session *s, const struct sql_statement *st, struc
 static int drop_database(struct metastore *m, const char *db)
 {
 	_cleanup_json_ json_t *tables = json_array();
-	int rc = m->kind->tables(m, db, tables);
+	int rc = m->kind->tables(m, db, tables, NULL);
 	if (rc == 0 && json_array_size(tables))
 		return err_set(m->err, -ENOTEMPTY, "the database %s is not empty", db);
 	return rc < 0 ? rc : m->kind->drop_database(m, db);
@@ -202,7 +223,49 @@ static int create_table(struct sql_session *s, const struct sql_statement *st,
 	return rc;
 }
 
-static int change(const struct sql_statement *st, struct metastore *m, const struct lake_name *name)
+static int drop_view(struct metastore *m, const struct lake_name *name)
+{
+	_cleanup_json_ json_t *found = NULL;
+	const int rc = m->kind->table(m, name->db, name->table, &found);
+	if (rc < 0)
+		return rc;
+	if (!data_get_bool(found, "view", false))
+		return err_set(m->err, -EMEDIUMTYPE, "it is not a view; use DROP TABLE");
+	return m->kind->drop_view ? m->kind->drop_view(m, name->db, name->table)
+	                          : m->kind->drop_table(m, name->db, name->table, false);
+}
+
+static bool is_view(struct metastore *m, const struct lake_name *name)
+{
+	_cleanup_json_ json_t *found = NULL;
+	const struct err pending = *m->err;
+	(void)m->kind->table(m, name->db, name->table, &found);
+	*m->err = pending;
+	return data_get_bool(found, "view", false);
+}
+
+enum { NOT_DROPPED = 1 };
+
+/* Glue and the Hive metastore drop a view like a table. A REST catalog does not find it. */
+static int drop_table(struct sql_session *s, const struct sql_statement *st, struct metastore *m,
+                      const struct lake_name *name)
+{
+	const bool drops_view = !m->kind->drop_view && is_view(m, name);
+	const int rc = m->kind->drop_table(m, name->db, name->table, st->force);
+	if (rc == 0 && drops_view)
+		sql_warn(s, 1347, "DROP TABLE dropped the view '%s.%s'; use DROP VIEW for views",
+		         name->db, name->table);
+	if (rc != -ENOENT || !m->kind->drop_view || !is_view(m, name))
+		return rc;
+	if (!st->if_exists)
+		return err_set(m->err, -EMEDIUMTYPE, "it is a view; use DROP VIEW");
+	sql_warn(s, 1347, "'%s.%s' is a view and was not dropped; use DROP VIEW", name->db,
+	         name->table);
+	return NOT_DROPPED;
+}
+
+static int change(struct sql_session *s, const struct sql_statement *st, struct metastore *m,
+                  const struct lake_name *name)
 {
 	_cleanup_json_ json_t *table = NULL;
 	switch (st->kind) {
@@ -210,14 +273,17 @@ static int change(const struct sql_statement *st, struct metastore *m, const str
 		return m->kind->create_database(m, name->db, data_text(st->payload, "location"));
 	case SQL_STATEMENT_DROP_DATABASE:
 		return drop_database(m, name->db);
+	case SQL_STATEMENT_DROP_VIEW:
+		return drop_view(m, name);
 	case SQL_STATEMENT_REFRESH:
 		return m->kind->table(m, name->db, name->table, &table);
 	default:
 		if (st->kind == SQL_STATEMENT_DROP_TABLE && !st->materialized)
-			return m->kind->drop_table(m, name->db, name->table, st->force);
-		return err_set(m->err, -ENOTSUP,
-		               "this statement is not supported in an external catalog: SELECT, "
-		               "INSERT, expire_snapshots, CREATE and DROP TABLE are");
+			return drop_table(s, st, m, name);
+		return err_set(
+			m->err, -ENOTSUP,
+			"this statement is not supported in an external catalog: SELECT, "
+			"INSERT, expire_snapshots, CREATE TABLE, DROP TABLE and DROP VIEW are");
 	}
 }
 
@@ -244,13 +310,16 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 	if (st->kind == SQL_STATEMENT_CREATE_TABLE) {
 		rc = create_table(s, st, x, &rows, err);
 	} else {
-		rc = change(st, &x->m, &name);
+		rc = change(s, st, &x->m, &name);
+		if (rc == NOT_DROPPED)
+			return sink->ok(sink, 0, NULL, err);
 		rc = st->if_exists && rc == (st->kind == SQL_STATEMENT_CREATE_DATABASE ? -EEXIST
 		                                                                       : -ENOENT)
 		             ? 0
 		             : sql_external_result(x, rc);
 	}
-	if (rc == 0 && st->kind == SQL_STATEMENT_DROP_TABLE)
+	if (rc == 0 &&
+	    (st->kind == SQL_STATEMENT_DROP_TABLE || st->kind == SQL_STATEMENT_DROP_VIEW))
 		rc = sql_policies_external_dropped(s, db, st->name, err);
 	if (name.table)
 		lake_forget(s->server->lake, lake_id(&name));

@@ -80,6 +80,26 @@ static void fill_tables(struct sql_session *s, struct sql_rows *rows)
 	meta_rdunlock(m);
 }
 
+static void add_view(struct sql_rows *rows, const struct meta_table *t)
+{
+	sql_rows_add(rows, "def");
+	sql_rows_add(rows, t->db);
+	sql_rows_add(rows, t->name);
+	_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
+	sql_rows_add(rows,
+	             sql_redact_valid(str_of(t->view ? t->view->query
+	                                             : json_string_value(json_object_get(
+							       t->properties, META_MATERIALIZED))),
+	                              &query)
+	                     .p);
+	sql_rows_add(rows, "NONE");
+	sql_rows_add(rows, "NO");
+	sql_rows_add(rows, "");
+	sql_rows_add(rows, "NONE");
+	sql_rows_add(rows, "utf8");
+	sql_rows_add(rows, "utf8_general_ci");
+}
+
 static void fill_views(struct sql_session *s, struct sql_rows *rows)
 {
 	struct meta *m = s->server->meta;
@@ -87,25 +107,8 @@ static void fill_views(struct sql_session *s, struct sql_rows *rows)
 	meta_rdlock(m);
 	for (const struct meta_table *t = sql_next_table(s, NULL, &at); t;
 	     t = sql_next_table(s, NULL, &at)) {
-		if (!sql_shows_as_view(s, t))
-			continue;
-		sql_rows_add(rows, "def");
-		sql_rows_add(rows, t->db);
-		sql_rows_add(rows, t->name);
-		_cleanup_buf_ struct buf query = BUF_INIT(SQL_TEXT_MAX);
-		sql_rows_add(rows,
-		             sql_redact_valid(
-				     str_of(t->view ? t->view->query
-		                                    : json_string_value(json_object_get(
-							      t->properties, META_MATERIALIZED))),
-				     &query)
-		                     .p);
-		sql_rows_add(rows, "NONE");
-		sql_rows_add(rows, "NO");
-		sql_rows_add(rows, "");
-		sql_rows_add(rows, "NONE");
-		sql_rows_add(rows, "utf8");
-		sql_rows_add(rows, "utf8_general_ci");
+		if (sql_shows_as_view(s, t))
+			add_view(rows, t);
 	}
 	meta_rdunlock(m);
 }
@@ -536,11 +539,11 @@ static void add_external_table(struct sql_rows *rows, const struct meta_table *t
 int sql_infoschema_rows(struct sql_session *s, const char *table, struct sql_rows *rows,
                         struct err *err)
 {
-	return sql_infoschema_needed_rows(s, table, NULL, rows, err);
+	return sql_infoschema_needed_rows(s, s->db, table, NULL, rows, err);
 }
 
-int sql_infoschema_needed_rows(struct sql_session *s, const char *table, json_t *query,
-                               struct sql_rows *rows, struct err *err)
+int sql_infoschema_needed_rows(struct sql_session *s, const char *db, const char *table,
+                               json_t *query, struct sql_rows *rows, struct err *err)
 {
 	const struct infotable *t = find(table, err);
 	if (!t)
@@ -553,13 +556,15 @@ int sql_infoschema_needed_rows(struct sql_session *s, const char *table, json_t 
 		void (*add)(struct sql_rows *rows, const struct meta_table *t);
 	} external[] = { { fill_schemata, add_external_schema },
 		         { fill_tables, add_external_table },
-		         { fill_columns, add_columns } };
-	for (enum sql_lake_depth i = 0; meta_is_external(s->db) && i < ARRAY_LEN(external); i++) {
+		         { fill_columns, add_columns },
+		         { fill_views, add_view } };
+	db = meta_is_external(db) ? db : s->db;
+	for (enum sql_lake_depth i = 0; meta_is_external(db) && i < ARRAY_LEN(external); i++) {
 		if (t->fill != external[i].own)
 			continue;
 		_cleanup_(sql_needs_freep) struct sql_needs *needed =
 			query ? sql_needs_of(query, t->name) : NULL;
-		return sql_lake_each(s, i, needed, external[i].add, rows, err);
+		return sql_lake_each(s, db, i, needed, external[i].add, rows, err);
 	}
 	t->fill(s, rows);
 	sql_infoschema_complete(t->name, rows);

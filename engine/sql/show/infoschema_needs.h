@@ -21,8 +21,9 @@ bool sql_needs_include(const struct sql_needs *n, const char *db, const char *ta
 /* Returns a new list that has every needed table name, or NULL if the conditions do not list them. */
 json_t *sql_needs_listed(const struct sql_needs *n);
 
-/* This is sql_infoschema_rows(), but it may leave out rows that the query does not need. */
-int sql_infoschema_needed_rows(struct sql_session *s, const char *table, json_t *query,
-                               struct sql_rows *rows, struct err *err);
+/* This is sql_infoschema_rows(), but it may leave out rows that the query does not need.
+ * It describes the catalog of `db` if that is external, or else the session's. */
+int sql_infoschema_needed_rows(struct sql_session *s, const char *db, const char *table,
+                               json_t *query, struct sql_rows *rows, struct err *err);
 
 #endif

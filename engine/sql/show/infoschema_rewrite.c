@@ -7,7 +7,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/sql/show/infoschema_history.h"
-#include "engine/sql/show/infoschema_needs.h"
+#include "engine/sql/show/lake_catalog.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
@@ -30,7 +30,7 @@ struct rewriting {
 	json_t *named; /* every part of a column reference in the query */
 	bool all;      /* it has a * or a natural join */
 	size_t bytes;
-	json_t *parsed; /* of a session in an external catalog: the query before any change */
+	json_t *parsed; /* This is the query before any change. */
 };
 
 static int note_names(void *arg, json_t *node, struct err *err)
@@ -151,9 +151,13 @@ static int replace_table(void *arg, json_t *node, struct err *err)
 	if (json_array_size(names) == 3 &&
 	    str_caseeqs(data_str(json_array_get(names, 0)), "information_schema"))
 		json_array_remove(names, 0);
-	autofree char *table = table_named(r->db, node);
+	autofree char *db =
+		meta_db_in(ast_str(node, "catalog_name"), ast_str(node, "schema_name"), NULL);
+	autofree char *table = sql_lake_is_infoschema(r->s, db)
+	                               ? xstrdup(ast_str(node, "table_name"))
+	                               : table_named(r->db, node);
 	_cleanup_sql_rows_ struct sql_rows rows = { 0 };
-	int rc = table ? sql_infoschema_needed_rows(r->s, table, r->parsed, &rows, err) : 0;
+	int rc = table ? sql_infoschema_needed_rows(r->s, db, table, r->parsed, &rows, err) : 0;
 	if (rc < 0 || !table)
 		return rc;
 	const char *alias = ast_str(node, *ast_str(node, "alias") ? "alias" : "table_name");
@@ -174,8 +178,7 @@ static int replace_table(void *arg, json_t *node, struct err *err)
 
 int sql_infoschema_rewrite(struct sql_session *s, const char *db, json_t *query, struct err *err)
 {
-	_cleanup_json_ json_t *named = json_array(),
-			      *parsed = meta_is_external(s->db) ? json_deep_copy(query) : NULL;
+	_cleanup_json_ json_t *named = json_array(), *parsed = json_deep_copy(query);
 	struct rewriting r = { s, db, .named = named, .parsed = parsed };
 	(void)ast_walk(query, note_names, &r, err);
 	return ast_walk(query, replace_table, &r, err);

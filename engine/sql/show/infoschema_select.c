@@ -16,7 +16,7 @@
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/show/infoschema_input.h"
 #include "engine/sql/show/infoschema_history.h"
-#include "engine/sql/show/infoschema_needs.h"
+#include "engine/sql/show/lake_catalog.h"
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
@@ -25,7 +25,7 @@ struct select {
 	VEC(struct sql_rows) rows; /* by the id of a table */
 	bool foreign;              /* the query reads something else too */
 	bool reflects;             /* is_reflection() */
-	json_t *parsed; /* of a session in an external catalog: a copy that the binder does not change */
+	json_t *parsed;            /* The binder does not change this copy. */
 	struct plan_query *bound;
 };
 
@@ -58,7 +58,7 @@ static int open_table(void *arg, const char *db, const char *name, struct plan_t
 {
 	struct select *q = arg;
 	autofree char *known = xstrdup(name);
-	if (!sql_infoschema_is(db, &known))
+	if (!sql_infoschema_is(db, &known) && !sql_lake_is_infoschema(q->session, db))
 		return refuse_table(arg, db, name, ret, err);
 	struct sql_rows *rows = vec_more(&q->rows);
 	*rows = (struct sql_rows){ 0 };
@@ -66,7 +66,7 @@ static int open_table(void *arg, const char *db, const char *name, struct plan_t
 	if (q->reflects && strcmp(known, "tables_config") == 0)
 		sql_infoschema_declared_config(q->session, rows);
 	else
-		rc = sql_infoschema_needed_rows(q->session, known, q->parsed, rows, err);
+		rc = sql_infoschema_needed_rows(q->session, db, known, q->parsed, rows, err);
 	if (rc < 0)
 		return rc;
 	struct plan_table *t = *ret = xcalloc(1, sizeof(*t));
@@ -143,7 +143,7 @@ static int bind_select(struct select *q, struct str sql, json_t *node, struct er
 
 		                              .raises = cx.modes & SQL_MODE_ERROR_IF_OVERFLOW };
 	autofree char *text = str_dup(sql);
-	q->parsed = meta_is_external(s->db) ? json_deep_copy(node) : NULL;
+	q->parsed = json_deep_copy(node);
 	rc = bind_query(&catalog, s->db, text, json_incref(node), &q->bound, err);
 	return q->foreign || (rc == 0 && !q->bound->n_scans && !history) ? SQL_NOT_MINE : rc;
 }

@@ -46,12 +46,15 @@ void sql_lake_columns_release(struct meta_table *t)
 struct request {
 	char *db, *table;
 	json_t *answer;
-	int rc; /* This is the metastore's code, and `failure` the statement's error. */
+	json_t *views; /* Its keys are those of a database's tables that are views. */
+	char *query;   /* It is NULL unless the table is a view, and empty until that is opened. */
+	int rc;        /* This is the metastore's code, and `failure` the statement's error. */
 	struct err *failure;
 };
 
 struct round {
 	struct sql_session *session;
+	const char *catalog;
 	struct deadline by;
 	VEC(struct request) requests;
 };
@@ -63,15 +66,18 @@ static void round_release(struct round *r)
 		free(r->requests.v[i].table);
 		free(r->requests.v[i].failure);
 		json_decref(r->requests.v[i].answer);
+		json_decref(r->requests.v[i].views);
+		free(r->requests.v[i].query);
 	}
 	vec_free(&r->requests);
 }
 
-static void add_request(struct round *r, const char *db, const char *table)
+static void add_request(struct round *r, const char *db, const char *table, bool is_view)
 {
 	if (sql_lake_sees(r->session, db, table))
 		vec_push(&r->requests, (struct request){ .db = xstrdup(db),
-		                                         .table = table ? xstrdup(table) : NULL });
+		                                         .table = table ? xstrdup(table) : NULL,
+		                                         .query = is_view ? xstrdup("") : NULL });
 }
 
 static bool is_killed(void *session)
@@ -84,11 +90,16 @@ static int ask(struct sql_external *x, struct request *q)
 	const struct lake_name name = sql_external_name(x);
 	if (!q->table) {
 		q->answer = json_array();
-		return *name.db ? x->m.kind->tables(&x->m, name.db, q->answer)
+		q->views = json_object();
+		return *name.db ? x->m.kind->tables(&x->m, name.db, q->answer, q->views)
 		                : x->m.kind->databases(&x->m, q->answer);
 	}
 	const int rc = lake_open(x->server->lake, &x->m, &name, &x->table);
 	q->answer = rc == 0 ? json_incref(x->table->fields) : NULL;
+	if (rc == 0 && x->table->view) {
+		free(q->query);
+		q->query = xstrdup(data_text(x->table->view, "sql"));
+	}
 	return rc;
 }
 
@@ -129,17 +140,24 @@ static void warn_once(struct sql_session *s, const struct request *q)
 	sql_warn(s, q->rc != -EACCES ? 1064 : q->table ? 1142 : 1044, "%s", text);
 }
 
-static bool is_jdbc(const struct sql_session *s)
+static bool is_jdbc(const struct sql_session *s, const char *db)
 {
 	_cleanup_json_ json_t *catalog =
-		meta_definition(s->server->meta, META_CATALOG, meta_catalog_name(s->db));
+		meta_definition(s->server->meta, META_CATALOG, meta_catalog_name(db));
 	return str_caseeqs(str_of(data_text(catalog, "is.properties.type")), "jdbc");
 }
 
-/* Views and tables of other formats have no columns here, and what was dropped meanwhile is not missed. */
+bool sql_lake_is_infoschema(const struct sql_session *s, const char *db)
+{
+	return meta_is_external(db) && strcasecmp(meta_db_name(db), "information_schema") == 0 &&
+	       !is_jdbc(s, db);
+}
+
+/* Unsupported views and tables have no columns here, and what was dropped meanwhile is not missed. */
 static int run_round(struct round *r, struct err *err)
 {
-	thread_each(r->requests.n, is_jdbc(r->session) ? JDBC_THREADS : THREADS, run_request, r);
+	thread_each(r->requests.n, is_jdbc(r->session, r->catalog) ? JDBC_THREADS : THREADS,
+	            run_request, r);
 	if (is_killed(r->session))
 		return err_set(err, SQL_ERR(1317), "Query execution was interrupted");
 	if (deadline_passed(r->by))
@@ -157,10 +175,10 @@ static int run_round(struct round *r, struct err *err)
 }
 
 /* Returns the tables that can be opened without a listing, or NULL. A metastore may find other names in a spelling that it does not list. */
-static json_t *unlisted_names(const struct sql_session *s, const struct sql_needs *needed)
+static json_t *unlisted_names(const struct round *r, const struct sql_needs *needed)
 {
 	_cleanup_json_ json_t *names = sql_needs_listed(needed);
-	if (json_array_size(names) > UNLISTED_NAMES_MAX || is_jdbc(s))
+	if (json_array_size(names) > UNLISTED_NAMES_MAX || is_jdbc(r->session, r->catalog))
 		return NULL;
 	DATA_EACH(name, names) {
 		const struct str text = data_str(name);
@@ -172,47 +190,54 @@ static json_t *unlisted_names(const struct sql_session *s, const struct sql_need
 
 static int find_databases(struct round *to, const struct sql_needs *needed, struct err *err)
 {
-	struct sql_session *s = to->session;
-	_cleanup_(round_release) struct round catalog = { .session = s, .by = to->by };
-	autofree char *name = meta_db_in(NULL, "", s->db);
-	add_request(&catalog, name, NULL);
+	const char *name = to->catalog;
+	_cleanup_(round_release) struct round catalog = { to->session, name, .by = to->by };
+	add_request(&catalog, name, NULL, false);
 	if (!catalog.requests.n)
 		return err_set(err, SQL_ERR(1064), "Unknown catalog '%.*s'",
 		               STR_ARG(meta_catalog_name(name)));
 	const int rc = run_round(&catalog, err);
 	DATA_EACH(listed, rc == 0 ? catalog.requests.v[0].answer : NULL) {
-		autofree char *db = meta_db_in(NULL, data_str(listed).p, s->db);
+		autofree char *db = meta_db_in(NULL, data_str(listed).p, name);
 		if (sql_needs_include(needed, data_str(listed).p, NULL))
-			add_request(to, db, NULL);
+			add_request(to, db, NULL, false);
 	}
 	return rc;
 }
 
-int sql_lake_each(struct sql_session *s, enum sql_lake_depth depth, const struct sql_needs *needed,
+int sql_lake_each(struct sql_session *s, const char *beside, enum sql_lake_depth depth,
+                  const struct sql_needs *needed,
                   void (*add)(struct sql_rows *rows, const struct meta_table *t),
                   struct sql_rows *rows, struct err *err)
 {
 	const struct deadline by = deadline_in(1000 * sql_session_int(s, "query_timeout", 300));
-	_cleanup_(round_release) struct round databases = { .session = s, .by = by },
-					      tables = { .session = s, .by = by };
+	autofree char *catalog = meta_db_in(NULL, "", beside);
+	_cleanup_(round_release) struct round databases = { s, catalog, .by = by },
+					      tables = { s, catalog, .by = by };
 	_cleanup_json_ json_t *unlisted =
-		depth == SQL_LAKE_COLUMNS ? unlisted_names(s, needed) : NULL;
+		depth == SQL_LAKE_COLUMNS ? unlisted_names(&tables, needed) : NULL;
 	int rc = find_databases(&databases, needed, err);
 	if (rc == 0 && depth != SQL_LAKE_DATABASES && !unlisted)
 		rc = run_round(&databases, err);
 	for (size_t i = 0; rc == 0 && i < databases.requests.n; i++) {
 		const struct request *q = &databases.requests.v[i];
-		DATA_EACH(name, unlisted ? unlisted : q->answer)
-			if (sql_needs_include(needed, meta_db_name(q->db), data_str(name).p))
-				add_request(&tables, q->db, data_str(name).p);
+		DATA_EACH(name, unlisted ? unlisted : q->answer) {
+			const bool is_view = json_object_get(q->views, data_str(name).p);
+			if ((is_view || depth != SQL_LAKE_VIEWS) &&
+			    sql_needs_include(needed, meta_db_name(q->db), data_str(name).p))
+				add_request(&tables, q->db, data_str(name).p, is_view);
+		}
 	}
-	if (rc == 0 && depth == SQL_LAKE_COLUMNS)
+	if (rc == 0 && depth >= SQL_LAKE_COLUMNS)
 		rc = run_round(&tables, err);
 	const struct round *found = depth == SQL_LAKE_DATABASES ? &databases : &tables;
 	for (size_t i = 0; rc == 0 && i < found->requests.n; i++) {
 		const struct request *q = &found->requests.v[i];
+		struct meta_view view = { .query = q->query };
 		_cleanup_(sql_lake_columns_release) struct meta_table t = {
-			.db = (char *)meta_db_name(q->db), .name = q->table ? q->table : (char *)""
+			.db = (char *)meta_db_name(q->db),
+			.name = q->table ? q->table : (char *)"",
+			.view = q->query ? &view : NULL
 		};
 		if (depth == SQL_LAKE_COLUMNS)
 			sql_lake_columns_init(&t, q->answer);

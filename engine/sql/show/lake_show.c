@@ -16,14 +16,15 @@ static int visit(struct sql_session *s, const char *db, struct sql_external **re
 }
 
 /* The tables of a database; the databases of a catalog. */
-static int list(struct sql_session *s, const char *db, json_t *names, struct err *err)
+static int list(struct sql_session *s, const char *db, json_t *names, json_t *views,
+                struct err *err)
 {
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
 	_cleanup_json_ json_t *all = json_array();
 	const char *in = meta_db_name(db);
 	int rc = visit(s, db, &x, err);
 	if (rc == 0)
-		rc = sql_external_result(x, *in ? x->m.kind->tables(&x->m, in, all)
+		rc = sql_external_result(x, *in ? x->m.kind->tables(&x->m, x->stored_db, all, views)
 		                                : x->m.kind->databases(&x->m, all));
 	DATA_EACH(name, all) {
 		autofree char *inner = meta_db_in(NULL, data_str(name).p, db);
@@ -40,8 +41,10 @@ int sql_lake_check_db(struct sql_session *s, const char *db, struct err *err)
 	autofree char *catalog = meta_db_in(NULL, "", db);
 	const char *name = meta_db_name(db);
 	bool nested = strchr(name, '.'); /* of a REST catalog, which does not list it */
-	int rc = *name ? list(s, nested ? db : catalog, names, err) : visit(s, db, &x, err);
-	return rc < 0 || !*name || nested || data_has(names, name)
+	int rc = visit(s, db, &x, err);
+	if (rc == 0 && *name)
+		rc = list(s, nested ? db : catalog, names, NULL, err);
+	return rc < 0 || !*name || nested || data_has(names, name) || data_has(names, x->stored_db)
 	               ? rc
 	               : err_set(err, SQL_ERR(1049), "Unknown database '%s'", db);
 }
@@ -106,18 +109,38 @@ static void add_ddl(struct sql_rows *rows, const struct described *d)
 	sql_rows_addf(rows, "%s);", buf_cstr(&b));
 }
 
+/* The query is shown as the catalog stores it, in its own dialect. */
+static void add_view_ddl(struct sql_rows *rows, const struct described *d)
+{
+	_cleanup_buf_ struct buf b = BUF_INIT(SQL_TEXT_MAX), query = BUF_INIT(SQL_TEXT_MAX);
+	buf_add_quoted(&b, d->x->name, '`');
+	for (size_t i = 0; i < d->t.n_columns; i++) {
+		(void)buf_adds(&b, i ? ", " : " (");
+		buf_add_quoted(&b, d->t.columns[i].name, '`');
+	}
+	const struct str sql =
+		sql_redact_valid(str_of(data_text(d->x->table->view, "sql")), &query);
+	sql_rows_init(rows, "View,Create View,character_set_client,collation_connection");
+	sql_rows_add(rows, d->x->name);
+	sql_rows_addf(rows, "CREATE VIEW %s)\nSECURITY INVOKER\nAS %.*s;", buf_cstr(&b),
+	              STR_ARG(sql));
+	sql_rows_add(rows, "utf8");
+	sql_rows_add(rows, "utf8_general_ci");
+}
+
 static int show_names(struct sql_session *s, const char *db, bool full, struct sql_rows *rows,
                       struct err *err)
 {
-	_cleanup_json_ json_t *names = json_array();
-	int rc = list(s, db, names, err);
+	_cleanup_json_ json_t *names = json_array(), *views = json_object();
+	int rc = list(s, db, names, views, err);
 	if (*meta_db_name(db))
 		sql_show_tables_head(rows, meta_db_name(db), full);
 	else
 		sql_rows_init(rows, "Database");
 	DATA_EACH(name, names) {
 		sql_rows_add(rows, data_str(name).p);
-		sql_rows_addn(rows, rows->n_columns - 1, "BASE TABLE");
+		sql_rows_addn(rows, rows->n_columns - 1,
+		              json_object_get(views, data_str(name).p) ? "VIEW" : "BASE TABLE");
 	}
 	sql_rows_sort(rows, 0, false);
 	return rc;
@@ -147,14 +170,21 @@ int sql_lake_show(struct sql_session *s, const struct sql_show *q, struct sql_ro
 		               "SHOW PARTITIONS of an external table is not supported; Iceberg's "
 		               "have the table %s$partitions",
 		               q->name);
-	if (!is(q, "COLUMNS") && !is(q, "FIELDS") && !is(q, "CREATE TABLE"))
+	const bool defines = is(q, "CREATE TABLE") || is(q, "CREATE VIEW");
+	if (!is(q, "COLUMNS") && !is(q, "FIELDS") && !defines)
 		return SQL_NOT_MINE;
-	int rc = describe(s, db, q->name, &d, err);
-	if (rc == 0 && is(q, "CREATE TABLE"))
-		add_ddl(rows, &d);
-	else if (rc == 0)
+	const int rc = describe(s, db, q->name, &d, err);
+	if (rc < 0)
+		return rc;
+	if (!defines)
 		sql_show_columns_of(rows, &d.t, q->full);
-	return rc;
+	else if (d.x->table->view)
+		add_view_ddl(rows, &d);
+	else if (is(q, "CREATE VIEW"))
+		return err_set(err, SQL_ERR(1347), "'%s' is not VIEW", q->name);
+	else
+		add_ddl(rows, &d);
+	return 0;
 }
 
 /* == catalogs ================================================================================================ */

@@ -4,6 +4,7 @@
 #include "engine/catalog/state/access/login.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/access/account_status.h"
+#include "engine/catalog/state/external_case.h"
 #include "engine/catalog/state/history.h"
 #include "lib/data/json.h"
 
@@ -96,7 +97,8 @@ struct target {
 	const char *
 		external; /* its database, when that is in another catalog: db is then the catalog */
 	const char *own,
-		*all; /* then the names of grants on it and on its database; set by sum_of() */
+		*all;  /* then the names of grants on it and on its database; set by sum_of() */
+	bool any_case; /* That catalog ignores the case of names. */
 };
 struct sum {
 	uint64_t may, option;
@@ -118,13 +120,17 @@ static uint64_t built_in_privileges(const char *role, const struct target *t)
 /* By name, since nobody tells us when such a table is dropped. */
 static bool covers_external(const struct meta_grant *g, const struct target *t)
 {
+	bool (*const equals)(struct str, const char *) = t->any_case ? str_caseeqs : str_eqs;
 	if (g->db != t->db)
 		return false;
 	if (t->on == META_ON_ANY)
-		return !t->all || (g->on != META_ON_CATALOG &&
-		                   (!g->name || str_starts(str_of(g->name), t->all)));
-	return g->on == t->on && (!g->name || (t->all && (strcmp(t->own, g->name) == 0 ||
-	                                                  strcmp(t->all, g->name) == 0)));
+		return !t->all ||
+		       (g->on != META_ON_CATALOG &&
+		        (!g->name ||
+		         equals((struct str){ g->name, strnlen(g->name, strlen(t->all)) },
+		                t->all)));
+	return g->on == t->on && (!g->name || (t->all && (equals(str_of(g->name), t->own) ||
+	                                                  equals(str_of(g->name), t->all))));
 }
 
 static bool covers(const struct meta_grant *g, const struct target *t)
@@ -286,6 +292,13 @@ static struct sum sum_of(const struct meta_state *s, const struct meta_who *who,
 /* The id of what is not there: only a grant of all covers it. */
 enum { NOT_THERE = -1 };
 
+static bool ignores_case(const struct meta_state *s, const char *db)
+{
+	const struct str name = meta_catalog_name(db);
+	return meta_catalog_ignores_case(
+		json_object_getn(json_object_get(s->definitions, META_CATALOG), name.p, name.len));
+}
+
 static struct target target_of(struct meta_state *s, enum meta_on on, const char *db,
                                const char *name)
 {
@@ -293,7 +306,8 @@ static struct target target_of(struct meta_state *s, enum meta_on on, const char
 		return (struct target){ .on = name ? META_ON_TABLE : on,
 			                .db = meta_state_catalog(s, db),
 			                .name = name,
-			                .external = db };
+			                .external = db,
+			                .any_case = ignores_case(s, db) };
 	struct target t = { .on = on, .name = db ? NULL : name };
 	const struct meta_db *d = db ? meta_state_db(s, db) : NULL;
 	const struct meta_table *table = d && name ? meta_state_table(s, db, name) : NULL;

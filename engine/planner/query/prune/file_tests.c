@@ -163,6 +163,23 @@ static struct lake_test compared(struct plan_file_tester *p, json_t *e)
 	             equal || less != turned ? other : NULL, str_ends(type, "THAN"));
 }
 
+/* The text before the first wildcard limits a LIKE, but does not decide it. */
+static struct lake_test like(struct plan_file_tester *p, const json_t *e)
+{
+	const char *pattern = plan_constant(ast_argument(e, 1), "STRING");
+	const size_t n = pattern ? strcspn(pattern, "%_\\") : 0;
+	struct side s;
+	p->undecided = true;
+	if (!n || p->as_stored || !side_of(p, ast_argument(e, 0), &s) ||
+	    s.type.kind != TYPES_VARCHAR)
+		return (struct lake_test){ .kind = LAKE_ALL };
+	return (struct lake_test){ .kind = LAKE_RANGE,
+		                   .column = s.column,
+		                   .member = s.member,
+		                   .low = datum_parse(s.type, (struct str){ pattern, n }),
+		                   .prefix = true };
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): AST_DEPTH_MAX */
 static struct lake_test test_of(struct plan_file_tester *p, json_t *e)
 {
@@ -172,6 +189,8 @@ static struct lake_test test_of(struct plan_file_tester *p, json_t *e)
 	struct side s;
 	if (ast_is(e, "COMPARISON"))
 		return compared(p, e);
+	if (data_is(e, "function_name", "~~"))
+		return like(p, e);
 	if (str_eqs(type, "COMPARE_BETWEEN") && side_of(p, json_object_get(e, "input"), &s))
 		return range(p, &s, json_object_get(e, "lower"), json_object_get(e, "upper"),
 		             false);

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/access/policy.h"
 #include "engine/sql/query/query_priv.h"
+#include "lib/data/json.h"
 
 struct search {
 	struct sql_query q; /* This is first, because the binder's callbacks get only the query. */
@@ -46,7 +47,9 @@ static int bind_views(struct sql_query *q, struct str query)
 int sql_policies_of_views(const struct sql_query_context *cx, struct str query, json_t *all,
                           struct err *err)
 {
-	if (!any_view_has_policies(cx->server->meta))
+	_cleanup_json_ json_t *external =
+		meta_definitions(cx->server->meta, META_EXTERNAL_POLICIES);
+	if (!json_array_size(external) && !any_view_has_policies(cx->server->meta))
 		return 0;
 	struct search search = { .q = { .cx = cx, .stored = true, .err = err }, .all = all };
 	const int rc = bind_views(&search.q, query);

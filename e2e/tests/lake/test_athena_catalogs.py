@@ -1,0 +1,342 @@
+"""Catalogs as Athena's users have them: views, names in any case, resource links, Lake Formation and partition projection.
+
+Glue and Lake Formation are a double on loopback. The credentials that it vends are MinIO's, limited to one location.
+"""
+import datetime
+import json
+import random
+import time
+import urllib.parse
+from decimal import Decimal
+
+import pytest
+
+from aws_double import AwsDouble, arn
+from faults_fixture import S3_USER
+from lake_fixture import Lake, parquet
+from store_proxy import StoreProxy
+
+OWNER = {"db": "books", "account": "444455556666", "region": "eu-west-1"}
+TARGET = {"DatabaseName": "books", "CatalogId": "444455556666", "Region": "eu-west-1"}
+
+
+def scoped_keys(lake, location, writes):
+    path = location.removeprefix("s3://lake/").rstrip("/") + "/*"
+    policy = {"Version": "2012-10-17", "Statement": [
+        {"Effect": "Allow", "Action": "s3:*" if writes else "s3:GetObject", "Resource": f"arn:aws:s3:::lake/{path}"},
+        {"Effect": "Allow", "Action": "s3:ListBucket", "Resource": "arn:aws:s3:::lake", "Condition": {"StringLike": {"s3:prefix": path}}}]}
+    return lake.sts.assume_role(RoleArn="arn:aws:iam::123456789012:role/r", RoleSessionName="lf", Policy=json.dumps(policy))["Credentials"]
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with (Lake(be=1) as e, AwsDouble(lambda *scope: scoped_keys(e, *scope)) as e.double,
+          StoreProxy(urllib.parse.urlsplit(e.endpoint).port) as e.traffic):
+        e.sts = e.aws("sts", e.endpoint)
+        e.endpoints = e.glue_keys | {"aws.glue.endpoint": e.double.url, "aws.lakeformation.endpoint": e.double.url,
+                                     "aws.s3.endpoint": e.traffic.url}
+        e.catalog("aws", e.endpoints)
+        e.catalog("governed", e.endpoints | {"aws.lakeformation.enabled": "true"})
+        e.sql("CREATE DATABASE own")
+        e.sql("CREATE TABLE aws.d.bills (period STRING, cents INT) PARTITION BY (period)")
+        e.sql("INSERT INTO aws.d.bills VALUES ('2025-12', 100), ('2026-01', 12345), ('2026-02', 7)")
+        yield e
+        e.double.shutdown()
+        e.traffic.shutdown()
+        assert not e.double.violations
+
+
+def storage(location):
+    return {"Columns": [{"Name": "n", "Type": "bigint"}], "Location": f"s3://lake/{location}",
+            "SerdeInfo": {"SerializationLibrary": "ParquetHiveSerDe"}}
+
+
+def partitioned(lake, name, locations, **place):
+    lake.double.register({"Name": name, "StorageDescriptor": storage(name), "PartitionKeys": [{"Name": "p", "Type": "int"}]}, **place)
+    for n, location in enumerate(locations, 1):
+        lake.put(f"{location}/f", parquet({"n": [n]}))
+        lake.double.partitions[arn(name, **place)].append({"Values": [str(n)], "StorageDescriptor": storage(location)})
+
+
+def projected(lake, name, kind, template, projection):
+    parameters = {"projection.enabled": "true", "storage.location.template": f"s3://lake/{template}"}
+    lake.double.register({"Name": name, "StorageDescriptor": storage(name), "PartitionKeys": [{"Name": "p", "Type": kind}],
+                          "Parameters": parameters | {f"projection.p.{k}": v for k, v in projection.items()}})
+
+
+def warnings(lake, statement):
+    with lake.connect() as link:
+        link.query(statement)
+        return " ".join(message for _, _, message in link.show_warnings())
+
+
+def test_a_view_has_its_stored_types_and_prunes(lake):
+    lake.double.view("amounts", 'SELECT period, cents, "round"(cents / 1E2, 2), ARRAY[cents] FROM "AwsDataCatalog".d."Bills" -- all',
+                     {"period": "varchar(7)", "cents": "bigint", "amount": "decimal(9,2)", "parts": "array(integer)"})
+    lake.double.view("totals", "SELECT awsdatacatalog.d.amounts.period, sum(amount), sum(cents) / 2 FROM amounts GROUP BY 1",
+                     {"period": "varchar", "total": "decimal(38,2)", "half": "bigint"}, schema=None)
+    query = "SELECT * FROM aws.d.Totals WHERE period = '2026-01'"
+    assert lake.sql(query) == (("2026-01", Decimal("123.45"), 6172),)
+    assert "files=1/3" in lake.explain(query)
+    assert "files=1/3" in lake.explain("SELECT * FROM aws.d.amounts WHERE cents = 7")
+    assert "files=2/3" in lake.explain("SELECT * FROM aws.d.totals WHERE period LIKE '2026-%'")
+    assert [row[1].split("(")[0] for row in lake.sql("DESC aws.d.amounts")][1:3] == ["bigint", "decimal"]
+    lake.double.view("narrow", "SELECT cents FROM bills", {"cents": "tinyint"})
+    lake.refused("SELECT * FROM aws.d.narrow", 12345)
+
+
+def test_a_view_is_listed_shown_and_dropped_as_one(lake):
+    for name in ("one", "two"):
+        lake.double.view(name, 'SELECT 1 "a b"', {"a b": "integer"})
+    kinds = {("one", "VIEW"), ("bills", "BASE TABLE")}
+    assert kinds <= set(lake.sql("SHOW FULL TABLES FROM aws.d"))
+    assert kinds <= set(lake.sql("SELECT table_name, table_type FROM aws.information_schema.tables"))
+    assert lake.sql("SELECT view_definition, column_name FROM aws.information_schema.views v JOIN aws.information_schema.columns c "
+                    "ON v.table_name = c.table_name WHERE v.table_name = 'one'") == (('SELECT 1 "a b"', "a b"),)
+    assert lake.sql("SHOW CREATE VIEW aws.d.one")[0][1] == 'CREATE VIEW `one` (`a b`)\nSECURITY INVOKER\nAS SELECT 1 "a b";'
+    lake.refused("SHOW CREATE VIEW aws.d.bills", 1347)
+    lake.refused("DROP VIEW aws.d.bills", 1347)
+    lake.refused("INSERT INTO aws.d.one VALUES (1)", "is a view")
+    assert not warnings(lake, "DROP VIEW aws.d.one")
+    assert not warnings(lake, "DROP VIEW IF EXISTS aws.d.one")
+    assert "DROP VIEW" in warnings(lake, "DROP TABLE aws.d.two")
+    for name in ("one", "two"):
+        lake.refused(f"SELECT * FROM aws.d.{name}", 1146)
+
+
+@pytest.mark.parametrize(("query", "more", "reason"), [
+    ("SELECT 1 FROM default_catalog.own.t", {}, "outside its catalog"), ("SELECT (SELECT 1 FROM glue.d.t)", {}, "outside its catalog"),
+    ("SELECT 1 FROM t", {"catalog": "glue"}, "outside its catalog"), ("SELECT 1 FROM t", {"schema": "glue\2d"}, "outside its catalog"),
+    ("SELECT 1 FROM information_schema.tables", {}, "outside its catalog"), ("DELETE FROM bills", {}, "cannot translate"),
+    ("SELECT no_such(1)", {}, "no_such"), ("SELECT * FROM bad", {}, "recursion"), ("SELECT * FROM bills", {}, "recreate"),
+    ("SELECT 1 FROM gone", {}, "missing table"), ("", {}, "lacks its query")])
+def test_a_bad_view_is_refused_with_the_reason(lake, query, more, reason):
+    lake.double.view("bad", query, {"a": "integer"}, **more)
+    lake.refused("SELECT * FROM aws.d.bad", reason)
+    lake.sql("DROP VIEW aws.d.bad")
+
+
+@pytest.mark.parametrize("depth", [1, 12])
+def test_a_changed_view_outdates_plans_and_results(lake, depth):
+    for level in range(depth):
+        lake.double.view(f"v{level + 1}", f"SELECT * FROM v{level}", {"n": "integer"})
+    for source, total in (("cents FROM bills", 12452), ("2 * cents FROM bills", 24904), ("8", 8), ("9", 9)):
+        lake.double.view("v0", f"SELECT {source}", {"n": "integer"})
+        lake.sql("REFRESH EXTERNAL TABLE aws.d.V0")
+        for least in (0, 0, 0, 1, 2, 3, 0):
+            assert lake.scalar(f"SELECT sum(n) FROM aws.d.v{depth} WHERE n > {least}") == total
+
+
+def test_a_materialized_view_follows_a_changed_view(lake):
+    for factor in (1, 2):
+        lake.double.view("scaled", f"SELECT {factor} * cents FROM bills", {"n": "bigint"})
+        lake.sql("CREATE MATERIALIZED VIEW IF NOT EXISTS own.m REFRESH DEFERRED MANUAL AS SELECT sum(n) s FROM aws.d.scaled")
+        lake.sql("REFRESH MATERIALIZED VIEW own.m WITH SYNC MODE")
+        assert lake.scalar("SELECT s FROM own.m") == factor * 12452
+
+
+def test_a_view_has_its_readers_privileges_and_policies(lake):
+    lake.sql("CREATE TABLE aws.d.pay AS SELECT 1 n UNION ALL SELECT 2")
+    lake.double.view("payroll", "SELECT sum(n) FROM pay", {"n": "bigint"})
+    lake.sql("CREATE USER ann")
+    lake.sql("CREATE ROW ACCESS POLICY own.small AS (n BIGINT) RETURNS BOOLEAN -> n < 2")
+    lake.sql("ALTER TABLE aws.D.PAY ADD ROW ACCESS POLICY own.small ON (n)")
+    lake.refused("ALTER TABLE aws.d.payroll ADD ROW ACCESS POLICY own.small ON (n)", 1347)
+    for kind, name in (("VIEW", "payroll"), ("TABLE", "pay")):
+        lake.refused("SELECT * FROM aws.d.payroll", 5203, f" {name} ", user="ann")
+        lake.sql(f"GRANT SELECT ON {kind} d.{name} TO ann", database="aws.d")
+    assert lake.sql("SELECT * FROM aws.d.payroll", user="ann") == ((1,),)
+    lake.refused("DROP VIEW aws.d.payroll", 5203, user="ann")
+    lake.double.view("pay", "SELECT 5", {"n": "integer"})  # a view takes the name of the protected table
+    lake.sql("REFRESH EXTERNAL TABLE aws.d.pay")
+    lake.refused("SELECT * FROM aws.d.payroll", 1142, user="ann")
+
+
+def test_all_spellings_are_one_table(lake):
+    lake.sql("CREATE TABLE aws.D.Ledger AS SELECT 1 n")
+    assert lake.scalar("SELECT sum(n) FROM aws.d.ledger") == 1
+    lake.sql("INSERT INTO LEDGER VALUES (2)", database="aws.D")
+    lake.double.calls.clear()
+    assert lake.sql("SELECT a.n, b.n FROM aws.d.ledger a, aws.D.Ledger b WHERE a.n = 2 AND b.n = 1") == ((2, 1),)
+    assert lake.sql("SELECT sum(n) FROM aws.d.ledger WHERE n > 1 UNION ALL SELECT sum(n) FROM aws.d.Ledger ORDER BY 1") == ((2,), (3,))
+    assert lake.double.calls["GetTable"] == 1
+    lake.sql("CREATE USER bob")
+    for granted in ("TABLE D.Ledger", "ALL TABLES IN DATABASE D"):
+        lake.sql(f"GRANT SELECT ON {granted} TO bob", database="aws.d")
+        assert lake.sql("SELECT count(*) FROM aws.D.Ledger a, aws.d.ledger b", user="bob") == ((4,),)
+        lake.sql(f"REVOKE SELECT ON {granted.lower()} FROM bob", database="aws.d")
+        lake.refused("SELECT * FROM aws.D.Ledger", 5203, user="bob")
+    lake.sql("CREATE TABLE folder.d.ledger AS SELECT 1 n")
+    lake.sql("GRANT SELECT ON TABLE d.Ledger TO bob", database="folder.d")
+    lake.refused("SELECT * FROM folder.d.ledger", 5203, user="bob")
+
+
+def test_resource_links(lake):
+    partitioned(lake, "shared", ["shared/1", "shared/2"], **OWNER)
+    lake.sql("CREATE TABLE aws.d.moved AS SELECT 1 n")
+    lake.double.register(lake.double.tables.pop(arn("moved")), **OWNER)
+    for name in ("shared", "moved", "gone"):
+        lake.double.register({"Name": f"to_{name}", "TargetTable": TARGET | {"Name": name}})
+    lake.double.register({"Name": "cycle", "TargetTable": {"DatabaseName": "d", "Name": "cycle"}})
+    lake.double.databases["linked"] = {"Name": "linked", "TargetDatabase": TARGET}
+    lake.double.grants[arn("shared", **OWNER)] = "SELECT"
+    lake.sql("INSERT INTO aws.d.to_moved VALUES (2)")
+    for table in ("aws.d.to_shared", "governed.d.to_shared", "governed.linked.shared", "aws.linked.moved"):
+        assert lake.scalar(f"SELECT sum(n) FROM {table}") == 3
+    lake.refused("SELECT * FROM aws.d.to_gone", "books.gone")
+    lake.refused("SELECT * FROM aws.d.cycle", "form a cycle")
+    lake.sql("DROP TABLE aws.d.to_moved")
+    assert lake.sql("SHOW TABLES FROM aws.linked") == (("moved",), ("shared",))
+
+
+def test_lake_formation_replaces_the_catalogs_keys(lake):
+    partitioned(lake, "costs", ["costs/1", "elsewhere/2"])
+    lake.sql("CREATE TABLE aws.d.rates AS SELECT 1 n")
+    lake.double.grants |= {arn("costs"): "SELECT", arn("rates"): "SELECT"}
+    for _ in range(4):
+        assert "aws.lakeformation.enabled" in warnings(lake, "SELECT sum(n) FROM aws.d.costs")
+    lake.traffic.reset()
+    lake.double.faults["GetTemporaryGlueTableCredentials"] = [("Throttling", False)]
+    assert lake.scalar("SELECT sum(n) FROM governed.d.costs") == 3
+    assert not warnings(lake, "SELECT * FROM governed.d.rates")
+    lake.refused("INSERT INTO governed.d.rates VALUES (2)", "Lake Formation", "AccessDenied")
+    lake.double.grants[arn("rates")] = "ALL"
+    lake.sql("INSERT INTO governed.d.rates VALUES (2)")
+    lake.sql("ALTER TABLE governed.d.rates EXECUTE expire_snapshots(older_than = now() + INTERVAL 1 DAY)")
+    assert lake.scalar("SELECT sum(n) FROM governed.d.rates") == 3
+    for name in ("costs", "rates"):
+        lake.double.grants[arn(name)] = "FILTERED"
+        lake.sql(f"REFRESH EXTERNAL TABLE governed.d.{name}")
+        lake.refused(f"SELECT sum(n) FROM governed.d.{name}", "filters")
+    lake.refused("SELECT * FROM governed.d.bills", "not registered")
+    lake.refused("CREATE TABLE governed.d.fresh (n INT)", "existing tables")
+    assert lake.traffic.seen
+    assert not [r.path for r in lake.traffic.seen if f"Credential={S3_USER}/" in r.headers["Authorization"]]
+
+
+def test_lake_formations_expired_keys_are_renewed(lake, monkeypatch):
+    partitioned(lake, "brief", ["brief/1", "brief/2"])
+    lake.double.grants[arn("brief")] = "SELECT"
+    monkeypatch.setattr(lake.double, "key_seconds", 0)
+    tokens = []
+    for p in (1, 2):
+        lake.traffic.reset()
+        assert lake.scalar(f"SELECT n FROM governed.d.brief WHERE p = {p}") == p
+        tokens.append({r.headers["x-amz-security-token"] for r in lake.traffic.seen})
+    assert not tokens[0] & tokens[1]
+
+
+@pytest.mark.parametrize("fault", [("ConcurrentModification", False), ("InternalService", False), ("InternalService", True)])
+def test_disturbed_ddl_is_retried(lake, fault):
+    for action in ("CreateDatabase", "CreateTable", "UpdateTable", "DeleteTable", "DeleteDatabase"):
+        lake.double.faults[action] = [fault]
+    lake.sql("CREATE DATABASE IF NOT EXISTS aws.busy")
+    lake.sql("CREATE TABLE aws.d.busy AS SELECT 1 n")
+    assert ("busy" in lake.double.databases, lake.sql("SELECT * FROM aws.d.busy")) == (True, ((1,),))
+    lake.sql("DROP TABLE aws.d.busy")
+    lake.sql("DROP DATABASE aws.busy")
+    assert not {"busy", arn("busy")} & {*lake.double.databases, *lake.double.tables}
+
+
+def metadata_of(lake, name):
+    key = lake.double.tables[arn(name)]["Parameters"]["metadata_location"].removeprefix("s3://lake/")
+    return key, json.load(lake.s3.get_object(Bucket="lake", Key=key)["Body"])
+
+
+def test_an_upgrade_during_an_insert_fails_it(lake):
+    lake.sql("CREATE TABLE aws.d.upgraded (n INT)")
+    key, metadata = metadata_of(lake, "upgraded")
+    lake.traffic.reset(lambda r: r.method == "PUT" and lake.put(key, json.dumps(metadata | {"format-version": 3, "next-row-id": 0})))
+    lake.refused("INSERT INTO aws.d.upgraded VALUES (1)", "format version")
+    lake.traffic.reset()
+
+
+def test_locations_in_other_spellings(lake):
+    for n, key in enumerate(("spelled/a/f", "spelled/10%3A00/f", "spelled/11:00/f")):
+        lake.put(key, parquet({"n": [n]}))
+    # MinIO rejects a doubled slash, where S3 finds nothing.
+    lake.traffic.reset(lambda r: "//" in urllib.parse.unquote(r.path) and
+                       setattr(r, "reply", lambda _: (200, {}, b"<ListBucketResult></ListBucketResult>")))
+    projected(lake, "spelled", "string", "spelled//${p}", {"type": "enum", "values": "a,10:00,11:00,none"})
+    assert lake.sql("SELECT * FROM aws.d.spelled ORDER BY n") == ((0, "a"), (1, "10:00"), (2, "11:00"))
+    lake.double.register({"Name": "file", "StorageDescriptor": storage("spelled/a/f")})
+    assert lake.sql("SELECT * FROM aws.d.file") == ((0,),)
+
+
+def test_a_table_property_overrides_the_serdes(lake):
+    serde = {"SerdeInfo": {"SerializationLibrary": "LazySimpleSerDe", "Parameters": {"skip.header.line.count": "0"}}}
+    lake.double.register({"Name": "csv", "StorageDescriptor": storage("csv") | serde, "Parameters": {"skip.header.line.count": "1"}})
+    lake.put("csv/f", b"n\n1\n")
+    assert lake.sql("SELECT * FROM aws.d.csv") == ((1,),)
+    assert "skip.header.line.count" in warnings(lake, "SELECT * FROM aws.d.csv")
+
+
+@pytest.mark.parametrize(("name", "kind", "pattern", "form"), [
+    ("sorted", "string", "yyyy/MM/dd", "%Y/%m/%d"), ("unsorted", "string", "dd-MM-yyyy", "%d-%m-%Y"),
+    ("unpadded", "string", "yyyy-M-d", "%Y-%-m-%-d"), ("typed", "date", "dd-MM-yyyy", "%d-%m-%Y"), ("ints", "int", "yyyyMMdd", "%Y%m%d")])
+def test_projected_dates_match_a_model(lake, name, kind, pattern, form):
+    rng, days = random.Random(name), [datetime.date(2025, 1, 1) + datetime.timedelta(3 * i) for i in range(200)]
+    projected(lake, name, kind, name + "/${p}", {"type": "date", "format": pattern, "interval": "3", "interval.unit": "DAYS",
+                                                 "range": f"{days[0]:{form}},{days[-1]:{form}}"})
+    filled = [days[0], *rng.sample(days[1:-1], 12), days[-1]]
+    for n, day in enumerate([*filled, days[0] + datetime.timedelta(1)]):
+        lake.put(f"{name}/{day:{form}}/f", parquet({"n": [n]}))
+    values = [str(day) if kind == "date" else f"{day:{form}}" for day in filled]
+    lake.traffic.reset()
+    assert lake.scalar(f"SELECT count(*) FROM aws.d.{name}") == len(filled)
+    assert sum("list-type" in r.path for r in lake.traffic.seen) == 1
+    for _ in range(4):
+        a, b = sorted(rng.sample(values, 2))
+        for condition, passing in ((f"BETWEEN '{a}' AND '{b}'", [v for v in values if a <= v <= b]), (f"IN ('{a}', '{b}')", [a, b]),
+                                   (f"> '{b}'", [v for v in values if v > b]), (f"LIKE '{a[:6]}%'", [v for v in values if v[:6] == a[:6]])):
+            assert sorted(values[n] for n, in lake.sql(f"SELECT n FROM aws.d.{name} WHERE p {condition}")) == sorted(passing), condition
+
+
+def test_a_range_of_billions_of_dates_is_not_enumerated(lake):
+    projected(lake, "seconds", "string", "seconds/${p}", {"type": "date", "format": "yyyy-MM-dd'T'HHmmss",
+                                                          "range": "1900-01-01T000000,2100-01-01T000000"})
+    lake.put("seconds/2026-03-04T050607/f", parquet({"n": [5]}))
+    for condition in ("IN ('1950-01-01T000000', '2026-03-04T050607')", "LIKE '2026-03-04T05%'"):
+        assert lake.scalar(f"SELECT sum(n) FROM aws.d.seconds WHERE p {condition}") == 5
+
+
+@pytest.fixture
+def rest():
+    """A REST catalog that answers from `routes`, by method and path."""
+    def answer(request, body):
+        route = server.routes.get(f"{request.method} {request.path}")
+        return (200, {}, json.dumps(route(body)).encode()) if route else (404, {}, b"{}")
+    with StoreProxy(0) as server:
+        server.routes = {"GET /v1/config": lambda _: {"defaults": {}, "overrides": {"namespace-separator": "%2E"}}}
+        server.properties = {"type": "iceberg", "iceberg.catalog.type": "rest", "uri": server.url}
+        server.reset(lambda request: setattr(request, "reply", lambda body: answer(request, body)))
+        yield server
+        server.shutdown()
+
+
+def test_a_rest_catalogs_settings_and_fresh_keys(lake, rest):
+    def load(_):
+        keys = scoped_keys(lake, "s3://lake/aws/bills", writes=False)
+        vended.append(keys["SessionToken"])
+        return {"metadata": metadata_of(lake, "bills")[1], "config": {
+            "scan-planning-mode": "server", "s3.access-key-id": keys["AccessKeyId"], "s3.secret-access-key": keys["SecretAccessKey"],
+            "s3.session-token": keys["SessionToken"], "s3.session-token-expires-at-ms": str(int(time.time() + 3600) * 1000)}}
+    vended = []
+    rest.routes["GET /v1/namespaces/a%2Eb/tables/t"] = load
+    lake.catalog("vending", rest.properties | {"vended-credentials-enabled": "true", "enable_metastore_cache": "false",
+                                               "aws.s3.endpoint": lake.traffic.url})
+    lake.sql("DESC vending.`a.b`.t")
+    lake.traffic.reset()
+    assert "scan-planning-mode" in warnings(lake, "SELECT * FROM vending.`a.b`.t")
+    assert len(vended) > 1
+    assert {r.headers["x-amz-security-token"] for r in lake.traffic.seen} == {vended[0]}
+
+
+@pytest.mark.parametrize(("service", "location"), [("glue", "s3://lake/d.db/t"), ("s3tables", None)])
+def test_only_glues_rest_endpoint_is_sent_a_location(lake, rest, service, location):
+    sent = []
+    rest.routes |= {"GET /v1/namespaces/d": lambda _: {"namespace": ["d"], "properties": {"location": "s3://lake/d.db"}},
+                    "POST /v1/namespaces/d/tables": lambda body: sent.append(json.loads(body).get("location")) or {}}
+    lake.catalog(f"rest_{service}", rest.properties | {"rest.sigv4-enabled": "true", "rest.signing-name": service})
+    lake.sql(f"CREATE TABLE rest_{service}.d.t (n INT)")
+    assert sent == [location]
