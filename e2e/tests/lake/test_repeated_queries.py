@@ -70,3 +70,17 @@ def test_policies_apply_after_equality_deletes(lake):
             table.append(ROWS.format(0, 50))
             table.commit()
             compare(cursor, table, "guarded", f"(SELECT k, a, b, if(s = 's0', s, 's1') AS s FROM {table.name} WHERE entity <> 'E0')")
+
+
+def test_a_restricted_plan_follows_a_mask_through_earlier_schemas(lake):
+    table = table_of(lake, "masked", 1)
+    lake.sql("CREATE MASKING POLICY own.zero AS (v INT) RETURNS INT -> 0")
+    lake.sql(f"ALTER TABLE {table.name} MODIFY COLUMN a SET MASKING POLICY own.zero")
+    with lake.connect() as connection:
+        before = generic_hits(lake)
+        compare(connection.cursor(), table, table.name, f"(SELECT k, 0 AS a, b, entity, s FROM {table.name})")
+        assert generic_hits(lake) > before
+        for _ in range(2):  # The columns end as they were, but b has had the masked name.
+            table.swap("a", "b")
+            table.commit()
+        compare(connection.cursor(), table, table.name, f"(SELECT k, 0 AS a, 0 AS b, entity, s FROM {table.name})")

@@ -1,5 +1,6 @@
-"""Which users share cached results and logical plans under policies."""
+"""Which users share cached results and plans under policies."""
 import re
+import time
 import urllib.request
 
 import pymysql
@@ -51,7 +52,26 @@ def test_only_equal_rights_share_a_result(engine):
     s = Books(engine)
     assert [s.read(user) for user in RIGHTS] == [(sum(numbers), "DE11", user == "bob") for user, numbers in RIGHTS.items()]
     s.sql("""INSERT INTO rights VALUES ("'bob'@'%'", 'E200')""")
-    assert [s.read("bob"), s.read("ada")] == [(5150, "DE11", 0), (4950, "DE11", 0)]
+    assert [s.read("bob"), s.read("ada")] == [(5150, "DE11", 0), (4950, "DE11", 1)]
+
+
+@pytest.mark.parametrize("relation", ["t", "unprotected", "personal"])
+def test_equal_rights_share_plans_and_results_beside_other_ddl(engine, relation):
+    s, plans = Books(engine), "roost_fe_generic_plan_hits_total"
+    query = f"SELECT count(*), min(from_unixtime(n)) FROM {relation} WHERE year(current_date()) > n AND n < {{}}"
+    s.sql("CREATE TABLE unprotected AS SELECT n, concat('E', n) AS entity FROM TABLE(generate_series(0, 99)) g(n)")
+    s.sql("CREATE VIEW personal AS SELECT * FROM unprotected WHERE entity IN (SELECT entity FROM rights WHERE login = current_user())")
+    for name in "TABLE unprotected", "VIEW personal":
+        s.sql(f"GRANT SELECT ON {name} TO ROLE public")
+    noon = f", time_zone = '{12 - time.gmtime().tm_hour:+03}:00'"
+    assert [s.read("ada", query.format(n), noon)[::2] for n in (1, 2)] == [(1, 0), (2, 0)]
+    for statement in ("CREATE TABLE model AS SELECT 1 AS k", "ALTER TABLE model RENAME old", "GRANT SELECT ON TABLE old TO bob",
+                      "DROP TABLE old", "CREATE TEMPORARY TABLE t (k INT)", f"CREATE USER new_{relation}",
+                      "INSERT INTO rights VALUES ('nobody', 'E1')"):
+        s.sql(statement)
+    before = s.counter(plans)
+    assert [s.read("bob", query.format(n), noon)[::2] for n in (2, 3)] == [(2, 1), (3, 0)]
+    assert s.counter(plans) == before + 1
 
 
 def test_a_shared_result_follows_loads_and_settings(engine):

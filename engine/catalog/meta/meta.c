@@ -22,19 +22,6 @@ enum { COMMAND_MAX = META_LOG_RECORD_MAX };
 
 /* ---- from log to state ---- */
 
-/* Commands after which every table is what it was, but for its rows and version. */
-static bool shapes_nothing(const json_t *command)
-{
-	static const enum meta_command rows[] = { META_COMMIT_LOAD, META_REPLACE_ROWS,
-		                                  META_COMMIT_ALL, META_ABORT_LOAD,
-		                                  META_RESERVE_TXNS };
-	const char *name = data_get_str(command, "c");
-	for (size_t i = 0; name && i < ARRAY_LEN(rows); i++)
-		if (strcmp(name, meta_command_name(rows[i])) == 0)
-			return true;
-	return data_is(command, "p.kind", META_OWNER);
-}
-
 int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t **ret_result,
                   struct err *err)
 {
@@ -50,8 +37,7 @@ int meta_apply_at(struct meta *m, uint64_t index, const json_t *command, json_t 
 		meta_written_ids_note(m, command);
 	atomic_store(&m->cluster_id, m->state.cluster_id);
 	atomic_store(&m->level, m->state.level);
-	if (!shapes_nothing(command))
-		m->ddl_index = (int64_t)index;
+	meta_changes_note(m, command);
 	pthread_rwlock_unlock(&m->lock);
 	meta_loads_report(m, ending);
 	return rc;
@@ -80,7 +66,7 @@ void meta_take_state(struct meta *m, struct meta_state *state)
 	struct meta_state old = m->state;
 	m->state = *state;
 	meta_written_ids_assume(m);
-	m->ddl_index = m->state.applied;
+	meta_changes_note(m, NULL);
 	atomic_store(&m->cluster_id, m->state.cluster_id);
 	atomic_store(&m->level, m->state.level);
 	pthread_rwlock_unlock(&m->lock);

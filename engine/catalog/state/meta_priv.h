@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "engine/catalog/state/changes.h"
 #include "engine/catalog/state/state.h"
 
 struct meta_log;
@@ -57,6 +58,7 @@ struct meta {
 	atomic_bool writer_waits; /* for that lock */
 	struct meta_state state;
 	int64_t ddl_index; /* the last command since the start that changed more than rows */
+	struct meta_changes changes;
 	_Atomic int64_t cluster_id; /* as in state */
 	atomic_int level;           /* the same */
 	int snapshot_level;         /* of the newest snapshot, or of the last attempt */

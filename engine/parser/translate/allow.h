@@ -14,15 +14,22 @@
 
 #include "lib/base/err.h"
 
+/* The values of the clock and the session that a query has read. */
+enum {
+	SQL_READS_ZONE = 1,
+	SQL_READS_DATE = 2, /* in that zone */
+	SQL_READS_USER = 4,
+	SQL_READS_ROLES = 8,
+	SQL_READS_OTHER = 16,
+};
+
 struct sql_allow_context { /* what constants are made of */
 	const char *db, *user, *version;
 	uint32_t connection_id;
 	int64_t last_insert_id;
-	int64_t now_ms;   /* since 1970, UTC */
-	bool *momentary;  /* set when a constant was made of any of these; may be NULL */
-	const char *zone; /* as dialect/zone.h keeps it */
-	bool *zoned;      /* not NULL: set in the place of momentary, when it is the zone alone */
-	bool *personal;   /* likewise, when it is the user or the roles */
+	int64_t now_ms;        /* since 1970, UTC */
+	unsigned *reads;       /* This mask gets SQL_READS_… for each constant; it may be NULL. */
+	const char *zone;      /* as dialect/zone.h keeps it */
 	const char *warehouse; /* NULL or "": default_warehouse */
 	/* The active roles, "a, b", malloc'd; NULL: there is no session. */
 	char *(*roles)(void *arg);
@@ -47,6 +54,6 @@ int sql_rewrite_nested(const struct plan_function *f, json_t *call, json_t **ret
 /* Aggregates of sets (rewrite_sets.c). */
 int sql_rewrite_sets(const struct plan_function *f, const json_t *call, json_t **ret_new,
                      struct err *err);
-void sql_note_moment(const struct sql_allow_context *cx);
+void sql_note_read(const struct sql_allow_context *cx, unsigned what);
 
 #endif

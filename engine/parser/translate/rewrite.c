@@ -65,12 +65,11 @@ static json_t *session_value(const struct sql_allow_context *cx, enum plan_rewri
                              const json_t *call)
 {
 	char host[256] = "";
-	if (cx->personal && (how == PLAN_RW_ROLE || how == PLAN_RW_USER))
-		*cx->personal = true;
-	else
-		sql_note_moment(cx);
-	if (how == PLAN_RW_ROLE)
+	if (how == PLAN_RW_ROLE) {
+		sql_note_read(cx, SQL_READS_ROLES);
 		return role(cx, call);
+	}
+	sql_note_read(cx, how == PLAN_RW_USER ? SQL_READS_USER : SQL_READS_OTHER);
 	if (how == PLAN_RW_WAREHOUSE)
 		return ast_new_string(cx->warehouse && *cx->warehouse ? cx->warehouse
 		                                                      : "default_warehouse");

@@ -20,27 +20,19 @@ static const char *text_of(const json_t *e)
 	return strcmp(ast_str(literal, "kind"), "STRING") == 0 ? ast_str(literal, "text") : NULL;
 }
 
-void sql_note_moment(const struct sql_allow_context *cx)
+void sql_note_read(const struct sql_allow_context *cx, unsigned what)
 {
-	if (cx->momentary)
-		*cx->momentary = true;
+	if (cx->reads)
+		*cx->reads |= what;
 }
 
 /* == zones =================================================================================================== */
-static void note_zone(const struct sql_allow_context *cx)
-{
-	if (cx->zoned)
-		*cx->zoned = true;
-	else
-		sql_note_moment(cx);
-}
-
 static int now(const struct sql_allow_context *cx, const char *zone, bool day, json_t **ret,
                struct err *err)
 {
 	char text[CLOCK_RFC3339_MAX];
 	int offset = 0;
-	sql_note_moment(cx);
+	sql_note_read(cx, day && zone == cx->zone ? SQL_READS_DATE : SQL_READS_OTHER);
 	if (sql_zone_offset_at(zone, cx->now_ms / 1000, &offset, err) < 0)
 		return err->code;
 	clock_sql(cx->now_ms + 1000LL * offset, text);
@@ -71,7 +63,7 @@ static json_t *in_session_zone(const struct sql_allow_context *cx, const struct 
                                json_t *call)
 {
 	const size_t n = ast_arg_count(call);
-	(n ? note_zone : sql_note_moment)(cx);
+	sql_note_read(cx, n ? SQL_READS_ZONE : SQL_READS_OTHER);
 	if (!n) /* unix_timestamp() */
 		return ast_new_cast(ast_new_int(cx->now_ms / 1000), "BIGINT");
 	json_array_insert_new(
@@ -202,7 +194,7 @@ int sql_rewrite_time(const struct sql_allow_context *cx, const struct plan_funct
 		*ret_new = in_session_zone(cx, f, call);
 		return 0;
 	case PLAN_RW_ZONE:
-		note_zone(cx);
+		sql_note_read(cx, SQL_READS_ZONE);
 		*ret_new = ast_new_string(cx->zone);
 		return 0;
 	default:

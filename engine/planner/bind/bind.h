@@ -65,7 +65,9 @@ struct bind_catalog { /* where tables come from */
 	/* Returns BIND_HAS_POLICIES or 0 for a table that was just copied. A materialized view becomes an ordinary one if the policies
 	 * of its tables restrict the reader. NULL: the query reads no stored rows. */
 	int (*protect)(void *arg, struct plan_table *t, struct err *err);
-	void *view_arg; /* of these three */
+	/* It is told the name of each table or view before that is copied, and may be NULL. */
+	void (*depends)(void *arg, const char *db, const char *name);
+	void *view_arg; /* of these four */
 	/* Adapts a copy of this struct to the subqueries of a policy. */
 	void (*for_policy)(struct bind_catalog *copy);
 	bool barriers; /* no expression that can fail is evaluated for a hidden row */

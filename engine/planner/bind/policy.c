@@ -300,6 +300,8 @@ int bind_copy_table(struct bind *b, const char *db, const char *name, bool targe
 		ATTEMPTS = 3
 	}; /* another table may take the name before the policies are looked up */
 	const struct bind_catalog *c = b->catalog;
+	if (c->depends)
+		c->depends(c->view_arg, db, name);
 	for (int attempt = 1;; attempt++) {
 		_cleanup_(plan_table_freep) struct plan_table *t = NULL;
 		int rc = meta_is_external(db) ? c->external(c->files_arg, db, name, &t, b->err)

@@ -35,8 +35,8 @@ static void get_stats(void *arg, struct front_stats *ret)
 		                                     c.succeeded,     c.failed,        c.bytes };
 	ret->recovery_point_age_s = sql_continuous_age_ms() / 1000;
 	ret->certificate_expiry_s = wire_tls_expiry(fe->certificate);
-	if (fe->sql.results)
-		sql_results_count(fe->sql.results, &ret->kept_results, &ret->kept_bytes);
+	ret->kept_results = sql_results_used;
+	ret->kept_bytes = sql_store_bytes(fe->sql.results);
 }
 
 static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),

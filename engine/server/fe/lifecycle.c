@@ -386,8 +386,8 @@ void fe_stop(struct fe *fe, int64_t grace_ms)
 	admit_free(fe->admit);
 	sql_task_runs_free(fe->sql.task_runs);
 	lake_free(fe->sql.lake);
-	sql_plans_free(fe->sql.plans);
-	sql_results_free(fe->sql.results);
+	sql_store_free(fe->sql.plans);
+	sql_store_free(fe->sql.results);
 	admit_history_free(fe->sql.history);
 	cache_close(fe->sql.cache);
 	admit_limiter_free(fe->sql.planning);

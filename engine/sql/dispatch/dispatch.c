@@ -1,5 +1,6 @@
 /* The steps of a statement, in order: translate its dialect, audit it, try a cached plan, parse it, check it, and call its handler.
  * When DDL makes its binding stale, it starts again from parsing. */
+#include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/privileges.h"
 #include "engine/parser/grammar/standard.h"
 #include "engine/parser/trino/trino.h"
@@ -13,7 +14,6 @@
 #include "engine/sql/session/offline.h"
 #include "engine/sql/session/query.h"
 #include "engine/sql/session/run.h"
-#include "engine/sql/session/scope_priv.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/sql/ddl/reorganize.h"
@@ -112,16 +112,15 @@ static int try_cached_plan(struct sql_session *s, struct str sql, struct sql_sin
 {
 	struct sql_known known;
 	if (map_get(s->variables, "sql_select_limit") || s->txn.open || s->next_access ||
-	    !sql_session_autocommits(s) || s->runs_stored ||
-	    !sql_query_known(s->server, scope(s), modes(s), sql, &known))
+	    !sql_session_autocommits(s) || s->runs_stored)
 		return SQL_NOT_MINE;
-	struct sql_query_context cx = sql_session_context(s);
+	struct sql_query_context cx = sql_session_settings(s);
 	cx.rewrites = sql_session_rewrites(s);
+	if (!sql_query_known(&cx, sql, &known))
+		return SQL_NOT_MINE;
+	sql_session_new_query(s, &cx);
 	begin_statement(s, NULL, sql);
-	if (!cx.plan_seed)
-		return sql_query_run_known(&cx, sql, &known, sink, err);
-	sql_known_clear(&known);
-	return SQL_NOT_MINE;
+	return sql_query_run_known(&cx, sql, &known, sink, err);
 }
 
 /* == parse, check and call =================================================================================== */

@@ -10,10 +10,7 @@ int sql_run_query(struct sql_session *s, const struct sql_statement *st, struct 
 		return rc;
 	struct sql_query_context cx = sql_session_context(s);
 	cx.rewrites = sql_session_rewrites(s);
-	const char *limit = map_get(s->variables, "sql_select_limit");
-	autofree char *limited = limit ? xasprintf("%s\002%s", sql_query_scope(&cx), limit) : NULL;
-	cx.scope = limited ? limited : cx.scope;
-	cx.limited = limited != NULL;
+	cx.limited = map_get(s->variables, "sql_select_limit") != NULL;
 	return sql_query_run(&cx, st->query, SQL_QUERY_SELECT, sink, err);
 }
 

@@ -158,16 +158,10 @@ void stats_rounds_free(struct stats_round *rounds, size_t n)
 	free(rounds);
 }
 
-bool sql_query_known(struct sql_server *server, const char *db, unsigned modes, struct str sql,
-                     struct sql_known *ret)
+bool sql_query_known(const struct sql_query_context *cx, struct str sql, struct sql_known *ret)
 {
-	(void)server, (void)db, (void)modes, (void)sql, (void)ret;
+	(void)cx, (void)sql, (void)ret;
 	return false;
-}
-
-void sql_known_clear(struct sql_known *k)
-{
-	(void)k;
 }
 
 int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *k,

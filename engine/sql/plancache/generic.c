@@ -23,6 +23,14 @@ static int count_accepted(void *arg, json_t *node, struct err *err)
 	return 0;
 }
 
+static int count_node(void *count, json_t *node, struct err *err)
+{
+	(void)node;
+	(void)err;
+	++*(size_t *)count;
+	return 0;
+}
+
 /* Lowering may compute with a constant or drop it. The statement then holds for that value only. */
 static void pin_consumed(struct sql_generic *g, json_t *statement, const struct sql_parameters *p,
                          const int *accepted)
@@ -42,6 +50,7 @@ struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
 	(void)ast_walk(q->node, count_accepted, accepted, NULL);
 	/* Normalizing may have dropped or copied the nodes that show what the binder did. */
 	(void)ast_walk(q->marks ? q->marks : q->node, count_accepted, bound, NULL);
+	(void)ast_walk(q->node, count_node, &g->nodes, NULL);
 	g->plan = plan_generic_new(q);
 	g->pinned = json_array();
 	for (size_t i = 0; i < p->n; i++)
@@ -82,6 +91,20 @@ void sql_generic_free(struct sql_generic *g)
 	json_decref(g->logical.texts);
 	sql_logical_clear(&g->logical.slots);
 	free(g);
+}
+
+size_t sql_generic_bytes(const struct sql_generic *g)
+{
+	enum { BASE_BYTES = 8192, NODE_BYTES = 1024, BYTES_PER_JSON_BYTE = 12 };
+	return BASE_BYTES + g->nodes * NODE_BYTES + g->logical.bytes * BYTES_PER_JSON_BYTE;
+}
+
+void sql_generic_pin_key(const struct sql_generic *g, struct sql_parameters *p)
+{
+	/* No text has this byte, and no type of a parameter has this letter. */
+	DATA_EACH(text, g->pinned)
+		if (!json_is_null(text))
+			(void)buf_addf(&p->key, "\1=%s", sql_parameter_text(p, text_at));
 }
 
 bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters *p)

@@ -1,7 +1,7 @@
 /* A generic plan (planner/plan/generic.h) in the plan cache. One that runs as one task also has that task's statement.
  *
  * A literal that the binder did not accept as a parameter is pinned: the plan serves only queries that have the same value there.
- * Thread: read only once it is made, except for `declines`. */
+ * Thread: read only once it is made, except for `declines` and `outdated`. */
 #ifndef ROOST_ENGINE_SQL_GENERIC_H
 #define ROOST_ENGINE_SQL_GENERIC_H
 
@@ -35,6 +35,9 @@ struct sql_generic {
 	bool tried_task;  /* so `parts` is final */
 	bool tried_cache,
 		tried_aggregation; /* the planner considered the query cache; aggregation in the scan */
+	size_t nodes;              /* The bound tree has so many. */
+	uint64_t schemas;          /* This hash covers the earlier schemas of its Iceberg tables. */
+	atomic_bool outdated;      /* A run has found that an external table has another schema. */
 	uint64_t digest;           /* sql_statement_digest() */
 };
 
@@ -44,7 +47,10 @@ extern _Atomic uint64_t sql_generic_used; /* plans that needed no parsing and bi
 struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
                                     const struct sql_parameters *p, const int *counts);
 void sql_generic_free(struct sql_generic *g);
+size_t sql_generic_bytes(const struct sql_generic *g); /* an estimate */
 bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters *p);
+/* Extends p's key by its values of the parameters that g has pinned. */
+void sql_generic_pin_key(const struct sql_generic *g, struct sql_parameters *p);
 /* The values of g->logical's plan for these parameters; NULL: that plan does not serve them. */
 json_t *sql_generic_values(const struct sql_generic *g, const struct sql_parameters *p);
 void sql_generic_print(const struct sql_generic *g, const struct sql_parameters *p,

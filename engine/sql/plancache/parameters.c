@@ -144,8 +144,7 @@ static bool find_parameters(struct sql_lexer *lx, struct sql_parameters *p)
 	return false;
 }
 
-bool sql_parameters_of(const char *scope, unsigned modes, struct str sql,
-                       struct sql_parameters *ret)
+bool sql_parameters_of(const char *prefix, struct str sql, struct sql_parameters *ret)
 {
 	struct sql_lexer lx;
 	struct sql_token first;
@@ -159,7 +158,7 @@ bool sql_parameters_of(const char *scope, unsigned modes, struct str sql,
 	ret->key = (struct buf)BUF_INIT((size_t)4 * SQL_PARAMETERS_TEXT);
 	ret->texts = json_array();
 	ret->n = 0;
-	(void)buf_addf(&ret->key, "generic %u %zu %s\n", modes, strlen(scope), scope);
+	(void)buf_adds(&ret->key, prefix);
 	if (find_parameters(&lx, ret) && !ret->key.overflow)
 		return true;
 	sql_parameters_clear(ret);

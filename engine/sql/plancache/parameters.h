@@ -27,9 +27,8 @@ struct sql_parameters {
 	size_t n;
 };
 
-/* scope and modes become part of the key. False: the text is no query, or exceeds a limit; there is nothing to clear. */
-bool sql_parameters_of(const char *scope, unsigned modes, struct str sql,
-                       struct sql_parameters *ret);
+/* The key begins with the prefix. False: the text is no query, or exceeds a limit; there is nothing to clear. */
+bool sql_parameters_of(const char *prefix, struct str sql, struct sql_parameters *ret);
 void sql_parameters_clear(struct sql_parameters *p);
 
 /* DATE or DATETIME if it is written exactly as such a value is printed; else VARCHAR. */

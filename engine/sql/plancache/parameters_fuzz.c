@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const struct str text = { size ? (const char *)data : "", size };
 	struct sql_parameters p;
 	(void)sql_statement_digest("", text);
-	if (!sql_parameters_of("", 0, text, &p))
+	if (!sql_parameters_of("", text, &p))
 		return 0;
 	_cleanup_buf_ struct buf back = BUF_INIT((size_t)2 * SQL_PARAMETERS_TEXT);
 	size_t n = 0;

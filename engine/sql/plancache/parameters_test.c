@@ -15,7 +15,7 @@ static void expect(const char *text, const char *want)
 {
 	struct sql_parameters p;
 	_cleanup_buf_ struct buf got = BUF_INIT(SHOWN_MAX);
-	assert_int_equal(sql_parameters_of("d", 0, str_of(text), &p), want != NULL);
+	assert_int_equal(sql_parameters_of("d", str_of(text), &p), want != NULL);
 	if (!want)
 		return;
 	for (size_t i = 0; i < p.n; i++) {
@@ -32,8 +32,8 @@ static void expect(const char *text, const char *want)
 static bool share_key(const char *a, const char *b)
 {
 	struct sql_parameters x, y;
-	assert_true(sql_parameters_of("d", 0, str_of(a), &x));
-	assert_true(sql_parameters_of("d", 0, str_of(b), &y));
+	assert_true(sql_parameters_of("d", str_of(a), &x));
+	assert_true(sql_parameters_of("d", str_of(b), &y));
 	bool same = str_eq(buf_str(&x.key), buf_str(&y.key));
 	sql_parameters_clear(&x);
 	sql_parameters_clear(&y);

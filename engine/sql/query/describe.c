@@ -9,7 +9,9 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/planner/query/kernels.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/fileset/subset.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/materialized.h"
@@ -31,19 +33,73 @@
 #include "engine/sql/query/type_check.h"
 #include "lib/data/json.h"
 
-static int open_view(void *arg, const struct meta_view *v, json_t **ret_node, char **ret_text,
+int sql_query_open_view(struct sql_query *q, const struct meta_view *v, json_t **ret_node)
+{
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
+	const struct sql_query_context *around = q->cx;
+	struct sql_query_context cx = *around;
+	if (cx.dependencies && !v->invoker)
+		cx.dependencies = &own;
+	q->cx = &cx;
+	q->inlined += str_hash(str_of(v->query), 0);
+	q->in_view = !v->invoker;
+	const int rc = sql_query_parse_text(q, v->db, sql_mode_stored((unsigned)v->mode),
+	                                    str_of(v->query), ret_node);
+	q->in_view = false;
+	q->cx = around;
+	if (rc == 0)
+		sql_depend_on_tree(
+			around,
+			(struct sql_dependency){ SQL_ON_VIEW, v->db, v->query, .id = v->mode },
+			*ret_node, &own);
+	return rc;
+}
+
+static int open_view(void *query, const struct meta_view *v, json_t **ret_node, char **ret_text,
                      struct err *err)
 {
 	(void)err;
-	struct sql_query *q = arg;
-	q->inlined += str_hash(str_of(v->query), 0);
-	q->in_view = !v->invoker;
-	int rc = sql_query_parse_text(q, v->db, sql_mode_stored((unsigned)v->mode),
-	                              str_of(v->query), ret_node);
-	q->in_view = false;
+	const int rc = sql_query_open_view(query, v, ret_node);
 	if (rc == 0)
 		*ret_text = xstrdup(v->query);
 	return rc;
+}
+
+/* A materialized view has the policies of all tables below it, and a synchronous one needs the privileges of its creator. */
+static void depend_on_table(void *query, const char *db, const char *name)
+{
+	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
+	if (!cx->dependencies)
+		return;
+	sql_depend_on_name(cx, db, name);
+	meta_rdlock(cx->server->meta);
+	const struct meta_table *t = meta_table(cx->server->meta, db, name);
+	const bool materialized = t && json_object_get(t->properties, META_MATERIALIZED),
+		   synchronous = t && sql_is_synchronous(t);
+	meta_rdunlock(cx->server->meta);
+	if (materialized)
+		sql_depend_on_part(cx, META_PART_TABLES);
+	if (synchronous)
+		sql_depend(cx, (struct sql_dependency){ .kind = SQL_ON_CATALOG });
+}
+
+static int may_read(void *query, const char *db, const char *name, struct err *err)
+{
+	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
+	sql_dependencies_add(cx->dependencies,
+	                     (struct sql_dependency){ SQL_ON_PRIVILEGE, .db = db, .text = name });
+	return sql_may_read(cx->session, db, name, err);
+}
+
+/* A session's first temporary table changes its keys. */
+static char *find_temporary(void *query, const char *db, const char *name)
+{
+	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
+	if (!*cx->session->temporary)
+		return NULL;
+	autofree char *hidden = sql_temporary_name(cx->session, name);
+	sql_depend_on_name(cx, db, hidden);
+	return sql_temporary_find(cx->session, db, name);
 }
 
 /* A synchronous view expands to its query, which its creator or else its reader must be allowed to run. */
@@ -174,6 +230,11 @@ static int external_table(void *query, const char *db, const char *name, struct 
 	int rc = sql_lake_table(query, db, name, ret, err);
 	if (rc == 0 && (rc = bind_columns(query, db, name, *ret)) < 0)
 		plan_table_free(TAKE_PTR(*ret));
+	/* Each run opens its tables again, but not its views. A cached lookup may have no plan that lists its tables. */
+	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
+	if (rc == 0 && ((*ret)->view || cx->lookup_depth))
+		sql_depend_on_rows(cx->dependencies,
+		                   &(struct coord_version){ (*ret)->id, (*ret)->version }, 1);
 	return rc;
 }
 
@@ -193,10 +254,12 @@ static int today(void *query, int64_t *ret, struct err *err)
 	enum { DAY = 86400 };
 	struct sql_query *q = query;
 	const int64_t now = (q->cx->now_ms ? q->cx->now_ms : clock_real_ms()) / 1000;
+	const char *zone = q->cx->zone[0] ? q->cx->zone : "UTC";
 	int offset = 0;
-	if (sql_zone_offset_at(q->cx->zone[0] ? q->cx->zone : "UTC", now, &offset, err) < 0)
+	if (sql_zone_offset_at(zone, now, &offset, err) < 0)
 		return err->code;
-	q->momentary = true;
+	q->reads |= SQL_READS_DATE;
+	sql_depend_on_date(q->cx, zone, now * 1000);
 	*ret = (now + offset) / DAY * DAY * 1000000;
 	return 0;
 }
@@ -252,6 +315,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 		catalog.arg = q;
 	}
 	catalog.view = open_view;
+	catalog.depends = depend_on_table;
 	catalog.view_arg = q;
 	catalog.files = files_table;
 	catalog.external = external_table;
@@ -263,9 +327,9 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.check_types = types_are_checked() ? check_types : NULL;
 	sql_policy_catalog(q, &catalog);
 	if (q->cx->session && !q->cx->lookup_depth) {
-		catalog.may = sql_may_read;
-		catalog.temporary = q->stored ? NULL : sql_temporary_find;
-		catalog.may_arg = q->cx->session;
+		catalog.may = may_read;
+		catalog.temporary = q->stored ? NULL : find_temporary;
+		catalog.may_arg = q;
 	}
 	return catalog;
 }

@@ -4,6 +4,7 @@
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/dialect/mode.h"
+#include "engine/parser/translate/allow.h"
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/query/kernels.h"
 #include "engine/planner/rewrite/block.h"
@@ -67,7 +68,7 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 		return err_set(q->err, SQL_ERR(1064),
 		               "the expression must depend on its row alone; aggregates, "
 		               "subqueries and window functions are not allowed");
-	if (lasting && (q->momentary || holds & REWRITE_VOLATILE))
+	if (lasting && (q->reads & ~(unsigned)SQL_READS_ZONE || holds & REWRITE_VOLATILE))
 		return err_set(q->err, SQL_ERR(1064),
 		               "the expression must depend on its row alone; time, session, "
 		               "user-defined and random functions are not allowed");
@@ -157,10 +158,7 @@ static bool is_defined_under(struct sql_query_context cx, unsigned modes, json_t
                              const json_t *column)
 {
 	struct err ignored = ERR_INIT;
-	bool zoned = false;
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
-		                                         .err = &ignored,
-		                                         .zoned = &zoned };
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = &ignored };
 	autofree char *text =
 		xasprintf("SELECT CAST((%s) AS %s) FROM t", data_text(column, "generated.text"),
 	                  data_text(column, "declared"));
@@ -194,13 +192,11 @@ int sql_expression_compile(struct sql_session *s, const json_t *columns, const c
 			 : xasprintf("SELECT (%s) FROM t", written);
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *own = json_deep_copy(columns);
-	bool zoned = false;
-	q.zoned = &zoned;
 	q.source = str_of(text);
 	int rc = bind_row(&q, own, text, true);
 	if (rc == 0 && q.attempt.bound->n_advice)
 		sql_query_report(&q, q.attempt.bound->warnings);
-	if (zoned)
+	if (q.reads & SQL_READS_ZONE)
 		json_object_set_new(expression, "zone", json_string(cx.zone));
 	if (rc == 0)
 		rc = translate(&q, own, expression);

@@ -11,6 +11,7 @@
 #include "engine/scheduler/admit/admit.h"
 #include "engine/scheduler/coord/coord.h"
 #include "engine/sql/plancache/results.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/fileset/deferred.h"
 #include "engine/sql/query/streaming.h"
@@ -45,27 +46,22 @@ static char *key_of(void *query, const char *sql, json_t *scans)
 	if (!SHA256((const unsigned char *)all.p, all.len, digest))
 		return NULL;
 	autofree char *encoded = data_base64_encode((struct str){ (char *)digest, sizeof(digest) });
-	return xasprintf("\npruning %s", encoded);
+	return xasprintf("pruning %s", encoded);
 }
 
 static char *recall(void *query, const char *key)
 {
 	const struct sql_query *q = query;
-	_cleanup_(sql_result_dropp) struct sql_result *r =
-		sql_results_get(q->cx->server->results, key);
-	return r ? xstrdup(r->rows) : NULL;
+	_cleanup_(sql_blob_dropp) struct sql_blob *known =
+		sql_blob_get(q->cx->server->results, key, sql_query_resolver(query));
+	return known ? str_dup(known->bytes) : NULL;
 }
 
 static void remember(void *query, const char *key, const char *text)
 {
 	const struct sql_query *q = query;
-	if (strlen(text) > SQL_RESULT_BYTES)
-		return;
-	struct sql_result *r = xcalloc(1, sizeof(*r));
-	r->users = 1;
-	r->rows = xstrdup(text);
-	r->len = strlen(text);
-	sql_results_put(q->cx->server->results, key, r);
+	if (strlen(text) <= SQL_RESULT_BYTES)
+		sql_blob_put(q->cx->server->results, key, str_of(text), NULL);
 }
 
 /* == lookups ================================================================================================= */

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/planner/query/rules.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/session/infoschema.h"
 #include "engine/sql/query/fileset/deferred.h"
 #include "engine/sql/query/external/lake.h"
@@ -520,10 +521,20 @@ static int run_explain(struct sql_query *q, struct str sql)
 	                             q->err);
 }
 
+static struct sql_query_context recording(const struct sql_query_context *cx,
+                                          struct sql_dependencies *dependencies)
+{
+	struct sql_query_context own = *cx;
+	own.dependencies = sql_may_cache(cx) ? dependencies : NULL;
+	return own;
+}
+
 int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_query_kind kind,
                   struct sql_sink *sink, struct err *err)
 {
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx,
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies dependencies = { 0 };
+	const struct sql_query_context own = recording(cx, &dependencies);
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &own,
 		                                         .sink = sink,
 		                                         .cancelled = sink_cancelled,
 		                                         .cancelled_arg = sink,
@@ -544,12 +555,15 @@ int sql_query_run(const struct sql_query_context *cx, struct str sql, enum sql_q
 int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
                         struct sql_sink *sink, struct err *err)
 {
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = cx,
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies dependencies = { 0 };
+	const struct sql_query_context own = recording(cx, &dependencies);
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &own,
 		                                         .sink = sink,
 		                                         .text = BUF_INIT(SQL_TEXT_MAX),
 		                                         .parameters = known->parameters,
 		                                         .generic_state = SQL_GENERIC_CACHED,
 		                                         .generic = known->plan,
+		                                         .generic_index = known->ddl_index,
 		                                         .cancelled = sink_cancelled,
 		                                         .cancelled_arg = sink,
 		                                         .err = err };

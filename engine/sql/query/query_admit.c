@@ -10,6 +10,7 @@
 #include "engine/parser/dialect/redact.h"
 #include "engine/common/conf/sizes.h"
 #include "engine/common/rpc.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/session/session_priv.h"
@@ -316,9 +317,20 @@ static bool has_current_tables(const struct sql_query *q, int64_t waited_ms)
 	const struct coord_dag *d = q->attempt.dag;
 	for (const struct coord_version *v = d->versions; v < d->versions + d->n_versions; v++)
 		if (!(v->table & LAKE_ID && waited_ms / 1000 < LAKE_FRESH_S) &&
-		    !sql_query_is_current(q, v, 1))
+		    !sql_rows_are_current(q->cx->server, *v))
 			return false;
 	return true;
+}
+
+static bool has_current_definitions(struct sql_query *q)
+{
+	struct meta *m = q->cx->server->meta;
+	const struct sql_plan *p = q->attempt.planned;
+	const struct sql_dependencies *all = p ? &p->entry.dependencies : q->cx->dependencies;
+	if (q->attempt.ddl_index == meta_ddl_index(m))
+		return true;
+	return all && meta_part_changed(m, META_PART_PLACEMENT) <= q->attempt.ddl_index &&
+	       sql_dependencies_hold(all, sql_query_resolver(q), NULL);
 }
 
 /* After a wait: whether planning again would see the same. */
@@ -327,8 +339,7 @@ static bool is_current(struct sql_query *q, int64_t waited_ms)
 	const struct coord_dag *d = q->attempt.dag;
 	if (d->guessed || sql_query_has_recurred(q) ||
 	    (q->attempt.s3_json && q->attempt.s3_json != conf_s3_latest(q->cx->server->s3_json)) ||
-	    q->attempt.ddl_index != meta_ddl_index(q->cx->server->meta) ||
-	    !has_current_tables(q, waited_ms))
+	    !has_current_definitions(q) || !has_current_tables(q, waited_ms))
 		return false;
 	autofree int64_t *be = xcalloc(d->n_nodes + 1, sizeof(*be));
 	struct cluster_node now;

@@ -6,7 +6,7 @@
 
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
-#include "engine/sql/plancache/results.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/cache/query_results.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
@@ -150,25 +150,19 @@ static char *proof_key(struct search *s, bool overflowed)
 
 static struct bind_fitting cached_search(struct search *s, bool overflowed)
 {
-	struct sql_results *cache = s->q->cx->server->results;
+	struct sql_store *cache = s->q->cx->server->results;
 	autofree char *key = proof_key(s, overflowed);
-	_cleanup_(sql_result_dropp) struct sql_result *known =
-		key ? sql_results_get(cache, key) : NULL;
+	_cleanup_(sql_blob_dropp) struct sql_blob *known =
+		key ? sql_blob_get(cache, key, sql_query_resolver(s->q)) : NULL;
 	if (known)
-		return *(const struct bind_fitting *)known->rows;
+		return *(const struct bind_fitting *)(const void *)known->bytes.p;
 	const struct bind_fitting found = search(s, overflowed);
 	/* Each trial reads the latest rows, so they must not have changed. */
 	autofree char *after = key && !s->inconclusive && !deadline_passed(s->by)
 	                               ? proof_key(s, overflowed)
 	                               : NULL;
-	if (after && strcmp(key, after) == 0) {
-		struct sql_result *r = xmalloc(sizeof(*r));
-		*r = (struct sql_result){ .users = 1,
-			                  .rows = xmalloc(sizeof(found)),
-			                  .len = sizeof(found) };
-		memcpy(r->rows, &found, sizeof(found));
-		sql_results_put(cache, key, r);
-	}
+	if (after && strcmp(key, after) == 0)
+		sql_blob_put(cache, key, (struct str){ (const char *)&found, sizeof(found) }, NULL);
 	return found;
 }
 

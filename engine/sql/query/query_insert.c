@@ -9,6 +9,7 @@
 #include "engine/common/exec/overflow.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/planner/plan/simplify.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/query_priv.h"
@@ -256,7 +257,8 @@ int sql_insert_parse(struct sql_query *q, const struct sql_insert *in)
 	q->step = in->step;
 	q->single_node = in->single_node;
 	q->auto_increment = in->auto_increment && !in->partial;
-	q->momentary = in->sources != NULL;
+	if (in->sources)
+		sql_depend_on_unknown(q);
 	q->cancelled = in->cancelled;
 	q->cancelled_arg = in->cancelled_arg;
 	if (in->tree)

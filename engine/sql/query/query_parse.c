@@ -1,6 +1,7 @@
 /* Turns the text of a query into a validated tree. */
 #include "engine/parser/dialect/lex.h"
 #include "engine/parser/query/parse.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/authorize.h"
@@ -14,12 +15,12 @@ int sql_query_normalise(struct sql_query *q, struct str sql)
 	return qp_canonical(sql, &q->text, q->err);
 }
 
-/* Returns whether the variable is the time zone that a session's scope, and so the key of each cache, includes. */
-static bool is_zone_of_scope(const struct sql_query_context *cx, const struct sql_token *token)
+/* Returns whether the variable is the time zone that the key of each cache includes. */
+static bool is_zone_of_key(const struct sql_query_context *cx, const struct sql_token *token)
 {
 	enum sql_scope scope = SQL_SCOPE_SESSION;
 	autofree char *name = sql_token_value(token);
-	if (token->kind == SQL_TOK_USERVAR || !cx->scope || !*cx->scope)
+	if (token->kind == SQL_TOK_USERVAR || !cx->dependencies || cx->lookup_depth)
 		return false;
 	return str_caseeqs(str_of(sql_var_scoped(name, &scope)), "time_zone") &&
 	       scope == SQL_SCOPE_SESSION;
@@ -28,13 +29,13 @@ static bool is_zone_of_scope(const struct sql_query_context *cx, const struct sq
 static int variable(void *arg, const struct sql_token *name, char **ret, struct err *err)
 {
 	struct sql_query *q = arg;
-	if (is_zone_of_scope(q->cx, name)) {
+	if (is_zone_of_key(q->cx, name)) {
 		struct buf literal = BUF_INIT(SQL_TEXT_MAX);
 		sql_put_text(&literal, str_of(q->cx->zone));
 		*ret = buf_take(&literal);
 		return 0;
 	}
-	q->momentary = true;
+	sql_depend_on_unknown(q);
 	return sql_variable_literal(q->cx->session, name, ret, err);
 }
 
@@ -48,7 +49,8 @@ static int allow_tree(struct sql_query *q, const char *db, bool metadata, json_t
 {
 	const struct sql_query_context *cx = q->cx;
 	int rc = sql_query_allow(q, db, node);
-	q->momentary |= metadata;
+	if (metadata)
+		sql_depend_on_unknown(q);
 	if (rc == 0 && metadata && cx->session->system_tables)
 		rc = cx->session->system_tables(cx->session, db, node, q->err);
 	return rc;
@@ -83,7 +85,7 @@ int sql_query_take_tree(struct sql_query *q, struct str sql, const json_t *tree)
 	q->source = sql;
 	q->text = (struct buf)BUF_INIT(SQL_TEXT_MAX + 1);
 	q->ast = json_deep_copy(tree);
-	q->momentary = true;
+	sql_depend_on_unknown(q);
 	(void)buf_add(&q->text, sql.p, sql.len);
 	return allow_tree(q, db, reads_metadata(q, db, sql), q->ast);
 }

@@ -22,7 +22,7 @@ struct xchg_reader;
 
 enum sql_generic_state {
 	SQL_GENERIC_UNSEEN,  /* no query with its key has run lately */
-	SQL_GENERIC_DUE,     /* a generic plan is made after this run */
+	SQL_GENERIC_DUE,     /* a generic plan is made after this run, unless it is the first */
 	SQL_GENERIC_REFUSED, /* none has its task */
 	SQL_GENERIC_CACHED,
 };
@@ -46,6 +46,7 @@ struct sql_attempt {
 	int64_t ddl_index;        /* meta_ddl_index() before it was planned */
 	const char *s3_json;      /* the built-in volume, with the keys that are in the plan */
 	const struct cache_key *claimed; /* of dag */
+	bool is_generic;                 /* The bound tree comes from the generic plan. */
 	bool is_planned;      /* It is bound in order to be planned, and not only described. */
 	bool defers;          /* Tables of many partitions still lack their files. */
 	bool prunes_each_run; /* A generic task could not prune as well. */
@@ -67,7 +68,6 @@ struct sql_query {
 	bool sketches;                            /* bind.h; implied for a write */
 	bool uncached;       /* external metadata is read again at each binding */
 	bool auto_increment; /* as sql_insert's */
-	bool *zoned;         /* allow.h */
 	/* What an INSERT does to the bound query. */
 	int (*shape)(struct plan_query *q, void *arg, struct err *err);
 	void *shape_arg;
@@ -85,12 +85,14 @@ struct sql_query {
 	uint64_t statement; /* sql_statement_digest() */
 	uint64_t inlined;   /* a hash of the views and user-defined functions that it uses */
 	bool is_volatile;   /* it, or a view that it reads, calls a non-deterministic function */
-	bool momentary;     /* depends on the clock or the session */
+	unsigned reads;     /* This mask of SQL_READS_… (allow.h) includes its views. */
 	bool warned;        /* of a constant, which a cached plan or result would not */
 	bool in_view;       /* the text that is being parsed is a view's */
 	struct sql_parameters parameters; /* of a SELECT */
 	enum sql_generic_state generic_state;
 	struct sql_plan *generic; /* that serves it, or NULL */
+	int64_t generic_index;    /* That plan was valid at this meta_ddl_index(). */
+	bool skips_lookups;       /* Validating an entry must not look up entitlements. */
 	unsigned variant;         /* of its text's plans */
 
 	struct sql_attempt attempt;
@@ -160,6 +162,7 @@ int sql_query_parse_text(struct sql_query *q, const char *db, unsigned modes, st
 int sql_query_allow(struct sql_query *q, const char *db, json_t *node);
 /* describe.c: the tables, and views as their queries. */
 struct bind_catalog sql_query_catalog(struct sql_query *q);
+int sql_query_open_view(struct sql_query *q, const struct meta_view *v, json_t **ret_node);
 /* Runs q->shape, and gives a TIME that it stores in a date column the current day. */
 int sql_query_shape(struct sql_query *q);
 /* files.c: bind_catalog's files; arg: the query. */
@@ -231,7 +234,7 @@ void sql_query_unclaim(struct sql_query *q);
 
 /* query_generic.c: looks up its key; sql_query_plan() from a generic plan, false if none serves; makes one after a run. */
 void sql_query_find_generic(struct sql_query *q);
-/* After a wait. DDL, such as adding a node, outdates the plans of all waiting queries, and only the first need make a new one. */
+/* After a wait. DDL outdates the plans of all waiting queries, and only the first need make a new one. */
 void sql_query_refresh_generic(struct sql_query *q);
 bool sql_query_from_generic(struct sql_query *q);
 void sql_query_keep_generic(struct sql_query *q);
@@ -241,7 +244,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
                        struct err *err);
 /* The same for the statement of a generic plan, which has parameters. */
-int sql_query_make_logical(const struct sql_query *q, const json_t *ddl, const json_t *ast,
+int sql_query_make_logical(struct sql_query *q, const json_t *ddl, const json_t *ast,
                            struct sql_generic_logical *ret, struct err *err);
 
 /* Gives the tables outside the built-in volume their own location and credentials. */
@@ -249,10 +252,8 @@ void sql_query_add_volumes(struct sql_query *q);
 /* A shape that casts the result to the columns arg, [{name, type}]. */
 int sql_query_cast(struct plan_query *q, void *arg, struct err *err);
 
-/* query_plans.c: whether its tables have the rows that it was planned for. */
-bool sql_query_is_current(const struct sql_query *q, const struct coord_version *v, size_t n);
-/* An entry for the cache with the columns of the result, still without a plan. */
-struct sql_plan sql_query_entry(const struct sql_query *q);
+/* query_plans.c: a new entry with the query's dependencies and columns, still without a plan. */
+struct sql_plan *sql_query_entry(const struct sql_query *q);
 /* Plans that are cached by the whole text. */
 bool sql_query_from_plans(struct sql_query *q);
 void sql_query_keep_plan(struct sql_query *q);

@@ -79,6 +79,5 @@ json_t *sql_query_advice(const struct sql_query *q)
 	if (q->attempt.planned)
 		return json_deep_copy(q->attempt.planned->advice);
 	const json_t *own = q->attempt.bound ? q->attempt.bound->warnings : NULL;
-	const bool is_generic = q->generic && q->generic->ddl_index == q->attempt.ddl_index;
-	return json_deep_copy(is_generic ? q->generic->advice : own);
+	return json_deep_copy(q->attempt.is_generic ? q->generic->advice : own);
 }

@@ -8,6 +8,7 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/query/parse.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/session/authorize.h"
@@ -264,8 +265,8 @@ static int expand(void *arg, json_t *node, struct err *err)
 	                      str_hash(str_of(definition), 0), err) < 0)
 		return err->code;
 	x->q->inlined += str_hash(str_of(definition), 0);
-	x->q->momentary =
-		true; /* a cached or stored result would outlive the definition and the privilege */
+	/* A cached or stored result would outlive the definition and the privilege. */
+	sql_depend_on_unknown(x->q);
 	return may_call(x, db, err) < 0
 	               ? err->code
 	               : inline_call(x, json_object_get(found, "is"), db, node, err);

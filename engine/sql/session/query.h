@@ -27,12 +27,13 @@ enum sql_policy_mode {
 	SQL_POLICIES_BYPASS,        /* internal work, which returns no row to a user */
 };
 
+/* A setting that changes a plan or a result belongs in sql_cache_key(). */
 struct sql_query_context {
 	struct sql_server *server;
 	struct sql_session *session; /* whose variables it may name; NULL: nobody's */
 	const char *db, *user;
-	const char *
-		scope; /* whose plans and results may serve it: db, and who has not all rights; NULL: db */
+	/* Parsing and binding add to these. Without them, nothing of the query is cached. */
+	struct sql_dependencies *dependencies;
 	const char *query_id; /* 32 hex digits */
 	int64_t query_timeout_ms, pending_timeout_ms;
 	int64_t mem_limit;                  /* query_mem_limit */
@@ -46,7 +47,7 @@ struct sql_query_context {
 	enum sql_policy_mode policies;
 	int lookup_depth; /* not 0: it resolves entitlements for another query */
 	uint64_t plan_seed;
-	unsigned disabled_rules; /* This mask of enum plan_rule is part of scope. */
+	unsigned disabled_rules; /* This is a mask of enum plan_rule. */
 	int64_t preagg_rows;
 	int summaries; /* of enum preagg_summaries */
 	struct sql_txn
@@ -54,7 +55,7 @@ struct sql_query_context {
 	struct sql_binding *binding; /* binding.h; NULL: a query, which is bound anew as a whole */
 	int64_t now_ms; /* the value of now(), for a statement of several queries; 0: the clock's */
 	bool rewrites;  /* materialized views may answer: only what a user asks for himself */
-	bool limited;   /* sql_select_limit applies to the result, and is part of scope */
+	bool limited;   /* sql_select_limit applies to the result */
 
 	bool cached, keep_results; /* enable_query_cache; and roost_enable_result_cache */
 	struct coord_cache cache;
@@ -73,20 +74,14 @@ enum { SQL_QUERY_ID = 33 };
 struct sql_query_context sql_query_sibling(const struct sql_query_context *cx,
                                            char id[SQL_QUERY_ID]);
 
-static inline const char *sql_query_scope(const struct sql_query_context *cx)
-{
-	return cx->scope ? cx->scope : cx->db ? cx->db : "";
-}
-
 /* A query that has a generic plan (plancache/generic.h): it runs without being parsed. */
 struct sql_known {
 	struct sql_parameters parameters;
 	struct sql_plan *plan;
+	int64_t ddl_index; /* The plan was valid at this meta_ddl_index(). */
 };
-/* scope: as the context's; modes: SQL_MODE_…. False: there is nothing to clear. */
-bool sql_query_known(struct sql_server *server, const char *scope, unsigned modes, struct str sql,
-                     struct sql_known *ret);
-void sql_known_clear(struct sql_known *k);
+/* If it returns true, the caller must run the query. */
+bool sql_query_known(const struct sql_query_context *cx, struct str sql, struct sql_known *ret);
 /* known is taken over. */
 int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,
                         struct sql_sink *sink, struct err *err);

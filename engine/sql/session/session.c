@@ -240,7 +240,6 @@ enum { CACHE_SCAN_ROWS = 20000000 };
 
 static void use_caches(struct sql_session *s, struct sql_query_context *cx)
 {
-	uint64_t one_in = (uint64_t)sql_session_int(s, "roost_query_cache_verify", 0);
 	bool asked = sql_session_is_set(s, "enable_query_cache"),
 	     sized = sql_session_is_set(s, "roost_query_cache_rows");
 	cx->cached = true;
@@ -251,11 +250,9 @@ static void use_caches(struct sql_session *s, struct sql_query_context *cx)
 		.entry_bytes = sql_session_int(s, "query_cache_entry_max_bytes", 0),
 		.scan_rows = asked || sized ? 0 : CACHE_SCAN_ROWS,
 		.adaptive = !sized,
-		.verify = one_in && str_hash(str_of(s->query_id), 0) % one_in == 0
 	};
-	cx->cache.defers = !sized && !cx->cache.verify && s->server->refiner && !*s->temporary;
-	cx->keep_results = !cx->cache.verify &&
-	                   (asked || sql_session_is_set(s, "roost_enable_result_cache")) &&
+	cx->cache.defers = !sized && s->server->refiner && !*s->temporary;
+	cx->keep_results = (asked || sql_session_is_set(s, "roost_enable_result_cache")) &&
 	                   sql_session_bool(s, "roost_enable_result_cache");
 }
 
@@ -266,17 +263,13 @@ static void copy_variable(struct sql_session *s, const char *name, char *to, siz
 	(void)snprintf(to, size, "%s", value ? value : "");
 }
 
-struct sql_query_context sql_session_context(struct sql_session *s)
+struct sql_query_context sql_session_settings(struct sql_session *s)
 {
-	pthread_mutex_lock(&s->lock);
-	fd_random_hex(s->query_id, 16);
-	pthread_mutex_unlock(&s->lock);
 	struct sql_query_context cx = {
 		.server = s->server,
 		.session = s,
 		.db = s->db,
 		.user = s->user,
-		.scope = scope(s),
 		.query_id = s->query_id,
 		.query_timeout_ms = 1000 * sql_session_int(s, "query_timeout", 300),
 		.preagg_rows = sql_session_int(s, "roost_scan_aggregation_rows", 0),
@@ -299,6 +292,25 @@ struct sql_query_context sql_session_context(struct sql_session *s)
 	copy_variable(s, "warehouse", cx.warehouse, sizeof(cx.warehouse));
 	if (sql_session_bool(s, "enable_query_cache"))
 		use_caches(s, &cx);
+	return cx;
+}
+
+void sql_session_new_query(struct sql_session *s, struct sql_query_context *cx)
+{
+	pthread_mutex_lock(&s->lock);
+	fd_random_hex(s->query_id, 16);
+	pthread_mutex_unlock(&s->lock);
+	const uint64_t one_in = (uint64_t)sql_session_int(s, "roost_query_cache_verify", 0);
+	if (cx->cached && one_in && str_hash(str_of(s->query_id), 0) % one_in == 0) {
+		cx->cache.verify = true;
+		cx->cache.defers = cx->keep_results = false;
+	}
+}
+
+struct sql_query_context sql_session_context(struct sql_session *s)
+{
+	struct sql_query_context cx = sql_session_settings(s);
+	sql_session_new_query(s, &cx);
 	return cx;
 }
 

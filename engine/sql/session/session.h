@@ -52,8 +52,8 @@ struct sql_server {
 	struct sql_connections *connections;
 	struct cache *cache;         /* the query cache; NULL: none */
 	struct sql_refiner *refiner; /* NULL: queries compute all entries themselves */
-	struct sql_results *results; /* NULL: none are kept */
-	struct sql_plans *plans;     /* NULL: each query is planned */
+	struct sql_store *results;   /* NULL: none are kept */
+	struct sql_store *plans;     /* NULL: each query is planned */
 	struct profiles *profiles;   /* NULL: no profile is kept */
 	struct sql_audit *audit;     /* NULL: nothing is written of statements */
 	/* Of a connection to another front end; user NULL: anybody's. NULL: there are none. */

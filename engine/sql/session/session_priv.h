@@ -33,7 +33,6 @@ struct sql_session {
 	char query_id[33]; /* of the last query */
 	json_t *roles;     /* active ones, once SET ROLE said so; NULL: as after the login */
 	json_t *groups;    /* struct meta_who */
-	char scope[META_NAME_MAX + 96]; /* see query.h */
 	/* The table that the running UPDATE or DELETE may read without the right to. */
 	const char *changes_db, *changes_table;
 	struct sql_sink *client;      /* of the running statement */
@@ -64,6 +63,9 @@ int sql_session_resolve(struct sql_session *s, const char *db, const char **ret,
 void sql_session_become(struct sql_session *s, const char *user);
 /* Of the next query of the session, under a new id. */
 struct sql_query_context sql_session_context(struct sql_session *s);
+/* These are its two steps. The first leaves the session as it is. */
+struct sql_query_context sql_session_settings(struct sql_session *s);
+void sql_session_new_query(struct sql_session *s, struct sql_query_context *cx);
 struct sql_query_context sql_session_write_context(struct sql_session *s); /* with insert_timeout */
 /* meta_submit() without a result; payload is stolen. */
 int sql_session_submit(struct sql_session *s, enum meta_command command, json_t *payload,

@@ -3,71 +3,86 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/pruning.h"
-#include "engine/sql/query/cache/query_plans.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/common/conf/s3_keys.h"
 #include "lib/data/json.h"
 
-/* Whether p, which may be NULL, is a generic plan that is valid now for these values. */
-static bool serves_now(const struct sql_server *server, const struct sql_plan *p,
-                       const struct sql_parameters *parameters)
+static struct sql_plan *get(struct sql_query *q)
 {
-	return p && p->generic && sql_plan_is_valid(server, p) &&
-	       sql_generic_serves(p->generic, parameters);
+	_cleanup_(sql_plan_dropp) struct sql_plan *p =
+		sql_store_get(q->cx->server->plans, buf_cstr(&q->parameters.key), &sql_plan_entry,
+	                      sql_query_resolver(q));
+	return p && p->generic && p->generic->outdated ? NULL : TAKE_PTR(p);
 }
 
-bool sql_query_known(struct sql_server *server, const char *scope, unsigned modes, struct str sql,
-                     struct sql_known *ret)
+static bool serves(const struct sql_plan *p, const struct sql_query *q)
 {
-	/* Keys are made of canonical texts, so a text that has one needs no normalizing. */
-	if (!server->plans || !sql_parameters_of(scope, modes, sql, &ret->parameters))
-		return false;
-	struct sql_plan *p = ret->plan =
-		sql_plans_get(server->plans, buf_cstr(&ret->parameters.key));
-	if (serves_now(server, p, &ret->parameters))
-		return true;
-	sql_known_clear(ret);
-	return false;
+	return p && p->generic && sql_generic_serves(p->generic, &q->parameters);
 }
 
-void sql_known_clear(struct sql_known *k)
+static void find(struct sql_query *q, struct str sql)
 {
-	sql_parameters_clear(&k->parameters);
-	sql_plan_drop(TAKE_PTR(k->plan));
+	if (!q->cx->server->plans || !sql_may_cache(q->cx))
+		return;
+	autofree char *prefix = sql_cache_key(q->cx, "generic", "");
+	if (!sql_parameters_of(prefix, sql, &q->parameters))
+		return;
+	q->generic_index = meta_ddl_index(q->cx->server->meta);
+	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
+	bool fits = serves(p, q);
+	/* Otherwise only the account that came first would have a plan for its values. */
+	if (p && p->generic && !fits) {
+		sql_generic_pin_key(p->generic, &q->parameters);
+		sql_plan_drop(p);
+		p = get(q);
+		fits = serves(p, q);
+	}
+	q->generic_state = p ? SQL_GENERIC_REFUSED : SQL_GENERIC_DUE;
+	if (fits) {
+		q->generic_state = SQL_GENERIC_CACHED;
+		q->generic = TAKE_PTR(p);
+	}
+}
+
+bool sql_query_known(const struct sql_query_context *cx, struct str sql, struct sql_known *ret)
+{
+	/* The statement has not begun, so nobody could cancel a lookup. */
+	struct sql_query q = { .cx = cx, .skips_lookups = true };
+	find(&q,
+	     sql); /* Keys are made of canonical texts, so a text that has one needs no normalizing. */
+	if (q.generic)
+		*ret = (struct sql_known){ q.parameters, q.generic, q.generic_index };
+	else
+		sql_parameters_clear(&q.parameters);
+	return q.generic != NULL;
 }
 
 void sql_query_find_generic(struct sql_query *q)
 {
-	const struct sql_query_context *cx = q->cx;
-	struct sql_plans *plans = cx->server->plans;
-	if (!plans || cx->plan_seed || cx->txn || cx->policies != SQL_POLICIES_APPLY ||
-	    !sql_parameters_of(sql_query_scope(cx), cx->modes, buf_str(&q->text), &q->parameters))
-		return;
-	const char *key = buf_cstr(&q->parameters.key);
-	_cleanup_(sql_plan_dropp) struct sql_plan *p = sql_plans_get(plans, key);
-	if (!p) {
-		sql_plans_put(plans, key, &(struct sql_plan){ 0 });
-	} else if (!sql_plan_is_valid(cx->server, p) || !(p->generic || p->refused)) {
-		q->generic_state = SQL_GENERIC_DUE;
-	} else if (p->generic && sql_generic_serves(p->generic, &q->parameters)) {
-		q->generic_state = SQL_GENERIC_CACHED;
-		q->generic = TAKE_PTR(p);
-	} else {
-		q->generic_state = SQL_GENERIC_REFUSED;
-	}
+	find(q, buf_str(&q->text));
+}
+
+/* The query may have waited since it found the plan, and DDL may have run while it opened the tables. */
+static bool still_holds(struct sql_query *q)
+{
+	const int64_t now = meta_ddl_index(q->cx->server->meta);
+	if (now != q->generic_index &&
+	    !sql_dependencies_hold(&q->generic->entry.dependencies, sql_query_resolver(q), NULL))
+		return false;
+	q->generic_index = now;
+	return !q->generic->generic->outdated;
 }
 
 void sql_query_refresh_generic(struct sql_query *q)
 {
-	const struct sql_server *server = q->cx->server;
 	/* A bound tree would describe the result as it was, and a batch of lookups keeps its plan. */
 	if (!q->generic || q->attempt.planned != q->generic || q->attempt.bound ||
-	    q->generic->generic->lookup || q->generic->ddl_index == meta_ddl_index(server->meta))
+	    q->generic->generic->lookup || still_holds(q))
 		return;
-	_cleanup_(sql_plan_dropp) struct sql_plan *p =
-		sql_plans_get(server->plans, buf_cstr(&q->parameters.key));
-	if (!serves_now(server, p, &q->parameters))
+	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
+	if (!serves(p, q))
 		return;
 	sql_plan_drop(q->generic);
 	q->generic = TAKE_PTR(p);
@@ -99,7 +114,7 @@ static bool needs_new_plan(const struct sql_query *q, const struct sql_generic *
 }
 
 struct maker {
-	const struct sql_query *query;
+	struct sql_query *query;
 	struct sql_generic_logical *logical;
 };
 
@@ -153,7 +168,6 @@ static struct coord_dag *task_of(struct sql_query *q, const struct sql_generic *
 
 bool sql_query_from_generic(struct sql_query *q)
 {
-	const struct sql_server *server = q->cx->server;
 	if (q->generic_state != SQL_GENERIC_CACHED)
 		return false;
 	const struct sql_generic *g = q->generic->generic;
@@ -166,9 +180,9 @@ bool sql_query_from_generic(struct sql_query *q)
 	}
 	if (q->reader.meta)
 		meta_reader_begin(q->reader.meta, &q->reader);
+	const int64_t ddl_index = q->generic_index; /* This precedes the placement of the task. */
 	_cleanup_(coord_dag_freep) struct coord_dag *d = task_of(q, g, values, NULL);
-	if (!d || q->generic->ddl_index != meta_ddl_index(server->meta) ||
-	    needs_new_plan(q, g, d->cost.scan_rows)) {
+	if (!d || !still_holds(q) || needs_new_plan(q, g, d->cost.scan_rows)) {
 		q->generic_state = SQL_GENERIC_DUE;
 		return false;
 	}
@@ -178,28 +192,44 @@ bool sql_query_from_generic(struct sql_query *q)
 	q->attempt.dag = TAKE_PTR(d);
 	sql_plan_drop(q->attempt.planned);
 	q->attempt.planned = sql_plan_use(q->generic);
-	q->attempt.ddl_index = q->generic->ddl_index;
+	q->attempt.ddl_index = ddl_index;
 	q->retry.policies = q->generic->policies;
 	sql_query_report(q, q->generic->advice);
 	sql_generic_used++;
 	return true;
 }
 
+/* A mask follows its column through the earlier schemas of an Iceberg table. */
+static uint64_t schemas_of(const struct sql_query *q)
+{
+	uint64_t sum = 0;
+	for (size_t i = 0; i < q->attempt.externals.n; i++) {
+		const struct sql_external *x = q->attempt.externals.v[i];
+		DATA_EACH(schema, json_object_get(x->table->metadata, "schemas"))
+			sum += str_hash(str_of(x->name),
+			                (uint64_t)data_get_int(schema, "schema-id", 0));
+	}
+	return sum;
+}
+
 bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *catalog)
 {
+	q->attempt.is_generic = false;
 	if (!q->generic)
 		return false;
+	struct sql_generic *g = q->generic->generic;
 	_cleanup_(plan_query_freep) struct plan_query *bound =
-		plan_generic_query(q->generic->generic->plan, catalog, q->parameters.texts);
+		plan_generic_query(g->plan, catalog, q->parameters.texts);
 	/* An external table changes without DDL, so nothing else would replace the plan. */
-	if (!bound && q->attempt.externals.n)
-		sql_plans_put(q->cx->server->plans, buf_cstr(&q->parameters.key),
-		              &(struct sql_plan){ 0 });
-	if (!bound || q->generic->ddl_index != meta_ddl_index(q->cx->server->meta)) {
+	if (q->attempt.externals.n && (!bound || schemas_of(q) != g->schemas))
+		g->outdated = true;
+	if (!bound || !still_holds(q)) {
 		sql_lake_clear(q);
 		return false;
 	}
 	q->attempt.bound = TAKE_PTR(bound);
+	q->attempt.is_generic = true;
+	sql_dependencies_merge(q->cx->dependencies, &q->generic->entry.dependencies);
 	q->retry.policies = q->generic->policies;
 	sql_query_report(q, q->generic->advice);
 	q->is_volatile |= !q->generic->repeatable;
@@ -260,25 +290,20 @@ static struct sql_generic *make(const struct sql_query *q, bool one_task,
 	struct sql_query marked = { .cx = q->cx, .text = q->text, .ast = tree, .err = &err };
 	sql_parameters_mark(&q->parameters, tree, counts);
 	int rc = sql_query_bind_normalized(&marked);
+	const uint64_t schemas = schemas_of(&marked);
 	sql_lake_clear(&marked);
 	*ret_use = marked.retry.policies;
-	if (rc < 0 || marked.momentary) {
+	if (rc < 0) {
 		plan_query_free(marked.attempt.bound);
 		return NULL;
 	}
 	if (!q->attempt.views.versions.n) /* only materialized views need it */
 		json_decref(TAKE_PTR(marked.attempt.bound->unmerged));
 	json_t *pruning = one_task ? pruning_of(&marked) : NULL;
-	return sql_generic_new(marked.attempt.bound, pruning, &q->parameters, counts);
-}
-
-/* A query of external tables is planned for each run, so it saves only binding.
- * Whether a policy fits such a table depends on its metadata, which only binding checks. */
-static bool repays_generic(const struct sql_query *q)
-{
-	enum { LONG_TEXT = 2048 };
-	const bool costly = q->inlined || q->attempt.bound->merged || q->text.len > LONG_TEXT;
-	return !q->attempt.externals.n || (costly && !q->retry.policies.restricted);
+	struct sql_generic *g =
+		sql_generic_new(marked.attempt.bound, pruning, &q->parameters, counts);
+	g->schemas = schemas;
+	return g;
 }
 
 /* A materialized view may serve other values, or these after its next refresh. */
@@ -288,11 +313,10 @@ static bool awaits_views(const struct sql_query *q, const struct sql_generic *g)
 }
 
 /* At the start of a burst every session finds the plan missing, and only the first to finish need make it. */
-static bool was_made_meanwhile(const struct sql_query *q)
+static bool was_made_meanwhile(struct sql_query *q)
 {
-	_cleanup_(sql_plan_dropp) struct sql_plan *p =
-		sql_plans_get(q->cx->server->plans, buf_cstr(&q->parameters.key));
-	return p && sql_plan_is_valid(q->cx->server, p) && (p->generic || p->refused);
+	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
+	return p != NULL;
 }
 
 void sql_query_keep_generic(struct sql_query *q)
@@ -300,31 +324,36 @@ void sql_query_keep_generic(struct sql_query *q)
 	if (q->generic_state != SQL_GENERIC_DUE)
 		return;
 	q->generic_state = SQL_GENERIC_REFUSED;
-	if (q->momentary || q->warned || q->refused || !repays_generic(q))
+	if (q->cx->dependencies->unknown || q->warned || q->refused)
 		return;
+	if (!q->generic && !sql_store_recurs(q->cx->server->plans, buf_cstr(&q->parameters.key),
+	                                     q->cx->dependencies)) {
+		q->generic_state = SQL_GENERIC_UNSEEN;
+		return;
+	}
 	const bool one_task = !q->attempt.externals.n && is_one_task(q);
-	if (q->generic && q->generic->ddl_index == q->attempt.ddl_index &&
-	    (!one_task || awaits_views(q, q->generic->generic)))
+	if (q->attempt.is_generic && (!one_task || awaits_views(q, q->generic->generic)))
 		return;
-	if ((!q->generic || q->generic->ddl_index != q->attempt.ddl_index) && was_made_meanwhile(q))
+	if (!q->attempt.is_generic && was_made_meanwhile(q))
 		return;
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;
-	struct sql_plan p = sql_query_entry(q);
-	p.generic = make(q, one_task, &p.policies);
-	p.refused = !p.generic;
-	if (p.generic) {
-		p.generic->tried_task &= !awaits_views(q, p.generic);
-		if (p.generic->parts &&
-		    (!p.generic->tried_task ||
-		     (aggregation_of(q->attempt.dag) && !adopt_aggregation(q, p.generic))))
-			json_decref(TAKE_PTR(p.generic->parts));
-		p.generic->tried_cache = may_cache(q, q->attempt.dag->cost.scan_rows) &&
-		                         !sql_query_planned_as_fast(q->attempt.dag);
-		p.generic->tried_aggregation = may_aggregate(q, q->attempt.dag->cost.scan_rows);
-		p.generic->scan_rows = q->attempt.dag->cost.scan_rows;
-		p.generic->digest = q->statement;
-		q->generic_state = p.generic->parts ? SQL_GENERIC_CACHED : SQL_GENERIC_REFUSED;
+	struct sql_policy_use policies;
+	struct sql_generic *g = make(q, one_task, &policies);
+	struct sql_plan *p = sql_query_entry(q); /* It has the dependencies of both bindings. */
+	p->policies = policies;
+	p->generic = g;
+	if (g) {
+		g->tried_task &= !awaits_views(q, g);
+		if (g->parts && (!g->tried_task ||
+		                 (aggregation_of(q->attempt.dag) && !adopt_aggregation(q, g))))
+			json_decref(TAKE_PTR(g->parts));
+		g->tried_cache = may_cache(q, q->attempt.dag->cost.scan_rows) &&
+		                 !sql_query_planned_as_fast(q->attempt.dag);
+		g->tried_aggregation = may_aggregate(q, q->attempt.dag->cost.scan_rows);
+		g->scan_rows = q->attempt.dag->cost.scan_rows;
+		g->digest = q->statement;
+		q->generic_state = g->parts ? SQL_GENERIC_CACHED : SQL_GENERIC_REFUSED;
 	}
-	sql_plans_put(q->cx->server->plans, buf_cstr(&q->parameters.key), &p);
+	sql_plans_put(q->cx->server->plans, buf_cstr(&q->parameters.key), p);
 }

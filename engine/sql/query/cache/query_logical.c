@@ -1,26 +1,16 @@
 /* DuckDB optimizes a statement over empty tables, so its logical plan survives loads and is cached. */
 #include <errno.h>
-#include <inttypes.h>
 
 #include "engine/common/exec/exec.h"
 #include "engine/common/exec/print.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/sql/plancache/logical.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
 
 enum { PLAN_BYTES = 128 * 1024 };
-
-/* Statements that never come again would displace useful plans. */
-static bool was_seen(struct sql_plans *plans, const char *request)
-{
-	autofree char *key = xasprintf("logical %" PRIx64, str_hash(str_of(request), 0));
-	_cleanup_(sql_plan_dropp) struct sql_plan *p = sql_plans_get(plans, key);
-	if (!p)
-		sql_plans_put(plans, key, &(struct sql_plan){ 0 });
-	return p != NULL;
-}
 
 /* The clock and the session's variables are constants in the statement by now. NULL: the plan is not cached. */
 static char *key_of(const struct sql_query *q, const json_t *ddl, const json_t *ast)
@@ -28,26 +18,26 @@ static char *key_of(const struct sql_query *q, const json_t *ddl, const json_t *
 	if (!q->cx->server->plans || q->cx->plan_seed || q->is_volatile)
 		return NULL;
 	autofree char *tables = data_json_text(ddl), *sql = exec_print(ast, NULL);
-	return sql ? xasprintf("%s\n%s", tables, sql) : NULL;
+	return sql ? xasprintf("logical %s\n%s", tables, sql) : NULL;
 }
 
-static int cached_plan(const struct sql_query *q, const json_t *ddl, const json_t *ast,
-                       json_t **ret_plan, struct err *err)
+static int cached_plan(struct sql_query *q, const json_t *ddl, const json_t *ast, json_t **ret_plan,
+                       struct err *err)
 {
 	const struct sql_server *server = q->cx->server;
 	autofree char *key = key_of(q, ddl, ast);
-	_cleanup_(sql_plan_dropp) struct sql_plan *p =
-		key ? sql_plans_get(server->plans, key) : NULL;
-	if (p && data_json_parse(str_of(p->logical), ret_plan, NULL) == 0) {
+	_cleanup_(sql_blob_dropp) struct sql_blob *p =
+		key ? sql_blob_get(server->plans, key, sql_query_resolver(q)) : NULL;
+	if (p && data_json_parse(p->bytes, ret_plan, NULL) == 0) {
 		sql_logical_used++;
 		return 0;
 	}
 	int rc = exec_plan(server->parser, ddl, ast, ret_plan, err);
-	if (rc < 0 || !key || !(q->step || was_seen(server->plans, key)))
+	if (rc < 0 || !key || !(q->step || sql_store_recurs(server->plans, key, NULL)))
 		return rc;
 	autofree char *text = data_json_text(*ret_plan);
 	if (strlen(key) + strlen(text) <= PLAN_BYTES)
-		sql_plans_put(server->plans, key, &(struct sql_plan){ .logical = TAKE_PTR(text) });
+		sql_blob_put(server->plans, key, str_of(text), NULL);
 	return 0;
 }
 
@@ -55,7 +45,7 @@ static int cached_plan(const struct sql_query *q, const json_t *ddl, const json_
 int sql_query_optimise(void *arg, const json_t *ddl, const json_t *ast, json_t **ret_plan,
                        struct err *err)
 {
-	const struct sql_query *q = arg;
+	struct sql_query *q = arg;
 	if (q->text.len > SQL_PLANS_TEXT)
 		return exec_plan(q->cx->server->parser, ddl, ast, ret_plan, err);
 	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);
@@ -80,7 +70,7 @@ static int find_parameters(void *mask, json_t *node, struct err *err)
 	return 0;
 }
 
-int sql_query_make_logical(const struct sql_query *q, const json_t *ddl, const json_t *ast,
+int sql_query_make_logical(struct sql_query *q, const json_t *ddl, const json_t *ast,
                            struct sql_generic_logical *ret, struct err *err)
 {
 	_cleanup_(sql_logical_clear) struct sql_logical l = sql_logical_of(ddl, ast);

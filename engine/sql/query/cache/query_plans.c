@@ -2,9 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "engine/catalog/lake/lake.h"
 #include "engine/common/rowset/list.h"
-#include "engine/sql/query/cache/query_plans.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/cache/query_cached.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/result/result.h"
@@ -16,44 +15,18 @@
  * made when those before are running. */
 enum { VARIANTS = 4, MERGES_PER_VARIANT = 16 };
 
-static bool are_current(const struct sql_server *server, const struct coord_version *v, size_t n)
+struct sql_plan *sql_query_entry(const struct sql_query *q)
 {
-	struct meta *m = server->meta;
-	bool same = true;
-	meta_rdlock(m);
-	for (size_t i = 0; same && i < n; i++) {
-		const struct meta_table *t = meta_table_by_id(m, v[i].table);
-		same = t ? t->version == v[i].version
-		         : lake_is_current(server->lake, v[i].table, v[i].version);
-	}
-	meta_rdunlock(m);
-	return same;
-}
-
-bool sql_query_is_current(const struct sql_query *q, const struct coord_version *v, size_t n)
-{
-	return are_current(q->cx->server, v, n);
-}
-
-bool sql_plan_is_valid(const struct sql_server *server, const struct sql_plan *p)
-{
-	return p->ddl_index == meta_ddl_index(server->meta) &&
-	       (!p->policies.n || are_current(server, p->policies.versions, p->policies.n));
-}
-
-struct sql_plan sql_query_entry(const struct sql_query *q)
-{
-	struct sql_plan p = { .ddl_index = q->attempt.ddl_index,
-		              .s3_json = q->attempt.s3_json,
-		              .policies = q->retry.policies,
-		              .advice = sql_query_advice(q),
-		              .repeatable = sql_query_is_repeatable(q),
-		              .n_names = q->attempt.bound->n_names,
-		              .types =
-		                      sql_result_types(q->attempt.types, q->attempt.bound->n_names),
-		              .names = xcalloc(q->attempt.bound->n_names + 1, sizeof(*p.names)) };
-	for (size_t i = 0; i < p.n_names; i++)
-		p.names[i] = xstrdup(q->attempt.bound->names[i]);
+	struct sql_plan *p = sql_entry_new(&sql_plan_entry, q->cx->dependencies);
+	p->s3_json = q->attempt.s3_json;
+	p->policies = q->retry.policies;
+	p->advice = sql_query_advice(q);
+	p->repeatable = sql_query_is_repeatable(q);
+	p->n_names = q->attempt.bound->n_names;
+	p->types = sql_result_types(q->attempt.types, p->n_names);
+	p->names = xcalloc(p->n_names + 1, sizeof(*p->names));
+	for (size_t i = 0; i < p->n_names; i++)
+		p->names[i] = xstrdup(q->attempt.bound->names[i]);
 	return p;
 }
 
@@ -61,18 +34,19 @@ struct sql_plan sql_query_entry(const struct sql_query *q)
 static char *key_of(struct sql_query *q)
 {
 	const struct sql_query_context *cx = q->cx;
-	if (!cx->server->plans || !q->sink || cx->plan_seed || cx->txn || cx->cache.verify ||
-	    q->output || q->shape || q->retry.barriers || cx->policies != SQL_POLICIES_APPLY ||
-	    q->text.len > SQL_PLANS_TEXT || strlen(buf_cstr(&q->text)) != q->text.len)
+	if (!cx->server->plans || !q->sink || !cx->dependencies || cx->cache.verify || q->output ||
+	    q->shape || q->retry.barriers || q->text.len > SQL_PLANS_TEXT ||
+	    strlen(buf_cstr(&q->text)) != q->text.len)
 		return NULL;
 	const struct coord_settings *t = sql_query_exchange(q);
 	if (t->goal != COORD_FAST) /* its choice follows what the statement took the last times */
 		return NULL;
-	return xasprintf("%lld %d %d %d %g %g %g %g\n%s\n%s\n%s\n%u\n%u\n%s",
-	                 (long long)t->split_bytes, sql_query_is_profiled(q), (int)t->medium,
-	                 t->double_write, t->prices.get, t->prices.put, t->prices.byte,
-	                 t->prices.node_ms, sql_query_scope(cx), cx->warehouse, cx->zone, cx->modes,
-	                 q->variant, buf_cstr(&q->text));
+	autofree char *kind =
+		xasprintf("tasks %lld %d %d %d %g %g %g %g %u %zu %s", (long long)t->split_bytes,
+	                  sql_query_is_profiled(q), (int)t->medium, t->double_write, t->prices.get,
+	                  t->prices.put, t->prices.byte, t->prices.node_ms, q->variant,
+	                  strlen(cx->warehouse), cx->warehouse);
+	return sql_cache_key(cx, kind, buf_cstr(&q->text));
 }
 
 static bool same_nodes(const struct sql_query *q, const struct coord_dag *d)
@@ -93,15 +67,17 @@ static struct sql_plan *get(struct sql_query *q, unsigned variant)
 {
 	q->variant = variant;
 	autofree char *key = key_of(q);
-	return key ? sql_plans_get(q->cx->server->plans, key) : NULL;
+	return key ? sql_store_get(q->cx->server->plans, key, &sql_plan_entry,
+	                           sql_query_resolver(q))
+	           : NULL;
 }
 
 static struct sql_plan *choose(struct sql_query *q)
 {
 	for (unsigned i = 0; i < VARIANTS; i++) {
 		struct sql_plan *p = get(q, i);
-		if (!p ||
-		    p->users - 1 /* the list */ <= (p->dag->cached.ranges ? MERGES_PER_VARIANT : 1))
+		if (!p || p->entry.users - 1 /* the list */ <=
+		                  (p->dag->cached.ranges ? MERGES_PER_VARIANT : 1))
 			return p;
 		sql_plan_drop(p);
 	}
@@ -110,16 +86,15 @@ static struct sql_plan *choose(struct sql_query *q)
 
 bool sql_query_from_plans(struct sql_query *q)
 {
+	const int64_t ddl_index = meta_ddl_index(q->cx->server->meta);
 	struct sql_plan *p = choose(q);
 	if (!p)
 		return false;
 	q->scan_width = p->scan_width;
 	q->affinity = p->affinity;
 	sql_query_list_nodes(q);
-	if (!sql_plan_is_valid(q->cx->server, p) ||
-	    p->s3_json != conf_s3_latest(q->cx->server->s3_json) || !same_nodes(q, p->dag) ||
-	    (sql_query_planned_as_fast(p->dag) && !sql_query_is_fast(q)) ||
-	    !sql_query_is_current(q, p->dag->versions, p->dag->n_versions)) {
+	if (p->s3_json != conf_s3_latest(q->cx->server->s3_json) || !same_nodes(q, p->dag) ||
+	    (sql_query_planned_as_fast(p->dag) && !sql_query_is_fast(q))) {
 		sql_plan_drop(p);
 		return false;
 	}
@@ -129,7 +104,7 @@ bool sql_query_from_plans(struct sql_query *q)
 	q->attempt.planned = p;
 	q->retry.policies = p->policies;
 	sql_query_report(q, p->advice);
-	q->attempt.ddl_index = p->ddl_index;
+	q->attempt.ddl_index = ddl_index;
 	q->attempt.s3_json = p->s3_json;
 	return true;
 }
@@ -180,20 +155,29 @@ void sql_query_keep_plan(struct sql_query *q)
 	bool small = d->n_stages < 2 && !d->cached.ranges &&
 	             q->generic_state != SQL_GENERIC_REFUSED &&
 	             !q->attempt.views.used; /* it has, or may get, a generic plan */
-	if (q->momentary || q->warned || q->single_node || d->guessed || !d->n_stages || small ||
+	if (q->warned || q->single_node || d->guessed || !d->n_stages || small ||
 	    q->batch.partial || !outlasts_its_run(q) || is_split_by_work(q) ||
 	    count_files(d) > SQL_PLANS_FILES)
 		return;
 	autofree char *key = key_of(q);
-	if (!key)
+	const int64_t placement = meta_part_changed(q->cx->server->meta, META_PART_PLACEMENT);
+	if (!key || q->cx->dependencies->unknown || placement > q->attempt.ddl_index)
+		return;
+	/* Most texts of a generic plan come only once, and their tasks would displace it. */
+	if (q->generic && !d->cached.ranges &&
+	    !sql_store_recurs(q->cx->server->plans, key, q->cx->dependencies))
 		return;
 	if (d->n_stages == 1 && d->stages[0].sql && !d->users)
 		json_decref(TAKE_PTR(d->stages[0].ast)); /* a tree is a hundred times its text */
-	struct sql_plan p = sql_query_entry(q);
-	p.dag = q->attempt.dag;
-	p.scan_width = q->scan_width;
-	p.affinity = q->affinity;
-	sql_plans_put(q->cx->server->plans, key, &p);
+	struct sql_plan *p = sql_query_entry(q);
+	sql_depend_on_rows(&p->entry.dependencies, d->versions, d->n_versions);
+	sql_dependencies_add(&p->entry.dependencies,
+	                     (struct sql_dependency){ SQL_ON_PART, .id = META_PART_PLACEMENT,
+	                                              .answer = sql_answer_number(placement) });
+	p->dag = coord_dag_use(q->attempt.dag);
+	p->scan_width = q->scan_width;
+	p->affinity = q->affinity;
+	sql_plans_put(q->cx->server->plans, key, p);
 }
 
 int sql_query_plan_shared(struct sql_query *q)

@@ -2,6 +2,7 @@
 
 #include "engine/parser/grammar/partition.h"
 #include "engine/catalog/state/hidden.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/fileset/deferred.h"
 #include "engine/sql/query/pruning.h"
 #include "engine/sql/session/transaction.h"
@@ -146,6 +147,7 @@ int sql_partitions_view(void *query, const char *db, const char *name, struct pl
 	_cleanup_buf_ struct buf text = BUF_INIT(SQL_TEXT_MAX);
 	while (str_split(&rest, *META_IN, &one))
 		json_array_append_new(names, json_stringn(one.p, one.len));
+	sql_depend_on_part(q->cx, META_PART_TABLES); /* Temporary partitions are another table. */
 	_cleanup_meta_rdunlock_ struct meta *locked = q->cx->server->meta;
 	meta_rdlock(locked);
 	const struct meta_table *t = meta_table(locked, db, table);

@@ -12,7 +12,7 @@ struct sql_query_context sql_body_context(const struct sql_query_context *of, co
 		                        .session = of->session,
 		                        .db = db,
 		                        .user = of->user,
-		                        .scope = "",
+		                        .dependencies = of->dependencies,
 		                        .modes = sql_mode_stored((unsigned)mode),
 		                        .now_ms = of->now_ms,
 		                        .query_timeout_ms = of->query_timeout_ms,
@@ -30,7 +30,6 @@ int sql_body_parse_query(struct sql_query *q, const struct sql_query_context *cx
 {
 	struct sql_query own = { .cx = cx, .stored = true, .in_view = true, .err = q->err };
 	const int rc = sql_query_parse_text(&own, cx->db, cx->modes, str_of(text), ret);
-	q->momentary |= own.momentary;
 	q->is_volatile |= own.is_volatile;
 	return rc;
 }

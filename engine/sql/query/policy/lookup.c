@@ -1,13 +1,13 @@
 /* The queries that resolve entitlements while another query is planned. Their results are in the result cache, whatever the session's
- * settings, until one of their tables or any definition changes. */
+ * settings, while their dependencies hold. */
 #include "engine/common/types/names.h"
 #include "engine/common/types/parts.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/functions/functions.h"
-#include "engine/sql/plancache/results.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/policy/fold.h"
 #include "engine/sql/result/result.h"
-#include "engine/sql/session/authorize.h"
+#include "engine/sql/session/run.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
 
@@ -133,7 +133,6 @@ static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 	_cleanup_json_ json_t *rows = json_array();
 	struct receiver r = { { .columns = on_columns, .row = on_row, .done = on_done },
 		              .rows = rows };
-	q->attempt.ddl_index = meta_ddl_index(q->cx->server->meta);
 	int rc = f->optional ? sql_query_plan(q) : sql_query_bind(q);
 	if (rc == SQL_ERR(1054) || (rc == 0 && f->optional && !is_small(q))) {
 		*ret = rc ? json_false() : json_null();
@@ -160,40 +159,14 @@ static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 	return 0;
 }
 
-static void depend(struct sql_query *q, const struct coord_version *v, size_t n)
-{
-	struct sql_policy_use *use = &q->retry.policies;
-	for (size_t i = 0; i < n; i++) {
-		size_t at = 0;
-		while (at < use->n && (use->versions[at].table != v[i].table ||
-		                       use->versions[at].version != v[i].version))
-			at++;
-		if (at == ARRAY_LEN(use->versions))
-			q->momentary = true;
-		else if (at == use->n)
-			use->versions[use->n++] = v[i];
-	}
-}
-
-static void store(const struct sql_query *q, const char *key, const json_t *values)
-{
-	const struct sql_policy_use *use = &q->retry.policies;
-	struct sql_result *r = xcalloc(1, sizeof(*r));
-	r->users = 1;
-	r->rows = json_dumps(values, JSON_COMPACT | JSON_ENCODE_ANY);
-	r->len = strlen(r->rows);
-	r->ddl_index = q->attempt.ddl_index;
-	r->n_versions = use->n;
-	r->versions = xcalloc(use->n + 1, sizeof(*r->versions));
-	memcpy(r->versions, use->versions, use->n * sizeof(*r->versions));
-	sql_results_put(q->cx->server->results, key, r);
-}
-
 static int compute(const struct sql_fold *f, json_t *query, const char *key, json_t **ret)
 {
 	char id[SQL_QUERY_ID];
 	struct err err = ERR_INIT;
 	struct sql_query_context cx = sql_query_sibling(f->cx, id);
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
+	cx.dependencies = &own;
+	sql_depend_on_part(&cx, META_PART_GLOBAL);
 	cx.lookup_depth = f->q->cx->lookup_depth + 1;
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx,
 		                                         .text = BUF_INIT(SQL_TEXT_MAX),
@@ -207,12 +180,11 @@ static int compute(const struct sql_fold *f, json_t *query, const char *key, jso
 		return err.code;
 	}
 	if (q.attempt.dag)
-		depend(&q, q.attempt.dag->versions, q.attempt.dag->n_versions);
-	depend(f->q, q.retry.policies.versions, q.retry.policies.n);
-	if (q.momentary || q.is_volatile)
-		f->q->momentary = true;
-	else if (cx.server->results)
-		store(&q, key, *ret);
+		sql_depend_on_rows(&own, q.attempt.dag->versions, q.attempt.dag->n_versions);
+	own.unknown |= q.is_volatile;
+	sql_dependencies_merge(f->cx->dependencies, &own);
+	autofree char *values = json_dumps(*ret, JSON_COMPACT | JSON_ENCODE_ANY);
+	sql_blob_put(cx.server->results, key, str_of(values), &own);
 	return 0;
 }
 
@@ -224,19 +196,14 @@ int sql_fold_lookup(const struct sql_fold *f, json_t *query, json_t **ret)
 		*ret = json_null();
 		return 0;
 	}
-	/* The views and policies below the query may depend on the user too. */
-	autofree char *roles = sql_active_roles(cx->session);
-	_cleanup_json_ json_t *parts = json_pack("[s,s,s,s,i,b,O]", cx->user, roles, cx->db,
-	                                         cx->zone, (int)cx->modes, f->optional, owned);
-	if (!parts)
-		return err_set(f->err, SQL_ERR(1064), "a user or role name is not UTF-8");
-	autofree char *key = json_dumps(parts, JSON_COMPACT);
-	_cleanup_(sql_result_dropp) struct sql_result *r =
-		cx->server->results ? sql_results_get(cx->server->results, key) : NULL;
-	if (!r || r->ddl_index != meta_ddl_index(cx->server->meta) ||
-	    !sql_query_is_current(f->q, r->versions, r->n_versions))
+	autofree char *text = data_json_text(owned),
+		      *key = sql_cache_key(cx, f->optional ? "small lookup" : "lookup", text);
+	_cleanup_(sql_blob_dropp) struct sql_blob *known =
+		sql_blob_get(cx->server->results, key, sql_query_resolver(f->q));
+	/* A seed turns off every cache, so that tests can compare. */
+	if (!known || sql_session_int(cx->session, "roost_plan_seed", 0))
 		return compute(f, owned, key, ret);
-	depend(f->q, r->versions, r->n_versions);
-	*ret = json_loadb(r->rows, r->len, JSON_DECODE_ANY, NULL);
+	sql_dependencies_merge(cx->dependencies, &known->entry.dependencies);
+	*ret = json_loadb(known->bytes.p, known->bytes.len, JSON_DECODE_ANY, NULL);
 	return 0;
 }

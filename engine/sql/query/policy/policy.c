@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/access/policy.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/policy/body.h"
 #include "engine/sql/query/policy/fit.h"
@@ -15,7 +16,6 @@
 enum { BOTH_KINDS = SQL_POLICY_ROWS | SQL_POLICY_MASKS, LOOKUP_MS = 300000 };
 
 /* == bodies ================================================================================================== */
-/* Adds the folded "body", unless it hides nothing. */
 static int resolve(struct sql_query *q, json_t *policy)
 {
 	json_t *is = json_object_get(policy, "is");
@@ -39,6 +39,25 @@ static int resolve(struct sql_query *q, json_t *policy)
 	return open ? 0 : json_object_set(policy, "body", body);
 }
 
+int sql_policy_resolve(struct sql_query *q, json_t *policy)
+{
+	const struct sql_query_context *around = q->cx;
+	if (!around->dependencies)
+		return resolve(q, policy);
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
+	autofree char *attachment = data_json_text(policy);
+	struct sql_query_context cx = *around;
+	cx.dependencies = &own;
+	sql_depend_on_part(&cx, META_PART_GLOBAL); /* A body has the global time zone. */
+	q->cx = &cx;
+	const int rc = resolve(q, policy);
+	q->cx = around;
+	own.unknown |= rc < 0;
+	sql_depend_on_tree(around, (struct sql_dependency){ SQL_ON_POLICY, .text = attachment },
+	                   policy, &own);
+	return rc;
+}
+
 /* Removes the policies that hide nothing, and those of other kinds. */
 static int keep_restrictions(struct sql_query *q, const char *table, unsigned what,
                              json_t *policies)
@@ -54,7 +73,7 @@ static int keep_restrictions(struct sql_query *q, const char *table, unsigned wh
 		json_t *policy = json_array_get(policies, i);
 		if (what & (json_object_get(policy, "column") ? SQL_POLICY_MASKS
 		                                              : SQL_POLICY_ROWS) &&
-		    resolve(q, policy) < 0)
+		    sql_policy_resolve(q, policy) < 0)
 			return q->err->code;
 		if (!json_object_get(policy, "body"))
 			json_array_remove(policies, i);

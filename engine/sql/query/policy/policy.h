@@ -21,6 +21,8 @@ int sql_policy_deny(const json_t *policy, const char *action, const char *table,
 struct sql_query;
 /* Adds the policies to a query's catalog. */
 void sql_policy_catalog(const struct sql_query *q, struct bind_catalog *catalog);
+/* Adds the folded "body" to a resolved attachment, unless it hides nothing. */
+int sql_policy_resolve(struct sql_query *q, json_t *policy);
 /* Resolves the entitlements in the WHERE clause of a view that depends on the user, if that is cheap. */
 void sql_policy_fold_view(struct sql_query *q, const char *db, json_t *select);
 

@@ -133,7 +133,7 @@ static int open_form(const struct opening *o, bool merges, struct rewrite_view *
 	ret->inlined = q.inlined;
 	if (bind_may_fold(ret->def->node) || (!merges && sql_mv_is_nested(ret->def)))
 		ret->folded = folded_definition(&q, ret);
-	ret->unsteady |= q.momentary;
+	ret->unsteady |= q.reads != 0;
 	rewrite_compare(ret);
 	/* Else its query may give what its columns would round. */
 	_cleanup_json_ json_t *types = sql_mv_types(ret->def);

@@ -1,6 +1,6 @@
 /* Which materialized views a query is answered from. */
 #include "engine/parser/ast/ast.h"
-#include "engine/sql/session/authorize.h"
+#include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "lib/data/json.h"
 
@@ -122,9 +122,9 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 	DATA_EACH(one, all) {
 		__attribute__((cleanup(choice_clear))) struct choice c = { 0 };
 		struct err err = ERR_INIT;
-		if (!data_get_bool(one, "sync", false) &&
-		    sql_may_read(q->cx->session, ast_str(one, "db"), ast_str(one, "name"), &err) <
-		            0)
+		const char *db = ast_str(one, "db"), *name = ast_str(one, "name");
+		sql_depend_on_name(q->cx, db, name);
+		if (!data_get_bool(one, "sync", false) && !sql_depend_on_may_read(q->cx, db, name))
 			continue;
 		const char *why =
 			sql_mv_open(q->cx->server, data_get_int(one, "id", 0), 0, false, &c.v,
@@ -151,7 +151,8 @@ static bool use_best(struct sql_query *q, struct buf *used, struct buf *others)
 		(void)buf_addf(used, " and %lld newer rows", (long long)best.v.tail_rows);
 		rewrite_narrow(&best.v);
 	}
-	q->momentary |= stale;
+	if (stale)
+		sql_depend_on_unknown(q);
 	q->attempt.views.used = true;
 	if (best.unmerged) {
 		json_decref(q->attempt.bound->node);

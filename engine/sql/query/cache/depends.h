@@ -1,0 +1,35 @@
+/* Records what a query depends on, and answers the same questions for the session that wants a cached entry.
+ * plancache/dependencies.h has the rules.
+ *
+ * Thread: the session's. */
+#pragma once
+
+#include "engine/catalog/state/changes.h"
+#include "engine/sql/query/query_priv.h"
+
+/* Whether the context's queries may use and make cached plans and results. */
+bool sql_may_cache(const struct sql_query_context *cx);
+/* Returns the malloc'd key of an entry: its kind, the settings that binding and planning read, and the text. */
+char *sql_cache_key(const struct sql_query_context *cx, const char *kind, const char *text);
+
+/* These add to cx->dependencies, if there are any. The first must precede the use of a name, a part or the catalog. */
+void sql_depend(const struct sql_query_context *cx, struct sql_dependency question);
+void sql_depend_on_name(const struct sql_query_context *cx, const char *db, const char *name);
+void sql_depend_on_part(const struct sql_query_context *cx, enum meta_part part);
+void sql_depend_on_date(const struct sql_query_context *cx, const char *zone, int64_t now_ms);
+/* The query has read something for which there is no dependency, so nothing of it is cached. */
+void sql_depend_on_unknown(struct sql_query *q);
+void sql_depend_on_rows(struct sql_dependencies *all, const struct coord_version *v, size_t n);
+/* These return what they record: the roles as in struct sql_allow_context, and the outcome of sql_may_read(). */
+char *sql_depend_on_roles(const struct sql_query_context *cx);
+json_t *sql_depend_on_all_roles(const struct sql_query_context *cx);
+bool sql_depend_on_may_read(const struct sql_query_context *cx, const char *db, const char *name);
+
+/* A policy or view has become `tree` for this session, which has depended on `own`. The query depends only on that tree, so that accounts
+ * with equal entitlements share its entries. */
+void sql_depend_on_tree(const struct sql_query_context *cx, struct sql_dependency question,
+                        const json_t *tree, const struct sql_dependencies *own);
+
+/* It may run lookups of entitlements, so the catalog must not be locked. */
+struct sql_resolver sql_query_resolver(struct sql_query *q);
+bool sql_rows_are_current(const struct sql_server *server, struct coord_version v);
