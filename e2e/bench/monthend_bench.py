@@ -9,7 +9,6 @@ import datetime
 import itertools
 import os
 import pathlib
-import queue
 import random
 import re
 import resource
@@ -28,14 +27,28 @@ import scan_bench
 import ssb_oracle
 import tpc_engine
 import workloads
+from monthend_accounts import LEVELS, REPORTS_PER_MODEL, Account, Office, create_accounts, login, with_relative_dates
 
 TABLES = {"iceberg": "Iceberg", "deletes": "Iceberg with position deletes", "shared": "Shared-data", "local": "Local"}
-MONTHS, LATE_ROWS = 24, 2000
+MONTHS, LATE_ROWS, ROUND_REPORTS = 24, 2000, 200
 STEPS_WHEN_NEW, STEPS_AFTER_RESTART = 4, 2  # With --copies, each step doubles the number of reports since the start.
 SUMMARIES = "roost_scan_summaries"
 CN_CORES = 0.6  # two such CNs leave enough to the FE, MinIO and the clients
 Response = tuple[float, float]  # when it arrived, and how long it took, in seconds
 Report = tuple[str, str]  # its name, and SQL in which only {journal} is open
+
+
+@dataclasses.dataclass
+class Request:
+    """In both texts, only {journal} is open."""
+    name: str
+    account: Account
+    written: str
+    relative: str
+
+    def filtered(self, journal: str) -> str:
+        """Returns the report with its dates and the account's entitlements written out."""
+        return re.sub(r"{journal}( j\b)?", f"{self.account.visible(journal)} j", self.written)
 
 
 class Users:
@@ -47,18 +60,25 @@ class Users:
         self.values = {words[1]: sorted(value for (value,) in duck.execute(sql).fetchall())
                        for words, sql in self.sections if words[0] == "values"}
 
-    def parameters(self) -> dict[str, Any]:
+    def parameters(self, own: dict[str, list[str]]) -> dict[str, Any]:
         (age,) = self.chance.choices(range(MONTHS), [1 / (1 + age) for age in range(MONTHS)])
         first = datetime.date(2025 - age // 12, 12 - age % 12, 1)
         last = first.replace(day=calendar.monthrange(first.year, first.month)[1])
-        drawn = {name: self.chance.choice(values) for name, values in self.values.items()}
+        drawn = {name: self.chance.choice(values) for name, values in (self.values | own).items()}
         return drawn | {"first": first, "last": last, "year": first.year, "journal": "{journal}"}
 
-    def draw(self, mix: str, at_least: int) -> list[Report]:
+    def deck(self, mix: str, at_least: int) -> list[Report]:
         deck = [(words[1], sql) for words, sql in self.sections if words[0] == mix for _ in range(int(words[2]))]
-        reports = [(name, sql.format(**self.parameters())) for name, sql in deck * -(-at_least // len(deck))]
-        self.chance.shuffle(reports)
-        return reports
+        deck *= -(-at_least // len(deck))
+        self.chance.shuffle(deck)
+        return deck
+
+    def draw(self, mix: str, at_least: int) -> list[Report]:
+        return [(name, sql.format(**self.parameters({}))) for name, sql in self.deck(mix, at_least)]
+
+    def request(self, template: Report, account: Account) -> Request:
+        (name, sql), values = template, self.parameters(account.values)
+        return Request(name, account, sql.format(**values), with_relative_dates(sql, values["first"]).format(**values))
 
 
 class Books:
@@ -128,44 +148,53 @@ class Bench:
     engine: scan_bench.Engine
     books: Books
     users: Users
-    sessions: list[Any]
+    accounts: list[Account]
+    office: Office | None  # Without it, all sessions are root's, and write their dates out.
+    turns: Iterator[int] = dataclasses.field(default_factory=itertools.count)
+
+    def draw(self, mix: str, at_least: int) -> list[Request]:
+        accounts = [account for account in self.accounts if mix == "narrow" or account.level != "country"]
+        return [self.users.request(template, accounts[next(self.turns) % len(accounts)]) for template in self.users.deck(mix, at_least)]
+
+    def send(self, request: Request) -> float:
+        """Returns the response time."""
+        with request.account.lock:
+            began = time.perf_counter()
+            request.account.cursor.execute((request.relative if self.office else request.written).format(journal=self.books.journal))
+            took = time.perf_counter() - began
+        if self.office:
+            self.office.count_report()
+        return took
+
+    def send_all(self, requests: list[Request]) -> list[float]:
+        with concurrent.futures.ThreadPoolExecutor(self.args.sessions) as pool:
+            return list(pool.map(self.send, requests))
 
     def run(self, mix: str, reports: int) -> Run:
-        idle: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        for session in self.sessions:
-            idle.put(session)
-
-        def send(report: Report) -> float:
-            session, began = idle.get(), time.perf_counter()
-            try:
-                session.execute(report[1].format(journal=self.books.journal))
-                return time.perf_counter() - began
-            finally:
-                idle.put(session)
         before = self.engine.cpu_seconds()
-        with self.books.changing(self.args.changes), concurrent.futures.ThreadPoolExecutor(len(self.sessions)) as pool:
-            responses = list(pool.map(send, self.users.draw(mix, reports)))
+        with self.books.changing(self.args.changes):
+            responses = self.send_all(self.draw(mix, reports))
         scan_bench.await_idle([self.engine])
         return Run((self.engine.cpu_seconds() - before) / len(responses), responses)
 
     def check(self, mix: str) -> None:
         """Compares a result of each report with DuckDB's."""
-        duck, cursor = self.books.duck, self.sessions[0]
-        for name, sql in dict(self.users.draw(mix, 1)).items():
-            cursor.execute(sql.format(journal=self.books.journal))
-            wrong = ssb_oracle.difference(list(cursor.fetchall()), duck.execute(sql.format(journal="books")).fetchall())
-            assert not wrong, f"{name}: {wrong}\n{sql}"
+        for request in {request.name: request for request in self.draw(mix, 1)}.values():
+            self.send(request)
+            expected = self.books.duck.execute(request.filtered("books")).fetchall()
+            wrong = ssb_oracle.difference(list(request.account.cursor.fetchall()), expected)
+            assert not wrong, f"{request.name}: {wrong}\n{request.relative}"
 
     def baseline(self, mix: str) -> float:
         """DuckDB's CPU seconds for each report, on the unchanged journal in its own file. That holds only one copy."""
-        reports, began = self.users.draw(mix, self.args.samples), time.process_time()
-        for _, sql in reports:
-            self.books.duck.execute(sql.format(journal="journal")).fetchall()
+        reports, began = self.draw(mix, self.args.samples), time.process_time()
+        for request in reports:
+            self.books.duck.execute(request.filtered("journal")).fetchall()
         return (time.process_time() - began) * self.books.copies / len(reports)
 
     def summaries(self, mix: str) -> str:
         """CPU time with them relative to without. The caches of results are off, since broad users have few different filters."""
-        if not self.sessions[0].execute(f"SHOW VARIABLES LIKE '{SUMMARIES}'"):
+        if not self.books.cursor.execute(f"SHOW VARIABLES LIKE '{SUMMARIES}'"):
             return "-"
         cpu = {"off": 0.0, "auto": 0.0}
         for setting in ("off", "auto", "auto", "off"):
@@ -175,8 +204,8 @@ class Bench:
         return f"{cpu['auto'] / cpu['off']:.2f}"
 
     def set(self, variables: str) -> None:
-        for session in self.sessions:
-            session.execute(f"SET {variables}")
+        for account in self.accounts:
+            account.cursor.execute(f"SET {variables}")
 
     def measure(self, mix: str) -> str:
         self.run(mix, self.args.reports // 2)
@@ -190,21 +219,21 @@ class Bench:
         return f"{mix} | {1000 * run.cpu:.1f} | {run.cpu / self.baseline(mix):.3f} | {slowest:.1f} | {summaries}"
 
 
-def load(bench: Bench, sessions: list[Any], seconds: float, pause: float = 0) -> list[Response]:
-    """Each session sends reports for so long, after pauses of that mean length."""
-    reports = collections.deque(report for _ in range(int(20 * seconds)) for report in bench.users.draw("narrow", 1))
-    start = time.perf_counter() + len(sessions) / 500  # once all threads exist
+def load(bench: Bench, senders: int, seconds: float, pause: float = 0) -> list[Response]:
+    """Each sender sends the reports of its share of the accounts for so long, after pauses of that mean length."""
+    templates = collections.deque(report for _ in range(int(20 * seconds)) for report in bench.users.deck("narrow", 1))
+    start = time.perf_counter() + senders / 500  # once all threads exist
 
     def user(number: int) -> list[Response]:
         chance, responses, now = random.Random(number), [], start
         while (due := now + pause * chance.expovariate(1)) < start + seconds:
             time.sleep(max(0, due - time.perf_counter()))
-            sessions[number].execute(reports.popleft()[1].format(journal=bench.books.journal))
-            now = time.perf_counter()
+            request, began = bench.users.request(templates.popleft(), chance.choice(bench.accounts[number::senders])), time.perf_counter()
+            now = began + bench.send(request)
             responses.append((now - start, now - due))
         return responses
-    with bench.books.changing(bench.args.changes), concurrent.futures.ThreadPoolExecutor(len(sessions)) as pool:
-        return [response for responses in pool.map(user, range(len(sessions))) for response in responses]
+    with bench.books.changing(bench.args.changes), concurrent.futures.ThreadPoolExecutor(senders) as pool:
+        return [response for responses in pool.map(user, range(senders)) for response in responses]
 
 
 def rate(responses: list[Response], begin: float, end: float) -> float:
@@ -213,12 +242,9 @@ def rate(responses: list[Response], begin: float, end: float) -> float:
 
 def crowd(bench: Bench) -> str:
     args, engine, nodes = bench.args, bench.engine, ("cn0", "fe", "be0")
-    more = [engine.connect(database="ledger", autocommit=True, read_timeout=900) for _ in range(args.users - args.sessions)]
     before = [engine.node_seconds(node) for node in nodes]
-    responses = load(bench, bench.sessions + [connection.cursor() for connection in more], args.seconds / 2, args.pause)
+    responses = load(bench, args.users, args.seconds / 2, args.pause)
     cpu = " | ".join(f"{1000 * (engine.node_seconds(node) - b) / len(responses):.1f}" for node, b in zip(nodes, before, strict=True))
-    for connection in more:
-        connection.close()
     took = sorted(seconds for _, seconds in responses)
     return (f"{rate(responses, 0, args.seconds / 2):.0f} | {cpu} | "
             f"{statistics.median(took):.2f} | {took[len(took) * 95 // 100]:.2f} | {took[-1]:.2f}")
@@ -227,18 +253,44 @@ def crowd(bench: Bench) -> str:
 def doubling(bench: Bench, limits: cpu_limits.Limits) -> str:
     engine, seconds = bench.engine, bench.args.seconds
     limits.adopt("cn0", engine.processes["cn0"].popen.pid)
-    before = rate(load(bench, bench.sessions, seconds / 3), seconds / 30, seconds / 3)
+    before = rate(load(bench, bench.args.sessions, seconds / 3), seconds / 30, seconds / 3)
     engine.start_worker("cn", "cn1")
     engine.wait("the new CN", lambda: engine.alive("cn") == 2)
     limits.adopt("cn1", engine.processes["cn1"].popen.pid)
     cpu = {node: engine.node_seconds(node) for node in engine.processes}
     with scan_bench.profiled(bench.args.perf and f"{bench.args.perf}.doubling"):
-        after = load(bench, bench.sessions, seconds)
+        after = load(bench, bench.args.sessions, seconds)
     print(*(f"{node} {1000 * (engine.node_seconds(node) - b) / len(after):.1f} ms" for node, b in cpu.items()), sep=", ")
     limits.limit_all(False)
     bench.check("narrow")
     quarters = ", ".join(f"{before / rate(after, i * seconds / 4, (i + 1) * seconds / 4):.2f}" for i in range(4))
     return f"{before:.0f} | {before / rate(after, 0, seconds):.2f} | {quarters}"
+
+
+def accounts_cost(bench: Bench) -> str:
+    """Compares the FE's CPU time with that for one account, which reads the same files through a catalog without the policy."""
+    args, engine, books = bench.args, bench.engine, bench.books
+    protected, unprotected = books.journal, books.journal.replace("lake.", "unprotected.")
+    engine.add_catalog("unprotected", engine.store_port())
+    alone = dataclasses.replace(bench, accounts=[Account(login(engine)) for _ in range(args.sessions)], office=None)
+
+    def cost(side: Bench, journal: str, requests: list[Request]) -> float:
+        books.journal = journal
+        books.change()
+        before = engine.node_seconds("fe")
+        side.send_all(requests)
+        return (engine.node_seconds("fe") - before) / len(requests)
+
+    rounds = []
+    for number in range(1 + args.rounds):
+        requests = bench.draw("narrow", ROUND_REPORTS if number else args.users)
+        pairs = list(zip(requests, itertools.cycle(alone.accounts)))
+        sides = [(bench, protected, requests),
+                 (alone, unprotected, [dataclasses.replace(r, account=one, written=r.filtered(unprotected)) for r, one in pairs]),
+                 (alone, unprotected, [dataclasses.replace(r, account=one) for r, one in pairs])]
+        rounds.append({i: cost(*sides[i]) for i in range(len(sides))[::-1 if number % 2 else 1]})
+    many, filtered, unfiltered = (statistics.mean(costs[i] for costs in rounds[1:]) for i in range(3))
+    return f"{1000 * many:.2f} | {many / filtered:.2f} | {many / unfiltered:.2f} | {rounds[0][0] / rounds[0][1]:.2f}"
 
 
 @contextlib.contextmanager
@@ -249,13 +301,21 @@ def started(args: argparse.Namespace, rows: int, table: str) -> Iterator[Bench]:
         engine.sql("SET GLOBAL roost_backend_lending = false")
         if args.copies > 1:
             linked_table.link(engine, table, table := "linked", lambda _: args.copies)
-        writer, *sessions = (engine.connect(database="ledger", autocommit=True, read_timeout=900).cursor()
-                             for _ in range(1 + args.sessions))
-        yield Bench(args, engine, Books(duck, writer, data, table, args.copies), Users(duck), sessions)
+        books, users = Books(duck, login(engine), data, table, args.copies), Users(duck)
+        if args.copies > 1:
+            yield Bench(args, engine, books, users, [Account(login(engine)) for _ in range(args.sessions)], None)
+        else:
+            accounts = create_accounts(engine, duck, books.journal, users.values["entities"], args.users)
+            yield Bench(args, engine, books, users, accounts, Office(engine))
 
 
 def measure(args: argparse.Namespace, rows: int, table: str, limits: cpu_limits.Limits) -> Iterator[tuple[str, str]]:
     """Yields the name of one of the report's tables, and cells for it."""
+    if table == "iceberg" and args.rounds:
+        with started(args, rows, table) as bench:
+            yield "accounts", accounts_cost(bench)
+    if not args.mixes:
+        return
     with started(args, rows, table) as bench:
         for mix in args.mixes:
             yield "mixes", f"{TABLES[table]} | {bench.measure(mix)}"
@@ -304,7 +364,8 @@ def measure_copies(args: argparse.Namespace, rows: int, mix: str) -> Iterator[st
 def report_of_copies(args: argparse.Namespace, lines: str) -> str:
     return f"""# Month end on a larger ledger
 `{scan_bench.command()}`.
-This is one run of [the same workload](#month-end), with fewer reports and {args.memory}B for each worker, on {os.cpu_count()} cores.
+This is one run of [the same reports](#month-end), from one account without a policy and with written dates.
+It has fewer reports and {args.memory}B for each worker, on {os.cpu_count()} cores.
 The Iceberg table lists {args.copies} hard links to each file. Roost reads and caches each link separately, but the copies add no
 distinct values, and MinIO serves them from the same pages. DuckDB's time is the mean of at least {args.samples} reports on one copy,
 multiplied by {args.copies}.
@@ -320,14 +381,19 @@ stored summaries. The last row of each cache is the second half of its reports. 
 def report(args: argparse.Namespace, lines: dict[str, str]) -> str:
     return f"""# Month end
 `{scan_bench.command()}`.
-{args.sessions} sessions send {args.reports:,} reports on the ledger without a pause, and the second half is measured.
+{args.users:,} accounts send {args.reports:,} reports on the ledger, {args.sessions} at a time, and the second half is measured.
+A row access policy restricts {LEVELS.count("country") / len(LEVELS):.0%} of them to the entities of one of 40 countries,
+and {LEVELS.count("region") / len(LEVELS):.0%} to one of 4 regions; a role exempts the others. Dates are relative to `current_date()`.
+After every {REPORTS_PER_MODEL} reports, dbt's statements rebuild a table that no report reads, and somebody logs in with a new token.
+
 Narrow users select a few entities, a department, an account or a document; broad users select a region, a
 division or an account type. Every {args.changes:g} s, {LATE_ROWS:,} rows are appended. Every third append comes with a DELETE, except on
 Iceberg, and every twelfth with an UPDATE of a dimension. The FE, one CN, one BE, MinIO and the clients share {os.cpu_count()} cores, so
 the BE lends no slots; the other settings are the defaults. Each worker and DuckDB have {args.memory}B of memory.
 
-CPU time includes the changes and background work, but not MinIO. DuckDB's is the mean of at least {args.samples} reports on its own file.
-A result of each report equals DuckDB's. The last column is the CPU time in interleaved runs without the query and result caches.
+CPU time includes the changes and background work, but not MinIO. DuckDB's is the mean of at least {args.samples} reports on its own file,
+with the entitlements as filters. A result of each report equals DuckDB's.
+The last column is the CPU time in interleaved runs without the query and result caches.
 
 | Rows | Table | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean | Summaries on relative to off |
 |---|---|---|---|---|---|---|
@@ -337,13 +403,21 @@ Then {args.users:,} sessions send narrow reports on Iceberg for {args.seconds / 
 | Rows | Reports a second | CPU ms a report: CN | FE | BE | Response, s: median | p95 | Slowest |
 |---|---|---|---|---|---|---|---|
 {lines["crowd"]}
-Finally {args.sessions} sessions send them without a pause, and a second CN joins with empty caches. Each CN is limited to {CN_CORES} cores.
+Finally they send {args.sessions} at a time without a pause, and a second CN joins with empty caches.
+Each CN is limited to {CN_CORES} cores.
 
 | Rows | Reports a second on one CN | Relative time for each report on two: first {args.seconds:g} s | Each {args.seconds / 4:g} s |
 |---|---|---|---|
 {lines["doubling"]}
 A ratio below 0.5 means that each report also became cheaper during this one run.
-"""
+
+A separate run compares the FE's CPU time for the narrow reports, the rebuilds and the logins with that for one account. That account has no
+policy, writes its dates out, and has nothing beside it. After one report of each account, which looks up its entitlements,
+{args.rounds} interleaved rounds of {ROUND_REPORTS} reports are measured. An append precedes each.
+
+| Rows | FE's CPU ms a report | Relative to one account: with the entitlements as filters | Without them | First reports, with them |
+|---|---|---|---|---|
+{lines["accounts"]}"""
 
 
 def measure_all(args: argparse.Namespace) -> str:
@@ -366,14 +440,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rows", type=int, nargs="+", default=[6_000_000, 60_000_000])
     parser.add_argument("--tables", nargs="+", default=list(TABLES), choices=list(TABLES))
-    parser.add_argument("--mixes", nargs="+", default=["narrow", "broad"], choices=["narrow", "broad"])
+    parser.add_argument("--mixes", nargs="*", default=["narrow", "broad"], choices=["narrow", "broad"])
     parser.add_argument("--memory", default="4G", help="of each worker, and of DuckDB")
     parser.add_argument("--sessions", type=int, default=32)
     parser.add_argument("--reports", type=int, default=3000, help="of each mix; the second half is measured. With --copies: of step 1")
     parser.add_argument("--samples", type=int, default=50, help="reports of each mix that time DuckDB")
     parser.add_argument("--changes", type=float, default=5, help="seconds between appends")
-    parser.add_argument("--users", type=int, default=1000, help="sessions that pause between reports")
-    parser.add_argument("--pause", type=float, default=50, help="their mean, in seconds")
+    parser.add_argument("--users", type=int, default=1000, help="accounts, each with a session")
+    parser.add_argument("--rounds", type=int, default=10, help="of the comparison with one account; 0 omits it")
+    parser.add_argument("--pause", type=float, default=50, help="mean seconds between the reports of a pausing user")
     parser.add_argument("--seconds", type=float, default=60, help="after the CNs double; 0 omits that and the pausing users")
     parser.add_argument("--copies", type=int, default=1, help="hard links to each Iceberg file; above 1, only the mixes run")
     parser.add_argument("--cache-shares", type=float, nargs="*", default=[], help="with --copies: further steps with smaller data caches")
@@ -383,6 +458,8 @@ def main() -> None:
     args = parser.parse_args()
     if (args.copies > 1 and args.tables != ["iceberg"]) or (args.cache_shares and args.copies == 1):
         parser.error("--cache-shares needs --copies, and --copies needs --tables iceberg")
+    if args.users < max(args.sessions, len(LEVELS)):
+        parser.error(f"--users must be at least --sessions and {len(LEVELS)}")
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     scan_bench.minio()
     tpc_engine.enter_namespace()

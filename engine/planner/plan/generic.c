@@ -64,6 +64,15 @@ json_t *plan_generic_values(const json_t *tree, const json_t *parameters)
 	return copy;
 }
 
+/* An external table keeps its ID when a view replaces it, and its warnings change without its schema. */
+static bool is_same_table(const struct plan_table *old, const struct plan_table *now)
+{
+	const json_t *warned = json_object_get(old->lake, "warnings"),
+		     *warns = json_object_get(now->lake, "warnings");
+	return now->id == old->id && now->schema == old->schema && !now->view &&
+	       (warned == warns || json_equal(warned, warns));
+}
+
 static bool open_tables(const struct plan_query *from, const struct bind_catalog *catalog,
                         struct plan_query *q)
 {
@@ -78,7 +87,7 @@ static bool open_tables(const struct plan_query *from, const struct bind_catalog
 		if (rc < 0)
 			return false;
 		q->n_tables++;
-		if (q->tables[i]->id != old->id || q->tables[i]->schema != old->schema)
+		if (!is_same_table(old, q->tables[i]))
 			return false;
 		memcpy(q->tables[i]->folded_digests, old->folded_digests,
 		       sizeof(old->folded_digests));

@@ -221,7 +221,7 @@ bool sql_query_bind_generic(struct sql_query *q, const struct bind_catalog *cata
 	_cleanup_(plan_query_freep) struct plan_query *bound =
 		plan_generic_query(g->plan, catalog, q->parameters.texts);
 	/* An external table changes without DDL, so nothing else would replace the plan. */
-	if (q->attempt.externals.n && (!bound || schemas_of(q) != g->schemas))
+	if (!bound || schemas_of(q) != g->schemas)
 		g->outdated = true;
 	if (!bound || !still_holds(q)) {
 		sql_lake_clear(q);
