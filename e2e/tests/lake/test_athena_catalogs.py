@@ -189,6 +189,15 @@ def test_resource_links(lake):
     assert lake.sql("SHOW TABLES FROM aws.linked") == (("moved",), ("shared",))
 
 
+def test_an_overwrite_from_another_name_of_its_table_keeps_all_rows(lake):
+    lake.sql("CREATE TABLE aws.d.named AS SELECT 1 n")
+    lake.catalog("second", lake.endpoints)
+    assert lake.scalar("SELECT n FROM second.d.named") == 1
+    lake.sql("INSERT INTO aws.d.named VALUES (2)")
+    lake.sql("INSERT OVERWRITE aws.d.named SELECT n + 1 FROM second.d.named")
+    assert lake.sql("SELECT n FROM aws.d.named ORDER BY n") == ((2,), (3,))
+
+
 def test_lake_formation_replaces_the_catalogs_keys(lake):
     partitioned(lake, "costs", ["costs/1", "elsewhere/2"])
     lake.sql("CREATE TABLE aws.d.rates AS SELECT 1 n")

@@ -251,6 +251,17 @@ json_t *lake_recent_jobs(struct lake *l, const struct lake_item *table, int64_t 
 	return jobs;
 }
 
+void lake_expire_aliases(struct lake *l, const struct lake_item *table)
+{
+	const json_t *uuid = data_get(table->json, "metadata.table-uuid");
+	size_t at = 0;
+	pthread_mutex_lock(&l->lock);
+	for (struct lake_item *i = NULL; (i = lru_next(l->items, &at));)
+		if (i != table && json_equal(uuid, json_object_get(json_object_get(i->json, "metadata"), "table-uuid")))
+			i->until_ms = 0;
+	pthread_mutex_unlock(&l->lock);
+}
+
 struct background {
 	struct lake *lake;
 	void (*run)(void *arg);

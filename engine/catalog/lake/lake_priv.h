@@ -69,6 +69,8 @@ void lake_evict(struct lake *l, const char *key); /* of an item that is still va
 int lake_claim(struct lake *l, const char *key, struct metastore *m);
 void lake_release(struct lake *l, const char *key);
 int64_t lake_removals(struct lake *l);
+/* Expires the entries of an Iceberg table under other names: those of resource links and of other catalogs. */
+void lake_expire_aliases(struct lake *l, const struct lake_item *table);
 /* lake_keep(), unless the key no longer has `old`. */
 void lake_replace(struct lake *l, const char *key, const struct lake_item *old,
                   struct lake_item *i);
@@ -90,6 +92,7 @@ int lake_load(struct metastore *m, const char *db, const char *name, json_t **re
 /* Loads the table into t->item. That is `old`, which may be NULL, if an Iceberg table is unchanged. */
 int lake_load_item(struct lake_table *t, const char *db, const char *name, struct lake_item *old);
 void lake_take_keys(const struct lake_table *t); /* that the catalog lends for it */
+/* Every write calls this first. It also ensures that the statement reads no older snapshot of the table under another name. */
 int lake_take_write_keys(const struct lake_table *t);
 /* For each of jobs what is kept under its "key", or else what make() makes, many at once. A job with "once" is not cached, and
  * a manifest only if there is room. */

@@ -31,8 +31,8 @@ static json_t *trino_field(struct str name, struct str type, int depth)
 	const struct str word = take_until(&inside, '(');
 	const bool is_row = str_caseeqs(word, "row"), is_map = str_caseeqs(word, "map");
 	autofree char *text = str_dup(str_trim(type));
-	if (str_caseeqs(word, "real") || str_caseeqs(word, "json"))
-		return field_new(name, str_caseeqs(word, "real") ? "FLOAT" : "JSON");
+	if (str_caseeqs(word, "real"))
+return field_new(name, "FLOAT");
 	if (strncasecmp(text, "timestamp", strlen("timestamp")) == 0)
 		return field_new(name, "TIMESTAMP");
 	if ((!is_row && !is_map && !str_caseeqs(word, "array")) || !str_ends(inside, ")") ||
