@@ -26,14 +26,10 @@ PARTS = {
     "import": Part("`roost load` relative to curl, and the cost of checking totals. A file with totals is read twice."),
     "sorting": Part("the CPU time that a sort key adds to a write, and the rows that it lets a filter skip."),
     "load": Part("the latency and throughput of Routine Load.", "load_bench.py --only latency throughput"),
-    "connectors": Part("the memory of each load method, which [grows with the source](../design/segments.md#writing), and reads by Spark.",
-                       "load_bench.py --only memory spark_reads --title 'Memory of loads, and Spark reads'"),
     "changes": Part("the statements of a month-end close, such as MERGE, UPDATE and DELETE, relative to DuckDB."),
     "failover": Part("how long writes pause when a zone is cut off."),
     "clickbench": Part("ClickBench's queries on generated rows, relative to DuckDB. Set `ROOST_CLICKBENCH` to a clone of ClickBench.",
                        "tpc.py clickbench"),
-    "layouts": Part("partitioned, Primary Key and shared-data tables, and several nodes, relative to DuckDB.", "engine_bench.py layouts"),
-    "peers": Part("TPC-H in chDB and DataFusion, disk space, small queries, and planning for up to 300 nodes.", "engine_bench.py peers"),
     "cache": Part("SSB with the query cache, relative to without it. A first run is slower, because it stores the entries."),
     "firstrun": Part("what summaries cost and save in the first runs of a report."),
     "lookups": Part("the CPU time and rate of lookups by primary key, also during upserts."),
@@ -41,8 +37,6 @@ PARTS = {
     "json": Part("queries on paths of a JSON column, relative to ClickHouse."),
     "events": Part("these functions relative to ClickHouse, and the error of `approx_count_distinct`."),
     "clients": Part("the CPU time of a large result over Flight SQL and over the MySQL protocol."),
-    "scan-large": Part("finance reports on local and shared-data Primary Key tables of 60 million rows.",
-                       "scan_bench.py --tables local shared --title 'Native tables larger than memory'"),
     "scan-distinct": Part("two reports with many distinct values, on 60 million rows.",
                           "scan_bench.py --only vendors unbalanced --title 'Distinct counts beyond memory'"),
     "scan-changed": Part("finance reports after position deletes, a widened column and an append.",
@@ -62,4 +56,13 @@ PARTS = {
     "catalog": Part("planning, commits and the FE's memory with 10,000 tables and a million rowsets."),
     "policies": Part("autoscaling policies in the simulator."),
 }
-UNPUBLISHED = ["fixedcost", "money", "reports"]
+# These parts have no section. An empty command has the same default.
+UNPUBLISHED = {
+    "connectors": "load_bench.py --only memory spark_reads --title 'Memory of loads, and Spark reads'",
+    "fixedcost": "",
+    "layouts": "engine_bench.py layouts",
+    "money": "",
+    "peers": "engine_bench.py peers",
+    "reports": "",
+    "scan-large": "scan_bench.py --tables local shared --title 'Native tables larger than memory'",
+}

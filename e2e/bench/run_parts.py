@@ -12,7 +12,7 @@ from publish import REPO
 
 
 def run(name: str) -> bool:
-    script, *options = shlex.split(PARTS[name].command if name in PARTS else "") or [f"{name}_bench.py"]
+    script, *options = shlex.split(PARTS[name].command if name in PARTS else UNPUBLISHED[name]) or [f"{name}_bench.py"]
     report, began = REPO / f"build/bench/{name}.md", time.monotonic()
     report.parent.mkdir(exist_ok=True)
     print(f"bench: {name}", flush=True)
