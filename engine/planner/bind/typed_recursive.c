@@ -510,6 +510,11 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 		message = xasprintf("Column %zu of a recursive query is a %s, because some values "
 		                    "of the query do not fit the types of its first part",
 		                    i + 1, name);
+	else if (type.kind == TYPES_VARCHAR && (is_number(c->first) || types_is_time(c->first)))
+		message = xasprintf("Column %zu of a recursive query is a string, so it is "
+		                    "compared as text; use "
+		                    "CAST in its recursive part to keep the type of its first part",
+		                    i + 1);
 	else if (c->is_forced)
 		message =
 			xasprintf("Column %zu of a recursive query is converted to %s, the type of "
