@@ -21,13 +21,20 @@ SCAN = "have #GB.*?| # | iceberg | # | # |"
 HEADERS = {"table": "| Workload | Data | Caches | Time relative to DuckDB |\n|---|---|---|---|\n"}
 BLOCKS = {
     "autoscaling": [
-        Line("autoscaling", "p95 wait is # times.*?with # times.*?p95 wait is # s",
-             "Users [wait {0} times as long]({link}) at the 95th percentile as under an HPA on CPU, for {1} times\n"
-             "its node hours. With a declared close, the p95 wait is {2} s."),
+        Line("autoscaling", "with # times.*?p95 wait is # s.*?HPA, #%.*?| All | Roost | # | # | # | # .*?| All | HPA | # | # | # | # ",
+             "Users [wait {5} s on average]({link}) and {6} s at the 95th percentile, against {9} s and {10} s under an\n"
+             "HPA at {2}% CPU, for {0} times its node hours. With a declared close, the p95 wait is {1} s."),
+        Line("analysts", "HPA at #%, Roost has # times.*?and # times",
+             "[Large reports]({link}) get {1} times the node hours of an HPA at {0}%, and {2} times its p95 response time."),
     ],
     "table": [
         Line("monthend", "| # | Iceberg | narrow | # | # |",
              "| [Month-end reports]({link}) during loads | {0} rows in Iceberg | All, with summaries and results | {2} (CPU time) |"),
+        Line("monthend-large", ".*| # | narrow | Default | # | # to # | # | # |",
+             "| [The same]({link}), from one account | {0} rows, as hard links | The same | {5} (CPU time) |"),
+        Line("bi", "with # rows.*?| Views, calendars and date functions | # | # | # .*?| # |.*?| Finance models | # | # | # .*?| # |",
+             "| [Reports as BI tools write them; finance models]({link}) | {0} rows in Iceberg | Warm, with summaries | "
+             "{4}; {8} (CPU time) |"),
         Line("scan", SCAN, "| [Finance reports]({link}), with {0} GB of memory | {1} rows in Iceberg | Warm | {3} |"),
         Line("scan", SCAN, "| The same on a new compute node | The same | Empty; DuckDB's are warm | {2} |"),
         Line("engine", "Scale #.*?| TPC-H, one BE | #", "| [TPC-H]({link}) | Scale {0}, on one node's disk | Warm | {1} |"),
@@ -39,9 +46,6 @@ BLOCKS = {
         Line("newnodes", "at scale #.*?# CNs take # of",
              "- [{1} compute nodes]({link}) take {2} of one node's time for TPC-H at scale {0}, with the facts in\n"
              "  object storage and cached by one earlier run. Each node had a fifth of a core. Short reports gain nothing from more."),
-        Line("goal", "at scale #.*?| `cheap` | # | # | # |.*?| # of # |.*?| # of # |",
-             "- With the [query goal]({link}) `cheap`, TPC-H queries at scale {0} cost {3} times as much as with `fast`,\n"
-             "  and take {2} times as long. {4} of {5} met a deadline between the two, and {6} of {7} a budget."),
     ],
 }
 

@@ -70,7 +70,7 @@ def main() -> int:
     args = parser.parse_args()
     lines = ["# Members of structs",
              f"`make bench PART=members`. CPU time of warm reports on a cloud bill of {args.rows:,} rows in {FILES} Parquet files, as the "
-             f"median of {args.runs} interleaved runs without the query cache. The limit for the ratio is {LIMIT}.", "",
+             f"median of {args.runs} interleaved runs without the query cache.", "",
              "| Report | Summaries | Members, ms | Flat columns, ms | Ratio |", "|---|---|---|---|---|"]
     worst = 0.0
     with Lake(be=0, cn=1) as lake, lake.connect(autocommit=True) as connection:

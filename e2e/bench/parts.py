@@ -7,7 +7,7 @@ class Part(NamedTuple):
     command: str = ""  # by default PART_bench.py
 
 
-README = ["engine", "scan", "newnodes", "goal", "monthend", "autoscaling"]
+README = ["engine", "scan", "newnodes", "bi", "monthend", "monthend-large", "autoscaling", "analysts"]
 PARTS = {
     "engine": Part("these workloads on local tables, relative to DuckDB."),
     "scan": Part("finance reports on 60 million rows in Iceberg, on a new CN and on a warm one, relative to DuckDB."),

@@ -157,7 +157,8 @@ def small(engine: Engine) -> Iterator[tuple[str, str]]:
             files = max(files, *(int(row["VersionCount"]) for row in engine.rows("SHOW TABLET FROM d.events")))
     assert engine.sql("SELECT sum(n) FROM d.events") == ((10 * len([one.result() for one in loads]),),)
     yield (f"{len(loads) / (time.monotonic() - began):.0f} small loads a second with merge commit for {SECONDS} s",
-           f"a query takes {statistics.median(beside):.2f} times as long (worst {max(beside):.1f}); at most {files} files per tablet")
+           f"a query takes {statistics.median(beside):.2f} times as long as before the loads (worst {max(beside):.1f}); "
+           f"at most {files} files per tablet")
 
 
 def main() -> None:
