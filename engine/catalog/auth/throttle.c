@@ -62,10 +62,24 @@ static struct address *address_of(const struct auth_turn *t)
 	return entry_of(&addresses, t->address, sizeof(struct address));
 }
 
+static char *account_key(const struct auth_turn *t)
+{
+	return xasprintf("%s %.*s", t->address, META_USER_MAX, t->name);
+}
+
 static struct account *account_of(const struct auth_turn *t)
 {
-	autofree char *key = xasprintf("%s %.*s", t->address, META_USER_MAX, t->name);
+	autofree char *key = account_key(t);
 	return entry_of(&accounts, key, sizeof(struct account));
+}
+
+/* Adds no entry: refused attempts have no rate limit, so their names would evict the trusted accounts. */
+static const struct account *peek_account(const struct auth_turn *t)
+{
+	static const struct account unknown;
+	autofree char *key = account_key(t);
+	const struct account *known = accounts ? lru_get(accounts, key) : NULL;
+	return known ? known : &unknown;
 }
 
 static int recent(const struct failures *f, int64_t now)
@@ -80,7 +94,7 @@ static void add_failure(struct failures *f, int64_t now)
 
 static bool is_throttled(const struct auth_turn *t, int64_t now)
 {
-	return recent(&address_of(t)->failures, now) >= ADDRESS_TRIES && !account_of(t)->trusted;
+	return recent(&address_of(t)->failures, now) >= ADDRESS_TRIES && !peek_account(t)->trusted;
 }
 
 static bool may_borrow(const struct account *who, int64_t now)
@@ -111,10 +125,10 @@ static bool take_turn(struct auth_turn *t, bool patient)
 	const int64_t end = clock_mono_ms() + (patient ? PATIENCE_MS : BRIEF_MS);
 	for (int64_t now = clock_mono_ms(); is_throttled(t, now); now = clock_mono_ms()) {
 		struct address *from = address_of(t);
-		struct account *who = account_of(t);
+		const struct account *who = peek_account(t);
 		if (!who->running && due_ms(from, who, from->running, now) <= now) {
 			from->running++;
-			t->held = who->running = true;
+			t->held = account_of(t)->running = true;
 			break;
 		}
 		const int64_t due = due_ms(from, who, 0, now);

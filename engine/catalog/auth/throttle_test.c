@@ -12,6 +12,7 @@
 #include "lib/base/mem.h"
 
 enum { FREE_TRIES = 5, SPARE_TURNS = 5, TURN_MS = 500, THREADS = 16, RUN_MS = 1200, CHECK_MS = 2 };
+enum { MANY_NAMES = 30000 }; /* more than the throttle remembers */
 
 /* Whether the password was checked. */
 static bool attempt(const char *name, const char *address, enum auth_outcome outcome)
@@ -80,6 +81,19 @@ static void colleagues_pass_an_account_that_keeps_failing(void **state)
 		auth_turn_is_needed(&(struct auth_turn){ .name = "stale", .address = "proxy" }));
 }
 
+static void refused_attempts_evict_no_trusted_account(void **state)
+{
+	(void)state;
+	assert_true(attempt("ann", "busy", AUTH_RIGHT));
+	for (int i = 0; i < MANY_NAMES; i++) {
+		autofree char *name = xasprintf("user%d", i);
+		struct auth_turn turn = { .name = name, .address = "busy" };
+		if (auth_turn_begin(&turn, false, &(struct err)ERR_INIT) == 0)
+			auth_turn_end(&turn, AUTH_WRONG);
+	}
+	assert_false(auth_turn_is_needed(&(struct auth_turn){ .name = "ann", .address = "busy" }));
+}
+
 static void an_outage_is_no_failure(void **state)
 {
 	(void)state;
@@ -92,6 +106,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(guesses_are_slow_for_one_account_or_many),
 		cmocka_unit_test(colleagues_pass_an_account_that_keeps_failing),
+		cmocka_unit_test(refused_attempts_evict_no_trusted_account),
 		cmocka_unit_test(an_outage_is_no_failure),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
