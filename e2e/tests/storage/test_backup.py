@@ -1,4 +1,5 @@
 """BACKUP and RESTORE, within a cluster and into another; objects that nobody names leave the bucket."""
+import datetime
 import signal
 import time
 
@@ -37,6 +38,12 @@ def repository(e, words="", password=S3_PASSWORD):
 
 def rows(e, db, names=NAMES):
     return {e.sql(f"SELECT k, twice FROM {db}.{name} ORDER BY k") for name in names}
+
+
+def test_the_times_of_a_job_follow_the_sessions_zone(engine):
+    utc, local = (engine.sql("SHOW BACKUP FROM d", init_command=f"SET time_zone = '{zone}'")[0] for zone in ("UTC", "+05:45"))
+    shifts = [datetime.datetime.fromisoformat(b) - datetime.datetime.fromisoformat(a) for a, b in zip(utc, local, strict=True) if a != b]
+    assert shifts == [datetime.timedelta(hours=5, minutes=45)] * 2
 
 
 def test_into_another_cluster(engine):

@@ -6,6 +6,7 @@
 #include "engine/common/s3/identity.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/query/external/files.h"
+#include "engine/sql/result/local_time.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 
@@ -249,6 +250,15 @@ int sql_show_recovery_points(struct sql_session *s, const struct sql_show *q, st
 	return 0;
 }
 
+/* A job stores its times as texts in UTC. */
+static void localize_time(json_t *is, const char *column)
+{
+	char text[CLOCK_RFC3339_MAX];
+	sql_local_time_text(sql_local_time_parse_utc(data_text(is, column)), text);
+	if (*text)
+		json_object_set_new(is, column, json_string(text));
+}
+
 /* A job keeps what is shown of it under the names of the columns. */
 static int show_jobs(struct sql_session *s, const struct sql_show *q, const char *kind,
                      struct sql_rows *rows, struct err *err)
@@ -260,6 +270,8 @@ static int show_jobs(struct sql_session *s, const struct sql_show *q, const char
 		if (data_get_int(is, "until", 0) && !meta_job_runs(job))
 			json_object_update_new(is, json_pack("{s:s, s:s}", "State", "CANCELLED",
 			                                     "Status", "its front end has ended"));
+		localize_time(is, "CreateTime");
+		localize_time(is, "FinishedTime");
 		json_object_set_new(is, "JobId",
 		                    json_sprintf("%lld", (long long)data_get_int(job, "id", 0)));
 		for (size_t i = 0; (!*db || data_is(job, "name", db)) && i < rows->n_columns; i++)

@@ -2,9 +2,9 @@
 
 #include <fcntl.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "engine/sql/result/local_time.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
@@ -48,13 +48,6 @@ static bool is_own(const json_t *line, const char *account, int64_t made)
 	return id ? id == made : strcmp(data_text(line, "Timestamp"), created) >= 0;
 }
 
-static void add_time(struct sql_rows *rows, const json_t *line)
-{
-	struct tm tm = { 0 };
-	const int64_t utc = strptime(data_text(line, "Timestamp"), "%F %T", &tm) ? timegm(&tm) : 0;
-	sql_rows_add_time(rows, utc * 1000);
-}
-
 /* In the file, a line feed and the leading comments follow the statement. */
 static void remove_comment(json_t *line)
 {
@@ -79,7 +72,7 @@ static void add_lines(const struct tail *t, const char *only, int64_t made, stru
 		if (!json_is_object(j) || (only && !is_own(j, only, made)))
 			continue;
 		remove_comment(j);
-		add_time(rows, j);
+		sql_rows_add_time(rows, sql_local_time_parse_utc(data_text(j, "Timestamp")));
 		for (size_t i = 0; i < ARRAY_LEN(fields); i++) {
 			const json_t *value = json_object_get(j, fields[i]);
 			if (json_is_integer(value))
