@@ -173,6 +173,10 @@ SUMMER = datetime.datetime(2021, 7, 1, 20)
      ['900719925474099.37|{"n":900719925474099.37}|{"b":"n","a":900719925474099.37}|None']),
     ("openx", "t:timestamp", b'{"t":60.5}\n{"t":1000000000000},\n{"t":"2021-01-01T00:00:00-01:30"}\n{"t\n',
      {"ignore.malformed.json": "true"}, ["1970-01-01 00:01:00.500000", "2001-09-09 01:46:40", "2021-01-01 01:30:00", "None"]),
+    *((kind, "a:int s:string", b'{"a":1,"s":"}{"}{"a":2,"s":"\\"\'"} , {"a":3}\x1e{"a":4} end\n{"a":5}', {},
+       ["1|}{", "2|\"'", "3|None", "4|None", "5|None"]) for kind in ("json", "openx")),
+    ("openx", "a:int s:string", b"""{'a':1,'s':'"}\\'\\\\'}{"a":2,"s":"x\ty"}{"a":3,"s":1.10}{"a":""", {"ignore.malformed.json": "true"},
+     ["1|\"}'\\", "2|x\ty", "3|1.10", "None|None"]),
     ("openx", "x_y:int ts:int l:array<int> k:int", b'{"x.y":1.9e1,"Time":2,"time":3,"l":4,"k":5,"k":6,"K":7}',
      {"dots.in.keys": "true", "case.insensitive": "false", "mapping.ts": "Time"}, ["19|2|[4]|6"]),
     ("parquet", "b:int a:char(4)", parquet({"a": [1], "b": ["x   "]}), {"parquet.column.index.access": "true"}, ["1|x"]),
@@ -208,6 +212,13 @@ def test_long_lines_and_compressed_text(lake):
              "d.snappy": hadoop_blocks("snappy", text[:4], text[4:]), "e.lz4": hadoop_blocks("lz4_raw", text)}
     assert lake.sql(f"SELECT count(*), sum(a), sum(length(b)) FROM {hive(lake, 'text', 'a:int b:string', files)}") == (
         (5 * 70001, 5 * sum(range(70000)), 5 * 3070000),)
+
+
+def test_a_json_line_of_many_objects(lake):
+    line = b"".join(b'{"a":%d}' % i for i in range(7000))
+    table = hive(lake, "openx", "a:int", {"a": line + b"\n" + line, "b.gz": gzip.compress(line)})
+    assert lake.sql(f"SELECT count(*), sum(a) FROM {table}") == ((3 * 7000, 3 * sum(range(7000))),)
+    lake.refused(f"SELECT a FROM {hive(lake, 'openx', 'a:int', {'cut': line[:-1]})}", "/cut: line 1")
 
 
 def test_wide_binary_and_unsupported_columns(lake):

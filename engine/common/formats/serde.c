@@ -1,6 +1,7 @@
 #include "engine/common/formats/serde.h"
 
 #include "engine/common/formats/field.h"
+#include "engine/common/formats/serde_json.h"
 #include "engine/common/types/names.h"
 #include "lib/base/vec.h"
 #include "lib/data/base64.h"
@@ -18,6 +19,7 @@ struct serde {
 	int64_t last;
 	bool crlf, raw_binary;
 	VEC(struct str) fields;
+	struct str rest; /* of a JSON line, from its next object on */
 	struct buf unescaped, decoded, value;
 };
 
@@ -215,19 +217,14 @@ static struct str quoted_field(const struct serde *s, struct str line, size_t *a
 }
 
 /* == JSON ==================================================================================================== */
-/* Text after the first value is ignored. */
-static struct str first_value(struct str line)
+bool serde_split_rest(struct serde *s)
 {
-	bool quoted = false;
-	for (size_t at = 0, depth = 0; at < line.len; at++) {
-		char c = line.p[at];
-		quoted ^= c == '"';
-		at += quoted && c == '\\';
-		depth += !quoted && (c == '{' || c == '[');
-		if (!quoted && (c == '}' || c == ']') && --depth == 0)
-			return (struct str){ line.p, at + 1 };
-	}
-	return line;
+	s->fields.n = 0;
+	if (!s->rest.len)
+		return false;
+	vec_push(&s->fields,
+	         serde_json_take(&s->rest, s->kind == SERDE_OPENX ? &s->unescaped : NULL));
+	return true;
 }
 
 bool serde_split(struct serde *s, struct str line, size_t n)
@@ -248,9 +245,10 @@ bool serde_split(struct serde *s, struct str line, size_t n)
 		return true;
 	}
 	line = str_trim(line);
-	if (s->kind == SERDE_JSON || str_starts(line, "{") || str_starts(line, "["))
-		vec_push(&s->fields, first_value(line));
-	return line.len || s->kind == SERDE_OPENX;
+	const bool has_value =
+		s->kind == SERDE_JSON || str_starts(line, "{") || str_starts(line, "[");
+	s->rest = has_value ? line : STR_LIT("");
+	return serde_split_rest(s) || s->kind == SERDE_OPENX;
 }
 
 struct str serde_field(struct serde *s, size_t i, const json_t *field)

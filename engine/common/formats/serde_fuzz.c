@@ -38,11 +38,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	                 &l, &err);
 	while (l && lines_next(l, &line, &err) == 0) {
 		(void)serde_split(s, line, 3);
-		for (size_t i = 0; i < 3; i++) {
-			struct str text = serde_field(s, i, i == 2 ? field : NULL);
-			if (text.p)
-				read_value(format, text);
-		}
+		do {
+			for (size_t i = 0; i < 3; i++) {
+				struct str text = serde_field(s, i, i == 2 ? field : NULL);
+				if (text.p)
+					read_value(format, text);
+			}
+		} while (serde_split_rest(s));
 	}
 	return 0;
 }

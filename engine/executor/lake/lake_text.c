@@ -63,22 +63,31 @@ static void put(const struct text *t, struct column c, duckdb_vector v, idx_t ro
 	}
 }
 
+/* Returns 0 or LINES_END, and adds the lines that it reads to *bytes. */
+static int next_row(const struct text *t, size_t *bytes, struct err *err)
+{
+	struct str line;
+	if (serde_split_rest(t->serde))
+		return 0;
+	do {
+		const int rc = lines_next(t->lines, &line, err);
+		if (rc)
+			return rc;
+	} while (!serde_split(t->serde, line, t->width));
+	*bytes += line.len;
+	return 0;
+}
+
 static int text_read(void *state, const duckdb_vector *vectors, struct err *err)
 {
 	const struct text *t = state;
 	idx_t rows = 0, most = duckdb_vector_size();
-	struct str line;
 	int rc = 0;
 	for (size_t bytes = 0;
-	     rows < most && bytes < CHUNK_BYTES && (rc = lines_next(t->lines, &line, err)) == 0;) {
-		if (!serde_split(t->serde, line, t->width))
-			continue;
+	     rows < most && bytes < CHUNK_BYTES && (rc = next_row(t, &bytes, err)) == 0; rows++)
 		for (size_t i = 0; i < t->columns.n; i++)
 			if (vectors[i])
 				put(t, t->columns.v[i], vectors[i], rows);
-		bytes += line.len;
-		rows++;
-	}
 	return rc < 0 ? rc : (int)rows;
 }
 

@@ -183,21 +183,26 @@ static char *unrounded(const json_t *field, const char *from, const json_t *stor
 	                 from, message);
 }
 
-/* The text of a quoted JSON value. */
-#define UNQUOTED                                                                                 \
-	"list_transform([CAST(%s AS VARCHAR)], lambda __q: CASE WHEN starts_with(__q, '\"n') "   \
-	"THEN roost_json_build('=t', roost_json_unquote(__q)) WHEN starts_with(__q, '\"') THEN " \
-	"roost_json_string(roost_json_unquote(__q), '$') WHEN __q <> 'null' THEN "               \
-	"roost_json_unquote(__q) END)[1]"
+/* The text of a quoted JSON value. In a string column, a number keeps its digits as they are written. */
+static char *unquoted(const char *from, struct types_type type)
+{
+	return xasprintf("list_transform([CAST(%s AS VARCHAR)], lambda __q: CASE WHEN "
+	                 "starts_with(__q, '\"n') THEN %s WHEN starts_with(__q, '\"') THEN "
+	                 "roost_json_string(roost_json_unquote(__q), '$') WHEN __q <> 'null' THEN "
+	                 "roost_json_unquote(__q) END)[1]",
+	                 from,
+	                 type.kind == TYPES_VARCHAR
+	                         ? "__q[3:-2]"
+	                         : "roost_json_build('=t', roost_json_unquote(__q))");
+}
 
 static char *plain(const json_t *field, const char *from, struct duck_lake_source s)
 {
-	autofree char *sql = xasprintf(s.quoted ? UNQUOTED
-	                               : s.json ? "json_extract_string(%s, '$')"
-	                                        : "%s",
-	                               from);
-	become(&sql, s.stored ? of_stored(field, sql, s) : of_text(field, sql, s.format));
 	const struct types_type type = types_parse(data_text(field, "type"));
+	autofree char *sql =
+		s.quoted ? unquoted(from, type)
+			 : xasprintf(s.json ? "json_extract_string(%s, '$')" : "%s", from);
+	become(&sql, s.stored ? of_stored(field, sql, s) : of_text(field, sql, s.format));
 	if (s.exact && may_round(types_parse(data_text(s.stored, "type")), type))
 		become(&sql, unrounded(field, sql, s.stored));
 	if (s.stored && type.kind == TYPES_DECIMAL256)
