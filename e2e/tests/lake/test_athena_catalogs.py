@@ -9,11 +9,13 @@ import time
 import urllib.parse
 from decimal import Decimal
 
+import pymysql
 import pytest
 
-from aws_double import AwsDouble, arn
+from aws_double import ACCOUNT, AwsDouble, arn
+from engine_fixture import Engine
 from faults_fixture import S3_USER
-from lake_fixture import Lake, parquet
+from lake_fixture import Lake, parquet, properties
 from store_proxy import StoreProxy
 
 OWNER = {"db": "books", "account": "444455556666", "region": "eu-west-1"}
@@ -108,12 +110,19 @@ def test_a_view_is_listed_shown_and_dropped_as_one(lake):
     ("SELECT 1 FROM default_catalog.own.t", {}, "outside its catalog"), ("SELECT (SELECT 1 FROM glue.d.t)", {}, "outside its catalog"),
     ("SELECT 1 FROM t", {"catalog": "glue"}, "outside its catalog"), ("SELECT 1 FROM t", {"schema": "glue\2d"}, "outside its catalog"),
     ("SELECT 1 FROM information_schema.tables", {}, "outside its catalog"), ("DELETE FROM bills", {}, "cannot translate"),
+    ("SELECT 1 FROM sys.role_edges", {}, "outside its catalog"),
     ("SELECT no_such(1)", {}, "no_such"), ("SELECT * FROM bad", {}, "recursion"), ("SELECT * FROM bills", {}, "recreate"),
     ("SELECT 1 FROM gone", {}, "missing table"), ("", {}, "lacks its query")])
 def test_a_bad_view_is_refused_with_the_reason(lake, query, more, reason):
     lake.double.view("bad", query, {"a": "integer"}, **more)
     lake.refused("SELECT * FROM aws.d.bad", reason)
     lake.sql("DROP VIEW aws.d.bad")
+
+
+def test_a_view_whose_columns_have_changed_places_is_refused(lake):
+    lake.sql("CREATE TABLE aws.d.journal AS SELECT 1 credit, 2 debit")
+    lake.double.view("entries", "SELECT * FROM journal", {"debit": "integer", "credit": "integer"})
+    lake.refused("SELECT debit FROM aws.d.entries", 1356, "'debit' as column 1")
 
 
 @pytest.mark.parametrize("depth", [1, 12])
@@ -150,6 +159,86 @@ def test_a_view_has_its_readers_privileges_and_policies(lake):
     lake.double.view("pay", "SELECT 5", {"n": "integer"})  # a view takes the name of the protected table
     lake.sql("REFRESH EXTERNAL TABLE aws.d.pay")
     lake.refused("SELECT * FROM aws.d.payroll", 1142, user="ann")
+
+
+def test_a_view_gains_no_privileges_from_a_view_that_reads_it(lake):
+    lake.sql("CREATE TABLE aws.d.secret AS SELECT 42 n")
+    lake.double.view("edited", "SELECT 1", {"n": "integer"})
+    for statement in ("CREATE VIEW own.outer_view AS SELECT n FROM aws.d.edited", "CREATE USER cy",
+                      "GRANT SELECT ON VIEW own.outer_view TO cy"):
+        lake.sql(statement)
+    assert lake.sql("SELECT n FROM own.outer_view", user="cy") == ((1,),)
+    lake.double.view("edited", "SELECT n FROM secret", {"n": "integer"})
+    lake.sql("REFRESH EXTERNAL TABLE aws.d.edited")
+    lake.refused("SELECT n FROM own.outer_view", 5203, user="cy")
+    lake.sql("GRANT SELECT ON TABLE d.secret TO cy", database="aws.d")
+    assert lake.sql("SELECT n FROM own.outer_view", user="cy") == ((42,),)
+
+
+def protect(lake, name):
+    lake.sql("CREATE ROW ACCESS POLICY IF NOT EXISTS own.ones AS (n BIGINT) RETURNS BOOLEAN -> n = 1 OR is_role_in_session('root')")
+    return warnings(lake, f"ALTER TABLE aws.d.{name} ADD ROW ACCESS POLICY own.ones ON (n)")
+
+
+def test_an_automatic_refresh_takes_the_policies_of_a_changed_view(lake):
+    lake.sql("CREATE TABLE aws.d.wages AS SELECT 1 n UNION ALL SELECT 2")
+    protect(lake, "wages")
+    lake.sql("CREATE TABLE own.pulse (n INT)")
+    lake.double.view("moving", "SELECT 7", {"n": "integer"})
+    lake.sql("CREATE MATERIALIZED VIEW own.moved REFRESH ASYNC AS SELECT n FROM aws.d.moving UNION ALL SELECT n FROM own.pulse")
+    lake.wait("the first refresh", lambda: lake.scalar("SELECT sum(n) FROM own.moved") == 7)
+    lake.sql("CREATE USER di")
+    lake.sql("GRANT SELECT ON MATERIALIZED VIEW own.moved TO di")
+    lake.sql("GRANT SELECT ON TABLE d.wages TO di", database="aws.d")
+    lake.double.view("moving", "SELECT n FROM wages", {"n": "integer"})
+    lake.sql("INSERT INTO own.pulse VALUES (0)")
+    lake.wait("the second refresh", lambda: lake.scalar("SELECT sum(n) FROM own.moved") == 3)
+    assert lake.scalar("SELECT sum(n) FROM own.moved", user="di") == 1
+
+
+@pytest.mark.parametrize("kind", ["table", "resolved", "database"])
+def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
+    name, target = f"pay_{kind}", {"DatabaseName": "d", "CatalogId": ACCOUNT}
+    link = f"aws.alias.{name}" if kind == "database" else f"aws.d.to_{name}"
+    lake.sql(f"CREATE TABLE aws.d.{name} AS SELECT 1 n UNION ALL SELECT 2")
+    lake.double.databases["alias"] = {"Name": "alias", "TargetDatabase": target}
+    resolved = lake.double.tables[arn(name)] if kind == "resolved" else {}
+    lake.double.register(resolved | {"Name": f"to_{name}", "TargetTable": target | {"Name": name}})
+    lake.sql(f"CREATE MATERIALIZED VIEW own.{name} REFRESH DEFERRED MANUAL AS SELECT n FROM {link}")
+    lake.sql(f"REFRESH MATERIALIZED VIEW own.{name} WITH SYNC MODE")
+    lake.sql(f"CREATE USER {name}")
+    lake.sql(f"GRANT SELECT ON MATERIALIZED VIEW own.{name} TO {name}")
+    lake.sql(f"GRANT SELECT, INSERT, ALTER ON TABLE {link.removeprefix('aws.')} TO {name}", database="aws.d")
+
+    def sums():
+        return {lake.scalar(f"SELECT sum(n) FROM {source} WHERE n > {least}", user=name)
+                for source in (link, f"own.{name}") for least in (0, 0, 0, -1, -2, -3)}
+    assert sums() == {3}
+    assert not protect(lake, name)
+    assert sums() == {1}
+    assert lake.scalar(f"SELECT sum(n) FROM {link}") == 3
+    assert f"MaterializedView: {name}" in lake.explain(f"SELECT n FROM {link}")
+    files = "`{}`.`{}`.`{}$files`".format(*link.split("."))
+    for statement in (f"INSERT OVERWRITE {link} VALUES (1)", f"ALTER TABLE {link} EXECUTE expire_snapshots()", f"SELECT * FROM {files}"):
+        lake.refused(statement, "Access denied", user=name)
+    assert f"d.{name}" in protect(lake, f"to_{name}")
+
+
+def test_a_link_to_another_account_is_another_table(lake):
+    abroad = {"DatabaseName": "d", "CatalogId": OWNER["account"]}
+    partitioned(lake, "twin", ["twin/1"])
+    protect(lake, "twin")
+    partitioned(lake, "twin", ["twin/1", "twin/2"], account=OWNER["account"])
+    lake.double.view("plain", "SELECT n FROM twin", {"n": "bigint"})
+    lake.double.register(lake.double.tables[arn("plain")], account=OWNER["account"])
+    for name, target in (("far_twin", abroad | {"Name": "twin"}), ("far_view", abroad | {"Name": "plain"}),
+                         ("near_view", abroad | {"Name": "plain", "CatalogId": ACCOUNT})):
+        lake.double.register({"Name": name, "TargetTable": target})
+    lake.sql("CREATE USER eve")
+    lake.sql("GRANT SELECT ON TABLE d.far_twin TO eve", database="aws.d")
+    assert lake.scalar("SELECT sum(n) FROM aws.d.far_twin", user="eve") == 3
+    assert lake.scalar("SELECT sum(n) FROM aws.d.near_view") == 1
+    lake.refused("SELECT * FROM aws.d.far_view", "catalog_id")
 
 
 def test_all_spellings_are_one_table(lake):
@@ -223,6 +312,15 @@ def test_lake_formation_replaces_the_catalogs_keys(lake):
     assert not [r.path for r in lake.traffic.seen if f"Credential={S3_USER}/" in r.headers["Authorization"]]
 
 
+def test_lake_formation_waits_for_the_upgrade():
+    glue = properties({"type": "hive", "hive.metastore.type": "glue", "aws.glue.region": "us-east-1",
+                       "aws.glue.endpoint": "http://127.0.0.1:1"})
+    with Engine(fe_conf="roost_feature_level_hold = 19") as e:
+        e.sql(f"CREATE EXTERNAL CATALOG c PROPERTIES ({glue})")
+        with pytest.raises(pymysql.MySQLError, match="feature level 20"):
+            e.sql("ALTER CATALOG c SET ('aws.lakeformation.enabled' = 'true')")
+
+
 def test_lake_formations_expired_keys_are_renewed(lake, monkeypatch):
     partitioned(lake, "brief", ["brief/1", "brief/2"])
     lake.double.grants[arn("brief")] = "SELECT"
@@ -278,6 +376,13 @@ def test_a_table_property_overrides_the_serdes(lake):
     lake.put("csv/f", b"n\n1\n")
     assert lake.sql("SELECT * FROM aws.d.csv") == ((1,),)
     assert "skip.header.line.count" in warnings(lake, "SELECT * FROM aws.d.csv")
+
+
+def test_a_table_property_overrides_a_mapping(lake):
+    serde = {"SerdeInfo": {"SerializationLibrary": "org.openx.data.jsonserde.JsonSerDe", "Parameters": {"mapping.n": "a"}}}
+    lake.double.register({"Name": "mapped", "StorageDescriptor": storage("mapped") | serde, "Parameters": {"mapping.n": "b"}})
+    lake.put("mapped/f", b'{"a":1,"b":2}')
+    assert lake.sql("SELECT * FROM aws.d.mapped") == ((2,),)
 
 
 @pytest.mark.parametrize(("name", "kind", "pattern", "form"), [

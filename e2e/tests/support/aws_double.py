@@ -89,7 +89,7 @@ class AwsDouble(StoreProxy):
             self.databases[name] = {"Name": name}
         if action == "DeleteDatabase":
             del self.databases[name]
-        return {"Database": self.databases[name]} if action == "GetDatabase" else {}
+        return {"Database": {"CatalogId": ACCOUNT} | self.databases[name]} if action == "GetDatabase" else {}
 
     def table_action(self, action: str, body: Json, region: str) -> Json:
         place = {"db": body["DatabaseName"].lower(), "account": body.get("CatalogId", ACCOUNT), "region": region}

@@ -257,7 +257,9 @@ void lake_expire_aliases(struct lake *l, const struct lake_item *table)
 	size_t at = 0;
 	pthread_mutex_lock(&l->lock);
 	for (struct lake_item *i = NULL; (i = lru_next(l->items, &at));)
-		if (i != table && json_equal(uuid, json_object_get(json_object_get(i->json, "metadata"), "table-uuid")))
+		if (i != table &&
+		    json_equal(uuid,
+		               json_object_get(json_object_get(i->json, "metadata"), "table-uuid")))
 			i->until_ms = 0;
 	pthread_mutex_unlock(&l->lock);
 }

@@ -161,7 +161,7 @@ static void json_serde(struct build *b)
 			if (str_starts(str_of(key), prefix))
 				json_object_set_new(
 					mapping, key + strlen(prefix),
-					json_string(data_str(json_object_iter_value(at)).p));
+					json_string(text(b, json_object_iter_key(at)).p));
 		}
 	}
 }

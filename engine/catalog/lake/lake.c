@@ -149,7 +149,7 @@ int lake_take_write_keys(const struct lake_table *t)
 {
 	json_t *identity = json_object_get(t->m->s3, "identity");
 	lake_expire_aliases(t->lake, t->item);
-s3_lake_formation_allow_writes(identity);
+	s3_lake_formation_allow_writes(identity);
 	return s3_lake_formation_check(identity, t->m->err);
 }
 

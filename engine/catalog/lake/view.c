@@ -32,7 +32,7 @@ static json_t *trino_field(struct str name, struct str type, int depth)
 	const bool is_row = str_caseeqs(word, "row"), is_map = str_caseeqs(word, "map");
 	autofree char *text = str_dup(str_trim(type));
 	if (str_caseeqs(word, "real"))
-return field_new(name, "FLOAT");
+		return field_new(name, "FLOAT");
 	if (strncasecmp(text, "timestamp", strlen("timestamp")) == 0)
 		return field_new(name, "TIMESTAMP");
 	if ((!is_row && !is_map && !str_caseeqs(word, "array")) || !str_ends(inside, ")") ||
@@ -52,19 +52,9 @@ return field_new(name, "FLOAT");
 static json_t *definition(const struct lake_table *t, const char *sql, const char *dialect,
                           const char *catalog, const char *db)
 {
-	const char *own =
-		data_text(t->is, json_object_get(t->is, "target") ? "target.DatabaseName" : "db");
+	const char *own = data_text(t->is, json_object_get(t->is, "link") ? "link.db" : "db");
 	return json_pack("{s:s, s:s, s:s, s:s}", "sql", sql, "dialect", dialect, "catalog", catalog,
 	                 "db", *db ? db : own);
-}
-
-/* Its names would mean other tables in this catalog. */
-static bool is_of_other_account(const struct lake_table *t)
-{
-	const char *id = data_text(t->is, "target.CatalogId"),
-		   *region = data_text(t->is, "target.Region");
-	return (*id && strcmp(id, metastore_property(t->m, "aws.glue.catalog_id")) != 0) ||
-	       (*region && strcmp(region, metastore_property(t->m, "aws.glue.region")) != 0);
 }
 
 static int open_presto(struct lake_table *t)
@@ -81,7 +71,7 @@ static int open_presto(struct lake_table *t)
 		return err_set(t->m->err, -ENOTSUP,
 		               "a view of another engine is not supported; Athena's and Trino's in "
 		               "Glue are");
-	if (is_of_other_account(t))
+	if (data_get_bool(t->is, "link.foreign", false)) /* its names mean other tables here */
 		return err_set(t->m->err, -ENOTSUP,
 		               "a view behind a resource link needs a catalog with its owner's "
 		               "\"aws.glue.catalog_id\" and region");

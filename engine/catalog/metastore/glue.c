@@ -1,6 +1,7 @@
 /* AWS Glue's Data Catalog: docs.aws.amazon.com/glue/latest/webapi.
  *
- * TARGET: {DatabaseName, Name?, CatalogId?, Region?}, as in a resource link. The catalog's properties supply what it lacks. */
+ * TARGET: {DatabaseName, Name?, CatalogId?, Region?}, as in a resource link. The catalog's properties supply what it lacks.
+ * One that a link has led to also has Home, the account of the first link. */
 #include "engine/catalog/metastore/metastore_priv.h"
 #include "engine/common/s3/lake_formation.h"
 #include "engine/common/s3/request.h"
@@ -141,10 +142,16 @@ static int databases(struct metastore *m, json_t *names)
 	             "DatabaseList", name_of, names);
 }
 
-static int follow(struct metastore *m, json_t *link, json_t *target)
+/* The record is that of a database or table, and has the link under `key` if it is one. */
+static int follow(struct metastore *m, const json_t *record, const char *key, json_t *target)
 {
+	json_t *link = json_object_get(record, key);
+	if (!json_is_object(link))
+		return 0;
 	if (!s3_is_region(data_text(link, "Region"))) /* it becomes part of a host's name */
 		return err_set(m->err, -EBADMSG, "its resource link has an invalid region");
+	_cleanup_json_ json_t *home = json_pack("{s:s}", "Home", data_text(record, "CatalogId"));
+	(void)json_object_update_missing(target, home);
 	(void)json_object_update(target, link);
 	return 0;
 }
@@ -156,8 +163,9 @@ static bool follow_database(struct metastore *m, json_t *target)
 	const struct err pending = *m->err;
 	(void)call(m, target, "GetDatabase",
 	           json_pack("{s:s}", "Name", data_text(target, "DatabaseName")), &answer);
-	json_t *link = data_get(answer, "Database.TargetDatabase");
-	const bool followed = json_is_object(link) && follow(m, link, target) == 0;
+	const json_t *record = json_object_get(answer, "Database");
+	const bool followed = json_is_object(json_object_get(record, "TargetDatabase")) &&
+	                      follow(m, record, "TargetDatabase", target) == 0;
 	*m->err = pending;
 	return followed;
 }
@@ -222,29 +230,49 @@ static int get_table(struct metastore *m, json_t *target, json_t **ret)
 			                        data_text(target, "DatabaseName"),
 			                        data_text(target, "Name"))
 			             : rc;
-		json_t *t = json_object_get(answer, "Table"),
-		       *link = json_object_get(t, "TargetTable");
-		if (!json_is_object(link) || *data_text(t, "StorageDescriptor.Location") ||
+		json_t *t = json_object_get(answer, "Table");
+		if (!json_is_object(json_object_get(t, "TargetTable")) ||
+		    *data_text(t, "StorageDescriptor.Location") ||
 		    data_get(t, "Parameters.metadata_location")) {
 			*ret = json_incref(t);
 			return 0;
 		}
-		if (follow(m, link, target) < 0)
+		if (follow(m, t, "TargetTable", target) < 0)
 			return m->err->code;
 	}
 	return err_set(m->err, -ELOOP,
 	               "its resource links form a cycle, or a chain of more than %d", LINKS_MAX);
 }
 
-/* Lake Formation knows a shared table by its owner's names. */
-static int add_vended_keys(struct metastore *m, const json_t *raw, json_t *table)
+/* Moves the TARGET that has given the table's record past the links that Glue has resolved itself. */
+static int find_owner(struct metastore *m, const json_t *raw, json_t *owner)
 {
-	_cleanup_json_ json_t *owner = json_copy(json_object_get(table, "target")),
-			      *signer = s3_identity_of(m->properties, PREFIX);
+	const char *db = data_text(raw, "DatabaseName");
+	if (*db && strcasecmp(db, data_text(owner, "DatabaseName")) != 0 &&
+	    !follow_database(m, owner))
+		json_object_set_new(owner, "Home", json_string(""));
 	json_object_set(owner, "CatalogId", json_object_get(raw, "CatalogId"));
 	json_object_set(owner, "DatabaseName", json_object_get(raw, "DatabaseName"));
-	if (follow(m, json_object_get(raw, "TargetTable"), owner) < 0)
-		return m->err->code;
+	return follow(m, raw, "TargetTable", owner);
+}
+
+/* In doubt the target is in this catalog, so that the policies of its name apply. */
+static json_t *link_of(const struct metastore *m, const json_t *owner)
+{
+	const char *home = data_get_str(owner, "Home"), *account = catalog_id_of(m, owner);
+	if (!home)
+		return NULL;
+	home = *home ? home : catalog_id_of(m, NULL);
+	const bool foreign = (*home && *account && strcmp(home, account) != 0) ||
+	                     strcmp(region_of(m, owner), region_of(m, NULL)) != 0;
+	return json_pack("{s:s, s:s, s:b}", "db", data_text(owner, "DatabaseName"), "name",
+	                 data_text(owner, "Name"), "foreign", foreign);
+}
+
+/* Lake Formation knows a shared table by its owner's names. */
+static void add_vended_keys(struct metastore *m, const json_t *owner, json_t *table)
+{
+	_cleanup_json_ json_t *signer = s3_identity_of(m->properties, PREFIX);
 	autofree char *url = endpoint_of(m, "lakeformation", owner);
 	const struct s3_glue_table named = { region_of(m, owner), catalog_id_of(m, owner),
 		                             data_text(owner, "DatabaseName"),
@@ -252,10 +280,10 @@ static int add_vended_keys(struct metastore *m, const json_t *raw, json_t *table
 	json_object_set_new(
 		table, "s3",
 		s3_with_identity(m->properties, s3_lake_formation_table(url, signer, &named)));
-	return 0;
 }
 
-static int add_lake_formation(struct metastore *m, const json_t *raw, json_t *table)
+static void add_lake_formation(struct metastore *m, const json_t *raw, const json_t *owner,
+                               json_t *table)
 {
 	const bool enabled = metastore_uses_lake_formation(m),
 		   registered = data_get_bool(raw, "IsRegisteredWithLakeFormation", false);
@@ -273,16 +301,19 @@ static int add_lake_formation(struct metastore *m, const json_t *raw, json_t *ta
 			table, "denied",
 			json_string("it is not registered with Lake Formation, so it needs a "
 		                    "catalog without \"" METASTORE_LAKE_FORMATION "\""));
-	return enabled ? add_vended_keys(m, raw, table) : 0;
+	if (enabled)
+		add_vended_keys(m, owner, table);
 }
 
 static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *t = NULL,
 			      *target = json_pack("{s:s, s:s}", "DatabaseName", db, "Name", name);
-	int rc = get_table(m, target, &t);
-	if (rc < 0)
-		return rc;
+	if (get_table(m, target, &t) < 0)
+		return m->err->code;
+	_cleanup_json_ json_t *owner = json_copy(target);
+	if (find_owner(m, t, owner) < 0)
+		return m->err->code;
 	_cleanup_json_ json_t *found = json_pack(
 		"{s:s, s:s, s:O, s:O, s:O*, s:b, s:o, s:o, s:o}", "db", db, "name", name, "target",
 		target, "raw", t, "parameters", json_object_get(t, "Parameters"), "view",
@@ -290,11 +321,12 @@ static int table(struct metastore *m, const char *db, const char *name, json_t *
 		metastore_columns(data_get(t, "StorageDescriptor.Columns"), column_keys, NULL),
 		"partition_columns",
 		metastore_columns(json_object_get(t, "PartitionKeys"), column_keys, NULL));
+	json_object_set_new(found, "link", link_of(m, owner));
 	if (is_view(t))
 		json_object_set(found, "view_text", json_object_get(t, "ViewOriginalText"));
 	else
-		rc = add_lake_formation(m, t, found);
-	return rc < 0 ? rc : metastore_finish(m, TAKE_PTR(found), ret);
+		add_lake_formation(m, t, owner, found);
+	return metastore_finish(m, TAKE_PTR(found), ret);
 }
 
 static json_t *partition_of(const json_t *item)

@@ -152,7 +152,7 @@ bool metastore_is_header(const char *key)
 static bool needs_enabling(const char *key)
 {
 	const char *name = without(ICEBERG, key);
-	return metastore_is_header(key) ||
+	return metastore_is_header(key) || strcmp(key, METASTORE_LAKE_FORMATION) == 0 ||
 	       is_among(name, OAUTH BASIC "oauth2.audience oauth2.resource", str_eqs);
 }
 

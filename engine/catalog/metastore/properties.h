@@ -9,6 +9,7 @@ bool metastore_obeys(const struct metastore *m, const char *key);
 bool metastore_is_header(const char *key);
 
 /* Releases before 0.4.1 stored Iceberg's login and header properties but ignored them, so a working catalog can have wrong values.
+ * Those before 0.4.5 did the same with Lake Formation's.
  * Each applies only after a statement has set it again. is: a catalog's definition, {properties, enabled:{KEY:true…}?}. */
 void metastore_enable_properties(json_t *is);
 json_t *metastore_enabled_properties(const json_t *is); /* new; NULL without a definition */

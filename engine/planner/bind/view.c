@@ -26,6 +26,24 @@ static int check(struct bind *b, const struct plan_table *view)
 	return 0;
 }
 
+/* The text of an external view may have a *, whose columns can change places. Other names may be aliases. */
+static int check_order(struct bind *b, const struct plan_table *view,
+                       const struct bind_names *names)
+{
+	for (size_t i = 0; names->n == view->n_columns && i < names->n; i++) {
+		const char *stored = view->columns[i].name;
+		for (size_t k = 0; strcasecmp(names->v[i], stored) != 0 && k < names->n; k++)
+			if (strcasecmp(names->v[k], stored) == 0 &&
+			    strcasecmp(names->v[k], view->columns[k].name) != 0)
+				return err_set(b->err, SQL_ERR(1356),
+				               "View '%s.%s' has '%.200s' as column %zu, but its "
+				               "query now "
+				               "returns it as column %zu; recreate the view",
+				               view->db, view->name, stored, i + 1, k + 1);
+	}
+	return 0;
+}
+
 /* Its columns are called as when it was made, whatever its query would call them now. */
 static int name_columns(struct bind *b, const struct plan_table *view, struct bind_names *names)
 {
@@ -108,7 +126,8 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	b->text = text;
 	b->text_len = strlen(text);
 	b->deep++;
-	b->owner = around.owner || !view->view->invoker;
+	/* Whoever edits an external view must not gain the privileges of a view that reads it. */
+	b->owner = view->lake ? around.in_policy : around.owner || !view->view->invoker;
 	rc = ast_count_copy(node, &b->copied, b->err);
 	if (rc == 0)
 		rc = bind_node(b, NULL, NULL, node, ret);
@@ -127,6 +146,8 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 		rc = ast_check_depth(node, b->err);
 	if (rc == 0 && view->view->own_names)
 		rc = choose_columns(b, view, &node, ret);
+	if (rc == 0 && view->lake)
+		rc = check_order(b, view, ret);
 	if (rc == 0)
 		rc = name_columns(b, view, ret);
 	json_t *derived = ast_new_subquery(node, "");

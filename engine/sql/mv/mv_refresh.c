@@ -99,11 +99,21 @@ static bool is_defined_as_before(const struct rewrite_view *v)
 	return valid && !v->why && !*ast_str(v->properties, SQL_MV_MISMATCH);
 }
 
+/* No DDL announces that a view or resource link of an external catalog has changed. */
+static bool has_other_views(const struct rewrite_view *v)
+{
+	_cleanup_json_ json_t *inlined = sql_mv_inlined(v->inlined);
+	return !str_eqs(data_str(inlined), ast_str(v->properties, SQL_MV_INLINED));
+}
+
 /* The refresher follows changed definitions itself; a statement cannot wait for that. */
 static int open_view(const struct sql_refresh *r, struct rewrite_view *v, struct err *err)
 {
 	struct err why = ERR_INIT;
 	int rc = sql_mv_open(r->server, r->view, 0, true, v, err);
+	/* It must have the policies of other tables before it stores their rows. */
+	if (rc == 0 && has_other_views(v))
+		return sql_mv_follow(r->server, r->view, err);
 	if (r->quiet || (rc == 0 && is_defined_as_before(v)) ||
 	    sql_mv_follow(r->server, r->view, &why) != SQL_ERR(1356))
 		return rc;

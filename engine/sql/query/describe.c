@@ -218,7 +218,7 @@ static int target_table(void *query, const char *db, const char *name, struct pl
 static int bind_columns(const struct sql_query *q, const char *db, const char *name,
                         const struct plan_table *t)
 {
-	uint64_t digest = 0;
+	uint64_t digest = t->view ? str_hash(str_of(t->view->query), 0) : 0;
 	for (size_t i = 0; q->cx->binding && i < t->n_columns; i++)
 		digest = sql_binding_digest(digest, t->columns[i].name, t->columns[i].type);
 	return sql_binding_other(q->cx->binding, db, name, digest, q->err);
@@ -232,6 +232,9 @@ static int external_table(void *query, const char *db, const char *name, struct 
 		plan_table_free(TAKE_PTR(*ret));
 	/* Each run opens its tables again, but not its views. A cached lookup may have no plan that lists its tables. */
 	const struct sql_query_context *cx = ((const struct sql_query *)query)->cx;
+	const json_t *target = rc == 0 ? json_object_get((*ret)->lake, SQL_LAKE_TARGET) : NULL;
+	if (target)
+		sql_depend_on_name(cx, data_text(target, "db"), data_text(target, "name"));
 	if (rc == 0 && ((*ret)->view || cx->lookup_depth))
 		sql_depend_on_rows(cx->dependencies,
 		                   &(struct coord_version){ (*ret)->id, (*ret)->version }, 1);
@@ -429,12 +432,17 @@ static int add_columns(struct sql_query *q, json_t *columns)
 	return rc;
 }
 
+/* They include the targets of resource links, so that a materialized view has their policies. */
 static json_t *names_of(const struct plan_query *q)
 {
 	json_t *names = json_array();
 	for (size_t i = 0; i < q->n_tables; i++) {
 		autofree char *name = xasprintf("%s.%s", q->tables[i]->db, q->tables[i]->name);
 		json_array_append_new(names, json_string(name));
+		const json_t *target = json_object_get(q->tables[i]->lake, SQL_LAKE_TARGET);
+		if (target)
+			json_array_append_new(names, json_sprintf("%s.%s", data_text(target, "db"),
+			                                          data_text(target, "name")));
 	}
 	return names;
 }

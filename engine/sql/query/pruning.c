@@ -14,6 +14,7 @@
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/fileset/deferred.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/streaming.h"
 #include "engine/sql/result/result.h"
 #include "lib/data/base64.h"
@@ -158,8 +159,10 @@ static bool is_protected(void *query, const struct plan_table *t)
 		return false;
 	_cleanup_meta_rdunlock_ struct meta *locked = q->cx->server->meta;
 	meta_rdlock(locked);
-	if (t->lake)
-		return meta_policies_on(locked, t->db, t->name);
+	if (t->lake) {
+		_cleanup_json_ json_t *attachments = sql_policies_of_external(locked, t);
+		return attachments;
+	}
 	const struct meta_table *stored = meta_table_by_id(locked, t->id);
 	return !stored || meta_table_policies(locked, stored);
 }

@@ -12,6 +12,7 @@
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/expression.h"
 #include "engine/sql/query/external/lake.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/parser/ast/assign.h"
 #include "engine/sql/query/fileset/subset.h"
@@ -211,6 +212,17 @@ static void add_op(json_t *output)
 	json_object_set_new(output, "op", json_true());
 }
 
+/* The statement has been checked only under the name of the resource link. */
+static int check_overwritten_target(const struct sql_query *q, const struct sql_external *x)
+{
+	_cleanup_json_ json_t *target = sql_external_target(x);
+	return target && q->cx->session
+	               ? sql_policy_unrestricted(q->cx->session, data_text(target, "db"),
+	                                         data_text(target, "name"),
+	                                         SQL_POLICY_ROWS | SQL_POLICY_MASKS, q->err)
+	               : 0;
+}
+
 /* By the table as it is now, not as it is remembered. */
 static int run_external(struct sql_query *q, const struct sql_insert *insert, uint64_t *ret_rows)
 {
@@ -228,6 +240,8 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	rc = lake_open(x->server->lake, &x->m, &name, &x->table);
 	if (rc < 0 || (rc = lake_output(x->table, &output)) < 0)
 		return sql_external_result(x, rc);
+	if (insert->kind == META_TXN_OVERWRITE && check_overwritten_target(q, x) < 0)
+		return q->err->code;
 	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
 	struct insert in = { insert, json_object_get(output, "columns"),
 		             .session = q->cx->session };

@@ -106,12 +106,27 @@ static int dropped(const struct plan_table *t, struct err *err)
 	return err_set(err, SQL_ERR(1146), "Table '%.200s.%.200s' doesn't exist", t->db, t->name);
 }
 
+json_t *sql_policies_of_external(struct meta *m, const struct plan_table *t)
+{
+	const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
+	json_t *all = json_array();
+	meta_policies_add(all, meta_policies_on(m, t->db, t->name));
+	if (target)
+		meta_policies_add(all, meta_policies_on(m, data_text(target, "db"),
+		                                        data_text(target, "name")));
+	if (!json_array_size(all))
+		json_decref(TAKE_PTR(all));
+	return all;
+}
+
 static int attached_to(struct meta *m, const struct plan_table *t, json_t **ret, struct err *err)
 {
 	_cleanup_meta_rdunlock_ struct meta *locked = m;
 	meta_rdlock(locked);
-	if (t->lake)
-		return meta_policies_resolve(m, meta_policies_on(m, t->db, t->name), ret, err);
+	if (t->lake) {
+		_cleanup_json_ json_t *all = sql_policies_of_external(m, t);
+		return meta_policies_resolve(m, all, ret, err);
+	}
 	const struct meta_table *stored = meta_table_by_id(m, t->id);
 	if (!stored)
 		return dropped(t, err);
@@ -231,8 +246,11 @@ static const json_t *first_unapplied(struct meta *m, const struct plan_query *bo
 	_cleanup_meta_rdunlock_ struct meta *locked = m;
 	meta_rdlock(locked);
 	for (size_t i = 0; i < bound->n_tables; i++) {
-		_cleanup_json_ json_t *all = json_array();
-		meta_policies_of_rows(m, bound->tables[i]->db, bound->tables[i]->name, all);
+		const struct plan_table *t = bound->tables[i];
+		_cleanup_json_ json_t *all =
+			t->lake ? sql_policies_of_external(m, t) : json_array();
+		if (!t->lake)
+			meta_policies_of_rows(m, t->db, t->name, all);
 		DATA_EACH(policy, policies)
 			if (!has_policy(all, policy))
 				return policy;
@@ -298,8 +316,8 @@ static int protect(void *query, struct plan_table *t, struct err *err)
 		return 0;
 	meta_rdlock(m);
 	const struct meta_table *stored = t->lake ? NULL : meta_table_by_id(m, t->id);
-	const bool has_policies = stored ? meta_table_policies(m, stored)
-	                                 : meta_policies_on(m, t->db, t->name),
+	_cleanup_json_ json_t *external = t->lake ? sql_policies_of_external(m, t) : NULL;
+	const bool has_policies = stored ? meta_table_policies(m, stored) : external,
 		   materialized = stored && json_object_get(stored->properties, META_MATERIALIZED);
 	meta_rdunlock(m);
 	if (!stored && !t->lake)

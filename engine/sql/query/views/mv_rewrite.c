@@ -1,10 +1,17 @@
 /* Which materialized views a query is answered from. */
 #include "engine/parser/ast/ast.h"
 #include "engine/sql/query/cache/depends.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/mv_priv.h"
 #include "lib/data/json.h"
 
 enum { CANDIDATES_MAX = 32, USED_MAX = 4 };
+
+static bool is_called(struct str name, const char *db, const char *table)
+{
+	return name.len == strlen(db) + 1 + strlen(table) && str_starts(name, db) &&
+	       str_ends(name, table);
+}
 
 static bool reads_no_other(const struct meta_table *view, const struct plan_query *q)
 {
@@ -13,8 +20,10 @@ static bool reads_no_other(const struct meta_table *view, const struct plan_quer
 		bool there = false;
 		for (size_t i = 0; i < q->n_scans && !there; i++) {
 			const struct plan_table *t = q->scans[i].table;
-			there = name.len == strlen(t->db) + 1 + strlen(t->name) &&
-			        str_starts(name, t->db) && str_ends(name, t->name);
+			const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
+			there = is_called(name, t->db, t->name) ||
+			        (target && is_called(name, data_text(target, "db"),
+			                             data_text(target, "name")));
 		}
 		if (!there)
 			return false;
