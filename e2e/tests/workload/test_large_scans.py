@@ -1,4 +1,6 @@
 """Counts of tasks, requests and cached copies for reports on large files."""
+import collections
+import itertools
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -99,3 +101,13 @@ def test_a_queue_leaves_each_file_to_its_owners(four):
     with ThreadPoolExecutor(users) as pool:
         list(pool.map(report, range(users)))
     assert files <= four.metric("cn", "roost_datacache_objects") <= 1.5 * files
+
+
+def test_files_have_owners_even_if_each_report_reads_few(four):
+    four.store.delay = 0
+    table = four.table("daily", 1096, columns=4, file_mb=200)
+    before = set(four.folder.glob("cn*/datacache/*.column"))
+    for days in list(itertools.combinations([f"'2025-06-0{day}'" for day in range(1, 10)], 4))[::5]:
+        four.sql(f"SELECT sum(amount) FROM {table.name} WHERE posting_date IN ({', '.join(days)})")
+    copies = collections.Counter(path.name for path in set(four.folder.glob("cn*/datacache/*.column")) - before)
+    assert copies and max(copies.values()) <= 2

@@ -254,14 +254,18 @@ static struct cluster_affinity *compute_nodes(const struct planner *p, size_t **
 	return cluster_affinity_new(ids, *ret_n);
 }
 
-/* Whether the table is too large for each CN to cache all of it. Of a lake table with many files, only the chosen ones are known. */
+/* Whether the table is too large for each CN to cache all of it. All CNs read a lake table without "whole_bytes", so a large scan
+ * of it has owners in any case. */
 static bool has_owners(const struct planner *p, const struct plan_table *t)
 {
-	const int64_t whole = t->lake ? data_get_int(t->lake, "whole_bytes", -1) : t->bytes;
 	if (t->storage != META_BUCKET)
 		return false;
-	return whole < 0 ? t->bytes >= OWNED_BYTES
-	                 : whole >= OWNED_BYTES && whole >= plan_least_memory(p, META_CN);
+	int64_t whole = t->lake ? data_get_int(t->lake, "whole_bytes", -1) : t->bytes;
+	if (whole < 0 && t->bytes >= OWNED_BYTES)
+		return true;
+	if (whole < 0)
+		whole = data_get_int(t->lake, "spread_bytes", 0);
+	return whole >= OWNED_BYTES && whole >= plan_least_memory(p, META_CN);
 }
 
 /* Objects go to the node whose cache they belong to, unless it has its share already: then to the next in line.
@@ -427,6 +431,7 @@ void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wante
 			                  field_by_name(field_kids(t->lake), ast_str(c, "name")));
 		json_object_set_new(lake, "fields", fields);
 		(void)json_object_del(lake, EXEC_DELETE_LISTS); /* a task gets those of its files */
+		(void)json_object_del(lake, "spread_bytes");
 		json_object_set_new(input, "lake", lake);
 		if (json_object_set(input, "columns", json_object_get(input, "select")) == 0)
 			json_object_del(input, "select");

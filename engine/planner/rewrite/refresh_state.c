@@ -112,6 +112,7 @@ static void digest(struct rewrite_view *v, uint64_t (*rows_id)(const struct plan
 		json_t *lake = json_copy(t->lake);
 		(void)json_object_del(lake, "told");
 		(void)json_object_del(lake, "whole_bytes");
+		(void)json_object_del(lake, "spread_bytes");
 		(void)json_object_del(lake, "pruned_by");
 		(void)json_object_del(lake, EXEC_DELETE_LISTS); /* each file has its deletes_id */
 		const int64_t schema = take_uuid(v, lake, t->schema);
