@@ -104,6 +104,15 @@ def test_factors_and_amounts_that_are_not_finite(lake, both, exponent, path):
             assert both.path(sql) == path
 
 
+def test_a_sum_does_not_overflow_between_two_factors(both):
+    """Each amount times the rate is finite, but their sum is not."""
+    both.create("huge", "SELECT k::INT AS k, 'a' AS code, 2 ** 900 AS amount FROM range(4096) r(k)", properties=LOCAL)
+    both.create("scales", "SELECT 1 AS n, 'a' AS code, 2 ** 120 AS rate", properties=LOCAL)
+    sql = "SELECT n, sum(amount * rate / rate), sum(amount * rate * rate) > 0 FROM huge JOIN scales USING (code) GROUP BY 1"
+    check_against_rows(both, sql)
+    assert both.check(sql) == USED
+
+
 @pytest.mark.parametrize("value", [
     "CAST(spark AS DOUBLE)", "CAST(rare AS DOUBLE)", "CAST(spark * fee AS DOUBLE)", "CAST(CAST(spark AS DECIMAL(18, 13)) AS DOUBLE)",
     "CAST(round(spark * 1000000000000000, 0) AS DOUBLE)", "CAST(weight / 50 AS DECIMAL(18, 2))", "CAST(weight / 7 AS DECIMAL(38, 15))",

@@ -97,6 +97,20 @@ static const struct rel_expr *scaled(struct plan_star *x, const struct chain *c,
 	return value;
 }
 
+/* A sum may overflow between two factors although no row does. Divided by 2^64, it is smaller than the largest of its values. */
+static const struct rel_expr *scaled_total(struct plan_star *x, const struct chain *c,
+                                           const struct rel_expr *sum)
+{
+	struct rel_query *q = x->q;
+	const struct rel_expr *total = scaled(x, c, sum);
+	if (c->last == 1)
+		return total;
+	const struct rel_expr *unit = rel_new_constant(q, "DOUBLE", "18446744073709551616"),
+			      *in_units = scaled(x, c, rel_new_operator(q, "/", sum, unit));
+	return plan_star_case(q, "DOUBLE", rel_new_call(q, "isfinite", REL_ARGS(total)), total,
+	                      rel_new_operator(q, "*", in_units, unit));
+}
+
 const struct rel_expr *plan_star_scaled_sum(struct plan_star *x, const struct rel_expr *e,
                                             struct plan_star_totals of)
 {
@@ -109,8 +123,8 @@ const struct rel_expr *plan_star_scaled_sum(struct plan_star *x, const struct re
 						 rel_new_call(q, "isfinite", REL_ARGS(low)),
 						 rel_new_call(q, "isfinite", REL_ARGS(high))) };
 	/* A sum starts at 0, so it is never -0. */
-	const struct rel_expr *sum =
-		rel_new_operator(q, "+", scaled(x, &c, of.sum), rel_new_constant(q, "DOUBLE", "0"));
+	const struct rel_expr *sum = rel_new_operator(q, "+", scaled_total(x, &c, of.sum),
+	                                              rel_new_constant(q, "DOUBLE", "0"));
 	return plan_star_case(q, "DOUBLE", rel_expr_new(q, finite), sum,
 	                      rel_new_operator(q, "+", low, high));
 }
