@@ -38,6 +38,7 @@ def lake():
         e.endpoints = e.glue_keys | {"aws.glue.endpoint": e.double.url, "aws.lakeformation.endpoint": e.double.url,
                                      "aws.s3.endpoint": e.traffic.url}
         e.catalog("aws", e.endpoints)
+        e.wait("the current feature level", lambda: e.rows("SHOW PROC '/feature_level'")[0]["State"] == "CURRENT")
         e.catalog("governed", e.endpoints | {"aws.lakeformation.enabled": "true"})
         e.sql("CREATE DATABASE own")
         e.sql("CREATE TABLE aws.d.bills (period STRING, cents INT) PARTITION BY (period)")
@@ -276,6 +277,8 @@ def test_resource_links(lake):
     lake.refused("SELECT * FROM aws.d.cycle", "form a cycle")
     lake.sql("DROP TABLE aws.d.to_moved")
     assert lake.sql("SHOW TABLES FROM aws.linked") == (("moved",), ("shared",))
+    lake.sql("DROP DATABASE aws.linked")
+    assert ("linked" in lake.double.databases, arn("shared", **OWNER) in lake.double.tables) == (False, True)
 
 
 def test_an_overwrite_from_another_name_of_its_table_keeps_all_rows(lake):
@@ -307,6 +310,9 @@ def test_lake_formation_replaces_the_catalogs_keys(lake):
         lake.sql(f"REFRESH EXTERNAL TABLE governed.d.{name}")
         lake.refused(f"SELECT sum(n) FROM governed.d.{name}", "filters")
     lake.refused("SELECT * FROM governed.d.bills", "not registered")
+    lake.catalog("altered", lake.endpoints)
+    lake.sql("ALTER CATALOG altered SET ('aws.lakeformation.enabled' = 'true')")
+    lake.refused("SELECT * FROM altered.d.bills", "not registered")
     lake.refused("CREATE TABLE governed.d.fresh (n INT)", "existing tables")
     assert lake.traffic.seen
     assert not [r.path for r in lake.traffic.seen if f"Credential={S3_USER}/" in r.headers["Authorization"]]

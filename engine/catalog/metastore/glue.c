@@ -189,12 +189,14 @@ static int get_tables(struct metastore *m, const json_t *target, json_t *entries
 	             "TableList", entry_of, entries);
 }
 
+/* DROP DATABASE passes no `views`. It removes only a link, so the target's tables do not count. */
 static int tables(struct metastore *m, const char *db, json_t *names, json_t *views)
 {
 	_cleanup_json_ json_t *target = json_pack("{s:s}", "DatabaseName", db),
 			      *entries = json_array();
 	int rc = get_tables(m, target, entries);
-	if ((rc == 0 || rc == -ENOENT) && !json_array_size(entries) && follow_database(m, target))
+	if (views && (rc == 0 || rc == -ENOENT) && !json_array_size(entries) &&
+	    follow_database(m, target))
 		rc = get_tables(m, target, entries);
 	DATA_EACH(entry, entries) {
 		json_array_append(names, json_object_get(entry, "name"));
