@@ -64,12 +64,23 @@ void sql_query_find_generic(struct sql_query *q)
 	find(q, buf_str(&q->text));
 }
 
-/* The query may have waited since it found the plan, and DDL may have run while it opened the tables. */
+static bool changes_without_ddl(const struct sql_dependencies *all)
+{
+	for (size_t i = 0; i < all->list.n; i++) {
+		const enum sql_dependency_kind kind = all->list.v[i].kind;
+		if (kind == SQL_ON_ROWS || kind == SQL_ON_POLICY || kind == SQL_ON_VIEW)
+			return true;
+	}
+	return false;
+}
+
+/* The query may have waited since it found the plan. Its definitions and entitlements must be no older than the rows that it has opened. */
 static bool still_holds(struct sql_query *q)
 {
+	const struct sql_dependencies *all = &q->generic->entry.dependencies;
 	const int64_t now = meta_ddl_index(q->cx->server->meta);
-	if (now != q->generic_index &&
-	    !sql_dependencies_hold(&q->generic->entry.dependencies, sql_query_resolver(q), NULL))
+	if ((now != q->generic_index || changes_without_ddl(all)) &&
+	    !sql_dependencies_hold(all, sql_query_resolver(q), NULL))
 		return false;
 	q->generic_index = now;
 	return !q->generic->generic->outdated;
