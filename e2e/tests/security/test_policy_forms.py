@@ -124,3 +124,13 @@ def test_the_plan_is_that_of_the_literals(engine, condition, written):
           f"current_role() = 'root' OR {exists(condition)[0]}")
     s.sql("ALTER TABLE t ADD ROW ACCESS POLICY p ON (n, code, day)")
     assert s.sql("EXPLAIN SELECT sum(n) FROM t", user="two") == s.sql(f"EXPLAIN SELECT sum(n) FROM t WHERE {written}")
+
+
+def test_explain_lists_nothing_that_a_policy_excludes(engine):
+    s = Store(engine)
+    s.sql("CREATE TABLE t AS SELECT 'clerk' AS name UNION ALL SELECT 'chairman'")
+    s.sql("CREATE TABLE hidden AS SELECT 'chairman' AS person")
+    s.sql("CREATE ROW ACCESS POLICY p AS (n STRING) RETURNS BOOLEAN -> NOT EXISTS (SELECT 1 FROM hidden WHERE person = n)")
+    s.sql("ALTER TABLE t ADD ROW ACCESS POLICY p ON (name)")
+    assert s.sql("SELECT * FROM t", user="two") == (("clerk",),)
+    assert "chairman" not in str(s.sql("EXPLAIN SELECT * FROM t", user="two"))

@@ -156,7 +156,7 @@ static int fold_exists(const struct sql_fold *f, json_t *e)
 	                                         : fold_correlated(f, e, common, terms);
 }
 
-/* EXISTS is never NULL, but its replacement can be. */
+/* Its rows name what the user must not see, and EXPLAIN would list them as literals. So only TRUE or FALSE replaces it. */
 static int fold_not_exists(const struct sql_fold *f, json_t *e)
 {
 	_cleanup_json_ json_t *exists = json_deep_copy(data_get(e, "children.0"));
@@ -164,9 +164,6 @@ static int fold_not_exists(const struct sql_fold *f, json_t *e)
 		return f->err->code;
 	if (plan_constant(exists, "BOOLEAN"))
 		plan_become(e, sql_condition_constant(sql_condition_is(exists, false)));
-	else if (!has_subquery(exists))
-		plan_become(e, ast_new_case(TAKE_PTR(exists), sql_condition_constant(false),
-		                            sql_condition_constant(true)));
 	return 0;
 }
 
