@@ -2,9 +2,12 @@
 import re
 import time
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
+import requests
+from engine_fixture import PATIENCE
 from faults_fixture import Faulty
 from files_fixture import Store
 
@@ -72,6 +75,42 @@ def test_equal_rights_share_plans_and_results_beside_other_ddl(engine, relation)
     before = s.counter(plans)
     assert [s.read("bob", query.format(n), noon)[::2] for n in (2, 3)] == [(2, 1), (3, 0)]
     assert s.counter(plans) == before + 1
+
+
+def test_a_result_survives_the_web_ui_and_a_backup(engine):
+    s, api = Books(engine), f"http://127.0.0.1:{engine.http_port}/api/roost"
+    assert s.read("ada")[-1] == 0
+    requests.post(f"{api}/session", auth=("cy", ""), timeout=PATIENCE).raise_for_status()
+    requests.put(f"{api}/saved", json={"name": "mine", "sql": "SELECT 1"}, auth=("cy", ""), timeout=PATIENCE).raise_for_status()
+    s.sql(f"CREATE REPOSITORY {s.db} WITH BROKER ON LOCATION '{s.url}' PROPERTIES ({s.keys})")
+    s.sql(f"BACKUP SNAPSHOT {s.db}.nightly TO {s.db}")
+    assert s.read("ada")[-1] == 1
+
+
+@pytest.mark.parametrize("relation", ["t", "personal"])
+def test_a_waiting_query_reads_no_new_rows_with_old_entitlements(engine, relation):
+    def states():
+        return [row["State"] for row in s.show("SHOW RUNNING QUERIES") if row["ResourceGroupId"] == s.db]
+
+    s, query = Books(engine), f"SELECT max(n) FROM {relation} WHERE n > {{}}"
+    s.sql("CREATE TABLE u AS SELECT n, concat('E', n) AS entity FROM TABLE(generate_series(0, 299)) g(n)")
+    s.sql("CREATE VIEW personal AS SELECT * FROM u WHERE entity IN (SELECT entity FROM rights WHERE login = current_user())")
+    s.sql("GRANT SELECT ON VIEW personal TO ada")
+    s.sql(f"CREATE RESOURCE GROUP {s.db} TO (user = 'ada', db = '{s.db}') WITH ('cpu_weight' = '1', 'mem_limit' = '50%', "
+          "'concurrency_limit' = '1')")
+    assert [s.sql(query.format(n), user="ada") for n in range(3)] == [((99,),)] * 3
+    with ThreadPoolExecutor(2) as pool, engine.connect(user="ada", database=s.db) as holder:
+        pool.submit(holder.query, "SELECT sleep(600) FROM t WHERE n = 1")
+        try:
+            engine.wait("the group is full", lambda: "RUNNING" in states())
+            waiting = pool.submit(s.sql, query.format(3), user="ada")
+            engine.wait("the query waits", lambda: "PENDING" in states())
+            s.sql("DELETE FROM rights WHERE entity = 'E1'")
+            for table in "tu":
+                s.sql(f"INSERT INTO {table} (n, entity) VALUES (1000, 'E1')")
+        finally:
+            s.sql(f"KILL QUERY {holder.thread_id()}")
+        assert waiting.result() == ((99,),)
 
 
 def test_a_shared_result_follows_loads_and_settings(engine):

@@ -4,11 +4,11 @@
 
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
+#include "engine/catalog/state/records.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
 
-#define KIND "web session" /* is: {user, stamp, expires, groups?} */
 #define PREFIX "roost-session-"
 
 enum { TOKEN_BYTES = 32, NAME_BYTES = 20, PER_USER = 32, CLOSED_AT_ONCE = 4 };
@@ -35,7 +35,7 @@ static bool is_live(struct meta *m, const json_t *d)
 
 char *auth_web_session_user(struct meta *m, const char *name, json_t **ret_groups)
 {
-	_cleanup_json_ json_t *d = meta_definition(m, KIND, str_of(name));
+	_cleanup_json_ json_t *d = meta_definition(m, META_WEB_SESSION, str_of(name));
 	*ret_groups = json_deep_copy(data_get(d, "is.groups"));
 	return is_live(m, d) ? xstrdup(data_text(d, "is.user")) : NULL;
 }
@@ -43,7 +43,8 @@ char *auth_web_session_user(struct meta *m, const char *name, json_t **ret_group
 static int forget(struct meta *m, const char *name, struct err *err)
 {
 	return meta_submit(m, META_REDEFINE,
-	                   json_pack("{s:s, s:s, s:b}", "kind", KIND, "name", name, "if_exists", 1),
+	                   json_pack("{s:s, s:s, s:b}", "kind", META_WEB_SESSION, "name", name,
+	                             "if_exists", 1),
 	                   NULL, err);
 }
 
@@ -53,13 +54,13 @@ int auth_web_session_close(struct meta *m, const char *name, struct err *err)
 	int rc = meta_catch_up(m, deadline_in(META_PATIENCE_MS), err);
 	if (rc < 0)
 		return rc;
-	_cleanup_json_ json_t *d = meta_definition(m, KIND, str_of(name));
+	_cleanup_json_ json_t *d = meta_definition(m, META_WEB_SESSION, str_of(name));
 	return d || rc == META_CATCH_ELSEWHERE ? forget(m, name, err) : 0;
 }
 
 static int evict(struct meta *m, const char *user, struct err *err)
 {
-	_cleanup_json_ json_t *all = meta_definitions(m, KIND);
+	_cleanup_json_ json_t *all = meta_definitions(m, META_WEB_SESSION);
 	size_t own = 0, closed = 0;
 	DATA_EACH(d, all)
 		own += data_is(d, "is.user", user);
@@ -84,8 +85,8 @@ int auth_web_session_open(struct meta *m, const char *user, const json_t *groups
 	autofree char *token = xasprintf(PREFIX "%s", random), *name = auth_web_session_name(token);
 	if (evict(m, user, err) < 0 ||
 	    meta_submit(m, META_DEFINE,
-	                json_pack("{s:s, s:s, s:{s:s, s:I, s:I, s:o*}}", "kind", KIND, "name", name,
-	                          "is", "user", user, "stamp", stamp, "expires",
+	                json_pack("{s:s, s:s, s:{s:s, s:I, s:I, s:o*}}", "kind", META_WEB_SESSION,
+	                          "name", name, "is", "user", user, "stamp", stamp, "expires",
 	                          (json_int_t)clock_real_ms() + life_ms, "groups",
 	                          json_deep_copy(groups)),
 	                NULL, err) < 0)

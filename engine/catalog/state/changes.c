@@ -7,6 +7,7 @@
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/load_job.h"
 #include "engine/catalog/state/meta_priv.h"
+#include "engine/catalog/state/records.h"
 #include "engine/catalog/state/snapshot/stored.h"
 #include "lib/data/json.h"
 
@@ -68,6 +69,11 @@ static const struct {
 	{ META_ACCOUNT_STATUS, NO_DEFINITION },
 	{ META_LOAD_JOB, NO_DEFINITION },
 	{ META_TASK, NO_DEFINITION },
+	{ META_WEB_SESSION, NO_DEFINITION },
+	{ META_SAVED_QUERY, NO_DEFINITION },
+	{ META_PURGE, NO_DEFINITION },
+	{ META_BACKUP, NO_DEFINITION },
+	{ META_REPOSITORY, NO_DEFINITION },
 	{ META_EXTERNAL_POLICIES, EXTERNAL_TABLE },
 };
 

@@ -3,14 +3,13 @@
 
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/external.h"
+#include "engine/catalog/state/records.h"
 #include "engine/catalog/state/level.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/parser/dialect/redact.h"
 #include "engine/server/http/workbench.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
-
-#define KIND "saved query" /* is: {user, made (of the account), query:{name, database, sql}} */
 
 enum {
 	PER_USER = 200,
@@ -49,7 +48,7 @@ static int submit(struct meta *m, enum meta_command command, const char *key, js
                   struct err *err)
 {
 	return meta_submit(m, command,
-	                   json_pack("{s:s, s:s, s:b, s:o*}", "kind", KIND, "name", key,
+	                   json_pack("{s:s, s:s, s:b, s:o*}", "kind", META_SAVED_QUERY, "name", key,
 	                             "if_exists", !is, "is", is),
 	                   NULL, err);
 }
@@ -78,8 +77,8 @@ static int save(struct owner *o, struct str body, struct err *err)
 		   *sql = data_get_str(request, "sql");
 	if (check(o->meta, name, database, sql, err) < 0)
 		return err->code;
-	_cleanup_json_ json_t *orphans =
-		meta_definitions_where(o->meta, KIND, REMOVED_AT_ONCE, is_orphan, o->meta);
+	_cleanup_json_ json_t *orphans = meta_definitions_where(
+		o->meta, META_SAVED_QUERY, REMOVED_AT_ONCE, is_orphan, o->meta);
 	DATA_EACH(d, orphans)
 		if (submit(o->meta, META_REDEFINE, data_text(d, "name"), NULL, err) < 0)
 			return err->code;
@@ -90,7 +89,8 @@ static int save(struct owner *o, struct str body, struct err *err)
 	                         database, "sql", sql)
 		     : NULL;
 	meta_rdunlock(o->meta);
-	_cleanup_json_ json_t *own = meta_definitions_where(o->meta, KIND, PER_USER, is_own, o);
+	_cleanup_json_ json_t *own =
+		meta_definitions_where(o->meta, META_SAVED_QUERY, PER_USER, is_own, o);
 	DATA_EACH(d, own)
 		if (data_is(d, "is.query.name", name))
 			return submit(o->meta, META_REDEFINE, data_text(d, "name"), TAKE_PTR(is),
@@ -117,7 +117,8 @@ static void serve(struct front *f, struct http_req *r, bool changes)
 		http_answer_error(r, status ? status : rc == -EINVAL ? 400 : 503, "%s", err.msg);
 		return;
 	}
-	_cleanup_json_ json_t *own = meta_definitions_where(o.meta, KIND, PER_USER, is_own, &o);
+	_cleanup_json_ json_t *own =
+		meta_definitions_where(o.meta, META_SAVED_QUERY, PER_USER, is_own, &o);
 	json_t *queries = json_array();
 	DATA_EACH(d, own)
 		json_array_append(queries, data_get(d, "is.query"));

@@ -1,12 +1,10 @@
 #include "engine/sql/jobs/purged.h"
 
 #include "engine/catalog/state/external.h"
+#include "engine/catalog/state/records.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
-
-/* Older releases store a definition of any kind, so this needs no format. is: {newest, entries:[ENTRY…]} */
-#define KIND "purge"
 
 enum { EXPIRED_AT_ONCE = 16 };
 
@@ -16,8 +14,8 @@ int sql_purged_record(struct meta *m, json_t *entries, int64_t newest, struct er
 	fd_random_uuid(name);
 	const int rc =
 		meta_submit(m, META_DEFINE,
-	                    json_pack("{s:s, s:s, s:{s:I, s:O}}", "kind", KIND, "name", name, "is",
-	                              "newest", (json_int_t)newest, "entries", entries),
+	                    json_pack("{s:s, s:s, s:{s:I, s:O}}", "kind", META_PURGE, "name", name,
+	                              "is", "newest", (json_int_t)newest, "entries", entries),
 	                    NULL, err);
 	return rc == SQL_ERR(1064) ? 0 : rc; /* too many records must not keep a disk full */
 }
@@ -33,7 +31,7 @@ static bool matches(const json_t *entry, const char *table, const char *partitio
 json_t *sql_purged_find(struct meta *m, const char *db, const char *table, const char *partition,
                         int64_t since)
 {
-	_cleanup_json_ json_t *records = meta_definitions(m, KIND), *names = json_object();
+	_cleanup_json_ json_t *records = meta_definitions(m, META_PURGE), *names = json_object();
 	meta_rdlock(m);
 	DATA_EACH(record, records) {
 		DATA_EACH(entry, data_get(record, "is.entries")) {
@@ -57,11 +55,11 @@ static bool has_expired(void *before, const json_t *record)
 void sql_purged_expire(struct meta *m, int64_t before)
 {
 	_cleanup_json_ json_t *records =
-		meta_definitions_where(m, KIND, EXPIRED_AT_ONCE, has_expired, &before);
+		meta_definitions_where(m, META_PURGE, EXPIRED_AT_ONCE, has_expired, &before);
 	struct err err = ERR_INIT;
 	DATA_EACH(record, records)
 		if (meta_submit(m, META_REDEFINE,
-		                json_pack("{s:s, s:s}", "kind", KIND, "name",
+		                json_pack("{s:s, s:s}", "kind", META_PURGE, "name",
 		                          data_text(record, "name")),
 		                NULL, &err) < 0)
 			return; /* the next round tries again */
