@@ -41,6 +41,7 @@ enum {
 	POLICY_FEW_NODES = 6,         /* a crowd may get so many more, whatever the pool's size */
 	POLICY_CONTENDED_NODES = 4,   /* Contention may order so many more, likewise. */
 	POLICY_SHARING_TASKS = 3,     /* Processor sharing at 75% has so many tasks on a node. */
+	POLICY_CROWDED = 4,           /* Random peaks rarely have so many times that. */
 
 	POLICY_WARM_UP_PERIODS = 4, /* of the average, in which a new pool gets faster */
 	POLICY_ROUNDS = 4,          /* service times of waiting that show a backlog */

@@ -14,10 +14,10 @@ static double ramp(double x, double from, double to)
 }
 
 /* 0: queries use no more than their slots' share of the CPUs, so they do not slow each other and an overload shows as a queue. */
-static double largeness(const struct policy_state *s, const struct demand *d)
+static double largeness(const struct policy_state *s, const struct demand *d, double work)
 {
 	const double slots = (double)s->busy_milli / 1000 / (double)d->node_slots;
-	return ramp(d->work / fmax(slots, 1e-3), 1.1, 1.5);
+	return ramp(work / fmax(slots, 1e-3), 1.1, 1.5);
 }
 
 static bool queries_spread(const struct source_snapshot *snap)
@@ -40,15 +40,16 @@ static double between(double from, double to, double share)
 }
 
 /* Contention multiplies waits and response times. Short queries can afford that within the wait target, so their pool is tighter.
- * Each node has background work, so no number of them would bring that down to a low target. */
+ * Each node has background work, so no number of them would bring that down to a low target. `bound` counts the nodes without a
+ * figure as saturated, so that a missing one never raises the target. */
 static void set_targets(const struct source_limits *l, const struct source_snapshot *snap,
-                        const struct policy_state *s, struct demand *d)
+                        const struct policy_state *s, double bound, struct demand *d)
 {
 	const double p95_s = fmax(snap->service_p50_s, snap->service_p95_s);
 	const double length =
 		p95_s > 0 ? ramp(p95_s / fmax(l->wait_target_s, 0.001), 1, POLICY_LONG_TARGETS) : 1;
 	d->slot_target = between(POLICY_SLOTS_SHORT, POLICY_SLOTS_LONG, length);
-	const double large = largeness(s, d);
+	const double large = largeness(s, d, bound);
 	d->target = large > 0 || queries_spread(snap)
 	                    ? between(POLICY_TARGET_SHORT, POLICY_TARGET_LONG, length * large)
 	                    : POLICY_SLOTS_SHORT;
@@ -106,7 +107,7 @@ static int64_t most_for_work(const struct source_limits *l, const struct source_
 {
 	const int64_t wanted = nodes_at_target(d, d->work),
 		      there = at_most(snap->nodes, s->desired);
-	const double large = l->target_pct > 0 ? 1 : largeness(s, d);
+	const double large = l->target_pct > 0 ? 1 : largeness(s, d, d->work);
 	if (wanted <= there || d->work < (1 - large) * POLICY_SATURATED * (double)there) {
 		s->above_ms = s->arrivals = 0;
 	} else if (!s->above_ms) {
@@ -126,6 +127,16 @@ static double accepted_tasks(const struct source_limits *l)
 	            (double)l->target_pct / fmax(100 - (double)l->target_pct, 1));
 }
 
+/* Random arrivals saturate a pool at its target for some seconds. That shows neither in the average nor in many more tasks. */
+static bool is_contended(const struct source_limits *l, const struct source_snapshot *snap,
+                         const struct demand *d)
+{
+	const double nodes = (double)snap->nodes;
+	return filled(l, snap) >= POLICY_CONTENDED * nodes &&
+	       (d->work >= POLICY_CONTENDED * nodes ||
+	        (double)snap->tasks >= (double)POLICY_CROWDED * accepted_tasks(l) * nodes);
+}
+
 /* Saturation hides the demand, so the target alone would add only a third with each start. Tasks that contend for the CPUs are a
  * queue in effect, and get an order like one. Only new queries can use those nodes. */
 static int64_t order_for_contention(const struct source_limits *l,
@@ -134,7 +145,7 @@ static int64_t order_for_contention(const struct source_limits *l,
                                     const struct demand *d)
 {
 	if (!is_above_for(s, now, beats(d, POLICY_YOUNG_BEATS)) || none_arrived(snap, s) ||
-	    filled(l, snap) < POLICY_CONTENDED * (double)snap->nodes || largeness(s, d) <= 0 ||
+	    !is_contended(l, snap, d) || largeness(s, d, d->work) <= 0 ||
 	    (d->service_s > 0 && d->service_s <= l->wait_target_s))
 		return 0;
 	const int64_t most = snap->nodes + at_least(snap->nodes, POLICY_CONTENDED_NODES);
@@ -152,7 +163,7 @@ int64_t policy_measure_work(const struct source_limits *l, const struct source_s
 	const double doubt = snap->holds_data ? 0 : doubtful(snap, s);
 	d->work = average(&s->work_micro, work, d);
 	const double bound = d->work + average(&s->doubt_micro, doubt, d);
-	set_targets(l, snap, s, d);
+	set_targets(l, snap, s, bound, d);
 	const int64_t most = most_for_work(l, snap, s, now, d);
 	d->for_contention = order_for_contention(l, snap, s, now, d);
 	/* The window, not the average, decides how long nodes outlast their work. */

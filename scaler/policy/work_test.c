@@ -112,6 +112,25 @@ static void contention_orders_cns_until_the_load_is_measured(void **state)
 	assert_int_equal(capped.d.desired, 6);
 }
 
+static void a_random_peak_of_contention_orders_no_cn(void **state)
+{
+	(void)state;
+	struct run r = with_defaults();
+	struct source_snapshot s = reports(10, 1);
+	r.l.caps_work = true;
+	r.l.work_max = 15;
+	s.running = 8, s.slots_asked = s.tasks = 80;
+	step(&r, reports(10, 0.74), 10 * MINUTE);
+	step(&r, s, MINUTE / 3);
+	assert_int_equal(r.d.desired, 10);
+	struct run crowd = r;
+	step(&r, s, MINUTE);
+	assert_int_equal(r.d.desired, 15);
+	s.running = 12, s.slots_asked = s.tasks = 120;
+	step(&crowd, s, 1000);
+	assert_int_equal(crowd.d.desired, 15);
+}
+
 static void the_contention_of_one_dashboard_orders_no_cn(void **state)
 {
 	(void)state;
@@ -177,6 +196,23 @@ static void a_missing_or_absurd_figure_removes_no_cn(void **state)
 		step(&r, s, 30 * MINUTE);
 		assert_int_equal(r.d.desired, 8);
 		assert_non_null(strstr(r.d.reason, "no usable CPU figure"));
+	}
+}
+
+static void a_missing_figure_does_not_raise_the_target(void **state)
+{
+	(void)state;
+	const double shares[] = { 1, -1 };
+	struct source_snapshot idle = reports(10, 0.001);
+	idle.running = idle.slots_asked = idle.tasks = 0;
+	for (size_t i = 0; i < ARRAY_LEN(shares); i++) {
+		struct run r = with_defaults();
+		r.l.max = 10;
+		for (int cycle = 0; cycle < 180; cycle++) {
+			step(&r, reports(10, shares[i]), 7000);
+			step(&r, idle, 3000);
+		}
+		assert_int_equal(r.d.desired, 10);
 	}
 }
 
@@ -247,11 +283,13 @@ int main(void)
 		cmocka_unit_test(only_sustained_work_adds_cns),
 		cmocka_unit_test(the_settings_bound_the_growth),
 		cmocka_unit_test(contention_orders_cns_until_the_load_is_measured),
+		cmocka_unit_test(a_random_peak_of_contention_orders_no_cn),
 		cmocka_unit_test(the_contention_of_one_dashboard_orders_no_cn),
 		cmocka_unit_test(a_high_target_accepts_more_contention),
 		cmocka_unit_test(a_target_below_the_idle_use_neither_adds_nor_keeps_cns),
 		cmocka_unit_test(short_queries_get_a_tighter_pool),
 		cmocka_unit_test(a_missing_or_absurd_figure_removes_no_cn),
+		cmocka_unit_test(a_missing_figure_does_not_raise_the_target),
 		cmocka_unit_test(work_neither_keeps_an_idle_pool_nor_adds_a_be),
 		cmocka_unit_test(busy_starrocks_cns_leave_only_through_a_long_enough_exit),
 		cmocka_unit_test(queries_that_wait_in_starrocks_add_cns_at_any_cpu_use),

@@ -202,6 +202,8 @@ def test_large_reports_cost_less_than_under_an_hpa_on_each_engine(tmp_path):
     assert sim("--only=HPA on CPU 70%", "--spot-hours=0", *ANALYSTS, "--json", tmp_path / "hpa.json").returncode == 0
     hpa, ours = means(json.loads((tmp_path / "hpa.json").read_text()))["HPA on CPU 70%"], of_roost(tmp_path, *ANALYSTS)
     assert ours["pod_hours"] <= 0.7 * hpa["pod_hours"] and ours["response_p95_s"] <= 2.5 * hpa["response_p95_s"]
+    # Orders for random peaks start machines that outlive their pods.
+    assert ours["reversals_per_hour"] <= 5 and ours["node_hours"] <= 1.05 * ours["pod_hours"]
     for release in "4.1", "3.5":
         theirs = of_roost(tmp_path, *ANALYSTS, f"--engine=starrocks-{release}", "--graceful-exit=110")
         assert theirs["pod_hours"] <= 1.2 * ours["pod_hours"] and theirs["response_p95_s"] <= 2 * ours["response_p95_s"]
