@@ -75,6 +75,11 @@ DIALECT = [
      "select d.year, count(d.dk) from dates d group by d.year having sum(d.dk) > 3 order by 1"),
     ("select count(distinct ck, dk), count(distinct note, qty) from fact",
      "select count(distinct (ck, dk)), count(distinct case when note is not null and qty is not null then (note, qty) end) from fact"),
+    ("select count(distinct dk), count(*) from fact group by grouping sets ((), ()) having max(k) > 0",
+     "select t.* from (select count(distinct dk) d, count(*) n from fact) t, range(2)"),
+    ("select 1 from hollow group by grouping sets ((), ())", "values (1), (1)"),
+    ("select k from fact f where k between 1 and 2 and 0 in (select count(*) from fact g where g.k = f.k and g.k < 2 "
+     "group by grouping sets ((), ()))", "select 2"),
 ]
 ERRORS = [
     (1146, "select * from nothere"), (1054, "select nope from fact"), (1052, "select pk from fact, part"),

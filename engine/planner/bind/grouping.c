@@ -1,4 +1,4 @@
-/* GROUP BY ALL, HAVING without groups, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
+/* GROUP BY ALL, HAVING without groups, repeated totals, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/functions/functions.h"
@@ -133,13 +133,17 @@ static int stop_at_same(void *column, json_t *node, struct err *err)
 	return -(ast_is(node, "COLUMN_REF") && is_same(node, column));
 }
 
-static json_t *unless_total(const json_t *key, json_t *value)
+static json_t *compare_grouping_to_0(const char *comparison, const json_t *key)
 {
 	json_t *grouping =
 		json_pack("{s:s, s:s, s:s, s:[o]}", "class", "OPERATOR", "type",
 	                  "GROUPING_FUNCTION", "alias", "", "children", json_deep_copy(key));
-	return ast_new_case(ast_new_compare("COMPARE_EQUAL", grouping, ast_new_int(0)), value,
-	                    ast_new_null());
+	return ast_new_compare(comparison, grouping, ast_new_int(0));
+}
+
+static json_t *unless_total(const json_t *key, json_t *value)
+{
+	return ast_new_case(compare_grouping_to_0("COMPARE_EQUAL", key), value, ast_new_null());
 }
 
 static bool is_grouped(const struct grouping *g, json_t *node)
@@ -225,4 +229,20 @@ void bind_having_as_where(const struct bind_scope *scope, json_t *node)
 	ast_conjuncts(having, all);
 	json_object_set_new(node, "where_clause", ast_and(all));
 	json_object_set_new(node, "having", json_null());
+}
+
+void bind_repeated_totals(json_t *node)
+{
+	json_t *keys = json_object_get(node, "group_expressions");
+	if (json_array_size(keys) || !data_get(node, "group_sets.1"))
+		return;
+	/* DuckDB would take an equal constant of the query for this key. */
+	json_t *key = ast_new_string("roost_repeated_totals");
+	json_array_append_new(keys, key);
+	json_array_append_new(json_object_get(node, "group_sets"), json_pack("[i]", 0));
+	/* In a correlated subquery, GROUPING() is NULL for the total of no rows. */
+	_cleanup_json_ json_t *all =
+		json_pack("[o]", compare_grouping_to_0("COMPARE_DISTINCT_FROM", key));
+	ast_conjuncts(json_object_get(node, "having"), all);
+	json_object_set_new(node, "having", ast_and(all));
 }
