@@ -90,6 +90,30 @@ def test_wrong_passwords_slow_that_source_alone(engine):
     assert engine.sql("SELECT 1", **login("bo", "127.3.0.1"))
 
 
+class HangingUp(pymysql.connections.Connection):
+    """Like MySQL 9's library, it has only caching_sha2_password. It leaves when the server asks for the password itself."""
+
+    def _get_server_information(self):
+        super()._get_server_information()
+        self._auth_plugin_name = "caching_sha2_password"
+        self._connect_attrs = {"_client_name": "libmysql", "_client_version": "9.1.0"}
+
+    def _read_packet(self, *args):
+        packet = super()._read_packet(*args)
+        if packet.get_all_data() == b"\1\4":
+            raise InterruptedError
+        return packet
+
+
+def test_hanging_up_uses_no_turn(engine):
+    for _ in range(5):
+        refused(engine, "SELECT 1", login("bo", "127.3.0.3", "guess"), 1045)
+    for i in range(20):
+        with pytest.raises(pymysql.MySQLError, match="Can't connect"):
+            HangingUp(host="127.0.0.1", port=engine.query_port, ssl_disabled=True, **login(f"user{i}", "127.3.0.3"))
+    assert over_http(engine.http_port, login("cy", "127.3.0.3")).status == 200
+
+
 def test_the_session_of_a_dropped_user_ends(engine):
     make = f"CREATE USER eve IDENTIFIED BY '{GOOD}'"
     engine.sql(make)

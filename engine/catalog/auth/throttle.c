@@ -17,6 +17,7 @@ enum {
 	FORGET_MS = 60000,
 	PATIENCE_MS = 10000,
 	BRIEF_MS = 3000,
+	PATIENCES_MAX = 6,
 	WAITING_MAX = PATIENCE_MS / TURN_MS,
 	ENTRIES_MAX = 20000,
 };
@@ -30,6 +31,7 @@ struct address {
 	struct failures failures;
 	int64_t turn_ms;     /* the time of the next regular turn */
 	int64_t refilled_ms; /* the time at which all spare turns are available again */
+	int64_t passed_ms;   /* the time at which a right password last returned a turn */
 	int running, waiting;
 };
 
@@ -120,10 +122,18 @@ static void wait_until(const struct auth_turn *t, int64_t at_ms, bool counted)
 	from->waiting = MAX(from->waiting - counted, 0);
 }
 
+/* Colleagues that wait for each other's right passwords form a queue that moves, however slow the directory is. */
+static int64_t give_up_ms(const struct address *from, bool regular, int64_t began, bool patient)
+{
+	const int64_t patience = patient ? PATIENCE_MS : BRIEF_MS;
+	const int64_t moved = regular ? began : MAX(began, from->passed_ms);
+	return MIN(moved + patience, began + PATIENCES_MAX * patience);
+}
+
 static bool take_turn(struct auth_turn *t, bool patient)
 {
-	const int64_t end = clock_mono_ms() + (patient ? PATIENCE_MS : BRIEF_MS);
-	for (int64_t now = clock_mono_ms(); is_throttled(t, now); now = clock_mono_ms()) {
+	const int64_t began = clock_mono_ms();
+	for (int64_t now = began; is_throttled(t, now); now = clock_mono_ms()) {
 		struct address *from = address_of(t);
 		const struct account *who = peek_account(t);
 		if (!who->running && due_ms(from, who, from->running, now) <= now) {
@@ -133,6 +143,7 @@ static bool take_turn(struct auth_turn *t, bool patient)
 		}
 		const int64_t due = due_ms(from, who, 0, now);
 		const bool regular = !may_borrow(who, now);
+		const int64_t end = give_up_ms(from, regular, began, patient);
 		if (now >= end || due > (patient ? end : now) ||
 		    (regular && from->waiting >= WAITING_MAX))
 			return false;
@@ -174,11 +185,18 @@ void auth_turn_end(const struct auth_turn *t, enum auth_outcome outcome)
 	} else if (outcome == AUTH_RIGHT) {
 		who->trusted = true;
 		who->failures.count = 0;
+		if (t->held)
+			from->passed_ms = clock_mono_ms();
 	}
 	if (t->held) {
 		from->running = MAX(from->running - 1, 0);
 		who->running = false;
 		pthread_cond_broadcast(&ended);
+	}
+	/* Undecided attempts have no rate limit either. */
+	if (!who->trusted && !who->running && !who->failures.count) {
+		autofree char *key = account_key(t);
+		lru_del(accounts, key);
 	}
 	pthread_mutex_unlock(&lock);
 }

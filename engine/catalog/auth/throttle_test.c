@@ -13,6 +13,7 @@
 
 enum { FREE_TRIES = 5, SPARE_TURNS = 5, TURN_MS = 500, THREADS = 16, RUN_MS = 1200, CHECK_MS = 2 };
 enum { MANY_NAMES = 30000 }; /* more than the throttle remembers */
+enum { COLLEAGUES = 50, SLOW_CHECK_MS = 400 };
 
 /* Whether the password was checked. */
 static bool attempt(const char *name, const char *address, enum auth_outcome outcome)
@@ -101,6 +102,55 @@ static void an_outage_is_no_failure(void **state)
 		assert_true(attempt("ann", "outage", AUTH_UNDECIDED));
 }
 
+static void throttle(const char *address)
+{
+	for (int i = 0; i < FREE_TRIES; i++)
+		assert_true(attempt("stale", address, AUTH_WRONG));
+}
+
+static void an_outage_evicts_no_trusted_account(void **state)
+{
+	(void)state;
+	assert_true(attempt("ann", "office", AUTH_RIGHT));
+	throttle("office");
+	for (int i = 0; i < MANY_NAMES; i++) {
+		autofree char *name = xasprintf("user%d", i);
+		struct auth_turn turn = { .name = name, .address = "office" };
+		assert_int_equal(auth_turn_begin(&turn, false, &(struct err)ERR_INIT), 0);
+		auth_turn_end(&turn, AUTH_UNDECIDED);
+	}
+	assert_false(
+		auth_turn_is_needed(&(struct auth_turn){ .name = "ann", .address = "office" }));
+}
+
+static void *log_in_slowly(void *arg)
+{
+	static atomic_int colleagues;
+	atomic_int *admitted = arg;
+	autofree char *name = xasprintf("colleague%d", colleagues++);
+	struct auth_turn turn = { .name = name, .address = "morning" };
+	if (auth_turn_begin(&turn, false, &(struct err)ERR_INIT) < 0)
+		return NULL;
+	clock_sleep_ms(SLOW_CHECK_MS);
+	auth_turn_end(&turn, AUTH_RIGHT);
+	(*admitted)++;
+	return NULL;
+}
+
+/* Together, the checks take longer than a caller's patience. */
+static void colleagues_wait_for_a_slow_directory(void **state)
+{
+	(void)state;
+	pthread_t threads[COLLEAGUES];
+	atomic_int admitted = 0;
+	throttle("morning");
+	for (int i = 0; i < COLLEAGUES; i++)
+		assert_int_equal(pthread_create(&threads[i], NULL, log_in_slowly, &admitted), 0);
+	for (int i = 0; i < COLLEAGUES; i++)
+		pthread_join(threads[i], NULL);
+	assert_int_equal(admitted, COLLEAGUES);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -108,6 +158,8 @@ int main(void)
 		cmocka_unit_test(colleagues_pass_an_account_that_keeps_failing),
 		cmocka_unit_test(refused_attempts_evict_no_trusted_account),
 		cmocka_unit_test(an_outage_is_no_failure),
+		cmocka_unit_test(an_outage_evicts_no_trusted_account),
+		cmocka_unit_test(colleagues_wait_for_a_slow_directory),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

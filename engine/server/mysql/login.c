@@ -127,7 +127,8 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 	/* That it has failed would be told at once, and uncounted: a source that is slowed says the password itself. */
 	autofree char *address = address_of(c);
 	const struct auth_turn turn = { .name = user, .address = address };
-	if (known && !auth_turn_is_needed(&turn) &&
+	const bool throttled = auth_turn_is_needed(&turn);
+	if (known && !throttled &&
 	    wire_sha2_check(wire_sha2_of(c->wire), user, hash, c->scramble, response)) {
 		wire_begin(&c->io);
 		(void)buf_addle(&c->io.out, 1 | FAST_GOOD << 8, 2);
@@ -137,7 +138,9 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 	autofree char *password = NULL;
 	rc = ask_password(c, by, &password, err);
 	if (rc < 0) {
-		auth_turn_end(&turn, AUTH_WRONG);
+		/* Without the fast check, a client that leaves has learned nothing, and must not use up its colleagues' turns. */
+		if (!throttled)
+			auth_turn_end(&turn, AUTH_WRONG);
 		return rc;
 	}
 	char mine[SQL_PASSWORD_HASH_MAX];
