@@ -11,6 +11,7 @@ import pytest
 from access_denied import refused
 from issuer_fixture import Issuer
 from ldap_fixture import ADMIN, BASE, SECRET, USERS, Directory, dn, properties
+from pymysql.constants import CLIENT
 from quorum_fixture import Quorum
 
 WHO = "SELECT current_user()"
@@ -151,6 +152,33 @@ def test_a_grant_on_a_role_excludes_administrators(engine, directory):
     assert engine.sql(WHO, **acting("Dan"))
     engine.sql("SET DEFAULT ROLE NONE TO bi")
     refused(engine, WHO, acting("ann"))
+
+
+def test_a_promotion_ends_a_batch_of_statements(engine):
+    """The batch waits at its first result, which exceeds the sockets' buffers."""
+    run(engine, "CREATE USER ann", "GRANT IMPERSONATE ON ROLE public TO bi")
+    with engine.connect(**acting("ann"), client_flag=CLIENT.MULTI_STATEMENTS) as link, link.cursor(pymysql.cursors.SSCursor) as cursor:
+        cursor.execute("SELECT repeat('x', 500000) FROM TABLE(generate_series(1, 100)); GRANT readers TO bi")
+        engine.sql("GRANT GRANT ON SYSTEM TO ann")
+        assert len(cursor.fetchall()) == 100
+        with pytest.raises(pymysql.MySQLError, match="administrator"):
+            cursor.nextset()
+
+
+def test_tasks_and_views_do_not_inherit_a_promotion(engine):
+    run(engine, "CREATE DATABASE pay", "CREATE TABLE pay.secret AS SELECT 7 AS k", "CREATE TABLE pay.open (k INT)", "CREATE USER ann",
+        "GRANT SELECT, INSERT ON pay.open TO ann", "GRANT CREATE MATERIALIZED VIEW ON DATABASE pay TO ann",
+        "GRANT IMPERSONATE ON ROLE public TO bi")
+    for statement in ("CREATE MATERIALIZED VIEW pay.v REFRESH DEFERRED MANUAL AS SELECT k FROM pay.open",
+                      "SUBMIT TASK pay SCHEDULE EVERY (INTERVAL 10 SECOND) AS INSERT INTO pay.open SELECT k FROM pay.secret"):
+        engine.sql(statement, **acting("ann"))
+    run(engine, "GRANT db_admin TO ann", "SET DEFAULT ROLE ALL TO ann")
+    runs = "SELECT 1 FROM information_schema.task_runs WHERE task_name = 'pay' AND (state = 'SUCCESS' OR error_message LIKE '%excludes%')"
+    engine.wait("a run after the promotion", lambda: engine.sql(runs))
+    engine.sql("DROP TASK pay")
+    assert not engine.sql("SELECT k FROM pay.open")
+    with pytest.raises(pymysql.MySQLError, match="excludes administrators"):
+        engine.sql("REFRESH MATERIALIZED VIEW pay.v WITH SYNC MODE")
 
 
 def test_the_life_of_a_grant_on_a_role(engine):

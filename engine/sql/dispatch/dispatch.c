@@ -255,6 +255,9 @@ static int run_statement(struct sql_session *s, struct str text, struct sql_sink
 {
 	int64_t from = clock_mono_us();
 	s->killed = s->killed_connection;
+	/* The user can become an administrator between two statements of one request. */
+	if (s->impersonated_by_role && sql_session_check_user(s, err) < 0)
+		return err->code;
 	int rc = sql_has_hints(text) ? SQL_NOT_MINE : try_cached_plan(s, text, sink, err);
 	if (rc != SQL_NOT_MINE) {
 		end_statement(s, true, rc, from);

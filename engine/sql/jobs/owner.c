@@ -27,9 +27,10 @@ json_t *sql_owner_of(const struct sql_session *s)
 	json_t *variables = saved(s->variables);
 	json_object_set_new(variables, "sql_dialect",
 	                    json_string(s->trino ? "trino" : "StarRocks"));
-	return json_pack("{s:s, s:I, s:o*, s:s, s:o, s:o}", "user", s->user, "made",
+	return json_pack("{s:s, s:I, s:o*, s:s, s:o, s:o, s:o*}", "user", s->user, "made",
 	                 (json_int_t)s->made, "roles", sql_stored_roles(s), "db", s->db,
-	                 "variables", variables, "user_variables", saved(s->user_variables));
+	                 "variables", variables, "user_variables", saved(s->user_variables),
+	                 "impersonated_by_role", s->impersonated_by_role ? json_true() : NULL);
 }
 
 struct sql_session *sql_owner_session(struct sql_server *server, const json_t *owner)
@@ -39,6 +40,7 @@ struct sql_session *sql_owner_session(struct sql_server *server, const json_t *o
 	(void)sql_session_new(server, 0, data_text(owner, "user"), "task", &s, &err);
 	s->runs_stored = true;
 	s->made = data_get_int(owner, "made", 0);
+	s->impersonated_by_role = data_get_bool(owner, "impersonated_by_role", false);
 	s->roles = json_incref(data_get(owner, "roles"));
 	(void)snprintf(s->db, sizeof(s->db), "%s", data_text(owner, "db"));
 	restore(data_get(owner, "variables"), s->variables);

@@ -93,11 +93,15 @@ int sql_may(struct sql_session *s, enum meta_on on, const char *db, const char *
 		return err_set(
 			err, SQL_ERR(1044),
 			"Access denied to database '%s'; use information_schema.query_history", db);
-	if (is_root(s) || (meta_is_hidden(name) && on == META_ON_ANY
-	                           ? sql_temporary_is_own(s, name)
-	                           : meta_may(s->server->meta, &me, on, db, name, any_of)))
+	if (is_root(s))
 		return 0;
-	return refuse(s, on, db, name, any_of, err);
+	if (meta_is_hidden(name) && on == META_ON_ANY
+	            ? !sql_temporary_is_own(s, name)
+	            : !meta_may(s->server->meta, &me, on, db, name, any_of))
+		return refuse(s, on, db, name, any_of, err);
+	/* The privilege may have come with a promotion after the statement began. */
+	return s->impersonated_by_role ? meta_check_no_administrator(s->server->meta, s->user, err)
+	                               : 0;
 }
 
 int sql_may_read(void *arg, const char *db, const char *name, struct err *err)

@@ -18,6 +18,8 @@ void sql_mv_set_definer(const struct sql_session *s, json_t *properties)
 	_cleanup_json_ json_t *definer =
 		json_pack("{s:s, s:I, s:o*}", "user", s->user, "made", (json_int_t)s->made, "roles",
 	                  sql_stored_roles(s));
+	if (s->impersonated_by_role)
+		json_object_set_new(definer, "impersonated_by_role", json_true());
 	autofree char *text = data_json_text(definer);
 	json_object_set_new(properties, DEFINER, json_string(text));
 }
@@ -43,6 +45,7 @@ int sql_mv_as_definer(struct sql_query_context *cx, const json_t *properties,
 	struct sql_session *s =
 		sql_background_session(cx->server, data_text(definer, "user"), "refresh");
 	s->made = data_get_int(definer, "made", 0);
+	s->impersonated_by_role = data_get_bool(definer, "impersonated_by_role", false);
 	s->roles = json_incref(data_get(definer, "roles"));
 	cx->session = *ret = s;
 	cx->user = s->user;
