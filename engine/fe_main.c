@@ -81,13 +81,31 @@ static int usage(FILE *to)
 {
 	fprintf(to,
 	        "usage: roost-fe --conf FILE [--host_type FQDN|IP] [--helper HOST:EDIT_LOG_PORT]\n"
-	        "       roost-fe check-dialect PATH...   (do these queries of Trino run?)\n"
+	        "       roost-fe check-dialect [--dialect trino|athena] PATH...\n"
 	        "       roost-fe --version\n"
+	        "check-dialect reports whether queries of Trino or Athena run.\n"
 	        "FILE is StarRocks' fe.conf; unknown keys are logged. With --helper an FE "
 	        "without\n"
 	        "a catalog joins the cluster of that one, which must have been told its name:\n"
 	        "ALTER SYSTEM ADD FOLLOWER \"host:edit_log_port\".\n");
 	return to == stdout ? 0 : 2;
+}
+
+static int check_dialect(int argc, char **argv)
+{
+	static const struct option options[] = { { "dialect", required_argument, NULL, 'd' },
+		                                 { 0 } };
+	const char *dialect = "trino";
+	for (int o = getopt_long(argc, argv, "", options, NULL); o != -1;
+	     o = getopt_long(argc, argv, "", options, NULL)) {
+		if (o != 'd')
+			return usage(stderr);
+		dialect = optarg;
+	}
+	const bool athena = strcasecmp(dialect, "athena") == 0;
+	if (optind == argc || (!athena && strcasecmp(dialect, "trino") != 0))
+		return usage(stderr);
+	return trino_check(argv + optind, athena, stdout);
 }
 
 int main(int argc, char **argv)
@@ -103,7 +121,7 @@ int main(int argc, char **argv)
 	};
 	const char *path = NULL, *host_type = NULL, *helper = NULL;
 	if (argc > 2 && strcmp(argv[1], "check-dialect") == 0)
-		return trino_check(argv + 2, stdout);
+		return check_dialect(argc - 1, argv + 1);
 	for (int o = getopt_long(argc, argv, "", options, NULL); o != -1;
 	     o = getopt_long(argc, argv, "", options, NULL)) {
 		if (o == 'c') {

@@ -124,7 +124,9 @@ static void follow_session(struct shell *sh, const char *sql)
 	}
 	if (strcasestr(sql, "sql_dialect") &&
 	    local_query(sh->mysql, "SHOW VARIABLES LIKE 'sql_dialect'", &dialect, NULL) == 0)
-		sh->script.literal_backslash = strcasecmp(data_text(dialect, "0.1"), "trino") == 0;
+		sh->script.literal_backslash =
+			strcasecmp(data_text(dialect, "0.1"), "trino") == 0 ||
+			strcasecmp(data_text(dialect, "0.1"), "athena") == 0;
 }
 
 /* This and the functions below return an exit status. */

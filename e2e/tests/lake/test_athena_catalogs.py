@@ -88,6 +88,31 @@ def test_a_view_has_its_stored_types_and_prunes(lake):
     lake.refused("SELECT * FROM aws.d.narrow", 12345)
 
 
+def test_athenas_dialect_and_views_read_openx_keys_in_lower_case(lake):
+    lake.put("events/f", '{"Detail": {"Größe": "A", "Ä": [{"netAmount": 1.50}]}, "Tags": {"Team": "B"}}\n'.encode())
+    columns = [{"Name": "detail", "Type": "string"}, {"Name": "tags", "Type": "map<string,string>"}]
+    for name, parameters in ("events", {}), ("exact", {"case.insensitive": "false", "mapping.detail": "Detail", "mapping.tags": "Tags"}):
+        serde = {"SerializationLibrary": "org.openx.data.jsonserde.JsonSerDe", "Parameters": parameters}
+        lake.double.register({"Name": name, "StorageDescriptor": storage("events") | {"Columns": columns, "SerdeInfo": serde}})
+    lake.double.view("teams", "SELECT tags['team'], 12345 / 100.0 FROM events", {"team": "varchar", "amount": "double"})
+    lake.sql("CREATE VIEW own.as_stored AS SELECT * FROM aws.d.events")
+    athena, trino = ({"init_command": f"SET sql_dialect = '{name}'"} for name in ("athena", "trino"))
+    lake.sql("CREATE VIEW own.folded AS SELECT * FROM aws.d.events", **athena)
+    stored = (('{"Größe":"A","Ä":[{"netAmount":1.50}]}', '{"Team":"B"}'),)
+    folded = (('{"größe":"A","ä":[{"netamount":1.50}]}', '{"team":"B"}'),)
+
+    def rows(table, **dialect):
+        return tuple((detail.replace(" ", ""), tags) for detail, tags in lake.sql(f"SELECT detail, tags FROM {table}", **dialect))
+    for _ in range(2):  # also from the caches
+        assert [rows("aws.d.events", **athena), rows("aws.d.events", **trino), rows("own.folded")] == [folded, stored, folded]
+    assert rows("aws.d.exact", **athena) == rows("own.as_stored", **athena) == stored
+    assert lake.sql("SELECT tags['Team'], t.* FROM aws.d.events, aws.d.teams t") == (("B", "B", 123.45),)
+    lake.sql("CREATE ROW ACCESS POLICY own.unsized AS (v STRING) RETURNS BOOLEAN -> v NOT LIKE '%netAmount%'")
+    lake.sql("ALTER TABLE aws.d.events ADD ROW ACCESS POLICY own.unsized ON (detail)")
+    assert rows("aws.d.events", **athena) == ()
+    assert "JSON keys keep their case" in warnings(lake, "SELECT * FROM aws.d.teams")
+
+
 def test_a_view_is_listed_shown_and_dropped_as_one(lake):
     for name in ("one", "two"):
         lake.double.view(name, 'SELECT 1 "a b"', {"a b": "integer"})

@@ -2,7 +2,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "engine/common/types/json.h"
+#include "engine/common/types/json_trino.h"
 
 /* The end of the string, number, word or other byte at p. */
 static const char *token_end(const char *p, const char *end)
@@ -68,4 +68,18 @@ bool types_json_unquote(struct str text, struct buf *out)
 			add(out, "\"", p + 2, next, "");
 	}
 	return !out->overflow;
+}
+
+void types_json_with_keys(struct str text, struct str other, struct buf *out)
+{
+	const char *p = text.p, *end = p + text.len, *q = other.p, *other_end = q + other.len;
+	while (p < end && q < other_end) {
+		const char *next = token_end(p, end), *other_next = token_end(q, other_end);
+		if (*p == '"' && !is_string_value(p, next, end))
+			add(out, "", q, other_next, "");
+		else
+			add(out, "", p, next, "");
+		p = next;
+		q = other_next;
+	}
 }

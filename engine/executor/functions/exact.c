@@ -468,6 +468,7 @@ duckdb_state duck_exact_register(duckdb_connection con)
 		KERNEL("floor", ROUND, FLOOR, FAILS),
 		KERNEL("fit", ROUND, HALF_UP, IS_NULL),
 		KERNEL("key", ROUND, HALF_UP, SATURATES),
+		BY(0), BY(1), BY(2), BY(3), BY(4), BY(5),
 		BY(6), BY(7), BY(8), BY(9), BY(10), BY(11), BY(12), BY(13), BY(14), BY(15), BY(16),
 		BY(17), BY(18), BY(19), BY(20), BY(21), BY(22), BY(23), BY(24), BY(25), BY(26), BY(27),
 		BY(28), BY(29), BY(30), BY(31), BY(32), BY(33), BY(34), BY(35), BY(36), BY(37), BY(38),

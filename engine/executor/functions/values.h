@@ -98,6 +98,10 @@ bool duck_put_text(const struct duck_vector *out, idx_t at, struct str text); /*
 duckdb_state duck_calls_register(duckdb_connection con);
 /* times.c */
 duckdb_state duck_times_register(duckdb_connection con);
+/* trino.c */
+duckdb_state duck_trino_register(duckdb_connection con);
+/* trino_strings.c */
+duckdb_state duck_trino_strings_register(duckdb_connection con);
 /* kernels.c */
 duckdb_state duck_kernels_register(duckdb_connection con);
 /* overloads.c */

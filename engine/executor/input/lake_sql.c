@@ -257,8 +257,13 @@ static void add_csv(const struct scan *s)
 
 static void add_json(const struct scan *s)
 {
-	(void)buf_adds(s->sql, "(SELECT " DUCK_LAKE_FILE ", CASE WHEN starts_with(line, '{') AND "
-	                       "json_valid(line) THEN roost_json_quote(line) ");
+	const bool lower = data_get_bool(s->lake, "lower_keys", false) &&
+	                   data_get_bool(s->format, "openx", false) &&
+	                   !data_get_bool(s->format, "exact", false);
+	(void)buf_addf(s->sql,
+	               "(SELECT " DUCK_LAKE_FILE ", CASE WHEN starts_with(line, '{') AND "
+	               "json_valid(line) THEN roost_json_quote(%s) ",
+	               lower ? "roost_json_with_keys(line, lower(line))" : "line");
 	if (!data_get_bool(s->format, "lenient", false)) {
 		(void)buf_adds(s->sql, "WHEN line IS NOT NULL THEN error(");
 		add_list(s->sql, s, NULL);

@@ -1,6 +1,9 @@
 /* What engine/parser/trino writes. Views hold such text, so a row stays for ever. duck_f is DuckDB's f, with its arguments as they are;
- * the others end in bind/typed_trino.c. */
+ * the others without a body end in bind/typed_trino.c. */
 #include "engine/parser/functions/definition.h"
+
+#define TEXT_OF_X "trino_text(trino_for(x, CAST(NULL AS VARCHAR), '', ''))"
+#define NATIVE(name, types) { .signature = "trino_" #name types, .duck = "roost_trino_" #name }
 
 const struct plan_definition plan_trino_functions[] = {
 	{ .signature = "trino_concat(ANY, ANY) -> ANY" },
@@ -85,5 +88,74 @@ const struct plan_definition plan_trino_functions[] = {
 	{ .signature = "duck_unhex(ANY...) -> VARBINARY" },
 	{ .signature = "duck_unicode(ANY...) -> BIGINT" },
 	{ .signature = "duck_url_decode(ANY...) -> VARCHAR" },
+
+	/* From feature level 20 on: rules of the binder, */
+	{ .signature = "trino_characters(ANY) -> ANY" },
+	{ .signature = "trino_document(ANY) -> ANY" },
+	{ .signature = "trino_for(ANY, ANY, ANY, ANY) -> ANY" },
+	{ .signature = "trino_noted(ANY) -> ANY" },
+	{ .signature = "trino_rounded(ANY, ANY) -> ANY" },
+	{ .signature = "trino_same(ANY) -> ANY" },
+	{ .signature = "trino_tagged(ANY) -> ANY" },
+	{ .signature = "duck_epoch_us(ANY) -> BIGINT" },
+	{ .signature = "duck_lower(VARCHAR) -> VARCHAR" },
+	{ .signature = "duck_upper(VARCHAR) -> VARCHAR" },
+	/* functions of executor/functions/trino*.c, */
+	NATIVE(acos, "(DOUBLE) -> DOUBLE"),
+	NATIVE(asin, "(DOUBLE) -> DOUBLE"),
+	NATIVE(cosh, "(DOUBLE) -> DOUBLE"),
+	NATIVE(crc32, "(VARBINARY) -> BIGINT"),
+	NATIVE(date_parse, "(VARCHAR, VARCHAR) -> DATETIME"),
+	NATIVE(exp, "(DOUBLE) -> DOUBLE"),
+	NATIVE(format, "(VARCHAR, ANY) -> VARCHAR"),
+	NATIVE(format_datetime, "(DATETIME, VARCHAR) -> VARCHAR"),
+	NATIVE(from_utf8, "(VARBINARY) -> VARCHAR"),
+	NATIVE(hamming, "(VARCHAR, VARCHAR) -> BIGINT"),
+	NATIVE(intersperse, "(VARCHAR, VARCHAR) -> VARCHAR"),
+	NATIVE(iso_date, "(VARCHAR) -> DATETIME"),
+	NATIVE(iso_timestamp, "(VARCHAR, VARCHAR, BIGINT) -> DATETIME"),
+	NATIVE(json_find, "(JSON, VARCHAR) -> VARCHAR"),
+	NATIVE(json_scalar, "(JSON, VARCHAR) -> VARCHAR"),
+	NATIVE(levenshtein, "(VARCHAR, VARCHAR) -> BIGINT"),
+	NATIVE(ln, "(DOUBLE) -> DOUBLE"),
+	NATIVE(log, "(DOUBLE, DOUBLE) -> DOUBLE"),
+	NATIVE(log10, "(DOUBLE) -> DOUBLE"),
+	NATIVE(log2, "(DOUBLE) -> DOUBLE"),
+	NATIVE(parse_datetime, "(VARCHAR, VARCHAR, VARCHAR) -> DATETIME"),
+	NATIVE(power, "(DOUBLE, DOUBLE) -> DOUBLE"),
+	NATIVE(replacement, "(VARCHAR) -> VARCHAR"),
+	NATIVE(reverse, "(VARCHAR) -> VARCHAR"),
+	NATIVE(sequence, "(DATETIME, DATETIME, ANY) -> ANY"),
+	NATIVE(sha512, "(VARBINARY) -> VARBINARY"),
+	NATIVE(sinh, "(DOUBLE) -> DOUBLE"),
+	NATIVE(sqrt, "(DOUBLE) -> DOUBLE"),
+	NATIVE(trim, "(VARCHAR, BOOLEAN, BOOLEAN) -> VARCHAR"),
+	NATIVE(url_decode, "(VARCHAR) -> VARCHAR"),
+	NATIVE(url_encode, "(VARCHAR) -> VARCHAR"),
+	NATIVE(url_parameter, "(VARCHAR, VARCHAR) -> VARCHAR"),
+	NATIVE(url_part, "(VARCHAR, VARCHAR) -> VARCHAR"),
+	/* and macros, which evaluate each argument once. */
+	{ .signature = "trino_cut(ANY, INT) -> VARCHAR",
+	  .sql = { "(x, n) -> trino_if(x, 'number', list_transform([" TEXT_OF_X
+	           "], s -> CASE WHEN length(s) <= n THEN s END)[1], roost_substring(" TEXT_OF_X
+	           ", 1, n))" } },
+	{ .signature = "trino_from_base64(VARCHAR) -> VARBINARY",
+	  .sql = { "(s) -> if(CAST(s AS VARCHAR) = '', encode(''), roost_unbase64(s))" } },
+	{ .signature = "trino_joined(ARRAY, VARCHAR) -> VARCHAR",
+	  .sql = { "(a, separator) -> CASE WHEN separator IS NOT NULL THEN "
+	           "array_to_string(list_filter(a, x -> x IS NOT NULL), coalesce(separator, '')) "
+	           "END" } },
+	{ .signature = "trino_replace(VARCHAR, VARCHAR, VARCHAR) -> VARCHAR",
+	  .sql = { "(s, old, new) -> if(CAST(old AS VARCHAR) = '', roost_trino_intersperse(s, "
+	           "new), replace(s, old, new))" } },
+	{ .signature = "trino_reversed(ANY) -> ANY",
+	  .sql = { "(x) -> trino_if(x, 'array', list_reverse(x), "
+	           "trino_same(roost_trino_reverse(trino_characters(x))))" } },
+	{ .signature = "trino_shift_int(INT, INT) -> INT",
+	  .sql = { "(x, n) -> CAST(((CAST(x AS BIGINT) * CAST(pow(2, least(n, 32)) AS BIGINT) + "
+	           "2147483648) & 4294967295) - 2147483648 AS INTEGER)" } },
+	{ .signature = "trino_split_to_map(VARCHAR, VARCHAR, VARCHAR) -> MAP",
+	  .sql = { "(s, comma, colon) -> map_of_pairs(list_filter(split_pairs(s, comma, colon), p "
+	           "-> struct_extract(p, 1) <> '' OR struct_extract(p, 2) IS NOT NULL))" } },
 	{ 0 },
 };

@@ -31,6 +31,7 @@ json_t *sql_raising(json_t *e, const char *written_type)
 	                  str_caseeqs(str_of(written_type), "JSON"),
 		   clock = str_caseeqs(str_of(written_type), "TIME"),
 		   date = str_caseeqs(name, "str_to_date") || str_caseeqs(name, "str2date") ||
+	                  str_caseeqs(name, "trino_date_parse") ||
 	                  (ast_arg_count(e) == 2 &&
 	                   (str_caseeqs(name, "to_date") || str_caseeqs(name, "to_timestamp"))),
 		   cast = ast_is(e, "CAST");
@@ -40,6 +41,16 @@ json_t *sql_raising(json_t *e, const char *written_type)
 		str_of(json || clock ? written_type : data_text(e, "type_expr.type_name"));
 	if (!holder || (cast ? cannot_fail(e, type) : !json && !date))
 		return NULL;
+	/* In Trino's dialect, these calls are part of the cast. */
+	for (json_t *inner = json_object_get(holder, key);
+	     data_is(inner, "function_name", "trino_rounded") ||
+	     data_is(inner, "function_name", "trino_for");
+	     inner = json_object_get(holder, key)) {
+		if (data_is(ast_argument(inner, 2), "literal.text", "try") || !ast_arg_count(inner))
+			return NULL;
+		holder = data_get(inner, "arguments.0");
+		key = "expression";
+	}
 	const char *wanted = cast ? written_type : json ? "JSON" : "date";
 	/* DuckDB evaluates a constant condition while it plans, so the condition has its own test of the conversion. */
 	json_t *place = NULL,

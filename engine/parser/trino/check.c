@@ -1,6 +1,7 @@
 /* Without a cluster: whether statements are translated, and what they become is parsed and allowed. Names and types are not known. */
 #include <fts.h>
 
+#include "engine/common/level.h"
 #include "engine/parser/translate/allow.h"
 #include "engine/parser/query/parse.h"
 #include "engine/parser/grammar/statement.h"
@@ -12,6 +13,7 @@ enum verdict { AS_IT_IS, TRANSLATED, MISSING, VERDICTS };
 
 struct check {
 	FILE *out;
+	bool athena;
 	const char *path;
 	struct str file, statement;
 	enum verdict verdict;
@@ -56,9 +58,12 @@ static void check_statement(struct check *c)
 	static const char detail[] = "Detail message: ";
 	_cleanup_buf_ struct buf ours = BUF_INIT(SQL_TEXT_MAX);
 	struct err err = ERR_INIT;
+	const struct trino_options options = { .athena = c->athena,
+		                               .level = FEATURE_LEVEL_SUPPORTED,
+		                               .notes = &(struct trino_notes){ note, c } };
 	c->verdict = AS_IT_IS;
 	json_object_clear(c->reported);
-	if (trino_translate(c->statement, &(struct trino_notes){ note, c }, &ours, &err) == 0 &&
+	if (trino_translate(c->statement, &options, &ours, &err) == 0 &&
 	    is_ours(buf_str(&ours), &err) < 0)
 		note(c, 0, true,
 		     strstr(err.msg, detail) ? strstr(err.msg, detail) + strlen(detail) : err.msg);
@@ -88,9 +93,9 @@ static int by_name(const FTSENT **a, const FTSENT **b)
 	return strcmp((*a)->fts_name, (*b)->fts_name);
 }
 
-int trino_check(char *const *paths, FILE *out)
+int trino_check(char *const *paths, bool athena, FILE *out)
 {
-	struct check c = { .out = out, .reported = json_object() };
+	struct check c = { .out = out, .athena = athena, .reported = json_object() };
 	struct err err = ERR_INIT;
 	int rc = 0;
 	FTS *tree = fts_open(paths, FTS_LOGICAL, by_name);

@@ -2,8 +2,6 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/parser/trino/trino_priv.h"
 
-enum { ANY = -1 };
-
 #define MATCHES "duck_list_transform($1, $2)"
 #define ANY_IS(truth, then, otherwise)                                     \
 	"(CASE WHEN duck_list_contains(" MATCHES ", " truth ") THEN " then \
@@ -19,18 +17,21 @@ enum { ANY = -1 };
 	"duck_" function "(trino_json($1), duck_regexp_replace($2, '\\\\[[\"'']([^]]*)[\"'']]', " \
 	"'.\"\\\\1\"', 'g'))"
 #define BOTH(list) "duck_list_resize(" list ", greatest(cardinality($1), cardinality($2)))"
+#define BUCKET(low, high)                                                                     \
+	"(least(greatest(floor(($4) * (CAST($1 AS DOUBLE) - (" low ")) / ((" high ") - (" low \
+	"))), -1), $4) + 1)"
 #define GROUPED(name, args) name "($d" args "$o)$w"
+/* In a row, a NULL is not skipped. */
+#define BY_TOP(name)                         \
+	"duck_list_transform(" GROUPED(name, \
+	                               "row($1), $2, $3") ", _r -> duck_struct_extract_at(_r, 1))"
+#define IF_FINITE(name) "if(duck_isfinite(" GROUPED(name, "$*") "), " GROUPED(name, "$*") ", NULL)"
 
-/* A name alone: the same call of that. Else $1… are the arguments and $* all; $d is DISTINCT, $o ORDER BY, $w FILTER and OVER.
- * duck_f() is DuckDB's f(); trino_if(x, 'date', a, b) is a when x is a DATE. NULL: StarRocks' is another function. */
-static const struct row {
-	const char *names;
-	int n;
-	const char *becomes;
-} rows[] = {
+static const struct trino_row rows[] = {
 	{ "CAST to a whole number", 2, "CAST(trino_if($1, 'fraction', round($1), $1) AS $2)" },
-	{ "CAST to text", 1, "trino_text($1)" },
 	{ "CAST to a container", 2, "CAST(trino_if($1, 'json', trino_json($1), $1) AS $2)" },
+	{ "TRY_CAST to an array", 2,
+	  "trino_if($1, 'array', if(duck_list_count($2) = duck_list_count($1), $2, NULL), $2)" },
 	{ "CAST to JSON", 1,
 	  "trino_if($1, 'json', $1, parse_json(CAST(duck_to_json($1) AS VARCHAR)))" },
 	{ "try", 1, "($1)" }, /* what would fail gives NULL anyway */
@@ -41,9 +42,9 @@ static const struct row {
 	{ "current_schema", 0, "database" },
 	{ "typeof,bar,json_query,json_exists,json_object,localtime,st_point,st_polygon,st_"
 	  "linefromtext,st_geometryfromtext",
-	  ANY, NULL },
+	  TRINO_ANY, NULL },
 
-	{ "approx_distinct", ANY, GROUPED("approx_count_distinct", "$1") },
+	{ "approx_distinct", TRINO_ANY, GROUPED("approx_count_distinct", "$1") },
 	{ "approx_percentile", 2, "duck_approx_quantile" },
 	{ "arbitrary", 1, "any_value" },
 	{ "avg", 1, "trino_scaled(" GROUPED("avg", "$1") ", $1)" },
@@ -57,20 +58,25 @@ static const struct row {
 	{ "listagg", 1, GROUPED("string_agg", "$1, ''") },
 	{ "listagg", 2, "string_agg" },
 	{ "map_agg", 2,
-	  "duck_map_from_entries(duck_list_filter(" GROUPED(
-		  "array_agg",
-		  "row($1, $2)") ", (_e, _i) -> (duck_struct_extract_at(_e, 1) "
-	                         "IS NOT NULL AND duck_list_position(" GROUPED(
-					 "array_agg",
-					 "$1") ", duck_struct_extract_at(_e, 1)) = _i)))" },
+	  "if(" GROUPED("count", "$1") " = 0, NULL, "
+	                               "duck_map_from_entries(duck_list_filter(" GROUPED(
+					       "array_agg",
+					       "row($1, $2)") ", (_e, _i) -> "
+	                                                      "(duck_struct_extract_at(_e, 1) "
+	                                                      "IS NOT NULL AND "
+	                                                      "duck_list_position(" GROUPED(
+								      "array_agg",
+								      "$1") ", "
+	                                                                    "duck_struct_extract_"
+	                                                                    "at(_e, 1)) = _i))))" },
 	{ "max", 2, "duck_arg_max($1, $1, $2)$w" },
 	{ "min", 2, "duck_arg_min($1, $1, $2)$w" },
 	{ "max_by", 2, "duck_arg_max_null" },
 	{ "min_by", 2, "duck_arg_min_null" },
-	{ "max_by", 3, "duck_arg_max" },
-	{ "min_by", 3, "duck_arg_min" },
-	{ "regr_intercept", 2, "duck_regr_intercept" },
-	{ "regr_slope", 2, "duck_regr_slope" },
+	{ "max_by", 3, BY_TOP("duck_arg_max") },
+	{ "min_by", 3, BY_TOP("duck_arg_min") },
+	{ "regr_intercept", 2, IF_FINITE("duck_regr_intercept") },
+	{ "regr_slope", 2, IF_FINITE("duck_regr_slope") },
 	{ "stddev", 1, "stddev_samp" },
 	{ "variance", 1, "var_samp" },
 
@@ -83,10 +89,15 @@ static const struct row {
 	{ "array_intersect", 2,
 	  "duck_list_filter(" DISTINCT("$1") ", _x -> (duck_list_position($2, _x) IS NOT NULL))" },
 	{ "array_union", 2, DISTINCT("trino_concat($1, $2)") },
-	{ "array_histogram", 1, "duck_list_histogram" },
+	{ "array_histogram", 1,
+	  "coalesce(duck_list_histogram($1), if(($1) IS NULL, NULL, map()))" },
 	{ "array_max", 1, WITHOUT_NULLS("array_max($1)") },
 	{ "array_min", 1, WITHOUT_NULLS("array_min($1)") },
 	{ "array_sort", 1, "duck_list_sort($1, 'ASC', 'NULLS LAST')" },
+	{ "arrays_overlap", 2,
+	  "if(arrays_overlap(duck_list_filter($1, _x -> (_x IS NOT NULL)), $2), true, "
+	  "if(least(cardinality($1), cardinality($2)) = 0 OR duck_list_count($1) + "
+	  "duck_list_count($2) = cardinality($1) + cardinality($2), false, NULL))" },
 	{ "contains", 2,
 	  "if(duck_list_contains($1, $2), true, " WITHOUT_NULLS("duck_list_contains($1, $2)") ")" },
 	{ "contains_sequence", 2, "array_contains_seq" },
@@ -108,7 +119,7 @@ static const struct row {
 	{ "slice", 3, "array_slice" },
 	{ "transform", 2, "duck_list_transform" },
 	{ "trim_array", 2, "duck_list_slice($1, 1, cardinality($1) - ($2))" },
-	{ "zip", ANY, "duck_list_zip" },
+	{ "zip", TRINO_ANY, "duck_list_zip" },
 	{ "zip_with", 3, "array_map($3, " BOTH("$1") ", " BOTH("$2") ")" },
 	{ "map", 2, "map_from_arrays" },
 	{ "map_entries", 1, "duck_map_entries" },
@@ -119,7 +130,7 @@ static const struct row {
 	{ "bitwise_not", 1, "bitnot" },
 	{ "bitwise_or", 2, "bitor" },
 	{ "bitwise_xor", 2, "bitxor" },
-	{ "bitwise_left_shift", 2, "(CAST($1 AS BIGINT) * bit_shift_left(CAST(1 AS BIGINT), $2))" },
+	{ "bitwise_left_shift", 2, TRINO_SHIFT },
 	{ "bitwise_right_shift_arithmetic", 2,
 	  "bit_shift_right(CAST($1 AS BIGINT), least($2, 63))" },
 	{ "ceil,ceiling", 1, "trino_like(duck_ceil($1), $1)" },
@@ -130,16 +141,17 @@ static const struct row {
 	{ "is_infinite", 1, "duck_isinf" },
 	{ "rand,random", 1, "CAST(floor(rand() * ($1)) AS BIGINT)" },
 	{ "round", 1, "round($1, 0)" },
+	{ "sign", 1, "trino_like(sign($1), $1)" },
 	{ "truncate", 1, "truncate($1, 0)" },
 	{ "width_bucket", 2, "cardinality(duck_list_filter($2, _b -> (_b <= $1)))" },
 	{ "width_bucket", 4,
-	  "CAST(least(greatest(floor(($4) * (CAST($1 AS DOUBLE) - ($2)) / (($3) - ($2))), -1), $4) "
-	  "+ 1 AS BIGINT)" },
+	  "CAST(if(($2) < ($3), " BUCKET("$2", "$3") ", ($4) + 1 - " BUCKET("$3",
+	                                                                    "$2") ") AS BIGINT)" },
 
 	{ "chr", 1, "duck_chr" },
 	{ "codepoint", 1, "duck_unicode" },
 	{ "concat_ws", 2, "trino_if($2, 'array', array_join($2, $1), concat_ws($1, $2))" },
-	{ "format", ANY, "duck_printf" },
+	{ "format", TRINO_ANY, "duck_printf" },
 	{ "from_hex", 1, "duck_unhex" },
 	{ "to_hex", 1, "duck_hex" },
 	{ "from_utf8", 1, "CAST(duck_decode($1) AS VARCHAR)" },
@@ -166,11 +178,13 @@ static const struct row {
 	{ "ltrim", 1, "ltrim($1, ' \\t\\n\\r')" },
 	{ "rtrim", 1, "rtrim($1, ' \\t\\n\\r')" },
 	{ "regexp_count", 2, "cardinality(duck_regexp_extract_all($1, $2))" },
-	{ "regexp_extract", ANY, "CAST(duck_regexp_extract_all($*)[1] AS VARCHAR)" },
-	{ "regexp_extract_all", ANY, "duck_regexp_extract_all" },
+	{ "regexp_extract", TRINO_ANY, "CAST(duck_regexp_extract_all($*)[1] AS VARCHAR)" },
+	{ "regexp_extract_all", TRINO_ANY, "CAST(duck_regexp_extract_all($*) AS ARRAY<VARCHAR>)" },
 	{ "regexp_like", 2, "regexp_matches" },
-	{ "regexp_position", 2,
-	  "if(regexp_matches($1, $2), char_length(regexp_split($1, $2)[1]) + 1, -1)" },
+	{ "regexp_position", 2, "if(char_length($1) = 0, -1, regexp_position($1, $2))" },
+	/* U+10FFFF is not a character. */
+	{ "regexp_split", 2,
+	  "split(duck_regexp_replace($1, $2, duck_chr(1114111), 'g'), duck_chr(1114111))" },
 	{ "regexp_replace", 2, "regexp_replace($1, $2, '', 'g')" },
 	{ "regexp_replace", 3,
 	  "regexp_replace($1, $2, duck_regexp_replace(duck_regexp_replace($3, '[$]([0-9])', "
@@ -185,16 +199,18 @@ static const struct row {
 	{ "url_encode", 1, "replace(url_encode($1), '%20', '+')" },
 
 	{ "json_array_contains", 2,
-	  "duck_list_contains(duck_json_extract(trino_json($1), '$[*]'), duck_to_json($2))" },
+	  "if(duck_json_type(trino_json($1)) = 'ARRAY', "
+	  "duck_list_contains(duck_json_extract(coalesce(trino_json($1), '[]'), '$[*]'), "
+	  "duck_to_json($2)), NULL)" },
 	{ "json_array_get", 2,
-	  "parse_json(CAST(duck_json_extract(trino_json($1), $2) AS VARCHAR))" },
+	  "parse_json(nullif(CAST(duck_json_extract(trino_json($1), $2) AS VARCHAR), 'null'))" },
 	{ "json_array_length", 1,
 	  "if(duck_json_type(trino_json($1)) = 'ARRAY', json_length($1), NULL)" },
 	{ "json_extract", 2, "parse_json(CAST(" OF_JSON("json_extract") " AS VARCHAR))" },
 	{ "json_extract_scalar", 2,
 	  "CAST(duck_json_extract_string(" OF_JSON("json_value") ", '$') AS VARCHAR)" },
 	{ "json_format", 1, "CAST(duck_json(trino_json($1)) AS VARCHAR)" },
-	{ "json_parse", 1, "parse_json(CAST(trino_json($1) AS VARCHAR))" },
+	{ "json_parse", 1, TRINO_JSON_PARSE("$1") },
 	{ "json_size", 2,
 	  "CAST(cardinality(" OF_JSON("json_keys") ") + " OF_JSON(
 		  "json_array_length") " AS BIGINT)" },
@@ -207,6 +223,8 @@ static const struct row {
 	{ "date_diff", 3,
 	  "CAST(duck_datesub($1, CAST($2 AS DATETIME), CAST($3 AS DATETIME)) AS BIGINT)" },
 	{ "date_trunc", 2, "trino_like(date_trunc($1, $2), $2)" },
+	{ "date_format without %", 2,
+	  "if(locate('%', $2) = 0 AND ($1) IS NOT NULL, $2, date_format($1, $2))" },
 	{ "date_parse", 2, "CAST(str_to_date($1, $2) AS DATETIME)" },
 	{ "format_datetime", 2, "jodatime_format" },
 	{ "parse_datetime", 2, "str_to_jodatime" },
@@ -224,12 +242,12 @@ static const struct row {
 	{ "from_iso8601_timestamp,from_iso8601_timestamp_nanos", 1,
 	  "if(regexp_matches($1, 'T.*[-+Z]'), convert_tz(trino_utc($1), 'UTC', "
 	  "current_timezone()), trino_utc($1))" },
-	{ "to_iso8601", 1, "replace(trino_text($1), ' ', 'T')" },
 	{ "from_unixtime", 1,
-	  "convert_tz(duck_make_timestamp(CAST(round(($1) * 1000) AS BIGINT) * 1000), 'UTC', "
+	  "convert_tz(duck_make_timestamp(CAST(floor(($1) * 1000 + 0.5) AS BIGINT) * 1000), 'UTC', "
 	  "current_timezone())" },
 	{ "from_unixtime", 2,
-	  "convert_tz(duck_make_timestamp(CAST(round(($1) * 1000) AS BIGINT) * 1000), 'UTC', $2)" },
+	  "convert_tz(duck_make_timestamp(CAST(floor(($1) * 1000 + 0.5) AS BIGINT) * 1000), 'UTC', "
+	  "$2)" },
 	{ "from_unixtime", 3, NULL },
 	{ "from_unixtime_nanos", 1,
 	  "convert_tz(duck_make_timestamp(CAST(floor(($1) / 1000.0) AS BIGINT)), 'UTC', "
@@ -237,17 +255,58 @@ static const struct row {
 	{ "to_unixtime", 1, "CAST(epoch(convert_tz($1, current_timezone(), 'UTC')) AS DOUBLE)" },
 	{ "parse_duration", 1, "trino_interval" },
 	{ "to_milliseconds", 1, "duck_epoch_ms" },
+	{ 0 },
 };
 
-static const struct row *find(const struct trino_call *c)
+/* The result is NULL under these conditions: an argument is NULL, or Trino fails. */
+static const struct trino_row guards[] = {
+	{ "array_except,array_intersect", 2, "($2) IS NULL" },
+	{ "array_position,array_remove", 2, "($2) IS NULL" },
+	{ "zip,map_concat", TRINO_ANY, "$n" },
+	{ "zip_with", 3, "($1) IS NULL OR ($2) IS NULL" },
+	{ "width_bucket", 2, "($1) IS NULL" },
+	{ "ngrams", 2, "($2) < 1" },
+	{ "trim_array", 2, "($2) NOT BETWEEN 0 AND cardinality($1)" },
+	{ "slice", 3, "($2) = 0 OR ($3) < 0" },
+	{ "repeat", 2, "($2) < 0" },
+	{ "sequence", 3,
+	  "trino_if($1, 'number', ($3) = 0 OR sign($3) * sign(CAST($2 AS LARGEINT) - ($1)) < 0, "
+	  "false)" },
+	{ "split", 3, "($3) < 1" },
+	{ "bit_count", 2, "bit_shift_right(CAST($1 AS LARGEINT), ($2) - 1) NOT IN (0, -1)" },
+	{ "from_base", 2,
+	  "NOT regexp_matches(lower($1), concat('^[-+]?[', "
+	  "left('0123456789abcdefghijklmnopqrstuvwxyz', $2), ']+$'))" },
+	{ "from_hex", 1, "length($1) % 2 = 1" },
+	{ 0 },
+};
+
+const struct trino_row *trino_find_row(const struct trino_row *table, const struct trino_call *c)
 {
-	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
-		for (struct str rest = str_of(rows[i].names), name; str_split(&rest, ',', &name);)
+	for (const struct trino_row *r = table; r->names; r++)
+		for (struct str rest = str_of(r->names), name; str_split(&rest, ',', &name);)
 			if (str_caseeqs(name, c->name) &&
-			    (rows[i].n == ANY ? c->n || !rows[i].becomes
-			                      : (size_t)rows[i].n == c->n))
-				return &rows[i];
+			    (r->n == TRINO_ANY ? c->n || !r->becomes : (size_t)r->n == c->n))
+				return r;
 	return NULL;
+}
+
+/* What $ and that character stand for. */
+static void add_part(struct buf *b, char which, const struct trino_call *c)
+{
+	const char *clause = which == 'd'   ? c->distinct
+	                     : which == 'o' ? c->order
+	                     : which == 'w' ? c->over
+	                                    : NULL;
+	(void)buf_adds(b, str_of(clause).p);
+	for (size_t i = 0; i < c->n; i++) {
+		if (which == '*' || (size_t)(which - '1') == i)
+			(void)buf_addf(b, "%s%s", i && which == '*' ? ", " : "", c->args[i]);
+		else if (which == 't' && i)
+			(void)buf_addf(b, "%strino_tagged(%s)", i > 1 ? ", " : "", c->args[i]);
+		else if (which == 'n')
+			(void)buf_addf(b, "%s(%s) IS NULL", i ? " OR " : "", c->args[i]);
+	}
 }
 
 static const char *fill(struct trino *p, const char *text, const struct trino_call *c)
@@ -257,31 +316,47 @@ static const char *fill(struct trino *p, const char *text, const struct trino_ca
 	    (str_of(c->distinct).len || str_of(c->order).len || str_of(c->over).len))
 		return trino_missing(p, c->at, trino_text(p, "%s() as an aggregate", c->name));
 	for (; *text; text++) {
-		char which = *text == '$' && strchr("1234*dow", text[1]) ? *++text : '\0';
-		for (size_t i = 0; i < c->n && which; i++)
-			if (which == '*' || (size_t)(which - '1') == i)
-				(void)buf_addf(&b, "%s%s", i && which == '*' ? ", " : "",
-				               c->args[i]);
-		(void)buf_adds(&b, str_of(which == 'd'   ? c->distinct
-		                          : which == 'o' ? c->order
-		                          : which == 'w' ? c->over
-		                                         : NULL)
-		                           .p);
-		(void)buf_add(&b, text, !which);
+		if (*text == '$' && text[1] && strchr("1234*downt", text[1]))
+			add_part(&b, *++text, c);
+		else
+			(void)buf_addc(&b, *text);
 	}
 	return trino_keep(p, &b);
 }
 
-const char *trino_function(struct trino *p, const struct trino_call *c)
+/* Calls that are no row's. NULL: it is another. */
+static const char *special(struct trino *p, const struct trino_call *c)
 {
-	const struct row *r = find(c);
-	const struct plan_function *f = r ? NULL : plan_function(c->name);
-	if (strcasecmp(c->name, "concat") == 0 && c->n) {
+	const struct str name = str_of(c->name);
+	if (str_caseeqs(name, "concat") && c->n) {
 		const char *e = c->args[0];
 		for (size_t i = 1; i < c->n; i++)
 			e = trino_text(p, "trino_concat(%s, %s)", e, c->args[i]);
 		return e;
 	}
+	if (str_caseeqs(name, "date") && c->n == 1)
+		return trino_as_date(p, c->args[0]);
+	if (str_caseeqs(name, "to_iso8601") && c->n == 1) {
+		trino_translated(p, c->at, c->name);
+		return trino_text(p, "replace(%s, ' ', 'T')", trino_as_text(p, c->args[0]));
+	}
+	/* StarRocks takes yyyy-MM-dd for a format. */
+	if (str_caseeqs(name, "date_format") && c->n == 2 &&
+	    (*c->args[1] != '\'' || !strchr(c->args[1], '%')))
+		return TRINO_CALL(p, c->at, "date_format without %", c->args[0], c->args[1]);
+	return NULL;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): special() calls it once, for a row */
+const char *trino_function(struct trino *p, const struct trino_call *c)
+{
+	const char *text = special(p, c);
+	if (text)
+		return text;
+	const struct trino_row *r = p->exact ? trino_exact_row(c) : NULL,
+			       *guard = trino_find_row(guards, c);
+	r = r ? r : trino_find_row(rows, c);
+	const struct plan_function *f = r ? NULL : plan_function(c->name);
 	bool syntax = strcasecmp(c->name, "coalesce") == 0 ||
 	              strcasecmp(c->name, "grouping") == 0 || strcasecmp(c->name, "count") == 0;
 	if (r ? !r->becomes
@@ -292,6 +367,7 @@ const char *trino_function(struct trino *p, const struct trino_call *c)
 		                                c->n, c->n == 1 ? "" : "s"));
 	if (r)
 		trino_translated(p, c->at, c->name);
-	const char *text = r ? r->becomes : c->name;
-	return fill(p, strchr(text, '(') ? text : trino_text(p, GROUPED("%s", "$*"), text), c);
+	text = r ? r->becomes : c->name;
+	text = strchr(text, '(') ? text : trino_text(p, GROUPED("%s", "$*"), text);
+	return fill(p, guard ? trino_text(p, "if(%s, NULL, %s)", guard->becomes, text) : text, c);
 }

@@ -1,88 +1,7 @@
-/* Literals, casts and calls. */
+/* Literals and calls. */
+#include <float.h>
+
 #include "engine/parser/trino/trino_priv.h"
-
-static const char *type(struct trino *p);
-
-static const char *field(struct trino *p)
-{
-	if (trino_is(trino_peek(p), ", ) ("))
-		(void)trino_missing(p, p->t.at, "a ROW type without names");
-	const char *name = trino_is(trino_peek(p), ", ) (") ? "" : trino_name(p);
-	return trino_text(p, "%s %s", name, type(p));
-}
-
-static const char *any_type(struct trino *p)
-{
-	struct sql_token t = p->t;
-	const char *name = t.kind == SQL_TOK_WORD ? trino_take(p) : trino_unexpected(p, "a type");
-	if (trino_is(t, "ARRAY MAP ROW")) {
-		bool row = trino_is(t, "ROW"), angles = trino_accept(p, "<");
-		if (!angles)
-			trino_expect(p, "(");
-		const char *inside = trino_list(p, row ? field : type);
-		trino_expect(p, angles ? ">" : ")");
-		return trino_text(p, "%s<%s >", row ? "STRUCT" : name, inside);
-	}
-	const char *size = trino_accept(p, "(") ? trino_closed(p, trino_list(p, trino_value)) : "";
-	(void)trino_option(p, "PRECISION|WITH TIME ZONE|WITHOUT TIME ZONE");
-	if (trino_is(t, "DECIMAL"))
-		return trino_text(p, "DECIMAL%s", *size ? size : "(38, 0)");
-	if (trino_is(t, "VARCHAR CHAR UUID"))
-		return trino_text(p, "VARCHAR%s", size);
-	if (!trino_is(t, "BOOLEAN TINYINT SMALLINT INT INTEGER BIGINT REAL DOUBLE DATE TIMESTAMP "
-	                 "VARBINARY JSON"))
-		return trino_missing(p, t.at, trino_text(p, "the type %s", name));
-	return trino_is(t, "REAL") ? "FLOAT" : trino_is(t, "TIMESTAMP") ? "DATETIME" : name;
-}
-
-static const char *type(struct trino *p)
-{
-	return trino_deeper(p, any_type);
-}
-
-static const char *cast(struct trino *p, size_t at)
-{
-	const char *e = trino_expression(p);
-	trino_expect(p, "AS");
-	struct sql_token t = p->t;
-	const char *to = type(p), *size = strchr(to, '(');
-	trino_expect(p, ")");
-	if (trino_is(t, "TINYINT SMALLINT INT INTEGER BIGINT"))
-		return TRINO_CALL(p, at, "CAST to a whole number", e, to);
-	if (trino_is(t, "VARCHAR CHAR"))
-		return size ? trino_text(p, "left(%s, %s)", TRINO_CALL(p, at, "CAST to text", e),
-		                         size)
-		            : TRINO_CALL(p, at, "CAST to text", e);
-	if (trino_is(t, "ARRAY MAP"))
-		return TRINO_CALL(p, at, "CAST to a container", e, to);
-	return trino_is(t, "JSON") ? TRINO_CALL(p, at, "CAST to JSON", e)
-	                           : trino_text(p, "CAST(%s AS %s)", e, to);
-}
-
-/* TIMESTAMP '2024-02-29 01:02 Europe/Berlin' is that moment in the session's zone. */
-static const char *timestamp(struct trino *p, const char *text)
-{
-	int day = (int)strcspn(text, " "), clock = day + (int)strspn(text + day, " 0123456789:.");
-	if (!text[clock] || text[clock] == '\'')
-		return trino_text(p, "CAST(%s AS DATETIME)", text);
-	return trino_text(p, "convert_tz(CAST(%.*s' AS DATETIME), '%s, current_timezone())", clock,
-	                  text, text + clock);
-}
-
-static const char *typed_literal(struct trino *p)
-{
-	struct sql_token t = p->t;
-	if (trino_accept(p, "X"))
-		return trino_text(p, "unhex(replace(%s, ' ', ''))", trino_take(p));
-	const char *to = type(p), *text = trino_take(p);
-	int len = (int)strlen(text) - 2;
-	trino_translated(p, t.at, "a literal with its type");
-	if (trino_is(t, "DECIMAL") && len > 0 &&
-	    (int)strspn(text + 1 + (text[1] == '-'), "0123456789.") + (text[1] == '-') == len)
-		return trino_text(p, "(%.*s)", len, text + 1);
-	return trino_is(t, "TIMESTAMP") ? timestamp(p, text)
-	                                : trino_text(p, "CAST(%s AS %s)", text, to);
-}
 
 static const char *interval(struct trino *p)
 {
@@ -103,7 +22,14 @@ static const char *number(struct trino *p)
 	const char *text = trino_keep(p, &b);
 	if (text[strspn(text, "0123456789.eE+-")])
 		return trino_missing(p, at, trino_text(p, "the number %s", text));
-	return strpbrk(text, "eE") ? trino_text(p, "CAST(%s AS DOUBLE)", text) : text;
+	const bool has_point = p->athena && strchr(text, '.'), has_exponent = strpbrk(text, "eE");
+	if (has_point && !has_exponent)
+		trino_translated(p, at, "a number with a point, as a DOUBLE");
+	if (!has_point && !has_exponent)
+		return text;
+	/* A long DECIMAL would be rounded twice. */
+	return trino_text(p, strlen(text) > DBL_DIG ? "CAST('%s' AS DOUBLE)" : "CAST(%s AS DOUBLE)",
+	                  text);
 }
 
 static const char *cases(struct trino *p)
@@ -169,6 +95,7 @@ static const char *call(struct trino *p)
 		                                       : "trim";
 	(void)trino_accept(p, "FROM");
 	const char *word = "";
+	p->tries += trino_is(t, "TRY");
 	for (bool more = !trino_at(p, ")"); more;) {
 		const char *e = trino_is(t, "POSITION") ? trino_value(p) : argument(p);
 		bool turned = strcmp(word, trino_is(t, "TRIM") ? " FROM" : " IN") == 0;
@@ -181,6 +108,7 @@ static const char *call(struct trino *p)
 		                                        ? ",|FROM|FOR|IN"
 		                                        : ","));
 	}
+	p->tries -= trino_is(t, "TRY");
 	after_arguments(p, &c);
 	c.args = args.v;
 	c.n = args.n;
@@ -213,7 +141,7 @@ const char *trino_primary(struct trino *p)
 	if (trino_accept(p, "CASE"))
 		return cases(p);
 	if (*trino_option(p, "CAST (|TRY_CAST ("))
-		return cast(p, t.at);
+		return trino_cast(p, t.at, trino_is(t, "TRY_CAST"));
 	if (trino_accept(p, "ARRAY [")) {
 		const char *items = trino_at(p, "]") ? "" : trino_list(p, trino_expression);
 		trino_expect(p, "]");
@@ -226,7 +154,7 @@ const char *trino_primary(struct trino *p)
 	if (!trino_at_name(p))
 		return trino_unexpected(p, "a value");
 	if (next.kind == SQL_TOK_STRING)
-		return typed_literal(p);
+		return trino_typed_literal(p);
 	if (trino_is(next, "("))
 		return call(p);
 	if (trino_is(t, "CURRENT_DATE CURRENT_TIME CURRENT_TIMESTAMP LOCALTIME LOCALTIMESTAMP "

@@ -12,12 +12,17 @@ struct trino_notes { /* of what was translated, and of all that is missing */
 	void (*note)(void *arg, size_t at, bool missing, const char *what);
 	void *arg;
 };
-int trino_translate(struct str sql, const struct trino_notes *notes /* may be NULL */,
-                    struct buf *out, struct err *err);
+struct trino_options {
+	bool athena; /* a literal with a decimal point is a DOUBLE */
+	int level;   /* the feature level: every node must know the functions of the result */
+	const struct trino_notes *notes; /* may be NULL */
+};
+int trino_translate(struct str sql, const struct trino_options *options, struct buf *out,
+                    struct err *err);
 /* As sql_split(); a backslash is a character like any other. */
 int trino_split(struct str *rest, struct str *ret);
 
 /* Reports on the statements in these files, and in *.sql of these folders. The exit status: 1 when one does not run. */
-int trino_check(char *const *paths, FILE *out);
+int trino_check(char *const *paths, bool athena, FILE *out);
 
 #endif

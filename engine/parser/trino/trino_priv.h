@@ -12,6 +12,13 @@ struct trino {
 	size_t bytes;
 	int depth, rc;
 	bool updates; /* SET is no alias */
+	int tries;    /* the enclosing calls of TRY and TRY_CAST */
+	struct {      /* the latest expression whose type is written as a TIMESTAMP */
+		const char *text;
+		int digits; /* of a second */
+	} timestamp;
+	bool athena;
+	bool exact; /* the nodes have the functions of feature level 20 */
 	const struct trino_notes *notes;
 	struct err *err;
 };
@@ -47,6 +54,10 @@ const char *trino_window(struct trino *p);
 const char *trino_expression(struct trino *p);
 const char *trino_value(struct trino *p); /* without comparisons and what binds looser */
 const char *trino_primary(struct trino *p);
+const char *trino_cast(struct trino *p, size_t at, bool tried); /* after its parenthesis */
+const char *trino_typed_literal(struct trino *p);
+const char *trino_as_text(struct trino *p, const char *e);
+const char *trino_as_date(struct trino *p, const char *e);
 
 struct trino_call {
 	size_t at;
@@ -55,6 +66,23 @@ struct trino_call {
 	size_t n;
 	const char *distinct, *order, *over /* with FILTER */; /* may be NULL */
 };
+
+enum { TRINO_ANY = -1 };
+/* `becomes` is a name, for the same call of that function, or a text. There $1… are the arguments and $* all; $d is DISTINCT, $o ORDER BY,
+ * $w FILTER and OVER, $t the values of format(), and $n whether an argument is NULL.
+ * duck_f() is DuckDB's f(); trino_if(x, 'date', a, b) is a when x is a DATE. NULL: StarRocks' is another function. */
+struct trino_row {
+	const char *names;
+	int n; /* of arguments */
+	const char *becomes;
+};
+/* The table ends with an empty one. NULL: none is for the call. */
+const struct trino_row *trino_find_row(const struct trino_row *table, const struct trino_call *c);
+/* The same of functions_exact.c. */
+const struct trino_row *trino_exact_row(const struct trino_call *c);
+#define TRINO_JSON_PARSE(text) "parse_json(CAST(duck_json(trino_json(" text ")) AS VARCHAR))"
+#define TRINO_SHIFT "(CAST($1 AS BIGINT) * bit_shift_left(CAST(1 AS BIGINT), $2))"
+
 const char *trino_function(struct trino *p, const struct trino_call *c);
 #define TRINO_CALL(p, place, called, ...)                                                      \
 	trino_function(p, &(struct trino_call){ .at = (place),                                 \

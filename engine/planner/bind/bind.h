@@ -101,6 +101,7 @@ struct bind_catalog { /* where tables come from */
 	bool streams;    /* The query cannot run again once it has sent rows. */
 	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */
 	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */
+	bool athena;   /* SQL_MODE_ATHENA */
 	bool sketches; /* results keep the binary form of BITMAP, HLL and PERCENTILE */
 };
 /* The catalog of engine/catalog; who asks for views sets view. */

@@ -49,6 +49,7 @@ struct bind {
 	size_t relations, ctes; /* numbers given so far */
 	size_t copied;          /* operands, for ast_count_copy() */
 	bool owner;             /* what a view reads is bound, by its owner's rights */
+	bool athena;            /* the text at hand has SQL_MODE_ATHENA */
 	VEC(const struct plan_table *) protected_tables;
 	bool in_policy;     /* its tables are not those of the query's snapshot */
 	size_t views, deep; /* opened so far; around what is bound now */

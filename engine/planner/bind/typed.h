@@ -38,6 +38,7 @@ struct typed {
 	size_t computed;               /* constants that the catalog has computed so far */
 	size_t wrapped;                /* names given to queries that were put into others */
 	size_t trials;                 /* bindings of recursive parts so far */
+	struct types_type noted;       /* for the enclosing trino_same() */
 	json_t *probes;                /* for the catalog's check_types, or NULL */
 	struct err *err;
 };

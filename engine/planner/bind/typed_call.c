@@ -9,6 +9,7 @@
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_trino.h"
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
@@ -477,6 +478,8 @@ static int overloaded_call(const struct typed_call *c, const char *name, struct 
 		*ret = types_of(TYPES_VARCHAR);
 		return 0;
 	}
+	if (bind_trino_interval_field(c, name, ret))
+		return 0;
 	int rc = bind_typed_decimal(c, name, ret);
 	if (rc == 0)
 		rc = bind_typed_check(c, name);

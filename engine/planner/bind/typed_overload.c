@@ -263,6 +263,12 @@ static bool whole(const struct typed_call *c, struct types_type *ret)
 /* Trino's ceil() and floor() */
 static bool trino_whole(const struct typed_call *c, struct types_type *ret)
 {
+	if (types_is_decimal(c->types[0]))
+		return bind_typed_decimal(c,
+		                          strcmp(ast_str(c->e, "function_name"), "duck_ceil") == 0
+		                                  ? "ceil"
+		                                  : "floor",
+		                          ret) > 0;
 	return types_is_integer(c->types[0]) && whole(c, ret);
 }
 

@@ -1,10 +1,14 @@
 /* Where Trino's rules depend on types: the calls that engine/parser/trino leaves to be decided here. */
+#include "engine/planner/bind/typed_trino.h"
+
+#include "engine/common/types/java_text.h"
 #include "engine/common/types/parts.h"
-#include "engine/planner/bind/typed.h"
+#include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed_time.h"
 #include "engine/common/types/decimal256.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "lib/base/mem.h"
 #include "lib/data/json.h"
 
 struct call {
@@ -20,13 +24,25 @@ static bool is_array(struct types_type t)
 
 static bool is_of(struct types_type t, struct str class)
 {
-	return str_eqs(class, "array") ? is_array(t)
-	       : str_eqs(class, "map") ? bind_typed_shape(t) == TYPES_MAP
-	       : str_eqs(class, "fraction")
-	               ? (types_is_numeric(t) || types_is_decimal(t)) && !types_is_integer(t)
-	       : str_eqs(class, "json")
-	               ? t.kind == TYPES_JSON
-	               : t.kind == (str_eqs(class, "date") ? TYPES_DATE : TYPES_VARBINARY);
+	const bool number = types_is_numeric(t) || types_is_decimal(t);
+	const struct {
+		const char *name;
+		bool holds;
+	} classes[] = {
+		{ "array", is_array(t) },
+		{ "map", bind_typed_shape(t) == TYPES_MAP },
+		{ "number", number },
+		{ "fraction", number && !types_is_integer(t) },
+		{ "whole", types_is_integer(t) && t.kind <= TYPES_BIGINT },
+		{ "int", types_is_integer(t) && t.kind <= TYPES_INT },
+		{ "json", t.kind == TYPES_JSON },
+		{ "date", t.kind == TYPES_DATE },
+		{ "interval", t.kind == TYPES_INTERVAL },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(classes); i++)
+		if (str_eqs(class, classes[i].name))
+			return classes[i].holds;
+	return t.kind == TYPES_VARBINARY;
 }
 
 static json_t *cast_to(struct call *c, json_t *e, struct types_type to)
@@ -34,6 +50,19 @@ static json_t *cast_to(struct call *c, json_t *e, struct types_type to)
 	char name[32];
 	types_print(c->result = to, name, sizeof(name));
 	return ast_new_cast(e, name);
+}
+
+static json_t *apply(struct call *c, const char *macro, struct types_type result)
+{
+	c->result = result;
+	return sql_macro(macro, json_pack("[o,o*]", c->a, c->b));
+}
+
+static json_t *unchanged(struct call *c)
+{
+	json_decref(c->b);
+	c->result = c->x;
+	return c->a;
 }
 
 static json_t *tried(json_t *e, const char *type)
@@ -56,16 +85,22 @@ static json_t *divide(struct call *c)
 	bool integers = types_is_integer(c->x) && types_is_integer(c->y);
 	if (c->x.kind == TYPES_UNKNOWN || c->y.kind == TYPES_UNKNOWN)
 		return ast_new_operator("//", c->a, ast_new_call2("nullif", c->b, ast_new_int(0)));
-	json_t *e = arithmetic_call(c, integers ? "//" : "/");
-	const struct types_type quotient = c->result;
+	const bool exact = (types_is_exact(c->x) || types_is_decimal(c->x)) &&
+	                   (types_is_exact(c->y) || types_is_decimal(c->y));
+	if (integers || !exact)
+		return arithmetic_call(c, integers ? "//" : "/");
+	struct types_type types[] = { c->x, c->y }, left, right;
+	const struct types_type usual =
+		bind_typed_ordinary(c->t, types_arithmetic("/", c->x, c->y, &left, &right));
 	const int scale = c->x.scale > c->y.scale ? c->x.scale : c->y.scale;
-	if (quotient.kind == TYPES_DECIMAL256) {
-		c->result = types_decimal256(quotient.precision, scale);
-		plan_convert(e, quotient, c->result);
-	}
-	bool decimal =
-		quotient.kind == TYPES_DECIMAL && types_is_exact(c->x) && types_is_exact(c->y);
-	return decimal ? cast_to(c, e, types_decimal(TYPES_DECIMAL_MAX, scale)) : e;
+	struct types_type result = usual.kind == TYPES_DECIMAL256
+	                                   ? types_decimal256(usual.precision, scale)
+	                                   : types_decimal(TYPES_DECIMAL_MAX, scale);
+	result.origin.narrowed = usual.origin.narrowed; /* an overflow then widens it */
+	json_t *e = ast_new_operator("/", c->a, c->b);
+	c->result = bind_typed_decimal_operator(
+		&(struct typed_call){ c->t, e, (json_t *[]){ c->a, c->b }, types, 2 }, "/", result);
+	return e;
 }
 
 static json_t *shift(struct call *c, const char *op)
@@ -94,7 +129,9 @@ static json_t *minus(struct call *c)
 static json_t *as_array(json_t *e, struct types_type own, struct types_type other)
 {
 	bool item = is_array(other) && own.kind != TYPES_UNKNOWN && own.kind != TYPES_NULL;
-	return item ? ast_new_call1("list_pack", e) : e;
+	return item && !is_array(own) ? sql_macro("(x) -> CASE WHEN x IS NOT NULL THEN [x] END",
+	                                          json_pack("[o]", e))
+	                              : e;
 }
 
 static json_t *concat(struct call *c)
@@ -104,21 +141,69 @@ static json_t *concat(struct call *c)
 	return ast_new_operator("||", as_array(c->a, c->x, c->y), as_array(c->b, c->y, c->x));
 }
 
-/* a, with the type that Trino takes from b. */
+/* a, with the type that Trino takes from b. Of a DECIMAL it is a whole number. */
 static json_t *like(struct call *c)
 {
-	json_decref(c->b);
-	c->result = c->x;
-	return c->y.kind == TYPES_DATE || c->y.kind == TYPES_DOUBLE || types_is_integer(c->y)
-	               ? cast_to(c, c->a, c->y)
-	               : c->a;
+	json_t *e = unchanged(c);
+	if (c->y.kind == TYPES_DECIMAL && c->x.kind != TYPES_UNKNOWN)
+		return cast_to(c, e,
+		               types_decimal(types_integer_digits(c->y) + (c->y.scale > 0), 0));
+	return c->y.kind == TYPES_DATE || c->y.kind == TYPES_DOUBLE || c->y.kind == TYPES_FLOAT ||
+	                       types_is_integer(c->y)
+	               ? cast_to(c, e, c->y)
+	               : e;
 }
 
+/* The mean a, with the type of the decimals b. Its quotient is rounded only once. */
 static json_t *scaled(struct call *c)
 {
-	json_decref(c->b);
-	c->result = c->x;
-	return c->y.kind == TYPES_DECIMAL ? cast_to(c, c->a, c->y) : c->a;
+	json_t *e = unchanged(c);
+	if (c->y.kind != TYPES_DECIMAL)
+		return e;
+	if (str_starts(str_of(ast_str(e, "function_name")), "roost_divide_"))
+		json_object_set_new(e, "function_name",
+		                    json_sprintf("roost_divide_%d", c->y.scale));
+	return cast_to(c, e, c->y);
+}
+
+/* trino_same(f(trino_noted(x), …)) gives the result the scale of x, and does not repeat x. */
+static json_t *noted(struct call *c)
+{
+	c->t->noted = c->x;
+	return unchanged(c);
+}
+
+/* Likewise, for a function of strings that also takes bytes and then returns bytes. */
+static json_t *characters(struct call *c)
+{
+	c->t->noted = c->x.kind == TYPES_VARBINARY ? c->x : c->t->noted;
+	return c->x.kind == TYPES_VARBINARY
+	               ? apply(c, "(x) -> roost_trino_characters(x)", types_of(TYPES_VARCHAR))
+	               : unchanged(c);
+}
+
+static json_t *same(struct call *c)
+{
+	struct types_type to = c->t->noted;
+	if (to.kind == TYPES_VARBINARY && c->x.kind == TYPES_VARCHAR)
+		return apply(c, "(x) -> roost_trino_bytes(x)", to);
+	const bool differs = types_is_integer(to)
+	                             ? types_is_numeric(c->x) && !types_is_integer(c->x)
+	                             : to.kind == TYPES_DECIMAL && c->x.kind == TYPES_DECIMAL &&
+	                                       c->x.scale != to.scale;
+	if (!differs)
+		return unchanged(c);
+	if (to.kind == TYPES_DECIMAL) /* rounding may add a digit */
+		to = types_decimal(to.precision + (to.precision < TYPES_DECIMAL_MAX), to.scale);
+	return cast_to(c, c->a, to);
+}
+
+/* To b digits of a second. */
+static json_t *rounded(struct call *c)
+{
+	return c->x.kind == TYPES_DATETIME ? apply(c, "(x, n) -> roost_trino_round_time(x, n)",
+	                                           types_of(TYPES_DATETIME))
+	                                   : unchanged(c);
 }
 
 static json_t *text(struct call *c)
@@ -142,6 +227,37 @@ static json_t *json(struct call *c)
 	return tried(c->a, "JSON");
 }
 
+/* The text of a JSON value, or of any other value as JSON. */
+static json_t *document(struct call *c)
+{
+	return types_is_text(c->x) ? unchanged(c) : cast_to(c, json(c), types_of(TYPES_VARCHAR));
+}
+
+/* An argument of format(), as types_java_format() takes it. */
+static json_t *tagged(struct call *c)
+{
+	static const char by_duckdb[] = "(x) -> CASE WHEN regexp_matches(typeof(x), 'INT(EGER)?$') "
+					"THEN 'i' WHEN typeof(x) IN "
+					"('FLOAT', 'DOUBLE') THEN 'r' WHEN "
+					"regexp_matches(typeof(x), '^DECIMAL.*[)]$') THEN "
+					"'c' ELSE 's' END || CAST(x AS VARCHAR)";
+	const struct types_type text = types_of(TYPES_VARCHAR);
+	if (c->x.kind == TYPES_UNKNOWN && !c->x.nested)
+		return apply(c, by_duckdb, text);
+	const enum types_java_tag tag = types_is_integer(c->x)       ? TYPES_JAVA_INTEGER
+	                                : types_is_decimal(c->x)     ? TYPES_JAVA_DECIMAL
+	                                : types_is_numeric(c->x)     ? TYPES_JAVA_DOUBLE
+	                                : types_is_time(c->x)        ? TYPES_JAVA_TIME
+	                                : c->x.kind == TYPES_BOOLEAN ? TYPES_JAVA_BOOLEAN
+	                                                             : TYPES_JAVA_STRING;
+	if (types_is_decimal(c->x))
+		plan_convert(c->a, c->x, text);
+	else if (types_has_decimal256(c->x))
+		(void)bind_typed_narrow(c->t, c->a, c->x);
+	autofree char *macro = xasprintf("(x) -> '%c' || CAST(x AS VARCHAR)", tag);
+	return apply(c, macro, text);
+}
+
 static json_t *utc(struct call *c)
 {
 	return cast_to(c, tried(c->a, "TIMESTAMPTZ"), types_of(TYPES_DATETIME));
@@ -163,19 +279,41 @@ static int reduce(struct typed *t, json_t *e)
 	return rc < 0 ? rc : bind_typed_expr(t, ast_argument(e, 2), &type);
 }
 
-int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret)
+bool bind_trino_interval_field(const struct typed_call *c, const char *name, struct types_type *ret)
+{
+	static const char *const fields[][2] = {
+		{ "year", "(i) -> year(i)" },
+		{ "month", "(i) -> month(i)" },
+		{ "day", "(i) -> epoch_ms(i) DIV 86400000" },
+		{ "hour", "(i) -> epoch_ms(i) DIV 3600000 % 24" },
+		{ "minute", "(i) -> epoch_ms(i) DIV 60000 % 60" },
+		{ "second", "(i) -> epoch_ms(i) DIV 1000 % 60" },
+	};
+	for (size_t i = 0; c->n == 1 && c->types[0].kind == TYPES_INTERVAL && i < ARRAY_LEN(fields);
+	     i++) {
+		if (strcmp(name, fields[i][0]) != 0)
+			continue;
+		plan_become(c->e, sql_macro(fields[i][1], json_pack("[O]", c->args[0])));
+		*ret = types_of(TYPES_BIGINT);
+		return true;
+	}
+	return false;
+}
+
+static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 {
 	static const struct {
 		const char *name;
 		json_t *(*rule)(struct call *c);
-	} rules[] = { { "trino_divide", divide }, { "trino_plus", plus },
-		      { "trino_minus", minus },   { "trino_concat", concat },
-		      { "trino_like", like },     { "trino_scaled", scaled },
-		      { "trino_text", text },     { "trino_json", json },
-		      { "trino_utc", utc },       { "trino_interval", interval } };
+	} rules[] = { { "trino_divide", divide },     { "trino_plus", plus },
+		      { "trino_minus", minus },       { "trino_concat", concat },
+		      { "trino_like", like },         { "trino_scaled", scaled },
+		      { "trino_text", text },         { "trino_json", json },
+		      { "trino_utc", utc },           { "trino_interval", interval },
+		      { "trino_noted", noted },       { "trino_characters", characters },
+		      { "trino_same", same },         { "trino_rounded", rounded },
+		      { "trino_document", document }, { "trino_tagged", tagged } };
 	struct call c = { .t = t, .a = ast_argument(e, 0), .b = ast_argument(e, 1) };
-	if (data_is(e, "function_name", "trino_reduce"))
-		return reduce(t, e);
 	int rc = bind_typed_expr(t, c.a, &c.x);
 	if (rc == 0 && c.b)
 		rc = bind_typed_expr(t, c.b, &c.y);
@@ -196,4 +334,19 @@ int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret)
 	                                  ? 2
 	                                  : 3)); /* trino_if */
 	return bind_typed_expr(t, e, ret);
+}
+
+int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret)
+{
+	if (data_is(e, "function_name", "trino_reduce"))
+		return reduce(t, e);
+	if (data_is(e, "function_name", "trino_for"))
+		return bind_trino_for(t, e, ret);
+	if (!data_is(e, "function_name", "trino_same"))
+		return apply_rule(t, e, ret);
+	const struct types_type outer = t->noted;
+	t->noted = types_of(TYPES_UNKNOWN);
+	const int rc = apply_rule(t, e, ret);
+	t->noted = outer;
+	return rc;
 }

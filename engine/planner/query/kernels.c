@@ -169,6 +169,22 @@ static json_t *earlier_time(const json_t *call, const char *name)
 	return macro ? sql_macro(macro, json_pack("[o]", ast_arg(call, 0))) : NULL;
 }
 
+/* Workers before level 20 divide to six places or more. Only Trino's dialect asks for fewer. */
+static json_t *earlier_quotient(const json_t *call, const char *name)
+{
+	enum { LEAST_PLACES = 6 };
+	static const char prefix[] = "roost_divide_";
+	int64_t scale = 0;
+	if (!str_starts(str_of(name), prefix) ||
+	    str_to_i64(str_of(name + strlen(prefix)), &scale) < 0 || scale >= LEAST_PLACES)
+		return NULL;
+	autofree char *type = xasprintf("DECIMAL(%d,%d)", TYPES_DECIMAL_MAX, (int)scale);
+	json_t *longer = ast_alias(json_deep_copy(call), "");
+	json_object_set_new(longer, "function_name",
+	                    json_sprintf("%s%d", prefix, (int)scale + LEAST_PLACES));
+	return ast_new_cast(longer, type);
+}
+
 /* Decimals above 38 digits are summed as unscaled integers, and only the total is formatted. */
 static json_t *wide_sum_kernel(const json_t *call)
 {
@@ -192,6 +208,9 @@ static json_t *implementation(json_t *node, int level)
 	json_t *time = level && level < META_LEVEL_16 ? earlier_time(node, name) : NULL;
 	if (time)
 		return time;
+	json_t *quotient = level && level < META_LEVEL_20 ? earlier_quotient(node, name) : NULL;
+	if (quotient)
+		return quotient;
 	json_t *json = plan_exact_json(node, level);
 	if (json || level < META_LEVEL_14)
 		return json;

@@ -111,6 +111,7 @@ static void digest(struct rewrite_view *v, uint64_t (*rows_id)(const struct plan
 			v->versions += plan_file_version(t, k);
 		json_t *lake = json_copy(t->lake);
 		(void)json_object_del(lake, "told");
+		(void)json_object_del(lake, "lower_keys"); /* it is part of the schema */
 		(void)json_object_del(lake, "whole_bytes");
 		(void)json_object_del(lake, "spread_bytes");
 		(void)json_object_del(lake, "pruned_by");

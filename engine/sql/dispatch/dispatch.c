@@ -3,6 +3,7 @@
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/privileges.h"
 #include "engine/parser/grammar/standard.h"
+#include "engine/catalog/state/level.h"
 #include "engine/parser/trino/trino.h"
 #include "engine/sql/session/escapes.h"
 #include "engine/sql/session/audit.h"
@@ -33,7 +34,9 @@ int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to
 		return SQL_ERR(1064);
 	if (!s->trino)
 		return sql_mode_translate(s, sql, sql_hints_modes(s, *sql), to, err);
-	int rc = trino_translate(*sql, NULL, to, err);
+	const struct trino_options options = { .athena = s->athena,
+		                               .level = meta_level(s->server->meta) };
+	int rc = trino_translate(*sql, &options, to, err);
 	*sql = buf_str(to);
 	return rc;
 }
@@ -154,7 +157,7 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	struct sql_hints hints = { 0 };
 	struct sql_binding *outer = TAKE_PTR(s->binding);
 	const char *db = NULL;
-	bool trino = s->trino;
+	const bool trino = s->trino, athena = s->athena;
 	sql_error_mark(err, NULL);
 	int rc = sql_check_online(s->server->meta, st, err);
 	if (rc == 0)
@@ -185,8 +188,10 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	if (rc < 0)
 		sql_diagnose(s, st, sql, err);
 	sql_hints_end(s, &hints);
-	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
+	if (rc < 0 || st->kind != SQL_STATEMENT_SET) { /* only an OK tells the client */
 		s->trino = trino;
+		s->athena = athena;
+	}
 	s->changes_db = s->changes_table = NULL;
 	return rc;
 }

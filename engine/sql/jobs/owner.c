@@ -26,7 +26,9 @@ json_t *sql_owner_of(const struct sql_session *s)
 {
 	json_t *variables = saved(s->variables);
 	json_object_set_new(variables, "sql_dialect",
-	                    json_string(s->trino ? "trino" : "StarRocks"));
+	                    json_string(s->athena  ? "athena"
+	                                : s->trino ? "trino"
+	                                           : "StarRocks"));
 	return json_pack("{s:s, s:I, s:o*, s:s, s:o, s:o, s:o*}", "user", s->user, "made",
 	                 (json_int_t)s->made, "roles", sql_stored_roles(s), "db", s->db,
 	                 "variables", variables, "user_variables", saved(s->user_variables),

@@ -322,6 +322,7 @@ struct bind_catalog sql_query_catalog(struct sql_query *q)
 	catalog.view_arg = q;
 	catalog.files = files_table;
 	catalog.external = external_table;
+	catalog.athena = q->cx->modes & SQL_MODE_ATHENA;
 	catalog.partitions = sql_partitions_view;
 	catalog.files_arg = q;
 	catalog.disabled_rules = q->cx->disabled_rules;

@@ -25,6 +25,7 @@ struct sql_session {
 	struct map *prepared;       /* name -> text, of PREPARE */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
 	bool trino; /* sql_dialect as of its login or last SET: its client must know before it quotes a text */
+	bool athena;              /* likewise; it implies `trino` */
 	bool driver_transactions; /* the global roost_driver_transactions as of its login */
 	bool runs_stored;         /* of a task or load job: its statements come from the catalog */
 	bool told_no_escapes;     /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */

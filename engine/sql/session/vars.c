@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/catalog/state/level.h"
 #include "engine/common/exec/preagg.h"
 #include "engine/planner/query/rules.h"
 #include "engine/sql/session/charset.h"
@@ -429,6 +430,22 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 	               v->name, value, allowed);
 }
 
+static int check_dialect(const struct sql_session *s, const char *value, struct err *err)
+{
+	const bool athena = strcasecmp(value, "athena") == 0;
+	if (athena && !meta_level_reached(s->server->meta, META_LEVEL_20))
+		return err_set(err, SQL_ERR(1231),
+		               "sql_dialect 'athena' needs feature level %d; see SHOW PROC "
+		               "'/feature_level'",
+		               META_LEVEL_20);
+	if (athena || strcasecmp(value, "trino") == 0 || strcasecmp(value, "starrocks") == 0)
+		return 0;
+	return err_set(err, SQL_ERR(1231),
+	               "Variable 'sql_dialect' can't be set to the value of '%s': StarRocks, trino "
+	               "or athena",
+	               value);
+}
+
 static int checked(const struct sql_session *s, const struct var *v, const char *value, char **ret,
                    struct err *err)
 {
@@ -461,12 +478,8 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 	    !s->server->s3_json)
 		return err_set(err, SQL_ERR(1231),
 		               "exchange_medium 'bucket' needs aws_s3_path in fe.conf");
-	if (strcmp(v->name, "sql_dialect") == 0 && strcasecmp(value, "trino") != 0 &&
-	    strcasecmp(value, "starrocks") != 0)
-		return err_set(err, SQL_ERR(1231),
-		               "Variable 'sql_dialect' can't be set to the value of '%s': "
-		               "StarRocks or trino",
-		               value);
+	if (strcmp(v->name, "sql_dialect") == 0 && check_dialect(s, value, err) < 0)
+		return err->code;
 	unsigned modes = 0;
 	if (strcmp(v->name, "sql_mode") == 0) {
 		*ret = sql_escapes_stored(s, value);
@@ -486,7 +499,8 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 static void note_dialect(struct sql_session *s)
 {
 	autofree char *dialect = value_of(s, find("sql_dialect"), SQL_SCOPE_SESSION);
-	s->trino = strcasecmp(dialect, "trino") == 0;
+	s->athena = strcasecmp(dialect, "athena") == 0;
+	s->trino = s->athena || strcasecmp(dialect, "trino") == 0;
 }
 
 void sql_var_note_login(struct sql_session *s)

@@ -45,7 +45,7 @@ function addStatement(text) {
 
 // The ranges of the statements, from their first token to their semicolon. In the Trino dialect, # and \ are ordinary characters.
 function statementsOf(text) {
-  const tokens = /trino/i.test(variables.sql_dialect) ? /(--.*|\/\*[^]*?\*\/)|'[^']*'?|"[^"]*"?|\S/g
+  const tokens = /trino|athena/i.test(variables.sql_dialect) ? /(--.*|\/\*[^]*?\*\/)|'[^']*'?|"[^"]*"?|\S/g
     : /(--.*|#.*|\/\*(?!!)[^]*?\*\/)|\/\*[^]*?\*\/|'(?:[^'\\]+|\\[^])*'?|"(?:[^"\\]+|\\[^])*"?|`[^`]*`?|\S/g;
   const all = [];
   let current = null;
