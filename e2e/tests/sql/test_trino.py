@@ -87,6 +87,13 @@ def test_expressions_have_trinos_values_on_constants_and_on_columns(engine, part
     assert found == DIFFERENCES & {case.text for case in cases}
 
 
+def test_casts_of_a_partition_column_prune(engine):
+    engine.sql("CREATE TABLE d.days (p VARCHAR(10) NOT NULL, n INT) PARTITION BY (p) PROPERTIES ('replication_num' = '1')")
+    engine.sql("INSERT INTO d.days VALUES ('2026-10-01', 1), ('2026-11-01', 2)")
+    for day in ("CAST(p AS date)", "TRY_CAST(p AS timestamp)", "date_parse(substr(p, 1, 7), '%Y-%m')"):
+        assert "partitions=1/2" in str(engine.sql(f"EXPLAIN SELECT n FROM d.days WHERE {day} >= DATE '2026-11-01'", **TRINO))
+
+
 def test_a_zone_in_a_text_is_converted_to_the_sessions(engine):
     assert engine.sql("SELECT hour(CAST(s AS timestamp with time zone)), hour(CAST(s AS timestamp)), "
                       "hour(parse_datetime(s, 'yyyy-MM-dd HH:mm ZZ')) FROM (VALUES '2026-07-01 03:00 -05:00') t(s)",

@@ -565,7 +565,6 @@ int bind_query(const struct bind_catalog *catalog, const char *db, const char *t
 		          .text = text,
 		          .text_len = strlen(text),
 		          .query = q,
-		          .athena = catalog->athena,
 		          .err = err };
 	struct bind_names names = { 0 };
 	q->node = node;

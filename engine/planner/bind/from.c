@@ -114,7 +114,8 @@ static int find_table(struct from *f, const char *db, const char *name, bool tar
 	for (size_t i = 0; !target && !f->b->in_policy && i < q->n_tables; i++) {
 		if (q->tables[i] != q->target && strcmp(q->tables[i]->db, db) == 0 &&
 		    strcmp(q->tables[i]->name, name) == 0 &&
-		    data_get_bool(q->tables[i]->lake, "lower_keys", f->b->athena) == f->b->athena) {
+		    data_get_bool(q->tables[i]->lake, "lower_keys", bind_in_athena(f->b)) ==
+		            bind_in_athena(f->b)) {
 			*ret = q->tables[i];
 			return 0;
 		}

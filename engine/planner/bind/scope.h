@@ -49,12 +49,18 @@ struct bind {
 	size_t relations, ctes; /* numbers given so far */
 	size_t copied;          /* operands, for ast_count_copy() */
 	bool owner;             /* what a view reads is bound, by its owner's rights */
-	bool athena;            /* the text at hand has SQL_MODE_ATHENA */
+	bool athenas_view;      /* the view at hand has SQL_MODE_ATHENA */
 	VEC(const struct plan_table *) protected_tables;
 	bool in_policy;     /* its tables are not those of the query's snapshot */
 	size_t views, deep; /* opened so far; around what is bound now */
 	struct err *err;
 };
+
+/* Whether the text at hand is in Athena's dialect. */
+static inline bool bind_in_athena(const struct bind *b)
+{
+	return b->deep ? b->athenas_view : b->catalog->athena;
+}
 
 enum bind_aliases { BIND_NO_ALIASES, BIND_COLUMNS_FIRST, BIND_ALIASES_FIRST };
 

@@ -129,7 +129,7 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	b->deep++;
 	/* Whoever edits an external view must not gain the privileges of a view that reads it. */
 	b->owner = view->lake ? around.in_policy : around.owner || !view->view->invoker;
-	b->athena = view->view->mode & SQL_MODE_ATHENA;
+	b->athenas_view = view->view->mode & SQL_MODE_ATHENA;
 	rc = ast_count_copy(node, &b->copied, b->err);
 	if (rc == 0)
 		rc = bind_node(b, NULL, NULL, node, ret);
@@ -138,7 +138,7 @@ int bind_view(struct bind *b, json_t *ref, const struct plan_table *view, struct
 	b->text_len = around.text_len;
 	b->deep--;
 	b->owner = around.owner;
-	b->athena = around.athena;
+	b->athenas_view = around.athenas_view;
 	if (is_missing(rc)) {
 		autofree char *why = xstrdup(b->err->msg);
 		rc = err_set(b->err, SQL_ERR(1356),
