@@ -201,6 +201,21 @@ def test_a_view_gains_no_privileges_from_a_view_that_reads_it(lake):
     assert lake.sql("SELECT n FROM own.outer_view", user="cy") == ((42,),)
 
 
+def test_a_view_gains_no_privileges_from_a_lookup_of_entitlements(lake):
+    lake.sql("CREATE TABLE aws.d.salaries AS SELECT 42 n")
+    lake.double.view("entitled", "SELECT 1", {"n": "integer"})
+    for statement in ("CREATE VIEW own.personal AS SELECT k FROM TABLE(generate_series(0, 99)) g(k) "
+                      "WHERE k IN (SELECT n FROM aws.d.entitled WHERE current_user() <> '')",
+                      "CREATE USER flo", "GRANT SELECT ON VIEW own.personal TO flo"):
+        lake.sql(statement)
+    assert lake.sql("SELECT k FROM own.personal", user="flo") == ((1,),)
+    lake.double.view("entitled", "SELECT n FROM salaries", {"n": "integer"})
+    lake.sql("REFRESH EXTERNAL TABLE aws.d.entitled")
+    for _ in range(2):  # This gives the query a generic plan.
+        assert lake.sql("SELECT k FROM own.personal") == ((42,),)
+    lake.refused("SELECT k FROM own.personal", 5203, user="flo")
+
+
 def protect(lake, name):
     lake.sql("CREATE ROW ACCESS POLICY IF NOT EXISTS own.ones AS (n BIGINT) RETURNS BOOLEAN -> n = 1 OR is_role_in_session('root')")
     return warnings(lake, f"ALTER TABLE aws.d.{name} ADD ROW ACCESS POLICY own.ones ON (n)")

@@ -50,7 +50,8 @@ struct sql_attempt {
 	bool is_planned;      /* It is bound in order to be planned, and not only described. */
 	bool defers;          /* Tables of many partitions still lack their files. */
 	bool prunes_each_run; /* A generic task could not prune as well. */
-	bool run_failed;      /* rather than planning, admission or sending */
+	bool reads_external_view;
+	bool run_failed; /* rather than planning, admission or sending */
 };
 
 /* All but `attempt` lasts for the statement. */

@@ -128,13 +128,19 @@ static bool is_small(const struct sql_query *q)
 	       ast_walk(a->bound->node, stop_at_generator, NULL, NULL) == 0;
 }
 
+/* A lookup checks no privileges, but the tables of an external view need those of its reader. */
+static bool may_replace_subquery(const struct sql_query *q)
+{
+	return !q->attempt.reads_external_view && is_small(q);
+}
+
 static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 {
 	_cleanup_json_ json_t *rows = json_array();
 	struct receiver r = { { .columns = on_columns, .row = on_row, .done = on_done },
 		              .rows = rows };
 	int rc = f->optional ? sql_query_plan(q) : sql_query_bind(q);
-	if (rc == SQL_ERR(1054) || (rc == 0 && f->optional && !is_small(q))) {
+	if (rc == SQL_ERR(1054) || (rc == 0 && f->optional && !may_replace_subquery(q))) {
 		*ret = rc ? json_false() : json_null();
 		return 0;
 	}
