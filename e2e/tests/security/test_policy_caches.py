@@ -131,6 +131,13 @@ def test_only_equal_masks_share_a_result(engine, mask, ada, bob):
     assert [s.read("ada"), s.read("bob")] == [(44850, ada, 0), (44850, bob, ada == bob)]
 
 
+def test_a_result_under_a_random_mask_is_not_cached(engine):
+    s = Books(engine)
+    s.sql("CREATE MASKING POLICY m AS (v STRING) RETURNS STRING -> if(is_role_in_session('root'), v, uuid())")
+    s.sql("ALTER TABLE t MODIFY COLUMN iban SET MASKING POLICY m")
+    assert len({s.read("ada")[1] for _ in range(3)}) == 3
+
+
 def test_a_result_that_names_its_user_is_not_shared(engine):
     s, named, users = Books(engine), "SELECT current_user() AS who, sum(n) AS total FROM t", ("ada", "bob")
     s.sql(f"CREATE VIEW v AS {named}")

@@ -3,9 +3,11 @@
 #include "engine/catalog/lake/lake.h"
 #include "engine/parser/dialect/zone.h"
 #include "engine/parser/translate/allow.h"
+#include "engine/sql/plancache/results.h"
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
+#include "lib/data/base64.h"
 #include "lib/data/json.h"
 
 enum { DAY_S = 86400 };
@@ -33,6 +35,14 @@ static char *key_of_tree(const struct sql_query_context *cx, const struct sql_de
 	autofree char *kind = xasprintf("tree %d %lld %zu %s", (int)question->kind,
 	                                (long long)question->id, db.len, db.len ? db.p : "");
 	return sql_cache_key(cx, kind, question->text);
+}
+
+/* Accounts with equal entitlements share this entry. */
+static char *key_of_resolved_policy(const struct sql_answer *digest)
+{
+	autofree char *encoded =
+		data_base64_encode((struct str){ (const char *)digest, sizeof(*digest) });
+	return xasprintf("policy %s", encoded);
 }
 
 /* == answers ================================================================================================= */
@@ -271,9 +281,28 @@ void sql_depend_on_tree(const struct sql_query_context *cx, struct sql_dependenc
 		sql_dependencies_merge(cx->dependencies, own);
 		return;
 	}
-	autofree char *key = key_of_tree(cx, &question);
-	question.answer = digest_of(tree);
+	autofree char *key = key_of_tree(cx, &question), *text = data_json_text(tree);
+	question.answer = sql_answer_digest(str_of(text));
+	if (question.kind == SQL_ON_POLICY && strlen(text) <= SQL_RESULT_BYTES) {
+		autofree char *shared = key_of_resolved_policy(&question.answer);
+		sql_blob_put(cx->server->results, shared, str_of(text), NULL);
+	}
 	sql_blob_put(cx->server->results, key,
 	             (struct str){ (const char *)&question.answer, sizeof(question.answer) }, own);
 	sql_dependencies_add(cx->dependencies, question);
+}
+
+json_t *sql_depend_on_known_policy(const struct sql_query_context *cx, const char *attachment)
+{
+	struct sql_dependency question = { SQL_ON_POLICY, .text = attachment };
+	if (cx->lookup_depth || !recall_tree(cx, &question, &question.answer))
+		return NULL;
+	autofree char *key = key_of_resolved_policy(&question.answer);
+	_cleanup_(sql_blob_dropp) struct sql_blob *known = sql_blob_get(
+		cx->server->results, key, (struct sql_resolver){ answer_directly, (void *)cx });
+	json_t *policy = NULL;
+	if (!known || data_json_parse(known->bytes, &policy, NULL) < 0)
+		return NULL;
+	sql_dependencies_add(cx->dependencies, question);
+	return policy;
 }

@@ -29,6 +29,8 @@ bool sql_depend_on_may_read(const struct sql_query_context *cx, const char *db, 
  * with equal entitlements share its entries. */
 void sql_depend_on_tree(const struct sql_query_context *cx, struct sql_dependency question,
                         const json_t *tree, const struct sql_dependencies *own);
+/* Returns and records the tree that this attachment has become for the session, or NULL if it must be resolved again. */
+json_t *sql_depend_on_known_policy(const struct sql_query_context *cx, const char *attachment);
 
 /* It may run lookups of entitlements, so the catalog must not be locked. */
 struct sql_resolver sql_query_resolver(struct sql_query *q);

@@ -2,6 +2,7 @@
 
 #include "engine/catalog/state/access/policy.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/functions/functions.h"
 #include "engine/sql/query/cache/depends.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/policy/body.h"
@@ -46,6 +47,11 @@ int sql_policy_resolve(struct sql_query *q, json_t *policy)
 		return resolve(q, policy);
 	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
 	autofree char *attachment = data_json_text(policy);
+	_cleanup_json_ json_t *known = sql_depend_on_known_policy(around, attachment);
+	if (known) {
+		q->is_volatile |= plan_tree_is_volatile(known);
+		return json_object_update(policy, known);
+	}
 	struct sql_query_context cx = *around;
 	cx.dependencies = &own;
 	sql_depend_on_part(&cx, META_PART_GLOBAL); /* A body has the global time zone. */
