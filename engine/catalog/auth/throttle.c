@@ -32,7 +32,9 @@ struct address {
 	int64_t turn_ms;     /* the time of the next regular turn */
 	int64_t refilled_ms; /* the time at which all spare turns are available again */
 	int64_t passed_ms;   /* the time at which a right password last returned a turn */
-	int running, waiting;
+	int running;
+	int waiting; /* for a regular turn */
+	int urgent;  /* callers that are not patient, and get the next spare turns */
 };
 
 /* An account at one address. */
@@ -113,13 +115,15 @@ static int64_t due_ms(const struct address *from, const struct account *who, int
 	return MAX(from->turn_ms, now) + failing * TURN_MS;
 }
 
-static void wait_until(const struct auth_turn *t, int64_t at_ms, bool counted)
+static void wait_until(const struct auth_turn *t, int64_t at_ms, bool regular, bool urgent)
 {
 	const struct timespec until = clock_timespec(at_ms);
-	address_of(t)->waiting += counted;
+	address_of(t)->waiting += regular;
+	address_of(t)->urgent += urgent;
 	(void)pthread_cond_clockwait(&ended, &lock, CLOCK_MONOTONIC, &until);
 	struct address *from = address_of(t);
-	from->waiting = MAX(from->waiting - counted, 0);
+	from->waiting = MAX(from->waiting - regular, 0);
+	from->urgent = MAX(from->urgent - urgent, 0);
 }
 
 /* Colleagues that wait for each other's right passwords form a queue that moves, however slow the directory is. */
@@ -136,7 +140,8 @@ static bool take_turn(struct auth_turn *t, bool patient)
 	for (int64_t now = began; is_throttled(t, now); now = clock_mono_ms()) {
 		struct address *from = address_of(t);
 		const struct account *who = peek_account(t);
-		if (!who->running && due_ms(from, who, from->running, now) <= now) {
+		const int ahead = from->running + (patient ? from->urgent : 0);
+		if (!who->running && due_ms(from, who, ahead, now) <= now) {
 			from->running++;
 			t->held = account_of(t)->running = true;
 			break;
@@ -147,7 +152,9 @@ static bool take_turn(struct auth_turn *t, bool patient)
 		if (now >= end || due > (patient ? end : now) ||
 		    (regular && from->waiting >= WAITING_MAX))
 			return false;
-		wait_until(t, due > now ? due : MIN(now + TURN_MS, end), regular);
+		/* One account's concurrent logins must not reserve every turn. */
+		const bool urgent = !patient && !regular && !who->running;
+		wait_until(t, due > now ? due : MIN(now + TURN_MS, end), regular, urgent);
 	}
 	return true;
 }

@@ -20,8 +20,8 @@ struct auth_turn {
 enum auth_outcome { AUTH_RIGHT, AUTH_WRONG, AUTH_UNDECIDED };
 
 /* Must succeed before a client can learn whether its password is right; otherwise -EAGAIN. A patient caller has a thread of its own,
- * and waits up to ten seconds for a turn. Others wait three, and only for attempts that are running. Unless the account has failed
- * twice, each right password ahead of it restarts that time, up to six times its length in all. */
+ * and waits up to ten seconds for a turn. Others wait three, only for attempts that are running, and ahead of patient callers. Unless
+ * the account has failed twice, each right password ahead of it restarts that time, up to six times its length in all. */
 int auth_turn_begin(struct auth_turn *t, bool patient, struct err *err);
 /* Must follow a successful auth_turn_begin(). Without one, it only counts the outcome. */
 void auth_turn_end(const struct auth_turn *t, enum auth_outcome outcome);

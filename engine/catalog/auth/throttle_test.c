@@ -151,6 +151,46 @@ static void colleagues_wait_for_a_slow_directory(void **state)
 	assert_int_equal(admitted, COLLEAGUES);
 }
 
+struct queue {
+	atomic_int arrived, admitted;
+	atomic_bool fast;
+};
+
+static void *queue_patiently(void *arg)
+{
+	struct queue *queue = arg;
+	autofree char *name = xasprintf("colleague%d", queue->arrived++);
+	struct auth_turn turn = { .name = name, .address = "queue" };
+	const int rc = auth_turn_begin(&turn, true, &(struct err)ERR_INIT);
+	queue->admitted++;
+	if (rc < 0)
+		return NULL;
+	if (!queue->fast)
+		clock_sleep_ms(SLOW_CHECK_MS);
+	auth_turn_end(&turn, AUTH_RIGHT);
+	return NULL;
+}
+
+static void shared_threads_overtake_patient_callers(void **state)
+{
+	(void)state;
+	pthread_t threads[COLLEAGUES];
+	struct queue queue = { 0 };
+	throttle("queue");
+	for (int i = 0; i < COLLEAGUES; i++)
+		assert_int_equal(pthread_create(&threads[i], NULL, queue_patiently, &queue), 0);
+	while (queue.arrived < COLLEAGUES)
+		clock_sleep_ms(CHECK_MS);
+	const int before = queue.admitted;
+	const bool checked = attempt("loader", "queue", AUTH_RIGHT);
+	const int ahead = queue.admitted - before;
+	queue.fast = true;
+	for (int i = 0; i < COLLEAGUES; i++)
+		pthread_join(threads[i], NULL);
+	assert_true(checked);
+	assert_in_range(ahead, 0, COLLEAGUES / 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -160,6 +200,7 @@ int main(void)
 		cmocka_unit_test(an_outage_is_no_failure),
 		cmocka_unit_test(an_outage_evicts_no_trusted_account),
 		cmocka_unit_test(colleagues_wait_for_a_slow_directory),
+		cmocka_unit_test(shared_threads_overtake_patient_callers),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
