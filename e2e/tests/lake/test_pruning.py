@@ -415,6 +415,21 @@ def test_listed_midnights_exclude_other_times_of_their_days(both):
         assert rows(both, sql) == expected(both, sql), sql
 
 
+def test_a_generic_plan_keeps_no_days_beside_a_materialized_view(both):
+    """The view matches only before merging. The list becomes a range only there, since merging moves it into the subquery."""
+    run = both.cursor.execute
+    run("CREATE MATERIALIZED VIEW late REFRESH DEFERRED MANUAL AS SELECT day, day_key FROM calendar WHERE month_no > 1")
+    try:
+        run("REFRESH MATERIALIZED VIEW late WITH SYNC MODE")
+        for month in range(2, 8):
+            sql = (f"WITH chosen AS (SELECT k FROM T WHERE day IN ({days_from(f'2025-0{month}-01', 25)})) SELECT min(day_key) FROM T f "
+                   "LEFT JOIN (SELECT day, day_key FROM calendar WHERE month_no > 1) c ON c.day = f.day WHERE k IN (SELECT k FROM chosen)")
+            assert rows(both, on("stored", sql)) == expected(both, sql), month
+        assert "MaterializedView: late" in explain(both, on("stored", sql))
+    finally:
+        run("DROP MATERIALIZED VIEW late")
+
+
 def generic_hits(both):
     with urllib.request.urlopen(f"http://127.0.0.1:{both.engine.http_port}/metrics") as reply:
         return float(re.search(r"^roost_fe_generic_plan_hits_total (\S+)", reply.read().decode(), re.MULTILINE)[1])

@@ -31,7 +31,7 @@ static int count_node(void *count, json_t *node, struct err *err)
 	return 0;
 }
 
-/* Lowering may compute with a constant or drop it. The statement then holds for that value only. */
+/* A rewrite may compute with a constant or drop it. The statement then holds for that value only. */
 static void pin_consumed(struct sql_generic *g, json_t *statement, const struct sql_parameters *p,
                          const int *accepted)
 {
@@ -58,6 +58,8 @@ struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
 		                  counts[i] > 0 && accepted[i] == counts[i] && bound[i] == counts[i]
 		                          ? json_null()
 		                          : json_array_get(p->texts, i));
+	if (q->unmerged) /* It runs instead if a materialized view matches only that tree. */
+		pin_consumed(g, q->unmerged, p, accepted);
 	for (size_t i = 0; i < q->n_tables; i++)
 		g->shared_data |= q->tables[i]->storage != META_LOCAL;
 	g->tried_task = pruning != NULL;
