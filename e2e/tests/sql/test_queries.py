@@ -80,6 +80,10 @@ DIALECT = [
     ("select 1 from hollow group by grouping sets ((), ())", "values (1), (1)"),
     ("select k from fact f where k between 1 and 2 and 0 in (select count(*) from fact g where g.k = f.k and g.k < 2 "
      "group by grouping sets ((), ()))", "select 2"),
+    ("select k, (select count(*) from fact g where g.k = f.k and g.k < 2 group by rollup (dk) having grouping(dk) = 1), "
+     "(select grouping(dk, ck) from fact g where g.k = f.k and g.k < 2 group by cube (dk, ck) order by 1 desc limit 1), "
+     "(with c as (select dk from fact g where g.k = f.k and g.k < 2) select sum(n) from (select grouping(dk) n from c group by rollup (dk)) t) "
+     "from fact f where k between 1 and 2 order by 1", "values (1, 1, 3, 1), (2, 0, 3, 1)"),
 ]
 ERRORS = [
     (1146, "select * from nothere"), (1054, "select nope from fact"), (1052, "select pk from fact, part"),

@@ -1,10 +1,11 @@
-/* GROUP BY ALL, HAVING without groups, repeated totals, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
+/* GROUP BY ALL, HAVING without groups, totals, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/blame.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/query/correlated.h"
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
@@ -182,17 +183,22 @@ static bool aggregates(struct grouping *g, json_t *node)
 	return g->has_aggregate || data_get(node, "group_sets.0");
 }
 
+static void replace_in_parts(json_t *node, ast_map replacement, void *arg)
+{
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
+		_cleanup_json_ json_t *holder = json_pack("[O?]", json_object_get(node, parts[i]));
+		ast_replace(holder, replacement, arg);
+		json_object_set(node, parts[i], json_array_get(holder, 0));
+	}
+}
+
 void bind_ungrouped(const struct bind_scope *scope, json_t *node)
 {
 	_cleanup_(grouping_release) struct grouping g = grouping_of(scope, node);
 	if (!aggregates(&g, node))
 		return;
 	g.has_totals = json_array_size(json_object_get(node, "group_sets")) > 1;
-	for (size_t i = 0; i < ARRAY_LEN(parts); i++) {
-		_cleanup_json_ json_t *holder = json_pack("[O?]", json_object_get(node, parts[i]));
-		ast_replace(holder, any_value, &g);
-		json_object_set(node, parts[i], json_array_get(holder, 0));
-	}
+	replace_in_parts(node, any_value, &g);
 }
 
 static int note_ungrouped(void *arg, json_t *node, struct err *err)
@@ -231,10 +237,30 @@ void bind_having_as_where(const struct bind_scope *scope, json_t *node)
 	json_object_set_new(node, "having", json_null());
 }
 
-void bind_repeated_totals(json_t *node)
+/* If no row matches a correlated subquery, DuckDB 2.0.0 returns its total with NULL for GROUPING(). */
+static json_t *grouping_or_total(void *select, json_t *node)
+{
+	if (json_object_get(node, "select_list"))
+		return json_incref(node);
+	if (!data_is(node, "type", "GROUPING_FUNCTION"))
+		return NULL;
+	const json_t *keys = data_get(node, "children.0")
+	                             ? json_object_get(node, "children")
+	                             : json_object_get(select, "group_expressions");
+	uint64_t total = 0;
+	for (size_t i = 0; i < json_array_size(keys); i++)
+		total = total << 1 | 1;
+	json_t *value = ast_alias(json_deep_copy(node), "");
+	return ast_alias(ast_new_coalesce(value, ast_new_int((int64_t)total)),
+	                 ast_str(node, "alias"));
+}
+
+/* If all of several grouping sets are empty, DuckDB 2.0.0 gives DISTINCT aggregates no input, and returns one row if there is no
+ * aggregate. Such a SELECT gets a further set with a constant key, whose row HAVING drops. */
+static void keep_repeated_totals(json_t *node)
 {
 	json_t *keys = json_object_get(node, "group_expressions");
-	if (json_array_size(keys) || !data_get(node, "group_sets.1"))
+	if (json_array_size(keys))
 		return;
 	/* DuckDB would take an equal constant of the query for this key. */
 	json_t *key = ast_new_string("roost_repeated_totals");
@@ -245,4 +271,13 @@ void bind_repeated_totals(json_t *node)
 		json_pack("[o]", compare_grouping_to_0("COMPARE_DISTINCT_FROM", key));
 	ast_conjuncts(json_object_get(node, "having"), all);
 	json_object_set_new(node, "having", ast_and(all));
+}
+
+void bind_totals(const struct bind_scope *scope, const struct bind_cte *ctes, json_t *node)
+{
+	if (!data_get(node, "group_sets.1"))
+		return;
+	if (scope->parent && (ctes || plan_is_correlated(node))) /* A CTE may be correlated too. */
+		replace_in_parts(node, grouping_or_total, node);
+	keep_repeated_totals(node);
 }

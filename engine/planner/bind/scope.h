@@ -120,9 +120,8 @@ void bind_ungrouped(const struct bind_scope *scope, json_t *node);
 void bind_list_ungrouped(const struct bind_scope *scope, json_t *node, json_t *columns);
 /* Without any aggregation HAVING filters rows, as in MySQL. */
 void bind_having_as_where(const struct bind_scope *scope, json_t *node);
-/* If all of several grouping sets are empty, DuckDB 2.0.0 gives DISTINCT aggregates no input, and returns one row if there is no
- * aggregate. Such a SELECT gets a further set with a constant key, whose row HAVING drops. */
-void bind_repeated_totals(json_t *node);
+/* Corrects DuckDB's grand totals in a SELECT with several grouping sets. */
+void bind_totals(const struct bind_scope *scope, const struct bind_cte *ctes, json_t *node);
 /* shuffle.c: windows of a bound SELECT whose order is one of chance. */
 void bind_shuffle(struct bind *b, const struct bind_scope *scope, json_t *node);
 /* FROM: fills scope and rewrites ref (or gives what replaces it). */
