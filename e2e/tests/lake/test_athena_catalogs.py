@@ -216,9 +216,9 @@ def test_a_view_gains_no_privileges_from_a_lookup_of_entitlements(lake):
     lake.refused("SELECT k FROM own.personal", 5203, user="flo")
 
 
-def protect(lake, name):
+def protect(lake, name, catalog="aws"):
     lake.sql("CREATE ROW ACCESS POLICY IF NOT EXISTS own.ones AS (n BIGINT) RETURNS BOOLEAN -> n = 1 OR is_role_in_session('root')")
-    return warnings(lake, f"ALTER TABLE aws.d.{name} ADD ROW ACCESS POLICY own.ones ON (n)")
+    return warnings(lake, f"ALTER TABLE {catalog}.d.{name} ADD ROW ACCESS POLICY own.ones ON (n)")
 
 
 def test_an_automatic_refresh_takes_the_policies_of_a_changed_view(lake):
@@ -235,6 +235,45 @@ def test_an_automatic_refresh_takes_the_policies_of_a_changed_view(lake):
     lake.sql("INSERT INTO own.pulse VALUES (0)")
     lake.wait("the second refresh", lambda: lake.scalar("SELECT sum(n) FROM own.moved") == 3)
     assert lake.scalar("SELECT sum(n) FROM own.moved", user="di") == 1
+
+
+def test_a_view_that_changes_during_a_refresh_brings_its_policies(lake, monkeypatch):
+    lake.catalog("live", lake.endpoints | {"enable_metastore_cache": "false"})
+    partitioned(lake, "bonus", ["bonus/1", "bonus/2"])
+    protect(lake, "bonus", "live")
+    lake.sql("CREATE USER hal")
+    lake.sql("GRANT SELECT ON ALL MATERIALIZED VIEWS IN DATABASE own TO hal")
+    lake.sql("GRANT SELECT ON ALL TABLES IN DATABASE d TO hal", database="live.d")
+    answer, answers_left = lake.double.table_action, {}
+
+    def answer_and_change(action, body, region):
+        result, name = answer(action, body, region), body.get("Name")
+        if name in answers_left and not next(answers_left[name], False):
+            lake.double.view(name, "SELECT n FROM bonus", {"n": "bigint"})
+        return result
+    monkeypatch.setattr(lake.double, "table_action", answer_and_change)
+    for answers in range(5):  # A refresh reads the view about seven times.
+        name = f"racing{answers}"
+        lake.double.view(name, "SELECT CAST(1 AS bigint)", {"n": "bigint"})
+        lake.sql(f"CREATE MATERIALIZED VIEW own.{name} REFRESH DEFERRED MANUAL AS SELECT n FROM live.d.{name}")
+        answers_left[name] = iter([True] * answers)
+        lake.sql(f"REFRESH MATERIALIZED VIEW own.{name} WITH SYNC MODE")
+        assert [lake.scalar(f"SELECT sum(n) FROM own.{name}", user=user) for user in ("root", "hal")] == [3, 1], answers
+        lake.sql(f"DROP MATERIALIZED VIEW own.{name}")
+
+
+def test_a_link_to_a_view_passes_on_its_inherited_policies(lake):
+    for name in ("former", "bare"):
+        partitioned(lake, name, ["former/1", "former/2"])
+    protect(lake, "former")
+    lake.double.view("former", "SELECT n FROM bare", {"n": "bigint"})
+    lake.sql("REFRESH EXTERNAL TABLE aws.d.former")
+    lake.double.register({"Name": "to_former", "TargetTable": {"DatabaseName": "d", "Name": "former"}})
+    lake.sql("CREATE MATERIALIZED VIEW own.heir REFRESH DEFERRED MANUAL AS SELECT n FROM aws.d.to_former")
+    lake.sql("REFRESH MATERIALIZED VIEW own.heir WITH SYNC MODE")
+    lake.sql("CREATE USER ida")
+    lake.sql("GRANT SELECT ON MATERIALIZED VIEW own.heir TO ida")
+    lake.refused("SELECT n FROM own.heir", 1142, "inherited", user="ida")
 
 
 @pytest.mark.parametrize("kind", ["table", "resolved", "database"])
@@ -263,6 +302,22 @@ def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
     for statement in (f"INSERT OVERWRITE {link} VALUES (1)", f"ALTER TABLE {link} EXECUTE expire_snapshots()", f"SELECT * FROM {files}"):
         lake.refused(statement, "Access denied", user=name)
     assert f"d.{name}" in protect(lake, f"to_{name}")
+
+
+def test_letters_that_only_glue_folds_keep_the_policies(lake):
+    kelvin = "\N{KELVIN SIGN}"  # Its lower case is k.
+    for name in ("bank", "münze", "open"):
+        partitioned(lake, name, ["coins/1", "coins/2"])
+    lake.double.register({"Name": "link", "TargetTable": {"DatabaseName": "d", "Name": "open"}})
+    lake.double.databases["desk"] = {"Name": "desk", "TargetDatabase": {"DatabaseName": "d"}}
+    for name in ("bank", "`münze`", "link"):
+        protect(lake, name)
+    lake.sql("CREATE USER gus")
+    lake.sql("GRANT SELECT ON ALL TABLES IN ALL DATABASES TO gus", database="aws.d")
+    for name in ("bank", f"ban{kelvin}", "MÜNZE"):
+        assert [lake.scalar(f"SELECT sum(n) FROM aws.d.`{name}`", user=user) for user in ("gus", "root")] == [1, 3], name
+    for name in (f"d.`lin{kelvin}`", f"desk.`ban{kelvin}`", f"`des{kelvin}`.bank"):
+        lake.refused(f"SELECT n FROM aws.{name}", "spelling", user="gus")
 
 
 def test_a_link_to_another_account_is_another_table(lake):

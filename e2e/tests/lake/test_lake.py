@@ -226,3 +226,13 @@ def test_views_of_a_rest_catalog(lake):
     for name in ("by_trino", "by_starrocks", "by_spark", "of_files"):
         lake.sql(f"DROP VIEW rest.d.{name}")
         lake.refused(f"SELECT * FROM rest.d.{name}", 1146)
+
+
+def test_spellings_that_only_the_hive_metastore_folds_keep_the_policies(lake):
+    for statement in ("CREATE TABLE hive.d.bank AS SELECT 1 n UNION ALL SELECT 2", "CREATE DATABASE spelling", "CREATE USER speller",
+                      "CREATE ROW ACCESS POLICY spelling.ones AS (n BIGINT) RETURNS BOOLEAN -> n = 1",
+                      "ALTER TABLE hive.d.bank ADD ROW ACCESS POLICY spelling.ones ON (n)"):
+        lake.sql(statement)
+    lake.sql("GRANT SELECT ON ALL TABLES IN ALL DATABASES TO speller", database="hive.d")
+    names = ["d.bank", "d.`bank `", "`d `.bank", "d.`ban\N{KELVIN SIGN}`"]
+    assert [lake.scalar(f"SELECT sum(n) FROM hive.{name}", user="speller") for name in names] == [1] * len(names)

@@ -1,7 +1,8 @@
 /* AWS Glue's Data Catalog: docs.aws.amazon.com/glue/latest/webapi.
  *
  * TARGET: {DatabaseName, Name?, CatalogId?, Region?}, as in a resource link. The catalog's properties supply what it lacks.
- * One that a link has led to also has Home, the account of the first link. */
+ * One that a link has led to also has Home, the account of the first link. It has Respelled if Glue has found one of
+ * its names under another spelling. */
 #include "engine/catalog/metastore/metastore_priv.h"
 #include "engine/common/s3/lake_formation.h"
 #include "engine/common/s3/request.h"
@@ -142,6 +143,17 @@ static int databases(struct metastore *m, json_t *names)
 	             "DatabaseList", name_of, names);
 }
 
+/* `key` is the member of the target that has found the record. Only a name beyond ASCII can have another spelling. */
+static void note_spelling(json_t *target, const char *key, const json_t *record)
+{
+	const char *asked = data_text(target, key);
+	bool ascii = true;
+	for (const char *c = asked; *c; c++)
+		ascii &= (unsigned char)*c < 0x80;
+	if (!ascii && metastore_is_respelled(asked, data_text(record, "Name")))
+		json_object_set_new(target, "Respelled", json_true());
+}
+
 /* The record is that of a database or table, and has the link under `key` if it is one. */
 static int follow(struct metastore *m, const json_t *record, const char *key, json_t *target)
 {
@@ -164,6 +176,7 @@ static bool follow_database(struct metastore *m, json_t *target)
 	(void)call(m, target, "GetDatabase",
 	           json_pack("{s:s}", "Name", data_text(target, "DatabaseName")), &answer);
 	const json_t *record = json_object_get(answer, "Database");
+	note_spelling(target, "DatabaseName", record);
 	const bool followed = json_is_object(json_object_get(record, "TargetDatabase")) &&
 	                      follow(m, record, "TargetDatabase", target) == 0;
 	*m->err = pending;
@@ -233,6 +246,7 @@ static int get_table(struct metastore *m, json_t *target, json_t **ret)
 			                        data_text(target, "Name"))
 			             : rc;
 		json_t *t = json_object_get(answer, "Table");
+		note_spelling(target, "Name", t);
 		if (!json_is_object(json_object_get(t, "TargetTable")) ||
 		    *data_text(t, "StorageDescriptor.Location") ||
 		    data_get(t, "Parameters.metadata_location")) {
@@ -249,10 +263,21 @@ static int get_table(struct metastore *m, json_t *target, json_t **ret)
 /* Moves the TARGET that has given the table's record past the links that Glue has resolved itself. */
 static int find_owner(struct metastore *m, const json_t *raw, json_t *owner)
 {
-	const char *db = data_text(raw, "DatabaseName");
-	if (*db && strcasecmp(db, data_text(owner, "DatabaseName")) != 0 &&
-	    !follow_database(m, owner))
+	const bool in_other_db = metastore_is_respelled(data_text(owner, "DatabaseName"),
+	                                                data_text(raw, "DatabaseName"));
+	if (in_other_db)
+		(void)follow_database(m, owner);
+	const bool linked = json_object_get(owner, "Home") ||
+	                    json_is_object(json_object_get(raw, "TargetTable")),
+		   respelled = json_object_get(owner, "Respelled");
+	/* Another spelling acts as a link, so that it has the table's policies. A real link would lose those of its own name. */
+	if (linked && respelled)
+		return err_set(m->err, -EINVAL,
+		               "a resource link needs the spelling that SHOW TABLES and SHOW "
+		               "DATABASES give");
+	if (!json_object_get(owner, "Home") && (in_other_db || respelled))
 		json_object_set_new(owner, "Home", json_string(""));
+	json_object_set(owner, "Name", json_object_get(raw, "Name"));
 	json_object_set(owner, "CatalogId", json_object_get(raw, "CatalogId"));
 	json_object_set(owner, "DatabaseName", json_object_get(raw, "DatabaseName"));
 	return follow(m, raw, "TargetTable", owner);

@@ -66,6 +66,15 @@ static json_t *storage_of(const json_t *s)
 	                 data_get(s, "7r.3Mss"));
 }
 
+/* Another spelling acts as a link, so that it has the table's policies. */
+static json_t *link_of(const char *db, const char *name, const json_t *t)
+{
+	const char *stored_db = data_text(t, "2s"), *stored_name = data_text(t, "1s");
+	return metastore_is_respelled(db, stored_db) || metastore_is_respelled(name, stored_name)
+	               ? json_pack("{s:s, s:s}", "db", stored_db, "name", stored_name)
+	               : NULL;
+}
+
 static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *answer = NULL;
@@ -76,13 +85,14 @@ static int table(struct metastore *m, const char *db, const char *name, json_t *
 	json_t *t = json_object_get(answer, "1r");
 	return metastore_finish(
 		m,
-		json_pack("{s:s, s:s, s:O, s:O*, s:b, s:o, s:o, s:o}", "db", db, "name", name,
+		json_pack("{s:s, s:s, s:O, s:O*, s:b, s:o, s:o, s:o, s:o*}", "db", db, "name", name,
 	                  "raw", t, "parameters", json_object_get(t, "9Mss"), "view",
 	                  data_is(t, "12s", "VIRTUAL_VIEW"), "storage",
 	                  storage_of(json_object_get(t, "7r")), "columns",
 	                  metastore_columns(data_get(t, "7r.1Lr"), column_keys, NULL),
 	                  "partition_columns",
-	                  metastore_columns(json_object_get(t, "8Lr"), column_keys, NULL)),
+	                  metastore_columns(json_object_get(t, "8Lr"), column_keys, NULL), "link",
+	                  link_of(db, name, t)),
 		ret);
 }
 

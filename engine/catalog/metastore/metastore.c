@@ -145,6 +145,11 @@ json_t *metastore_columns(const json_t *columns, const char *const *from, const 
 	return list;
 }
 
+bool metastore_is_respelled(const char *asked, const char *stored)
+{
+	return *stored && strcasecmp(asked, stored) != 0;
+}
+
 int metastore_finish(struct metastore *m, json_t *table, json_t **ret)
 {
 	if (!table)

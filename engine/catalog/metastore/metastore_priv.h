@@ -36,6 +36,9 @@ int metastore_next_parameters(struct metastore *m, const json_t *table, const js
                               json_t **ret);
 /* Each {from[0]:…, from[1]:…, from[2]:…} with the keys of `to`; NULL: name, type, doc. */
 json_t *metastore_columns(const json_t *columns, const char *const *from, const char *const *to);
+/* Whether a service has found the name `stored` under a spelling that differs in more than the case of ASCII letters. Glue and the
+ * Hive metastore fold all of Unicode, and the latter trims spaces. `stored` is empty if it is unknown. */
+bool metastore_is_respelled(const char *asked, const char *stored);
 /* Sets metadata_location where the parameters say that it is Iceberg's. */
 int metastore_finish(struct metastore *m, json_t *table /* stolen; NULL: malformed */,
                      json_t **ret);

@@ -86,9 +86,8 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 	_cleanup_json_ json_t *target = x ? sql_external_target(x) : NULL;
 	if (target && sql_policies_attach_any(steps))
 		sql_warn(s, 1105,
-		         "'%.200s' is a resource link; attach the policy to its target "
-		         "'%.200s.%.200s' "
-		         "to protect all names of the table",
+		         "'%.200s' is another name of table '%.200s.%.200s'; attach the policy "
+		         "there to protect all its names",
 		         name, meta_db_name(data_text(target, "db")), data_text(target, "name"));
 	const bool was_dropped = data_get_bool(old, "is.dropped", false);
 	_cleanup_json_ json_t *table =

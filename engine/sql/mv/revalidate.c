@@ -6,6 +6,7 @@
 #include "engine/sql/query/views/mv_priv.h"
 #include "engine/sql/query/query_priv.h"
 #include "engine/sql/query/stars.h"
+#include "engine/sql/session/binding.h"
 #include "engine/common/types/sketch.h"
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
@@ -96,7 +97,10 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
                    struct err *err)
 {
 	const json_t *properties = json_object_get(definition, "properties");
-	const struct sql_query_context cx = sql_mv_context(server, properties);
+	/* It binds the query several times, and must record one definition of each external view. */
+	_cleanup_(sql_binding_clear) struct sql_binding binding = { 0 };
+	struct sql_query_context cx = sql_mv_context(server, properties);
+	cx.binding = &binding;
 	const struct str query = str_of(ast_str(properties, META_MATERIALIZED));
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .err = err };
 	_cleanup_json_ json_t *columns = NULL, *tables = NULL;

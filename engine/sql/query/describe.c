@@ -218,7 +218,10 @@ static int target_table(void *query, const char *db, const char *name, struct pl
 static int bind_columns(const struct sql_query *q, const char *db, const char *name,
                         const struct plan_table *t)
 {
-	uint64_t digest = t->view ? str_hash(str_of(t->view->query), 0) : 0;
+	const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
+	uint64_t digest = sql_binding_digest(0, data_text(target, "db"), data_text(target, "name"));
+	if (t->view)
+		digest = sql_binding_digest(digest, t->view->db, t->view->query);
 	for (size_t i = 0; q->cx->binding && i < t->n_columns; i++)
 		digest = sql_binding_digest(digest, t->columns[i].name, t->columns[i].type);
 	return sql_binding_other(q->cx->binding, db, name, digest, q->err);

@@ -1,6 +1,7 @@
 #include "engine/sql/query/policy/views.h"
 
 #include "engine/catalog/state/access/policy.h"
+#include "engine/sql/query/policy/policy.h"
 #include "engine/sql/query/query_priv.h"
 #include "lib/data/json.h"
 
@@ -14,8 +15,11 @@ static int note_view(void *query, struct plan_table *t, struct err *err)
 	const struct search *search = query;
 	struct meta *m = search->q.cx->server->meta;
 	(void)err;
+	if (!t->view)
+		return 0;
 	meta_rdlock(m);
-	meta_policies_add(search->all, t->view ? meta_policies_on(m, t->db, t->name) : NULL);
+	_cleanup_json_ json_t *external = t->lake ? sql_policies_of_external(m, t) : NULL;
+	meta_policies_add(search->all, t->lake ? external : meta_policies_on(m, t->db, t->name));
 	meta_rdunlock(m);
 	return 0;
 }

@@ -5,7 +5,9 @@
 #include "engine/planner/normalize/normalize.h"
 #include "engine/planner/query/rename.h"
 #include "engine/planner/query/rules.h"
+#include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/views/mv_priv.h"
+#include "engine/sql/session/binding.h"
 #include "lib/data/json.h"
 
 enum { TIMEOUT_MS = 3600 * 1000 };
@@ -70,6 +72,29 @@ static void normalize_definition(struct plan_query *def, bool unmerged)
 	plan_query_collect(def);
 }
 
+/* The view has the policies of the tables that it records, and an external view or link can lead to others at any time.
+ * A stale binding makes the refresh record them and repeat the step. */
+static int check_recorded_tables(const struct sql_query *q, const struct rewrite_view *v)
+{
+	const struct meta_table view = { .properties = v->properties };
+	for (size_t i = 0; i < v->def->n_tables; i++) {
+		const struct plan_table *t = v->def->tables[i];
+		const json_t *target = json_object_get(t->lake, SQL_LAKE_TARGET);
+		if (!meta_is_external(t->db) ||
+		    (meta_view_reads(&view, t->db, t->name) &&
+		     (!target ||
+		      meta_view_reads(&view, data_text(target, "db"), data_text(target, "name")))))
+			continue;
+		(void)err_set(
+			q->err, SQL_ERR(1213),
+			"An external view or resource link changed during the refresh; retry");
+		q->cx->binding->stale = true;
+		q->cx->binding->why = *q->err;
+		return q->err->code;
+	}
+	return 0;
+}
+
 int sql_mv_step_plan(struct sql_query *q)
 {
 	struct sql_mv_step *s = q->step;
@@ -80,7 +105,7 @@ int sql_mv_step_plan(struct sql_query *q)
 	const unsigned overflow = sql_query_overflow(q);
 	int rc = q->unmerged ? sql_mv_open_unmerged(s->r->server, s->r->view, overflow, v, q->err)
 	                     : sql_mv_open(s->r->server, s->r->view, overflow, false, v, q->err);
-	if (rc < 0)
+	if (rc < 0 || (rc = check_recorded_tables(q, v)) < 0)
 		return rc;
 	s->version = v->stored->version;
 	struct rewrite_unit *first =
