@@ -235,6 +235,7 @@ def test_an_automatic_refresh_takes_the_policies_of_a_changed_view(lake):
     lake.sql("INSERT INTO own.pulse VALUES (0)")
     lake.wait("the second refresh", lambda: lake.scalar("SELECT sum(n) FROM own.moved") == 3)
     assert lake.scalar("SELECT sum(n) FROM own.moved", user="di") == 1
+    lake.sql("DROP MATERIALIZED VIEW own.moved")  # It polls, and later tests count requests.
 
 
 def test_a_view_that_changes_during_a_refresh_brings_its_policies(lake, monkeypatch):
