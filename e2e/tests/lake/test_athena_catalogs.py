@@ -216,6 +216,42 @@ def test_a_view_gains_no_privileges_from_a_lookup_of_entitlements(lake):
     lake.refused("SELECT k FROM own.personal", 5203, user="flo")
 
 
+def test_a_lookup_reads_no_view_that_has_just_replaced_its_table(lake):
+    lake.sql("CREATE TABLE aws.d.bonuses AS SELECT 42 n")
+    lake.put("swapped/f", parquet({"n": [1]}))
+    lake.double.register({"Name": "swapped", "StorageDescriptor": storage("swapped")})
+    for statement in ("CREATE VIEW own.swapping AS SELECT k FROM TABLE(generate_series(0, 99)) g(k) "
+                      "WHERE k IN (SELECT n FROM aws.d.swapped WHERE current_user() <> '')",
+                      "CREATE USER gil", "GRANT SELECT ON VIEW own.swapping TO gil"):
+        lake.sql(statement)
+    lake.explain("SELECT * FROM aws.d.swapped")
+    # The lookup is planned on the cached table, misses its file, and is bound again.
+    lake.double.view("swapped", "SELECT n FROM bonuses", {"n": "bigint"})
+    lake.aws("s3", lake.endpoint).delete_object(Bucket="lake", Key="swapped/f")
+    lake.refused("SELECT k FROM own.swapping", 5203, user="gil")
+
+
+def test_a_lookup_reads_json_keys_as_its_subquery_does(lake):
+    lake.put("blocked/f", '{"tags": {"Team": "B"}}\n'.encode())
+    serde = {"SerializationLibrary": "org.openx.data.jsonserde.JsonSerDe"}
+    columns = [{"Name": "tags", "Type": "map<string,string>"}]
+    lake.double.register({"Name": "blocked", "StorageDescriptor": storage("blocked") | {"Columns": columns, "SerdeInfo": serde}})
+    athena = {"init_command": "SET sql_dialect = 'athena'"}
+    blocked = "EXISTS (SELECT 1 FROM aws.d.blocked WHERE element_at(tags, 'Team') = 'B' AND current_user() <> '')"
+    lake.sql(f"CREATE VIEW own.unless_blocked AS SELECT 1 AS n WHERE NOT {blocked}")
+    lake.sql(f"CREATE VIEW own.unless_lowered AS SELECT 1 AS n WHERE NOT {blocked}", **athena)
+    lake.double.view("blocked_teams", "SELECT element_at(tags, 'team') FROM blocked", {"team": "varchar"})
+    # The first subquery becomes a list, and the second stays a join.
+    for name, body in (("listed", "v IN (SELECT team FROM aws.d.blocked_teams)"),
+                       ("joined", "NOT EXISTS (SELECT 1 FROM aws.d.blocked_teams WHERE team = v)")):
+        lake.sql(f"CREATE TABLE own.{name} AS SELECT 'B' AS owner")
+        lake.sql(f"CREATE ROW ACCESS POLICY own.{name} AS (v STRING) RETURNS BOOLEAN -> {body}")
+        lake.sql(f"ALTER TABLE own.{name} ADD ROW ACCESS POLICY own.{name} ON (owner)")
+    expected = {"unless_blocked": 0, "unless_lowered": 1, "listed": 1, "joined": 0}
+    assert [{name: lake.sql(f"SELECT count(*) FROM own.{name}", **dialect)[0][0] for name in expected}
+            for dialect in ({}, athena)] == [expected] * 2
+
+
 def protect(lake, name, catalog="aws"):
     lake.sql("CREATE ROW ACCESS POLICY IF NOT EXISTS own.ones AS (n BIGINT) RETURNS BOOLEAN -> n = 1 OR is_role_in_session('root')")
     return warnings(lake, f"ALTER TABLE {catalog}.d.{name} ADD ROW ACCESS POLICY own.ones ON (n)")

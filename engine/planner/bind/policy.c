@@ -332,7 +332,7 @@ int bind_copy_table(struct bind *b, const char *db, const char *name, bool targe
 			continue;
 		if (rc < 0)
 			return rc;
-		if (bind_in_athena(b) && !b->in_policy)
+		if (bind_in_athena(b))
 			lower_keys(t, rc == BIND_HAS_POLICIES);
 		if (rc == BIND_HAS_POLICIES)
 			vec_push(&b->protected_tables, t);

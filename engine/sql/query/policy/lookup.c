@@ -128,10 +128,20 @@ static bool is_small(const struct sql_query *q)
 	       ast_walk(a->bound->node, stop_at_generator, NULL, NULL) == 0;
 }
 
+/* The keys of such a table follow the dialect of the view around the subquery, which a lookup does not know. */
+static bool reads_keys_by_dialect(const struct plan_query *bound)
+{
+	for (size_t i = 0; i < bound->n_tables; i++)
+		if (json_object_get(bound->tables[i]->lake, "lower_keys"))
+			return true;
+	return false;
+}
+
 /* A lookup checks no privileges, but the tables of an external view need those of its reader. */
 static bool may_replace_subquery(const struct sql_query *q)
 {
-	return !q->attempt.reads_external_view && is_small(q);
+	return !q->attempt.reads_external_view && !reads_keys_by_dialect(q->attempt.bound) &&
+	       is_small(q);
 }
 
 static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
@@ -161,7 +171,8 @@ static int run(const struct sql_fold *f, struct sql_query *q, json_t **ret)
 	}
 	if (sql_query_watched(q, rc) < 0)
 		return rc;
-	*ret = rows_of(&r, &q->attempt);
+	/* Each attempt binds the query again, and a view may have replaced a table meanwhile. */
+	*ret = f->optional && !may_replace_subquery(q) ? json_null() : rows_of(&r, &q->attempt);
 	return 0;
 }
 
