@@ -232,7 +232,7 @@ def test_a_lookup_reads_no_view_that_has_just_replaced_its_table(lake):
 
 
 def test_a_lookup_reads_json_keys_as_its_subquery_does(lake):
-    lake.put("blocked/f", '{"tags": {"Team": "B"}}\n'.encode())
+    lake.put("blocked/f", b'{"tags": {"Team": "B"}}\n')
     serde = {"SerializationLibrary": "org.openx.data.jsonserde.JsonSerDe"}
     columns = [{"Name": "tags", "Type": "map<string,string>"}]
     lake.double.register({"Name": "blocked", "StorageDescriptor": storage("blocked") | {"Columns": columns, "SerdeInfo": serde}})
