@@ -1,4 +1,5 @@
 """The binder computes date arithmetic in a comparison's constant. In a select list DuckDB does, and the two must agree."""
+import itertools
 import random
 
 from engine_fixture import Engine
@@ -29,6 +30,23 @@ def test_folded_constants_equal_computed_ones() -> None:
                                  for i, text in enumerate(texts))
             (equal,) = engine.sql(f"SELECT {compared} FROM (SELECT {computed}) v")
             assert [text for text, same in zip(texts, equal, strict=True) if same != 1] == []
+
+
+def test_folded_bounds_select_the_rows_of_computed_ones() -> None:
+    """The binder folds most of these bounds before it types them, but none inside coalesce()."""
+    bounds = ["date_trunc('month', DATE '2024-03-31') - INTERVAL 1 MONTH", "last_day(DATE '2024-03-31' - INTERVAL 1 MONTH)",
+              "last_day(DATE '2024-01-15', 'quarter')", "date_trunc('year', TIMESTAMP '2024-03-31 10:00:00')",
+              "DATE '2024-02-29' + INTERVAL 10 HOUR", "DATE '9999-12-01' + INTERVAL 1 MONTH"]
+    tests = ["{c} = {0}", "{c} < {0}", "{c} BETWEEN {0} AND '2024-02-29'", "{c} BETWEEN '2024-02-01 10:00:00' AND {0}",
+             "{c} NOT IN ({0}, DATE '2024-01-01')", "{c} BETWEEN {0} AND {0}"]
+    with Engine(be=1) as engine:
+        engine.sql("CREATE DATABASE d")
+        engine.sql("CREATE TABLE d.t AS SELECT date(moment) AS day, moment FROM "
+                   "(SELECT hours_add('2023-12-30', 2 * n) AS moment FROM TABLE(generate_series(0, 1200)) g(n)) v")
+        for bound, column in itertools.product(bounds, ("day", "moment")):
+            folded, computed = (", ".join(f"sum({test.format(text, c=column)})" for test in tests)
+                                for text in (bound, f"coalesce({bound}, NULL)"))
+            assert engine.sql(f"SELECT {folded} FROM d.t") == engine.sql(f"SELECT {computed} FROM d.t"), (bound, column)
 
 
 def test_a_constant_key_of_grouping_sets_is_null_in_totals() -> None:

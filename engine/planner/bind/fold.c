@@ -5,6 +5,9 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/untyped.h"
+#include "engine/planner/bind/bind.h"
+#include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/unfolded.h"
 #include "engine/planner/normalize/day_lists.h"
 #include "lib/data/json.h"
@@ -144,8 +147,10 @@ static struct value evaluate(const json_t *e, int depth)
 		return cast(text ? parse(text) : evaluate(child, depth),
 		            types_parse(data_text(e, "type_expr.type_name")).kind);
 	}
-	const struct str name = str_of(ast_str(e, "function_name"));
-	const size_t arguments = ast_is(e, "FUNCTION") ? ast_arg_count(e) : 0;
+	/* A call has no body before it is typed. That of last_day is the function of the same name. */
+	const bool is_last_day = str_eqs(str_of(ast_call_name(e)), "last_day");
+	const struct str name = str_of(is_last_day ? "last_day" : ast_str(e, "function_name"));
+	const size_t arguments = is_last_day || ast_is(e, "FUNCTION") ? ast_arg_count(e) : 0;
 	if (arguments != 1 && arguments != 2)
 		return unknown;
 	const struct value last = evaluate(ast_argument(e, arguments - 1), depth);
@@ -200,6 +205,39 @@ bool bind_may_fold(json_t *tree)
 	return ast_walk(tree, stop_at_computed, NULL, NULL) < 0;
 }
 
+static bool has_literal(struct value v, struct types_type other)
+{
+	return v.kind == MOMENT && (other.kind != TYPES_DATE || v.n % DAY == 0);
+}
+
+static json_t *literal_of(struct value moment)
+{
+	char text[TYPES_TIME_TEXT];
+	types_time_text(moment.n, moment.n % DAY == 0, text);
+	return ast_new_string(text);
+}
+
+void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t n,
+                             struct types_type other)
+{
+	struct value values[2];
+	if (!types_is_time(other) || n > ARRAY_LEN(values) || t->raises)
+		return;
+	/* The digest of a table's expression needs the typed tree. */
+	if (t->catalog->is_row || bind_has_partition_expression(t->q))
+		return;
+	/* All or none: the type of one item may decide how a different kind of item is converted. */
+	for (size_t i = 0; i < n; i++) {
+		const char *text = plan_constant(items[i], "STRING");
+		values[i] = text ? parse(text) : evaluate(items[i], 0);
+		if (!has_literal(values[i], other) || json_object_get(items[i], AST_UNTYPED))
+			return;
+	}
+	for (size_t i = 0; i < n; i++)
+		if (ast_is(items[i], "FUNCTION") || ast_is(items[i], "CALL"))
+			plan_become(items[i], literal_of(values[i]));
+}
+
 bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other)
 {
 	const bool time = types_is_time(*type) && types_is_time(other);
@@ -211,11 +249,9 @@ bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct 
 		*type = types_number(plan_constant(e, "INTEGER"));
 		return true;
 	}
-	if (!time || v.kind != MOMENT || (other.kind == TYPES_DATE && v.n % DAY))
+	if (!time || !has_literal(v, other))
 		return false;
-	char text[TYPES_TIME_TEXT];
-	types_time_text(v.n, v.n % DAY == 0, text);
-	bind_replace_folded(q, e, ast_new_string(text));
+	bind_replace_folded(q, e, literal_of(v));
 	*type = types_of(TYPES_VARCHAR);
 	return true;
 }

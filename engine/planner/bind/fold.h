@@ -9,6 +9,8 @@
 
 #include "engine/planner/query/query.h"
 
+struct typed;
+
 /* A flag beside BIND_WRAPS, for the query of a materialized view. Its refresh state has a digest of the bound query and lists the files
  * that pruning left, so both must stay as in 0.3.4: date arithmetic is not folded, and year() and struct members prune no files. */
 enum { BIND_AS_STORED = 1 << 8 };
@@ -19,6 +21,9 @@ enum { BIND_KEEPS_QUOTED = 1 << 9 };
 bool bind_may_fold(json_t *tree);
 /* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
 bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other);
+/* Gives the literals of bind_fold() to one or two items that are not yet typed, since typing date arithmetic costs more than computing it. */
+void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t n,
+                             struct types_type other);
 /* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */
 bool bind_has_nullable_constant(const json_t *select);
 /* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can

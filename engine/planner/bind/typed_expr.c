@@ -157,6 +157,8 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 		return rc;
 	unwrap_dates(t, &b, 1, x);
 	dates += bind_count_prepared_dates(&b, 1);
+	if (folds(t) && !dates) /* A prepared date would compare with the literal as text. */
+		bind_fold_before_typing(t, &b, 1, x);
 	rc = bind_typed_expr(t, b, &y);
 	if (rc < 0 ||
 	    bind_compare_prepared_dates(t, use, both, (struct types_type[]){ x, y }, 2, dates))
@@ -230,6 +232,8 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 	if (rc == 0)
 		unwrap_dates(t, items + 1, n - 1, types[0]);
 	dates += bind_count_prepared_dates(items + 1, n - 1);
+	if (rc == 0 && folds(t) && !dates)
+		bind_fold_before_typing(t, items + 1, n - 1, types[0]);
 	for (size_t i = 1; rc == 0 && i < n; i++)
 		rc = bind_typed_expr(t, items[i], &types[i]);
 	if (rc < 0 || bind_compare_prepared_dates(t, use, items, types, n, dates))

@@ -18,7 +18,7 @@ static const json_t *partition_columns(const struct plan_table *t)
 	return t->partitions ? json_object_get(t->partitions->by, "columns") : NULL;
 }
 
-static bool has_partition_expression(const struct plan_query *q)
+bool bind_has_partition_expression(const struct plan_query *q)
 {
 	for (size_t i = 0; i < q->n_scans; i++)
 		DATA_EACH(c, partition_columns(q->scans[i].table))
@@ -32,7 +32,7 @@ void bind_replace_folded(struct plan_query *q, json_t *e, json_t *literal)
 	size_t at = 0;
 	while (at < json_array_size(q->folded) && !json_equal(json_array_get(q->folded, at), e))
 		at++; /* equal expressions stay equal */
-	if (at < FOLDED_MAX && has_partition_expression(q)) {
+	if (at < FOLDED_MAX && bind_has_partition_expression(q)) {
 		q->folded = q->folded ? q->folded : json_array();
 		if (at == json_array_size(q->folded))
 			json_array_append_new(q->folded, json_copy(e));

@@ -5,6 +5,7 @@
 
 #include "engine/planner/query/query.h"
 
+bool bind_has_partition_expression(const struct plan_query *q);
 /* e becomes the literal, which is stolen, and may have a mark until bind_match_unfolded(). */
 void bind_replace_folded(struct plan_query *q, json_t *e, json_t *literal);
 /* Once q has its types and a checked depth: sets `folded_digests` of its tables for the expressions that it contains. */
