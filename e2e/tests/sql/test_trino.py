@@ -92,6 +92,33 @@ def test_casts_of_a_partition_column_prune(engine):
     engine.sql("INSERT INTO d.days VALUES ('2026-10-01', 1), ('2026-11-01', 2)")
     for day in ("CAST(p AS date)", "TRY_CAST(p AS timestamp)", "date_parse(substr(p, 1, 7), '%Y-%m')"):
         assert "partitions=1/2" in str(engine.sql(f"EXPLAIN SELECT n FROM d.days WHERE {day} >= DATE '2026-11-01'", **TRINO))
+    for condition in ("p >= CAST(DATE '2026-10-31' + INTERVAL '1' DAY AS varchar(10))", "substr(p, 6, 2) = CAST(10 + 1 AS varchar(2))",
+                      "p >= CAST(date_add('day', 1, DATE '2026-10-31') AS varchar)"):
+        assert "partitions=1/2" in str(engine.sql(f"EXPLAIN SELECT n FROM d.days WHERE {condition}", **TRINO))
+
+
+def test_a_rounded_timestamp_prunes_and_finds_the_rows_before_midnight(engine):
+    engine.sql("CREATE TABLE d.times (t DATETIME NOT NULL) PARTITION BY date_trunc('month', t) PROPERTIES ('replication_num' = '1')")
+    engine.sql("INSERT INTO d.times VALUES ('2026-10-05'), ('2026-11-30 23:59:59.9994'), ('2026-11-30 23:59:59.9996'), ('2026-12-05')")
+    for condition, partitions, rows in (("{} >= TIMESTAMP '2026-12-01 00:00:00'", 2, 2), ("{} >= DATE '2026-12-02'", 1, 1),
+                                        ("{} < DATE '2026-12-01'", 2, 2), ("date({}) = DATE '2026-12-01'", 2, 1),
+                                        ("date_format({}, '%Y-%m') = '2026-10'", 1, 1)):
+        query = "SELECT t FROM d.times WHERE " + condition.format("CAST(t AS timestamp)")
+        assert len(engine.sql(query, **TRINO)) == rows
+        assert f"partitions={partitions}/3" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
+
+
+@pytest.mark.parametrize(("query", "row"), [
+    ("CAST(n AS char), CAST(date(s) AS char), CAST(s AS char) {}", ("65", "2026-01-02", "2")),
+    ("format('%c %d', n, n > 0) {}", ("A 1",)),
+    ("array_join(ARRAY[n, NULL, n], (SELECT '-')) {}", ("65-65",)),
+    ("array_join(array_agg(s), max(s)) {}", ("2026-01-02",)),
+    ("TRY(day(CAST(s AS date))), count(TRY_CAST(s AS date)) {} GROUP BY CAST(s AS date)", (2, 1)),
+    ("day(CAST(s AS date)) {} GROUP BY TRY_CAST(s AS date) ORDER BY CAST(s AS date)", (2,)),
+    ("cardinality(" + "map_concat(" * 12 + "map(ARRAY[0], ARRAY[s])" + ", map(ARRAY[n], ARRAY[s]))" * 12 + ") {}", (2,)),
+])
+def test_expressions_beyond_the_recorded_ones(engine, query, row):
+    assert engine.sql("SELECT " + query.format("FROM (VALUES (65, '2026-01-02')) t(n, s)"), **TRINO) == (row,)
 
 
 def test_a_zone_in_a_text_is_converted_to_the_sessions(engine):

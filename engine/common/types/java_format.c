@@ -249,7 +249,13 @@ static void add_string(char tag, struct str text, struct buf *out)
 		(void)buf_add(out, text.p, text.len);
 }
 
-/* The text of an argument, without padding. */
+static bool add_ascii(struct str code, struct buf *out)
+{
+	uint64_t n = 0;
+	return str_to_u64(code, &n) == 0 && n <= INT8_MAX && buf_addc(out, (char)n) == 0;
+}
+
+/* The text of an argument, without padding. Like C's printf, it also takes a BOOLEAN for %d and an integer for %c. */
 static bool convert(const struct specifier *f, struct str argument, struct buf *out)
 {
 	const char tag = take_char(&argument);
@@ -265,6 +271,10 @@ static bool convert(const struct specifier *f, struct str argument, struct buf *
 		add_string(tag, argument, out);
 	else if (conversion == 't')
 		return tag == TYPES_JAVA_TIME && add_time(f->of_time, argument, out);
+	else if (conversion == 'c')
+		return tag == TYPES_JAVA_INTEGER && add_ascii(argument, out);
+	else if (conversion == 'd' && tag == TYPES_JAVA_BOOLEAN)
+		return add_number(f, str_of(str_eqs(argument, "true") ? "1" : "0"), out);
 	else if (conversion == 'x' || conversion == 'o')
 		return tag == TYPES_JAVA_INTEGER && add_unsigned(f, argument, out);
 	else if (conversion == 'd' || conversion == 'i' || conversion == 'u')

@@ -2,7 +2,6 @@
  * the others without a body end in bind/typed_trino.c. */
 #include "engine/parser/functions/definition.h"
 
-#define TEXT_OF_X "trino_text(trino_for(x, CAST(NULL AS VARCHAR), '', ''))"
 #define NATIVE(name, types) { .signature = "trino_" #name types, .duck = "roost_trino_" #name }
 
 const struct plan_definition plan_trino_functions[] = {
@@ -90,7 +89,9 @@ const struct plan_definition plan_trino_functions[] = {
 	{ .signature = "duck_url_decode(ANY...) -> VARCHAR" },
 
 	/* From feature level 20 on: rules of the binder, */
+	{ .signature = "trino_char(ANY) -> ANY" },
 	{ .signature = "trino_characters(ANY) -> ANY" },
+	{ .signature = "trino_cut(ANY, ANY) -> ANY" },
 	{ .signature = "trino_document(ANY) -> ANY" },
 	{ .signature = "trino_for(ANY, ANY, ANY, ANY) -> ANY" },
 	{ .signature = "trino_noted(ANY) -> ANY" },
@@ -135,15 +136,14 @@ const struct plan_definition plan_trino_functions[] = {
 	NATIVE(url_parameter, "(VARCHAR, VARCHAR) -> VARCHAR"),
 	NATIVE(url_part, "(VARCHAR, VARCHAR) -> VARCHAR"),
 	/* and macros, which evaluate each argument once. */
-	{ .signature = "trino_cut(ANY, INT) -> VARCHAR",
-	  .sql = { "(x, n) -> trino_if(x, 'number', list_transform([" TEXT_OF_X
-	           "], s -> CASE WHEN length(s) <= n THEN s END)[1], roost_substring(" TEXT_OF_X
-	           ", 1, n))" } },
 	{ .signature = "trino_from_base64(VARCHAR) -> VARBINARY",
 	  .sql = { "(s) -> if(CAST(s AS VARCHAR) = '', encode(''), roost_unbase64(s))" } },
 	{ .signature = "trino_joined(ARRAY, VARCHAR) -> VARCHAR",
 	  .sql = { "(a, separator) -> CASE WHEN separator IS NOT NULL THEN "
 	           "array_to_string(list_filter(a, x -> x IS NOT NULL), coalesce(separator, '')) "
+	           "END" } },
+	{ .signature = "trino_map_concat(ANY, ANY) -> ANY",
+	  .sql = { "(a, b) -> CASE WHEN a IS NOT NULL AND b IS NOT NULL THEN map_concat(a, b) "
 	           "END" } },
 	{ .signature = "trino_replace(VARCHAR, VARCHAR, VARCHAR) -> VARCHAR",
 	  .sql = { "(s, old, new) -> if(CAST(old AS VARCHAR) = '', roost_trino_intersperse(s, "

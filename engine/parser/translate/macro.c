@@ -223,6 +223,22 @@ static bool must_hoist(const struct expansion *x, size_t i)
 	return x->per_element[i] || (x->uses[i] + x->strict > 1 && !is_repeatable(e));
 }
 
+static int stop_at_free_parameter(void *parameter, json_t *node, struct err *err)
+{
+	const json_t *names = json_object_get(parameter, "column_names");
+	(void)err;
+	if (json_equal(data_get(node, "lhs.column_names"), names))
+		return AST_SKIP;
+	return -json_equal(json_object_get(node, "column_names"), names);
+}
+
+/* The binder expands macros within the body of another, whose hoisted values have the same name. */
+static bool would_be_captured(json_t *e, int depth)
+{
+	_cleanup_json_ json_t *all = local("all", depth);
+	return ast_walk(e, stop_at_free_parameter, all, NULL) < 0;
+}
+
 /* A lambda cannot contain a subquery or a window, so hoisting one argument hoists those too. */
 static json_t *hoist_arguments(struct expansion *x)
 {
@@ -234,7 +250,7 @@ static json_t *hoist_arguments(struct expansion *x)
 		any |= must_hoist(x, i);
 	for (size_t i = 0; any && i < n; i++) {
 		json_t *e = json_array_get(x->arguments, i);
-		if (must_hoist(x, i) || !is_repeatable(e))
+		if (must_hoist(x, i) || !is_repeatable(e) || would_be_captured(e, x->depth))
 			json_array_set_new(x->arguments, i,
 			                   hoist(json_incref(e), hoisted, x->depth));
 	}

@@ -262,7 +262,7 @@ static const struct trino_row rows[] = {
 static const struct trino_row guards[] = {
 	{ "array_except,array_intersect", 2, "($2) IS NULL" },
 	{ "array_position,array_remove", 2, "($2) IS NULL" },
-	{ "zip,map_concat", TRINO_ANY, "$n" },
+	{ "zip", TRINO_ANY, "$n" },
 	{ "zip_with", 3, "($1) IS NULL OR ($2) IS NULL" },
 	{ "width_bucket", 2, "($1) IS NULL" },
 	{ "ngrams", 2, "($2) < 1" },
@@ -328,10 +328,12 @@ static const char *fill(struct trino *p, const char *text, const struct trino_ca
 static const char *special(struct trino *p, const struct trino_call *c)
 {
 	const struct str name = str_of(c->name);
-	if (str_caseeqs(name, "concat") && c->n) {
+	const bool of_maps = p->exact && str_caseeqs(name, "map_concat");
+	if ((of_maps || str_caseeqs(name, "concat")) && c->n) {
 		const char *e = c->args[0];
 		for (size_t i = 1; i < c->n; i++)
-			e = trino_text(p, "trino_concat(%s, %s)", e, c->args[i]);
+			e = trino_text(p, "trino_%sconcat(%s, %s)", of_maps ? "map_" : "", e,
+			               c->args[i]);
 		return e;
 	}
 	if (str_caseeqs(name, "date") && c->n == 1)

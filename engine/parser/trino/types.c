@@ -95,10 +95,13 @@ static const char *to_text(struct trino *p, size_t at, const char *e, const stru
 	if (trino_is(to->name, "UUID"))
 		return trino_text(p, "lower(%s)", text);
 	/* Without its padding, a CHAR compares as in Trino. */
-	if (trino_is(to->name, "CHAR"))
-		return trino_text(p, "rtrim(left(%s, %s), ' ')", text, *to->size ? to->size : "1");
-	if (*to->size && p->exact && e != p->timestamp.text)
-		return trino_text(p, "trino_cut(%s, %s)", e, to->size);
+	if (trino_is(to->name, "CHAR") && *to->size)
+		return trino_text(p, "rtrim(left(%s, %s), ' ')", text, to->size);
+	if (p->exact && e != p->timestamp.text && (*to->size || trino_is(to->name, "CHAR"))) {
+		text = trino_as_text(p, trino_text(p, "trino_noted(%s)", e));
+		return *to->size ? trino_text(p, "trino_cut(%s, %s)", text, to->size)
+		                 : trino_text(p, "trino_char(%s)", text);
+	}
 	return *to->size ? trino_text(p, "left(%s, %s)", text, to->size) : text;
 }
 

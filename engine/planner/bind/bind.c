@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/fold.h"
 #include "engine/planner/bind/scope.h"
 #include "engine/planner/bind/typed.h"
@@ -247,13 +248,9 @@ static int bind_select_parts(struct select *s)
 	having.groups = NULL;
 	if (rc == 0)
 		rc = bind_key(&having, s->node, "qualify");
-	size_t i;
-	json_t *m;
-	json_array_foreach(json_object_get(s->node, "modifiers"), i, m)
-	{
+	DATA_EACH(m, json_object_get(s->node, "modifiers"))
 		if (rc == 0)
 			rc = bind_modifier(s, m);
-	}
 	return rc;
 }
 
@@ -266,6 +263,8 @@ static int bind_select(struct bind *b, const struct bind_cte *ctes, const struct
 	s.modes = data_get_int(node, "modes", 0);
 	(void)json_object_del(node, "modes");
 	int rc = bind_select_parts(&s);
+	if (rc == 0)
+		bind_tried_keys(node);
 	if (rc == 0 && s.modes & SQL_MODE_LOOSE_GROUP_BY)
 		bind_ungrouped(&s.scope, node);
 	if (rc == 0 && b->catalog->ungrouped)

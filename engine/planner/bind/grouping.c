@@ -1,6 +1,7 @@
 /* GROUP BY ALL, HAVING without groups, totals, and ungrouped columns where sql_mode lacks ONLY_FULL_GROUP_BY. */
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/blame.h"
+#include "engine/parser/ast/convert.h"
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/fitting.h"
 #include "engine/planner/bind/scope.h"
@@ -79,28 +80,39 @@ bool bind_has_aggregate(json_t *e)
 	return g.has_aggregate;
 }
 
-/* Whether two expressions differ only in their names and their places in the text. */
-static bool is_same(json_t *a, json_t *b)
+/* Whether two expressions differ only in their names and their places in the text; with but_try, also in whether Trino's casts
+ * are under TRY. */
+static bool is_alike(json_t *a, json_t *b, bool but_try)
 {
 	const char *key;
 	json_t *value;
 	if (json_is_array(a)) {
 		DATA_EACH(item, a)
-			if (!is_same(item, json_array_get(b, item_at)))
+			if (!is_alike(item, json_array_get(b, item_at), but_try))
 				return false;
 		return json_array_size(a) == json_array_size(b);
 	}
 	if (!json_is_object(a) || !json_is_object(b))
 		return json_equal(a, b);
+	if (but_try && data_is(a, "function_name", "trino_for") &&
+	    data_is(b, "function_name", "trino_for"))
+		return is_alike(ast_argument(a, 0), ast_argument(b, 0), true) &&
+		       is_alike(ast_argument(a, 1), ast_argument(b, 1), true) &&
+		       is_alike(ast_argument(a, 3), ast_argument(b, 3), true);
 	json_object_foreach(a, key, value)
 	{
 		if (!bind_is_one_of(key,
 		                    "alias qualified_name query_location query_location_length "
 		                    "query_name " AST_OFFSET " " PLAN_ARGUMENT_OF) &&
-		    !is_same(value, json_object_get(b, key)))
+		    !is_alike(value, json_object_get(b, key), but_try))
 			return false;
 	}
 	return true;
+}
+
+static bool is_same(json_t *a, json_t *b)
+{
+	return is_alike(a, b, false);
 }
 
 bool bind_is_group_key(const json_t *keys, json_t *e)
@@ -175,6 +187,38 @@ static json_t *any_value(void *arg, json_t *node)
 
 /* The clauses that are evaluated for each group. */
 static const char *const parts[] = { "select_list", "having", "qualify", "modifiers" };
+
+static int stop_at_trino_cast(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -data_is(node, "function_name", "trino_for");
+}
+
+static int become_key(void *keys, json_t *node, struct err *err)
+{
+	(void)err;
+	if (!*ast_class(node))
+		return 0;
+	if (is_aggregate(node) || ast_is(node, "SUBQUERY") || bind_is_group_key(keys, node))
+		return AST_SKIP;
+	DATA_EACH(key, (json_t *)keys) {
+		if (strcmp(ast_type(key), ast_type(node)) != 0 || !is_alike(key, node, true))
+			continue;
+		plan_become(node, json_deep_copy(key));
+		return AST_SKIP;
+	}
+	return 0;
+}
+
+void bind_tried_keys(json_t *node)
+{
+	json_t *keys = json_object_get(node, "group_expressions");
+	if (ast_walk(keys, stop_at_trino_cast, NULL, NULL) == 0)
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		(void)ast_walk(json_object_get(node, parts[i]), become_key, keys, NULL);
+}
 
 static bool aggregates(struct grouping *g, json_t *node)
 {

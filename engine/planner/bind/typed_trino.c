@@ -198,6 +198,26 @@ static json_t *same(struct call *c)
 	return cast_to(c, c->a, to);
 }
 
+/* The text a as a VARCHAR(b). A noted number that does not fit is NULL. Pruning needs a result without a lambda. */
+static json_t *cut(struct call *c)
+{
+	const bool number = is_of(c->t->noted, STR_LIT("number"));
+	c->b = ast_new_cast(c->b, "BIGINT");
+	return apply(c,
+	             number ? "(s, n) -> nullif(regexp_extract(s, '^.{0,' || least(n, 999) || "
+	                      "'}$', 0), '')"
+	                    : "(s, n) -> roost_substring(s, 1, n)",
+	             types_of(TYPES_VARCHAR));
+}
+
+/* The text a as a CHAR. Trino casts only strings so, and MySQL's clients expect the whole text of other values. */
+static json_t *one_char(struct call *c)
+{
+	return c->t->noted.kind == TYPES_VARCHAR
+	               ? apply(c, "(s) -> rtrim(roost_substring(s, 1, 1), ' ')", c->x)
+	               : unchanged(c);
+}
+
 /* To b digits of a second. */
 static json_t *rounded(struct call *c)
 {
@@ -312,7 +332,8 @@ static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 		      { "trino_utc", utc },           { "trino_interval", interval },
 		      { "trino_noted", noted },       { "trino_characters", characters },
 		      { "trino_same", same },         { "trino_rounded", rounded },
-		      { "trino_document", document }, { "trino_tagged", tagged } };
+		      { "trino_document", document }, { "trino_tagged", tagged },
+		      { "trino_cut", cut },           { "trino_char", one_char } };
 	struct call c = { .t = t, .a = ast_argument(e, 0), .b = ast_argument(e, 1) };
 	int rc = bind_typed_expr(t, c.a, &c.x);
 	if (rc == 0 && c.b)
@@ -342,7 +363,7 @@ int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret)
 		return reduce(t, e);
 	if (data_is(e, "function_name", "trino_for"))
 		return bind_trino_for(t, e, ret);
-	if (!data_is(e, "function_name", "trino_same"))
+	if (!bind_is_one_of(ast_str(e, "function_name"), "trino_same trino_cut trino_char"))
 		return apply_rule(t, e, ret);
 	const struct types_type outer = t->noted;
 	t->noted = types_of(TYPES_UNKNOWN);

@@ -28,8 +28,9 @@ static bool is_row_function(const json_t *node)
 {
 	const struct str name = str_of(ast_str(node, "function_name"));
 	const struct plan_function *f = plan_function_of(node);
-	if (!f)
-		return str_eqs(name, "struct_extract") || str_eqs(name, "struct_extract_at");
+	if (!f) /* Trino's date_add() multiplies an interval. */
+		return str_eqs(name, "struct_extract") || str_eqs(name, "struct_extract_at") ||
+		       str_eqs(name, "multiply");
 	return !(f->flags & (PLAN_FN_VOLATILE | PLAN_FN_AGGREGATE | PLAN_FN_WINDOW)) &&
 	       !str_eqs(name, "unnest");
 }

@@ -228,6 +228,44 @@ static json_t *by_day(const struct plan_projection *p, json_t *e)
 	               : NULL;
 }
 
+struct unrounding {
+	const struct plan_projection *p;
+	json_t **
+		rounding; /* It starts as NULL, and becomes the first call that rounds the column. */
+	bool *remains;    /* The column also occurs outside that call. */
+};
+
+/* NOLINTNEXTLINE(misc-no-recursion): as above */
+static json_t *unrounded(const void *arg, json_t *e)
+{
+	const struct unrounding *u = arg;
+	if (data_is(e, "function_name", "roost_trino_round_time") &&
+	    is_column(u->p, ast_argument(e, 0)) &&
+	    variation_of(u->p, ast_argument(e, 1)) == CONSTANT &&
+	    (!*u->rounding || json_equal(e, *u->rounding))) {
+		*u->rounding = e;
+		return ast_new_column(u->p->relation, u->p->column);
+	}
+	*u->remains |= is_column(u->p, e);
+	return json_is_object(e) || json_is_array(e) ? data_copy_changed(e, unrounded, u) : NULL;
+}
+
+/* A time that Trino's cast has rounded lies in the same day, or is the next midnight. */
+static json_t *by_day_if_rounded(const struct plan_projection *p, json_t *e)
+{
+	bool remains = false;
+	_cleanup_json_ json_t *plain =
+		unrounded(&(struct unrounding){ p, &(json_t *){ NULL }, &remains }, e);
+	json_t *same_day = plain && !remains ? by_day(p, plain) : NULL;
+	if (!same_day)
+		return NULL;
+	_cleanup_json_ json_t *midnight =
+		ast_new_operator("+", ast_new_column(p->relation, p->column),
+	                         ast_new_call1("to_microseconds", ast_new_int(DAY)));
+	return plan_any_of(json_pack("[o,o]", same_day,
+	                             plan_substitute(plain, p->relation, always, midnight)));
+}
+
 static json_t *project_atom(struct plan_projection *p, json_t *e)
 {
 	_cleanup_json_ json_t *columns = plan_columns_in(e, p->relation);
@@ -236,8 +274,10 @@ static json_t *project_atom(struct plan_projection *p, json_t *e)
 	if (!p->by_day)
 		return json_incref(e);
 	_cleanup_json_ json_t *expanded = ast_lower(e, NULL, 0);
-	if (!p->shifted)
-		return by_day(p, expanded);
+	if (!p->shifted) {
+		json_t *projected = by_day(p, expanded);
+		return projected ? projected : by_day_if_rounded(p, expanded);
+	}
 	bool remains = false;
 	_cleanup_json_ json_t *plain = unshifted(&(struct unshifting){ p, &remains }, expanded);
 	return plain && !remains ? by_day(p, plain) : NULL;
