@@ -46,7 +46,9 @@ char *sql_query_bound_key(const struct sql_query *q, const char *kind)
 	const struct sql_answer digest = sql_answer_digest(str_of(text));
 	autofree char *encoded =
 		data_base64_encode((struct str){ (const char *)&digest, sizeof(digest) });
-	return sql_cache_key(cx, kind, encoded);
+	/* Settings that only choose a plan are left out, so sessions that differ in them share the entry. */
+	return xasprintf("%s %x %x %x %d %s\n%s", kind, cx->modes, cx->overflow, cx->disabled_rules,
+	                 cx->rewrites, cx->zone, encoded);
 }
 
 int sql_query_from_results(struct sql_query *q, bool *ret_found)
