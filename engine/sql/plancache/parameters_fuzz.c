@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	_cleanup_buf_ struct buf back = BUF_INIT((size_t)2 * SQL_PARAMETERS_TEXT);
 	size_t n = 0;
-	for (const char *at = strchr(buf_cstr(&p.key), '\n') + 1; *at; at++) {
+	for (const char *at = buf_cstr(&p.key); *at; at++) {
 		if (*at != '\1') {
 			(void)buf_addc(&back, *at);
 			continue;
