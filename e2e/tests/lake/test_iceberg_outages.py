@@ -34,16 +34,16 @@ def t(lake):
     return name
 
 
-def refuse(lake, part):
-    lake.proxy.reset(lambda request: part in request.path and setattr(request, "answer", OUTAGE))
+def refuse(lake, part, answer=OUTAGE):
+    lake.proxy.reset(lambda request: part in request.path and setattr(request, "answer", answer))
 
 
-def lose_reply(lake):
+def lose_reply(lake, outage=OUTAGE):
     """The next commit is stored but answered with 500, and then an outage begins."""
     def rule(request):
         def store(body):
             lake.put(request.path.removeprefix("/lake/"), body)
-            refuse(lake, "/")
+            refuse(lake, "/", outage)
             return 500, {}, b""
         if request.method == "PUT" and request.path.endswith(".metadata.json"):
             request.reply = store
@@ -77,6 +77,12 @@ def test_a_commit_in_doubt_is_audited_and_applied_once(lake, t, step, state, cou
     logged = lake.wait("an attempt ends", lambda: lake.sql(f"SELECT state FROM information_schema.audit_log WHERE stmt = '{step}'"))
     lake.proxy.reset()
     assert (logged[0][0], outcome(lake, t), snapshots(lake, t)) == ("UNKNOWN", state, count)
+
+
+def test_a_refusal_of_a_repeated_commit_proves_nothing(lake, t):
+    lose_reply(lake, (403, "AccessDenied"))
+    lake.refused(INSERT.format(f"proxied.d.{t}"), "it is not known whether")
+    assert snapshots(lake, t) == 3
 
 
 @pytest.mark.parametrize("form", [" VERSION AS OF 'main'", " FOR TIMESTAMP AS OF '2099-01-01'", "$files"])

@@ -184,6 +184,16 @@ static int write_hint(struct metastore *m, const char *metadata, long version)
 	return 0;
 }
 
+/* A PUT is repeated after a lost answer, so a refusal of a later one does not prove that nothing was stored. */
+static int put_version(struct metastore *m, const char *path, const char *text)
+{
+	struct s3_usage usage = { 0 }, *outer = m->wait.usage;
+	m->wait.usage = &usage;
+	const int rc = metastore_put(m, path, str_of(text));
+	m->wait.usage = outer;
+	return rc < 0 && rc != -EEXIST && usage.of[S3_PUTS] > 1 ? (m->err->code = -EIO) : rc;
+}
+
 static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 {
 	const char *before = strrchr(data_text(t, "metadata_location"), '/');
@@ -203,7 +213,7 @@ static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 		return err_wrap(m->err,
 		                "concurrent commits could be lost; use a REST, Glue or Hive "
 		                "catalog to write");
-	if (rc < 0 || (rc = metastore_put(m, path, str_of(text))) < 0)
+	if (rc < 0 || (rc = put_version(m, path, text)) < 0)
 		return rc;
 	if (write_hint(m, inside, version) < 0) /* the commit stands */
 		log_warn("could not update %sversion-hint.text: %s", inside, m->err->msg);

@@ -114,6 +114,8 @@ int s3_service_call(const struct s3_service *service, struct http_call call, str
 		one.headers = headers;
 		one.bearer = service->identity ? NULL : call.bearer;
 		one.external = !service->local;
+		/* curl sends a request again if a reused connection closes without an answer. */
+		one.fresh = call.fresh || service->once;
 		one.idle_timeout_ms =
 			service->once
 				? ONCE_IDLE_MS
