@@ -1,7 +1,7 @@
 """Spark writes and changes an Iceberg table, and generated stars on it agree with a model in DuckDB."""
 import pytest
-from connector_fixture import Connector
-from faults_fixture import S3_PASSWORD, S3_USER, rng, rounds
+from connector_fixture import IcebergSpark
+from faults_fixture import rng, rounds
 from lake_fixture import Lake
 from scan_fixture import LOCAL, NOT_ONE_SCAN, USED, Both
 from star_generator import Star
@@ -10,19 +10,13 @@ pytestmark = pytest.mark.soak
 ROWS, TABLE = 90000, "glue.d.facts"
 
 
-class Spark(Connector):
-    program = "spark_iceberg"
-
-    def __init__(self, lake):
-        catalog = {"": "org.apache.iceberg.spark.SparkCatalog", ".type": "glue", ".glue.endpoint": lake.moto_url,
-                   ".warehouse": "s3://lake/glue", ".s3.endpoint": lake.endpoint, ".s3.path-style-access": "true"}
-        super().__init__(lake, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Daws.region=us-east-1", "-Daws.disableEc2Metadata=true",
-                         f"-Daws.accessKeyId={S3_USER}", f"-Daws.secretAccessKey={S3_PASSWORD}",
-                         *(f"-Dspark.sql.catalog.glue{key}={value}" for key, value in catalog.items()))
+def spark_on_glue(lake):
+    catalog = {"type": "glue", "glue.endpoint": lake.moto_url, "warehouse": "s3://lake/glue"}
+    return IcebergSpark(lake, "glue", catalog, {"master": "local[2]", "sql.shuffle.partitions": 2})
 
 
 def test_stars_on_a_table_that_spark_changes():
-    with Lake(be=1, cn=1) as lake, Spark(lake) as spark:
+    with Lake(be=1, cn=1) as lake, spark_on_glue(lake) as spark:
         both, star = Both(lake, "stars"), Star(rng("spark"))
         for name, select in star.small_tables().items():
             both.create(name, select, properties=LOCAL)

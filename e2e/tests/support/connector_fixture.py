@@ -1,13 +1,18 @@
-"""Spark or Flink with StarRocks' connector, in one JVM that runs SQL statements."""
+"""Spark or Flink with StarRocks' connector, or Spark with Iceberg, in one JVM that runs SQL statements."""
 import os
 import subprocess
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any, Self
 
 from engine_fixture import PATIENCE, REPO, Engine
+from faults_fixture import S3_PASSWORD, S3_USER
 from files_fixture import pairs
 
 OPENS = [f"--add-opens=java.base/{p}=ALL-UNNAMED" for p in ("java.nio", "java.util", "java.lang", "sun.nio.ch", "sun.util.calendar")]
+
+
+class StatementError(Exception):
+    """A statement failed, and the JVM accepts the next one."""
 
 
 class Connector:
@@ -35,6 +40,8 @@ class Connector:
         for line in self.process.stdout or ():
             if line.startswith("result "):
                 return line.removeprefix("result ").strip()
+            if line.startswith("failed "):
+                raise StatementError(line.removeprefix("failed ").strip())
         raise AssertionError(f"{self.program} has ended")
 
     def submit(self, statement: str) -> Future[str]:
@@ -52,6 +59,19 @@ class Spark(Connector):
         options = {"fe.http.url": ",".join(self.http), "fe.jdbc.url": self.jdbc, "user": "root", "password": "",
                    "table.identifier": f"d.{table}", **(more or {})}
         self.sql(f"CREATE TABLE {name} USING starrocks OPTIONS ({pairs({f'starrocks.{k}': v for k, v in options.items()})})")
+
+
+class IcebergSpark(Connector):
+    program = "spark_iceberg"
+
+    def __init__(self, lake: Any, name: str, catalog: dict[str, str], settings: dict[str, Any]) -> None:
+        """`catalog` has the properties of the catalog `name`, whose files are in the lake's object storage."""
+        catalog = catalog | {"io-impl": "org.apache.iceberg.aws.s3.S3FileIO", "s3.endpoint": lake.endpoint, "s3.path-style-access": "true"}
+        super().__init__(lake, "-XX:TieredStopAtLevel=1", "-XX:ReservedCodeCacheSize=240m", "-XX:+UseSerialGC", "-Daws.region=us-east-1",
+                         "-Daws.disableEc2Metadata=true", f"-Daws.accessKeyId={S3_USER}", f"-Daws.secretAccessKey={S3_PASSWORD}",
+                         f"-Dspark.sql.catalog.{name}=org.apache.iceberg.spark.SparkCatalog",
+                         *(f"-Dspark.sql.catalog.{name}.{key}={value}" for key, value in catalog.items()),
+                         *(f"-Dspark.{key}={value}" for key, value in settings.items()))
 
 
 class Flink(Connector):

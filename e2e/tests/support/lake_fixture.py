@@ -1,4 +1,4 @@
-"""An engine beside a lake: MinIO, moto as Glue and STS, and with `java` Iceberg's REST server and the Hive metastore.
+"""An engine beside a lake: MinIO, moto as Glue and STS, and with `java` Iceberg's REST server and, if `hive`, the Hive metastore.
 
 Each catalog has the database d, under the same name in Roost and in `lake.judges` (pyiceberg).
 """
@@ -31,7 +31,7 @@ def properties(values):
 
 
 class Lake(Faulty):
-    def __init__(self, java=False, **options):
+    def __init__(self, java=False, hive=True, **options):
         self.environment = [NO_METADATA_SERVICE]
         super().__init__(**options)
         self.endpoint = self.fe_conf.split("aws_s3_endpoint = ")[1].split()[0]
@@ -42,10 +42,11 @@ class Lake(Faulty):
         self.glue_keys = {"type": "iceberg", "iceberg.catalog.type": "glue", "aws.glue.region": "us-east-1",
                           "aws.glue.endpoint": self.moto_url, "aws.glue.access_key": "a", "aws.glue.secret_key": "b"}
         self.s3, self.glue, self.judges = self.aws("s3", self.endpoint), self.aws("glue", self.moto_url), {}
-        self.servers = None
+        self.servers, self.has_hive = None, hive
         if java:
             with open(self.folder / "catalogs.log", "w") as log:
-                self.servers = subprocess.Popen(self.java("Catalogs", self.rest_port, self.hive_port), stdout=log, stderr=log)
+                ports = (self.rest_port, self.hive_port) if hive else (self.rest_port,)
+                self.servers = subprocess.Popen(self.java("Catalogs", *ports), stdout=log, stderr=log)
 
     def start(self, name, *argv):
         return super().start(name, "env", *self.environment, *argv)
@@ -71,7 +72,8 @@ class Lake(Faulty):
             self.add("glue", self.glue_keys, {"glue.endpoint": self.moto_url})
             if self.servers:
                 rest, hive = f"http://127.0.0.1:{self.rest_port}", f"thrift://127.0.0.1:{self.hive_port}"
-                self.add("hive", {"type": "iceberg", "hive.metastore.uris": hive}, {"uri": hive})
+                if self.has_hive:
+                    self.add("hive", {"type": "iceberg", "hive.metastore.uris": hive}, {"uri": hive})
                 self.add("rest", {"type": "iceberg", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": rest}, {"uri": rest})
             self.catalog("folder", {"type": "iceberg", "iceberg.catalog.type": "hadoop", "iceberg.catalog.warehouse": "s3://lake/folder"})
             failed.pop_all()

@@ -16,7 +16,7 @@ import org.eclipse.jetty.server.Server;
 import org.eclipse.jetty.servlet.ServletContextHandler;
 import org.eclipse.jetty.servlet.ServletHolder;
 
-/** Iceberg's REST server and the Hive metastore: Catalogs FOLDER S3_ENDPOINT REST_PORT HIVE_PORT. */
+/** Iceberg's REST server and the Hive metastore: Catalogs FOLDER S3_ENDPOINT REST_PORT [HIVE_PORT]. */
 public class Catalogs {
   /** The metastore only wants to see that a location is a folder, as any prefix in a bucket is. */
   public static class Folders extends RawLocalFileSystem {
@@ -40,6 +40,7 @@ public class Catalogs {
     Server rest = new Server(new InetSocketAddress("127.0.0.1", Integer.parseInt(args[2])));
     rest.setHandler(handler);
     rest.start();
+    if (args.length < 4) return;
 
     System.setProperty("derby.stream.error.file", args[0] + "/derby.log");
     Configuration conf = MetastoreConf.newMetastoreConf();

@@ -1,15 +1,21 @@
 import java.util.Scanner;
 import org.apache.spark.sql.SparkSession;
 
-/** Runs each line of input as Spark SQL with Iceberg's extensions, and prints its rows on one line. */
+/** Runs each line of input as Spark SQL with Iceberg's extensions, and prints its rows, or its error with the causes, on one line. */
 public class Run {
     public static void main(String[] arguments) {
-        SparkSession spark = SparkSession.builder().master("local[2]")
+        SparkSession spark = SparkSession.builder()
             .config("spark.sql.extensions", "org.apache.iceberg.spark.extensions.IcebergSparkSessionExtensions")
-            .config("spark.ui.enabled", "false").config("spark.sql.shuffle.partitions", "2").getOrCreate();
-        spark.sparkContext().setLogLevel("ERROR");
+            .config("spark.ui.enabled", "false").getOrCreate();
+        spark.sparkContext().setLogLevel("OFF");
         for (Scanner input = new Scanner(System.in); input.hasNextLine();) {
-            System.out.println("result " + spark.sql(input.nextLine()).collectAsList());
+            try {
+                System.out.println("result " + spark.sql(input.nextLine()).collectAsList());
+            } catch (Exception error) {
+                StringBuilder line = new StringBuilder("failed");
+                for (Throwable cause = error; cause != null; cause = cause.getCause()) line.append(' ').append(cause);
+                System.out.println(line.toString().replace('\n', ' '));
+            }
         }
     }
 }
