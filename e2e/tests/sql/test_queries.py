@@ -78,6 +78,8 @@ DIALECT = [
     ("select count(distinct dk), count(*) from fact group by grouping sets ((), ()) having max(k) > 0",
      "select t.* from (select count(distinct dk) d, count(*) n from fact) t, range(2)"),
     ("select 1 from hollow group by grouping sets ((), ())", "values (1), (1)"),
+    ("select 'roost_repeated_totals', null is null, count(*) from hollow group by grouping sets ((), ())",
+     "select 'roost_repeated_totals', 1, 0 from range(2)"),
     ("select k from fact f where k between 1 and 2 and 0 in (select count(*) from fact g where g.k = f.k and g.k < 2 "
      "group by grouping sets ((), ()))", "select 2"),
     ("select k, (select count(*) from fact g where g.k = f.k and g.k < 2 group by rollup (dk) having grouping(dk) = 1), "
@@ -91,7 +93,7 @@ ERRORS = [
     (1064, "select getenv('HOME')"), (1064, "selec 1"), (1064, "select (1"), (1064, "select 1 +"),
     (1064, "select " + "not " * 400 + "true"), (1064, "select " + "(" * 300 + "1" + ")" * 300), (1222, "select 1 union select 1, 2"),
     (1136, "insert into hollow values (1)"), (1054, "insert into hollow (k, z) values (1, 2)"), (1110, "insert into hollow (k, k) values (1, 2)"),
-    (1146, "insert into nothere values (1)"),
+    (1146, "insert into nothere values (1)"), (1064, "select cast(null as uuid)"),
 ]
 
 
