@@ -215,6 +215,17 @@ def test_no_run_builds_a_whole_file(engine):
     assert checked(both, BY_ENTITY).rows == sum(shares) == 200000
 
 
+def test_a_pass_that_pauses_while_its_hash_table_grows_adds_each_row_once(engine):
+    both, before = session(engine, "regrown", "auto"), built_rows(engine, by=["query"])
+    both.create("f", "SELECT k::INT AS k, (hash(k) % 8000)::INT AS a, (hash(k) % 8000 % 997)::INT AS b FROM range(100000) r(k)",
+                "PRIMARY KEY(k)", properties=LOCAL)
+    both.run("DELETE FROM f WHERE k % 100 = 1")
+    both.cursor.execute(NO_IDLE_BUILDS)
+    sql = "SELECT a, count(*), sum(k) FROM f WHERE b <> 5 GROUP BY 1"
+    assert any(use_of(both, sql).files for _ in range(48))
+    assert checked(both, sql).files == 1 and built_rows(engine, by=["query"]) - before == 100000
+
+
 def test_idle_workers_finish_what_one_run_began():
     with Faulty(be=1, cn=1) as engine:
         for node, place in ("be0", LOCAL), ("cn0", SHARED):

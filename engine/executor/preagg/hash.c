@@ -44,18 +44,25 @@ const uint64_t *preagg_hash_find(const struct preagg_hash *h, uint64_t key)
 	return h->cells + probe(h, home_of(h, key), key) * h->width;
 }
 
-void preagg_hash_resize(struct preagg_hash *h, size_t capacity)
+void preagg_hash_copy(const struct preagg_hash *from, size_t first, size_t end,
+                      struct preagg_hash *to)
 {
-	const struct preagg_hash old = *h, to = { preagg_words_new(capacity * h->width), h->width,
-		                                  h->n, capacity };
-	for (size_t slot = 0; slot < old.capacity; slot++) {
+	const struct preagg_hash old = *from, own = *to;
+	for (size_t slot = first; slot < end; slot++) {
 		uint64_t key = *key_at(&old, slot);
 		if (key)
-			memcpy(to.cells + probe(&to, home_of(&to, key - 1), key - 1) * to.width,
-			       old.cells + slot * to.width, to.width * sizeof(*to.cells));
+			memcpy(own.cells + probe(&own, home_of(&own, key - 1), key - 1) * own.width,
+			       old.cells + slot * own.width, own.width * sizeof(*own.cells));
 	}
+}
+
+void preagg_hash_resize(struct preagg_hash *h, size_t capacity)
+{
+	const struct preagg_hash old = *h;
+	h->cells = preagg_words_new(capacity * h->width);
+	h->capacity = capacity;
+	preagg_hash_copy(&old, 0, old.capacity, h);
 	free(old.cells);
-	*h = to;
 }
 
 /* No search passes an empty slot, so from there on each cell can only move back, to a slot that is already settled. */

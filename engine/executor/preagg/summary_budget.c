@@ -20,7 +20,7 @@ struct entry { /* of a shape, or of a shape and a file */
 	int64_t refused_until_ms;
 	double row_us;
 	uint32_t misses, attempts; /* since the last build */
-	bool was_built;
+	bool was_built, was_postponed;
 };
 
 struct stripe { /* guards the sets of a table whose numbers are congruent to its own */
@@ -167,6 +167,15 @@ bool preagg_budget_may_postpone(struct preagg_account a)
 	const bool may = ++shape->attempts % ATTEMPTS_MAX != 0;
 	unlock_entry(&shapes, shape);
 	return may;
+}
+
+bool preagg_budget_postpones_once(struct preagg_account a)
+{
+	struct entry *shape = lock_entry(&shapes, a.shape);
+	const bool is_first = !shape->was_postponed;
+	shape->was_postponed = true;
+	unlock_entry(&shapes, shape);
+	return is_first;
 }
 
 void preagg_budget_refuse(struct preagg_account a)

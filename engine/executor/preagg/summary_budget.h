@@ -21,6 +21,8 @@ bool preagg_budget_allows(struct preagg_account a, uint64_t build_ns);
 bool preagg_budget_spend(struct preagg_account a, uint64_t build_ns);
 /* Counts an attempt to begin builds. False after many that led to none, as when each run's proposal has other literals. */
 bool preagg_budget_may_postpone(struct preagg_account a);
+/* True only at the first call for the shape, so that a report whose lookups are slow in every run loses just one. */
+bool preagg_budget_postpones_once(struct preagg_account a);
 /* The summary was too large. For an hour that is assumed of all files with up to half as many rows again. */
 void preagg_budget_refuse(struct preagg_account a);
 bool preagg_budget_is_refused(struct preagg_account a);

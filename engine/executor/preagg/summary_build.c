@@ -293,9 +293,37 @@ static bool propose_all(struct preagg_recipe *b)
 	return true;
 }
 
+/* After lookups that have used up the run's share, large groupings wait for the next run, which finds those lookups cached. */
+static bool postpones_groupings(const struct preagg_recipe *b)
+{
+	enum { MANY_CODES = 1 << 16 };
+	uint64_t codes = 0;
+	for (size_t i = 0; i < b->shape.n_dimensions; i++)
+		codes += b->drafts[i].key.max_code;
+	return codes > MANY_CODES && clock_mono_us() >= b->until_us &&
+	       preagg_budget_postpones_once(b->sample->account);
+}
+
+/* A file's own groupings take a while, so some files may be left to later runs. Those prepare the batch again, so the more that has
+ * cost, the more files share it. */
+static int add_builds(struct preagg_recipe *b, struct preagg_file *const *files, size_t n,
+                      int64_t began_us, struct preagg_build **ret, struct err *err)
+{
+	enum { LEAST_FILES = 4, PREPARATION_PART = 4 };
+	int rc = build_new(b, files[0], 0, &ret[0], err);
+	const int64_t now_us = clock_mono_us(),
+		      until_us = MAX(b->until_us, now_us + (now_us - began_us) / PREPARATION_PART);
+	for (uint32_t i = 1; rc == 0 && i < n && (i < LEAST_FILES || clock_mono_us() < until_us);
+	     i++)
+		if (!b->lacks_codes[i])
+			rc = build_new(b, files[i], i, &ret[i], err);
+	return rc;
+}
+
 int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
                         int64_t until_us, struct preagg_build **ret, struct err *err)
 {
+	const int64_t began_us = clock_mono_us();
 	_cleanup_(recipe_releasep) struct preagg_recipe *b = recipe_new(x, files, n);
 	struct err why = ERR_INIT;
 	b->until_us = until_us;
@@ -303,9 +331,8 @@ int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *
 	/* The query's own lookup of all codes comes last, since it may differ in each run. */
 	const bool is_ready = rc == 0 && !b->lacks_codes[0] && propose_all(b);
 	const bool has_failed = is_ready && preagg_classify_lookups(x->preagg, err) < 0;
-	for (uint32_t i = 0; is_ready && !has_failed && rc == 0 && i < n; i++)
-		if (!b->lacks_codes[i])
-			rc = build_new(b, files[i], i, &ret[i], &why);
+	if (is_ready && !has_failed && !postpones_groupings(b))
+		rc = add_builds(b, files, n, began_us, ret, &why);
 	for (size_t i = 0; i < x->n_dimensions; i++)
 		scan_cache_release(TAKE_PTR(b->drafts[i].proposal.block));
 	if (rc == -E2BIG && !x->forced)

@@ -70,8 +70,8 @@ static bool keeps_months(const struct preagg_dimension *d, const struct preagg_d
 static uint64_t previous_class(const struct preagg_grouping *g,
                                const struct preagg_grouping_head *head, uint32_t code)
 {
-	const __int128 at =
-		g && head->unit ? code + ((__int128)head->min - g->head.min) / head->unit : code;
+	const __int128 distance = g && head->unit ? (__int128)head->min - g->head.min : 0,
+		       at = code + (head->unit > 1 ? distance / head->unit : distance);
 	return g && at > 0 && at < g->head.n_codes ? g->classes[at] : PREAGG_NO_CLASS;
 }
 

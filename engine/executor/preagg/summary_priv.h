@@ -183,8 +183,8 @@ struct preagg_build { /* of one file's summary; it needs nothing of the query th
 	struct buf own[PREAGG_DIMENSIONS_MAX], summary;
 };
 enum { PREAGG_BUILD_FILES_MAX = 256 };
-/* Chooses the groupings for files that need the same dimensions, and fills ret by file. It leaves NULL for a file whose codes or proposals
- * are not ready by until_us, and for one that cannot have a summary, which is refused. A failure is that of a lookup. */
+/* Chooses the groupings for files that need the same dimensions, and fills ret by file. It leaves NULL for a file whose codes, proposals
+ * or groupings are not ready by until_us, and for one that cannot have a summary, which is refused. A failure is that of a lookup. */
 int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
                         int64_t until_us, struct preagg_build **ret, struct err *err);
 /* Returns as preagg_summarize(). */

@@ -31,7 +31,8 @@ int32_t preagg_treat(const struct preagg_dimension *d, const struct preagg_group
 		const __int128 distance = number - k->min;
 		if (distance < 0 || distance >= (__int128)k->max_code * k->unit)
 			return PREAGG_UNSEEN;
-		code = (uint32_t)((int64_t)distance / k->unit) + 1;
+		/* A division would take most of the time of a proof. */
+		code = (uint32_t)(k->unit > 1 ? (int64_t)distance / k->unit : distance) + 1;
 	}
 	if (!code && !k->nulls)
 		return PREAGG_UNSEEN;

@@ -1,10 +1,12 @@
 /* The pass over a file's rows that computes its summary. */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "engine/executor/preagg/batch.h"
 #include "engine/executor/preagg/summary_priv.h"
 
 enum { FEW_SLOTS = 4096, ROWS_PER_SLOT = 4, WRITTEN_SLOTS_PER_US = 50 };
+enum { GROWTH_STEP_BYTES = 128 << 10 };
 
 struct axis { /* a dimension that the file needs */
 	struct preagg_key *key;
@@ -22,9 +24,11 @@ struct preagg_summing {
 	struct scan_cursor *cursor;
 	struct preagg_register *registers;
 	struct preagg_hash table;
+	struct preagg_hash outgrown; /* the table's cells from slot `copied` on are still here */
+	size_t copied;
 	bool hashed;
-	bool is_torn; /* only some rows of a row group were added */
-	size_t next_unit;
+	bool is_torn;               /* only some rows of a row group were added */
+	size_t next_unit, next_row; /* The latter counts the rows that are not deleted. */
 	uint64_t combinations[PREAGG_BATCH];
 	uint32_t slots[PREAGG_BATCH];
 	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
@@ -35,17 +39,62 @@ static int too_large(struct err *err)
 	return err_set(err, -E2BIG, "the summary has too many rows");
 }
 
+static size_t bytes_of(const struct preagg_hash *h)
+{
+	return h->capacity * h->width * sizeof(*h->cells);
+}
+
+static bool has_room(const struct preagg_hash *h)
+{
+	return h->n + PREAGG_BATCH <= h->capacity / 8 * 5;
+}
+
+/* Gives the table more slots, all empty. The caller copies the old ones, and releases them. */
+static int enlarge(struct preagg *p, struct preagg_hash *h, struct preagg_hash *ret_old,
+                   struct err *err)
+{
+	struct preagg_hash larger = { NULL, h->width, h->n, 3 * (h->n + PREAGG_BATCH) };
+	if (larger.capacity > UINT32_MAX || preagg_reserve(p, bytes_of(&larger), NULL) < 0)
+		return err_set(err, -ENOMEM, "the groups exceed their memory");
+	larger.cells = preagg_words_new(larger.capacity * larger.width);
+	*ret_old = *h;
+	*h = larger;
+	return 0;
+}
+
+static void release_table(struct preagg *p, struct preagg_hash *h)
+{
+	free(h->cells);
+	preagg_unreserve(p, bytes_of(h));
+	*h = (struct preagg_hash){ 0 };
+}
+
 int preagg_hash_make_room(struct preagg *p, struct preagg_hash *h, struct err *err)
 {
-	const size_t before = h->capacity, capacity = 3 * (h->n + PREAGG_BATCH),
-		     cell = h->width * sizeof(*h->cells);
-	if (h->n + PREAGG_BATCH <= before / 8 * 5)
+	struct preagg_hash old = { 0 };
+	if (has_room(h))
 		return 0;
-	if (capacity > UINT32_MAX || preagg_reserve(p, capacity * cell, NULL) < 0)
-		return err_set(err, -ENOMEM, "the groups exceed their memory");
-	preagg_hash_resize(h, capacity);
-	preagg_unreserve(p, before * cell);
+	if (enlarge(p, h, &old, err) < 0)
+		return err->code;
+	preagg_hash_copy(&old, 0, old.capacity, h);
+	release_table(p, &old);
 	return 0;
+}
+
+/* The page faults of a larger table can take as long as a short query, so it is filled in steps. False: some remain. */
+static bool continue_growth(struct preagg_summing *m, const struct preagg_pace *pace)
+{
+	const size_t step = GROWTH_STEP_BYTES / (m->table.width * sizeof(*m->table.cells));
+	do {
+		const size_t first = m->copied;
+		m->copied = MIN(first + step, m->outgrown.capacity);
+		preagg_hash_copy(&m->outgrown, first, m->copied, &m->table);
+	} while (m->copied < m->outgrown.capacity && preagg_pace_allows(pace, 0));
+	if (m->copied < m->outgrown.capacity)
+		return false;
+	release_table(m->preagg, &m->outgrown);
+	m->copied = 0;
+	return true;
 }
 
 /* Returns the grouping's number of classes. */
@@ -168,7 +217,9 @@ static bool update_state(struct preagg_summing *m, const struct preagg_state *s,
 	return overflow;
 }
 
-static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, struct err *err)
+/* PREAGG_PAUSED: the table is still growing, and no row was added. */
+static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
+                     const struct preagg_pace *pace, struct err *err)
 {
 	const struct preagg_summarizer *x = m->pass->summarizer;
 	uint8_t added[PREAGG_BATCH];
@@ -182,8 +233,12 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, s
 		     !code_step(a, &m->registers[a->key->step], rows, n)) ||
 		    !add_axis(a, rows, n, m->combinations))
 			return err_set(err, -EIO, "a value is outside its zone map");
-	if (m->hashed && preagg_hash_make_room(m->preagg, &m->table, err) < 0)
-		return err->code;
+	if (m->hashed && !has_room(&m->table)) {
+		if (enlarge(m->preagg, &m->table, &m->outgrown, err) < 0)
+			return err->code;
+		if (!continue_growth(m, pace))
+			return PREAGG_PAUSED;
+	}
 	if (m->hashed)
 		preagg_hash_add(&m->table, m->combinations, n, m->slots, added);
 	for (size_t i = 0; !m->hashed && i < n; i++)
@@ -197,7 +252,8 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n, s
 	return m->table.n > m->pass->max_rows ? too_large(err) : 0;
 }
 
-static void add_unit(struct preagg_summing *m)
+/* False: it has paused within the row group. The cursor has any failure. */
+static bool add_unit(struct preagg_summing *m, const struct preagg_pace *pace)
 {
 	struct scan_cursor *c = m->cursor;
 	struct axis *end = m->axes + m->head.n_dimensions;
@@ -206,11 +262,15 @@ static void add_unit(struct preagg_summing *m)
 	for (struct axis *a = m->axes; n && a < end; a++)
 		if (!preagg_key_view_zone(a->key, c, &a->view))
 			n = preagg_key_view(a->key, c, m->rows, n, a->scratch, &a->view) ? n : 0;
-	for (size_t at = 0; at < n && !c->reader.err.code; at += PREAGG_BATCH)
-		(void)add_batch(m, m->rows + at, n - at < PREAGG_BATCH ? n - at : PREAGG_BATCH,
-		                &c->reader.err);
+	int rc = c->reader.err.code;
+	while (rc == 0 && m->next_row < n) {
+		const size_t batch = MIN(n - m->next_row, (size_t)PREAGG_BATCH);
+		rc = add_batch(m, m->rows + m->next_row, batch, pace, &c->reader.err);
+		m->next_row += rc == 0 ? batch : 0;
+	}
 	for (struct axis *a = m->axes; a < end; a++)
 		scan_cache_release(TAKE_PTR(a->view.block));
+	return rc != PREAGG_PAUSED;
 }
 
 static int write_cells(struct preagg_summing *m, struct buf *out, struct err *err)
@@ -248,8 +308,8 @@ void preagg_summing_free(struct preagg_summing *m)
 		free(m->axes[i].classes);
 	free(m->axes);
 	free(m->registers);
-	free(m->table.cells);
-	preagg_unreserve(m->preagg, m->table.capacity * m->table.width * sizeof(uint64_t));
+	release_table(m->preagg, &m->table);
+	release_table(m->preagg, &m->outgrown);
 	free(m);
 }
 
@@ -271,7 +331,7 @@ int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **r
 size_t preagg_summing_bytes(const struct preagg_summing *m)
 {
 	size_t bytes = sizeof(*m) + m->pass->program->n * sizeof(*m->registers) +
-	               m->table.capacity * m->table.width * sizeof(uint64_t);
+	               bytes_of(&m->table) + bytes_of(&m->outgrown);
 	for (size_t i = 0; i < m->head.n_dimensions; i++)
 		bytes += sizeof(*m->axes) + m->axes[i].key->max_code * sizeof(uint16_t);
 	return bytes;
@@ -283,13 +343,19 @@ int preagg_summarize(struct preagg_summing *m, struct scan_source *source, struc
 	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(source);
 	c->reader.groups = m->pass->scan_groups;
 	m->cursor = c;
-	for (; m->next_unit < source->units.n; m->next_unit++) {
+	if (m->outgrown.cells) {
+		pace->has_begun = true;
+		if (!continue_growth(m, pace))
+			return PREAGG_PAUSED;
+	}
+	for (; m->next_unit < source->units.n; m->next_unit++, m->next_row = 0) {
 		if (pace->rows >= pace->max_rows || !preagg_pace_allows(pace, 0))
 			return PREAGG_PAUSED;
 		pace->has_begun = true;
 		m->is_torn = false;
 		scan_cursor_move(c, &source->units.v[m->next_unit]);
-		add_unit(m);
+		if (!add_unit(m, pace))
+			return PREAGG_PAUSED;
 		if (c->reader.err.code && !m->is_torn)
 			return c->reader.err.code == -ECANCELED ? PREAGG_PAUSED : PREAGG_UNREADABLE;
 		if (c->reader.err.code) {
