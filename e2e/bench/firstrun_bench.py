@@ -20,7 +20,7 @@ class Runs:
     """Times of one query, relative to its median without summaries."""
     name: str
     auto: list[float]
-    off: list[float]
+    off: list[float] = dataclasses.field(default_factory=list)
 
 
 def timed(cursor: Any, sql: str, clock: Callable[[], float]) -> tuple[float, list[tuple]]:
@@ -49,9 +49,15 @@ def compare(args: argparse.Namespace, engine: Any, database: str, queries: dict[
             wrong = ssb_oracle.difference(rows, expected, 1e-6)
             assert not wrong, f"{name}: {wrong}"
         usual = statistics.median(without)
-        results.append(runs := Runs(name, [s / usual for s in with_them], [s / usual for s in without]))
-        print(f"{name:12} {1000 * usual:4.0f} ms, slowest {max(runs.auto):.2f} (off {max(runs.off):.2f}):",
-              *(f"{ratio:.1f}" for ratio in runs.auto), flush=True)
+        results.append(runs := Runs(name, [s / usual for s in with_them]))
+        print(f"{name:12} {1000 * usual:4.0f} ms, slowest {max(runs.auto):.2f}:", *(f"{ratio:.1f}" for ratio in runs.auto), flush=True)
+    # The maximum of more runs is higher, so the noise needs as many. They come last, or builds would use their gaps.
+    scan_bench.await_idle([engine])
+    for runs in results:
+        without = [timed(off, queries[runs.name], clock)[0] for _ in range(args.runs)]
+        usual = statistics.median(without[::args.every])
+        runs.off = [s / usual for s in without]
+        print(f"{runs.name:12} {1000 * usual:4.0f} ms, slowest without summaries {max(runs.off):.2f}", flush=True)
     return results
 
 
@@ -104,7 +110,8 @@ def main() -> None:
     args.out.write_text(f"""# First runs
 `make bench PART=firstrun`. The {"CPU " * args.cpu}times of each query's first {args.runs} runs, which build its summaries, relative to its
 median without summaries: geometric mean (worst). The runs follow without a pause, and every {args.every} of them alternate with one
-without summaries, whose slowest shows the noise. Results are equal, the data cache is warm, and the query cache is off.
+without summaries. The slowest of {args.runs} later runs without summaries shows the noise.
+Results are equal, the data cache is warm, and the query cache is off.
 The workers have {args.memory}B each, and all nodes share {os.cpu_count()} cores.
 
 | Queries | Slowest run | Slowest without summaries | Mean of the runs | Last run |
