@@ -59,6 +59,7 @@
  *       A deletion vector has lake.offset. periods:{column:"2026-01" or null}?: Iceberg's time partitions, for the planner.
  *       FORMAT: {kind:"orc"}, or that of formats/serde.h
  *       From 0.4.1 on, a column with path:PATH is a member of the struct `of` in `fields`, and its steps are positions from 1.
+ *       In a change's target each OBJECT has number:n, for RPC_ROW_ID. A FIELD with copy_of is read in UTC.
  *       An OBJECT's `write` is the Iceberg snapshot that added it, and part of its cache key. Shared deletes: exec/delete_lists.h
  *    {name, kind:"exchange", columns:[…], rows:int,
  *       parts:[{addr:"host:brpc_port", stage:int, task:int, attempt:int, from:int, to:int}…]}
@@ -99,6 +100,8 @@
  *     marks:"rows": the last columns are RPC_ROW_ID, of a row to be deleted or NULL, and __op, which is 1 if no row is to be written.
  *      marks:"only": RPC_ROW_ID is the only column. Each delete vector is a ROWSET or OBJECT without rows, and with
  *      marks:{number (of its data file), deleted, dropped? (the task's rows with __op 1)}
+ *      With lake and data_files:[path of number 1, 2…] they are position delete files, and have marks.positions:true.
+ *      A FIELD's `copy` names a column that has its value in UTC, or else NULL
  *   S3: {endpoint:"http://host:port", region, bucket, path_style:bool, access_key, secret_key, identity? (s3/identity.h)};
  *    endpoint "file:": a folder (s3.h)
  *   OBJECT: {key, etag, bytes:int, rows:int, schema:int?, deletes:bool?, partition?, write:int? (objects with the same one share no key),

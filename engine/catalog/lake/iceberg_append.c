@@ -1,5 +1,6 @@
-/* New files become a snapshot: one more manifest beside those of whatever snapshot is the current one by then. */
-#include "engine/catalog/lake/lake_priv.h"
+/* New files become a snapshot: more manifests beside those of whatever snapshot is the current one by then. */
+#include "engine/catalog/lake/iceberg_append.h"
+
 #include "lib/base/fd.h"
 
 enum {
@@ -17,7 +18,7 @@ static bool is_unwritable(const json_t *field)
 	return any;
 }
 
-static int check_writable(const struct lake_table *t)
+static int check_writable(const struct lake_table *t, bool rows)
 {
 	const json_t *spec = lake_default_spec(t);
 	if (t->view)
@@ -26,7 +27,7 @@ static int check_writable(const struct lake_table *t)
 	    !lake_current(t->metadata, "schemas", "schema-id", "current-schema-id"))
 		return err_set(t->m->err, -ENOTSUP,
 		               "only Iceberg tables of format version 2 are written");
-	DATA_EACH(f, t->fields)
+	DATA_EACH(f, rows ? t->fields : NULL)
 		if (is_unwritable(f))
 			return err_set(t->m->err, -ENOTSUP,
 			               "writing the type of column %s is not supported",
@@ -62,11 +63,11 @@ static char *data_directory(const struct lake_table *t)
 	               : TAKE_PTR(directory);
 }
 
-int lake_output(struct lake_table *t, json_t **ret)
+int lake_output_for(struct lake_table *t, bool rows, json_t **ret)
 {
 	autofree char *directory = data_directory(t);
 	struct str bucket, prefix;
-	int rc = check_writable(t);
+	int rc = check_writable(t, rows);
 	if (rc == 0)
 		rc = lake_take_write_keys(t);
 	if (rc == 0)
@@ -87,48 +88,54 @@ int lake_output(struct lake_table *t, json_t **ret)
 	return 0;
 }
 
-struct append {
-	const struct lake_table *t;
-	json_int_t id;
-	json_t *listed; /* the manifest of the new files, or NULL */
-	const json_t *replacing;
-	int64_t bytes;
-	int64_t in_doubt; /* the sequence number of an attempt with an unknown outcome, or 0 */
-};
+int lake_output(struct lake_table *t, json_t **ret)
+{
+	return lake_output_for(t, true, ret);
+}
 
-static json_t *summary_of(const struct append *a, const struct lake_rewrite *r,
+/* Other writers validate by this word. */
+static const char *operation_of(const struct lake_commit *c)
+{
+	const bool deletes = c->deletes.files || c->removed;
+	if (c->replacing || (deletes && c->data.files))
+		return "overwrite";
+	return deletes ? "delete" : "append";
+}
+
+static void set_count(json_t *summary, const char *prefix, const char *name, uint64_t count)
+{
+	autofree char *key = xasprintf("%s-%s", prefix, name);
+	json_object_set_new(summary, key, json_sprintf("%llu", (unsigned long long)count));
+}
+
+static json_t *summary_of(const struct lake_commit *c, const struct lake_rewrite *r,
                           const json_t *parent)
 {
 	static const char *const names[] = {
 		"data-files",   "records",          "files-size",
 		"delete-files", "position-deletes", "equality-deletes"
 	};
-	const int64_t more[ARRAY_LEN(names)] = { data_get_int(a->listed, LIST_ADDED, 0),
-		                                 data_get_int(a->listed, LIST_ADDED_ROWS, 0),
-		                                 a->bytes };
+	const int64_t more[ARRAY_LEN(names)] = { c->data.files, c->data.rows,
+		                                 c->data.bytes + c->deletes.bytes, c->deletes.files,
+		                                 c->deletes.rows };
 	const int64_t less[ARRAY_LEN(names)] = { r->files, r->rows, r->bytes };
-	json_t *summary =
-		json_pack("{s:s, s:s*}", "operation", a->replacing ? "overwrite" : "append",
-	                  "replace-partitions", a->replacing ? "true" : NULL);
+	json_t *summary = json_pack("{s:s, s:s*}", "operation", operation_of(c),
+	                            "replace-partitions", c->replacing ? "true" : NULL);
+	if (c->deletes.files)
+		set_count(summary, "added", "position-delete-files", (uint64_t)c->deletes.files);
 	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		autofree char *added = xasprintf("added-%s", names[i]),
-			      *total = xasprintf("total-%s", names[i]);
-		autofree char *removed = xasprintf(
-			"%s-%s", strstr(names[i], "size") ? "removed" : "deleted", names[i]);
+		autofree char *total = xasprintf("total-%s", names[i]);
 		uint64_t before = 0;
 		if (less[i])
-			json_object_set_new(summary, removed,
-			                    json_sprintf("%lld", (long long)less[i]));
+			set_count(summary, strstr(names[i], "size") ? "removed" : "deleted",
+			          names[i], (uint64_t)less[i]);
 		if (more[i])
-			json_object_set_new(summary, added,
-			                    json_sprintf("%lld", (long long)more[i]));
+			set_count(summary, "added", names[i], (uint64_t)more[i]);
 		if (!parent ||
 		    str_to_u64(str_of(data_text(json_object_get(parent, "summary"), total)),
 		               &before) == 0)
-			json_object_set_new(summary, total,
-			                    json_sprintf("%llu", (unsigned long long)before +
-			                                                 (uint64_t)more[i] -
-			                                                 (uint64_t)less[i]));
+			set_count(summary, "total", names[i],
+			          before + (uint64_t)more[i] - (uint64_t)less[i]);
 	}
 	return summary;
 }
@@ -143,7 +150,7 @@ static bool was_overtaken(const struct lake_table *t, int64_t sequence)
 	return rc == 0 && data_get_int(table, "metadata.last-sequence-number", 0) >= sequence;
 }
 
-static int try_commit(struct append *a, const json_t *table)
+static int try_commit(struct lake_commit *c, const json_t *table)
 {
 	_cleanup_json_ json_t *next = json_copy(json_object_get(table, "metadata")),
 			      *list = json_array(), *written = NULL;
@@ -151,35 +158,39 @@ static int try_commit(struct append *a, const json_t *table)
 		lake_current(next, "snapshots", "snapshot-id", "current-snapshot-id");
 	json_int_t sequence = data_get_int(next, "last-sequence-number", 0) + 1,
 		   now = lake_commit_time(next);
-	struct lake_rewrite rewrite = { a->t, a->id, sequence, .replacing = a->replacing };
+	struct lake_rewrite rewrite = { c->t, c->id, sequence, .replacing = c->replacing,
+		                        .removed = c->removed };
 	int rc = lake_rewrite(&rewrite, parent, list);
-	json_object_update_new(a->listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, sequence,
-	                                            LIST_LEAST_SEQUENCE, sequence));
-	json_array_insert(list, 0, a->listed);
+	DATA_EACH(listed, c->manifests) {
+		json_object_update_new(listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, sequence,
+		                                         LIST_LEAST_SEQUENCE, sequence));
+		json_array_insert(list, 0, listed);
+	}
 	if (rc == 0)
-		rc = lake_manifest_list_write(a->t, list, &written);
+		rc = lake_manifest_list_write(c->t, list, &written);
 	if (rc < 0)
 		return rc;
 	lake_add_to(next, "snapshots",
-	            json_pack("{s:I, s:O*, s:I, s:I, s:s, s:o, s:O*}", "snapshot-id", a->id,
-	                      "parent-snapshot-id", json_object_get(parent, "snapshot-id"),
-	                      "sequence-number", sequence, "timestamp-ms", now, "manifest-list",
-	                      data_text(written, LIST_PATH), "summary",
-	                      summary_of(a, &rewrite, parent), "schema-id",
+	            json_pack("{s:I, s:O*, s:I, s:I, s:s, s:o, s:O*}", "snapshot-id",
+	                      (json_int_t)c->id, "parent-snapshot-id",
+	                      json_object_get(parent, "snapshot-id"), "sequence-number", sequence,
+	                      "timestamp-ms", now, "manifest-list", data_text(written, LIST_PATH),
+	                      "summary", summary_of(c, &rewrite, parent), "schema-id",
 	                      json_object_get(next, "current-schema-id")));
 	lake_add_to(next, "snapshot-log",
-	            json_pack("{s:I, s:I}", "snapshot-id", a->id, "timestamp-ms", now));
+	            json_pack("{s:I, s:I}", "snapshot-id", (json_int_t)c->id, "timestamp-ms", now));
 	_cleanup_json_ json_t *head =
-		json_pack("{s:I, s:I, s:{s:{s:I, s:s}}}", "current-snapshot-id", a->id,
-	                  "last-sequence-number", sequence, "refs", "main", "snapshot-id", a->id,
-	                  "type", "branch");
+		json_pack("{s:I, s:I, s:{s:{s:I, s:s}}}", "current-snapshot-id", (json_int_t)c->id,
+	                  "last-sequence-number", sequence, "refs", "main", "snapshot-id",
+	                  (json_int_t)c->id, "type", "branch");
 	json_object_set_new(next, "refs", json_deep_copy(json_object_get(next, "refs")));
 	json_object_update_recursive(next, head);
-	rc = lake_publish(a->t, table, next, now);
-	if (rc == -EINVAL && was_overtaken(a->t, sequence))
+	c->tried = sequence;
+	rc = lake_publish(c->t, table, next, now);
+	if (rc == -EINVAL && was_overtaken(c->t, sequence))
 		rc = -EEXIST;
 	if (rc != -EEXIST)
-		a->in_doubt = sequence;
+		c->in_doubt = sequence;
 	return rc;
 }
 
@@ -190,27 +201,38 @@ static bool has_expired(const json_t *table, int64_t sequence)
 	       !data_find_int(data_get(table, "metadata.snapshots"), "sequence-number", sequence);
 }
 
-/* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most.
- * -EINPROGRESS: the table could not tell. */
-static int commit(struct append *a)
+static int validate(const struct lake_commit *c, const json_t *table)
 {
-	struct metastore *m = a->t->m;
+	struct lake_table now = *c->t;
+	now.metadata = json_object_get(table, "metadata");
+	now.snapshot =
+		lake_current(now.metadata, "snapshots", "snapshot-id", "current-snapshot-id");
+	return c->validate ? c->validate(c->arg, &now) : 0;
+}
+
+/* After any failure the table tells whether the commit has happened; and of two tries on the same state one wins at most. */
+static int repeat(struct lake_commit *c)
+{
+	struct metastore *m = c->t->m;
 	struct err last = ERR_INIT;
 	for (unsigned attempt = 0, unknown = 0;; attempt++) {
 		_cleanup_json_ json_t *table = NULL;
-		int rc = lake_reload(a->t, &table);
-		if (data_find_int(data_get(table, "metadata.snapshots"), "snapshot-id", a->id))
+		int rc = lake_reload(c->t, &table);
+		if (data_find_int(data_get(table, "metadata.snapshots"), "snapshot-id", c->id))
 			return 0;
 		if (rc == 0 && (attempt == LAKE_COMMIT_TRIES || unknown > 1 ||
-		                has_expired(table, a->in_doubt)))
+		                has_expired(table, c->in_doubt)))
 			rc = err_set(m->err, -EIO, "%s", last.msg);
-		if (rc < 0 && a->in_doubt)
+		if (rc == 0)
+			rc = validate(c, table);
+		/* A proxy may have sent the request twice, so that the conflict is with its own snapshot. */
+		if (rc != 0 && (c->in_doubt || (rc > 0 && has_expired(table, c->tried))))
 			return err_set(m->err, -EINPROGRESS,
 			               "it is not known whether snapshot %lld was committed: %s",
-			               (long long)a->id, m->err->msg);
-		if (rc < 0)
+			               (long long)c->id, m->err->msg);
+		if (rc != 0)
 			return rc;
-		rc = try_commit(a, table);
+		rc = try_commit(c, table);
 		if (rc == 0 || (!unknown && lake_commit_is_refused(rc)))
 			return rc;
 		last = *m->err;
@@ -219,30 +241,53 @@ static int commit(struct append *a)
 	}
 }
 
-int lake_append(struct lake_table *t, const json_t *output, const json_t *objects, bool overwrite)
+struct lake_commit lake_commit_of(const struct lake_table *t)
 {
-	_cleanup_json_ json_t *entries = json_array();
 	char hex[17];
 	fd_random_hex(hex, 8);
-	struct append a = { .t = t,
-		            .id = (json_int_t)(strtoull(hex, NULL, 16) >> 1),
-		            .replacing = overwrite ? objects : NULL };
+	t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
+	return (struct lake_commit){ .t = t,
+		                     .id = (int64_t)(strtoull(hex, NULL, 16) >> 1),
+		                     .manifests = json_array() };
+}
+
+void lake_commit_release(struct lake_commit *c)
+{
+	json_decref(c->manifests);
+}
+
+int lake_commit_add_data(struct lake_commit *c, const json_t *output, const json_t *objects)
+{
+	_cleanup_json_ json_t *entries = json_array(), *listed = NULL;
 	DATA_EACH(o, objects) {
+		if (json_object_get(o, "marks"))
+			continue;
 		if (!json_object_get(o, "bounds"))
-			return err_set(t->m->err, -EAGAIN,
+			return err_set(c->t->m->err, -EAGAIN,
 			               "a worker of an older version wrote its files: try again "
 			               "after the upgrade");
-		a.bytes += data_get_int(o, "bytes", 0);
-		json_array_append_new(entries,
-		                      lake_entry_new(t, a.id, data_text(output, "s3.bucket"), o));
+		c->data.files++;
+		c->data.rows += data_get_int(o, "rows", 0);
+		c->data.bytes += data_get_int(o, "bytes", 0);
+		json_array_append_new(
+			entries, lake_entry_new(c->t, c->id, data_text(output, "s3.bucket"), o));
 	}
-	if (!a.bytes && !overwrite)
-		return 0;
-	t->m->wait.by = deadline_in(LAKE_REQUEST_MS);
-	int rc = a.bytes ? lake_manifest_write(t, a.id, entries, &a.listed) : 0;
-	if (rc == 0)
-		rc = commit(&a);
-	json_decref(a.listed);
-	lake_forget(t->lake, t->id);
+	const int rc = c->data.files ? lake_manifest_write(c->t, c->id, entries, &listed) : 0;
+	(void)json_array_append(c->manifests, listed);
 	return rc;
+}
+
+int lake_commit_run(struct lake_commit *c)
+{
+	const int rc = repeat(c);
+	lake_forget(c->t->lake, c->t->id);
+	return rc;
+}
+
+int lake_append(struct lake_table *t, const json_t *output, const json_t *objects, bool overwrite)
+{
+	_cleanup_(lake_commit_release) struct lake_commit c = lake_commit_of(t);
+	c.replacing = overwrite ? objects : NULL;
+	const int rc = lake_commit_add_data(&c, output, objects);
+	return rc < 0 || (!c.data.files && !overwrite) ? rc : lake_commit_run(&c);
 }

@@ -1,6 +1,7 @@
 /* Describes the files that a query needs, each with the deletes that apply to it. */
 #include "engine/catalog/lake/descriptions.h"
 #include "engine/catalog/lake/iceberg_choice.h"
+#include "engine/catalog/lake/iceberg_conflict.h"
 #include "engine/catalog/lake/iceberg_deletes.h"
 
 enum { BOUNDS_OF_FILES = 1000, BOUNDS_STRIDE = 61 /* of further files */ }; /* for estimates */
@@ -217,20 +218,31 @@ static int describe(struct scan *s, const struct lake_entry *e)
 	return 0;
 }
 
+/* To the last object, which loses its cached text. */
+static int attach_path(struct scan *s, const struct lake_entry *e)
+{
+	const size_t last = json_array_size(s->to->objects) - 1;
+	json_t *object = json_copy(json_array_get(s->to->objects, last));
+	(void)json_object_del(object, "text");
+	(void)json_object_set_new(object, "path", json_stringn(e->path.p, e->path.len));
+	return json_array_set_new(s->to->objects, last, object);
+}
+
 static int add_data(struct scan *s, size_t entry)
 {
 	struct lake_item *manifest = s->manifest;
 	const struct lake_entry *e = &manifest->entries.v[entry];
 	const size_t n = json_array_size(s->to->objects) + 1;
 	const struct lake_file *known = known_file(s, entry);
-	const int rc = known ? json_array_append(s->to->objects, known->object) : describe(s, e);
+	int rc = known ? json_array_append(s->to->objects, known->object) : describe(s, e);
 	if (rc < 0)
 		return rc;
 	vec_push(&s->to->known, known ? *known : (struct lake_file){ 0 });
 	if (!known)
 		lake_keep_description(s->t->lake, manifest, s->meaning, entry,
 		                      json_array_get(s->to->objects, n - 1));
-	return s->deletes ? attach_deletes(s, e) : 0;
+	rc = s->deletes ? attach_deletes(s, e) : 0;
+	return rc == 0 && s->t->watch && s->t->watch->is_target ? attach_path(s, e) : rc;
 }
 
 int lake_iceberg_files(struct lake_table *t, const struct lake_wanted *wanted,

@@ -39,6 +39,8 @@ static char *partition_of(const struct lake_table *t, const json_t *object)
 /* A file of another spec may have rows of any partition. */
 static bool is_replaced(const struct rewriter *w, const json_t *listed, const struct lake_entry *e)
 {
+	if (w->r->removed)
+		return json_object_getn(w->r->removed, e->path.p, e->path.len);
 	if (!w->partitions || w->everything || !has_default_spec(w->r->t, listed))
 		return w->partitions;
 	_cleanup_json_ json_t *values =
@@ -152,6 +154,7 @@ int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list)
 		small = 1, budget = MERGED_BYTES_MAX;
 	struct rewriter w = { r, partitions, .list = list, .entries = entries,
 		              .target = target < MANIFEST_BYTES ? target : MANIFEST_BYTES };
+	const bool removes = r->replacing || r->removed;
 	int rc = r->replacing ? begin_overwrite(&w, parent) : 0;
 	if (rc < 0 || (rc = lake_manifest_list(r->t, parent, &old)) < 0)
 		return rc;
@@ -164,9 +167,9 @@ int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list)
 			continue;
 		bool joins = merge && is_small(&w, listed) &&
 		             (budget -= (uint32_t)data_get_int(listed, LIST_BYTES, 0)) > 0;
-		json_array_append(joins                             ? merged
-		                  : r->replacing && is_data(listed) ? searched
-		                                                    : list,
+		json_array_append(joins                        ? merged
+		                  : removes && is_data(listed) ? searched
+		                                               : list,
 		                  listed);
 	}
 	rc = search(&w, searched, changed);

@@ -1,6 +1,7 @@
 #include <pthread.h>
 #include <sys/param.h>
 
+#include "engine/catalog/lake/iceberg_conflict.h"
 #include "engine/catalog/lake/lake_priv.h"
 #include "engine/catalog/metastore/jdbc.h"
 #include "engine/catalog/lake/jdbc.h"
@@ -202,7 +203,11 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 		.lake = l, .m = m, .catalog = name->catalog, .id = lake_id(name)
 	};
 	const struct lake_name base = { .catalog = name->catalog, .db = name->db, .table = table };
-	int rc = get_table(t, &base);
+	if (name->pinned && name->pinned->id == lake_id(&base)) {
+		t->item = name->pinned->item;
+		t->item->users++;
+	}
+	int rc = t->item ? 0 : get_table(t, &base);
 	if (rc < 0)
 		return rc;
 	t->is = t->item->json;
@@ -235,6 +240,7 @@ void lake_close(struct lake_table *t)
 	if (!t)
 		return;
 	lake_item_drop(t->item);
+	lake_watch_free(t->watch);
 	json_decref(t->fields);
 	json_decref(t->rows);
 	json_decref(t->view);
@@ -285,6 +291,8 @@ int lake_files(struct lake_table *t, const struct lake_wanted *wanted, struct la
 		                    .prunes = xcalloc(json_array_size(t->fields), sizeof(bool)),
 		                    .distinct =
 		                            xcalloc(json_array_size(t->fields), sizeof(double)) };
+	if (t->watch)
+		lake_watch_remember(t->watch, &wanted->test);
 	if (t->m->kind == &metastore_jdbc)
 		return lake_jdbc_files(t, wanted, ret);
 	if (!t->rows)

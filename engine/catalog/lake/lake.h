@@ -28,6 +28,8 @@ struct lake_name {
 	const char *db, *table; /* "t$snapshots": of its metadata */
 	const char *version;    /* a snapshot's id, a branch or a tag; or NULL */
 	int64_t at_ts;          /* as it was then; or 0 */
+	const struct lake_table
+		*pinned; /* If that is the same table, its metadata is used; or NULL. */
 };
 
 struct lake_table {
@@ -46,6 +48,7 @@ struct lake_table {
 	const bool *
 		estimated; /* by column, set by the user: lake_files() gives its `distinct`; NULL: none */
 	struct lake_item *item;
+	struct lake_watch *watch; /* change.h; or NULL */
 };
 /* m outlives it, and gets the keys that the catalog lends. */
 int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,

@@ -182,6 +182,14 @@ json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
                         int64_t deleted_by /* a snapshot, or 0 */);
 int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
                         json_t **ret_listed);
+/* The same for position delete files, each of one data file in that spec. */
+json_t *lake_delete_entry_new(const struct lake_table *t, int64_t snapshot, const json_t *spec,
+                              const struct lake_entry *data, const char *bucket,
+                              const json_t *object);
+int lake_delete_manifest_write(const struct lake_table *t, int64_t snapshot, int64_t spec_id,
+                               const json_t *entries, json_t **ret_listed);
+/* The path of an object that a worker has written. */
+json_t *lake_object_path(const struct lake_table *t, const char *bucket, const json_t *object);
 
 /* iceberg_commit.c */
 enum { LAKE_COMMIT_TRIES = 20 };
@@ -206,6 +214,7 @@ struct lake_rewrite {
 	const struct lake_table *t;
 	int64_t snapshot, sequence;
 	const json_t *replacing;    /* the new objects of an overwrite, or NULL */
+	const json_t *removed;      /* {path: true} of data files in the current spec, or NULL */
 	int64_t files, rows, bytes; /* set: of the removed data files */
 };
 int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list /* appended to */);

@@ -187,6 +187,12 @@ static void set_partition(json_t *values, const json_t *of_spec, struct types_ty
 	                            : json_integer((json_int_t)d.number));
 }
 
+json_t *lake_object_path(const struct lake_table *t, const char *bucket, const json_t *object)
+{
+	return json_sprintf("%.*s://%s/%s", (int)strcspn(t->location, ":"), t->location, bucket,
+	                    data_text(object, "key"));
+}
+
 json_t *lake_entry_new(const struct lake_table *t, int64_t snapshot, const char *bucket,
                        const json_t *object)
 {
@@ -197,32 +203,56 @@ json_t *lake_entry_new(const struct lake_table *t, int64_t snapshot, const char 
 		if (json_is_string(text))
 			set_partition(values, f, type, datum_parse(type, data_str(text)));
 	}
-	json_t *file = json_pack(
-		"{s:o, s:s, s:o, s:O, s:O, s:[], s:[], s:[], s:[], s:[]}", "100",
-		json_sprintf("%.*s://%s/%s", (int)strcspn(t->location, ":"), t->location, bucket,
-	                     data_text(object, "key")),
-		"101", "PARQUET", "102", values, "103", json_object_get(object, "rows"), "104",
-		json_object_get(object, "bytes"), "108", "109", "110", "125", "128");
+	json_t *file =
+		json_pack("{s:o, s:s, s:o, s:O, s:O, s:[], s:[], s:[], s:[], s:[]}", "100",
+	                  lake_object_path(t, bucket, object), "101", "PARQUET", "102", values,
+	                  "103", json_object_get(object, "rows"), "104",
+	                  json_object_get(object, "bytes"), "108", "109", "110", "125", "128");
 	add_bounds(t, object, file);
 	return json_pack("{s:i, s:I, s:o}", "0", LAKE_ADDED, "1", (json_int_t)snapshot, "2", file);
 }
 
-/* What the entry inherited from its manifest becomes explicit, and partition values get their columns' current types. */
-json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
-                        const struct lake_item *whole, size_t at, int64_t deleted_by)
+/* The values get their columns' current types. */
+static json_t *partition_of(const struct lake_table *t, const json_t *spec,
+                            const struct lake_entry *e)
 {
-	const struct lake_entry *e = &whole->entries.v[at];
-	json_t *entry = avro_json(whole->rows.v[at]), *values = json_object();
+	json_t *values = json_object();
 	struct avro_items all = avro_items(e->partition);
 	struct avro_value v;
-	int64_t sequence = data_get_int(listed, LIST_SEQUENCE, 0),
-		added_by = data_get_int(entry, "1", data_get_int(listed, LIST_SNAPSHOT, 0));
-	DATA_EACH(f, lake_default_spec(t)) {
+	DATA_EACH(f, spec) {
 		struct types_type type = lake_transform(t, f).to;
 		if (avro_next(&all, &v) && v.type)
 			set_partition(values, f, type, lake_datum(type, v));
 	}
-	json_object_set_new(json_object_get(entry, "2"), "102", values);
+	return values;
+}
+
+/* Equal bounds of file_path tell readers that it applies to no other data file. */
+json_t *lake_delete_entry_new(const struct lake_table *t, int64_t snapshot, const json_t *spec,
+                              const struct lake_entry *data, const char *bucket,
+                              const json_t *object)
+{
+	enum { FILE_PATH_ID = 2147483546 };
+	_cleanup_json_ json_t *path = json_stringn_nocheck(data->path.p, data->path.len);
+	json_t *file = json_pack("{s:i, s:o, s:s, s:o, s:O, s:O, s:[{s:i, s:O}], s:[{s:i, s:O}]}",
+	                         "134", LAKE_POSITIONS, "100", lake_object_path(t, bucket, object),
+	                         "101", "PARQUET", "102", partition_of(t, spec, data), "103",
+	                         data_get(object, "marks.deleted"), "104",
+	                         json_object_get(object, "bytes"), "125", "126", FILE_PATH_ID,
+	                         "127", path, "128", "129", FILE_PATH_ID, "130", path);
+	return json_pack("{s:i, s:I, s:o}", "0", LAKE_ADDED, "1", (json_int_t)snapshot, "2", file);
+}
+
+/* What the entry inherited from its manifest becomes explicit. */
+json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
+                        const struct lake_item *whole, size_t at, int64_t deleted_by)
+{
+	const struct lake_entry *e = &whole->entries.v[at];
+	json_t *entry = avro_json(whole->rows.v[at]);
+	int64_t sequence = data_get_int(listed, LIST_SEQUENCE, 0),
+		added_by = data_get_int(entry, "1", data_get_int(listed, LIST_SNAPSHOT, 0));
+	json_object_set_new(json_object_get(entry, "2"), "102",
+	                    partition_of(t, lake_default_spec(t), e));
 	json_object_update_new(entry,
 	                       json_pack("{s:i, s:I, s:I, s:I}", "0",
 	                                 deleted_by ? LAKE_DELETED : LAKE_EXISTING, "1",
@@ -295,10 +325,9 @@ static int put(const struct lake_table *t, const char *prefix, json_t *schema, j
 	return rc;
 }
 
-int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
-                        json_t **ret_listed)
+static int write_manifest(const struct lake_table *t, int64_t snapshot, int spec_id, bool deletes,
+                          const json_t *entries, json_t **ret_listed)
 {
-	int spec_id = (int)data_get_int(t->metadata, "default-spec-id", 0);
 	const json_t *spec = lake_spec(t, spec_id);
 	autofree char *schema = data_json_text(lake_current(t->metadata, "schemas", "schema-id",
 	                                                    "current-schema-id")),
@@ -308,7 +337,8 @@ int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json
 	                       fields, "schema-id",
 	                       json_sprintf("%d",
 	                                    (int)data_get_int(t->metadata, "current-schema-id", 0)),
-	                       "partition-spec-id", json_sprintf("%d", spec_id), "content", "data"),
+	                       "partition-spec-id", json_sprintf("%d", spec_id), "content",
+	                       deletes ? "deletes" : "data"),
 	             entries, ret_listed);
 	if (rc < 0)
 		return rc;
@@ -316,9 +346,23 @@ int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json
 	DATA_EACH(f, spec)
 		json_array_append_new(summaries, summary_of(t, f, entries));
 	add_counts(entries, *ret_listed);
-	return json_object_update_new(*ret_listed, json_pack("{s:i, s:I, s:o}", LIST_SPEC, spec_id,
-	                                                     LIST_SNAPSHOT, (json_int_t)snapshot,
-	                                                     LIST_PARTITIONS, summaries));
+	return json_object_update_new(*ret_listed,
+	                              json_pack("{s:i, s:i, s:I, s:o}", LIST_SPEC, spec_id,
+	                                        LIST_CONTENT, deletes, LIST_SNAPSHOT,
+	                                        (json_int_t)snapshot, LIST_PARTITIONS, summaries));
+}
+
+int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
+                        json_t **ret_listed)
+{
+	return write_manifest(t, snapshot, (int)data_get_int(t->metadata, "default-spec-id", 0),
+	                      false, entries, ret_listed);
+}
+
+int lake_delete_manifest_write(const struct lake_table *t, int64_t snapshot, int64_t spec_id,
+                               const json_t *entries, json_t **ret_listed)
+{
+	return write_manifest(t, snapshot, (int)spec_id, true, entries, ret_listed);
 }
 
 int lake_manifest_list_write(const struct lake_table *t, const json_t *list, json_t **ret)

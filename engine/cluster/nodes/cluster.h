@@ -29,8 +29,9 @@ struct cluster_node {
 	char version[64], error[256]; /* error: of the last failed heartbeat */
 	int64_t start_ts, last_heartbeat_ts, added_ts;
 	bool spot;
-	bool streams;      /* its tasks download only the needed parts of Parquet files */
-	bool delete_lists; /* it accepts them in tasks */
+	bool streams;          /* its tasks download only the needed parts of Parquet files */
+	bool delete_lists;     /* it accepts them in tasks */
+	bool position_deletes; /* it can write them */
 	int cpu_cores, slots, running;  /* running: tasks, as the node said; see admit for ours */
 	int work_milli, capacity_milli; /* worker/node/work.h; 0: it reports none */
 	int64_t mem_limit, mem_used, disk_total, disk_avail, data_used;

@@ -17,7 +17,7 @@ struct answer {
 	char *role, *version, *unwritable;
 	int64_t v, start_ts, be_port, http_port, brpc_port, cpu_cores, mem_limit, mem_used;
 	int64_t disk_total, disk_avail, data_used, running, slots, cached_bytes, damaged, level;
-	bool draining, segments, spot, delete_lists, streams;
+	bool draining, segments, spot, delete_lists, position_deletes, streams;
 	int64_t work_millicores, capacity_millicores;
 	int64_t settled, committed;
 	int64_t leader_ms; /* -1: it has heard none */
@@ -60,6 +60,7 @@ static int decode(const json_t *j, struct answer *a, struct err *err)
 		NEED(level, DATA_INT, false),
 		NEED(unwritable, DATA_STR, false),
 		NEED(delete_lists, DATA_BOOL, false),
+		NEED(position_deletes, DATA_BOOL, false),
 		NEED(streams, DATA_BOOL, false),
 	};
 #undef NEED
@@ -97,6 +98,7 @@ static void take_answer(struct cluster_live *l, const struct answer *a)
 	n->cpu_cores = (int)a->cpu_cores;
 	n->spot = a->spot;
 	n->delete_lists = a->delete_lists;
+	n->position_deletes = a->position_deletes;
 	n->streams = a->streams;
 	n->level = (int)a->level;
 	n->slots = (int)a->slots;

@@ -24,6 +24,7 @@
 #include "engine/common/rpc.h"
 #include "engine/executor/db/losses.h"
 #include "engine/executor/output/marks.h"
+#include "engine/executor/output/positions.h"
 #include "engine/executor/output/sorted.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
@@ -222,7 +223,7 @@ static int register_functions(duckdb_connection con, struct err *err)
 		duck_calls_register,        duck_json_register,     duck_words_register,
 		duck_vectors_register,      duck_sessions_register, duck_lake_register,
 		duck_lake_readers_register, duck_load_register,     duck_losses_register,
-		duck_moments_register,      duck_sorted_register
+		duck_moments_register,      duck_sorted_register,   duck_positions_register
 	};
 	for (size_t i = 0; i < ARRAY_LEN(others) && state == DuckDBSuccess; i++)
 		state = others[i](con);

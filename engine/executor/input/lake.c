@@ -1,6 +1,7 @@
 /* The files of an external table as the parts of one scan: their column maps. */
 #include "engine/common/formats/field_member.h"
 #include "engine/common/formats/field_merge.h"
+#include "engine/common/rpc.h"
 #include "engine/executor/input/lake_priv.h"
 #include "lib/data/json.h"
 
@@ -33,6 +34,10 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 	const struct scan_column *column = &m->table->source->columns.v[i];
 	if (duck_table_skips(m->table, i, ret))
 		return true;
+	if (m->file->number && strcmp(column->name, RPC_ROW_ID) == 0) {
+		*ret = (struct scan_origin){ .kind = SCAN_VIRTUAL, .column = -1 };
+		return true;
+	}
 	const json_t *wanted = json_array_get(json_object_get(m->table->input, "columns"), i),
 		     *path = json_object_get(wanted, "path"),
 		     *field = field_member_root(field_kids(m->lake), wanted);
@@ -65,7 +70,7 @@ static bool find_origin(void *arg, size_t i, struct scan_origin *ret)
 	return how != DUCK_LAKE_COMPUTE &&
 	       scan_origin_widen(at, type, data_text(field, "type"), ret) &&
 	       scan_origin_widen(at, type, column->type_name, ret) &&
-	       (how == DUCK_LAKE_CAST || localize(json_object_get(m->lake, "zone"), ret));
+	       (how == DUCK_LAKE_CAST || localize(duck_lake_zone(m->lake, field), ret));
 }
 
 /* Neighbours usually share a map. */
@@ -121,6 +126,7 @@ static int assign_parts(struct duck_table *table, struct scan_part *parts, struc
 		scans = add_column(table, i);
 	table->n_seen = table->columns->n;
 	for (size_t i = 0; rc == 0 && i < table->n_files; i++) {
+		parts[i].number = table->files[i].number;
 		if (scans && parts[i].file)
 			parts[i].map = map_of(&m, &table->files[i], parts[i].file);
 		if (parts[i].map) {

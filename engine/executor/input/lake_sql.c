@@ -64,9 +64,14 @@ static bool is_constant(const struct exec_file *file, const json_t *field, const
 	return data_get_bool(field, "partition", false) || (file->fields && !stored);
 }
 
+const json_t *duck_lake_zone(const json_t *lake, const json_t *field)
+{
+	return json_object_get(field, "copy_of") ? NULL : json_object_get(lake, "zone");
+}
+
 char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const json_t *field)
 {
-	const struct duck_lake_source source = { .zone = json_object_get(lake, "zone") };
+	const struct duck_lake_source source = { .zone = duck_lake_zone(lake, field) };
 	const json_t *value = json_object_get(file->values, data_text(field, "name"));
 	const json_t *stored = field_match(file->fields, field);
 	if (duck_lake_unsupported(field))
@@ -153,7 +158,7 @@ static json_t *with_wide_leaves(const struct scan *s, const json_t *stored)
 static char *converted(const struct scan *s, const json_t *field, const json_t *stored,
                        bool inferred)
 {
-	struct duck_lake_source source = { .zone = json_object_get(s->lake, "zone") };
+	struct duck_lake_source source = { .zone = duck_lake_zone(s->lake, field) };
 	_cleanup_buf_ struct buf from = BUF_INIT(DUCK_SQL_MAX);
 	const char *name = data_text(field, "name");
 	if (duck_lake_unsupported(field)) {
@@ -205,9 +210,24 @@ static char *value_of(const struct scan *s, const json_t *field)
 	return converted(s, field, stored_field(s, field), data_get_bool(field, "inferred", false));
 }
 
+static char *row_id(const struct scan *s)
+{
+	if (s->is_scanned)
+		return xstrdup("f." RPC_ROW_ID);
+	struct buf sql = BUF_INIT(SIZE_MAX / 4);
+	autofree char *index = file_index(s);
+	for (size_t i = 0; i < s->n; i++)
+		(void)buf_addf(&sql, "%s%lld", i ? ", " : "[",
+		               (long long)file_at(s, i)->number << RPC_ROW_ID_SHIFT);
+	(void)buf_addf(&sql, "][%s + 1] + CAST(f.%s AS BIGINT)", index, s->names.position);
+	return buf_take(&sql);
+}
+
 /* Of one of the input's columns. */
 static char *column_value(const struct scan *s, const json_t *column)
 {
+	if (s->first->number && data_is(column, "name", RPC_ROW_ID))
+		return row_id(s);
 	const json_t *root = field_member_root(field_kids(s->lake), column),
 		     *path = json_object_get(column, "path");
 	_cleanup_(field_member_release) struct field_member m =
@@ -299,12 +319,12 @@ static void add_table_function(const struct scan *s)
 	(void)buf_adds(s->sql, " f");
 }
 
-/* numbered: all rows, with RPC_ROW_ID. Otherwise it takes over the delete vectors. */
+/* numbered: all rows, with the RPC_ROW_ID of file 1. Otherwise it takes over the delete vectors. */
 static int add_scan(const struct scan *s, bool numbered, struct err *err)
 {
 	struct scan_source *source = duck_source_new(s->group.table->task);
 	int rc = scan_source_add_column(source, SCAN_VERSION, "BIGINT", err);
-	if (rc == 0 && numbered)
+	if (rc == 0 && (numbered || s->first->number))
 		rc = scan_source_add_column(source, RPC_ROW_ID, "BIGINT", err);
 	_cleanup_json_ json_t *read = field_member_columns(s->group.table->input, s->first->fields);
 	DATA_EACH(field, read)
@@ -312,7 +332,8 @@ static int add_scan(const struct scan *s, bool numbered, struct err *err)
 		            : duck_source_add_stored(source, s->group.parts[member(s, 0)].file,
 		                                     data_text(field, "name"), err);
 	for (size_t i = 0; rc == 0 && i < s->n; i++) {
-		struct scan_part part = { .version = (int64_t)i, .number = numbered };
+		struct scan_part part = { .version = (int64_t)i,
+			                  .number = numbered ? 1 : file_at(s, i)->number };
 		if (scan_cache_open(file_at(s, i)->path, &part.file, err) < 0)
 			return err->code = -EIO;
 		part.deletes = numbered ? NULL : TAKE_PTR(s->group.parts[member(s, i)].deletes);

@@ -48,7 +48,12 @@ static char *stored(const json_t *field, const char *from, const json_t *zone, i
 static char *column(const json_t *lake, const json_t *field)
 {
 	autofree char *name = duck_quoted(data_text(field, "name"), '"');
-	return stored(field, name, json_object_get(lake, "zone"), 0);
+	autofree char *value = stored(field, name, json_object_get(lake, "zone"), 0);
+	if (!json_object_get(field, "copy"))
+		return TAKE_PTR(value);
+	autofree char *copy = duck_quoted(data_text(field, "copy"), '"'),
+		      *unchanged = stored(field, copy, NULL, 0);
+	return xasprintf("CASE WHEN %s IS NULL THEN %s ELSE %s END", copy, value, unchanged);
 }
 
 /* A condition that is true if a required field, element or value inside `from` is NULL; NULL if there is none. */

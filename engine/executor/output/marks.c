@@ -10,6 +10,7 @@
 #include "engine/common/rpc.h"
 #include "engine/executor/functions/values.h"
 #include "engine/executor/output/output.h"
+#include "engine/executor/output/positions.h"
 #include "engine/executor/scan/nested.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
@@ -178,15 +179,21 @@ static int write_vector(const json_t *output, const struct file *f, json_t *list
 	return 0;
 }
 
-static int write_vectors(const struct marks *m, const json_t *output, json_t *reply,
-                         struct err *err)
+static int write_vectors(struct duck_task *t, const struct marks *m, const json_t *output,
+                         json_t *reply, struct err *err)
 {
 	const char *field = data_is(output, "kind", "tablets") ? "rowsets" : "objects";
 	_cleanup_json_ json_t *list = json_array();
 	int64_t bytes = data_get_int(reply, "bytes", 0), rows = 0;
-	for (size_t i = 0; i < m->files.n; i++)
-		if (write_vector(output, &m->files.v[i], list, err) < 0)
-			return err->code;
+	for (size_t i = 0; i < m->files.n; i++) {
+		const struct file *f = &m->files.v[i];
+		const int rc =
+			json_object_get(output, "lake")
+				? duck_positions_write(t, output, f->number, f->rows, list, err)
+				: write_vector(output, f, list, err);
+		if (rc < 0)
+			return rc;
+	}
 	DATA_EACH(vector, list) {
 		bytes += data_get_int(vector, "bytes", 0);
 		rows += data_get_int(vector, "marks.deleted", 0);
@@ -245,5 +252,5 @@ int duck_output_marks(struct duck_task *t, const json_t *output, json_t *reply, 
 	if (rc == 0)
 		rc = data_is(output, "marks", "only") ? mark_all(t, &m, err)
 		                                      : write_rows(t, &m, output, reply, err);
-	return rc < 0 ? rc : write_vectors(&m, output, reply, err);
+	return rc < 0 ? rc : write_vectors(t, &m, output, reply, err);
 }

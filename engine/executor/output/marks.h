@@ -1,4 +1,5 @@
 /* A write that deletes rows by their ids: it stores a delete vector for each data file, beside the rows that it adds.
+ * An Iceberg table gets position delete files instead.
  *
  * Thread: the task's; the ids arrive on DuckDB's threads. */
 #ifndef ROOST_ENGINE_EXECUTOR_OUTPUT_MARKS_H

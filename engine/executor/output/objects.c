@@ -81,7 +81,7 @@ static int collect(const struct duck_copy *c, duckdb_result *stats, const json_t
 			(struct parquet_written){ path, (size_t)rows, (size_t)st.st_size });
 		(void)json_object_set(object, "upload", upload);
 		(void)json_array_append_new(list, object);
-		if (json_object_get(c->stage->output, "lake") &&
+		if (json_object_get(c->stage->output, "lake") && !c->without_bounds &&
 		    duck_lake_bounds(c->session, object, err) < 0)
 			return err->code;
 	}

@@ -22,7 +22,8 @@ struct duck_copy {
 	struct duck_session *session;
 	const char *rows; /* a SELECT */
 	size_t group_rows;
-	bool in_order; /* one file, in the order of the SELECT; the caller hands it over */
+	bool in_order;       /* one file, in the order of the SELECT; the caller hands it over */
+	bool without_bounds; /* of an Iceberg file */
 };
 int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err);
 

@@ -322,9 +322,9 @@ int bind_copy_table(struct bind *b, const char *db, const char *name, bool targe
 		c->depends(c->view_arg, db, name);
 	for (int attempt = 1;; attempt++) {
 		_cleanup_(plan_table_freep) struct plan_table *t = NULL;
-		int rc = meta_is_external(db) ? c->external(c->files_arg, db, name, &t, b->err)
-		                              : (target && c->target ? c->target : c->table)(
-							c->arg, db, name, &t, b->err);
+		int rc = target && c->target    ? c->target(c->arg, db, name, &t, b->err)
+		         : meta_is_external(db) ? c->external(c->files_arg, db, name, &t, b->err)
+		                                : c->table(c->arg, db, name, &t, b->err);
 		if (rc < 0)
 			return rc;
 		rc = c->protect ? c->protect(c->view_arg, t, b->err) : 0;

@@ -4,6 +4,7 @@
 
 #include "engine/planner/optimize/optimize.h"
 #include "engine/planner/placement/statistics.h"
+#include "engine/common/formats/field.h"
 #include "engine/common/rpc.h"
 #include "lib/base/log.h"
 #include "lib/base/str.h"
@@ -52,6 +53,8 @@ static bool is_absent(const struct distributor *s, const struct rel *scan, const
 	const struct plan_table *t = s->p->q->scans[scan->number].table;
 	const struct stats_table *known = s->known[scan->number];
 	column = root_of(t, column);
+	if (json_object_get(field_by_name(field_kids(t->lake), column), "copy_of"))
+		return true;
 	for (size_t i = 0; t->lake && known && i < known->n_columns; i++)
 		if (known->columns[i].absent && strcmp(t->columns[i].name, column) == 0)
 			return true;

@@ -113,8 +113,8 @@ static bool is_worthwhile(const struct plan_query *q, const struct plan_scan *s)
 {
 	const struct plan_table *t = s->table;
 	if (t->lake)
-		return !json_object_get(t->lake, "jdbc") && !data_get(t->lake, "files.csv") &&
-		       field_member_any(field_kids(t->lake));
+		return t != q->target && !json_object_get(t->lake, "jdbc") &&
+		       !data_get(t->lake, "files.csv") && field_member_any(field_kids(t->lake));
 	size_t keys = 0;
 	for (size_t i = 0; i < t->n_columns; i++)
 		keys += t->columns[i].key;

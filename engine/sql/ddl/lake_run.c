@@ -319,6 +319,8 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 	if (x->m.kind == &metastore_jdbc && st->kind != SQL_STATEMENT_REFRESH)
 		return sql_external_result(x,
 		                           err_set(err, -ENOTSUP, "a JDBC catalog is read-only"));
+	if (st->kind >= SQL_STATEMENT_UPDATE && st->kind <= SQL_STATEMENT_MERGE)
+		return SQL_NOT_MINE;
 	if (st->kind == SQL_STATEMENT_CREATE_TABLE) {
 		rc = create_table(s, st, x, &rows, err);
 	} else {

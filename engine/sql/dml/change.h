@@ -15,6 +15,8 @@
 #include "lib/base/vec.h"
 
 enum { SQL_CHANGE_DELETE = -1 };
+/* In a column's `generated`: it repeats the stored value of that other column, and becomes NULL where a clause assigns that. */
+#define SQL_CHANGE_COPY_OF "copy_of"
 
 struct sql_change_value {
 	int action;

@@ -102,6 +102,16 @@ static bool takes_default(const struct meta_column *c, const json_t *value, bool
 	                               data_is(value, "literal.kind", "NULL_LITERAL"));
 }
 
+static void clear_copies(const struct meta_table *t, json_t *values)
+{
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const char *name = data_get_str(t->columns[i].generated, SQL_CHANGE_COPY_OF);
+		const struct meta_column *of = name ? meta_table_column(t, name) : NULL;
+		if (of && !json_is_null(json_array_get(values, (size_t)(of - t->columns))))
+			json_array_set_new(values, i, ast_new_null());
+	}
+}
+
 int sql_change_values(const struct sql_change_source *s, const json_t *clause, json_t **ret,
                       struct err *err)
 {
@@ -134,6 +144,7 @@ int sql_change_values(const struct sql_change_source *s, const json_t *clause, j
 			return err->code;
 		json_array_set_new(all, i, e);
 	}
+	clear_copies(t, all);
 	*ret = TAKE_PTR(all);
 	return 0;
 }

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/level.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/change.h"
+#include "engine/sql/dml/lake_change.h"
 #include "engine/sql/query/fileset/marks.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/query/fileset/partitions.h"
@@ -225,7 +226,7 @@ static int parse(struct change *c, const struct sql_query_context *cx, struct er
 		                                    sql_infoschema_reads(cx->db, c->st->change) };
 	int rc = qp_parse_change(c->st->change, &options, false, &c->statement, err);
 	DATA_EACH(db, json_object_get(c->statement, "databases"))
-		if (!str_eqs(data_str(db), c->db))
+		if (!str_eqs(data_str(db), meta_db_name(c->db)))
 			return err_set(err, SQL_ERR(1054),
 			               "Unknown table '%.200s.%.200s' in 'field list'",
 			               data_str(db).p, c->st->name);
@@ -263,6 +264,11 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 		rc = sql_check_materialized(s->server, c.db, st->name, false, err);
 	if (rc == 0)
 		rc = parse(&c, &cx, err);
+	if (rc == 0 && meta_is_external(c.db)) {
+		rc = sql_lake_change(&cx, &(struct sql_lake_change){ st, c.db, verb, c.statement },
+		                     &rows, err);
+		return rc < 0 ? rc : sink->ok(sink, rows, NULL, err);
+	}
 	if (rc == 0)
 		rc = check_target(&c, &insert.kind, err);
 	if (rc == 0)

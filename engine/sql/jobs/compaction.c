@@ -111,8 +111,9 @@ static void run_task(void *arg)
 		                                      TIMEOUT_MS + (int64_t)t->job.bytes / 1000,
 		                              .pending_timeout_ms = TIMEOUT_MS };
 	const struct sql_subset subset = {
-		t->table->id,      t->job.files,  SQL_SUBSET_EXACTLY,
-		t->job.tombstones, t->job.splits, t->job.vectors ? SQL_MARKS_RENEW : SQL_MARKS_NONE
+		t->table->id,       t->job.files,
+		SQL_SUBSET_EXACTLY, t->job.tombstones,
+		t->job.splits,      .marking = t->job.vectors ? SQL_MARKS_RENEW : SQL_MARKS_NONE
 	};
 	const char *kind = lane_of(&t->job) == LARGE ? "base" : "cumulative";
 	const struct sql_insert insert = { .db = t->db,

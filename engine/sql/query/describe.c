@@ -209,12 +209,6 @@ static int seen_table(void *query, const char *db, const char *name, struct plan
 	return find_seen(query, db, name, NULL, ret, err);
 }
 
-static int target_table(void *query, const char *db, const char *name, struct plan_table **ret,
-                        struct err *err)
-{
-	return find_seen(query, db, name, ((const struct sql_query *)query)->subset, ret, err);
-}
-
 static int bind_columns(const struct sql_query *q, const char *db, const char *name,
                         const struct plan_table *t)
 {
@@ -241,6 +235,18 @@ static int external_table(void *query, const char *db, const char *name, struct 
 	if (rc == 0 && ((*ret)->view || cx->lookup_depth))
 		sql_depend_on_rows(cx->dependencies,
 		                   &(struct coord_version){ (*ret)->id, (*ret)->version }, 1);
+	return rc;
+}
+
+static int target_table(void *query, const char *db, const char *name, struct plan_table **ret,
+                        struct err *err)
+{
+	struct sql_query *q = query;
+	if (!meta_is_external(db))
+		return find_seen(q, db, name, q->subset, ret, err);
+	const int rc = external_table(q, db, name, ret, err);
+	if (rc == 0 && q->subset)
+		sql_lake_make_target(q);
 	return rc;
 }
 

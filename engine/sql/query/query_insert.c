@@ -223,7 +223,6 @@ static int check_overwritten_target(const struct sql_query *q, const struct sql_
 	               : 0;
 }
 
-/* By the table as it is now, not as it is remembered. */
 static int run_external(struct sql_query *q, const struct sql_insert *insert, uint64_t *ret_rows)
 {
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
@@ -233,12 +232,10 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 		               "An external table supports INSERT INTO and INSERT OVERWRITE "
 		               "without a PARTITION clause, outside of transactions");
 	int rc = sql_external_visit(q->cx->server, insert->db, insert->table, &x, q->err);
-	if (rc < 0)
+	if (rc < 0 || (rc = sql_external_open_current(x)) < 0)
 		return rc;
-	const struct lake_name name = sql_external_name(x);
-	lake_forget(x->server->lake, lake_id(&name));
-	rc = lake_open(x->server->lake, &x->m, &name, &x->table);
-	if (rc < 0 || (rc = lake_output(x->table, &output)) < 0)
+	rc = lake_output(x->table, &output);
+	if (rc < 0)
 		return sql_external_result(x, rc);
 	if (insert->kind == META_TXN_OVERWRITE && check_overwritten_target(q, x) < 0)
 		return q->err->code;

@@ -178,6 +178,9 @@ bool sql_reads_blindly(struct sql_session *s)
 {
 	if (!s->changes_table)
 		return false;
+	if (meta_is_external(s->changes_db))
+		return sql_may(s, META_ON_ANY, s->changes_db, s->changes_table, META_MAY(SELECT),
+		               NULL) < 0;
 	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
 	meta_rdlock(m);
 	const struct meta_table *t = meta_table(m, s->changes_db, s->changes_table);

@@ -25,6 +25,7 @@ enum sql_retry_scope {
 	SQL_RETRY_UNLOAD,       /* also the types of the exported columns, and the files */
 	SQL_RETRY_WRITE,        /* the query, its snapshot and its rows, but not the table lock */
 	SQL_RETRY_WRITE_IN_TXN, /* the query and its rows */
+	SQL_RETRY_LAKE_CHANGE,  /* the query, its Iceberg snapshot and its files */
 	SQL_RETRY_COMPACT,      /* the write and its catalog transaction */
 	SQL_RETRY_REFRESH,      /* the same, of one step of a materialized view */
 	SQL_RETRY_ALTER,        /* the catalog command */

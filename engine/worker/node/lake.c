@@ -243,6 +243,7 @@ int node_lake_open(struct node_ctx *c, struct node_lake *l, const json_t *object
 	const json_t *lake = json_object_get(object, "lake");
 	struct exec_file about = EXEC_FILE_INIT;
 	about.rows = data_get_int(object, "rows", 1);
+	about.number = data_get_int(object, "number", 0);
 	about.uri = data_get_str(lake, "uri");
 	about.format = json_object_get(lake, "format");
 	about.values = json_object_get(lake, "values");

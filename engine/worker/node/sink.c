@@ -47,7 +47,8 @@ json_t *node_sink_request(struct node_ctx *c, const json_t *output)
 		                            "rows_per_object", "merge",      "route",
 		                            "compression",     "index",      "lake",
 		                            "unload",          "compaction", "import",
-		                            "buckets",         "split_rows", "marks" };
+		                            "buckets",         "split_rows", "marks",
+		                            "data_files" };
 	for (size_t i = 0; i < ARRAY_LEN(same); i++) {
 		json_t *value = json_object_get(output, same[i]);
 		if (value)

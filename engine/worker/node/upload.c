@@ -95,9 +95,9 @@ static struct upload *start(struct node_uploads *u, const char *path, int64_t nu
 {
 	const struct store_attempt *id = &u->ctx->id;
 	const json_t *unload = json_object_get(u->output, "unload");
+	const bool vector = json_object_get(made, "marks") && !data_get(made, "marks.positions");
 	struct upload *f = xmalloc(sizeof(*f));
-	*f = (struct upload){ u, number, xstrdup(path),
-		              .checked = !unload && !json_object_get(made, "marks") };
+	*f = (struct upload){ u, number, xstrdup(path), .checked = !unload && !vector };
 	pthread_mutex_lock(&u->lock);
 	f->key = xasprintf("%s%s%s%s-%d-%d-%d-%s-%zu%s%s", data_text(u->output, "prefix"),
 	                   data_text(made, "directory"), data_text(unload, "name"), id->query,

@@ -189,6 +189,7 @@ static json_t *report(struct node *n)
 	(void)json_object_set_new(j, "leases", leases(n));
 	(void)json_object_set_new(j, "segments", json_true());
 	(void)json_object_set_new(j, "delete_lists", json_true());
+	(void)json_object_set_new(j, "position_deletes", json_true());
 	(void)json_object_set_new(j, "streams", json_boolean(n->streams));
 	(void)json_object_set_new(j, "reach", node_reach_report());
 	if (leader_ms)

@@ -399,9 +399,10 @@ struct plan_derived *plan_derive(const struct plan_query *q, bool explains)
 		                     .ctes = json_object() };
 	struct deriver d = { .q = q, .to = to, .open = open, .whole = whole, .explains = explains };
 	visit_query(&d, q->node, NULL, &(struct plan_reading){ 0 });
-	/* The files of a write's target decide what the write replaces. */
+	/* The files of a write's target decide what the write replaces, except in an Iceberg table. */
 	for (size_t i = 0; i < q->n_scans; i++)
-		to->scans[i].unknown |= d.failed || q->scans[i].table == q->target;
+		to->scans[i].unknown |=
+			d.failed || (q->scans[i].table == q->target && !q->target->lake);
 	return to;
 }
 

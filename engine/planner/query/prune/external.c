@@ -1,4 +1,5 @@
 /* Prunes Iceberg and Hive tables, and the remote queries of JDBC tables. */
+#include "engine/catalog/lake/change.h"
 #include "engine/catalog/lake/summary.h"
 #include "engine/common/formats/field.h"
 #include "engine/common/types/names.h"
@@ -268,6 +269,8 @@ static void choose_files(struct external *x, struct lake_files *files)
 	DATA_EACH(object, files->objects)
 		if (tuple_of[object_at] == SIZE_MAX || needed[tuple_of[object_at]])
 			json_array_append(chosen, object);
+		else
+			lake_watch_exclude(x->lake, object);
 	DATA_EACH(field, json_array_size(chosen) < json_array_size(files->objects) ? x->lake->fields
 	                                                                           : NULL)
 		files->prunes[field_at] |=

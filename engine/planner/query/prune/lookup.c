@@ -215,8 +215,12 @@ bool plan_is_link(const struct plan_condition *c, const struct plan_scan *s)
 bool plan_lookup_add(struct plan_lookup *l, const struct plan_condition *link)
 {
 	_cleanup_contents_ struct contents c = contents_new(l);
-	if (!inspect_condition(&c, link) || (l->needs_dates && !c.has_dates) ||
-	    !(link->nested || c.filters || c.rows <= TINY_ROWS || has_filter(l, link)))
+	if (!inspect_condition(&c, link))
+		return false;
+	/* The source of a change usually matches few files, and each file that it reads may conflict with another commit. */
+	if (l->scan->table != l->pruner->q->target &&
+	    ((l->needs_dates && !c.has_dates) ||
+	     !(link->nested || c.filters || c.rows <= TINY_ROWS || has_filter(l, link))))
 		return false;
 	add_partners(l, link);
 	vec_push(&l->links, link);

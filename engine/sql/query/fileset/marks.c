@@ -75,8 +75,10 @@ void sql_marks_output(json_t *output, enum sql_marking how)
 	bool rows = how == SQL_MARKS_ROWS;
 	json_t *columns = rows ? json_copy(json_object_get(output, "columns")) : json_array();
 	json_array_append_new(columns, column_of(RPC_ROW_ID, "BIGINT"));
-	if (rows)
-		json_array_append_new(columns, column_of("__op", "TINYINT"));
+	if (rows) /* Change feeds often give an Iceberg table a column __op. */
+		json_array_append_new(
+			columns, column_of(json_object_get(output, "lake") ? "__roost_op" : "__op",
+		                           "TINYINT"));
 	json_object_set_new(output, "columns", columns);
 	json_object_set_new(output, "marks", json_string(rows ? "rows" : "only"));
 }

@@ -1,0 +1,30 @@
+/* A new snapshot of an Iceberg table, on top of whichever is the current one by then. Thread: the statement's. */
+#pragma once
+
+#include "engine/catalog/lake/lake_priv.h"
+
+struct lake_totals {
+	int64_t files, rows, bytes;
+};
+
+struct lake_commit {
+	const struct lake_table *t;
+	int64_t id;
+	json_t *manifests;                 /* the new ones, as a list has them */
+	struct lake_totals data, deletes;  /* of their files */
+	const json_t *replacing, *removed; /* as in struct lake_rewrite */
+	/* Not NULL: called before each attempt, with the table's metadata and snapshot by then. It may return LAKE_CONFLICT. */
+	int (*validate)(const void *arg, const struct lake_table *now);
+	const void *arg;
+	int64_t tried;    /* the sequence number of the last attempt, or 0 */
+	int64_t in_doubt; /* that of an attempt with an unknown outcome, or 0 */
+};
+struct lake_commit lake_commit_of(const struct lake_table *t);
+void lake_commit_release(struct lake_commit *c);
+/* Writes a manifest for the objects, except for those with "marks". */
+int lake_commit_add_data(struct lake_commit *c, const json_t *output, const json_t *objects);
+/* Returns LAKE_CONFLICT only if no attempt can have succeeded. -EINPROGRESS: the table could not tell. */
+int lake_commit_run(struct lake_commit *c);
+
+/* lake_output() for a write that has new rows, or only delete files. */
+int lake_output_for(struct lake_table *t, bool rows, json_t **ret);

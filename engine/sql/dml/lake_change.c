@@ -1,0 +1,257 @@
+#include "engine/sql/dml/lake_change.h"
+
+#include <errno.h>
+
+#include "engine/catalog/lake/change.h"
+#include "engine/cluster/nodes/cluster.h"
+#include "engine/common/formats/field.h"
+#include "engine/common/rpc.h"
+#include "engine/planner/query/rules.h"
+#include "engine/sql/dml/change.h"
+#include "engine/sql/query/external/lake.h"
+#include "engine/sql/query/external/lake_target.h"
+#include "engine/sql/query/fileset/marks.h"
+#include "engine/sql/query/insert_mode.h"
+#include "engine/sql/query/policy/policy.h"
+#include "engine/sql/session/binding.h"
+#include "lib/base/fd.h"
+#include "lib/data/json.h"
+
+struct attempt {
+	const struct sql_lake_change *asked;
+	struct sql_query_context cx;
+	struct sql_external *x;
+	json_t *output;
+	json_t *columns;  /* The output has these before the row id. */
+	json_t *policies; /* those of the target that restrict the user, or NULL */
+	struct sql_change plan;
+	uint64_t affected;
+	struct err *err;
+};
+
+static void attempt_clear(struct attempt *a)
+{
+	sql_change_clear(&a->plan);
+	json_decref(a->policies);
+	json_decref(a->columns);
+	json_decref(a->output);
+	sql_external_free(a->x);
+}
+
+/* == the target ============================================================================================== */
+/* Any worker may get a retried task. */
+static int check_workers(const struct sql_query_context *cx, struct err *err)
+{
+	size_t n = 0;
+	autofree struct cluster_node *all =
+		cluster_list(cx->server->cluster, 1U << META_BE | 1U << META_CN, &n);
+	for (size_t i = 0; i < n; i++)
+		if (all[i].alive && !all[i].position_deletes)
+			return err_set(
+				err, SQL_ERR(1235),
+				"DELETE, UPDATE and MERGE on Iceberg tables need release 0.4.6 "
+				"on all workers, but %s has %s; complete the upgrade first",
+				all[i].host, all[i].version);
+	return 0;
+}
+
+/* Gives the output a column for each copy of lake_target.h. */
+static void add_copies(struct attempt *a)
+{
+	json_t *lake = json_object_get(a->output, "lake");
+	json_object_set_new(lake, "zone", sql_external_zone(&a->cx));
+	json_t *fields = json_deep_copy(a->x->table->fields);
+	json_object_set_new(lake, "fields", fields);
+	a->columns = json_copy(json_object_get(a->output, "columns"));
+	json_object_set(a->output, "columns", a->columns);
+	_cleanup_json_ json_t *copies = sql_lake_copies(fields, json_object_get(lake, "zone"));
+	DATA_EACH(copy, copies) {
+		json_object_set(field_by_name(fields, data_text(copy, "copy_of")), "copy",
+		                json_object_get(copy, "name"));
+		json_array_append_new(a->columns,
+		                      json_pack("{s:s, s:s, s:b, s:{s:s}}", "name",
+		                                data_text(copy, "name"), "type",
+		                                data_text(copy, "type"), "nullable", 1, "generated",
+		                                SQL_CHANGE_COPY_OF, data_text(copy, "copy_of")));
+	}
+}
+
+static int open_target(struct attempt *a)
+{
+	const struct sql_lake_change *asked = a->asked;
+	int rc = sql_external_visit(a->cx.server, asked->db, asked->st->name, &a->x, a->err);
+	if (rc < 0 || (rc = sql_external_open_current(a->x)) < 0)
+		return rc;
+	rc = lake_change_output(a->x->table, asked->verb, &a->output);
+	DATA_EACH(field, a->x->table->fields)
+		if (rc == 0 && sql_lake_is_reserved(data_text(field, "name")))
+			rc = err_set(
+				a->err, -ENOTSUP,
+				"its rows cannot be changed, since the column name %s is reserved",
+				data_text(field, "name"));
+	if (rc < 0)
+		return sql_external_result(a->x, rc);
+	add_copies(a);
+	return 0;
+}
+
+/* A resource link also has the policies of its target. */
+static int find_policies(struct attempt *a)
+{
+	_cleanup_json_ json_t *target = sql_external_target(a->x), *more = NULL;
+	if (sql_policy_restrictions(&a->cx, a->x->db, a->x->name, &a->policies, a->err) < 0 ||
+	    (target && sql_policy_restrictions(&a->cx, data_text(target, "db"),
+	                                       data_text(target, "name"), &more, a->err) < 0))
+		return a->err->code;
+	if (a->policies)
+		(void)json_array_extend(a->policies, more);
+	else
+		a->policies = TAKE_PTR(more);
+	a->cx.policies = a->policies ? SQL_POLICIES_FILTER_TARGET : SQL_POLICIES_APPLY;
+	return 0;
+}
+
+/* == the query =============================================================================================== */
+static int build(struct attempt *a)
+{
+	const struct sql_statement *st = a->asked->st;
+	autofree struct meta_column *columns =
+		xcalloc(json_array_size(a->columns), sizeof(*columns));
+	struct meta_table t = { .db = a->x->db,
+		                .name = a->x->name,
+		                .keys_type = META_KEYS_DUPLICATE,
+		                .columns = columns };
+	DATA_EACH(c, a->columns)
+		columns[t.n_columns++] =
+			(struct meta_column){ .name = (char *)data_text(c, "name"),
+			                      .type = (char *)data_text(c, "type"),
+			                      .declared = (char *)"",
+			                      .nullable = data_get_bool(c, "nullable", true),
+			                      .generated = json_object_get(c, "generated") };
+	sql_change_expand_arguments(&t, a->policies);
+	const struct sql_change_source source = { .statement = a->asked->statement,
+		                                  .table = &t,
+		                                  .alias = st->alias,
+		                                  .marks = true,
+		                                  .restricted = a->policies != NULL };
+	int rc = sql_change_build(&source, &a->plan, a->err);
+	if (rc == 0 && a->policies)
+		rc = sql_change_check_masks(&a->plan, &a->cx, st->change, a->err);
+	if (rc == 0 && a->policies)
+		rc = sql_change_check_policies(&a->plan, a->asked->statement, st->name, a->policies,
+		                               a->err);
+	a->plan.session = a->cx.session;
+	a->plan.lenient = !sql_session_bool(a->cx.session, "enable_insert_strict");
+	return rc;
+}
+
+/* Each binding lists the target's files anew. */
+static int shape(struct plan_query *q, void *attempt, struct err *err)
+{
+	struct attempt *a = attempt;
+	json_t *paths = NULL;
+	if (sql_lake_target_paths(q->target, &paths, err) < 0)
+		return err->code;
+	json_object_set_new(a->output, "data_files", paths);
+	return a->plan.marking == SQL_MARKS_ONLY ? 0
+	                                         : sql_change_shape(&a->plan, q, a->columns, err);
+}
+
+static int commit(struct attempt *a, const struct sql_query *q, const json_t *answer)
+{
+	struct lake_change change = { .table = a->x->table,
+		                      .verb = a->asked->verb,
+		                      .output = a->output,
+		                      .objects = json_object_get(answer, "objects") };
+	for (size_t i = 0; i < q->attempt.externals.n; i++) {
+		const struct sql_external *x = q->attempt.externals.v[i];
+		if (x->bound == q->attempt.bound->target)
+			change.target = x->table;
+		else if (x->table->watch)
+			vec_push(&change.reads, x->table);
+	}
+	a->affected = (uint64_t)data_get_int(answer, "rows", 0);
+	DATA_EACH(object, change.objects)
+		a->affected += (uint64_t)data_get_int(object, "marks.dropped", 0);
+	const int rc = lake_change_commit(&change);
+	vec_free(&change.reads);
+	if (rc != LAKE_CONFLICT)
+		return sql_external_result(a->x, rc);
+	autofree char *db = meta_shown(xstrdup(a->x->db));
+	return err_set(a->err, SQL_ERR(1213),
+	               RPC_LAKE_TABLE "%s.%s: %s; nothing was changed, run the statement again", db,
+	               a->x->name, a->err->msg);
+}
+
+static int execute(struct attempt *a, const char *run_id)
+{
+	const struct sql_subset subset = { .marking = a->plan.marking, .lake = a->x->table };
+	const struct sql_insert in = { .db = a->x->db,
+		                       .table = a->x->name,
+		                       .query = a->asked->st->change,
+		                       .tree = a->plan.rows,
+		                       .subset = &subset };
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &a->cx,
+		                                         .output = a->output,
+		                                         .external_insert = &in,
+		                                         .shape = shape,
+		                                         .shape_arg = a,
+		                                         .err = a->err };
+	_cleanup_json_ json_t *answer = NULL;
+	sql_marks_output(a->output, subset.marking);
+	int rc = sql_insert_parse(&q, &in);
+	if (rc < 0)
+		return rc;
+	sql_query_watch(&q, in.query, NULL);
+	rc = sql_query_execute(&q, in.query, run_id, &answer);
+	if (rc == 0)
+		rc = commit(a, &q, answer);
+	if (rc == 0)
+		sql_warn_losses(a->cx.session, q.took);
+	return sql_query_watched(&q, rc);
+}
+
+/* == attempts ================================================================================================ */
+static int run_once(struct attempt *a, bool first)
+{
+	char id[SQL_QUERY_ID];
+	fd_random_hex(id, SQL_QUERY_ID / 2);
+	a->cx.now_ms = clock_real_ms();
+	a->cx.cached = false;
+	/* What the manifests say about the table would replace a scan, which the commit must validate. */
+	a->cx.disabled_rules |= PLAN_RULE_BOUNDS;
+	int rc = open_target(a);
+	if (rc == 0)
+		rc = check_workers(&a->cx, a->err);
+	if (rc == 0)
+		rc = find_policies(a);
+	if (rc == 0)
+		rc = build(a);
+	return rc < 0 ? rc : execute(a, first ? a->cx.query_id : id);
+}
+
+int sql_lake_change(const struct sql_query_context *cx, const struct sql_lake_change *change,
+                    uint64_t *ret_affected, struct err *err)
+{
+	if (cx->txn || change->st->partitions)
+		return err_set(err, SQL_ERR(1235),
+		               "An external table supports DELETE, UPDATE and MERGE without a "
+		               "PARTITION clause, outside of transactions");
+	const struct deadline by = deadline_in(cx->query_timeout_ms);
+	struct sql_retry retry = { .scope = SQL_RETRY_LAKE_CHANGE,
+		                   .history = cx->binding ? &cx->binding->history : NULL };
+	for (unsigned n = 0;; n++) {
+		_cleanup_(attempt_clear) struct attempt a = { .asked = change,
+			                                      .cx = *cx,
+			                                      .err = err };
+		const int rc = run_once(&a, n == 0);
+		*ret_affected = a.affected;
+		/* Only an SQL error proves that nothing was committed. */
+		if (rc > SQL_ERR(0) || deadline_passed(by) ||
+		    !sql_retry_again(&retry, sql_retry_cause(rc, cx->binding, err)))
+			return rc;
+		lake_change_pause(n);
+		if (cx->session->killed)
+			return err_set(err, SQL_ERR(1317), "Query execution was interrupted");
+	}
+}
