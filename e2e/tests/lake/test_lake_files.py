@@ -465,7 +465,9 @@ def test_a_session_in_a_catalog_leaves_tables_of_the_same_name_alone(lake):
                                 ("USE default_catalog.d", []), ("SELECT * FROM twin, far", [(1, 11, 5)])):
             c.execute(statement)
             assert list(c.fetchall()) == want, statement
-    for statement in "DELETE FROM twin WHERE k = 1", "TRUNCATE TABLE d.twin", "DROP TABLE twin":
+    lake.sql("DELETE FROM twin WHERE k < 3", database="folder.d")
+    assert lake.sql("SELECT * FROM d.twin, d.far") == ((1, 11, 3),)
+    for statement in "TRUNCATE TABLE d.twin", "DROP TABLE twin":
         lake.refused(statement, 1235, database="folder.d")
     answer = requests.post(f"http://127.0.0.1:{lake.http_port}/api/v1/catalogs/folder/databases/d/sql", auth=("root", ""),
                            json={"query": "SELECT max(v) FROM twin"}, timeout=120)
