@@ -14,6 +14,8 @@ import tpc_data
 import tpc_engine
 import workloads
 
+PLANNING_RUNS = 2  # They fill the plan caches, with or without summaries, and build none.
+
 
 @dataclasses.dataclass
 class Runs:
@@ -53,6 +55,7 @@ def compare(args: argparse.Namespace, engine: Any, database: str, queries: dict[
         print(f"{name:12} {1000 * usual:4.0f} ms, slowest {max(runs.auto):.2f}:", *(f"{ratio:.1f}" for ratio in runs.auto), flush=True)
     # The maximum of more runs is higher, so the noise needs as many. They come last, or builds would use their gaps.
     scan_bench.await_idle([engine])
+    off.execute("SET roost_scan_aggregation_rows = @@roost_scan_aggregation_rows + 1")  # As in `auto`, no plan is cached.
     for runs in results:
         without = [timed(off, queries[runs.name], clock)[0] for _ in range(args.runs)]
         usual = statistics.median(without[::args.every])
@@ -65,7 +68,8 @@ def row(title: str, results: list[Runs]) -> str:
     def cell(figure: Callable[[Runs], float]) -> str:
         worst = max(results, key=figure)
         return f"{statistics.geometric_mean(map(figure, results)):.2f} (`{worst.name}` {figure(worst):.2f})"
-    cells = [cell(lambda r: max(r.auto)), cell(lambda r: max(r.off)), cell(lambda r: statistics.mean(r.auto)), cell(lambda r: r.auto[-1])]
+    cells = [cell(lambda r: max(r.auto)), cell(lambda r: max(r.off)), cell(lambda r: max(r.auto[PLANNING_RUNS:])),
+             cell(lambda r: max(r.off[PLANNING_RUNS:])), cell(lambda r: statistics.mean(r.auto)), cell(lambda r: r.auto[-1])]
     return f"| {title}, {len(results)} queries | {' | '.join(cells)} |\n"
 
 
@@ -111,11 +115,12 @@ def main() -> None:
 `make bench PART=firstrun`. The {"CPU " * args.cpu}times of each query's first {args.runs} runs, which build its summaries, relative to its
 median without summaries: geometric mean (worst). The runs follow without a pause, and every {args.every} of them alternate with one
 without summaries. The slowest of {args.runs} later runs without summaries shows the noise.
+In both series, the first {PLANNING_RUNS} runs also fill the plan caches, and build no summary.
 Results are equal, the data cache is warm, and the query cache is off.
 The workers have {args.memory}B each, and all nodes share {os.cpu_count()} cores.
 
-| Queries | Slowest run | Slowest without summaries | Mean of the runs | Last run |
-|---|---|---|---|---|
+| Queries | Slowest run | Slowest without summaries | Slowest with cached plans | The same without summaries | Mean of the runs | Last run |
+|---|---|---|---|---|---|---|
 {rows}""")
 
 
