@@ -325,7 +325,7 @@ def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
     lake.sql(f"REFRESH MATERIALIZED VIEW own.{name} WITH SYNC MODE")
     lake.sql(f"CREATE USER {name}")
     lake.sql(f"GRANT SELECT ON MATERIALIZED VIEW own.{name} TO {name}")
-    lake.sql(f"GRANT SELECT, INSERT, ALTER ON TABLE {link.removeprefix('aws.')} TO {name}", database="aws.d")
+    lake.sql(f"GRANT SELECT, INSERT, DELETE, ALTER ON TABLE {link.removeprefix('aws.')} TO {name}", database="aws.d")
 
     def sums():
         return {lake.scalar(f"SELECT sum(n) FROM {source} WHERE n > {least}", user=name)
@@ -338,6 +338,9 @@ def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
     files = "`{}`.`{}`.`{}$files`".format(*link.split("."))
     for statement in (f"INSERT OVERWRITE {link} VALUES (1)", f"ALTER TABLE {link} EXECUTE expire_snapshots()", f"SELECT * FROM {files}"):
         lake.refused(statement, "Access denied", user=name)
+    if kind != "resolved":  # That link is only a copy of its target's record.
+        lake.sql(f"DELETE FROM {link}", user=name)
+        assert lake.sql(f"SELECT n FROM aws.d.{name}") == ((2,),)
     assert f"d.{name}" in protect(lake, f"to_{name}")
 
 
@@ -434,7 +437,8 @@ def test_lake_formation_replaces_the_catalogs_keys(lake):
     assert not warnings(lake, "SELECT * FROM governed.d.rates")
     lake.refused("INSERT INTO governed.d.rates VALUES (2)", "Lake Formation", "AccessDenied")
     lake.double.grants[arn("rates")] = "ALL"
-    lake.sql("INSERT INTO governed.d.rates VALUES (2)")
+    lake.sql("INSERT INTO governed.d.rates VALUES (2), (4)")
+    lake.sql("DELETE FROM governed.d.rates WHERE n = 4")
     lake.sql("ALTER TABLE governed.d.rates EXECUTE expire_snapshots(older_than = now() + INTERVAL 1 DAY)")
     assert lake.scalar("SELECT sum(n) FROM governed.d.rates") == 3
     for name in ("costs", "rates"):

@@ -8,6 +8,7 @@ import uuid
 
 import duckdb
 import pyarrow as pa
+import pyarrow.orc
 import pyarrow.parquet
 import pymysql
 import pytest
@@ -15,8 +16,11 @@ from lake_fixture import Lake, plain
 from pyiceberg.manifest import DataFileContent
 from pyiceberg.transforms import BucketTransform
 from pyiceberg.types import LongType, StringType
+from releases import release
 from store_proxy import StoreProxy
 from upsert_table import ACCOUNT, BOOK, CENTS, REGION, Upserts
+
+from tools.tiers import PREVIOUS_LEVEL, PREVIOUS_RELEASE
 
 FILE_PATH_ID, POS_ID = 2147483546, 2147483545
 ROWS = "VALUES (1, 'a', 10), (2, 'a', 20), (3, 'b', 30), (4, 'b', 40), (5, NULL, 50), (6, NULL, 60)"
@@ -171,9 +175,22 @@ def test_earlier_specs_and_schemas(lake, t):
     assert ordered(lake.sql(f"SELECT * FROM glue.d.{t}")) == [(k, *rest) for k, _, *rest in expected if k != 3]
 
 
-def test_deletes_of_other_writers_stay(lake, t):
-    table = Upserts(lake.put, t)
-    places = table.append([{ACCOUNT: n, BOOK: "x", REGION: 1, CENTS: n} for n in range(6)], 1)
+def rewrite_as_orc(table, rows):
+    """Of the data file that was added last."""
+    body, entry = io.BytesIO(), table.pending[-1][2]
+    pyarrow.orc.write_table(table.arrow(rows, list(table.fields)), body)
+    table.put(entry[100].partition(f"{table.key}/")[2], body.getvalue())
+    entry |= {101: "ORC", 104: len(body.getvalue())}
+
+
+@pytest.mark.parametrize("orc", [False, True])
+def test_deletes_of_other_writers_stay(lake, t, orc):
+    table, places = Upserts(lake.put, t), []
+    for first in 0, 3:
+        rows = [{ACCOUNT: n, BOOK: "x", REGION: 1, CENTS: n} for n in range(first, first + 3)]
+        places += table.append(rows, 1)
+        if orc:
+            rewrite_as_orc(table, rows)
     table.commit()
     table.delete_keys([{ACCOUNT: 1}], [ACCOUNT], None)
     table.delete_places([places[2]])
@@ -204,6 +221,34 @@ def test_values_that_stay_are_copied_exactly(lake, t):
     assert load(lake, t).scan().to_arrow().sort_by("k").to_pylist() == expected
 
 
+def test_caches_and_materialized_views_follow(lake, t):
+    create(lake, t)
+    report = f"SELECT p, sum(v) FROM glue.d.{t} WHERE k > 0 GROUP BY 1"
+    lake.sql(f"CREATE MATERIALIZED VIEW own.{t} PARTITION BY p REFRESH DEFERRED MANUAL AS SELECT p, sum(v) s FROM glue.d.{t} GROUP BY 1")
+    settings = {"init_command": "SET roost_scan_summaries = 'force', roost_scan_aggregation_rows = 1, enable_query_cache = true"}
+    for statement, expected in (("DELETE FROM {} WHERE p IS NULL", [("a", "30"), ("b", "70")]),
+                                ("DELETE FROM {} WHERE k = 1", [("a", "20"), ("b", "70")]),
+                                ("UPDATE {} SET p = 'a' WHERE k = 3", [("a", "50"), ("b", "40")])):
+        lake.sql(statement.format(f"glue.d.{t}"), **settings)
+        answers = [lake.sql(report, **settings) for _ in range(3)]
+        lake.sql(f"REFRESH MATERIALIZED VIEW own.{t} WITH SYNC MODE")
+        for rows in *answers, lake.sql(f"SELECT * FROM own.{t}"):
+            assert sorted((p, str(total)) for p, total in rows) == expected
+    assert lake.scalar(f"SELECT count(*) FROM glue.d.{t}") == 3
+    lake.sql(f"DROP MATERIALIZED VIEW own.{t}")
+
+
+def test_athenas_dialect_and_a_source_in_another_catalog(lake, t):
+    lake.sql(f"CREATE TABLE glue.d.{t} (k INT NOT NULL, v DECIMAL(9, 2))")
+    lake.sql(f"CREATE TABLE own.{t} AS SELECT 1 AS k, 1.5 AS v UNION ALL SELECT 2, 2.5")
+    merge = (f'MERGE INTO "glue"."d"."{t}" AS t USING default_catalog.own.{t} AS s ON t.k = s.k '
+             "WHEN MATCHED THEN UPDATE SET v = t.v + s.v WHEN NOT MATCHED THEN INSERT (k, v) VALUES (s.k, s.v)")
+    lake.wait("the current feature level", lambda: lake.rows("SHOW PROC '/feature_level'")[0]["State"] == "CURRENT")
+    assert [change(lake, merge, init_command="SET sql_dialect = 'athena'") for _ in range(2)] == [2, 2]
+    lake.refused(f"UPDATE glue.d.{t} SET k = NULL WHERE k = 1", "'k'", "null")
+    assert rows_of(lake, t) == [(1, "3.00"), (2, "5.00")]
+
+
 # == pruning ====================================================================================================
 MONTHS = {"p": "concat('m', n % 36)", "month(p)": "CAST(date_add('2023-01-15', INTERVAL n % 36 MONTH) AS DATE)", "p ": "n % 36"}
 
@@ -230,14 +275,20 @@ def test_a_merge_reads_and_writes_one_of_36_partitions(lake, t, layout, on):
 # == other commits ==============================================================================================
 def overtake(lake, *others):
     """Runs one of the others whenever a statement through the proxy is about to commit. Returns the list of its attempts."""
-    pending, attempts = list(others), []
+    pending, attempts, lock = list(others), [], threading.Lock()
 
-    def rule(request):
-        if request.method == "PUT" and request.path.endswith(".parquet") and (query := request.path.split("/")[-1][:32]) not in attempts:
+    def hold(query):
+        with lock:
+            if query in attempts:
+                return
             attempts.append(query)
             if pending:
                 other = pending.pop(0)
-                request.hold = other if callable(other) else lambda: lake.sql(other)
+                _ = other() if callable(other) else lake.sql(other)
+
+    def rule(request):
+        if request.method == "PUT" and request.path.endswith(".parquet"):
+            request.hold = lambda: hold(request.path.split("/")[-1][:32])
     lake.proxy.reset(rule)
     return attempts
 
@@ -267,7 +318,6 @@ def test_a_conflict_runs_the_statement_again(lake, t, race):
     create(lake, t, f"PARTITION BY (p) PROPERTIES ('write.{ours.split()[0].lower()}.isolation-level' = '{level}')")
     attempts = overtake(lake, other.format(f"glue.d.{t}"))
     change(lake, ours.format(f"proxied.d.{t}"))
-    lake.sql(f"REFRESH EXTERNAL TABLE glue.d.{t}")
     assert (len(attempts), sum(v for _, _, v in rows_of(lake, t))) == (count, total)
     assert count == 1 or not keys_of(lake, f"glue/d/{t}/data/{attempts[0]}")
 
@@ -279,7 +329,6 @@ def test_a_rollback_or_a_new_column_is_a_conflict(lake, t):
     attempts = overtake(lake, lambda: load(lake, t).manage_snapshots().rollback_to_snapshot(first).commit(),
                         lambda: load(lake, t).update_schema().add_column("more", LongType()).commit())
     change(lake, INCREMENT.format(f"proxied.d.{t}"))
-    lake.sql(f"REFRESH EXTERNAL TABLE glue.d.{t}")
     assert (len(attempts), rows_of(lake, t)[0]) == (3, (1, "a", 11, None))
 
 
@@ -334,6 +383,17 @@ def test_a_killed_statement_commits_nothing(lake, t):
     assert rows_of(lake, t)[0] == (1, "a", 11)
 
 
+@pytest.mark.long("faults")
+def test_a_statement_outlasts_the_cn_that_writes_it(lake, t):
+    create(lake, t)
+    cns = ["cn0", "cn1"]
+    attempts = overtake(lake, lambda: [[lake.kill(cn) for cn in cns], [lake.back(cn) for cn in cns]])
+    assert change(lake, f"UPDATE proxied.d.{t} SET v = v + 1 WHERE k % 2 = 0") == 3
+    lake.wait_alive()
+    assert (bool(attempts), sum(v for _, _, v in rows_of(lake, t))) == (True, 213)
+    check_format(lake, t)
+
+
 # == refusals ===================================================================================================
 def test_refusals_change_nothing(lake, t):
     create(lake, t, "PROPERTIES ('write.delete.mode' = 'copy-on-write', 'write.update.isolation-level' = 'none')")
@@ -356,6 +416,18 @@ def test_other_format_versions_are_refused(lake, t, version, reason):
     (key,) = (key for key in keys_of(lake, f"folder/d/{t}/") if key.endswith(".metadata.json"))
     lake.put(key, json.dumps(json.load(lake.s3.get_object(Bucket="lake", Key=key)["Body"]) | {"format-version": version}))
     lake.refused(f"DELETE FROM folder.d.{t}", 1235, reason)
+
+
+@pytest.mark.long("faults")
+def test_an_older_worker_is_a_reason_to_refuse():
+    class Mixed(Lake):
+        def start(self, name, *argv):
+            return super().start(name, release(PREVIOUS_RELEASE) / argv[0].name if name == "cn0" else argv[0], *argv[1:])
+
+    with Mixed(be=0, cn=1, fe_conf=f"roost_feature_level_hold = {PREVIOUS_LEVEL}") as lake:
+        create(lake, "mixed")
+        lake.refused("DELETE FROM glue.d.mixed WHERE k = 1", 1235, "complete the upgrade")
+        assert len(rows_of(lake, "mixed")) == 6
 
 
 def test_privileges_and_policies(lake, t):

@@ -84,6 +84,11 @@ def test_overwrite_and_manifest_merging(lake, catalog):
     assert lake.scalar(f"SELECT count(*) FROM {name} FOR VERSION AS OF {before.snapshot_id}") == 6
     table.update_spec().remove_field("s").commit()
     lake.refused(f"INSERT OVERWRITE {name} VALUES (0, 2, '')", "earlier partition spec")
+    lake.sql(f"UPDATE {name} SET id = -id WHERE id IN (1, 10, 12)")
+    lake.sql(f"DELETE FROM {name} WHERE id IN (-10, 4)")
+    rows = table.refresh().scan().to_arrow()
+    assert sorted(rows["id"].to_pylist()) == [-12, -1, 5]
+    lake.same(name, rows)
 
 
 def test_a_time_column_compares_as_a_time(lake):

@@ -281,6 +281,8 @@ int lake_commit_run(struct lake_commit *c)
 {
 	const int rc = repeat(c);
 	lake_forget(c->t->lake, c->t->id);
+	lake_expire_aliases(c->t->lake,
+	                    c->t->item); /* queries may have cached them during the write */
 	return rc;
 }
 
