@@ -40,6 +40,44 @@ json_t *lake_add_to(json_t *metadata, const char *list, json_t *item)
 	return longer;
 }
 
+json_t *lake_change_new(const json_t *metadata)
+{
+	return json_pack("{s:[{s:s, s:s}], s:[]}", "requirements", "type", "assert-table-uuid",
+	                 "uuid", data_text(metadata, "table-uuid"), "updates");
+}
+
+void lake_change_require(json_t *change, const char *type, const char *key, json_t *value)
+{
+	json_array_append_new(json_object_get(change, "requirements"),
+	                      json_pack("{s:s, s:O}", "type", type, key, value));
+}
+
+void lake_change_require_ref(json_t *change, const char *ref, json_t *snapshot_id)
+{
+	json_array_append_new(json_object_get(change, "requirements"),
+	                      json_pack("{s:s, s:s, s:O?}", "type", "assert-ref-snapshot-id", "ref",
+	                                ref, "snapshot-id", snapshot_id));
+}
+
+void lake_change_update(json_t *change, json_t *update)
+{
+	json_array_append_new(json_object_get(change, "updates"), update);
+}
+
+json_t *lake_change_of_snapshot(const json_t *next)
+{
+	const json_t *snapshots = json_object_get(next, "snapshots");
+	json_t *added = json_array_get(snapshots, json_array_size(snapshots) - 1),
+	       *change = lake_change_new(next),
+	       *branch = json_pack("{s:s, s:s}", "action", "set-snapshot-ref", "ref-name", "main");
+	json_object_update(branch, data_get(next, "refs.main"));
+	lake_change_require_ref(change, "main", json_object_get(added, "parent-snapshot-id"));
+	lake_change_update(change,
+	                   json_pack("{s:s, s:O}", "action", "add-snapshot", "snapshot", added));
+	lake_change_update(change, branch);
+	return change;
+}
+
 static int check_size(const struct lake_table *t, const json_t *table, const json_t *next)
 {
 	const size_t snapshots = json_array_size(json_object_get(next, "snapshots"));
@@ -62,9 +100,10 @@ static bool shows_copy(const json_t *log, size_t at, const char *copied)
 }
 
 /* A REST catalog expires metadata files itself. Without a metastore their names are the lock, so they must stay. */
-int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, int64_t now)
+int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, json_t *change,
+                 int64_t now)
 {
-	_cleanup_json_ json_t *expired = json_array();
+	_cleanup_json_ json_t *sent = change, *expired = json_array();
 	json_t *log = lake_add_to(next, "metadata-log",
 	                          json_pack("{s:s, s:I}", "metadata-file",
 	                                    data_text(table, "metadata_location"), "timestamp-ms",
@@ -98,7 +137,7 @@ int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, 
 		               "its format version changed during the statement");
 	int rc = check_size(t, table, next);
 	if (rc == 0)
-		rc = t->m->kind->commit(t->m, table, next);
+		rc = t->m->kind->commit(t->m, table, next, sent);
 	if (rc < 0 || !deletes || copied)
 		return rc;
 	DATA_EACH(path, expired)

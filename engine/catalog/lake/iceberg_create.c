@@ -148,7 +148,7 @@ static int choose_location(struct metastore *m, const struct lake_name *name, ch
 static int commit(struct metastore *m, const json_t *table, const json_t *metadata)
 {
 	_cleanup_json_ json_t *found = NULL;
-	const int rc = m->kind->commit(m, table, metadata);
+	const int rc = m->kind->commit(m, table, metadata, NULL);
 	if (rc == 0 || rc == -EEXIST || rc == -ENOENT || lake_commit_is_refused(rc))
 		return rc;
 	const struct err failure = *m->err;

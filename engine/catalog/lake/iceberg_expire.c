@@ -135,6 +135,30 @@ static json_t *without_expired(const struct lake_table *t, const struct lake_exp
 	return next;
 }
 
+/* No branch or tag may have moved, as it could now point to an expired snapshot. */
+static json_t *change_of(const json_t *before, const json_t *after)
+{
+	_cleanup_json_ json_t *remaining = lake_snapshots_of(after);
+	json_t *change = lake_change_new(before), *ref = NULL;
+	const char *name = NULL;
+	json_object_foreach(json_object_get(before, "refs"), name, ref)
+	{
+		lake_change_require_ref(change, name, json_object_get(ref, "snapshot-id"));
+		if (!json_object_get(json_object_get(after, "refs"), name))
+			lake_change_update(change,
+			                   json_pack("{s:s, s:s}", "action", "remove-snapshot-ref",
+			                             "ref-name", name));
+	}
+	/* Older servers accept only one ID in an update. */
+	DATA_EACH(snapshot, json_object_get(before, "snapshots"))
+		if (!lake_snapshots_find(remaining, snapshot, "snapshot-id"))
+			lake_change_update(change,
+			                   json_pack("{s:s, s:[O]}", "action", "remove-snapshots",
+			                             "snapshot-ids",
+			                             json_object_get(snapshot, "snapshot-id")));
+	return change;
+}
+
 /* *ret_view is t with the metadata of *table, which is replaced. */
 static int reload(const struct lake_table *t, json_t **table, struct lake_table *ret_view)
 {
@@ -172,7 +196,8 @@ static int commit(const struct lake_table *t, const struct lake_expiry *e, json_
 		json_object_update_new(seen, lake_snapshots_of(view.metadata));
 		json_decref(*base);
 		*base = json_incref(table);
-		rc = lake_publish(&view, table, next, lake_commit_time(next));
+		rc = lake_publish(&view, table, next, change_of(view.metadata, next),
+		                  lake_commit_time(next));
 		if (rc == 0 || (!unknown && lake_commit_is_refused(rc)))
 			return rc;
 		unknown += rc != -EEXIST;

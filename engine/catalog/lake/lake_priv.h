@@ -198,8 +198,17 @@ int lake_reload(const struct lake_table *t, json_t **ret);
 int64_t lake_commit_time(const json_t *metadata); /* after the last commit, whatever the clocks */
 /* Replaces the list by a longer copy, and returns that. */
 json_t *lake_add_to(json_t *metadata, const char *list, json_t *item /* stolen */);
-/* Commits next, a changed copy of the TABLE's metadata. -EFBIG: it would be too large to read. */
-int lake_publish(const struct lake_table *t, const json_t *table, json_t *next, int64_t now);
+/* A CHANGE (metastore.h) that requires only the same table. The following functions add to it. */
+json_t *lake_change_new(const json_t *metadata);
+void lake_change_require(json_t *change, const char *type, const char *key, json_t *value);
+void lake_change_require_ref(json_t *change, const char *ref,
+                             json_t *snapshot_id /* NULL: absent */);
+void lake_change_update(json_t *change, json_t *update /* stolen */);
+/* The CHANGE that makes the last snapshot of `next` the head of the main branch. */
+json_t *lake_change_of_snapshot(const json_t *next);
+/* Commits next, a copy of the TABLE's metadata with that CHANGE. -EFBIG: it would be too large to read. */
+int lake_publish(const struct lake_table *t, const json_t *table, json_t *next,
+                 json_t *change /* stolen */, int64_t now);
 bool lake_commit_is_refused(int rc); /* nothing was committed, and a retry cannot help */
 void lake_commit_pause(unsigned attempt);
 

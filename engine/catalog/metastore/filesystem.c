@@ -194,8 +194,10 @@ static int put_version(struct metastore *m, const char *path, const char *text)
 	return rc < 0 && rc != -EEXIST && usage.of[S3_PUTS] > 1 ? (m->err->code = -EIO) : rc;
 }
 
-static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata,
+                  const json_t *change)
 {
+	(void)change;
 	const char *before = strrchr(data_text(t, "metadata_location"), '/');
 	autofree char *directory = NULL, *text = data_json_text(metadata);
 	if (before && before[1] != 'v')

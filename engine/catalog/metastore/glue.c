@@ -409,15 +409,43 @@ static int create_table(struct metastore *m, const char *db, json_t *input /* st
 	return rc == MAY_BE_DONE ? -EIO : rc;
 }
 
-static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+/* The TableInput of an Iceberg table, with what its record `raw` has besides. That is NULL for a new table. */
+static json_t *input_of(const char *name, json_t *parameters /* stolen */, const json_t *raw)
 {
 	static const char *const kept[] = { "Description", "Owner", "Retention",
 		                            "StorageDescriptor", "PartitionKeys" };
+	json_t *input = json_pack("{s:s, s:s, s:o}", "Name", name, "TableType", "EXTERNAL_TABLE",
+	                          "Parameters", parameters);
+	for (size_t i = 0; i < ARRAY_LEN(kept); i++)
+		json_object_set_new(input, kept[i], json_deep_copy(json_object_get(raw, kept[i])));
+	return input;
+}
+
+static int check_versioned(struct metastore *m, const json_t *raw)
+{
+	return data_get_str(raw, "VersionId") ? 0
+	                                      : err_set(m->err, -ENOTSUP,
+	                                                "Glue returned no VersionId, so a "
+	                                                "concurrent commit could be lost");
+}
+
+/* -EBUSY: the record is no longer the one that was read. */
+static int update_table(struct metastore *m, const json_t *t, json_t *input /* stolen */)
+{
+	return call(m, json_object_get(t, "target"), "UpdateTable",
+	            json_pack("{s:s, s:o, s:s, s:b}", "DatabaseName",
+	                      data_text(t, "target.DatabaseName"), "TableInput", input, "VersionId",
+	                      data_text(t, "raw.VersionId"), "SkipArchive", 1),
+	            NULL);
+}
+
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata,
+                  const json_t *changed)
+{
 	const json_t *raw = json_object_get(t, "raw");
 	json_t *parameters = NULL;
-	if (raw && !data_get_str(raw, "VersionId"))
-		return err_set(m->err, -ENOTSUP,
-		               "Glue returned no VersionId, so a concurrent commit could be lost");
+	if (raw && check_versioned(m, raw) < 0)
+		return m->err->code;
 	if (!raw && metastore_uses_lake_formation(m))
 		return err_set(
 			m->err, -ENOTSUP,
@@ -426,21 +454,76 @@ static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
 	int rc = metastore_next_parameters(m, t, metadata, &parameters);
 	if (rc < 0)
 		return rc;
-	json_t *input = json_pack(
-		"{s:s, s:s, s:o, s:{s:s, s:o}}", "Name", data_text(t, raw ? "target.Name" : "name"),
-		"TableType", "EXTERNAL_TABLE", "Parameters", parameters, "StorageDescriptor",
-		"Location", data_text(metadata, "location"), "Columns",
-		metastore_columns(json_object_get(t, "columns"), NULL, column_keys));
-	for (size_t i = 0; i < ARRAY_LEN(kept); i++)
-		json_object_set(input, kept[i], json_object_get(raw, kept[i]));
+	json_t *input = input_of(data_text(t, raw ? "target.Name" : "name"), parameters, raw);
+	json_object_update_missing_new(input,
+	                               json_pack("{s:{s:s, s:[]}}", "StorageDescriptor", "Location",
+	                                         data_text(metadata, "location"), "Columns"));
+	const json_t *columns = json_object_get(raw ? changed : t, "columns");
+	if (columns)
+		(void)data_set(input, "StorageDescriptor.Columns",
+		               metastore_columns(columns, NULL, column_keys));
 	if (!raw)
 		return create_table(m, data_text(t, "db"), input);
-	rc = call(m, json_object_get(t, "target"), "UpdateTable",
-	          json_pack("{s:s, s:o, s:s, s:b}", "DatabaseName",
-	                    data_text(t, "target.DatabaseName"), "TableInput", input, "VersionId",
-	                    data_text(raw, "VersionId"), "SkipArchive", 1),
-	          NULL);
+	rc = update_table(m, t, input);
 	return rc == -EBUSY ? (m->err->code = -EEXIST) : rc;
+}
+
+#define RENAMED_TO "roost.renamed_to"
+
+/* Whether the table of that name has the parameter with that value. It keeps the pending error. */
+static bool has_parameter(struct metastore *m, const char *db, const char *name, const char *key,
+                          const char *value)
+{
+	_cleanup_json_ json_t *found = NULL;
+	const struct err pending = *m->err;
+	(void)table(m, db, name, &found);
+	*m->err = pending;
+	return str_eqs(data_str(json_object_get(json_object_get(found, "parameters"), key)), value);
+}
+
+/* DeleteTable has no condition, and would lose a concurrent commit. So the record first stops being an Iceberg table. */
+static int retire(struct metastore *m, const json_t *t, const char *to)
+{
+	const char *name = data_text(t, "name");
+	const int rc = update_table(m, t, input_of(name, json_pack("{s:s}", RENAMED_TO, to), NULL));
+	return rc < 0 && has_parameter(m, data_text(t, "db"), name, RENAMED_TO, to) ? 0 : rc;
+}
+
+/* Glue cannot rename. The record is copied and then deleted, so that the table has a name whichever request fails. */
+static int rename_table(struct metastore *m, const json_t *t, const char *to)
+{
+	const json_t *raw = json_object_get(t, "raw");
+	const char *db = data_text(t, "db"), *from = data_text(t, "name"),
+		   *file = data_text(t, "metadata_location");
+	if (metastore_uses_lake_formation(m))
+		return err_set(m->err, -ENOTSUP,
+		               "cannot rename it in a catalog with \"" METASTORE_LAKE_FORMATION
+		               "\", because it would lose its grants in Lake Formation");
+	if (check_versioned(m, raw) < 0)
+		return m->err->code;
+	int rc = create_table(
+		m, db, input_of(to, json_deep_copy(json_object_get(raw, "Parameters")), raw));
+	if (rc < 0 && (rc != -EIO || !has_parameter(m, db, to, "metadata_location", file)))
+		return rc;
+	rc = retire(m, t, to);
+	if (rc == 0)
+		return drop_table(m, db, from, false) == 0
+		               ? 0
+		               : err_set(m->err, -EINPROGRESS,
+		                         "it was renamed, but an empty record remains under its "
+		                         "old name; drop that: %s",
+		                         m->err->msg);
+	/* After any other error the update may still arrive, and the copy would be the only record. */
+	const struct err failure = *m->err;
+	const bool rejected = rc == -EBUSY || rc == -EACCES || rc == -EINVAL;
+	if (rejected && has_parameter(m, db, to, "metadata_location", file) &&
+	    drop_table(m, db, to, false) == 0) {
+		*m->err = failure;
+		return rc;
+	}
+	return err_set(m->err, -EINPROGRESS,
+	               "it may now have both names; check %s and %s, and drop one: %s", from, to,
+	               failure.msg);
 }
 
 const struct metastore_kind metastore_glue = {
@@ -454,4 +537,5 @@ const struct metastore_kind metastore_glue = {
 	.drop_database = drop_database,
 	.drop_table = drop_table,
 	.commit = commit,
+	.rename = rename_table,
 };

@@ -193,26 +193,32 @@ static int create(struct metastore *m, const json_t *t, const char *at, json_t *
 	            NULL);
 }
 
-/* Under the lock. Newer metastores compare by themselves, for writers that take none. */
-static int alter(struct metastore *m, const json_t *t, json_t *parameters)
+/* Under the lock. Newer metastores compare by themselves, for writers that take none.
+ * fields: those of Thrift's Table that change. */
+static int alter(struct metastore *m, const json_t *t, json_t *fields)
 {
 	_cleanup_json_ json_t *now = NULL;
 	const char *before = data_text(t, "metadata_location");
 	int rc = table(m, data_text(t, "db"), data_text(t, "name"), &now);
 	if (rc < 0 || !data_is(now, "metadata_location", before))
 		return rc < 0 ? rc : err_set(m->err, -EEXIST, "another commit was faster");
-	json_t *arguments = about(t, "3r", json_incref(json_object_get(now, "raw")));
-	json_object_set(json_object_get(now, "raw"), "9Mss", parameters);
+	json_t *raw = json_object_get(now, "raw"), *arguments = about(t, "3r", json_incref(raw));
+	if (json_object_get(fields, "9Mss"))
+		json_object_del(raw, "9Mss");
+	json_object_update_recursive(raw, fields);
 	json_object_set_new(arguments, "4r",
 	                    json_pack("{s:{s:s, s:s, s:s}}", "1Mss", "DO_NOT_UPDATE_STATS", "true",
 	                              "expected_parameter_key", "metadata_location",
 	                              "expected_parameter_value", before));
-	rc = call(m, (struct method){ .name = "alter_table_with_environment_context" }, arguments,
-	          NULL);
+	/* A metastore may reject a change of columns with InvalidOperationException. */
+	rc = call(m,
+	          (struct method){ "alter_table_with_environment_context",
+	                           json_object_get(fields, "7r") ? "1r" : NULL, -EINVAL },
+	          arguments, NULL);
 	return rc < 0 && strstr(m->err->msg, "The table has been modified") ? -EEXIST : rc;
 }
 
-static int alter_locked(struct metastore *m, const json_t *t, json_t *parameters)
+static int alter_locked(struct metastore *m, const json_t *t, json_t *fields)
 {
 	enum { EXCLUSIVE = 3, OF_TABLE = 2, ACQUIRED = 1, WAITING = 2 };
 	_cleanup_json_ json_t *lock = NULL;
@@ -233,7 +239,7 @@ static int alter_locked(struct metastore *m, const json_t *t, json_t *parameters
 	}
 	if (rc == 0)
 		rc = data_get_int(lock, "2i", 0) == ACQUIRED
-		             ? alter(m, t, parameters)
+		             ? alter(m, t, fields)
 		             : err_set(m->err, -EEXIST, "another writer holds its lock");
 	struct metastore last = { .properties = m->properties,
 		                  .wait.by = deadline_in(UNLOCK_MS),
@@ -242,15 +248,33 @@ static int alter_locked(struct metastore *m, const json_t *t, json_t *parameters
 	return rc;
 }
 
-static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata,
+                  const json_t *change)
 {
 	_cleanup_json_ json_t *parameters = NULL;
 	int rc = metastore_next_parameters(m, t, metadata, &parameters);
 	if (rc < 0)
 		return rc;
-	return json_object_get(t, "raw")
-	               ? alter_locked(m, t, parameters)
-	               : create(m, t, data_text(metadata, "location"), parameters);
+	if (!json_object_get(t, "raw"))
+		return create(m, t, data_text(metadata, "location"), parameters);
+	const json_t *columns = json_object_get(change, "columns");
+	_cleanup_json_ json_t *fields = json_pack(
+		"{s:O, s:o*}", "9Mss", parameters, "7r",
+		columns ? json_pack("{s:o}", "1Lr", metastore_columns(columns, NULL, column_keys))
+			: NULL);
+	return alter_locked(m, t, fields);
+}
+
+static int rename_table(struct metastore *m, const json_t *t, const char *to)
+{
+	_cleanup_json_ json_t *fields = json_pack("{s:s}", "1s", to);
+	if (!data_is(t, "raw.12s", "EXTERNAL_TABLE") ||
+	    strcasecmp(data_text(t, "parameters.EXTERNAL"), "TRUE") != 0)
+		return err_set(m->err, -ENOTSUP,
+		               "cannot rename a managed table, because the Hive metastore would "
+		               "move its files");
+	const int rc = alter_locked(m, t, fields);
+	return rc == -EEXIST ? (m->err->code = -EBUSY) : rc;
 }
 
 const struct metastore_kind metastore_hive = {
@@ -264,4 +288,5 @@ const struct metastore_kind metastore_hive = {
 	.drop_database = drop_database,
 	.drop_table = drop_table,
 	.commit = commit,
+	.rename = rename_table,
 };

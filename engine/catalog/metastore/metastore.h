@@ -7,6 +7,7 @@
  *   service knows no partitions: they are the folders name=value), files? (as metastore_files() gives them, if already listed)
  *   of a view: view_text (Glue's ViewOriginalText) or view_metadata (Iceberg's)
  * STORAGE: {location, input (format's class), serde, parameters}
+ * CHANGE: {requirements:[…], updates:[…] (both as in Iceberg's REST protocol), columns? (as Hive's, if the schema changes)}
  * PARTITION: {values:[text or null…], storage?, name?}
  * Thread: one for each session. Limits: metastore_metadata_max() an answer, METASTORE_NAMES_MAX a list.
  * Errors, in m->err: -ENOENT (no such database or table), -EEXIST (it is there, or another commit was faster), -EACCES, the network's. */
@@ -47,8 +48,12 @@ struct metastore_kind {
 	/* It is NULL where drop_table() drops views too. */
 	int (*drop_view)(struct metastore *m, const char *db, const char *name);
 	/* Iceberg: metadata is the table's from now on, if that is still as it was read; a table without metadata_location is new, and
-	 * has columns. After other errors than -EEXIST nobody knows whether it is. */
-	int (*commit)(struct metastore *m, const json_t *table, const json_t *metadata);
+	 * has columns and no CHANGE. A REST catalog is sent the CHANGE instead of the metadata.
+	 * After other errors than -EEXIST nobody knows whether it is. */
+	int (*commit)(struct metastore *m, const json_t *table, const json_t *metadata,
+	              const json_t *change);
+	/* Of an Iceberg table, within its database; the files stay. -EBUSY: another commit was faster. NULL: it is not supported. */
+	int (*rename)(struct metastore *m, const json_t *table, const char *to);
 };
 
 /* m has properties, wait and err. -EINVAL names the property that is missing or wrong. Asks nobody. */

@@ -424,15 +424,20 @@ static int location(struct metastore *m, const char *db, char **ret)
 	return rc == -EACCES ? 0 : rc;
 }
 
-static int create_database(struct metastore *m, const char *db, const char *at)
+static json_t *levels_of(const char *db)
 {
 	json_t *levels = json_array();
 	struct str rest = str_of(db), level;
 	while (str_split(&rest, '.', &level))
 		json_array_append_new(levels, json_stringn(level.p, level.len));
+	return levels;
+}
+
+static int create_database(struct metastore *m, const char *db, const char *at)
+{
 	return call(m, "POST", xstrdup("namespaces"),
-	            json_pack("{s:o, s:{s:s*}}", "namespace", levels, "properties", "location",
-	                      *at ? at : NULL),
+	            json_pack("{s:o, s:{s:s*}}", "namespace", levels_of(db), "properties",
+	                      "location", *at ? at : NULL),
 	            NULL);
 }
 
@@ -454,63 +459,32 @@ static int drop_view(struct metastore *m, const char *db, const char *name)
 	return call(m, "DELETE", path_in(db, "views", name), NULL, NULL);
 }
 
-/* The remaining snapshots are in their old order. No branch or tag may have moved, as it could now point to an expired one. */
-static json_t *expiry_request(const json_t *before, const json_t *after)
-{
-	json_t *requirements = json_pack("[{s:s, s:s}]", "type", "assert-table-uuid", "uuid",
-	                                 data_text(before, "table-uuid")),
-	       *updates = json_array(), *ids = json_array(), *ref = NULL;
-	const json_t *remaining = json_object_get(after, "snapshots");
-	const char *name = NULL;
-	json_object_foreach(json_object_get(before, "refs"), name, ref)
-	{
-		json_array_append_new(requirements,
-		                      json_pack("{s:s, s:s, s:O}", "type", "assert-ref-snapshot-id",
-		                                "ref", name, "snapshot-id",
-		                                json_object_get(ref, "snapshot-id")));
-		if (!json_object_get(json_object_get(after, "refs"), name))
-			json_array_append_new(updates,
-			                      json_pack("{s:s, s:s}", "action",
-			                                "remove-snapshot-ref", "ref-name", name));
-	}
-	DATA_EACH(snapshot, json_object_get(before, "snapshots"))
-		if (!json_equal(snapshot,
-		                json_array_get(remaining, snapshot_at - json_array_size(ids))))
-			json_array_append(ids, json_object_get(snapshot, "snapshot-id"));
-	/* Older servers accept only one ID in an update. */
-	DATA_EACH(id, ids)
-		json_array_append_new(updates, json_pack("{s:s, s:[O]}", "action",
-		                                         "remove-snapshots", "snapshot-ids", id));
-	json_decref(ids);
-	return json_pack("{s:o, s:o}", "requirements", requirements, "updates", updates);
-}
-
-/* The service writes the metadata itself: it is told the difference, which is a new table, one more snapshot, or fewer. */
-static int commit(struct metastore *m, const json_t *t, const json_t *metadata)
+/* The service writes the metadata itself. */
+static int commit(struct metastore *m, const json_t *t, const json_t *metadata,
+                  const json_t *change)
 {
 	const char *db = data_text(t, "db"), *name = data_text(t, "name");
-	const json_t *snapshots = json_object_get(metadata, "snapshots");
-	const json_t *added = json_array_get(snapshots, json_array_size(snapshots) - 1);
-	if (json_array_size(snapshots) < json_array_size(data_get(t, "metadata.snapshots")))
+	if (change)
 		return call(m, "POST", path_of(db, name),
-		            expiry_request(json_object_get(t, "metadata"), metadata), NULL);
-	if (!added)
-		return call(m, "POST", path_of(db, ""),
-		            json_pack("{s:b, s:s, s:s*, s:O, s:O, s:O}", "stage-create", 0, "name",
-		                      name, "location", data_get_str(metadata, "location"),
-		                      "schema", data_get(metadata, "schemas.0"), "partition-spec",
-		                      data_get(metadata, "partition-specs.0"), "properties",
-		                      json_object_get(metadata, "properties")),
+		            json_pack("{s:O, s:O}", "requirements",
+		                      json_object_get(change, "requirements"), "updates",
+		                      json_object_get(change, "updates")),
 		            NULL);
-	json_t *branch = json_pack("{s:s, s:s}", "action", "set-snapshot-ref", "ref-name", "main");
-	json_object_update(branch, data_get(metadata, "refs.main"));
-	return call(m, "POST", path_of(db, name),
-	            json_pack("{s:[{s:s, s:s}, {s:s, s:s, s:O?}], s:[{s:s, s:O}, o]}",
-	                      "requirements", "type", "assert-table-uuid", "uuid",
-	                      data_text(metadata, "table-uuid"), "type", "assert-ref-snapshot-id",
-	                      "ref", "main", "snapshot-id",
-	                      json_object_get(added, "parent-snapshot-id"), "updates", "action",
-	                      "add-snapshot", "snapshot", added, branch),
+	return call(m, "POST", path_of(db, ""),
+	            json_pack("{s:b, s:s, s:s*, s:O, s:O, s:O}", "stage-create", 0, "name", name,
+	                      "location", data_get_str(metadata, "location"), "schema",
+	                      data_get(metadata, "schemas.0"), "partition-spec",
+	                      data_get(metadata, "partition-specs.0"), "properties",
+	                      json_object_get(metadata, "properties")),
+	            NULL);
+}
+
+static int rename_table(struct metastore *m, const json_t *t, const char *to)
+{
+	_cleanup_json_ json_t *levels = levels_of(data_text(t, "db"));
+	return call(m, "POST", xstrdup("tables/rename"),
+	            json_pack("{s:{s:O, s:s}, s:{s:O, s:s}}", "source", "namespace", levels, "name",
+	                      data_text(t, "name"), "destination", "namespace", levels, "name", to),
 	            NULL);
 }
 
@@ -524,4 +498,5 @@ const struct metastore_kind metastore_rest = {
 	.drop_table = drop_table,
 	.drop_view = drop_view,
 	.commit = commit,
+	.rename = rename_table,
 };
