@@ -186,7 +186,7 @@ static int try_commit(struct lake_commit *c, const json_t *table)
 	json_object_set_new(next, "refs", json_deep_copy(json_object_get(next, "refs")));
 	json_object_update_recursive(next, head);
 	c->tried = sequence;
-	rc = lake_publish(c->t, table, next, lake_change_of_snapshot(next), now);
+	rc = lake_publish(c->t, table, next, lake_request_of_snapshot(next), now);
 	if (rc == -EINVAL && was_overtaken(c->t, sequence))
 		rc = -EEXIST;
 	if (rc != -EEXIST)

@@ -40,41 +40,41 @@ json_t *lake_add_to(json_t *metadata, const char *list, json_t *item)
 	return longer;
 }
 
-json_t *lake_change_new(const json_t *metadata)
+json_t *lake_request_new(const json_t *metadata)
 {
 	return json_pack("{s:[{s:s, s:s}], s:[]}", "requirements", "type", "assert-table-uuid",
 	                 "uuid", data_text(metadata, "table-uuid"), "updates");
 }
 
-void lake_change_require(json_t *change, const char *type, const char *key, json_t *value)
+void lake_request_require(json_t *change, const char *type, const char *key, json_t *value)
 {
 	json_array_append_new(json_object_get(change, "requirements"),
 	                      json_pack("{s:s, s:O}", "type", type, key, value));
 }
 
-void lake_change_require_ref(json_t *change, const char *ref, json_t *snapshot_id)
+void lake_request_require_ref(json_t *change, const char *ref, json_t *snapshot_id)
 {
 	json_array_append_new(json_object_get(change, "requirements"),
 	                      json_pack("{s:s, s:s, s:O?}", "type", "assert-ref-snapshot-id", "ref",
 	                                ref, "snapshot-id", snapshot_id));
 }
 
-void lake_change_update(json_t *change, json_t *update)
+void lake_request_update(json_t *change, json_t *update)
 {
 	json_array_append_new(json_object_get(change, "updates"), update);
 }
 
-json_t *lake_change_of_snapshot(const json_t *next)
+json_t *lake_request_of_snapshot(const json_t *next)
 {
 	const json_t *snapshots = json_object_get(next, "snapshots");
 	json_t *added = json_array_get(snapshots, json_array_size(snapshots) - 1),
-	       *change = lake_change_new(next),
+	       *change = lake_request_new(next),
 	       *branch = json_pack("{s:s, s:s}", "action", "set-snapshot-ref", "ref-name", "main");
 	json_object_update(branch, data_get(next, "refs.main"));
-	lake_change_require_ref(change, "main", json_object_get(added, "parent-snapshot-id"));
-	lake_change_update(change,
-	                   json_pack("{s:s, s:O}", "action", "add-snapshot", "snapshot", added));
-	lake_change_update(change, branch);
+	lake_request_require_ref(change, "main", json_object_get(added, "parent-snapshot-id"));
+	lake_request_update(change,
+	                    json_pack("{s:s, s:O}", "action", "add-snapshot", "snapshot", added));
+	lake_request_update(change, branch);
 	return change;
 }
 

@@ -1,107 +1,20 @@
 /* A new Iceberg table, of format version 2. */
+#include "engine/catalog/lake/iceberg_types.h"
 #include "engine/catalog/lake/lake_priv.h"
 #include "lib/base/fd.h"
 
 enum { FIRST_PARTITION_ID = 1000 };
 
-static char *plain_type(const json_t *field, bool hive)
-{
-	static const char *const names[TYPES_N] = { [TYPES_BOOLEAN] = "boolean",
-		                                    "int",
-		                                    "int",
-		                                    "int",
-		                                    "long",
-		                                    [TYPES_FLOAT] = "float",
-		                                    "double",
-		                                    [TYPES_DATE] = "date",
-		                                    "timestamp",
-		                                    "string",
-		                                    "binary" };
-	struct types_type type = lake_type(field);
-	if (type.kind == TYPES_DECIMAL)
-		return xasprintf("decimal(%d,%s%d)", type.precision, hive ? "" : " ", type.scale);
-	if (!names[type.kind])
-		return NULL;
-	return xstrdup(hive && type.kind == TYPES_BIGINT ? "bigint" : names[type.kind]);
-}
-
-/* CHAR becomes a string, which is not padded. False: Iceberg has no such type. */
-static bool adapt(json_t *field)
-{
-	(void)json_object_del(field, "padded");
-	DATA_EACH(kid, field_kids(field))
-		if (!adapt(kid))
-			return false;
-	autofree char *plain = field_kids(field) ? NULL : plain_type(field, false);
-	return field_kids(field) || plain;
-}
-
-/* Metastores show it to people. */
-static void hive_type(const json_t *field, struct buf *out)
-{
-	autofree char *plain = field_kids(field) ? NULL : plain_type(field, true);
-	(void)buf_adds(out, plain                            ? plain
-	                    : data_is(field, "kind", "list") ? "array"
-	                                                     : data_text(field, "kind"));
-	DATA_EACH(kid, field_kids(field)) {
-		(void)buf_addc(out, kid_at ? ',' : '<');
-		if (data_is(field, "kind", "struct"))
-			(void)buf_addf(out, "%s:", data_text(kid, "name"));
-		hive_type(kid, out);
-	}
-	(void)buf_adds(out, plain ? "" : ">");
-}
-
-/* The kids of one type have ids that follow each other. */
-static json_t *iceberg_type(const json_t *field, int *last_id)
-{
-	int id = *last_id + 1;
-	if (!field_kids(field)) {
-		autofree char *plain = plain_type(field, false);
-		return json_string(plain);
-	}
-	_cleanup_json_ json_t *kids = json_array();
-	*last_id += (int)json_array_size(field_kids(field));
-	DATA_EACH(kid, field_kids(field))
-		json_array_append_new(kids,
-		                      json_pack("{s:i, s:s, s:b, s:s*, s:o}", "id",
-		                                id + (int)kid_at, "name", data_text(kid, "name"),
-		                                "required", data_get_bool(kid, "required", false),
-		                                "doc", data_get_str(kid, "doc"), "type",
-		                                iceberg_type(kid, last_id)));
-	if (data_is(field, "kind", "list"))
-		return json_pack("{s:s, s:i, s:O, s:b}", "type", "list", "element-id", id,
-		                 "element", data_get(kids, "0.type"), "element-required", 0);
-	if (data_is(field, "kind", "map"))
-		return json_pack("{s:s, s:i, s:O, s:i, s:O, s:b}", "type", "map", "key-id", id,
-		                 "key", data_get(kids, "0.type"), "value-id", id + 1, "value",
-		                 data_get(kids, "1.type"), "value-required", 0);
-	return json_pack("{s:s, s:O}", "type", "struct", "fields", kids);
-}
-
 static int add_columns(const json_t *columns, json_t *table, struct err *err)
 {
 	DATA_EACH(c, columns) {
-		_cleanup_buf_ struct buf shown = BUF_INIT(FIELD_TYPE_MAX);
 		json_t *field = NULL;
-		int rc = field_parse(str_of(data_text(c, "name")), data_text(c, "declared"), &field,
-		                     err);
-		if (rc < 0)
-			return rc;
-		json_object_update_new(field,
-		                       json_pack("{s:i, s:b, s:s*}", "id", (int)c_at + 1,
-		                                 "required", !data_get_bool(c, "nullable", true),
-		                                 "doc", data_get_str(c, "comment")));
+		if (lake_field_of_column(c, &field, err) < 0)
+			return err->code;
+		json_object_set_new(field, "id", json_integer((int)c_at + 1));
 		json_array_append_new(json_object_get(table, "fields"), field);
-		if (!adapt(field))
-			return err_set(err, -ENOTSUP, "column '%s' cannot have the type %s",
-			               data_text(c, "name"), data_text(c, "declared"));
-		hive_type(field, &shown);
-		json_array_append_new(json_object_get(table, "columns"),
-		                      json_pack("{s:s, s:s}", "name", data_text(c, "name"), "type",
-		                                buf_cstr(&shown)));
 	}
-	return 0;
+	return json_object_set_new(table, "columns", lake_hive_columns(field_kids(table)));
 }
 
 static int add_spec(const json_t *fields, const json_t *partitions, json_t *spec, struct err *err)
@@ -161,19 +74,29 @@ static int commit(struct metastore *m, const json_t *table, const json_t *metada
 		loaded == -ENOENT ? "" : "an empty table may have been created: ", failure.msg);
 }
 
+int lake_check_name(const char *table, struct err *err)
+{
+	_cleanup_json_ json_t *text = json_string(table);
+	return !text || strpbrk(table, "/$") || *table == '.'
+	               ? err_set(err, -EINVAL,
+	                         "a table name cannot contain / or $, or begin with a dot")
+	               : 0;
+}
+
 int lake_create(struct metastore *m, const struct lake_name *name, const json_t *columns,
                 const json_t *partitions, json_t *properties)
 {
-	_cleanup_json_ json_t *table = json_pack("{s:s, s:s, s:[], s:[]}", "db", name->db, "name",
-	                                         name->table, "fields", "columns");
+	_cleanup_json_ json_t *table =
+		json_pack("{s:s, s:s, s:[]}", "db", name->db, "name", name->table, "fields");
 	_cleanup_json_ json_t *spec = json_array(), *kept = json_copy(properties);
 	autofree char *location =
 		data_get_str(kept, "location") ? xstrdup(data_text(kept, "location")) : NULL;
 	char uuid[FD_UUID];
 	int last_id = 0;
-	if (!table || strpbrk(name->table, "/$") || *name->table == '.')
-		return err_set(m->err, -EINVAL,
-		               "a table name cannot contain / or $, or begin with a dot");
+	if (lake_check_name(name->table, m->err) < 0)
+		return m->err->code;
+	if (!table)
+		return err_set(m->err, -EINVAL, "a name is not UTF-8");
 	if ((data_get(kept, "file_format") &&
 	     strcasecmp(data_text(kept, "file_format"), "parquet") != 0) ||
 	    (data_get(kept, "format-version") && !data_is(kept, "format-version", "2")))
@@ -186,7 +109,7 @@ int lake_create(struct metastore *m, const struct lake_name *name, const json_t 
 		rc = choose_location(m, name, &location);
 	if (rc < 0)
 		return rc;
-	json_t *schema = iceberg_type(table, &last_id);
+	json_t *schema = lake_iceberg_type(table, &last_id);
 	json_object_set_new(schema, "schema-id", json_integer(0));
 	json_object_del(kept, "location");
 	json_object_del(kept, "format-version");

@@ -139,23 +139,23 @@ static json_t *without_expired(const struct lake_table *t, const struct lake_exp
 static json_t *change_of(const json_t *before, const json_t *after)
 {
 	_cleanup_json_ json_t *remaining = lake_snapshots_of(after);
-	json_t *change = lake_change_new(before), *ref = NULL;
+	json_t *change = lake_request_new(before), *ref = NULL;
 	const char *name = NULL;
 	json_object_foreach(json_object_get(before, "refs"), name, ref)
 	{
-		lake_change_require_ref(change, name, json_object_get(ref, "snapshot-id"));
+		lake_request_require_ref(change, name, json_object_get(ref, "snapshot-id"));
 		if (!json_object_get(json_object_get(after, "refs"), name))
-			lake_change_update(change,
-			                   json_pack("{s:s, s:s}", "action", "remove-snapshot-ref",
-			                             "ref-name", name));
+			lake_request_update(change,
+			                    json_pack("{s:s, s:s}", "action", "remove-snapshot-ref",
+			                              "ref-name", name));
 	}
 	/* Older servers accept only one ID in an update. */
 	DATA_EACH(snapshot, json_object_get(before, "snapshots"))
 		if (!lake_snapshots_find(remaining, snapshot, "snapshot-id"))
-			lake_change_update(change,
-			                   json_pack("{s:s, s:[O]}", "action", "remove-snapshots",
-			                             "snapshot-ids",
-			                             json_object_get(snapshot, "snapshot-id")));
+			lake_request_update(change,
+			                    json_pack("{s:s, s:[O]}", "action", "remove-snapshots",
+			                              "snapshot-ids",
+			                              json_object_get(snapshot, "snapshot-id")));
 	return change;
 }
 

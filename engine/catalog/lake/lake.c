@@ -135,6 +135,7 @@ int lake_load_item(struct lake_table *t, const char *db, const char *name, struc
 		t->item = old;
 	} else {
 		t->item = lake_item_new(TAKE_PTR(table));
+		t->item->changed = old ? old->changed : 0;
 	}
 	t->item->made_ms = now;
 	t->item->until_ms = now + lake_fresh_ms(t->m);
@@ -159,6 +160,7 @@ static int find_or_load(struct lake_table *t, const struct lake_name *name, cons
 	_cleanup_(lake_item_dropp) struct lake_item *old = lake_cache(t->lake, key);
 	if (old && data_get_int(old->json, "catalog", 0) == name->catalog &&
 	    data_is(old->json, "db", name->db) && data_is(old->json, "name", name->table) &&
+	    (name->changed <= old->changed || !json_object_get(old->json, "metadata")) &&
 	    (clock_mono_ms() < old->until_ms || lake_refresh_later(t, key, old))) {
 		lake_refresh_early(t, key, old);
 		t->item = TAKE_PTR(old);
@@ -168,6 +170,7 @@ static int find_or_load(struct lake_table *t, const struct lake_name *name, cons
 	int rc = lake_load_item(t, name->db, name->table, old);
 	if (rc < 0)
 		return rc;
+	t->item->changed = name->changed;
 	if (old && t->item == old) {
 		old->refreshing = false; /* a failed refresh leaves it set */
 		return 0;
@@ -202,7 +205,9 @@ int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
 	*t = (struct lake_table){
 		.lake = l, .m = m, .catalog = name->catalog, .id = lake_id(name)
 	};
-	const struct lake_name base = { .catalog = name->catalog, .db = name->db, .table = table };
+	const struct lake_name base = {
+		.catalog = name->catalog, .db = name->db, .table = table, .changed = name->changed
+	};
 	if (name->pinned && name->pinned->id == lake_id(&base)) {
 		t->item = name->pinned->item;
 		t->item->users++;

@@ -30,6 +30,7 @@ struct lake_name {
 	int64_t at_ts;          /* as it was then; or 0 */
 	const struct lake_table
 		*pinned; /* If that is the same table, its metadata is used; or NULL. */
+	int64_t changed; /* When it grows, an Iceberg table's cached metadata expires. */
 };
 
 struct lake_table {

@@ -38,8 +38,9 @@ struct lake_item {
 	int64_t serial;
 	_Atomic int64_t made_ms, until_ms; /* an unchanged Iceberg table gets new ones */
 	int64_t previous;                  /* of a refreshed table: the serial that it replaced */
-	_Atomic int64_t asked_ms;          /* when a query last needed it */
-	atomic_size_t requests;            /* of a table: about what its listings have cost */
+	_Atomic int64_t changed;  /* of a table: that of its lake_name when it was loaded */
+	_Atomic int64_t asked_ms; /* when a query last needed it */
+	atomic_size_t requests;   /* of a table: about what its listings have cost */
 	atomic_bool refreshing;
 	json_t *job; /* that made a Hive listing */
 	json_t *json;
@@ -191,6 +192,8 @@ int lake_delete_manifest_write(const struct lake_table *t, int64_t snapshot, int
 /* The path of an object that a worker has written. */
 json_t *lake_object_path(const struct lake_table *t, const char *bucket, const json_t *object);
 
+int lake_check_name(const char *table, struct err *err); /* of a new or renamed table */
+
 /* iceberg_commit.c */
 enum { LAKE_COMMIT_TRIES = 20 };
 /* Loads t's TABLE again. -ESTALE: it is another table now; *ret is then set too. */
@@ -199,13 +202,13 @@ int64_t lake_commit_time(const json_t *metadata); /* after the last commit, what
 /* Replaces the list by a longer copy, and returns that. */
 json_t *lake_add_to(json_t *metadata, const char *list, json_t *item /* stolen */);
 /* A CHANGE (metastore.h) that requires only the same table. The following functions add to it. */
-json_t *lake_change_new(const json_t *metadata);
-void lake_change_require(json_t *change, const char *type, const char *key, json_t *value);
-void lake_change_require_ref(json_t *change, const char *ref,
-                             json_t *snapshot_id /* NULL: absent */);
-void lake_change_update(json_t *change, json_t *update /* stolen */);
+json_t *lake_request_new(const json_t *metadata);
+void lake_request_require(json_t *change, const char *type, const char *key, json_t *value);
+void lake_request_require_ref(json_t *change, const char *ref,
+                              json_t *snapshot_id /* NULL: absent */);
+void lake_request_update(json_t *change, json_t *update /* stolen */);
 /* The CHANGE that makes the last snapshot of `next` the head of the main branch. */
-json_t *lake_change_of_snapshot(const json_t *next);
+json_t *lake_request_of_snapshot(const json_t *next);
 /* Commits next, a copy of the TABLE's metadata with that CHANGE. -EFBIG: it would be too large to read. */
 int lake_publish(const struct lake_table *t, const json_t *table, json_t *next,
                  json_t *change /* stolen */, int64_t now);

@@ -174,3 +174,8 @@ int64_t meta_name_changed(struct meta *m, const char *db, const char *name)
 {
 	return or_global(m, *slot_of_table(m, db, name));
 }
+
+int64_t meta_external_changed(struct meta *m, const char *db, const char *name)
+{
+	return *slot_of_table(m, db, name);
+}

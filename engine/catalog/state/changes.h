@@ -17,6 +17,8 @@ int64_t meta_part_changed(struct meta *m, enum meta_part part);
 /* This covers the table or view of that name, its policies, and the set of materialized views that read it. For an external table, it
  * does not cover the metadata. */
 int64_t meta_name_changed(struct meta *m, const char *db, const char *name);
+/* The same for an external table, without the changes of all parts. ALTER TABLE and TRUNCATE raise it on every FE. */
+int64_t meta_external_changed(struct meta *m, const char *db, const char *name);
 
 struct meta_changes {
 	_Atomic int64_t parts[META_PARTS];

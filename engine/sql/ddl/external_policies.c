@@ -2,6 +2,7 @@
 #include "engine/catalog/state/apply/guard.h"
 #include "engine/catalog/state/external_case.h"
 #include "engine/catalog/state/level.h"
+#include "engine/common/formats/field.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/policy/fit.h"
@@ -65,6 +66,16 @@ static void warn_of_followers(struct sql_session *s, const char *column, const j
 	}
 }
 
+/* Earlier schemas of a table that had a mask without field IDs still count. */
+static void note_field_ids(json_t *policies, const json_t *old, const struct lake_table *t)
+{
+	DATA_EACH(a, policies)
+		if (!meta_attachment_find(data_get(old, "is.policies"), a) ||
+		    !json_object_get(a, "column") ||
+		    json_array_size(json_object_get(t->metadata, "schemas")) <= 1)
+			sql_policy_note_field_ids(a, t->fields, t->metadata);
+}
+
 int sql_policies_change_external(struct sql_session *s, const char *db, const char *name,
                                  const json_t *steps, struct err *err)
 {
@@ -99,12 +110,8 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 	if (sql_policies_change(s, steps, table, err) < 0)
 		return err->code;
 	json_t *policies = json_object_get(table, "policies");
-	/* Earlier schemas of a table that had a mask without field IDs still count. */
-	DATA_EACH(a, x && meta_level_reached(s->server->meta, META_LEVEL_19) ? policies : NULL)
-		if (!meta_attachment_find(data_get(old, "is.policies"), a) ||
-		    !json_object_get(a, "column") ||
-		    json_array_size(json_object_get(x->table->metadata, "schemas")) <= 1)
-			sql_policy_note_field_ids(a, x->table->fields, x->table->metadata);
+	if (x && meta_level_reached(s->server->meta, META_LEVEL_19))
+		note_field_ids(policies, old, x->table);
 	DATA_EACH(step, x ? steps : NULL)
 		if (data_get(step, "detach.column"))
 			warn_of_followers(s, data_text(step, "detach.column"), policies, x->table);
@@ -198,4 +205,91 @@ int sql_policies_find_recreated(struct sql_session *s, const json_t *reference, 
 			return err->code;
 	}
 	return 0;
+}
+
+/* == ALTER TABLE ============================================================================================= */
+/* Below that level an attachment has no field IDs, and a name loses its policies with its table. */
+static int check_level(struct sql_session *s, const char *name, struct err *err)
+{
+	return meta_level_reached(s->server->meta, META_LEVEL_19)
+	               ? 0
+	               : err_set(err, SQL_ERR(1235),
+	                         "Renaming table '%.200s' or changing its columns needs feature "
+	                         "level 19, because it has policies; complete the upgrade first",
+	                         name);
+}
+
+static int store_if_changed(struct sql_session *s, const char *db, const char *name,
+                            const json_t *old, json_t *policies, struct err *err)
+{
+	return json_equal(policies, data_get(old, "is.policies"))
+	               ? 0
+	               : store(s, db, name, old, policies, data_get_bool(old, "is.dropped", false),
+	                       err);
+}
+
+/* A mask follows every column that has had its name, but a row access policy only the one to which it was attached. */
+static json_t *pin_of(const json_t *a, size_t argument, const struct lake_table *t)
+{
+	const struct str name = data_str(json_array_get(json_object_get(a, "columns"), argument));
+	json_t *id = json_object_get(field_by_name(t->fields, name.p), "id");
+	const bool follows = json_object_get(a, "column") ||
+	                     json_equal(id, json_array_get(data_get(a, "iceberg.ids"), argument));
+	return json_pack("{s:O*, s:o, s:b, s:b}", "id", id, "by",
+	                 json_sprintf("the %s %s.%s", META_POLICY_ARG(a)), "promotable",
+	                 meta_attachment_is_inherited(a), "renamable", follows);
+}
+
+int sql_policies_pin_external(struct sql_session *s, const char *db, const char *name,
+                              const struct lake_table *t, json_t *pinned, struct err *err)
+{
+	_cleanup_json_ json_t *old = definition_of(s, db, name),
+			      *policies = json_deep_copy(data_get(old, "is.policies"));
+	if (!json_array_size(policies))
+		return 0;
+	note_field_ids(policies, old, t);
+	if (check_level(s, name, err) < 0 || store_if_changed(s, db, name, old, policies, err) < 0)
+		return err->code;
+	sql_policies_fit_external(policies, t->fields, t->metadata);
+	DATA_EACH(a, policies)
+		DATA_EACH(column, json_object_get(a, "columns"))
+			json_array_append_new(pinned, pin_of(a, column_at, t));
+	return 0;
+}
+
+int sql_policies_follow_columns(struct sql_session *s, const char *db, const char *name,
+                                const struct lake_table *t, struct err *err)
+{
+	_cleanup_json_ json_t *old = definition_of(s, db, name),
+			      *policies = json_deep_copy(data_get(old, "is.policies"));
+	DATA_EACH(a, policies)
+		sql_policy_follow_renames(a, t->fields, t->metadata);
+	return policies ? store_if_changed(s, db, name, old, policies, err) : 0;
+}
+
+int sql_policies_copy_external(struct sql_session *s, const char *db, const char *from,
+                               const char *to, struct err *err)
+{
+	_cleanup_json_ json_t *source = definition_of(s, db, from), *old = definition_of(s, db, to),
+			      *policies = json_deep_copy(data_get(source, "is.policies")),
+			      *earlier = json_deep_copy(data_get(old, "is.policies"));
+	if (!json_array_size(policies))
+		return 0;
+	if (check_level(s, from, err) < 0)
+		return err->code;
+	if (data_get_bool(source, "is.dropped", false))
+		remove_dropped_policies(s, policies);
+	if (data_get_bool(old, "is.dropped", false))
+		remove_dropped_policies(s, earlier);
+	DATA_EACH(a, earlier)
+		json_object_set_new(a, "inherited", json_true());
+	meta_policies_add(policies, earlier);
+	return store(s, db, to, old, policies, false, err);
+}
+
+int sql_policies_external_vacated(struct sql_session *s, const char *db, const char *name,
+                                  struct err *err)
+{
+	_cleanup_json_ json_t *old = definition_of(s, db, name);
+	return old && !may_exist(s, db, name) ? sql_policies_external_dropped(s, db, name, err) : 0;
 }

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "engine/sql/ddl/headroom.h"
+#include "engine/sql/ddl/lake_alter.h"
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/common/types/parts.h"
@@ -292,10 +293,9 @@ static int change(struct sql_session *s, const struct sql_statement *st, struct 
 	default:
 		if (st->kind == SQL_STATEMENT_DROP_TABLE && !st->materialized)
 			return drop_table(s, st, m, name);
-		return err_set(
-			m->err, -ENOTSUP,
-			"this statement is not supported in an external catalog: SELECT, "
-			"INSERT, expire_snapshots, CREATE TABLE, DROP TABLE and DROP VIEW are");
+		return err_set(m->err, -ENOTSUP,
+		               "this statement is not supported in an external catalog: SELECT, "
+		               "INSERT, ALTER TABLE, CREATE TABLE, DROP TABLE and DROP VIEW are");
 	}
 }
 
@@ -323,6 +323,9 @@ int sql_lake_run(struct sql_session *s, const struct sql_statement *st, struct s
 		return SQL_NOT_MINE;
 	if (st->kind == SQL_STATEMENT_CREATE_TABLE) {
 		rc = create_table(s, st, x, &rows, err);
+	} else if (st->kind == SQL_STATEMENT_ALTER_TABLE ||
+	           st->kind == SQL_STATEMENT_TRUNCATE_TABLE) {
+		rc = sql_lake_alter(s, st, x, err);
 	} else {
 		rc = change(s, st, &x->m, &name);
 		if (rc == NOT_DROPPED)

@@ -33,6 +33,20 @@ int sql_policies_external_created(struct sql_session *s, const char *db, const c
 /* For an external table that no longer exists. */
 int sql_policies_external_dropped(struct sql_session *s, const char *db, const char *name,
                                   struct err *err);
+/* Before the columns of the open Iceberg table change under this name of it: stores their field IDs in its attachments, and
+ * appends the columns that these take to `pinned`, as catalog/lake/iceberg_alter.h has it. */
+struct lake_table;
+int sql_policies_pin_external(struct sql_session *s, const char *db, const char *name,
+                              const struct lake_table *t, json_t *pinned, struct err *err);
+/* After its columns were renamed. */
+int sql_policies_follow_columns(struct sql_session *s, const char *db, const char *name,
+                                const struct lake_table *t, struct err *err);
+/* Gives the name `to` the attachments of `from`. Those that it had become inherited. */
+int sql_policies_copy_external(struct sql_session *s, const char *db, const char *from,
+                               const char *to, struct err *err);
+/* After a rename, which may have failed: if the name has no table, it is protected as that of a dropped one. */
+int sql_policies_external_vacated(struct sql_session *s, const char *db, const char *name,
+                                  struct err *err);
 /* Before a policy is dropped, this finds the tables that another engine has created under names that it protects. */
 int sql_policies_find_recreated(struct sql_session *s, const json_t *reference, struct err *err);
 

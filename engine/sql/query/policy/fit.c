@@ -153,6 +153,34 @@ static json_t *on_ids(const json_t *policy, const json_t *ids, const json_t *fie
 	return found ? TAKE_PTR(copy) : NULL;
 }
 
+static bool has_reused_name(const json_t *attachment, const json_t *metadata)
+{
+	const json_t *ids = data_get(attachment, "iceberg.ids");
+	DATA_EACH(schema, json_object_get(metadata, "schemas")) {
+		if (data_get_int(schema, "schema-id", 0) <
+		            data_get_int(attachment, "iceberg.schema", 0) &&
+		    data_get_int(schema, "schema-id", 0) !=
+		            data_get_int(metadata, "current-schema-id", 0))
+			continue;
+		DATA_EACH(name, json_object_get(attachment, "columns")) {
+			const json_t *field =
+				named(json_object_get(schema, "fields"), data_str(name));
+			if (field &&
+			    !json_equal(json_object_get(field, "id"), json_array_get(ids, name_at)))
+				return true;
+		}
+	}
+	return false;
+}
+
+void sql_policy_follow_renames(json_t *attachment, const json_t *fields, const json_t *metadata)
+{
+	if (has_field_ids(attachment, metadata) && !has_reused_name(attachment, metadata))
+		(void)json_object_update_new(
+			attachment,
+			on_ids(attachment, data_get(attachment, "iceberg.ids"), fields));
+}
+
 static bool has_columns(const json_t *policy, const json_t *fields)
 {
 	DATA_EACH(name, json_object_get(policy, "columns"))

@@ -20,5 +20,7 @@ void sql_policies_fit_table(json_t *policies, const struct meta_table *t);
 void sql_policies_fit_external(json_t *policies, const json_t *fields, const json_t *metadata);
 /* Records the field IDs of its arguments, unless it has those of this Iceberg table. */
 void sql_policy_note_field_ids(json_t *attachment, const json_t *fields, const json_t *metadata);
+/* Gives an attachment the current names of its renamed columns, unless one of its names has also belonged to another column. */
+void sql_policy_follow_renames(json_t *attachment, const json_t *fields, const json_t *metadata);
 
 #endif

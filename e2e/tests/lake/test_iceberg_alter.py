@@ -1,0 +1,353 @@
+"""ALTER TABLE and TRUNCATE on Iceberg tables, as pyiceberg reads them."""
+import concurrent.futures
+import contextlib
+from decimal import Decimal
+
+import pytest
+import requests
+from aws_double import REGION as GLUE_REGION
+from aws_double import AwsDouble
+from lake_fixture import Lake, parquet, properties, succeeds
+from pyiceberg.table import StaticTable
+from pyiceberg.transforms import IdentityTransform
+from pyiceberg.types import LongType
+from quorum_fixture import Quorum
+from store_proxy import StoreProxy
+from upsert_table import ACCOUNT, BOOK, CENTS, REGION, Upserts
+
+SERVICES = ["rest", "glue", "hive"]
+CATALOGS = [*SERVICES, "folder"]
+
+
+@pytest.fixture(scope="module")
+def lake():
+    with Lake(java=True, be=1) as e:
+        for statement in ("CREATE DATABASE folder.d", "CREATE DATABASE p", "CREATE USER mia", "CREATE USER tom"):
+            e.sql(statement)
+        for statement in ("CREATE ROW ACCESS POLICY domestic AS (e STRING) RETURNS BOOLEAN -> is_role_in_session('root') OR e = 'DE'",
+                          "CREATE MASKING POLICY no_pay AS (v INT) RETURNS INT -> if(is_role_in_session('root'), v, NULL)"):
+            e.sql(statement, database="p")
+        e.sql("GRANT ALL ON ALL TABLES IN DATABASE d TO mia", database="rest.d")
+        yield e
+
+
+class Table:
+    def __init__(self, lake, catalog, name, definition=None):
+        self.lake, self.catalog, self.short, self.name = lake, catalog, name, f"{catalog}.d.{name}"
+        if definition:
+            lake.sql(f"CREATE TABLE {self.name} {definition}")
+
+    def alter(self, *changes, **who):
+        for change in changes:
+            self.lake.sql(f"ALTER TABLE {self.name} {change}", **who)
+
+    def refuses(self, change, *words, **who):
+        before = self.load().metadata_location
+        self.lake.refused(f"ALTER TABLE {self.name} {change}", *words, **who)
+        assert self.load().metadata_location == before
+
+    def insert(self, values, how="INTO"):
+        self.lake.sql(f"INSERT {how} {self.name} VALUES {values}")
+
+    def load(self):
+        if self.catalog == "folder":
+            return StaticTable.from_metadata(f"s3://lake/folder/d/{self.short}", self.lake.file_io)
+        return self.lake.judges[self.catalog].load_table(f"d.{self.short}")
+
+    def columns(self):
+        return [(f.field_id, f.name, str(f.field_type)) for f in self.load().schema().fields]
+
+    def rows(self):
+        """Returns what both readers agree on."""
+        theirs = self.load().scan().to_arrow()
+        self.lake.same(self.name, theirs)
+        return sorted(tuple(row.values()) for row in theirs.to_pylist())
+
+    def seen(self, columns="*"):
+        return self.lake.sql(f"SELECT {columns} FROM {self.name}", user="mia")
+
+
+@pytest.mark.parametrize("catalog", CATALOGS)
+def test_columns(lake, catalog):
+    t = Table(lake, catalog, "evolved", "(k INT NOT NULL, f FLOAT, m DECIMAL(5, 2), old STRING COMMENT 'kept')")
+    t.insert("(1, 0.5, 1.25, 'a')")
+    first = t.load().current_snapshot().snapshot_id
+    assert t.rows() == [(1, 0.5, Decimal("1.25"), "a")]
+    t.alter("MODIFY COLUMN k BIGINT, MODIFY COLUMN F DOUBLE COMMENT 'rate', MODIFY COLUMN m DECIMAL(20, 2), RENAME COLUMN old TO note",
+            "ADD COLUMN old INT AFTER k, ADD COLUMN (tags ARRAY<INT>)")
+    t.insert("(5000000000, 7, 0.1, 123456789012.5, 'b', [1])")
+    assert t.rows() == [(1, None, 0.5, Decimal("1.25"), "a", None), (5000000000, 7, 0.1, Decimal("123456789012.5"), "b", [1])]
+    described = [(f.required, f.doc) for f in t.load().schema().fields if f.required or f.doc]
+    assert described == [(True, None), (False, "rate"), (False, "kept")]
+    t.alter("DROP COLUMN tags, DROP COLUMN f", "ADD COLUMN f INT, MODIFY COLUMN k BIGINT NULL, MODIFY COLUMN note COMMENT ''",
+            "RENAME COLUMN m TO n", "RENAME COLUMN n TO m")
+    assert t.columns() == [(1, "k", "long"), (5, "old", "int"), (3, "m", "decimal(20, 2)"), (4, "note", "string"), (8, "f", "int")]
+    assert [row[-1] for row in t.rows()] == [None, None]
+    assert not any(f.required or f.doc for f in t.load().schema().fields)
+    assert lake.sql(f"SELECT old, f FROM {t.name} VERSION AS OF {first}") == (("a", 0.5),)
+    if catalog == "glue":
+        shown = lake.glue.get_table(DatabaseName="d", Name="evolved")["Table"]["StorageDescriptor"]["Columns"]
+        assert [f"{c['Name']} {c['Type']}" for c in shown] == ["k bigint", "old int", "m decimal(20,2)", "note string", "f int"]
+
+
+def test_promoted_partition_columns_and_nested_types(lake):
+    t = Table(lake, "rest", "promoted", "(k INT, m DECIMAL(5, 2), a ARRAY<INT>, s STRUCT<x FLOAT>) PARTITION BY k, m, bucket(k, 4)")
+    t.insert("(1, -1.5, [1], row(0.5)), (2, 2.5, [2], row(1.5))")
+    t.alter("MODIFY COLUMN k BIGINT, MODIFY COLUMN m DECIMAL(30, 2), MODIFY COLUMN a ARRAY<BIGINT>, MODIFY COLUMN s STRUCT<x DOUBLE>")
+    t.insert("(1, -1.5, [5000000000], row(0.1))", "OVERWRITE")
+    assert t.rows() == [(1, Decimal("-1.5"), [5000000000], {"x": 0.1}), (2, Decimal("2.5"), [2], {"x": 1.5})]
+    assert lake.sql(f"SELECT k FROM {t.name} WHERE k = 2 AND m = 2.5") == ((2,),)
+
+
+def test_refused_changes(lake):
+    t = Table(lake, "rest", "refusing",
+              "(k BIGINT NOT NULL, day DATE, sorted INT, m DECIMAL(9, 2), s STRUCT<x INT>) PARTITION BY month(day)")
+    with t.load().update_schema() as update:
+        update.set_identifier_fields("k")
+    t.load().update_sort_order().asc("sorted", IdentityTransform()).commit()
+    t.load().update_spec().remove_field("day_month").commit()
+    for change, words in {
+        "DROP COLUMN m, DROP COLUMN day": "partition spec", "DROP COLUMN sorted": "sort order", "DROP COLUMN k": "identifier",
+        "MODIFY COLUMN k BIGINT NULL": "identifier", "DROP COLUMN nope": "no column", "ADD COLUMN K INT": "already exists",
+        "RENAME COLUMN m TO DAY": "already exists", "ADD COLUMN day_month INT": "partition field", "ADD COLUMN n INT NOT NULL": 1235,
+        "ADD COLUMN n INT DEFAULT 1": 1235, "ADD COLUMN n INT AS k + 1": 1235, "ADD COLUMN n DECIMAL(50, 2)": "type",
+        "ADD COLUMN n INT AFTER n": "no column",
+        "MODIFY COLUMN k INT": 1235, "MODIFY COLUMN sorted DOUBLE": 1235, "MODIFY COLUMN m DECIMAL(12, 3)": 1235,
+        "MODIFY COLUMN m DECIMAL(8, 2)": 1235, "MODIFY COLUMN day DATETIME": 1235, "MODIFY COLUMN sorted INT NOT NULL": 1235,
+        "MODIFY COLUMN s STRUCT<y INT>": 1235, "MODIFY COLUMN s ADD FIELD y INT": 1235, "ORDER BY (k)": 1235, "SWAP WITH other": 1235,
+        "DROP PARTITION p": 1235, "ADD INDEX i (k) USING BITMAP": 1235, "RENAME `a$files`": "cannot contain", "RENAME `ä`": "ASCII",
+    }.items():
+        t.refuses(change, words)
+    Table(lake, "folder", "single", "(k INT)").refuses("DROP COLUMN k", "all its columns")
+    lake.put("folder/d/plain/0.parquet", parquet({"k": [1]}))
+    for name in "folder.d.plain", "rest.d.`refusing$files`":
+        lake.refused(f"ALTER TABLE {name} ADD COLUMN n INT", "requires an Iceberg table")
+
+
+def test_equality_deletes(lake):
+    t = Upserts(lake.put, "upserted")
+    t.append([{ACCOUNT: k, BOOK: "b", REGION: 1, CENTS: k} for k in (1, 2)], 1)
+    t.commit()
+    t.delete_keys([{ACCOUNT: 1}], [ACCOUNT], 1)
+    t.commit()
+    lake.refused(f"ALTER TABLE {t.name} DROP COLUMN account", "equality deletes")
+    lake.sql(f"ALTER TABLE {t.name} DROP COLUMN book, CHANGE account id BIGINT")
+    assert lake.sql(f"SELECT id, cents FROM {t.name}") == ((2, 2),)
+
+
+def test_name_mapping(lake):
+    t = Table(lake, "rest", "imported", "(k BIGINT, a BIGINT, gone BIGINT)")
+    lake.put("imported/1.parquet", parquet({"k": [1], "a": [10], "gone": [100]}))
+    t.load().add_files(["s3://lake/imported/1.parquet"])
+    t.alter("RENAME COLUMN a TO b, DROP COLUMN gone, ADD COLUMN c BIGINT")
+    lake.put("imported/2.parquet", parquet({"k": [2], "b": [20], "c": [200]}))
+    t.load().add_files(["s3://lake/imported/2.parquet"])
+    t.alter("ADD COLUMN a BIGINT, ADD COLUMN gone BIGINT")
+    assert t.rows() == [(1, 10, None, None, None), (2, 20, 200, None, None)]
+
+
+@pytest.mark.parametrize("catalog", CATALOGS)
+def test_properties(lake, catalog):
+    t, metrics = Table(lake, catalog, "tuned", "(k INT, a INT, path INT)"), "write.metadata.metrics.column."
+    t.alter(f"SET ('gc.enabled' = 'false', 'cost_allocation' = 'x', '{metrics}a' = 'none', '{metrics}path' = 'counts'), COMMENT = 'Books'",
+            "RENAME COLUMN a TO b, DROP COLUMN path")
+    stored = {key: value for key, value in t.load().properties.items() if "compression" not in key}
+    assert stored == {"gc.enabled": "false", "cost_allocation": "x", f"{metrics}b": "none", "comment": "Books"}
+    lake.refused(f"ALTER TABLE {t.name} EXECUTE expire_snapshots()", "gc.enabled")
+
+
+def test_refused_properties(lake):
+    t = Table(lake, "folder", "fixed", "(k INT)")
+    for key in ("location", " LOCATION", "write.data.path", "Write.Metadata.Path", "write.folder-storage.path", "write.object-storage.path",
+                "write.location-provider.impl", "metadata_location", "dataLocation"):
+        t.refuses(f"SET ('owner' = 'ann', '{key}' = 's3://lake/elsewhere')", "cannot set locations")
+    for key in ("format-version", "UUID", "current-snapshot-id", "table_type", "schema.name-mapping.default", "encryption.key-id",
+                "s3.endpoint"):
+        t.refuses(f"SET ('{key}' = '3')", "reserved")
+    for key in "gc.enabled", "history.expire.max-snapshot-age-ms", "write.merge.mode", "write.metadata.metrics.default":
+        t.refuses(f"SET ('{key}' = 'soon')", "invalid value")
+    t.refuses("SET ('write.metadata.metrics.column.nope' = 'none')", "no such column")
+
+
+@pytest.mark.parametrize("catalog", SERVICES)
+def test_rename(lake, catalog):
+    model, new, backup = (Table(lake, catalog, name, query) for name, query in
+                          (("model", "AS SELECT 1 k"), ("model_new", "AS SELECT 2 k, 3 v"), ("model_backup", None)))
+    assert (model.rows(), new.rows()) == ([(1,)], [(2, 3)])
+    new.refuses("RENAME model", 1050)
+    model.alter("RENAME model_backup")
+    new.alter("RENAME TO model" if catalog == "rest" else "RENAME TO MODEL")
+    lake.refused(f"SELECT * FROM {new.name}", 1146)
+    model.insert("(4, 5)")
+    assert (model.rows(), backup.rows()) == ([(2, 3), (4, 5)], [(1,)])
+    assert not lake.judges[catalog].table_exists("d.model_new")
+
+
+def test_a_folder_catalog_cannot_rename(lake):
+    Table(lake, "folder", "named", "(k INT)").refuses("RENAME other", 1235)
+
+
+@pytest.mark.parametrize("catalog", ["rest", "folder"])
+def test_concurrent_statements(lake, catalog):
+    t = Table(lake, catalog, "busy", "(k INT)")
+    statements = [s for i in range(3) for s in (f"ALTER TABLE {t.name} ADD COLUMN c{i} INT", f"INSERT INTO {t.name} (k) VALUES ({i})")]
+    with concurrent.futures.ThreadPoolExecutor(len(statements)) as pool:
+        list(pool.map(lake.sql, statements))
+    ids, names, _ = zip(*t.columns(), strict=True)
+    assert (ids, sorted(names), t.rows()) == ((1, 2, 3, 4), ["c0", "c1", "c2", "k"], [(k, None, None, None) for k in range(3)])
+
+
+@contextlib.contextmanager
+def disturbed(t, action, other=lambda: None, status=None):
+    """Yields the table's name behind a proxy. `other` runs before the first such request, or after it if `status` is its answer."""
+    rest = t.catalog == "rest"
+    url = f"http://127.0.0.1:{t.lake.rest_port}" if rest else t.lake.moto_url
+
+    def rule(request):
+        def lose(body):
+            requests.post(url + request.path, data=body, headers=dict(request.headers), timeout=60).raise_for_status()
+            other()
+            return status, {}, b"{}"
+        if action in (request.method, request.headers.get("X-Amz-Target", "").removeprefix("AWSGlue.")):
+            proxy.reset()
+            request.reply, request.hold = (lose, request.hold) if status else (None, other)
+
+    with StoreProxy(int(url.rpartition(":")[2])) as proxy:
+        proxy.reset(rule)
+        t.lake.catalog("proxied", {"type": "iceberg", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": proxy.url} if rest
+                       else t.lake.glue_keys | {"aws.glue.endpoint": proxy.url})
+        try:
+            yield f"proxied.d.{t.short}"
+            assert proxy.rule is not rule
+        finally:
+            proxy.shutdown()
+            t.lake.sql("DROP CATALOG proxied")
+
+
+def test_another_writer_is_faster(lake):
+    t = Table(lake, "rest", "overtaken", "(k INT, v INT)")
+
+    def add_and_drop():
+        t.load().update_schema().add_column("theirs", LongType()).commit()
+        t.load().update_schema().delete_column("theirs").commit()
+    with disturbed(t, "POST", add_and_drop) as name:
+        lake.sql(f"ALTER TABLE {name} ADD COLUMN ours INT")
+    assert t.columns()[-1] == (4, "ours", "int")
+    with disturbed(t, "POST", lambda: t.load().update_spec().add_identity("v").commit()) as name:
+        lake.refused(f"ALTER TABLE {name} DROP COLUMN v", "partition spec")
+
+
+@pytest.mark.parametrize(("catalog", "action", "status"), [("rest", "POST", 504), ("rest", "POST", 409), ("glue", "UpdateTable", 500)])
+def test_a_lost_answer(lake, catalog, action, status):
+    t = Table(lake, catalog, f"lost{status}", "AS SELECT 1 a, 2 b")
+    with disturbed(t, action, status=status) as name:
+        lake.sql(f"ALTER TABLE {name} RENAME COLUMN a TO c, RENAME COLUMN b TO a, RENAME COLUMN c TO b")
+    assert [column[:2] for column in t.columns()] == [(1, "b"), (2, "a")]
+    with disturbed(t, action, status=status) as name:
+        lake.sql(f"ALTER TABLE {name} RENAME found{status}")
+    assert Table(lake, catalog, f"found{status}").rows() == [(1, 2)]
+    assert not lake.judges[catalog].table_exists(f"d.{t.short}")
+
+
+def test_an_unknown_outcome_is_not_repeated(lake):
+    t = Table(lake, "rest", "unknown", "(k INT)")
+    with disturbed(t, "POST", lambda: t.load().update_schema().rename_column("n", "m").commit(), 504) as name:
+        lake.refused(f"ALTER TABLE {name} ADD COLUMN n INT", "not known")
+    assert [column[1] for column in t.columns()] == ["k", "m"]
+
+
+def test_glue_loses_no_commit(lake):
+    """Unlike moto, the double checks VersionId, and each request's shape."""
+    with AwsDouble(lambda *_: {}) as aws:
+        lake.catalog("doubled", lake.glue_keys | {"aws.glue.endpoint": aws.url, "aws.glue.region": GLUE_REGION})
+        lake.sql("CREATE TABLE doubled.d.t AS SELECT 1 k")
+        answer = aws.rule
+        for action, change, name in (("UpdateTable", "ADD COLUMN v INT COMMENT 'new'", "t"), ("CreateTable", "RENAME u", "u")):
+            def rule(request, action=action):
+                answer(request)
+                if request.headers["X-Amz-Target"].endswith(action):
+                    aws.reset(answer)
+                    lake.sql("INSERT INTO doubled.d.t (k) VALUES (1)")
+            before = lake.scalar("SELECT count(*) FROM doubled.d.t")
+            aws.reset(rule)
+            lake.sql(f"ALTER TABLE doubled.d.t {change}")
+            assert lake.sql(f"SELECT count(*), count(v) FROM doubled.d.{name}") == ((before + 1, 0),)
+        aws.faults["UpdateTable"].append(("AccessDenied", False))
+        lake.refused("ALTER TABLE doubled.d.u RENAME w", "AccessDenied")
+        assert (lake.sql("SHOW TABLES FROM doubled.d"), aws.violations) == ((("u",),), [])
+        aws.shutdown()
+
+
+def test_privileges(lake):
+    t = Table(lake, "rest", "granted", "AS SELECT 1 k")
+    lake.sql("CREATE TABLE rest.d.toms (k INT)")
+    lake.sql("GRANT SELECT ON TABLE d.toms TO tom", database="rest.d")
+    lake.sql("DROP TABLE rest.d.toms")
+    t.refuses("ADD COLUMN v INT", 5203, user="tom")
+    lake.sql("GRANT ALTER ON TABLE d.granted TO tom", database="rest.d")
+    t.alter("ADD COLUMN v INT", user="tom")
+    t.refuses("RENAME toms", 5203, "SELECT", user="tom")
+    t.alter("RENAME regranted", user="tom")
+
+
+def protected(lake, name):
+    t = Table(lake, "rest", name, "(entity STRING, pay INT, other STRING)")
+    t.insert("('DE', 1, 'FR'), ('FR', 2, 'DE')")
+    t.alter("ADD ROW ACCESS POLICY default_catalog.p.domestic ON (entity), MODIFY COLUMN pay SET MASKING POLICY default_catalog.p.no_pay")
+    return t
+
+
+def test_policies_follow_columns(lake):
+    t = protected(lake, "salaries")
+    assert t.seen() == (("DE", None, "FR"),)
+    for change in "RENAME COLUMN pay TO p", "ADD COLUMN n INT", "SET ('a' = 'b')":
+        t.refuses(change, 1142, user="mia")
+    for change in "DROP COLUMN pay", "DROP COLUMN entity", "MODIFY COLUMN pay BIGINT", "RENAME COLUMN pay TO p, DROP COLUMN p":
+        t.refuses(change, "policy p.")
+    t.alter("RENAME COLUMN entity TO country, RENAME COLUMN pay TO salary", "RENAME COLUMN other TO entity")
+    assert t.seen("country, salary, entity") == (("DE", None, "FR"),)
+    lake.sql(f"DROP TABLE {t.name}")
+    lake.sql(f"CREATE TABLE {t.name} AS SELECT 'DE' country, 1 salary, 2 pay, 'FR' entity UNION ALL SELECT 'FR', 3, 4, 'DE'")
+    assert t.seen() == (("DE", None, 2, "FR"),)
+    t.alter("RENAME COLUMN salary TO x, RENAME COLUMN pay TO salary, RENAME COLUMN x TO pay")
+    assert t.seen("pay, salary") == ((None, None),)
+
+
+def test_policies_follow_a_table_and_stay_with_its_name(lake):
+    t, backup = protected(lake, "payroll"), Table(lake, "rest", "payroll_backup")
+    new = Table(lake, "rest", "payroll_new", "AS SELECT 'DE' entity, 5 pay UNION ALL SELECT 'FR', 6")
+    t.refuses("RENAME payroll_new", 1050)
+    assert len(new.seen()) == 2
+    t.load().update_schema().rename_column("pay", "salary").commit()
+    t.alter("RENAME payroll_backup", user="mia")
+    new.alter("RENAME payroll", user="mia")
+    assert (backup.seen("entity, salary"), t.seen()) == ((("DE", None),), (("DE", None),))
+    assert set(lake.sql("SELECT ref_object_name, ref_object_type, is_inherited FROM information_schema.policy_references "
+                        "WHERE ref_object_name LIKE 'payroll%'")) == {("payroll", "TABLE", "YES"), ("payroll_backup", "TABLE", "NO")}
+
+
+def test_a_materialized_view_notices_a_replaced_column(lake):
+    t = Table(lake, "folder", "summed", "AS SELECT 1 k, CAST(5 AS INT) v")
+    query = f"SELECT k, sum(v) total FROM {t.name} GROUP BY k"
+    lake.sql(f"CREATE MATERIALIZED VIEW p.sums REFRESH MANUAL AS {query}")
+    lake.sql("REFRESH MATERIALIZED VIEW p.sums WITH SYNC MODE")
+    assert lake.sql(query) == ((1, 5),)
+    t.alter("DROP COLUMN v, ADD COLUMN v INT")
+    assert lake.sql(query) == ((1, None),)
+    lake.sql("REFRESH MATERIALIZED VIEW p.sums WITH SYNC MODE")
+    assert lake.sql("SELECT * FROM p.sums") == ((1, None),)
+
+
+def test_other_fes_drop_their_caches(lake):
+    with Quorum(fes=1, be=1) as q:
+        q.add_fe(1, "OBSERVER")
+        q.sql(f"CREATE EXTERNAL CATALOG rest PROPERTIES ({properties(lake.keys)}, 'type' = 'iceberg', 'iceberg.catalog.type' = 'rest', "
+              f"'iceberg.catalog.uri' = 'http://127.0.0.1:{lake.rest_port}', 'iceberg_table_cache_refresh_interval_sec' = '3600')")
+        t, query = Table(lake, "rest", "shared", "AS SELECT 1 k"), "SELECT * FROM rest.d.shared"
+        q.wait("the observer reads it", lambda: succeeds(lambda: q.sql(query, fe=1)))
+        for statement, rows in ((f"ALTER TABLE {t.name} ADD COLUMN v INT", ((1, None),)),):
+            assert q.sql(query, fe=1) == q.sql(query, fe=1) != rows
+            q.sql(statement)
+            q.wait("the observer has the change", lambda rows=rows: q.sql(query, fe=1) == rows)
+        q.sql(f"ALTER TABLE {t.name} RENAME unshared")
+        q.wait("the observer misses the table", lambda: not succeeds(lambda: q.sql(query, fe=1)))

@@ -1,0 +1,15 @@
+/* Changes of an Iceberg table's columns, properties and name.
+ *
+ * Thread: the statement's. Errors: lake.h's; -EINPROGRESS: it is not known whether the change was committed. */
+#pragma once
+
+#include "engine/catalog/lake/lake.h"
+
+/* Applies the steps in one commit, to the table as it is by then.
+ * steps: alter_table's add, drop, rename, modify, comment and set (catalog/state/command.h).
+ * pinned: [{id, by, promotable, renamable}…], the columns that cannot be dropped. `by` names their user. */
+int lake_alter(struct lake_table *t, const json_t *steps, const json_t *pinned);
+
+/* Fails if lake_rename() is known to. -EEXIST: the name is taken. */
+int lake_check_rename(struct lake_table *t, const char *to);
+int lake_rename(struct lake_table *t, const char *to);

@@ -1,0 +1,15 @@
+/* Declared columns as Iceberg and its metastores write them. FIELDs (formats/field.h) limit the depth.
+ *
+ * Thread: plain values. */
+#pragma once
+
+#include <jansson.h>
+
+#include "lib/base/err.h"
+
+/* The FIELD, without IDs, of {name, declared, nullable, comment?}. -ENOTSUP: Iceberg has no such type. */
+int lake_field_of_column(const json_t *column, json_t **ret, struct err *err);
+/* The type of such a FIELD in a schema. Nested fields get the IDs after *last_id, consecutive within one type. */
+json_t *lake_iceberg_type(const json_t *field, int *last_id);
+/* The `columns` of a TABLE (metastore.h). */
+json_t *lake_hive_columns(const json_t *fields);

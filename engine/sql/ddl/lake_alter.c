@@ -1,0 +1,192 @@
+#include "engine/sql/ddl/lake_alter.h"
+
+#include <errno.h>
+
+#include "engine/catalog/lake/iceberg_alter.h"
+#include "engine/sql/ddl/policies.h"
+#include "engine/sql/session/authorize.h"
+#include "engine/sql/session/warnings.h"
+#include "engine/sql/write/protected.h"
+#include "lib/data/json.h"
+
+static int check_supported(const struct sql_statement *st, struct err *err)
+{
+	const char *what = NULL;
+	if (st->materialized)
+		what = "ALTER MATERIALIZED VIEW";
+	else if (st->swap || st->compact)
+		what = st->swap ? "SWAP WITH" : "COMPACT";
+	else if (st->partitions || st->names.n || st->where.p || st->temporary)
+		what = "A change of single partitions";
+	DATA_EACH(step, st->steps) {
+		const json_t *column = json_object_get(step, "column");
+		if (json_object_get(step, "index") || json_object_get(step, "order"))
+			what = "An index or a sort key";
+		else if (json_object_get(step, "field"))
+			what = "ADD FIELD or DROP FIELD";
+		else if (json_object_get(column, "default") ||
+		         data_get_bool(step, "names_default", false))
+			what = "DEFAULT or AUTO_INCREMENT";
+		else if (json_object_get(column, "generated") ||
+		         json_object_get(column, "aggregate") ||
+		         data_get_bool(column, "key", false))
+			what = "A generated, aggregated or key column";
+	}
+	return what ? err_set(err, SQL_ERR(1235), "%s is not supported in an external catalog",
+	                      what)
+	            : 0;
+}
+
+/* Opens the table as it is now, not as it is cached. */
+static int reopen(struct sql_external *x)
+{
+	const struct lake_name name = sql_external_name(x);
+	lake_close(TAKE_PTR(x->table));
+	lake_forget(x->server->lake, lake_id(&name));
+	return sql_external_result(x, lake_open(x->server->lake, &x->m, &name, &x->table));
+}
+
+/* Makes every FE drop what it has cached for the name. The command changes nothing, but FEs record the names that commands touch. */
+static void announce(struct sql_session *s, const char *db, const char *name)
+{
+	struct err err = ERR_INIT;
+	autofree char *key = meta_external_policies_key(db, name);
+	if (sql_session_submit(s, META_REDEFINE,
+	                       json_pack("{s:s, s:s, s:b, s:{}}", "kind", META_EXTERNAL_POLICIES,
+	                                 "name", key, "if_exists", 1, "is"),
+	                       &err) < 0)
+		sql_warn(s, 1105,
+		         "Other FEs may use the earlier metadata of '%.200s' until it expires: "
+		         "%.200s",
+		         name, err.msg);
+}
+
+/* == columns and properties ================================================================================== */
+static bool has_step(const json_t *steps, const char *action)
+{
+	DATA_EACH(step, steps)
+		if (data_is(step, "do", action))
+			return true;
+	return false;
+}
+
+/* The attachments have field IDs, so they protect the renamed columns even if this fails. */
+static void follow_columns(struct sql_session *s, struct sql_external *x, const json_t *names)
+{
+	int rc = reopen(x);
+	DATA_EACH(name, names)
+		if (rc == 0)
+			rc = sql_policies_follow_columns(s, data_text(name, "db"),
+			                                 data_text(name, "name"), x->table,
+			                                 x->m.err);
+	if (rc < 0)
+		sql_warn(s, 1105,
+		         "Policies are still attached under the earlier names of their columns: "
+		         "%.300s",
+		         x->m.err->msg);
+}
+
+static int alter(struct sql_session *s, const struct sql_statement *st, struct sql_external *x,
+                 const json_t *names, struct err *err)
+{
+	_cleanup_json_ json_t *pinned = json_array(), *steps = json_array();
+	const bool renames = has_step(st->steps, "rename"),
+		   reshapes =
+			   renames || has_step(st->steps, "drop") || has_step(st->steps, "modify");
+	DATA_EACH(name, reshapes && x->table->metadata ? names : NULL)
+		if (sql_policies_pin_external(s, data_text(name, "db"), data_text(name, "name"),
+		                              x->table, pinned, err) < 0)
+			return err->code;
+	json_array_extend(steps, st->steps);
+	if (st->comment &&
+	    json_array_append_new(steps, json_pack("{s:s, s:{s:s}}", "do", "set", "properties",
+	                                           "comment", st->comment)) < 0)
+		return err_set(err, SQL_ERR(1064), "The comment is not valid UTF-8");
+	const int rc = sql_external_result(x, lake_alter(x->table, steps, pinned));
+	if (rc == 0 && renames && json_array_size(pinned))
+		follow_columns(s, x, names);
+	return rc;
+}
+
+/* == RENAME ================================================================================================== */
+/* Grants in an external catalog belong to names. ALTER must not let a user move a table under their other grants. */
+static int check_no_gain(struct sql_session *s, const char *db, const char *from, const char *to,
+                         struct err *err)
+{
+	static const uint64_t rights[] = { META_MAY(SELECT), META_MAY(INSERT), META_MAY(UPDATE),
+		                           META_MAY(DELETE), META_MAY(DROP) };
+	for (size_t i = 0; i < ARRAY_LEN(rights); i++)
+		if (sql_may(s, META_ON_ANY, db, to, rights[i], &(struct err)ERR_INIT) == 0 &&
+		    sql_may(s, META_ON_ANY, db, from, rights[i], err) < 0)
+			return err->code;
+	return 0;
+}
+
+/* The new name has the policies before it has the table. It gets them again afterwards, in case one was attached meanwhile. */
+static int rename_table(struct sql_session *s, struct sql_external *x, const char *name,
+                        struct err *err)
+{
+	_cleanup_(sql_external_freep) struct sql_external *to = NULL;
+	_cleanup_json_ json_t *pinned = json_array();
+	if (strstr(name, META_IN))
+		return err_set(err, SQL_ERR(1103), "Incorrect table name");
+	if (check_no_gain(s, x->db, x->name, name, err) < 0 ||
+	    sql_external_visit(s->server, x->db, name, &to, err) < 0)
+		return err->code;
+	int rc = lake_check_rename(x->table, to->stored_name);
+	if (rc == -EEXIST)
+		return err_set(err, SQL_ERR(1050), "Table '%s' already exists", name);
+	if (sql_external_result(x, rc) < 0)
+		return err->code;
+	/* Names that differ only in case share their attachments. */
+	const bool moves = strcasecmp(x->name, name) != 0;
+	if (sql_policies_pin_external(s, x->db, x->name, x->table, pinned, err) < 0 ||
+	    (moves && sql_policies_copy_external(s, x->db, x->name, name, err) < 0))
+		return err->code;
+	rc = sql_external_result(x, lake_rename(x->table, to->stored_name));
+	announce(s, x->db, name);
+	if (rc < 0 && rc != -ETIMEDOUT && moves)
+		(void)sql_policies_external_vacated(s, x->db, name, &(struct err)ERR_INIT);
+	if (rc < 0 || !moves)
+		return rc;
+	if (sql_policies_copy_external(s, x->db, x->name, name, err) < 0 ||
+	    sql_policies_external_created(s, x->db, name, NULL, err) < 0 ||
+	    sql_policies_external_vacated(s, x->db, x->name, err) < 0)
+		sql_warn(s, 1105,
+		         "The table was renamed; check its policies in "
+		         "information_schema.policy_references: %.300s",
+		         err->msg);
+	return 0;
+}
+
+/* == the statement =========================================================================================== */
+static bool is_killed(void *session)
+{
+	return ((struct sql_session *)session)->killed;
+}
+
+int sql_lake_alter(struct sql_session *s, const struct sql_statement *st, struct sql_external *x,
+                   struct err *err)
+{
+	x->m.wait.should_stop = is_killed;
+	x->m.wait.arg = s;
+	if (check_supported(st, err) < 0 || reopen(x) < 0)
+		return err->code;
+	/* A resource link has the policies of its target too. */
+	_cleanup_json_ json_t *target = sql_external_target(x),
+			      *names = json_pack("[{s:s, s:s}, O*]", "db", x->db, "name", x->name,
+	                                         target);
+	if (target &&
+	    sql_protected_read(s, data_text(target, "db"), data_text(target, "name"), err) < 0)
+		return err->code;
+	int rc = 0;
+	if (st->kind == SQL_STATEMENT_TRUNCATE_TABLE)
+		rc = sql_external_result(x, err_set(err, -ENOTSUP, "TRUNCATE is not supported"));
+	else if (st->other)
+		rc = rename_table(s, x, st->other, err);
+	else
+		rc = alter(s, st, x, names, err);
+	DATA_EACH(name, rc == 0 || rc == -ETIMEDOUT ? names : NULL)
+		announce(s, data_text(name, "db"), data_text(name, "name"));
+	return rc;
+}
