@@ -133,6 +133,8 @@ def test_equality_deletes(lake):
     lake.refused(f"ALTER TABLE {t.name} DROP COLUMN account", "equality deletes")
     lake.sql(f"ALTER TABLE {t.name} DROP COLUMN book, CHANGE account id BIGINT")
     assert lake.sql(f"SELECT id, cents FROM {t.name}") == ((2, 2),)
+    lake.sql(f"TRUNCATE TABLE {t.name}")
+    lake.sql(f"ALTER TABLE {t.name} DROP COLUMN id")
 
 
 def test_name_mapping(lake):
@@ -181,6 +183,31 @@ def test_rename(lake, catalog):
     model.insert("(4, 5)")
     assert (model.rows(), backup.rows()) == ([(2, 3), (4, 5)], [(1,)])
     assert not lake.judges[catalog].table_exists("d.model_new")
+
+
+@pytest.mark.parametrize("catalog", CATALOGS)
+def test_truncate(lake, catalog):
+    t = Table(lake, catalog, "emptied", "(k INT, day DATE) PARTITION BY month(day)")
+    truncate = f"TRUNCATE TABLE {t.name}"
+    lake.sql(truncate)
+    t.insert("(1, '2026-01-01'), (2, '2026-01-02'), (3, '2026-02-01')")
+    lake.sql(f"DELETE FROM {t.name} WHERE k = 1")
+    if catalog == "rest":
+        t.load().update_spec().add_identity("k").commit()
+    t.insert("(4, '2026-03-01')")
+    full = t.load().current_snapshot().snapshot_id
+    lake.refused(f"{truncate} PARTITION (p)", 1235)
+    assert len(t.rows()) == 3
+    lake.sql(truncate)
+    table = t.load()
+    head = table.current_snapshot()
+    assert (t.rows(), head.summary.operation.value, head.summary["total-records"], head.summary["total-delete-files"]) == (
+        [], "delete", "0", "0")
+    statuses = [entry.status.name for m in head.manifests(table.io) for entry in m.fetch_manifest_entry(table.io, discard_deleted=False)]
+    assert (statuses, len(table.scan(snapshot_id=full).to_arrow())) == (["DELETED"] * 3, 3)
+    lake.sql(truncate)
+    t.insert("(5, NULL)")
+    assert t.rows() == [(5, None)]
 
 
 def test_a_folder_catalog_cannot_rename(lake):
@@ -256,6 +283,16 @@ def test_an_unknown_outcome_is_not_repeated(lake):
     assert [column[1] for column in t.columns()] == ["k", "m"]
 
 
+def test_truncate_beside_an_insert(lake):
+    t = Table(lake, "rest", "raced", "AS SELECT 1 k")
+    with disturbed(t, "POST", lambda: t.insert("(2)")) as name:
+        lake.sql(f"TRUNCATE TABLE {name}")
+    assert t.load().scan().count() == 0
+    with disturbed(t, "POST", lambda: t.insert("(3)"), 504) as name:
+        lake.sql(f"TRUNCATE TABLE {name}")
+    assert t.rows() == [(3,)]
+
+
 def test_glue_loses_no_commit(lake):
     """Unlike moto, the double checks VersionId, and each request's shape."""
     with AwsDouble(lambda *_: {}) as aws:
@@ -286,6 +323,7 @@ def test_privileges(lake):
     t.refuses("ADD COLUMN v INT", 5203, user="tom")
     lake.sql("GRANT ALTER ON TABLE d.granted TO tom", database="rest.d")
     t.alter("ADD COLUMN v INT", user="tom")
+    lake.refused(f"TRUNCATE TABLE {t.name}", 5203, "DELETE", user="tom")
     t.refuses("RENAME toms", 5203, "SELECT", user="tom")
     t.alter("RENAME regranted", user="tom")
 
@@ -302,6 +340,7 @@ def test_policies_follow_columns(lake):
     assert t.seen() == (("DE", None, "FR"),)
     for change in "RENAME COLUMN pay TO p", "ADD COLUMN n INT", "SET ('a' = 'b')":
         t.refuses(change, 1142, user="mia")
+    lake.refused(f"TRUNCATE TABLE {t.name}", 1142, user="mia")
     for change in "DROP COLUMN pay", "DROP COLUMN entity", "MODIFY COLUMN pay BIGINT", "RENAME COLUMN pay TO p, DROP COLUMN p":
         t.refuses(change, "policy p.")
     t.alter("RENAME COLUMN entity TO country, RENAME COLUMN pay TO salary", "RENAME COLUMN other TO entity")
@@ -326,6 +365,23 @@ def test_policies_follow_a_table_and_stay_with_its_name(lake):
                         "WHERE ref_object_name LIKE 'payroll%'")) == {("payroll", "TABLE", "YES"), ("payroll_backup", "TABLE", "NO")}
 
 
+def test_a_resource_link_has_the_policies_of_its_target(lake):
+    with AwsDouble(lambda *_: {}) as aws:
+        lake.catalog("linking", lake.glue_keys | {"aws.glue.endpoint": aws.url, "aws.glue.region": GLUE_REGION})
+        aws.register({"Name": "link", "TargetTable": {"DatabaseName": "d", "Name": "target"}})
+        for statement in ("CREATE TABLE target AS SELECT 'FR' entity, 'DE' other", "GRANT ALL ON ALL TABLES IN DATABASE d TO mia",
+                          "ALTER TABLE target ADD ROW ACCESS POLICY default_catalog.p.domestic ON (entity)"):
+            lake.sql(statement, database="linking.d")
+        for statement in "TRUNCATE TABLE link", "ALTER TABLE link ADD COLUMN n INT":
+            lake.refused(statement, 1142, user="mia", database="linking.d")
+        lake.refused("ALTER TABLE linking.d.link DROP COLUMN entity", "policy p.domestic")
+        lake.refused("ALTER TABLE linking.d.link RENAME free", "resource link")
+        lake.sql("ALTER TABLE linking.d.link RENAME COLUMN entity TO country, RENAME COLUMN other TO entity")
+        for name in "link", "target":
+            assert lake.sql(f"SELECT country FROM linking.d.{name}", user="mia") == ()
+        aws.shutdown()
+
+
 def test_a_materialized_view_notices_a_replaced_column(lake):
     t = Table(lake, "folder", "summed", "AS SELECT 1 k, CAST(5 AS INT) v")
     query = f"SELECT k, sum(v) total FROM {t.name} GROUP BY k"
@@ -345,7 +401,7 @@ def test_other_fes_drop_their_caches(lake):
               f"'iceberg.catalog.uri' = 'http://127.0.0.1:{lake.rest_port}', 'iceberg_table_cache_refresh_interval_sec' = '3600')")
         t, query = Table(lake, "rest", "shared", "AS SELECT 1 k"), "SELECT * FROM rest.d.shared"
         q.wait("the observer reads it", lambda: succeeds(lambda: q.sql(query, fe=1)))
-        for statement, rows in ((f"ALTER TABLE {t.name} ADD COLUMN v INT", ((1, None),)),):
+        for statement, rows in ((f"ALTER TABLE {t.name} ADD COLUMN v INT", ((1, None),)), (f"TRUNCATE TABLE {t.name}", ())):
             assert q.sql(query, fe=1) == q.sql(query, fe=1) != rows
             q.sql(statement)
             q.wait("the observer has the change", lambda rows=rows: q.sql(query, fe=1) == rows)

@@ -467,11 +467,12 @@ def test_a_session_in_a_catalog_leaves_tables_of_the_same_name_alone(lake):
             assert list(c.fetchall()) == want, statement
     lake.sql("DELETE FROM twin WHERE k < 3", database="folder.d")
     assert lake.sql("SELECT * FROM d.twin, d.far") == ((1, 11, 3),)
-    for statement in "TRUNCATE TABLE d.twin", "DROP TABLE twin":
-        lake.refused(statement, 1235, database="folder.d")
+    lake.refused("DROP TABLE twin", 1235, database="folder.d")
     answer = requests.post(f"http://127.0.0.1:{lake.http_port}/api/v1/catalogs/folder/databases/d/sql", auth=("root", ""),
                            json={"query": "SELECT max(v) FROM twin"}, timeout=120)
     assert {"data": [3]} in map(json.loads, answer.text.splitlines())
+    lake.sql("TRUNCATE TABLE d.twin", database="folder.d")
+    assert lake.sql("SELECT * FROM d.twin, d.far") == ((1, 11, None),)
 
 
 def test_rights_and_secrets(lake):

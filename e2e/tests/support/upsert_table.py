@@ -100,6 +100,7 @@ class Upserts:
         self.snapshots.append({"snapshot-id": snapshot, "schema-id": schema, "manifest-list": listed})
         self.pending, self.sequence, self.version = [], snapshot + 1, self.version + 1
         self.put(f"metadata/v{self.version}.metadata.json", json.dumps({
-            "format-version": 2, "current-schema-id": schema, "current-snapshot-id": snapshot, "schemas": self.schemas,
+            "format-version": 2, "location": f"s3://lake/{self.key}",
+            "current-schema-id": schema, "current-snapshot-id": snapshot, "schemas": self.schemas,
             "snapshots": self.snapshots, "partition-specs": SPECS}).encode())
         return snapshot

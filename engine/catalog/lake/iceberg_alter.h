@@ -1,4 +1,4 @@
-/* Changes of an Iceberg table's columns, properties and name.
+/* Changes of an Iceberg table's columns, properties and name, and TRUNCATE.
  *
  * Thread: the statement's. Errors: lake.h's; -EINPROGRESS: it is not known whether the change was committed. */
 #pragma once
@@ -13,3 +13,6 @@ int lake_alter(struct lake_table *t, const json_t *steps, const json_t *pinned);
 /* Fails if lake_rename() is known to. -EEXIST: the name is taken. */
 int lake_check_rename(struct lake_table *t, const char *to);
 int lake_rename(struct lake_table *t, const char *to);
+
+/* iceberg_append.c: commits a snapshot without files. */
+int lake_truncate(struct lake_table *t);

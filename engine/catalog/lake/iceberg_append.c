@@ -1,6 +1,7 @@
 /* New files become a snapshot: more manifests beside those of whatever snapshot is the current one by then. */
 #include "engine/catalog/lake/iceberg_append.h"
 
+#include "engine/catalog/lake/iceberg_alter.h"
 #include "lib/base/fd.h"
 
 enum {
@@ -96,7 +97,7 @@ int lake_output(struct lake_table *t, json_t **ret)
 /* Other writers validate by this word. */
 static const char *operation_of(const struct lake_commit *c)
 {
-	const bool deletes = c->deletes.files || c->removed;
+	const bool deletes = c->deletes.files || c->removed || c->truncates;
 	if (c->replacing || (deletes && c->data.files))
 		return "overwrite";
 	return deletes ? "delete" : "append";
@@ -131,9 +132,11 @@ static json_t *summary_of(const struct lake_commit *c, const struct lake_rewrite
 			          names[i], (uint64_t)less[i]);
 		if (more[i])
 			set_count(summary, "added", names[i], (uint64_t)more[i]);
-		if (!parent ||
-		    str_to_u64(str_of(data_text(json_object_get(parent, "summary"), total)),
-		               &before) == 0)
+		if (c->truncates)
+			set_count(summary, "total", names[i], 0);
+		else if (!parent ||
+		         str_to_u64(str_of(data_text(json_object_get(parent, "summary"), total)),
+		                    &before) == 0)
 			set_count(summary, "total", names[i],
 			          before + (uint64_t)more[i] - (uint64_t)less[i]);
 	}
@@ -160,7 +163,7 @@ static int try_commit(struct lake_commit *c, const json_t *table)
 		   now = lake_commit_time(next);
 	struct lake_rewrite rewrite = { c->t, c->id, sequence, .replacing = c->replacing,
 		                        .removed = c->removed };
-	int rc = lake_rewrite(&rewrite, parent, list);
+	int rc = (c->truncates ? lake_rewrite_as_empty : lake_rewrite)(&rewrite, parent, list);
 	DATA_EACH(listed, c->manifests) {
 		json_object_update_new(listed, json_pack("{s:I, s:I}", LIST_SEQUENCE, sequence,
 		                                         LIST_LEAST_SEQUENCE, sequence));
@@ -292,4 +295,14 @@ int lake_append(struct lake_table *t, const json_t *output, const json_t *object
 	c.replacing = overwrite ? objects : NULL;
 	const int rc = lake_commit_add_data(&c, output, objects);
 	return rc < 0 || (!c.data.files && !overwrite) ? rc : lake_commit_run(&c);
+}
+
+/* It has read nothing, so it removes whatever the table has by then and cannot conflict. */
+int lake_truncate(struct lake_table *t)
+{
+	if (check_writable(t, false) < 0 || lake_take_write_keys(t) < 0)
+		return t->m->err->code;
+	_cleanup_(lake_commit_release) struct lake_commit c = lake_commit_of(t);
+	c.truncates = true;
+	return t->snapshot ? lake_commit_run(&c) : 0;
 }

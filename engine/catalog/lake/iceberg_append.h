@@ -13,6 +13,7 @@ struct lake_commit {
 	json_t *manifests;                 /* the new ones, as a list has them */
 	struct lake_totals data, deletes;  /* of their files */
 	const json_t *replacing, *removed; /* as in struct lake_rewrite */
+	bool truncates;
 	/* Not NULL: called before each attempt, with the table's metadata and snapshot by then. It may return LAKE_CONFLICT. */
 	int (*validate)(const void *arg, const struct lake_table *now);
 	const void *arg;

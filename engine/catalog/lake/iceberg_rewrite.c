@@ -180,3 +180,47 @@ int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list)
 		rc = take_over(&w, json_array_get(changed, i), read.v[i]);
 	return rc < 0 ? rc : flush(&w);
 }
+
+/* Marks the files of the data manifests of one spec as deleted, in new manifests of that spec. */
+static int remove_all(struct lake_rewrite *r, const json_t *old, int64_t spec, json_t *list)
+{
+	const struct lake_table *t = r->t;
+	_cleanup_json_ json_t *metadata = json_copy((json_t *)t->metadata), *chosen = json_array(),
+			      *partitions = json_object(), *entries = json_array();
+	_cleanup_lake_items_ lake_items read = { 0 };
+	DATA_EACH(listed, old)
+		if (is_data(listed) && data_get_int(listed, LIST_SPEC, 0) == spec)
+			json_array_append(chosen, listed);
+	bool writable = true;
+	DATA_EACH(f, lake_spec(t, spec))
+		writable &= lake_transform(t, f).kind != DATUM_UNKNOWN;
+	if (writable) /* take_over() drops a manifest of any other spec */
+		json_object_set_new(metadata, "default-spec-id", json_integer(spec));
+	struct lake_table in_spec = *t;
+	in_spec.metadata = metadata;
+	struct rewriter w = { r,
+		              partitions,
+		              .everything = true,
+		              .list = list,
+		              .entries = entries,
+		              .target = MANIFEST_BYTES };
+	r->t = &in_spec;
+	int rc = lake_whole_manifests(t, chosen, &read);
+	for (size_t i = 0; rc == 0 && i < read.n; i++)
+		rc = take_over(&w, json_array_get(chosen, i), read.v[i]);
+	if (rc == 0)
+		rc = flush(&w);
+	r->t = t;
+	return rc;
+}
+
+/* Other writers detect a conflict by the entries of deleted data files. Delete files have nothing left to apply to. */
+int lake_rewrite_as_empty(struct lake_rewrite *r, const json_t *parent, json_t *list)
+{
+	_cleanup_json_ json_t *old = NULL;
+	int rc = lake_manifest_list(r->t, parent, &old);
+	DATA_EACH(spec, json_object_get(r->t->metadata, "partition-specs"))
+		if (rc == 0)
+			rc = remove_all(r, old, data_get_int(spec, "spec-id", 0), list);
+	return rc;
+}

@@ -230,6 +230,8 @@ struct lake_rewrite {
 	int64_t files, rows, bytes; /* set: of the removed data files */
 };
 int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list /* appended to */);
+/* The same for a snapshot that removes all files. */
+int lake_rewrite_as_empty(struct lake_rewrite *r, const json_t *parent, json_t *list);
 const char *lake_property(const struct lake_table *t, const char *name); /* "": absent */
 int64_t lake_number(const struct lake_table *t, const char *name,
                     int64_t absent /* also if it is not positive */);

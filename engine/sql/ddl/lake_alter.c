@@ -181,7 +181,7 @@ int sql_lake_alter(struct sql_session *s, const struct sql_statement *st, struct
 		return err->code;
 	int rc = 0;
 	if (st->kind == SQL_STATEMENT_TRUNCATE_TABLE)
-		rc = sql_external_result(x, err_set(err, -ENOTSUP, "TRUNCATE is not supported"));
+		rc = sql_external_result(x, lake_truncate(x->table));
 	else if (st->other)
 		rc = rename_table(s, x, st->other, err);
 	else

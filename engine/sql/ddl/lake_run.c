@@ -294,8 +294,7 @@ static int change(struct sql_session *s, const struct sql_statement *st, struct 
 		if (st->kind == SQL_STATEMENT_DROP_TABLE && !st->materialized)
 			return drop_table(s, st, m, name);
 		return err_set(m->err, -ENOTSUP,
-		               "this statement is not supported in an external catalog: SELECT, "
-		               "INSERT, ALTER TABLE, CREATE TABLE, DROP TABLE and DROP VIEW are");
+		               "this statement is not supported in an external catalog");
 	}
 }
 
