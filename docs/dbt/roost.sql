@@ -64,6 +64,11 @@
 {# == Incremental strategies. The adapter's default appends, or with a unique_key upserts into a Primary Key table. == #}
 {% macro starrocks__validate_get_incremental_strategy(config) %}
   {% set strategy = config.get('incremental_strategy') %}
+  {% set is_iceberg = (config.get('catalog') or target.catalog or 'default_catalog') != 'default_catalog' %}
+  {% if is_iceberg and strategy == 'merge' %}{{ return('merge_rows') }}{% endif %}
+  {% if is_iceberg and strategy == 'delete+insert' and is_incremental() %}
+    {% do exceptions.raise_compiler_error('On an Iceberg table, delete+insert would be two commits; use the merge strategy') %}
+  {% endif %}
   {% for option in ['merge_update_columns', 'merge_exclude_columns', 'incremental_predicates', 'predicates']
      if strategy == 'merge' and config.get(option) %}
     {% do exceptions.raise_compiler_error('The merge strategy replaces whole rows by their key, and does not support ' ~ option) %}
@@ -110,6 +115,21 @@
   {% endif %}
   {% do run_query(get_insert_into_sql(args.target_relation, args.temp_relation, args.dest_columns)) %}
   {{ return('COMMIT') }}
+{% endmacro %}
+
+{# On Iceberg, DELETE and INSERT would be two commits. dbt's own MERGE leaves the inserted columns unqualified, which is ambiguous. #}
+{% macro get_incremental_merge_rows_sql(args) %}
+  {% set key = config.get('unique_key') %}
+  {% if not key %}{{ return(get_insert_into_sql(args.target_relation, args.temp_relation, args.dest_columns)) }}{% endif %}
+  {% set columns = args.dest_columns | map(attribute='quoted') | list %}
+  {% set updated = get_merge_update_columns(config.get('merge_update_columns'), config.get('merge_exclude_columns'), args.dest_columns) %}
+  MERGE INTO {{ args.target_relation }} AS DBT_INTERNAL_DEST USING {{ args.temp_relation }} AS DBT_INTERNAL_SOURCE ON
+  {% for column in ([key] if key is string else key) %}
+    {{ 'AND' if not loop.first }} DBT_INTERNAL_SOURCE.{{ column }} = DBT_INTERNAL_DEST.{{ column }}
+  {% endfor %}
+  {% for predicate in args.incremental_predicates or [] %} AND ({{ predicate }}) {% endfor %}
+  WHEN MATCHED THEN UPDATE SET {% for column in updated %}{{ ', ' if not loop.first }}{{ column }} = DBT_INTERNAL_SOURCE.{{ column }}{% endfor %}
+  WHEN NOT MATCHED THEN INSERT ({{ columns | join(', ') }}) VALUES (DBT_INTERNAL_SOURCE.{{ columns | join(', DBT_INTERNAL_SOURCE.') }})
 {% endmacro %}
 
 {% macro starrocks__alter_column_type(relation, column_name, new_column_type) %}

@@ -1,5 +1,6 @@
 """A dbt project with StarRocks' own adapter: seeds, views, tables, incremental models, tests, documentation."""
 
+import functools
 import json
 import os
 import shutil
@@ -9,6 +10,7 @@ from decimal import Decimal
 import pymysql
 import pytest
 from engine_fixture import BUILD, REPO, Engine
+from lake_fixture import Lake
 
 PROJECT = REPO / "e2e/tests/testdata/dbt"
 
@@ -19,17 +21,19 @@ def engine():
         yield e
 
 
+def run_dbt(engine, folder, *args):
+    done = subprocess.run([BUILD / "venv-dbt/bin/dbt", "--no-use-colors", *args], cwd=folder, capture_output=True, text=True,
+                          env={**os.environ, "ROOST_PORT": str(engine.query_port), "DBT_SEND_ANONYMOUS_USAGE_STATS": "false"})
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 @pytest.fixture(scope="module")
 def dbt(engine, tmp_path_factory):
     folder = tmp_path_factory.mktemp("dbt") / "project"
     shutil.copytree(PROJECT, folder)
     shutil.copytree(REPO / "docs/dbt", folder / "history/macros")
 
-    def run(*args):
-        done = subprocess.run([BUILD / "venv-dbt/bin/dbt", "--no-use-colors", *args], cwd=folder, capture_output=True, text=True,
-                              env={**os.environ, "ROOST_PORT": str(engine.query_port), "DBT_SEND_ANONYMOUS_USAGE_STATS": "false"})
-        assert done.returncode == 0, done.stdout + done.stderr
-
+    run = functools.partial(run_dbt, engine, folder)
     run("seed")
     run("run")
     return run
@@ -147,3 +151,33 @@ def test_policies_outlast_runs(engine, dbt, tmp_path):
     assert seen("extended") == {("DE", 100)}
     with pytest.raises(pymysql.MySQLError, match="1142"):
         seen("changed")
+
+
+def test_incremental_models_on_iceberg(tmp_path):
+    shutil.copytree(REPO / "docs/dbt", tmp_path / "macros")
+    (tmp_path / "dbt_project.yml").write_text(
+        "{name: lake, version: '1.0', profile: lake, models: {+materialized: incremental, +incremental_strategy: merge}}")
+    (tmp_path / "models").mkdir()
+    models = {"synced": "unique_key='id', on_schema_change='sync_all_columns', incremental_predicates=['DBT_INTERNAL_DEST.day > 0']",
+              "appended": "unique_key=['id', 'book'], on_schema_change='append_new_columns', merge_exclude_columns=['day']"}
+    for name, config in models.items():
+        (tmp_path / f"models/{name}.sql").write_text("{{ config(" + config + ") }} select {{ var('columns') }} from source "
+                                                     "{% if is_incremental() %} where day > (select max(day) from {{ this }}) {% endif %}")
+    with Lake(be=1) as lake:
+        target = {"type": "starrocks", "host": "127.0.0.1", "port": lake.query_port, "catalog": "glue", "schema": "d", "username": "root"}
+        (tmp_path / "profiles.yml").write_text(json.dumps({"lake": {"target": "dev", "outputs": {"dev": target | {"password": ""}}}}))
+
+        def run(rows, columns, *options):
+            lake.sql(f"INSERT INTO glue.d.source VALUES {rows}")
+            run_dbt(lake, tmp_path, "run", "--vars", json.dumps({"columns": f"id, book, day, {columns}"}), *options)
+            tables = [lake.judges["glue"].load_table(f"d.{name}") for name in models]
+            return [(len(t.snapshots()), sorted(tuple(row.values()) for row in t.scan().to_arrow().to_pylist())) for t in tables]
+
+        lake.sql("CREATE TABLE glue.d.source (id INT, book STRING, day INT, cents INT)")
+        assert run("(1, 'a', 1, 10), (2, 'a', 1, 20)", "cents, 'x' as old") == [(1, [(1, "a", 1, 10, "x"), (2, "a", 1, 20, "x")])] * 2
+        euros = "cast(cents / 100 as decimal(9, 2)) as euros"
+        assert run("(2, 'a', 2, 21), (3, 'a', 2, 30)", f"cast(cents as bigint) as cents, {euros}") == [
+            (2, [(1, "a", 1, 10, None), (2, "a", 2, 21, Decimal("0.21")), (3, "a", 2, 30, Decimal("0.30"))]),
+            (2, [(1, "a", 1, 10, "x", None), (2, "a", 1, 21, "x", Decimal("0.21")), (3, "a", 2, 30, None, Decimal("0.30"))])]
+        assert [lake.sql(f"DESC glue.d.{name}")[3][1].lower() for name in models] == ["bigint", "int"]
+        assert [(snapshots, len(rows)) for snapshots, rows in run("(4, 'a', 3, 40)", "cents", "--full-refresh")] == [(1, 5)] * 2
