@@ -9,6 +9,7 @@
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/planner/query/prune/date_parse.h"
 #include "lib/base/str.h"
 #include "lib/base/vec.h"
 #include "lib/data/json.h"
@@ -477,6 +478,7 @@ void plan_prune_by(struct plan_scan *s, const json_t *condition)
 	if (search.compares)
 		keep_matching(s, condition, fewest.v, fewest.n);
 	vec_free(&fewest);
+	plan_prune_by_date_parse(s, condition);
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): AST_DEPTH_MAX */

@@ -6,6 +6,7 @@
 #include "engine/common/types/value.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/planner/query/prune/bounds.h"
+#include "engine/planner/query/prune/date_parse.h"
 #include "engine/planner/query/prune/note.h"
 #include "engine/planner/query/prune/partition.h"
 #include "engine/planner/query/prune/ranges.h"
@@ -43,7 +44,8 @@ static size_t count_remaining(const struct plan_scan *s)
 /* == constants =============================================================================================== */
 static bool is_partition_operand(const void *scan, const json_t *e)
 {
-	return plan_partition_column(scan, e, &(struct meta_condition){ 0 });
+	_cleanup_json_ json_t *parsed = plan_without_date_parse(e);
+	return plan_partition_column(scan, parsed ? parsed : e, &(struct meta_condition){ 0 });
 }
 
 static bool is_literal(const json_t *e)
