@@ -24,6 +24,8 @@ enum {
 	/* The part of STANDARD_SQL that applies to Trino's dialect. It is not stored. */
 	SQL_MODE_DATES_NEED_INTERVALS = 1024,
 	SQL_MODE_ATHENA = 2048, /* sql_dialect = 'athena': OpenX's JSON has lower-case keys */
+	SQL_MODE_TRINO =
+		4096, /* the text is a translation (ast/trino_mark.h); earlier releases ignore the bit */
 };
 
 /* Converts modes to the number that a view or function stores, and back. Older definitions lack the bit that they need. */

@@ -132,7 +132,7 @@ static int complete(struct sql_session *s, const json_t *reference, int64_t db, 
 {
 	struct sql_query_context cx = sql_session_context(s);
 	cx.db = data_text(reference, "db");
-	if (s->trino)
+	if (sql_session_speaks_trino(s))
 		return err_set(err, SQL_ERR(1235),
 		               "A policy cannot be written in the Trino dialect; SET sql_dialect = "
 		               "'StarRocks'");

@@ -32,9 +32,9 @@ int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to
 {
 	if (sql_session_check_quoting(s, *sql, err) < 0)
 		return SQL_ERR(1064);
-	if (!s->trino)
+	if (!sql_session_speaks_trino(s))
 		return sql_mode_translate(s, sql, sql_hints_modes(s, *sql), to, err);
-	const struct trino_options options = { .athena = s->athena,
+	const struct trino_options options = { .athena = s->dialect == SQL_DIALECT_ATHENA,
 		                               .level = meta_level(s->server->meta) };
 	int rc = trino_translate(*sql, &options, to, err);
 	*sql = buf_str(to);
@@ -44,7 +44,7 @@ int sql_session_translate(struct sql_session *s, struct str *sql, struct buf *to
 /* == begin and end =========================================================================================== */
 static void warn_traps(struct sql_session *s, struct str sql)
 {
-	if (s->trino || !sql.len)
+	if (sql_session_speaks_trino(s) || !sql.len)
 		return;
 	unsigned traps = sql_standard_traps(sql);
 	if ((memchr(sql.p, '#', sql.len) || memchr(sql.p, '\\', sql.len)) &&
@@ -157,7 +157,7 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	struct sql_hints hints = { 0 };
 	struct sql_binding *outer = TAKE_PTR(s->binding);
 	const char *db = NULL;
-	const bool trino = s->trino, athena = s->athena;
+	const enum sql_dialect dialect = s->dialect;
 	sql_error_mark(err, NULL);
 	int rc = sql_check_online(s->server->meta, st, err);
 	if (rc == 0)
@@ -188,10 +188,8 @@ static int check_and_call(struct sql_session *s, struct sql_statement *st, struc
 	if (rc < 0)
 		sql_diagnose(s, st, sql, err);
 	sql_hints_end(s, &hints);
-	if (rc < 0 || st->kind != SQL_STATEMENT_SET) { /* only an OK tells the client */
-		s->trino = trino;
-		s->athena = athena;
-	}
+	if (rc < 0 || st->kind != SQL_STATEMENT_SET) /* only an OK tells the client */
+		s->dialect = dialect;
 	s->changes_db = s->changes_table = NULL;
 	return rc;
 }

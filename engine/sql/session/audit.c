@@ -545,7 +545,7 @@ int sql_audit_run(struct sql_session *s, struct str original, struct str sql, st
 	memcpy(before, s->query_id, sizeof(before));
 	s->record = (struct profile_record){ 0 };
 	s->defines = false;
-	const bool trino = s->trino;
+	const bool trino = sql_session_speaks_trino(s);
 	int rc = run(s, sql, &c.sink, err);
 	/* A statement that ran must not be able to hide its tables. */
 	const bool failed = rc < 0 && !c.succeeded, ran = !failed || c.query;

@@ -11,7 +11,7 @@
 
 char *sql_escapes_shown(struct sql_session *s, char *mode)
 {
-	if (!s->trino)
+	if (s->dialect == SQL_DIALECT_STARROCKS)
 		return mode;
 	autofree char *stored = mode;
 	s->told_no_escapes = true;
@@ -20,7 +20,7 @@ char *sql_escapes_shown(struct sql_session *s, char *mode)
 
 char *sql_escapes_stored(const struct sql_session *s, const char *mode)
 {
-	if (!s->trino)
+	if (s->dialect == SQL_DIALECT_STARROCKS)
 		return xstrdup(mode);
 	_cleanup_buf_ struct buf kept = BUF_INIT(SQL_TEXT_MAX);
 	for (struct str rest = str_of(mode), one; str_split(&rest, ',', &one);)

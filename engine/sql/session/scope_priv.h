@@ -14,13 +14,13 @@ static inline unsigned modes(struct sql_session *s)
 	(void)sql_mode_parse(value, &ret, NULL); /* one of an older version: as if not set */
 	/* A job's text was translated when it was created, whatever the global dialect is now. */
 	const char *stored = s->runs_stored ? map_get(s->variables, "sql_dialect") : NULL;
-	const bool athena = stored ? str_caseeqs(str_of(stored), "athena") : s->athena;
-	const bool trino = athena || (stored ? str_caseeqs(str_of(stored), "trino") : s->trino);
+	const enum sql_dialect dialect = stored ? sql_dialect_named(stored) : s->dialect;
+	const bool trino = dialect != SQL_DIALECT_STARROCKS;
 	if (trino && ret & SQL_MODE_STANDARD) /* its translation relies on the default rules */
 		ret ^= SQL_MODE_STANDARD | SQL_MODE_DATES_NEED_INTERVALS;
 	/* Jobs do not store the type that 1e9 had when they were created. */
-	return ret | (athena ? SQL_MODE_ATHENA : 0) |
-	       (s->runs_stored ? SQL_MODE_DOUBLE_EXPONENTS : 0) |
+	return ret | (dialect == SQL_DIALECT_ATHENA ? SQL_MODE_ATHENA : 0) |
+	       (trino ? SQL_MODE_TRINO : 0) | (s->runs_stored ? SQL_MODE_DOUBLE_EXPONENTS : 0) |
 	       (sql_session_bool(s, "enable_groupby_use_output_alias") ? SQL_MODE_ALIASES_FIRST
 	                                                               : 0);
 }

@@ -325,7 +325,7 @@ struct sql_query_context sql_session_write_context(struct sql_session *s)
 
 bool sql_session_speaks_trino(struct sql_session *s)
 {
-	return s && s->trino;
+	return s && s->dialect != SQL_DIALECT_STARROCKS;
 }
 
 bool sql_session_autocommits(struct sql_session *s)
@@ -342,14 +342,15 @@ bool sql_session_in_transaction(const struct sql_session *s)
 
 int sql_session_check_quoting(const struct sql_session *s, struct str sql, struct err *err)
 {
-	return s->trino || s->told_no_escapes ? trino_check_quoting(sql, !s->trino, err) : 0;
+	const bool trino = s->dialect != SQL_DIALECT_STARROCKS;
+	return trino || s->told_no_escapes ? trino_check_quoting(sql, !trino, err) : 0;
 }
 
 int sql_session_split(struct sql_session *s, struct str *rest, struct str *ret, struct err *err)
 {
 	if (sql_session_check_quoting(s, *rest, err) < 0)
 		return SQL_ERR(1064);
-	if (s->trino)
+	if (sql_session_speaks_trino(s))
 		return trino_split(rest, ret);
 	const int rc = sql_split(rest, ret, err);
 	if (rc <= 0)

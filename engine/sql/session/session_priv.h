@@ -12,6 +12,16 @@
 #include "engine/scheduler/profile/record.h"
 #include "lib/base/map.h"
 
+enum sql_dialect { SQL_DIALECT_STARROCKS, SQL_DIALECT_TRINO, SQL_DIALECT_ATHENA };
+
+/* Of a value of the variable sql_dialect; any other name is StarRocks'. */
+static inline enum sql_dialect sql_dialect_named(const char *name)
+{
+	return str_caseeqs(str_of(name), "athena")  ? SQL_DIALECT_ATHENA
+	       : str_caseeqs(str_of(name), "trino") ? SQL_DIALECT_TRINO
+	                                            : SQL_DIALECT_STARROCKS;
+}
+
 struct sql_session {
 	struct sql_server *server;
 	uint32_t id;
@@ -24,8 +34,8 @@ struct sql_session {
 	struct map *user_variables; /* @name -> the literal that means its value */
 	struct map *prepared;       /* name -> text, of PREPARE */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
-	bool trino; /* sql_dialect as of its login or last SET: its client must know before it quotes a text */
-	bool athena;              /* likewise; it implies `trino` */
+	enum sql_dialect
+		dialect; /* as of its login or last SET: its client must know before it quotes a text */
 	bool driver_transactions; /* the global roost_driver_transactions as of its login */
 	bool runs_stored;         /* of a task or load job: its statements come from the catalog */
 	bool told_no_escapes;     /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */

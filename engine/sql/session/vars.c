@@ -432,13 +432,13 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 
 static int check_dialect(const struct sql_session *s, const char *value, struct err *err)
 {
-	const bool athena = strcasecmp(value, "athena") == 0;
-	if (athena && !meta_level_reached(s->server->meta, META_LEVEL_20))
+	const enum sql_dialect dialect = sql_dialect_named(value);
+	if (dialect == SQL_DIALECT_ATHENA && !meta_level_reached(s->server->meta, META_LEVEL_20))
 		return err_set(err, SQL_ERR(1231),
 		               "sql_dialect 'athena' needs feature level %d; see SHOW PROC "
 		               "'/feature_level'",
 		               META_LEVEL_20);
-	if (athena || strcasecmp(value, "trino") == 0 || strcasecmp(value, "starrocks") == 0)
+	if (dialect != SQL_DIALECT_STARROCKS || strcasecmp(value, "starrocks") == 0)
 		return 0;
 	return err_set(err, SQL_ERR(1231),
 	               "Variable 'sql_dialect' can't be set to the value of '%s': StarRocks, trino "
@@ -499,8 +499,7 @@ static int checked(const struct sql_session *s, const struct var *v, const char 
 static void note_dialect(struct sql_session *s)
 {
 	autofree char *dialect = value_of(s, find("sql_dialect"), SQL_SCOPE_SESSION);
-	s->athena = strcasecmp(dialect, "athena") == 0;
-	s->trino = s->athena || strcasecmp(dialect, "trino") == 0;
+	s->dialect = sql_dialect_named(dialect);
 }
 
 void sql_var_note_login(struct sql_session *s)
