@@ -5,6 +5,7 @@ import decimal
 import itertools
 import json
 import pathlib
+import random
 import re
 import subprocess
 
@@ -19,6 +20,7 @@ EXPRESSIONS = trino_cases.cases()
 PARTS = 6
 ANSWERS = trino_cases.EXPRESSIONS.with_suffix(".jsonl")
 DIFFERENCES = {line for line in CASES.with_name("trino_differences.txt").read_text().splitlines() if not line.startswith("#")}
+WARNED = set(CASES.with_name("trino_differences.txt").read_text().split("# With a warning")[1].splitlines()) & DIFFERENCES
 TRINO = {"init_command": "SET sql_dialect = 'trino'"}
 ATHENA = {"init_command": "SET sql_dialect = 'athena'"}
 
@@ -28,7 +30,8 @@ def ask_trino(queries):
     said = subprocess.check_output(["java", "-Dfile.encoding=UTF-8", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
                                     "-cp", f"{jars}/classes:{jars}/*", "Judge"],
                                    input=queries, text=True)
-    return "".join(line + "\n" for line in said.splitlines() if line.startswith(("[", "null")))  # the JVM warns there too
+    lines = said.replace("\x85", "\\u0085").splitlines()  # Python would end a line there
+    return "".join(line + "\n" for line in lines if line.startswith(("[", "null")))  # the JVM warns there too
 
 
 def like(got, want):
@@ -66,8 +69,13 @@ def differing(cursor, query, group, answers):
         if len(group) > 1:
             return {text for case in group for text in differing(cursor, query, [case], answers)}
         return {group[0].text} if answers[group[0].text] else set()
-    return {case.text for case, got in zip(group, cursor.fetchone(), strict=True)
-            if not trino_cases.is_same(got, (answers[case.text] or [[None]])[0][0])}
+    found = [case for case, got in zip(group, cursor.fetchone(), strict=True)
+             if not trino_cases.is_same(got, (answers[case.text] or [[None]])[0][0])]
+    for case in found:
+        if case.text in WARNED:
+            cursor.execute(query([case]))
+            assert "Trino" in str(cursor.connection.show_warnings()), case.text
+    return {case.text for case in found}
 
 
 @pytest.mark.parametrize("part", range(PARTS))
@@ -97,6 +105,18 @@ def test_casts_of_a_partition_column_prune(engine):
         assert "partitions=1/2" in str(engine.sql(f"EXPLAIN SELECT n FROM d.days WHERE {condition}", **TRINO))
 
 
+def test_date_parse_prunes_partitions_of_str2date(engine):
+    engine.sql("CREATE TABLE d.parsed (p VARCHAR(20) NOT NULL) PARTITION BY str2date(p, '%Y-%m-%d') PROPERTIES ('replication_num' = '1')")
+    engine.sql("INSERT INTO d.parsed VALUES ('2026-10-01'), ('2026-11-01'), ('2026-11-01 x'), ('26-12-01'), ('2026-12-02')")
+    # For date_parse, the third is NULL and the fourth is in the year 26.
+    for condition, partitions, rows in (("{} = DATE '2026-11-01'", 2, ["2026-11-01"]),
+                                        ("{} < TIMESTAMP '2026-11-01 00:00:00'", 2, ["2026-10-01", "26-12-01"]),
+                                        ("date({}) > DATE '2026-10-31' + INTERVAL '1' DAY", 2, ["2026-12-02"])):
+        query = "SELECT p FROM d.parsed WHERE " + condition.format("date_parse(p, '%Y-%m-%d')")
+        assert sorted(p for (p,) in engine.sql(query, **TRINO)) == rows
+        assert f"partitions={partitions}/4" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
+
+
 def test_a_rounded_timestamp_prunes_and_finds_the_rows_before_midnight(engine):
     engine.sql("CREATE TABLE d.times (t DATETIME NOT NULL) PARTITION BY date_trunc('month', t) PROPERTIES ('replication_num' = '1')")
     engine.sql("INSERT INTO d.times VALUES ('2026-10-05'), ('2026-11-30 23:59:59.9994'), ('2026-11-30 23:59:59.9996'), ('2026-12-05')")
@@ -112,6 +132,8 @@ def test_a_rounded_timestamp_prunes_and_finds_the_rows_before_midnight(engine):
     ("CAST(n AS char), CAST(date(s) AS char), CAST(s AS char) {}", ("65", "2026-01-02", "2")),
     ("format('%c %d', n, n > 0) {}", ("A 1",)),
     ("array_join(ARRAY[n, NULL, n], (SELECT '-')) {}", ("65-65",)),
+    ("CAST(n AS char(4)) || '-', ARRAY[n] = (SELECT ARRAY[65]), regexp_like(s, '^[[:alnum:]-]{{1,255}}$') {}", ("65-", 1, 1)),
+    ("sqrt(n) > 8, max(sqrt(-n)) > 0 {} GROUP BY sqrt(n) > 8", (1, 0)),
     ("array_join(array_agg(s), max(s)) {}", ("2026-01-02",)),
     ("TRY(day(CAST(s AS date))), count(TRY_CAST(s AS date)) {} GROUP BY CAST(s AS date)", (2, 1)),
     ("day(CAST(s AS date)) {} GROUP BY TRY_CAST(s AS date) ORDER BY CAST(s AS date)", (2,)),
@@ -119,6 +141,63 @@ def test_a_rounded_timestamp_prunes_and_finds_the_rows_before_midnight(engine):
 ])
 def test_expressions_beyond_the_recorded_ones(engine, query, row):
     assert engine.sql("SELECT " + query.format("FROM (VALUES (65, '2026-01-02')) t(n, s)"), **TRINO) == (row,)
+
+
+def matches_of(pattern, text):
+    """Python's anchors are Joni's. After an empty match, Trino searches from the next character."""
+    at, compiled = 0, re.compile(pattern, re.ASCII)
+    while at <= len(text) and (match := compiled.search(text, at)):
+        yield match
+        at = match.end() + (not match.group())
+
+
+def test_random_patterns_match_as_in_a_model_or_warn(engine):
+    rng, exact = random.Random(113), 0
+    texts = ["", "\n", "a1\n", "a\n1\n", "ä a\v1\n\n", "aa, 11"]
+    atoms = ["a", "ä", r"\d", r"\s", r"\S", r"\n", ".", "[^a]", r"[^\s,]", r"[\x00-\x20]", "(?:a|1)", r"(?:,|\s$)"]
+    with engine.connect(**TRINO) as connection, connection.cursor() as cursor:
+        for _ in range(60):
+            pattern = "|".join(rng.choice(["", "", "^"]) + "".join(rng.choice(atoms) + rng.choice(["", "", "*", "+", "??", "{1,2}"])
+                                                                   for _ in range(rng.randint(1, 2))) + rng.choice(["", "$"])
+                               for _ in range(rng.randint(1, 2)))
+            cursor.execute(f"SELECT s, regexp_like(s, '{pattern}'), regexp_replace(s, '{pattern}', '<$0>') "
+                           f"FROM (VALUES {', '.join(f'{chr(39)}{text}{chr(39)}' for text in texts)}) t(s)")
+            rows, warned = cursor.fetchall(), bool(connection.show_warnings())
+            exact += not warned
+            for text, found, replaced in rows:
+                want, matches = text, list(matches_of(pattern, text))
+                for match in reversed(matches):
+                    want = f"{want[:match.start()]}<{match.group()}>{want[match.end():]}"
+                assert found == bool(matches) and (warned or replaced == want), (pattern, text)
+    assert exact >= 40
+
+
+@pytest.mark.parametrize("dialect", [TRINO, ATHENA], ids=["trino", "athena"])
+def test_rules_of_ordinary_operators_hold_in_tables_and_views_but_not_in_starrocks(engine, dialect):
+    engine.sql("DROP VIEW IF EXISTS d.ruled_view")
+    engine.sql("DROP TABLE IF EXISTS d.ruled")
+    engine.sql("CREATE TABLE d.ruled (k INT, r FLOAT, b TINYINT, a ARRAY<INT>, g DOUBLE AS r * 3) DISTRIBUTED BY HASH (k) BUCKETS 4 "
+               "PROPERTIES ('replication_num' = '1')", **dialect)
+    engine.sql("INSERT INTO d.ruled VALUES (1, 0.1, 100, [1, NULL]), (2, 0.1, 100, [1, 2]), (3, 0.1, 100, [1, 2]), (10, 0.1, 100, [])")
+    query = "SELECT CAST(max(x.r * 3) AS DOUBLE) p, max(x.g) g, count(*) n FROM d.ruled x JOIN d.ruled y ON x.a = y.a"
+    engine.sql(f"CREATE VIEW d.ruled_view AS {query}", **dialect)
+    single, double = 0.30000001192092896, 0.30000000447034836
+    assert engine.sql(query, **dialect) == engine.sql("SELECT * FROM d.ruled_view") == ((single, double, 5),)
+    assert engine.sql(query) == ((double, double, 6),)
+    assert engine.sql("SELECT bitwise_left_shift(b, 2), approx_percentile(k, 0.5) FROM d.ruled GROUP BY b", **dialect) == ((-112, 3),)
+
+
+def test_only_expressions_that_can_differ_warn_and_cached_plans_repeat_that(engine):
+    engine.sql("CREATE TABLE d.warned PROPERTIES ('replication_num' = '1') AS SELECT 'a' s, now() t, 1 n")
+    engine.sql("CREATE VIEW d.warned_view AS SELECT regexp_like(s, s) FROM d.warned", **TRINO)
+    with engine.connect(**TRINO) as connection:
+        for _ in range(3):
+            connection.query("SELECT * FROM d.warned_view")
+            assert "RE2" in str(connection.show_warnings())
+        connection.query("SELECT ARRAY[n] IN (SELECT ARRAY[1]) FROM d.warned")
+        assert "NULL elements" in str(connection.show_warnings())
+        connection.query(r"SELECT regexp_extract(s, '(\d+)$', 1), CAST(CAST(t AS timestamp(3)) AS varchar), CAST(n AS json) FROM d.warned")
+        assert not connection.show_warnings()
 
 
 def test_a_zone_in_a_text_is_converted_to_the_sessions(engine):

@@ -67,7 +67,13 @@ void types_java_double_text(double value, bool single, struct buf *out)
 		(void)buf_addf(out, "%s%s", signbit(value) && !isnan(value) ? "-" : "", word);
 		return;
 	}
-	/* A REAL has seven digits, and a DOUBLE the fewest that identify it. */
+	for (int places = FLT_DIG - 1; single && places < FLT_DECIMAL_DIG; places++) {
+		(void)snprintf(text, sizeof(text), "%.*e", places, value);
+		if (strtof(text, NULL) == (float)value)
+			break;
+	}
+	/* A DOUBLE has the fewest digits that identify it. Those of a REAL are rounded again, to seven. */
+	value = single ? strtod(text, NULL) : value;
 	for (int places = single ? FLT_DIG : DBL_DIG - 1; places < DBL_DECIMAL_DIG; places++) {
 		(void)snprintf(text, sizeof(text), "%.*e", places, value);
 		if (single || strtod(text, NULL) == value)

@@ -5,6 +5,7 @@
 
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/blame.h"
+#include "engine/parser/ast/trino_mark.h"
 #include "engine/parser/dialect/mode.h"
 #include "lib/base/stack.h"
 
@@ -304,6 +305,8 @@ static int run(struct qp *p, json_t *(*rule)(struct qp *p), json_t **ret)
 	qp_spellings_free(p);
 	vec_free(&p->tokens);
 	json_decref(p->assigned);
+	if (p->rc == 0 && p->options->modes & SQL_MODE_TRINO)
+		ast_mark_trino(node);
 	if (p->rc == 0)
 		*ret = TAKE_PTR(node);
 	return p->rc;

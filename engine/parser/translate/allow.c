@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/trino_mark.h"
 #include "engine/parser/functions/standard_calls.h"
 #include "engine/parser/functions/unsupported.h"
 #include "engine/parser/translate/macro.h"
@@ -204,7 +205,8 @@ static int allow_keys(struct allow *a, json_t *node, const struct kind *k)
 		struct str rule;
 		if (strcmp(key, "class") == 0 || strcmp(key, "type") == 0 ||
 		    strcmp(key, "alias") == 0 || strncmp(key, "query_location", 14) == 0 ||
-		    strcmp(key, "query_name") == 0 || strcmp(key, "qualified_name") == 0)
+		    strcmp(key, "query_name") == 0 || strcmp(key, "qualified_name") == 0 ||
+		    strcmp(key, AST_TRINO) == 0)
 			continue;
 		if (!find_rule(k->keys, key, &rule)) {
 			if (!is_empty(value))
@@ -461,6 +463,8 @@ static int allow_expression(struct allow *a, json_t *e, json_t **ret_new)
 	}
 	if (data_is(e, "function_name", "^") || (f && f->rewrite == PLAN_RW_FINITE))
 		(void)json_object_set(*ret_new, "standard", json_object_get(e, "standard"));
+	if (ast_is(*ret_new, "CALL"))
+		(void)json_object_set(*ret_new, AST_TRINO, json_object_get(e, AST_TRINO));
 	if (rc == 0 && *ret_new)
 		take_place(e, *ret_new);
 	return rc;

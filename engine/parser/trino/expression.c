@@ -56,10 +56,19 @@ static const char *product(struct trino *p)
 	return e;
 }
 
+/* An interval of days or less has milliseconds. */
+static int digits_after_adding(const char *interval, int digits)
+{
+	const bool of_months =
+		strcasestr(interval, "duck_to_months(") || strcasestr(interval, "duck_to_years(");
+	return of_months || digits > TRINO_USUAL_DIGITS ? digits : TRINO_USUAL_DIGITS;
+}
+
 static const char *sum(struct trino *p)
 {
 	const char *e = product(p);
 	while (trino_is(p->t, "+ -")) {
+		const int digits = e == p->timestamp.text ? p->timestamp.digits : -1;
 		const char *op = trino_take(p), *right = product(p);
 		if (is_interval(e) || is_interval(right) ||
 		    (*op == '-' && !is_number(e) && !is_number(right)))
@@ -67,6 +76,8 @@ static const char *sum(struct trino *p)
 			               right);
 		else
 			e = trino_text(p, "%s %s %s", e, op, right);
+		if (digits >= 0 && is_interval(right))
+			e = trino_with_digits(p, e, digits_after_adding(right, digits));
 	}
 	return e;
 }
@@ -76,8 +87,13 @@ static const char *concatenation(struct trino *p)
 	const char *e = sum(p);
 	if (trino_at(p, "||"))
 		trino_translated(p, p->t.at, "||");
-	while (trino_accept(p, "||"))
-		e = trino_text(p, "trino_concat(%s, %s)", e, sum(p));
+	for (const char *last = e, *before = NULL; trino_accept(p, "||");) {
+		last = trino_padded(p, last);
+		before = before ? trino_text(p, "trino_concat(%s, %s)", before, last) : last;
+		last = sum(p);
+		if (!trino_at(p, "||"))
+			e = trino_text(p, "trino_concat(%s, %s)", before, last);
+	}
 	return e;
 }
 
@@ -108,6 +124,7 @@ static const char *predicate(struct trino *p)
 	}
 	if (*(op = trino_option(
 		      p, "LIKE|NOT LIKE"))) { /* in parentheses a backslash escapes nothing */
+		e = trino_padded(p, e);
 		const char *pattern = trino_value(p);
 		e = trino_text(p,
 		               strchr(pattern, '\\') || *pattern != '\'' ? "%s%s (%s)" : "%s%s %s",

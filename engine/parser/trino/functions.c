@@ -8,7 +8,6 @@
 	" WHEN duck_list_count(" MATCHES ") = cardinality($1) THEN " otherwise " END)"
 #define DISTINCT(list) \
 	"duck_list_filter(" list ", (_x, _i) -> (duck_list_position(" list ", _x) = _i))"
-#define WITHOUT_NULLS(e) "if(duck_list_count($1) = cardinality($1), " e ", NULL)"
 #define URL(group)                                \
 	"duck_regexp_extract($1, "                \
 	"'^(?:([^:/?#]+):)?(?://(?:[^/@]*@)?([^/" \
@@ -17,9 +16,9 @@
 	"duck_" function "(trino_json($1), duck_regexp_replace($2, '\\\\[[\"'']([^]]*)[\"'']]', " \
 	"'.\"\\\\1\"', 'g'))"
 #define BOTH(list) "duck_list_resize(" list ", greatest(cardinality($1), cardinality($2)))"
-#define BUCKET(low, high)                                                                     \
-	"(least(greatest(floor(($4) * (CAST($1 AS DOUBLE) - (" low ")) / ((" high ") - (" low \
-	"))), -1), $4) + 1)"
+#define BUCKET(low, high)                                                                         \
+	"(least(greatest(floor(($4) * (CAST($1 AS DOUBLE) - (" low ")) / subtract(" high ", " low \
+	")), -1), $4) + 1)"
 #define GROUPED(name, args) name "($d" args "$o)$w"
 /* In a row, a NULL is not skipped. */
 #define BY_TOP(name)                         \
@@ -91,15 +90,16 @@ static const struct trino_row rows[] = {
 	{ "array_union", 2, DISTINCT("trino_concat($1, $2)") },
 	{ "array_histogram", 1,
 	  "coalesce(duck_list_histogram($1), if(($1) IS NULL, NULL, map()))" },
-	{ "array_max", 1, WITHOUT_NULLS("array_max($1)") },
-	{ "array_min", 1, WITHOUT_NULLS("array_min($1)") },
+	{ "array_max", 1, TRINO_WITHOUT_NULLS("array_max($1)") },
+	{ "array_min", 1, TRINO_WITHOUT_NULLS("array_min($1)") },
 	{ "array_sort", 1, "duck_list_sort($1, 'ASC', 'NULLS LAST')" },
 	{ "arrays_overlap", 2,
 	  "if(arrays_overlap(duck_list_filter($1, _x -> (_x IS NOT NULL)), $2), true, "
 	  "if(least(cardinality($1), cardinality($2)) = 0 OR duck_list_count($1) + "
 	  "duck_list_count($2) = cardinality($1) + cardinality($2), false, NULL))" },
 	{ "contains", 2,
-	  "if(duck_list_contains($1, $2), true, " WITHOUT_NULLS("duck_list_contains($1, $2)") ")" },
+	  "if(duck_list_contains($1, $2), true, " TRINO_WITHOUT_NULLS(
+		  "duck_list_contains($1, $2)") ")" },
 	{ "contains_sequence", 2, "array_contains_seq" },
 	{ "element_at", 2, "($1)[$2]" },
 	{ "filter", 2, "duck_list_filter" },
@@ -243,10 +243,12 @@ static const struct trino_row rows[] = {
 	  "if(regexp_matches($1, 'T.*[-+Z]'), convert_tz(trino_utc($1), 'UTC', "
 	  "current_timezone()), trino_utc($1))" },
 	{ "from_unixtime", 1,
-	  "convert_tz(duck_make_timestamp(CAST(floor(($1) * 1000 + 0.5) AS BIGINT) * 1000), 'UTC', "
+	  "convert_tz(duck_make_timestamp(CAST(floor(multiply($1, 1000) + 0.5) AS BIGINT) * 1000), "
+	  "'UTC', "
 	  "current_timezone())" },
 	{ "from_unixtime", 2,
-	  "convert_tz(duck_make_timestamp(CAST(floor(($1) * 1000 + 0.5) AS BIGINT) * 1000), 'UTC', "
+	  "convert_tz(duck_make_timestamp(CAST(floor(multiply($1, 1000) + 0.5) AS BIGINT) * 1000), "
+	  "'UTC', "
 	  "$2)" },
 	{ "from_unixtime", 3, NULL },
 	{ "from_unixtime_nanos", 1,
@@ -324,6 +326,11 @@ static const char *fill(struct trino *p, const char *text, const struct trino_ca
 	return trino_keep(p, &b);
 }
 
+bool trino_is_called(const struct trino_call *c, const char *names)
+{
+	return trino_is((struct sql_token){ .text = str_of(c->name) }, names);
+}
+
 /* Calls that are no row's. NULL: it is another. */
 static const char *special(struct trino *p, const struct trino_call *c)
 {
@@ -346,15 +353,15 @@ static const char *special(struct trino *p, const struct trino_call *c)
 	if (str_caseeqs(name, "date_format") && c->n == 2 &&
 	    (*c->args[1] != '\'' || !strchr(c->args[1], '%')))
 		return TRINO_CALL(p, c->at, "date_format without %", c->args[0], c->args[1]);
-	return NULL;
+	/* A JSON value would lose the trailing zeros. */
+	if (str_caseeqs(name, "json_format") && c->n == 1 && c->args[0] == p->json.text)
+		return trino_text(p, "trino_if(%s, 'decimal', trino_text(%s), %s)", p->json.operand,
+		                  p->json.operand, trino_listed_function(p, c));
+	return p->exact ? trino_regexp(p, c) : NULL;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): special() calls it once, for a row */
-const char *trino_function(struct trino *p, const struct trino_call *c)
+const char *trino_listed_function(struct trino *p, const struct trino_call *c)
 {
-	const char *text = special(p, c);
-	if (text)
-		return text;
 	const struct trino_row *r = p->exact ? trino_exact_row(c) : NULL,
 			       *guard = trino_find_row(guards, c);
 	r = r ? r : trino_find_row(rows, c);
@@ -369,7 +376,33 @@ const char *trino_function(struct trino *p, const struct trino_call *c)
 		                                c->n, c->n == 1 ? "" : "s"));
 	if (r)
 		trino_translated(p, c->at, c->name);
-	text = r ? r->becomes : c->name;
+	const char *text = r ? r->becomes : c->name;
 	text = strchr(text, '(') ? text : trino_text(p, GROUPED("%s", "$*"), text);
 	return fill(p, guard ? trino_text(p, "if(%s, NULL, %s)", guard->becomes, text) : text, c);
+}
+
+/* The digits of a second in Trino's result; negative if it is no timestamp, or they are not known. */
+static int digits_of_result(const struct trino *p, const struct trino_call *c)
+{
+	if (trino_is_called(c, "current_timestamp localtimestamp now date_parse parse_datetime "
+	                       "from_iso8601_timestamp from_unixtime"))
+		return c->n == 1 && trino_is_called(c, "current_timestamp localtimestamp now")
+		               ? -1
+		               : TRINO_USUAL_DIGITS;
+	const bool keeps = c->n && trino_is_called(c, "date_add date_trunc") &&
+	                   c->args[c->n - 1] == p->timestamp.text;
+	/* Trino rounds added milliseconds to fewer digits. */
+	return keeps && (p->timestamp.digits >= TRINO_USUAL_DIGITS ||
+	                 (*c->args[0] == '\'' && !strcasestr(c->args[0], "milli")))
+	               ? p->timestamp.digits
+	               : -1;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): special() calls it once, for a row */
+const char *trino_function(struct trino *p, const struct trino_call *c)
+{
+	const int digits = digits_of_result(p, c);
+	const char *text = special(p, c);
+	text = text ? text : trino_listed_function(p, c);
+	return digits < 0 ? text : trino_with_digits(p, text, digits);
 }

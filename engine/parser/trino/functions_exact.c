@@ -4,6 +4,17 @@
 #define TEXTS "trino_for($1, CAST(NULL AS ARRAY<VARCHAR>), '', '')"
 #define OF_BYTES_TOO(name, others) "trino_same(" name "(trino_characters($1), " others "))"
 #define FOUND "trino_json_find(trino_document($1), $2)"
+#define LOW_BITS(mask, sign, type) \
+	"CAST(bitxor(bitand(trino_shift_int($1, $2), " mask "), " sign ") - " sign " AS " type ")"
+#define GEOMETRIC_MEAN "trino_exp(avg($dtrino_ln($1)$o)$w)"
+/* Below 40 values, Trino's digest keeps each one and does not interpolate. */
+#define LEAST_VALUES "duck_arg_min($d$1, $1, 40)$w"
+#define VALUE_AT(fraction)                                                                     \
+	"_v[least(CAST(floor(CAST(" fraction " AS DOUBLE) * cardinality(_v)) AS BIGINT) + 1, " \
+	"cardinality(_v))]"
+#define PERCENTILE_OF_FEW                                                       \
+	"duck_list_transform([" LEAST_VALUES "], _v -> (trino_if($2, 'array', " \
+	"duck_list_transform($2, _p -> (" VALUE_AT("_p") ")), " VALUE_AT("$2") ")))[1]"
 
 static bool is_string(const char *e)
 {
@@ -44,17 +55,31 @@ static bool may_search_nothing(const struct trino_call *c)
 
 static const struct trino_row rows[] = {
 	{ "CAST to a whole number,CAST to a container", 2, "CAST($1 AS $2)" },
-	{ "geometric_mean", 1, "trino_exp(avg($dtrino_ln($1)$o)$w)" },
+	{ "CAST to JSON", 1,
+	  "trino_if($1, 'json', $1, parse_json(CAST(duck_to_json(" TRINO_DIFFERS(
+		  "$1", "json") ") AS VARCHAR)))" },
+	{ "geometric_mean", 1,
+	  "trino_if($1, 'real', CAST(" GEOMETRIC_MEAN " AS FLOAT), " GEOMETRIC_MEAN ")" },
+	{ "approx_percentile", 2,
+	  TRINO_DIFFERS("if(cardinality(" LEAST_VALUES ") < 40, " PERCENTILE_OF_FEW
+	                ", duck_approx_quantile($d$1, trino_if($2, 'array', CAST($2 AS "
+	                "ARRAY<FLOAT>), CAST($2 AS FLOAT))$o)$w)",
+	                "percentile") },
 
 	{ "sequence", 3,
 	  "trino_if($3, 'interval', trino_if($1, 'date', CAST(trino_sequence($*) AS ARRAY<DATE>), "
 	  "CAST(trino_sequence($*) AS ARRAY<DATETIME>)), trino_if($1, 'date', "
 	  "CAST(duck_generate_series($*) AS "
 	  "ARRAY<DATE>), duck_generate_series($*)))" },
+	/* NaN is last in DuckDB's order, also among the opposites. */
+	{ "array_max", 1,
+	  TRINO_WITHOUT_NULLS("trino_if($1, 'reals', -array_min(duck_list_transform($1, _x -> "
+	                      "(-_x))), array_max($1))") },
 	{ "array_join", 2, "trino_joined(" TEXTS ", $2)" },
 	{ "array_join", 3, "array_join(" TEXTS ", $2, $3)" },
 	{ "concat_ws", 2, "trino_if($2, 'array', trino_joined($2, $1), concat_ws($1, $2))" },
 
+	{ "nan", 0, "trino_sqrt(-1)" },
 	{ "sqrt", 1, "trino_sqrt" },
 	{ "ln", 1, "trino_ln" },
 	{ "log2", 1, "trino_log2" },
@@ -71,7 +96,14 @@ static const struct trino_row rows[] = {
 	{ "truncate", 2, "trino_same(truncate(trino_noted($1), $2))" },
 	{ "nullif", 2, "trino_same(nullif(trino_noted($1), $2))" },
 	{ "bitwise_left_shift", 2,
-	  "trino_if($1, 'int', trino_shift_int($1, $2), " TRINO_SHIFT ")" },
+	  "trino_if($1, 'tinyint', " LOW_BITS(
+		  "255", "128",
+		  "TINYINT") ", "
+	                     "trino_if($1, 'smallint', " LOW_BITS(
+				     "65535", "32768",
+				     "SMALLINT") ", "
+	                                         "trino_if($1, 'int', trino_shift_int($1, "
+	                                         "$2), " TRINO_SHIFT ")))" },
 
 	{ "format", TRINO_ANY, "trino_format($1, CAST([$t] AS ARRAY<VARCHAR>))" },
 	{ "upper", 1, "replace(duck_upper($1), 'ẞ', 'ß')" },

@@ -98,6 +98,8 @@ static const char *call(struct trino *p)
 	p->tries += trino_is(t, "TRY");
 	for (bool more = !trino_at(p, ")"); more;) {
 		const char *e = trino_is(t, "POSITION") ? trino_value(p) : argument(p);
+		if (trino_is(t, "LENGTH") || (trino_is(t, "CONCAT") && trino_at(p, ",")))
+			e = trino_padded(p, e);
 		bool turned = strcmp(word, trino_is(t, "TRIM") ? " FROM" : " IN") == 0;
 		vec_push(&args, e);
 		if (turned) {
@@ -119,8 +121,14 @@ static const char *call(struct trino *p)
 
 static const char *parenthesis(struct trino *p)
 {
-	return trino_closed(p,
-	                    trino_at_query(p) ? trino_query(p) : trino_list(p, trino_expression));
+	if (trino_at_query(p))
+		return trino_closed(p, trino_query(p));
+	const char *first = trino_expression(p);
+	if (trino_accept(p, ","))
+		return trino_closed(
+			p, trino_text(p, "%s, %s", first, trino_list(p, trino_expression)));
+	const char *e = trino_closed(p, first);
+	return first == p->timestamp.text ? trino_with_digits(p, e, p->timestamp.digits) : e;
 }
 
 const char *trino_primary(struct trino *p)

@@ -17,6 +17,12 @@ struct trino {
 		const char *text;
 		int digits; /* of a second */
 	} timestamp;
+	struct { /* the latest cast to CHAR, whose text is not padded */
+		const char *text, *operand, *size;
+	} character;
+	struct { /* the latest cast to JSON */
+		const char *text, *operand;
+	} json;
 	bool athena;
 	bool exact; /* the nodes have the functions of feature level 20 */
 	const struct trino_notes *notes;
@@ -58,6 +64,11 @@ const char *trino_cast(struct trino *p, size_t at, bool tried); /* after its par
 const char *trino_typed_literal(struct trino *p);
 const char *trino_as_text(struct trino *p, const char *e);
 const char *trino_as_date(struct trino *p, const char *e);
+/* Notes that e is a TIMESTAMP with that many digits of a second, and returns it. */
+const char *trino_with_digits(struct trino *p, const char *e, long digits);
+enum { TRINO_USUAL_DIGITS = 3 };
+/* e, with its trailing spaces if it is the latest CHAR. */
+const char *trino_padded(struct trino *p, const char *e);
 
 struct trino_call {
 	size_t at;
@@ -81,9 +92,17 @@ const struct trino_row *trino_find_row(const struct trino_row *table, const stru
 /* The same of functions_exact.c. */
 const struct trino_row *trino_exact_row(const struct trino_call *c);
 #define TRINO_JSON_PARSE(text) "parse_json(CAST(duck_json(trino_json(" text ")) AS VARCHAR))"
+#define TRINO_WITHOUT_NULLS(e) "if(duck_list_count($1) = cardinality($1), " e ", NULL)"
+/* e, with a warning of bind_trino_warn(). Earlier releases read it as e. */
+#define TRINO_DIFFERS(e, topic) "trino_like(" e ", '" topic "')"
 #define TRINO_SHIFT "(CAST($1 AS BIGINT) * bit_shift_left(CAST(1 AS BIGINT), $2))"
 
+bool trino_is_called(const struct trino_call *c, const char *names);
 const char *trino_function(struct trino *p, const struct trino_call *c);
+/* Only by the tables of rows. */
+const char *trino_listed_function(struct trino *p, const struct trino_call *c);
+/* regexp.c. NULL: it is another call. */
+const char *trino_regexp(struct trino *p, const struct trino_call *c);
 #define TRINO_CALL(p, place, called, ...)                                                      \
 	trino_function(p, &(struct trino_call){ .at = (place),                                 \
 	                                        .name = (called),                              \

@@ -4,7 +4,7 @@
 #include "engine/common/types/java_time.h"
 #include "engine/parser/trino/trino_priv.h"
 
-enum { USUAL_DIGITS = 3, STORED_DIGITS = 6 }; /* of a second */
+enum { STORED_DIGITS = 6 }; /* of a second */
 
 struct type {
 	struct sql_token name;
@@ -88,15 +88,34 @@ const char *trino_as_text(struct trino *p, const char *e)
 	return trino_text(p, "trino_text(%s)", prepared(p, e, &(struct type){ .text = "VARCHAR" }));
 }
 
+/* Without its padding, a CHAR compares as in Trino. */
+static const char *as_char(struct trino *p, const char *text, const char *operand, const char *size)
+{
+	text = trino_text(p, "rtrim(left(%s, %s), ' ')", text, size);
+	if (!p->exact)
+		return text;
+	p->character.operand = operand;
+	p->character.size = size;
+	return p->character.text = trino_text(p, TRINO_DIFFERS("%s", "char"), text);
+}
+
+/* Trino casts only strings to CHAR, and MySQL's clients expect other values without spaces. */
+const char *trino_padded(struct trino *p, const char *e)
+{
+	return e == p->character.text ? trino_text(p, "trino_if(%s, 'text', rpad(%s, %s, ' '), %s)",
+	                                           p->character.operand, e, p->character.size, e)
+	                              : e;
+}
+
 static const char *to_text(struct trino *p, size_t at, const char *e, const struct type *to)
 {
+	e = trino_padded(p, e);
 	const char *text = trino_as_text(p, e);
 	trino_translated(p, at, "CAST to text");
 	if (trino_is(to->name, "UUID"))
 		return trino_text(p, "lower(%s)", text);
-	/* Without its padding, a CHAR compares as in Trino. */
 	if (trino_is(to->name, "CHAR") && *to->size)
-		return trino_text(p, "rtrim(left(%s, %s), ' ')", text, to->size);
+		return as_char(p, text, e, to->size);
 	if (p->exact && e != p->timestamp.text && (*to->size || trino_is(to->name, "CHAR"))) {
 		text = trino_as_text(p, trino_text(p, "trino_noted(%s)", e));
 		return *to->size ? trino_text(p, "trino_cut(%s, %s)", text, to->size)
@@ -121,22 +140,22 @@ static bool is_plain_time(const char *e, bool with_clock)
 	       types_java_parse_sql((struct str){ e + 1, n - 2 }, with_clock, &t) && !t.has_zone;
 }
 
-static const char *with_digits(struct trino *p, const char *timestamp, long digits)
+const char *trino_with_digits(struct trino *p, const char *e, long digits)
 {
 	enum { DIGITS_MAX = 12 };
 	p->timestamp.digits = (int)(digits < 0 ? 0 : digits > DIGITS_MAX ? DIGITS_MAX : digits);
-	return p->timestamp.text = timestamp;
+	return p->timestamp.text = e;
 }
 
 static const char *to_timestamp(struct trino *p, const char *e, const struct type *to)
 {
-	const long digits = *to->size ? strtol(to->size + 1, NULL, 10) : USUAL_DIGITS;
+	const long digits = *to->size ? strtol(to->size + 1, NULL, 10) : TRINO_USUAL_DIGITS;
 	if (p->exact && (!is_plain_time(e, true) || digits_of(e) > digits)) {
 		e = prepared(p, e, to);
 		if (digits < STORED_DIGITS)
 			e = trino_text(p, "trino_rounded(%s, %ld)", e, digits);
 	}
-	return with_digits(p, trino_text(p, "CAST(%s AS DATETIME)", e), digits);
+	return trino_with_digits(p, trino_text(p, "CAST(%s AS DATETIME)", e), digits);
 }
 
 const char *trino_as_date(struct trino *p, const char *e)
@@ -150,8 +169,10 @@ static const char *converted(struct trino *p, size_t at, const char *e, const st
 {
 	if (trino_is(to->name, "VARCHAR CHAR UUID"))
 		return to_text(p, at, e, to);
-	if (trino_is(to->name, "JSON"))
-		return TRINO_CALL(p, at, "CAST to JSON", e);
+	if (trino_is(to->name, "JSON")) {
+		p->json.operand = e;
+		return p->json.text = TRINO_CALL(p, at, "CAST to JSON", e);
+	}
 	if (trino_is(to->name, "TIMESTAMP"))
 		return to_timestamp(p, e, to);
 	if (trino_is(to->name, "DATE"))
@@ -203,12 +224,14 @@ const char *trino_typed_literal(struct trino *p)
 	    (int)strspn(text + 1 + sign, "0123456789.") + sign == len)
 		return trino_text(p, "(%.*s)", len, text + 1);
 	if (trino_is(t.name, "TIMESTAMP"))
-		return with_digits(p, timestamp(p, text), digits_of(text));
+		return trino_with_digits(p, timestamp(p, text), digits_of(text));
 	if (trino_is(t.name, "JSON"))
 		return trino_text(p, "coalesce(%s, CAST(%s AS JSON))",
 		                  TRINO_CALL(p, t.name.at, "json_parse", text), text);
 	if (trino_is(t.name, "UUID"))
 		return trino_text(p, "lower(%s)", text);
+	if (p->exact && trino_is(t.name, "CHAR") && str_ends(str_of(text), " '"))
+		return trino_text(p, TRINO_DIFFERS("CAST(%s AS VARCHAR)", "char"), text);
 	const bool is_word =
 		trino_is(t.name, "BOOLEAN DOUBLE REAL") && !strpbrk(text, "0123456789");
 	return trino_text(p, "CAST(%s AS %s)", is_word ? prepared(p, text, &t) : text, t.text);

@@ -21,6 +21,7 @@
 #include "engine/parser/ast/convert_sketch.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/parser/ast/trino_mark.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/typed_standard.h"
 #include "engine/planner/bind/typed_view.h"
@@ -513,6 +514,7 @@ static int finish(void *typed, json_t *node, struct err *err)
 	(void)err;
 	(void)json_object_del(node, PLAN_ARGUMENT_OF);
 	(void)json_object_del(node, AST_UNTYPED);
+	(void)ast_take_trino_mark(node);
 	if (strcmp(ast_str(node, "function_name"), PLAN_TODAY) == 0)
 		return bind_time_today(typed, node);
 	return ast_is(node, "CALL") && !json_object_get(node, AST_CALL_BODY)

@@ -8,6 +8,7 @@
 #include "engine/parser/translate/body.h"
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/bind/typed.h"
+#include "engine/planner/bind/typed_trino.h"
 #include "engine/parser/ast/untyped.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
@@ -87,9 +88,14 @@ int bind_typed_body(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	if (c.n && choose_overload(&c, json_array_get(arguments, c.n - 1), &f) < 0)
 		return t->err->code;
+	bool negated = false;
+	if (ast_take_trino_mark(e) && bind_trino_extreme(&c, arguments, &f, &negated) < 0)
+		return t->err->code;
 	_cleanup_json_ json_t *written = ast_new_function(f->name, TAKE_PTR(arguments));
 	if (sql_body(f, written, &body, t->err) < 0)
 		return t->err->code;
+	if (negated)
+		bind_trino_negate(body);
 	t->call = &c;
 	const int rc = bind_typed_value(t, body, ret);
 	t->call = NULL;

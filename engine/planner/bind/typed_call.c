@@ -538,7 +538,10 @@ int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret)
 	const struct typed_call c = { t, e, args, types, n };
 	const struct plan_defined *defined = plan_defined(plan_function_called(name));
 	defined = defined && defined->is_native ? defined : NULL;
+	const enum ast_trino mark = ast_take_trino_mark(e);
 	int rc = arguments(&c, name, defined);
+	if (rc == 0 && mark && bind_trino_call(&c, name, ret))
+		return 0;
 	if (rc == 0)
 		rc = bind_standard_call(&c, name, ret);
 	if (rc != 0)

@@ -7,6 +7,7 @@
 #include "engine/planner/bind/prepared_date.h"
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
+#include "engine/planner/bind/typed_trino.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
 #include "engine/parser/ast/parameter.h"
@@ -43,8 +44,8 @@ static bool meets_alike(struct types_type a, struct types_type b, struct types_t
 	return types_is_time(a) && types_is_time(b);
 }
 
-int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
-                     struct types_type *ret)
+static int unify(struct typed *t, enum types_use use, enum ast_trino mark, json_t *const *items,
+                 size_t n, struct types_type *ret)
 {
 	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
 	for (size_t i = 0; i < n; i++) {
@@ -54,6 +55,8 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 	}
 	if (bind_standard_literals(t, use, items, types, n) < 0)
 		return t->err->code;
+	if (mark)
+		(void)bind_trino_meet_as_reals(items, types, n);
 	/* The check in CASE WHEN … THEN error() ELSE x END must not turn a TIME into text. */
 	for (size_t i = 0; i < n && types_has_time(types[n - 1]); i++)
 		if (data_is(items[i], "function_name", "error"))
@@ -73,6 +76,12 @@ int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, 
 			bind_typed_merge(items[i], use, types[i], *ret);
 	}
 	return 0;
+}
+
+int bind_typed_unify(struct typed *t, enum types_use use, json_t *const *items, size_t n,
+                     struct types_type *ret)
+{
+	return unify(t, use, AST_TRINO_NONE, items, n, ret);
 }
 
 /* == comparisons ============================================================================================= */
@@ -146,8 +155,11 @@ static bool folds(const struct typed *t)
 	return !t->keeps_constants && !(t->catalog->overflow & BIND_AS_STORED);
 }
 
-static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b)
+static int compare(struct typed *t, json_t *e)
 {
+	const enum ast_trino mark = ast_take_trino_mark(e);
+	const char *comparison = ast_type(e);
+	json_t *a = json_object_get(e, "left"), *b = json_object_get(e, "right");
 	const enum types_use use = bind_typed_use(comparison);
 	struct types_type x, y, common;
 	json_t *const both[] = { a, b };
@@ -196,6 +208,7 @@ static int compare(struct typed *t, const char *comparison, json_t *a, json_t *b
 	}
 	bind_typed_make_comparable(a, use, common);
 	bind_typed_make_comparable(b, use, common);
+	bind_trino_compare(t, e, mark, common);
 	return 0;
 }
 
@@ -222,7 +235,8 @@ static void fold_mixed(struct typed *t, json_t **items, struct types_type *types
 }
 
 /* x IN (a, b…): one type for all; x BETWEEN a AND b as well. */
-static int members(struct typed *t, enum types_use use, json_t **items, size_t n)
+static int members(struct typed *t, enum types_use use, enum ast_trino mark, json_t **items,
+                   size_t n)
 {
 	autofree struct types_type *types = xcalloc(n + 1, sizeof(*types));
 	struct types_type common;
@@ -252,6 +266,8 @@ static int members(struct typed *t, enum types_use use, json_t **items, size_t n
 		fold_mixed(t, items, types, n);
 	if (!bind_typed_common(t, use, types, n, &common))
 		return refuse(t, types[0], types[n - 1]);
+	if (mark && common.nested)
+		(void)bind_trino_warn(t, "in");
 	for (size_t i = 1; i < n; i++)
 		alike = alike &&
 		        (meets_alike(types[0], types[i], common) || types[i].kind == TYPES_NULL ||
@@ -275,7 +291,7 @@ static int between(struct typed *t, json_t *e)
 {
 	json_t *items[] = { json_object_get(e, "input"), json_object_get(e, "lower"),
 		            json_object_get(e, "upper") };
-	int rc = members(t, TYPES_BETWEEN, items, ARRAY_LEN(items));
+	int rc = members(t, TYPES_BETWEEN, AST_TRINO_NONE, items, ARRAY_LEN(items));
 	if (rc == 0)
 		sql_evaluate_once(e, items, ARRAY_LEN(items));
 	return rc;
@@ -310,6 +326,7 @@ static enum types_use take_list_use(json_t *e)
 
 static int operator(struct typed *t, json_t *e, struct types_type *ret)
 {
+	const enum ast_trino mark = ast_take_trino_mark(e);
 	const char *type = ast_type(e);
 	json_t *children = json_object_get(e, "children");
 	size_t n = json_array_size(children);
@@ -317,7 +334,7 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 	for (size_t i = 0; i < n; i++)
 		items[i] = json_array_get(children, i);
 	if (strcmp(type, "OPERATOR_COALESCE") == 0)
-		return bind_typed_unify(t, TYPES_ONE_COLUMN, items, n, ret);
+		return unify(t, TYPES_ONE_COLUMN, mark, items, n, ret);
 	if (strcmp(type, "OPERATOR_TRY") == 0)
 		return bind_typed_expr(t, items[0], ret);
 	if (strstr(type, "EXTRACT") && n == 2)
@@ -334,7 +351,7 @@ static int operator(struct typed *t, json_t *e, struct types_type *ret)
 				return t->err->code;
 		return 0;
 	}
-	int rc = in ? members(t, take_list_use(e), items, n) : bind_typed_all(t, children);
+	int rc = in ? members(t, take_list_use(e), mark, items, n) : bind_typed_all(t, children);
 	if (rc == 0 && in)
 		sql_evaluate_once(e, items, n);
 	return rc;
@@ -354,7 +371,7 @@ static int cases(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	if (json_is_object(last))
 		results[n++] = last;
-	return rc < 0 ? rc : bind_typed_unify(t, TYPES_ONE_COLUMN, results, n, ret);
+	return rc < 0 ? rc : unify(t, TYPES_ONE_COLUMN, ast_take_trino_mark(e), results, n, ret);
 }
 
 static struct types_type written_type(struct typed *typed, const json_t *cast)
@@ -373,43 +390,6 @@ static struct types_type written_type(struct typed *typed, const json_t *cast)
 		t = (wide ? types_decimal256 : types_decimal)((int)precision, (int)scale);
 	}
 	return t;
-}
-
-static bool has_struct(const json_t *type)
-{
-	size_t i;
-	json_t *part;
-	bool has = strcmp(ast_str(type, "type_name"), "STRUCT") == 0;
-	json_array_foreach(json_object_get(type, "children"), i, part) has =
-		has || has_struct(part);
-	return has;
-}
-
-/* What roost_json_fields() has to know of a type: {"fields":[["name",shape]…]}, {"items":shape}, null. */
-static json_t *shape_of(const json_t *type)
-{
-	const json_t *parts = json_object_get(type, "children");
-	size_t i;
-	json_t *part;
-	if (strcasecmp(ast_str(type, "type_name"), "list") == 0)
-		return json_pack("{s:o}", "items", shape_of(json_array_get(parts, 0)));
-	if (strcmp(ast_str(type, "type_name"), "STRUCT") != 0)
-		return json_null();
-	json_t *fields = json_array();
-	json_array_foreach((json_t *)(uintptr_t)parts, i, part) json_array_append_new(
-		fields, json_pack("[s,o]", ast_str(part, "alias"), shape_of(part)));
-	return json_pack("{s:o}", "fields", fields);
-}
-
-/* A text is JSON, whose members go into a struct by name, and items by their places. */
-static void take_members(json_t *e)
-{
-	_cleanup_json_ json_t *shape = shape_of(json_object_get(e, "type_expr"));
-	autofree char *shape_text = json_dumps(shape, JSON_COMPACT);
-	json_object_set_new(e, "child",
-	                    ast_new_call2("roost_json_fields",
-	                                  json_incref(json_object_get(e, "child")),
-	                                  ast_new_string(shape_text ? shape_text : "null")));
 }
 
 static int cast(struct typed *t, json_t *e, struct types_type *ret)
@@ -442,10 +422,8 @@ static int cast(struct typed *t, json_t *e, struct types_type *ret)
 	}
 	if (from.nested && types_has_decimal256(from) && ret->kind == TYPES_VARCHAR)
 		from = bind_typed_narrow(t, json_object_get(e, "child"), from);
-	if (types_is_text(from) && has_struct(json_object_get(e, "type_expr"))) {
-		take_members(e);
+	if (types_is_text(from) && bind_typed_take_members(e))
 		from = types_of(TYPES_JSON);
-	}
 	if (ret->nested && strstr(ret->nested, TYPES_JSON_LEAF)) {
 		autofree char *plain = types_with_leaves(ret->nested, "VARCHAR", NULL);
 		json_object_set_new(e, "type_expr", ast_new_type(plain));
@@ -545,8 +523,7 @@ static int predicate(struct typed *t, json_t *e, struct types_type *ret)
 {
 	*ret = types_of(TYPES_BOOLEAN);
 	if (ast_is(e, "COMPARISON"))
-		return compare(t, ast_type(e), json_object_get(e, "left"),
-		               json_object_get(e, "right"));
+		return compare(t, e);
 	if (ast_is(e, "CONJUNCTION"))
 		return conjunction(t, e);
 	return ast_is(e, "BETWEEN") ? between(t, e) : 0;

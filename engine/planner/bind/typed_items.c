@@ -263,6 +263,47 @@ char *bind_typed_name(const struct typed *t, const json_t *e, struct types_type 
 	return is_known(type) ? bind_typed_shown(type) : NULL;
 }
 
+/* == casts of text =========================================================================================== */
+static bool has_struct(const json_t *type)
+{
+	size_t i;
+	json_t *part;
+	bool has = strcmp(ast_str(type, "type_name"), "STRUCT") == 0;
+	json_array_foreach(json_object_get(type, "children"), i, part) has =
+		has || has_struct(part);
+	return has;
+}
+
+/* What roost_json_fields() has to know of a type: {"fields":[["name",shape]…]}, {"items":shape}, null. */
+static json_t *shape_of(const json_t *type)
+{
+	const json_t *parts = json_object_get(type, "children");
+	size_t i;
+	json_t *part;
+	if (strcasecmp(ast_str(type, "type_name"), "list") == 0)
+		return json_pack("{s:o}", "items", shape_of(json_array_get(parts, 0)));
+	if (strcmp(ast_str(type, "type_name"), "STRUCT") != 0)
+		return json_null();
+	json_t *fields = json_array();
+	json_array_foreach((json_t *)(uintptr_t)parts, i, part) json_array_append_new(
+		fields, json_pack("[s,o]", ast_str(part, "alias"), shape_of(part)));
+	return json_pack("{s:o}", "fields", fields);
+}
+
+/* A text is JSON, whose members go into a struct by name, and items by their places. */
+bool bind_typed_take_members(json_t *e)
+{
+	if (!has_struct(json_object_get(e, "type_expr")))
+		return false;
+	_cleanup_json_ json_t *shape = shape_of(json_object_get(e, "type_expr"));
+	autofree char *shape_text = json_dumps(shape, JSON_COMPACT);
+	json_object_set_new(e, "child",
+	                    ast_new_call2("roost_json_fields",
+	                                  json_incref(json_object_get(e, "child")),
+	                                  ast_new_string(shape_text ? shape_text : "null")));
+	return true;
+}
+
 /* == functions of items ====================================================================================== */
 int bind_typed_lambda(struct typed *t, json_t *lambda, struct types_type list, bool reduces,
                       struct types_type *ret)

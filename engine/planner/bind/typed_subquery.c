@@ -8,6 +8,7 @@
 #include "engine/planner/bind/typed.h"
 #include "engine/planner/bind/typed_time.h"
 #include "engine/planner/bind/typed_standard.h"
+#include "engine/planner/bind/typed_trino.h"
 #include "lib/data/json.h"
 
 /* x = ANY (…) and (x, y) IN (…): each operand and its column get a common type. */
@@ -60,6 +61,8 @@ int bind_typed_subquery(struct typed *t, json_t *e, struct types_type *ret)
 	int rc = bind_typed_node(t, node, &row);
 	bool scalar = strcmp(ast_str(e, "subquery_type"), "SCALAR") == 0;
 	*ret = scalar && row.n == 1 ? row.v[0] : types_of(scalar ? TYPES_UNKNOWN : TYPES_BOOLEAN);
+	if (ast_take_trino_mark(e) && json_is_object(child) && row.n == 1 && row.v[0].nested)
+		(void)bind_trino_warn(t, "in");
 	if (rc == 0 && json_is_object(child))
 		rc = match_subquery(t, bind_typed_use(ast_str(e, "comparison_type")), child, node,
 		                    &row);

@@ -15,6 +15,7 @@ struct call {
 	struct typed *t;
 	json_t *a, *b; /* a rule takes them over */
 	struct types_type x, y, result;
+	enum ast_trino mark;
 };
 
 static bool is_array(struct types_type t)
@@ -22,7 +23,13 @@ static bool is_array(struct types_type t)
 	return bind_typed_shape(t) == TYPES_ARRAY;
 }
 
-static bool is_of(struct types_type t, struct str class)
+static bool is_real(struct types_type t)
+{
+	return t.kind == TYPES_FLOAT || t.kind == TYPES_DOUBLE;
+}
+
+/* Earlier releases take a class that they do not know for that of bytes. So they choose the other branch of trino_if(). */
+static bool is_of(struct typed *typed, struct types_type t, struct str class)
 {
 	const bool number = types_is_numeric(t) || types_is_decimal(t);
 	const struct {
@@ -35,6 +42,10 @@ static bool is_of(struct types_type t, struct str class)
 		{ "fraction", number && !types_is_integer(t) },
 		{ "whole", types_is_integer(t) && t.kind <= TYPES_BIGINT },
 		{ "int", types_is_integer(t) && t.kind <= TYPES_INT },
+		{ "decimal", t.kind == TYPES_DECIMAL },
+		{ "real", t.kind == TYPES_FLOAT },
+		{ "reals", is_array(t) && is_real(bind_typed_item(typed, t)) },
+		{ "text", t.kind == TYPES_VARCHAR },
 		{ "json", t.kind == TYPES_JSON },
 		{ "date", t.kind == TYPES_DATE },
 		{ "interval", t.kind == TYPES_INTERVAL },
@@ -74,8 +85,13 @@ static json_t *tried(json_t *e, const char *type)
 
 static json_t *arithmetic_call(struct call *c, const char *op)
 {
+	struct types_type types[] = { c->x, c->y };
+	const bool reals =
+		c->mark && bind_trino_meet_as_reals((json_t *[]){ c->a, c->b }, types, 2);
 	json_t *e = ast_new_operator(op, c->a, c->b);
-	c->result = bind_typed_arithmetic(c->t, e, (struct types_type[]){ c->x, c->y });
+	c->result = bind_typed_arithmetic(c->t, e, types);
+	if (reals)
+		c->result = bind_trino_as_real(e);
 	return e;
 }
 
@@ -141,9 +157,23 @@ static json_t *concat(struct call *c)
 	return ast_new_operator("||", as_array(c->a, c->x, c->y), as_array(c->b, c->y, c->x));
 }
 
-/* a, with the type that Trino takes from b. Of a DECIMAL it is a whole number. */
+/* NOLINTNEXTLINE(misc-no-recursion): the depth of a type is limited */
+static bool has_decimal_places(const char *type)
+{
+	_cleanup_types_parts_ struct types_parts parts = types_split(type, NULL);
+	for (size_t i = 0; i < parts.of.n; i++)
+		if (has_decimal_places(parts.of.v[i].type))
+			return true;
+	return parts.shape == TYPES_LEAF && types_parse(type).scale > 0;
+}
+
+/* a, with the type that Trino takes from b. Of a DECIMAL it is a whole number. A string b is the topic of a warning. */
 static json_t *like(struct call *c)
 {
+	const char *topic = plan_constant(c->b, "STRING");
+	autofree char *type = topic ? types_text(c->x) : NULL;
+	if (topic && (strcmp(topic, "json") != 0 || has_decimal_places(type)))
+		(void)bind_trino_warn(c->t, topic);
 	json_t *e = unchanged(c);
 	if (c->y.kind == TYPES_DECIMAL && c->x.kind != TYPES_UNKNOWN)
 		return cast_to(c, e,
@@ -201,7 +231,7 @@ static json_t *same(struct call *c)
 /* The text a as a VARCHAR(b). A noted number that does not fit is NULL. Pruning needs a result without a lambda. */
 static json_t *cut(struct call *c)
 {
-	const bool number = is_of(c->t->noted, STR_LIT("number"));
+	const bool number = is_of(c->t, c->t->noted, STR_LIT("number"));
 	c->b = ast_new_cast(c->b, "BIGINT");
 	return apply(c,
 	             number ? "(s, n) -> nullif(regexp_extract(s, '^.{0,' || least(n, 999) || "
@@ -320,6 +350,21 @@ bool bind_trino_interval_field(const struct typed_call *c, const char *name, str
 	return false;
 }
 
+/* The condition of trino_if(). A small literal is an INTEGER in Trino, so only a cast or a table shows a narrower type. */
+static bool holds(const struct call *c, bool is_cast)
+{
+	const char *class = plan_constant(c->b, "STRING"), *relation, *name;
+	if (!class || !bind_is_one_of(class, "tinyint smallint"))
+		return is_of(c->t, c->x, str_of(class));
+	if (c->x.kind != (strcmp(class, "tinyint") == 0 ? TYPES_TINYINT : TYPES_SMALLINT))
+		return false;
+	if (is_cast || (ast_column(c->a, &relation, &name) && plan_query_find(c->t->q, relation)))
+		return true;
+	if (!ast_is(c->a, "CONSTANT"))
+		(void)bind_trino_warn(c->t, "shift");
+	return false;
+}
+
 static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 {
 	static const struct {
@@ -334,7 +379,11 @@ static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 		      { "trino_same", same },         { "trino_rounded", rounded },
 		      { "trino_document", document }, { "trino_tagged", tagged },
 		      { "trino_cut", cut },           { "trino_char", one_char } };
-	struct call c = { .t = t, .a = ast_argument(e, 0), .b = ast_argument(e, 1) };
+	struct call c = { .t = t,
+		          .a = ast_argument(e, 0),
+		          .b = ast_argument(e, 1),
+		          .mark = ast_take_trino_mark(e) };
+	const bool is_cast = ast_is(c.a, "CAST");
 	int rc = bind_typed_expr(t, c.a, &c.x);
 	if (rc == 0 && c.b)
 		rc = bind_typed_expr(t, c.b, &c.y);
@@ -351,9 +400,7 @@ static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 		*ret = c.result;
 		return 0;
 	}
-	plan_become(e, ast_arg(e, is_of(c.x, str_of(plan_constant(c.b, "STRING")))
-	                                  ? 2
-	                                  : 3)); /* trino_if */
+	plan_become(e, ast_arg(e, holds(&c, is_cast) ? 2 : 3));
 	return bind_typed_expr(t, e, ret);
 }
 

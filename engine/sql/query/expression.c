@@ -58,7 +58,9 @@ static int bind_row(struct sql_query *q, json_t *columns, const char *text, bool
 	};
 	const char *db = *q->cx->db && !meta_is_external(q->cx->db) ? q->cx->db : "none";
 	q->stored = true;
-	int rc = sql_query_parse_text(q, db, q->cx->modes, str_of(text), &q->ast);
+	/* A table's expressions are not translated from Trino's dialect. */
+	int rc = sql_query_parse_text(q, db, q->cx->modes & ~(unsigned)SQL_MODE_TRINO, str_of(text),
+	                              &q->ast);
 	if (rc < 0)
 		return rc;
 	if (!is_alone(q->ast))

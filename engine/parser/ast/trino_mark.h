@@ -1,0 +1,20 @@
+/* Marks the expressions of a text that was translated from Trino's dialect. Thread: values of one thread. */
+#ifndef ROOST_ENGINE_PARSER_AST_TRINO_MARK_H
+#define ROOST_ENGINE_PARSER_AST_TRINO_MARK_H
+
+#include <jansson.h>
+
+/* Set by the parser and removed by the binder. Its value is an enum ast_trino. */
+#define AST_TRINO "trino"
+
+enum ast_trino {
+	AST_TRINO_NONE,
+	AST_TRINO_VALUE,
+	AST_TRINO_FILTER, /* a conjunct of WHERE or ON, for which NULL and FALSE are the same */
+};
+
+void ast_mark_trino(json_t *tree);
+/* Removes the mark of e, and returns it. */
+enum ast_trino ast_take_trino_mark(json_t *e);
+
+#endif
