@@ -139,6 +139,11 @@ static void open_csv(struct build *b)
 	}
 }
 
+bool lake_is_openx(const json_t *storage)
+{
+	return strstr(data_text(storage, "serde"), "openx");
+}
+
 static void json_serde(struct build *b)
 {
 	static const char prefix[] = "mapping.";
@@ -147,7 +152,7 @@ static void json_serde(struct build *b)
 	       *mapping = json_object();
 	json_object_update_new(b->format,
 	                       json_pack("{s:s, s:o}", "kind", "json", "mapping", mapping));
-	field_mark(b->format, "openx", strstr(data_text(b->storage, "serde"), "openx"));
+	field_mark(b->format, "openx", lake_is_openx(b->storage));
 	set_flag(b, "lenient", "ignore.malformed.json", "true");
 	set_flag(b, "dots", "dots.in.keys", "true");
 	set_flag(b, "exact", "case.insensitive", "false");

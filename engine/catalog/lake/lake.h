@@ -63,6 +63,8 @@ void lake_forget(struct lake *l, int64_t id);
 
 struct types_type
 lake_type(const json_t *field); /* unknown where files order it otherwise than queries */
+/* Whether a STORAGE of metastore.h, which may be NULL, has OpenX's JSON SerDe. */
+bool lake_is_openx(const json_t *storage);
 
 struct lake_test { /* true of every row that is needed; zeroed: of all */
 	enum { LAKE_ALL, LAKE_ANY, LAKE_RANGE, LAKE_NULL, LAKE_NOT_NULL } kind;
