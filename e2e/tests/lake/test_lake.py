@@ -5,6 +5,7 @@ import json
 import os
 import random
 import subprocess
+import urllib.parse
 
 import duckdb
 import pyarrow as pa
@@ -16,6 +17,7 @@ from pyiceberg.table import StaticTable
 
 from lake_fixture import Lake, parquet
 from lake_generator import Generated
+from store_proxy import StoreProxy
 
 SOAK = os.environ.get("ROOST_SOAK") == "1"
 SEED = int(os.environ.get("ROOST_SEED", "1"))
@@ -241,3 +243,32 @@ def test_spellings_that_only_the_hive_metastore_folds_keep_the_policies(lake):
     lake.sql("GRANT SELECT ON ALL TABLES IN ALL DATABASES TO speller", database="hive.d")
     names = ["d.bank", "d.`bank `", "`d `.bank", "d.`ban\N{KELVIN SIGN}`"]
     assert [lake.scalar(f"SELECT sum(n) FROM hive.{name}", user="speller") for name in names] == [1] * len(names)
+
+
+def test_spellings_that_only_a_rest_catalog_accepts_keep_the_policies(lake):
+    lists = True
+
+    def fold(request):
+        """A server in front of Glue or a Hive metastore folds and trims names. One may also know names that resemble nothing."""
+        parts = [urllib.parse.unquote(part).strip().lower() for part in request.path.split("/")]
+        path = "/".join(urllib.parse.quote({"%76ault": "vault"}.get(part, part), safe="?=") for part in parts)
+        answer = requests.get(f"http://127.0.0.1:{lake.rest_port}{path}", timeout=60)
+        request.reply = lambda _: (answer.status_code, {}, answer.content) if lists or parts[-1] != "tables" else (403, {}, b"{}")
+
+    for statement in ("CREATE DATABASE rest.`d.inner`", "CREATE DATABASE rest.desk", "CREATE DATABASE folding", "CREATE USER folder",
+                      "CREATE ROW ACCESS POLICY folding.ones AS (n BIGINT) RETURNS BOOLEAN -> n = 1"):
+        lake.sql(statement)
+    with StoreProxy(0) as server:
+        server.reset(fold)
+        lake.catalog("folds", {"type": "iceberg", "iceberg.catalog.type": "rest", "iceberg.catalog.uri": server.url})
+        for name in ("desk.vault", "desk.`münze`", "desk.`mänze`", "`d.inner`.vault"):
+            lake.sql(f"CREATE TABLE rest.{name} AS SELECT 1 n UNION ALL SELECT 2")
+        for name in ("desk.vault", "desk.`münze`", "`d.inner`.vault"):
+            lake.sql(f"ALTER TABLE folds.{name} ADD ROW ACCESS POLICY folding.ones ON (n)")
+        lake.sql("GRANT SELECT ON ALL TABLES IN ALL DATABASES TO folder", database="folds.d")
+        sums = dict.fromkeys(["DESK.VAULT", "desk.`MÜNZE`", "desk.`vault `", "`des\N{KELVIN SIGN}`.vault", "`d\x1finner`.vault",
+                              "desk.`%76ault`"], 1) | {"desk.`MÄNZE`": 3}
+        assert {name: lake.scalar(f"SELECT sum(n) FROM folds.{name}", user="folder") for name in sums} == sums
+        lists = False  # A login that may only load tables keeps working.
+        assert lake.scalar("SELECT sum(n) FROM folds.desk.`mänze`", user="folder") == 3
+        server.shutdown()

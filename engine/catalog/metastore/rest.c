@@ -3,9 +3,9 @@
 
 #include "engine/catalog/metastore/metastore_priv.h"
 #include "engine/catalog/metastore/properties.h"
+#include "engine/catalog/metastore/rest_spelling.h"
 
 enum { URL_MAX = 16 * 1024, LOGINS_MAX = 1000 };
-#define LEVEL_MARK "\x1f" /* in a path, it stands for the server's separator of namespace levels */
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static json_t *
@@ -168,7 +168,7 @@ static char *url_of(const json_t *login, const char *path)
 {
 	_cleanup_buf_ struct buf below = BUF_INIT((size_t)4 * URL_MAX);
 	const char *separator = setting_of(login, "namespace-separator"); /* it is URL-encoded */
-	for (struct str rest = str_of(path), part; str_split(&rest, *LEVEL_MARK, &part);)
+	for (struct str rest = str_of(path), part; str_split(&rest, *REST_LEVEL_MARK, &part);)
 		(void)buf_addf(&below, "%.*s%s", STR_ARG(part),
 		               !rest.p      ? ""
 		               : *separator ? separator
@@ -209,7 +209,7 @@ static char *path_in(const char *db, const char *collection, const char *name)
 	(void)buf_adds(&path, "namespaces/");
 	while (str_split(&rest, '.', &level)) {
 		(void)http_url_encode(level, false, &path);
-		(void)buf_adds(&path, rest.p ? LEVEL_MARK : "");
+		(void)buf_adds(&path, rest.p ? REST_LEVEL_MARK : "");
 	}
 	if (name)
 		(void)buf_addf(&path, "/%s%s", collection, *name ? "/" : "");
@@ -249,12 +249,11 @@ static int pages(struct metastore *m, const char *path, const char *parent, cons
 	}
 }
 
-static int databases(struct metastore *m, json_t *names)
+int metastore_rest_namespaces(struct metastore *m, bool nested, json_t *names)
 {
 	size_t next = json_array_size(names);
 	int rc = pages(m, "namespaces", "", "namespaces", "0", names);
-	while (rc == 0 && next < json_array_size(names) &&
-	       is_on(m, "rest.nested-namespace-enabled", false)) {
+	while (rc == 0 && next < json_array_size(names) && nested) {
 		const char *parent = data_str(json_array_get(names, next++)).p;
 		int depth = 1;
 		for (const char *c = parent; *c; c++)
@@ -263,6 +262,12 @@ static int databases(struct metastore *m, json_t *names)
 		rc = pages(m, "namespaces", parent, "namespaces", level, names);
 	}
 	return rc;
+}
+
+static int databases(struct metastore *m, json_t *names)
+{
+	return metastore_rest_namespaces(m, is_on(m, "rest.nested-namespace-enabled", false),
+	                                 names);
 }
 
 enum views { VIEWS_ABSENT, VIEWS_UNKNOWN, VIEWS_PRESENT };
@@ -392,7 +397,7 @@ static const char *warning_of(struct metastore *m, const json_t *answer)
 	               : NULL;
 }
 
-static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+int metastore_rest_load(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *answer = NULL;
 	autofree char *path = path_of(db, name);
@@ -410,6 +415,18 @@ static int table(struct metastore *m, const char *db, const char *name, json_t *
 	                                           "metadata", json_object_get(answer, "metadata"),
 	                                           "s3", s3, "warning", warning_of(m, answer)),
 	                                 ret);
+}
+
+static int table(struct metastore *m, const char *db, const char *name, json_t **ret)
+{
+	_cleanup_json_ json_t *found = NULL;
+	const int rc = metastore_rest_load(m, db, name, &found);
+	if (rc < 0)
+		return rc;
+	if (metastore_rest_find_spelling(m, found) < 0)
+		return err_wrap(m->err, "could not find the stored spelling of its name");
+	*ret = TAKE_PTR(found);
+	return 0;
 }
 
 /* Glue's endpoint chooses no location, except in S3 Tables, whose namespaces have none. */
