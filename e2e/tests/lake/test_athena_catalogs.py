@@ -377,6 +377,41 @@ def test_a_link_to_another_account_is_another_table(lake):
     lake.refused("SELECT * FROM aws.d.far_view", "catalog_id")
 
 
+def test_a_link_to_a_link_has_the_policies_of_the_last_name_in_the_account(lake):
+    partitioned(lake, "remote", ["remote/1", "remote/2"], **OWNER | {"db": "abroad"})
+    lake.double.databases |= {"mirror": {"Name": "mirror", "TargetDatabase": {"DatabaseName": "d"}}, "büro": {"Name": "büro"}}
+    for db in ("d", "büro"):
+        lake.double.register({"Name": "gate", "TargetTable": TARGET | {"DatabaseName": "abroad", "Name": "remote"}}, db)
+    lake.double.register({"Name": "to_gate", "TargetTable": {"DatabaseName": "d", "Name": "gate"}})
+    protect(lake, "gate")
+    lake.sql("ALTER TABLE aws.`büro`.gate ADD ROW ACCESS POLICY own.ones ON (n)")
+    lake.sql("CREATE USER jo")
+    lake.sql("GRANT SELECT ON ALL TABLES IN ALL DATABASES TO jo", database="aws.d")
+    for name in ("d.gate", "`büro`.gate", "d.to_gate", "mirror.gate"):
+        assert [lake.scalar(f"SELECT sum(n) FROM aws.{name}", user=user) for user in ("jo", "root")] == [1, 3], name
+    lake.refused("SELECT n FROM aws.`BÜRO`.gate", "spelling", user="jo")
+
+
+def test_a_write_copies_no_masked_values_from_another_name_of_its_table(lake):
+    lake.double.register({"Name": "to_cards", "TargetTable": {"DatabaseName": "d", "Name": "cards"}})
+    for statement in ("CREATE TABLE aws.d.cards AS SELECT 1 n, 'secret' pin, 'none' note", "CREATE USER kim",
+                      "CREATE MASKING POLICY own.stars AS (v STRING) RETURNS STRING -> '***'",
+                      "ALTER TABLE aws.d.cards MODIFY COLUMN pin SET MASKING POLICY own.stars"):
+        lake.sql(statement)
+    lake.sql("GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN DATABASE d TO kim", database="aws.d")
+    for written, read in (("cards", "to_cards"), ("to_cards", "cards"), ("to_cards", "to_cards")):
+        for statement in (f"INSERT INTO {written} SELECT * FROM {read}",
+                          f"MERGE INTO {written} t USING {read} s ON t.n = s.n WHEN MATCHED THEN UPDATE SET note = s.pin"):
+            lake.refused(statement, 1142, "cannot read its column 'pin'", user="kim", database="aws.d")
+
+
+def test_a_write_is_visible_under_another_name_that_it_has_read(lake):
+    lake.sql("CREATE TABLE aws.d.doubled AS SELECT 1 n")
+    lake.double.register({"Name": "to_doubled", "TargetTable": {"DatabaseName": "d", "Name": "doubled"}})
+    lake.sql("INSERT INTO aws.d.doubled SELECT n + 1 FROM aws.d.to_doubled")
+    assert lake.scalar("SELECT sum(n) FROM aws.d.to_doubled") == 3
+
+
 def test_all_spellings_are_one_table(lake):
     lake.sql("CREATE TABLE aws.D.Ledger AS SELECT 1 n")
     assert lake.scalar("SELECT sum(n) FROM aws.d.ledger") == 1

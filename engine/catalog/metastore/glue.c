@@ -2,7 +2,7 @@
  *
  * TARGET: {DatabaseName, Name?, CatalogId?, Region?}, as in a resource link. The catalog's properties supply what it lacks.
  * One that a link has led to also has Home, the account of the first link. It has Respelled if Glue has found one of
- * its names under another spelling. */
+ * its names under another spelling, and Via:{db, name} if a link has led to another link in the first one's account and region. */
 #include "engine/catalog/metastore/metastore_priv.h"
 #include "engine/common/s3/lake_formation.h"
 #include "engine/common/s3/request.h"
@@ -228,6 +228,37 @@ static json_t *storage_of(const json_t *item)
 	                 data_get(s, "SerdeInfo.Parameters"));
 }
 
+/* In doubt the target is in this catalog, so that the policies of its name apply. */
+static bool is_foreign(const struct metastore *m, const json_t *target)
+{
+	const char *home = data_text(target, "Home"), *account = catalog_id_of(m, target);
+	home = *home ? home : catalog_id_of(m, NULL);
+	return (*home && *account && strcmp(home, account) != 0) ||
+	       strcmp(region_of(m, target), region_of(m, NULL)) != 0;
+}
+
+/* Moves the TARGET that has given the record past a link to its database that Glue has resolved itself.
+ * Returns whether the record names another database. */
+static bool follow_resolved_database(struct metastore *m, const json_t *record, json_t *target)
+{
+	if (!metastore_is_respelled(data_text(target, "DatabaseName"),
+	                            data_text(record, "DatabaseName")))
+		return false;
+	(void)follow_database(m, target);
+	return true;
+}
+
+/* Only a link can have the policies of a table in another account, so those that lead to the link need its name. */
+static int follow_table(struct metastore *m, const json_t *record, json_t *target)
+{
+	if (json_is_object(json_object_get(record, "TargetTable")) &&
+	    json_object_get(target, "Home") && !is_foreign(m, target))
+		json_object_set_new(target, "Via",
+		                    json_pack("{s:s, s:s}", "db", data_text(record, "DatabaseName"),
+		                              "name", data_text(record, "Name")));
+	return follow(m, record, "TargetTable", target);
+}
+
 /* Glue resolves a resource link itself if it can. Otherwise the target is moved to where the link leads. */
 static int get_table(struct metastore *m, json_t *target, json_t **ret)
 {
@@ -253,7 +284,8 @@ static int get_table(struct metastore *m, json_t *target, json_t **ret)
 			*ret = json_incref(t);
 			return 0;
 		}
-		if (follow(m, t, "TargetTable", target) < 0)
+		(void)follow_resolved_database(m, t, target);
+		if (follow_table(m, t, target) < 0)
 			return m->err->code;
 	}
 	return err_set(m->err, -ELOOP,
@@ -263,10 +295,7 @@ static int get_table(struct metastore *m, json_t *target, json_t **ret)
 /* Moves the TARGET that has given the table's record past the links that Glue has resolved itself. */
 static int find_owner(struct metastore *m, const json_t *raw, json_t *owner)
 {
-	const bool in_other_db = metastore_is_respelled(data_text(owner, "DatabaseName"),
-	                                                data_text(raw, "DatabaseName"));
-	if (in_other_db)
-		(void)follow_database(m, owner);
+	const bool in_other_db = follow_resolved_database(m, raw, owner);
 	const bool linked = json_object_get(owner, "Home") ||
 	                    json_is_object(json_object_get(raw, "TargetTable")),
 		   respelled = json_object_get(owner, "Respelled");
@@ -280,20 +309,16 @@ static int find_owner(struct metastore *m, const json_t *raw, json_t *owner)
 	json_object_set(owner, "Name", json_object_get(raw, "Name"));
 	json_object_set(owner, "CatalogId", json_object_get(raw, "CatalogId"));
 	json_object_set(owner, "DatabaseName", json_object_get(raw, "DatabaseName"));
-	return follow(m, raw, "TargetTable", owner);
+	return follow_table(m, raw, owner);
 }
 
-/* In doubt the target is in this catalog, so that the policies of its name apply. */
 static json_t *link_of(const struct metastore *m, const json_t *owner)
 {
-	const char *home = data_get_str(owner, "Home"), *account = catalog_id_of(m, owner);
-	if (!home)
+	if (!json_object_get(owner, "Home"))
 		return NULL;
-	home = *home ? home : catalog_id_of(m, NULL);
-	const bool foreign = (*home && *account && strcmp(home, account) != 0) ||
-	                     strcmp(region_of(m, owner), region_of(m, NULL)) != 0;
-	return json_pack("{s:s, s:s, s:b}", "db", data_text(owner, "DatabaseName"), "name",
-	                 data_text(owner, "Name"), "foreign", foreign);
+	return json_pack("{s:s, s:s, s:b, s:O*}", "db", data_text(owner, "DatabaseName"), "name",
+	                 data_text(owner, "Name"), "foreign", is_foreign(m, owner), "via",
+	                 json_object_get(owner, "Via"));
 }
 
 /* Lake Formation knows a shared table by its owner's names. */

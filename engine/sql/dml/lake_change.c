@@ -186,8 +186,9 @@ static int commit(struct attempt *a, const struct sql_query *q, const json_t *an
 static int execute(struct attempt *a, const char *run_id)
 {
 	const struct sql_subset subset = { .marking = a->plan.marking, .lake = a->x->table };
-	const struct sql_insert in = { .db = a->x->db,
-		                       .table = a->x->name,
+	_cleanup_json_ json_t *target = sql_external_target(a->x);
+	const struct sql_insert in = { .db = target ? data_text(target, "db") : a->x->db,
+		                       .table = target ? data_text(target, "name") : a->x->name,
 		                       .query = a->asked->st->change,
 		                       .tree = a->plan.rows,
 		                       .subset = &subset };

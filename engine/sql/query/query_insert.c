@@ -213,9 +213,8 @@ static void add_op(json_t *output)
 }
 
 /* The statement has been checked only under the name of the resource link. */
-static int check_overwritten_target(const struct sql_query *q, const struct sql_external *x)
+static int check_overwritten_target(const struct sql_query *q, const json_t *target)
 {
-	_cleanup_json_ json_t *target = sql_external_target(x);
 	return target && q->cx->session
 	               ? sql_policy_unrestricted(q->cx->session, data_text(target, "db"),
 	                                         data_text(target, "name"),
@@ -237,20 +236,25 @@ static int run_external(struct sql_query *q, const struct sql_insert *insert, ui
 	rc = lake_output(x->table, &output);
 	if (rc < 0)
 		return sql_external_result(x, rc);
-	if (insert->kind == META_TXN_OVERWRITE && check_overwritten_target(q, x) < 0)
+	_cleanup_json_ json_t *target = sql_external_target(x);
+	if (insert->kind == META_TXN_OVERWRITE && check_overwritten_target(q, target) < 0)
 		return q->err->code;
 	json_object_set_new(json_object_get(output, "lake"), "zone", sql_external_zone(q->cx));
 	struct insert in = { insert, json_object_get(output, "columns"),
 		             .session = q->cx->session };
 	autofree char *into = meta_shown(xasprintf("%s.%s", insert->db, insert->table));
+	struct sql_insert written = *insert;
+	written.db = target ? data_text(target, "db") : insert->db;
+	written.table = target ? data_text(target, "name") : insert->table;
 	mark_values(q->ast, &in);
 	q->shape = shape_insert;
 	q->shape_arg = &in;
-	q->external_insert = insert;
+	q->external_insert = &written;
 	q->output = output;
 	sql_query_watch(q, insert->query, into);
 	rc = sql_query_execute(q, insert->query, q->cx->query_id, &answer);
 	q->shape_arg = NULL;
+	q->external_insert = NULL;
 	if (rc == 0)
 		rc = sql_external_result(x, lake_append(x->table, output,
 		                                        json_object_get(answer, "objects"),

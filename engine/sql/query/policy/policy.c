@@ -196,7 +196,11 @@ static bool is_written(const struct sql_query *q, const struct plan_table *t)
 	const struct sql_insert *in = q->external_insert;
 	if (!in)
 		return t->id == data_get_int(q->output, "table", -1);
-	autofree char *source = meta_external_policies_key(t->db, t->name),
+	/* All names of a table count. If the statement writes a resource link, `in` has its target. */
+	const json_t *link = json_object_get(t->lake, SQL_LAKE_TARGET);
+	autofree char *source = link ? meta_external_policies_key(data_text(link, "db"),
+	                                                          data_text(link, "name"))
+	                             : meta_external_policies_key(t->db, t->name),
 		      *target = meta_external_policies_key(in->db, in->table);
 	return t->lake && strcmp(source, target) == 0;
 }
