@@ -51,3 +51,14 @@ def test_estimates_with_and_without_pruning(lake, table):
 def test_a_wide_table_gets_the_columns_that_queries_use(lake):
     await_estimate(lake, "glue.d.wide", "period > 0", ROWS - FILE_ROWS)
     await_estimate(lake, "glue.d.wide", "state = 'open'", ROWS * 9 // 10)
+
+
+def test_patterns_of_a_policy_are_tested_once_for_each_value(lake):
+    """That needs the number of values, though no join reads the table."""
+    for sql in ("CREATE TABLE glue.d.postings AS SELECT n % 499 AS account, concat('C', n % 9000) AS code "
+                "FROM TABLE(generate_series(0, 299999)) g(n)", "CREATE USER manager DEFAULT ROLE db_admin",
+                "CREATE ROW ACCESS POLICY own.p AS (c STRING) RETURNS BOOLEAN -> c LIKE 'C11%' OR c LIKE 'C44%'",
+                "ALTER TABLE glue.d.postings ADD ROW ACCESS POLICY own.p ON (code)"):
+        lake.sql(sql)
+    query = "EXPLAIN ANALYZE SELECT account, count(*) FROM glue.d.postings GROUP BY 1"
+    lake.wait("the scan aggregates by code", lambda: "BY code" in str(lake.sql(query, user="manager")))
