@@ -9,7 +9,7 @@ import urllib.request
 
 import pymysql
 import pytest
-from cache_histories import MIDNIGHT, USERS, History
+from cache_histories import LOCAL, MIDNIGHT, USERS, History
 from clock_fixture import Simulated
 from lake_fixture import Lake
 
@@ -86,3 +86,79 @@ def test_histories(engine, seed):
     print(len(answered), sum(answered), used)
     assert sum(answered) > len(answered) / 2
     assert min(used["result_cache"], used["generic_plan"]) > len(answered) / 8
+
+
+MINE = "FROM scopes WHERE login = current_user()"
+FORMS = {"list": f"e IN (SELECT entity {MINE})", "numbers": f"n IN (SELECT low {MINE})", "numbers as text": f"n IN (SELECT digits {MINE})",
+         "ranges": f"EXISTS (SELECT 1 {MINE} AND n BETWEEN low AND high AND e <> entity)", "date": f"d >= (SELECT min(since) {MINE})",
+         "pattern": f"EXISTS (SELECT 1 {MINE} AND (e LIKE entity OR n = high))", "join": f"NOT EXISTS (SELECT 1 {MINE} AND entity = e)"}
+DAY = "current_date() - INTERVAL {n} DAY"
+REPORTS = (f"SELECT entity, sum(k) FROM {{t}} WHERE day BETWEEN {DAY} AND current_date() GROUP BY 1",
+           "SELECT k FROM {t} WHERE entity = 'E{n}'",
+           "SELECT a.k, b.k FROM {t} a LEFT JOIN {t} b ON a.k = b.k + 1 WHERE a.k > {n}",
+           "WITH c AS (SELECT * FROM {t} WHERE k <> {n}) SELECT k FROM c UNION ALL SELECT count(*) FROM c",
+           "SELECT k FROM facts WHERE k > {n} AND k NOT IN (SELECT k + 1 FROM {t})",
+           # With so many parameters of its own, only one of the scans has space for those of the policy.
+           "SELECT count(*), sum(a.k * b.k) FROM {t} a, {t} b WHERE a.k NOT IN ({n}, " + ", ".join(map(str, range(100, 160))) + ")")
+
+
+@pytest.fixture(scope="module")
+def department(engine):
+    """Four accounts have as many entitlements as each other, all different, so they can share plans. The last has fewer."""
+    users = [f"clerk{i}" for i in range(5)]
+    scopes = [(f"'{user}'@'%'", f"E{n % 7}", str(n), 3 * n, 3 * n + 4, str(datetime.date.today() - datetime.timedelta(30 - 2 * n)))
+              for i, user in enumerate(users) for n in (2 * i, 2 * i + 1)][:-1]
+    rows = ("SELECT CAST(n AS INT) AS k, concat('E', n % 7) AS entity, CAST(current_date() - INTERVAL n DAY AS DATE) AS day "
+            "FROM TABLE(generate_series(0, 39)) g(n)")
+    engine.sql("CREATE DATABASE department")
+    for sql in (f"CREATE TABLE scopes (login STRING, entity STRING, digits STRING, low INT, high INT, since DATE) {LOCAL}",
+                f"INSERT INTO scopes VALUES {str(scopes)[1:-1]}", f"CREATE TABLE glue.d.facts AS {rows}",
+                "CREATE TABLE facts (k INT NOT NULL, entity STRING, day DATE NOT NULL) DUPLICATE KEY (k) "
+                f"PARTITION BY date_trunc('month', day) DISTRIBUTED BY HASH(k) BUCKETS 2 {LOCAL}", f"INSERT INTO facts {rows}",
+                *(f"CREATE USER {user} DEFAULT ROLE db_admin" for user in users)):
+        engine.sql(sql, database="department")
+    noon = f"SET time_zone = '{12 - datetime.datetime.now(datetime.UTC).hour:+03}:00'"
+    with contextlib.ExitStack() as stack:
+        yield [stack.enter_context(engine.connect(user=user, database="department", autocommit=True, init_command=noon)).cursor()
+               for user in users]
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_accounts_share_plans_but_not_their_values(engine, department, form):
+    name, tables = f"`{form}`", ("facts", "glue.d.facts")
+    engine.sql(f"CREATE ROW ACCESS POLICY {name} AS (e STRING, n INT, d DATE) RETURNS BOOLEAN -> {FORMS[form]}", database="department")
+    for table in tables:
+        engine.sql(f"ALTER TABLE {table} DROP ALL ROW ACCESS POLICIES", database="department")
+        engine.sql(f"ALTER TABLE {table} ADD ROW ACCESS POLICY department.{name} ON (entity, k, day)", database="department")
+    for turn, cursor in enumerate(department):
+        # The fourth account repeats the texts of the third, whose results come from the plans of the first two.
+        queries = [report.format(t=table, n=(5, 6, 30, 30, 2)[turn]) for report in REPORTS for table in tables]
+        before = hits(engine)
+        got = outcomes(cursor, RESULTS, queries)
+        used = hits(engine) - before
+        assert got == outcomes(cursor, UNCACHED, queries)
+        assert all(isinstance(one, tuple) for one in got.values())
+        print(turn, used)
+        if turn == 3 and form in ("list", "numbers", "ranges", "date"):
+            assert used["generic_plan"] >= 2 * (len(REPORTS) - 2)
+
+
+BOUNDS = ("day >= current_date() - INTERVAL {n} DAY", "day BETWEEN DATE '2025-01-{n:02}' + INTERVAL 1 MONTH AND current_date()",
+          "day BETWEEN date_trunc('month', current_date()) - INTERVAL {n} MONTH AND last_day(current_date() - INTERVAL {n} WEEK)",
+          "day < current_date() + INTERVAL -{n} DAY")
+# These change their type with the amount, are not folded, or leave the range of dates.
+OTHER_BOUNDS = ("CAST(day AS DATETIME) >= current_date() - INTERVAL {n}0 HOUR", "day >= current_date() - INTERVAL {n}0 HOUR",
+                "CAST(day AS STRING) >= current_date() - INTERVAL {n} DAY", "current_date() - INTERVAL {n} DAY <= day",
+                "day + INTERVAL {n} DAY > current_date()", "day < current_date() + INTERVAL {n}000 YEAR")
+
+
+@pytest.mark.parametrize("table", ["facts", "glue.d.facts"])
+def test_intervals_are_parameters(engine, department, table):
+    engine.sql(f"ALTER TABLE {table} DROP ALL ROW ACCESS POLICIES", database="department")
+    for condition in BOUNDS + OTHER_BOUNDS:
+        queries = [f"SELECT k, day + INTERVAL 2 DAY FROM {table} WHERE {condition.format(n=n)}" for n in (1, 2, 3, 12, 24, 12, 5)]
+        before = hits(engine)
+        got = [outcomes(department[0], PLANS, [sql])[sql] for sql in queries]
+        used = hits(engine) - before
+        assert got == [outcomes(department[0], UNCACHED, [sql])[sql] for sql in queries], condition
+        assert condition in OTHER_BOUNDS or used["generic_plan"] >= len(queries) - 2, condition

@@ -17,7 +17,7 @@ def expression(chance: random.Random) -> str:
     for _ in range(chance.randint(1, 3)):
         text = chance.choice(STEPS).format(text, n=chance.choice([0, 1, 2, 11, 24, -1, -13, 1.5, 86400]), unit=chance.choice(UNITS),
                                            period=chance.choice(["year", "quarter", "month", "week", "day"]))
-    return chance.choice(["{}"] * 5 + ["year({})", "quarter({})", "month({})"]).format(text)
+    return chance.choice(["{}"] * 5 + ["year({})", "quarter({})", "month({})", "(year({}) - 1)", "(month({}) + 127)"]).format(text)
 
 
 def test_folded_constants_equal_computed_ones() -> None:

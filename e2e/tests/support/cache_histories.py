@@ -20,6 +20,9 @@ QUERIES = ("SELECT entity, sum(amount) FROM {t} GROUP BY entity", "SELECT * FROM
            "SELECT a.entity, sum(b.amount) FROM {t} a JOIN u b ON a.k = b.k WHERE a.k > {n} GROUP BY 1",
            "SELECT current_user(), current_role(), max(amount) FROM {t}", "SELECT k, k > {n}, entity || '1' FROM {t} ORDER BY k",
            "SELECT f(max(k)), coalesce(@x, 0) FROM {t}")
+# The policy of the table `days` compares several values of each account, which are parameters of a shared plan.
+SPANS = "EXISTS (SELECT 1 FROM rights WHERE login = current_user() AND e <= entity AND n >= ascii(substr(login, -7, 1)) % 5)"
+RECENT = "SELECT k FROM days WHERE day BETWEEN current_date() - INTERVAL {n} WEEK AND current_date()"
 OBJECTS = ("TABLE t", "TABLE u", "VIEW v", "VIEW outer_view", "MATERIALIZED VIEW totals", f"TABLE {LAKE}")
 MIDNIGHT = "midnight"  # This step moves the clock to the other side of it.
 Step = list[tuple[str, str]]  # Each statement has its user.
@@ -35,7 +38,7 @@ class History:
         self.pick = self.chance.choice
         relations = ("t", "t", "v", "outer_view", LAKE)
         self.queries = [query.replace("{t}", t) for query, t in zip(self.chance.sample(QUERIES, len(relations)), relations, strict=True)]
-        self.queries += ["SELECT * FROM totals", QUERIES[0].format(t="u")]
+        self.queries += ["SELECT * FROM totals", QUERIES[0].format(t="u"), RECENT]
 
     def rows(self) -> str:
         return (f"SELECT CAST(n AS INT) AS k, concat('E', n % 4) AS entity, CAST(n * {self.chance.randrange(2, 999)} AS INT) AS amount "
@@ -53,7 +56,10 @@ class History:
             f"CREATE ROW ACCESS POLICY p AS (e STRING) RETURNS BOOLEAN -> {self.filter()}",
             f"CREATE MASKING POLICY m AS (v INT) RETURNS INT -> {self.mask()}",
             *(f"ALTER TABLE {table} ADD ROW ACCESS POLICY ~.p ON (entity)" for table in ("t", LAKE)),
-            *(f"GRANT SELECT ON {name} TO ROLE ~_readers" for name in OBJECTS),
+            f"CREATE TABLE days {LOCAL} AS SELECT k, entity, CAST(current_date() - INTERVAL k DAY AS DATE) AS day FROM u",
+            f"CREATE ROW ACCESS POLICY spans AS (e STRING, n INT) RETURNS BOOLEAN -> {SPANS}",
+            "ALTER TABLE days ADD ROW ACCESS POLICY spans ON (entity, k)",
+            *(f"GRANT SELECT ON {name} TO ROLE ~_readers" for name in (*OBJECTS, "TABLE days")),
             "GRANT USAGE ON ALL FUNCTIONS IN DATABASE ~ TO ROLE ~_readers",
             *(f"GRANT {what} TO {user}" for user in USERS for what in ("~_readers", "CREATE TABLE ON DATABASE ~")))
 

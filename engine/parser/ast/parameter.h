@@ -8,6 +8,8 @@
 
 #define AST_CANDIDATE "candidate"
 #define AST_PARAMETER "parameter"
+/* Date arithmetic has this instead: {number, type, text}. If the binder folds it to that text, the literal becomes the candidate. */
+#define AST_FOLDED_CANDIDATE "folded_candidate"
 
 /* A prepared statement writes a date parameter as a literal with one of these keywords. The parser sets AST_PREPARED on its cast,
  * and the binder removes it (planner/bind/prepared_date.h). */

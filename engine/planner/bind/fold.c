@@ -5,6 +5,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/call.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/ast/parameter.h"
 #include "engine/parser/ast/untyped.h"
 #include "engine/planner/bind/bind.h"
 #include "engine/planner/bind/typed.h"
@@ -18,7 +19,14 @@ enum { DEPTH_MAX = 16, AMOUNT_MAX = 1000000, FIRST_YEAR = 1000, LAST_YEAR = 9999
 #define DAY (86400 * SECOND)
 
 struct value {
-	enum { UNKNOWN, NUMBER, MOMENT, MONTHS, MICROS } kind;
+	enum {
+		UNKNOWN,
+		NUMBER,
+		FIELD,
+		MOMENT,
+		MONTHS,
+		MICROS
+	} kind;    /* FIELD: a number from a date */
 	int64_t n; /* of a moment: microseconds since 1970 */
 };
 
@@ -28,6 +36,11 @@ struct moment {
 };
 
 static const struct value unknown = { UNKNOWN, 0 };
+
+static bool is_number(struct value v)
+{
+	return v.kind == NUMBER || v.kind == FIELD;
+}
 
 static struct moment split(int64_t micros)
 {
@@ -118,33 +131,49 @@ static struct value of_moment(struct str function, int64_t micros)
 	if (str_eqs(function, "last_day"))
 		return join((struct moment){ m.year, m.month, 31, 0 });
 	if (str_eqs(function, "year"))
-		return (struct value){ NUMBER, m.year };
+		return (struct value){ FIELD, m.year };
 	if (str_eqs(function, "quarter"))
-		return (struct value){ NUMBER, (m.month + 2) / 3 };
-	return str_eqs(function, "month") ? (struct value){ NUMBER, m.month } : unknown;
+		return (struct value){ FIELD, (m.month + 2) / 3 };
+	return str_eqs(function, "month") ? (struct value){ FIELD, m.month } : unknown;
 }
 
 static struct value cast(struct value v, enum types_kind to)
 {
-	if (v.kind == NUMBER)
+	if (is_number(v))
 		return to == TYPES_INT || to == TYPES_BIGINT || to == TYPES_DOUBLE ? v : unknown;
 	if (v.kind == MOMENT && to == TYPES_DATE)
 		return truncated(str_of("day"), v.n);
 	return v.kind == MOMENT && to == TYPES_DATETIME ? v : unknown;
 }
 
+static struct value amount(int64_t n)
+{
+	return n > -AMOUNT_MAX && n < AMOUNT_MAX ? (struct value){ NUMBER, n } : unknown;
+}
+
+/* The text of a constant of that kind, or NULL. parameters: as for bind_moment_text(). */
+static const char *text_of(const json_t *e, const char *kind, const json_t *parameters)
+{
+	const char *text = plan_constant(e, kind);
+	const json_t *number = text && parameters ? json_object_get(e, AST_PARAMETER) : NULL;
+	return number ? json_string_value(
+				json_array_get(parameters, (size_t)json_integer_value(number)))
+	              : text;
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): at most DEPTH_MAX levels */
-static struct value evaluate(const json_t *e, int depth)
+static struct value evaluate(const json_t *e, const json_t *parameters, int depth)
 {
 	int64_t n = 0;
 	if (depth++ == DEPTH_MAX)
 		return unknown;
-	if (ast_int(e, &n))
-		return n > -AMOUNT_MAX && n < AMOUNT_MAX ? (struct value){ NUMBER, n } : unknown;
+	const char *digits = text_of(e, "INTEGER", parameters);
+	if (digits)
+		return str_to_i64(str_of(digits), &n) == 0 ? amount(n) : unknown;
 	if (ast_is(e, "CAST")) {
 		const json_t *child = json_object_get(e, "child");
-		const char *text = plan_constant(child, "STRING");
-		return cast(text ? parse(text) : evaluate(child, depth),
+		const char *text = text_of(child, "STRING", parameters);
+		return cast(text ? parse(text) : evaluate(child, parameters, depth),
 		            types_parse(data_text(e, "type_expr.type_name")).kind);
 	}
 	/* A call has no body before it is typed. That of last_day is the function of the same name. */
@@ -153,18 +182,22 @@ static struct value evaluate(const json_t *e, int depth)
 	const size_t arguments = is_last_day || ast_is(e, "FUNCTION") ? ast_arg_count(e) : 0;
 	if (arguments != 1 && arguments != 2)
 		return unknown;
-	const struct value last = evaluate(ast_argument(e, arguments - 1), depth);
+	const struct value last = evaluate(ast_argument(e, arguments - 1), parameters, depth);
 	if (last.kind == UNKNOWN)
 		return unknown;
 	if (arguments == 1)
-		return last.kind == NUMBER   ? of_number(name, last.n)
+		return is_number(last)       ? of_number(name, last.n)
 		       : last.kind == MOMENT ? of_moment(name, last.n)
 		                             : unknown;
 	if (str_eqs(name, "date_trunc") && last.kind == MOMENT)
 		return truncated(str_of(plan_constant(ast_argument(e, 0), "STRING")), last.n);
 	if (!str_eqs(name, "+") && !str_eqs(name, "-"))
 		return unknown;
-	return shifted(evaluate(ast_argument(e, 0), depth), last, *name.p == '+' ? 1 : -1);
+	const struct value first = evaluate(ast_argument(e, 0), parameters, depth);
+	const int sign = *name.p == '+' ? 1 : -1;
+	if (first.kind == FIELD && last.kind == NUMBER)
+		return amount(first.n + sign * last.n);
+	return shifted(first, last, sign);
 }
 
 static int stop_at_column(void *count, json_t *node, struct err *err)
@@ -189,7 +222,7 @@ static struct value computed(json_t *e)
 	    ast_walk(e, stop_at_column, &(int){ 0 }, NULL) < 0)
 		return unknown;
 	_cleanup_json_ json_t *expanded = ast_expanded(e);
-	return evaluate(expanded, 0);
+	return evaluate(expanded, NULL, 0);
 }
 
 static int stop_at_computed(void *arg, json_t *node, struct err *err)
@@ -210,11 +243,31 @@ static bool has_literal(struct value v, struct types_type other)
 	return v.kind == MOMENT && (other.kind != TYPES_DATE || v.n % DAY == 0);
 }
 
+static const char *printed(struct value moment, char text[TYPES_TIME_TEXT])
+{
+	types_time_text(moment.n, moment.n % DAY == 0, text);
+	return text;
+}
+
 static json_t *literal_of(struct value moment)
 {
 	char text[TYPES_TIME_TEXT];
-	types_time_text(moment.n, moment.n % DAY == 0, text);
-	return ast_new_string(text);
+	return ast_new_string(printed(moment, text));
+}
+
+json_t *bind_moment_text(const json_t *e, const json_t *parameters)
+{
+	char text[TYPES_TIME_TEXT];
+	const struct value v = evaluate(e, parameters, 0);
+	return v.kind == MOMENT ? json_string(printed(v, text)) : NULL;
+}
+
+static void become_literal(json_t *e, struct value moment)
+{
+	json_t *literal = literal_of(moment), *candidate = json_object_get(e, AST_FOLDED_CANDIDATE);
+	if (data_is(candidate, "text", data_text(literal, "literal.text")))
+		json_object_set(literal, AST_CANDIDATE, candidate);
+	plan_become(e, literal);
 }
 
 void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t n,
@@ -229,13 +282,14 @@ void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t
 	/* All or none: the type of one item may decide how a different kind of item is converted. */
 	for (size_t i = 0; i < n; i++) {
 		const char *text = plan_constant(items[i], "STRING");
-		values[i] = text ? parse(text) : evaluate(items[i], 0);
+		values[i] = text ? parse(text) : evaluate(items[i], NULL, 0);
 		if (!has_literal(values[i], other) || json_object_get(items[i], AST_UNTYPED))
 			return;
 	}
 	for (size_t i = 0; i < n; i++)
-		if (ast_is(items[i], "FUNCTION") || ast_is(items[i], "CALL"))
-			plan_become(items[i], literal_of(values[i]));
+		if (ast_is(items[i], "FUNCTION") || ast_is(items[i], "CALL") ||
+		    json_object_get(items[i], AST_FOLDED_CANDIDATE))
+			become_literal(items[i], values[i]);
 }
 
 bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other)
@@ -244,7 +298,7 @@ bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct 
 	if (!time && !(types_is_integer(*type) && types_is_integer(other)))
 		return false;
 	const struct value v = computed(e);
-	if (!time && v.kind == NUMBER) {
+	if (!time && is_number(v)) {
 		bind_replace_folded(q, e, ast_new_int(v.n));
 		*type = types_number(plan_constant(e, "INTEGER"));
 		return true;

@@ -24,6 +24,9 @@ bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct 
 /* Gives the literals of bind_fold() to one or two items that are not yet typed, since typing date arithmetic costs more than computing it. */
 void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t n,
                              struct types_type other);
+/* Returns the text of the literal that it would give to e beside a DATETIME, or NULL.
+ * parameters: NULL, or the texts that replace those of e's parameters (ast/parameter.h). */
+json_t *bind_moment_text(const json_t *e, const json_t *parameters);
 /* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */
 bool bind_has_nullable_constant(const json_t *select);
 /* '5' beside an integer, '2024-01-31' beside a day: constants that become what they are compared with, so that a scan can

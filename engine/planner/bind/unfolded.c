@@ -53,6 +53,7 @@ static int unmark(void *arg, json_t *node, struct err *err)
 {
 	(void)drop_position(arg, node, err);
 	(void)json_object_del(node, AST_CANDIDATE);
+	(void)json_object_del(node, AST_FOLDED_CANDIDATE);
 	(void)json_object_del(node, AST_PARAMETER);
 	(void)json_object_del(node, PLAN_ARGUMENT_OF); /* the binder left it in what it replaced */
 	return 0;

@@ -54,6 +54,7 @@ static int set_value(void *parameters, json_t *node, struct err *err)
 		                               (size_t)json_integer_value(number)));
 	(void)json_object_del(node, AST_PARAMETER);
 	(void)json_object_del(node, AST_CANDIDATE);
+	(void)json_object_del(node, AST_FOLDED_CANDIDATE);
 	return 0;
 }
 

@@ -28,8 +28,8 @@ static bool same_answer(struct sql_answer a, struct sql_answer b)
 	return memcmp(a.words, b.words, sizeof(a.words)) == 0;
 }
 
-static const struct sql_dependency *find(const struct sql_dependencies *all,
-                                         const struct sql_dependency *question)
+const struct sql_dependency *sql_dependencies_find(const struct sql_dependencies *all,
+                                                   const struct sql_dependency *question)
 {
 	for (size_t i = 0; all && i < all->list.n; i++) {
 		const struct sql_dependency *d = &all->list.v[i];
@@ -55,7 +55,7 @@ void sql_dependencies_add(struct sql_dependencies *all, struct sql_dependency d)
 {
 	if (!all || all->unknown)
 		return;
-	const struct sql_dependency *first = find(all, &d);
+	const struct sql_dependency *first = sql_dependencies_find(all, &d);
 	if (first) {
 		all->unknown = !same_answer(first->answer, d.answer);
 		return;
@@ -89,7 +89,8 @@ bool sql_dependencies_hold(const struct sql_dependencies *all, struct sql_resolv
 	if (all->unknown)
 		return false;
 	for (size_t i = 0; i < all->list.n; i++) {
-		const struct sql_dependency *d = &all->list.v[i], *known = find(answered, d);
+		const struct sql_dependency *d = &all->list.v[i],
+					    *known = sql_dependencies_find(answered, d);
 		struct sql_answer now;
 		if (known)
 			now = known->answer;

@@ -27,6 +27,7 @@ enum sql_dependency_kind {
 	SQL_ON_ALL_ROLES, /* also those that they inherit */
 	SQL_ON_POLICY,    /* the body of the attachment text, with the session's entitlements */
 	SQL_ON_VIEW,      /* likewise, the query text of a view, written in db under the mode id */
+	SQL_ON_SHAPE, /* SQL_ON_POLICY without the values that a generic plan takes as parameters (computed.h) */
 };
 
 struct sql_answer { /* It holds a number in its first word, or a digest. */
@@ -54,6 +55,9 @@ void sql_dependencies_clear(struct sql_dependencies *all);
 /* These copy what they add, and do nothing if `all` is NULL. */
 void sql_dependencies_add(struct sql_dependencies *all, struct sql_dependency d);
 void sql_dependencies_merge(struct sql_dependencies *all, const struct sql_dependencies *more);
+/* Returns the same question with its answer, or NULL. */
+const struct sql_dependency *sql_dependencies_find(const struct sql_dependencies *all,
+                                                   const struct sql_dependency *question);
 size_t sql_dependencies_bytes(const struct sql_dependencies *all);
 
 struct sql_resolver {

@@ -37,20 +37,50 @@ static void pin_consumed(struct sql_generic *g, json_t *statement, const struct 
 {
 	int left[SQL_PARAMETERS_MAX] = { 0 };
 	(void)ast_walk(statement, count_accepted, left, NULL);
+	(void)ast_walk(g->sources, count_accepted, left, NULL);
 	for (size_t i = 0; i < p->n; i++)
 		if (left[i] < accepted[i])
 			json_array_set(g->pinned, i, json_array_get(p->texts, i));
 }
 
-struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
-                                    const struct sql_parameters *p, const int *counts)
+/* The tree still has the arithmetic of a date that the binder has refused, with the operands that it was made for. */
+static void pin_operands(struct sql_generic *g, const struct sql_parameters *p)
 {
+	const size_t written = sql_parameters_written(p);
+	int operands[SQL_PARAMETERS_MAX] = { 0 };
+	DATA_EACH(source, g->sources) /* Dates precede policies. */
+		if (!json_is_null(json_array_get(g->pinned, written + source_at)))
+			(void)ast_walk(source, count_accepted, operands, NULL);
+	for (size_t i = 0; i < written; i++)
+		if (operands[i])
+			json_array_set(g->pinned, i, json_array_get(p->texts, i));
+}
+
+static bool has_policy_values(const struct sql_generic *g)
+{
+	DATA_EACH(source, g->sources)
+		if (json_is_string(source))
+			return true;
+	return false;
+}
+
+struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
+                                    const struct sql_marker *m)
+{
+	const struct sql_parameters *p = m->parameters;
+	const int *counts = m->counts;
 	struct sql_generic *g = xcalloc(1, sizeof(*g));
 	int accepted[SQL_PARAMETERS_MAX] = { 0 }, bound[SQL_PARAMETERS_MAX] = { 0 };
+	g->sources = json_incref(m->sources);
+	for (size_t i = 0; i < p->n; i++)
+		g->types[i] = p->v[i].type;
+	(void)ast_walk(g->sources, count_accepted, accepted, NULL);
+	(void)ast_walk(g->sources, count_accepted, bound, NULL);
 	(void)ast_walk(q->node, count_accepted, accepted, NULL);
 	/* Normalizing may have dropped or copied the nodes that show what the binder did. */
 	(void)ast_walk(q->marks ? q->marks : q->node, count_accepted, bound, NULL);
 	(void)ast_walk(q->node, count_node, &g->nodes, NULL);
+	(void)ast_walk(g->sources, count_node, &g->nodes, NULL);
 	g->plan = plan_generic_new(q);
 	g->pinned = json_array();
 	for (size_t i = 0; i < p->n; i++)
@@ -64,13 +94,16 @@ struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
 		g->shared_data |= q->tables[i]->storage != META_LOCAL;
 	g->tried_task = pruning != NULL;
 	g->plain = q->n_scans == 1 && data_is(q->node, "from_table.type", "BASE_TABLE");
+	pin_operands(g, p);
 	if (!pruning)
 		return g;
 	_cleanup_json_ json_t *filters = NULL,
 			      *statement = plan_generic_task(g->plan, pruning, &filters);
 	pin_consumed(g, statement, p, accepted);
+	pin_operands(g, p);
 	g->form = exec_form(statement);
-	g->lookup = g->plain && !g->shared_data
+	/* A policy's condition is never part of a lookup's key. */
+	g->lookup = g->plain && !g->shared_data && !has_policy_values(g)
 	                    ? sql_point_lookup(q->scans[0].table,
 	                                       data_get(statement, "statements.0.node"))
 	                    : NULL;
@@ -88,6 +121,7 @@ void sql_generic_free(struct sql_generic *g)
 	json_decref(g->filters);
 	json_decref(g->form);
 	json_decref(g->pinned);
+	json_decref(g->sources);
 	json_decref(g->lookup);
 	json_decref(g->logical.plan);
 	json_decref(g->logical.texts);
@@ -101,20 +135,45 @@ size_t sql_generic_bytes(const struct sql_generic *g)
 	return BASE_BYTES + g->nodes * NODE_BYTES + g->logical.bytes * BYTES_PER_JSON_BYTE;
 }
 
-void sql_generic_pin_key(const struct sql_generic *g, struct sql_parameters *p)
+static bool serves(const struct sql_generic *g, const json_t *texts)
 {
-	/* No text has this byte, and no type of a parameter has this letter. */
-	DATA_EACH(text, g->pinned)
-		if (!json_is_null(text))
-			(void)buf_addf(&p->key, "\1=%s", sql_parameter_text(p, text_at));
+	DATA_EACH(text, texts) {
+		const json_t *pinned = json_array_get(g->pinned, text_at);
+		if (json_is_null(text) || (!json_is_null(pinned) && !json_equal(pinned, text)))
+			return false;
+	}
+	return json_array_size(g->pinned) == json_array_size(texts);
 }
 
-bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters *p)
+/* No type of a parameter has these letters. */
+static void pin_key(const struct sql_generic *g, const json_t *texts, struct buf *key)
 {
-	DATA_EACH(text, g->pinned)
-		if (!json_is_null(text) && !json_equal(text, json_array_get(p->texts, text_at)))
-			return false;
-	return json_array_size(g->pinned) == p->n;
+	DATA_EACH(text, texts)
+		if (json_is_null(text))
+			(void)buf_addf(key, "\1?%zu", text_at);
+		else if (!json_is_null(json_array_get(g->pinned, text_at)))
+			(void)buf_addf(key, "\1=%s", json_string_value(text));
+}
+
+bool sql_generic_adopt(const struct sql_generic *g, struct sql_parameters *p,
+                       const json_t *policies, struct buf *key)
+{
+	const size_t n = sql_parameters_written(p);
+	_cleanup_json_ json_t *written = json_copy(p->texts);
+	for (size_t i = p->n; i > n; i--)
+		json_array_remove(written, i - 1);
+	_cleanup_json_ json_t *texts = sql_computed_texts(g->sources, g->types, written, policies);
+	if (!serves(g, texts)) {
+		if (key)
+			pin_key(g, texts, key);
+		return false;
+	}
+	p->n = json_array_size(texts);
+	for (size_t i = n; i < p->n; i++)
+		p->v[i] = (struct sql_parameter){ .type = g->types[i] };
+	json_array_clear(p->texts);
+	json_array_extend(p->texts, texts);
+	return true;
 }
 
 json_t *sql_generic_values(const struct sql_generic *g, const struct sql_parameters *p)

@@ -8,6 +8,7 @@
 #include <stdatomic.h>
 
 #include "engine/planner/plan/generic.h"
+#include "engine/sql/plancache/computed.h"
 #include "engine/sql/plancache/logical.h"
 #include "engine/sql/plancache/parameters.h"
 
@@ -23,9 +24,11 @@ struct sql_generic_logical {
 struct sql_generic {
 	struct plan_generic *plan;
 	json_t *parts; /* of the statement: SQL texts and numbers of parameters; NULL: each run is placed anew */
-	json_t *form;         /* of the statement (engine/common/exec/form.h) */
-	json_t *filters;      /* the parts of the form's filters, or NULL */
-	json_t *pinned;       /* for each parameter, its text or null */
+	json_t *form;    /* of the statement (engine/common/exec/form.h) */
+	json_t *filters; /* the parts of the form's filters, or NULL */
+	json_t *pinned;  /* for each parameter, its text or null */
+	json_t *sources; /* of its computed parameters, as in struct sql_marker */
+	enum types_kind types[SQL_PARAMETERS_MAX];
 	bool plain;           /* it reads one table and joins nothing */
 	json_t *lookup;       /* of point.h, or NULL */
 	atomic_uint declines; /* lookups since the last that needed no ordinary query */
@@ -43,14 +46,15 @@ struct sql_generic {
 
 extern _Atomic uint64_t sql_generic_used; /* plans that needed no parsing and binding */
 
-/* q is taken over. pruning: as for plan_generic_task(), or NULL for no statement. counts: of sql_parameters_mark(). */
+/* q is taken over. pruning: as for plan_generic_task(), or NULL for no statement. */
 struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
-                                    const struct sql_parameters *p, const int *counts);
+                                    const struct sql_marker *m);
 void sql_generic_free(struct sql_generic *g);
 size_t sql_generic_bytes(const struct sql_generic *g); /* an estimate */
-bool sql_generic_serves(const struct sql_generic *g, const struct sql_parameters *p);
-/* Extends p's key by its values of the parameters that g has pinned. */
-void sql_generic_pin_key(const struct sql_generic *g, struct sql_parameters *p);
+/* If g serves p's written values and these of the policies (sql_computed_texts()), p gets g's computed parameters.
+ * Otherwise p keeps its parameters, and `key`, unless it is NULL, is extended by its values of those that g has pinned. */
+bool sql_generic_adopt(const struct sql_generic *g, struct sql_parameters *p,
+                       const json_t *policies, struct buf *key);
 /* The values of g->logical's plan for these parameters; NULL: that plan does not serve them. */
 json_t *sql_generic_values(const struct sql_generic *g, const struct sql_parameters *p);
 void sql_generic_print(const struct sql_generic *g, const struct sql_parameters *p,

@@ -7,6 +7,7 @@
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/parameter.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/sql/plancache/parameters_priv.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -78,7 +79,7 @@ static bool is_comparison(const struct sql_token *t)
 	       !str_eqs(t->text, ">>");
 }
 
-/* What precedes a token. This only proposes parameters; the binder decides. */
+/* What precedes a token. This only proposes parameters; the binder decides. The amount of an interval is for computed.h. */
 struct context {
 	bool compares, negates, after_in, in_list, in_between;
 };
@@ -99,7 +100,8 @@ static void advance(struct context *c, const struct sql_token *t)
 	                         : c->in_list && (literal || str_eqs(t->text, ","));
 	c->after_in = str_caseeqs(t->text, "IN");
 	c->in_between = lower || (c->in_between && literal);
-	c->compares = is_comparison(t) || lower || upper || (c->in_list && !literal);
+	c->compares = is_comparison(t) || lower || upper || (c->in_list && !literal) ||
+	              str_caseeqs(t->text, "INTERVAL");
 }
 
 struct position {
@@ -194,6 +196,16 @@ void sql_parameter_print(const struct sql_parameters *p, size_t i, struct buf *o
 		buf_add_quoted(out, sql_parameter_text(p, i), '\'');
 }
 
+json_t *sql_parameter_candidate(size_t number, enum types_kind type)
+{
+	char name[TYPE_NAME];
+	types_print(type == TYPES_DECIMAL
+	                    ? types_decimal(DECIMAL_INTEGER_DIGITS + DECIMAL_SCALE, DECIMAL_SCALE)
+	                    : types_of(type),
+	            name, sizeof(name));
+	return json_pack("{s:I, s:s}", "number", (json_int_t)number, "type", name);
+}
+
 /* Where a constant stands, from the least restrictive place to the most. */
 enum place {
 	IN_FILTER,
@@ -206,7 +218,6 @@ enum place {
 static void mark_constant(const struct sql_parameters *p, const json_t *located, json_t *e,
                           enum place place, int *counts)
 {
-	char type[TYPE_NAME];
 	const int64_t at = data_get_int(located, "query_location", -1),
 		      end = at + data_get_int(located, "query_location_length", -1);
 	for (size_t i = 0; i < p->n; i++) {
@@ -216,15 +227,9 @@ static void mark_constant(const struct sql_parameters *p, const json_t *located,
 		const bool pinned = counts[i] < 0 || place == IN_COLUMN ||
 		                    (place == AFTER_GROUPING && located != e);
 		counts[i] = pinned ? -1 : counts[i] + 1;
-		if (pinned)
-			continue;
-		types_print(p->v[i].type == TYPES_DECIMAL
-		                    ? types_decimal(DECIMAL_INTEGER_DIGITS + DECIMAL_SCALE,
-		                                    DECIMAL_SCALE)
-		                    : types_of(p->v[i].type),
-		            type, sizeof(type));
-		json_object_set_new(e, AST_CANDIDATE,
-		                    json_pack("{s:I, s:s}", "number", (json_int_t)i, "type", type));
+		if (!pinned)
+			json_object_set_new(e, AST_CANDIDATE,
+			                    sql_parameter_candidate(i, p->v[i].type));
 	}
 }
 
@@ -237,6 +242,11 @@ static enum place place_of(const char *key)
 			return IN_COLUMN;
 	return strcmp(key, "having") == 0 || strcmp(key, "qualify") == 0 ? AFTER_GROUPING
 	                                                                 : IN_FILTER;
+}
+
+bool sql_parameter_clause(const char *key)
+{
+	return place_of(key) == IN_FILTER;
 }
 
 static void mark(const struct sql_parameters *p, json_t *ast, enum place place, int *counts)

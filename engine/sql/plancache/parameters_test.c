@@ -56,6 +56,8 @@ static void literals_after_comparisons_are_parameters(void **state)
 	       "k -8",
 	       "BIGINT -4;DECIMAL(0,0) -1.5;BIGINT 2;BIGINT -3;BIGINT -2;");
 	expect("SELECT '= 3', k = 'a\\0b', k = '\xff', j -> 'a' /* k = 5 */", "");
+	expect("SELECT d - INTERVAL 3 DAY, d + interval -2 MONTH, d + INTERVAL k DAY, d + 4",
+	       "BIGINT 3;BIGINT -2;");
 	expect("INSERT INTO t SELECT k = 1", NULL);
 	expect("SELECT k = 'open", NULL);
 	expect("SELECT k = \1", NULL);

@@ -1,6 +1,7 @@
 #include "engine/sql/plancache/plans.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "engine/sql/plancache/generic.h"
 
@@ -17,6 +18,26 @@ static void clear(struct sql_entry *e)
 }
 
 const struct sql_entry_type sql_plan_entry = { sizeof(struct sql_plan), clear };
+
+struct instance {
+	struct sql_plan plan;
+	struct sql_plan *of;
+};
+
+static void clear_instance(struct sql_entry *e)
+{
+	sql_plan_drop(((struct instance *)e)->of);
+}
+
+struct sql_plan *sql_plan_instance(struct sql_plan *p, const struct sql_dependencies *dependencies)
+{
+	static const struct sql_entry_type type = { sizeof(struct instance), clear_instance };
+	struct instance *in = sql_entry_new(&type, dependencies);
+	const size_t header = sizeof(struct sql_entry); /* Other threads change p's. */
+	memcpy((char *)&in->plan + header, (const char *)p + header, sizeof(*p) - header);
+	in->of = sql_plan_use(p);
+	return &in->plan;
+}
 
 struct sql_plan *sql_plan_use(struct sql_plan *p)
 {

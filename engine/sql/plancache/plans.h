@@ -39,6 +39,8 @@ struct sql_plan {
 	const char *s3_json; /* the built-in volume, with the keys that are in the plan */
 };
 extern const struct sql_entry_type sql_plan_entry;
+/* Returns a plan that borrows p's members, and has the dependencies of one run. It is not for the store. */
+struct sql_plan *sql_plan_instance(struct sql_plan *p, const struct sql_dependencies *dependencies);
 struct sql_plan *sql_plan_use(struct sql_plan *p); /* one more user */
 void sql_plan_drop(struct sql_plan *p);            /* NULL is fine */
 DEFINE_CLEANUP(struct sql_plan, sql_plan_drop)

@@ -113,8 +113,9 @@ static void close_batch(struct batch *b)
 
 static bool reads_same(const struct member *a, const struct member *b)
 {
-	return a->plan == b->plan && json_equal(json_object_get(a->input, "tablets"),
-	                                        json_object_get(b->input, "tablets"));
+	return a->plan->generic == b->plan->generic &&
+	       json_equal(json_object_get(a->input, "tablets"),
+	                  json_object_get(b->input, "tablets"));
 }
 
 /* Members with the same plan and files share an input. */

@@ -91,10 +91,11 @@ struct sql_query {
 	bool in_view;       /* the text that is being parsed is a view's */
 	struct sql_parameters parameters; /* of a SELECT */
 	enum sql_generic_state generic_state;
-	struct sql_plan *generic; /* that serves it, or NULL */
-	int64_t generic_index;    /* That plan was valid at this meta_ddl_index(). */
-	bool skips_lookups;       /* Validating an entry must not look up entitlements. */
-	unsigned variant;         /* of its text's plans */
+	struct sql_plan *generic;  /* that serves it, or NULL */
+	int64_t generic_index;     /* That plan was valid at this meta_ddl_index(). */
+	struct sql_marker *marker; /* It is bound for a generic plan; otherwise NULL. */
+	bool skips_lookups;        /* Validating an entry must not look up entitlements. */
+	unsigned variant;          /* of its text's plans */
 
 	struct sql_attempt attempt;
 
@@ -253,8 +254,9 @@ void sql_query_add_volumes(struct sql_query *q);
 /* A shape that casts the result to the columns arg, [{name, type}]. */
 int sql_query_cast(struct plan_query *q, void *arg, struct err *err);
 
-/* query_plans.c: a new entry with the query's dependencies and columns, still without a plan. */
-struct sql_plan *sql_query_entry(const struct sql_query *q);
+/* query_plans.c: a new entry with the query's columns, still without a plan. */
+struct sql_plan *sql_query_entry(const struct sql_query *q,
+                                 const struct sql_dependencies *dependencies);
 /* Plans that are cached by the whole text. */
 bool sql_query_from_plans(struct sql_query *q);
 void sql_query_keep_plan(struct sql_query *q);

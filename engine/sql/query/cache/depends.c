@@ -10,7 +10,7 @@
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 
-enum { DAY_S = 86400 };
+enum { DAY_S = 86400, VALUE_BYTES = 80 /* A JSON string needs about so many beside its text. */ };
 
 /* == keys ==================================================================================================== */
 bool sql_may_cache(const struct sql_query_context *cx)
@@ -140,14 +140,40 @@ static bool answer_directly(void *context, const struct sql_dependency *d, struc
 	}
 }
 
+/* What a policy or view has become for the sessions for which its dependencies hold. */
+struct known_tree {
+	struct sql_entry entry;
+	struct sql_answer digest;
+	struct sql_shape shape; /* of a policy */
+};
+
+static void clear_tree(struct sql_entry *e)
+{
+	json_decref(((struct known_tree *)e)->shape.values);
+}
+
+static const struct sql_entry_type tree_entry = { sizeof(struct known_tree), clear_tree };
+
+static void known_tree_drop(struct known_tree *t)
+{
+	sql_entry_drop((struct sql_entry *)t);
+}
+DEFINE_CLEANUP(struct known_tree, known_tree_drop)
+
+static struct known_tree *find_tree(const struct sql_query_context *cx,
+                                    const struct sql_dependency *question)
+{
+	autofree char *key = key_of_tree(cx, question);
+	return sql_store_get(cx->server->results, key, &tree_entry,
+	                     (struct sql_resolver){ answer_directly, (void *)cx });
+}
+
 static bool recall_tree(const struct sql_query_context *cx, const struct sql_dependency *question,
                         struct sql_answer *ret)
 {
-	autofree char *key = key_of_tree(cx, question);
-	_cleanup_(sql_blob_dropp) struct sql_blob *known = sql_blob_get(
-		cx->server->results, key, (struct sql_resolver){ answer_directly, (void *)cx });
+	_cleanup_(known_tree_dropp) struct known_tree *known = find_tree(cx, question);
 	if (known)
-		memcpy(ret, known->bytes.p, sizeof(*ret));
+		*ret = known->digest;
 	return known != NULL;
 }
 
@@ -179,16 +205,69 @@ static bool compute_tree(const struct sql_query *of, const struct sql_dependency
 	return true;
 }
 
+/* Binding reports a failure, so the other caches need not repeat it. */
+static bool look_up_tree(struct sql_query *q, const struct sql_dependency *d,
+                         struct sql_answer *ret)
+{
+	q->skips_lookups = q->skips_lookups || !compute_tree(q, d, ret);
+	return !q->skips_lookups;
+}
+
+static struct known_tree *policy_of(struct sql_query *q, const char *attachment)
+{
+	const struct sql_dependency question = { SQL_ON_POLICY, .text = attachment };
+	struct known_tree *known = find_tree(q->cx, &question);
+	if (known || !look_up_tree(q, &question, &(struct sql_answer){ 0 }))
+		return known;
+	return find_tree(q->cx, &question);
+}
+
 static bool answer(void *query, const struct sql_dependency *d, struct sql_answer *ret)
 {
 	struct sql_query *q = query;
-	if (d->kind != SQL_ON_POLICY && d->kind != SQL_ON_VIEW)
+	if (d->kind == SQL_ON_POLICY || d->kind == SQL_ON_VIEW)
+		return recall_tree(q->cx, d, ret) || look_up_tree(q, d, ret);
+	if (d->kind != SQL_ON_SHAPE)
 		return answer_directly((void *)q->cx, d, ret);
-	if (recall_tree(q->cx, d, ret))
-		return true;
-	/* Binding reports a failure, so the other caches need not repeat it. */
-	q->skips_lookups = q->skips_lookups || !compute_tree(q, d, ret);
-	return !q->skips_lookups;
+	_cleanup_(known_tree_dropp) struct known_tree *known = policy_of(q, d->text);
+	if (known)
+		*ret = known->shape.digest;
+	return known != NULL;
+}
+
+json_t *sql_depend_on_values(struct sql_query *q, const struct sql_dependencies *of_plan,
+                             struct sql_dependencies *ret)
+{
+	_cleanup_json_ json_t *values = json_object();
+	for (size_t i = 0; i < of_plan->list.n; i++) {
+		struct sql_dependency d = of_plan->list.v[i];
+		if (d.kind == SQL_ON_SHAPE || d.kind == SQL_ON_POLICY) {
+			_cleanup_(known_tree_dropp) struct known_tree *known = policy_of(q, d.text);
+			if (!known ||
+			    memcmp(d.kind == SQL_ON_SHAPE ? &known->shape.digest : &known->digest,
+			           &d.answer, sizeof(d.answer)) != 0)
+				return NULL;
+			json_object_set(values, d.text, known->shape.values);
+			d.kind = SQL_ON_POLICY;
+			d.answer = known->digest;
+		}
+		sql_dependencies_add(ret, d);
+	}
+	return TAKE_PTR(values);
+}
+
+void sql_depend_on_shapes(const struct sql_query_context *cx, struct sql_dependencies *ret)
+{
+	for (size_t i = 0; i < cx->dependencies->list.n; i++) {
+		struct sql_dependency d = cx->dependencies->list.v[i];
+		_cleanup_(known_tree_dropp) struct known_tree *known =
+			d.kind == SQL_ON_POLICY ? find_tree(cx, &d) : NULL;
+		if (known) {
+			d.kind = SQL_ON_SHAPE;
+			d.answer = known->shape.digest;
+		}
+		sql_dependencies_add(ret, d);
+	}
 }
 
 struct sql_resolver sql_query_resolver(struct sql_query *q)
@@ -287,8 +366,14 @@ void sql_depend_on_tree(const struct sql_query_context *cx, struct sql_dependenc
 		autofree char *shared = key_of_resolved_policy(&question.answer);
 		sql_blob_put(cx->server->results, shared, str_of(text), NULL);
 	}
-	sql_blob_put(cx->server->results, key,
-	             (struct str){ (const char *)&question.answer, sizeof(question.answer) }, own);
+	struct known_tree *known = sql_entry_new(&tree_entry, own);
+	size_t bytes = 0;
+	known->digest = question.answer;
+	if (question.kind == SQL_ON_POLICY)
+		known->shape = sql_shape_of(tree);
+	DATA_EACH(value, known->shape.values)
+		bytes += VALUE_BYTES + json_string_length(value);
+	sql_store_put(cx->server->results, key, &known->entry, bytes);
 	sql_dependencies_add(cx->dependencies, question);
 }
 

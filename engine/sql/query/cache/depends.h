@@ -32,6 +32,13 @@ void sql_depend_on_tree(const struct sql_query_context *cx, struct sql_dependenc
 /* Returns and records the tree that this attachment has become for the session, or NULL if it must be resolved again. */
 json_t *sql_depend_on_known_policy(const struct sql_query_context *cx, const char *attachment);
 
+/* Turns the dependencies of a generic plan into those of this session's run: each shape becomes the whole policy. Returns the values of
+ * the policies as {attachment: texts}, or NULL if one has changed meanwhile. */
+json_t *sql_depend_on_values(struct sql_query *q, const struct sql_dependencies *of_plan,
+                             struct sql_dependencies *ret);
+/* The reverse, for recognizing that a query recurs among accounts. */
+void sql_depend_on_shapes(const struct sql_query_context *cx, struct sql_dependencies *ret);
+
 /* It may run lookups of entitlements, so the catalog must not be locked. */
 struct sql_resolver sql_query_resolver(struct sql_query *q);
 bool sql_rows_are_current(const struct sql_server *server, struct coord_version v);

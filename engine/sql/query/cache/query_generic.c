@@ -17,9 +17,33 @@ static struct sql_plan *get(struct sql_query *q)
 	return p && p->generic && p->generic->outdated ? NULL : TAKE_PTR(p);
 }
 
-static bool serves(const struct sql_plan *p, const struct sql_query *q)
+static bool has_policy(const struct sql_dependencies *all)
 {
-	return p && p->generic && sql_generic_serves(p->generic, &q->parameters);
+	for (size_t i = 0; i < all->list.n; i++)
+		if (all->list.v[i].kind == SQL_ON_SHAPE || all->list.v[i].kind == SQL_ON_POLICY)
+			return true;
+	return false;
+}
+
+/* If p serves the query, it becomes q->generic. Under a policy, that is an instance which depends on this session's entitlements, so
+ * whatever takes its dependencies, such as a result, serves no account with other values. key: see sql_generic_adopt(). */
+static bool adopt(struct sql_query *q, struct sql_plan *p, struct buf *key)
+{
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
+	_cleanup_json_ json_t *policies = NULL;
+	if (!p || !p->generic)
+		return false;
+	if (has_policy(&p->entry.dependencies)) {
+		policies = sql_depend_on_values(q, &p->entry.dependencies, &own);
+		if (!policies)
+			return false;
+	}
+	if (!sql_generic_adopt(p->generic, &q->parameters, policies, key))
+		return false;
+	sql_plan_drop(q->generic);
+	q->generic = policies ? sql_plan_instance(p, &own) : sql_plan_use(p);
+	q->generic_state = SQL_GENERIC_CACHED;
+	return true;
 }
 
 static void find(struct sql_query *q, struct str sql)
@@ -31,19 +55,15 @@ static void find(struct sql_query *q, struct str sql)
 		return;
 	q->generic_index = meta_ddl_index(q->cx->server->meta);
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
-	bool fits = serves(p, q);
-	/* Otherwise only the account that came first would have a plan for its values. */
-	if (p && p->generic && !fits) {
-		sql_generic_pin_key(p->generic, &q->parameters);
+	if (adopt(q, p, &q->parameters.key))
+		return;
+	/* The key now has the pinned values. Otherwise only the account that came first would have a plan for them. */
+	if (p && p->generic) {
 		sql_plan_drop(p);
 		p = get(q);
-		fits = serves(p, q);
 	}
-	q->generic_state = p ? SQL_GENERIC_REFUSED : SQL_GENERIC_DUE;
-	if (fits) {
-		q->generic_state = SQL_GENERIC_CACHED;
-		q->generic = TAKE_PTR(p);
-	}
+	if (!adopt(q, p, NULL))
+		q->generic_state = p ? SQL_GENERIC_REFUSED : SQL_GENERIC_DUE;
 }
 
 bool sql_query_known(const struct sql_query_context *cx, struct str sql, struct sql_known *ret)
@@ -64,14 +84,17 @@ void sql_query_find_generic(struct sql_query *q)
 	find(q, buf_str(&q->text));
 }
 
-static bool changes_without_ddl(const struct sql_dependencies *all)
+/* Validates only the answers that change without DDL. */
+static bool entitlements_hold(struct sql_query *q, const struct sql_dependencies *all)
 {
-	for (size_t i = 0; i < all->list.n; i++) {
-		const enum sql_dependency_kind kind = all->list.v[i].kind;
-		if (kind == SQL_ON_ROWS || kind == SQL_ON_POLICY || kind == SQL_ON_VIEW)
-			return true;
+	for (struct sql_dependency *d = all->list.v; d && d < all->list.v + all->list.n; d++) {
+		const struct sql_dependencies one = { .list = { .v = d, .n = 1 } };
+		if ((d->kind == SQL_ON_ROWS || d->kind == SQL_ON_POLICY ||
+		     d->kind == SQL_ON_VIEW) &&
+		    !sql_dependencies_hold(&one, sql_query_resolver(q), NULL))
+			return false;
 	}
-	return false;
+	return true;
 }
 
 /* The query may have waited since it found the plan. Its definitions and entitlements must be no older than the rows that it has opened. */
@@ -79,8 +102,8 @@ static bool still_holds(struct sql_query *q)
 {
 	const struct sql_dependencies *all = &q->generic->entry.dependencies;
 	const int64_t now = meta_ddl_index(q->cx->server->meta);
-	if ((now != q->generic_index || changes_without_ddl(all)) &&
-	    !sql_dependencies_hold(all, sql_query_resolver(q), NULL))
+	if (now == q->generic_index ? !entitlements_hold(q, all)
+	                            : !sql_dependencies_hold(all, sql_query_resolver(q), NULL))
 		return false;
 	q->generic_index = now;
 	return !q->generic->generic->outdated;
@@ -93,11 +116,7 @@ void sql_query_refresh_generic(struct sql_query *q)
 	    q->generic->generic->lookup || still_holds(q))
 		return;
 	_cleanup_(sql_plan_dropp) struct sql_plan *p = get(q);
-	if (!serves(p, q))
-		return;
-	sql_plan_drop(q->generic);
-	q->generic = TAKE_PTR(p);
-	q->generic_state = SQL_GENERIC_CACHED;
+	(void)adopt(q, p, NULL);
 }
 
 static int64_t aggregation_rows(const struct sql_query *q)
@@ -291,30 +310,41 @@ static json_t *pruning_of(struct sql_query *marked)
 	return pruning;
 }
 
-/* Binds the query with its parameters marked. */
-static struct sql_generic *make(const struct sql_query *q, bool one_task,
-                                struct sql_policy_use *ret_use)
+/* Binds the query with its parameters marked, and gives it the computed ones. The entry has the dependencies of both bindings. */
+static struct sql_plan *make(struct sql_query *q, bool one_task)
 {
-	int counts[SQL_PARAMETERS_MAX] = { 0 };
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *tree = json_deep_copy(q->ast);
-	struct sql_query marked = { .cx = q->cx, .text = q->text, .ast = tree, .err = &err };
-	sql_parameters_mark(&q->parameters, tree, counts);
-	int rc = sql_query_bind_normalized(&marked);
+	_cleanup_(sql_marker_release) struct sql_marker marker;
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies dependencies = { 0 };
+	struct sql_query marked = {
+		.cx = q->cx, .text = q->text, .ast = tree, .marker = &marker, .err = &err
+	};
+	sql_marker_init(&marker, &q->parameters, tree);
+	const int rc = sql_query_bind_normalized(&marked);
 	const uint64_t schemas = schemas_of(&marked);
+	marked.marker = NULL;
 	sql_lake_clear(&marked);
-	*ret_use = marked.retry.policies;
+	sql_marker_dependencies(&marker, q->cx->dependencies, &dependencies);
+	struct sql_plan *p = sql_query_entry(q, &dependencies);
+	p->policies = marked.retry.policies;
 	if (rc < 0) {
 		plan_query_free(marked.attempt.bound);
-		return NULL;
+		return p;
 	}
 	if (!q->attempt.views.versions.n) /* only materialized views need it */
 		json_decref(TAKE_PTR(marked.attempt.bound->unmerged));
 	json_t *pruning = one_task ? pruning_of(&marked) : NULL;
-	struct sql_generic *g =
-		sql_generic_new(marked.attempt.bound, pruning, &q->parameters, counts);
-	g->schemas = schemas;
-	return g;
+	p->generic = sql_generic_new(marked.attempt.bound, pruning, &marker);
+	p->generic->schemas = schemas;
+	return p;
+}
+
+static bool recurs(const struct sql_query *q, const char *key)
+{
+	_cleanup_(sql_dependencies_clear) struct sql_dependencies shapes = { 0 };
+	sql_depend_on_shapes(q->cx, &shapes);
+	return sql_store_recurs(q->cx->server->plans, key, &shapes);
 }
 
 /* A materialized view may serve other values, or these after its next refresh. */
@@ -337,8 +367,7 @@ void sql_query_keep_generic(struct sql_query *q)
 	q->generic_state = SQL_GENERIC_REFUSED;
 	if (q->cx->dependencies->unknown || q->warned || q->refused)
 		return;
-	if (!q->generic && !sql_store_recurs(q->cx->server->plans, buf_cstr(&q->parameters.key),
-	                                     q->cx->dependencies)) {
+	if (!q->generic && !recurs(q, buf_cstr(&q->parameters.key))) {
 		q->generic_state = SQL_GENERIC_UNSEEN;
 		return;
 	}
@@ -349,11 +378,8 @@ void sql_query_keep_generic(struct sql_query *q)
 		return;
 	if (!q->ast && sql_query_parse(q) < 0)
 		return;
-	struct sql_policy_use policies;
-	struct sql_generic *g = make(q, one_task, &policies);
-	struct sql_plan *p = sql_query_entry(q); /* It has the dependencies of both bindings. */
-	p->policies = policies;
-	p->generic = g;
+	struct sql_plan *p = make(q, one_task);
+	struct sql_generic *g = p->generic;
 	if (g) {
 		g->tried_task &= !awaits_views(q, g);
 		if (g->parts && (!g->tried_task ||

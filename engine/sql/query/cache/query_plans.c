@@ -15,9 +15,10 @@
  * made when those before are running. */
 enum { VARIANTS = 4, MERGES_PER_VARIANT = 16 };
 
-struct sql_plan *sql_query_entry(const struct sql_query *q)
+struct sql_plan *sql_query_entry(const struct sql_query *q,
+                                 const struct sql_dependencies *dependencies)
 {
-	struct sql_plan *p = sql_entry_new(&sql_plan_entry, q->cx->dependencies);
+	struct sql_plan *p = sql_entry_new(&sql_plan_entry, dependencies);
 	p->s3_json = q->attempt.s3_json;
 	p->policies = q->retry.policies;
 	p->advice = sql_query_advice(q);
@@ -169,7 +170,7 @@ void sql_query_keep_plan(struct sql_query *q)
 		return;
 	if (d->n_stages == 1 && d->stages[0].sql && !d->users)
 		json_decref(TAKE_PTR(d->stages[0].ast)); /* a tree is a hundred times its text */
-	struct sql_plan *p = sql_query_entry(q);
+	struct sql_plan *p = sql_query_entry(q, q->cx->dependencies);
 	sql_depend_on_rows(&p->entry.dependencies, d->versions, d->n_versions);
 	sql_dependencies_add(&p->entry.dependencies,
 	                     (struct sql_dependency){ SQL_ON_PART, .id = META_PART_PLACEMENT,

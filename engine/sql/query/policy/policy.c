@@ -40,13 +40,10 @@ static int resolve(struct sql_query *q, json_t *policy)
 	return open ? 0 : json_object_set(policy, "body", body);
 }
 
-int sql_policy_resolve(struct sql_query *q, json_t *policy)
+static int resolve_and_record(struct sql_query *q, const char *attachment, json_t *policy)
 {
 	const struct sql_query_context *around = q->cx;
-	if (!around->dependencies)
-		return resolve(q, policy);
 	_cleanup_(sql_dependencies_clear) struct sql_dependencies own = { 0 };
-	autofree char *attachment = data_json_text(policy);
 	_cleanup_json_ json_t *known = sql_depend_on_known_policy(around, attachment);
 	if (known) {
 		q->is_volatile |= plan_tree_is_volatile(known);
@@ -61,6 +58,20 @@ int sql_policy_resolve(struct sql_query *q, json_t *policy)
 	own.unknown |= rc < 0;
 	sql_depend_on_tree(around, (struct sql_dependency){ SQL_ON_POLICY, .text = attachment },
 	                   policy, &own);
+	return rc;
+}
+
+int sql_policy_resolve(struct sql_query *q, json_t *policy)
+{
+	if (!q->cx->dependencies)
+		return resolve(q, policy);
+	autofree char *attachment = data_json_text(policy);
+	const int rc = resolve_and_record(q, attachment, policy);
+	/* A policy that is the same for everybody is no question of its own, and its constants stay. */
+	if (rc == 0 && q->marker &&
+	    sql_dependencies_find(q->cx->dependencies,
+	                          &(struct sql_dependency){ SQL_ON_POLICY, .text = attachment }))
+		sql_marker_add_policy(q->marker, attachment, policy);
 	return rc;
 }
 
