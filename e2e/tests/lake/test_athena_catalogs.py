@@ -5,8 +5,10 @@ Glue and Lake Formation are a double on loopback. The credentials that it vends 
 import datetime
 import json
 import random
+import re
 import time
 import urllib.parse
+import urllib.request
 from decimal import Decimal
 
 import pymysql
@@ -88,6 +90,11 @@ def test_a_view_has_its_stored_types_and_prunes(lake):
     lake.refused("SELECT * FROM aws.d.narrow", 12345)
 
 
+def generic_plan_hits(lake):
+    with urllib.request.urlopen(f"http://127.0.0.1:{lake.http_port}/metrics", timeout=60) as reply:
+        return int(re.search(r"^roost_fe_generic_plan_hits_total (\d+)", reply.read().decode(), re.M)[1])
+
+
 def test_athenas_dialect_and_views_read_openx_keys_in_lower_case(lake):
     lake.put("events/f", '{"Detail": {"Größe": "A", "Ä": [{"netAmount": 1.50}]}, "Tags": {"Team": "B"}}\n'.encode())
     columns = [{"Name": "detail", "Type": "string"}, {"Name": "tags", "Type": "map<string,string>"}]
@@ -105,6 +112,8 @@ def test_athenas_dialect_and_views_read_openx_keys_in_lower_case(lake):
         return tuple((detail.replace(" ", ""), tags) for detail, tags in lake.sql(f"SELECT detail, tags FROM {table}", **dialect))
     for _ in range(2):  # also from the caches
         assert [rows("aws.d.events", **athena), rows("aws.d.events", **trino), rows("own.folded")] == [folded, stored, folded]
+    before = generic_plan_hits(lake)
+    assert (rows("aws.d.events", **athena), generic_plan_hits(lake)) == (folded, before + 1)
     assert rows("aws.d.exact", **athena) == rows("own.as_stored", **athena) == stored
     assert lake.sql("SELECT tags['Team'], t.* FROM aws.d.events, aws.d.teams t") == (("B", "B", 123.45),)
     lake.sql("CREATE ROW ACCESS POLICY own.unsized AS (v STRING) RETURNS BOOLEAN -> v NOT LIKE '%netAmount%'")

@@ -294,21 +294,25 @@ static int protect(struct bind *b, size_t scan, const json_t *policies)
 	return 0;
 }
 
-/* Athena reads the keys of OpenX's JSON in lower case. A policy was written for the stored keys, and must still find them. */
-static void lower_keys(struct plan_table *t, bool has_policies)
+void bind_lower_keys(struct plan_table *t)
 {
 	if (!json_object_get(t->lake, "lower_keys"))
 		return;
-	if (has_policies) {
+	json_object_set_new(t->lake, "lower_keys", json_true());
+	t->schema = (int64_t)(str_hash(STR_LIT("lower_keys"), (uint64_t)t->schema) >> 1);
+}
+
+/* Athena reads the keys of OpenX's JSON in lower case. A policy was written for the stored keys, and must still find them. */
+static void lower_keys(struct plan_table *t, bool has_policies)
+{
+	if (!has_policies)
+		bind_lower_keys(t);
+	else if (json_object_get(t->lake, "lower_keys"))
 		json_array_append_new(
 			data_member(t->lake, "warnings", JSON_ARRAY),
 			json_sprintf("Table %s: JSON keys keep their case, unlike in Athena, "
 		                     "because the table has policies",
 		                     data_text(t->lake, "table")));
-		return;
-	}
-	json_object_set_new(t->lake, "lower_keys", json_true());
-	t->schema = (int64_t)(str_hash(STR_LIT("lower_keys"), (uint64_t)t->schema) >> 1);
 }
 
 int bind_copy_table(struct bind *b, const char *db, const char *name, bool target,

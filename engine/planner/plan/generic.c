@@ -3,6 +3,7 @@
 #include "engine/catalog/state/buckets.h"
 #include "engine/catalog/state/files/file_index.h"
 #include "engine/parser/ast/parameter.h"
+#include "engine/planner/bind/policy.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/star/preagg.h"
 #include "engine/planner/placement/final_priv.h"
@@ -88,6 +89,8 @@ static bool open_tables(const struct plan_query *from, const struct bind_catalog
 		if (rc < 0)
 			return false;
 		q->n_tables++;
+		if (data_get_bool(old->lake, "lower_keys", false))
+			bind_lower_keys(q->tables[i]);
 		if (!is_same_table(old, q->tables[i]))
 			return false;
 		memcpy(q->tables[i]->folded_digests, old->folded_digests,
