@@ -113,7 +113,8 @@ static bool decompress(const struct segment_page_info *info, const char *stored,
 	memset(to + info->raw_bytes, 0, SEGMENT_PADDING);
 	switch (info->codec) {
 	case SEGMENT_RAW:
-		memcpy(to, stored, info->raw_bytes);
+		if (to != stored)
+			memcpy(to, stored, info->raw_bytes);
 		return true;
 	case SEGMENT_LZ4:
 		return LZ4_decompress_safe(stored, to, (int)info->stored_bytes,
@@ -164,11 +165,9 @@ static bool read_strings(struct str in, struct segment_page *p, uint32_t *offset
 	return p->codes ? SEGMENT_BY_WIDTH(p->width, codes_in_range, *p) : p->entries == p->rows;
 }
 
-struct segment_dictionary *segment_decode_dictionary(const struct segment_dictionary_info *info,
-                                                     const char *stored)
+bool segment_decode_dictionary(const struct segment_dictionary_info *info, const char *stored,
+                               struct segment_dictionary *d)
 {
-	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *d =
-		segment_dictionary_new(info->entries, info->raw_bytes);
 	const struct segment_page_info sizes = { .stored_bytes = info->stored_bytes,
 		                                 .raw_bytes = info->raw_bytes,
 		                                 .codec = (uint8_t)info->codec };
@@ -176,9 +175,9 @@ struct segment_dictionary *segment_decode_dictionary(const struct segment_dictio
 	if (!decompress(&sizes, stored, d->bytes) ||
 	    !take_offsets(&lengths, d->entries, d->offsets) || lengths.len ||
 	    d->offsets[d->entries] != info->text_bytes)
-		return NULL;
-	segment_dictionary_finish(d);
-	return TAKE_PTR(d);
+		return false;
+	memset(d->bytes + info->text_bytes, 0, SEGMENT_PADDING);
+	return true;
 }
 
 struct layout { /* of a decoded page: these follow the struct, and the raw bytes of strings follow the head */

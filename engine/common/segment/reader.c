@@ -216,6 +216,30 @@ static int read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, size_
 	return rc;
 }
 
+/* A query of a few rows spends most of its time here, so nothing is copied or hashed twice. *ret stays NULL if it is damaged. */
+static int load_dictionary(struct segment_shared *shared, int fd, struct segment_dictionary **ret,
+                           struct err *err)
+{
+	const struct segment_dictionary_info *info = &shared->info;
+	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *d =
+		segment_dictionary_new(info->entries, info->raw_bytes);
+	autofree char *compressed =
+		info->codec == SEGMENT_RAW ? NULL : xmalloc(info->stored_bytes + SEGMENT_PADDING);
+	char *stored = compressed ? compressed : d->bytes;
+	const int rc = read_at(fd, info->offset, stored, info->stored_bytes, err);
+	if (rc < 0 || crc32c(0, stored, info->stored_bytes) != info->crc ||
+	    !segment_decode_dictionary(info, stored, d))
+		return rc;
+	if (shared->id.high)
+		d->id = shared->id;
+	else
+		segment_dictionary_finish(d);
+	shared->id = d->id;
+	segment_home_set(&shared->home, d);
+	*ret = TAKE_PTR(d);
+	return 0;
+}
+
 /* Of the page that ends there. *ret stays NULL if it is damaged. */
 static int read_dictionary(const struct segment *s, int fd, const char *end,
                            struct segment_dictionary **ret, struct err *err)
@@ -225,16 +249,9 @@ static int read_dictionary(const struct segment *s, int fd, const char *end,
 	if (number >= s->n_dictionaries)
 		return 0;
 	struct segment_shared *d = &s->dictionaries[number];
-	autofree char *stored = NULL;
 	pthread_mutex_lock(&d->lock);
 	*ret = segment_home_get(&d->home);
-	int rc = *ret ? 0
-	              : read_checked(fd, d->info.offset, d->info.stored_bytes, d->info.crc, 0,
-	                             &stored, err);
-	if (stored) {
-		*ret = segment_decode_dictionary(&d->info, stored);
-		segment_home_set(&d->home, *ret);
-	}
+	const int rc = *ret ? 0 : load_dictionary(d, fd, ret, err);
 	pthread_mutex_unlock(&d->lock);
 	return rc;
 }

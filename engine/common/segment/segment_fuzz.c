@@ -34,8 +34,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		s->n_dictionaries ? &s->dictionaries->info : NULL;
 	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *d =
 		first && first->raw_bytes < 1 << 20 && first->entries < 1 << 20
-			? segment_decode_dictionary(first, file + first->offset)
+			? segment_dictionary_new(first->entries, first->raw_bytes)
 			: NULL;
+	if (d && !segment_decode_dictionary(first, file + first->offset, d))
+		segment_dictionary_release(TAKE_PTR(d));
 	for (size_t i = 0; i < (size_t)s->n_columns * s->n_groups; i++) {
 		const struct segment_page_info *info = &s->pages[i];
 		const bool shares = info->encoding == SEGMENT_SHARED;

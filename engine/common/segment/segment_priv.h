@@ -39,6 +39,7 @@ struct segment_shared {
 	struct segment_dictionary_info info;
 	pthread_mutex_t lock; /* held while it is read, so that one thread does that */
 	struct segment_dictionary *home;
+	struct segment_digest id; /* The first read computes it; before that it is 0. */
 };
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
@@ -81,7 +82,8 @@ size_t segment_headroom(const struct segment_page_info *info, uint32_t rows);
 /* Takes over an allocation of that room, the stored bytes and their padding. */
 struct segment_page *segment_decode_in_place(const struct segment_page_info *info, uint32_t rows,
                                              void *memory);
-struct segment_dictionary *segment_decode_dictionary(const struct segment_dictionary_info *info,
-                                                     const char *stored);
+/* Fills a new dictionary, but not its ID. Uncompressed bytes may be in d->bytes already. False: they are damaged. */
+bool segment_decode_dictionary(const struct segment_dictionary_info *info, const char *stored,
+                               struct segment_dictionary *d);
 
 #endif
