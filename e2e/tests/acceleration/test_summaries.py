@@ -262,6 +262,26 @@ def test_a_summary_with_many_rows_is_refused(engine):
     assert {use_of(both, "SELECT entity, account, day, sum(amount) FROM f GROUP BY 1, 2, 3") for _ in range(12)} == {UNUSED}
 
 
+def test_a_narrow_report_gets_a_larger_summary_and_reads_little_of_it(engine):
+    both = session(engine, "narrow", "auto")
+    both.create("f", "SELECT k::INT AS k, 'e' || hash(k) % 40 AS entity, (hash(k, 1) % 250)::INT AS account FROM range(40000) r(k)",
+                properties=LOCAL)
+    sql = "SELECT account, sum(k) FROM f WHERE entity IN ('e{}', 'e39') GROUP BY 1"
+    assert any(use_of(both, sql.format(0)).files for _ in range(48))
+    use = checked(both, sql.format(1))
+    assert (use.rows, use.built) == (40000, 0) and use.read <= 2 * 250
+
+
+def test_new_literals_of_a_hierarchy_soon_need_no_build(engine):
+    both = session(engine, "learned", "force")
+    both.create("f", "SELECT k::INT AS k, 'a' || hash(k) % 400 AS account FROM range(40000) r(k)", properties=LOCAL)
+    both.create("tree", "SELECT k::INT AS k, 'a' || k AS code, 'a' || (k - 1) // 7 AS parent FROM range(1, 400) r(k)", properties=LOCAL)
+    sql = ("WITH RECURSIVE below AS (SELECT code AS branch, code AS leaf FROM tree WHERE parent = 'a{}' "
+           "UNION ALL SELECT branch, code FROM below JOIN tree ON parent = leaf) "
+           "SELECT branch, sum(k) FROM f JOIN below ON account = leaf GROUP BY 1")
+    assert [checked(both, sql.format(node))[1::2] for node in (8, 9, 10, 11, 2)] == [(1, 1), (1, 1), (1, 0), (1, 0), (1, 0)]
+
+
 def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):
     both, before = ledger(engine, "listed", "auto"), built_rows(engine)
     assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(6)} == {UNUSED}

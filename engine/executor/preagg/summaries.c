@@ -290,6 +290,9 @@ static int fill(struct preagg *p, unsigned threads, struct err *err)
 int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err)
 {
 	const int rc = fill(p, threads, err);
+	/* The rest of the statement may need their memory. */
+	for (size_t i = 0; p->summarizer && i < p->summarizer->files.n; i++)
+		scan_cache_release(TAKE_PTR(p->summarizer->files.v[i].block));
 	continue_builds(p->summarizer, rc == 0);
 	return rc;
 }

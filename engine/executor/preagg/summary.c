@@ -44,19 +44,23 @@ static size_t padded(size_t rows, size_t width)
 	return (rows * width + 7) / 8 * 8;
 }
 
-static uint8_t width_of(const uint64_t *const *cells, size_t rows, size_t word)
+/* The cells may exceed the processor's caches, so each is visited once. */
+static void choose_widths(const uint64_t *const *cells, struct preagg_summary_head *h)
 {
-	uint64_t any = 0, magnitudes = 0;
-	for (size_t row = 0; row < rows; row++) {
-		const uint64_t value = cells[row][word];
-		any |= value;
-		magnitudes |= value >> 63 ? ~value : value;
-	}
-	return !any                      ? 0
-	       : magnitudes <= INT8_MAX  ? 1
-	       : magnitudes <= INT16_MAX ? 2
-	       : magnitudes <= INT32_MAX ? 4
-	                                 : 8;
+	uint64_t any[PREAGG_SUMMARY_WORDS_MAX] = { 0 },
+		 magnitudes[PREAGG_SUMMARY_WORDS_MAX] = { 0 };
+	for (size_t row = 0; row < h->rows; row++)
+		for (size_t word = 0; word < h->n_words; word++) {
+			const uint64_t value = cells[row][word];
+			any[word] |= value;
+			magnitudes[word] |= value >> 63 ? ~value : value;
+		}
+	for (size_t word = 0; word < h->n_words; word++)
+		h->widths[word] = !any[word]                      ? 0
+		                  : magnitudes[word] <= INT8_MAX  ? 1
+		                  : magnitudes[word] <= INT16_MAX ? 2
+		                  : magnitudes[word] <= INT32_MAX ? 4
+		                                                  : 8;
 }
 
 /* A counting sort: the place of each row. */
@@ -79,8 +83,7 @@ void preagg_summary_write(struct preagg_summary_head head, const uint16_t *class
 {
 	autofree uint32_t *places = place_rows(&head, classes);
 	autofree uint64_t *column = xcalloc(head.rows + 1UL, sizeof(*column));
-	for (size_t word = 0; word < head.n_words; word++)
-		head.widths[word] = width_of(cells, head.rows, word);
+	choose_widths(cells, &head);
 	(void)buf_addle(out, 0, sizeof(uint64_t));
 	(void)buf_add(out, &head, sizeof(head));
 	for (size_t d = 0; d < head.n_dimensions; d++) {

@@ -11,6 +11,9 @@
 
 enum {
 	ROWS_PER_SUMMARY_ROW = 8,
+	ROWS_PER_NARROW_ROW = 2, /* A narrow report skips most of its summary. */
+	ROWS_PER_SLOT = 4,
+	NARROW_PART = 8, /* of the codes of a dimension */
 	FEW_CODES =
 		4096, /* a file with so few numbers, such as a month's days, gets its own grouping */
 };
@@ -222,6 +225,7 @@ static bool group(struct preagg_build *build, const struct preagg_file *f, size_
 		       last = ((__int128)z.max - k->min) / k->unit + 1;
 	if (z.min <= z.max && z.min >= k->min && last <= k->max_code && last - first < FEW_CODES) {
 		struct buf *own = &build->own[dimension];
+		buf_reset(own);
 		const bool fits =
 			preagg_draft_write(d, draft, (uint32_t)first, (uint32_t)last,
 		                           f->block ? f->proofs[dimension]->grouping : NULL, own);
@@ -232,6 +236,73 @@ static bool group(struct preagg_build *build, const struct preagg_file *f, size_
 	    !preagg_draft_write(d, draft, 1, k->max_code, finest(d), &draft->shared))
 		return false;
 	build->pass.groupings[dimension] = buf_str(&draft->shared);
+	return true;
+}
+
+static bool is_narrow(const struct preagg_draft *draft)
+{
+	return draft->keeps * (double)NARROW_PART <= 1;
+}
+
+static struct preagg_grouping_head head_of(struct str grouping)
+{
+	struct preagg_grouping_head head;
+	memcpy(&head, grouping.p, sizeof(head));
+	return head;
+}
+
+/* Whether the query's literals split a class, and no proposal foresees those of later queries. */
+static bool is_learning(const struct preagg_dimension *d, const struct preagg_draft *draft)
+{
+	bool refuted = false;
+	for (size_t i = 0; i < d->proofs.n; i++)
+		refuted |= d->proofs.v[i]->to && !d->proofs.v[i]->holds;
+	return refuted && !draft->proposal.classes && !draft->labels;
+}
+
+/* Learning takes a build for each new literal. A class for each value ends it, if the summary of an average file is sure to be small enough. */
+static bool end_learning(struct preagg_build *build, const struct preagg_file *f, size_t dimension)
+{
+	const struct preagg_summarizer *x = build->recipe->summarizer;
+	struct preagg_draft *draft = &build->recipe->drafts[dimension];
+	const uint32_t codes = head_of(build->pass.groupings[dimension]).n_codes;
+	if (!is_narrow(draft) || !is_learning(&x->dimensions[dimension], draft) ||
+	    codes > PREAGG_NO_CLASS)
+		return true;
+	double combinations = codes, rows = 0;
+	for (size_t i = 0; i < x->n_dimensions; i++)
+		if (i != dimension && preagg_file_needs(f, i))
+			combinations *= head_of(build->pass.groupings[i]).n_classes;
+	for (size_t i = 0; i < x->files.n; i++)
+		rows += (double)x->files.v[i].account.rows / (double)x->files.n;
+	const double row_bytes =
+		(double)(x->n_words * sizeof(uint64_t) + x->n_dimensions * sizeof(uint16_t));
+	if (combinations * (double)ROWS_PER_NARROW_ROW > rows ||
+	    combinations * row_bytes > (double)build->summary.max)
+		return true;
+	draft->by_value = true;
+	buf_reset(&draft->shared);
+	return group(build, f, dimension);
+}
+
+static bool choose_groupings(struct preagg_build *build, const struct preagg_file *f)
+{
+	const struct preagg_recipe *b = build->recipe;
+	const size_t n = b->summarizer->n_dimensions;
+	uint64_t part = ROWS_PER_SUMMARY_ROW;
+	for (size_t i = 0; i < n; i++)
+		if (preagg_file_needs(f, i) && !group(build, f, i))
+			return false;
+	for (size_t i = 0; i < n; i++) {
+		if (!preagg_file_needs(f, i))
+			continue;
+		/* The later builds of a batch refer to its shared groupings. */
+		if (f == b->sample && !end_learning(build, f, i))
+			return false;
+		part = is_narrow(&b->drafts[i]) ? ROWS_PER_NARROW_ROW : part;
+	}
+	build->pass.max_rows = f->account.rows / (b->summarizer->forced ? 1 : part);
+	build->pass.max_slots = f->account.rows / MIN(part, (uint64_t)ROWS_PER_SLOT);
 	return true;
 }
 
@@ -270,14 +341,11 @@ static int build_new(struct preagg_recipe *b, const struct preagg_file *f, uint3
 		                            .file = &build->file,
 		                            .scan_groups = x->preagg->job.source->units.n,
 		                            .program = &b->program,
-		                            .drafts = b->drafts,
-		                            .max_rows = f->account.rows /
-		                                        (x->forced ? 1 : ROWS_PER_SUMMARY_ROW) };
-	for (size_t i = 0; i < x->n_dimensions; i++) {
+		                            .drafts = b->drafts };
+	for (size_t i = 0; i < x->n_dimensions; i++)
 		build->own[i] = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
-		if (preagg_file_needs(f, i) && !group(build, f, i))
-			return unsuitable(err);
-	}
+	if (!choose_groupings(build, f))
+		return unsuitable(err);
 	*ret = TAKE_PTR(build);
 	return 0;
 }

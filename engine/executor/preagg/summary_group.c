@@ -116,8 +116,9 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 		head.unit = k->unit;
 	}
 	const bool by_month = keeps_months(d, draft, &head),
-		   by_code = d->key ? !preagg_key_has_lookup(d->key) || (d->filters.n && !by_month)
-	                            : !by_month;
+		   by_code = draft->by_value ||
+	                     (d->key ? !preagg_key_has_lookup(d->key) || (d->filters.n && !by_month)
+	                             : !by_month);
 	autofree uint64_t *labels = by_code ? NULL : xcalloc(head.n_codes, sizeof(*labels));
 	autofree uint16_t *classes = xcalloc(head.n_codes, sizeof(*classes));
 	size_t kept = 0;

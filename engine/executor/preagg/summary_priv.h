@@ -114,6 +114,7 @@ struct preagg_draft {               /* the groupings of one dimension, for the f
 	const int32_t *labels; /* These replace its classes after a lookup in slices; or NULL. */
 	struct buf shared;     /* a stored form; empty: each file gets its own */
 	double keeps;          /* the share of the codes that the query keeps */
+	bool by_value;         /* True if each value gets a class, whatever its lookup returns. */
 };
 /* False: the proposal was not complete by until_us, and a later run continues it. */
 bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, int64_t until_us,
@@ -158,6 +159,7 @@ struct preagg_pass { /* over one file */
 	struct preagg_draft *drafts;                 /* by dimension */
 	struct str groupings[PREAGG_DIMENSIONS_MAX]; /* likewise */
 	uint64_t max_rows;
+	uint64_t max_slots; /* More combinations are hashed. */
 };
 struct preagg_summing; /* the state of a pass */
 int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **ret,

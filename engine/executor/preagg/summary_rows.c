@@ -5,7 +5,7 @@
 #include "engine/executor/preagg/batch.h"
 #include "engine/executor/preagg/summary_priv.h"
 
-enum { FEW_SLOTS = 4096, ROWS_PER_SLOT = 4, WRITTEN_SLOTS_PER_US = 50 };
+enum { FEW_SLOTS = 4096, WRITTEN_SLOTS_PER_US = 50 };
 enum { GROWTH_STEP_BYTES = 128 << 10 };
 
 struct axis { /* a dimension that the file needs */
@@ -136,7 +136,7 @@ static int lay_out(struct preagg_summing *m, struct err *err)
 			h->first = at;
 		}
 	}
-	m->hashed = (uint64_t)slots > FEW_SLOTS + pass->file->account.rows / ROWS_PER_SLOT;
+	m->hashed = (uint64_t)slots > FEW_SLOTS + pass->max_slots;
 	m->table.width = x->n_words + m->hashed;
 	if (m->hashed)
 		return 0;

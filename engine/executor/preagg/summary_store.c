@@ -1,6 +1,7 @@
 /* Summaries and groupings in the block cache, and as pieces of a cached column (scan/object.h). As such, workers account for them,
  * evict them, keep them across restarts and copy them to new CNs. */
 #include <fcntl.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -52,9 +53,11 @@ static struct scan_block *cache(void *data, size_t bytes)
 
 bool preagg_store_has_room(const struct preagg_summarizer *x)
 {
-	/* The cache exceeds its capacity only by what is pinned. */
-	const size_t share = (size_t)x->preagg->job.memory_limit / PINNED_SHARE;
-	return x->pinned_bytes < share && scan_cache_used() < scan_cache_capacity() + share;
+	const size_t share = (size_t)x->preagg->job.memory_limit / PINNED_SHARE,
+		     capacity = scan_cache_capacity();
+	/* The cache exceeds its capacity only by what is pinned. Half of it retains summaries anyway. */
+	return x->pinned_bytes < MAX(share, MIN(2 * share, capacity / 2)) &&
+	       scan_cache_used() < capacity + share;
 }
 
 /* ---- pieces ---- */
