@@ -134,6 +134,10 @@ def test_a_rounded_timestamp_prunes_and_finds_the_rows_before_midnight(engine):
     ("array_join(ARRAY[n, NULL, n], (SELECT '-')) {}", ("65-65",)),
     ("CAST(n AS char(4)) || '-', ARRAY[n] = (SELECT ARRAY[65]), regexp_like(s, '^[[:alnum:]-]{{1,255}}$') {}", ("65-", 1, 1)),
     ("sqrt(n) > 8, max(sqrt(-n)) > 0 {} GROUP BY sqrt(n) > 8", (1, 0)),
+    ("json_format(CAST(n * 0.10 AS json)) {} GROUP BY CAST(n * 0.10 AS json)", ("6.50",)),
+    ("bitwise_left_shift(" * 7 + "n" + ", 1)" * 7 + " {}", (65 * 128,)),
+    ("max(x), max(y) FROM (WITH c AS (SELECT sqrt(n * k) x, n * 1e0 y {}, UNNEST(ARRAY[0, -1]) u(k)) SELECT x + 1 x, y FROM c) v", (1, 65)),
+    ("CAST(CAST(n * -0.001 AS decimal(4, 4)) AS varchar) {}", ("-0.0650",)),
     ("array_join(array_agg(s), max(s)) {}", ("2026-01-02",)),
     ("TRY(day(CAST(s AS date))), count(TRY_CAST(s AS date)) {} GROUP BY CAST(s AS date)", (2, 1)),
     ("day(CAST(s AS date)) {} GROUP BY TRY_CAST(s AS date) ORDER BY CAST(s AS date)", (2,)),
@@ -187,6 +191,28 @@ def test_rules_of_ordinary_operators_hold_in_tables_and_views_but_not_in_starroc
     assert engine.sql("SELECT bitwise_left_shift(b, 2), approx_percentile(k, 0.5) FROM d.ruled GROUP BY b", **dialect) == ((-112, 3),)
 
 
+def test_materialized_views_serve_sums_of_reals_and_maxima_beside_a_power(engine):
+    engine.sql("CREATE TABLE d.rates (k INT, n INT, r FLOAT, x DOUBLE) PROPERTIES ('replication_num' = '1')")
+    engine.sql("INSERT INTO d.rates VALUES (1, 1, 16777216, 1), (1, 1, 1, 2), (1, 2, 1, 3)")
+    engine.sql("CREATE MATERIALIZED VIEW d.rates_view REFRESH DEFERRED MANUAL PROPERTIES ('replication_num' = '1') AS "
+               "SELECT k, n, sum(r) s, sum(r * n) p, max(x) m FROM d.rates GROUP BY k, n", **TRINO)
+    engine.sql("REFRESH MATERIALIZED VIEW d.rates_view WITH SYNC MODE")
+    for query, row in (("SELECT CAST(sum(r) AS double), CAST(sum(r * n) AS double) FROM d.rates GROUP BY k", (16777218, 16777220)),
+                       ("SELECT power(max(x), 2) FROM (SELECT * FROM d.rates) t GROUP BY k", (9,)),
+                       ("WITH t AS (SELECT * FROM d.rates) SELECT power(max(x), 2) FROM t GROUP BY k", (9,))):
+        assert engine.sql(query, **TRINO) == (row,)
+        assert "MaterializedView: rates_view" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
+
+
+@pytest.mark.parametrize("key", ["round(sqrt({0}.k * 1.5 + {0}.n * 2 - 4) / 100, 4)", "ARRAY[{0}.k, {0}.k + 1, {0}.k * 2, {0}.m]"])
+def test_a_join_on_a_large_expression_keeps_its_keys(engine, key):
+    engine.sql("CREATE TABLE IF NOT EXISTS d.keyed PROPERTIES ('replication_num' = '1') AS "
+               "SELECT * FROM (VALUES (1, 0, NULL), (2, 2, 2)) t(k, n, m)")
+    query = f"SELECT count(*) FROM d.keyed a JOIN d.keyed b ON {key.format('a')} = {key.format('b')}"
+    assert engine.sql(query, **TRINO) == ((1,),)
+    assert re.search(r'JOIN INNER ON "(round|list_pack)"', str(engine.sql(f"EXPLAIN {query}", **TRINO)))
+
+
 def test_only_expressions_that_can_differ_warn_and_cached_plans_repeat_that(engine):
     engine.sql("CREATE TABLE d.warned PROPERTIES ('replication_num' = '1') AS SELECT 'a' s, now() t, 1 n")
     engine.sql("CREATE VIEW d.warned_view AS SELECT regexp_like(s, s) FROM d.warned", **TRINO)
@@ -198,6 +224,11 @@ def test_only_expressions_that_can_differ_warn_and_cached_plans_repeat_that(engi
         assert "NULL elements" in str(connection.show_warnings())
         connection.query(r"SELECT regexp_extract(s, '(\d+)$', 1), CAST(CAST(t AS timestamp(3)) AS varchar), CAST(n AS json) FROM d.warned")
         assert not connection.show_warnings()
+        for text, warns in (("substr(CAST(t AS varchar), 1, 7)", False), ("CAST(t AS varchar(19))", False),
+                            ("substr(CAST(t AS varchar), 12, 9)", True), ("substr(CAST(t AS varchar), -3, 3)", True),
+                            ("substr(CAST(t AS varchar), 2)", True)):
+            connection.query(f"SELECT {text} FROM d.warned")
+            assert bool(connection.show_warnings()) == warns, text
 
 
 def test_a_zone_in_a_text_is_converted_to_the_sessions(engine):

@@ -3,6 +3,7 @@
 #define ROOST_ENGINE_PARSER_AST_TRINO_MARK_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 /* Set by the parser and removed by the binder. Its value is an enum ast_trino. */
 #define AST_TRINO "trino"
@@ -11,9 +12,11 @@ enum ast_trino {
 	AST_TRINO_NONE,
 	AST_TRINO_VALUE,
 	AST_TRINO_FILTER, /* a conjunct of WHERE or ON, for which NULL and FALSE are the same */
+	AST_TRINO_PREFIX, /* a cast to text, of which too little is used to reach a fraction of a second */
 };
 
-void ast_mark_trino(json_t *tree);
+/* but_sums: sum() and avg() get no mark. */
+void ast_mark_trino(json_t *tree, bool but_sums);
 /* Removes the mark of e, and returns it. */
 enum ast_trino ast_take_trino_mark(json_t *e);
 

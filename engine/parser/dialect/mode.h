@@ -26,6 +26,8 @@ enum {
 	SQL_MODE_ATHENA = 2048, /* sql_dialect = 'athena': OpenX's JSON has lower-case keys */
 	SQL_MODE_TRINO =
 		4096, /* the text is a translation (ast/trino_mark.h); earlier releases ignore the bit */
+	/* With SQL_MODE_TRINO, in a materialized view: sums of REAL keep their digits, so that a rewritten query can add them. */
+	SQL_MODE_DOUBLE_SUMS = 8192,
 };
 
 /* Converts modes to the number that a view or function stores, and back. Older definitions lack the bit that they need. */

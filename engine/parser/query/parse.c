@@ -306,7 +306,7 @@ static int run(struct qp *p, json_t *(*rule)(struct qp *p), json_t **ret)
 	vec_free(&p->tokens);
 	json_decref(p->assigned);
 	if (p->rc == 0 && p->options->modes & SQL_MODE_TRINO)
-		ast_mark_trino(node);
+		ast_mark_trino(node, p->options->modes & SQL_MODE_DOUBLE_SUMS);
 	if (p->rc == 0)
 		*ret = TAKE_PTR(node);
 	return p->rc;

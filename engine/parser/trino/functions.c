@@ -31,8 +31,7 @@ static const struct trino_row rows[] = {
 	{ "CAST to a container", 2, "CAST(trino_if($1, 'json', trino_json($1), $1) AS $2)" },
 	{ "TRY_CAST to an array", 2,
 	  "trino_if($1, 'array', if(duck_list_count($2) = duck_list_count($1), $2, NULL), $2)" },
-	{ "CAST to JSON", 1,
-	  "trino_if($1, 'json', $1, parse_json(CAST(duck_to_json($1) AS VARCHAR)))" },
+	{ "CAST to JSON", 1, "trino_if($1, 'json', $1, " TRINO_TO_JSON("$1") ")" },
 	{ "try", 1, "($1)" }, /* what would fail gives NULL anyway */
 	{ "if", 2, "if($1, $2, NULL)" },
 	{ "fail", 1, "duck_error" },
@@ -331,6 +330,16 @@ bool trino_is_called(const struct trino_call *c, const char *names)
 	return trino_is((struct sql_token){ .text = str_of(c->name) }, names);
 }
 
+/* A JSON value has lost a decimal's trailing zeros. They come from the operand's type, since GROUP BY may hide its value. */
+static const char *formatted_cast(struct trino *p, const struct trino_call *c)
+{
+	const char *operand = p->json.operand;
+	const char *json = trino_text(p, TRINO_TO_JSON("%s"), operand);
+	return trino_text(
+		p, "trino_if(%s, 'decimal', trino_text(trino_scaled(trino_json(%s), %s)), %s)",
+		operand, json, operand, trino_listed_function(p, c));
+}
+
 /* Calls that are no row's. NULL: it is another. */
 static const char *special(struct trino *p, const struct trino_call *c)
 {
@@ -353,10 +362,8 @@ static const char *special(struct trino *p, const struct trino_call *c)
 	if (str_caseeqs(name, "date_format") && c->n == 2 &&
 	    (*c->args[1] != '\'' || !strchr(c->args[1], '%')))
 		return TRINO_CALL(p, c->at, "date_format without %", c->args[0], c->args[1]);
-	/* A JSON value would lose the trailing zeros. */
 	if (str_caseeqs(name, "json_format") && c->n == 1 && c->args[0] == p->json.text)
-		return trino_text(p, "trino_if(%s, 'decimal', trino_text(%s), %s)", p->json.operand,
-		                  p->json.operand, trino_listed_function(p, c));
+		return formatted_cast(p, c);
 	return p->exact ? trino_regexp(p, c) : NULL;
 }
 

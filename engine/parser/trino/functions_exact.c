@@ -4,8 +4,6 @@
 #define TEXTS "trino_for($1, CAST(NULL AS ARRAY<VARCHAR>), '', '')"
 #define OF_BYTES_TOO(name, others) "trino_same(" name "(trino_characters($1), " others "))"
 #define FOUND "trino_json_find(trino_document($1), $2)"
-#define LOW_BITS(mask, sign, type) \
-	"CAST(bitxor(bitand(trino_shift_int($1, $2), " mask "), " sign ") - " sign " AS " type ")"
 #define GEOMETRIC_MEAN "trino_exp(avg($dtrino_ln($1)$o)$w)"
 /* Below 40 values, Trino's digest keeps each one and does not interpolate. */
 #define LEAST_VALUES "duck_arg_min($d$1, $1, 40)$w"
@@ -56,8 +54,7 @@ static bool may_search_nothing(const struct trino_call *c)
 static const struct trino_row rows[] = {
 	{ "CAST to a whole number,CAST to a container", 2, "CAST($1 AS $2)" },
 	{ "CAST to JSON", 1,
-	  "trino_if($1, 'json', $1, parse_json(CAST(duck_to_json(" TRINO_DIFFERS(
-		  "$1", "json") ") AS VARCHAR)))" },
+	  "trino_if($1, 'json', $1, " TRINO_TO_JSON(TRINO_DIFFERS("$1", "json")) ")" },
 	{ "geometric_mean", 1,
 	  "trino_if($1, 'real', CAST(" GEOMETRIC_MEAN " AS FLOAT), " GEOMETRIC_MEAN ")" },
 	{ "approx_percentile", 2,
@@ -96,14 +93,7 @@ static const struct trino_row rows[] = {
 	{ "truncate", 2, "trino_same(truncate(trino_noted($1), $2))" },
 	{ "nullif", 2, "trino_same(nullif(trino_noted($1), $2))" },
 	{ "bitwise_left_shift", 2,
-	  "trino_if($1, 'tinyint', " LOW_BITS(
-		  "255", "128",
-		  "TINYINT") ", "
-	                     "trino_if($1, 'smallint', " LOW_BITS(
-				     "65535", "32768",
-				     "SMALLINT") ", "
-	                                         "trino_if($1, 'int', trino_shift_int($1, "
-	                                         "$2), " TRINO_SHIFT ")))" },
+	  "trino_if($1, 'int', trino_shift_int($1, $2), " TRINO_SHIFT ")" },
 
 	{ "format", TRINO_ANY, "trino_format($1, CAST([$t] AS ARRAY<VARCHAR>))" },
 	{ "upper", 1, "replace(duck_upper($1), 'ẞ', 'ß')" },

@@ -92,6 +92,7 @@ const struct trino_row *trino_find_row(const struct trino_row *table, const stru
 /* The same of functions_exact.c. */
 const struct trino_row *trino_exact_row(const struct trino_call *c);
 #define TRINO_JSON_PARSE(text) "parse_json(CAST(duck_json(trino_json(" text ")) AS VARCHAR))"
+#define TRINO_TO_JSON(e) "parse_json(CAST(duck_to_json(" e ") AS VARCHAR))"
 #define TRINO_WITHOUT_NULLS(e) "if(duck_list_count($1) = cardinality($1), " e ", NULL)"
 /* e, with a warning of bind_trino_warn(). Earlier releases read it as e. */
 #define TRINO_DIFFERS(e, topic) "trino_like(" e ", '" topic "')"

@@ -41,7 +41,7 @@ static bool is_of(struct typed *typed, struct types_type t, struct str class)
 		{ "number", number },
 		{ "fraction", number && !types_is_integer(t) },
 		{ "whole", types_is_integer(t) && t.kind <= TYPES_BIGINT },
-		{ "int", types_is_integer(t) && t.kind <= TYPES_INT },
+		{ "int", types_is_integer(t) && t.kind <= TYPES_INT }, /* only of left shifts */
 		{ "decimal", t.kind == TYPES_DECIMAL },
 		{ "real", t.kind == TYPES_FLOAT },
 		{ "reals", is_array(t) && is_real(bind_typed_item(typed, t)) },
@@ -259,7 +259,9 @@ static json_t *rounded(struct call *c)
 static json_t *text(struct call *c)
 {
 	c->result = types_of(TYPES_VARCHAR);
-	if (c->x.kind == TYPES_DECIMAL256)
+	/* DuckDB writes a DECIMAL without integer digits as .5 */
+	if (c->x.kind == TYPES_DECIMAL256 ||
+	    (c->x.kind == TYPES_DECIMAL && c->x.precision == c->x.scale))
 		plan_convert(c->a, c->x, c->result);
 	else if (types_has_decimal256(c->x))
 		(void)bind_typed_narrow(c->t, c->a, c->x);
@@ -350,19 +352,37 @@ bool bind_trino_interval_field(const struct typed_call *c, const char *name, str
 	return false;
 }
 
-/* The condition of trino_if(). A small literal is an INTEGER in Trino, so only a cast or a table shows a narrower type. */
-static bool holds(const struct call *c, bool is_cast)
+/* Gives e, the left shift of a, the width of a. A small literal is an INTEGER in Trino, so only a cast or a table shows a narrower
+ * type. A translation would have to repeat a for each width. */
+static struct types_type narrow_shift(struct typed *t, json_t *e, const json_t *a,
+                                      struct types_type of, bool is_cast)
 {
-	const char *class = plan_constant(c->b, "STRING"), *relation, *name;
-	if (!class || !bind_is_one_of(class, "tinyint smallint"))
-		return is_of(c->t, c->x, str_of(class));
-	if (c->x.kind != (strcmp(class, "tinyint") == 0 ? TYPES_TINYINT : TYPES_SMALLINT))
-		return false;
-	if (is_cast || (ast_column(c->a, &relation, &name) && plan_query_find(c->t->q, relation)))
-		return true;
-	if (!ast_is(c->a, "CONSTANT"))
-		(void)bind_trino_warn(c->t, "shift");
-	return false;
+	const char *relation, *name;
+	if (!is_cast && !(ast_column(a, &relation, &name) && plan_query_find(t->q, relation))) {
+		if (!ast_is(a, "CONSTANT"))
+			(void)bind_trino_warn(t, "shift");
+		return types_of(TYPES_INT);
+	}
+	plan_become(e, sql_macro(of.kind == TYPES_TINYINT
+	                                 ? "(x) -> CAST((((x & 255) + 128) & 255) - 128 AS TINYINT)"
+	                                 : "(x) -> CAST((((x & 65535) + 32768) & 65535) - 32768 AS "
+	                                   "SMALLINT)",
+	                         json_pack("[o]", ast_alias(json_copy(e), ""))));
+	return types_of(of.kind);
+}
+
+/* trino_if(a, class, x, y) is x if a has a type of that class, and otherwise y. */
+static int choose_branch(const struct call *c, json_t *e, bool is_cast, struct types_type *ret)
+{
+	const struct str class = str_of(plan_constant(c->b, "STRING"));
+	const bool shifts_narrow = c->mark && str_eqs(class, "int") &&
+	                           (c->x.kind == TYPES_TINYINT || c->x.kind == TYPES_SMALLINT);
+	_cleanup_json_ json_t *a = json_incref(c->a);
+	plan_become(e, ast_arg(e, is_of(c->t, c->x, class) ? 2 : 3));
+	const int rc = bind_typed_expr(c->t, e, ret);
+	if (rc == 0 && shifts_narrow)
+		*ret = narrow_shift(c->t, e, a, c->x, is_cast);
+	return rc;
 }
 
 static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
@@ -400,8 +420,7 @@ static int apply_rule(struct typed *t, json_t *e, struct types_type *ret)
 		*ret = c.result;
 		return 0;
 	}
-	plan_become(e, ast_arg(e, holds(&c, is_cast) ? 2 : 3));
-	return bind_typed_expr(t, e, ret);
+	return choose_branch(&c, e, is_cast, ret);
 }
 
 int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret)

@@ -14,6 +14,7 @@
 struct cast {
 	struct typed *t;
 	bool tried;
+	enum ast_trino mark;
 	const json_t *zone;
 };
 
@@ -62,7 +63,7 @@ static struct types_type to_text(const struct cast *c, json_t *e, struct types_t
 		[TYPES_DATETIME] =
 			"regexp_replace(strftime(x, '%Y-%m-%d %H:%M:%S.%f'), '000$', '')",
 	};
-	if (from.kind == TYPES_DATETIME)
+	if (from.kind == TYPES_DATETIME && c->mark != AST_TRINO_PREFIX)
 		(void)bind_trino_warn(c->t, "timestamp");
 	return bodies[from.kind] ? apply(c, e, bodies[from.kind], TYPES_VARCHAR) : from;
 }
@@ -180,6 +181,7 @@ int bind_trino_for(struct typed *t, json_t *e, struct types_type *ret)
 	json_t *value = ast_argument(e, 0), *target = ast_argument(e, 1);
 	const struct cast c = { .t = t,
 		                .tried = data_is(ast_argument(e, 2), "literal.text", "try"),
+		                .mark = ast_take_trino_mark(e),
 		                .zone = ast_argument(e, 3) };
 	struct types_type to, zone;
 	if (bind_typed_expr(t, value, ret) < 0 || bind_typed_expr(t, target, &to) < 0 ||

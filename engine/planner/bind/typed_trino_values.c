@@ -9,7 +9,27 @@
 #include "lib/data/json.h"
 
 enum { MACRO_MAX = 64 * 1024, NESTING_MAX = 8 };
-enum { REPEATED_MAX = 16 }; /* nodes; a subquery or a volatile call counts as so many */
+enum { TRACED_MAX = 32 }; /* columns that are followed to their definitions, for one expression */
+
+static int stop_at_unrepeatable(void *arg, json_t *node, struct err *err)
+{
+	const struct plan_function *f = plan_function_of(node);
+	(void)arg;
+	(void)err;
+	return -(ast_is(node, "SUBQUERY") || (f && f->flags & PLAN_FN_VOLATILE));
+}
+
+/* Whether the comparison can stay as it is, beside a stricter conjunct. A hash join and pruning need that. */
+static bool can_stay(json_t *e, enum ast_trino mark)
+{
+	return mark == AST_TRINO_FILTER && ast_walk(e, stop_at_unrepeatable, NULL, NULL) == 0;
+}
+
+static void add_conjunct(json_t *e, json_t *stricter)
+{
+	_cleanup_json_ json_t *both = json_pack("[o,o]", ast_alias(json_copy(e), ""), stricter);
+	plan_become(e, ast_and(both));
+}
 
 /* == warnings ================================================================================================ */
 bool bind_trino_warn(struct typed *t, const char *topic)
@@ -79,27 +99,67 @@ static int stop_at_nan(void *arg, json_t *node, struct err *err)
 	                        "roost_trino_sqrt"));
 }
 
-static int stop_at_possible_nan(void *typed, json_t *node, struct err *err)
+struct relation {
+	const char *name;
+	const json_t *query; /* NULL: it is no derived table or CTE */
+	const char *cte;
+};
+
+static int stop_at_relation(void *arg, json_t *node, struct err *err)
 {
-	struct typed *t = typed;
+	struct relation *r = arg;
+	(void)err;
+	if (*ast_class(node) || !data_is(node, r->cte ? "key" : "alias", r->cte ? r->cte : r->name))
+		return 0;
+	r->query = data_get(node, r->cte ? "value.query_node" : "subquery.node");
+	r->cte = data_get_str(node, "table_name");
+	return -1;
+}
+
+/* The select item behind a column of a derived table or a CTE; NULL: it has another source. */
+static json_t *definition_of(const struct typed *t, const char *relation, const char *column)
+{
+	struct relation r = { .name = relation };
+	uint64_t at = 0;
+	if (*column != 'c' || str_to_u64(str_of(column + 1), &at) < 0)
+		return NULL;
+	if (ast_walk(t->q->node, stop_at_relation, &r, NULL) < 0 && r.cte)
+		(void)ast_walk(t->q->node, stop_at_relation, &r, NULL);
+	return json_array_get(json_object_get(r.query, "select_list"), at);
+}
+
+struct trace {
+	struct typed *t;
+	int columns;
+};
+
+/* NOLINTNEXTLINE(misc-no-recursion): TRACED_MAX */
+static int stop_at_possible_nan(void *arg, json_t *node, struct err *err)
+{
+	struct trace *trace = arg;
+	struct typed *t = trace->t;
 	const char *relation, *name;
 	if (stop_at_nan(NULL, node, err) < 0 ||
 	    data_is(node, "function_name", "roost_trino_double"))
 		return -1;
-	if (!ast_is(node, "COLUMN_REF") ||
-	    (ast_column(node, &relation, &name) && plan_query_find(t->q, relation)))
+	const bool resolved = ast_column(node, &relation, &name);
+	if (!ast_is(node, "COLUMN_REF") || (resolved && plan_query_find(t->q, relation)))
 		return 0;
 	if (!t->has_sought_nan)
 		t->computes_nan = ast_walk(t->q->node, stop_at_nan, NULL, NULL) < 0;
 	t->has_sought_nan = true;
-	return -t->computes_nan;
+	if (!t->computes_nan)
+		return 0;
+	json_t *definition =
+		resolved && trace->columns++ < TRACED_MAX ? definition_of(t, relation, name) : NULL;
+	return definition ? ast_walk(definition, stop_at_possible_nan, trace, err) : -1;
 }
 
 /* Stored values are assumed to be numbers. Otherwise no zone map or materialized view could serve a DOUBLE. */
 static bool may_be_nan(struct typed *t, json_t *e, struct types_type type)
 {
 	return (type.kind == TYPES_FLOAT || type.kind == TYPES_DOUBLE) &&
-	       ast_walk(e, stop_at_possible_nan, t, NULL) < 0;
+	       ast_walk(e, stop_at_possible_nan, &(struct trace){ .t = t }, NULL) < 0;
 }
 
 void bind_trino_negate(json_t *e)
@@ -123,7 +183,7 @@ static bool skip_nan(const struct typed_call *c, const char *name, struct types_
 }
 
 /* In Trino, NaN is neither equal to a number nor greater. */
-static void compare_reals(struct typed *t, json_t *e, struct types_type type)
+static void compare_reals(struct typed *t, json_t *e, enum ast_trino mark, struct types_type type)
 {
 	json_t *a = json_object_get(e, "left"), *b = json_object_get(e, "right");
 	static const struct {
@@ -145,8 +205,13 @@ static void compare_reals(struct typed *t, json_t *e, struct types_type type)
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {
 		if (strcmp(ast_type(e), rules[i].type) != 0)
 			continue;
-		if ((!rules[i].if_left || may_be_nan(t, a, type)) &&
-		    (!rules[i].if_right || may_be_nan(t, b, type)))
+		if ((rules[i].if_left && !may_be_nan(t, a, type)) ||
+		    (rules[i].if_right && !may_be_nan(t, b, type)))
+			return;
+		if (strcmp(rules[i].type, "COMPARE_NOTEQUAL") != 0 && can_stay(e, mark))
+			add_conjunct(e, sql_macro("(x) -> NOT isnan(x)",
+			                          json_pack("[O]", rules[i].if_left ? a : b)));
+		else
 			plan_become(e, sql_macro(rules[i].macro, json_pack("[O,O]", a, b)));
 		return;
 	}
@@ -195,7 +260,7 @@ static void add_verdict(struct equality *q, const char *a, const char *b, const 
 	(void)buf_adds(out, ")), 3) END");
 }
 
-static void compare_containers(json_t *e, const char *type, bool filters)
+static void compare_containers(json_t *e, const char *type, enum ast_trino mark)
 {
 	const bool equal = strcmp(ast_type(e), "COMPARE_EQUAL") == 0;
 	if (!equal && strcmp(ast_type(e), "COMPARE_NOTEQUAL") != 0)
@@ -217,22 +282,20 @@ static void compare_containers(json_t *e, const char *type, bool filters)
 		return;
 	json_t *exact = sql_macro(
 		macro, json_pack("[O,O]", json_object_get(e, "left"), json_object_get(e, "right")));
-	/* A hash join needs DuckDB's equality, which depends on the order of an inner map's keys. */
-	if (filters && equal && !q.has_map && sql_weight(e) < REPEATED_MAX) {
-		_cleanup_json_ json_t *both =
-			json_pack("[o,o]", ast_alias(json_copy(e), ""), exact);
-		exact = ast_and(both);
-	}
-	plan_become(e, exact);
+	/* DuckDB's equality depends on the order of an inner map's keys. */
+	if (equal && !q.has_map && can_stay(e, mark))
+		add_conjunct(e, exact);
+	else
+		plan_become(e, exact);
 }
 
 /* == entry points ============================================================================================ */
 void bind_trino_compare(struct typed *t, json_t *e, enum ast_trino mark, struct types_type common)
 {
 	if (mark && common.nested)
-		compare_containers(e, common.nested, mark == AST_TRINO_FILTER);
+		compare_containers(e, common.nested, mark);
 	else if (mark)
-		compare_reals(t, e, common);
+		compare_reals(t, e, mark, common);
 }
 
 int bind_trino_extreme(const struct typed_call *c, json_t *arguments,

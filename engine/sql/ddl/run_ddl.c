@@ -447,6 +447,8 @@ static int create_filled(struct sql_session *s, const struct sql_statement *st, 
 	_cleanup_json_ json_t *columns = NULL, *reads = NULL;
 	struct sql_query_context cx = sql_session_write_context(s);
 	apply_overflows(&cx, st->create->refresh ? NULL : s->binding);
+	if (st->create->refresh && cx.modes & SQL_MODE_TRINO)
+		cx.modes |= SQL_MODE_DOUBLE_SUMS;
 	char prefix[SQL_TEMPORARY_PREFIX] = "";
 	int rc = sql_query_describe(&cx, st->create->query, db,
 	                            st->create->refresh ? st->name : NULL, &columns, &reads, err);
