@@ -328,8 +328,9 @@ def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
     link = f"aws.alias.{name}" if kind == "database" else f"aws.d.to_{name}"
     lake.sql(f"CREATE TABLE aws.d.{name} AS SELECT 1 n UNION ALL SELECT 2")
     lake.double.databases["alias"] = {"Name": "alias", "TargetDatabase": target}
-    resolved = lake.double.tables[arn(name)] if kind == "resolved" else {}
-    lake.double.register(resolved | {"Name": f"to_{name}", "TargetTable": target | {"Name": name}})
+    if kind == "resolved":
+        lake.double.resolves[arn(f"to_{name}")] = arn(name)
+    lake.double.register({"Name": f"to_{name}", "TargetTable": target | {"Name": name}})
     lake.sql(f"CREATE MATERIALIZED VIEW own.{name} REFRESH DEFERRED MANUAL AS SELECT n FROM {link}")
     lake.sql(f"REFRESH MATERIALIZED VIEW own.{name} WITH SYNC MODE")
     lake.sql(f"CREATE USER {name}")
@@ -347,9 +348,8 @@ def test_a_resource_link_has_the_policies_of_its_target(lake, kind):
     files = "`{}`.`{}`.`{}$files`".format(*link.split("."))
     for statement in (f"INSERT OVERWRITE {link} VALUES (1)", f"ALTER TABLE {link} EXECUTE expire_snapshots()", f"SELECT * FROM {files}"):
         lake.refused(statement, "Access denied", user=name)
-    if kind != "resolved":  # That link is only a copy of its target's record.
-        lake.sql(f"DELETE FROM {link}", user=name)
-        assert lake.sql(f"SELECT n FROM aws.d.{name}") == ((2,),)
+    lake.sql(f"DELETE FROM {link}", user=name)
+    assert lake.sql(f"SELECT n FROM aws.d.{name}") == ((2,),)
     assert f"d.{name}" in protect(lake, f"to_{name}")
 
 
@@ -419,6 +419,24 @@ def test_a_write_is_visible_under_another_name_that_it_has_read(lake):
     lake.double.register({"Name": "to_doubled", "TargetTable": {"DatabaseName": "d", "Name": "doubled"}})
     lake.sql("INSERT INTO aws.d.doubled SELECT n + 1 FROM aws.d.to_doubled")
     assert lake.scalar("SELECT sum(n) FROM aws.d.to_doubled") == 3
+
+
+def test_a_commit_goes_to_the_target_of_a_link_that_glue_resolves(lake, monkeypatch):
+    lake.sql("CREATE TABLE aws.d.real AS SELECT 1 n")
+    lake.double.register({"Name": "to_real", "TargetTable": {"DatabaseName": "d", "Name": "real"}})
+    lake.double.resolves[arn("to_real")] = arn("real")
+    link, answer = lake.double.tables[arn("to_real")], lake.double.table_action
+
+    def overtake(action, body, region):
+        if body.get("Name") == "real":
+            monkeypatch.undo()
+            lake.sql("INSERT INTO aws.d.real VALUES (2)")
+        return answer(action, body, region)
+    monkeypatch.setattr(lake.double, "table_action", overtake)
+    for statement in ("INSERT INTO {} VALUES (4)", "UPDATE {} SET n = 8 WHERE n = 1", "ALTER TABLE {} ADD COLUMN v INT"):
+        lake.sql(statement.format("aws.d.to_real"))
+    assert lake.double.tables[arn("to_real")] == link
+    assert lake.sql("SELECT n, v FROM aws.d.real ORDER BY n") == ((2, None), (4, None), (8, None))
 
 
 def test_all_spellings_are_one_table(lake):

@@ -28,6 +28,7 @@ class AwsDouble(StoreProxy):
         self.models = {name: botocore.session.get_session().get_service_model(name) for name in ("glue", "lakeformation")}
         self.vend, self.key_seconds = vend, 3600.0
         self.tables: dict[str, Json] = {}  # by ARN
+        self.resolves: dict[str, str] = {}  # by the ARN of a resource link that Glue resolves itself: that of its target
         self.databases: dict[str, Json] = {"d": {"Name": "d", "LocationUri": "s3://lake/aws"}}
         self.partitions: dict[str, list[Json]] = collections.defaultdict(list)
         self.grants: dict[str, str] = {}  # by ARN: SELECT, ALL or FILTERED
@@ -105,8 +106,11 @@ class AwsDouble(StoreProxy):
         if action == "DeleteTable":
             del self.tables[key]
         if action == "GetTable":
-            return {"Table": self.tables[key] | {"IsRegisteredWithLakeFormation": key in self.grants}}
+            return {"Table": self.resolved(key) | {"IsRegisteredWithLakeFormation": key in self.grants}}
         return {"Partitions": self.partitions[key]} if action == "GetPartitions" else {}
+
+    def resolved(self, key: str) -> Json:
+        return self.tables.get(self.resolves.get(key, ""), {}) | self.tables[key]
 
     def register(self, table: Json, db: str = "d", account: str = ACCOUNT, region: str = REGION) -> None:
         key = arn(table["Name"], db, account, region)

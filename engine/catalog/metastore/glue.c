@@ -464,9 +464,38 @@ static int update_table(struct metastore *m, const json_t *t, json_t *input /* s
 	            NULL);
 }
 
-static int commit(struct metastore *m, const json_t *t, const json_t *metadata,
+/* Returns the TABLE with the record that holds its metadata_location. If Glue has resolved a resource link itself, the record is the
+ * link's, which an update could replace, and whose VersionId need not change with the target. */
+static int find_stored(struct metastore *m, const json_t *t, json_t **ret)
+{
+	_cleanup_json_ json_t *stored = json_copy((json_t *)t),
+			      *target = json_deep_copy(json_object_get(t, "target"));
+	for (int links = 0; json_is_object(data_get(stored, "raw.TargetTable")); links++) {
+		json_t *raw = NULL;
+		if (links == LINKS_MAX)
+			return err_set(m->err, -EINVAL, "its resource links form a cycle");
+		(void)follow_resolved_database(m, json_object_get(stored, "raw"), target);
+		if (follow_table(m, json_object_get(stored, "raw"), target) < 0 ||
+		    get_table(m, target, &raw) < 0)
+			return m->err->code;
+		json_object_set_new(stored, "raw", raw);
+		json_object_set(stored, "target", target);
+		json_object_set(stored, "parameters", json_object_get(raw, "Parameters"));
+		if (!data_is(raw, "Parameters.metadata_location",
+		             data_text(t, "raw.Parameters.metadata_location")))
+			return err_set(m->err, -EEXIST,
+			               "the target of its resource link has other metadata");
+	}
+	*ret = TAKE_PTR(stored);
+	return 0;
+}
+
+static int commit(struct metastore *m, const json_t *named, const json_t *metadata,
                   const json_t *changed)
 {
+	_cleanup_json_ json_t *t = NULL;
+	if (find_stored(m, named, &t) < 0)
+		return m->err->code;
 	const json_t *raw = json_object_get(t, "raw");
 	json_t *parameters = NULL;
 	if (raw && check_versioned(m, raw) < 0)
