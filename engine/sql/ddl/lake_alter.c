@@ -37,15 +37,6 @@ static int check_supported(const struct sql_statement *st, struct err *err)
 	            : 0;
 }
 
-/* Opens the table as it is now, not as it is cached. */
-static int reopen(struct sql_external *x)
-{
-	const struct lake_name name = sql_external_name(x);
-	lake_close(TAKE_PTR(x->table));
-	lake_forget(x->server->lake, lake_id(&name));
-	return sql_external_result(x, lake_open(x->server->lake, &x->m, &name, &x->table));
-}
-
 /* Makes every FE drop what it has cached for the name. The command changes nothing, but FEs record the names that commands touch. */
 static void announce(struct sql_session *s, const char *db, const char *name)
 {
@@ -73,7 +64,7 @@ static bool has_step(const json_t *steps, const char *action)
 /* The attachments have field IDs, so they protect the renamed columns even if this fails. */
 static void follow_columns(struct sql_session *s, struct sql_external *x, const json_t *names)
 {
-	int rc = reopen(x);
+	int rc = sql_external_open_current(x);
 	DATA_EACH(name, names)
 		if (rc == 0)
 			rc = sql_policies_follow_columns(s, data_text(name, "db"),
@@ -170,7 +161,7 @@ int sql_lake_alter(struct sql_session *s, const struct sql_statement *st, struct
 {
 	x->m.wait.should_stop = is_killed;
 	x->m.wait.arg = s;
-	if (check_supported(st, err) < 0 || reopen(x) < 0)
+	if (check_supported(st, err) < 0 || sql_external_open_current(x) < 0)
 		return err->code;
 	/* A resource link has the policies of its target too. */
 	_cleanup_json_ json_t *target = sql_external_target(x),
