@@ -449,3 +449,21 @@ def test_privileges_and_policies(lake, t):
     assert change(lake, f"DELETE FROM {name} WHERE p = 'b'", **user) == 1
     assert change(lake, f"UPDATE {name} SET p = 'z'", **user) == 2
     assert rows_of(lake, t) == [(1, "z", 10), (2, "z", 20), (4, "b", 40), (5, None, 50), (6, None, 60)]
+
+
+def test_a_mask_outlasts_renames_and_covers_the_copy_in_utc(lake, t):
+    rows = pa.table({"note": ["none"], "born": pa.array([0], pa.timestamp("us", "UTC")), "team": ["closed"]})
+    lake.judges["glue"].create_table(f"d.{t}", rows.schema).append(rows)
+    name, user = f"glue.d.{t}", {"user": t, "init_command": "SET time_zone = 'Europe/Berlin'"}
+    for statement in (f"CREATE USER {t}", f"GRANT SELECT, UPDATE ON TABLE d.{t} TO {t}",
+                      f"CREATE MASKING POLICY default_catalog.own.{t} AS (v DATETIME, team STRING) RETURNS DATETIME -> "
+                      "if(team = 'open' OR is_role_in_session('root'), v, NULL)",
+                      f"ALTER TABLE {t} MODIFY COLUMN born SET MASKING POLICY default_catalog.own.{t} USING (born, team)"):
+        lake.sql(statement, database="glue.d")
+    guess = f"UPDATE {name} NATURAL JOIN (SELECT CAST('1970-01-01' AS DATETIME) AS __roost_utc1) s SET note = 'guessed'"
+    lake.refused(guess, 1142, **user)
+    load(lake, t).update_schema().rename_column("born", "birth").rename_column("team", "unit").commit()
+    for statement in guess, f"UPDATE {name} SET unit = 'open'", f"UPDATE {name} SET birth = NULL":
+        lake.refused(statement, 1142, **user)
+    assert change(lake, f"UPDATE {name} SET note = concat(note, unit)", **user) == 1
+    assert rows_of(lake, t) == [("noneclosed", datetime.datetime(1970, 1, 1), "closed")]

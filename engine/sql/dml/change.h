@@ -75,8 +75,9 @@ void sql_change_expand_arguments(const struct meta_table *t, json_t *policies);
  * sql_policy_restrictions(). The catalog must not be locked. */
 int sql_change_check_policies(const struct sql_change *c, const json_t *statement,
                               const char *table, const json_t *policies, struct err *err);
+/* subset: that of an Iceberg target, whose further columns must be checked too; otherwise NULL. */
 int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,
-                           struct str text, struct err *err);
+                           const struct sql_subset *subset, struct str text, struct err *err);
 
 /* change_columns.c. columns: of meta_txn_begun. */
 int sql_change_shape(const struct sql_change *c, struct plan_query *q, const json_t *columns,

@@ -50,11 +50,13 @@ int sql_change_check_policies(const struct sql_change *c, const json_t *statemen
 }
 
 int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,
-                           struct str text, struct err *err)
+                           const struct sql_subset *subset, struct str text, struct err *err)
 {
 	struct sql_query_context checking = *cx;
 	checking.policies = SQL_POLICIES_CHECK_TARGET;
-	_cleanup_(sql_query_free) struct sql_query q = { .cx = &checking, .err = err };
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &checking,
+		                                         .subset = subset,
+		                                         .err = err };
 	const int rc = sql_query_take_tree(&q, text, c->expressions);
 	return rc < 0 ? rc : sql_query_bind(&q);
 }

@@ -12,6 +12,7 @@
 #include "engine/sql/query/external/lake_target.h"
 #include "engine/sql/query/fileset/marks.h"
 #include "engine/sql/query/insert_mode.h"
+#include "engine/sql/query/policy/fit.h"
 #include "engine/sql/query/policy/policy.h"
 #include "engine/sql/session/binding.h"
 #include "lib/base/fd.h"
@@ -25,6 +26,7 @@ struct attempt {
 	json_t *columns;  /* The output has these before the row id. */
 	json_t *policies; /* those of the target that restrict the user, or NULL */
 	struct sql_change plan;
+	struct sql_subset subset;
 	uint64_t affected;
 	struct err *err;
 };
@@ -95,7 +97,7 @@ static int open_target(struct attempt *a)
 	return 0;
 }
 
-/* A resource link also has the policies of its target. */
+/* A resource link also has the policies of its target. Another engine may have renamed their columns. */
 static int find_policies(struct attempt *a)
 {
 	_cleanup_json_ json_t *target = sql_external_target(a->x), *more = NULL;
@@ -107,6 +109,7 @@ static int find_policies(struct attempt *a)
 		(void)json_array_extend(a->policies, more);
 	else
 		a->policies = TAKE_PTR(more);
+	sql_policies_fit_external(a->policies, a->x->table->fields, a->x->table->metadata);
 	a->cx.policies = a->policies ? SQL_POLICIES_FILTER_TARGET : SQL_POLICIES_APPLY;
 	return 0;
 }
@@ -135,8 +138,9 @@ static int build(struct attempt *a)
 		                                  .marks = true,
 		                                  .restricted = a->policies != NULL };
 	int rc = sql_change_build(&source, &a->plan, a->err);
+	a->subset = (struct sql_subset){ .marking = a->plan.marking, .lake = a->x->table };
 	if (rc == 0 && a->policies)
-		rc = sql_change_check_masks(&a->plan, &a->cx, st->change, a->err);
+		rc = sql_change_check_masks(&a->plan, &a->cx, &a->subset, st->change, a->err);
 	if (rc == 0 && a->policies)
 		rc = sql_change_check_policies(&a->plan, a->asked->statement, st->name, a->policies,
 		                               a->err);
@@ -185,13 +189,12 @@ static int commit(struct attempt *a, const struct sql_query *q, const json_t *an
 
 static int execute(struct attempt *a, const char *run_id)
 {
-	const struct sql_subset subset = { .marking = a->plan.marking, .lake = a->x->table };
 	_cleanup_json_ json_t *target = sql_external_target(a->x);
 	const struct sql_insert in = { .db = target ? data_text(target, "db") : a->x->db,
 		                       .table = target ? data_text(target, "name") : a->x->name,
 		                       .query = a->asked->st->change,
 		                       .tree = a->plan.rows,
-		                       .subset = &subset };
+		                       .subset = &a->subset };
 	_cleanup_(sql_query_free) struct sql_query q = { .cx = &a->cx,
 		                                         .output = a->output,
 		                                         .external_insert = &in,
@@ -199,7 +202,7 @@ static int execute(struct attempt *a, const char *run_id)
 		                                         .shape_arg = a,
 		                                         .err = a->err };
 	_cleanup_json_ json_t *answer = NULL;
-	sql_marks_output(a->output, subset.marking);
+	sql_marks_output(a->output, a->subset.marking);
 	int rc = sql_insert_parse(&q, &in);
 	if (rc < 0)
 		return rc;

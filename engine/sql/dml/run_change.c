@@ -181,7 +181,7 @@ static int compose(void *arg, const struct sql_query_context *cx, const struct m
 	c->displaced = 0;
 	int rc = build(c, cx, err);
 	if (rc == 0 && c->policies)
-		rc = sql_change_check_masks(&c->plan, cx, c->st->change, err);
+		rc = sql_change_check_masks(&c->plan, cx, NULL, c->st->change, err);
 	if (rc == 0 && c->plan.numbered)
 		rc = number_rows(c, cx, txn, err);
 	if (rc == 0 && c->policies)

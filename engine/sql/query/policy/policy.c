@@ -216,6 +216,17 @@ static bool is_written(const struct sql_query *q, const struct plan_table *t)
 	return t->lake && strcmp(source, target) == 0;
 }
 
+/* The target of a change has a second column for each one with instants (lake_target.h). */
+static void mask_copies(const struct plan_table *t, json_t *policies)
+{
+	DATA_EACH(field, json_object_get(t->lake, "fields")) {
+		const char *original = data_get_str(field, "copy_of");
+		json_t *mask = original ? json_deep_copy(meta_mask_of(policies, original)) : NULL;
+		(void)json_object_set(mask, "column", json_object_get(field, "name"));
+		(void)json_array_append_new(policies, mask);
+	}
+}
+
 static int policies_of(void *query, const struct plan_table *t, bool target, json_t **ret,
                        struct err *err)
 {
@@ -237,6 +248,7 @@ static int policies_of(void *query, const struct plan_table *t, bool target, jso
 		return sql_policy_deny(first, "rewrite rows of", t->name, err);
 	if (check_fit(q, t, policies, err) < 0)
 		return err->code;
+	mask_copies(t, policies);
 	for (size_t i = json_array_size(policies); i-- > 0;) {
 		json_t *policy = json_array_get(policies, i);
 		if (!json_object_get(policy, "column"))
