@@ -39,6 +39,12 @@ def test_tables_that_lie_alike_are_joined_in_place(engine):
     assert (count, int(total)) == (2 * ROWS, 100 * ROWS)
 
 
+def test_repeated_totals_are_aggregated_on_each_node(engine):
+    sql = "select count(*), count(distinct ck) from orders group by grouping sets ((), ())"
+    assert explain(engine, sql)[0]["Name"] == "aggregate"
+    assert engine.sql(sql, database="d") == ((ROWS, 100),) * 2
+
+
 def test_explain_names_the_tables(engine):
     inputs = explain(engine, "select count(*) from orders join lines using (ok)")[0]["Inputs"]
     assert "tablets of orders" in inputs and "tablets of lines" in inputs

@@ -93,7 +93,7 @@ ERRORS = [
     (1064, "select getenv('HOME')"), (1064, "selec 1"), (1064, "select (1"), (1064, "select 1 +"),
     (1064, "select " + "not " * 400 + "true"), (1064, "select " + "(" * 300 + "1" + ")" * 300), (1222, "select 1 union select 1, 2"),
     (1136, "insert into hollow values (1)"), (1054, "insert into hollow (k, z) values (1, 2)"), (1110, "insert into hollow (k, k) values (1, 2)"),
-    (1146, "insert into nothere values (1)"), (1064, "select cast(null as uuid)"),
+    (1146, "insert into nothere values (1)"), (1064, "select cast(null as usmallint)"),
 ]
 
 

@@ -306,8 +306,9 @@ static void keep_repeated_totals(json_t *node)
 	json_t *keys = json_object_get(node, "group_expressions");
 	if (json_array_size(keys))
 		return;
-	/* DuckDB would take an equal expression of the query for this key, so it has a type that no query can name. */
-	json_t *key = ast_new_cast(ast_new_null(), "UUID");
+	/* DuckDB would take an equal expression of the query for this key, so it has a type that no query can name.
+	 * Exchanges must have that type, or one node would read all rows. */
+	json_t *key = ast_new_cast(ast_new_null(), "USMALLINT");
 	json_array_append_new(keys, key);
 	json_array_append_new(json_object_get(node, "group_sets"), json_pack("[i]", 0));
 	/* In a correlated subquery, GROUPING() is NULL for the total of no rows. */
