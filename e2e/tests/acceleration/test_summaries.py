@@ -282,6 +282,50 @@ def test_new_literals_of_a_hierarchy_soon_need_no_build(engine):
     assert [checked(both, sql.format(node))[1::2] for node in (8, 9, 10, 11, 2)] == [(1, 1), (1, 1), (1, 0), (1, 0), (1, 0)]
 
 
+BRANCHES = ("WITH RECURSIVE below AS (SELECT code AS branch, code AS leaf FROM tree WHERE parent = {} "
+            "UNION ALL SELECT branch, code FROM below JOIN tree ON parent = leaf) "
+            "SELECT branch, entity, sum(k) FROM f JOIN below ON account = leaf GROUP BY 1, 2")
+
+
+def hierarchy(engine, name, code, facts):
+    """A tree of 400 accounts with seven children each. `code` is a pattern that makes an account's code from its number."""
+    both = session(engine, name, "force")
+    both.create("tree", f"SELECT k::INT AS k, {code.format('k')} AS code, {code.format('(k - 1) // 7')} AS parent FROM range(1, 400) r(k)",
+                properties=LOCAL)
+    both.create("f", facts, "DUPLICATE KEY(k) PARTITION BY date_trunc('month', day)", properties=LOCAL)
+    return both
+
+
+def month_of_accounts(month, rows, account):
+    return f"""SELECT k::INT AS k, DATE '2025-{month:02}-01' AS day, {account} AS account, 'e' || hash(k, 1) % 30 AS entity
+        FROM range({rows}) r(k)"""
+
+
+def test_a_whole_hierarchy_gets_summaries_after_its_branches(engine):
+    both = hierarchy(engine, "inherited", "'a' || {}", month_of_accounts(1, 40000, "'a' || hash(k) % 400"))
+    assert [checked(both, BRANCHES.format(f"'a{node}'")).built for node in (8, 9, 0)] == [1, 1, 0]
+    both.cursor.execute("SET roost_scan_summaries = auto")
+    both.load("f", month_of_accounts(2, 40000, "'a' || hash(k) % 400"))
+    assert any(use_of(both, BRANCHES.format("'a0'")).files == 2 for _ in range(48))
+    assert checked(both, BRANCHES.format("'a10'")).files == 2
+
+
+def test_a_file_with_a_distant_account_keeps_learning(engine):
+    both = hierarchy(engine, "distant", "({})::INT", month_of_accounts(1, 131000, "(hash(k) % 400)::INT") + " UNION ALL "
+                     + month_of_accounts(2, 130000, "if(k = 5, 65535, hash(k) % 400)::INT"))
+    assert [checked(both, BRANCHES.format(node)).files for node in (8, 9)] == [2, 2]
+
+
+def test_a_narrow_report_with_many_measures_hashes_its_few_combinations(engine):
+    both = session(engine, "sparse", "auto")
+    both.create("f", "SELECT k::INT AS k, (hash(k) % 300)::INT AS entity, (hash(k) % 300 * 7 % 300)::INT AS account "
+                "FROM range(200000) r(k)", properties=LOCAL)
+    both.cursor.execute(NO_IDLE_BUILDS)
+    sql = f"SELECT account, {', '.join(f'sum(k * {i})' for i in range(2, 26))} FROM f WHERE entity IN (1, 2) GROUP BY 1"
+    assert any(use_of(both, sql).files for _ in range(96))
+    assert checked(both, sql).files == 1
+
+
 def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):
     both, before = ledger(engine, "listed", "auto"), built_rows(engine)
     assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(6)} == {UNUSED}

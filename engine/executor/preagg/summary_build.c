@@ -251,13 +251,18 @@ static struct preagg_grouping_head head_of(struct str grouping)
 	return head;
 }
 
+static bool has_proposal(const struct preagg_draft *draft)
+{
+	return draft->proposal.classes || draft->labels;
+}
+
 /* Whether the query's literals split a class, and no proposal foresees those of later queries. */
 static bool is_learning(const struct preagg_dimension *d, const struct preagg_draft *draft)
 {
 	bool refuted = false;
 	for (size_t i = 0; i < d->proofs.n; i++)
 		refuted |= d->proofs.v[i]->to && !d->proofs.v[i]->holds;
-	return refuted && !draft->proposal.classes && !draft->labels;
+	return refuted && !has_proposal(draft);
 }
 
 /* Learning takes a build for each new literal. A class for each value ends it, if the summary of an average file is sure to be small enough. */
@@ -266,8 +271,9 @@ static bool end_learning(struct preagg_build *build, const struct preagg_file *f
 	const struct preagg_summarizer *x = build->recipe->summarizer;
 	struct preagg_draft *draft = &build->recipe->drafts[dimension];
 	const uint32_t codes = head_of(build->pass.groupings[dimension]).n_codes;
+	/* Another file of the batch may need all codes of the key. */
 	if (!is_narrow(draft) || !is_learning(&x->dimensions[dimension], draft) ||
-	    codes > PREAGG_NO_CLASS)
+	    draft->key.max_code >= PREAGG_NO_CLASS)
 		return true;
 	double combinations = codes, rows = 0;
 	for (size_t i = 0; i < x->n_dimensions; i++)
@@ -285,6 +291,23 @@ static bool end_learning(struct preagg_build *build, const struct preagg_file *f
 	return group(build, f, dimension);
 }
 
+/* Whether earlier queries gave most values a class of their own, which this one does not need. */
+static bool inherits_values(const struct preagg_dimension *d, const struct preagg_draft *draft,
+                            struct preagg_grouping_head head)
+{
+	enum { OTHER_CLASSES = 3 }; /* NULL, dropped and unseen values */
+	return d->key && d->key->classes && !d->filters.n && !has_proposal(draft) &&
+	       head.n_classes > d->key->classes->n + OTHER_CLASSES &&
+	       head.n_classes > head.n_codes / 2;
+}
+
+/* A larger array than the usual one must fit the memory of paused passes, or its build would be dropped again and again. */
+static uint64_t most_slots(const struct preagg_summarizer *x, uint64_t rows, uint64_t part)
+{
+	const uint64_t bytes = (uint64_t)x->preagg->job.memory_limit / PREAGG_PASSES_SHARE;
+	return MAX(rows / ROWS_PER_SLOT, MIN(rows / part, bytes / (x->n_words * sizeof(uint64_t))));
+}
+
 static bool choose_groupings(struct preagg_build *build, const struct preagg_file *f)
 {
 	const struct preagg_recipe *b = build->recipe;
@@ -299,10 +322,14 @@ static bool choose_groupings(struct preagg_build *build, const struct preagg_fil
 		/* The later builds of a batch refer to its shared groupings. */
 		if (f == b->sample && !end_learning(build, f, i))
 			return false;
-		part = is_narrow(&b->drafts[i]) ? ROWS_PER_NARROW_ROW : part;
+		/* A refusal of the classes that narrow runs chose would also end their builds. */
+		if (is_narrow(&b->drafts[i]) ||
+		    inherits_values(&b->summarizer->dimensions[i], &b->drafts[i],
+		                    head_of(build->pass.groupings[i])))
+			part = ROWS_PER_NARROW_ROW;
 	}
 	build->pass.max_rows = f->account.rows / (b->summarizer->forced ? 1 : part);
-	build->pass.max_slots = f->account.rows / MIN(part, (uint64_t)ROWS_PER_SLOT);
+	build->pass.max_slots = most_slots(b->summarizer, f->account.rows, part);
 	return true;
 }
 

@@ -198,6 +198,7 @@ size_t preagg_build_bytes(const struct preagg_build *build); /* without its summ
 void preagg_build_free(struct preagg_build *build);
 
 /* ---- summary_queue.c ---- */
+enum { PREAGG_PASSES_SHARE = 16 }; /* of the memory limit, for the paused passes */
 /* Drops the builds that are unused or exceed their memory. Passes grow, and the limit can fall. */
 void preagg_queue_sweep(int64_t memory_limit);
 bool preagg_queue_has_room(int64_t memory_limit);

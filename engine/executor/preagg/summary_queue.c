@@ -11,7 +11,7 @@
 
 enum { BUCKETS = 1024, BUILDS_MAX = 8 * BUCKETS };
 /* Shares of the memory limit. Beyond its share no build is added and no pass starts. Beyond twice as much, builds are dropped. */
-enum { BUILDS_SHARE = 16, FOOTERS_SHARE = 8, PASSES_SHARE = 16 };
+enum { BUILDS_SHARE = 16, FOOTERS_SHARE = 8 };
 /* A build that nobody has used for so long is dropped: if others need its room, and in any case. */
 enum { STALE_MS = 30 * 1000, EXPIRED_MS = 25 * 60 * 60 * 1000, SWEEP_MS = 1000 };
 
@@ -133,7 +133,7 @@ static bool builds_fit(size_t limit)
 
 static bool passes_fit(size_t limit)
 {
-	return queue.pass_bytes < limit / PASSES_SHARE;
+	return queue.pass_bytes < limit / PREAGG_PASSES_SHARE;
 }
 
 /* The passes have their own share, so they do not displace builds that have none. */
