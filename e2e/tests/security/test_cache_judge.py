@@ -91,7 +91,8 @@ def test_histories(engine, seed):
 MINE = "FROM scopes WHERE login = current_user()"
 FORMS = {"list": f"e IN (SELECT entity {MINE})", "numbers": f"n IN (SELECT low {MINE})", "numbers as text": f"n IN (SELECT digits {MINE})",
          "ranges": f"EXISTS (SELECT 1 {MINE} AND n BETWEEN low AND high AND e <> entity)", "date": f"d >= (SELECT min(since) {MINE})",
-         "pattern": f"EXISTS (SELECT 1 {MINE} AND (e LIKE entity OR n = high))", "join": f"NOT EXISTS (SELECT 1 {MINE} AND entity = e)"}
+         "pattern": f"EXISTS (SELECT 1 {MINE} AND (e LIKE entity OR n = high))", "join": f"NOT EXISTS (SELECT 1 {MINE} AND entity = e)",
+         "date on the left": f"EXISTS (SELECT 1 {MINE} AND (since < d AND entity <> e OR since >= d AND n < 33 OR since = d))"}
 DAY = "current_date() - INTERVAL {n} DAY"
 REPORTS = (f"SELECT entity, sum(k) FROM {{t}} WHERE day BETWEEN {DAY} AND current_date() GROUP BY 1",
            "SELECT k FROM {t} WHERE entity = 'E{n}'",
@@ -139,7 +140,7 @@ def test_accounts_share_plans_but_not_their_values(engine, department, form):
         assert got == outcomes(cursor, UNCACHED, queries)
         assert all(isinstance(one, tuple) for one in got.values())
         print(turn, used)
-        if turn == 3 and form in ("list", "numbers", "ranges", "date"):
+        if turn == 3 and form in ("list", "numbers", "ranges", "date", "date on the left"):
             assert used["generic_plan"] >= 2 * (len(REPORTS) - 2)
 
 

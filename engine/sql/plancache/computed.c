@@ -182,6 +182,28 @@ struct sql_shape sql_shape_of(const json_t *policy)
 	return (struct sql_shape){ sql_answer_digest(str_of(text)), values };
 }
 
+/* The binder accepts a date as a parameter only on the right, so `since <= day` becomes `day >= since`. */
+static void put_date_right(json_t *comparison)
+{
+	static const char *const mirrors[][2] = { { "COMPARE_EQUAL", "COMPARE_EQUAL" },
+		                                  { "COMPARE_NOTEQUAL", "COMPARE_NOTEQUAL" },
+		                                  { "COMPARE_LESSTHAN", "COMPARE_GREATERTHAN" },
+		                                  { "COMPARE_LESSTHANOREQUALTO",
+		                                    "COMPARE_GREATERTHANOREQUALTO" } };
+	_cleanup_json_ json_t *left = json_incref(json_object_get(comparison, "left"));
+	if (!ast_is(left, "CAST") || !data_get(left, "child." AST_CANDIDATE))
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(mirrors); i++) {
+		const bool is_first = data_is(comparison, "type", mirrors[i][0]);
+		if (!is_first && !data_is(comparison, "type", mirrors[i][1]))
+			continue;
+		json_object_set_new(comparison, "type", json_string(mirrors[i][is_first]));
+		json_object_set(comparison, "left", json_object_get(comparison, "right"));
+		json_object_set(comparison, "right", left);
+		return;
+	}
+}
+
 void sql_marker_add_policy(struct sql_marker *m, const char *attachment, json_t *policy)
 {
 	(void)json_object_set_new(policy, "body", json_deep_copy(json_object_get(policy, "body")));
@@ -197,6 +219,9 @@ void sql_marker_add_policy(struct sql_marker *m, const char *attachment, json_t 
 	DATA_EACH(e, constants)
 		json_object_set_new(e, AST_CANDIDATE,
 		                    add_parameter(m, data_get(e, "literal.text"), type_of(e)));
+	_cleanup_json_ json_t *comparisons = comparisons_of(json_object_get(policy, "body"));
+	DATA_EACH(comparison, comparisons)
+		put_date_right(comparison);
 	if (json_array_size(constants))
 		json_array_append_new(m->sources, json_string(attachment));
 }
