@@ -204,6 +204,17 @@ def test_materialized_views_serve_sums_of_reals_and_maxima_beside_a_power(engine
         assert "MaterializedView: rates_view" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
 
 
+def test_a_materialized_view_with_an_untranslated_pattern_serves_queries(engine):
+    engine.sql("CREATE TABLE d.codes PROPERTIES ('replication_num' = '1') AS SELECT 'AC-12.x' s, 1 n")
+    # This is how 0.4.5 stored the query below.
+    engine.sql("CREATE MATERIALIZED VIEW d.codes_view REFRESH DEFERRED MANUAL PROPERTIES ('replication_num' = '1') AS "
+               r"SELECT regexp_matches(s, '^[A-Z_]+-\\d{2}\\.\\w') m, sum(n) n FROM d.codes GROUP BY 1")
+    engine.sql("REFRESH MATERIALIZED VIEW d.codes_view WITH SYNC MODE")
+    query = r"SELECT regexp_like(s, '^[A-Z_]+-\d{2}\.\w'), sum(n) FROM d.codes GROUP BY 1"
+    assert engine.sql(query, **TRINO) == ((1, 1),)
+    assert "MaterializedView: codes_view" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
+
+
 @pytest.mark.parametrize("key", ["round(sqrt({0}.k * 1.5 + {0}.n * 2 - 4) / 100, 4)", "ARRAY[{0}.k, {0}.k + 1, {0}.k * 2, {0}.m]"])
 def test_a_join_on_a_large_expression_keeps_its_keys(engine, key):
     engine.sql("CREATE TABLE IF NOT EXISTS d.keyed PROPERTIES ('replication_num' = '1') AS "

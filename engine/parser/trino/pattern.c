@@ -24,6 +24,7 @@ struct rewriter {
 	struct flags flags;
 	int depth;
 	bool only_tests, failed;
+	bool differs; /* RE2 might read the original in another way */
 	bool has_end, has_line_start, has_line_end;
 };
 
@@ -104,6 +105,7 @@ static unsigned take_character(struct rewriter *r)
 	static const char letters[] = "afnrtv", meanings[] = "\a\f\n\r\t\v";
 	if (!accept(r, "\\"))
 		return take_utf8(r);
+	r->differs |= r->rest.len && !ispunct((unsigned char)*r->rest.p) && !at(r, "nrt");
 	if (accept(r, "x"))
 		return take_hex(r);
 	if (at(r, letters))
@@ -161,15 +163,15 @@ static struct part either(struct part a, struct part b)
 /* Adds the members of a named class, for use between brackets. False: none follows. */
 static bool named_class(struct rewriter *r, struct part *ret)
 {
-	enum { WORD = 1, NEWLINE = 2, LARGE = 4, CASED = 8 };
+	enum { WORD = 1, NEWLINE = 2, LARGE = 4, CASED = 8, SAME = 16 };
 	static const struct {
 		const char *joni, *re2;
 		unsigned traits;
 	} classes[] = {
-		{ "\\d", "0-9", WORD },
-		{ "\\D", "\\D", 0 },
-		{ "\\w", "\\w", WORD },
-		{ "\\W", "\\W", 0 },
+		{ "\\d", "0-9", WORD | SAME },
+		{ "\\D", "\\D", SAME },
+		{ "\\w", "\\w", WORD | SAME },
+		{ "\\W", "\\W", SAME },
 		{ "\\s", "\\t-\\r ", NEWLINE },
 		{ "\\S", "\\x00-\\x08\\x0E-\\x1F!-\\x{FDD2}\\x{FDD4}-\\x{10FFFF}", 0 },
 		{ "[:alnum:]", "\\pL\\p{Nd}", WORD | LARGE },
@@ -193,6 +195,7 @@ static bool named_class(struct rewriter *r, struct part *ret)
 			continue;
 		add(r, classes[i].re2);
 		add(r, traits & NEWLINE && r->pattern->hides_newlines ? INNER : "");
+		r->differs |= !(traits & SAME);
 		r->failed |= traits & CASED && r->flags.caseless;
 		*ret = one_character(traits & WORD);
 		ret->large_classes = (traits & LARGE) != 0;
@@ -239,6 +242,7 @@ static struct part bracketed_class(struct rewriter *r)
 			/* Joni starts a range there. */
 			r->failed |= at(r, "-") && !str_starts(r->rest, "-]");
 		} else if (accept(r, "[")) {
+			r->differs = true;
 			r->failed |= negated || at(r, "^:]") || ++open > DEPTH_MAX;
 		} else {
 			r->failed |= str_starts(r->rest, "&&");
@@ -258,6 +262,7 @@ static struct part assertion(struct rewriter *r, const char *re2, enum trino_emp
 
 static struct part end_of_text(struct rewriter *r)
 {
+	r->differs = true;
 	if (r->only_tests && !r->depth && (!r->rest.len || at(r, "|")) &&
 	    !r->pattern->hides_newlines)
 		return assertion(r, "\\n?\\z", TRINO_EMPTY_SOMEWHERE);
@@ -299,7 +304,7 @@ static void open_capture(struct rewriter *r)
 		return;
 	r->failed |= at(r, "=!");
 	const struct str name = take_until(r, '>');
-	p->has_names = true;
+	p->has_names = r->differs = true;
 	if (p->groups <= TRINO_GROUPS_MAX)
 		p->names[p->groups] = name;
 }
@@ -349,6 +354,7 @@ static struct part atom(struct rewriter *r)
 		return one_character(false);
 	}
 	r->failed |= at(r, "*+?");
+	r->differs |= at(r, "{");
 	if (r->rest.len < 2 || *r->rest.p != '\\' || !r->rest.p[1] ||
 	    !strchr("dDwWsSpP", r->rest.p[1]))
 		return literal(r, take_character(r));
@@ -406,6 +412,7 @@ static struct part sequence(struct rewriter *r)
 	while (r->rest.len && !r->failed && (quoted || !at(r, "|)"))) {
 		if (accept(r, quoted ? "\\E" : "\\Q")) {
 			quoted = !quoted;
+			r->differs = true;
 		} else if (quoted) {
 			const struct part one = literal(r, take_utf8(r));
 			quoted = !accept(r, "\\E");
@@ -418,6 +425,7 @@ static struct part sequence(struct rewriter *r)
 				!r->only_tests || r->depth || (first ? starts_word : !ends_word);
 			starts_word |= first;
 			all.large_classes++;
+			r->differs = true;
 			add(r, first ? "(?:\\A|" NO_WORD ")" : "(?:\\z|" NO_WORD ")");
 		} else {
 			all = followed(all, repeated(r, atom(r)));
@@ -458,6 +466,11 @@ bool trino_pattern_rewrite(struct str joni, bool only_tests, struct buf *out,
 {
 	*ret = (struct trino_pattern){ 0 };
 	const struct rewriter first = rewritten(joni, only_tests, out, ret);
+	/* Materialized views of earlier releases have the original, and serve only queries that have it too. */
+	if (!first.failed && !first.differs) {
+		buf_reset(out);
+		(void)buf_add(out, joni.p, joni.len);
+	}
 	if (first.failed || !first.has_end)
 		return !first.failed;
 	*ret = (struct trino_pattern){ .hides_newlines = true };
