@@ -204,6 +204,18 @@ def test_materialized_views_serve_sums_of_reals_and_maxima_beside_a_power(engine
         assert "MaterializedView: rates_view" in str(engine.sql(f"EXPLAIN {query}", **TRINO))
 
 
+def test_the_scan_computes_reals_and_they_overflow_to_infinity(engine):
+    engine.sql("CREATE TABLE d.reals (k INT, n BIGINT, amount DECIMAL(18, 2), r FLOAT) PROPERTIES ('replication_num' = '1')")
+    engine.sql("INSERT INTO d.reals SELECT g % 3, g * 99991, g * 1234.57, g * 0.1 FROM TABLE(generate_series(0, 2999)) t(g)")
+    in_scan = {"init_command": "SET sql_dialect = 'trino', roost_scan_aggregation_rows = 1"}
+    for e in ("r * k - 0.5", "amount * (1 - r)", "n / r", "r / 100"):
+        query = f"SELECT k, CAST(max({e}) AS double), CAST(min({e}) AS double) FROM d.reals GROUP BY k ORDER BY k"
+        assert "the scan aggregated" in str(engine.sql(f"EXPLAIN ANALYZE {query}", **in_scan)), e
+        assert engine.sql(query, **in_scan) == engine.sql(query, **TRINO)
+    for options in (in_scan, TRINO):
+        assert engine.sql("SELECT CAST(max(r * REAL '3e38') AS varchar), max(r / 0) FROM d.reals", **options) == (("Infinity", None),)
+
+
 def test_a_materialized_view_with_an_untranslated_pattern_serves_queries(engine):
     engine.sql("CREATE TABLE d.codes PROPERTIES ('replication_num' = '1') AS SELECT 'AC-12.x' s, 1 n")
     # This is how 0.4.5 stored the query below.

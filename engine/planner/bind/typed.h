@@ -128,6 +128,8 @@ void bind_typed_unify_items(struct typed *t, const char *function, json_t *const
 /* typed_call.c: a function or a window, whose arguments it looks at. */
 int bind_typed_call(struct typed *t, json_t *e, struct types_type *ret);
 
+/* Makes the divisor e NULL where it is 0. */
+void bind_typed_divide_by(json_t *e);
 /* An operator whose two operands have been looked at. */
 struct types_type bind_typed_arithmetic(struct typed *t, json_t *e, struct types_type *types);
 int bind_typed_trino(struct typed *t, json_t *e, struct types_type *ret);

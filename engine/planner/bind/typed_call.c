@@ -99,8 +99,7 @@ static struct types_type shift(const struct typed_call *c)
 	return types_of(TYPES_DATETIME);
 }
 
-/* x / 0 is NULL. */
-static void divide_by(json_t *e)
+void bind_typed_divide_by(json_t *e)
 {
 	const char *number = plan_constant(e, "INTEGER");
 	if (number ? strcmp(number, "0") != 0
@@ -120,7 +119,7 @@ static struct types_type scale_interval(const struct typed_call *c, const char *
 		return types_of(TYPES_UNKNOWN); /* DuckDB rejects it */
 	plan_convert_exactly(c->args[number], c->types[number], types_of(TYPES_DOUBLE));
 	if (*op == '/')
-		divide_by(c->args[number]);
+		bind_typed_divide_by(c->args[number]);
 	return types_of(TYPES_INTERVAL);
 }
 
@@ -148,7 +147,7 @@ static struct types_type arithmetic_type(const struct typed_call *c, const char 
 	if (result.kind != TYPES_UNKNOWN && !types_is_numeric(c->types[1]))
 		plan_convert(c->args[1], c->types[1], right);
 	if (*op == '/' || *op == '%')
-		divide_by(c->args[1]);
+		bind_typed_divide_by(c->args[1]);
 	bool sized = strchr("+-*", *op) && result.kind != TYPES_UNKNOWN &&
 	             types_is_integer(c->types[0]) && types_is_integer(c->types[1]);
 	if (sized && given(c) < result.kind)

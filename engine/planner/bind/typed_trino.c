@@ -89,9 +89,7 @@ static json_t *arithmetic_call(struct call *c, const char *op)
 	const bool reals =
 		c->mark && bind_trino_meet_as_reals((json_t *[]){ c->a, c->b }, types, 2);
 	json_t *e = ast_new_operator(op, c->a, c->b);
-	c->result = bind_typed_arithmetic(c->t, e, types);
-	if (reals)
-		c->result = bind_trino_as_real(e);
+	c->result = reals ? bind_trino_real_operator(e) : bind_typed_arithmetic(c->t, e, types);
 	return e;
 }
 

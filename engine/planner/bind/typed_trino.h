@@ -16,8 +16,8 @@ bool bind_trino_interval_field(const struct typed_call *c, const char *name,
 bool bind_trino_warn(struct typed *t, const char *topic);
 /* Beside a REAL, exact numbers become REALs. False: there is none, or another type is present. */
 bool bind_trino_meet_as_reals(json_t *const *items, struct types_type *types, size_t n);
-/* Makes the DOUBLE e a REAL, and returns that type. */
-struct types_type bind_trino_as_real(json_t *e);
+/* Completes arithmetic on two REALs, and returns that type. */
+struct types_type bind_trino_real_operator(json_t *e);
 void bind_trino_negate(json_t *e);
 /* For a comparison whose operands have their common type. */
 void bind_trino_compare(struct typed *t, json_t *e, enum ast_trino mark, struct types_type common);

@@ -73,6 +73,9 @@ bool bind_trino_meet_as_reals(json_t *const *items, struct types_type *types, si
 			return false;
 	}
 	for (size_t i = 0; any && i < n; i++) {
+		/* The scan can round a DOUBLE to 32 bits, but not these types. */
+		if (types[i].kind == TYPES_DECIMAL || types[i].kind == TYPES_BIGINT)
+			plan_cast(items[i], "DOUBLE");
 		if (types[i].kind != TYPES_FLOAT)
 			plan_cast(items[i], "FLOAT");
 		types[i] = types_of(TYPES_FLOAT);
@@ -80,10 +83,11 @@ bool bind_trino_meet_as_reals(json_t *const *items, struct types_type *types, si
 	return any;
 }
 
-/* Rounding the DOUBLE result of one operation on REALs gives that of 32-bit arithmetic. */
-struct types_type bind_trino_as_real(json_t *e)
+/* DuckDB and the scan compute FLOATs in 32 bits, and overflow to Infinity. */
+struct types_type bind_trino_real_operator(json_t *e)
 {
-	plan_become(e, ast_new_try_cast(ast_alias(json_copy(e), ""), "FLOAT"));
+	if (bind_is_one_of(ast_str(e, "function_name"), "/ %"))
+		bind_typed_divide_by(ast_argument(e, 1));
 	return types_of(TYPES_FLOAT);
 }
 
@@ -332,10 +336,13 @@ bool bind_trino_call(const struct typed_call *c, const char *name, struct types_
 	if (c->n == 3 && strcmp(name, "if") == 0)
 		(void)bind_trino_meet_as_reals(c->args + 1, c->types + 1, 2);
 	if (c->n == 2 && bind_is_one_of(name, "+ - * %") &&
-	    bind_trino_meet_as_reals(c->args, c->types, 2))
-		(void)bind_typed_arithmetic(c->t, c->e, c->types);
-	else if (c->n != 1 || c->types[0].kind != TYPES_FLOAT || !bind_is_one_of(name, "sum avg"))
+	    bind_trino_meet_as_reals(c->args, c->types, 2)) {
+		*ret = bind_trino_real_operator(c->e);
+		return true;
+	}
+	if (c->n != 1 || c->types[0].kind != TYPES_FLOAT || !bind_is_one_of(name, "sum avg"))
 		return skip_nan(c, name, ret);
-	*ret = bind_trino_as_real(c->e);
+	plan_become(c->e, ast_new_try_cast(ast_alias(json_copy(c->e), ""), "FLOAT"));
+	*ret = types_of(TYPES_FLOAT);
 	return true;
 }

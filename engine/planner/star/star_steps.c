@@ -118,6 +118,11 @@ static bool can_cast(const struct rel_expr *e, const struct xchg_column *to)
 	const struct xchg_column from = plan_star_type(e->type);
 	if (from.type == XCHG_DOUBLE && to->type == XCHG_DECIMAL)
 		return true;
+	/* No exact number is beyond the range of a FLOAT. */
+	if (from.type == XCHG_DOUBLE && to->type == XCHG_FLOAT && e->kind == REL_EXPR_CAST) {
+		const struct xchg_column source = plan_star_type(e->args.v[0]->type);
+		return plan_star_is_exact(&source);
+	}
 	if (plan_star_is_real(from.type))
 		return to->type == XCHG_DOUBLE ? from.type == XCHG_FLOAT
 		                               : plan_star_is_exact(to) &&
@@ -384,6 +389,9 @@ static size_t arithmetic(struct plan_star *x, const struct rel_expr *e)
 	if (e->kind == REL_EXPR_CAST && plan_star_type(e->args.v[0]->type).type == XCHG_FLOAT &&
 	    plan_star_type(e->type).type == XCHG_DOUBLE)
 		return step;
+	if (e->kind == REL_EXPR_CAST && plan_star_type(e->args.v[0]->type).type == XCHG_DOUBLE &&
+	    plan_star_type(e->type).type == XCHG_FLOAT)
+		return add(x, step_of("single", "DOUBLE", &step, 1));
 	if (rounds || strcmp(op, "cast") == 0 || rounding_of(e) || (e->args.n == 1 && !folds)) {
 		json_t *json = step_of(op, e->type, &step, 1);
 		if (rounds)
