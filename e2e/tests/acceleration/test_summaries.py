@@ -326,6 +326,18 @@ def test_a_narrow_report_with_many_measures_hashes_its_few_combinations(engine):
     assert checked(both, sql).files == 1
 
 
+@pytest.mark.parametrize(("name", "scope"), [
+    ("ranges", "center BETWEEN {0}00 AND {0}49 OR center BETWEEN 1{0}00 AND 1{0}49"), ("lists", "code IN ('c{0}', 'c1{0}', 'c29{0}')")])
+def test_a_filter_on_many_values_learns_its_classes_from_all_users(engine, name, scope):
+    both = session(engine, f"lesson_{name}", "auto")
+    both.create("f", "SELECT k::INT AS k, (hash(k) % 3000)::INT AS center, 'c' || hash(k) % 3000 AS code, "
+                "(hash(k, 1) % 100)::INT AS account FROM range(100000) r(k)", properties=LOCAL)
+    reports = [f"SELECT account, sum(k) FROM f WHERE {scope.format(user)} GROUP BY 1" for user in range(1, 4)]
+    assert any(sum(use_of(both, sql).files for sql in reports) == 3 for _ in range(100))
+    assert [checked(both, sql)[:2] for sql in reports] == [(100000, 1)] * 3
+    assert not checked(both, f"SELECT account, sum(k) FROM f WHERE {scope.format(7)} GROUP BY 1").files
+
+
 def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):
     both, before = ledger(engine, "listed", "auto"), built_rows(engine)
     assert {use_of(both, "SELECT DISTINCT entity FROM f") for _ in range(6)} == {UNUSED}

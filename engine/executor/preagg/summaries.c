@@ -62,8 +62,10 @@ void preagg_summaries_open(struct preagg *p)
 		return;
 	x->has_filters = s->filters.n > 0;
 	x->began_us = clock_mono_us();
-	if (!x->forced)
+	if (!x->forced) {
+		preagg_lessons_open(x);
 		find_queued(x);
+	}
 	x->building_us = clock_mono_us() - x->began_us;
 	for (size_t i = 0; i < x->files.n && preagg_store_has_room(x); i++)
 		if (!x->files.v[i].block)
@@ -290,6 +292,8 @@ static int fill(struct preagg *p, unsigned threads, struct err *err)
 int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err)
 {
 	const int rc = fill(p, threads, err);
+	if (rc == 0 && p->summarizer)
+		preagg_lessons_learn(p->summarizer);
 	/* The rest of the statement may need their memory. */
 	for (size_t i = 0; p->summarizer && i < p->summarizer->files.n; i++)
 		scan_cache_release(TAKE_PTR(p->summarizer->files.v[i].block));
@@ -322,6 +326,7 @@ void preagg_summaries_close(struct preagg *p)
 			free(d->proofs.v[i]->to);
 			free(d->proofs.v[i]);
 		}
+		scan_cache_release(d->lesson);
 		vec_free(&d->proofs);
 		vec_free(&d->filters);
 		if (!d->key)

@@ -16,7 +16,7 @@ enum { RISE_PART = 4, ATTEMPTS_MAX = 48 };
 struct entry { /* of a shape, or of a shape and a file */
 	uint64_t key, used;
 	uint64_t credit_ns;
-	uint64_t refused_rows;
+	uint64_t refused_rows, coarse_rows;
 	int64_t refused_until_ms;
 	double row_us;
 	uint32_t misses, attempts; /* since the last build */
@@ -194,4 +194,21 @@ bool preagg_budget_is_refused(struct preagg_account a)
 	const bool refused = is_refused(shape, a.rows);
 	unlock_entry(&shapes, shape);
 	return refused;
+}
+
+void preagg_budget_coarsen(struct preagg_account a)
+{
+	const struct entries e = lock_entries(a);
+	const uint64_t rows = a.rows + a.rows / 2;
+	e.shape->coarse_rows = rows > e.shape->coarse_rows ? rows : e.shape->coarse_rows;
+	e.file->was_built = false;
+	unlock_entries(e);
+}
+
+bool preagg_budget_is_coarse(struct preagg_account a)
+{
+	const struct entry *shape = lock_entry(&shapes, a.shape);
+	const bool is_coarse = a.rows <= shape->coarse_rows && !is_refused(shape, a.rows);
+	unlock_entry(&shapes, shape);
+	return is_coarse;
 }

@@ -33,6 +33,7 @@ struct preagg_recipe {
 	struct preagg_summarizer *summarizer;
 	const struct preagg_file *sample; /* all files need its dimensions */
 	int64_t until_us;
+	bool is_coarse;                                  /* True if the groupings follow lessons. */
 	atomic_bool lacks_codes[PREAGG_BUILD_FILES_MAX]; /* by part */
 };
 
@@ -272,7 +273,8 @@ static bool end_learning(struct preagg_build *build, const struct preagg_file *f
 	struct preagg_draft *draft = &build->recipe->drafts[dimension];
 	const uint32_t codes = head_of(build->pass.groupings[dimension]).n_codes;
 	/* Another file of the batch may need all codes of the key. */
-	if (!is_narrow(draft) || !is_learning(&x->dimensions[dimension], draft) ||
+	if (draft->by_lesson || !is_narrow(draft) ||
+	    !is_learning(&x->dimensions[dimension], draft) ||
 	    draft->key.max_code >= PREAGG_NO_CLASS)
 		return true;
 	double combinations = codes, rows = 0;
@@ -308,6 +310,36 @@ static uint64_t most_slots(const struct preagg_summarizer *x, uint64_t rows, uin
 	return MAX(rows / ROWS_PER_SLOT, MIN(rows / part, bytes / (x->n_words * sizeof(uint64_t))));
 }
 
+static bool could_learn(const struct preagg_recipe *b, size_t dimension)
+{
+	return !b->summarizer->forced && preagg_file_needs(b->sample, dimension) &&
+	       preagg_lesson_suits(&b->summarizer->dimensions[dimension],
+	                           b->drafts[dimension].key.max_code);
+}
+
+/* Whether a dimension that the query restricts has many more classes than that query needs. */
+static bool can_coarsen(const struct preagg_build *build)
+{
+	enum { LEAST_GAIN = 8 };
+	const struct preagg_recipe *b = build->recipe;
+	bool can = false;
+	for (size_t i = 0; i < b->summarizer->n_dimensions; i++) {
+		const struct preagg_key *k = b->summarizer->dimensions[i].key;
+		const uint64_t needed = k && k->classes ? k->classes->n + 1UL : 2;
+		can |= could_learn(b, i) && !b->drafts[i].by_lesson && b->drafts[i].keeps < 1 &&
+		       head_of(build->pass.groupings[i]).n_classes > LEAST_GAIN * needed;
+	}
+	return can;
+}
+
+/* Lessons begin with the build that may turn out too large, so that they are ready for the next. */
+static void extend_lessons(struct preagg_recipe *b)
+{
+	for (size_t i = 0; i < b->summarizer->n_dimensions; i++)
+		if (could_learn(b, i))
+			preagg_lesson_extend(b->summarizer, b->sample, i, &b->drafts[i].key);
+}
+
 static bool choose_groupings(struct preagg_build *build, const struct preagg_file *f)
 {
 	const struct preagg_recipe *b = build->recipe;
@@ -329,6 +361,7 @@ static bool choose_groupings(struct preagg_build *build, const struct preagg_fil
 			part = ROWS_PER_NARROW_ROW;
 	}
 	build->pass.max_rows = f->account.rows / (b->summarizer->forced ? 1 : part);
+	build->pass.can_coarsen = can_coarsen(build);
 	build->pass.max_slots = most_slots(b->summarizer, f->account.rows, part);
 	return true;
 }
@@ -379,7 +412,9 @@ static int build_new(struct preagg_recipe *b, const struct preagg_file *f, uint3
 
 static bool propose_all(struct preagg_recipe *b)
 {
+	b->is_coarse = preagg_budget_is_coarse(b->sample->account);
 	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
+		b->drafts[i].by_lesson = b->is_coarse && could_learn(b, i);
 		b->drafts[i].shared = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
 		if (preagg_file_needs(b->sample, i) &&
 		    !preagg_draft_propose(b->summarizer, i, b->until_us, &b->drafts[i]))
@@ -405,7 +440,11 @@ static int add_builds(struct preagg_recipe *b, struct preagg_file *const *files,
                       int64_t began_us, struct preagg_build **ret, struct err *err)
 {
 	enum { LEAST_FILES = 4, PREPARATION_PART = 4 };
+	if (b->is_coarse)
+		extend_lessons(b);
 	int rc = build_new(b, files[0], 0, &ret[0], err);
+	if (rc == 0 && ret[0]->pass.can_coarsen)
+		extend_lessons(b);
 	const int64_t now_us = clock_mono_us(),
 		      until_us = MAX(b->until_us, now_us + (now_us - began_us) / PREPARATION_PART);
 	for (uint32_t i = 1; rc == 0 && i < n && (i < LEAST_FILES || clock_mono_us() < until_us);

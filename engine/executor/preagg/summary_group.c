@@ -14,7 +14,7 @@ bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, i
 {
 	const struct preagg_key *own = x->dimensions[dimension].key, *k = &draft->key;
 	struct preagg_job job = x->preagg->job;
-	if (!own || !preagg_key_has_lookup(own))
+	if (!own || !preagg_key_has_lookup(own) || draft->by_lesson)
 		return true;
 	const json_t *json = json_object_get(own->json, "grouping");
 	struct preagg_key *p = &draft->proposal;
@@ -103,6 +103,24 @@ static bool number_labels(const uint64_t *labels, struct preagg_grouping_head *h
 	return h.n <= PREAGG_NO_CLASS;
 }
 
+static uint64_t label_of(int32_t own, const struct preagg_grouping *previous,
+                         const struct preagg_grouping_head *head, uint32_t code)
+{
+	return (uint64_t)(uint32_t)own << 16 | previous_class(previous, head, code);
+}
+
+void preagg_grouping_refine(const struct preagg_dimension *d,
+                            const struct preagg_grouping *previous, struct preagg_grouping *g)
+{
+	autofree uint64_t *labels = xcalloc(g->head.n_codes, sizeof(*labels));
+	for (uint32_t code = 1; code < g->head.n_codes; code++)
+		labels[code] = label_of(preagg_treat(d, &g->head, code), previous, &g->head, code)
+		                       << 2 |
+		               1;
+	g->head.n_classes = 0;
+	(void)number_labels(labels, &g->head, g->classes);
+}
+
 bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *draft,
                         uint32_t first, uint32_t last, const struct preagg_grouping *previous,
                         struct buf *out)
@@ -116,9 +134,10 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 		head.unit = k->unit;
 	}
 	const bool by_month = keeps_months(d, draft, &head),
-		   by_code = draft->by_value ||
-	                     (d->key ? !preagg_key_has_lookup(d->key) || (d->filters.n && !by_month)
-	                             : !by_month);
+		   by_filter = d->filters.n && !by_month && !draft->by_lesson,
+		   by_code = draft->by_value || by_filter ||
+	                     (d->key ? !preagg_key_has_lookup(d->key) : !d->filters.n);
+	previous = draft->by_lesson ? d->lesson->data : previous;
 	autofree uint64_t *labels = by_code ? NULL : xcalloc(head.n_codes, sizeof(*labels));
 	autofree uint16_t *classes = xcalloc(head.n_codes, sizeof(*classes));
 	size_t kept = 0;
@@ -129,8 +148,7 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
 			classes[code] = (uint16_t)code;
 			continue;
 		}
-		uint64_t label =
-			(uint64_t)(uint32_t)own << 16 | previous_class(previous, &head, code);
+		uint64_t label = label_of(own, previous, &head, code);
 		if (proposed)
 			label = mix(label, (uint64_t)proposed[code + first - 1]);
 		if (by_month)

@@ -37,6 +37,7 @@ struct preagg_dimension {
 		*dictionary; /* if it is coded; without a key, opened on first use */
 	VEC(const struct scan_predicate *) filters;
 	VEC(struct preagg_proof *) proofs;
+	struct scan_block *lesson; /* This is a pinned preagg_grouping, or NULL. */
 };
 
 /* Of a measure. A count holds the NULLs, and a sum of integers what its high word adds to the signed low one: both are mostly 0. */
@@ -114,7 +115,8 @@ struct preagg_draft {               /* the groupings of one dimension, for the f
 	const int32_t *labels; /* These replace its classes after a lookup in slices; or NULL. */
 	struct buf shared;     /* a stored form; empty: each file gets its own */
 	double keeps;          /* the share of the codes that the query keeps */
-	bool by_value;         /* True if each value gets a class, whatever its lookup returns. */
+	bool by_lesson; /* True if only the dimension's lesson and the query tell values apart. */
+	bool by_value;  /* True if each value gets a class, whatever its lookup returns. */
 };
 /* False: the proposal was not complete by until_us, and a later run continues it. */
 bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, int64_t until_us,
@@ -123,6 +125,20 @@ bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, i
 bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *draft,
                         uint32_t first, uint32_t last, const struct preagg_grouping *previous,
                         struct buf *out);
+
+/* Fills the classes for g's head, so that they refine `previous` (may be NULL) and the query's. It has at most PREAGG_NO_CLASS codes. */
+void preagg_grouping_refine(const struct preagg_dimension *d,
+                            const struct preagg_grouping *previous, struct preagg_grouping *g);
+
+/* ---- summary_lesson.c ---- */
+bool preagg_lesson_suits(const struct preagg_dimension *d, uint32_t max_code);
+/* Gives the dimensions their lessons, if a file needs a coarse summary. It precedes the lookups. */
+void preagg_lessons_open(struct preagg_summarizer *x);
+/* Creates the dimension's lesson for the file's shape, or gives it the codes of a draft's key. */
+void preagg_lesson_extend(struct preagg_summarizer *x, const struct preagg_file *f,
+                          size_t dimension, const struct preagg_key *key);
+/* Adds the literals of a run that has scanned a file. */
+void preagg_lessons_learn(struct preagg_summarizer *x);
 
 /* ---- summary_proposal.c ---- */
 /* Looks up further codes of the draft's proposal. Returns whether all have their labels. */
@@ -159,6 +175,7 @@ struct preagg_pass { /* over one file */
 	struct preagg_draft *drafts;                 /* by dimension */
 	struct str groupings[PREAGG_DIMENSIONS_MAX]; /* likewise */
 	uint64_t max_rows;
+	bool can_coarsen;   /* True if lessons may make a summary that is too large smaller. */
 	uint64_t max_slots; /* More combinations are hashed. */
 };
 struct preagg_summing; /* the state of a pass */

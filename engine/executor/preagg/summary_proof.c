@@ -39,6 +39,22 @@ int32_t preagg_treat(const struct preagg_dimension *d, const struct preagg_group
 	return k->classes && k->classes->map ? k->classes->map[code] : (int32_t)code - !k->nulls;
 }
 
+/* Returns a code up to which the query treats the codes from this one on alike. Ranges are then tested only at their bounds. */
+static uint32_t same_until(const struct preagg_dimension *d,
+                           const struct preagg_grouping_head *head, uint32_t code)
+{
+	const __int128 number = (__int128)head->min + code - 1;
+	if (!code || d->key || !d->filters.n || head->unit != 1 || number > INT64_MAX)
+		return code;
+	__int128 further = head->n_codes - 1 - code;
+	for (size_t i = 0; i < d->filters.n; i++) {
+		const __int128 own =
+			scan_predicate_same_until(d->filters.v[i], (int64_t)number) - number;
+		further = own < further ? own : further;
+	}
+	return code + (uint32_t)further;
+}
+
 /* No row that passes has an unseen value, so a class of only those is dropped. In a class that is kept, such a value is harmless
  * only if the file cannot have it. */
 static void try_proof(const struct preagg_dimension *d, struct preagg_proof *proof)
@@ -51,11 +67,15 @@ static void try_proof(const struct preagg_dimension *d, struct preagg_proof *pro
 		to[class] = PREAGG_UNSEEN;
 	proof->holds = true;
 	proof->keeps_any = proof->needs_all_groups = false;
-	for (uint32_t code = 0; proof->holds && code < g->head.n_codes; code++) {
+	int32_t own = PREAGG_UNSEEN;
+	for (uint32_t code = 0, next = 0; proof->holds && code < g->head.n_codes; code++) {
 		const uint16_t class = g->classes[code];
 		if (class == PREAGG_NO_CLASS)
 			continue;
-		const int32_t own = preagg_treat(d, &g->head, code);
+		if (code >= next) {
+			own = preagg_treat(d, &g->head, code);
+			next = same_until(d, &g->head, code) + 1;
+		}
 		if (own == PREAGG_UNSEEN)
 			has_unseen[class] = true;
 		else if (to[class] == PREAGG_UNSEEN)

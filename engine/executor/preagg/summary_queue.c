@@ -240,10 +240,14 @@ void preagg_queue_find(struct preagg_summarizer *x, struct preagg_file *f, bool 
 static int work_on(struct entry *e, struct preagg_pace *pace)
 {
 	struct preagg_build *build = e->build;
-	const bool refused = !build->summing && preagg_budget_is_refused(build->file.account);
-	const int rc = refused ? -ECANCELED : preagg_build_continue(build, pace);
+	const struct preagg_account account = build->file.account;
+	const bool can_coarsen = build->pass.can_coarsen;
+	const int rc = !build->summing && preagg_budget_is_refused(account) ? -ECANCELED
+	               : can_coarsen && preagg_budget_is_coarse(account)
+	                       ? -E2BIG
+	                       : preagg_build_continue(build, pace);
 	if (rc == -E2BIG)
-		preagg_budget_refuse(build->file.account);
+		(can_coarsen ? preagg_budget_coarsen : preagg_budget_refuse)(account);
 	if (rc < 0 || (rc == PREAGG_UNREADABLE && !pace->is_idle)) {
 		drop(e);
 		return rc;

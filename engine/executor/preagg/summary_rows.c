@@ -1,5 +1,6 @@
 /* The pass over a file's rows that computes its summary. */
 #include <errno.h>
+#include <math.h>
 #include <sys/param.h>
 
 #include "engine/executor/preagg/batch.h"
@@ -26,6 +27,7 @@ struct preagg_summing {
 	struct preagg_hash table;
 	struct preagg_hash outgrown; /* the table's cells from slot `copied` on are still here */
 	size_t copied;
+	uint64_t n_combinations, added_rows;
 	bool hashed;
 	bool is_torn;               /* only some rows of a row group were added */
 	size_t next_unit, next_row; /* The latter counts the rows that are not deleted. */
@@ -136,6 +138,7 @@ static int lay_out(struct preagg_summing *m, struct err *err)
 			h->first = at;
 		}
 	}
+	m->n_combinations = (uint64_t)slots;
 	m->hashed = (uint64_t)slots > FEW_SLOTS + pass->max_slots;
 	m->table.width = x->n_words + m->hashed;
 	if (m->hashed)
@@ -217,6 +220,30 @@ static bool update_state(struct preagg_summing *m, const struct preagg_state *s,
 	return overflow;
 }
 
+/* Returns how many of so many equally likely combinations the rows are expected to have. */
+static double expected_distinct(double combinations, uint64_t rows)
+{
+	return -combinations * expm1(-(double)rows / combinations);
+}
+
+/* Extrapolates from the combinations so far. Skew and clustering only lower the estimate. A file that lists its combinations in cycles
+ * can mislead it, so it only leads to a coarse summary, never to a refusal. */
+static bool will_be_too_large(const struct preagg_summing *m)
+{
+	enum { SAMPLE_ROWS = 1 << 15, BISECTIONS = 12 };
+	if (!m->pass->can_coarsen || !m->hashed || m->added_rows < SAMPLE_ROWS)
+		return false;
+	double least = (double)m->table.n, most = (double)m->n_combinations;
+	for (int i = 0; i < BISECTIONS; i++) {
+		const double middle = sqrt(least * most);
+		if (expected_distinct(middle, m->added_rows) < (double)m->table.n)
+			least = middle;
+		else
+			most = middle;
+	}
+	return expected_distinct(least, m->pass->file->account.rows) > (double)m->pass->max_rows;
+}
+
 /* PREAGG_PAUSED: the table is still growing, and no row was added. */
 static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
                      const struct preagg_pace *pace, struct err *err)
@@ -249,7 +276,8 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
 	for (size_t i = 0; i < x->states.n; i++)
 		if (update_state(m, &x->states.v[i], n))
 			return preagg_sum_overflow(err);
-	return m->table.n > m->pass->max_rows ? too_large(err) : 0;
+	m->added_rows += n;
+	return m->table.n > m->pass->max_rows || will_be_too_large(m) ? too_large(err) : 0;
 }
 
 /* False: it has paused within the row group. The cursor has any failure. */

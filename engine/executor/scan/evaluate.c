@@ -87,6 +87,22 @@ bool scan_predicate_passes(const struct scan_predicate *p, struct str value)
 	                             : value.p && string_passes(p, value) != p->negate;
 }
 
+int64_t scan_predicate_same_until(const struct scan_predicate *p, int64_t number)
+{
+	if (p->op == SCAN_RANGE && number < p->low)
+		return segment_clamp(p->low - 1);
+	if (p->op == SCAN_RANGE)
+		return number <= p->high ? segment_clamp(p->high) : INT64_MAX;
+	if (p->op != SCAN_AND && p->op != SCAN_OR)
+		return number;
+	int64_t until = INT64_MAX;
+	for (size_t i = 0; i < p->children.n; i++) {
+		const int64_t own = scan_predicate_same_until(p->children.v[i], number);
+		until = own < until ? own : until;
+	}
+	return until;
+}
+
 /* One search through all of the page's text leaves the entries that contain the element, or the pattern's longest inner part. */
 static void search_page(const struct scan_predicate *p, const struct segment_page *page,
                         uint64_t *mask)
