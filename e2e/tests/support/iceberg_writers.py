@@ -111,12 +111,13 @@ def compact(table: Table) -> None:
 
 
 def toggle_partition_field(table: Table, field: str) -> None:
+    """A new field replaces another of its column, because PyIceberg cannot write to a table with both."""
     column, transform = TRANSFORMS[field]
-    names = [present.name for present in table.spec().fields if present.transform == transform]
+    present = table.spec().fields_by_source_id(table.schema().find_field(column).field_id)
     with table.update_spec() as spec:
-        if names:
-            spec.remove_field(names[0])
-        else:
+        for old in present:
+            spec.remove_field(old.name)
+        if all(old.transform != transform for old in present):
             spec.add_field(column, transform)
 
 
