@@ -504,3 +504,17 @@ def test_stored_summaries_survive_restarts_reach_new_cns_and_are_dropped_when_da
         both.cursor.execute("SET query_goal = 'fast'")
         engine.wait("it uses summaries", lambda: checked(both, by_region(4)) and metric(engine, "cn1", "summary_hits"))
         assert not metric(engine, "cn1", "summary_builds")
+
+
+def test_the_large_summary_of_a_narrow_report_stays_out_of_the_data_cache():
+    with Faulty(be=0, cn=1) as engine:
+        both = session(engine, "unstored", "auto")
+        both.create("f", "SELECT k::INT AS k, 'e' || hash(k) % 40 AS entity, (hash(k, 1) % 250)::INT AS account FROM range(40000) r(k)",
+                    properties=SHARED)
+
+        def stored():
+            return [p.stat().st_size for p in pathlib.Path(engine.folder, "cn0").rglob("*.column") if p.name[-23] == "8"]
+        for sql in "SELECT account, sum(k) FROM f WHERE entity = 'e1' GROUP BY 1", "SELECT entity, max(k) FROM f GROUP BY 1":
+            assert any(use_of(both, sql).files for _ in range(96))
+        engine.wait("the small summary and its grouping are stored", lambda: len(stored()) >= 2)
+        assert max(stored()) < 10000

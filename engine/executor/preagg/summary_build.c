@@ -10,7 +10,6 @@
 #include "lib/data/json.h"
 
 enum {
-	ROWS_PER_SUMMARY_ROW = 8,
 	ROWS_PER_NARROW_ROW = 2, /* A narrow report skips most of its summary. */
 	ROWS_PER_SLOT = 4,
 	NARROW_PART = 8, /* of the codes of a dimension */
@@ -344,7 +343,7 @@ static bool choose_groupings(struct preagg_build *build, const struct preagg_fil
 {
 	const struct preagg_recipe *b = build->recipe;
 	const size_t n = b->summarizer->n_dimensions;
-	uint64_t part = ROWS_PER_SUMMARY_ROW;
+	uint64_t part = PREAGG_ROWS_PER_SUMMARY_ROW;
 	for (size_t i = 0; i < n; i++)
 		if (preagg_file_needs(f, i) && !group(build, f, i))
 			return false;

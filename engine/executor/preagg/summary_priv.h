@@ -11,6 +11,8 @@
 
 /* A value that none of the query's row groups has, so that its key has no class for it. */
 enum { PREAGG_UNSEEN = PREAGG_DROPPED - 1 };
+/* Only a narrow report gets a summary with more rows than this part of its file's. */
+enum { PREAGG_ROWS_PER_SUMMARY_ROW = 8 };
 
 struct preagg_grouping { /* in the block cache */
 	uint64_t owner;  /* the table dictionary whose codes it has; 0: numbers */

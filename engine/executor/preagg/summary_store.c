@@ -244,8 +244,11 @@ void preagg_store_add(struct preagg_summarizer *x, struct preagg_file *f, struct
 	struct scan_block *block = cache_summary(x, f, summary);
 	if (!block)
 		return;
+	/* In a full data cache, a narrow report's large summary would displace many small ones. */
+	const bool is_small = ((const struct preagg_summary *)block->data)->head.rows <=
+	                      f->account.rows / PREAGG_ROWS_PER_SUMMARY_ROW;
 	attach(x, f, block, groupings);
-	bool stores = f->block && f->column;
+	bool stores = f->block && f->column && (is_small || x->forced);
 	for (size_t i = 0; i < x->n_dimensions; i++)
 		stores &= x->forced || groupings[i].len <= f->account.rows * GROUPING_BYTES_PER_ROW;
 	for (size_t i = 0; stores && i < x->n_dimensions; i++) {
