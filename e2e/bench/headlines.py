@@ -28,8 +28,9 @@ BLOCKS = {
              "[Large reports]({link}) get {1} times the node hours of an HPA at {0}%, and {2} times its p95 response time."),
     ],
     "table": [
-        Line("monthend", "| # | Iceberg | narrow | # | # |",
-             "| [Month-end reports]({link}) during loads | {0} rows in Iceberg | All, with summaries and results | {2} (CPU time) |"),
+        Line("monthend", "# accounts send.*?| # | Iceberg | narrow | # | # |",
+             "| [Month-end reports]({link}) of {0} accounts under a policy, during loads | {1} rows in Iceberg | "
+             "All, with summaries and results | {3} (CPU time) |"),
         Line("monthend-large", ".*| # | narrow | Default | # | # to # | # | # |",
              "| [The same]({link}), from one account | {0} rows, as hard links | The same | {5} (CPU time) |"),
         Line("bi", "with # rows.*?| Views, calendars and date functions | # | # | # .*?| # |.*?| Finance models | # | # | # .*?| # |",
