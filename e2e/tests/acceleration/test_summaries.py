@@ -137,6 +137,37 @@ def test_users_reports_agree_with_duckdb_while_all_tables_change(engine, name, k
     assert metric(engine, "be0" if place == LOCAL else "cn0", "summary_hits") > before
 
 
+RANGED = {  # Each column has 200 adjacent values. The patterns turn their numbers into values.
+    "middle": "CAST({} - 100 AS INT)", "top": "CAST(9223372036854775608 + CAST({} AS DECIMAL(20, 0)) AS BIGINT)",
+    "bottom": "CAST(CAST({} AS DECIMAL(20, 0)) - 9223372036854775808 AS BIGINT)", "price": "CAST(({} - 100) * 0.01 AS DECIMAL(9, 2))",
+    "day": "CAST(DATE '2025-01-01' + INTERVAL ({}) DAY AS DATE)"}
+
+
+def ranges(chance, column, depth):
+    """A condition on one column. Its bounds are often at or beyond the first and last values."""
+    def bound():
+        number = chance.choice([chance.randrange(200), chance.randrange(200), chance.choice([-1, 0, 1, 198, 199, 200])])
+        return RANGED[column].format(min(max(number, 0), 199) if column in {"top", "bottom"} else number)
+    if depth:
+        parts = [ranges(chance, column, chance.randrange(depth)) for _ in range(chance.randint(2, 4))]
+        return f"{chance.choice(['', '', 'NOT '])}({chance.choice([' OR ', ' OR ', ' AND ']).join(parts)})"
+    return column + chance.choice([
+        f" BETWEEN {bound()} AND {bound()}", f" NOT BETWEEN {bound()} AND {bound()}", f" {chance.choice(['<', '<=', '>', '>='])} {bound()}",
+        f" {chance.choice(['=', '<>'])} {bound()}", chance.choice([" IS NULL", " IS NOT NULL", f" NOT IN ({bound()}, {bound()})"])])
+
+
+def test_generated_ranges_agree_with_duckdb(engine):
+    both, chance = session(engine, "ranged", "force"), rng("ranged")
+    columns = ", ".join(f"{value.format('n')} AS {name}" for name, value in RANGED.items())
+    numbers = "SELECT k, nullif(k % 201, 200)::INT AS n FROM range(2010) r(k)"
+    both.create("f", f"SELECT k::INT AS k, {columns} FROM ({numbers})", properties=LOCAL)
+    for column in RANGED:
+        before, n = metric(engine, "be0", "summary_hits"), rounds(16, 2000)
+        for _ in range(n):
+            assert not both.difference(f"SELECT count(*), sum(k) FROM f WHERE {ranges(chance, column, chance.randrange(4))}")
+        assert metric(engine, "be0", "summary_hits") - before > n / 8
+
+
 def test_paused_builds_agree_with_duckdb_while_the_tables_change(engine):
     both, chance = ledger(engine, "resumed", "auto", 70000, "PRIMARY KEY(k)"), rng("resumed")
     before = metric(engine, "be0", "summary_hits")
@@ -336,6 +367,16 @@ def test_a_filter_on_many_values_learns_its_classes_from_all_users(engine, name,
     assert any(sum(use_of(both, sql).files for sql in reports) == 3 for _ in range(100))
     assert [checked(both, sql)[:2] for sql in reports] == [(100000, 1)] * 3
     assert not checked(both, f"SELECT account, sum(k) FROM f WHERE {scope.format(7)} GROUP BY 1").files
+
+
+def test_a_file_that_lists_its_combinations_in_cycles_gets_a_class_for_each_value(engine):
+    """As in daily balances, the first rows have no repetitions. Each run has a new literal, so no lesson answers it."""
+    both = session(engine, "cycles", "auto")
+    both.create("f", "SELECT k::INT AS k, (k % 40000 % 3000)::INT AS center, (k % 40000 // 400)::INT AS account FROM range(120000) r(k)",
+                properties=LOCAL)
+    sql = "SELECT account, sum(k) FROM f WHERE center = {} GROUP BY 1"
+    assert any(use_of(both, sql.format(center)).files for center in range(300))
+    assert checked(both, sql.format(2000))[:2] == (120000, 1)
 
 
 def test_a_list_of_values_that_its_first_rows_complete_builds_nothing(engine):

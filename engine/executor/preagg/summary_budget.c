@@ -20,7 +20,7 @@ struct entry { /* of a shape, or of a shape and a file */
 	int64_t refused_until_ms;
 	double row_us;
 	uint32_t misses, attempts; /* since the last build */
-	bool was_built, was_postponed;
+	bool was_built, was_postponed, was_retried;
 };
 
 struct stripe { /* guards the sets of a table whose numbers are congruent to its own */
@@ -203,6 +203,24 @@ void preagg_budget_coarsen(struct preagg_account a)
 	e.shape->coarse_rows = rows > e.shape->coarse_rows ? rows : e.shape->coarse_rows;
 	e.file->was_built = false;
 	unlock_entries(e);
+}
+
+void preagg_budget_retry_once(struct preagg_account a)
+{
+	struct entry *shape = lock_entry(&shapes, a.shape);
+	if (!shape->was_retried && a.rows <= shape->coarse_rows) {
+		shape->was_retried = true;
+		shape->coarse_rows = 0;
+	}
+	unlock_entry(&shapes, shape);
+}
+
+bool preagg_budget_was_retried(struct preagg_account a)
+{
+	const struct entry *shape = lock_entry(&shapes, a.shape);
+	const bool was_retried = shape->was_retried;
+	unlock_entry(&shapes, shape);
+	return was_retried;
 }
 
 bool preagg_budget_is_coarse(struct preagg_account a)

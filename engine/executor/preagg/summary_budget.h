@@ -29,6 +29,9 @@ bool preagg_budget_is_refused(struct preagg_account a);
 /* As a refusal, but such files then get coarse summaries. The file's next build counts as its first. */
 void preagg_budget_coarsen(struct preagg_account a);
 bool preagg_budget_is_coarse(struct preagg_account a);
+/* The first call for a file that gets coarse summaries ends that state for its shape, since an estimate may have caused it. */
+void preagg_budget_retry_once(struct preagg_account a);
+bool preagg_budget_was_retried(struct preagg_account a);
 
 /* The measured time for each row that the shape scans in the file; 0: not known. It falls at once and rises slowly, since cold caches
  * and other tasks only add time. */

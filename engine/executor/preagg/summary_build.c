@@ -360,7 +360,10 @@ static bool choose_groupings(struct preagg_build *build, const struct preagg_fil
 			part = ROWS_PER_NARROW_ROW;
 	}
 	build->pass.max_rows = f->account.rows / (b->summarizer->forced ? 1 : part);
-	build->pass.can_coarsen = can_coarsen(build);
+	/* A retry that fails returns to coarse summaries, whichever query began it. */
+	const bool was_retried = preagg_budget_was_retried(f->account);
+	build->pass.can_coarsen = can_coarsen(build) || (was_retried && !b->is_coarse);
+	build->pass.extrapolates = build->pass.can_coarsen && !was_retried;
 	build->pass.max_slots = most_slots(b->summarizer, f->account.rows, part);
 	return true;
 }
@@ -411,6 +414,9 @@ static int build_new(struct preagg_recipe *b, const struct preagg_file *f, uint3
 
 static bool propose_all(struct preagg_recipe *b)
 {
+	/* The file's summary does not answer this query. A class for each value would, so it is worth a full pass. */
+	if (b->sample->block && !b->summarizer->forced)
+		preagg_budget_retry_once(b->sample->account);
 	b->is_coarse = preagg_budget_is_coarse(b->sample->account);
 	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
 		b->drafts[i].by_lesson = b->is_coarse && could_learn(b, i);

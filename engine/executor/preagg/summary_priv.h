@@ -178,6 +178,7 @@ struct preagg_pass { /* over one file */
 	struct str groupings[PREAGG_DIMENSIONS_MAX]; /* likewise */
 	uint64_t max_rows;
 	bool can_coarsen;   /* True if lessons may make a summary that is too large smaller. */
+	bool extrapolates;  /* True if an estimate from the first rows may end the pass. */
 	uint64_t max_slots; /* More combinations are hashed. */
 };
 struct preagg_summing; /* the state of a pass */

@@ -227,11 +227,11 @@ static double expected_distinct(double combinations, uint64_t rows)
 }
 
 /* Extrapolates from the combinations so far. Skew and clustering only lower the estimate. A file that lists its combinations in cycles
- * can mislead it, so it only leads to a coarse summary, never to a refusal. */
+ * can mislead it, so it never leads to a refusal, and a full pass follows once the coarse summary misses a literal. */
 static bool will_be_too_large(const struct preagg_summing *m)
 {
 	enum { SAMPLE_ROWS = 1 << 15, BISECTIONS = 12 };
-	if (!m->pass->can_coarsen || !m->hashed || m->added_rows < SAMPLE_ROWS)
+	if (!m->pass->extrapolates || !m->hashed || m->added_rows < SAMPLE_ROWS)
 		return false;
 	double least = (double)m->table.n, most = (double)m->n_combinations;
 	for (int i = 0; i < BISECTIONS; i++) {
