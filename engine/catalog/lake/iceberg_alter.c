@@ -288,7 +288,9 @@ static int resolve_doubt(const struct lake_table *t, const char *to)
 
 int lake_rename(struct lake_table *t, const char *to)
 {
-	int rc = 0;
+	int rc = lake_reserve_location(t);
+	if (rc < 0)
+		return rc;
 	for (unsigned attempt = 0;; attempt++) {
 		_cleanup_json_ json_t *table = NULL;
 		rc = lake_reload(t, &table);

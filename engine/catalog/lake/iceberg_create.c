@@ -43,7 +43,7 @@ static int add_spec(const json_t *fields, const json_t *partitions, json_t *spec
 }
 
 /* *ret stays NULL where the catalog chooses. */
-static int choose_location(struct metastore *m, const struct lake_name *name, char **ret)
+static int default_location(struct metastore *m, const struct lake_name *name, char **ret)
 {
 	autofree char *of_db = NULL, *inside = xasprintf("%s.db/%s", name->db, name->table);
 	int rc = m->kind->location(m, name->db, &of_db);
@@ -55,6 +55,63 @@ static int choose_location(struct metastore *m, const struct lake_name *name, ch
 	*ret = *of_db ? metastore_join(of_db, name->table)
 	              : metastore_join(metastore_warehouse(m), inside);
 	return 0;
+}
+
+/* A renamed table leaves this file in its directory. Tools that remove orphan files skip names with a leading underscore. */
+#define RENAMED_MARKER "metadata/_renamed"
+
+enum { MARKER_BYTES_MAX = 1024, MARKER_MS = 10 * 1000 };
+
+static bool can_rename(const struct metastore *m)
+{
+	return m->kind->rename && !metastore_uses_lake_formation(m);
+}
+
+/* A REST catalog can create a table although the FE does not reach its directory, so a failure is no error. */
+static bool is_reserved(struct metastore *m, const char *directory)
+{
+	autofree char *marker = metastore_join(directory, RENAMED_MARKER);
+	_cleanup_buf_ struct buf text = BUF_INIT(MARKER_BYTES_MAX);
+	const struct deadline by = m->wait.by;
+	m->wait.by = deadline_min(by, deadline_in(MARKER_MS));
+	const int rc = metastore_get(m, marker, &text);
+	m->wait.by = by;
+	*m->err = (struct err)ERR_INIT;
+	return rc == 0;
+}
+
+/* Removing the orphan files of one table would delete those of another in the same directory. */
+static int choose_location(struct metastore *m, const struct lake_name *name, const char *uuid,
+                           char **ret)
+{
+	autofree char *usual = NULL;
+	const int rc = default_location(m, name, &usual);
+	if (rc < 0 || !usual)
+		return rc;
+	*ret = can_rename(m) && is_reserved(m, usual) ? xasprintf("%s-%s", usual, uuid)
+	                                              : TAKE_PTR(usual);
+	return 0;
+}
+
+static bool is_same_directory(const char *a, const char *b)
+{
+	autofree char *in_a = metastore_join(a, ""), *in_b = metastore_join(b, "");
+	struct str bucket_a, key_a, bucket_b, key_b;
+	return s3_split_path(str_of(in_a), &bucket_a, &key_a) &&
+	       s3_split_path(str_of(in_b), &bucket_b, &key_b) && str_eq(bucket_a, bucket_b) &&
+	       str_eq(key_a, key_b);
+}
+
+int lake_reserve_location(const struct lake_table *t)
+{
+	const struct lake_name name = { .db = data_text(t->is, "db"),
+		                        .table = data_text(t->is, "name") };
+	autofree char *usual = NULL, *marker = metastore_join(t->location, RENAMED_MARKER);
+	int rc = can_rename(t->m) ? default_location(t->m, &name, &usual) : 0;
+	if (usual && is_same_directory(usual, t->location))
+		rc = metastore_put(t->m, marker, STR_LIT("\n"));
+	/* A catalog without a default location, or without access to it, creates no table there. */
+	return rc == -EEXIST || rc == -EINVAL || rc == -EACCES ? 0 : rc;
 }
 
 /* After an unknown outcome, the UUID shows whose table it is. A REST catalog assigns its own, so there the doubt remains. */
@@ -102,18 +159,18 @@ int lake_create(struct metastore *m, const struct lake_name *name, const json_t 
 	    (data_get(kept, "format-version") && !data_is(kept, "format-version", "2")))
 		return err_set(m->err, -ENOTSUP,
 		               "new tables have \"file_format\" parquet and \"format-version\" 2");
+	fd_random_uuid(uuid);
 	int rc = add_columns(columns, table, m->err);
 	if (rc == 0)
 		rc = add_spec(field_kids(table), partitions, spec, m->err);
 	if (rc == 0 && !location)
-		rc = choose_location(m, name, &location);
+		rc = choose_location(m, name, uuid, &location);
 	if (rc < 0)
 		return rc;
 	json_t *schema = lake_iceberg_type(table, &last_id);
 	json_object_set_new(schema, "schema-id", json_integer(0));
 	json_object_del(kept, "location");
 	json_object_del(kept, "format-version");
-	fd_random_uuid(uuid);
 	_cleanup_json_ json_t *metadata =
 		json_pack("{s:i, s:s, s:s*, s:i, s:I, s:i, s:[o], s:i, s:[{s:i, s:O}], s:i, s:i, "
 	                  "s:[{s:i, s:[]}], s:i, s:O, s:i}",

@@ -193,6 +193,8 @@ int lake_delete_manifest_write(const struct lake_table *t, int64_t snapshot, int
 json_t *lake_object_path(const struct lake_table *t, const char *bucket, const json_t *object);
 
 int lake_check_name(const char *table, struct err *err); /* of a new or renamed table */
+/* Before a rename: makes later tables of its name avoid its directory. */
+int lake_reserve_location(const struct lake_table *t);
 
 /* iceberg_commit.c */
 enum { LAKE_COMMIT_TRIES = 20 };
