@@ -185,6 +185,21 @@ def test_rename(lake, catalog):
     assert not lake.judges[catalog].table_exists("d.model_new")
 
 
+@pytest.mark.parametrize("catalog", SERVICES)
+def test_the_old_name_gets_another_directory(lake, catalog):
+    old, kept = Table(lake, catalog, "reused", "AS SELECT 1 k"), Table(lake, catalog, "kept")
+    usual = old.load().location()
+    lake.sql(f"DROP TABLE {old.name}")
+    assert Table(lake, catalog, "reused", "AS SELECT 1 k").load().location() == usual
+    old.alter("RENAME kept")
+    new = Table(lake, catalog, "reused", "AS SELECT 2 k")
+    assert f"{new.load().location()}/".startswith(f"{usual}/") == (catalog == "rest")  # That catalog chooses the location.
+    new.insert("(3)", "OVERWRITE")
+    new.alter("EXECUTE expire_snapshots(older_than = now() + INTERVAL 1 DAY)")
+    lake.sql(f"DROP TABLE {new.name} FORCE")
+    assert (kept.load().location(), kept.rows()) == (usual, [(1,)])
+
+
 @pytest.mark.parametrize("catalog", CATALOGS)
 def test_truncate(lake, catalog):
     t = Table(lake, catalog, "emptied", "(k INT, day DATE) PARTITION BY month(day)")
@@ -325,6 +340,13 @@ def test_privileges(lake):
     t.alter("ADD COLUMN v INT", user="tom")
     lake.refused(f"TRUNCATE TABLE {t.name}", 5203, "DELETE", user="tom")
     t.refuses("RENAME toms", 5203, "SELECT", user="tom")
+    for statement in "CREATE ROLE reader", "GRANT SELECT ON TABLE d.toms TO ROLE reader", "REVOKE SELECT ON TABLE d.toms FROM tom":
+        lake.sql(statement, database="rest.d")
+    lake.sql("GRANT reader TO tom")
+    t.refuses("RENAME toms", 5203, "SELECT", user="tom", init_command="SET ROLE NONE")
+    lake.sql("GRANT EXPORT ON TABLE d.toms TO tom", database="rest.d")
+    lake.sql("REVOKE reader FROM tom")
+    t.refuses("RENAME toms", 5203, "EXPORT", user="tom")
     t.alter("RENAME regranted", user="tom")
 
 
@@ -363,6 +385,20 @@ def test_policies_follow_a_table_and_stay_with_its_name(lake):
     assert (backup.seen("entity, salary"), t.seen()) == ((("DE", None),), (("DE", None),))
     assert set(lake.sql("SELECT ref_object_name, ref_object_type, is_inherited FROM information_schema.policy_references "
                         "WHERE ref_object_name LIKE 'payroll%'")) == {("payroll", "TABLE", "YES"), ("payroll_backup", "TABLE", "NO")}
+
+
+def test_names_that_differ_in_case_share_policies(lake):
+    t, plain = protected(lake, "wages"), Table(lake, "rest", "plain", "AS SELECT 'DE' entity, 1 pay")
+    t.refuses("RENAME PLAIN", "differs only in case", user="mia")
+    plain.refuses("RENAME WAGES", "differs only in case", user="mia")
+    t.alter("RENAME COLUMN entity TO country, RENAME COLUMN other TO entity", "RENAME Wages")
+    t = Table(lake, "rest", "Wages")
+    # The policy must keep the field ID of `country`, whatever happens to another table.
+    twin = Table(lake, "rest", "wages", "AS SELECT 'DE' entity, 1 pay")
+    assert t.seen() == ()
+    twin.refuses("RENAME COLUMN entity TO e", "only by name")
+    twin.alter("RENAME apart", user="mia")
+    assert t.seen() == ()
 
 
 def test_a_resource_link_has_the_policies_of_its_target(lake):

@@ -15,16 +15,52 @@ static json_t *definition_of(struct sql_session *s, const char *db, const char *
 	return meta_definition(s->server->meta, META_EXTERNAL_POLICIES, str_of(key));
 }
 
-/* Replaces the definition `old`, which may be NULL. Without attachments it ends. */
-static int store(struct sql_session *s, const char *db, const char *name, const json_t *old,
-                 json_t *policies, bool dropped, struct err *err)
+/* Whether the definition is that of this table. In a case-sensitive catalog, another spelling is another table. */
+static bool is_spelled_as(struct sql_session *s, const json_t *definition, const char *db,
+                          const char *name)
 {
+	_cleanup_json_ json_t *catalog =
+		meta_definition(s->server->meta, META_CATALOG, meta_catalog_name(db));
+	return meta_catalog_ignores_case(catalog)
+	               ? str_eq(meta_catalog_name(db),
+	                        meta_catalog_name(data_text(definition, "is.database")))
+	               : data_is(definition, "is.database", db) &&
+	                         data_is(definition, "is.table", name);
+}
+
+/* Names that differ only in case share a definition. Its field IDs are those of the table whose spelling it has. */
+enum owner { THIS_TABLE, OTHER_TABLE, NO_TABLE };
+
+static enum owner owner_of(struct sql_session *s, const json_t *definition, const char *db,
+                           const char *name, const struct lake_table *t)
+{
+	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
+	const char *its_db = data_text(definition, "is.database");
+	if (!definition || !t->metadata || is_spelled_as(s, definition, db, name))
+		return THIS_TABLE;
+	_cleanup_json_ json_t *catalog =
+		meta_definition(s->server->meta, META_CATALOG, meta_catalog_name(its_db));
+	if (!catalog || sql_external_open(s->server, its_db, data_text(definition, "is.table"), &x,
+	                                  &(struct err)ERR_INIT) == SQL_ERR(1146))
+		return NO_TABLE;
+	return x && data_is(x->table->metadata, "table-uuid", data_text(t->metadata, "table-uuid"))
+	               ? THIS_TABLE
+	               : OTHER_TABLE;
+}
+
+enum { DROPPED = 1, RESPELLED = 2 };
+
+/* Replaces the definition `old`, which may be NULL, and keeps its spelling unless RESPELLED. Without attachments it ends. */
+static int store(struct sql_session *s, const char *db, const char *name, const json_t *old,
+                 json_t *policies, unsigned flags, struct err *err)
+{
+	const bool dropped = flags & DROPPED, keeps = old && !(flags & RESPELLED);
 	autofree char *key = meta_external_policies_key(db, name);
 	json_t *is =
 		json_array_size(policies)
 			? json_pack("{s:s, s:s, s:O}", "database",
-	                            old ? data_text(old, "is.database") : db, "table",
-	                            old ? data_text(old, "is.table") : name, "policies", policies)
+	                            keeps ? data_text(old, "is.database") : db, "table",
+	                            keeps ? data_text(old, "is.table") : name, "policies", policies)
 			: NULL;
 	if (!is && !old)
 		return 0;
@@ -67,12 +103,13 @@ static void warn_of_followers(struct sql_session *s, const char *column, const j
 }
 
 /* Earlier schemas of a table that had a mask without field IDs still count. */
-static void note_field_ids(json_t *policies, const json_t *old, const struct lake_table *t)
+static void note_field_ids(json_t *policies, const json_t *old, enum owner owner,
+                           const struct lake_table *t)
 {
+	const bool one_schema = json_array_size(json_object_get(t->metadata, "schemas")) <= 1;
 	DATA_EACH(a, policies)
 		if (!meta_attachment_find(data_get(old, "is.policies"), a) ||
-		    !json_object_get(a, "column") ||
-		    json_array_size(json_object_get(t->metadata, "schemas")) <= 1)
+		    (owner != OTHER_TABLE && (!json_object_get(a, "column") || one_schema)))
 			sql_policy_note_field_ids(a, t->fields, t->metadata);
 }
 
@@ -110,12 +147,14 @@ int sql_policies_change_external(struct sql_session *s, const char *db, const ch
 	if (sql_policies_change(s, steps, table, err) < 0)
 		return err->code;
 	json_t *policies = json_object_get(table, "policies");
+	const enum owner owner = x ? owner_of(s, old, db, name, x->table) : THIS_TABLE;
 	if (x && meta_level_reached(s->server->meta, META_LEVEL_19))
-		note_field_ids(policies, old, x->table);
+		note_field_ids(policies, old, owner, x->table);
 	DATA_EACH(step, x ? steps : NULL)
 		if (data_get(step, "detach.column"))
 			warn_of_followers(s, data_text(step, "detach.column"), policies, x->table);
-	return store(s, db, name, old, policies, was_dropped && !x, err);
+	return store(s, db, name, old, policies,
+	             (was_dropped && !x ? DROPPED : 0) | (owner == NO_TABLE ? RESPELLED : 0), err);
 }
 
 int sql_policies_external_created(struct sql_session *s, const char *db, const char *name,
@@ -147,15 +186,7 @@ int sql_policies_external_dropped(struct sql_session *s, const char *db, const c
                                   struct err *err)
 {
 	_cleanup_json_ json_t *old = definition_of(s, db, name);
-	_cleanup_json_ json_t *catalog =
-		meta_definition(s->server->meta, META_CATALOG, meta_catalog_name(db));
-	/* In a case-sensitive catalog, another spelling is another table. */
-	const bool same =
-		meta_catalog_ignores_case(catalog)
-			? str_eq(meta_catalog_name(db),
-	                         meta_catalog_name(data_text(old, "is.database")))
-			: data_is(old, "is.database", db) && data_is(old, "is.table", name);
-	if (!same || !data_get(old, "is.policies.0"))
+	if (!is_spelled_as(s, old, db, name) || !data_get(old, "is.policies.0"))
 		return 0;
 	_cleanup_json_ json_t *commands = keeping_commands(s->server->meta, db, name),
 			      *policies = json_deep_copy(data_get(old, "is.policies"));
@@ -164,14 +195,14 @@ int sql_policies_external_dropped(struct sql_session *s, const char *db, const c
 			return err->code;
 	sql_policies_warn_unprotected(s, db, name);
 	if (!meta_level_reached(s->server->meta, META_LEVEL_19))
-		return store(s, db, name, old, NULL, false, err);
+		return store(s, db, name, old, NULL, 0, err);
 	DATA_EACH(a, data_get_bool(old, "is.dropped", false) ? NULL : policies) {
 		_cleanup_json_ json_t *is = sql_policy_get(s, a);
 		json_object_set_new(a, "inherited", json_true());
 		if (!is)
 			json_object_set_new(a, "orphaned", json_true());
 	}
-	return store(s, db, name, old, policies, true, err);
+	return store(s, db, name, old, policies, DROPPED, err);
 }
 
 static bool is_dropped_with(void *reference, const json_t *d)
@@ -201,7 +232,7 @@ int sql_policies_find_recreated(struct sql_session *s, const json_t *reference, 
 	DATA_EACH(d, all) {
 		const char *db = data_text(d, "is.database"), *name = data_text(d, "is.table");
 		if (may_exist(s, db, name) &&
-		    store(s, db, name, d, data_get(d, "is.policies"), false, err) < 0)
+		    store(s, db, name, d, data_get(d, "is.policies"), 0, err) < 0)
 			return err->code;
 	}
 	return 0;
@@ -224,8 +255,8 @@ static int store_if_changed(struct sql_session *s, const char *db, const char *n
 {
 	return json_equal(policies, data_get(old, "is.policies"))
 	               ? 0
-	               : store(s, db, name, old, policies, data_get_bool(old, "is.dropped", false),
-	                       err);
+	               : store(s, db, name, old, policies,
+	                       data_get_bool(old, "is.dropped", false) ? DROPPED : 0, err);
 }
 
 /* A mask follows every column that has had its name, but a row access policy only the one to which it was attached. */
@@ -234,7 +265,8 @@ static json_t *pin_of(const json_t *a, size_t argument, const struct lake_table 
 	const struct str name = data_str(json_array_get(json_object_get(a, "columns"), argument));
 	json_t *id = json_object_get(field_by_name(t->fields, name.p), "id");
 	const bool follows = json_object_get(a, "column") ||
-	                     json_equal(id, json_array_get(data_get(a, "iceberg.ids"), argument));
+	                     (data_is(a, "iceberg.uuid", data_text(t->metadata, "table-uuid")) &&
+	                      json_equal(id, json_array_get(data_get(a, "iceberg.ids"), argument)));
 	return json_pack("{s:O*, s:o, s:b, s:b}", "id", id, "by",
 	                 json_sprintf("the %s %s.%s", META_POLICY_ARG(a)), "promotable",
 	                 meta_attachment_is_inherited(a), "renamable", follows);
@@ -247,7 +279,7 @@ int sql_policies_pin_external(struct sql_session *s, const char *db, const char 
 			      *policies = json_deep_copy(data_get(old, "is.policies"));
 	if (!json_array_size(policies))
 		return 0;
-	note_field_ids(policies, old, t);
+	note_field_ids(policies, old, owner_of(s, old, db, name, t), t);
 	if (check_level(s, name, err) < 0 || store_if_changed(s, db, name, old, policies, err) < 0)
 		return err->code;
 	sql_policies_fit_external(policies, t->fields, t->metadata);
@@ -284,7 +316,7 @@ int sql_policies_copy_external(struct sql_session *s, const char *db, const char
 	DATA_EACH(a, earlier)
 		json_object_set_new(a, "inherited", json_true());
 	meta_policies_add(policies, earlier);
-	return store(s, db, to, old, policies, false, err);
+	return store(s, db, to, old, policies, 0, err);
 }
 
 int sql_policies_external_vacated(struct sql_session *s, const char *db, const char *name,

@@ -3,6 +3,8 @@
 #include <errno.h>
 
 #include "engine/catalog/lake/iceberg_alter.h"
+#include "engine/catalog/state/access/policy.h"
+#include "engine/catalog/state/external_case.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/warnings.h"
@@ -100,17 +102,46 @@ static int alter(struct sql_session *s, const struct sql_statement *st, struct s
 }
 
 /* == RENAME ================================================================================================== */
-/* Grants in an external catalog belong to names. ALTER must not let a user move a table under their other grants. */
+/* Grants in an external catalog belong to names. ALTER must not let a user move a table under their other grants.
+ * Inactive roles count, since the user can activate them afterwards. */
 static int check_no_gain(struct sql_session *s, const char *db, const char *from, const char *to,
                          struct err *err)
 {
 	static const uint64_t rights[] = { META_MAY(SELECT), META_MAY(INSERT), META_MAY(UPDATE),
-		                           META_MAY(DELETE), META_MAY(DROP) };
+		                           META_MAY(DELETE), META_MAY(DROP),   META_MAY(EXPORT) };
+	struct meta *m = s->server->meta;
+	struct meta_who me = sql_who(s);
+	meta_rdlock(m);
+	_cleanup_json_ json_t *granted = meta_roles_of(m, &me, false);
+	meta_rdunlock(m);
+	me.roles = granted;
 	for (size_t i = 0; i < ARRAY_LEN(rights); i++)
-		if (sql_may(s, META_ON_ANY, db, to, rights[i], &(struct err)ERR_INIT) == 0 &&
+		if (meta_may(m, &me, META_ON_ANY, db, to, rights[i]) &&
+		    !meta_may(m, &me, META_ON_ANY, db, from, rights[i]) &&
 		    sql_may(s, META_ON_ANY, db, from, rights[i], err) < 0)
 			return err->code;
 	return 0;
+}
+
+/* Names that differ only in case share their attachments, so a rename must not make two tables share them. */
+static int check_no_twin(struct sql_session *s, struct sql_external *x, const char *to)
+{
+	_cleanup_json_ json_t *names = json_array();
+	struct meta *m = s->server->meta;
+	meta_rdlock(m);
+	const bool protected =
+		meta_policies_on(m, x->db, x->name) || meta_policies_on(m, x->db, to);
+	meta_rdunlock(m);
+	if (!protected || meta_catalog_ignores_case(x->definition))
+		return 0;
+	const int rc = x->m.kind->tables(&x->m, x->stored_db, names, NULL);
+	DATA_EACH(name, names)
+		if (str_caseeqs(data_str(name), to) && !str_eqs(data_str(name), x->stored_name))
+			return err_set(x->m.err, -EINVAL,
+			               "cannot rename it to '%.200s': it would share policies with "
+			               "a table whose name differs only in case",
+			               to);
+	return rc;
 }
 
 /* The new name has the policies before it has the table. It gets them again afterwards, in case one was attached meanwhile. */
@@ -127,9 +158,8 @@ static int rename_table(struct sql_session *s, struct sql_external *x, const cha
 	int rc = lake_check_rename(x->table, to->stored_name);
 	if (rc == -EEXIST)
 		return err_set(err, SQL_ERR(1050), "Table '%s' already exists", name);
-	if (sql_external_result(x, rc) < 0)
+	if (sql_external_result(x, rc < 0 ? rc : check_no_twin(s, x, name)) < 0)
 		return err->code;
-	/* Names that differ only in case share their attachments. */
 	const bool moves = strcasecmp(x->name, name) != 0;
 	if (sql_policies_pin_external(s, x->db, x->name, x->table, pinned, err) < 0 ||
 	    (moves && sql_policies_copy_external(s, x->db, x->name, name, err) < 0))
@@ -138,11 +168,11 @@ static int rename_table(struct sql_session *s, struct sql_external *x, const cha
 	announce(s, x->db, name);
 	if (rc < 0 && rc != -ETIMEDOUT && moves)
 		(void)sql_policies_external_vacated(s, x->db, name, &(struct err)ERR_INIT);
-	if (rc < 0 || !moves)
+	if (rc < 0)
 		return rc;
-	if (sql_policies_copy_external(s, x->db, x->name, name, err) < 0 ||
+	if ((moves && sql_policies_copy_external(s, x->db, x->name, name, err) < 0) ||
 	    sql_policies_external_created(s, x->db, name, NULL, err) < 0 ||
-	    sql_policies_external_vacated(s, x->db, x->name, err) < 0)
+	    (moves && sql_policies_external_vacated(s, x->db, x->name, err) < 0))
 		sql_warn(s, 1105,
 		         "The table was renamed; check its policies in "
 		         "information_schema.policy_references: %.300s",
