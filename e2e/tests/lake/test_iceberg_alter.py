@@ -1,6 +1,7 @@
 """ALTER TABLE and TRUNCATE on Iceberg tables, as pyiceberg reads them."""
 import concurrent.futures
 import contextlib
+import json
 from decimal import Decimal
 
 import pytest
@@ -327,6 +328,31 @@ def test_glue_loses_no_commit(lake):
         aws.faults["UpdateTable"].append(("AccessDenied", False))
         lake.refused("ALTER TABLE doubled.d.u RENAME w", "AccessDenied")
         assert (lake.sql("SHOW TABLES FROM doubled.d"), aws.violations) == ((("u",),), [])
+        aws.shutdown()
+
+
+def test_glue_renames_although_a_connection_breaks(lake):
+    with AwsDouble(lambda *_: {}) as aws:
+        lake.catalog("broken", lake.glue_keys | {"aws.glue.endpoint": aws.url, "aws.glue.region": GLUE_REGION})
+        lake.sql("CREATE TABLE broken.d.once AS SELECT 1 k")
+        answer = aws.rule
+
+        def lose_copy(*lookup_faults):
+            def rule(request):
+                def hang_up(body):
+                    aws.answer(request, json.loads(body))
+                    aws.faults["GetTable"].extend(lookup_faults)
+                    raise ConnectionResetError
+                answer(request)
+                if request.headers["X-Amz-Target"].endswith("CreateTable"):
+                    request.reply = hang_up
+            aws.reset(rule)
+        lose_copy()
+        lake.sql("ALTER TABLE broken.d.once RENAME twice")
+        assert lake.sql("SHOW TABLES FROM broken.d") == (("twice",),)
+        lose_copy(("AccessDenied", False))
+        lake.refused("ALTER TABLE broken.d.twice RENAME thrice", "both names")
+        assert (lake.sql("SELECT * FROM broken.d.twice"), aws.violations) == (((1,),), [])
         aws.shutdown()
 
 

@@ -543,6 +543,11 @@ static int retire(struct metastore *m, const json_t *t, const char *to)
 	return rc < 0 && has_parameter(m, data_text(t, "db"), name, RENAMED_TO, to) ? 0 : rc;
 }
 
+static bool is_rejected(int rc)
+{
+	return rc == -EBUSY || rc == -EACCES || rc == -EINVAL;
+}
+
 /* Glue cannot rename. The record is copied and then deleted, so that the table has a name whichever request fails. */
 static int rename_table(struct metastore *m, const json_t *t, const char *to)
 {
@@ -557,9 +562,10 @@ static int rename_table(struct metastore *m, const json_t *t, const char *to)
 		return m->err->code;
 	int rc = create_table(
 		m, db, input_of(to, json_deep_copy(json_object_get(raw, "Parameters")), raw));
-	if (rc < 0 && (rc != -EIO || !has_parameter(m, db, to, "metadata_location", file)))
+	if (rc == -EEXIST || rc == -ENOENT || is_rejected(rc))
 		return rc;
-	rc = retire(m, t, to);
+	if (rc == 0 || has_parameter(m, db, to, "metadata_location", file))
+		rc = retire(m, t, to);
 	if (rc == 0)
 		return drop_table(m, db, from, false) == 0
 		               ? 0
@@ -567,10 +573,9 @@ static int rename_table(struct metastore *m, const json_t *t, const char *to)
 		                         "it was renamed, but an empty record remains under its "
 		                         "old name; drop that: %s",
 		                         m->err->msg);
-	/* After any other error the update may still arrive, and the copy would be the only record. */
+	/* Unless it was rejected, the request may still arrive. After the update, the copy would be the only record. */
 	const struct err failure = *m->err;
-	const bool rejected = rc == -EBUSY || rc == -EACCES || rc == -EINVAL;
-	if (rejected && has_parameter(m, db, to, "metadata_location", file) &&
+	if (is_rejected(rc) && has_parameter(m, db, to, "metadata_location", file) &&
 	    drop_table(m, db, to, false) == 0) {
 		*m->err = failure;
 		return rc;
