@@ -67,6 +67,8 @@ class RoostWriter:
 
 
 class SparkWriter:
+    # After a rollback, some of its validations raise a plain IllegalArgumentException.
+    CONFLICTS = ("ValidationException", "CommitFailedException", "is not an ancestor of")
     PROCEDURES = {
         "compact": "rewrite_data_files(table => '{table}', options => map('rewrite-all', 'true'))",
         "compact_deletes": "rewrite_position_delete_files(table => '{table}', options => map('rewrite-all', 'true'))",
@@ -84,7 +86,7 @@ class SparkWriter:
         except StatementError as error:
             if "CommitStateUnknownException" in str(error):
                 return Outcome(UNKNOWN)
-            if "ValidationException" not in str(error) and "CommitFailedException" not in str(error):
+            if not any(conflict in str(error) for conflict in self.CONFLICTS):
                 raise
             return Outcome(FAILURE, str(error))
         return Outcome(SUCCESS)
