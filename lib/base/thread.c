@@ -27,10 +27,10 @@ struct each {
 	size_t n;
 	void (*job)(void *arg, size_t i);
 	void *arg;
-	/* With kept helpers, under their lock. */
+	/* These fields are used only with retained helpers, under the helpers' lock. */
 	size_t wanted, active;
 	pthread_cond_t ended;
-	TAILQ_ENTRY(each) link; /* while helpers are wanted */
+	TAILQ_ENTRY(each) link; /* The link in helpers.calls, while the call wants helpers. */
 };
 
 static struct {
@@ -52,7 +52,7 @@ static void *each_worker(void *arg)
 	return NULL;
 }
 
-/* With the lock. NULL: the helper is to end. */
+/* Returns the next call, or NULL if the helper must end. The caller holds the lock. */
 static struct each *await_call(void)
 {
 	enum { IDLE_MS = 10000 };

@@ -9,7 +9,7 @@ int mallctl(const char *name, void *old, size_t *old_len, void *fresh, size_t fr
 	__attribute__((weak));
 void *mallocx(size_t size, int flags) __attribute__((weak));
 
-static int apart_flags; /* 0: there is no such arena */
+static int apart_flags; /* The flags that select the separate arena, or 0 if there is none. */
 
 static void create_arena(void)
 {

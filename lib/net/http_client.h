@@ -74,7 +74,7 @@ struct http_reply {
 	char etag[128];
 	char location[1024];
 	char region[64];        /* X-Amz-Bucket-Region */
-	char error_type[64];    /* X-Amzn-ErrorType */
+	char error_type[64];    /* The X-Amzn-ErrorType header. */
 	int64_t retry_after_ms; /* -1 when absent or absurd; capped at 60 s */
 	int64_t date_ts;        /* Date, in ms since 1970; 0 when absent */
 	int64_t content_length; /* -1 when absent */

@@ -54,7 +54,7 @@ bool observe_store_present(struct observe_store *s, unsigned watch);
 
 /* The scaler's desired count of a cluster's CNs (be: BEs); a new number tells the cluster. */
 void observe_store_wish(struct observe_store *s, const char *key, bool be, int64_t wanted);
-/* Why the scaler gave no count for the CNs, or NULL if it did. A lasting reason becomes the world's queue_unknown. */
+/* Records why the scaler returned no CN count; `why` is NULL if it returned one. A lasting reason becomes the world's queue_unknown. */
 void observe_store_queue_unknown(struct observe_store *s, const char *key, const char *why);
 /* Why the scaler cannot read the CNs' calendar, or "". It becomes the world's forecast_error. */
 void observe_store_forecast_error(struct observe_store *s, const char *key, const char *error);

@@ -27,7 +27,7 @@ struct bucket {                        /* one cluster */
 	char *house_of;                /* of a warehouse: the key of its cluster; else NULL */
 	struct observe_wish wishes[2]; /* of CNs and of BEs */
 	char forecast_error[256];
-	struct observe_unknown unknown; /* the CNs' queue */
+	struct observe_unknown unknown; /* The run of requests that returned no CN count. */
 };
 
 struct observe_store {

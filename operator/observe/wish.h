@@ -17,17 +17,19 @@ struct observe_wish {
 /* Records a response, and returns whether the plan may change. For BEs, which never leave, a rise counts only once it has lasted. */
 bool observe_wish_note(struct observe_wish *w, bool be, int64_t n, int64_t now_ms);
 
-enum { OBSERVE_UNKNOWN_PATIENCE_MS = 45000 }; /* outlasts the restart of an FE or the scaler */
+/* This period outlasts the restart of an FE or the scaler. */
+enum { OBSERVE_UNKNOWN_PATIENCE_MS = 45000 };
 
 /* A run of requests that gave no count. A zeroed value has none. */
 struct observe_unknown {
 	int64_t since_ms, at_ms;
-	char why[256]; /* empty until the run has outlasted the patience */
+	/* The reason, which is empty until the run has lasted OBSERVE_UNKNOWN_PATIENCE_MS. */
+	char why[256];
 };
 
 /* Records a failed request, or with NULL a successful one. Returns whether `why` changed. */
 bool observe_unknown_note(struct observe_unknown *u, const char *why, int64_t now_ms);
-/* The reason to report, or NULL. */
+/* Returns the reason to report, or NULL. */
 const char *observe_unknown_why(const struct observe_unknown *u, int64_t now_ms);
 
 #endif

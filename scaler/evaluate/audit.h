@@ -14,30 +14,30 @@ enum { EVALUATE_QUERIES_MAX = 100000000, EVALUATE_LINE_MAX = 16 << 20, EVALUATE_
 
 struct evaluate_filter {
 	struct data_zone zone;
-	int64_t from_ms, until_ms; /* Zero means no limit. */
-	const char *warehouse;     /* It is borrowed. NULL selects all. */
+	int64_t from_ms, until_ms; /* The selected period. A bound of 0 means no limit. */
+	const char *warehouse;     /* The selected warehouse (borrowed), or NULL for all. */
 };
 
 struct evaluate_unread { /* the unreadable lines of one file */
 	char *file;
 	size_t count;
 	size_t lines[EVALUATE_NAMED_LINES];
-	const char *why; /* It describes the first. */
+	const char *why; /* The reason why the first line is unreadable. */
 };
 
-struct evaluate_audit { /* Zero it, and set the filter. */
+struct evaluate_audit { /* The caller zeroes this struct and sets the filter. */
 	struct evaluate_filter filter;
 	VEC(struct evaluate_query) queries;
-	int64_t first_ms, last_ms; /* They cover all selected statements. */
+	int64_t first_ms, last_ms; /* The period that covers all selected statements. */
 	size_t files, lines, duplicates, others, excluded, unreadable;
-	size_t starrocks; /* It counts the queries that StarRocks logged. */
+	size_t starrocks; /* The number of queries that StarRocks logged. */
 	VEC(uint64_t) fes;
 	VEC(struct evaluate_unread) unread;
-	char warehouse[EVALUATE_NAME_MAX]; /* This is the first that was seen. */
+	char warehouse[EVALUATE_NAME_MAX]; /* The first warehouse that was seen. */
 	bool several_warehouses;
 	struct deadline progress;
 
-	/* These describe the file that is being read. */
+	/* These fields describe the file that is being read. */
 	const char *file;
 	size_t line, unread_before;
 	struct buf partial;
@@ -49,7 +49,7 @@ void evaluate_audit_release(struct evaluate_audit *a);
  * A file that cannot be read to its end is an error. */
 int evaluate_audit_read(struct evaluate_audit *a, const char *path, struct err *err);
 
-/* The parts of reading one file. `name` is borrowed until its end. -E2BIG: there are too many queries. */
+/* These three functions read one file in chunks. `name` is borrowed until the end. They return -E2BIG if there are too many queries. */
 void evaluate_audit_begin(struct evaluate_audit *a, const char *name);
 int evaluate_audit_add(struct evaluate_audit *a, struct str bytes, struct err *err);
 int evaluate_audit_end(struct evaluate_audit *a, struct err *err);

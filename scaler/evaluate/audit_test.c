@@ -12,7 +12,7 @@
 #define CPU "|CpuCostNs=5000000000"
 #define AUDIT _cleanup_(evaluate_audit_release) struct evaluate_audit
 
-/* One byte at a time, so that every line crosses a chunk. */
+/* Feeds the text one byte at a time, so that every line crosses a chunk. */
 static void read_text(struct evaluate_audit *a, const char *text)
 {
 	struct err err = ERR_INIT;

@@ -21,14 +21,14 @@ static const struct style {
 } styles[EVALUATE_POOLS] = { { "#4a5565", "6 4" }, { "#d55e00", "none" }, { "#0072b2", "none" } };
 #define WORK_COLOR "#c9d0d9"
 
-/* Points and ticks are so many minutes apart. */
+/* The possible distances between points and between ticks, in minutes. */
 static const int64_t round_minutes[] = { 1,   2,   5,    10,   15,    30,    60,    120,  180,
 	                                 360, 720, 1440, 2880, 10080, 20160, 40320, 80640 };
 
 struct chart {
 	const struct evaluate_comparison *c;
 	size_t first, n;
-	size_t steps, points; /* Each point is the mean of so many steps. */
+	size_t steps, points; /* Each point is the mean of `steps` steps. */
 	double step_ms, top;
 	double work[POINTS_MAX], pools[EVALUATE_POOLS][EVALUATE_ESTIMATES][POINTS_MAX];
 };
@@ -88,7 +88,7 @@ static double y_of(const struct chart *k, double nodes)
 	return (double)BOTTOM - ((double)(BOTTOM - TOP) * nodes / k->top);
 }
 
-/* NULL stands for the axis. */
+/* If `values` is NULL, the points are on the axis. */
 static void put_points(const struct chart *k, const double *values, bool backwards, FILE *out)
 {
 	for (size_t i = 0; i < 2 * k->points; i++) {

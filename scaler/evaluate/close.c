@@ -10,21 +10,24 @@
 enum {
 	SLOT_MIN = 30,
 	SLOTS = 48,
-	BEFORE = 10, /* A close lies within so many working days before the turn of the month, */
-	AFTER = 12,  /* and so many after it. */
+	/* A close begins at most this many working days before the turn of the month. */
+	BEFORE = 10,
+	AFTER = 12, /* A close ends at most this many working days after the turn of the month. */
 	PLACES = BEFORE + AFTER,
 	MONDAY_TO_FRIDAY = 0x1f,
 	SUNDAY_TO_THURSDAY = 0x4f,
 };
-#define UTILIZATION 0.7 /* A close is sized for this. */
-#define PEAK 1.5        /* A day of a close has so much more work than the median one. */
-#define HOLIDAY 0.25    /* A working day with less of that work says nothing. */
-#define LARGER 1.25     /* A close that exceeds the usual one by so much gets its own size. */
+#define UTILIZATION 0.7 /* A close is sized for this utilization. */
+#define PEAK 1.5        /* A day of a close has over this multiple of the median day's work. */
+/* A working day with less than this share of the median day's work is ignored. */
+#define HOLIDAY 0.25
+#define LARGER 1.25 /* A close that exceeds the usual one by this factor gets its own size. */
 
 struct day {
 	int64_t date;
 	double nodes[SLOTS], work;
-	int at, from_end; /* These number the working days of the month; 0 is a day off. */
+	/* The working day's number from the month's start and end. `at` is 0 for a day off. */
+	int at, from_end;
 	bool peak;
 };
 typedef VEC(struct day) days_t;
@@ -134,7 +137,7 @@ static bool find_days(const days_t *days, struct evaluate_closes *c)
 	return longest > 0;
 }
 
-/* The month in which the day's close began, counted from 1900; or -1 for a day outside the close. */
+/* Returns the month in which the day's close began, counted from 1900, or -1 for a day outside the close. */
 static int close_of(const struct evaluate_closes *c, const struct day *d)
 {
 	const time_t at = d->date * 86400;
@@ -170,7 +173,7 @@ static void find_hours(const days_t *days, struct evaluate_closes *c)
 	c->until = (last + 1) * SLOT_MIN;
 }
 
-/* The CNs that the close of that month needed, or with -1 that other days did. Zero: it has no such day. */
+/* Returns the CNs that the close of that month needed, or for month -1 that the other days needed. Returns 0 if there is no such day. */
 static double need_of(const days_t *days, const struct evaluate_closes *c, int month)
 {
 	values_t nodes = { 0 };

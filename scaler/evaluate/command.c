@@ -65,7 +65,7 @@ static const struct flag_info {
 };
 
 struct given {
-	const char *text[F_COUNT]; /* NULL: the flag is absent. */
+	const char *text[F_COUNT]; /* The text of each flag, or NULL if it is absent. */
 	double number[F_COUNT];
 	bool help;
 };

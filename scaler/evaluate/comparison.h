@@ -10,39 +10,42 @@
 #include "scaler/source/source.h"
 
 struct evaluate_settings {
-	int64_t nodes; /* Today's pool has so many CNs. */
-	double cores;  /* A CN has so many. */
+	int64_t nodes; /* The number of CNs in today's pool. */
+	double cores;  /* The cores of a CN. */
 	struct source_limits limits;
 	enum sim_engine engine;
 	struct data_zone zone;
-	double price;   /* of a node hour; 0: estimated from the cores */
-	double boot_s;  /* from an order to a serving CN; 0: the simulator's 85 to 325 s */
-	double hpa_pct; /* This is the HPA's target. */
-	int64_t speed;  /* The cluster's time ran so much faster, as in the benchmark. */
+	double price; /* The price of a node hour, or 0 to estimate it from the cores. */
+	/* The time from ordering a CN until it serves, or 0 for the simulator's 85 to 325 s. */
+	double boot_s;
+	double hpa_pct; /* The HPA's target CPU utilization. */
+	/* The factor by which the cluster's time was accelerated, as in the benchmark. */
+	int64_t speed;
 };
 
 enum evaluate_pool { EVALUATE_FIXED, EVALUATE_HPA, EVALUATE_ROOST, EVALUATE_POOLS };
 enum evaluate_estimate { EVALUATE_LOW, EVALUATE_HIGH, EVALUATE_ESTIMATES };
 
 struct evaluate_run {
-	struct sim_replay *replay; /* NULL: this estimate is not simulated. */
+	struct sim_replay *replay; /* The simulation, or NULL if this estimate is not simulated. */
 	struct policy_forecast *forecast;
 	struct sim_replay_figures figures;
 };
 
-struct evaluate_comparison { /* Zero it, and set the settings and from_ms. */
+struct evaluate_comparison { /* The caller zeroes this struct, and sets `settings` and from_ms. */
 	struct evaluate_settings settings;
 	int64_t from_ms, until_ms;
-	bool live;       /* The load is that of a running cluster, not of a log. */
-	VEC(float) busy; /* The work fills so many CNs in each SIM_SAMPLE_MS of simulated time. */
+	bool live; /* The load is that of a running cluster, not of a log. */
+	/* The number of CNs that the work fills in each SIM_SAMPLE_MS of simulated time. */
+	VEC(float) busy;
 	struct evaluate_run runs[EVALUATE_POOLS][EVALUATE_ESTIMATES];
 	struct evaluate_closes closes;
 	struct {
-		double node_hours; /* Zero means unknown. */
+		double node_hours; /* The measured node hours, or 0 if unknown. */
 		double response_p50_s, response_p95_s;
 	} measured;
 	size_t queries, unreadable;
-	VEC(char *) notes; /* They say what the reader must know about the input. */
+	VEC(char *) notes; /* The notes on the input that the report shows. */
 };
 void evaluate_comparison_release(struct evaluate_comparison *c);
 
@@ -51,17 +54,17 @@ void evaluate_note(struct evaluate_comparison *c, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 void evaluate_notes_clear(struct evaluate_comparison *c);
 
-/* Adds to `busy`. The query lies within SIM_REPLAY_DAYS_MAX days from from_ms on. */
+/* Adds the query's work to `busy`. The query must be within SIM_REPLAY_DAYS_MAX days after from_ms. */
 void evaluate_add_work(struct evaluate_comparison *c, struct sim_logged query);
 struct evaluate_load evaluate_load_of(const struct evaluate_comparison *c);
 
 /* Returns the CPU time that the cold cache of a simulated CN costs. */
 double evaluate_warm_up_ms(const struct evaluate_comparison *c);
 
-/* forecast: as policy_calendar_parse() takes it. */
+/* `forecast` has the form that policy_calendar_parse() accepts. */
 int evaluate_start(struct evaluate_comparison *c, const char *forecast, bool ranged,
                    struct err *err);
-/* Both do nothing for a run that is not simulated. Errors are those of sim/replay.h. */
+/* The next two functions do nothing for a run that is not simulated. Their errors are those of sim/replay.h. */
 int evaluate_run_add(const struct evaluate_comparison *c, struct evaluate_run *run,
                      struct sim_logged query, struct err *err);
 /* Sets the run's figures up to until_ms. With `last`, the response times include the queries that were still running then. */

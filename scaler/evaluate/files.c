@@ -13,7 +13,7 @@ static int add_bytes(void *audit, const char *data, size_t len, struct err *err)
 	return evaluate_audit_add(audit, (struct str){ data, len }, err);
 }
 
-/* The content decides, because rotation appends a number to some names. */
+/* The content decides the compression format, because log rotation appends a number to some file names. */
 static struct data_unpacker *unpacker_for(struct evaluate_audit *a, struct str head)
 {
 	static const struct {

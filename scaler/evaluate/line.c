@@ -32,7 +32,7 @@ static const char *const names[FIELDS] = { "Timestamp", "Time",      "CpuCostNs"
 static const char after_statement[] = "|Digest=";
 
 struct fields {
-	struct str of[FIELDS]; /* A missing one has a NULL pointer. */
+	struct str of[FIELDS]; /* A missing field has a NULL pointer. */
 	char numbers[FIELDS][NUMBER_MAX];
 	bool continued;
 };

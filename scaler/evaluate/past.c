@@ -20,8 +20,8 @@ enum {
 #define NEGLIGIBLE 0.02 /* A smaller doubt about the work gives no range. */
 
 struct estimate {
-	double factor; /* It multiplies the logged CPU times. */
-	double cores;  /* A query without one used so many while it ran. */
+	double factor; /* The factor for the logged CPU times. */
+	double cores;  /* The cores that a query without a logged CPU time is assumed to use. */
 };
 
 static struct sim_logged logged_of(const struct evaluate_query *q, struct estimate e,
@@ -62,7 +62,8 @@ static double sum_work(const struct evaluate_audit *a, struct estimate e,
 }
 
 struct totals {
-	double cpu_ms, known_ms, unknown_ms; /* The last two are run times. */
+	/* known_ms and unknown_ms are the run times of the queries with and without a CPU time. */
+	double cpu_ms, known_ms, unknown_ms;
 	size_t unknown;
 };
 

@@ -7,8 +7,8 @@
 #include "scaler/evaluate/audit.h"
 #include "scaler/evaluate/comparison.h"
 
-/* `audit` is sorted, and `c` has only its settings. measured_pct: the pool's mean CPU utilization in that period, or 0.
- * After an error, `c` has no figures that may be shown. */
+/* Evaluates a sorted audit log. On entry, `c` has only its settings. measured_pct is the pool's mean CPU utilization in that period, or
+ * 0. After an error, `c` has no results that may be shown. */
 int evaluate_past(const struct evaluate_audit *audit, double measured_pct,
                   struct evaluate_comparison *c, struct err *err);
 

@@ -19,20 +19,20 @@ struct evaluate_table evaluate_table_of(const struct evaluate_comparison *c);
 char *evaluate_headline(const struct evaluate_comparison *c);
 char *evaluate_period(const struct evaluate_comparison *c);
 char *evaluate_close_text(const struct evaluate_comparison *c);
-/* The part of a StarRocksCluster that was simulated. */
+/* Returns the part of a StarRocksCluster that was simulated. */
 char *evaluate_manifest(const struct evaluate_comparison *c);
 double evaluate_price(const struct evaluate_settings *s);
-/* YYYY-MM-DD, HH:MM or both, in the time zone of the settings. */
+/* Formats the time as YYYY-MM-DD, HH:MM or both, in the time zone of the settings. */
 char *evaluate_local_time(const struct evaluate_comparison *c, int64_t real_ms, bool date,
                           bool time);
 
 void evaluate_print(const struct evaluate_comparison *c, FILE *out);
 void evaluate_page(const struct evaluate_comparison *c, FILE *out);
-/* An SVG element for `n` steps of c->busy from `first` on. */
+/* Writes an SVG element for `n` steps of c->busy, starting at `first`. */
 void evaluate_chart(const struct evaluate_comparison *c, size_t first, size_t n, FILE *out);
 
 struct evaluate_files {
-	const char *page, *json; /* The second may be NULL. */
+	const char *page, *json; /* The paths of the report's files. `json` may be NULL. */
 };
 /* Each file is replaced at once. */
 int evaluate_report_save(const struct evaluate_comparison *c, struct evaluate_files files,

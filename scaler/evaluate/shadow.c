@@ -7,7 +7,7 @@
 enum { INTERVAL_MS = 5000, FRESH_MS = 15000, QUERIES_MAX = 10000 /* of an interval */ };
 #define MEAN_MS 60000.0
 #define COLD 0.3      /* A warm-up takes about this share of the work. */
-#define SATURATED 0.9 /* This share of the CPUs is as good as all. */
+#define SATURATED 0.9 /* At this CPU utilization, the pool counts as saturated. */
 #define IDLE 0.02     /* Nodes use up to this share without any query. */
 
 /* The watched CNs can be resized, while the simulated ones keep the first size. */
@@ -47,7 +47,7 @@ int evaluate_shadow_begin(struct evaluate_shadow *s, const struct source_snapsho
 	return evaluate_start(c, forecast, true, err);
 }
 
-/* Returns the CNs that the next query uses, of so many. */
+/* Returns how many of the `nodes` CNs the next query uses. */
 static int64_t next_width(struct evaluate_shadow *s, double nodes)
 {
 	s->width += fmax(1, nodes * s->mean.tasks / s->mean.running);

@@ -9,28 +9,30 @@
 #include "scaler/evaluate/comparison.h"
 
 struct evaluate_shadow {
-	struct evaluate_comparison *c; /* It is borrowed. */
+	struct evaluate_comparison *c; /* The comparison is borrowed. */
 	struct source_snapshot last;
-	int64_t read_ms;                   /* The last reading is of this time. */
-	double queries;                    /* This fraction of a query has yet to be sent, */
-	double cpu_ms[EVALUATE_ESTIMATES]; /* with this work. */
-	double width;                      /* This fraction of a CN goes to the next query. */
+	int64_t read_ms;                   /* The time of the last reading. */
+	double queries;                    /* The fraction of a query that has yet to be sent. */
+	double cpu_ms[EVALUATE_ESTIMATES]; /* The work that has yet to be sent. */
+	double width;      /* The fraction of a CN that carries over to the next query. */
 	double warm_up_ms; /* The pool's new CNs have yet to spend this CPU time on their caches. */
-	double arrivals_per_ms; /* This is the rate between the last two readings; 0 means none or unknown. */
+	/* The arrival rate between the last two readings, or 0 if none or unknown. */
+	double arrivals_per_ms;
 	struct {
 		double running, arrivals_per_ms, utilization;
-		double tasks; /* A CN has so many. */
-	} mean;               /* These cover about a minute. */
+		double tasks; /* The tasks of one CN. */
+	} mean;               /* The means cover about a minute. */
 	int64_t saturated_ms, unobserved_ms;
 };
 
-/* The first reading gives the size of a CN, and the count unless the settings have one. -EINVAL: it has no CPU figures. */
+/* Takes the size of a CN from the first reading, and the CN count unless the settings have one. Returns -EINVAL if the reading has no
+ * CPU metrics. */
 int evaluate_shadow_begin(struct evaluate_shadow *s, const struct source_snapshot *snap,
                           const char *forecast, int64_t now_ms, struct err *err);
-/* With NULL, the FE did not answer, and the last load is taken to go on. Errors are those of sim/replay.h. */
+/* Adds a reading. `snap` is NULL if the FE did not respond; the last load is then assumed to continue. Errors are those of sim/replay.h. */
 int evaluate_shadow_see(struct evaluate_shadow *s, const struct source_snapshot *snap,
                         int64_t now_ms, struct err *err);
-/* Sets the comparison's figures and notes. -ENODATA: over a tenth of the time was not observed. */
+/* Sets the comparison's results and notes. Returns -ENODATA if over a tenth of the time was not observed. */
 int evaluate_shadow_sum(struct evaluate_shadow *s, bool last, struct err *err);
 
 #endif

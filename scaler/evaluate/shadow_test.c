@@ -24,7 +24,7 @@ static struct evaluate_comparison comparison_of(int64_t host_cores)
 		                                           .speed = 1 } };
 }
 
-/* Eight CNs of 16 cores, whose reported work fills so many. */
+/* Returns a reading of eight CNs of 16 cores, whose reported work fills `busy` of them. */
 static struct source_snapshot reading_of(double busy)
 {
 	return (struct source_snapshot){ .nodes = 8,
@@ -39,7 +39,7 @@ static struct source_snapshot reading_of(double busy)
 		                         .service_p95_s = 4 };
 }
 
-/* An hour, whose last minutes have no reading. */
+/* Watches for an hour, whose last minutes have no reading. */
 static int watch_an_hour(struct evaluate_comparison *c, double busy, int64_t silent_minutes)
 {
 	struct evaluate_shadow s = { .c = c };
@@ -93,7 +93,7 @@ static void the_pools_follow_the_work(void **state)
 	            1.3 * hours_of(&full, EVALUATE_ROOST, EVALUATE_LOW));
 }
 
-/* Ten minutes of readings, one each second. */
+/* Watches for ten minutes, with a reading each second. */
 static void watch(struct evaluate_comparison *c, struct source_snapshot (*at)(int64_t second))
 {
 	struct evaluate_shadow s = { .c = c };

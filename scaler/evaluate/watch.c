@@ -23,7 +23,7 @@ enum {
 struct reader {
 	struct source_config config;
 	const struct source_target *target;
-	struct source_starrocks *starrocks; /* NULL: it is Roost's FE. */
+	struct source_starrocks *starrocks; /* The StarRocks source, or NULL for Roost's FE. */
 	struct http_client *http;
 	sigset_t ends;
 };

@@ -7,9 +7,10 @@
 #include "scaler/evaluate/report.h"
 
 struct evaluate_watch {
-	const char *config; /* This is the path of a scaler's --config file with one pool. */
-	int64_t for_ms;     /* Zero means until a signal. */
-	bool has_zone;      /* Otherwise the forecast's zone replaces that of the settings. */
+	const char *config; /* The path of a scaler's --config file with one pool. */
+	int64_t for_ms;     /* The duration of the watch, or 0 to run until a signal. */
+	/* True if the settings specify the time zone. Otherwise the forecast's zone is used. */
+	bool has_zone;
 	struct evaluate_files files;
 };
 

@@ -10,7 +10,7 @@
 enum {
 	POLICY_HOLIDAYS_MAX = 400,
 	POLICY_CLOSES_MAX = 16,
-	POLICY_DATES_MAX = 400, /* of all closes */
+	POLICY_DATES_MAX = 400, /* The most dates of all closes together. */
 	POLICY_MONTH_MAX = 31,
 };
 
@@ -18,8 +18,9 @@ struct policy_close {
 	int first, last; /* working days of the month; -1 is its last one */
 	int from, until; /* minutes of the day; until can be on the next day */
 	int replicas;
-	unsigned months;           /* A bit for each month in which it begins, January first. */
-	uint16_t date_at, n_dates; /* Its part of the calendar's dates replaces the working days. */
+	unsigned months; /* A bit for each month in which the close begins, January first. */
+	/* The close's range of the calendar's dates, which replaces the working days. */
+	uint16_t date_at, n_dates;
 	struct data_zone zone;
 };
 
@@ -59,7 +60,7 @@ int policy_month_position(const struct policy_month *m, int64_t day);
 struct policy_span {
 	int64_t from_ms, until_ms;
 };
-/* Whether the close begins on that date of its own time zone. If so, *ret has its times. */
+/* Returns true if the close begins on that date in its own time zone, and then sets *ret to its times. */
 bool policy_calendar_closes_on(const struct policy_calendar *c, const struct policy_close *close,
                                int64_t day, struct policy_span *ret);
 /* The most replicas that are declared for any time from from_ms to to_ms, which are less than a day apart. */

@@ -30,14 +30,14 @@ struct demand {
 	bool distorted; /* new nodes are cold or clear a backlog, which inflates the busy slots */
 	int64_t period_ended; /* with this snapshot, of the average since a backlog; from 1, or 0 */
 	double slot_target;   /* the share of the slots that is to be busy on average */
-	double target;        /* the same of the CPUs */
-	double average_s;     /* The averages cover this time. */
+	double target;        /* The share of the CPUs that is to be busy on average. */
+	double average_s;     /* The period that the averages cover. */
 	double work;          /* the nodes that the work fills, on average */
-	int64_t for_work;     /* nodes for that work at the target utilization */
-	int64_t for_contention; /* Saturated CPUs order so many nodes, or 0. */
-	int64_t measured;       /* nodes for the work, the slots and the memory in use */
-	int64_t average;        /* the same for their averages alone */
-	int64_t order;          /* nodes for the queue, an estimate; 0: it calls for none */
+	int64_t for_work;     /* The nodes that this work needs at the target utilization. */
+	int64_t for_contention; /* The node count that saturated CPUs call for, or 0. */
+	int64_t measured; /* The nodes needed for the work, the slots and the memory in use. */
+	int64_t average;  /* Like `measured`, but computed from the averages alone. */
+	int64_t order;    /* nodes for the queue, an estimate; 0: it calls for none */
 };
 
 /* Updates the state's measurements. */
@@ -47,7 +47,7 @@ struct demand policy_demand(const struct source_limits *l, const struct source_s
 /* work.c: sets the demand's targets, `work`, `for_work` and `for_contention`, and returns the nodes for the average work. */
 int64_t policy_measure_work(const struct source_limits *l, const struct source_snapshot *snap,
                             struct policy_state *s, int64_t now, struct demand *d);
-/* Whether a removal would cut short the queries of a busy node, or its work is not known well enough. */
+/* Returns true if removing a busy node would cut its queries short, or its work is not known well enough. */
 bool policy_keeps_busy_nodes(const struct source_limits *l, const struct source_snapshot *snap);
 
 /* An exponential moving average, which the state keeps in thousandths. */

@@ -46,7 +46,7 @@ static void add_learned(const struct policy_plan *plan, int source, const struct
 	}
 }
 
-/* In the calendar's time zone, which can be more than a day from the close's own. */
+/* Adds the close's periods in the calendar's time zone, which can differ from the close's own by more than a day. */
 static void add_declared(const struct policy_calendar *c, const struct policy_close *close,
                          int64_t day, int64_t max, json_t *periods)
 {

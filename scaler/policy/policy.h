@@ -39,9 +39,11 @@ enum {
 	POLICY_LASTING_SERVICES = 10, /* service times, which a random queue rarely outlasts */
 	POLICY_THINK_SERVICES = 2,    /* the assumed think time, in service times */
 	POLICY_FEW_NODES = 6,         /* a crowd may get so many more, whatever the pool's size */
-	POLICY_CONTENDED_NODES = 4,   /* Contention may order so many more, likewise. */
-	POLICY_SHARING_TASKS = 3,     /* Processor sharing at 75% has so many tasks on a node. */
-	POLICY_CROWDED = 4,           /* Random peaks rarely have so many times that. */
+	/* Contention may add this many nodes, whatever the pool's size. */
+	POLICY_CONTENDED_NODES = 4,
+	/* The tasks on a node under processor sharing at 75% utilization. */
+	POLICY_SHARING_TASKS = 3,
+	POLICY_CROWDED = 4, /* Random peaks rarely reach this multiple of the accepted tasks. */
 
 	POLICY_WARM_UP_PERIODS = 4, /* of the average, in which a new pool gets faster */
 	POLICY_ROUNDS = 4,          /* service times of waiting that show a backlog */
@@ -62,11 +64,13 @@ enum {
 #define POLICY_SLOTS_SHORT 0.9
 #define POLICY_SLOTS_LONG 0.7
 #define POLICY_LONG_TARGETS 3.0
-#define POLICY_CONTENDED 0.9  /* Large queries wait for CPUs that are this busy. */
-#define POLICY_SATURATED 0.95 /* of the CPUs: small queries need a node even without a queue */
-#define POLICY_FREE_SLOTS 1.5 /* at least, which matters to pools of a few slots */
-#define POLICY_WARMING 0.6    /* of the nodes: warm-up explains no deeper fall within a period */
-#define POLICY_QUIET 0.6 /* of the slots: with fewer busy on average, a long queue is a burst */
+#define POLICY_CONTENDED 0.9 /* Large queries wait for CPUs that are this busy. */
+/* At this CPU utilization, small queries need another node even without a queue. */
+#define POLICY_SATURATED 0.95
+/* The minimum of free slots, which matters to pools of a few slots. */
+#define POLICY_FREE_SLOTS 1.5
+#define POLICY_WARMING 0.6 /* of the nodes: warm-up explains no deeper fall within a period */
+#define POLICY_QUIET 0.6   /* of the slots: with fewer busy on average, a long queue is a burst */
 #define POLICY_IN_USE \
 	0.25            /* of the needed slots: with fewer busy on average, no spare node stays */
 #define POLICY_LULL 0.6 /* of the nodes that are ordered: what is more than that is no lull */
@@ -91,17 +95,18 @@ struct policy_state { /* zeroed before the first step */
 	int64_t waiting_milli; /* thousandths of waiting slots, smoothed; -1: not looked at yet */
 	int64_t recent_milli;  /* their last peak, which fades within a beat */
 	int64_t busy_milli;    /* thousandths of busy slots, smoothed */
-	int64_t work_micro;    /* millionths of nodes that the work fills, smoothed */
-	int64_t doubt_micro;   /* the same of busy nodes whose work is unknown */
-	int64_t above_ms;      /* since when the work has called for more nodes; 0: it does not */
-	int64_t arrivals;      /* of the snapshot at that time */
-	bool sees_work;        /* This FE has reported work, so a missing figure is a fault. */
-	int64_t missed_ms;     /* when nodes were ordered soon after one was taken; 0: never */
-	int64_t needed_ms;     /* when the window last needed all nodes that are kept */
-	int64_t slots;         /* of the last snapshot */
-	int64_t grown_ms;      /* when those last grew; 0: never */
-	int64_t empty_ms;      /* when there last were none; 0: never */
-	int64_t late_ms;       /* when a backlog last missed the target; 0: never */
+	int64_t work_micro; /* The smoothed number of nodes that the work fills, in millionths. */
+	/* The smoothed number of busy nodes whose work is unknown, in millionths. */
+	int64_t doubt_micro;
+	int64_t above_ms;   /* The time since which the work has called for more nodes, or 0. */
+	int64_t arrivals;   /* The snapshot's arrival count at above_ms. */
+	bool sees_work;     /* This FE has reported work, so a missing figure is a fault. */
+	int64_t missed_ms;  /* when nodes were ordered soon after one was taken; 0: never */
+	int64_t needed_ms;  /* when the window last needed all nodes that are kept */
+	int64_t slots;      /* of the last snapshot */
+	int64_t grown_ms;   /* when those last grew; 0: never */
+	int64_t empty_ms;   /* when there last were none; 0: never */
+	int64_t late_ms;    /* when a backlog last missed the target; 0: never */
 	int64_t cold_milli; /* thousandths of nodes for each second of service time, on cold nodes */
 	int64_t overload_ms; /* for how long the BEs have been too few */
 	int64_t need; /* measured in the last snapshot, without orders and forecasts: what a history keeps */

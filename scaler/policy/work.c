@@ -7,13 +7,14 @@ static double average(int64_t *micro, double nodes, const struct demand *d)
 	return smooth(micro, 1000 * nodes, d->passed_s, d->average_s) / 1000;
 }
 
-/* 0 up to `from`, 1 from `to` on. */
+/* Returns 0 up to `from` and 1 from `to` on, and is linear between them. */
 static double ramp(double x, double from, double to)
 {
 	return fmin(1, fmax(0, (x - from) / (to - from)));
 }
 
-/* 0: queries use no more than their slots' share of the CPUs, so they do not slow each other and an overload shows as a queue. */
+/* Returns 0 if queries use no more than their slots' share of the CPUs. They then do not slow each other, and an overload shows as a
+ * queue. */
 static double largeness(const struct policy_state *s, const struct demand *d, double work)
 {
 	const double slots = (double)s->busy_milli / 1000 / (double)d->node_slots;
@@ -59,7 +60,7 @@ static void set_targets(const struct source_limits *l, const struct source_snaps
 		d->target = fmax(d->target, POLICY_TARGET_LONG);
 }
 
-/* The nodes that the reported work fills now. StarRocks divides its figure by the host's CPUs. */
+/* Returns the nodes that the reported work fills now. StarRocks divides its value by the host's CPUs. */
 static double filled(const struct source_limits *l, const struct source_snapshot *snap)
 {
 	if (snap->measured <= 0 || snap->capacity_milli <= 0)
@@ -94,7 +95,7 @@ static bool is_above_for(const struct policy_state *s, int64_t now, double secon
 	return s->above_ms && (double)(now - s->above_ms) >= 1000 * seconds;
 }
 
-/* Whether the FE has counted no new query since the work exceeded its target. */
+/* Returns true if the FE has counted no new query since the work exceeded its target. */
 static bool none_arrived(const struct source_snapshot *snap, const struct policy_state *s)
 {
 	return snap->arrivals && snap->arrivals == s->arrivals;

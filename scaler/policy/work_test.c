@@ -246,7 +246,7 @@ static void busy_starrocks_cns_leave_only_through_a_long_enough_exit(void **stat
 	}
 }
 
-/* They may wait for storage, which StarRocks does not report. */
+/* The queries may wait for storage, which StarRocks does not report. */
 static void queries_that_wait_in_starrocks_add_cns_at_any_cpu_use(void **state)
 {
 	(void)state;

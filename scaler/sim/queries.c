@@ -24,7 +24,7 @@ static void plan(struct sim_world *w, uint32_t q)
 	w->queries[q].slots = (uint8_t)MIN(w->trace->v[q].slots, most);
 }
 
-/* In core milliseconds. */
+/* Returns the query's work in core milliseconds. */
 static int64_t work_of(const struct sim_arrival *a)
 {
 	return a->cpu_ms ? a->cpu_ms : a->service_ms * a->slots;
@@ -213,7 +213,7 @@ static void borrow(struct sim_world *w)
 	}
 }
 
-/* The slots that the query gets now; 0: it waits. */
+/* Returns the slots that the query gets now, or 0 if it must wait. */
 static int64_t grant(const struct sim_world *w, uint32_t q)
 {
 	int64_t ready = 0, open = 0, free_slots = 0;

@@ -11,10 +11,10 @@
 enum {
 	DAY_MS = 86400000,
 	HOUR_MS = 3600000,
-	POLL_MS = 2000,   /* A year has 16 million decisions even so. */
+	POLL_MS = 2000,   /* Even at this interval, a year has 16 million decisions. */
 	CN_WORK_MS = 500, /* A query uses one CN for each such share of its CPU time. */
 	FORGET_AT = 4096, /* queries */
-	BINS = 2600,      /* Each is 1% wider than the last, which covers years. */
+	BINS = 2600,      /* Each bin is 1% wider than the previous one, so the bins cover years. */
 	BINS_PER_LOG = 100,
 	COUNTED = SIM_KILLED + 1, /* a query's state once it is in the figures */
 };
@@ -24,7 +24,7 @@ struct sim_replay {
 	struct sim_scaling *scaling;
 	struct sim_decider decider;
 	int64_t logged_nodes, logged_width;
-	VEC(int64_t) logged_ends; /* of the queries that were running in the log */
+	VEC(int64_t) logged_ends; /* The logged end times of the queries that were running. */
 	size_t forget_at;
 	size_t responses[BINS], counted;
 	double response_ms, waited_ms;
@@ -151,7 +151,8 @@ static int64_t width_of(const struct sim_replay *r, int64_t cpu_ms, int64_t dura
 	return MIN(width, (int64_t)ceil(used / sim_work_threads(&r->w.cfg.work, cores)));
 }
 
-/* The logged duration, less the time that the query computed: on its own threads, or on its share of a contended pool. */
+/* The arrival's service time is the logged duration, less the time that the query computed on its own threads or on its share of a
+ * contended pool. */
 static struct sim_arrival arrival_of(struct sim_replay *r, struct sim_logged q)
 {
 	const int64_t cpu_ms = MIN(MAX(q.cpu_ms, 1), INT32_MAX);

@@ -16,41 +16,44 @@ struct sim_replay_config {
 	 * calendar, and `real_ms` is the real time of time 0. */
 	struct sim_scaler_config scaler;
 	struct sim_machines machines;
-	int64_t logged_nodes; /* The log was written on so many CNs of the same size. */
+	/* The number of CNs, of the same size, on which the log was written. */
+	int64_t logged_nodes;
 };
-/* Roost's policy with its defaults, on 1 to 20 CNs of 16 cores that are never reclaimed. */
+/* Returns Roost's policy with its defaults, on 1 to 20 CNs of 16 cores that are never reclaimed. */
 struct sim_replay_config sim_replay_defaults(void);
 
 struct sim_logged {
-	int64_t start_ms;    /* its arrival, since time 0 */
-	int64_t duration_ms; /* without its wait in the queue */
+	int64_t start_ms;    /* The query's arrival, relative to time 0. */
+	int64_t duration_ms; /* The query's duration, excluding its wait in the queue. */
 	int64_t cpu_ms;
 };
 
 struct sim_replay_figures {
-	double node_hours; /* of machines, from launch to end */
+	double node_hours; /* The hours of all machines, from launch to end. */
 	double pod_hours;
 	int64_t most_nodes;
-	size_t finished, killed; /* queries; StarRocks kills those of a CN that leaves */
-	double response_p50_s, response_p95_s; /* within 1% */
+	/* The numbers of finished and killed queries. StarRocks kills the queries of a CN that leaves. */
+	size_t finished, killed;
+	double response_p50_s, response_p95_s; /* The percentiles are accurate to 1%. */
 	double response_mean_s, waited_hours;
-	const struct sim_sample
-		*samples; /* SIM_SAMPLE_MS apart, from time 0; valid until the next call */
+	/* The samples are SIM_SAMPLE_MS apart, start at time 0, and are valid until the next call. */
+	const struct sim_sample *samples;
 	size_t n_samples;
 };
 
 struct sim_replay;
-/* -EINVAL: the pool's limits or its CNs' size are out of range. */
+/* Returns -EINVAL if the pool's limits or its CNs' size are out of range. */
 int sim_replay_new(const struct sim_replay_config *c, struct sim_replay **ret, struct err *err);
 void sim_replay_free(struct sim_replay *r);
-/* The next queries were logged on a pool of so many CNs, and each used `width` of them; 0 means unknown. */
+/* Declares that the next queries were logged on a pool of `nodes` CNs, and that each used `width` of them (0 if unknown). */
 void sim_replay_set_logged_nodes(struct sim_replay *r, int64_t nodes, int64_t width);
-/* Queries come in the order of their starts; one that is late arrives now. -E2BIG: a limit is exceeded, which `err` names. */
+/* Adds a query. Queries come in the order of their starts, and a late one arrives now. Returns -E2BIG if a limit is exceeded, which
+ * `err` names. */
 int sim_replay_add(struct sim_replay *r, struct sim_logged query, struct err *err);
 int sim_replay_advance(struct sim_replay *r, int64_t until_ms, struct err *err);
-/* Runs until all queries have ended. -E2BIG: some still wait SIM_DRAIN_LIMIT_MS later. */
+/* Runs until all queries have ended. Returns -E2BIG if some are still waiting after SIM_DRAIN_LIMIT_MS. */
 int sim_replay_drain(struct sim_replay *r, struct err *err);
-/* Up to now, with the queries that have ended. */
+/* Returns the results so far, which include only the queries that have ended. */
 struct sim_replay_figures sim_replay_figures(struct sim_replay *r);
 
 DEFINE_CLEANUP(struct sim_replay, sim_replay_free)

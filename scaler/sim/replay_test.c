@@ -23,7 +23,7 @@ static struct sim_replay_config fixed(int64_t nodes)
 	return c;
 }
 
-/* Of so many queries at once, each of 320 CPU seconds and no fixed time. */
+/* Returns the results of n simultaneous queries, each with 320 CPU seconds and no fixed time. */
 static struct sim_replay_figures reports(struct sim_replay_config c, int n)
 {
 	_cleanup_(sim_replay_freep) struct sim_replay *r = NULL;

@@ -24,13 +24,15 @@ const char *sim_scaler_name(enum sim_scaler s); /* NULL past the end */
 struct sim_scaler_config {
 	enum sim_engine engine;
 	bool drained; /* The baselines' CNs drain too, as on Roost's engine under its operator. */
-	int64_t graceful_exit_ms; /* of StarRocks' CNs, so that ours removes busy ones; 0: their default */
-	int64_t poll_ms;          /* ours: between snapshots, up to 3,000; 0: as the source */
+	/* The graceful exit time of StarRocks' CNs, which lets Roost's policy remove busy ones; 0 selects their default. */
+	int64_t graceful_exit_ms;
+	/* The time between the snapshots of Roost's policy, up to 3,000; 0 selects the source's interval. */
+	int64_t poll_ms;
 	int64_t min, max, slots;
 	double wait_target_s;
 	int64_t window_ms;
 	int64_t headroom;
-	int64_t target_pct; /* These three are as in source_limits. */
+	int64_t target_pct; /* This field and the next two are as in source_limits. */
 	bool caps_work;
 	int64_t work_max;
 	int64_t spare; /* ours: placeholder pods */

@@ -30,9 +30,11 @@ enum {
 
 struct sim_arrival {
 	int64_t at_ms;
-	int64_t service_ms; /* with cpu_ms: the time that no further CN shortens */
-	int32_t slots;      /* with cpu_ms: the most CNs that it uses */
-	int32_t cpu_ms;     /* work that its CNs share; 0: it uses one core for each slot */
+	/* If cpu_ms is set, this is the part of the duration that more CNs do not shorten. */
+	int64_t service_ms;
+	int32_t slots; /* If cpu_ms is set, this is the most CNs that the query uses. */
+	/* The CPU work that the query's CNs share. With 0, the query uses one core for each slot. */
+	int32_t cpu_ms;
 };
 
 struct sim_users {           /* closed loop */
@@ -45,9 +47,9 @@ struct sim_users {           /* closed loop */
 	bool reconnect;      /* a new session for each query */
 	double stay_s;       /* from SIM_USERS_FROM_S until they leave; 0: never */
 	int64_t remain;      /* those who do not leave */
-	double away_s;       /* The others return after this time; 0: never. */
+	double away_s;       /* The users who leave return after this time, or never if it is 0. */
 	double cpu_s;    /* The mean CPU work of a query, lognormal; report_s is then constant. */
-	int64_t width;   /* Such a query uses at most so many CNs; 0: all. */
+	int64_t width;   /* The most CNs that a query with CPU work uses, or 0 for all. */
 	double ramp_s;   /* they arrive within this time, from SIM_USERS_FROM_S on */
 	double think_s;  /* mean; exponential */
 	double report_s; /* mean service time; lognormal */

@@ -21,7 +21,7 @@ double sim_work_slowness(const struct sim_world *w, const struct sim_pod *p)
 	return left_s > 0 ? 1 + ((w->cfg.cold - 1) * left_s / w->cfg.warm_s) : 1;
 }
 
-/* The cores that each task gets. */
+/* Returns the cores that each task gets. */
 static double task_rate(const struct sim_world *w, const struct sim_pod *p)
 {
 	const double cores = sim_world_cores(w);

@@ -39,11 +39,12 @@ enum sim_engine {
 
 /* How a query's CPU work runs. Zero is the ideal case for each field. */
 struct sim_work {
-	double cores;   /* of a pod; 0: one for each slot */
-	double threads; /* One query uses at most so many cores of a pod; 0: half, at least one. */
-	double serial;  /* This share of the work takes its full time on any pool. */
+	double cores; /* The cores of a pod, or 0 for one core per slot. */
+	/* The most cores of a pod that one query uses. 0 means half of them, and at least one. */
+	double threads;
+	double serial;     /* This share of the work takes its full time on any pool. */
 	double repeated_s; /* Each of a query's pods adds this CPU time. */
-	double storage;    /* A thread waits so many seconds for storage in each second of work. */
+	double storage;    /* The seconds that a thread waits for storage per second of work. */
 };
 
 /* What belongs to the way a pool is run, whoever decides on its size. */
@@ -84,7 +85,7 @@ struct sim_query {
 	int64_t held_ms; /* its wait for a pooled connection, before it arrived */
 	uint16_t attempt;
 	uint8_t state;
-	uint8_t slots; /* that it asks for or holds */
+	uint8_t slots; /* The slots that the query requests or holds. */
 };
 
 enum sim_pod_state {
@@ -95,7 +96,7 @@ enum sim_pod_state {
 	SIM_POD_LEAVING
 };
 struct sim_task {
-	double end_ms; /* It ends when its pod's served_ms is this high. */
+	double end_ms; /* The task ends when its pod's served_ms reaches this value. */
 	uint32_t query;
 };
 struct sim_pod {
@@ -107,16 +108,16 @@ struct sim_pod {
 	int64_t work_ms; /* done there: warms the cache */
 	bool used;
 	bool replaced;  /* it serves through a spot notice, outside the replica count */
-	int64_t single; /* slots of queries without CPU work, each of which uses a core */
-	VEC(struct sim_task) tasks; /* The first to end is the last. */
-	uint32_t timer;             /* It identifies the pending SIM_EV_TASK. */
-	/* These count up to cpu_at_ms. */
+	int64_t single; /* The slots of queries without CPU work. Each slot uses a core. */
+	VEC(struct sim_task) tasks; /* The tasks, ordered so that the last one ends first. */
+	uint32_t timer;             /* The ID of the pending SIM_EV_TASK. */
+	/* The next three counters are current as of cpu_at_ms. */
 	double served_ms; /* the CPU time of a task that was always there */
-	double cpu_ms;    /* of all cores */
-	double load_ms;   /* the same with the waits for storage, up to the capacity */
+	double cpu_ms;    /* The CPU time of all cores. */
+	double load_ms;   /* The CPU time plus the waits for storage, up to the capacity. */
 	int64_t cpu_at_ms;
-	double reported_ms,
-		work_milli; /* its counter at its last heartbeat, and the rate before that */
+	/* The pod's work counter at its last heartbeat, and the work rate before that. */
+	double reported_ms, work_milli;
 	int64_t reported_at_ms;
 	int64_t created_ms, ready_ms;
 };
@@ -198,7 +199,7 @@ void sim_world_init(struct sim_world *w, const struct sim_pool *pool,
 void sim_world_release(struct sim_world *w);
 /* Until every query has ended, or SIM_DRAIN_LIMIT_MS after the last arrival. */
 void sim_world_run(struct sim_world *w, const struct sim_decider *d);
-/* For a run in parts: handles the events up to that time. */
+/* Handles the events up to until_ms, for a run that proceeds in steps. */
 void sim_world_advance(struct sim_world *w, const struct sim_decider *d, int64_t until_ms);
 
 /* Orders a number of pods; counts changes and reversals of direction. */
@@ -207,9 +208,10 @@ void sim_world_scale(struct sim_world *w, int64_t replicas);
 void sim_world_snapshot(struct sim_world *w, struct source_snapshot *ret);
 int64_t sim_world_ready(const struct sim_world *w);
 int64_t sim_world_oldest_ms(const struct sim_world *w); /* the longest wait in the queue */
-double sim_world_pod_hours(const struct sim_world *w);  /* from creation to end, or to now */
-double sim_world_cores(const struct sim_world *w);      /* of a pod */
-/* The CPU time of a pod up to now. */
+/* Returns the hours of all pods, from their creation to their end or to now. */
+double sim_world_pod_hours(const struct sim_world *w);
+double sim_world_cores(const struct sim_world *w); /* of a pod */
+/* Returns the CPU time of a pod up to now. */
 double sim_world_cpu_ms(struct sim_world *w, struct sim_pod *p);
 
 #endif

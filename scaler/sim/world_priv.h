@@ -37,7 +37,7 @@ struct sim_run {
 	uint16_t pod[SIM_PLACES_MAX];
 	uint16_t slots[SIM_PLACES_MAX];
 	int64_t begun_ms;
-	int32_t tasks; /* with CPU work left */
+	int32_t tasks; /* The number of tasks that have CPU work left. */
 };
 
 void sim_heap_push(struct sim_world *w, int64_t at_ms, enum sim_event_kind kind, uint32_t a,
@@ -54,7 +54,8 @@ void sim_queries_left(struct sim_world *w);
 void sim_queries_lose(struct sim_world *w, uint32_t pod);
 
 /* work.c */
-double sim_work_threads(const struct sim_work *work, double cores); /* of one query on a pod */
+/* Returns the threads that one query uses on a pod. */
+double sim_work_threads(const struct sim_work *work, double cores);
 /* Gives each pod of the run its share of the query's work, times that pod's slowness. */
 void sim_work_start(struct sim_world *w, struct sim_run *r);
 void sim_work_cancel(struct sim_world *w, const struct sim_run *r);

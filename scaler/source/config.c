@@ -15,7 +15,7 @@ enum {
 	CONFIG_MAX = 4 * 1024 * 1024,
 	SECONDS_MAX = 86400,
 	NAME_MAX_ = 253,
-	POD_GRACE_S = 120, /* the operator's default */
+	POD_GRACE_S = 120, /* The operator's default grace period. */
 	FE_HTTP_PORT = 8030,
 	FE_QUERY_PORT = 9030
 };
@@ -441,7 +441,7 @@ static int take_way_in(const json_t *cr, const char *dns_suffix, struct source_t
 	return take_tls(cr, service, &t->login, err);
 }
 
-/* In whole CPUs, rounded up; 0: none or invalid. */
+/* Returns the quantity in whole CPUs, rounded up, or 0 if it is absent or invalid. */
 static int64_t cpus_at(const json_t *spec, const char *path)
 {
 	const json_t *v = data_get(spec, path);
@@ -455,7 +455,7 @@ static int64_t cpus_at(const json_t *spec, const char *path)
 	return n >= 1 && n <= (double)SOURCE_CORES_MAX ? (int64_t)n : 0;
 }
 
-/* What the pods' spec says about the pool. Without a CPU limit, a CN has its host's CPUs, which are at least its request. */
+/* Derives the pool's limits from the pods' spec. Without a CPU limit, a CN has its host's CPUs, which are at least its request. */
 static void take_pods(const json_t *spec, struct source_limits *l)
 {
 	const int64_t limit = cpus_at(spec, "limits.cpu"), request = cpus_at(spec, "requests.cpu");

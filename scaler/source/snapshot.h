@@ -17,7 +17,7 @@ enum {
 	SOURCE_BODY_MAX = 4 * 1024 * 1024,
 	SOURCE_NODES_MAX = 10000,
 	SOURCE_COUNT_MAX = 1000000000,
-	SOURCE_CORES_MAX = 4096, /* of a node */
+	SOURCE_CORES_MAX = 4096, /* The most cores of a node. */
 };
 
 struct source_snapshot {
@@ -26,7 +26,7 @@ struct source_snapshot {
 	int64_t pending;     /* queries that wait */
 	int64_t running;     /* queries that run */
 	int64_t slots_asked; /* of waiting and running queries, on compute nodes */
-	int64_t arrivals;    /* queries since the FE began; 0: unknown */
+	int64_t arrivals;    /* The number of queries since the FE started, or 0 if unknown. */
 	double oldest_wait_s;
 	/* These queries wait for a concurrency limit, which no node relieves. They are reported, but the figures above omit them. */
 	struct {
@@ -40,20 +40,21 @@ struct source_snapshot {
 	int64_t expected_think_ms, answered_ms;
 	int64_t queued_ms; /* the slot time that the waiting queries will take */
 	/* Compute nodes that are alive. */
-	int64_t nodes;           /* not draining */
-	int64_t draining;        /* leaving */
-	int64_t blacklisted;     /* of those: it keeps its replica, but cannot work */
-	int64_t idle_nodes;      /* not draining, nothing runs there */
-	int64_t tasks;           /* running on all of them */
-	int64_t slots;           /* of those not draining, together */
-	int64_t slots_of_a_node; /* the largest; without nodes that of an earlier one, or 0 */
-	int64_t busiest;         /* running on one of them: the most; of an FE of StarRocks' own */
+	int64_t nodes;       /* not draining */
+	int64_t draining;    /* leaving */
+	int64_t blacklisted; /* of those: it keeps its replica, but cannot work */
+	int64_t idle_nodes;  /* not draining, nothing runs there */
+	int64_t tasks;       /* running on all of them */
+	int64_t slots;       /* of those not draining, together */
+	/* The slots of the largest node. Without nodes, it is the value of an earlier node, or 0. */
+	int64_t slots_of_a_node;
+	int64_t busiest; /* running on one of them: the most; of an FE of StarRocks' own */
 	/* Work is in millicores. StarRocks' figure is a lower bound, unless a CN has all CPUs of its host. */
-	int64_t work_milli;     /* of all nodes that report it, in about the last second */
-	int64_t measured;       /* Of the nodes that are not draining, so many report it. */
-	int64_t capacity_milli; /* of those, together */
-	int64_t unmeasured;     /* So many others run something. */
-	bool reports_work;      /* Some node has a figure, if only an absurd one. */
+	int64_t work_milli; /* The work of all nodes that report it, in about the last second. */
+	int64_t measured;   /* The number of nodes that report work and are not draining. */
+	int64_t capacity_milli; /* The total capacity of the measured nodes. */
+	int64_t unmeasured;     /* The number of other nodes that are busy. */
+	bool reports_work;      /* True if any node reports work, even an implausible value. */
 	bool sees_sessions;     /* the FE reports think_ms once a session asks again */
 	bool unqueued; /* queries never wait there: an empty queue says nothing, those that run are all that is known */
 	bool overcommits; /* the FE may run more queries than there are slots, as that of StarRocks does */

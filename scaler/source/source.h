@@ -18,7 +18,7 @@
 #include "scaler/source/snapshot.h"
 
 enum {
-	SOURCE_ASSUMED_SLOTS = 16, /* of a CN, while nothing shows its size */
+	SOURCE_ASSUMED_SLOTS = 16, /* The slots assumed for a CN while its size is unknown. */
 	SOURCE_PERIOD_MS = 450,
 	SOURCE_PERIOD_MAX_MS = 800, /* with thousands of FEs */
 	SOURCE_CALLS_S = 12500,     /* from which on the period is longer */
@@ -39,13 +39,13 @@ struct source_limits { /* what the user wants of a pool */
 	int64_t scale_in_window_ms;
 	int64_t replicas;   /* as ordered before we began; -1: unknown */
 	int64_t headroom;   /* free slots, in square roots of the busy ones */
-	int64_t target_pct; /* The work is to use this share of the CPUs; 0: the default. */
+	int64_t target_pct; /* The target CPU utilization, or 0 for the default. */
 	bool caps_work;     /* Work raises the count no higher than work_max. */
 	int64_t work_max;
-	int64_t expected_slots; /* A CN has so many by its resources; 0: unknown. */
-	/* For StarRocks' own CNs; 0: unknown. */
-	int64_t host_cores;      /* Their CPU use is relative to these. */
-	int64_t graceful_exit_s; /* One that leaves gives its queries this time. */
+	int64_t expected_slots; /* The slots of a CN according to its resources, or 0 if unknown. */
+	/* The next two fields apply to StarRocks' own CNs, and are 0 if unknown. */
+	int64_t host_cores;      /* The host's cores, to which a CN's CPU use is relative. */
+	int64_t graceful_exit_s; /* The time that a leaving CN gives its queries. */
 };
 
 struct source_login { /* of an FE of StarRocks' own */

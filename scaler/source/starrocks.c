@@ -23,10 +23,11 @@ struct source_starrocks {
 	const _Atomic bool *stop; /* may be NULL */
 	bool queued;              /* what the FE said last, asked again when it is old */
 	struct deadline queued_by;
-	int64_t concurrency_limit;   /* read together with queued, as is the next */
-	struct mysqlc_result groups; /* empty unless their limits make queries wait */
-	int64_t backends;            /* alive; read together with queued */
-	int64_t clock_ahead_ms;      /* the FE's local time minus our monotonic clock */
+	int64_t concurrency_limit; /* This limit and `groups` are read together with `queued`. */
+	/* The resource groups; empty unless their limits make queries wait. */
+	struct mysqlc_result groups;
+	int64_t backends;       /* alive; read together with queued */
+	int64_t clock_ahead_ms; /* the FE's local time minus our monotonic clock */
 };
 
 int source_starrocks_new(const struct source_login *login, const struct http_tls *tls,

@@ -30,7 +30,7 @@ int source_starrocks_ask(struct source_starrocks *c, bool be, struct deadline by
  * Queue v2 grants a query slots on each of the workers. Only its share of one counts, or demand would grow with every node. */
 int source_starrocks_queries(const struct mysqlc_result *r, int64_t now_ms, int64_t workers,
                              struct source_snapshot *s, struct err *err);
-/* The value in the result of SHOW GLOBAL VARIABLES, or NULL. */
+/* Returns a variable's value from the result of SHOW GLOBAL VARIABLES, or NULL. */
 const char *source_starrocks_variable(const struct mysqlc_result *r, const char *name);
 /* Whether SELECTs are queued, by SHOW GLOBAL VARIABLES. */
 int source_starrocks_queued(const struct mysqlc_result *r, bool *ret, struct err *err);

@@ -12,7 +12,7 @@ static bool is_reached(int64_t limit, int64_t running)
 	return limit > 0 && running + MAX(1, limit / 4) >= limit;
 }
 
-/* group: NULL for all. */
+/* Counts the queries in that state and group, or in all groups if `group` is NULL. */
 static int64_t count(const struct mysqlc_result *queries, const char *state, const char *group)
 {
 	int64_t n = 0;

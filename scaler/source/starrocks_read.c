@@ -89,7 +89,8 @@ static bool lives_in(const struct mysqlc_result *r, size_t row, const char *hous
 	return strcmp(name, house ? house : SOURCE_DEFAULT_HOUSE) == 0;
 }
 
-/* "12.5 %" of the host's CPUs, which are at least the node's. Negative: there is no such figure. */
+/* Converts CpuUsedPct, such as "12.5 %", to millicores, or returns a negative value if it is missing. The percentage is of the host's
+ * CPUs, which are at least the node's. */
 static double work_milli(const struct mysqlc_result *r, size_t row, int64_t cores)
 {
 	struct str text = str_trim(str_of(mysqlc_cell(r, row, "CpuUsedPct")));

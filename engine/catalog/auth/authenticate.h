@@ -15,11 +15,11 @@ struct auth_credentials {
 	bool patient; /* the caller has a thread of its own */
 };
 
-/* Fails with -EACCES, -EAGAIN if the attempt is throttled, or -EBUSY if the signing keys or the directory are unavailable.
- * *ret_groups is the caller's, and stays NULL for a password. */
+/* Verifies a login. Fails with -EACCES, -EAGAIN if the attempt is throttled, or -EBUSY if the signing keys or the directory are unavailable.
+ * The caller owns *ret_groups, which stays NULL for a password. */
 int auth_verify_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                       json_t **ret_groups, struct err *err);
-/* The account that a name means, which need not exist yet; malloc'd. The names of external users match in any case. */
+/* Returns the malloc'd name of the account for a login name. The account need not exist yet. External users match in any case. */
 char *auth_account_called(struct meta *m, const char *name);
 bool auth_uses_jwt(struct meta *m, const char *user);
 /* By JWT or through a security integration. */

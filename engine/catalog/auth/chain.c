@@ -111,7 +111,7 @@ static int choose_account(struct attempt *a, struct str name, struct err *err)
 	               : err_set(err, -ENOENT, "the name is invalid or belongs to another account");
 }
 
-/* password: NULL after a token, and for EXECUTE AS. */
+/* `password` is NULL after a token login, and for EXECUTE AS. */
 static int ask_directory(struct attempt *a, const char *password, struct err *err)
 {
 	if (is_stalled(a->integration))

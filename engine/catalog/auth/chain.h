@@ -16,9 +16,9 @@ enum auth_chain_method {
 	AUTH_CHAIN_INSECURE,
 	AUTH_CHAIN_PASSWORD
 };
-/* The credential to ask this user for. AUTH_CHAIN_INSECURE: a password, which this connection must not carry. */
+/* Returns the kind of credential to request from the user. AUTH_CHAIN_INSECURE means a password that this connection must not carry. */
 enum auth_chain_method auth_chain_method(struct meta *m, const char *name, bool secure);
-/* As auth_verify_login(), which also checks the lock. */
+/* Verifies a login through the chain, as auth_verify_login() does. That function also checks the account lock. */
 int auth_chain_login(struct meta *m, const struct auth_credentials *c, char out[META_USER_MAX],
                      json_t **ret_groups, struct err *err);
 /* For EXECUTE AS: updates the user's groups and lock from the directory, or creates the account. A name that the chain does not know

@@ -183,7 +183,7 @@ static int find_user(struct auth_directory *d, const char *name, json_t **ret, s
 	return 0;
 }
 
-/* The groups that meet the condition; without one, all of them and their members. */
+/* Appends the groups that meet the condition. With a NULL condition, it appends all groups with their members. */
 static int search_groups(struct source *s, enum groups which, const char *condition,
                          json_t *entries, struct err *err)
 {

@@ -19,9 +19,9 @@ DEFINE_CLEANUP(struct auth_directory, auth_directory_free)
 /* The least value that the integration and its providers set for a property, or its default. */
 int64_t auth_directory_int(const struct auth_directory *d, const char *name);
 
-/* *ret: a PERSON, {name, dn?, entry?, groups:[name…]} or {denied: reason, absent?: whether no entry has the name}. */
+/* Looks up a user. *ret is a PERSON: {name, dn?, entry?, groups:[name…]} or {denied: reason, absent?: true if no entry has the name}. */
 int auth_directory_find(struct auth_directory *d, const char *name, json_t **ret, struct err *err);
-/* As auth_ldap_bind(). It must be the handle's last call. */
+/* Verifies the person's password as auth_ldap_bind() does. This call must be the handle's last. */
 int auth_directory_verify(struct auth_directory *d, const json_t *person, const char *password,
                           struct err *err);
 /* Runs a search in the directory of the integration and of each provider. */

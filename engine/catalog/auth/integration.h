@@ -27,9 +27,10 @@ const char *auth_integration_text(const json_t *properties, const char *prefix, 
 int64_t auth_integration_int(const json_t *properties, const char *name);
 /* The trimmed, non-empty items of a list; a new array. */
 json_t *auth_integration_list(const char *text, char separator);
-json_t *auth_integration_urls(const json_t *properties); /* a new [URL…] */
+/* Returns a new array of the LDAP server URLs. */
+json_t *auth_integration_urls(const json_t *properties);
 bool auth_integration_is_nested(const json_t *properties);
-/* As auth_jwt_settings(). */
+/* Returns the integration's JWT settings in *ret, as auth_jwt_settings() does. */
 int auth_integration_jwt(const json_t *properties, json_t **ret, struct err *err);
 /* Compiles ldap_user_search_attr. Its first group is the user's name in a member's value. */
 bool auth_integration_pattern(const char *text, regex_t *ret);

@@ -19,7 +19,8 @@ int auth_jwt_settings(struct str text, json_t **ret, struct err *err);
 
 /* The claims without any verification; NULL if it is not a token. */
 json_t *auth_jwt_peek(struct str token);
-/* *ret: {principal?, groups:[name…], iat?, exp, iss?, sub?, oid?}. A failure gives the reason, and never quotes the token. patient: as in jwks.h. */
+/* Verifies a token. *ret is {principal?, groups:[name…], iat?, exp, iss?, sub?, oid?}. An error gives the reason, and never quotes the token.
+ * jwks.h describes `patient`. */
 int auth_jwt_verify(const json_t *settings, struct str token, bool patient, json_t **ret,
                     struct err *err);
 

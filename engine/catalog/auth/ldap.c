@@ -23,7 +23,7 @@ enum { PAGE_ENTRIES = 500, PAGE_SHRINK = 5, PAGES_MAX = 100000 };
 struct auth_ldap {
 	LDAP *ld;
 	int fd;           /* the library has a duplicate */
-	int page_entries; /* 0: the server refuses paging */
+	int page_entries; /* The page size, or 0 if the server rejects paging. */
 	int64_t read_ms;
 	struct deadline by;
 	_Atomic int64_t call_ends_ms; /* 0 between calls */
@@ -262,7 +262,8 @@ static int add_entry(LDAP *ld, LDAPMessage *entry, const char *const *attributes
 struct pages {
 	json_t *entries;
 	size_t bytes;
-	struct berval cookie; /* empty before the first page and after the last */
+	/* The paging cookie, which is empty before the first page and after the last. */
+	struct berval cookie;
 };
 
 static void pages_release(struct pages *p)

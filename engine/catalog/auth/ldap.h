@@ -20,7 +20,7 @@ struct auth_ldap_config {
 struct auth_ldap;
 
 bool auth_ldap_is_url(const char *url);
-/* url: ldaps://, or ldap:// with StartTLS. */
+/* Connects to an ldaps:// URL, or to an ldap:// URL with StartTLS. */
 int auth_ldap_open(const char *url, const struct auth_ldap_config *config, struct auth_ldap **ret,
                    struct err *err);
 void auth_ldap_close(struct auth_ldap *c);

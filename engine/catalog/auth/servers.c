@@ -70,7 +70,7 @@ static int connect_best(struct auth_servers *s, struct err *err)
 	return auth_ldap_open(url_at(s, s->current), &s->config, &s->ldap, err);
 }
 
-/* Whether another server gets the request. A request that a working server has refused would fail on its replicas too. */
+/* Returns whether another server gets the request. A request that a working server has rejected would fail on its replicas too. */
 static bool fails_over(struct auth_servers *s, int rc, const struct err *err)
 {
 	if (rc >= 0 || (s->ldap && rc == -EPROTO))

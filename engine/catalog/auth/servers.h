@@ -8,11 +8,11 @@
 
 struct auth_servers;
 
-/* urls: [URL…], stolen. The strings of config are borrowed. */
+/* Creates a handle, and steals the array of URLs. The strings of config are borrowed. */
 struct auth_servers *auth_servers_new(json_t *urls, const struct auth_ldap_config *config);
 void auth_servers_free(struct auth_servers *s);
 
-/* As in ldap.h. A failure is that of the last server, and the handle can then only be freed. */
+/* These functions add failover to those of ldap.h. After a failure, err has the last server's error, and the handle can only be freed. */
 int auth_servers_search(struct auth_servers *s, const struct auth_ldap_search *q, json_t *entries,
                         struct err *err);
 int auth_servers_bind(struct auth_servers *s, const char *dn, const char *password,

@@ -7,6 +7,6 @@
 
 /* Fails with -EPERM if the account is bound to another subject. */
 int auth_subject_check(struct meta *m, const char *user, const json_t *claims, struct err *err);
-/* The same, and records a first subject. While the catalog cannot be written, a later login records it.
- * Fails with -EAGAIN after repeated conflicts. */
+/* Checks the subject, and records it if the account has none. If the catalog cannot be written, a later login records it. Fails with -EAGAIN
+ * after repeated conflicts. */
 int auth_subject_bind(struct meta *m, const char *user, const json_t *claims, struct err *err);

@@ -33,7 +33,7 @@ struct address {
 	int64_t refilled_ms; /* the time at which all spare turns are available again */
 	int64_t passed_ms;   /* the time at which a right password last returned a turn */
 	int running;
-	int waiting; /* for a regular turn */
+	int waiting; /* The number of callers that wait for a regular turn. */
 	int urgent;  /* callers that are not patient, and get the next spare turns */
 };
 
@@ -77,7 +77,7 @@ static struct account *account_of(const struct auth_turn *t)
 	return entry_of(&accounts, key, sizeof(struct account));
 }
 
-/* Adds no entry: refused attempts have no rate limit, so their names would evict the trusted accounts. */
+/* This lookup adds no entry: rejected attempts have no rate limit, so their names would evict the trusted accounts. */
 static const struct account *peek_account(const struct auth_turn *t)
 {
 	static const struct account unknown;
@@ -106,7 +106,7 @@ static bool may_borrow(const struct account *who, int64_t now)
 	return recent(&who->failures, now) < ACCOUNT_TRIES;
 }
 
-/* When the account's next attempt can run, if so many running attempts fail first. */
+/* Returns the time at which the account's next attempt can run, if `failing` running attempts fail first. */
 static int64_t due_ms(const struct address *from, const struct account *who, int64_t failing,
                       int64_t now)
 {

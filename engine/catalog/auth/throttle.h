@@ -14,16 +14,16 @@
 #include "lib/base/err.h"
 
 struct auth_turn {
-	const char *name, *address; /* borrowed */
-	bool held;                  /* set by auth_turn_begin() */
+	const char *name, *address; /* Both strings are borrowed. */
+	bool held;                  /* True if auth_turn_begin() has taken a turn. */
 };
 enum auth_outcome { AUTH_RIGHT, AUTH_WRONG, AUTH_UNDECIDED };
 
-/* Must succeed before a client can learn whether its password is right; otherwise -EAGAIN. A patient caller has a thread of its own,
- * and waits up to ten seconds for a turn. Others wait three, only for attempts that are running, and ahead of patient callers. Unless
- * the account has failed twice, each right password ahead of it restarts that time, up to six times its length in all. */
+/* Takes a turn, or fails with -EAGAIN. A client must not learn whether its password is right before this call succeeds. A patient caller has a
+ * thread of its own, and waits up to ten seconds for a turn. Others wait three, only for attempts that are running, and ahead of patient
+ * callers. Unless the account has failed twice, each right password ahead of it restarts that time, up to six times its length in all. */
 int auth_turn_begin(struct auth_turn *t, bool patient, struct err *err);
-/* Must follow a successful auth_turn_begin(). Without one, it only counts the outcome. */
+/* Records the outcome, and releases the turn if one is held. This call must follow each successful auth_turn_begin(). */
 void auth_turn_end(const struct auth_turn *t, enum auth_outcome outcome);
-/* Whether the account's attempts from this address are throttled now. */
+/* Returns whether the account's attempts from this address are throttled now. */
 bool auth_turn_is_needed(const struct auth_turn *t);

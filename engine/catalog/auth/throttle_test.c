@@ -15,7 +15,7 @@ enum { FREE_TRIES = 5, SPARE_TURNS = 5, TURN_MS = 500, THREADS = 16, RUN_MS = 12
 enum { MANY_NAMES = 30000 }; /* more than the throttle remembers */
 enum { COLLEAGUES = 50, SLOW_CHECK_MS = 400 };
 
-/* Whether the password was checked. */
+/* Returns whether the password was checked. */
 static bool attempt(const char *name, const char *address, enum auth_outcome outcome)
 {
 	struct auth_turn turn = { .name = name, .address = address };

@@ -1,6 +1,6 @@
 #include "engine/catalog/lake/descriptions.h"
 
-enum { OBJECT_BYTES = 1300 }; /* about, without its texts */
+enum { OBJECT_BYTES = 1300 }; /* The approximate size of a description without its strings. */
 
 struct lake_descriptions {
 	atomic_size_t bytes;

@@ -9,8 +9,8 @@ enum {
 	PATH_BYTES_MAX = 8 * S3_KEY_MAX,
 	OUTSIDE_MAX = 500, /* Each task carries an identity for each such partition. */
 	TOGETHER_MIN = 100,
-	FILES_PER_PARTITION =
-		32, /* With more, parallel listings end sooner than the pages of one. */
+	/* With more files per partition, parallel listings finish sooner than one paged listing. */
+	FILES_PER_PARTITION = 32,
 	TOGETHER_FILES_MAX = 200 * 1000
 };
 
@@ -111,7 +111,7 @@ void lake_add_partition_keys(const struct lake_table *t, const json_t *jobs)
 		json_object_set(json_object_get(t->m->s3, "identity"), "others", others);
 }
 
-/* It is empty unless a listing of it finds the same files as those of the partitions. */
+/* Returns the partitions' common directory, or an empty string if listing it might find other files than listing each partition. */
 static struct str common_directory(const json_t *partitions)
 {
 	struct str common = str_of(data_text(partitions, "0.storage.location")), bucket, key;

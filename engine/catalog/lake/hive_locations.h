@@ -6,7 +6,7 @@
 
 struct lake_location {
 	const char *path;
-	size_t levels; /* as for metastore_files() */
+	size_t levels; /* The number of levels of partition directories. */
 	bool may_be_file;
 };
 /* Fills the empty list as metastore_files() does. A location without files is tried in the spellings that writers give it. */
@@ -16,7 +16,7 @@ int lake_list_location(struct metastore *m, struct lake_location at, json_t *fil
 int lake_location_jobs(const struct lake_table *t, const json_t *partitions, bool projected,
                        json_t *jobs);
 int lake_list_job(struct metastore *m, const json_t *job, json_t *files);
-/* Adds the credentials of those jobs to the table's, for the workers. */
+/* Adds the credentials of the listing jobs to the table's credentials, for the workers. */
 void lake_add_partition_keys(const struct lake_table *t, const json_t *jobs);
 /* Gives all projected PARTITIONs their "files" if one listing of their common directory is cheaper, or else none. */
 int lake_list_together(const struct lake_table *t, json_t *partitions);

@@ -193,7 +193,7 @@ static bool date_bound(struct str text, struct str format, int64_t *ret)
 	return calendar_parse(format, buf_str(&out), ret);
 }
 
-/* Whether a later time never prints as a smaller text. */
+/* Returns whether a later time never prints as a smaller string in this format. */
 static bool sorts_as_text(struct str format)
 {
 	const char *expected = "yyyyMMddHHmmssSSS";
@@ -213,7 +213,7 @@ static bool sorts_as_text(struct str format)
 	return true;
 }
 
-/* Whether printing and parsing a time only truncates it. */
+/* Returns whether printing and parsing a time in this format only truncates it. */
 static bool sorts_as_time(struct str format)
 {
 	bool sorts = memmem(format.p, format.len, "yyyy", 4) && !calendar_uses(format, 'h');
@@ -224,7 +224,7 @@ static bool sorts_as_time(struct str format)
 }
 
 struct series {
-	struct str format, as; /* These are the patterns of the path and of the value. */
+	struct str format, as; /* The date patterns of the path and of the value. */
 	const struct unit *unit;
 	int64_t first, last, step;
 	bool is_time, sorted;

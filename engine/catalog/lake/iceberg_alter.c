@@ -138,7 +138,7 @@ static int apply_steps(struct lake_evolution *e, const json_t *steps)
 	return rc;
 }
 
-/* Unless it fails before the commit, *ret_sent becomes {base (the ID of the schema that it changed), schema?, properties (differences)}. */
+/* Unless the attempt fails before the commit, *ret_sent becomes {base (the ID of the changed schema), schema?, properties (differences)}. */
 static int try_alter(const struct lake_table *t, const json_t *table, const json_t *steps,
                      const json_t *pinned, json_t **ret_sent)
 {
@@ -195,7 +195,7 @@ static bool is_applied(const json_t *metadata, const json_t *sent)
 	return !schema || is_same_schema(schema, current_schema(metadata));
 }
 
-/* Whether the steps cannot be applied twice. Setting properties again does no harm. */
+/* Returns whether a retry is safe, because it cannot apply the steps twice. Setting properties again does no harm. */
 static bool is_repeatable(const json_t *metadata, const json_t *sent)
 {
 	return !json_object_get(sent, "schema") ||

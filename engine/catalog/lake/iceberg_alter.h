@@ -10,7 +10,7 @@
  * pinned: [{id, by, promotable, renamable}…], the columns that cannot be dropped. `by` names their user. */
 int lake_alter(struct lake_table *t, const json_t *steps, const json_t *pinned);
 
-/* Fails if lake_rename() is known to. -EEXIST: the name is taken. */
+/* Checks the preconditions of lake_rename(). Fails with -EEXIST if the name is in use. */
 int lake_check_rename(struct lake_table *t, const char *to);
 int lake_rename(struct lake_table *t, const char *to);
 

@@ -94,7 +94,7 @@ int lake_output(struct lake_table *t, json_t **ret)
 	return lake_output_for(t, true, ret);
 }
 
-/* Other writers validate by this word. */
+/* Other writers use the snapshot's operation to detect conflicts. */
 static const char *operation_of(const struct lake_commit *c)
 {
 	const bool deletes = c->deletes.files || c->removed || c->truncates;
@@ -297,7 +297,7 @@ int lake_append(struct lake_table *t, const json_t *output, const json_t *object
 	return rc < 0 || (!c.data.files && !overwrite) ? rc : lake_commit_run(&c);
 }
 
-/* It has read nothing, so it removes whatever the table has by then and cannot conflict. */
+/* TRUNCATE reads nothing, so it removes the files that the table has at commit, and cannot conflict. */
 int lake_truncate(struct lake_table *t)
 {
 	if (check_writable(t, false) < 0 || lake_take_write_keys(t) < 0)

@@ -10,22 +10,22 @@ struct lake_totals {
 struct lake_commit {
 	const struct lake_table *t;
 	int64_t id;
-	json_t *manifests;                 /* the new ones, as a list has them */
-	struct lake_totals data, deletes;  /* of their files */
-	const json_t *replacing, *removed; /* as in struct lake_rewrite */
+	json_t *manifests;                 /* The new manifests, as rows of a manifest list. */
+	struct lake_totals data, deletes;  /* The totals of the new data and delete files. */
+	const json_t *replacing, *removed; /* struct lake_rewrite describes both fields. */
 	bool truncates;
-	/* Not NULL: called before each attempt, with the table's metadata and snapshot by then. It may return LAKE_CONFLICT. */
+	/* This optional callback runs before each attempt, with the table's latest metadata and snapshot. It may return LAKE_CONFLICT. */
 	int (*validate)(const void *arg, const struct lake_table *now);
 	const void *arg;
 	int64_t tried;    /* the sequence number of the last attempt, or 0 */
-	int64_t in_doubt; /* that of an attempt with an unknown outcome, or 0 */
+	int64_t in_doubt; /* The sequence number of an attempt with an unknown outcome, or 0. */
 };
 struct lake_commit lake_commit_of(const struct lake_table *t);
 void lake_commit_release(struct lake_commit *c);
 /* Writes a manifest for the objects, except for those with "marks". */
 int lake_commit_add_data(struct lake_commit *c, const json_t *output, const json_t *objects);
-/* Returns LAKE_CONFLICT only if no attempt can have succeeded. -EINPROGRESS: the table could not tell. */
+/* Commits the snapshot. Returns LAKE_CONFLICT only if no attempt can have succeeded, and -EINPROGRESS if the outcome is unknown. */
 int lake_commit_run(struct lake_commit *c);
 
-/* lake_output() for a write that has new rows, or only delete files. */
+/* Builds the OUTPUT as lake_output() does. `rows` is false for a write of only delete files. */
 int lake_output_for(struct lake_table *t, bool rows, json_t **ret);

@@ -51,11 +51,12 @@ int lake_change_output(struct lake_table *t, const char *verb, json_t **ret)
 struct deleter {
 	const struct lake_change *change;
 	struct lake_commit *commit;
-	struct lake_table table; /* Its fields include the dropped sources of partition specs. */
-	json_t *marked;          /* {path of a data file: [its delete files]} */
-	json_t *entries;         /* {spec id: [entry]} */
-	json_t *removed;         /* {path: true} of the data files that lose all rows */
-	json_t *needless;        /* their delete files */
+	/* A copy of the table whose fields include the dropped sources of partition specs. */
+	struct lake_table table;
+	json_t *marked;   /* {path of a data file: [its delete files]} */
+	json_t *entries;  /* {spec id: [entry]} */
+	json_t *removed;  /* {path: true} of the data files that lose all rows */
+	json_t *needless; /* The delete files of the removed data files. */
 };
 
 static void deleter_release(struct deleter *d)

@@ -17,18 +17,18 @@ struct lake_chosen {
 };
 
 struct lake_choice {
-	/* The caller sets these. */
+	/* The caller sets the next four fields. */
 	const struct lake_table *table;
 	const struct lake_test *test;
-	size_t enough; /* It may stop after so many data files; with 0 it needs all. */
-	bool *prunes;  /* This is as in struct lake_files, or NULL. */
+	size_t enough; /* The choice may stop after this many data files; 0 means no limit. */
+	bool *prunes;  /* The `prunes` array of struct lake_files, or NULL. */
 
-	VEC(struct lake_chosen) manifests; /* Those of delete files come first. */
+	VEC(struct lake_chosen) manifests; /* The chosen manifests, with delete manifests first. */
 	size_t n_data, n_deletes;
-	int64_t all; /* This counts the data files before pruning. */
+	int64_t all; /* The number of data files before pruning. */
 	bool partial;
 	json_t *list;
-	size_t bytes; /* This is the size of all manifests that were loaded. */
+	size_t bytes; /* The total size of the loaded manifests. */
 	bool complete;
 };
 int lake_choose(struct lake_choice *c);
@@ -51,7 +51,7 @@ struct lake_parts {
 	const json_t *spec;
 	VEC(struct lake_part) of;
 };
-/* Takes the spec of a manifest, and returns whether that is another than before. */
+/* Switches to a manifest's partition spec, and returns whether the spec has changed. */
 bool lake_parts_enter(struct lake_parts *p, const struct lake_table *t, const json_t *listed);
 /* Sets the ranges to the partition values of a file. */
 void lake_parts_read(struct lake_parts *p, const struct lake_entry *e);

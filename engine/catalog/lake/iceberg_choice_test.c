@@ -14,7 +14,7 @@ enum { FILES = 50, COLUMNS = 40, FILES_MAX = 20 * FILES };
  * value k * c, but odd files lack the metrics of odd columns other than the first. */
 struct fixture {
 	struct http_server *store;
-	atomic_int downloads; /* of manifests */
+	atomic_int downloads; /* The number of manifest downloads. */
 	json_t *properties;
 	struct err err;
 	struct metastore m;
@@ -132,7 +132,7 @@ static int first_file(struct fixture *f, int manifests)
 	return choose(f, manifests, (struct lake_wanted){ .test = below(1, 1) });
 }
 
-/* The cache then holds about so many manifests. */
+/* Limits the cache to about this number of manifests. */
 static void limit_cache(struct fixture *f, size_t manifests)
 {
 	size_t bytes = 0;

@@ -29,7 +29,7 @@ static json_t *field_of(json_t *member)
 	return json_incref(json_array_get(fields, 0));
 }
 
-/* id: of the column that is to get the name. Only an identity partition field may have the name of a column, its source. */
+/* Checks that column `id` may have the name. A partition field may share the name only if it is the identity of that column. */
 static int check_name(const struct lake_evolution *e, const char *name, int64_t id)
 {
 	const json_t *other = field_by_name(members_of(e), name);
@@ -47,7 +47,7 @@ static int check_name(const struct lake_evolution *e, const char *name, int64_t 
 	return 0;
 }
 
-/* Inserts it where the step says, or else at `at`. */
+/* Inserts the member at the step's position, or else at `at`. */
 static int place(struct lake_evolution *e, const json_t *step, json_t *member, size_t at)
 {
 	const char *after = data_get_str(step, "after");
@@ -138,7 +138,7 @@ static const char *user_in_metadata(const struct lake_evolution *e, const json_t
 
 enum { IS_COMPARED = 1 };
 
-/* Whether an equality delete file of the current snapshot compares it. */
+/* Returns IS_COMPARED if an equality delete file of the current snapshot compares the field. */
 static int find_in_deletes(const struct lake_table *t, const json_t *field)
 {
 	_cleanup_json_ json_t *list = NULL, *of_deletes = json_array();

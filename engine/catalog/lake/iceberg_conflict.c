@@ -78,7 +78,8 @@ bool lake_is_same_snapshot(const struct lake_table *a, const struct lake_table *
 }
 
 /* == files =================================================================================================== */
-struct files { /* Each maps a path to its sequence number, since a path may be removed and added again. */
+/* Each object maps a path to its sequence number, since a path may be removed and added again. */
+struct files {
 	json_t *data, *deletes;
 };
 
@@ -90,7 +91,7 @@ static void files_clear(struct files *f)
 
 struct comparison {
 	const struct lake_table *scanned;
-	json_t *excluded; /* Its keys are the partitions of the excluded files. */
+	json_t *excluded; /* The set of partitions of the excluded files. */
 	struct files before, after;
 };
 
@@ -149,7 +150,7 @@ static int list_files(struct comparison *c, const struct lake_table *in, struct 
 	return rc;
 }
 
-/* Whether both have the same sequence number for each key of `paths`. */
+/* Returns whether a and b have the same sequence number for each key of `paths`. */
 static bool agree(const json_t *paths, const json_t *a, const json_t *b)
 {
 	json_t *all = (json_t *)paths;

@@ -6,17 +6,17 @@
 
 struct lake_watch {
 	bool is_target;
-	struct lake_test test; /* of the last lake_files() */
-	json_t *texts;         /* that it points to */
-	json_t *excluded;      /* Its keys are the paths of lake_watch_exclude(). */
+	struct lake_test test; /* The test of the last lake_files() call. */
+	json_t *texts;         /* The strings that `test` points to. */
+	json_t *excluded;      /* The set of paths given to lake_watch_exclude(). */
 };
 void lake_watch_remember(struct lake_watch *w, const struct lake_test *test);
-void lake_watch_free(struct lake_watch *w); /* NULL is fine */
+void lake_watch_free(struct lake_watch *w); /* w may be NULL. */
 
 struct lake_validation {
 	const struct lake_change *change;
-	const json_t *marked; /* Its keys are the paths of the data files that lose rows. */
+	const json_t *marked; /* The set of paths of the data files that lose rows. */
 	bool serializable;
 };
-/* struct lake_commit's validate. */
+/* Implements the `validate` callback of struct lake_commit. */
 int lake_validate(const void *validation, const struct lake_table *now);

@@ -6,18 +6,19 @@
 #include "engine/catalog/lake/lake.h"
 
 struct lake_evolution {
-	const struct lake_table *t;  /* with the metadata that is changed */
-	const json_t *pinned;        /* iceberg_alter.h */
-	json_t *schema, *properties; /* These are copies, which the steps change. */
+	const struct lake_table *t;  /* The table, with the metadata to change. */
+	const json_t *pinned;        /* The pinned columns, as for lake_alter(). */
+	json_t *schema, *properties; /* The copies that the steps change. */
 	int last_id;
-	bool read_snapshot; /* set: the result is valid only for the current snapshot */
+	/* A step sets this flag if its result is valid only for the current snapshot. */
+	bool read_snapshot;
 };
-/* iceberg_columns.c: a step that has a column. */
+/* iceberg_columns.c: applies a step that changes a column. */
 int lake_evolve_column(struct lake_evolution *e, const json_t *step);
 
-/* iceberg_properties.c */
+/* iceberg_properties.c: applies the properties of a SET step. */
 int lake_evolve_properties(struct lake_evolution *e, json_t *set);
-/* These keep the name mapping and the properties of single columns in step. */
+/* These functions update the name mapping and the per-column properties after a column change. */
 void lake_properties_add_column(json_t *properties, const json_t *field /* with IDs */);
 void lake_properties_rename_column(json_t *properties, int64_t id, const char *from,
                                    const char *to /* NULL: it is dropped */);

@@ -14,7 +14,7 @@ struct scan {
 	uint64_t meaning;             /* a hash of the spec and its source columns */
 	struct lake_deletes *deletes; /* NULL: none */
 	bool ranks;
-	json_t *lake; /* of the file that was described last */
+	json_t *lake; /* The "lake" member of the last described file. */
 	struct lake_files *to;
 };
 
@@ -95,7 +95,7 @@ static int attach_deletes(struct scan *s, const struct lake_entry *e)
 }
 
 /* == data ==================================================================================================== */
-/* The width of an integer or date column's range in the chosen files; 0: not known. */
+/* Returns the width of an integer or date column's range in the chosen files, or 0 if it is unknown. */
 static double most_distinct(const struct lake_choice *choice, const json_t *field)
 {
 	const struct lake_column c = lake_column_of(field);
@@ -218,7 +218,7 @@ static int describe(struct scan *s, const struct lake_entry *e)
 	return 0;
 }
 
-/* To the last object, which loses its cached text. */
+/* Replaces the last object with a copy that has the entry's path, and no cached text. */
 static int attach_path(struct scan *s, const struct lake_entry *e)
 {
 	const size_t last = json_array_size(s->to->objects) - 1;

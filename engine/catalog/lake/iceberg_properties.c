@@ -22,7 +22,7 @@ static const char *column_in(const char *key)
 	return NULL;
 }
 
-/* Whether the name is that of the column, or of a field in it. */
+/* Returns whether the name is that of the column, or of a field in it. */
 static bool is_within(const char *name, const char *column)
 {
 	return name && str_starts(str_of(name), column) &&
@@ -55,7 +55,7 @@ static bool names_location(const char *key)
 	return false;
 }
 
-/* These describe the table itself, decide which column a file's values belong to, or configure a client. */
+/* Reserved properties describe the table itself, map a file's values to columns, or configure a client. */
 static bool is_reserved(const char *key)
 {
 	const struct str name = str_trim(str_of(key));
@@ -84,7 +84,7 @@ static bool is_metrics_mode(struct str value)
 	        is_count((struct str){ value.p + prefix, value.len - prefix - 1 }));
 }
 
-/* What the value of a property that Roost obeys should have been, or NULL. */
+/* Returns a description of the valid values if the value is invalid for a property that Roost uses; otherwise NULL. */
 static const char *expected_value(const char *key, struct str value)
 {
 	static const char *const choices[][2] = {

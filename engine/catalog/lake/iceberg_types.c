@@ -34,7 +34,7 @@ static bool adapt(json_t *field)
 	return field_kids(field) || plain;
 }
 
-/* Metastores show it to people. Types that Hive lacks are shown as strings. */
+/* Metastores display this type to users. Types that Hive lacks are shown as strings. */
 static void hive_type(const json_t *field, struct buf *out)
 {
 	if (!field_kids(field)) {

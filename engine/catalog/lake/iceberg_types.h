@@ -7,9 +7,9 @@
 
 #include "lib/base/err.h"
 
-/* The FIELD, without IDs, of {name, declared, nullable, comment?}. -ENOTSUP: Iceberg has no such type. */
+/* Converts {name, declared, nullable, comment?} to a FIELD without IDs. Fails with -ENOTSUP if Iceberg has no such type. */
 int lake_field_of_column(const json_t *column, json_t **ret, struct err *err);
-/* The type of such a FIELD in a schema. Nested fields get the IDs after *last_id, consecutive within one type. */
+/* Returns the Iceberg schema type of a FIELD. Nested fields get the IDs after *last_id, consecutive within one type. */
 json_t *lake_iceberg_type(const json_t *field, int *last_id);
-/* The `columns` of a TABLE (metastore.h). */
+/* Converts FIELDs to the `columns` of a TABLE (metastore.h). */
 json_t *lake_hive_columns(const json_t *fields);

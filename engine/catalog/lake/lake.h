@@ -14,7 +14,7 @@
 enum {
 	LAKE_REQUEST_MS = 120 * 1000,
 	LAKE_FRESH_S = 60,
-	LAKE_FILES_MAX = 200 * 1000, /* of a query on a small FE */
+	LAKE_FILES_MAX = 200 * 1000, /* The file limit of a query on a small FE. */
 	LAKE_FILES_LARGE_MAX = 1000 * 1000
 };
 #define LAKE_ID ((int64_t)1 << 62) /* set in ids of external tables, and of no others */
@@ -28,9 +28,10 @@ struct lake_name {
 	const char *db, *table; /* "t$snapshots": of its metadata */
 	const char *version;    /* a snapshot's id, a branch or a tag; or NULL */
 	int64_t at_ts;          /* as it was then; or 0 */
-	const struct lake_table
-		*pinned; /* If that is the same table, its metadata is used; or NULL. */
-	int64_t changed; /* When it grows, an Iceberg table's cached metadata expires. */
+	/* An open table whose metadata is reused if it is the same table, or NULL. */
+	const struct lake_table *pinned;
+	/* A change counter. An Iceberg table's cached metadata expires when it grows. */
+	int64_t changed;
 };
 
 struct lake_table {
@@ -44,12 +45,12 @@ struct lake_table {
 	json_t *fields; /* formats/field.h's */
 	json_t *rows;   /* of a metadata table, or NULL */
 	json_t *view; /* A view has {sql, dialect, catalog, db}, where the last two complete its names. A table has NULL. */
-	json_t *warnings; /* These texts are for its readers. */
+	json_t *warnings; /* The warnings for queries that read the table. */
 	json_t *names; /* of all columns, if a renamed ORC column is found by its position; or NULL */
-	const bool *
-		estimated; /* by column, set by the user: lake_files() gives its `distinct`; NULL: none */
+	/* The caller sets a flag for each column whose `distinct` lake_files() should estimate. NULL means no column. */
+	const bool *estimated;
 	struct lake_item *item;
-	struct lake_watch *watch; /* change.h; or NULL */
+	struct lake_watch *watch; /* The state of lake_watch() (change.h), or NULL. */
 };
 /* m outlives it, and gets the keys that the catalog lends. */
 int lake_open(struct lake *l, struct metastore *m, const struct lake_name *name,
@@ -63,7 +64,7 @@ void lake_forget(struct lake *l, int64_t id);
 
 struct types_type
 lake_type(const json_t *field); /* unknown where files order it otherwise than queries */
-/* Whether a STORAGE of metastore.h, which may be NULL, has OpenX's JSON SerDe. */
+/* Returns whether a STORAGE of metastore.h, which may be NULL, has OpenX's JSON SerDe. */
 bool lake_is_openx(const json_t *storage);
 
 struct lake_test { /* true of every row that is needed; zeroed: of all */
@@ -83,7 +84,7 @@ struct lake_wanted {
 	json_t *(*choose)(void *arg, const json_t *partitions);
 	void *arg;
 	int64_t limit; /* any so many rows suffice; 0: all are needed */
-	size_t batch;  /* so many files, or partitions of Hive, may suffice; 0: all are needed */
+	size_t batch;  /* The number of files, or Hive partitions, that may suffice; 0 means all. */
 	bool ranks;    /* of delete files, as in common/exec/delete_lists.h */
 };
 /* These members are borrowed from `object`. Looking them up for thousands of files would take much of a query's planning. */
@@ -93,14 +94,15 @@ struct lake_file {
 	int64_t bytes, rows, write;
 };
 struct lake_files {
-	json_t *objects;             /* rpc.h's OBJECT, with "lake" */
-	json_t *delete_lists;        /* common/exec/delete_lists.h; or NULL */
-	int64_t all;                 /* files of Iceberg before pruning */
-	int64_t partitions;          /* of Hive, that were listed */
-	bool partial;                /* others were left out for a batch */
-	double *distinct;            /* by column, at most; 0: not known */
-	bool *prunes;                /* by column: its conditions excluded files of Iceberg */
-	VEC(struct lake_file) known; /* lake_file_at() uses those that still match `objects`. */
+	json_t *objects;      /* rpc.h's OBJECT, with "lake" */
+	json_t *delete_lists; /* common/exec/delete_lists.h; or NULL */
+	int64_t all;          /* files of Iceberg before pruning */
+	int64_t partitions;   /* of Hive, that were listed */
+	bool partial;         /* True if files were omitted because of `batch`. */
+	double *distinct;     /* by column, at most; 0: not known */
+	bool *prunes;         /* by column: its conditions excluded files of Iceberg */
+	/* The cached members of `objects`. lake_file_at() uses the entries that still match. */
+	VEC(struct lake_file) known;
 };
 struct lake_file lake_file_at(const struct lake_files *f, size_t i);
 enum { LAKE_BATCH_SHARE = 4 };

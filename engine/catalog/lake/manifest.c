@@ -10,7 +10,7 @@ enum {
 	PARTITION,
 	ROWS,
 	BYTES,
-	NULLS, /* it and the next two are in the order of enum lake_metric */
+	NULLS, /* This field and the next two are in the order of enum lake_metric. */
 	LOWER,
 	UPPER,
 	EQUALITY,
@@ -56,7 +56,7 @@ static struct lake_entry entry_of(const struct avro_value *e, const struct avro_
 		                    .offset = avro_int(f[OFFSET], -1) };
 }
 
-/* Returns the bytes of the entry's texts. With `to`, they move there. */
+/* Returns the total size of the entry's strings, and moves them to `to` unless that is NULL. */
 static size_t move_texts(struct lake_entry *e, char *to)
 {
 	struct str *const texts[] = { &e->path, &e->format, &e->partition.bytes, &e->equality.bytes,

@@ -227,7 +227,7 @@ static json_t *partition_of(const struct lake_table *t, const json_t *spec,
 	return values;
 }
 
-/* Equal bounds of file_path tell readers that it applies to no other data file. */
+/* Equal bounds of file_path show readers that the delete file applies to only one data file. */
 json_t *lake_delete_entry_new(const struct lake_table *t, int64_t snapshot, const json_t *spec,
                               const struct lake_entry *data, const char *bucket,
                               const json_t *object)

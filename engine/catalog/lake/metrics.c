@@ -11,7 +11,7 @@ enum { COMPRESSED_FROM = 256, VARINT_MAX = 10 };
  * with the count of NULLs or the length of the bound that follows. */
 struct column {
 	int64_t id;
-	size_t at, stored, plain; /* It is compressed if the two sizes differ. */
+	size_t at, stored, plain; /* The column is compressed if `stored` and `plain` differ. */
 	struct lake_bounds *_Atomic decoded;
 };
 
@@ -23,7 +23,7 @@ struct draft {
 
 struct lake_metrics {
 	size_t n_entries, n_columns;
-	VEC(struct draft) drafts; /* These are sorted by ID, and so are the columns. */
+	VEC(struct draft) drafts; /* The drafts and the columns are sorted by ID. */
 	struct column *columns;
 	char *stored;
 	atomic_size_t bytes;
@@ -124,7 +124,7 @@ void lake_metrics_add(struct lake_metrics *m, const struct avro_value maps[LAKE_
 	m->n_entries++;
 }
 
-/* Returns the bytes that it has written, which are at most as many as it was given. */
+/* Returns the number of bytes written, which is at most plain.len. */
 static size_t store(ZSTD_CCtx **context, struct str plain, char *to)
 {
 	if (plain.len >= COMPRESSED_FROM && !*context)

@@ -9,9 +9,9 @@
 enum { LAKE_METRICS_COLUMNS_MAX = 16384 };
 enum lake_metric { LAKE_METRIC_NULLS, LAKE_METRIC_LOWER, LAKE_METRIC_UPPER, LAKE_METRICS };
 
-struct lake_bounds {             /* of a column in one file */
-	struct str lower, upper; /* p is NULL if the manifest has none. */
-	int64_t nulls;           /* It is -1 if the manifest has none. */
+struct lake_bounds {             /* The metrics of one column in one file. */
+	struct str lower, upper; /* A bound's p is NULL if the manifest lacks it. */
+	int64_t nulls;           /* The NULL count, or -1 if the manifest lacks it. */
 };
 
 struct lake_metrics;
@@ -24,6 +24,7 @@ void lake_metrics_finish(struct lake_metrics *m);
 
 /* Returns the bounds of each entry, which live as long as m, or NULL if no entry has any. */
 const struct lake_bounds *lake_metrics_column(struct lake_metrics *m, int64_t id);
-size_t lake_metrics_bytes(const struct lake_metrics *m); /* It grows with each decoded column. */
+/* The size grows with each decoded column. */
+size_t lake_metrics_bytes(const struct lake_metrics *m);
 
 #endif

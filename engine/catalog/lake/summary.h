@@ -6,6 +6,6 @@
 struct lake_days {
 	int64_t first, last; /* The first and the last partition begin on these days since 1970. */
 };
-/* Covers the partitions by a date or time of that column, or with NULL of any. It is only a hint, since summaries may be missing or
- * include removed files. False: there are none. */
+/* Finds the range of days of the partitions on a date or time column, or on any such column if `column` is NULL. Returns false if there are
+ * none. The range is only a hint, since summaries may be missing or include removed files. */
 bool lake_partition_days(const struct lake_table *t, const char *column, struct lake_days *ret);

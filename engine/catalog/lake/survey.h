@@ -5,14 +5,15 @@
 #include "engine/catalog/lake/lake.h"
 
 struct lake_extent {
-	int64_t rows, nulls;    /* `nulls` is -1 if it is not known. */
-	struct datum low, high; /* They bound the values that are not NULL, and need not occur. */
-	bool constant;          /* An identity partition gives all rows the value `low`, or NULL. */
+	int64_t rows, nulls; /* `nulls` is -1 if it is not known. */
+	/* The bounds of the non-NULL values. They need not occur in the file. */
+	struct datum low, high;
+	bool constant; /* An identity partition gives all rows the value `low`, or NULL. */
 };
 
 struct lake_survey {
 	VEC(struct lake_extent) files;
-	bool deletes; /* A delete file may apply to one of them. */
+	bool deletes; /* True if a delete file may apply to one of the files. */
 	struct lake_choice *choice;
 };
 

@@ -48,7 +48,7 @@ static char *endpoint_of(const struct metastore *m, const char *service, const j
 	return s3_endpoint_of(properties, prefix, service);
 }
 
-/* ret NULL: it changes something. The TARGET may be NULL. */
+/* A NULL `ret` marks a request that changes something, which is sent only once. The TARGET may be NULL. */
 static int call(struct metastore *m, const json_t *target, const char *action,
                 json_t *request /* stolen */, json_t **ret)
 {
@@ -105,7 +105,7 @@ static int change(struct metastore *m, const char *action, json_t *request /* st
 	}
 }
 
-/* This is change() where it does not matter whose request had the effect. */
+/* Calls change(), and succeeds even if another request may have had the effect. */
 static int ensure(struct metastore *m, const char *action, json_t *request /* stolen */, int done)
 {
 	const int rc = change(m, action, request, done);
@@ -154,7 +154,7 @@ static void note_spelling(json_t *target, const char *key, const json_t *record)
 		json_object_set_new(target, "Respelled", json_true());
 }
 
-/* The record is that of a database or table, and has the link under `key` if it is one. */
+/* Moves the target along the resource link under `key`, if the database or table record has one. */
 static int follow(struct metastore *m, const json_t *record, const char *key, json_t *target)
 {
 	json_t *link = json_object_get(record, key);
@@ -168,7 +168,7 @@ static int follow(struct metastore *m, const json_t *record, const char *key, js
 	return 0;
 }
 
-/* Returns whether the target's database is a resource link. It keeps the pending error. */
+/* Moves the target along its database's resource link, and returns whether there was one. m->err is preserved. */
 static bool follow_database(struct metastore *m, json_t *target)
 {
 	_cleanup_json_ json_t *answer = NULL;
@@ -425,7 +425,7 @@ static int drop_table(struct metastore *m, const char *db, const char *name, boo
 	              -ENOENT);
 }
 
-/* After -EIO the caller finds out whose table it is. */
+/* After -EIO, the caller must check whether this request or another one created the table. */
 static int create_table(struct metastore *m, const char *db, json_t *input /* stolen */)
 {
 	const int rc =
@@ -434,7 +434,7 @@ static int create_table(struct metastore *m, const char *db, json_t *input /* st
 	return rc == MAY_BE_DONE ? -EIO : rc;
 }
 
-/* The TableInput of an Iceberg table, with what its record `raw` has besides. That is NULL for a new table. */
+/* Returns the TableInput of an Iceberg table, with the other members of its record `raw`. `raw` is NULL for a new table. */
 static json_t *input_of(const char *name, json_t *parameters /* stolen */, const json_t *raw)
 {
 	static const char *const kept[] = { "Description", "Owner", "Retention",
@@ -454,7 +454,7 @@ static int check_versioned(struct metastore *m, const json_t *raw)
 	                                                "concurrent commit could be lost");
 }
 
-/* -EBUSY: the record is no longer the one that was read. */
+/* Fails with -EBUSY if the record has changed since it was read. */
 static int update_table(struct metastore *m, const json_t *t, json_t *input /* stolen */)
 {
 	return call(m, json_object_get(t, "target"), "UpdateTable",
@@ -524,7 +524,7 @@ static int commit(struct metastore *m, const json_t *named, const json_t *metada
 
 #define RENAMED_TO "roost.renamed_to"
 
-/* Whether the table of that name has the parameter with that value. It keeps the pending error. */
+/* Returns whether the named table has the parameter with that value. m->err is preserved. */
 static bool has_parameter(struct metastore *m, const char *db, const char *name, const char *key,
                           const char *value)
 {

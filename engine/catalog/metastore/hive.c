@@ -193,8 +193,8 @@ static int create(struct metastore *m, const json_t *t, const char *at, json_t *
 	            NULL);
 }
 
-/* Under the lock. Newer metastores compare by themselves, for writers that take none.
- * fields: those of Thrift's Table that change. */
+/* The caller holds the table's lock. Newer metastores also compare metadata_location, for writers that take no lock. `fields` has the changed
+ * fields of Thrift's Table. */
 static int alter(struct metastore *m, const json_t *t, json_t *fields)
 {
 	_cleanup_json_ json_t *now = NULL;

@@ -23,7 +23,7 @@ bool metastore_uses_lake_formation(const struct metastore *m)
 	       strcasecmp(s3_property(m->properties, "", METASTORE_LAKE_FORMATION), "true") == 0;
 }
 
-/* Its tree takes about eight times as much as its text. */
+/* Parsed metadata takes about eight times as much memory as its text. */
 size_t metastore_metadata_max(void)
 {
 	enum { MEMORY_SHARE = 64, GROWTH_MAX = 8, MIB = 1 << 20 };

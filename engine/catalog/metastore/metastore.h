@@ -31,7 +31,7 @@ struct metastore {
 /* Lists are appended to. */
 struct metastore_kind {
 	int (*databases)(struct metastore *m, json_t *names);
-	/* The names include those of views, which also become keys of `views`; that may be NULL. */
+	/* Lists tables and views in `names`. Views also become keys of `views`, which may be NULL. */
 	int (*tables)(struct metastore *m, const char *db, json_t *names, json_t *views);
 	int (*table)(struct metastore *m, const char *db, const char *name, json_t **ret);
 	/* filter: a condition in Glue's syntax, or ""; more may come. -EINVAL: it was rejected. locate gives those with a name their storage. */
@@ -40,20 +40,21 @@ struct metastore_kind {
 	int (*locate)(struct metastore *m, const json_t *table, const json_t *partitions,
 	              json_t *list);
 
-	/* Where its new tables go; "": it does not say. *ret stays NULL if the service places them. */
+	/* Gets the database's location for new tables, or "" if it has none. *ret stays NULL if the service chooses the location. */
 	int (*location)(struct metastore *m, const char *db, char **ret);
 	int (*create_database)(struct metastore *m, const char *db, const char *location);
 	int (*drop_database)(struct metastore *m, const char *db);
 	/* purge: a REST catalog is asked to delete the files too; the others never do. */
 	int (*drop_table)(struct metastore *m, const char *db, const char *name, bool purge);
-	/* It is NULL where drop_table() drops views too. */
+	/* This callback is NULL if drop_table() also drops views. */
 	int (*drop_view)(struct metastore *m, const char *db, const char *name);
-	/* Iceberg: metadata is the table's from now on, if that is still as it was read; a table without metadata_location is new, and
-	 * has columns and no CHANGE. A REST catalog is sent the CHANGE instead of the metadata.
-	 * After other errors than -EEXIST nobody knows whether it is. */
+	/* Replaces an Iceberg table's metadata, unless it has changed since it was read. A table without metadata_location is new, and has
+	 * columns and no CHANGE. A REST catalog is sent the CHANGE instead of the metadata. After an error other than -EEXIST, the outcome is
+	 * unknown. */
 	int (*commit)(struct metastore *m, const json_t *table, const json_t *metadata,
 	              const json_t *change);
-	/* Of an Iceberg table, within its database; the files stay. -EBUSY: another commit was faster. NULL: it is not supported. */
+	/* Renames an Iceberg table within its database, without moving files. Fails with -EBUSY after a concurrent commit. The callback is
+	 * NULL if the metastore cannot rename. */
 	int (*rename)(struct metastore *m, const json_t *table, const char *to);
 };
 
@@ -65,7 +66,7 @@ const char *metastore_property(const struct metastore *m, const char *name); /* 
 const char *metastore_warehouse(const struct metastore *m);
 bool metastore_uses_lake_formation(const struct metastore *m);
 
-/* Of an Iceberg metadata file or an answer: METASTORE_BYTES_MAX, or more on a large FE. */
+/* Returns the size limit of an Iceberg metadata file or a response: METASTORE_BYTES_MAX, or more on a large FE. */
 size_t metastore_metadata_max(void);
 
 int metastore_split(struct metastore *m, struct str path, struct str *ret_bucket,
@@ -76,9 +77,9 @@ int metastore_put(struct metastore *m, const char *path, struct str bytes); /* -
  * levels: of partition directories. -ENOTSUP: it holds a Delta Lake or Hudi table. */
 int metastore_files(struct metastore *m, const char *directory, size_t levels, size_t most,
                     json_t *list);
-/* Appends the file at the path in the same form, if there is one. */
+/* Appends the file at the path, if it exists and is not empty, in the form of metastore_files(). */
 int metastore_file(struct metastore *m, const char *path, json_t *list);
-/* The same check without listing the data files. */
+/* Checks for a Delta Lake or Hudi table as metastore_files() does, without listing the data files. */
 int metastore_check_plain(struct metastore *m, const char *directory);
 /* A PARTITION's values, by the folders name=value in a file's path. */
 json_t *metastore_values_in(const json_t *table, struct str path);

@@ -21,7 +21,7 @@ int metastore_thrift(struct metastore *m, const char *method, json_t *arguments,
 int metastore_bound(struct metastore *m, const json_t *list);
 /* What lies right in the folder; folders end with "/". */
 int metastore_entries(struct metastore *m, const char *directory, json_t *names);
-/* The same, and each file's ETag by its name. */
+/* Lists a directory as metastore_entries() does, and adds each file's ETag to `etags` under its name. */
 int metastore_tagged_entries(struct metastore *m, const char *directory, json_t *names,
                              json_t *etags);
 int metastore_overwrite(struct metastore *m, const char *path, struct str bytes);
@@ -36,8 +36,8 @@ int metastore_next_parameters(struct metastore *m, const json_t *table, const js
                               json_t **ret);
 /* Each {from[0]:…, from[1]:…, from[2]:…} with the keys of `to`; NULL: name, type, doc. */
 json_t *metastore_columns(const json_t *columns, const char *const *from, const char *const *to);
-/* Whether a service has found the name `stored` under a spelling that differs in more than the case of ASCII letters. Glue and the
- * Hive metastore fold all of Unicode, and the latter trims spaces. `stored` is empty if it is unknown. */
+/* Returns whether the names differ in more than the case of ASCII letters. Glue and the Hive metastore fold all of Unicode, and the latter
+ * trims spaces. `stored` is the service's spelling, or empty if that is unknown. */
 bool metastore_is_respelled(const char *asked, const char *stored);
 /* Sets metadata_location where the parameters say that it is Iceberg's. */
 int metastore_finish(struct metastore *m, json_t *table /* stolen; NULL: malformed */,

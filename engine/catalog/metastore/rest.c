@@ -8,8 +8,8 @@
 enum { URL_MAX = 16 * 1024, LOGINS_MAX = 1000 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static json_t *
-	logins; /* by a catalog's properties: {base, token?, oauth?, defaults?, overrides?, endpoints?}, until the token is refused */
+/* The logins by catalog properties: {base, token?, oauth?, defaults?, overrides?, endpoints?}. Each is cached until its token is rejected. */
+static json_t *logins;
 
 static bool is_on(const struct metastore *m, const char *name, bool absent)
 {
@@ -201,7 +201,7 @@ static int call(struct metastore *m, const char *method, char *path, json_t *bod
 	return rc;
 }
 
-/* name: NULL, of the namespace; "", of its collection. */
+/* Returns an object's path. A NULL name gives the path of the namespace, and "" that of the collection. */
 static char *path_in(const char *db, const char *collection, const char *name)
 {
 	struct buf path = BUF_INIT(URL_MAX);
@@ -306,7 +306,7 @@ static int tables(struct metastore *m, const char *db, json_t *names, json_t *vi
 	return views_have_failed(support, rc) ? rc : 0;
 }
 
-/* m->err says that there is no such table, and stays if there is no such view. */
+/* Loads a view after the table was not found. If the view is missing too, m->err keeps the table's error. */
 static int view(struct metastore *m, const char *db, const char *name, json_t **ret)
 {
 	_cleanup_json_ json_t *answer = NULL;

@@ -31,7 +31,7 @@ static bool is_listed(const json_t *names, const char *name)
 	return false;
 }
 
-/* Whether `stored` has the ASCII letters and digits of `asked`, in their order. */
+/* Returns whether `stored` has the ASCII letters and digits of `asked`, in their order. */
 static bool resembles(const char *asked, const char *stored)
 {
 	for (; *asked; asked++) {

@@ -4,7 +4,7 @@
 
 #include "engine/catalog/metastore/metastore.h"
 
-/* In a path, it stands for the server's separator of namespace levels. */
+/* In a path, this mark stands for the server's separator of namespace levels. */
 #define REST_LEVEL_MARK "\x1f"
 
 int metastore_rest_namespaces(struct metastore *m, bool nested, json_t *names);

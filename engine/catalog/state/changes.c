@@ -14,7 +14,7 @@
 enum effect {
 	EVERYTHING,
 	ONLY_ROWS,
-	NO_DEFINITION, /* that a query is bound with */
+	NO_DEFINITION, /* The command changes no definition that binding reads. */
 	NAMED_TABLES,
 	EXTERNAL_TABLE,
 	PLACEMENT,

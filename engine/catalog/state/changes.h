@@ -14,15 +14,15 @@ enum meta_part {
 	META_PARTS,
 };
 int64_t meta_part_changed(struct meta *m, enum meta_part part);
-/* This covers the table or view of that name, its policies, and the set of materialized views that read it. For an external table, it
- * does not cover the metadata. */
+/* Returns the log index of the last change to the named table or view, its policies, or the set of materialized views that read it. The index
+ * does not cover an external table's metadata. */
 int64_t meta_name_changed(struct meta *m, const char *db, const char *name);
-/* The same for an external table, without the changes of all parts. ALTER TABLE and TRUNCATE raise it on every FE. */
+/* Returns the log index for an external table's name, ignoring commands that change all parts. ALTER TABLE and TRUNCATE raise it on every FE. */
 int64_t meta_external_changed(struct meta *m, const char *db, const char *name);
 
 struct meta_changes {
 	_Atomic int64_t parts[META_PARTS];
-	_Atomic int64_t names[1 << 16]; /* The hash of a name selects one. */
+	_Atomic int64_t names[1 << 16]; /* The log indexes, selected by the hash of a name. */
 };
 /* Records the command that has just been applied, or with NULL a new state. The caller holds the write lock. */
 void meta_changes_note(struct meta *m, const json_t *command);

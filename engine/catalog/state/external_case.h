@@ -6,9 +6,9 @@
 
 #include <jansson.h>
 
-/* Whether the catalog's metastore ignores the case of names, as Glue and the Hive metastore do. The definition may be NULL. */
+/* Returns whether the catalog's metastore ignores the case of names, as Glue and the Hive metastore do. The definition may be NULL. */
 bool meta_catalog_ignores_case(const json_t *definition);
-/* The name of a database or table as that metastore stores it; malloc'd. */
+/* Returns the malloc'd name of a database or table as the catalog's metastore stores it. */
 char *meta_catalog_fold(const json_t *definition, const char *name);
 
 #endif

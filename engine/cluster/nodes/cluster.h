@@ -29,11 +29,13 @@ struct cluster_node {
 	char version[64], error[256]; /* error: of the last failed heartbeat */
 	int64_t start_ts, last_heartbeat_ts, added_ts;
 	bool spot;
-	bool streams;          /* its tasks download only the needed parts of Parquet files */
-	bool delete_lists;     /* it accepts them in tasks */
-	bool position_deletes; /* it can write them */
-	int cpu_cores, slots, running;  /* running: tasks, as the node said; see admit for ours */
-	int work_milli, capacity_milli; /* worker/node/work.h; 0: it reports none */
+	/* True if the node's tasks download only the needed parts of Parquet files. */
+	bool streams;
+	bool delete_lists;             /* it accepts them in tasks */
+	bool position_deletes;         /* True if the node can write position delete files. */
+	int cpu_cores, slots, running; /* running: tasks, as the node said; see admit for ours */
+	/* The node's work and capacity in millicores (worker/node/work.h), or 0 if it reports none. */
+	int work_milli, capacity_milli;
 	int64_t mem_limit, mem_used, disk_total, disk_avail, data_used;
 	int64_t damaged;        /* rowsets that it found so since its start */
 	int64_t cached_bytes;   /* of objects in buckets */

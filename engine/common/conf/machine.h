@@ -12,7 +12,8 @@ int64_t conf_machine_rss(void);    /* resident bytes of this process */
 
 /* The same over a folder that stands for "/": for tests. */
 int64_t conf_machine_memory_at(const char *root);
-int conf_machine_quota_at(const char *root);           /* processors; 0: no quota */
-int64_t conf_machine_quota_milli_at(const char *root); /* the same in millicores */
+int conf_machine_quota_at(const char *root); /* processors; 0: no quota */
+/* Returns the CPU quota in millicores, or 0 if there is none. */
+int64_t conf_machine_quota_milli_at(const char *root);
 
 #endif

@@ -7,6 +7,7 @@
 
 #define EXEC_MAPPINGS "mappings"
 
-int64_t exec_mappings(struct exec *e); /* 0 until the child has reported them */
+/* Returns the child's number of memory mappings, or 0 until it has reported them. */
+int64_t exec_mappings(struct exec *e);
 
 #endif

@@ -55,7 +55,7 @@ enum {
 enum preagg_summaries { PREAGG_SUMMARIES_OFF, PREAGG_SUMMARIES_AUTO, PREAGG_SUMMARIES_FORCE };
 /* From a value of roost_scan_summaries; -1 for any other text. */
 int exec_summaries_named(const char *text);
-/* Whether the period of a MATCH may have that type. */
+/* Returns true if the period of a MATCH may have this type. */
 bool exec_is_period_type(enum xchg_type type);
 
 #endif

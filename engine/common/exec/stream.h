@@ -31,8 +31,8 @@ enum {
 	EXEC_LANES = 32,
 	EXEC_READ_MAX = 8 * 1024 * 1024,
 	EXEC_STUB_MODE = 0400,
-	EXEC_SUMMARY_TAG =
-		0x80, /* in the highest byte of the id of a piece that belongs to a summary */
+	/* This bit is set in the highest byte of the ID of a piece that belongs to a summary. */
+	EXEC_SUMMARY_TAG = 0x80,
 	EXEC_POLL_MS = 20,
 	/* With O_RDWR, open() does not wait for the peer and write() raises no SIGPIPE. */
 	EXEC_FIFO_FLAGS = O_RDWR | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC,

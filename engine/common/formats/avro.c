@@ -195,7 +195,7 @@ static const struct avro_type *branch(const struct avro_type *t, struct bytes *i
 
 static void skip(const struct avro_type *t, struct bytes *in);
 
-/* Such records are nearly all of a wide table's manifest. */
+/* Key-value records make up nearly all of a wide table's manifest. */
 static bool is_pair(const struct avro_type *t)
 {
 	return t->kind == RECORD && t->n == 2 && t->kids[0].kind == NUMBER &&

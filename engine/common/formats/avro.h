@@ -24,7 +24,7 @@ void avro_close(struct avro *a);
 DEFINE_CLEANUP(struct avro, avro_close)
 /* Frees the rows. A value stays valid if it points to a copy of its bytes. */
 void avro_drop_rows(struct avro *a);
-size_t avro_bytes(const struct avro *a); /* of memory */
+size_t avro_bytes(const struct avro *a); /* Returns the reader's memory use. */
 
 struct avro_items { /* a file's rows, an array's items, a record's fields */
 	const struct avro_type *of;
@@ -34,7 +34,7 @@ struct avro_items { /* a file's rows, an array's items, a record's fields */
 struct avro_items avro_rows(const struct avro *a);
 struct avro_items avro_items(struct avro_value v);
 bool avro_next(struct avro_items *all, struct avro_value *ret);
-/* The next {key, value} of an array, as Iceberg stores maps by integers. Any other item has the key -1. */
+/* Reads the next {key, value} of an array, which is how Iceberg stores maps with integer keys. Any other item has the key -1. */
 bool avro_next_pair(struct avro_items *all, int64_t *ret_key, struct avro_value *ret);
 /* The fields of a record that have these "field-id"s. */
 void avro_fields(struct avro_value record, const int *ids, size_t n, struct avro_value *ret);

@@ -9,8 +9,8 @@
 
 #define FIELD_MEMBER_SEPARATOR "'.'"
 
-bool field_member_any(const json_t *fields); /* whether one is a struct or a map */
-/* The key at the end of a path to a map's element, or NULL. The steps before it lead to the map, which is the path's member.
+bool field_member_any(const json_t *fields); /* Returns true if any field is a struct or a map. */
+/* Returns the key at the end of a path to a map's element, or NULL. The steps before it lead to the map, which is the path's member.
  * Workers before 0.4.5 find no member for such a path, and compute it with its SQL. */
 const char *field_member_key(const json_t *path);
 /* The name of the column of `kid`, malloc'd. outer_name: that of `outer`.

@@ -19,7 +19,7 @@ struct serde {
 	int64_t last;
 	bool crlf, raw_binary;
 	VEC(struct str) fields;
-	struct str rest; /* of a JSON line, from its next object on */
+	struct str rest; /* The rest of a JSON line, from its next object on. */
 	struct buf unescaped, decoded, value;
 };
 

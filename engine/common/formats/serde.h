@@ -23,7 +23,7 @@ DEFINE_CLEANUP(struct serde, serde_free)
 
 /* Splits off the first n fields; JSON has one, the object. False: the line is not a row. */
 bool serde_split(struct serde *s, struct str line, size_t n);
-/* Moves on to the next row of the same line, which only JSON has. False: there is none. */
+/* Advances to the next row of the same line, or returns false if there is none. Only JSON has several rows in a line. */
 bool serde_split_rest(struct serde *s);
 /* Field i as UTF-8; p is NULL for NULL. With a nested or binary FIELD (field.h) it is JSON whose leaves are strings, or Base64. */
 struct str serde_field(struct serde *s, size_t i, const json_t *field /* NULL: any other type */);

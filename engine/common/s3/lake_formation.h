@@ -13,13 +13,13 @@
 struct s3_glue_table {
 	const char *region, *catalog_id, *db, *name;
 };
-/* These return a new IDENTITY for reading. */
+/* These two functions return a new IDENTITY for reading. */
 json_t *s3_lake_formation_table(const char *url, json_t *signer, const struct s3_glue_table *table);
 json_t *s3_lake_formation_partition(const json_t *of_table, const json_t *values,
                                     const char *prefix);
-/* Leaves any other IDENTITY unchanged. */
+/* Adds write access to a Lake Formation IDENTITY, and leaves any other unchanged. */
 void s3_lake_formation_allow_writes(json_t *identity);
-/* Asks again, so that cached keys do not hide a revoked grant. Succeeds for any other IDENTITY. */
+/* Queries Lake Formation again, so that cached keys do not hide a revoked grant. Succeeds for any other kind of IDENTITY. */
 int s3_lake_formation_check(const json_t *identity, struct err *err);
 /* *ret is an IDENTITY with keys. */
 int s3_lake_formation_fetch(const json_t *identity, json_t **ret, struct err *err);

@@ -39,7 +39,7 @@ int s3_request_sign(const struct s3_sign *sign, struct s3_request *r,
                     struct err *err); /* its headers alone */
 void s3_request_free(struct s3_request *r);
 
-/* AWS' name of the error in a header, or an XML or JSON body, or ""; malloc'd. */
+/* Returns the AWS error code from a header or an XML or JSON body, or "". The caller frees it. */
 char *s3_error_code(const struct http_reply *reply);
 /* The error for an answer that is not the wanted one; rc, reply: as http_call() gave them. */
 int s3_request_fail(const struct s3_target *t, const char *key, int rc, int status, struct str body,

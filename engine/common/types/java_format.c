@@ -190,7 +190,7 @@ static bool add_unsigned(const struct specifier *f, struct str text, struct buf 
 	return true;
 }
 
-/* Double.toString() */
+/* Appends the number as Double.toString() writes it. */
 static void add_double(struct str text, struct buf *out)
 {
 	enum { LEAST_PLAIN_POINT = -2, MOST_PLAIN_POINT = 7 };
@@ -255,7 +255,7 @@ static bool add_ascii(struct str code, struct buf *out)
 	return str_to_u64(code, &n) == 0 && n <= INT8_MAX && buf_addc(out, (char)n) == 0;
 }
 
-/* The text of an argument, without padding. Like C's printf, it also takes a BOOLEAN for %d and an integer for %c. */
+/* Appends the text of an argument, without padding. Like C's printf, it also accepts a BOOLEAN for %d and an integer for %c. */
 static bool convert(const struct specifier *f, struct str argument, struct buf *out)
 {
 	const char tag = take_char(&argument);
@@ -286,7 +286,7 @@ static bool convert(const struct specifier *f, struct str argument, struct buf *
 	return true;
 }
 
-/* Of ASCII and Latin-1. */
+/* Converts ASCII and Latin-1 letters to upper case. */
 static void to_upper(struct buf *b)
 {
 	enum { LATIN = 0xc3, FIRST = 0xa0, DIVIDE = 0xb7, LAST = 0xbe, CASE_BIT = 0x20 };

@@ -6,12 +6,13 @@
 
 #include "lib/base/buf.h"
 
-/* Whether a cast accepts the text: a sign and digits, without spaces; unless `whole`, also a point and an exponent. */
+/* Returns true if a cast accepts the text: a sign and digits, without spaces. Unless `whole` is set, a point and an exponent are allowed
+ * too. */
 bool types_java_is_number(struct str text, bool whole);
-/* Also accepts spaces, the suffixes d and f, NaN and Infinity. */
+/* Parses a DOUBLE. The text may also have spaces or the suffix d or f, or be NaN or Infinity. */
 bool types_java_double_of(struct str text, double *ret);
 bool types_java_boolean_of(struct str text, bool *ret);
-/* A cast to VARCHAR, such as 1.0E2. single: the value is a REAL. */
+/* Appends the value as a cast to VARCHAR writes it, such as 1.0E2. `single` is true for a REAL. */
 void types_java_double_text(double value, bool single, struct buf *out);
 
 /* The letter that precedes the text of an argument of format(). */
@@ -23,15 +24,16 @@ enum types_java_tag {
 	TYPES_JAVA_DOUBLE = 'r',
 	TYPES_JAVA_TIME = 't', /* a date or a timestamp */
 };
-/* java_format.c: java.util.Formatter. A NULL argument is empty. False: a specifier is unknown, or has no argument of its type. */
+/* Formats like java.util.Formatter (java_format.c). A NULL argument is passed as an empty string. Returns false if a specifier is
+ * unknown or has no argument of its type. */
 bool types_java_format(struct str format, const struct str *arguments, size_t n, struct buf *out);
 
-/* java_uri.c: the parts of java.net.URI, still encoded. p is NULL for those that it lacks. */
+/* The parts of a java.net.URI, still encoded (java_uri.c). A missing part has a NULL pointer. */
 struct types_java_uri {
 	struct str scheme, host, port, path, query, fragment;
 };
 bool types_java_uri_of(struct str text, struct types_java_uri *ret);
-/* The result may be invalid UTF-8. form: + is a space. */
+/* Decodes percent escapes, and with `form` also + as a space. The result may be invalid UTF-8. */
 bool types_java_uri_decode(struct str text, bool form, struct buf *out);
 void types_java_uri_encode(struct str text, struct buf *out);
 

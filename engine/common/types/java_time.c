@@ -15,8 +15,8 @@ enum {
 	HALF_DAY = 12,
 	CENTURY = 100,
 	ISO_WEEKS = 3,       /* the mode of types_week() */
-	FRACTION_DIGITS = 6, /* of a second */
-	DIGITS_MAX = 9,      /* of a field */
+	FRACTION_DIGITS = 6, /* The most digits of a fraction of a second. */
+	DIGITS_MAX = 9,      /* The most digits of a field. */
 	LETTERS = 128,
 	PATTERN_MAX = 4096,
 };
@@ -32,7 +32,7 @@ static const char *const ERAS[] = { "AD", NULL };
 
 /* == patterns ================================================================================================ */
 struct token {
-	char letter; /* 0: `text` stands for itself */
+	char letter; /* The pattern letter, or 0 if `text` is a literal. */
 	struct str text;
 };
 
@@ -72,7 +72,7 @@ static bool next_token(struct pattern *p, struct token *ret)
 	return true;
 }
 
-/* NULL: the field is a number or a zone. */
+/* Returns the names of the field's values, or NULL if the field is a number or a zone. */
 static const char *const *names_of(struct token t)
 {
 	return t.letter == 'M' && t.text.len > 2 ? MONTHS
@@ -98,7 +98,7 @@ static bool starts_with_number(struct pattern p)
 	return next_token(&p, &t) && t.letter && !names_of(t) && !is_zone(t);
 }
 
-/* Appends Joda's pattern for MySQL's format. False: Trino lacks a specifier. */
+/* Appends Joda's pattern for MySQL's format. Returns false for a specifier that Trino lacks. */
 static bool pattern_of_mysql(struct str format, struct buf *out)
 {
 	static const char *const specifiers[LETTERS] = {
@@ -133,7 +133,7 @@ struct reading {
 	struct str rest;
 	bool mysql;
 	bool has[LETTERS];
-	int64_t fields[LETTERS]; /* by Joda's letter */
+	int64_t fields[LETTERS]; /* The field values, indexed by Joda's letter. */
 	struct data_zone zone;
 };
 
@@ -209,7 +209,7 @@ static bool read_year(struct reading *r, struct token t, bool before_number)
 	return short_form && limited ? n == 2 : n > 0;
 }
 
-/* Z, +01, +0130 or +01:30 */
+/* Reads an offset such as Z, +01, +0130 or +01:30. */
 static bool read_offset(struct reading *r)
 {
 	int64_t hours = 0, minutes = 0;

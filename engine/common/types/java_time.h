@@ -9,19 +9,19 @@
 
 struct types_java_time {
 	int64_t local;
-	bool has_zone; /* the text names the zone of `local` */
+	bool has_zone; /* True if the text specifies the time zone of `local`. */
 	struct data_zone zone;
 };
 
-/* parse_datetime(), and date_parse() with MySQL's specifiers. Fields that the format lacks have their least value. */
+/* These functions implement parse_datetime() and date_parse(). Fields that the format lacks get their least value. */
 bool types_java_parse_joda(struct str text, struct str pattern, struct types_java_time *ret);
 bool types_java_parse_mysql(struct str text, struct str format, struct types_java_time *ret);
-/* 2026-01-02, 2026-01, 2026-W01-5 or 2026-002; with_clock: also T03:04:05.6+01:00, or the start of that. */
+/* Parses 2026-01-02, 2026-01, 2026-W01-5 or 2026-002. With with_clock, T03:04:05.6+01:00 or a prefix of it may follow. */
 bool types_java_parse_iso(struct str text, bool with_clock, struct types_java_time *ret);
-/* What a cast accepts: 2026-1-2; with_clock: also a space, 3:04[:05[.6]] and a zone. */
+/* Parses a date as a cast does, such as 2026-1-2. With with_clock, a space, 3:04[:05[.6]] and a zone may follow. */
 bool types_java_parse_sql(struct str text, bool with_clock, struct types_java_time *ret);
 
-/* format_datetime(). False: the pattern asks for a zone. */
+/* Implements format_datetime(). Returns false if the pattern requires a time zone. */
 bool types_java_print_joda(int64_t time, struct str pattern, struct buf *out);
 
 #endif

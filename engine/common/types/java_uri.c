@@ -44,7 +44,7 @@ static bool is_legal(struct str s, const char *forbidden)
 	return true;
 }
 
-/* A name whose last label starts with a letter, or an IPv4 address. */
+/* Returns true for a name whose last label starts with a letter, or an IPv4 address. */
 static bool is_host(struct str host)
 {
 	size_t labels = 0, numbers = 0;

@@ -87,7 +87,7 @@ bool types_json_trino_find(struct str text, struct str path, struct str *ret)
 struct types_json_shape {
 	struct types_parts parts;
 	struct types_type leaf;
-	struct types_json_shape **of; /* for each of the parts */
+	struct types_json_shape **of; /* The shape of each part. */
 };
 
 /* NOLINTNEXTLINE(misc-no-recursion): TYPES_JSON_LEVELS */
@@ -177,7 +177,7 @@ static bool add_leaf(struct str value, struct types_type to, struct buf *out)
 static bool add_value(struct str value, const struct types_json_shape *s, bool strict,
                       struct buf *out);
 
-/* Of an array or a map. */
+/* Appends the items of an array or a map. */
 static bool add_items(struct reader *r, const struct types_json_shape *s, bool strict,
                       struct buf *out)
 {
@@ -197,7 +197,7 @@ static bool add_items(struct reader *r, const struct types_json_shape *s, bool s
 	return buf_addc(out, brackets[1]) == 0;
 }
 
-/* The values of a row's fields: an object's by name in any case, or exactly as many of an array. */
+/* Finds the values of a row's fields: in an object by case-insensitive name, or in an array of exactly that length. */
 static bool find_fields(struct reader *r, const struct types_parts *row, struct str *values)
 {
 	_cleanup_buf_ struct buf key = BUF_INIT(TEXT_MAX);

@@ -16,7 +16,7 @@ enum { DATA_LIMIT_STEP = 32 << 20 };
 
 static _Atomic int64_t confined_bytes, data_limit;
 
-/* unused: the private addresses that hold no resident page. */
+/* `unused` is the size of the private addresses that hold no resident page. */
 static void move_data_limit(int64_t unused)
 {
 	const int64_t wanted = confined_bytes + MAX(unused, 0);
@@ -29,7 +29,7 @@ static void move_data_limit(int64_t unused)
 	(void)setrlimit(RLIMIT_DATA, &limit);
 }
 
-/* Without mapped files, such as DuckDB's code. 0: unknown. Also moves RLIMIT_DATA. */
+/* Returns the resident memory without mapped files, such as DuckDB's code, or 0 if unknown. Also moves RLIMIT_DATA. */
 static int64_t resident_bytes(void)
 {
 	enum { RESIDENT = 1, OF_FILES = 2, DATA = 5 }; /* fields of proc_pid_statm(5) */

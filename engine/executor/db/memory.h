@@ -17,7 +17,7 @@ int64_t duck_memory_balance(int64_t memory_limit);
  * without bound, so RLIMIT_DATA has to move with those: duck_memory_balance() moves it, and so does duck_memory_follow(). */
 void duck_memory_confine(int64_t bytes);
 void duck_memory_follow(void);
-/* The memory mappings of this process, which vm.max_map_count limits. 0: unknown. */
+/* Returns the number of this process's memory mappings, which vm.max_map_count limits, or 0 if unknown. */
 int64_t duck_memory_mappings(void);
 
 struct duck;

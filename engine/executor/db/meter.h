@@ -26,7 +26,7 @@ struct duck_usage {
 	int64_t cpu_limit_us;
 	void (*over)(void *arg);
 	void *arg;
-	_Atomic int64_t input_bytes; /* The caller may set it at any time. */
+	_Atomic int64_t input_bytes; /* The caller may update this byte count at any time. */
 	/* To be read after duck_meter_end(). */
 	int64_t cpu_us, bytes, spill_bytes;
 	bool evicted;

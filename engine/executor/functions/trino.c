@@ -92,7 +92,7 @@ static bool cast_timestamp(vectors v, idx_t at, vectors out)
 	       put_time(t, duck_text_at(&v[1], at), out, at);
 }
 
-/* To that many digits of a second. */
+/* Rounds a time to the number of fractional digits in the second argument. */
 static bool round_time(vectors v, idx_t at, vectors out)
 {
 	int64_t time = DUCK_AT(int64_t, v, at), unit = CALENDAR_SECOND;
@@ -122,7 +122,7 @@ static __int128 micros_of(duckdb_interval i)
 	return (__int128)i.days * day + i.micros;
 }
 
-/* The start plus n steps, so that a short month does not move the later items. False: it lies beyond the stop. */
+/* Computes the start plus n steps, so that a short month does not move the later items. Returns false if the item is beyond the stop. */
 static bool sequence_item(vectors v, idx_t at, int64_t n, int64_t *ret)
 {
 	const duckdb_interval step = DUCK_AT(duckdb_interval, &v[2], at);
@@ -173,7 +173,7 @@ static bool interval_text(vectors v, idx_t at, vectors out)
 }
 
 /* == numbers ================================================================================================= */
-/* The text, if a cast to a number accepts it. The second argument is true for an integer. */
+/* The result is the text itself, if a cast to a number accepts it. The second argument is true for an integer. */
 static bool number_text(vectors v, idx_t at, vectors out)
 {
 	return types_java_is_number(duck_text_at(v, at), DUCK_AT(bool, &v[1], at)) &&
@@ -201,7 +201,7 @@ static bool double_text(vectors v, idx_t at, vectors out)
 	return duck_put_buf(out, at, text);
 }
 
-/* These return NaN or an infinity where StarRocks' return NULL. */
+/* These functions return NaN or an infinity where those of StarRocks return NULL. */
 /* clang-format off */
 #define OF_DOUBLE(X) \
 	X(sqrt, sqrt) X(ln, log) X(log2, log2) X(log10, log10) X(exp, exp) \

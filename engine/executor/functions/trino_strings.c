@@ -31,7 +31,7 @@ static struct str take_last(struct str *s)
 	return (struct str){ s->p + s->len, end - s->len };
 }
 
-/* Character.isWhitespace() */
+/* Matches Java's Character.isWhitespace(). */
 static bool is_whitespace(struct str c)
 {
 	static const char narrow[] = " \t\n\v\f\r\x1c\x1d\x1e\x1f",
@@ -62,7 +62,7 @@ static bool reverse(vectors v, idx_t at, vectors out)
 	return duck_put_buf(out, at, reversed);
 }
 
-/* replace() of the empty string. */
+/* Implements replace() with an empty search string. */
 static bool intersperse(vectors v, idx_t at, vectors out)
 {
 	struct buf *text = duck_scratch(out);
@@ -120,7 +120,7 @@ static bool format(vectors v, idx_t at, vectors out)
 	                             "the arguments of format()");
 }
 
-/* Java's replacement, as RE2 writes it. */
+/* Converts Java's replacement string to RE2's syntax. */
 static bool replacement(vectors v, idx_t at, vectors out)
 {
 	struct buf *text = duck_scratch(out);

@@ -9,7 +9,7 @@ enum { WAIT_STEP_MS = 100 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
-static struct map *claims; /* It maps a path to its duck_claim. */
+static struct map *claims; /* This maps each path to its duck_claim. */
 static uint64_t taken;
 
 void duck_claim_take(struct duck_claim *c, const atomic_bool *cancelled)

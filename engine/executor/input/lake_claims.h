@@ -11,7 +11,7 @@
 #include "lib/base/vec.h"
 
 struct duck_claim {
-	VEC(const char *) paths; /* The caller adds them; they are borrowed. */
+	VEC(const char *) paths; /* The paths to claim, which the caller adds. They are borrowed. */
 	uint64_t number;
 };
 

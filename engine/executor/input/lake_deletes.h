@@ -61,7 +61,8 @@ struct job {
 void duck_lake_hide(struct target *t, uint64_t row);
 bool duck_lake_applies(const struct target *t, struct place p);
 
-/* Applies a list of equality deletes to the data files in which their keys can be looked up, and removes those from its lacks. */
+/* Applies a list of equality deletes to the data files in which their keys can be looked up, and removes those files from the list's
+ * `lacks`. */
 int duck_lake_look_up(const struct job *j, struct list *l, struct err *err);
 
 #endif

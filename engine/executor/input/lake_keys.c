@@ -17,12 +17,14 @@
 
 enum {
 	COLUMNS_MAX = 16,
-	CHUNK_GROUPS = 32, /* An index of more would be too large a block for a small cache. */
+	/* An index of more row groups would be too large a block for a small cache. */
+	CHUNK_GROUPS = 32,
 	POSITION_BITS = 19,
 	POSITION_MASK = (1 << POSITION_BITS) - 1,
 	BUCKET_ROWS = 8,
 	INDEXED_ROWS_MIN = 1024,
-	ROWS_PER_KEY = 8, /* With fewer rows, reading them all costs no more than the lookups. */
+	/* With fewer rows per key, reading all rows costs no more than the lookups. */
+	ROWS_PER_KEY = 8,
 };
 static_assert(CHUNK_GROUPS * SEGMENT_GROUP_ROWS <= 1 << POSITION_BITS,
               "a position must fit an entry");
@@ -35,7 +37,7 @@ struct key {
 
 struct key_column {
 	enum segment_kind kind;
-	int64_t min, max; /* These bound segment_order_key(). */
+	int64_t min, max; /* The bounds of the column's segment_order_key(). */
 	bool nulls;
 };
 
@@ -45,15 +47,16 @@ struct duck_keys {
 	struct key_column columns[COLUMNS_MAX];
 	VEC(struct scan_file *) files;
 	VEC(struct scan_block *) pages;
-	VEC(struct key) keys; /* They are distinct. */
-	uint32_t *slots;      /* Each has a position in `keys` plus 1, or 0. */
+	VEC(struct key) keys; /* The distinct keys. */
+	uint32_t *slots;      /* Each slot has a position in `keys` plus 1, or 0. */
 	size_t n_slots;
 };
 
 /* The entries are ordered by bucket. Each has a row's position, and above it further bits of its hash. */
 struct index {
 	uint32_t n_buckets;
-	uint32_t starts[]; /* One more follows the last bucket's, and then the entries. */
+	/* The start of each bucket, then the end of the last bucket, and then the entries. */
+	uint32_t starts[];
 };
 
 /* Returns the stored column whose values equal the field's without a conversion, or -1. */
@@ -299,7 +302,7 @@ struct chunk {
 	struct reading *reading;
 	struct duck_key_search *search;
 	uint32_t first, n;
-	uint64_t starts[CHUNK_GROUPS + 1]; /* These are the groups' positions in the file. */
+	uint64_t starts[CHUNK_GROUPS + 1]; /* The positions of the row groups in the file. */
 };
 
 static bool read_group(const struct chunk *c, uint32_t g, struct scan_block **ret)
@@ -333,7 +336,7 @@ static void check_all(const struct chunk *c)
 	}
 }
 
-/* The bucket comes from the low bits of this, and the entry has the high ones. */
+/* The low bits of the result select the bucket, and the entry stores the high bits. */
 static uint32_t short_hash(uint64_t hash)
 {
 	return (uint32_t)(hash >> 32);

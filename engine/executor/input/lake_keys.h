@@ -14,15 +14,15 @@
 
 enum { DUCK_KEYS_FILES_MAX = 256, DUCK_KEYS_MAX = 1 << 18 };
 
-/* `fields` are the compared FIELDs, and must outlive the result. It is NULL beyond the limits, and if a file cannot be read or needs a
- * conversion. */
+/* Reads the keys of delete files. `fields` are the compared FIELDs, and must outlive the result. Returns NULL if a limit is exceeded, or
+ * if a file cannot be read or needs a conversion. */
 struct duck_keys *duck_keys_open(const json_t *fields, const char *const *paths, size_t n);
 void duck_keys_close(struct duck_keys *k);
 DEFINE_CLEANUP(struct duck_keys, duck_keys_close)
 
 struct duck_keyed_file {
 	struct scan_file *file;
-	const json_t *fields; /* These are its FIELDs. */
+	const json_t *fields; /* The file's FIELDs. */
 };
 /* Returns whether the file stores its keys as the delete files do, which the next two functions require. */
 bool duck_keys_suit(const struct duck_keys *k, struct duck_keyed_file f);
@@ -30,12 +30,13 @@ bool duck_keys_suit(const struct duck_keys *k, struct duck_keyed_file f);
 void duck_keys_announce(const struct duck_keys *k, struct duck_keyed_file f);
 
 struct duck_key_search {
-	/* It gets each matching row, and the last of the paths that has its key. */
+	/* This callback gets each matching row, and the index of the last delete file that has its key. */
 	void (*found)(void *arg, uint64_t position, size_t newest);
 	void *arg;
-	uint64_t all_rows; /* The rows of all searched files decide how much is cached. */
+	/* The row count of all searched files, which decides how much is cached. */
+	uint64_t all_rows;
 	const atomic_bool *cancelled;
-	uint64_t hashed; /* A search adds the rows whose keys it has read. */
+	uint64_t hashed; /* Each search adds the number of rows whose keys it has read. */
 };
 int duck_keys_search(const struct duck_keys *k, struct duck_keyed_file f, struct duck_key_search *s,
                      struct err *err);

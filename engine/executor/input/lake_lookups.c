@@ -5,12 +5,13 @@
 #include "engine/executor/input/lake_keys.h"
 #include "lib/base/thread.h"
 
-enum { COLD_FILES_MAX = 32 }; /* A scan reads more of them faster, since it reads ahead. */
+/* A scan reads more cold files than this faster, since it reads ahead. */
+enum { COLD_FILES_MAX = 32 };
 
 struct lookups {
 	const struct job *job;
 	const struct list *list;
-	size_t first; /* of the list's files that have these keys */
+	size_t first; /* The first of the list's files that have these keys. */
 	struct duck_keys *keys;
 	VEC(size_t) files;
 	uint64_t rows; /* of those */

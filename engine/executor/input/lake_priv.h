@@ -23,7 +23,7 @@ int duck_lake_group_keys(const struct duck_lake_group *g, const json_t *fields, 
                          struct err *err);
 /* Whether DuckDB is to read this stored FIELD: of a whole struct, it downloads only the members that the statement uses. */
 bool duck_lake_is_pruned(const json_t *stored);
-/* The zone in which a FIELD shows its instants; NULL: UTC. */
+/* Returns the time zone in which a FIELD shows its instants, or NULL for UTC. */
 const json_t *duck_lake_zone(const json_t *lake, const json_t *field);
 /* The SQL of a field that has one value in the whole file, malloc'd; else NULL. */
 char *duck_lake_constant(const json_t *lake, const struct exec_file *file, const json_t *field);

@@ -319,7 +319,7 @@ static void add_table_function(const struct scan *s)
 	(void)buf_adds(s->sql, " f");
 }
 
-/* numbered: all rows, with the RPC_ROW_ID of file 1. Otherwise it takes over the delete vectors. */
+/* With `numbered`, the scan returns all rows, with the RPC_ROW_ID of file 1. Otherwise it takes over the delete vectors. */
 static int add_scan(const struct scan *s, bool numbered, struct err *err)
 {
 	struct scan_source *source = duck_source_new(s->group.table->task);

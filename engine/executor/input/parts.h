@@ -19,7 +19,7 @@ struct duck_table { /* an input that is being opened */
 	const json_t *input;
 	const struct duck_columns *columns;
 	struct exec_file *files;
-	VEC(struct duck_footer) footers; /* opened ahead */
+	VEC(struct duck_footer) footers; /* The footers that were opened in advance. */
 	size_t n_files;
 	struct scan_source *source; /* of the files with a column map */
 	size_t n_seen;              /* its first columns are those that the statement sees */

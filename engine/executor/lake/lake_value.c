@@ -183,7 +183,7 @@ static char *unrounded(const json_t *field, const char *from, const json_t *stor
 	                 from, message);
 }
 
-/* The text of a quoted JSON value. In a string column, a number keeps its digits as they are written. */
+/* Returns the SQL for the text of a quoted JSON value. In a string column, a number keeps its digits as they are written. */
 static char *unquoted(const char *from, struct types_type type)
 {
 	return xasprintf("list_transform([CAST(%s AS VARCHAR)], lambda __q: CASE WHEN "

@@ -23,7 +23,7 @@ struct duck_copy {
 	const char *rows; /* a SELECT */
 	size_t group_rows;
 	bool in_order;       /* one file, in the order of the SELECT; the caller hands it over */
-	bool without_bounds; /* of an Iceberg file */
+	bool without_bounds; /* True if an Iceberg file gets no column bounds. */
 };
 int duck_objects_copy(const struct duck_copy *c, json_t *list, struct err *err);
 

@@ -5,7 +5,7 @@
 #include "engine/common/types/value.h"
 #include "lib/data/json.h"
 
-/* Returns a value that no row's is below. It is the start of a year, so that reports on different months share an index. */
+/* Returns a lower bound of the rows' values. The bound is the start of a year, so that reports on different months share an index. */
 static int64_t least_value(const struct preagg_key *period, struct scan_source *s)
 {
 	enum { DAYS_MAX = 2900000 };

@@ -19,7 +19,7 @@ int preagg_compound_link(const struct preagg_key *keys, struct preagg_key *k, st
 void preagg_compound_encode(const struct preagg_key *keys, const struct preagg_key *k,
                             const struct preagg_view *views, const uint16_t *rows, size_t n,
                             uint32_t *scratch);
-/* classes: those of a batch, by key. Sets the compound key's from its components'. */
+/* Derives the compound key's classes from those of its components. `classes` has the classes of a batch for each key. */
 void preagg_compound_classify(const struct preagg_key *keys, const struct preagg_key *k,
                               int32_t (*classes)[PREAGG_BATCH], size_t n);
 

@@ -16,7 +16,7 @@ static const struct { const char *name; size_t n_args; } ops[] = {
 };
 /* clang-format on */
 
-enum { DIGITS_MAX = 18 }; /* of a step's power of ten */
+enum { DIGITS_MAX = 18 }; /* The greatest exponent of a step's power of ten. */
 
 struct preagg_zone preagg_zone_of(struct scan_source *s, size_t column)
 {
@@ -164,7 +164,7 @@ static bool init_real_cast(struct preagg_step *step, const struct preagg_step *f
 	return from->type.id == XCHG_FLOAT ? step->type.id == XCHG_DOUBLE : step->type.digits != 0;
 }
 
-/* Whether a cast needs a loop of expr_wide.c even for 64-bit values. */
+/* Returns true if a cast needs a loop of expr_wide.c even for 64-bit values. */
 static bool is_long_cast(const struct preagg_step *step, const struct preagg_step *from)
 {
 	return step->op == OP_CAST && from->type.digits &&
@@ -331,7 +331,7 @@ static bool needs_wide_loop(const struct preagg_step *step, const struct preagg_
 	return needs;
 }
 
-/* The greatest bound that a batch of a checked step may have. */
+/* Returns the greatest bound that a batch of a checked step may have. */
 static __int128 checked_limit(const struct preagg_step *step, const struct preagg_step *steps)
 {
 	const bool may_be_wide =

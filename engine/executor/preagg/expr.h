@@ -35,7 +35,7 @@ struct preagg_step {
 	double real_bound; /* the same of a FLOAT or DOUBLE; it may be infinite */
 	bool nullable;
 	bool runs_wide; /* it is wide, or an operand is */
-	/* These two outlast a later preagg_program_init(), since they decide which states a summary has. */
+	/* These two flags outlast a later preagg_program_init(), since they decide which states a summary has. */
 	bool is_checked, has_wide_extremes;
 };
 
@@ -62,7 +62,7 @@ SEGMENT_INLINE __int128 preagg_wide_value(const struct preagg_register *r, size_
 	return (__int128)((unsigned __int128)r->high[i] << 64 | (uint64_t)r->values[i]);
 }
 
-/* Whether counting its values needs the rows, to find NULLs or an overflow. */
+/* Returns true if a count of the step's values must evaluate the rows, to find NULLs or an overflow. */
 bool preagg_step_runs_for_count(const struct preagg_step *step);
 
 /* steps: as engine/common/exec/preagg.h describes them. The caller sets the keys.

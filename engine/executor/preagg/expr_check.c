@@ -16,7 +16,7 @@ SEGMENT_INLINE void gather_wide(unsigned width, struct segment_page page, const 
 	}
 }
 
-/* The greatest magnitude, or one less. It also orders stored DOUBLEs, with NaN last. */
+/* Returns the greatest magnitude, or one less. This also orders stored DOUBLEs, with NaN last. */
 SEGMENT_INLINE int64_t greatest_of(const int64_t *values, const uint8_t *valid, size_t n)
 {
 	int64_t most = 0;

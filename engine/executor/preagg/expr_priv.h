@@ -56,7 +56,7 @@ SEGMENT_INLINE double widened(int64_t stored)
 }
 
 /* ---- expr.c ---- */
-/* In a thread's copy of the steps: derives the bound of a checked operator from those of its arguments in this batch. */
+/* Derives the bound of a checked operator from those of its arguments in this batch. `steps` is a thread's own copy. */
 void preagg_step_rebound(struct preagg_step *steps, size_t index);
 int preagg_step_overflow(struct err *err);
 
@@ -68,8 +68,8 @@ double preagg_real_bound(const struct preagg_register *r, size_t n);
 bool preagg_check_summands(const struct preagg_register *r, size_t n, struct err *err);
 
 /* ---- expr_wide.c ---- */
-void preagg_extend(struct preagg_register *r,
-                   size_t n); /* sets the upper halves of 64-bit values */
+/* Sets the upper halves of the register's 64-bit values. */
+void preagg_extend(struct preagg_register *r, size_t n);
 /* Computes the values of a step with runs_wide, but not their validity. */
 void preagg_run_wide(const struct preagg_step *steps, size_t index, size_t n,
                      struct preagg_register *r);

@@ -311,7 +311,7 @@ static bool load(struct preagg_step *step, struct scan_cursor *c, const uint16_t
 	return true;
 }
 
-/* Whether the step's values in this batch are within the bound that the program allows. */
+/* Returns true if the step's values in this batch are within the bound that the program allows. */
 static bool check_bound(const struct preagg_program *p, size_t at, size_t n,
                         struct preagg_register *r, struct err *err)
 {

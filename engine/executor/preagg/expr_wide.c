@@ -75,7 +75,7 @@ SEGMENT_INLINE wide chosen(int64_t mask, wide a, wide b)
 	return b ^ ((a ^ b) & bits);
 }
 
-/* As DuckDB converts an integer of that many bytes, which for 16 may round twice. */
+/* Converts an integer of `width` bytes as DuckDB does, which may round twice for 16 bytes. */
 SEGMENT_INLINE double real_of(size_t width, __int128 value)
 {
 	const int64_t high = (int64_t)(value >> 64);
@@ -92,7 +92,7 @@ SEGMENT_INLINE int bits_of(wide value)
 	                   : 64 - __builtin_clzll((uint64_t)value | 1);
 }
 
-/* The DOUBLE nearest to size / 10^places. fives: 5^places, which has at most 89 bits. */
+/* Returns the DOUBLE nearest to size / 10^places. `fives` is 5^places, which has at most 89 bits. */
 SEGMENT_INLINE double nearest_real(wide size, int places, struct types_divisor fives)
 {
 	/* The dividend is shifted so that the quotient has 61 or 62 bits, if need be in two steps. */

@@ -16,7 +16,7 @@ struct preagg_hash {
 uint64_t *preagg_words_new(size_t n);
 /* Moves the cells. The capacity is greater than n, and has at most 32 bits. */
 void preagg_hash_resize(struct preagg_hash *h, size_t capacity);
-/* A resize in steps: copies the cells of the slots from `first` to `end`. It does not count them. */
+/* Copies the cells of the slots from `first` to `end`, as one step of a resize. The entry count of `to` is not updated. */
 void preagg_hash_copy(const struct preagg_hash *from, size_t first, size_t end,
                       struct preagg_hash *to);
 /* Removes the cells whose keys are not kept, and moves others. The table is not full. */

@@ -13,7 +13,7 @@
 #define PREAGG_DAY_US 86400000000LL
 
 struct preagg_component {
-	uint64_t id; /* no other component in this process has it */
+	uint64_t id; /* This ID is unique within the process. */
 	struct xchg_column type;
 	uint32_t n_classes;
 	uint64_t stride;
@@ -26,23 +26,24 @@ struct preagg_component {
 };
 
 struct preagg_index;
-/* match: MATCH of engine/common/exec/preagg.h; NULL is returned if it is invalid. No value of the period is less than `least`. */
+/* Creates an index for a MATCH (engine/common/exec/preagg.h), or returns NULL if that is invalid. No value of the period is less than
+ * `least`. */
 struct preagg_index *preagg_index_new(const json_t *match, int64_t least);
 void preagg_index_free(struct preagg_index *x);
 size_t preagg_index_bytes(const struct preagg_index *x);
-/* Returns how many columns of the lookup it reads. The next two functions get those. */
+/* Returns the number of lookup columns that the index reads. The next two functions take those columns. */
 size_t preagg_index_columns(const struct preagg_index *x);
-/* Returns whether it supports these types. */
+/* Returns false if the index does not support these types. */
 bool preagg_index_set_types(struct preagg_index *x, const struct xchg_column *types);
 /* Returns false, and adds nothing, if no value can match the row. The caller keeps codes below PREAGG_CODES_USUAL. */
 bool preagg_index_add(struct preagg_index *x, const struct xchg_vector *columns, uint32_t row,
                       uint32_t code);
 /* Returns a code that stands for several rows, or a negative error. */
 typedef int (*preagg_unite_fn)(void *arg, const uint32_t *codes, size_t n, struct err *err);
-/* Replaces duplicates and overlaps by such codes. */
+/* Replaces duplicate and overlapping entries by codes from `unite`. */
 int preagg_index_separate(struct preagg_index *x, preagg_unite_fn unite, void *arg,
                           struct err *err);
-/* alike: for each code, the first one with the same result; NULL if all differ. */
+/* `alike` maps each code to the first code with the same result. It is NULL if all results differ. */
 int preagg_index_finish(struct preagg_index *x, const uint32_t *alike, struct err *err);
 
 const struct preagg_component *preagg_index_component(const struct preagg_index *x, size_t i);
@@ -50,7 +51,7 @@ const struct preagg_component *preagg_index_component(const struct preagg_index 
 void preagg_index_find(const struct preagg_index *x, const uint64_t *cells, size_t n,
                        uint32_t *codes);
 bool preagg_component_has_type(const struct preagg_component *c, const struct xchg_column *type);
-/* value: as preagg_output_put() takes it. */
+/* Returns the class of a value, which has the form that preagg_output_put() takes. */
 uint32_t preagg_component_class(const struct preagg_component *c, struct str value);
 
 /* Returns how many of the n sorted numbers are at most the value. */

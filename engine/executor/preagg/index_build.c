@@ -105,7 +105,7 @@ struct sweep {
 	struct preagg_index *index;
 	preagg_unite_fn unite;
 	void *arg;
-	uint32_t *codes; /* has room for all entries */
+	uint32_t *codes; /* This array has room for all entries. */
 };
 
 /* Adds an entry for each stretch that the same entries of a run cover. Those are kept at the start of the run. */
@@ -160,7 +160,7 @@ int preagg_index_separate(struct preagg_index *x, preagg_unite_fn unite, void *a
 	return 0;
 }
 
-/* Values share a class if their entries are otherwise equal. Only those of its first value stay. */
+/* Values share a class if their entries are otherwise equal. Only the entries of a class's first value are retained. */
 static void classify_equality(struct preagg_index *x, size_t component)
 {
 	struct preagg_component *c = &x->components[component];

@@ -6,12 +6,12 @@
 #include "engine/executor/preagg/hash.h"
 #include "engine/executor/preagg/index.h"
 
-struct preagg_entry { /* It has no padding, so equal entries have equal bytes. */
-	/* For each equality: the value's code, or 0 for NULL; later its class. */
+struct preagg_entry { /* An entry has no padding, so equal entries have equal bytes. */
+	/* The value's code for each equality, or 0 for NULL. Classes later replace the codes. */
 	uint32_t ids[PREAGG_COMPONENTS_MAX];
-	int64_t first, last; /* the values of the period; later their classes */
+	int64_t first, last; /* The bounds of the period. Their classes later replace them. */
 	uint32_t code;
-	uint32_t is_unbounded; /* both bounds are absent, so NULL matches too */
+	uint32_t is_unbounded; /* True if both bounds are absent, so that NULL matches too. */
 };
 
 struct preagg_bound {
@@ -26,9 +26,9 @@ struct preagg_index {
 	bool has_period, is_semi;
 	struct preagg_bound lower, upper;
 	int64_t least;
-	VEC(struct preagg_entry) entries; /* until it is finished */
+	VEC(struct preagg_entry) entries; /* The entries exist only until the index is finished. */
 
-	uint64_t n_combinations; /* The equalities' classes have so many. */
+	uint64_t n_combinations; /* The number of combinations of the equalities' classes. */
 	/* A bucket is 1 << bucket_bits consecutive classes of the period. The table has a code for each bucket and combination, or is
 	 * NULL if those are too many. Facts arrive roughly by date, so the codes of one bucket are adjacent. */
 	unsigned bucket_bits;

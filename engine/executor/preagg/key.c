@@ -38,7 +38,7 @@ static int open_truncated(struct preagg_key *k, struct preagg_zone z, int64_t se
 	return 0;
 }
 
-/* Whether all cuts near the zone are multiples of the unit. */
+/* Returns true if all cuts near the zone are multiples of the unit. */
 static bool is_aligned(const struct preagg_component *period, struct preagg_zone z, int64_t unit)
 {
 	for (size_t i = 0; i < period->cuts.n; i++) {

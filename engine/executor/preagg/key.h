@@ -14,7 +14,7 @@ enum { PREAGG_DROPPED = -1 };
 struct preagg_operand { /* a result of a lookup that expressions read for each row */
 	struct scan_type type;
 	int64_t *values; /* by code, as in a register */
-	int64_t *high;   /* the upper halves, for a type of 128 bits; else NULL */
+	int64_t *high;   /* The upper halves of the values of a 128-bit type, or NULL. */
 	uint8_t *valid;
 	__int128 bound; /* of the magnitude */
 	bool nulls;
@@ -33,12 +33,13 @@ struct preagg_classes { /* read-only once they are a key's */
 	VEC(struct xchg_column) attributes;
 	struct str *values; /* of the attributes, by class */
 	VEC(struct preagg_operand) operands;
-	struct preagg_index *index; /* finds the codes of a compound key */
+	struct preagg_index *index; /* The index that finds the codes of a compound key. */
 };
 
 struct preagg_link { /* A compound key reads a component from this attribute of another key. */
 	size_t key, attribute;
-	uint64_t *offsets; /* what each class of that key, plus one, adds to a cell of the index */
+	/* The amount that each class of that key adds to a cell of the index, indexed by the class plus one. */
+	uint64_t *offsets;
 };
 
 struct preagg_key {
@@ -57,8 +58,9 @@ struct preagg_key {
 	size_t most_repeats; /* rows of its lookup beyond one for each code; 0: any number */
 	atomic_uchar *used;  /* by code, whether a row has it; NULL: not known */
 
-	bool is_compound; /* see compound.h; min is then the least value of its period */
-	bool by_cuts;     /* a timestamp's code is its class in a period */
+	/* True for a compound key (compound.h). `min` is then the least value of its period. */
+	bool is_compound;
+	bool by_cuts; /* True if a timestamp's code is its class in a period. */
 	VEC(struct preagg_link) links;
 	/* A key that only this compound key reads has the classes of that component, and forms no slots. */
 	const struct preagg_key *compound;
@@ -144,7 +146,7 @@ int preagg_key_classify(struct preagg_key *k, const struct preagg_job *job, stru
 /* The attribute of each of these classes. */
 void preagg_key_output(const struct preagg_key *k, size_t attribute, const uint32_t *classes,
                        size_t n, struct preagg_output *o);
-/* Fails unless the component can read that attribute. Then the second returns the component's class for one of the key's. */
+/* The first function fails unless the component can read the attribute. The second maps a class of the key to the component's class. */
 int preagg_key_check_component(const struct preagg_key *k, size_t attribute,
                                const struct preagg_component *component, struct err *err);
 uint32_t preagg_key_match(const struct preagg_key *k, uint32_t own, size_t attribute,

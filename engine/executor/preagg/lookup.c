@@ -12,8 +12,8 @@ struct classing {
 	const struct preagg_key *key;
 	struct preagg_classes *classes;
 	size_t max_bytes, kept, n_attributes;
-	size_t first_attribute; /* the columns before it identify the row */
-	size_t room;            /* the map and the operands have so many codes */
+	size_t first_attribute; /* The columns before this one identify the row. */
+	size_t room;            /* The capacity of the map and the operands, in codes. */
 	struct preagg_table table;
 	struct preagg_reader reader;
 	pthread_mutex_t lock;
@@ -86,7 +86,7 @@ static int too_many_rows(const struct classing *x, struct err *err)
 	return err_set(err, -E2BIG, "a value of '%s' joins too many rows", x->key->about->name);
 }
 
-/* member: the code of a tuple; 0 if it had no room. */
+/* `member` is the code of a tuple, or 0 if there was no room for the tuple. */
 static int add_class(struct classing *x, uint32_t code, uint32_t member, struct err *err)
 {
 	const struct preagg_key *k = x->key;

@@ -22,7 +22,7 @@ enum {
 	ROWS_PER_CACHED_CODE = 2,
 	MEMORY_PER_CACHED_CODE = 2048, /* the block cache refuses large blocks */
 	CODE_BYTES = 1 + 4 + 4,        /* used, map and codes */
-	OPERAND_BYTES = 8 + 1,         /* only the lookup shows whether it also has upper halves */
+	OPERAND_BYTES = 8 + 1, /* Only the lookup shows whether an operand also has upper halves. */
 };
 
 static _Atomic size_t reserved_bytes;
@@ -141,7 +141,7 @@ static int need_condition(struct preagg *p, size_t step, enum preagg_phase phase
 	return 0;
 }
 
-/* Whether the measure can take the step's values. */
+/* Returns true if the measure can hold the step's values. */
 static bool has_room(const struct preagg *p, const json_t *json, size_t at)
 {
 	if (at >= p->program.n || !preagg_step_is_wide(&p->program.steps[at]) ||

@@ -44,9 +44,9 @@ struct preagg_summary_stats {
 };
 struct preagg_summary_stats preagg_summary_stats(const struct preagg *p);
 
-struct preagg_backlog { /* of the process's summary builds */
+struct preagg_backlog { /* The backlog of the process's summary builds. */
 	bool has_idle_work;
-	uint64_t query_rows; /* that queries have read for builds since the last call */
+	uint64_t query_rows; /* The rows that queries have read for builds since the last call. */
 };
 struct preagg_backlog preagg_backlog_take(void);
 /* Continues the builds that queries have begun, on this thread and from cached data, for up to a second. Returns the rows read. */

@@ -39,7 +39,7 @@ enum preagg_word_kind {
 	PREAGG_RANKS,          /* one of the greatest ranks, in descending order */
 	PREAGG_KEEPS_GREATEST, /* of value ^ flip, as unsigned numbers */
 	PREAGG_KEEPS_ROW,      /* likewise; the next word has its position, or 0 (chosen.c) */
-	PREAGG_KEEPS_WIDE,     /* the greatest in 128 bits, with the next word */
+	PREAGG_KEEPS_WIDE,     /* This word and the next keep the greatest 128-bit value. */
 	PREAGG_ADDS_MOMENTS,   /* a duck_moments begins here; flip is the step of y */
 	PREAGG_CONTINUES,      /* one of those */
 };
@@ -117,17 +117,16 @@ int preagg_add_filters(struct preagg *p, struct err *err);
 /* ---- summaries.c, in the order of the calls ---- */
 /* With open keys: finds the summaries that the files have. */
 void preagg_summaries_open(struct preagg *p);
-bool preagg_summaries_expected(
-	const struct preagg
-		*p); /* some exist or are coming; then the next function checks the rows */
-/* Begins those that are due, and takes the files for which one answers out of the source. No filter has been applied yet. */
+/* Returns true if summaries exist or are coming. preagg_summaries_take() then checks the rows. */
+bool preagg_summaries_expected(const struct preagg *p);
+/* Begins the builds that are due, and removes from the source the files that a summary answers for. No filter has been applied yet. */
 int preagg_summaries_take(struct preagg *p, struct err *err);
 bool preagg_is_summarized(const struct preagg *p);
 /* Runs a step that derives bounds from the source, with those files in it. */
 int preagg_summaries_cover(struct preagg *p, int (*step)(struct preagg *p, struct err *err),
                            struct err *err);
 uint64_t preagg_summaries_rows(const struct preagg *p); /* at most so many will be read */
-/* As preagg_fill_cells(), adds the summaries, and does the run's share of building. */
+/* Works like preagg_fill_cells(), but also adds the summaries and does the run's share of building. */
 int preagg_summaries_fill(struct preagg *p, unsigned threads, struct err *err);
 void preagg_summaries_close(struct preagg *p);
 

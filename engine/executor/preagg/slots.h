@@ -11,8 +11,8 @@ enum preagg_slot_table { PREAGG_SUMMARY_SLOTS, PREAGG_MEMO_SLOTS, PREAGG_SLOT_TA
 enum { PREAGG_SLOT_WAYS = 4 };
 
 void preagg_slots_configure(int64_t memory_limit);
-size_t preagg_slots_count(void); /* of each table */
-/* The first of the PREAGG_SLOT_WAYS adjacent slots for a hash. */
+size_t preagg_slots_count(void); /* Returns the number of slots in each table. */
+/* Returns the first of the PREAGG_SLOT_WAYS adjacent slots for a hash. */
 struct scan_block **preagg_slots_of(enum preagg_slot_table table, uint64_t hash);
 
 #endif

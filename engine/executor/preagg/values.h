@@ -18,7 +18,7 @@ enum {
 
 struct preagg_values {
 	uint32_t n;   /* the greatest code */
-	uint32_t end; /* all codes are less */
+	uint32_t end; /* All codes are less than this. */
 	size_t bytes; /* without the spill */
 	size_t spill_from,
 		spill_max; /* from so many bytes on members spill, up to so many; the slots never do */
@@ -31,7 +31,7 @@ struct preagg_values {
 	const char **chunks[]; /* by code: a 32-bit length, then the bytes */
 };
 
-/* It takes codes below `codes`, and below PREAGG_CODES_MAX. */
+/* Creates a set whose codes stay below both `codes` and PREAGG_CODES_MAX. */
 struct preagg_values *preagg_values_new(size_t codes);
 void preagg_values_free(struct preagg_values *v);
 DEFINE_CLEANUP(struct preagg_values, preagg_values_free)

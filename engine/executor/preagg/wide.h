@@ -4,8 +4,8 @@
 
 #include "engine/executor/preagg/expr.h"
 
-/* Whether a sum with this upper half is close to 38 digits, or beyond them. A sum is tested after each wide addition, so it cannot wrap
- * around unnoticed. The margin is more than 64-bit values can add. */
+/* Returns true if a sum with this upper half is close to 38 digits, or beyond them. A sum is tested after each wide addition, so it
+ * cannot wrap around unnoticed. The margin is more than 64-bit values can add. */
 SEGMENT_INLINE bool preagg_sum_is_too_large(uint64_t high)
 {
 	const uint64_t limit = 0x4b3b000000000000; /* 10^38 is 0x4b3b4ca8… */

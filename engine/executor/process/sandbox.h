@@ -15,8 +15,8 @@
 
 struct duck_sandbox {
 	const json_t *read_dirs, *write_dirs; /* arrays of folders; both empty for a parser */
-	int64_t data_limit;                   /* for duck_memory_confine(); 0: none */
-	bool read_only;                       /* no file is ever opened for writing */
+	int64_t data_limit; /* The limit for duck_memory_confine(), or 0 for none. */
+	bool read_only;     /* no file is ever opened for writing */
 };
 
 enum { DUCK_STACK_BYTES = 8 * 1024 * 1024 };

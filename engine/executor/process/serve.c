@@ -34,7 +34,7 @@ struct job {
 	json_t *request;
 	struct duck_task task;
 	bool running;
-	bool is_idle_work; /* it yields to any other job */
+	bool is_idle_work; /* True if the job yields to any other job. */
 	json_t *progress;  /* the request's, or NULL */
 	struct job *next;
 };

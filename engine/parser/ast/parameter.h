@@ -8,7 +8,8 @@
 
 #define AST_CANDIDATE "candidate"
 #define AST_PARAMETER "parameter"
-/* Date arithmetic has this instead: {number, type, text}. If the binder folds it to that text, the literal becomes the candidate. */
+/* A literal in date arithmetic has this key instead: {number, type, text}. If the binder folds the arithmetic to that text, the result
+ * becomes the candidate. */
 #define AST_FOLDED_CANDIDATE "folded_candidate"
 
 /* A prepared statement writes a date parameter as a literal with one of these keywords. The parser sets AST_PREPARED on its cast,

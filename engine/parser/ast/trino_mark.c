@@ -20,7 +20,7 @@ static bool is_call(const json_t *e, const char *name)
 	return str_caseeqs(str_of(ast_str(e, "function_name")), name);
 }
 
-/* The value of an integer literal, or else a number beyond the length of any timestamp. */
+/* Returns the value of an integer literal, or else a number beyond the length of any timestamp. */
 static uint64_t count_of(const json_t *e)
 {
 	uint64_t n = 0;
@@ -29,7 +29,7 @@ static uint64_t count_of(const json_t *e)
 	               : UINT8_MAX;
 }
 
-/* For the translations of substr(CAST(x AS varchar), 1, 7) and of CAST(x AS varchar(10)). */
+/* Marks the cast in the translations of substr(CAST(x AS varchar), 1, 7) and CAST(x AS varchar(10)) as a prefix. */
 static void mark_prefix(json_t *e)
 {
 	enum { SECONDS_END = sizeof("2024-02-29 01:02:03") - 1 };

@@ -5,7 +5,7 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-/* Set by the parser and removed by the binder. Its value is an enum ast_trino. */
+/* The parser sets this key to an enum ast_trino, and the binder removes it. */
 #define AST_TRINO "trino"
 
 enum ast_trino {
@@ -15,7 +15,7 @@ enum ast_trino {
 	AST_TRINO_PREFIX, /* a cast to text, of which too little is used to reach a fraction of a second */
 };
 
-/* but_sums: sum() and avg() get no mark. */
+/* Sets AST_TRINO on the tree's expressions. If but_sums is true, sum() and avg() get no mark. */
 void ast_mark_trino(json_t *tree, bool but_sums);
 /* Removes the mark of e, and returns it. */
 enum ast_trino ast_take_trino_mark(json_t *e);

@@ -17,7 +17,7 @@
 /* The values of the clock and the session that a query has read. */
 enum {
 	SQL_READS_ZONE = 1,
-	SQL_READS_DATE = 2, /* in that zone */
+	SQL_READS_DATE = 2, /* The query read the date in the session's time zone. */
 	SQL_READS_USER = 4,
 	SQL_READS_ROLES = 8,
 	SQL_READS_OTHER = 16,
@@ -27,8 +27,9 @@ struct sql_allow_context { /* what constants are made of */
 	const char *db, *user, *version;
 	uint32_t connection_id;
 	int64_t last_insert_id;
-	int64_t now_ms;        /* since 1970, UTC */
-	unsigned *reads;       /* This mask gets SQL_READS_… for each constant; it may be NULL. */
+	int64_t now_ms; /* since 1970, UTC */
+	/* Each constant adds its SQL_READS_… bit to this mask. The pointer may be NULL. */
+	unsigned *reads;
 	const char *zone;      /* as dialect/zone.h keeps it */
 	const char *warehouse; /* NULL or "": default_warehouse */
 	/* The active roles, "a, b", malloc'd; NULL: there is no session. */

@@ -292,7 +292,7 @@ const struct trino_row *trino_find_row(const struct trino_row *table, const stru
 	return NULL;
 }
 
-/* What $ and that character stand for. */
+/* Appends the text for the placeholder $<which> (see struct trino_row). */
 static void add_part(struct buf *b, char which, const struct trino_call *c)
 {
 	const char *clause = which == 'd'   ? c->distinct
@@ -330,7 +330,8 @@ bool trino_is_called(const struct trino_call *c, const char *names)
 	return trino_is((struct sql_token){ .text = str_of(c->name) }, names);
 }
 
-/* A JSON value has lost a decimal's trailing zeros. They come from the operand's type, since GROUP BY may hide its value. */
+/* Translates json_format() of a cast to JSON. The cast loses a decimal's trailing zeros, so they come from the operand's type, since
+ * GROUP BY may hide its value. */
 static const char *formatted_cast(struct trino *p, const struct trino_call *c)
 {
 	const char *operand = p->json.operand;
@@ -340,7 +341,7 @@ static const char *formatted_cast(struct trino *p, const struct trino_call *c)
 		operand, json, operand, trino_listed_function(p, c));
 }
 
-/* Calls that are no row's. NULL: it is another. */
+/* Translates the calls that a table row cannot express. Returns NULL for any other call. */
 static const char *special(struct trino *p, const struct trino_call *c)
 {
 	const struct str name = str_of(c->name);
@@ -388,7 +389,7 @@ const char *trino_listed_function(struct trino *p, const struct trino_call *c)
 	return fill(p, guard ? trino_text(p, "if(%s, NULL, %s)", guard->becomes, text) : text, c);
 }
 
-/* The digits of a second in Trino's result; negative if it is no timestamp, or they are not known. */
+/* Returns the number of fractional digits in Trino's result, or -1 if it is unknown or the result is not a timestamp. */
 static int digits_of_result(const struct trino *p, const struct trino_call *c)
 {
 	if (trino_is_called(c, "current_timestamp localtimestamp now date_parse parse_datetime "

@@ -19,7 +19,7 @@ static bool is_string(const char *e)
 	return *e == '\'' && str_ends(str_of(e), "'");
 }
 
-/* Other paths are DuckDB's, which has wildcards and pointers too. */
+/* Returns false for a literal JSON path that only DuckDB supports, such as a wildcard or a JSON pointer. */
 static bool has_trinos_path(const struct trino_call *c)
 {
 	const char *path = c->args[1];
@@ -27,7 +27,7 @@ static bool has_trinos_path(const struct trino_call *c)
 	                            !strstr(path, "[*") && !strstr(path, ".*"));
 }
 
-/* The scan groups by periods that StarRocks' function prints, so that one keeps the patterns for which it is right. */
+/* Returns true unless StarRocks' function prints the pattern correctly. That function is preferred, since a scan can group by its periods. */
 static bool has_rare_pattern(const struct trino_call *c)
 {
 	const char *pattern = c->args[1];

@@ -24,15 +24,16 @@ struct rewriter {
 	struct flags flags;
 	int depth;
 	bool only_tests, failed;
-	bool differs; /* RE2 might read the original in another way */
+	bool differs; /* True if RE2 might read the original pattern differently. */
 	bool has_end, has_line_start, has_line_end;
 };
 
-/* What is known of the matches of a part. */
+/* The known properties of the matches of a subpattern. */
 struct part {
 	enum trino_empty empty;
 	bool consumes;
-	bool first_may_be_other, last_may_be_other; /* than a word character */
+	/* True if the first or last character of a match may be a non-word character. */
+	bool first_may_be_other, last_may_be_other;
 	size_t large_classes;
 };
 
@@ -122,7 +123,7 @@ static void add_character(struct rewriter *r, unsigned code)
 		(void)buf_addf(r->out, "\\x{%X}", code);
 }
 
-/* Beyond these ranges, a character is not known to be one. */
+/* Returns true if all code points from first to last are known to be word characters. */
 static bool are_word_characters(unsigned first, unsigned last)
 {
 	static const unsigned ranges[][2] = { { '0', '9' },      { 'A', 'Z' },     { '_', '_' },
@@ -160,7 +161,7 @@ static struct part either(struct part a, struct part b)
 		              a.large_classes + b.large_classes };
 }
 
-/* Adds the members of a named class, for use between brackets. False: none follows. */
+/* Adds the members of a named class, for use between brackets. Returns false if no named class follows. */
 static bool named_class(struct rewriter *r, struct part *ret)
 {
 	enum { WORD = 1, NEWLINE = 2, LARGE = 4, CASED = 8, SAME = 16 };
@@ -226,7 +227,7 @@ static struct part range(struct rewriter *r)
 	return one_character(are_word_characters(first, last));
 }
 
-/* Follows the opening bracket. A class within it adds its members. */
+/* Rewrites a character class after its opening bracket. A nested class adds its members. */
 static struct part bracketed_class(struct rewriter *r)
 {
 	const bool negated = accept(r, "^");
@@ -279,7 +280,7 @@ static struct part anchor(struct rewriter *r, bool start)
 	return assertion(r, start ? "^" : "$", TRINO_EMPTY_SOMEWHERE);
 }
 
-/* Follows "(?". True: a colon ends them, and a group follows. */
+/* Reads the flags after "(?". Returns true if a colon ends them, so that a group follows. */
 static bool read_flags(struct rewriter *r)
 {
 	for (bool on = true; at(r, "ims-");) {
@@ -311,7 +312,8 @@ static void open_capture(struct rewriter *r)
 
 static struct part alternatives(struct rewriter *r);
 
-/* Follows the opening parenthesis. NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX */
+/* Rewrites a group after its opening parenthesis.
+ * NOLINTNEXTLINE(misc-no-recursion): DEPTH_MAX */
 static struct part group(struct rewriter *r)
 {
 	const struct flags outer = r->flags;
@@ -373,7 +375,7 @@ static bool take_count(struct rewriter *r, size_t *ret)
 	return found;
 }
 
-/* Applies the quantifier that follows, if any. A brace that starts none is a literal. */
+/* Applies the quantifier that follows, if any. A brace that starts no quantifier is a literal. */
 static struct part repeated(struct rewriter *r, struct part p)
 {
 	const struct str before = r->rest;

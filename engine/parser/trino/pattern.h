@@ -8,8 +8,10 @@
 #include "lib/base/buf.h"
 #include "lib/base/str.h"
 
-enum { TRINO_INNER_NEWLINE = 0xfdd3 }; /* a noncharacter */
-enum { TRINO_GROUPS_MAX = 9 };         /* that a replacement of RE2 can name */
+/* This code point is a Unicode noncharacter. */
+enum { TRINO_INNER_NEWLINE = 0xfdd3 };
+/* An RE2 replacement can refer to at most this many groups. */
+enum { TRINO_GROUPS_MAX = 9 };
 
 /* Where a pattern can match the empty string. */
 enum trino_empty {
@@ -21,14 +23,16 @@ enum trino_empty {
 
 struct trino_pattern {
 	enum trino_empty empty;
-	bool consumes; /* a match can have characters */
+	bool consumes; /* True if a match can be non-empty. */
 	bool hides_newlines;
 	size_t groups;
 	bool has_names;
-	struct str names[TRINO_GROUPS_MAX + 1]; /* by group; borrowed from the pattern */
+	/* The group names, indexed by group number. They point into the pattern. */
+	struct str names[TRINO_GROUPS_MAX + 1];
 };
 
-/* only_tests: the caller asks whether there is a match, so it may be longer than Joni's. False: RE2 has no equivalent. */
+/* Appends the RE2 form of a pattern to `out`, or returns false if there is none. If only_tests is true, the caller only tests for a
+ * match, so the match may be longer than Joni's. */
 bool trino_pattern_rewrite(struct str joni, bool only_tests, struct buf *out,
                            struct trino_pattern *ret);
 

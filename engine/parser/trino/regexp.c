@@ -19,7 +19,7 @@ struct regexp {
 	struct trino_pattern pattern;
 };
 
-/* The value of a translated string literal; NULL for another expression. */
+/* Returns the value of a translated string literal, or NULL for any other expression. */
 static const char *unquoted(struct trino *p, const char *e)
 {
 	TRINO_LIST(b);
@@ -41,7 +41,7 @@ static const char *quoted(struct trino *p, const char *text)
 }
 
 /* == replacements ============================================================================================ */
-/* Reads what follows a $, which is a name in braces or the longest number of a group. SIZE_MAX: there is no such group. */
+/* Reads the group name in braces or the longest group number after a $. Returns SIZE_MAX if there is no such group. */
 static size_t take_group(const struct trino_pattern *pattern, const char **text)
 {
 	const char *end = **text == '{' ? strchr(*text, '}') : NULL;
@@ -61,7 +61,8 @@ static size_t take_group(const struct trino_pattern *pattern, const char **text)
 	return *text == start ? SIZE_MAX : group;
 }
 
-/* Gives each group one digit, and *ret_for_empty the replacement of an empty match. False: RE2 cannot express it. */
+/* Rewrites each group reference with one digit, and sets *ret_for_empty to the replacement of an empty match. Returns false if RE2
+ * cannot express the replacement. */
 static bool resolve_groups(struct regexp *r, const char *text, const char **ret_for_empty)
 {
 	TRINO_LIST(whole);
@@ -120,7 +121,7 @@ static bool may_skip_matches(const struct trino_pattern *pattern)
 	return pattern->consumes && pattern->empty >= TRINO_EMPTY_SOMEWHERE;
 }
 
-/* These return NULL if RE2 could give another result. */
+/* replace() and split() return NULL if RE2 could give another result. */
 static const char *replace(struct regexp *r)
 {
 	const char *literal = unquoted(r->p, r->args[2]), *for_empty = NULL;

@@ -12,10 +12,10 @@ struct trino {
 	size_t bytes;
 	int depth, rc;
 	bool updates; /* SET is no alias */
-	int tries;    /* the enclosing calls of TRY and TRY_CAST */
+	int tries;    /* The number of enclosing TRY and TRY_CAST calls. */
 	struct {      /* the latest expression whose type is written as a TIMESTAMP */
 		const char *text;
-		int digits; /* of a second */
+		int digits; /* The number of fractional digits of a second. */
 	} timestamp;
 	struct { /* the latest cast to CHAR, whose text is not padded */
 		const char *text, *operand, *size;
@@ -24,7 +24,7 @@ struct trino {
 		const char *text, *operand;
 	} json;
 	bool athena;
-	bool exact; /* the nodes have the functions of feature level 20 */
+	bool exact; /* True if all nodes have the functions of feature level 20. */
 	const struct trino_notes *notes;
 	struct err *err;
 };
@@ -60,14 +60,15 @@ const char *trino_window(struct trino *p);
 const char *trino_expression(struct trino *p);
 const char *trino_value(struct trino *p); /* without comparisons and what binds looser */
 const char *trino_primary(struct trino *p);
-const char *trino_cast(struct trino *p, size_t at, bool tried); /* after its parenthesis */
+/* Translates a CAST or TRY_CAST whose opening parenthesis has been read. */
+const char *trino_cast(struct trino *p, size_t at, bool tried);
 const char *trino_typed_literal(struct trino *p);
 const char *trino_as_text(struct trino *p, const char *e);
 const char *trino_as_date(struct trino *p, const char *e);
-/* Notes that e is a TIMESTAMP with that many digits of a second, and returns it. */
+/* Records that e is a TIMESTAMP with the given number of fractional digits, and returns e. */
 const char *trino_with_digits(struct trino *p, const char *e, long digits);
 enum { TRINO_USUAL_DIGITS = 3 };
-/* e, with its trailing spaces if it is the latest CHAR. */
+/* Returns e, padded with spaces if it is the latest cast to CHAR. */
 const char *trino_padded(struct trino *p, const char *e);
 
 struct trino_call {
@@ -84,25 +85,25 @@ enum { TRINO_ANY = -1 };
  * duck_f() is DuckDB's f(); trino_if(x, 'date', a, b) is a when x is a DATE. NULL: StarRocks' is another function. */
 struct trino_row {
 	const char *names;
-	int n; /* of arguments */
+	int n; /* The number of arguments, or TRINO_ANY. */
 	const char *becomes;
 };
-/* The table ends with an empty one. NULL: none is for the call. */
+/* Returns the row that matches the call, or NULL. The table ends with an empty row. */
 const struct trino_row *trino_find_row(const struct trino_row *table, const struct trino_call *c);
-/* The same of functions_exact.c. */
+/* Returns the row of functions_exact.c that applies to the call, or NULL. */
 const struct trino_row *trino_exact_row(const struct trino_call *c);
 #define TRINO_JSON_PARSE(text) "parse_json(CAST(duck_json(trino_json(" text ")) AS VARCHAR))"
 #define TRINO_TO_JSON(e) "parse_json(CAST(duck_to_json(" e ") AS VARCHAR))"
 #define TRINO_WITHOUT_NULLS(e) "if(duck_list_count($1) = cardinality($1), " e ", NULL)"
-/* e, with a warning of bind_trino_warn(). Earlier releases read it as e. */
+/* Wraps e so that the binder calls bind_trino_warn() for the topic. Earlier releases read the result as e. */
 #define TRINO_DIFFERS(e, topic) "trino_like(" e ", '" topic "')"
 #define TRINO_SHIFT "(CAST($1 AS BIGINT) * bit_shift_left(CAST(1 AS BIGINT), $2))"
 
 bool trino_is_called(const struct trino_call *c, const char *names);
 const char *trino_function(struct trino *p, const struct trino_call *c);
-/* Only by the tables of rows. */
+/* Translates a call by the translation tables alone, without the special cases of trino_function(). */
 const char *trino_listed_function(struct trino *p, const struct trino_call *c);
-/* regexp.c. NULL: it is another call. */
+/* regexp.c: translates a call of a regular expression function. Returns NULL for any other call. */
 const char *trino_regexp(struct trino *p, const struct trino_call *c);
 #define TRINO_CALL(p, place, called, ...)                                                      \
 	trino_function(p, &(struct trino_call){ .at = (place),                                 \

@@ -4,12 +4,13 @@
 #include "engine/common/types/java_time.h"
 #include "engine/parser/trino/trino_priv.h"
 
-enum { STORED_DIGITS = 6 }; /* of a second */
+/* Roost stores this many fractional digits of a second. */
+enum { STORED_DIGITS = 6 };
 
 struct type {
 	struct sql_token name;
-	const char *text; /* StarRocks' */
-	const char *size; /* in parentheses, or "" */
+	const char *text; /* The type in StarRocks' syntax. */
+	const char *size; /* The size that was given in parentheses, or "". */
 	bool zoned;
 };
 
@@ -70,7 +71,7 @@ static const char *type_text(struct trino *p)
 }
 
 /* == casts =================================================================================================== */
-/* e, ready for StarRocks' cast to that type (planner/bind/typed_trino_cast.c). */
+/* Returns e, prepared for StarRocks' cast to that type (planner/bind/typed_trino_cast.c). */
 static const char *prepared(struct trino *p, const char *e, const struct type *to)
 {
 	return p->exact && strcmp(e, "NULL") != 0
@@ -124,14 +125,14 @@ static const char *to_text(struct trino *p, size_t at, const char *e, const stru
 	return *to->size ? trino_text(p, "left(%s, %s)", text, to->size) : text;
 }
 
-/* The number of digits after the point. */
+/* Returns the number of digits after the decimal point. */
 static int digits_of(const char *timestamp)
 {
 	const char *point = strchr(timestamp, '.');
 	return point ? (int)strspn(point + 1, "0123456789") : 0;
 }
 
-/* Whether it is a string that StarRocks reads as the same time. Pruning knows such casts best. */
+/* Returns true if e is a string literal that StarRocks reads as the same time. Plain casts of such literals prune best. */
 static bool is_plain_time(const char *e, bool with_clock)
 {
 	struct types_java_time t;

@@ -65,9 +65,9 @@ struct bind_catalog { /* where tables come from */
 	/* Returns BIND_HAS_POLICIES or 0 for a table that was just copied. A materialized view becomes an ordinary one if the policies
 	 * of its tables restrict the reader. NULL: the query reads no stored rows. */
 	int (*protect)(void *arg, struct plan_table *t, struct err *err);
-	/* It is told the name of each table or view before that is copied, and may be NULL. */
+	/* This optional callback receives the name of each table or view before the binder copies it. */
 	void (*depends)(void *arg, const char *db, const char *name);
-	void *view_arg; /* of these four */
+	void *view_arg; /* The argument of view(), policies(), protect() and depends(). */
 	/* Adapts a copy of this struct to the subqueries of a policy. */
 	void (*for_policy)(struct bind_catalog *copy);
 	bool barriers; /* no expression that can fail is evaluated for a hidden row */
@@ -101,7 +101,7 @@ struct bind_catalog { /* where tables come from */
 	bool streams;    /* The query cannot run again once it has sent rows. */
 	bool is_row; /* a stored or load expression, which has all of those although nothing has overflowed */
 	bool raises;   /* SQL_MODE_ERROR_IF_OVERFLOW */
-	bool athena;   /* SQL_MODE_ATHENA */
+	bool athena;   /* True if the session has SQL_MODE_ATHENA. */
 	bool sketches; /* results keep the binary form of BITMAP, HLL and PERCENTILE */
 };
 /* The catalog of engine/catalog; who asks for views sets view. */

@@ -26,5 +26,5 @@ void bind_mark_widened(json_t *root, const struct bind_fitting *fitting);
 bool bind_is_widened(const json_t *node, size_t column);
 /* Whether e is one of the GROUP BY keys. Neither may be typed yet. */
 bool bind_is_group_key(const json_t *keys, json_t *e);
-/* Trino's casts are stricter under TRY. Where only that distinguishes an expression from a GROUP BY key, it becomes the key. */
+/* Replaces an expression with a GROUP BY key if they differ only in whether their Trino casts are under TRY, which makes casts stricter. */
 void bind_tried_keys(json_t *node);

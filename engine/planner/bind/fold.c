@@ -26,7 +26,7 @@ struct value {
 		MOMENT,
 		MONTHS,
 		MICROS
-	} kind;    /* FIELD: a number from a date */
+	} kind;    /* A FIELD is a number extracted from a date. */
 	int64_t n; /* of a moment: microseconds since 1970 */
 };
 
@@ -151,7 +151,7 @@ static struct value amount(int64_t n)
 	return n > -AMOUNT_MAX && n < AMOUNT_MAX ? (struct value){ NUMBER, n } : unknown;
 }
 
-/* The text of a constant of that kind, or NULL. parameters: as for bind_moment_text(). */
+/* Returns the text of a constant of that kind, or NULL. `parameters` is as for bind_moment_text(). */
 static const char *text_of(const json_t *e, const char *kind, const json_t *parameters)
 {
 	const char *text = plan_constant(e, kind);

@@ -17,15 +17,15 @@ enum { BIND_AS_STORED = 1 << 8 };
 /* Another, for the types of new columns: a quoted number widens a result only after an actual overflow. */
 enum { BIND_KEEPS_QUOTED = 1 << 9 };
 
-/* Whether a bound tree has an expression that bind_fold() can compute, or a list for normalize_day_lists(). */
+/* Returns true if a bound tree has an expression that bind_fold() can compute, or a list for normalize_day_lists(). */
 bool bind_may_fold(json_t *tree);
 /* e is bound, and is compared with a value of type `other`. True: e and *type are now those of the literal that a user would write. */
 bool bind_fold(struct plan_query *q, json_t *e, struct types_type *type, struct types_type other);
-/* Gives the literals of bind_fold() to one or two items that are not yet typed, since typing date arithmetic costs more than computing it. */
+/* Folds one or two untyped items as bind_fold() does, since typing date arithmetic costs more than computing it. */
 void bind_fold_before_typing(const struct typed *t, json_t *const *items, size_t n,
                              struct types_type other);
-/* Returns the text of the literal that it would give to e beside a DATETIME, or NULL.
- * parameters: NULL, or the texts that replace those of e's parameters (ast/parameter.h). */
+/* Returns the text of the literal to which e folds when compared with a DATETIME, or NULL. Unless NULL, `parameters` has the texts that
+ * replace those of e's parameters (ast/parameter.h). */
 json_t *bind_moment_text(const json_t *e, const json_t *parameters);
 /* Whether a constant is a key of grouping sets. It is NULL in some groups, so comparisons must keep its form. */
 bool bind_has_nullable_constant(const json_t *select);

@@ -4,7 +4,7 @@
 
 #include "engine/planner/bind/bind.h"
 
-/* Resolves the names in the holder's "body", in place. parameters: [[name…]…], the synonyms of each. */
+/* Resolves the names in the holder's "body", in place. `parameters` has an array of synonyms for each parameter. */
 int bind_policy_names(const struct bind_catalog *catalog, const char *db, const json_t *parameters,
                       json_t *holder, struct err *err);
 /* Makes an OpenX table read its JSON keys in lower case, as Athena does. Other tables do not change. */

@@ -49,14 +49,14 @@ struct bind {
 	size_t relations, ctes; /* numbers given so far */
 	size_t copied;          /* operands, for ast_count_copy() */
 	bool owner;             /* what a view reads is bound, by its owner's rights */
-	bool athenas_view;      /* the view at hand has SQL_MODE_ATHENA */
+	bool athenas_view;      /* True if the view being bound has SQL_MODE_ATHENA. */
 	VEC(const struct plan_table *) protected_tables;
 	bool in_policy;     /* its tables are not those of the query's snapshot */
 	size_t views, deep; /* opened so far; around what is bound now */
 	struct err *err;
 };
 
-/* Whether the text at hand is in Athena's dialect. */
+/* Returns true if the statement or view being bound is in Athena's dialect. */
 static inline bool bind_in_athena(const struct bind *b)
 {
 	return b->deep ? b->athenas_view : b->catalog->athena;
@@ -116,7 +116,7 @@ void bind_group_by_all(const struct bind_scope *scope, json_t *node);
 bool bind_has_aggregate(json_t *e);
 /* If it aggregates, the columns that are neither grouped nor aggregated become calls of any_value. */
 void bind_ungrouped(const struct bind_scope *scope, json_t *node);
-/* Appends copies of those columns to the array. */
+/* Appends {name, bound_name, offset} for each column that is neither grouped nor aggregated. Columns in views have no offset. */
 void bind_list_ungrouped(const struct bind_scope *scope, json_t *node, json_t *columns);
 /* Without any aggregation HAVING filters rows, as in MySQL. */
 void bind_having_as_where(const struct bind_scope *scope, json_t *node);

@@ -530,7 +530,7 @@ static int check_depth(const struct typed *t)
 	return lowered ? ast_check_depth(lowered, t->err) : rc;
 }
 
-/* These warnings hold for all values, so cached plans repeat them. */
+/* The warnings of tables do not depend on parameter values, so cached plans repeat them. */
 static void warn_of_tables(struct typed *t)
 {
 	const size_t before = json_array_size(t->q->warnings);

@@ -38,9 +38,11 @@ struct typed {
 	size_t computed;               /* constants that the catalog has computed so far */
 	size_t wrapped;                /* names given to queries that were put into others */
 	size_t trials;                 /* bindings of recursive parts so far */
-	struct types_type noted;       /* for the enclosing trino_same() */
-	bool has_sought_nan, computes_nan; /* of the whole statement (typed_trino_values.c) */
-	json_t *probes;                    /* for the catalog's check_types, or NULL */
+	/* The argument type recorded for the enclosing trino_same(). */
+	struct types_type noted;
+	/* computes_nan is true if the statement may compute NaN. It is valid once has_sought_nan is set. */
+	bool has_sought_nan, computes_nan;
+	json_t *probes; /* for the catalog's check_types, or NULL */
 	struct err *err;
 };
 
@@ -111,7 +113,7 @@ struct types_type bind_typed_item(struct typed *t, struct types_type array);
 struct types_type bind_typed_field(struct typed *t, struct types_type of, const json_t *name);
 /* e is args[0].args[1]: the fields of row(…) have no names to DuckDB. */
 void bind_typed_by_place(json_t *e, json_t *const *args, struct types_type of);
-/* Prepares the cast e of a text, if its type has a struct. The operand is then JSON. */
+/* If the cast e converts a string to a type that contains a struct, converts its operand to JSON and returns true. */
 bool bind_typed_take_members(json_t *e);
 /* What a cast says; what map(), map_keys(), row() and their like make of such arguments. */
 struct types_type bind_typed_written(struct typed *t, const json_t *type);

@@ -11,7 +11,7 @@ int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *i
                            struct types_type *types, size_t n);
 /* The same for e beside one value. */
 void bind_standard_literal(json_t *e, struct types_type *type, struct types_type other);
-/* This check refuses items that would make a text or a number of a difference of times. A compared 0 becomes a TIME. */
+/* Rejects items that would convert a difference of times to a string or a number. A 0 compared with one becomes a TIME. */
 int bind_standard_elapsed(struct typed *t, enum types_use use, json_t *const *items,
                           struct types_type *types, size_t n);
 /* Types the literals among the arguments, and checks the operands of an operator. 1: the call is bound, and *ret is its type. */

@@ -165,7 +165,7 @@ static bool has_decimal_places(const char *type)
 	return parts.shape == TYPES_LEAF && types_parse(type).scale > 0;
 }
 
-/* a, with the type that Trino takes from b. Of a DECIMAL it is a whole number. A string b is the topic of a warning. */
+/* Returns a with the type that Trino derives from b, without decimal places if b is a DECIMAL. A string b is the topic of a warning. */
 static json_t *like(struct call *c)
 {
 	const char *topic = plan_constant(c->b, "STRING");
@@ -182,7 +182,7 @@ static json_t *like(struct call *c)
 	               : e;
 }
 
-/* The mean a, with the type of the decimals b. Its quotient is rounded only once. */
+/* Returns the mean a with the type of the decimals b. The quotient is rounded only once. */
 static json_t *scaled(struct call *c)
 {
 	json_t *e = unchanged(c);
@@ -201,7 +201,7 @@ static json_t *noted(struct call *c)
 	return unchanged(c);
 }
 
-/* Likewise, for a function of strings that also takes bytes and then returns bytes. */
+/* Like noted(), but for a string function that also accepts VARBINARY and then returns VARBINARY. */
 static json_t *characters(struct call *c)
 {
 	c->t->noted = c->x.kind == TYPES_VARBINARY ? c->x : c->t->noted;
@@ -226,7 +226,7 @@ static json_t *same(struct call *c)
 	return cast_to(c, c->a, to);
 }
 
-/* The text a as a VARCHAR(b). A noted number that does not fit is NULL. Pruning needs a result without a lambda. */
+/* Casts the string a to VARCHAR(b). A noted number that does not fit becomes NULL. Pruning needs a result without a lambda. */
 static json_t *cut(struct call *c)
 {
 	const bool number = is_of(c->t, c->t->noted, STR_LIT("number"));
@@ -238,7 +238,7 @@ static json_t *cut(struct call *c)
 	             types_of(TYPES_VARCHAR));
 }
 
-/* The text a as a CHAR. Trino casts only strings so, and MySQL's clients expect the whole text of other values. */
+/* Casts the string a to CHAR. Trino casts only strings to CHAR, and MySQL's clients expect the whole text of other values. */
 static json_t *one_char(struct call *c)
 {
 	return c->t->noted.kind == TYPES_VARCHAR
@@ -246,7 +246,7 @@ static json_t *one_char(struct call *c)
 	               : unchanged(c);
 }
 
-/* To b digits of a second. */
+/* Rounds the timestamp a to b fractional digits. */
 static json_t *rounded(struct call *c)
 {
 	return c->x.kind == TYPES_DATETIME ? apply(c, "(x, n) -> roost_trino_round_time(x, n)",
@@ -277,13 +277,13 @@ static json_t *json(struct call *c)
 	return tried(c->a, "JSON");
 }
 
-/* The text of a JSON value, or of any other value as JSON. */
+/* Returns the JSON text of a. A string is returned unchanged. */
 static json_t *document(struct call *c)
 {
 	return types_is_text(c->x) ? unchanged(c) : cast_to(c, json(c), types_of(TYPES_VARCHAR));
 }
 
-/* An argument of format(), as types_java_format() takes it. */
+/* Converts an argument of format() to the tagged string that types_java_format() expects. */
 static json_t *tagged(struct call *c)
 {
 	static const char by_duckdb[] = "(x) -> CASE WHEN regexp_matches(typeof(x), 'INT(EGER)?$') "

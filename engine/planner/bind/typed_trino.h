@@ -6,24 +6,25 @@
 #include "engine/parser/functions/functions.h"
 #include "engine/planner/bind/typed.h"
 
-/* typed_trino_cast.c: a call of trino_for(). */
+/* typed_trino_cast.c: binds a call of trino_for(). */
 int bind_trino_for(struct typed *t, json_t *e, struct types_type *ret);
-/* day(), hour() and their like of an INTERVAL. False: it is another call. */
+/* Binds day(), hour() and similar functions of an INTERVAL. Returns false for any other call. */
 bool bind_trino_interval_field(const struct typed_call *c, const char *name,
                                struct types_type *ret);
 
-/* typed_trino_values.c: warns of a known difference from Trino. False: the topic, which may be NULL, names none. */
+/* typed_trino_values.c: warns of a known difference from Trino. Returns false if the topic is NULL or unknown. */
 bool bind_trino_warn(struct typed *t, const char *topic);
-/* Beside a REAL, exact numbers become REALs. False: there is none, or another type is present. */
+/* Casts exact numbers to REAL if one of the items is a REAL. Returns false if none is, or if an item has any other non-NULL type. */
 bool bind_trino_meet_as_reals(json_t *const *items, struct types_type *types, size_t n);
-/* Completes arithmetic on two REALs, and returns that type. */
+/* Completes an arithmetic operator on two REALs, and returns the type REAL. */
 struct types_type bind_trino_real_operator(json_t *e);
 void bind_trino_negate(json_t *e);
-/* For a comparison whose operands have their common type. */
+/* Applies Trino's rules for NaN and NULL elements to a marked comparison whose operands already have their common type. */
 void bind_trino_compare(struct typed *t, json_t *e, enum ast_trino mark, struct types_type common);
-/* For a marked call. True: it has its final form and type. */
+/* Applies Trino's rules for REAL and NaN to a marked call. Returns true if the call then has its final form and type. */
 bool bind_trino_call(const struct typed_call *c, const char *name, struct types_type *ret);
-/* For a marked call that gets a body of these arguments. greatest() may become least(), whose result the caller must negate. */
+/* Applies Trino's rules for REAL and NaN to the arguments of a marked greatest() or least(). If greatest() becomes least(), *ret_negated
+ * is set and the caller must negate the result. */
 int bind_trino_extreme(const struct typed_call *c, json_t *arguments,
                        const struct plan_function **f, bool *ret_negated);
 

@@ -23,7 +23,7 @@ static bool is_real(struct types_type t)
 	return t.kind == TYPES_FLOAT || t.kind == TYPES_DOUBLE;
 }
 
-/* e becomes the macro's result for (e, tried, zone), which has that type. */
+/* Replaces e with the macro's result for (e, tried, zone), and returns the type of `kind`. */
 static struct types_type apply(const struct cast *c, json_t *e, const char *body,
                                enum types_kind kind)
 {
@@ -76,7 +76,7 @@ static struct types_type of_json(const struct cast *c, json_t *e, const char *to
 	return types_of(TYPES_JSON);
 }
 
-/* Only DuckDB knows the type, as of reduce(). */
+/* Prepares a value whose type only DuckDB knows, such as the result of reduce(). */
 static struct types_type of_unknown(const struct cast *c, json_t *e, struct types_type to)
 {
 	if (to.kind == TYPES_VARCHAR)
@@ -124,7 +124,7 @@ static json_t *each(json_t *list, json_t *body)
 	return ast_new_call2("list_transform", list, ast_new_lambda(ITEM, body));
 }
 
-/* A value with these parts, each of which reads its original from ITEM. Fields get the names that the cast asks for. */
+/* Builds a container from parts that each read their original from ITEM. Fields get the names that the cast asks for. */
 static json_t *rebuilt(json_t *e, const struct types_parts *type, const json_t *parts)
 {
 	if (type->shape == TYPES_ARRAY)

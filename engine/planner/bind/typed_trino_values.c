@@ -9,7 +9,8 @@
 #include "lib/data/json.h"
 
 enum { MACRO_MAX = 64 * 1024, NESTING_MAX = 8 };
-enum { TRACED_MAX = 32 }; /* columns that are followed to their definitions, for one expression */
+/* At most this many columns of one expression are traced to their definitions. */
+enum { TRACED_MAX = 32 };
 
 static int stop_at_unrepeatable(void *arg, json_t *node, struct err *err)
 {
@@ -19,7 +20,7 @@ static int stop_at_unrepeatable(void *arg, json_t *node, struct err *err)
 	return -(ast_is(node, "SUBQUERY") || (f && f->flags & PLAN_FN_VOLATILE));
 }
 
-/* Whether the comparison can stay as it is, beside a stricter conjunct. A hash join and pruning need that. */
+/* Returns true if the comparison can stay unchanged beside a stricter conjunct. Hash joins and pruning need the plain comparison. */
 static bool can_stay(json_t *e, enum ast_trino mark)
 {
 	return mark == AST_TRINO_FILTER && ast_walk(e, stop_at_unrepeatable, NULL, NULL) == 0;
@@ -105,7 +106,8 @@ static int stop_at_nan(void *arg, json_t *node, struct err *err)
 
 struct relation {
 	const char *name;
-	const json_t *query; /* NULL: it is no derived table or CTE */
+	/* The relation's query, or NULL unless it is a derived table or a CTE. */
+	const json_t *query;
 	const char *cte;
 };
 
@@ -120,7 +122,7 @@ static int stop_at_relation(void *arg, json_t *node, struct err *err)
 	return -1;
 }
 
-/* The select item behind a column of a derived table or a CTE; NULL: it has another source. */
+/* Returns the select item that defines a column of a derived table or a CTE, or NULL for any other column. */
 static json_t *definition_of(const struct typed *t, const char *relation, const char *column)
 {
 	struct relation r = { .name = relation };
@@ -171,7 +173,7 @@ void bind_trino_negate(json_t *e)
 	plan_become(e, sql_macro("(x) -> -x", json_pack("[o]", ast_alias(json_copy(e), ""))));
 }
 
-/* DuckDB takes NaN for the greatest number, and Trino's maximum skips it. So this seeks the least of the opposites. */
+/* Rewrites a maximum as the minimum of the negated values, because Trino skips NaN while DuckDB treats it as the greatest number. */
 static bool skip_nan(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	const bool plain = c->n == 1 && strcmp(name, "max") == 0;

@@ -35,9 +35,9 @@ struct plan_exchange {
 enum { PLAN_HASHED = 0 /* the layout that an EXCHANGE makes; tables follow */ };
 
 /* ---- distribute.c ---- */
-/* The hint of planner/star/preagg.h for a query that is one task. */
+/* Returns the pre-aggregation hint (planner/star/preagg.h) for a single-task query, or NULL. */
 json_t *plan_preaggregate(struct planner *p);
-/* The same for a query that has qualified before, with its logical plan at hand. */
+/* Like plan_preaggregate(), but uses the logical plan of a query that has qualified before. */
 json_t *plan_preaggregate_with(struct planner *p, const json_t *logical);
 
 /* ---- eager.c ---- */

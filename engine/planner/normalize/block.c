@@ -13,7 +13,8 @@ static void add_object(json_t *list, json_t *node)
 		json_array_append(list, node);
 }
 
-/* Either list may be NULL. NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
+/* Collects the tables and ON conditions of a join tree. Either list may be NULL.
+ * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static void take_apart(json_t *ref, json_t *tables, json_t *conditions)
 {
 	if (strcmp(ast_type(ref), "JOIN") != 0) {

@@ -6,23 +6,24 @@
 
 enum { EVALUATIONS_MAX = 4 }; /* DuckDB does not share an expression among conditions or CASEs. */
 
-/* These are the places in which a reference can stand. */
+/* The places in which a column reference can occur. */
 enum {
-	WHOLE = 1, /* It is all of a select item, a grouping key, or an operand that needs no constant. */
-	NESTED = 2,    /* It is in a subquery, a lambda function or a table function. */
-	KEY = 4,       /* It is in GROUP BY. */
-	CONDITION = 8, /* It is in WHERE, ON, HAVING or QUALIFY. */
-	BRANCH = 16,   /* Only the rows that a WHEN selects reach it. */
+	/* The reference is a whole select item, grouping key, or operand that needs no constant. */
+	WHOLE = 1,
+	NESTED = 2,    /* The reference is in a subquery, a lambda function or a table function. */
+	KEY = 4,       /* The reference is in GROUP BY. */
+	CONDITION = 8, /* The reference is in WHERE, ON, HAVING or QUALIFY. */
+	BRANCH = 16,   /* Only the rows that a WHEN selects reach the reference. */
 };
 
 struct use {
 	size_t references, evaluations;
-	unsigned any, all; /* These are the places of any reference, and of all. */
+	unsigned any, all; /* The union and the intersection of the references' places. */
 };
 
 struct usage {
 	const struct normalize_source *source;
-	struct use *uses; /* They are in the order of the items. */
+	struct use *uses; /* The use of each select item, in order. */
 	size_t visits;
 	bool unknown; /* A reference names none of the items. */
 };

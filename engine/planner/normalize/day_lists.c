@@ -80,7 +80,7 @@ static json_t *range_of(const json_t *column, int64_t first, int64_t last)
 	return plan_all_of(json_pack("[o,o]", from, to));
 }
 
-/* The midnights are sorted. Returns NULL if they have too many gaps. */
+/* Returns a condition of ranges that covers the sorted midnights, or NULL if they have too many gaps. */
 static json_t *ranges_of(const json_t *column, const int64_t *midnights, size_t n)
 {
 	_cleanup_json_ json_t *ranges = json_array();

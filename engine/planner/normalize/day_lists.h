@@ -4,7 +4,7 @@
 
 #include "engine/planner/query/query.h"
 
-/* Returns whether the node is an IN list that is long enough for the rule, and starts with a day. */
+/* Returns whether the node is an IN list that starts with a date and is long enough for normalize_day_lists(). */
 bool normalize_lists_days(const json_t *node);
-/* Rewrites such lists on the days of a scan's column in place: as a few ranges if possible, and otherwise without casts. */
+/* Rewrites IN lists of dates on a scan's column in place: as a few ranges if possible, and otherwise without casts. */
 void normalize_day_lists(struct plan_query *q);

@@ -8,7 +8,8 @@
 
 struct dropper {
 	const struct plan_query *q;
-	json_t *references; /* It maps each relation that is read to its COLUMN_REF nodes so far. */
+	/* A map from each relation to the COLUMN_REF nodes found for it so far. */
+	json_t *references;
 	bool dropped_query;
 };
 
@@ -96,7 +97,7 @@ static bool keep_own(const struct dropper *d, json_t *node, bool *keep, size_t w
 
 /* == removing the others ===================================================================================== */
 struct renumbering {
-	size_t *to; /* It has the new position of each column, or SIZE_MAX. */
+	size_t *to; /* The new position of each column, or SIZE_MAX if it is dropped. */
 	size_t width, left;
 };
 
@@ -197,7 +198,7 @@ static int visit_expression(void *dropper, json_t *node, struct err *err)
 	return AST_SKIP;
 }
 
-/* Returns NULL if nothing has read the relation. */
+/* Removes and returns the references to a relation, or returns NULL if it has none. */
 static json_t *take_references(struct dropper *d, const char *relation)
 {
 	json_t *references = json_incref(json_object_get(d->references, relation));
@@ -229,7 +230,8 @@ static void visit_select(struct dropper *d, json_t *select)
 		visit_table(d, table);
 }
 
-/* Returns whether it is read. NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
+/* Drops the unread columns of a CTE. Returns false if nothing reads the CTE.
+ * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static bool visit_cte(struct dropper *d, const json_t *entry)
 {
 	const char *name = ast_str(entry, "key");

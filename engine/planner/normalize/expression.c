@@ -3,7 +3,8 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/normalize/normalize_priv.h"
 
-enum { LEVELS_MAX = 128 }; /* These are levels of JSON. */
+/* This limit counts levels of JSON nesting. */
+enum { LEVELS_MAX = 128 };
 
 static bool is_one_of(const char *name, const char *const *names)
 {

@@ -9,22 +9,22 @@
 
 enum {
 	VISITS_MAX = 1 << 20, /* Each merge looks at all of both blocks. */
-	COPIES_MAX = 1 << 14, /* These are the nodes of computed columns. */
-	CTES_MAX = 64,        /* A reader's WITH grows to so many entries. */
-	TABLES_MAX = 32,      /* DuckDB's time to order joins grows with their cube. */
+	COPIES_MAX = 1 << 14, /* This limit counts the copied nodes of computed columns. */
+	CTES_MAX = 64,        /* A reader's WITH grows to at most this many entries. */
+	TABLES_MAX = 32,      /* DuckDB's time to order joins is cubic in the number of tables. */
 	FEW_ROWS = 100000,    /* A result of this size gains little from streaming. */
 };
 
 struct merger {
-	json_t *mentions; /* It counts the table references with each alias, and to each CTE. */
-	json_t *ctes;     /* It maps each CTE to [its entry, the WITH that has it]. */
+	json_t *mentions; /* The number of table references for each alias and each CTE. */
+	json_t *ctes;     /* A map from each CTE to [its entry, the WITH that has it]. */
 	bool can_repeat;  /* The query can run again unmerged, without having sent rows. */
 	bool merged, may_fail_early;
 	size_t visits, copies;
 	bool in_correlated; /* A correlated subquery encloses the current block. */
 };
 
-/* This is the position of a table in its reader's joins. */
+/* The position of a table in its reader's joins. */
 struct place {
 	json_t *reader;
 	json_t *filter; /* The SELECT or join whose condition can filter the table; else NULL. */
@@ -66,7 +66,7 @@ static int rename_view(void *name, json_t *node, struct err *err)
 	return 0;
 }
 
-/* Makes the name unique, since merging brings relations of different scopes together. */
+/* Gives the relation VIEW_COLUMNS a unique name, since merging brings relations of different scopes together. */
 static void name_view(struct merger *m, const json_t *ref)
 {
 	json_t *select = data_get(ref, "subquery.node");
@@ -238,7 +238,8 @@ static void add_filter(json_t *holder, json_t *where)
 	json_object_set_new(holder, key, ast_and(all));
 }
 
-/* A comma cannot stand inside another join. NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
+/* Makes comma joins explicit, since a comma is not allowed inside another join.
+ * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static void spell_out_joins(json_t *ref)
 {
 	if (!data_is(ref, "type", "JOIN"))

@@ -7,7 +7,8 @@
 #include "engine/planner/query/rules.h"
 #include "lib/base/invariant.h"
 
-enum { NODES_MAX = 1 << 18 }; /* These are objects and arrays. */
+/* This limit counts JSON objects and arrays. */
+enum { NODES_MAX = 1 << 18 };
 
 struct census {
 	size_t nodes;

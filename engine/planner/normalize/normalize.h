@@ -8,9 +8,9 @@
 #include "engine/planner/query/query.h"
 
 struct normalize_options {
-	unsigned disabled_rules; /* This is a mask of enum plan_rule. */
+	unsigned disabled_rules; /* A mask of enum plan_rule. */
 	bool streams;            /* The query cannot run again once it has sent rows. */
 };
 
-/* Call it before plan_query_collect(). It may replace q->node, and removes the scans that are no longer read, but not their tables. */
+/* Normalizes q, and must run before plan_query_collect(). It may replace q->node, and removes unread scans but not their tables. */
 void normalize_query(struct plan_query *q, struct normalize_options options);

@@ -5,15 +5,19 @@
 #include "engine/planner/normalize/normalize.h"
 #include "lib/data/json.h"
 
-/* block.c. These return new arrays of the tree's own nodes. */
-json_t *normalize_tables(const json_t *select);      /* These are the leaves of its joins. */
-json_t *normalize_conditions(const json_t *select);  /* These are WHERE and each ON. */
-json_t *normalize_expressions(const json_t *select); /* These are all outside its derived tables. */
-json_t *normalize_arms(const json_t *node);          /* A SELECT has none. */
+/* block.c. The next four functions return new arrays that share the tree's nodes. */
+/* Returns the tables in the FROM clause. */
+json_t *normalize_tables(const json_t *select);
+/* Returns the WHERE condition and each ON condition. */
+json_t *normalize_conditions(const json_t *select);
+/* Returns all expressions outside the derived tables. */
+json_t *normalize_expressions(const json_t *select);
+/* Returns the operands of a set operation. A SELECT has none. */
+json_t *normalize_arms(const json_t *node);
 
 /* Returns the select list that names a query's columns. */
 const json_t *normalize_items(const json_t *node);
-/* These are the keys of a SELECT's expressions, apart from those in FROM. The list ends with NULL. */
+/* The JSON keys of a SELECT's expressions, apart from those in FROM. The list ends with NULL. */
 extern const char *const normalize_clauses[];
 
 enum {
@@ -24,7 +28,7 @@ enum {
 	NORMALIZE_COLUMN = 16,
 	NORMALIZE_NULL = 32,
 };
-/* Returns what the expressions of a SELECT in `tree` contain. */
+/* Returns a mask of the NORMALIZE_… flags that apply to `tree`, which is a part of the SELECT. */
 unsigned normalize_contents(const json_t *select, json_t *tree);
 bool normalize_is_aggregate(const json_t *e);
 bool normalize_aggregates(const json_t *select);
@@ -33,36 +37,36 @@ size_t normalize_position(const json_t *reference);
 
 /* expression.c */
 enum { NORMALIZE_WEIGHT_MAX = 2048 };
-/* Returns its nodes once Roost and DuckDB have expanded all calls. NORMALIZE_WEIGHT_MAX means too large or too deep. */
+/* Returns the number of nodes in e once Roost and DuckDB have expanded all calls, or NORMALIZE_WEIGHT_MAX if e is too large or deep. */
 size_t normalize_weight(json_t *e);
-/* Returns false if in doubt whether it is NULL when all its columns are. */
+/* Returns true if e is certainly NULL when all its columns are NULL. */
 bool normalize_is_strict(const json_t *e);
-/* Returns true if in doubt whether some row can make it fail. */
+/* Returns true if the tree may raise an error for some row, or if in doubt. */
 bool normalize_may_fail(json_t *tree);
 
 /* columns.c */
 struct normalize_source {
-	json_t *reader;       /* This SELECT has the derived table or CTE in its FROM. */
-	const char *relation; /* The reader calls it by this name. */
-	json_t *items;        /* This is its select list. */
-	bool nullable;        /* An outer join may replace its row with NULLs. */
+	json_t *reader;       /* The SELECT that has the derived table or CTE in its FROM. */
+	const char *relation; /* The reader's name for the derived table or CTE. */
+	json_t *items;        /* The select list of the derived table or CTE. */
+	bool nullable;        /* True if an outer join may replace the source's row with NULLs. */
 	bool only_bare;       /* The join accepts no computed column. */
 };
 struct normalize_cost {
-	size_t visits; /* The analysis has looked at so many nodes of the reader. */
-	size_t weight; /* Substitution copies so many nodes of computed columns. */
+	size_t visits; /* The number of the reader's nodes that the analysis visited. */
+	size_t weight; /* The number of nodes that substitution copies for computed columns. */
 	bool may_fail; /* A computed column that can fail enters a condition. */
 };
 /* Returns whether the items can replace the reader's references to them. It fills *ret in any case. */
 bool normalize_can_substitute(const struct normalize_source *s, struct normalize_cost *ret);
 void normalize_substitute(const struct normalize_source *s);
 
-/* drop.c. Returns whether it has dropped a subquery or a CTE, which may have had scans. */
+/* drop.c: drops unread columns and CTEs. Returns true if it dropped a subquery or a CTE, which may have had scans. */
 bool normalize_drop(struct plan_query *q);
 
-/* merge.c. Returns whether it has merged anything. The flags of q are then set. */
+/* merge.c: merges derived tables and CTEs into their readers. On success, it sets q's flags and returns true. */
 bool normalize_merge(struct plan_query *q, json_t *root, bool streams);
-/* Looks only at the clauses, and not into their expressions. */
+/* Returns true for a SELECT without grouping, HAVING, QUALIFY, sampling or modifiers. It does not inspect expressions. */
 bool normalize_is_plain(const json_t *node);
 
 /* verify.c. Returns whether each table and column that the tree names is in scope there. */

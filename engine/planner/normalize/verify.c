@@ -4,8 +4,8 @@
 struct scope {
 	const struct scope *outer;
 	const struct plan_query *q;
-	const json_t *from; /* Its tables are visible. It may be NULL. */
-	const json_t *ctes; /* The first n_ctes of them are visible. */
+	const json_t *from; /* The FROM clause whose tables are visible, or NULL. */
+	const json_t *ctes; /* The WITH entries, of which the first n_ctes are visible. */
 	size_t n_ctes;
 };
 

@@ -16,7 +16,7 @@
 #define RECURSION_GROWS 100
 /* Arrays have no statistics. */
 #define ARRAY_ELEMENTS 5
-/* An aggregate with so many rows of its tables for each group counts as a dimension. */
+/* An aggregate with at least this many table rows per group counts as a dimension. */
 #define ROWS_PER_TOTAL 8
 #define LEAST 1e-3
 /* Stages keep their estimates as integers. */

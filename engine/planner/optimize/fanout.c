@@ -18,7 +18,8 @@ struct equalities {
 	const struct plan_query *q;
 	struct member v[MEMBERS_MAX];
 	size_t n;
-	bool *is_own;       /* by scan; a subquery meets only the distinct values of the others */
+	/* True for each scan of this query block. A subquery is joined only with the distinct values of other scans. */
+	bool *is_own;
 	json_t *subqueries; /* of expressions: their tables are joined with each other first */
 };
 

@@ -47,9 +47,9 @@ double plan_join_rows(const struct distributor *s, enum rel_join join, const str
 double plan_table_rows(const struct distributor *s, const struct rel *n);
 /* Returns whether n is an aggregate with far fewer rows than its tables. */
 bool plan_is_small_aggregate(const struct distributor *s, struct rel *n);
-/* Like plan_table_rows(), but such an aggregate counts with its own rows. */
+/* Like plan_table_rows(), but a small aggregate counts with its own rows. */
 double plan_input_rows(const struct distributor *s, struct rel *n);
-/* The position of the input that leads to the facts. It is 0 unless n is a join. */
+/* Returns the position of the input that leads to the fact table, or 0 unless n is a join. */
 size_t plan_larger_input(const struct distributor *s, const struct rel *n);
 /* A number below n of the test's random choice. */
 size_t plan_dice(struct distributor *s, size_t n);
@@ -60,7 +60,7 @@ struct rel *plan_reorder(struct distributor *s, struct rel *n);
 /* ---- share.c ---- */
 /* Equal joins become one WITH entry, where that pays. */
 void plan_share_joins(struct distributor *s);
-/* A WITH entry with one reader goes right above it: then it is no stage of its own. One without readers is dropped. */
+/* Moves each WITH entry with one reader directly above that reader, so that it needs no stage. Drops entries without readers. */
 struct rel *plan_sink_entries(struct rel *n);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "engine/planner/placement/plan.h"
 
-/* A failed write that reads so many values does not run again on a single node. */
+/* A failed write that reads at least this many values does not run again on a single node. */
 enum { PLAN_ONE_NODE_VALUES = 1000 * 1000 * 1000 };
 
 /* A scan whose rows must not move: each task of the last stage answers the whole query for its share of them. */
@@ -59,7 +59,7 @@ enum meta_role plan_reader_role(const struct plan_table *t);
 enum meta_role plan_worker_role(const struct planner *p);
 /* Whether any worker may fetch its rowsets from a peer and keep them (rpc.h's "from"): a small table on live backends, or one with shards. */
 bool plan_is_fetched(const struct planner *p, const struct plan_table *t);
-/* The least memory for queries of the nodes with that role; 0: unknown. */
+/* Returns the smallest query memory among the nodes with that role, or 0 if it is unknown. */
 int64_t plan_least_memory(const struct planner *p, enum meta_role role);
 /* Whether this node alone can read the whole table. */
 bool plan_reads(const struct planner *p, const struct plan_table *t, size_t node);
@@ -78,7 +78,8 @@ json_t *plan_columns(const struct plan_scan *s);
 /* What is read of it, roughly: bytes by columns used and filters; rows by filters. */
 int64_t plan_scan_bytes(const struct plan_scan *s);
 double plan_scan_rows(const struct plan_scan *s);
-int64_t plan_rows_read(const struct plan_scan *s); /* after pruning */
+/* Returns the number of rows that the scan reads after pruning. */
+int64_t plan_rows_read(const struct plan_scan *s);
 /* Sets an INPUT's columns, and how older pieces of t have them. */
 void plan_input_columns(json_t *input, const struct plan_table *t, json_t *wanted);
 /* INPUT of the pieces that `place` gives to node; place NULL: of all. */

@@ -28,7 +28,8 @@ bool plan_shards_meet(const struct plan_table *a, const struct plan_table *b);
 
 struct plan_size {
 	double bytes, rows, files;
-	bool has_whole_files; /* some lake files are not Parquet, and are downloaded whole */
+	/* True if some lake files are not Parquet, and so are downloaded whole. */
+	bool has_whole_files;
 };
 /* Adds the shard's objects and its part of the mixed ones. s: whose pruned partitions do not count; may be NULL. */
 void plan_shard_size(const struct plan_table *t, const struct plan_scan *s, size_t shard,

@@ -11,10 +11,11 @@
 #define REPEATED_RATIO 50   /* scanned rows for each row that every split builds a hash table of */
 #define FILE_COST_BYTES 4e6 /* opening a file takes about as long as scanning so many */
 
-/* A split has at least so many stored bytes, or so many lake files. */
+/* A split has at least this many stored bytes, or this many lake files. */
 #define SPLIT_BYTES_MIN 1073741824.0
 #define LAKE_SPLIT_FILES 256
-#define SPLIT_MS 1000 /* and it occupies all threads of its node for so long */
+/* A split occupies all threads of its node for at least this long. */
+#define SPLIT_MS 1000
 #define SPLITS_TO_AWAIT 4
 
 /* The work of a first run. Caches and summaries may save all but a part of it, which later runs are assumed to need, since they may have
@@ -31,7 +32,7 @@
 #define OPEN_ROW_BYTES 0.5
 #define OPEN_VALUE_BYTES 0.004
 
-/* By the size alone; at most so many are made. */
+/* Returns the maximum number of splits, which depends only on the size. */
 static double sized_splits(const struct planner *p, struct plan_size size, bool lake)
 {
 	const int64_t fixed = p->in->settings ? p->in->settings->split_bytes : 0;
@@ -39,7 +40,7 @@ static double sized_splits(const struct planner *p, struct plan_size size, bool 
 	            lake ? size.files / LAKE_SPLIT_FILES : 0);
 }
 
-/* The CPU time for a node's share of the scan. */
+/* Returns the expected CPU time for a node's share of the scan. */
 static double expected_ms(const struct planner *p, const struct plan_scan *s, struct plan_size size,
                           const struct coord_node *node)
 {
@@ -56,7 +57,8 @@ static double expected_ms(const struct planner *p, const struct plan_scan *s, st
 	             : first;
 }
 
-/* Only the size counts if the session says so, or if a task would download its files whole: they must all fit the disk at once. */
+/* Returns the number of splits that the expected work justifies. There is no such limit if the session sets the split size, or if a task
+ * downloads its files whole, since they must all fit on the disk at once. */
 static double splits_for_work(const struct planner *p, const struct plan_scan *s,
                               struct plan_size size, const struct coord_node *node)
 {

@@ -10,7 +10,8 @@
 
 struct plan_generic;
 
-/* q is taken over: it is bound with parameters (ast/parameter.h), and does not read FILES(). With an external table, it has no task. */
+/* Takes ownership of q, which must be bound with parameters (ast/parameter.h) and not read FILES(). If q reads an external table, the
+ * plan has no task. */
 struct plan_generic *plan_generic_new(struct plan_query *q);
 void plan_generic_free(struct plan_generic *g);
 

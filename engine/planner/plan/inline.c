@@ -23,10 +23,11 @@ static bool is_union_all(const json_t *node)
 	       !data_get(node, "modifiers.0");
 }
 
-/* What the rows of a table reference or a query come from, one by one. */
+/* The sources of the individual rows of a table reference or a query. */
 struct origins {
-	int64_t fact_rows; /* of the largest table in each branch */
-	size_t readers;    /* of the entry, unless they are joined to each other */
+	int64_t fact_rows; /* The rows of the largest table in each UNION ALL branch, summed. */
+	/* The number of references to the CTE, except those that are joined to each other. */
+	size_t readers;
 };
 
 /* NOLINTNEXTLINE(misc-no-recursion): the parser limits the depth */

@@ -61,8 +61,8 @@ static bool is_limited_to_one_row(const json_t *query)
 	return false;
 }
 
-/* Gives each uncorrelated scalar subquery a row check that is not volatile. A correlated one with LIMIT 1 becomes an aggregate,
- * because DuckDB 2.0.0 may fail to remove its delim join inside another. NULL: there is neither.
+/* Gives each uncorrelated scalar subquery a row check that is not volatile. A correlated one with LIMIT 1 becomes an aggregate, because
+ * DuckDB 2.0.0 may fail to remove its delim join inside another. Returns NULL if nothing changes.
  * NOLINTNEXTLINE(misc-no-recursion): depth.h limits a bound tree */
 static json_t *with_row_checks(const void *check, json_t *node)
 {

@@ -116,9 +116,11 @@ struct plan_scan { /* one reference to a base table */
 	struct plan_table *table; /* borrowed from the query */
 	bool *used;               /* by column: whether anything reads it */
 	json_t *filters;          /* conjuncts that need this scan alone and may run in it */
-	json_t *conditions; /* Rows that fail one of these do not affect the result. They only prune. */
-	bool empty;         /* None of its rows affects the result, so all its files are pruned. */
-	char *note;         /* EXPLAIN shows this text about its pruning; it may be NULL. */
+	/* Conditions that are used only for pruning. Rows that fail one do not affect the result. */
+	json_t *conditions;
+	/* True if no row of the scan affects the result, so that all its files are pruned. */
+	bool empty;
+	char *note; /* The text that EXPLAIN shows about the scan's pruning, or NULL. */
 	int64_t *
 		remaining; /* ids of the partitions that pruning leaves, sorted; only if n_pruned */
 	size_t n_pruned;
@@ -142,13 +144,14 @@ struct plan_query {
 	size_t n_advice;        /* how many of them hold for all values, and so can be cached */
 	bool may_wrap;          /* after an overflow, it would run again with other arithmetic */
 	bool has_narrow_column; /* BIND_WIDENS_CASTS or a later flag would change a type */
-	/* normalize/normalize.h sets these five. */
-	bool merged;         /* A derived table or CTE was merged into its reader. */
-	bool may_fail_early; /* That may have moved a condition that can fail ahead of a filter. */
-	bool holds_rows;     /* No row may be sent before the query has succeeded. */
-	json_t *unmerged;    /* The tree before merging has the same scans; it may be NULL. */
-	json_t *marks;       /* These are the parameters as they were bound; it may be NULL. */
-	unsigned disabled_rules; /* This is a mask of enum plan_rule (rules.h). */
+	/* normalize_query() sets the next five fields. */
+	bool merged; /* A derived table or CTE was merged into its reader. */
+	/* Merging may have moved a condition that can fail ahead of a filter. */
+	bool may_fail_early;
+	bool holds_rows;         /* No row may be sent before the query has succeeded. */
+	json_t *unmerged;        /* The tree before merging, which has the same scans, or NULL. */
+	json_t *marks;           /* Copies of the parameters as they were bound, or NULL. */
+	unsigned disabled_rules; /* A mask of enum plan_rule (rules.h). */
 	struct map *texts;       /* of those that hold others, each to itself */
 	json_t *folded; /* while it is bound: the expressions that literals have replaced, or NULL */
 };
@@ -158,7 +161,8 @@ void plan_query_free(struct plan_query *q);
 struct plan_scan *plan_query_scan(struct plan_query *q, struct plan_table *table);
 /* The scan of that name; NULL: another relation. */
 struct plan_scan *plan_query_find(const struct plan_query *q, const char *relation);
-/* prune/partition.c: narrows `remaining` by one more condition; whether the files of a partition are pruned. */
+/* prune/partition.c: plan_prune_by() narrows `remaining` by one more condition. plan_is_pruned() returns true if a partition's files are
+ * pruned. */
 void plan_prune_by(struct plan_scan *s, const json_t *condition);
 bool plan_is_pruned(const struct plan_scan *s, int64_t partition);
 /* Whether a condition is surely true for each row of that partition. */
@@ -173,19 +177,21 @@ bool plan_is_partition_digest(const struct plan_table *t, size_t column, int64_t
 /* Whether it is what partitions, or the first column of that, or the date_trunc() of either. */
 bool plan_partition_column(const struct plan_scan *s, const json_t *node,
                            struct meta_condition *ret);
-char *plan_pruned_text(const struct plan_scan *s); /* "2/12", malloc'd; NULL: no partitions */
+/* Returns the malloc'd partition counts, such as "2/12", or NULL if the table has no partitions. */
+char *plan_pruned_text(const struct plan_scan *s);
 /* The text of a constant that a column may be compared with, whatever it is cast to; NULL: it is none. */
 const char *plan_constant_text(const json_t *node);
 /* The same in a condition of this scan, where it may be a parameter. */
 const char *plan_scan_constant(const struct plan_scan *s, const json_t *node);
-/* prune/bucket.c: fills keys from what holds for each row of the scan; marks tablets as skipped once that is done for all scans;
- * "1/6", malloc'd, NULL: none is. */
+/* prune/bucket.c: plan_find_keys() fills `keys` from the conjuncts that hold for each row of the scan. Once that is done for all scans,
+ * plan_skip_tablets() marks tablets as skipped. */
 void plan_find_keys(struct plan_scan *s, const json_t *conjuncts); /* and needles */
 void plan_skip_tablets(struct plan_query *q);
 /* For each bucket of a shared-data table, whether the scan needs it; malloc'd. NULL: it needs all. */
 bool *plan_wanted_buckets(const struct plan_scan *s);
 /* For each tablet of t, whether a scan needs it; malloc'd. */
 bool *plan_wanted_tablets(const struct plan_query *q, const struct plan_table *t);
+/* Returns the malloc'd tablet counts, such as "1/6", or NULL if no tablet is skipped. */
 char *plan_skipped_text(const struct plan_table *t);
 /* Whether it is the only text of its value in a column of that type, so that its hash is known. */
 bool plan_key_text(const char *type, struct str text);
@@ -195,7 +201,7 @@ json_t *plan_scan_conjuncts(const struct plan_query *q);
 void plan_mark_used(struct plan_query *q, json_t *tree);
 /* Whether it is deterministic and reads only that scan's row. */
 bool plan_is_scan_filter(const char *scan, json_t *conjunct);
-/* Fills used, filters, conditions, remaining and keys of all scans, and what is skipped, from the tree. */
+/* Fills `used`, `filters`, `conditions`, `remaining` and `keys` of all scans from the tree, and marks skipped tablets. */
 void plan_query_collect(struct plan_query *q);
 
 #include "lib/base/mem.h"

@@ -236,7 +236,7 @@ static uint64_t holding_for(const struct cached *c, int64_t partition)
 	return holding;
 }
 
-/* holding_for() each of lake_partitions, by its id; malloc'd. */
+/* Returns a malloc'd array of holding_for() masks for lake_partitions, indexed by partition ID. */
 static uint64_t *holding_for_lake(const struct cached *c)
 {
 	const size_t n = c->lake_partitions->n;

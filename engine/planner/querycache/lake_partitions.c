@@ -19,7 +19,7 @@ static const json_t *member(const struct plan_object *o, const char *list, const
 	return json_object_get(json_object_get(o->lake, list), column);
 }
 
-/* Neighboring files are mostly of one partition. */
+/* Returns true if a file has the same partition values as the previous one, as most files do. */
 static bool follows_alike(const struct plan_object *o, const struct plan_object *before)
 {
 	static const char *const lists[] = { "periods", "values" };
@@ -32,7 +32,7 @@ static bool follows_alike(const struct plan_object *o, const struct plan_object 
 	return alike;
 }
 
-/* {column: its period}, of those that partition any file. After partition evolution, the longest period counts. */
+/* Returns {column: period} for the columns that partition any file. After partition evolution, the longest period counts. */
 static json_t *partition_columns(const struct plan_table *t)
 {
 	json_t *found = json_object(), *value;

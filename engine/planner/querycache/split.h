@@ -33,11 +33,12 @@ struct plan_cached_range {
 };
 /* Those that the scan reads: rowsets or objects, or where a key counts once, all that may have the same key. malloc'd. */
 struct plan_cached_range *plan_ranges(const struct plan_scan *s, size_t *ret_n);
-/* The same for the query cache. Those of an external table get no id, and their costly origins only from plan_set_origins(). */
+/* Like plan_ranges(), but for the query cache. Ranges of an external table get no id, and only plan_set_origins() computes their costly
+ * origins. */
 struct plan_cached_range *plan_unnamed_ranges(const struct plan_scan *s, size_t *ret_n);
 void plan_set_origins(const struct plan_table *t, struct plan_cached_range *some, size_t n);
-void plan_sort_ranges(struct plan_cached_range *all,
-                      size_t n); /* the missing ones first, by task */
+/* Sorts the missing ranges first, ordered by task. */
+void plan_sort_ranges(struct plan_cached_range *all, size_t n);
 /* Makes an INPUT of the scan read only these. */
 void plan_ranges_input(const struct planner *p, const struct plan_scan *s,
                        const struct plan_cached_range *some, size_t n, json_t *input);

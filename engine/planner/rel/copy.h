@@ -8,12 +8,14 @@
 
 struct rel_copier {
 	struct rel_query *q;
-	uint32_t *columns, *ctes;   /* the number in the copy plus 1, or 0 if there is none yet */
-	const struct rel *replaced; /* this subtree, if any, is not copied */
+	/* These arrays map each original number to its number in the copy plus 1, or to 0 if it has none yet. */
+	uint32_t *columns, *ctes;
+	/* The subtree for which `replacement` is used instead of a copy, or NULL. */
+	const struct rel *replaced;
 	struct rel *replacement;
 };
 
-/* The copier knows the columns and entries that exist now. */
+/* Returns a copier for the columns and WITH entries that exist now. */
 struct rel_copier rel_copier_new(struct rel_query *q);
 /* Chooses a column's counterpart, which is otherwise a new column. */
 void rel_copy_as(struct rel_copier *c, uint32_t col, uint32_t as);

@@ -144,7 +144,7 @@ void rel_project(struct rel_query *q, struct rel *projection, uint32_t col,
                  const struct rel_expr *e);
 /* Whether n is a projection that can compute e beside its own columns. */
 bool rel_can_compute(const struct rel *n, const struct rel_expr *e);
-/* Returns whether both are one operator, or variants of one scan with different conditions. */
+/* Returns whether a and b are the same operator, or variants of one scan with different conditions. */
 bool rel_same_leaf(const struct rel *a, const struct rel *b);
 bool rel_is_volatile(const struct rel *n);       /* the operator itself */
 bool rel_join_returns_right(enum rel_join join); /* whether it has columns of its right input */

@@ -30,9 +30,10 @@ struct rewrite_unit {
 
 struct rewrite_view {
 	struct plan_query *def; /* its query, bound to the tables as they are now */
-	json_t *folded;         /* def's node as queries bind it, folded and merged; or NULL */
-	bool merged;            /* This is def's flag, which outlives def in a refresh. */
-	uint64_t inlined;       /* This is the hash of the views and functions that def uses. */
+	/* The tree of `def` as queries bind it, folded and merged, or NULL. */
+	json_t *folded;
+	bool merged;      /* A copy of def->merged, which outlives `def` in a refresh. */
+	uint64_t inlined; /* The hash of the views and functions that `def` uses. */
 	struct plan_table *stored;
 	json_t *properties;
 	struct stats *stats; /* or NULL */

@@ -9,8 +9,8 @@ enum { ROWS_PER_MEMBER = 8, EXPRESSION_MAX = 1000 };
 struct correlation {
 	struct rel_query *q;
 	const struct rel *join;
-	const struct rel_expr **outer; /* by column: its value in terms of the outer row, or NULL */
-	struct rel_exprs where;        /* the conditions that read such columns */
+	const struct rel_expr **outer; /* Each column's value in terms of the outer row, or NULL. */
+	struct rel_exprs where;        /* The conditions that depend on the outer row. */
 	bool failed;
 };
 
@@ -78,7 +78,7 @@ static const struct rel_expr *correlated(struct correlation *c, const struct rel
 	return e;
 }
 
-/* Takes what reads the outer row out of an operator's copy, or everything if there is no copy. */
+/* Moves the expressions that read the outer row from an operator to c, and the others to `copy`. Without a copy, all move to c. */
 static void pull_up(struct correlation *c, const struct rel *n, struct rel *copy)
 {
 	struct rel_query *q = c->q;

@@ -37,7 +37,7 @@ const struct rel_expr *plan_partial_pivoted(const struct rel_agg *a)
 	return neutral && when->uses.n && then->kind == REL_EXPR_COLUMN ? then : NULL;
 }
 
-/* Returns whether it is NULL when its columns are.
+/* Returns whether e is NULL when its columns are.
  * NOLINTNEXTLINE(misc-no-recursion): bounded as expr.h says */
 static bool is_strict(const struct rel_expr *e)
 {
@@ -46,7 +46,7 @@ static bool is_strict(const struct rel_expr *e)
 	return e->kind == REL_EXPR_CAST ? is_strict(e->args.v[0]) : e->kind == REL_EXPR_COLUMN;
 }
 
-/* Returns whether it only compares, chooses and converts values. A conversion that can fail counts only with `any_cast`.
+/* Returns whether e only compares, chooses and converts values. A conversion that can fail is accepted only with `any_cast`.
  * NOLINTNEXTLINE(misc-no-recursion): bounded as expr.h says */
 static bool only_chooses(const struct rel_expr *e, bool any_cast)
 {
@@ -146,7 +146,7 @@ static struct rel_agg new_call(struct rel_query *q, const char *type, const char
 		                 .plain = true };
 }
 
-/* Returns the call's column. */
+/* Adds a call to the aggregate n unless it is already there, and returns the call's column. */
 static const struct rel_expr *add_call(struct rel_query *q, struct rel *n, struct rel_agg call)
 {
 	for (size_t i = 0; i < n->n_aggs; i++)

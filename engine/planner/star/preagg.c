@@ -24,15 +24,16 @@ struct replacement {
 struct rewriting {
 	struct distributor *s;
 	const struct rel_writer *stage;
-	size_t stage_columns;      /* those that its names cover */
-	int64_t *rows;             /* by scan: those of its table, or 0 if pruning has left none */
+	size_t stage_columns; /* those that its names cover */
+	/* The row count of each scan's table, or 0 if pruning has left no rows. */
+	int64_t *rows;
 	int64_t fact_rows;         /* a table with more is no dimension */
 	VEC(struct rel *) results; /* of the scans, which stand for them in the tree */
 	VEC(struct replacement) replacements;
 	VEC(struct rel *) lesser; /* inputs beside the facts, which may have smaller facts */
 	json_t *scans;
 	const char *why;     /* an aggregate of a large table does not qualify */
-	size_t unaggregated; /* scans of large tables that the statement still reads */
+	size_t unaggregated; /* The number of large-table scans that the statement still reads. */
 };
 
 struct statement { /* one that is being written */
@@ -288,7 +289,7 @@ static void star_free(struct plan_star *x)
 	json_decref(x->top);
 }
 
-/* What replaces top, an aggregate or a filter on a window; NULL: nothing does.
+/* Returns the replacement for `top`, which is an aggregate or a filter on a window, or NULL if there is none.
  * NOLINTNEXTLINE(misc-no-recursion): each further attempt sets another bit of plain_joins */
 static const struct rel *divide(struct rewriting *r, const struct rel *top, const struct rel *input,
                                 const struct rel *scan, const struct rel *sort,
@@ -408,8 +409,8 @@ static bool rewrite_star(struct rewriting *r, const struct rel *n, const struct 
 	return r->results.n > results;
 }
 
-/* Notes the replacements below n. Returns false if an aggregate of a large table does not qualify.
- * sort: the operator that reads all rows of n, if it is a SORT.
+/* Records the replacements below n. Returns false if an aggregate of a large table does not qualify. `sort` is the SORT that reads all
+ * rows of n, or NULL.
  * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
 static bool rewrite(struct rewriting *r, const struct rel *n, const struct rel *sort)
 {
@@ -448,7 +449,8 @@ static const struct rel *plain_star(const struct distributor *s, const struct re
 	return all ? scan : NULL;
 }
 
-/* As for a budget beside the actuals. If one scan gives up, all do, so only plain stars qualify, and however few of their rows pass.
+/* Pre-aggregates a smaller fact table, such as a budget beside the actuals. If one scan gives up, all do, so only plain stars qualify,
+ * and they have no minimum row count.
  * NOLINTNEXTLINE(misc-no-recursion): bounded by REL_DEPTH_MAX */
 static void rewrite_lesser(struct rewriting *r, struct rel *n)
 {

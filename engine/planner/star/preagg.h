@@ -9,7 +9,7 @@
 /* A table with at most a fifth of the largest one's rows is a dimension. */
 enum { PLAN_DIMENSION_SHARE = 5 };
 
-/* Returns whether it reads a snapshot of a table, and not FILES(), a JDBC table or single rows. */
+/* Returns whether the scan reads a snapshot of a table, and not FILES(), a JDBC table or single rows. */
 bool plan_is_plain_scan(const struct plan_scan *s);
 /* exists.c: a rule that turns EXISTS on small tables into joins that read the facts once. */
 void plan_preagg_correlate(struct distributor *s);
@@ -23,7 +23,8 @@ bool plan_may_preaggregate(const struct planner *p);
 /* For the stage that returns these columns of top; stage names its inputs. If no scan qualifies: {why}, or NULL if the stage aggregates no large table. */
 json_t *plan_preagg(struct distributor *s, const struct rel *top, const struct rel_cols *cols,
                     const struct rel_writer *stage);
-/* For a query that is one task; q is its tree, as it was read. The hint may name copies of inputs, which plan_preagg_attach() adds. */
+/* Returns the hint for a single-task query, or NULL. q is the query's tree as it was read. The hint may name copies of inputs, which
+ * plan_preagg_attach() adds. */
 json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q);
 /* Gives it to each task of the stage, or appends `why` to the stage's reason. hint is stolen, and may be NULL. */
 void plan_preagg_attach(struct coord_stage *stage, json_t *hint);

@@ -8,7 +8,7 @@
 #include "lib/base/str.h"
 
 enum {
-	KEY_VALUES_MIN = 1 << 23, /* that any worker's dictionary takes */
+	KEY_VALUES_MIN = 1 << 23, /* Any worker's dictionary accepts this many values. */
 	MEMORY_PER_KEY_VALUE = 1024,
 	ROWS_PER_EXPRESSION = 3,
 	ROWS_PER_KEY = 2,

@@ -28,11 +28,13 @@ struct plan_star_key {
 	int seconds;
 	bool unnests;   /* source is an array, and a row counts once for each element */
 	double matches; /* an estimate of the values that its joins keep; 0: all */
-	const struct plan_star_match *match; /* it is a compound key */
-	bool is_outer; /* its lookup must drop no rows, or their facts would count as unmatched */
-	size_t n_readers; /* so many components of compound keys read it */
-	bool is_private;  /* nothing else may */
-	bool is_needed;   /* the statement reads an attribute */
+	/* The join of a compound key, or NULL for any other key. */
+	const struct plan_star_match *match;
+	/* True for a left join. The lookup must then drop no rows, or their fact rows would count as unmatched. */
+	bool is_outer;
+	size_t n_readers; /* The number of compound key components that read this key. */
+	bool is_private;  /* True if the key serves only one component of a compound key. */
+	bool is_needed;   /* True if the statement reads an attribute of the key. */
 };
 
 struct plan_star_column {
@@ -55,7 +57,8 @@ struct plan_star {
 	size_t fuel;     /* nodes that may still be repeated */
 	struct plan_star_key keys[PREAGG_KEYS_MAX];
 	size_t n_keys, n_joins;
-	uint64_t plain_joins;      /* a bit for each join that is not to be a compound key */
+	/* A bit is set for each join that must not become a compound key. */
+	uint64_t plain_joins;
 	size_t operators, lookups; /* that were added: operators, and columns of lookups */
 	VEC(struct plan_star_column) columns; /* by ID */
 	struct rel *result, *above;           /* the scan's result, and the operators that stay */
@@ -94,20 +97,23 @@ bool plan_star_has_many_values(const struct plan_star *x,
                                const struct rel_expr *e); /* any of its columns may */
 /* The key whose lookup has all these columns; NULL if there is none. */
 struct plan_star_key *plan_star_lookup_of(struct plan_star *x, const struct rel_cols *cols);
-/* The same, if the key has enough rows for each value that a join pays. */
+/* Like plan_star_lookup_of(), but returns NULL unless the key has enough rows per value to make a join worthwhile. */
 struct plan_star_key *plan_star_join_key(struct plan_star *x, const struct rel_cols *cols);
 bool plan_star_is_worth_lookup(const struct plan_star *x, double values);
-struct plan_star_key *plan_star_add_key(struct plan_star *x, uint32_t col); /* there is room */
+/* Adds a key for the column. The caller must check that `keys` is not full. */
+struct plan_star_key *plan_star_add_key(struct plan_star *x, uint32_t col);
 bool plan_star_has_lookup(const struct plan_star_key *k);
-void plan_star_append(struct rel_query *q, struct rel_cols *cols,
-                      uint32_t col); /* unless it is there */
-/* Adds an operator to a key's lookup, or above the scan. Its columns are listed later. */
+/* Appends the column unless the list already has it. */
+void plan_star_append(struct rel_query *q, struct rel_cols *cols, uint32_t col);
+/* Adds an operator to the key's lookup, or above the scan if k is NULL. The operator's columns are listed later. */
 struct rel *plan_star_stack(struct plan_star *x, struct plan_star_key *k, enum rel_op op);
-/* Records that the key's lookup has the column, or that it is computed above or still has that definition. */
+/* Records where a column comes from: the key's lookup, a definition that is not yet computed, or above the scan if both are NULL. */
 void plan_star_place(struct plan_star *x, uint32_t col, struct plan_star_key *key,
                      const struct rel_expr *definition);
-void plan_star_compute_definition(struct plan_star *x, uint32_t col);        /* if it has one */
-void plan_star_add_condition(struct plan_star *x, const struct rel_expr *e); /* it is expanded */
+/* Computes the column if it still has a definition. */
+void plan_star_compute_definition(struct plan_star *x, uint32_t col);
+/* Places an expanded condition in the scan, in a lookup or above the scan. */
+void plan_star_add_condition(struct plan_star *x, const struct rel_expr *e);
 bool plan_star_has_rows_per_value(const struct plan_star *x, uint32_t col, double rows);
 /* The column of that lookup that has the expression's value. */
 uint32_t plan_star_lookup(struct plan_star *x, const struct plan_star_key *k,
@@ -125,11 +131,11 @@ const struct rel_expr *plan_star_lift(struct plan_star *x, const struct rel_expr
 struct xchg_column plan_star_type(const char *name); /* type 0: not one that is exchanged */
 
 /* ---- star_join.c ---- */
-/* from_right: the facts are its right input. */
+/* Adds a join to the star. from_right is true if the fact table is in the join's right input. */
 void plan_star_add_join(struct plan_star *x, const struct rel *n, bool from_right);
 /* Estimates whether the lookup has several rows for a value. */
 bool plan_star_may_repeat(const struct plan_star *x, const struct plan_star_key *k);
-/* Such a lookup cannot have operands. */
+/* Returns false if any lookup may have several rows for a value, since such a lookup cannot have operands. */
 bool plan_star_allows_operands(const struct plan_star *x);
 
 /* ---- star_compound.c ---- */
@@ -138,14 +144,16 @@ struct plan_star_match *plan_star_match(struct plan_star *x, const struct rel *j
                                         struct rel *dimension);
 /* Returns the value that lies between two bounds of the dimension, or NULL. */
 const struct rel_expr *plan_star_period(const struct plan_star_match *m);
-/* Returns a new key whose lookup has the dimension's columns, or NULL. ret_rest: the conditions that are still to apply. */
+/* Returns a new key whose lookup has the dimension's columns, or NULL. *ret_rest receives the conditions that remain to be applied. */
 struct plan_star_key *plan_star_compound(struct plan_star *x, struct plan_star_match *m,
                                          struct rel_exprs *ret_rest);
-bool plan_star_match_repeats(const struct plan_star_match *m); /* an estimate */
-/* Once the star is divided or declined: further plain_joins with which to try again. */
+/* Estimates whether a fact row can match several rows of the dimension. */
+bool plan_star_match_repeats(const struct plan_star_match *m);
+/* Returns the joins to add to plain_joins for another attempt. Call it once the star is divided or declined. */
 uint64_t plan_star_poor_joins(const struct plan_star *x);
-bool plan_star_is_component(const struct plan_star_key *k); /* and has no other use */
-/* Adds to a KEY (preagg.h) what it has as a compound key or as a component. */
+/* Returns true if the key's only use is as one component of a compound key. */
+bool plan_star_is_component(const struct plan_star_key *k);
+/* Adds the members that describe a compound key or a component to a KEY (preagg.h). */
 void plan_star_describe_match(const struct plan_star *x, const struct plan_star_key *k,
                               json_t *json);
 

@@ -6,8 +6,8 @@
 enum { LOWER, UPPER, SIDES, JOINS_MAX = 64 };
 
 struct component {
-	const struct rel_expr *value,
-		*member; /* of the facts; of the dimension, unless it is the period */
+	/* `value` is from the fact table. `member` is from the dimension, and is NULL for the period. */
+	const struct rel_expr *value, *member;
 	bool nulls;
 	struct plan_star_key *key;
 	size_t attribute;
@@ -21,12 +21,13 @@ struct bound {
 struct plan_star_match {
 	enum rel_join join;
 	struct rel *dimension;
-	size_t ordinal; /* among the star's joins */
+	size_t ordinal; /* The position among the star's joins. */
 	struct component components[PREAGG_COMPONENTS_MAX];
-	size_t n; /* may exceed their maximum */
+	size_t n; /* The number of components, which may exceed PREAGG_COMPONENTS_MAX. */
 	struct bound bounds[SIDES];
-	struct rel_exprs rest;   /* the other conditions */
-	struct rel_cols indexed; /* a 1, the members and the limits, as columns of the lookup */
+	struct rel_exprs rest; /* The join conditions that are neither components nor bounds. */
+	/* The lookup's columns for the constant 1, the members and the limits. */
+	struct rel_cols indexed;
 };
 
 /* ---- conditions ---- */
@@ -74,7 +75,7 @@ static int read_comparison(const struct plan_star_match *m, const struct rel_exp
 	return less == mirrored ? LOWER : UPPER;
 }
 
-/* The same, also of `value < limit OR limit IS NULL`. */
+/* Like read_comparison(), but also accepts `value < limit OR limit IS NULL`. */
 static int read_bound(const struct plan_star_match *m, const struct rel_expr *e, struct bound *ret)
 {
 	if (e->kind != REL_EXPR_OR || e->args.n != 2)
@@ -283,7 +284,8 @@ bool plan_star_match_repeats(const struct plan_star_match *m)
 	       combinations_of(m) < PLAN_STAR_NEARLY_ALL * m->dimension->rows;
 }
 
-/* As an attribute, a rate for each day and currency has as many classes as those two. They also serve the groups, and it does not. */
+/* Returns true if the compound key saves no slots. A rate per day and currency has as many classes as those two columns, but unlike them
+ * it cannot also serve the groups. */
 static bool saves_no_slots(const struct plan_star *x, const struct plan_star_key *k)
 {
 	enum { COMBINATIONS_PER_ROW = 4 };
@@ -339,7 +341,7 @@ static json_t *match_json(const struct plan_star *x, const struct plan_star_matc
 	return json;
 }
 
-/* Its classes depend on the compound key's lookup, so its form does too. */
+/* A component's classes depend on the compound key's lookup, so its form does too. */
 static void describe_component(const struct plan_star *x, const struct plan_star_key *compound,
                                const struct component *c, json_t *json)
 {

@@ -8,10 +8,11 @@
 
 enum {
 	FACTORS_MAX = 8,
-	FACTOR_DIGITS = 18, /* times 64 bits, such a factor fits */
+	/* A factor with this many digits can multiply a 64-bit value without overflow. */
+	FACTOR_DIGITS = 18,
 	FEW_FACTOR_VALUES = 256,
 	NARROW_DIGITS = 18,
-	MANY_PLACES = 10, /* with so many, a billion exceeds 64 bits */
+	MANY_PLACES = 10, /* With this many decimal places, a billion exceeds 64 bits. */
 };
 
 static double values_of(const struct plan_star *x, uint32_t col)
@@ -42,7 +43,7 @@ static bool is_double(const struct rel_expr *e)
 	return plan_star_type(e->type).type == XCHG_DOUBLE;
 }
 
-/* The argument that e negates, or multiplies or divides by a factor; NULL if there is none. */
+/* Returns the argument that e negates, or multiplies or divides by a factor, or NULL if there is none. */
 static const struct rel_expr *scaled_argument(struct plan_star *x, const struct rel_expr *e)
 {
 	if (!is_double(e) || plan_star_computes(x, e) || plan_star_is_factor(x, e))
@@ -80,7 +81,7 @@ const struct rel_expr *plan_star_scaled_value(struct plan_star *x, const struct 
 	return c.last ? c.nodes[c.last] : NULL;
 }
 
-/* The chain's expression above the scan, with `value` in place of its last node. */
+/* Returns the chain's expression above the scan, with `value` in place of its last node. */
 static const struct rel_expr *scaled(struct plan_star *x, const struct chain *c,
                                      const struct rel_expr *value)
 {
@@ -137,7 +138,7 @@ const struct rel_expr *plan_star_scaled_count(struct plan_star *x, const struct 
 	return plan_star_case(x->q, "BIGINT", plan_star_not_null(x->q, one), count, NULL);
 }
 
-/* The greatest magnitude in the statistics of a column of the facts; 0 if they have none. */
+/* Returns the greatest magnitude in the statistics of a fact table column, or 0 if it is unknown. */
 static double known_magnitude(const struct plan_star *x, const char *name)
 {
 	const struct stats_table *known = x->s->known[x->scan->number];

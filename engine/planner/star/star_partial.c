@@ -12,9 +12,10 @@ enum {
 	ROWS_PER_MATCH = 32,
 	ROWS_PER_GUESSED_MATCH = 2,
 	ROWS_PER_COPIED_ROW = 8,
-	GROUPS_PER_SCAN = 16,  /* so many times fewer groups are worth a second scan */
-	COLUMNS_MAX = 1 << 13, /* copies stop once the query has so many */
-	BRANCHES_MAX = 32,     /* more get no copies of joins */
+	/* A second scan is worthwhile if it reduces the groups by this factor. */
+	GROUPS_PER_SCAN = 16,
+	COLUMNS_MAX = 1 << 13, /* Copying stops once the query has this many columns. */
+	BRANCHES_MAX = 32,     /* Joins are not copied into a union with more branches. */
 };
 
 static bool is_union_all(const struct rel *n)
@@ -22,7 +23,7 @@ static bool is_union_all(const struct rel *n)
 	return n->op == REL_SETOP && strcmp(n->setop, "UNION ALL") == 0;
 }
 
-/* Returns whether it may return NULLs in place of a row of the facts. */
+/* Returns whether n is a join that may return NULLs in place of a fact row. */
 static bool extends_facts(const struct distributor *s, const struct rel *n)
 {
 	return n->op == REL_JOIN &&
@@ -50,7 +51,7 @@ static bool reaches_facts(const struct distributor *s, struct rel *n)
 	return any;
 }
 
-/* Returns whether its calls are among those that a scan computes and that do not depend on the order of rows. */
+/* Returns whether a scan can compute all calls of the aggregate, and none depends on the order of rows. */
 static bool has_scan_calls(const struct rel *agg)
 {
 	static const char *const names[] = { "sum", "count", "min",
@@ -256,7 +257,8 @@ static bool has_plain_columns(const struct rel_query *q, const struct rel *n)
 	return all;
 }
 
-/* Below the join, the facts are grouped by raw keys, and measures cannot read the dimensions. Above it, they need a second scan. */
+/* Puts a partial aggregate below or above an outer join. Below it, the facts are grouped by raw keys and measures cannot read the
+ * dimensions. Above it, the facts need a second scan. */
 static bool split_outer(struct distributor *s, struct rel *agg, struct rel *join)
 {
 	const size_t side = plan_larger_input(s, join);

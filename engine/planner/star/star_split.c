@@ -26,7 +26,8 @@ struct split {
 	struct plan_star *x;
 	enum function function;
 	bool has_factor;
-	bool may_be_wide;  /* in spite of that factor, since no overflow of a row goes unnoticed */
+	/* True if the sum may exceed 64 bits despite has_factor, since every row's overflow is detected. */
+	bool may_be_wide;
 	bool in_long_case; /* whose branches had better share their measures */
 };
 

@@ -3,7 +3,7 @@
 
 #include "engine/planner/star/star.h"
 
-/* The measure sum(e), of that type. has_factor: it will be multiplied, which limits exact values to 64 bits. */
+/* Returns the measure sum(e) with the given type. has_factor is true if the sum will be multiplied, which limits exact values to 64 bits. */
 const struct rel_expr *plan_star_sum(struct plan_star *x, const struct rel_expr *e,
                                      const char *type, bool has_factor);
 /* sum(e), of that type, computed without such places; NULL if it has none. plain: the result must be a measure itself, so each row

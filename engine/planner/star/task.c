@@ -147,7 +147,7 @@ json_t *plan_preagg_single_node(const struct planner *p, struct rel_query *q)
 	return hint;
 }
 
-/* `copies` lists the names of an input's copies under its own. */
+/* Appends copies of inputs. `copies` maps the name of an input to the names of its copies. */
 static void add_copies(json_t *inputs, const json_t *copies)
 {
 	for (size_t i = 0, n = json_array_size(inputs); i < n; i++) {

@@ -123,7 +123,7 @@ int front_login(struct front *f, struct http_req *r, char **ret_user, json_t **r
 /* For routes that read or load tables, which a cluster that awaits its restore refuses. */
 int front_login_online(struct front *f, struct http_req *r, char **ret_user, json_t **ret_groups,
                        struct err *err);
-/* auth_verify_login(), with a line in the audit log for a refusal. */
+/* Calls auth_verify_login(), and writes a rejected login to the audit log. */
 int front_authenticate(struct front *f, const struct auth_credentials *c, char out[META_USER_MAX],
                        json_t **ret_groups, struct err *err);
 /* Rejects a request with a directory password that came, or would go to the leader, in clear text. True: answered. */

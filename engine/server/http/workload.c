@@ -35,7 +35,7 @@ static json_t *list_nodes(const struct cluster_node *nodes, size_t n, enum meta_
 	return list;
 }
 
-/* Of the CN that answered last, alive or not, so that the order for an empty pool has a size; 0: none has. */
+/* Returns the slots of the CN that responded last, alive or not, or 0 if there is none. This gives an empty pool a node size. */
 static int last_cn_slots(const struct cluster_node *nodes, size_t n, int64_t warehouse)
 {
 	const struct cluster_node *last = NULL;

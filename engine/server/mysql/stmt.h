@@ -26,7 +26,8 @@ struct wire_param {
 struct wire_stmt {
 	uint32_t id;
 	char *sql;
-	char *comment; /* The caller sets it from sql_audit_take_comment(); it is freed here. */
+	/* The caller sets the comment from sql_audit_take_comment(), and the statement owns it. */
+	char *comment;
 	size_t sql_len, n_params, long_bytes;
 	bool too_long; /* long data went over the limit: told at the next execution */
 	bool latin1;   /* the character set of string parameters */

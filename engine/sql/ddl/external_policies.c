@@ -15,7 +15,7 @@ static json_t *definition_of(struct sql_session *s, const char *db, const char *
 	return meta_definition(s->server->meta, META_EXTERNAL_POLICIES, str_of(key));
 }
 
-/* Whether the definition is that of this table. In a case-sensitive catalog, another spelling is another table. */
+/* Returns whether the definition is that of this table. In a case-sensitive catalog, another spelling is another table. */
 static bool is_spelled_as(struct sql_session *s, const json_t *definition, const char *db,
                           const char *name)
 {
@@ -50,7 +50,7 @@ static enum owner owner_of(struct sql_session *s, const json_t *definition, cons
 
 enum { DROPPED = 1, RESPELLED = 2 };
 
-/* Replaces the definition `old`, which may be NULL, and keeps its spelling unless RESPELLED. Without attachments it ends. */
+/* Replaces the definition `old`, which may be NULL, and keeps its spelling unless RESPELLED. A definition without attachments is deleted. */
 static int store(struct sql_session *s, const char *db, const char *name, const json_t *old,
                  json_t *policies, unsigned flags, struct err *err)
 {
@@ -239,7 +239,7 @@ int sql_policies_find_recreated(struct sql_session *s, const json_t *reference, 
 }
 
 /* == ALTER TABLE ============================================================================================= */
-/* Below that level an attachment has no field IDs, and a name loses its policies with its table. */
+/* Below feature level 19, an attachment has no field IDs, and a name loses its policies with its table. */
 static int check_level(struct sql_session *s, const char *name, struct err *err)
 {
 	return meta_level_reached(s->server->meta, META_LEVEL_19)

@@ -3,6 +3,6 @@
 
 #include "engine/sql/query/external/lake.h"
 
-/* x visits the table, which is not open yet. The statement has been authorized under the name that it gives. */
+/* Runs the statement on the table that x visits, which is not open yet. The caller has authorized it under the name as written. */
 int sql_lake_alter(struct sql_session *s, const struct sql_statement *st, struct sql_external *x,
                    struct err *err);

@@ -19,7 +19,8 @@ int sql_policies_change(struct sql_session *s, const json_t *steps, json_t *tabl
 bool sql_policies_attach_any(const json_t *steps);
 /* Returns a copy of the definition of a name that has policies but no table (catalog/state/access/protected_name.h), or NULL. */
 json_t *sql_protected_name(struct sql_session *s, const char *db, const char *name);
-/* After CREATE TABLE under such a name, its steps replace inherited attachments as those of ALTER TABLE do. Both may be NULL. */
+/* Applies the steps of CREATE TABLE under a protected name. They replace inherited attachments as in ALTER TABLE. `name` and `steps` may be
+ * NULL. */
 void sql_policies_settle(struct sql_session *s, const json_t *name, const json_t *steps);
 /* Warns before a table loses its name, if the feature level cannot protect the name. */
 void sql_policies_warn_unprotected(struct sql_session *s, const char *db, const char *name);
@@ -27,27 +28,27 @@ void sql_policies_warn_unprotected(struct sql_session *s, const char *db, const 
 /* external_policies.c. Applies steps to an external table, and stores the result. */
 int sql_policies_change_external(struct sql_session *s, const char *db, const char *name,
                                  const json_t *steps, struct err *err);
-/* For an external table that was just created with these steps, which may be NULL. */
+/* Stores the attachments of a newly created external table. `steps` may be NULL. */
 int sql_policies_external_created(struct sql_session *s, const char *db, const char *name,
                                   const json_t *steps, struct err *err);
 /* For an external table that no longer exists. */
 int sql_policies_external_dropped(struct sql_session *s, const char *db, const char *name,
                                   struct err *err);
-/* Before the columns of the open Iceberg table change under this name of it: stores their field IDs in its attachments, and
- * appends the columns that these take to `pinned`, as catalog/lake/iceberg_alter.h has it. */
+/* sql_policies_pin_external() runs before the columns of an open Iceberg table change. It stores their field IDs in the name's attachments,
+ * and appends the attachments' argument columns to `pinned` (catalog/lake/iceberg_alter.h). */
 struct lake_table;
 int sql_policies_pin_external(struct sql_session *s, const char *db, const char *name,
                               const struct lake_table *t, json_t *pinned, struct err *err);
-/* After its columns were renamed. */
+/* Updates the table's attachments after its columns were renamed. */
 int sql_policies_follow_columns(struct sql_session *s, const char *db, const char *name,
                                 const struct lake_table *t, struct err *err);
-/* Gives the name `to` the attachments of `from`. Those that it had become inherited. */
+/* Copies the attachments of `from` to the name `to`. The earlier attachments of `to` become inherited. */
 int sql_policies_copy_external(struct sql_session *s, const char *db, const char *from,
                                const char *to, struct err *err);
-/* After a rename, which may have failed: if the name has no table, it is protected as that of a dropped one. */
+/* Protects the name like that of a dropped table if it has no table. The call follows a rename, which may have failed. */
 int sql_policies_external_vacated(struct sql_session *s, const char *db, const char *name,
                                   struct err *err);
-/* Before a policy is dropped, this finds the tables that another engine has created under names that it protects. */
+/* Finds the tables that another engine has created under names that the policy protects. The call precedes dropping the policy. */
 int sql_policies_find_recreated(struct sql_session *s, const json_t *reference, struct err *err);
 
 #endif

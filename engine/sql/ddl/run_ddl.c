@@ -242,6 +242,7 @@ static json_t *table_properties(const struct sql_create_table *c)
 	if (c->default_key)
 		json_object_set_new(properties, META_DEFAULT_KEY, json_string("true"));
 	json_object_update(properties, c->indexes);
+	/* Releases before 0.4.1 stored "true". sql_layout_ddl() tells their materialized views from newer ones by this value. */
 	if (!c->buckets)
 		json_object_set_new(properties, SQL_AUTO_BUCKETS, json_string("omitted"));
 	return properties;

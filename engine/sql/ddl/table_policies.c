@@ -227,7 +227,7 @@ void sql_policies_warn_unprotected(struct sql_session *s, const char *db, const 
 		         name);
 }
 
-/* d: the definition of a name without a table. */
+/* `d` is the definition of a name without a table. */
 static int detach_from_name(struct sql_session *s, const json_t *d, const json_t *steps,
                             struct err *err)
 {

@@ -15,7 +15,7 @@
 #include "lib/base/vec.h"
 
 enum { SQL_CHANGE_DELETE = -1 };
-/* In a column's `generated`: it repeats the stored value of that other column, and becomes NULL where a clause assigns that. */
+/* This key in a column's `generated` names another column. The column repeats that stored value, or is NULL where a clause assigns it. */
 #define SQL_CHANGE_COPY_OF "copy_of"
 
 struct sql_change_value {
@@ -75,7 +75,8 @@ void sql_change_expand_arguments(const struct meta_table *t, json_t *policies);
  * sql_policy_restrictions(). The catalog must not be locked. */
 int sql_change_check_policies(const struct sql_change *c, const json_t *statement,
                               const char *table, const json_t *policies, struct err *err);
-/* subset: that of an Iceberg target, whose further columns must be checked too; otherwise NULL. */
+/* Checks the change's expressions against the target's masks. `subset` is NULL except for an Iceberg target, whose extra columns are checked
+ * too. */
 int sql_change_check_masks(const struct sql_change *c, const struct sql_query_context *cx,
                            const struct sql_subset *subset, struct str text, struct err *err);
 

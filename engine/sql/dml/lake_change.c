@@ -23,8 +23,8 @@ struct attempt {
 	struct sql_query_context cx;
 	struct sql_external *x;
 	json_t *output;
-	json_t *columns;  /* The output has these before the row id. */
-	json_t *policies; /* those of the target that restrict the user, or NULL */
+	json_t *columns;  /* The output's columns before the row ID. */
+	json_t *policies; /* The target's policies that restrict the user, or NULL. */
 	struct sql_change plan;
 	struct sql_subset subset;
 	uint64_t affected;

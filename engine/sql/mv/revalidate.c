@@ -134,7 +134,8 @@ static int examine(struct sql_server *server, const json_t *definition, json_t *
 	                                             SQL_MV_ROUNDS, rounds ? "true" : ""));
 }
 
-/* It still stores rows of its former tables, and may now read a view that has inherited policies. `policies` has those so far. */
+/* The materialized view still stores rows of its former tables, and may now read a view that has inherited policies. `policies` has the
+ * attachments found so far. */
 static int keep_policies(struct sql_server *server, const json_t *properties, json_t *policies,
                          json_t *set, struct err *err)
 {

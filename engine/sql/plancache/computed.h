@@ -11,21 +11,22 @@
 #include "engine/sql/plancache/parameters.h"
 
 struct sql_shape {
-	struct sql_answer
-		digest; /* of the policy with its parameters numbered, and without their values */
-	json_t *values; /* The caller owns these texts. */
+	/* The digest of the policy with its parameters numbered, and without their values. */
+	struct sql_answer digest;
+	json_t *values; /* The parameters' values as strings, owned by the caller. */
 };
-/* The policy is an attachment that sql_policy_resolve() has resolved. */
+/* Returns the shape of an attachment that sql_policy_resolve() has resolved. */
 struct sql_shape sql_shape_of(const json_t *policy);
 
 /* The state of marking one query's parameters as candidates. */
 struct sql_marker {
-	struct sql_parameters *parameters; /* This gains the computed ones. */
-	int counts[SQL_PARAMETERS_MAX];    /* as in sql_parameters_mark() */
-	/* In the order of their parameters: the tree of each date, and the attachment's text of each policy. */
+	/* The query's parameters, to which the computed ones are added. */
+	struct sql_parameters *parameters;
+	int counts[SQL_PARAMETERS_MAX]; /* The number of constants of each parameter. */
+	/* The sources of the computed parameters, in order: the tree of each date, and the attachment's text of each policy. */
 	json_t *sources;
-	struct sql_dependencies shapes; /* of the policies that have been marked */
-	json_t *unmarked; /* The keys are attachments for whose values there was no space. */
+	struct sql_dependencies shapes; /* The shapes of the marked policies. */
+	json_t *unmarked; /* The set of attachments whose values exceeded the parameter limit. */
 };
 /* Marks the written parameters and the computed dates in the tree of p's text. */
 void sql_marker_init(struct sql_marker *m, struct sql_parameters *p, json_t *ast);

@@ -30,7 +30,7 @@ enum sql_dependency_kind {
 	SQL_ON_SHAPE, /* SQL_ON_POLICY without the values that a generic plan takes as parameters (computed.h) */
 };
 
-struct sql_answer { /* It holds a number in its first word, or a digest. */
+struct sql_answer { /* An answer is a digest, or a number in the first word. */
 	uint64_t words[4];
 };
 struct sql_answer sql_answer_number(int64_t number);
@@ -38,7 +38,7 @@ struct sql_answer sql_answer_digest(struct str text);
 
 struct sql_dependency {
 	enum sql_dependency_kind kind;
-	const char *db, *text; /* Either may be NULL. */
+	const char *db, *text; /* Either string may be NULL. */
 	int64_t id;
 	struct sql_answer answer;
 };
@@ -47,12 +47,12 @@ static inline bool sql_dependency_varies(const struct sql_dependency *d)
 	return d->kind >= SQL_ON_MAY_READ;
 }
 
-struct sql_dependencies { /* It starts zeroed. */
+struct sql_dependencies { /* A zeroed struct is an empty list. */
 	VEC(struct sql_dependency) list;
 	bool unknown;
 };
 void sql_dependencies_clear(struct sql_dependencies *all);
-/* These copy what they add, and do nothing if `all` is NULL. */
+/* These functions copy the dependencies that they add, and do nothing if `all` is NULL. */
 void sql_dependencies_add(struct sql_dependencies *all, struct sql_dependency d);
 void sql_dependencies_merge(struct sql_dependencies *all, const struct sql_dependencies *more);
 /* Returns the same question with its answer, or NULL. */
@@ -65,6 +65,6 @@ struct sql_resolver {
 	bool (*answer)(void *arg, const struct sql_dependency *question, struct sql_answer *ret);
 	void *arg;
 };
-/* answered: the answers that the resolver has just given, or NULL. */
+/* Returns whether each question still has its recorded answer. `answered` has answers that the resolver has just given, or is NULL. */
 bool sql_dependencies_hold(const struct sql_dependencies *all, struct sql_resolver resolver,
                            const struct sql_dependencies *answered);

@@ -145,7 +145,7 @@ static bool serves(const struct sql_generic *g, const json_t *texts)
 	return json_array_size(g->pinned) == json_array_size(texts);
 }
 
-/* No type of a parameter has these letters. */
+/* Appends the pinned values to the key. No parameter type uses the markers '?' and '='. */
 static void pin_key(const struct sql_generic *g, const json_t *texts, struct buf *key)
 {
 	DATA_EACH(text, texts)

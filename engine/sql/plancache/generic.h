@@ -27,7 +27,7 @@ struct sql_generic {
 	json_t *form;    /* of the statement (engine/common/exec/form.h) */
 	json_t *filters; /* the parts of the form's filters, or NULL */
 	json_t *pinned;  /* for each parameter, its text or null */
-	json_t *sources; /* of its computed parameters, as in struct sql_marker */
+	json_t *sources; /* The sources of the computed parameters, as in struct sql_marker. */
 	enum types_kind types[SQL_PARAMETERS_MAX];
 	bool plain;           /* it reads one table and joins nothing */
 	json_t *lookup;       /* of point.h, or NULL */
@@ -38,21 +38,21 @@ struct sql_generic {
 	bool tried_task;  /* so `parts` is final */
 	bool tried_cache,
 		tried_aggregation; /* the planner considered the query cache; aggregation in the scan */
-	size_t nodes;              /* The bound tree has so many. */
-	uint64_t schemas;          /* This hash covers the earlier schemas of its Iceberg tables. */
+	size_t nodes;              /* The number of nodes in the bound tree and in `sources`. */
+	uint64_t schemas;          /* A hash of the earlier schemas of the plan's Iceberg tables. */
 	atomic_bool outdated;      /* A run has found that an external table has another schema. */
 	uint64_t digest;           /* sql_statement_digest() */
 };
 
 extern _Atomic uint64_t sql_generic_used; /* plans that needed no parsing and binding */
 
-/* q is taken over. pruning: as for plan_generic_task(), or NULL for no statement. */
+/* Creates a generic plan, and takes ownership of q. `pruning` is as for plan_generic_task(); with NULL, the plan has no task statement. */
 struct sql_generic *sql_generic_new(struct plan_query *q, json_t *pruning,
                                     const struct sql_marker *m);
 void sql_generic_free(struct sql_generic *g);
-size_t sql_generic_bytes(const struct sql_generic *g); /* an estimate */
-/* If g serves p's written values and these of the policies (sql_computed_texts()), p gets g's computed parameters.
- * Otherwise p keeps its parameters, and `key`, unless it is NULL, is extended by its values of those that g has pinned. */
+size_t sql_generic_bytes(const struct sql_generic *g); /* The size is an estimate. */
+/* Returns whether g serves p's written values and the policies' values (sql_computed_texts()). If so, p gets g's computed parameters.
+ * Otherwise p is unchanged, and the values of the parameters that g has pinned are appended to `key`, which may be NULL. */
 bool sql_generic_adopt(const struct sql_generic *g, struct sql_parameters *p,
                        const json_t *policies, struct buf *key);
 /* The values of g->logical's plan for these parameters; NULL: that plan does not serve them. */

@@ -79,7 +79,7 @@ static bool is_comparison(const struct sql_token *t)
 	       !str_eqs(t->text, ">>");
 }
 
-/* What precedes a token. This only proposes parameters; the binder decides. The amount of an interval is for computed.h. */
+/* The syntax that precedes a token. It only proposes parameters; the binder decides. An interval's amount is proposed for computed.h. */
 struct context {
 	bool compares, negates, after_in, in_list, in_between;
 };

@@ -27,7 +27,8 @@ struct sql_parameters {
 	size_t n;
 };
 
-/* The key begins with the prefix. False: the text is no query, or exceeds a limit; there is nothing to clear. */
+/* Extracts a query's parameters and its key, which begins with the prefix. Returns false if the text is not a query or exceeds a limit; *ret
+ * then needs no clearing. */
 bool sql_parameters_of(const char *prefix, struct str sql, struct sql_parameters *ret);
 void sql_parameters_clear(struct sql_parameters *p);
 

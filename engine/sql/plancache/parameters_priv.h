@@ -5,5 +5,5 @@
 
 /* Returns the value of AST_CANDIDATE for a parameter. */
 json_t *sql_parameter_candidate(size_t number, enum types_kind type);
-/* Whether every constant below this key of a tree may be a parameter. */
+/* Returns whether every constant below this key of a tree may be a parameter. */
 bool sql_parameter_clause(const char *key);

@@ -23,7 +23,7 @@ struct sql_policy_use {       /* of a plan */
 	bool may_read_hidden; /* an expression may run before a row access policy */
 };
 
-/* It has at most one of dag and generic. Without either, it records that no generic plan can be made. */
+/* A plan has at most one of dag and generic. An entry with neither records that no generic plan can be made. */
 struct sql_plan {
 	struct sql_entry entry;
 	struct coord_dag *dag;
@@ -45,7 +45,8 @@ struct sql_plan *sql_plan_use(struct sql_plan *p); /* one more user */
 void sql_plan_drop(struct sql_plan *p);            /* NULL is fine */
 DEFINE_CLEANUP(struct sql_plan, sql_plan_drop)
 
-struct sql_store *sql_plans_new(unsigned scale); /* multiplies SQL_PLANS_BYTES */
-void sql_plans_put(struct sql_store *s, const char *key, struct sql_plan *p); /* takes p over */
+struct sql_store *sql_plans_new(unsigned scale); /* `scale` multiplies SQL_PLANS_BYTES. */
+/* The store takes ownership of p. */
+void sql_plans_put(struct sql_store *s, const char *key, struct sql_plan *p);
 
 #endif

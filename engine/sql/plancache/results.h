@@ -28,6 +28,7 @@ DEFINE_CLEANUP(struct sql_result, sql_result_drop)
 extern _Atomic uint64_t sql_results_used;
 
 struct sql_store *sql_results_new(unsigned scale); /* multiplies SQL_RESULTS_BYTES */
-void sql_results_put(struct sql_store *s, const char *key, struct sql_result *r); /* takes r over */
+/* The store takes ownership of r. */
+void sql_results_put(struct sql_store *s, const char *key, struct sql_result *r);
 
 #endif

@@ -23,7 +23,7 @@ struct sql_store {
 /* A signpost has the dependencies of the latest variant that asked these questions. */
 struct signpost {
 	struct sql_entry entry;
-	uint64_t questions; /* their hash */
+	uint64_t questions; /* The hash of the questions whose answers vary. */
 };
 static const struct sql_entry_type signpost_type = { .size = sizeof(struct signpost) },
 				   sighting_type = { .size = sizeof(struct sql_entry) };
@@ -141,7 +141,7 @@ static uint64_t hash_questions(const struct sql_dependencies *all)
 	return hash;
 }
 
-/* It stops at a changed definition or a missing privilege, so that no policy is evaluated where binding would not evaluate it. */
+/* The loop stops at a changed definition or a missing privilege, so that it evaluates no policy that binding would not evaluate. */
 static bool answer_signpost(const struct sql_dependencies *all, struct sql_resolver resolver,
                             struct sql_dependencies *answered)
 {

@@ -13,22 +13,23 @@
 struct sql_entry;
 struct sql_entry_type {
 	size_t size;
-	void (*clear)(struct sql_entry *e); /* It frees the type's own members, and may be NULL. */
+	/* This optional callback frees the type's own members. */
+	void (*clear)(struct sql_entry *e);
 };
 
-struct sql_entry { /* This is the first member of each type. */
+struct sql_entry { /* This header is the first member of each entry type. */
 	const struct sql_entry_type *type;
 	atomic_int users;
 	struct sql_dependencies dependencies;
 	int64_t made_ms;
 };
-/* Returns a zeroed entry with one user. The dependencies are copied; with NULL, its key determines it. */
+/* Returns a zeroed entry with one user. The dependencies are copied, and are NULL if the key alone determines the entry. */
 void *sql_entry_new(const struct sql_entry_type *type, const struct sql_dependencies *dependencies);
-void sql_entry_drop(struct sql_entry *e); /* NULL is fine. */
+void sql_entry_drop(struct sql_entry *e); /* e may be NULL. */
 DEFINE_CLEANUP(struct sql_entry, sql_entry_drop)
 
 struct sql_store;
-/* An entry occupies a whole number of units, which are given in bytes. With max_age_ms 0, entries do not expire. */
+/* Creates a store of `units` units of `unit` bytes. An entry occupies whole units. With max_age_ms 0, entries do not expire. */
 struct sql_store *sql_store_new(size_t units, size_t unit, int64_t max_age_ms);
 void sql_store_free(struct sql_store *s);
 DEFINE_CLEANUP(struct sql_store, sql_store_free)
@@ -39,7 +40,7 @@ void *sql_store_get(struct sql_store *s, const char *key, const struct sql_entry
                     struct sql_resolver resolver);
 /* Takes over the caller's use of e. bytes: the size of the type's own members. */
 void sql_store_put(struct sql_store *s, const char *key, struct sql_entry *e, size_t bytes);
-/* Returns whether this was asked before for the same variant. Entries of statements that never recur would displace useful ones. */
+/* Returns whether an earlier call had the same key and variant. Entries of statements that never recur would displace useful ones. */
 bool sql_store_recurs(struct sql_store *s, const char *key,
                       const struct sql_dependencies *dependencies);
 

@@ -11,7 +11,7 @@ enum { UNIT = 4096, UNITS = 16 };
 
 struct session {
 	int64_t answers[SQL_ON_VIEW + 1];
-	unsigned asked; /* It has a bit for each kind. */
+	unsigned asked; /* A mask with a bit for each kind that was asked. */
 };
 
 static bool answer(void *session, const struct sql_dependency *d, struct sql_answer *ret)

@@ -24,7 +24,8 @@ enum {
 	LOOKUP_MS = 10000,
 	TIMEOUT_SHARE =
 		4, /* Lookups get a quarter of query_timeout, so the query can run without them. */
-	FEW_ROWS = 100000, /* A cached task reads so many faster than the query is planned again. */
+	/* A cached task reads this many rows faster than the query is planned again. */
+	FEW_ROWS = 100000,
 };
 
 /* == the cache =============================================================================================== */
@@ -95,7 +96,7 @@ static int on_row(struct sql_sink *sink, const struct sql_cell *cells, size_t n,
 	return 0;
 }
 
-/* It is one attempt on one node. It bypasses the queue, since the query that waits for it may hold the last slot. */
+/* Runs a lookup in one attempt on one node. It bypasses the queue, since the query that waits for it may hold the last slot. */
 static int execute(struct sql_query *q, struct xchg_reader **ret_rows)
 {
 	const struct sql_query_context *cx = q->cx;

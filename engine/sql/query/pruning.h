@@ -4,10 +4,10 @@
 #include "engine/planner/query/prune/pruner.h"
 #include "engine/sql/query/query_priv.h"
 
-/* It serves q's bound query. The caller clears it. */
+/* Returns a pruner for q's bound query. The caller clears it. */
 struct plan_pruner sql_pruner(struct sql_query *q);
 #define _cleanup_pruner_ _cleanup_(plan_pruner_clear)
 
-/* Prunes the partitions of Roost's own tables beyond what binding has done, and gives deferred tables their files.
- * False: such a table has changed, so the query must be bound again. */
+/* Prunes the partitions of Roost's own tables beyond what binding has done, and gives deferred tables their files. Returns false if a deferred
+ * table has changed, so that the query must be bound again. */
 bool sql_query_prune(struct sql_query *q);

@@ -34,7 +34,7 @@ struct sql_attempt {
 	struct types_type *types;             /* of the result: see sql/result/result.h */
 	struct {                              /* materialized ones */
 		bool used;
-		bool differs; /* One has older or newer rows than the bound tables. */
+		bool differs; /* True if a view has older or newer rows than the bound tables. */
 		char *explanation;
 		VEC(struct coord_version) versions; /* that the choice depends on */
 	} views;
@@ -47,9 +47,11 @@ struct sql_attempt {
 	const char *s3_json;      /* the built-in volume, with the keys that are in the plan */
 	const struct cache_key *claimed; /* of dag */
 	bool is_generic;                 /* The bound tree comes from the generic plan. */
-	bool is_planned;      /* It is bound in order to be planned, and not only described. */
-	bool defers;          /* Tables of many partitions still lack their files. */
-	bool prunes_each_run; /* A generic task could not prune as well. */
+	/* True if the query is bound for planning, and not only to be described. */
+	bool is_planned;
+	bool defers; /* Tables of many partitions still lack their files. */
+	/* True if pruning for these values narrowed the scans more than a generic task could. */
+	bool prunes_each_run;
 	bool reads_external_view;
 	bool run_failed; /* rather than planning, admission or sending */
 };
@@ -86,16 +88,17 @@ struct sql_query {
 	uint64_t statement; /* sql_statement_digest() */
 	uint64_t inlined;   /* a hash of the views and user-defined functions that it uses */
 	bool is_volatile;   /* it, or a view that it reads, calls a non-deterministic function */
-	unsigned reads;     /* This mask of SQL_READS_… (allow.h) includes its views. */
+	unsigned reads;     /* The SQL_READS_… flags (allow.h) of the query and its views. */
 	bool warned;        /* of a constant, which a cached plan or result would not */
 	bool in_view;       /* the text that is being parsed is a view's */
 	struct sql_parameters parameters; /* of a SELECT */
 	enum sql_generic_state generic_state;
-	struct sql_plan *generic;  /* that serves it, or NULL */
-	int64_t generic_index;     /* That plan was valid at this meta_ddl_index(). */
-	struct sql_marker *marker; /* It is bound for a generic plan; otherwise NULL. */
-	bool skips_lookups;        /* Validating an entry must not look up entitlements. */
-	unsigned variant;          /* of its text's plans */
+	struct sql_plan *generic; /* that serves it, or NULL */
+	int64_t generic_index;    /* The meta_ddl_index() at which `generic` was valid. */
+	/* The marker while the query is bound for a generic plan, or NULL. */
+	struct sql_marker *marker;
+	bool skips_lookups; /* Validating an entry must not look up entitlements. */
+	unsigned variant;   /* of its text's plans */
 
 	struct sql_attempt attempt;
 
@@ -103,11 +106,11 @@ struct sql_query {
 	struct sql_retry retry;
 	struct sql_retry_history history; /* unless its context has a binding */
 	struct bind_fitting fitting;
-	bool in_trial;       /* query_fitting.c */
-	bool single_node;    /* the planner writes no statements of its own */
-	bool unmerged;       /* A merged attempt has failed, so views stay derived tables. */
-	bool refused;        /* that is because a worker rejected one */
-	struct sql_txn *txn; /* a snapshot of its own while it is bound, or NULL */
+	bool in_trial;    /* query_fitting.c */
+	bool single_node; /* the planner writes no statements of its own */
+	bool unmerged;    /* A merged attempt has failed, so views stay derived tables. */
+	bool refused;     /* True if single_node was set because a worker rejected a statement. */
+	struct sql_txn *txn;            /* a snapshot of its own while it is bound, or NULL */
 	struct coord_side oversized[2]; /* broadcasts that exceeded their row limit */
 	size_t n_oversized;
 	struct {              /* lake_limit.c */
@@ -176,7 +179,7 @@ int sql_files_target(const struct sql_query_context *cx, const json_t *options, 
 int sql_query_plan(struct sql_query *q);
 
 int sql_query_bind(struct sql_query *q); /* Views stay derived tables, with all their columns. */
-/* Binds it for the first time, and merges views. External tables have no files until sql_lake_files(). */
+/* Binds the query for the first time, and merges views. External tables have no files until sql_lake_files(). */
 int sql_query_bind_normalized(struct sql_query *q);
 
 /* query_retry.c: the cause of an attempt's outcome, and what it changes for the next attempt. */
@@ -236,7 +239,7 @@ void sql_query_unclaim(struct sql_query *q);
 
 /* query_generic.c: looks up its key; sql_query_plan() from a generic plan, false if none serves; makes one after a run. */
 void sql_query_find_generic(struct sql_query *q);
-/* After a wait. DDL outdates the plans of all waiting queries, and only the first need make a new one. */
+/* Looks up the generic plan again after a wait. DDL outdates the plans of all waiting queries, and only the first needs to make a new one. */
 void sql_query_refresh_generic(struct sql_query *q);
 bool sql_query_from_generic(struct sql_query *q);
 void sql_query_keep_generic(struct sql_query *q);

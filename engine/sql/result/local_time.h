@@ -12,5 +12,5 @@ struct data_zone sql_local_time_begin(char *name);
 void sql_local_time_end(const struct data_zone *previous);
 /* ts is in milliseconds since 1970. The text of 0 is empty. */
 void sql_local_time_text(int64_t ts, char out[static CLOCK_RFC3339_MAX]);
-/* The instant of a text that clock_sql() wrote, or 0. */
+/* Returns the instant of a string that clock_sql() wrote, or 0. */
 int64_t sql_local_time_parse_utc(const char *text);

@@ -27,7 +27,7 @@ void sql_audit_close(struct sql_audit *a);  /* NULL is fine */
 
 /* Keeps the comments between `from` and the statement, which splitting has dropped, for the next sql_audit_run(). */
 void sql_audit_comment(struct sql_session *s, const char *from, struct str statement);
-/* A prepared statement takes those comments, malloc'd, and restores them before each execution. */
+/* Removes the saved comments from the session, and returns them malloc'd. A prepared statement restores them before each execution. */
 char *sql_audit_take_comment(struct sql_session *s);
 void sql_audit_restore_comment(struct sql_session *s, const char *comment);
 typedef int (*sql_run_fn)(struct sql_session *s, struct str sql, struct sql_sink *sink,

@@ -34,7 +34,7 @@ bool sql_connections_kill(struct sql_connections *c, uint32_t id, bool connectio
 void sql_connections_kill_users(struct sql_connections *c, const json_t *users);
 /* user NULL: whoever's it is. */
 bool sql_connections_kill_query(struct sql_connections *c, const char *query_id, const char *user);
-/* An FE asks the others to call it: {query_id, user?} -> {done}. */
+/* An FE sends this request to the other FEs: {query_id, user?} -> {done}. */
 #define SQL_KILL_QUERY "kill_query"
 
 struct sql_connection { /* a row of SHOW PROCESSLIST */

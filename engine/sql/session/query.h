@@ -32,7 +32,7 @@ struct sql_query_context {
 	struct sql_server *server;
 	struct sql_session *session; /* whose variables it may name; NULL: nobody's */
 	const char *db, *user;
-	/* Parsing and binding add to these. Without them, nothing of the query is cached. */
+	/* Parsing and binding add to these dependencies. If the pointer is NULL, nothing of the query is cached. */
 	struct sql_dependencies *dependencies;
 	const char *query_id; /* 32 hex digits */
 	int64_t query_timeout_ms, pending_timeout_ms;
@@ -47,7 +47,7 @@ struct sql_query_context {
 	enum sql_policy_mode policies;
 	int lookup_depth; /* not 0: it resolves entitlements for another query */
 	uint64_t plan_seed;
-	unsigned disabled_rules; /* This is a mask of enum plan_rule. */
+	unsigned disabled_rules; /* A mask of enum plan_rule. */
 	int64_t preagg_rows;
 	int summaries; /* of enum preagg_summaries */
 	struct sql_txn
@@ -80,7 +80,7 @@ struct sql_known {
 	struct sql_plan *plan;
 	int64_t ddl_index; /* The plan was valid at this meta_ddl_index(). */
 };
-/* If it returns true, the caller must run the query. */
+/* Returns whether the query has a generic plan. If so, the caller must run it with sql_query_run_known(). */
 bool sql_query_known(const struct sql_query_context *cx, struct str sql, struct sql_known *ret);
 /* known is taken over. */
 int sql_query_run_known(const struct sql_query_context *cx, struct str sql, struct sql_known *known,

@@ -64,7 +64,7 @@ struct sql_server {
 struct sql_session;
 int sql_session_new(struct sql_server *server, uint32_t connection_id, const char *user,
                     const char *peer, struct sql_session **ret, struct err *err);
-/* groups: those of the login, from auth_verify_login(); copied. */
+/* Copies the login's groups, from auth_verify_login(), into the session. */
 void sql_session_set_groups(struct sql_session *s, const json_t *groups);
 void sql_session_free(struct sql_session *s);
 int sql_session_use(struct sql_session *s, const char *db,

@@ -14,7 +14,7 @@
 
 enum sql_dialect { SQL_DIALECT_STARROCKS, SQL_DIALECT_TRINO, SQL_DIALECT_ATHENA };
 
-/* Of a value of the variable sql_dialect; any other name is StarRocks'. */
+/* Returns the dialect for a value of the variable sql_dialect. An unknown name means StarRocks. */
 static inline enum sql_dialect sql_dialect_named(const char *name)
 {
 	return str_caseeqs(str_of(name), "athena")  ? SQL_DIALECT_ATHENA
@@ -29,13 +29,14 @@ struct sql_session {
 	int64_t made;          /* as its user's account had it */
 	char impersonator[64]; /* after EXECUTE AS, the account that logged in; else "" */
 	int64_t impersonator_made;
-	bool impersonated_by_role;  /* the session then ends if its user becomes an administrator */
+	/* True after EXECUTE AS through a role. The session then ends if its user becomes an administrator. */
+	bool impersonated_by_role;
 	struct map *variables;      /* name -> text: what SET SESSION changed */
 	struct map *user_variables; /* @name -> the literal that means its value */
 	struct map *prepared;       /* name -> text, of PREPARE */
 	struct map *changed;        /* names of those that SET changed since told (track.c) */
-	enum sql_dialect
-		dialect; /* as of its login or last SET: its client must know before it quotes a text */
+	/* The dialect as of the login or the last SET. The client must know it before quoting a string. */
+	enum sql_dialect dialect;
 	bool driver_transactions; /* the global roost_driver_transactions as of its login */
 	bool runs_stored;         /* of a task or load job: its statements come from the catalog */
 	bool told_no_escapes;     /* its client has read NO_BACKSLASH_ESCAPES in sql_mode */
@@ -74,7 +75,7 @@ int sql_session_resolve(struct sql_session *s, const char *db, const char **ret,
 void sql_session_become(struct sql_session *s, const char *user);
 /* Of the next query of the session, under a new id. */
 struct sql_query_context sql_session_context(struct sql_session *s);
-/* These are its two steps. The first leaves the session as it is. */
+/* These functions are the two steps of sql_session_context(). The first does not change the session. */
 struct sql_query_context sql_session_settings(struct sql_session *s);
 void sql_session_new_query(struct sql_session *s, struct sql_query_context *cx);
 struct sql_query_context sql_session_write_context(struct sql_session *s); /* with insert_timeout */

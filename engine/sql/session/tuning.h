@@ -3,5 +3,5 @@
 
 #include <stdbool.h>
 
-/* Recognizes them by a part of their name. */
+/* Returns whether a variable only tunes StarRocks' plans, judging by a part of its name. */
 bool sql_var_is_tuning(const char *name);

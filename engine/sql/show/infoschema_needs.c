@@ -12,13 +12,15 @@ enum role { DATABASE, TABLE, ROLES };
 
 struct reference {
 	json_t *conjuncts;
-	json_t *columns[ROLES]; /* These lists of column_names have the value of that role. */
+	/* The column_names of the columns that equal the database name or the table name. */
+	json_t *columns[ROLES];
 };
 
 struct sql_needs {
 	VEC(struct reference) references;
 	const char *table;
-	size_t seen; /* This counts all references, also those in other places than a FROM clause. */
+	/* The number of references to the table, including those outside FROM clauses. */
+	size_t seen;
 };
 
 void sql_needs_free(struct sql_needs *n)
@@ -45,7 +47,7 @@ static enum role role_by_name(struct str name)
 	return str_caseeqs(name, "table_name") ? TABLE : ROLES;
 }
 
-/* The name before a column's is "" if it is unqualified. */
+/* Returns the qualifier of a column name, or an empty string if it has none. */
 static struct str relation_name(const json_t *names)
 {
 	return data_str(json_array_get(names, json_array_size(names) - 2));
@@ -106,7 +108,7 @@ static bool is_reference(const struct sql_needs *n, const json_t *node)
 }
 
 struct place {
-	const json_t *from; /* This is the whole FROM clause. */
+	const json_t *from; /* The whole FROM clause. */
 	json_t *conjuncts;  /* Rows that fail one of these do not affect the result. */
 	bool owns_names;    /* An unqualified name that the table has can mean nothing else. */
 	int depth;

@@ -11,18 +11,18 @@
 struct sql_session;
 struct sql_needs;
 
-/* `table` is one of information_schema; a query's references to it count together. */
+/* Finds the names that the query needs from `table` of information_schema, over all references to it. A NULL result means all names. */
 struct sql_needs *sql_needs_of(json_t *query, const char *table);
 void sql_needs_free(struct sql_needs *n);
 DEFINE_CLEANUP(struct sql_needs, sql_needs_free)
 
-/* With table NULL, whether any table of the database may be needed. A NULL n needs all. */
+/* Returns whether the table may be needed. A NULL table means any table of the database, and a NULL n includes everything. */
 bool sql_needs_include(const struct sql_needs *n, const char *db, const char *table);
 /* Returns a new list that has every needed table name, or NULL if the conditions do not list them. */
 json_t *sql_needs_listed(const struct sql_needs *n);
 
-/* This is sql_infoschema_rows(), but it may leave out rows that the query does not need.
- * It describes the catalog of `db` if that is external, or else the session's. */
+/* Returns rows as sql_infoschema_rows() does, but may omit those that the query does not need. The rows describe the catalog of `db` if that
+ * is external, or else the session's catalog. */
 int sql_infoschema_needed_rows(struct sql_session *s, const char *db, const char *table,
                                json_t *query, struct sql_rows *rows, struct err *err);
 

@@ -30,7 +30,7 @@ struct rewriting {
 	json_t *named; /* every part of a column reference in the query */
 	bool all;      /* it has a * or a natural join */
 	size_t bytes;
-	json_t *parsed; /* This is the query before any change. */
+	json_t *parsed; /* The query before any rewrite. */
 };
 
 static int note_names(void *arg, json_t *node, struct err *err)

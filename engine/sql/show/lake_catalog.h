@@ -6,10 +6,10 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/show/infoschema_needs.h"
 
-/* name may be NULL. */
+/* Returns whether the user may see the table, or the database if `name` is NULL. */
 bool sql_lake_sees(struct sql_session *s, const char *db, const char *name);
 
-/* Whether it is the information_schema of an external catalog. In a JDBC catalog, that name is the server's own database. */
+/* Returns whether db is the information_schema of an external catalog. In a JDBC catalog, that name is the server's own database. */
 bool sql_lake_is_infoschema(const struct sql_session *s, const char *db);
 
 /* Gives t a column for each FIELD, which must outlive it. */

@@ -23,7 +23,8 @@ enum {
 	TAIL_SHARE = 128,
 	REQUEST_MIN = 32 * 1024, /* Bloom filters and page headers are read in tiny steps */
 	VERIFY_BLOCKS = 16,
-	CLAIM_MS = 50, /* a download that waits for another checks so often whether to stop */
+	/* A download that waits for another checks at this interval whether to stop. */
+	CLAIM_MS = 50,
 	SIGNALS = 256,
 	ATTEMPTS = 3,
 };
@@ -217,7 +218,7 @@ static bool lock_range(const struct node_download *d, short type, struct s3_rang
 	return fcntl(d->blocks.data, F_OFD_SETLK, &lock) == 0 || errno != EAGAIN;
 }
 
-/* Hundreds of downloads may wait for others, and would take the CPUs by polling. Objects share these by their hash. */
+/* Hundreds of downloads may wait for others, and would take the CPUs by polling. Objects share these signals by their hash. */
 static struct signal {
 	pthread_mutex_t lock;
 	pthread_cond_t raised;

@@ -39,7 +39,8 @@ int node_executors_run(struct node_executors *x, const struct node_limits *limit
 void node_executors_limit_spill(struct node_executors *x, int64_t more, int64_t slack);
 
 void node_executors_stats(struct node_executors *x, struct exec_stats *ret); /* sums */
-int64_t node_executors_mappings(struct node_executors *x); /* of the one that has most */
+/* Returns the largest number of memory mappings of any executor. */
+int64_t node_executors_mappings(struct node_executors *x);
 /* [{name, running, mem_bytes, cpu_ms, cores}…] of the groups that have an executor; cores: used in the last second or so. */
 json_t *node_executors_usage(struct node_executors *x);
 

@@ -51,7 +51,7 @@ struct file {
 	struct node_lake_file lake;
 	node_opened_slot *slot; /* of a FILE_LAKE in a chunk */
 	bool reopened;
-	struct fetch *queued; /* not NULL: the download queue opens it */
+	struct fetch *queued; /* This is set if the download queue opens the file. */
 	const char *list;     /* of a FILE_LAKE in a delete list: its name */
 };
 
@@ -418,7 +418,7 @@ static bool is_remote(struct node_ctx *c, struct file *f)
 	return !copy;
 }
 
-/* Whether opening it downloads only the tail of a Parquet file. */
+/* Returns true if opening the file downloads only the tail of a Parquet file. */
 static bool needs_only_footer(struct node_ctx *c, const struct file *f)
 {
 	const bool is_parquet = f->kind == FILE_LAKE ? !data_get(f->from, "lake.format") &&

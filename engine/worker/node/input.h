@@ -6,8 +6,8 @@
 
 #include <jansson.h>
 
-/* A new list of the input's columns as an object of that form (may be NULL) stores them. It has __op if the object has tombstones, the
- * distribution columns if only some of its buckets are read, and no row id if the object is numbered. */
+/* Returns a new list of the input's columns as an object of that form (may be NULL) stores them. The list has __op if the object has
+ * tombstones, the distribution columns if only some of its buckets are read, and no row id if the object is numbered. */
 json_t *node_input_columns(const json_t *input, const char *form, bool deletes, bool shared,
                            bool numbered);
 /* Whether stored delete vectors leave each key once, so that no keys need to be read. */

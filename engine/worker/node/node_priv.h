@@ -38,7 +38,8 @@ struct node_counters {
 	atomic_uint_fast64_t columns_read; /* objects that had cached columns */
 	atomic_uint_fast64_t warmed_pages;
 	atomic_uint_fast64_t summary_hits, summary_rows, summary_builds;
-	atomic_uint_fast64_t summary_query_rows, summary_idle_rows; /* read for builds */
+	/* The rows that queries and idle work have read for summary builds. */
+	atomic_uint_fast64_t summary_query_rows, summary_idle_rows;
 	atomic_uint_fast64_t object_bytes, cache_damaged; /* downloaded; reads that met damage */
 	struct s3_usage bucket;                           /* of tasks that have ended */
 };
@@ -58,7 +59,7 @@ struct node {
 	struct store *store;
 	struct store_spill *spill;
 	struct store_cache *cache;
-	bool streams; /* as node_stream_probe() found at the start */
+	bool streams; /* The result of node_stream_probe() at startup. */
 	struct node_disk *disk;
 	struct node_executors *executors;
 	char *exec_temp, *exec_reads[STORE_VOLUMES_MAX + 2],

@@ -25,17 +25,17 @@ struct job {
 struct node_jobs {
 	struct node_queue *queue;
 	STAILQ_HEAD(, job) waiting;
-	TAILQ_ENTRY(node_jobs) turn; /* while some wait */
+	TAILQ_ENTRY(node_jobs) turn; /* The link in the queue's `turns`, while jobs are waiting. */
 	unsigned running;
 	pthread_cond_t ended;
 };
 
 struct node_queue {
 	unsigned limit;
-	pthread_mutex_t lock; /* guards what follows, and all node_jobs */
+	pthread_mutex_t lock; /* The lock guards the fields below, and all node_jobs. */
 	pthread_cond_t work, gone;
 	TAILQ_HEAD(, node_jobs) turns;
-	STAILQ_HEAD(, job) due; /* they count as running, and only lack a thread */
+	STAILQ_HEAD(, job) due; /* These jobs count as running, and only lack a thread. */
 	unsigned running, threads;
 	bool ending;
 };
@@ -91,7 +91,7 @@ static struct node_jobs *next_turn(const struct node_queue *q)
 
 static void *serve(void *arg);
 
-/* With the lock. Afterwards there is a thread for each running job, unless the system refuses one. */
+/* The caller holds the lock. Afterwards there is a thread for each running job, unless the system cannot create one. */
 static void start_due(struct node_queue *q)
 {
 	for (struct node_jobs *jobs; (jobs = next_turn(q));) {
@@ -111,7 +111,7 @@ static void start_due(struct node_queue *q)
 	}
 }
 
-/* With the lock. NULL: the thread is to end. */
+/* Returns the next job, or NULL if the thread must end. The caller holds the lock. */
 static struct job *await_job(struct node_queue *q)
 {
 	const struct timespec until = clock_timespec(clock_mono_ms() + IDLE_MS);

@@ -9,14 +9,16 @@
 #include <stdint.h>
 
 struct node_queue;
-struct node_jobs; /* those of one task, which start in their order */
+struct node_jobs; /* The jobs of one task, which start in order. */
 
-/* The downloads in flight on a worker with so many threads for queries and bytes of memory. */
+/* Returns the limit on concurrent downloads for a worker with these query threads and bytes of memory. */
 unsigned node_queue_limit_for(unsigned threads, int64_t memory);
 
 struct node_queue *node_queue_new(unsigned limit);
-void node_queue_free(struct node_queue *q); /* after all its node_jobs; NULL is allowed */
-unsigned node_queue_share(const struct node_queue *q); /* of a task that is alone */
+/* Frees the queue, which may be NULL. All its node_jobs must be closed first. */
+void node_queue_free(struct node_queue *q);
+/* Returns the number of concurrent downloads that a task gets when it is alone. */
+unsigned node_queue_share(const struct node_queue *q);
 
 struct node_jobs *node_jobs_open(struct node_queue *q);
 void node_jobs_add(struct node_jobs *jobs, void (*run)(void *arg), void *arg);

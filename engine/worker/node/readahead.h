@@ -12,7 +12,8 @@
 
 enum {
 	READAHEAD_CHUNK = 2 * 1024 * 1024,
-	READAHEAD_CHUNKS = 64, /* ahead of one read, unless most_chunks is greater */
+	/* The most chunks to fetch ahead of one read, unless most_chunks is greater. */
+	READAHEAD_CHUNKS = 64,
 	READAHEAD_FIRST = 16 * 1024 * 1024,
 	READAHEAD_LIST_MAX = 1 << 20,
 };

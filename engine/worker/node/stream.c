@@ -49,7 +49,7 @@ struct node_stream {
 	int64_t began_ms;
 	pthread_mutex_t lock; /* until the start, after which the listener owns what follows */
 	VEC(struct file *) files;
-	VEC(uint64_t) subjects; /* These are the columns of each file, for demand.h. */
+	VEC(uint64_t) subjects; /* The demand subjects (demand.h) of the columns of each file. */
 	struct map *by_stub;
 	char *call_path;
 	int calls, lanes[EXEC_LANES];

@@ -18,7 +18,7 @@ enum node_stream_use {                    /* the objects of which the task cache
 struct node_stream *node_stream_new(struct node_ctx *c, enum node_stream_use use);
 /* Whether the file systems allow stubs. */
 bool node_stream_reads(struct node_stream *s);
-/* Whether they will for the tasks of this node. */
+/* Returns true if the file systems will allow stubs for this node's tasks. */
 bool node_stream_probe(const struct node *n);
 /* o is copied, and the stub gets another pin. */
 void node_stream_add(struct node_stream *s, const struct node_object *o, struct store_cached *stub);

@@ -256,7 +256,8 @@ static json_t *wanted(struct node_warmer *w, const char *name)
 	return now;
 }
 
-/* The scaler does not count this time as work. False: the request has yielded, and is to be repeated. Any other failure is not. */
+/* The scaler does not count this time as work. Returns false if the request has yielded and must be repeated. Other failures are not
+ * retried. */
 static bool run_idle(struct node_warmer *w, const struct node_limits *limits, json_t *request,
                      json_t **ret_reply)
 {
@@ -402,7 +403,7 @@ static void save(struct node_warmer *w)
 		log_debug("recent columns are not saved: %s", err.msg);
 }
 
-/* Returns false if it was woken. */
+/* Returns false if the warmer was woken or stopped. */
 static bool rest(struct node_warmer *w, int64_t until_ms)
 {
 	pthread_mutex_lock(&w->lock);

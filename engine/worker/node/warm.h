@@ -15,7 +15,7 @@ void node_warmer_free(struct node_warmer *w);
 /* Of a task that has succeeded: its inputs (rpc.h), the same as the executor got them, and its answer. */
 void node_warmer_note(struct node_warmer *w, const json_t *inputs, const json_t *fetched,
                       const json_t *answer);
-/* Takes any reply of the executor with these limits, which may be NULL. */
+/* Records the summary backlog from any reply of the executor that has these limits, which may be NULL. */
 void node_warmer_note_backlog(struct node_warmer *w, const struct node_limits *limits,
                               const json_t *reply);
 /* The object of that key is new in the data cache; path: its stub. */

@@ -41,7 +41,7 @@ void node_work_end(enum node_work_kind kind)
 	pthread_mutex_unlock(&lock);
 }
 
-/* Since the last call. A thread is worth a core, or the whole capacity if that is less. */
+/* Returns the time of this kind since the last call. A thread counts as one core, or as the whole capacity if that is less. */
 static int64_t take_us(enum node_work_kind kind, int64_t capacity_milli)
 {
 	count(kind, 0);

@@ -5,7 +5,8 @@
 #include "engine/worker/store/demand.h"
 
 enum { PROBATION_SHARE = 5 }; /* new entries always have a fifth of the capacity */
-enum { SUMMARY_SHARE = 4 };   /* summaries go last while they take at most a quarter */
+/* Summaries are evicted last while they take at most a quarter of the cache. */
+enum { SUMMARY_SHARE = 4 };
 
 void store_order_resize(struct store_order *o, int64_t capacity)
 {

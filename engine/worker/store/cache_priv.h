@@ -61,14 +61,14 @@ int store_cache_scan(const char *dir, store_cache_file_list *out, struct err *er
 TAILQ_HEAD(store_cached_list, store_cached);
 struct store_order {
 	struct store_cached_list probation, protected, summaries, aging; /* oldest first */
-	int64_t protected_bytes,
-		protected_max; /* summaries reduce the room for the protected ones */
+	/* The size of the protected entries, and its limit, which summaries reduce. */
+	int64_t protected_bytes, protected_max;
 	int64_t summary_bytes, summary_max;
 	int64_t crowded_until_ms;
 };
 void store_order_init(struct store_order *o, int64_t capacity);
 void store_order_resize(struct store_order *o, int64_t capacity);
-/* As the most recently used entry; protected if it was reused, unless all room is taken by entries in more demand. */
+/* Adds the entry as the most recently used. A reused entry is protected, unless entries in more demand take all room. */
 void store_order_add(struct store_order *o, struct store_cached *e);
 void store_order_remove(struct store_order *o, struct store_cached *e);
 /* Protects an object that has little more than its footer. Each task needs that, even if it reads only pieces. */
@@ -76,7 +76,7 @@ void store_order_protect_footer(struct store_order *o, struct store_cached *e);
 /* The next entry to evict, or NULL. */
 struct store_cached *store_order_victim(const struct store_order *o);
 void store_order_note_eviction(struct store_order *o, const struct store_cached *e);
-/* Whether an entry that was used in the last ten minutes has been evicted. */
+/* Returns true if an entry that was used in the last ten minutes has been evicted. */
 bool store_order_is_crowded(const struct store_order *o);
 /* Ends the protection of an entry last used at or before that time, and returns it. Each is returned once; then NULL. */
 struct store_cached *store_order_next_idle(struct store_order *o, int64_t before_ms);

@@ -9,7 +9,7 @@ enum { COUNTER_BITS = 20 };
 
 struct counter {
 	float demand;
-	int32_t period; /* The demand was stored after so many half-lives. */
+	int32_t period; /* The time at which the demand was stored, in half-lives. */
 };
 
 static _Atomic struct counter counters[1 << COUNTER_BITS];

@@ -101,8 +101,8 @@ json_t *step_intent(struct step *s, const char *act, const json_t *row)
 }
 
 /* ---- CN ---- */
-/* The count that an autoscaler starts from, if that is more than the spec's; else -1. A manifest that enables autoscaling usually
- * omits the count, which the CRD then defaults to 1. */
+/* Returns the replica count that an autoscaler starts from if that exceeds the spec's, and otherwise -1. A manifest that enables
+ * autoscaling usually omits the count, which the CRD then defaults to 1. */
 static int64_t inherited_replicas(const struct step *s, int64_t want)
 {
 	const int64_t live = step_live_replicas(s, MODEL_CN, 0);

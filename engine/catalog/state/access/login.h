@@ -8,7 +8,8 @@
 
 #define META_AT "'@'"
 #define META_BY_CERTIFICATE "certificate" /* in the place of a password's hash */
-#define META_BY_JWT "jwt:" /* the same, followed by the user's settings as JSON (auth/jwt.h) */
+/* This prefix replaces a password's hash. The user's settings follow as JSON (auth/jwt.h). */
+#define META_BY_JWT "jwt:"
 /* A definition by user name: {iat, exp} of the newest token; iat is 0 if it has none. */
 #define META_TOKEN_TIME "token time"
 #define META_GROUP_ROLE "group:" /* begins the name of the role that stands for an external group */

@@ -36,9 +36,9 @@ const json_t *meta_policies_on(struct meta *m, const char *db, const char *name)
 #define META_MV_POLICIES \
 	"roost.mv_policies" /* another: the attachments of former sources, as JSON */
 void meta_policies_of_sources(struct meta *m, const struct meta_table *view, json_t *all);
-/* The same, with those of the name itself. */
+/* Appends the attachments of the name itself, and those that meta_policies_of_sources() finds for it. */
 void meta_policies_of_rows(struct meta *m, const char *db, const char *name, json_t *all);
-/* With a NULL name, this asks for any table of the database. */
+/* Returns whether the materialized view reads the table. A NULL name matches any table of the database. */
 bool meta_view_reads(const struct meta_table *view, const char *db, const char *name);
 /* Whether it may store rows of a protected table that it no longer reads. */
 bool meta_keeps_policies(struct meta *m, const struct meta_table *view);
@@ -47,7 +47,7 @@ int meta_policies_resolve(struct meta *m, const json_t *attachments, json_t **re
 /* The name of a table with a matching attachment, malloc'd, or NULL. */
 enum meta_policy_search {
 	META_LIVE_TABLES,
-	META_NOT_INHERITED, /* These are live too. */
+	META_NOT_INHERITED, /* The search covers live tables, and skips inherited attachments. */
 	META_OTHER_DATABASES,
 	META_DROPPED_TOO
 };
@@ -64,16 +64,16 @@ bool meta_policy_same_types(const json_t *a, const json_t *b); /* of the paramet
 /* Whether two DuckDB types are equal, or both numbers, or both dates. */
 bool meta_policy_types_fit(const char *a, const char *b);
 bool meta_attachment_is_inherited(const json_t *attachment);
-/* Returns the first that has the same policy on the same columns, or NULL. */
+/* Returns the first attachment with the same policy on the same columns, or NULL. */
 json_t *meta_attachment_find(const json_t *attachments, const json_t *wanted);
 /* Appends copies of the attachments that `all` lacks. */
 void meta_policies_add(json_t *all, const json_t *attachments);
-/* Gives its column names the table's letter case. */
+/* Changes the attachment's column names to the table's letter case. */
 void meta_attachment_spell(const struct meta_table *t, json_t *attachment);
 /* A pattern has any of kind, db, name and column. */
 bool meta_policy_matches(const json_t *attachment, const json_t *pattern);
 const json_t *meta_mask_of(const json_t *attachments, const char *column);
-/* Rejects duplicates among those that are not inherited. */
+/* Validates the attachments that are not inherited, and rejects duplicates among them. */
 int meta_policies_check(const json_t *attachments, struct err *err);
 
 /* For commands. The first two return a checked value for t->policies; the second adds those of a table whose name t takes. */

@@ -98,7 +98,7 @@ struct target {
 		external; /* its database, when that is in another catalog: db is then the catalog */
 	const char *own,
 		*all;  /* then the names of grants on it and on its database; set by sum_of() */
-	bool any_case; /* That catalog ignores the case of names. */
+	bool any_case; /* True if the external catalog ignores the case of names. */
 };
 struct sum {
 	uint64_t may, option;

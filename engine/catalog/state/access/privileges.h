@@ -105,7 +105,7 @@ uint64_t meta_rights_on(enum meta_on on);
 struct meta_grant {
 	enum meta_on on;
 	int64_t db, id;       /* 0: all of them; a grant on a database has it in db */
-	char *name;           /* of a user, role, group or volume; NULL: all */
+	char *name;           /* The name of a user, role, group or volume; NULL means all. */
 	uint64_t may, option; /* option: those that it may pass on */
 };
 struct meta_account { /* a user but root, or a role but those of StarRocks */

@@ -34,7 +34,7 @@ static void forget(struct meta_state *s, const char *kind, const char *key)
 		(void)json_object_del(s->definitions, kind);
 }
 
-/* table: the only one that the attachments come from, or 0. */
+/* `table` is the ID of the only table that the attachments come from, or 0. */
 static void protect(struct meta_state *s, const char *db, const char *name, int64_t table,
                     const json_t *attachments)
 {

@@ -12,20 +12,21 @@
 
 #define META_PROTECTED_NAME "protected name"
 
-/* The name of the definition is malloc'd. This needs no lock. */
+/* Returns the malloc'd name of the definition. The call needs no lock. */
 char *meta_protected_name_key(const char *db, const char *name);
 
-/* These are for commands. The first must precede the loss of a table's name, or with NULL that of all names in a database. */
+/* Commands call the following functions. This one protects a name, and must run before its table loses it. A NULL name means all names in the
+ * database. */
 void meta_name_vacate(struct meta_state *s, const char *db, const char *name);
-/* This follows when a table has got a name. It cannot fail: an attachment that does not fit denies access. */
+/* Moves a protected name's attachments to the table that has taken the name. It cannot fail: an attachment that does not fit denies access. */
 void meta_name_occupy(struct meta_state *s, struct meta_table *t);
-/* This must precede the renaming of a database. It vacates its names, and protects those without a table under both database names. */
+/* Vacates a database's names, and protects those without a table under both database names. The call must precede the rename. */
 void meta_names_rename_db(struct meta_state *s, const char *from, const char *to);
 /* Marks the attachments in `next` that the name of `with` gains through a SWAP with t. */
 void meta_name_note_swap(const struct meta_table *t, const struct meta_table *with, json_t *next);
 /* Detaches a policy that is dropped from all names without a table. */
 void meta_names_forget_policy(struct meta_state *s, const json_t *reference);
-/* At the rise to level 19, this protects the names of the tables in the recycle bin. */
+/* Protects the names of the tables in the recycle bin when the feature level rises to 19. */
 void meta_names_migrate(struct meta_state *s);
 
 #endif

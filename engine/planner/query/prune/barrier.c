@@ -26,7 +26,7 @@ void plan_barrier_clear(struct plan_barrier *b)
 	json_decref(b->windows);
 }
 
-/* SIZE_MAX: there is no such column. */
+/* Returns the position of an output column, or SIZE_MAX if there is no such column. */
 static size_t position_of(const struct plan_output *out, const char *column)
 {
 	DATA_EACH(name, out->names)

@@ -12,9 +12,9 @@
 /* The aggregates of a SELECT over all rows of one scan. */
 struct aggregates {
 	const struct plan_scan *scan;
-	const char *column; /* It is the argument of each min() and max(). */
+	const char *column; /* The column that is the argument of each min() and max(). */
 	bool min, max;
-	json_t *counts; /* It collects the calls of count(*), or is NULL if they are not allowed. */
+	json_t *counts; /* The calls of count(*) found so far, or NULL if they are not allowed. */
 };
 
 static bool is_count_of_rows(const json_t *call)
@@ -52,7 +52,8 @@ static int find_aggregate(void *aggregates, json_t *node, struct err *err)
 	return AST_SKIP;
 }
 
-/* A row access policy is a WHERE or a derived table, so it never passes. */
+/* Returns true if the SELECT only aggregates all rows of one scan. A row access policy adds a WHERE or a derived table, so a table with
+ * one never qualifies. */
 static bool find_aggregates(const struct plan_query *q, json_t *select, struct aggregates *a)
 {
 	static const char *const clauses[] = { "where_clause",      "having",
@@ -74,7 +75,7 @@ static const struct plan_reading *only_reading(struct plan_pruner *p, const stru
 }
 
 /* == min and max ============================================================================================= */
-/* `e` is at least a value that max() reaches, or below one that min() stays below. */
+/* Builds the condition that e is at least the bound for max(), or does not exceed it for min(). */
 static json_t *reaching(const struct plan_witness *w, json_t *e, bool max, json_t *bound)
 {
 	return ast_new_compare(max               ? "COMPARE_GREATERTHANOREQUALTO"
@@ -105,8 +106,8 @@ static bool is_constant(json_t *e)
 	return plan_condition_is_of(c, NULL);
 }
 
-/* The operand with which an expression of a time never falls; NULL: there is none. Adding months keeps only the order of a midnight
- * and later times, so there may be one addition, and the bound must be a midnight. */
+/* Returns the operand in which a time expression is non-decreasing, or NULL. Adding months preserves only the order of a midnight and
+ * later times, so there may be one addition, and the bound must be a midnight. */
 static json_t *rising_operand(json_t *e, int *additions)
 {
 	const struct str name = str_of(ast_str(e, "function_name"));
@@ -123,7 +124,7 @@ static json_t *rising_operand(json_t *e, int *additions)
 	               : NULL;
 }
 
-/* Follows such operands to the aggregate of a scalar subquery. Returns the subquery, which e then holds, or NULL. */
+/* Follows rising_operand() to the min() or max() of a scalar subquery. Returns that subquery within e, or NULL. */
 static json_t *find_extreme(json_t *e, json_t **ret_aggregate, bool *ret_bare)
 {
 	json_t *subquery = NULL;
@@ -142,7 +143,7 @@ static json_t *find_extreme(json_t *e, json_t **ret_aggregate, bool *ret_bare)
 	return e ? subquery : NULL;
 }
 
-/* `side` equals the other operand, or lies on the side of it that `above` says. */
+/* Adds a bound for `side` if it is compared with a min() or max() in `other`. `equals` and `above` describe the comparison. */
 static void bound_comparison(struct plan_pruner *p, struct plan_scan *s,
                              const struct plan_condition *c, json_t *side, const json_t *other,
                              bool equals, bool above)

@@ -4,7 +4,7 @@
 
 #include "engine/planner/query/prune/evaluate.h"
 
-/* Appends to the scan's conditions if it only serves such an aggregate, or if it is compared with one. */
+/* Adds bounds to the scan's conditions if the scan only feeds min() or max(), or is compared with such an aggregate. */
 void plan_add_bounds(struct plan_pruner *p, struct plan_scan *s);
-/* Replaces count(*) of all rows of an Iceberg table by its value. This alone changes the statement. */
+/* Replaces count(*) of all rows of an Iceberg table with its value. No other pruning step changes the statement. */
 void plan_count_from_manifests(struct plan_pruner *p, const struct plan_table *t);

@@ -11,7 +11,7 @@ enum { NODE_WEIGHT = 16, WEIGHT_MAX = 2048 * NODE_WEIGHT, LEVELS_MAX = 256 };
 
 struct analysis {
 	struct plan_condition *of;
-	const json_t *select; /* It is NULL outside subqueries. */
+	const json_t *select; /* The enclosing subquery's SELECT, or NULL outside subqueries. */
 	const struct analysis *outer;
 };
 

@@ -9,7 +9,7 @@
 
 enum { DATE_FIELDS = 3, YEAR_DIGITS = 4 };
 
-/* The number of fields, if they go from the year down with at most one separator between them; otherwise 0. */
+/* Returns the number of fields in a format if they descend from the year with at most one separator between them, or else 0. */
 static size_t count_fields(const char *format)
 {
 	static const char order[] = "YmdHis";
@@ -56,7 +56,7 @@ json_t *plan_without_date_parse(const json_t *tree)
 	return json_incref(json_array_get(holder, 0));
 }
 
-/* Whether the strings behind each such expression of the partition all start with one year of four digits. */
+/* Returns true if, for each partition expression that parses a string as a time, the partition's strings start with one four-digit year. */
 static bool has_full_years(const struct plan_scan *s, size_t partition)
 {
 	const struct meta_partitions *p = s->table->partitions;

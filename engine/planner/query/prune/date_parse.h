@@ -6,6 +6,6 @@
 
 #include "engine/planner/query/query.h"
 
-/* A copy of the tree with StarRocks' function instead; NULL: it has no such call. */
+/* Returns a copy of the tree with StarRocks' function in place of date_parse(), or NULL if the tree has no such call. */
 json_t *plan_without_date_parse(const json_t *tree);
 void plan_prune_by_date_parse(struct plan_scan *s, const json_t *condition);

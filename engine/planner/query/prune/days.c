@@ -15,7 +15,7 @@
 /* How an expression varies while the column passes through one day. The order is from the best to the worst. */
 enum variation {
 	CONSTANT,
-	RISING, /* It is a time that never falls, and stays within one day. */
+	RISING, /* The expression is a non-decreasing time that stays within one day. */
 	UNKNOWN,
 };
 
@@ -45,7 +45,7 @@ static const char *text_of(const json_t *e)
 	return text ? text : "";
 }
 
-/* "month" or "months" is read as the function of that name reads a time. */
+/* Returns true if a unit, such as "month" or "months", consists of whole days. */
 static bool is_whole_days(const char *unit)
 {
 	autofree char *one = xstrndup(unit, strlen(unit) - str_ends(str_of(unit), "s"));
@@ -60,7 +60,7 @@ static bool shows_only_date(const char *format)
 	return *format && !strstr(format, "HH"); /* Java's spelling has no percent signs. */
 }
 
-/* Argument `at` is RISING, and the others are CONSTANT. */
+/* Returns the variation of a call whose argument `at` is RISING and whose other arguments are CONSTANT. */
 static enum variation of_call(const json_t *call, size_t at)
 {
 	const char *name = ast_str(call, "function_name");
@@ -82,7 +82,7 @@ static enum variation of_call(const json_t *call, size_t at)
 	return use == PLAN_TIME_UNCHANGED ? RISING : UNKNOWN;
 }
 
-/* An operand is RISING, and none is UNKNOWN. */
+/* Returns the variation of an operator with a RISING operand and no UNKNOWN operand. */
 static enum variation of_operator(const json_t *e)
 {
 	const struct str type = str_of(ast_type(e));
@@ -98,7 +98,8 @@ static enum variation of_operator(const json_t *e)
 	               : UNKNOWN;
 }
 
-/* e has its calls expanded. NOLINTNEXTLINE(misc-no-recursion): plan_is_light() limits the depth */
+/* Returns the variation of e, whose calls must be expanded.
+ * NOLINTNEXTLINE(misc-no-recursion): plan_is_light() limits the depth */
 static enum variation variation_of(const struct plan_projection *p, json_t *e)
 {
 	if (ast_is(e, "COLUMN_REF"))
@@ -139,7 +140,8 @@ static bool is_conversion(const struct plan_projection *p, const json_t *e)
 
 struct unshifting {
 	struct plan_projection *p;
-	bool *remains; /* The column also occurs outside that conversion. */
+	/* *remains is set if the column also occurs outside the time zone conversion. */
+	bool *remains;
 };
 
 /* NOLINTNEXTLINE(misc-no-recursion): as above */
@@ -154,7 +156,7 @@ static json_t *unshifted(const void *arg, json_t *e)
 	return json_is_object(e) || json_is_array(e) ? data_copy_changed(e, unshifted, u) : NULL;
 }
 
-/* False: the zone's offset is not fixed. */
+/* Finds a time zone's offset in microseconds. Returns false if the offset is not fixed. */
 static bool offset_of(const char *zone, int64_t *ret)
 {
 	int64_t hours = 0, minutes = 0;
@@ -185,7 +187,7 @@ static const json_t *always(void *replacement, const char *column)
 	return replacement;
 }
 
-/* Whether a RISING time reaches the bound during the day: upward at its end, or else at its start. */
+/* Builds the condition that a RISING time reaches the bound during the day. It tests the day's end if `upward`, or else its start. */
 static json_t *reaches(const struct plan_projection *p, json_t *time, bool upward, json_t *bound,
                        bool strictly)
 {
@@ -230,9 +232,9 @@ static json_t *by_day(const struct plan_projection *p, json_t *e)
 
 struct unrounding {
 	const struct plan_projection *p;
-	json_t **
-		rounding; /* It starts as NULL, and becomes the first call that rounds the column. */
-	bool *remains;    /* The column also occurs outside that call. */
+	/* The first call that rounds the column, or NULL until one is found. */
+	json_t **rounding;
+	bool *remains; /* *remains is set if the column also occurs outside the rounding call. */
 };
 
 /* NOLINTNEXTLINE(misc-no-recursion): as above */

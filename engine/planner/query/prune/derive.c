@@ -201,7 +201,7 @@ static void visit_table(struct deriver *d, json_t *ref, const struct plan_readin
 /* == joins =================================================================================================== */
 struct optional {
 	json_t *ref;
-	json_t *on; /* Its rows matter only if they meet this condition, which may be NULL. */
+	json_t *on; /* The condition that the optional side's rows must meet to matter, or NULL. */
 };
 
 /* Each result row of a FROM clause has a row of each of its required tables. Its optional sides may be filled with NULLs. */
@@ -366,7 +366,7 @@ static bool has_limit_zero(const json_t *node)
 	return false;
 }
 
-/* out is NULL if no condition names the node's columns. */
+/* Visits a query block. `out` is NULL if no condition names the block's columns. */
 static void visit_query(struct deriver *d, json_t *node, const struct plan_output *out,
                         const struct plan_reading *above)
 {

@@ -13,26 +13,29 @@
  * A condition may also name relations that are no partners, such as the nullable side of a join or an outer query's. */
 struct plan_reading {
 	VEC(const struct plan_condition *) conditions;
-	VEC(const json_t *) partners; /* These are table references. */
-	json_t *select; /* This SELECT has the relation in its FROM; it may be NULL. */
+	VEC(const json_t *) partners; /* The table references that the relation is joined to. */
+	json_t *select;               /* The SELECT that has the relation in its FROM, or NULL. */
 };
 
-struct plan_readings { /* A scan in a shared CTE has several, and a scan that nothing reads has none. */
+/* The readings of one scan. A scan in a shared CTE has several, and an unread scan has none. */
+struct plan_readings {
 	VEC(struct plan_reading) all;
 	bool unknown; /* The list is not complete, so it must not be used. */
 };
 
 struct plan_derived {
-	struct plan_readings *scans; /* They are in the order of the query's scans. */
+	/* The readings of each scan, in the order of the query's scans. */
+	struct plan_readings *scans;
 	size_t n_scans;
-	json_t *ctes; /* It maps a name to its entry of WITH. */
+	json_t *ctes; /* A map from CTE names to their WITH entries. */
 	VEC(struct plan_condition *) owned;
 };
 
-/* The result borrows from the query's tree. explains: conditions that a barrier stops go on with their `stopped` set. */
+/* Derives the readings of all scans. The result borrows from the query's tree. If `explains` is true, conditions that a barrier stops
+ * are retained with `stopped` set. */
 struct plan_derived *plan_derive(const struct plan_query *q, bool explains);
 void plan_derived_free(struct plan_derived *d);
 DEFINE_CLEANUP(struct plan_derived, plan_derived_free)
 
-/* The name by which columns refer to a table reference that is no join. */
+/* Returns the name by which columns refer to a table reference, which must not be a join. */
 const char *plan_relation_name(const json_t *ref);

@@ -84,7 +84,7 @@ static bool is_apart(const int64_t *values, size_t at, uint64_t gap)
 	return !at || (uint64_t)values[at] - (uint64_t)values[at - 1] > gap;
 }
 
-/* Turns "3,1,2,7" into "1:3,7:7,". NULL: a value is no integer. */
+/* Turns "3,1,2,7" into "1:3,7:7,". Returns NULL if a value is not an integer. */
 static char *runs_text(const char *integers, size_t most)
 {
 	VEC(int64_t) values = { 0 };
@@ -114,7 +114,7 @@ static char *runs_text(const char *integers, size_t most)
 	return valid && !text.overflow ? xstrdup(buf_cstr(&text)) : NULL;
 }
 
-/* most_runs is 0 for a value that is no list of integers. */
+/* Returns the malloc'd value of a SELECT, cached if possible, or NULL. most_runs is 0 unless the value is a list of integers. */
 static char *answer(struct plan_pruner *p, json_t *select, json_t *scans, size_t most_runs)
 {
 	autofree char *sql = sql_of(p->parser, select, p->q->level);
@@ -212,7 +212,7 @@ static int find_constants(void *arg, json_t *node, struct err *err)
 	return AST_SKIP;
 }
 
-/* Returns [[text, type]…], or NULL. */
+/* Evaluates the constants. Returns [[text, type]…], or NULL on failure. */
 static json_t *values_of(struct plan_pruner *p, const json_t *constants)
 {
 	json_t *pairs = json_array(), *values = NULL;

@@ -18,8 +18,10 @@ struct external {
 	struct plan_pruner *pruner;
 	const struct plan_table *table;
 	struct lake_table *lake;
-	json_t *undecided; /* For each scan of the query, it lists the conditions that have not pruned. */
-	json_t *partitioning; /* It is lake_partitioning() of an Iceberg table, made on first use. */
+	/* The conditions that have not pruned, listed for each scan of the query. */
+	json_t *undecided;
+	/* The result of lake_partitioning() for an Iceberg table, computed on first use. */
+	json_t *partitioning;
 };
 
 static void external_clear(struct external *x)
@@ -139,7 +141,7 @@ static struct lake_test test_of_scan(struct external *x, struct plan_file_tester
 }
 
 /* == listed partition values ================================================================================= */
-/* For each tuple, whether any scan may need it; malloc'd. NULL: they may need all. */
+/* Returns a malloc'd flag for each tuple that is true if any scan may need it, or NULL if the scans may need all. */
 static bool *needed_tuples(struct external *x, const struct plan_tuples *tuples,
                            size_t (*count)(void *arg))
 {
@@ -199,7 +201,8 @@ static json_t *choose_partitions(void *external, const json_t *partitions)
 struct identities {
 	const json_t *objects;
 	json_t *columns;
-	size_t *tuple_of; /* It maps an object to its tuple, or to SIZE_MAX if an older spec lacks a column. */
+	/* The tuple of each object, or SIZE_MAX if its older partition spec lacks a column. */
+	size_t *tuple_of;
 	size_t n_tuples;
 };
 
@@ -236,7 +239,7 @@ static size_t count_identities(void *identities)
 	return ((const struct identities *)identities)->n_tuples;
 }
 
-/* Days have pruned before listing. */
+/* Returns the identity partition columns, except dates and times, which have pruned before listing. */
 static json_t *identity_columns(struct external *x)
 {
 	json_t *columns = json_object();
@@ -289,7 +292,7 @@ static int stop_at_other_rows(void *arg, json_t *node, struct err *err)
 	         (f && f->flags & PLAN_FN_AGGREGATE));
 }
 
-/* Of a query that only projects one table: its LIMIT plus its OFFSET, but at least 1. Otherwise 0. */
+/* Returns LIMIT plus OFFSET, but at least 1, if the query only projects one table. Otherwise returns 0. */
 static int64_t rows_needed(const struct plan_query *q)
 {
 	static const char *const clauses[] = { "where_clause",        "having",      "qualify",

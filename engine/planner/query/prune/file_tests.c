@@ -10,15 +10,18 @@ enum { CONSTANTS_MAX = 2000, TYPE_TEXT_MAX = 256 };
 #define SECOND ((int64_t)1000 * 1000)
 #define DAY (86400 * SECOND)
 
-struct side { /* It is a column, perhaps in a cast that keeps its order. */
+/* A compared column, possibly inside a cast that preserves its order. */
+struct side {
 	size_t column;
 	struct types_type type;
-	bool zoned, days /* of a DATETIME */;
-	bool years;           /* year() of it is compared */
-	const json_t *member; /* as in lake_test */
+	/* `days` is true if a DATETIME is cast to a DATE. */
+	bool zoned, days;
+	bool years; /* True if year() of the column is compared. */
+	/* The FIELD of the compared struct member, or NULL for a whole column. */
+	const json_t *member;
 };
 
-/* The FIELD of a column, or of a member of an Iceberg table's struct; else NULL.
+/* Returns the FIELD of a column or of a struct member in an Iceberg table, or else NULL.
  * NOLINTNEXTLINE(misc-no-recursion): FIELD_DEPTH_MAX */
 static const json_t *field_of(const struct plan_file_tester *p, const json_t *e, int depth,
                               size_t *ret_column)
@@ -68,7 +71,7 @@ static bool side_of(const struct plan_file_tester *p, const json_t *e, struct si
 	return f != NULL;
 }
 
-/* The type of a cast of a string that is exactly a value of that type; otherwise unknown. */
+/* Returns the target type if e casts a string that is exactly a value of that type, or else the unknown type. */
 static struct types_type type_of_literal(const json_t *e)
 {
 	_cleanup_buf_ struct buf name = BUF_INIT(TYPE_TEXT_MAX);
@@ -113,7 +116,7 @@ static struct datum constant(struct plan_file_tester *p, const json_t *e, struct
 	return d.known ? d : (struct datum){ .known = false };
 }
 
-/* The start of the year that is so many after e's, in the column's type. */
+/* Returns the start of the year e + later, in the column's type. */
 static struct datum start_of_year(const json_t *e, int later, struct types_type type)
 {
 	int64_t year = 0, days = 0;

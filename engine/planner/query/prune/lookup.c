@@ -13,7 +13,8 @@ enum {
 	FILES_MAX = 64,
 	PARTNERS_MAX = 6,
 	CTES_MAX = 32,
-	PAIRS_MAX = 200 * 1000 * 1000, /* A join without an equality compares this many at most. */
+	/* A join without an equality compares at most this many pairs of rows. */
+	PAIRS_MAX = 200 * 1000 * 1000,
 };
 
 void plan_lookup_clear(struct plan_lookup *l)
@@ -25,8 +26,10 @@ void plan_lookup_clear(struct plan_lookup *l)
 /* == what a tree reads ======================================================================================= */
 struct contents {
 	const struct plan_lookup *lookup;
-	json_t *scans, *named; /* These are sets: of scans, and of the CTEs that need no entry. */
-	json_t *ctes;          /* These entries of WITH are defined elsewhere, and are in order. */
+	/* The set of scans that are read, and the set of CTEs that need no further entry. */
+	json_t *scans, *named;
+	/* The needed WITH entries that are defined outside the tree, in dependency order. */
+	json_t *ctes;
 	int64_t rows;
 	bool has_dates, filters, can_fail, is_protected;
 };
@@ -83,7 +86,7 @@ static bool has_repeatable_modifiers(const json_t *query)
 	return true;
 }
 
-/* Other aggregates may depend on the order of rows. */
+/* Returns true if a lookup may run the call. Aggregates other than min, max and count may depend on the order of rows. */
 static bool inspect_call(struct contents *c, const json_t *call)
 {
 	static const char *const aggregates[] = { "min", "max", "count", "count_star" };
@@ -142,7 +145,7 @@ static int inspect_node(void *contents, json_t *node, struct err *err)
 	                                                                                     : 0;
 }
 
-/* Whether a lookup may read the tree. */
+/* Returns true if a lookup may read the tree. */
 static bool inspect(struct contents *c, const json_t *tree)
 {
 	return ast_walk((json_t *)tree, inspect_node, c, NULL) == 0;
@@ -192,7 +195,7 @@ static void add_partners(struct plan_lookup *l, const struct plan_condition *c)
 			vec_push(&l->partners, partner_named(l, c->relations.v[i]));
 }
 
-/* Whether a condition that does not read the scan restricts another relation of the link. */
+/* Returns true if a condition that does not read the scan restricts another relation of the link. */
 static bool has_filter(const struct plan_lookup *l, const struct plan_condition *link)
 {
 	for (size_t i = 0; i < l->reading->conditions.n; i++) {

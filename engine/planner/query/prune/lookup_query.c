@@ -9,7 +9,7 @@ static void *copy_of(const void *items, size_t n, size_t size)
 	return n ? memcpy(copy, items, n * size) : copy;
 }
 
-/* Planning changes only the members that get a copy here. */
+/* Returns a shallow copy of a table. Only the members that planning changes are duplicated. */
 static struct plan_table *borrow_table(const struct plan_table *t)
 {
 	struct plan_table *copy = copy_of(t, 1, sizeof(*t));

@@ -3,7 +3,8 @@
 
 #include "engine/planner/query/query.h"
 
-/* select returns one string and names the scans of `of` that are the keys of `scans`. The result borrows from the tables of `of`. */
+/* Creates a query for `select`, which returns one string and reads the scans of `of` that the keys of `scans` name. The result borrows
+ * from the tables of `of`. */
 struct plan_query *plan_lookup_query_new(const struct plan_query *of, const json_t *select,
                                          json_t *scans);
 void plan_lookup_query_free(struct plan_query *lookup);

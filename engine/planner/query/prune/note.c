@@ -18,7 +18,8 @@ bool plan_reads_column(const struct plan_scan *s, json_t *e, plan_column_test te
 	return false;
 }
 
-/* A tree that prints as the user would write it. NOLINTNEXTLINE(misc-no-recursion): AST_DEPTH_MAX */
+/* Returns a tree that prints as the user would write e, or NULL if e already does.
+ * NOLINTNEXTLINE(misc-no-recursion): AST_DEPTH_MAX */
 static json_t *shown(const void *arg, json_t *e)
 {
 	const char *relation = NULL, *column = NULL;

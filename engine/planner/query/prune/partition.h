@@ -3,7 +3,7 @@
 
 #include "engine/planner/query/query.h"
 
-/* Whether plan_prune_by() makes full use of the condition. */
+/* Returns true if plan_prune_by() makes full use of the condition. */
 bool plan_partitions_decide(const struct plan_scan *s, const json_t *condition);
-/* Prunes all partitions but these, which are distinct. */
+/* Prunes all partitions except those in `ids`, which must be distinct. */
 void plan_keep_partitions(struct plan_scan *s, const int64_t *ids, size_t n);

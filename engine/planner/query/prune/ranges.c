@@ -14,10 +14,11 @@
 #define POSITION "__position"
 
 enum {
-	RUNS_MAX = 100, /* Each partition or file is compared with all of them. */
+	RUNS_MAX = 100, /* Each partition or file is compared with every run. */
 	INTEGERS_MAX = 200000,
 	YEARS_MAX = 80,
-	FIRST_YEAR = 1990, /* These two bound a span that is unknown or too long. */
+	/* FIRST_YEAR and LAST_YEAR replace a span that is unknown or too long. */
+	FIRST_YEAR = 1990,
 	LAST_YEAR = 2039,
 	MARGIN_DAYS = 8, /* Weeks and time zones cross the ends of a year. */
 	LOOKUPS_MAX = 8,
@@ -73,7 +74,7 @@ static bool span_of(const struct target *t, struct plan_run *ret)
 	return true;
 }
 
-/* value: microseconds of a DATETIME, days of a DATE, or an integer. */
+/* Returns a literal for a value, which is microseconds for a DATETIME, days for a DATE, or else an integer. */
 static json_t *literal_of(enum types_kind kind, int64_t value)
 {
 	char text[TYPES_TIME_TEXT];
@@ -83,7 +84,7 @@ static json_t *literal_of(enum types_kind kind, int64_t value)
 	return ast_new_cast(ast_new_string(text), kind == TYPES_DATE ? "DATE" : "TIMESTAMP");
 }
 
-/* A derived table with the scan's name. Position 0 is NULL, and the span follows. */
+/* Returns a derived table of candidate values, named like the scan. Position 0 is NULL, and the span follows. */
 static json_t *candidates_of(const struct target *t, struct plan_run span)
 {
 	const bool days = t->axis == PLAN_AXIS_DAYS;
@@ -109,7 +110,7 @@ static json_t *compared(const struct target *t, const char *type, int64_t value)
 	                       literal_of(t->kind, value));
 }
 
-/* INT64_MIN and INT64_MAX leave an end open. */
+/* Builds the condition that the column is within the run. INT64_MIN and INT64_MAX leave an end open. */
 static json_t *within(const struct target *t, const struct plan_projection *how,
                       struct plan_run run)
 {
@@ -128,7 +129,7 @@ static json_t *within(const struct target *t, const struct plan_projection *how,
 	return plan_all_of(ends);
 }
 
-/* runs: the positions that have passed. NULL: they prune nothing. */
+/* Builds the range condition for `runs`, the positions of the candidates that passed. Returns NULL if it would prune nothing. */
 static json_t *ranges_of(const struct target *t, const struct plan_projection *how,
                          struct plan_run span, const plan_runs *runs)
 {
@@ -159,7 +160,7 @@ static json_t *ranges_of(const struct target *t, const struct plan_projection *h
 	return plan_any_of(TAKE_PTR(any));
 }
 
-/* Appends the ranges of the candidates that meet the conditions. False: they are not known. */
+/* Appends the ranges of the candidates that meet the conditions. Returns false if the ranges are not known. */
 static bool add_ranges(const struct target *t, const struct plan_projection *how,
                        struct plan_lookup *lookup, json_t *conditions, json_t *to)
 {

@@ -10,13 +10,14 @@ enum plan_axis {
 	PLAN_AXIS_NONE,
 	PLAN_AXIS_DAYS,
 	PLAN_AXIS_INTEGERS,
-	PLAN_AXIS_DATE_KEY, /* Its integers are likely to prune only if a calendar supplies them. */
+	/* The column's integers are likely to prune only if a calendar table supplies them. */
+	PLAN_AXIS_DATE_KEY,
 };
 
-/* It describes the columns by which a table can be pruned. */
+/* The columns by which a table can be pruned. */
 struct plan_axes {
 	enum plan_axis (*axis_of)(void *arg, const char *column);
-	/* The least and greatest day since 1970, or integer. False: they are not known. */
+	/* Finds the column's minimum and maximum, as days since 1970 or as integers. Returns false if they are not known. */
 	bool (*span_of)(void *arg, const char *column, struct plan_run *ret);
 	void *arg;
 	int64_t rows;

@@ -9,7 +9,7 @@
 enum { TRANSITIVE_CONDITIONS_MAX = 256 };
 
 struct equality {
-	const char *column; /* It belongs to another scan. */
+	const char *column; /* The column of another scan that equals `ours`. */
 	const json_t *ours;
 };
 
@@ -149,7 +149,7 @@ void plan_find_conditions(struct plan_query *q)
 }
 
 /* == constant conditions ===================================================================================== */
-/* The text of a literal of that kind, in this run. NULL: it is none, or a parameter without a value. */
+/* Returns the text that a literal of that kind has in this run, or NULL for other expressions and parameters without a value. */
 static const char *text_of(const struct plan_scan *s, const json_t *e, const char *kind)
 {
 	const bool is_integer = strcmp(kind, "INTEGER") == 0;

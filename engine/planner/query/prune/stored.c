@@ -22,7 +22,7 @@ static const json_t *elements_of(const struct plan_scan *s)
 	return json_object_get(s->table->partitions->by, "columns");
 }
 
-/* The place of the partition element that is or begins with this column; SIZE_MAX: there is none. */
+/* Returns the position of the partition element that is or begins with this column, or SIZE_MAX if there is none. */
 static size_t element_of(const struct plan_scan *s, const char *column)
 {
 	DATA_EACH(element, elements_of(s))
@@ -133,7 +133,7 @@ static bool span_of(void *scan, const char *column, struct plan_run *ret)
 	return true;
 }
 
-/* Prunes by the conditions from that position on. */
+/* Prunes by the scan's conditions from position `first` on. */
 static void apply(struct plan_pruner *p, struct plan_scan *s, size_t first)
 {
 	json_t *added = json_array();
@@ -150,7 +150,7 @@ static void apply(struct plan_pruner *p, struct plan_scan *s, size_t first)
 /* == listed values =========================================================================================== */
 struct listed {
 	const struct plan_scan *scan;
-	VEC(int64_t) partitions; /* It has the id for each tuple. */
+	VEC(int64_t) partitions; /* The partition ID of each tuple. */
 	bool lacks_some;
 };
 

@@ -10,7 +10,7 @@
 struct evaluation {
 	const struct plan_scan *scan;
 	const struct plan_tuples *tuples;
-	json_t *listed; /* It is made on first use. */
+	json_t *listed; /* The array of tuples, listed on first use. */
 	bool *passing;
 };
 
@@ -42,7 +42,7 @@ static json_t *column_of(const struct evaluation *v, const char *name)
 	return ast_alias(ast_new_try_cast(value, plan_column_type(v->scan->table, name)), name);
 }
 
-/* A derived table with the scan's name. */
+/* Returns a derived table of the tuples, named like the scan. */
 static json_t *candidates_of(const struct evaluation *v, json_t *conditions)
 {
 	_cleanup_json_ json_t *columns = plan_columns_in(conditions, v->scan->name);

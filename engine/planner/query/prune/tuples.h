@@ -4,14 +4,15 @@
 #include "engine/planner/query/prune/evaluate.h"
 
 struct plan_tuples {
-	json_t *columns; /* It is {name: {at, padded?}}, with each column's place in a tuple. */
-	json_t *(*list)(
-		void *arg); /* It returns a new array of tuples, each an array of texts and nulls. */
+	/* A map {name: {at, padded?}}, where `at` is the column's position in a tuple. */
+	json_t *columns;
+	/* Returns a new array of tuples, each an array of strings and nulls. */
+	json_t *(*list)(void *arg);
 	void *arg;
-	int64_t rows; /* The table has this many. */
+	int64_t rows; /* The number of rows in the table. */
 };
 
-/* Returns for each tuple whether the scan may need its rows, malloc'd; NULL: it may need all.
- * It evaluates those of the conditions that read only these columns, and removes them from the array. It also runs lookups. */
+/* Returns a malloc'd flag for each tuple that is true if the scan may need its rows, or NULL if the scan may need all. Evaluates the
+ * conditions that read only the tuples' columns, removes them from the array, and runs lookups. */
 bool *plan_passing_tuples(struct plan_pruner *p, const struct plan_scan *s,
                           const struct plan_tuples *tuples, json_t *conditions);

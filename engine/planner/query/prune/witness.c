@@ -113,7 +113,7 @@ static void note_file(const struct plan_table *t, int64_t partition, bool rows, 
 		(unsigned char)((rows ? HAS_ROWS : 0) | (deletes ? HAS_DELETES : 0));
 }
 
-/* For each partition; malloc'd. */
+/* Returns a malloc'd mask of HAS_ROWS and HAS_DELETES for each partition. */
 static unsigned char *states_of(const struct plan_table *t)
 {
 	unsigned char *states = xcalloc(t->partitions->n + 1, 1);
@@ -129,7 +129,8 @@ static unsigned char *states_of(const struct plan_table *t)
 	return states;
 }
 
-/* The first value of a partition, or with !max its last one or its end. NULL: it may hold NULL, or has no such bound. */
+/* Returns the first value of a partition, or with !max its last value or its end. Returns NULL if the partition may contain NULL or has
+ * no such bound. */
 static const char *bound_of(const struct meta_partition *one, size_t element, bool max)
 {
 	const char *end = NULL, *text = NULL;

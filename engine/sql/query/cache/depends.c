@@ -144,7 +144,7 @@ static bool answer_directly(void *context, const struct sql_dependency *d, struc
 struct known_tree {
 	struct sql_entry entry;
 	struct sql_answer digest;
-	struct sql_shape shape; /* of a policy */
+	struct sql_shape shape; /* The shape, if the tree is a policy. */
 };
 
 static void clear_tree(struct sql_entry *e)

@@ -12,7 +12,7 @@
 
 enum { PLAN_BYTES = 128 * 1024 };
 
-/* The clock and the session's variables are constants in the statement by now. NULL: the plan is not cached. */
+/* Returns NULL if the plan is not cached. The clock and the session's variables are already constants in the statement. */
 static char *key_of(const struct sql_query *q, const json_t *ddl, const json_t *ast)
 {
 	if (!q->cx->server->plans || q->cx->plan_seed || q->is_volatile)

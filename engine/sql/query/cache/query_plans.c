@@ -140,7 +140,7 @@ static bool outlasts_its_run(const struct sql_query *q)
 	        json_string_length(data_get(d->cached.input, "parts.0.data")) <= ROWS_TEXT_MAX);
 }
 
-/* Its next run may be short enough for one task on each node. */
+/* The next run of such a query may be short enough for one task on each node. */
 static bool is_split_by_work(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;

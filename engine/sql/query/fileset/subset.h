@@ -23,7 +23,8 @@ struct sql_subset {
 	bool tombstones; /* deleted keys are rows too, with 1 in a further column, __op */
 	bool splits;     /* however few the rows are, each bucket gets its own objects */
 	enum sql_marking marking;
-	const struct lake_table *lake; /* an Iceberg target, which has only a marking besides */
+	/* An Iceberg target, or NULL. If it is set, only `marking` also applies. */
+	const struct lake_table *lake;
 };
 
 /* For SQL_SUBSET_EXCEPT: all files of the partition, also those that compaction makes later. */

@@ -7,12 +7,12 @@
 /* Of the session, only the identity counts: not its transaction, database, sql_mode or time zone. */
 struct sql_query_context sql_body_context(const struct sql_query_context *of, const char *db,
                                           int64_t mode);
-/* In these, q gets the error, and learns whether the text depends on the time. */
+/* These functions report errors in q, and record there whether the text depends on the time. */
 int sql_body_parse(struct sql_query *q, const struct sql_query_context *cx, const char *body,
                    json_t **ret);
 int sql_body_parse_query(struct sql_query *q, const struct sql_query_context *cx, const char *text,
                          json_t **ret);
-/* This is a bind_catalog's `view`. */
+/* Implements the `view` callback of struct bind_catalog. */
 int sql_body_view(void *query, const struct meta_view *v, json_t **ret_node, char **ret_text,
                   struct err *err);
 /* The catalog checks neither privileges nor policies, so what it binds must not run. */

@@ -109,7 +109,7 @@ static void add_distinct(json_t *all, json_t *ids)
 	json_array_append(all, ids);
 }
 
-/* The field IDs that its arguments had when it was attached, and for a mask in each schema since: [[ID…]…]. */
+/* Returns the field IDs that the policy's arguments had when it was attached, and for a mask in each later schema: [[ID…]…]. */
 static json_t *ids_of(const json_t *policy, const json_t *metadata)
 {
 	json_t *all = json_array();

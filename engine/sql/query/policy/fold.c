@@ -156,7 +156,7 @@ static int fold_exists(const struct sql_fold *f, json_t *e)
 	                                         : fold_correlated(f, e, common, terms);
 }
 
-/* Its rows name what the user must not see, and EXPLAIN would list them as literals. So only TRUE or FALSE replaces it. */
+/* The subquery's rows name values that the user must not see, and EXPLAIN would list them as literals. So only TRUE or FALSE replaces it. */
 static int fold_not_exists(const struct sql_fold *f, json_t *e)
 {
 	_cleanup_json_ json_t *exists = json_deep_copy(data_get(e, "children.0"));

@@ -69,7 +69,7 @@ static int by_texts(const void *a, const void *b)
 	return 0;
 }
 
-/* The text of these types loses nothing. */
+/* Values of these types convert to strings without loss. */
 static bool has_literals(struct types_type type)
 {
 	return types_kind_is_machine_integer(type.kind) || types_is_time(type) ||
@@ -128,7 +128,7 @@ static bool is_small(const struct sql_query *q)
 	       ast_walk(a->bound->node, stop_at_generator, NULL, NULL) == 0;
 }
 
-/* The keys of such a table follow the dialect of the view around the subquery, which a lookup does not know. */
+/* The JSON keys of a table with "lower_keys" follow the dialect of the view around the subquery, which a lookup does not know. */
 static bool reads_keys_by_dialect(const struct plan_query *bound)
 {
 	for (size_t i = 0; i < bound->n_tables; i++)

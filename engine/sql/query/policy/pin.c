@@ -35,7 +35,7 @@ void sql_policy_use_pin(json_t *is)
 struct pinning {
 	struct sql_query_context cx;
 	const json_t *parameters;
-	json_t *meaning; /* This is the original body, bound. */
+	json_t *meaning; /* The bound tree of the original body. */
 };
 
 /* With own_names, a parameter also has the name that its author gave it. */

@@ -12,7 +12,7 @@
 int sql_policy_pin(const struct sql_query_context *of, json_t *is, struct err *err);
 /* Replaces the body and the parameters' names by the pinned ones, if those are valid. */
 void sql_policy_use_pin(json_t *is);
-/* On the leader, this pins the policies that earlier releases have stored. */
+/* On the leader, this function pins the policies that earlier releases have stored. */
 void sql_policies_pin_earlier(struct sql_server *server);
 
 #endif

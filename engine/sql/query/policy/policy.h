@@ -18,7 +18,7 @@ int sql_policy_restrictions(const struct sql_query_context *cx, const char *db, 
 /* Sets the error for an action, such as "insert into", that such an attachment rules out. */
 int sql_policy_deny(const json_t *policy, const char *action, const char *table, struct err *err);
 
-/* Returns the attachments of an external table, with those of its resource link's target, or NULL. This one needs the read lock. */
+/* Returns the attachments of an external table, with those of its resource link's target, or NULL. The caller holds the read lock. */
 json_t *sql_policies_of_external(struct meta *m, const struct plan_table *t);
 
 struct sql_query;

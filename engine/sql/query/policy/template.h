@@ -14,7 +14,7 @@ enum {
 };
 
 struct sql_template {
-	/* Inside a subquery, only these [{name}…] read the protected row. If this is NULL, all columns outside subqueries do. */
+	/* The names that read the protected row inside a subquery, as [{name}…]. If the list is NULL, all columns outside subqueries read it. */
 	const json_t *parameters;
 	json_t *condition;
 	json_t *items; /* These expressions give the placeholders their values. */
@@ -22,13 +22,13 @@ struct sql_template {
 };
 void sql_template_release(struct sql_template *t);
 
-/* Both steal the expression. The second is for `left comparison ANY (query)`, whose only column is the item. */
+/* Both constructors steal the expression. The second is for `left comparison ANY (query)`, whose only column is the item. */
 struct sql_template sql_template_of(json_t *condition, const json_t *parameters);
 struct sql_template sql_template_of_any(json_t *left, const char *comparison);
 /* found is a result of sql_fold_lookup() for the items. Returns NULL if the subquery has to stay. */
 json_t *sql_template_fill(const struct sql_template *t, const json_t *found);
 
-/* `parameters` has the same meaning as in the struct. */
+/* Returns whether the expression reads the protected row. `parameters` is as in struct sql_template. */
 bool sql_condition_reads_row(json_t *e, const json_t *parameters);
 json_t *sql_condition_constant(bool value);
 bool sql_condition_is(const json_t *e, bool value);

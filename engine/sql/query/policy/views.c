@@ -6,7 +6,8 @@
 #include "lib/data/json.h"
 
 struct search {
-	struct sql_query q; /* This is first, because the binder's callbacks get only the query. */
+	/* This member is first, because the binder's callbacks get only the query. */
+	struct sql_query q;
 	json_t *all;
 };
 

@@ -48,10 +48,10 @@ struct sql_query_context sql_mv_context(struct sql_server *server, const json_t 
  * uncached: the metadata of external tables is read again. Clear *ret also after a failure. */
 int sql_mv_open(struct sql_server *server, int64_t id, unsigned overflow, bool uncached,
                 struct rewrite_view *ret, struct err *err);
-/* This is for a refresh whose merged query has failed. */
+/* Opens a materialized view without merging its subqueries and views, for a refresh whose merged query has failed. */
 int sql_mv_open_unmerged(struct sql_server *server, int64_t id, unsigned overflow,
                          struct rewrite_view *ret, struct err *err);
-/* Returns whether it has a subquery, a view or a CTE. */
+/* Returns whether the definition has a subquery, a view or a CTE. */
 bool sql_mv_is_nested(const struct plan_query *def);
 
 struct sql_refresh {

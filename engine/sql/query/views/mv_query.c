@@ -63,7 +63,7 @@ struct sql_query_context sql_mv_context(struct sql_server *server, const json_t 
 	return cx;
 }
 
-/* Its files and its digest are settled, so only the statement changes. */
+/* The definition's files and digest are final, so only the statement changes. */
 static void normalize_definition(struct plan_query *def, bool unmerged)
 {
 	normalize_query(def, (struct normalize_options){ .disabled_rules =

@@ -54,7 +54,7 @@ struct choice {
 	struct rewrite_view v;
 	struct rewrite_match m;
 	int64_t rows;
-	bool unmerged; /* It matches the query's tree from before merging. */
+	bool unmerged; /* True if the view matches the query's tree from before merging. */
 };
 
 static void choice_clear(struct choice *c)
