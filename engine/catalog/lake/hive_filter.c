@@ -21,12 +21,12 @@ static bool may_hold(const struct lake_test *leaf, void *arg)
 				   high = datum_parse(lake_type(field),
 		                                      data_str(json_array_get(value, 1)));
 		return !low.known || !high.known ||
-		       lake_overlaps(leaf, NULL, (struct lake_range){ low, high, .values = true });
+		       lake_overlaps(leaf, NULL, &(struct lake_range){ low, high, .values = true });
 	}
 	struct datum d = datum_parse(lake_type(field), data_str(value));
 	return lake_overlaps(leaf, NULL,
-	                     (struct lake_range){ d, d, !json_is_string(value) || !d.known,
-	                                          json_is_string(value) });
+	                     &(struct lake_range){ d, d, !json_is_string(value) || !d.known,
+	                                           json_is_string(value) });
 }
 
 bool lake_hive_may_pass(const struct lake_table *t, const struct lake_test *test,

@@ -54,8 +54,8 @@ void lake_parts_release(struct lake_parts *p)
 struct tested {
 	const json_t *field;
 	struct lake_column column;
-	const struct lake_item
-		*manifest; /* `bounds` is of this manifest, and the rest of `entry`. */
+	/* The manifest that `bounds` belongs to. `range` and `nulls` belong to `entry`. */
+	const struct lake_item *manifest;
 	const struct lake_bounds *bounds;
 	const struct lake_entry *entry;
 	struct lake_range range;
@@ -66,9 +66,10 @@ struct pruner {
 	struct lake_choice *choice;
 	struct lake_parts parts;
 	VEC(struct tested) tested;
-	size_t *places; /* By column, this is its place in `tested` plus 1, or 0. */
+	size_t *places; /* Each column's position in `tested` plus 1, or 0. */
 	const struct lake_item *manifest;
-	const struct lake_entry *data; /* The bounds of this file count; it is NULL for others. */
+	/* The data file whose bounds are tested; NULL for a manifest or a delete file. */
+	const struct lake_entry *data;
 };
 
 static void pruner_release(struct pruner *p)
@@ -116,7 +117,7 @@ static bool overlaps(struct pruner *p, const struct lake_test *leaf)
 	for (size_t i = 0; !leaf->member && i < p->parts.of.n; i++) {
 		const struct lake_part *part = &p->parts.of.v[i];
 		if (part->source == c->column.id &&
-		    !lake_overlaps(leaf, &part->transform, part->range))
+		    !lake_overlaps(leaf, &part->transform, &part->range))
 			return false;
 	}
 	if (!p->data || c->column.type.kind == TYPES_UNKNOWN)
@@ -126,7 +127,7 @@ static bool overlaps(struct pruner *p, const struct lake_test *leaf)
 	const bool nulls = c->nulls != 0, values = c->nulls != p->data->rows;
 	if (!leaf->member && !(leaf->kind == LAKE_NULL ? nulls : values))
 		return false;
-	return lake_overlaps(leaf, NULL, c->range);
+	return lake_overlaps(leaf, NULL, &c->range);
 }
 
 static bool may_hold(const struct lake_test *leaf, void *arg)
@@ -239,7 +240,7 @@ static int choose_in_batch(struct pruner *p, const json_t *batch)
 	return rc;
 }
 
-/* Returns at most so many of the manifests from `first` on. An index takes about as much memory as its manifest's file. */
+/* Returns up to `most` manifests, starting at `first`. An index takes about as much memory as its manifest's file. */
 static json_t *batch_of(const struct lake_choice *c, const json_t *needed, size_t first,
                         size_t most)
 {

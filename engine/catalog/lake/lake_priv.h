@@ -14,7 +14,8 @@ enum { LAKE_DATA, LAKE_POSITIONS, LAKE_EQUALITY };
 
 struct lake_entry { /* of a manifest: a file that is part of the table */
 	int64_t content, sequence /* -1: the manifest's */, rows, bytes;
-	int64_t snapshot; /* that added it, if has_snapshot; otherwise the manifest's */
+	/* The snapshot that added the file. Without has_snapshot, the manifest's snapshot applies. */
+	int64_t snapshot;
 	bool has_snapshot;
 	struct str path, format;
 	struct avro_value partition, equality;
@@ -23,10 +24,10 @@ struct lake_entry { /* of a manifest: a file that is part of the table */
 };
 
 struct lake_limits {
-	size_t index_bytes;       /* of manifests */
-	size_t other_bytes;       /* of tables, manifest lists and listings */
-	size_t description_bytes; /* descriptions.h */
-	size_t files;             /* of a query */
+	size_t index_bytes;       /* The cache size for manifests. */
+	size_t other_bytes;       /* The cache size for tables, manifest lists and listings. */
+	size_t description_bytes; /* The cache size for descriptions (descriptions.h). */
+	size_t files;             /* The maximum number of files in a query. */
 };
 struct lake_limits lake_limits_for(int64_t memory);
 struct lake *lake_new_with(struct lake_limits limits);
@@ -36,24 +37,28 @@ const struct lake_limits *lake_limits(const struct lake *l);
 struct lake_item {
 	atomic_uint users;
 	int64_t serial;
-	_Atomic int64_t made_ms, until_ms; /* an unchanged Iceberg table gets new ones */
-	int64_t previous;                  /* of a refreshed table: the serial that it replaced */
-	_Atomic int64_t changed;  /* of a table: that of its lake_name when it was loaded */
+	/* The load and expiry times. A reload of an unchanged Iceberg table renews them. */
+	_Atomic int64_t made_ms, until_ms;
+	int64_t previous; /* of a refreshed table: the serial that it replaced */
+	/* For a table, the value of lake_name.changed when it was loaded. */
+	_Atomic int64_t changed;
 	_Atomic int64_t asked_ms; /* when a query last needed it */
 	atomic_size_t requests;   /* of a table: about what its listings have cost */
 	atomic_bool refreshing;
 	json_t *job; /* that made a Hive listing */
 	json_t *json;
-	json_t *_Atomic fields; /* of an Iceberg table's current schema */
+	json_t *_Atomic fields; /* The FIELDs of an Iceberg table's current schema. */
 	/* The index of a manifest: */
-	struct avro *avro; /* its types; its rows only if it was read whole */
+	struct avro *avro; /* The manifest's Avro types, and its rows if it was read whole. */
 	VEC(struct lake_entry) entries;
-	VEC(struct avro_value) rows;                    /* of those, if it was read whole */
-	struct buf texts;                               /* otherwise, what they point to */
-	struct lake_metrics *metrics;                   /* metrics.h */
-	struct lake_descriptions *_Atomic descriptions; /* descriptions.h */
+	/* The Avro row of each entry, if the manifest was read whole. */
+	VEC(struct avro_value) rows;
+	struct buf texts; /* The entries' strings, unless the manifest was read whole. */
+	struct lake_metrics *metrics;
+	struct lake_descriptions *_Atomic descriptions;
 	char *key;
-	atomic_size_t counted; /* its bytes as the cache knows them; 0: it is not cached */
+	/* The size that the cache has counted, or 0 if the item is not cached. */
+	atomic_size_t counted;
 };
 struct lake_item *lake_item_new(json_t *json /* stolen */);
 void lake_item_drop(struct lake_item *i);
@@ -90,19 +95,21 @@ void lake_refresh_early(const struct lake_table *t, const char *key, struct lake
 
 /* == lake.c ================================================================================================== */
 int lake_load(struct metastore *m, const char *db, const char *name, json_t **ret);
-/* Loads the table into t->item. That is `old`, which may be NULL, if an Iceberg table is unchanged. */
+/* Loads the table into t->item. An unchanged Iceberg table reuses `old`, which may be NULL. */
 int lake_load_item(struct lake_table *t, const char *db, const char *name, struct lake_item *old);
 void lake_take_keys(const struct lake_table *t); /* that the catalog lends for it */
-/* Every write calls this first. It also ensures that the statement reads no older snapshot of the table under another name. */
+/* Enables write credentials; every write calls this function first. It also ensures that the statement reads no older snapshot of the table
+ * under another name. */
 int lake_take_write_keys(const struct lake_table *t);
-/* For each of jobs what is kept under its "key", or else what make() makes, many at once. A job with "once" is not cached, and
- * a manifest only if there is room. */
+/* lake_get_all() returns for each job the item cached under its "key", or else builds it with make(), in parallel. A job with "once" is not
+ * cached, and a manifest is cached only if there is room. */
 typedef VEC(struct lake_item *) lake_items;
 typedef int (*lake_maker)(struct metastore *m, const json_t *job, struct lake_item *to);
 int lake_get_all(const struct lake_table *t, const json_t *jobs, lake_maker make, lake_items *ret);
 void lake_items_clear(lake_items *all);
 #define _cleanup_lake_items_ __attribute__((cleanup(lake_items_clear)))
-int lake_refuse_files(const struct lake_table *t); /* beyond its limit */
+/* Sets the error for a query that exceeds the file limit. */
+int lake_refuse_files(const struct lake_table *t);
 /* {key, bytes, rows, etag, lake:{bucket}}, appended; *ret_lake is borrowed. */
 int lake_add_object(const struct lake_table *t, struct str path, int64_t bytes, int64_t rows,
                     const char *etag, json_t *objects, json_t **ret_lake);
@@ -116,24 +123,25 @@ bool lake_may_pass(const struct lake_test *t, bool (*leaf)(const struct lake_tes
                    void *arg);
 /* r: of the column's values, or with `through` of what a transform made of them. */
 bool lake_overlaps(const struct lake_test *leaf, const struct datum_transform *through,
-                   struct lake_range r);
+                   const struct lake_range *r);
 
 /* == view.c ================================================================================================== */
 int lake_view_open(struct lake_table *t);
 
 /* == Hive ==================================================================================================== */
-/* A property of the table, or of the storage's SerDe; p is NULL if neither has it. */
+/* Returns a property of the table or of the storage's SerDe. The result's p is NULL if neither has it. */
 struct str lake_hive_option(const struct lake_table *t, const json_t *storage, const char *name);
 /* rpc.h's FORMAT; *ret stays NULL for Parquet. */
 int lake_hive_format(const struct lake_table *t, const json_t *storage, json_t **ret);
-/* Whether a partition may pass. values: by partition column; false or absent: any; [low, high]: a range. */
+/* Returns whether a partition may pass the test. `values` has an item for each partition column: a value, a range [low, high], or false or
+ * nothing for any value. */
 bool lake_hive_may_pass(const struct lake_table *t, const struct lake_test *test,
                         const json_t *values);
 /* Conditions for a metastore, each weaker than the one before; the last is "". */
 json_t *lake_hive_filters(const struct lake_table *t, const struct lake_test *test);
 /* Appends the PARTITIONs of Athena's partition projection that may pass. */
 int lake_hive_project(const struct lake_table *t, const struct lake_test *test, json_t *list);
-/* The listings of t's version; jobs: [{name, location | common | root | of}…], which get their keys. */
+/* Returns the listings of t's version, and adds a cache key to each job. `jobs` is [{name, location | common | root | of}…]. */
 int lake_hive_list(const struct lake_table *t, json_t *jobs, lake_items *ret);
 int lake_hive_open(struct lake_table *t);
 int lake_hive_files(struct lake_table *t, const struct lake_wanted *wanted, struct lake_files *ret);
@@ -144,7 +152,8 @@ int lake_iceberg_open(struct lake_table *t, const struct lake_name *name);
 int lake_iceberg_files(struct lake_table *t, const struct lake_wanted *wanted,
                        struct lake_files *ret);
 int lake_inspect(struct lake_table *t, const char *what);
-json_t *lake_schema_fields(const json_t *metadata, const json_t *schema); /* new, or NULL */
+/* Returns the schema's FIELDs as a new array, or NULL. */
+json_t *lake_schema_fields(const json_t *metadata, const json_t *schema);
 /* The member of list ("schemas") whose key is the metadata's `current`. */
 json_t *lake_current(const json_t *metadata, const char *list, const char *key,
                      const char *current);
@@ -169,7 +178,7 @@ json_t *lake_any_field(const struct lake_table *t,
 #define LIST_CONTENT "517"
 int lake_manifest_list(const struct lake_table *t, const json_t *snapshot, json_t **ret);
 int lake_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
-/* The same with their rows, and without the cache. */
+/* Reads manifests with their Avro rows, and does not cache them. */
 int lake_whole_manifests(const struct lake_table *t, const json_t *listed, lake_items *ret);
 /* files: [{path, bytes (-1: a manifest list)}…], which do not enter the cache. optional: a missing file is empty. */
 int lake_read_once(const struct lake_table *t, const json_t *files, bool optional, lake_items *ret);
@@ -183,7 +192,7 @@ json_t *lake_entry_copy(const struct lake_table *t, const json_t *listed,
                         int64_t deleted_by /* a snapshot, or 0 */);
 int lake_manifest_write(const struct lake_table *t, int64_t snapshot, const json_t *entries,
                         json_t **ret_listed);
-/* The same for position delete files, each of one data file in that spec. */
+/* These two functions build the entries and manifests of position delete files. Each file applies to one data file in the spec. */
 json_t *lake_delete_entry_new(const struct lake_table *t, int64_t snapshot, const json_t *spec,
                               const struct lake_entry *data, const char *bucket,
                               const json_t *object);
@@ -192,8 +201,9 @@ int lake_delete_manifest_write(const struct lake_table *t, int64_t snapshot, int
 /* The path of an object that a worker has written. */
 json_t *lake_object_path(const struct lake_table *t, const char *bucket, const json_t *object);
 
-int lake_check_name(const char *table, struct err *err); /* of a new or renamed table */
-/* Before a rename: makes later tables of its name avoid its directory. */
+/* Validates the name of a new or renamed table. */
+int lake_check_name(const char *table, struct err *err);
+/* Marks a table's directory before a rename, so that later tables of the old name do not use it. */
 int lake_reserve_location(const struct lake_table *t);
 
 /* iceberg_commit.c */
@@ -203,7 +213,7 @@ int lake_reload(const struct lake_table *t, json_t **ret);
 int64_t lake_commit_time(const json_t *metadata); /* after the last commit, whatever the clocks */
 /* Replaces the list by a longer copy, and returns that. */
 json_t *lake_add_to(json_t *metadata, const char *list, json_t *item /* stolen */);
-/* A CHANGE (metastore.h) that requires only the same table. The following functions add to it. */
+/* Returns a CHANGE (metastore.h) that requires only that the table is the same. The following functions add to it. */
 json_t *lake_request_new(const json_t *metadata);
 void lake_request_require(json_t *change, const char *type, const char *key, json_t *value);
 void lake_request_require_ref(json_t *change, const char *ref,
@@ -227,12 +237,13 @@ int lake_purge(const struct lake_table *t, const json_t *before, const json_t *e
 struct lake_rewrite {
 	const struct lake_table *t;
 	int64_t snapshot, sequence;
-	const json_t *replacing;    /* the new objects of an overwrite, or NULL */
-	const json_t *removed;      /* {path: true} of data files in the current spec, or NULL */
+	const json_t *replacing; /* the new objects of an overwrite, or NULL */
+	/* The data files to remove from the current spec, as {path: true}, or NULL. */
+	const json_t *removed;
 	int64_t files, rows, bytes; /* set: of the removed data files */
 };
 int lake_rewrite(struct lake_rewrite *r, const json_t *parent, json_t *list /* appended to */);
-/* The same for a snapshot that removes all files. */
+/* Rewrites the parent's manifests for a snapshot that removes all files. */
 int lake_rewrite_as_empty(struct lake_rewrite *r, const json_t *parent, json_t *list);
 const char *lake_property(const struct lake_table *t, const char *name); /* "": absent */
 int64_t lake_number(const struct lake_table *t, const char *name,

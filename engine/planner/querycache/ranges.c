@@ -136,7 +136,7 @@ struct plan_cached_range *plan_unnamed_ranges(const struct plan_scan *s, size_t 
 	const struct plan_table *t = s->table;
 	if (!has_file_ranges(t))
 		return plan_ranges(s, ret_n);
-	struct plan_cached_range *all = xcalloc(t->n_objects + 1, sizeof(*all));
+	struct plan_cached_range *all = xreallocarray(NULL, t->n_objects + 1, sizeof(*all));
 	size_t n = 0;
 	for (size_t i = 0; i < t->n_objects; i++)
 		if (!plan_is_pruned(s, t->objects[i].partition))
