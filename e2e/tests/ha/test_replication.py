@@ -168,3 +168,13 @@ def test_create_table_and_replace_partition_with_a_backend_down(e):
     e.wait("the third replica has both partitions", lambda: len(segments("be0")) == 2)
     e.sql("RECOVER PARTITION b FROM d.t")
     assert e.sql("SELECT sum(k) FROM d.t") == ((7,),)
+
+
+def test_the_first_tablets_of_a_new_backend_are_healthy():
+    with Replicated(fes=1, be=1) as e:
+        e.sql("CREATE DATABASE d")
+        for n in (2, 3, 4):
+            e.start_worker("be", f"be{n}")
+            e.wait("the BE is alive", lambda n=n: e.alive("be") == n)
+            create(e, f"t{n}", replicas=n)
+            assert e.statistic()["UnhealthyTabletNum"] == 0

@@ -116,6 +116,8 @@ void cluster_review_avoided(struct cluster *c);
 
 /* With `lock`: whether the leader of that term knows which rowsets this live backend lacks. */
 bool cluster_is_checked(const struct cluster_live *l, uint64_t term);
+/* The caller holds `lock`. `before` is the node as it was when the check began. */
+void cluster_set_checked(struct cluster_live *l, const struct cluster_node *before, uint64_t term);
 json_t *cluster_wanted_on(struct meta *m, int64_t node); /* as rpc.h's tablets/lacking */
 /* Garbage collection: what each BE keeps. previous: of the last round, by node; taken over, the new one is returned. */
 json_t *cluster_keep_round(struct cluster *c, struct http_client *http, json_t *previous);

@@ -177,6 +177,19 @@ static int64_t pause_ms(const struct cluster *c, const struct cluster_live *l, i
 	return soon && c->heartbeat_ms > SOON_MS ? SOON_MS : c->heartbeat_ms;
 }
 
+/* This leader's term if the BE has no replica, else 0. Such a BE lacks nothing, so its first tablets need not count as
+ * unhealthy until the mover has checked it. */
+static uint64_t term_if_empty(struct cluster *c, const struct cluster_node *n)
+{
+	if (n->role != META_BE)
+		return 0;
+	uint64_t term = meta_term(c->meta);
+	meta_rdlock(c->meta);
+	bool empty = meta_tablets_on(c->meta, n->id) == 0;
+	meta_rdunlock(c->meta);
+	return empty ? term : 0;
+}
+
 static void beat_done(struct cluster *c, const struct http_done *done)
 {
 	struct cluster_live *l = done->tag;
@@ -190,12 +203,15 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 		             (long long)a.level, meta_level(c->meta));
 	if (rc == -ESTALE)
 		meta_set_past(c->meta);
+	uint64_t checked_term = rc == 0 && !l->node.alive ? term_if_empty(c, &l->node) : 0;
 	pthread_mutex_lock(&c->lock);
 	if (rc == 0) {
 		if (!l->node.alive)
 			log_info("node=%lld address=%s:%d is alive", (long long)l->node.id,
 			         l->node.host, l->node.heartbeat_port);
 		take_answer(l, &a);
+		if (checked_term)
+			cluster_set_checked(l, &l->node, checked_term);
 		if (a.leader_ms >= 0)
 			cluster_note_witness(c, l->beat.sent_ms - a.leader_ms, a.settled,
 			                     a.committed);

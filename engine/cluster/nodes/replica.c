@@ -180,6 +180,14 @@ bool cluster_is_checked(const struct cluster_live *l, uint64_t term)
 	       l->checked.start_ts == l->node.start_ts && l->checked.damaged == l->node.damaged;
 }
 
+void cluster_set_checked(struct cluster_live *l, const struct cluster_node *before, uint64_t term)
+{
+	l->checked.term = term;
+	l->checked.start_ts = before->start_ts;
+	l->checked.damaged = before->damaged;
+	l->checked.at_ms = clock_mono_ms();
+}
+
 static int check(struct cluster *c, struct http_client *http, const struct cluster_job *job,
                  struct err *err)
 {
@@ -199,12 +207,8 @@ static int check(struct cluster *c, struct http_client *http, const struct clust
 		         (long long)node.id, lacking);
 	pthread_mutex_lock(&c->lock);
 	struct cluster_live *l = cluster_find(c, node.id);
-	if (l) {
-		l->checked.term = job->term;
-		l->checked.start_ts = node.start_ts;
-		l->checked.damaged = node.damaged;
-		l->checked.at_ms = clock_mono_ms();
-	}
+	if (l)
+		cluster_set_checked(l, &node, job->term);
 	pthread_mutex_unlock(&c->lock);
 	return 0;
 }
