@@ -1,10 +1,14 @@
 """The scan's Parquet decoder on files that PyArrow writes with each of its options, compared with DuckDB."""
+import collections
+import pathlib
 import re
+import signal
 
 import duckdb
 import pyarrow as pa
 import pytest
 
+from faults_fixture import children_of
 from lake_fixture import Lake, parquet
 
 ROWS = 100_000
@@ -112,6 +116,30 @@ def test_small_row_groups_share_a_cached_column(lake, duck):
         assert lake.sql(query.format(name, first)) == tuple(duck.execute(query.format("t", first)).fetchall())
         lake.wait("the cached column", cached)
     assert len(cached()) <= 3
+
+
+def test_a_few_rows_of_a_large_table_are_read_without_their_pages(lake, duck):
+    def cached():
+        return len(list(lake.folder.glob("be0/datacache/*.column")))
+
+    def drill(first):
+        """Returns the bytes that each executor has read. The memory limit makes the table large, and its executor is not warmed."""
+        ids = ", ".join(map(str, range(first, 1_000_000, 97 * 201)))
+        query = (f"SELECT /*+ SET_VAR(query_mem_limit = {200 << 20}) */ id, code, vendor, amount, ratio FROM {{}} "
+                 f"WHERE id IN ({ids}) ORDER BY id")
+        assert lake.sql(query.format(name)) == tuple(rows.query("r", query.format("r")).fetchall())
+        executors = children_of(lake.processes["be0"].popen.pid, "roost-duck")
+        return collections.Counter({pid: int(pathlib.Path(f"/proc/{pid}/io").read_text().split()[1]) for pid in executors})
+    rows = duck.sql("SELECT id + 100000 * i AS id, code, vendor || i AS vendor, amount, ratio FROM t, range(10) r(i)")
+    name, before = table(lake, "drill", parquet(rows.to_arrow_table(), use_dictionary=["code"], compression="lz4")), cached()
+    drill(97)
+    lake.wait("the cached columns", lambda: cached() == before + 5)
+    lake.kill("be0", signal.SIGINT)  # This empties the block cache.
+    lake.back("be0")
+    lake.wait_alive()
+    read = drill(98)
+    # The pages have 20 MB. With fewer bytes than a block for each of the 52 rows, they would have come from the block cache.
+    assert [n for n in (drill(99) - read).values() if 52 * 4096 < n < 4 << 20]
 
 
 def test_a_cached_column_supplies_missing_statistics(lake, duck):

@@ -201,6 +201,17 @@ def test_wide_decimals_load_into_integers_and_expressions_beside_a_row_number(la
     assert lake.sql("SELECT * FROM own.numbered") == ((7, number, f"[{number}]", f"[{number}.0]"),)
 
 
+def test_a_wide_decimal_in_the_deepest_lists_loads_into_an_expression(lake):
+    number, depth = decimal.Decimal("12.5"), 15
+    items = pa.array([number], pa.decimal256(76, 38))
+    for _ in range(depth):
+        items = pa.ListArray.from_arrays([0, 1], items)
+    lake.sql("CREATE TABLE own.deepest (k INT, x STRING)")
+    answer = lake.stream_load("own", "deepest", parquet({"k": [1], "b": items}), format="parquet", columns="k, b, x = b")
+    assert answer["Status"] == "Success", answer
+    assert lake.scalar("SELECT x FROM own.deepest") == "[" * depth + str(number) + "]" * depth
+
+
 @pytest.mark.parametrize("others", [{}, {"file_row_number": [1], "": [2]}])
 def test_a_loaded_wide_decimal_is_a_number_in_json(lake, others):
     wide, name = pa.decimal256(76, 38), f"members{len(others)}"

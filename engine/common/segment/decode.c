@@ -8,12 +8,6 @@
 
 #include "engine/common/segment/segment_priv.h"
 
-struct packed {
-	const char *p;
-	unsigned bits;
-	size_t n;
-};
-
 static const char *take(struct str *in, size_t bytes)
 {
 	if (bytes > in->len)
@@ -23,18 +17,18 @@ static const char *take(struct str *in, size_t bytes)
 	return in->p - bytes;
 }
 
-static bool take_packed(struct str *in, size_t n, unsigned bits_max, struct packed *ret)
+bool segment_take_packed(struct str *in, size_t n, unsigned bits_max, struct segment_packed *ret)
 {
 	const char *head = take(in, 1);
 	unsigned bits = head ? (uint8_t)*head : 0;
 	if (!head || bits > bits_max || (bits > SEGMENT_PACKED_BITS && bits != 64))
 		return false;
-	*ret = (struct packed){ take(in, (n * bits + 7) / 8), bits, n };
+	*ret = (struct segment_packed){ take(in, (n * bits + 7) / 8), bits, n };
 	return ret->p != NULL;
 }
 
 /* Eight values at a time, which start on a byte boundary; up to seven past the end are written. sum: a prefix sum. */
-SEGMENT_INLINE void unpack_loop(unsigned width, unsigned bits, bool sum, struct packed in,
+SEGMENT_INLINE void unpack_loop(unsigned width, unsigned bits, bool sum, struct segment_packed in,
                                 void *restrict out)
 {
 	uint64_t mask = bits == 64 ? UINT64_MAX : (1ULL << bits) - 1, total = 0;
@@ -62,7 +56,8 @@ SEGMENT_INLINE void unpack_loop(unsigned width, unsigned bits, bool sum, struct 
 
 #if defined(__x86_64__)
 /* Each half of a vector takes four values. A value lies in the word at its first byte, and in the byte after that word. */
-__attribute__((target("avx2"))) static void unpack_avx2(unsigned width, struct packed in, char *out)
+__attribute__((target("avx2"))) static void unpack_avx2(unsigned width, struct segment_packed in,
+                                                        char *out)
 {
 	const unsigned half = 4 * in.bits / 8;
 	uint32_t words[8], bytes[8], shifts[8];
@@ -94,7 +89,7 @@ __attribute__((target("avx2"))) static void unpack_avx2(unsigned width, struct p
 }
 #endif
 
-static void unpack(unsigned width, bool sum, struct packed in, void *out)
+static void unpack(unsigned width, bool sum, struct segment_packed in, void *out)
 {
 	if (sum)
 		SEGMENT_BY_WIDTH(width, unpack_loop, in.bits, true, in, out);
@@ -145,12 +140,17 @@ SEGMENT_INLINE bool codes_in_range(unsigned width, struct segment_page p)
 
 static bool take_offsets(struct str *in, size_t entries, uint32_t *offsets)
 {
-	struct packed lengths;
+	struct segment_packed lengths;
 	unsigned wrapped = 0;
-	if (!take_packed(in, entries, 31, &lengths))
+	if (!segment_take_packed(in, entries, 31, &lengths))
 		return false;
+	/* Only unpacking without the sum is vectorized, so two passes are faster than one. */
+	unpack(sizeof(*offsets), false, lengths, offsets + 1);
 	offsets[0] = 0;
-	unpack(sizeof(*offsets), true, lengths, offsets + 1);
+	uint32_t total = 0;
+#pragma GCC unroll 8
+	for (size_t i = 1; i <= entries; i++)
+		offsets[i] = total += offsets[i];
 	for (size_t i = 0; entries << lengths.bits > UINT32_MAX && i < entries; i++)
 		wrapped |= offsets[i] > offsets[i + 1];
 	return !wrapped;
@@ -231,8 +231,8 @@ static struct segment_page *decode(const struct segment_page_info *info, uint32_
 		p->valid = memcpy(memset(valid, 0, valid_bytes), bits, (rows + 7) / 8);
 	}
 	if (code_bytes) {
-		struct packed packed;
-		if (!take_packed(&in, rows, 8 * width, &packed))
+		struct segment_packed packed;
+		if (!segment_take_packed(&in, rows, 8 * width, &packed))
 			return NULL;
 		unpack(width, info->encoding == SEGMENT_DELTA, packed, codes);
 		memset(codes + (size_t)rows * width, 0, code_bytes - (size_t)rows * width);

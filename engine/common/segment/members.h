@@ -24,14 +24,14 @@ struct segment_members {
 	struct str key; /* of the member; in an array or struct, its position from 1 as text */
 	uint32_t at, n;
 	uint8_t nulls;
-	bool is_null; /* the member is an entry of a map, and has no value */
+	bool is_null; /* True if the member is a map entry without a value. */
 };
 
 /* Enters the value at the start of *rest. False, with *rest unchanged: it has no members, or its keys are not strings. */
 bool segment_members_open(struct segment_members *m, const struct segment_layout *l,
                           struct str *rest);
-/* 1: *rest starts with a member's value, which the caller must pass; 0: the end; -1: malformed.
- * SQL NULLs are left out, except in a map, where they hide later entries with their key. The key may point into scratch. */
+/* Returns 1 if *rest starts with a member's value, which the caller must skip; 0 at the end; and -1 for malformed input. SQL NULLs are
+ * left out, except in a map, where they hide later entries with their key. The key may point into scratch. */
 int segment_members_next(struct segment_members *m, struct str *rest, struct buf *scratch);
 bool segment_skip_value(const struct segment_layout *l, struct str *rest);
 bool segment_skip_member(const struct segment_members *m, struct str *rest);

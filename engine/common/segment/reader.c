@@ -7,7 +7,7 @@
 #include "engine/common/segment/segment_priv.h"
 #include "lib/base/crc.h"
 
-static int read_at(int fd, uint64_t offset, void *to, size_t len, struct err *err)
+int segment_read_at(int fd, uint64_t offset, void *to, size_t len, struct err *err)
 {
 	for (size_t done = 0; done < len;) {
 		ssize_t n = pread(fd, (char *)to + done, len - done, (off_t)(offset + done));
@@ -155,7 +155,7 @@ int segment_open(int fd, struct segment **ret, struct err *err)
 	if (fstat(fd, &st) < 0)
 		return err_errno(err, "stat");
 	uint64_t end = (uint64_t)st.st_size > sizeof(t) ? (uint64_t)st.st_size - sizeof(t) : 0;
-	int rc = read_at(fd, end, &t, sizeof(t), err);
+	int rc = segment_read_at(fd, end, &t, sizeof(t), err);
 	if (rc < 0)
 		return rc;
 	if (memcmp(t.magic, SEGMENT_MAGIC, sizeof(t.magic)) != 0 || t.footer_bytes > end ||
@@ -167,7 +167,7 @@ int segment_open(int fd, struct segment **ret, struct err *err)
 	s->n_groups = t.n_groups;
 	s->footer = xmalloc(t.footer_bytes + 1);
 	end -= t.footer_bytes;
-	rc = read_at(fd, end, s->footer, t.footer_bytes, err);
+	rc = segment_read_at(fd, end, s->footer, t.footer_bytes, err);
 	if (rc < 0)
 		return rc;
 	uint32_t crc = crc32c(crc32c(0, s->footer, t.footer_bytes), &t,
@@ -203,20 +203,20 @@ static int damaged(const struct segment *s, uint32_t column, uint32_t group, str
 	               s->columns[column].name, group);
 }
 
-/* The bytes follow the headroom. *ret stays NULL if the checksum differs. */
-static int read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, size_t headroom,
-                        char **ret, struct err *err)
+int segment_read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, size_t headroom,
+                         char **ret, struct err *err)
 {
 	autofree char *memory = xmalloc(headroom + len + SEGMENT_PADDING);
 	char *stored = memory + headroom;
 	memset(stored + len, 0, SEGMENT_PADDING);
-	int rc = read_at(fd, offset, stored, len, err);
+	int rc = segment_read_at(fd, offset, stored, len, err);
 	if (rc == 0 && crc32c(0, stored, len) == crc)
 		*ret = TAKE_PTR(memory);
 	return rc;
 }
 
-/* A query of a few rows spends most of its time here, so nothing is copied or hashed twice. *ret stays NULL if it is damaged. */
+/* A query of a few rows spends most of its time here, so nothing is copied or hashed twice. *ret stays NULL if the dictionary is
+ * damaged. */
 static int load_dictionary(struct segment_shared *shared, int fd, struct segment_dictionary **ret,
                            struct err *err)
 {
@@ -226,7 +226,7 @@ static int load_dictionary(struct segment_shared *shared, int fd, struct segment
 	autofree char *compressed =
 		info->codec == SEGMENT_RAW ? NULL : xmalloc(info->stored_bytes + SEGMENT_PADDING);
 	char *stored = compressed ? compressed : d->bytes;
-	const int rc = read_at(fd, info->offset, stored, info->stored_bytes, err);
+	const int rc = segment_read_at(fd, info->offset, stored, info->stored_bytes, err);
 	if (rc < 0 || crc32c(0, stored, info->stored_bytes) != info->crc ||
 	    !segment_decode_dictionary(info, stored, d))
 		return rc;
@@ -263,8 +263,8 @@ static int read_page(const struct segment *s, int fd, const struct segment_page_
 	const bool shares = info->encoding == SEGMENT_SHARED;
 	_cleanup_(segment_dictionary_releasep) struct segment_dictionary *shared = NULL;
 	autofree char *stored = NULL;
-	int rc = read_checked(fd, info->offset, info->stored_bytes, info->crc, headroom, &stored,
-	                      err);
+	int rc = segment_read_checked(fd, info->offset, info->stored_bytes, info->crc, headroom,
+	                              &stored, err);
 	if (stored && shares)
 		rc = read_dictionary(s, fd, stored + info->stored_bytes, &shared, err);
 	if (rc < 0)
@@ -337,7 +337,8 @@ int segment_read_bloom(const struct segment_page_info *info, int fd, uint64_t **
 {
 	size_t bytes = info->bloom_words * sizeof(uint64_t);
 	autofree uint64_t *bloom = xmalloc(bytes + sizeof(*bloom));
-	int rc = read_at(fd, info->offset + info->stored_bytes, bloom, bytes + sizeof(*bloom), err);
+	int rc = segment_read_at(fd, info->offset + info->stored_bytes, bloom,
+	                         bytes + sizeof(*bloom), err);
 	if (rc < 0)
 		return rc;
 	if (crc32c(0, bloom, bytes) != bloom[info->bloom_words])

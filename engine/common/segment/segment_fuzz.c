@@ -1,6 +1,7 @@
 /* Checksums are corrected or skipped, so that mutations reach the footer's parser and the decoders. */
 #include <sys/mman.h>
 
+#include "engine/common/segment/locator.h"
 #include "engine/common/segment/segment_priv.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
@@ -20,9 +21,33 @@ static void seal(char *file, size_t size)
 	memcpy(end, &t, sizeof(t));
 }
 
+static volatile uint64_t sink;
+
+/* Treats each page as the only one of a segment. */
+static void read_single_rows(const struct segment *s, int fd, const char *file, size_t page)
+{
+	struct segment_page_info info = s->pages[page];
+	struct segment one = *s;
+	const uint16_t rows[] = { 0, (uint16_t)(s->group_rows[page % s->n_groups] - 1) };
+	info.crc = crc32c(0, file + info.offset, info.stored_bytes);
+	one.n_columns = one.n_groups = 1;
+	one.n_dictionaries = s->n_dictionaries > 0;
+	one.pages = &info;
+	one.group_rows += page % s->n_groups;
+	if (one.n_dictionaries) {
+		struct segment_dictionary_info *d = &one.dictionaries->info;
+		d->crc = crc32c(0, file + d->offset, d->stored_bytes);
+	}
+	_cleanup_(segment_locators_freep) struct segment_locators *l = segment_locators_new(1, 0);
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		autofree struct segment_page *p =
+			segment_read_rows(&one, fd, l, (struct segment_rows){ 0, &rows[i], 1 });
+		sink = sink + (p ? segment_hash(SEGMENT_BYTES, p, 0) : 0);
+	}
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	static volatile uint64_t sink;
 	autofree char *file = xcalloc(size + SEGMENT_PADDING, 1);
 	_cleanup_(fd_closep) int fd = memfd_create("segment", MFD_CLOEXEC);
 	_cleanup_(segment_freep) struct segment *s = NULL;
@@ -49,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		for (size_t row = 0; p && row < p->rows; row++)
 			sink = sink + segment_is_null(p, row) +
 			       segment_hash(s->columns[i / s->n_groups].kind, p, row);
+		read_single_rows(s, fd, file, i);
 	}
 	return 0;
 }

@@ -39,7 +39,8 @@ struct segment_shared {
 	struct segment_dictionary_info info;
 	pthread_mutex_t lock; /* held while it is read, so that one thread does that */
 	struct segment_dictionary *home;
-	struct segment_digest id; /* The first read computes it; before that it is 0. */
+	/* The dictionary's ID, which is 0 until the first read computes it. */
+	struct segment_digest id;
 };
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "structs are stored as they are");
@@ -82,8 +83,29 @@ size_t segment_headroom(const struct segment_page_info *info, uint32_t rows);
 /* Takes over an allocation of that room, the stored bytes and their padding. */
 struct segment_page *segment_decode_in_place(const struct segment_page_info *info, uint32_t rows,
                                              void *memory);
-/* Fills a new dictionary, but not its ID. Uncompressed bytes may be in d->bytes already. False: they are damaged. */
+/* Fills a new dictionary, but not its ID. Uncompressed bytes may be in d->bytes already. Returns false if the bytes are damaged. */
 bool segment_decode_dictionary(const struct segment_dictionary_info *info, const char *stored,
                                struct segment_dictionary *d);
+
+struct segment_packed {
+	const char *p;
+	unsigned bits;
+	size_t n;
+};
+/* Takes a packed array of n values from the input. Returns false if it is cut short or its width is invalid. */
+bool segment_take_packed(struct str *in, size_t n, unsigned bits_max, struct segment_packed *ret);
+
+int segment_read_at(int fd, uint64_t offset, void *to, size_t len, struct err *err);
+/* Reads the bytes into new memory, after the headroom. *ret is unchanged if the checksum differs. */
+int segment_read_checked(int fd, uint64_t offset, size_t len, uint32_t crc, size_t headroom,
+                         char **ret, struct err *err);
+
+/* These functions add a locator (locator.h) if the stored bytes are valid and their rows can be read singly. SEGMENT_PADDING readable
+ * bytes must follow the stored bytes. */
+struct segment_locators;
+void segment_locate_page(struct segment_locators *l, uint32_t group,
+                         const struct segment_page_info *info, uint32_t rows, const char *stored);
+void segment_locate_dictionary(struct segment_locators *l, uint32_t number,
+                               const struct segment_dictionary_info *info, const char *stored);
 
 #endif

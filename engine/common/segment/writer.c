@@ -5,6 +5,7 @@
 
 #include "engine/common/segment/builder.h"
 #include "engine/common/segment/compression.h"
+#include "engine/common/segment/locator.h"
 #include "engine/common/segment/segment_priv.h"
 #include "lib/base/crc.h"
 #include "lib/base/fd.h"
@@ -38,7 +39,8 @@ struct segment_writer {
 	char *path;
 	const struct segment_column *columns;
 	size_t n_columns;
-	size_t builders_bytes; /* the limit */
+	size_t builders_bytes;             /* the limit */
+	struct segment_locators *locators; /* may be NULL */
 	_Atomic int
 		plain_pages; /* so many further decoded pages are stored without a search for repeats */
 	pthread_mutex_t lock; /* of what follows */
@@ -95,6 +97,11 @@ void segment_writer_share(struct segment_writer *w, size_t max_bytes)
 	w->builders_bytes = max_bytes;
 }
 
+void segment_writer_locate(struct segment_writer *w, struct segment_locators *l)
+{
+	w->locators = l;
+}
+
 size_t segment_writer_reserve(struct segment_writer *w, uint32_t rows)
 {
 	pthread_mutex_lock(&w->lock);
@@ -130,8 +137,17 @@ static int append(struct segment_writer *w, const struct buf *bytes, struct err 
 	if ((fd < 0 ? err_errno(err, "open") : fd_write_all(fd, bytes->p, bytes->len, err)) < 0)
 		return err_set(err, -EIO, "Could not write segment %s: %s", w->path, err->msg);
 	w->bytes += bytes->len;
-	w->crc = crc32c(w->crc, bytes->p, bytes->len);
+	w->crc = w->locators ? 0 : crc32c(w->crc, bytes->p, bytes->len);
 	return 0;
+}
+
+/* Returns true if the encoded bytes get a locator, and then appends the padding that it needs. */
+static bool locates(const struct segment_writer *w, struct buf *out)
+{
+	char *padding = w->locators && w->n_columns == 1 ? buf_reserve(out, SEGMENT_PADDING) : NULL;
+	if (padding)
+		memset(padding, 0, SEGMENT_PADDING);
+	return padding != NULL;
 }
 
 /* ---- shared dictionaries ---- */
@@ -167,6 +183,8 @@ static int write_dictionary(struct segment_writer *w, uint32_t number,
 		return err_set(err, -EINVAL,
 		               "Cannot write segment %s: a dictionary exceeds %d bytes", w->path,
 		               SEGMENT_PAGE_MAX);
+	if (locates(w, &out))
+		segment_locate_dictionary(w->locators, number, &info, out.p);
 	pthread_mutex_lock(&w->lock);
 	info.offset = w->bytes;
 	w->dictionaries.v[number] = info;
@@ -296,6 +314,8 @@ int segment_writer_group(struct segment_writer *w, size_t group, segment_values_
 		merge_values(&w->values[i], distinct, n);
 		pthread_mutex_unlock(&w->lock);
 	}
+	if (rc == 0 && locates(w, &out))
+		segment_locate_page(w->locators, (uint32_t)group, g.pages, g.rows, out.p);
 	pthread_mutex_lock(&w->lock);
 	for (size_t i = 0; i < w->n_columns; i++)
 		g.pages[i].offset += w->bytes;
@@ -350,6 +370,8 @@ int segment_writer_page(struct segment_writer *w, size_t group, const struct seg
 	int rc = page->shared ? copy_dictionary(w, page, &dictionary, err) : 0;
 	if (rc == 0)
 		rc = segment_encode_page(e, w->columns, page, dictionary, &out, g.pages, err);
+	if (rc == 0 && locates(w, &out))
+		segment_locate_page(w->locators, (uint32_t)group, g.pages, g.rows, out.p);
 	pthread_mutex_lock(&w->lock);
 	w->values->overflow |= !page->shared;
 	g.pages->offset = w->bytes;

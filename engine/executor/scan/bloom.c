@@ -1,14 +1,14 @@
 #include "engine/executor/scan/bloom.h"
 
 enum {
-	PROBES_MAX = 16,   /* each passes about one page in 3,000 by mistake */
+	PROBES_MAX = 16,   /* Each probe has a false positive in about one of 3,000 pages. */
 	KEYS_PER_WORD = 6, /* Each key is in both halves of a filter, so it takes 21 bits. */
 	ROWS_MIN = 1024,
 };
 
 struct bloom {
 	size_t n;         /* 0: the page has been read in vain once */
-	uint64_t words[]; /* Each half has n. */
+	uint64_t words[]; /* Each half of the filter has n words. */
 };
 
 /* A false match may cost the download of a column chunk. Two independent halves have far fewer than one filter of their size. */

@@ -17,8 +17,8 @@ enum { ADMIT_ONE_IN = 5 };
 /* A small cache keeps no large block: queries of such values need memory faster than the cache can give it back. */
 enum { LARGE_BYTES = 4 << 20, LARGE_BLOCKS_MIN = 128 };
 enum { COLUMN_SHARE = 4 }; /* of the capacity: the pages of a larger column are bulky */
-/* Added to the time of a block's last use. Costly blocks count as ordinary while they fill most of the cache, and retained ones as costly
- * while they fill half of it. */
+/* A credit is added to the time of a block's last use. Costly blocks count as ordinary while they fill most of the cache, and retained
+ * ones as costly while they fill half of it. */
 enum { LASTING = SCAN_PRIORITIES, LISTS };
 static const int64_t credit_us[LISTS] = {
 	[SCAN_ORDINARY] = 120000000, [SCAN_COSTLY] = 900000000, [LASTING] = 86400000000

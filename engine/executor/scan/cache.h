@@ -23,7 +23,8 @@ struct scan_block {
 	_Atomic size_t bytes;
 	struct scan_shard *shard; /* NULL: it never had a slot */
 	int64_t used_us;
-	size_t lasting_bytes; /* not 0: scan_cache_retain() has counted so many */
+	/* The bytes that scan_cache_retain() has counted, or 0 if the block is not retained. */
+	size_t lasting_bytes;
 	unsigned pins;
 	enum scan_priority priority;
 	bool transient, is_file;
@@ -60,7 +61,7 @@ size_t scan_cache_used(void);
 
 /* A segment or a Parquet file (parquet.h), pinned until scan_cache_release(&file->block). Errors name the file. */
 int scan_cache_open(const char *path, struct scan_file **ret, struct err *err);
-bool scan_cache_has(const char *path); /* opening it would read nothing */
+bool scan_cache_has(const char *path); /* Returns true if the file can be opened without a read. */
 /* A column of a pinned file that is computed from its stored ones, such as a path. Equal keys must mean equal pages. */
 typedef struct segment_page_info (*scan_zone_fn)(const void *arg, uint32_t group);
 struct scan_pages scan_cache_derived(struct scan_file *f, const char *key, scan_zone_fn zone,
@@ -82,7 +83,8 @@ struct scan_block *scan_cache_put_page(struct scan_block **slot, struct segment_
 /* Of a pinned block: counts more memory for it; empties its slot. */
 void scan_cache_grow(struct scan_block *b, size_t bytes);
 void scan_cache_drop(struct scan_block *b);
-/* Of a pinned block. No other kind displaces it for a day after its last use, while such blocks take at most half of the capacity. */
+/* Retains a pinned block. No other kind displaces it for a day after its last use, while retained blocks take at most half of the
+ * capacity. */
 void scan_cache_retain(struct scan_block *b);
 void scan_cache_pin(struct scan_block *b);     /* once more, of an open file */
 void scan_cache_release(struct scan_block *b); /* NULL is allowed */

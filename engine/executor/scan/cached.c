@@ -13,11 +13,13 @@ enum { CACHED_VERSION = 2 };
 enum { DICTIONARIES_BYTES = 64 << 20 };
 /* Writing an extent costs about as much as decoding it, and displaces up to several times as many rows of compressed Parquet. */
 enum { PROVEN_DECODES = 3 };
+enum { READ_BYTES = 8192 }; /* The cost of a small read, expressed in bytes of a large read. */
 
 struct scan_fill {
 	struct scan_address address;
 	struct segment_column column;
 	struct segment_writer *writer;
+	struct segment_locators *locators;
 	char *path;
 	_Atomic uint64_t added; /* a bit for each group */
 	atomic_bool failed;
@@ -49,8 +51,9 @@ static bool has_shape_of(struct scan_address a, const struct segment *s)
 	              extent->n * sizeof(*s->group_rows)) == 0;
 }
 
-/* NULL: the file is damaged. */
-static const struct segment *read_footer(struct scan_address a, int fd)
+/* `written` has the locators of a new file, which its footer may take over. Returns NULL if the file is damaged. */
+static const struct scan_footer *read_footer(struct scan_address a, int fd,
+                                             struct segment_locators **written /* may be NULL */)
 {
 	struct scan_chunk *chunk = scan_chunk_of(scan_extent_start(a));
 	autofree struct scan_footer *f = xmalloc(sizeof(*f));
@@ -62,22 +65,24 @@ static const struct segment *read_footer(struct scan_address a, int fd)
 	f->older = chunk->footer;
 	for (const struct scan_footer *known = f->older; known; known = known->older)
 		if (memcmp(known->trailer, f->trailer, sizeof(f->trailer)) == 0)
-			return known->segment;
+			return known;
 	_cleanup_(segment_freep) struct segment *s = NULL;
 	if (segment_open(fd, &s, NULL) < 0 || !has_shape_of(a, s))
 		return NULL;
-	scan_cache_grow(&a.file->block, sizeof(*f) + s->memory);
+	f->locators = written ? TAKE_PTR(*written) : segment_locators_new(s->n_groups, READ_BYTES);
+	scan_cache_grow(&a.file->block,
+	                sizeof(*f) + s->memory + segment_locators_growth(f->locators));
 	f->segment = TAKE_PTR(s);
 	while (!atomic_compare_exchange_weak(&chunk->footer, &f->older, f))
 		continue;
-	return TAKE_PTR(f)->segment;
+	return TAKE_PTR(f);
 }
 
-int scan_cached_open(struct scan_address a, const struct segment **ret)
+int scan_cached_open(struct scan_address a, const struct scan_footer **ret)
 {
 	const struct scan_piece piece = piece_of(a);
 	int fd = scan_piece_open(&piece);
-	if (fd < 0 || (*ret = read_footer(a, fd)))
+	if (fd < 0 || (*ret = read_footer(a, fd, NULL)))
 		return fd;
 	fd_closep(&fd);
 	scan_piece_discard(&piece);
@@ -99,7 +104,9 @@ static struct scan_fill *fill_new(struct scan_address a)
 	f->column.split = a.path != NULL;
 	f->column.compression = a.path ? SEGMENT_COMPRESSION_LZ4 : SEGMENT_COMPRESSION_NONE;
 	f->writer = segment_writer_new(path, &f->column, 1);
+	f->locators = segment_locators_new(extent->n, READ_BYTES);
 	segment_writer_share(f->writer, DICTIONARIES_BYTES);
+	segment_writer_locate(f->writer, f->locators);
 	for (uint32_t i = 0; i < extent->n; i++)
 		(void)segment_writer_reserve(f->writer,
 		                             a.file->segment->group_rows[extent->first + i]);
@@ -140,10 +147,11 @@ static void fill_end(struct scan_fill *f)
 	                      segment_writer_finish(f->writer, &bytes, &crc, &ignored) == 0;
 	/* Its zone maps serve the queries that find the pages in memory too. */
 	_cleanup_(fd_closep) int fd = complete ? open(f->path, O_RDONLY | O_CLOEXEC) : -1;
-	if (fd >= 0 && read_footer(a, fd))
+	if (fd >= 0 && read_footer(a, fd, &f->locators))
 		scan_chunk_of(a)->spent = 0;
 	scan_piece_end(&piece, f->path, complete);
 	segment_writer_free(f->writer);
+	segment_locators_freep(&f->locators);
 	free(f->path);
 	free(f);
 }

@@ -5,6 +5,7 @@
 #include <pthread.h>
 
 #include "engine/common/rpc.h"
+#include "engine/common/segment/locator.h"
 #include "engine/executor/scan/bloom.h"
 #include "engine/executor/scan/declined.h"
 #include "engine/executor/scan/deletes.h"
@@ -198,6 +199,29 @@ const struct segment_page *scan_cursor_page(struct scan_cursor *c, size_t column
 		                                              (uint32_t)o->column, c->unit->group)
 		                           : derived_page(c, column);
 	return c->pages[column] ? c->pages[column]->data : NULL;
+}
+
+/* Returns true if the pages that the scan loads are likely to displace others. */
+static bool is_memory_scarce(const struct scan_source *s)
+{
+	enum { VALUE_BYTES = 8, SHARE = 8 };
+	const size_t capacity = scan_cache_capacity();
+	return s->rows * s->columns.n > capacity / SHARE / VALUE_BYTES ||
+	       scan_cache_used() > capacity - capacity / SHARE;
+}
+
+struct segment_page *scan_cursor_rows(struct scan_cursor *c, size_t column, const uint16_t *rows,
+                                      size_t n)
+{
+	const struct scan_origin *o = &c->part->map[column];
+	if (n > SEGMENT_FEW_ROWS || c->pages[column] || !c->part->is_parquet ||
+	    o->kind != SCAN_STORED || c->reader.err.code)
+		return NULL;
+	const struct scan_address a = { c->part->file, (uint32_t)o->column, c->unit->group, NULL };
+	c->pages[column] = scan_cache_get(&scan_part_pages(c->part, column).pages[a.group]);
+	if (c->pages[column] || !is_memory_scarce(c->source) || reader_open(&c->reader, a.file) < 0)
+		return NULL;
+	return scan_parquet_read_rows(c->reader.parquet, a, rows, n);
 }
 
 /* The cost of a filter for each row that it drops. */

@@ -71,6 +71,9 @@ size_t scan_cursor_filter(struct scan_cursor *c);
 
 const struct segment_page *scan_cursor_page(struct scan_cursor *c,
                                             size_t column); /* valid until the next move */
+/* Returns a page with only these ascending rows, which the caller frees. After NULL, the caller must use scan_cursor_page(). */
+struct segment_page *scan_cursor_rows(struct scan_cursor *c, size_t column, const uint16_t *rows,
+                                      size_t n);
 struct scan_block *scan_cursor_bloom(struct scan_cursor *c, size_t column); /* pinned */
 struct segment_page_info scan_cursor_zone(const struct scan_cursor *c, size_t column);
 

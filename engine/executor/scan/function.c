@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <pthread.h>
 
+#include "engine/common/segment/locator.h"
 #include "engine/executor/scan/output.h"
 #include "engine/executor/scan/pushdown.h"
 #include "engine/executor/scan/top.h"
@@ -221,27 +222,37 @@ static bool next_unit(struct global *g, struct local *l)
 	return true;
 }
 
+/* Returns about the bytes that the values take. */
+static size_t materialize_column(struct local *l, struct scan_output *o, size_t n, duckdb_vector v,
+                                 size_t at)
+{
+	struct scan_cursor *c = l->cursor;
+	const size_t column = (size_t)(o->column - c->source->columns.v);
+	autofree struct segment_page *few =
+		n == l->selected ? scan_cursor_rows(c, column, l->rows, n) : NULL;
+	const struct segment_page *p = few ? few : scan_cursor_page(c, column);
+	uint16_t all[SEGMENT_FEW_ROWS];
+	if (!p)
+		return 0;
+	for (uint16_t i = 0; few && i < SEGMENT_FEW_ROWS; i++)
+		all[i] = i;
+	o->mapped &= l->done > 0;
+	const int rc = scan_output_rows(o, p, few ? all : l->rows + l->done, n, v, at);
+	if (rc < 0)
+		(void)err_set(&c->reader.err, rc, "segment %s: %s column '%s'", c->part->file->path,
+		              rc == -ENOMEM ? "no memory for" : "could not decode",
+		              o->column->name);
+	return p->entries ? p->offsets[p->entries] * n / p->entries : 0;
+}
+
 /* Returns about the bytes that the rows take. */
 static size_t materialize(struct local *l, size_t n, duckdb_data_chunk chunk, size_t at)
 {
-	struct scan_cursor *c = l->cursor;
 	size_t bytes = 0;
-	for (size_t i = 0; i < l->outputs.n; i++) {
-		struct scan_output *o = &l->outputs.v[i];
-		const struct segment_page *p =
-			o->column ? scan_cursor_page(c, (size_t)(o->column - c->source->columns.v))
-				  : NULL;
-		o->mapped &= l->done > 0;
-		int rc = p ? scan_output_rows(o, p, l->rows + l->done, n,
-		                              duckdb_data_chunk_get_vector(chunk, i), at)
-		           : 0;
-		if (rc < 0)
-			(void)err_set(&c->reader.err, rc, "segment %s: %s column '%s'",
-			              c->part->file->path,
-			              rc == -ENOMEM ? "no memory for" : "could not decode",
-			              o->column->name);
-		bytes += p && p->entries ? p->offsets[p->entries] * n / p->entries : 0;
-	}
+	for (size_t i = 0; i < l->outputs.n; i++)
+		if (l->outputs.v[i].column)
+			bytes += materialize_column(l, &l->outputs.v[i], n,
+			                            duckdb_data_chunk_get_vector(chunk, i), at);
 	l->done += n;
 	return bytes;
 }

@@ -21,13 +21,13 @@ struct scan_piece {
 	uint64_t
 		id; /* unique in the object: covers the leaf, the rows, the type and the format's version */
 	bool replaces;    /* a new piece displaces one with the same id */
-	bool speculative; /* A crowded data cache does not take such a piece. */
+	bool speculative; /* True if a crowded data cache should reject the piece. */
 };
 /* A descriptor, or -1 if the piece is not cached. Between two calls it may be evicted, or replaced by a peer's copy. */
 int scan_piece_open(const struct scan_piece *p);
 /* Removes a damaged piece from the data cache. */
 void scan_piece_discard(const struct scan_piece *p);
-/* The malloc'd path at which to write a new piece, without a sync; NULL if it is not to be cached. */
+/* Returns the malloc'd path at which to write a new piece, without a sync, or NULL if the piece is not to be cached. */
 char *scan_piece_begin(const struct scan_piece *p);
 /* Moves that file into the data cache if it is complete and there is room, and deletes it otherwise. Call it before the task ends. */
 void scan_piece_end(const struct scan_piece *p, const char *written, bool complete);

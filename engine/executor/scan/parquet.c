@@ -162,6 +162,7 @@ void scan_parquet_free(struct scan_parquet *p)
 			for (struct scan_footer *f = chunks[i].footer, *older; f; f = older) {
 				older = f->older;
 				segment_free(f->segment);
+				segment_locators_free(f->locators);
 				free(f);
 			}
 			free(chunks[i].indexed);
@@ -231,7 +232,7 @@ struct segment_page_info scan_parquet_zone(struct scan_address a)
 
 static bool is_cached(struct scan_address a)
 {
-	const struct segment *footer = NULL;
+	const struct scan_footer *footer = NULL;
 	_cleanup_(fd_closep) int fd = scan_cached_open(a, &footer);
 	return fd >= 0;
 }

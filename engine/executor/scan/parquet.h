@@ -45,6 +45,9 @@ void scan_parquet_reader_free(struct scan_parquet_reader *r);
 bool scan_parquet_seek(struct scan_parquet_reader *r, struct scan_address a);
 int scan_parquet_read(struct scan_parquet_reader *r, struct scan_address a,
                       struct segment_page **ret, struct err *err);
+/* Works like segment_read_rows(), on the cached column if there is one. */
+struct segment_page *scan_parquet_read_rows(struct scan_parquet_reader *r, struct scan_address a,
+                                            const uint16_t *rows, size_t n);
 
 /* Improves the zone maps of the page's span. */
 int scan_parquet_refine(struct scan_address a, struct err *err);

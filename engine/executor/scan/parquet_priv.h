@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "engine/common/parquet/file.h"
+#include "engine/common/segment/locator.h"
 #include "engine/executor/scan/object.h"
 #include "engine/executor/scan/parquet.h"
 
@@ -25,6 +26,7 @@ struct scan_span {
 
 struct scan_footer { /* of a cached column */
 	struct segment *segment;
+	struct segment_locators *locators;
 	char trailer[24]; /* has its checksum; a copy may have the pages in another order */
 	struct scan_footer *older; /* which queries may still use */
 };
@@ -85,7 +87,7 @@ struct scan_chunk *scan_chunk_of(struct scan_address a);
 
 /* cached.c */
 /* A descriptor and its footer, or -1 if the page's span is not cached. */
-int scan_cached_open(struct scan_address a, const struct segment **ret);
+int scan_cached_open(struct scan_address a, const struct scan_footer **ret);
 void scan_cached_discard(struct scan_address a);
 /* All threads that decode an extent at the same time write one cached column. NULL: none is to be written. */
 struct scan_fill *scan_fill_join(struct scan_address a);

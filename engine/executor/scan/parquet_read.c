@@ -15,7 +15,7 @@ struct stream { /* the reader's position in one column */
 	struct scan_address address;
 	const struct scan_extent *extent; /* NULL: none */
 	const struct scan_span *span;     /* of the last decoded page, or NULL */
-	const struct segment *cached;     /* NULL: the extent is decoded */
+	const struct scan_footer *cached; /* NULL: the extent is decoded */
 	int fd;                           /* of the cached column */
 	struct parquet_reader *decoder;
 	struct scan_fill *fill;
@@ -191,6 +191,24 @@ static int decode_path(struct stream *s, struct scan_address a, struct segment_p
 	                                  s->values, ret, err);
 }
 
+struct segment_page *scan_parquet_read_rows(struct scan_parquet_reader *r, struct scan_address a,
+                                            const uint16_t *rows, size_t n)
+{
+	(void)scan_parquet_seek(r, a);
+	struct stream *s = r->streams[scan_form_of(a)];
+	if (!s->cached)
+		return NULL;
+	struct segment_page *page =
+		segment_read_rows(s->cached->segment, s->fd, s->cached->locators,
+	                          (struct segment_rows){ a.group - s->extent->first, rows, n });
+	const size_t growth = segment_locators_growth(s->cached->locators);
+	if (growth)
+		scan_cache_grow(&a.file->block, growth);
+	if (page && r->open_files > OPEN_FILES_MAX)
+		leave_extent(s);
+	return page;
+}
+
 int scan_parquet_read(struct scan_parquet_reader *r, struct scan_address a,
                       struct segment_page **ret, struct err *err)
 {
@@ -199,9 +217,9 @@ int scan_parquet_read(struct scan_parquet_reader *r, struct scan_address a,
 	if (s->cached) {
 		const uint32_t at = a.group - s->extent->first;
 		struct err ignored = ERR_INIT;
-		const int rc =
-			a.path ? scan_path_read(a.path, s->cached, s->fd, 0, at, ret, &ignored)
-			       : segment_read_page(s->cached, s->fd, 0, at, ret, &ignored);
+		const struct segment *cached = s->cached->segment;
+		const int rc = a.path ? scan_path_read(a.path, cached, s->fd, 0, at, ret, &ignored)
+		                      : segment_read_page(cached, s->fd, 0, at, ret, &ignored);
 		if (r->open_files > OPEN_FILES_MAX)
 			leave_extent(s);
 		if (rc == 0)

@@ -87,8 +87,10 @@ struct scan_source {
 	char token[SCAN_TOKEN_LEN +
 	           1]; /* random: a statement reaches only the sources that its task names */
 	unsigned refs;
-	struct scan_source *lender; /* owns the columns and schemas of an excerpt; else NULL */
-	atomic_uint column_users;   /* the source itself and its excerpts */
+	/* For an excerpt, the source that owns its columns and schemas; otherwise NULL. */
+	struct scan_source *lender;
+	/* The users of the columns: the source itself and its excerpts. */
+	atomic_uint column_users;
 	VEC(struct scan_column) columns;
 	VEC(struct scan_part) parts;
 	VEC(struct scan_schema) schemas;
@@ -116,7 +118,8 @@ struct scan_source {
 
 struct scan_source *scan_source_new(void);
 struct scan_source *scan_source_find(const char *token); /* a new reference, or NULL */
-/* A source with all rows of these parts, none of them temporary, and no filters. It may outlive `from`, and pins only its own files. */
+/* Returns a source with all rows of these parts, none of them temporary, and no filters. It may outlive `from`, and pins only its own
+ * files. */
 struct scan_source *scan_source_excerpt(struct scan_source *from, const uint32_t *parts, size_t n);
 void scan_source_release(struct scan_source *s);
 DEFINE_CLEANUP(struct scan_source, scan_source_release)
