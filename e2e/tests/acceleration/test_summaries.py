@@ -341,6 +341,16 @@ def test_a_whole_hierarchy_gets_summaries_after_its_branches(engine):
     assert checked(both, BRANCHES.format("'a10'")).files == 2
 
 
+@pytest.mark.parametrize(("name", "code"), [("texts", "'a' || ({})"), ("numbers", "(1000 + {})::INT")])
+def test_the_first_summary_of_a_hierarchy_serves_new_literals_if_earlier_runs_had_several(engine, name, code):
+    both = hierarchy(engine, f"varied_{name}", code, month_of_accounts(1, 40000, code.format("hash(k) % 400")))
+    both.cursor.execute("SET roost_scan_summaries = auto")
+    reports = [BRANCHES.format(f"'a{node}'" if name == "texts" else 1000 + node) for node in range(8, 56)]
+    before = built_rows(engine)
+    assert any(use_of(both, sql).files for sql in reports[:-1]), both.path(reports[0])
+    assert checked(both, reports[-1])[1::2] == (1, 0) and built_rows(engine) - before == 40000
+
+
 def test_a_file_with_a_distant_account_keeps_learning(engine):
     both = hierarchy(engine, "distant", "({})::INT", month_of_accounts(1, 131000, "(hash(k) % 400)::INT") + " UNION ALL "
                      + month_of_accounts(2, 130000, "if(k = 5, 65535, hash(k) % 400)::INT"))
@@ -397,9 +407,9 @@ def test_a_lookup_that_fails_only_for_a_build_is_not_repeated_by_each_run(engine
 
 
 def test_a_paused_build_leaves_a_lower_memory_limit_to_the_queries(engine):
-    """Queries with their own limits share an executor. The build holds 11 MB."""
+    """Queries with their own limits share an executor. The build holds 11 MB, since each sum has NULLs and needs 128 bits."""
     both = session(engine, "paused", "auto")
-    both.create("f", "SELECT (k % 25000)::INT AS k, (k % 7)::INT AS n FROM range(200000) r(k)", properties=LOCAL)
+    both.create("f", f"SELECT (k % 25000)::INT AS k, (nullif(k % 7, 6) * {10**15})::BIGINT AS n FROM range(200000) r(k)", properties=LOCAL)
     both.cursor.execute(NO_IDLE_BUILDS)
     begin_builds(both, f"SELECT k, {', '.join(f'sum(n * {i})' for i in range(2, 20))} FROM f GROUP BY 1")
     both.cursor.execute(f"SET query_mem_limit = {36 << 20}")
@@ -473,6 +483,10 @@ def test_many_groups_from_summaries_and_scanned_files_are_merged(engine):
     both.load("f", postings("100000, 140000"))
     sql = "SELECT entity, account, day, book, sum(amount), max(big) FROM f WHERE ts < '2025-03-31 12:00:00' GROUP BY 1, 2, 3, 4"
     assert checked(both, sql).files == 1
+
+
+def test_a_summary_may_hold_only_row_counts(engine):
+    assert checked(ledger(engine, "counts", "force"), "SELECT account, count(*) FROM f GROUP BY 1").built
 
 
 def test_changed_and_recreated_columns_have_other_summaries(engine):

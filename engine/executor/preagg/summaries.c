@@ -101,7 +101,7 @@ static int by_shape_and_size(const void *a, const void *b)
 	return (f->account.rows < g->account.rows) - (f->account.rows > g->account.rows);
 }
 
-/* The files that are scanned, and either have a build or not; for free(). */
+/* Lists the scanned files whose is_queued equals `queued`. The caller frees the list. */
 static struct preagg_file **list_missing(const struct preagg_summarizer *x, bool queued,
                                          size_t *ret_n)
 {
@@ -114,7 +114,7 @@ static struct preagg_file **list_missing(const struct preagg_summarizer *x, bool
 	return missing;
 }
 
-struct batch { /* of files with the same dimensions */
+struct batch { /* A batch of files with the same dimensions. */
 	struct preagg_summarizer *summarizer;
 	struct preagg_file *files[PREAGG_BUILD_FILES_MAX];
 	struct preagg_build *builds[PREAGG_BUILD_FILES_MAX];

@@ -7,6 +7,7 @@
 #define ROOST_ENGINE_PREAGG_SUMMARY_H
 
 #include "engine/common/segment/dictionary.h"
+#include "engine/executor/preagg/packed.h"
 
 enum {
 	/* Raise it when a form, a name or the meaning of a word changes: data caches outlive a release. */
@@ -31,6 +32,8 @@ struct preagg_grouping_head {
 bool preagg_grouping_parse(struct str bytes, struct preagg_grouping_head *ret,
                            struct str *ret_classes, struct str *ret_values);
 bool preagg_grouping_next(struct str *values, struct str *ret);
+/* The bytes must be a valid grouping. */
+struct preagg_grouping_head preagg_grouping_head_of(struct str bytes);
 
 struct preagg_summary_head {
 	struct segment_digest name;
@@ -46,20 +49,22 @@ struct preagg_summary {
 	uint64_t owner; /* its user's */
 	struct preagg_summary_head head;
 	size_t bytes; /* of this allocation */
-	const uint16_t *classes[PREAGG_DIMENSIONS_MAX];
-	const void *words[PREAGG_SUMMARY_WORDS_MAX];
+	const struct preagg_packed
+		*classes[PREAGG_DIMENSIONS_MAX]; /* A class is a value's low 16 bits. */
+	const struct preagg_packed *words[PREAGG_SUMMARY_WORDS_MAX];
 	const uint32_t *starts; /* by class of the first dimension, and one more: its first row */
 };
 
-/* The rows in any order, each with n_dimensions classes and n_words words. It sets head's widths itself. */
-void preagg_summary_write(struct preagg_summary_head head, const uint16_t *classes,
-                          const uint64_t *const *cells, struct buf *out);
+struct preagg_summary_rows {     /* The rows of a summary, in any order. */
+	const uint16_t *classes; /* Each row has n_dimensions classes. */
+	const uint64_t *const *cells;
+	/* The position of each word in a cell, or SIZE_MAX if the word is always 0. */
+	const size_t *places;
+};
+/* Writes the summary into an empty buffer, and computes the widths in `head` itself. */
+void preagg_summary_write(struct preagg_summary_head head, struct preagg_summary_rows rows,
+                          struct buf *out);
 /* For free(); NULL if it is damaged. */
 struct preagg_summary *preagg_summary_parse(struct str bytes);
-
-SEGMENT_INLINE int64_t preagg_summary_word(unsigned width, const void *column, size_t row)
-{
-	return width ? segment_load_signed(width, (const char *)column + row * width) : 0;
-}
 
 #endif

@@ -7,7 +7,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/mem.h"
 
-enum { SHAPES_PART = 32, FILES_PART = 2 }; /* of preagg_slots_count() */
+/* The two tables get these fractions (1/n) of preagg_slots_count(). */
+enum { SHAPES_PART = 32, FILES_PART = 2 };
 enum { WAYS = 8, LOCKS = 64, CACHE_LINE = 64 };
 enum { SCANS_SHARE = 10, SAVINGS_SHARE = 2, REFUSED_MS = 60 * 60 * 1000 };
 enum { LEAST_MISSES = 2 }; /* so that a first run builds nothing */
@@ -23,14 +24,14 @@ struct entry { /* of a shape, or of a shape and a file */
 	bool was_built, was_postponed, was_retried;
 };
 
-struct stripe { /* guards the sets of a table whose numbers are congruent to its own */
+struct stripe { /* A stripe guards the sets of a table whose numbers are congruent to its own. */
 	_Alignas(CACHE_LINE) pthread_mutex_t lock;
 	uint64_t clock;
 };
 
 struct table {
 	struct stripe stripes[LOCKS];
-	struct entry *entries; /* WAYS for each set */
+	struct entry *entries; /* Each set has WAYS entries. */
 	size_t sets;
 };
 

@@ -1,40 +1,13 @@
-/* Builds summaries. A query begins with codes for all rows of some files, and chooses the groupings. The pass over each file follows in
- * steps, from any query or in idle time. */
+/* Builds summaries. A query begins with codes for all rows of some files, and chooses the groupings (summary_choice.c). The pass over each
+ * file follows in steps, from any query or in idle time. */
 #include <errno.h>
 #include <sys/param.h>
 
-#include "engine/executor/preagg/summary_priv.h"
+#include "engine/executor/preagg/summary_recipe.h"
 #include "engine/executor/scan/transfer.h"
 #include "lib/base/clock.h"
 #include "lib/base/fd.h"
 #include "lib/data/json.h"
-
-enum {
-	ROWS_PER_NARROW_ROW = 2, /* A narrow report skips most of its summary. */
-	ROWS_PER_SLOT = 4,
-	NARROW_PART = 8, /* of the codes of a dimension */
-	FEW_CODES =
-		4096, /* a file with so few numbers, such as a month's days, gets its own grouping */
-};
-
-struct preagg_recipe {
-	atomic_size_t refs;
-	struct scan_source *source; /* an excerpt of the query's, with a part for each file */
-	struct preagg_program program;
-	struct preagg_draft drafts[PREAGG_DIMENSIONS_MAX];
-	/* Open dictionaries count toward a limit, so the keys' are open only while a pass runs. */
-	int64_t table;
-	uint64_t dictionary_ids[PREAGG_DIMENSIONS_MAX];
-	struct preagg_summarizer shape; /* see preagg_pass */
-	struct preagg memory;           /* only holds the reservations of the passes */
-
-	/* These serve only the query that begins the builds. */
-	struct preagg_summarizer *summarizer;
-	const struct preagg_file *sample; /* all files need its dimensions */
-	int64_t until_us;
-	bool is_coarse;                                  /* True if the groupings follow lessons. */
-	atomic_bool lacks_codes[PREAGG_BUILD_FILES_MAX]; /* by part */
-};
 
 static void recipe_release(struct preagg_recipe *b)
 {
@@ -84,7 +57,8 @@ static int open_program(struct preagg_recipe *b, struct err *err)
 	if (preagg_program_init(&b->program, json_object_get(x->preagg->job.scan, "steps"),
 	                        b->source, err) < 0)
 		return unsuitable(err);
-	for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++) {
+	for (size_t i = 0; i < x->states.n; i++) {
+		const struct preagg_state *s = &x->states.v[i];
 		const struct preagg_step *step = &b->program.steps[s->step];
 		if (s->kind == PREAGG_KEEPS_GREATEST && preagg_step_is_wide(step))
 			return unsuitable(err);
@@ -182,18 +156,7 @@ static int open_keys(struct preagg_recipe *b, struct err *err)
 	return rc;
 }
 
-/* Of the groupings that the files have now, the one that has learned most. */
-static const struct preagg_grouping *finest(const struct preagg_dimension *d)
-{
-	const struct preagg_grouping *most = NULL;
-	for (size_t i = 0; i < d->proofs.n; i++)
-		if (!most || d->proofs.v[i]->grouping->head.n_classes > most->head.n_classes)
-			most = d->proofs.v[i]->grouping;
-	return most;
-}
-
-/* A view of the recipe's source with the row groups of one file. It is not released. */
-static struct scan_source source_of(const struct preagg_build *build)
+struct scan_source preagg_build_source(const struct preagg_build *build)
 {
 	const struct preagg_recipe *b = build->recipe;
 	const struct preagg_file *f = &build->file;
@@ -209,163 +172,6 @@ static struct scan_source source_of(const struct preagg_build *build)
 	own.units.v = b->source->units.v + first;
 	own.units.n = end - first;
 	return own;
-}
-
-static bool group(struct preagg_build *build, const struct preagg_file *f, size_t dimension)
-{
-	struct preagg_recipe *b = build->recipe;
-	const struct preagg_dimension *d = &b->summarizer->dimensions[dimension];
-	struct scan_source source = source_of(build);
-	struct preagg_draft *draft = &b->drafts[dimension];
-	const struct preagg_key *k = &draft->key;
-	const struct preagg_zone z = d->is_coded || d->step != SIZE_MAX
-	                                     ? (struct preagg_zone){ .min = 1 }
-	                                     : preagg_zone_of(&source, d->column);
-	const __int128 first = ((__int128)z.min - k->min) / k->unit + 1,
-		       last = ((__int128)z.max - k->min) / k->unit + 1;
-	if (z.min <= z.max && z.min >= k->min && last <= k->max_code && last - first < FEW_CODES) {
-		struct buf *own = &build->own[dimension];
-		buf_reset(own);
-		const bool fits =
-			preagg_draft_write(d, draft, (uint32_t)first, (uint32_t)last,
-		                           f->block ? f->proofs[dimension]->grouping : NULL, own);
-		build->pass.groupings[dimension] = buf_str(own);
-		return fits;
-	}
-	if (!draft->shared.len &&
-	    !preagg_draft_write(d, draft, 1, k->max_code, finest(d), &draft->shared))
-		return false;
-	build->pass.groupings[dimension] = buf_str(&draft->shared);
-	return true;
-}
-
-static bool is_narrow(const struct preagg_draft *draft)
-{
-	return draft->keeps * (double)NARROW_PART <= 1;
-}
-
-static struct preagg_grouping_head head_of(struct str grouping)
-{
-	struct preagg_grouping_head head;
-	memcpy(&head, grouping.p, sizeof(head));
-	return head;
-}
-
-static bool has_proposal(const struct preagg_draft *draft)
-{
-	return draft->proposal.classes || draft->labels;
-}
-
-/* Whether the query's literals split a class, and no proposal foresees those of later queries. */
-static bool is_learning(const struct preagg_dimension *d, const struct preagg_draft *draft)
-{
-	bool refuted = false;
-	for (size_t i = 0; i < d->proofs.n; i++)
-		refuted |= d->proofs.v[i]->to && !d->proofs.v[i]->holds;
-	return refuted && !has_proposal(draft);
-}
-
-/* Learning takes a build for each new literal. A class for each value ends it, if the summary of an average file is sure to be small enough. */
-static bool end_learning(struct preagg_build *build, const struct preagg_file *f, size_t dimension)
-{
-	const struct preagg_summarizer *x = build->recipe->summarizer;
-	struct preagg_draft *draft = &build->recipe->drafts[dimension];
-	const uint32_t codes = head_of(build->pass.groupings[dimension]).n_codes;
-	/* Another file of the batch may need all codes of the key. */
-	if (draft->by_lesson || !is_narrow(draft) ||
-	    !is_learning(&x->dimensions[dimension], draft) ||
-	    draft->key.max_code >= PREAGG_NO_CLASS)
-		return true;
-	double combinations = codes, rows = 0;
-	for (size_t i = 0; i < x->n_dimensions; i++)
-		if (i != dimension && preagg_file_needs(f, i))
-			combinations *= head_of(build->pass.groupings[i]).n_classes;
-	for (size_t i = 0; i < x->files.n; i++)
-		rows += (double)x->files.v[i].account.rows / (double)x->files.n;
-	const double row_bytes =
-		(double)(x->n_words * sizeof(uint64_t) + x->n_dimensions * sizeof(uint16_t));
-	if (combinations * (double)ROWS_PER_NARROW_ROW > rows ||
-	    combinations * row_bytes > (double)build->summary.max)
-		return true;
-	draft->by_value = true;
-	buf_reset(&draft->shared);
-	return group(build, f, dimension);
-}
-
-/* Whether earlier queries gave most values a class of their own, which this one does not need. */
-static bool inherits_values(const struct preagg_dimension *d, const struct preagg_draft *draft,
-                            struct preagg_grouping_head head)
-{
-	enum { OTHER_CLASSES = 3 }; /* NULL, dropped and unseen values */
-	return d->key && d->key->classes && !d->filters.n && !has_proposal(draft) &&
-	       head.n_classes > d->key->classes->n + OTHER_CLASSES &&
-	       head.n_classes > head.n_codes / 2;
-}
-
-/* A larger array than the usual one must fit the memory of paused passes, or its build would be dropped again and again. */
-static uint64_t most_slots(const struct preagg_summarizer *x, uint64_t rows, uint64_t part)
-{
-	const uint64_t bytes = (uint64_t)x->preagg->job.memory_limit / PREAGG_PASSES_SHARE;
-	return MAX(rows / ROWS_PER_SLOT, MIN(rows / part, bytes / (x->n_words * sizeof(uint64_t))));
-}
-
-static bool could_learn(const struct preagg_recipe *b, size_t dimension)
-{
-	return !b->summarizer->forced && preagg_file_needs(b->sample, dimension) &&
-	       preagg_lesson_suits(&b->summarizer->dimensions[dimension],
-	                           b->drafts[dimension].key.max_code);
-}
-
-/* Whether a dimension that the query restricts has many more classes than that query needs. */
-static bool can_coarsen(const struct preagg_build *build)
-{
-	enum { LEAST_GAIN = 8 };
-	const struct preagg_recipe *b = build->recipe;
-	bool can = false;
-	for (size_t i = 0; i < b->summarizer->n_dimensions; i++) {
-		const struct preagg_key *k = b->summarizer->dimensions[i].key;
-		const uint64_t needed = k && k->classes ? k->classes->n + 1UL : 2;
-		can |= could_learn(b, i) && !b->drafts[i].by_lesson && b->drafts[i].keeps < 1 &&
-		       head_of(build->pass.groupings[i]).n_classes > LEAST_GAIN * needed;
-	}
-	return can;
-}
-
-/* Lessons begin with the build that may turn out too large, so that they are ready for the next. */
-static void extend_lessons(struct preagg_recipe *b)
-{
-	for (size_t i = 0; i < b->summarizer->n_dimensions; i++)
-		if (could_learn(b, i))
-			preagg_lesson_extend(b->summarizer, b->sample, i, &b->drafts[i].key);
-}
-
-static bool choose_groupings(struct preagg_build *build, const struct preagg_file *f)
-{
-	const struct preagg_recipe *b = build->recipe;
-	const size_t n = b->summarizer->n_dimensions;
-	uint64_t part = PREAGG_ROWS_PER_SUMMARY_ROW;
-	for (size_t i = 0; i < n; i++)
-		if (preagg_file_needs(f, i) && !group(build, f, i))
-			return false;
-	for (size_t i = 0; i < n; i++) {
-		if (!preagg_file_needs(f, i))
-			continue;
-		/* The later builds of a batch refer to its shared groupings. */
-		if (f == b->sample && !end_learning(build, f, i))
-			return false;
-		/* A refusal of the classes that narrow runs chose would also end their builds. */
-		if (is_narrow(&b->drafts[i]) ||
-		    inherits_values(&b->summarizer->dimensions[i], &b->drafts[i],
-		                    head_of(build->pass.groupings[i])))
-			part = ROWS_PER_NARROW_ROW;
-	}
-	build->pass.max_rows = f->account.rows / (b->summarizer->forced ? 1 : part);
-	/* A retry that fails returns to coarse summaries, whichever query began it. */
-	const bool was_retried = preagg_budget_was_retried(f->account);
-	build->pass.can_coarsen = can_coarsen(build) || (was_retried && !b->is_coarse);
-	build->pass.extrapolates = build->pass.can_coarsen && !was_retried;
-	build->pass.max_slots = most_slots(b->summarizer, f->account.rows, part);
-	return true;
 }
 
 /* Of a summary. The block cache would refuse a larger one. */
@@ -406,26 +212,10 @@ static int build_new(struct preagg_recipe *b, const struct preagg_file *f, uint3
 		                            .drafts = b->drafts };
 	for (size_t i = 0; i < x->n_dimensions; i++)
 		build->own[i] = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
-	if (!choose_groupings(build, f))
+	if (!preagg_build_choose_groupings(build, f))
 		return unsuitable(err);
 	*ret = TAKE_PTR(build);
 	return 0;
-}
-
-static bool propose_all(struct preagg_recipe *b)
-{
-	/* The file's summary does not answer this query. A class for each value would, so it is worth a full pass. */
-	if (b->sample->block && !b->summarizer->forced)
-		preagg_budget_retry_once(b->sample->account);
-	b->is_coarse = preagg_budget_is_coarse(b->sample->account);
-	for (size_t i = 0; i < b->shape.n_dimensions; i++) {
-		b->drafts[i].by_lesson = b->is_coarse && could_learn(b, i);
-		b->drafts[i].shared = (struct buf)BUF_INIT(PREAGG_SUMMARY_BYTES_MAX);
-		if (preagg_file_needs(b->sample, i) &&
-		    !preagg_draft_propose(b->summarizer, i, b->until_us, &b->drafts[i]))
-			return false;
-	}
-	return true;
 }
 
 /* After lookups that have used up the run's share, large groupings wait for the next run, which finds those lookups cached. */
@@ -446,10 +236,10 @@ static int add_builds(struct preagg_recipe *b, struct preagg_file *const *files,
 {
 	enum { LEAST_FILES = 4, PREPARATION_PART = 4 };
 	if (b->is_coarse)
-		extend_lessons(b);
+		preagg_recipe_extend_lessons(b);
 	int rc = build_new(b, files[0], 0, &ret[0], err);
 	if (rc == 0 && ret[0]->pass.can_coarsen)
-		extend_lessons(b);
+		preagg_recipe_extend_lessons(b);
 	const int64_t now_us = clock_mono_us(),
 		      until_us = MAX(b->until_us, now_us + (now_us - began_us) / PREPARATION_PART);
 	for (uint32_t i = 1; rc == 0 && i < n && (i < LEAST_FILES || clock_mono_us() < until_us);
@@ -468,7 +258,7 @@ int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *
 	b->until_us = until_us;
 	int rc = open_keys(b, &why);
 	/* The query's own lookup of all codes comes last, since it may differ in each run. */
-	const bool is_ready = rc == 0 && !b->lacks_codes[0] && propose_all(b);
+	const bool is_ready = rc == 0 && !b->lacks_codes[0] && preagg_recipe_propose(b);
 	const bool has_failed = is_ready && preagg_classify_lookups(x->preagg, err) < 0;
 	if (is_ready && !has_failed && !postpones_groupings(b))
 		rc = add_builds(b, files, n, began_us, ret, &why);
@@ -479,7 +269,7 @@ int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *
 	return has_failed ? err->code : 0;
 }
 
-/* False: the block cache has evicted one, and the groupings have lost their codes. */
+/* Returns false if the block cache has evicted a dictionary, so that the groupings have lost their codes. */
 static bool open_dictionaries(const struct preagg_recipe *b, struct preagg_dictionary **ret)
 {
 	const size_t max_bytes = (size_t)b->memory.job.memory_limit / PREAGG_DICTIONARY_SHARE;
@@ -496,7 +286,7 @@ static bool open_dictionaries(const struct preagg_recipe *b, struct preagg_dicti
 int preagg_build_continue(struct preagg_build *build, struct preagg_pace *pace)
 {
 	struct preagg_dictionary *dictionaries[PREAGG_DIMENSIONS_MAX] = { 0 };
-	struct scan_source source = source_of(build);
+	struct scan_source source = preagg_build_source(build);
 	struct err err = ERR_INIT;
 	fd_random_hex(source.token, SCAN_TOKEN_LEN / 2); /* its read-ahead is its own */
 	source.cancelled = pace->cancelled;

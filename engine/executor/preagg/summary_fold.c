@@ -13,12 +13,12 @@ struct folding {
 	const size_t *from; /* by word of the query's cells: that of the summaries */
 	const struct preagg_summary *summary;
 	const struct preagg_file *file;
-	uint64_t read, kept; /* for the statistics */
+	uint64_t read, kept; /* These row counts feed the statistics. */
 	size_t n;            /* of the batch */
 	uint32_t rows[PREAGG_BATCH], slots[PREAGG_BATCH];
 	uint64_t combinations[PREAGG_BATCH];
 	int64_t values[PREAGG_BATCH], counts[PREAGG_BATCH], highs[PREAGG_BATCH];
-	int32_t classes[][PREAGG_BATCH]; /* by key */
+	int32_t classes[][PREAGG_BATCH]; /* The classes of a batch, for each key. */
 };
 
 /* The proof of the dimension by which the file's summary is sorted; NULL if it has none. */
@@ -57,29 +57,20 @@ static int match_words(const struct preagg_summarizer *x, size_t *from, struct e
 		const struct preagg_word *w = &p->words.v[at];
 		const enum preagg_word_kind kind =
 			w->kind == PREAGG_ADDS ? PREAGG_ADDS_WIDE : w->kind;
-		for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
+		for (size_t i = 0; i < x->states.n; i++) {
+			const struct preagg_state *s = &x->states.v[i];
 			if (s->kind == kind && s->step == w->input && s->flip == w->flip)
 				from[at] = s->word;
+		}
 		INVARIANT(from[at] || w->kind == PREAGG_CARRIES || w->kind == PREAGG_CONTINUES,
 		          err);
 	}
 	return 0;
 }
 
-SEGMENT_INLINE void gather_rows(unsigned width, const void *column, const uint32_t *rows, size_t n,
-                                int64_t *restrict out)
-{
-	for (size_t i = 0; i < n; i++)
-		out[i] = preagg_summary_word(width, column, rows[i]);
-}
-
 static void gather(const struct folding *m, size_t word, int64_t *out)
 {
-	const unsigned width = m->summary->head.widths[word];
-	if (width)
-		SEGMENT_BY_WIDTH(width, gather_rows, m->summary->words[word], m->rows, m->n, out);
-	else
-		memset(out, 0, m->n * sizeof(*out));
+	preagg_packed_gather(m->summary->words[word], m->rows, m->n, out);
 }
 
 /* Returns whether a sum is too large. */
@@ -118,11 +109,13 @@ static bool add_word(struct folding *m, size_t at)
 	return overflow;
 }
 
-static void combine(struct folding *m, const uint16_t *classes, const int32_t *to, uint64_t stride)
+static void combine(struct folding *m, const struct preagg_packed *classes, const int32_t *to,
+                    uint64_t stride)
 {
 	size_t kept = 0;
+	preagg_packed_gather(classes, m->rows, m->n, m->values);
 	for (size_t i = 0, n = m->n; i < n; i++) {
-		const int32_t class = to[classes[m->rows[i]]];
+		const int32_t class = to[(uint16_t)m->values[i]];
 		m->combinations[kept] = m->combinations[i] + (uint64_t)class * stride;
 		m->rows[kept] = m->rows[i];
 		kept += class != PREAGG_DROPPED;
@@ -142,9 +135,10 @@ static void combine_compounds(struct folding *m)
 		int32_t *classes = m->classes[key];
 		if (!k->is_compound) {
 			const int32_t *to = m->file->proofs[dimension]->to;
-			const uint16_t *stored = m->summary->classes[dimension++];
+			preagg_packed_gather(m->summary->classes[dimension++], m->rows, n,
+			                     m->values);
 			for (size_t i = 0; i < n; i++)
-				classes[i] = to[stored[m->rows[i]]];
+				classes[i] = to[(uint16_t)m->values[i]];
 			continue;
 		}
 		preagg_compound_classify(p->keys, k, m->classes, n);
@@ -255,7 +249,7 @@ static void fold_on_thread(void *arg, size_t thread)
 	pass->kept += m->kept;
 }
 
-/* Into the first so many tables. */
+/* Folds the summaries into the first `threads` tables. */
 static int fold(struct preagg_summarizer *x, unsigned threads, struct err *err)
 {
 	autofree size_t *from = xcalloc(x->preagg->words.n, sizeof(*from));

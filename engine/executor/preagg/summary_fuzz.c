@@ -3,21 +3,26 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static int64_t value_at(const struct preagg_packed *column, uint32_t row)
+{
+	int64_t value = 0;
+	preagg_packed_gather(column, &row, 1, &value);
+	return value;
+}
+
 static void check_summary(struct str bytes)
 {
 	autofree struct preagg_summary *s = preagg_summary_parse(bytes);
-	volatile uint64_t all = 0;
 	if (!s)
 		return;
 	const struct preagg_summary_head *h = &s->head;
 	for (size_t word = 0; word < h->n_words; word++)
-		for (size_t row = 0; h->widths[word] && row < h->rows; row++)
-			all ^= (uint64_t)preagg_summary_word(h->widths[word], s->words[word], row);
+		for (uint32_t row = 0; h->widths[word] && row < h->rows; row++)
+			(void)value_at(s->words[word], row);
 	for (uint32_t class = 0; class < h->n_classes[h->first]; class ++)
-		for (size_t row = s->starts[class]; row < s->starts[class + 1]; row++)
-			if (s->classes[h->first][row] != class)
+		for (uint32_t row = s->starts[class]; row < s->starts[class + 1]; row++)
+			if ((uint16_t)value_at(s->classes[h->first], row) != class)
 				abort();
-	(void)all;
 	if (h->n_dimensions && s->starts[h->n_classes[h->first]] != h->rows)
 		abort();
 }

@@ -7,6 +7,13 @@ enum { FEW_CODES = 256 }; /* Users soon tell all of so few values apart. */
 
 static struct scan_block *slots[SLOTS];
 
+/* A witness is a value that the first narrow run of a shape kept. A run that drops it has other literals. */
+struct witness {
+	uint32_t owner : 31, was_dropped : 1;
+	uint32_t value; /* the low bits of a number, or a code */
+};
+static _Atomic struct witness witnesses[SLOTS];
+
 bool preagg_lesson_suits(const struct preagg_dimension *d, uint32_t max_code)
 {
 	/* The values of a key without a lookup are its groups. */
@@ -72,7 +79,7 @@ void preagg_lesson_extend(struct preagg_summarizer *x, const struct preagg_file 
 	                                      .n_codes = key->max_code + 1 });
 }
 
-/* Whether preagg_treat() knows all codes. A key may have looked up only those of the selected rows. */
+/* Returns true if preagg_treat() knows all codes. A key may have looked up only those of the selected rows. */
 static bool is_classified(const struct preagg_dimension *d, const struct preagg_grouping *g)
 {
 	const struct preagg_key *k = d->key;
@@ -81,15 +88,55 @@ static bool is_classified(const struct preagg_dimension *d, const struct preagg_
 	                                k->classes->max_code >= g->head.n_codes - 1)));
 }
 
+static uint32_t tag_of(uint64_t owner)
+{
+	return (uint32_t)(owner >> 33);
+}
+
+static void question_witness(const struct preagg_key *k, uint64_t owner)
+{
+	const struct preagg_classes *c = k->classes;
+	const uint32_t offset = k->dictionary ? 0 : (uint32_t)(k->min / k->unit);
+	struct witness w = witnesses[owner % SLOTS];
+	uint32_t code = w.value - offset;
+	if (w.owner == tag_of(owner)) {
+		w.was_dropped |= code && code <= c->max_code && c->map[code] == PREAGG_DROPPED;
+		witnesses[owner % SLOTS] = w;
+		return;
+	}
+	for (code = 1; code <= c->max_code && c->map[code] == PREAGG_DROPPED;)
+		code++;
+	if (code <= c->max_code)
+		witnesses[owner % SLOTS] = (struct witness){ .owner = tag_of(owner) & INT32_MAX,
+			                                     .value = code + offset };
+}
+
+static bool has_narrow_lookup(const struct preagg_dimension *d)
+{
+	const struct preagg_key *k = d->key;
+	return k && preagg_key_has_lookup(k) && k->classes && k->classes->map && !k->used &&
+	       !k->by_row && preagg_keeps_few(k->classes->keeps);
+}
+
+bool preagg_lesson_has_varied(const struct preagg_summarizer *x, const struct preagg_file *f,
+                              size_t dimension)
+{
+	const uint64_t owner = owner_of(x, f, dimension);
+	const struct witness w = witnesses[owner % SLOTS];
+	return w.owner == tag_of(owner) && w.was_dropped;
+}
+
 void preagg_lessons_learn(struct preagg_summarizer *x)
 {
-	bool has_missed = false;
+	const struct preagg_file *missed = NULL;
 	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
-		has_missed |= f->rows && !f->is_taken;
-	for (size_t i = 0; has_missed && i < x->n_dimensions; i++) {
+		missed = f->rows && !f->is_taken && !missed ? f : missed;
+	for (size_t i = 0; missed && i < x->n_dimensions; i++) {
 		struct preagg_dimension *d = &x->dimensions[i];
 		const struct preagg_grouping *g = d->lesson ? d->lesson->data : NULL;
 		if (g && is_classified(d, g))
 			refine(d, g->owner, g->head);
+		if (has_narrow_lookup(d))
+			question_witness(d->key, owner_of(x, missed, i));
 	}
 }

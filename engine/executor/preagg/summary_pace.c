@@ -8,9 +8,10 @@
 #define SCAN_SHARE 0.2
 /* Users of a busy node mostly wait for each other's scans, which summaries end. */
 #define BUSY_SCAN_SHARE 0.4
-#define FASTEST_ROW_US 0.001       /* on one thread */
-enum { LEAST_US = 250 };           /* nobody notices so much */
-enum { SCANNED_ROWS_PER_ROW = 4 }; /* limits a run that was slow for another reason */
+#define FASTEST_ROW_US 0.001 /* The least time that one thread takes for a row. */
+enum { LEAST_US = 250 };     /* Users do not notice a delay this short. */
+/* This ratio limits the building in a run that was slow for another reason. */
+enum { SCANNED_ROWS_PER_ROW = 4 };
 
 static double share_us(const struct preagg_summarizer *x, double scan_us)
 {
@@ -24,7 +25,7 @@ double preagg_pace_scan_us(const struct preagg_summarizer *x, const struct preag
 	return (double)f->rows * (row_us > 0 ? row_us : FASTEST_ROW_US / x->preagg->job.threads);
 }
 
-/* The time of the run without summaries. */
+/* Returns the time that the run would take without summaries. */
 static double whole_us(const struct preagg_summarizer *x)
 {
 	double us = 0;

@@ -13,6 +13,13 @@
 enum { PREAGG_UNSEEN = PREAGG_DROPPED - 1 };
 /* Only a narrow report gets a summary with more rows than this part of its file's. */
 enum { PREAGG_ROWS_PER_SUMMARY_ROW = 8 };
+/* A narrow query keeps at most this part of the codes of a dimension. */
+enum { PREAGG_NARROW_PART = 8 };
+
+static inline bool preagg_keeps_few(double part)
+{
+	return part * (double)PREAGG_NARROW_PART <= 1;
+}
 
 struct preagg_grouping { /* in the block cache */
 	uint64_t owner;  /* the table dictionary whose codes it has; 0: numbers */
@@ -39,7 +46,7 @@ struct preagg_dimension {
 		*dictionary; /* if it is coded; without a key, opened on first use */
 	VEC(const struct scan_predicate *) filters;
 	VEC(struct preagg_proof *) proofs;
-	struct scan_block *lesson; /* This is a pinned preagg_grouping, or NULL. */
+	struct scan_block *lesson; /* The dimension's lesson, a pinned preagg_grouping, or NULL. */
 };
 
 /* Of a measure. A count holds the NULLs, and a sum of integers what its high word adds to the signed low one: both are mostly 0. */
@@ -56,7 +63,7 @@ struct preagg_file { /* a part of the source that may have a summary */
 		dimensions; /* a bit for each that it needs: filters that all its rows pass need none */
 	bool is_whole;      /* no row group was pruned when the keys were opened */
 	bool is_taken;      /* its summary answers */
-	bool is_queued;     /* a build of its summary has begun */
+	bool is_queued;     /* True if a build of the file's summary has begun. */
 	uint64_t rows;      /* of the row groups that the query would read */
 	struct preagg_account account;
 	struct segment_digest name;
@@ -69,9 +76,9 @@ struct preagg_file { /* a part of the source that may have a summary */
 struct preagg_summarizer {
 	struct preagg *preagg;
 	bool forced, expected, has_filters;
-	bool has_continued; /* the run has done its share of building */
-	int64_t began_us,
-		building_us; /* when the run began; what it has spent on builds before its scan */
+	bool has_continued; /* True if the run has done its share of building. */
+	/* The start of the run, and the time that it has spent on builds before its scan. */
+	int64_t began_us, building_us;
 	struct preagg_dimension dimensions[PREAGG_DIMENSIONS_MAX];
 	size_t n_dimensions;
 	VEC(struct preagg_state) states;
@@ -114,13 +121,14 @@ bool preagg_store_has_room(const struct preagg_summarizer *x);
 struct preagg_draft {               /* the groupings of one dimension, for the files of a build */
 	struct preagg_key key;      /* has codes for all their rows */
 	struct preagg_key proposal; /* the same, with the classes that the planner proposes */
-	const int32_t *labels; /* These replace its classes after a lookup in slices; or NULL. */
-	struct buf shared;     /* a stored form; empty: each file gets its own */
-	double keeps;          /* the share of the codes that the query keeps */
+	/* The labels that replace the proposal's classes after a lookup in slices, or NULL. */
+	const int32_t *labels;
+	struct buf shared; /* a stored form; empty: each file gets its own */
+	double keeps;      /* the share of the codes that the query keeps */
 	bool by_lesson; /* True if only the dimension's lesson and the query tell values apart. */
 	bool by_value;  /* True if each value gets a class, whatever its lookup returns. */
 };
-/* False: the proposal was not complete by until_us, and a later run continues it. */
+/* Returns false if the proposal is not complete by until_us. A later run then continues it. */
 bool preagg_draft_propose(const struct preagg_summarizer *x, size_t dimension, int64_t until_us,
                           struct preagg_draft *draft);
 /* Writes a grouping for the codes from `first` to `last`, which also refines `previous` (may be NULL). False: it is too large. */
@@ -128,19 +136,23 @@ bool preagg_draft_write(const struct preagg_dimension *d, struct preagg_draft *d
                         uint32_t first, uint32_t last, const struct preagg_grouping *previous,
                         struct buf *out);
 
-/* Fills the classes for g's head, so that they refine `previous` (may be NULL) and the query's. It has at most PREAGG_NO_CLASS codes. */
+/* Fills the classes for g's head, so that they refine `previous` (may be NULL) and the query's classes. `g` has at most PREAGG_NO_CLASS
+ * codes. */
 void preagg_grouping_refine(const struct preagg_dimension *d,
                             const struct preagg_grouping *previous, struct preagg_grouping *g);
 
 /* ---- summary_lesson.c ---- */
 bool preagg_lesson_suits(const struct preagg_dimension *d, uint32_t max_code);
-/* Gives the dimensions their lessons, if a file needs a coarse summary. It precedes the lookups. */
+/* Gives the dimensions their lessons, if a file needs a coarse summary. Call it before the lookups. */
 void preagg_lessons_open(struct preagg_summarizer *x);
 /* Creates the dimension's lesson for the file's shape, or gives it the codes of a draft's key. */
 void preagg_lesson_extend(struct preagg_summarizer *x, const struct preagg_file *f,
                           size_t dimension, const struct preagg_key *key);
 /* Adds the literals of a run that has scanned a file. */
 void preagg_lessons_learn(struct preagg_summarizer *x);
+/* Returns true if narrow runs of the file's shape have kept different values of the dimension's lookup. */
+bool preagg_lesson_has_varied(const struct preagg_summarizer *x, const struct preagg_file *f,
+                              size_t dimension);
 
 /* ---- summary_proposal.c ---- */
 /* Looks up further codes of the draft's proposal. Returns whether all have their labels. */
@@ -148,38 +160,39 @@ bool preagg_proposal_continue(struct preagg_draft *draft, const struct preagg_jo
                               int64_t until_us);
 
 /* ---- summary_pace.c ---- */
-struct preagg_pace { /* how much building the threads of a run may do together */
+struct preagg_pace { /* The limits on the building that the threads of a run do together. */
 	int64_t until_us;
 	uint64_t max_rows;
 	const atomic_bool *cancelled; /* may be NULL */
-	bool is_idle;                 /* no query waits, and only cached data can be read */
-	_Atomic uint64_t rows;        /* that have been read */
+	bool is_idle; /* True if no query is waiting, so that only cached data can be read. */
+	_Atomic uint64_t rows; /* The rows read so far. */
 	atomic_bool has_begun;
 };
-/* The time that a scan of the file would take. */
+/* Returns the time that a scan of the file would take. */
 double preagg_pace_scan_us(const struct preagg_summarizer *x, const struct preagg_file *f);
-/* Until when the run may work on builds before its scan. */
+/* Returns the time until which the run may work on builds before its scan. */
 int64_t preagg_pace_before_scan(const struct preagg_summarizer *x);
 /* Records the time of the scan that has just ended. */
 void preagg_pace_measure(const struct preagg_summarizer *x);
-/* has_scanned: false if the rows are left to DuckDB. */
+/* has_scanned is false if the rows are left to DuckDB. */
 struct preagg_pace preagg_pace_after_scan(const struct preagg_summarizer *x, bool has_scanned);
-/* Whether a step of that duration fits. A run's first always does, so that every build ends. */
+/* Returns true if a step of this duration fits. A run's first step always fits, so that every build ends. */
 bool preagg_pace_allows(const struct preagg_pace *pace, int64_t step_us);
 
 /* ---- summary_rows.c ---- */
 struct preagg_pass { /* over one file */
-	/* A pass outlives its query, so these two are copies: of the states and sizes, and of what identifies the file. */
+	/* A pass outlives its query, so `summarizer` is a copy of the states and sizes, and `file` is a copy of the file's identity. */
 	const struct preagg_summarizer *summarizer;
 	const struct preagg_file *file;
-	size_t scan_groups; /* of the query's scan, by which the block cache ranks pages */
+	/* The row groups of the query's scan. The block cache ranks pages by this number. */
+	size_t scan_groups;
 	const struct preagg_program *program;
 	struct preagg_draft *drafts;                 /* by dimension */
 	struct str groupings[PREAGG_DIMENSIONS_MAX]; /* likewise */
 	uint64_t max_rows;
 	bool can_coarsen;   /* True if lessons may make a summary that is too large smaller. */
 	bool extrapolates;  /* True if an estimate from the first rows may end the pass. */
-	uint64_t max_slots; /* More combinations are hashed. */
+	uint64_t max_slots; /* With more combinations than this, the pass uses a hash table. */
 };
 struct preagg_summing; /* the state of a pass */
 int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **ret,
@@ -187,8 +200,9 @@ int preagg_summing_new(const struct preagg_pass *pass, struct preagg_summing **r
 void preagg_summing_free(struct preagg_summing *m);
 DEFINE_CLEANUP(struct preagg_summing, preagg_summing_free)
 size_t preagg_summing_bytes(const struct preagg_summing *m);
-/* Reads on in `source`, which has all row groups of the file and no filters, and at the end writes the summary. -E2BIG: it has more than
- * max_rows. The pass can continue after PREAGG_PAUSED, and after PREAGG_UNREADABLE: its next row group could not be read. */
+/* Continues reading `source`, which has all row groups of the file and no filters, and at the end writes the summary. Returns -E2BIG if
+ * the summary exceeds max_rows. The pass can continue after PREAGG_PAUSED, and after PREAGG_UNREADABLE, which means that its next row
+ * group could not be read. */
 enum { PREAGG_PAUSED = 1, PREAGG_UNREADABLE };
 int preagg_summarize(struct preagg_summing *m, struct scan_source *source, struct preagg_pace *pace,
                      struct buf *out, struct err *err);
@@ -196,12 +210,13 @@ int preagg_summarize(struct preagg_summing *m, struct scan_source *source, struc
 int preagg_hash_make_room(struct preagg *p, struct preagg_hash *h, struct err *err);
 
 /* ---- summary_build.c ---- */
-struct preagg_build { /* of one file's summary; it needs nothing of the query that began it */
-	struct preagg_recipe *recipe; /* shared with the builds that began with it */
+/* The build of one file's summary. It is independent of the query that began it. */
+struct preagg_build {
+	struct preagg_recipe *recipe; /* Builds that began together share a recipe. */
 	struct preagg_file file;
 	const struct scan_file *data;
 	struct preagg_pass pass;
-	struct preagg_summing *summing; /* NULL before and after the pass */
+	struct preagg_summing *summing; /* The state of the pass while it is under way, or NULL. */
 	struct buf own[PREAGG_DIMENSIONS_MAX], summary;
 };
 enum { PREAGG_BUILD_FILES_MAX = 256 };
@@ -209,20 +224,21 @@ enum { PREAGG_BUILD_FILES_MAX = 256 };
  * or groupings are not ready by until_us, and for one that cannot have a summary, which is refused. A failure is that of a lookup. */
 int preagg_builds_begin(struct preagg_summarizer *x, struct preagg_file *const *files, size_t n,
                         int64_t until_us, struct preagg_build **ret, struct err *err);
-/* Returns as preagg_summarize(). */
+/* Continues the build's pass, and returns the same codes as preagg_summarize(). */
 int preagg_build_continue(struct preagg_build *build, struct preagg_pace *pace);
 /* Gives a finished summary to the file that has its name, in any query. */
 void preagg_build_deliver(const struct preagg_build *build, struct preagg_summarizer *x,
                           struct preagg_file *f);
-size_t preagg_build_bytes(const struct preagg_build *build); /* without its summing and its file */
+/* Returns the build's memory use, excluding `summing` and the file. */
+size_t preagg_build_bytes(const struct preagg_build *build);
 void preagg_build_free(struct preagg_build *build);
 
 /* ---- summary_queue.c ---- */
-enum { PREAGG_PASSES_SHARE = 16 }; /* of the memory limit, for the paused passes */
+enum { PREAGG_PASSES_SHARE = 16 }; /* Paused passes get this fraction (1/n) of the memory limit. */
 /* Drops the builds that are unused or exceed their memory. Passes grow, and the limit can fall. */
 void preagg_queue_sweep(int64_t memory_limit);
 bool preagg_queue_has_room(int64_t memory_limit);
-void preagg_queue_add(struct preagg_build *build); /* takes it over */
+void preagg_queue_add(struct preagg_build *build); /* The queue takes ownership of the build. */
 /* Sets the file's is_queued, or delivers its finished build if that is allowed. */
 void preagg_queue_find(struct preagg_summarizer *x, struct preagg_file *f, bool may_deliver);
 /* Works on the builds of these files. */

@@ -11,9 +11,9 @@ enum { SLOTS = 1024 };
 enum { CODES_PER_US = 1, SLICE_CODES_MIN = 4096, SLICES_MAX = 32 };
 
 struct progress {
-	uint64_t lookup, inputs; /* hashes; the inputs are those of the last slice */
+	uint64_t lookup, inputs; /* The hashes of the lookup and of the last slice's inputs. */
 	size_t n;
-	int32_t labels[]; /* by code; they are equal for equal attributes */
+	int32_t labels[]; /* The label of each code. Equal attributes have equal labels. */
 };
 
 static struct scan_block *slots[SLOTS];
@@ -38,7 +38,7 @@ static int32_t label_of(const struct preagg_classes *c, int32_t own)
 	return (int32_t)(hash & INT32_MAX);
 }
 
-/* Fills the labels from `first` to `end`. False: the lookup has failed. */
+/* Fills the labels from `first` to `end`. Returns false if the lookup fails. */
 static bool look_up(const struct preagg_key *whole, const struct preagg_job *job, size_t first,
                     size_t end, int32_t *labels)
 {
@@ -56,7 +56,7 @@ static bool look_up(const struct preagg_key *whole, const struct preagg_job *job
 	return found;
 }
 
-/* before: NULL for the first slice. A lookup that fails ends with equal labels, which propose nothing. */
+/* `before` is NULL for the first slice. A lookup that fails ends with equal labels, which propose nothing. */
 static struct progress *add_slice(const struct preagg_key *k, const struct preagg_job *job,
                                   const struct progress *before, int64_t until_us)
 {

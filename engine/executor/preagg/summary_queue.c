@@ -12,7 +12,7 @@
 enum { BUCKETS = 1024, BUILDS_MAX = 8 * BUCKETS };
 /* Shares of the memory limit. Beyond its share no build is added and no pass starts. Beyond twice as much, builds are dropped. */
 enum { BUILDS_SHARE = 16, FOOTERS_SHARE = 8 };
-/* A build that nobody has used for so long is dropped: if others need its room, and in any case. */
+/* An unused build is dropped after STALE_MS if others need its room, and after EXPIRED_MS in any case. */
 enum { STALE_MS = 30 * 1000, EXPIRED_MS = 25 * 60 * 60 * 1000, SWEEP_MS = 1000 };
 
 enum { IDLE_STEP_US = 1000 * 1000 };
@@ -24,8 +24,9 @@ struct entry {
 	struct preagg_build *build;
 	enum state state;
 	size_t bytes, pass_bytes;
-	size_t footer_bytes;       /* The builds of a file all pin its footer, which counts once. */
-	struct scan_block *charge; /* makes the block cache leave room for `bytes` */
+	size_t footer_bytes; /* The builds of a file all pin its footer, which counts once. */
+	/* This empty block makes the block cache leave room for `bytes`. */
+	struct scan_block *charge;
 	int64_t used_ms;
 	struct entry *next;
 };
@@ -34,7 +35,7 @@ static struct {
 	pthread_mutex_t lock;
 	struct entry *buckets[BUCKETS];
 	struct deadline next_sweep[NEEDS];
-	/* These are read without the lock. */
+	/* These counters are read without the lock. */
 	atomic_size_t n, n_waiting, bytes, pass_bytes, footer_bytes;
 	_Atomic uint64_t query_rows;
 } queue = { .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -49,7 +50,7 @@ static void count(struct entry *e, size_t bytes, size_t pass_bytes)
 
 /* ---- under the lock ---- */
 
-/* The link to the entry, or the end of its bucket. A build pins its file, so the address identifies that. */
+/* Returns the link to the entry, or the end of its bucket. A build pins its file, so the address identifies the file. */
 static struct entry **link_of(const struct scan_file *data, struct segment_digest name)
 {
 	struct entry **at = &queue.buckets[data->id % BUCKETS];
@@ -91,7 +92,7 @@ static struct entry *take(struct entry **at)
 	return e;
 }
 
-/* Returns whether the caller is to work on it. */
+/* Returns true if the caller has claimed the entry and must work on it. */
 static bool claim(struct entry *e, bool may_start)
 {
 	if (!e || e->state >= RUNNING || (!may_start && !e->build->summing))
@@ -236,7 +237,7 @@ void preagg_queue_find(struct preagg_summarizer *x, struct preagg_file *f, bool 
 	drop(e);
 }
 
-/* Continues a claimed build, and gives it back. Returns as preagg_summarize(). */
+/* Continues a claimed build, and releases the claim. Returns the same codes as preagg_summarize(). */
 static int work_on(struct entry *e, struct preagg_pace *pace)
 {
 	struct preagg_build *build = e->build;

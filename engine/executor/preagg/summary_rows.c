@@ -3,6 +3,7 @@
 #include <math.h>
 #include <sys/param.h>
 
+#include "engine/common/types/divisor.h"
 #include "engine/executor/preagg/batch.h"
 #include "engine/executor/preagg/summary_priv.h"
 
@@ -24,13 +25,17 @@ struct preagg_summing {
 	struct axis *axes;
 	struct scan_cursor *cursor;
 	struct preagg_register *registers;
+	/* The position of each word in a cell, as in preagg_summary_rows. */
+	size_t places[PREAGG_SUMMARY_WORDS_MAX];
 	struct preagg_hash table;
-	struct preagg_hash outgrown; /* the table's cells from slot `copied` on are still here */
+	/* The previous table, which still has the cells from slot `copied` on. */
+	struct preagg_hash outgrown;
 	size_t copied;
 	uint64_t n_combinations, added_rows;
 	bool hashed;
-	bool is_torn;               /* only some rows of a row group were added */
-	size_t next_unit, next_row; /* The latter counts the rows that are not deleted. */
+	bool is_torn; /* True if only some rows of a row group were added. */
+	/* The position at which the pass continues. next_row counts only rows that are not deleted. */
+	size_t next_unit, next_row;
 	uint64_t combinations[PREAGG_BATCH];
 	uint32_t slots[PREAGG_BATCH];
 	uint16_t rows[SEGMENT_GROUP_ROWS + 8];
@@ -83,7 +88,7 @@ int preagg_hash_make_room(struct preagg *p, struct preagg_hash *h, struct err *e
 	return 0;
 }
 
-/* The page faults of a larger table can take as long as a short query, so it is filled in steps. False: some remain. */
+/* The page faults of a larger table can take as long as a short query, so it is filled in steps. Returns false if steps remain. */
 static bool continue_growth(struct preagg_summing *m, const struct preagg_pace *pace)
 {
 	const size_t step = GROWTH_STEP_BYTES / (m->table.width * sizeof(*m->table.cells));
@@ -102,8 +107,7 @@ static bool continue_growth(struct preagg_summing *m, const struct preagg_pace *
 /* Returns the grouping's number of classes. */
 static uint32_t open_axis(struct axis *a, struct preagg_key *k, struct str grouping)
 {
-	struct preagg_grouping_head head;
-	memcpy(&head, grouping.p, sizeof(head));
+	const struct preagg_grouping_head head = preagg_grouping_head_of(grouping);
 	const char *classes = grouping.p + sizeof(head);
 	const size_t skipped = head.unit ? (size_t)((head.min - k->min) / head.unit) : 0,
 		     bytes = (k->max_code + 1UL) * sizeof(uint16_t);
@@ -113,6 +117,30 @@ static uint32_t open_axis(struct axis *a, struct preagg_key *k, struct str group
 	memcpy(a->classes + 1 + skipped, classes + sizeof(uint16_t),
 	       (head.n_codes - 1) * sizeof(uint16_t));
 	return head.n_classes;
+}
+
+/* Returns the words of a cell. Those that the bounds prove to be 0 are left out, since cache misses take most of a large pass's time. */
+static size_t place_words(struct preagg_summing *m)
+{
+	const struct preagg_summarizer *x = m->pass->summarizer;
+	size_t n = 1;
+	for (size_t i = 0; i < x->states.n; i++) {
+		const struct preagg_state *s = &x->states.v[i];
+		const struct preagg_step *step = &m->pass->program->steps[s->step];
+		const bool is_zero = s->kind == PREAGG_COUNTS_VALUES && !step->nullable;
+		m->places[s->word] = is_zero ? SIZE_MAX : n++;
+		if (s->kind != PREAGG_ADDS_WIDE && s->kind != PREAGG_KEEPS_WIDE)
+			continue;
+		const bool fits = s->kind == PREAGG_ADDS_WIDE && !preagg_step_is_wide(step) &&
+		                  step->bound * m->pass->file->account.rows <= INT64_MAX;
+		m->places[s->word + 1] = fits ? SIZE_MAX : n++;
+	}
+	return n;
+}
+
+static bool carries(const struct preagg_summing *m, const struct preagg_state *s)
+{
+	return s->kind == PREAGG_ADDS_WIDE && m->places[s->word + 1] != SIZE_MAX;
 }
 
 static int lay_out(struct preagg_summing *m, struct err *err)
@@ -140,13 +168,13 @@ static int lay_out(struct preagg_summing *m, struct err *err)
 	}
 	m->n_combinations = (uint64_t)slots;
 	m->hashed = (uint64_t)slots > FEW_SLOTS + pass->max_slots;
-	m->table.width = x->n_words + m->hashed;
+	m->table.width = place_words(m) + m->hashed;
 	if (m->hashed)
 		return 0;
-	if (preagg_reserve(m->preagg, (size_t)slots * x->n_words * sizeof(uint64_t), NULL) < 0)
+	if (preagg_reserve(m->preagg, (size_t)slots * m->table.width * sizeof(uint64_t), NULL) < 0)
 		return err_set(err, -ENOMEM, "the groups exceed their memory");
 	m->table.capacity = (size_t)slots;
-	m->table.cells = preagg_words_new(m->table.capacity * x->n_words);
+	m->table.cells = preagg_words_new(m->table.capacity * m->table.width);
 	return 0;
 }
 
@@ -195,13 +223,15 @@ static bool update_state(struct preagg_summing *m, const struct preagg_state *s,
 	const struct preagg_step *step = &m->pass->program->steps[s->step];
 	const struct preagg_register *r = &m->registers[s->step];
 	const uint32_t *slots = m->slots;
-	uint64_t *restrict cells = m->table.cells + s->word;
+	uint64_t *restrict cells = m->table.cells + m->places[s->word];
 	const size_t width = m->table.width;
-	const bool wide = preagg_step_is_wide(step);
+	const bool wide = preagg_step_is_wide(step), has_carries = carries(m, s);
 	bool overflow = false;
-	for (size_t i = 0; s->kind == PREAGG_COUNTS_VALUES && step->nullable && i < n; i++)
+	for (size_t i = 0; s->kind == PREAGG_COUNTS_VALUES && i < n; i++)
 		cells[slots[i] * width] += !r->valid[i];
-	for (size_t i = 0; s->kind == PREAGG_ADDS_WIDE && i < n; i++) {
+	for (size_t i = 0; s->kind == PREAGG_ADDS_WIDE && !has_carries && i < n; i++)
+		cells[slots[i] * width] += (uint64_t)r->values[i] & -(uint64_t)r->valid[i];
+	for (size_t i = 0; has_carries && i < n; i++) {
 		preagg_add_wide(&cells[slots[i] * width],
 		                (wide ? preagg_wide_value(r, i) : r->values[i]) &
 		                        -(int64_t)r->valid[i]);
@@ -244,7 +274,7 @@ static bool will_be_too_large(const struct preagg_summing *m)
 	return expected_distinct(least, m->pass->file->account.rows) > (double)m->pass->max_rows;
 }
 
-/* PREAGG_PAUSED: the table is still growing, and no row was added. */
+/* Returns PREAGG_PAUSED, and adds no row, if the table is still growing. */
 static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
                      const struct preagg_pace *pace, struct err *err)
 {
@@ -273,14 +303,16 @@ static int add_batch(struct preagg_summing *m, const uint16_t *rows, size_t n,
 	const struct preagg_hash table = m->table; /* or each row would reload its fields */
 	for (size_t i = 0; i < n; i++)
 		table.cells[m->slots[i] * table.width]++;
-	for (size_t i = 0; i < x->states.n; i++)
-		if (update_state(m, &x->states.v[i], n))
+	for (size_t i = 0; i < x->states.n; i++) {
+		const struct preagg_state *s = &x->states.v[i];
+		if (m->places[s->word] != SIZE_MAX && update_state(m, s, n))
 			return preagg_sum_overflow(err);
+	}
 	m->added_rows += n;
 	return m->table.n > m->pass->max_rows || will_be_too_large(m) ? too_large(err) : 0;
 }
 
-/* False: it has paused within the row group. The cursor has any failure. */
+/* Returns false if the pass has paused within the row group. Any error is in the cursor. */
 static bool add_unit(struct preagg_summing *m, const struct preagg_pace *pace)
 {
 	struct scan_cursor *c = m->cursor;
@@ -301,32 +333,51 @@ static bool add_unit(struct preagg_summing *m, const struct preagg_pace *pace)
 	return rc != PREAGG_PAUSED;
 }
 
-static int write_cells(struct preagg_summing *m, struct buf *out, struct err *err)
+/* Gives each sum's high word the meaning that it has in a summary. */
+static void adjust_carries(struct preagg_summing *m)
 {
 	const struct preagg_summarizer *x = m->pass->summarizer;
-	struct preagg_summary_head *h = &m->head;
-	const size_t width = m->table.width;
-	size_t rows = 0;
-	for (size_t slot = 0; slot < m->table.capacity; slot++)
-		rows += m->table.cells[slot * width] != 0;
-	if (rows > m->pass->max_rows)
-		return too_large(err);
-	autofree uint16_t *classes = xcalloc(rows * h->n_dimensions + 1, sizeof(*classes));
-	autofree const uint64_t **cells = xcalloc(rows + 1, sizeof(*cells));
-	for (size_t slot = 0; slot < m->table.capacity; slot++) {
-		uint64_t *cell = m->table.cells + slot * width;
-		if (!*cell)
-			continue;
-		uint64_t combination = m->hashed ? cell[width - 1] - 1 : slot;
-		for (size_t d = 0; d < h->n_dimensions; combination /= h->n_classes[d++])
-			classes[(size_t)h->rows * h->n_dimensions + d] =
-				(uint16_t)(combination % h->n_classes[d]);
-		for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
-			if (s->kind == PREAGG_ADDS_WIDE)
-				cell[s->word + 1] += cell[s->word] >> 63;
-		cells[h->rows++] = cell;
+	for (size_t i = 0; i < x->states.n; i++) {
+		const struct preagg_state *s = &x->states.v[i];
+		for (size_t slot = 0; carries(m, s) && slot < m->table.capacity; slot++) {
+			uint64_t *sum = m->table.cells + slot * m->table.width + m->places[s->word];
+			sum[1] += sum[0] >> 63;
+		}
 	}
-	preagg_summary_write(*h, classes, cells, out);
+}
+
+static int write_cells(struct preagg_summing *m, struct buf *out, struct err *err)
+{
+	struct preagg_summary_head *h = &m->head;
+	const struct preagg_hash table = m->table;
+	const size_t most = MIN(table.capacity, m->pass->max_rows), dimensions = h->n_dimensions;
+	autofree const uint64_t **cells = (const uint64_t **)xmalloc((most + 1) * sizeof(*cells));
+	size_t rows = 0;
+	for (size_t slot = 0; slot < table.capacity && rows <= most; slot++) {
+		cells[rows] = table.cells + slot * table.width;
+		rows += *cells[rows] != 0;
+	}
+	if (rows > most)
+		return too_large(err);
+	autofree uint16_t *classes = xmalloc((rows * dimensions + 1) * sizeof(*classes));
+	struct types_divisor divisors[PREAGG_DIMENSIONS_MAX];
+	const struct types_divisor width = types_divisor_of(table.width);
+	for (size_t d = 0; d < dimensions; d++)
+		divisors[d] = types_divisor_of(h->n_classes[d]);
+	for (size_t row = 0; row < rows; row++) {
+		uint64_t combination =
+			m->hashed ? cells[row][table.width - 1] - 1
+				  : types_divide64((uint64_t)(cells[row] - table.cells), width);
+		for (size_t d = 0; d < dimensions; d++) {
+			const uint64_t rest = types_divide64(combination, divisors[d]);
+			classes[row * dimensions + d] =
+				(uint16_t)(combination - rest * h->n_classes[d]);
+			combination = rest;
+		}
+	}
+	h->rows = (uint32_t)rows;
+	adjust_carries(m);
+	preagg_summary_write(*h, (struct preagg_summary_rows){ classes, cells, m->places }, out);
 	return out->overflow ? too_large(err) : 0;
 }
 

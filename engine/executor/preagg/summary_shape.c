@@ -40,9 +40,11 @@ static void name_steps(struct naming *n, const struct preagg *p)
 static void add_state(struct naming *n, enum preagg_word_kind kind, size_t step, uint64_t flip)
 {
 	struct preagg_summarizer *x = n->summarizer;
-	for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
+	for (size_t i = 0; i < x->states.n; i++) {
+		const struct preagg_state *s = &x->states.v[i];
 		if (s->kind == kind && s->step == step && s->flip == flip)
 			return;
+	}
 	vec_push(&x->states, (struct preagg_state){ kind, step, x->n_words, flip });
 	x->n_words += kind == PREAGG_ADDS_WIDE || kind == PREAGG_KEEPS_WIDE ? 2 : 1;
 	if (kind == PREAGG_KEEPS_WIDE)
@@ -245,9 +247,11 @@ static bool name_file(struct naming *n, struct preagg_file *f)
 static bool saves_reading(const struct preagg_summarizer *x, const struct preagg_file *f)
 {
 	bool saves = f->dimensions;
-	for (const struct preagg_state *s = x->states.v; s < x->states.v + x->states.n; s++)
+	for (size_t i = 0; i < x->states.n; i++) {
+		const struct preagg_state *s = &x->states.v[i];
 		saves |= (s->kind != PREAGG_COUNTS_VALUES && s->kind != PREAGG_KEEPS_GREATEST) ||
 		         !preagg_step_is_stored(&x->preagg->program.steps[s->step]);
+	}
 	return saves;
 }
 

@@ -11,6 +11,7 @@
 
 enum { ROWS = 5, WORDS = 4 };
 
+static const size_t places[WORDS] = { 0, SIZE_MAX, 2, 3 };
 static const uint16_t classes[ROWS * 2] = { 0, 2, 1, 0, 1, 2, 0, 1, 0, 0 };
 static const int64_t words[ROWS][WORDS] = { { 127, 0, -129, INT64_MIN },
 	                                    { -128, 0, 1, 2 },
@@ -28,7 +29,14 @@ static void write_example(struct buf *out)
 	                                                   .n_words = WORDS,
 	                                                   .first = 1,
 	                                                   .n_classes = { 2, 4 } },
-	                     classes, cells, out);
+	                     (struct preagg_summary_rows){ classes, cells, places }, out);
+}
+
+static int64_t value_at(const struct preagg_packed *column, uint32_t row)
+{
+	int64_t value = 0;
+	preagg_packed_gather(column, &row, 1, &value);
+	return value;
 }
 
 static void rows_are_sorted_and_words_narrowed(void **state)
@@ -41,12 +49,10 @@ static void rows_are_sorted_and_words_narrowed(void **state)
 	assert_non_null(s);
 	assert_memory_equal(s->head.widths, ((uint8_t[]){ 1, 0, 2, 8 }), WORDS);
 	assert_memory_equal(s->starts, ((uint32_t[]){ 0, 2, 3, 5, 5 }), 5 * sizeof(uint32_t));
-	for (size_t row = 0; row < ROWS; row++) {
-		assert_int_equal(s->classes[0][row], classes[2 * order[row]]);
+	for (uint32_t row = 0; row < ROWS; row++) {
+		assert_int_equal(value_at(s->classes[0], row), classes[2 * order[row]]);
 		for (size_t word = 0; word < WORDS; word++)
-			assert_int_equal(
-				preagg_summary_word(s->head.widths[word], s->words[word], row),
-				words[order[row]][word]);
+			assert_int_equal(value_at(s->words[word], row), words[order[row]][word]);
 	}
 }
 
