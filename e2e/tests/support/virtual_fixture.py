@@ -12,8 +12,7 @@ import pathlib
 import time
 from typing import Any, NamedTuple
 
-from engine_fixture import Engine
-from faults_fixture import call, children_of
+from faults_fixture import Faulty, call, children_of
 from virtual_store import Requests, VirtualStore
 from virtual_table import ACCOUNTS, COUNTRIES, ENTITIES, LAST_DAY, LINES, Report, VirtualTable
 
@@ -33,13 +32,14 @@ def cpu_seconds(pid: int) -> float:
     return time.clock_gettime(~pid << 3 | 2) + sum(map(cpu_seconds, children_of(pid, "roost")))
 
 
-class VirtualLake(Engine):
+class VirtualLake(Faulty):
     everywhere_rows = 1000000
 
     def __init__(self, cn: int = 1, cn_conf: str = "mem_limit = 2G", fe_conf: str = "") -> None:
         self.store, self.cn_conf = VirtualStore(), cn_conf
-        super().__init__(be=1, cn=cn, fe_conf=f"aws_s3_path = roost/data\naws_s3_endpoint = {self.store.url}\naws_s3_region = us-east-1\n"
-                                              f"aws_s3_access_key = test\naws_s3_secret_key = test\n{fe_conf}")
+        super().__init__(be=1, cn=cn, s3=False,
+                         fe_conf=f"aws_s3_path = roost/data\naws_s3_endpoint = {self.store.url}\naws_s3_region = us-east-1\n"
+                                 f"aws_s3_access_key = test\naws_s3_secret_key = test\n{fe_conf}")
 
     def start_worker(self, role: str, name: str) -> None:
         self.worker_conf = self.cn_conf if role == "cn" else ""

@@ -155,7 +155,8 @@ class VirtualTable:
         for at in range(0, len(days), manifest_files):
             self.add_manifest(days[at:at + manifest_files], number)
         files, now = self.files.total(), 1_767_225_600_000 + 60_000 * number
-        totals = {"data-files": files, "records": files * self.rows, "files-size": files * self.size, "delete-files": 0,
+        size = len(days) * self.size + sum(int(last["summary"]["total-files-size"]) for last in self.snapshots[-1:])
+        totals = {"data-files": files, "records": files * self.rows, "files-size": size, "delete-files": 0,
                   "position-deletes": 0, "equality-deletes": 0}
         self.snapshots.append({
             "snapshot-id": number, "sequence-number": number, "timestamp-ms": now, "schema-id": 0,

@@ -1,10 +1,14 @@
 """Counts of tasks, requests and cached copies for reports on large files."""
 import collections
+import contextlib
+import copy
 import itertools
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from virtual_fixture import MANY_CORES, VirtualLake
+from virtual_table import LAST_DAY
 
 
 @pytest.fixture(scope="module")
@@ -111,3 +115,75 @@ def test_files_have_owners_even_if_each_report_reads_few(four):
         four.sql(f"SELECT sum(amount) FROM {table.name} WHERE posting_date IN ({', '.join(days)})")
     copies = collections.Counter(path.name for path in set(four.folder.glob("cn*/datacache/*.column")) - before)
     assert copies and max(copies.values()) <= 2
+
+
+def test_small_appends_do_not_make_a_table_seem_large(four):
+    table = four.table("appended", 30, columns=4, rows=40000, file_mb=30, days=30)
+    small = copy.copy(table)
+    small.write_template(0)
+    small.append([LAST_DAY] * 60)
+    plan = four.sql(f"EXPLAIN SELECT sum(amount) FROM {table.name} WHERE posting_date < '{LAST_DAY}'")
+    assert max(int(row[3]) for row in plan if row[3].isdigit()) == 1
+
+
+def report(engine, table, number):
+    sql, rows = table.report("trial", number)
+    assert engine.sql(sql, init_command="SET query_queue_pending_timeout_second = 60, query_timeout = 60") == rows
+
+
+def warm_journal(engine):
+    """Returns a table with owners. CNs that join afterwards are new."""
+    engine.sql("SET GLOBAL enable_query_cache = false, GLOBAL roost_backend_lending = false")
+    table = engine.table("journal", 24, columns=4, file_mb=256, days=300)
+    for number in range(8):
+        report(engine, table, number)
+    return table
+
+
+@contextlib.contextmanager
+def stalled_downloads(engine, table_name):
+    reply, resumed = engine.store.reply, threading.Event()
+
+    def stalled_reply(method, key, *rest):
+        if key.endswith(".parquet") and table_name in key:
+            resumed.wait()
+        return reply(method, key, *rest)
+
+    engine.store.reply = stalled_reply
+    try:
+        yield
+    finally:
+        resumed.set()
+
+
+def test_the_previous_owner_serves_reports_while_a_new_cn_downloads():
+    with VirtualLake(cn_conf="mem_limit = 512M\nroost_slots = 2") as engine, ThreadPoolExecutor(2) as pool:
+        table = warm_journal(engine)
+        engine.start_worker("cn", "cn1")
+        engine.wait("the new CN", lambda: engine.alive("cn") == 2)
+        with stalled_downloads(engine, "journal"):
+            cold = [pool.submit(report, engine, table, number) for number in (8, 9)]
+            engine.wait("both run on the new CN", lambda: engine.metric("cn1", "roost_tasks_running ") == 2)
+            for number in range(10, 16):
+                report(engine, table, number)
+            assert not any(one.done() for one in cold)
+        for one in cold:
+            one.result()
+        assert engine.run(table.report("trial", 16)).tasks == 2 + 1
+
+
+def test_long_queries_do_not_keep_a_new_cn_idle():
+    with VirtualLake(cn_conf="mem_limit = 512M\nroost_slots = 6") as engine, ThreadPoolExecutor(8) as pool:
+        warm_journal(engine)
+        # Their reports are too large for a short-query slot.
+        slow, large = (engine.table(name, 60, columns=4, rows=200000, file_mb=256, days=300) for name in ("slow", "large"))
+        with stalled_downloads(engine, "slow"):
+            long = [pool.submit(report, engine, slow, number) for number in range(6)]
+            engine.wait("the previous owner is full", lambda: engine.metric("cn0", "roost_tasks_running ") == 6)
+            engine.start_worker("cn", "cn1")
+            long += [pool.submit(report, engine, slow, number) for number in (6, 7)]
+            engine.wait("the new CN is at its limit", lambda: engine.metric("cn1", "roost_tasks_running ") == 2)
+            report(engine, large, 0)
+            assert not any(one.done() for one in long)
+        for one in long:
+            one.result()

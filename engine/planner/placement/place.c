@@ -9,6 +9,7 @@
 #include "engine/common/formats/field.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/common/sqlerr.h"
+#include "engine/planner/placement/owners.h"
 #include "engine/planner/placement/shards.h"
 #include "engine/planner/query/kernels.h"
 #include "engine/common/exec/delete_lists.h"
@@ -254,8 +255,8 @@ static struct cluster_affinity *compute_nodes(const struct planner *p, size_t **
 	return cluster_affinity_new(ids, *ret_n);
 }
 
-/* Whether the table is too large for each CN to cache all of it. All CNs read a lake table without "whole_bytes", so a large scan
- * of it has owners in any case. */
+/* Returns true if the table is too large for each CN to cache all of it. All CNs read a lake table without "whole_bytes", so a large
+ * scan of it has owners in any case. */
 static bool has_owners(const struct planner *p, const struct plan_table *t)
 {
 	if (t->storage != META_BUCKET)
@@ -266,6 +267,14 @@ static bool has_owners(const struct planner *p, const struct plan_table *t)
 	if (whole < 0)
 		whole = data_get_int(t->lake, "spread_bytes", 0);
 	return whole >= OWNED_BYTES && whole >= plan_least_memory(p, META_CN);
+}
+
+bool plan_has_lone_owner(const struct planner *p)
+{
+	bool any = false;
+	for (size_t i = 0; i < p->q->n_scans; i++)
+		any |= has_owners(p, p->q->scans[i].table);
+	return any && plan_count(p, META_CN) == 1;
 }
 
 /* Objects go to the node whose cache they belong to, unless it has its share already: then to the next in line.

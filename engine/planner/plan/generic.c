@@ -6,6 +6,7 @@
 #include "engine/planner/bind/policy.h"
 #include "engine/planner/distribute/distribution.h"
 #include "engine/planner/star/preagg.h"
+#include "engine/planner/placement/owners.h"
 #include "engine/planner/placement/final_priv.h"
 #include "engine/planner/placement/shards.h"
 #include "engine/planner/plan/simplify.h"
@@ -320,6 +321,8 @@ struct coord_dag *plan_generic_dag(const struct plan_generic *g, struct plan_gen
 	int node = s3 ? plan_final_node(&p) : -1;
 	bool routed = node >= 0 && is_routed(&p, (size_t)node) && !plan_awaits_nodes(&p);
 	struct coord_dag *d = routed ? dag_of(g, &p, (size_t)node, logical) : NULL;
+	if (d)
+		d->has_owners |= plan_has_lone_owner(&p);
 	plan_close(&p);
 	return d;
 }

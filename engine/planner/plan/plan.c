@@ -1,3 +1,4 @@
+#include "engine/planner/placement/owners.h"
 #include "engine/planner/placement/plan.h"
 
 #include <errno.h>
@@ -186,6 +187,7 @@ int plan_make(struct plan_query *q, const struct plan_input *in, struct coord_da
 		plan_show_json(q,
 		               data_get(dag->stages[dag->n_stages - 1].ast, "statements.0.node"));
 	plan_cost_stages(dag);
+	dag->has_owners |= plan_has_lone_owner(&p);
 	plan_close(&p);
 	if (rc == 0)
 		rc = coord_dag_finish(dag, err);

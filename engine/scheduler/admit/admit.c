@@ -95,6 +95,7 @@ void admit_hold(struct admit_ticket *t, struct hold h)
 	h.node->short_used += t->way == BY_SHORT_SLOT;
 	h.node->used += h.held;
 	h.node->refs++;
+	admit_handover_count(&h, 1);
 	vec_push(&t->holds, h);
 }
 
@@ -145,6 +146,7 @@ void admit_set_nodes(struct admit *a, const struct admit_node *nodes, size_t n)
 	a->cores = cores > 1 ? cores : 1;
 	forget_gone_nodes(a);
 	admit_locality_update(a);
+	admit_handover_update(a);
 	admit_dispatch(a);
 	pthread_mutex_unlock(&a->lock);
 }
@@ -180,8 +182,7 @@ static bool has_borrowed(const struct admit_ticket *t)
 	return t->want[CN] && !compute_nodes_held(t);
 }
 
-/* From now on it holds a slot only while a task runs in it. */
-static void give_up_idle(struct admit_ticket *t)
+void admit_give_up_idle(struct admit_ticket *t)
 {
 	for (size_t i = 0; i < t->holds.n; i++) {
 		struct hold *h = &t->holds.v[i];
@@ -202,13 +203,16 @@ enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, i
 	bool mine = h && h->busy > 0;
 	if (!n || n->slots == 0)
 		return mine ? ADMIT_TASK_WAIT : ADMIT_TASK_GONE;
+	if (!h && admit_handover_defers_task(t, n))
+		return ADMIT_TASK_WAIT;
 	/* One more where it runs already only when nobody waits. */
 	if (mine ? a->pending.n == 0 && admit_is_free(n) && !has_borrowed(t) : n->used < n->slots) {
 		if (t->owed_by == n)
 			owe(t, NULL);
 		n->used++;
 		if (!h) {
-			admit_hold(t, (struct hold){ .node = n });
+			admit_hold(t,
+			           (struct hold){ .node = n, .trial = admit_handover_trial(t, n) });
 			h = &t->holds.v[t->holds.n - 1];
 		}
 		h->held++;
@@ -217,7 +221,7 @@ enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, i
 	}
 	if (!mine) {
 		owe(t, n);
-		give_up_idle(t);
+		admit_give_up_idle(t);
 		admit_dispatch(a);
 	}
 	return ADMIT_TASK_WAIT;
@@ -234,6 +238,8 @@ enum admit_task admit_task_begin(struct admit_ticket *t, int64_t node)
 	if (t->way == BY_SLOT)
 		rc = t->owner->follows ? admit_share_task(t->owner, t, node)
 		                       : admit_task_begin_here(t->owner, t, node);
+	if (rc == ADMIT_TASK_GO)
+		admit_handover_begin_task(t, node);
 	pthread_mutex_unlock(&t->owner->lock);
 	return rc;
 }
@@ -244,14 +250,19 @@ void admit_task_end(struct admit_ticket *t, int64_t node)
 		return;
 	pthread_mutex_lock(&t->owner->lock);
 	struct hold *h = t->way == BY_SLOT ? admit_hold_of(t, node) : NULL;
-	if (h)
+	bool freed = false;
+	if (h) {
 		h->busy--;
+		freed = admit_handover_end_task(t, h);
+	}
 	if (h && h->held > h->base) {
 		h->held--;
 		h->node->used--;
 		admit_share_news(t->owner, t);
-		admit_dispatch(t->owner);
+		freed = true;
 	}
+	if (freed)
+		admit_dispatch(t->owner);
 	pthread_mutex_unlock(&t->owner->lock);
 }
 
@@ -455,6 +466,7 @@ void admit_drop_holds(struct admit_ticket *t)
 		t->holds.v[i].node->reserved -= t->holds.v[i].bytes;
 		t->holds.v[i].node->short_used -= t->way == BY_SHORT_SLOT;
 		t->holds.v[i].node->refs--;
+		admit_handover_count(&t->holds.v[i], -1);
 	}
 	t->holds.n = 0;
 }
@@ -475,6 +487,7 @@ void admit_remove(struct admit *a, struct admit_ticket *t)
 		admit_fair_charge(a, t, t->limits.work_ms);
 	}
 	list_del(t->pending ? &a->pending : &a->running, t);
+	admit_handover_end(t);
 	admit_drop_holds(t);
 	owe(t, NULL);
 	admit_fair_leave(t);

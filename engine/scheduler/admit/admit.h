@@ -48,7 +48,8 @@ struct admit_limits { /* what a query costs, and the limits that hold for it; 0:
 	int64_t background; /* 1: such queries together leave half of the capacity to others */
 	int64_t waited_ms;  /* by its statement before this entry; counts towards its priority */
 	int64_t columns;    /* as coord_cost's */
-	int64_t owners; /* the number of CNs among which its files were divided; it then waits for those of its plan */
+	/* The number of CNs among which the query's files were divided. If it is set, the query waits for the CNs of its plan. */
+	int64_t owners;
 };
 
 struct admit_request {

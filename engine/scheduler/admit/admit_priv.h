@@ -24,6 +24,22 @@ enum beside_class {
 	BESIDE_CLASSES
 };
 
+struct handover { /* The handover state of a live CN. */
+	/* CNs that joined at about the same time share a generation. The first is 1. */
+	unsigned generation;
+	/* The number of queries with owners that the CN has served. Only the first few are counted. */
+	unsigned served;
+	/* True if the CN joined CNs of earlier generations, and some of those remain. */
+	bool is_new;
+	int64_t began_ms; /* The start of the CN's first query as a new CN. */
+	int64_t tried_ms; /* The start of the latest query in its window. */
+	int streak; /* The number of queries that the CN has kept up with since it last lagged. */
+};
+
+/* How a new CN does in a query with owners. Once its tasks have ended, OPEN becomes PASSED, and LAGGED becomes FAILED.
+ * FEs exchange these numbers. */
+enum trial { TRIAL_NONE, TRIAL_OPEN, TRIAL_PASSED, TRIAL_LAGGED, TRIAL_FAILED };
+
 struct slots { /* of a node; kept while a ticket holds some */
 	int64_t id;
 	enum kind kind;
@@ -39,12 +55,16 @@ struct slots { /* of a node; kept while a ticket holds some */
 	float lacks[ADMIT_COLUMN_BITS]; /* 0 to 1, relative to the warehouse's warmest CN */
 	int64_t first_read_ms;
 	bool is_settled; /* it is no longer new */
+
+	struct handover handover;
+	int unfinished; /* The number of holds whose trial is open or has lagged. */
 };
 
 struct hold {
 	struct slots *node;
 	int base, held, busy; /* base: kept between tasks */
 	int64_t bytes;
+	enum trial trial;
 };
 
 struct account { /* of a group, or of a user in it */
@@ -98,6 +118,8 @@ struct admit_ticket {
 	int64_t *be, *cn; /* want[BE] of them; n_cn */
 	size_t n_cn;
 	VEC(struct hold) holds;
+	/* The start of the tasks that now overlap on CNs, and the last end of a task on a CN that is not new (or 0). */
+	int64_t tasks_began_us, old_tasks_ended_us;
 	struct slots *owed_by; /* NULL: nobody */
 	struct guest *from;    /* share.c: the FE whose query it is; NULL: this one */
 	uint64_t number, turn; /* there; and how often what it holds has changed */
@@ -177,6 +199,28 @@ double admit_locality_penalty(const struct admit_ticket *t, const struct slots *
 bool admit_locality_is_warm(const struct admit_ticket *t, const struct slots *n);
 bool admit_locality_any_warm(const struct admit_ticket *t);
 
+/* handover.c. The caller of these functions holds the lock. */
+void admit_handover_update(struct admit *a); /* Call it after the nodes have changed. */
+void admit_handover_cancel(struct admit *a); /* Ends the handover of all CNs. */
+/* Returns true if the CN's handover is under way. */
+bool admit_handover_is_new(const struct slots *n);
+/* Returns true if a new CN has used up its window. */
+bool admit_handover_is_full(const struct slots *n);
+/* Returns true if a full window may take one more query. */
+bool admit_handover_takes_probe(const struct slots *n);
+/* Admits the probes that are due. No event marks their time, so the leader calls this each second. */
+void admit_handover_probe(struct admit *a);
+/* Returns true if a task must wait for the window of a CN that its query does not hold. */
+bool admit_handover_defers_task(const struct admit_ticket *t, const struct slots *n);
+/* Returns the initial trial state of a new hold. */
+enum trial admit_handover_trial(const struct admit_ticket *t, struct slots *n);
+/* Counts a hold that was added (`change` is 1) or dropped (-1). */
+void admit_handover_count(const struct hold *h, int change);
+void admit_handover_begin_task(struct admit_ticket *t, int64_t node);
+/* Returns whether the query has left the window of that CN. */
+bool admit_handover_end_task(struct admit_ticket *t, struct hold *h);
+void admit_handover_end(const struct admit_ticket *t);
+
 /* dispatch.c, with the lock */
 void admit_dispatch(struct admit *a);
 enum admit_wait admit_wait_of(const struct admit *a, const struct admit_ticket *t);
@@ -195,7 +239,7 @@ void admit_hold(struct admit_ticket *t, struct hold h);
 void admit_list_add(struct list *l, struct admit_ticket *t);
 struct slots *admit_node_of(struct admit *a, int64_t id, bool cn); /* made when it is not known */
 enum admit_task admit_task_begin_here(struct admit *a, struct admit_ticket *t, int64_t node);
-/* As the other side has it: {way?, holds:[[node, is it a CN, base, held, busy]…]}. */
+/* Adopts the holds that another FE reports: {way?, holds:[[node, is it a CN, base, held, busy, trial?]…]}. */
 void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *from);
 void admit_limits_decode(const json_t *j, struct admit_limits *ret);
 json_t *admit_holds_encode(const struct admit_ticket *t);
@@ -203,6 +247,8 @@ struct hold *admit_hold_of(const struct admit_ticket *t, int64_t node);
 int admit_slots_of(const struct admit *a, enum kind k, int64_t warehouse, bool used);
 void admit_runs(struct admit *a, struct admit_ticket *t); /* it waited, and runs from now on */
 void admit_drop_holds(struct admit_ticket *t);
+/* From now on it holds a slot only while a task runs in it. */
+void admit_give_up_idle(struct admit_ticket *t);
 void admit_remove(struct admit *a, struct admit_ticket *t); /* with all that it holds and is owed */
 struct admit_ticket *admit_ticket_new(struct admit *a, const struct admit_request *rq);
 void admit_ticket_free(struct admit_ticket *t);

@@ -1,4 +1,7 @@
 /* Admits queries within the limits of slots, memory and resource groups, in the order of fair.c. */
+#include <limits.h>
+#include <sys/param.h>
+
 #include "engine/scheduler/admit/admit_priv.h"
 
 enum { SLOTS_PER_SHORT_SLOT = 4, MILLION = 1000000 };
@@ -118,42 +121,99 @@ static bool bes_have(const struct admit *a, const struct admit_ticket *t, room_t
 	return t->want[BE] == 0 || a->backends > 0;
 }
 
-/* The CNs that own the query's files: those of its plan, or all once CNs have come or gone, since it is then planned again. */
+/* The CNs that own the query's files: those of its plan, or all once CNs have come or gone, since it is then planned again.
+ * If a new one among them can take no further query, they are all CNs that were there before it. */
 struct owners {
 	int n, with_room;
-	int idle; /* CNs of the warehouse that have room, and over half of their slots free */
+	/* The number of CNs that may serve the query, have room, and have over half of their slots free. */
+	int idle;
+	/* The number of new CNs that may serve the query and have room, but whose windows are full. */
+	int limited;
+	/* The first generation with a new CN that can take no further query, or UINT_MAX. */
+	unsigned behind;
 };
 
-static struct owners count_owners(const struct admit *a, const struct admit_ticket *t,
-                                  room_test room)
+enum probes { WITHOUT_PROBES, WITH_PROBES };
+
+static void add_owner(struct owners *o, const struct slots *n, bool has_room, bool is_full)
 {
-	struct owners planned = { 0 }, all = { 0 };
+	o->n++;
+	o->with_room += has_room;
+	if (has_room ? is_full : admit_handover_is_new(n))
+		o->behind = MIN(o->behind, n->handover.generation);
+}
+
+static bool may_serve(const struct admit_ticket *t, const struct slots *n, unsigned behind)
+{
+	return admit_is_cn_of(n, t->limits.warehouse) && n->handover.generation < behind;
+}
+
+static struct owners count_owners_before(const struct admit *a, const struct admit_ticket *t,
+                                         room_test room, enum probes probes, unsigned behind)
+{
+	struct owners planned = { .behind = behind }, all = planned;
 	for (size_t i = 0; i < a->nodes.n; i++) {
 		const struct slots *n = a->nodes.v[i];
-		if (!admit_is_cn_of(n, t->limits.warehouse))
+		if (!may_serve(t, n, behind))
 			continue;
 		const bool has_room = room(t, n);
+		const bool is_full = admit_handover_is_full(n) &&
+		                     !(probes == WITH_PROBES && admit_handover_takes_probe(n));
 		bool is_planned = false;
 		for (size_t k = 0; k < t->n_cn && !is_planned; k++)
 			is_planned = t->cn[k] == n->id;
-		all.n++;
-		all.with_room += has_room;
+		add_owner(&all, n, has_room, is_full);
+		if (is_planned)
+			add_owner(&planned, n, has_room, is_full);
 		all.idle += has_room && 2 * n->used < n->slots;
-		planned.n += is_planned;
-		planned.with_room += is_planned && has_room;
+		all.limited += has_room && is_full;
 	}
 	planned.idle = all.idle;
+	planned.limited = all.limited;
 	return all.n == t->limits.owners && planned.n == (int)t->n_cn ? planned : all;
 }
 
-/* Half of those that it wants are enough. A CN that stands in for an owner has to cache that one's files too, so there it must also be
- * idle: then the owner is held up by long queries, and not by a queue for all CNs. */
+/* A CN that replaces an owner must cache the owner's files too, so it must be idle: the owner is then held up by long queries, and not by
+ * a queue for all CNs. */
+static bool are_enough(const struct owners *o)
+{
+	return o->n > 0 && (o->with_room == o->n || 2 * o->idle >= o->n);
+}
+
+/* If long queries fill both a new CN and the previous owners, the idle ones among the new CNs stand in. */
+static struct owners choose_owners(const struct admit *a, const struct admit_ticket *t,
+                                   room_test room, enum probes probes)
+{
+	struct owners with_new = { 0 };
+	for (unsigned behind = UINT_MAX;;) {
+		const struct owners o = count_owners_before(a, t, room, probes, behind);
+		if (o.behind == behind)
+			return are_enough(&o) || !with_new.n ? o : with_new;
+		if (!o.limited && are_enough(&o)) {
+			with_new = o;
+			with_new.behind = behind;
+		}
+		behind = o.behind;
+	}
+}
+
+/* A probe is the last resort, since it runs at the speed of a new CN's downloads. */
+static struct owners count_owners(const struct admit *a, const struct admit_ticket *t,
+                                  room_test room)
+{
+	const struct owners o = choose_owners(a, t, room, WITHOUT_PROBES);
+	if (are_enough(&o) || o.behind == UINT_MAX)
+		return o;
+	return choose_owners(a, t, room, WITH_PROBES);
+}
+
+/* Half of the CNs that the query wants are enough, unless its files have owners. */
 static bool cns_have(const struct admit *a, const struct admit_ticket *t, room_test room)
 {
 	int alive = 0, have = 0;
 	if (t->limits.owners && t->want[CN]) {
 		const struct owners o = count_owners(a, t, room);
-		return o.n > 0 && (o.with_room == o.n || 2 * o.idle >= o.n);
+		return are_enough(&o);
 	}
 	for (size_t i = 0; t->want[CN] && i < a->nodes.n; i++) {
 		alive += admit_is_cn_of(a->nodes.v[i], t->limits.warehouse);
@@ -190,7 +250,10 @@ bool admit_exceeds_share(const struct admit *a, const struct admit_ticket *t)
 static void hold(struct admit_ticket *t, struct slots *n)
 {
 	int slot = t->way == BY_SLOT;
-	admit_hold(t, (struct hold){ .node = n, .base = slot, .held = slot });
+	admit_hold(t, (struct hold){ .node = n,
+	                             .base = slot,
+	                             .held = slot,
+	                             .trial = admit_handover_trial(t, n) });
 }
 
 static bool is_better(const struct admit_ticket *t, const struct slots *n,
@@ -203,19 +266,20 @@ static bool is_better(const struct admit_ticket *t, const struct slots *n,
 /* Up to what it wants: those of its plan, then the emptiest, then the warmest. */
 static void hold_cns(struct admit *a, struct admit_ticket *t, room_test room)
 {
-	const int want = t->limits.owners && t->want[CN] ? count_owners(a, t, room).n : t->want[CN];
-	for (size_t i = 0; i < t->n_cn && (int)t->holds.n < want; i++) {
+	struct owners want = { .n = t->want[CN], .behind = UINT_MAX };
+	if (t->limits.owners && t->want[CN])
+		want = count_owners(a, t, room);
+	for (size_t i = 0; i < t->n_cn && (int)t->holds.n < want.n; i++) {
 		struct slots *s = admit_find(a, t->cn[i]);
-		if (s && admit_is_cn_of(s, t->limits.warehouse) && room(t, s))
+		if (s && may_serve(t, s, want.behind) && room(t, s))
 			hold(t, s);
 	}
-	while ((int)t->holds.n < want) {
+	while ((int)t->holds.n < want.n) {
 		struct slots *best = NULL;
 		for (size_t i = 0; i < a->nodes.n; i++) {
 			struct slots *s = a->nodes.v[i];
-			if (admit_is_cn_of(s, t->limits.warehouse) &&
-			    (!best || is_better(t, s, best)) && room(t, s) &&
-			    !admit_hold_of(t, s->id))
+			if (may_serve(t, s, want.behind) && (!best || is_better(t, s, best)) &&
+			    room(t, s) && !admit_hold_of(t, s->id))
 				best = s;
 		}
 		if (!best)
@@ -296,11 +360,20 @@ static bool is_open(const struct admit_ticket *t, const struct slots *n)
 	return !n->blocked && has_share(t, n);
 }
 
+/* A background query that has used up its share of the new CNs must not block them while it waits for the previous owners. */
+static bool waits_for_share(const struct admit *a, const struct admit_ticket *t)
+{
+	if (!t->limits.background || !t->limits.owners || !t->want[CN])
+		return false;
+	const struct owners all = count_owners_before(a, t, is_open, WITHOUT_PROBES, UINT_MAX);
+	return !are_enough(&all) && !fits(a, t, has_slot_for_group);
+}
+
 /* One that needs a kind of node of which there is none keeps nothing from the others. */
 static bool may_have_slots(const struct admit *a, const struct admit_ticket *t)
 {
 	return !t->limits.unqueued && !t->limits.cores && !t->queue->full &&
-	       !admit_limit_reached(a, t) && fits(a, t, is_open);
+	       !admit_limit_reached(a, t) && fits(a, t, is_open) && !waits_for_share(a, t);
 }
 
 static bool may_run_beside(const struct admit *a, const struct admit_ticket *t)

@@ -19,9 +19,9 @@ json_t *admit_holds_encode(const struct admit_ticket *t)
 	json_t *list = json_array();
 	for (size_t i = 0; i < t->holds.n; i++) {
 		const struct hold *h = &t->holds.v[i];
-		json_array_append_new(list,
-		                      json_pack("[I, b, i, i, i]", (json_int_t)h->node->id,
-		                                h->node->kind == CN, h->base, h->held, h->busy));
+		json_array_append_new(list, json_pack("[I, b, i, i, i, i]", (json_int_t)h->node->id,
+		                                      h->node->kind == CN, h->base, h->held,
+		                                      h->busy, (int)h->trial));
 	}
 	return list;
 }
@@ -159,12 +159,15 @@ void admit_take_holds(struct admit *a, struct admit_ticket *t, const json_t *fro
 	t->way = way == BY_SHORT_SLOT || way == BESIDE ? (enum way)way : BY_SLOT;
 	for (size_t i = 0; i < json_array_size(list); i++) {
 		const json_t *j = json_array_get(list, i);
+		const json_int_t trial = json_integer_value(json_array_get(j, 5));
 		struct hold h = {
 			.node = admit_node_of(a, json_integer_value(json_array_get(j, 0)),
 			                      json_is_true(json_array_get(j, 1))),
 			.base = (int)json_integer_value(json_array_get(j, 2)),
 			.held = (int)json_integer_value(json_array_get(j, 3)),
 			.busy = (int)json_integer_value(json_array_get(j, 4)),
+			.trial =
+				trial > 0 && trial <= TRIAL_FAILED ? (enum trial)trial : TRIAL_NONE,
 		};
 		admit_hold(t, h);
 	}
@@ -232,6 +235,7 @@ static void *report_main(void *arg)
 		bool quiet = a->synced && a->news.n == 0 && a->left.n == 0;
 		if (!a->follows) {
 			admit_host_expire(a);
+			admit_handover_probe(a);
 			wait_for(a, &a->some, a->settle_us ? AGAIN_MS : ALIVE_MS);
 		} else if (quiet && now - a->told_ms < ALIVE_MS) {
 			wait_for(a, &a->some, ALIVE_MS - (now - a->told_ms));
@@ -315,6 +319,7 @@ void admit_share_role(struct admit *a, bool follows, uint64_t term, size_t other
 		/* One whose queries all run speaks only each ALIVE_MS, and its slots are not free. */
 		a->settle_us = follows || !others ? 0 : clock_mono_us() + 1000LL * ADMIT_GUEST_MS;
 		admit_host_clear(a);
+		admit_handover_cancel(a); /* A follower does not learn when one ends. */
 		while (a->news.n)
 			forget_news(a, a->news.v[a->news.n - 1]);
 		a->left.n = 0;

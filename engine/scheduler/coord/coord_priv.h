@@ -44,7 +44,7 @@ struct run_task {
 	bool recalled; /* the attempt that runs is broken off: a silent node has it, or its input */
 	bool ahead;    /* it only reads, for the task of that number */
 	bool plain;    /* a request with chunks was rejected */
-	json_t *report; /* This is its last entry of common/exec/progress.h, or NULL. */
+	json_t *report; /* The task's last progress report (common/exec/progress.h), or NULL. */
 	char *url, *body;
 	struct coord_chunked chunked;
 	struct http_call call; /* of the attempt that runs */
@@ -128,7 +128,7 @@ void coord_keep(struct run *r); /* keep.c */
 json_t *coord_profile(const struct run *r);
 /* progress.c */
 void coord_tell_progress(struct run *r); /* when it is time to */
-/* After a failure, this briefly waits for the last reports of the unfinished tasks. */
+/* Waits briefly for the last reports of the unfinished tasks after a failure. */
 void coord_collect_progress(struct run *r);
 bool coord_take_progress(struct run *r,
                          const struct http_done *done); /* false: it is another call */

@@ -28,8 +28,8 @@ struct coord_node { /* a worker that this query may use */
 	int64_t id;
 	enum meta_role role;
 	char rpc[META_NAME_MAX + 16];
-	int threads;    /* of its executors; 0: unknown */
-	int64_t memory; /* for queries; 0: unknown */
+	int threads;    /* The threads of the node's executors, or 0 if unknown. */
+	int64_t memory; /* The node's memory for queries, or 0 if unknown. */
 	bool spot;
 	bool delete_lists; /* it accepts them (common/exec/delete_lists.h) */
 };
@@ -143,7 +143,8 @@ struct coord_dag {
 	char *views;       /* what EXPLAIN adds of materialized views, or NULL */
 	int64_t oversized; /* rows of the side for which it was planned again; 0: it was not */
 	bool needs_cn;
-	bool has_owners; /* it reads a table of which each CN can cache only its own share */
+	/* True if the query reads a table of which each CN can cache only its own share. */
+	bool has_owners;
 	bool has_narrow_column, merged, may_fail_early; /* of struct plan_query */
 	bool may_stream; /* no value makes the query run again, so rows can be sent early */
 	bool guessed;    /* planned before the statistics of its tables were there */

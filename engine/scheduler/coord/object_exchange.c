@@ -51,7 +51,7 @@ static json_t *donors_of(const struct run *r, const struct run_task *t)
 	return donors;
 }
 
-/* The run time of the task's inputs that only their nodes have, and that may be lost with it. */
+/* Returns the run time of the task's inputs that are stored only on its node, and may be lost with that node. */
 static int64_t unstored_input_ms(const struct run *r, const struct run_task *t)
 {
 	const struct coord_stage *s = &r->d->stages[t->stage];

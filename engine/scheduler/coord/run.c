@@ -2,8 +2,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
-#include "engine/scheduler/admit/admit.h"
+#include "engine/scheduler/admit/handover.h"
 #include "engine/scheduler/coord/coord_priv.h"
 #include "engine/common/exchange/format.h"
 #include "engine/common/rpc.h"
@@ -463,7 +464,7 @@ static int check_time(struct run *r)
 /* Until the last stage is done. */
 static int run_stages(struct run *r)
 {
-	while (!stage_done(r, r->last_stage)) {
+	for (int64_t pause_ms = 2; !stage_done(r, r->last_stage);) {
 		look_at_nodes(r);
 		int rc = check_time(r);
 		if (rc == 0)
@@ -474,13 +475,14 @@ static int run_stages(struct run *r)
 			return rc;
 		struct http_done done;
 		coord_tell_progress(r);
-		rc = http_batch_next(r->batch, deadline_in(r->tick_ms), &done, r->err);
+		const int64_t tick_ms = admit_handover_poll(r->job->ticket, r->tick_ms);
+		rc = http_batch_next(r->batch, deadline_in(tick_ms), &done, r->err);
 		if (rc < 0)
 			return rc;
-		if (rc == HTTP_BATCH_IDLE && r->waits)
-			clock_sleep_ms(COORD_TICK_MS);
-		else if (rc == HTTP_BATCH_IDLE)
+		if (rc == HTTP_BATCH_IDLE && !r->waits)
 			return err_set(r->err, -EIO, "a query with nothing left to run");
+		if (rc == HTTP_BATCH_IDLE) /* A slot that it is owed stays idle meanwhile. */
+			clock_sleep_ms(pause_ms = MIN(2 * pause_ms, COORD_TICK_MS));
 		if (rc != 0 || coord_take_progress(r, &done))
 			continue;
 		struct run_task *t = done.tag == r->probe ? NULL : done.tag;

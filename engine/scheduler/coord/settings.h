@@ -20,8 +20,10 @@ struct coord_settings {
 	enum coord_goal goal;
 	double limit; /* of seconds or money */
 	struct coord_prices prices;
-	int64_t split_bytes; /* of stored data for one task; 0: splits follow the expected work */
-	int64_t known_ms;    /* the CPU time of the statement's earlier runs; 0: there were none */
+	/* The bytes of stored data for one task. With 0, splits follow the expected work. */
+	int64_t split_bytes;
+	/* The CPU time of the statement's earlier runs, or 0 if there were none. */
+	int64_t known_ms;
 };
 
 struct coord_usage {

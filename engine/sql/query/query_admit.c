@@ -220,7 +220,8 @@ static bool leaves_queue(void *arg)
 	return w->replan;
 }
 
-/* The CNs among which the plan has divided its files. 0: any CNs serve it as well, or its goal has chosen only some. */
+/* Returns the number of CNs among which the plan has divided its files. Returns 0 if any CNs serve the plan as well, or if its goal has chosen
+ * only some. */
 static int64_t count_owners(const struct sql_query *q)
 {
 	const struct coord_dag *d = q->attempt.dag;
@@ -232,11 +233,13 @@ static int64_t count_owners(const struct sql_query *q)
 	return n;
 }
 
-/* BI tools name the person in a comment. It leaves half of the text to the statement. */
+/* BI tools name the user in a comment. The comment takes at most half of the buffer, to leave space for the statement. */
 static void add_comment(const struct sql_session *s, struct buf *text)
 {
 	enum { UTF8_MASK = 0xc0, UTF8_CONTINUATION = 0x80 };
-	const char *comment = s ? s->comment : "";
+	if (!s)
+		return;
+	const char *comment = s->comment;
 	size_t len = strnlen(comment, text->max / 2);
 	while (len && ((unsigned char)comment[len] & UTF8_MASK) == UTF8_CONTINUATION)
 		len--;
