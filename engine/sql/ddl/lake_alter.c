@@ -7,6 +7,8 @@
 #include "engine/catalog/state/external_case.h"
 #include "engine/sql/ddl/policies.h"
 #include "engine/sql/session/authorize.h"
+#include "engine/sql/session/deny.h"
+#include "engine/sql/session/stop.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/write/protected.h"
 #include "lib/data/json.h"
@@ -117,9 +119,8 @@ static int check_no_gain(struct sql_session *s, const char *db, const char *from
 	me.roles = granted;
 	for (size_t i = 0; i < ARRAY_LEN(rights); i++)
 		if (meta_may(m, &me, META_ON_ANY, db, to, rights[i]) &&
-		    !meta_may(m, &me, META_ON_ANY, db, from, rights[i]) &&
-		    sql_may(s, META_ON_ANY, db, from, rights[i], err) < 0)
-			return err->code;
+		    !meta_may(m, &me, META_ON_ANY, db, from, rights[i]))
+			return sql_deny(s, META_ON_ANY, db, from, rights[i], err);
 	return 0;
 }
 
@@ -181,15 +182,10 @@ static int rename_table(struct sql_session *s, struct sql_external *x, const cha
 }
 
 /* == the statement =========================================================================================== */
-static bool is_killed(void *session)
-{
-	return ((struct sql_session *)session)->killed;
-}
-
 int sql_lake_alter(struct sql_session *s, const struct sql_statement *st, struct sql_external *x,
                    struct err *err)
 {
-	x->m.wait.should_stop = is_killed;
+	x->m.wait.should_stop = sql_session_should_stop;
 	x->m.wait.arg = s;
 	if (check_supported(st, err) < 0 || sql_external_open_current(x) < 0)
 		return err->code;

@@ -2,6 +2,7 @@
 #include "engine/sql/query/external/lake.h"
 #include "engine/sql/query/variables.h"
 #include "engine/sql/session/audit.h"
+#include "engine/sql/session/stop.h"
 #include "engine/sql/session/warnings.h"
 #include "engine/sql/write/protected.h"
 #include "lib/base/clock.h"
@@ -71,11 +72,6 @@ static int read_arguments(struct sql_session *s, const json_t *given, struct lak
 	return 0;
 }
 
-static bool is_killed(void *session)
-{
-	return ((struct sql_session *)session)->killed;
-}
-
 int sql_run_expire_snapshots(struct sql_session *s, const struct sql_statement *st,
                              struct sql_sink *sink, struct err *err)
 {
@@ -89,7 +85,7 @@ int sql_run_expire_snapshots(struct sql_session *s, const struct sql_statement *
 	    sql_external_visit(s->server, db, st->name, &x, err) < 0)
 		return err->code;
 	const struct lake_name name = sql_external_name(x);
-	x->m.wait.should_stop = is_killed;
+	x->m.wait.should_stop = sql_session_should_stop;
 	x->m.wait.arg = s;
 	lake_forget(s->server->lake, lake_id(&name));
 	int rc = lake_open(s->server->lake, &x->m, &name, &x->table);

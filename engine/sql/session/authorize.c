@@ -1,5 +1,6 @@
 #include "engine/sql/session/authorize.h"
 
+#include "engine/sql/session/deny.h"
 #include "engine/sql/session/session_priv.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/catalog/auth/authenticate.h"
@@ -61,8 +62,8 @@ static const char *words_for(struct sql_session *s, enum meta_on on, const char 
 	return meta_on_words(t && sql_sees_table(s, t) ? meta_on_of(t) : on);
 }
 
-static int refuse(struct sql_session *s, enum meta_on on, const char *db, const char *name,
-                  uint64_t any_of, struct err *err)
+int sql_deny(struct sql_session *s, enum meta_on on, const char *db, const char *name,
+             uint64_t any_of, struct err *err)
 {
 	struct meta *m = s->server->meta;
 	_cleanup_buf_ struct buf rights = BUF_INIT(512), active = BUF_INIT(512),
@@ -98,7 +99,7 @@ int sql_may(struct sql_session *s, enum meta_on on, const char *db, const char *
 	if (meta_is_hidden(name) && on == META_ON_ANY
 	            ? !sql_temporary_is_own(s, name)
 	            : !meta_may(s->server->meta, &me, on, db, name, any_of))
-		return refuse(s, on, db, name, any_of, err);
+		return sql_deny(s, on, db, name, any_of, err);
 	/* The privilege may have come with a promotion after the statement began. */
 	return s->impersonated_by_role ? meta_check_no_administrator(s->server->meta, s->user, err)
 	                               : 0;

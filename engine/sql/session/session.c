@@ -9,6 +9,7 @@
 #include "engine/sql/session/resume.h"
 #include "engine/sql/session/run.h"
 #include "engine/sql/session/scope_priv.h"
+#include "engine/sql/session/stop.h"
 #include "engine/parser/trino/trino.h"
 #include "engine/sql/session/temporary.h"
 #include "engine/parser/trino/quoting.h"
@@ -188,6 +189,11 @@ void sql_session_resume(struct sql_session *s)
 bool sql_session_killed(struct sql_session *s, bool connection)
 {
 	return connection ? s->killed_connection : s->killed;
+}
+
+bool sql_session_should_stop(void *session)
+{
+	return sql_session_killed(session, false);
 }
 
 const char *sql_session_db(const struct sql_session *s)

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "engine/sql/session/authorize.h"
+#include "engine/sql/session/stop.h"
 #include "engine/sql/session/warnings.h"
 #include "lib/base/thread.h"
 #include "lib/data/json.h"
@@ -46,9 +47,10 @@ void sql_lake_columns_release(struct meta_table *t)
 struct request {
 	char *db, *table;
 	json_t *answer;
-	json_t *views; /* Its keys are those of a database's tables that are views. */
-	char *query;   /* It is NULL unless the table is a view, and empty until that is opened. */
-	int rc;        /* This is the metastore's code, and `failure` the statement's error. */
+	json_t *views; /* The set of the database's table names that are views. */
+	/* The view's query, which is empty until the view is opened; NULL for a table. */
+	char *query;
+	int rc; /* The metastore's return code. `failure` is the statement's error. */
 	struct err *failure;
 };
 
@@ -80,11 +82,6 @@ static void add_request(struct round *r, const char *db, const char *table, bool
 		                                         .query = is_view ? xstrdup("") : NULL });
 }
 
-static bool is_killed(void *session)
-{
-	return ((struct sql_session *)session)->killed;
-}
-
 static int ask(struct sql_external *x, struct request *q)
 {
 	const struct lake_name name = sql_external_name(x);
@@ -109,12 +106,12 @@ static void run_request(void *arg, size_t i)
 	struct request *q = &r->requests.v[i];
 	struct err err = ERR_INIT;
 	_cleanup_(sql_external_freep) struct sql_external *x = NULL;
-	if (is_killed(r->session) || deadline_passed(r->by))
+	if (sql_session_should_stop(r->session) || deadline_passed(r->by))
 		return;
 	q->rc = sql_external_visit(r->session->server, q->db, q->table, &x, &err);
 	if (q->rc == 0) {
 		x->m.wait = (struct s3_wait){ .by = deadline_min(x->m.wait.by, r->by),
-			                      .should_stop = is_killed,
+			                      .should_stop = sql_session_should_stop,
 			                      .arg = r->session };
 		q->rc = ask(x, q);
 		(void)sql_external_result(x, q->rc);
@@ -158,7 +155,7 @@ static int run_round(struct round *r, struct err *err)
 {
 	thread_each(r->requests.n, is_jdbc(r->session, r->catalog) ? JDBC_THREADS : THREADS,
 	            run_request, r);
-	if (is_killed(r->session))
+	if (sql_session_should_stop(r->session))
 		return err_set(err, SQL_ERR(1317), "Query execution was interrupted");
 	if (deadline_passed(r->by))
 		return err_set(err, SQL_ERR(3024), "Query exceeded its time limit (query_timeout)");
