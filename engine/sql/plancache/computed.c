@@ -169,17 +169,23 @@ static json_t *constants_of(json_t *policy)
 	return constants;
 }
 
-struct sql_shape sql_shape_of(const json_t *policy)
+/* Moves the texts of the policy's constants into the shape. */
+static struct sql_shape take_shape(const json_t *policy, const json_t *constants)
 {
-	_cleanup_json_ json_t *blank = json_deep_copy(policy), *constants = constants_of(blank);
 	json_t *values = json_array();
 	DATA_EACH(e, constants) {
 		json_object_set_new(e, AST_CANDIDATE, sql_parameter_candidate(e_at, type_of(e)));
 		json_array_append(values, data_get(e, "literal.text"));
 		json_object_del(json_object_get(e, "literal"), "text");
 	}
-	autofree char *text = data_json_text(blank);
+	autofree char *text = data_json_text(policy);
 	return (struct sql_shape){ sql_answer_digest(str_of(text)), values };
+}
+
+struct sql_shape sql_shape_of(const json_t *policy)
+{
+	_cleanup_json_ json_t *blank = json_deep_copy(policy), *constants = constants_of(blank);
+	return take_shape(blank, constants);
 }
 
 /* The binder accepts a date as a parameter only on the right, so `since <= day` becomes `day >= since`. */
@@ -212,13 +218,15 @@ void sql_marker_add_policy(struct sql_marker *m, const char *attachment, json_t 
 		json_object_set_new(m->unmarked, attachment, json_true());
 		return;
 	}
-	const struct sql_shape shape = sql_shape_of(policy);
-	json_decref(shape.values);
+	const struct sql_shape shape = take_shape(policy, constants);
 	sql_dependencies_add(&m->shapes, (struct sql_dependency){ SQL_ON_SHAPE, .text = attachment,
 	                                                          .answer = shape.digest });
-	DATA_EACH(e, constants)
-		json_object_set_new(e, AST_CANDIDATE,
-		                    add_parameter(m, data_get(e, "literal.text"), type_of(e)));
+	DATA_EACH(e, constants) {
+		json_t *text = json_array_get(shape.values, e_at);
+		json_object_set(json_object_get(e, "literal"), "text", text);
+		json_object_set_new(e, AST_CANDIDATE, add_parameter(m, text, type_of(e)));
+	}
+	json_decref(shape.values);
 	_cleanup_json_ json_t *comparisons = comparisons_of(json_object_get(policy, "body"));
 	DATA_EACH(comparison, comparisons)
 		put_date_right(comparison);
