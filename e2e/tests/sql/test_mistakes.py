@@ -34,7 +34,6 @@ MISTAKES = [
     ("WITH a AS (SELECT due AS d, memo, total FROM bills) SELECT ^d, memo, sum(total) FROM a", 1064, None),
     ("SELECT ^d, count(*) FROM (SELECT due AS d FROM bills LIMIT 5) x", 1064, None),
     ("INSERT INTO vendors SELECT count(*), ^memo FROM bills", 1064, None),
-    ("SELECT * FROM bills GROUP BY memo", 1064, None),
     ("SELECT ^x.* FROM bills", 1051, None),
     ("SELECT 1 + ^(SELECT 1, 2) FROM bills", 1241, None),
     ("SELECT abs(^ROUDN(total)) FROM bills", 1064, "round"),
@@ -94,6 +93,24 @@ def check(engine, marked, code, suggestion, **options):
 @pytest.mark.parametrize(("marked", "code", "suggestion"), MISTAKES)
 def test_position_and_suggestion(engine, marked, code, suggestion):
     check(engine, marked, code, suggestion)
+
+
+@pytest.mark.parametrize("prefix", ["", "CREATE VIEW v AS ", "CREATE TABLE c AS ", "CREATE MATERIALIZED VIEW m REFRESH MANUAL AS "])
+@pytest.mark.parametrize(("marked", "column"), [
+    ("SELECT ^* FROM bills GROUP BY id", "total"),
+    ("SELECT b.id, ^v.* FROM bills b, vendors v GROUP BY b.id, v.id", "name"),
+    ("WITH a AS (SELECT due AS d, memo, total FROM bills LIMIT 5) SELECT ^d, memo, sum(total) FROM a", "d"),
+    ("SELECT d, ^m, upper(m) FROM (SELECT id, due AS d, memo AS m FROM bills) x GROUP BY d", "m"),
+    ("SELECT ^id, count(*) FROM bills FULL JOIN vendors USING (id)", "id")])
+def test_ungrouped_column_has_the_name_in_the_query(engine, prefix, marked, column):
+    assert failure(engine, prefix + marked.replace("^", ""))[1] == (
+        f"Getting analyzing error. Detail message: '{column}' must be an aggregate expression or appear in GROUP BY clause."
+        f" (line 1, column {len(prefix) + marked.index('^') + 1})")
+
+
+def test_error_of_a_generated_column_has_the_wording_of_a_query(engine):
+    message = failure(engine, "CREATE TABLE g (k INT, a ARRAY<INT>, v INT AS (CASE WHEN k > 1 THEN a ELSE k END))")[1]
+    assert "END): Getting analyzing error. Detail message: Cannot mix" in message
 
 
 @pytest.mark.parametrize("setting", ["sql_dialect = 'trino'", "sql_mode = 'STANDARD_SQL'"])

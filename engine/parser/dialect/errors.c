@@ -101,6 +101,11 @@ bool sql_error_is_ungrouped(const struct err *err, struct str *ret_name)
 	return between(err->msg, ANALYZING "'", UNGROUPED, ret_name);
 }
 
+void sql_error_name_ungrouped(struct err *err, const char *name)
+{
+	(void)snprintf(err->msg, sizeof(err->msg), ANALYZING "'%.200s" UNGROUPED, name);
+}
+
 void sql_words(struct err *err)
 {
 	_cleanup_buf_ struct buf clean = BUF_INIT(ERR_MSG_MAX), out = BUF_INIT(ERR_MSG_MAX);

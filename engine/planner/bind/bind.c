@@ -76,6 +76,7 @@ static int open_star(struct select *s, const json_t *star)
 		if (excluded || (*relation ? strcasecmp(alias, relation) != 0 : c->hidden))
 			continue;
 		json_t *item = json_deep_copy(*relation ? c->expr : bind_bare(c));
+		(void)json_object_set(item, AST_OFFSET, json_object_get(star, AST_OFFSET));
 		add_item(s, item, xstrdup(c->name), "");
 		if (ast_count_copy(item, &s->b->copied, s->b->err) < 0)
 			return s->b->err->code;

@@ -13,7 +13,6 @@
 struct grouping {
 	struct map *relations; /* of the SELECT's own FROM */
 	const json_t *keys;
-	json_t *ungrouped;
 	bool in_subquery, has_totals;
 	bool has_column, has_aggregate, has_window; /* set by survey() */
 };
@@ -80,8 +79,8 @@ bool bind_has_aggregate(json_t *e)
 	return g.has_aggregate;
 }
 
-/* Whether two expressions differ only in their names and their places in the text; with but_try, also in whether Trino's casts
- * are under TRY. */
+/* Returns true if two expressions differ only in their names and text positions. With but_try, they may also differ in whether Trino's
+ * casts are under TRY. */
 static bool is_alike(json_t *a, json_t *b, bool but_try)
 {
 	const char *key;
@@ -245,14 +244,34 @@ void bind_ungrouped(const struct bind_scope *scope, json_t *node)
 	replace_in_parts(node, any_value, &g);
 }
 
+struct ungrouped {
+	const struct grouping *grouping;
+	const struct bind_scope *scope;
+	json_t *columns;
+	/* The latest text offset seen. For a struct's field or a USING column, it is on a node above the column. */
+	json_t *offset;
+};
+
 static int note_ungrouped(void *arg, json_t *node, struct err *err)
 {
-	const struct grouping *g = arg;
+	struct ungrouped *u = arg;
 	(void)err;
-	if (is_grouped(g, node))
+	if (is_grouped(u->grouping, node))
 		return AST_SKIP;
-	if (is_own_column(g, node))
-		json_array_append_new(g->ungrouped, json_deep_copy(node));
+	if (json_object_get(node, AST_OFFSET))
+		u->offset = json_object_get(node, AST_OFFSET);
+	if (!is_own_column(u->grouping, node))
+		return 0;
+	const json_t *names = json_object_get(node, "column_names");
+	for (size_t i = 0; i < u->scope->columns.n; i++) {
+		const struct bind_column *c = &u->scope->columns.v[i];
+		if (!json_equal(names, json_object_get(c->expr, "column_names")))
+			continue;
+		json_array_append_new(u->columns,
+		                      json_pack("{s:s, s:O, s:O*}", "name", c->name, "bound_name",
+		                                json_array_get(names, 1), "offset", u->offset));
+		break;
+	}
 	return 0;
 }
 
@@ -261,9 +280,9 @@ void bind_list_ungrouped(const struct bind_scope *scope, json_t *node, json_t *c
 	_cleanup_(grouping_release) struct grouping g = grouping_of(scope, node);
 	if (!aggregates(&g, node))
 		return;
-	g.ungrouped = columns;
+	struct ungrouped u = { .grouping = &g, .scope = scope, .columns = columns };
 	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
-		(void)ast_walk(json_object_get(node, parts[i]), note_ungrouped, &g, NULL);
+		(void)ast_walk(json_object_get(node, parts[i]), note_ungrouped, &u, NULL);
 }
 
 void bind_having_as_where(const struct bind_scope *scope, json_t *node)

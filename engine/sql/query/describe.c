@@ -6,6 +6,7 @@
 #include "engine/common/level.h"
 #include "engine/parser/ast/ast.h"
 #include "engine/parser/ast/convert.h"
+#include "engine/parser/dialect/errors.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/grammar/create_table.h"
 #include "engine/parser/dialect/lex.h"
@@ -426,8 +427,10 @@ static int add_columns(struct sql_query *q, json_t *columns)
 	int rc = exec_deparse(q->cx->server->parser, tree, &sql, q->err);
 	if (rc == 0)
 		rc = exec_types(q->cx->server->parser, ddl, sql, &types, q->err);
-	if (rc < 0)
+	if (rc < 0) {
+		sql_words(q->err);
 		return q->err->code = SQL_ERR(1064);
+	}
 	for (size_t i = 0; rc == 0 && i < q->attempt.bound->n_names && i < json_array_size(types);
 	     i++) {
 		autofree char *type = type_of(json_array_get(types, i), q->attempt.bound->types[i]);
@@ -442,7 +445,7 @@ static int add_columns(struct sql_query *q, json_t *columns)
 	return rc;
 }
 
-/* They include the targets of resource links, so that a materialized view has their policies. */
+/* The names include the targets of resource links, so that a materialized view has their policies. */
 static json_t *names_of(const struct plan_query *q)
 {
 	json_t *names = json_array();

@@ -145,20 +145,24 @@ static const char *diagnose_query(struct sql_session *s, const struct sql_statem
 	return at;
 }
 
-/* A worker has rejected the column. It knows a derived table's columns by other names, so a single candidate needs no match. */
+/* DuckDB has rejected the column, but knows those of derived tables by other names. Without a match, the first candidate is reported. */
 static const char *diagnose_ungrouped(struct sql_session *s, const struct sql_statement *st,
-                                      struct str name, const struct err *err)
+                                      struct str name, struct err *err)
 {
 	_cleanup_json_ json_t *candidates = json_array();
 	json_decref(bind_again(s, st, err, candidates));
-	DATA_EACH(node, candidates) {
-		if (json_array_size(candidates) > 1 &&
-		    !str_caseeqs(name, data_text(node, "column_names.1")))
-			continue;
-		const int64_t offset = data_get_int(node, AST_OFFSET, -1);
-		return offset < 0 ? NULL : text_of(st).p + offset;
+	const json_t *column = json_array_get(candidates, 0);
+	DATA_EACH(candidate, candidates) {
+		if (str_caseeqs(name, data_text(candidate, "bound_name"))) {
+			column = candidate;
+			break;
+		}
 	}
-	return NULL;
+	const int64_t offset = data_get_int(column, "offset", -1);
+	if (offset < 0)
+		return NULL;
+	sql_error_name_ungrouped(err, data_text(column, "name"));
+	return text_of(st).p + offset;
 }
 
 /* == mistakes in the statement's own object ================================================================== */

@@ -3,6 +3,7 @@
 #include "engine/parser/dialect/lex.h"
 #include "engine/common/exec/exec.h"
 #include "engine/parser/ast/ast.h"
+#include "engine/parser/dialect/errors.h"
 #include "engine/parser/dialect/mode.h"
 #include "engine/parser/translate/allow.h"
 #include "engine/planner/bind/fold.h"
@@ -148,8 +149,10 @@ static int translate(struct sql_query *q, json_t *columns, json_t *expression)
 	if (exec_deparse(q->cx->server->parser, tree, &select, q->err) < 0)
 		return q->err->code = SQL_ERR(1064);
 	autofree char *whole = xasprintf("%s FROM t", select);
-	if (exec_types(q->cx->server->parser, ddl, whole, &types, q->err) < 0)
+	if (exec_types(q->cx->server->parser, ddl, whole, &types, q->err) < 0) {
+		sql_words(q->err);
 		return q->err->code = SQL_ERR(1064);
+	}
 	return json_object_update_new(
 		expression, json_pack("{s:s, s:O, s:s, s:I}", "sql", select + strlen("SELECT "),
 	                              "of", of, "type", data_text(types, "0.type"), "digest",
