@@ -22,6 +22,74 @@ static void advise(struct typed *t, const char *message)
 	t->q->n_advice += json_array_size(t->q->warnings) - before;
 }
 
+static const char *number_text(const json_t *e)
+{
+	const char *integer = plan_constant(e, "INTEGER");
+	return integer ? integer : plan_constant(e, "NUMERIC");
+}
+
+/* == differences of times ==================================================================================== */
+static bool has_elapsed(const struct types_type *types, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (types[i].origin.elapsed)
+			return true;
+	return false;
+}
+
+/* Replaces the constant e with a TIME if its text is 0, and returns whether it did. */
+static bool zero_becomes_time(json_t *e, const char *text, struct types_type *type)
+{
+	if (!str_eqs(str_of(text), "0"))
+		return false;
+	plan_become(e, ast_untyped_as("00:00:00", types_of(TYPES_TIME), type));
+	return true;
+}
+
+static int refuse_elapsed(struct typed *t)
+{
+	return err_set(t->err, SQL_ERR(1064),
+	               "With STANDARD_SQL, a difference of times is a TIME, not a number or an "
+	               "INTERVAL; write a value beside it as '00:30:00', or compute with "
+	               "time_to_sec(later - earlier)");
+}
+
+static bool suits_elapsed(const json_t *e, struct types_type type)
+{
+	const char *text = plan_constant(e, "STRING");
+	if (text)
+		return types_duration_of(str_of(text), &(int64_t){ 0 });
+	/* Tables store a TIME as a string. */
+	return type.kind == TYPES_TIME || type.kind == TYPES_NULL || type.kind == TYPES_VARCHAR ||
+	       data_is(e, "function_name", "error");
+}
+
+int bind_standard_elapsed(struct typed *t, enum types_use use, json_t *const *items,
+                          struct types_type *types, size_t n)
+{
+	if (!has_elapsed(types, n))
+		return 0;
+	for (size_t i = 0; i < n; i++) {
+		const char *text = plan_constant(items[i], "STRING");
+		if (!text && use != TYPES_ONE_COLUMN)
+			text = number_text(items[i]);
+		if (!zero_becomes_time(items[i], text, &types[i]) &&
+		    !suits_elapsed(items[i], types[i]))
+			return refuse_elapsed(t);
+	}
+	return 0;
+}
+
+/* Whether the call would read 01:02:03 as the number 10203, or as a time of the current day. */
+static bool misreads_elapsed(const struct typed_call *c, const char *name)
+{
+	static const char *const fields[] = { "hour", "minute", "second", "microsecond" };
+	for (size_t i = 0; strcmp(name, "date_part") == 0 && i < ARRAY_LEN(fields); i++)
+		if (str_caseeqs(str_of(plan_constant(c->args[0], "STRING")), fields[i]))
+			return false;
+	return bind_is_one_of(name, "+ - * / // % abs sum avg date_part date_trunc roost_format");
+}
+
 /* == quoted literals ========================================================================================= */
 static const char *untyped_text(const json_t *e, struct types_type type)
 {
@@ -44,8 +112,10 @@ void bind_standard_literal(json_t *e, struct types_type *type, struct types_type
 	const char *text = untyped_text(e, *type);
 	if (other.kind == TYPES_DATE && other.origin.timestamp && has_time_of_day(text))
 		other = types_of(TYPES_DATETIME);
-	if (other.origin.elapsed && !ast_is(e, "SLOT") && str_eqs(str_of(text), "0"))
-		text = "00:00:00";
+	if (other.origin.elapsed && !ast_is(e, "SLOT") && zero_becomes_time(e, text, type)) {
+		type->origin.elapsed = true;
+		return;
+	}
 	_cleanup_json_ json_t *constant = text ? ast_untyped_as(text, other, &taken) : NULL;
 	if (!constant)
 		return;
@@ -115,6 +185,15 @@ static void type_literals(struct typed *t, enum types_use use, json_t *const *it
 	}
 }
 
+int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
+                           struct types_type *types, size_t n)
+{
+	const int rc = bind_standard_elapsed(t, use, items, types, n);
+	if (rc == 0)
+		type_literals(t, use, items, types, n);
+	return rc;
+}
+
 /* A quotient that a DECIMAL would round stays a DOUBLE, which has more places. */
 static bool would_round(const struct typed_call *c, size_t i)
 {
@@ -147,12 +226,15 @@ static void type_operand(const struct typed_call *c, const char *op, size_t i)
 
 /* lag() and lead() cast their default to the type of their first argument. A DATE stays unless a literal would lose its time,
  * because a default such as day + INTERVAL 1 DAY has none. */
-static void type_default(const struct typed_call *c)
+static int type_default(const struct typed_call *c)
 {
 	bind_standard_literal(c->args[2], &c->types[2], c->types[0]);
+	if (has_elapsed(c->types, c->n) &&
+	    !(suits_elapsed(c->args[0], c->types[0]) && suits_elapsed(c->args[2], c->types[2])))
+		return refuse_elapsed(c->t);
 	if (!json_object_get(c->e, "standard") || c->types[0].kind != TYPES_DATE ||
 	    c->types[2].kind != TYPES_DATETIME)
-		return;
+		return 0;
 	if (ast_is(c->args[2], "CAST") &&
 	    has_time_of_day(plan_constant(json_object_get(c->args[2], "child"), "STRING"))) {
 		plan_cast(c->args[0], "TIMESTAMP");
@@ -161,33 +243,51 @@ static void type_default(const struct typed_call *c)
 		advise(c->t, "lag and lead of a DATE drop any time of day from their default; to "
 		             "keep it, cast the first argument to TIMESTAMP");
 	}
+	return 0;
 }
 
-static void type_arguments(const struct typed_call *c, const char *name)
+static int type_if(const struct typed_call *c)
 {
+	if (c->types[0].origin.elapsed) {
+		plan_cast(c->args[0], "BOOLEAN");
+		c->types[0] = types_of(TYPES_BOOLEAN);
+	}
+	return bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
+}
+
+/* nullif() compares its arguments, and returns the first. */
+static int type_nullif(const struct typed_call *c)
+{
+	const int rc = bind_standard_elapsed(c->t, TYPES_EQUAL, c->args, c->types, c->n);
+	if (rc == 0)
+		type_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
+	return rc;
+}
+
+static int type_arguments(const struct typed_call *c, const char *name)
+{
+	if (has_elapsed(c->types, c->n) && misreads_elapsed(c, name))
+		return refuse_elapsed(c->t);
+	if (bind_is_one_of(name, "greatest least list_pack list_value"))
+		return bind_standard_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
+	if (strcmp(name, "nullif") == 0)
+		return type_nullif(c);
+	if (c->n == 3 && strcmp(name, "if") == 0)
+		return type_if(c);
+	if (c->n == 3 && bind_is_one_of(name, "lag lead"))
+		return type_default(c);
 	if (c->n == 2 && bind_is_one_of(name, "+ - * / % & | << >> xor")) {
 		for (size_t i = 0; i < c->n; i++)
 			type_operand(c, name, i);
-	} else if (bind_is_one_of(name, "nullif greatest least list_pack list_value")) {
-		type_literals(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
 	} else if (c->n == 1 && strcmp(name, "roost_clock") == 0) { /* a cast to TIME */
 		const char *text = untyped_text(c->args[0], c->types[0]);
 		if (text && ast_untyped_lacks_seconds(text))
 			bind_standard_literal(c->args[0], &c->types[0], types_of(TYPES_TIME));
-	} else if (c->n == 3 && strcmp(name, "if") == 0) {
-		type_literals(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
-	} else if (c->n == 3 && bind_is_one_of(name, "lag lead")) {
-		type_default(c);
 	}
+	return 0;
 }
 
 /* == operators =============================================================================================== */
-static const char *number_text(const json_t *e)
-{
-	const char *integer = plan_constant(e, "INTEGER");
-	return integer ? integer : plan_constant(e, "NUMERIC");
-}
-
 bool bind_standard_is_rounded(const struct typed_call *c, struct types_type result)
 {
 	struct types_big a, b;
@@ -286,88 +386,6 @@ static bool subtracts_times(const struct typed_call *c, const char *name)
 	       (c->types[0].origin.elapsed || !c->types[1].origin.elapsed);
 }
 
-static int refuse_elapsed(struct typed *t)
-{
-	return err_set(t->err, SQL_ERR(1064),
-	               "With STANDARD_SQL, a difference of times is a TIME, not a number or an "
-	               "INTERVAL; write a value beside it as '00:30:00', or compute with "
-	               "time_to_sec(later - earlier)");
-}
-
-static bool suits_elapsed(const json_t *e, struct types_type type)
-{
-	const char *text = plan_constant(e, "STRING");
-	if (text)
-		return types_duration_of(str_of(text), &(int64_t){ 0 });
-	/* Tables store a TIME as a string. */
-	return type.kind == TYPES_TIME || type.kind == TYPES_NULL || type.kind == TYPES_VARCHAR ||
-	       data_is(e, "function_name", "error");
-}
-
-int bind_standard_elapsed(struct typed *t, enum types_use use, json_t *const *items,
-                          struct types_type *types, size_t n)
-{
-	bool any = false;
-	for (size_t i = 0; !any && i < n; i++)
-		any = types[i].origin.elapsed;
-	for (size_t i = 0; any && i < n; i++) {
-		if (str_eqs(str_of(plan_constant(items[i], "STRING")), "0") ||
-		    (use != TYPES_ONE_COLUMN && str_eqs(str_of(number_text(items[i])), "0")))
-			plan_become(items[i],
-			            ast_untyped_as("00:00:00", types_of(TYPES_TIME), &types[i]));
-		else if (!suits_elapsed(items[i], types[i]))
-			return refuse_elapsed(t);
-	}
-	return 0;
-}
-
-int bind_standard_literals(struct typed *t, enum types_use use, json_t *const *items,
-                           struct types_type *types, size_t n)
-{
-	const int rc = bind_standard_elapsed(t, use, items, types, n);
-	if (rc == 0)
-		type_literals(t, use, items, types, n);
-	return rc;
-}
-
-/* Whether the call would read 01:02:03 as the number 10203, or as a time of the current day. */
-static bool misreads_elapsed(const struct typed_call *c, const char *name)
-{
-	static const char *const fields[] = { "hour", "minute", "second", "microsecond" };
-	for (size_t i = 0; strcmp(name, "date_part") == 0 && i < ARRAY_LEN(fields); i++)
-		if (str_caseeqs(str_of(plan_constant(c->args[0], "STRING")), fields[i]))
-			return false;
-	return bind_is_one_of(name, "+ - * / // % abs sum avg date_part date_trunc roost_format");
-}
-
-static int bind_elapsed(const struct typed_call *c, const char *name)
-{
-	bool any = false;
-	for (size_t i = 0; i < c->n; i++)
-		any |= c->types[i].origin.elapsed;
-	if (!any)
-		return 0;
-	if (c->n == 3 && strcmp(name, "if") == 0) {
-		if (c->types[0].origin.elapsed) {
-			plan_cast(c->args[0], "BOOLEAN");
-			c->types[0] = types_of(TYPES_BOOLEAN);
-		}
-		return bind_standard_elapsed(c->t, TYPES_ONE_COLUMN, c->args + 1, c->types + 1, 2);
-	}
-	if (c->n == 3 && bind_is_one_of(name, "lag lead")) {
-		bind_standard_literal(c->args[2], &c->types[2], c->types[0]);
-		return suits_elapsed(c->args[0], c->types[0]) &&
-		                       suits_elapsed(c->args[2], c->types[2])
-		               ? 0
-		               : refuse_elapsed(c->t);
-	}
-	if (strcmp(name, "nullif") == 0)
-		return bind_standard_elapsed(c->t, TYPES_EQUAL, c->args, c->types, c->n);
-	if (bind_is_one_of(name, "greatest least list_pack list_value"))
-		return bind_standard_elapsed(c->t, TYPES_ONE_COLUMN, c->args, c->types, c->n);
-	return misreads_elapsed(c, name) ? refuse_elapsed(c->t) : 0;
-}
-
 int bind_standard_call(const struct typed_call *c, const char *name, struct types_type *ret)
 {
 	if (subtracts_times(c, name)) { /* both are microseconds */
@@ -375,9 +393,8 @@ int bind_standard_call(const struct typed_call *c, const char *name, struct type
 		*ret = (struct types_type){ .kind = TYPES_TIME, .origin.elapsed = true };
 		return 1;
 	}
-	if (bind_elapsed(c, name) < 0)
+	if (type_arguments(c, name) < 0)
 		return c->t->err->code;
-	type_arguments(c, name);
 	if (c->t->call && json_object_get(c->t->call->e, "standard") &&
 	    bind_is_one_of(name, "pow power") &&
 	    (c->types[0].origin.rounded || c->types[1].origin.rounded))
