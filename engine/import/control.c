@@ -81,13 +81,14 @@ static void report_headings(struct import *im, const struct import_input *in)
 static void report_restated(struct import *im, const struct import_input *in)
 {
 	const bool fits = in->doubts.len < ERR_MSG_MAX / 4;
+	const char *force = in->skipped ? "--totals force to omit only the other totals, or " : "";
 	if (!fits)
 		import_say(im->job, "%s: --omit %s\n", in->name, buf_cstr(&in->doubts));
 	import_problem(
 		im, NULL,
 		"%s: some rows seem to restate others, as a total, part, average, ratio or "
-		"balance; check them and specify --omit %s, or --totals keep to load every row",
-		in->name, fits ? buf_cstr(&in->doubts) : "as above");
+		"balance; check them and specify --omit %s, or %s--totals keep to load every row",
+		in->name, fits ? buf_cstr(&in->doubts) : "as above", force);
 }
 
 void import_report_totals(struct import *im, const struct import_input *in)

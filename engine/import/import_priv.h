@@ -128,6 +128,7 @@ void import_input_release(struct import_input *in); /* frees memory until the ne
 struct import_layout {
 	struct csv_dialect csv;
 	size_t skip, header, width; /* records before the header, in the header; fields */
+	char other_separator; /* It fits as well as the detected tab, and leaves tabs only after closing quotes; or 0. */
 };
 int import_detect_layout(struct str head, bool complete, const struct import_options *o,
                          struct import_layout *ret, struct err *err);

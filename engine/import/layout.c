@@ -14,6 +14,7 @@ struct record {
 struct survey { /* of the records that are not blank */
 	struct record records[RECORDS];
 	size_t n, width, matching;
+	bool has_tabs; /* within a field */
 };
 
 /* 2026, 202601, 2026012 (SAP's fiscal period) or 20260131 */
@@ -69,8 +70,11 @@ static void survey(struct str head, bool complete, const struct import_layout *l
 			r.fields = 1;
 			fields[0] = line;
 		}
-		for (size_t i = 0; i < MIN(r.fields, IMPORT_COLUMNS_MAX); i++)
-			classify(fields[i].p ? fields[i] : STR_LIT("null"), i, &r);
+		for (size_t i = 0; i < MIN(r.fields, IMPORT_COLUMNS_MAX); i++) {
+			const struct str field = fields[i].p ? fields[i] : STR_LIT("null");
+			s->has_tabs |= memchr(field.p, '\t', field.len) != NULL;
+			classify(field, i, &r);
+		}
 		if (r.extent && index >= l->skip)
 			s->records[s->n++] = r;
 	}
@@ -105,6 +109,9 @@ static char best_separator(struct str head, bool complete, struct import_layout 
 		if (s->matching && score > most) {
 			best = *c;
 			most = score;
+			l->other_separator = 0;
+		} else if (best == '\t' && score == most && !s->has_tabs) {
+			l->other_separator = *c;
 		}
 	}
 	return best;
@@ -201,14 +208,14 @@ static int detect_header(const struct survey *s, size_t first, struct import_lay
 	       top[-1].fields == top->fields &&
 	       (top->repeats || (top == last && filled(top) <= filled(top - 1))))
 		top--;
+	const bool named = !r->typed || labels_columns(s, first) || names_periods(s, first);
 	if (last > r)
 		return err_set(err, -EINVAL,
 		               "the header seems to end in row %zu; specify --skip %zu --header "
-		               "%td, or --header 1 if that row is data",
-		               last->index + 1, top->index, last - top + 1);
+		               "%td, or --header %d if that row is data",
+		               last->index + 1, top->index, last - top + 1, named || first);
 	for (size_t i = first; r->typed && i; i--) /* headings follow the first blank row */
 		top = s->records[i].index > s->records[i - 1].index + 1 ? &s->records[i] : top;
-	const bool named = !r->typed || labels_columns(s, first) || names_periods(s, first);
 	if (first && (r->typed || !follows_title(s, first)))
 		return err_set(
 			err, -EINVAL,

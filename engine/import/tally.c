@@ -120,7 +120,7 @@ int import_rows_convert(struct import_rows *r, struct buf *body, struct err *err
 		return rc ? rc : write_row(r, body, err);
 	in->checked = true;
 	import_model_end(r->report);
-	import_warnings_write(r->warnings);
+	import_warnings_write(r->warnings, &r->layout);
 	if (in->totals.n > IMPORT_TOTALS_MAX || in->headings.n > IMPORT_HEADINGS_MAX)
 		return err_set(err, -E2BIG,
 		               "%s has more than %d totals rows or headings; --totals keep loads "

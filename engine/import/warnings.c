@@ -60,11 +60,7 @@ static void observe_date(struct import_warnings *w, const struct report_row *row
 {
 	if (!w->date || !report_is_null(fields[w->date - w->report->columns]))
 		return;
-	if (row->label.opening || row->label.balance)
-		return;
-	if (row->line == w->report->first_line)
-		w->date = NULL; /* The date is optional, like that of a payment. */
-	else
+	if (!row->label.opening && !row->label.balance)
 		remember(&w->undated, row->line);
 }
 
@@ -235,8 +231,19 @@ static void explain_mismatch(const struct import_warnings *w)
 	in->mismatch = xasprintf("%s (a possible subtotal counts as data: %s)", mismatch, list);
 }
 
-void import_warnings_write(const struct import_warnings *w)
+static void warn_of_separator(struct import_input *in, char other)
 {
+	if (other)
+		(void)buf_addf(
+			&in->warnings,
+			"Warning: %s: tabs count as separators, but occur only after closing "
+			"quotes; if they are padding, specify --separator '%c'\n",
+			in->name, other);
+}
+
+void import_warnings_write(const struct import_warnings *w, const struct import_layout *layout)
+{
+	warn_of_separator(w->report->in, layout->other_separator);
 	warn_of_labelled_totals(w);
 	warn_of_missing_values(w);
 	explain_mismatch(w);

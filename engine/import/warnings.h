@@ -11,6 +11,6 @@ void import_warnings_free(struct import_warnings *w);
 /* Follows each import_model_add(), with the same fields. */
 void import_warnings_observe(struct import_warnings *w, const struct str *fields);
 /* Follows import_model_end(), and extends the warnings and the mismatch of the report's file. */
-void import_warnings_write(const struct import_warnings *w);
+void import_warnings_write(const struct import_warnings *w, const struct import_layout *layout);
 
 #endif

@@ -5,7 +5,7 @@ from decimal import Decimal
 import pytest
 from cli_fixture import roost
 from engine_fixture import BUILD, Engine
-from ledger_judge import dry_run
+from ledger_judge import dry_run, skipped_lines
 
 STATEMENT = "item,net|Sales,910.50|of which abroad,300.10|Costs,-600.20|Result,310.30"
 
@@ -147,3 +147,18 @@ def test_force_omits_the_rows_that_the_stop_lists():
                "|West,88.71|  e,8.41|  f,80.30|Subtotal East,700.00|  g,13.15|  h,410.20|Total,17.00")
     listed = preview(content)[1].partition("force to omit ")[2].partition(", or --omit")[0]
     assert listed and listed in preview(content, "--totals", "force")[1]
+
+
+@pytest.mark.parametrize(("content", "options", "advice", "layout", "skipped"), [
+    ("k,net|a,110.15|b,220.30|Total,330.45|Average,165.23", "--totals skip", "--totals force", "with header", [4]),
+    ("k,net|a,10.15|b,40.20|Mean,25.18", "", "--totals keep", "with header", []),
+    ("unit,net|Town,911.35|  a,800.10|  b,111.25|Port,655.35|  c,45.15|  d,610.20", "", "--totals keep", "with header", []),
+    ("x,2026-01-31,y,|Account,Name,Code,Net|a,a,b,1.50|b,b,c,2.75|c,c,d,9.10", "", "--header 0", "`column_4` STRING", []),
+    ("key,value|" * 22 + "a,b,net" + "|x,y,1.15" * 40, "", "--skip 22 --header 1", "22 title rows", []),
+    ("period;net|10.2026;12.500|11.2026;13.250", "", "--decimal point", "`net` DECIMAL(18, 3)", [])],
+    ids=["average after a total", "mean", "outline", "no header", "titles", "period"])
+def test_a_stop_names_the_option_for_the_result_of_0_3(content, options, advice, layout, skipped):
+    status, output = preview(content, *options.split())
+    assert status and advice in output
+    status, output = preview(content, *advice.split())
+    assert (status, skipped_lines(output)) == (0, skipped) and layout in output

@@ -103,11 +103,31 @@ static void keep_long_numbers(json_t *supplied, const struct duck_target *t)
 	}
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): parquet_fields() limits the depth */
+static int list_depth(const json_t *stored)
+{
+	int deepest = 0;
+	DATA_EACH(kid, field_kids(stored)) {
+		const int depth = list_depth(kid) + !data_is(stored, "kind", "struct");
+		deepest = depth > deepest ? depth : deepest;
+	}
+	return deepest;
+}
+
+/* Returns true if the load must fail when a wide decimal is not supplied. A value nested too deeply for that is rounded if it becomes a
+ * string. */
+static bool needs_all_digits(const json_t *stored, const struct duck_target *target)
+{
+	if (!(target && target->children) && list_depth(stored) > FIELD_DEPTH_MAX)
+		return false;
+	return !target || has_long_numbers(target, false);
+}
+
 static char *nested_value(const json_t *stored, const struct duck_target *target,
                           const char *column, struct duck_fallback_row row)
 {
 	_cleanup_json_ json_t *supplied = json_deep_copy(stored);
-	if (!duck_fallback_supply(supplied, row) && (!target || has_long_numbers(target, false)))
+	if (!duck_fallback_supply(supplied, row) && needs_all_digits(stored, target))
 		return xasprintf("if(%1$s IS NULL, %1$s, " DUCK_LAKE_NESTED_WIDE ")", column);
 	if (target)
 		keep_long_numbers(supplied, target);
