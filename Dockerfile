@@ -49,7 +49,9 @@ COPY NOTICE NOTICE.duckdb LICENSE /usr/share/doc/roost/
 COPY engine/image/fe.conf /opt/starrocks/fe/conf/
 COPY engine/image/be.conf /opt/starrocks/be/conf/
 COPY engine/image/cn.conf /opt/starrocks/cn/conf/
+# COPY keeps the modes of the clone, which a strict umask makes private.
 RUN cd /opt/starrocks && \
+    chmod -R go+rX scripts /usr/share/doc/roost && \
     ln -s scripts/fe_entrypoint.sh fe_entrypoint.sh && \
     for p in be cn; do ln -s scripts/worker_entrypoint.sh ${p}_entrypoint.sh; done && \
     for p in fe be cn; do \
@@ -67,7 +69,8 @@ FROM engine AS standalone
 COPY --from=programs /out/roost /opt/starrocks/lib/
 COPY engine/image/standalone.sh engine/image/standalone.conf /opt/starrocks/scripts/
 USER 0:0
-RUN ln -s /opt/starrocks/lib/roost /usr/bin/roost && install -d -o 1000 -g 1000 /data
+RUN chmod go+rX /opt/starrocks/scripts/standalone.* && \
+    ln -s /opt/starrocks/lib/roost /usr/bin/roost && install -d -o 1000 -g 1000 /data
 USER 1000:1000
 VOLUME /data
 EXPOSE 8030 9030

@@ -32,10 +32,15 @@ endif
 
 # The same source compiled in another folder or variant before is taken from there.
 CCACHE := $(shell command -v ccache 2>/dev/null)
-export CCACHE_MAXSIZE ?= 10G
+# The variable overrides the user's configuration, and a lower limit would evict the user's objects.
+ifneq ($(shell ccache --show-config 2>/dev/null | grep '^(default) max_size'),)
+export CCACHE_MAXSIZE := 10G
+endif
 # An image build shares these objects, although it has no locale and resets the compiler's timestamp.
 export CCACHE_COMPILERCHECK ?= content
 export CCACHE_SLOPPINESS ?= locale
+# Depend mode saves a preprocessor pass. It checks only the listed headers, so -MD must list the system's too.
+export CCACHE_DEPEND := 1
 
 VARIANT := $(notdir $(CC))$(if $(SAN),-$(subst $(comma),-,$(SAN)))
 OBJ ?= build/obj
@@ -66,7 +71,7 @@ else
 HARDEN := -O1 -g1 -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all
 endif
 CFLAGS_ALL = -std=gnu17 -g $(WARN) $(HARDEN) $(TARGET_FLAGS) -fPIE -ffile-prefix-map=$(call quoted,$(CURDIR))=. \
-	-D_GNU_SOURCE -I. -include lib/base/banned.h -MMD -MP $(CFLAGS)
+	-D_GNU_SOURCE -I. -include lib/base/banned.h -MD -MP $(CFLAGS)
 # Two hundred test programs are linked, which lld does faster; what is shipped is linked by the system's linker.
 LLD := $(if $(wildcard /usr/lib/llvm-19/bin/ld.lld),-B/usr/lib/llvm-19/bin -fuse-ld=lld)
 LDFLAGS_ALL = -pie -Wl,-z,relro,-z,now,-z,noexecstack $(if $(SAN),-fsanitize=$(SAN) $(LLD)) \
@@ -123,9 +128,9 @@ third_party: deps
 
 # ---- rules -----------------------------------------------------------------------------------
 third_party_headers = $(if $(filter engine/executor/% engine/duck_main.c,$<),-isystem $(DUCKDB)/include -isystem $(ROARING))
-# Depend mode saves a preprocessor pass but ignores system headers, so it is not for shipped code or for users of pinned libraries.
-ccache_mode = $(if $(SAN),$(if $(third_party_headers),,CCACHE_DEPEND=1))
-compile = $(ccache_mode) $(CCACHE) $(CC) $(CFLAGS_ALL) $(third_party_headers) -c -o $@ $<
+compile = $(CCACHE) $(CC) $(CFLAGS_ALL) $(third_party_headers) -c -o $@ $<
+# The system's headers would add a second to each start of make.
+forget_system_headers = sed -i -E '/^\/.*:$$/d; s/ \/([^ \\]|\\.)+//g' $(@:.o=.d)
 # A newer compiler's warning must not stop a user's build, so the file is compiled again without -Werror, and its object is marked.
 # WERROR=1, which the tests set, has no second attempt and rebuilds only the marked objects.
 ifeq ($(WERROR),1)
@@ -141,6 +146,7 @@ ifeq ($(WERROR),1)
 else
 	@if $(compile) 2>/dev/null; then rm -f $@.warned; else touch $@.warned && $(compile) -Wno-error; fi
 endif
+	@$(forget_system_headers)
 
 # A library, so it is built in one way for all variants.
 $(O)/croaring.o: $(ROARING)/roaring.c
@@ -151,7 +157,7 @@ $(O)/croaring.o: $(ROARING)/roaring.c
 # The loops over pages must be vectorized.
 $(O)/engine/common/segment/%.o $(O)/engine/common/parquet/%.o $(O)/engine/executor/functions/overloads.o $(O)/engine/executor/scan/%.o $(O)/engine/executor/preagg/%.o $(O)/engine/executor/memtable/%.o: private CFLAGS_ALL += $(if $(SAN),,-O3)
 
-# Templates are embedded with .incbin, which -MMD does not see.
+# Templates are embedded with .incbin, which -MD does not see.
 $(call obj,$(wildcard operator/render/*.c)): $(wildcard operator/render/templates/*)
 $(O)/lib/data/tzdata.o: $(wildcard lib/data/*.zi)
 $(O)/engine/server/http/ui.o: $(wildcard engine/server/http/web/*)
@@ -206,6 +212,7 @@ plain-duck:
 # Their doubles take the place of single functions of files that are linked for others.
 $(O)/tests/engine/sql/dispatch/session_test $(O)/tests/engine/sql/dispatch/show_test: private LDFLAGS_ALL += -Wl,--allow-multiple-definition
 $(O)/tests/engine/scheduler/admit/share_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_us
+$(O)/tests/engine/scheduler/admit/handover_test: private LDFLAGS_ALL += -Wl,--wrap=clock_mono_ms
 $(O)/tests/engine/catalog/meta/quorum_test: private LDFLAGS_ALL += -Wl,--wrap=meta_peers_send
 # Archives in two passes: a duck test needs libduckdb, every other must do without.
 $(O)/tests/engine/executor/%: $(O)/engine/executor/%.o $(O)/libduck.a $(ARCHIVES)
@@ -261,7 +268,8 @@ down: ; @e2e/tools/down
 engine: all ; @e2e/tools/engine
 engine-down: ; @e2e/tools/engine-down
 package: all ; @e2e/tools/package
-test: ; @e2e/tools/deps engine && e2e/tools/test
+# Root installs each list when it is needed. Other users get one message with all missing packages.
+test: ; @e2e/tools/deps engine $$([ $$UID = 0 ] || echo build check $(if $(PART),,drivers)) && e2e/tools/test
 test-long: ; @e2e/tools/deps check && e2e/tools/test-long $(GROUP)
 test-quick: ; @e2e/tools/deps check && e2e/tools/test --quick
 soak: ; @e2e/tools/soak

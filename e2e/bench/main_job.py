@@ -330,10 +330,16 @@ def scale_in(fe: Frontend, session: Session, kube: Kube, before: int) -> None:
     say(f"  SHOW COMPUTE NODES lists {before}: no ghost")
 
 
+def is_running(cluster: dict) -> bool:
+    """Just after a change, the status still describes the previous spec."""
+    status = cluster.get("status", {})
+    return status.get("phase") == "running" and status["observedGeneration"] == cluster["metadata"]["generation"]
+
+
 def run(args):
     kube = Kube(args.kubectl, args.namespace, args.cluster, args.port_forward)
     say("waiting for the cluster's status to say running")
-    wait_for("phase running", lambda: kube.get("starrockscluster", args.cluster).get("status", {}).get("phase") == "running")
+    wait_for("phase running", lambda: is_running(kube.get("starrockscluster", args.cluster)))
     fe = Frontend(*(kube.address("service", f"{args.cluster}-fe-service", port) for port in (9030, 8030)))
     session = wait_for("a MySQL session with the FE", lambda: Session(*fe.sql))
     wait_for("an alive backend", lambda: any(str(n["Alive"]).lower() == "true" for n in session.dicts("SHOW BACKENDS")))

@@ -52,6 +52,13 @@ patches:
   patch: |-
     - {op: replace, path: /spec/template/spec/containers/0/imagePullPolicy, value: Never}
     - {op: add, path: /spec/template/spec/securityContext/runAsUser, value: 65532}
+    # KEDA starts in seconds, but its manifests delay the first probe by up to 20.
+    - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/initialDelaySeconds, value: 0}
+    - {op: add, path: /spec/template/spec/containers/0/readinessProbe/periodSeconds, value: 2}
+# The only operator restarts after it has made its certificate, and would then wait for its own lease to expire.
+- target: {kind: Deployment, name: keda-operator}
+  patch: |-
+    - {op: add, path: /spec/template/spec/containers/0/args/-, value: --leader-elect=false}
 EOF
   apply_overlay "$dir"
   # The adapter waits for the certificate that the operator makes.

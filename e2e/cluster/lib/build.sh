@@ -116,6 +116,7 @@ compile_tool() { # NAME STAMP
   # One at a time: each uses all processors, and most of them begin with the same packages of Kubernetes.
   # A quarter of a compiler's time is its own garbage collection: with room it collects seldom.
   # Another fifth goes into inlining and debugging information, which no test needs.
+  # Packages compile in parallel, so threads within one compiler would only add overhead.
   local free_kb gogc=100 toolchain=local modfile=go.mod
   # Go fetches it from the module proxy.
   [ "$dir" != go-flux/controllers ] || toolchain=go1.27.3
@@ -125,13 +126,16 @@ compile_tool() { # NAME STAMP
   flock 6
   say "building $what"
   rm -f "$bin/.stamp/$1"
+  # An interrupted build leaves its work directory behind.
+  rm -rf "$kept/.work"
+  mkdir "$kept/.work"
   if is_reduced_keda "$1"; then
     reduce_keda "$kept/.keda"
     modfile=$kept/.keda/go.mod
   fi
   long "building $1" "$log/build-$1.log" env -C "$here/$dir" \
-    CGO_ENABLED=0 GOFLAGS=-mod=readonly "ROOST_GOTOOLCHAIN=$toolchain" "GOGC=$gogc" \
-    nice -n 10 "$go" build -modfile "$modfile" -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l' \
+    CGO_ENABLED=0 GOFLAGS=-mod=readonly "ROOST_GOTOOLCHAIN=$toolchain" "GOGC=$gogc" "GOTMPDIR=$kept/.work" \
+    nice -n 10 "$go" build -modfile "$modfile" -buildvcs=false -trimpath -gcflags 'all=-dwarf=false -l -c=1' \
     -ldflags "-s -w $ld" -o "$bin/.new.$1" "$pkg" ||
     build_failed "$1"
   exec 6>&-

@@ -27,6 +27,7 @@ node_ip=10.243.0.1               # on a bridge without ports: reachable from her
 pod_cidr=10.244.0.0/24
 pod_gateway=10.244.0.1
 service_cidr=10.96.0.0/16
+networks=("$node_net.0/24" "$pod_net.0.0/16" "$service_cidr")
 service_first=10.96.0.1
 dns_ip=10.96.0.10
 node_bridge=roost-node
@@ -35,6 +36,9 @@ cgroup_name=roost-cluster
 kube_version=v1.34.4
 
 started=$SECONDS
+
+# su keeps the user's PATH, in which iptables is missing.
+[[ :$PATH: = *:/usr/sbin:* ]] || PATH=$PATH:/usr/sbin:/sbin
 
 say() { printf '[%4ds] %s\n' "$((SECONDS - started))" "$*"; }
 
@@ -137,6 +141,18 @@ ctr_k8s() (
 
 # True when tests shall use a cluster of the user's instead of ours.
 use_foreign() { [ "${ROOST_USE_KUBECONFIG:-}" = 1 ] && [ -n "${KUBECONFIG:-}" ]; }
+
+if ! use_foreign; then
+  export KUBECACHEDIR=${XDG_CACHE_HOME:-$HOME/.cache}/roost/kube
+  # The proxy for downloads cannot reach the local cluster. Go prefers one spelling, and curl the other.
+  direct=$(IFS=, && echo "${networks[*]},.svc")
+  no_proxy=${no_proxy:-${NO_PROXY:-}} NO_PROXY=${NO_PROXY:-$no_proxy}
+  for name in no_proxy NO_PROXY; do
+    [[ ${!name} = '*' || ${!name} = *"$direct"* ]] || printf -v "$name" %s "${!name:+${!name},}$direct"
+  done
+  export no_proxy NO_PROXY
+  unset direct name
+fi
 
 # Prints the name of the user's cluster if make run loads the images into it with kind. Building them needs root.
 kind_cluster() {

@@ -20,7 +20,7 @@ scratch_image() {
     cp -L "$p" "$tmp/root$p"
   done
   layer=$tmp/out/layer.tar
-  tar -C "$tmp/root" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner -cf "$layer" .
+  tar -C "$tmp/root" --sort=name --mtime=@0 --owner=0 --group=0 --numeric-owner --mode=go+rX -cf "$layer" .
   digest=$(sha256sum "$layer" | cut -d ' ' -f 1)
   jq -n --arg d "sha256:$digest" --arg e "/$called" --arg a "$("$go" env GOARCH)" \
     '{architecture: $a, os: "linux", config: {Entrypoint: [$e], Env: ["PATH=/"]}, rootfs: {type: "layers", diff_ids: [$d]}}' \

@@ -5,18 +5,58 @@
 # The first node masquerades what leaves its own pod network, so traffic to the zones needs this exception.
 zones_rule=(POSTROUTING -s "$pod_cidr" -d "$pod_net.0.0/16" -m comment --comment ROOST-ZONES -j RETURN)
 
+overlap() { # CIDR CIDR
+  local a b c d m e f g h n
+  IFS=./ read -r a b c d m e f g h n <<<"$1/$2"
+  ((((a ^ e) << 24 | (b ^ f) << 16 | (c ^ g) << 8 | d ^ h) >> (32 - (m < n ? m : n)) == 0))
+}
+
+# The guard drops packets to the cluster's networks, so it would cut off an address, a route or a name server of the machine in them.
+why_addresses_clash() {
+  local used net
+  ! grep -q "$node_bridge:" /proc/net/dev || return 0
+  for used in $(awk '$1 == "|--" { leaf = $2 } $1 ~ /^\// { print leaf $1 } $1 == "nameserver" { print $2 "/32" }' \
+    /proc/net/fib_trie /etc/resolv.conf 2>/dev/null | grep '^10\.'); do
+    for net in "${networks[@]}"; do
+      overlap "$used" "$net" || continue
+      echo "this machine uses $used, which overlaps the cluster's network $net"
+      return
+    done
+  done
+}
+
+other_interfaces() { sed -nE '/^ *(veth|roost-)/d; s/^ *([^:]+):.*/\1/p' /proc/net/dev | sort; }
+
+# The record is in /run, because it is void after a boot.
+forwarding_up() {
+  [ "$(</proc/sys/net/ipv4/ip_forward)" = 0 ] || return 0
+  other_interfaces >"$run/before-forwarding"
+  echo 1 >/proc/sys/net/ipv4/ip_forward
+}
+
+# Docker, libvirt or a VPN that has started since then found forwarding enabled, and depends on it.
+forwarding_down() {
+  local new
+  [ -e "$run/before-forwarding" ] || return 0
+  new=$(other_interfaces | grep -vxFf "$run/before-forwarding" | xargs) || true
+  if [ -z "$new" ]; then
+    echo 0 >/proc/sys/net/ipv4/ip_forward
+  else
+    say "IP forwarding stays enabled, because these new interfaces may need it: $new"
+  fi
+  rm "$run/before-forwarding"
+}
+
 net_up() {
   if ! ip link show "$node_bridge" >/dev/null 2>&1; then
     ip link add "$node_bridge" type bridge || die "cannot make a network bridge: the kernel lacks bridge support"
   fi
   [ -n "$(ip addr show dev "$node_bridge" to "$node_ip")" ] || ip addr add "$node_ip/32" dev "$node_bridge"
   ip link set "$node_bridge" up
-  mkdir -p "$state"
-  # What `down` puts back.
-  [ -s "$state/ip_forward.before" ] || cat /proc/sys/net/ipv4/ip_forward >"$state/ip_forward.before"
-  echo 1 >/proc/sys/net/ipv4/ip_forward
+  forwarding_up
   modprobe br_netfilter 2>/dev/null || true
   guard_up
+  accept_pods
 }
 
 # Packets that come from outside this machine never reach the node address,
@@ -29,7 +69,7 @@ guard_up() {
     iptables -w -A ROOST-GUARD -i "$i" -j RETURN
   done
   iptables -w -A ROOST-GUARD -m conntrack --ctstate ESTABLISHED,RELATED -j RETURN
-  for net in "$node_net.0/24" "$pod_net.0.0/16" "$service_cidr"; do
+  for net in "${networks[@]}"; do
     iptables -w -A ROOST-GUARD -d "$net" -j DROP
   done
   local chain
@@ -48,6 +88,18 @@ guard_services() {
   local chain
   for chain in OUTPUT FORWARD; do
     iptables -w -C "$chain" -j ROOST-SERVICES 2>/dev/null || iptables -w -I "$chain" -j ROOST-SERVICES
+  done
+}
+
+# Docker and ufw set the policy DROP. This chain comes last, so it overrides no rule.
+accept_pods() {
+  iptables -w -n -L ROOST-PODS >/dev/null 2>&1 || iptables -w -N ROOST-PODS
+  iptables -w -F ROOST-PODS
+  iptables -w -A ROOST-PODS -i roost-+ -o roost-+ -j ACCEPT
+  iptables -w -A ROOST-PODS -i roost-+ -d "$node_ip" -j ACCEPT
+  local chain
+  for chain in INPUT FORWARD; do
+    iptables -w -C "$chain" -j ROOST-PODS 2>/dev/null || iptables -w -A "$chain" -j ROOST-PODS
   done
 }
 
@@ -130,8 +182,5 @@ net_down() {
     ip link del "$i" 2>/dev/null || true
   done
   rules_down
-  if [ -s "$state/ip_forward.before" ]; then
-    cat "$state/ip_forward.before" >/proc/sys/net/ipv4/ip_forward
-    rm -f "$state/ip_forward.before"
-  fi
+  forwarding_down
 }

@@ -42,6 +42,7 @@ start_controllers() {
     --cluster-signing-cert-file "$pki/ca.crt" --cluster-signing-key-file "$pki/ca.key" \
     --requestheader-client-ca-file "$pki/front-proxy-ca.crt" \
     --tls-cert-file "$pki/controller-manager.crt" --tls-private-key-file "$pki/controller-manager.key" \
+    --flex-volume-plugin-dir "$data/volume-plugins" \
     --allocate-node-cidrs=false --cluster-cidr "$pod_cidr" --service-cluster-ip-range "$service_cidr" \
     --horizontal-pod-autoscaler-sync-period "$(compressed 15)" \
     --horizontal-pod-autoscaler-initial-readiness-delay "$(compressed 30)" \

@@ -49,11 +49,13 @@ have_packaged() { # LIST
 }
 
 fetch_packaged() { # NAME LIST
-  local half packages package file program sum
-  half=$(mktemp -d "$bin/.conda.XXXXXX")
+  local half=$bin/.conda.$1 packages package file program sum
+  rm -rf "$half"
+  mkdir "$half"
   mapfile -t packages < <(cut -d '|' -f 1 <<<"$2" | sort -u)
   say "fetching ${packages[*]%=*} (conda-forge, 10 s)"
-  timeout 300 micromamba create -q -y -r "$half/root" -p "$half/env" --override-channels -c conda-forge --no-deps \
+  # Without --foreground, it would leave the process group and survive an interrupt.
+  timeout --foreground 300 micromamba create -q -y -r "$half/root" -p "$half/env" --override-channels -c conda-forge --no-deps \
     "${packages[@]}" >"$log/package-$1.log" 2>&1 </dev/null || {
     say "not to be had, so it is built from source: $(reason_in "$log/package-$1.log")"
     rm -rf "$half"

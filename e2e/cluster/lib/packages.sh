@@ -11,7 +11,7 @@ runtime_packages=(containerd runc)
 ensure_packages() {
   local p missing=()
   for p in "$@"; do
-    [ "$(dpkg-query -W -f '${db:Status-Abbrev}' "$p" 2>/dev/null || true)" = 'ii ' ] || missing+=("$p")
+    [[ $(dpkg-query -W -f ' ${db:Status-Status}' "$p" 2>/dev/null || true) = *' installed'* ]] || missing+=("$p")
   done
   [ ${#missing[@]} -gt 0 ] || return 0
   command -v apt-get >/dev/null || die "needs ${missing[*]}; this is not Debian: install them by hand"
@@ -29,13 +29,48 @@ use_runtime() {
   while read -r folder; do PATH=$folder/usr/bin:$folder/usr/sbin:$PATH; done <<<"$folders"
 }
 
+# In MiB. /proc/meminfo does not show the limit of a container.
+free_memory() {
+  {
+    awk '/^MemAvailable/ {print int($2 / 1024)}' /proc/meminfo
+    cat /sys/fs/cgroup/{memory.max,memory/memory.limit_in_bytes} 2>/dev/null | awk '/^[0-9]/ && $1 < 2^40 {print int($1 / 2^20)}' || true
+  } | sort -n | sed -n 1p
+}
+
+# In GiB. A run must not be refused for the space that its own earlier steps have taken.
+disk_needed() {
+  if [ -x "$bin/keda-adapter" ]; then echo 4; elif [[ -x $bin/etcd || -x $repo/build/roost-duck ]]; then echo 9; else echo 12; fi
+}
+
+nearest_directory() { if [ -d "$1" ]; then echo "$1"; else nearest_directory "$(dirname "$1")"; fi; }
+
 check_machine() {
-  local mem disk folder=$state
-  mem=$(awk '/^MemAvailable/ {print int($2 / 1024)}' /proc/meminfo)
+  local mem disk needed
+  mem=$(free_memory)
   ((mem >= ${ROOST_MIN_MEMORY_MB:-6144})) || die "only $mem MiB of memory are free, the cluster needs 6 GiB: end something large"
-  [ -d "$folder" ] || folder=$repo
-  disk=$(df -Pm "$folder" | awk 'NR == 2 {print $4}')
-  ((disk >= ${ROOST_MIN_DISK_MB:-12288})) || die "only $disk MiB of disk are free under $state, the cluster needs 12 GiB: delete something"
+  disk=$(df -Pm "$(nearest_directory "$state")" | awk 'NR == 2 {print $4}')
+  needed=$(disk_needed)
+  ((disk >= ${ROOST_MIN_DISK_MB:-needed * 1024})) ||
+    die "only $disk MiB of disk are free under $state, the cluster needs $needed GiB: delete something"
+}
+
+# A run with sudo leaves directories that belong to root.
+check_writable() { # DIRECTORY...
+  local top found
+  for top in "$@"; do
+    found=$(nearest_directory "$top")
+    if [ -w "$found" ]; then found=$(find "$top/" -maxdepth 2 -type d ! -writable -print -quit 2>/dev/null || true); fi
+    [ -z "$found" ] ||
+      die "cannot write to $found, which belongs to $(stat -c %U "$found"): run this as that user, or change the owner with chown -R"
+  done
+}
+
+# Pods that are processes run scripts from there, and LD_PRELOAD and PATH cannot name every path.
+check_pod_directory() {
+  local tmp=${TMPDIR:-/tmp} remedy="set TMPDIR to another directory"
+  [[ $tmp =~ ^/[A-Za-z0-9/._@+-]*$ ]] || die "pods cannot run in '$tmp', because its path is relative or has special characters: $remedy"
+  [[ -d $tmp && -w $tmp ]] || die "pods cannot run in $tmp, because it is not a writable directory: $remedy"
+  [[ ,$(findmnt -no OPTIONS -T "$tmp" | tail -n 1), != *,noexec,* ]] || die "pods cannot run in $tmp, because it is mounted noexec: $remedy"
 }
 
 # Prints why containers cannot run here, or nothing. The probes use namespaces of their own, so they change nothing.
@@ -56,6 +91,8 @@ why_no_containers() {
     echo "iptables cannot create a NAT chain"
   elif has_other_kubernetes; then
     echo "another Kubernetes has iptables chains (KUBE-*) here"
+  else
+    why_addresses_clash
   fi
 }
 

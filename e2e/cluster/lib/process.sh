@@ -96,12 +96,14 @@ start() {
   # Logs of earlier lives are kept for looking back, but not for ever.
   if [ -n "$(find "$log/$name.log" -size +20M 2>/dev/null)" ]; then : >"$log/$name.log"; fi
   # The shell moves itself, then becomes the program: no moment outside.
+  # containerd applies its umask to the root directories of pods, which run as other users.
   # shellcheck disable=SC2016  # expanded by the inner shell
   setsid bash -c '
     while read -r g; do echo $$ >"$g"; done <"$1/groups"
     echo $$ >"$1/$2.pid"
     name=$2
     shift 2
+    umask 022
     exec "$@"' start "$run" "$name" "$@" >>"$log/$name.log" 2>&1 </dev/null 9>&- &
   disown
 }

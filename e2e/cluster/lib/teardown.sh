@@ -87,8 +87,20 @@ remove_cgroups() {
   : "$i"
 }
 
+# Every containerd of the machine uses these directories, so only the entries of our containers are removed.
+remove_container_files() {
+  local bundle id
+  for bundle in "$run"/containerd/io.containerd.runtime.v2.task/k8s.io/*; do
+    [ -d "$bundle" ] || continue
+    id=${bundle##*/}
+    rm -rf --one-file-system "/run/containerd/runc/k8s.io/$id" "/var/lib/cni/results/cni-loopback-$id-lo"
+    grep -hos '/run/containerd/s/[0-9a-f]\+' "$bundle"/{address,bootstrap.json} | xargs -r rm -f || true
+  done
+}
+
 # Files that the node's programs put at places which no flag moves.
 remove_strays() {
+  remove_container_files
   find /var/log/containers -maxdepth 1 -type l -lname "$data/*" -delete 2>/dev/null || true
   find /var/lib/cni/results /var/lib/cni/cache -name 'roost-*' -delete 2>/dev/null || true
   node_is_ours || return 0

@@ -1,4 +1,4 @@
-"""make run and make down leave the packages, iptables chains and interfaces of other programs alone."""
+"""make run and make down leave the packages, network, processes and caches of other programs alone."""
 
 import os
 import re
@@ -39,8 +39,9 @@ SHOW = "for t in filter nat mangle; do iptables -t $t -S; ip6tables -t $t -S; do
 
 def in_new_network(tmp_path, *steps, check=True):
     need_privileges()
-    script = "\n".join(["set -euo pipefail", LIBRARY, f"state={tmp_path}", "ip link set lo up", *steps])
-    return run("unshare", "--net", "bash", "-c", script, check=check)
+    own = f"state={tmp_path} processes={tmp_path} run={tmp_path}/run; mkdir -p $run"
+    script = "\n".join(["set -euo pipefail", LIBRARY, own, "ip link set lo up", *steps])
+    return run("unshare", "--net", "--mount", "bash", "-c", script, check=check)
 
 
 @pytest.mark.parametrize(("others", "ours"), [
@@ -63,10 +64,73 @@ def test_down_leaves_the_chains_of_a_kubernetes_that_started_after_ours_crashed(
     assert "roost" not in after.lower()
 
 
+def test_down_removes_the_files_of_only_its_own_containers(tmp_path):
+    prepare = """
+    mount -t tmpfs none /run; mount -t tmpfs none /var/lib; mount -t tmpfs none /var/log
+    bundle=$run/containerd/io.containerd.runtime.v2.task/k8s.io/ours
+    mkdir -p $bundle /run/containerd/{s,runc/k8s.io/ours,runc/k8s.io/other} /var/lib/cni/results
+    touch /run/containerd/{s/0a,s/0b,runc/k8s.io/{ours,other}/state.json} /var/lib/cni/results/cni-loopback-{ours,other}-lo
+    echo unix:///run/containerd/s/0a >$bundle/address"""
+    done = in_new_network(tmp_path, prepare, "remove_strays", "find /run/containerd /var/lib -type f")
+    assert set(done.stdout.split()) == {"/run/containerd/s/0b", "/run/containerd/runc/k8s.io/other/state.json",
+                                        "/var/lib/cni/results/cni-loopback-other-lo"}
+
+
 def test_up_stops_beside_another_kubernetes(tmp_path):
     in_new_network(tmp_path, "check_no_other_kubernetes", OUR_CLUSTER, OUR_PROXY, "check_no_other_kubernetes")
     done = in_new_network(tmp_path, OTHER_KUBERNETES, "check_no_other_kubernetes", check=False)
     assert done.returncode == 1 and "another Kubernetes" in done.stderr
+
+
+def test_down_finds_iptables_after_su(tmp_path):
+    done = in_new_network(tmp_path, OUR_CLUSTER, f"(PATH=/usr/bin; {LIBRARY}; run={tmp_path}; net_down)", SHOW)
+    assert "roost" not in done.stdout.lower()
+
+
+@pytest.mark.parametrize(("meanwhile", "after"), [
+    pytest.param("", "0", id="nothing"),
+    pytest.param("ip link add docker0 type bridge", "1", id="docker-starts"),
+    pytest.param("rm -r $run", "1", id="boot-with-forwarding"),
+])
+def test_down_disables_forwarding_only_if_nobody_else_needs_it(tmp_path, meanwhile, after):
+    setting = "/proc/sys/net/ipv4/ip_forward"
+    done = in_new_network(tmp_path, f"echo 0 >{setting}; ip link add br0 type bridge", OUR_CLUSTER, meanwhile, "net_down", f"cat {setting}")
+    assert done.stdout.split()[-1] == after
+
+
+@pytest.mark.parametrize(("command", "clashes"), [
+    ("addr add 10.244.3.7/32", True), ("route add 10.96.128.0/20", True), ("route add 10.0.0.0/8", True),
+    ("addr add 10.243.1.1/24", False), ("route add 10.97.0.0/16", False), ("route add default", False),
+])
+def test_containers_do_not_take_addresses_that_the_machine_uses(tmp_path, command, clashes):
+    done = in_new_network(tmp_path, "ip link add vpn up type bridge", f"ip {command} dev vpn", "why_no_containers")
+    assert ("overlaps" in done.stdout) == clashes
+
+
+@pytest.mark.parametrize("target", ["10.243.0.1", "10.244.0.3"], ids=["node", "pod"])
+def test_pods_connect_under_the_drop_policies_of_docker_and_ufw(tmp_path, target):
+    pods = """
+    trap 'kill $(jobs -p)' EXIT
+    ip link add $pod_bridge up type bridge; ip addr add $pod_gateway/24 dev $pod_bridge
+    for n in 3 2; do
+      unshare --net sleep 600 >/dev/null 2>&1 &
+      wait_for 60 grep -qx sleep /proc/$!/comm
+      ip link add veth$n master $pod_bridge up type veth peer name eth0 netns $!
+      nsenter -n -t $! sh -c "ip link set eth0 up; ip addr add $pod_net.0.$n/24 dev eth0; ip route add default via $pod_gateway"
+    done"""
+    done = in_new_network(tmp_path, "iptables -P FORWARD DROP; iptables -P INPUT DROP; net_up", pods,
+                          f"nsenter -n -t $! timeout 20 bash -c ': </dev/tcp/{target}/1'", check=False)
+    assert "Connection refused" in done.stderr
+
+
+def test_make_keeps_the_users_limit_of_ccache(tmp_path):
+    def limit():
+        env = {"PATH": os.environ["PATH"], "CCACHE_DIR": tmp_path}
+        return subprocess.check_output(["make", "-sf", REPO / "Makefile", "--eval=limit: ; ccache -k max_size", "limit"],
+                                       cwd=tmp_path, env=env, text=True)
+    assert limit().startswith("10")
+    (tmp_path / "ccache.conf").write_text("max_size = 50G\n")
+    assert limit().startswith("50")
 
 
 @pytest.fixture
@@ -92,6 +156,12 @@ def conflicting(tmp_path):
 def test_an_installation_stops_rather_than_remove_a_package(tmp_path, conflicting, command, reason):
     done = subprocess.run(["bash", "-c", command, "test", tmp_path], cwd=REPO, env=conflicting, text=True, capture_output=True, timeout=600)
     assert done.returncode == 1 and reason in done.stderr
+
+
+def test_a_held_package_is_not_installed_again(tmp_path, conflicting):
+    status = tmp_path / "dpkg/status"
+    status.write_text(status.read_text().replace("install ok", "hold ok"))
+    assert not subprocess.check_output(["bash", "-c", f"{LIBRARY}; log={tmp_path}; ensure_packages present"], env=conflicting)
 
 
 def test_only_those_two_scripts_install_packages():

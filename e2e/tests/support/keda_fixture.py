@@ -15,7 +15,7 @@ import yaml
 import go_modules
 from conftest import need_autoscaler, run, wait_until
 from engine_fixture import free_ports
-from plane_fixture import BIN, Plane
+from plane_fixture import BIN, Plane, with_variables
 
 HEADERS = ("--requestheader-username-headers=X-Remote-User", "--requestheader-group-headers=X-Remote-Group",
            "--requestheader-extra-headers-prefix=X-Remote-Extra-", "--requestheader-allowed-names=front-proxy-client")
@@ -129,10 +129,10 @@ class KedaPlane(Plane):
         # As its own account, not as an administrator: what its rights do not allow must show.
         config = self.write_kubeconfig(self.folder / "keda.kubeconfig", token)
         env = {"POD_NAMESPACE": "keda", "KEDA_CLUSTER_OBJECT_NAMESPACE": "keda", "WATCH_NAMESPACE": "", "KUBECONFIG": str(config)}
-        self.start("keda-operator", "env", *(f"{k}={v}" for k, v in env.items()), BIN / "keda-operator", f"--cert-dir={certs}",
+        self.start("keda-operator", *with_variables(env, BIN / "keda-operator"), f"--cert-dir={certs}",
                    f"--metrics-service-bind-address=127.0.0.1:{grpc}", f"--metrics-bind-address=127.0.0.1:{metrics}",
                    f"--health-probe-bind-address=127.0.0.1:{probes}", "--zap-log-level=info")
-        self.start("keda-adapter", "env", *(f"{k}={v}" for k, v in env.items()), BIN / "keda-adapter", f"--secure-port={secure}",
+        self.start("keda-adapter", *with_variables(env, BIN / "keda-adapter"), f"--secure-port={secure}",
                    f"--tls-cert-file={certs}/tls.crt", f"--tls-private-key-file={certs}/tls.key", f"--cert-dir={certs}",
                    f"--client-ca-file={certs}/ca.crt", f"--lister-kubeconfig={config}", f"--authentication-kubeconfig={config}",
                    f"--authorization-kubeconfig={config}", f"--metrics-service-address=127.0.0.1:{grpc}", "--bind-address=127.0.0.1",

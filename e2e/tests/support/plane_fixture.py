@@ -42,6 +42,11 @@ def die_with_parent():
     ctypes.CDLL(None).prctl(1, signal.SIGKILL)
 
 
+def with_variables(variables, *argv):
+    """Without nice, env would read a program whose path contains = as one more variable."""
+    return ["env", *(f"{name}={value}" for name, value in variables.items()), "nice", "-n0", *argv]
+
+
 class Plane(Cluster):
     """`admin` is the token in the kubeconfig; more users: tokens={"name": "token"}, without rights until RBAC gives some.
     oldest: the API server and the controllers of the oldest Kubernetes that Roost supports, 1.29."""
@@ -118,7 +123,7 @@ class Plane(Cluster):
                    f"--cert-dir={self.folder}/controllers", "--use-service-account-credentials=true",
                    f"--service-account-private-key-file={self.folder}/sa.key", f"--root-ca-file={self.folder}/apiserver/apiserver.crt",
                    "--allocate-node-cidrs=false", CONTROLLERS + ("" if self.kwok else WITHOUT_KUBELET), *self.gates,
-                   *self.controller_flags)
+                   f"--flex-volume-plugin-dir={self.folder}/volume-plugins", *self.controller_flags)
         if self.kwok:
             self.start("scheduler", BIN / "kube-scheduler", *common, f"--secure-port={self.scheduler_port}",
                        f"--cert-dir={self.folder}/scheduler")
@@ -133,7 +138,8 @@ class Plane(Cluster):
         try:
             context = ssl.create_default_context(cafile=self.folder / "apiserver/apiserver.crt")
             request = urllib.request.Request(self.url + "/readyz", headers={"Authorization": f"Bearer {self.token}"})
-            with urllib.request.urlopen(request, context=context, timeout=5) as answer:
+            direct = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context))
+            with direct.open(request, timeout=5) as answer:
                 return answer.read() == b"ok"
         except (OSError, ValueError):
             return False

@@ -20,7 +20,7 @@ from conftest import run
 from double_fixture import Poller, now
 from engine_fixture import BUILD, Process
 from image_layout import lay_out
-from plane_fixture import BIN
+from plane_fixture import BIN, with_variables
 from process_network import Network
 
 # The pid separates the clusters of one machine.
@@ -163,7 +163,7 @@ class ProcessKubelet(Poller):
             argv[0] = BUILD / os.path.basename(argv[0])
             token = self.plane.token_of(pod.namespace, pod.spec["serviceAccountName"])
             env["KUBECONFIG"] = self.plane.write_kubeconfig(pod.root / "kubeconfig", token)
-        return ["env", *(f"{name}={value}" for name, value in env.items()), *argv]
+        return with_variables(env, *argv)
 
     def launch(self, pod):
         if pod.process:
