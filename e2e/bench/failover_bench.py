@@ -39,11 +39,7 @@ def measure(cuts: int) -> dict[str, list[float]]:
     longest: dict[str, list[float]] = {zone: [] for zone in ZONES}
     written = 0
     with Zones() as engine:
-        for i in range(3):
-            engine.start_be(i)
-        engine.wait("three backends", lambda: engine.alive("be") == 3)
-        engine.sql("CREATE DATABASE d")
-        engine.sql("CREATE TABLE d.t (k INT) DISTRIBUTED BY HASH(k) BUCKETS 3 PROPERTIES ('replication_num' = '3')")
+        engine.create_replicated_table()
         for _, zone in itertools.product(range(cuts), ZONES):
             lost = (engine.wait_together() + ZONES[zone]) % 3
             seconds = pauses(engine, lost)

@@ -1,18 +1,14 @@
 """The time and cost of TPC-H queries under each kind of query_goal, on the tables and CNs of newnodes_bench.py."""
-import argparse
 import json
 import math
 import os
-import pathlib
 import statistics
 from typing import Any, NamedTuple
 
 import crowd_bench
 import scaleout_cluster
 import ssb_oracle
-import tpc_data
-import tpc_engine
-from newnodes_bench import NODES
+from newnodes_bench import NODES, set_up
 from scaleout_bench import Run
 from scaleout_cluster import CORES, Cluster
 
@@ -86,14 +82,7 @@ def row(goal: str, outcomes: tuple[Outcome, ...], fast: tuple[Outcome, ...]) -> 
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("queries", nargs="*", default=["q01", "q03", "q05", "q06", "q12", "q14"])
-    parser.add_argument("--scale", default="10")
-    parser.add_argument("--out", required=True, type=pathlib.Path)
-    args = parser.parse_args()
-    suite = tpc_data.Suite("tpch", args.scale)
-    suite.prepare(native=False)
-    tpc_engine.enter_with()
+    args, suite = set_up(__doc__, ["q01", "q03", "q05", "q06", "q12", "q14"])
     with scaleout_cluster.cluster(suite, NODES) as engine:
         engine.settle()
         by_goal = list(zip(*(measure(engine, name, suite.queries()[name]) for name in args.queries), strict=True))

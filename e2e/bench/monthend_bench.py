@@ -187,9 +187,11 @@ class Bench:
 
     def baseline(self, mix: str) -> float:
         """DuckDB's CPU seconds for each report, on the unchanged journal in its own file. That holds only one copy."""
-        reports, began = self.draw(mix, self.args.samples), time.process_time()
-        for request in reports:
-            self.books.duck.execute(request.filtered("journal")).fetchall()
+        reports = self.draw(mix, self.args.samples)
+        for _ in range(2):  # The first pass fills DuckDB's cache.
+            began = time.process_time()
+            for request in reports:
+                self.books.duck.execute(request.filtered("journal")).fetchall()
         return (time.process_time() - began) * self.books.copies / len(reports)
 
     def summaries(self, mix: str) -> str:
@@ -341,7 +343,7 @@ def restart_with_cache(engine: scan_bench.Engine, size: int) -> None:
 def measure_copies(args: argparse.Namespace, rows: int, mix: str) -> Iterator[str]:
     """Yields the rows of the report's table."""
     with started(args, rows, "iceberg") as bench:
-        engine, baseline = bench.engine, bench.baseline(mix)
+        engine = bench.engine
 
         def steps(cache: str, count: int) -> Iterator[str]:
             for step in range(count):
@@ -350,7 +352,7 @@ def measure_copies(args: argparse.Namespace, rows: int, mix: str) -> Iterator[st
                 with scan_bench.profiled(args.perf and f"{args.perf}.{cache}.{step}"):
                     cpu = bench.run(mix, end - begin).cpu
                 cells = (f"{rows * args.copies:,}", mix, cache, f"{cache_metric(engine, 'used_bytes') / 1e9:.1f}",
-                         f"{begin + 1:,} to {end:,}", f"{1000 * cpu:,.0f}", f"{cpu / baseline:.3f}")
+                         f"{begin + 1:,} to {end:,}", f"{1000 * cpu:,.0f}", f"{cpu / bench.baseline(mix):.3f}")
                 print(line := f"| {' | '.join(cells)} |\n", end="", flush=True)
                 yield line
         yield from steps("Default", STEPS_WHEN_NEW)
@@ -367,8 +369,8 @@ def report_of_copies(args: argparse.Namespace, lines: str) -> str:
 This is one run of [the same reports](#month-end), from one account without a policy and with written dates.
 It has fewer reports and {args.memory}B for each worker, on {os.cpu_count()} cores.
 The Iceberg table lists {args.copies} hard links to each file. Roost reads and caches each link separately, but the copies add no
-distinct values, and MinIO serves them from the same pages. DuckDB's time is the mean of at least {args.samples} reports on one copy,
-multiplied by {args.copies}.
+distinct values, and MinIO serves them from the same pages. DuckDB's time is the mean of at least {args.samples} warm reports on one
+copy, multiplied by {args.copies}, and is measured again for each row.
 
 The CN starts with empty caches. Later it restarts with a data cache that is limited to a share of what it has cached, and keeps its
 stored summaries. The last row of each cache is the second half of its reports. At the end, a result of each report equals DuckDB's.
@@ -391,8 +393,8 @@ division or an account type. Every {args.changes:g} s, {LATE_ROWS:,} rows are ap
 Iceberg, and every twelfth with an UPDATE of a dimension. The FE, one CN, one BE, MinIO and the clients share {os.cpu_count()} cores, so
 the BE lends no slots; the other settings are the defaults. Each worker and DuckDB have {args.memory}B of memory.
 
-CPU time includes the changes and background work, but not MinIO. DuckDB's is the mean of at least {args.samples} reports on its own file,
-with the entitlements as filters. A result of each report equals DuckDB's.
+CPU time includes the changes and background work, but not MinIO. DuckDB's is the mean of at least {args.samples} warm reports on its own
+file, with the entitlements as filters. A result of each report equals DuckDB's.
 The last column is the CPU time in interleaved runs without the query and result caches.
 
 | Rows | Table | Users | CPU ms a report | Relative to DuckDB | Slowest response relative to the mean | Summaries on relative to off |

@@ -45,15 +45,21 @@ def measure(engine: Cluster, queries: dict[str, str]) -> Iterator[str]:
     yield f"The worst ratios are {worst}."
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("queries", nargs="*")
+def set_up(description: str | None, queries: list[str]) -> tuple[argparse.Namespace, tpc_data.Suite]:
+    """Parses the command line, whose default is `queries`, and generates the data."""
+    parser = argparse.ArgumentParser(description=description)
+    parser.add_argument("queries", nargs="*", default=queries)
     parser.add_argument("--scale", default="10")
     parser.add_argument("--out", required=True, type=pathlib.Path)
     args = parser.parse_args()
     suite = tpc_data.Suite("tpch", args.scale)
     suite.prepare(native=False)
     tpc_engine.enter_with()
+    return args, suite
+
+
+def main() -> None:
+    args, suite = set_up(__doc__, [])
     text = f"""# New CNs with default settings
 `{" ".join(["e2e/bench/newnodes_bench.py", *args.queries])}`, as root on {os.cpu_count()} cores.
 TPC-H at scale {float(suite.scale):g}, with shared-data fact tables of {scaleout_cluster.BUCKETS} buckets, and the others on a BE.

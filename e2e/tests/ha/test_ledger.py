@@ -72,15 +72,19 @@ class Zones(CutQuorum):
         self.start(f"be{i}", "ip", "netns", "exec", self.space(i), BUILD / "roost-be", "--role", "be", "--conf", conf)
         self.sql(f"ALTER SYSTEM ADD BACKEND '{self.host(i)}:9050'")
 
+    def create_replicated_table(self):
+        """Starts the BEs, and gives each zone a replica of d.t."""
+        for i in range(3):
+            self.start_be(i)
+        self.wait("three backends", lambda: self.alive("be") == 3)
+        self.sql("CREATE DATABASE d")
+        self.sql("CREATE TABLE d.t (k INT) DISTRIBUTED BY HASH(k) BUCKETS 3 PROPERTIES ('replication_num' = '3')")
+
 
 @pytest.mark.soak
 def test_a_zone_is_cut_off():
     with Zones() as e:
-        for i in range(3):
-            e.start_be(i)
-        e.wait("three backends", lambda: e.alive("be") == 3)
-        e.sql("CREATE DATABASE d")
-        e.sql("CREATE TABLE d.t (k INT) DISTRIBUTED BY HASH(k) BUCKETS 3 PROPERTIES ('replication_num' = '3')")
+        e.create_replicated_table()
         written = 0
         for from_leader in (0, 1, 0):
             lost = (e.wait_together() + from_leader) % 3

@@ -33,9 +33,7 @@ class Table:
         self.lake.sql(f"INSERT {how} {self.name} VALUES ({k})")
 
     def load(self):
-        if self.catalog == "folder":
-            return StaticTable.from_metadata(f"s3://lake/folder/d/{self.short}", self.lake.file_io)
-        return self.lake.judges[self.catalog].load_table(f"d.{self.short}")
+        return self.lake.iceberg_table(self.catalog, self.short)
 
     def expire(self, arguments=ALL):
         with self.lake.connect() as link:

@@ -9,7 +9,6 @@ import requests
 from aws_double import REGION as GLUE_REGION
 from aws_double import AwsDouble
 from lake_fixture import Lake, parquet, properties, succeeds
-from pyiceberg.table import StaticTable
 from pyiceberg.transforms import IdentityTransform
 from pyiceberg.types import LongType
 from quorum_fixture import Quorum
@@ -51,9 +50,7 @@ class Table:
         self.lake.sql(f"INSERT {how} {self.name} VALUES {values}")
 
     def load(self):
-        if self.catalog == "folder":
-            return StaticTable.from_metadata(f"s3://lake/folder/d/{self.short}", self.lake.file_io)
-        return self.lake.judges[self.catalog].load_table(f"d.{self.short}")
+        return self.lake.iceberg_table(self.catalog, self.short)
 
     def columns(self):
         return [(f.field_id, f.name, str(f.field_type)) for f in self.load().schema().fields]

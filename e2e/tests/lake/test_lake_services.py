@@ -121,6 +121,7 @@ class Upgraded(Engine):
         return super().start(name, argv[0] if earlier else release("1a3cc7bb") / "roost-fe", *argv[1:])
 
 
+@pytest.mark.long("faults")
 def test_properties_that_an_earlier_release_ignored_apply_only_when_set_again(proxy):
     proxy.reset(lambda r: reply(r, 401 if r.method == "POST" or r.headers["Authorization"] else 200,
                                 {"namespaces": [[r.headers.get("Realm", "usual")]]}))

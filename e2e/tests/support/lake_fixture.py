@@ -19,6 +19,7 @@ import pymysql
 import pytest
 from moto.server import ThreadedMotoServer
 from pyiceberg.catalog import load_catalog
+from pyiceberg.table import StaticTable
 
 from engine_fixture import REPO, free_ports
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty
@@ -99,6 +100,12 @@ class Lake(Faulty):
     def file_io(self):
         return {"s3.endpoint": self.endpoint, "client.access-key-id": S3_USER, "client.secret-access-key": S3_PASSWORD,
                 "client.region": "us-east-1", "s3.resolve-region": "false"}
+
+    def iceberg_table(self, catalog, name):
+        """Returns the current state of a table in the database d, as pyiceberg reads it."""
+        if catalog == "folder":
+            return StaticTable.from_metadata(f"s3://lake/folder/d/{name}", self.file_io)
+        return self.judges[catalog].load_table(f"d.{name}")
 
     def put(self, key, body):
         self.s3.put_object(Bucket="lake", Key=key, Body=body)
