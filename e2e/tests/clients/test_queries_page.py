@@ -30,7 +30,8 @@ def check_queue(page):
     assert page.run("Object.assign(latest.queries[0], { tasks: 128, done: 100, scanned: 9e10, to_scan: 1e11 }); showQueue();"
                     "document.querySelector('#running-queries button').getBoundingClientRect().right") < 1250
     page.choose("queue-filter", "MEMO")
-    assert page.text("query-count") == "1 of 3"
+    # The page's own history query is in the queue while it runs, and stays in the view until the next poll.
+    page.until("a count of 1 of 3", lambda: page.text("query-count") == "1 of 3")
     before = page.run("window.button = document.querySelector('#running-queries button'); latest.now")
     page.click("#running-queries button", "Kill")
     page.click("#kill button", "Cancel")
