@@ -1,5 +1,6 @@
-"""What writes do to a table, according to docs/transactions.md. All values are immutable, so that the checker can keep sets of them.
+"""What writes do to a table, according to docs/reference/transactions.md.
 
+All values are immutable, so that the checker can keep sets of them.
 Every table has the key columns k and p, the values a and b, and a column x that DDL adds and drops. p is the partition column.
 A row counts as changed if its values differ, so a write that restores them need not cause a conflict.
 """
