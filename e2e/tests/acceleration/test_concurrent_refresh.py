@@ -6,6 +6,7 @@ import pymysql
 import pytest
 
 from engine_fixture import Engine
+from freezing import freeze
 from quorum_fixture import Quorum
 
 
@@ -112,7 +113,7 @@ def test_a_deposed_leader_leaves_its_refresh_to_the_next():
         q.sql("INSERT INTO d.slow_in VALUES (3000)")
         q.wait("it is refreshing", lambda: running(q, fe=old))
         process = q.processes[q.name(old)].popen
-        process.send_signal(signal.SIGSTOP)
+        freeze(process.pid)
         try:
             q.wait("another FE refreshes it", lambda: running(q, fe=other) or running(q, fe=(old + 2) % 3))
         finally:

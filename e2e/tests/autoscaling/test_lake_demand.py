@@ -8,6 +8,7 @@ import threading
 
 import pytest
 
+from freezing import freeze
 from keda_fixture import KedaPlane, keda_programs
 from lake_fixture import Lake
 from operator_fixture import cr, operators, part
@@ -32,7 +33,7 @@ def test_waiting_queries_are_demand_and_move_to_a_new_cn(lake):
 
     executor = lake.executor("be0")
     with concurrent.futures.ThreadPoolExecutor() as pool, contextlib.ExitStack() as resume:
-        os.kill(executor, signal.SIGSTOP)
+        freeze(executor)
         resume.callback(os.kill, executor, signal.SIGCONT)
         local = pool.submit(lake.sql, "SELECT count(*) FROM d.kinds a JOIN d.kinds b USING (k)")
         lake.wait("the BE is busy", lambda: states() == ["RUNNING"])

@@ -15,6 +15,7 @@ import pytest
 from adbc_driver_flightsql import dbapi
 from engine_fixture import free_ports
 from faults_fixture import Faulty
+from freezing import freeze
 
 ROWS = 16000
 ERRORS = pymysql.Error, dbapi.Error, pyarrow.ArrowException, OSError
@@ -72,7 +73,10 @@ def signal_executors(engine, name, how):
     for children in pathlib.Path(f"/proc/{engine.processes[name].popen.pid}/task").glob("*/children"):
         with contextlib.suppress(OSError):
             for pid in children.read_text().split():
-                os.kill(int(pid), how)
+                if how == signal.SIGSTOP:
+                    freeze(int(pid))
+                else:
+                    os.kill(int(pid), how)
 
 
 def smaller_tablet(engine):

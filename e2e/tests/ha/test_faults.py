@@ -13,6 +13,7 @@ import pytest
 
 from faults_fixture import Faulty, call, child_of, rng, rounds
 from fault_rows import ROWS, Rows, plain
+from freezing import freeze
 
 QUERIES = [
     "SELECT g, count(*), sum(k), min(v), max(v) FROM d.f GROUP BY g",
@@ -137,7 +138,7 @@ def test_a_node_that_hangs_is_worked_around(engine, answers):
         mine = {q: answers[q] for q in (LOCAL if name[:2] == "be" else [query])}
         with Rows(engine, mine, 2, seed="hang") as clients:
             clients.more(1)
-            os.kill(process.pid, signal.SIGSTOP)
+            freeze(process.pid)
             try:
                 clients.more(4)
             finally:
@@ -313,7 +314,7 @@ def test_a_load_waits_for_the_first_heartbeat_of_a_restarted_backend():
         e.sql("CREATE DATABASE d")
         e.sql("CREATE TABLE d.t (k INT)")
         fe, port = e.processes["fe"].popen, int(e.conf("be0")["be_http_port"])
-        fe.send_signal(signal.SIGSTOP)
+        freeze(fe.pid)
         try:
             e.kill("be0")
             e.back("be0")

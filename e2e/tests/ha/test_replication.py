@@ -8,6 +8,7 @@ import pymysql
 import pytest
 
 from faults_fixture import call
+from freezing import freeze
 from ha_fixture import Replicated
 
 
@@ -84,7 +85,7 @@ def test_healthy_means_complete(e):
     e.sql("INSERT INTO d.t VALUES (1)")
     e.wait_healthy()
     before, paused = files("be0"), e.processes["be0"].popen
-    paused.send_signal(signal.SIGSTOP)
+    freeze(paused.pid)
     try:
         assert e.stream_load("d", "t", "2\n", port=int(e.conf("be1")["be_http_port"]))["Status"] == "Success"
         assert e.statistic()["UnhealthyTabletNum"] == 1

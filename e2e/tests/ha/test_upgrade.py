@@ -16,6 +16,7 @@ import pytest
 from disk_fixture import s3_access
 from engine_fixture import BUILD, PATIENCE
 from faults_fixture import S3_PASSWORD, S3_USER, SOAK, call
+from freezing import freeze
 from ha_fixture import Replicated
 from issuer_fixture import Issuer
 from releases import release
@@ -214,7 +215,7 @@ def test_a_transaction_on_a_new_follower_loses_no_upsert_under_an_old_leader():
                 loader.query(statement)
             # The upsert commits while the follower waits for the BE to compare the transaction's keys with key 3.
             backend = e.processes["be0"].popen
-            backend.send_signal(signal.SIGSTOP)
+            freeze(backend.pid)
             outcome = pool.submit(commit, updater)
             time.sleep(1)
             loaded = commit(loader)

@@ -9,6 +9,7 @@ import pytest
 from engine_fixture import PATIENCE
 from faults_fixture import Faulty
 from files_fixture import Store, columnar
+from freezing import freeze
 
 
 @pytest.fixture(scope="module")
@@ -107,7 +108,7 @@ def test_a_pipe_follows_its_table(engine, store):
 
 def test_broker_load_is_cancelled_or_survives_a_restart(engine, store):
     store.put({"a": b"1\ta\n"})
-    engine.processes["s3"].popen.send_signal(signal.SIGSTOP)
+    freeze(engine.processes["s3"].popen.pid)
     try:
         for label in "kept", "dropped":
             store.sql(f"LOAD LABEL {label} (DATA INFILE ('{store.url}a') INTO TABLE t) WITH BROKER")

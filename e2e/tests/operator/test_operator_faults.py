@@ -19,6 +19,7 @@ import pytest
 
 from conftest import PATIENCE, wait_until
 from fault_plane import SOAK, Kept, actions, cluster_cr, difference, restless_scene, sample, scene
+from freezing import freeze
 
 OBJECT = r"/(services|statefulsets|deployments)/c-"
 
@@ -294,7 +295,7 @@ def test_a_leader_that_was_stopped_writes_no_more(kwok_plane, tmp_path):
         until("operator-a", "it is settled", s.is_settled)
         s.quiet()  # a write that is on its way when its writer is stopped cannot be called back
         first = s.operator
-        first.process.send_signal(signal.SIGSTOP)
+        freeze(first.process.pid)
         s.start("operator-b", "--leader-elect")
         s.patch({"spec": {"starRocksCnSpec": {"replicas": 3}}})
         until("operator-b", "the second leads", lambda: [w for w in s.own_writes() if w.identity == "operator-b"])

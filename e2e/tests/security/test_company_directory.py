@@ -2,7 +2,6 @@
 import contextlib
 import random
 import shutil
-import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -252,7 +251,7 @@ def test_invalid_properties(engine, directory):
         assert message in refused(engine, f"CREATE GROUP PROVIDER teams PROPERTIES {properties(directory.provider() | values)}", {}, 1064)
 
 
-@pytest.mark.parametrize(("how", "secret"), [(signal.SIGKILL, SECRET), (signal.SIGSTOP, SECRET), (signal.SIGSTOP, "")],
+@pytest.mark.parametrize(("how", "secret"), [(Directory.stop, SECRET), (Directory.freeze, SECRET), (Directory.freeze, "")],
                          ids=["dead", "frozen-at-bind", "frozen-at-search"])
 def test_a_replica_replaces_the_first_server(engine, directory, tmp_path_factory, request, how, secret):
     ann, replica = directory.hire("ann", "finance"), Directory(tmp_path_factory.mktemp("replica"))
@@ -265,7 +264,7 @@ def test_a_replica_replaces_the_first_server(engine, directory, tmp_path_factory
             ldap_conn_url=" ".join(urls), **{"ldap_" + k: v for k, v in both.items()})
     refused(engine, WHO, ann | {"password": "wrong"}, 1045)
     assert (dn("ann") in directory.log()) != (dn("ann") in replica.log())
-    directory.process.send_signal(how)
+    how(directory)
     assert groups_of(engine, ann) == {"finance"}
     directory.stop()
     directory.start()

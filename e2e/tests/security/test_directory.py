@@ -3,7 +3,6 @@ import concurrent.futures
 import contextlib
 import json
 import re
-import signal
 import subprocess
 import time
 
@@ -269,7 +268,10 @@ def test_an_outage(engine, directory, how):
     who = directory.hire(how, "finance")
     link = engine.connect(**who)
     alter(engine, {"ldap_conn_read_timeout": 500})
-    directory.process.send_signal(signal.SIGKILL if how == "down" else signal.SIGSTOP)
+    if how == "down":
+        directory.stop()
+    else:
+        directory.freeze()
     try:
         assert "Could not log in through security integration 'corp'" in refused(engine, "SELECT 1", who, 1105)
         answer = ask(engine.http_port, who)

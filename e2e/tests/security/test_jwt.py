@@ -13,6 +13,7 @@ import pytest
 from access_denied import refused
 from engine_fixture import PATIENCE
 from faults_fixture import Faulty, call
+from freezing import freeze
 from issuer_fixture import Issuer, Key, encoded
 from quorum_fixture import Quorum
 from workbench_fixture import Page
@@ -222,7 +223,7 @@ def test_a_lagging_follower_ends_a_session():
         follower = q.processes["fe1"].popen
         for _ in range(5):
             link = http.client.HTTPConnection("127.0.0.1", q.fe_ports[1][0], timeout=PATIENCE)
-            follower.send_signal(signal.SIGSTOP)
+            freeze(follower.pid)
             try:
                 session = open_session(q, "root", "")
                 link.request("DELETE", "/api/roost/session", headers=session)

@@ -10,6 +10,7 @@ import pymysql
 import pytest
 from engine_fixture import Engine
 from faults_fixture import Faulty, child_of
+from freezing import freeze
 
 ROWS = 5000
 LOAD = "INSERT INTO d.t VALUES " + ",".join(
@@ -144,7 +145,7 @@ def test_analyze_keeps_the_files_that_it_reads():
         for path in sidecars(e):
             path.unlink()
         executor = child_of(e.processes["be0"].popen.pid, "roost-duck")
-        os.kill(executor, signal.SIGSTOP)
+        freeze(executor)
         try:
             analyze = pool.submit(e.sql, "ANALYZE TABLE d.t")
             e.wait("ANALYZE runs", lambda: [r for r in e.rows("SHOW ANALYZE STATUS") if r["Status"].startswith("RUNNING")])

@@ -1,11 +1,11 @@
 """BACKUP and RESTORE, within a cluster and into another; objects that nobody names leave the bucket."""
 import datetime
-import signal
 import time
 
 import pymysql
 import pytest
 from faults_fixture import KINDS, S3_PASSWORD, S3_USER, Faulty, refused
+from freezing import freeze
 
 NAMES = [*KINDS, "v"]
 
@@ -115,7 +115,7 @@ def test_nothing_of_a_damaged_or_broken_off_snapshot_comes(tmp_path):
             with pytest.raises(pymysql.MySQLError, match="is damaged"):
                 e.sql(f"RESTORE SNAPSHOT e.{name} FROM r")
         refused(e, "USE e", 1049)
-        e.processes["be0"].popen.send_signal(signal.SIGSTOP)
+        freeze(e.processes["be0"].popen.pid)
         refused(e, "BACKUP SNAPSHOT d.half TO r PROPERTIES ('timeout' = '1')", 1105)
         e.kill("be0")
         assert e.rows("SHOW BACKUP FROM d")[0]["State"] == "CANCELLED"

@@ -18,6 +18,7 @@ import pymysql
 from faults_fixture import Faulty, call, children_of
 
 from conftest import wait_until
+from freezing import freeze
 
 COLUMNS = "k INT NOT NULL, debit DECIMAL(9, 2), credit DECIMAL(9, 2), code STRING"
 SWAPPED = "k INT NOT NULL, credit DECIMAL(9, 2), debit DECIMAL(9, 2), code STRING"
@@ -232,7 +233,8 @@ class Trial:
         executors = [pid for name in ("be0", "cn0") for pid in children_of(self.engine.processes[name].popen.pid, "roost-duck")]
         try:
             for pid in executors:
-                send(pid, signal.SIGSTOP)
+                with contextlib.suppress(ProcessLookupError):
+                    freeze(pid)
             yield
         finally:
             for pid in executors:

@@ -6,6 +6,7 @@ import time
 from typing import Self
 
 from engine_fixture import PATIENCE, REPO, free_ports
+from freezing import freeze
 from query_tls import certificate
 
 BASE, ADMIN, SECRET = "dc=example", "cn=admin,dc=example", "quince-41"
@@ -50,6 +51,9 @@ class Directory:
     def stop(self) -> None:
         self.process.send_signal(signal.SIGKILL)
         self.process.wait()
+
+    def freeze(self) -> None:
+        freeze(self.process.pid)
 
     def __enter__(self) -> Self:
         self.start()

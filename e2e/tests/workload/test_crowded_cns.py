@@ -5,6 +5,7 @@ import os
 import signal
 
 import pytest
+from freezing import freeze
 from virtual_fixture import VirtualLake
 from virtual_table import LAST_DAY
 
@@ -23,7 +24,7 @@ def large_table():
 def slots_behind_a_queue(lake, sql):
     with concurrent.futures.ThreadPoolExecutor(8) as pool, contextlib.ExitStack() as resume:
         for executor in [lake.executor(name) for name in lake.nodes_named("cn")]:
-            os.kill(executor, signal.SIGSTOP)
+            freeze(executor)
             resume.callback(os.kill, executor, signal.SIGCONT)
         answers, slots = [], []
         for statement in [REPORT.format("count", 0)] * 7 + [sql]:

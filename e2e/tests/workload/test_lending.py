@@ -9,6 +9,7 @@ import pymysql
 import pytest
 
 from faults_fixture import Faulty
+from freezing import freeze
 from lake_fixture import Lake
 
 REPORT = "SELECT name, sum(f.k) FROM {} f JOIN d.kinds ON f.k % 3 = kinds.k WHERE rand() < 2 GROUP BY 1"
@@ -29,7 +30,7 @@ def lake():
 
 @contextlib.contextmanager
 def stopped(pid):
-    os.kill(pid, signal.SIGSTOP)
+    freeze(pid)
     try:
         yield
     finally:

@@ -10,6 +10,7 @@ import time
 import pytest
 
 from faults_fixture import SOAK, Faulty, call
+from freezing import freeze
 
 CLIENTS = 1000 if SOAK else 200
 LOCAL = "SELECT sum(k), count(*) FROM q.local WHERE k >= %d"
@@ -206,7 +207,7 @@ def test_a_hung_replica_ends_a_load_soon():
         e.sql("CREATE TABLE q.two (k BIGINT NOT NULL) DISTRIBUTED BY HASH(k) BUCKETS 1 PROPERTIES ('replication_num' = '2')")
         hung = e.processes["be1"].popen
         e.processes.pop("be1")  # not one whose end the fixture would report
-        os.kill(hung.pid, signal.SIGSTOP)
+        freeze(hung.pid)
         try:
             start = time.monotonic()
             answer = e.stream_load("q", "two", "1\n2\n", port=int(e.conf("be0")["be_http_port"]), timeout=300)

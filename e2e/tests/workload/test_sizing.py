@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 from engine_fixture import Client, Engine
+from freezing import freeze
 
 GROUPS = "SELECT count(*) FROM (SELECT concat(generate_series, repeat('x', 2000)) s FROM TABLE(generate_series(1, {})) GROUP BY s) x"
 
@@ -63,7 +64,7 @@ def test_a_busy_parser_holds_up_only_its_own_statement(engine):
     engine.sql(GROUPS.format(1))
     first = min(children(engine, "fe"))
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        os.kill(first, signal.SIGSTOP)
+        freeze(first)
         try:
             queries = [pool.submit(engine.sql, f"SELECT {f}(generate_series) FROM TABLE(generate_series(7, 7))") for f in ("min", "max")]
             assert next(concurrent.futures.as_completed(queries, timeout=30)).result() == ((7,),)

@@ -8,6 +8,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 from engine_fixture import Engine
 from faults_fixture import KINDS, Faulty, call
+from freezing import freeze
 from virtual_fixture import MANY_CORES
 
 SPLITS, ROWS = 12, 360000
@@ -32,7 +33,7 @@ def test_a_new_node_takes_the_splits_of_a_slow_one():
         sql = "SELECT count(*), sum(k) FROM d.t"
         assert engine.sql("EXPLAIN " + sql, init_command=SETTINGS)[0][3] == str(SPLITS)
         slow = engine.executor("cn0")
-        os.kill(slow, signal.SIGSTOP)
+        freeze(slow)
         try:
             answer = pool.submit(engine.sql, sql, init_command=SETTINGS)
             engine.wait("the query runs", lambda: splits_done(engine) == 0)
