@@ -246,7 +246,7 @@ static int decide(struct import *im, bool commas, struct err *err)
 {
 	unsigned certain = certain_readings(im), asked = 0;
 	size_t values = 0;
-	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n; c++)
+	for (const struct import_column *c = im->columns.v; c != vec_end(&im->columns); c++)
 		values += (size_t)(c->typed + c->untyped + c->missing);
 	if (!values && !im->target && !im->problems)
 		return err_set(err, -EINVAL, "%s: the file has no data rows to infer types from",
@@ -447,7 +447,7 @@ static int check_names(struct import *im, struct err *err)
 	if (im->target && im->job->options.types)
 		(void)buf_adds(&im->notes,
 		               "Warning: --types is ignored because the table exists\n");
-	for (const struct import_column *c = im->columns.v; c < im->columns.v + im->columns.n; c++)
+	for (const struct import_column *c = im->columns.v; c != vec_end(&im->columns); c++)
 		if (im->target && !c->omitted && !import_target(im, str_of(c->name)))
 			import_problem(im, NULL,
 			               "table %s.%s has no column '%s'; load into a new table, or "

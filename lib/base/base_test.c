@@ -133,10 +133,12 @@ static void vec_grows(void **state)
 {
 	(void)state;
 	VEC(int) v = { 0 };
+	assert_ptr_equal(vec_end(&v), v.v);
 	for (int i = 0; i < 100; i++)
 		vec_push(&v, i);
 	assert_int_equal(v.n, 100);
 	assert_int_equal(v.v[99], 99);
+	assert_int_equal(vec_end(&v) - v.v, v.n);
 	vec_free(&v);
 }
 

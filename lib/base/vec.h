@@ -27,6 +27,9 @@
 
 #define vec_push(vec, ...) ((void)(*vec_more(vec) = (__VA_ARGS__)))
 
+/* Returns the address after the last element. An empty array may be NULL, and C does not allow adding even 0 to that. */
+#define vec_end(vec) ((vec)->n ? (vec)->v + (vec)->n : (vec)->v)
+
 #define vec_free(vec)                      \
 	do {                               \
 		free((vec)->v);            \

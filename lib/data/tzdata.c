@@ -176,7 +176,7 @@ static int64_t add_line(periods *p, struct str line, int64_t start)
 	const struct annual until = annual_of(&line);
 	changes all = changes_of(rules, year ? year : LAST_YEAR);
 	int saved = seconds_of(rules); /* 0 for a name */
-	for (const struct change *c = all.v; all.n && c < all.v + all.n; c++) {
+	for (const struct change *c = all.v; c != vec_end(&all); c++) {
 		int64_t at = instant_of(&c->when, c->year, standard, saved);
 		if (year && at >= instant_of(&until, year, standard, saved))
 			break;

@@ -70,8 +70,7 @@ struct totals {
 static struct totals totals_of(const struct evaluate_audit *a)
 {
 	struct totals t = { 0 };
-	for (const struct evaluate_query *q = a->queries.v; q && q < a->queries.v + a->queries.n;
-	     q++) {
+	for (const struct evaluate_query *q = a->queries.v; q != vec_end(&a->queries); q++) {
 		*(q->cpu_ms < 0 ? &t.unknown_ms : &t.known_ms) += q->took_ms - q->wait_ms;
 		t.cpu_ms += MAX(q->cpu_ms, 0);
 		t.unknown += q->cpu_ms < 0;

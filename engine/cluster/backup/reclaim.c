@@ -44,7 +44,7 @@ struct backup_reclaim {
 static json_t *rowsets_on(const meta_retired_list *files, int64_t node)
 {
 	json_t *list = json_array();
-	for (const struct meta_retired *f = files->v; f < files->v + files->n; f++)
+	for (const struct meta_retired *f = files->v; f != vec_end(files); f++)
 		for (size_t i = 0; i < META_REPLICAS_MAX; i++)
 			if (f->replicas[i] == node)
 				json_array_append_new(list, json_pack("{s:I, s:s}", "tablet",
@@ -82,7 +82,7 @@ static void uncache(struct reclaimer *self, const meta_retired_list *files)
 		cluster_list(self->owner->cluster, 1U << META_BE | 1U << META_CN, &n);
 	json_t *names = json_array();
 	_cleanup_json_ json_t *body = json_pack("{s:i, s:o}", "v", RPC_VERSION, "files", names);
-	for (const struct meta_retired *f = files->v; f < files->v + files->n; f++)
+	for (const struct meta_retired *f = files->v; f != vec_end(files); f++)
 		json_array_append_new(
 			names, self->storage == META_LOCAL
 				       ? json_sprintf("%lld/%s", (long long)f->tablet, f->name)
@@ -160,9 +160,9 @@ static bool any_in_use(struct meta *m, const meta_retired_list *files, size_t *c
 	_cleanup_(map_freep) struct map *names = map_new(NULL);
 	_cleanup_(map_freep) struct map *tables = map_new(NULL);
 	bool used = false;
-	for (struct meta_retired *f = files->v; f < files->v + files->n; f++)
+	for (struct meta_retired *f = files->v; f != vec_end(files); f++)
 		map_put(names, f->name, f);
-	for (const struct meta_retired *f = files->v; !used && f < files->v + files->n; f++) {
+	for (const struct meta_retired *f = files->v; !used && f != vec_end(files); f++) {
 		const struct meta_table *t = meta_table_by_id(m, f->table);
 		char id[24];
 		(void)snprintf(id, sizeof(id), "%lld", (long long)f->table);

@@ -79,7 +79,7 @@ bool stats_choose(stats_candidates *p, size_t n_partitions)
 		vec_push(p, s->largest);
 		s->chosen_rows += s->largest.rows;
 	}
-	for (struct stats_candidate *f = p->v; f && f < p->v + p->n; f++) {
+	for (struct stats_candidate *f = p->v; f != vec_end(p); f++) {
 		const struct stratum *s = &strata[of[f->partition]];
 		f->weight =
 			f->rows ? (int64_t)((__uint128_t)f->rows * s->rows / s->chosen_rows) : 0;

@@ -131,7 +131,7 @@ void preagg_compound_encode(const struct preagg_key *keys, const struct preagg_k
 	const bool run = (size_t)(rows[n - 1] - rows[0]) == n - 1;
 	uint64_t cells[PREAGG_BATCH] = { 0 };
 	uint32_t codes[PREAGG_BATCH];
-	for (const struct preagg_link *l = k->links.v; l < k->links.v + k->links.n; l++) {
+	for (const struct preagg_link *l = k->links.v; l != vec_end(&k->links); l++) {
 		const struct preagg_view v = views[l->key];
 		if (run)
 			SEGMENT_BY_WIDTH(v.width, add_component, true, &keys[l->key], v, l->offsets,
@@ -150,7 +150,7 @@ void preagg_compound_classify(const struct preagg_key *keys, const struct preagg
 {
 	uint64_t cells[PREAGG_BATCH] = { 0 };
 	uint32_t codes[PREAGG_BATCH];
-	for (const struct preagg_link *l = k->links.v; l < k->links.v + k->links.n; l++)
+	for (const struct preagg_link *l = k->links.v; l != vec_end(&k->links); l++)
 		for (size_t i = 0; i < n; i++)
 			cells[i] += l->offsets[classes[l->key][i] + 1];
 	preagg_index_find(k->classes->index, cells, n, codes);

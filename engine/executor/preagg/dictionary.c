@@ -426,7 +426,7 @@ uint32_t preagg_dictionary_max_of_all(const struct preagg_dictionary *d, struct 
 	_cleanup_(scan_cursor_freep) struct scan_cursor *c = scan_cursor_new(s);
 	struct scan_block *block = NULL;
 	uint32_t *maxima = NULL, all = 0, max = 1;
-	for (const struct scan_unit *u = s->units.v; max && u < s->units.v + s->units.n; u++) {
+	for (const struct scan_unit *u = s->units.v; max && u != vec_end(&s->units); u++) {
 		scan_cursor_point(c, u);
 		if (u == s->units.v || u->part != u[-1].part) {
 			scan_cache_release(block);

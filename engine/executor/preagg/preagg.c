@@ -526,7 +526,7 @@ static int lay_out_slots(struct preagg *p, struct err *err)
 	p->width = p->words.n + p->hashed;
 	if (overflow || (p->hashed && !can_hash(p)))
 		return err_set(err, -E2BIG, "its keys have too many combinations");
-	for (struct preagg_word *w = p->words.v; !p->hashed && w < p->words.v + p->words.n; w++)
+	for (struct preagg_word *w = p->words.v; !p->hashed && w != vec_end(&p->words); w++)
 		if (w->kind == PREAGG_COUNTS_DISTINCT)
 			w->seen = (_Atomic uint64_t *)preagg_words_new(
 				segment_words((p->keys[w->input].max_code + 1) * p->combinations));

@@ -34,7 +34,7 @@ static bool is_due(const struct preagg_summarizer *x, const struct preagg_file *
 static void find_queued(struct preagg_summarizer *x)
 {
 	int64_t until_us = 0;
-	for (struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
+	for (struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++) {
 		const uint64_t before = x->stats.built;
 		preagg_queue_find(
 			x, f, preagg_store_has_room(x) && (!before || clock_mono_us() < until_us));
@@ -70,8 +70,7 @@ void preagg_summaries_open(struct preagg *p)
 	for (size_t i = 0; i < x->files.n && preagg_store_has_room(x); i++)
 		if (!x->files.v[i].block)
 			preagg_store_find(x, &x->files.v[i]);
-	for (const struct preagg_file *f = x->files.v; !x->expected && f < x->files.v + x->files.n;
-	     f++)
+	for (const struct preagg_file *f = x->files.v; !x->expected && f != vec_end(&x->files); f++)
 		x->expected = f->block || f->is_queued || is_due(x, f);
 }
 
@@ -107,7 +106,7 @@ static struct preagg_file **list_missing(const struct preagg_summarizer *x, bool
 {
 	struct preagg_file **missing = (struct preagg_file **)xcalloc(x->files.n, sizeof(*missing));
 	*ret_n = 0;
-	for (struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
+	for (struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++)
 		if (f->rows && !f->is_taken && f->is_queued == queued)
 			missing[(*ret_n)++] = f;
 	qsort((void *)missing, *ret_n, sizeof(*missing), by_shape_and_size);
@@ -207,7 +206,7 @@ static int prove_all(struct preagg_summarizer *x, struct err *err)
 		any |= x->files.v[i].rows && x->files.v[i].block;
 	if (any && preagg_classify_lookups(x->preagg, err) < 0)
 		return err->code;
-	for (struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
+	for (struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++)
 		f->is_taken = f->rows && preagg_prove(x, f);
 	return 0;
 }
@@ -217,7 +216,7 @@ static void set_aside(struct preagg_summarizer *x)
 	struct scan_source *s = x->preagg->job.source;
 	autofree bool *taken = xcalloc(s->parts.n, sizeof(*taken));
 	size_t kept = 0;
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
+	for (const struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++) {
 		taken[f->part] = f->is_taken;
 		x->stats.files += f->is_taken;
 		x->stats.rows += f->is_taken ? f->rows : 0;
@@ -314,7 +313,7 @@ void preagg_summaries_close(struct preagg *p)
 	continue_builds(x, false);
 	/* Only filters make such a scan read all rows. */
 	const double ns = p->ended_early && !x->has_filters ? 0 : scan_ns(x);
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++) {
+	for (const struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++) {
 		if (f->rows && !x->forced)
 			preagg_budget_note(f->account, (uint64_t)(ns * (double)f->rows),
 			                   f->is_taken);

@@ -257,7 +257,7 @@ static int fold(struct preagg_summarizer *x, unsigned threads, struct err *err)
 	if (match_words(x, from, err) < 0)
 		return err->code;
 	/* The scanned files may have brought new values, and with them new classes. */
-	for (const struct preagg_file *f = x->files.v; f && f < x->files.v + x->files.n; f++)
+	for (const struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++)
 		if (f->is_taken && !preagg_prove(x, f))
 			return err_set(err, -EINVAL, "a lookup has changed its result");
 	thread_each(threads, threads, fold_on_thread, &pass);

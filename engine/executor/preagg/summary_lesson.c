@@ -129,7 +129,7 @@ bool preagg_lesson_has_varied(const struct preagg_summarizer *x, const struct pr
 void preagg_lessons_learn(struct preagg_summarizer *x)
 {
 	const struct preagg_file *missed = NULL;
-	for (const struct preagg_file *f = x->files.v; f < x->files.v + x->files.n; f++)
+	for (const struct preagg_file *f = x->files.v; f != vec_end(&x->files); f++)
 		missed = f->rows && !f->is_taken && !missed ? f : missed;
 	for (size_t i = 0; missed && i < x->n_dimensions; i++) {
 		struct preagg_dimension *d = &x->dimensions[i];

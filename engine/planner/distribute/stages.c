@@ -304,7 +304,7 @@ static void add_splits(struct body *b, struct coord_stage *stage, size_t node,
 	size_t n = count_splits(b, node);
 	stage->splits |= n > 1;
 	for (size_t k = 0; k < n; k++) {
-		for (struct leaf *l = b->leaves.v; n > 1 && l < b->leaves.v + b->leaves.n; l++)
+		for (struct leaf *l = b->leaves.v; n > 1 && l != vec_end(&b->leaves); l++)
 			if (l->n->distribution->kind == PLAN_PART)
 				l->split = plan_split_place(s->p->q->scans[l->n->number].table,
 				                            place_of(s, l), node, k, n);

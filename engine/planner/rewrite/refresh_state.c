@@ -321,7 +321,7 @@ static json_t *lacking(const struct rewrite_view *v)
 {
 	json_t *all = json_object(), *has;
 	const char *id;
-	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++) {
+	for (const struct rewrite_unit *u = v->units.v; u != vec_end(&v->units); u++) {
 		if (u->state == REWRITE_FRESH || (v->batch && !u->written))
 			continue;
 		json_object_foreach(u->pieces, id, has)
@@ -390,7 +390,7 @@ void rewrite_narrow(struct rewrite_view *v)
 			ranges[kept++] = ranges[i];
 	if (kept < n)
 		plan_keep_ranges(v->fact->table, ranges, kept);
-	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++)
+	for (const struct rewrite_unit *u = v->units.v; u != vec_end(&v->units); u++)
 		if (u->state != REWRITE_STALE && (!v->batch || u->written))
 			json_object_update(right, u->rows);
 	plan_keep_named(v->stored, right);

@@ -111,7 +111,7 @@ struct rel *plan_partial_new(struct distributor *s, struct rel *input, const boo
 	n->partial = true;
 	n->cols = rel_cols_new(s->q, NULL, 0, input->cols.n);
 	n->groups = rel_alloc(s->q, (input->cols.n + 1) * sizeof(*n->groups));
-	for (const uint32_t *col = input->cols.v; col < input->cols.v + input->cols.n; col++) {
+	for (const uint32_t *col = input->cols.v; col != vec_end(&input->cols); col++) {
 		const char *type = s->q->columns[*col].type;
 		if (!needed[*col] || rel_cols_has(&n->cols, *col))
 			continue;

@@ -53,11 +53,11 @@ static struct check *check_of(checks *all, const struct sql_txn_part *part)
 static void list_checks(const struct sql_txn *t, checks *out)
 {
 	char key[PLACE_MAX];
-	for (const struct sql_txn_part *p = t->parts.v; p < t->parts.v + t->parts.n; p++)
+	for (const struct sql_txn_part *p = t->parts.v; p != vec_end(&t->parts); p++)
 		if ((p->gone || sql_txn_has_read(t, p->table)) && !meta_is_temporary(p->name))
 			check_of(out, p)->read = sql_txn_has_read(t, p->table);
-	for (const struct sql_txn_part *p = t->parts.v; p < t->parts.v + t->parts.n; p++) {
-		for (struct check *c = out->v; c && c < out->v + out->n; c++) {
+	for (const struct sql_txn_part *p = t->parts.v; p != vec_end(&t->parts); p++) {
+		for (struct check *c = out->v; c != vec_end(out); c++) {
 			if (c->first->table != p->table)
 				continue;
 			c->broad |= p->broad;

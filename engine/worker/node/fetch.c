@@ -476,7 +476,7 @@ int node_fetch(struct node_ctx *c, const json_t *inputs, json_t **ret_exec_input
 		pin_replica(c->node->store, &all->files.v[i]);
 	const unsigned threads = open_cached(&fetch);
 	struct node_jobs *footers = node_jobs_open(c->node->downloads);
-	for (struct file *f = all->files.v; f && f < all->files.v + all->files.n; f++)
+	for (struct file *f = all->files.v; f != vec_end(&all->files); f++)
 		if (f->queued)
 			node_jobs_add(footers, fetch_queued, f);
 	thread_each(all->files.n, threads, fetch_one, &fetch);

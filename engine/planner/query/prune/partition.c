@@ -492,8 +492,7 @@ bool plan_partitions_decide(const struct plan_scan *s, const json_t *condition)
 		return true;
 	struct test t = test_of(s, condition);
 	bool decides = t.parts.n;
-	for (const struct meta_condition *c = t.parts.v; decides && c && c < t.parts.v + t.parts.n;
-	     c++)
+	for (const struct meta_condition *c = t.parts.v; decides && c != vec_end(&t.parts); c++)
 		decides = c->text && meta_value_normal(c->type, c->text, normal);
 	vec_free(&t.parts);
 	return decides;

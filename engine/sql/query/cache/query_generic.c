@@ -87,7 +87,7 @@ void sql_query_find_generic(struct sql_query *q)
 /* Validates only the answers that change without DDL. */
 static bool entitlements_hold(struct sql_query *q, const struct sql_dependencies *all)
 {
-	for (struct sql_dependency *d = all->list.v; d && d < all->list.v + all->list.n; d++) {
+	for (struct sql_dependency *d = all->list.v; d != vec_end(&all->list); d++) {
 		const struct sql_dependencies one = { .list = { .v = d, .n = 1 } };
 		if ((d->kind == SQL_ON_ROWS || d->kind == SQL_ON_POLICY ||
 		     d->kind == SQL_ON_VIEW) &&

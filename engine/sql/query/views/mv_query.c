@@ -116,7 +116,7 @@ int sql_mv_step_plan(struct sql_query *q)
 	rewrite_batch_choose(v, first, s->pending, s->most, q->output);
 	bool merge = false;
 	s->last = true;
-	for (const struct rewrite_unit *u = v->units.v; u < v->units.v + v->units.n; u++) {
+	for (const struct rewrite_unit *u = v->units.v; u != vec_end(&v->units); u++) {
 		s->last &= u->written || u->state == REWRITE_FRESH;
 		merge |= u->written && u->state != REWRITE_STALE;
 	}
