@@ -126,6 +126,19 @@ def test_text_of_another_statement_has_no_position(engine):
             cursor.execute("EXECUTE p")
 
 
+@pytest.mark.parametrize(("query", "end"), [
+    ("SELECT m, count(*) FROM (SELECT id, memo AS m FROM bills LIMIT 5) x WHERE id = ?",
+     "'m' must be an aggregate expression or appear in GROUP BY clause."),
+    ("SELECT totl FROM bills WHERE id = ?", "Did you mean 'total'?")])
+def test_execute_names_the_mistake_of_its_query(engine, query, end):
+    with engine.connect(database="books") as connection, connection.cursor() as cursor:
+        cursor.execute("PREPARE p FROM %s", (query,))
+        cursor.execute("SET @id = 1")
+        with pytest.raises(pymysql.MySQLError) as caught:
+            cursor.execute("EXECUTE p USING @id")
+    assert caught.value.args[1].endswith(end)
+
+
 def test_hidden_names_and_values_stay_hidden(engine):
     check(engine, "DESC ^bils", 1146, "bills", user="clerk")
     for sql, hidden in [("DESC vendor", "vendors"), ("SELECT * FROM vendor", "vendors"), ("USE payrol", "payroll"),

@@ -1,7 +1,9 @@
 /* PREPARE keeps a query's text; EXECUTE runs it with the values of variables in the place of its marks. */
 #include <string.h>
 
+#include "engine/parser/dialect/error_position.h"
 #include "engine/parser/dialect/lex.h"
+#include "engine/sql/query/diagnose.h"
 #include "engine/sql/session/audit.h"
 #include "engine/sql/session/escapes.h"
 #include "engine/sql/dispatch/hints.h"
@@ -79,7 +81,14 @@ int sql_run_execute(struct sql_session *s, const struct sql_statement *st, struc
 	_cleanup_buf_ struct buf sealed = BUF_INIT(SQL_TEXT_MAX);
 	struct str sql = buf_str(&text);
 	int rc = sql_secrets_parse(s, &sql, &sealed, &query, err);
-	return rc < 0 ? rc : sql_run_query(s, query, sink, err);
+	if (rc < 0)
+		return rc;
+	rc = sql_run_query(s, query, sink, err);
+	if (rc < 0) {
+		sql_diagnose(s, query, sql, err);
+		sql_error_mark(err, NULL); /* The mistake is not in the text of this request. */
+	}
+	return rc;
 }
 
 int sql_run_deallocate(struct sql_session *s, const struct sql_statement *st, struct sql_sink *sink,
