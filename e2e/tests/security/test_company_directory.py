@@ -2,6 +2,8 @@
 import contextlib
 import random
 import shutil
+import signal
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -44,11 +46,17 @@ def directory(tmp_path):
 
 
 def connect(engine, directory, integration=None, **provider):
-    """No periodic refresh runs during a test."""
+    """Waits for the refresh that new settings cause, which could overwrite a later login's groups. No periodic refresh follows."""
+    def refreshes():
+        return engine.sql("SELECT coalesce(sum(runs), 0) FROM information_schema.job_runs WHERE job_type = 'directory_refresh'",
+                          fe=engine.leader())[0][0]
+
     provider = directory.provider() | {"ldap_cache_refresh_interval": 3600} | provider
     integration = directory.integration() | {"group_provider": "teams", "roost_allow_insecure_clients": "true"} | (integration or {})
+    before = refreshes()
     run(engine, f"CREATE GROUP PROVIDER teams PROPERTIES {properties(provider)}",
         f"CREATE SECURITY INTEGRATION corp PROPERTIES {properties(integration)}")
+    engine.wait("the first refresh", lambda: refreshes() > before)
 
 
 def acting(name):
@@ -207,6 +215,17 @@ def test_size_limits(engine, tmp_path, limits, whole):
                 assert groups_of(engine, ann) == some
             else:
                 assert "Size limit exceeded" in refused(engine, WHO, ann, 1105)
+
+
+def test_a_slow_refusal_is_no_outage(engine, tmp_path):
+    with Directory(tmp_path, "sizelimit 1\n") as directory:
+        ann = directory.hire("ann", "finance", "staff")
+        connect(engine, directory, {"ldap_conn_read_timeout": 10000},
+                ldap_bind_root_dn=dn("search"), ldap_bind_root_pwd=directory.hire("search")["password"])
+        directory.freeze()
+        threading.Timer(1.3, directory.process.send_signal, [signal.SIGCONT]).start()
+        for _ in range(2):
+            assert "Size limit exceeded" in refused(engine, WHO, ann, 1105)
 
 
 @pytest.mark.parametrize("provider", [

@@ -28,13 +28,14 @@ static bool is_stalled(const json_t *integration)
 	return is;
 }
 
-/* An unreachable host or resolver can also fail slowly, with other errors. */
+/* An unreachable host or resolver can also fail slowly, with other errors. A server that refuses a request has responded. */
 static void note_result(const json_t *integration, int rc, struct deadline slow)
 {
+	const bool failed_slowly = rc < 0 && rc != -EPROTO && deadline_passed(slow);
 	pthread_mutex_lock(&stalled_lock);
 	stalled = stalled ? stalled : json_object();
 	json_object_set_new(stalled, data_text(integration, "name"),
-	                    json_boolean(rc == -ETIMEDOUT || (rc < 0 && deadline_passed(slow))));
+	                    json_boolean(rc == -ETIMEDOUT || failed_slowly));
 	pthread_mutex_unlock(&stalled_lock);
 }
 
