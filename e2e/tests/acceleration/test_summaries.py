@@ -84,6 +84,15 @@ def await_builds(engine, rows):
     engine.wait("the idle worker reads the other rows", lambda: built_rows(engine) >= rows)
 
 
+def awaited_uses(both, queries, rows=40000):
+    """Yields the use of each run. Queries skip a build that the idle worker holds, so a build that has begun is awaited."""
+    before = built_rows(both.engine)
+    for sql in queries:
+        yield use_of(both, sql)
+        if built_rows(both.engine) > before:
+            await_builds(both.engine, before + rows)
+
+
 def first_use(both, sql, runs, rows=40000):
     """The use after so many runs, which begin the builds, and after the idle time that finishes them."""
     before = built_rows(both.engine)
@@ -298,7 +307,7 @@ def test_a_narrow_report_gets_a_larger_summary_and_reads_little_of_it(engine):
     both.create("f", "SELECT k::INT AS k, 'e' || hash(k) % 40 AS entity, (hash(k, 1) % 250)::INT AS account FROM range(40000) r(k)",
                 properties=LOCAL)
     sql = "SELECT account, sum(k) FROM f WHERE entity IN ('e{}', 'e39') GROUP BY 1"
-    assert any(use_of(both, sql.format(0)).files for _ in range(48))
+    assert any(use.files for use in awaited_uses(both, [sql.format(0)] * 48))
     use = checked(both, sql.format(1))
     assert (use.rows, use.built) == (40000, 0) and use.read <= 2 * 250
 
@@ -337,7 +346,7 @@ def test_a_whole_hierarchy_gets_summaries_after_its_branches(engine):
     assert [checked(both, BRANCHES.format(f"'a{node}'")).built for node in (8, 9, 0)] == [1, 1, 0]
     both.cursor.execute("SET roost_scan_summaries = auto")
     both.load("f", month_of_accounts(2, 40000, "'a' || hash(k) % 400"))
-    assert any(use_of(both, BRANCHES.format("'a0'")).files == 2 for _ in range(48))
+    assert any(use.files == 2 for use in awaited_uses(both, [BRANCHES.format("'a0'")] * 48))
     assert checked(both, BRANCHES.format("'a10'")).files == 2
 
 
@@ -347,7 +356,8 @@ def test_the_first_summary_of_a_hierarchy_serves_new_literals_if_earlier_runs_ha
     both.cursor.execute("SET roost_scan_summaries = auto")
     reports = [BRANCHES.format(f"'a{node}'" if name == "texts" else 1000 + node) for node in range(8, 56)]
     before = built_rows(engine)
-    assert any(use_of(both, sql).files for sql in reports[:-1]), both.path(reports[0])
+    assert any(use.files for use in awaited_uses(both, reports[:-1])), both.path(reports[0])
+    await_builds(engine, before + 40000)  # The worker counts the idle rows after the summary is ready.
     assert checked(both, reports[-1])[1::2] == (1, 0) and built_rows(engine) - before == 40000
 
 
@@ -439,7 +449,7 @@ def test_a_proposal_in_several_slices_serves_other_literals(engine):
     both.create("f", "SELECT k::INT AS k, 'c' || hash(k) % 20000 AS center FROM range(200000) r(k)", properties=LOCAL)
     both.create("centers", "SELECT k::INT AS k, 'c' || k AS code, (hash(k) % 7)::INT AS unit FROM range(20000) r(k)", properties=LOCAL)
     sql = "SELECT sum(f.k) FROM f JOIN centers ON code = center WHERE unit = {}"
-    assert any(use_of(both, sql.format(0)).rows == 200000 for _ in range(36))
+    assert any(use.rows == 200000 for use in awaited_uses(both, [sql.format(0)] * 36, 200000))
     for unit in range(1, 4):
         use = checked(both, sql.format(unit))
         assert (use.rows, use.read, use.built) == (200000, use.files, 0)
