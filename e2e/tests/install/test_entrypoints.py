@@ -4,11 +4,10 @@ import os
 import shutil
 import signal
 import subprocess
-import time
 
 import pytest
 
-from conftest import PATIENCE, privileged, wait_until
+from conftest import PATIENCE, privileged, run, wait_until
 from engine_fixture import BUILD
 from image_layout import lay_out
 
@@ -207,7 +206,7 @@ def test_a_pod_that_waits_to_join_leaves_when_told(root, part):
     (root.parent / "fake/no-leader").touch()
     inside = ["unshare", "--pid", "--fork", "--kill-child=KILL", "--mount-proc", "bash", f"{root}/{part}_entrypoint.sh", "fe"]
     process = subprocess.Popen(inside, env=environment(root, POD_NAME=f"x-{part}-1"), stderr=subprocess.PIPE, text=True)
-    time.sleep(1.5)
+    wait_until("it asks for the leader", (root.parent / "fake/statements").exists)
     first = subprocess.run(["pgrep", "-P", str(process.pid)], capture_output=True, text=True, check=True).stdout.split()[0]
     hook = subprocess.run(["nsenter", "-t", first, "-p", "-m", f"{root}/{part}/bin/stop_{part}.sh", "-g"], env=environment(root), check=False)
     assert hook.returncode == 0
@@ -242,8 +241,7 @@ def test_a_hook_does_not_wait_for_process_1(root):
     shutil.copy(shutil.which("sleep"), root / "lib/roost-be")
     (root / "cn/log/cn.pid").write_text("1")
     with subprocess.Popen(["unshare", "--pid", "--fork", "--kill-child=KILL", "--mount-proc", root / "lib/roost-be", "30"]) as process:
-        time.sleep(0.5)
-        first = subprocess.run(["pgrep", "-P", str(process.pid)], capture_output=True, text=True, check=True).stdout.split()[0]
+        first = wait_until("process 1 is the program", lambda: run("pgrep", "-xP", process.pid, "roost-be", check=False).stdout.strip())
         hook = subprocess.run(["nsenter", "-t", first, "-p", "-m", root / "cn/bin/stop_cn.sh", "-g"], env=environment(root), check=False)
         assert hook.returncode == 0 and process.poll() is None
         process.kill()

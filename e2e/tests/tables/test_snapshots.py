@@ -277,6 +277,8 @@ def test_compaction_keeps_the_tombstones_above_an_overwrite(engine, run, seconds
     run(f"CREATE TABLE d.t (k INT NOT NULL, v INT) PRIMARY KEY (k) {KINDS[kind]}")
 
     def delete_and_compact():
+        # A transaction is listed before it takes its snapshot, and the overwrite replaces all rows of that snapshot.
+        engine.wait("the overwrite runs or has ended", lambda: run("SHOW PROC '/current_queries'") or run("SELECT k FROM d.t"))
         assert engine.stream_load("d", "t", "1\t0\t1\n2\t2\t0\n", columns="k,v,__op")["Status"] == "Success"
         run("ALTER TABLE d.t COMPACT")
     beside(engine, f"INSERT OVERWRITE d.t SELECT 1, sleep({seconds})", delete_and_compact)

@@ -55,6 +55,12 @@ class Exchanging(Faulty):
         texts = (call(int(self.conf(f"cn{i}")["be_http_port"]), "GET", "/metrics")[2] for i in range(NODES))
         return sum(float(re.search(rf"^{name} (.*)", text, re.MULTILINE)[1]) for text in texts)
 
+    def has_all_slots(self):
+        """EXPLAIN uses a CN that has returned before the queue has its slots."""
+        nodes, metrics = self.load_document()["nodes"], call(self.http_port, "GET", "/metrics")[2]
+        slots = re.search(r'warehouse_name="default_warehouse",field="max_slots"} (.*)', metrics)[1]
+        return len(nodes) == NODES and float(slots) == sum(node["slots"] for node in nodes)
+
     def when(self, method, first=None, path="", **fault):
         """The fault meets the first so many requests for exchanged objects, or all."""
         met = itertools.count()
@@ -82,7 +88,7 @@ def cluster():
 
 @pytest.fixture
 def engine(cluster):
-    cluster.wait("all nodes", lambda: cluster.explain(SHUFFLE)[0][3] == str(NODES))
+    cluster.wait("all nodes", lambda: cluster.explain(SHUFFLE)[0][3] == str(NODES) and cluster.has_all_slots())
     cluster.proxy.reset()
     yield cluster
     cluster.proxy.reset()
@@ -205,6 +211,7 @@ def test_auto_takes_the_bucket_for_long_queries_and_spot_machines(engine):
         conf.write("roost_spot = true\n")
     engine.back("cn2")
     engine.wait("the spot machine", lambda: "(spot machines)" in engine.explain(SHUFFLE, "exchange_medium = 'auto'")[-1][-2])
+    engine.wait("the queue has it", engine.has_all_slots)
     assert (stored(long, sql=SLOW_SHUFFLE), stored("exchange_medium = 'direct'", sql=SLOW_SHUFFLE)) == (1, 0)
     assert stored("exchange_bucket_threshold = '1ms'", sql=QUICK_SHUFFLE) == NODES
 
