@@ -1,3 +1,4 @@
+#include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -51,9 +52,12 @@ enum { HAND_OVER_MS = 1000 };
  * has returned. */
 static void on_change(void *arg)
 {
+	/* Without the lock, an older list could replace a newer one in the queue. */
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 	struct fe *fe = arg;
 	size_t n = 0, n_slots = 0;
 	int sum[2] = { 0, 0 };
+	pthread_mutex_lock(&lock);
 	autofree struct cluster_node *all =
 		cluster_list(fe->cluster, 1u << META_BE | 1u << META_CN, &n);
 	autofree struct admit_node *nodes = xcalloc(n + 1, sizeof(*nodes));
@@ -71,6 +75,7 @@ static void on_change(void *arg)
 	}
 	log_info("slots be=%d cn=%d", sum[0], sum[1]);
 	admit_set_nodes(fe->admit, nodes, n_slots);
+	pthread_mutex_unlock(&lock);
 }
 
 /* Signals are blocked; one that came while the cluster has not taken this FE yet ends the start. */
