@@ -58,6 +58,23 @@ def test_only_equal_rights_share_a_result(engine):
     assert [s.read("bob"), s.read("ada")] == [(5150, "DE11", 0), (4950, "DE11", 1)]
 
 
+def test_a_result_of_many_views_survives_much_ddl_on_other_names(engine):
+    """Four of the views share one of their two slots in changes.c with a model."""
+    s, views = Books(engine), " UNION ALL ".join(f"SELECT n FROM dbt.v{i}" for i in range(100))
+    query = f"SELECT count(*) FROM ({views}) x"
+    with engine.connect(autocommit=True) as link:
+        link.query("CREATE DATABASE dbt")
+        link.query("CREATE TABLE dbt.one AS SELECT 1 AS n")
+        for i in range(100):
+            link.query(f"CREATE VIEW dbt.v{i} AS SELECT n FROM dbt.one")
+        assert [s.read("root", query) for _ in range(2)] == [(100, 0), (100, 1)]
+        for i in range(600):
+            link.query(f"CREATE VIEW dbt.model_{i} AS SELECT 1 AS n")
+        assert s.read("root", query) == (100, 1)
+        link.query("ALTER VIEW dbt.v7 AS SELECT n FROM dbt.one WHERE n = 0")
+    assert s.read("root", query) == (99, 0)
+
+
 @pytest.mark.parametrize("relation", ["t", "unprotected", "personal"])
 def test_equal_rights_share_plans_and_results_beside_other_ddl(engine, relation):
     s, plans = Books(engine), "roost_fe_generic_plan_hits_total"

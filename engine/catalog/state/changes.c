@@ -90,18 +90,35 @@ static enum effect effect_of(const json_t *command)
 	return effect;
 }
 
-static _Atomic int64_t *slot(struct meta *m, const char *db, const char *name)
+static uint64_t hash_of(const char *db, const char *name)
 {
-	const uint64_t hash = str_hash(str_of(name), str_hash(str_of(db), 0));
-	return &m->changes.names[hash % ARRAY_LEN(m->changes.names)];
+	return str_hash(str_of(name), str_hash(str_of(db), 0));
 }
 
-static _Atomic int64_t *slot_of_table(struct meta *m, const char *db, const char *name)
+static uint64_t hash_of_table(const char *db, const char *name)
 {
 	if (!meta_is_external(db))
-		return slot(m, db, name);
+		return hash_of(db, name);
 	autofree char *key = meta_external_policies_key(db, name);
-	return slot(m, "", key);
+	return hash_of("", key);
+}
+
+/* Each half of a name's hash selects a slot. A change writes both, so the older one is closer to the name's last change. */
+static _Atomic int64_t *slot(struct meta *m, uint64_t hash, bool high)
+{
+	return &m->changes.names[(high ? hash >> 32 : hash) % ARRAY_LEN(m->changes.names)];
+}
+
+static void note_name(struct meta *m, uint64_t hash)
+{
+	*slot(m, hash, false) = m->state.applied;
+	*slot(m, hash, true) = m->state.applied;
+}
+
+static int64_t last_change(struct meta *m, uint64_t hash)
+{
+	const int64_t low = *slot(m, hash, false), high = *slot(m, hash, true);
+	return MIN(low, high);
 }
 
 /* Queries of these tables may now be rewritten to the view. */
@@ -114,7 +131,7 @@ static void note_sources(struct meta *m, const struct meta_table *view)
 				continue;
 			autofree char *db = xstrndup(line.p, dot),
 				      *name = xstrndup(line.p + dot + 1, line.len - dot - 1);
-			*slot_of_table(m, db, name) = m->state.applied;
+			note_name(m, hash_of_table(db, name));
 		}
 	}
 }
@@ -130,7 +147,7 @@ static bool note_tables(struct meta *m, const json_t *payload)
 		const char *name = data_get_str(payload, fields[i]);
 		if (!name)
 			continue;
-		*slot(m, db, name) = m->state.applied;
+		note_name(m, hash_of(db, name));
 		const struct meta_table *t = meta_state_table(&m->state, db, name);
 		if (t)
 			note_sources(m, t);
@@ -151,7 +168,7 @@ void meta_changes_note(struct meta *m, const json_t *command)
 	if (effect == PLACEMENT) {
 		part = META_PART_PLACEMENT;
 	} else if (effect == EXTERNAL_TABLE) {
-		*slot(m, "", data_text(payload, "name")) = m->state.applied;
+		note_name(m, hash_of("", data_text(payload, "name")));
 		part = META_PART_TABLES;
 	} else if (effect == NAMED_TABLES && note_tables(m, payload)) {
 		part = META_PART_TABLES;
@@ -172,10 +189,10 @@ int64_t meta_part_changed(struct meta *m, enum meta_part part)
 
 int64_t meta_name_changed(struct meta *m, const char *db, const char *name)
 {
-	return or_global(m, *slot_of_table(m, db, name));
+	return or_global(m, last_change(m, hash_of_table(db, name)));
 }
 
 int64_t meta_external_changed(struct meta *m, const char *db, const char *name)
 {
-	return *slot_of_table(m, db, name);
+	return last_change(m, hash_of_table(db, name));
 }
