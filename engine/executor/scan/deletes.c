@@ -432,6 +432,8 @@ static void list_newer(const struct scan_part *first, const struct scan_part *en
 int scan_deletes_attach(const struct scan_delete_job *job, struct scan_part *parts, size_t n,
                         struct err *err)
 {
+	if (!n) /* parts may be NULL. */
+		return 0;
 	struct update u = { .job = job, .err = err };
 	part_list newer = { 0 };
 	uint64_t new_rows = 0;
