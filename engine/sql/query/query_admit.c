@@ -318,9 +318,9 @@ static void follow_grant(struct sql_query *q)
 static bool has_current_tables(const struct sql_query *q, int64_t waited_ms)
 {
 	const struct coord_dag *d = q->attempt.dag;
-	for (const struct coord_version *v = d->versions; v < d->versions + d->n_versions; v++)
-		if (!(v->table & LAKE_ID && waited_ms / 1000 < LAKE_FRESH_S) &&
-		    !sql_rows_are_current(q->cx->server, *v))
+	for (size_t i = 0; i < d->n_versions; i++)
+		if (!(d->versions[i].table & LAKE_ID && waited_ms / 1000 < LAKE_FRESH_S) &&
+		    !sql_rows_are_current(q->cx->server, d->versions[i]))
 			return false;
 	return true;
 }
