@@ -120,11 +120,6 @@ def prepare(engine: Faulty) -> None:
     engine.sql("CREATE TABLE slow.on_cn PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS SELECT 1 AS k")
 
 
-def send(executor: int, number: int) -> None:
-    with contextlib.suppress(ProcessLookupError):  # idle executors end
-        os.kill(executor, number)
-
-
 class Trial:
     """One run of a pair, in a database of its own."""
 
@@ -233,12 +228,13 @@ class Trial:
         executors = [pid for name in ("be0", "cn0") for pid in children_of(self.engine.processes[name].popen.pid, "roost-duck")]
         try:
             for pid in executors:
-                with contextlib.suppress(ProcessLookupError):
+                with contextlib.suppress(ProcessLookupError):  # idle executors end
                     freeze(pid)
             yield
         finally:
             for pid in executors:
-                send(pid, signal.SIGCONT)
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(pid, signal.SIGCONT)
 
     def concurrently(self) -> None:
         if self.pair.phase in ("uncommitted", "prepared"):

@@ -100,6 +100,11 @@ class Faulty(Engine):
     def scalar(self, statement, **options):
         return self.sql(statement, **options)[0][0]
 
+    def queue_slots(self):
+        """The CN slots of the default warehouse's queue. A CN is alive, and appears in plans, just before the queue has its slots."""
+        series = 'starrocks_fe_warehouse_query_queue{warehouse_name="default_warehouse",field="max_slots"} '
+        return float(call(self.http_port, "GET", "/metrics")[2].partition(series)[2].split()[0])
+
     def load_document(self):
         status, _, body = call(self.http_port, "GET", "/api/roost/load")
         assert status == 200, body

@@ -56,10 +56,8 @@ class Exchanging(Faulty):
         return sum(float(re.search(rf"^{name} (.*)", text, re.MULTILINE)[1]) for text in texts)
 
     def has_all_slots(self):
-        """EXPLAIN uses a CN that has returned before the queue has its slots."""
-        nodes, metrics = self.load_document()["nodes"], call(self.http_port, "GET", "/metrics")[2]
-        slots = re.search(r'warehouse_name="default_warehouse",field="max_slots"} (.*)', metrics)[1]
-        return len(nodes) == NODES and float(slots) == sum(node["slots"] for node in nodes)
+        nodes = self.load_document()["nodes"]
+        return len(nodes) == NODES and self.queue_slots() == sum(node["slots"] for node in nodes)
 
     def when(self, method, first=None, path="", **fault):
         """The fault meets the first so many requests for exchanged objects, or all."""

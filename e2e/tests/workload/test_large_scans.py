@@ -10,8 +10,6 @@ import pytest
 from virtual_fixture import MANY_CORES, VirtualLake
 from virtual_table import LAST_DAY
 
-CN_SLOTS = 'starrocks_fe_warehouse_query_queue{warehouse_name="default_warehouse",field="max_slots"}'
-
 
 @pytest.fixture(scope="module")
 def lake():
@@ -162,8 +160,7 @@ def test_the_previous_owner_serves_reports_while_a_new_cn_downloads():
     with VirtualLake(cn_conf="mem_limit = 512M\nroost_slots = 2") as engine, ThreadPoolExecutor(2) as pool:
         table = warm_journal(engine)
         engine.start_worker("cn", "cn1")
-        # SHOW COMPUTE NODES lists a CN as alive before the queue has its slots.
-        engine.wait("the queue has the new CN", lambda: engine.metric("fe", CN_SLOTS) == 2 + 2)
+        engine.wait("the queue has the new CN", lambda: engine.queue_slots() == 2 + 2)
         with stalled_downloads(engine, "journal"):
             cold = [pool.submit(report, engine, table, number) for number in (8, 9)]
             engine.wait("both run on the new CN", lambda: engine.metric("cn1", "roost_tasks_running ") == 2)
