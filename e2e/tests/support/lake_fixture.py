@@ -10,6 +10,7 @@ import io
 import json
 import logging
 import subprocess
+import urllib.request
 import uuid
 
 import boto3
@@ -21,7 +22,7 @@ from moto.server import ThreadedMotoServer
 from pyiceberg.catalog import load_catalog
 from pyiceberg.table import StaticTable
 
-from engine_fixture import REPO, free_ports
+from engine_fixture import PATIENCE, REPO, free_ports
 from faults_fixture import S3_PASSWORD, S3_USER, Faulty
 
 NO_METADATA_SERVICE = "AWS_EC2_METADATA_DISABLED=true"
@@ -65,11 +66,12 @@ class Lake(Faulty):
 
     def __enter__(self):
         self.moto.start()
+        # All of moto's servers in a process share their state, so it still holds what earlier test files left.
+        urllib.request.urlopen(f"{self.moto_url}/moto-api/reset", b"", PATIENCE).close()
         super().__enter__()
         with contextlib.ExitStack() as failed:
             failed.callback(self.end)
             self.wait("the object store answers", lambda: succeeds(lambda: self.s3.create_bucket(Bucket="lake")))
-            succeeds(lambda: self.glue.delete_database(Name="d"))  # moto's state is the process's
             self.add("glue", self.glue_keys, {"glue.endpoint": self.moto_url})
             if self.servers:
                 rest, hive = f"http://127.0.0.1:{self.rest_port}", f"thrift://127.0.0.1:{self.hive_port}"
