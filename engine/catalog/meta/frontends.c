@@ -511,19 +511,22 @@ void *meta_frontends_main(void *arg)
 	char address[META_ADDRESS_MAX] = "";
 	int said = 0;
 	int64_t next_ms = 0;
+	bool greeted = false;
 	if (q->meta->config.helper)
 		(void)snprintf(address, sizeof(address), "%s", q->meta->config.helper);
 	pthread_mutex_lock(&q->lock);
 	while (!q->stop) {
 		int64_t now = clock_mono_ms(), until = now + LOOK_AFTER_MS;
 		struct timespec ts = clock_timespec(until);
-		bool greeted = q->greeted;
+		greeted = greeted && !q->refused;
+		q->refused = false;
 		pthread_mutex_unlock(&q->lock);
 		struct err err = ERR_INIT;
 		struct meta_quorum_view v;
 		meta_probe_leader(q);
 		meta_quorum_look(q, &v);
 		if (v.leads) {
+			greeted = true;
 			(void)change(q->meta, promote, &v, &err);
 			let_the_first_lead(q);
 		} else if (!greeted && now >= next_ms && v.leader != v.id) {
@@ -537,7 +540,6 @@ void *meta_frontends_main(void *arg)
 			meta_clocks_compare(q);
 		}
 		pthread_mutex_lock(&q->lock);
-		q->greeted = greeted || v.leads;
 		if (!q->stop)
 			(void)pthread_cond_timedwait(&q->look_after, &q->lock, &ts);
 	}

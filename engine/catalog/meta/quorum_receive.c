@@ -71,8 +71,9 @@ void meta_quorum_refused(void *arg, int status)
 			"this front end was dropped from its cluster: it serves nobody until ALTER "
 			"SYSTEM ADD FOLLOWER names it again");
 		q->view.dropped = true;
-		q->greeted = false;
 	}
+	if (q->view.dropped && !q->past)
+		q->refused = true;
 	pthread_mutex_unlock(&q->lock);
 }
 

@@ -4,6 +4,7 @@
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/copy.h"
 #include "engine/catalog/meta/quorum_fixture.h"
+#include "engine/catalog/meta/quorum_priv.h"
 #include "engine/catalog/state/meta_priv.h"
 #include "engine/common/sqlerr.h"
 #include "lib/base/log.h"
@@ -149,6 +150,37 @@ static void members_leave_and_return(void **state)
 	assert_int_equal(meta_add_frontend(f->m[0], "127.0.0.1", f->ports[1], false, &err), 0);
 	WAIT_FOR(has(f->m[1], "alone_again"));
 	WAIT_FOR(voters(f->m[0]) == 2);
+}
+
+/* This FE's next clock check lasts until it is dropped. The thread that checks also sends the hello. */
+static _Atomic(struct meta *) slow_to_check;
+
+__typeof__(meta_clocks_compare) __real_meta_clocks_compare, __wrap_meta_clocks_compare;
+void __wrap_meta_clocks_compare(struct meta_quorum *q)
+{
+	struct meta *m = q->meta;
+	struct deadline by = deadline_in(PATIENCE_MS);
+	if (atomic_compare_exchange_strong(&slow_to_check, &m, NULL))
+		while (!meta_is_dropped(m) && !deadline_passed(by))
+			clock_sleep_ms(5);
+	__real_meta_clocks_compare(q);
+}
+
+static void an_fe_that_is_dropped_during_a_clock_check_rejoins(void **state)
+{
+	struct fes *f = *state;
+	struct err err = ERR_INIT;
+	gather(f);
+	atomic_store(&slow_to_check, f->m[1]);
+	WAIT_FOR(!atomic_load(&slow_to_check));
+	assert_int_equal(meta_drop_frontend(f->m[0], "127.0.0.1", f->ports[1], false, &err), 0);
+	let_anybody_lead();
+	WAIT_FOR(meta_is_dropped(f->m[1]));
+	WAIT_FOR(keep_leader(f) == 0);
+	assert_int_equal(create(f->m[0], "meanwhile"), 0);
+	assert_int_equal(meta_add_frontend(f->m[0], "127.0.0.1", f->ports[1], false, &err), 0);
+	WAIT_FOR(has(f->m[1], "meanwhile"));
+	WAIT_FOR(voters(f->m[0]) == FES);
 }
 
 static int replace_view_once(struct meta *m, const char *db, const char *query)
@@ -493,6 +525,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(the_others_go_on, make, drop),
 		cmocka_unit_test_setup_teardown(a_wiped_disk_joins_anew, make, drop),
 		cmocka_unit_test_setup_teardown(members_leave_and_return, make, drop),
+		cmocka_unit_test_setup_teardown(an_fe_that_is_dropped_during_a_clock_check_rejoins,
+		                                make, drop),
 		cmocka_unit_test_setup_teardown(leadership_is_handed_over, make, drop),
 		cmocka_unit_test_setup_teardown(who_slept_through_snapshots_catches_up, make, drop),
 		cmocka_unit_test_setup_teardown(changes_side_by_side, make, drop),
