@@ -474,6 +474,32 @@ static void let_the_first_lead(struct meta_quorum *q)
 
 /* ---- everybody else: says hello once to each leader that does not know this start ---- */
 
+/* A voter learns of its drop when it campaigns. Any other FE only stops hearing the leader. */
+static bool may_be_dropped(const struct meta_quorum_view *v)
+{
+	return v->dropped || (!v->leader && !v->votes);
+}
+
+static void address_of(const struct meta_frontend *f, char out[META_ADDRESS_MAX])
+{
+	_cleanup_buf_ struct buf at = BUF_INIT(META_ADDRESS_MAX - 1);
+	(void)http_host_port(f->host, f->edit_log_port, &at);
+	(void)snprintf(out, META_ADDRESS_MAX, "%s", buf_cstr(&at));
+}
+
+/* Turn 0 is the helper's, and the other FEs follow. Any of them names the leader. */
+static void next_contact(struct meta *m, size_t turn, char out[META_ADDRESS_MAX])
+{
+	autofree struct meta_frontend *f = xcalloc(META_FRONTENDS_MAX, sizeof(*f));
+	const size_t at = turn % (meta_frontends(m, f) + 1);
+	if (at > 0 && !f[at - 1].self)
+		address_of(&f[at - 1], out);
+	else
+		(void)snprintf(out, META_ADDRESS_MAX, "%s",
+		               m->config.helper ? m->config.helper : "");
+}
+
+/* `address` is where to ask unless the leader is known. Afterwards it is the presumed leader, or empty. */
 static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], struct err *err)
 {
 	struct meta_frontend f = meta_frontend_of(&q->meta->config), leader;
@@ -482,12 +508,8 @@ static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], str
 	meta_quorum_look(q, &v);
 	f.id = (int64_t)v.id;
 	f.voter = false;
-	if (meta_leader(q->meta, &leader)) {
-		struct buf at = BUF_INIT(META_ADDRESS_MAX - 1);
-		(void)http_host_port(leader.host, leader.edit_log_port, &at);
-		(void)snprintf(address, META_ADDRESS_MAX, "%s", buf_cstr(&at));
-		buf_free(&at);
-	}
+	if (meta_leader(q->meta, &leader))
+		address_of(&leader, address);
 	if (!address[0])
 		return err_set(err, -EAGAIN, "no leader is known");
 	_cleanup_json_ json_t *list = meta_frontends_encode(0, &f, 1);
@@ -498,10 +520,8 @@ static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], str
 	int rc = meta_peers_hello(q->peers, address, hello, other, err);
 	if (rc == -ESTALE)
 		meta_quorum_refused(q, 412);
-	if (rc == -EAGAIN && other[0])
-		(void)snprintf(address, META_ADDRESS_MAX, "%s", other);
-	else if (rc < 0 && q->meta->config.helper)
-		(void)snprintf(address, META_ADDRESS_MAX, "%s", q->meta->config.helper);
+	if (rc != -EPERM) /* only a leader refuses so */
+		(void)snprintf(address, META_ADDRESS_MAX, "%s", rc == -EAGAIN ? other : "");
 	return rc;
 }
 
@@ -512,28 +532,30 @@ void *meta_frontends_main(void *arg)
 	int said = 0;
 	int64_t next_ms = 0;
 	bool greeted = false;
-	if (q->meta->config.helper)
-		(void)snprintf(address, sizeof(address), "%s", q->meta->config.helper);
+	size_t turn = 0;
 	pthread_mutex_lock(&q->lock);
 	while (!q->stop) {
 		int64_t now = clock_mono_ms(), until = now + LOOK_AFTER_MS;
 		struct timespec ts = clock_timespec(until);
-		greeted = greeted && !q->refused;
-		q->refused = false;
+		const bool past = q->past;
 		pthread_mutex_unlock(&q->lock);
 		struct err err = ERR_INIT;
 		struct meta_quorum_view v;
 		meta_probe_leader(q);
 		meta_quorum_look(q, &v);
+		const bool may_be_out = !past && may_be_dropped(&v);
+		greeted = greeted && !may_be_out;
 		if (v.leads) {
 			greeted = true;
 			(void)change(q->meta, promote, &v, &err);
 			let_the_first_lead(q);
 		} else if (!greeted && now >= next_ms && v.leader != v.id) {
+			if (!address[0])
+				next_contact(q->meta, may_be_out ? turn++ : 0, address);
 			int rc = send_hello(q, address, &err);
 			if (rc < 0 && rc != -EAGAIN && rc != said)
 				log_warn("no leader has greeted this front end yet: %s", err.msg);
-			said = rc;
+			said = rc == -EAGAIN ? said : rc;
 			greeted = rc == 0;
 			next_ms = clock_mono_ms() + GREET_AGAIN_MS;
 		} else if (greeted) {

@@ -288,6 +288,7 @@ static void show(struct meta_quorum *q, int64_t now_ms)
 		q->lead_from = v.commit;
 	}
 	const struct raft_members *m = raft_members(q->raft);
+	v.votes = raft_is_voter(m, v.id);
 	for (size_t i = 0; i < m->n && v.n < META_FRONTENDS_MAX; i++) {
 		int64_t heard = 0;
 		v.members[v.n].id = m->v[i].id;

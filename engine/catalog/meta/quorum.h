@@ -67,10 +67,11 @@ void meta_quorum_hand_over(struct meta_quorum *q);
 struct meta_quorum_view {
 	uint64_t id, leader, term, commit, last;
 	bool leads; /* a majority has recently said so; and all that was committed is applied */
-	bool disk_failed;         /* it gets no further */
-	bool behind, lags;        /* the leader has committed more; for long */
-	bool fetching;            /* a snapshot */
-	bool dropped;             /* the others have gone on without this one */
+	bool disk_failed;  /* it gets no further */
+	bool behind, lags; /* the leader has committed more; for long */
+	bool fetching;     /* a snapshot */
+	bool dropped;      /* the others have gone on without this one */
+	bool votes;
 	int64_t leader_heard_ms;  /* ago */
 	int64_t leader_missed_ms; /* ago, of one that has none: when it noticed */
 	int64_t unled_ms; /* for so long whoever was elected could not lead; 0: it leads, or nobody asked lately */

@@ -85,7 +85,6 @@ struct meta_quorum {
 	struct meta_quorum_view view;
 	char fetch_from[META_ADDRESS_MAX]; /* not empty: a snapshot is asked for there */
 	bool fetching;
-	bool refused; /* by a leader, as no member: another hello is due */
 	bool too_old; /* for a record of the log */
 	bool past;    /* others went on without this one */
 	struct {

@@ -72,8 +72,6 @@ void meta_quorum_refused(void *arg, int status)
 			"SYSTEM ADD FOLLOWER names it again");
 		q->view.dropped = true;
 	}
-	if (q->view.dropped && !q->past)
-		q->refused = true;
 	pthread_mutex_unlock(&q->lock);
 }
 

@@ -183,6 +183,38 @@ static void an_fe_that_is_dropped_during_a_clock_check_rejoins(void **state)
 	WAIT_FOR(voters(f->m[0]) == FES);
 }
 
+/* It never campaigns, so nobody tells it of the drop. */
+static void a_dropped_observer_rejoins(void **state)
+{
+	struct fes *f = *state;
+	struct err err = ERR_INIT;
+	open_fe(f, 0, NULL);
+	assert_int_equal(meta_add_frontend(f->m[0], "127.0.0.1", f->ports[1], true, &err), 0);
+	open_fe(f, 1, f->helper);
+	assert_int_equal(create(f->m[0], "before"), 0);
+	WAIT_FOR(has(f->m[1], "before"));
+	assert_int_equal(meta_drop_frontend(f->m[0], "127.0.0.1", f->ports[1], true, &err), 0);
+	assert_int_equal(create(f->m[0], "meanwhile"), 0);
+	assert_int_equal(meta_add_frontend(f->m[0], "127.0.0.1", f->ports[1], true, &err), 0);
+	WAIT_FOR(has(f->m[1], "meanwhile"));
+}
+
+static void a_dropped_fe_rejoins_without_a_helper(void **state)
+{
+	struct fes *f = *state;
+	struct err err = ERR_INIT;
+	gather(f);
+	assert_int_equal(create(f->m[0], "all_vote"), 0);
+	WAIT_FOR(has(f->m[2], "all_vote"));
+	close_fe(f, 2);
+	assert_int_equal(meta_drop_frontend(f->m[0], "127.0.0.1", f->ports[2], false, &err), 0);
+	assert_int_equal(meta_add_frontend(f->m[0], "127.0.0.1", f->ports[2], false, &err), 0);
+	assert_int_equal(create(f->m[0], "meanwhile"), 0);
+	let_anybody_lead();
+	open_fe(f, 2, NULL);
+	WAIT_FOR(has(f->m[2], "meanwhile"));
+}
+
 static int replace_view_once(struct meta *m, const char *db, const char *query)
 {
 	struct err err = ERR_INIT;
@@ -527,6 +559,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(members_leave_and_return, make, drop),
 		cmocka_unit_test_setup_teardown(an_fe_that_is_dropped_during_a_clock_check_rejoins,
 		                                make, drop),
+		cmocka_unit_test_setup_teardown(a_dropped_observer_rejoins, make, drop),
+		cmocka_unit_test_setup_teardown(a_dropped_fe_rejoins_without_a_helper, make, drop),
 		cmocka_unit_test_setup_teardown(leadership_is_handed_over, make, drop),
 		cmocka_unit_test_setup_teardown(who_slept_through_snapshots_catches_up, make, drop),
 		cmocka_unit_test_setup_teardown(changes_side_by_side, make, drop),
