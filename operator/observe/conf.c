@@ -9,10 +9,10 @@
 #include "lib/data/json.h"
 
 struct entry {
-	json_t *data;  /* the ConfigMap's data; NULL: not read, or no longer true */
-	char *version; /* of the read that gave the data; NULL: there was no such ConfigMap */
-	bool changed;  /* since a read began */
-	bool listed;   /* seen since the last list began */
+	json_t *data;     /* the ConfigMap's data; NULL: not read, or no longer true */
+	char *version;    /* of the read that gave the data; NULL: there was no such ConfigMap */
+	uint64_t changes; /* a read that overlaps one may be outdated */
+	bool listed;      /* seen since the last list began */
 	struct map *clusters;
 };
 
@@ -76,7 +76,7 @@ static int data_of(struct observe_conf *c, struct kube_client *kube, const char 
 	pthread_mutex_lock(&c->lock);
 	struct entry *e = entry_of(c, id);
 	map_put(e->clusters, cluster, present);
-	e->changed = false;
+	const uint64_t changes = e->changes;
 	bool known = e->data != NULL;
 	if (known)
 		*ret = json_deep_copy(e->data);
@@ -93,7 +93,7 @@ static int data_of(struct observe_conf *c, struct kube_client *kube, const char 
 	pthread_mutex_lock(&c->lock);
 	e = entry_of(c, id);
 	/* Changed while it was read: whoever asks next reads again (and has been told). */
-	if (!e->changed && !e->data) {
+	if (e->changes == changes && !e->data) {
 		e->data = json_deep_copy(*ret);
 		free(e->version);
 		e->version = version ? xstrdup(version) : NULL;
@@ -144,7 +144,7 @@ static void doubt(struct entry *e, names_t *ret_tell)
 	void *value;
 	json_decref(e->data);
 	e->data = NULL;
-	e->changed = true;
+	e->changes++;
 	while (map_next(e->clusters, &at, &key, &value))
 		vec_push(ret_tell, xstrdup(key));
 }
