@@ -184,6 +184,16 @@ def test_a_mark_that_nobody_renews_ends(engine):
     engine.wait("the mark is over", lambda: not draining(engine)[node], timeout=60)
 
 
+def test_a_mark_that_ends_during_a_stall_returns_the_node_to_the_queue(engine):
+    fe = engine.processes["fe"].popen
+    assert drain(engine, ",".join(map(str, draining(engine))), seconds=1)[0] == 200
+    freeze(fe.pid)
+    time.sleep(1.1)
+    fe.send_signal(signal.SIGCONT)
+    engine.wait("the marks are over", lambda: not any(draining(engine).values()))
+    assert engine.sql(BUCKET % 3) == right(3)
+
+
 def test_a_query_waits_while_every_compute_node_is_marked(engine):
     both = ",".join(map(str, draining(engine)))
     assert drain(engine, both, seconds=300)[0] == 200

@@ -127,6 +127,7 @@ void cluster_set_draining(struct cluster *c, int64_t node, bool draining)
 	if (l) {
 		l->says_draining = draining;
 		l->told_ms = clock_mono_ms();
+		c->drain_requests++;
 		cluster_settle_drain(l);
 	}
 	pthread_mutex_unlock(&c->lock);
@@ -140,6 +141,7 @@ void cluster_ask_drain(struct cluster *c, int64_t node, int64_t ms)
 	struct cluster_live *l = cluster_find(c, node);
 	if (l) {
 		l->drain_until_ms = ms > 0 ? clock_mono_ms() + ms : 0;
+		c->drain_requests++;
 		cluster_settle_drain(l);
 	}
 	pthread_mutex_unlock(&c->lock);

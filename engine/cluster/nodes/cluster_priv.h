@@ -73,6 +73,7 @@ struct cluster {
 	pthread_mutex_t lock;
 	pthread_cond_t wake; /* kick, stop */
 	bool kicked, stop;
+	uint64_t drain_requests;         /* they call on_change outside the heartbeat thread */
 	atomic_bool stopping;            /* the same, for calls under way */
 	VEC(struct cluster_live *) live; /* sorted by id */
 	VEC(struct cluster_job *) jobs;

@@ -238,11 +238,11 @@ static void beat_done(struct cluster *c, const struct http_done *done)
 	free(a.unwritable);
 }
 
-/* What tells of a change that others act on. */
+/* What tells of a change that others act on. A drain may begin and end between two calls. */
 static uint64_t signature(struct cluster *c)
 {
-	uint64_t sum = 0;
 	pthread_mutex_lock(&c->lock);
+	uint64_t sum = c->drain_requests;
 	for (size_t i = 0; i < c->live.n; i++) {
 		const struct cluster_node *n = &c->live.v[i]->node;
 		char text[160];
