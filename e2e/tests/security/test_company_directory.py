@@ -1,8 +1,11 @@
 """Directories as companies run them, with slapd: BI tools, size limits, replicas, nested groups, proxies and reused names."""
 import contextlib
 import random
+import selectors
 import shutil
 import signal
+import socket
+import socketserver
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -10,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pymysql
 import pytest
 from access_denied import refused
+from engine_fixture import PATIENCE
 from issuer_fixture import Issuer
 from ldap_fixture import ADMIN, BASE, SECRET, USERS, Directory, dn, properties
 from pymysql.constants import CLIENT
@@ -45,18 +49,43 @@ def directory(tmp_path):
         yield d
 
 
-def connect(engine, directory, integration=None, **provider):
-    """Waits for the refresh that new settings cause, which could overwrite a later login's groups. No periodic refresh follows."""
-    def refreshes():
-        return engine.sql("SELECT coalesce(sum(runs), 0) FROM information_schema.job_runs WHERE job_type = 'directory_refresh'",
-                          fe=engine.leader())[0][0]
+def refreshes(engine):
+    return engine.sql("SELECT coalesce(sum(runs), 0) FROM information_schema.job_runs WHERE job_type = 'directory_refresh'",
+                      fe=engine.leader())[0][0]
 
+
+def connect(engine, directory, integration=None, **provider):
+    """Waits for the refresh that new settings cause. No periodic refresh follows."""
     provider = directory.provider() | {"ldap_cache_refresh_interval": 3600} | provider
     integration = directory.integration() | {"group_provider": "teams", "roost_allow_insecure_clients": "true"} | (integration or {})
-    before = refreshes()
+    before = refreshes(engine)
     run(engine, f"CREATE GROUP PROVIDER teams PROPERTIES {properties(provider)}",
         f"CREATE SECURITY INTEGRATION corp PROPERTIES {properties(integration)}")
-    engine.wait("the first refresh", lambda: refreshes() > before)
+    engine.wait("the first refresh", lambda: refreshes(engine) > before)
+
+
+@contextlib.contextmanager
+def relayed(directory, on_reply):
+    """Yields a group provider's settings for a relay, which calls on_reply before it passes on each reply."""
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self):
+            with (contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", directory.port)) as server,
+                  selectors.DefaultSelector() as ready):
+                ready.register(self.request, selectors.EVENT_READ, server)
+                ready.register(server, selectors.EVENT_READ, self.request)
+                while data := (source := ready.select()[0][0]).fileobj.recv(1 << 16):
+                    if source.fileobj is server:
+                        on_reply(data)
+                    source.data.sendall(data)
+
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as relay:
+        relay.daemon_threads = True
+        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        try:
+            yield {"ldap_conn_url": f"ldap://127.0.0.1:{relay.server_address[1]}", "ldap_ssl_conn_allow_insecure": "true",
+                   "ldap_conn_read_timeout": 60000}
+        finally:
+            relay.shutdown()
 
 
 def acting(name):
@@ -226,6 +255,39 @@ def test_a_slow_refusal_is_no_outage(engine, tmp_path):
         threading.Timer(1.3, directory.process.send_signal, [signal.SIGCONT]).start()
         for _ in range(2):
             assert "Size limit exceeded" in refused(engine, WHO, ann, 1105)
+
+
+def test_a_slow_rejection_of_the_service_account_is_no_outage(engine, directory):
+    ann = directory.hire("ann", "finance")
+    with relayed(directory, lambda _: time.sleep(1.3)) as relay:
+        connect(engine, directory, ldap_bind_root_pwd="expired", **relay)
+        for _ in range(2):
+            assert "rejected bind_root_dn" in refused(engine, WHO, ann, 1105)
+
+
+@pytest.mark.parametrize("provider", [{}, {"ldap_user_search_attr": "uid"}], ids=["dn", "name"])
+def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, directory, provider):
+    armed, held, released = threading.Event(), threading.Event(), threading.Event()
+
+    def hold_once(reply):
+        if armed.is_set() and b"finance" in reply and not held.is_set():
+            held.set()
+            released.wait(PATIENCE)
+
+    ann = directory.hire("ann", "finance")
+    with relayed(directory, hold_once) as relay:
+        connect(engine, directory, **relay, **provider)
+        assert groups_of(engine, ann) == {"finance"}
+        armed.set()
+        engine.sql("ALTER SECURITY INTEGRATION corp SET ('ldap_cache_refresh_interval' = '3599')")
+        engine.wait("the refresh has read the group", held.is_set)
+        before = refreshes(engine)
+        directory.member("delete", "ann", "finance")
+        with engine.connect(**ann) as session, session.cursor() as cursor:
+            released.set()
+            engine.wait("the refresh ends", lambda: refreshes(engine) > before)
+            cursor.execute("SELECT is_role_in_session('readers')")
+            assert cursor.fetchall() == ((0,),)
 
 
 @pytest.mark.parametrize("provider", [

@@ -129,6 +129,15 @@ static json_t *status_of(struct meta *m, const char *user)
 	return meta_definition(m, META_ACCOUNT_STATUS, str_of(user));
 }
 
+json_t *auth_account_state(struct meta *m, const char *user)
+{
+	meta_rdlock(m);
+	const struct meta_account *a = meta_account(m, user, false);
+	json_t *roles = a ? json_deep_copy(a->roles) : NULL;
+	meta_rdunlock(m);
+	return json_pack("[o?, o?]", roles, status_of(m, user));
+}
+
 /* fields is stolen. */
 static int set_status(struct meta *m, const char *user, json_t *fields, bool locks, struct err *err)
 {

@@ -31,6 +31,9 @@ const char *auth_account_denial(struct meta *m, const json_t *properties, const 
 int auth_account_follow(struct meta *m, const json_t *properties, const char *user,
                         const json_t *person, const json_t *claims, struct err *err);
 
+/* The account's roles and status, to compare with an earlier value; a new array. */
+json_t *auth_account_state(struct meta *m, const char *user);
+
 /* Returns whether the newest token of a JWT integration's account has expired, and its grace period too. */
 bool auth_account_has_lapsed(struct meta *m, const json_t *properties, const char *user);
 #define AUTH_LAPSED "the user's last token has expired; log in again"

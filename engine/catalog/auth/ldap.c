@@ -178,7 +178,8 @@ int auth_ldap_open(const char *url, const struct auth_ldap_config *config, struc
 	if (rc == 0 && *config->dn)
 		rc = auth_ldap_bind(c, config->dn, config->password, err);
 	if (rc == AUTH_LDAP_REJECTED)
-		return err_set(err, -EIO, "the LDAP server rejected bind_root_dn or its password");
+		return err_set(err, -EPROTO,
+		               "the LDAP server rejected bind_root_dn or its password");
 	if (rc == 0)
 		*ret = TAKE_PTR(c);
 	return rc;

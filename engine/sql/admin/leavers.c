@@ -29,12 +29,34 @@ struct sql_leavers {
 	json_t *settings;     /* a change makes every refresh due */
 };
 
+/* If the account has changed since the refresh began, a login may have read newer groups than `d` has cached. */
+static int find_person(struct meta *m, struct auth_directory *d, const json_t *properties,
+                       const char *user, const json_t *state_before, json_t **ret, struct err *err)
+{
+	_cleanup_json_ json_t *person = NULL;
+	const int rc = auth_directory_find(d, user, &person, err);
+	if (rc != 0)
+		return rc;
+	_cleanup_json_ json_t *state = auth_account_state(m, user);
+	if (json_equal(state, state_before)) {
+		*ret = TAKE_PTR(person);
+		return 0;
+	}
+	_cleanup_(auth_directory_freep) struct auth_directory *uncached =
+		auth_directory_new(m, properties, deadline_in(REFRESH_MAX_MS));
+	return auth_directory_find(uncached, user, ret, err);
+}
+
 /* unchecked: gets the users that a failure leaves unconfirmed. */
 static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_t *properties,
                     const json_t *users, json_t *unchecked, struct err *err)
 {
 	struct meta *m = l->server->meta;
 	bool reachable = true;
+	_cleanup_json_ json_t *states = json_object();
+	DATA_EACH(user, users)
+		json_object_set_new(states, data_str(user).p,
+		                    auth_account_state(m, data_str(user).p));
 	DATA_EACH(one, users) {
 		const char *user = data_str(one).p;
 		_cleanup_json_ json_t *person = NULL;
@@ -47,7 +69,9 @@ static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_
 		if (auth_account_has_lapsed(m, properties, user)) {
 			rc = auth_account_suspend(m, user, AUTH_LAPSED, err);
 		} else if (meta_integration_groups(properties) == META_GROUPS_DIRECTORY) {
-			reachable = reachable && auth_directory_find(d, user, &person, err) == 0;
+			reachable = reachable &&
+			            find_person(m, d, properties, user,
+			                        json_object_get(states, user), &person, err) == 0;
 			rc = reachable ? auth_account_follow(m, properties, user, person, NULL, err)
 			               : -1;
 		}
