@@ -267,24 +267,30 @@ def test_a_slow_rejection_of_the_service_account_is_no_outage(engine, directory)
 
 @pytest.mark.parametrize("provider", [{}, {"ldap_user_search_attr": "uid"}], ids=["dn", "name"])
 def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, directory, provider):
-    armed, held, released = threading.Event(), threading.Event(), threading.Event()
+    armed, held, released = threading.Semaphore(0), threading.Semaphore(0), threading.Semaphore(0)
 
-    def hold_once(reply):
-        if armed.is_set() and b"finance" in reply and not held.is_set():
-            held.set()
-            released.wait(PATIENCE)
+    def hold_if_armed(reply):
+        if b"finance" in reply and armed.acquire(blocking=False):
+            held.release()
+            released.acquire(timeout=PATIENCE)
 
-    ann = directory.hire("ann", "finance")
-    with relayed(directory, hold_once) as relay:
+    ann = directory.hire("ann", "finance", "staff")
+    engine.sql("GRANT readers TO EXTERNAL GROUP staff")
+    with relayed(directory, hold_if_armed) as relay:
         connect(engine, directory, **relay, **provider)
-        assert groups_of(engine, ann) == {"finance"}
-        armed.set()
+        assert groups_of(engine, ann) == {"finance", "staff"}
+        armed.release()
         engine.sql("ALTER SECURITY INTEGRATION corp SET ('ldap_cache_refresh_interval' = '3599')")
-        engine.wait("the refresh has read the group", held.is_set)
+        assert held.acquire(timeout=PATIENCE)
         before = refreshes(engine)
+        directory.member("delete", "ann", "staff")
+        assert groups_of(engine, ann) == {"finance"}
+        armed.release()
+        released.release()
+        assert held.acquire(timeout=PATIENCE), "the refresh did not read the groups again"
         directory.member("delete", "ann", "finance")
         with engine.connect(**ann) as session, session.cursor() as cursor:
-            released.set()
+            released.release()
             engine.wait("the refresh ends", lambda: refreshes(engine) > before)
             cursor.execute("SELECT is_role_in_session('readers')")
             assert cursor.fetchall() == ((0,),)

@@ -1,5 +1,7 @@
 #include "engine/sql/admin/leavers.h"
 
+#include <errno.h>
+
 #include "engine/catalog/auth/accounts.h"
 #include "engine/catalog/auth/chain.h"
 #include "engine/catalog/auth/directory.h"
@@ -15,7 +17,7 @@
 #include "lib/base/map.h"
 #include "lib/data/json.h"
 
-enum { TICK_MS = 1000, REFRESH_MAX_MS = 30 * 60 * 1000 };
+enum { TICK_MS = 1000, REFRESH_MAX_MS = 30 * 60 * 1000, READS_MAX = 3 };
 
 struct progress {
 	int64_t tried_ms, good_ms; /* when the last refresh began, and the last that succeeded */
@@ -29,22 +31,27 @@ struct sql_leavers {
 	json_t *settings;     /* a change makes every refresh due */
 };
 
-/* If the account has changed since the refresh began, a login may have read newer groups than `d` has cached. */
+/* If the account differs from its entry in `states`, a login may have read newer groups than `d` has. It is then read again.
+ * Returns -EBUSY if it keeps changing. */
 static int find_person(struct meta *m, struct auth_directory *d, const json_t *properties,
-                       const char *user, const json_t *state_before, json_t **ret, struct err *err)
+                       const char *user, json_t *states, json_t **ret, struct err *err)
 {
-	_cleanup_json_ json_t *person = NULL;
-	const int rc = auth_directory_find(d, user, &person, err);
-	if (rc != 0)
-		return rc;
-	_cleanup_json_ json_t *state = auth_account_state(m, user);
-	if (json_equal(state, state_before)) {
-		*ret = TAKE_PTR(person);
-		return 0;
+	for (int reads = 0; reads < READS_MAX; reads++) {
+		_cleanup_(auth_directory_freep) struct auth_directory *uncached =
+			reads ? auth_directory_new(m, properties, deadline_in(REFRESH_MAX_MS))
+			      : NULL;
+		_cleanup_json_ json_t *person = NULL;
+		const int rc = auth_directory_find(uncached ? uncached : d, user, &person, err);
+		if (rc != 0)
+			return rc;
+		_cleanup_json_ json_t *state = auth_account_state(m, user);
+		if (json_equal(state, json_object_get(states, user))) {
+			*ret = TAKE_PTR(person);
+			return 0;
+		}
+		json_object_set(states, user, state);
 	}
-	_cleanup_(auth_directory_freep) struct auth_directory *uncached =
-		auth_directory_new(m, properties, deadline_in(REFRESH_MAX_MS));
-	return auth_directory_find(uncached, user, ret, err);
+	return err_set(err, -EBUSY, "an account kept changing during the refresh");
 }
 
 /* unchecked: gets the users that a failure leaves unconfirmed. */
@@ -69,11 +76,11 @@ static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_
 		if (auth_account_has_lapsed(m, properties, user)) {
 			rc = auth_account_suspend(m, user, AUTH_LAPSED, err);
 		} else if (meta_integration_groups(properties) == META_GROUPS_DIRECTORY) {
-			reachable = reachable &&
-			            find_person(m, d, properties, user,
-			                        json_object_get(states, user), &person, err) == 0;
-			rc = reachable ? auth_account_follow(m, properties, user, person, NULL, err)
+			rc = reachable ? find_person(m, d, properties, user, states, &person, err)
 			               : -1;
+			reachable = rc == 0 || rc == -EBUSY;
+			if (rc == 0)
+				rc = auth_account_follow(m, properties, user, person, NULL, err);
 		}
 		if (rc < 0)
 			json_array_append(unchecked, one);
