@@ -2,13 +2,14 @@
 
 import re
 import signal
+import socket
 import subprocess
 import threading
 import time
 
 import pymysql
 
-from conftest import REPO
+from conftest import PATIENCE, REPO
 from quorum_fixture import Quorum
 
 SHIFTED_CLOCK = REPO / "e2e/tools/shifted_clock.c"
@@ -125,3 +126,24 @@ def test_a_clock_that_is_an_hour_off(tmp_path):
         q.wait("the others say so", lambda: lead() and (says(0, "behind") or says(1, "behind")))
         assert [row["Alive"] for row in q.frontends().values()] == ["true"] * 3
         assert [row["Alive"] for row in q.nodes("be")] == ["true"]
+
+
+def test_an_observer_without_a_leader_repeats_no_warning_and_stops_during_a_hello():
+    with Quorum(fes=2, be=0, fe_conf="min_graceful_exit_time_second = 0") as q:
+        q.add_fe(2, "OBSERVER")
+        q.wait_together()
+        log = q.processes["fe2"].log
+        q.kill_fe(0)
+        q.kill_fe(1)
+        q.wait("it looks for a leader", lambda: "no leader has greeted" in log.read_text())
+        with socket.create_server(("127.0.0.1", q.fe_ports[1][3])) as broken:
+            broken.settimeout(PATIENCE)
+            for _ in range(6):
+                with broken.accept()[0] as call:
+                    call.recv(1 << 16)
+            with broken.accept()[0]:
+                assert q.kill_fe(2, signal.SIGTERM) == 0
+        warnings = re.findall(r"no leader has greeted this front end yet: (.*)", log.read_text())
+        causes = [re.sub(r"\d+", "", warning) for warning in warnings]
+        assert len(set(causes)) == len(causes), warnings
+        assert not any("timed out" in cause for cause in causes), warnings

@@ -16,6 +16,7 @@ enum {
 	SEEN_MS = 1000,
 	LOOK_AFTER_MS = 100,
 	GREET_AGAIN_MS = 500,
+	HELLO_MS = 10 * 1000,
 	NEARLY = 64,
 	CHANGE_MS = 10 * 1000
 };
@@ -376,9 +377,10 @@ static int greet(void *arg, struct meta_frontend *f, size_t *n, struct err *err)
 		at = known;
 	}
 	if (at == *n)
-		return err_set(err, -EPERM,
-		               "nobody has added it: ALTER SYSTEM ADD FOLLOWER \"%s:%d\"",
-		               hello->host, hello->edit_log_port);
+		return err_set(
+			err, -EPERM,
+			"nobody has added it: ALTER SYSTEM ADD FOLLOWER \"%s:%d\", or ADD OBSERVER",
+			hello->host, hello->edit_log_port);
 	struct meta_frontend now = *hello;
 	now.observer = f[at].observer;
 	now.added_ts = f[at].added_ts;
@@ -499,6 +501,24 @@ static void next_contact(struct meta *m, size_t turn, char out[META_ADDRESS_MAX]
 		               m->config.helper ? m->config.helper : "");
 }
 
+static bool is_stopping(void *arg)
+{
+	struct meta_quorum *q = arg;
+	pthread_mutex_lock(&q->lock);
+	const bool stop = q->stop;
+	pthread_mutex_unlock(&q->lock);
+	return stop;
+}
+
+/* Warns of each error code once until a hello succeeds, because the contacts may fail in different ways. */
+static void report_hello(int rc, const struct err *err, uint64_t *warned)
+{
+	const uint64_t bit = UINT64_C(1) << ((unsigned)-rc % 64);
+	if (rc < 0 && rc != -EAGAIN && rc != -ECANCELED && !(*warned & bit))
+		log_warn("no leader has greeted this front end yet: %s", err->msg);
+	*warned = rc == 0 ? 0 : *warned | bit;
+}
+
 /* `address` is where to ask unless the leader is known. Afterwards it is the presumed leader, or empty. */
 static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], struct err *err)
 {
@@ -517,7 +537,8 @@ static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], str
 	json_object_set_new(hello, "level", json_integer(FEATURE_LEVEL_SUPPORTED));
 	json_object_set_new(hello, "term", json_integer((json_int_t)v.term));
 	json_object_set_new(hello, "applied", json_integer(meta_last_applied(q->meta)));
-	int rc = meta_peers_hello(q->peers, address, hello, other, err);
+	const struct meta_peers_wait wait = { deadline_in(HELLO_MS), is_stopping, q };
+	int rc = meta_peers_hello(q->peers, address, hello, &wait, other, err);
 	if (rc == -ESTALE)
 		meta_quorum_refused(q, 412);
 	if (rc != -EPERM) /* only a leader refuses so */
@@ -529,7 +550,7 @@ void *meta_frontends_main(void *arg)
 {
 	struct meta_quorum *q = arg;
 	char address[META_ADDRESS_MAX] = "";
-	int said = 0;
+	uint64_t warned = 0;
 	int64_t next_ms = 0;
 	bool greeted = false;
 	size_t turn = 0;
@@ -553,9 +574,7 @@ void *meta_frontends_main(void *arg)
 			if (!address[0])
 				next_contact(q->meta, may_be_out ? turn++ : 0, address);
 			int rc = send_hello(q, address, &err);
-			if (rc < 0 && rc != -EAGAIN && rc != said)
-				log_warn("no leader has greeted this front end yet: %s", err.msg);
-			said = rc == -EAGAIN ? said : rc;
+			report_hello(rc, &err, &warned);
 			greeted = rc == 0;
 			next_ms = clock_mono_ms() + GREET_AGAIN_MS;
 		} else if (greeted) {

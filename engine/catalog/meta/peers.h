@@ -51,19 +51,20 @@ int meta_peers_start(const struct meta_peers_config *config, struct meta_peers *
 void meta_peers_stop(struct meta_peers *p);
 /* To the FE whose disk has this id; address: as it is known now. Never waits. */
 void meta_peers_send(struct meta_peers *p, uint64_t id, const char *address, struct str message);
-/* -ESTALE: of an earlier generation; -EPERM: not added; -EAGAIN: ask at ret_leader ("" when nobody leads). */
-int meta_peers_hello(struct meta_peers *p, const char *address, const json_t *hello,
-                     char ret_leader[META_ADDRESS_MAX], struct err *err);
-int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out, struct err *err);
-/* How much a leader has committed: META_PEER_ELSEWHERE when it is none, META_PEER_OLD when its version does not say. */
-enum { META_PEER_ELSEWHERE = 1, META_PEER_OLD = 2 };
-int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
-                         int64_t *ret, struct err *err);
 struct meta_peers_wait {
 	struct deadline by;
 	bool (*give_up)(void *arg); /* polled; may be NULL */
 	void *arg;
 };
+/* -ESTALE: of an earlier generation; -EPERM: not added; -EAGAIN: ask at ret_leader ("" when nobody leads). */
+int meta_peers_hello(struct meta_peers *p, const char *address, const json_t *hello,
+                     const struct meta_peers_wait *wait, char ret_leader[META_ADDRESS_MAX],
+                     struct err *err);
+int meta_peers_fetch(struct meta_peers *p, const char *address, struct buf *out, struct err *err);
+/* How much a leader has committed: META_PEER_ELSEWHERE when it is none, META_PEER_OLD when its version does not say. */
+enum { META_PEER_ELSEWHERE = 1, META_PEER_OLD = 2 };
+int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
+                         int64_t *ret, struct err *err);
 /* question: {v, do, p}. once: nothing is ever sent twice, so that -ECONNREFUSED and -EHOSTUNREACH mean that nothing was done. */
 int meta_peers_request(struct meta_peers *p, const char *address, const json_t *question, bool once,
                        const struct meta_peers_wait *wait, json_t **ret, struct err *err);

@@ -8,7 +8,6 @@
 #include "lib/data/json.h"
 
 enum {
-	HELLO_MS = 10 * 1000,
 	FETCH_IDLE_MS = 10 * 1000,
 	FETCH_MS = 3600 * 1000,
 	IDLE_MAX = 32, /* connections kept for the next question */
@@ -21,6 +20,17 @@ enum {
 static bool should_stop(void *arg)
 {
 	return atomic_load(&((struct meta_peers *)arg)->stopping);
+}
+
+struct asking {
+	struct meta_peers *peers;
+	const struct meta_peers_wait *wait;
+};
+
+static bool gives_up(void *arg)
+{
+	const struct asking *a = arg;
+	return should_stop(a->peers) || (a->wait->give_up && a->wait->give_up(a->wait->arg));
 }
 
 /* ---- TLS or not ---- */
@@ -48,13 +58,15 @@ static void speaks(struct meta_peers *p, const char *address, bool tls, int64_t 
 	pthread_mutex_unlock(&p->lock);
 }
 
-/* Older versions know no such path. Nothing that is secret goes with the question. */
+/* Older versions know no such path. Nothing that is secret goes with the question. It ends when `next` would. */
 static int find_out(struct meta_peers *p, struct http_client *http, const char *address,
-                    struct deadline by, bool *ret, struct err *err)
+                    const struct http_call *next, bool *ret, struct err *err)
 {
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	autofree char *url = xasprintf("http://%s/rpc/v1/raft/tls", address);
-	const struct http_call c = { .url = url, .by = by, .should_stop = should_stop, .arg = p };
+	const struct http_call c = {
+		.url = url, .by = next->by, .should_stop = next->should_stop, .arg = next->arg
+	};
 	int rc = http_call(http, &c, &reply, err);
 	if (rc < 0)
 		return rc;
@@ -64,14 +76,14 @@ static int find_out(struct meta_peers *p, struct http_client *http, const char *
 }
 
 static int is_tls(struct meta_peers *p, struct http_client *http, const char *address,
-                  struct deadline by, bool *ret, struct err *err)
+                  const struct http_call *next, bool *ret, struct err *err)
 {
 	pthread_mutex_lock(&p->lock);
 	const struct spoken *s = spoken_at(p, address);
 	bool known = p->config.tls_required || clock_mono_ms() < s->until_ms;
 	*ret = p->config.tls_required || s->tls;
 	pthread_mutex_unlock(&p->lock);
-	return known ? 0 : find_out(p, http, address, by, ret, err);
+	return known ? 0 : find_out(p, http, address, next, ret, err);
 }
 
 /* ---- calls ---- */
@@ -98,10 +110,14 @@ int meta_peers_call(struct meta_peers *p, struct meta_peers_client *http, const 
 {
 	_cleanup_buf_ struct buf token = BUF_INIT(TOKEN_MAX), ca = BUF_INIT(TOKEN_MAX);
 	bool tls = false;
+	if (!c->should_stop) {
+		c->should_stop = should_stop;
+		c->arg = p;
+	}
 	uint64_t version = meta_peers_tls_read(p->tls, &token, &ca);
 	int rc = renew(http, version, (struct str){ buf_cstr(&ca), ca.len }, err);
 	if (rc == 0)
-		rc = is_tls(p, http->http, address, c->by, &tls, err);
+		rc = is_tls(p, http->http, address, c, &tls, err);
 	if (rc < 0)
 		return rc;
 	autofree char *url = tls ? xasprintf("https://" META_PEERS_NAME "%s", path)
@@ -114,10 +130,6 @@ int meta_peers_call(struct meta_peers *p, struct meta_peers_client *http, const 
 	c->connect_to = tls ? address : NULL;
 	c->headers = headers;
 	c->bearer = buf_cstr(&token);
-	if (!c->should_stop) {
-		c->should_stop = should_stop;
-		c->arg = p;
-	}
 	rc = http_call(http->http, c, reply, err);
 	explicit_bzero(token.p, token.len);
 	if (rc == -EPROTO && tls) {
@@ -160,14 +172,18 @@ static int ask(struct meta_peers *p, const char *address, const char *path, stru
 }
 
 int meta_peers_hello(struct meta_peers *p, const char *address, const json_t *hello,
-                     char ret_leader[META_ADDRESS_MAX], struct err *err)
+                     const struct meta_peers_wait *wait, char ret_leader[META_ADDRESS_MAX],
+                     struct err *err)
 {
+	struct asking asking = { p, wait };
 	_cleanup_http_reply_ struct http_reply reply = HTTP_REPLY_INIT;
 	autofree char *text = data_json_text(hello);
 	struct http_call c = { .method = "POST",
 		               .body = str_of(text),
 		               .content_type = "application/json",
-		               .by = deadline_in(HELLO_MS) };
+		               .by = wait->by,
+		               .should_stop = gives_up,
+		               .arg = &asking };
 	int rc = ask(p, address, "/rpc/v1/raft/hello", &c, &reply, err);
 	if (rc < 0)
 		return err_wrap(err, "front end %s", address);
@@ -210,7 +226,8 @@ int meta_peers_probe(struct meta_peers *p, const char *address, struct deadline 
 	_cleanup_(http_client_freep) struct http_client *http = NULL;
 	bool tls = false;
 	int rc = http_client_new(&(struct http_tls){ 0 }, &http, err);
-	return rc < 0 ? rc : find_out(p, http, address, by, &tls, err);
+	const struct http_call limits = { .by = by, .should_stop = should_stop, .arg = p };
+	return rc < 0 ? rc : find_out(p, http, address, &limits, &tls, err);
 }
 
 int meta_peers_committed(struct meta_peers *p, const char *address, struct deadline by,
@@ -229,17 +246,6 @@ int meta_peers_committed(struct meta_peers *p, const char *address, struct deadl
 	    str_to_i64((struct str){ buf_cstr(&reply.body), reply.body.len }, ret) < 0)
 		return err_set(err, -EPROTO, "front end %s: HTTP %d", address, reply.status);
 	return 0;
-}
-
-struct asking {
-	struct meta_peers *peers;
-	const struct meta_peers_wait *wait;
-};
-
-static bool gives_up(void *arg)
-{
-	const struct asking *a = arg;
-	return should_stop(a->peers) || (a->wait->give_up && a->wait->give_up(a->wait->arg));
 }
 
 int meta_peers_request(struct meta_peers *p, const char *address, const json_t *question, bool once,
