@@ -129,7 +129,8 @@ def test_a_clock_that_is_an_hour_off(tmp_path):
 
 
 def test_an_observer_without_a_leader_repeats_no_warning_and_stops_during_a_hello():
-    with Quorum(fes=2, be=0, fe_conf="min_graceful_exit_time_second = 0") as q:
+    round_s = 2.2  # It tries four contacts, 500 ms apart.
+    with Quorum(fes=2, be=0) as q:
         q.add_fe(2, "OBSERVER")
         q.wait_together()
         log = q.processes["fe2"].log
@@ -138,11 +139,12 @@ def test_an_observer_without_a_leader_repeats_no_warning_and_stops_during_a_hell
         q.wait("it looks for a leader", lambda: "no leader has greeted" in log.read_text())
         with socket.create_server(("127.0.0.1", q.fe_ports[1][3])) as broken:
             broken.settimeout(PATIENCE)
-            for _ in range(6):
+            end = time.monotonic() + 2 * round_s
+            while time.monotonic() < end:
                 with broken.accept()[0] as call:
                     call.recv(1 << 16)
-            with broken.accept()[0]:
-                assert q.kill_fe(2, signal.SIGTERM) == 0
+            time.sleep(round_s)  # The next hello gets no response.
+            assert q.kill_fe(2, signal.SIGTERM) == 0
         warnings = re.findall(r"no leader has greeted this front end yet: (.*)", log.read_text())
         causes = [re.sub(r"\d+", "", warning) for warning in warnings]
         assert len(set(causes)) == len(causes), warnings
