@@ -265,8 +265,10 @@ def test_a_slow_rejection_of_the_service_account_is_no_outage(engine, directory)
             assert "rejected bind_root_dn" in refused(engine, WHO, ann, 1105)
 
 
-@pytest.mark.parametrize("provider", [{}, {"ldap_user_search_attr": "uid"}], ids=["dn", "name"])
-def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, directory, provider):
+@pytest.mark.parametrize(("provider", "changes"), [
+    ({}, [("delete", "staff")]), ({"ldap_user_search_attr": "uid"}, [("delete", "staff")]),
+    ({"ldap_cache_max_stale_time": 0}, [("delete", "staff"), ("add", "staff")])], ids=["dn", "name", "during-every-read"])
+def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, directory, provider, changes):
     armed, held, released = threading.Semaphore(0), threading.Semaphore(0), threading.Semaphore(0)
 
     def hold_if_armed(reply):
@@ -276,6 +278,7 @@ def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, di
 
     ann = directory.hire("ann", "finance", "staff")
     engine.sql("GRANT readers TO EXTERNAL GROUP staff")
+    logged = {name: len(p.log.read_text()) for name, p in engine.processes.items()}
     with relayed(directory, hold_if_armed) as relay:
         connect(engine, directory, **relay, **provider)
         assert groups_of(engine, ann) == {"finance", "staff"}
@@ -283,17 +286,19 @@ def test_a_slow_refresh_does_not_restore_a_group_that_a_login_revoked(engine, di
         engine.sql("ALTER SECURITY INTEGRATION corp SET ('ldap_cache_refresh_interval' = '3599')")
         assert held.acquire(timeout=PATIENCE)
         before = refreshes(engine)
-        directory.member("delete", "ann", "staff")
-        assert groups_of(engine, ann) == {"finance"}
-        armed.release()
-        released.release()
-        assert held.acquire(timeout=PATIENCE), "the refresh did not read the groups again"
+        for verb, name in changes:
+            directory.member(verb, "ann", name)
+            assert (name in groups_of(engine, ann)) == (verb == "add")
+            armed.release()
+            released.release()
+            assert held.acquire(timeout=PATIENCE), "the refresh did not read the groups again"
         directory.member("delete", "ann", "finance")
         with engine.connect(**ann) as session, session.cursor() as cursor:
             released.release()
             engine.wait("the refresh ends", lambda: refreshes(engine) > before)
-            cursor.execute("SELECT is_role_in_session('readers')")
-            assert cursor.fetchall() == ((0,),)
+            cursor.execute("SELECT current_role()")
+            assert "group:finance" not in cursor.fetchone()[0]
+        assert not any("account locked: user='ann'" in p.log.read_text()[logged[name]:] for name, p in engine.processes.items())
 
 
 @pytest.mark.parametrize("provider", [

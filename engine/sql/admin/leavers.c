@@ -54,12 +54,13 @@ static int find_person(struct meta *m, struct auth_directory *d, const json_t *p
 	return err_set(err, -EBUSY, "an account kept changing during the refresh");
 }
 
-/* unchecked: gets the users that a failure leaves unconfirmed. */
-static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_t *properties,
+/* unchecked: gets the users that a failure leaves unconfirmed. Returns whether an account kept changing, which needs a retry but
+ * is no reason to lock it. */
+static bool refresh(struct sql_leavers *l, struct auth_directory *d, const json_t *properties,
                     const json_t *users, json_t *unchecked, struct err *err)
 {
 	struct meta *m = l->server->meta;
-	bool reachable = true;
+	bool reachable = true, busy = false;
 	_cleanup_json_ json_t *states = json_object();
 	DATA_EACH(user, users)
 		json_object_set_new(states, data_str(user).p,
@@ -69,7 +70,7 @@ static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_
 		_cleanup_json_ json_t *person = NULL;
 		int rc = 0;
 		if (l->group.stop || !meta_leads(m))
-			return;
+			break;
 		autofree char *owner = meta_integration_of(m, user);
 		if (!owner) /* dropped or converted during the refresh */
 			continue;
@@ -78,13 +79,18 @@ static void refresh(struct sql_leavers *l, struct auth_directory *d, const json_
 		} else if (meta_integration_groups(properties) == META_GROUPS_DIRECTORY) {
 			rc = reachable ? find_person(m, d, properties, user, states, &person, err)
 			               : -1;
-			reachable = rc == 0 || rc == -EBUSY;
-			if (rc == 0)
+			if (rc == -EBUSY) {
+				busy = true;
+				continue;
+			}
+			reachable = rc == 0;
+			if (reachable)
 				rc = auth_account_follow(m, properties, user, person, NULL, err);
 		}
 		if (rc < 0)
 			json_array_append(unchecked, one);
 	}
+	return busy;
 }
 
 /* An earlier reason is the better one. */
@@ -119,11 +125,11 @@ static void refresh_if_due(struct sql_leavers *l, const json_t *integration, con
 		return;
 	struct err err = ERR_INIT;
 	_cleanup_json_ json_t *unchecked = json_array();
-	refresh(l, d, properties, users, unchecked, &err);
+	const bool busy = refresh(l, d, properties, users, unchecked, &err);
 	p->tried_ms = now;
-	p->failures = json_array_size(unchecked) ? p->failures + 1 : 0;
+	p->failures = busy || json_array_size(unchecked) ? p->failures + 1 : 0;
 	background_report(BACKGROUND_DIRECTORY, p->failures ? &err : NULL, "%s", name);
-	if (!p->failures)
+	if (!json_array_size(unchecked))
 		p->good_ms = now;
 	else if (clock_mono_ms() - p->good_ms >=
 	         1000 * auth_directory_int(d, "ldap_cache_max_stale_time"))
