@@ -187,8 +187,10 @@ static bool on_cancelled(struct sql_sink *sink)
 	if (now < r->next_peek_ms)
 		return false;
 	r->next_peek_ms = now + PEEK_MS;
-	r->broken = wire_peer_gone(r->io);
-	return r->broken;
+	const bool ended = wire_peer_gone(r->io);
+	/* A kill ends the input too, and the client then still waits for the error. */
+	r->broken = ended && !sql_session_killed(r->session, true);
+	return ended;
 }
 
 static int on_blocks(struct sql_sink *sink, const struct xchg_block *first,
