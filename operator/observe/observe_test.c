@@ -170,15 +170,26 @@ static void one_key_has_one_taker(void **state)
 	observe_queue_free(c.q);
 }
 
+/* While it is set, no time passes between two calls of the queue, however busy the machine is. */
+static _Atomic int64_t frozen_ms;
+
+__typeof__(clock_mono_ms) __real_clock_mono_ms, __wrap_clock_mono_ms;
+int64_t __wrap_clock_mono_ms(void)
+{
+	const int64_t frozen = frozen_ms;
+	return frozen ? frozen : __real_clock_mono_ms();
+}
+
 static void keys_come_when_due(void **state)
 {
 	(void)state;
 	_cleanup_(observe_queue_freep) struct observe_queue *q = observe_queue_new();
-	int64_t began = clock_mono_ms();
+	int64_t began = frozen_ms = clock_mono_ms();
 	observe_queue_add(q, "late", 120);
 	observe_queue_add(q, "soon", 600000);
 	observe_queue_add(q, "soon", 10); /* the earlier time counts */
 	observe_queue_add(q, "soon", 500000);
+	frozen_ms = 0;
 	autofree char *a = observe_queue_take(q);
 	autofree char *b = observe_queue_take(q);
 	assert_string_equal(a, "soon");
@@ -197,9 +208,11 @@ static void a_touch_is_known_as_such(void **state)
 	(void)state;
 	_cleanup_(observe_queue_freep) struct observe_queue *q = observe_queue_new();
 	bool touched = false;
+	frozen_ms = clock_mono_ms();
 	observe_queue_add(q, "k", 60);
 	observe_queue_touch(q, "k", 0);
 	autofree char *a = observe_queue_take_any(q, &touched);
+	frozen_ms = 0;
 	assert_true(touched);
 	observe_queue_skipped(q, "k");
 	autofree char *b = observe_queue_take_any(q, &touched);
@@ -207,8 +220,9 @@ static void a_touch_is_known_as_such(void **state)
 	assert_int_equal(observe_queue_depth(q), 0);
 	/* Touched while it was held, without hurry: it rests longer than what is added. */
 	observe_queue_touch(q, "k", 1);
+	int64_t began = frozen_ms = clock_mono_ms();
 	observe_queue_done(q, "k");
-	int64_t began = clock_mono_ms();
+	frozen_ms = 0;
 	autofree char *c = observe_queue_take_any(q, &touched);
 	assert_true(touched);
 	assert_true(clock_mono_ms() - began >= 250);
