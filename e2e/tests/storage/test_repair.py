@@ -132,8 +132,11 @@ def test_a_disk_that_takes_nothing(folder, option, words):
     try:
         with engine as e:
             make(e, 1)
-            how = ["-o", "bind,ro", part] if option == "ro" else ["-o", "remount," + option.format(used=shutil.disk_usage(disk).used)]
-            subprocess.run(["mount", *how, part], check=True)
+            if option == "ro":
+                subprocess.run(["mount", "-o", "bind,ro", part, part], check=True)
+            else:  # A background write after the measurement makes tmpfs refuse the size.
+                e.wait("the disk is full", lambda: subprocess.run(
+                    ["mount", "-o", "remount," + option.format(used=shutil.disk_usage(disk).used), part]).returncode == 0)
             done = []
             with pytest.raises(pymysql.MySQLError, match=words):
                 done.extend(e.sql("INSERT INTO d.t VALUES (0, NULL)") for _ in range(100))
