@@ -299,8 +299,15 @@ def test_a_front_end_that_is_told_to_go_lets_queries_finish(engine, answers):
     query = QUERIES[-1]
     got = []
     thread = threading.Thread(target=lambda: got.append(engine.sql(query)))
-    thread.start()
-    engine.wait("it runs", lambda: engine.sql("SHOW RUNNING QUERIES"))
+    cns = [engine.processes[name].popen.pid for name in ("cn0", "cn1")]
+    try:
+        for pid in cns:  # Otherwise the query may end before anyone has seen it.
+            freeze(pid)
+        thread.start()
+        engine.wait("it runs", lambda: engine.sql("SHOW RUNNING QUERIES"))
+    finally:
+        for pid in cns:
+            os.kill(pid, signal.SIGCONT)
     assert engine.kill("fe", signal.SIGUSR1, 90) == 0
     thread.join(60)
     assert [tuple(map(plain, row)) for row in got[0]] == answers[query]
