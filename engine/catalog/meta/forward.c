@@ -40,13 +40,9 @@ bool meta_try_again(struct meta *m, int rc, struct deadline by)
 static bool leader_address(struct meta *m, char out[META_ADDRESS_MAX])
 {
 	struct meta_frontend leader;
-	struct buf at = BUF_INIT(META_ADDRESS_MAX - 1);
 	bool found = meta_leader(m, &leader) && !leader.self;
-	if (found) {
-		(void)http_host_port(leader.host, leader.edit_log_port, &at);
-		(void)snprintf(out, META_ADDRESS_MAX, "%s", buf_cstr(&at));
-	}
-	buf_free(&at);
+	if (found)
+		meta_frontend_address(&leader, out);
 	return found;
 }
 

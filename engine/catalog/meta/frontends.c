@@ -43,6 +43,13 @@ struct meta_frontend meta_frontend_of(const struct meta_config *c)
 	return f;
 }
 
+void meta_frontend_address(const struct meta_frontend *f, char out[META_ADDRESS_MAX])
+{
+	_cleanup_buf_ struct buf at = BUF_INIT(META_ADDRESS_MAX - 1);
+	(void)http_host_port(f->host, f->edit_log_port, &at);
+	(void)snprintf(out, META_ADDRESS_MAX, "%s", buf_cstr(&at));
+}
+
 static void add_view(struct meta_frontend *f, const struct meta_quorum_view *v)
 {
 	f->self = f->id && (uint64_t)f->id == v->id;
@@ -482,20 +489,13 @@ static bool may_be_dropped(const struct meta_quorum_view *v)
 	return v->dropped || (!v->leader && !v->votes);
 }
 
-static void address_of(const struct meta_frontend *f, char out[META_ADDRESS_MAX])
-{
-	_cleanup_buf_ struct buf at = BUF_INIT(META_ADDRESS_MAX - 1);
-	(void)http_host_port(f->host, f->edit_log_port, &at);
-	(void)snprintf(out, META_ADDRESS_MAX, "%s", buf_cstr(&at));
-}
-
 /* Turn 0 is the helper's, and the other FEs follow. Any of them names the leader. */
 static void next_contact(struct meta *m, size_t turn, char out[META_ADDRESS_MAX])
 {
 	autofree struct meta_frontend *f = xcalloc(META_FRONTENDS_MAX, sizeof(*f));
 	const size_t at = turn % (meta_frontends(m, f) + 1);
 	if (at > 0 && !f[at - 1].self)
-		address_of(&f[at - 1], out);
+		meta_frontend_address(&f[at - 1], out);
 	else
 		(void)snprintf(out, META_ADDRESS_MAX, "%s",
 		               m->config.helper ? m->config.helper : "");
@@ -529,7 +529,7 @@ static int send_hello(struct meta_quorum *q, char address[META_ADDRESS_MAX], str
 	f.id = (int64_t)v.id;
 	f.voter = false;
 	if (meta_leader(q->meta, &leader))
-		address_of(&leader, address);
+		meta_frontend_address(&leader, address);
 	if (!address[0])
 		return err_set(err, -EAGAIN, "no leader is known");
 	_cleanup_json_ json_t *list = meta_frontends_encode(0, &f, 1);

@@ -29,13 +29,12 @@ static void read_members(struct meta_quorum *q, const json_t *quorum, struct raf
 	size_t n = meta_frontends_decode(quorum, f);
 	ret->n = 0;
 	for (size_t i = 0; i < n; i++) {
-		struct buf address = BUF_INIT(META_ADDRESS_MAX - 1);
+		char address[META_ADDRESS_MAX];
 		if (!f[i].id)
 			continue;
 		ret->v[ret->n++] = (struct raft_member){ (uint64_t)f[i].id, f[i].voter };
-		(void)http_host_port(f[i].host, f[i].edit_log_port, &address);
-		meta_quorum_remember(q, (uint64_t)f[i].id, buf_cstr(&address));
-		buf_free(&address);
+		meta_frontend_address(&f[i], address);
+		meta_quorum_remember(q, (uint64_t)f[i].id, address);
 	}
 	free(f);
 }

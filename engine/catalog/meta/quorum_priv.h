@@ -138,6 +138,7 @@ void *meta_quorum_fetch_main(void *arg);
 void meta_quorum_answer(struct meta_quorum *q, struct waiter *w, int rc);
 /* frontends.c: one thread, and what others say. */
 struct meta_frontend meta_frontend_of(const struct meta_config *c); /* as it was started */
+void meta_frontend_address(const struct meta_frontend *f, char out[META_ADDRESS_MAX]);
 void *meta_frontends_main(void *arg);
 int meta_frontends_hello(void *arg, const json_t *j, json_t **ret);
 int meta_frontends_report(struct meta *m, const json_t *p, json_t **ret_r, struct err *err);
