@@ -140,13 +140,12 @@ def test_concurrent_queries_share_calls_and_a_refresh_opens_no_connection(lake, 
     query = "SELECT sum(id) FROM pooled.d.shared"
     assert together(lake.scalar, [query] * 8) == [105] * 8
     assert (len(glue.seen), sum("list-type" in r.path for r in store.seen)) == (2, 16)
-
-    def refresh_opens_none():
-        before = store.connections, glue.connections
-        lake.sql("REFRESH EXTERNAL TABLE pooled.d.shared")
-        assert lake.scalar(query) == 105
-        return (store.connections, glue.connections) == before
-    assert any(refresh_opens_none() for _ in range(5))  # a connection that was idle for 4 s is not reused
+    # Reading the files may have left the listings' connections idle for over 4 s, after which they are not reused.
+    lake.sql("REFRESH EXTERNAL TABLE pooled.d.shared")
+    assert lake.scalar(query) == 105
+    before = store.connections, glue.connections
+    lake.sql("REFRESH EXTERNAL TABLE pooled.d.shared")
+    assert lake.scalar(query) == 105 and (store.connections, glue.connections) == before
     assert lake.scalar(query + " WHERE k IN (1, 2) OR k BETWEEN 10 AND 11") == 24
 
 
