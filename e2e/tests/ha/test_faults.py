@@ -13,7 +13,7 @@ import pytest
 
 from faults_fixture import Faulty, call, child_of, rng, rounds
 from fault_rows import ROWS, Rows, plain
-from freezing import freeze
+from freezing import freeze, stopped
 
 QUERIES = [
     "SELECT g, count(*), sum(k), min(v), max(v) FROM d.f GROUP BY g",
@@ -299,15 +299,10 @@ def test_a_front_end_that_is_told_to_go_lets_queries_finish(engine, answers):
     query = QUERIES[-1]
     got = []
     thread = threading.Thread(target=lambda: got.append(engine.sql(query)))
-    cns = [engine.processes[name].popen.pid for name in ("cn0", "cn1")]
-    try:
-        for pid in cns:  # Otherwise the query may end before anyone has seen it.
-            freeze(pid)
+    # Otherwise the query may end before anyone has seen it.
+    with stopped(engine.processes["cn0"].popen.pid), stopped(engine.processes["cn1"].popen.pid):
         thread.start()
         engine.wait("it runs", lambda: engine.sql("SHOW RUNNING QUERIES"))
-    finally:
-        for pid in cns:
-            os.kill(pid, signal.SIGCONT)
     assert engine.kill("fe", signal.SIGUSR1, 90) == 0
     thread.join(60)
     assert [tuple(map(plain, row)) for row in got[0]] == answers[query]

@@ -4,6 +4,7 @@ import os
 import pathlib
 import signal
 import time
+from collections.abc import Iterator
 
 from engine_fixture import PATIENCE
 
@@ -26,3 +27,12 @@ def freeze(pid: int) -> None:
     while has_running_threads(pid):
         assert time.monotonic() < end, f"process {pid} did not stop"
         time.sleep(0.001)
+
+
+@contextlib.contextmanager
+def stopped(pid: int) -> Iterator[None]:
+    freeze(pid)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)

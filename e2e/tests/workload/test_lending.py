@@ -1,15 +1,13 @@
 """Idle BEs run the queries that wait for CNs."""
 
 import contextlib
-import os
-import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
 import pytest
 
 from faults_fixture import Faulty
-from freezing import freeze
+from freezing import stopped
 from lake_fixture import Lake
 
 REPORT = "SELECT name, sum(f.k) FROM {} f JOIN d.kinds ON f.k % 3 = kinds.k WHERE rand() < 2 GROUP BY 1"
@@ -26,15 +24,6 @@ def lake():
                           f"CREATE TABLE d.facts PROPERTIES ('storage_volume' = 'builtin_storage_volume') AS {rows}"):
             e.sql(statement)
         yield e
-
-
-@contextlib.contextmanager
-def stopped(pid):
-    freeze(pid)
-    try:
-        yield
-    finally:
-        os.kill(pid, signal.SIGCONT)
 
 
 @contextlib.contextmanager
