@@ -15,7 +15,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   podSelector:
     matchLabels:
@@ -36,7 +36,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   podSelector:
     matchLabels:
@@ -57,7 +57,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -77,7 +77,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -97,7 +97,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/rbac.yaml
@@ -111,7 +111,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/secrets.yaml
@@ -125,7 +125,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 automountServiceAccountToken: false
 ---
 # Source: roost/templates/secrets.yaml
@@ -139,7 +139,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
   annotations:
     roost.io/value: made-once
 type: Opaque
@@ -154,7 +154,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters]
@@ -240,7 +240,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 rules:
 - apiGroups: [starrocks.com]
   resources: [starrocksclusters, starrockswarehouses]
@@ -265,7 +265,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: roost-operator}
 subjects:
 - {kind: ServiceAccount, name: roost-operator, namespace: "roost-system"}
@@ -280,7 +280,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: roost-scaler}
 subjects:
 - {kind: ServiceAccount, name: roost-scaler, namespace: "roost-system"}
@@ -297,7 +297,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -319,7 +319,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
@@ -340,7 +340,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 rules:
 - apiGroups: [""]
   resources: [secrets]
@@ -358,7 +358,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-operator-lease}
 subjects:
 - {kind: ServiceAccount, name: roost-operator, namespace: "roost-system"}
@@ -374,7 +374,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-scaler-lease}
 subjects:
 - {kind: ServiceAccount, name: roost-scaler, namespace: "roost-system"}
@@ -390,7 +390,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: roost-secrets}
 subjects:
 - {kind: ServiceAccount, name: roost-secrets, namespace: "roost-system"}
@@ -406,7 +406,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   selector:
     app.kubernetes.io/name: roost-scaler
@@ -425,7 +425,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   replicas: 1
   selector:
@@ -439,7 +439,7 @@ spec:
         app.kubernetes.io/instance: "roost"
         app.kubernetes.io/part-of: roost
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: roost-0.4.7
+        helm.sh/chart: roost-0.5.0
     spec:
       serviceAccountName: roost-operator
       automountServiceAccountToken: true
@@ -523,7 +523,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   replicas: 1
   selector:
@@ -537,7 +537,7 @@ spec:
         app.kubernetes.io/instance: "roost"
         app.kubernetes.io/part-of: roost
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: roost-0.4.7
+        helm.sh/chart: roost-0.5.0
     spec:
       serviceAccountName: roost-scaler
       automountServiceAccountToken: true
@@ -615,7 +615,7 @@ metadata:
     app.kubernetes.io/instance: "roost"
     app.kubernetes.io/part-of: roost
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: roost-0.4.7
+    helm.sh/chart: roost-0.5.0
 spec:
   
   backoffLimit: 20

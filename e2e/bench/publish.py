@@ -38,13 +38,16 @@ def updated_page(page: str, reports: dict[str, str], release: str) -> str:
 
 
 def updated_files(reports: dict[str, str]) -> dict[pathlib.Path, str]:
-    release = re.findall(r'ROOST_VERSION "(.*)"', (REPO / "lib/base/version.h").read_text())[0]
+    index, readme = REPO / "docs/benchmarks.md", REPO / "README.md"
+    if reports:
+        release = re.findall(r'ROOST_VERSION "(.*)"', (REPO / "lib/base/version.h").read_text())[0]
+    else:  # A minor release's figures stay, under its number, until the next one has a report.
+        release = re.findall(r"Roost (\d+\.\d+)", index.read_text())[0] + ".0"
     pages = {path: updated_page(path.read_text(), reports, release) for path in sorted(REPO.glob("docs/benchmarks/*.md"))}
     sections = [(path.relative_to(REPO), found) for path, text in pages.items() for found in SECTION.finditer(text)]
     if unpaired := PARTS.keys() ^ {found["name"] for _, found in sections}:
         sys.exit(f"bench: parts.py and the sections of docs/benchmarks differ in: {', '.join(sorted(unpaired))}")
     measured = {found["name"]: headlines.Section(path, found["title"], found["body"]) for path, found in sections if found["release"]}
-    index, readme = REPO / "docs/benchmarks.md", REPO / "README.md"
     return pages | {index: re.sub(r"Roost \d+\.\d+", f"Roost {minor(release)}", index.read_text()),
                     readme: headlines.updated_readme(readme.read_text(), measured)}
 

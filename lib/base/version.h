@@ -2,4 +2,4 @@
  * headers, so that a new version recompiles few objects. */
 #pragma once
 
-#define ROOST_VERSION "0.4.7"
+#define ROOST_VERSION "0.5.0"

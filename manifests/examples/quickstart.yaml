@@ -32,7 +32,7 @@ spec:
       # A folder beside its data is a bucket to MinIO.
       initContainers:
       - name: bucket
-        image: localhost/roost/engine:0.4.7
+        image: localhost/roost/engine:0.5.0
         imagePullPolicy: IfNotPresent
         command: [mkdir, -p, /data/roost]
         securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -120,7 +120,7 @@ metadata:
     roost.io/engine: "true"
 spec:
   starRocksFeSpec:
-    image: localhost/roost/engine:0.4.7
+    image: localhost/roost/engine:0.5.0
     imagePullPolicy: IfNotPresent
     replicas: 1
     runAsNonRoot: true
@@ -134,7 +134,7 @@ spec:
     storageVolumes:
     - {name: fe-meta, mountPath: /opt/starrocks/fe/meta, storageSize: 1Gi}
   starRocksBeSpec:
-    image: localhost/roost/engine:0.4.7
+    image: localhost/roost/engine:0.5.0
     imagePullPolicy: IfNotPresent
     replicas: 1
     runAsNonRoot: true
@@ -145,7 +145,7 @@ spec:
     storageVolumes:
     - {name: be-data, mountPath: /opt/starrocks/be/storage, storageSize: 2Gi}
   starRocksCnSpec:
-    image: localhost/roost/engine:0.4.7
+    image: localhost/roost/engine:0.5.0
     imagePullPolicy: IfNotPresent
     runAsNonRoot: true
     readOnlyRootFilesystem: true

@@ -14,7 +14,7 @@ metadata:
     roost.io/engine: "true"
 spec:
   starRocksFeSpec:
-    image: localhost/roost/engine:0.4.7
+    image: localhost/roost/engine:0.5.0
     replicas: 3
     requests: {cpu: "28", memory: 48Gi}
     limits: {memory: 48Gi}
@@ -29,7 +29,7 @@ spec:
     storageVolumes:
     - {name: fe-meta, mountPath: /opt/starrocks/fe/meta, storageSize: 100Gi, storageClassName: roost-gp3}
   starRocksBeSpec:
-    image: localhost/roost/engine:0.4.7
+    image: localhost/roost/engine:0.5.0
     replicas: 3
     requests: {cpu: "88", memory: 340Gi}
     limits: {memory: 340Gi}
@@ -43,7 +43,7 @@ spec:
     storageVolumes:
     - {name: be-data, mountPath: /opt/starrocks/be/storage, storageSize: 2000Gi, storageClassName: roost-gp3-1000}
   starRocksCnSpec:
-    image: localhost/roost/engine:0.4.7
+    image: localhost/roost/engine:0.5.0
     requests: {cpu: "88", memory: 340Gi}
     limits: {memory: 340Gi}
     nodeSelector: {roost.io/role: cn}
