@@ -1,7 +1,9 @@
 #include "engine/sql/ddl/bounds.h"
 
+#include "engine/catalog/state/meta.h"
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/fit.h"
+#include "engine/common/types/parts.h"
 #include "engine/common/types/types.h"
 #include "engine/common/types/value.h"
 #include "lib/base/mem.h"
@@ -45,6 +47,20 @@ static int convert(struct types_type type, json_t *value, struct err *err)
 	return json_string_set(value, text);
 }
 
+/* StarRocks prints a range without a lower bound, which also takes NULL, as one that starts at the type's least value. */
+static bool is_least(struct types_type type, struct str value)
+{
+	static const char *const least[] = {
+		[TYPES_TINYINT] = "-128",    [TYPES_SMALLINT] = "-32768",
+		[TYPES_INT] = "-2147483648", [TYPES_BIGINT] = "-9223372036854775808",
+		[TYPES_DATE] = "0000-01-01", [TYPES_DATETIME] = "0000-01-01 00:00:00",
+	};
+	char normal[META_VALUE_MAX];
+	autofree char *name = types_text(type);
+	return value.p && type.kind < ARRAY_LEN(least) && least[type.kind] &&
+	       meta_value_normal(name, value.p, normal) && strcmp(normal, least[type.kind]) == 0;
+}
+
 void sql_bounds_admit_booleans(const json_t *definition)
 {
 	DATA_EACH(column, data_get(definition, "partitions.by.columns"))
@@ -63,6 +79,9 @@ int sql_bounds_convert(const json_t *definition, json_t *list, struct err *err)
 			    (convert(type, data_get(partition, "values.from"), err) < 0 ||
 			     convert(type, data_get(partition, "values.to"), err) < 0))
 				return err->code;
+			if (!column_at &&
+			    is_least(type, data_str(data_get(partition, "values.from"))))
+				json_object_del(json_object_get(partition, "values"), "from");
 			DATA_EACH(tuple, data_get(partition, "values.in"))
 				if (convert(type, json_array_get(tuple, column_at), err) < 0)
 					return err->code;
