@@ -153,3 +153,32 @@ def test_alter_circles_and_dropped_tables(engine):
     assert "is gone" in reason()
     refused(engine, "REFRESH MATERIALIZED VIEW d.b", 1146)
     refused(engine, "CREATE MATERIALIZED VIEW d.a REFRESH ASYNC AS SELECT k FROM d.b", 1462)
+
+
+@pytest.mark.parametrize(("name", "stop", "repair"), [
+    ("widened", "ALTER TABLE widened MODIFY COLUMN v DECIMAL(18, 2)", None),
+    ("dropped", "DROP TABLE dropped", "RECOVER TABLE dropped"),
+    ("failing", "INSERT INTO failing VALUES (-1)", "DELETE FROM failing WHERE v < 0"),
+])
+def test_a_view_that_has_stopped_is_not_read(engine, name, stop, repair):
+    def total(view):
+        try:
+            return engine.scalar(f"SELECT sum(v) FROM d.{name}_{view}")
+        except pymysql.MySQLError as error:
+            return error.args[0], f"the refresh of '{name}_sum' has stopped" in error.args[1]
+    query = f"SELECT sum(v) v FROM {name} WHERE assert_true(v > 0)"
+    for statement in (f"CREATE TABLE {name} (v INT)", f"INSERT INTO {name} VALUES (7)",
+                      f"CREATE MATERIALIZED VIEW {name}_sum REFRESH ASYNC AS {query}",
+                      f"CREATE MATERIALIZED VIEW {name}_above REFRESH ASYNC AS SELECT v FROM {name}_sum",
+                      f"CREATE MATERIALIZED VIEW {name}_manual REFRESH MANUAL AS {query}",
+                      f"CREATE VIEW {name}_logical AS SELECT v FROM {name}_sum"):
+        engine.sql(statement, database="d")
+    readers = ("sum", "above", "logical")
+    engine.wait("the first refreshes", lambda: [total(view) for view in readers] == [7, 7, 7])
+    engine.sql(stop, database="d")
+    engine.wait("the error", lambda: total("sum") == (1356, True))
+    assert [total(view) for view in (*readers, "manual")] == [(1356, True)] * 3 + [7]
+    if repair:
+        engine.sql(repair, database="d")
+    engine.sql(f"REFRESH MATERIALIZED VIEW d.{name}_sum" if repair else f"ALTER MATERIALIZED VIEW d.{name}_sum INACTIVE")
+    assert [total(view) for view in readers] == [7, 7, 7]

@@ -20,27 +20,6 @@
 #include "engine/sql/session/warnings.h"
 #include "lib/data/json.h"
 
-const struct meta_table *sql_mv_table_called(struct meta *m, struct str name)
-{
-	struct str before = name;
-	(void)str_split(&name, '.', &before);
-	autofree char *db = str_dup(before), *table = str_dup(name);
-	return meta_has_db(m, db) ? meta_table(m, db, table) : NULL;
-}
-
-static void add_read(struct meta *m, const json_t *properties, json_t *all)
-{
-	for (struct str rest = str_of(ast_str(properties, SQL_MV_READS)), name;
-	     rest.len && str_split(&rest, '\n', &name);) {
-		const struct meta_table *t = json_object_getn(all, name.p, name.len)
-		                                     ? NULL
-		                                     : sql_mv_table_called(m, name);
-		json_object_setn_new(all, name.p, name.len, json_true());
-		if (t)
-			add_read(m, t->properties, all);
-	}
-}
-
 uint64_t sql_mv_schemas(struct meta *m, const struct meta_table *view)
 {
 	uint64_t digest = 1;
@@ -51,30 +30,6 @@ uint64_t sql_mv_schemas(struct meta *m, const struct meta_table *view)
 		digest = str_hash((struct str){ (const char *)schema, sizeof(schema) }, digest);
 	}
 	return digest;
-}
-
-static bool reads_itself(struct meta *m, const char *db, const char *name, const json_t *properties)
-{
-	_cleanup_json_ json_t *all = json_object();
-	autofree char *own = xasprintf("%s.%s", db, name);
-	add_read(m, properties, all);
-	return json_object_get(all, own);
-}
-
-const char *sql_mv_inactive(struct meta *m, const struct meta_table *view)
-{
-	for (struct str rest = str_of(ast_str(view->properties, SQL_MV_READS)), name;
-	     rest.len && str_split(&rest, '\n', &name);) {
-		const struct meta_table *t = sql_mv_table_called(m, name);
-		if (!t && !memchr(name.p, *META_IN, name.len))
-			return "a table that it reads is gone";
-	}
-	if (*ast_str(view->properties, SQL_MV_MISMATCH))
-		return ast_str(view->properties, SQL_MV_MISMATCH);
-	return *ast_str(view->properties, SQL_MV_INACTIVE) ? "it was set INACTIVE"
-	       : reads_itself(m, view->db, view->name, view->properties)
-	               ? "it reads itself through other views"
-	               : NULL;
 }
 
 static int keep_policies_of_views(const struct sql_query_context *cx,
@@ -121,7 +76,7 @@ int sql_materialized_describe(const struct sql_query_context *cx, const struct s
 		                    json_sprintf("%llu", (unsigned long long)sql_mv_trigger_state(
 								 m, db, c->properties)));
 	return !(meta_has_db(m, db) && meta_table(m, db, st->name)) &&
-	                       reads_itself(m, db, st->name, c->properties)
+	                       sql_mv_reads_itself(m, db, st->name, c->properties)
 	               ? err_set(err, SQL_ERR(1462), "`%s`.`%s` contains view recursion", db,
 	                         st->name)
 	               : 0;

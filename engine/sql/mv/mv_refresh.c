@@ -145,6 +145,8 @@ static int choose(const struct sql_refresh *r, const struct rewrite_view *v, jso
 static void report(const struct sql_refresh *r, const struct rewrite_view *v,
                    const struct err *failure)
 {
+	if (!failure || (r->quiet && !background_is_transient(failure)))
+		sql_mv_record_stop(r->server->meta, r->view, failure != NULL);
 	sql_mv_record_outcome(r->server->meta, r->view, failure);
 	if (v->stored && (r->quiet || !failure))
 		background_report(BACKGROUND_REFRESH, failure, "%s.%s", v->stored->db,

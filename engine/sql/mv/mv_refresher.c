@@ -71,12 +71,6 @@ static struct view *view_of(struct sql_refresher *r, int64_t id)
 	return v;
 }
 
-static bool is_automatic(const struct meta_table *t)
-{
-	return sql_is_materialized(t) &&
-	       strcmp(ast_str(t->properties, SQL_MV_REFRESH), "MANUAL") != 0;
-}
-
 /* The next leader resumes a refresh, but does not know this FE's events. */
 static bool is_abandoned(void *arg)
 {
@@ -103,7 +97,7 @@ static bool has_new_slot(const struct meta_table *t, struct view *v, int64_t eve
 static bool is_due(struct meta *m, const struct meta_table *t, struct view *v, struct err *err)
 {
 	int64_t age = v->at_ms ? clock_mono_ms() - v->at_ms : INT64_MAX;
-	if (!is_automatic(t) || (!v->looks && v->failed && age < v->pause_ms) ||
+	if (!sql_mv_is_automatic(t) || (!v->looks && v->failed && age < v->pause_ms) ||
 	    sql_mv_inactive(m, t))
 		return false;
 	int64_t every = sql_schedule_every(ast_str(t->properties, SQL_MV_REFRESH));
@@ -281,7 +275,7 @@ void sql_refresher_event(struct sql_refresher *r, const char *path, json_t *view
 		for (struct str rest = str_of(ast_str(t->properties, SQL_MV_PLACES)), place;
 		     str_split(&rest, '\n', &place);) {
 			if (!place.len || strncmp(path, place.p, place.len) != 0 ||
-			    !is_automatic(t))
+			    !sql_mv_is_automatic(t))
 				continue;
 			autofree char *name = xasprintf("%s.%s", t->db, t->name);
 			json_object_set_new(views, name, json_true());

@@ -93,6 +93,11 @@ void sql_mv_record_outcome(struct meta *m, int64_t view, const struct err *failu
 	                 SQL_MV_ERROR_TS, json_sprintf("%lld", (long long)clock_real_ms())));
 }
 
+void sql_mv_record_stop(struct meta *m, int64_t view, bool stopped)
+{
+	record(m, view, SQL_MV_STOPPED, json_pack("{s:s}", SQL_MV_STOPPED, stopped ? "true" : ""));
+}
+
 size_t sql_mv_count_failed(struct meta *m)
 {
 	size_t at = 0, n = 0;

@@ -9,7 +9,6 @@
 
 #define SQL_MV_SCHEDULE "roost.mv_schedule" /* "start zone", as in jobs/schedule.h */
 #define SQL_MV_SLOT "roost.mv_slot"         /* the last scheduled refresh that was completed */
-#define SQL_MV_ERROR "roost.mv_error"       /* of the last refresh; "": it succeeded */
 #define SQL_MV_ERROR_CODE "roost.mv_error_code"
 #define SQL_MV_ERROR_TS "roost.mv_error_ts" /* ms */
 
@@ -20,9 +19,10 @@ int sql_mv_schedule(const struct sql_query_context *cx, json_t *properties, bool
 int sql_mv_slot(const char *schedule, int64_t every, int64_t *ret, struct err *err);
 /* Under the lock: changes whenever a table changes whose loads trigger a refresh. Never 0. */
 uint64_t sql_mv_trigger_state(struct meta *m, const char *db, const json_t *properties);
-/* Both write to the catalog only if they have to; a failure to do so is logged. failure: NULL after a success. */
+/* These write to the catalog only if they have to; a failure to do so is logged. failure: NULL after a success. */
 void sql_mv_record_slot(struct meta *m, int64_t view, int64_t slot);
 void sql_mv_record_outcome(struct meta *m, int64_t view, const struct err *failure);
+void sql_mv_record_stop(struct meta *m, int64_t view, bool stopped);
 /* The number of views whose last refresh failed. */
 size_t sql_mv_count_failed(struct meta *m);
 

@@ -103,7 +103,7 @@ static int bind_tree(struct sql_query *q, struct bind_catalog catalog)
 		return rc;
 	q->attempt.bound->level = meta_level(cx->server->meta);
 	sql_query_warn(q);
-	return 0;
+	return catalog.normalizes ? sql_mv_check_running(q) : 0; /* A definition reads no rows. */
 }
 
 static int bind_tables(struct sql_query *q, struct bind_catalog catalog)

@@ -197,6 +197,8 @@ int sql_query_trial(struct sql_query *q, struct deadline by);
 
 /* mv_rewrite.c, mv_refresh.c: of a bound query. */
 void sql_query_rewrite(struct sql_query *q);
+/* mv_state.c. 1356: the query reads a materialized view whose automatic refresh has stopped. */
+int sql_mv_check_running(const struct sql_query *q);
 int sql_mv_step_plan(struct sql_query *q);
 int sql_mv_step_commit(struct sql_query *q, int64_t table, struct meta_txn_part part);
 

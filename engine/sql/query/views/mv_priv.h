@@ -22,7 +22,10 @@
 #define SQL_MV_ROUNDS "roost.mv_rounds"   /* not "": an upgrade changed the type of a result */
 #define SQL_MV_EXPIRED "roost.mv_expired" /* the end of its newest expired partition, or "" */
 #define SQL_MV_MISMATCH \
-	"roost.mv_mismatch" /* why its query no longer fits its columns; "": it does */
+	"roost.mv_mismatch"           /* why its query no longer fits its columns; "": it does */
+#define SQL_MV_ERROR "roost.mv_error" /* The error of the last refresh; "": it succeeded. */
+#define SQL_MV_STOPPED \
+	"roost.mv_stopped" /* It is set while automatic refreshes fail permanently. */
 
 /* Compares the view with the current definitions of what it reads, and records its tables or SQL_MV_MISMATCH (1356). */
 int sql_mv_follow(struct sql_server *server, int64_t id, struct err *err);
@@ -40,6 +43,10 @@ json_t *sql_mv_inlined(uint64_t hash);                             /* the value 
 int64_t sql_mv_number(const json_t *properties, const char *name); /* 0: none */
 /* Under meta's lock. Why it is not refreshed, or NULL. */
 const char *sql_mv_inactive(struct meta *m, const struct meta_table *view);
+/* Under meta's lock. Whether a view db.name with these properties would read itself through other views. */
+bool sql_mv_reads_itself(struct meta *m, const char *db, const char *name,
+                         const json_t *properties);
+bool sql_mv_is_automatic(const struct meta_table *t);
 /* Under meta's lock. The resource group of its refreshes: META_MV_GROUP unless it names one that exists. */
 void sql_mv_group(struct meta *m, const json_t *properties, struct meta_group *ret);
 /* As its query is read and refreshed; borrows from properties. */
