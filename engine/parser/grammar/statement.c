@@ -173,7 +173,7 @@ int sql_parse_insert(struct sql_parser *p, struct sql_statement *st)
 	}
 	parse_insert_options(p, st);
 	if (p->rc == 0 && st->by_name && st->names.n)
-		p->ignored = "A column list with BY NAME";
+		return sql_not_built(p, "a column list with BY NAME; remove one of them");
 	if (p->rc == 0 && !at_query(p))
 		return sql_unexpected(p, "VALUES or a query");
 	st->query = rest_of(p);

@@ -384,6 +384,10 @@ static int parse_set_transaction(struct sql_parser *p, struct sql_statement *st)
 			st->access = SQL_READ_ONLY;
 		} else if (sql_accept(p, "READ WRITE")) {
 			st->access = SQL_READ_WRITE;
+		} else if (sql_at(p, "SERIALIZABLE")) {
+			return sql_not_built(p,
+			                     "SERIALIZABLE; transactions have snapshot isolation "
+			                     "(REPEATABLE READ)");
 		} else if (!sql_accept(p, ",") &&
 		           !sql_accept(p, "ISOLATION LEVEL REPEATABLE READ")) {
 			p->ignored = "An isolation level other than REPEATABLE READ";

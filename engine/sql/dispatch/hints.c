@@ -55,18 +55,23 @@ static int set_user(struct sql_session *s, struct sql_hints *h, const char *name
 	return 0;
 }
 
-static void set_system(struct sql_session *s, struct sql_hints *h, const char *name,
-                       const char *value)
+/* An unknown variable can tune another version of StarRocks. A known one, such as time_zone, can decide the result. */
+static int set_system(struct sql_session *s, struct sql_hints *h, const char *name,
+                      const char *value, struct err *err)
 {
-	struct err err = ERR_INIT;
+	struct err why = ERR_INIT;
 	if (h->modes) {
 		if (strcasecmp(name, "sql_mode") == 0)
-			(void)sql_mode_check(s, value, h->modes, &err);
-		return;
+			(void)sql_mode_check(s, value, h->modes, &why);
+		return 0;
 	}
 	remember(s, h, name, false);
-	if (sql_var_set(s, name, SQL_SCOPE_SESSION, value, &err) < 0)
-		sql_warn(s, 1618, "The SET_VAR hint is ignored: %s", err.msg);
+	const int rc = sql_var_set(s, name, SQL_SCOPE_SESSION, value, &why);
+	if (rc == SQL_ERR(1193))
+		sql_warn(s, 1618, "The SET_VAR hint is ignored: %s", why.msg);
+	else if (rc < 0)
+		return err_set(err, rc, "Invalid SET_VAR hint: %s", why.msg);
+	return 0;
 }
 
 /* name = value */
@@ -87,7 +92,7 @@ static int one(struct sql_session *s, struct sql_hints *h, struct str text, bool
 		               : 0;
 	if (sql_lex_next(&lx, &t, NULL) == 0 && t.text.len == value.len) {
 		autofree char *word = sql_token_value(&t);
-		set_system(s, h, called, word);
+		return set_system(s, h, called, word, err);
 	}
 	return 0;
 }

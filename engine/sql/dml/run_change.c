@@ -1,6 +1,7 @@
 /* UPDATE, DELETE, MERGE and ALTER TABLE … COMPACT. */
 #include "engine/catalog/meta/write_order.h"
 #include "engine/catalog/state/level.h"
+#include "engine/parser/ast/ast.h"
 #include "engine/parser/query/parse.h"
 #include "engine/sql/dml/change.h"
 #include "engine/sql/dml/lake_change.h"
@@ -243,6 +244,23 @@ static int check_target(struct change *c, enum meta_txn_kind *ret, struct err *e
 	return t ? 0 : err->code;
 }
 
+static int stop_at_column(void *arg, json_t *node, struct err *err)
+{
+	(void)arg;
+	(void)err;
+	return -ast_is(node, "COLUMN_REF");
+}
+
+static int check_safe_update(const struct change *c, struct err *err)
+{
+	if (c->st->kind == SQL_STATEMENT_MERGE || !sql_session_bool(c->s, "sql_safe_updates") ||
+	    ast_walk(json_object_get(c->statement, "where"), stop_at_column, NULL, NULL) < 0)
+		return 0;
+	return err_set(err, SQL_ERR(1175),
+	               "You are using safe update mode and you tried to update a table without a "
+	               "WHERE that uses a column; add one, or SET sql_safe_updates = 0");
+}
+
 static int change(struct sql_session *s, const struct sql_statement *st, const char *verb,
                   struct sql_sink *sink, struct err *err)
 {
@@ -264,6 +282,8 @@ static int change(struct sql_session *s, const struct sql_statement *st, const c
 		rc = sql_check_materialized(s->server, c.db, st->name, false, err);
 	if (rc == 0)
 		rc = parse(&c, &cx, err);
+	if (rc == 0)
+		rc = check_safe_update(&c, err);
 	if (rc == 0 && meta_is_external(c.db)) {
 		rc = sql_lake_change(&cx, &(struct sql_lake_change){ st, c.db, verb, c.statement },
 		                     &rows, err);

@@ -27,7 +27,8 @@ enum {
 	CHARSET = 32,
 	PART = 64,
 	DURATION = 128,
-	PRICE = 256
+	PRICE = 256,
+	ISOLATION = 512
 };
 
 #define TEXT(number) #number
@@ -39,7 +40,7 @@ static const struct var {
 	const char *value;
 	int flags;
 } vars[] = {
-	{ "auto_increment_increment", SQL_VAR_INT, "1", COUNT },
+	{ "auto_increment_increment", SQL_VAR_INT, "1", FIXED },
 	{ "autocommit", SQL_VAR_BOOL, "true", 0 },
 	{ "big_query_profile_threshold", SQL_VAR_STRING, "100ms", OBEYED | DURATION },
 	{ "broadcast_row_limit", SQL_VAR_INT, "15000000", COUNT },
@@ -102,7 +103,7 @@ static const struct var {
 	{ "hostname", SQL_VAR_STRING, "", READ_ONLY },
 	{ "information_schema_stats_expiry", SQL_VAR_INT, "0", 0 },
 	{ "init_connect", SQL_VAR_STRING, "", 0 },
-	{ "innodb_read_only", SQL_VAR_BOOL, "false", 0 },
+	{ "innodb_read_only", SQL_VAR_BOOL, "false", FIXED },
 	{ "insert_max_filter_ratio", SQL_VAR_STRING, "0", OBEYED | PART },
 	{ "insert_timeout", SQL_VAR_INT, "14400", OBEYED | SECONDS },
 	{ "interactive_timeout", SQL_VAR_INT, "3600", SECONDS },
@@ -181,15 +182,15 @@ static const struct var {
 	{ "sql_mode", SQL_VAR_STRING, "ONLY_FULL_GROUP_BY", OBEYED },
 	{ "sql_notes", SQL_VAR_BOOL, "true", 0 },
 	{ "sql_quote_show_create", SQL_VAR_BOOL, "true", 0 },
-	{ "sql_safe_updates", SQL_VAR_BOOL, "false", 0 },
+	{ "sql_safe_updates", SQL_VAR_BOOL, "false", OBEYED },
 	{ "sql_select_limit", SQL_VAR_INT, "9223372036854775807", OBEYED | COUNT },
 	{ "sql_warnings", SQL_VAR_BOOL, "false", 0 },
 	{ "storage_engine", SQL_VAR_STRING, "OLAP", 0 },
 	{ "system_time_zone", SQL_VAR_STRING, "UTC", READ_ONLY },
 	{ "time_zone", SQL_VAR_STRING, "UTC", OBEYED },
-	{ "transaction_isolation", SQL_VAR_STRING, "REPEATABLE-READ", 0 },
+	{ "transaction_isolation", SQL_VAR_STRING, "REPEATABLE-READ", ISOLATION },
 	{ "transaction_read_only", SQL_VAR_BOOL, "false", OBEYED },
-	{ "tx_isolation", SQL_VAR_STRING, "REPEATABLE-READ", 0 },
+	{ "tx_isolation", SQL_VAR_STRING, "REPEATABLE-READ", ISOLATION },
 	{ "tx_read_only", SQL_VAR_BOOL, "false", OBEYED },
 	{ "tx_visible_wait_timeout", SQL_VAR_INT, "10", COUNT },
 	{ "unique_checks", SQL_VAR_BOOL, "true", 0 },
@@ -392,6 +393,19 @@ static bool is_charset(const char *value)
 	return false;
 }
 
+/* Snapshot isolation gives all that these levels promise. MySQL numbers them from 0. */
+static bool is_provided_isolation(const char *value)
+{
+	static const char *const levels[] = {
+		"READ-UNCOMMITTED", "READ-COMMITTED", "REPEATABLE-READ", "0", "1", "2"
+	};
+	for (size_t i = 0; i < ARRAY_LEN(levels); i++) {
+		if (str_caseeqs(str_of(value), levels[i]))
+			return true;
+	}
+	return false;
+}
+
 static int check_range(const struct var *v, const char *value, int64_t n, struct err *err)
 {
 	const char *allowed = NULL;
@@ -403,6 +417,8 @@ static int check_range(const struct var *v, const char *value, int64_t n, struct
 		               v->name, value, v->value);
 	if (v->flags & SECONDS && (n < 1 || n > 259200))
 		allowed = "1 to 259200 seconds";
+	if (v->flags & ISOLATION && !is_provided_isolation(value))
+		allowed = "REPEATABLE-READ or a weaker level";
 	if (v->flags & COUNT && n < 0)
 		allowed = "0 or more";
 	double part = 0;
@@ -523,6 +539,10 @@ int sql_var_set(struct sql_session *s, const char *name, enum sql_scope scope, c
 	int rc = checked(s, v, value ? value : v->value, &text, err);
 	if (rc < 0)
 		return rc;
+	if (scope == SQL_SCOPE_GLOBAL && strcmp(v->name, "init_connect") == 0 && *text)
+		return err_set(err, SQL_ERR(1235),
+		               "init_connect is not supported; use SET GLOBAL for variables, and "
+		               "SET DEFAULT ROLE for roles");
 	bool obeyed = v->flags & OBEYED ||
 	              (strcmp(v->name, "autocommit") == 0 && scope == SQL_SCOPE_SESSION &&
 	               sql_session_bool(s, "roost_driver_transactions"));
