@@ -12,8 +12,8 @@ from typing import NamedTuple
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 # When work on a release begins, raise the seed and name the last commit of the release before it.
 SEED = 4
-PREVIOUS_RELEASE = "cbd10eb0"
-PREVIOUS_LEVEL = 18
+PREVIOUS_RELEASE = "4680f27a"
+PREVIOUS_LEVEL = 20
 # All other tests that need a kubelet are in the group `cluster`.
 MAIN_JOB = "e2e/tests/install/test_main_job.py"
 
@@ -61,7 +61,7 @@ GROUPS = {
     "down": Group("e2e/cluster/", "e2e", {"harness": "cluster_down"}),
 }
 # Further variants of features that `make test` covers: patterns for the start of a test's name after `test_`, by group and file.
-RECENT = f"(17|{PREVIOUS_LEVEL}|19|20)"  # the formats of the last minor release and of this one
+RECENT = f"({PREVIOUS_LEVEL}|21)"  # the formats of the last minor release and of this one
 VARIANTS = {
     "operator": {
         "autoscaling/keda": "operator_follows_keda the_operator_yields a_manifest_that_ends cns_start_but a_warehouse_has "

@@ -116,7 +116,7 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
             for build in (BUILD, old, BUILD) if SOAK else (BUILD,):
                 e.switch(name, build)
                 writer.check()
-        rises = level < 20
+        rises = level < 21
         assert e.level() == (level, "HELD" if rises else "CURRENT")
         assert f"roost_fe_feature_level_held {rises:d}" in call(e.http_port, "GET", "/metrics")[2]
         if level == 11:
@@ -126,7 +126,7 @@ def test_each_step_can_be_rolled_back_until_the_level_rises(commit, nodes):
             e.switch(name, build)
             writer.check()
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (20, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
+        e.wait("the level rises", lambda: e.level() == (21, "CURRENT") and (e.folder / "be0/roost.lock").is_dir())
         for name in ("fe", "be0") if rises else ():
             assert_refused(e, name, old, "use a newer release" if level > 12 else "Is a directory")
             writer.check()
@@ -151,7 +151,7 @@ def test_directory_features_wait_for_level_20():
                 with pytest.raises(pymysql.MySQLError, match="feature level 20"):
                     e.sql(statement, fe=fe)
         e.switch("fe", BUILD)
-        e.wait("the level rises", lambda: e.level() == (20, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
         for statement in newer:
             e.sql(statement, fe=0)
         assert [admits(sub, 0) for sub in ("first", "second", "first")] == [True, False, True]
@@ -168,7 +168,7 @@ def test_the_policies_of_level_18_are_migrated():
         for name in "be0", "fe":
             e.switch(name, BUILD)
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (20, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
         e.sql("CREATE TABLE d.dropped AS SELECT 1 k UNION ALL SELECT 2")
         e.restart("fe")
         assert e.sql("SELECT k FROM d.dropped", user="mia") == ((1,),)
@@ -183,9 +183,9 @@ def test_the_policies_of_level_18_are_migrated():
 def test_the_level_waits_for_every_worker_and_then_rejects_older_ones():
     with Mixed(release("a60edcb6"), fes=1, be=1) as e:
         e.switch("fe", BUILD)
-        assert e.sql("SHOW PROC '/feature_level'") == ((12, 20, "WAITING", f"BE {e.addresses['be0']}"),)
+        assert e.sql("SHOW PROC '/feature_level'") == ((12, 21, "WAITING", f"BE {e.addresses['be0']}"),)
         e.switch("be0", BUILD)
-        e.wait("the level rises", lambda: e.level() == (20, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
         e.build = release("a60edcb6")
         e.start_worker("cn", "cn0")
         e.wait("it is rejected", lambda: "feature level 12" in e.nodes("cn")[0]["ErrMsg"])
@@ -264,7 +264,7 @@ def test_a_held_cluster_stores_only_expressions_that_the_previous_release_runs()
         assert len(stored) == len(rows) and stored == e.sql(f"SELECT {', '.join(exact.values())} FROM d.t ORDER BY unit, a, b")
         assert e.scalar("SELECT count(*) FROM d.u WHERE coalesce(cardinality(CAST(s AS MAP<INT, INT>)), 0) = 1") == 2
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (20, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
         e.sql("ALTER TABLE d.u ADD COLUMN corrected MAP<INT, INT> AS s")
         assert e.scalar("SELECT corrected[1] FROM d.u WHERE k = 2") == 2
 
@@ -283,7 +283,7 @@ def test_stored_time_functions_keep_their_values_when_the_level_rises():
             connection.query(f"ALTER TABLE d.t ADD COLUMN c{i} STRING AS {expression}")
             assert bool(connection.show_warnings()) == (expression in corrected), expression
         e.sql(f"ADMIN SET FRONTEND CONFIG ('{HOLD}' = '0')")
-        e.wait("the level rises", lambda: e.level() == (20, "CURRENT"))
+        e.wait("the level rises", lambda: e.level() == (21, "CURRENT"))
         e.sql("INSERT INTO d.t VALUES (1, '2024-07-01', '2024-01-02'), (2, '2024-12-01', '2024-01-03')")
         count = f"SELECT count(*) FROM d.t WHERE {corrected[1]} = '2024-01-02'"
         assert "1/2" in str(e.sql(f"EXPLAIN {count}"))

@@ -22,6 +22,7 @@ enum {
 	META_LEVEL_18 = 18,
 	META_LEVEL_19 = 19,
 	META_LEVEL_20 = 20,
+	META_LEVEL_21 = 21,
 };
 
 int meta_level(struct meta *m);

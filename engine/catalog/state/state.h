@@ -15,7 +15,7 @@
 #include "lib/base/vec.h"
 
 enum {
-	META_STATE_VERSION = 20,  /* of snapshots: docs/design/storage.md lists them */
+	META_STATE_VERSION = 21,  /* of snapshots: docs/design/storage.md lists them */
 	META_LOADS_MAX = 20000,   /* the load history; older labels are in old_labels */
 	META_FIRST_ID = 10001,    /* as StarRocks: ids look like ids */
 	META_PIECES_MAX = 200000, /* that a commit adds, and as many that it removes */

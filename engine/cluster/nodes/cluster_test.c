@@ -50,7 +50,7 @@ static void on_heartbeat(void *arg, struct http_req *r)
 		"{\"v\":1,\"role\":\"%s\",\"cluster_id\":1,\"node_id\":1,\"version\":\"0.1\","
 		"\"start_ts\":5,\"be_port\":9060,\"http_port\":8040,\"brpc_port\":%d,"
 		"\"cpu_cores\":2,\"mem_limit\":100,\"mem_used\":1,\"running\":0,\"slots\":%d,"
-		"\"draining\":%s,\"tablets\":0,\"level\":20}",
+		"\"draining\":%s,\"tablets\":0,\"level\":21}",
 		w->role, w->port, atomic_load(&w->slots),
 		atomic_load(&w->draining) ? "true" : "false");
 	http_answer_json(r, 200, text);

@@ -38,7 +38,7 @@ static void on_heartbeat(void *arg, struct http_req *r)
 	(void)arg;
 	http_answer_json(r, 200,
 	                 "{\"v\":1,\"role\":\"be\",\"version\":\"0.1\",\"start_ts\":5,"
-	                 "\"http_port\":8040,\"brpc_port\":8060,\"slots\":4,\"level\":20}");
+	                 "\"http_port\":8040,\"brpc_port\":8060,\"slots\":4,\"level\":21}");
 }
 
 static void count(void *arg, struct front_stats *ret)

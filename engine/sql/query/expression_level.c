@@ -49,7 +49,7 @@ static const char SINCE_15[] =
 	"str_to_date time_format time_to_sec to_datetime unix_timestamp ";
 static const char SINCE_16[] = "decimal_sum_keys duration_micros duration_text ";
 
-_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_20, "list the functions of 20");
+_Static_assert((int)FEATURE_LEVEL_SUPPORTED == (int)META_LEVEL_21, "list the functions of 21");
 
 /* DuckDB's spelling of a time zone. */
 #define ZONE(z)                                           \
