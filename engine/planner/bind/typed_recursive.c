@@ -2,6 +2,7 @@
  * copies of it are bound until nothing changes. docs/reference/select.md has the rules. */
 #include <float.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "engine/common/sqlerr.h"
 #include "engine/common/types/calendar.h"
@@ -41,11 +42,6 @@ struct recursion {
 	struct column *columns;
 	struct typed_row *row; /* in t->ctes */
 };
-
-static int larger(int a, int b)
-{
-	return a > b ? a : b;
-}
 
 static bool is_number(struct types_type type)
 {
@@ -383,7 +379,7 @@ static struct types_type start_type(const struct column *c)
 {
 	if (c->is_rounded)
 		return widest(c->first.kind == TYPES_DECIMAL256,
-		              larger(c->first.scale, ROUNDED_SCALE));
+		              MAX(c->first.scale, ROUNDED_SCALE));
 	return c->first;
 }
 
@@ -510,11 +506,6 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 		message = xasprintf("Column %zu of a recursive query is a %s, because some values "
 		                    "of the query do not fit the types of its first part",
 		                    i + 1, name);
-	else if (type.kind == TYPES_VARCHAR && (is_number(c->first) || types_is_time(c->first)))
-		message = xasprintf("Column %zu of a recursive query is a string, so it is "
-		                    "compared as text; use "
-		                    "CAST in its recursive part to keep the type of its first part",
-		                    i + 1);
 	else if (c->is_forced)
 		message =
 			xasprintf("Column %zu of a recursive query is converted to %s, the type of "
@@ -528,6 +519,24 @@ static void warn_of_loss(const struct recursion *r, size_t i, struct types_type 
 		                  i + 1, type.scale);
 	if (message)
 		bind_typed_add_warning(r->t, message);
+}
+
+/* Such a column would compare as text, so that a series ends early or has the wrong maximum. */
+static int refuse_new_strings(const struct recursion *r)
+{
+	for (size_t i = 0; i < r->row->n; i++) {
+		const struct types_type first = r->columns[i].first;
+		if (r->row->v[i].kind != TYPES_VARCHAR ||
+		    !(is_number(first) || types_is_time(first) || first.kind == TYPES_TIME))
+			continue;
+		autofree char *name = bind_typed_shown(first);
+		return err_set(
+			r->t->err, SQL_ERR(1064),
+			"Column %zu of a recursive query starts as %s but continues with "
+			"strings; CAST the recursive part to %s, or the first part to STRING",
+			i + 1, name, name);
+	}
+	return 0;
 }
 
 static void convert_recursive(const struct recursion *r, const struct typed_row *given)
@@ -580,9 +589,11 @@ int bind_typed_recursive(struct typed *t, json_t *node, struct typed_row *ret)
 		rc = try_types(&r, &given);
 	if (rc < 0)
 		return rc;
+	autofree struct types_type *types = given.v;
+	if (refuse_new_strings(&r) < 0)
+		return t->err->code;
 	convert_first(t, first, ret, r.row);
 	convert_recursive(&r, &given);
 	memcpy(ret->v, r.row->v, ret->n * sizeof(*ret->v));
-	free(given.v);
 	return 0;
 }
