@@ -100,7 +100,8 @@ def test_numbers_keep_their_digits(engine):
     create(engine, "wide DECIMAL(38,18), n BIGINT, f DOUBLE, s STRING")
     answer = load(engine, "".join(f'{{"k":{k},"wide":{t},"n":{t},"f":{t},"s":{t}}}' for k, t in enumerate(texts)), format="json")
     with decimal.localcontext(prec=60, rounding=decimal.ROUND_HALF_UP):
-        want = [(decimal.Decimal(t).quantize(decimal.Decimal("1e-18")), int(decimal.Decimal(t)), float(t), t) for t in texts]
+        want = [(decimal.Decimal(t).quantize(decimal.Decimal("1e-18")), int(decimal.Decimal(t).to_integral_value()), float(t), t)
+                for t in texts]
     assert rows(engine, "wide, n, f, s") == want
     changed = {name: [w[3] for w in want if w[i] != decimal.Decimal(w[3])] for i, name in enumerate(("wide", "n"))}
     assert losses(answer, "TruncatedValues") == {name: (len(c), c[0]) for name, c in changed.items()}
@@ -135,7 +136,7 @@ def test_nested_values(engine, headers):
     text = 'q"\\\n\t, ]} \U0001f600'
     body = "".join(json.dumps({"k": k, "m": {"7": [text, None, "null"] * 3}, "s": {"B": text}}) for k in range(3000))
     answer = load(engine, body + '{"k": -1, "m": {"7": [], "07": ["x"], "no": []}, "s": {"a": 123456789012345678.91, "c": 1}}',
-                  format="json", **headers)
+                  format="json", strict_mode="false", **headers)
     assert rows(engine, "m[7][1], m[7][2], m[7][9], s.a, s.b") == [
         ("x", None, None, decimal.Decimal("123456789012345678.91"), None), *[(text, None, "null", None, text)] * 3000]
     assert (list(losses(answer, "UnreadValues")), list(losses(answer, "TruncatedValues"))) == (["m"], ["s"])
@@ -159,9 +160,39 @@ def test_times(engine):
 def test_parquet_is_converted_like_text(engine, tmp_path):
     create(engine, "s STRING, n TINYINT, m MAP<STRING,STRING>")
     duckdb.execute(f"COPY (SELECT 1.5 AS k, encode('naïve') AS s, 300 AS n, MAP {{'a': 'x\n\\n\"'}} AS m) TO '{tmp_path}/f.parquet'")
-    answer = load(engine, (tmp_path / "f.parquet").read_bytes(), format="parquet")
-    assert rows(engine, "k, s, n, m['a']") == [(1, "naïve", None, 'x\n\\n"')]
+    answer = load(engine, (tmp_path / "f.parquet").read_bytes(), format="parquet", strict_mode="false")
+    assert rows(engine, "k, s, n, m['a']") == [(2, "naïve", None, 'x\n\\n"')]
     assert (losses(answer, "TruncatedValues"), losses(answer, "UnreadValues")) == ({"k": (1, "1.5")}, {"n": (1, "300")})
+
+
+@pytest.mark.parametrize("headers", [{}, {"max_filter_ratio": "1"}, {"columns": "k, day, net, s, k = k + 0"}, {"where": "k > 0"}])
+@pytest.mark.parametrize(("column", "day", "net"), [("net", "2026-01-05", "1.234,50"), ("net", "2026-01-05", "1e30"),
+                                                    ("day", "31/01/2026", "1")])
+def test_an_invalid_value_fails_the_load(engine, headers, column, day, net):
+    create(engine, "day DATE, net DECIMAL(9, 2), s STRING")
+    body = f"1\t2026-01-04\t2.50\ta\n2\t{day}\t{net}\tb\n"
+    answer = engine.stream_load("d", "t", body, **headers)
+    assert answer["Status"] == "Fail" and rows(engine) == []
+    assert all(words in answer["Message"] for words in (f"column {column}:", "overflows" if net == "1e30" else "roost load", "(row 2)"))
+    assert load(engine, body, **headers | {"strict_mode": "true", "max_filter_ratio": "1"})["NumberFilteredRows"] == 1
+    load(engine, body, **headers, strict_mode="false")
+    assert rows(engine, f"k, {column} IS NULL") == [(1, 0), (1, 0), (2, 1)]
+
+
+def test_an_empty_field_is_no_invalid_value(engine):
+    create(engine, "day DATE, net DECIMAL(9, 2), a ARRAY<INT>, s STRING")
+    load(engine, "1\t\t \t\t\n")
+    load(engine, '{"k": 2, "day": "", "net": "", "s": ""}', format="json")
+    assert rows(engine) == [(1, None, None, None, ""), (2, None, None, None, "")]
+
+
+@pytest.mark.parametrize(("where", "loads"), [("s = 'line'", True), ("net > 0 AND s = 'line'", True), ("net > 0", False),
+                                              ("net IS NOT NULL AND k > 0", False), ("s = 'line' OR net > 9", False)])
+def test_only_another_condition_excuses_an_invalid_value(engine, where, loads):
+    create(engine, "net DECIMAL(9, 2), s STRING")
+    answer = engine.stream_load("d", "t", "1\t2.50\tline\n" + "2\tn/a\tnote\n" * 3000, where=where)
+    assert (answer["Status"], answer["NumberUnselectedRows"]) == (("Success", 3000) if loads else ("Fail", 0))
+    assert rows(engine, "k") == [(1,)] * loads
 
 
 LISTED = "PARTITION BY LIST (k) (PARTITION p VALUES IN ('1'))"

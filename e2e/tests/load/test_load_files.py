@@ -81,12 +81,12 @@ def test_parquet(engine, tmp_path):
 
 def test_what_is_not_read_is_told(engine):
     body = "1\ta\n1.234,5\tb\n\tc\nn/a\td\n5\t" + "x" * 31 + "\n6\te\tf\n"
-    answer = engine.stream_load("d", "t", body, max_filter_ratio="1")
+    answer = engine.stream_load("d", "t", body, max_filter_ratio="1", strict_mode="false")
     assert answer["UnreadValues"] == [{"Column": "k", "Count": 2, "FirstValue": "1.234,5", "FirstRow": 2}]
     answer = engine.stream_load("d", "t", body, strict_mode="true")
     with urllib.request.urlopen(answer["ErrorURL"]) as log:
         lines = log.read().decode().splitlines()
-    for line, words in zip(lines, ["1.234,5 (row 2)", "(row 3)", "column k: a value", "column v: the text is", "line 6: "], strict=True):
+    for line, words in zip(lines, ["'1.234,5'", "(row 3)", "column k: a value", "column v: the text is", "line 6: "], strict=True):
         assert words in line
     assert engine.stream_load("d", "t", '{"k": 1, "V": "a"}', format="json")["NullColumns"] == ["v"]
 
@@ -94,4 +94,4 @@ def test_what_is_not_read_is_told(engine):
 def test_fields_are_converted_as_in_a_query(engine):
     answer = engine.stream_load("d", "t", "20240105\t2.9\n", columns="day, n, k = n * 2 + 1, v = year(day)", where="v > 300")
     assert answer["Message"] == "OK"
-    assert engine.sql("SELECT * FROM d.t") == ((6, "2024"),)
+    assert engine.sql("SELECT * FROM d.t") == ((7, "2024"),)

@@ -42,9 +42,12 @@ def test_broker_load_is_atomic(store):
     data = f"""DATA INFILE ('{store.url}*/*.orc') INTO TABLE u COLUMNS FROM PATH AS (p),
         DATA INFILE ('{store.url}p=x/*', '{store.url}p=y/*') INTO TABLE t COLUMNS TERMINATED BY ',' FORMAT AS 'CSV'
         (skip_header = 1 enclose = '"') (k, x) COLUMNS FROM PATH AS (p) SET (v = concat(x, p)) WHERE k < 9"""
-    assert "p=y/b.csv: column k has no value and is not nullable (row 2)" in load(store, "one", data)["ErrorMsg"]
+    failure = load(store, "one", data, "PROPERTIES ('max_filter_ratio' = '0.5')")["ErrorMsg"]
+    assert "p=y/b.csv: column k: a value does not fit" in failure and "(row 2)" in failure
+    failure = load(store, "one", data, "PROPERTIES ('strict_mode' = 'false')")["ErrorMsg"]
+    assert "p=y/b.csv: column k has no value and is not nullable (row 2)" in failure
     assert store.sql("SELECT * FROM t UNION ALL SELECT * FROM u") == ()
-    job = load(store, "one", data, "PROPERTIES ('max_filter_ratio' = '0.5')")
+    job = load(store, "one", data, "PROPERTIES ('max_filter_ratio' = '0.5', 'strict_mode' = 'true')")
     assert (job["State"], job["SinkRows"], job["FilteredRows"], job["UnselectedRows"]) == ("FINISHED", 4, 1, 1), job
     load(store, "two", f"DATA INFILE ('{store.url}gone.parquet') INTO TABLE u (k) SET (__op = 'delete')")
     assert store.sql("SELECT * FROM t UNION ALL SELECT * FROM u ORDER BY 1") == ((1, "a,bx"), (2, "cy"), (7, "z"))

@@ -70,6 +70,11 @@ class Job:
         self.wait(lambda: self.show()["State"] == state)
         return self.show()["ReasonOfStateChanged"]
 
+    def skip(self, *offsets):
+        for offset in offsets:
+            assert f"offset {offset}: " in self.reaches("PAUSED")
+            self.do("RESUME", "SKIP MESSAGE")
+
     def has(self, *rows, select="k, v"):
         self.wait(lambda: self.engine.sql(f"SELECT {select} FROM {self.name} ORDER BY 1") == rows)
 
@@ -97,12 +102,31 @@ def test_json_changes_and_bad_messages(engine, kafka):
     job.send('{"v": "no key"}')
     assert "partition 0, offset 4: column k" in job.reaches("PAUSED")
     job.send('{"k": 4, "v": "later"}')
-    lag = f'roost_fe_routine_load_lag_messages{{db="d",job_name="{job.topic}"}} 1'
+    lag = f'roost_fe_routine_load_lag_messages{{db="d",job_name="{job.topic}"}} 2'
     job.wait(lambda: any(lag in call(int(fe["HttpPort"]), "GET", "/metrics")[2] for fe in engine.rows("SHOW FRONTENDS")))
     job.do("RESUME")
     job.has((1, "1.10"), (4, "later"))
     engine.sql(f"DROP TABLE {job.name}")
     assert "was dropped" in job.reaches("CANCELLED")
+
+
+def test_a_job_pauses_before_an_invalid_value(engine, kafka):
+    job = Job(engine, kafka, partitions=2)
+    job.send("1\ta\t0", "2\tb\t1.234,50", "3\tc\t0")
+    job.send(*numbered(4, 5), partition=1)
+    job.create(max_error_number=100, desired_concurrent_number=1)
+    for _ in range(2):
+        assert "partition 0, offset 1: column n" in job.reaches("PAUSED")
+        assert engine.sql(f"SELECT k FROM {job.name} WHERE k < 4") == ((1,),)
+        job.do("RESUME")
+    job.skip(1)
+    job.has((1,), (3,), (4,), (5,), select="k")
+    kept, = json.loads(job.show()["Statistic"])["skippedMessages"]
+    assert (kept["partition"], kept["offset"], kept["value"]) == (0, 1, "2\tb\t1.234,50")
+    job.do("PAUSE")
+    with pytest.raises(pymysql.MySQLError, match="not paused before a bad message"):
+        job.do("RESUME", "SKIP MESSAGE")
+    job.do("STOP")
 
 
 def test_a_row_without_a_partition_and_a_redistributed_table(engine, kafka):
@@ -112,7 +136,7 @@ def test_a_row_without_a_partition_and_a_redistributed_table(engine, kafka):
     assert "partition 0, offset 1: The row is out of partition ranges" in job.reaches("PAUSED")
     engine.sql(f"ALTER TABLE {job.name} DISTRIBUTED BY HASH (k) BUCKETS 3")
     job.send("2\tc\t0")
-    job.do("RESUME")
+    job.skip(1)
     job.has((1, "a"), (2, "c"))
     job.do("STOP")
 
@@ -184,7 +208,7 @@ def test_a_recreated_topic_pauses_the_job(engine, kafka, start, partitions, paus
 def test_retention_is_no_new_topic_and_losses_add_up(engine, kafka):
     job = Job(engine, kafka)
     job.send("1\ta\tx")
-    job.create()
+    job.create(strict_mode="false")
     job.has((1, "a"))
     kafka.admin("trim", job.topic, 1)
     job.send("2\tb\ty")
@@ -279,15 +303,16 @@ def test_avro_types_schema_changes_and_bad_messages(engine, kafka):
     whole = kafka.avro(record("bank.Entry", k="int", b="bytes", **kinds), {"k": 1, "b": '\0\\x41"\xff', **values})
     kafka.produce_bytes(job.topic, whole, whole[:-1], b"{}")
     job.create(source={REGISTRY: kafka.services.registry}, format="avro", timezone="Asia/Tokyo")
-    assert "2 error rows exceed max_error_number: partition 0, offset 1: the message does not match" in job.reaches("PAUSED")
+    assert "partition 0, offset 1: the message does not match" in job.reaches("PAUSED")
     assert engine.sql(f"SELECT {texts(*columns)}, b FROM {job.name}") == ((1, *expected.values(), b'\0\\x41"\xff'),)
     kafka.produce_bytes(job.topic, kafka.avro(record("bank.Entry", extra="string", k="long"), {"extra": "x", "k": 2}))
     withheld = kafka.services.schemas.pop()
-    job.do("RESUME")
+    job.do("RESUME", "SKIP MESSAGE")
     assert "schema registry: HTTP status 404" in job.reaches("PAUSED")
     assert "app:" not in str(job.show())
     kafka.services.schemas.append(withheld)
     job.do("RESUME")
+    job.skip(2)
     job.has((1,), (2,), select="k")
     job.do("STOP")
 
@@ -393,7 +418,7 @@ def test_the_halves_of_a_key_change_fail_together(engine, kafka, clauses):
     faults = [{"day": "2026-02-01", "v": "x"}, {"day": "2027-02-01"}]
     job.send(*(event("c", after=row) for row in old), *(event("u", row, row | faults[row["k"] % 2]) for row in old),
              *(event("u", {"k": n + i, "day": day, "v": None}, old[0] | {"k": n + i}) for i, day in enumerate([None, "2027-02-01"])))
-    job.create(clauses, format="json", envelope="debezium", max_error_number=n)
+    job.create(clauses, format="json", envelope="debezium", max_error_number=n, strict_mode="true")
     job.wait(lambda: json.loads(job.show()["Progress"] or "{}") == {"0": str(2 * n + 1)})
     assert engine.sql(f"SELECT count(*), count(v) FROM {job.name} WHERE day = '2026-01-31'") == ((n + 2, n + 2),)
     assert json.loads(job.show()["Statistic"])["errorRows"] == n
@@ -446,7 +471,8 @@ def test_debezium_without_a_schema_guesses_no_unit(engine, kafka, clauses):
     rows = {"day": 10101, "amount": "1.25"}, {"at": 20240101120000}, {"amount": "AQ=="}, {"v": "__debezium_unavailable_value"}, {}
     job.send(*(json.dumps({"op": "c", "after": {"k": k, **row}}) for k, row in enumerate(rows)), '{"op": "d", "before": {"k": 4}}')
     job.create(clauses, format="json", envelope="debezium")
-    assert "3 error rows" in job.reaches("PAUSED")
+    job.skip(1, 2, 3)
+    job.wait(lambda: json.loads(job.show()["Progress"]) == {"0": "5"})
     job.has((0, "1997-08-28", "1.25"), select=texts("day", "amount"))
     job.do("STOP")
 
@@ -458,7 +484,7 @@ def test_debezium_stores_no_placeholder_of_any_type(engine, kafka):
     values += base64.b64encode(word.encode()).decode(), word.encode().hex()
     job.send(*(compact({"op": "u", "after": {"k": 1, "v": value}}) for value in values))
     job.create(format="json", envelope="debezium")
-    assert "6 error rows" in job.reaches("PAUSED")
+    job.skip(*range(1, 7))
     job.has((1, "kept"))
     job.do("STOP")
 

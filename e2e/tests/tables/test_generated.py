@@ -73,14 +73,14 @@ def test_error_if_overflow(engine, keys):
         for body, headers in loads:
             message = engine.stream_load("d", table, body, **headers)["Message"]
             assert "overflow" in message or "out of range" in message, (body, message)
-        assert engine.stream_load("d", table, "5\t2\t0\n6\tnone\t0")["Message"] == "OK"
+        assert engine.stream_load("d", table, "5\t2\t0\n6\tnone\t0", strict_mode="false")["Message"] == "OK"
         engine.sql(f"DELETE FROM d.{table} WHERE k = 3")
         engine.sql(f"ALTER TABLE d.{table} COMPACT")
     finally:
         engine.sql("SET GLOBAL sql_mode = DEFAULT")
     assert engine.sql(f"SELECT k, g FROM d.{table} ORDER BY k") == ((1, None), (2, 2), (5, 4), (6, None))
     for body, headers in loads:
-        assert engine.stream_load("d", table, body, **headers)["Message"] == "OK"
+        assert engine.stream_load("d", table, body, strict_mode="false", **headers)["Message"] == "OK"
 
 
 @pytest.mark.parametrize(("table", "columns", "fits", "overflows"), [
@@ -92,11 +92,11 @@ def test_indirect_overflow_filters_or_fails_a_load(engine, table, columns, fits,
         engine.sql("SET GLOBAL sql_mode = 'PIPES_AS_CONCAT'")
         engine.sql(f"CREATE TABLE d.{table} (k INT, {columns}) DISTRIBUTED BY HASH (k) BUCKETS 1")
         engine.sql("SET GLOBAL sql_mode = 'ERROR_IF_OVERFLOW'")
-        assert engine.stream_load("d", table, f"1\t{fits}")["Message"] == "OK"
-        assert engine.stream_load("d", table, f"2\t{overflows}")["Status"] == "Fail"
+        assert engine.stream_load("d", table, f"1\t{fits}", strict_mode="false")["Message"] == "OK"
+        assert engine.stream_load("d", table, f"2\t{overflows}", strict_mode="false")["Status"] == "Fail"
     finally:
         engine.sql("SET GLOBAL sql_mode = DEFAULT")
-    assert engine.stream_load("d", table, f"3\t{overflows}")["Message"] == "OK"
+    assert engine.stream_load("d", table, f"3\t{overflows}", strict_mode="false")["Message"] == "OK"
     assert engine.sql(f"SELECT k FROM d.{table} ORDER BY k") == ((1,), (3,))
 
 

@@ -79,7 +79,7 @@ def test_workers_report_their_settings_and_rejected_rows(engine):
     configs = "SELECT value FROM information_schema.be_configs WHERE name = 'roost_bucket_path'"
     logs = "SELECT tracking_log FROM information_schema.load_tracking_logs WHERE label = 'dirty' AND database_name = 'd'"
     engine.sql("CREATE TABLE d.strict (k INT NOT NULL)")
-    assert engine.stream_load("d", "strict", "1\noops\n", label="dirty")["Status"] == "Fail"
+    assert engine.stream_load("d", "strict", "1\noops\n", label="dirty", strict_mode="false")["Status"] == "Fail"
     assert engine.sql(configs) == ((str(engine.buckets),),) * 2
     assert "not nullable (row 2)" in engine.scalar(logs)
     engine.sql("CREATE USER other")

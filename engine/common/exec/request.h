@@ -35,8 +35,9 @@
  *    {name, kind:"file", format:"csv"|"json", path or [path…], columns:[{name,type,nullable?,default?,auto?}…], options}
  *      options, all optional: columns:[name…] the file's fields in order (absent: columns, in order; a field that is
  *       no column is skipped), column_separator ("\t"), row_delimiter ("\n"), enclose, escape, skip_header
- *       (lines), trim_space, strict (a value that does not convert filters the row; else it is
- *       NULL), max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
+ *       (lines), trim_space, strict (a value that does not convert: true filters the row, false stores NULL, and without it the
+ *       load fails), errors_left (a further error row fails the load; in Kafka messages, load.bad is then {partition, offset, error}),
+ *       max_filter_ratio (0), where (a tree of SELECT <condition>), expressions ({column: a tree of SELECT <expression>
  *       over the fields}), jsonpaths:["$.a"…] beside columns,
  *       overflow_checks (if present, a number beyond its DECIMAL column filters the row; see overflow.h),
  *       strip_outer_array, json_root ("$.a": where the rows lie), rows_before, lines_before (of the same load, for messages),

@@ -167,8 +167,8 @@ static void add_source(const struct duck_load *l, const struct duck_columns *col
 
 /* A load that tolerates no error is spared the partition test if its output fails at such a row. That of a partial or
  * conditional update is unrouted. */
-static int add_selected(const struct duck_load *l, const struct duck_columns *columns,
-                        struct buf *sql, struct err *err)
+static int add_selected(struct duck_load *l, const struct duck_columns *columns, struct buf *sql,
+                        struct err *err)
 {
 	const json_t *where = json_object_get(l->options, "where"),
 		     *partitions = data_get_num(l->options, "max_filter_ratio", 0) > 0 ||
@@ -189,8 +189,18 @@ static int add_selected(const struct duck_load *l, const struct duck_columns *co
 	               partitions ? "" : "true");
 	if (partitions && duck_part_exists(sql, columns, partitions, err) < 0)
 		return err->code;
-	(void)buf_adds(sql, ", " DUCK_LOAD_ROW ")");
+	(void)buf_adds(sql, ", " DUCK_LOAD_ROW ", ");
+	if (duck_load_add_exclusions(l, where, sql, err) < 0)
+		return err->code;
+	(void)buf_addc(sql, ')');
 	return 0;
+}
+
+static enum duck_on_invalid on_invalid(const json_t *strict_mode)
+{
+	if (!strict_mode)
+		return DUCK_INVALID_FAILS;
+	return json_is_true(strict_mode) ? DUCK_INVALID_FILTERS : DUCK_INVALID_IS_NULL;
 }
 
 static int open_load(struct duck_task *t, const json_t *input, const struct duck_columns *columns,
@@ -209,7 +219,7 @@ static int open_load(struct duck_task *t, const json_t *input, const struct duck
 		                             data_is(input, "format", "orc"),
 		                 .exact = data_get_bool(options, "exact", false),
 		                 .inferred = data_get_bool(options, "inferred", false),
-		                 .strict = data_get_bool(options, "strict", false),
+		                 .on_invalid = on_invalid(json_object_get(options, "strict")),
 		                 .rows_before = data_get_int(options, "rows_before", 0),
 		                 .zone = { .offset = (int)data_get_int(options, "zone", 0) },
 		                 .lock = PTHREAD_MUTEX_INITIALIZER };

@@ -28,6 +28,7 @@ struct duck_load_column {
 	int64_t first_id;    /* of an AUTO_INCREMENT column */
 	int64_t lowest_id;   /* the first_id of the load's first task */
 	bool required, key, generated;
+	uint64_t readers; /* The conjuncts of WHERE that read the column, a bit each. */
 	atomic_bool has_values;
 	struct duck_load_loss losses[TYPES_INVALID + 1];
 };
@@ -53,6 +54,15 @@ struct duck_load_error {
 	char *message;
 };
 
+struct duck_load_deferred { /* A row with invalid values, which WHERE may exclude. */
+	int64_t row;
+	char *message;
+	uint64_t readers; /* The readers of the columns with those values. */
+};
+
+/* The effect of a value that does not convert: without strict_mode, if it is true, and if it is false. */
+enum duck_on_invalid { DUCK_INVALID_FAILS, DUCK_INVALID_FILTERS, DUCK_INVALID_IS_NULL };
+
 struct duck_load_origin { /* a file or a Kafka message */
 	int64_t first_row;
 	size_t file;
@@ -64,7 +74,9 @@ struct duck_load {
 	struct duck_load *next;
 	json_t *input;
 	const json_t *options, *field_types; /* in expressions, by name */
-	bool json, columnar, strict;
+	enum duck_on_invalid on_invalid;
+	bool json, columnar;
+	bool defers;          /* WHERE decides whether an invalid value fails the load. */
 	bool typed_rows;      /* formats/typed.h instead of JSON */
 	bool exact;           /* FILES(): any loss fails the query */
 	bool inferred;        /* its types come from a sample */
@@ -81,6 +93,8 @@ struct duck_load {
 	pthread_mutex_t lock; /* for the rest, and for the columns' losses */
 	_Atomic int64_t filtered;
 	VEC(struct duck_load_error) errors; /* the first ones, by row */
+	struct duck_load_error invalid; /* The first value that fails the load; row 0 if none. */
+	VEC(struct duck_load_deferred) deferred;
 	VEC(struct duck_load_origin) origins;
 	struct duck_id_span generated_ids, explicit_ids; /* for meta_check_ids() */
 	struct err failure;
@@ -106,6 +120,8 @@ int duck_load_text_next(struct duck_load *l, struct duck_load_cursor *c, struct 
                         struct err *err);
 /* Fills b->values, or rejects the row and returns false. */
 bool duck_load_text_row(struct duck_load *l, struct duck_load_batch *b, size_t i);
+/* The file or Kafka message of a row, or NULL. Under l->lock. */
+const struct duck_load_origin *duck_load_origin_of(const struct duck_load *l, int64_t row);
 /* Adds the row's number, and its file or Kafka message, to a message. Under l->lock; malloc'd. */
 char *duck_load_locate(const struct duck_load *l, int64_t row, const char *message);
 
@@ -126,6 +142,15 @@ int duck_load_expression(const struct duck_load *l, const json_t *tree, struct b
 /* load_scan.c: makes a view available as roost_load(token). */
 void duck_load_publish(struct duck_load_view *v);
 void duck_load_withdraw(struct duck_load_view *v);
+
+/* load_invalid.c. Appends a BIGINT expression with a bit for each conjunct of `where` that excludes a deferred row. */
+int duck_load_add_exclusions(struct duck_load *l, const json_t *where, struct buf *sql,
+                             struct err *err);
+/* Any thread. These take the message over. */
+void duck_load_reject_invalid(struct duck_load *l, int64_t row, char *message);
+void duck_load_defer(struct duck_load *l, struct duck_load_deferred row);
+/* Rejects a deferred row, or counts it as unselected. */
+void duck_load_settle(struct duck_load *l, int64_t row, uint64_t exclusions);
 
 /* load_report.c; any thread. */
 void duck_load_reject(struct duck_load *l, int64_t row, char *message /* taken over */);

@@ -56,6 +56,11 @@ void duck_load_report_clear(struct duck_load *l)
 	for (size_t i = 0; i < l->errors.n; i++)
 		free(l->errors.v[i].message);
 	vec_free(&l->errors);
+	for (size_t i = 0; i < l->deferred.n; i++)
+		free(l->deferred.v[i].message);
+	vec_free(&l->deferred);
+	free(l->invalid.message);
+	l->invalid = (struct duck_load_error){ 0 };
 	for (size_t i = 0; i < l->table.n; i++) {
 		struct duck_load_column *c = &l->table.columns[i];
 		for (size_t k = 0; k < ARRAY_LEN(c->losses); k++)
@@ -88,6 +93,28 @@ static void add_span(json_t *load, const char *name, struct duck_id_span span)
 			json_pack("[I, I]", (json_int_t)span.low, (json_int_t)span.high));
 }
 
+/* The first row that the load cannot pass: one with an invalid value, or one more error row than Routine Load has left. */
+static const struct duck_load_error *first_fatal(const struct duck_load *l)
+{
+	const uint64_t left = (uint64_t)data_get_int(l->options, "errors_left", INT64_MAX);
+	const struct duck_load_error *excess = left < l->errors.n ? &l->errors.v[left] : NULL;
+	if (l->invalid.row && (!excess || l->invalid.row <= excess->row))
+		return &l->invalid;
+	return excess;
+}
+
+static int fail_at(struct duck_load *l, const struct duck_load_error *fatal, struct err *err)
+{
+	autofree char *located = duck_load_locate(l, fatal->row, fatal->message);
+	const struct duck_load_origin *o = duck_load_origin_of(l, fatal->row);
+	if (o && data_get_bool(l->options, "framed", false))
+		json_object_set_new(l->task->load, "bad",
+		                    json_pack("{s:i, s:I, s:o}", "partition", o->frame.partition,
+		                              "offset", (json_int_t)o->frame.offset, "error",
+		                              data_json_string(fatal->message, "invalid")));
+	return err_set(err, -EINVAL, "%s", located);
+}
+
 static int report(struct duck_load *l, struct err *err)
 {
 	json_t *errors = json_array(), *empty = json_array();
@@ -108,6 +135,9 @@ static int report(struct duck_load *l, struct err *err)
 	                          list_losses(l, TYPES_TRUNCATED), "empty", empty);
 	add_span(l->task->load, "generated_ids", l->generated_ids);
 	add_span(l->task->load, "explicit_ids", l->explicit_ids);
+	const struct duck_load_error *fatal = first_fatal(l);
+	if (fatal)
+		return fail_at(l, fatal, err);
 	if (filtered &&
 	    (double)filtered / (double)selected > data_get_num(l->options, "max_filter_ratio", 0))
 		return err_set(err, -EINVAL, "too many filtered rows: %lld of %lld; %s", filtered,

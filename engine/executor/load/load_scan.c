@@ -1,5 +1,5 @@
 /* roost_load(token): the table function that converts and filters a load's rows.
- * roost_load_where(token, selected, has a partition, row) drops further rows and accounts for them. */
+ * roost_load_where(token, selected, has a partition, row, exclusions) drops further rows and accounts for them. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -84,6 +84,8 @@ struct scanner { /* one for each thread */
 	int64_t row, rejected_row; /* the current one; the last error row */
 	bool deletes;
 	VEC(struct loss) losses; /* reported only if the row is loaded */
+	struct duck_load_deferred
+		invalid; /* The current row's invalid values, if it has a message. */
 	struct duck_id_span generated_ids, explicit_ids;
 };
 
@@ -169,6 +171,44 @@ static bool read_op(struct scanner *s, const struct duck_load_column *c)
 	       str_eqs(op, "false") || reject(s, c, " must be 0 (upsert) or 1 (delete): ", op);
 }
 
+static char *describe_invalid(const struct duck_load_column *c, struct str value, bool overflows)
+{
+	autofree char *text = duck_load_excerpt(value);
+	if (overflows)
+		return xasprintf("column %s: the value overflows its DECIMAL type: '%s'", c->name,
+		                 text);
+	const bool has_spellings = c->target.width || c->target.wide_precision;
+	return xasprintf(
+		"column %s: a value does not fit the type of its column: '%s'%s", c->name, text,
+		has_spellings ? "; for spellings such as 1.234,50 or 31/01/2026, use roost load"
+			      : "");
+}
+
+/* Returns true if the row goes on to WHERE, which may exclude it. */
+static bool refuse(struct scanner *s, const struct duck_load_column *c, struct str value,
+                   bool overflows)
+{
+	struct duck_load *l = s->view->load;
+	if (c->key && is_old_half(l, s->row))
+		return reject(s, c, "", value);
+	s->invalid.readers |= c->readers;
+	if (!s->invalid.message)
+		s->invalid.message = describe_invalid(c, value, overflows);
+	if (l->defers && s->view == &l->table)
+		return true;
+	s->rejected_row = s->row;
+	duck_load_reject_invalid(l, s->row, TAKE_PTR(s->invalid.message));
+	return false;
+}
+
+/* A blank field is a usual way to write NULL, except under strict_mode. */
+static bool is_refused(const struct duck_load *l, enum types_fit fit, struct str text)
+{
+	if (fit != TYPES_INVALID || l->on_invalid == DUCK_INVALID_IS_NULL)
+		return false;
+	return l->on_invalid == DUCK_INVALID_FILTERS || str_trim(text).len;
+}
+
 /* Handles a value that is NULL or did not convert exactly. Returns false if it filters the row. */
 static bool resolve(struct scanner *s, struct duck_load_column *c, const struct duck_slot *slot,
                     bool is_null)
@@ -208,13 +248,13 @@ static bool resolve(struct scanner *s, struct duck_load_column *c, const struct 
 		              ": a value does not fit its type; set \"schema\" or "
 		              "\"auto_detect_types\" = \"false\": ",
 		              text);
-	if (outcome.fit == TYPES_INVALID && s->view->load->strict)
-		return reject(s, c, ": a value does not fit the type of its column: ", text);
+	if (is_refused(s->view->load, outcome.fit, text))
+		return refuse(s, c, text, outcome.decimal_overflow);
 	if (outcome.decimal_overflow && json_object_get(s->view->load->options, "overflow_checks"))
 		return reject(s, c, ": the value overflows its DECIMAL type: ", text);
 	if (is_null && c->required)
 		return reject(s, c, " has no value and is not nullable", STR_LIT(""));
-	if (text.len) /* an empty field is a usual way to write NULL */
+	if (str_trim(text).len)
 		vec_push(&s->losses, (struct loss){ c, outcome.fit });
 	return true;
 }
@@ -234,10 +274,28 @@ static void reuse_slots(const struct scanner *s, size_t n, idx_t at)
 		duck_load_set_valid(&s->view->columns[i].target, s->slots[i].vector, at, true);
 }
 
+/* Returns the number by which the converted row is known to roost_load_where(). */
+static int64_t finish_row(struct scanner *s)
+{
+	struct duck_load *l = s->view->load;
+	if (s->invalid.message) {
+		s->invalid.row = s->row;
+		duck_load_defer(l, s->invalid);
+		s->invalid.message = NULL;
+		return -s->row;
+	}
+	for (size_t i = 0; i < s->losses.n; i++) {
+		struct duck_load_column *c = s->losses.v[i].column;
+		duck_load_note_loss(l, &c->losses[s->losses.v[i].fit], s->row, text_of(s, c));
+	}
+	return s->row;
+}
+
 static bool convert_row(struct scanner *s, idx_t at)
 {
 	struct duck_load_view *v = s->view;
 	s->losses.n = 0;
+	s->invalid.readers = 0;
 	if (v->op < v->n && !read_op(s, &v->columns[v->op]))
 		return false;
 	for (size_t i = 0; i < v->n; i++) {
@@ -255,14 +313,11 @@ static bool convert_row(struct scanner *s, idx_t at)
 			c->has_values = true;
 		if ((stored && !s->conversion.fit) || resolve(s, c, &s->slots[i], !stored))
 			continue;
+		free(TAKE_PTR(s->invalid.message)); /* the row is filtered for another reason */
 		reuse_slots(s, i + 1, at);
 		return false;
 	}
-	for (size_t i = 0; i < s->losses.n; i++) {
-		struct duck_load_column *c = s->losses.v[i].column;
-		duck_load_note_loss(v->load, &c->losses[s->losses.v[i].fit], s->row, text_of(s, c));
-	}
-	((int64_t *)(void *)s->slots[v->n].data)[at] = s->row;
+	((int64_t *)(void *)s->slots[v->n].data)[at] = finish_row(s);
 	return true;
 }
 
@@ -405,6 +460,7 @@ static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_
 	const bool *selected = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 1));
 	const bool *routed = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 2));
 	const int64_t *rows = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 3));
+	const uint64_t *exclusions = duckdb_vector_get_data(duckdb_data_chunk_get_vector(in, 4));
 	bool *kept = duckdb_vector_get_data(out);
 	idx_t n = duckdb_data_chunk_get_size(in);
 	int64_t unselected = 0;
@@ -421,9 +477,13 @@ static void select_rows(duckdb_function_info info, duckdb_data_chunk in, duckdb_
 			? "the partition value is too long, or has a NUL or a fraction of a second"
 			: DUCK_NO_PARTITION;
 	for (idx_t i = 0; i < n; i++) {
-		kept[i] = selected[i] && routed[i];
+		kept[i] = selected[i] && routed[i] && rows[i] > 0;
 		if (kept[i])
 			continue;
+		if (rows[i] < 0) {
+			duck_load_settle(v->load, -rows[i], exclusions[i]);
+			continue;
+		}
 		if (!selected[i] || is_old_half(v->load, rows[i])) {
 			unselected++;
 			continue;
@@ -455,6 +515,7 @@ duckdb_state duck_load_register(duckdb_connection con)
 	duckdb_scalar_function_add_parameter(where, text);
 	duckdb_scalar_function_add_parameter(where, truth);
 	duckdb_scalar_function_add_parameter(where, truth);
+	duckdb_scalar_function_add_parameter(where, number);
 	duckdb_scalar_function_add_parameter(where, number);
 	duckdb_scalar_function_set_return_type(where, truth);
 	duckdb_scalar_function_set_volatile(where);

@@ -95,12 +95,17 @@ struct duck_load_cursor *duck_load_cursor_new(const struct duck_load *l)
 	return c;
 }
 
-char *duck_load_locate(const struct duck_load *l, int64_t row, const char *message)
+const struct duck_load_origin *duck_load_origin_of(const struct duck_load *l, int64_t row)
 {
 	size_t n = l->origins.n;
 	while (n && l->origins.v[n - 1].first_row > row)
 		n--;
-	const struct duck_load_origin *o = n ? &l->origins.v[n - 1] : NULL;
+	return n ? &l->origins.v[n - 1] : NULL;
+}
+
+char *duck_load_locate(const struct duck_load *l, int64_t row, const char *message)
+{
+	const struct duck_load_origin *o = duck_load_origin_of(l, row);
 	if (o && l->text && l->text->framed)
 		return xasprintf("partition %d, offset %" PRId64 ": %s", o->frame.partition,
 		                 o->frame.offset, message);

@@ -151,7 +151,7 @@ static enum types_fit put_fixed(struct duck_conversion *c, const struct duck_tar
 		fit = parse_time(c, t->type == XCHG_DATE, text, &number);
 		break;
 	default:
-		fit = types_fit_scaled(text, t->scale, t->type == XCHG_DECIMAL, &number);
+		fit = types_fit_scaled(text, t->scale, true, &number);
 	}
 	return put_number(t, to, number, fit);
 }

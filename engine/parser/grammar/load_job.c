@@ -234,6 +234,13 @@ static void parse_routine(struct sql_parser *p, struct sql_statement *st)
 		(void)sql_parse_properties(p, data_member(st->payload, "kafka", JSON_OBJECT));
 }
 
+static void parse_resume(struct sql_parser *p, struct sql_statement *st)
+{
+	parse_name(p, st);
+	if (sql_accept(p, "SKIP MESSAGE"))
+		json_object_set_new(st->payload, "skip", json_true());
+}
+
 bool sql_parse_load_job(struct sql_parser *p, struct sql_statement *st)
 {
 	static const struct {
@@ -251,7 +258,7 @@ bool sql_parse_load_job(struct sql_parser *p, struct sql_statement *st)
 		{ "CREATE ROUTINE LOAD", "routine load", "create", parse_routine },
 		{ "ALTER ROUTINE LOAD FOR", "routine load", "alter", parse_routine },
 		{ "PAUSE ROUTINE LOAD FOR", "routine load", "pause", parse_name },
-		{ "RESUME ROUTINE LOAD FOR", "routine load", "resume", parse_name },
+		{ "RESUME ROUTINE LOAD FOR", "routine load", "resume", parse_resume },
 		{ "STOP ROUTINE LOAD FOR", "routine load", "stop", parse_name },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(rules); i++) {

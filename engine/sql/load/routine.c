@@ -1,5 +1,6 @@
 /* Routine Load. Each batch starts from the committed progress, has workers consume and write their partitions, and commits the rows
  * together with the new progress: {job, epoch, batch, offsets (the next to read), high, timestamps, report, window_rows, window_errors}.
+ * A batch that ends before a bad message also commits that message as `bad`, which pauses the job.
  * Feature level 13 adds anchors and pending (engine/worker/load/pull.h), and the number of tombstones. */
 #include "engine/common/formats/logical.h"
 #include "engine/sql/load/routine.h"
@@ -93,13 +94,6 @@ static int discover(struct stream *s, struct err *err)
 	return 0;
 }
 
-/* Whether a statement has set the partition's offset since the last commit. */
-static bool is_sought(const json_t *is, const json_t *progress, const char *id)
-{
-	return data_get_int(json_object_get(json_object_get(is, "seeks"), id), "0", 0) >
-	       data_get_int(progress, "epoch", 0);
-}
-
 static void forget_partition(json_t *progress, const char *id)
 {
 	static const char *const maps[] = { "offsets", "anchors", "pending", "timestamps" };
@@ -118,7 +112,7 @@ static int check_partitions(const struct stream *s, json_t *progress, struct err
 			return err_set(err, SQL_PULL_FATAL, "The topic has no partition %s",
 			               data_str(id).p);
 	DATA_EACH(id, known)
-		accepted |= is_sought(is, progress, data_str(id).p);
+		accepted |= sql_routine_is_sought(is, progress, data_str(id).p);
 	DATA_EACH(id, known) {
 		if (json_object_get(low, data_str(id).p))
 			continue;
@@ -160,7 +154,7 @@ static void position(const struct stream *s, json_t *progress)
 		const char *id = json_object_iter_key(at);
 		const json_t *found = json_object_get(json_object_get(s->marks, "pending"), id);
 		bool waits = json_object_get(pending, id);
-		if (is_sought(is, progress, id))
+		if (sql_routine_is_sought(is, progress, id))
 			seek(s, progress, id,
 			     data_get_int(json_object_get(json_object_get(is, "seeks"), id), "1",
 			                  0));
@@ -258,12 +252,36 @@ static bool is_current(const struct sql_job *j, const json_t *progress)
 	return json_equal(json_object_get(progress, "epoch"), json_object_get(j->is, "epoch"));
 }
 
+static bool continues_window(const struct sql_job *j, const json_t *progress)
+{
+	return is_current(j, progress) &&
+	       data_get_int(progress, "window_rows", 0) <
+	               WINDOW_BATCHES * sql_job_number(j, "max_batch_rows", BATCH_ROWS);
+}
+
+/* Takes the progress back to the first message that was not written. */
+static int write_batches(struct sql_pull *p, json_t *batches, json_t *progress, struct err *err)
+{
+	const json_int_t left =
+		sql_job_number(p->job, "max_error_number", 0) -
+		continues_window(p->job, progress) * data_get_int(progress, "window_errors", 0);
+	json_object_del(progress, "bad");
+	DATA_EACH(batch, batches)
+		json_object_set_new(batch, "errors_left", json_integer(left));
+	if (json_array_size(batches) && sql_pull_write(p, batches, err) < 0)
+		return err->code;
+	DATA_EACH(batch, batches) {
+		json_object_update(json_object_get(progress, "offsets"),
+		                   data_get(batch, "answer.stop.offsets"));
+		json_object_set(progress, "bad", data_get(batch, "answer.stop.bad"));
+	}
+	return 0;
+}
+
 static int commit(const struct stream *s, struct sql_pull *p, json_t *progress, struct err *err)
 {
 	struct sql_job *j = s->job;
-	bool same_window = is_current(j, progress) &&
-	                   data_get_int(progress, "window_rows", 0) <
-	                           WINDOW_BATCHES * sql_job_number(j, "max_batch_rows", BATCH_ROWS);
+	const bool same_window = continues_window(j, progress);
 	json_int_t rows = same_window * data_get_int(progress, "window_rows", 0) +
 	                  data_get_int(p->report, "NumberTotalRows", 0);
 	json_int_t errors = same_window * data_get_int(progress, "window_errors", 0) +
@@ -281,10 +299,18 @@ static int commit(const struct stream *s, struct sql_pull *p, json_t *progress, 
 	return sql_pull_commit(p, 1, properties, err);
 }
 
-/* As in StarRocks, the batch with too many errors has been committed, so RESUME continues after it. */
+/* Each task may use all that is left of max_error_number, so the tasks of a committed batch can exceed it together. */
 static int check_errors(const struct sql_job *j, const json_t *progress, struct err *err)
 {
+	const json_t *bad = sql_routine_bad_message(j->is, progress);
 	long long errors = data_get_int(progress, "window_errors", 0);
+	if (is_current(j, progress) && bad)
+		return err_set(
+			err, SQL_PULL_FATAL,
+			"partition %lld, offset %lld: %.380s. To continue after this message, "
+			"run RESUME ROUTINE LOAD FOR ... SKIP MESSAGE",
+			(long long)data_get_int(bad, "partition", 0),
+			(long long)data_get_int(bad, "offset", 0), data_text(bad, "error"));
 	if (is_current(j, progress) && errors > sql_job_number(j, "max_error_number", 0))
 		return err_set(err, SQL_PULL_FATAL, "%lld error rows exceed max_error_number: %s",
 		               errors, data_text(progress, "report.FirstError"));
@@ -313,8 +339,7 @@ static int run_batch(struct stream *s, struct err *err)
 		return err->code;
 	if (!moved && json_equal(before, progress))
 		return 0;
-	if (sql_pull_begin(&p, NULL, err) < 0 ||
-	    (json_array_size(batches) && sql_pull_write(&p, batches, err) < 0) ||
+	if (sql_pull_begin(&p, NULL, err) < 0 || write_batches(&p, batches, progress, err) < 0 ||
 	    sql_pull_check_ratio(&p, 1, err) < 0 || commit(s, &p, progress, err) < 0)
 		return err->code;
 	return check_errors(j, progress, err);

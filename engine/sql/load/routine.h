@@ -1,4 +1,5 @@
-/* The parts of Routine Load. is: {kafka: the statement's properties, partitions?:[id…], seeks:{partition: [epoch, offset]}}. */
+/* The parts of Routine Load. is: {kafka: the statement's properties, partitions?:[id…], seeks:{partition: [epoch, offset]},
+ * skipped?:[a bad message of engine/worker/load/pull.h…]}. */
 #ifndef ROOST_ENGINE_SQL_LOAD_ROUTINE_H
 #define ROOST_ENGINE_SQL_LOAD_ROUTINE_H
 
@@ -10,6 +11,13 @@ enum { SQL_OFFSET_END = -1, SQL_OFFSET_BEGINNING = -2, SQL_OFFSET_INVALID = -3 }
 int sql_routine_check(struct sql_job *j, const json_t *changes, struct err *err);
 json_t *sql_routine_client_config(const json_t *is); /* librdkafka's properties */
 int64_t sql_routine_default_offset(const json_t *is);
+
+/* routine_skip.c. Whether a statement has set the partition's offset since the last commit. */
+bool sql_routine_is_sought(const json_t *is, const json_t *progress, const char *partition);
+/* The bad message that the job would read next, or NULL; borrowed. */
+json_t *sql_routine_bad_message(const json_t *is, const json_t *progress);
+/* Adds the changes of SKIP MESSAGE to fields, which has the new epoch. */
+int sql_routine_skip(const struct sql_job *j, json_t *fields, struct err *err);
 
 /* routine_source.c: logins and message formats. */
 bool sql_routine_is_source_property(const char *name);

@@ -71,9 +71,6 @@ json_t *sql_routine_clauses(const json_t *is)
 	json_object_update(clauses, json_object_get(is, "headers"));
 	if (avro)
 		json_object_set_new(clauses, "format", json_string("json"));
-	/* In typed messages, a value that does not convert means that the column is wrong for every row. */
-	if ((avro || is_debezium(is)) && !data_get(is, "properties.strict_mode"))
-		json_object_set_new(clauses, "strict_mode", json_string("true"));
 	return clauses;
 }
 

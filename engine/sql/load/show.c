@@ -218,6 +218,8 @@ static json_t *routine_row(struct meta *m, const json_t *d)
 	put(counts, "committedTaskNum", number_at(progress, "batch"));
 	put(counts, "unreadValues", json_incref(json_object_get(report, "UnreadValues")));
 	put(counts, "truncatedValues", json_incref(json_object_get(report, "TruncatedValues")));
+	if (!data_get(d, "foreign"))
+		put(counts, "skippedMessages", json_incref(data_get(d, "is.skipped")));
 	put(row, "statistic statistics", counts);
 	json_object_update(json_object_get(row, "jobproperties"), data_get(d, "is.headers"));
 	put(row, "datasourcetype", json_string("KAFKA"));

@@ -3,7 +3,7 @@
 
 #include "engine/parser/dialect/seal.h"
 #include "engine/sql/jobs/tasks.h"
-#include "engine/sql/load/job.h"
+#include "engine/sql/load/routine.h"
 #include "engine/sql/query/views/materialized.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/catalog/state/access/secret.h"
@@ -171,6 +171,8 @@ static int control(struct sql_job *j, const struct sql_statement *st, struct err
 		json_object_update_new(fields, json_pack("{s:s, s:s, s:i}", "state", type->first,
 		                                         "reason", "", "paused", 0));
 	else if (alter(j, st, fields, err) < 0)
+		return err->code;
+	if (data_get(st->payload, "skip") && sql_routine_skip(j, fields, err) < 0)
 		return err->code;
 	if (json_object_get(fields, "state") && data_get_bool(j->is, "failed", false))
 		json_object_set_new(fields, "failed", json_false());

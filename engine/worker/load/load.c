@@ -37,6 +37,7 @@ void node_load_free(struct node_load *l)
 	json_decref(l->update);
 	free(l->first_error);
 	json_decref(l->errors);
+	json_decref(l->stop);
 	json_decref(l->unread);
 	json_decref(l->empty);
 	json_decref(l->truncated);

@@ -68,6 +68,7 @@ struct node_load {
 	int64_t total, loaded, filtered, unselected, written;
 	char *first_error;
 	json_t *errors, *unread, *truncated, *empty; /* as the executor tells them; NULL: none */
+	json_t *stop; /* Of Routine Load: the `stop` of pull.h, empty until a message is bad; else NULL. */
 	char error_file[RPC_ID_LEN + 1];
 };
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "engine/worker/load/load.h"
+#include "engine/worker/load/pull.h"
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/data/json.h"
@@ -96,6 +97,16 @@ static json_t *options(const struct node_load *l, bool first, bool last)
 	return o;
 }
 
+/* Returns true if a Kafka batch now ends before the message that failed it. */
+static bool cut_before_bad(struct node_load *l, const json_t *reply)
+{
+	json_t *bad = data_get(reply, "load.bad");
+	return bad && l->stop &&
+	       node_kafka_cut(data_text(l->batch.paths, "0"),
+	                      data_get_bool(l->spec.options, "typed_rows", false), bad, l->stop,
+	                      &(struct err)ERR_INIT) == 0;
+}
+
 /* Another statement may have had the memory: what is short of it runs again, a little later. */
 static int run(struct node_load *l, json_t *input /* taken over */, json_t **ret_reply)
 {
@@ -107,17 +118,20 @@ static int run(struct node_load *l, json_t *input /* taken over */, json_t **ret
 		bool again = rc < 0 && attempt < MEMORY_TRIES && l->fail.code &&
 		             (strcmp(l->fail.code, RPC_E_OOM) == 0 ||
 		              strcmp(l->fail.code, RPC_E_CRASHED) == 0);
-		if (!again) {
+		const bool shortened =
+			rc < 0 && attempt < MEMORY_TRIES && cut_before_bad(l, *ret_reply);
+		if (!again && !shortened) {
 			json_decref(input);
 			return rc;
 		}
-		log_warn("load=%s a slice is read again: %s", l->label, l->fail.message);
+		if (again)
+			log_warn("load=%s a slice is read again: %s", l->label, l->fail.message);
 		(void)pthread_mutex_lock(&l->fail_lock);
 		l->fail = (struct node_fail){ .code = NULL };
 		(void)pthread_mutex_unlock(&l->fail_lock);
 		json_decref(*ret_reply);
 		*ret_reply = NULL;
-		clock_sleep_ms(http_backoff_ms(attempt, 500, 5000));
+		clock_sleep_ms(shortened ? 0 : http_backoff_ms(attempt, 500, 5000));
 	}
 }
 

@@ -62,6 +62,8 @@ static int save_data(struct node_load *l, struct str base64, struct err *err)
 		return err_set(err, -EINVAL, "data: not base64");
 	_cleanup_(fd_closep) int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	l->bytes = (int64_t)data.len;
+	/* One damaged record must not block the history. */
+	json_object_set_new(l->spec.options, "strict", json_false());
 	json_array_append_new(l->batch.paths, json_string(path));
 	json_array_append_new(json_object_get(l->spec.options, "files"),
 	                      json_pack("{s:s}", "shown", "history.zst"));
@@ -84,6 +86,8 @@ static int gather(struct node_load *l, const json_t *request, struct err *err)
 	if (!kafka)
 		return json_object_set_new(l->output, "import", json_true());
 	json_object_set(l->spec.options, "change_events", json_object_get(request, "debezium"));
+	if (json_object_set(l->spec.options, "errors_left", data_get(request, "errors_left")) == 0)
+		l->stop = json_object();
 	l->bytes = data_get_int(request, "bytes", 0);
 	json_array_append_new(l->batch.paths, json_sprintf("%s/messages", l->ctx.scratch));
 	bool typed = false;
@@ -110,6 +114,8 @@ static int write_rows(struct node_load *l, const json_t *request, json_t *answer
 		return rc;
 	if (!internal)
 		node_load_keep_error(l);
+	if (json_object_size(l->stop))
+		json_object_set(answer, "stop", l->stop);
 	return json_object_update_new(answer,
 	                              json_pack("{s:o, s:o, s:s*}", "commit", commit, "report",
 	                                        node_load_report(l, NODE_LOAD_SUCCESS),

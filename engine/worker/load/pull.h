@@ -15,6 +15,9 @@
  * From level 18, write may have `data`: a zstd file of the query history, in base64. Load metrics and error logs omit it.
  * key_fields names the fields of change events that make up the table's key. consume returns the `types` of its messages' fields.
  *
+ * With errors_left, write ends its Kafka batch before a message that has an invalid value or exceeds that number of error rows. It then
+ * returns stop: {bad: {partition, offset, error, value or valueBase64?}, offsets: {partition: the first that was not written}}.
+ *
  * All have timeout_ms. A failure that a retry cannot cure is answered with {fatal: message}. Thread: safe. */
 #ifndef ROOST_ENGINE_NODE_PULL_H
 #define ROOST_ENGINE_NODE_PULL_H
@@ -33,5 +36,7 @@ int node_kafka_read(struct node_ctx *c, const json_t *request, json_t *answer, s
 /* Moves the file of the consumer's last batch to path. */
 int node_kafka_take(struct node_kafka *k, const json_t *request, const char *path, bool *ret_typed,
                     struct err *err);
+/* kafka_cut.c: truncates that file before the message `bad`, and updates `stop`. */
+int node_kafka_cut(const char *path, bool typed, json_t *bad, json_t *stop, struct err *err);
 
 #endif
