@@ -1,6 +1,7 @@
-"""Nested subqueries over rows with NULLs, compared with PostgreSQL, which evaluates them row by row.
+"""Nested subqueries over rows with NULLs, and the shapes that the pinned DuckDB gets wrong, compared with PostgreSQL.
 
-DuckDB is no oracle for them, because Roost uses its decorrelation. ROOST_SEED picks another sample, and ROOST_SUBQUERIES its size.
+DuckDB is no oracle for them, because Roost uses its decorrelation and its optimizer.
+ROOST_SEED picks another sample, and ROOST_SUBQUERIES its size.
 """
 import itertools
 import os
@@ -81,6 +82,60 @@ class Generator:
                           f"INSERT INTO w SELECT k + 100, a, b FROM t0 w WHERE {test}"), "SELECT * FROM w"]
 
 
+class Shapes(Generator):
+    """Each method makes a query around one fault that engine/planner/query/faults.h avoids."""
+
+    def null_test(self, name):
+        column = self.column([name])
+        return self.pick(f"{column} IS NULL", f"NOT ({column} IS NOT NULL)", f"{column} IS NOT DISTINCT FROM NULL",
+                         f"({column} IS NULL AND {name}.k < 4 OR {column} IS NULL AND {name}.k > 5)")
+
+    def anti_join(self):
+        inner = f"SELECT x.k, y.a, x.b FROM t1 x LEFT JOIN t2 y ON y.k = x.{self.pick('a', 'k')}"
+        right, test = self.pick("c", f"({inner})", "t1"), self.null_test("r")
+        source = self.pick(f"t0 o LEFT JOIN {right} r ON r.k = o.k AND {test}", f"{right} r RIGHT JOIN t0 o ON r.k = o.k AND {test}",
+                           f"t0 o LEFT JOIN (SELECT * FROM {right} r WHERE {test}) r ON r.k = o.k")
+        return f"WITH c AS ({inner}) SELECT o.k FROM {source} WHERE r.k IS NULL{self.pick('', ' AND o.k <= (SELECT max(k) FROM c)')}"
+
+    def distinct(self):
+        rows = f"FROM t0 o LEFT JOIN {self.pick('t1', 't2')} p ON p.a = {self.column(['o'])}"
+        window = self.pick("count(*) OVER (PARTITION BY o.k)", "rank() OVER (ORDER BY o.k)")
+        return self.pick(f"SELECT DISTINCT k FROM (SELECT o.k, {window} n {rows}) x WHERE n > {self.pick(1, 2, 6)}",
+                         f"SELECT DISTINCT k, a FROM (SELECT o.k, o.a {rows} ORDER BY o.k LIMIT {self.pick(3, 6, 9)}) x")
+
+    def ranges(self):
+        tests = ["r.a BETWEEN l.a - 2 AND l.a + 2", self.pick("r.b > l.b", "r.b <> l.b", "NOT (r.b < l.b)", "r.b BETWEEN l.b AND l.b + 30"),
+                 self.pick("(r.k + l.k) % 3 = 0", "l.k % 2 = 0", "(r.k < l.k OR r.b = 1)")]
+        self.random.shuffle(tests)
+        return f"SELECT count(*), sum(l.k), sum(r.k) FROM many l {self.pick('LEFT', 'RIGHT')} JOIN many r ON {' AND '.join(tests)}"
+
+    def totals(self):
+        one, other = (f"SELECT {self.pick('sum', 'max')}(k) s FROM {name} t WHERE t.a = {self.column(['o'])}" for name in ("t1", "t2"))
+        value = self.pick(f"WITH x AS ({one}), y AS ({other}) SELECT coalesce(x.s, 0) + coalesce(y.s, 0) FROM x, y",
+                          f"SELECT count(*) FROM ({one} UNION ALL {other}) x", f"SELECT y.s FROM ({one}) x, ({other}) y",
+                          f"SELECT row_number() OVER (ORDER BY s) FROM ({one}) x",
+                          f"SELECT count(*) FROM (SELECT DISTINCT s FROM ({one}) x) y")
+        return f"SELECT k, ({value}) FROM t0 o"
+
+    def months(self):
+        n, sign = self.pick(1, 2, 3, 12), self.pick("+", "-")
+        factor = self.pick("", "k * ")
+        intervals = [f"{factor}INTERVAL '{n}' MONTH", f"{factor}INTERVAL '{30 * n}' DAY", f"INTERVAL '{720 * n}' HOUR"]
+        self.random.shuffle(intervals)
+        value = self.pick("CAST(day {} AS DATE)", "max(CAST(day {} AS DATE))")
+        return f"SELECT {', '.join(value.format(f'{sign} {interval}') for interval in intervals)} FROM days"
+
+    def row_numbers(self):
+        number, formula = "row_number() OVER (PARTITION BY a ORDER BY k DESC)", self.pick("{} - 1", "{} * 2", "3 - {}")
+        rows = self.pick(f"SELECT k, {formula.format(number)} n FROM t0",
+                         f"SELECT k, {formula.format('n')} n FROM (SELECT k, {number} n FROM t0) x")
+        test = self.pick("= 1", "<= 2")
+        return f"WITH c AS ({rows}) SELECT k, n FROM c WHERE n {test} UNION ALL SELECT -k, n FROM c WHERE n {test}"
+
+    def shape(self):
+        return [self.pick(self.anti_join, self.distinct, self.ranges, self.totals, self.months, self.row_numbers)]
+
+
 def schema():
     random = rng("subquery rows")
     for name, count in ROWS.items():
@@ -88,6 +143,10 @@ def schema():
         pairs = [(0, "NULL"), ("NULL", 1)] + [(random.randrange(4), random.randrange(4)) for _ in range(count - 2)]
         yield f"CREATE TABLE {name} ({COLUMNS})"
         yield f"INSERT INTO {name} VALUES " + ", ".join(f"({k}, {a}, {b})" for k, (a, b) in enumerate(pairs))
+    yield f"CREATE TABLE many ({COLUMNS})"  # DuckDB joins fewer rows without IEJoin
+    yield "INSERT INTO many VALUES " + ", ".join(f"({k}, {random.randrange(900)}, {random.randrange(99)})" for k in range(1200))
+    yield "CREATE TABLE days (k INT, day DATE)"
+    yield "INSERT INTO days VALUES (1, '2026-01-31'), (2, '2026-02-05'), (3, '2024-02-29')"
     yield "CREATE VIEW looked_up AS SELECT * FROM t1 WHERE k <> (SELECT k FROM t2 WHERE k = 4)"
 
 
@@ -117,11 +176,12 @@ def result_of(cursor, statements):
 
 
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize(("kind", "count"), [("query", COUNT), ("write", COUNT // 4)], ids=["queries", "writes"])
+@pytest.mark.parametrize(("kind", "count"), [("query", COUNT), ("write", COUNT // 4), ("shape", COUNT // 2)],
+                         ids=["queries", "writes", "shapes"])
 def test_generated_subqueries(engine, oracle, kind, count):
-    make, faults = Generator(rng(f"subquery {kind}")), []
+    make, faults = Shapes(rng(f"subquery {kind}")), []
     cases = [getattr(make, kind)() for _ in range(count)]
-    answers = oracle("; SELECT 'next';".join(map(";".join, cases))).split("next\n")
+    answers = oracle("SET DateStyle = ISO;" + "; SELECT 'next';".join(map(";".join, cases))).split("next\n")
     with engine.connect(database="d", autocommit=True) as link, link.cursor() as cursor:
         for number, (case, answer) in enumerate(zip(cases, answers, strict=True), 1):
             for seed in 0, number:  # one task, and a distributed plan
@@ -129,6 +189,21 @@ def test_generated_subqueries(engine, oracle, kind, count):
                 if got != want:
                     faults.append(f"{max(case, key=len)}\n  seed {seed}: {got}\n  instead of {want}")
     assert not faults, f"{len(faults)} differences; the shortest:\n" + "\n".join(sorted(faults, key=len)[:12])
+
+
+@pytest.mark.parametrize("seed", [0, 1])
+@pytest.mark.parametrize("groups", ["SELECT k % 100 g {} GROUP BY 1 HAVING g + random() < g + 0.1",
+                                    "SELECT * FROM (SELECT DISTINCT k % 100 k {}) d WHERE random() < 0.1"])
+def test_a_random_condition_samples_groups_not_their_rows(engine, seed, groups):
+    """If each of a group's 12 rows had the chance, 72 of the 100 groups would remain."""
+    with engine.connect(database="d", autocommit=True) as link, link.cursor() as cursor:
+        assert len(result_of(cursor, [f"SET roost_plan_seed = {seed}", groups.format("FROM many")])) < 40
+
+
+def test_a_correlated_right_side_of_an_asof_join_is_rejected(engine):
+    nearest = "SELECT sum(y.b) FROM t1 x ASOF JOIN (SELECT * FROM t1 WHERE k <= o.k) y ON x.a = y.a AND x.k >= y.k"
+    with pytest.raises(pymysql.MySQLError, match="cannot read an outer query"):
+        engine.sql(f"SELECT ({nearest}) FROM t0 o", database="d")
 
 
 @pytest.mark.parametrize("seed", [0, 1])

@@ -9,6 +9,7 @@
 #include "engine/parser/query/parse.h"
 #include "engine/common/sqlerr.h"
 #include "engine/parser/ast/blame.h"
+#include "engine/planner/query/correlated.h"
 #include "lib/base/buf.h"
 #include "lib/data/json.h"
 
@@ -543,6 +544,10 @@ static int from_join(struct from *f, json_t *ref)
 		rc = from_ref(f, json_object_get(ref, "right"));
 	if (rc < 0)
 		return rc;
+	/* DuckDB 2.0.0 would pick the nearest row among those of all outer rows. */
+	if (data_is(ref, "ref_type", "ASOF") && plan_is_correlated(json_object_get(ref, "right")))
+		return err_set(f->b->err, SQL_ERR(1064),
+		               "The right side of an ASOF JOIN cannot read an outer query");
 	struct bind_context cx = { .b = f->b,
 		                   .scope = f->s,
 		                   .ctes = f->ctes,

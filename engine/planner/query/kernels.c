@@ -8,6 +8,7 @@
 #include "engine/parser/translate/macro.h"
 #include "engine/planner/query/correlated.h"
 #include "engine/planner/query/exact_json.h"
+#include "engine/planner/query/faults.h"
 #include "lib/base/mem.h"
 #include "lib/data/json.h"
 
@@ -203,6 +204,9 @@ static json_t *implementation(json_t *node, int level)
 	const char *name = ast_str(node, "function_name");
 	if (ast_is(node, "SUBQUERY"))
 		return plan_lower_correlated(node, level);
+	json_t *months = *name ? plan_distinguish_months(node) : NULL;
+	if (months)
+		return months;
 	if (plan_is_exact_call(node))
 		return level && level < META_LEVEL_15 ? plan_exact_fallback(node) : NULL;
 	json_t *time = level && level < META_LEVEL_16 ? earlier_time(node, name) : NULL;
@@ -235,7 +239,9 @@ static json_t *implementation(json_t *node, int level)
 
 json_t *plan_lower(json_t *tree, int level)
 {
-	return ast_lower(tree, implementation, level);
+	_cleanup_json_ json_t *lowered = ast_lower(tree, implementation, level);
+	json_t *safe = plan_avoid_faults(lowered);
+	return safe ? safe : TAKE_PTR(lowered);
 }
 
 json_t *plan_use_kernels(const struct plan_query *q, json_t *tree)

@@ -25,13 +25,13 @@ bool plan_star_is_named(const struct rel_expr *e, const char *name)
 /* Roost's own operators differ from DuckDB's only when they overflow, which the scan rules out. */
 const char *plan_star_operator(const struct rel_expr *e)
 {
-	static const char *const names[][4] = {
-		{ "+", "roost_plus", "roost_plus_large", "roost_exact_add" },
-		{ "-", "roost_minus", "roost_minus_large", "roost_exact_subtract" },
+	static const char *const names[][5] = {
+		{ "+", "roost_plus", "roost_plus_large", "roost_exact_add", "add" },
+		{ "-", "roost_minus", "roost_minus_large", "roost_exact_subtract", "subtract" },
 		{ "*", "roost_times", "roost_times_large", "roost_exact_multiply" },
 	};
 	for (size_t i = 0; e->args.n >= 2 && i < ARRAY_LEN(names); i++)
-		for (size_t k = 0; k < ARRAY_LEN(names[i]); k++)
+		for (size_t k = 0; k < ARRAY_LEN(names[i]) && names[i][k]; k++)
 			if (plan_star_is_named(e, names[i][k]))
 				return names[i][0];
 	return "";

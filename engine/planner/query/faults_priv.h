@@ -1,0 +1,18 @@
+/* What the files of faults.h share. */
+#pragma once
+
+#include <stdbool.h>
+
+#include "engine/planner/query/faults.h"
+
+/* An expression with the value and the alias of e, into which DuckDB's optimizer does not look. */
+json_t *plan_faults_hide(json_t *e);
+int plan_faults_count_null_tests(json_t *tree);
+
+/* These return a new condition for a JOIN, or NULL. */
+json_t *plan_faults_repeat_null_tests(const json_t *join);
+json_t *plan_faults_limit_ranges(const json_t *join);
+
+bool plan_faults_computes_from_numbers(json_t *tree);
+/* For row_number(): the running count that equals it. NULL for any other node. */
+json_t *plan_faults_count_instead(json_t *e);
