@@ -6,5 +6,7 @@
 
 /* 127.0.0.1 or ::1. Service meshes forward remote clients from other loopback addresses. */
 bool http_is_localhost(const char *address);
+/* Returns whether the host is localhost or any loopback address. A port may follow, as in a Host header. */
+bool http_is_loopback(const char *host);
 
 #endif

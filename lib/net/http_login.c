@@ -3,6 +3,10 @@
 #include <strings.h>
 
 #include "lib/base/mem.h"
+#include "lib/net/address.h"
+#include "lib/net/http_proxy.h"
+#include "lib/net/http_server_priv.h"
+#include "lib/net/socket_owner.h"
 
 bool http_req_login(const struct http_req *r, char **ret_user, char **ret_password)
 {
@@ -13,4 +17,24 @@ bool http_req_login(const struct http_req *r, char **ret_user, char **ret_passwo
 	*ret_user = xstrdup("");
 	*ret_password = str_dup(str_trim(str_of(header + strlen(scheme))));
 	return true;
+}
+
+/* Any site can point its own name at 127.0.0.1, and so use the browser of this user. A certificate rules that out. */
+static bool may_be_rebound(const struct http_req *r)
+{
+	const char *host = http_req_header(r, "Host");
+	return host && !r->tls && !http_is_loopback(host);
+}
+
+bool http_req_is_own_user(const struct http_req *r)
+{
+	if (!http_is_loopback(r->peer) || http_req_header(r, HTTP_OTHER_USER))
+		return false;
+	if (r->relayed)
+		return true;
+	pthread_mutex_t *lock = (pthread_mutex_t *)(uintptr_t)&r->lock;
+	(void)pthread_mutex_lock(lock);
+	const bool own = !r->cut && !may_be_rebound(r) && http_peer_is_own_user(r->conn->fd);
+	(void)pthread_mutex_unlock(lock);
+	return own;
 }

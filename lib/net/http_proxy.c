@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "lib/base/thread.h"
+#include "lib/net/http_login.h"
 #include "lib/net/http_server_priv.h"
 
 enum { RUNNING_MAX = 256, PAUSE_BYTES = 256 * 1024, PENDING_MAX = 4 * PAUSE_BYTES, JOIN_MS = 10 };
@@ -165,6 +166,8 @@ static void copy_headers(struct proxy *p, const struct http_req *r, const char *
 			         xasprintf("%s%s%s", h->name, *h->value ? ": " : ";", h->value));
 	}
 	vec_push(&p->headers, xasprintf(HTTP_PEER ": %s", http_req_peer(r)));
+	if (!http_req_is_own_user(r))
+		vec_push(&p->headers, xstrdup(HTTP_OTHER_USER ": 1"));
 	vec_push(&p->headers, xasprintf(HTTP_RELAY ": Bearer %s", token));
 	vec_push(&p->headers, NULL);
 }

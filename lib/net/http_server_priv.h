@@ -106,6 +106,7 @@ struct http_req {
 	char peer[HTTP_PEER_MAX];
 	size_t tail_at;
 	bool has_body, tls;
+	bool relayed; /* A trusted server has named the peer. */
 	enum http_stage stage;
 	struct buf body;
 	const struct http_route *route;

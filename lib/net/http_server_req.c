@@ -214,8 +214,8 @@ static void take_relayed_peer(struct http_req *r)
 	const char *told = http_req_header(r, HTTP_PEER);
 	if (!told || !r->server->tokens)
 		return;
-	bool trusted = http_tokens_match(r->server->tokens, http_req_header(r, HTTP_RELAY));
-	(void)snprintf(r->peer, sizeof(r->peer), "%s", trusted ? told : "unknown");
+	r->relayed = http_tokens_match(r->server->tokens, http_req_header(r, HTTP_RELAY));
+	(void)snprintf(r->peer, sizeof(r->peer), "%s", r->relayed ? told : "unknown");
 }
 
 static enum MHD_Result on_head(struct http_req *r, const char *method)

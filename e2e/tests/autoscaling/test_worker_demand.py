@@ -103,7 +103,8 @@ def test_waiting_loads_leave_room_for_sql_over_http(engine):
     e, loads = engine, 130
     e.wait_alive()
     scale_to_zero(e)
-    head = f"PUT /api/d/streamed/_stream_load HTTP/1.1\r\nHost: fe\r\nAuthorization: {ROOT['Authorization']}\r\nContent-Length: 2\r\n\r\n"
+    head = (f"PUT /api/d/streamed/_stream_load HTTP/1.1\r\nHost: localhost\r\nAuthorization: {ROOT['Authorization']}\r\n"
+            "Content-Length: 2\r\n\r\n")
     try:
         with contextlib.ExitStack() as clients:
             for _ in range(loads):

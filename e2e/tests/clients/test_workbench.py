@@ -253,7 +253,7 @@ def test_other_sites_and_unprivileged_users_change_nothing(engine):
     engine.sql("CREATE USER guest")
     for call in (script, upload):
         assert request(engine, *call, **{"Sec-Fetch-Site": "cross-site"})[0] == 403
-        assert request(engine, *call, Origin="http://other.example", Host="other.example")[0] == 403
+        assert request(engine, *call, Origin="http://other.example", Host="other.example")[0] == 401
         assert "Access-Control-Allow-Origin" not in request(engine, "OPTIONS", call[1], Origin="http://other.example")[2]
         assert request(engine, *call, user="unknown")[0] == 401
         assert "denied" in request(engine, *call, user="guest")[1]

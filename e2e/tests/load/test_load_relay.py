@@ -1,5 +1,6 @@
 """The FE relays Stream Loads for clients that cannot reach the workers."""
 
+import base64
 import json
 import socket
 import subprocess
@@ -38,7 +39,7 @@ def state(engine, label):
 
 def unfinished(engine, label):
     connection = socket.create_connection(("127.0.0.1", engine.http_port), timeout=200)
-    connection.sendall(f"PUT {LOAD} HTTP/1.1\r\nHost: lb\r\nAuthorization: {ROOT['Authorization']}\r\nlabel: {label}\r\n"
+    connection.sendall(f"PUT {LOAD} HTTP/1.1\r\nHost: localhost\r\nAuthorization: {ROOT['Authorization']}\r\nlabel: {label}\r\n"
                        "Expect: 100-continue\r\nTransfer-Encoding: chunked\r\n\r\n".encode())
     assert b"100 Continue" in connection.recv(100)
     connection.sendall(b"4\r\n1\ta\n\r\n")
@@ -74,9 +75,11 @@ def test_the_worker_sees_the_address_of_the_client(engine):
 
 
 def test_internal_clients_the_fe_proxy_and_probes_are_redirected(engine):
+    engine.sql("CREATE USER etl IDENTIFIED BY 'plum' DEFAULT ROLE db_admin")
+    login = {"Authorization": "Basic " + base64.b64encode(b"etl:plum").decode()}
     for body, headers in ((None, {}), (b"1", {"Host": "c-fe-service:8030"}), (b"1", {"Host": "own.ns.svc.cluster.local"}),
                           (b"1", {"X-Real-IP": "127.0.0.1"})):
-        assert call(engine.http_port, "PUT", LOAD, body, ROOT | headers)[0] == 307
+        assert call(engine.http_port, "PUT", LOAD, body, login | headers)[0] == 307
 
 
 def test_a_truncated_body_is_not_committed(engine):

@@ -135,7 +135,7 @@ def test_users(engine):
 def put(port, password, expect, body=b""):
     """What a peer hears that sends a load's head and, without waiting, the body."""
     basic = base64.b64encode(f"root:{password}".encode()).decode()
-    head = (f"PUT /api/d/t/_stream_load HTTP/1.1\r\nHost: x\r\nAuthorization: Basic {basic}\r\n"
+    head = (f"PUT /api/d/t/_stream_load HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic {basic}\r\n"
             f"Content-Length: {len(body) or 10}\r\n" + ("Expect: 100-continue\r\n" if expect else "") + "\r\n")
     with socket.create_connection(("127.0.0.1", port), timeout=60) as s:
         s.sendall(head.encode())

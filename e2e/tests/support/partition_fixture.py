@@ -88,7 +88,8 @@ class CutQuorum(Quorum):
             f"meta_dir = {self.folder}/meta{i}\nroost_bind_address = {self.host(i)}\nroost_fe_host = {self.host(i)}\n"
             f"roost_token_file = {self.token}\n{self.fe_conf}\n")
         helped = ["--helper", f"{self.host(0)}:{self.edit_log_port}"] if helper else []
-        self.start(self.name(i), "ip", "netns", "exec", self.space(i), BUILD / "roost-fe", "--conf", conf, *helped)
+        as_in_a_pod = "env", "ROOST_OPEN_ROOT=true"  # the tests log in as root from another namespace
+        self.start(self.name(i), "ip", "netns", "exec", self.space(i), *as_in_a_pod, BUILD / "roost-fe", "--conf", conf, *helped)
 
     def connect(self, fe=0, **options):
         return super().connect(fe=fe, **{"host": self.host(fe), **options})

@@ -16,6 +16,18 @@
 
 enum { CLAIMS_MAX = 64 };
 
+static bool root_is_open;
+
+void auth_open_root(void)
+{
+	root_is_open = true;
+}
+
+bool auth_admits_without_password(const char *user, bool own_user)
+{
+	return own_user || (root_is_open && strcmp(user, "root") == 0);
+}
+
 /* NULL unless the user logs in by JWT; malloc'd. */
 static char *settings_of(struct meta *m, const char *user)
 {
@@ -148,6 +160,8 @@ static int by_password(struct meta *m, const struct auth_credentials *c, const c
                        struct err *err)
 {
 	struct auth_turn turn = { .name = c->name, .address = c->address };
+	if (!*c->secret && !auth_admits_without_password(user, c->own_user))
+		return err_set(err, -EACCES, "Access denied: " AUTH_NEEDS_PASSWORD);
 	/* An empty password is no guess: programs use it to learn whether root has one yet. */
 	if (*c->secret && auth_turn_begin(&turn, false, err) < 0)
 		return -EAGAIN;

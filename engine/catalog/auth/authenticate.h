@@ -11,9 +11,18 @@
 struct auth_credentials {
 	const char *name; /* may be "" if the secret is a token */
 	const char *secret, *address;
-	bool secure;  /* it came by TLS, or from localhost */
-	bool patient; /* the caller has a thread of its own */
+	bool secure;   /* it came by TLS, or from localhost */
+	bool patient;  /* the caller has a thread of its own */
+	bool own_user; /* The client is a process of the FE's system user, on loopback. */
 };
+
+#define AUTH_NEEDS_PASSWORD \
+	"only the FE's own system user can log in without a password, on localhost"
+
+/* Lets root log in from anywhere while it has no password. The call must precede the first login. */
+void auth_open_root(void);
+/* Returns whether the account, if it has no password, admits the client. */
+bool auth_admits_without_password(const char *user, bool own_user);
 
 /* Verifies a login. Fails with -EACCES, -EAGAIN if the attempt is throttled, or -EBUSY if the signing keys or the directory are unavailable.
  * The caller owns *ret_groups, which stays NULL for a password. */

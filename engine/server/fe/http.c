@@ -39,10 +39,10 @@ static void get_stats(void *arg, struct front_stats *ret)
 	ret->kept_bytes = sql_store_bytes(fe->sql.results);
 }
 
-static void take_mysql(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
-                       void *gone_arg)
+static void take_mysql(void *arg, int fd, const char *peer, bool own_user,
+                       void (*gone)(void *gone_arg), void *gone_arg)
 {
-	wire_adopt(((struct fe *)arg)->wire, fd, peer, gone, gone_arg);
+	wire_adopt(((struct fe *)arg)->wire, fd, peer, own_user, gone, gone_arg);
 }
 
 static void audit(void *arg, const char *user, const char *peer, const char *db, const char *what,

@@ -11,6 +11,7 @@
 #include "lib/data/base64.h"
 #include "lib/data/json.h"
 #include "lib/net/address.h"
+#include "lib/net/socket_owner.h"
 
 #define BEARER "Bearer flight-"
 
@@ -55,8 +56,11 @@ static int authenticate(struct flight_request *r, char user[META_USER_MAX], json
 	meta_login_user(server->meta, name, c->address, user);
 	bool certified = sql_server_password(server, user, hash) &&
 	                 strcmp(hash, META_BY_CERTIFICATE) == 0 && wire_tls_proves(&c->io, name);
-	const struct auth_credentials given = { name, credential, c->address,
-		                                c->io.ssl || http_is_localhost(c->address), false };
+	const struct auth_credentials given = {
+		name,       credential,
+		c->address, c->io.ssl || http_is_localhost(c->address),
+		false,      http_peer_is_own_user(c->io.fd)
+	};
 	int rc = certified    ? meta_check_unlocked(server->meta, user, r->err)
 	         : credential ? auth_verify_login(server->meta, &given, user, ret_groups, r->err)
 	                      : err_set(r->err, -EACCES,

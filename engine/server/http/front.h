@@ -83,8 +83,8 @@ struct front_config {
 	/* "bucket/key" has changed; views gets the names of those that follow it, as keys. */
 	void (*event)(void *arg, const char *path, json_t *views);
 	/* A client of another FE; fd is taken over, gone(gone_arg) is to be called at its end. NULL: none is taken. */
-	void (*mysql)(void *arg, int fd, const char *peer, void (*gone)(void *gone_arg),
-	              void *gone_arg);
+	void (*mysql)(void *arg, int fd, const char *peer, bool own_user,
+	              void (*gone)(void *gone_arg), void *gone_arg);
 	void *arg;
 };
 int front_start(const struct front_config *config, struct front **ret, struct err *err);

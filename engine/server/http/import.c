@@ -163,7 +163,7 @@ static void on_head(void *arg, struct http_req *r, void **state)
 	struct err err = ERR_INIT;
 	char *account = NULL;
 	json_t *groups = NULL;
-	if (front_rejects_site(f, r))
+	if (front_rejects_site(r))
 		return;
 	int denied = front_login_online(f, r, &account, &groups, &err);
 	if (denied) {

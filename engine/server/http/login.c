@@ -70,9 +70,12 @@ static int log_in(struct front *f, struct http_req *r, bool encrypted, char **re
 		return 503;
 	_cleanup_json_ json_t *groups = NULL;
 	const bool present = http_req_login(r, &name, &password);
-	const struct auth_credentials given = { name, password, http_req_peer(r),
+	const struct auth_credentials given = { name,
+		                                password,
+		                                http_req_peer(r),
 		                                encrypted || http_is_localhost(http_req_peer(r)),
-		                                false };
+		                                false,
+		                                present && !*password && http_req_is_own_user(r) };
 	int rc =
 		present ? front_authenticate(f, &given, user, &groups, err)
 			: err_set(err, -EACCES, "Access denied: HTTP Basic credentials are needed");

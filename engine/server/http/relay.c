@@ -7,7 +7,9 @@
 #include "lib/base/fd.h"
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
+#include "lib/net/address.h"
 #include "lib/net/http_client.h"
+#include "lib/net/http_login.h"
 #include "lib/net/node_tls.h"
 
 enum {
@@ -21,6 +23,7 @@ struct relayed {
 	struct front *front;
 	struct http_req *req;
 	char *url;
+	bool own_user;
 };
 
 static bool is_gone(void *arg)
@@ -65,7 +68,10 @@ static void *relay_main(void *arg)
 	                                   STR_ARG(str_of(http_req_header(x->req, FRONT_DECIDED))));
 	autofree char *pool = xasprintf(FRONT_POOL ": %.*s",
 	                                STR_ARG(str_of(http_req_header(x->req, FRONT_POOL))));
-	const char *const headers[] = { proof, peer, decided, pool, authorization ? login : NULL,
+	const char *other = x->own_user ? HTTP_OTHER_USER ":"
+	                                : HTTP_OTHER_USER ": 1"; /* libcurl omits an empty header */
+	const char *const headers[] = { proof,   peer, other,
+		                        decided, pool, authorization ? login : NULL,
 		                        NULL };
 	const struct http_call call = {
 		.method = method,
@@ -102,8 +108,7 @@ void front_at_leader(void *arg, struct http_req *r)
 	const struct front_shared *s = arg;
 	struct front *f = s->front;
 	struct meta_frontend leader;
-	if (s->handler == front_sql &&
-	    front_rejects_site(f, r)) /* the leader gets no such headers */
+	if (s->handler == front_sql && front_rejects_site(r)) /* the leader gets no such headers */
 		return;
 	if (meta_leads(f->config.meta) || !meta_leader(f->config.meta, &leader) || leader.self) {
 		s->handler(f, r);
@@ -112,9 +117,9 @@ void front_at_leader(void *arg, struct http_req *r)
 	if (front_rejects_relay(f, r))
 		return;
 	struct relayed *x = xcalloc(1, sizeof(*x));
-	*x = (struct relayed){
-		f, r, url_of(r, leader.host, s->rpc ? leader.rpc_port : leader.http_port)
-	};
+	*x = (struct relayed){ f, r,
+		               url_of(r, leader.host, s->rpc ? leader.rpc_port : leader.http_port),
+		               http_req_is_own_user(r) };
 	bool room = atomic_fetch_add(&f->statements, 1) < RELAYS_MAX && !atomic_load(&f->stopping);
 	if (room) {
 		http_hold(r);
@@ -146,10 +151,13 @@ void front_mysql(void *arg, struct http_req *r)
 		return;
 	}
 	autofree char *from = xstrdup(peer ? peer : "unknown");
+	const char *port = strrchr(from, ':');
+	autofree char *address = xstrndup(from, port ? (size_t)(port - from) : 0);
+	const bool own_user = http_is_loopback(address) && !http_req_header(r, HTTP_OTHER_USER);
 	int fd = http_take_socket(r);
 	if (fd >= 0 &&
 	    fd_write_by(fd, go_on, sizeof(go_on) - 1, deadline_in(HELLO_MS), NULL) == 0) {
-		f->config.mysql(f->config.arg, fd, from, gone, r);
+		f->config.mysql(f->config.arg, fd, from, own_user, gone, r);
 	} else {
 		fd_closep(&fd);
 		http_end_socket(r);

@@ -78,8 +78,11 @@ static bool authenticate(struct front *f, struct http_req *r, const json_t *j,
 	struct err err = ERR_INIT;
 	const bool secure = (data_get_bool(j, "tls", false) && http_req_tls(r)) ||
 	                    http_is_localhost(text(j, "peer"));
+	const bool own_user =
+		http_is_loopback(text(j, "peer")) && !data_get_bool(j, "other_user", false);
 	const struct auth_credentials given = { text(j, "user"), text(j, "password"),
-		                                text(j, "peer"), secure, false };
+		                                text(j, "peer"), secure,
+		                                false,           own_user };
 	if (front_authenticate(f, &given, user, ret_groups, &err) >= 0)
 		return true;
 	if (err.code == -EBUSY)

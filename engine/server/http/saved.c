@@ -107,7 +107,7 @@ static void serve(struct front *f, struct http_req *r, bool changes)
 {
 	struct err err = ERR_INIT;
 	autofree char *user = NULL;
-	if (front_rejects_site(f, r))
+	if (front_rejects_site(r))
 		return;
 	int status = front_login(f, r, &user, NULL, &err), rc = 0;
 	struct owner o = { f->config.meta, user };

@@ -21,7 +21,7 @@ void front_session_open(void *front, struct http_req *r)
 	autofree char *user = NULL, *current = front_session_of(r);
 	_cleanup_json_ json_t *groups = NULL;
 	char *token = NULL;
-	if (front_rejects_site(f, r))
+	if (front_rejects_site(r))
 		return;
 	int denied = front_login(f, r, &user, &groups, &err);
 	http_answer_header(r, "Cache-Control", "no-store");

@@ -1,12 +1,13 @@
 /* The web page: embedded files and the document that they show. */
 #include "engine/server/http/workbench.h"
-#include "engine/catalog/state/access/login.h"
+#include "engine/catalog/auth/authenticate.h"
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/access/privileges.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/meta/txn.h"
 #include "engine/scheduler/profile/request.h"
 #include "lib/data/json.h"
+#include "lib/net/http_login.h"
 
 #define OWN(file) ".incbin \"engine/server/http/web/" file "\"\n"
 /* From Debian's libjs-codemirror, at build time. */
@@ -210,7 +211,7 @@ bool front_is_operator(struct front *f, const char *user, const json_t *groups)
 	                META_MAY(OPERATE) | META_MAY(NODE));
 }
 
-/* Without root's password the page is open, but shows neither statements nor users to one who has not signed in as who may
+/* The page is open to a client that root admits without a password, but shows neither statements nor users to one who has not signed in as who may
  * operate the system. Whoever is refused has been answered. ret_user: who signed in, for the caller to free; may be NULL. */
 static enum front_who asks(struct front *f, struct http_req *r, bool must_sign_in, char **ret_user,
                            json_t **ret_groups)
@@ -218,7 +219,8 @@ static enum front_who asks(struct front *f, struct http_req *r, bool must_sign_i
 	autofree char *user = NULL;
 	struct err err = ERR_INIT;
 	if (!must_sign_in && !http_req_header(r, "Authorization") &&
-	    meta_password_ok(f->config.meta, "root", ""))
+	    meta_password_ok(f->config.meta, "root", "") &&
+	    auth_admits_without_password("root", http_req_is_own_user(r)))
 		return FRONT_ANYBODY;
 	int denied = front_login(f, r, &user, ret_groups, &err);
 	if (denied) {

@@ -18,6 +18,6 @@ void front_saved_put(void *front, struct http_req *r);
 extern const struct http_stream front_import;
 
 /* Answers 403 and returns true if a browser sent the request for another site. */
-bool front_rejects_site(const struct front *f, struct http_req *r);
+bool front_rejects_site(struct http_req *r);
 
 #endif

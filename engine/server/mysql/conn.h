@@ -34,7 +34,8 @@ struct wire_conn {
 	uint32_t id, caps;
 	uint8_t collation; /* of the handshake */
 	char user[64] /* whom the last login was for */, peer[64];
-	bool parked;                /* under the same lock */
+	bool own_user; /* The client is a process of the FE's system user, on loopback. */
+	bool parked;   /* under the same lock */
 	struct deadline idle_until; /* wait_timeout */
 
 	char scramble[WIRE_SCRAMBLE_LEN + 1];

@@ -85,6 +85,14 @@ static int enter(struct wire_conn *c, const char *name, bool good, bool password
 	return 0;
 }
 
+/* The reason is the same for every name, so it does not show which accounts lack a password. */
+static int enter_without_password(struct wire_conn *c, const char *name, bool good, struct err *err)
+{
+	const bool admitted = auth_admits_without_password(c->user, c->own_user);
+	const int rc = enter(c, name, good && admitted, false, err);
+	return admitted ? rc : err_set(err, rc, "%s; " AUTH_NEEDS_PASSWORD, err->msg);
+}
+
 /* The password itself, sealed by the client with our key. */
 static int ask_password(struct wire_conn *c, struct deadline by, char **ret, struct err *err)
 {
@@ -123,7 +131,7 @@ static int login_sha2(struct wire_conn *c, const char *user, const char *hash, b
 	if (rc < 0)
 		return rc;
 	if (response.len == 0 || (response.len == 1 && !response.p[0]))
-		return enter(c, user, known && !hash[0], false, err);
+		return enter_without_password(c, user, known && !hash[0], err);
 	/* That it has failed would be told at once, and uncounted: a source that is slowed says the password itself. */
 	autofree char *address = address_of(c);
 	const struct auth_turn turn = { .name = user, .address = address };
@@ -236,8 +244,9 @@ int wire_login(struct wire_conn *c, const char *user, struct str response, bool 
 			err, SQL_ERR(5205),
 			"Connections using insecure transport are prohibited: connect with TLS");
 	}
-	struct auth_credentials given = { user, NULL, address,
-		                          c->io.ssl || http_is_localhost(address), true };
+	struct auth_credentials given = { user,    NULL,
+		                          address, c->io.ssl || http_is_localhost(address),
+		                          true,    c->own_user };
 	const enum auth_chain_method method =
 		auth_chain_method(c->server->meta, user, given.secure);
 	if (method != AUTH_CHAIN_NONE)
@@ -263,5 +272,6 @@ int wire_login(struct wire_conn *c, const char *user, struct str response, bool 
 	if (rc < 0)
 		return rc;
 	bool good = wire_auth_check(hash, c->scramble, response);
-	return enter(c, user, good && known, response.len != 0, err);
+	return response.len ? enter(c, user, good && known, true, err)
+	                    : enter_without_password(c, user, good && known, err);
 }

@@ -12,6 +12,7 @@
 #include "engine/server/mysql/handshake.h"
 #include "lib/base/fd.h"
 #include "lib/base/fd_tune.h"
+#include "lib/net/http_proxy.h"
 #include "lib/base/log.h"
 
 enum {
@@ -93,8 +94,9 @@ static int enter(const struct wire_conn *c, const struct wire_elsewhere *to,
 		;
 	(void)buf_addf(&ask,
 	               "GET /rpc/v1/mysql HTTP/1.1\r\nHost: leader\r\nAuthorization: Bearer "
-	               "%.*s\r\nX-Roost-Peer: %s\r\n\r\n",
-	               STR_ARG(str_trim(line)), c->peer);
+	               "%.*s\r\nX-Roost-Peer: %s\r\n%s\r\n",
+	               STR_ARG(str_trim(line)), c->peer,
+	               c->own_user ? "" : HTTP_OTHER_USER ": 1\r\n");
 	if (rc == 0)
 		rc = fd_write_by(fd, ask.p, ask.len, by, err);
 	explicit_bzero(token.p, token.len);

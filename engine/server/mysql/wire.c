@@ -23,6 +23,7 @@
 #include "lib/base/log.h"
 #include "lib/base/thread.h"
 #include "lib/net/listen.h"
+#include "lib/net/socket_owner.h"
 #include "lib/base/stack.h"
 
 enum { LAST_WAIT_MS = 5000, SHORT_OF_FDS_MS = 100, SWEEP_MS = 500 };
@@ -235,13 +236,16 @@ static void take_connection(struct wire *w, int fd, const struct sockaddr_storag
 {
 	struct wire_conn *c = new_connection(w, fd);
 	wire_name_peer(sa, len, c->peer);
+	c->own_user = http_peer_is_own_user(fd);
 	start_connection(w, c);
 }
 
-void wire_adopt(struct wire *w, int fd, const char *peer, void (*gone)(void *arg), void *arg)
+void wire_adopt(struct wire *w, int fd, const char *peer, bool own_user, void (*gone)(void *arg),
+                void *arg)
 {
 	struct wire_conn *c = new_connection(w, fd);
 	(void)snprintf(c->peer, sizeof(c->peer), "%s", peer);
+	c->own_user = own_user;
 	c->gone = gone;
 	c->gone_arg = arg;
 	start_connection(w, c);

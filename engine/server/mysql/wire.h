@@ -50,7 +50,8 @@ size_t wire_stop(struct wire *w, int64_t grace_ms);
 
 /* A client that another FE passes on: the descriptor is taken over; gone() runs when the connection is over, also after a
  * refusal. */
-void wire_adopt(struct wire *w, int fd, const char *peer, void (*gone)(void *arg), void *arg);
+void wire_adopt(struct wire *w, int fd, const char *peer, bool own_user, void (*gone)(void *arg),
+                void *arg);
 /* Another FE leads: connections that are served here end, idle ones at once and the others with their statement. */
 void wire_move(struct wire *w);
 

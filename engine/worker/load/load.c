@@ -407,5 +407,8 @@ bool node_load_credentials(struct node_load *l, const struct http_req *req)
 {
 	(void)snprintf(l->peer, sizeof(l->peer), "%s", http_req_peer(req));
 	l->tls = http_req_tls(req);
-	return http_req_login(req, &l->user, &l->password);
+	if (!http_req_login(req, &l->user, &l->password))
+		return false;
+	l->other_user = !*l->password && !http_req_is_own_user(req);
+	return true;
 }

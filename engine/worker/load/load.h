@@ -35,7 +35,8 @@ struct node_load {
 	struct http_req *req;
 	char *db, *table, *user, *password;
 	char peer[64];
-	bool tls; /* of the client's request; the FE requires it for a directory password */
+	bool tls;        /* of the client's request; the FE requires it for a directory password */
+	bool other_user; /* The client sent no password, and is not this system user on loopback. */
 	struct node_load_spec spec;
 	struct node_ctx ctx; /* its fail, too */
 	struct node_fail fail;

@@ -191,8 +191,8 @@ static void run(void *arg)
 static char *key_of(const struct node_load *l)
 {
 	autofree char *headers = data_json_text(l->spec.headers);
-	return xasprintf("%d %s\n%s\n%s\n%s\n%s\n%s", l->tls, l->peer, l->db, l->table, l->user,
-	                 l->password, headers);
+	return xasprintf("%d %d %s\n%s\n%s\n%s\n%s\n%s", l->tls, l->other_user, l->peer, l->db,
+	                 l->table, l->user, l->password, headers);
 }
 
 static const char *header(void *arg, const char *name)
@@ -216,6 +216,7 @@ static struct group *new_group(struct node_merged *m, const struct node_load *fr
 	memcpy(l->peer, from->peer, sizeof(l->peer));
 	l->password = xstrdup(from->password);
 	l->tls = from->tls;
+	l->other_user = from->other_user;
 	l->bodies = json_array();
 	l->ctx.by = deadline_in(l->spec.timeout_ms + l->spec.merge_ms);
 	m->running++;

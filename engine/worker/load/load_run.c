@@ -48,6 +48,7 @@ static void add_credentials(const struct node_load *l, json_t *message)
 	(void)json_object_set_new(message, "password", node_json_text(l->password));
 	(void)json_object_set_new(message, "peer", node_json_text(l->peer));
 	(void)json_object_set_new(message, "tls", json_boolean(l->tls));
+	(void)json_object_set_new(message, "other_user", json_boolean(l->other_user));
 }
 
 /* == begin =================================================================================================== */

@@ -123,7 +123,8 @@ static bool owns(const struct node_load *l, const struct http_req *req)
 	autofree char *user = NULL;
 	char *password = NULL;
 	bool same = http_req_login(req, &user, &password) && strcmp(user, l->user) == 0 &&
-	            strcmp(password, l->password) == 0;
+	            strcmp(password, l->password) == 0 &&
+	            (*password || l->other_user || http_req_is_own_user(req));
 	mem_free_secret(password);
 	return same;
 }
