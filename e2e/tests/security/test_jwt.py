@@ -252,5 +252,8 @@ def test_the_login_page(engine, issuer):
         page.shows("about", "ann")
         session = {"Authorization": page.run("authorization")}
         assert ui_user(engine, session) == "ann"
+        page.run("""editor.setValue("SET PASSWORD = 'quince'"); useDatabase("d"); location.hash = "/queries/17"; window.stale = true""")
         page.click("#logout:not([hidden])", "Sign out")
         engine.wait("the session ends", lambda: ui_user(engine, session) == 401)
+        engine.wait("the page is reloaded", lambda: page.run("!window.stale && document.readyState === 'complete'"))
+        assert page.run("[editor.getValue(), $('db').value, location.hash, ...Object.values(sessionStorage)].join('')") == ""

@@ -10,9 +10,11 @@ function signIn(message = "") {
   $("sign-in").showModal();
 }
 
-// The reload removes the user's results from the page.
+// The reload removes the user's results from the page. The draft, the fields and the address would outlast it.
 function forgetSession() {
-  sessionStorage.removeItem("authorization");
+  sessionStorage.clear();
+  for (const field of document.querySelectorAll("input, textarea")) field.value = "";
+  history.replaceState(null, "", location.pathname);
   location.reload();
 }
 
