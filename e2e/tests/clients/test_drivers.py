@@ -242,7 +242,7 @@ def test_a_client_without_the_old_method(engine):
 @pytest.mark.parametrize("statement", ["CREATE USER ann IDENTIFIED WITH authentication_jwt",
                                        "CREATE SECURITY INTEGRATION sso PROPERTIES ('type' = 'authentication_jwt')"], ids=["user", "chain"])
 def test_connector_j_logs_in_with_a_token(tmp_path, statement):
-    with Issuer() as issuer, Engine(be=0, fe_conf=f"ssl_keystore_location = {certificate(tmp_path)}\njwt_jwks_url = {issuer.url}") as e:
+    with Issuer() as issuer, Engine(be=0, fe_conf=f"ssl_keystore_location = {certificate(tmp_path)}\n{issuer.conf}") as e:
         e.sql(statement)
         e.sql("ADMIN SET FRONTEND CONFIG ('authentication_chain' = 'sso')")
         (tmp_path / "token").write_text(issuer.keys[0].token("ann"))

@@ -99,7 +99,7 @@ def test_types_without_an_exact_arrow_type(engine):
 
 def test_a_follower_serves_a_user_with_a_jwt():
     port, = free_ports(1)
-    with Issuer() as issuer, Quorum(fes=1, fe_conf=f"jwt_jwks_url = {issuer.url}") as e:
+    with Issuer() as issuer, Quorum(fes=1, fe_conf=issuer.conf) as e:
         e.fe_conf += f"\narrow_flight_port = {port}"
         e.flight = f"127.0.0.1:{port}"
         e.add_fe(1)

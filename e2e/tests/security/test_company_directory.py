@@ -1,5 +1,6 @@
 """Directories as companies run them, with slapd: BI tools, size limits, replicas, nested groups, proxies and reused names."""
 import contextlib
+import json
 import random
 import selectors
 import shutil
@@ -394,9 +395,11 @@ class Token:
 def sso(engine, request):
     """Yields the IDENTIFIED clause of ann, and a function that returns the options of her login."""
     with Issuer() as issuer:
-        method = f"""authentication_jwt AS '{{"jwks_url": "{issuer.url}", "principal_field": "name"}}'"""
+        settings = {"jwks_url": issuer.url, "principal_field": "name", "required_issuer": "local,https://sso.example.com/v2.0",
+                    "required_audience": "roost"}
+        method = f"authentication_jwt AS '{json.dumps(settings)}'"
         if request.param == "integration":
-            own = {"type": "authentication_jwt", "jwks_url": issuer.url, "principal_field": "name", "permitted_groups": "finance"}
+            own = settings | {"type": "authentication_jwt", "permitted_groups": "finance"}
             engine.sql(f"CREATE SECURITY INTEGRATION corp PROPERTIES {properties(own)}")
             method = "corp"
         engine.sql(f"CREATE USER ann IDENTIFIED WITH {method}")

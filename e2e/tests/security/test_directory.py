@@ -243,7 +243,8 @@ def test_extending_the_chain_needs_grant_once_groups_have_roles(engine):
 def test_an_auditor_sees_the_grants_of_groups_and_no_key(engine):
     engine.sql("CREATE USER wes")
     engine.sql("GRANT AUDIT ON SYSTEM TO wes")
-    engine.sql("CREATE SECURITY INTEGRATION sso PROPERTIES ('type' = 'authentication_jwt', 'jwks_url' = 'https://127.0.0.1/?api_key=fig')")
+    engine.sql("CREATE SECURITY INTEGRATION sso PROPERTIES ('type' = 'authentication_jwt', 'jwks_url' = 'https://127.0.0.1/?api_key=fig', "
+               "'required_issuer' = 'local', 'required_audience' = 'roost')")
     assert '"jwks_url" = "******"' in engine.sql("SHOW CREATE SECURITY INTEGRATION sso", user="wes")[0][1]
     assert "writers" in str(engine.sql("SHOW GRANTS FOR EXTERNAL GROUP finance", user="wes"))
 
@@ -292,7 +293,8 @@ def test_an_outage(engine, directory, how):
 def test_tokens(engine, directory):
     with Issuer() as issuer:
         token, now, port = issuer.keys[0].token, int(time.time()), engine.http_port
-        own = {"type": "authentication_jwt", "jwks_url": issuer.url, "required_audience": "roost", "permitted_groups": "finance,staff"}
+        own = {"type": "authentication_jwt", "jwks_url": issuer.url, "required_issuer": "local", "required_audience": "roost",
+               "permitted_groups": "finance,staff"}
         engine.sql(f"CREATE SECURITY INTEGRATION sso PROPERTIES {properties(own)}")
         chain(engine, "corp,sso")
         first = token("Ola", groups=["finance"], iat=now - 9)

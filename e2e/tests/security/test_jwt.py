@@ -162,7 +162,7 @@ def test_each_session_has_the_groups_of_its_own_token(engine, issuer):
 
 @pytest.mark.parametrize("hold", [0, 16])
 def test_groups_never_reach_a_session_without_a_token(issuer, hold):
-    with Faulty(be=0, s3=False, fe_conf=f"jwt_jwks_url = {issuer.url}\nroost_feature_level_hold = {hold}") as e:
+    with Faulty(be=0, s3=False, fe_conf=f"{issuer.conf}\nroost_feature_level_hold = {hold}") as e:
         for statement in "CREATE USER max IDENTIFIED BY 'plum'", "GRANT db_admin TO EXTERNAL GROUP admins":
             e.sql(statement)
         password = {"user": "max", "password": "plum"}
@@ -257,3 +257,25 @@ def test_the_login_page(engine, issuer):
         engine.wait("the session ends", lambda: ui_user(engine, session) == 401)
         engine.wait("the page is reloaded", lambda: page.run("!window.stale && document.readyState === 'complete'"))
         assert page.run("[editor.getValue(), $('db').value, location.hash, ...Object.values(sessionStorage)].join('')") == ""
+
+
+def test_a_definition_needs_an_issuer_and_an_audience(issuer):
+    with Faulty(be=0, s3=False, fe_conf=issuer.conf + "\nauthentication_chain = sso") as e:
+        def admitted(user, **claims):
+            return ui_user(e, bearer(issuer.keys[0].token(user, **claims))) == user
+
+        user, integration = "CREATE USER {} IDENTIFIED WITH authentication_jwt", "CREATE SECURITY INTEGRATION {} PROPERTIES ({})"
+        for statement in user.format("ann"), user.format("idle"), integration.format("sso", "'type' = 'authentication_jwt'"):
+            e.sql(statement)
+        assert admitted("ann") and admitted("bob")
+        e.fe_conf = e.fe_conf.replace("jwt_required_", "#")
+        e.kill("fe")
+        e.back("fe")
+        for given in "required_issuer", "required_audience":
+            refused(e, user.format("new") + f" AS '{json.dumps({given: 'x'})}'", {}, 1064)
+            refused(e, integration.format("new", f"'type' = 'authentication_jwt', '{given}' = 'x'"), {}, 1064)
+        assert admitted("ann") and admitted("bob")
+        assert not any([admitted("ann", iss="tenant"), admitted("bob", iss="tenant"), admitted("idle"), admitted("stranger")])
+        assert "stranger" not in str(e.sql("SHOW USERS"))
+        e.sql("ALTER SECURITY INTEGRATION sso SET ('required_issuer' = 'local', 'required_audience' = 'roost')")
+        assert admitted("stranger")

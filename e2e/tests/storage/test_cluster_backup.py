@@ -11,7 +11,8 @@ STATE = ["SHOW DATABASES", "SHOW GRANTS FOR ann", "SHOW GRANTS FOR ROLE readers"
          "SHOW RESOURCE GROUPS ALL", "SELECT @@global.query_timeout", "SELECT * FROM d.m", "SELECT * FROM other.v",
          *(f"SELECT count(*), sum(k), max(s) FROM d.{name}" for name in KINDS), *(f"SHOW CREATE TABLE d.{name}" for name in KINDS),
          "SELECT * FROM d.keyed ORDER BY k", "SHOW LOCKED USERS", "SHOW CREATE SECURITY INTEGRATION sso"]
-INTEGRATION = "CREATE SECURITY INTEGRATION {} PROPERTIES ('type' = 'authentication_jwt', 'jwks_url' = 'keys.json')"
+INTEGRATION = ("CREATE SECURITY INTEGRATION {} PROPERTIES ('type' = 'authentication_jwt', 'jwks_url' = 'keys.json', "
+               "'required_issuer' = 'local', 'required_audience' = 'roost')")
 REPOSITORY = "CREATE REPOSITORY r WITH BROKER ON LOCATION 's3://roost/saved'"
 
 

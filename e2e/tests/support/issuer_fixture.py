@@ -36,6 +36,11 @@ class Key:
 
 
 class Issuer:
+    @property
+    def conf(self) -> str:
+        """The lines of fe.conf that accept this issuer's tokens."""
+        return f"jwt_jwks_url = {self.url}\njwt_required_issuer = local\njwt_required_audience = roost"
+
     def __init__(self) -> None:
         self.keys = [Key("first")]
         issuer = self

@@ -95,7 +95,8 @@ static int check_token(struct meta *m, const char *user, struct str token, bool 
 	if (!principal.len || strlen(name) != principal.len || !str_eqs(meta_user_name(user), name))
 		return err_set(err, -EACCES, "the token is for another user");
 	_cleanup_json_ json_t *roles = auth_roles_of_groups(m, json_object_get(claims, "groups"));
-	if (auth_subject_bind(m, user, claims, err) < 0 ||
+	if (auth_subject_check_scope(m, user, settings, claims, err) < 0 ||
+	    auth_subject_bind(m, user, claims, err) < 0 ||
 	    auth_account_set_groups(m, user, roles, claims, err) < 0)
 		return err->code;
 	*ret_groups = TAKE_PTR(roles);

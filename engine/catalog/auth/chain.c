@@ -152,6 +152,8 @@ static int by_token(struct attempt *a, struct err *err)
 		return err_set(err, -ENOENT, "the token is for another user");
 	if (choose_account(a, principal, err) < 0)
 		return err->code;
+	if (auth_subject_check_scope(a->meta, a->user, settings, a->claims, err) < 0)
+		return -ENOENT;
 	if (meta_integration_groups(a->properties) == META_GROUPS_DIRECTORY)
 		return ask_directory(a, NULL, err);
 	a->person = json_pack("{s:O}", "groups", json_object_get(a->claims, "groups"));

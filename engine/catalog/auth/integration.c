@@ -301,7 +301,8 @@ static int check_jwt(const json_t *p, struct err *err)
 		return err_set(
 			err, SQL_ERR(1064),
 			"Properties 'groups_field' and 'group_provider' cannot be set together");
-	return auth_integration_jwt(p, &settings, err) < 0
+	return auth_integration_jwt(p, &settings, err) < 0 ||
+	                       auth_jwt_check_scoped(settings, err) < 0
 	               ? err_set(err, SQL_ERR(1064), "Invalid authentication_jwt: %s", err->msg)
 	               : 0;
 }

@@ -60,6 +60,27 @@ int auth_jwt_settings(struct str text, json_t **ret, struct err *err)
 	return 0;
 }
 
+static bool is_set(const json_t *required)
+{
+	return json_array_size(required) || data_str(required).len;
+}
+
+bool auth_jwt_is_scoped(const json_t *settings)
+{
+	return is_set(json_object_get(settings, "required_issuer")) &&
+	       is_set(json_object_get(settings, "required_audience"));
+}
+
+int auth_jwt_check_scoped(const json_t *settings, struct err *err)
+{
+	return auth_jwt_is_scoped(settings) ? 0
+	                                    : err_set(err, -EINVAL,
+	                                              "required_issuer and required_audience, or "
+	                                              "their defaults in fe.conf, "
+	                                              "are required, because the same keys can "
+	                                              "sign other applications' tokens");
+}
+
 /* The compact form as the JSON form that libjose reads; NULL if it is malformed. */
 static json_t *split(struct str token)
 {
@@ -138,8 +159,7 @@ static bool satisfies(const json_t *required, const json_t *claim)
 	DATA_EACH(one, claim)
 		if (is_accepted(required, one))
 			return true;
-	return (!json_array_size(required) && !data_str(required).len) ||
-	       is_accepted(required, claim);
+	return !is_set(required) || is_accepted(required, claim);
 }
 
 /* A name may contain dots, or be a path such as realm_access.roles. */

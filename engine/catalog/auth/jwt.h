@@ -16,6 +16,10 @@ enum { AUTH_JWT_MAX = 16 * 1024 };
 void auth_jwt_configure(json_t *defaults, const char *dir);
 /* A user's settings, completed by the defaults. -EINVAL names an invalid one. */
 int auth_jwt_settings(struct str text, json_t **ret, struct err *err);
+/* Returns whether the settings name issuers and audiences. A new definition must; earlier releases stored some that do not. */
+bool auth_jwt_is_scoped(const json_t *settings);
+/* Fails with -EINVAL unless they do. */
+int auth_jwt_check_scoped(const json_t *settings, struct err *err);
 
 /* The claims without any verification; NULL if it is not a token. */
 json_t *auth_jwt_peek(struct str token);

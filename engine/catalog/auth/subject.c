@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "engine/catalog/auth/jwt.h"
 #include "engine/catalog/meta/forward.h"
 #include "engine/catalog/state/access/account_status.h"
 #include "engine/catalog/state/access/login.h"
@@ -49,6 +50,21 @@ int auth_subject_check(struct meta *m, const char *user, const json_t *claims, s
 {
 	_cleanup_json_ json_t *status = meta_definition(m, META_ACCOUNT_STATUS, str_of(user));
 	return compare(user, status, claims, err) < 0 ? -EPERM : 0;
+}
+
+int auth_subject_check_scope(struct meta *m, const char *user, const json_t *settings,
+                             const json_t *claims, struct err *err)
+{
+	if (auth_jwt_is_scoped(settings))
+		return 0;
+	_cleanup_json_ json_t *status = meta_definition(m, META_ACCOUNT_STATUS, str_of(user));
+	const json_t *known =
+		json_object_get(data_get(status, "is.subjects"), data_text(claims, "iss"));
+	return known && is_same_person(user, known, claims)
+	               ? 0
+	               : err_set(err, -EPERM,
+	                         "the account has not recorded the token's issuer and subject; an "
+	                         "administrator must set required_issuer and required_audience");
 }
 
 /* The command fails if a concurrent login has recorded a subject. Its condition needs the field, so a status that lacks it first

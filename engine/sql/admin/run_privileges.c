@@ -79,7 +79,8 @@ static int check_jwt(struct sql_session *s, const struct sql_rights *r, struct e
 		return err_set(
 			err, SQL_ERR(1235),
 			"Cannot use authentication_jwt until the upgrade to format 13 is complete");
-	return auth_jwt_settings(str_of(r->password + strlen(META_BY_JWT)), &settings, err) < 0
+	return auth_jwt_settings(str_of(r->password + strlen(META_BY_JWT)), &settings, err) < 0 ||
+	                       auth_jwt_check_scoped(settings, err) < 0
 	               ? err_set(err, SQL_ERR(1064), "Invalid authentication_jwt: %s", err->msg)
 	               : 0;
 }
