@@ -307,3 +307,13 @@ def test_inherited_roles_are_in_the_session(engine):
         assert {s.sql("SELECT sum(amount) FROM t", user="flo") for _ in range(3)} == {((total,),)}
     roles = "SELECT is_role_in_session('DE'), is_role_in_session('NONE'), is_role_in_session('public'), is_role_in_session(NULL)"
     assert s.sql(roles, user="flo", init_command="SET ROLE NONE") == ((0, 0, 1, None),)
+
+
+@pytest.mark.parametrize("body", ["EXISTS (SELECT 1 FROM rights r WHERE r.entity = entity)", "'DE' IN (SELECT `Entity` FROM rights)",
+                                  "entity <> '' AND entity IN (SELECT entity FROM rights r WHERE r.entity = entity)"])
+def test_a_column_cannot_hide_a_parameter(engine, body):
+    s = books(engine)
+    for statement in (f"CREATE ROW ACCESS POLICY q AS (entity STRING) RETURNS BOOLEAN -> {body}",
+                      f"CREATE MASKING POLICY q AS (entity STRING) RETURNS STRING -> if({body}, entity, '*')"):
+        with pytest.raises(pymysql.MySQLError, match=r"1052.*'entity' is ambiguous"):
+            s.sql(statement)

@@ -228,7 +228,7 @@ def test_a_view_keeps_the_policies_of_a_dropped_iceberg_table(pay):
 
 
 @pytest.mark.parametrize("body", ["entity IN (SELECT entity FROM rights)", "EXISTS (SELECT 1 FROM rights r WHERE number = 1)",
-                                  "(SELECT max(number) FROM (SELECT `Number`) q) = 1"])
+                                  "(SELECT max(q.number) FROM (SELECT `Number`) q) = 1"])
 def test_columns_and_parameters_stay_what_they_were(pay, body):
     pay(f"ALTER ROW ACCESS POLICY p SET BODY -> {body}")
     pay.protect("staff")

@@ -165,7 +165,7 @@ class History:
                 "RENAME COLUMN region TO entity", "MODIFY COLUMN salary STRING", "ADD COLUMN copied BIGINT AS salary + 0"]))
 
     def change_rights(self) -> None:
-        """The policy's parameters are `entity`, which a column hides, and `number`."""
+        """The policy's parameters are `entity`, which a column is named like, and `number`."""
         rights = f"{self.home}.rights"
         columns = self.random.choice(["'DE' AS entity", "'DE' AS entity, 1 AS number"] + ["'DE' AS code"] * self.reshapes)
         if self.reshapes and self.random.random() < 0.4:

@@ -145,12 +145,9 @@ static int complete(struct sql_session *s, const json_t *reference, int64_t db, 
 	if (check_signature(data_text(reference, "kind"), is, err) < 0 ||
 	    check_body(&cx, is, err) < 0)
 		return err->code;
-	struct err why = ERR_INIT;
-	if (sql_policy_pin(&cx, is, &why) < 0)
-		sql_warn(s, 1105,
-		         "Could not distinguish the policy's parameters from columns: %.300s",
-		         why.msg);
-	return 0;
+	if (sql_policy_pin(&cx, is, err) < 0)
+		return err_wrap(err, "Cannot distinguish the policy's parameters from columns");
+	return sql_policy_check_names(&cx, is, err);
 }
 
 static void warn_of_heirs(struct sql_session *s, const json_t *reference)

@@ -3,6 +3,7 @@
 #include "engine/catalog/state/access/protected_name.h"
 #include "engine/catalog/state/hidden.h"
 #include "engine/sql/query/policy/fit.h"
+#include "engine/sql/query/policy/pin.h"
 #include "engine/sql/session/authorize.h"
 #include "engine/sql/session/session_priv.h"
 #include "lib/data/json.h"
@@ -16,28 +17,43 @@ static json_t *resolved(struct meta *m, const json_t *attachments)
 	return all;
 }
 
-static void add_rows(struct sql_rows *rows, const char *db, const char *name, const char *type,
-                     const json_t *policies)
+static char *problem_of(struct sql_session *s, const json_t *a)
+{
+	struct sql_query_context cx = {
+		.server = s->server, .session = s, .user = s->user, .db = data_text(a, "db")
+	};
+	struct err err = ERR_INIT;
+	if (!json_object_get(a, "is"))
+		return xstrdup("the policy does not exist");
+	if (json_object_get(a, SQL_POLICY_MISFIT))
+		return xstrdup(data_text(a, SQL_POLICY_MISFIT));
+	return sql_policy_check_names(&cx, json_object_get(a, "is"), &err) < 0 ? xstrdup(err.msg)
+	                                                                       : NULL;
+}
+
+/* The catalog must not be locked. */
+static void add_rows(struct sql_session *s, struct sql_rows *rows, const char *db, const char *name,
+                     const char *type, const json_t *policies)
 {
 	autofree char *catalog = str_dup(meta_catalog_name(db));
 	DATA_EACH(a, policies) {
 		_cleanup_buf_ struct buf arguments = BUF_INIT(SQL_TEXT_MAX);
 		const char *column = data_get_str(a, "column");
+		autofree char *problem = problem_of(s, a);
 		DATA_EACH(one, json_object_get(a, "columns"))
 			(void)buf_addf(&arguments, "%s%.*s", one_at ? ", " : "",
 			               STR_ARG(data_str(one)));
 		SQL_ROWS_ADD(rows, data_text(a, "db"), data_text(a, "name"),
 		             column ? "MASKING" : "ROW ACCESS", catalog, meta_db_name(db), name,
 		             type, column, buf_cstr(&arguments),
-		             meta_attachment_is_inherited(a) ? "YES" : "NO",
-		             json_object_get(a, "is") ? data_get_str(a, SQL_POLICY_MISFIT)
-		                                      : "the policy does not exist");
+		             meta_attachment_is_inherited(a) ? "YES" : "NO", problem);
 	}
 }
 
 static void add_tables(struct sql_session *s, bool sees_all, struct sql_rows *rows)
 {
-	_cleanup_meta_rdunlock_ struct meta *m = s->server->meta;
+	struct meta *m = s->server->meta;
+	_cleanup_json_ json_t *tables = json_array();
 	size_t at = 0;
 	meta_rdlock(m);
 	for (const struct meta_table *t; (t = meta_next_stored(m, &at));) {
@@ -46,9 +62,16 @@ static void add_tables(struct sql_session *s, bool sees_all, struct sql_rows *ro
 		_cleanup_json_ json_t *policies = resolved(m, t->policies);
 		if (!t->view)
 			sql_policies_fit_table(policies, t);
-		add_rows(rows, t->db, t->name,
-		         t->discarded_ts ? "RECYCLE BIN" : meta_on_words(meta_on_of(t)), policies);
+		json_array_append_new(
+			tables,
+			json_pack("{s:s, s:s, s:s, s:O}", "db", t->db, "name", t->name, "type",
+		                  t->discarded_ts ? "RECYCLE BIN" : meta_on_words(meta_on_of(t)),
+		                  "policies", policies));
 	}
+	meta_rdunlock(m);
+	DATA_EACH(t, tables)
+		add_rows(s, rows, data_text(t, "db"), data_text(t, "name"), data_text(t, "type"),
+		         json_object_get(t, "policies"));
 }
 
 static void add_names(struct sql_session *s, const char *kind, bool sees_all, struct sql_rows *rows)
@@ -64,7 +87,7 @@ static void add_names(struct sql_session *s, const char *kind, bool sees_all, st
 		_cleanup_json_ json_t *policies = resolved(m, data_get(d, "is.policies"));
 		meta_rdunlock(m);
 		const bool exists = meta_is_external(db) && !data_get_bool(d, "is.dropped", false);
-		add_rows(rows, db, name, exists ? "TABLE" : "NAME", policies);
+		add_rows(s, rows, db, name, exists ? "TABLE" : "NAME", policies);
 	}
 }
 

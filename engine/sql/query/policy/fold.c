@@ -80,23 +80,6 @@ static json_t *variant_of(const json_t *e, json_t *items, json_t *where)
 	return query;
 }
 
-/* Returns 1 if a column of the subquery may hide a parameter that the terms name, as it can in a body that is not pinned. */
-static int hides_parameter(const struct sql_fold *f, const json_t *e, json_t *terms)
-{
-	DATA_EACH(p, f->parameters) {
-		_cleanup_json_ json_t *only = json_pack("[O]", p), *found = NULL;
-		if (!sql_condition_reads_row(terms, only))
-			continue;
-		json_t *items = json_pack("[o]", ast_new_parameter(data_text(p, "name")));
-		if (sql_fold_lookup(f, variant_of(e, items, sql_condition_constant(false)),
-		                    &found) < 0)
-			return f->err->code;
-		if (!json_is_false(found))
-			return 1;
-	}
-	return 0;
-}
-
 /* Folds a copy of the EXISTS for each term, with `common AND term` as its condition, and appends those that need no subquery. */
 static int fold_terms(const struct sql_fold *f, const json_t *e, const json_t *common,
                       const json_t *terms, json_t *folded)
@@ -149,11 +132,7 @@ static int fold_exists(const struct sql_fold *f, json_t *e)
 		ast_conjuncts(json_object_get(select, "where_clause"), all);
 	DATA_EACH(c, all)
 		json_array_append(sql_condition_reads_row(c, f->parameters) ? terms : common, c);
-	const int hidden = hides_parameter(f, e, terms);
-	if (hidden < 0)
-		return hidden;
-	return hidden || !json_array_size(terms) ? fold_constant(f, e)
-	                                         : fold_correlated(f, e, common, terms);
+	return json_array_size(terms) ? fold_correlated(f, e, common, terms) : fold_constant(f, e);
 }
 
 /* The subquery's rows name values that the user must not see, and EXPLAIN would list them as literals. So only TRUE or FALSE replaces it. */

@@ -4,6 +4,8 @@
 
 #include "engine/catalog/state/access/policy.h"
 #include "engine/catalog/state/frontends.h"
+#include "engine/parser/ast/ast.h"
+#include "engine/parser/ast/convert.h"
 #include "engine/parser/dialect/syntax.h"
 #include "engine/planner/bind/policy.h"
 #include "engine/sql/query/external/lake.h"
@@ -125,6 +127,82 @@ int sql_policy_pin(const struct sql_query_context *of, json_t *is, struct err *e
 	                           json_pack("{s:s, s:o, s:s}", "source", body, "parameters",
 	                                     json_deep_copy(p.parameters), "body",
 	                                     buf_cstr(&text)));
+}
+
+/* == hidden parameters ======================================================================================= */
+struct hiding {
+	const json_t *parameters;
+	const char *hidden;
+};
+
+static const char *bare_name(const json_t *node)
+{
+	return ast_is(node, "COLUMN_REF") && !data_get(node, "column_names.1")
+	               ? data_text(node, "column_names.0")
+	               : "";
+}
+
+/* In `p IN (SELECT p FROM …)`, the select item can only mean the column. */
+static bool lists_namesake(const json_t *node, const json_t *parameters)
+{
+	const struct str item = str_of(bare_name(data_get(node, "subquery.node.select_list.0")));
+	DATA_EACH(p, data_is(node, "subquery_type", "ANY") ? parameters : NULL) {
+		autofree char *reserved = xasprintf(RESERVED, p_at);
+		if (str_caseeqs(item, data_text(p, "name")))
+			return strcmp(bare_name(json_object_get(node, "child")), reserved) == 0;
+	}
+	return false;
+}
+
+/* Pinning has renamed the parameters, so a name that remains is a column's. In a body that is not pinned, it may be one. */
+/* NOLINTNEXTLINE(misc-no-recursion): the parser limits the tree's depth */
+static int stop_at_hidden(void *hiding, json_t *node, struct err *err)
+{
+	struct hiding *h = hiding;
+	if (lists_namesake(node, h->parameters)) {
+		_cleanup_json_ json_t *rest = json_copy(data_get(node, "subquery.node"));
+		(void)json_object_del(rest, "select_list");
+		return ast_walk(rest, stop_at_hidden, h, err) < 0 ? -1 : AST_SKIP;
+	}
+	DATA_EACH(p, h->parameters)
+		if (str_caseeqs(str_of(bare_name(node)), data_text(p, "name"))) {
+			h->hidden = data_text(p, "name");
+			return -1;
+		}
+	return 0;
+}
+
+static int cut_subquery(void *hiding, json_t *node, struct err *err)
+{
+	if (!ast_is(node, "SUBQUERY"))
+		return 0;
+	if (ast_walk(node, stop_at_hidden, hiding, err) < 0)
+		plan_become(node, ast_new_parameter("__ambiguous"));
+	return AST_SKIP;
+}
+
+int sql_policy_cut_ambiguous(json_t *body, const json_t *parameters, struct err *err)
+{
+	struct hiding h = { parameters, NULL };
+	(void)ast_walk(body, cut_subquery, &h, NULL);
+	return h.hidden ? err_set(err, SQL_ERR(1052),
+	                          "The name '%.100s' is ambiguous: a column of a subquery hides "
+	                          "that "
+	                          "parameter; rename the parameter",
+	                          h.hidden)
+	                : 0;
+}
+
+int sql_policy_check_names(const struct sql_query_context *of, const json_t *is, struct err *err)
+{
+	const struct sql_query_context cx =
+		sql_body_context(of, of->db, data_get_int(is, "mode", 0));
+	_cleanup_(sql_query_free) struct sql_query q = { .cx = &cx, .stored = true, .err = err };
+	_cleanup_json_ json_t *body = NULL;
+	if (sql_body_parse(&q, &cx, data_text(is, is_pinned(is) ? "pinned.body" : "body"), &body) <
+	    0)
+		return err->code;
+	return sql_policy_cut_ambiguous(body, json_object_get(is, "parameters"), err);
 }
 
 /* == policies of earlier releases ============================================================================ */

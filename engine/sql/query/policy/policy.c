@@ -20,15 +20,21 @@ enum { BOTH_KINDS = SQL_POLICY_ROWS | SQL_POLICY_MASKS, LOOKUP_MS = 300000 };
 static int resolve(struct sql_query *q, json_t *policy)
 {
 	json_t *is = json_object_get(policy, "is");
-	sql_policy_use_pin(is);
 	const struct sql_query_context cx =
 		sql_body_context(q->cx, data_text(policy, "db"), data_get_int(is, "mode", 0));
+	_cleanup_json_ json_t *named = json_deep_copy(json_object_get(is, "parameters"));
+	struct err ambiguous = ERR_INIT;
+	/* The leader may not have pinned a restored policy yet. */
+	(void)sql_policy_pin(&cx, is, &(struct err)ERR_INIT);
+	sql_policy_use_pin(is);
 	const struct sql_fold f = { q, &cx, json_object_get(is, "parameters"), .err = q->err };
 	const bool masks = json_object_get(policy, "column");
 	_cleanup_json_ json_t *body = NULL;
 	int rc = sql_body_parse(q, &cx, data_text(is, "body"), &body);
-	if (rc == 0)
+	if (rc == 0) {
+		(void)sql_policy_cut_ambiguous(body, named, &ambiguous);
 		rc = (masks ? sql_fold_value : sql_fold_condition)(&f, body);
+	}
 	if (rc < 0)
 		return rc == SQL_ERR(1317) || rc == SQL_ERR(1142)
 		               ? rc
@@ -37,6 +43,10 @@ static int resolve(struct sql_query *q, json_t *policy)
 	                                  str_caseeqs(str_of(data_text(is, "parameters.0.name")),
 	                                              data_text(body, "column_names.0"))
 	                        : sql_condition_is(body, true);
+	if (!open && ambiguous.code) {
+		*q->err = ambiguous;
+		return bind_policy_failed(policy, q->err);
+	}
 	return open ? 0 : json_object_set(policy, "body", body);
 }
 
